@@ -16,7 +16,7 @@
 #include "base/banned.h"
 
 enum {
-	IS_KNOWN = 16 /* beside them: the processor was asked */
+	IS_KNOWN = 1 << 8 /* beside them: the processor was asked */
 };
 
 /* Bits of enum cpu_extension. */
@@ -27,7 +27,7 @@ static const struct {
 	unsigned extension;
 } names_known[] = {
 	{ "generic", 0 },         { "sha", CPU_SHA },         { "avx2", CPU_AVX2 },
-	{ "avx512", CPU_AVX512 }, { "vpclmul", CPU_VPCLMUL },
+	{ "avx512", CPU_AVX512 }, { "vpclmul", CPU_VPCLMUL }, { "gfni", CPU_GFNI },
 };
 
 /* Those that the processor has. */
@@ -39,8 +39,10 @@ static unsigned ask(void)
 		there |= CPU_SHA;
 	if (CPU_FEATURE_ACTIVE(AVX2))
 		there |= CPU_AVX2;
-	if (CPU_FEATURE_ACTIVE(AVX512F))
+	if (CPU_FEATURE_ACTIVE(AVX512F) && CPU_FEATURE_ACTIVE(AVX512BW))
 		there |= CPU_AVX512;
+	if ((there & CPU_AVX512) != 0 && CPU_FEATURE_ACTIVE(GFNI))
+		there |= CPU_GFNI;
 	if (CPU_FEATURE_ACTIVE(AVX2) && CPU_FEATURE_ACTIVE(VPCLMULQDQ))
 		there |= CPU_VPCLMUL;
 #endif
@@ -72,7 +74,7 @@ int cpu_restrict(struct span names, struct err *err)
 			return err_set(
 				err, -EINVAL,
 				"%.*s is not known: generic, or a list of sha, avx2, avx512, "
-				"vpclmul",
+				"vpclmul, gfni",
 				(int)(name.len > 40 ? 40 : name.len), name.data);
 		if ((names_known[i].extension & ~there) != 0)
 			return err_set(err, -ENOTSUP, "this processor has no %s",

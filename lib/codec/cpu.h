@@ -14,8 +14,9 @@
 enum cpu_extension {
 	CPU_SHA = 1, /* the SHA instructions of x86 */
 	CPU_AVX2 = 2,
-	CPU_AVX512 = 4,
-	CPU_VPCLMUL = 8 /* VPCLMULQDQ and AVX2 */
+	CPU_AVX512 = 4, /* F and BW */
+	CPU_VPCLMUL = 8, /* VPCLMULQDQ and AVX2 */
+	CPU_GFNI = 16 /* GFNI and AVX-512 */
 };
 
 bool cpu_has(enum cpu_extension extension);

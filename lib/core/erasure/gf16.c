@@ -82,13 +82,14 @@ const struct gf16_kernel *gf16_kernels(void)
 {
 	static const struct gf16_kernel all[] = {
 #ifdef __x86_64__
+		{ "gfni", gf16_add_gfni },
 		{ "avx2", gf16_add_avx2 },
 #endif
 		{ "generic", add_generic },
 		{ NULL, NULL },
 	};
 #ifdef __x86_64__
-	return cpu_has(CPU_AVX2) ? all : all + 1;
+	return cpu_has(CPU_GFNI) ? all : cpu_has(CPU_AVX2) ? all + 1 : all + 2;
 #else
 	return all;
 #endif

@@ -54,6 +54,7 @@ void gf16_add(const struct gf16_sums *sums, size_t first, size_t end);
 /* to += factor * from. */
 void gf16_add_one(char *to, const char *from, size_t size, uint16_t factor);
 
+void gf16_add_gfni(const struct gf16_sums *sums, size_t first, size_t end);
 void gf16_add_avx2(const struct gf16_sums *sums, size_t first, size_t end);
 
 #endif

@@ -13,9 +13,6 @@
 #ifdef __AVX2__
 
 #include <immintrin.h>
-#include <string.h>
-
-#include "base/assert.h"
 
 enum {
 	INPUTS = 16, /* summed up in registers before an output is written */
@@ -123,73 +120,8 @@ static void add_step(char *to, const struct step *input, const struct tables *t,
 	}
 }
 
-/* What is worked with at a time. */
-struct room {
-	struct step inputs[INPUTS][TILE_STEPS];
-	struct tables tables[OUTPUTS][INPUTS];
-};
-
-/* Bytes at..at + size of all regions; the last step may be a part of one. */
-static void add_tile(struct room *room, const struct gf16_sums *sums, size_t at, size_t size,
-		     size_t first, size_t end)
-{
-	size_t whole = size / STEP, rest = size % STEP;
-	char padded[STEP] = { 0 };
-
-	for (size_t i = 0; i < sums->input_count; i++) {
-		const char *in = sums->inputs[i] + at;
-
-		for (size_t s = 0; s < whole; s++)
-			split(in + s * STEP, &room->inputs[i][s]);
-		if (rest > 0) {
-			memcpy(padded, in + whole * STEP, rest);
-			split(padded, &room->inputs[i][whole]);
-		}
-	}
-	for (size_t o = first; o < end; o++) {
-		const struct tables *t = room->tables[o - first];
-		char *out = sums->outputs[o] + at;
-
-		for (size_t s = 0; s < whole; s++)
-			add_step(out + s * STEP, &room->inputs[0][s], t, sums->input_count);
-		if (rest > 0) {
-			memcpy(padded, out + whole * STEP, rest);
-			add_step(padded, &room->inputs[0][whole], t, sums->input_count);
-			memcpy(out + whole * STEP, padded, rest);
-		}
-	}
-}
-
-/* At most INPUTS inputs and OUTPUTS outputs. */
-static void add_block(struct room *room, const struct gf16_sums *sums, size_t first, size_t end)
-{
-	for (size_t o = first; o < end; o++)
-		for (size_t i = 0; i < sums->input_count; i++)
-			room->tables[o - first][i] = tables(sums->factors[i * sums->stride + o]);
-	for (size_t at = 0; at < sums->size; at += TILE_STEPS * STEP) {
-		size_t left = sums->size - at;
-
-		add_tile(room, sums, at, left < TILE_STEPS * STEP ? left : TILE_STEPS * STEP, first,
-			 end);
-	}
-}
-
-void gf16_add_avx2(const struct gf16_sums *sums, size_t first, size_t end)
-{
-	struct gf16_sums part_of = *sums;
-	struct room room;
-
-	assert(sums->size % 2 == 0);
-	for (size_t i = 0; i < sums->input_count; i += INPUTS) {
-		size_t left = sums->input_count - i;
-
-		part_of.inputs = sums->inputs + i;
-		part_of.input_count = left < INPUTS ? left : INPUTS;
-		part_of.factors = sums->factors + i * sums->stride;
-		for (size_t o = first; o < end; o += OUTPUTS)
-			add_block(&room, &part_of, o, end - o < OUTPUTS ? end : o + OUTPUTS);
-	}
-}
+#define KERNEL gf16_add_avx2
+#include "core/erasure/gf16_tiles.h"
 
 #endif
 

@@ -1,0 +1,110 @@
+/*
+ * The product with a factor is linear in the bits of a word: four matrices of 8 by 8 bits, from its
+ * low and its high byte to those of the product. GF2P8AFFINEQB multiplies 64 bytes by one of them,
+ * so words are held as their low bytes in one register and their high bytes in another.
+ *
+ * The Makefile compiles every *_gfni.c for GFNI and AVX-512 on x86-64; call it only where the
+ * processor has them.
+ */
+#include "core/erasure/gf16.h"
+
+#ifdef __GFNI__
+
+#include <immintrin.h>
+
+enum {
+	INPUTS = 32,
+	OUTPUTS = 32,
+	PAIRS = 4, /* of registers */
+	STEP = PAIRS * 128,
+	TILE_STEPS = 1
+};
+
+struct step {
+	__m512i low[PAIRS], high[PAIRS];
+};
+
+struct tables {
+	long long low_to_low, high_to_low, low_to_high, high_to_high;
+};
+
+/* Byte 7 - i of a matrix says which bits make up bit i of the result. */
+static struct tables tables(uint16_t factor)
+{
+	const __m256i bit_of_byte = _mm256_set1_epi64x(0x0102040810204080);
+	union {
+		uint8_t columns[4][8]; /* what each bit becomes, the highest first */
+		__m256i all;
+		struct tables matrices;
+	} t;
+
+	for (unsigned bit = 0; bit < 16; bit++, factor = gf16_twice(factor)) {
+		t.columns[bit / 8][7 - bit % 8] = (uint8_t)factor;
+		t.columns[2 + bit / 8][7 - bit % 8] = (uint8_t)(factor >> 8);
+	}
+	t.all = _mm256_gf2p8affine_epi64_epi8(bit_of_byte, t.all, 0); /* columns become rows */
+	return t.matrices;
+}
+
+static void split(const char *from, struct step *to)
+{
+	const __m512i order = _mm512_broadcast_i32x4(
+		_mm_setr_epi8(0, 2, 4, 6, 8, 10, 12, 14, 1, 3, 5, 7, 9, 11, 13, 15));
+
+#pragma GCC unroll 4
+	for (unsigned i = 0; i < PAIRS; i++, from += 128) {
+		__m512i first = _mm512_shuffle_epi8(_mm512_loadu_si512(from), order);
+		__m512i second = _mm512_shuffle_epi8(_mm512_loadu_si512(from + 64), order);
+
+		to->low[i] = _mm512_unpacklo_epi64(first, second);
+		to->high[i] = _mm512_unpackhi_epi64(first, second);
+	}
+}
+
+static __m512i times(__m512i bytes, long long matrix)
+{
+	return _mm512_gf2p8affine_epi64_epi8(bytes, _mm512_set1_epi64(matrix), 0);
+}
+
+static __m512i sum_of(__m512i a, __m512i b, __m512i c)
+{
+	return _mm512_ternarylogic_epi64(a, b, c, 0x96);
+}
+
+/* to += the sum of the products of one step of all inputs, which are TILE_STEPS apart. */
+static void add_step(char *to, const struct step *input, const struct tables *t, size_t count)
+{
+	__m512i lows[PAIRS] = { 0 }, highs[PAIRS] = { 0 };
+
+#pragma GCC unroll 8
+	for (unsigned line = 0; line < STEP; line += 64)
+		__builtin_prefetch(to + line);
+	for (size_t n = 0; n < count; n++, input += TILE_STEPS, t++) {
+#pragma GCC unroll 4
+		for (unsigned i = 0; i < PAIRS; i++) {
+			__m512i low = input->low[i], high = input->high[i];
+
+			/* Used twice each: the compiler would load them twice. */
+			__asm__("" : "+v"(low), "+v"(high));
+			lows[i] = sum_of(lows[i], times(low, t->low_to_low),
+					 times(high, t->high_to_low));
+			highs[i] = sum_of(highs[i], times(low, t->low_to_high),
+					  times(high, t->high_to_high));
+		}
+	}
+#pragma GCC unroll 4
+	for (unsigned i = 0; i < PAIRS; i++, to += 128) {
+		__m512i first = _mm512_unpacklo_epi8(lows[i], highs[i]);
+		__m512i second = _mm512_unpackhi_epi8(lows[i], highs[i]);
+
+		_mm512_storeu_si512(to, _mm512_loadu_si512(to) ^ first);
+		_mm512_storeu_si512(to + 64, _mm512_loadu_si512(to + 64) ^ second);
+	}
+}
+
+#define KERNEL gf16_add_gfni
+#include "core/erasure/gf16_tiles.h"
+
+#endif
+
+#include "base/banned.h"
