@@ -20,6 +20,7 @@ enum {
 	BLAKE3_CHUNK_BYTES = 1024,
 	BLAKE3_GROUP =
 		BLAKE3_PART_BYTES_MIN / 1024, /* chunks hashed together: a multiple of all lanes */
+	SUBTREE_MAX = BLAKE3_PART_BYTES_MAX / 1024, /* chunks */
 	DEPTH_MAX = 54, /* 2^54 chunks are 2^64 bytes */
 	WORTH_A_KERNEL = 3
 };
@@ -106,21 +107,21 @@ static void hash_all(const struct lanes_kernel *kernel, struct blake3_texts text
 	}
 }
 
-/* BLAKE3_GROUP chunks of which none is the last; counter is that of the first one. */
-static struct blake3_value hash_group(const struct lanes_kernel *kernel, const char *chunks,
-				      uint64_t counter)
+/*
+ * Chunks of which none is the last, a power of two from BLAKE3_GROUP to SUBTREE_MAX; counter is that
+ * of the first one.
+ */
+static struct blake3_value hash_subtree(const struct lanes_kernel *kernel, const char *chunks,
+					size_t count, uint64_t counter)
 {
-	struct blake3_value values[2 * BLAKE3_GROUP];
-	size_t count = BLAKE3_GROUP;
+	struct blake3_value values[SUBTREE_MAX];
 
 	hash_all(kernel, (struct blake3_texts){ chunks, BLAKE3_CHUNK_BYTES, true, counter }, count,
 		 values);
-	while (count > kernel->lanes) {
-		count /= 2;
+	for (; count / 2 >= WORTH_A_KERNEL; count /= 2)
 		hash_all(kernel,
 			 (struct blake3_texts){ (const char *)values, BLOCK_BYTES, false, 0 },
-			 count, values);
-	}
+			 count / 2, values);
 	for (; count > 1; count /= 2)
 		for (size_t i = 0; i < count / 2; i++)
 			values[i] = join(&values[2 * i], &values[2 * i + 1], 0);
@@ -129,21 +130,16 @@ static struct blake3_value hash_group(const struct lanes_kernel *kernel, const c
 
 static void push_group(struct blake3 *b, const char *chunks)
 {
-	push(&b->tree, hash_group(b->kernel, chunks, b->tree.chunks), BLAKE3_GROUP);
+	push(&b->tree, hash_subtree(b->kernel, chunks, BLAKE3_GROUP, b->tree.chunks), BLAKE3_GROUP);
 }
 
 struct blake3_value blake3_part(struct span bytes, uint64_t offset)
 {
-	const struct lanes_kernel *kernel = lanes_kernel(0);
-	uint64_t first = offset / BLAKE3_CHUNK_BYTES;
-	struct tree t = { .depth = 0 };
-
-	assert(bytes.len >= BLAKE3_PART_BYTES_MIN && (bytes.len & (bytes.len - 1)) == 0);
+	assert(bytes.len >= BLAKE3_PART_BYTES_MIN && bytes.len <= BLAKE3_PART_BYTES_MAX);
+	assert((bytes.len & (bytes.len - 1)) == 0);
 	assert(offset % bytes.len == 0);
-	for (size_t at = 0; at < bytes.len; at += BLAKE3_PART_BYTES_MIN)
-		push(&t, hash_group(kernel, bytes.data + at, first + t.chunks), BLAKE3_GROUP);
-	assert(t.depth == 1);
-	return t.stack[0];
+	return hash_subtree(lanes_kernel(0), bytes.data, bytes.len / BLAKE3_CHUNK_BYTES,
+			    offset / BLAKE3_CHUNK_BYTES);
 }
 
 void blake3_add_part(struct blake3 *b, struct blake3_value part, size_t size)

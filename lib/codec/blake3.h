@@ -16,7 +16,8 @@
 
 enum {
 	BLAKE3_BYTES = 32,
-	BLAKE3_PART_BYTES_MIN = 64 << 10
+	BLAKE3_PART_BYTES_MIN = 64 << 10,
+	BLAKE3_PART_BYTES_MAX = 512 << 10
 };
 
 /* What a chunk or a subtree of them comes to. */
@@ -32,8 +33,8 @@ void blake3_end(struct blake3 *b, uint8_t result[static BLAKE3_BYTES]);
 
 /*
  * A large text by several threads: the value of a part, on any of them, which is added in order.
- * The size of a part is a power of two from BLAKE3_PART_BYTES_MIN on, and offset, its place in the
- * text, a multiple of it. The last bytes of a text are no part: add them by blake3_add.
+ * The size of a part is a power of two from BLAKE3_PART_BYTES_MIN to _MAX, and offset, its place in
+ * the text, a multiple of it. The last bytes of a text are no part: add them by blake3_add.
  */
 struct blake3_value blake3_part(struct span bytes, uint64_t offset);
 void blake3_add_part(struct blake3 *b, struct blake3_value part, size_t size);

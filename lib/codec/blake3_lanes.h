@@ -49,7 +49,8 @@ static const uint8_t blake3_order[7][16] = {
 /*
  * v: the value so far, the constants, the counter, the length and the flags; the value comes out.
  */
-static inline void blake3_mix(WORD v[static 16], const WORD block[static 16])
+__attribute__((always_inline)) static inline void blake3_mix(WORD v[static 16],
+							     const WORD block[static 16])
 {
 #pragma GCC unroll 7
 	for (unsigned r = 0; r < 7; r++) {

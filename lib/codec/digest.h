@@ -72,7 +72,7 @@ void digest_add(struct digest *d, struct span bytes);
  * bytes are still there.
  */
 enum {
-	DIGEST_PART_BYTES = 512 << 10, /* at most, or a smaller power of two */
+	DIGEST_PART_BYTES = BLAKE3_PART_BYTES_MAX, /* at most, or a smaller power of two */
 	DIGEST_PART_BYTES_MIN = BLAKE3_PART_BYTES_MIN
 };
 

@@ -5,8 +5,14 @@
  *	KERNEL, NAME  the name of the table, and the one in it
  */
 #include <string.h>
+#if LANES == 16
+#include <immintrin.h>
+#endif
 
 #include "codec/lanes_kernel.h"
+
+/* Vectors stay in their registers only within one function. */
+#define INLINE __attribute__((always_inline)) static inline
 
 typedef uint32_t word __attribute__((vector_size(4 * LANES)));
 
@@ -19,9 +25,6 @@ typedef uint32_t md5_word __attribute__((vector_size(4 * LANES * MD5_REGISTERS))
 #define CHOOSE(type, a, b, ...) __builtin_shuffle(a, b, (type){ __VA_ARGS__ })
 #endif
 
-/* The index of element j of two vectors whose blocks of s elements change places. */
-#define LOW(j, s) ((j) & (s) ? LANES + (j) - (s) : (j))
-#define HIGH(j, s) ((j) & (s) ? LANES + (j) : (j) + (s))
 #define FOUR(f, j, s) f(j, s), f(j + 1, s), f(j + 2, s), f(j + 3, s)
 #if LANES == 4
 #define ALL(f, s) FOUR(f, 0, s)
@@ -30,61 +33,70 @@ typedef uint32_t md5_word __attribute__((vector_size(4 * LANES * MD5_REGISTERS))
 #else
 #define ALL(f, s) FOUR(f, 0, s), FOUR(f, 4, s), FOUR(f, 8, s), FOUR(f, 12, s)
 #endif
-#define SWAP(rows, s) \
-	for (unsigned i = 0; i < LANES; i++) \
-		if ((i & (s)) == 0) { \
-			word a = (rows)[i], b = (rows)[i + (s)]; \
+
+/*
+ * Orders that processors have an instruction for, as the index of element j in two vectors; `half`
+ * is 0 or 1. Within each 128 bits: words of both in turn. And of whole vectors: every second part
+ * of 128 bits.
+ */
+#define WORDS_IN_TURN(j, half) ((j) / 4 * 4 + 2 * (half) + (j) % 4 / 2 + (j) % 2 * LANES)
+#define SECOND_PARTS(j, half) ((j) / 4 * 8 + 4 * (half) + (j) % 4)
+
+/* Each row and the one `distance` behind it become these two halves. */
+#define MIX_ROWS(rows, distance, order) \
+	_Pragma("GCC unroll 16") for (unsigned i = 0; i < LANES; i++) \
+	{ \
+		if ((i & (distance)) == 0) { \
+			word a = (rows)[i], b = (rows)[i + (distance)]; \
 \
-			(rows)[i] = CHOOSE(word, a, b, ALL(LOW, s)); \
-			(rows)[i + (s)] = CHOOSE(word, a, b, ALL(HIGH, s)); \
-		}
+			(rows)[i] = CHOOSE(word, a, b, ALL(order, 0)); \
+			(rows)[i + (distance)] = CHOOSE(word, a, b, ALL(order, 1)); \
+		} \
+	}
 
 /* Rows of LANES words become columns. */
-static inline void transpose(word rows[LANES])
+INLINE void transpose(word rows[LANES])
 {
-#pragma GCC unroll 16
-	SWAP(rows, 1)
-#pragma GCC unroll 16
-	SWAP(rows, 2)
+	MIX_ROWS(rows, 2, WORDS_IN_TURN)
+	MIX_ROWS(rows, 1, WORDS_IN_TURN)
 #if LANES > 4
-#pragma GCC unroll 16
-	SWAP(rows, 4)
+	MIX_ROWS(rows, 4, SECOND_PARTS)
 #endif
 #if LANES > 8
-#pragma GCC unroll 16
-	SWAP(rows, 8)
+	MIX_ROWS(rows, 8, SECOND_PARTS)
 #endif
 }
 
-#if LANES == 8
-/* AVX2 moves bytes in one step, and rotates words in three. */
+#if LANES > 4
 typedef uint8_t bytes __attribute__((vector_size(4 * LANES)));
 
-#define MOVED(b0, b1, b2, b3, i) b0 + (i), b1 + (i), b2 + (i), b3 + (i)
-#define MOVE_BYTES(x, b0, b1, b2, b3) \
-	((word)CHOOSE( \
-		bytes, (bytes)(x), (bytes)(x), MOVED(b0, b1, b2, b3, 0), MOVED(b0, b1, b2, b3, 4), \
-		MOVED(b0, b1, b2, b3, 8), MOVED(b0, b1, b2, b3, 12), MOVED(b0, b1, b2, b3, 16), \
-		MOVED(b0, b1, b2, b3, 20), MOVED(b0, b1, b2, b3, 24), MOVED(b0, b1, b2, b3, 28)))
-#define ROTATE_16(x) MOVE_BYTES(x, 2, 3, 0, 1)
-#define ROTATE_8(x) MOVE_BYTES(x, 1, 2, 3, 0)
+/* The bytes of each word in another order, whose digits are their numbers: one instruction. */
+#define MOVED(j, order) \
+	4 * (j) + ((order) >> 12), 4 * (j) + ((order) >> 8 & 3), 4 * (j) + ((order) >> 4 & 3), \
+		4 * (j) + ((order)&3)
+#define MOVE_BYTES(x, order) ((word)CHOOSE(bytes, (bytes)(x), (bytes)(x), ALL(MOVED, order)))
 
-static inline word swap_bytes(word x)
+INLINE word swap_bytes(word x)
 {
-	return MOVE_BYTES(x, 3, 2, 1, 0);
+	return MOVE_BYTES(x, 0x3210);
 }
 #else
-static inline word swap_bytes(word x)
+INLINE word swap_bytes(word x)
 {
 	return ((x << 8 | x >> 24) & 0x00ff00ff) | ((x >> 8 | x << 24) & 0xff00ff00);
 }
+#endif
+
+#if LANES == 8 /* AVX2 rotates words in three steps */
+#define ROTATE_16(x) MOVE_BYTES(x, 0x2301)
+#define ROTATE_8(x) MOVE_BYTES(x, 0x1230)
 #endif
 
 /* Vectors may be loaded from anywhere. */
 typedef word loose_word __attribute__((aligned(1), may_alias));
 
 /* Word w of the block at this place of each text goes to block[w]. */
-static inline void load_block(const char *const *texts, size_t at, word block[static 16])
+INLINE void load_block(const char *const *texts, size_t at, word block[static 16])
 {
 #pragma GCC unroll 4
 	for (unsigned part = 0; part < 16; part += LANES) {
@@ -96,15 +108,30 @@ static inline void load_block(const char *const *texts, size_t at, word block[st
 	}
 }
 
+/* The other way: the first `count` of these words, lane after lane. 4 or 8. */
+INLINE void store_lanes(const word *words, unsigned count, void *to)
+{
+	const unsigned kept = count < LANES ? count : LANES;
+
+#pragma GCC unroll 2
+	for (unsigned part = 0; part < count; part += LANES) {
+		word rows[LANES];
+
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			rows[i] = words[part + i % kept];
+		transpose(rows);
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			memcpy((char *)to + 4 * (i * count + part), &rows[i], 4 * kept);
+	}
+}
+
 #define WORD word
 #include "codec/blake3_lanes.h"
 
 static void hash_blake3(const struct blake3_texts *t, struct blake3_value *results)
 {
-	union {
-		word lanes[8];
-		uint32_t words[8][LANES];
-	} value;
 	word v[16], block[16], low = { 0 }, high = { 0 };
 	const char *texts[LANES];
 
@@ -113,8 +140,9 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 		low[i] = (uint32_t)(t->counter + (t->are_chunks ? i : 0));
 		high[i] = (uint32_t)((t->counter + (t->are_chunks ? i : 0)) >> 32);
 	}
+#pragma GCC unroll 8
 	for (unsigned i = 0; i < 8; i++)
-		value.lanes[i] = (word){ 0 } + blake3_start[i];
+		v[i] = (word){ 0 } + blake3_start[i];
 	for (size_t at = 0; at < t->stride; at += LANES_BLOCK_BYTES) {
 		bool is_last = at + LANES_BLOCK_BYTES == t->stride;
 		uint32_t flags = !t->are_chunks ? BLAKE3_PARENT
@@ -122,9 +150,6 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 							  (is_last ? BLAKE3_CHUNK_END : 0u);
 
 		load_block(texts, at, block);
-#pragma GCC unroll 8
-		for (unsigned i = 0; i < 8; i++)
-			v[i] = value.lanes[i];
 #pragma GCC unroll 4
 		for (unsigned i = 0; i < 4; i++)
 			v[8 + i] = (word){ 0 } + blake3_start[i];
@@ -133,13 +158,8 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 		v[14] = (word){ 0 } + LANES_BLOCK_BYTES;
 		v[15] = (word){ 0 } + flags;
 		blake3_mix(v, block);
-#pragma GCC unroll 8
-		for (unsigned i = 0; i < 8; i++)
-			value.lanes[i] = v[i];
 	}
-	for (unsigned lane = 0; lane < LANES; lane++)
-		for (unsigned i = 0; i < 8; i++)
-			results[lane].words[i] = value.words[i][lane];
+	store_lanes(v, 8, results);
 }
 
 #include "codec/sha256_lanes.h"
@@ -160,6 +180,9 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 
 #undef WORD
 #define WORD md5_word
+#if LANES == 16
+#define MD5_SETTLE(x) __asm__("" : "+v"(x))
+#endif
 #include "codec/md5_lanes.h"
 
 #define ROWS add_md5
@@ -172,6 +195,23 @@ enum {
 	MD5_LANES = LANES * MD5_REGISTERS
 };
 
+#if LANES == 16
+/* Keys with their padding. A load with a mask touches nothing behind the key. */
+INLINE void load_keys(const struct span *keys, md5_word block[static 16])
+{
+	static const uint8_t padding[2 * LANES_BLOCK_BYTES] = { [LANES_BLOCK_BYTES] = 0x80 };
+
+#pragma GCC unroll 16
+	for (unsigned i = 0; i < LANES; i++) {
+		size_t len = keys[i].len;
+		__m512i row = _mm512_loadu_si512(padding + LANES_BLOCK_BYTES - len);
+
+		row = _mm512_mask_loadu_epi8(row, ((uint64_t)1 << len) - 1, keys[i].data);
+		block[i] = (word)_mm512_mask_set1_epi32(row, 1 << 14, (int)len * 8);
+	}
+	transpose(block);
+}
+#else
 /* The words of one key and its padding into lane `lane`; rows from `rows` on stay zero. */
 static inline void load_key(uint32_t words[16][MD5_LANES], unsigned lane, struct span key,
 			    unsigned rows)
@@ -189,17 +229,9 @@ static inline void load_key(uint32_t words[16][MD5_LANES], unsigned lane, struct
 	words[14][lane] = (uint32_t)key.len * 8;
 }
 
-static void hash_md5_short(const struct span *keys, struct md5 *results)
+INLINE void load_keys(const struct span *keys, md5_word block[static 16])
 {
-	static const uint32_t start[4] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 };
-	union {
-		md5_word lanes[16];
-		uint32_t words[16][MD5_LANES];
-	} block;
-	union {
-		md5_word lanes[4];
-		uint32_t words[4][MD5_LANES];
-	} state;
+	uint32_t words[16][MD5_LANES];
 	size_t longest = 0;
 	unsigned rows;
 
@@ -207,15 +239,34 @@ static void hash_md5_short(const struct span *keys, struct md5 *results)
 		longest = keys[lane].len > longest ? keys[lane].len : longest;
 	rows = (unsigned)longest / 4 + 1;
 	for (unsigned i = rows; i < 16; i++)
-		block.lanes[i] = (md5_word){ 0 };
+		memset(words[i], 0, sizeof(words[i]));
 	for (unsigned lane = 0; lane < MD5_LANES; lane++)
-		load_key(block.words, lane, keys[lane], rows);
+		load_key(words, lane, keys[lane], rows);
+	memcpy(block, words, sizeof(words));
+}
+#endif
+
+static void hash_md5_short(const struct span *keys, struct md5 *results)
+{
+	static const uint32_t start[4] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 };
+	md5_word block[16];
+	union {
+		md5_word all[4];
+		word parts[4][MD5_REGISTERS];
+	} state;
+
+	load_keys(keys, block);
+#pragma GCC unroll 4
 	for (unsigned i = 0; i < 4; i++)
-		state.lanes[i] = (md5_word){ 0 } + start[i];
-	md5_block(state.lanes, block.lanes);
-	for (unsigned lane = 0; lane < MD5_LANES; lane++)
-		for (unsigned i = 0; i < 4; i++)
-			results[lane].words[i] = state.words[i][lane];
+		state.all[i] = (md5_word){ 0 } + start[i];
+	md5_block(state.all, block);
+#pragma GCC unroll 2
+	for (unsigned r = 0; r < MD5_REGISTERS; r++) {
+		const word words[] = { state.parts[0][r], state.parts[1][r], state.parts[2][r],
+				       state.parts[3][r] };
+
+		store_lanes(words, 4, results + r * LANES);
+	}
 }
 
 const struct lanes_kernel KERNEL = {

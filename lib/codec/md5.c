@@ -11,6 +11,7 @@
 #include "codec/lanes_kernel.h"
 
 #define WORD uint32_t
+#define MD5_SETTLE(x) __asm__("" : "+r"(x))
 #include "codec/md5_lanes.h"
 
 #include "base/banned.h"
@@ -76,13 +77,26 @@ static void hash_gathered(const struct lanes_kernel *kernel, struct gathered *g,
 	g->count = 0;
 }
 
+static bool are_short(const struct span *keys, size_t count)
+{
+	size_t i = 0;
+
+	while (i < count && keys[i].len <= MD5_SHORT_BYTES)
+		i++;
+	return i == count;
+}
+
 void md5_batch_with(const struct lanes_kernel *kernel, const struct span *keys, size_t count,
 		    struct md5 *results)
 {
-	struct gathered g = { .count = 0 };
+	const size_t lanes = kernel->md5_lanes;
+	struct gathered g;
+	size_t i = 0;
 
-	assert(kernel->md5_lanes <= LANES_MAX);
-	for (size_t i = 0; i < count; i++) {
+	assert(lanes <= LANES_MAX);
+	for (; count - i >= lanes && are_short(keys + i, lanes); i += lanes)
+		kernel->md5_short(keys + i, results + i);
+	for (g.count = 0; i < count; i++) {
 		if (keys[i].len > MD5_SHORT_BYTES) {
 			results[i] = md5(keys[i]);
 			continue;

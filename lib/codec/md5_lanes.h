@@ -1,6 +1,8 @@
 /*
  * The rounds of MD5 (RFC 1321), in as many lanes as WORD has. A template, included by a source that
- * has defined WORD: a GCC vector of 32-bit words, or uint32_t.
+ * has defined
+ *	WORD        a GCC vector of 32-bit words, or uint32_t
+ *	MD5_SETTLE  where it can: keeps the compiler from moving an addition behind this point
  */
 #include <stdint.h>
 
@@ -18,10 +20,19 @@ static const uint32_t md5_sines[64] = {
 	0xeb86d391,
 };
 
-/* Macros, because the type differs a source and the shift counts must be constants. */
+#ifndef MD5_SETTLE
+#define MD5_SETTLE(x) (void)0
+#endif
+
+/*
+ * Macros, because the type differs a source and the shift counts must be constants. Each step waits
+ * for the b of the one before it, so all that does not depend on b is added first.
+ */
 #define MD5_STEP(f, a, b, c, d, word, shift, i) \
 	do { \
-		a += (f) + (word) + md5_sines[i]; \
+		a += (word) + sines[i]; \
+		MD5_SETTLE(a); \
+		a += (f); \
 		a = (a << (shift)) | (a >> (32 - (shift))); \
 		a += b; \
 	} while (0)
@@ -31,9 +42,14 @@ static const uint32_t md5_sines[64] = {
 #define MD5_I(b, c, d) ((c) ^ ((b) | ~(d)))
 
 /* state += the block; block[w] holds word w of every lane. */
-static inline void md5_block(WORD state[static 4], const WORD block[static 16])
+__attribute__((always_inline)) static inline void md5_block(WORD state[static 4],
+							    const WORD block[static 16])
 {
 	WORD a = state[0], b = state[1], c = state[2], d = state[3];
+	const uint32_t *sines = md5_sines;
+
+	if (sizeof(WORD) > 4) /* a vector gets a constant faster from memory than from the code */
+		__asm__ volatile("" : "+r"(sines));
 
 #pragma GCC unroll 16
 	for (unsigned i = 0; i < 16; i += 4) {
@@ -69,6 +85,7 @@ static inline void md5_block(WORD state[static 4], const WORD block[static 16])
 	state[3] += d;
 }
 
+#undef MD5_SETTLE
 #undef MD5_STEP
 #undef MD5_F
 #undef MD5_G
