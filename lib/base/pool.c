@@ -17,7 +17,8 @@
 #include "base/banned.h"
 
 enum {
-	IDLE_AFTER_MS = 100
+	IDLE_AFTER_MS = 100,
+	PARTS = 8 /* of the window; the caller sleeps until one of them is finished */
 };
 
 struct worker {
@@ -31,9 +32,10 @@ struct pool {
 	char *jobs;
 	bool *finished;
 	uint64_t submitted, taken, delivered;
+	uint64_t awaited; /* the job whose end wakes the caller */
 	uint64_t ahead; /* the next one for pool_ahead */
 	pthread_mutex_t lock;
-	pthread_cond_t work_there, head_finished;
+	pthread_cond_t work_there, awaited_finished;
 	struct worker *workers;
 	unsigned worker_count, idle_count;
 	bool is_ending;
@@ -72,7 +74,7 @@ struct pool *pool_open(const struct pool_config *config)
 	pthread_cond_init(&p->work_there, NULL);
 	pthread_condattr_init(&by_monotonic);
 	pthread_condattr_setclock(&by_monotonic, CLOCK_MONOTONIC);
-	pthread_cond_init(&p->head_finished, &by_monotonic);
+	pthread_cond_init(&p->awaited_finished, &by_monotonic);
 	pthread_condattr_destroy(&by_monotonic);
 	return p;
 }
@@ -86,8 +88,8 @@ unsigned pool_size(const struct pool *p)
 static void finish(struct pool *p, uint64_t position)
 {
 	p->finished[position % p->config.window] = true;
-	if (position % p->config.window == p->delivered % p->config.window)
-		pthread_cond_signal(&p->head_finished);
+	if (position % p->config.window == p->awaited % p->config.window)
+		pthread_cond_signal(&p->awaited_finished);
 }
 
 void *pool_another(struct pool *p)
@@ -154,14 +156,17 @@ static void *run_worker(void *arg)
 }
 
 /*
- * Waits for the oldest job, and once that takes a while lets the caller use the time. Holds the
- * lock.
+ * Waits for the oldest job, or for a later one: to be woken for each short job takes as long as the
+ * job. Once that takes a while it lets the caller use the time. Holds the lock.
  */
 static void wait_for_head(struct pool *p)
 {
 	struct timespec due = clock_deadline(IDLE_AFTER_MS);
+	uint64_t later = p->delivered + p->config.window / PARTS;
 
-	if (pthread_cond_timedwait(&p->head_finished, &p->lock, &due) == 0 ||
+	p->awaited = later < p->submitted && !p->finished[later % p->config.window] ? later
+										    : p->delivered;
+	if (pthread_cond_timedwait(&p->awaited_finished, &p->lock, &due) == 0 ||
 	    p->config.idle == NULL)
 		return;
 	pthread_mutex_unlock(&p->lock);
@@ -261,7 +266,7 @@ void pool_free(struct pool *p)
 		pthread_join(p->workers[i].thread, NULL);
 	pthread_mutex_destroy(&p->lock);
 	pthread_cond_destroy(&p->work_there);
-	pthread_cond_destroy(&p->head_finished);
+	pthread_cond_destroy(&p->awaited_finished);
 	mem_free(p->workers);
 	mem_free(p->finished);
 	mem_free(p->jobs);
