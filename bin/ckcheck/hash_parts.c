@@ -1,11 +1,12 @@
 /*
  * One mutex guards who reads what and whose turn it is; a digest belongs to the thread whose part
- * is next.
+ * is next. What needs its bytes no more is left behind for that thread, so that none waits.
  */
 #include "hash_parts.h"
 
 #include <pthread.h>
 #include <stdbool.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 
@@ -14,7 +15,7 @@
 enum {
 	ALIGNMENT = 4096,
 	HELPERS_MAX = 15,
-	SMALL_PART_BYTES = 2 * DIGEST_PART_BYTES_MIN,
+	AHEAD = 2 * (HELPERS_MAX + 1), /* parts that may be left behind for a digest */
 	CHECKSUM = DIGEST_COUNT /* its place among the digests */
 };
 
@@ -24,6 +25,7 @@ struct reading {
 	pthread_cond_t moved;
 	uint64_t next; /* part to be read */
 	uint64_t added[DIGEST_COUNT + 1]; /* parts that each digest has */
+	struct digest_part prepared[DIGEST_COUNT][AHEAD]; /* by number; no bytes: none */
 	size_t part_bytes;
 	unsigned helpers_max;
 	unsigned helper_count;
@@ -73,6 +75,24 @@ static void end_turn(struct reading *r, unsigned id)
 	pthread_mutex_unlock(&r->lock);
 }
 
+/* Leaves a part behind, and adds all whose turn has come. */
+static void hand_in(struct reading *r, unsigned id, const struct digest_part *part, uint64_t number)
+{
+	struct digest_part *next;
+
+	pthread_mutex_lock(&r->lock);
+	while (number - r->added[id] >= AHEAD && r->result == 0)
+		pthread_cond_wait(&r->moved, &r->lock);
+	r->prepared[id][number % AHEAD] = *part;
+	while (r->result == 0 && (next = &r->prepared[id][r->added[id] % AHEAD])->bytes.len > 0) {
+		digest_add_part(r->parts->digests[id], next);
+		next->bytes.len = 0;
+		r->added[id]++;
+	}
+	pthread_cond_broadcast(&r->moved);
+	pthread_mutex_unlock(&r->lock);
+}
+
 static void add_part(struct reading *r, struct digest_part *part, uint64_t number)
 {
 	const struct hash_parts *p = r->parts;
@@ -81,10 +101,12 @@ static void add_part(struct reading *r, struct digest_part *part, uint64_t numbe
 		if ((p->algs >> id & 1) == 0)
 			continue;
 		digest_prepare(id, part);
-		if (!wait_turn(r, id, number))
-			return;
-		digest_add_part(p->digests[id], part);
-		end_turn(r, id);
+		if (!digest_is_serial(id) && !part->is_last) {
+			hand_in(r, id, part, number);
+		} else if (wait_turn(r, id, number)) {
+			digest_add_part(p->digests[id], part);
+			end_turn(r, id);
+		}
 	}
 	if (p->checksum != NULL && wait_turn(r, CHECKSUM, number)) {
 		checksum_add(p->checksum, part->bytes);
@@ -158,12 +180,23 @@ static unsigned count_serial(const struct hash_parts *p)
 	return count;
 }
 
+/* Half of the second-level cache, so that a part is still there when it is hashed. */
+static size_t cached_part_bytes(void)
+{
+	long cache = sysconf(_SC_LEVEL2_CACHE_SIZE);
+	size_t size = 2 * DIGEST_PART_BYTES_MIN;
+
+	while (size < DIGEST_PART_BYTES && (long)(4 * size) <= cache)
+		size *= 2;
+	return size;
+}
+
 int hash_parts_run(const struct hash_parts *parts)
 {
 	unsigned serial = count_serial(parts);
 	struct reading r = { .parts = parts,
-			     /* Small parts stay in the cache, large ones need fewer turns. */
-			     .part_bytes = serial > 0 ? DIGEST_PART_BYTES : SMALL_PART_BYTES,
+			     /* Who has to wait for a turn wants few of them. */
+			     .part_bytes = serial > 0 ? DIGEST_PART_BYTES : cached_part_bytes(),
 			     .helpers_max = serial > 0 ? serial : HELPERS_MAX };
 
 	if (parts->size < HASH_PARTS_BYTES_MIN)

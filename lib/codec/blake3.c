@@ -108,8 +108,8 @@ static void hash_all(const struct lanes_kernel *kernel, struct blake3_texts text
 }
 
 /*
- * Chunks of which none is the last, a power of two from BLAKE3_GROUP to SUBTREE_MAX; counter is that
- * of the first one.
+ * Chunks of which none is the last, a power of two from BLAKE3_GROUP to SUBTREE_MAX; counter is
+ * that of the first one.
  */
 static struct blake3_value hash_subtree(const struct lanes_kernel *kernel, const char *chunks,
 					size_t count, uint64_t counter)

@@ -68,8 +68,8 @@ void digest_add(struct digest *d, struct span bytes);
 /*
  * A part of a large text, read by one of several threads. digest_prepare does on any of them what
  * can be done before the part's turn: all for CRCs and, but for the last part, for BLAKE3. Parts
- * have the same size, the last one fewer bytes. digest_add_part adds the parts in order; their
- * bytes are still there.
+ * have the same size, the last one fewer bytes. digest_add_part adds the parts in order; it
+ * reads the bytes of the last one, and those of all where the digest is serial.
  */
 enum {
 	DIGEST_PART_BYTES = BLAKE3_PART_BYTES_MAX, /* at most, or a smaller power of two */

@@ -106,6 +106,10 @@ INLINE void load_block(const char *const *texts, size_t at, word block[static 16
 				*(const loose_word *)(const void *)(texts[i] + at + 4 * part);
 		transpose(block + part);
 	}
+	/* The processor does not follow so many texts by itself. */
+#pragma GCC unroll 16
+	for (unsigned i = 0; i < LANES; i++)
+		__builtin_prefetch(texts[i] + at + 2 * LANES_BLOCK_BYTES);
 }
 
 /* The other way: the first `count` of these words, lane after lane. 4 or 8. */
