@@ -14,8 +14,8 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "codec/digest_many.h"
+#include "hash_many.h"
 #include "hash_parts.h"
-#include "hash_small.h"
 #include "hash_source.h"
 #include "net/download.h"
 
@@ -27,22 +27,18 @@ enum {
 };
 
 struct hasher {
-	struct small_files small;
+	const struct hasher_config *config;
+	struct many_files many;
 	char *block; /* of a large file; allocated at first use */
 	struct digest *digests[DIGEST_COUNT]; /* opened at first use */
 	struct checksum_run checksum;
-	struct progress *progress;
-	atomic_int *idle;
-	enum hash_reading reading;
 };
 
-struct hasher *hasher_new(struct progress *progress, atomic_int *idle, enum hash_reading reading)
+struct hasher *hasher_new(const struct hasher_config *config)
 {
 	struct hasher *h = mem_zalloc(1, sizeof(*h));
 
-	h->progress = progress;
-	h->idle = idle;
-	h->reading = reading;
+	h->config = h->many.config = config;
 	return h;
 }
 
@@ -52,7 +48,7 @@ void hasher_free(struct hasher *h)
 		return;
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		digest_free(h->digests[id]);
-	small_files_release(&h->small);
+	many_files_release(&h->many);
 	mem_free(h->block);
 	mem_free(h);
 }
@@ -104,7 +100,7 @@ static void add_block(struct hasher *h, const struct hash_job *job, size_t size)
 			digest_add(h->digests[id], span_of(h->block, size));
 	if (job->checksum.kind != CHECKSUM_NONE)
 		checksum_add(&h->checksum, span_of(h->block, size));
-	progress_add(h->progress, job->path, size);
+	progress_add(h->config->progress, job->path, size);
 }
 
 /* One block after the other, as a pipe needs it. */
@@ -131,11 +127,11 @@ static int read_parts(struct hasher *h, struct hash_job *job, int fd, uint64_t s
 		.algs = job->algs,
 		.digests = h->digests,
 		.checksum = job->checksum.kind == CHECKSUM_NONE ? NULL : &h->checksum,
-		.reading = h->reading,
+		.reading = h->config->reading,
 		.block = h->block,
 		.path = job->path,
-		.progress = h->progress,
-		.idle = h->idle,
+		.progress = h->config->progress,
+		.idle = h->config->idle,
 	};
 
 	job->size = size;
@@ -147,7 +143,26 @@ static bool has_parts(const struct hasher *h, const struct stat *st)
 {
 	return S_ISREG(st->st_mode) &&
 	       (st->st_size >= HASH_PARTS_BYTES_MIN ||
-		(h->reading != HASH_USUAL && st->st_size > 0 && st->st_blocks > 0));
+		(h->config->reading != HASH_USUAL && st->st_size > 0 && st->st_blocks > 0));
+}
+
+/* The same as read_once. A small file costs a spinning disk one move of its head in any case. */
+static int read_bytes(struct hasher *h, struct hash_job *job, int fd, const struct stat *st)
+{
+	bool is_small = S_ISREG(st->st_mode) && st->st_size <= SMALL_FILE_BYTES;
+	pthread_mutex_t *disk = is_small ? NULL : disks_lock_of(h->config->disks, st);
+	int r;
+
+	if (disk != NULL) {
+		atomic_fetch_add(h->config->idle, 1); /* the one who reads may use its processor */
+		pthread_mutex_lock(disk);
+		atomic_fetch_sub(h->config->idle, 1);
+	}
+	r = has_parts(h, st) && fd != STDIN_FILENO ? read_parts(h, job, fd, (uint64_t)st->st_size)
+						   : read_blocks(h, job, fd);
+	if (disk != NULL)
+		pthread_mutex_unlock(disk);
+	return r;
 }
 
 /* Reads fd to its end. 0, 1 when it changed meanwhile, or an error with its text. */
@@ -159,6 +174,7 @@ static int read_once(struct hasher *h, struct hash_job *job, int fd)
 
 	if (fstat(fd, &before) < 0)
 		return err_set_errno(&job->err, -errno);
+	hash_source_note(job, &before);
 	r = hash_source_check(job, &before);
 	if (r == 0)
 		r = open_digests(h, job->algs, &job->err);
@@ -166,16 +182,14 @@ static int read_once(struct hasher *h, struct hash_job *job, int fd)
 		return r;
 	if (h->block == NULL)
 		h->block = mem_alloc_aligned(ALIGNMENT, BLOCK_BYTES);
-	r = hash_source_begin(fd, h->reading, &before, &job->err);
+	r = hash_source_begin(fd, h->config->reading, &before, &job->err);
 	if (r < 0)
 		return r;
 	if (S_ISREG(before.st_mode) && fd == STDIN_FILENO)
 		start = lseek(fd, 0, SEEK_CUR); /* a shell may have read some of it */
 	if (job->checksum.kind != CHECKSUM_NONE)
 		checksum_begin(&h->checksum, &job->checksum);
-	r = has_parts(h, &before) && fd != STDIN_FILENO
-		    ? read_parts(h, job, fd, (uint64_t)before.st_size)
-		    : read_blocks(h, job, fd);
+	r = read_bytes(h, job, fd, &before);
 	if (r != 0)
 		return r < 0 ? err_set_errno(&job->err, r) : r;
 	if (fstat(fd, &after) < 0)
@@ -270,15 +284,12 @@ void hasher_run(struct hasher *h, struct hash_job *job)
 
 bool hasher_keep(struct hasher *h, struct hash_job *job)
 {
-	if (h->reading != HASH_USUAL || !small_files_add(&h->small, job))
-		return false;
-	progress_add(h->progress, job->path, job->size);
-	return true;
+	return h->config->reading == HASH_USUAL && many_files_add(&h->many, job);
 }
 
-bool hasher_is_full(const struct hasher *h)
+unsigned hasher_count_kept(const struct hasher *h)
 {
-	return h->small.count == SMALL_FILES_MAX;
+	return h->many.count;
 }
 
 static void hash_text(struct hasher *h, struct hash_job *job, enum digest_id id, struct span text)
@@ -295,25 +306,28 @@ static void hash_text(struct hasher *h, struct hash_job *job, enum digest_id id,
 		job->verdict = r == -ELIBACC ? HASH_UNKNOWN : HASH_UNREADABLE;
 }
 
-/* One digest of those of these jobs that want it. */
-static void hash_texts(struct hasher *h, uint32_t jobs, enum digest_id id)
+/* One digest of those of these files that want it. */
+static void hash_pieces(struct hasher *h, uint32_t files, enum digest_id id)
 {
-	struct span texts[SMALL_FILES_MAX];
-	uint8_t *results[SMALL_FILES_MAX];
+	struct digest_piece pieces[MANY_FILES_MAX];
 	size_t count = 0;
 
-	for (unsigned i = 0; i < h->small.count; i++) {
-		struct hash_job *job = h->small.jobs[i];
+	for (unsigned i = 0; i < h->many.count; i++) {
+		struct many_file *f = &h->many.files[i];
 
-		if ((jobs >> i & 1) == 0 || (job->algs >> id & 1) == 0)
+		if ((files >> i & 1) == 0 || (f->job->algs >> id & 1) == 0)
 			continue;
 		if (!digest_many_has(id))
-			hash_text(h, job, id, h->small.texts[i]);
-		texts[count] = h->small.texts[i];
-		results[count++] = job->digests[id];
+			hash_text(h, f->job, id, f->piece);
+		else
+			pieces[count++] = (struct digest_piece){
+				.bytes = f->piece,
+				.stream = &f->streams[id],
+				.result = f->fd < 0 ? f->job->digests[id] : NULL,
+			};
 	}
-	if (digest_many_has(id))
-		digest_many(id, texts, count, results);
+	if (count > 0)
+		digest_many(id, pieces, count);
 }
 
 /* Whether it has none of the digests that were expected first, and others are left to try. */
@@ -335,24 +349,45 @@ static void hash_checksum(struct hasher *h, struct hash_job *job, struct span te
 	checksum_end(&h->checksum, job->checksum_value);
 }
 
+struct leaving {
+	struct hasher *hasher;
+	hasher_kept *fn;
+	void *context;
+};
+
+/* The bytes of a long file are gone: for other digests it is read again. */
+static void leave(void *context, struct many_file *f)
+{
+	const struct leaving *l = context;
+
+	if (f->has_failed || begin_else(f->job))
+		hasher_run(l->hasher, f->job);
+	l->fn(l->context, f->job);
+}
+
 void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context)
 {
-	struct small_files *s = &h->small;
-	uint32_t jobs = ((uint32_t)1 << s->count) - 1;
+	struct many_files *m = &h->many;
+	uint32_t files = 0;
 
-	for (unsigned i = 0; i < s->count; i++) {
-		s->jobs[i]->verdict = HASH_DONE;
-		hash_checksum(h, s->jobs[i], s->texts[i]);
+	many_files_read(m);
+	for (unsigned i = 0; i < m->count; i++) {
+		files |= (uint32_t)!m->files[i].has_failed << i;
+		m->files[i].job->verdict = HASH_DONE;
+		hash_checksum(h, m->files[i].job, m->files[i].piece);
 	}
-	while (jobs != 0) {
+	while (files != 0) {
 		for (unsigned id = 0; id < DIGEST_COUNT; id++)
-			hash_texts(h, jobs, id);
-		jobs = 0;
-		for (unsigned i = 0; i < s->count; i++)
-			if (begin_else(s->jobs[i]))
-				jobs |= (uint32_t)1 << i;
+			hash_pieces(h, files, id);
+		files = 0;
+		for (unsigned i = 0; i < m->count; i++) {
+			struct many_file *f = &m->files[i];
+
+			if (f->is_long || !begin_else(f->job))
+				continue;
+			memset(f->streams, 0, sizeof(f->streams));
+			files |= (uint32_t)1 << i;
+		}
 	}
-	for (unsigned i = 0; i < s->count; i++)
-		fn(context, s->jobs[i]);
-	s->count = 0;
+	many_files_leave(m, leave, &(struct leaving){ h, fn, context });
 }

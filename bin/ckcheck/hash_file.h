@@ -11,8 +11,14 @@
 #include "base/err.h"
 #include "codec/checksum.h"
 #include "codec/digest.h"
+#include "disks.h"
 #include "hash_source.h"
 #include "progress.h"
+
+enum {
+	MANY_FILES_MAX = 16, /* that a hasher keeps */
+	SMALL_FILE_BYTES = 64 << 10 /* at most: it is read in one piece */
+};
 
 enum hash_source {
 	HASH_NAMED, /* the user named it: pipes and devices are read as they come */
@@ -42,16 +48,25 @@ struct hash_job {
 	enum hash_verdict verdict;
 	struct err err; /* why not HASH_DONE */
 	uint64_t size; /* bytes read */
+	dev_t device; /* with inode: the file that was read */
+	ino_t inode;
 	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES];
 	uint8_t checksum_value[CHECKSUM_BYTES];
 };
 
+/* What all hashers have in common. */
+struct hasher_config {
+	enum hash_reading reading;
+	struct progress *progress; /* or NULL */
+	atomic_int *idle; /* threads that have nothing to do: large files may have them */
+	struct disks *disks; /* NULL: spinning disks are read as all others */
+	bool keeps_open; /* each may have MANY_FILES_MAX files open, and one more */
+};
+
 struct hasher;
 
-/*
- * progress may be NULL. idle counts the threads that large files may have besides this one.
- */
-struct hasher *hasher_new(struct progress *progress, atomic_int *idle, enum hash_reading reading);
+/* config is not copied. */
+struct hasher *hasher_new(const struct hasher_config *config);
 void hasher_free(struct hasher *h); /* NULL is fine */
 
 /*
@@ -62,13 +77,16 @@ void hasher_free(struct hasher *h); /* NULL is fine */
 void hasher_run(struct hasher *h, struct hash_job *job);
 
 /*
- * Several small files together, which is faster. Reads this one and keeps the job; false where it
- * must run by itself, after those that are kept. Not while the hasher is full.
+ * Several files together, which is faster. Begins with this one and keeps the job; false where it
+ * must run by itself, after those that are kept. Only while fewer than MANY_FILES_MAX are kept.
  */
 bool hasher_keep(struct hasher *h, struct hash_job *job);
-bool hasher_is_full(const struct hasher *h);
+unsigned hasher_count_kept(const struct hasher *h);
 
-/* Fills the results of those that are kept, and gives each to fn: the hasher has forgotten it. */
+/*
+ * Goes on with all that are kept, for a piece of each. Gives those that have their results then to
+ * fn: the hasher has forgotten them.
+ */
 typedef void hasher_kept(void *context, struct hash_job *job);
 void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context);
 

@@ -1,8 +1,10 @@
 /*
- * What is in any way odd is left to the reader of large files, which tells why it fails.
+ * What is in any way odd is left to the reader of single files, which tells why it fails.
  */
-#include "hash_small.h"
+#include "hash_many.h"
 
+#include <fcntl.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/assert.h"
@@ -14,62 +16,109 @@
 
 enum {
 	ALIGNMENT = 4096,
-	LINE_BYTES = 64
+	LINE_BYTES = 64,
+	PIECE_BYTES = 32 << 10, /* those of a round fit into the second-level cache */
+	LONG_FILE_BYTES = 64 << 20 /* at most: other threads cannot help with what one has begun */
 };
 
-static bool is_small(const struct stat *st)
+static bool has_lanes(const struct hash_job *job)
 {
-	return S_ISREG(st->st_mode) && st->st_size > 0 && st->st_size <= SMALL_FILE_BYTES;
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if ((job->algs >> id & 1) != 0 && !digest_many_has(id))
+			return false;
+	return job->checksum.kind == CHECKSUM_NONE;
 }
 
-/* Whether the file was there, whole, and the same before and after. */
-static bool read_whole(int fd, char *to, struct span *text)
+/* While a thread is idle, a long file is done sooner by that one. */
+static bool is_wanted(const struct many_files *m, const struct hash_job *job, const struct stat *st)
 {
-	struct stat before, after;
-	size_t size;
+	const struct hasher_config *c = m->config;
 
-	if (fstat(fd, &before) < 0 || !is_small(&before))
+	if (!S_ISREG(st->st_mode) || st->st_size == 0 || st->st_size > LONG_FILE_BYTES)
 		return false;
-	size = (size_t)before.st_size;
-	*text = span_of(to, size);
-	return fd_read_full(fd, to, size) == (int64_t)size && fstat(fd, &after) == 0 &&
-	       !hash_source_has_changed(&before, &after, size);
+	return st->st_size <= SMALL_FILE_BYTES ||
+	       (c->keeps_open && has_lanes(job) && *c->idle <= 0 &&
+		disks_lock_of(c->disks, st) == NULL);
 }
 
-/* Close to each other, so that the cache has room for all of them. */
-static char *behind(struct span text)
+/* False where it could not be read, or is not the same before and after. */
+static bool read_piece(struct many_files *m, struct many_file *f)
 {
-	return (char *)(uintptr_t)text.data + (text.len + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
-}
+	uint64_t left = (uint64_t)f->before.st_size - f->job->size;
+	size_t size = f->is_long && left > PIECE_BYTES ? PIECE_BYTES : (size_t)left;
+	char *to = m->room + m->used;
+	bool is_good = fd_read_at(f->fd, to, size, f->job->size) == (int64_t)size;
+	struct stat after;
 
-bool small_files_add(struct small_files *s, struct hash_job *job)
-{
-	struct stat st;
-	bool is_read;
-	char *to;
-	int fd;
-
-	assert(s->count < SMALL_FILES_MAX);
-	/* Opening something else than a file may wait for somebody: what is here comes first. */
-	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
-	    (job->source != HASH_WALKED && (stat(job->path, &st) < 0 || !is_small(&st))))
+	f->job->size += size;
+	if (is_good && size == left)
+		is_good = fstat(f->fd, &after) == 0 &&
+			  !hash_source_has_changed(&f->before, &after, f->job->size);
+	if (!is_good || size == left) {
+		hash_source_close(f->fd);
+		f->fd = -1;
+	}
+	if (!is_good)
 		return false;
-	fd = hash_source_open(job);
-	if (fd < 0)
-		return false;
-	if (s->room == NULL)
-		s->room = mem_alloc_aligned(ALIGNMENT, SMALL_FILES_MAX * SMALL_FILE_BYTES);
-	to = s->count == 0 ? s->room : behind(s->texts[s->count - 1]);
-	is_read = read_whole(fd, to, &s->texts[s->count]);
-	hash_source_close(fd);
-	if (!is_read)
-		return false;
-	job->size = s->texts[s->count].len;
-	s->jobs[s->count++] = job;
+	f->piece = span_of(to, size);
+	m->used += (size + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
+	progress_add(m->config->progress, f->job->path, size);
 	return true;
 }
 
-void small_files_release(struct small_files *s)
+bool many_files_add(struct many_files *m, struct hash_job *job)
 {
-	mem_free(s->room);
+	struct many_file *f = &m->files[m->count];
+
+	assert(m->count < MANY_FILES_MAX);
+	*f = (struct many_file){ .job = job };
+	/* Opening something else than a file may wait for somebody: what is here comes first. */
+	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
+	    (job->source != HASH_WALKED &&
+	     (stat(job->path, &f->before) < 0 || !is_wanted(m, job, &f->before))))
+		return false;
+	f->fd = hash_source_open_regular(job);
+	if (f->fd < 0)
+		return false;
+	if (job->source == HASH_WALKED &&
+	    (fstat(f->fd, &f->before) < 0 || !is_wanted(m, job, &f->before))) {
+		hash_source_close(f->fd);
+		return false;
+	}
+	if (m->room == NULL)
+		m->room = mem_alloc_aligned(ALIGNMENT, MANY_FILES_MAX * SMALL_FILE_BYTES);
+	hash_source_note(job, &f->before);
+	job->size = 0;
+	f->is_long = f->before.st_size > SMALL_FILE_BYTES;
+	if (!f->is_long && !read_piece(m, f))
+		return false;
+	m->count++;
+	return true;
+}
+
+void many_files_read(struct many_files *m)
+{
+	for (struct many_file *f = m->files; f < m->files + m->count; f++)
+		if (f->is_long)
+			f->has_failed = !read_piece(m, f);
+}
+
+void many_files_leave(struct many_files *m, many_files_fn *fn, void *context)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < m->count; i++) {
+		if (m->files[i].fd < 0)
+			fn(context, &m->files[i]);
+		else if (kept++ != i)
+			m->files[kept - 1] = m->files[i];
+	}
+	m->count = kept;
+	m->used = 0;
+}
+
+void many_files_release(struct many_files *m)
+{
+	assert(m->count == 0);
+	mem_free(m->room);
 }

@@ -1,33 +1,52 @@
 /*
- * Small files are read whole and wait, until there are enough of them to be hashed together
- * (codec/digest_many). Each thread has its own.
+ * Files that one thread hashes side by side (codec/digest_many), in rounds. A small file is read
+ * whole and has one round; a longer one stays open, and has a piece in each round.
+ *
+ *	while (m.count < MANY_FILES_MAX && many_files_add(&m, next job, ...))
+ *		;
+ *	many_files_read(&m);  hash the piece of each;  many_files_leave(&m, fn, context);
  */
-#ifndef CKCHECK_HASH_SMALL_H
-#define CKCHECK_HASH_SMALL_H
+#ifndef CKCHECK_HASH_MANY_H
+#define CKCHECK_HASH_MANY_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "codec/digest_many.h"
 #include "hash_file.h"
 
-enum {
-	SMALL_FILES_MAX = 16,
-	SMALL_FILE_BYTES = 64 << 10 /* what a small file has at most */
+struct many_file {
+	struct hash_job *job;
+	struct span piece; /* of this round */
+	bool is_long;
+	bool has_failed; /* could not be read, or has changed: it has to be read again, alone */
+	int fd; /* -1: the piece is its last one */
+	struct stat before; /* private */
+	struct digest_stream streams[DIGEST_COUNT];
 };
 
-struct small_files {
-	char *room; /* private; its own pages, of which only those in use cost memory */
-	struct hash_job *jobs[SMALL_FILES_MAX]; /* those that wait */
-	struct span texts[SMALL_FILES_MAX];
+struct many_files {
+	const struct hasher_config *config;
+	struct many_file files[MANY_FILES_MAX];
 	unsigned count;
+	char *room; /* private; its own pages, of which only those in use cost memory */
+	size_t used; /* private: of room, in this round */
 };
 
 /*
- * Reads the file and keeps the job. False where it is no small regular file that could be read in
- * one piece: nothing has happened then. There must be room for one more.
+ * Opens the file and keeps the job. False where it is better read alone, or is in any way odd:
+ * nothing has happened then. There must be room for one more.
  */
-bool small_files_add(struct small_files *s, struct hash_job *job);
+bool many_files_add(struct many_files *m, struct hash_job *job);
 
-void small_files_release(struct small_files *s);
+/* Reads the next piece of each long file. */
+void many_files_read(struct many_files *m);
+
+/* Ends the round: calls fn for the files that have ended or failed, and forgets them. */
+typedef void many_files_fn(void *context, struct many_file *file);
+void many_files_leave(struct many_files *m, many_files_fn *fn, void *context);
+
+/* None is kept any more. */
+void many_files_release(struct many_files *m);
 
 #endif

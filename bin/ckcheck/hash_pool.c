@@ -17,6 +17,7 @@
 enum {
 	WINDOW = 4096,
 	LOOK_AHEAD = 32, /* files */
+	READERS = 16, /* threads at least, where nothing can be read ahead */
 	FLUSH_EVERY_MS = 200,
 	OWN_FILES = 8
 };
@@ -25,21 +26,21 @@ struct hash_pool {
 	struct hash_pool_config config;
 	struct pool *pool;
 	struct hasher *hashers[LIMIT_JOBS]; /* each used by its own thread alone */
-	atomic_int idle; /* threads that could be busy and are not */
+	struct hasher_config hashing;
+	atomic_int idle; /* processors that could be busy and are not */
 	struct progress progress;
 	uint64_t flushed_ms;
 	bool has_stdin; /* a job has named it */
 };
 
-/* As many threads as were asked for, and as files may be open at once beside our own. */
-static unsigned choose_threads(uint64_t wanted)
+/* How many files may be open at once beside our own. */
+static uint64_t count_free_descriptors(void)
 {
-	unsigned threads = pool_threads(wanted);
 	struct rlimit files;
 
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && threads + OWN_FILES > files.rlim_cur)
-		threads = files.rlim_cur > OWN_FILES ? (unsigned)files.rlim_cur - OWN_FILES : 1;
-	return threads;
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
+		return UINT64_MAX;
+	return files.rlim_cur > OWN_FILES ? files.rlim_cur - OWN_FILES : 1;
 }
 
 static void finish(void *context, struct hash_job *job)
@@ -66,7 +67,15 @@ static void look_ahead(struct hash_pool *c)
 		hash_source_expect(job);
 }
 
-/* Small files as long as some wait, and then all of them together. */
+static void run_alone(struct hash_pool *c, struct hasher *h, struct hash_job *job)
+{
+	while (hasher_count_kept(h) > 0)
+		hasher_hash_kept(h, finish, c);
+	hasher_run(h, job);
+	finish(c, job);
+}
+
+/* Takes files as long as some wait and there is room, and then goes on with all of them. */
 static void work(void *context, void *job, unsigned thread)
 {
 	struct hash_pool *c = context;
@@ -74,26 +83,22 @@ static void work(void *context, void *job, unsigned thread)
 	long blocks = 0, before = 0; /* from disks */
 
 	if (h == NULL)
-		h = c->hashers[thread] = hasher_new(&c->progress, &c->idle, c->config.reading);
+		h = c->hashers[thread] = hasher_new(&c->hashing);
 	atomic_fetch_sub(&c->idle, 1);
-	for (; job != NULL; job = pool_another(c->pool)) {
-		bool is_kept;
-
+	while (job != NULL || hasher_count_kept(h) > 0) {
 		/* Files that are in the page cache already are only delayed by it. */
 		if (blocks != before && c->config.reading == HASH_USUAL)
 			look_ahead(c);
-		is_kept = hasher_keep(h, job);
-		if (!is_kept || hasher_is_full(h)) {
-			hasher_hash_kept(h, finish, c);
+		if (job == NULL || !hasher_keep(h, job)) {
+			if (job == NULL)
+				hasher_hash_kept(h, finish, c);
+			else
+				run_alone(c, h, job);
 			before = blocks;
 			blocks = count_disk_blocks();
 		}
-		if (!is_kept) {
-			hasher_run(h, job);
-			finish(c, job);
-		}
+		job = hasher_count_kept(h) < MANY_FILES_MAX ? pool_another(c->pool) : NULL;
 	}
-	hasher_hash_kept(h, finish, c);
 	atomic_fetch_add(&c->idle, 1);
 }
 
@@ -118,11 +123,23 @@ static void done(void *context, void *job)
 		flush(c);
 }
 
+/* As many as files may be open at once. */
+static unsigned choose_threads(const struct hash_pool_config *config, uint64_t descriptors)
+{
+	unsigned threads = pool_threads(config->jobs);
+
+	if (config->jobs == 0 && config->reading != HASH_USUAL && threads < READERS)
+		threads = READERS;
+	return threads < descriptors ? threads : (unsigned)descriptors;
+}
+
 struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 {
 	struct hash_pool *c = mem_zalloc(1, sizeof(*c));
+	uint64_t descriptors = count_free_descriptors();
+	unsigned threads = choose_threads(config, descriptors);
 	struct pool_config pool = {
-		.threads = choose_threads(config->jobs),
+		.threads = threads,
 		.window = WINDOW,
 		.job_size = config->job_size,
 		.finishes_itself = true,
@@ -133,7 +150,14 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 	};
 
 	c->config = *config;
-	c->idle = (int)pool.threads;
+	c->idle = (int)pool_threads(config->jobs);
+	c->hashing = (struct hasher_config){
+		.reading = config->reading,
+		.progress = &c->progress,
+		.idle = &c->idle,
+		.disks = config->jobs == 0 && threads > 1 ? disks_new(DISKS_FOLDER) : NULL,
+		.keeps_open = threads > 1 && descriptors / threads > 2 * MANY_FILES_MAX,
+	};
 	c->pool = pool_open(&pool);
 	c->progress.bytes_total = config->bytes_total;
 	c->progress.count = config->count;
@@ -185,5 +209,6 @@ void hash_pool_close(struct hash_pool *c)
 	progress_end(&c->progress);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++)
 		hasher_free(c->hashers[i]);
+	disks_free(c->hashing.disks);
 	mem_free(c);
 }

@@ -14,7 +14,8 @@
 #include "progress.h"
 
 struct hash_pool_config {
-	uint64_t jobs; /* threads; 0: one for each processor that this process may use */
+	/* Threads; 0: as many as are of use, of which one at a time reads a spinning disk. */
+	uint64_t jobs;
 	size_t job_size; /* of the caller's job, whose first member is a struct hash_job */
 	pool_done *done; /* called in order; job->path is freed behind it */
 	struct out *out; /* flushed while the pool waits */

@@ -23,7 +23,7 @@ enum {
 
 bool hash_source_is_stdin(const struct hash_job *job)
 {
-	return strcmp(job->path, "-") == 0 && job->source != HASH_WALKED;
+	return job->source != HASH_WALKED && strcmp(job->path, "-") == 0;
 }
 
 int hash_source_check(struct hash_job *job, const struct stat *st)
@@ -68,16 +68,27 @@ int hash_source_open(struct hash_job *job)
 	return fd < 0 ? err_set_errno(&job->err, fd) : fd;
 }
 
+int hash_source_open_regular(const struct hash_job *job)
+{
+	return fd_open(job->path, open_flags(job->source) | O_NONBLOCK, 0);
+}
+
+void hash_source_note(struct hash_job *job, const struct stat *st)
+{
+	job->device = st->st_dev;
+	job->inode = st->st_ino;
+}
+
 void hash_source_expect(const struct hash_job *job)
 {
 	struct stat st;
 	int fd;
 
 	/* Opening something else than a file may wait for somebody. */
-	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED || stat(job->path, &st) < 0 ||
-	    !S_ISREG(st.st_mode))
+	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
+	    (job->source != HASH_WALKED && (stat(job->path, &st) < 0 || !S_ISREG(st.st_mode))))
 		return;
-	fd = fd_open(job->path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	fd = hash_source_open_regular(job);
 	if (fd < 0)
 		return;
 	(void)posix_fadvise(fd, 0, EXPECT_BYTES, POSIX_FADV_WILLNEED); /* a hint */

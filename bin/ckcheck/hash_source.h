@@ -43,6 +43,12 @@ void hash_source_expect(const struct hash_job *job);
 int hash_source_open(struct hash_job *job) __attribute__((warn_unused_result));
 void hash_source_close(int fd);
 
+/* The same for what was just seen to be a regular file; a negative errno has no text. */
+int hash_source_open_regular(const struct hash_job *job) __attribute__((warn_unused_result));
+
+/* Notes in the job which file is read. */
+void hash_source_note(struct hash_job *job, const struct stat *st);
+
 /* 0 where such a thing may be read: a pipe that a manifest names could block for ever. */
 int hash_source_check(struct hash_job *job, const struct stat *st)
 	__attribute__((warn_unused_result));

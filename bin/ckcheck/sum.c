@@ -74,11 +74,31 @@ static void write_record(struct sum *s, const struct hash_job *job, unsigned ind
 		manifest_write_line(s->out, s->style, s->config->is_zero != 0, &line);
 }
 
+/* Whether a file that was found in a folder has no place in the manifest. */
+static bool is_skipped(struct sum *s, const struct hash_job *job)
+{
+	struct stat st = { .st_mode = S_IFREG, .st_dev = job->device, .st_ino = job->inode };
+
+	if (job->verdict != HASH_DONE && stat(job->path, &st) < 0)
+		return false;
+	if (!S_ISREG(st.st_mode)) { /* something is mounted on it */
+		log_warning("%s: skipped: not a regular file", job->path);
+	} else if (own_files_has(&s->outputs, &st)) {
+		log_warning("%s: skipped: it is the output", job->path);
+		own_files_add_manifest(&s->own, job->path); /* its state comes behind it */
+	} else {
+		return own_files_has(&s->own, &st);
+	}
+	return true;
+}
+
 static void sum_done(void *context, void *arg)
 {
 	struct sum *s = context;
 	const struct hash_job *job = arg;
 
+	if ((job->source == HASH_WALKED || job->source == HASH_LISTED) && is_skipped(s, job))
+		return;
 	switch (job->verdict) {
 	case HASH_DONE:
 		if (!s->config->is_json &&
@@ -128,12 +148,8 @@ static bool submit_walked(void *context, const char *path, const struct stat *st
 {
 	struct sum *s = context;
 
-	if (own_files_has(&s->outputs, st)) {
-		log_warning("%s: skipped: it is the output", path);
-		own_files_add_manifest(&s->own, path); /* its state comes behind it in the walk */
-	} else if (!own_files_has(&s->own, st)) {
-		submit(s, path, s->config->follows_links ? HASH_LISTED : HASH_WALKED);
-	}
+	(void)st;
+	submit(s, path, s->config->follows_links ? HASH_LISTED : HASH_WALKED);
 	return s->out->error == 0;
 }
 
@@ -182,6 +198,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		};
 	s->walk = (struct walk_config){
 		.fn = submit_walked,
+		.needs_names_only = true,
 		.context = s,
 		.limits = &s->config->limits,
 		.follows_links = s->config->follows_links != 0,

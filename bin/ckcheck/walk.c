@@ -25,7 +25,7 @@
 /* A folder on the way: its entries, and the next one to visit. */
 struct folder {
 	char *path;
-	struct buf names; /* each with a NUL behind it; a folder may have millions */
+	struct buf names; /* each behind its type and before a NUL; a folder may have millions */
 	uint32_t *places; /* of the names, in byte order */
 	size_t count, cap, next;
 	dev_t device; /* with inode: which folder it is, whatever led here */
@@ -61,11 +61,14 @@ static int by_name(const void *a, const void *b, void *names)
 	return strcmp((char *)names + *(const uint32_t *)a, (char *)names + *(const uint32_t *)b);
 }
 
-static void add_name(struct folder *f, const char *name)
+static void add_name(struct folder *f, const struct dirent *entry)
 {
+	const char *name = entry->d_name;
+
 	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		return;
 	f->places = mem_room(f->places, f->count, &f->cap, sizeof(f->places[0]));
+	buf_add_char(&f->names, (char)entry->d_type);
 	f->places[f->count] = (uint32_t)f->names.size;
 	buf_add(&f->names, span_of(name, strlen(name) + 1));
 	f->count += buf_error(&f->names) == 0;
@@ -104,7 +107,7 @@ static void push_folder(struct walker *w, char *path, const struct stat *st)
 				report_failure(w, path, errno);
 			break;
 		}
-		add_name(&f, entry->d_name);
+		add_name(&f, entry);
 	}
 	if (stream != NULL)
 		(void)closedir(stream); /* it was only read */
@@ -166,11 +169,11 @@ static bool fits(const char *pattern, const char *path, bool is_folder)
 	return does_fit;
 }
 
-/* Whether the user wants nothing of it. */
+/* Whether the user wants nothing of it. st may be NULL for a file. */
 static bool is_left_out(const struct walker *w, const char *path, const struct stat *st)
 {
 	const struct walk_limits *limits = w->config->limits;
-	bool is_folder = S_ISDIR(st->st_mode);
+	bool is_folder = st != NULL && S_ISDIR(st->st_mode);
 
 	if (limits == NULL)
 		return false;
@@ -189,7 +192,10 @@ static bool visit(struct walker *w, const char *name)
 	const char *why;
 	struct stat st;
 
-	if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
+	if (w->config->needs_names_only && name[-1] == DT_REG) {
+		goes_on =
+			is_left_out(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
+	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
 		report_failure(w, path, errno);
 	} else if (is_left_out(w, path, &st)) {
 		; /* nothing is said of what was asked for */

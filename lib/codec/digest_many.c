@@ -32,7 +32,7 @@ struct lane {
 	const char *at;
 	size_t blocks, tail_blocks; /* of what is at `at`, and of the tail that follows */
 	uint8_t tail[2 * LANES_BLOCK_BYTES];
-	size_t number;
+	const struct digest_piece *piece;
 };
 
 struct digest_kind {
@@ -108,21 +108,32 @@ static void go_to_tail(struct lane *lane)
 	lane->tail_blocks = 0;
 }
 
-static void enter(struct lane *lane, const struct digest_kind *kind, struct span text,
-		  size_t number)
+/* Returns the state before the piece. */
+static struct lanes_state enter(struct lane *lane, const struct digest_kind *kind,
+				const struct digest_piece *piece)
 {
-	size_t whole = text.len / LANES_BLOCK_BYTES;
-	struct span rest = span_from(text, whole * LANES_BLOCK_BYTES);
+	size_t whole = piece->bytes.len / LANES_BLOCK_BYTES;
+	struct span rest = span_from(piece->bytes, whole * LANES_BLOCK_BYTES);
+	struct digest_stream *stream = piece->stream;
+	struct lanes_state state = kind->start;
 
-	lane->number = number;
-	lane->at = text.data;
+	assert(piece->result != NULL || (whole > 0 && rest.len == 0));
+	if (stream->size > 0)
+		memcpy(state.words, stream->words, sizeof(state.words));
+	stream->size += piece->bytes.len;
+	lane->piece = piece;
+	lane->at = piece->bytes.data;
 	lane->blocks = whole;
-	lane->tail_blocks = hash_block_last(rest, text.len, kind->is_big_endian, lane->tail);
+	lane->tail_blocks = 0;
+	if (piece->result != NULL)
+		lane->tail_blocks =
+			hash_block_last(rest, stream->size, kind->is_big_endian, lane->tail);
 	if (whole == 0)
 		go_to_tail(lane);
+	return state;
 }
 
-/* Whether the text has ended. */
+/* Whether the piece has ended. */
 static bool advance(struct lane *lane, size_t blocks)
 {
 	lane->at += blocks * LANES_BLOCK_BYTES;
@@ -133,12 +144,16 @@ static bool advance(struct lane *lane, size_t blocks)
 	return lane->blocks == 0;
 }
 
-static void write_result(const struct digest_kind *kind, const struct lanes_state *state,
-			 uint8_t *result)
+static void leave(const struct digest_kind *kind, const struct lanes_state *state,
+		  const struct digest_piece *piece)
 {
-	for (unsigned i = 0; i < 4 * kind->words; i++)
-		result[i] = (uint8_t)(state->words[i / 4] >>
-				      8 * (kind->is_big_endian ? 3 - i % 4 : i % 4));
+	memcpy(piece->stream->words, state->words, sizeof(state->words));
+	for (unsigned i = 0; piece->result != NULL && i < kind->words; i++) {
+		uint32_t word =
+			kind->is_big_endian ? __builtin_bswap32(state->words[i]) : state->words[i];
+
+		memcpy(piece->result + 4 * i, &word, sizeof(word));
+	}
 }
 
 /* Adds as many blocks to the first texts as the shortest of them has; gives back how many. */
@@ -159,7 +174,7 @@ static size_t add_blocks(const struct step *step, struct lane *const *lanes,
 	return blocks;
 }
 
-void digest_many(enum digest_id id, const struct span *texts, size_t count, uint8_t *const *results)
+void digest_many(enum digest_id id, const struct digest_piece *pieces, size_t count)
 {
 	struct digest_kind kind = kind_of(id);
 	const struct step *step = kind.steps;
@@ -173,10 +188,8 @@ void digest_many(enum digest_id id, const struct span *texts, size_t count, uint
 	while (live > 0 || next < count) {
 		size_t blocks;
 
-		for (; live < LANES_MAX && next < count; next++) {
-			enter(lanes[live], &kind, texts[next], next);
-			states[live++] = kind.start;
-		}
+		for (; live < LANES_MAX && next < count; next++, live++)
+			states[live] = enter(lanes[live], &kind, &pieces[next]);
 		while (live < step->worth)
 			step++;
 		blocks = add_blocks(step, lanes, states, live);
@@ -185,7 +198,7 @@ void digest_many(enum digest_id id, const struct span *texts, size_t count, uint
 
 			if (!advance(lane, blocks))
 				continue;
-			write_result(&kind, &states[i], results[lane->number]);
+			leave(&kind, &states[i], lane->piece);
 			live--;
 			lanes[i] = lanes[live];
 			states[i] = states[live];

@@ -113,3 +113,81 @@ cached() {
 	assert_stderr_has "/proc/self/status: cannot be read from a disk: it is on none"
 	echo x | run -74 ckcheck sum --from-disk
 }
+
+# long_files: 60 of them in tree, around the sizes of a piece and of a small file.
+long_files()
+{
+	local i
+
+	mkdir tree
+	head -c 400000 /dev/urandom >bytes
+	for i in $(seq 10 69); do
+		head -c $((32768 * (2 + i % 9) + i % 3 - 1)) <(echo "$i" && cat bytes) >"tree/$i"
+	done
+}
+
+@test "ckcheck: long files that are hashed side by side have their own digests" {
+	long_files
+	for alg in sha256 sha1 md5; do
+		"${alg}sum" tree/* >want
+		ckcheck sum -j 2 -a "$alg" -r tree | cmp - want
+		(ulimit -n 16 && ckcheck sum -j 2 -a "$alg" tree/*) | cmp - want
+	done
+	ckcheck sum -a blake3 -r tree >sums # looks like SHA-256, which is tried first
+	run -0 ckcheck check -q -j 2 sums
+	ckcheck sum -r tree >sums
+	printf xyz | dd of=tree/55 bs=1 seek=90000 conv=notrunc status=none
+	run -1 --separate-stderr ckcheck check -q -j 2 sums
+	assert_output_is $'FAILED\ttree/55'
+}
+
+@test "ckcheck: a file that cannot be read to its end gets no digest, and is UNREADABLE" {
+	compile_preload during_read
+	long_files
+	head -c 600000 /dev/urandom >tree/55
+	ckcheck sum -r tree >sums
+	for jobs in 1 2; do
+		# shellcheck disable=SC2016
+		run -74 --separate-stderr during_read tree/55 '[ $2 -lt 500000 ]' \
+			ckcheck sum -j $jobs -r tree
+		assert_output_is "$(grep -v tree/55 sums)"
+		assert_stderr_has 'tree/55: input/output error'
+		run -74 --separate-stderr during_read tree/55 false ckcheck check -q -j $jobs sums
+		assert_output_is $'UNREADABLE\ttree/55'
+	done
+}
+
+@test "ckcheck: a file that is cut, grown or replaced while it is read is read again" {
+	compile_preload during_read
+	long_files
+	for change in 'truncate -s 70000 tree/55' 'cat bytes >>tree/55' \
+		'cp bytes new; mv new tree/55'; do
+		for jobs in 1 2; do
+			rm -f changed
+			head -c 600000 /dev/urandom >tree/55
+			touch -d 2020-01-01 tree/55
+			run -0 during_read tree/55 \
+				"[ \$2 = 0 ] || [ -e changed ] || { $change; touch changed; }" \
+				ckcheck sum -j $jobs -r tree
+			[ -e changed ]
+			assert_output_is "$(sha256sum tree/*)"
+		done
+	done
+}
+
+@test "ckcheck: a spinning disk has one large file read at a time" {
+	compile_preload during_read
+	unshare -m true || skip 'no mounts of its own'
+	[ "$(nproc)" -gt 1 ] || skip 'there is one processor'
+	mkdir tree
+	head -c 12M /dev/urandom | split -b 2M - tree/
+	disk=block/$(stat -c %Hd:%Ld tree)
+	mkdir -p "$disk/queue" "$disk/device"
+	echo 1 >"$disk/queue/rotational"
+	echo ST4000 >"$disk/device/model"
+	# shellcheck disable=SC2016
+	run -0 during_read "$PWD/tree/" 'echo "$1" >>order' \
+		unshare -m sh -c 'mount --bind block /sys/dev/block && ckcheck sum -r tree'
+	assert_output_is "$(sha256sum tree/*)"
+	[ "$(uniq order | wc -l)" -eq 6 ]
+}

@@ -113,6 +113,12 @@ compile_preload()
 	cc -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
 }
 
+# during_read PATH SCRIPT COMMAND...: behind compile_preload during_read, which says what it does.
+during_read()
+{
+	LD_PRELOAD=$PWD/during_read.so DURING_PATH=$1 DURING_COMMAND=$2 "${@:3}"
+}
+
 # wait_until SECONDS COMMAND...: runs it again and again until it succeeds; fails when time is up.
 wait_until()
 {

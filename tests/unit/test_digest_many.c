@@ -25,7 +25,6 @@ struct texts {
 	char bytes[COUNT_MAX][LENGTH_MAX];
 	struct span spans[COUNT_MAX];
 	uint8_t results[COUNT_MAX][LIMIT_DIGEST_BYTES];
-	uint8_t *places[COUNT_MAX];
 };
 
 static struct texts *make_texts(uint64_t seed)
@@ -36,9 +35,35 @@ static struct texts *make_texts(uint64_t seed)
 	for (size_t i = 0; i < COUNT_MAX; i++) {
 		for (size_t j = 0; j < LENGTH_MAX; j++)
 			t->bytes[i][j] = (char)unit_random(&seed);
-		t->places[i] = t->results[i];
 	}
 	return t;
+}
+
+/* Text n comes in pieces of 64 * (n % 4) bytes; 0: in one. */
+static void hash_in_pieces(enum digest_id id, struct texts *t, size_t count)
+{
+	struct digest_stream streams[COUNT_MAX] = { 0 };
+	struct digest_piece pieces[COUNT_MAX] = { 0 };
+	bool has_ended[COUNT_MAX] = { false };
+	size_t piece_count;
+
+	do {
+		piece_count = 0;
+		for (size_t n = 0; n < count; n++) {
+			struct span rest = span_from(t->spans[n], streams[n].size);
+			size_t size = 64 * (n % 4);
+
+			if (has_ended[n])
+				continue;
+			has_ended[n] = size == 0 || size > rest.len;
+			pieces[piece_count++] = (struct digest_piece){
+				.bytes = has_ended[n] ? rest : span_of(rest.data, size),
+				.stream = &streams[n],
+				.result = has_ended[n] ? t->results[n] : NULL,
+			};
+		}
+		digest_many(id, pieces, piece_count);
+	} while (piece_count > 0);
 }
 
 /* The first `count` texts by the kernels of this set, each against libcrypto. */
@@ -52,7 +77,7 @@ static void expect_right(struct texts *t, size_t count, const char *set)
 		const EVP_MD *md = EVP_get_digestbyname(names[ids[i]]);
 		uint8_t wanted[EVP_MAX_MD_SIZE];
 
-		digest_many(ids[i], t->spans, count, t->places);
+		hash_in_pieces(ids[i], t, count);
 		for (size_t n = 0; n < count; n++) {
 			struct span text = t->spans[n];
 
