@@ -12,6 +12,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/version.h"
+#include "codec/crc.h"
 #include "codec/digest.h"
 #include "core/erasure/reed_solomon.h"
 #include "recode.h"
@@ -127,6 +128,11 @@ static void hash(void *context, size_t first, const char *const *rows, size_t co
 		slices_hash(w->slices + first + i, rows + i,
 			    count - i < SLICES_AT_ONCE ? count - i : SLICES_AT_ONCE, at, size,
 			    w->config->set->slice_size);
+	for (size_t i = 0; i < count; i++) {
+		struct par2_slice *slice = &w->slices[first + i];
+
+		slice->crc = crc32(at == 0 ? 0 : slice->crc, span_of(rows[i], size));
+	}
 }
 
 static int write_sums(void *context, uint64_t at, char *const *sums, size_t size, struct pool *pool)

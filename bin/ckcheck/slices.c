@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/fd.h"
-#include "codec/crc.h"
 
 #include "base/banned.h"
 
@@ -65,10 +64,7 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 	else
 		md5_rows_add(states, all, size);
 	for (size_t i = 0; i < count; i++)
-		results[i] = (struct par2_slice){
-			.md5 = states[i],
-			.crc = crc32(at == 0 ? 0 : results[i].crc, span_of(rows[i], size)),
-		};
+		results[i].md5 = states[i];
 }
 
 void slice_run_hash(struct slice_run *run, char *room)

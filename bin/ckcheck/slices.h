@@ -37,7 +37,7 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 void slice_reader_release(struct slice_reader *r);
 
 /*
- * Adds bytes at..at + size of `count` slices, at most SLICES_AT_ONCE, to their checksums, which are
+ * Adds bytes at..at + size of `count` slices, at most SLICES_AT_ONCE, to their MD5s, which are
  * ready with the last byte of a slice. size is a multiple of 64, but for the last one.
  */
 void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,

@@ -1,9 +1,9 @@
 /*
- * Packets are found also behind damage: where one is not whole, the next one is searched for. The
- * first whole packet says which set is meant.
+ * The first whole packet says which set is meant.
  */
 #include "volumes.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,13 +16,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "codec/digest.h"
+#include "packets.h"
 
 #include "base/banned.h"
 
 enum {
-	MAGIC_BYTES = 8,
-	BLOCK_BYTES = 256 << 10
+	MAGIC_BYTES = 8
 };
 
 /* A volume that is read. */
@@ -30,10 +29,7 @@ struct volume {
 	struct volumes *all;
 	size_t number;
 	int fd;
-	uint64_t size;
-	uint64_t vain; /* bytes that were hashed for packets that are not whole */
-	struct digest *md5;
-	char *block;
+	struct err *err;
 	bool is_other; /* it has packets of another set */
 };
 
@@ -62,6 +58,12 @@ char *volumes_path(const struct volumes *v, const char *name)
 	return path_join(span_str(v->folder), span_str(name));
 }
 
+/* Whether the text goes on as the name of a volume does behind its stem. */
+static bool is_numbered(const char *text)
+{
+	return strncasecmp(text, ".vol", 4) == 0 && isdigit((unsigned char)text[4]);
+}
+
 char *volumes_stem(const char *path)
 {
 	struct span stem = span_str(path);
@@ -70,7 +72,7 @@ char *volumes_stem(const char *path)
 	if (stem.len > 5 && strncasecmp(stem.data + stem.len - 5, ".par2", 5) == 0)
 		stem.len -= 5;
 	volume = memrchr(stem.data, '.', stem.len);
-	if (volume != NULL && strncasecmp(volume, ".vol", 4) == 0 &&
+	if (volume != NULL && is_numbered(volume) &&
 	    memchr(volume, '+', stem.len - (size_t)(volume - stem.data)) != NULL)
 		stem.len = (size_t)(volume - stem.data);
 	return mem_copy(stem.data, stem.len);
@@ -98,8 +100,8 @@ char **volumes_list(const char *stem, size_t *count)
 				 entry->d_name[start_size] == '.' &&
 				 strcasecmp(entry->d_name + size - 5, ".par2") == 0;
 
-		if (!is_volume || (size > start_size + 5 &&
-				   strncasecmp(entry->d_name + start_size, ".vol", 4) != 0))
+		if (!is_volume ||
+		    (size > start_size + 5 && !is_numbered(entry->d_name + start_size)))
 			continue;
 		paths = mem_resize(paths, *count + 1, sizeof(*paths));
 		paths[(*count)++] = strcmp(folder, ".") == 0 && stem == start
@@ -112,25 +114,6 @@ char **volumes_list(const char *stem, size_t *count)
 	if (*count > 0)
 		qsort(paths, *count, sizeof(*paths), by_text);
 	return paths;
-}
-
-/* Whether the packet has the hash that it names. */
-static bool is_whole(struct volume *v, uint64_t offset, const struct par2_header *h)
-{
-	uint64_t end = offset + h->size;
-	uint8_t hash[LIMIT_DIGEST_BYTES];
-	int64_t n = 0;
-
-	for (uint64_t at = offset + PAR2_HASHED_FROM; at < end; at += (uint64_t)n) {
-		size_t size = end - at < BLOCK_BYTES ? (size_t)(end - at) : BLOCK_BYTES;
-
-		n = fd_read_at(v->fd, v->block, size, at);
-		if (n <= 0)
-			return false;
-		digest_add(v->md5, span_of(v->block, (size_t)n));
-		progress_add(v->all->progress, v->all->paths[v->number], (uint64_t)n);
-	}
-	return digest_end(v->md5, hash) == 0 && memcmp(hash, &h->hash, sizeof(h->hash)) == 0;
 }
 
 static void add_recovery(struct volume *v, uint64_t offset)
@@ -148,9 +131,9 @@ static void add_recovery(struct volume *v, uint64_t offset)
 				   .offset = offset + PAR2_RECOVERY_HEAD_BYTES };
 }
 
-static int add_packet(struct volume *v, uint64_t offset, const struct par2_header *h,
-		      struct err *err)
+static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
 {
+	struct volume *v = context;
 	struct volumes *all = v->all;
 	uint64_t size = h->size - PAR2_HEADER_BYTES;
 	char *body;
@@ -171,82 +154,52 @@ static int add_packet(struct volume *v, uint64_t offset, const struct par2_heade
 		return 0;
 	body = mem_alloc((size_t)size);
 	if (fd_read_at(v->fd, body, (size_t)size, offset + PAR2_HEADER_BYTES) == (int64_t)size)
-		r = par2_add(all->set, h->type, span_of(body, (size_t)size), err);
+		r = par2_add(all->set, h->type, span_of(body, (size_t)size), v->err);
 	mem_free(body);
 	return r;
 }
 
-/* Where the next packet may begin, at or behind offset. */
-static uint64_t find_packet(struct volume *v, uint64_t offset)
+/* Less can be repaired than its owner thinks. */
+static void log_damage(const struct packets *p)
 {
-	size_t size = MAGIC_BYTES; /* mostly a packet follows the last one */
+	struct err why = { .text = "damaged" };
 
-	while (offset + MAGIC_BYTES <= v->size) {
-		int64_t n = fd_read_at(v->fd, v->block, size, offset);
-		size_t found;
-
-		if (n < MAGIC_BYTES)
-			break;
-		found = par2_find(span_of(v->block, (size_t)n));
-		if (found < (size_t)n)
-			return offset + found;
-		offset += (uint64_t)n - MAGIC_BYTES + 1;
-		size = BLOCK_BYTES;
-	}
-	return v->size;
-}
-
-static int read_packets(struct volume *v, struct err *err)
-{
-	uint64_t offset = 0;
-	char bytes[PAR2_HEADER_BYTES];
-	struct par2_header h;
-	int r = 0;
-
-	/* Headers that lie about their size could make this work endless: it is bounded. */
-	while (r == 0 && v->vain <= 2 * v->size) {
-		offset = find_packet(v, offset);
-		if (v->size - offset < sizeof(bytes) ||
-		    fd_read_at(v->fd, bytes, sizeof(bytes), offset) != sizeof(bytes))
-			break;
-		if (!par2_header_read(bytes, &h) || h.size > v->size - offset) {
-			offset++;
-		} else if (!is_whole(v, offset, &h)) {
-			v->vain += h.size;
-			offset++;
-		} else {
-			r = add_packet(v, offset, &h, err);
-			offset += h.size;
-		}
-	}
-	return r;
+	if (p->error < 0)
+		(void)err_set_errno(&why, p->error);
+	if (p->whole_bytes < p->size || p->size == 0)
+		log_warning(
+			"%s: %s: %llu of its %llu bytes are of use; protect the files anew once "
+			"they are OK",
+			p->path, why.text, (unsigned long long)p->whole_bytes,
+			(unsigned long long)p->size);
 }
 
 /* A volume that cannot be read is as one that is not there, but for a line. */
 static int read_volume(struct volumes *all, size_t number, struct err *err)
 {
-	struct volume v = { .all = all, .number = number };
+	struct volume v = { .all = all, .number = number, .err = err };
+	struct packets packets = { .path = all->paths[number],
+				   .progress = all->progress,
+				   .fn = add_packet,
+				   .context = &v };
 	struct stat st;
-	int r = digest_open(&v.md5, DIGEST_MD5, err);
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	v.fd = fd_open(all->paths[number], O_RDONLY | O_NONBLOCK, 0);
+	packets.fd = v.fd = fd_open(packets.path, O_RDONLY | O_NONBLOCK, 0);
 	if (v.fd < 0 || fstat(v.fd, &st) < 0 || !S_ISREG(st.st_mode)) {
 		struct err why;
 
 		(void)err_set_errno(&why, v.fd < 0 ? v.fd : -EINVAL);
-		log_warning("%s: not used: %s", all->paths[number], why.text);
+		log_warning("%s: not used: %s", packets.path, why.text);
 	} else {
-		v.size = (uint64_t)st.st_size;
-		v.block = mem_alloc(BLOCK_BYTES);
-		r = read_packets(&v, err);
+		packets.size = (uint64_t)st.st_size;
+		r = packets_read(&packets);
+		if (r == 0 && (all->is_begun || all->count > 1 || packets.error < 0))
+			log_damage(&packets);
 	}
 	if (v.is_other)
-		log_warning("%s: not used: it has blocks of another set", all->paths[number]);
+		log_warning("%s: not used: it has blocks of another set", packets.path);
 	(void)fd_close(v.fd); /* opened for reading: nothing can be lost */
-	digest_free(v.md5);
-	mem_free(v.block);
 	return r;
 }
 
@@ -279,7 +232,7 @@ int volumes_open(struct volumes *v, const char *path, const char *folder, struct
 	char *stem = volumes_stem(path);
 	char **others;
 	size_t other_count;
-	struct stat named, other;
+	struct stat named = { .st_ino = 0 }, other;
 	int r = 0;
 
 	*v = (struct volumes){ .set = par2_new(), .progress = progress };
@@ -287,11 +240,13 @@ int volumes_open(struct volumes *v, const char *path, const char *folder, struct
 	others = volumes_list(stem, &other_count);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
-	v->paths[v->count++] = mem_copy(path, strlen(path));
-	if (stat(path, &named) < 0)
-		r = err_set_errno(err, -errno);
+	if (stat(path, &named) == 0)
+		v->paths[v->count++] = mem_copy(path, strlen(path));
+	else if (errno == ENOENT && other_count > 0)
+		log_warning("%s: no such file: the other volumes of its set are used", path);
 	else
-		progress_expect(progress, (uint64_t)named.st_size);
+		r = err_set_errno(err, -errno);
+	progress_expect(progress, (uint64_t)named.st_size);
 	for (size_t i = 0; i < other_count; i++) {
 		bool is_there = r == 0 && stat(others[i], &other) == 0;
 

@@ -227,6 +227,34 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	cmp data good
 }
 
+@test "ckcheck: check names volumes that are damaged, and does without the first file" {
+	head -c 409600 /dev/urandom >data
+	ckcheck protect -o data.volume --block-size 4096 data # no volume of the next set
+	ckcheck protect --block-size 4096 --redundancy 15 data
+	run -0 --separate-stderr ckcheck check data.par2
+	assert_stderr_is ''
+	truncate -s 9000 data.vol07+8.par2
+	run -0 --separate-stderr ckcheck check data.par2
+	assert_stderr_has 'data.vol07+8.par2: damaged: '
+	rm data.par2
+	overwrite data 0 10
+	run -0 --separate-stderr ckcheck repair --purge data.par2
+	assert_stderr_has 'data.par2: no such file: the other volumes of its set are used'
+}
+
+@test "ckcheck: a bad sector in a volume costs the packet that is on it, not those behind it" {
+	compile_preload during_read
+	head -c 409600 /dev/urandom >data
+	cp data good
+	ckcheck protect --block-size 4096 --redundancy 15 data
+	overwrite data 0 45000 # eleven blocks
+	# shellcheck disable=SC2016
+	run -0 --separate-stderr during_read vol07 '[ $2 -ge 4096 ]' \
+		ckcheck repair --purge data.par2
+	assert_stderr_has 'data.vol07+8.par2: input/output error: '
+	cmp data good
+}
+
 @test "ckcheck: repair reads a set of 20000 blocks, which volumes describe again and again" {
 	head -c 80000 /dev/urandom >data
 	cp data good
