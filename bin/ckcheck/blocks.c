@@ -18,7 +18,8 @@
 #include "base/banned.h"
 
 enum {
-	WINDOW = 64
+	WINDOW = 64,
+	LINE_BYTES = 64
 };
 
 /* Reading the slices where they belong. */
@@ -55,7 +56,7 @@ static void hash_run(void *context, void *arg, unsigned thread)
 	struct run_job *job = arg;
 
 	if (r->rooms[thread] == NULL)
-		r->rooms[thread] = mem_zalloc(1, SLICES_ROOM_BYTES);
+		r->rooms[thread] = mem_alloc_aligned(LINE_BYTES, SLICES_ROOM_BYTES);
 	job->run.results = job->results;
 	memset(job->errors, 0, sizeof(job->errors));
 	slice_run_hash(&job->run, r->rooms[thread]);

@@ -61,7 +61,8 @@ static bool read_piece(struct many_files *m, struct many_file *f)
 	if (!is_good)
 		return false;
 	f->piece = span_of(to, size);
-	m->used += (size + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
+	/* An odd number of lines, so that equal pieces use different sets of the cache. */
+	m->used += ((size + LINE_BYTES - 1) / LINE_BYTES | 1) * LINE_BYTES;
 	progress_add(m->config->progress, f->job->path, size);
 	return true;
 }
@@ -86,7 +87,8 @@ bool many_files_add(struct many_files *m, struct hash_job *job)
 		return false;
 	}
 	if (m->room == NULL)
-		m->room = mem_alloc_aligned(ALIGNMENT, MANY_FILES_MAX * SMALL_FILE_BYTES);
+		m->room = mem_alloc_aligned(ALIGNMENT,
+					    MANY_FILES_MAX * (SMALL_FILE_BYTES + LINE_BYTES));
 	hash_source_note(job, &f->before);
 	job->size = 0;
 	f->is_long = f->before.st_size > SMALL_FILE_BYTES;

@@ -18,7 +18,8 @@ enum {
 	CHAIN_MAX = 128,
 	AT_ONCE = MD5_ROWS,
 	PIECE_BYTES = 16 << 10,
-	ROOM_BYTES = AT_ONCE * PIECE_BYTES
+	ROW_BYTES = PIECE_BYTES + 64, /* so that they use different sets of the cache */
+	ROOM_BYTES = AT_ONCE * ROW_BYTES
 };
 
 struct packet {
@@ -80,7 +81,7 @@ static void hash_packets(struct scan *s, struct packet *packets, size_t count)
 		n = 0;
 		for (size_t i = 0; i < count && n < AT_ONCE; i++)
 			if (!packets[i].is_ended)
-				n += read_piece(s->packets, &packets[i], s->room + n * PIECE_BYTES,
+				n += read_piece(s->packets, &packets[i], s->room + n * ROW_BYTES,
 						&pieces[n]);
 		digest_many(DIGEST_MD5, pieces, n);
 	} while (n > 0);

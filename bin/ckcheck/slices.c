@@ -12,10 +12,6 @@
 
 #include "base/banned.h"
 
-enum {
-	STRIP_BYTES = SLICES_ROOM_BYTES / SLICES_AT_ONCE
-};
-
 int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64_t end, char *to,
 	       size_t size)
 {
@@ -74,15 +70,15 @@ void slice_run_hash(struct slice_run *run, char *room)
 	size_t size;
 
 	for (size_t i = 0; i < SLICES_AT_ONCE; i++)
-		rows[i] = room + i * STRIP_BYTES;
+		rows[i] = room + i * SLICES_ROW_BYTES;
 	for (uint64_t at = 0; at < run->slice_size && run->error == 0; at += size) {
 		uint64_t left = run->slice_size - at;
 
-		size = left < STRIP_BYTES ? (size_t)left : STRIP_BYTES;
+		size = left < SLICES_STRIP_BYTES ? (size_t)left : SLICES_STRIP_BYTES;
 		for (size_t i = 0; i < run->count && run->error == 0; i++)
 			run->error = slice_read(&reader, run->path,
 						(run->first + i) * run->slice_size + at,
-						run->file_size, room + i * STRIP_BYTES, size);
+						run->file_size, room + i * SLICES_ROW_BYTES, size);
 		if (run->error == 0)
 			slices_hash(run->results, rows, run->count, at, size, run->slice_size);
 	}

@@ -1,5 +1,5 @@
 /*
- * Slices of files, which users call blocks: read with zeros behind the end, and hashed sixteen at a
+ * Slices of files, which users call blocks: read with zeros behind the end, and hashed many at a
  * time.
  */
 #ifndef CKCHECK_SLICES_H
@@ -13,7 +13,10 @@
 
 enum {
 	SLICES_AT_ONCE = MD5_ROWS,
-	SLICES_ROOM_BYTES = SLICES_AT_ONCE * (16 << 10)
+	SLICES_STRIP_BYTES = 32 << 10,
+	SLICES_ROW_BYTES =
+		SLICES_STRIP_BYTES + 64, /* so that they use different sets of the cache */
+	SLICES_ROOM_BYTES = SLICES_AT_ONCE * SLICES_ROW_BYTES
 };
 
 /* Reads parts of many files; the file that was read last stays open. */

@@ -1,7 +1,6 @@
 /*
  * The kernels of one instruction set. A template, included by a source that has defined
  *	LANES         words of 32 bits in a register: 4, 8 or 16
- *	MD5_REGISTERS how many registers MD5 works on side by side
  *	KERNEL, NAME  the name of the table, and the one in it
  */
 #include <string.h>
@@ -15,8 +14,6 @@
 #define INLINE __attribute__((always_inline)) static inline
 
 typedef uint32_t word __attribute__((vector_size(4 * LANES)));
-
-typedef uint32_t md5_word __attribute__((vector_size(4 * LANES * MD5_REGISTERS)));
 
 /* Elements of two vectors by their numbers, which GCC and clang write differently. */
 #ifdef __clang__
@@ -112,8 +109,8 @@ INLINE void load_block(const char *const *texts, size_t at, word block[static 16
 		__builtin_prefetch(texts[i] + at + 2 * LANES_BLOCK_BYTES);
 }
 
-/* The other way: the first `count` of these words, lane after lane. 4 or 8. */
-INLINE void store_lanes(const word *words, unsigned count, void *to)
+/* The other way: `count` words that are `step` apart, 4 or 8, lane after lane. */
+INLINE void store_lanes(const word *words, unsigned step, unsigned count, void *to)
 {
 	const unsigned kept = count < LANES ? count : LANES;
 
@@ -123,7 +120,7 @@ INLINE void store_lanes(const word *words, unsigned count, void *to)
 
 #pragma GCC unroll 16
 		for (unsigned i = 0; i < LANES; i++)
-			rows[i] = words[part + i % kept];
+			rows[i] = words[(part + i % kept) * step];
 		transpose(rows);
 #pragma GCC unroll 16
 		for (unsigned i = 0; i < LANES; i++)
@@ -163,7 +160,7 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 		v[15] = (word){ 0 } + flags;
 		blake3_mix(v, block);
 	}
-	store_lanes(v, 8, results);
+	store_lanes(v, 1, 8, results);
 }
 
 #include "codec/sha256_lanes.h"
@@ -171,6 +168,7 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 #define ROWS add_sha256
 #define BLOCK sha256_block
 #define WORDS 8
+#define REGISTERS 1
 #define BIG_ENDIAN_WORDS true
 #include "codec/lanes_rows.h"
 
@@ -179,19 +177,23 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 #define ROWS add_sha1
 #define BLOCK sha1_block
 #define WORDS 5
+#define REGISTERS 1
 #define BIG_ENDIAN_WORDS true
 #include "codec/lanes_rows.h"
 
-#undef WORD
-#define WORD md5_word
-#if LANES == 16
+/* Each step of MD5 waits for the one before it: meanwhile the same step of other texts is done. */
+#define MD5_REGISTERS 2
+#ifdef __x86_64__
 #define MD5_SETTLE(x) __asm__("" : "+v"(x))
+#else
+#define MD5_SETTLE(x) (void)0
 #endif
 #include "codec/md5_lanes.h"
 
 #define ROWS add_md5
 #define BLOCK md5_block
 #define WORDS 4
+#define REGISTERS MD5_REGISTERS
 #define BIG_ENDIAN_WORDS false
 #include "codec/lanes_rows.h"
 
@@ -201,19 +203,27 @@ enum {
 
 #if LANES == 16
 /* Keys with their padding. A load with a mask touches nothing behind the key. */
-INLINE void load_keys(const struct span *keys, md5_word block[static 16])
+INLINE void load_keys(const struct span *keys, word block[static 16 * MD5_REGISTERS])
 {
 	static const uint8_t padding[2 * LANES_BLOCK_BYTES] = { [LANES_BLOCK_BYTES] = 0x80 };
 
-#pragma GCC unroll 16
-	for (unsigned i = 0; i < LANES; i++) {
-		size_t len = keys[i].len;
-		__m512i row = _mm512_loadu_si512(padding + LANES_BLOCK_BYTES - len);
+#pragma GCC unroll 2
+	for (unsigned r = 0; r < MD5_REGISTERS; r++, keys += LANES) {
+		word rows[LANES];
 
-		row = _mm512_mask_loadu_epi8(row, ((uint64_t)1 << len) - 1, keys[i].data);
-		block[i] = (word)_mm512_mask_set1_epi32(row, 1 << 14, (int)len * 8);
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++) {
+			size_t len = keys[i].len;
+			__m512i row = _mm512_loadu_si512(padding + LANES_BLOCK_BYTES - len);
+
+			row = _mm512_mask_loadu_epi8(row, ((uint64_t)1 << len) - 1, keys[i].data);
+			rows[i] = (word)_mm512_mask_set1_epi32(row, 1 << 14, (int)len * 8);
+		}
+		transpose(rows);
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			block[i * MD5_REGISTERS + r] = rows[i];
 	}
-	transpose(block);
 }
 #else
 /* The words of one key and its padding into lane `lane`; rows from `rows` on stay zero. */
@@ -233,7 +243,7 @@ static inline void load_key(uint32_t words[16][MD5_LANES], unsigned lane, struct
 	words[14][lane] = (uint32_t)key.len * 8;
 }
 
-INLINE void load_keys(const struct span *keys, md5_word block[static 16])
+INLINE void load_keys(const struct span *keys, word block[static 16 * MD5_REGISTERS])
 {
 	uint32_t words[16][MD5_LANES];
 	size_t longest = 0;
@@ -253,24 +263,16 @@ INLINE void load_keys(const struct span *keys, md5_word block[static 16])
 static void hash_md5_short(const struct span *keys, struct md5 *results)
 {
 	static const uint32_t start[4] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 };
-	md5_word block[16];
-	union {
-		md5_word all[4];
-		word parts[4][MD5_REGISTERS];
-	} state;
+	word block[16 * MD5_REGISTERS], state[4 * MD5_REGISTERS];
 
 	load_keys(keys, block);
-#pragma GCC unroll 4
-	for (unsigned i = 0; i < 4; i++)
-		state.all[i] = (md5_word){ 0 } + start[i];
-	md5_block(state.all, block);
+#pragma GCC unroll 8
+	for (unsigned i = 0; i < 4 * MD5_REGISTERS; i++)
+		state[i] = (word){ 0 } + start[i / MD5_REGISTERS];
+	md5_block(state, block);
 #pragma GCC unroll 2
-	for (unsigned r = 0; r < MD5_REGISTERS; r++) {
-		const word words[] = { state.parts[0][r], state.parts[1][r], state.parts[2][r],
-				       state.parts[3][r] };
-
-		store_lanes(words, 4, results + r * LANES);
-	}
+	for (unsigned r = 0; r < MD5_REGISTERS; r++)
+		store_lanes(state + r, MD5_REGISTERS, 4, results + r * LANES);
 }
 
 const struct lanes_kernel KERNEL = {

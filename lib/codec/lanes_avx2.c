@@ -5,7 +5,6 @@
 #ifdef __AVX2__
 
 #define LANES 8
-#define MD5_REGISTERS 2
 #define KERNEL lanes_avx2
 #define NAME "avx2"
 #include "codec/lanes.h"

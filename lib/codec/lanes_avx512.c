@@ -5,7 +5,6 @@
 #ifdef __AVX512F__
 
 #define LANES 16
-#define MD5_REGISTERS 1
 #define KERNEL lanes_avx512
 #define NAME "avx512"
 #include "codec/lanes.h"

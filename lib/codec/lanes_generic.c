@@ -2,7 +2,6 @@
  * Four lanes in whatever vectors the target's baseline has.
  */
 #define LANES 4
-#define MD5_REGISTERS 2
 #define KERNEL lanes_generic
 #define NAME "generic"
 #include "codec/lanes.h"

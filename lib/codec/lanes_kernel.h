@@ -15,7 +15,7 @@
 #include "codec/md5.h"
 
 enum {
-	LANES_MAX = 16,
+	LANES_MAX = 32,
 	LANES_STATE_WORDS = 8, /* SHA-1 and MD5 use the first five and four */
 	LANES_BLOCK_BYTES = 64
 };
@@ -39,7 +39,7 @@ struct blake3_texts {
 struct lanes_kernel {
 	const char *name; /* of the instruction set */
 	unsigned lanes; /* 4, 8 or 16 */
-	unsigned md5_lanes; /* 8 or 16: MD5 has few steps that can be done at the same time */
+	unsigned md5_lanes; /* twice as many: MD5 has few steps that can be done at the same time */
 	lanes_add *sha256, *sha1, *md5;
 	/* md5_lanes keys of at most MD5_SHORT_BYTES each. */
 	void (*md5_short)(const struct span *keys, struct md5 *results);

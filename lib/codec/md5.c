@@ -11,6 +11,7 @@
 #include "codec/lanes_kernel.h"
 
 #define WORD uint32_t
+#define MD5_REGISTERS 1
 #define MD5_SETTLE(x) __asm__("" : "+r"(x))
 #include "codec/md5_lanes.h"
 

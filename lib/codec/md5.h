@@ -27,7 +27,7 @@ void md5_batch(const struct span *keys, size_t count, struct md5 *results);
 
 enum {
 	MD5_SHORT_BYTES = 55, /* one block with its padding */
-	MD5_ROWS = 16
+	MD5_ROWS = 32
 };
 
 /*

@@ -1,8 +1,9 @@
 /*
  * The rounds of MD5 (RFC 1321), in as many lanes as WORD has. A template, included by a source that
  * has defined
- *	WORD        a GCC vector of 32-bit words, or uint32_t
- *	MD5_SETTLE  where it can: keeps the compiler from moving an addition behind this point
+ *	WORD           a GCC vector of 32-bit words, or uint32_t
+ *	MD5_REGISTERS  how many of them it works on side by side
+ *	MD5_SETTLE     keeps the compiler from moving an addition to its argument behind this point
  */
 #include <stdint.h>
 
@@ -20,72 +21,78 @@ static const uint32_t md5_sines[64] = {
 	0xeb86d391,
 };
 
-#ifndef MD5_SETTLE
-#define MD5_SETTLE(x) (void)0
-#endif
-
 /*
  * Macros, because the type differs a source and the shift counts must be constants. Each step waits
  * for the b of the one before it, so all that does not depend on b is added first.
  */
-#define MD5_STEP(f, a, b, c, d, word, shift, i) \
-	do { \
-		a += (word) + sines[i]; \
-		MD5_SETTLE(a); \
-		a += (f); \
-		a = (a << (shift)) | (a >> (32 - (shift))); \
-		a += b; \
-	} while (0)
+#define MD5_EACH _Pragma("GCC unroll 2") for (unsigned r = 0; r < MD5_REGISTERS; r++)
+#define MD5_STEP(f, a, b, c, d, w, shift, i) \
+	MD5_EACH \
+	{ \
+		a[r] += block[(w) % 16 * MD5_REGISTERS + r] + sines[i]; \
+		MD5_SETTLE(a[r]); \
+		a[r] += f(b[r], c[r], d[r]); \
+		a[r] = (a[r] << (shift) | a[r] >> (32 - (shift))) + b[r]; \
+	}
 #define MD5_F(b, c, d) ((d) ^ ((b) & ((c) ^ (d))))
 #define MD5_G(b, c, d) ((c) ^ ((d) & ((b) ^ (c))))
 #define MD5_H(b, c, d) ((b) ^ (c) ^ (d))
 #define MD5_I(b, c, d) ((c) ^ ((b) | ~(d)))
 
-/* state += the block; block[w] holds word w of every lane. */
-__attribute__((always_inline)) static inline void md5_block(WORD state[static 4],
-							    const WORD block[static 16])
+/* state += the block. Word w of every lane is at w * MD5_REGISTERS, and behind that. */
+__attribute__((always_inline)) static inline void md5_block(WORD *state, const WORD *block)
 {
-	WORD a = state[0], b = state[1], c = state[2], d = state[3];
+	WORD a[MD5_REGISTERS], b[MD5_REGISTERS], c[MD5_REGISTERS], d[MD5_REGISTERS];
 	const uint32_t *sines = md5_sines;
 
+	MD5_EACH
+	{
+		a[r] = state[r];
+		b[r] = state[MD5_REGISTERS + r];
+		c[r] = state[2 * MD5_REGISTERS + r];
+		d[r] = state[3 * MD5_REGISTERS + r];
+	}
 	if (sizeof(WORD) > 4) /* a vector gets a constant faster from memory than from the code */
 		__asm__ volatile("" : "+r"(sines));
 
 #pragma GCC unroll 16
 	for (unsigned i = 0; i < 16; i += 4) {
-		MD5_STEP(MD5_F(b, c, d), a, b, c, d, block[i], 7, i);
-		MD5_STEP(MD5_F(a, b, c), d, a, b, c, block[i + 1], 12, i + 1);
-		MD5_STEP(MD5_F(d, a, b), c, d, a, b, block[i + 2], 17, i + 2);
-		MD5_STEP(MD5_F(c, d, a), b, c, d, a, block[i + 3], 22, i + 3);
+		MD5_STEP(MD5_F, a, b, c, d, i, 7, i)
+		MD5_STEP(MD5_F, d, a, b, c, i + 1, 12, i + 1)
+		MD5_STEP(MD5_F, c, d, a, b, i + 2, 17, i + 2)
+		MD5_STEP(MD5_F, b, c, d, a, i + 3, 22, i + 3)
 	}
 #pragma GCC unroll 16
 	for (unsigned i = 16; i < 32; i += 4) {
-		MD5_STEP(MD5_G(b, c, d), a, b, c, d, block[(5 * i + 1) % 16], 5, i);
-		MD5_STEP(MD5_G(a, b, c), d, a, b, c, block[(5 * i + 6) % 16], 9, i + 1);
-		MD5_STEP(MD5_G(d, a, b), c, d, a, b, block[(5 * i + 11) % 16], 14, i + 2);
-		MD5_STEP(MD5_G(c, d, a), b, c, d, a, block[(5 * i + 16) % 16], 20, i + 3);
+		MD5_STEP(MD5_G, a, b, c, d, 5 * i + 1, 5, i)
+		MD5_STEP(MD5_G, d, a, b, c, 5 * i + 6, 9, i + 1)
+		MD5_STEP(MD5_G, c, d, a, b, 5 * i + 11, 14, i + 2)
+		MD5_STEP(MD5_G, b, c, d, a, 5 * i + 16, 20, i + 3)
 	}
 #pragma GCC unroll 16
 	for (unsigned i = 32; i < 48; i += 4) {
-		MD5_STEP(MD5_H(b, c, d), a, b, c, d, block[(3 * i + 5) % 16], 4, i);
-		MD5_STEP(MD5_H(a, b, c), d, a, b, c, block[(3 * i + 8) % 16], 11, i + 1);
-		MD5_STEP(MD5_H(d, a, b), c, d, a, b, block[(3 * i + 11) % 16], 16, i + 2);
-		MD5_STEP(MD5_H(c, d, a), b, c, d, a, block[(3 * i + 14) % 16], 23, i + 3);
+		MD5_STEP(MD5_H, a, b, c, d, 3 * i + 5, 4, i)
+		MD5_STEP(MD5_H, d, a, b, c, 3 * i + 8, 11, i + 1)
+		MD5_STEP(MD5_H, c, d, a, b, 3 * i + 11, 16, i + 2)
+		MD5_STEP(MD5_H, b, c, d, a, 3 * i + 14, 23, i + 3)
 	}
 #pragma GCC unroll 16
 	for (unsigned i = 48; i < 64; i += 4) {
-		MD5_STEP(MD5_I(b, c, d), a, b, c, d, block[(7 * i) % 16], 6, i);
-		MD5_STEP(MD5_I(a, b, c), d, a, b, c, block[(7 * i + 7) % 16], 10, i + 1);
-		MD5_STEP(MD5_I(d, a, b), c, d, a, b, block[(7 * i + 14) % 16], 15, i + 2);
-		MD5_STEP(MD5_I(c, d, a), b, c, d, a, block[(7 * i + 21) % 16], 21, i + 3);
+		MD5_STEP(MD5_I, a, b, c, d, 7 * i, 6, i)
+		MD5_STEP(MD5_I, d, a, b, c, 7 * i + 7, 10, i + 1)
+		MD5_STEP(MD5_I, c, d, a, b, 7 * i + 14, 15, i + 2)
+		MD5_STEP(MD5_I, b, c, d, a, 7 * i + 21, 21, i + 3)
 	}
-	state[0] += a;
-	state[1] += b;
-	state[2] += c;
-	state[3] += d;
+	MD5_EACH
+	{
+		state[r] += a[r];
+		state[MD5_REGISTERS + r] += b[r];
+		state[2 * MD5_REGISTERS + r] += c[r];
+		state[3 * MD5_REGISTERS + r] += d[r];
+	}
 }
 
-#undef MD5_SETTLE
+#undef MD5_EACH
 #undef MD5_STEP
 #undef MD5_F
 #undef MD5_G
