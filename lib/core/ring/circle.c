@@ -18,6 +18,7 @@ enum {
 	PROBES = 21, /* the busiest of many nodes then has some 1.1 times the mean */
 	BUCKET_BITS_MIN = 4,
 	BUCKET_MEAN = 8, /* ends at most: where points are spread, few buckets are then full */
+	AHEAD = 24, /* buckets on their way from memory: as many as a processor can wait for */
 	END_BITS = 16
 };
 
@@ -161,13 +162,14 @@ size_t circle_search(const struct circle *c, uint64_t hash)
 
 void circle_owners(const struct circle *c, const uint64_t *hashes, size_t count, uint32_t *nodes)
 {
-	/* In steps for all, so that the memory works on many at once. */
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count && i < AHEAD; i++)
 		__builtin_prefetch(&c->buckets[hashes[i] >> c->shift]);
 	for (size_t i = 0; i < count; i++) {
 		const struct circle_bucket *bucket = &c->buckets[hashes[i] >> c->shift];
 		unsigned place = find_place(c, bucket, hashes[i]);
 
+		if (i + AHEAD < count)
+			__builtin_prefetch(&c->buckets[hashes[i + AHEAD] >> c->shift]);
 		nodes[i] = place == CIRCLE_BUCKET_ARCS ? c->owners[find_by_halves(c, hashes[i])]
 						       : bucket->owners[place];
 	}
