@@ -8,11 +8,6 @@ tree=$bench_dir/tree
 mkdir -p "$tree"
 head -c $((bench_files * 16384)) "$big" | split -b 16384 -a 5 - "$tree/f"
 
-# claimed RATIO: of a row that is too close for the small run
-claimed() {
-	if [ "$mode" = --write ]; then echo "$1"; else echo -; fi
-}
-
 row wall 4.3 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "sha256sum" "sha256sum $big"
 row wall 1 "sum -a sha256, one file of $bench_size" \
@@ -32,6 +27,14 @@ row wall "$small_sha256sum" "$small" \
 row wall "$small_openssl" "$small" \
 	"ckcheck sum -r $tree" \
 	"openssl dgst -sha256" "find $tree -type f -print0 | xargs -0 openssl dgst -sha256"
+mkdir "$bench_dir/long"
+head -c $((bench_bytes / 2)) "$big" | split -b 3000000 - "$bench_dir/long/f"
+for alg in sha256 md5; do
+	row wall - "sum -r -a $alg, tree of files of 3 MB" \
+		"ckcheck sum -a $alg -r $bench_dir/long" \
+		"openssl dgst -$alg" "openssl dgst -$alg $bench_dir/long/*"
+done
+rm -r "$bench_dir/long"
 # Emptying the page cache needs root, and slows down all other work.
 if [ "$mode" = --write ] && [ -w /proc/sys/vm/drop_caches ]; then
 	empty_cache='echo 3 >/proc/sys/vm/drop_caches'
@@ -50,7 +53,7 @@ if command -v b3sum >/dev/null 2>&1; then
 	row wall "$(claimed "$small_b3sum")" "$small" \
 		"ckcheck sum -r $tree" \
 		"b3sum --no-mmap" "find $tree -type f -print0 | xargs -0 b3sum --no-mmap"
-	row wall - "sum -a blake3, one file of $bench_size" \
+	row wall "$(claimed 1)" "sum -a blake3, one file of $bench_size" \
 		"ckcheck sum -a blake3 $big" "b3sum" "b3sum $big"
 fi
 row wall "$(claimed 1)" "sum -a xxh128, one file of $bench_size" \
@@ -61,7 +64,7 @@ row wall - "sum -a xxh3, one file of $bench_size" \
 	"ckcheck sum -a xxh3 $big" "xxhsum -H3" "xxhsum -q -H3 $big"
 row wall "$(claimed 2.2)" "sum -a crc32, one file of $bench_size" \
 	"ckcheck sum -a crc32 $big" "cksum" "cksum $big"
-head -c $((bench_bytes / 16)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
+head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
 row wall 3 "test, text packed by gzip" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
 
 : >"$bench_dir/empty"
@@ -96,7 +99,7 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 	set=$bench_dir/set
 	mkdir "$set"
 	head -c $((bench_bytes / 4)) "$big" >"$set/data"
-	row wall 13 'protect, 256 MiB, 5 % of parity' \
+	row wall 13 'protect, 512 MiB, 5 % of parity' \
 		"rm -f $set/*.par2; ckcheck protect -o $set/data.par2 $set/data" \
 		'par2 create' "rm -f $set/*.par2; par2 create -qq -r5 $set/data.par2 $set/data"
 	rm "$set"/*.par2
@@ -105,13 +108,13 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 		"ckcheck check $set/data.par2" 'par2 verify' "par2 verify -qq $set/data.par2"
 	# Each has its own files: par2 syncs nothing, and the next sync of a file waits for that.
 	cp -r "$set" "$bench_dir/peer"
-	damage='dd if=/dev/zero bs=1M seek=100 count=6 conv=notrunc 2>/dev/null of'
+	damage='dd if=/dev/zero bs=1M seek=100 count=13 conv=notrunc 2>/dev/null of'
 	par2_repair="$damage=$bench_dir/peer/data; par2 repair -qq $bench_dir/peer/data.par2
 		rm -f $bench_dir/peer/data.[0-9]*"
-	row wall 10 'repair of 6 MiB in it, into the file itself' \
+	row wall 10 'repair of 13 MiB in it, into the file itself' \
 		"$damage=$set/data; ckcheck repair --purge $set/data.par2" \
 		'par2 repair' "$par2_repair"
-	row wall - 'the same, the damaged file is kept' \
+	row wall 10 'the same, the damaged file is kept' \
 		"$damage=$set/data; ckcheck repair $set/data.par2 2>/dev/null
 			rm $set/data.damaged" \
 		'par2 repair' "$par2_repair"

@@ -21,9 +21,9 @@ row cpu - "map, layout balanced, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -l balanced -N $nodes <$keys" \
 	'layout ring' "hashring map -N $nodes <$keys"
 
-row cpu - "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
+row cpu "$(claimed 0.6)" "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
 	"hashring map --vnodes 1000 -N $many_nodes <$keys" \
-	'100 nodes of 160 points; 0.6 is to be reached' "hashring map -N $nodes <$keys"
+	'100 nodes of 160 points' "hashring map -N $nodes <$keys"
 
 cc -O2 -o "$bench_dir/nginx_loop" tests/bench/nginx_loop.c -lz
 row cpu 9 "map, layout nginx-consistent, 100 nodes, $bench_keys keys of 20 bytes" \
@@ -32,7 +32,8 @@ row cpu 9 "map, layout nginx-consistent, 100 nodes, $bench_keys keys of 20 bytes
 
 if pkg-config --exists libmemcached 2>/dev/null; then
 	cc -O2 -o "$bench_dir/ketama_loop" tests/bench/ketama_loop.c -lmemcached
-	row cpu 8 "map, layout ketama, 100 nodes, $bench_keys keys of 20 bytes" \
+	if grep -qw avx512bw /proc/cpuinfo; then ketama_claim=13; else ketama_claim=8; fi
+	row cpu "$ketama_claim" "map, layout ketama, 100 nodes, $bench_keys keys of 20 bytes" \
 		"hashring map -l ketama --ring $bench_dir/servers <$keys" \
 		'a C loop over libmemcached' "$bench_dir/ketama_loop $servers <$keys"
 fi
@@ -41,6 +42,6 @@ row wall 1 "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	'8 x /bin/true' "for i in \$(seq 80); do /bin/true; done"
 
-row wall - "map, one key, ten starts, 100 nodes" \
+row wall "$(claimed 1)" "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	"mawk '{print \$1}'" "for i in 1 2 3 4 5 6 7 8 9 10; do echo key | mawk '{print \$1}'; done"
