@@ -188,9 +188,14 @@ static enum check_wish ask_listener(const struct check *c, struct span record,
 /* Who writes a manifest that comes from elsewhere has no say in what is read here. */
 static bool leads_out(const struct check *c, struct span name)
 {
+	struct span below = entry_name_below(c->config->base, name);
+
 	if (c->config->base == NULL && !download_is_url(c->manifest))
 		return false;
-	return !path_is_inside(entry_name_plain(entry_name_below(c->config->base, name)));
+	if (below.len < name.len && entry_name_hides_path(below))
+		return true;
+	return !path_is_inside(entry_name_plain(below)) ||
+	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
 }
 
 static void submit_entry(struct check *c, struct span record, struct manifest_entry *entry)
@@ -388,8 +393,15 @@ static enum exit_code check_operand(struct check *c, const char *path)
 	struct progress *progress = hash_pool_progress(c->hash_pool);
 	bool is_par2 = volumes_are_meant(path);
 
-	if (!is_par2 && !members_are_meant(path))
+	/* Anybody can make a set, and give it the name of a manifest. */
+	if (c->key.size > 0 || (!is_par2 && !members_are_meant(path)))
 		return check_manifest(c, path);
+	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
+		log_error("%s: is no manifest, which %s needs; 'ckcheck list' makes one of a "
+			  "PAR2 file",
+			  path, c->config->base != NULL ? "--base" : "--from-disk");
+		return EXIT_USAGE;
+	}
 	if (c->listener == NULL)
 		return is_par2 ? par2_check(c->config, path, progress, c->out)
 			       : parity_check(c->config, path, progress, c->out);

@@ -80,3 +80,12 @@ struct span entry_name_below(const char *base, struct span name)
 		return name;
 	return span_from(name, folder.len + 1);
 }
+
+bool entry_name_hides_path(struct span address)
+{
+	for (size_t at = 0; at + 3 <= address.len; at++)
+		if (strncasecmp(address.data + at, "%2e", 3) == 0 ||
+		    strncasecmp(address.data + at, "%2f", 3) == 0)
+			return true;
+	return false;
+}

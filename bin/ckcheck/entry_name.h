@@ -28,4 +28,7 @@ struct span entry_name_of_subject(const char *manifest);
 /* The rest of a name that is an address below the base; other names stay. base may be NULL. */
 struct span entry_name_below(const char *base, struct span name);
 
+/* Whether an address has a dot or a slash that only its server sees: %2e, %2f. */
+bool entry_name_hides_path(struct span address);
+
 #endif

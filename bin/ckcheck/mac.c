@@ -12,6 +12,7 @@
 #include "base/limit.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "codec/digest.h"
 #include "codec/hex.h"
 #include "codec/hmac.h"
 
@@ -30,6 +31,16 @@ enum exit_code mac_read_key(const char *path, struct buf *key)
 	if (r < 0)
 		log_error("--hmac: %s", err.text);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
+bool mac_accepts(uint32_t algs)
+{
+	static const uint32_t strong = 1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 |
+				       1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3;
+
+	if ((algs & strong) == 0)
+		log_error("--hmac: a file can be changed and keep such a checksum: take -a sha256");
+	return (algs & strong) != 0;
 }
 
 void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac)

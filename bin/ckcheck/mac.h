@@ -8,6 +8,7 @@
 #define CKCHECK_MAC_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -30,6 +31,9 @@
  * code and a message.
  */
 enum exit_code mac_read_key(const char *path, struct buf *key);
+
+/* Whether one of these digests, bits (1 << id), is worth an HMAC. If not, it says so. */
+bool mac_accepts(uint32_t algs);
 
 /* Warns of what should protect a manifest, and was not checked. */
 void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac);

@@ -37,19 +37,26 @@ static enum exit_code read_digest(const char *text, int alg, struct manifest_ent
 {
 	struct manifest_reader reader = { .subject = SPAN_LITERAL("-") };
 	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct span digits = span_str(text), name;
+	struct span digits = span_str(text), name = span_of(text, span_find(digits, ':'));
+	enum manifest_kind kind = MANIFEST_MALFORMED;
 	const char *why;
-	enum manifest_kind kind;
 
-	name = span_of(text, span_find(digits, ':'));
-	for (int id = 0; id < DIGEST_COUNT && name.len < digits.len; id++)
-		if (span_equal(name, span_str(digest_names[id])))
-			alg = id;
-	if (name.len < digits.len)
+	if (name.len < digits.len) {
+		int id = 0;
+
+		while (id < DIGEST_COUNT && !span_equal(name, span_str(digest_names[id])))
+			id++;
+		if (alg >= 0 && alg != id) {
+			log_error("%s: is no digest of -a %s", text, digest_names[alg]);
+			return EXIT_USAGE;
+		}
+		alg = id;
 		digits = span_from(digits, name.len + 1);
+	}
 	if (alg >= 0)
 		reader.algs_only = 1u << alg;
-	kind = manifest_read(&reader, digits, &names, out, &why);
+	if (alg < DIGEST_COUNT)
+		kind = manifest_read(&reader, digits, &names, out, &why);
 	buf_release(&names);
 	if (kind == MANIFEST_ENTRY)
 		return EXIT_YES;
@@ -146,6 +153,11 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (code != EXIT_YES)
 		return code;
 	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
+	if (s.reader.has_unsigned) {
+		log_error("%s: not used: it has lines that its signature does not cover",
+			  c->manifest);
+		return EXIT_MALFORMED;
+	}
 	if (!is_found) {
 		log_error("%s: has no line for %s", c->manifest, name);
 		return EXIT_NO_INPUT;

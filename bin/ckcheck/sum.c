@@ -315,18 +315,13 @@ const char *sum_algorithm_fault(const char *text)
 /* EXIT_YES, or another code and a message. */
 static enum exit_code read_key(struct sum *s)
 {
-	static const uint32_t strong = 1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 |
-				       1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3;
-
 	if (s->config->output == NULL || s->config->is_json) {
 		log_error(
 			"--hmac: needs -o FILE, and no --json: the HMAC is of the whole manifest");
 		return EXIT_USAGE;
 	}
-	if ((s->algorithms.digests & strong) == 0) {
-		log_error("--hmac: a file can be changed and keep such a checksum: take -a sha256");
+	if (!mac_accepts(s->algorithms.digests))
 		return EXIT_USAGE;
-	}
 	return mac_read_key(s->config->hmac, &s->key);
 }
 

@@ -20,6 +20,7 @@
 #include "folder.h"
 #include "hash_pool.h"
 #include "lines.h"
+#include "mac.h"
 #include "own_files.h"
 #include "walk.h"
 
@@ -446,6 +447,8 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands folde
 	}
 
 	u->algs_new = (uint32_t)1 << (alg < 0 ? DIGEST_SHA256 : alg);
+	if (u->lines.key.size > 0 && !mac_accepts(u->algs_new))
+		return EXIT_USAGE;
 	u->lines.has_dots = true;
 	u->lines.is_zero = u->config->check.is_zero != 0;
 	return EXIT_YES;

@@ -16,6 +16,8 @@
 
 #include "base/banned.h"
 
+#define SIGNED_MESSAGE "-----BEGIN PGP SIGNED MESSAGE-----"
+
 /* Names that others use for our algorithms, beside our own tag. */
 static const struct {
 	const char *tag;
@@ -273,14 +275,32 @@ static bool is_of_signature(struct manifest_reader *r, struct span line)
 	bool is_inside = r->is_in_signature || r->is_before_signature;
 
 	r->is_before_signature = span_starts(line, SPAN_LITERAL("untrusted comment: "));
-	if (span_starts(line, SPAN_LITERAL("-----BEGIN PGP SIGNATURE-----")) || is_end)
+	if (span_starts(line, SPAN_LITERAL("-----BEGIN PGP SIGNATURE-----")) || is_end) {
 		r->is_in_signature = !is_end;
-	else if (!is_inside && !r->is_before_signature &&
-		 !span_starts(line, SPAN_LITERAL("-----BEGIN PGP SIGNED MESSAGE-----")) &&
-		 !(r->is_signed && span_starts(line, SPAN_LITERAL("Hash: "))))
+		r->is_behind_signature = true;
+	} else if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE))) {
+		r->is_behind_signature = false;
+	} else if (!is_inside && !r->is_before_signature &&
+		   !(r->is_signed && span_starts(line, SPAN_LITERAL("Hash: ")))) {
 		return false;
+	}
 	r->is_signed = true;
 	return true;
+}
+
+/* Why the line shows that a signature does not cover all; or NULL. Armor is words and headers. */
+static const char *find_unsigned(const struct manifest_reader *r, struct span line)
+{
+	size_t blank = find_blank(line);
+	bool is_armor = blank == line.len || (blank > 0 && line.data[blank - 1] == ':') ||
+			span_starts(line, SPAN_LITERAL("-----"));
+
+	if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE)))
+		return r->has_entry && !r->is_signed ? "the lines before this one are not signed"
+						     : NULL;
+	if (r->is_behind_signature && !(r->is_in_signature && is_armor))
+		return "not signed: it stands behind the signed lines";
+	return NULL;
 }
 
 static enum manifest_kind read_header(struct manifest_reader *reader, struct span line)
@@ -288,6 +308,18 @@ static enum manifest_kind read_header(struct manifest_reader *reader, struct spa
 	if (!span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-")))
 		reader->columns.is_known = manifest_columns_parse(line, &reader->columns);
 	return MANIFEST_NOTHING;
+}
+
+/* In an SFV file a name may begin as a comment does elsewhere, or as a CRC with one blank. */
+static bool is_sfv_line(const struct manifest_reader *reader, struct span line)
+{
+	uint8_t crc[4];
+
+	if (!reader->is_sfv || line.len < 10 || line.data[line.len - 9] != ' ' ||
+	    hex_decode(span_from(line, line.len - 8), crc) < 0)
+		return false;
+	return !looks_untagged(line) ||
+	       (find_blank(line) == 8 && line.data[9] != ' ' && line.data[9] != '*');
 }
 
 static const char *read_line(struct manifest_reader *reader, struct span line, struct buf *names,
@@ -302,6 +334,8 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 			       ? "another algorithm than the one asked for"
 			       : why;
 	}
+	if (!has_form && is_sfv_line(reader, line) && read_last(reader, line, e))
+		return NULL;
 	if (!has_form && reader->algs_only == 0 && manifest_columns_cksum(line, e))
 		return NULL;
 	return looks_untagged(line) ? read_untagged(reader, line, e)
@@ -316,13 +350,19 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 
 	reader->has_begun = true;
 	reader->is_hashdeep |= is_first && span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-"));
+	reader->is_sfv |= is_first && (span_starts(line, SPAN_LITERAL(";")) ||
+				       reader->algs_hint == bit(DIGEST_CRC32));
 	while (!reader->is_zero && span_ends(line, SPAN_LITERAL("\r")))
 		line.len--;
 	if (reader->is_hashdeep && span_starts(line, SPAN_LITERAL("%%%%")))
 		return read_header(reader, line);
-	if (line.len == 0 || line.data[0] == '#' || line.data[0] == ';' ||
-	    is_of_signature(reader, line))
+	if (line.len == 0 || line.data[0] == ';' ||
+	    (line.data[0] == '#' && !is_sfv_line(reader, line)))
 		return MANIFEST_NOTHING;
+	*why = find_unsigned(reader, line);
+	reader->has_unsigned |= *why != NULL;
+	if (is_of_signature(reader, line) || *why != NULL)
+		return *why == NULL ? MANIFEST_NOTHING : MANIFEST_MALFORMED;
 	is_escaped = !reader->is_zero && !reader->is_hashdeep && line.data[0] == '\\';
 	line = span_from(line, is_escaped);
 	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
@@ -341,6 +381,7 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 		*why = "a NUL in the name (a manifest of -z needs -z)";
 	if (*why == NULL && is_escaped && !unescape(out->name, names, &out->name))
 		*why = "an unknown escape in the name";
+	reader->has_entry |= *why == NULL;
 	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
 }
 

@@ -4,6 +4,7 @@
  * one ("HEX NAME"), with a leading backslash where the name is escaped, and NUL-terminated records;
  * the digest behind the name, as in SFV files, and a digest alone; those of hashdeep and cksum.
  * Comments, and the signature that gpg or signify put around a manifest, are passed over.
+ * Lines outside of what gpg has signed are malformed: it calls the signature good all the same.
  * All of these forms are written, too.
  */
 #ifndef CODEC_MANIFEST_H
@@ -32,10 +33,12 @@ struct manifest_reader {
 	uint32_t algs_hint; /* tried first where a length leaves a choice; 0: none */
 	struct span subject; /* the file of a digest without a name; empty: there is none */
 	bool is_signed; /* set when a signature was passed over; nobody has checked it */
+	bool has_unsigned; /* set with a malformed line where the signature does not cover all */
 	bool has_begun; /* private: the first record was read */
-	bool is_hashdeep; /* private */
+	bool has_entry; /* private */
+	bool is_hashdeep, is_sfv; /* private */
 	struct manifest_columns columns; /* private */
-	bool is_in_signature, is_before_signature; /* private */
+	bool is_in_signature, is_before_signature, is_behind_signature; /* private */
 	bool has_standard; /* private: a line of the two-blank form was seen */
 	bool has_reversed; /* private: a line of the one-blank form was seen */
 };
@@ -71,9 +74,9 @@ enum manifest_kind {
 };
 
 /*
- * One record, without its end. Comments (# and ;) and empty lines are MANIFEST_NOTHING; for a
- * malformed one `why` is set to a few words. names holds an unescaped name, or these words, until
- * the next call.
+ * One record, without its end. Comments (; and, but in SFV files, #) and empty lines are
+ * MANIFEST_NOTHING; for a malformed one `why` is set to a few words. names holds an unescaped name,
+ * or these words, until the next call.
  */
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why);

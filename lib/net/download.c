@@ -35,6 +35,7 @@ struct download {
 	const struct curl_library *curl;
 	char *url;
 	uint64_t size_max, size; /* size: bytes that came */
+	bool is_resumed; /* this request is for the rest */
 	pthread_t thread;
 	int ends[2]; /* of the pipe: the reader's, ours */
 	CURL *easy;
@@ -98,12 +99,27 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	return line.len;
 }
 
+/* For libcurl every status below 400 is a success: also a part of a file, or a list of files. */
+static bool is_the_file(struct download *d)
+{
+	long status = 0;
+
+	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	if (status == 200 || status == 203 || (d->is_resumed && (status == 206 || status == 416)))
+		return true;
+	d->error = err_set(&d->err, -EIO, "the server answers with status %ld, not with the file",
+			   status);
+	return false;
+}
+
 static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 {
 	struct download *d = arg;
 	struct span piece = span_of(data, size * count);
 	char limit[NUM_TEXT_BYTES];
 
+	if (!is_the_file(d))
+		return 0;
 	if (piece.len > d->size_max - d->size)
 		d->error = err_set(&d->err, -EFBIG, "larger than %s",
 				   num_size_text(d->size_max, limit));
@@ -121,7 +137,8 @@ static CURLcode ask(struct download *d)
 	struct curl_slist *headers = NULL;
 	CURLcode code;
 
-	if (d->size > 0) {
+	d->is_resumed = d->size > 0;
+	if (d->is_resumed) {
 		struct buf line = BUF_INIT(LIMIT_ERR_BYTES);
 
 		buf_add_str(&line, "If-Range: ");
@@ -217,6 +234,8 @@ static void *run(void *arg)
 		 is_passing(d, code));
 	if (code != CURLE_OK && d->error == 0 && !d->is_left)
 		judge(d, code);
+	if (code == CURLE_OK)
+		(void)is_the_file(d); /* it may have had no bytes; the error says it */
 	(void)fd_close(d->ends[1]); /* a pipe */
 	return NULL;
 }

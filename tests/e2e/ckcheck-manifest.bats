@@ -311,3 +311,55 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_status 74
 	assert_stderr_has 'ckcheck: not all was passed on: input/output error'
 }
+
+@test "ckcheck --hmac: no set of parity passes for a manifest, and no weak digest gets an HMAC" {
+	openssl rand -hex 32 >key
+	echo a >a
+	echo b >b
+	ckcheck parity -o SUMS a b
+	ckcheck protect a
+	for set in SUMS a.par2; do
+		run -1 --separate-stderr ckcheck check --hmac key $set
+		assert_output_is ''
+		run -64 ckcheck check --from-disk $set
+		run -64 ckcheck check --base http://localhost/ $set
+	done
+	run -64 ckcheck update -a crc32 --hmac key NEW .
+	[ ! -e NEW ]
+	crc=$(ckcheck sum -a crc32 <a | cut -c -8)
+	run -0 ckcheck pipe "crc32:$crc" <a
+	run -64 ckcheck pipe -a sha256 "crc32:$crc" <a
+	run -64 ckcheck pipe "sha3:$crc" <a
+}
+
+@test "ckcheck: lines that a signature does not cover are not trusted" {
+	echo good >a
+	echo evil >evil
+	{
+		printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA512' ''
+		sha256sum a
+		printf '%s\n' '-----BEGIN PGP SIGNATURE-----' 'Version: GnuPG v2' '' iQGzBAEB \
+			'-----END PGP SIGNATURE-----'
+	} >signed
+	sha256sum evil >line
+	cat signed signed | ckcheck check -s
+	cat line signed >before
+	cat signed line >behind
+	head -n -1 signed | cat - line >within
+	for manifest in before behind within; do
+		run -65 ckcheck check $manifest
+		run -65 --separate-stderr ckcheck pipe --manifest $manifest evil <evil
+		assert_output_is ''
+	done
+}
+
+@test "ckcheck: in an SFV file names may begin as a comment or as a checksum" {
+	echo a >'#1 hit.mp3'
+	echo a >'20240101 trip.jpg'
+	printf '%s DDEAA107\n' '#1 hit.mp3' '20240101 trip.jpg' >x.sfv
+	echo '; a comment' | cat - x.sfv >LIST
+	for manifest in x.sfv LIST; do
+		run -0 ckcheck check $manifest
+		assert_output_is $'OK\t#1 hit.mp3\nOK\t20240101 trip.jpg'
+	done
+}

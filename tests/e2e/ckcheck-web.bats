@@ -116,3 +116,18 @@ teardown()
 	assert_output_is ''
 	assert_stderr_has 'a redirect to another protocol is not followed'
 }
+
+@test "ckcheck: an answer that is not the file gets no digest" {
+	for code in 204 206 300 302 304; do
+		run -74 --separate-stderr ckcheck sum "$url/status/$code"
+		assert_output_is ''
+		assert_stderr_has "status $code, not with the file"
+	done
+}
+
+@test "ckcheck: a fetched manifest names neither standard input nor escaped dots" {
+	sha256sum </dev/null >../served/STDIN
+	run -65 ckcheck check "$url/STDIN" </dev/null
+	ckcheck sum "$url/sub/%2e%2e/large" >SUMS
+	run -65 ckcheck check --base "$url/sub" SUMS
+}

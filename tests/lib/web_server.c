@@ -9,6 +9,7 @@
  * /cut/NAME    the same file, but the connection ends after 100000 bytes
  * /old/NAME    the same, by a server that knows no ranges
  * /new/NAME    the same, but it has another ETag each time
+ * /status/N    this status, and a word
  * /endless     zeros, without a length
  */
 #include <arpa/inet.h>
@@ -115,6 +116,8 @@ static void serve(int peer)
 		dprintf(peer, "HTTP/1.1 200 X\r\nConnection: close\r\n\r\n");
 		while (write(peer, zeros, sizeof(zeros)) > 0)
 			;
+	} else if (strncmp(path, "status/", 7) == 0) {
+		dprintf(peer, "HTTP/1.1 %s X\r\nConnection: close\r\n\r\nword", path + 7);
 	} else if (strncmp(path, "to/", 3) == 0) {
 		dprintf(peer,
 			"HTTP/1.1 302 X\r\nLocation: /%s\r\nContent-Length: 0\r\n"

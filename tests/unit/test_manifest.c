@@ -338,11 +338,11 @@ static void test_manifest__signatures_comments_and_a_byte_order_mark_are_passed_
 		"; made by hand",
 		MD5_ABC "  x",
 		MD5_ABC "  y",
+		MD5_ABC "  z",
 		"-----BEGIN PGP SIGNATURE-----",
 		"iQGzBAEBCgAdFiEESZy5CCTl1KrEkw93",
 		"=hh8y",
 		"-----END PGP SIGNATURE-----",
-		MD5_ABC "  z",
 		NULL,
 	};
 	static const char *const signify[] = {
