@@ -17,7 +17,7 @@ keep()
 	case $1 in
 	write)
 		ckcheck sum -r -o "$name.sums" "$name"
-		rm -f "$name.par2" "$name".vol*.par2
+		rm -f "$name.par2" "$name".vol[0-9]*.par2
 		ckcheck protect --no-progress -r -o "$name.par2" "$name"
 		;;
 	scrub) ckcheck scrub -q -b "${BUDGET:-5%}" "$name.sums" ;;

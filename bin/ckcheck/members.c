@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/pool.h"
 #include "codec/crc.h"
@@ -92,6 +93,23 @@ bool members_are_meant(const char *path)
 	return is_it;
 }
 
+const char *members_find_other_table(const struct members *m)
+{
+	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
+	const char *found = NULL;
+
+	for (size_t f = m->set->data_count; f < m->count && found == NULL; f++) {
+		int fd = fd_open(m->set->files[f].name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+
+		if (fd >= 0 && (read_first_table(fd, &table) || read_last_table(fd, &table)) &&
+		    !span_equal(buf_span(&table), buf_span(&m->table)))
+			found = m->set->files[f].name;
+		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	}
+	buf_release(&table);
+	return found;
+}
+
 /* --- Blocks. */
 
 uint64_t members_offset(const struct members *m, size_t file)
@@ -154,12 +172,14 @@ static bool has_good_ends(const struct members *m, size_t f, int fd)
 
 struct job {
 	size_t file;
+	int error; /* of the last call that has failed, or 0 */
 };
 
 static void check_file(void *context, void *arg, unsigned thread)
 {
 	struct members *m = context;
-	size_t f = ((struct job *)arg)->file;
+	struct job *job = arg;
+	size_t f = job->file;
 	const struct parity_file *file = &m->set->files[f];
 	int fd = fd_open(file->name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
 	char *piece;
@@ -169,6 +189,7 @@ static void check_file(void *context, void *arg, unsigned thread)
 	if (fd < 0) {
 		memset(m->all[f].is_bad, 1, file->block_count);
 		m->all[f].state = fd == -ENOENT || fd == -ENOTDIR ? FILE_MISSING : FILE_UNREADABLE;
+		job->error = m->all[f].state == FILE_MISSING ? 0 : fd;
 		return;
 	}
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
@@ -179,6 +200,7 @@ static void check_file(void *context, void *arg, unsigned thread)
 		if (r == 1)
 			continue;
 		m->all[f].is_bad[block] = 1;
+		job->error = r < 0 ? r : job->error;
 		if (m->all[f].state != FILE_BROKEN)
 			m->all[f].state = r < 0 ? FILE_BROKEN : FILE_DAMAGED;
 	}
@@ -188,10 +210,16 @@ static void check_file(void *context, void *arg, unsigned thread)
 	(void)fd_close(fd); /* opened for reading: nothing can be lost */
 }
 
-static void ignore(void *context, void *job)
+static void log_reason(void *context, void *arg)
 {
-	(void)context;
-	(void)job;
+	const struct members *m = context;
+	const struct job *job = arg;
+	struct err err;
+
+	if (job->error == 0)
+		return;
+	(void)err_set_errno(&err, job->error);
+	log_error("%s: %s", m->set->files[job->file].name, err.text);
 }
 
 int members_open(struct members *m, const char *path, struct progress *progress, struct err *err)
@@ -219,7 +247,7 @@ void members_check(struct members *m, uint64_t jobs)
 					    .window = PARITY_DATA_MAX,
 					    .job_size = sizeof(struct job),
 					    .work = check_file,
-					    .done = ignore,
+					    .done = log_reason,
 					    .context = m };
 	struct pool *pool = pool_open(&config);
 
@@ -227,7 +255,7 @@ void members_check(struct members *m, uint64_t jobs)
 		struct job *job = pool_job(pool);
 
 		m->all[f].is_bad = mem_zalloc(m->set->files[f].block_count, 1);
-		job->file = f;
+		*job = (struct job){ .file = f };
 		progress_expect(m->progress, m->set->files[f].size);
 		pool_submit(pool);
 	}

@@ -36,6 +36,9 @@ int members_open(struct members *m, const char *path, struct progress *progress,
 void members_check(struct members *m, uint64_t jobs);
 void members_release(struct members *m);
 
+/* The name of a parity file of the set that has another table, which is whole; or NULL. */
+const char *members_find_other_table(const struct members *m);
+
 /* Where the first block of a file is in it. */
 uint64_t members_offset(const struct members *m, size_t file);
 

@@ -20,6 +20,7 @@
 #include "members.h"
 #include "progress.h"
 #include "recode.h"
+#include "restore.h"
 #include "slices.h"
 
 #include "base/banned.h"
@@ -94,6 +95,27 @@ static enum exit_code add_operands(struct making *m, struct opt_operands operand
 	return EXIT_YES;
 }
 
+/* Whether a file that is there may make way for the parity; if not, it says why. */
+static bool may_replace(const struct making *m, const char *path, const struct stat *st)
+{
+	bool is_protected = false;
+
+	for (size_t f = 0; f < m->set->data_count; f++)
+		is_protected |=
+			m->stats[f].st_dev == st->st_dev && m->stats[f].st_ino == st->st_ino;
+	if (is_protected)
+		log_error("%s: is one of the files that are to be protected", path);
+	else if (!members_are_meant(path))
+		log_error("%s: is there already, and no parity file: it is not replaced", path);
+	else if (!m->config->is_replacing)
+		log_error("%s: is there already; --replace replaces it, once 'ckcheck check' finds "
+			  "all files OK",
+			  path);
+	else
+		return true;
+	return false;
+}
+
 static enum exit_code add_outputs(struct making *m)
 {
 	const struct opt_texts *outputs = &m->config->outputs;
@@ -106,15 +128,12 @@ static enum exit_code add_outputs(struct making *m)
 	}
 	for (size_t i = 0; i < outputs->count; i++) {
 		enum exit_code code = check_name(m, outputs->items[i]);
+		struct stat st;
 
 		if (code != EXIT_YES)
 			return code;
-		if (!m->config->is_replacing && access(outputs->items[i], F_OK) == 0) {
-			log_error("%s: is there already; --replace replaces it, once 'ckcheck "
-				  "check' finds all files OK",
-				  outputs->items[i]);
+		if (stat(outputs->items[i], &st) == 0 && !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;
-		}
 		parity_add(m->set, path_plain(outputs->items[i]), parity_length(m->set), true);
 	}
 	return EXIT_YES;
@@ -190,6 +209,9 @@ static int write_outputs(struct making *m, struct err *err)
 	m->offset = parity_offset(table.size);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
 		r = file_replace_open(&m->outputs[i], m->config->outputs.items[i], err);
+	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
+		restore_restrict(m->outputs[i].fd, m->config->outputs.items[i], m->stats,
+				 m->set->data_count);
 	if (r == 0) {
 		r = recode_run(&recode);
 		r = r < 0 ? err_set_errno(err, r) : confirm(m, err);
@@ -199,6 +221,8 @@ static int write_outputs(struct making *m, struct err *err)
 		r = parity_write(m->set, &table);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
 		r = members_write_table(m->outputs[i].fd, buf_span(&table), recode.slice_size);
+		if (r == 0) /* here, so that both get their names at nearly the same time */
+			r = fd_sync(m->outputs[i].fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)

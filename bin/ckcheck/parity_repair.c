@@ -20,6 +20,7 @@
 #include "core/erasure/reed_solomon.h"
 #include "first_names.h"
 #include "folder.h"
+#include "own_files.h"
 #include "par2_check.h"
 #include "restore.h"
 #include "slices.h"
@@ -51,6 +52,18 @@ static enum exit_code find_members(struct members *m, const char *path, const ch
 	return EXIT_YES;
 }
 
+/* As after a crash between the two: by the older one a repair would take changes back. */
+static bool is_of_two_times(const struct members *m, const char *path)
+{
+	const char *other = members_find_other_table(m);
+
+	if (other != NULL)
+		log_error("%s: %s was not written together with it: check by each, remove the one "
+			  "that finds more files FAILED, and repair by the other",
+			  path, other);
+	return other != NULL;
+}
+
 /* --- check */
 
 enum exit_code parity_check(const struct check_config *config, const char *path,
@@ -63,7 +76,6 @@ enum exit_code parity_check(const struct check_config *config, const char *path,
 	struct first_names names = { .count = 0 };
 	size_t bad = 0, lost = 0;
 
-	folder_leave(&visit);
 	for (size_t f = 0; f < m.count; f++) {
 		par2_write_verdict(config, out, m.all[f].state, m.set->files[f].name);
 		if (m.all[f].state == FILE_WHOLE)
@@ -75,14 +87,17 @@ enum exit_code parity_check(const struct check_config *config, const char *path,
 	for (size_t b = 0; m.count > 0 && b < m.set->files[m.count - 1].block_count; b++)
 		lost += members_have_lost(&m, b);
 	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
-	if (bad > 0 && !config->is_status && lost == 0)
+	if (bad == 0 || config->is_status || is_of_two_times(&m, path))
+		;
+	else if (lost == 0)
 		log_error("%s: %zu of %zu files are not OK; 'ckcheck repair' restores them%s", path,
 			  bad, m.count, first_names_text(&names));
-	else if (bad > 0 && !config->is_status)
+	else
 		log_error(
 			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
 			"of them and cannot be restored%s",
 			path, bad, m.count, lost, m.set->parity_count, first_names_text(&names));
+	folder_leave(&visit);
 	first_names_release(&names);
 	members_release(&m);
 	return code;
@@ -93,6 +108,7 @@ enum exit_code parity_check(const struct check_config *config, const char *path,
 struct mending {
 	struct members m;
 	const struct repair_config *config;
+	char *path; /* of the parity file that was named, good in every folder */
 	struct restore *files; /* of m, by their numbers */
 	bool is_mended[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
 	struct slice_reader readers[PARITY_DATA_MAX + PARITY_SUMS_MAX];
@@ -234,10 +250,12 @@ static int mend_block(struct mending *x, size_t block, struct err *err)
 	return 0;
 }
 
-/* Refuses a name that leads to another file of the set by now: that one is whole. */
+/* Refuses a name that leads to another file by now: one of the set, or one without its blocks. */
 static int refuse_link(const struct mending *x, size_t f, struct err *err)
 {
+	const struct parity_file *file = &x->m.set->files[f];
 	char real[PATH_MAX];
+	struct stat st;
 
 	for (size_t g = 0; g < x->m.count; g++) {
 		const char *name = x->m.set->files[g].name;
@@ -246,8 +264,14 @@ static int refuse_link(const struct mending *x, size_t f, struct err *err)
 		    strcmp(real, x->files[f].path) == 0)
 			return err_set(err, -EEXIST,
 				       "%s leads to %s: remove the link, and repair again",
-				       x->m.set->files[f].name, name);
+				       file->name, name);
 	}
+	if (lstat(file->name, &st) == 0 && S_ISLNK(st.st_mode) &&
+	    memchr(x->m.all[f].is_bad, 0, file->block_count) == NULL)
+		return err_set(err, -EEXIST,
+			       "%s is a symbolic link to another file: remove the link, and repair "
+			       "again",
+			       file->name);
 	return 0;
 }
 
@@ -260,8 +284,12 @@ static int mend(struct mending *x, struct err *err)
 
 	for (size_t f = 0; f < x->m.count && r == 0; f++)
 		if (x->is_mended[f]) {
+			const struct restore_place place = { .path = set->files[f].name,
+							     .folder = "",
+							     .set = x->path };
+
 			progress_expect(x->m.progress, set->files[f].size);
-			r = restore_open(&x->files[f], set->files[f].name, "", err);
+			r = restore_open(&x->files[f], &place, err);
 			if (r == 0)
 				r = refuse_link(x, f, err);
 		}
@@ -324,9 +352,8 @@ static enum exit_code commit(struct mending *x, const char *path, bool is_filled
 			log_error("%s: not repaired: %s", x->m.set->files[f].name, err.text);
 			is_done = false;
 		}
-		if (x->files[f].copy != NULL)
-			copies[copy_count++] = x->files[f].copy;
-		x->files[f].copy = NULL;
+		copies[copy_count] = restore_detach_copy(&x->files[f], x->config->is_purging != 0);
+		copy_count += copies[copy_count] != NULL;
 		code = exit_worse(code, write_verdict(x, f, is_done, out));
 	}
 	restore_end_copies(copies, copy_count, x->config->is_purging != 0, code == EXIT_YES, path);
@@ -377,14 +404,16 @@ enum exit_code parity_repair(const struct repair_config *config, struct opt_oper
 	enum exit_code code = EXIT_USAGE;
 
 	x->config = config;
+	x->path = own_files_path(path, "");
 	if (operands.count > 1)
 		log_error("%s: the other files of the set are known by their names", path);
 	else
 		code = find_members(&x->m, path, config->directory, config->jobs, progress, &visit);
 	if (code == EXIT_YES)
-		code = repair_members(x, path, out);
+		code = is_of_two_times(&x->m, path) ? EXIT_NO : repair_members(x, path, out);
 	folder_leave(&visit);
 	members_release(&x->m);
+	mem_free(x->path);
 	mem_free(x);
 	return code;
 }

@@ -230,6 +230,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	/* They are read whole and in slices. */
 	struct progress progress = { .bytes_total = 2 * p->bytes };
 	struct protect_write write_config = { .set = p->set,
+					      .stats = p->stats,
 					      .stem = stem,
 					      .jobs = p->config->jobs,
 					      .progress = &progress,

@@ -16,6 +16,7 @@
 #include "codec/digest.h"
 #include "core/erasure/reed_solomon.h"
 #include "recode.h"
+#include "restore.h"
 #include "slices.h"
 
 #include "base/banned.h"
@@ -91,6 +92,9 @@ static int open_volumes(struct writing *w, struct err *err)
 		r = file_replace_open(&v->file, name.data, err);
 		if (r < 0)
 			r = err_wrap(err, r, "%s", name.data);
+		else
+			restore_restrict(v->file.fd, name.data, w->config->stats,
+					 w->config->set->file_count);
 		buf_release(&name);
 	}
 	return r;
@@ -252,6 +256,7 @@ static int commit(struct writing *w, struct err *err)
 	buf_addf(&name, "%s.par2", w->config->stem);
 	r = file_replace_open(&index, name.data, err);
 	if (r == 0) {
+		restore_restrict(index.fd, name.data, w->config->stats, w->config->set->file_count);
 		r = fd_write(index.fd, buf_span(&w->packets));
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}

@@ -7,6 +7,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
 #include "codec/par2.h"
@@ -15,6 +16,7 @@
 struct protect_write {
 	const struct par2_set *set; /* sealed; the checksums of slices are filled in */
 	char *const *paths; /* of its files, in their order */
+	const struct stat *stats; /* of them, in any order */
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count;
 	uint64_t jobs;

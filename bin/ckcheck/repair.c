@@ -118,22 +118,30 @@ static bool is_symbolic_link(const char *path)
 	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
-/* What a link leads to may be a later version with many of the same blocks: it is always kept. */
-static void note_copy(struct repair *r, char *copy, bool is_linked)
+/* The file outside of the set that begins as this one, and has its size; or NULL. */
+static const char *find_renamed(const struct repair *r, size_t f)
 {
-	if (!is_linked || !r->config->is_purging) {
-		r->copies[r->copy_count++] = copy;
-		return;
-	}
-	log_warning("%s: kept, as a symbolic link led to it", copy);
-	mem_free(copy);
+	const struct par2_file *file = &r->volumes.set->files[f];
+	const struct place *first;
+	struct stat st;
+
+	if (file->slice_count == 0)
+		return NULL;
+	first = &r->blocks.places[file->slice_first];
+	if (!first->is_known || first->source < r->volumes.set->file_count || first->offset > 0 ||
+	    stat(r->blocks.sources[first->source], &st) < 0 || (uint64_t)st.st_size != file->size)
+		return NULL;
+	return r->blocks.sources[first->source];
 }
 
 static int replace_file(struct repair *r, size_t f, struct err *err)
 {
-	bool is_linked = is_symbolic_link(r->blocks.sources[f]);
+	const struct restore_place place = { .path = r->blocks.sources[f],
+					     .folder = r->volumes.folder,
+					     .renamed = find_renamed(r, f),
+					     .set = r->volumes.paths[0] };
 	struct restore file;
-	int error = restore_open(&file, r->blocks.sources[f], r->volumes.folder, err);
+	int error = restore_open(&file, &place, err);
 
 	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &file.old))
 		error = err_set(err, -EAGAIN, "it changed meanwhile: repair again");
@@ -144,8 +152,8 @@ static int replace_file(struct repair *r, size_t f, struct err *err)
 	if (file.copy != NULL) {
 		mem_free(r->blocks.sources[f]);
 		r->blocks.sources[f] = mem_copy(file.copy, strlen(file.copy));
-		note_copy(r, file.copy, is_linked);
-		file.copy = NULL;
+		r->copies[r->copy_count] = restore_detach_copy(&file, r->config->is_purging != 0);
+		r->copy_count += r->copies[r->copy_count] != NULL;
 	}
 	restore_release(&file);
 	return error;
@@ -250,7 +258,8 @@ static bool is_written_into(const struct repair *r, size_t f)
 {
 	return r->config->is_purging && r->is_in_place && r->solve_error == 0 &&
 	       r->blocks.states[f] == FILE_DAMAGED && blocks_has_own(&r->blocks, f) &&
-	       find_mistaken_link(r, f) == NULL && !is_symbolic_link(r->blocks.sources[f]);
+	       find_mistaken_link(r, f) == NULL &&
+	       !restore_is_linked(r->blocks.sources[f], r->volumes.folder);
 }
 
 static int repair_file(struct repair *r, size_t f, struct err *err)
@@ -384,6 +393,9 @@ static enum exit_code find_and_repair(struct repair *r, struct opt_operands oper
 
 	if (code != EXIT_YES)
 		return code;
+	for (size_t i = 0; i < others.count; i++)
+		if (access(others.items[i], F_OK) < 0)
+			log_warning("%s: not searched: it is not there", others.items[i]);
 	if (blocks_find(&r->blocks, &r->volumes, others, r->config->jobs, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 		code = EXIT_IO;

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -17,7 +18,8 @@
 #include "base/banned.h"
 
 enum {
-	COPIES_MAX = 1000 /* of a damaged file */
+	COPIES_MAX = 1000, /* of a damaged file */
+	ATTRIBUTE_BYTES = 64 << 10 /* the kernel has no larger one, and no longer list of them */
 };
 
 /* A warning with the reason that is in errno. */
@@ -29,17 +31,20 @@ static void warn(const char *path, const char *what)
 	log_warning("%s: %s: %s", path, what, err.text);
 }
 
+static size_t start_below(const char *path, const char *folder)
+{
+	size_t size = strlen(folder);
+
+	return strncmp(path, folder, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
+}
+
 /* Makes the folders that lead to path, below `folder`. */
 static int make_folders(char *path, const char *folder)
 {
-	size_t start = strlen(folder);
-
-	for (char *slash = strchr(path + (strncmp(path, folder, start) == 0 ? start : 0), '/');
-	     slash != NULL; slash = strchr(slash + 1, '/')) {
+	for (char *slash = strchr(path + start_below(path, folder), '/'); slash != NULL;
+	     slash = strchr(slash + 1, '/')) {
 		int error = 0;
 
-		if (slash == path)
-			continue;
 		*slash = '\0';
 		if (mkdir(path, 0777) < 0 && errno != EEXIST)
 			error = -errno;
@@ -50,27 +55,117 @@ static int make_folders(char *path, const char *folder)
 	return 0;
 }
 
+/* How many parts of the path are links; -EPERM where one is another user's. */
+static int count_links(const char *path, const char *folder, struct err *err)
+{
+	size_t size = strlen(path);
+	int count = 0;
+
+	for (size_t end = start_below(path, folder); end <= size && count >= 0; end++) {
+		char *part = end == size || path[end] == '/' ? mem_copy(path, end) : NULL;
+		struct stat st;
+
+		if (part != NULL && lstat(part, &st) == 0 && S_ISLNK(st.st_mode))
+			count = st.st_uid == 0 || st.st_uid == geteuid()
+					? count + 1
+					: err_set(err, -EPERM,
+						  "%s is a symbolic link of another user: repair "
+						  "as that user, or remove the link",
+						  part);
+		mem_free(part);
+	}
+	return count;
+}
+
+bool restore_is_linked(const char *path, const char *folder)
+{
+	return count_links(path, folder, NULL) != 0;
+}
+
 bool restore_has_changed(const struct stat *a, const struct stat *b)
 {
 	return a->st_dev != b->st_dev || a->st_ino != b->st_ino || a->st_size != b->st_size ||
 	       a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec;
 }
 
-int restore_open(struct restore *r, const char *path, const char *folder, struct err *err)
+/* Access lists are among them. Capabilities are not handed on, as set-user-ID bits are not. */
+static void copy_attributes(const char *from, int fd)
 {
-	struct span name = span_str(path);
-	int error = 0;
+	char *names = mem_alloc(2 * ATTRIBUTE_BYTES), *value = names + ATTRIBUTE_BYTES;
+	ssize_t size = listxattr(from, names, ATTRIBUTE_BYTES);
 
-	r->file = (struct file_replace)FILE_REPLACE_INIT;
-	r->copy = NULL;
-	if (realpath(path, r->path) == NULL || stat(r->path, &r->old) < 0) {
+	for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
+		ssize_t n = getxattr(from, names + at, value, ATTRIBUTE_BYTES);
+
+		if (strcmp(names + at, "security.capability") == 0)
+			log_warning("%s: its capabilities are not restored", from);
+		else if (n < 0 || fsetxattr(fd, names + at, value, (size_t)n, 0) < 0)
+			warn(from, "an extended attribute could not be restored");
+	}
+	mem_free(names);
+}
+
+/* Takes from the group and from others what they may not do with the model. */
+static int restrict_mode(int fd, const struct stat *model)
+{
+	struct stat now;
+	mode_t allowed = 0700 | model->st_mode;
+
+	if (fstat(fd, &now) < 0)
+		return -errno;
+	if (now.st_gid != model->st_gid) /* this group is among the others there */
+		allowed = (allowed & 0707) | (allowed & 07) << 3;
+	if ((now.st_mode & 0777 & ~allowed) == 0)
+		return 0;
+	return fchmod(fd, now.st_mode & 0777 & allowed) < 0 ? -errno : 0;
+}
+
+void restore_restrict(int fd, const char *path, const struct stat *files, size_t count)
+{
+	int r = 0;
+
+	for (size_t f = 0; f < count && r == 0; f++)
+		if (f == 0 || files[f].st_mode != files[f - 1].st_mode ||
+		    files[f].st_gid != files[f - 1].st_gid)
+			r = restrict_mode(fd, &files[f]);
+	if (r < 0)
+		warn(path, "more users can read it than its files");
+}
+
+/* Mode and owner of a file that is lost. */
+static int adopt_model(int fd, const struct restore_place *place)
+{
+	struct stat model;
+
+	if (stat(place->renamed != NULL ? place->renamed : place->set, &model) < 0)
+		return -errno;
+	if (place->renamed == NULL || fchown(fd, model.st_uid, model.st_gid) < 0)
+		return restrict_mode(fd, &model);
+	return fchmod(fd, model.st_mode & 0777) < 0 ? -errno : 0;
+}
+
+int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
+{
+	struct span name = span_str(place->path);
+	int error = count_links(place->path, place->folder, err);
+
+	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = error != 0 };
+	if (error < 0)
+		return error;
+	error = 0;
+	if (realpath(place->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
 		memset(&r->old, 0, sizeof(r->old));
 		if (name.len >= sizeof(r->path))
 			return err_set_errno(err, -ENAMETOOLONG);
 		memcpy(r->path, name.data, name.len + 1);
-		error = make_folders(r->path, folder);
+		error = make_folders(r->path, place->folder);
 	}
-	return error < 0 ? err_set_errno(err, error) : file_replace_open(&r->file, r->path, err);
+	error = error < 0 ? err_set_errno(err, error) : file_replace_open(&r->file, r->path, err);
+	if (error == 0 && r->old.st_nlink > 0)
+		copy_attributes(r->path, r->file.fd);
+	else if (error == 0 && adopt_model(r->file.fd, place) < 0)
+		warn(r->path, "it has the mode of any new file");
+	return error;
 }
 
 /* Gives the damaged file a second name, so that it stays when the first is taken. */
@@ -114,6 +209,18 @@ int restore_commit(struct restore *r, struct err *err)
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
 	error = is_there ? keep_copy(r, err) : 0;
 	return error < 0 ? error : file_replace_commit(&r->file, err);
+}
+
+char *restore_detach_copy(struct restore *r, bool is_purging)
+{
+	char *copy = r->copy;
+
+	r->copy = NULL;
+	if (copy == NULL || !r->is_linked || !is_purging)
+		return copy;
+	log_warning("%s: kept, as a symbolic link led to it", copy);
+	mem_free(copy);
+	return NULL;
 }
 
 void restore_release(struct restore *r)

@@ -1,8 +1,8 @@
 /*
  * A file that a repair puts in the place of a damaged or lost one, in one step, with its mode,
- * owner and times. The damaged one keeps another name, NAME.damaged.
+ * owner, times and extended attributes. The damaged one keeps another name, NAME.damaged.
  *
- *	restore_open(&r, path, folder, &err);
+ *	restore_open(&r, &place, &err);
  *	...fd_write(r.file.fd, ...)...
  *	restore_commit(&r, &err);
  *	restore_release(&r);
@@ -25,6 +25,7 @@ struct restore {
 	 * is none. Who takes it sets this to NULL.
 	 */
 	char *copy;
+	bool is_linked; /* a symbolic link has led to it */
 	char path[PATH_MAX]; /* the target, symbolic links followed */
 	struct stat old; /* private; zeros: there was none */
 };
@@ -32,11 +33,37 @@ struct restore {
 /* Whether a file is another one, or was written, between the two. Links to it may have changed. */
 bool restore_has_changed(const struct stat *a, const struct stat *b);
 
-/* Makes the folders that lead to a lost file, below `folder`. Release it also after an error. */
-int restore_open(struct restore *r, const char *path, const char *folder, struct err *err)
+struct restore_place {
+	const char *path;
+	const char *folder; /* where the names of the set start: path begins with it, if at all */
+	/* Where there is no file: */
+	const char *renamed; /* what has its mode and owner, or NULL */
+	const char *set; /* else it is open to nobody who may not read this file of its set */
+};
+
+/*
+ * For a file from which others can be restored, as it tells what is in them: opens it to nobody who
+ * may not read all of them, or warns.
+ */
+void restore_restrict(int fd, const char *path, const struct stat *files, size_t count);
+
+/* Whether a part of the path below `folder` is a symbolic link. */
+bool restore_is_linked(const char *path, const char *folder);
+
+/*
+ * Makes the folders that lead to a lost file. Follows no link below the folder but those of this
+ * user and root: whoever makes one chooses where is written. Release it also after an error.
+ */
+int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
 	__attribute__((warn_unused_result));
 /* Replaces nothing that was written, or came there, since `old`. */
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Hands r->copy on, for restore_end_copies. NULL where there is none; and where it would be removed,
+ * but a link has led to it: that may be another file, or a later version.
+ */
+char *restore_detach_copy(struct restore *r, bool is_purging);
 void restore_release(struct restore *r);
 
 /*

@@ -427,3 +427,44 @@ harm()
 	done
 	((step > 5))
 }
+
+@test "ckcheck: repair keeps what a linked folder has, and follows no link of another user" {
+	mkdir set out set/sub
+	seq 9000 >set/sub/a
+	cd set
+	ckcheck protect --redundancy 100 -o set sub/a
+	seq 9001 | tee ../later >../out/a
+	rm -r sub
+	ln -s ../out sub
+	run -0 ckcheck repair --purge set.par2
+	cmp ../out/a.damaged ../later
+	[ "$(id -u)" -eq 0 ] || skip 'only root can give a link away'
+	rm ../out/a
+	chown -h 65534 sub
+	run -74 --separate-stderr ckcheck repair set.par2
+	assert_stderr_has 'sub is a symbolic link of another user'
+	[ ! -e ../out/a ]
+}
+
+@test "ckcheck: neither a set nor a repair opens a file to more users" {
+	umask 022
+	seq 100 >secret
+	seq 200 >public
+	chmod 600 secret
+	ckcheck protect --redundancy 100 -o set secret public
+	ckcheck parity -o P secret public
+	[ "$(stat -c %a set* P | sort -u)" = 600 ]
+	for set in set.par2 P; do
+		rm secret
+		ckcheck repair $set
+		[ "$(stat -c %a secret)" = 600 ]
+	done
+	chmod 751 public
+	mv public renamed
+	ckcheck repair set.par2
+	[ "$(stat -c %a public)" = 751 ]
+	setfattr -n user.colour -v red public || skip 'there are no extended attributes'
+	overwrite public 0 1
+	ckcheck repair set.par2
+	[ "$(getfattr --only-values -n user.colour public)" = red ]
+}

@@ -139,3 +139,55 @@ damage()
 	run -0 ckcheck repair --purge parity
 	[ "$(tail -n 1 b)" = 8000 ]
 }
+
+@test "ckcheck: repair from parity destroys nothing that a symbolic link leads to" {
+	mkdir set out set/sub
+	seq 9000 >set/a
+	seq 8000 >set/sub/b
+	echo precious | tee victim >out/b
+	cd set
+	ckcheck parity -o P a sub/b
+	ln -sf ../victim a
+	run -74 --separate-stderr ckcheck repair --purge P
+	assert_stderr_has 'a is a symbolic link to another file'
+	assert_file_is ../victim precious
+	rm a
+	ckcheck repair P
+	rm -r sub
+	ln -s ../out sub # as to the disk that it is on
+	run -0 ckcheck repair --purge P
+	assert_file_is ../out/b.damaged precious
+}
+
+@test "ckcheck: parity --replace replaces nothing but parity" {
+	make_disks
+	ln -s d5 link
+	run -1 ckcheck parity --replace -o d1/a d2/b d3/c
+	run -1 ckcheck parity --replace -o link/p d5/p d2/b
+	all_are_good
+}
+
+@test "ckcheck: after kill -9 of parity, an old parity file takes no change back" {
+	compile_preload die_at
+	seq 8000 >b
+	mixed=0
+	for ((step = 1, code = 137; code == 137; step++)); do
+		rm -f P Q
+		seq 9000 >a
+		ckcheck parity -o P -o Q a b
+		echo new >>a
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+			ckcheck parity --replace -o P -o Q a b || code=$?
+		run ckcheck check -q P
+		[[ $output != *$'FAILED\tP'* ]]
+		[[ $output == *$'FAILED\tQ'* ]] || continue
+		mixed=$((mixed + 1))
+		run -1 --separate-stderr ckcheck repair --purge Q
+		assert_stderr_has 'Q: P was not written together with it'
+		rm Q
+		ckcheck repair P
+		[ "$(tail -n 1 a)" = new ]
+	done
+	((code == 0 && mixed > 0))
+}
