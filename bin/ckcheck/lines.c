@@ -34,6 +34,8 @@ enum exit_code lines_open(struct lines *l, const char *manifest, const char *sta
 			  manifest);
 		return EXIT_USAGE;
 	}
+	if (state != NULL && !own_files_may_hold_state(state, STAMPS_HEAD))
+		return EXIT_USAGE;
 	return mac_read_key(hmac, &l->key);
 }
 
@@ -179,6 +181,77 @@ static bool is_as_read(const struct lines *l)
 bool lines_has(const struct lines *l, const struct line_of_file *line)
 {
 	return line->state != LINE_REMOVED && l->items[line->first].state != LINE_REMOVED;
+}
+
+/* New ones have no name here, but a stamp. */
+bool lines_has_file(const struct lines *l)
+{
+	for (size_t i = 0; i < l->count; i++) {
+		const struct line_of_file *line = &l->items[i];
+
+		if (lines_has(l, line) && (line->name != NULL || !stamp_is_none(&line->stamp)))
+			return true;
+	}
+	return false;
+}
+
+bool lines_are_missing_below(const struct lines *l, const char *folder)
+{
+	struct span start = path_plain(folder);
+	bool has_any = false;
+
+	while (span_ends(start, SPAN_LITERAL("/")))
+		start.len--;
+	for (size_t i = 0; i < l->count; i++) {
+		const struct line_of_file *line = &l->items[i];
+		struct span name = path_plain(line->name == NULL ? "" : line->name);
+
+		if (name.len <= start.len || !span_starts(name, start) ||
+		    name.data[start.len] != '/')
+			continue;
+		if (line->state != LINE_MISSING)
+			return false;
+		has_any = true;
+	}
+	return has_any;
+}
+
+bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
+		       const struct stamp *now)
+{
+	struct stamp manifest = stamp_of(&l->before);
+
+	if (!stamp_is_none(&line->stamp))
+		return stamp_is_newer(now, &line->stamp);
+	/* The time of writing can be set, also to the future; that of the inode cannot. */
+	return now->written_ns >= manifest.written_ns && now->changed_ns >= manifest.written_ns;
+}
+
+bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line)
+{
+	uint32_t algs = line->algs | line->algs_else;
+
+	return (algs & (algs - 1)) != 0 && (algs & l->proven) == 0;
+}
+
+uint32_t lines_alg_of(const struct lines *l, const struct line_of_file *line)
+{
+	uint32_t algs = (line->algs | line->algs_else) & l->proven;
+
+	algs = algs != 0 ? algs : line->algs;
+	return algs & -algs;
+}
+
+uint32_t lines_settle_alg(struct lines *l, const struct line_of_file *line)
+{
+	uint32_t alg = lines_alg_of(l, line);
+
+	if (lines_is_ambiguous(l, line) &&
+	    (manifest_algs_of_name(span_str(path_name(l->name))) & alg) == 0)
+		log_warning("%s: no file fits its line: they are taken for %s (-a names another)",
+			    l->name, digest_names[__builtin_ctz(alg)]);
+	l->proven |= alg;
+	return alg;
 }
 
 static void write_lines(const struct lines *l, struct out *out)

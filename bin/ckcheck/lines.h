@@ -83,6 +83,25 @@ struct line_of_file *lines_add(struct lines *l, struct span text);
 /* Whether the line will be written. */
 bool lines_has(const struct lines *l, const struct line_of_file *line);
 
+/* Whether any line of a file will. */
+bool lines_has_file(const struct lines *l);
+
+/* Whether lines name files below this folder, and all of them are LINE_MISSING. */
+bool lines_are_missing_below(const struct lines *l, const char *folder);
+
+/* Whether the file of a line, which has this stamp now, was written since the line was made. */
+bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
+		       const struct stamp *now);
+
+/* Whether a digest of this length may be of several kinds, and no file was OK by one of them. */
+bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line);
+
+/* The bit of its digest: what others of its length were found to be, or the likeliest. */
+uint32_t lines_alg_of(const struct lines *l, const struct line_of_file *line);
+
+/* The same for a line that is written anew. A guess is told, and holds for the others too. */
+uint32_t lines_settle_alg(struct lines *l, const struct line_of_file *line);
+
 /*
  * Replaces the manifest if it is changed, and the stamps behind it. A manifest that somebody else
  * has changed since it was read stays: EXIT_RETRY.

@@ -3,15 +3,22 @@
  */
 #include "own_files.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
 
 #include "base/banned.h"
+
+enum {
+	HEAD_BYTES = 16
+};
 
 static void add(struct own_files *o, const struct stat *st)
 {
@@ -55,6 +62,19 @@ bool own_files_has(const struct own_files *o, const struct stat *st)
 		if (o->items[i].inode == st->st_ino && o->items[i].device == st->st_dev)
 			return true;
 	return false;
+}
+
+bool own_files_may_hold_state(const char *path, const char *head)
+{
+	char start[HEAD_BYTES];
+	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
+	bool is_state = n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head));
+
+	(void)fd_close(fd); /* it was only read */
+	if (!is_state)
+		log_error("--state: %s is another kind of file, and is not replaced", path);
+	return is_state;
 }
 
 char *own_files_path(const char *path, const char *end)

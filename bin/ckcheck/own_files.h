@@ -35,6 +35,12 @@ void own_files_add_manifest(struct own_files *o, const char *manifest);
 bool own_files_has(const struct own_files *o, const struct stat *st);
 
 /*
+ * Whether what --state names may be replaced: it is not there, empty, or begins with `head`. If
+ * not, it says so.
+ */
+bool own_files_may_hold_state(const char *path, const char *head);
+
+/*
  * The path of a file with `end` behind it, good from every folder (-C enters another one). The
  * caller frees it with mem_free.
  */

@@ -60,8 +60,8 @@ int restore_open(struct restore *r, const struct restore_place *place, struct er
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Hands r->copy on, for restore_end_copies. NULL where there is none; and where it would be removed,
- * but a link has led to it: that may be another file, or a later version.
+ * r->copy, for restore_end_copies. NULL where there is none; and where it would be removed, but a
+ * link has led to it: that may be another file, or a later version.
  */
 char *restore_detach_copy(struct restore *r, bool is_purging);
 void restore_release(struct restore *r);

@@ -215,13 +215,21 @@ static enum check_wish read_file(struct scrub *s, const struct manifest_entry *e
 	return CHECK_READ_AND_WAIT;
 }
 
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+	return a > b ? a - b : b - a;
+}
+
 static void look_at(struct scrub *s, const struct manifest_entry *e, uint64_t *damage)
 {
 	struct stat st;
 
 	if (damage != NULL)
 		*damage |= IS_LISTED;
-	if (span_equal(e->name, buf_span(&s->last)))
+	/* Of several lines with this name it was the nearest. */
+	if (span_equal(e->name, buf_span(&s->last)) &&
+	    (s->begin == 0 ||
+	     distance(s->number, s->last_number) <= distance(s->begin - 1, s->last_number)))
 		s->begin = s->number + 1;
 	if ((s->unit == UNIT_SHARE || !s->is_any_there) && stat_file(e, &st)) {
 		s->is_any_there = true;
@@ -375,6 +383,8 @@ enum exit_code scrub_run(const void *config, struct opt_operands operands, struc
 		log_error("-: the manifest must be a file, for it is read several times");
 		return EXIT_USAGE;
 	}
+	if (c->state != NULL && !own_files_may_hold_state(c->state, "last\t"))
+		return EXIT_USAGE;
 	map_init(&s.damaged, 0);
 	s.state = c->state == NULL ? own_files_path(s.manifest, OWN_SCRUB_STATE)
 				   : own_files_path(c->state, "");

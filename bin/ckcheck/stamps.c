@@ -47,7 +47,9 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 
 bool stamp_is_newer(const struct stamp *now, const struct stamp *then)
 {
-	return now->size != then->size || now->written_ns != then->written_ns;
+	/* Another size with the same time is damage, unless that time could not tell. */
+	return now->written_ns != then->written_ns ||
+	       (now->size != then->size && (then->changed_ns == 0 || now->inode != then->inode));
 }
 
 static void add_line(struct stamps *s, struct span line)
@@ -56,7 +58,7 @@ static void add_line(struct stamps *s, struct span line)
 	struct span part;
 	unsigned count = 0;
 
-	if (span_starts(line, SPAN_LITERAL("algorithm\t"))) {
+	if (span_starts(line, SPAN_LITERAL(STAMPS_HEAD))) {
 		for (unsigned id = 0; id < DIGEST_COUNT; id++)
 			if (span_equal(span_from(line, 10), span_str(digest_names[id])))
 				s->algs |= (uint32_t)1 << id;
@@ -127,9 +129,11 @@ struct stamp stamps_find(const struct stamps *s, struct span line)
 
 void stamps_write_algs(struct out *out, uint32_t algs)
 {
+	if (algs == 0)
+		out_add(out, SPAN_LITERAL(STAMPS_HEAD "\n"));
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		if ((algs >> id & 1) != 0) {
-			out_add(out, SPAN_LITERAL("algorithm\t"));
+			out_add(out, SPAN_LITERAL(STAMPS_HEAD));
 			out_add(out, span_str(digest_names[id]));
 			out_char(out, '\n');
 		}

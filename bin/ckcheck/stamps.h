@@ -16,6 +16,9 @@
 #include "base/out.h"
 #include "base/span.h"
 
+/* How such a file begins. */
+#define STAMPS_HEAD "algorithm\t"
+
 struct stamp {
 	uint64_t size, written_ns, changed_ns, inode; /* all 0: there is none */
 };

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "codec/manifest.h"
 #include "algorithms.h"
 #include "net/download.h"
@@ -228,6 +229,15 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 	return s->failures > 0 ? exit_worse(s->code, EXIT_IO) : s->code;
 }
 
+/* By what update has noted, files would count as written since their new lines were made. */
+static void remove_stamps(const char *manifest)
+{
+	char *path = own_files_path(manifest, OWN_UPDATE_STATE);
+
+	(void)unlink(path); /* mostly there is none */
+	mem_free(path);
+}
+
 /* The manifest into a new file, which takes the old one's place at the end. */
 static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 {
@@ -266,9 +276,11 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	} else if (file_replace_commit(&file, &err) < 0) {
 		log_error("%s: not written: %s", path, err.text);
 		code = EXIT_IO;
-	} else if (s->failures > 0) {
-		log_error("%s: written without files that are named above: %llu", path,
-			  (unsigned long long)s->failures);
+	} else {
+		remove_stamps(path);
+		if (s->failures > 0)
+			log_error("%s: written without files that are named above: %llu", path,
+				  (unsigned long long)s->failures);
 	}
 	file_replace_release(&file);
 	return code;

@@ -59,19 +59,6 @@ struct update {
 	enum exit_code code;
 };
 
-static uint32_t lowest_bit(uint32_t bits)
-{
-	return bits & -bits;
-}
-
-/* The digest that a line has: what others of its length were found to be, or the likeliest. */
-static uint32_t alg_of(const struct update *u, const struct line_of_file *l)
-{
-	uint32_t algs = (l->algs | l->algs_else) & u->lines.proven;
-
-	return lowest_bit(algs != 0 ? algs : l->algs);
-}
-
 static void write_row(const struct update *u, const char *verdict, const char *path)
 {
 	check_write_row(&u->config->check, u->out, verdict, path, NULL);
@@ -114,34 +101,16 @@ static struct span make_text(struct update *u, enum manifest_style style, uint32
 	return span_of(text.data, text.len - 1); /* without its end */
 }
 
-/* Whether a listed file was written since its line was made. */
-static bool is_written_since(const struct update *u, const struct line_of_file *l,
-			     const struct stamp *now)
-{
-	struct stamp manifest = stamp_of(&u->lines.before);
-
-	if (!stamp_is_none(&l->stamp))
-		return stamp_is_newer(now, &l->stamp);
-	return now->written_ns >= manifest.written_ns;
-}
-
-/* Whether a digest of this length may be of several kinds, and no file was OK by one of them. */
-static bool is_ambiguous(const struct update *u, const struct line_of_file *l)
-{
-	uint32_t algs = l->algs | l->algs_else;
-
-	return algs != lowest_bit(algs) && (algs & u->lines.proven) == 0;
-}
-
 static void see_difference(struct update *u, struct line_of_file *l, const struct update_job *job)
 {
 	bool is_first = &u->lines.items[l->first] == l;
 
-	if (is_ambiguous(u, l) && !u->is_second_round) {
+	if (lines_is_ambiguous(&u->lines, l) && !u->is_second_round) {
 		l->state = LINE_PENDING; /* other files may tell */
 		u->is_undecided = true;
-	} else if (is_written_since(u, l, &job->stamp)) {
-		struct span text = make_text(u, l->style, alg_of(u, l), &job->hash);
+	} else if (lines_is_outdated(&u->lines, l, &job->stamp)) {
+		struct span text =
+			make_text(u, l->style, lines_settle_alg(&u->lines, l), &job->hash);
 
 		l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
 		l->stamp = stamp_to_keep(&job->stamp);
@@ -201,7 +170,7 @@ static void see_new(struct update *u, const struct update_job *job)
 	}
 	for (uint32_t algs = u->algs_new; algs != 0; algs &= algs - 1) {
 		struct line_of_file *l = lines_add(
-			&u->lines, make_text(u, u->lines.style, lowest_bit(algs), &job->hash));
+			&u->lines, make_text(u, u->lines.style, algs & -algs, &job->hash));
 
 		l->first = first;
 		l->stamp = stamp_to_keep(&job->stamp);
@@ -302,7 +271,10 @@ static bool see_file(void *context, const char *path, const struct stat *st)
 		return true;
 	if (u->lines.is_there) /* else all is counted */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
-	job = hash_pool_job(u->pool, u->lines.has_dots ? span_str(path) : name);
+	/* In a manifest "-" is standard input. */
+	job = hash_pool_job(u->pool, u->lines.has_dots || span_equal(name, SPAN_LITERAL("-"))
+					     ? span_str(path)
+					     : name);
 	job->stamp = stamp_of(st);
 	job->line = NO_LINE;
 	job->hash.source = u->config->check.follows_links ? HASH_LISTED : HASH_WALKED;
@@ -320,7 +292,7 @@ static void read_folders(struct update *u, struct opt_operands folders)
 
 	for (size_t i = 0; i < u->lines.count; i++)
 		if (u->lines.items[i].name != NULL)
-			u->algs_new |= alg_of(u, &u->lines.items[i]);
+			u->algs_new |= lines_alg_of(&u->lines, &u->lines.items[i]);
 	for (size_t i = 0; i < folders.count; i++)
 		walk(folders.items[i], &config);
 	hash_pool_drain(u->pool);
@@ -348,18 +320,6 @@ static void settle_missing(struct update *u)
 			write_row(u, "MISSING", l->name);
 		}
 	}
-}
-
-/* Whether a line of a file is left. New ones have no name here, but a stamp. */
-static bool has_file(const struct lines *lines)
-{
-	for (size_t i = 0; i < lines->count; i++) {
-		const struct line_of_file *l = &lines->items[i];
-
-		if (lines_has(lines, l) && (l->name != NULL || !stamp_is_none(&l->stamp)))
-			return true;
-	}
-	return false;
 }
 
 /* --- The verb. */
@@ -408,8 +368,18 @@ static void read_files(struct update *u, struct opt_operands folders)
 		u->code = exit_worse(u->code, EXIT_NO);
 		return;
 	}
+	for (size_t i = 0; i < folders.count && u->config->is_deleting; i++) {
+		if (!lines_are_missing_below(&u->lines, folders.items[i]))
+			continue;
+		log_error(
+			"%s: not updated: none of the files in %s is there: is a disk not mounted? "
+			"If they are gone for good, leave this folder out",
+			u->lines.name, folders.items[i]);
+		u->code = exit_worse(u->code, EXIT_NO);
+		return;
+	}
 	settle_missing(u);
-	if (!has_file(&u->lines)) {
+	if (!lines_has_file(&u->lines)) {
 		log_error("%s: not written: there is no file to sum", u->lines.name);
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 	} else {

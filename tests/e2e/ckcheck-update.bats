@@ -311,3 +311,71 @@ MISSING\ttree/c'
 	assert_stderr_has 'none of its files is there'
 	assert_output_is ''
 }
+
+@test "ckcheck scrub: a name that is listed twice keeps no file from being read" {
+	make_tree
+	ckcheck sum -r -o SUMS tree tree/a
+	for _ in 1 2 3 4 5 6; do
+		ckcheck scrub -b 1% SUMS
+	done >read
+	assert_file_is read "$(printf 'OK\ttree/%s\n' a b c sub/d a a)"
+}
+
+@test "ckcheck update: other sizes and times do not make a change of damage" {
+	make_tree
+	ckcheck update SUMS tree
+	touch -r tree/a times
+	: >tree/a
+	touch -r times tree/a
+	run -1 ckcheck update SUMS tree
+	assert_output_has $'FAILED\ttree/a'
+
+	touch -d 2021-01-01 tree/b # before a new manifest, behind the last update
+	ckcheck sum -r -o SUMS tree
+	damage tree/b
+	run -1 ckcheck update SUMS tree
+	assert_output_has $'FAILED\ttree/b'
+
+	touch -d tomorrow tree/c
+	ckcheck sum -o ONE tree/c
+	damage tree/c
+	touch -d '1 minute' ONE # a disk that rots changes no time of an inode
+	run -1 ckcheck update ONE
+	assert_output_has $'FAILED\ttree/c'
+}
+
+@test "ckcheck update: --delete spares the lines of one disk of several that is not mounted" {
+	make_tree
+	mkdir other
+	echo x >other/x
+	ckcheck update -q SUMS tree other
+	cp SUMS old
+	rm other/x
+	run -1 --separate-stderr ckcheck update --delete SUMS tree ./other/
+	assert_stderr_has 'none of the files in ./other/ is there'
+	cmp SUMS old
+	run -0 ckcheck update --delete SUMS tree
+	assert_output_is $'REMOVED\tother/x'
+}
+
+@test "ckcheck update: a guess of the algorithm is told, and a file called - is no input" {
+	echo a >a
+	touch -d '1 hour ago' a
+	ckcheck sum -a blake3 -o SUMS a
+	echo b >a
+	echo c >./-
+	run -0 --separate-stderr ckcheck update SUMS . </dev/null
+	assert_stderr_has 'they are taken for sha256'
+	sha256sum -c SUMS </dev/null
+}
+
+@test "ckcheck: --state replaces no other kind of file" {
+	make_tree
+	cp SUMS old
+	for verb in update scrub; do
+		run -64 ckcheck $verb --state SUMS SUMS
+		ckcheck $verb --state $verb.state SUMS
+		ckcheck $verb --state $verb.state SUMS
+	done
+	cmp SUMS old
+}
