@@ -188,9 +188,16 @@ static crc64_fn *find_crc64(const struct checksum *c)
 	}
 }
 
+/* And that of cksum and bzip2. */
+static const struct isal *find_crc32(const struct checksum *c)
+{
+	return c->width == 32 && c->polynomial == 0x04c11db7 ? isal_load() : NULL;
+}
+
 static void add_crc(struct checksum_run *run, struct span bytes)
 {
 	crc64_fn *crc64 = bytes.len >= ISAL_FROM_BYTES ? find_crc64(run->checksum) : NULL;
+	const struct isal *isal = bytes.len >= ISAL_FROM_BYTES ? find_crc32(run->checksum) : NULL;
 	checksum_word value = run->value;
 
 	if (crc64 != NULL) {
@@ -198,6 +205,12 @@ static void add_crc(struct checksum_run *run, struct span bytes)
 		uint64_t sum = ~(uint64_t)(value >> below);
 
 		value = (checksum_word)~crc64(sum, (const uint8_t *)bytes.data, bytes.len) << below;
+	} else if (isal != NULL) {
+		unsigned below = run->checksum->is_input_reflected ? 0 : WORD_BITS - 32;
+		uint32_t sum = (below == 0 ? isal->crc32_gzip_refl : isal->crc32_ieee)(
+			~(uint32_t)(value >> below), (const uint8_t *)bytes.data, bytes.len);
+
+		value = (checksum_word)~sum << below;
 	} else if (run->checksum->is_input_reflected) {
 		for (size_t i = 0; i < bytes.len; i++)
 			value = value >> 8 ^ run->table[(uint8_t)value ^ (uint8_t)bytes.data[i]];

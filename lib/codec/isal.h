@@ -14,6 +14,7 @@
 /* An X-macro, so that none can be forgotten. */
 #define ISAL_FUNCTIONS(X) \
 	X(crc32_gzip_refl) \
+	X(crc32_ieee) \
 	X(crc32_iscsi) \
 	X(crc64_ecma_norm) \
 	X(crc64_ecma_refl) \

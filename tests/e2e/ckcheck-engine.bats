@@ -191,3 +191,17 @@ long_files()
 	assert_output_is "$(sha256sum tree/*)"
 	[ "$(uniq order | wc -l)" -eq 6 ]
 }
+
+@test "ckcheck: BLAKE3 of every kernel is that of b3sum, for short texts and around each part" {
+	command -v b3sum >/dev/null || skip 'b3sum is not installed'
+	mkdir tree
+	head -c 5M /dev/urandom >bytes
+	for size in $(seq 0 300) $((2 ** 22 + 2 ** 19)) $((2 ** 22 + 1)) 65536 65537 131072; do
+		head -c "$size" bytes >"tree/$size"
+	done
+	b3sum tree/* >want
+	for extensions in generic avx2 avx512; do
+		HOLDFAST_CPU=$extensions run ckcheck sum -a blake3 tree/*
+		[ "$status" = 69 ] || assert_output_is "$(cat want)"
+	done
+}
