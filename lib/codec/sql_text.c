@@ -54,9 +54,13 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 	return s.len;
 }
 
-static size_t skip_line(struct span s, size_t at)
+/* For PostgreSQL a carriage return ends it too. */
+static size_t skip_line(struct span s, size_t at, enum sql_text_kind kind)
 {
-	return at + span_find(span_from(s, at), '\n');
+	while (at < s.len && s.data[at] != '\n' &&
+	       (s.data[at] != '\r' || kind != SQL_TEXT_POSTGRES))
+		at++;
+	return at;
 }
 
 /* $tag$ ... $tag$; a '$' that begins none is one sign. */
@@ -96,7 +100,7 @@ static size_t skip_blanks(struct span s, size_t at, enum sql_text_kind kind)
 		if (isspace((unsigned char)s.data[at]))
 			at++;
 		else if (is_line_comment(s, at, kind))
-			at = skip_line(s, at);
+			at = skip_line(s, at, kind);
 		else if (has(s, at, "/*") && !is_code(s, at, kind))
 			at = skip_comment(s, at, kind == SQL_TEXT_POSTGRES);
 		else
