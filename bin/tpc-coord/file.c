@@ -204,6 +204,7 @@ static void start_batch(struct folder *f)
 		f->commits = j->next_commit;
 		b->jobs[b->count] = j;
 		b->commits[b->count++] = (struct file_commit){ .id = j->call->id,
+							       .folder = j->call->evidence,
 							       .is_first = j->call->attempt == 1 };
 	}
 	if (f->commits == NULL)

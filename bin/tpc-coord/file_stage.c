@@ -27,14 +27,15 @@
 #include "base/tree.h"
 #include "codec/wire_buf.h"
 #include "codec/xxh.h"
+#include "file_copy.h"
 
 #include "base/banned.h"
 
 enum {
-	COPY_BYTES = 1 << 20,
-	LIST_BYTES = 64 << 20,
-	MODE_BITS = 07777
+	LIST_BYTES = 64 << 20
 };
+
+#define NAME_LINK "/.tpc/.name"
 
 /* The files of one change; all in the same arena. */
 struct place {
@@ -115,60 +116,6 @@ static int lock_place(const struct place *p, const char *name, const char *list,
 
 /* --- Prepare. */
 
-static int copy_bytes(const struct file_stage *s, int from, int to)
-{
-	char *block = mem_alloc(COPY_BYTES);
-	int64_t n;
-	int r = 0;
-
-	while (r == 0 && (n = fd_read(from, block, COPY_BYTES)) != 0) {
-		r = n < 0 ? (int)n : fd_write(to, span_of(block, (size_t)n));
-		if (s->is_stopped != NULL && atomic_load(s->is_stopped))
-			r = -ECANCELED;
-	}
-	mem_free(block);
-	return r;
-}
-
-/* As cp does: a file that is there keeps its owner and mode. */
-static int copy_mode(int from, int to, const char *target)
-{
-	struct stat source, old;
-
-	if (fstat(from, &source) < 0)
-		return -errno;
-	if (S_ISDIR(source.st_mode))
-		return -EISDIR;
-	if (!S_ISREG(source.st_mode))
-		source.st_mode = 0600; /* a pipe has none that means something */
-	if (lstat(target, &old) == 0 && S_ISREG(old.st_mode)) {
-		(void)!fchown(to, old.st_uid, old.st_gid); /* only root can */
-		source.st_mode = old.st_mode;
-	}
-	return fchmod(to, source.st_mode & MODE_BITS) < 0 ? -errno : 0;
-}
-
-static int stage_content(const struct file_stage *s, const struct place *p, const char *source,
-			 struct err *err)
-{
-	int from = fd_open(source, O_RDONLY, 0), to, r;
-
-	if (from < 0) {
-		err_set_errno(err, from);
-		return err_wrap(err, from, "%s", source);
-	}
-	to = fd_open(p->staged, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
-	r = to < 0 ? to : copy_bytes(s, from, to);
-	if (r == 0)
-		r = copy_mode(from, to, p->target);
-	if (r == 0)
-		r = fd_sync(to);
-	(void)fd_close(from); /* only read */
-	if (to >= 0 && fd_close(to) < 0 && r == 0)
-		r = -EIO;
-	return r < 0 ? err_set_errno(err, r) : 0;
-}
-
 /* Everything that could fail on commit is tried here. */
 static int stage_change(const struct file_stage *s, const struct place *p,
 			const struct file_change *c, struct err *err)
@@ -181,7 +128,7 @@ static int stage_change(const struct file_stage *s, const struct place *p,
 	else if (c->kind == FILE_DELETE)
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	else if (c->kind == FILE_PUT)
-		r = stage_content(s, p, c->source, err);
+		r = file_copy(c->source, p->staged, p->target, s->is_stopped, err);
 	else if ((unlink(p->staged) < 0 && errno != ENOENT) || symlink(c->source, p->staged) < 0)
 		r = err_set_errno(err, -errno);
 	else
@@ -269,6 +216,23 @@ static int sync_lists(const struct file_stage *s, struct arena *a)
 	return r;
 }
 
+/* The name of the folder, as the text of `name`. */
+static int read_name(const char *dir, struct arena *a, struct err *name)
+{
+	ssize_t size = readlink(join(a, dir, "", NAME_LINK), name->text, sizeof(name->text) - 1);
+
+	name->text[size < 0 ? 0 : size] = '\0';
+	return size < 0 ? -errno : 0;
+}
+
+/* A folder is named after the first branch that is prepared in it. */
+static int give_name(const struct file_stage *s, struct arena *a, struct err *name)
+{
+	if (symlink(s->id, join(a, s->dir, "", NAME_LINK)) < 0 && errno != EEXIST)
+		return -errno;
+	return read_name(s->dir, a, name);
+}
+
 enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work, struct err *err)
 {
 	struct arena a = ARENA_INIT;
@@ -293,6 +257,8 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 		r = fd_sync(fd);
 		if (r == 0 && rename(draft, list_path(s, &a, "")) < 0)
 			r = -errno;
+		if (r == 0)
+			r = give_name(s, &a, err);
 		if (r == 0)
 			r = sync_lists(s, &a);
 		if (r < 0)
@@ -386,10 +352,20 @@ static int end_commit(const struct file_stage *s, struct file_commit *c, struct 
 								  : 0;
 }
 
+/* What is not there was committed earlier, if this is the folder where it was prepared. */
+static enum txn_answer judge_missing(const char *dir, struct file_commit *c, struct arena *a)
+{
+	struct err name;
+
+	if (c->folder[0] == '\0' ||
+	    (read_name(dir, a, &name) == 0 && strcmp(name.text, c->folder) == 0))
+		return TXN_DONE;
+	err_set(&c->err, 0, "another folder is at this place now: is its disk not mounted?");
+	return TXN_UNKNOWN;
+}
+
 static enum txn_answer judge_commit(struct file_commit *c, int r)
 {
-	if (r == -ENOENT && !c->is_first)
-		return TXN_DONE;
 	if (r < 0)
 		return r == -ENOENT ? TXN_HEURISTIC_HAZARD : TXN_UNKNOWN;
 	if (c->gone == 0 || !c->is_first)
@@ -425,7 +401,8 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 			r = err_set(&c->err, -EIO, "%s", err.text);
 		if (r == 0)
 			r = end_commit(&s, c, &a);
-		c->answer = judge_commit(c, r);
+		c->answer = r == -ENOENT && !c->is_first ? judge_missing(dir, c, &a)
+							 : judge_commit(c, r);
 	}
 	tree_release(&folders);
 	arena_release(&a);

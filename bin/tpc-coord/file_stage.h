@@ -4,6 +4,8 @@
  *
  *	DIR/.tpc/ID		what is prepared: written last, and removed last
  *	DIR/.tpc/ID.new		while it is being prepared, locked by its process
+ *	DIR/.tpc/.name		a link that tells this folder from another one at its place, such
+ *				as the empty one of a disk that is not mounted
  *	FOLDER/.tpc-HASH	the new content of a file of that folder; it also keeps other
  *				transactions from the same file
  *
@@ -26,12 +28,14 @@ struct file_stage {
 
 /*
  * TXN_DONE, TXN_READ_ONLY where there are no changes, or TXN_REFUSED; err says why. TXN_UNKNOWN:
- * another transaction changes a file, so it may be tried again; nothing is left behind.
+ * another transaction changes a file, so it may be tried again; nothing is left behind. With
+ * TXN_DONE err has the name of the folder.
  */
 enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work, struct err *err);
 
 struct file_commit {
 	const char *id;
+	const char *folder; /* its name when this was prepared; "": not known */
 	bool is_first; /* what is missing was not committed earlier, but taken away by somebody */
 	enum txn_answer answer;
 	struct err err;
