@@ -53,16 +53,20 @@ enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_
 	enum transaction_outcome outcome = r->outcome <= TRANSACTION_UNKNOWN
 						   ? (enum transaction_outcome)r->outcome
 						   : TRANSACTION_UNKNOWN;
+	struct buf pending = BUF_INIT(2 * TXN_REPLY_BYTES);
 	struct row row;
 
+	buf_add_str(&pending, is_json ? "" : "pending:");
+	buf_add(&pending, r->pending);
 	row_open(&row, out, is_json ? ROW_JSON : ROW_TSV);
 	row_text(&row, "gid", gid);
 	row_text(&row, "outcome", span_str(transaction_outcome_names[outcome]));
 	if (r->pending.len > 0)
-		row_text(&row, "pending", r->pending);
+		row_text(&row, "pending", buf_span(&pending));
 	else
 		row_nothing(&row, "pending");
 	row_close(&row);
+	buf_release(&pending);
 	explain(gid, r);
 	return status_of(outcome, r->is_late);
 }

@@ -2,8 +2,9 @@
  * tpc-coord resolve and forget: what an operator decides where the tool cannot.
  *
  * resolve writes the decision with its reason into the log that has the transaction, and then
- * brings it to its end as recover does. If tpc-coord serve works with that log, it is asked to do
- * so. A branch of a log that is lost is resolved at its participant.
+ * brings it to its end as recover does. A last agent is asked before: its commit is the decision.
+ * If tpc-coord serve works with that log, it is asked to do all this. A branch of a log that is
+ * lost is resolved at its participant.
  */
 #include <errno.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "branch_end.h"
 #include "client.h"
 #include "follow.h"
 #include "gid.h"
@@ -65,78 +67,6 @@ static const struct opt forget_options[] = {
 	{ .name = NULL },
 };
 /* clang-format on */
-
-/* --- One call to one participant. */
-
-struct branch_end {
-	struct loop *loop;
-	enum txn_answer answer;
-	char why[LIMIT_ERR_BYTES];
-};
-
-static void on_answer(void *arg, enum txn_answer answer, const char *why)
-{
-	struct branch_end *e = arg;
-	size_t size = strnlen(why, sizeof(e->why) - 1);
-
-	e->answer = answer;
-	memcpy(e->why, why, size);
-	e->why[size] = '\0';
-	loop_stop(e->loop);
-}
-
-static void call_branch(const struct participant_host *host, const char *address,
-			struct participant_call *call, struct branch_end *end)
-{
-	const char *rest;
-	const struct participant_type *type = participant_find(address, &rest);
-	struct err err = { "no such kind of participant" };
-	void *participant = type == NULL ? NULL : type->create(host, rest, &err);
-
-	if (participant == NULL) {
-		on_answer(end, TXN_UNKNOWN, err.text);
-		child_loop_free(host->children);
-		return;
-	}
-	type->call(participant, call);
-	loop_run(host->loop);
-	child_loop_free(host->children);
-	type->release(participant);
-}
-
-static enum exit_code end_branch(const char *address, const char *id, enum txn_verb verb,
-				 uint64_t timeout_ms)
-{
-	struct participant_host host = { .loop = loop_new() };
-	struct branch_end end = { .loop = host.loop };
-	char gid[BRANCH_GID_BYTES + 1] = "";
-	struct participant_call call = { .verb = verb,
-					 .id = id,
-					 .gid = gid,
-					 .name = "",
-					 .server = "",
-					 .evidence = "",
-					 .deadline_ms = loop_now_ms(host.loop) + timeout_ms,
-					 .attempt = 1,
-					 .on_answer = on_answer,
-					 .arg = &end };
-	struct branch_id branch;
-
-	if (!branch_id_read(span_str(id), &branch)) {
-		log_error("%s: not a branch; tpc-coord orphans --list writes them", id);
-		loop_free(host.loop);
-		return EXIT_USAGE;
-	}
-	memcpy(gid, branch.gid.data, branch.gid.len);
-	host.children = child_loop_new(host.loop);
-	call_branch(&host, address, &call, &end);
-	loop_free(host.loop);
-	if (end.answer == TXN_DONE)
-		return EXIT_YES;
-	log_error("%s: %s %s: %s %s", address, txn_verb_names[verb], id,
-		  txn_answer_names[end.answer], end.why);
-	return EXIT_UNKNOWN;
-}
 
 /* Aborted is what was asked for. */
 static enum exit_code status_of(enum exit_code reported, const char *decision)
@@ -241,7 +171,16 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 struct decision {
 	const struct resolve_config *config;
 	bool is_commit;
+	bool is_asking; /* the loop runs until the last agent has answered */
+	struct follow follow;
 };
+
+static enum exit_code refuse_decided(struct span gid, bool is_committed)
+{
+	log_error("%.*s: it is decided already: %s", (int)gid.len, gid.data,
+		  is_committed ? "committed" : "aborted");
+	return EXIT_NO;
+}
 
 static enum exit_code decide(void *arg, const struct change *change)
 {
@@ -256,21 +195,21 @@ static enum exit_code decide(void *arg, const struct change *change)
 		  .body = span_str(d->config->reason) },
 		{ .kind = (uint8_t)wanted, .number = t->number, .body = t->bytes },
 	};
+	struct txn restored;
 	struct err err;
 	int r;
 
 	if (t->last == wanted)
 		return EXIT_YES;
-	if (t->last == TXN_RECORD_COMMIT || t->last == TXN_RECORD_ABORT) {
-		log_error("%.*s: it is decided already: %s", length, gid,
-			  t->last == TXN_RECORD_COMMIT ? "committed" : "aborted");
-		return EXIT_NO;
-	}
+	if (t->last == TXN_RECORD_COMMIT || t->last == TXN_RECORD_ABORT)
+		return refuse_decided(t->description.gid, t->last == TXN_RECORD_COMMIT);
 	if (t->description.store.len > 0) {
 		log_error("%.*s: %.*s decides it, for all hosts: call tpc-coord recover", length,
 			  gid, (int)t->description.store.len, t->description.store.data);
 		return EXIT_NO;
 	}
+	if (journal_restore(t, &restored) && restored.state == TXN_DECIDING)
+		return EXIT_YES; /* see ask_agent */
 	r = write_records(change, records, 2);
 	if (r < 0) {
 		err_set_errno(&err, r);
@@ -282,35 +221,69 @@ static enum exit_code decide(void *arg, const struct change *change)
 
 static void on_change(void *arg, struct transaction *t)
 {
-	(void)t; /* any of them */
-	follow_change(arg);
+	struct decision *d = arg;
+
+	follow_change(&d->follow);
+	if (d->is_asking && t == d->follow.transaction &&
+	    (transaction_outcome(t) != TRANSACTION_OPEN || transaction_is_waiting(t)))
+		loop_stop(d->follow.loop);
+}
+
+/* The operator decides only where the last agent cannot say what it has done. */
+static void ask_agent(struct decision *d)
+{
+	d->is_asking = true;
+	loop_run(d->follow.loop);
+	d->is_asking = false;
+	/* It does nothing where the agent has answered. */
+	(void)transaction_resolve(d->follow.transaction, d->is_commit, span_str(d->config->reason));
 }
 
 /* Tells the participants. */
-static enum exit_code finish(const struct resolve_config *c, const char *gid, struct out *out)
+static enum exit_code finish(struct decision *d, const char *gid, struct out *out)
 {
-	struct follow follow = { .timeout_ms = c->timeout_ms, .is_json = c->is_json };
+	const struct resolve_config *c = d->config;
 	const struct session_options options = { .log = c->log,
 						 .gid = gid,
 						 .timeout_ms = c->timeout_ms,
 						 .on_change = on_change,
-						 .arg = &follow };
+						 .arg = d };
+	struct follow *f = &d->follow;
+	enum exit_code code = session_open(&f->session, &options);
 	const struct journal_txn *known;
-	struct session *session;
-	enum exit_code code = session_open(&session, &options);
 
 	if (code != EXIT_YES)
 		return code;
-	known = session_known(session);
-	follow.loop = session_coordinator(session)->loop;
-	follow.session = session;
-	follow.transaction = session_find(session, gid);
-	if (follow.transaction != NULL)
-		code = follow_run(&follow, out);
+	known = session_known(f->session);
+	f->timeout_ms = c->timeout_ms;
+	f->is_json = c->is_json;
+	f->loop = session_coordinator(f->session)->loop;
+	f->transaction = session_find(f->session, gid);
+	if (f->transaction != NULL && transaction_outcome(f->transaction) == TRANSACTION_OPEN)
+		ask_agent(d);
+	if (f->transaction != NULL)
+		code = follow_run(f, out);
 	else if (known != NULL)
 		code = report_known(known, c->is_json, out);
-	session_close(session);
-	return code;
+	session_close(f->session);
+	if (d->is_commit ? code == EXIT_NO || code == EXIT_DEADLINE : code == EXIT_YES)
+		return refuse_decided(span_str(gid), code == EXIT_YES);
+	return status_of(code, d->is_commit ? "commit" : "abort");
+}
+
+/* Why nobody knows that this participant has promised to commit; NULL: it has, or never does. */
+static const char *why_not_promised(const struct survey *s, const struct survey_log *log,
+				    const struct journal_txn *t, uint32_t branch)
+{
+	const struct txn_part *part = &t->description.parts[branch];
+
+	/* The log names the agent once all others have voted. */
+	if (t->last >= TXN_RECORD_AGENT || part->can == TXN_CAN_COMMIT_ALONE ||
+	    survey_is_prepared(s, log, t, branch))
+		return NULL;
+	if ((part->can & TXN_CAN_LIST) == 0 || survey_is_silent(s, part->address))
+		return "does not say whether it has prepared";
+	return "has nothing that is prepared";
 }
 
 /* Who did not promise to commit would be left out: that is not what was asked for. */
@@ -325,17 +298,13 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 	for (size_t i = 0; i < s.count && t == NULL; i++) {
 		t = journal_find_gid(decision_log_journal(s.logs[i].log), span_str(gid));
 		for (uint32_t j = 0; t != NULL && j < t->description.count; j++) {
-			const struct txn_part *part = &t->description.parts[j];
+			const char *why = why_not_promised(&s, &s.logs[i], t, j);
+			struct span name = t->description.parts[j].name;
 
-			if (t->last == TXN_RECORD_COMMIT || t->last == TXN_RECORD_ABORT ||
-			    (part->can & TXN_CAN_LIST) == 0 ||
-			    survey_is_silent(&s, part->address) ||
-			    survey_is_prepared(&s, &s.logs[i], t, j))
-				continue;
-			is_possible = false;
-			log_error("%s: %.*s has nothing that is prepared, so this cannot be "
-				  "committed; abort it",
-				  gid, (int)part->name.len, part->name.data);
+			if (why != NULL)
+				log_error("%s: %.*s %s, so this cannot be committed; abort it", gid,
+					  (int)name.len, name.data, why);
+			is_possible = is_possible && why == NULL;
 		}
 	}
 	survey_release(&s);
@@ -363,7 +332,7 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	}
 	request.text = span_str(c->reason);
 	if (c->address != NULL)
-		return end_branch(c->address, gid, decision.is_commit ? TXN_COMMIT : TXN_ROLLBACK,
+		return branch_end(c->address, gid, decision.is_commit ? TXN_COMMIT : TXN_ROLLBACK,
 				  c->timeout_ms);
 	if (!gid_is_good(gid))
 		return EXIT_USAGE;
@@ -372,7 +341,7 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	if (ask_server(c, &request, out, &code))
 		return code;
 	code = change_log(c, gid, decide, &decision);
-	return code == EXIT_YES ? status_of(finish(c, gid, out), operands.items[1]) : code;
+	return code == EXIT_YES ? finish(&decision, gid, out) : code;
 }
 
 /* Whoever has decided on its own may forget that too. */
@@ -391,7 +360,7 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 			continue;
 		address = mem_copy(d->parts[i].address.data, d->parts[i].address.len);
 		branch_id_write(&branch, id);
-		(void)end_branch(address, id, TXN_FORGET, c->timeout_ms); /* it has said why not */
+		(void)branch_end(address, id, TXN_FORGET, c->timeout_ms); /* it has said why not */
 		mem_free(address);
 	}
 }

@@ -67,7 +67,9 @@ static void note(void *arg, uint64_t coordinator, uint64_t number, struct span d
 /* False: it should be finished, but cannot be. */
 static bool finish_one(struct takeover *t, struct taken *one)
 {
-	struct journal_txn known = { .number = one->number, .last = TXN_RECORD_BEGIN };
+	struct journal_txn known = { .number = one->number,
+				     .last = TXN_RECORD_BEGIN,
+				     .agent = TXN_NO_BRANCH };
 	const struct resources_config resources = { .host = t->options.host,
 						    .coordinator = one->coordinator,
 						    .epoch = UINT32_MAX };

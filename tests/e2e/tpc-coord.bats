@@ -205,7 +205,7 @@ plan()
 	cp -a log old
 	tpc-coord run --log log --gid a2 plan
 	run_tool tpc-coord run --log log --gid b -t 1 plan
-	[[ $output == $'b\tcommitted\tone'* ]] || fail "$(show_run)"
+	[[ $output == $'b\tcommitted\tpending:one'* ]] || fail "$(show_run)"
 	rm -r log
 	mv old log
 	before=$(ls state)
@@ -215,6 +215,26 @@ plan()
 	assert_output_is $'c\taborted\t-'
 	[ "$(sort -u state/calls)" = list ]
 	[ "$(ls state)" = "$before" ]
+}
+
+@test "tpc-coord: the operator cannot commit where a vote is not known" {
+	cat >other <<-'END'
+		#!/bin/sh
+		[ ! -e down ] || exit 1
+		[ "$1" != run ] || kill -KILL $PPID
+		exec ./hook "$@"
+	END
+	chmod +x other
+	for kind in exec saga; do
+		plan one exec:./hook hello two $kind:./other world
+		HOOK_KILL=prepare:two run -137 tpc-coord run --log log --gid $kind plan
+		touch down
+		run -1 --separate-stderr tpc-coord resolve $kind commit --reason hope --log log
+		assert_stderr_has 'two does not say whether it has prepared'
+		rm down
+		run tpc-coord recover --log log
+		[ ! -e state/one ]
+	done
 }
 
 @test "tpc-coord: the operator decides only what is not decided and can be done" {

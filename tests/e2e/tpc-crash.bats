@@ -231,7 +231,7 @@ with_clock()
 	rm other
 	run_tool tpc-coord recover --log log
 	assert_status 75
-	assert_output_is $'x\tcommitted\tgone'
+	assert_output_is $'x\tcommitted\tpending:gone'
 	[ -e state/one.x ]
 	tpc-coord forget x --unfinished --log log
 	run_tool tpc-coord list --log log

@@ -105,6 +105,10 @@ run_plan()
 	run_plan
 	assert_status 1
 	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
+	plan ledger "$pg_address" $'update account set balance = 0; -- x\rcommit\n\t; select 1' \
+		shop "$my_address" 'select nothing'
+	run_plan
+	assert_stderr_has 'the coordinator begins and ends the transaction'
 	plan ledger "$pg_address" 'update account set balance = 0' \
 		shop "$my_address" 'update books.account set balance = 0; commit'
 	run_plan
@@ -291,6 +295,25 @@ has_lite_moved()
 	dies_everywhere 3 x has_lite_moved
 }
 
+@test "tpc-coord: whatever an operator decides after a crash, SQLite and PostgreSQL agree" {
+	compile_preload die_at
+	start_lite
+	moved=0 refused=
+	for decision in abort commit; do
+		for ((step = 1, code = 137; code == 137; step++)); do
+			code=0 gid=$decision$step
+			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+				tpc-coord run --log log --gid "$gid" plan || code=$?
+			run_tool tpc-coord resolve "$gid" $decision --reason x --log log
+			[[ $output == '' || $status != 1 ]] || refused+=" $decision"
+			tpc-coord recover --log log
+			! tpc-coord run --log log --gid "$gid" plan || moved=$((moved + 1))
+			has_lite_moved $moved
+		done
+	done
+	[[ $refused == *abort*commit* ]]
+}
+
 has_ledger_moved()
 {
 	has "$((1000 - $1))" 1000
@@ -347,7 +370,12 @@ has_ended()
 	let_go # this commits
 	run_tool tpc-coord recover --log log
 	assert_status 120
-	assert_output_is $'move\topen\tledger'
+	assert_output_is $'move\topen\tpending:ledger'
+	cp -a log copy
+	run -0 tpc-coord resolve move abort --reason 'the money is there' --log log
+	assert_output_is $'move\taborted\t-'
+	run -0 tpc-coord resolve move commit --reason 'as if it were not' --log copy
+	assert_output_is $'move\tcommitted\t-'
 	has 1000 1000
 }
 
@@ -510,7 +538,7 @@ start_serve()
 	wait_until 20 is_committed
 	kill "$(cat pid)" # it would wait for them
 	finish 0
-	[ "$(cat out)" = $'move\tcommitted\tledger,shop' ]
+	[ "$(cat out)" = $'move\tcommitted\tpending:ledger,shop' ]
 	run_tool tpc-coord recover --log log -t 1s
 	assert_status 75
 	resume pg my
@@ -682,7 +710,7 @@ lose_both()
 	resume pg
 	wait_for pg
 	assert_status 75
-	assert_output_is $'move\tcommitted\tledger'
+	assert_output_is $'move\tcommitted\tpending:ledger'
 	run_tool tpc-coord recover --log log
 	assert_status 0
 	has 990 1010

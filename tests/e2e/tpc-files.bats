@@ -106,3 +106,38 @@ shown()
 	[ "$(cat papers/invoice)" = old ]
 	[ "$(find small -type f -o -type l)" = "" ]
 }
+
+@test "tpc-coord: a folder whose disk is not mounted has not committed" {
+	compile_preload die_at
+	printf 'papers file:papers\n\tput invoice source\n' >plan
+	waited=0
+	for ((step = 1, code = 137; code == 137; step++)); do
+		echo old >papers/invoice
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+			tpc-coord run --log log --gid "x$step" plan || code=$?
+		mv papers disk
+		mkdir papers
+		run tpc-coord recover --log log
+		[[ $output != *$'committed\tpending:papers'* ]] || waited=$((waited + 1))
+		rm -r papers
+		mv disk papers
+		tpc-coord recover --log log
+		if tpc-coord run --log log --gid "x$step" plan; then
+			assert_file_is papers/invoice new
+		else
+			assert_file_is papers/invoice old
+		fi
+	done
+	((waited > 0))
+}
+
+@test "tpc-coord: a source that is a pipe is read, but not waited for behind the deadline" {
+	mkfifo pipe
+	plan 'put invoice pipe'
+	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.2 plan
+	assert_file_is papers/invoice old
+	echo piped >pipe &
+	tpc-coord run --log log plan
+	assert_file_is papers/invoice piped
+}

@@ -123,7 +123,7 @@ flip()
 	rm state/*
 	HOOK_TRACE='prepare:two error=EIO' run_tool tpc-coord run --log log --gid lost plan
 	assert_status 120
-	assert_output_is $'lost\tunknown\tone,two'
+	assert_output_is $'lost\tunknown\tpending:one,two'
 	run_tool tpc-coord recover --log log
 	assert_status 0
 	case $output in

@@ -226,17 +226,17 @@ static void test_txn__after_a_crash_the_last_record_counts(void **state)
 
 	(void)state;
 	txn_init(&t, can, 2, false);
-	txn_restore(&t, TXN_RECORD_BEGIN, 0);
+	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "abort 0:rollback");
 	txn_init(&t, can, 3, false);
-	txn_restore(&t, TXN_RECORD_BEGIN, 0);
+	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "2:inquire");
 	txn_init(&t, can, 3, false);
 	txn_restore_step(&t, 1);
-	txn_restore(&t, TXN_RECORD_ABORT, 0);
+	txn_restore(&t, TXN_RECORD_ABORT, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "1:rollback 0:rollback");
 	txn_init(&t, can, 3, false);
-	txn_restore(&t, TXN_RECORD_COMMIT, 0);
+	txn_restore(&t, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "0:commit");
 	txn_init(&t, can, 3, false);
 	txn_restore(&t, TXN_RECORD_AGENT, 2);
@@ -252,7 +252,7 @@ static void test_txn__a_heuristic_outcome_is_kept_where_it_is_another_one(void *
 
 	(void)state;
 	txn_init(&t, can, 2, false);
-	txn_restore(&t, TXN_RECORD_COMMIT, 0);
+	txn_restore(&t, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
 	(void)wants(&t);
 	txn_answer(&t, 0, TXN_COMMIT, TXN_HEURISTIC_COMMIT);
 	assert_string_equal(wants(&t), "0:forget");

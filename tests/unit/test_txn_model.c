@@ -269,6 +269,8 @@ static void crash(const struct world *from, bool keeps_all)
 			w.key = TXN_RECORD_ABORT;
 		w.durable = w.written = w.key;
 	}
+	if (w.durable < TXN_RECORD_AGENT)
+		w.agent = TXN_NO_BRANCH;
 	txn_init(&w.t, can, w.count, w.is_named);
 	for (uint32_t i = 0; i < w.count; i++)
 		if ((w.durable_steps >> i & 1) != 0)
@@ -360,6 +362,7 @@ static void start(struct world *w, const unsigned *can, uint8_t count, bool is_n
 	memset(w, 0, sizeof(*w)); /* its padding is a part of the key */
 	w->count = count;
 	w->crashes_max = 2;
+	w->agent = TXN_NO_BRANCH;
 	w->is_named = is_named;
 	w->durable = w->written = w->key = NO_RECORD;
 	txn_init(&w->t, can, count, is_named);
@@ -435,13 +438,16 @@ static void test_txn_model__random_walks(void **state)
 	for (size_t walk = 0; walk < unit_cases(5000); walk++) {
 		uint8_t count = (uint8_t)(1 + unit_below(&random, BRANCHES));
 		unsigned can[BRANCHES];
+		bool has_key = walk % 3 == 0;
 		struct world w;
 
+		/* With a store all prepare, and the beginning is durable as if none could list. */
 		for (uint8_t i = 0; i < count; i++)
-			can[i] = kinds[unit_below(&random, 4)];
-		if (unit_below(&random, 4) == 0)
+			can[i] = has_key ? HIDES : kinds[unit_below(&random, 4)];
+		if (!has_key && unit_below(&random, 4) == 0)
 			can[unit_below(&random, count)] = AGENT;
 		start(&w, can, count, unit_below(&random, 2) == 0);
+		w.has_key = has_key;
 		turn(&w);
 		is_random = true;
 		for (int step = 0; step < 200 && w.t.state != TXN_ENDED; step++) {

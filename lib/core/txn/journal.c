@@ -292,15 +292,18 @@ void journal_copy_resources(const struct journal *j, journal_copy_fn *copy, void
 
 void journal_copy_txn(const struct journal_txn *t, journal_copy_fn *copy, void *arg)
 {
-	struct journal_record r = { .kind = (uint8_t)t->last,
+	struct journal_record r = { .kind = (uint8_t)(JOURNAL_AGENT + t->agent),
 				    .number = t->number,
 				    .body = t->bytes };
 	uint8_t room[8 + TXN_BRANCHES_MAX + 1];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 
-	if (t->last == TXN_RECORD_AGENT)
-		r.kind = (uint8_t)(JOURNAL_AGENT + t->agent);
-	copy(arg, &r);
+	/* Recovery has to know the agent also behind the decision. */
+	if (t->agent != TXN_NO_BRANCH && (t->last == TXN_RECORD_AGENT || !t->is_ended))
+		copy(arg, &r);
+	r.kind = (uint8_t)t->last;
+	if (t->last != TXN_RECORD_AGENT)
+		copy(arg, &r);
 	for (uint8_t i = 0; i < t->description.count; i++) {
 		r = (struct journal_record){ .kind = JOURNAL_STEP + i, .number = t->number };
 		if ((t->steps >> i & 1) != 0)

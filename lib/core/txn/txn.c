@@ -85,10 +85,11 @@ void txn_restore(struct txn *t, enum txn_record last, uint32_t agent)
 	t->records[t->state == TXN_DECIDING ? TXN_RECORD_AGENT : last] = TXN_WRITTEN;
 	for (uint32_t i = 0; i < t->count; i++) {
 		struct txn_branch *b = &t->branches[i];
+		bool was_agent = is_agent_alone(b->can) || (i == agent && last > TXN_RECORD_AGENT);
 
 		if (compensates(b) && b->step != TXN_WRITTEN)
 			b->state = TXN_OUT;
-		else if (is_agent_alone(b->can) && i != t->agent)
+		else if (was_agent && i != t->agent)
 			b->state = TXN_OUT; /* it committed, or its session has ended */
 		else if (t->state == TXN_ABORTING || i == t->agent)
 			b->state = TXN_MAYBE;

@@ -147,7 +147,8 @@ void txn_init(struct txn *t, const unsigned *can, uint32_t count, bool is_named)
 /*
  * After a crash, behind txn_init: the last record in the log, TXN_RECORD_BEGIN to TXN_RECORD_ABORT
  * (a branch with TXN_RECORD_STEP is named by txn_restore_step first). `agent` is that of
- * TXN_RECORD_AGENT. A branch that had voted TXN_READ_ONLY may be asked again, and says so.
+ * TXN_RECORD_AGENT, also if that is not the last one, or TXN_NO_BRANCH. A branch that had voted
+ * TXN_READ_ONLY may be asked again, and says so.
  */
 void txn_restore_step(struct txn *t, uint32_t branch);
 void txn_restore(struct txn *t, enum txn_record last, uint32_t agent);
