@@ -231,3 +231,18 @@ zoned_ring() {
 	run -1 hashring lint --ring servers
 	[[ "$output" == $'ketama\t-\t'*'-l ketama'* ]]
 }
+
+@test "hashring map: layout tree repeats no zone while another region has one left" {
+	printf 'hashring 1\nlayout tree\n' >ring
+	printf 'node %s zone=%s\n' a eu/r1 b eu/r2 c eu/r3 d us/r1 e us/r1 f us/r1 g eu h eu >>ring
+	echo 'node i zone=us/r2 state=down' >>ring
+	zones() {
+		seq 50 | hashring map -n --ring ring "$@" | sed y,efh,ddg, | while read -r line; do
+			tr '\t' '\n' <<<"$line" | sort | paste -s -d ''
+		done | sort -u
+	}
+	[ "$(zones -R 5 --spread zone=strict)" = abcdg ]
+	[ "$(zones -R 7)" = abcddgg ]
+	seq 500 | hashring map -n -R 8 --ring ring | cut -f 1 >owners
+	seq 500 | hashring map -n --ring ring | cmp - owners
+}

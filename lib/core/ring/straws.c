@@ -5,6 +5,8 @@
  *
  * A zone draws with the weights of all its nodes, also of those that take no keys for now: so no
  * other key moves while a node is down.
+ *
+ * Replicas are drawn in rounds, and in a round each zone gives one node.
  */
 #include "core/ring/straws.h"
 
@@ -27,6 +29,7 @@ struct item {
 	uint64_t seed; /* of its draws */
 	double weight; /* of its nodes */
 	uint32_t takers; /* nodes that take keys */
+	uint32_t own_takers; /* those of them that are in no smaller zone */
 	uint32_t node; /* where it is one */
 	uint32_t parent, child, sibling; /* items: the one around it, the first in it, the next */
 };
@@ -90,6 +93,7 @@ struct straws *straws_new(const struct ring_spec *spec, const bool *takes_keys)
 
 		s->places[i] = item;
 		s->items[item].node = i;
+		s->items[zone].own_takers += takes_keys[i];
 		for (;; item = s->items[item].parent) {
 			s->items[item].weight += n->weight;
 			s->items[item].takers += takes_keys[i];
@@ -156,20 +160,48 @@ static bool is_shorter(struct straw *a, struct straw *b)
 	return a->weight == b->weight ? a->draw > b->draw : length_of(a) < length_of(b);
 }
 
+/* The nodes that were drawn for a key so far. */
+struct drawn {
+	const uint32_t *nodes;
+	uint32_t count;
+	uint32_t round, round_start; /* from 0 on; the index of its first node */
+};
+
+static bool is_in(const struct straws *s, uint32_t item, uint32_t node)
+{
+	uint32_t at = s->places[node];
+
+	while (at != ROOT && at != item)
+		at = s->items[at].parent;
+	return at == item;
+}
+
 /* How many of the nodes are in the item. */
-static uint32_t count_in(const struct straws *s, uint32_t item, const uint32_t *nodes,
-			 uint32_t count)
+static uint32_t count_in(const struct straws *s, uint32_t item, const struct drawn *d)
 {
 	uint32_t found = 0;
 
-	for (uint32_t i = 0; i < count; i++) {
-		uint32_t at = s->places[nodes[i]];
-
-		while (at != ROOT && at != item)
-			at = s->items[at].parent;
-		found += at == item;
-	}
+	for (uint32_t i = 0; i < d->count; i++)
+		found += is_in(s, item, d->nodes[i]);
 	return found;
+}
+
+/* Whether the item has a node that is not drawn, and whose zone has given none in this round. */
+static bool can_give(const struct straws *s, uint32_t item, const struct drawn *d)
+{
+	const struct item *it = &s->items[item];
+	uint32_t barred = 0;
+
+	for (uint32_t i = 0; i < d->count; i++) {
+		uint32_t zone = s->items[s->places[d->nodes[i]]].parent;
+		bool has_given = i >= d->round_start && zone != ROOT;
+
+		if (has_given && it->child == ROOT && it->parent == zone)
+			return false;
+		if (is_in(s, item, d->nodes[i]))
+			barred += has_given ? s->items[zone].own_takers - d->round : 1;
+	}
+	return barred < it->takers;
 }
 
 /* How many of the nodes are in the zone of another one. */
@@ -183,22 +215,31 @@ static uint32_t count_beside(const struct straws *s, uint32_t node, const uint32
 	return found;
 }
 
+/* How many drawn nodes count against the item; UINT32_MAX if it cannot give one. */
+static uint32_t count_used(const struct straws *s, uint32_t item, const struct drawn *d)
+{
+	const struct item *it = &s->items[item];
+
+	if (it->child != ROOT || it->parent != ROOT)
+		return can_give(s, item, d) ? count_in(s, item, d) : UINT32_MAX;
+	/* A node outside of all zones of the tree, as each is under rendezvous. */
+	if (it->takers == 0 || ring_is_among(d->nodes, d->count, it->node))
+		return UINT32_MAX;
+	return s->zones != NULL ? count_beside(s, it->node, d->nodes, d->count) : 0;
+}
+
 /* Of the items in a zone that have the fewest nodes so far, the one with the shortest straw. */
 static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
-			  const uint32_t *nodes, uint32_t count)
+			  const struct drawn *d)
 {
 	struct straw best = { .item = ROOT };
-	uint32_t fewest = UINT32_MAX;
+	uint32_t fewest = LIMIT_RING_REPLICAS;
 
 	for (uint32_t i = s->items[zone].child; i != ROOT; i = s->items[i].sibling) {
 		const struct item *item = &s->items[i];
-		uint32_t used = count == 0 ? 0 : count_in(s, i, nodes, count);
+		uint32_t used = d->count == 0 && item->takers > 0 ? 0 : count_used(s, i, d);
 		struct straw straw;
 
-		if (used >= item->takers)
-			continue;
-		if (s->zones != NULL)
-			used = count_beside(s, item->node, nodes, count);
 		if (used > fewest)
 			continue;
 		straw = (struct straw){ .item = i,
@@ -215,12 +256,16 @@ static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
 
 void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_t *nodes)
 {
-	for (uint32_t found = 0; found < count; found++) {
+	for (struct drawn d = { .nodes = nodes }; d.count < count; d.count++) {
 		uint32_t item = ROOT;
 
+		if (!can_give(s, ROOT, &d)) {
+			d.round++;
+			d.round_start = d.count;
+		}
 		do
-			item = draw_item(s, item, hash, nodes, found);
+			item = draw_item(s, item, hash, &d);
 		while (s->items[item].child != ROOT);
-		nodes[found] = s->items[item].node;
+		nodes[d.count] = s->items[item].node;
 	}
 }

@@ -26,7 +26,7 @@ void straws_spread(struct straws *s, const uint32_t *zones, uint32_t node_count)
 
 /*
  * The nodes of the hash, the owner first; so many take keys. A zone has a second node of them only
- * where each zone beside it has one, or none left that takes keys.
+ * where each zone of the tree has one, or none that takes keys.
  */
 void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_t *nodes);
 
