@@ -106,7 +106,7 @@ static void write_twemproxy(const struct export_config *c, const struct ring_spe
 			continue; /* as if it was ejected */
 		ADD(out, "   - ", n->address);
 		add_number(out, ":", n->weight);
-		if (strcmp(n->label, n->address) != 0)
+		if (n->has_name)
 			ADD(out, " ", n->label);
 		ADD(out, "\n");
 	}

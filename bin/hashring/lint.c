@@ -130,8 +130,7 @@ static void check_clients(struct lint *l)
 		     "not: Java clients place keys as layout ketama, and hash a name as "
 		     "name/10.0.0.1:11211");
 	for (uint32_t i = 0; s->layout == RING_LAYOUT_TWEMPROXY && i < s->node_count; i++)
-		if (s->nodes[i].weight != 1 &&
-		    strcmp(s->nodes[i].label, s->nodes[i].address) != 0) {
+		if (s->nodes[i].weight != 1 && s->nodes[i].has_name) {
 			find(l, "named", s->nodes[i].address,
 			     "twemproxy uses the weight of a server with a name too, though its "
 			     "documentation denies it");

@@ -199,7 +199,7 @@ static enum exit_code write_ring(const struct steps *s, const struct ring_spec *
 		const struct ring_node *n = &spec->nodes[i];
 
 		buf_addf(&b, "node %s weight=%u", n->address, n->weight);
-		if (strcmp(n->label, n->address) != 0)
+		if (n->has_name)
 			add_fact(&b, "name", n->label);
 		if (n->zone != NULL)
 			add_fact(&b, "zone", n->zone);

@@ -99,6 +99,31 @@ memcached_keys() {
 	done | sort | cmp - <(hashring map --ring ring <keys | sort)
 }
 
+@test "hashring and twemproxy: sockets, and a name that is the address" {
+	needs nutcracker redis-server redis-cli
+	cat >conf <<-END
+		pool:
+		  listen: $net.9:22121
+		  hash: md5
+		  redis: true
+		  servers:
+		   - $PWD/1:1
+		   - $PWD/2:1 $PWD/2
+		   - $net.3:11211:1 $net.3:11211
+	END
+	for n in 1 2 3; do
+		start "$net.$n:11211" redis-server --bind "$net.$n" --port 11211 --save '' \
+			--unixsocket "$PWD/$n" --protected-mode no
+	done
+	hashring import --from twemproxy conf >ring
+	hashring export ring | grep -e ' - ' | cmp - <(grep -e ' - ' conf)
+	start "$net.9:22121" nutcracker -o log -c conf -a "$net.9" -s 22222
+	sed 's/.*/set & 1/' keys | redis-cli -h "$net.9" -p 22121 >answers
+	for n in 1 2 3; do
+		redis-cli --raw -s "$n" keys '*' | sed "s|\$|	$PWD/$n|; s|$PWD/3\$|$net.3:11211|"
+	done | sort | cmp - <(hashring map --ring ring <keys | sort)
+}
+
 @test "hashring, nginx and haproxy: 3,000 requests come where they should, through each" {
 	needs nginx haproxy curl
 	seq -f 'user:%g' 3000 >keys

@@ -5,7 +5,6 @@
 #include "core/ring/layout.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/map.h"
 #include "core/ring/slots.h"
@@ -222,7 +221,7 @@ static int check_node(const struct ring_spec *spec, const struct ring_node *n, s
 				       ? " (with one, libmemcached places keys as layout "
 					 "libmemcached)"
 				       : "");
-	if (!t->has_names && strcmp(n->label, n->address) != 0)
+	if (!t->has_names && n->has_name)
 		return err_set(err, -EBADMSG, "layout %s does not use name=: node %s", layout,
 			       n->address);
 	if (!t->has_ids && n->id != 0)

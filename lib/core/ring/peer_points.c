@@ -162,8 +162,7 @@ static size_t memcached_name(char *text, const struct ring_spec *spec, uint32_t 
 
 	if (spec->layout == RING_LAYOUT_LIBMEMCACHED_SPY)
 		text[size++] = '/';
-	else if (spec->layout != RING_LAYOUT_KETAMA && span_ends(name, port) &&
-		 strcmp(n->label, n->address) == 0)
+	else if (spec->layout != RING_LAYOUT_KETAMA && span_ends(name, port) && !n->has_name)
 		name.len -= port.len;
 	memcpy(text + size, name.data, name.len);
 	size += name.len;
@@ -171,6 +170,8 @@ static size_t memcached_name(char *text, const struct ring_spec *spec, uint32_t 
 		memcpy(text + size, port.data, port.len);
 		size += port.len;
 	}
+	if (spec->layout == RING_LAYOUT_TWEMPROXY && !n->has_name && name.data[0] == '/')
+		text[size++] = ':'; /* of a socket, before the port that it does not have */
 	text[size++] = '-';
 	return size;
 }
@@ -306,17 +307,16 @@ static struct point *add_carbon(struct point *p, const struct ring_spec *spec, u
 				uint32_t count)
 {
 	const struct ring_node *n = &spec->nodes[node];
-	bool has_instance = strcmp(n->label, n->address) != 0;
 	int host = (int)span_find(span_str(n->address), ':');
 	char text[2 * TEXT_ROOM];
 
 	for (uint32_t i = 0; i < count; i++) {
 		int size = spec->layout == RING_LAYOUT_CARBON_FNV1A
 				   ? snprintf(text, sizeof(text), "%u-%s", i, n->label)
-			   : has_instance ? snprintf(text, sizeof(text), "('%.*s', '%s'):%u", host,
-						     n->address, n->label, i)
-					  : snprintf(text, sizeof(text), "('%.*s', None):%u", host,
-						     n->address, i);
+			   : n->has_name ? snprintf(text, sizeof(text), "('%.*s', '%s'):%u", host,
+						    n->address, n->label, i)
+					 : snprintf(text, sizeof(text), "('%.*s', None):%u", host,
+						    n->address, i);
 
 		*p++ = (struct point){
 			.at = (uint64_t)key_hash32(spec->hash, span_of(text, (size_t)size)) << 48,

@@ -114,6 +114,7 @@ static int add_node(struct reader *r, const struct facts *f)
 		.zone = f->zone.len == 0 ? NULL : mem_copy(f->zone.data, f->zone.len),
 		.weight = (uint32_t)f->weight,
 		.id = (uint32_t)f->id,
+		.has_name = f->label.data != f->address.data,
 		.line = r->line,
 		.state = (enum ring_state)f->state,
 	};
