@@ -1,6 +1,5 @@
 /*
- * Each format is read section by section. What is found of a section stands in two texts, settings
- * and nodes, until its end says whether it is the one that is meant.
+ * Each format is read section by section (core/ring/sections).
  */
 #include "core/ring/import.h"
 
@@ -9,8 +8,10 @@
 #include "base/limit.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "core/ring/haproxy_conf.h"
 #include "core/ring/nginx_conf.h"
 #include "core/ring/nodetool.h"
+#include "core/ring/sections.h"
 #include "core/ring/spec.h"
 
 #include "base/banned.h"
@@ -18,96 +19,26 @@
 const char *const ring_import_names[] = { "nginx", "haproxy",   "twemproxy",
 					  "redis", "cassandra", NULL };
 
-struct import {
-	struct span wanted; /* the section's name; empty: any */
-	struct span section; /* where we are; data NULL: in none */
-	struct span layout, hash, tag; /* of the section; empty: not said */
-	struct span weight; /* haproxy: of servers that have none; empty: not said */
-	bool is_avalanched;
-	struct span unread; /* the first that may name nodes and is not understood; or data NULL */
-	struct buf nodes; /* of the section */
-	struct buf *to;
-	struct span refused; /* what was unread of the section that is meant */
-	unsigned found;
-	int error; /* of its nodes: 0, or -EMSGSIZE */
-};
-
-static void begin_section(struct import *m, struct span name)
-{
-	m->section = name;
-	m->layout = m->hash = m->tag = m->weight = span_of(NULL, 0);
-	m->is_avalanched = false;
-	m->unread = span_of(NULL, 0);
-	buf_reset(&m->nodes);
-}
-
-/* Nodes are never left out in silence. `from` is where the text begins that may name some. */
-static void add_unread(struct import *m, struct span from)
-{
-	if (m->unread.data == NULL)
-		m->unread = from;
-}
-
-/* Writes the section out, if it is meant and places keys by a hash. */
-static void end_section(struct import *m)
-{
-	bool is_wanted = m->section.data != NULL && m->layout.len > 0 &&
-			 (m->wanted.len == 0 || span_equal(m->wanted, m->section));
-
-	m->section = span_of(NULL, 0);
-	if (!is_wanted || m->found++ > 0)
-		return;
-	m->refused = m->unread;
-	buf_add_str(m->to, "hashring 1\nlayout ");
-	buf_add(m->to, m->layout);
-	if (m->hash.len > 0) {
-		buf_add_str(m->to, "\nhash ");
-		buf_add(m->to, m->hash);
-		buf_add_str(m->to, m->is_avalanched ? "+avalanche" : "");
-	}
-	if (m->tag.len > 0) {
-		buf_add_str(m->to, "\ntag ");
-		buf_add(m->to, m->tag);
-	}
-	buf_add_char(m->to, '\n');
-	buf_add(m->to, buf_span(&m->nodes));
-	m->error = buf_error(&m->nodes);
-}
-
-static void add_fact(struct buf *nodes, const char *key, struct span value)
-{
-	buf_add_char(nodes, ' ');
-	buf_add_str(nodes, key);
-	buf_add_char(nodes, '=');
-	buf_add(nodes, value);
-}
-
-static void begin_node(struct import *m, struct span address)
-{
-	buf_add_str(&m->nodes, "node ");
-	buf_add(&m->nodes, address);
-}
-
 /* server ADDRESS [weight=N] [down] [backup] ...; A backup is not in the ring. */
-static void add_nginx_server(struct import *m, const struct span *words, size_t count)
+static void add_nginx_server(struct sections *m, const struct span *words, size_t count)
 {
 	for (size_t i = 1; i < count; i++) {
 		if (span_equal(words[i], SPAN_LITERAL("backup")))
 			return;
 		if (span_find(words[i], '\n') < words[i].len)
-			add_unread(m, words[0]);
+			sections_add_unread(m, words[0]);
 	}
-	begin_node(m, words[1]);
+	sections_begin_node(m, words[1]);
 	for (size_t i = 2; i < count; i++) {
 		if (span_starts(words[i], SPAN_LITERAL("weight=")))
-			add_fact(&m->nodes, "weight", span_from(words[i], 7));
+			sections_add_fact(m, "weight", span_from(words[i], 7));
 		else if (span_equal(words[i], SPAN_LITERAL("down")))
-			add_fact(&m->nodes, "state", words[i]);
+			sections_add_fact(m, "state", words[i]);
 	}
 	buf_add_char(&m->nodes, '\n');
 }
 
-static void read_nginx(struct import *m, struct span text)
+static void read_nginx(struct sections *m, struct span text)
 {
 	struct nginx_directive d;
 
@@ -115,113 +46,21 @@ static void read_nginx(struct import *m, struct span text)
 		bool is_line = d.end == ';' && d.count >= 2;
 
 		if (d.has_more_words)
-			add_unread(m, d.words[0]);
+			sections_add_unread(m, d.words[0]);
 		if (d.end == '}' && m->section.data != NULL)
-			end_section(m);
+			sections_end(m);
 		else if (d.end == '{' && d.count == 2 &&
 			 span_equal(d.words[0], SPAN_LITERAL("upstream")))
-			begin_section(m, d.words[1]);
+			sections_begin(m, d.words[1]);
 		else if (is_line && m->section.data != NULL &&
 			 span_equal(d.words[0], SPAN_LITERAL("server")))
 			add_nginx_server(m, d.words, d.count);
 		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("include")))
-			add_unread(m, d.words[0]);
+			sections_add_unread(m, d.words[0]);
 		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("hash")))
 			m->layout = d.count == 3 ? SPAN_LITERAL("nginx-consistent")
 						 : SPAN_LITERAL("nginx");
 	}
-}
-
-/* The value behind a word of a line, or nothing. */
-static struct span value_behind(struct span rest, struct span name)
-{
-	struct span word, value;
-
-	while (span_word(&rest, &word))
-		if (span_equal(word, name) && span_word(&rest, &value))
-			return value;
-	return span_of(NULL, 0);
-}
-
-static bool has_word(struct span rest, struct span name)
-{
-	struct span word;
-
-	while (span_word(&rest, &word))
-		if (span_equal(word, name))
-			return true;
-	return false;
-}
-
-/* server NAME ADDRESS [id N] [weight N] [disabled] [backup]; a backup still has its number. */
-static void add_haproxy_server(struct import *m, struct span rest)
-{
-	struct span name, address, weight, id;
-
-	if (!span_word(&rest, &name) || !span_word(&rest, &address))
-		return;
-	weight = value_behind(rest, SPAN_LITERAL("weight"));
-	id = value_behind(rest, SPAN_LITERAL("id"));
-	begin_node(m, address);
-	if (weight.len > 0 || m->weight.len > 0)
-		add_fact(&m->nodes, "weight", weight.len > 0 ? weight : m->weight);
-	if (id.len > 0)
-		add_fact(&m->nodes, "id", id);
-	if (has_word(rest, SPAN_LITERAL("disabled")) || has_word(rest, SPAN_LITERAL("backup")))
-		add_fact(&m->nodes, "state", SPAN_LITERAL("down"));
-	buf_add_char(&m->nodes, '\n');
-}
-
-static bool is_haproxy_section(struct span word)
-{
-	static const char *const names[] = { "global",     "defaults", "frontend", "backend",
-					     "listen",     "userlist", "peers",    "resolvers",
-					     "mailers",    "cache",    "program",  "ring",
-					     "http-errors" };
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (span_equal(word, span_str(names[i])))
-			return true;
-	return false;
-}
-
-static void read_haproxy(struct import *m, struct span text)
-{
-	struct span line, word, name, weight, default_weight = span_of(NULL, 0);
-
-	while (span_cut(&text, '\n', &line)) {
-		line = span_trim(span_of(line.data, span_find(line, '#')));
-		if (!span_word(&line, &word))
-			continue;
-		if (is_haproxy_section(word)) {
-			end_section(m);
-			if (span_equal(word, SPAN_LITERAL("defaults")))
-				default_weight = span_of(NULL, 0);
-			if ((span_equal(word, SPAN_LITERAL("backend")) ||
-			     span_equal(word, SPAN_LITERAL("listen"))) &&
-			    span_word(&line, &name)) {
-				begin_section(m, name);
-				m->weight = default_weight;
-			}
-		} else if (span_equal(word, SPAN_LITERAL("server"))) {
-			add_haproxy_server(m, line);
-		} else if (span_equal(word, SPAN_LITERAL("server-template")) ||
-			   span_equal(word, SPAN_LITERAL(".if"))) {
-			add_unread(m, word);
-		} else if (span_equal(word, SPAN_LITERAL("default-server"))) {
-			weight = value_behind(line, SPAN_LITERAL("weight"));
-			if (weight.len > 0)
-				*(m->section.data != NULL ? &m->weight : &default_weight) = weight;
-		} else if (span_equal(word, SPAN_LITERAL("hash-type")) && span_word(&line, &word) &&
-			   span_equal(word, SPAN_LITERAL("consistent"))) {
-			m->layout = SPAN_LITERAL("haproxy");
-			m->hash = span_of(NULL, 0);
-			if (span_word(&line, &word))
-				m->hash = word;
-			m->is_avalanched = span_word(&line, &word);
-		}
-	}
-	end_section(m);
 }
 
 /* A value of YAML without its quotes. */
@@ -235,7 +74,7 @@ static struct span yaml_value(struct span value)
 }
 
 /* - HOST:PORT:WEIGHT [NAME] */
-static void add_twemproxy_server(struct import *m, struct span value)
+static void add_twemproxy_server(struct sections *m, struct span value)
 {
 	struct span server, name;
 	size_t colon;
@@ -244,14 +83,14 @@ static void add_twemproxy_server(struct import *m, struct span value)
 		return;
 	for (colon = server.len; colon > 0 && server.data[colon - 1] != ':';)
 		colon--;
-	begin_node(m, span_of(server.data, colon > 0 ? colon - 1 : 0));
-	add_fact(&m->nodes, "weight", span_from(server, colon));
+	sections_begin_node(m, span_of(server.data, colon > 0 ? colon - 1 : 0));
+	sections_add_fact(m, "weight", span_from(server, colon));
 	if (span_word(&value, &name))
-		add_fact(&m->nodes, "name", name);
+		sections_add_fact(m, "name", name);
 	buf_add_char(&m->nodes, '\n');
 }
 
-static void read_twemproxy(struct import *m, struct span text)
+static void read_twemproxy(struct sections *m, struct span text)
 {
 	struct span line, key;
 
@@ -269,8 +108,8 @@ static void read_twemproxy(struct import *m, struct span text)
 		}
 		(void)span_cut(&line, ':', &key); /* the line is not empty */
 		if (is_pool) {
-			end_section(m);
-			begin_section(m, key);
+			sections_end(m);
+			sections_begin(m, key);
 			m->layout = SPAN_LITERAL("twemproxy");
 		} else if (span_equal(key, SPAN_LITERAL("hash"))) {
 			m->hash = yaml_value(line);
@@ -281,7 +120,7 @@ static void read_twemproxy(struct import *m, struct span text)
 			m->layout = span_of(NULL, 0); /* ketama is the default */
 		}
 	}
-	end_section(m);
+	sections_end(m);
 }
 
 /* Whether the flags of a redis node, as in "myself,master,fail?", have this one. */
@@ -300,11 +139,11 @@ static bool has_flag(struct span flags, struct span wanted)
  * A slot that is on its way, [SLOT->-ID], is listed with its owner too. A master that fails has its
  * slots until a replica takes them over; without any, it is only remembered.
  */
-static void read_redis(struct import *m, struct span text)
+static void read_redis(struct sections *m, struct span text)
 {
 	struct span line, words[8], slots;
 
-	begin_section(m, SPAN_LITERAL("cluster"));
+	sections_begin(m, SPAN_LITERAL("cluster"));
 	while (span_cut(&text, '\n', &line)) {
 		size_t count = 0;
 		bool is_first = true;
@@ -316,7 +155,7 @@ static void read_redis(struct import *m, struct span text)
 		    (span_trim(line).len == 0 && has_flag(words[2], SPAN_LITERAL("fail"))))
 			continue;
 		m->layout = SPAN_LITERAL("redis");
-		begin_node(m, span_of(words[1].data, span_find(words[1], '@')));
+		sections_begin_node(m, span_of(words[1].data, span_find(words[1], '@')));
 		for (; span_word(&line, &slots); is_first = false) {
 			if (slots.data[0] == '[')
 				continue;
@@ -325,7 +164,7 @@ static void read_redis(struct import *m, struct span text)
 		}
 		buf_add_char(&m->nodes, '\n');
 	}
-	end_section(m);
+	sections_end(m);
 }
 
 /* A node of Cassandra and its tokens so far, separated by commas. */
@@ -359,33 +198,33 @@ static void add_token(struct owners *o, const struct nodetool_line *line)
 }
 
 /* Writes the nodes of the datacenter that ends here, if there are any. */
-static void end_datacenter(struct import *m, struct owners *o)
+static void end_datacenter(struct sections *m, struct owners *o)
 {
 	if (o->count > 0 || m->unread.data != NULL)
 		m->layout = SPAN_LITERAL("cassandra");
 	for (size_t i = 0; i < o->count; i++) {
 		struct owner *owner = &o->items[i];
 
-		begin_node(m, owner->address);
+		sections_begin_node(m, owner->address);
 		buf_add_str(&m->nodes, " zone=");
 		for (size_t k = 0; k < owner->rack.len; k++)
 			buf_add_char(&m->nodes,
 				     owner->rack.data[k] == ' ' ? '_' : owner->rack.data[k]);
-		add_fact(&m->nodes, "tokens", buf_span(&owner->tokens));
+		sections_add_fact(m, "tokens", buf_span(&owner->tokens));
 		buf_add_char(&m->nodes, '\n');
 		buf_release(&owner->tokens);
 	}
 	o->count = 0;
 	map_release(&o->places);
 	map_init(&o->places, 0);
-	end_section(m);
+	sections_end(m);
 }
 
 /*
  * Below "Datacenter: NAME" a line for each token, which begins with the address of its node. A node
  * that is down keeps its tokens; one that is joining has none yet.
  */
-static void read_cassandra(struct import *m, struct span text)
+static void read_cassandra(struct sections *m, struct span text)
 {
 	struct owners owners = { .count = 0 };
 	struct nodetool_line owner;
@@ -396,14 +235,14 @@ static void read_cassandra(struct import *m, struct span text)
 		int r = nodetool_read_line(line, &owner);
 
 		if (r < 0)
-			add_unread(m, owner.address);
+			sections_add_unread(m, owner.address);
 		else if (r > 0 && !span_equal(owner.state, SPAN_LITERAL("Joining")))
 			add_token(&owners, &owner);
 		if (r != 0 || !span_word(&line, &word) ||
 		    !span_equal(word, SPAN_LITERAL("Datacenter:")))
 			continue;
 		end_datacenter(m, &owners);
-		begin_section(m, span_trim(line));
+		sections_begin(m, span_trim(line));
 	}
 	end_datacenter(m, &owners);
 	map_release(&owners.places);
@@ -411,7 +250,8 @@ static void read_cassandra(struct import *m, struct span text)
 }
 
 /* Says why there is not one section. */
-static int refuse_sections(const struct import *m, enum ring_import_format format, struct err *err)
+static int refuse_sections(const struct sections *m, enum ring_import_format format,
+			   struct err *err)
 {
 	static const char *const kinds[][2] = {
 		{ "upstream", " with a hash directive" },
@@ -444,7 +284,7 @@ static int refuse_unread(struct span text, struct span unread, struct err *err)
 int ring_import(enum ring_import_format format, struct span text, struct span name, struct buf *to,
 		struct err *err)
 {
-	struct import m = { .wanted = name, .nodes = BUF_INIT(LIMIT_CONFIG_BYTES), .to = to };
+	struct sections m = { .wanted = name, .nodes = BUF_INIT(LIMIT_CONFIG_BYTES), .to = to };
 	struct ring_spec spec;
 	int r;
 
@@ -453,7 +293,7 @@ int ring_import(enum ring_import_format format, struct span text, struct span na
 		read_nginx(&m, text);
 		break;
 	case RING_IMPORT_HAPROXY:
-		read_haproxy(&m, text);
+		haproxy_read(&m, text);
 		break;
 	case RING_IMPORT_TWEMPROXY:
 		read_twemproxy(&m, text);

@@ -1,0 +1,13 @@
+/*
+ * The backends of a haproxy configuration. Used by core/ring/import.
+ */
+#ifndef CORE_RING_HAPROXY_CONF_H
+#define CORE_RING_HAPROXY_CONF_H
+
+#include "base/span.h"
+#include "core/ring/sections.h"
+
+/* Each backend and each listen is a section. */
+void haproxy_read(struct sections *m, struct span text);
+
+#endif

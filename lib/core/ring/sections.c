@@ -1,0 +1,60 @@
+/*
+ * The first section that is meant is written; the others are only counted.
+ */
+#include "core/ring/sections.h"
+
+#include "base/banned.h"
+
+void sections_begin(struct sections *m, struct span name)
+{
+	m->section = name;
+	m->layout = m->hash = m->tag = m->weight = span_of(NULL, 0);
+	m->is_avalanched = false;
+	m->unread = span_of(NULL, 0);
+	buf_reset(&m->nodes);
+}
+
+void sections_add_unread(struct sections *m, struct span from)
+{
+	if (m->unread.data == NULL)
+		m->unread = from;
+}
+
+void sections_end(struct sections *m)
+{
+	bool is_wanted = m->section.data != NULL && m->layout.len > 0 &&
+			 (m->wanted.len == 0 || span_equal(m->wanted, m->section));
+
+	m->section = span_of(NULL, 0);
+	if (!is_wanted || m->found++ > 0)
+		return;
+	m->refused = m->unread;
+	buf_add_str(m->to, "hashring 1\nlayout ");
+	buf_add(m->to, m->layout);
+	if (m->hash.len > 0) {
+		buf_add_str(m->to, "\nhash ");
+		buf_add(m->to, m->hash);
+		buf_add_str(m->to, m->is_avalanched ? "+avalanche" : "");
+	}
+	if (m->tag.len > 0) {
+		buf_add_str(m->to, "\ntag ");
+		buf_add(m->to, m->tag);
+	}
+	buf_add_char(m->to, '\n');
+	buf_add(m->to, buf_span(&m->nodes));
+	m->error = buf_error(&m->nodes);
+}
+
+void sections_add_fact(struct sections *m, const char *key, struct span value)
+{
+	buf_add_char(&m->nodes, ' ');
+	buf_add_str(&m->nodes, key);
+	buf_add_char(&m->nodes, '=');
+	buf_add(&m->nodes, value);
+}
+
+void sections_begin_node(struct sections *m, struct span address)
+{
+	buf_add_str(&m->nodes, "node ");
+	buf_add(&m->nodes, address);
+}

@@ -1,0 +1,42 @@
+/*
+ * The sections of a peer's configuration, of which one becomes a ring file. What is found of a
+ * section is kept until its end says whether it is the one that is meant. For core/ring/import and
+ * its readers.
+ */
+#ifndef CORE_RING_SECTIONS_H
+#define CORE_RING_SECTIONS_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/span.h"
+
+struct sections {
+	struct span wanted; /* the section's name; empty: any */
+	struct span section; /* where we are; data NULL: in none */
+	struct span layout, hash, tag; /* of the section; empty: not said */
+	struct span weight; /* haproxy: of servers that have none; empty: not said */
+	bool is_avalanched;
+	struct span unread; /* the first that may name nodes and is not understood; or data NULL */
+	struct buf nodes; /* of the section */
+	struct buf *to;
+	struct span refused; /* what was unread of the section that is meant */
+	unsigned found;
+	int error; /* of its nodes: 0, or -EMSGSIZE */
+};
+
+void sections_begin(struct sections *m, struct span name);
+
+/* Nodes are never left out in silence. `from` is where the text begins that may name some. */
+void sections_add_unread(struct sections *m, struct span from);
+
+/* Writes the section out, if it is meant and places keys by a hash. */
+void sections_end(struct sections *m);
+
+/* KEY=VALUE of the node that was begun last. */
+void sections_add_fact(struct sections *m, const char *key, struct span value);
+
+/* Begins the line of a node in m->nodes; the caller ends it. */
+void sections_begin_node(struct sections *m, struct span address);
+
+#endif
