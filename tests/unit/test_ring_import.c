@@ -68,16 +68,68 @@ static void test_ring_import__a_backend_of_haproxy(void **state)
 		    "node 10.0.0.1:80 weight=2 id=7\nnode 10.0.0.2:80 weight=4\n"
 		    "node 10.0.0.3:80 weight=4 state=down\n");
 	/* Each default-server changes what it names; those of "defaults" are for all sections. */
-	expect_ring(RING_IMPORT_HAPROXY,
-		    "defaults\n default-server weight 3\n default-server inter 2s\n"
-		    "backend a\n default-server weight 9\n"
-		    "backend b\n hash-type consistent\n server x 10.0.0.1:80\n"
-		    " default-server weight 5\n default-server inter 2s\n server y 10.0.0.2:80\n",
-		    "",
-		    "hashring 1\nlayout haproxy\nnode 10.0.0.1:80 weight=3\n"
-		    "node 10.0.0.2:80 weight=5\n");
-	expect_refused(RING_IMPORT_HAPROXY, "backend a\n hash-type consistent md4\n server x y\n",
+	expect_ring(
+		RING_IMPORT_HAPROXY,
+		"defaults\n balance source\n default-server weight 3\n default-server inter 2s\n"
+		"backend a\n default-server weight 9\n"
+		"backend b\n hash-type consistent\n server x 10.0.0.1:80\n"
+		" default-server weight 5\n default-server inter 2s\n server y 10.0.0.2:80\n",
+		"",
+		"hashring 1\nlayout haproxy\nnode 10.0.0.1:80 weight=3\n"
+		"node 10.0.0.2:80 weight=5\n");
+	expect_refused(RING_IMPORT_HAPROXY,
+		       "backend a\n balance uri\n hash-type consistent md4\n server x y\n",
 		       "what it makes is no ring: line 3: unknown hash md4");
+}
+
+#define HASHING " balance uri\n hash-type consistent\n"
+#define HAPROXY "hashring 1\nlayout haproxy\n"
+
+static void test_ring_import__a_backend_inherits_from_its_defaults(void **state)
+{
+	static const char text[] =
+		"defaults one\n balance hdr(host)\n hash-type consistent djb2\n"
+		" default-server weight 10\n"
+		"defaults two from one\n default-server disabled\n"
+		"defaults\n" HASHING "peers p\n default-server weight 7\n"
+		"backend a from one\n server x x\n"
+		"backend b from two\n hash-type consistent\n server x x\n server y y enabled\n"
+		"backend c\n server x x\n";
+
+	(void)state;
+	expect_ring(RING_IMPORT_HAPROXY, text, "a", HAPROXY "hash djb2\nnode x weight=10\n");
+	expect_ring(RING_IMPORT_HAPROXY, text, "b",
+		    HAPROXY "node x weight=10 state=down\nnode y weight=10\n");
+	expect_ring(RING_IMPORT_HAPROXY, text, "c", HAPROXY "node x\n");
+}
+
+static void test_ring_import__a_value_of_a_server_is_no_keyword(void **state)
+{
+	(void)state;
+	expect_ring(RING_IMPORT_HAPROXY,
+		    "backend a\n" HASHING " default-server backup\n"
+		    " server x x no-backup cookie backup agent-send \"# disabled\" weight 2\n"
+		    " server y y no-backup cookie id weight 1 weight '3' # backup\n server z z\n",
+		    "", HAPROXY "node x weight=2\nnode y weight=3\nnode z state=down\n");
+}
+
+static void test_ring_import__a_backend_that_places_keys_otherwise_is_refused(void **state)
+{
+	static const char none[] = "no backend with hash-type consistent and a balance that hashes";
+
+	(void)state;
+	expect_refused(RING_IMPORT_HAPROXY, "backend a\n hash-type consistent\n server x x\n",
+		       none);
+	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " balance random\n", none);
+	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " hash-type map-based\n", none);
+	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " server x x hash-key addr\n",
+		       "line 4: only hash-key id is known here: server x x hash-key addr");
+	expect_refused(RING_IMPORT_HAPROXY,
+		       "defaults\n hash-balance-factor 150\nlisten a\n" HASHING,
+		       "line 2: keys move with the load, as with map --cap; import a copy without "
+		       "this line: hash-balance-factor 150");
+	expect_refused(RING_IMPORT_HAPROXY, "backend a from b\n" HASHING " server x x\n",
+		       "line 1: may name nodes, and is not understood: backend a from b");
 }
 
 static void test_ring_import__a_pool_of_twemproxy(void **state)
@@ -188,7 +240,7 @@ static void test_ring_import__what_may_name_nodes_is_never_left_out(void **state
 		       "line 3: may name nodes, and is not understood: include more.conf;");
 	expect_refused(RING_IMPORT_NGINX, "upstream b { hash $uri; server 'c\nnode d'; }",
 		       "line 1: may name nodes, and is not understood: "
-		       "server 'c");
+		       "upstream b { hash $uri; server 'c");
 	expect_refused(
 		RING_IMPORT_NGINX,
 		"upstream b { hash $uri;\n server c 2 3 4 5 6 7 8 9 10 11 12 13 14 15 down; }",

@@ -200,7 +200,7 @@ static void add_token(struct owners *o, const struct nodetool_line *line)
 /* Writes the nodes of the datacenter that ends here, if there are any. */
 static void end_datacenter(struct sections *m, struct owners *o)
 {
-	if (o->count > 0 || m->unread.data != NULL)
+	if (o->count > 0 || m->fault.at != NULL)
 		m->layout = SPAN_LITERAL("cassandra");
 	for (size_t i = 0; i < o->count; i++) {
 		struct owner *owner = &o->items[i];
@@ -255,7 +255,7 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 {
 	static const char *const kinds[][2] = {
 		{ "upstream", " with a hash directive" },
-		{ "backend", " with hash-type consistent" },
+		{ "backend", " with hash-type consistent and a balance that hashes" },
 		{ "pool", " with distribution: ketama" },
 		{ "master", " as 'redis-cli cluster nodes' prints them" },
 		{ "datacenter", " with tokens as 'nodetool ring' prints them" }
@@ -268,17 +268,17 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 		       m->found > 0 && len == 0 ? ": name one with --section" : "");
 }
 
-/* Names the line that holds what is unread. */
-static int refuse_unread(struct span text, struct span unread, struct err *err)
+/* Names the line of the fault. */
+static int refuse_line(struct span text, struct sections_fault fault, struct err *err)
 {
-	struct span rest = span_from(text, (size_t)(unread.data - text.data)), line;
+	struct span line = span_of(NULL, 0);
 	unsigned number = 1;
 
-	for (const char *c = text.data; c < unread.data; c++)
-		number += *c == '\n';
-	line = span_trim(span_of(rest.data, span_find(rest, '\n')));
-	return err_set(err, -EBADMSG, "line %u: may name nodes, and is not understood: %.*s",
-		       number, (int)(line.len > 100 ? 100 : line.len), line.data);
+	while (span_cut(&text, '\n', &line) && line.data + line.len < fault.at)
+		number++;
+	line = span_trim(line);
+	return err_set(err, -EBADMSG, "line %u: %s: %.*s", number, fault.why,
+		       (int)(line.len > 100 ? 100 : line.len), line.data);
 }
 
 int ring_import(enum ring_import_format format, struct span text, struct span name, struct buf *to,
@@ -308,8 +308,8 @@ int ring_import(enum ring_import_format format, struct span text, struct span na
 	buf_release(&m.nodes);
 	if (m.found != 1)
 		return refuse_sections(&m, format, err);
-	if (m.refused.data != NULL)
-		return refuse_unread(text, m.refused, err);
+	if (m.refused.at != NULL)
+		return refuse_line(text, m.refused, err);
 	if (m.error < 0 || buf_error(to) < 0)
 		return err_set(err, -EBADMSG, "too large");
 	r = ring_spec_parse(&spec, buf_span(to), -1, err);

@@ -8,16 +8,21 @@
 void sections_begin(struct sections *m, struct span name)
 {
 	m->section = name;
-	m->layout = m->hash = m->tag = m->weight = span_of(NULL, 0);
+	m->layout = m->hash = m->tag = span_of(NULL, 0);
 	m->is_avalanched = false;
-	m->unread = span_of(NULL, 0);
+	m->fault.at = NULL;
 	buf_reset(&m->nodes);
+}
+
+void sections_refuse(struct sections *m, struct span from, const char *why)
+{
+	if (m->fault.at == NULL)
+		m->fault = (struct sections_fault){ .at = from.data, .why = why };
 }
 
 void sections_add_unread(struct sections *m, struct span from)
 {
-	if (m->unread.data == NULL)
-		m->unread = from;
+	sections_refuse(m, from, "may name nodes, and is not understood");
 }
 
 void sections_end(struct sections *m)
@@ -28,7 +33,7 @@ void sections_end(struct sections *m)
 	m->section = span_of(NULL, 0);
 	if (!is_wanted || m->found++ > 0)
 		return;
-	m->refused = m->unread;
+	m->refused = m->fault;
 	buf_add_str(m->to, "hashring 1\nlayout ");
 	buf_add(m->to, m->layout);
 	if (m->hash.len > 0) {

@@ -11,21 +11,29 @@
 #include "base/buf.h"
 #include "base/span.h"
 
+/* Why a section gives no ring. */
+struct sections_fault {
+	const char *at; /* a place in the line to show; NULL: there is no fault */
+	const char *why; /* stands before that line */
+};
+
 struct sections {
 	struct span wanted; /* the section's name; empty: any */
 	struct span section; /* where we are; data NULL: in none */
 	struct span layout, hash, tag; /* of the section; empty: not said */
-	struct span weight; /* haproxy: of servers that have none; empty: not said */
 	bool is_avalanched;
-	struct span unread; /* the first that may name nodes and is not understood; or data NULL */
+	struct sections_fault fault; /* the first of the section */
 	struct buf nodes; /* of the section */
 	struct buf *to;
-	struct span refused; /* what was unread of the section that is meant */
+	struct sections_fault refused; /* that of the section that is meant */
 	unsigned found;
 	int error; /* of its nodes: 0, or -EMSGSIZE */
 };
 
 void sections_begin(struct sections *m, struct span name);
+
+/* Refuses the section, if it is meant, for what stands at `from` in the text. */
+void sections_refuse(struct sections *m, struct span from, const char *why);
 
 /* Nodes are never left out in silence. `from` is where the text begins that may name some. */
 void sections_add_unread(struct sections *m, struct span from);
