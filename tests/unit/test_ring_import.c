@@ -54,6 +54,15 @@ static void test_ring_import__an_upstream_of_nginx(void **state)
 		       "no upstream with a hash directive");
 }
 
+static void test_ring_import__the_last_method_of_an_upstream_counts(void **state)
+{
+	(void)state;
+	expect_refused(RING_IMPORT_NGINX, "upstream a { hash $uri; least_conn; server b; }",
+		       "no upstream with a hash directive");
+	expect_ring(RING_IMPORT_NGINX, "upstream a { random two; hash $uri; server b; }", "",
+		    "hashring 1\nlayout nginx\nnode b\n");
+}
+
 static void test_ring_import__a_backend_of_haproxy(void **state)
 {
 	(void)state;

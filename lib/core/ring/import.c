@@ -38,6 +38,15 @@ static void add_nginx_server(struct sections *m, const struct span *words, size_
 	buf_add_char(&m->nodes, '\n');
 }
 
+/* Of several methods in an upstream, nginx takes the last. */
+static bool is_other_nginx_method(struct span word)
+{
+	return span_equal(word, SPAN_LITERAL("least_conn")) ||
+	       span_equal(word, SPAN_LITERAL("least_time")) ||
+	       span_equal(word, SPAN_LITERAL("ip_hash")) ||
+	       span_equal(word, SPAN_LITERAL("random"));
+}
+
 static void read_nginx(struct sections *m, struct span text)
 {
 	struct nginx_directive d;
@@ -60,6 +69,8 @@ static void read_nginx(struct sections *m, struct span text)
 		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("hash")))
 			m->layout = d.count == 3 ? SPAN_LITERAL("nginx-consistent")
 						 : SPAN_LITERAL("nginx");
+		else if (d.end == ';' && d.count > 0 && is_other_nginx_method(d.words[0]))
+			m->layout = span_of(NULL, 0);
 	}
 }
 
