@@ -23,6 +23,7 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 	const struct import_config *c = config;
 	const char *path = operands.count > 0 ? operands.items[0] : "-";
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES), ring = BUF_INIT(LIMIT_CONFIG_BYTES);
+	struct ring_import_section section = { .name = span_str(c->section) };
 	struct err err;
 	int r;
 
@@ -33,19 +34,22 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 	}
 	r = file_read(path, &text, &err);
 	if (r == 0)
-		r = ring_import((enum ring_import_format)c->format, buf_span(&text),
-				c->section != NULL ? span_str(c->section) : span_of(NULL, 0), &ring,
-				&err);
+		r = ring_import((enum ring_import_format)c->format, buf_span(&text), &section,
+				&ring, &err);
 	if (r == 0)
 		out_add(out, buf_span(&ring));
 	else
 		log_error("%s: %s", path, err.text);
+	if (r == 0 && c->section[0] == '\0' && section.skipped > 0)
+		log_warning("%s: took section %.*s, and skipped %u other%s that no ring describes",
+			    path, (int)section.name.len, section.name.data, section.skipped,
+			    section.skipped == 1 ? "" : "s");
 	buf_release(&text);
 	buf_release(&ring);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
-static struct import_config import_config = { .format = -1 };
+static struct import_config import_config = { .format = -1, .section = "" };
 
 /* clang-format off */
 static const struct opt import_options[] = {

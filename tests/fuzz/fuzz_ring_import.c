@@ -14,12 +14,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf ring = BUF_INIT(RING_MAX);
 	struct err err = { "" };
+	struct ring_import_section section = { .skipped = 0 };
 	struct ring_spec spec;
 
 	if (size < 1)
 		return 0;
 	if (ring_import((enum ring_import_format)(data[0] % 5), span_of(data + 1, size - 1),
-			span_of("", 0), &ring, &err) == 0) {
+			&section, &ring, &err) == 0) {
 		fuzz_require(ring_spec_parse(&spec, buf_span(&ring), -1, &err) == 0);
 		ring_spec_release(&spec);
 	} else {

@@ -9,12 +9,20 @@
 
 #include "unit/unit.h"
 
+static int import(enum ring_import_format format, const char *text, const char *name,
+		  struct buf *to, struct err *err)
+{
+	struct ring_import_section section = { .name = span_str(name) };
+
+	return ring_import(format, span_str(text), &section, to, err);
+}
+
 static void expect_ring(enum ring_import_format format, const char *text, const char *name,
 			const char *wanted)
 {
 	struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err = { "" };
-	int r = ring_import(format, span_str(text), span_str(name), &to, &err);
+	int r = import(format, text, name, &to, &err);
 
 	assert_string_equal(err.text, "");
 	assert_int_equal(r, 0);
@@ -27,7 +35,7 @@ static void expect_refused(enum ring_import_format format, const char *text, con
 	struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err = { "" };
 
-	assert_int_equal(ring_import(format, span_str(text), span_of("", 0), &to, &err), -EBADMSG);
+	assert_int_equal(import(format, text, "", &to, &err), -EBADMSG);
 	assert_string_equal(err.text, why);
 	buf_release(&to);
 }
@@ -280,13 +288,11 @@ static void test_ring_import__a_section_that_is_missing_is_named(void **state)
 	struct err err;
 
 	(void)state;
-	assert_int_equal(ring_import(RING_IMPORT_CASSANDRA, span_str("Datacenter: DC1\n"),
-				     span_str("DC3"), &to, &err),
+	assert_int_equal(import(RING_IMPORT_CASSANDRA, "Datacenter: DC1\n", "DC3", &to, &err),
 			 -EBADMSG);
 	assert_string_equal(err.text,
 			    "no datacenter DC3 with tokens as 'nodetool ring' prints them");
-	assert_int_equal(ring_import(RING_IMPORT_NGINX, span_str("upstream a { server b; }"),
-				     span_str("a"), &to, &err),
+	assert_int_equal(import(RING_IMPORT_NGINX, "upstream a { server b; }", "a", &to, &err),
 			 -EBADMSG);
 	assert_string_equal(err.text, "no upstream a with a hash directive");
 	buf_release(&to);

@@ -292,10 +292,12 @@ static int refuse_line(struct span text, struct sections_fault fault, struct err
 		       (int)(line.len > 100 ? 100 : line.len), line.data);
 }
 
-int ring_import(enum ring_import_format format, struct span text, struct span name, struct buf *to,
-		struct err *err)
+int ring_import(enum ring_import_format format, struct span text,
+		struct ring_import_section *section, struct buf *to, struct err *err)
 {
-	struct sections m = { .wanted = name, .nodes = BUF_INIT(LIMIT_CONFIG_BYTES), .to = to };
+	struct sections m = { .wanted = section->name,
+			      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
+			      .to = to };
 	struct ring_spec spec;
 	int r;
 
@@ -324,7 +326,9 @@ int ring_import(enum ring_import_format format, struct span text, struct span na
 	if (m.error < 0 || buf_error(to) < 0)
 		return err_set(err, -EBADMSG, "too large");
 	r = ring_spec_parse(&spec, buf_span(to), -1, err);
-	if (r == 0)
-		ring_spec_release(&spec);
-	return r < 0 ? err_wrap(err, r, "what it makes is no ring") : 0;
+	if (r < 0)
+		return err_wrap(err, r, "what it makes is no ring");
+	ring_spec_release(&spec);
+	*section = (struct ring_import_section){ .name = m.taken, .skipped = m.count - 1 };
+	return 0;
 }

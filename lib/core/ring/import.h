@@ -20,12 +20,18 @@ enum ring_import_format {
 /* Their names in that order, ended by NULL. */
 extern const char *const ring_import_names[];
 
+/* An upstream, backend, pool or datacenter. */
+struct ring_import_section {
+	struct span name; /* empty: the only one that places keys by a hash */
+	unsigned skipped; /* other sections */
+};
+
 /*
- * Writes the ring file to `to`. `name` is the upstream, backend, pool or datacenter that is meant;
- * empty: the only one that places keys by a hash. -EBADMSG with the reason in err; `to` may then
- * hold a part.
+ * Writes the ring file of the section to `to`, and fills in which one that was; the name is then a
+ * view of the text. -EBADMSG with the reason in err; `to` may then hold a part.
  */
-int ring_import(enum ring_import_format format, struct span text, struct span name, struct buf *to,
-		struct err *err) __attribute__((warn_unused_result));
+int ring_import(enum ring_import_format format, struct span text,
+		struct ring_import_section *section, struct buf *to, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

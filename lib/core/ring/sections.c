@@ -29,10 +29,13 @@ void sections_end(struct sections *m)
 {
 	bool is_wanted = m->section.data != NULL && m->layout.len > 0 &&
 			 (m->wanted.len == 0 || span_equal(m->wanted, m->section));
+	struct span name = m->section;
 
+	m->count += name.data != NULL;
 	m->section = span_of(NULL, 0);
 	if (!is_wanted || m->found++ > 0)
 		return;
+	m->taken = name;
 	m->refused = m->fault;
 	buf_add_str(m->to, "hashring 1\nlayout ");
 	buf_add(m->to, m->layout);

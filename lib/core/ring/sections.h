@@ -26,7 +26,8 @@ struct sections {
 	struct buf nodes; /* of the section */
 	struct buf *to;
 	struct sections_fault refused; /* that of the section that is meant */
-	unsigned found;
+	struct span taken; /* its name */
+	unsigned found, count; /* sections that are meant, and all */
 	int error; /* of its nodes: 0, or -EMSGSIZE */
 };
 

@@ -1,0 +1,22 @@
+# hashring import and export: what a peer would do otherwise is refused or said.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+
+# ring_of LAYOUT NODE...: writes the file `ring`.
+ring_of() {
+	printf 'hashring 1\nlayout %s\n' "$1" >ring
+	printf 'node %s\n' "${@:2}" >>ring
+}
+
+@test "hashring import: it says which section it took, if it skipped others" {
+	echo 'upstream a { server x; } upstream b { hash k; server y; }' >conf
+	run_tool hashring import --from nginx conf
+	assert_status 0
+	assert_stderr_has 'conf: took section b, and skipped 1 other '
+	run_tool hashring import --from nginx --section b conf
+	assert_stderr_is ''
+	run_tool hashring import --from nginx <<<'upstream b { hash k; server y; }'
+	assert_stderr_is ''
+}
