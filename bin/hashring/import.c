@@ -28,8 +28,8 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 	int r;
 
 	if (c->format < 0) {
-		log_error("no format: give --from nginx, haproxy, twemproxy, redis or "
-			  "cassandra");
+		log_error("no format: give --from nginx, haproxy, twemproxy, redis, cassandra or "
+			  "ketama");
 		return EXIT_USAGE;
 	}
 	r = file_read(path, &text, &err);
@@ -55,7 +55,7 @@ static struct import_config import_config = { .format = -1, .section = "" };
 static const struct opt import_options[] = {
 	{ .name = "from", .kind = OPT_CHOICE, .argument = "FORMAT", .choices = ring_import_names,
 	  .offset = offsetof(struct import_config, format),
-	  .help = "whose it is: nginx, haproxy, twemproxy, redis or cassandra" },
+	  .help = "whose it is: nginx, haproxy, twemproxy, redis, cassandra or ketama" },
 	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct import_config, section),
 	  .help = "the upstream, backend, pool or datacenter, where there are several" },

@@ -98,7 +98,7 @@ complete -c hashring -n '__fish_seen_subcommand_from lint' -l json -d 'print JSO
 complete -c hashring -n '__fish_seen_subcommand_from lint' -l help -d 'show this'
 complete -c hashring -n '__fish_seen_subcommand_from lint' -l version -d 'show the version'
 complete -c hashring -n '__fish_seen_subcommand_from import' -F
-complete -c hashring -n '__fish_seen_subcommand_from import' -l from -x -a 'nginx haproxy twemproxy redis cassandra' -d 'whose it is: nginx, haproxy, twemproxy, redis or cassandra'
+complete -c hashring -n '__fish_seen_subcommand_from import' -l from -x -a 'nginx haproxy twemproxy redis cassandra ketama' -d 'whose it is: nginx, haproxy, twemproxy, redis, cassandra or ketama'
 complete -c hashring -n '__fish_seen_subcommand_from import' -l section -x -d 'the upstream, backend, pool or datacenter, where there are several'
 complete -c hashring -n '__fish_seen_subcommand_from import' -l help -d 'show this'
 complete -c hashring -n '__fish_seen_subcommand_from import' -l version -d 'show the version'

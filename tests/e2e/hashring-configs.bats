@@ -20,3 +20,11 @@ ring_of() {
 	run_tool hashring import --from nginx <<<'upstream b { hash k; server y; }'
 	assert_stderr_is ''
 }
+
+@test "hashring import: the list of libketama becomes a ring file with its layout" {
+	printf '# Server Mem\n10.0.1.1:11211\t600\n10.0.1.2:11211 300\n' >servers
+	ring_of ketama '10.0.1.1:11211 weight=600' '10.0.1.2:11211 weight=300'
+	hashring import --from ketama servers | cmp - ring
+	run -65 hashring import --from ketama <<<$'a 1\nb many'
+	assert_output_has 'line 2: weight many'
+}

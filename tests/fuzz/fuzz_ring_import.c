@@ -19,8 +19,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (size < 1)
 		return 0;
-	if (ring_import((enum ring_import_format)(data[0] % 5), span_of(data + 1, size - 1),
-			&section, &ring, &err) == 0) {
+	if (ring_import(
+		    (enum ring_import_format)(data[0] >= 0xf0 ? RING_IMPORT_KETAMA : data[0] % 5),
+		    span_of(data + 1, size - 1), &section, &ring, &err) == 0) {
 		fuzz_require(ring_spec_parse(&spec, buf_span(&ring), -1, &err) == 0);
 		ring_spec_release(&spec);
 	} else {

@@ -16,8 +16,8 @@
 
 #include "base/banned.h"
 
-const char *const ring_import_names[] = { "nginx", "haproxy",   "twemproxy",
-					  "redis", "cassandra", NULL };
+const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "redis",
+					  "cassandra", "ketama",  NULL };
 
 /* server ADDRESS [weight=N] [down] [backup] ...; A backup is not in the ring. */
 static void add_nginx_server(struct sections *m, const struct span *words, size_t count)
@@ -260,6 +260,24 @@ static void read_cassandra(struct sections *m, struct span text)
 	mem_free(owners.items);
 }
 
+/* The list is a ring as it is, and only lacks its layout. */
+static int read_ketama(struct sections *m, struct span text, struct err *err)
+{
+	struct ring_spec spec;
+	int r = ring_spec_parse(&spec, text, RING_LAYOUT_KETAMA, err);
+
+	if (r < 0)
+		return r;
+	sections_begin(m, SPAN_LITERAL("servers"));
+	m->layout = SPAN_LITERAL("ketama");
+	for (uint32_t i = 0; i < spec.node_count; i++)
+		buf_addf(&m->nodes, "node %s weight=%u\n", spec.nodes[i].address,
+			 spec.nodes[i].weight);
+	sections_end(m);
+	ring_spec_release(&spec);
+	return 0;
+}
+
 /* Says why there is not one section. */
 static int refuse_sections(const struct sections *m, enum ring_import_format format,
 			   struct err *err)
@@ -269,7 +287,8 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 		{ "backend", " with hash-type consistent and a balance that hashes" },
 		{ "pool", " with distribution: ketama" },
 		{ "master", " as 'redis-cli cluster nodes' prints them" },
-		{ "datacenter", " with tokens as 'nodetool ring' prints them" }
+		{ "datacenter", " with tokens as 'nodetool ring' prints them" },
+		{ "section", " in a list of servers" }
 	};
 	int len = (int)(m->wanted.len > 200 ? 200 : m->wanted.len);
 
@@ -299,7 +318,7 @@ int ring_import(enum ring_import_format format, struct span text,
 			      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
 			      .to = to };
 	struct ring_spec spec;
-	int r;
+	int r = 0;
 
 	switch (format) {
 	case RING_IMPORT_NGINX:
@@ -317,8 +336,13 @@ int ring_import(enum ring_import_format format, struct span text,
 	case RING_IMPORT_CASSANDRA:
 		read_cassandra(&m, text);
 		break;
+	case RING_IMPORT_KETAMA:
+		r = read_ketama(&m, text, err);
+		break;
 	}
 	buf_release(&m.nodes);
+	if (r < 0)
+		return r;
 	if (m.found != 1)
 		return refuse_sections(&m, format, err);
 	if (m.refused.at != NULL)

@@ -14,7 +14,8 @@ enum ring_import_format {
 	RING_IMPORT_HAPROXY, /* a backend or listen section with "hash-type consistent" */
 	RING_IMPORT_TWEMPROXY, /* a pool of nutcracker.yml with "distribution: ketama" */
 	RING_IMPORT_REDIS, /* the answer of CLUSTER NODES */
-	RING_IMPORT_CASSANDRA /* what `nodetool ring` prints of a datacenter */
+	RING_IMPORT_CASSANDRA, /* what `nodetool ring` prints of a datacenter */
+	RING_IMPORT_KETAMA /* ketama.servers: ADDRESS WEIGHT a line */
 };
 
 /* Their names in that order, ended by NULL. */
