@@ -85,7 +85,9 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 		add_number(out, " id ", n->id);
 		if (n->weight != 1)
 			add_number(out, " weight ", n->weight);
-		ADD(out, n->state == RING_STATE_UP ? "\n" : " disabled\n");
+		if (n->state != RING_STATE_UP)
+			ADD(out, n->state == RING_STATE_BACKUP ? " backup" : " disabled");
+		ADD(out, "\n");
 	}
 }
 

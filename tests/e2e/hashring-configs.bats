@@ -28,3 +28,13 @@ ring_of() {
 	run -65 hashring import --from ketama <<<$'a 1\nb many'
 	assert_output_has 'line 2: weight many'
 }
+
+@test "hashring export: a backup server of haproxy stays one" {
+	printf 'backend b\nbalance uri\nhash-type consistent\nserver a a:1\n' >conf
+	echo 'server b b:1 backup' >>conf
+	hashring import --from haproxy conf >ring
+	hashring export ring | grep -qx '	server s2 b:1 id 2 backup'
+	[ "$(seq 99 | hashring map -n --ring ring | sort -u)" = a:1 ]
+	ring_of nginx a 'b state=backup'
+	run -65 hashring export ring
+}

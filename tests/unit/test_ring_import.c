@@ -83,7 +83,7 @@ static void test_ring_import__a_backend_of_haproxy(void **state)
 		    "",
 		    "hashring 1\nlayout haproxy\nhash djb2+avalanche\n"
 		    "node 10.0.0.1:80 weight=2 id=7\nnode 10.0.0.2:80 weight=4\n"
-		    "node 10.0.0.3:80 weight=4 state=down\n");
+		    "node 10.0.0.3:80 weight=4 state=backup\n");
 	/* Each default-server changes what it names; those of "defaults" are for all sections. */
 	expect_ring(
 		RING_IMPORT_HAPROXY,
@@ -127,7 +127,7 @@ static void test_ring_import__a_value_of_a_server_is_no_keyword(void **state)
 		    "backend a\n" HASHING " default-server backup\n"
 		    " server x x no-backup cookie backup agent-send \"# disabled\" weight 2\n"
 		    " server y y no-backup cookie id weight 1 weight '3' # backup\n server z z\n",
-		    "", HAPROXY "node x weight=2\nnode y weight=3\nnode z state=down\n");
+		    "", HAPROXY "node x weight=2\nnode y weight=3\nnode z state=backup\n");
 }
 
 static void test_ring_import__a_backend_that_places_keys_otherwise_is_refused(void **state)

@@ -122,7 +122,7 @@ static void add_server(struct reader *r, struct span keyword, struct span rest)
 	if (s.id.len > 0)
 		sections_add_fact(m, "id", s.id);
 	if (s.is_disabled || s.is_backup)
-		sections_add_fact(m, "state", SPAN_LITERAL("down"));
+		sections_add_fact(m, "state", span_str(s.is_disabled ? "down" : "backup"));
 	buf_add_char(&m->nodes, '\n');
 }
 

@@ -231,6 +231,9 @@ static int check_node(const struct ring_spec *spec, const struct ring_node *n, s
 		return err_set(err, -EBADMSG,
 			       "layout %s does not use state=: move the slots of node %s", layout,
 			       n->address);
+	if (spec->layout != RING_LAYOUT_HAPROXY && n->state == RING_STATE_BACKUP)
+		return err_set(err, -EBADMSG, "layout %s does not use state=backup: node %s",
+			       layout, n->address);
 	if (spec->layout == RING_LAYOUT_HAPROXY && n->weight > LIMIT_HAPROXY_WEIGHT)
 		return err_set(err, -EBADMSG, "layout haproxy has weights up to %d: node %s",
 			       LIMIT_HAPROXY_WEIGHT, n->address);

@@ -24,7 +24,7 @@ enum {
 	LIST_WEIGHT_MAX = 1000
 };
 
-const char *const ring_state_names[] = { "up", "drain", "down", NULL };
+const char *const ring_state_names[] = { "up", "drain", "down", "backup", NULL };
 
 /* A reader of one text; the tables are those of the nodes, and find what is there twice. */
 struct reader {
@@ -155,7 +155,8 @@ static int read_fact(struct reader *r, struct facts *f, struct span key, struct 
 	}
 	if (span_equal(key, SPAN_LITERAL("state"))) {
 		f->state = index_of(ring_state_names, value);
-		return f->state < 0 ? bad(r, "state must be up, drain or down, not", value) : 0;
+		return f->state < 0 ? bad(r, "state must be up, drain, down or backup, not", value)
+				    : 0;
 	}
 	if (span_equal(key, SPAN_LITERAL("id")))
 		return num_parse(value, 1, INT32_MAX, &f->id) < 0

@@ -71,7 +71,8 @@ extern const char *const ring_layout_names[];
 enum ring_state {
 	RING_STATE_UP,
 	RING_STATE_DRAIN,
-	RING_STATE_DOWN
+	RING_STATE_DOWN,
+	RING_STATE_BACKUP /* haproxy: takes no keys while another server is up */
 };
 
 /* Their names in that order, ended by NULL. */
