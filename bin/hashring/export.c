@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/num.h"
+#include "core/ring/haproxy_conf.h"
 #include "core/ring/layout.h"
 #include "ring_load.h"
 #include "verbs.h"
@@ -15,23 +16,49 @@
 #include "base/banned.h"
 
 struct export_config {
-	const char *name, *key;
+	const char *name;
+	const char *key; /* NULL: not given */
 	int layout; /* of a bare list; -1: as it says */
 };
 
-static struct export_config config = { .name = "cache", .key = "$request_uri", .layout = -1 };
+/* Whether a configuration can have the text as it is, also within double quotes. */
+static bool is_plain(const char *text, const char *special)
+{
+	for (; *text != '\0'; text++)
+		if ((unsigned char)*text < ' ' || strchr("\"\\", *text) != NULL ||
+		    strchr(special, *text) != NULL)
+			return false;
+	return true;
+}
+
+static const char *name_fault(const char *name)
+{
+	static const char allowed[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+
+	return name[0] == '\0' || name[0] == '-' || name[strspn(name, allowed)] != '\0'
+		       ? "must be letters, digits, _ and dots, or - between them"
+		       : NULL;
+}
+
+static const char *key_fault(const char *key)
+{
+	return key[0] == '\0' || !is_plain(key, "") ? "must be text without \" and \\" : NULL;
+}
+
+static struct export_config config = { .name = "cache", .layout = -1 };
 
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
 	  .choices = ring_layout_names, .offset = offsetof(struct export_config, layout),
 	  .help = "layout of a bare list (default: ring)" },
-	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME",
+	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME", .fault = name_fault,
 	  .offset = offsetof(struct export_config, name),
 	  .help = "of the upstream, backend or pool (default: cache)" },
-	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION",
+	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .fault = key_fault,
 	  .offset = offsetof(struct export_config, key),
-	  .help = "what nginx hashes (default: $request_uri)" },
+	  .help = "what nginx hashes (default: $request_uri), or the balance of haproxy (uri)" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -55,7 +82,10 @@ static void add_all(struct out *out, const char *const *texts)
 
 static void write_nginx(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
-	ADD(out, "upstream ", c->name, " {\n\thash ", c->key,
+	const char *key = c->key != NULL ? c->key : "$request_uri";
+	const char *quote = is_plain(key, " ;{}#'") ? "" : "\"";
+
+	ADD(out, "upstream ", c->name, " {\n\thash ", quote, key, quote,
 	    s->layout == RING_LAYOUT_NGINX_CONSISTENT ? " consistent;\n" : ";\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const struct ring_node *n = &s->nodes[i];
@@ -73,8 +103,14 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 {
 	const char *hash = layout_hash_name(s);
 	struct span function = span_of(hash, span_find(span_str(hash), '+'));
+	const char *balance = c->key != NULL ? c->key : "uri";
 
-	ADD(out, "backend ", c->name, "\n\tbalance uri\n\thash-type consistent ");
+	ADD(out, "backend ", c->name, "\n");
+	/* In mode tcp, haproxy replaces these by round robin. */
+	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
+	    span_starts(span_str(balance), SPAN_LITERAL("hdr")))
+		ADD(out, "\tmode http\n");
+	ADD(out, "\tbalance ", balance, "\n\thash-type consistent ");
 	out_add(out, function);
 	ADD(out, s->is_avalanched ? " avalanche\n" : "\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
@@ -103,14 +139,18 @@ static void write_twemproxy(const struct export_config *c, const struct ring_spe
 	ADD(out, "  servers:\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const struct ring_node *n = &s->nodes[i];
+		bool needs_quotes = strchr("[*&!|>%@`", n->address[0]) != NULL ||
+				    span_ends(span_str(n->label), SPAN_LITERAL(":"));
+		const char *quote = needs_quotes ? "\"" : "";
 
 		if (n->state != RING_STATE_UP)
-			continue; /* as if it was ejected */
-		ADD(out, "   - ", n->address);
+			log_warning("node %s is written as a comment: twemproxy has no state=%s",
+				    n->address, ring_state_names[n->state]);
+		ADD(out, n->state == RING_STATE_UP ? "   - " : "#  - ", quote, n->address);
 		add_number(out, ":", n->weight);
 		if (n->has_name)
 			ADD(out, " ", n->label);
-		ADD(out, "\n");
+		ADD(out, quote, "\n");
 	}
 }
 
@@ -133,29 +173,74 @@ static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
 	[RING_LAYOUT_HAPROXY] = write_haproxy, [RING_LAYOUT_TWEMPROXY] = write_twemproxy,
 };
 
-/* False, and said, where the ring has what the peer cannot express: keys would be elsewhere. */
-static bool can_export(const struct ring_spec *s, const char *path)
+/* The port of HOST:PORT, or 0. */
+static uint64_t port_of(const char *address)
+{
+	const char *colon = strrchr(address, ':');
+	uint64_t port;
+
+	if (colon == NULL || num_parse(span_str(colon + 1), 1, UINT16_MAX, &port) < 0)
+		return 0;
+	return port;
+}
+
+/* What the peer cannot express of a node, so that it would fail or place keys elsewhere; or NULL. */
+static const char *node_fault(enum ring_layout layout, const struct ring_node *n)
+{
+	write_fn *writer = writers[layout];
+
+	if (!is_plain(n->address, ";{}#'$,") || !is_plain(n->label, "#"))
+		return "the peer cannot read this name";
+	if (n->weight == 0 && writer != write_haproxy)
+		return "the peer has no weight=0: remove the node";
+	if (n->state != RING_STATE_UP && writer == write_list)
+		return "the peer has no state=";
+	if (writer == write_twemproxy && n->address[0] != '/' && port_of(n->address) == 0)
+		return "the peer needs a port, such as :11211";
+	return NULL;
+}
+
+/* False, and said, for a key that the peer would not hash. */
+static bool can_hash_key(const struct export_config *c, enum ring_layout layout)
+{
+	if (c->key == NULL || writers[layout] == write_nginx)
+		return true;
+	if (layout != RING_LAYOUT_HAPROXY)
+		log_error("--hash-key: only nginx and haproxy have one");
+	else if (!haproxy_is_hashing(span_str(c->key)))
+		log_error("--hash-key %s: haproxy needs a balance that hashes, such as uri, source "
+			  "or 'url_param id'",
+			  c->key);
+	else
+		return true;
+	return false;
+}
+
+/* False, and said, where the ring has what the peer cannot express. */
+static bool can_export(const struct export_config *c, const struct ring_spec *s, const char *path)
 {
 	const char *layout = ring_layout_names[s->layout];
+	const char tag[] = { s->tag_open, s->tag_close, '\0' };
 
 	if (writers[s->layout] == NULL) {
-		log_error("%s: layout %s belongs to no configuration: nginx, haproxy, twemproxy "
-			  "and memcached clients place keys another way%s",
-			  path, layout, s->is_bare ? "; name theirs with -l" : "");
+		log_error("%s: layout %s has no configuration that export can write%s", path,
+			  layout,
+			  s->is_bare && c->layout < 0 ? "; name that of the peer with -l" : "");
 		return false;
 	}
-	if (s->tag_open != '\0' && s->layout != RING_LAYOUT_TWEMPROXY) {
-		log_error("%s: layout %s has no tag outside of hashring: only twemproxy has one",
-			  path, layout);
+	if (tag[0] != '\0' && (s->layout != RING_LAYOUT_TWEMPROXY || !is_plain(tag, ""))) {
+		log_error("%s: the peer of layout %s cannot have the tag %s", path, layout, tag);
 		return false;
 	}
-	for (uint32_t i = 0; writers[s->layout] == write_list && i < s->node_count; i++)
-		if (s->nodes[i].state != RING_STATE_UP) {
-			log_error("%s: a list of memcached servers has no state=: node %s", path,
-				  s->nodes[i].address);
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const char *fault = node_fault(s->layout, &s->nodes[i]);
+
+		if (fault != NULL) {
+			log_error("%s: node %s: %s", path, s->nodes[i].address, fault);
 			return false;
 		}
-	return true;
+	}
+	return can_hash_key(c, s->layout);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -166,7 +251,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (code != EXIT_YES)
 		return code;
-	if (can_export(&spec, operands.items[0]))
+	if (can_export(c, &spec, operands.items[0]))
 		writers[spec.layout](c, &spec, out);
 	else
 		code = EXIT_USAGE;

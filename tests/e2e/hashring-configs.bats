@@ -38,3 +38,43 @@ ring_of() {
 	ring_of nginx a 'b state=backup'
 	run -65 hashring export ring
 }
+
+@test "hashring export: what the peer would not read is refused, and nothing is printed" {
+	while read -r layout node; do
+		ring_of "$layout" a:1 "$node"
+		run_tool hashring export ring
+		assert_status 64
+		assert_output_is ''
+		assert_stderr_has "ring: node ${node%% *}: the peer "
+	done <<-END
+		nginx b:1 weight=0
+		nginx-consistent b:1 weight=0
+		nginx b;c
+		twemproxy b:1 weight=0
+		twemproxy b
+		ketama b:1 weight=0
+	END
+	ring_of nginx a:1
+	run -64 hashring export --name 'a b' ring
+	run -64 hashring export -l jump <(echo a)
+	[[ $output != *'-l'* ]]
+}
+
+@test "hashring export: --hash-key is written or refused" {
+	ring_of haproxy a:1
+	hashring export --hash-key 'url_param id' ring | grep -qx '	balance url_param id'
+	hashring export ring | grep -qx '	mode http'
+	run -64 hashring export --hash-key roundrobin ring
+	ring_of nginx a:1
+	hashring export --hash-key 'a b' ring | grep -qx '	hash "a b";'
+	ring_of twemproxy a:1
+	run -64 hashring export --hash-key a ring
+}
+
+@test "hashring export: a server of twemproxy that is down does not vanish in silence" {
+	ring_of twemproxy a:1 'b:1 state=down'
+	run_tool hashring export ring
+	assert_status 0
+	assert_output_has '#  - b:1:1'
+	assert_stderr_has 'node b:1 is written as a comment'
+}

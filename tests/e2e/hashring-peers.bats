@@ -193,3 +193,25 @@ memcached_keys() {
 		haproxy ring 3000 $net.9:8081/
 	END
 }
+
+@test "hashring export: nginx, haproxy and twemproxy accept what it writes" {
+	needs nginx haproxy nutcracker
+	ring_of() {
+		printf 'hashring 1\nlayout %s\n' "$1"
+		printf 'node %s\n' "$net.1:80 weight=2" "$net.2:80 state=down" '[::1]:80' "${@:2}"
+	}
+	{
+		echo "pid $PWD/pid; events { } http { access_log off;"
+		printf '%s_temp_path t;\n' client_body proxy fastcgi uwsgi scgi
+		# shellcheck disable=SC2016 # variables of nginx
+		ring_of nginx-consistent | hashring export --hash-key '${host} $uri' -
+		echo '}'
+	} >conf
+	nginx -t -p "$PWD" -e stderr -c "$PWD/conf"
+	ring_of haproxy "$net.3:80 state=backup" "$net.4:80 weight=0" | hashring export - >conf
+	printf 'frontend f\nmode http\nbind %s:80\ndefault_backend cache\n' "$net.9" >>conf
+	run -0 haproxy -c -f conf
+	[[ $output != *'Falling back'* ]]
+	ring_of twemproxy '/run/socket name=a:' | hashring export - >conf
+	nutcracker -t -c conf
+}

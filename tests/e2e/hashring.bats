@@ -437,14 +437,13 @@ golden_ring() {
 	seq 999 | hashring map --ring again | cmp - wanted
 	printf 'hashring 1\nlayout ketama\nnode a\nnode b state=down\n' >ring
 	run -64 hashring export ring
-	[ "$output" = "hashring: ring: a list of memcached servers has no state=: node b" ]
+	[ "$output" = "hashring: ring: node b: the peer has no state=" ]
 	printf 'hashring 1\nlayout nginx\ntag {}\nnode a\n' >ring
 	run -64 hashring export ring
-	[ "$output" = "hashring: ring: layout nginx has no tag outside of hashring: only twemproxy\
- has one" ]
+	[ "$output" = "hashring: ring: the peer of layout nginx cannot have the tag {}" ]
 	run_tool hashring export list
 	assert_status 64
-	[[ $stderr == *'layout ring belongs to no configuration'* ]]
+	[[ $stderr == *'layout ring has no configuration'*' with -l' ]]
 }
 
 @test "hashring tune: finds a number of virtual nodes that is enough" {

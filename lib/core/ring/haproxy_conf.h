@@ -1,5 +1,5 @@
 /*
- * The backends of a haproxy configuration. Used by core/ring/import.
+ * The backends of a haproxy configuration.
  */
 #ifndef CORE_RING_HAPROXY_CONF_H
 #define CORE_RING_HAPROXY_CONF_H
