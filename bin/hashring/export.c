@@ -3,17 +3,26 @@
  * reads.
  */
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
+#include "base/buf.h"
+#include "base/limit.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/num.h"
 #include "core/ring/haproxy_conf.h"
 #include "core/ring/layout.h"
+#include "core/ring/slots.h"
+#include "core/ring/tokens.h"
 #include "ring_load.h"
 #include "verbs.h"
 
 #include "base/banned.h"
+
+enum {
+	REDIS_BUS_OFFSET = 10000 /* from the port of clients to that of the cluster */
+};
 
 struct export_config {
 	const char *name;
@@ -55,7 +64,7 @@ static const struct opt options[] = {
 	  .help = "layout of a bare list (default: ring)" },
 	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME", .fault = name_fault,
 	  .offset = offsetof(struct export_config, name),
-	  .help = "of the upstream, backend or pool (default: cache)" },
+	  .help = "of the upstream, backend, pool or datacenter (default: cache)" },
 	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .fault = key_fault,
 	  .offset = offsetof(struct export_config, key),
 	  .help = "what nginx hashes (default: $request_uri), or the balance of haproxy (uri)" },
@@ -139,7 +148,7 @@ static void write_twemproxy(const struct export_config *c, const struct ring_spe
 	ADD(out, "  servers:\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const struct ring_node *n = &s->nodes[i];
-		bool needs_quotes = strchr("[*&!|>%@`", n->address[0]) != NULL ||
+		bool needs_quotes = strchr("[*&!|>%`", n->address[0]) != NULL ||
 				    span_ends(span_str(n->label), SPAN_LITERAL(":"));
 		const char *quote = needs_quotes ? "\"" : "";
 
@@ -165,14 +174,6 @@ static void write_list(const struct export_config *c, const struct ring_spec *s,
 	}
 }
 
-typedef void write_fn(const struct export_config *c, const struct ring_spec *s, struct out *out);
-
-static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
-	[RING_LAYOUT_KETAMA] = write_list,     [RING_LAYOUT_LIBMEMCACHED] = write_list,
-	[RING_LAYOUT_NGINX] = write_nginx,     [RING_LAYOUT_NGINX_CONSISTENT] = write_nginx,
-	[RING_LAYOUT_HAPROXY] = write_haproxy, [RING_LAYOUT_TWEMPROXY] = write_twemproxy,
-};
-
 /* The port of HOST:PORT, or 0. */
 static uint64_t port_of(const char *address)
 {
@@ -184,19 +185,104 @@ static uint64_t port_of(const char *address)
 	return port;
 }
 
-/* What the peer cannot express of a node, so that it would fail or place keys elsewhere; or NULL. */
+/* HOST:PORT:WEIGHT,...: what dalli reads from MEMCACHE_SERVERS. */
+static void write_dalli(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	(void)c; /* a list has no name */
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		ADD(out, i > 0 ? "," : "", s->nodes[i].address);
+		add_number(out, ":", s->nodes[i].weight);
+	}
+	ADD(out, "\n");
+}
+
+/* As CLUSTER NODES answers. A ring knows no ids, so the masters are numbered. */
+static void write_redis(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	(void)c; /* a cluster has no name */
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const char *address = s->nodes[i].address;
+		uint64_t bus = port_of(address) + REDIS_BUS_OFFSET;
+
+		buf_reset(&line);
+		buf_addf(&line, "%040x %s@%u master - 0 0 %u connected ", i + 1, address,
+			 bus <= UINT16_MAX ? (unsigned)bus : 0, i + 1);
+		ring_slots_put(s, i, ' ', &line);
+		out_add(out, span_trim(buf_span(&line)));
+		ADD(out, "\n");
+	}
+	buf_release(&line);
+}
+
+static int compare_tokens(const void *left, const void *right)
+{
+	const struct point *a = left, *b = right;
+
+	return a->at < b->at ? -1 : a->at > b->at;
+}
+
+/* As nodetool ring prints a datacenter: the last token, and then a line for each. */
+static void write_cassandra(const struct export_config *c, const struct ring_spec *s,
+			    struct out *out)
+{
+	struct point *tokens = mem_resize(NULL, s->token_count, sizeof(*tokens));
+	struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	memcpy(tokens, s->tokens, s->token_count * sizeof(*tokens));
+	qsort(tokens, s->token_count, sizeof(*tokens), compare_tokens);
+	ADD(out, "Datacenter: ", c->name, "\n==========\n",
+	    "Address          Rack         Status State   Load  Owns  Token\n");
+	buf_addf(&line, "%57s%lld\n", "", (long long)ring_token_at(tokens[s->token_count - 1].at));
+	out_add(out, buf_span(&line));
+	for (size_t i = 0; i < s->token_count; i++) {
+		const struct ring_node *n = &s->nodes[tokens[i].node];
+
+		buf_reset(&line);
+		buf_addf(&line, "%-16s %-12s Up     Normal  ?     ?     %lld\n", n->address,
+			 n->zone != NULL ? n->zone : "rack1",
+			 (long long)ring_token_at(tokens[i].at));
+		out_add(out, buf_span(&line));
+	}
+	buf_release(&line);
+	mem_free(tokens);
+}
+
+typedef void write_fn(const struct export_config *c, const struct ring_spec *s, struct out *out);
+
+static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
+	[RING_LAYOUT_KETAMA] = write_list,
+	[RING_LAYOUT_LIBMEMCACHED] = write_list,
+	[RING_LAYOUT_NGINX] = write_nginx,
+	[RING_LAYOUT_NGINX_CONSISTENT] = write_nginx,
+	[RING_LAYOUT_HAPROXY] = write_haproxy,
+	[RING_LAYOUT_TWEMPROXY] = write_twemproxy,
+	[RING_LAYOUT_LIBMEMCACHED_EQUAL] = write_list,
+	[RING_LAYOUT_LIBMEMCACHED_SPY] = write_list,
+	[RING_LAYOUT_HASH_RING] = write_list,
+	[RING_LAYOUT_DALLI] = write_dalli,
+	[RING_LAYOUT_REDIS] = write_redis,
+	[RING_LAYOUT_CASSANDRA] = write_cassandra,
+};
+
+/* What the peer cannot express of a node, so that it fails or places keys elsewhere; or NULL. */
 static const char *node_fault(enum ring_layout layout, const struct ring_node *n)
 {
 	write_fn *writer = writers[layout];
+	bool has_states =
+		writer == write_nginx || writer == write_haproxy || writer == write_twemproxy;
+	bool needs_port = writer == write_redis || writer == write_dalli ||
+			  (writer == write_twemproxy && n->address[0] != '/');
 
-	if (!is_plain(n->address, ";{}#'$,") || !is_plain(n->label, "#"))
+	if (!is_plain(n->address, ";{}#'$,@") || !is_plain(n->label, "#"))
 		return "the peer cannot read this name";
 	if (n->weight == 0 && writer != write_haproxy)
 		return "the peer has no weight=0: remove the node";
-	if (n->state != RING_STATE_UP && writer == write_list)
+	if (n->state != RING_STATE_UP && !has_states)
 		return "the peer has no state=";
-	if (writer == write_twemproxy && n->address[0] != '/' && port_of(n->address) == 0)
-		return "the peer needs a port, such as :11211";
+	if (needs_port && port_of(n->address) == 0)
+		return "the peer needs HOST:PORT";
 	return NULL;
 }
 
@@ -221,6 +307,7 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 {
 	const char *layout = ring_layout_names[s->layout];
 	const char tag[] = { s->tag_open, s->tag_close, '\0' };
+	bool has_tags = s->layout == RING_LAYOUT_TWEMPROXY || s->layout == RING_LAYOUT_REDIS;
 
 	if (writers[s->layout] == NULL) {
 		log_error("%s: layout %s has no configuration that export can write%s", path,
@@ -228,7 +315,7 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 			  s->is_bare && c->layout < 0 ? "; name that of the peer with -l" : "");
 		return false;
 	}
-	if (tag[0] != '\0' && (s->layout != RING_LAYOUT_TWEMPROXY || !is_plain(tag, ""))) {
+	if (tag[0] != '\0' && (!has_tags || !is_plain(tag, ""))) {
 		log_error("%s: the peer of layout %s cannot have the tag %s", path, layout, tag);
 		return false;
 	}

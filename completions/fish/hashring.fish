@@ -104,7 +104,7 @@ complete -c hashring -n '__fish_seen_subcommand_from import' -l help -d 'show th
 complete -c hashring -n '__fish_seen_subcommand_from import' -l version -d 'show the version'
 complete -c hashring -n '__fish_seen_subcommand_from export' -F
 complete -c hashring -n '__fish_seen_subcommand_from export' -s l -l layout -x -a 'ring balanced rendezvous tree multi-probe jump maglev ketama libmemcached libmemcached-unweighted libmemcached-spy twemproxy nginx nginx-consistent haproxy envoy envoy-maglev redis cassandra hash_ring dalli carbon_ch fnv1a_ch jump_fnv1a_ch modulo' -d 'layout of a bare list (default: ring)'
-complete -c hashring -n '__fish_seen_subcommand_from export' -l name -x -d 'of the upstream, backend or pool (default: cache)'
+complete -c hashring -n '__fish_seen_subcommand_from export' -l name -x -d 'of the upstream, backend, pool or datacenter (default: cache)'
 complete -c hashring -n '__fish_seen_subcommand_from export' -l hash-key -x -d 'what nginx hashes (default: $request_uri), or the balance of haproxy (uri)'
 complete -c hashring -n '__fish_seen_subcommand_from export' -l help -d 'show this'
 complete -c hashring -n '__fish_seen_subcommand_from export' -l version -d 'show the version'

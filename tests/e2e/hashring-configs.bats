@@ -78,3 +78,28 @@ ring_of() {
 	assert_output_has '#  - b:1:1'
 	assert_stderr_has 'node b:1 is written as a comment'
 }
+
+@test "hashring export: import reads the slots of redis and the tokens of Cassandra again" {
+	ring_of redis 'a:1 slots=0-99,200' 'b:2 slots=100-199,201-16383' c:3
+	hashring export ring | hashring import --from redis | cmp - ring
+	ring_of cassandra 'a zone=a-very-long-rack tokens=-9223372036854775808,5' \
+		'b zone=Up tokens=-1,0,9223372036854775807'
+	hashring export --name east ring | hashring import --from cassandra --section east |
+		cmp - ring
+	printf '%s\n' a:1 b:1 c:1 >list
+	for peer in redis cassandra; do
+		hashring export -l "$peer" list | hashring import --from "$peer" >ring
+		hashring dump --ring ring | cmp - <(hashring dump -l "$peer" --ring list)
+	done
+	ring_of cassandra a 'b state=down'
+	run -64 hashring export ring
+}
+
+@test "hashring export: each memcached client has its list" {
+	printf '%s\n' a:1 b:2 >list
+	for layout in libmemcached-unweighted libmemcached-spy hash_ring; do
+		[ "$(hashring export -l "$layout" list)" = $'a:1\t1\nb:2\t1' ]
+	done
+	ring_of dalli 'a:1 weight=3' b:2
+	[ "$(hashring export ring)" = a:1:3,b:2:1 ]
+}

@@ -77,3 +77,22 @@ int ring_slots_settle(struct ring_spec *spec, struct err *err)
 			return err_set(err, -EBADMSG, "slot %u has no owner", i);
 	return 0;
 }
+
+void ring_slots_put(const struct ring_spec *spec, uint32_t node, char separator, struct buf *to)
+{
+	size_t start = to->size;
+
+	for (uint32_t slot = 0; slot < RING_SLOTS; slot++) {
+		uint32_t first = slot;
+
+		if (spec->slots[slot] != (int32_t)node)
+			continue;
+		while (slot + 1 < RING_SLOTS && spec->slots[slot + 1] == (int32_t)node)
+			slot++;
+		if (to->size > start)
+			buf_add_char(to, separator);
+		buf_addf(to, "%u", first);
+		if (slot > first)
+			buf_addf(to, "-%u", slot);
+	}
+}

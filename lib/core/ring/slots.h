@@ -4,6 +4,7 @@
 #ifndef CORE_RING_SLOTS_H
 #define CORE_RING_SLOTS_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
 #include "core/ring/spec.h"
@@ -22,5 +23,8 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
  * redis-cli --cluster create shares them out.
  */
 int ring_slots_settle(struct ring_spec *spec, struct err *err) __attribute__((warn_unused_result));
+
+/* Adds the slots of a node to `to`, as runs with the separator between them: "0-5460,5470". */
+void ring_slots_put(const struct ring_spec *spec, uint32_t node, char separator, struct buf *to);
 
 #endif

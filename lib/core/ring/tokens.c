@@ -76,3 +76,8 @@ int ring_tokens_settle(struct ring_spec *spec, struct err *err)
 	mem_free(has_token);
 	return r;
 }
+
+int64_t ring_token_at(uint64_t at)
+{
+	return at >= middle ? (int64_t)(at - middle) : -(int64_t)(middle - 1 - at) - 1;
+}

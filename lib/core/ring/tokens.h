@@ -23,4 +23,7 @@ int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, str
  */
 int ring_tokens_settle(struct ring_spec *spec, struct err *err) __attribute__((warn_unused_result));
 
+/* The token that stands at this place of the circle. */
+int64_t ring_token_at(uint64_t at);
+
 #endif
