@@ -170,13 +170,36 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 	return code;
 }
 
-/* It would begin a line of its own in the ring file. */
-static bool has_newline(struct opt_operands operands)
+/* Why the ring file would say something else than operand i does; or NULL. */
+static const char *operand_fault(const struct action *a, struct span word, size_t i)
 {
-	for (size_t i = 1; i < operands.count; i++)
-		if (strchr(operands.items[i], '\n') != NULL)
-			return true;
-	return false;
+	if (word.len == 0)
+		return "cannot be empty";
+	for (size_t k = 0; k < word.len; k++)
+		if ((unsigned char)word.data[k] <= ' ')
+			return "cannot have a blank or a control character";
+	if (a->kind != ACTION_ADD)
+		return NULL;
+	if (word.data[0] == '#')
+		return "cannot begin with #";
+	if (i > 1)
+		return span_find(word, '=') == word.len - 1 ? "needs something behind =" : NULL;
+	if (span_find(word, '=') < word.len)
+		return "cannot have =: write NODE weight=2";
+	return span_find(word, ',') < word.len ? "cannot have a comma: add one at a time" : NULL;
+}
+
+static bool are_operands_good(const struct action *a, struct opt_operands operands)
+{
+	for (size_t i = 1; i < operands.count; i++) {
+		const char *fault = operand_fault(a, span_str(operands.items[i]), i);
+
+		if (fault != NULL) {
+			log_error("node %s: a %s %s", a->name, i == 1 ? "node" : "value", fault);
+			return false;
+		}
+	}
+	return true;
 }
 
 static enum exit_code node_run(const void *config, struct opt_operands operands, struct out *out)
@@ -193,10 +216,8 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 		log_error("no ring file: give --ring RING");
 		return EXIT_USAGE;
 	}
-	if (has_newline(operands)) {
-		log_error("node %s: a node and its values cannot have a newline", action->name);
+	if (!are_operands_good(action, operands))
 		return EXIT_USAGE;
-	}
 	lock = fd_open_locked(c->path, O_RDONLY, 0);
 	if (lock < 0) {
 		err_set_errno(&err, lock);

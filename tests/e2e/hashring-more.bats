@@ -203,7 +203,7 @@ zoned_ring() {
 @test "hashring node: a value cannot begin a line of its own" {
 	printf 'hashring 1\nnode a\n' | tee ring >before
 	run -64 hashring node --ring ring add x $'weight=2\nnode y'
-	[ "$output" = "hashring: node add: a node and its values cannot have a newline" ]
+	[ "$output" = "hashring: node add: a value cannot have a blank or a control character" ]
 	run -64 hashring node --ring ring add $'x\nnode y'
 	run -64 hashring node --ring ring zone a $'r\nnode y'
 	cmp ring before

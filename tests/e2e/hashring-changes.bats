@@ -1,0 +1,23 @@
+# hashring node and plan: what is refused leaves no trace, and what is said is true.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+
+setup() {
+	setup_folder
+	printf 'hashring 1\nnode a\nnode b weight=3\nnode c\n' | tee ring >old
+	cat old - <<<'node d' >new
+}
+
+@test "hashring node: an operand that the file would read otherwise is refused" {
+	run -64 hashring node --ring ring weight b ''
+	run -64 hashring node --ring ring weight b '2 state=down'
+	run -64 hashring node --ring ring zone a 'rack #1'
+	run -64 hashring node --ring ring add '' weight=2
+	run -64 hashring node --ring ring add d=2
+	run -64 hashring node --ring ring add d,e
+	run -64 hashring node --ring ring add d '#weight=2'
+	run -64 hashring node --ring ring add d zone=
+	cmp ring old
+}
