@@ -161,6 +161,8 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 	}
 	if (code == EXIT_YES)
 		code = compare_texts(c, buf_span(&old), buf_span(&new), out);
+	if (code == EXIT_YES && out_flush(out) < 0)
+		code = EXIT_IO; /* the reason is told at the end */
 	if (code == EXIT_YES && !c->is_trial)
 		code = output_replace(c->path, buf_span(&new));
 	else if (code != EXIT_YES)

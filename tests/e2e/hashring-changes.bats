@@ -21,3 +21,8 @@ setup() {
 	run -64 hashring node --ring ring add d zone=
 	cmp ring old
 }
+
+@test "hashring node: if the plan cannot be written, the file stays as it is" {
+	run -74 bash -c 'hashring node --ring ring add d >/dev/full'
+	cmp ring old
+}
