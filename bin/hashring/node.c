@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/limit.h"
 #include "base/log.h"
+#include "base/utf8.h"
 #include "comparison.h"
 #include "core/ring/edit.h"
 #include "output.h"
@@ -128,8 +129,9 @@ static bool is_ring_file(struct span text)
 {
 	struct span line, word;
 
+	text = utf8_without_mark(text);
 	while (span_cut(&text, '\n', &line)) {
-		line = ring_spec_without_comment(line);
+		line = span_trim(ring_spec_without_comment(line));
 		if (span_word(&line, &word))
 			return span_equal(word, SPAN_LITERAL("hashring"));
 	}

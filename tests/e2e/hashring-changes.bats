@@ -26,3 +26,11 @@ setup() {
 	run -74 bash -c 'hashring node --ring ring add d >/dev/full'
 	cmp ring old
 }
+
+@test "hashring node: a byte order mark or a first empty line of Windows makes no bare list" {
+	for start in $'\xef\xbb\xbf' $'\r\n'; do
+		cat <(printf %s "$start") old >ring
+		hashring node --ring ring add d
+		cat <(printf %s "$start") new | cmp - ring
+	done
+}
