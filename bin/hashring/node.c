@@ -70,8 +70,8 @@ static const struct action *find_action(struct opt_operands operands)
 	return NULL;
 }
 
-static int change_text(const struct action *a, struct opt_operands operands, struct span text,
-		       struct buf *to)
+static int edit_text(const struct action *a, struct opt_operands operands, struct span text,
+		     struct buf *to)
 {
 	struct span node = span_str(operands.items[1]);
 	struct buf facts = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -90,6 +90,26 @@ static int change_text(const struct action *a, struct opt_operands operands, str
 	ring_edit_add(text, node, buf_span(&facts), to);
 	buf_release(&facts);
 	return 0;
+}
+
+/* Slots and tokens that the file leaves open would be shared out anew among more or fewer nodes. */
+static int change_text(const struct action *a, struct opt_operands operands, struct span text,
+		       struct buf *to)
+{
+	struct buf fixed = BUF_INIT(2 * (size_t)LIMIT_CONFIG_BYTES); /* `to` has the cap */
+	struct ring_spec spec;
+	int r;
+
+	if (a->kind != ACTION_SET && ring_spec_parse(&spec, text, -1, NULL) == 0) {
+		if (spec.is_shared_out) {
+			ring_edit_write_shares(text, &spec, &fixed);
+			text = buf_span(&fixed);
+		}
+		ring_spec_release(&spec);
+	}
+	r = edit_text(a, operands, text, to);
+	buf_release(&fixed);
+	return r;
 }
 
 static enum exit_code load_text(const char *path, struct span text, struct loaded_ring *l)

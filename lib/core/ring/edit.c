@@ -6,7 +6,8 @@
 
 #include <errno.h>
 
-#include "core/ring/spec.h"
+#include "core/ring/slots.h"
+#include "core/ring/tokens.h"
 
 #include "base/banned.h"
 
@@ -111,4 +112,23 @@ void ring_edit_add(struct span text, struct span node, struct span facts, struct
 		buf_add_char(to, ' ');
 	buf_add(to, facts);
 	buf_add_char(to, '\n');
+}
+
+void ring_edit_write_shares(struct span text, const struct ring_spec *spec, struct buf *to)
+{
+	struct cut cut;
+
+	for (uint32_t i = 0;
+	     i < spec->node_count && find_node(text, span_str(spec->nodes[i].address), &cut); i++) {
+		buf_add(to, cut.before);
+		buf_add(to, cut.line);
+		if (spec->slots != NULL) {
+			buf_add_str(to, " slots=");
+			ring_slots_put(spec, i, ',', to);
+		} else {
+			buf_addf(to, " tokens=%lld", (long long)ring_token_at(spec->tokens[i].at));
+		}
+		text = cut.after;
+	}
+	buf_add(to, text);
 }

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/span.h"
+#include "core/ring/spec.h"
 
 /*
  * Sets KEY=VALUE of a node; an empty value takes the key out. -ENOENT when the file has no such
@@ -21,5 +22,8 @@ int ring_edit_remove(struct span text, struct span node, struct buf *to)
 
 /* Adds a line at the end; `facts` are KEY=VALUE, separated by blanks. */
 void ring_edit_add(struct span text, struct span node, struct span facts, struct buf *to);
+
+/* Gives each node of a spec that is_shared_out the slots= or tokens= that it has now. */
+void ring_edit_write_shares(struct span text, const struct ring_spec *spec, struct buf *to);
 
 #endif

@@ -53,6 +53,7 @@ static int share_out(struct ring_spec *spec, struct err *err)
 
 	if (spec->node_count > RING_SLOTS)
 		return err_set(err, -EBADMSG, "more nodes than slots");
+	spec->is_shared_out = true;
 	make_slots(spec);
 	for (uint32_t node = 0; node < spec->node_count; node++) {
 		/* As lroundf does, exactly; libm would take longer to load than rpc to call. */

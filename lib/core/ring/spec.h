@@ -109,6 +109,7 @@ struct ring_spec {
 	int32_t *slots; /* redis: the node of each slot; else NULL */
 	struct point *tokens; /* cassandra: of all nodes, the least token at 0; else NULL */
 	size_t token_count;
+	bool is_shared_out; /* the text gives no slots or tokens: all nodes got equal parts */
 	size_t nodes_cap, tokens_cap; /* private */
 };
 

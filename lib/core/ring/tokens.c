@@ -61,6 +61,7 @@ int ring_tokens_settle(struct ring_spec *spec, struct err *err)
 	int r = 0;
 
 	if (spec->tokens == NULL) {
+		spec->is_shared_out = true;
 		for (uint32_t i = 0; i < spec->node_count; i++)
 			add_token(spec, step * i, i);
 		return 0;
