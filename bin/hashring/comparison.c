@@ -221,7 +221,7 @@ static void print_sums(const struct plan *p, double moved, double needless)
 
 static enum exit_code conclude(struct plan *p)
 {
-	double moved = 0, needless = 0;
+	double moved = 0, needless = 0, allowed = (double)p->config->max_move / 1000;
 
 	moves_sort(&p->moves);
 	for (size_t i = 0; i < p->moves.count; i++) {
@@ -238,9 +238,9 @@ static enum exit_code conclude(struct plan *p)
 		print_moves(p);
 	(void)out_flush(p->out); /* the sums stand below, and an error is told at the end */
 	print_sums(p, moved, needless);
-	if (p->config->max_move == 100 || moved * 100 <= (double)p->config->max_move + ROUNDING)
+	if (p->config->max_move == COMPARISON_ALL || moved * 100 <= allowed + ROUNDING)
 		return EXIT_YES;
-	log_error("that is more than --max-move %llu", (unsigned long long)p->config->max_move);
+	log_error("that is more than --max-move %g", allowed);
 	return EXIT_NO;
 }
 

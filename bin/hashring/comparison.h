@@ -10,11 +10,15 @@
 #include "ring_load.h"
 #include "verbs.h"
 
+enum {
+	COMPARISON_ALL = 100000 /* as max_move: 100 per cent */
+};
+
 struct comparison {
 	int reads_keys, lists_keys; /* the second only with the first */
 	int is_json;
 	struct record_choice records;
-	uint64_t max_move; /* per cent */
+	uint64_t max_move; /* thousandths of a per cent */
 	uint64_t rate; /* bytes a second; 0: not given */
 	uint64_t step; /* of several, whose sum alone is wanted; 0: there is only one */
 };

@@ -253,7 +253,7 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 	return code;
 }
 
-static struct node_config node_config = { .comparison = { .max_move = 100 } };
+static struct node_config node_config = { .comparison = { .max_move = COMPARISON_ALL } };
 
 /* clang-format off */
 static const struct opt node_options[] = {
@@ -262,7 +262,7 @@ static const struct opt node_options[] = {
 	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct node_config, is_trial),
 	  .help = "print what would move, and change nothing" },
-	{ .name = "max-move", .kind = OPT_NUMBER, .argument = "PERCENT", .max = 100,
+	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct node_config, comparison.max_move),
 	  .help = "change nothing and exit with 1 when more than this moves" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,

@@ -75,7 +75,8 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	return code;
 }
 
-static struct plan_config plan_config = { .layout = -1, .comparison = { .max_move = 100 } };
+static struct plan_config plan_config = { .layout = -1,
+					  .comparison = { .max_move = COMPARISON_ALL } };
 
 /* clang-format off */
 static const struct opt plan_options[] = {
@@ -95,7 +96,7 @@ static const struct opt plan_options[] = {
 	  .hint = OPT_HINT_FILE, .fault = output_fault,
 	  .offset = offsetof(struct plan_config, output),
 	  .help = "write the ring file of each step; %n stands for its number" },
-	{ .name = "max-move", .kind = OPT_NUMBER, .argument = "PERCENT", .max = 100,
+	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct plan_config, comparison.max_move),
 	  .help = "exit with 1 when more than this moves, in one step if there are several" },
 	{ .name = "rate", .kind = OPT_SIZE, .argument = "BYTES", .min = 1, .max = UINT64_MAX,

@@ -45,3 +45,11 @@ setup() {
 	run_tool hashring node --ring ring add c tokens=4611686018427387904
 	assert_output_is $'a\tc\t25.000'
 }
+
+@test "hashring plan and node: --max-move takes decimals" {
+	cat <(echo hashring 1) <(seq -f 'node n%g' 300) | tee ring >old
+	sed '$d' old >new
+	run -0 hashring plan --max-move 0.5 old new
+	run -1 hashring node --ring ring rm n300 --max-move 0.125%
+	assert_output_has 'that is more than --max-move 0.125'
+}
