@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -24,6 +25,10 @@
 
 #define ROUNDING 1e-9 /* per cent: what sums of shares may be off */
 
+enum {
+	LIMIT_HELD_BYTES = 1 << 30 /* of moves that wait for --max-move */
+};
+
 struct side {
 	const struct ring_spec *spec;
 	const struct ring *ring;
@@ -31,11 +36,19 @@ struct side {
 	uint32_t *others; /* by node: the same one in the other ring, or PAIRS_NONE */
 };
 
+/* A key that moves. In `held` its bytes follow. */
+struct moved_key {
+	uint64_t bytes;
+	uint32_t from, to;
+	size_t len;
+};
+
 struct plan {
 	const struct comparison *config;
 	struct out *out;
 	struct side old, new;
 	struct moves moves;
+	struct buf held; /* keys that are listed only if max_move allows them all */
 	bool has_bytes;
 	uint64_t keys; /* that were counted; 0: arcs were */
 	struct span names[INPUT_BATCH];
@@ -79,34 +92,59 @@ static void add_arc(void *arg, uint32_t from, uint32_t to, double share)
 		moves_of(&p->moves, from, to)->share += share;
 }
 
-static void list_key(struct plan *p, size_t i)
+static void list_key(struct plan *p, const struct moved_key *k, const char *name)
 {
-	struct span from = span_str(p->old.spec->nodes[p->from[i]].address);
-	struct span to = span_str(p->new.spec->nodes[p->to[i]].address);
+	struct span from = span_str(p->old.spec->nodes[k->from].address);
+	struct span to = span_str(p->new.spec->nodes[k->to].address);
 	char digits[NUM_TEXT_BYTES];
 	struct row row;
 
 	if (p->config->is_json) {
 		row_open(&row, p->out, ROW_JSON);
-		row_bytes(&row, "key", p->names[i]);
+		row_bytes(&row, "key", span_of(name, k->len));
 		row_text(&row, "from", from);
 		row_text(&row, "to", to);
 		if (p->has_bytes)
-			row_number(&row, "bytes", p->bytes[i]);
+			row_number(&row, "bytes", k->bytes);
 		row_close(&row);
 		return;
 	}
 	/* The key as it came, which other tools are to find. */
-	out_add(p->out, p->names[i]);
+	out_add(p->out, span_of(name, k->len));
 	out_char(p->out, '\t');
 	out_add(p->out, from);
 	out_char(p->out, '\t');
 	out_add(p->out, to);
 	if (p->has_bytes) {
 		out_char(p->out, '\t');
-		out_add(p->out, span_of(digits, num_put(p->bytes[i], digits)));
+		out_add(p->out, span_of(digits, num_put(k->bytes, digits)));
 	}
 	out_char(p->out, p->config->records.is_zero ? '\0' : '\n');
+}
+
+/* A program that reads the list moves each key at once, so a plan that may be refused waits. */
+static void list_or_hold(struct plan *p, size_t i)
+{
+	struct moved_key k = {
+		.bytes = p->bytes[i], .from = p->from[i], .to = p->to[i], .len = p->names[i].len
+	};
+
+	if (p->config->max_move == COMPARISON_ALL) {
+		list_key(p, &k, p->names[i].data);
+		return;
+	}
+	buf_add(&p->held, span_of(&k, sizeof(k)));
+	buf_add(&p->held, p->names[i]);
+}
+
+static void list_held(struct plan *p)
+{
+	struct moved_key k;
+
+	for (size_t at = 0; at < p->held.size; at += sizeof(k) + k.len) {
+		memcpy(&k, p->held.data + at, sizeof(k));
+		list_key(p, &k, p->held.data + at + sizeof(k));
+	}
 }
 
 /* Counts the keys that stand in names and bytes. */
@@ -125,7 +163,7 @@ static void count_keys(struct plan *p, size_t count)
 		if (!num_add(move->bytes, p->bytes[i], &move->bytes))
 			move->bytes = UINT64_MAX;
 		if (p->config->lists_keys)
-			list_key(p, i);
+			list_or_hold(p, i);
 	}
 }
 
@@ -138,7 +176,11 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 				    &p->has_bytes))
 			return EXIT_MALFORMED;
 	count_keys(p, count);
-	return EXIT_YES;
+	if (buf_error(&p->held) == 0)
+		return EXIT_YES;
+	log_error("--max-move: the moves do not fit in 1 GiB: check it with --keys, then list them "
+		  "without it");
+	return EXIT_MALFORMED;
 }
 
 static void count_random(void *arg, const struct span *keys, size_t count)
@@ -222,6 +264,7 @@ static void print_sums(const struct plan *p, double moved, double needless)
 static enum exit_code conclude(struct plan *p)
 {
 	double moved = 0, needless = 0, allowed = (double)p->config->max_move / 1000;
+	bool is_allowed;
 
 	moves_sort(&p->moves);
 	for (size_t i = 0; i < p->moves.count; i++) {
@@ -234,11 +277,14 @@ static enum exit_code conclude(struct plan *p)
 		if (back != PAIRS_NONE && is_unchanged(p, m->from) && is_unchanged(p, back))
 			needless += m->share;
 	}
+	is_allowed = p->config->max_move == COMPARISON_ALL || moved * 100 <= allowed + ROUNDING;
+	if (is_allowed)
+		list_held(p);
 	if (!p->config->lists_keys && p->config->step == 0)
 		print_moves(p);
 	(void)out_flush(p->out); /* the sums stand below, and an error is told at the end */
 	print_sums(p, moved, needless);
-	if (p->config->max_move == COMPARISON_ALL || moved * 100 <= allowed + ROUNDING)
+	if (is_allowed)
 		return EXIT_YES;
 	log_error("that is more than --max-move %g", allowed);
 	return EXIT_NO;
@@ -270,10 +316,12 @@ enum exit_code comparison_print(const struct comparison *config, const struct lo
 	p->config = config;
 	p->out = out;
 	moves_init(&p->moves);
+	buf_init(&p->held, LIMIT_HELD_BYTES);
 	side_open(&p->old, old);
 	side_open(&p->new, new);
 	code = compare(p);
 	moves_release(&p->moves);
+	buf_release(&p->held);
 	side_release(&p->old);
 	side_release(&p->new);
 	mem_free(p);

@@ -53,3 +53,13 @@ setup() {
 	run -1 hashring node --ring ring rm n300 --max-move 0.125%
 	assert_output_has 'that is more than --max-move 0.125'
 }
+
+@test "hashring plan --moves: no key is printed when --max-move refuses, and all when not" {
+	seq -f $'%g\t7' 5000 >keys
+	run_tool hashring plan --moves --max-move 1 old new <keys
+	assert_status 1
+	assert_output_is ''
+	hashring plan --moves old new <keys >wanted
+	hashring plan --moves --max-move 50 old new <keys | cmp - wanted
+	[ -s wanted ]
+}
