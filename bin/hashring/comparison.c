@@ -34,6 +34,7 @@ struct side {
 	const struct ring *ring;
 	double *weights; /* by node, as parts of the sum; 0 for one that takes no keys */
 	uint32_t *others; /* by node: the same one in the other ring, or PAIRS_NONE */
+	uint64_t *places; /* by node: as pairs_places */
 };
 
 /* A key that moves. In `held` its bytes follow. */
@@ -61,12 +62,14 @@ static void side_open(struct side *s, const struct loaded_ring *loaded)
 	s->spec = &loaded->spec;
 	s->ring = loaded->ring;
 	s->weights = shares_wanted(s->spec);
+	s->places = pairs_places(s->spec);
 	s->others = mem_resize(NULL, s->spec->node_count, sizeof(s->others[0]));
 }
 
 static void side_release(struct side *s)
 {
 	mem_free(s->weights);
+	mem_free(s->places);
 	mem_free(s->others);
 }
 
@@ -224,13 +227,16 @@ static double ideal(const struct plan *p)
 	return sum;
 }
 
-/* Whether a node is in both rings with the same weight, so that its keys had no reason to move. */
+/* Whether a node is the same in both rings, so that its keys had no reason to move. */
 static bool is_unchanged(const struct plan *p, uint32_t old)
 {
 	uint32_t new = p->old.others[old];
 
-	return new != PAIRS_NONE &&shares_weight(p->old.spec, old) ==
-	       shares_weight(p->new.spec, new);
+	if (new == PAIRS_NONE)
+		return false;
+	return shares_weight(p->old.spec, old) == shares_weight(p->new.spec, new) &&
+	       (p->old.spec->layout != p->new.spec->layout ||
+		p->old.places[old] == p->new.places[new]);
 }
 
 static void print_sums(const struct plan *p, double moved, double needless)

@@ -7,6 +7,9 @@
 
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/splitmix.h"
+#include "codec/xxh.h"
+#include "core/ring/slots.h"
 
 #include "base/banned.h"
 
@@ -34,4 +37,22 @@ struct node_pair *pairs_of(const struct ring_spec *old, const struct ring_spec *
 	map_release(&addresses);
 	*count_out = count;
 	return pairs;
+}
+
+uint64_t *pairs_places(const struct ring_spec *spec)
+{
+	uint64_t *sums = mem_zalloc(spec->node_count, sizeof(*sums));
+
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		const struct ring_node *n = &spec->nodes[i];
+
+		sums[i] = xxh64(span_str(n->label), n->has_own_id ? n->id : 0);
+		if (spec->layout == RING_LAYOUT_TREE && n->zone != NULL)
+			sums[i] = xxh64(span_str(n->zone), sums[i]);
+	}
+	for (size_t i = 0; i < spec->token_count; i++)
+		sums[spec->tokens[i].node] += splitmix_of(spec->tokens[i].at + 1);
+	for (uint32_t i = 0; spec->slots != NULL && i < RING_SLOTS; i++)
+		sums[spec->slots[i]] += splitmix_of(i + 1);
+	return sums;
 }

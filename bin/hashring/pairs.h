@@ -20,4 +20,10 @@ struct node_pair {
 struct node_pair *pairs_of(const struct ring_spec *old, const struct ring_spec *new,
 			   uint32_t *count_out);
 
+/*
+ * By node, a checksum of what places it besides its weight: name, zone in a tree, id, slots and
+ * tokens. Freed with mem_free.
+ */
+uint64_t *pairs_places(const struct ring_spec *spec);
+
 #endif

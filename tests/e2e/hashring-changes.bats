@@ -63,3 +63,19 @@ setup() {
 	hashring plan --moves --max-move 50 old new <keys | cmp - wanted
 	[ -s wanted ]
 }
+
+@test "hashring plan: a node with another token, zone, name, id or slot does not stay as it is" {
+	while read -r layout a b other_a other_b; do
+		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$a" "$b" >old
+		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$other_a" \
+			"$other_b" >new
+		run -1 hashring plan --max-move 1 old new </dev/null
+		assert_output_has '; 0.00 % move between nodes that stay as they are'
+	done <<-END
+		cassandra tokens=0 tokens=5 tokens=0 tokens=4611686018427387904
+		tree zone=x zone=y zone=x zone=z
+		ring name=x name=y name=x name=z
+		haproxy id=1 id=2 id=1 id=3
+		redis slots=0-8191 slots=8192-16383 slots=8192-16383 slots=0-8191
+	END
+}
