@@ -17,6 +17,7 @@
 #include "core/ring/ring.h"
 #include "input.h"
 #include "keys.h"
+#include "modulo.h"
 #include "moves.h"
 #include "pairs.h"
 #include "shares.h"
@@ -253,6 +254,9 @@ static void print_sums(const struct plan *p, double moved, double needless)
 	log_error("%.2f %% of the keys move%s, %.2f %% would be ideal; %.2f %% move between nodes "
 		  "that stay as they are",
 		  moved * 100, how, ideal(p) * 100, needless * 100);
+	if (p->new.spec->layout != RING_LAYOUT_MODULO)
+		log_error("modulo would move %.2f %%",
+			  modulo_moved(p->old.spec, p->new.spec) * 100);
 	for (size_t i = 0; i < p->moves.count; i++)
 		if (!num_add(bytes, p->moves.items[i].bytes, &bytes))
 			bytes = UINT64_MAX;

@@ -73,3 +73,14 @@ bool shares_can_have_more_points(enum ring_layout layout)
 	return layout == RING_LAYOUT_RING || layout == RING_LAYOUT_NGINX_CONSISTENT ||
 	       layout == RING_LAYOUT_HAPROXY || layout == RING_LAYOUT_MULTI_PROBE;
 }
+
+uint64_t shares_common_divisor(uint64_t a, uint64_t b)
+{
+	while (b > 0) {
+		uint64_t rest = a % b;
+
+		a = b;
+		b = rest;
+	}
+	return a;
+}

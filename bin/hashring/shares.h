@@ -27,4 +27,7 @@ bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares
  */
 bool shares_can_have_more_points(enum ring_layout layout);
 
+/* The greatest common divisor of two weights. */
+uint64_t shares_common_divisor(uint64_t a, uint64_t b);
+
 #endif

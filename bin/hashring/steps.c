@@ -89,17 +89,6 @@ static uint64_t weight_at(const struct steps *s, const struct member *m, uint64_
 	       to * (is_ring ? s->new->spec.vnodes : 1) * step;
 }
 
-static uint64_t common_divisor(uint64_t a, uint64_t b)
-{
-	while (b > 0) {
-		uint64_t rest = a % b;
-
-		a = b;
-		b = rest;
-	}
-	return a;
-}
-
 /* Sets the weight of each member, and returns how many vnodes a unit of it has. */
 static uint32_t choose_weights(struct steps *s, uint64_t step)
 {
@@ -113,7 +102,7 @@ static uint32_t choose_weights(struct steps *s, uint64_t step)
 		m->weight = weight_at(s, m, step);
 		if (s->staging != STAGING_PARTS)
 			m->weight = (m->weight + count / 2) / count;
-		divisor = common_divisor(divisor, m->weight);
+		divisor = shares_common_divisor(divisor, m->weight);
 	}
 	if (s->staging == STAGING_WHOLE || divisor == 0)
 		divisor = 1;

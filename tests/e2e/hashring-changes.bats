@@ -79,3 +79,14 @@ setup() {
 		redis slots=0-8191 slots=8192-16383 slots=8192-16383 slots=0-8191
 	END
 }
+
+@test "hashring plan: what it says of modulo is what that layout moves" {
+	for change in a:1,b:1/a:1,b:1,c:1,d:1 a:3,b:5,c:4/c:2,a:7,b:9 a:5,b:2,c:7/b:4,c:3 \
+		a:1,b:8,c:1/b:9,a:1 a:2,b:3/a:2,b:3; do
+		tr ',:' '\n ' <<<"${change%/*}" >old
+		tr ',:' '\n ' <<<"${change#*/}" >new
+		said=$(hashring plan old new 2>&1 | awk '/modulo would/ { print $5 }')
+		hashring plan -l modulo old new 2>&1 | awk -v said="${said:?}" '
+			/ideal/ { is_near = ($2 - said) ^ 2 < 0.1 } END { exit !is_near }'
+	done
+}

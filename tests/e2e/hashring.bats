@@ -230,7 +230,8 @@ golden_ring() {
 	run -0 --separate-stderr hashring plan old new
 	[ "$output" = $'a\td\t5.833\nb\td\t10.151\nc\td\t9.507' ]
 	[ "$stderr" = "hashring: 25.49 % of the keys move, 25.00 % would be ideal;\
- 0.00 % move between nodes that stay as they are" ]
+ 0.00 % move between nodes that stay as they are
+hashring: modulo would move 75.00 %" ]
 	seq 1 5000 | hashring map --ring old >before
 	seq 1 5000 | hashring map -n --ring new | paste before - | awk -F '\t' '$2 != $3' >wanted
 	seq 1 5000 | hashring plan --moves old new 2>/dev/null | cmp - wanted
