@@ -3,6 +3,10 @@
  */
 #include "input.h"
 
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "base/err.h"
 #include "base/fd.h"
 #include "base/limit.h"
@@ -96,4 +100,17 @@ enum exit_code input_read(const struct record_choice *choice, struct out *out, i
 	}
 	line_release(&r.line);
 	return code;
+}
+
+bool input_may_have_records(void)
+{
+	struct pollfd pipe = { .fd = 0, .events = POLLIN };
+	struct stat st;
+
+	if (fstat(0, &st) < 0)
+		return false;
+	if (S_ISREG(st.st_mode))
+		return lseek(0, 0, SEEK_CUR) < st.st_size;
+	/* An empty pipe counts while it has a writer, which may be slow. */
+	return S_ISFIFO(st.st_mode) && poll(&pipe, 1, 0) >= 0 && pipe.revents != POLLHUP;
 }

@@ -30,4 +30,7 @@ typedef enum exit_code input_fn(void *arg, struct span *records, size_t count, u
 enum exit_code input_read(const struct record_choice *choice, struct out *out, input_fn *fn,
 			  void *arg);
 
+/* Whether standard input is a pipe or a file that is not at its end. Neither reads nor waits. */
+bool input_may_have_records(void);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "comparison.h"
+#include "input.h"
 #include "output.h"
 #include "ring_load.h"
 #include "steps.h"
@@ -68,6 +69,8 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	choice.path = operands.items[1];
 	code = loaded_ring_open(&new, &choice, comparison.reads_keys, 1);
 	if (code == EXIT_YES) {
+		if (!comparison.reads_keys && c->steps == 0 && input_may_have_records())
+			log_warning("standard input is not read: give --keys if it has keys");
 		code = compare(c, &comparison, &old, &new, out);
 		loaded_ring_release(&new);
 	}

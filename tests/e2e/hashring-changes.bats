@@ -90,3 +90,14 @@ setup() {
 			/ideal/ { is_near = ($2 - said) ^ 2 < 0.1 } END { exit !is_near }'
 	done
 }
+
+@test "hashring plan: keys without --keys get a warning, and are left to the next reader" {
+	seq 3 >keys
+	{ hashring plan old new >/dev/null 2>err && cmp - <(seq 3); } <keys
+	grep -q 'standard input is not read: give --keys' err
+	mkfifo idle
+	run -0 hashring plan old new <>idle
+	assert_output_has 'standard input is not read'
+	run -0 hashring plan old - < <(cat new)
+	[[ $output != *warning* ]]
+}
