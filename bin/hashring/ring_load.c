@@ -65,6 +65,10 @@ static enum exit_code build(const struct ring_spec *spec, const char *name, uint
 		    spec->layout != RING_LAYOUT_REDIS && ring_point_count(*out, i) == 0)
 			log_warning("%s: node %s is too light to get a point in layout %s", name,
 				    spec->nodes[i].address, ring_layout_names[spec->layout]);
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		if (spec->nodes[i].has_raised_weight)
+			log_warning("%s: node %s takes keys: libmemcached reads the weight 0 as 1",
+				    name, spec->nodes[i].address);
 	return EXIT_YES;
 }
 

@@ -246,3 +246,9 @@ zoned_ring() {
 	seq 500 | hashring map -n -R 8 --ring ring | cut -f 1 >owners
 	seq 500 | hashring map -n --ring ring | cmp - owners
 }
+
+@test "hashring: libmemcached reads the weight 0 as 1, which is told" {
+	run_tool hashring map -l libmemcached -N a:0,b:2 < <(seq 50)
+	assert_output_is "$(seq 50 | hashring map -l libmemcached -N a:1,b:2)"
+	assert_stderr_has 'node a takes keys: libmemcached reads the weight 0 as 1'
+}

@@ -64,8 +64,8 @@ memcached_keys() {
 		start "$net.$server" memcached -u "$(id -un)" -l "$net.${server%:*}" \
 			-p "${server#*:}" -U 0 -m 8 -t 1
 	done
-	./put "$net.1:11211 2,$net.2:11211 1,$net.3:11212 3" <keys
-	hashring map -l libmemcached -N "$net.1:11211:2,$net.2:11211:1,$net.3:11212:3" \
+	./put "$net.1:11211 2,$net.2:11211 0,$net.3:11212 3" <keys
+	hashring map -l libmemcached -N "$net.1:11211:2,$net.2:11211:0,$net.3:11212:3" \
 		<keys >placed
 	for server in 1:11211 2:11211 3:11212; do
 		sed -n "s/	$net.$server\$//p" placed | memcached_keys "$net.$server"

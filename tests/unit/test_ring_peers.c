@@ -303,8 +303,9 @@ static void test_ring_peers__replicas_are_different_nodes_that_take_keys(void **
 
 		(void)snprintf(text, sizeof(text),
 			       "hashring 1\nlayout %s\nnode a weight=9\nnode b state=down\n"
-			       "node c\nnode d weight=0\nnode e\n",
-			       layouts[i]);
+			       "node c\nnode d %s\nnode e\n",
+			       layouts[i],
+			       strcmp(layouts[i], "libmemcached") == 0 ? "state=down" : "weight=0");
 		nodes = rings_map_text(text, RING_LAYOUT_RING, &keys, 3);
 		for (size_t k = 0; k < keys.count; k++) {
 			const uint32_t *n = &nodes[3 * k];

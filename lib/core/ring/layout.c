@@ -323,8 +323,10 @@ int layout_settle(struct ring_spec *spec, const struct layout_given *given, stru
 	if (check_given(spec, given, err) < 0)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < spec->node_count; i++) {
-		const struct ring_node *n = &spec->nodes[i];
+		struct ring_node *n = &spec->nodes[i];
 
+		n->has_raised_weight = spec->layout == RING_LAYOUT_LIBMEMCACHED && n->weight == 0;
+		n->weight += n->has_raised_weight;
 		if (in_line(n->line, err, check_node(spec, n, err)) < 0)
 			return -EBADMSG;
 		takes_keys = takes_keys || (n->weight > 0 && n->state == RING_STATE_UP);

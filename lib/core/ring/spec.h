@@ -85,6 +85,7 @@ struct ring_node {
 	uint32_t weight;
 	uint32_t id; /* haproxy: of the server, given or as haproxy numbers it; else 0 */
 	bool has_own_id;
+	bool has_raised_weight; /* libmemcached: the text says 0, which counts as 1 */
 	bool has_name; /* name= is given, even if it is the address */
 	uint32_t line; /* of the file; 0 in a list */
 	enum ring_state state;
