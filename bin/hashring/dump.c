@@ -4,9 +4,11 @@
 #include <stddef.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/num.h"
 #include "codec/row.h"
 #include "core/ring/ring.h"
+#include "core/ring/shifted.h"
 #include "ring_load.h"
 #include "verbs.h"
 
@@ -22,12 +24,14 @@ static enum exit_code dump_run(const void *config, struct opt_operands operands,
 	const struct dump_config *c = config;
 	struct loaded_ring loaded;
 	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	struct point *shifted;
 	size_t count;
 
 	(void)operands; /* the verb takes none */
 	if (code != EXIT_YES)
 		return code;
 	count = ring_arc_count(loaded.ring);
+	shifted = shifted_points(&loaded.spec, &count);
 	if (count == 0) {
 		log_error("layout %s computes the node of a key: it has no points",
 			  ring_layout_names[loaded.spec.layout]);
@@ -35,15 +39,19 @@ static enum exit_code dump_run(const void *config, struct opt_operands operands,
 	}
 	for (size_t i = 0; i < count; i++) {
 		char digits[NUM_TEXT_BYTES];
-		uint32_t node;
-		uint64_t point = ring_arc_end(loaded.ring, i, &node);
+		struct point p;
 		struct row row;
 
+		if (shifted != NULL)
+			p = shifted[i];
+		else
+			p.at = ring_arc_end(loaded.ring, i, &p.node);
 		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
-		row_text(&row, "point", span_of(digits, ring_put_hash(loaded.ring, point, digits)));
-		row_text(&row, "node", span_str(loaded.spec.nodes[node].address));
+		row_text(&row, "point", span_of(digits, ring_put_hash(loaded.ring, p.at, digits)));
+		row_text(&row, "node", span_str(loaded.spec.nodes[p.node].address));
 		row_close(&row);
 	}
+	mem_free(shifted);
 	loaded_ring_release(&loaded);
 	return code;
 }
@@ -61,8 +69,7 @@ static const struct opt dump_options[] = {
 
 const struct opt_verb dump_verb = {
 	.name = "dump",
-	.summary =
-		"Prints the points of the ring, each with the node that has the hashes up to it.",
+	.summary = "Prints the points of the ring, each with its node.",
 	.operands = "",
 	.instead = "the ring comes from --ring or -N",
 	.options = dump_options,

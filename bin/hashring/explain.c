@@ -3,9 +3,11 @@
  */
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/num.h"
 #include "codec/row.h"
 #include "core/ring/ring.h"
+#include "core/ring/shifted.h"
 #include "ring_load.h"
 #include "verbs.h"
 
@@ -60,6 +62,18 @@ static void write_hash(struct row *row, struct out *out, bool is_json, const cha
 	write_fact(row, out, is_json, name, span_of(digits, ring_put_hash(ring, hash, digits)));
 }
 
+/* As the peer has it. */
+static uint64_t point_of(const struct loaded_ring *l, uint64_t hash)
+{
+	size_t count;
+	struct point *shifted = shifted_points(&l->spec, &count);
+	uint64_t point = shifted != NULL ? shifted_point_at(l->spec.layout, shifted, count, hash)
+					 : ring_point_at(l->ring, hash);
+
+	mem_free(shifted);
+	return point;
+}
+
 static void explain_key(struct loaded_ring *l, struct span key, bool is_json, struct out *out)
 {
 	uint64_t hash = ring_hash_key(l->ring, key);
@@ -74,7 +88,7 @@ static void explain_key(struct loaded_ring *l, struct span key, bool is_json, st
 	write_fact(&row, out, is_json, "layout", span_str(ring_layout_names[l->spec.layout]));
 	write_hash(&row, out, is_json, "hash", l->ring, hash);
 	if (ring_has_points(l->ring))
-		write_hash(&row, out, is_json, "point", l->ring, ring_point_at(l->ring, hash));
+		write_hash(&row, out, is_json, "point", l->ring, point_of(l, hash));
 	write_fact(&row, out, is_json, "node", span_str(l->spec.nodes[node].address));
 	if (find_next(&l->spec, key, node, &next))
 		write_fact(&row, out, is_json, "next", span_str(l->spec.nodes[next].address));

@@ -11,7 +11,7 @@ complete -c hashring -n __fish_use_subcommand -a lint -d 'Prints the traps of a 
 complete -c hashring -n __fish_use_subcommand -a import -d 'Prints the ring file that places keys as the configuration of a peer does.'
 complete -c hashring -n __fish_use_subcommand -a export -d 'Prints the configuration of the peer that places keys as the ring does.'
 complete -c hashring -n __fish_use_subcommand -a tune -d 'Finds how many points share the keys out evenly enough.'
-complete -c hashring -n __fish_use_subcommand -a dump -d 'Prints the points of the ring, each with the node that has the hashes up to it.'
+complete -c hashring -n __fish_use_subcommand -a dump -d 'Prints the points of the ring, each with its node.'
 complete -c hashring -n __fish_use_subcommand -a plot -d 'Draws the ring and the load of its nodes as SVG; with NEW, before and after.'
 complete -c hashring -n __fish_use_subcommand -a self-test -d 'Checks that this build places keys as the peers of each layout do.'
 complete -c hashring -n __fish_use_subcommand -l help -d 'show the verbs'

@@ -252,3 +252,21 @@ zoned_ring() {
 	assert_output_is "$(seq 50 | hashring map -l libmemcached -N a:1,b:2)"
 	assert_stderr_has 'node a takes keys: libmemcached reads the weight 0 as 1'
 }
+
+@test "hashring dump and explain: points of haproxy, dalli and hash_ring are the peer's own" {
+	sum=$(printf a:1:0 | sha1sum)
+	hashring dump -l dalli -N a:1:1,b:1:1 | grep -qx "$((16#${sum:0:8}))	a:1"
+	sum=$(printf a-0 | md5sum)
+	hashring dump -l hash_ring -N a,b |
+		grep -qx "$((16#${sum:6:2}${sum:4:2}${sum:2:2}${sum:0:2}))	a"
+	# The first point of the server with id 1 is the avalanche of 4096.
+	printf 'hashring 1\nlayout haproxy\nhash none+avalanche\nnode a\nnode b\n' >ring
+	point=$(hashring explain --ring ring 4096 | sed -n 's/^hash\t//p')
+	hashring dump --ring ring | grep -qx "$point	a"
+	for layout in haproxy dalli hash_ring; do
+		hashring dump -l "$layout" -N a,b,c >points
+		hashring explain -l "$layout" -N a,b,c {1..200} | grep -E '^(point|node)' |
+			cut -f 2 | paste - - >found
+		run -1 grep -vxFf points found
+	done
+}

@@ -260,10 +260,6 @@ static struct point *add_redis(struct point *p, const struct ring_spec *spec, ui
 	return p;
 }
 
-/*
- * hash_ring looks for the first point above a hash, not at it: each moves down by the smallest step
- * that there is, and one at 0 to the end of the circle.
- */
 static struct point *add_hash_ring(struct point *p, const struct ring_spec *spec, uint32_t node,
 				   uint32_t count)
 {
@@ -276,8 +272,7 @@ static struct point *add_hash_ring(struct point *p, const struct ring_spec *spec
 		struct md5 hash = md5(span_of(text, stem + num_put(i, text + stem)));
 
 		for (unsigned h = 0; h < HASH_RING_POINTS; h++)
-			*p++ = (struct point){ .at = ((uint64_t)hash.words[h] << 32) - 1,
-					       .node = node };
+			*p++ = (struct point){ .at = (uint64_t)hash.words[h] << 32, .node = node };
 	}
 	return p;
 }
@@ -368,9 +363,22 @@ static void move_half_way(struct point *points, size_t count)
 	}
 }
 
+/* Each moves down by the smallest step that there is, and those at 0 to the end of the circle. */
+static void move_down(struct point *points, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		points[i].at--;
+	for (size_t i = 0; i < count && points[0].at == UINT64_MAX; i++) {
+		struct point first = points[0];
+
+		memmove(points, points + 1, (count - 1) * sizeof(*points));
+		points[count - 1] = first;
+	}
+}
+
 /*
  * dalli takes the last point at or below a hash: a node has what lies between its point and the
- * next, so each node goes to the end of its arc. That before a point at 0 is the end of the circle.
+ * next, so each node goes to the end of its arc.
  */
 static void own_what_follows(struct point *points, size_t count)
 {
@@ -379,14 +387,8 @@ static void own_what_follows(struct point *points, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		uint32_t node = points[i].node;
 
-		points[i] = (struct point){ .at = points[i].at - 1, .node = last };
+		points[i].node = last;
 		last = node;
-	}
-	if (points[0].at == UINT64_MAX) {
-		struct point first = points[0];
-
-		memmove(points, points + 1, (count - 1) * sizeof(*points));
-		points[count - 1] = first;
 	}
 }
 
@@ -398,6 +400,9 @@ size_t peer_points_finish(const struct ring_spec *spec, struct point *points, si
 		move_half_way(points, count);
 	if (spec->layout == RING_LAYOUT_DALLI)
 		own_what_follows(points, count);
+	/* The arcs of both end before a point: hash_ring looks for the first one above a hash. */
+	if (spec->layout == RING_LAYOUT_DALLI || spec->layout == RING_LAYOUT_HASH_RING)
+		move_down(points, count);
 	if (spec->layout != RING_LAYOUT_NGINX_CONSISTENT)
 		return count;
 	for (size_t i = 1; i < count; i++)

@@ -221,18 +221,24 @@ static struct point *add_points(struct point *p, const struct ring_spec *spec,
 	return p;
 }
 
-struct point *points_build(const struct ring_spec *spec, const uint32_t *counts, size_t *total)
+struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts, size_t total)
 {
-	struct point *points = mem_alloc_table(*total, sizeof(*points)), *end;
+	struct point *points = mem_alloc_table(total, sizeof(*points)), *end;
 
 	if (spec->tokens != NULL) {
-		memcpy(points, spec->tokens, *total * sizeof(*points));
-		end = points + *total;
+		memcpy(points, spec->tokens, total * sizeof(*points));
+		end = points + total;
 	} else {
 		end = add_points(points, spec, counts);
 	}
-	assert(end == points + *total);
-	points = sort_points(points, *total);
+	assert(end == points + total);
+	return sort_points(points, total);
+}
+
+struct point *points_build(const struct ring_spec *spec, const uint32_t *counts, size_t *total)
+{
+	struct point *points = points_sorted(spec, counts, *total);
+
 	*total = peer_points_finish(spec, points, *total);
 	return points;
 }

@@ -1,5 +1,5 @@
 /*
- * The points of a ring in order. Used by core/ring/ring alone.
+ * The points of a ring in order. Used by core/ring alone.
  */
 #ifndef CORE_RING_POINTS_H
 #define CORE_RING_POINTS_H
@@ -20,9 +20,11 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 
 /*
  * All points in rising order, those of 32-bit layouts in the upper half, so that one search serves
- * both; equal ones as the layout breaks ties. *total is their sum, and then how many the peer
- * keeps. Freed with mem_free.
+ * both; equal ones as the layout breaks ties. `total` is their sum. Freed with mem_free.
  */
+struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts, size_t total);
+
+/* The same as the ends of arcs. *total is then how many the peer keeps. */
 struct point *points_build(const struct ring_spec *spec, const uint32_t *counts, size_t *total);
 
 /*
