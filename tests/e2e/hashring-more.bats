@@ -270,3 +270,11 @@ zoned_ring() {
 		run -1 grep -vxFf points found
 	done
 }
+
+@test "hashring: layout redis refuses a tag that it would ignore" {
+	printf 'hashring 1\nlayout redis\ntag []\nnode a\n' >ring
+	run -65 hashring map --ring ring <<<key
+	assert_output_is 'hashring: ring: line 3: layout redis always has the tag {}'
+	sed -i 's/\[]/{}/' ring
+	run -0 hashring map --ring ring <<<key
+}

@@ -297,6 +297,10 @@ static int check_given(const struct ring_spec *spec, const struct layout_given *
 		return in_line(
 			given->seed_line, err,
 			err_set(err, -EBADMSG, "hash %s has no seed", layout_hash_name(spec)));
+	if (given->tag_line > 0 && t->has_slots &&
+	    (spec->tag_open != '{' || spec->tag_close != '}'))
+		return in_line(given->tag_line, err,
+			       err_set(err, -EBADMSG, "layout %s always has the tag {}", layout));
 	if (given->slots_line > 0 && !t->has_slots)
 		return in_line(given->slots_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use slots=", layout));

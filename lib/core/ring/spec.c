@@ -235,6 +235,7 @@ static int read_setting(struct reader *r, struct span key, struct span value)
 			return bad(r, "tag must be two characters, not", value);
 		s->tag_open = value.data[0];
 		s->tag_close = value.data[1];
+		r->given.tag_line = r->line;
 	} else {
 		return bad(r, "unknown setting", key);
 	}
