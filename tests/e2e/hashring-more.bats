@@ -278,3 +278,12 @@ zoned_ring() {
 	sed -i 's/\[]/{}/' ring
 	run -0 hashring map --ring ring <<<key
 }
+
+@test "hashring: -N refuses weights that all look like ports of web servers" {
+	for list in web1:80,web2:443 web:80,web:81:1 a:80,b:81; do
+		run -64 hashring map -N "$list" <<<key
+		assert_output_has 'a port needs a weight behind it'
+	done
+	run -0 hashring map -N a:80,b:20 <<<key
+	run -0 hashring map -N a:80:80,b:443:1 <<<key
+}

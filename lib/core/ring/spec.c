@@ -413,6 +413,23 @@ static int read_list_item(struct reader *r, struct span item)
 	return add_node(r, &(struct facts){ .address = name, .label = name, .weight = weight });
 }
 
+/* Whether all weights of a list are ports of web servers, behind names that have no port. */
+static bool has_only_ports(const struct ring_spec *spec)
+{
+	bool has_port = false;
+
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		const struct ring_node *n = &spec->nodes[i];
+
+		if (n->weight == 1)
+			continue;
+		if ((n->weight != 443 && n->weight / 10 != 8) || strchr(n->address, ':') != NULL)
+			return false;
+		has_port = true;
+	}
+	return has_port;
+}
+
 int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct err *err)
 {
 	struct reader r = reader_start(spec, layout, err);
@@ -421,6 +438,10 @@ int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct 
 
 	while (result == 0 && span_cut(&list, ',', &item))
 		result = read_list_item(&r, item);
+	if (result == 0 && has_only_ports(spec))
+		result = err_set(err, -EBADMSG,
+				 "the weights may be ports: a port needs a weight behind it, as in "
+				 "web:80:1; such weights need a file");
 	return reader_finish(&r, result);
 }
 
