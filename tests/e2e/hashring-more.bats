@@ -287,3 +287,9 @@ zoned_ring() {
 	run -0 hashring map -N a:80,b:20 <<<key
 	run -0 hashring map -N a:80:80,b:443:1 <<<key
 }
+
+@test "hashring: too many points are told with the line of the heaviest node" {
+	printf 'hashring 1\nnode a\nnode b weight=1000000\nnode c\n' >ring
+	run -65 hashring map --ring ring <<<key
+	assert_output_has 'ring: line 3: weights and vnodes make more than'
+}

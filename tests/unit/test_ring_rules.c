@@ -246,9 +246,9 @@ static void test_ring_rules__more_points_than_the_cap_are_refused(void **state)
 		       "node i weight=1000000\nnode j weight=1000000\nnode k weight=1000000\n"
 		       "node l weight=1000000\nnode m weight=1000000\nnode n weight=1000000\n"
 		       "node o weight=1000000\nnode p weight=1000000\nnode q weight=777217\n",
-		       1, "weights and vnodes make more than 16777216 points");
+		       1, "line 3: weights and vnodes make more than 16777216 points");
 	expect_refused("hashring 1\nvnodes 65536\nnode a weight=1000000\n", 1,
-		       "weights and vnodes make more than 16777216 points");
+		       "line 3: weights and vnodes make more than 16777216 points");
 }
 
 static void test_ring_rules__points_times_replicas_have_a_cap_too(void **state)

@@ -32,6 +32,18 @@ static bool has_own_points(const struct ring_spec *spec)
 	return spec->layout == RING_LAYOUT_RING || spec->layout == RING_LAYOUT_MULTI_PROBE;
 }
 
+/* Names the heaviest node, whose weight is the first to look at. */
+static int refuse_count(const struct ring_spec *spec, struct err *err)
+{
+	const struct ring_node *n = &spec->nodes[0];
+
+	for (uint32_t i = 1; i < spec->node_count; i++)
+		if (spec->nodes[i].weight > n->weight)
+			n = &spec->nodes[i];
+	err_set(err, -EBADMSG, "weights and vnodes make more than %d points", LIMIT_RING_POINTS);
+	return n->line > 0 ? err_wrap(err, -EBADMSG, "line %u", n->line) : -EBADMSG;
+}
+
 int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_out, struct err *err)
 {
 	struct peer_sums sums = peer_sums(spec);
@@ -48,8 +60,7 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 			count *= spec->vnodes;
 		total += count;
 		if (total > LIMIT_RING_POINTS)
-			return err_set(err, -EBADMSG, "weights and vnodes make more than %d points",
-				       LIMIT_RING_POINTS);
+			return refuse_count(spec, err);
 		counts[i] = (uint32_t)count;
 	}
 	if (total == 0)
