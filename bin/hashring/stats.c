@@ -103,6 +103,14 @@ static void print_bar(struct row *row, double load)
 	row_text(row, "bar", span_of(bar, size));
 }
 
+static void print_loss(struct row *row, double load)
+{
+	if (load > 0)
+		row_decimal(row, "load_without", load);
+	else
+		row_nothing(row, "load_without");
+}
+
 static void print_node(const struct stats *s, uint32_t node, struct out *out)
 {
 	const struct stats_config *c = s->config;
@@ -119,7 +127,7 @@ static void print_node(const struct stats *s, uint32_t node, struct out *out)
 	if (s->has_bytes)
 		row_number(&row, "bytes", s->bytes[node]);
 	if (c->has_losses)
-		row_decimal(&row, "load_without", load_without(s, address, NULL));
+		print_loss(&row, load_without(s, address, NULL));
 	if (c->has_bars)
 		print_bar(&row, load);
 	row_close(&row);
@@ -134,6 +142,16 @@ static bool is_first_of_zone(const struct ring_spec *spec, uint32_t node)
 		    strcmp(spec->nodes[i].zone, spec->nodes[node].zone) == 0)
 			return false;
 	return true;
+}
+
+static void print_zone_loss(const struct stats *s, const char *zone)
+{
+	double load = load_without(s, NULL, zone);
+
+	if (load > 0)
+		log_error("without zone %s the busiest node has %.2f times that", zone, load);
+	else
+		log_error("without zone %s no node takes keys", zone);
 }
 
 static void print_sums(const struct stats *s)
@@ -161,8 +179,7 @@ static void print_sums(const struct stats *s)
 		  100 * sqrt(squares / takers));
 	for (uint32_t i = 0; s->config->has_losses && i < spec->node_count; i++)
 		if (is_first_of_zone(spec, i))
-			log_error("without zone %s the busiest node has %.2f times that",
-				  spec->nodes[i].zone, load_without(s, NULL, spec->nodes[i].zone));
+			print_zone_loss(s, spec->nodes[i].zone);
 }
 
 static enum exit_code measure(struct stats *s, struct out *out)

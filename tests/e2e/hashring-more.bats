@@ -293,3 +293,10 @@ zoned_ring() {
 	run -65 hashring map --ring ring <<<key
 	assert_output_has 'ring: line 3: weights and vnodes make more than'
 }
+
+@test "hashring stats --loss: the loss of all nodes is no load of 0" {
+	printf 'hashring 1\nnode a zone=x\n' >ring
+	run_tool hashring stats --loss --ring ring
+	assert_output_is $'a\t100.000\t1.000\t-'
+	assert_stderr_has 'without zone x no node takes keys'
+}
