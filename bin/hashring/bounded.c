@@ -7,7 +7,6 @@
 
 #include <stdbool.h>
 
-#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "input.h"
@@ -39,8 +38,7 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 {
 	const struct ring_spec *spec = &loaded->spec;
 	struct bounded *b;
-	struct ring *ring;
-	struct err err;
+	struct ring *ring = NULL;
 	uint32_t takers = 0;
 
 	*out = NULL;
@@ -61,13 +59,14 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 		takers += b->weights[i] > 0;
 	}
 	b->next_count = least(takers, least(replicas + MORE_ASKED, LIMIT_RING_REPLICAS));
-	if (ring_new(&ring, spec, b->next_count, &err) < 0) {
-		log_error("--cap: %s", err.text);
-		bounded_free(b);
-		return EXIT_USAGE;
+	/* Some rings know fewer nodes of a key; the one that was loaded knows its replicas. */
+	while (b->next_count > replicas && ring_new(&ring, spec, b->next_count, NULL) < 0)
+		b->next_count--;
+	if (ring != NULL) {
+		ring_free(loaded->ring);
+		loaded->ring = ring;
 	}
-	ring_free(loaded->ring);
-	b->ring = loaded->ring = ring;
+	b->ring = loaded->ring;
 	*out = b;
 	return EXIT_YES;
 }

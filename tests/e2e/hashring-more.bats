@@ -300,3 +300,10 @@ zoned_ring() {
 	assert_output_is $'a\t100.000\t1.000\t-'
 	assert_stderr_has 'without zone x no node takes keys'
 }
+
+@test "hashring map --cap: a layout that knows no next node spills to the least loaded" {
+	run_tool hashring map -n --cap 1.1 -l jump_fnv1a_ch -N a,b,c < <(yes key | head -n 300)
+	assert_status 0
+	assert_stderr_has 'went to the least loaded'
+	sort <<<"$output" | uniq -c | awk '$1 > 111 { exit 1 }'
+}
