@@ -3,6 +3,8 @@
  */
 #include <string.h>
 
+#include "base/buf.h"
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/row.h"
@@ -10,11 +12,14 @@
 #include "core/ring/shifted.h"
 #include "ring_load.h"
 #include "verbs.h"
+#include "zones.h"
 
 #include "base/banned.h"
 
 struct explain_config {
 	struct ring_choice ring;
+	uint64_t replicas;
+	int spread; /* enum zones_rule; -1: not given */
 	int is_json;
 };
 
@@ -74,13 +79,52 @@ static uint64_t point_of(const struct loaded_ring *l, uint64_t hash)
 	return point;
 }
 
-static void explain_key(struct loaded_ring *l, struct span key, bool is_json, struct out *out)
+/* The nodes of the key without regard to zones, as many as can be had; returns how many. */
+static uint32_t find_order(const struct ring_spec *spec, struct span key, uint32_t *order)
+{
+	uint32_t count = LIMIT_RING_REPLICAS;
+	struct ring *ring = NULL;
+
+	while (count > 0 && ring_begin(&ring, spec, count, NULL) < 0)
+		count--;
+	if (count > 0)
+		ring_map_some(ring, spec, &key, 1, order);
+	ring_free(ring);
+	return count;
+}
+
+/* Adds the nodes that come before the last replica and are none, each with the reason. */
+static void add_skipped(struct buf *to, const struct ring_spec *spec, struct span key,
+			const uint32_t *nodes, uint32_t replicas)
+{
+	uint32_t order[LIMIT_RING_REPLICAS], count = find_order(spec, key, order), met = 0;
+
+	for (uint32_t i = 0; i < count && met < replicas; i++) {
+		const struct ring_node *n = &spec->nodes[order[i]];
+		uint32_t k = 0;
+
+		if (ring_is_among(nodes, replicas, order[i])) {
+			met++;
+			continue;
+		}
+		while (k < replicas && strcmp(spec->nodes[nodes[k]].zone, n->zone) != 0)
+			k++;
+		if (k < replicas)
+			buf_addf(to, "%s%s (zone %s has %s)", to->size > 0 ? ", " : "", n->address,
+				 n->zone, spec->nodes[nodes[k]].address);
+	}
+}
+
+static void explain_key(const struct explain_config *c, struct loaded_ring *l, struct span key,
+			struct out *out)
 {
 	uint64_t hash = ring_hash_key(l->ring, key);
-	uint32_t node, next;
+	uint32_t nodes[LIMIT_RING_REPLICAS], next;
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+	bool is_json = c->is_json;
 	struct row row;
 
-	ring_map(l->ring, &key, 1, &node);
+	ring_map(l->ring, &key, 1, nodes);
 	if (is_json)
 		row_open(&row, out, ROW_JSON);
 	write_fact(&row, out, is_json, "key", key);
@@ -89,32 +133,52 @@ static void explain_key(struct loaded_ring *l, struct span key, bool is_json, st
 	write_hash(&row, out, is_json, "hash", l->ring, hash);
 	if (ring_has_points(l->ring))
 		write_hash(&row, out, is_json, "point", l->ring, point_of(l, hash));
-	write_fact(&row, out, is_json, "node", span_str(l->spec.nodes[node].address));
-	if (find_next(&l->spec, key, node, &next))
+	write_fact(&row, out, is_json, "node", span_str(l->spec.nodes[nodes[0]].address));
+	if (find_next(&l->spec, key, nodes[0], &next))
 		write_fact(&row, out, is_json, "next", span_str(l->spec.nodes[next].address));
+	for (uint32_t i = 0; i < c->replicas; i++)
+		buf_addf(&text, "%s%s", i > 0 ? " " : "", l->spec.nodes[nodes[i]].address);
+	if (c->replicas > 1)
+		write_fact(&row, out, is_json, "replicas", buf_span(&text));
+	buf_reset(&text);
+	if (c->spread >= 0)
+		add_skipped(&text, &l->spec, key, nodes, (uint32_t)c->replicas);
+	if (text.size > 0)
+		write_fact(&row, out, is_json, "skipped", buf_span(&text));
 	if (is_json)
 		row_close(&row);
+	buf_release(&text);
 }
 
 static enum exit_code explain_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct explain_config *c = config;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, (uint32_t)c->replicas);
 
 	if (code != EXIT_YES)
 		return code;
-	for (size_t i = 0; i < operands.count; i++)
-		explain_key(&loaded, span_str(operands.items[i]), c->is_json, out);
+	if (c->spread >= 0)
+		code = zones_spread(&loaded, (uint32_t)c->replicas, (enum zones_rule)c->spread);
+	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++)
+		explain_key(c, &loaded, span_str(operands.items[i]), out);
 	loaded_ring_release(&loaded);
-	return EXIT_YES;
+	return code;
 }
 
-static struct explain_config explain_config = { .ring = { .layout = -1 } };
+static struct explain_config explain_config = { .ring = { .layout = -1 },
+						.replicas = 1,
+						.spread = -1 };
 
 /* clang-format off */
 static const struct opt explain_options[] = {
 	RING_OPTIONS(explain_config),
+	{ .name = "replicas", .letter = 'R', .kind = OPT_NUMBER, .argument = "R", .min = 1,
+	  .max = LIMIT_RING_REPLICAS, .offset = offsetof(struct explain_config, replicas),
+	  .help = "print this many different nodes too, the owner first" },
+	{ .name = "spread", .kind = OPT_CHOICE, .argument = "RULE", .choices = zones_rule_names,
+	  .offset = offsetof(struct explain_config, spread),
+	  .help = "replicas in different zones; print the nodes that are skipped for that" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct explain_config, is_json),
 	  .help = "print a JSON object for each key" },

@@ -164,10 +164,6 @@ static enum exit_code prepare(struct map *m, struct loaded_ring *loaded)
 {
 	const struct map_config *c = m->config;
 
-	if (c->spread >= 0 && c->replicas < 2) {
-		log_error("--spread: needs --replicas 2 or more");
-		return EXIT_USAGE;
-	}
 	if (c->cap > 0 && c->spread >= 0) {
 		log_error("--cap: a node with room may be in any zone: leave out --spread");
 		return EXIT_USAGE;

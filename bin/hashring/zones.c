@@ -50,7 +50,9 @@ enum exit_code zones_spread(const struct loaded_ring *loaded, uint32_t replicas,
 	struct map zones;
 
 	map_init(&zones, 0);
-	if (!number_zones(loaded, &zones, numbers)) {
+	if (replicas < 2) {
+		log_error("--spread: needs --replicas 2 or more");
+	} else if (!number_zones(loaded, &zones, numbers)) {
 		/* It was said. */
 	} else if (zones.count < replicas && rule == ZONES_STRICT) {
 		log_error("--spread: %u replicas need as many zones, but only %zu take%s keys",

@@ -307,3 +307,14 @@ zoned_ring() {
 	assert_stderr_has 'went to the least loaded'
 	sort <<<"$output" | uniq -c | awk '$1 > 111 { exit 1 }'
 }
+
+@test "hashring explain: replicas are those of map, and a node that is skipped has a reason" {
+	printf 'hashring 1\nnode a zone=x\nnode b zone=y\nnode c zone=y\n' >ring
+	[ "$(hashring explain --ring ring -R 3 alice | tail -n 1)" = $'replicas\tb c a' ]
+	[ "$(hashring explain --ring ring -R 2 --spread zone alice | tail -n 2)" = \
+		$'replicas\tb a\nskipped\tc (zone y has b)' ]
+	run -64 hashring explain --ring ring --spread zone alice
+	zoned_ring >ring
+	hashring explain --ring ring -R 4 --spread zone {1..50} | sed -n 's/^replicas\t//p' >said
+	seq 50 | hashring map -n --ring ring -R 4 --spread zone | tr '\t' ' ' | cmp - said
+}
