@@ -318,3 +318,16 @@ zoned_ring() {
 	hashring explain --ring ring -R 4 --spread zone {1..50} | sed -n 's/^replicas\t//p' >said
 	seq 50 | hashring map -n --ring ring -R 4 --spread zone | tr '\t' ' ' | cmp - said
 }
+
+@test "hashring: a NUL in a key is hashed and printed as any other byte" {
+	seq -f 'k_%g' 200 | tr _ '\0' >keys
+	for layout in ring ketama nginx haproxy redis cassandra; do
+		hashring map -l "$layout" -N a,b,c <keys >placed
+		cut -f 1 placed | cmp - keys
+		[ "$(cut -f 2 placed | sort -u | wc -l)" = 3 ]
+	done
+	hashring plan --moves <(echo a) <(echo b) <keys | cut -f 1 >moved
+	cmp moved keys
+	hashring grep a -N a <keys >found
+	cmp found keys
+}

@@ -182,15 +182,14 @@ memcached_keys() {
 	END
 	start "$net.9:8080" nginx -p "$PWD" -e stderr -c "$PWD/nginx.conf"
 	start "$net.9:8081" haproxy -f haproxy.conf -db
-	while read -r from section count url; do
-		head -n "$count" keys >some
-		sed "s|.*|url = \"http://$url?k=&\"|" some | curl -sSZ -K - | sort >answers
+	while read -r from section url; do
+		sed "s|.*|url = \"http://$url?k=&\"|" keys | curl -sSZ -K - | sort >answers
 		hashring import --from "$from" --section "$section" "$from.conf" >ring
-		hashring map --ring ring <some | sort | cmp - answers
+		hashring map --ring ring <keys | sort | cmp - answers
 	done <<-END
-		nginx ring 3000 $net.9:8080/ring
-		nginx plain 300 $net.9:8080/plain
-		haproxy ring 3000 $net.9:8081/
+		nginx ring $net.9:8080/ring
+		nginx plain $net.9:8080/plain
+		haproxy ring $net.9:8081/
 	END
 }
 
