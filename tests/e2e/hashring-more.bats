@@ -331,3 +331,10 @@ zoned_ring() {
 	hashring grep a -N a <keys >found
 	cmp found keys
 }
+
+@test "hashring: under carbon_ch each host may have an instance of the same name" {
+	printf 'hashring 1\nlayout carbon_ch\nnode a:1 name=x\nnode b:1 name=x\n' >ring
+	[ "$(seq 99 | hashring map -n --ring ring | sort -u)" = $'a:1\nb:1' ]
+	sed -i s/carbon_ch/fnv1a_ch/ ring
+	run -65 hashring map --ring ring <<<key
+}

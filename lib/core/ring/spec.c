@@ -85,6 +85,8 @@ static bool add_label(struct reader *r, const struct facts *f)
 	const struct ring_node *nodes = r->spec->nodes;
 	struct key_table *t = &r->labels;
 
+	if (r->spec->layout == RING_LAYOUT_CARBON)
+		return true; /* it hashes the host with the instance */
 	if (t->count == 0 && f->label.data == f->address.data)
 		return true;
 	while (t->count < r->spec->node_count)
