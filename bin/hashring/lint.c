@@ -27,6 +27,7 @@ struct lint {
 
 enum {
 	GRPC_POINTS_MAX = 4096,
+	KETAMA_HASHES = 40, /* for a node of the mean weight; each gives four points */
 	LARGE_WEIGHT = 100
 };
 
@@ -68,22 +69,93 @@ static bool has_memcached_servers(const struct ring_spec *spec)
 /* The last character of a key changes only the lowest bits of these. */
 static bool leaves_suffixes_together(enum ring_hash hash)
 {
-	return hash == RING_HASH_FNV1_32 || hash == RING_HASH_FNV1_64 ||
-	       hash == RING_HASH_FNV1A_64 || hash == RING_HASH_SDBM || hash == RING_HASH_DJB2;
+	return hash == RING_HASH_CRC16 || hash == RING_HASH_WT6 || hash == RING_HASH_FNV1_32 ||
+	       hash == RING_HASH_FNV1_64 || hash == RING_HASH_FNV1A_64 || hash == RING_HASH_SDBM ||
+	       hash == RING_HASH_DJB2;
+}
+
+/* How many points each of so many nodes has, if all are like the first one. */
+static uint32_t points_of_equals(const struct ring_spec *spec, uint32_t count)
+{
+	struct ring_spec equals = *spec;
+	struct ring *ring = NULL;
+	uint32_t points;
+
+	equals.nodes = mem_zalloc(count, sizeof(equals.nodes[0]));
+	equals.node_count = count;
+	for (uint32_t i = 0; i < count; i++)
+		equals.nodes[i].weight = spec->nodes[0].weight;
+	points = ring_begin(&ring, &equals, 1, NULL) == 0 ? ring_point_count(ring, 0) : 0;
+	ring_free(ring);
+	mem_free(equals.nodes);
+	return points;
+}
+
+/* Of the nodes among which the layout shares its points out. */
+static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
+{
+	uint32_t count = 0;
+
+	*weights_out = 0;
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		if (spec->layout != RING_LAYOUT_TWEMPROXY ||
+		    spec->nodes[i].state == RING_STATE_UP) {
+			*weights_out += spec->nodes[i].weight;
+			count++;
+		}
+	return count;
+}
+
+/* Layouts that give each node its part of all points, and so count anew at each change. */
+static void check_counts(struct lint *l)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	bool has_floats = s->layout == RING_LAYOUT_KETAMA ||
+			  s->layout == RING_LAYOUT_LIBMEMCACHED ||
+			  s->layout == RING_LAYOUT_TWEMPROXY;
+	uint64_t weights;
+	uint32_t count = count_nodes(s, &weights), points;
+
+	if (!has_floats && s->layout != RING_LAYOUT_ENVOY && s->layout != RING_LAYOUT_HASH_RING &&
+	    s->layout != RING_LAYOUT_DALLI)
+		return;
+	points = points_of_equals(s, count);
+	if (!has_equal_weights(s))
+		find(l, "weights", NULL,
+		     "with unequal weights this layout moves keys between nodes that stay, "
+		     "whenever one changes: see hashring plan");
+	else if ((count > 1 && points_of_equals(s, count + 1) != points) ||
+		 (count > 2 && points_of_equals(s, count - 1) != points))
+		find(l, "rounding", NULL,
+		     "with one node more or less each node has another number of points, so that "
+		     "keys move between nodes that stay: see hashring plan");
+	for (uint32_t i = 0; has_floats && i < s->node_count; i++)
+		if (s->nodes[i].state == RING_STATE_UP &&
+		    ring_point_count(l->loaded->ring, i) !=
+			    (uint64_t)KETAMA_HASHES * count * s->nodes[i].weight / weights * 4) {
+			find(l, "float", s->nodes[i].address,
+			     "a float rounds the number of its points, so that clients which "
+			     "compute exactly place some keys elsewhere; use one kind of client");
+			break;
+		}
+}
+
+/* Whether the servers that are down have more than half of the weights. */
+static bool is_mostly_down(const struct ring_spec *spec)
+{
+	uint64_t all = 0, up = 0;
+
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		all += spec->nodes[i].weight;
+		up += shares_weight(spec, i);
+	}
+	return 2 * up < all;
 }
 
 static void check_layout(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
-	bool shares_anew = s->layout == RING_LAYOUT_KETAMA ||
-			   s->layout == RING_LAYOUT_LIBMEMCACHED ||
-			   s->layout == RING_LAYOUT_TWEMPROXY || s->layout == RING_LAYOUT_ENVOY ||
-			   s->layout == RING_LAYOUT_HASH_RING || s->layout == RING_LAYOUT_DALLI;
 
-	if (shares_anew && !has_equal_weights(s))
-		find(l, "weights", NULL,
-		     "with unequal weights this layout moves keys between nodes that stay, "
-		     "whenever one changes: see hashring plan");
 	if (s->layout == RING_LAYOUT_MODULO || s->layout == RING_LAYOUT_NGINX)
 		find(l, "remainder", NULL,
 		     "nearly all keys move whenever a node is added or removed; nginx has "
@@ -96,6 +168,21 @@ static void check_layout(struct lint *l)
 		find(l, "order", NULL,
 		     "nodes can be added and removed only at the end of the list; use state=down "
 		     "for another one");
+	if (s->layout == RING_LAYOUT_CARBON_JUMP)
+		find(l, "order", NULL,
+		     "nodes are sorted by name=, or else by address: one that is added or removed "
+		     "must be the last in that order, or keys move between all behind it");
+	if ((s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT) &&
+	    is_mostly_down(s))
+		find(l, "tries", NULL,
+		     "most of the weight is down, and after 20 tries nginx gives a key to its "
+		     "servers in turn; remove the servers that are down");
+	if (s->hash == RING_HASH_NUMBER)
+		find(l, "none", NULL,
+		     s->is_avalanched
+			     ? "keys that do not begin with a number all share a node; take sdbm"
+			     : "small numbers, and keys that do not begin with a number, all "
+			       "share a node; take sdbm with avalanche");
 	if (s->layout == RING_LAYOUT_TWEMPROXY && s->hash == RING_HASH_CRC32_MIDDLE)
 		find(l, "crc32", NULL,
 		     "this hash has 15 bits of 32, so that one node gets nearly all keys; take "
@@ -114,7 +201,8 @@ static void check_clients(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
 	bool is_signed = s->hash == RING_HASH_FNV1_32 || s->hash == RING_HASH_FNV1_64 ||
-			 s->hash == RING_HASH_FNV1A_32 || s->hash == RING_HASH_FNV1A_64;
+			 s->hash == RING_HASH_FNV1A_32 || s->hash == RING_HASH_FNV1A_64 ||
+			 s->hash == RING_HASH_ONE_AT_A_TIME || s->hash == RING_HASH_HSIEH;
 
 	if (s->layout == RING_LAYOUT_TWEMPROXY && is_signed)
 		find(l, "signed", NULL,
@@ -138,6 +226,25 @@ static void check_clients(struct lint *l)
 		}
 }
 
+/* Whether carbon_ch gives both the same points: it hashes host and instance, but not the port. */
+static bool is_same_instance(const struct ring_spec *spec, uint32_t one, uint32_t other)
+{
+	const struct ring_node *a = &spec->nodes[one], *b = &spec->nodes[other];
+	size_t host = strcspn(a->address, ":");
+
+	return spec->layout == RING_LAYOUT_CARBON && host == strcspn(b->address, ":") &&
+	       memcmp(a->address, b->address, host) == 0 && a->has_name == b->has_name &&
+	       (!a->has_name || strcmp(a->label, b->label) == 0);
+}
+
+static bool repeats_instance(const struct ring_spec *spec, uint32_t node)
+{
+	for (uint32_t i = 0; spec->layout == RING_LAYOUT_CARBON && i < node; i++)
+		if (is_same_instance(spec, i, node))
+			return true;
+	return false;
+}
+
 /* Two nodes at one point: where the hash has 32 bits or fewer, that happens. */
 static void check_points(struct lint *l)
 {
@@ -150,7 +257,8 @@ static void check_points(struct lint *l)
 	for (size_t i = 0; i < ring_arc_count(l->loaded->ring); i++) {
 		uint64_t end = ring_arc_end(l->loaded->ring, i, &node);
 
-		if (i > 0 && end == last && node != last_node) {
+		if (i > 0 && end == last && node != last_node &&
+		    !is_same_instance(s, node, last_node)) {
 			find(l, "collision", s->nodes[node].address,
 			     "it has a point in common with another node, and the order of their "
 			     "lines decides who gets the keys: keep it everywhere");
@@ -216,6 +324,10 @@ static void check_node(struct lint *l, uint32_t node, double load)
 		     "dalli hashes each server with its port, also the default one: add :11211");
 	if (s->layout == RING_LAYOUT_REDIS && ring_point_count(l->loaded->ring, node) == 0)
 		find(l, "slots", n->address, "this master has no slots and so no keys");
+	else if (repeats_instance(s, node))
+		find(l, "instance", n->address,
+		     "carbon_ch does not hash the port, so an earlier node of this host takes its "
+		     "keys; give each its instance as name=");
 	else if (n->weight > 0 && n->state == RING_STATE_UP && load <= 0)
 		find(l, "light", n->address,
 		     "its weight is too small against the others: it gets no keys");
@@ -257,6 +369,7 @@ static enum exit_code lint_run(const void *config, struct opt_operands operands,
 	wanted = shares_wanted(&loaded.spec);
 	shares = mem_zalloc(loaded.spec.node_count, sizeof(*shares));
 	(void)shares_measure(loaded.ring, loaded.spec.node_count, shares);
+	check_counts(&l);
 	check_layout(&l);
 	check_clients(&l);
 	check_points(&l);

@@ -338,3 +338,31 @@ zoned_ring() {
 	sed -i s/carbon_ch/fnv1a_ch/ ring
 	run -65 hashring map --ring ring <<<key
 }
+
+# traps ARGUMENT...: their names, on one line.
+traps() {
+	hashring lint "$@" | cut -f 1 | grep -vx busy | paste -s -d ' '
+}
+
+@test "hashring lint: rounding moves keys even with equal weights" {
+	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 10)")" = '' ]
+	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 24)")" = rounding ]
+	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 25)")" = 'rounding float' ]
+	[ "$(traps -l envoy -N "$(seq -s, -f 10.0.0.%g 10)")" = rounding ]
+	[ "$(traps -l libmemcached -N a,b,c:58)" = 'weights float' ]
+}
+
+@test "hashring lint: traps of hashes, of Graphite, and of servers that are down" {
+	while read -r wanted text; do
+		printf 'hashring 1\nlayout %b\n' "$text" >ring
+		[ "$(traps --ring ring)" = "$wanted" ] || fail "$text: $(traps --ring ring)"
+	done <<-'END'
+		suffixes twemproxy\nhash crc16\nnode a
+		signed twemproxy\nhash one_at_a_time\nnode a
+		none haproxy\nhash none\nnode a id=1
+		suffixes haproxy\nhash wt6\nnode a id=1
+		order jump_fnv1a_ch\nnode a\nnode b
+		instance carbon_ch\nnode a:2003\nnode a:2004
+		tries nginx-consistent\nnode 10.0.0.1 weight=10 state=down\nnode 10.0.0.2
+	END
+}
