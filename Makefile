@@ -58,10 +58,10 @@ MODE_release  := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 # The optimizer takes half of the time of these builds, and hides faults. What it does not do there it
 # cannot know either: it would warn of variables that are always set, and of texts that always fit.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation
-MODE_asan     := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer $(UNKNOWN)
-MODE_tsan     := -O1 -fsanitize=thread $(UNKNOWN)
+MODE_asan     := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
+MODE_tsan     := -O1 -fsanitize=thread -DSANITIZED $(UNKNOWN)
 MODE_cover    := --coverage -O0
-MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
+MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSANITIZED
 LINK_cover    := --coverage
 ALL_CFLAGS     = -std=c11 -D_GNU_SOURCE -Ilib -isystem $(B)/proto -pthread -fno-common -ffp-contract=off $(WARNINGS) $(CPPFLAGS) $(CFLAGS) \
                  $(MODE_$(MODE)) $(PKG_CFLAGS)

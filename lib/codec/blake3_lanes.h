@@ -7,6 +7,8 @@
  */
 #include <stdint.h>
 
+#include "codec/inline.h"
+
 enum {
 	BLAKE3_CHUNK_START = 1,
 	BLAKE3_CHUNK_END = 2,
@@ -49,8 +51,7 @@ static const uint8_t blake3_order[7][16] = {
 /*
  * v: the value so far, the constants, the counter, the length and the flags; the value comes out.
  */
-__attribute__((always_inline)) static inline void blake3_mix(WORD v[static 16],
-							     const WORD block[static 16])
+INLINE void blake3_mix(WORD v[static 16], const WORD block[static 16])
 {
 #pragma GCC unroll 7
 	for (unsigned r = 0; r < 7; r++) {

@@ -8,10 +8,8 @@
 #include <immintrin.h>
 #endif
 
+#include "codec/inline.h"
 #include "codec/lanes_kernel.h"
-
-/* Vectors stay in their registers only within one function. */
-#define INLINE __attribute__((always_inline)) static inline
 
 typedef uint32_t word __attribute__((vector_size(4 * LANES)));
 

@@ -7,6 +7,8 @@
  */
 #include <stdint.h>
 
+#include "codec/inline.h"
+
 /* RFC 1321 3.4: floor(2^32 * abs(sin(i + 1))). */
 static const uint32_t md5_sines[64] = {
 	0xd76aa478, 0xe8c7b756, 0x242070db, 0xc1bdceee, 0xf57c0faf, 0x4787c62a, 0xa8304613,
@@ -40,7 +42,7 @@ static const uint32_t md5_sines[64] = {
 #define MD5_I(b, c, d) ((c) ^ ((b) | ~(d)))
 
 /* state += the block. Word w of every lane is at w * MD5_REGISTERS, and behind that. */
-__attribute__((always_inline)) static inline void md5_block(WORD *state, const WORD *block)
+INLINE void md5_block(WORD *state, const WORD *block)
 {
 	WORD a[MD5_REGISTERS], b[MD5_REGISTERS], c[MD5_REGISTERS], d[MD5_REGISTERS];
 	const uint32_t *sines = md5_sines;

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "codec/inline.h"
+
 _Alignas(16) static const uint32_t sha256_constants[64] = {
 	0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4,
 	0xab1c5ed5, 0xd807aa98, 0x12835b01, 0x243185be, 0x550c7dc3, 0x72be5d74, 0x80deb1fe,
@@ -24,9 +26,8 @@ _Alignas(16) static const uint32_t sha256_constants[64] = {
 #define MIXED(x, i, j, k) (ROTATE(x, i) ^ ROTATE(x, j) ^ (x) >> (k))
 
 /* s[(i + at) % 8] for a to h: so nothing is moved from one round to the next. */
-__attribute__((always_inline)) static inline void sha256_rounds(WORD s[static 8], WORD w[static 16],
-								const uint32_t *constants,
-								bool is_last)
+INLINE void sha256_rounds(WORD s[static 8], WORD w[static 16], const uint32_t *constants,
+			  bool is_last)
 {
 #pragma GCC unroll 16
 	for (unsigned i = 0; i < 16; i++) {
