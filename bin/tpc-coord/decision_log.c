@@ -7,6 +7,7 @@
  * with the first one that has to be. If a power cut takes it, it takes all that was written in that
  * epoch: the next start may use the same one. And where a transaction was left unfinished, all is
  * synced before anybody acts on it: so no branch that is left is of an epoch later than the next.
+ * A start without a transaction uses no epoch, or an old copy would catch up by being opened.
  */
 #include "decision_log.h"
 
@@ -43,7 +44,8 @@ struct decision_log {
 	struct folder folder;
 	struct wal *wal;
 	struct journal journal;
-	uint64_t epoch;
+	uint64_t epoch; /* the last one with a transaction */
+	uint64_t old_from; /* the first epoch of which transactions may be missing, or 0 */
 	uint64_t index; /* of the last entry */
 	uint64_t base; /* entries up to here may be gone: they were copied, or are not needed */
 	uint64_t written, compact_at; /* bytes since the last compaction */
@@ -87,6 +89,7 @@ static void replay(void *arg, const struct wal_record *record)
 
 		l->base = wire_u64(&w);
 		l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
+		l->old_from = wire_u64(&w);
 		l->written += RECORD_BYTES;
 		return;
 	}
@@ -224,13 +227,14 @@ static bool has_damage(const struct decision_log *l)
 
 static void write_state(struct decision_log *l)
 {
-	uint8_t room[16];
+	uint8_t room[24];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 	struct wal_record state = { .type = WAL_STATE, .body = span_of(room, sizeof(room)) };
 	uint64_t bytes = wal_bytes(l->wal);
 
 	wire_put_u64(&w, l->base);
 	wire_put_u64(&w, l->epoch);
+	wire_put_u64(&w, l->old_from);
 	if (l->error == 0)
 		l->error = wal_append(l->wal, &state, 1);
 	l->has_new_file |= wal_bytes(l->wal) != bytes;
@@ -275,6 +279,11 @@ void decision_log_write(struct decision_log *l, const struct journal_record *rec
 		loop_work(l->loop, run_maintenance, end_maintenance, l);
 }
 
+void decision_log_sync(struct decision_log *l, decision_log_fn *on_durable, void *arg)
+{
+	add_waiter(l, l->error == 0, on_durable, arg);
+}
+
 static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
@@ -295,6 +304,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	/* The first files are gone, and nobody has copied what was in them. */
 	if (r == 0 && report.gone_index > l->base)
 		report.is_forgetful = true;
+	l->health.is_forgetful = r == 0 && report.is_forgetful;
 	if (r == 0 && report.is_forgetful && !is_read_only)
 		return err_set(err, -EBADMSG,
 			       "%s: %" PRIu64 " records of the log are lost, and decisions may be "
@@ -330,7 +340,6 @@ static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
 {
 	if (l->epoch < l->folder.boots && !l->folder.is_new)
 		l->epoch = l->folder.boots;
-	l->epoch++;
 	write_state(l);
 	while (l->error == 0 && has_unfinished(l) && wal_sync_start(l->wal, &l->sync)) {
 		wal_sync_run(&l->sync);
@@ -418,7 +427,7 @@ int decision_log_error(const struct decision_log *l)
 
 uint64_t decision_log_epoch(const struct decision_log *l)
 {
-	return l->epoch;
+	return l->epoch + (l->transactions == 0);
 }
 
 uint64_t decision_log_coordinator(const struct decision_log *l)
@@ -428,7 +437,11 @@ uint64_t decision_log_coordinator(const struct decision_log *l)
 
 uint64_t decision_log_number(struct decision_log *l)
 {
-	return l->epoch << 32 | ++l->transactions;
+	if (l->transactions++ == 0) {
+		l->epoch++;
+		write_state(l);
+	}
+	return l->epoch << 32 | l->transactions;
 }
 
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out)
@@ -445,9 +458,19 @@ void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_f
 	decision_log_write(l, &record, on_durable, arg);
 }
 
+void decision_log_note_old(struct decision_log *l)
+{
+	if (l->old_from != 0)
+		return;
+	l->old_from = decision_log_epoch(l);
+	write_state(l);
+}
+
 /* The epoch is a part of the number. */
 bool decision_log_may_have(const struct decision_log *l, uint64_t epoch)
 {
+	if (l->old_from != 0 && epoch >= l->old_from)
+		return true;
 	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
 		if (t->is_damaged && !t->is_ended && t->number >> 32 == epoch)
 			return true;
@@ -458,6 +481,10 @@ void decision_log_forget_damage(struct decision_log *l)
 {
 	struct journal_txn *next;
 
+	if (l->old_from != 0) {
+		l->old_from = 0;
+		write_state(l);
+	}
 	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = next) {
 		struct journal_record r = { .kind = JOURNAL_FORGOTTEN, .number = t->number };
 

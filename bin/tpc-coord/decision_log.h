@@ -48,6 +48,7 @@ struct decision_log_health {
 	uint64_t records;
 	uint64_t damaged; /* of them: their bodies, or nobody knows what they mean */
 	uint64_t lost; /* acknowledged, and gone */
+	bool is_forgetful; /* decisions may be among what is gone */
 };
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out);
 
@@ -60,7 +61,7 @@ struct journal *decision_log_journal(struct decision_log *l);
 /* Why it fails: a negative errno, or 0. */
 int decision_log_error(const struct decision_log *l);
 
-/* How often it was opened, this time included. */
+/* How many starts have had a transaction, and this one. */
 uint64_t decision_log_epoch(const struct decision_log *l);
 
 /*
@@ -69,9 +70,12 @@ uint64_t decision_log_epoch(const struct decision_log *l);
  */
 uint64_t decision_log_coordinator(const struct decision_log *l);
 
+/* A participant has a branch that is newer than the log. */
+void decision_log_note_old(struct decision_log *l);
+
 /*
  * Whether a branch of this epoch may belong to a transaction of which the log has only damaged
- * records: then nobody knows what was decided.
+ * records, or none since it is an old copy: then nobody knows what was decided.
  */
 bool decision_log_may_have(const struct decision_log *l, uint64_t epoch);
 
@@ -91,5 +95,8 @@ void decision_log_write(struct decision_log *l, const struct journal_record *rec
 /* The same with JOURNAL_FORGOTTEN, now. */
 void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,
 			 void *arg);
+
+/* The same for the record that was written last, in this turn of the loop. */
+void decision_log_sync(struct decision_log *l, decision_log_fn *on_durable, void *arg);
 
 #endif

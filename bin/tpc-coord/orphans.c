@@ -97,7 +97,10 @@ static enum owner owner_of(const struct survey *s, struct span id)
 	t = journal_find_gid(decision_log_journal(log->log), branch.gid);
 	if (t != NULL && t->description.epoch == branch.epoch)
 		return t->is_given_up ? OWNER_LOST : OWNER_KNOWN;
-	return log->is_used ? OWNER_KNOWN : OWNER_LOST;
+	/* It may have begun since the log was read, but not in an epoch before the last. */
+	if (log->is_used && branch.epoch + 1 >= decision_log_epoch(log->log))
+		return OWNER_KNOWN;
+	return OWNER_LOST;
 }
 
 static void write_branch(struct span id, struct span address, struct out *out)
@@ -126,6 +129,15 @@ static void count_branches(const struct survey *s, struct counts *c, struct out 
 			write_branch(tree_key(n), span_str(n->value), list);
 	}
 	c->silent = s->silent.count + s->unreadable;
+	for (size_t i = 0; i < s->count; i++) {
+		struct decision_log_health health;
+
+		decision_log_health(s->logs[i].log, &health);
+		if (!health.is_forgetful)
+			continue;
+		log_error("log %u has lost records; see tpc-coord(1), Damage", s->logs[i].number);
+		c->silent++;
+	}
 }
 
 static enum exit_code summarise(const struct counts *c, struct out *out)

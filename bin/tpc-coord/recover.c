@@ -51,7 +51,7 @@ struct pass {
 	struct undo *undos[LOG_FOLDER_LOGS];
 	struct takeover *others; /* transactions of other hosts, or NULL */
 	size_t count, undoing;
-	bool is_first; /* of this process: what a power cut has left is found by lists */
+	bool is_listed; /* what a power cut has left is found by lists, which all have given */
 	bool is_interrupted;
 	enum exit_code code;
 };
@@ -102,11 +102,14 @@ static void open_logs(struct pass *p)
 	const struct session_options session = { .timeout_ms = p->config->timeout_ms,
 						 .on_change = on_change,
 						 .arg = p };
+	const struct undo_options undo = { .timeout_ms = p->config->timeout_ms,
+					   .on_end = on_undone,
+					   .arg = p };
 
 	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++) {
 		enum exit_code code;
 
-		if (!log_folder_has(&p->folder, i) || (!p->is_first && p->config->store == NULL &&
+		if (!log_folder_has(&p->folder, i) || (p->is_listed && p->config->store == NULL &&
 						       !log_folder_has_work(&p->folder, i)))
 			continue;
 		code = session_open_log(&p->sessions[p->count], &session, &p->host, &p->folder, i);
@@ -117,8 +120,7 @@ static void open_logs(struct pass *p)
 	}
 	p->undoing = p->count;
 	for (size_t i = 0; i < p->count; i++)
-		p->undos[i] = undo_start(session_coordinator(p->sessions[i]), p->config->timeout_ms,
-					 on_undone, p);
+		p->undos[i] = undo_start(session_coordinator(p->sessions[i]), &undo);
 }
 
 static void start_takeover(struct pass *p)
@@ -154,9 +156,12 @@ static void close_logs(struct pass *p)
 	bool is_done = takeover_left(p->others, &waiting) == 0;
 
 	takeover_each(p->others, report, p);
+	p->is_listed = true;
 	for (size_t i = 0; i < p->count; i++) {
 		undo_report(p->undos[i]);
-		if (undo_kept(p->undos[i]) > 0)
+		p->is_listed = p->is_listed && undo_failures(p->undos[i]) == 0;
+		if (undo_kept(p->undos[i]) > 0 ||
+		    resources_log_is_old(session_coordinator(p->sessions[i])->resources))
 			p->code = exit_worse(p->code, EXIT_MALFORMED);
 		is_done = is_done && undo_failures(p->undos[i]) == 0 &&
 			  session_left(p->sessions[i]) == 0;
@@ -170,7 +175,7 @@ static void close_logs(struct pass *p)
 		undo_free(p->undos[i]);
 		session_close(p->sessions[i]);
 	}
-	if (!is_done)
+	if (!is_done && p->code != EXIT_MALFORMED) /* to call again does not help then */
 		p->code = exit_worse(p->code, EXIT_RETRY);
 }
 
@@ -213,10 +218,13 @@ static enum exit_code recover(const void *given, struct opt_operands operands, s
 		log_folder_release(&folder);
 		return log_folder_status(r);
 	}
-	for (bool is_first = true;; is_first = false) {
-		struct pass p = { .config = c, .out = out, .folder = folder, .is_first = is_first };
+	for (bool is_listed = false;;) {
+		struct pass p = {
+			.config = c, .out = out, .folder = folder, .is_listed = is_listed
+		};
 
 		code = run_pass(&p);
+		is_listed = p.is_listed;
 		if (c->every_ms == 0 || p.is_interrupted || out_flush(out) < 0)
 			break;
 		log_folder_note_next(&folder, clock_wall_ms() + c->every_ms);

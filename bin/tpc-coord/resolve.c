@@ -380,7 +380,12 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 					const char *gid)
 {
 	const struct journal_txn *t = journal_find_gid(decision_log_journal(log), span_str(gid));
+	struct txn restored;
 
+	if (!t->is_ended && journal_restore(t, &restored) && restored.state == TXN_DECIDING) {
+		log_error("%s: it is not decided; run tpc-coord recover, or resolve it", gid);
+		return EXIT_NO;
+	}
 	if (t->is_mixed || (!t->is_ended && c->has_unfinished)) {
 		send_forget(c, decision_log_coordinator(log), t);
 		return EXIT_YES;

@@ -208,6 +208,8 @@ static void on_id(void *arg, struct span id)
 		return;
 	if (branch.coordinator != ours->coordinator || branch.epoch > ours->epoch) {
 		r->owner->log_is_old = true;
+		if (ours->log != NULL)
+			decision_log_note_old(ours->log);
 		return;
 	}
 	memcpy(text, id.data, id.len);

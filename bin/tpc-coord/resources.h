@@ -23,6 +23,7 @@ struct resource;
 
 struct resources_config {
 	struct participant_host host;
+	struct decision_log *log; /* or NULL */
 	uint64_t coordinator, epoch; /* as in branch ids */
 };
 

@@ -11,6 +11,7 @@
 #include "process/child_loop.h"
 #include "log_folder.h"
 #include "service.h"
+#include "undo.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -40,7 +41,15 @@ static const struct opt options[] = {
 struct serving {
 	struct loop *loop;
 	struct service *service;
+	struct undo *undo; /* of what a power cut has left */
 };
+
+static void on_undone(void *arg)
+{
+	const struct serving *s = arg;
+
+	undo_report(s->undo);
+}
 
 static void stop(void *arg)
 {
@@ -71,6 +80,9 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 							    .timeout_ms = c->timeout_ms,
 							    .on_change = on_change,
 							    .arg = &s };
+	const struct undo_options undo = {
+		.timeout_ms = c->timeout_ms, .is_in_use = true, .on_end = on_undone, .arg = &s
+	};
 	struct session *session;
 	char *path;
 	struct err err;
@@ -90,11 +102,13 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	} else {
 		loop_signal(s.loop, SIGTERM, on_signal, &s);
 		loop_signal(s.loop, SIGINT, on_signal, &s);
+		s.undo = undo_start(session_coordinator(session), &undo);
 		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
 		loop_run(s.loop);
 	}
 	mem_free(path);
 	session_stop(session);
+	undo_free(s.undo);
 	service_free(s.service);
 	session_close(session);
 	return code;

@@ -109,6 +109,7 @@ static enum exit_code open_log(struct session *s)
 static void start(struct session *s)
 {
 	const struct resources_config resources = { .host = s->host,
+						    .log = s->coordinator.log,
 						    .coordinator = s->coordinator.id,
 						    .epoch = decision_log_epoch(
 							    s->coordinator.log) };

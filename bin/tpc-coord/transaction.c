@@ -235,7 +235,8 @@ enum transaction_outcome transaction_outcome(const struct transaction *t)
 
 bool transaction_is_ended(const struct transaction *t)
 {
-	return t->is_unknown || (t->has_begun && t->txn.state == TXN_ENDED && t->calls == NULL);
+	return t->is_unknown || (t->has_begun && t->txn.state == TXN_ENDED && t->calls == NULL &&
+				 (t->store == NULL || t->records == NULL));
 }
 
 bool transaction_has_worked(const struct transaction *t)

@@ -108,6 +108,25 @@ static struct record_wait *add_wait(struct transaction *t, const struct txn_effe
 	return wait;
 }
 
+static void on_end_durable(void *arg, enum decision_log_result result)
+{
+	struct transaction *t = ((struct record_wait *)arg)->owner;
+
+	transaction_free_wait(arg);
+	if (result == DECISION_LOG_DURABLE)
+		transaction_leave_store(t);
+	transaction_turn(t);
+}
+
+/* Until the log has a commit for certain, the store must keep it. */
+static void leave_store(struct transaction *t, const struct txn_effect *e)
+{
+	if (t->coordinator.log != NULL && t->txn.is_committed)
+		decision_log_sync(t->coordinator.log, on_end_durable, add_wait(t, e));
+	else
+		transaction_leave_store(t);
+}
+
 void transaction_write(struct transaction *t, const struct txn_effect *e)
 {
 	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
@@ -135,6 +154,6 @@ void transaction_write(struct transaction *t, const struct txn_effect *e)
 	else if (wait != NULL)
 		transaction_end_wait(wait, false);
 	if (t->store != NULL && (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED))
-		transaction_leave_store(t);
+		leave_store(t, e);
 	buf_release(&body);
 }

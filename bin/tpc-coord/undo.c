@@ -27,7 +27,7 @@ struct undo_list {
 
 struct undo {
 	struct coordinator coordinator;
-	uint64_t timeout_ms;
+	struct undo_options options;
 	struct undo_list *lists; /* one for each participant */
 	struct undo_branch *branches;
 	size_t list_count;
@@ -40,7 +40,7 @@ static void end_one(struct undo *u)
 {
 	if (--u->pending > 0)
 		return;
-	if (undo_kept(u) + undo_failures(u) == 0)
+	if (undo_kept(u) + undo_failures(u) == 0 && !u->options.is_in_use)
 		decision_log_forget_damage(u->coordinator.log);
 	loop_timer_set(u->end, loop_now_ms(u->coordinator.loop));
 }
@@ -74,6 +74,8 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 
 	if (is_needed(u, branch))
 		return;
+	if (u->options.is_in_use && branch->epoch == decision_log_epoch(u->coordinator.log))
+		return;
 	if (decision_log_may_have(u->coordinator.log, branch->epoch)) {
 		list->kept++;
 		return;
@@ -103,7 +105,7 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 						   .server = "",
 						   .evidence = "",
 						   .deadline_ms = loop_now_ms(u->coordinator.loop) +
-								  u->timeout_ms,
+								  u->options.timeout_ms,
 						   .attempt = 2,
 						   .on_answer = on_answer,
 						   .arg = b };
@@ -121,7 +123,7 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 static void ask_all(struct undo *u)
 {
 	const struct journal *journal = decision_log_journal(u->coordinator.log);
-	uint64_t deadline_ms = loop_now_ms(u->coordinator.loop) + u->timeout_ms;
+	uint64_t deadline_ms = loop_now_ms(u->coordinator.loop) + u->options.timeout_ms;
 
 	u->lists = mem_zalloc(journal->resources.count, sizeof(u->lists[0]));
 	for (struct tree_node *n = tree_first(&journal->resources); n != NULL; n = tree_next(n)) {
@@ -144,14 +146,13 @@ static void ask_all(struct undo *u)
 	}
 }
 
-struct undo *undo_start(const struct coordinator *c, uint64_t timeout_ms, loop_fn *on_end,
-			void *arg)
+struct undo *undo_start(const struct coordinator *c, const struct undo_options *options)
 {
 	struct undo *u = mem_zalloc(1, sizeof(*u));
 
 	u->coordinator = *c;
-	u->timeout_ms = timeout_ms;
-	u->end = loop_timer_new(c->loop, on_end, arg);
+	u->options = *options;
+	u->end = loop_timer_new(c->loop, options->on_end, options->arg);
 	u->pending = 1;
 	ask_all(u);
 	end_one(u);
@@ -188,7 +189,7 @@ void undo_report(const struct undo *u)
 				    shown, list->failed, list->why.text);
 		if (list->kept > 0)
 			log_error("%s: prepared branches stay, since the records of their "
-				  "transactions are damaged: %zu; see tpc-coord(1), Damage",
+				  "transactions are damaged or lost: %zu; see tpc-coord(1), Damage",
 				  shown, list->kept);
 	}
 }

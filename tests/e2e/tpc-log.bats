@@ -258,6 +258,8 @@ leave_prepared()
 	HOOK_TRACE='prepare:one signal=KILL' run_tool tpc-coord run --log log --gid x asking
 	assert_status 137
 	rm lite.db state/one.first
+	run_tool tpc-coord forget --unfinished --log log x
+	assert_stderr_has 'it is not decided'
 	# shellcheck disable=SC2016
 	printf '#!/bin/sh\n[ "$1" != commit ] || exit 5\nexec ./hook "$@"\n' >rebel
 	chmod +x rebel
@@ -302,4 +304,59 @@ leave_prepared()
 	run_tool tpc-coord run --log log --gid second plan
 	assert_status 0
 	[[ $stderr == *'it ran before'* ]]
+}
+
+@test "tpc-coord: an old copy of the log rolls nothing back, however often it is used" {
+	tpc-coord run --log log --gid a plan
+	cp -a log old
+	tpc-coord run --log log --gid b plan
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid c plan
+	before=$(ls state)
+	[[ $before == *tpc.* ]]
+	mv hook away
+	for _ in 1 2 3; do
+		run_tool tpc-coord recover --log old
+		assert_status 75
+	done
+	mv away hook
+	for _ in 1 2 3; do
+		run_tool tpc-coord recover --log old
+		assert_status 65
+		[ "$(ls state)" = "$before" ]
+		printf 'one saga:/bin/true\n\tx\n' | tpc-coord run --log old - || :
+	done
+	tpc-coord recover --log log
+	tpc-coord recover --log old
+}
+
+@test "tpc-coord: serve and recover --every roll back what a power cut has left" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	leave_prepared 3
+	tpc-coord serve --log log 3>&- &
+	server=$!
+	wait_until 20 is_all_ended
+	kill "$server"
+	wait "$server"
+	rm -r log
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	leave_prepared 3
+	tpc-coord run --log log --gid x plan
+	mv hook away
+	tpc-coord recover --every 0.05 --log log 2>said 3>&- &
+	server=$!
+	wait_until 20 grep -q hook said
+	mv away hook
+	wait_until 20 is_all_ended
+}
+
+is_all_ended()
+{
+	[ "$(find state -name 'tpc.*')" = '' ]
+}
+
+@test "tpc-coord: orphans does not trust a log that has lost its records" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	rm log/0/log/*.wal
+	run_tool tpc-coord orphans --log log
+	assert_status 3
 }

@@ -108,6 +108,13 @@ shop_has_prepared()
 	[ -n "$(my 'xa recover')" ]
 }
 
+@test "tpc-coord --store: the log has a commit on disk before the store forgets it" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	strace -f -s 200 -o trace tpc-coord run --store "$store_url" --log log plan
+	sed -n '/COMMIT PREPARED/,$p' trace | grep -q fdatasync
+}
+
 @test "tpc-coord --store: without the store nothing is promised, and it is never a default" {
 	stop_store "$store_pid"
 	coordinator
