@@ -4,6 +4,7 @@
  */
 #include "hash_pool.h"
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -36,11 +37,18 @@ struct hash_pool {
 /* How many files may be open at once beside our own. */
 static uint64_t count_free_descriptors(void)
 {
+	uint64_t used = OWN_FILES;
 	struct rlimit files;
+	DIR *inherited;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
 		return UINT64_MAX;
-	return files.rlim_cur > OWN_FILES ? files.rlim_cur - OWN_FILES : 1;
+	inherited = opendir("/proc/self/fd");
+	while (inherited != NULL && readdir(inherited) != NULL)
+		used++;
+	if (inherited != NULL)
+		(void)closedir(inherited); /* it was only read */
+	return files.rlim_cur > used ? files.rlim_cur - used : 1;
 }
 
 static void finish(void *context, struct hash_job *job)

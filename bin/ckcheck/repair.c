@@ -118,7 +118,7 @@ static bool is_symbolic_link(const char *path)
 	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
-/* The file outside of the set that begins as this one, and has its size; or NULL. */
+/* The file outside of the set that is the same as this one; or NULL. */
 static const char *find_renamed(const struct repair *r, size_t f)
 {
 	const struct par2_file *file = &r->volumes.set->files[f];
@@ -128,9 +128,13 @@ static const char *find_renamed(const struct repair *r, size_t f)
 	if (file->slice_count == 0)
 		return NULL;
 	first = &r->blocks.places[file->slice_first];
-	if (!first->is_known || first->source < r->volumes.set->file_count || first->offset > 0 ||
+	if (!first->is_known || first->source < r->volumes.set->file_count ||
 	    stat(r->blocks.sources[first->source], &st) < 0 || (uint64_t)st.st_size != file->size)
 		return NULL;
+	for (size_t i = 0; i < file->slice_count; i++)
+		if (!first[i].is_known || first[i].source != first->source ||
+		    first[i].offset != i * r->volumes.set->slice_size)
+			return NULL;
 	return r->blocks.sources[first->source];
 }
 

@@ -14,11 +14,13 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/path.h"
 
 #include "base/banned.h"
 
 enum {
 	COPIES_MAX = 1000, /* of a damaged file */
+	LINKS_MAX = 100, /* that are looked at on the way to a file */
 	ATTRIBUTE_BYTES = 64 << 10 /* the kernel has no larger one, and no longer list of them */
 };
 
@@ -35,6 +37,8 @@ static size_t start_below(const char *path, const char *folder)
 {
 	size_t size = strlen(folder);
 
+	while (size > 0 && folder[size - 1] == '/')
+		size--;
 	return strncmp(path, folder, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
 }
 
@@ -55,37 +59,76 @@ static int make_folders(char *path, const char *folder)
 	return 0;
 }
 
-/* How many parts of the path are links; -EPERM where one is another user's. */
-static int count_links(const char *path, const char *folder, struct err *err)
+static int count_links(const char *path, const char *folder, int *count, struct err *err);
+
+/* Where a link leads, there may be more. */
+static int count_link(const char *link, const struct stat *st, const char *folder, int *count,
+		      struct err *err)
+{
+	char *target, *dir, *next;
+	ssize_t size;
+	int r;
+
+	if (st->st_uid != 0 && st->st_uid != geteuid())
+		return err_set(err, -EPERM,
+			       "%s is a symbolic link of another user: repair as that user, or "
+			       "remove the link",
+			       link);
+	if (++*count > LINKS_MAX)
+		return err_set_errno(err, -ELOOP);
+	target = mem_alloc(PATH_MAX);
+	size = readlink(link, target, PATH_MAX);
+	dir = path_dir(link);
+	next = size > 0 && target[0] == '/'
+		       ? mem_copy(target, (size_t)size)
+		       : path_join(span_str(dir), span_of(target, size < 0 ? 0 : (size_t)size));
+	r = count_links(next, folder, count, err);
+	mem_free(next);
+	mem_free(dir);
+	mem_free(target);
+	return r;
+}
+
+/* Adds how many links are on the way; -EPERM where one is another user's. */
+static int count_links(const char *path, const char *folder, int *count, struct err *err)
 {
 	size_t size = strlen(path);
-	int count = 0;
+	int r = 0;
 
-	for (size_t end = start_below(path, folder); end <= size && count >= 0; end++) {
+	for (size_t end = start_below(path, folder); end <= size && r == 0; end++) {
 		char *part = end == size || path[end] == '/' ? mem_copy(path, end) : NULL;
 		struct stat st;
 
 		if (part != NULL && lstat(part, &st) == 0 && S_ISLNK(st.st_mode))
-			count = st.st_uid == 0 || st.st_uid == geteuid()
-					? count + 1
-					: err_set(err, -EPERM,
-						  "%s is a symbolic link of another user: repair "
-						  "as that user, or remove the link",
-						  part);
+			r = count_link(part, &st, folder, count, err);
 		mem_free(part);
 	}
-	return count;
+	return r;
 }
 
 bool restore_is_linked(const char *path, const char *folder)
 {
-	return count_links(path, folder, NULL) != 0;
+	int count = 0;
+
+	return count_links(path, folder, &count, NULL) < 0 || count > 0;
 }
 
 bool restore_has_changed(const struct stat *a, const struct stat *b)
 {
 	return a->st_dev != b->st_dev || a->st_ino != b->st_ino || a->st_size != b->st_size ||
 	       a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec;
+}
+
+/* Only who may write a file may give it attributes. False: errno says why. */
+static bool set_attribute(int fd, const char *name, struct span value)
+{
+	struct stat st;
+	bool is_set = fsetxattr(fd, name, value.data, value.len, 0) == 0;
+
+	if (is_set || errno != EACCES || fstat(fd, &st) < 0 || fchmod(fd, st.st_mode | S_IWUSR) < 0)
+		return is_set;
+	is_set = fsetxattr(fd, name, value.data, value.len, 0) == 0;
+	return fchmod(fd, st.st_mode) == 0 && is_set;
 }
 
 /* Access lists are among them. Capabilities are not handed on, as set-user-ID bits are not. */
@@ -99,7 +142,7 @@ static void copy_attributes(const char *from, int fd)
 
 		if (strcmp(names + at, "security.capability") == 0)
 			log_warning("%s: its capabilities are not restored", from);
-		else if (n < 0 || fsetxattr(fd, names + at, value, (size_t)n, 0) < 0)
+		else if (n < 0 || !set_attribute(fd, names + at, span_of(value, (size_t)n)))
 			warn(from, "an extended attribute could not be restored");
 	}
 	mem_free(names);
@@ -147,12 +190,11 @@ static int adopt_model(int fd, const struct restore_place *place)
 int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
 {
 	struct span name = span_str(place->path);
-	int error = count_links(place->path, place->folder, err);
+	int links = 0, error = count_links(place->path, place->folder, &links, err);
 
-	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = error != 0 };
+	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = links > 0 };
 	if (error < 0)
 		return error;
-	error = 0;
 	if (realpath(place->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
 		memset(&r->old, 0, sizeof(r->old));
 		if (name.len >= sizeof(r->path))

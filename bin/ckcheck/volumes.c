@@ -61,7 +61,8 @@ char *volumes_path(const struct volumes *v, const char *name)
 /* Whether the text goes on as the name of a volume does behind its stem. */
 static bool is_numbered(const char *text)
 {
-	return strncasecmp(text, ".vol", 4) == 0 && isdigit((unsigned char)text[4]);
+	return strncasecmp(text, ".vol", 4) == 0 &&
+	       isdigit((unsigned char)text[text[4] == '-' ? 5 : 4]);
 }
 
 char *volumes_stem(const char *path)

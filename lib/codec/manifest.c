@@ -279,7 +279,7 @@ static bool is_of_signature(struct manifest_reader *r, struct span line)
 		r->is_in_signature = !is_end;
 		r->is_behind_signature = true;
 	} else if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE))) {
-		r->is_behind_signature = false;
+		r->has_message = true;
 	} else if (!is_inside && !r->is_before_signature &&
 		   !(r->is_signed && span_starts(line, SPAN_LITERAL("Hash: ")))) {
 		return false;
@@ -296,8 +296,8 @@ static const char *find_unsigned(const struct manifest_reader *r, struct span li
 			span_starts(line, SPAN_LITERAL("-----"));
 
 	if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE)))
-		return r->has_entry && !r->is_signed ? "the lines before this one are not signed"
-						     : NULL;
+		return r->has_entry || r->has_message ? "the lines before this one are not signed"
+						      : NULL;
 	if (r->is_behind_signature && !(r->is_in_signature && is_armor))
 		return "not signed: it stands behind the signed lines";
 	return NULL;
@@ -315,8 +315,8 @@ static bool is_sfv_line(const struct manifest_reader *reader, struct span line)
 {
 	uint8_t crc[4];
 
-	if (!reader->is_sfv || line.len < 10 || line.data[line.len - 9] != ' ' ||
-	    hex_decode(span_from(line, line.len - 8), crc) < 0)
+	if (!reader->is_sfv || line.len < 10 || span_starts(line, SPAN_LITERAL("# ")) ||
+	    line.data[line.len - 9] != ' ' || hex_decode(span_from(line, line.len - 8), crc) < 0)
 		return false;
 	return !looks_untagged(line) ||
 	       (find_blank(line) == 8 && line.data[9] != ' ' && line.data[9] != '*');

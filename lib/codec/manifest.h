@@ -35,7 +35,7 @@ struct manifest_reader {
 	bool is_signed; /* set when a signature was passed over; nobody has checked it */
 	bool has_unsigned; /* set with a malformed line where the signature does not cover all */
 	bool has_begun; /* private: the first record was read */
-	bool has_entry; /* private */
+	bool has_entry, has_message; /* private; the latter: the start of a signed one */
 	bool is_hashdeep, is_sfv; /* private */
 	struct manifest_columns columns; /* private */
 	bool is_in_signature, is_before_signature, is_behind_signature; /* private */

@@ -342,11 +342,13 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 			'-----END PGP SIGNATURE-----'
 	} >signed
 	sha256sum evil >line
-	cat signed signed | ckcheck check -s
+	ckcheck check -s signed
 	cat line signed >before
 	cat signed line >behind
 	head -n -1 signed | cat - line >within
-	for manifest in before behind within; do
+	printf 'untrusted comment: \nx\n' | cat - before >comment
+	echo '-----BEGIN PGP SIGNED MESSAGE-----x' | cat - before >twice
+	for manifest in before behind within comment twice; do
 		run -65 ckcheck check $manifest
 		run -65 --separate-stderr ckcheck pipe --manifest $manifest evil <evil
 		assert_output_is ''
@@ -357,7 +359,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	echo a >'#1 hit.mp3'
 	echo a >'20240101 trip.jpg'
 	printf '%s DDEAA107\n' '#1 hit.mp3' '20240101 trip.jpg' >x.sfv
-	echo '; a comment' | cat - x.sfv >LIST
+	printf '; a comment\n# made 20241225\n' | cat - x.sfv >LIST
 	for manifest in x.sfv LIST; do
 		run -0 ckcheck check $manifest
 		assert_output_is $'OK\t#1 hit.mp3\nOK\t20240101 trip.jpg'

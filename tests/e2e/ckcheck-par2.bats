@@ -444,6 +444,10 @@ harm()
 	run -74 --separate-stderr ckcheck repair set.par2
 	assert_stderr_has 'sub is a symbolic link of another user'
 	[ ! -e ../out/a ]
+	mv sub theirs
+	ln -s theirs sub
+	run -74 --separate-stderr ckcheck repair set.par2
+	assert_stderr_has 'theirs is a symbolic link of another user'
 }
 
 @test "ckcheck: neither a set nor a repair opens a file to more users" {
@@ -467,4 +471,15 @@ harm()
 	overwrite public 0 1
 	ckcheck repair set.par2
 	[ "$(getfattr --only-values -n user.colour public)" = red ]
+}
+
+@test "ckcheck: a file that only begins as a lost one does not give it its mode" {
+	seq 90000 >secret
+	chmod 600 secret
+	ckcheck protect --redundancy 100 -o set secret
+	sed '$s/9/8/' secret >similar
+	chmod 666 similar
+	rm secret
+	ckcheck repair set.par2
+	[ "$(stat -c %a secret)" = 600 ]
 }
