@@ -100,12 +100,12 @@ static void end(struct branch *b)
 	b->has_row = false;
 }
 
-/* The work cannot end the transaction. */
+/* The work cannot end the transaction, or reach a file whose commit would be another one. */
 static int authorize(void *arg, int action, const char *a, const char *b, const char *c,
 		     const char *d)
 {
 	(void)arg, (void)a, (void)b, (void)c, (void)d; /* the action is enough */
-	return action == SQLITE_TRANSACTION ? SQLITE_DENY : SQLITE_OK;
+	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
 
 static void work(struct branch *b)
@@ -116,7 +116,9 @@ static void work(struct branch *b)
 		return;
 	text = mem_copy(b->call->work.data, b->call->work.len);
 	(void)sqlite3_set_authorizer(b->db, authorize, NULL); /* it cannot fail */
-	execute(b, text, NULL);
+	/* A call that is busy is repeated, and with it would be the statements that have run. */
+	if (execute(b, text, NULL) == SQLITE_BUSY)
+		b->code = SQLITE_ERROR;
 	(void)sqlite3_set_authorizer(b->db, NULL, NULL);
 	mem_free(text);
 }

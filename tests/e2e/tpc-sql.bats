@@ -1,0 +1,90 @@
+#!/usr/bin/env bats
+# Work that could get past its transaction: by the way it is written, by what it sets, or by what
+# it reaches. The outcome that is reported is still the one that the data has.
+# shellcheck disable=SC2154 # set by run and by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+load ../lib/databases
+
+setup_file()
+{
+	start_databases
+	pg 'create table account(balance int)'
+	my 'create database books; create table books.note(a text, b text);
+		create database other; create table other.note(a text, b text)'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_folder
+	pg 'delete from account; insert into account values (1000)'
+	my 'delete from books.note; delete from other.note'
+	sqlite3 lite.db 'create table account(balance int); insert into account values (1000)'
+	# It votes as its work says.
+	cat >voter <<-'END'
+		#!/bin/sh
+		case $1 in
+		prepare) read -r code && exit "$code" ;;
+		list) exit 64 ;;
+		esac
+	END
+	chmod +x voter
+}
+
+# plan [NAME ADDRESS WORK]...
+plan()
+{
+	while [ $# -gt 0 ]; do
+		printf '%s %s\n\t%s\n' "$1" "$2" "${3//$'\n'/$'\n\t'}"
+		shift 3
+	done >plan
+}
+
+run_plan()
+{
+	run_tool tpc-coord run --log log plan
+}
+
+# gives pg|my|lite STATEMENT EXPECTED
+gives()
+{
+	local got
+
+	got=$("$1" "$2")
+	[ "$got" = "$3" ] || fail "expected $3, but there is: $got" "$(show_run)"
+}
+
+lite()
+{
+	sqlite3 lite.db "$1"
+}
+
+start_serve()
+{
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
+	serve_pid=$!
+	read -r _ <ready
+}
+
+stop_serve()
+{
+	kill "$serve_pid"
+	wait "$serve_pid"
+}
+
+@test "tpc-coord: the work of SQLite cannot reach another file" {
+	cp lite.db other.db
+	plan lite sqlite:lite.db "update account set balance = balance - 10;
+		attach 'other.db' as o; update o.account set balance = balance + 10"
+	run_plan
+	assert_status 1
+	assert_stderr_has 'lite: not authorized'
+	gives lite 'select balance from account' 1000
+}
