@@ -100,11 +100,28 @@ static void end(struct branch *b)
 	b->has_row = false;
 }
 
-/* The work cannot end the transaction, or reach a file whose commit would be another one. */
-static int authorize(void *arg, int action, const char *a, const char *b, const char *c,
-		     const char *d)
+/* Those that rollback and commit rely on, and those that would stop other transactions. */
+static bool is_fixed_pragma(const char *name)
 {
-	(void)arg, (void)a, (void)b, (void)c, (void)d; /* the action is enough */
+	static const char *const names[] = {
+		"journal_mode",    "synchronous",     "fullfsync",           "checkpoint_fullfsync",
+		"locking_mode",    "writable_schema", "schema_version",      "busy_timeout",
+		"hard_heap_limit", "soft_heap_limit", "temp_store_directory"
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (sqlite3_stricmp(name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+/* The work cannot end the transaction, or reach a file whose commit would be another one. */
+static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
+		     const char *trigger)
+{
+	(void)arg, (void)schema, (void)trigger; /* the rules are the same everywhere */
+	if (action == SQLITE_PRAGMA && value != NULL && is_fixed_pragma(name))
+		return SQLITE_DENY;
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
 

@@ -88,3 +88,17 @@ stop_serve()
 	assert_stderr_has 'lite: not authorized'
 	gives lite 'select balance from account' 1000
 }
+
+@test "tpc-coord: the work of SQLite cannot switch off its journal or its syncs" {
+	for pragma in journal_mode=off 'main."Journal_Mode"(memory)' synchronous=0 \
+		writable_schema=1; do
+		plan lite sqlite:lite.db "pragma $pragma; update account set balance = 0"
+		run_plan
+		assert_status 1
+		assert_stderr_has 'lite: not authorized'
+	done
+	plan lite sqlite:lite.db 'pragma journal_mode; pragma user_version = 7'
+	run_plan
+	assert_status 0
+	gives lite 'select balance from account; pragma user_version' $'1000\n7'
+}
