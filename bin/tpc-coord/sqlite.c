@@ -85,11 +85,11 @@ static int begin(struct branch *b)
 		}
 		sqlite3_progress_handler(b->db, WORK_STEPS, is_unwanted, b);
 		(void)sqlite3_extended_result_codes(b->db, 0);
-		/* With FULL a power cut may bring the journal back, and undo the decision. */
-		if (execute(b, "PRAGMA synchronous = EXTRA", NULL) != SQLITE_OK)
-			return b->code;
 	}
-	return sqlite3_get_autocommit(b->db) ? execute(b, "BEGIN IMMEDIATE", NULL) : SQLITE_OK;
+	if (!sqlite3_get_autocommit(b->db))
+		return SQLITE_OK;
+	/* With FULL a power cut may bring the journal back, and undo the decision. */
+	return execute(b, "PRAGMA synchronous = EXTRA; BEGIN IMMEDIATE", NULL);
 }
 
 /* Rolls back what is not committed. */

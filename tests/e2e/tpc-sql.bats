@@ -65,6 +65,12 @@ lite()
 	sqlite3 lite.db "$1"
 }
 
+# has_open PID FILE
+has_open()
+{
+	[ -n "$(find "/proc/$1/fd" -lname "*/$2")" ]
+}
+
 start_serve()
 {
 	mkfifo ready
@@ -101,4 +107,19 @@ stop_serve()
 	run_plan
 	assert_status 0
 	gives lite 'select balance from account; pragma user_version' $'1000\n7'
+}
+
+@test "tpc-coord: SQLite that had to wait for its file works once, and with all syncs" {
+	mkfifo statements
+	sqlite3 lite.db <statements 3>&- 4>&- &
+	exec 8>statements
+	printf 'begin exclusive;\n.system touch locked\n' >&8
+	wait_until 20 test -e locked
+	plan lite sqlite:lite.db \
+		'update account set balance = balance + (select * from pragma_synchronous)'
+	tpc-coord run --log log --gid waits plan 3>&- 4>&- 8>&- &
+	wait_until 20 has_open "$!" lite.db
+	exec 8>&-
+	wait "$!"
+	gives lite 'select balance from account' 1003
 }
