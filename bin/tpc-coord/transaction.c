@@ -177,11 +177,11 @@ int transaction_work(struct transaction *t, struct span name, struct span work)
 			return -EBUSY;
 	if (!t->has_begun)
 		return -EBUSY;
-	buf_add(&b->work, work);
-	if (buf_error(&b->work) < 0)
+	if (work.len > buf_left(&b->work))
 		return -EMSGSIZE;
 	if (!txn_work(&t->txn, b->number))
-		return -EINVAL; /* it is decided */
+		return -EINVAL; /* its commit or abort has begun */
+	buf_add(&b->work, work); /* not earlier: a prepare hands on all that is there */
 	transaction_turn(t);
 	return 0;
 }

@@ -58,7 +58,10 @@ void transaction_free(struct transaction *t);
 
 void transaction_commit(struct transaction *t);
 
-/* More work for a participant; -ENOENT: there is none of this name, -EBUSY: it is at work. */
+/*
+ * More work for a participant; -ENOENT: there is none of this name, -EBUSY: it is at work, -EINVAL:
+ * it is too late, -EMSGSIZE: it is too much. After an error nothing of the work is kept.
+ */
 int transaction_work(struct transaction *t, struct span name, struct span work)
 	__attribute__((warn_unused_result));
 

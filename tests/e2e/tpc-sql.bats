@@ -123,3 +123,27 @@ stop_serve()
 	wait "$!"
 	gives lite 'select balance from account' 1003
 }
+
+@test "tpc-coord: work that comes too late is not done" {
+	cat >slow <<-'END'
+		#!/bin/sh
+		case $1 in
+		prepare) touch preparing; timeout 60 head -n 1 go >/dev/null ;;
+		run) cat >work ;;
+		list) exit 64 ;;
+		esac
+	END
+	chmod +x slow
+	mkfifo go
+	start_serve
+	plan first exec:./slow x last saga:./slow early
+	tpc-coord begin --log log --gid late plan
+	tpc-coord commit --log log late 3>&- 4>&- &
+	wait_until 20 test -e preparing
+	run_tool tpc-coord exec --log log late last more
+	echo >go
+	wait "$!"
+	stop_serve
+	assert_status 65
+	[ "$(cat work)" = early ]
+}
