@@ -171,6 +171,9 @@ int transaction_work(struct transaction *t, struct span name, struct span work)
 		b++;
 	if (b == end)
 		return -ENOENT;
+	/* A database would take it for the end of the text. */
+	if (work.len > 0 && memchr(work.data, '\0', work.len) != NULL)
+		return -EBADMSG;
 	/* A call that is under way has a view of the work. */
 	for (const struct branch_call *c = t->calls; c != NULL; c = c->next)
 		if (c->branch == b)

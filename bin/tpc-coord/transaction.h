@@ -60,7 +60,8 @@ void transaction_commit(struct transaction *t);
 
 /*
  * More work for a participant; -ENOENT: there is none of this name, -EBUSY: it is at work, -EINVAL:
- * it is too late, -EMSGSIZE: it is too much. After an error nothing of the work is kept.
+ * it is too late, -EMSGSIZE: it is too much, -EBADMSG: it has a NUL byte. After an error nothing
+ * of the work is kept.
  */
 int transaction_work(struct transaction *t, struct span name, struct span work)
 	__attribute__((warn_unused_result));

@@ -147,3 +147,17 @@ stop_serve()
 	assert_status 65
 	[ "$(cat work)" = early ]
 }
+
+@test "tpc-coord: work with a NUL byte is refused" {
+	start_serve
+	plan ledger "$pg_address" 'select 1' lite sqlite:lite.db 'select 1'
+	tpc-coord begin --log log --gid nul plan
+	printf 'update account set balance = 0\0 where false' >work
+	for name in ledger lite; do
+		run -65 tpc-coord exec --log log nul "$name" <work
+	done
+	tpc-coord commit --log log nul
+	stop_serve
+	gives pg 'select balance from account' 1000
+	gives lite 'select balance from account' 1000
+}
