@@ -109,6 +109,24 @@ static size_t skip_blanks(struct span s, size_t at, enum sql_text_kind kind)
 	return at;
 }
 
+/* A string of PostgreSQL goes on, with its escapes, where a quote follows on a later line. */
+static size_t skip_escaped(struct span s, size_t at)
+{
+	for (;;) {
+		size_t end = skip_quoted(s, at, '\'', true);
+		bool has_newline = false;
+
+		at = end;
+		while (at < s.len && (isspace((unsigned char)s.data[at]) || has(s, at, "--"))) {
+			has_newline = has_newline || s.data[at] == '\n' || s.data[at] == '\r';
+			at = s.data[at] == '-' ? skip_line(s, at, SQL_TEXT_POSTGRES) : at + 1;
+		}
+		if (!has_newline || !has(s, at, "'"))
+			return end;
+		at++;
+	}
+}
+
 /* Behind a piece of a statement that holds no ';' which ends it. */
 static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
 {
@@ -133,7 +151,7 @@ static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
 		return at + 1;
 	/* E'...' has escapes, and in a name a '$' is a letter. */
 	if (is_postgres && at == start + 1 && (s.data[start] | 0x20) == 'e' && has(s, at, "'"))
-		return skip_quoted(s, at + 1, '\'', true);
+		return skip_escaped(s, at + 1);
 	while (is_postgres && at < s.len && (is_word(s.data[at]) || s.data[at] == '$'))
 		at++;
 	return at;

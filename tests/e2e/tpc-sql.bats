@@ -161,3 +161,12 @@ stop_serve()
 	gives pg 'select balance from account' 1000
 	gives lite 'select balance from account' 1000
 }
+
+@test "tpc-coord: a string that goes on in the next line hides no commit" {
+	plan ledger "$pg_address" "update account set balance = 0; select E'a'
+		'\\''; commit; -- '" no exec:./voter 2
+	run_plan
+	assert_status 1
+	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
+	gives pg 'select balance from account' 1000
+}

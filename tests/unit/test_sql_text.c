@@ -87,3 +87,12 @@ static void test_sql_text__knows_what_ends_a_transaction(void **state)
 	for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
 		assert_false(sql_text_ends_transaction(span_str(no[i])));
 }
+
+static void test_sql_text__a_string_keeps_its_escapes_on_the_next_line(void **state)
+{
+	(void)state;
+	assert_cut("E'a'\n'\\'';b", SQL_TEXT_POSTGRES, "[E'a'\n'\\''][b]");
+	assert_cut("E'a' -- '\r--\n '\\'';b", SQL_TEXT_POSTGRES, "[E'a' -- '\r--\n '\\''][b]");
+	assert_cut("E'a' '\\';b", SQL_TEXT_POSTGRES, "[E'a' '\\'][b]");
+	assert_cut("'a'\n'\\';b", SQL_TEXT_POSTGRES, "['a'\n'\\'][b]");
+}
