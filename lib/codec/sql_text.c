@@ -157,21 +157,6 @@ static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
 	return at;
 }
 
-bool sql_text_cut(struct span *rest, enum sql_text_kind kind, struct span *statement_out)
-{
-	size_t start = 0, at = 0;
-
-	while ((at = skip_blanks(*rest, at, kind)) < rest->len && rest->data[at] == ';')
-		start = ++at;
-	if (at == rest->len)
-		return false;
-	while (at < rest->len && rest->data[at] != ';')
-		at = skip_blanks(*rest, skip_piece(*rest, at, kind), kind);
-	*statement_out = span_of(rest->data + start, at - start);
-	*rest = span_from(*rest, at);
-	return true;
-}
-
 /* The next word in place of `at`, and behind it; no word: an empty one. */
 static struct span next_word(struct span s, size_t *at)
 {
@@ -186,6 +171,77 @@ static struct span next_word(struct span s, size_t *at)
 static bool is(struct span word, const char *text)
 {
 	return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
+}
+
+static size_t skip_to_semicolon(struct span s, size_t at, enum sql_text_kind kind)
+{
+	while (at < s.len && s.data[at] != ';')
+		at = skip_blanks(s, skip_piece(s, at, kind), kind);
+	return at;
+}
+
+/* CREATE [OR REPLACE] FUNCTION or PROCEDURE */
+static bool is_routine(struct span s, size_t at)
+{
+	struct span word;
+
+	if (!is(next_word(s, &at), "create"))
+		return false;
+	word = next_word(s, &at);
+	if (is(word, "or") && is(next_word(s, &at), "replace"))
+		word = next_word(s, &at);
+	return is(word, "function") || is(word, "procedure");
+}
+
+/* Behind the END of a body. It stands where a statement would begin, unlike that of a CASE. */
+static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
+{
+	for (;;) {
+		size_t behind = at;
+
+		if (is(next_word(s, &behind), "end"))
+			return behind;
+		at = skip_to_semicolon(s, skip_blanks(s, at, kind), kind);
+		if (at == s.len)
+			return at;
+		at++;
+	}
+}
+
+/* Behind its BEGIN ATOMIC ... END, or at its end. In parentheses these words are names. */
+static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
+{
+	size_t opened = 0, closed = 0;
+	bool follows_begin = false;
+
+	while (at < s.len && s.data[at] != ';') {
+		size_t end = skip_piece(s, at, kind);
+		struct span piece = span_of(s.data + at, end - at);
+
+		if (follows_begin && is(piece, "atomic"))
+			return skip_blanks(s, skip_body(s, end, kind), kind);
+		opened += is(piece, "(");
+		closed += is(piece, ")");
+		follows_begin = opened == closed && is(piece, "begin");
+		at = skip_blanks(s, end, kind);
+	}
+	return at;
+}
+
+bool sql_text_cut(struct span *rest, enum sql_text_kind kind, struct span *statement_out)
+{
+	size_t start = 0, at = 0;
+
+	while ((at = skip_blanks(*rest, at, kind)) < rest->len && rest->data[at] == ';')
+		start = ++at;
+	if (at == rest->len)
+		return false;
+	if (kind != SQL_TEXT_MARIADB && is_routine(*rest, at))
+		at = skip_routine(*rest, at, kind);
+	at = skip_to_semicolon(*rest, at, kind);
+	*statement_out = span_of(rest->data + start, at - start);
+	*rest = span_from(*rest, at);
+	return true;
 }
 
 bool sql_text_ends_transaction(struct span statement)

@@ -6,8 +6,8 @@
  *	while (sql_text_cut(&rest, SQL_TEXT_POSTGRES, &statement))
  *		...
  *
- * Bodies of functions that are written as BEGIN ATOMIC ... END, without quotes, come in pieces. To
- * join the pieces with ';' gives the same text again.
+ * A function of PostgreSQL whose body is BEGIN ATOMIC ... END is one statement. Compound statements
+ * of MariaDB come in pieces; to join the pieces with ';' gives the same text again.
  */
 #ifndef CODEC_SQL_TEXT_H
 #define CODEC_SQL_TEXT_H

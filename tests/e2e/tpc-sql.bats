@@ -170,3 +170,15 @@ stop_serve()
 	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
 	gives pg 'select balance from account' 1000
 }
+
+@test "tpc-coord: the end of a function is not that of the transaction" {
+	local create='create function one() returns int begin atomic select 1; end'
+
+	plan ledger "$pg_address" "$create; end"
+	run_plan
+	assert_stderr_has 'the coordinator begins and ends the transaction, not: end'
+	plan ledger "$pg_address" "$create; update account set balance = one()"
+	run_plan
+	assert_status 0
+	gives pg 'select balance from account' 1
+}

@@ -96,3 +96,15 @@ static void test_sql_text__a_string_keeps_its_escapes_on_the_next_line(void **st
 	assert_cut("E'a' '\\';b", SQL_TEXT_POSTGRES, "[E'a' '\\'][b]");
 	assert_cut("'a'\n'\\';b", SQL_TEXT_POSTGRES, "['a'\n'\\'][b]");
 }
+
+static void test_sql_text__the_body_of_a_function_belongs_to_its_statement(void **state)
+{
+	(void)state;
+	assert_cut("create function f() begin atomic case a end; b; end;end", SQL_TEXT_POSTGRES,
+		   "[create function f() begin atomic case a end; b; end][end]");
+	assert_cut("CREATE OR REPLACE PROCEDURE p() BEGIN /**/ ATOMIC END;end", SQL_TEXT_POSTGRES,
+		   "[CREATE OR REPLACE PROCEDURE p() BEGIN /**/ ATOMIC END][end]");
+	assert_cut("create function f(begin atomic) return 1;end", SQL_TEXT_POSTGRES,
+		   "[create function f(begin atomic) return 1][end]");
+	assert_cut("select begin atomic;end", SQL_TEXT_POSTGRES, "[select begin atomic][end]");
+}
