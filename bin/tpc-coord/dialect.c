@@ -65,19 +65,62 @@ void dialect_write(const struct dialect *d, const char *template,
 	}
 }
 
-/* MariaDB refuses pieces without a statement, such as a comment at the end. */
-int dialect_write_work(const struct dialect *d, struct span work, struct buf *out, struct err *err)
+static void write_statements(struct span text, struct buf *out)
+{
+	buf_add_str(out, out->size > 0 ? ";" : "");
+	buf_add(out, text);
+}
+
+/*
+ * MariaDB refuses pieces without a statement, so they are left out. But where a string with a
+ * backslash ends depends on sql_mode: from there on the text stays as it is.
+ */
+static void write_mariadb(struct span work, struct buf *out)
+{
+	const char *end = work.data + work.len;
+	struct span statement;
+
+	while (sql_text_cut(&work, SQL_TEXT_MARIADB, &statement)) {
+		if (span_find(statement, '\\') < statement.len) {
+			write_statements(span_of(statement.data, (size_t)(end - statement.data)),
+					 out);
+			return;
+		}
+		write_statements(statement, out);
+	}
+}
+
+/* The first statement that would end the transaction; empty: there is none. */
+static struct span find_ending(struct span work, enum sql_text_kind kind)
 {
 	struct span statement;
 
-	while (sql_text_cut(&work, d->kind, &statement)) {
-		if (d->kind == SQL_TEXT_POSTGRES && sql_text_ends_transaction(statement))
-			return err_set(err, -EINVAL,
-				       "the coordinator begins and ends the transaction, not: %.*s",
-				       (int)span_trim(statement).len, span_trim(statement).data);
-		buf_add_str(out, out->size > 0 ? ";\n" : "");
-		buf_add(out, statement);
-		buf_add_char(out, '\n'); /* ends a comment */
-	}
+	while (sql_text_cut(&work, kind, &statement))
+		if (sql_text_ends_transaction(statement))
+			return span_trim(statement);
+	return SPAN_LITERAL("");
+}
+
+static int write_postgres(struct span work, struct buf *out, struct err *err)
+{
+	struct span ending = find_ending(work, SQL_TEXT_POSTGRES);
+
+	if (ending.len > 0)
+		return err_set(err, -EINVAL,
+			       "the coordinator begins and ends the transaction, not: %.*s",
+			       (int)ending.len, ending.data);
+	write_statements(work, out);
+	return 0;
+}
+
+int dialect_write_work(const struct dialect *d, struct span work, struct buf *out, struct err *err)
+{
+	if (d->kind == SQL_TEXT_MARIADB)
+		write_mariadb(work, out);
+	else if (write_postgres(work, out, err) < 0)
+		return -EINVAL;
+	if (out->size == 0 && d->kind == SQL_TEXT_MARIADB)
+		buf_add_str(out, "DO 0"); /* it refuses an empty text */
+	buf_add_char(out, '\n'); /* ends a comment */
 	return buf_error(out) < 0 ? err_set(err, -EMSGSIZE, "the work is too long") : 0;
 }

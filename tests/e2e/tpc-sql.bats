@@ -182,3 +182,15 @@ stop_serve()
 	assert_status 0
 	gives pg 'select balance from account' 1
 }
+
+@test "tpc-coord: MariaDB gets strings as they were written, whatever its sql_mode" {
+	plan shop "$my_address" "set sql_mode = 'NO_BACKSLASH_ESCAPES';; -- from here on
+		insert into books.note values ('C:\\', 'a;b;;c; -- d'); -- the end"
+	run_plan
+	assert_status 0
+	gives my 'select b from books.note' 'a;b;;c; -- d'
+	plan shop "$my_address" "update books.note set b = 'it\\'s;;'; /* the end */"
+	run_plan
+	assert_status 0
+	gives my 'select b from books.note' "it's;;"
+}
