@@ -15,6 +15,15 @@ enum {
 	HASH_DIGITS = 16
 };
 
+/*
+ * Before work that would end the transaction only with this setting. The server parses a message as
+ * a whole, so a SET in the same work does not count.
+ */
+static const char refuse_escapes[] =
+	"DO $$BEGIN IF current_setting('standard_conforming_strings') = 'off' THEN RAISE "
+	"'the work would end the transaction, since standard_conforming_strings is off'; "
+	"END IF; END$$";
+
 static void write_quoted(struct span text, struct buf *out)
 {
 	buf_add_char(out, '\'');
@@ -109,6 +118,9 @@ static int write_postgres(struct span work, struct buf *out, struct err *err)
 		return err_set(err, -EINVAL,
 			       "the coordinator begins and ends the transaction, not: %.*s",
 			       (int)ending.len, ending.data);
+	if (span_find(work, '\\') < work.len &&
+	    find_ending(work, SQL_TEXT_POSTGRES_ESCAPES).len > 0)
+		write_statements(span_str(refuse_escapes), out);
 	write_statements(work, out);
 	return 0;
 }

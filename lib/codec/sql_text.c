@@ -57,8 +57,7 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 /* For PostgreSQL a carriage return ends it too. */
 static size_t skip_line(struct span s, size_t at, enum sql_text_kind kind)
 {
-	while (at < s.len && s.data[at] != '\n' &&
-	       (s.data[at] != '\r' || kind != SQL_TEXT_POSTGRES))
+	while (at < s.len && s.data[at] != '\n' && (s.data[at] != '\r' || kind == SQL_TEXT_MARIADB))
 		at++;
 	return at;
 }
@@ -81,7 +80,7 @@ static size_t skip_dollars(struct span s, size_t at)
 
 static bool is_line_comment(struct span s, size_t at, enum sql_text_kind kind)
 {
-	if (kind == SQL_TEXT_POSTGRES)
+	if (kind != SQL_TEXT_MARIADB)
 		return has(s, at, "--");
 	return s.data[at] == '#' ||
 	       (has(s, at, "--") && at + 2 < s.len && isspace((unsigned char)s.data[at + 2]));
@@ -102,7 +101,7 @@ static size_t skip_blanks(struct span s, size_t at, enum sql_text_kind kind)
 		else if (is_line_comment(s, at, kind))
 			at = skip_line(s, at, kind);
 		else if (has(s, at, "/*") && !is_code(s, at, kind))
-			at = skip_comment(s, at, kind == SQL_TEXT_POSTGRES);
+			at = skip_comment(s, at, kind != SQL_TEXT_MARIADB);
 		else
 			break;
 	}
@@ -130,12 +129,12 @@ static size_t skip_escaped(struct span s, size_t at)
 /* Behind a piece of a statement that holds no ';' which ends it. */
 static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
 {
-	bool is_postgres = kind == SQL_TEXT_POSTGRES;
+	bool is_postgres = kind != SQL_TEXT_MARIADB;
 	size_t start = at;
 
 	switch (s.data[at]) {
 	case '\'':
-		return skip_quoted(s, at + 1, '\'', !is_postgres);
+		return skip_quoted(s, at + 1, '\'', kind != SQL_TEXT_POSTGRES);
 	case '"':
 		return skip_quoted(s, at + 1, '"', !is_postgres);
 	case '`':

@@ -18,6 +18,7 @@
 
 enum sql_text_kind {
 	SQL_TEXT_POSTGRES,
+	SQL_TEXT_POSTGRES_ESCAPES, /* with standard_conforming_strings = off */
 	SQL_TEXT_MARIADB
 };
 

@@ -194,3 +194,18 @@ stop_serve()
 	assert_status 0
 	gives my 'select b from books.note' "it's;;"
 }
+
+@test "tpc-coord: without standard_conforming_strings a backslash hides no commit" {
+	local old="$pg_address options=-cstandard_conforming_strings=off"
+
+	plan ledger "$old" "update account set balance = 0; select 'it\\'s'; commit" \
+		no exec:./voter 2
+	run_plan
+	assert_status 1
+	assert_stderr_has 'the work would end the transaction'
+	gives pg 'select balance from account' 1000
+	plan ledger "$pg_address" "update account set balance = length('C:\\' || '; commit')"
+	run_plan
+	assert_status 0
+	gives pg 'select balance from account' 11
+}

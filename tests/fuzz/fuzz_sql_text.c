@@ -27,6 +27,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0)
 		return 0;
 	kind = data[0] % 2 == 0 ? SQL_TEXT_POSTGRES : SQL_TEXT_MARIADB;
+	if (data[0] % 4 == 2)
+		kind = SQL_TEXT_POSTGRES_ESCAPES;
 	rest = span_of(data + 1, size - 1);
 	end = rest.data;
 	while (sql_text_cut(&rest, kind, &statement)) {

@@ -57,6 +57,7 @@ static void test_sql_text__the_servers_differ(void **state)
 	(void)state;
 	assert_cut("'\\';b", SQL_TEXT_POSTGRES, "['\\'][b]");
 	assert_cut("'\\';b", SQL_TEXT_MARIADB, "['\\';b]");
+	assert_cut("'\\'';\"\\\";b", SQL_TEXT_POSTGRES_ESCAPES, "['\\''][\"\\\"][b]");
 	assert_cut("E'\\';b'", SQL_TEXT_POSTGRES, "[E'\\';b']");
 	assert_cut("a /* /* */ ; */ b;c", SQL_TEXT_POSTGRES, "[a /* /* */ ; */ b][c]");
 	assert_cut("a /* /* */ ;b", SQL_TEXT_MARIADB, "[a /* /* */][b]");
