@@ -316,6 +316,8 @@ static void start(struct database_task *t)
 	t->is_own = t->session != NULL;
 	if (verb == TXN_FORGET) {
 		database_finish(t, TXN_DONE);
+	} else if (verb == TXN_ROLLBACK && b->has_ended_itself) {
+		database_finish(t, TXN_HEURISTIC_HAZARD);
 	} else if (verb == TXN_ROLLBACK && t->is_own) {
 		database_undo(t, TXN_DONE);
 	} else if (t->is_own) {

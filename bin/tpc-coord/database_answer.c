@@ -249,6 +249,12 @@ void database_answered(void *arg, const struct sql_answer *a)
 {
 	struct database_task *t = arg;
 
+	if (t->step == STEP_WORK && a->has_left_transaction) {
+		t->branch->has_ended_itself = true;
+		database_explain(t, "its work has ended the transaction, and may have committed");
+		database_finish(t, TXN_UNKNOWN); /* so that a rollback follows, which reports it */
+		return;
+	}
 	if (a->outcome == SQL_LOST || a->outcome == SQL_UNREACHABLE) {
 		lose(t, a);
 		return;

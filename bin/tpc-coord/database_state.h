@@ -34,6 +34,7 @@ struct database_branch {
 	struct database_task *task; /* the call under way */
 	char changes[DATABASE_VALUE_BYTES]; /* what the dialect says of them */
 	bool has_begun, is_prepared;
+	bool has_ended_itself; /* by a statement of its work, which no rollback undoes */
 };
 
 struct database_task {

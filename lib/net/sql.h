@@ -35,6 +35,8 @@ struct sql_answer {
 	unsigned number; /* of the error, where the server numbers them; or 0 */
 	const char *text; /* why, in one line; "" with SQL_DONE */
 	size_t done; /* statements that the server has run, before the one that it refused */
+	/* Of PostgreSQL: it has committed or prepared, or is in no transaction after success. */
+	bool has_left_transaction;
 };
 
 /* The values of a row as text; NULL is NULL. Valid during the call. */

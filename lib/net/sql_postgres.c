@@ -34,6 +34,8 @@
 	X(PQisBusy) \
 	X(PQgetResult) \
 	X(PQresultStatus) \
+	X(PQcmdStatus) \
+	X(PQtransactionStatus) \
 	X(PQresultErrorField) \
 	X(PQnfields) \
 	X(PQgetisnull) \
@@ -107,6 +109,13 @@ static void note_error(struct postgres *p, const PGresult *result)
 		p->s.outcome = SQL_LOST;
 }
 
+static bool is_commit_or_prepare(PGresult *result)
+{
+	const char *tag = pq.PQcmdStatus(result);
+
+	return strcmp(tag, "COMMIT") == 0 || strcmp(tag, "PREPARE TRANSACTION") == 0;
+}
+
 /* False: the session cannot go on. */
 static bool use_result(struct postgres *p, PGresult *result)
 {
@@ -120,6 +129,8 @@ static bool use_result(struct postgres *p, PGresult *result)
 	case PGRES_TUPLES_OK: /* behind the last row */
 	case PGRES_EMPTY_QUERY:
 		p->s.done++;
+		if (is_commit_or_prepare(result))
+			p->s.has_left_transaction = true;
 		break;
 	case PGRES_COPY_IN:
 	case PGRES_COPY_OUT:
@@ -190,6 +201,8 @@ static void on_event(void *arg, unsigned events)
 		result = pq.PQgetResult(p->db);
 		if (result != NULL && use_result(p, result))
 			continue;
+		if (p->s.outcome == SQL_DONE && pq.PQtransactionStatus(p->db) == PQTRANS_IDLE)
+			p->s.has_left_transaction = true;
 		if (result != NULL || p->s.outcome == SQL_LOST ||
 		    pq.PQstatus(p->db) == CONNECTION_BAD)
 			end(p);

@@ -66,6 +66,7 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
 	s->state[0] = '\0';
 	s->number = 0;
 	s->done = 0;
+	s->has_left_transaction = false;
 	if (!s->is_over) {
 		s->why.text[0] = '\0';
 		return true;
@@ -97,7 +98,8 @@ void sql_session_answer(struct sql_session *s)
 				     .number = s->number,
 				     .state = state,
 				     .text = why.text,
-				     .done = s->done };
+				     .done = s->done,
+				     .has_left_transaction = s->has_left_transaction };
 
 	if (s->is_beginning) {
 		loop_timer_set(s->late, loop_now_ms(s->loop));

@@ -16,6 +16,7 @@ struct sql_session {
 	char state[SQL_STATE_BYTES];
 	unsigned number;
 	size_t done; /* statements of the call; the driver counts them */
+	bool has_left_transaction; /* in the call */
 	struct err why; /* of the call, or of the end of the session */
 	bool is_connected, is_over;
 	bool is_beginning; /* inside of run: an answer waits for the loop; run ends this */

@@ -209,3 +209,14 @@ stop_serve()
 	assert_status 0
 	gives pg 'select balance from account' 11
 }
+
+# In SJIS the second byte of this letter is that of a backslash.
+@test "tpc-coord: work that has committed by itself is not reported as aborted" {
+	for rest in '' '; begin' '; select 1/0'; do
+		plan ledger "$pg_address client_encoding=SJIS" \
+			"update account set balance = 0; select E'"$'\x95\x5c'"'; commit$rest -- '"
+		run_plan
+		assert_status 123
+		assert_stderr_has 'ledger'
+	done
+}
