@@ -262,3 +262,19 @@ bool sql_text_ends_transaction(struct span statement)
 		next = next_word(statement, &at);
 	return !is(next, "to");
 }
+
+/* A digit may come before it: the version in a comment that MariaDB runs. */
+bool sql_text_has_word(struct span text, const char *word)
+{
+	size_t size = strlen(word);
+
+	for (size_t at = 0; at + size <= text.len; at++) {
+		const char *p = text.data + at;
+
+		if ((p[0] | 0x20) == (word[0] | 0x20) && strncasecmp(p, word, size) == 0 &&
+		    (at == 0 || !is_word(p[-1]) || isdigit((unsigned char)p[-1])) &&
+		    (at + size == text.len || !is_word(p[size])))
+			return true;
+	}
+	return false;
+}

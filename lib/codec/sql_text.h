@@ -32,4 +32,10 @@ bool sql_text_cut(struct span *rest, enum sql_text_kind kind, struct span *state
  */
 bool sql_text_ends_transaction(struct span statement);
 
+/*
+ * Whether the word is anywhere in the text, in any case. Strings and comments count, since servers
+ * run code from them.
+ */
+bool sql_text_has_word(struct span text, const char *word);
+
 #endif

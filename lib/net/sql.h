@@ -45,7 +45,8 @@ typedef void sql_row_fn(void *arg, const char *const *values, size_t count);
 struct sql_call {
 	/*
 	 * One statement or more, with ';' between them. NULL: the session becomes as a new one:
-	 * without settings, locks and temporary tables of those who had it before.
+	 * without settings, locks and temporary tables of those who had it before. Where that
+	 * is refused, another session is needed.
 	 */
 	const char *text;
 	sql_row_fn *on_row; /* rows of all statements; NULL: they are dropped */

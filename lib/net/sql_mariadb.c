@@ -13,6 +13,7 @@
 #include "base/fd.h"
 #include "base/library.h"
 #include "base/mem.h"
+#include "codec/sql_text.h"
 #include "net/sql_session.h"
 
 #include "base/banned.h"
@@ -39,6 +40,8 @@
 	X(mysql_next_result_cont) \
 	X(mysql_reset_connection_start) \
 	X(mysql_reset_connection_cont) \
+	X(mysql_change_user_start) \
+	X(mysql_change_user_cont) \
 	X(mysql_close)
 
 static struct {
@@ -71,6 +74,9 @@ struct mariadb {
 	MYSQL_ROW row;
 	enum step step;
 	int failure; /* of RESET, QUERY and NEXT_RESULT */
+	char *database; /* that it was connected with, or NULL */
+	bool needs_login; /* for a reset: the database may be another one */
+	bool may_have_role; /* which even a login keeps: a reset is refused */
 	bool is_done; /* the first step, within run: the next turn goes on */
 };
 
@@ -89,6 +95,28 @@ static int check(const char *address, struct err *err)
 	return r < 0 ? err_wrap(err, err_set_errno(err, (int)r), "%s", address) : 0;
 }
 
+/* A reset keeps the database and the role. EXECUTE runs what the text may not show. */
+static void note_lasting_settings(struct mariadb *m, struct span text)
+{
+	if (sql_text_has_word(text, "use") || sql_text_has_word(text, "execute"))
+		m->needs_login = true;
+	if (sql_text_has_word(text, "role") && sql_text_has_word(text, "set"))
+		m->may_have_role = true;
+}
+
+/* A slower reset that also restores the database. Returns as act does. */
+static int log_in_again(struct mariadb *m, int ready)
+{
+	my_bool has_failed = 0;
+	int wanted = ready != 0 ? my.mysql_change_user_cont(&has_failed, m->db, ready)
+				: my.mysql_change_user_start(&has_failed, m->db, m->db->user,
+							     m->db->passwd, m->database);
+
+	m->failure = has_failed;
+	m->needs_login = wanted != 0 || has_failed;
+	return wanted;
+}
+
 /* Starts the step (ready is 0), or goes on with it. Returns what it waits for; 0: it is done. */
 static int act(struct mariadb *m, int ready)
 {
@@ -101,6 +129,8 @@ static int act(struct mariadb *m, int ready)
 								NULL, NULL, 0, NULL,
 								CLIENT_MULTI_STATEMENTS);
 	case RESET:
+		if (m->needs_login)
+			return log_in_again(m, ready);
 		return ready != 0 ? my.mysql_reset_connection_cont(&m->failure, m->db, ready)
 				  : my.mysql_reset_connection_start(&m->failure, m->db);
 	case QUERY:
@@ -175,6 +205,8 @@ static bool advance(struct mariadb *m)
 			return false;
 		}
 		m->s.is_connected = true;
+		if (m->db->db != NULL)
+			m->database = mem_copy(m->db->db, strlen(m->db->db));
 		wait_for(m, 0);
 		m->step = m->s.call.text != NULL ? QUERY : RESET;
 		return m->s.call.on_answer != NULL;
@@ -282,7 +314,14 @@ static void run(struct sql_session *s, const struct sql_call *call)
 	struct mariadb *m = (struct mariadb *)s;
 	int wanted;
 
-	if (sql_session_begin(s, call) && s->is_connected) {
+	if (call->text != NULL)
+		note_lasting_settings(m, span_str(call->text));
+	if (!sql_session_begin(s, call) || !s->is_connected) {
+		/* It is answered, or sent when there is a connection. */
+	} else if (call->text == NULL && m->may_have_role) {
+		sql_session_fail(s, "", 0, "a session with a role cannot be reset");
+		sql_session_answer(s);
+	} else {
 		m->step = call->text != NULL ? QUERY : RESET;
 		wanted = act(m, 0);
 		m->is_done = wanted == 0 && m->failure == 0;
@@ -309,6 +348,7 @@ static void disconnect(struct sql_session *s)
 	if (m->rows != NULL && s->is_over)
 		my.mysql_free_result(m->rows);
 	my.mysql_close(m->db);
+	mem_free(m->database);
 	mem_free(m);
 }
 

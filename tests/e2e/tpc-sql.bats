@@ -220,3 +220,22 @@ stop_serve()
 		assert_stderr_has 'ledger'
 	done
 }
+
+@test "tpc-coord: the database and the role that one transaction chooses do not reach the next" {
+	local look="insert into books.note values (database(), current_role())"
+
+	my "create role clerk; create user teller@localhost identified by 'secret';
+		grant all on *.* to teller@localhost; grant clerk to teller@localhost"
+	printf '[client]\nsocket=%s\nuser=teller\npassword=secret\n' "$db_dir/my.sock" >none.cnf
+	printf 'database=books\n' | cat none.cnf - >books.cnf
+	start_serve
+	for file in none books; do
+		for work in 'use other' "$look" 'set role clerk' "$look" 'USE other' "$look"; do
+			plan shop "mysql:$file.cnf" "$work"
+			tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
+		done
+	done
+	stop_serve
+	gives my 'select a, b, count(*) from books.note group by a, b' \
+		$'NULL\tNULL\t3\nbooks\tNULL\t3'
+}

@@ -109,3 +109,12 @@ static void test_sql_text__the_body_of_a_function_belongs_to_its_statement(void 
 		   "[create function f(begin atomic) return 1][end]");
 	assert_cut("select begin atomic;end", SQL_TEXT_POSTGRES, "[select begin atomic][end]");
 }
+
+static void test_sql_text__finds_whole_words_everywhere(void **state)
+{
+	(void)state;
+	assert_true(sql_text_has_word(span_str("USE"), "use"));
+	assert_true(sql_text_has_word(span_str("a;'use`b`'"), "use"));
+	assert_true(sql_text_has_word(span_str("/*!50000use b*/"), "use"));
+	assert_false(sql_text_has_word(span_str("user house in_use us"), "use"));
+}
