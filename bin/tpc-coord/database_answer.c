@@ -117,6 +117,12 @@ static void end_work(struct database_task *t, const struct sql_answer *a)
 
 static void end_prepare(struct database_task *t, const struct sql_answer *a)
 {
+	if (a->outcome != SQL_DONE && !database_has_changes(t)) {
+		refuse(t, is_state(a, t->db->dialect->foreign)
+				  ? "a foreign table cannot take part; name its server in the plan"
+				  : a->text);
+		return;
+	}
 	if (a->outcome != SQL_DONE && a->done < t->db->dialect->prepare_steps) {
 		refuse(t, a->text);
 		return;

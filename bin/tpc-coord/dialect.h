@@ -49,6 +49,7 @@ struct dialect {
 
 	/* SQLSTATEs of commit and rollback: no such branch; nothing was in it. */
 	const char *missing, *empty;
+	const char *foreign; /* of end_read_only: it has changed another server */
 	const char *taken; /* of begin: there is a branch of this name, which is another one */
 };
 

@@ -18,6 +18,12 @@
 	"SELECT concat(system_identifier, '|', " \
 	"extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time())) FROM pg_control_system();"
 
+/* They give the transaction no number, but their locks show them. Locks are slow to read. */
+#define HAS_FOREIGN_CHANGES \
+	"(EXISTS (SELECT FROM pg_foreign_table) AND EXISTS (SELECT FROM pg_lock_status() " \
+	"JOIN pg_foreign_table ON ftrelid = relation WHERE pid = pg_backend_pid() " \
+	"AND mode NOT IN ('AccessShareLock', 'RowShareLock')))"
+
 static const struct dialect postgres = {
 	.driver = &sql_postgres,
 	.kind = SQL_TEXT_POSTGRES,
@@ -25,7 +31,8 @@ static const struct dialect postgres = {
 	.changes = "SELECT txid_current_if_assigned()",
 	.prepare = "PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 1,
-	.end_read_only = "COMMIT",
+	.end_read_only = "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",
+	.foreign = "22012", /* division by zero */
 	/* A prepare is durable whatever the settings say. */
 	.commit_alone = "SELECT set_config('synchronous_commit', 'local', true) "
 			"WHERE current_setting('synchronous_commit') = 'off'; COMMIT",

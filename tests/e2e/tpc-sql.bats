@@ -239,3 +239,22 @@ stop_serve()
 	gives my 'select a, b, count(*) from books.note group by a, b' \
 		$'NULL\tNULL\t3\nbooks\tNULL\t3'
 }
+
+@test "tpc-coord: a change of a foreign table does not pass for reading" {
+	pg "create extension postgres_fdw; create server far foreign data wrapper postgres_fdw
+		options (host '$db_dir', port '5439', dbname 'postgres');
+		create user mapping for test server far options (user 'test');
+		create foreign table far(balance int) server far options (table_name 'account')"
+	plan ledger "$pg_address" 'update far set balance = 0' \
+		lite sqlite:lite.db 'update account set balance = 0'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'ledger: a foreign table cannot take part'
+	plan ledger "$pg_address" 'update far set balance = 0' no exec:./voter 2
+	run_plan
+	assert_status 1
+	gives pg 'select balance from account' 1000
+	plan ledger "$pg_address" 'select * from far' yes exec:./voter 0
+	run_plan
+	assert_status 0
+}
