@@ -239,7 +239,10 @@ static bool write_text(struct database_task *t, struct buf *text)
 		return true;
 	r = dialect_write_work(d, t->call->work, text, &t->why);
 	if (r == 0 && d->changes != NULL) {
-		buf_addf(text, ";%s", d->changes);
+		bool may_notify = sql_text_has_word(t->call->work, "notify") ||
+				  sql_text_has_word(t->call->work, "pg_notify");
+
+		buf_addf(text, ";%s", may_notify ? d->changes_if_notified : d->changes);
 		/* Without this question the work would pass for one that has changed nothing. */
 		if (buf_error(text) < 0)
 			r = err_set(&t->why, -EMSGSIZE, "the work is too long");

@@ -27,6 +27,7 @@ struct dialect {
 
 	const char *begin; /* tags the session, and opens the branch; the work follows */
 	const char *changes; /* behind the work: a row with NULL if it changed nothing; or NULL */
+	const char *changes_if_notified; /* instead, behind work that may send a notification */
 	const char *prepare; /* and behind it the rows of prepared branches: this one is there */
 	size_t prepare_steps; /* statements before these rows */
 	const char *end_read_only; /* instead of prepare, where nothing was changed */

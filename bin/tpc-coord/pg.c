@@ -29,6 +29,8 @@ static const struct dialect postgres = {
 	.kind = SQL_TEXT_POSTGRES,
 	.begin = "SET application_name = #; BEGIN",
 	.changes = "SELECT txid_current_if_assigned()",
+	/* With a number it commits as the decision, or its prepare refuses it. */
+	.changes_if_notified = "SELECT CASE WHEN NOT pg_is_in_recovery() THEN txid_current() END",
 	.prepare = "PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 1,
 	.end_read_only = "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",

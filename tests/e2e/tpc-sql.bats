@@ -258,3 +258,15 @@ stop_serve()
 	run_plan
 	assert_status 0
 }
+
+@test "tpc-coord: a notification does not pass for reading" {
+	for work in 'NOTIFY paid' "select pg_notify('paid', '')"; do
+		plan ledger "$pg_address" "$work" yes exec:./voter 0
+		run_plan
+		assert_status 1
+		assert_stderr_has 'ledger: cannot PREPARE a transaction that has executed LISTEN'
+		plan ledger "$pg_address" "$work" # its own commit is the decision
+		run_plan
+		assert_status 0
+	done
+}
