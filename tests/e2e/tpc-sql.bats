@@ -270,3 +270,27 @@ stop_serve()
 		assert_status 0
 	done
 }
+
+@test "tpc-coord: a hook with the lines of the man page does not act after its undo" {
+	{
+		printf '#!/bin/sh\nstate=%s\n' "$PWD"
+		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' "$HOLDFAST_SOURCE/man/tpc-coord.1" |
+			sed '$d'
+		cat <<-'END'
+			[ "$1" != run ] || { echo "$2" >id; timeout 60 head -n 1 go >/dev/null; }
+			echo "$1" >>acts
+		END
+	} >hook
+	chmod +x hook
+	mkfifo go
+	plan mail saga:./hook x
+	tpc-coord run --log log plan 3>&- 4>&- &
+	wait_until 20 test -s id
+	kill -KILL "$!"
+	wait "$!" || true
+	run -75 tpc-coord recover --log log -t 300ms
+	echo >go
+	tpc-coord recover --log log
+	run -2 ./hook run "$(cat id)"
+	[ "$(xargs <acts)" = 'run undo' ]
+}
