@@ -195,6 +195,16 @@ stop_serve()
 	gives my 'select b from books.note' "it's;;"
 }
 
+@test "tpc-coord: work without a statement keeps what MariaDB has done before" {
+	start_serve
+	plan shop "$my_address" "insert into books.note values ('a', 'b')"
+	tpc-coord begin --log log --gid empty plan
+	tpc-coord exec --log log empty shop '/* nothing */'
+	tpc-coord commit --log log empty
+	stop_serve
+	gives my 'select b from books.note' b
+}
+
 @test "tpc-coord: without standard_conforming_strings a backslash hides no commit" {
 	local old="$pg_address options=-cstandard_conforming_strings=off"
 
