@@ -317,8 +317,8 @@ MISSING\ttree/c'
 	ckcheck sum -r -o SUMS tree tree/a
 	for _ in 1 2 3 4 5 6; do
 		ckcheck scrub -b 1% SUMS
-	done >read
-	assert_file_is read "$(printf 'OK\ttree/%s\n' a b c sub/d a a)"
+	done >rows
+	assert_file_is rows "$(printf 'OK\ttree/%s\n' a b c sub/d a a)"
 }
 
 @test "ckcheck update: other sizes and times do not make a change of damage" {
