@@ -19,21 +19,15 @@
 #include <unistd.h>
 
 #include "base/arena.h"
-#include "base/buf.h"
 #include "base/fd.h"
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/tree.h"
-#include "codec/wire_buf.h"
 #include "codec/xxh.h"
 #include "file_copy.h"
+#include "file_list.h"
 
 #include "base/banned.h"
-
-enum {
-	LIST_BYTES = 64 << 20
-};
 
 #define NAME_LINK "/.tpc/.name"
 
@@ -160,31 +154,6 @@ static int sync_folders(const struct tree *folders, struct arena *a, struct err 
 	return 0;
 }
 
-static int write_list(int fd, const struct file_changes *changes)
-{
-	struct buf b = BUF_INIT(LIST_BYTES);
-	struct wire_writer w = wire_buf(&b);
-	int r;
-
-	wire_put_u32(&w, (uint32_t)changes->count);
-	for (size_t i = 0; i < changes->count; i++) {
-		wire_put_u8(&w, (uint8_t)changes->items[i].kind);
-		wire_put_bytes(&w, span_str(changes->items[i].name));
-	}
-	r = wire_end(&w);
-	if (r == 0) {
-		uint64_t sum = xxh64(buf_span(&b), 0);
-
-		w = wire_buf(&b);
-		wire_put_u64(&w, sum);
-		r = wire_end(&w);
-	}
-	if (r == 0)
-		r = fd_write(fd, buf_span(&b));
-	buf_release(&b);
-	return r;
-}
-
 static int stage_all(const struct file_stage *s, const struct file_changes *changes,
 		     struct arena *a, struct err *err)
 {
@@ -246,7 +215,7 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 	}
 	draft = list_path(s, &a, ".new");
 	fd = fd_open_locked(draft, O_RDWR | O_CREAT | O_TRUNC, 0600);
-	r = fd < 0 ? fd : write_list(fd, &changes);
+	r = fd < 0 ? fd : file_list_write(fd, &changes);
 	if (r < 0) {
 		err_set_errno(err, r);
 		err_wrap(err, r, "%s", draft);
@@ -272,36 +241,6 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 }
 
 /* --- The second phase. */
-
-/* -ENOENT: there is nothing of this id. */
-static int read_list(const char *path, struct arena *a, struct file_changes *out, struct err *err)
-{
-	struct buf b = BUF_INIT(LIST_BYTES);
-	int r = file_read(path, &b, err);
-	struct wire w, sum;
-	uint32_t count;
-
-	if (r < 0) {
-		buf_release(&b);
-		return r;
-	}
-	w = wire_reader(span_of(b.data, b.size < 8 ? 0 : b.size - 8));
-	sum = wire_reader(span_from(buf_span(&b), b.size < 8 ? b.size : b.size - 8));
-	count = wire_u32(&w);
-	if (wire_u64(&sum) != xxh64(span_of(b.data, b.size < 8 ? 0 : b.size - 8), 0) ||
-	    wire_done(&sum) < 0 || count > FILE_CHANGES_MAX) {
-		buf_release(&b);
-		return err_set(err, -EBADMSG, "%s: damaged", path);
-	}
-	out->items = arena_zalloc(a, count, sizeof(out->items[0]));
-	out->count = count;
-	for (uint32_t i = 0; i < count; i++) {
-		out->items[i].kind = (enum file_change_kind)wire_u8(&w);
-		out->items[i].name = arena_copy(a, wire_bytes(&w, PATH_MAX));
-	}
-	buf_release(&b);
-	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, "%s: damaged", path) : 0;
-}
 
 /* The new files get their names. Returns how many had gone. */
 static int rename_all(const struct file_stage *s, const struct file_changes *changes,
@@ -385,7 +324,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 		struct file_commit *c = &commits[i];
 		const struct file_stage s = { .dir = dir, .id = c->id };
 
-		c->gone = read_list(list_path(&s, &a, ""), &a, &c->changes, &c->err);
+		c->gone = file_list_read(list_path(&s, &a, ""), &a, &c->changes, &c->err);
 		if (c->gone == 0)
 			c->gone = rename_all(&s, &c->changes, &a, &c->err);
 		if (c->gone >= 0)
@@ -418,7 +357,7 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 		const char *path = list_path(s, &a, suffixes[i]);
 		struct file_changes changes = { .count = 0 };
 
-		r = read_list(path, &a, &changes, err);
+		r = file_list_read(path, &a, &changes, err);
 		if (r == 0)
 			drop_locks(s, &changes, &a);
 		/* One that was not written to its end has nothing staged. */

@@ -1,0 +1,73 @@
+/*
+ * A count, the kind and the name of each change, and a checksum of all that.
+ */
+#include "file_list.h"
+
+#include <errno.h>
+#include <limits.h>
+
+#include "base/buf.h"
+#include "base/fd.h"
+#include "base/file.h"
+#include "codec/wire_buf.h"
+#include "codec/xxh.h"
+
+#include "base/banned.h"
+
+enum {
+	LIST_BYTES = 64 << 20
+};
+
+int file_list_write(int fd, const struct file_changes *changes)
+{
+	struct buf b = BUF_INIT(LIST_BYTES);
+	struct wire_writer w = wire_buf(&b);
+	int r;
+
+	wire_put_u32(&w, (uint32_t)changes->count);
+	for (size_t i = 0; i < changes->count; i++) {
+		wire_put_u8(&w, (uint8_t)changes->items[i].kind);
+		wire_put_bytes(&w, span_str(changes->items[i].name));
+	}
+	r = wire_end(&w);
+	if (r == 0) {
+		uint64_t sum = xxh64(buf_span(&b), 0);
+
+		w = wire_buf(&b);
+		wire_put_u64(&w, sum);
+		r = wire_end(&w);
+	}
+	if (r == 0)
+		r = fd_write(fd, buf_span(&b));
+	buf_release(&b);
+	return r;
+}
+
+int file_list_read(const char *path, struct arena *a, struct file_changes *out, struct err *err)
+{
+	struct buf b = BUF_INIT(LIST_BYTES);
+	int r = file_read(path, &b, err);
+	struct wire w, sum;
+	uint32_t count;
+
+	if (r < 0) {
+		buf_release(&b);
+		return r;
+	}
+	w = wire_reader(span_of(b.data, b.size < 8 ? 0 : b.size - 8));
+	sum = wire_reader(span_from(buf_span(&b), b.size < 8 ? b.size : b.size - 8));
+	count = wire_u32(&w);
+	if (wire_u64(&sum) != xxh64(span_of(b.data, b.size < 8 ? 0 : b.size - 8), 0) ||
+	    wire_done(&sum) < 0 || count > FILE_CHANGES_MAX) {
+		buf_release(&b);
+		return err_set(err, -EBADMSG, "%s: damaged", path);
+	}
+	out->items = arena_zalloc(a, count, sizeof(out->items[0]));
+	out->count = count;
+	for (uint32_t i = 0; i < count; i++) {
+		out->items[i].kind = (enum file_change_kind)wire_u8(&w);
+		out->items[i].name = arena_copy(a, wire_bytes(&w, PATH_MAX));
+	}
+	buf_release(&b);
+	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, "%s: damaged", path) : 0;
+}
