@@ -31,6 +31,9 @@
 
 #define NAME_LINK "/.tpc/.name"
 
+/* Behind the id in the name of a list. No id has a plus sign. */
+#define DRAFT "+draft"
+
 /* The files of one change; all in the same arena. */
 struct place {
 	const char *folder, *target, *lock, *staged;
@@ -61,7 +64,7 @@ static struct place place_of(const struct file_stage *s, const char *name, struc
 	return p;
 }
 
-/* DIR/.tpc/ID, and with .new behind it while it is being prepared. */
+/* DIR/.tpc/ID, and the suffix. */
 static const char *list_path(const struct file_stage *s, struct arena *a, const char *suffix)
 {
 	return join(a, join(a, s->dir, "/.tpc/", s->id), "", suffix);
@@ -85,7 +88,7 @@ static bool is_dead(const char *lock, struct arena *a)
 		return size < 0 && errno == ENOENT;
 	owner[size] = '\0';
 	return access(owner, F_OK) < 0 && errno == ENOENT &&
-	       access(join(a, owner, "", ".new"), F_OK) < 0 && errno == ENOENT;
+	       access(join(a, owner, "", DRAFT), F_OK) < 0 && errno == ENOENT;
 }
 
 static int lock_place(const struct place *p, const char *name, const char *list, struct arena *a,
@@ -213,7 +216,7 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 		arena_release(&a);
 		return r < 0 ? TXN_REFUSED : TXN_READ_ONLY;
 	}
-	draft = list_path(s, &a, ".new");
+	draft = list_path(s, &a, DRAFT);
 	fd = fd_open_locked(draft, O_RDWR | O_CREAT | O_TRUNC, 0600);
 	r = fd < 0 ? fd : file_list_write(fd, &changes);
 	if (r < 0) {
@@ -349,7 +352,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 {
-	static const char *const suffixes[] = { "", ".new" };
+	static const char *const suffixes[] = { "", DRAFT };
 	struct arena a = ARENA_INIT;
 	int r = 0;
 
@@ -381,8 +384,8 @@ static void sweep(const char *dir, struct span draft)
 	const char *path;
 	int fd;
 
-	memcpy(id, draft.data, draft.len - strlen(".new"));
-	path = list_path(&s, &a, ".new");
+	memcpy(id, draft.data, draft.len - strlen(DRAFT));
+	path = list_path(&s, &a, DRAFT);
 	fd = fd_open(path, O_RDONLY, 0);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && fd_is_at(fd, path))
 		(void)file_stage_rollback(&s, NULL); /* the next list tries again */
@@ -402,7 +405,7 @@ int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *e
 	while ((entry = readdir(stream)) != NULL) {
 		struct span id = span_str(entry->d_name);
 
-		if (span_ends(id, SPAN_LITERAL(".new")))
+		if (span_ends(id, span_str(DRAFT)))
 			sweep(dir, id);
 		else if (id.data[0] != '.')
 			fn(arg, id);

@@ -3,7 +3,7 @@
  * it will replace, and renamed on commit.
  *
  *	DIR/.tpc/ID		what is prepared: written last, and removed last
- *	DIR/.tpc/ID.new		while it is being prepared, locked by its process
+ *	DIR/.tpc/ID+draft	while it is being prepared, locked by its process
  *	DIR/.tpc/.name		a link that tells this folder from another one at its place, such
  *				as the empty one of a disk that is not mounted
  *	FOLDER/.tpc-HASH	the new content of a file of that folder; it also keeps other

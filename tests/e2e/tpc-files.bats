@@ -141,3 +141,11 @@ shown()
 	tpc-coord run --log log plan
 	assert_file_is papers/invoice piped
 }
+
+@test "tpc-coord: a transaction over files may have any name" {
+	plan 'put invoice source'
+	run_tool tpc-coord run --log log --gid conf.new plan
+	assert_output_is $'conf.new\tcommitted\t-'
+	assert_file_is papers/invoice new
+	[ "$(find papers -name '.tpc?*')" = "" ]
+}
