@@ -70,37 +70,51 @@ static const char *list_path(const struct file_stage *s, struct arena *a, const 
 	return join(a, join(a, s->dir, "/.tpc/", s->id), "", suffix);
 }
 
-static bool is_ours(const struct place *p, const char *list)
+/* By the id alone: the folder may have had another path when it was locked. */
+static bool is_ours(const struct file_stage *s, const struct place *p)
 {
-	char owner[PATH_MAX];
-	ssize_t size = readlink(p->lock, owner, sizeof(owner));
+	char owner[PATH_MAX] = "";
 
-	return size > 0 && span_equal(span_of(owner, (size_t)size), span_str(list));
+	return readlink(p->lock, owner, sizeof(owner) - 1) > 0 &&
+	       strcmp(path_name(owner), s->id) == 0;
 }
 
-/* The transaction of this lock does not exist any more, or never was prepared. */
-static bool is_dead(const char *lock, struct arena *a)
+/* Looks in the order in which a list gets its names, so that a rename cannot hide it. */
+static bool is_gone(const char *list, struct arena *a)
 {
-	char owner[PATH_MAX];
+	static const char *const suffixes[] = { DRAFT, "" };
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+		if (access(join(a, list, "", suffixes[i]), F_OK) == 0 || errno != ENOENT)
+			return false;
+	return true;
+}
+
+/*
+ * The transaction of this lock does not exist any more, or never was prepared. If the folder was
+ * moved, its list is here and not where the lock leads.
+ */
+static bool is_dead(const struct file_stage *s, const char *lock, struct arena *a)
+{
+	char owner[PATH_MAX] = "";
 	ssize_t size = readlink(lock, owner, sizeof(owner) - 1);
 
 	if (size <= 0)
 		return size < 0 && errno == ENOENT;
-	owner[size] = '\0';
-	return access(owner, F_OK) < 0 && errno == ENOENT &&
-	       access(join(a, owner, "", DRAFT), F_OK) < 0 && errno == ENOENT;
+	return is_gone(owner, a) && is_gone(join(a, s->dir, "/.tpc/", path_name(owner)), a);
 }
 
-static int lock_place(const struct place *p, const char *name, const char *list, struct arena *a,
-		      struct err *err)
+static int lock_place(const struct file_stage *s, const struct place *p, const char *name,
+		      struct arena *a, struct err *err)
 {
+	const char *list = list_path(s, a, "");
 	int r = symlink(list, p->lock) < 0 ? -errno : 0;
 
-	if (r == -EEXIST && is_dead(p->lock, a)) {
+	if (r == -EEXIST && is_dead(s, p->lock, a)) {
 		(void)unlink(p->lock); /* or somebody else was faster */
 		r = symlink(list, p->lock) < 0 ? -errno : 0;
 	}
-	if (r == -EEXIST && is_ours(p, list))
+	if (r == -EEXIST && is_ours(s, p))
 		return err_set(err, r, "%s: it is named twice", name);
 	if (r == -EEXIST)
 		return err_set(err, -EBUSY, "%s: another transaction changes it", name);
@@ -160,7 +174,6 @@ static int sync_folders(const struct tree *folders, struct arena *a, struct err 
 static int stage_all(const struct file_stage *s, const struct file_changes *changes,
 		     struct arena *a, struct err *err)
 {
-	const char *list = list_path(s, a, "");
 	struct tree folders = TREE_INIT;
 	int r = 0;
 
@@ -168,7 +181,7 @@ static int stage_all(const struct file_stage *s, const struct file_changes *chan
 		const struct file_change *c = &changes->items[i];
 		struct place p = place_of(s, c->name, a);
 
-		r = lock_place(&p, c->name, list, a, err);
+		r = lock_place(s, &p, c->name, a, err);
 		if (r == 0)
 			r = stage_change(s, &p, c, err);
 	}
@@ -249,14 +262,13 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 static int rename_all(const struct file_stage *s, const struct file_changes *changes,
 		      struct arena *a, struct err *err)
 {
-	const char *list = list_path(s, a, "");
 	int gone = 0, r;
 
 	for (size_t i = 0; i < changes->count; i++) {
 		const struct file_change *c = &changes->items[i];
 		struct place p = place_of(s, c->name, a);
 
-		if (!is_ours(&p, list)) {
+		if (!is_ours(s, &p)) {
 			gone++;
 			continue;
 		}
@@ -274,12 +286,10 @@ static int rename_all(const struct file_stage *s, const struct file_changes *cha
 static void drop_locks(const struct file_stage *s, const struct file_changes *changes,
 		       struct arena *a)
 {
-	const char *list = list_path(s, a, "");
-
 	for (size_t i = 0; i < changes->count; i++) {
 		struct place p = place_of(s, changes->items[i].name, a);
 
-		if (!is_ours(&p, list))
+		if (!is_ours(s, &p))
 			continue;
 		(void)unlink(p.staged); /* of a rollback */
 		(void)unlink(p.lock);

@@ -44,6 +44,29 @@ plan()
 	} >plan
 }
 
+# decide_and_die LINE...: the transaction x is decided, and papers has not heard of it.
+decide_and_die()
+{
+	local step
+
+	compile_preload die_at
+	{
+		echo "papers file:papers"
+		printf '\t%s\n' "$@"
+	} >plan
+	cp -a papers before
+	for ((step = 1; step < 200; step++)); do
+		rm -rf log papers
+		cp -a before papers
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so tpc-coord run --log log --gid x plan || :
+		if tpc-coord list --log log -t 0 | grep -q committing; then
+			assert_file_is papers/invoice old
+			return
+		fi
+	done
+	fail 'it was never left decided'
+}
+
 # The folder, as text.
 shown()
 {
@@ -148,4 +171,16 @@ shown()
 	assert_output_is $'conf.new\tcommitted\t-'
 	assert_file_is papers/invoice new
 	[ "$(find papers -name '.tpc?*')" = "" ]
+}
+
+@test "tpc-coord: a folder that was moved keeps its locks, and commits" {
+	decide_and_die 'put invoice source'
+	mv papers moved
+	printf 'papers file:moved\n\tdelete invoice\n' >other
+	run ! tpc-coord run --log other.log -t 0.3 other
+	ln -s moved papers
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is moved/invoice new
+	[ "$(find moved -name '.tpc?*')" = "" ]
 }
