@@ -3,8 +3,10 @@
  * and one that leads nowhere belongs to a transaction that a crash has undone before it was
  * prepared.
  *
- * Order of what reaches the disk: new contents and locks, then the list. On commit the list goes
- * last. Each step can be repeated: a change whose lock is not ours any more is done.
+ * Order of what reaches the disk: new contents and locks, then the list. On commit: the new names
+ * of the files, then the mark of the list that says so. Only then the locks go, and the list last.
+ * Each step can be repeated. If a list has no mark and a lock is missing, the commit cannot see
+ * what was prepared, as on a disk that is not mounted.
  */
 #include "file_stage.h"
 
@@ -33,6 +35,8 @@
 
 /* Behind the id in the name of a list. No id has a plus sign. */
 #define DRAFT "+draft"
+#define RENAMED "+renamed"
+static const char *const suffixes[] = { DRAFT, "", RENAMED }; /* in the order of time */
 
 /* The files of one change; all in the same arena. */
 struct place {
@@ -82,8 +86,6 @@ static bool is_ours(const struct file_stage *s, const struct place *p)
 /* Looks in the order in which a list gets its names, so that a rename cannot hide it. */
 static bool is_gone(const char *list, struct arena *a)
 {
-	static const char *const suffixes[] = { DRAFT, "" };
-
 	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
 		if (access(join(a, list, "", suffixes[i]), F_OK) == 0 || errno != ENOENT)
 			return false;
@@ -192,9 +194,9 @@ static int stage_all(const struct file_stage *s, const struct file_changes *chan
 	return r;
 }
 
-static int sync_lists(const struct file_stage *s, struct arena *a)
+static int sync_lists(const char *dir, struct arena *a)
 {
-	int fd = fd_open(join(a, s->dir, "", "/.tpc"), O_RDONLY | O_DIRECTORY, 0);
+	int fd = fd_open(join(a, dir, "", "/.tpc"), O_RDONLY | O_DIRECTORY, 0);
 	int r = fd < 0 ? fd : fd_sync(fd);
 
 	(void)fd_close(fd); /* only read */
@@ -245,7 +247,7 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 		if (r == 0)
 			r = give_name(s, &a, err);
 		if (r == 0)
-			r = sync_lists(s, &a);
+			r = sync_lists(s->dir, &a);
 		if (r < 0)
 			err_set_errno(err, r);
 	}
@@ -257,6 +259,22 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 }
 
 /* --- The second phase. */
+
+static int check_locks(const struct file_stage *s, const struct file_changes *changes,
+		       struct arena *a, struct err *err)
+{
+	for (size_t i = 0; i < changes->count; i++) {
+		const char *name = changes->items[i].name;
+		struct place p = place_of(s, name, a);
+
+		if (!is_ours(s, &p))
+			return err_set(
+				err, -ESTALE,
+				"%s: what was prepared is not there: is its disk not mounted?",
+				name);
+	}
+	return 0;
+}
 
 /* The new files get their names. Returns how many had gone. */
 static int rename_all(const struct file_stage *s, const struct file_changes *changes,
@@ -296,12 +314,45 @@ static void drop_locks(const struct file_stage *s, const struct file_changes *ch
 	}
 }
 
-/* The changes are durable, and nobody needs their list any more. */
+/* Reads the list, and renames unless it is marked. Returns as rename_all; -ENOENT: no list. */
+static int begin_commit(const struct file_stage *s, struct file_commit *c, struct arena *a)
+{
+	int r = file_list_read(list_path(s, a, ""), a, &c->changes, &c->err);
+
+	c->is_marked = r == -ENOENT;
+	if (c->is_marked)
+		return file_list_read(list_path(s, a, RENAMED), a, &c->changes, &c->err);
+	if (r == 0 && !c->is_first)
+		r = check_locks(s, &c->changes, a, &c->err);
+	return r < 0 ? r : rename_all(s, &c->changes, a, &c->err);
+}
+
+/* Once the new names are durable. A commit whose list cannot be marked has failed. */
+static int mark_lists(const char *dir, struct file_commit *commits, size_t count, struct arena *a)
+{
+	bool has_marks = false;
+
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+		const struct file_stage s = { .dir = dir, .id = c->id };
+
+		if (c->gone >= 0 && !c->is_marked &&
+		    rename(list_path(&s, a, ""), list_path(&s, a, RENAMED)) < 0) {
+			err_set_errno(&c->err, -errno);
+			c->gone = -EIO;
+		}
+		has_marks = has_marks || c->gone >= 0;
+	}
+	return has_marks ? sync_lists(dir, a) : 0;
+}
+
+/* The changes and the mark are durable, and nobody needs the list any more. */
 static int end_commit(const struct file_stage *s, struct file_commit *c, struct arena *a)
 {
 	drop_locks(s, &c->changes, a);
-	return unlink(list_path(s, a, "")) < 0 && errno != ENOENT ? err_set_errno(&c->err, -errno)
-								  : 0;
+	if (unlink(list_path(s, a, RENAMED)) < 0 && errno != ENOENT)
+		return err_set_errno(&c->err, -errno);
+	return 0;
 }
 
 /* What is not there was committed earlier, if this is the folder where it was prepared. */
@@ -337,13 +388,16 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 		struct file_commit *c = &commits[i];
 		const struct file_stage s = { .dir = dir, .id = c->id };
 
-		c->gone = file_list_read(list_path(&s, &a, ""), &a, &c->changes, &c->err);
-		if (c->gone == 0)
-			c->gone = rename_all(&s, &c->changes, &a, &c->err);
-		if (c->gone >= 0)
+		c->gone = begin_commit(&s, c, &a);
+		if (c->gone >= 0 && !c->is_marked)
 			add_folders(&s, &c->changes, &a, &folders);
 	}
 	synced = sync_folders(&folders, &a, &err);
+	if (synced == 0) {
+		synced = mark_lists(dir, commits, count, &a);
+		if (synced < 0)
+			err_set_errno(&err, synced);
+	}
 	for (size_t i = 0; i < count; i++) {
 		struct file_commit *c = &commits[i];
 		const struct file_stage s = { .dir = dir, .id = c->id };
@@ -362,11 +416,10 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 {
-	static const char *const suffixes[] = { "", DRAFT };
 	struct arena a = ARENA_INIT;
 	int r = 0;
 
-	for (size_t i = 0; i < 2 && r == 0; i++) {
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && r == 0; i++) {
 		const char *path = list_path(s, &a, suffixes[i]);
 		struct file_changes changes = { .count = 0 };
 
@@ -374,7 +427,7 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 		if (r == 0)
 			drop_locks(s, &changes, &a);
 		/* One that was not written to its end has nothing staged. */
-		if (r == -EBADMSG && i == 1)
+		if (r == -EBADMSG && i == 0)
 			r = 0;
 		if (r == 0 && unlink(path) < 0 && errno != ENOENT)
 			r = err_set_errno(err, -errno);
@@ -417,6 +470,8 @@ int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *e
 
 		if (span_ends(id, span_str(DRAFT)))
 			sweep(dir, id);
+		else if (span_ends(id, span_str(RENAMED)))
+			fn(arg, span_of(id.data, id.len - strlen(RENAMED)));
 		else if (id.data[0] != '.')
 			fn(arg, id);
 	}

@@ -4,6 +4,7 @@
  *
  *	DIR/.tpc/ID		what is prepared: written last, and removed last
  *	DIR/.tpc/ID+draft	while it is being prepared, locked by its process
+ *	DIR/.tpc/ID+renamed	once all its files have their new names
  *	DIR/.tpc/.name		a link that tells this folder from another one at its place, such
  *				as the empty one of a disk that is not mounted
  *	FOLDER/.tpc-HASH	the new content of a file of that folder; it also keeps other
@@ -40,7 +41,8 @@ struct file_commit {
 	enum txn_answer answer;
 	struct err err;
 	struct file_changes changes; /* private, as what follows */
-	int gone;
+	int gone; /* changes that were not there; or a negative errno */
+	bool is_marked;
 };
 
 /* Commits many together: a folder that they change is synced once. */

@@ -184,3 +184,36 @@ shown()
 	assert_file_is moved/invoice new
 	[ "$(find moved -name '.tpc?*')" = "" ]
 }
+
+@test "tpc-coord: a commit waits for a folder below that is not there" {
+	mkdir papers/sub
+	decide_and_die 'put invoice source' 'put sub/page source'
+	mv papers/sub disk
+	mkdir papers/sub
+	run_tool tpc-coord recover --log log
+	assert_status 75
+	assert_output_is $'x\tcommitted\tpending:papers'
+	assert_file_is papers/invoice old
+	rmdir papers/sub
+	mv disk papers/sub
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is papers/invoice new
+	assert_file_is papers/sub/page new
+	[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ]
+}
+
+@test "tpc-coord: a commit of several files ends, wherever its coordinator dies" {
+	compile_preload die_at
+	mkdir papers/sub
+	printf 'papers file:papers\n\tput invoice source\n\tput sub/page source\n' >plan
+	for ((step = 1, code = 137; code == 137; step++)); do
+		echo old | tee papers/invoice >papers/sub/page
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so tpc-coord run --log log plan || code=$?
+		[ ! -e log/0 ] || tpc-coord recover --log log
+		cmp papers/invoice papers/sub/page
+		[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ] || fail "$(find papers)"
+	done
+	assert_file_is papers/invoice new
+}
