@@ -217,3 +217,16 @@ shown()
 	done
 	assert_file_is papers/invoice new
 }
+
+@test "tpc-coord: the files of the coordinator cannot be changed" {
+	mkdir papers/sub
+	plan 'put invoice source'
+	tpc-coord run --log log plan
+	for change in 'delete .tpc/.name' 'put ./.tpc/x source' 'link sub/.tpc-0 x'; do
+		plan "$change"
+		run_tool tpc-coord run --log log plan
+		assert_status 1
+		assert_stderr_has 'names that begin with .tpc are reserved'
+	done
+	[ -L papers/.tpc/.name ]
+}

@@ -56,6 +56,17 @@ static bool is_inside(const char *name)
 	return !span_equal(part, SPAN_LITERAL("."));
 }
 
+/* Lists, locks and staged contents have such names. */
+static bool is_reserved(const char *name)
+{
+	struct span rest = span_str(name), part;
+
+	while (span_cut(&rest, '/', &part))
+		if (span_starts(part, SPAN_LITERAL(".tpc")))
+			return true;
+	return false;
+}
+
 /* NULL, or what is wrong. */
 static const char *read_line(struct span line, struct arena *arena, struct file_change *out)
 {
@@ -79,6 +90,8 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 			       "name is \"\\ \"";
 		if (!is_inside(words[1]))
 			return "a name is relative, and stays in the folder";
+		if (is_reserved(words[1]))
+			return "names that begin with .tpc are reserved";
 		*out = (struct file_change){ .kind = verbs[i].kind,
 					     .name = words[1],
 					     .source = words[2] };

@@ -7,7 +7,7 @@
  *
  * Words stand between blanks. A backslash takes the special meaning of the character behind it: a
  * name with a blank is "a\ b"; \n and \t are a newline and a tab. Names are relative and stay in
- * their folder. Pure.
+ * their folder; no part of a name begins with ".tpc". Pure.
  */
 #ifndef CORE_TXN_FILE_CHANGES_H
 #define CORE_TXN_FILE_CHANGES_H
