@@ -129,6 +129,24 @@ static int lock_place(const struct file_stage *s, const struct place *p, const c
 
 /* --- Prepare. */
 
+/* A link may lead out of the folder, and a transaction may change it before this one commits. */
+static int check_parents(const struct file_stage *s, const char *name, struct arena *a,
+			 struct err *err)
+{
+	for (const char *end = strchr(name, '/'); end != NULL; end = strchr(end + 1, '/')) {
+		const char *parent = arena_copy(a, span_of(name, (size_t)(end - name)));
+		struct stat found;
+
+		if (lstat(join(a, s->dir, "/", parent), &found) < 0)
+			break; /* locking says why */
+		if (S_ISLNK(found.st_mode))
+			return err_set(err, -ELOOP,
+				       "%s: %s is a symbolic link; name the folder itself", name,
+				       parent);
+	}
+	return 0;
+}
+
 /* Everything that could fail on commit is tried here. */
 static int stage_change(const struct file_stage *s, const struct place *p,
 			const struct file_change *c, struct err *err)
@@ -183,7 +201,9 @@ static int stage_all(const struct file_stage *s, const struct file_changes *chan
 		const struct file_change *c = &changes->items[i];
 		struct place p = place_of(s, c->name, a);
 
-		r = lock_place(s, &p, c->name, a, err);
+		r = check_parents(s, c->name, a, err);
+		if (r == 0)
+			r = lock_place(s, &p, c->name, a, err);
 		if (r == 0)
 			r = stage_change(s, &p, c, err);
 	}

@@ -230,3 +230,18 @@ shown()
 	done
 	[ -L papers/.tpc/.name ]
 }
+
+@test "tpc-coord: a name does not lead through a symbolic link" {
+	mkdir outside papers/v1 papers/v2
+	ln -s ../../outside papers/v1/out
+	ln -s v1 papers/current
+	before=$(shown)
+	for change in 'put v1/out/page source' 'put current/page source'; do
+		plan 'link current v2' "$change"
+		run_tool tpc-coord run --log log plan
+		assert_status 1
+		assert_stderr_has 'is a symbolic link'
+		[ "$(shown)" = "$before" ] || fail "$change" "$(shown)"
+	done
+	[ "$(ls -A outside)" = "" ]
+}
