@@ -7,16 +7,11 @@
 
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/tree.h"
-#include "codec/wire_buf.h"
 #include "codec/xxh.h"
-#include "net/listener.h"
-#include "net/socket.h"
-#include "net/unix_socket.h"
+#include "connection.h"
 #include "log_folder.h"
 #include "report.h"
 
@@ -24,9 +19,7 @@
 
 enum {
 	TRANSACTIONS_MAX = 10000,
-	CONNECTIONS_MAX = 1024,
-	FINISH_MS = 2000, /* behind a decision, for participants to be told */
-	READ_BYTES = 16384
+	FINISH_MS = 2000 /* behind a decision, for participants to be told */
 };
 
 struct served {
@@ -39,11 +32,9 @@ struct served {
 struct request {
 	struct service *owner;
 	struct request *next;
-	int fd;
-	struct loop_poll *poll;
+	struct connection *connection;
+	struct txn_request ask; /* its texts belong to the connection */
 	struct loop_timer *timer;
-	struct buf bytes;
-	struct txn_request ask; /* once it is whole: views of bytes */
 	struct served *served; /* that it waits for; or */
 	struct transaction *left; /* by a dead process; or both are NULL */
 	bool has_worked, is_late;
@@ -52,10 +43,8 @@ struct request {
 struct service {
 	struct session *session;
 	struct loop *loop;
-	char *path;
-	struct listener *listener;
+	struct connections *connections;
 	struct request *requests;
-	size_t request_count;
 	struct tree transactions; /* by gid: struct served */
 	struct loop_timer *end;
 	bool is_stopping;
@@ -70,28 +59,15 @@ static void free_request(struct request *r)
 	while (*at != r)
 		at = &(*at)->next;
 	*at = r->next;
-	r->owner->request_count--;
 	if (r->served != NULL)
 		r->served->waiters--;
-	loop_poll_free(r->poll);
 	loop_timer_free(r->timer);
-	(void)fd_close(r->fd); /* the reply was written, or nobody wants it */
-	buf_release(&r->bytes);
 	mem_free(r);
 }
 
 static void send_reply(struct request *r, const struct txn_reply *reply)
 {
-	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
-	struct wire_writer w = wire_buf(&bytes);
-	struct iovec part;
-
-	txn_reply_write(&w, reply);
-	if (wire_end(&w) == 0) {
-		part = (struct iovec){ .iov_base = bytes.data, .iov_len = bytes.size };
-		(void)socket_write(r->fd, &part, 1); /* a whole reply has room in a new socket */
-	}
-	buf_release(&bytes);
+	connection_reply(r->connection, reply);
 	free_request(r);
 }
 
@@ -122,7 +98,7 @@ static void report(struct request *r)
 
 static void end_if_empty(struct service *s)
 {
-	if (s->is_stopping && s->transactions.count == 0 && s->requests == NULL)
+	if (s->is_stopping && s->transactions.count == 0 && connections_are_closed(s->connections))
 		loop_timer_set(s->end, loop_now_ms(s->loop));
 }
 
@@ -195,10 +171,6 @@ static void on_time(void *arg)
 	struct served *t = r->served;
 
 	r->is_late = true;
-	if (transaction_of(r) == NULL) {
-		free_request(r); /* it did not even say what it wants */
-		return;
-	}
 	look(r);
 	if (t != NULL)
 		drop_if_over(t);
@@ -326,7 +298,6 @@ static void forget(struct request *r, const struct journal_txn *known, struct tr
 {
 	struct decision_log *log = session_coordinator(r->owner->session)->log;
 
-	loop_timer_set(r->timer, UINT64_MAX); /* until it is written */
 	decision_log_forget(log, known->number, on_forgotten, r);
 	if (t != NULL)
 		transaction_give_up(t);
@@ -384,79 +355,27 @@ static void start(struct request *r)
 	drop_if_over(t);
 }
 
-/* Mostly all of it is there when somebody has connected: then nothing is waited for. */
-static void on_readable(void *arg, unsigned events)
-{
-	struct request *r = arg;
-	int64_t n = 1;
-
-	(void)events; /* reading tells what there is */
-	while (n > 0) {
-		char *room = buf_room(&r->bytes, READ_BYTES);
-
-		n = room == NULL ? -EMSGSIZE : socket_read(r->fd, room, READ_BYTES);
-		if (n > 0)
-			buf_commit(&r->bytes, (size_t)n);
-	}
-	if (n == -EAGAIN && r->poll == NULL)
-		r->poll = loop_poll_new(r->owner->loop, r->fd, on_readable, r);
-	if (n == -EAGAIN && r->poll != NULL) {
-		loop_poll_set(r->poll, LOOP_READABLE);
-		return;
-	}
-	loop_poll_free(r->poll);
-	r->poll = NULL;
-	loop_timer_set(r->timer, UINT64_MAX);
-	if (n < 0)
-		free_request(r);
-	else if (txn_request_read(buf_span(&r->bytes), &r->ask) < 0)
-		refuse(r, EXIT_MALFORMED, "not a request; is it of the same version?");
-	else
-		start(r);
-}
-
-static void on_connection(void *arg, int fd, const struct address *from)
+static void on_request(void *arg, struct connection *c, const struct txn_request *ask)
 {
 	struct service *s = arg;
-	struct request *r;
+	struct request *r = mem_alloc(sizeof(*r));
 
-	(void)from; /* the file lets in this user alone */
-	if (fd < 0)
-		return; /* it is tried again */
-	if (s->request_count == CONNECTIONS_MAX) {
-		(void)fd_close(fd); /* nothing was read */
-		return;
-	}
-	r = mem_zalloc(1, sizeof(*r));
-	*r = (struct request){ .owner = s,
-			       .next = s->requests,
-			       .fd = fd,
-			       .bytes = BUF_INIT(TXN_REQUEST_BYTES + READ_BYTES) };
+	*r = (struct request){ .owner = s, .next = s->requests, .connection = c, .ask = *ask };
 	s->requests = r;
-	s->request_count++;
 	r->timer = loop_timer_new(s->loop, on_time, r);
-	loop_timer_set(r->timer, loop_now_ms(s->loop) + 10 * FINISH_MS);
-	on_readable(r, LOOP_READABLE);
+	start(r);
 }
 
 struct service *service_new(struct session *session, const char *path, struct err *err)
 {
 	struct service *s = mem_zalloc(1, sizeof(*s));
-	int fd = unix_socket_listen(path, err), r;
 
-	if (fd < 0) {
-		mem_free(s);
-		return NULL;
-	}
 	s->session = session;
 	s->loop = session_coordinator(session)->loop;
-	s->path = mem_copy(path, strlen(path));
 	tree_init(&s->transactions);
-	s->listener = listener_new(s->loop, on_connection, s);
-	r = listener_adopt(s->listener, fd);
-	if (r < 0) {
-		err_set_errno(err, r);
-		service_free(s);
+	s->connections = connections_new(s->loop, path, on_request, s, err);
+	if (s->connections == NULL) {
+		mem_free(s);
 		return NULL;
 	}
 	return s;
@@ -469,9 +388,7 @@ void service_stop(struct service *s, loop_fn *on_end, void *arg)
 	if (s->is_stopping)
 		return;
 	s->is_stopping = true;
-	(void)unlink(s->path); /* it is ours */
-	listener_free(s->listener);
-	s->listener = NULL;
+	connections_stop(s->connections);
 	s->end = loop_timer_new(s->loop, on_end, arg);
 	loop_timer_set(s->end, loop_now_ms(s->loop) + 2 * FINISH_MS);
 	for (struct tree_node *n = tree_first(&s->transactions); n != NULL; n = next) {
@@ -491,8 +408,7 @@ void service_free(struct service *s)
 		free_request(s->requests);
 	while (s->transactions.count > 0)
 		drop(tree_first(&s->transactions)->value);
-	listener_free(s->listener);
+	connections_free(s->connections);
 	loop_timer_free(s->end);
-	mem_free(s->path);
 	mem_free(s);
 }
