@@ -294,10 +294,17 @@ static void on_forgotten(void *arg, enum decision_log_result result)
 	refuse(arg, result == DECISION_LOG_DURABLE ? EXIT_YES : EXIT_IO, "cannot write the log");
 }
 
+/* The request waits for the log alone: a change of the transaction must not answer it. */
 static void forget(struct request *r, const struct journal_txn *known, struct transaction *t)
 {
 	struct decision_log *log = session_coordinator(r->owner->session)->log;
+	bool is_open = t != NULL ? transaction_outcome(t) == TRANSACTION_OPEN
+				 : !known->is_ended && known->last < TXN_RECORD_COMMIT;
 
+	if (is_open) {
+		refuse(r, EXIT_NO, "it is not decided: abort or resolve it first");
+		return;
+	}
 	decision_log_forget(log, known->number, on_forgotten, r);
 	if (t != NULL)
 		transaction_give_up(t);
@@ -312,28 +319,25 @@ static void start(struct request *r)
 	const struct journal_txn *known = journal_find_gid(
 		decision_log_journal(session_coordinator(s->session)->log), r->ask.gid);
 	char gid[BRANCH_GID_BYTES + 1] = "";
-	struct served *t;
+	struct served *t = node == NULL ? NULL : node->value;
+	struct transaction *left;
 
 	memcpy(gid, r->ask.gid.data, r->ask.gid.len);
 	if (r->ask.kind == TXN_REQUEST_BEGIN) {
 		begin_new(r, gid, node != NULL || known != NULL);
 		return;
 	}
-	r->left = session_find(s->session, gid);
+	left = session_find(s->session, gid);
 	if (r->ask.kind == TXN_REQUEST_FORGET && known != NULL) {
-		t = node == NULL ? NULL : node->value;
-		if (t != NULL && transaction_outcome(t->transaction) == TRANSACTION_OPEN)
-			refuse(r, EXIT_NO, "it is not decided: abort or resolve it first");
-		else
-			forget(r, known, t != NULL ? t->transaction : r->left);
+		forget(r, known, t != NULL ? t->transaction : left);
 		return;
 	}
-	if (r->ask.kind == TXN_REQUEST_RESOLVE && r->left != NULL) {
-		if (resolve(r, r->left))
+	if (r->ask.kind == TXN_REQUEST_RESOLVE && left != NULL) {
+		r->left = left;
+		if (resolve(r, left))
 			look(r);
 		return;
 	}
-	r->left = NULL;
 	if (node == NULL && known != NULL) {
 		answer_known(r, known);
 		return;
@@ -342,7 +346,6 @@ static void start(struct request *r)
 		refuse(r, EXIT_NO_INPUT, "there is no such transaction");
 		return;
 	}
-	t = node->value;
 	if (r->ask.kind == TXN_REQUEST_RESOLVE && !resolve(r, t->transaction))
 		return;
 	r->served = t;

@@ -1,0 +1,70 @@
+#!/usr/bin/env bats
+# Transactions that scripts run step by step: tpc-coord serve, begin, exec, commit and abort.
+# shellcheck disable=SC2154 # set by run and store.bash
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+load ../lib/store
+
+setup()
+{
+	setup_folder
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	cp hook other
+	printf '%s\n' 'one exec:./hook' ' hello' 'two exec:./other' ' world' >plan
+	mkfifo ready
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# start_serve [OPTION...]
+start_serve()
+{
+	tpc-coord serve --log "$BATS_TEST_TMPDIR/log" --ready-fd 9 "$@" \
+		9>"$BATS_TEST_TMPDIR/ready" 3>&- 4>&- &
+	server=$!
+	read -r _ <"$BATS_TEST_TMPDIR/ready"
+}
+
+stop_serve()
+{
+	kill "$server"
+	wait "$server"
+}
+
+# The transaction x is committed, but the hook of the participant two has not heard it, and is gone.
+leave_pending()
+{
+	HOOK_KILL=commit:two run -137 tpc-coord run --log log --gid x plan
+	mv other away
+}
+
+# The store decides the transaction x, and does not answer. serve has taken up x.
+leave_undecided()
+{
+	start_store paxosd
+	HOOK_KILL=prepare:two run -137 tpc-coord run --log log --store "$store_url" --gid x plan
+	kill -STOP "$store_pid"
+	start_serve -t 0.1
+}
+
+@test "tpc-coord: serve forgets a pending transaction that a dead process left" {
+	leave_pending
+	start_serve
+	tpc-coord forget --unfinished --log log x
+	run_tool tpc-coord list --log log
+	assert_output_is ''
+	stop_serve
+}
+
+@test "tpc-coord: serve does not forget what a dead process left undecided" {
+	leave_undecided
+	run_tool tpc-coord forget --unfinished --log log x
+	assert_status 1
+	assert_stderr_has 'it is not decided'
+}
