@@ -121,7 +121,8 @@ static void look(struct request *r)
 	bool is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
 	bool is_over = transaction_is_ended(t) || (is_decided && r->is_late);
 
-	if (r->ask.kind == TXN_REQUEST_EXEC && !r->has_worked && !is_decided) {
+	if (r->ask.kind == TXN_REQUEST_EXEC && !r->has_worked && !is_decided &&
+	    !transaction_is_aborting(t)) {
 		int error = transaction_work(t, r->ask.name, r->ask.text);
 
 		if (error == -EBUSY)

@@ -244,7 +244,12 @@ bool transaction_is_ended(const struct transaction *t)
 
 bool transaction_has_worked(const struct transaction *t)
 {
-	return t->has_begun && t->calls == NULL;
+	return t->has_begun && t->calls == NULL && !transaction_is_aborting(t);
+}
+
+bool transaction_is_aborting(const struct transaction *t)
+{
+	return t->has_begun && t->txn.state == TXN_ABORTING;
 }
 
 bool transaction_is_waiting(const struct transaction *t)

@@ -91,8 +91,11 @@ enum transaction_outcome transaction_outcome(const struct transaction *t);
 /* Nothing is left to do for any participant. */
 bool transaction_is_ended(const struct transaction *t);
 
-/* All work that was given is done. */
+/* All work that was given is done, and none has failed. */
 bool transaction_has_worked(const struct transaction *t);
+
+/* It is being rolled back. Its outcome is open until the log has the abort. */
+bool transaction_is_aborting(const struct transaction *t);
 
 /* Nothing is under way: it has ended, or participants that did not answer are asked again later. */
 bool transaction_is_waiting(const struct transaction *t);

@@ -68,3 +68,19 @@ leave_undecided()
 	assert_status 1
 	assert_stderr_has 'it is not decided'
 }
+
+@test "tpc-coord: begin and exec say that their work has failed" {
+	: >lite.db
+	printf 'lite sqlite:lite.db\n' >empty
+	printf 'lite sqlite:lite.db\n\tselect * from missing\n' >failing
+	start_serve
+	for round in {1..10}; do
+		run_tool tpc-coord begin --log log failing
+		assert_status 1
+		assert_stderr_has 'no such table'
+		tpc-coord begin --log log --gid "x$round" empty
+		run_tool tpc-coord exec --log log "x$round" lite 'select * from missing'
+		assert_status 1
+		assert_stderr_has 'no such table'
+	done
+}
