@@ -19,7 +19,7 @@
 
 enum {
 	TRANSACTIONS_MAX = 10000,
-	FINISH_MS = 2000 /* behind a decision, for participants to be told */
+	FINISH_MS = 2000 /* behind a decision or the deadline, for participants to be told */
 };
 
 struct served {
@@ -35,6 +35,7 @@ struct request {
 	struct connection *connection;
 	struct txn_request ask; /* its texts belong to the connection */
 	struct loop_timer *timer;
+	uint64_t end_ms; /* of the timer */
 	struct served *served; /* that it waits for; or */
 	struct transaction *left; /* by a dead process; or both are NULL */
 	bool has_worked, is_late;
@@ -114,12 +115,25 @@ static void drop(struct served *t)
 	end_if_empty(s);
 }
 
+/* A store or a last agent may never answer. Later changes do not prolong the wait. */
+static void limit_wait(struct request *r, const struct transaction *t)
+{
+	uint64_t from_ms = loop_now_ms(r->owner->loop);
+
+	if (transaction_outcome(t) == TRANSACTION_OPEN && transaction_deadline_ms(t) > from_ms)
+		from_ms = transaction_deadline_ms(t);
+	if (from_ms + FINISH_MS < r->end_ms) {
+		r->end_ms = from_ms + FINISH_MS;
+		loop_timer_set(r->timer, r->end_ms);
+	}
+}
+
 /* Answers a request whose transaction has come so far. */
 static void look(struct request *r)
 {
 	struct transaction *t = transaction_of(r);
 	bool is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
-	bool is_over = transaction_is_ended(t) || (is_decided && r->is_late);
+	bool is_over = transaction_is_ended(t) || r->is_late;
 
 	if (r->ask.kind == TXN_REQUEST_EXEC && !r->has_worked && !is_decided &&
 	    !transaction_is_aborting(t)) {
@@ -137,8 +151,8 @@ static void look(struct request *r)
 	}
 	if (r->ask.kind <= TXN_REQUEST_EXEC ? is_decided || transaction_has_worked(t) : is_over)
 		report(r);
-	else if (is_decided && !r->is_late)
-		loop_timer_set(r->timer, loop_now_ms(r->owner->loop) + FINISH_MS);
+	else if (r->ask.kind > TXN_REQUEST_EXEC)
+		limit_wait(r, t);
 }
 
 static void drop_if_over(struct served *t)
@@ -364,7 +378,9 @@ static void on_request(void *arg, struct connection *c, const struct txn_request
 	struct service *s = arg;
 	struct request *r = mem_alloc(sizeof(*r));
 
-	*r = (struct request){ .owner = s, .next = s->requests, .connection = c, .ask = *ask };
+	*r = (struct request){
+		.owner = s, .next = s->requests, .connection = c, .ask = *ask, .end_ms = UINT64_MAX
+	};
 	s->requests = r;
 	r->timer = loop_timer_new(s->loop, on_time, r);
 	start(r);

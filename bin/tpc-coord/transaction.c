@@ -257,6 +257,11 @@ bool transaction_is_waiting(const struct transaction *t)
 	return t->calls == NULL && t->records == NULL && t->learning == 0;
 }
 
+uint64_t transaction_deadline_ms(const struct transaction *t)
+{
+	return t->deadline_ms;
+}
+
 bool transaction_is_late(const struct transaction *t)
 {
 	return t->is_late;

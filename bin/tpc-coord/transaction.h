@@ -100,6 +100,9 @@ bool transaction_is_aborting(const struct transaction *t);
 /* Nothing is under way: it has ended, or participants that did not answer are asked again later. */
 bool transaction_is_waiting(const struct transaction *t);
 
+/* By then it should be decided, as of loop_now_ms. */
+uint64_t transaction_deadline_ms(const struct transaction *t);
+
 /* The deadline was the reason to abort. */
 bool transaction_is_late(const struct transaction *t);
 

@@ -84,3 +84,17 @@ leave_undecided()
 		assert_stderr_has 'no such table'
 	done
 }
+
+@test "tpc-coord: commit does not wait for ever for a silent store" {
+	start_store paxosd
+	# The store has the beginning when a participant prepares, and falls silent then.
+	# shellcheck disable=SC2016 # a script as text
+	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -STOP %s\nexec ./hook "$@"\n' \
+		"$store_pid" >other
+	start_serve --store "$store_url"
+	tpc-coord begin --log log --gid x -t 3 plan
+	run -120 timeout 30 tpc-coord commit --log log x
+	kill -CONT "$store_pid"
+	wait_until 30 test -e state/two.x
+	tpc-coord commit --log log x
+}
