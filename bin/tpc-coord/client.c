@@ -97,6 +97,7 @@ enum exit_code client_ask(const char *log, const struct txn_request *request, st
 	if (r < 0) {
 		log_error("%.*s: the coordinator has ended before it answered; see tpc-coord list",
 			  (int)request->gid.len, request->gid.data);
+		*reply = (struct txn_reply){ .why = span_str("") };
 		return EXIT_UNKNOWN;
 	}
 	return (enum exit_code)reply->status;
@@ -108,7 +109,7 @@ static enum exit_code ask(const struct client_config *c, const struct txn_reques
 {
 	enum exit_code code = client_ask(c->log, request, bytes, reply);
 
-	if (code != EXIT_YES && code != EXIT_UNKNOWN)
+	if (code != EXIT_YES && reply->why.len > 0)
 		log_error("%.*s: %.*s", (int)request->gid.len, request->gid.data,
 			  (int)reply->why.len, reply->why.data);
 	return code;

@@ -92,22 +92,35 @@ void report_collect(const struct transaction *t, struct txn_reply *reply, struct
 				     .why = span_str(transaction_why(t)) };
 }
 
-void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *mixed)
+static enum transaction_outcome outcome_of(const struct journal_txn *t)
 {
-	enum transaction_outcome outcome = t->is_mixed                    ? TRANSACTION_MIXED
-					   : t->last == TXN_RECORD_COMMIT ? TRANSACTION_COMMITTED
-									  : TRANSACTION_ABORTED;
+	if (t->is_mixed)
+		return TRANSACTION_MIXED;
+	if (t->last == TXN_RECORD_COMMIT)
+		return TRANSACTION_COMMITTED;
+	return t->is_ended || t->last == TXN_RECORD_ABORT ? TRANSACTION_ABORTED : TRANSACTION_OPEN;
+}
 
+/* The log does not say who was told: until the end that may be each one that has something. */
+static bool may_be_pending(const struct journal_txn *t, uint32_t branch)
+{
+	return !t->is_ended && ((t->description.parts[branch].can & TXN_CAN_PREPARE) != 0 ||
+				(t->last != TXN_RECORD_COMMIT && (t->steps >> branch & 1) != 0));
+}
+
+void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *names)
+{
 	for (uint32_t i = 0; i < t->description.count; i++) {
-		if (!t->is_mixed || t->answers[i] < TXN_HEURISTIC_COMMIT)
+		if (t->is_mixed ? t->answers[i] < TXN_HEURISTIC_COMMIT : !may_be_pending(t, i))
 			continue;
-		if (mixed->size > 0)
-			buf_add_char(mixed, ',');
-		buf_add(mixed, t->description.parts[i].name);
+		if (names->size > 0)
+			buf_add_char(names, ',');
+		buf_add(names, t->description.parts[i].name);
 	}
-	*reply = (struct txn_reply){ .outcome = (uint8_t)outcome,
+	*reply = (struct txn_reply){ .outcome = (uint8_t)outcome_of(t),
 				     .is_late = t->is_late,
-				     .mixed = buf_span(mixed),
+				     .pending = t->is_mixed ? span_str("") : buf_span(names),
+				     .mixed = t->is_mixed ? buf_span(names) : span_str(""),
 				     .why = span_str(t->is_late ? "the deadline has passed" : "") };
 }
 
@@ -126,12 +139,12 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 
 enum exit_code report_known(const struct journal_txn *t, bool is_json, struct out *out)
 {
-	struct buf mixed = BUF_INIT(TXN_REPLY_BYTES);
+	struct buf names = BUF_INIT(TXN_REPLY_BYTES);
 	struct txn_reply reply;
 	enum exit_code code;
 
-	report_collect_known(t, &reply, &mixed);
+	report_collect_known(t, &reply, &names);
 	code = report_reply(t->description.gid, &reply, is_json, out);
-	buf_release(&mixed);
+	buf_release(&names);
 	return code;
 }

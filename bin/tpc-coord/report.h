@@ -18,13 +18,13 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
  */
 enum exit_code report_end(enum exit_code code, struct out *out);
 
-/* One that has ended, from the log. */
+/* From the log. If it has not ended, all that may not have been told are pending. */
 enum exit_code report_known(const struct journal_txn *t, bool is_json, struct out *out);
 
 /* The same in two steps, where the transaction is in another process. */
 void report_collect(const struct transaction *t, struct txn_reply *reply, struct buf *pending,
 		    struct buf *mixed);
-void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *mixed);
+void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *names);
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,
 			    struct out *out);
 

@@ -243,13 +243,18 @@ static void refuse_decided(struct request *r, enum transaction_outcome outcome)
 	refuse(r, EXIT_NO, err.text);
 }
 
-/* Of a transaction that is not open here: what the log knows, or nothing. */
+static void refuse_work(struct request *r)
+{
+	refuse(r, EXIT_KEY_REUSED, "another process has begun it; it takes no more work");
+}
+
+/* Of a transaction that is not open here: what a log knows. */
 static void answer_known(struct request *r, const struct journal_txn *known)
 {
-	struct buf mixed = BUF_INIT(TXN_REPLY_BYTES);
+	struct buf names = BUF_INIT(TXN_REPLY_BYTES);
 	struct txn_reply reply;
 
-	if (!known->is_ended) {
+	if (r->ask.kind == TXN_REQUEST_RESOLVE && !known->is_ended) {
 		refuse(r, EXIT_RETRY, "a process that died has left it; it is being finished");
 		return;
 	}
@@ -258,9 +263,35 @@ static void answer_known(struct request *r, const struct journal_txn *known)
 								   : TRANSACTION_ABORTED);
 		return;
 	}
-	report_collect_known(known, &reply, &mixed);
-	send_reply(r, &reply);
-	buf_release(&mixed);
+	report_collect_known(known, &reply, &names);
+	if (r->ask.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
+		refuse_work(r);
+	else
+		send_reply(r, &reply);
+	buf_release(&names);
+}
+
+/* An earlier serve may have had another log. resolve and forget open that one themselves. */
+static void answer_from_other_log(struct request *r, const char *gid)
+{
+	const struct journal_txn *known = NULL;
+	struct decision_log *log = NULL;
+	struct err err;
+	int error = r->ask.kind >= TXN_REQUEST_RESOLVE
+			    ? -ENOENT
+			    : session_peek_other(r->owner->session, gid, &log, &err);
+
+	if (error == 0)
+		known = journal_find_gid(decision_log_journal(log), r->ask.gid);
+	if (known != NULL)
+		answer_known(r, known);
+	else if (error == 0 || error == -ENOENT)
+		refuse(r, EXIT_NO_INPUT, "there is no such transaction");
+	else if (error == -EBUSY && r->ask.kind == TXN_REQUEST_EXEC)
+		refuse_work(r);
+	else
+		refuse(r, EXIT_UNKNOWN, err.text); /* it may be committed */
+	decision_log_close(log);
 }
 
 static void begin_new(struct request *r, const char *gid, bool is_used)
@@ -327,6 +358,30 @@ static void forget(struct request *r, const struct journal_txn *known, struct tr
 
 /* --- The beginning of a request. */
 
+static void join_served(struct request *r, struct served *t)
+{
+	if (r->ask.kind == TXN_REQUEST_RESOLVE && !resolve(r, t->transaction))
+		return;
+	r->served = t;
+	t->waiters++;
+	if (r->ask.kind == TXN_REQUEST_COMMIT)
+		transaction_commit(t->transaction);
+	else if (r->ask.kind == TXN_REQUEST_ABORT)
+		(void)transaction_abort(t->transaction, "as it was asked for");
+	look(r);
+	drop_if_over(t);
+}
+
+/* A script cannot change what a dead process left. It hears the outcome. */
+static void join_left(struct request *r, struct transaction *t)
+{
+	r->left = t;
+	if (r->ask.kind == TXN_REQUEST_EXEC && transaction_outcome(t) == TRANSACTION_OPEN)
+		refuse_work(r);
+	else if (r->ask.kind != TXN_REQUEST_RESOLVE || resolve(r, t))
+		look(r);
+}
+
 static void start(struct request *r)
 {
 	struct service *s = r->owner;
@@ -339,38 +394,20 @@ static void start(struct request *r)
 
 	memcpy(gid, r->ask.gid.data, r->ask.gid.len);
 	if (r->ask.kind == TXN_REQUEST_BEGIN) {
-		begin_new(r, gid, node != NULL || known != NULL);
+		begin_new(r, gid, t != NULL || known != NULL);
 		return;
 	}
 	left = session_find(s->session, gid);
-	if (r->ask.kind == TXN_REQUEST_FORGET && known != NULL) {
+	if (r->ask.kind == TXN_REQUEST_FORGET && known != NULL)
 		forget(r, known, t != NULL ? t->transaction : left);
-		return;
-	}
-	if (r->ask.kind == TXN_REQUEST_RESOLVE && left != NULL) {
-		r->left = left;
-		if (resolve(r, left))
-			look(r);
-		return;
-	}
-	if (node == NULL && known != NULL) {
+	else if (t != NULL)
+		join_served(r, t);
+	else if (known != NULL && (known->is_ended || left == NULL))
 		answer_known(r, known);
-		return;
-	}
-	if (node == NULL) {
-		refuse(r, EXIT_NO_INPUT, "there is no such transaction");
-		return;
-	}
-	if (r->ask.kind == TXN_REQUEST_RESOLVE && !resolve(r, t->transaction))
-		return;
-	r->served = t;
-	t->waiters++;
-	if (r->ask.kind == TXN_REQUEST_COMMIT)
-		transaction_commit(t->transaction);
-	else if (r->ask.kind == TXN_REQUEST_ABORT)
-		(void)transaction_abort(t->transaction, "as it was asked for");
-	look(r);
-	drop_if_over(t);
+	else if (left != NULL && r->ask.kind != TXN_REQUEST_FORGET)
+		join_left(r, left);
+	else
+		answer_from_other_log(r, gid);
 }
 
 static void on_request(void *arg, struct connection *c, const struct txn_request *ask)

@@ -209,6 +209,22 @@ void session_drop(const struct session *s, const char *gid)
 	log_folder_drop(&s->folder, gid);
 }
 
+int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
+		       struct err *err)
+{
+	unsigned number;
+	int r = log_folder_claim(&s->folder, gid, 0);
+
+	if (r < 0)
+		return err_set(err, -EBUSY, "another process runs this transaction");
+	r = log_folder_find(&s->folder, gid, s->number, &number, err);
+	if (r == 0)
+		r = number == LOG_FOLDER_ANY ? -ENOENT
+					     : log_folder_peek(&s->folder, number, out, err);
+	log_folder_drop(&s->folder, gid);
+	return r;
+}
+
 const struct coordinator *session_coordinator(const struct session *s)
 {
 	return &s->coordinator;

@@ -42,6 +42,13 @@ int session_claim(const struct session *s, const char *gid, struct err *err)
 	__attribute__((warn_unused_result));
 void session_drop(const struct session *s, const char *gid);
 
+/*
+ * Reads the other log of the folder that knows this name; the caller closes it. -ENOENT: there is
+ * none. -EBUSY: another process runs the transaction, so its records may not be durable yet.
+ */
+int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
+		       struct err *err) __attribute__((warn_unused_result));
+
 const struct coordinator *session_coordinator(const struct session *s);
 
 /* What the logs know of the transaction with the gid of the options; or NULL. */

@@ -98,3 +98,42 @@ leave_undecided()
 	wait_until 30 test -e state/two.x
 	tpc-coord commit --log log x
 }
+
+@test "tpc-coord: commit says what a dead process has committed" {
+	leave_pending
+	start_serve
+	run_tool tpc-coord commit --log log x
+	assert_status 0
+	assert_output_is $'x\tcommitted\tpending:two'
+	run -1 tpc-coord abort --log log x
+	run -122 tpc-coord exec --log log x one more
+}
+
+@test "tpc-coord: what a dead process left undecided is unknown, and takes no work" {
+	leave_undecided
+	run -120 timeout 30 tpc-coord commit --log log x
+	run -122 timeout 30 tpc-coord exec --log log x one more
+}
+
+@test "tpc-coord: commit finds a transaction in another log of the folder" {
+	start_serve
+	tpc-coord run --log log --gid ended plan
+	leave_pending
+	run_tool tpc-coord commit --log log ended
+	assert_status 0
+	assert_output_is $'ended\tcommitted\t-'
+	run_tool tpc-coord commit --log log x
+	assert_status 0
+	assert_output_is $'x\tcommitted\tpending:one,two'
+	run -66 tpc-coord commit --log log never
+}
+
+@test "tpc-coord: commit does not know the outcome of what another process runs" {
+	start_serve
+	HOOK_MEET=3 tpc-coord run --log log --gid x plan 3>&- &
+	wait_until 30 test -d prepared
+	run_tool tpc-coord commit --log log x
+	assert_status 120
+	assert_stderr_has 'another process runs this transaction'
+	run -122 tpc-coord exec --log log x one more
+}
