@@ -77,8 +77,13 @@ static void list_missing(void *participant, const struct participant_list *list)
 	list->on_end(list->arg, TXN_UNKNOWN, participant);
 }
 
+static void release_missing(void *participant)
+{
+	(void)participant; /* the text is the caller's */
+}
+
 const struct participant_type missing_type = {
 	.call = call_missing,
 	.list = list_missing,
-	.release = mem_free,
+	.release = release_missing,
 };

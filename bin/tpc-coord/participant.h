@@ -109,7 +109,7 @@ extern const struct participant_type exec_type, rpc_type, saga_type, file_type, 
 /*
  * In place of one that cannot be created any more, such as a file that is gone: it answers
  * TXN_UNKNOWN, so that the other participants are told without it. The participant is the reason, a
- * text from mem_copy.
+ * text that the caller keeps and frees.
  */
 extern const struct participant_type missing_type;
 

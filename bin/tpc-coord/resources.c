@@ -29,6 +29,7 @@ struct resource {
 	const struct participant_type *type;
 	char *address, *shown;
 	void *participant;
+	char *why_missing; /* the participant of missing_type; answers under way point to it */
 	unsigned can;
 	struct question *asked, *waiting; /* by the list that is under way; by the next one */
 	struct participant_list list;
@@ -70,6 +71,7 @@ void resources_free(struct resources *r)
 		struct resource *one = n->value;
 
 		one->type->release(one->participant);
+		mem_free(one->why_missing);
 		free_questions(one->asked);
 		free_questions(one->waiting);
 		mem_free(one->address);
@@ -98,18 +100,42 @@ static struct resource *add(struct resources *r, const char *address,
 	return one;
 }
 
-static struct resource *make(struct resources *r, const char *address, struct err *err)
+/* NULL: err says why. */
+static void *create(struct resources *r, const char *address,
+		    const struct participant_type **type_out, struct err *err)
 {
 	const char *rest;
-	const struct participant_type *type = participant_find(address, &rest);
-	void *participant;
 
-	if (type == NULL) {
+	*type_out = participant_find(address, &rest);
+	if (*type_out == NULL) {
 		err_set(err, 0, "%s: no such kind of participant", address);
 		return NULL;
 	}
-	participant = type->create(&r->config.host, rest, err);
+	return (*type_out)->create(&r->config.host, rest, err);
+}
+
+static struct resource *make(struct resources *r, const char *address, struct err *err)
+{
+	const struct participant_type *type;
+	void *participant = create(r, address, &type, err);
+
 	return participant == NULL ? NULL : add(r, address, type, participant);
+}
+
+/* A participant that was missing may be back. False: it is not, and err says why. */
+static bool create_if_missing(struct resource *r, struct err *err)
+{
+	const struct participant_type *type;
+	void *participant;
+
+	if (r->type != &missing_type)
+		return true;
+	participant = create(r->owner, r->address, &type, err);
+	if (participant == NULL)
+		return false;
+	r->type = type;
+	r->participant = participant;
+	return true;
 }
 
 struct resource *resources_open(struct resources *r, const char *text, struct err *err)
@@ -119,13 +145,14 @@ struct resource *resources_open(struct resources *r, const char *text, struct er
 	struct resource *one = node != NULL ? node->value : make(r, address, err);
 
 	mem_free(address);
-	return one;
+	return one != NULL && create_if_missing(one, err) ? one : NULL;
 }
 
 struct resource *resources_reopen(struct resources *r, const char *address)
 {
+	struct tree_node *node = tree_find(&r->addresses, span_str(address));
 	struct err err;
-	struct resource *one = resources_open(r, address, &err);
+	struct resource *one = node != NULL ? node->value : resources_open(r, address, &err);
 	const struct participant_type *type;
 	const char *rest;
 
@@ -133,6 +160,7 @@ struct resource *resources_reopen(struct resources *r, const char *address)
 		return one;
 	log_warning("%s", err.text);
 	one = add(r, address, &missing_type, mem_copy(err.text, strlen(err.text)));
+	one->why_missing = one->participant;
 	type = participant_find(address, &rest);
 	one->can = type == NULL ? TXN_CAN_PREPARE : type->can; /* for the log */
 	return one;
@@ -192,6 +220,9 @@ void resource_note(const struct resource *r, struct decision_log *log)
 
 void resource_call(struct resource *r, const struct participant_call *call)
 {
+	struct err err;
+
+	(void)create_if_missing(r, &err); /* or the answer says why not */
 	r->type->call(r->participant, call);
 }
 

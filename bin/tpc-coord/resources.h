@@ -35,7 +35,7 @@ void resources_free(struct resources *r);
 /* The same one for the same address, until the end. NULL: err says why. */
 struct resource *resources_open(struct resources *r, const char *address, struct err *err);
 
-/* The same after a crash: where it cannot be opened, one that never has an answer. */
+/* The same after a crash. If it cannot be opened, each call tries again, or has no answer. */
 struct resource *resources_reopen(struct resources *r, const char *address);
 
 /* A participant has shown that decisions are missing in the log. */

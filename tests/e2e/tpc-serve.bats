@@ -137,3 +137,20 @@ leave_undecided()
 	assert_stderr_has 'another process runs this transaction'
 	run -122 tpc-coord exec --log log x one more
 }
+
+@test "tpc-coord: serve tells a participant that was missing when it started" {
+	leave_pending
+	start_serve
+	run -69 tpc-coord begin --log log plan
+	mv away other
+	wait_until 30 test -e state/two.x
+}
+
+@test "tpc-coord: serve begins transactions with a participant that is back" {
+	leave_pending
+	start_serve
+	mv away other
+	tpc-coord begin --log log --gid y plan
+	tpc-coord commit --log log y
+	assert_file_is state/two.y world
+}
