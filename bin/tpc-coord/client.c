@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/file.h"
@@ -119,9 +120,13 @@ static enum exit_code ask(const struct client_config *c, const struct txn_reques
 static enum exit_code run_step(const struct client_config *c, const struct txn_request *request)
 {
 	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
+	struct txn_request step = *request;
+	char folder[TXN_FOLDER_BYTES];
 	struct txn_reply reply;
-	enum exit_code code = ask(c, request, &bytes, &reply);
+	enum exit_code code;
 
+	step.folder = span_str(getcwd(folder, sizeof(folder)) == NULL ? "" : folder);
+	code = ask(c, &step, &bytes, &reply);
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
 		log_error("%.*s: %s%s%.*s", (int)request->gid.len, request->gid.data,
 			  transaction_outcome_names[reply.outcome % (TRANSACTION_UNKNOWN + 1)],

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "core/txn/file_changes.h"
 #include "core/txn/plan.h"
 
 #include "base/banned.h"
@@ -45,6 +46,24 @@ char *participant_address(const char *text)
 		return mem_copy(text, strlen(text));
 	buf_addf(&address, "%s:%s/%s", type->scheme, folder, path);
 	return buf_detach(&address, NULL);
+}
+
+int participant_make_absolute(const char *address, struct span folder, struct span *work,
+			      struct arena *arena, struct err *err)
+{
+	struct buf text = BUF_INIT(PLAN_BYTES);
+	const char *rest;
+	int r;
+
+	if (participant_find(address, &rest) != &file_type)
+		return 0;
+	r = file_changes_make_absolute(*work, folder, &text);
+	if (r == 0)
+		*work = span_of(arena_copy(arena, buf_span(&text)), text.size);
+	buf_release(&text);
+	if (r == -EINVAL)
+		return err_set(err, r, "a source is relative, and the current folder has no path");
+	return r < 0 ? err_set(err, r, "this is too much work") : 0;
 }
 
 int participant_check(const struct plan *plan, struct err *err)

@@ -122,6 +122,14 @@ int participant_check(const struct plan *plan, struct err *err) __attribute__((w
  */
 char *participant_address(const char *text);
 
+/*
+ * Work for the participant at this address, from a script in `folder`: relative paths in it become
+ * absolute ones. The result is the same text, or in the arena. err says why not.
+ */
+int participant_make_absolute(const char *address, struct span folder, struct span *work,
+			      struct arena *arena, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* The type and the address of "pg:host=/run/postgresql"; NULL: there is no such type. */
 const struct participant_type *participant_find(const char *text, const char **address_out);
 

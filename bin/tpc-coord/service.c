@@ -33,7 +33,8 @@ struct request {
 	struct service *owner;
 	struct request *next;
 	struct connection *connection;
-	struct txn_request ask; /* its texts belong to the connection */
+	struct txn_request ask; /* its texts belong to the connection, or to the arena */
+	struct arena arena;
 	struct loop_timer *timer;
 	uint64_t end_ms; /* of the timer */
 	struct served *served; /* that it waits for; or */
@@ -63,6 +64,7 @@ static void free_request(struct request *r)
 	if (r->served != NULL)
 		r->served->waiters--;
 	loop_timer_free(r->timer);
+	arena_release(&r->arena);
 	mem_free(r);
 }
 
@@ -208,6 +210,9 @@ static void begin(struct request *r)
 	struct err err;
 	int error = plan_read(&plan, r->ask.text, &arena, &err);
 
+	for (uint32_t i = 0; error == 0 && i < plan.count; i++)
+		error = participant_make_absolute(plan.parts[i].address, r->ask.folder,
+						  &plan.parts[i].work, &arena, &err);
 	t->owner = s;
 	t->gid = mem_copy(r->ask.gid.data, r->ask.gid.len);
 	options.gid = t->gid;
@@ -360,6 +365,14 @@ static void forget(struct request *r, const struct journal_txn *known, struct tr
 
 static void join_served(struct request *r, struct served *t)
 {
+	struct err err;
+
+	if (r->ask.kind == TXN_REQUEST_EXEC &&
+	    participant_make_absolute(transaction_address(t->transaction, r->ask.name),
+				      r->ask.folder, &r->ask.text, &r->arena, &err) < 0) {
+		refuse(r, EXIT_MALFORMED, err.text);
+		return;
+	}
 	if (r->ask.kind == TXN_REQUEST_RESOLVE && !resolve(r, t->transaction))
 		return;
 	r->served = t;
@@ -415,9 +428,12 @@ static void on_request(void *arg, struct connection *c, const struct txn_request
 	struct service *s = arg;
 	struct request *r = mem_alloc(sizeof(*r));
 
-	*r = (struct request){
-		.owner = s, .next = s->requests, .connection = c, .ask = *ask, .end_ms = UINT64_MAX
-	};
+	*r = (struct request){ .owner = s,
+			       .next = s->requests,
+			       .connection = c,
+			       .ask = *ask,
+			       .arena = ARENA_INIT,
+			       .end_ms = UINT64_MAX };
 	s->requests = r;
 	r->timer = loop_timer_new(s->loop, on_time, r);
 	start(r);

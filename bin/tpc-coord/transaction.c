@@ -225,6 +225,14 @@ const char *transaction_gid(const struct transaction *t)
 	return t->gid;
 }
 
+const char *transaction_address(const struct transaction *t, struct span name)
+{
+	for (uint32_t i = 0; i < t->count; i++)
+		if (span_equal(span_str(t->branches[i].name), name))
+			return resource_address(t->branches[i].resource);
+	return "";
+}
+
 enum transaction_outcome transaction_outcome(const struct transaction *t)
 {
 	if (t->is_unknown)

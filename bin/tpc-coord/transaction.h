@@ -86,6 +86,9 @@ extern const char *const transaction_outcome_names[];
 
 const char *transaction_gid(const struct transaction *t);
 
+/* Of the participant with this name; "": there is none. */
+const char *transaction_address(const struct transaction *t, struct span name);
+
 enum transaction_outcome transaction_outcome(const struct transaction *t);
 
 /* Nothing is left to do for any participant. */

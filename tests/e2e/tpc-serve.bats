@@ -154,3 +154,23 @@ leave_undecided()
 	tpc-coord commit --log log y
 	assert_file_is state/two.y world
 }
+
+@test "tpc-coord: a relative source starts at the folder of the script" {
+	local log=$PWD/log
+
+	mkdir papers $'a b\\c\nd'
+	echo wrong | tee source >'my source'
+	start_serve
+	cd $'a b\\c\nd'
+	echo right | tee source >'my source'
+	printf 'papers file:%s\n\tput  one  source\n\tlink latest one\n' "${log%/*}/papers" >plan
+	tpc-coord begin --log "$log" --gid x plan
+	tpc-coord exec --log "$log" x papers 'put t\ wo my\ source'
+	tpc-coord exec --log "$log" x papers "put three ${log%/*}/source"
+	mkdir gone
+	(cd gone && rmdir ../gone && run -65 tpc-coord exec --log "$log" x papers put four source)
+	tpc-coord commit --log "$log" x
+	cd ../papers
+	[ "$(cat one 't wo' three)" = $'right\nright\nwrong' ]
+	[ "$(readlink latest)" = one ]
+}

@@ -126,3 +126,51 @@ int file_changes_read(struct file_changes *out, struct span text, struct arena *
 	out->count = count;
 	return 0;
 }
+
+/* The line from its SOURCE on; empty unless it puts a relative one. */
+static struct span relative_source(struct span line, struct arena *arena)
+{
+	struct file_change change;
+
+	if (span_trim(line).len == 0 || read_line(line, arena, &change) != NULL ||
+	    change.kind != FILE_PUT || change.source[0] == '/')
+		return span_from(line, line.len);
+	(void)next_word(&line, arena); /* put */
+	(void)next_word(&line, arena); /* NAME */
+	while (is_blank(line.data[0]))
+		line = span_from(line, 1);
+	return line;
+}
+
+static void add_escaped(struct buf *out, struct span word)
+{
+	for (size_t i = 0; i < word.len; i++) {
+		char c = word.data[i];
+
+		if (is_blank(c) || c == '\\' || c == '\n')
+			buf_add_char(out, '\\');
+		buf_add_char(out, c == '\n' ? 'n' : c);
+	}
+}
+
+int file_changes_make_absolute(struct span text, struct span folder, struct buf *out)
+{
+	struct arena arena = ARENA_INIT;
+	bool has_relative = false;
+	struct span line;
+
+	while (text.len > 0 && span_cut(&text, '\n', &line)) {
+		struct span source = relative_source(line, &arena);
+
+		buf_add(out, span_of(line.data, line.len - source.len));
+		if (source.len > 0) {
+			has_relative = true;
+			add_escaped(out, folder);
+			buf_add_char(out, '/');
+			buf_add(out, source);
+		}
+		buf_add_char(out, '\n');
+	}
+	arena_release(&arena);
+	return has_relative && folder.len == 0 ? -EINVAL : buf_error(out);
+}

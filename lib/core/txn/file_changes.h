@@ -15,6 +15,7 @@
 #include <stddef.h>
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
 
@@ -42,5 +43,12 @@ struct file_changes {
 /* What it needs is in the arena. -EBADMSG: err says which line is wrong. */
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,
 		      struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Adds the lines of the text to `out`, with `folder` before each relative SOURCE. Lines that are
+ * wrong stay as they are. -EINVAL: a SOURCE is relative and the folder is empty; or as buf_error.
+ */
+int file_changes_make_absolute(struct span text, struct span folder, struct buf *out)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -10,7 +10,7 @@
 #include "base/banned.h"
 
 enum {
-	VERSION = 1
+	VERSION = 2
 };
 
 void txn_request_write(struct wire_writer *w, const struct txn_request *r)
@@ -22,6 +22,7 @@ void txn_request_write(struct wire_writer *w, const struct txn_request *r)
 	wire_put_bytes(w, r->gid);
 	wire_put_bytes(w, r->name);
 	wire_put_bytes(w, r->text);
+	wire_put_bytes(w, r->folder);
 }
 
 int txn_request_read(struct span bytes, struct txn_request *out)
@@ -34,6 +35,7 @@ int txn_request_read(struct span bytes, struct txn_request *out)
 	r.gid = wire_bytes(&w, BRANCH_GID_BYTES);
 	r.name = wire_bytes(&w, BRANCH_GID_BYTES);
 	r.text = wire_bytes(&w, PLAN_BYTES);
+	r.folder = wire_bytes(&w, TXN_FOLDER_BYTES);
 	if (wire_done(&w) < 0 || version != VERSION || kind < TXN_REQUEST_BEGIN ||
 	    kind > TXN_REQUEST_FORGET || !branch_gid_is_valid(r.gid))
 		return -EBADMSG;
