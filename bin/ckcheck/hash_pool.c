@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "hash_source.h"
 
 #include "base/banned.h"
 
@@ -58,14 +59,6 @@ static void finish(void *context, struct hash_job *job)
 	pool_finish(c->pool, job);
 }
 
-/* What this thread has had read from disks. */
-static long count_disk_blocks(void)
-{
-	struct rusage usage;
-
-	return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_inblock : 0;
-}
-
 /* A disk that has many requests at a time reads several times as much as with one. */
 static void look_ahead(struct hash_pool *c)
 {
@@ -88,22 +81,22 @@ static void work(void *context, void *job, unsigned thread)
 {
 	struct hash_pool *c = context;
 	struct hasher *h = c->hashers[thread];
-	long blocks = 0, before = 0; /* from disks */
+	uint64_t fetched = 0, before = 0; /* from disks */
 
 	if (h == NULL)
 		h = c->hashers[thread] = hasher_new(&c->hashing);
 	atomic_fetch_sub(&c->idle, 1);
 	while (job != NULL || hasher_count_kept(h) > 0) {
 		/* Files that are in the page cache already are only delayed by it. */
-		if (blocks != before && c->config.reading == HASH_USUAL)
+		if (fetched != before && c->config.reading == HASH_USUAL)
 			look_ahead(c);
 		if (job == NULL || !hasher_keep(h, job)) {
 			if (job == NULL)
 				hasher_hash_kept(h, finish, c);
 			else
 				run_alone(c, h, job);
-			before = blocks;
-			blocks = count_disk_blocks();
+			before = fetched;
+			fetched = hash_source_disk_bytes();
 		}
 		job = hasher_count_kept(h) < MANY_FILES_MAX ? pool_another(c->pool) : NULL;
 	}

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -155,16 +156,28 @@ static int64_t read_direct(int fd, char *to, size_t size, uint64_t offset)
 	return (int64_t)(done < size ? done : size);
 }
 
+uint64_t hash_source_disk_bytes(void)
+{
+	struct rusage usage;
+
+	return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock * 512 : 0;
+}
+
+/* To ask the cache starts the reading of what it lacks, and that may be done before the answer. */
 static int64_t read_without_trace(int fd, char *to, size_t size, uint64_t offset)
 {
-	int64_t cached = fd_read_cached_at(fd, to, size, offset), n;
+	uint64_t before = hash_source_disk_bytes();
+	int64_t cached = fd_read_cached_at(fd, to, size, offset), n = 0;
+	uint64_t fetched = hash_source_disk_bytes() - before;
 	size_t done = cached < 0 ? 0 : (size_t)cached;
+	size_t kept = fetched > size ? 0 : size - (size_t)fetched;
 
-	if (done == size)
-		return cached;
-	n = fd_read_at(fd, to + done, size - done, offset + done);
-	if (n > 0 && cached >= 0)
-		(void)posix_fadvise(fd, (off_t)(offset + done), (off_t)(size - done),
+	if (done < size)
+		n = fd_read_at(fd, to + done, size - done, offset + done);
+	if (kept > done)
+		kept = done;
+	if (cached >= 0 && (n > 0 || fetched > 0))
+		(void)posix_fadvise(fd, (off_t)(offset + kept), (off_t)(size - kept),
 				    POSIX_FADV_DONTNEED); /* a hint */
 	return n < 0 ? n : n + (int64_t)done;
 }

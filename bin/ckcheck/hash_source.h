@@ -46,6 +46,9 @@ void hash_source_close(int fd);
 /* The same for what was just seen to be a regular file; a negative errno has no text. */
 int hash_source_open_regular(const struct hash_job *job) __attribute__((warn_unused_result));
 
+/* How much this thread has had read from disks; 0 where the kernel does not count it. */
+uint64_t hash_source_disk_bytes(void);
+
 /* Notes in the job which file is read. */
 void hash_source_note(struct hash_job *job, const struct stat *st);
 
