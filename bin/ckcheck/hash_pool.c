@@ -137,7 +137,7 @@ static unsigned choose_threads(const struct hash_pool_config *config, uint64_t d
 struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 {
 	struct hash_pool *c = mem_zalloc(1, sizeof(*c));
-	uint64_t descriptors = count_free_descriptors();
+	uint64_t descriptors = config->has_one_file ? 1 : count_free_descriptors();
 	unsigned threads = choose_threads(config, descriptors);
 	struct pool_config pool = {
 		.threads = threads,
@@ -156,7 +156,7 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 		.reading = config->reading,
 		.progress = &c->progress,
 		.idle = &c->idle,
-		.disks = config->jobs == 0 && threads > 1 ? disks_new(DISKS_FOLDER) : NULL,
+		.disks = config->jobs == 0 ? disks_new(DISKS_FOLDER) : NULL,
 		.keeps_open = threads > 1 && descriptors / threads > 2 * MANY_FILES_MAX,
 	};
 	c->pool = pool_open(&pool);

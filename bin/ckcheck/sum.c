@@ -181,6 +181,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 				    .follows_links = s->config->follows_links != 0 };
 	struct hash_pool_config config = {
 		.jobs = s->config->jobs,
+		.has_one_file = operands.count <= 1 && !s->config->is_recursive,
 		.job_size = sizeof(struct hash_job),
 		.done = sum_done,
 		.out = s->out,
