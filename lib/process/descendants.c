@@ -89,7 +89,7 @@ static bool read_process(const char *pid, struct descendant *out)
 	out->group = fields[5];
 	out->session = fields[6];
 	out->started = fields[22];
-	out->can_run = state.data[0] == 'R' || state.data[0] == 'S';
+	out->can_run = state.data[0] == 'R' || state.data[0] == 'S' || state.data[0] == 'D';
 	/* The first thread may have ended while others run. */
 	return out->parent != 0 && state.data[0] != 'X' && (state.data[0] != 'Z' || fields[20] > 1);
 }
@@ -218,7 +218,7 @@ static size_t count_living(const struct descendant_tree *tree)
 
 /*
  * Finds the tree as it is now, and sends a signal to each. False where all were known before, and
- * none could start another one meanwhile.
+ * stopped before: a child with a lower number is listed before the state of its parent is read.
  */
 static bool look_again(struct descendant_tree *tree, pid_t pid, int number)
 {
@@ -227,6 +227,8 @@ static bool look_again(struct descendant_tree *tree, pid_t pid, int number)
 	bool may_grow = false;
 
 	now.items = find(&search, number, &now.count);
+	for (size_t i = 0; i < tree->count; i++)
+		may_grow = may_grow || tree->items[i].can_run;
 	for (size_t i = 0; i < now.count && !may_grow; i++)
 		may_grow = now.items[i].can_run || !is_known(&now.items[i], tree);
 	mem_free(tree->items);

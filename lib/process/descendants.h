@@ -18,7 +18,7 @@ enum {
 struct descendant {
 	uint64_t pid, parent, group, session;
 	uint64_t started; /* tells it from a later process with the same number */
-	bool can_run; /* it is neither stopped nor held by the kernel */
+	bool can_run; /* it is not stopped */
 	char name[DESCENDANT_NAME_BYTES]; /* of printable characters */
 };
 
