@@ -4,10 +4,10 @@
  * decision.
  *
  * To open a log that was left in order needs no sync. Its epoch is a record too, which is durable
- * with the first one that has to be. If a power cut takes it, it takes all that was written in that
- * epoch: the next start may use the same one. And where a transaction was left unfinished, all is
- * synced before anybody acts on it: so no branch that is left is of an epoch later than the next.
- * A start without a transaction uses no epoch, or an old copy would catch up by being opened.
+ * with the first one that has to be, or when the log is closed. If a power cut takes it, it takes
+ * all of that epoch, and the next start uses the same one. Where a transaction was left unfinished,
+ * all is synced before anybody acts on it: so no branch is of an epoch later than the next. A start
+ * without a transaction uses no epoch, or an old copy would catch up by being opened.
  */
 #include "decision_log.h"
 
@@ -45,7 +45,8 @@ struct decision_log {
 	struct wal *wal;
 	struct journal journal;
 	uint64_t epoch; /* the last one with a transaction */
-	uint64_t old_from; /* the first epoch of which transactions may be missing, or 0 */
+	bool is_old; /* a participant has shown that it lacks transactions */
+	bool has_new_epoch; /* which no sync has begun to write */
 	uint64_t index; /* of the last entry */
 	uint64_t base; /* entries up to here may be gone: they were copied, or are not needed */
 	uint64_t written, compact_at; /* bytes since the last compaction */
@@ -89,7 +90,7 @@ static void replay(void *arg, const struct wal_record *record)
 
 		l->base = wire_u64(&w);
 		l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
-		l->old_from = wire_u64(&w);
+		l->is_old = wire_u8(&w) != 0;
 		l->written += RECORD_BYTES;
 		return;
 	}
@@ -148,7 +149,7 @@ static void start_sync(struct decision_log *l)
 	if (l->error < 0 || (l->first == NULL && !l->has_new_file) ||
 	    !wal_sync_start(l->wal, &l->sync))
 		return;
-	l->has_new_file = false;
+	l->has_new_file = l->has_new_epoch = false;
 	loop_work(l->loop, run_sync, end_sync, l);
 }
 
@@ -227,14 +228,14 @@ static bool has_damage(const struct decision_log *l)
 
 static void write_state(struct decision_log *l)
 {
-	uint8_t room[24];
+	uint8_t room[17];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 	struct wal_record state = { .type = WAL_STATE, .body = span_of(room, sizeof(room)) };
 	uint64_t bytes = wal_bytes(l->wal);
 
 	wire_put_u64(&w, l->base);
 	wire_put_u64(&w, l->epoch);
-	wire_put_u64(&w, l->old_from);
+	wire_put_u8(&w, l->is_old);
 	if (l->error == 0)
 		l->error = wal_append(l->wal, &state, 1);
 	l->has_new_file |= wal_bytes(l->wal) != bytes;
@@ -335,16 +336,22 @@ static bool has_unfinished(const struct decision_log *l)
 	return false;
 }
 
+static void sync_now(struct decision_log *l)
+{
+	while (l->error == 0 && wal_sync_start(l->wal, &l->sync)) {
+		wal_sync_run(&l->sync);
+		l->error = wal_sync_end(l->wal, &l->sync);
+	}
+}
+
 /* What is unfinished may depend on records that are not on disk yet. */
 static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
 {
 	if (l->epoch < l->folder.boots && !l->folder.is_new)
 		l->epoch = l->folder.boots;
 	write_state(l);
-	while (l->error == 0 && has_unfinished(l) && wal_sync_start(l->wal, &l->sync)) {
-		wal_sync_run(&l->sync);
-		l->error = wal_sync_end(l->wal, &l->sync);
-	}
+	if (has_unfinished(l))
+		sync_now(l);
 	if (l->error < 0) {
 		err_set_errno(err, l->error);
 		return err_wrap(err, l->error, "cannot write the log in %s", dir);
@@ -407,6 +414,8 @@ void decision_log_close(struct decision_log *l)
 		l->first = w->next;
 		mem_free(w);
 	}
+	if (l->has_new_epoch)
+		sync_now(l);
 	if (l->wal != NULL)
 		wal_close(l->wal);
 	journal_release(&l->journal);
@@ -439,9 +448,16 @@ uint64_t decision_log_number(struct decision_log *l)
 {
 	if (l->transactions++ == 0) {
 		l->epoch++;
+		l->has_new_epoch = true;
 		write_state(l);
 	}
 	return l->epoch << 32 | l->transactions;
+}
+
+bool decision_log_skip_epoch(struct decision_log *l)
+{
+	l->epoch += l->transactions == 0;
+	return l->transactions == 0;
 }
 
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out)
@@ -458,38 +474,15 @@ void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_f
 	decision_log_write(l, &record, on_durable, arg);
 }
 
-void decision_log_note_old(struct decision_log *l)
+void decision_log_note_old(struct decision_log *l, bool is_old)
 {
-	if (l->old_from != 0)
+	if (l->is_old == is_old)
 		return;
-	l->old_from = decision_log_epoch(l);
+	l->is_old = is_old;
 	write_state(l);
 }
 
-/* The epoch is a part of the number. */
-bool decision_log_may_have(const struct decision_log *l, uint64_t epoch)
+bool decision_log_is_old(const struct decision_log *l)
 {
-	if (l->old_from != 0 && epoch >= l->old_from)
-		return true;
-	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
-		if (t->is_damaged && !t->is_ended && t->number >> 32 == epoch)
-			return true;
-	return false;
-}
-
-void decision_log_forget_damage(struct decision_log *l)
-{
-	struct journal_txn *next;
-
-	if (l->old_from != 0) {
-		l->old_from = 0;
-		write_state(l);
-	}
-	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = next) {
-		struct journal_record r = { .kind = JOURNAL_FORGOTTEN, .number = t->number };
-
-		next = journal_next(t);
-		if (t->is_damaged)
-			decision_log_write(l, &r, NULL, NULL);
-	}
+	return l->is_old;
 }

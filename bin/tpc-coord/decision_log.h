@@ -70,17 +70,12 @@ uint64_t decision_log_epoch(const struct decision_log *l);
  */
 uint64_t decision_log_coordinator(const struct decision_log *l);
 
-/* A participant has a branch that is newer than the log. */
-void decision_log_note_old(struct decision_log *l);
+/* A participant has a branch that is newer than the log; or none has one any more. It is kept. */
+void decision_log_note_old(struct decision_log *l, bool is_old);
+bool decision_log_is_old(const struct decision_log *l);
 
-/*
- * Whether a branch of this epoch may belong to a transaction of which the log has only damaged
- * records, or none since it is an old copy: then nobody knows what was decided.
- */
-bool decision_log_may_have(const struct decision_log *l, uint64_t epoch);
-
-/* No participant has anything that such a transaction could need. */
-void decision_log_forget_damage(struct decision_log *l);
+/* Leaves this epoch to the branches of a start that a power cut has taken. False: it is in use. */
+bool decision_log_skip_epoch(struct decision_log *l);
 
 /* A number for a new transaction. */
 uint64_t decision_log_number(struct decision_log *l);

@@ -232,15 +232,16 @@ static void on_id(void *arg, struct span id)
 {
 	struct resource *r = arg;
 	const struct resources_config *ours = &r->owner->config;
+	uint64_t epoch = ours->log != NULL ? decision_log_epoch(ours->log) : UINT64_MAX;
 	char text[BRANCH_ID_BYTES + 1] = "";
 	struct branch_id branch;
 
 	if (!branch_id_read(id, &branch))
 		return;
-	if (branch.coordinator != ours->coordinator || branch.epoch > ours->epoch) {
+	if (branch.coordinator != ours->coordinator || branch.epoch > epoch) {
 		r->owner->log_is_old = true;
-		if (ours->log != NULL)
-			decision_log_note_old(ours->log);
+		if (ours->log != NULL && branch.coordinator == ours->coordinator)
+			decision_log_note_old(ours->log, true);
 		return;
 	}
 	memcpy(text, id.data, id.len);

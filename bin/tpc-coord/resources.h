@@ -23,8 +23,8 @@ struct resource;
 
 struct resources_config {
 	struct participant_host host;
-	struct decision_log *log; /* or NULL */
-	uint64_t coordinator, epoch; /* as in branch ids */
+	struct decision_log *log; /* NULL: that of another host */
+	uint64_t coordinator; /* as in branch ids */
 };
 
 struct resources *resources_new(const struct resources_config *config);

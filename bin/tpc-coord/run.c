@@ -116,7 +116,8 @@ static enum exit_code start(struct running *r)
 	r->follow.transaction = r->own;
 	if (r->own == NULL) {
 		log_error("%s", err.text);
-		return EXIT_UNAVAILABLE;
+		return decision_log_is_old(session_coordinator(r->session)->log) ? EXIT_MALFORMED
+										 : EXIT_UNAVAILABLE;
 	}
 	transaction_commit(r->own);
 	return EXIT_YES;

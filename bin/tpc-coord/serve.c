@@ -41,14 +41,22 @@ static const struct opt options[] = {
 struct serving {
 	struct loop *loop;
 	struct service *service;
+	const struct coordinator *coordinator;
+	struct undo_options undo_options;
 	struct undo *undo; /* of what a power cut has left */
 };
 
+/* The cut may have taken a whole epoch, which would be ours. Once we use it, its branches stay. */
 static void on_undone(void *arg)
 {
-	const struct serving *s = arg;
+	struct serving *s = arg;
 
 	undo_report(s->undo);
+	if (!undo_has_spared(s->undo) || decision_log_is_old(s->coordinator->log) ||
+	    !decision_log_skip_epoch(s->coordinator->log))
+		return;
+	undo_free(s->undo);
+	s->undo = undo_start(s->coordinator, &s->undo_options);
 }
 
 static void stop(void *arg)
@@ -74,15 +82,15 @@ static void on_change(void *arg, struct transaction *t)
 static enum exit_code serve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct serve_config *c = given;
-	struct serving s = { .service = NULL };
+	struct serving s = { .undo_options = { .timeout_ms = c->timeout_ms,
+					       .is_in_use = true,
+					       .on_end = on_undone,
+					       .arg = &s } };
 	const struct session_options options_of_session = { .log = c->log,
 							    .store = c->store,
 							    .timeout_ms = c->timeout_ms,
 							    .on_change = on_change,
 							    .arg = &s };
-	const struct undo_options undo = {
-		.timeout_ms = c->timeout_ms, .is_in_use = true, .on_end = on_undone, .arg = &s
-	};
 	struct session *session;
 	char *path;
 	struct err err;
@@ -94,7 +102,8 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 		return code;
 	child_loop_keep_files();
 	path = log_folder_socket(c->log);
-	s.loop = session_coordinator(session)->loop;
+	s.coordinator = session_coordinator(session);
+	s.loop = s.coordinator->loop;
 	s.service = service_new(session, path, &err);
 	if (s.service == NULL) {
 		log_error("%s", err.text);
@@ -102,7 +111,7 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	} else {
 		loop_signal(s.loop, SIGTERM, on_signal, &s);
 		loop_signal(s.loop, SIGINT, on_signal, &s);
-		s.undo = undo_start(session_coordinator(session), &undo);
+		s.undo = undo_start(s.coordinator, &s.undo_options);
 		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
 		loop_run(s.loop);
 	}

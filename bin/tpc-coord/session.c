@@ -110,9 +110,7 @@ static void start(struct session *s)
 {
 	const struct resources_config resources = { .host = s->host,
 						    .log = s->coordinator.log,
-						    .coordinator = s->coordinator.id,
-						    .epoch = decision_log_epoch(
-							    s->coordinator.log) };
+						    .coordinator = s->coordinator.id };
 
 	s->coordinator.resources = resources_new(&resources);
 	s->coordinator.store = s->options.store;

@@ -71,8 +71,7 @@ static bool finish_one(struct takeover *t, struct taken *one)
 				     .last = TXN_RECORD_BEGIN,
 				     .agent = TXN_NO_BRANCH };
 	const struct resources_config resources = { .host = t->options.host,
-						    .coordinator = one->coordinator,
-						    .epoch = UINT32_MAX };
+						    .coordinator = one->coordinator };
 	struct coordinator c = { .loop = t->options.host.loop,
 				 .stores = t->stores,
 				 .id = one->coordinator };

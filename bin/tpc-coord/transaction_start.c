@@ -142,6 +142,10 @@ struct transaction *transaction_new(const struct coordinator *c, const struct pl
 	struct decision_store *store = NULL;
 	struct transaction *t;
 
+	if (decision_log_is_old(c->log)) {
+		err_set(err, 0, "the log was found to be an old copy; see tpc-coord(1), Damage");
+		return NULL;
+	}
 	for (uint32_t i = 0; i < plan->count; i++) {
 		resources[i] = resources_open(c->resources, plan->parts[i].address, err);
 		if (resources[i] == NULL) {

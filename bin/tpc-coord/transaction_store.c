@@ -88,6 +88,7 @@ void transaction_leave_store(struct transaction *t)
 
 static void on_learned(void *arg, enum decision_answer answer, const char *why)
 {
+	const struct txn_effect commit = { .is_record = true, .record = TXN_RECORD_COMMIT };
 	struct transaction *t = arg;
 
 	t->learning = 0;
@@ -96,8 +97,10 @@ static void on_learned(void *arg, enum decision_answer answer, const char *why)
 		loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 		return;
 	}
-	if (answer == DECISION_IS_COMMIT)
+	if (answer == DECISION_IS_COMMIT) {
 		txn_restore(&t->txn, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
+		transaction_write(t, &commit); /* or its end would be that of an abort */
+	}
 	t->has_begun = true;
 	transaction_turn(t);
 }

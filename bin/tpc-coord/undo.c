@@ -30,19 +30,48 @@ struct undo {
 	struct undo_options options;
 	struct undo_list *lists; /* one for each participant */
 	struct undo_branch *branches;
+	struct tree unfinished; /* names at the start: one may end while its branch is listed */
 	size_t list_count;
+	bool has_spared; /* a branch of the epoch in which transactions begin */
 	size_t pending; /* lists and rollbacks that are under way */
 	size_t failures; /* participants that could not be asked */
 	struct loop_timer *end;
 };
 
+/* No participant has anything that a damaged or lost transaction could need. */
+static void forget_damage(struct decision_log *log)
+{
+	struct journal_txn *next;
+
+	decision_log_note_old(log, false);
+	for (struct journal_txn *t = journal_first(decision_log_journal(log)); t != NULL;
+	     t = next) {
+		struct journal_record r = { .kind = JOURNAL_FORGOTTEN, .number = t->number };
+
+		next = journal_next(t);
+		if (t->is_damaged)
+			decision_log_write(log, &r, NULL, NULL);
+	}
+}
+
 static void end_one(struct undo *u)
 {
 	if (--u->pending > 0)
 		return;
-	if (undo_kept(u) + undo_failures(u) == 0 && !u->options.is_in_use)
-		decision_log_forget_damage(u->coordinator.log);
+	if (undo_kept(u) + undo_failures(u) == 0 && !u->has_spared)
+		forget_damage(u->coordinator.log);
 	loop_timer_set(u->end, loop_now_ms(u->coordinator.loop));
+}
+
+/* Whether nobody knows what was decided for a branch of this epoch, which is a part of numbers. */
+static bool is_in_doubt(struct decision_log *log, uint64_t epoch)
+{
+	struct journal_txn *t = journal_first(decision_log_journal(log));
+
+	for (; t != NULL; t = journal_next(t))
+		if (t->is_damaged && !t->is_ended && t->number >> 32 == epoch)
+			return true;
+	return decision_log_is_old(log);
 }
 
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
@@ -62,8 +91,9 @@ static bool is_needed(const struct undo *u, const struct branch_id *id)
 	const struct journal_txn *t =
 		journal_find_gid(decision_log_journal(u->coordinator.log), id->gid);
 
-	return t != NULL && t->description.epoch == id->epoch &&
-	       (!t->is_ended || t->last == TXN_RECORD_COMMIT);
+	if (t == NULL)
+		return tree_find(&u->unfinished, id->gid) != NULL;
+	return t->description.epoch == id->epoch && (!t->is_ended || t->last == TXN_RECORD_COMMIT);
 }
 
 static void on_branch(void *arg, const char *id, const struct branch_id *branch)
@@ -74,9 +104,11 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 
 	if (is_needed(u, branch))
 		return;
-	if (u->options.is_in_use && branch->epoch == decision_log_epoch(u->coordinator.log))
+	if (u->options.is_in_use && branch->epoch == decision_log_epoch(u->coordinator.log)) {
+		u->has_spared = true;
 		return;
-	if (decision_log_may_have(u->coordinator.log, branch->epoch)) {
+	}
+	if (is_in_doubt(u->coordinator.log, branch->epoch)) {
 		list->kept++;
 		return;
 	}
@@ -148,12 +180,17 @@ static void ask_all(struct undo *u)
 
 struct undo *undo_start(const struct coordinator *c, const struct undo_options *options)
 {
+	struct journal_txn *t = journal_first(decision_log_journal(c->log));
 	struct undo *u = mem_zalloc(1, sizeof(*u));
 
 	u->coordinator = *c;
 	u->options = *options;
 	u->end = loop_timer_new(c->loop, options->on_end, options->arg);
 	u->pending = 1;
+	tree_init(&u->unfinished);
+	for (; t != NULL; t = journal_next(t))
+		if (!t->is_ended && !t->is_damaged)
+			(void)tree_add(&u->unfinished, t->description.gid);
 	ask_all(u);
 	end_one(u);
 	return u;
@@ -170,6 +207,7 @@ void undo_free(struct undo *u)
 		u->branches = next;
 	}
 	loop_timer_free(u->end);
+	tree_release(&u->unfinished);
 	mem_free(u->lists);
 	mem_free(u);
 }
@@ -192,6 +230,11 @@ void undo_report(const struct undo *u)
 				  "transactions are damaged or lost: %zu; see tpc-coord(1), Damage",
 				  shown, list->kept);
 	}
+}
+
+bool undo_has_spared(const struct undo *u)
+{
+	return u->has_spared;
 }
 
 size_t undo_kept(const struct undo *u)

@@ -26,6 +26,9 @@ void undo_free(struct undo *u);
 /* Logs a line for each participant where there was something to do. */
 void undo_report(const struct undo *u);
 
+/* Whether a branch stays because of is_in_use. */
+bool undo_has_spared(const struct undo *u);
+
 /* Branches that stay because the log is damaged or old. */
 size_t undo_kept(const struct undo *u);
 

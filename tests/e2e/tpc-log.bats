@@ -323,10 +323,12 @@ leave_prepared()
 		run_tool tpc-coord recover --log old
 		assert_status 65
 		[ "$(ls state)" = "$before" ]
-		printf 'one saga:/bin/true\n\tx\n' | tpc-coord run --log old - || :
+		run_tool tpc-coord run --log old --gid c plan
+		assert_status 65
 	done
 	tpc-coord recover --log log
 	tpc-coord recover --log old
+	tpc-coord run --log old plan
 }
 
 @test "tpc-coord: serve and recover --every roll back what a power cut has left" {
@@ -347,6 +349,28 @@ leave_prepared()
 	wait_until 20 grep -q hook said
 	mv away hook
 	wait_until 20 is_all_ended
+}
+
+@test "tpc-coord: serve rolls back the branches of a start that a power cut has taken" {
+	tpc-coord run --log log plan
+	cp -a log synced
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	run -1 is_all_ended
+	tpc-coord serve --log synced 3>&- &
+	server=$!
+	wait_until 20 is_all_ended
+	tpc-coord begin --log synced --gid y plan
+	tpc-coord commit --log synced y
+}
+
+# shellcheck disable=SC2016 # a script as text
+@test "tpc-coord: a process that syncs no decision syncs its epoch" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	printf '#!/bin/sh\n[ "$1" = list ] && exit 64\nexit 3\n' >hook
+	tpc-coord run --log log plan
+	strace -f -o trace -e trace=fsync,fdatasync tpc-coord run --log log plan
+	[ "$(grep -c 'sync(' trace)" = 1 ] || fail "$(grep 'sync(' trace)"
 }
 
 is_all_ended()

@@ -57,7 +57,7 @@ has()
 }
 
 @test "tpc-coord --store: another host finishes what a dead coordinator began" {
-	local at moved=0 committed=0
+	local at first moved=0 committed=0
 
 	for ((at = 12; at < 100; at += 2)); do
 		DIE_AT=$at coordinator --gid "at-$at"
@@ -68,6 +68,9 @@ has()
 		has "$((1000 - moved))" "$((1000 + moved))"
 		# Its own host comes back, and hears the same; or runs it, if it had not begun.
 		coordinator --gid "at-$at"
+		first=$status
+		coordinator --gid "at-$at"
+		assert_status "$first"
 		[ "$status" != 0 ] || committed=$((committed + 1))
 		has "$((1000 - committed))" "$((1000 + committed))"
 	done
