@@ -43,7 +43,8 @@ ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
 	mkdir many
 	for i in $(seq 1 50); do : >"many/$i"; done
 	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
-	run -74 strace -f -o trace -e inject=getdents64:error=EIO:when=2 ckcheck sum -r -o S many
+	run -74 strace -f -o trace -P "$PWD/many" -e inject=getdents64:error=EIO:when=2 \
+		ckcheck sum -r -o S many
 	[[ "$output" == *"ckcheck: many: "*"S: written without"* ]]
 }
 

@@ -291,6 +291,7 @@ leave_prepared()
 	wait_until 60 is_running
 	tpc-coord run --log log --gid second plan # the other log is in use
 	kill "$!"
+	wait "$!" || :
 	mv log/1/log kept
 	: >log/1/log
 	run_tool tpc-coord run --log log --gid second plan
