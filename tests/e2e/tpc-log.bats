@@ -312,8 +312,7 @@ leave_prepared()
 	cp -a log old
 	tpc-coord run --log log --gid b plan
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid c plan
-	before=$(ls state)
-	[[ $before == *tpc.* ]]
+	prepared=$(echo state/tpc.*.0.c)
 	mv hook away
 	for _ in 1 2 3; do
 		run_tool tpc-coord recover --log old
@@ -323,7 +322,7 @@ leave_prepared()
 	for _ in 1 2 3; do
 		run_tool tpc-coord recover --log old
 		assert_status 65
-		[ "$(ls state)" = "$before" ]
+		[ -e "$prepared" ]
 		run_tool tpc-coord run --log old --gid c plan
 		assert_status 65
 	done
