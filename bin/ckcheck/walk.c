@@ -19,6 +19,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/text_sort.h"
 
 #include "base/banned.h"
 
@@ -54,11 +55,6 @@ static void report_skipped(const struct walker *w, const char *path, const char 
 {
 	if (!w->config->is_silent)
 		log_warning("%s: skipped: %s", path, why);
-}
-
-static int by_name(const void *a, const void *b, void *names)
-{
-	return strcmp((char *)names + *(const uint32_t *)a, (char *)names + *(const uint32_t *)b);
 }
 
 static void add_name(struct folder *f, const struct dirent *entry)
@@ -113,8 +109,7 @@ static void push_folder(struct walker *w, char *path, const struct stat *st)
 		(void)closedir(stream); /* it was only read */
 	if (buf_error(&f.names) < 0)
 		report_failure(w, path, EOVERFLOW);
-	if (f.count > 0)
-		qsort_r(f.places, f.count, sizeof(f.places[0]), by_name, f.names.data);
+	text_sort(f.names.data, f.places, (uint32_t)f.count);
 	w->stack = mem_room(w->stack, w->depth, &w->stack_cap, sizeof(w->stack[0]));
 	w->stack[w->depth++] = f;
 }
