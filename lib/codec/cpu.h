@@ -21,6 +21,9 @@ enum cpu_extension {
 
 bool cpu_has(enum cpu_extension extension);
 
+/* Whether it is AMD's Zen 4, which does AVX-512 in two halves. For a choice by speed alone. */
+bool cpu_is_zen4(void);
+
 /*
  * From now on only those of this list are used, as in "avx2,sha"; "generic" is none of them. Called
  * before threads start. -EINVAL for an unknown name, -ENOTSUP where the processor lacks one.

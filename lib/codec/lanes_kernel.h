@@ -41,6 +41,7 @@ struct lanes_kernel {
 	unsigned lanes; /* 4, 8 or 16 */
 	unsigned md5_lanes; /* twice as many: MD5 has few steps that can be done at the same time */
 	lanes_add *sha256, *sha1, *md5;
+	lanes_add *sha256_mixed; /* or NULL; needs the SHA instructions too */
 	/* md5_lanes keys of at most MD5_SHORT_BYTES each. */
 	void (*md5_short)(const struct span *keys, struct md5 *results);
 	void (*blake3)(const struct blake3_texts *texts, struct blake3_value *results);

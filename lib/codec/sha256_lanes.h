@@ -25,6 +25,13 @@ _Alignas(16) static const uint32_t sha256_constants[64] = {
 #define SUM(x, i, j, k) (ROTATE(x, i) ^ ROTATE(x, j) ^ ROTATE(x, k))
 #define MIXED(x, i, j, k) (ROTATE(x, i) ^ ROTATE(x, j) ^ (x) >> (k))
 
+/* Word i becomes that of the round that comes 16 later. */
+INLINE void sha256_expand(WORD w[static 16], unsigned i)
+{
+	w[i] += MIXED(w[(i + 1) % 16], 7, 18, 3) + w[(i + 9) % 16] +
+		MIXED(w[(i + 14) % 16], 17, 19, 10);
+}
+
 /* s[(i + at) % 8] for a to h: so nothing is moved from one round to the next. */
 INLINE void sha256_rounds(WORD s[static 8], WORD w[static 16], const uint32_t *constants,
 			  bool is_last)
@@ -39,9 +46,8 @@ INLINE void sha256_rounds(WORD s[static 8], WORD w[static 16], const uint32_t *c
 		h += SUM(e, 6, 11, 25) + (g ^ (e & (f ^ g)));
 		s[(at + 3) % 8] += h;
 		s[(at + 7) % 8] = h + SUM(a, 2, 13, 22) + ((a & b) | (c & (a | b)));
-		if (!is_last) /* the word of the round that comes 16 later */
-			w[i] += MIXED(w[(i + 1) % 16], 7, 18, 3) + w[(i + 9) % 16] +
-				MIXED(w[(i + 14) % 16], 17, 19, 10);
+		if (!is_last)
+			sha256_expand(w, i);
 	}
 }
 
