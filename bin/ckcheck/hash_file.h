@@ -16,6 +16,7 @@
 #include "progress.h"
 
 enum {
+	HASH_SHORT_PATH_BYTES = 144,
 	MANY_FILES_MAX = 16, /* that a hasher keeps */
 	SMALL_FILE_BYTES = 64 << 10 /* at most: it is read in one piece */
 };
@@ -36,22 +37,23 @@ enum hash_verdict {
 	HASH_UNKNOWN /* a library that this needs is not installed */
 };
 
+/* What every file needs comes first, where the pool has it in the cache in time. */
 struct hash_job {
 	char *path; /* "-" is standard input */
 	enum hash_source source;
-	uint64_t size_max; /* of HASH_FETCHED */
 	uint32_t algs; /* bits (1 << id); all are computed in one read */
 	uint32_t algs_else; /* computed instead where none of algs gives what is expected */
-	struct checksum checksum; /* computed too, where it is one */
-	uint8_t expected[LIMIT_DIGEST_BYTES]; /* for a check */
-	/* the result */
-	enum hash_verdict verdict;
-	struct err err; /* why not HASH_DONE */
-	uint64_t size; /* bytes read */
-	dev_t device; /* with inode: the file that was read */
+	enum hash_verdict verdict; /* a result */
+	uint64_t size; /* a result: bytes read */
+	dev_t device; /* results, with inode: the file that was read */
 	ino_t inode;
-	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES];
+	char short_path[HASH_SHORT_PATH_BYTES]; /* private: where the path is, if it fits */
+	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES]; /* results, as the next two */
 	uint8_t checksum_value[CHECKSUM_BYTES];
+	struct err err; /* why not HASH_DONE */
+	struct checksum checksum; /* computed too, where it is one */
+	uint64_t size_max; /* of HASH_FETCHED */
+	uint8_t expected[LIMIT_DIGEST_BYTES]; /* for a check */
 };
 
 /* What all hashers have in common. */

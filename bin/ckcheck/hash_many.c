@@ -52,7 +52,7 @@ static bool read_piece(struct many_files *m, struct many_file *f)
 
 	f->job->size += size;
 	if (is_good && size == left)
-		is_good = fstat(f->fd, &after) == 0 &&
+		is_good = fd_stat(f->fd, &after) == 0 &&
 			  !hash_source_has_changed(&f->before, &after, f->job->size);
 	if (!is_good || size == left) {
 		hash_source_close(f->fd);
@@ -78,11 +78,12 @@ bool many_files_add(struct many_files *m, struct hash_job *job)
 	    (job->source != HASH_WALKED &&
 	     (stat(job->path, &f->before) < 0 || !is_wanted(m, job, &f->before))))
 		return false;
+	__builtin_prefetch(&job->checksum.kind); /* it comes while the kernel works */
 	f->fd = hash_source_open_regular(job);
 	if (f->fd < 0)
 		return false;
 	if (job->source == HASH_WALKED &&
-	    (fstat(f->fd, &f->before) < 0 || !is_wanted(m, job, &f->before))) {
+	    (fd_stat(f->fd, &f->before) < 0 || !is_wanted(m, job, &f->before))) {
 		hash_source_close(f->fd);
 		return false;
 	}

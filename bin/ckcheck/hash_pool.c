@@ -118,7 +118,8 @@ static void done(void *context, void *job)
 
 	c->progress.files++;
 	c->config.done(c->config.context, job);
-	mem_free(hash->path);
+	if (hash->path != hash->short_path)
+		mem_free(hash->path);
 	memset(job, 0, c->config.job_size);
 	if (clock_now_ms() - c->flushed_ms >= FLUSH_EVERY_MS)
 		flush(c);
@@ -178,7 +179,9 @@ void *hash_pool_job(struct hash_pool *c, struct span path)
 		log_typed_input();
 	c->has_stdin |= is_stdin;
 	job = pool_job(c->pool);
-	job->path = mem_copy(path.data, path.len);
+	job->path = path.len < sizeof(job->short_path)
+			    ? memcpy(job->short_path, path.data, path.len)
+			    : mem_copy(path.data, path.len);
 	return job;
 }
 

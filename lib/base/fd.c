@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/num.h"
@@ -44,6 +45,15 @@ int fd_open(const char *path, int flags, unsigned mode)
 		fd = open(path, flags | O_CLOEXEC, mode);
 	} while (fd < 0 && errno == EINTR);
 	return fd < 0 ? -errno : fd;
+}
+
+int fd_stat(int fd, struct stat *st)
+{
+#if defined(__x86_64__) || defined(__aarch64__) /* whose struct stat is that of the kernel */
+	return syscall(SYS_fstat, fd, st) < 0 ? -errno : 0;
+#else
+	return fstat(fd, st) < 0 ? -errno : 0;
+#endif
 }
 
 /* Waits until a non-blocking descriptor has data or room; a signal or an error ends it early. */

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 
 #include "base/span.h"
@@ -21,6 +22,9 @@ int fd_guard_standard(void);
 
 /* open(2) with O_CLOEXEC. */
 int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
+
+/* fstat(2), in less time than glibc before 2.39 needs: that has the kernel look up a path of "". */
+int fd_stat(int fd, struct stat *st) __attribute__((warn_unused_result));
 
 /* Whether the file at path is the one that is open here, and not another one since. */
 bool fd_is_at(int fd, const char *path);

@@ -88,6 +88,15 @@ void *mem_alloc_aligned(size_t alignment, size_t size)
 	return memory;
 }
 
+void mem_prefer_large_pages(void *bytes, size_t size)
+{
+	size_t before = -(uintptr_t)bytes % LARGE_PAGE;
+
+	if (size >= before + LARGE_PAGE) /* where it fails, they are only slower */
+		(void)madvise((char *)bytes + before, (size - before) / LARGE_PAGE * LARGE_PAGE,
+			      MADV_HUGEPAGE);
+}
+
 void *mem_alloc_table(size_t count, size_t size)
 {
 	size_t total;
@@ -100,7 +109,7 @@ void *mem_alloc_table(size_t count, size_t size)
 	/* The system gives no large page for a part of one. */
 	total = (total + LARGE_PAGE - 1) / LARGE_PAGE * LARGE_PAGE;
 	memory = mem_alloc_aligned(LARGE_PAGE, total);
-	(void)madvise(memory, total, MADV_HUGEPAGE); /* without them it is only slower */
+	mem_prefer_large_pages(memory, total);
 	return memory;
 }
 

@@ -48,6 +48,9 @@ void *mem_alloc_aligned(size_t alignment, size_t size)
 void *mem_alloc_table(size_t count, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));
 
+/* Those parts of these bytes that can, and are not touched yet, will lie in large pages. */
+void mem_prefer_large_pages(void *bytes, size_t size);
+
 /* A copy of size bytes with a NUL behind them. */
 char *mem_copy(const void *bytes, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));

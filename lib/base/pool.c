@@ -18,6 +18,9 @@
 
 enum {
 	IDLE_AFTER_MS = 100,
+	PREFETCH_JOBS = 4, /* ahead */
+	PREFETCH_BYTES = 256,
+	LINE_BYTES = 64,
 	PARTS = 8 /* of the window; the caller sleeps until one of them is finished */
 };
 
@@ -57,18 +60,36 @@ static void *job_at(struct pool *p, uint64_t position)
 	return p->jobs + (position % p->config.window) * p->config.job_size;
 }
 
+/*
+ * The start of a job was last written long ago, or by another processor. Inline, because GCC drops
+ * the call of a function that has no other effect.
+ */
+__attribute__((always_inline)) static inline void prefetch(struct pool *p, uint64_t position)
+{
+	const char *job = job_at(p, position);
+
+	for (size_t at = 0; at < PREFETCH_BYTES && at < p->config.job_size; at += LINE_BYTES)
+		__builtin_prefetch(job + at);
+}
+
 struct pool *pool_open(const struct pool_config *config)
 {
 	struct pool *p = mem_zalloc(1, sizeof(*p));
 	pthread_condattr_t by_monotonic;
+	size_t first;
 
 	assert(config->threads >= 1);
 	assert(config->threads <= LIMIT_JOBS);
 	assert(config->window >= 1);
 	p->config = *config;
 	p->is_inline = config->threads == 1;
-	p->jobs = mem_zalloc(config->window, config->job_size);
-	p->finished = mem_zalloc(config->window, sizeof(p->finished[0]));
+	if (p->is_inline)
+		p->config.window = 1;
+	first = p->config.window / PARTS;
+	p->jobs = mem_zalloc(p->config.window, config->job_size);
+	/* The first jobs do without: a large page takes longer to clear than a few jobs take. */
+	mem_prefer_large_pages(job_at(p, first), (p->config.window - first) * config->job_size);
+	p->finished = mem_zalloc(p->config.window, sizeof(p->finished[0]));
 	p->workers = mem_zalloc(config->threads, sizeof(p->workers[0]));
 	pthread_mutex_init(&p->lock, NULL);
 	pthread_cond_init(&p->work_there, NULL);
@@ -101,6 +122,7 @@ void *pool_another(struct pool *p)
 	pthread_mutex_lock(&p->lock);
 	if (p->taken < p->submitted && !p->is_ending)
 		job = job_at(p, p->taken++);
+	prefetch(p, p->taken + 1);
 	pthread_mutex_unlock(&p->lock);
 	return job;
 }
@@ -182,19 +204,22 @@ static void deliver(struct pool *p, uint64_t left)
 {
 	pthread_mutex_lock(&p->lock);
 	while (p->delivered < p->submitted) {
-		bool *finished = &p->finished[p->delivered % p->config.window];
+		uint64_t end = p->delivered;
 
-		if (!*finished) {
+		for (; end < p->submitted && p->finished[end % p->config.window]; end++)
+			p->finished[end % p->config.window] = false;
+		if (end == p->delivered) {
 			if (p->submitted - p->delivered <= left)
 				break;
 			wait_for_head(p);
 			continue;
 		}
-		*finished = false;
 		pthread_mutex_unlock(&p->lock);
-		p->config.done(p->config.context, job_at(p, p->delivered));
+		for (; p->delivered < end; p->delivered++) {
+			prefetch(p, p->delivered + PREFETCH_JOBS);
+			p->config.done(p->config.context, job_at(p, p->delivered));
+		}
 		pthread_mutex_lock(&p->lock);
-		p->delivered++;
 	}
 	assert(p->submitted - p->delivered <= left);
 	pthread_mutex_unlock(&p->lock);

@@ -50,6 +50,22 @@ static void test_fd__full_read_joins_what_a_pipe_gives_in_pieces(void **state)
 	fd_close(ends[0]);
 }
 
+static void test_fd__stat_says_what_libc_says(void **state)
+{
+	int fd = fd_open("/proc/self/exe", O_RDONLY, 0);
+	struct stat ours, wanted;
+
+	(void)state;
+	assert_int_equal(fd_stat(fd, &ours), 0);
+	assert_int_equal(fstat(fd, &wanted), 0);
+	assert_int_equal(ours.st_ino, wanted.st_ino);
+	assert_int_equal(ours.st_mode, wanted.st_mode);
+	assert_int_equal(ours.st_size, wanted.st_size);
+	assert_int_equal(ours.st_ctim.tv_nsec, wanted.st_ctim.tv_nsec);
+	fd_close(fd);
+	assert_int_equal(fd_stat(fd, &ours), -EBADF);
+}
+
 static void test_fd__open_of_what_is_not_there_says_so(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
