@@ -19,13 +19,18 @@ enum {
 	CHECKSUM = DIGEST_COUNT /* its place among the digests */
 };
 
+struct part {
+	struct digest_part digest; /* no bytes: there is none */
+	crc_word checksum;
+};
+
 struct reading {
 	const struct hash_parts *parts;
 	pthread_mutex_t lock;
 	pthread_cond_t moved;
 	uint64_t next; /* part to be read */
 	uint64_t added[DIGEST_COUNT + 1]; /* parts that each digest has */
-	struct digest_part prepared[DIGEST_COUNT][AHEAD]; /* by number; no bytes: none */
+	struct part prepared[DIGEST_COUNT + 1][AHEAD]; /* by number */
 	size_t part_bytes;
 	unsigned helpers_max;
 	unsigned helper_count;
@@ -76,40 +81,48 @@ static void end_turn(struct reading *r, unsigned id)
 }
 
 /* Leaves a part behind, and adds all whose turn has come. */
-static void hand_in(struct reading *r, unsigned id, const struct digest_part *part, uint64_t number)
+static void hand_in(struct reading *r, unsigned id, const struct part *part, uint64_t number)
 {
-	struct digest_part *next;
+	struct part *next;
 
 	pthread_mutex_lock(&r->lock);
 	while (number - r->added[id] >= AHEAD && r->result == 0)
 		pthread_cond_wait(&r->moved, &r->lock);
 	r->prepared[id][number % AHEAD] = *part;
-	while (r->result == 0 && (next = &r->prepared[id][r->added[id] % AHEAD])->bytes.len > 0) {
-		digest_add_part(r->parts->digests[id], next);
-		next->bytes.len = 0;
+	while (r->result == 0 &&
+	       (next = &r->prepared[id][r->added[id] % AHEAD])->digest.bytes.len > 0) {
+		if (id == CHECKSUM)
+			checksum_add_part(r->parts->checksum, next->checksum,
+					  next->digest.bytes.len);
+		else
+			digest_add_part(r->parts->digests[id], &next->digest);
+		next->digest.bytes.len = 0;
 		r->added[id]++;
 	}
 	pthread_cond_broadcast(&r->moved);
 	pthread_mutex_unlock(&r->lock);
 }
 
-static void add_part(struct reading *r, struct digest_part *part, uint64_t number)
+static void add_part(struct reading *r, struct part *part, uint64_t number)
 {
 	const struct hash_parts *p = r->parts;
 
 	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
 		if ((p->algs >> id & 1) == 0)
 			continue;
-		digest_prepare(id, part);
-		if (!digest_is_serial(id) && !part->is_last) {
+		digest_prepare(id, &part->digest);
+		if (!digest_is_serial(id) && !part->digest.is_last) {
 			hand_in(r, id, part, number);
 		} else if (wait_turn(r, id, number)) {
-			digest_add_part(p->digests[id], part);
+			digest_add_part(p->digests[id], &part->digest);
 			end_turn(r, id);
 		}
 	}
-	if (p->checksum != NULL && wait_turn(r, CHECKSUM, number)) {
-		checksum_add(p->checksum, part->bytes);
+	if (p->checksum != NULL && checksum_has_parts(p->checksum)) {
+		part->checksum = checksum_of_part(p->checksum, part->digest.bytes);
+		hand_in(r, CHECKSUM, part, number);
+	} else if (p->checksum != NULL && wait_turn(r, CHECKSUM, number)) {
+		checksum_add(p->checksum, part->digest.bytes);
 		end_turn(r, CHECKSUM);
 	}
 }
@@ -139,9 +152,9 @@ static void work(struct reading *r, char *block, bool is_helper)
 	while (next_part(r, &number)) {
 		uint64_t offset = number * r->part_bytes, left = p->size - offset;
 		size_t size = left < r->part_bytes ? (size_t)left : r->part_bytes;
-		struct digest_part part = { .bytes = span_of(block, size),
-					    .offset = offset,
-					    .is_last = size == left };
+		struct part part = { .digest = { .bytes = span_of(block, size),
+						 .offset = offset,
+						 .is_last = size == left } };
 		int64_t n;
 
 		if (!is_helper)
@@ -173,7 +186,7 @@ static void *help(void *arg)
  */
 static unsigned count_serial(const struct hash_parts *p)
 {
-	unsigned count = p->checksum != NULL;
+	unsigned count = p->checksum != NULL && !checksum_has_parts(p->checksum);
 
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		count += (p->algs >> id & 1) != 0 && digest_is_serial(id);

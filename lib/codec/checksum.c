@@ -1,32 +1,22 @@
 /*
- * A CRC of any width in one loop: a register that is not reflected stands at the upper end of its
- * word, a reflected one at the lower end, so that widths below 8 need nothing special.
+ * Names and parameters, the simple sums, and what a CRC does before and behind its bytes.
  */
 #include "codec/checksum.h"
 
+#include <endian.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/num.h"
 #include "codec/checksum_table.h"
-#include "codec/isal.h"
+#include "codec/inline.h"
 
 #include "base/banned.h"
 
 enum {
-	WORD_BITS = 128,
 	ADLER_MODULUS = 65521,
-	ISAL_FROM_BYTES = 64 << 10 /* in one piece: to load it takes as long as to sum them here */
+	STRETCH_BYTES = 64 << 10 /* the sums of so many need no modulus to fit into 64 bits */
 };
-
-static checksum_word reflect(checksum_word value, unsigned width)
-{
-	checksum_word result = 0;
-
-	for (unsigned i = 0; i < width; i++)
-		result |= (value >> i & 1) << (width - 1 - i);
-	return result;
-}
 
 /* A name, with or without the "CRC-" that many of them begin with. */
 static bool find_named(struct span name, struct checksum *out)
@@ -45,9 +35,9 @@ static bool find_named(struct span name, struct checksum *out)
 }
 
 /* A decimal number, or hexadecimal digits behind 0x, of at most 128 bits. */
-static bool parse_word(struct span text, checksum_word *out)
+static bool parse_word(struct span text, crc_word *out)
 {
-	checksum_word value = 0;
+	crc_word value = 0;
 	uint64_t small;
 
 	if (!span_starts(text, SPAN_LITERAL("0x"))) {
@@ -56,7 +46,7 @@ static bool parse_word(struct span text, checksum_word *out)
 		*out = small;
 		return true;
 	}
-	if (text.len < 3 || text.len > 2 + WORD_BITS / 4)
+	if (text.len < 3 || text.len > 2 + CRC_WORD_BITS / 4)
 		return false;
 	for (size_t i = 2; i < text.len; i++) {
 		const char *digits = "0123456789abcdef0123456789ABCDEF";
@@ -74,7 +64,7 @@ static bool set_parameter(struct checksum *c, struct span text)
 {
 	size_t equals = span_find(text, '=');
 	struct span name = span_of(text.data, equals), value = span_from(text, equals + 1);
-	checksum_word number;
+	crc_word number;
 
 	if (span_equal(text, SPAN_LITERAL("refin")))
 		return c->is_input_reflected = true;
@@ -82,7 +72,7 @@ static bool set_parameter(struct checksum *c, struct span text)
 		return c->is_output_reflected = true;
 	if (!parse_word(value, &number))
 		return false;
-	if (span_equal(name, SPAN_LITERAL("width")) && number >= 1 && number <= WORD_BITS)
+	if (span_equal(name, SPAN_LITERAL("width")) && number >= 1 && number <= CRC_WORD_BITS)
 		c->width = (unsigned)number;
 	else if (span_equal(name, SPAN_LITERAL("poly")))
 		c->polynomial = number;
@@ -95,9 +85,9 @@ static bool set_parameter(struct checksum *c, struct span text)
 	return true;
 }
 
-static bool fits(checksum_word value, unsigned width)
+static bool fits(crc_word value, unsigned width)
 {
-	return width == WORD_BITS || value >> width == 0;
+	return width == CRC_WORD_BITS || value >> width == 0;
 }
 
 bool checksum_parse(struct span text, struct checksum *out, const char **why)
@@ -134,178 +124,200 @@ size_t checksum_size(const struct checksum *c)
 	return (c->width + 7) / 8;
 }
 
-static void begin_crc(struct checksum_run *run, const struct checksum *c)
+static bool is_crc(const struct checksum *c)
 {
-	unsigned above = WORD_BITS - c->width;
-	checksum_word polynomial =
-		c->is_input_reflected ? reflect(c->polynomial, c->width) : c->polynomial << above;
-
-	run->value = c->is_input_reflected ? reflect(c->initial, c->width) : c->initial << above;
-	for (unsigned byte = 0; byte < 256; byte++) {
-		checksum_word value = c->is_input_reflected
-					      ? (checksum_word)byte
-					      : (checksum_word)byte << (WORD_BITS - 8);
-
-		for (unsigned bit = 0; bit < 8; bit++) {
-			if (c->is_input_reflected)
-				value = value >> 1 ^ ((value & 1) != 0 ? polynomial : 0);
-			else
-				value = value << 1 ^
-					(value >> (WORD_BITS - 1) != 0 ? polynomial : 0);
-		}
-		run->table[byte] = value;
-	}
+	return c->kind == CHECKSUM_CRC || c->kind == CHECKSUM_CKSUM;
 }
 
 void checksum_begin(struct checksum_run *run, const struct checksum *c)
 {
 	run->checksum = c;
-	run->value = 0;
 	run->low = c->kind == CHECKSUM_ADLER ? 1 : 0;
 	run->high = run->position = run->word = 0;
-	if (c->kind == CHECKSUM_CRC || c->kind == CHECKSUM_CKSUM)
-		begin_crc(run, c);
+	if (!is_crc(c))
+		return;
+	crc_any_prepare(&run->crc, c->width, c->polynomial, c->is_input_reflected);
+	run->reg = crc_any_register(&run->crc, c->initial);
+	run->part_size = 0;
+	run->factor = 1;
 }
 
-/* ISA-L knows three polynomials of 64 bits. Its sums are inverted before and after. */
-typedef uint64_t crc64_fn(uint64_t sum, const unsigned char *bytes, uint64_t size);
+/* --- Two sums, the second one of the values of the first: Fletcher's and Adler's. */
 
-static crc64_fn *find_crc64(const struct checksum *c)
+static unsigned word_bytes(const struct checksum *c)
 {
-	const struct isal *isal = c->width == 64 ? isal_load() : NULL;
+	return c->kind == CHECKSUM_ADLER ? 1 : c->width / 16;
+}
 
-	if (isal == NULL)
-		return NULL;
-	switch ((uint64_t)c->polynomial) {
-	case 0x42f0e1eba9ea3693:
-		return c->is_input_reflected ? isal->crc64_ecma_refl : isal->crc64_ecma_norm;
-	case 0x1b:
-		return c->is_input_reflected ? isal->crc64_iso_refl : isal->crc64_iso_norm;
-	case 0xad93d23594c935a9:
-		return c->is_input_reflected ? isal->crc64_jones_refl : isal->crc64_jones_norm;
-	default:
-		return NULL;
+static uint64_t modulus(const struct checksum *c)
+{
+	return c->kind == CHECKSUM_ADLER ? ADLER_MODULUS : ((uint64_t)1 << c->width / 2) - 1;
+}
+
+/* Adds the word that was begun; its other bytes are zeros. */
+static void end_word(struct checksum_run *run)
+{
+	run->low += run->word;
+	run->high += run->low;
+	run->word = 0;
+}
+
+/* A byte at this position, of a word that a piece has only in part. */
+static void add_to_word(struct checksum_run *run, uint64_t position, char byte, unsigned size)
+{
+	run->word |= (uint64_t)(uint8_t)byte << 8 * (position % size);
+	if ((position + 1) % size == 0)
+		end_word(run);
+}
+
+/* Inline, so that each size of a word has its own loop. */
+INLINE void add_to_both(struct checksum_run *run, struct span bytes, unsigned size)
+{
+	uint64_t low, high;
+	size_t at = 0;
+
+	for (; at < bytes.len && (run->position + at) % size != 0; at++)
+		add_to_word(run, run->position + at, bytes.data[at], size);
+#pragma GCC unroll 4
+	for (low = run->low, high = run->high; at + size <= bytes.len; at += size) {
+		uint32_t word = 0;
+
+		memcpy(&word, bytes.data + at, size);
+		low += le32toh(word);
+		high += low;
 	}
+	run->low = low % modulus(run->checksum);
+	run->high = high % modulus(run->checksum);
+	for (; at < bytes.len; at++)
+		add_to_word(run, run->position + at, bytes.data[at], size);
 }
 
-/* And that of cksum and bzip2. */
-static const struct isal *find_crc32(const struct checksum *c)
+/* --- One sum. */
+
+static uint64_t xor_all(struct span bytes)
 {
-	return c->width == 32 && c->polynomial == 0x04c11db7 ? isal_load() : NULL;
-}
+	uint64_t sum = 0, word;
+	size_t at = 0;
 
-static void add_crc(struct checksum_run *run, struct span bytes)
-{
-	crc64_fn *crc64 = bytes.len >= ISAL_FROM_BYTES ? find_crc64(run->checksum) : NULL;
-	const struct isal *isal = bytes.len >= ISAL_FROM_BYTES ? find_crc32(run->checksum) : NULL;
-	checksum_word value = run->value;
-
-	if (crc64 != NULL) {
-		unsigned below = run->checksum->is_input_reflected ? 0 : WORD_BITS - 64;
-		uint64_t sum = ~(uint64_t)(value >> below);
-
-		value = (checksum_word)~crc64(sum, (const uint8_t *)bytes.data, bytes.len) << below;
-	} else if (isal != NULL) {
-		unsigned below = run->checksum->is_input_reflected ? 0 : WORD_BITS - 32;
-		uint32_t sum = (below == 0 ? isal->crc32_gzip_refl : isal->crc32_ieee)(
-			~(uint32_t)(value >> below), (const uint8_t *)bytes.data, bytes.len);
-
-		value = (checksum_word)~sum << below;
-	} else if (run->checksum->is_input_reflected) {
-		for (size_t i = 0; i < bytes.len; i++)
-			value = value >> 8 ^ run->table[(uint8_t)value ^ (uint8_t)bytes.data[i]];
-	} else {
-		for (size_t i = 0; i < bytes.len; i++)
-			value = value << 8 ^ run->table[(uint8_t)(value >> (WORD_BITS - 8)) ^
-							(uint8_t)bytes.data[i]];
+	for (; at + sizeof(word) <= bytes.len; at += sizeof(word)) {
+		memcpy(&word, bytes.data + at, sizeof(word));
+		sum ^= word;
 	}
-	run->value = value;
+	for (; at < bytes.len; at++)
+		sum ^= (uint8_t)bytes.data[at];
+	for (unsigned bits = 32; bits >= 8; bits /= 2)
+		sum ^= sum >> bits;
+	return sum & 0xff;
 }
 
-/* Two sums, the second one of the values of the first. */
-static void add_to_both(struct checksum_run *run, uint64_t word, uint64_t modulus)
+/* Bytes at even positions count `factor` times. */
+static uint64_t sum_all(struct span bytes, uint64_t position, unsigned factor)
 {
-	run->low = (run->low + word) % modulus;
-	run->high = (run->high + run->low) % modulus;
-}
+	uint64_t first = 0, second = 0;
 
-static void add_fletcher(struct checksum_run *run, uint8_t byte)
-{
-	unsigned half = run->checksum->width / 2, bits = (unsigned)(run->position * 8 % half);
-
-	run->word |= (uint64_t)byte << bits;
-	if (bits + 8 == half) {
-		add_to_both(run, run->word, ((uint64_t)1 << half) - 1);
-		run->word = 0;
+#pragma GCC unroll 4
+	for (size_t at = 0; at + 1 < bytes.len; at += 2) {
+		first += (uint8_t)bytes.data[at];
+		second += (uint8_t)bytes.data[at + 1];
 	}
+	if (bytes.len % 2 != 0)
+		first += (uint8_t)bytes.data[bytes.len - 1];
+	return position % 2 == 0 ? factor * first + second : first + factor * second;
 }
 
-static void add_byte(struct checksum_run *run, uint8_t byte)
+static void add_stretch(struct checksum_run *run, struct span bytes)
 {
 	switch (run->checksum->kind) {
 	case CHECKSUM_PARITY_EVEN:
 	case CHECKSUM_PARITY_ODD:
 	case CHECKSUM_XOR:
-		run->low ^= byte;
+		run->low ^= xor_all(bytes);
 		break;
 	case CHECKSUM_LRC:
-		run->low += byte;
+		run->low += sum_all(bytes, run->position, 1);
 		break;
 	case CHECKSUM_INTERNET:
-		run->low += run->position % 2 == 0 ? (uint64_t)byte << 8 : byte;
-		run->low = (run->low & 0xffff) + (run->low >> 16);
+		run->low += sum_all(bytes, run->position, 256);
+		while (run->low > 0xffff)
+			run->low = (run->low & 0xffff) + (run->low >> 16);
 		break;
 	case CHECKSUM_FLETCHER:
-		add_fletcher(run, byte);
-		break;
 	case CHECKSUM_ADLER:
-		add_to_both(run, byte, ADLER_MODULUS);
+		if (word_bytes(run->checksum) == 1)
+			add_to_both(run, bytes, 1);
+		else if (word_bytes(run->checksum) == 2)
+			add_to_both(run, bytes, 2);
+		else
+			add_to_both(run, bytes, 4);
 		break;
 	case CHECKSUM_CRC:
 	case CHECKSUM_CKSUM:
+		run->reg = crc_any_add(&run->crc, run->reg, bytes);
+		break;
 	case CHECKSUM_NONE:
 		break;
 	}
-	run->position++;
+	run->position += bytes.len;
 }
 
 void checksum_add(struct checksum_run *run, struct span bytes)
 {
-	if (run->checksum->kind == CHECKSUM_CRC || run->checksum->kind == CHECKSUM_CKSUM) {
-		add_crc(run, bytes);
-		run->position += bytes.len;
-		return;
-	}
-	for (size_t i = 0; i < bytes.len; i++)
-		add_byte(run, (uint8_t)bytes.data[i]);
+	for (; bytes.len > STRETCH_BYTES; bytes = span_from(bytes, STRETCH_BYTES))
+		add_stretch(run, span_of(bytes.data, STRETCH_BYTES));
+	add_stretch(run, bytes);
 }
 
-static checksum_word value_of_crc(const struct checksum_run *run)
+bool checksum_has_parts(const struct checksum_run *run)
+{
+	return is_crc(run->checksum);
+}
+
+crc_word checksum_of_part(const struct checksum_run *run, struct span bytes)
+{
+	return crc_any_add(&run->crc, 0, bytes);
+}
+
+void checksum_add_part(struct checksum_run *run, crc_word part, uint64_t size)
+{
+	if (size != run->part_size)
+		run->factor = crc_any_factor(&run->crc, size);
+	run->part_size = size;
+	run->reg = crc_any_join(&run->crc, run->reg, part, run->factor);
+	run->position += size;
+}
+
+/* --- Results. */
+
+static crc_word value_of_crc(const struct checksum_run *run)
 {
 	const struct checksum *c = run->checksum;
-	checksum_word value =
-		c->is_input_reflected ? run->value : run->value >> (WORD_BITS - c->width);
+	crc_word value = crc_any_number(&run->crc, run->reg);
 
-	if (c->is_input_reflected != c->is_output_reflected)
-		value = reflect(value, c->width);
-	return value ^ c->final_xor;
+	return (c->is_output_reflected ? crc_any_reflect(value, c->width) : value) ^ c->final_xor;
 }
 
 /* The number of bytes follows them, the lowest octet first, and no more octets than it has. */
-static checksum_word value_of_cksum(struct checksum_run *run)
+static crc_word value_of_cksum(struct checksum_run *run)
 {
 	for (uint64_t left = run->position; left > 0; left >>= 8) {
 		char octet = (char)(left & 0xff);
 
-		add_crc(run, span_of(&octet, 1));
+		run->reg = crc_any_add(&run->crc, run->reg, span_of(&octet, 1));
 	}
 	return value_of_crc(run);
 }
 
-static checksum_word value_of(struct checksum_run *run)
+static crc_word value_of_both(struct checksum_run *run)
 {
-	unsigned half = run->checksum->width / 2;
+	const struct checksum *c = run->checksum;
 
+	if (run->position % word_bytes(c) != 0)
+		end_word(run);
+	return run->high % modulus(c) << c->width / 2 | run->low % modulus(c);
+}
+
+static crc_word value_of(struct checksum_run *run)
+{
 	switch (run->checksum->kind) {
 	case CHECKSUM_CRC:
 		return value_of_crc(run);
@@ -322,11 +334,8 @@ static checksum_word value_of(struct checksum_run *run)
 	case CHECKSUM_INTERNET:
 		return (uint16_t)~run->low;
 	case CHECKSUM_FLETCHER:
-		if (run->position * 8 % half != 0)
-			add_to_both(run, run->word, ((uint64_t)1 << half) - 1);
-		return run->high << half | run->low;
 	case CHECKSUM_ADLER:
-		return run->high << half | run->low;
+		return value_of_both(run);
 	case CHECKSUM_NONE:
 		break;
 	}
@@ -336,7 +345,7 @@ static checksum_word value_of(struct checksum_run *run)
 void checksum_end(struct checksum_run *run, uint8_t result[static CHECKSUM_BYTES])
 {
 	size_t size = checksum_size(run->checksum);
-	checksum_word value = value_of(run);
+	crc_word value = value_of(run);
 
 	for (size_t i = 0; i < size; i++)
 		result[i] = (uint8_t)(value >> (8 * (size - 1 - i)));

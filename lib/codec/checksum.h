@@ -15,9 +15,7 @@
 #include <stdint.h>
 
 #include "base/span.h"
-
-/* A typedef, because ISO C has no name for this type, and __extension__ allows it here alone. */
-__extension__ typedef unsigned __int128 checksum_word;
+#include "codec/crc_any.h"
 
 enum {
 	CHECKSUM_NAME_BYTES = 160, /* the text of parameters, with its NUL */
@@ -41,7 +39,7 @@ struct checksum {
 	char name[CHECKSUM_NAME_BYTES]; /* as tagged manifests have it */
 	enum checksum_kind kind;
 	unsigned width; /* bits */
-	checksum_word polynomial, initial, final_xor; /* of a CRC, as all that follows */
+	crc_word polynomial, initial, final_xor; /* of a CRC, as all that follows */
 	bool is_input_reflected, is_output_reflected;
 };
 
@@ -55,17 +53,26 @@ bool checksum_parse(struct span text, struct checksum *out, const char **why);
 /* Bytes of the result, most significant first. */
 size_t checksum_size(const struct checksum *c);
 
-/* One computation. */
+/* One computation after the other; zeroed before the first. */
 struct checksum_run {
 	const struct checksum *checksum; /* private, as all that follows */
-	checksum_word value;
+	crc_word reg, factor; /* the latter of a part of part_size */
+	uint64_t part_size;
 	uint64_t low, high, position, word;
-	checksum_word table[256];
+	struct crc_any crc;
 };
 
 /* c must live until the end. */
 void checksum_begin(struct checksum_run *run, const struct checksum *c);
 void checksum_add(struct checksum_run *run, struct span bytes);
 void checksum_end(struct checksum_run *run, uint8_t result[static CHECKSUM_BYTES]);
+
+/*
+ * A CRC need not have its bytes one behind the other: any thread may sum a part, also while another
+ * one adds those before it. checksum_add_part, in the order of the parts, is then as checksum_add.
+ */
+bool checksum_has_parts(const struct checksum_run *run);
+crc_word checksum_of_part(const struct checksum_run *run, struct span bytes);
+void checksum_add_part(struct checksum_run *run, crc_word part, uint64_t size);
 
 #endif

@@ -7,7 +7,7 @@
 #include "codec/checksum.h"
 
 /* A constant of more than 64 bits; a macro, because C has no literals for them. */
-#define CHECKSUM_WIDE(high, low) ((checksum_word)(high) << 64 | (low))
+#define CHECKSUM_WIDE(high, low) ((crc_word)(high) << 64 | (low))
 
 /* Ends with one of kind CHECKSUM_NONE. */
 extern const struct checksum checksum_table[];

@@ -1,6 +1,6 @@
 /*
  * The functions of ISA-L that are used. It is fast, and nothing depends on it: where it is missing,
- * codec/crc, codec/checksum, codec/gz and codec/inflate do the same more slowly.
+ * codec/crc, codec/crc_any, codec/gz and codec/inflate do the same more slowly.
  */
 #ifndef CODEC_ISAL_H
 #define CODEC_ISAL_H

@@ -56,7 +56,8 @@ load ../lib/common
 	seq 900000 >large
 	for size in 4194304 5000001; do
 		head -c "$size" large >part
-		for list in "$algs" blake3,crc32,crc32c; do # the latter need no order
+		# All but the first need no order.
+		for list in "$algs" blake3,crc32,crc32c,cksum crc:64/xz crc:82/darc; do
 			ckcheck sum -j 4 -a "$list" part >got
 			ckcheck sum -a "$list" - <part | sed 's/(-)/(part)/' | cmp - got
 		done

@@ -211,31 +211,116 @@ static void test_checksum__a_crc_is_made_from_its_parameters(void **state)
 	expect_all(made, sizeof(made) / sizeof(made[0]), SPAN_LITERAL("123456789"));
 }
 
-/* Large pieces are summed by ISA-L, where it knows the polynomial. */
-static void test_checksum__pieces_of_any_size_give_the_same_crc(void **state)
+/* --- Long texts, against the definitions. */
+
+static crc_word crc_by_bits(const struct checksum *c, struct span text)
 {
-	static char bytes[200000];
+	const crc_word highest = (crc_word)1 << (c->width - 1);
+	crc_word reg = c->initial;
+
+	for (size_t bit = 0; bit < 8 * text.len; bit++) {
+		unsigned place = c->is_input_reflected ? bit % 8 : 7 - bit % 8;
+		bool is_set = ((reg & highest) != 0) != ((uint8_t)text.data[bit / 8] >> place & 1);
+
+		reg = (reg & ~highest) << 1 ^ (is_set ? c->polynomial : 0);
+	}
+	return (c->is_output_reflected ? crc_any_reflect(reg, c->width) : reg) ^ c->final_xor;
+}
+
+static uint64_t both_by_words(struct span text, unsigned size, uint64_t low, uint64_t modulus,
+			      unsigned half)
+{
+	uint64_t high = 0;
+
+	for (size_t at = 0; at < text.len; at += size) {
+		for (size_t i = 0; i < size && at + i < text.len; i++)
+			low += (uint64_t)(uint8_t)text.data[at + i] << 8 * i;
+		low %= modulus;
+		high = (high + low) % modulus;
+	}
+	return high << half | low;
+}
+
+static crc_word by_definition(const struct checksum *c, struct span text)
+{
+	uint64_t xor = 0, sum = 0, carried = 0;
+
+	if (c->kind == CHECKSUM_CRC)
+		return crc_by_bits(c, text);
+	if (c->kind == CHECKSUM_ADLER)
+		return both_by_words(text, 1, 1, 65521, 16);
+	if (c->kind == CHECKSUM_FLETCHER)
+		return both_by_words(text, c->width / 16, 0, (1ull << c->width / 2) - 1,
+				     c->width / 2);
+	for (size_t i = 0; i < text.len; i++) {
+		xor ^= (uint8_t)text.data[i];
+		sum += (uint8_t)text.data[i];
+		carried += (uint64_t)(uint8_t)text.data[i] << (i % 2 == 0 ? 8 : 0);
+		carried = (carried & 0xffff) + (carried >> 16);
+	}
+	if (c->width == 1)
+		return (unsigned)__builtin_parityll(xor) ^ (c->kind == CHECKSUM_PARITY_ODD);
+	return c->kind == CHECKSUM_XOR   ? xor
+	       : c->kind == CHECKSUM_LRC ? -sum & 0xff
+					 : ~carried & 0xffff;
+}
+
+/* In pieces of any size, the first of which is large enough for ISA-L; some of them as parts. */
+static void expect_defined(const struct checksum *c, struct span text, uint64_t *seed)
+{
+	static struct checksum_run run;
+	uint8_t bytes[CHECKSUM_BYTES];
+	crc_word value = 0;
+
+	checksum_begin(&run, c);
+	for (size_t at = 0, size = 70001; at < text.len; at += size, size = unit_below(seed, 999)) {
+		struct span piece =
+			span_of(text.data + at, size < text.len - at ? size : text.len - at);
+
+		if (checksum_has_parts(&run) && unit_below(seed, 2) == 0)
+			checksum_add_part(&run, checksum_of_part(&run, piece), piece.len);
+		else
+			checksum_add(&run, piece);
+	}
+	checksum_end(&run, bytes);
+	for (size_t i = 0; i < checksum_size(c); i++)
+		value = value << 8 | bytes[i];
+	if (value != by_definition(c, text))
+		fail_msg("%s of %u bits", c->name, c->width);
+}
+
+static crc_word random_bits(uint64_t *seed, unsigned count)
+{
+	crc_word high = unit_random(seed);
+
+	return (high << 64 | unit_random(seed)) >> (CRC_WORD_BITS - count);
+}
+
+static void test_checksum__long_texts_in_any_pieces_give_what_is_defined(void **state)
+{
+	static char bytes[80003], highest[3 << 20];
 	uint64_t seed = unit_seed(64);
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = (char)unit_random(&seed);
+	memset(highest, 0xff, sizeof(highest));
 	for (const struct checksum *c = checksum_table; c->kind != CHECKSUM_NONE; c++) {
-		uint8_t whole[CHECKSUM_BYTES], joined[CHECKSUM_BYTES];
-		struct checksum_run run;
+		if (c->kind != CHECKSUM_CKSUM)
+			expect_defined(c, span_of(bytes, sizeof(bytes)), &seed);
+		if (c->kind != CHECKSUM_CKSUM && c->kind != CHECKSUM_CRC)
+			expect_defined(c, span_of(highest, sizeof(highest) - 1), &seed);
+	}
+	for (unsigned i = 0; i < 4 * CRC_WORD_BITS; i++) {
+		struct checksum c = { .kind = CHECKSUM_CRC,
+				      .width = 1 + i / 4,
+				      .is_input_reflected = i & 1,
+				      .is_output_reflected = i & 2 };
 
-		if (c->kind != CHECKSUM_CRC)
-			continue;
-		checksum_begin(&run, c);
-		checksum_add(&run, span_of(bytes, 100));
-		checksum_add(&run, span_of(bytes + 100, sizeof(bytes) - 100));
-		checksum_end(&run, whole);
-		checksum_begin(&run, c);
-		for (size_t at = 0; at < sizeof(bytes); at += 1000)
-			checksum_add(&run, span_of(bytes + at, 1000));
-		checksum_end(&run, joined);
-		if (memcmp(whole, joined, checksum_size(c)) != 0)
-			fail_msg("%s", c->name);
+		c.polynomial = random_bits(&seed, c.width);
+		c.initial = random_bits(&seed, c.width);
+		c.final_xor = random_bits(&seed, c.width);
+		expect_defined(&c, span_of(bytes, 2001), &seed);
 	}
 }
 
