@@ -36,6 +36,7 @@ enum exit_code mac_read_key(const char *path, struct buf *key)
 bool mac_accepts(uint32_t algs)
 {
 	static const uint32_t strong = 1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 |
+				       1u << DIGEST_SHA224 | 1u << DIGEST_SHA384 |
 				       1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3;
 
 	if ((algs & strong) == 0)

@@ -103,8 +103,9 @@ const struct opt sum_options[] = {
 	  .choices = digest_names,
 	  .fault = sum_algorithm_fault,
 	  .offset = offsetof(struct sum_config, algorithm),
-	  .help = "sha256 (default), sha512, sha1, md5, blake2b, blake3, crc32, crc32c, xxh3, "
-		  "xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the manual)" },
+	  .help = "sha256 (default), sha512, sha384, sha224, sha1, md5, blake2b, blake3, crc32, "
+		  "crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the "
+		  "manual)" },
 	FLAG(sum_config, is_recursive, 1, "recursive", 'r', "sum the regular files in folders too"),
 	FLAG(sum_config, follows_links, 1, "dereference", 'L',
 	     "with -r: follow symbolic links, which are left out and counted otherwise"),

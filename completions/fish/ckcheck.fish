@@ -14,7 +14,7 @@ complete -c ckcheck -n __fish_use_subcommand -a list -d 'Prints the files of a P
 complete -c ckcheck -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c ckcheck -n __fish_use_subcommand -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -F
-complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32' -d 'sha256 (default), sha512, sha1, md5, blake2b, blake3, crc32, crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the manual)'
+complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384' -d 'sha256 (default), sha512, sha384, sha224, sha1, md5, blake2b, blake3, crc32, crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the manual)'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s r -l recursive -d 'sum the regular files in folders too'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s L -l dereference -d 'with -r: follow symbolic links, which are left out and counted otherwise'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l exclude -x -d 'leave out files and folders with such names (up to 16 times)'
@@ -35,7 +35,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l no-progress -d 'show
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l help -d 'show this'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -F
-complete -c ckcheck -n '__fish_seen_subcommand_from check' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32' -d 'take all lines for this algorithm (default: as they say themselves)'
+complete -c ckcheck -n '__fish_seen_subcommand_from check' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384' -d 'take all lines for this algorithm (default: as they say themselves)'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s q -l quiet -d 'print no line for a file that is OK'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s s -l status -d 'print no verdicts; the exit code tells'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l strict -d 'malformed lines are an error (default)'
@@ -73,7 +73,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from audit' -l no-progress -d 'sh
 complete -c ckcheck -n '__fish_seen_subcommand_from audit' -l help -d 'show this'
 complete -c ckcheck -n '__fish_seen_subcommand_from audit' -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -F
-complete -c ckcheck -n '__fish_seen_subcommand_from update' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32' -d 'of a manifest that is new (default: sha256); others say it themselves'
+complete -c ckcheck -n '__fish_seen_subcommand_from update' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384' -d 'of a manifest that is new (default: sha256); others say it themselves'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s L -l dereference -d 'follow symbolic links in folders'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l exclude -x -d 'leave out files and folders with such names (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s x -l one-file-system -d 'do not enter folders on other file systems'
@@ -119,7 +119,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from test' -l progress -d 'show p
 complete -c ckcheck -n '__fish_seen_subcommand_from test' -l no-progress -d 'show no progress'
 complete -c ckcheck -n '__fish_seen_subcommand_from test' -l help -d 'show this'
 complete -c ckcheck -n '__fish_seen_subcommand_from test' -l version -d 'show the version'
-complete -c ckcheck -n '__fish_seen_subcommand_from pipe' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32' -d 'what the digest is (default: what has its length)'
+complete -c ckcheck -n '__fish_seen_subcommand_from pipe' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384' -d 'what the digest is (default: what has its length)'
 complete -c ckcheck -n '__fish_seen_subcommand_from pipe' -l manifest -r -F -d 'the operand is a name, whose digest stands in this manifest'
 complete -c ckcheck -n '__fish_seen_subcommand_from pipe' -l hmac -r -F -d 'use no manifest but one with an HMAC by this key'
 complete -c ckcheck -n '__fish_seen_subcommand_from pipe' -l progress -d 'show progress on standard error'

@@ -32,11 +32,13 @@ static const struct digest_alg algs[DIGEST_COUNT] = {
 	[DIGEST_XXH64] = { "xxh64", "XXH64", 8 },
 	[DIGEST_XXH128] = { "xxh128", "XXH128", 16, .needs_tag = true },
 	[DIGEST_XXH32] = { "xxh32", "XXH32", 4 },
+	[DIGEST_SHA224] = { "sha224", "SHA224", 28 },
+	[DIGEST_SHA384] = { "sha384", "SHA384", 48 },
 };
 
 const char *const digest_names[] = {
-	"sha256", "sha512", "sha1",  "md5",    "blake2b", "crc32", "crc32c",
-	"xxh3",   "blake3", "xxh64", "xxh128", "xxh32",   NULL,
+	"sha256", "sha512", "sha1",   "md5",   "blake2b", "crc32",  "crc32c", "xxh3",
+	"blake3", "xxh64",  "xxh128", "xxh32", "sha224",  "sha384", NULL,
 };
 
 static_assert(sizeof(digest_names) / sizeof(digest_names[0]) == DIGEST_COUNT + 1,

@@ -38,6 +38,8 @@ enum digest_id {
 	DIGEST_XXH64,
 	DIGEST_XXH128, /* as xxhsum -H2 */
 	DIGEST_XXH32, /* as xxhsum -H0 */
+	DIGEST_SHA224,
+	DIGEST_SHA384,
 	DIGEST_COUNT,
 };
 

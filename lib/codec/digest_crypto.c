@@ -25,7 +25,8 @@ static const char *crypto_name(enum digest_id id)
 	static const char *const names[DIGEST_COUNT] = {
 		[DIGEST_SHA256] = "SHA256",       [DIGEST_SHA512] = "SHA512",
 		[DIGEST_SHA1] = "SHA1",           [DIGEST_MD5] = "MD5",
-		[DIGEST_BLAKE2B] = "BLAKE2B-512",
+		[DIGEST_BLAKE2B] = "BLAKE2B-512", [DIGEST_SHA224] = "SHA224",
+		[DIGEST_SHA384] = "SHA384",
 	};
 
 	assert(names[id] != NULL);

@@ -25,6 +25,8 @@ static const struct {
 } other_tags[] = {
 	{ "SHA2-256", DIGEST_SHA256 },     { "SHA2-512", DIGEST_SHA512 },
 	{ "SHA-256", DIGEST_SHA256 },      { "SHA-512", DIGEST_SHA512 },
+	{ "SHA2-224", DIGEST_SHA224 },     { "SHA2-384", DIGEST_SHA384 },
+	{ "SHA-224", DIGEST_SHA224 },      { "SHA-384", DIGEST_SHA384 },
 	{ "BLAKE2B-512", DIGEST_BLAKE2B }, { "CRC32B", DIGEST_CRC32 },
 };
 
@@ -86,21 +88,6 @@ static void set_untagged(const struct manifest_reader *reader, struct manifest_e
 		first = (algs & ~last) == 0 ? algs : ~last;
 	e->algs = algs & first;
 	e->algs_else = algs & ~first;
-}
-
-/* Why there is no algorithm for an untagged digest. */
-static const char *refuse_size(const struct manifest_reader *reader, size_t size)
-{
-	if (reader->algs_only != 0)
-		return "not a digest of this algorithm";
-	switch (size) {
-	case 28:
-		return "SHA-224 is not supported";
-	case 48:
-		return "SHA-384 is not supported";
-	default:
-		return "a digest of a length that is not known here";
-	}
 }
 
 static bool read_digest(struct span digits, struct manifest_entry *e)
@@ -230,7 +217,8 @@ static const char *read_untagged(struct manifest_reader *reader, struct span lin
 		return "not a digest";
 	set_untagged(reader, e);
 	if (e->algs == 0)
-		return refuse_size(reader, e->digest_size);
+		return reader->algs_only != 0 ? "not a digest of this algorithm"
+					      : "a digest of a length that is not known here";
 	rest = span_from(line, digits + 1);
 	is_standard = rest.len > 1 && (rest.data[0] == ' ' || rest.data[0] == '*') &&
 		      !reader->has_reversed;
@@ -422,20 +410,21 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 {
 	static const struct {
 		const char *word, *name;
-		size_t size;
+		size_t size_min, size_max;
 	} table[] = {
-		{ "sha3", "SHA-3", 32 },
-		{ "sha3", "SHA-3", 64 },
-		{ "b2sum", "BLAKE2 of 256 bits", 32 },
-		{ "blake2", "BLAKE2 of 256 bits", 32 },
-		{ "ripemd", "RIPEMD-160", 20 },
-		{ "rmd160", "RIPEMD-160", 20 },
+		{ "sha3", "SHA-3", 28, 64 },
+		{ "b2sum", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "blake2", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "ripemd", "RIPEMD-160", 20, 20 },
+		{ "rmd160", "RIPEMD-160", 20, 20 },
 	};
 
-	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0)
+	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0 ||
+	    mentions(file_name, "sha384"))
 		return NULL;
 	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
-		if (table[i].size == digest_size && mentions(file_name, table[i].word))
+		if (digest_size >= table[i].size_min && digest_size <= table[i].size_max &&
+		    mentions(file_name, table[i].word))
 			return table[i].name;
 	return NULL;
 }

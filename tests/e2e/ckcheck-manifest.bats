@@ -27,9 +27,13 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	sha256sum b >SUMS
 	echo damage >b
 	run -1 ckcheck check SUMS SHA3SUMS
-	sha384sum --tag a >SUMS
+	openssl dgst -sha3-384 -r a >SHA3SUMS
+	run -69 ckcheck check SHA3SUMS
+	sha384sum b | sed 's/b$/a/' >SHA384SUMS
+	run -1 ckcheck check SHA384SUMS
+	openssl dgst -sha3-256 a >SUMS
 	run -65 --separate-stderr ckcheck check SUMS
-	assert_stderr_has "ckcheck: SUMS: line 1: SHA384 is not supported"
+	assert_stderr_has "ckcheck: SUMS: line 1: SHA3-256 is not supported"
 }
 
 @test "ckcheck: files that need a missing library are UNKNOWN, and hide no damage" {

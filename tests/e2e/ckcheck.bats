@@ -37,7 +37,7 @@ odd_names() {
 
 @test "ckcheck: check reads what the tools of others write" {
 	odd_names
-	for tool in sha256sum sha512sum sha1sum md5sum b2sum; do
+	for tool in sha{1,224,256,384,512}sum md5sum b2sum; do
 		$tool odd/* | ckcheck check -s
 		$tool --tag odd/* | ckcheck check -s
 		$tool -z odd/* | ckcheck check -z -s
@@ -53,7 +53,7 @@ odd_names() {
 
 @test "ckcheck: every algorithm makes manifests that it checks itself, in every form" {
 	odd_names
-	for alg in sha256 sha512 sha1 md5 blake2b blake3 crc32 crc32c xxh3 xxh32 xxh64 xxh128; do
+	for alg in sha{1,224,256,384,512} md5 blake2b blake3 crc32 crc32c xxh{3,32,64,128}; do
 		for form in "" --tag -z; do
 			# shellcheck disable=SC2086
 			ckcheck sum -a $alg $form odd/* >"sums.$alg"

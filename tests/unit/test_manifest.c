@@ -302,10 +302,12 @@ static void test_manifest__an_unsupported_algorithm_is_told_by_the_name_and_the_
 {
 	(void)state;
 	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 32), "SHA-3");
-	assert_null(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 48));
+	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 48), "SHA-3");
+	assert_null(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 16));
+	assert_null(manifest_unsupported(SPAN_LITERAL("SHA384SUMS"), 32));
 	assert_null(manifest_unsupported(SPAN_LITERAL("b3sum-1.8.tar.gz.sha256"), 32));
 	assert_null(manifest_unsupported(SPAN_LITERAL("SHA256SUMS"), 32));
-	expect_malformed(plain, SPAN_LITERAL("SHA384 (x) = 00"), "SHA384 is not supported");
+	expect_malformed(plain, SPAN_LITERAL("SM3 (x) = 00"), "SM3 is not supported");
 	expect_malformed(plain, SPAN_LITERAL("see the notes (x) = 00"), "not a checksum line");
 }
 
