@@ -218,6 +218,8 @@ static void submit_entry(struct check *c, struct span record, struct manifest_en
 	job->algs = entry->algs;
 	job->algs_else = entry->algs_else;
 	job->checksum = entry->checksum;
+	job->expects_size = entry->has_size;
+	job->expected_size = entry->has_size ? entry->size : 0;
 	memcpy(job->expected, entry->digest, sizeof(job->expected));
 	hash_pool_submit(c->hash_pool);
 	if (wish == CHECK_READ_AND_WAIT)

@@ -243,6 +243,8 @@ const char *hash_match_name(const struct hash_job *job)
 {
 	enum digest_id id = hash_match(job);
 
+	if (job->expects_size && job->size != job->expected_size)
+		return NULL;
 	if (job->checksum.kind != CHECKSUM_NONE &&
 	    memcmp(job->checksum_value, job->expected, checksum_size(&job->checksum)) == 0)
 		return job->checksum.name;

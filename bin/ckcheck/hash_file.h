@@ -54,6 +54,8 @@ struct hash_job {
 	struct checksum checksum; /* computed too, where it is one */
 	uint64_t size_max; /* of HASH_FETCHED */
 	uint8_t expected[LIMIT_DIGEST_BYTES]; /* for a check */
+	bool expects_size;
+	uint64_t expected_size;
 };
 
 /* What all hashers have in common. */
@@ -95,7 +97,7 @@ void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context);
 /* The algorithm whose digest is the expected one; DIGEST_COUNT where none is. */
 enum digest_id hash_match(const struct hash_job *job);
 
-/* The name of what gives the expected digest or checksum; NULL where nothing does. */
+/* The name of what gives the expected digest or checksum; NULL: nothing, or the size is wrong. */
 const char *hash_match_name(const struct hash_job *job);
 
 /* Opens one digest of each kind in algs, so that a missing library is told once, at the start. */

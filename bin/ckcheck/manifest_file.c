@@ -161,16 +161,21 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 	r = read_rest(fd, &all);
 	if (r == 0 && is_packed(begin)) {
 		r = gz_unpack_all(buf_span(&all), &plain);
-	} else if (r == 0) {
+		buf_release(&all);
+		all = plain;
+		plain = (struct buf)BUF_INIT(PLAIN_BYTES_MAX);
+	}
+	if (r == 0 && utf8_is_utf16(buf_span(&all))) {
 		utf8_add_utf16(&plain, buf_span(&all));
 		r = buf_error(&plain);
+		buf_release(&all);
+		all = plain;
 	}
-	buf_release(&all);
 	if (r == 0) {
 		memory = memfd_create("manifest", MFD_CLOEXEC);
-		r = memory < 0 ? -errno : fd_write(memory, buf_span(&plain));
+		r = memory < 0 ? -errno : fd_write(memory, buf_span(&all));
 	}
-	buf_release(&plain);
+	buf_release(&all);
 	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
 		return memory;
 	(void)fd_close(memory); /* nothing is lost */

@@ -176,6 +176,7 @@ struct reading {
 	const struct manifest_entry *wanted;
 	struct digest *digests[DIGEST_COUNT]; /* that it may be, or NULL */
 	struct checksum_run sum; /* or this */
+	uint64_t size;
 	struct progress progress;
 	char piece[PIECE_BYTES];
 };
@@ -197,6 +198,8 @@ static bool is_wanted(struct reading *r)
 	uint8_t result[LIMIT_DIGEST_BYTES];
 	bool is_it = false;
 
+	if (r->wanted->has_size && r->size != r->wanted->size)
+		return false;
 	if (r->wanted->algs == 0) {
 		checksum_end(&r->sum, result);
 		return memcmp(result, r->wanted->digest, r->wanted->digest_size) == 0;
@@ -221,6 +224,7 @@ static int keep_input(struct reading *r, int file, struct err *err)
 				digest_add(r->digests[id], piece);
 		if (r->wanted->algs == 0)
 			checksum_add(&r->sum, piece);
+		r->size += piece.len;
 		written = fd_write(file, piece);
 		progress_add(&r->progress, "standard input", piece.len);
 	}

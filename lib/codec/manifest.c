@@ -357,6 +357,7 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 		line = span_from(line, 1);
 	out->is_zero = reader->is_zero;
 	out->algs_else = 0;
+	out->has_size = false;
 	out->checksum.kind = CHECKSUM_NONE;
 	*why = read_line(reader, line, names, out);
 	if (*why != NULL && !reader->is_hashdeep && read_last(reader, line, out)) {

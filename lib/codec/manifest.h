@@ -23,6 +23,7 @@
 struct manifest_columns {
 	bool is_known; /* a header was read */
 	unsigned count; /* before the name */
+	bool has_size; /* in the first of them */
 	int best, id; /* the column that is checked, or -1, and its digest */
 };
 
@@ -63,6 +64,8 @@ struct manifest_entry {
 	uint32_t algs; /* bit set: one, or those that have this length */
 	uint32_t algs_else; /* what it may be where it is none of algs */
 	struct checksum checksum; /* where algs is 0: what the tag names instead */
+	bool has_size;
+	uint64_t size; /* of the file */
 	size_t digest_size;
 	uint8_t digest[LIMIT_DIGEST_BYTES];
 };

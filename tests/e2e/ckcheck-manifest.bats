@@ -87,6 +87,28 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_is 'ckcheck: SUMS.gz: is packed by gzip, and damaged'
 }
 
+@test "ckcheck: a manifest of Windows may be packed, too" {
+	echo a >a
+	sha256sum a | iconv -t UTF-16 | gzip >SUMS.gz
+	run -0 ckcheck check SUMS.gz
+	assert_output_is $'OK\ta'
+}
+
+@test "ckcheck: a file that has not the size of its line is FAILED, whatever its checksum" {
+	echo abc >a
+	for format in cksum hashdeep; do
+		ckcheck sum --format "$format" a >right
+		sed -E 's/(^| )4([ ,])/\15\2/' right >wrong
+		run -0 ckcheck check right
+		for verb in check scrub; do
+			run -1 --separate-stderr ckcheck "$verb" wrong
+			assert_output_is $'FAILED\ta'
+		done
+		run -0 ckcheck pipe --manifest right a <a
+		run -1 ckcheck pipe --manifest wrong a <a
+	done
+}
+
 @test "ckcheck: manifests of hashdeep, cksum and BagIt are read" {
 	echo a >a
 	echo b >'b, c'
