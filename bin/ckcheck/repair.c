@@ -30,6 +30,7 @@
 #include "parity_repair.h"
 #include "restore.h"
 #include "solve.h"
+#include "writers.h"
 
 #include "base/banned.h"
 
@@ -237,6 +238,7 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes.set->files[f];
 	const struct place *places = r->blocks.places + file->slice_first;
+	bool is_alone = writers_hold_off(fd);
 	struct stat old;
 	int error = fstat(fd, &old) < 0 ? -errno : 0;
 
@@ -246,6 +248,8 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 		error = places[i].is_known ? 0 : write_solved(r, file, i, fd);
 	if (error == 0 && ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;
+	if (error == 0 && is_alone && writers_refuse_waiting(fd, err) < 0)
+		return -EBUSY;
 	/* As in restore_commit: damage to a disk does not change the times. */
 	if (error == 0 && futimens(fd, (struct timespec[]){ old.st_atim, old.st_mtim }) < 0)
 		log_warning("%s: its time could not be restored", file->name);
@@ -270,6 +274,8 @@ static int repair_file(struct repair *r, size_t f, struct err *err)
 {
 	int fd = -1, error = refuse_link(r, f, err);
 
+	if (error == 0)
+		error = writers_refuse(r->blocks.sources[f], err);
 	if (error < 0)
 		return error;
 	if (is_written_into(r, f))

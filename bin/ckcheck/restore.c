@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "writers.h"
 
 #include "base/banned.h"
 
@@ -249,7 +250,9 @@ int restore_commit(struct restore *r, struct err *err)
 		memset(&now, 0, sizeof(now));
 	if (restore_has_changed(&r->old, &now))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
-	error = is_there ? keep_copy(r, err) : 0;
+	error = is_there ? writers_refuse(r->path, err) : 0; /* they would go on in the copy */
+	if (error == 0 && is_there)
+		error = keep_copy(r, err);
 	return error < 0 ? error : file_replace_commit(&r->file, err);
 }
 

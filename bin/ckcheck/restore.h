@@ -56,7 +56,7 @@ bool restore_is_linked(const char *path, const char *folder);
  */
 int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
 	__attribute__((warn_unused_result));
-/* Replaces nothing that was written, or came there, since `old`. */
+/* Replaces nothing that was written, or came there, since `old`, or that is open for writing. */
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
