@@ -61,6 +61,8 @@ struct parity_config parity_config;
 		.help = "hash this many files at once (default: one for each processor)" \
 	}
 #define JSON(config) FLAG(config, is_json, 1, "json", 0, "write one JSON object a line")
+#define WRITTEN(config) \
+	FLAG(config, is_json, 1, "json", 0, "print a JSON object for each file that was written")
 #define STATE(config, end) \
 	{ \
 		.name = "state", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
@@ -227,6 +229,7 @@ const struct opt protect_options[] = {
 	WALK_LIMITS(protect_config, limits),
 	FOLDER_OPTION(protect_config, directory),
 	JOBS(protect_config),
+	WRITTEN(protect_config),
 	PROGRESS(protect_config),
 	{ .name = NULL },
 };
@@ -279,6 +282,7 @@ const struct opt parity_options[] = {
 	  .offset = offsetof(struct parity_config, directory),
 	  .help = "all names start at DIR, those of the output too" },
 	JOBS(parity_config),
+	WRITTEN(parity_config),
 	PROGRESS(parity_config),
 	{ .name = NULL },
 };

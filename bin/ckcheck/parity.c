@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/path.h"
 #include "codec/parity.h"
+#include "codec/row.h"
 #include "folder.h"
 #include "hash_source.h"
 #include "members.h"
@@ -249,18 +250,35 @@ static enum exit_code make_parity(struct making *m, struct opt_operands operands
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }
 
+static void write_rows(const struct making *m, struct out *out)
+{
+	for (size_t i = 0; i < m->set->parity_count; i++) {
+		const char *path = m->config->outputs.items[i];
+		struct stat st;
+		struct row row;
+
+		row_open(&row, out, ROW_JSON);
+		row_text(&row, "path", span_str(path));
+		row_number(&row, "size", stat(path, &st) < 0 ? 0 : (uint64_t)st.st_size);
+		row_number(&row, "blocks", m->set->files[m->set->data_count + i].block_count);
+		row_number(&row, "block_size", m->set->block_size);
+		row_close(&row);
+	}
+}
+
 enum exit_code parity_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct making m = { .config = config, .reader = SLICE_READER_INIT(&m.progress) };
 	struct folder_visit visit;
 	enum exit_code code = EXIT_NO_INPUT;
 
-	(void)out; /* the answer is files */
 	m.set = parity_new();
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
 		m.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;
 	if (folder_enter(&visit, m.config->directory)) {
 		code = make_parity(&m, operands);
+		if (code == EXIT_YES && m.config->is_json)
+			write_rows(&m, out);
 		folder_leave(&visit);
 	}
 	slice_reader_release(&m.reader);

@@ -12,7 +12,7 @@
 struct parity_config {
 	struct opt_texts outputs; /* one or two */
 	const char *directory; /* where names start; NULL: the current folder */
-	int is_replacing;
+	int is_replacing, is_json;
 	uint64_t jobs; /* 0: as many as processors */
 	int progress; /* enum progress_mode */
 };

@@ -33,6 +33,7 @@ enum {
 
 struct protect {
 	const struct protect_config *config;
+	struct out *out;
 	struct par2_set *set;
 	char folder[PATH_MAX]; /* absolute; names start here */
 	struct map names; /* the number of a file in stats */
@@ -234,6 +235,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 					      .stem = stem,
 					      .jobs = p->config->jobs,
 					      .progress = &progress,
+					      .json = p->config->is_json ? p->out : NULL,
 					      .confirm = confirm,
 					      .context = p };
 	enum exit_code code = EXIT_IO;
@@ -323,13 +325,12 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 
 enum exit_code protect_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	struct protect p = { .config = config, .code = EXIT_YES };
+	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
 	char *stem = choose_stem(p.config, operands);
 	char *folder = stem == NULL ? NULL : path_dir(stem);
 	struct folder_visit visit = { .left = -1 };
 	enum exit_code code = EXIT_USAGE;
 
-	(void)out; /* the answer is files */
 	p.set = par2_new();
 	map_init(&p.names, 0);
 	if (stem != NULL && !is_free(stem)) {

@@ -12,7 +12,7 @@
 struct protect_config {
 	const char *output; /* NULL: the operand with .par2 behind it */
 	const char *directory; /* where names start; NULL: the folder of the output */
-	int is_recursive;
+	int is_recursive, is_json;
 	uint64_t redundancy; /* per cent */
 	uint64_t block_size; /* 0: chosen by the size of the data */
 	uint64_t jobs; /* 0: as many as processors */

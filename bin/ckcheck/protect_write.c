@@ -14,6 +14,7 @@
 #include "base/version.h"
 #include "codec/crc.h"
 #include "codec/digest.h"
+#include "codec/row.h"
 #include "core/erasure/reed_solomon.h"
 #include "recode.h"
 #include "restore.h"
@@ -30,6 +31,7 @@ enum {
 struct volume {
 	struct file_replace file;
 	size_t first, count;
+	char *name;
 };
 
 struct writing {
@@ -95,7 +97,7 @@ static int open_volumes(struct writing *w, struct err *err)
 		else
 			restore_restrict(v->file.fd, name.data, w->config->stats,
 					 w->config->set->file_count);
-		buf_release(&name);
+		v->name = buf_detach(&name, NULL);
 	}
 	return r;
 }
@@ -243,6 +245,21 @@ static int make_volumes(struct writing *w, struct err *err)
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
+static void write_row(const struct writing *w, const char *name, size_t blocks)
+{
+	struct stat st;
+	struct row row;
+
+	if (w->config->json == NULL)
+		return;
+	row_open(&row, w->config->json, ROW_JSON);
+	row_text(&row, "path", span_str(name));
+	row_number(&row, "size", stat(name, &st) < 0 ? 0 : (uint64_t)st.st_size);
+	row_number(&row, "blocks", blocks);
+	row_number(&row, "block_size", w->config->set->slice_size);
+	row_close(&row);
+}
+
 /*
  * The volumes get their names, and then the file that a user gives to other commands. All are on
  * the disk before, as that takes longest: a signal meanwhile leaves nothing.
@@ -268,6 +285,10 @@ static int commit(struct writing *w, struct err *err)
 		r = file_replace_commit(&w->volumes[i].file, err);
 	if (r == 0)
 		r = file_replace_commit(&index, err);
+	for (size_t i = 0; i < w->volume_count && r == 0; i++)
+		write_row(w, w->volumes[i].name, w->volumes[i].count);
+	if (r == 0)
+		write_row(w, name.data, 0);
 	file_replace_release(&index);
 	buf_release(&name);
 	return r;
@@ -292,8 +313,10 @@ int protect_write(const struct protect_write *config, struct err *err)
 		r = make_volumes(&w, err);
 	if (r == 0)
 		r = commit(&w, err);
-	for (size_t i = 0; i < w.volume_count; i++)
+	for (size_t i = 0; i < w.volume_count; i++) {
 		file_replace_release(&w.volumes[i].file);
+		mem_free(w.volumes[i].name);
+	}
 	for (size_t i = 0; i < config->recovery_count; i++)
 		digest_free(w.hashes[i]);
 	mem_free(w.hashes);

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "base/err.h"
+#include "base/out.h"
 #include "codec/par2.h"
 #include "progress.h"
 
@@ -21,6 +22,7 @@ struct protect_write {
 	size_t recovery_count;
 	uint64_t jobs;
 	struct progress *progress;
+	struct out *json; /* or NULL; gets a row for each file once all are written */
 	/*
 	 * Asked when all slices are read: 0 where nothing has changed meanwhile and files have
 	 * their checksums, or an error and nothing stays.

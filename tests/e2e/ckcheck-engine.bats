@@ -206,3 +206,19 @@ long_files()
 		[ "$status" = 69 ] || assert_output_is "$(cat want)"
 	done
 }
+
+@test "ckcheck: descriptors that it was given count against its limit" {
+	mkdir tree
+	head -c 20000000 /dev/urandom | split -b 200000 - tree/
+	(
+		for _ in $(seq 70); do
+			# shellcheck disable=SC2034 # it only has to be open
+			exec {unused}</dev/null
+		done
+		ulimit -n 100
+		ckcheck sum -j 2 -r tree >two
+		ckcheck sum -j 64 --nocache -r tree >many
+	)
+	sha256sum tree/* | cmp - two
+	cmp two many
+}

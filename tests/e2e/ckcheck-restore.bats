@@ -1,0 +1,98 @@
+# What ckcheck repair does to a file beside its bytes, and what protect and parity say that they
+# wrote.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+
+# data, which is damaged; good; and data.par2 and parity, by each of which it can be restored.
+make_damaged()
+{
+	head -c 300000 /dev/urandom >data
+	cp data good
+	echo other >other
+	ckcheck protect data
+	ckcheck parity -o parity data other
+	printf xxxxxxxx | dd of=data bs=1 seek=5000 conv=notrunc status=none
+}
+
+needs_leases()
+{
+	case $(stat -f -c %T .) in
+	ext2/ext3 | xfs | btrfs | tmpfs | overlayfs) ;;
+	*) skip "this file system does not say who has a file open" ;;
+	esac
+}
+
+@test "ckcheck repair: a file that another program has open for writing is left alone" {
+	needs_leases
+	make_damaged
+	cp data damaged
+	exec 8>>data 9<data
+	for set in data.par2 parity; do
+		for purge in -q --purge; do
+			run -74 --separate-stderr ckcheck repair "$purge" "$set"
+			assert_stderr_has "another program has it open for writing"
+			cmp data damaged
+			[ ! -e data.damaged ]
+		done
+	done
+	exec 8>&-
+	run -0 ckcheck repair --purge data.par2 # who only reads is no reason
+	cmp good - <&9
+}
+
+@test "ckcheck repair --purge: what another program writes meanwhile is not hidden" {
+	needs_leases
+	make_damaged
+	touch -d '1 day ago' data before
+	strace -f -o trace -P "$PWD/data" -e inject=ftruncate:signal=STOP \
+		ckcheck repair --purge data.par2 >out 2>err &
+	tracer=$!
+	wait_until 20 grep -q 'stopped by SIGSTOP' trace
+	echo later >>data &
+	writer=$!
+	wait_until 20 grep -q "BREAKING.*:$(stat -c %i data) " /proc/locks
+	kill -CONT "$(pgrep -P "$tracer")"
+	code=0
+	wait "$tracer" || code=$?
+	wait "$writer"
+	[ "$code" = 74 ]
+	grep -q 'another program has it open for writing' err
+	[ data -nt before ]
+	echo later | cat good - | cmp - data
+}
+
+@test "ckcheck repair: a file that may only be read keeps its extended attributes" {
+	make_damaged
+	setfattr -n user.origin -v camera data || skip "no extended attributes here"
+	chmod 444 data
+	plain=()
+	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set -dac_override)
+	run -0 "${plain[@]}" ckcheck repair data.par2
+	[ "$(getfattr --only-values -n user.origin data)" = camera ]
+	[ "$(stat -c %a data)" = 444 ]
+}
+
+@test "ckcheck protect and parity: --json names the files that were written" {
+	head -c 300000 /dev/urandom >data
+	echo other >other
+	run -0 ckcheck protect --json data
+	jq -r '"\(.size) \(.path)"' <<<"$output" >said
+	stat -c '%s %n' data.vol* data.par2 | cmp - said
+	[ "$(jq -s -c 'map(.blocks)' <<<"$output")" = '[1,2,1,0]' ]
+	run -1 --separate-stderr ckcheck protect --json data
+	assert_output_is ''
+	run -0 ckcheck parity --json -o p -o q data other
+	[ "$(jq -r '"\(.size) \(.path)"' <<<"$output")" = "$(stat -c '%s %n' p q)" ]
+}
+
+@test "ckcheck repair: volumes are found that other programs call .vol-01" {
+	make_damaged
+	number=0
+	for volume in data.vol*; do
+		mv "$volume" "data.vol-0$((++number)).par2"
+	done
+	run -0 ckcheck repair data.par2
+	cmp data good
+}
