@@ -64,6 +64,10 @@ row wall - "sum -a xxh3, one file of $bench_size" \
 	"ckcheck sum -a xxh3 $big" "xxhsum -H3" "xxhsum -q -H3 $big"
 row wall "$(claimed 2.2)" "sum -a crc32, one file of $bench_size" \
 	"ckcheck sum -a crc32 $big" "cksum" "cksum $big"
+for crc in CRC-64/XZ CRC-64/NVME; do
+	row wall - "sum -a $crc, one file of $bench_size" \
+		"ckcheck sum -a $crc $big" "ckcheck sum -j 1" "ckcheck sum -j 1 -a $crc $big"
+done
 head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
 row wall 3 "test, text packed by gzip" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
 
