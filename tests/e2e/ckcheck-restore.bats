@@ -28,7 +28,8 @@ needs_leases()
 	needs_leases
 	make_damaged
 	cp data damaged
-	exec 8>>data 9<data
+	exec 8>>data
+	exec 9<data
 	for set in data.par2 parity; do
 		for purge in -q --purge; do
 			run -74 --separate-stderr ckcheck repair "$purge" "$set"

@@ -59,7 +59,7 @@ odd_names() {
 			ckcheck sum -a $alg $form odd/* >"sums.$alg"
 			ckcheck check -s ${form/--tag/} "sums.$alg"
 			ckcheck check -s ${form/--tag/} - <"sums.$alg"
-			ckcheck check -s ${form/--tag/} -a $alg - <"sums.$alg"
+			ckcheck check -s ${form/--tag/} -a "$alg" - <"sums.$alg"
 		done
 	done
 }
