@@ -37,7 +37,7 @@ int fd_guard_standard(void)
 	return 0;
 }
 
-int fd_open(const char *path, int flags, unsigned mode)
+static int open_again(const char *path, int flags, unsigned mode)
 {
 	int fd;
 
@@ -45,6 +45,17 @@ int fd_open(const char *path, int flags, unsigned mode)
 		fd = open(path, flags | O_CLOEXEC, mode);
 	} while (fd < 0 && errno == EINTR);
 	return fd < 0 ? -errno : fd;
+}
+
+int fd_open(const char *path, int flags, unsigned mode)
+{
+	int fd = open_again(path, flags, mode);
+	struct stat st;
+
+	if (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && stat(path, &st) == 0 &&
+	    S_ISREG(st.st_mode))
+		fd = open_again(path, flags & ~O_NONBLOCK, mode);
+	return fd;
 }
 
 int fd_stat(int fd, struct stat *st)

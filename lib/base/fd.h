@@ -20,7 +20,10 @@
  */
 int fd_guard_standard(void);
 
-/* open(2) with O_CLOEXEC. */
+/*
+ * open(2) with O_CLOEXEC. O_NONBLOCK is for pipes and devices: it does wait until a file server has
+ * given its lease of a regular file back, which the kernel bounds (45 s).
+ */
 int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
 
 /* fstat(2), in less time than glibc before 2.39 needs: that has the kernel look up a path of "". */

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -64,6 +65,35 @@ static void test_fd__stat_says_what_libc_says(void **state)
 	assert_int_equal(ours.st_ctim.tv_nsec, wanted.st_ctim.tv_nsec);
 	fd_close(fd);
 	assert_int_equal(fd_stat(fd, &ours), -EBADF);
+}
+
+static volatile sig_atomic_t leased;
+
+static void give_lease_back(int number)
+{
+	(void)number;
+	(void)fcntl(leased, F_SETLEASE, F_UNLCK);
+}
+
+/* Samba and the NFS server hold leases for their clients. */
+static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **state)
+{
+	struct sigaction giving = { .sa_handler = give_lease_back }, before;
+	struct unit_dir dir = unit_dir_make();
+	char *path = unit_path(&dir, "leased");
+	int fd;
+
+	(void)state;
+	leased = fd_open(path, O_RDWR | O_CREAT, 0600);
+	assert_int_equal(sigaction(SIGIO, &giving, &before), 0);
+	(void)fcntl(leased, F_SETLEASE, F_WRLCK); /* not every file system has them */
+	fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
+	assert_true(fd >= 0);
+	fd_close(fd);
+	fd_close(leased);
+	assert_int_equal(sigaction(SIGIO, &before, NULL), 0);
+	free(path);
+	unit_dir_remove(&dir);
 }
 
 static void test_fd__open_of_what_is_not_there_says_so(void **state)
