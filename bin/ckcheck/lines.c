@@ -103,9 +103,10 @@ static enum check_wish see_record(void *context, struct span record, const struc
 		return CHECK_SKIP;
 	}
 	if (e->algs == 0 || e->style == MANIFEST_HASHDEEP) {
-		log_error(
-			"%s: lines of this form cannot be updated: make it anew with 'ckcheck sum'",
-			l->name);
+		if (l->code == EXIT_YES)
+			log_error("%s: lines of this form cannot be updated: "
+				  "make it anew with 'ckcheck sum'",
+				  l->name);
 		l->code = EXIT_USAGE;
 		return CHECK_SKIP;
 	}
@@ -152,7 +153,8 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 		return EXIT_USAGE;
 	}
 	stamps_read(&l->stamps, l->state);
-	code = exit_worse(check_listed(config, manifest, out, &listener), l->code);
+	code = check_listed(config, manifest, out, &listener);
+	code = exit_worse(code, l->code);
 	stamps_release(&l->stamps);
 	if (code == EXIT_YES && l->is_signed) {
 		log_error("%s: is signed, and would not be after a change: make it anew", l->name);
@@ -227,11 +229,28 @@ bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
 	return now->written_ns >= manifest.written_ns && now->changed_ns >= manifest.written_ns;
 }
 
+static const char *unsupported_of(const struct lines *l, const struct line_of_file *line)
+{
+	if (line->style == MANIFEST_TAGGED || line->style == MANIFEST_OPENSSL)
+		return NULL;
+	return manifest_unsupported(span_str(path_name(l->name)), line->digest.len);
+}
+
 bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line)
 {
 	uint32_t algs = line->algs | line->algs_else;
 
-	return (algs & (algs - 1)) != 0 && (algs & l->proven) == 0;
+	return ((algs & (algs - 1)) != 0 || unsupported_of(l, line) != NULL) &&
+	       (algs & l->proven) == 0;
+}
+
+const char *lines_unsupported(const struct lines *l)
+{
+	const char *name = NULL;
+
+	for (size_t i = 0; i < l->count && name == NULL && l->proven == 0; i++)
+		name = unsupported_of(l, &l->items[i]);
+	return name;
 }
 
 uint32_t lines_alg_of(const struct lines *l, const struct line_of_file *line)

@@ -96,6 +96,9 @@ bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
 /* Whether a digest of this length may be of several kinds, and no file was OK by one of them. */
 bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line);
 
+/* The algorithm that the name tells, where that is not supported and no file was OK; or NULL. */
+const char *lines_unsupported(const struct lines *l);
+
 /* The bit of its digest: what others of its length were found to be, or the likeliest. */
 uint32_t lines_alg_of(const struct lines *l, const struct line_of_file *line);
 

@@ -338,6 +338,20 @@ static enum exit_code probe(const struct update *u)
 	return EXIT_UNAVAILABLE;
 }
 
+/* False, with a message, where the lines are not what they were taken for. */
+static bool is_supported(struct update *u)
+{
+	const char *name = u->config->check.alg < 0 ? lines_unsupported(&u->lines) : NULL;
+
+	if (name == NULL)
+		return true;
+	log_error("%s: not updated: by its name this is %s, which is not supported; "
+		  "-a says what else it is",
+		  u->lines.name, name);
+	u->code = exit_worse(u->code, EXIT_UNAVAILABLE);
+	return false;
+}
+
 static void read_files(struct update *u, struct opt_operands folders)
 {
 	const struct check_config *c = &u->config->check;
@@ -358,6 +372,10 @@ static void read_files(struct update *u, struct opt_operands folders)
 	u->saved_ms = clock_now_ms();
 	u->pool = hash_pool_open(&config);
 	read_listed(u);
+	if (!is_supported(u)) {
+		hash_pool_close(u->pool);
+		return;
+	}
 	u->is_second_round = true;
 	if (u->is_undecided)
 		read_listed(u);

@@ -416,6 +416,8 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 		{ "sha3", "SHA-3", 28, 64 },
 		{ "b2sum", "BLAKE2 of fewer than 512 bits", 28, 48 },
 		{ "blake2", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "sha512-2", "SHA-512 of fewer bits", 28, 32 },
+		{ "sha512_2", "SHA-512 of fewer bits", 28, 32 },
 		{ "ripemd", "RIPEMD-160", 20, 20 },
 		{ "rmd160", "RIPEMD-160", 20, 20 },
 	};

@@ -379,3 +379,38 @@ MISSING\ttree/c'
 	done
 	cmp SUMS old
 }
+
+@test "ckcheck update: one line that it cannot write anew keeps it from all" {
+	mkdir d
+	echo a >d/a
+	echo b >d/b
+	{ ckcheck sum --tag d/a; ckcheck sum -a adler32 d/b; } >mixed
+	ckcheck sum --format hashdeep d/* >deep
+	echo damage >d/b
+	for manifest in mixed deep; do
+		cp "$manifest" old
+		run -64 --separate-stderr ckcheck update "$manifest" d
+		assert_output_is ''
+		assert_stderr_is "ckcheck: $manifest: lines of this form cannot be updated: \
+make it anew with 'ckcheck sum'"
+		cmp "$manifest" old
+	done
+}
+
+@test "ckcheck update: a manifest of an algorithm that is not supported stays as it is" {
+	mkdir d
+	echo a >d/a
+	for kind in sha3-256:SHA3SUMS sha3-384:SHA3-384SUMS sha512-224:SHA512-224SUMS; do
+		openssl dgst "-${kind%:*}" -r d/a >"${kind#*:}"
+		cp "${kind#*:}" old
+		touch -d '1 hour ago' "${kind#*:}"
+		echo new >d/new
+		run -69 --separate-stderr ckcheck update "${kind#*:}" d
+		assert_output_is ''
+		assert_stderr_has 'which is not supported'
+		cmp "${kind#*:}" old
+		run -69 ckcheck check "${kind#*:}"
+	done
+	sha256sum d/a >sha3-sources.sums # only the name of what it is of
+	run -0 ckcheck update sha3-sources.sums d
+}
