@@ -234,28 +234,49 @@ static int write_solved(struct repair *r, const struct par2_file *file, size_t n
 	return error;
 }
 
-static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
+/* Its size comes first, so that nothing is cut off that somebody appends meanwhile. */
+static int write_lost(struct repair *r, size_t f, int fd, struct stat *old, struct err *err)
 {
 	const struct par2_file *file = &r->volumes.set->files[f];
 	const struct place *places = r->blocks.places + file->slice_first;
-	bool is_alone = writers_hold_off(fd);
-	struct stat old;
-	int error = fstat(fd, &old) < 0 ? -errno : 0;
+	int error = fd_stat(fd, old);
 
-	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
+	if (error == 0 && restore_has_changed(&r->blocks.stats[f], old))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+	if (error == 0 && (uint64_t)old->st_size != file->size &&
+	    ftruncate(fd, (off_t)file->size) < 0)
+		error = -errno;
 	for (size_t i = 0; i < file->slice_count && error == 0; i++)
 		error = places[i].is_known ? 0 : write_solved(r, file, i, fd);
-	if (error == 0 && ftruncate(fd, (off_t)file->size) < 0)
-		error = -errno;
-	if (error == 0 && is_alone && writers_refuse_waiting(fd, err) < 0)
-		return -EBUSY;
-	/* As in restore_commit: damage to a disk does not change the times. */
-	if (error == 0 && futimens(fd, (struct timespec[]){ old.st_atim, old.st_mtim }) < 0)
-		log_warning("%s: its time could not be restored", file->name);
 	if (error == 0)
 		error = fd_sync(fd);
 	return error < 0 ? err_set_errno(err, error) : 0;
+}
+
+/* Closes fd. Others who write can be seen only once it is closed. */
+static int write_into(struct repair *r, size_t f, int fd, struct err *err)
+{
+	const char *path = r->blocks.sources[f];
+	int watch = writers_watch(path), error;
+	struct stat old;
+	bool is_shared;
+
+	error = write_lost(r, f, fd, &old, err);
+	is_shared = writers_have_closed(watch);
+	if (fd_close(fd) < 0 && error == 0)
+		error = err_set_errno(err, -EIO);
+	(void)writers_have_closed(watch); /* that was this process */
+	is_shared = is_shared || writers_refuse(path, NULL) < 0 || writers_have_closed(watch);
+	(void)fd_close(watch); /* nothing was written */
+	if (error == 0 && is_shared)
+		return err_set(err, -EBUSY,
+			       "another program opened it for writing while its lost blocks "
+			       "were written: it may be a mixture of both");
+	/* As in restore_commit: damage to a disk does not change the times. */
+	if (error == 0 && utimensat(AT_FDCWD, path, (struct timespec[]){ old.st_atim, old.st_mtim },
+				    AT_SYMLINK_NOFOLLOW) < 0)
+		log_warning("%s: its time could not be restored", path);
+	return error;
 }
 
 /*
@@ -280,12 +301,7 @@ static int repair_file(struct repair *r, size_t f, struct err *err)
 		return error;
 	if (is_written_into(r, f))
 		fd = fd_open(r->blocks.sources[f], O_WRONLY | O_NOCTTY | O_NONBLOCK, 0);
-	if (fd < 0)
-		return replace_file(r, f, err);
-	error = write_lost(r, f, fd, err);
-	if (fd_close(fd) < 0 && error == 0)
-		error = err_set_errno(err, -EIO);
-	return error;
+	return fd < 0 ? replace_file(r, f, err) : write_into(r, f, fd, err);
 }
 
 /* Computes the lost blocks, where there are any. 0, or an error after a message. */

@@ -1,6 +1,6 @@
 /*
- * A lease for reading is given only while nobody has the file open for writing, and one for writing
- * only while nobody else has it open at all.
+ * A lease for reading (fcntl(2)) is given only while nobody has the file open for writing; those
+ * who have come and gone are told by inotify(7).
  */
 #include "writers.h"
 
@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <signal.h>
+#include <sys/inotify.h>
 #include <sys/vfs.h>
 
 #include "base/fd.h"
@@ -35,34 +36,41 @@ static bool is_local(int fd)
 }
 
 /* Who breaks a lease sends a signal: SIGIO would end the process, and SIGURG does nothing. */
-static int get_lease(int fd, int kind)
+static int get_lease(int fd)
 {
 	if (!is_local(fd))
 		return -EOPNOTSUPP;
-	return fcntl(fd, F_SETSIG, SIGURG) < 0 || fcntl(fd, F_SETLEASE, kind) < 0 ? -errno : 0;
-}
-
-static int refuse(struct err *err)
-{
-	return err_set(err, -EBUSY,
-		       "another program has it open for writing: stop that, and repair again");
+	return fcntl(fd, F_SETSIG, SIGURG) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 ? -errno : 0;
 }
 
 int writers_refuse(const char *path, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
-	int r = fd < 0 ? fd : get_lease(fd, F_RDLCK);
+	int r = fd < 0 ? fd : get_lease(fd);
 
 	(void)fd_close(fd); /* it was not even read */
-	return r == -EAGAIN ? refuse(err) : 0;
+	if (r != -EAGAIN)
+		return 0;
+	return err_set(err, -EBUSY,
+		       "another program has it open for writing: stop that, and repair again");
 }
 
-bool writers_hold_off(int fd)
+int writers_watch(const char *path)
 {
-	return get_lease(fd, F_WRLCK) == 0;
+	int watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+
+	if (watch < 0 || inotify_add_watch(watch, path, IN_CLOSE_WRITE) >= 0)
+		return watch;
+	(void)fd_close(watch); /* nothing was written */
+	return -1;
 }
 
-int writers_refuse_waiting(int fd, struct err *err)
+bool writers_have_closed(int watch)
 {
-	return fcntl(fd, F_GETLEASE) == F_UNLCK ? refuse(err) : 0;
+	struct inotify_event event;
+	bool has_any = false;
+
+	while (watch >= 0 && fd_read(watch, &event, sizeof(event)) > 0)
+		has_any |= (event.mask & IN_CLOSE_WRITE) != 0;
+	return has_any;
 }

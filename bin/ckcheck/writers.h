@@ -1,6 +1,5 @@
 /*
- * Whether other programs write a file, by leases (fcntl(2)). The kernel says so to the owner of a
- * file and to root, on a local file system; where it does not, nobody is taken to write.
+ * Whether other programs write a file. Where the kernel does not say, nobody is taken to write.
  */
 #ifndef CKCHECK_WRITERS_H
 #define CKCHECK_WRITERS_H
@@ -9,16 +8,16 @@
 
 #include "base/err.h"
 
-/* -EBUSY where a program has it open for writing, or mapped so; else 0. */
+/*
+ * -EBUSY where a program has it open for writing, or mapped so; else 0. That is known to the owner
+ * of the file and to root, on a local file system.
+ */
 int writers_refuse(const char *path, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Has all who open this file wait until fd is closed, at most for /proc/sys/fs/lease-break-time.
- * False where that cannot be done, as while somebody else has it open.
- */
-bool writers_hold_off(int fd);
+/* Begins to note who closes the file after writing. A descriptor for fd_close, or -1. */
+int writers_watch(const char *path);
 
-/* After that has been done: -EBUSY where somebody has come to write since; else 0. */
-int writers_refuse_waiting(int fd, struct err *err) __attribute__((warn_unused_result));
+/* Whether anybody on this host, the caller too, has done so since the start or the last call. */
+bool writers_have_closed(int watch);
 
 #endif

@@ -43,25 +43,38 @@ needs_leases()
 	cmp good - <&9
 }
 
-@test "ckcheck repair --purge: what another program writes meanwhile is not hidden" {
-	needs_leases
-	make_damaged
-	touch -d '1 day ago' data before
-	strace -f -o trace -P "$PWD/data" -e inject=ftruncate:signal=STOP \
+# while_repairing COMMAND: runs it when the first block is written into data; sets code.
+while_repairing()
+{
+	strace -f -o trace -P "$PWD/data" -e inject=pwrite64:signal=STOP:when=1 \
 		ckcheck repair --purge data.par2 >out 2>err &
-	tracer=$!
+	local tracer=$!
+
 	wait_until 20 grep -q 'stopped by SIGSTOP' trace
-	echo later >>data &
-	writer=$!
-	wait_until 20 grep -q "BREAKING.*:$(stat -c %i data) " /proc/locks
+	sh -c "$1"
 	kill -CONT "$(pgrep -P "$tracer")"
 	code=0
 	wait "$tracer" || code=$?
-	wait "$writer"
+}
+
+@test "ckcheck repair --purge: what another program writes meanwhile is neither cut nor hidden" {
+	make_damaged
+	touch -d '1 day ago' data before
+	exec 9<data
+	while_repairing 'echo later >>data'
 	[ "$code" = 74 ]
-	grep -q 'another program has it open for writing' err
+	grep -q 'another program opened it for writing' err
 	[ data -nt before ]
 	echo later | cat good - | cmp - data
+}
+
+@test "ckcheck repair --purge: others can read the file meanwhile" {
+	make_damaged
+	touch -d '1 day ago' data before
+	while_repairing 'ckcheck sum -r . >sums'
+	[ "$code" = 0 ]
+	[ ! data -nt before ]
+	cmp data good
 }
 
 @test "ckcheck repair: a file that may only be read keeps its extended attributes" {
