@@ -46,7 +46,8 @@ needs_leases()
 # while_repairing COMMAND: runs it when the first block is written into data; sets code.
 while_repairing()
 {
-	strace -f -o trace -P "$PWD/data" -e inject=pwrite64:signal=STOP:when=1 \
+	ASAN_OPTIONS=detect_leaks=0 \
+		strace -f -o trace -P "$PWD/data" -e inject=pwrite64:signal=STOP:when=1 \
 		ckcheck repair --purge data.par2 >out 2>err &
 	local tracer=$!
 
