@@ -192,6 +192,7 @@ static void check_file(void *context, void *arg, unsigned thread)
 		job->error = m->all[f].state == FILE_MISSING ? 0 : fd;
 		return;
 	}
+	job->error = fd_stat(fd, &m->all[f].seen);
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
 	piece = mem_alloc(PIECE_BYTES);
 	for (size_t block = 0; block < file->block_count; block++) {

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -14,6 +15,7 @@
 
 struct member {
 	enum file_state state;
+	struct stat seen; /* before it was checked; zeros: it could not be opened */
 	uint8_t *is_bad; /* of each block: 1 or 0 */
 };
 

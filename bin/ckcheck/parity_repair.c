@@ -286,6 +286,7 @@ static int mend(struct mending *x, struct err *err)
 		if (x->is_mended[f]) {
 			const struct restore_place place = { .path = set->files[f].name,
 							     .folder = "",
+							     .seen = &x->m.all[f].seen,
 							     .set = x->path };
 
 			progress_expect(x->m.progress, set->files[f].size);

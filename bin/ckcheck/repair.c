@@ -143,13 +143,12 @@ static int replace_file(struct repair *r, size_t f, struct err *err)
 {
 	const struct restore_place place = { .path = r->blocks.sources[f],
 					     .folder = r->volumes.folder,
+					     .seen = &r->blocks.stats[f],
 					     .renamed = find_renamed(r, f),
 					     .set = r->volumes.paths[0] };
 	struct restore file;
 	int error = restore_open(&file, &place, err);
 
-	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &file.old))
-		error = err_set(err, -EAGAIN, "it changed meanwhile: repair again");
 	if (error == 0)
 		error = fill(r, f, file.file.fd, err);
 	if (error == 0)
@@ -235,15 +234,16 @@ static int write_solved(struct repair *r, const struct par2_file *file, size_t n
 }
 
 /* Its size comes first, so that nothing is cut off that somebody appends meanwhile. */
-static int write_lost(struct repair *r, size_t f, int fd, struct stat *old, struct err *err)
+static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes.set->files[f];
 	const struct place *places = r->blocks.places + file->slice_first;
-	int error = fd_stat(fd, old);
+	struct stat old;
+	int error = fd_stat(fd, &old);
 
-	if (error == 0 && restore_has_changed(&r->blocks.stats[f], old))
+	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
-	if (error == 0 && (uint64_t)old->st_size != file->size &&
+	if (error == 0 && (uint64_t)old.st_size != file->size &&
 	    ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;
 	for (size_t i = 0; i < file->slice_count && error == 0; i++)
@@ -253,28 +253,35 @@ static int write_lost(struct repair *r, size_t f, int fd, struct stat *old, stru
 	return error < 0 ? err_set_errno(err, error) : 0;
 }
 
-/* Closes fd. Others who write can be seen only once it is closed. */
+/*
+ * Closes fd: others who write can be seen only then. Its time does not tell of them, as a file
+ * server may set that when it likes.
+ */
 static int write_into(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const char *path = r->blocks.sources[f];
 	int watch = writers_watch(path), error;
-	struct stat old;
+	const struct stat *old = &r->blocks.stats[f];
+	struct stat now;
 	bool is_shared;
 
-	error = write_lost(r, f, fd, &old, err);
+	error = write_lost(r, f, fd, err);
 	is_shared = writers_have_closed(watch);
 	if (fd_close(fd) < 0 && error == 0)
 		error = err_set_errno(err, -EIO);
 	(void)writers_have_closed(watch); /* that was this process */
-	is_shared = is_shared || writers_refuse(path, NULL) < 0 || writers_have_closed(watch);
+	is_shared = is_shared || writers_refuse(path, NULL) < 0 || writers_have_closed(watch) ||
+		    stat(path, &now) < 0 || !is_same_file(old, &now) ||
+		    (uint64_t)now.st_size != r->volumes.set->files[f].size;
 	(void)fd_close(watch); /* nothing was written */
 	if (error == 0 && is_shared)
 		return err_set(err, -EBUSY,
 			       "another program opened it for writing while its lost blocks "
 			       "were written: it may be a mixture of both");
 	/* As in restore_commit: damage to a disk does not change the times. */
-	if (error == 0 && utimensat(AT_FDCWD, path, (struct timespec[]){ old.st_atim, old.st_mtim },
-				    AT_SYMLINK_NOFOLLOW) < 0)
+	if (error == 0 &&
+	    utimensat(AT_FDCWD, path, (struct timespec[]){ old->st_atim, old->st_mtim },
+		      AT_SYMLINK_NOFOLLOW) < 0)
 		log_warning("%s: its time could not be restored", path);
 	return error;
 }

@@ -203,6 +203,8 @@ int restore_open(struct restore *r, const struct restore_place *place, struct er
 		memcpy(r->path, name.data, name.len + 1);
 		error = make_folders(r->path, place->folder);
 	}
+	if (error == 0 && restore_has_changed(place->seen, &r->old))
+		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
 	error = error < 0 ? err_set_errno(err, error) : file_replace_open(&r->file, r->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
 		copy_attributes(r->path, r->file.fd);

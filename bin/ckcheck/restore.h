@@ -36,6 +36,7 @@ bool restore_has_changed(const struct stat *a, const struct stat *b);
 struct restore_place {
 	const char *path;
 	const char *folder; /* where the names of the set start: path begins with it, if at all */
+	const struct stat *seen; /* what was found damaged; zeros: there was no file */
 	/* Where there is no file: */
 	const char *renamed; /* what has its mode and owner, or NULL */
 	const char *set; /* else it is open to nobody who may not read this file of its set */
@@ -52,7 +53,8 @@ bool restore_is_linked(const char *path, const char *folder);
 
 /*
  * Makes the folders that lead to a lost file. Follows no link below the folder but those of this
- * user and root: whoever makes one chooses where is written. Release it also after an error.
+ * user and root: whoever makes one chooses where is written. Refuses a file that is not the one
+ * that was seen. Release it also after an error.
  */
 int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
 	__attribute__((warn_unused_result));

@@ -43,12 +43,14 @@ needs_leases()
 	cmp good - <&9
 }
 
-# while_repairing COMMAND: runs it when the first block is written into data; sets code.
+# while_repairing COMMAND [SET CALL FILE]: runs it behind the first such call on that file, by
+# default when a block is written into data; sets code.
 while_repairing()
 {
 	ASAN_OPTIONS=detect_leaks=0 \
-		strace -f -o trace -P "$PWD/data" -e inject=pwrite64:signal=STOP:when=1 \
-		ckcheck repair --purge data.par2 >out 2>err &
+		strace -f -o trace -P "$PWD/${4:-data}" \
+		-e "inject=${3:-pwrite64}:signal=STOP:when=1" \
+		ckcheck repair -j 1 --purge "${2:-data.par2}" >out 2>err &
 	local tracer=$!
 
 	wait_until 20 grep -q 'stopped by SIGSTOP' trace
@@ -56,6 +58,7 @@ while_repairing()
 	kill -CONT "$(pgrep -P "$tracer")"
 	code=0
 	wait "$tracer" || code=$?
+	rm trace
 }
 
 @test "ckcheck repair --purge: what another program writes meanwhile is neither cut nor hidden" {
@@ -67,6 +70,26 @@ while_repairing()
 	grep -q 'another program opened it for writing' err
 	[ data -nt before ]
 	echo later | cat good - | cmp - data
+}
+
+@test "ckcheck repair --purge: a file that is cut or replaced meanwhile keeps its new time" {
+	touch -d '1 day ago' before
+	for change in 'perl -e "truncate q(data), 100"' 'echo new >new; mv new data'; do
+		rm -f data* parity
+		make_damaged
+		touch -r before data
+		while_repairing "$change" data.par2 fsync
+		[ "$code" = 74 ]
+		[ data -nt before ]
+	done
+}
+
+@test "ckcheck repair: a file of a parity set that is written behind its check is left alone" {
+	make_damaged
+	while_repairing 'echo precious >>data' parity fadvise64 other
+	[ "$code" = 74 ]
+	grep -q 'changed meanwhile' err
+	tail -c 9 data | grep -q precious
 }
 
 @test "ckcheck repair --purge: others can read the file meanwhile" {
