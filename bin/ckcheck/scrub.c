@@ -50,8 +50,9 @@ enum pass {
 /* Of files that were not OK: a sum of these. */
 enum damage {
 	IS_DAMAGED = 1, /* at the latest look */
-	IS_LISTED = 2, /* still */
-	WAS_READ = 4 /* this time */
+	IS_FIRST = 2, /* it is read before all others this time, with all of its lines */
+	HAS_FAILED = 4, /* this time */
+	UNCONFIRMED = 8 /* once for each of its lines that was not OK yet this time */
 };
 
 struct scrub {
@@ -225,7 +226,7 @@ static void look_at(struct scrub *s, const struct manifest_entry *e, uint64_t *d
 	struct stat st;
 
 	if (damage != NULL)
-		*damage |= IS_LISTED;
+		*damage += UNCONFIRMED;
 	/* Of several lines with this name it was the nearest. */
 	if (span_equal(e->name, buf_span(&s->last)) &&
 	    (s->begin == 0 ||
@@ -242,7 +243,7 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	struct scrub *s = context;
 	struct stat st;
 	uint64_t *damage;
-	bool is_next = false;
+	bool is_next = false, is_first;
 
 	(void)record; /* the entry says all */
 	if (e == NULL)
@@ -263,13 +264,14 @@ static enum check_wish see_record(void *context, struct span record, const struc
 		is_next = s->number < s->begin;
 		break;
 	}
-	if (!is_next || (damage != NULL && (*damage & WAS_READ) != 0))
+	is_first = damage != NULL && (*damage & IS_FIRST) != 0;
+	if (!is_next || (is_first && s->pass != PASS_DAMAGED))
 		return CHECK_SKIP;
 	/* To say again that a file is missing costs nothing. */
-	if (!has_budget(s) && (s->pass != PASS_DAMAGED || stat_file(e, &st)))
+	if (!is_first && !has_budget(s) && (s->pass != PASS_DAMAGED || stat_file(e, &st)))
 		return CHECK_SKIP;
-	if (damage != NULL)
-		*damage |= WAS_READ;
+	if (s->pass == PASS_DAMAGED && damage != NULL)
+		*damage |= IS_FIRST;
 	s->files += s->pass != PASS_DAMAGED;
 	return read_file(s, e);
 }
@@ -281,10 +283,12 @@ static bool see_verdict(void *context, const struct hash_job *job)
 	bool is_good = job->verdict == HASH_DONE && hash_match_name(job) != NULL;
 	uint64_t *damage = map_find(&s->damaged, name);
 
-	if (damage != NULL)
-		*damage = (*damage & ~(uint64_t)IS_DAMAGED) | (is_good ? 0 : IS_DAMAGED);
-	else if (!is_good)
-		(void)map_add(&s->damaged, name, IS_DAMAGED); /* it is new */
+	if (damage == NULL && !is_good)
+		(void)map_add(&s->damaged, name, IS_DAMAGED | HAS_FAILED); /* it is new */
+	else if (damage != NULL && !is_good)
+		*damage |= IS_DAMAGED | HAS_FAILED;
+	else if (damage != NULL && *damage >= UNCONFIRMED && (*damage -= UNCONFIRMED) < HAS_FAILED)
+		*damage &= ~(uint64_t)IS_DAMAGED;
 	if (s->pass != PASS_DAMAGED) {
 		buf_reset(&s->last);
 		buf_add(&s->last, name);
@@ -304,7 +308,7 @@ static bool begin(struct scrub *s)
 		return false;
 	}
 	for (size_t i = 0; i < s->damaged.count; i++)
-		if ((s->damaged.entries[i].value & IS_LISTED) == 0)
+		if (s->damaged.entries[i].value < UNCONFIRMED) /* it is not listed any more */
 			s->damaged.entries[i].value = 0;
 	if (s->begin == 0) /* the last file is not in the manifest any more */
 		s->begin = s->last_number + 1;
@@ -355,7 +359,7 @@ static void report_unread(struct scrub *s)
 	uint64_t unread = 0;
 
 	for (size_t i = 0; i < s->damaged.count; i++)
-		unread += s->damaged.entries[i].value == (IS_DAMAGED | IS_LISTED);
+		unread += (s->damaged.entries[i].value & (IS_DAMAGED | HAS_FAILED)) == IS_DAMAGED;
 	if (unread == 0)
 		return;
 	log_error("%s: %llu more files were not OK the last time, and are read again another time",
