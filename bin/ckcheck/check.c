@@ -245,7 +245,8 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 	case MANIFEST_ENTRY:
 		if (c->config->is_basename)
 			entry.name = entry_name_last_part(entry.name);
-		entry.name = entry_name_on_disk(entry.name, &c->path);
+		entry.name = entry_name_on_disk(entry.name, entry_name_is_of_bagit(c->manifest),
+						&c->path);
 		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
 			report_malformed(c, number, "standard input is the manifest itself");
 		else if (leads_out(c, entry.name))

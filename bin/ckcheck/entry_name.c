@@ -3,6 +3,7 @@
  */
 #include "entry_name.h"
 
+#include <fnmatch.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -11,7 +12,7 @@
 
 #include "base/banned.h"
 
-static void add_other_name(struct buf *out, struct span name)
+static void add_other_name(struct buf *out, struct span name, char separator)
 {
 	static const struct {
 		const char *code;
@@ -19,7 +20,7 @@ static void add_other_name(struct buf *out, struct span name)
 	} codes[] = { { "%0A", '\n' }, { "%0D", '\r' }, { "%25", '%' } };
 
 	while (name.len > 0) {
-		char byte = name.data[0] == '\\' ? '/' : name.data[0];
+		char byte = name.data[0] == separator ? '/' : name.data[0];
 		size_t length = 1;
 
 		for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]) && name.len >= 3; i++)
@@ -32,18 +33,34 @@ static void add_other_name(struct buf *out, struct span name)
 	}
 }
 
-struct span entry_name_on_disk(struct span name, struct buf *other)
+bool entry_name_is_of_bagit(const char *manifest)
+{
+	const char *name = path_name(manifest);
+
+	return fnmatch("?(tag)manifest-@(md5|sha+([0-9])).txt", name, FNM_EXTMATCH) == 0;
+}
+
+struct span entry_name_of_bagit(struct span name, struct buf *other)
+{
+	buf_reset(other);
+	add_other_name(other, name, '/');
+	return buf_span(other);
+}
+
+struct span entry_name_on_disk(struct span name, bool is_of_bagit, struct buf *other)
 {
 	struct stat st;
 
 	if (memchr(name.data, '\\', name.len) == NULL && memchr(name.data, '%', name.len) == NULL)
 		return name;
+	if (is_of_bagit && entry_name_of_bagit(name, other).len > 0 && lstat(other->data, &st) == 0)
+		return buf_span(other);
 	buf_reset(other);
 	buf_add(other, name);
 	if (buf_error(other) < 0 || lstat(other->data, &st) == 0)
 		return name;
 	buf_reset(other);
-	add_other_name(other, name);
+	add_other_name(other, name, '\\');
 	return lstat(other->data, &st) == 0 ? buf_span(other) : name;
 }
 

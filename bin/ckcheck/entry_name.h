@@ -12,9 +12,15 @@
 /*
  * The name as this disk has it: Windows writes backslashes between folders, and BagIt %0A, %0D and
  * %25 for line ends and the per cent sign. The name as it stands, but where no file has it and one
- * has the other spelling: that one. It lies in `other`.
+ * has the other spelling: that one. It lies in `other`. For BagIt it is the other way round.
  */
-struct span entry_name_on_disk(struct span name, struct buf *other);
+struct span entry_name_on_disk(struct span name, bool is_of_bagit, struct buf *other);
+
+/* Whether a manifest is called as RFC 8493 wants it: manifest-ALG.txt or tagmanifest-ALG.txt. */
+bool entry_name_is_of_bagit(const char *manifest);
+
+/* With %0A, %0D and %25 turned back, in `other`. */
+struct span entry_name_of_bagit(struct span name, struct buf *other);
 
 /* Without "./" at the front. */
 struct span entry_name_plain(struct span name);

@@ -25,12 +25,19 @@
 #include "base/banned.h"
 
 enum {
-	PIECE_BYTES = 1 << 18
+	PIECE_BYTES = 1 << 18,
+	LINES_MAX = 32 /* of one file */
 };
 
 static const char keep_failure[] = "cannot keep the input in TMPDIR, or else /tmp";
 
 /* --- What it should be. */
+
+/* All must fit: the first one may be a CRC. Their names are void. */
+struct wanted {
+	struct manifest_entry lines[LINES_MAX];
+	size_t count; /* more than LINES_MAX: the others were not kept */
+};
 
 /* "sha256:HEX", as containers have it, or the digits alone. */
 static enum exit_code read_digest(const char *text, int alg, struct manifest_entry *out)
@@ -68,7 +75,9 @@ struct search {
 	struct manifest_reader reader;
 	struct buf names;
 	struct span name; /* of the file that is wanted */
-	struct manifest_entry *out;
+	struct wanted *out;
+	struct buf decoded; /* a name of BagIt */
+	bool is_of_bagit;
 	struct buf found; /* the name that `out` has in the manifest; empty: there is none yet */
 	bool is_exact; /* it is the wanted one, and not only its end is */
 	bool is_ambiguous; /* another name ends so too */
@@ -78,21 +87,23 @@ struct search {
 /* "x.tar" means "dist/x.tar" too, if no other file of the manifest is called so. */
 static void compare_name(struct search *s, const struct manifest_entry *e)
 {
-	struct span name = entry_name_plain(e->name);
+	struct span name = entry_name_plain(
+		s->is_of_bagit ? entry_name_of_bagit(e->name, &s->decoded) : e->name);
 	bool is_same = span_equal(name, s->name);
 	bool is_end = !is_same && span_ends(name, s->name) &&
 		      name.data[name.len - s->name.len - 1] == '/';
 
-	if (s->is_exact || (!is_same && !is_end))
+	if (!is_same && (s->is_exact || !is_end))
 		return;
-	if (is_end && s->found.size > 0) {
-		s->is_ambiguous |= !span_equal(name, buf_span(&s->found));
-		return;
+	if (!span_equal(name, buf_span(&s->found))) {
+		s->is_ambiguous |= s->found.size > 0;
+		s->is_exact = is_same;
+		s->out->count = 0;
+		buf_reset(&s->found);
+		buf_add(&s->found, name); /* it fits: it was a part of a record */
 	}
-	s->is_exact = is_same;
-	buf_reset(&s->found);
-	buf_add(&s->found, name); /* it fits: it was a part of a record */
-	memcpy(s->out, e, sizeof(*e));
+	if (s->out->count++ < LINES_MAX)
+		s->out->lines[s->out->count - 1] = *e;
 }
 
 static bool look_at(void *context, struct span record, uint64_t number)
@@ -134,8 +145,7 @@ static enum exit_code search_manifest(struct search *s, const struct pipe_config
 	return code;
 }
 
-static enum exit_code find_digest(const struct pipe_config *c, const char *name,
-				  struct manifest_entry *out)
+static enum exit_code find_digest(const struct pipe_config *c, const char *name, struct wanted *out)
 {
 	struct search s = { .reader = { .subject = entry_name_of_subject(c->manifest),
 					.algs_only = c->alg < 0 ? 0 : 1u << c->alg,
@@ -143,6 +153,8 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 						span_str(path_name(c->manifest))) },
 			    .names = BUF_INIT(LIMIT_RECORD_BYTES),
 			    .found = BUF_INIT(LIMIT_RECORD_BYTES),
+			    .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+			    .is_of_bagit = entry_name_is_of_bagit(c->manifest),
 			    .name = path_plain(name),
 			    .out = out };
 	enum exit_code code = search_manifest(&s, c);
@@ -150,6 +162,7 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 
 	buf_release(&s.names);
 	buf_release(&s.found);
+	buf_release(&s.decoded);
 	if (code != EXIT_YES)
 		return code;
 	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
@@ -167,15 +180,18 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 			  c->manifest, name);
 		return EXIT_USAGE;
 	}
-	return EXIT_YES;
+	if (out->count <= LINES_MAX)
+		return EXIT_YES;
+	log_error("%s: has more than %d lines for %s", c->manifest, LINES_MAX, name);
+	return EXIT_MALFORMED;
 }
 
 /* --- What it is. */
 
 struct reading {
-	const struct manifest_entry *wanted;
-	struct digest *digests[DIGEST_COUNT]; /* that it may be, or NULL */
-	struct checksum_run sum; /* or this */
+	const struct wanted *wanted;
+	struct digest *digests[DIGEST_COUNT]; /* that a line may be, or NULL */
+	struct checksum_run sums[LINES_MAX]; /* of the lines that have no digest */
 	uint64_t size;
 	struct progress progress;
 	char piece[PIECE_BYTES];
@@ -183,10 +199,15 @@ struct reading {
 
 static int open_digests(struct reading *r, struct err *err)
 {
-	uint32_t algs = r->wanted->algs | r->wanted->algs_else;
+	uint32_t algs = 0;
 
-	if (r->wanted->algs == 0)
-		checksum_begin(&r->sum, &r->wanted->checksum);
+	for (size_t i = 0; i < r->wanted->count; i++) {
+		const struct manifest_entry *line = &r->wanted->lines[i];
+
+		algs |= line->algs | line->algs_else;
+		if (line->algs == 0)
+			checksum_begin(&r->sums[i], &line->checksum);
+	}
 	for (int id = 0; id < DIGEST_COUNT; id++)
 		if (algs >> id & 1 && digest_open(&r->digests[id], (enum digest_id)id, err) < 0)
 			return -ELIBACC;
@@ -195,20 +216,24 @@ static int open_digests(struct reading *r, struct err *err)
 
 static bool is_wanted(struct reading *r)
 {
-	uint8_t result[LIMIT_DIGEST_BYTES];
-	bool is_it = false;
+	uint8_t results[DIGEST_COUNT][LIMIT_DIGEST_BYTES], sum[CHECKSUM_BYTES];
+	bool does_fit = true;
 
-	if (r->wanted->has_size && r->size != r->wanted->size)
-		return false;
-	if (r->wanted->algs == 0) {
-		checksum_end(&r->sum, result);
-		return memcmp(result, r->wanted->digest, r->wanted->digest_size) == 0;
-	}
 	for (int id = 0; id < DIGEST_COUNT; id++)
-		if (r->digests[id] != NULL && digest_end(r->digests[id], result) == 0)
-			is_it = is_it ||
-				memcmp(result, r->wanted->digest, r->wanted->digest_size) == 0;
-	return is_it;
+		if (r->digests[id] != NULL && digest_end(r->digests[id], results[id]) < 0)
+			return false;
+	for (size_t i = 0; i < r->wanted->count && does_fit; i++) {
+		const struct manifest_entry *line = &r->wanted->lines[i];
+
+		if (line->algs == 0)
+			checksum_end(&r->sums[i], sum);
+		does_fit = line->algs == 0 && memcmp(sum, line->digest, line->digest_size) == 0;
+		for (int id = 0; id < DIGEST_COUNT; id++)
+			does_fit |= ((line->algs | line->algs_else) >> id & 1) != 0 &&
+				    memcmp(results[id], line->digest, line->digest_size) == 0;
+		does_fit &= !line->has_size || line->size == r->size;
+	}
+	return does_fit;
 }
 
 static int keep_input(struct reading *r, int file, struct err *err)
@@ -222,8 +247,9 @@ static int keep_input(struct reading *r, int file, struct err *err)
 		for (int id = 0; id < DIGEST_COUNT; id++)
 			if (r->digests[id] != NULL)
 				digest_add(r->digests[id], piece);
-		if (r->wanted->algs == 0)
-			checksum_add(&r->sum, piece);
+		for (size_t i = 0; i < r->wanted->count; i++)
+			if (r->wanted->lines[i].algs == 0)
+				checksum_add(&r->sums[i], piece);
 		r->size += piece.len;
 		written = fd_write(file, piece);
 		progress_add(&r->progress, "standard input", piece.len);
@@ -245,8 +271,8 @@ static int pass_on(struct reading *r, int file, struct out *out, struct err *err
 	return n < 0 ? err_wrap(err, err_set_errno(err, (int)n), "not all was passed on") : 0;
 }
 
-static enum exit_code pass_if_wanted(const struct pipe_config *c,
-				     const struct manifest_entry *wanted, struct out *out)
+static enum exit_code pass_if_wanted(const struct pipe_config *c, const struct wanted *wanted,
+				     struct out *out)
 {
 	const char *dir = getenv("TMPDIR");
 	struct reading *r = mem_zalloc(1, sizeof(*r));
@@ -280,14 +306,14 @@ static enum exit_code pass_if_wanted(const struct pipe_config *c,
 enum exit_code pipe_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct pipe_config *c = given;
-	struct manifest_entry wanted;
+	struct wanted wanted = { .count = 1 };
 	enum exit_code code;
 
 	if (c->hmac != NULL && c->manifest == NULL) {
 		log_error("--hmac: needs --manifest FILE: the HMAC is of a manifest");
 		return EXIT_USAGE;
 	}
-	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, &wanted)
+	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, wanted.lines)
 				   : find_digest(c, operands.items[0], &wanted);
 	if (code != EXIT_YES)
 		return code;
