@@ -6,6 +6,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/fd.h"
@@ -14,6 +16,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "net/download.h"
+#include "entry_name.h"
 #include "mac.h"
 #include "manifest_file.h"
 #include "own_files.h"
@@ -32,6 +35,10 @@ enum exit_code lines_open(struct lines *l, const char *manifest, const char *sta
 	if (strcmp(manifest, "-") == 0 || (!l->is_there && download_is_url(manifest))) {
 		log_error("%s: cannot be updated: the manifest must be a file on this host",
 			  manifest);
+		return EXIT_USAGE;
+	}
+	if (strcmp(l->state, l->path) == 0) {
+		log_error("--state: %s is the manifest itself", state);
 		return EXIT_USAGE;
 	}
 	if (state != NULL && !own_files_may_hold_state(state, STAMPS_HEAD))
@@ -110,6 +117,8 @@ static enum check_wish see_record(void *context, struct span record, const struc
 		l->code = EXIT_USAGE;
 		return CHECK_SKIP;
 	}
+	if (span_equal(e->name, SPAN_LITERAL("-"))) /* no file: it stays, as a comment does */
+		return CHECK_SKIP;
 	line->name = span_ends(line->text, e->name) ? line->text.data + line->text.len - e->name.len
 						    : arena_copy(&l->arena, e->name);
 	digest = arena_alloc(&l->arena, e->digest_size, 1);
@@ -120,7 +129,9 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	line->stamp = stamps_find(&l->stamps, line->text);
 	if (!stamp_is_none(&line->stamp))
 		l->proven = l->stamps.algs; /* they are of this manifest */
-	line->style = l->style = e->style;
+	line->style = l->style = e->style == MANIFEST_UNTAGGED && entry_name_is_of_bagit(l->name)
+					 ? MANIFEST_BAGIT
+					 : e->style;
 	l->is_zero = e->is_zero;
 	name = path_plain(line->name);
 	l->has_dots = name.data != line->name;
@@ -197,7 +208,7 @@ bool lines_has_file(const struct lines *l)
 	return false;
 }
 
-bool lines_are_missing_below(const struct lines *l, const char *folder)
+static bool are_missing_below(const struct lines *l, const char *folder)
 {
 	struct span start = path_plain(folder);
 	bool has_any = false;
@@ -209,13 +220,28 @@ bool lines_are_missing_below(const struct lines *l, const char *folder)
 		struct span name = path_plain(line->name == NULL ? "" : line->name);
 
 		if (name.len <= start.len || !span_starts(name, start) ||
-		    name.data[start.len] != '/')
+		    (name.data[start.len] != '/' && name.data[start.len] != '\\'))
 			continue;
 		if (line->state != LINE_MISSING)
 			return false;
 		has_any = true;
 	}
 	return has_any;
+}
+
+/* Names may spell it as the user does, or start at the root or at the current folder. */
+bool lines_are_missing_below(const struct lines *l, const char *folder)
+{
+	char real[PATH_MAX], here[PATH_MAX];
+	size_t size;
+
+	if (are_missing_below(l, folder))
+		return true;
+	if (realpath(folder, real) == NULL || realpath(".", here) == NULL)
+		return false;
+	size = strcmp(here, "/") == 0 ? 0 : strlen(here);
+	return are_missing_below(l, real) || (strncmp(real, here, size) == 0 && real[size] == '/' &&
+					      are_missing_below(l, real + size + 1));
 }
 
 bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
@@ -239,8 +265,9 @@ static const char *unsupported_of(const struct lines *l, const struct line_of_fi
 bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line)
 {
 	uint32_t algs = line->algs | line->algs_else;
+	bool may_be_xxh128 = algs == 1u << DIGEST_MD5 && line->style == MANIFEST_UNTAGGED;
 
-	return ((algs & (algs - 1)) != 0 || unsupported_of(l, line) != NULL) &&
+	return ((algs & (algs - 1)) != 0 || may_be_xxh128 || unsupported_of(l, line) != NULL) &&
 	       (algs & l->proven) == 0;
 }
 

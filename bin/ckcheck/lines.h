@@ -37,7 +37,8 @@ struct line_of_file {
 	struct stamp stamp;
 	uint32_t algs, algs_else; /* as in a manifest_entry */
 	enum manifest_style style;
-	enum line_state state;
+	uint8_t state; /* enum line_state */
+	bool is_told_changed, is_told_failed; /* in the first line: of any of them */
 };
 
 struct lines {

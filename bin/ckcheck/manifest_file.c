@@ -195,6 +195,17 @@ static bool is_pausing(int fd)
 }
 
 /*
+ * Whether records end with NUL, by the first block: no other manifest has one. What the user says
+ * counts only while no record of either kind is whole, since -z is for the output too.
+ */
+static bool has_zeros(struct span block, bool is_said)
+{
+	bool has_line = span_find(block, '\n') < block.len;
+
+	return span_find(block, '\0') < block.len || (is_said && !has_line);
+}
+
+/*
  * 0 at the end, and 1 where it has to be copied first: then nothing was handed on, and *copy is the
  * copy or an error.
  */
@@ -222,10 +233,9 @@ static int read_records(int fd, const struct manifest_reading *reading, int *cop
 			r = 1;
 			break;
 		}
-		/* As of sha256sum -z: no other manifest has a NUL. */
-		if (is_first && span_find(block, '\0') < block.len) {
-			*reading->is_zero = true;
-			line.separator = '\0';
+		if (is_first) {
+			*reading->is_zero = has_zeros(block, *reading->is_zero);
+			line.separator = *reading->is_zero ? '\0' : '\n';
 		}
 		is_first = false;
 		line_fed(&line, (size_t)n);

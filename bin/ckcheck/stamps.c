@@ -45,11 +45,19 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 	       a->changed_ns == b->changed_ns && a->inode == b->inode;
 }
 
+/* tar, zip and FAT keep whole seconds, or even ones. */
+static bool is_rounded(uint64_t now_ns, uint64_t then_ns)
+{
+	return now_ns % ns == 0 && then_ns % ns != 0 &&
+	       (now_ns > then_ns ? now_ns - then_ns : then_ns - now_ns) < 2 * ns;
+}
+
 bool stamp_is_newer(const struct stamp *now, const struct stamp *then)
 {
+	if (now->written_ns != then->written_ns && !is_rounded(now->written_ns, then->written_ns))
+		return true;
 	/* Another size with the same time is damage, unless that time could not tell. */
-	return now->written_ns != then->written_ns ||
-	       (now->size != then->size && (then->changed_ns == 0 || now->inode != then->inode));
+	return now->size != then->size && then->changed_ns == 0;
 }
 
 static void add_line(struct stamps *s, struct span line)

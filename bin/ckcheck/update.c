@@ -103,7 +103,7 @@ static struct span make_text(struct update *u, enum manifest_style style, uint32
 
 static void see_difference(struct update *u, struct line_of_file *l, const struct update_job *job)
 {
-	bool is_first = &u->lines.items[l->first] == l;
+	struct line_of_file *first = &u->lines.items[l->first];
 
 	if (lines_is_ambiguous(&u->lines, l) && !u->is_second_round) {
 		l->state = LINE_PENDING; /* other files may tell */
@@ -115,9 +115,11 @@ static void see_difference(struct update *u, struct line_of_file *l, const struc
 		l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
 		l->stamp = stamp_to_keep(&job->stamp);
 		u->lines.is_changed = true;
-		if (is_first)
+		if (!first->is_told_changed)
 			write_change(u, "CHANGED", l->name, NULL);
-	} else if (is_first) {
+		first->is_told_changed = true;
+	} else if (!first->is_told_failed) {
+		first->is_told_failed = true;
 		u->damaged++;
 		first_names_add(&u->names_damaged, l->name);
 		write_row(u, "FAILED", l->name);
@@ -437,6 +439,7 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands folde
 	u->algs_new = (uint32_t)1 << (alg < 0 ? DIGEST_SHA256 : alg);
 	if (u->lines.key.size > 0 && !mac_accepts(u->algs_new))
 		return EXIT_USAGE;
+	u->lines.proven = u->algs_new;
 	u->lines.has_dots = true;
 	u->lines.is_zero = u->config->check.is_zero != 0;
 	return EXIT_YES;

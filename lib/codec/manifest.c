@@ -413,11 +413,15 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 		const char *word, *name;
 		size_t size_min, size_max;
 	} table[] = {
-		{ "sha3", "SHA-3", 28, 64 },
+		{ "sha3s", "SHA-3", 28, 64 },
+		{ "sha3-", "SHA-3", 28, 64 },
+		{ "sha3_", "SHA-3", 28, 64 },
+		{ ".sha3", "SHA-3", 28, 64 },
 		{ "b2sum", "BLAKE2 of fewer than 512 bits", 28, 48 },
 		{ "blake2", "BLAKE2 of fewer than 512 bits", 28, 48 },
 		{ "sha512-2", "SHA-512 of fewer bits", 28, 32 },
 		{ "sha512_2", "SHA-512 of fewer bits", 28, 32 },
+		{ "sha5122", "SHA-512 of fewer bits", 28, 32 },
 		{ "ripemd", "RIPEMD-160", 20, 20 },
 		{ "rmd160", "RIPEMD-160", 20, 20 },
 	};
