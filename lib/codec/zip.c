@@ -130,6 +130,11 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	if (size > end || z->start > end - size)
 		return fail(z->data, err, "the directory at the end is damaged");
 	z->shift = end - size - z->start;
+	/* That is what is left of a damaged end, or the end of an archive within this one. */
+	reader_seek(z->data, 0);
+	if (z->shift > 0 && (size == 0 || zip_is_begun(reader_peek(z->data, 4))))
+		return fail(z->data, err,
+			    "the directory at the end is not that of the first entries");
 	z->start += z->shift;
 	*trailing_out = trailing;
 	return 0;
@@ -200,6 +205,8 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 	head = reader_peek(z->data, LOCAL_BYTES);
 	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
 		return fail(z->data, err, "its header is damaged");
+	if (little(head.data + 8, 2) != e->method)
+		return fail(z->data, err, "its method stands twice, and they differ");
 	crc = little(head.data + 14, 4);
 	if ((e->flags & HAS_SUMS_BEHIND) == 0 && crc != 0 && crc != e->crc)
 		return fail(z->data, err, "its CRC-32 stands twice, and they differ");

@@ -107,3 +107,20 @@ change()
 	assert_stderr_has 'plain.zip: packed: '
 	assert_stderr_has 'encrypted.zip: packed: it is encrypted'
 }
+
+@test "ckcheck: test takes no remains of a zip archive for a whole one" {
+	command -v zip >/dev/null || skip 'zip is not installed'
+	seq 20000 >a
+	zip -q inner.zip a
+	zip -q outer.zip a inner.zip
+	head -c -12 inner.zip >zeroed.zip
+	truncate -r inner.zip zeroed.zip
+	end=$(LC_ALL=C grep -a -b -o $'PK\5\6' outer.zip | head -n 1 | cut -d : -f 1)
+	head -c $((end + 22)) outer.zip >cut.zip
+	cp inner.zip method.zip
+	change method.zip 8
+	{ echo '#!/bin/sh'; cat inner.zip; } >program.zip
+	run -1 --separate-stderr ckcheck test {zeroed,cut,method,outer,program}.zip
+	assert_output_is "$(printf 'FAILED\t%s.zip\n' zeroed cut method
+		printf 'OK\t%s.zip\n' outer program)"
+}

@@ -162,7 +162,8 @@ static void add_entry(struct zip *z, struct span packed, uint64_t size, uint32_t
 	uint64_t offset = z->bytes.size;
 
 	buf_add_str(&z->bytes, "PK\3\4");
-	add_number(&z->bytes, 45, 2 + 2 + 2 + 4);
+	add_number(&z->bytes, 45, 2 + 2);
+	add_number(&z->bytes, packed.len == size ? 0 : 8, 2 + 4);
 	add_number(&z->bytes, crc, 4);
 	add_number(&z->bytes, packed.len, 4);
 	add_number(&z->bytes, size, 4);
