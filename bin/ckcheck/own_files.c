@@ -90,3 +90,17 @@ char *own_files_path(const char *path, const char *end)
 	mem_free(dir);
 	return buf_detach(&whole, NULL);
 }
+
+bool own_files_are_same(const char *a, const char *b)
+{
+	char *first = own_files_path(a, ""), *second = own_files_path(b, "");
+	struct own_files there = { .count = 0 };
+	struct stat st;
+	bool is_same;
+
+	own_files_add(&there, a);
+	is_same = strcmp(first, second) == 0 || (stat(b, &st) == 0 && own_files_has(&there, &st));
+	mem_free(first);
+	mem_free(second);
+	return is_same;
+}

@@ -46,4 +46,7 @@ bool own_files_may_hold_state(const char *path, const char *head);
  */
 char *own_files_path(const char *path, const char *end);
 
+/* Whether two paths lead to one file, or would once it is made. */
+bool own_files_are_same(const char *a, const char *b);
+
 #endif

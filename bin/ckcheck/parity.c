@@ -19,6 +19,7 @@
 #include "folder.h"
 #include "hash_source.h"
 #include "members.h"
+#include "own_files.h"
 #include "progress.h"
 #include "recode.h"
 #include "restore.h"
@@ -60,6 +61,13 @@ static enum exit_code check_name(const struct making *m, const char *path)
 	return EXIT_YES;
 }
 
+/* Damage to it would count twice. */
+static enum exit_code refuse_same(const char *path, const char *other)
+{
+	log_error("%s: named twice: it is the same file as %s", path, other);
+	return EXIT_USAGE;
+}
+
 static enum exit_code add_operands(struct making *m, struct opt_operands operands)
 {
 	uint64_t largest = 0;
@@ -80,6 +88,10 @@ static enum exit_code add_operands(struct making *m, struct opt_operands operand
 			log_error("%s: %s", path, r == -EINVAL ? "not a regular file" : err.text);
 			return exit_from_errno(r);
 		}
+		for (size_t j = 0; j < i; j++)
+			if (m->stats[j].st_dev == m->stats[i].st_dev &&
+			    m->stats[j].st_ino == m->stats[i].st_ino)
+				return refuse_same(path, operands.items[j]);
 		if ((uint64_t)m->stats[i].st_size > largest)
 			largest = (uint64_t)m->stats[i].st_size;
 	}
@@ -133,6 +145,8 @@ static enum exit_code add_outputs(struct making *m)
 
 		if (code != EXIT_YES)
 			return code;
+		if (i > 0 && own_files_are_same(outputs->items[i], outputs->items[0]))
+			return refuse_same(outputs->items[i], outputs->items[0]);
 		if (stat(outputs->items[i], &st) == 0 && !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;
 		parity_add(m->set, path_plain(outputs->items[i]), parity_length(m->set), true);

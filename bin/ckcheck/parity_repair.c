@@ -111,6 +111,7 @@ struct mending {
 	char *path; /* of the parity file that was named, good in every folder */
 	struct restore *files; /* of m, by their numbers */
 	bool is_mended[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
+	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it would be, but has no place */
 	struct slice_reader readers[PARITY_DATA_MAX + PARITY_SUMS_MAX];
 	char *rows[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* a piece of each file */
 	char *sums[PARITY_SUMS_MAX]; /* of what is lost, a piece */
@@ -275,25 +276,31 @@ static int refuse_link(const struct mending *x, size_t f, struct err *err)
 	return 0;
 }
 
-/* Opens the new files, and fills them. */
+/* Opens the new file. False, with a message, where it cannot have its place. */
+static bool open_new(struct mending *x, size_t f)
+{
+	const struct parity_file *file = &x->m.set->files[f];
+	const struct restore_place place = {
+		.path = file->name, .folder = "", .seen = &x->m.all[f].seen, .set = x->path
+	};
+	struct err err;
+
+	if (restore_open(&x->files[f], &place, &err) < 0 || refuse_link(x, f, &err) < 0) {
+		log_error("%s: not repaired: %s", file->name, err.text);
+		x->is_refused[f] = true;
+		return false;
+	}
+	progress_expect(x->m.progress, file->size);
+	return true;
+}
+
+/* Fills the new files. */
 static int mend(struct mending *x, struct err *err)
 {
 	const struct parity_set *set = x->m.set;
 	size_t blocks = set->files[x->m.count - 1].block_count;
 	int r = 0;
 
-	for (size_t f = 0; f < x->m.count && r == 0; f++)
-		if (x->is_mended[f]) {
-			const struct restore_place place = { .path = set->files[f].name,
-							     .folder = "",
-							     .seen = &x->m.all[f].seen,
-							     .set = x->path };
-
-			progress_expect(x->m.progress, set->files[f].size);
-			r = restore_open(&x->files[f], &place, err);
-			if (r == 0)
-				r = refuse_link(x, f, err);
-		}
 	for (size_t block = 0; block < blocks && r == 0; block++)
 		r = mend_block(x, block, err);
 	for (size_t f = set->data_count; f < x->m.count && r == 0; f++) {
@@ -325,8 +332,8 @@ static enum exit_code write_verdict(const struct mending *x, size_t f, bool is_d
 	if (state == FILE_WHOLE || (x->is_mended[f] && is_done)) {
 		verdict = state == FILE_WHOLE ? "OK" : "REPAIRED";
 		code = EXIT_YES;
-	} else if (state == FILE_UNREADABLE || x->is_mended[f]) {
-		verdict = x->is_mended[f] ? "FAILED" : "UNREADABLE";
+	} else if (state == FILE_UNREADABLE || x->is_mended[f] || x->is_refused[f]) {
+		verdict = state == FILE_UNREADABLE ? "UNREADABLE" : "FAILED";
 		code = EXIT_IO;
 	}
 	if (state == FILE_WHOLE && x->config->is_quiet)
@@ -377,7 +384,7 @@ static enum exit_code repair_members(struct mending *x, const char *path, struct
 		x->readers[f] = (struct slice_reader)SLICE_READER_INIT(x->m.progress);
 		x->rows[f] = x->room + f * PIECE_BYTES;
 		x->is_mended[f] = state != FILE_WHOLE && state != FILE_UNREADABLE &&
-				  !has_lost_block(&x->m, f);
+				  !has_lost_block(&x->m, f) && open_new(x, f);
 		is_needed = is_needed || x->is_mended[f];
 	}
 	for (size_t s = 0; s < PARITY_SUMS_MAX; s++)

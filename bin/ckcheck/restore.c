@@ -213,15 +213,26 @@ int restore_open(struct restore *r, const struct restore_place *place, struct er
 	return error;
 }
 
+/* How much of the path leaves room for what is put behind it, in whole characters of UTF-8. */
+static int stem_of_copy(const char *path)
+{
+	const char *name = path_name(path);
+	size_t size = strnlen(name, NAME_MAX - strlen(".damaged-999"));
+
+	while (size > 0 && (name[size] & 0xc0) == 0x80)
+		size--;
+	return (int)(name + size - path);
+}
+
 /* Gives the damaged file a second name, so that it stays when the first is taken. */
 static int keep_copy(struct restore *r, struct err *err)
 {
-	int error = -EEXIST;
+	int error = -EEXIST, stem = stem_of_copy(r->path);
 
 	for (unsigned i = 1; error == -EEXIST && i < COPIES_MAX; i++) {
 		struct buf name = BUF_INIT(PATH_MAX);
 
-		buf_addf(&name, i == 1 ? "%s.damaged" : "%s.damaged-%u", r->path, i);
+		buf_addf(&name, i == 1 ? "%.*s.damaged" : "%.*s.damaged-%u", stem, r->path, i);
 		error = buf_error(&name);
 		if (error == 0 && link(r->path, name.data) < 0)
 			error = -errno;

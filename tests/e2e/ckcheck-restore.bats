@@ -134,3 +134,37 @@ while_repairing()
 	run -0 ckcheck repair data.par2
 	cmp data good
 }
+
+@test "ckcheck repair: a name may be as long as a name can be" {
+	name=$(printf 'é%.0s' $(seq 127))
+	seq 9000 >"$name"
+	ckcheck protect -o set "$name"
+	sed -i '1i inserted' "$name"
+	run -0 ckcheck repair set.par2
+	seq 9000 | cmp - "$name"
+	printf '%s\n' ./*.damaged | iconv -f UTF-8 -t UTF-16 >/dev/null
+	[ "$(head -n 1 ./*.damaged)" = inserted ]
+}
+
+@test "ckcheck repair: a file of a parity set that cannot be written keeps no other from it" {
+	seq 9000 >a
+	seq 2 9000 >b
+	ckcheck parity -o p -o q a b
+	ln -s -f nowhere/a a
+	sed -i 1s/2/x/ b
+	run -74 --separate-stderr ckcheck repair -q p
+	assert_output_is $'FAILED\ta\nREPAIRED\tb'
+	assert_stderr_has 'ckcheck: a: not repaired: '
+	seq 2 9000 | cmp - b
+}
+
+@test "ckcheck parity: two names of one file are refused" {
+	echo a >a
+	echo b >b
+	mkdir disk
+	ln a hard
+	ln -s disk same
+	run -64 ckcheck parity -o p a hard b
+	run -64 ckcheck parity -o disk/p -o same/p a b
+	[ ! -e p ] && [ ! -e disk/p ]
+}
