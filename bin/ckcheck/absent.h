@@ -14,6 +14,7 @@
 
 struct absent {
 	struct map digests; /* private, as the rest: number + 1 of the first file that has it */
+	struct map longest; /* id: the size of the digest that counts; 0 once it is found */
 	struct absent_file {
 		size_t id;
 		uint64_t next; /* with the same digest: number + 1, or 0 */
@@ -28,7 +29,10 @@ enum {
 void absent_init(struct absent *a);
 void absent_release(struct absent *a);
 
-/* A file that is not there; id is what absent_pop gives back. */
+/*
+ * A digest of a file that is not there; id is what absent_pop gives back. Of several with one id
+ * the longest counts: the others may be CRCs.
+ */
 void absent_add(struct absent *a, struct span digest, size_t id);
 
 /* The file that had a digest of this one; ABSENT_NONE where there is none. */

@@ -16,6 +16,7 @@
 #include "folder.h"
 #include "hash_pool.h"
 #include "own_files.h"
+#include "spellings.h"
 #include "walk.h"
 
 #include "base/banned.h"
@@ -29,7 +30,8 @@ struct audit {
 	const struct check_config *config;
 	struct out *out;
 	struct own_files own;
-	struct map listed; /* names in the manifest */
+	struct map listed; /* names in the manifest: 0, or an index of missing + 1 */
+	struct spellings folder; /* that is walked */
 	struct absent absent; /* missing files by their digests: an index of missing */
 	struct missing *missing;
 	size_t missing_count, missing_cap;
@@ -47,21 +49,25 @@ static bool see_entry(void *context, const struct hash_job *job)
 {
 	struct audit *a = context;
 	uint32_t algs = job->algs | job->algs_else;
-	bool is_first = map_add(&a->listed, path_plain(job->path), 0);
+	uint64_t *number;
 
+	(void)map_add(&a->listed, path_plain(job->path), 0); /* once for each algorithm */
 	if (job->verdict != HASH_MISSING)
 		return false;
-	if (!is_first) /* it is listed once for each algorithm */
-		return true;
-	a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap, sizeof(*a->missing));
-	a->missing[a->missing_count++] =
-		(struct missing){ .path = mem_copy(job->path, strlen(job->path)) };
+	number = map_find(&a->listed, path_plain(job->path));
+	if (*number == 0) {
+		a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap,
+				      sizeof(*a->missing));
+		a->missing[a->missing_count++] =
+			(struct missing){ .path = mem_copy(job->path, strlen(job->path)) };
+		*number = a->missing_count;
+	}
 	if (algs == 0)
 		return true; /* a simple checksum is no proof that it is the same file */
 	a->algs |= algs;
 	absent_add(&a->absent,
 		   span_of(job->expected, digest_alg((enum digest_id)__builtin_ctz(algs))->size),
-		   a->missing_count - 1);
+		   *number - 1);
 	return true;
 }
 
@@ -69,6 +75,9 @@ static bool see_file(void *context, const char *path, const struct stat *st)
 {
 	struct audit *a = context;
 
+	for (size_t i = 0; i < a->folder.count; i++)
+		if (map_find(&a->listed, spellings_name(&a->folder, i, path)) != NULL)
+			return true;
 	if (own_files_has(&a->own, st) ||
 	    !map_add(&a->listed, path_plain(path), 0)) /* folders may overlap */
 		return true;
@@ -137,10 +146,12 @@ static void walk_folders(struct audit *a, struct opt_operands folders)
 				      .limits = &a->config->limits,
 				      .follows_links = a->config->follows_links != 0 };
 
-	if (folders.count == 0)
-		walk(".", &config);
-	for (size_t i = 0; i < folders.count; i++)
-		walk(folders.items[i], &config);
+	for (size_t i = 0; i == 0 || i < folders.count; i++) {
+		const char *folder = folders.count == 0 ? "." : folders.items[i];
+
+		spellings_find(&a->folder, folder);
+		walk(folder, &config);
+	}
 	if (!a->config->is_quiet)
 		walk_log_links(&config);
 	if (config.failures > 0)

@@ -42,7 +42,7 @@ struct check {
 	struct buf names;
 	struct buf path; /* of a name that is written otherwise on this disk */
 	struct buf key; /* of HMACs */
-	bool has_mac;
+	bool has_mac, is_of_bagit;
 	char *site; /* folder of a missing file whose name is an address, or NULL */
 	struct tally tally;
 	bool is_repeated; /* the listener goes through the manifest once more */
@@ -139,7 +139,9 @@ static void check_done(void *context, void *arg)
 			c->reader.algs_hint = c->tally.algs; /* likely the next one too */
 		break;
 	case HASH_MISSING:
-		if (c->config->ignores_missing) {
+		/* Between zeros that are damage, many lines look like one name. */
+		if (c->config->ignores_missing &&
+		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
 			c->tally.ignored++;
 			return;
 		}
@@ -245,8 +247,7 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 	case MANIFEST_ENTRY:
 		if (c->config->is_basename)
 			entry.name = entry_name_last_part(entry.name);
-		entry.name = entry_name_on_disk(entry.name, entry_name_is_of_bagit(c->manifest),
-						&c->path);
+		entry.name = entry_name_on_disk(entry.name, c->is_of_bagit, &c->path);
 		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
 			report_malformed(c, number, "standard input is the manifest itself");
 		else if (leads_out(c, entry.name))
@@ -375,6 +376,7 @@ static enum exit_code check_manifest(struct check *c, const char *path)
 	c->site = NULL;
 	c->reader = check_reader(c->config, path);
 	c->has_mac = false;
+	c->is_of_bagit = entry_name_is_of_bagit(path);
 	if (!folder_enter(&visit, c->config->directory)) {
 		c->code = EXIT_NO_INPUT;
 	} else {

@@ -7,7 +7,9 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/mem.h"
 #include "base/path.h"
 
 #include "base/banned.h"
@@ -35,9 +37,17 @@ static void add_other_name(struct buf *out, struct span name, char separator)
 
 bool entry_name_is_of_bagit(const char *manifest)
 {
-	const char *name = path_name(manifest);
+	char *folder, *declaration;
+	bool is_there;
 
-	return fnmatch("?(tag)manifest-@(md5|sha+([0-9])).txt", name, FNM_EXTMATCH) == 0;
+	if (fnmatch("?(tag)manifest-*.txt", path_name(manifest), FNM_EXTMATCH) != 0)
+		return false;
+	folder = path_dir(manifest);
+	declaration = path_join(span_str(folder), SPAN_LITERAL("bagit.txt"));
+	is_there = access(declaration, F_OK) == 0;
+	mem_free(declaration);
+	mem_free(folder);
+	return is_there;
 }
 
 struct span entry_name_of_bagit(struct span name, struct buf *other)
@@ -75,6 +85,8 @@ struct span entry_name_last_part(struct span name)
 {
 	const char *slash = memrchr(name.data, '/', name.len);
 
+	if (span_ends(name, SPAN_LITERAL("/-")))
+		return SPAN_LITERAL("./-"); /* and not standard input */
 	return slash == NULL ? name : span_from(name, (size_t)(slash - name.data) + 1);
 }
 

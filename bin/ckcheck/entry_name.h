@@ -16,7 +16,7 @@
  */
 struct span entry_name_on_disk(struct span name, bool is_of_bagit, struct buf *other);
 
-/* Whether a manifest is called as RFC 8493 wants it: manifest-ALG.txt or tagmanifest-ALG.txt. */
+/* Whether it is the manifest of a bag (RFC 8493): [tag]manifest-ALG.txt, beside a bagit.txt. */
 bool entry_name_is_of_bagit(const char *manifest);
 
 /* With %0A, %0D and %25 turned back, in `other`. */

@@ -6,8 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fd.h"
@@ -20,6 +18,7 @@
 #include "mac.h"
 #include "manifest_file.h"
 #include "own_files.h"
+#include "spellings.h"
 
 #include "base/banned.h"
 
@@ -27,6 +26,7 @@ enum exit_code lines_open(struct lines *l, const char *manifest, const char *sta
 			  const char *hmac)
 {
 	*l = (struct lines){ .name = manifest,
+			     .is_of_bagit = entry_name_is_of_bagit(manifest),
 			     .path = own_files_path(manifest, ""),
 			     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
 	l->state = state == NULL ? own_files_path(manifest, OWN_UPDATE_STATE)
@@ -37,7 +37,7 @@ enum exit_code lines_open(struct lines *l, const char *manifest, const char *sta
 			  manifest);
 		return EXIT_USAGE;
 	}
-	if (strcmp(l->state, l->path) == 0) {
+	if (state != NULL && own_files_are_same(state, manifest)) {
 		log_error("--state: %s is the manifest itself", state);
 		return EXIT_USAGE;
 	}
@@ -129,9 +129,8 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	line->stamp = stamps_find(&l->stamps, line->text);
 	if (!stamp_is_none(&line->stamp))
 		l->proven = l->stamps.algs; /* they are of this manifest */
-	line->style = l->style = e->style == MANIFEST_UNTAGGED && entry_name_is_of_bagit(l->name)
-					 ? MANIFEST_BAGIT
-					 : e->style;
+	line->style = l->style =
+		e->style == MANIFEST_UNTAGGED && l->is_of_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
 	name = path_plain(line->name);
 	l->has_dots = name.data != line->name;
@@ -158,7 +157,7 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 
 	l->is_zero = config->is_zero != 0;
 	if (S_ISREG(l->before.st_mode))
-		recoding = manifest_file_recoding(l->path, l->is_zero);
+		recoding = manifest_file_recoding(l->path);
 	if (recoding != NULL) {
 		log_error("%s: %s", l->name, recoding);
 		return EXIT_USAGE;
@@ -229,19 +228,15 @@ static bool are_missing_below(const struct lines *l, const char *folder)
 	return has_any;
 }
 
-/* Names may spell it as the user does, or start at the root or at the current folder. */
 bool lines_are_missing_below(const struct lines *l, const char *folder)
 {
-	char real[PATH_MAX], here[PATH_MAX];
-	size_t size;
+	struct spellings s;
+	bool are_missing = false;
 
-	if (are_missing_below(l, folder))
-		return true;
-	if (realpath(folder, real) == NULL || realpath(".", here) == NULL)
-		return false;
-	size = strcmp(here, "/") == 0 ? 0 : strlen(here);
-	return are_missing_below(l, real) || (strncmp(real, here, size) == 0 && real[size] == '/' &&
-					      are_missing_below(l, real + size + 1));
+	spellings_find(&s, folder);
+	for (size_t i = 0; i < s.count; i++)
+		are_missing |= s.folders[i][0] != '\0' && are_missing_below(l, s.folders[i]);
+	return are_missing;
 }
 
 bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,

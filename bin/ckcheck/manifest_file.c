@@ -122,7 +122,7 @@ static bool is_packed(struct span begin)
 	return span_starts(begin, SPAN_LITERAL("\x1f\x8b"));
 }
 
-const char *manifest_file_recoding(const char *path, bool is_zero)
+const char *manifest_file_recoding(const char *path)
 {
 	char begin[2];
 	int fd = fd_open(path, O_RDONLY, 0);
@@ -132,7 +132,7 @@ const char *manifest_file_recoding(const char *path, bool is_zero)
 	manifest_file_close(fd);
 	if (is_packed(text))
 		return "is packed by gzip: unpack it first, with gunzip";
-	if (!is_zero && utf8_is_utf16(text))
+	if (utf8_is_utf16(text))
 		return "is in UTF-16: convert it first, with iconv -f UTF-16 -t UTF-8";
 	return NULL;
 }
@@ -205,13 +205,29 @@ static bool has_zeros(struct span block, bool is_said)
 	return span_find(block, '\0') < block.len || (is_said && !has_line);
 }
 
+/* The records that are whole. -ECANCELED where no more are wanted. */
+static int hand_on(struct line *line, const struct manifest_reading *reading, bool is_end,
+		   struct err *err)
+{
+	struct span records[BATCH];
+	size_t count;
+
+	while ((count = line_batch(line, records, BATCH)) > 0) {
+		if (is_end && *reading->is_zero && span_find(records[0], '\n') < records[0].len)
+			return err_set(err, -EBADMSG, "is damaged: it has lines behind a NUL byte");
+		for (size_t i = 0; i < count; i++)
+			if (!reading->record(reading->context, records[i], line->number + i))
+				return -ECANCELED;
+	}
+	return 0;
+}
+
 /*
  * 0 at the end, and 1 where it has to be copied first: then nothing was handed on, and *copy is the
  * copy or an error.
  */
 static int read_records(int fd, const struct manifest_reading *reading, int *copy, struct err *err)
 {
-	struct span records[BATCH];
 	struct line line;
 	bool is_first = true;
 	int64_t n = 1;
@@ -219,7 +235,7 @@ static int read_records(int fd, const struct manifest_reading *reading, int *cop
 
 	line_open(&line, *reading->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
 	while (n > 0 && r == 0) {
-		size_t size, count;
+		size_t size;
 		char *room = line_room(&line, &size);
 		struct span block;
 
@@ -227,8 +243,7 @@ static int read_records(int fd, const struct manifest_reading *reading, int *cop
 		if (n < 0)
 			break;
 		block = span_of(room, (size_t)n);
-		if (is_first && copy != NULL &&
-		    (is_packed(block) || (!*reading->is_zero && utf8_is_utf16(block)))) {
+		if (is_first && copy != NULL && (is_packed(block) || utf8_is_utf16(block))) {
 			*copy = copy_plain(fd, block, err);
 			r = 1;
 			break;
@@ -239,10 +254,7 @@ static int read_records(int fd, const struct manifest_reading *reading, int *cop
 		}
 		is_first = false;
 		line_fed(&line, (size_t)n);
-		while (r == 0 && (count = line_batch(&line, records, BATCH)) > 0)
-			for (size_t i = 0; i < count && r == 0; i++)
-				if (!reading->record(reading->context, records[i], line.number + i))
-					r = -ECANCELED;
+		r = hand_on(&line, reading, n == 0, err);
 		if (n > 0 && r == 0 && reading->pause != NULL && is_pausing(fd))
 			reading->pause(reading->context);
 	}

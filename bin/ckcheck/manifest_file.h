@@ -38,6 +38,6 @@ int manifest_file_read(int fd, const struct manifest_reading *reading, struct er
 void manifest_file_close(int fd);
 
 /* What to do before lines can be written into this file, in words; NULL: it is plain text. */
-const char *manifest_file_recoding(const char *path, bool is_zero);
+const char *manifest_file_recoding(const char *path);
 
 #endif

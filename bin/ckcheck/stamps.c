@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -23,6 +24,7 @@ enum {
 };
 
 static const uint64_t ns = 1000000000;
+static const uint64_t coarsest_ns = 2000000000; /* between the times of a file system: FAT's */
 
 struct stamp stamp_of(const struct stat *st)
 {
@@ -45,11 +47,20 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 	       a->changed_ns == b->changed_ns && a->inode == b->inode;
 }
 
+struct stamp stamp_to_keep(const struct stamp *before)
+{
+	struct stamp s = *before;
+
+	if ((s.written_ns + coarsest_ns) / 1000000 > clock_wall_ms())
+		s.changed_ns = 0;
+	return s;
+}
+
 /* tar, zip and FAT keep whole seconds, or even ones. */
 static bool is_rounded(uint64_t now_ns, uint64_t then_ns)
 {
 	return now_ns % ns == 0 && then_ns % ns != 0 &&
-	       (now_ns > then_ns ? now_ns - then_ns : then_ns - now_ns) < 2 * ns;
+	       (now_ns > then_ns ? now_ns - then_ns : then_ns - now_ns) < coarsest_ns;
 }
 
 bool stamp_is_newer(const struct stamp *now, const struct stamp *then)

@@ -36,6 +36,13 @@ struct stamp stamp_of(const struct stat *st);
 bool stamp_is_none(const struct stamp *s);
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
+/*
+ * What to remember of a file that was read. One that was written a moment ago may be written again
+ * without getting another time: it is read again next time. Its size and its time of writing stay,
+ * for they tell then whether it was changed or damaged.
+ */
+struct stamp stamp_to_keep(const struct stamp *before);
+
 /* Whether the file was written between the two, and not only moved or given to somebody. */
 bool stamp_is_newer(const struct stamp *now, const struct stamp *then);
 

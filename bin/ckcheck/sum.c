@@ -333,6 +333,10 @@ static enum exit_code read_key(struct sum *s)
 			"--hmac: needs -o FILE, and no --json: the HMAC is of the whole manifest");
 		return EXIT_USAGE;
 	}
+	if (own_files_are_same(s->config->output, s->config->hmac)) {
+		log_error("%s: is the key, and is not replaced", s->config->output);
+		return EXIT_USAGE;
+	}
 	if (!mac_accepts(s->algorithms.digests))
 		return EXIT_USAGE;
 	return mac_read_key(s->config->hmac, &s->key);

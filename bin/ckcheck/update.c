@@ -22,13 +22,13 @@
 #include "lines.h"
 #include "mac.h"
 #include "own_files.h"
+#include "spellings.h"
 #include "walk.h"
 
 #include "base/banned.h"
 
 enum {
-	SAVE_EVERY_MS = 60000,
-	COARSE_TIME_MS = 2000 /* the coarsest times of a file system: FAT's */
+	SAVE_EVERY_MS = 60000
 };
 
 #define NO_LINE SIZE_MAX /* of a file that is new */
@@ -46,6 +46,7 @@ struct update {
 	struct map fresh; /* names that the manifest lacked, without "./" */
 	struct absent absent; /* by index of their first line */
 	struct own_files own;
+	struct spellings folder; /* that is walked */
 	struct hash_pool *pool;
 	struct out text; /* one line at a time */
 	uint32_t algs_new; /* bits of what a new file gets a line of */
@@ -73,20 +74,6 @@ static void write_change(const struct update *u, const char *verdict, const char
 }
 
 /* --- What files are found to be. */
-
-/*
- * What to remember of a file that was read. One that was written a moment ago may be written again
- * without getting another time: it is read again next time. Its size and its time of writing stay,
- * for they tell then whether it was changed or damaged.
- */
-static struct stamp stamp_to_keep(const struct stamp *before)
-{
-	struct stamp s = *before;
-
-	if (s.written_ns / 1000000 + COARSE_TIME_MS > clock_wall_ms())
-		s.changed_ns = 0;
-	return s;
-}
 
 /* A view until the next call. */
 static struct span make_text(struct update *u, enum manifest_style style, uint32_t alg,
@@ -229,8 +216,7 @@ static void choose_files(struct update *u)
 			u->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
 		} else if (is_there || errno == ENOENT || errno == ENOTDIR) {
 			l->state = LINE_MISSING;
-			if (l->first == i)
-				absent_add(&u->absent, l->digest, i);
+			absent_add(&u->absent, l->digest, l->first);
 			missing += !is_there; /* a folder in its place is no lost disk */
 		} else {
 			l->state = LINE_PENDING; /* reading it tells why */
@@ -268,8 +254,10 @@ static bool see_file(void *context, const char *path, const struct stat *st)
 	struct span name = path_plain(path);
 	struct update_job *job;
 
-	if (own_files_has(&u->own, st) || lines_has_name(&u->lines, name) ||
-	    !map_add(&u->fresh, name, 0)) /* folders may overlap */
+	for (size_t i = 0; i < u->folder.count; i++)
+		if (lines_has_name(&u->lines, spellings_name(&u->folder, i, path)))
+			return true;
+	if (own_files_has(&u->own, st) || !map_add(&u->fresh, name, 0)) /* folders may overlap */
 		return true;
 	if (u->lines.is_there) /* else all is counted */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
@@ -295,8 +283,10 @@ static void read_folders(struct update *u, struct opt_operands folders)
 	for (size_t i = 0; i < u->lines.count; i++)
 		if (u->lines.items[i].name != NULL)
 			u->algs_new |= lines_alg_of(&u->lines, &u->lines.items[i]);
-	for (size_t i = 0; i < folders.count; i++)
+	for (size_t i = 0; i < folders.count; i++) {
+		spellings_find(&u->folder, folders.items[i]);
 		walk(folders.items[i], &config);
+	}
 	hash_pool_drain(u->pool);
 	if (!u->config->check.is_quiet)
 		walk_log_links(&config);

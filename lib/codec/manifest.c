@@ -7,6 +7,8 @@
 #include "codec/manifest.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
+#include <limits.h>
 #include <string.h>
 #include <strings.h>
 
@@ -410,28 +412,26 @@ uint32_t manifest_algs_of_name(struct span file_name)
 const char *manifest_unsupported(struct span file_name, size_t digest_size)
 {
 	static const struct {
-		const char *word, *name;
+		const char *pattern, *name;
 		size_t size_min, size_max;
 	} table[] = {
-		{ "sha3s", "SHA-3", 28, 64 },
-		{ "sha3-", "SHA-3", 28, 64 },
-		{ "sha3_", "SHA-3", 28, 64 },
-		{ ".sha3", "SHA-3", 28, 64 },
-		{ "b2sum", "BLAKE2 of fewer than 512 bits", 28, 48 },
-		{ "blake2", "BLAKE2 of fewer than 512 bits", 28, 48 },
-		{ "sha512-2", "SHA-512 of fewer bits", 28, 32 },
-		{ "sha512_2", "SHA-512 of fewer bits", 28, 32 },
-		{ "sha5122", "SHA-512 of fewer bits", 28, 32 },
-		{ "ripemd", "RIPEMD-160", 20, 20 },
-		{ "rmd160", "RIPEMD-160", 20, 20 },
+		{ "*sha3?(@([!0-9a-f]|224|256|384|512)*)", "SHA-3", 28, 64 },
+		{ "*b2sum*", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "*blake2*", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "*sha512?([-_])@(224|256)*", "SHA-512 of fewer bits", 28, 32 },
+		{ "*ripemd*", "RIPEMD-160", 20, 20 },
+		{ "*rmd160*", "RIPEMD-160", 20, 20 },
 	};
+	char name[NAME_MAX + 1] = "";
 
 	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0 ||
-	    mentions(file_name, "sha384"))
+	    file_name.len > NAME_MAX)
 		return NULL;
+	if (file_name.len > 0)
+		memcpy(name, file_name.data, file_name.len);
 	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
 		if (digest_size >= table[i].size_min && digest_size <= table[i].size_max &&
-		    mentions(file_name, table[i].word))
+		    fnmatch(table[i].pattern, name, FNM_CASEFOLD | FNM_EXTMATCH) == 0)
 			return table[i].name;
 	return NULL;
 }

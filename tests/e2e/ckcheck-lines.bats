@@ -99,10 +99,14 @@ make_collision()
 	done
 }
 
-@test "ckcheck: in a manifest that is called as those of BagIt, names are as it has them" {
+@test "ckcheck: in the manifest of a bag, names are as BagIt has them; elsewhere as they stand" {
 	mkdir data
 	put same 'data/x%'
 	put same 'data/x%25'
+	ckcheck sum -r -o manifest-sha256.txt data
+	run -0 --separate-stderr ckcheck check manifest-sha256.txt
+	assert_output_is $'OK\tdata/x%\nOK\tdata/x%25'
+	echo 'BagIt-Version: 1.0' >bagit.txt
 	ckcheck sum --format bagit -r -o manifest-sha512.txt data
 	run -0 ckcheck pipe --manifest manifest-sha512.txt 'data/x%' < <(printf same)
 	put sane 'data/x%'
@@ -136,4 +140,61 @@ make_collision()
 	echo file >./-
 	run -0 ckcheck update SUMS <<<other
 	cmp SUMS old
+}
+
+@test "ckcheck: a file has moved only if the longest of its digests says so" {
+	for algs in crc32,sha256 sha256,crc32; do
+		make_collision "$algs"
+		mv x forged
+		mv y moved
+		run -1 --separate-stderr ckcheck audit --exclude 'separate-*' SUMS
+		assert_output_is $'MOVED\t./moved\ty\nMISSING\tx\nNEW\t./forged'
+		run -1 --separate-stderr ckcheck update --exclude 'separate-*' SUMS .
+		assert_output_is $'NEW\tforged\nMOVED\tmoved\ty\nMISSING\tx'
+		rm forged moved SUMS*
+	done
+}
+
+@test "ckcheck: a file that is listed is not NEW by another spelling of its folder" {
+	mkdir d
+	put a d/a
+	ckcheck sum -r -o SUMS d
+	ckcheck sum -r -o WHOLE "$(pwd -P)/d"
+	for manifest in SUMS WHOLE; do
+		for folder in d/ "$PWD/d" d/. d/../d; do
+			for verb in audit update; do
+				run -0 --separate-stderr ckcheck "$verb" -q "$manifest" "$folder"
+			done
+		done
+		[ "$(wc -l <"$manifest")" = 1 ]
+	done
+}
+
+@test "ckcheck: zeros in a manifest of lines do not make the rest of it one name" {
+	for name in a b c d; do put "$name" "$name"; done
+	ckcheck sum -o SUMS a b c d
+	put bad c
+	dd if=/dev/zero of=SUMS bs=1 seek=67 count=1 conv=notrunc status=none
+	cp SUMS old
+	run -65 ckcheck check --ignore-missing SUMS
+	run -65 ckcheck update SUMS .
+	cmp SUMS old
+	truncate -s +100 SUMS
+	run -1 ckcheck check --ignore-missing SUMS
+}
+
+@test "ckcheck: -z is no reason not to see UTF-16, and --basename makes no standard input" {
+	put a a
+	sha256sum a | iconv -t UTF-16 >SUMS
+	ckcheck check -z -s SUMS
+	sha256sum </dev/null | sed 's:-$:dist/-:' >SUMS
+	run -1 ckcheck check --basename SUMS </dev/null
+}
+
+@test "ckcheck sum: the output is not the key" {
+	put a a
+	(umask 077 && openssl rand -hex 32 >key)
+	cp key old
+	run -64 ckcheck sum --hmac key -o ./key a
+	cmp key old
 }

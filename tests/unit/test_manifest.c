@@ -303,6 +303,9 @@ static void test_manifest__an_unsupported_algorithm_is_told_by_the_name_and_the_
 	(void)state;
 	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 32), "SHA-3");
 	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 48), "SHA-3");
+	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3"), 32), "SHA-3");
+	assert_string_equal(manifest_unsupported(SPAN_LITERAL("sha3256.txt"), 32), "SHA-3");
+	assert_null(manifest_unsupported(SPAN_LITERAL("app-sha3f9c.txt"), 32));
 	assert_null(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 16));
 	assert_null(manifest_unsupported(SPAN_LITERAL("SHA384SUMS"), 32));
 	assert_null(manifest_unsupported(SPAN_LITERAL("b3sum-1.8.tar.gz.sha256"), 32));
