@@ -31,6 +31,7 @@ enum exit_code lines_open(struct lines *l, const char *manifest, const char *sta
 			     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
 	l->state = state == NULL ? own_files_path(manifest, OWN_UPDATE_STATE)
 				 : own_files_path(state, "");
+	l->style = l->is_of_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
 	l->is_there = stat(l->path, &l->before) == 0;
 	if (strcmp(manifest, "-") == 0 || (!l->is_there && download_is_url(manifest))) {
 		log_error("%s: cannot be updated: the manifest must be a file on this host",
@@ -117,8 +118,6 @@ static enum check_wish see_record(void *context, struct span record, const struc
 		l->code = EXIT_USAGE;
 		return CHECK_SKIP;
 	}
-	if (span_equal(e->name, SPAN_LITERAL("-"))) /* no file: it stays, as a comment does */
-		return CHECK_SKIP;
 	line->name = span_ends(line->text, e->name) ? line->text.data + line->text.len - e->name.len
 						    : arena_copy(&l->arena, e->name);
 	digest = arena_alloc(&l->arena, e->digest_size, 1);
@@ -132,6 +131,10 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	line->style = l->style =
 		e->style == MANIFEST_UNTAGGED && l->is_of_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
+	if (span_equal(e->name, SPAN_LITERAL("-"))) {
+		line->name = NULL; /* no file: it stays, as a comment does */
+		return CHECK_SKIP;
+	}
 	name = path_plain(line->name);
 	l->has_dots = name.data != line->name;
 	line->first = first_with(l, name, line->first);
@@ -156,6 +159,7 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 	const char *recoding = NULL;
 
 	l->is_zero = config->is_zero != 0;
+	l->is_alg_given = config->alg >= 0;
 	if (S_ISREG(l->before.st_mode))
 		recoding = manifest_file_recoding(l->path);
 	if (recoding != NULL) {
@@ -252,7 +256,7 @@ bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
 
 static const char *unsupported_of(const struct lines *l, const struct line_of_file *line)
 {
-	if (line->style == MANIFEST_TAGGED || line->style == MANIFEST_OPENSSL)
+	if (l->is_alg_given || line->style == MANIFEST_TAGGED || line->style == MANIFEST_OPENSSL)
 		return NULL;
 	return manifest_unsupported(span_str(path_name(l->name)), line->digest.len);
 }
@@ -260,7 +264,8 @@ static const char *unsupported_of(const struct lines *l, const struct line_of_fi
 bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line)
 {
 	uint32_t algs = line->algs | line->algs_else;
-	bool may_be_xxh128 = algs == 1u << DIGEST_MD5 && line->style == MANIFEST_UNTAGGED;
+	bool may_be_xxh128 =
+		!l->is_alg_given && algs == 1u << DIGEST_MD5 && line->style == MANIFEST_UNTAGGED;
 
 	return ((algs & (algs - 1)) != 0 || may_be_xxh128 || unsupported_of(l, line) != NULL) &&
 	       (algs & l->proven) == 0;

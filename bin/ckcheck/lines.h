@@ -59,7 +59,7 @@ struct lines {
 	size_t *firsts; /* the index of their first line */
 	struct stamps stamps;
 	enum exit_code code;
-	bool is_signed, has_mac, is_of_bagit;
+	bool is_signed, has_mac, is_of_bagit, is_alg_given;
 	struct buf key; /* of the HMAC at the end; empty: there is none */
 };
 

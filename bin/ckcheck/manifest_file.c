@@ -205,6 +205,19 @@ static bool has_zeros(struct span block, bool is_said)
 	return span_find(block, '\0') < block.len || (is_said && !has_line);
 }
 
+/* Until a NUL has come, the room is full or the input ends. */
+static int64_t read_to_zero(int fd, char *room, size_t size)
+{
+	size_t used = 0;
+	int64_t n;
+
+	do {
+		n = fd_read(fd, room + used, size - used);
+		used += n < 0 ? 0 : (size_t)n;
+	} while (n > 0 && used < size && memchr(room + used - n, '\0', (size_t)n) == NULL);
+	return n < 0 ? n : (int64_t)used;
+}
+
 /* The records that are whole. -ECANCELED where no more are wanted. */
 static int hand_on(struct line *line, const struct manifest_reading *reading, bool is_end,
 		   struct err *err)
@@ -239,7 +252,9 @@ static int read_records(int fd, const struct manifest_reading *reading, int *cop
 		char *room = line_room(&line, &size);
 		struct span block;
 
-		n = room == NULL ? -EMSGSIZE : fd_read(fd, room, size);
+		n = room == NULL                    ? -EMSGSIZE
+		    : is_first && *reading->is_zero ? read_to_zero(fd, room, size)
+						    : fd_read(fd, room, size);
 		if (n < 0)
 			break;
 		block = span_of(room, (size_t)n);

@@ -18,6 +18,7 @@
 #include "algorithms.h"
 #include "net/download.h"
 #include "hash_pool.h"
+#include "entry_name.h"
 #include "folder.h"
 #include "mac.h"
 #include "own_files.h"
@@ -309,6 +310,9 @@ static enum exit_code choose_format(struct sum *s)
 	if (f->algs == UINT32_MAX && f->style != MANIFEST_OPENSSL && needs_tags(a))
 		s->style = is_cksum && f->style == MANIFEST_UNTAGGED ? MANIFEST_CKSUM
 								     : MANIFEST_TAGGED;
+	if (s->style == MANIFEST_UNTAGGED && s->config->output != NULL &&
+	    entry_name_is_of_bagit(s->config->output))
+		s->style = MANIFEST_BAGIT; /* as it will be read */
 	if (f->algs == UINT32_MAX ||
 	    (a->count == 1 && ((f->algs & a->digests) != 0 || (f->algs == 0 && is_cksum))))
 		return EXIT_YES;

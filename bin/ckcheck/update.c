@@ -281,8 +281,7 @@ static void read_folders(struct update *u, struct opt_operands folders)
 				      .follows_links = u->config->check.follows_links != 0 };
 
 	for (size_t i = 0; i < u->lines.count; i++)
-		if (u->lines.items[i].name != NULL)
-			u->algs_new |= lines_alg_of(&u->lines, &u->lines.items[i]);
+		u->algs_new |= lines_alg_of(&u->lines, &u->lines.items[i]);
 	for (size_t i = 0; i < folders.count; i++) {
 		spellings_find(&u->folder, folders.items[i]);
 		walk(folders.items[i], &config);
@@ -333,7 +332,7 @@ static enum exit_code probe(const struct update *u)
 /* False, with a message, where the lines are not what they were taken for. */
 static bool is_supported(struct update *u)
 {
-	const char *name = u->config->check.alg < 0 ? lines_unsupported(&u->lines) : NULL;
+	const char *name = lines_unsupported(&u->lines);
 
 	if (name == NULL)
 		return true;

@@ -107,6 +107,9 @@ make_collision()
 	run -0 --separate-stderr ckcheck check manifest-sha256.txt
 	assert_output_is $'OK\tdata/x%\nOK\tdata/x%25'
 	echo 'BagIt-Version: 1.0' >bagit.txt
+	ckcheck sum -r -o manifest-sha256.txt data
+	ckcheck update -q -a md5 manifest-md5.txt data
+	[ "$(cut -d ' ' -f 3 manifest-{sha256,md5}.txt | sort -u)" = $'data/x%25\ndata/x%2525' ]
 	ckcheck sum --format bagit -r -o manifest-sha512.txt data
 	run -0 ckcheck pipe --manifest manifest-sha512.txt 'data/x%' < <(printf same)
 	put sane 'data/x%'
@@ -127,6 +130,10 @@ make_collision()
 	assert_stderr_has 'they are taken for md5'
 	run -0 --separate-stderr ckcheck update SHA3SUMS
 	assert_stderr_is ''
+	md5sum d/a >OLD
+	echo c >d/a
+	run -0 --separate-stderr ckcheck update -a md5 OLD
+	assert_stderr_is ''
 }
 
 @test "ckcheck update: neither standard input nor its own state gets into the manifest" {
@@ -140,6 +147,9 @@ make_collision()
 	echo file >./-
 	run -0 ckcheck update SUMS <<<other
 	cmp SUMS old
+	echo input | sha256sum >SUMS
+	run -0 ckcheck update SUMS d
+	grep -q d/a SUMS
 }
 
 @test "ckcheck: a file has moved only if the longest of its digests says so" {
@@ -197,4 +207,18 @@ make_collision()
 	cp key old
 	run -64 ckcheck sum --hmac key -o ./key a
 	cmp key old
+}
+
+@test "ckcheck check -z: the first piece from a pipe may end behind a newline in a name" {
+	put a $'a\nb'
+	sha256sum -z $'a\nb' >SUMS
+	mkfifo pipe
+	ckcheck check -z -s <pipe &
+	exec 9>pipe
+	head -c 68 SUMS >&9
+	# shellcheck disable=SC2016 # it is for perl
+	wait_until 10 perl -e 'ioctl STDIN, 0x541b, $n = "none"; exit unpack "i", $n' <&9 # FIONREAD
+	tail -c +69 SUMS >&9
+	exec 9>&-
+	wait $!
 }
