@@ -21,7 +21,7 @@ else
 	small_sha256sum=7 small_openssl=2 small_b3sum=1 par2_verify=15
 fi
 small="sum -r, tree of $bench_files files of 16 KiB"
-row wall "$small_sha256sum" "$small" \
+close_row wall "$small_sha256sum" "$small" \
 	"ckcheck sum -r $tree" \
 	"find, xargs, sha256sum" "find $tree -type f -print0 | xargs -0 sha256sum"
 row wall "$small_openssl" "$small" \
