@@ -139,7 +139,7 @@ static void check_done(void *context, void *arg)
 			c->reader.algs_hint = c->tally.algs; /* likely the next one too */
 		break;
 	case HASH_MISSING:
-		/* Between zeros that are damage, many lines look like one name. */
+		/* If damage has put NULs into a manifest, the lines between them are one name. */
 		if (c->config->ignores_missing &&
 		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
 			c->tally.ignored++;

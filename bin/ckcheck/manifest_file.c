@@ -195,8 +195,8 @@ static bool is_pausing(int fd)
 }
 
 /*
- * Whether records end with NUL, by the first block: no other manifest has one. What the user says
- * counts only while no record of either kind is whole, since -z is for the output too.
+ * Whether records end with NUL, by the first block. -z decides only where that has neither a NUL
+ * nor a newline: the user may have given it for the output alone.
  */
 static bool has_zeros(struct span block, bool is_said)
 {

@@ -15,12 +15,12 @@
 #include "base/log.h"
 #include "base/path.h"
 #include "codec/parity.h"
-#include "codec/row.h"
 #include "folder.h"
 #include "hash_source.h"
 #include "members.h"
 #include "own_files.h"
 #include "progress.h"
+#include "protect_write.h"
 #include "recode.h"
 #include "restore.h"
 #include "slices.h"
@@ -61,7 +61,7 @@ static enum exit_code check_name(const struct making *m, const char *path)
 	return EXIT_YES;
 }
 
-/* Damage to it would count twice. */
+/* One damaged block of a file with two names would be two lost blocks of the set. */
 static enum exit_code refuse_same(const char *path, const char *other)
 {
 	log_error("%s: named twice: it is the same file as %s", path, other);
@@ -266,18 +266,10 @@ static enum exit_code make_parity(struct making *m, struct opt_operands operands
 
 static void write_rows(const struct making *m, struct out *out)
 {
-	for (size_t i = 0; i < m->set->parity_count; i++) {
-		const char *path = m->config->outputs.items[i];
-		struct stat st;
-		struct row row;
-
-		row_open(&row, out, ROW_JSON);
-		row_text(&row, "path", span_str(path));
-		row_number(&row, "size", stat(path, &st) < 0 ? 0 : (uint64_t)st.st_size);
-		row_number(&row, "blocks", m->set->files[m->set->data_count + i].block_count);
-		row_number(&row, "block_size", m->set->block_size);
-		row_close(&row);
-	}
+	for (size_t i = 0; i < m->set->parity_count; i++)
+		protect_write_row(out, m->config->outputs.items[i],
+				  m->set->files[m->set->data_count + i].block_count,
+				  m->set->block_size);
 }
 
 enum exit_code parity_run(const void *config, struct opt_operands operands, struct out *out)

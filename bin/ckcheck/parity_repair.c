@@ -111,7 +111,7 @@ struct mending {
 	char *path; /* of the parity file that was named, good in every folder */
 	struct restore *files; /* of m, by their numbers */
 	bool is_mended[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
-	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it would be, but has no place */
+	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* no new file could be made for it */
 	struct slice_reader readers[PARITY_DATA_MAX + PARITY_SUMS_MAX];
 	char *rows[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* a piece of each file */
 	char *sums[PARITY_SUMS_MAX]; /* of what is lost, a piece */
@@ -276,7 +276,7 @@ static int refuse_link(const struct mending *x, size_t f, struct err *err)
 	return 0;
 }
 
-/* Opens the new file. False, with a message, where it cannot have its place. */
+/* Opens the new file. False, with a message, where that is not possible. */
 static bool open_new(struct mending *x, size_t f)
 {
 	const struct parity_file *file = &x->m.set->files[f];

@@ -33,7 +33,7 @@ static const char keep_failure[] = "cannot keep the input in TMPDIR, or else /tm
 
 /* --- What it should be. */
 
-/* All must fit: the first one may be a CRC. Their names are void. */
+/* The lines of one file, without their names. All must fit: the first may be a mere CRC. */
 struct wanted {
 	struct manifest_entry lines[LINES_MAX];
 	size_t count; /* more than LINES_MAX: the others were not kept */

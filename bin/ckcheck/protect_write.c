@@ -245,19 +245,30 @@ static int make_volumes(struct writing *w, struct err *err)
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
-static void write_row(const struct writing *w, const char *name, size_t blocks)
+void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint64_t block_size)
 {
 	struct stat st;
 	struct row row;
 
-	if (w->config->json == NULL)
-		return;
-	row_open(&row, w->config->json, ROW_JSON);
-	row_text(&row, "path", span_str(name));
-	row_number(&row, "size", stat(name, &st) < 0 ? 0 : (uint64_t)st.st_size);
+	row_open(&row, out, ROW_JSON);
+	row_text(&row, "path", span_str(path));
+	if (stat(path, &st) == 0)
+		row_number(&row, "size", (uint64_t)st.st_size);
+	else
+		row_nothing(&row, "size");
 	row_number(&row, "blocks", blocks);
-	row_number(&row, "block_size", w->config->set->slice_size);
+	row_number(&row, "block_size", block_size);
 	row_close(&row);
+}
+
+static void write_rows(const struct writing *w, const char *index)
+{
+	const struct protect_write *c = w->config;
+
+	for (size_t i = 0; i < w->volume_count; i++)
+		protect_write_row(c->json, w->volumes[i].name, w->volumes[i].count,
+				  c->set->slice_size);
+	protect_write_row(c->json, index, 0, c->set->slice_size);
 }
 
 /*
@@ -285,10 +296,8 @@ static int commit(struct writing *w, struct err *err)
 		r = file_replace_commit(&w->volumes[i].file, err);
 	if (r == 0)
 		r = file_replace_commit(&index, err);
-	for (size_t i = 0; i < w->volume_count && r == 0; i++)
-		write_row(w, w->volumes[i].name, w->volumes[i].count);
-	if (r == 0)
-		write_row(w, name.data, 0);
+	if (r == 0 && w->config->json != NULL)
+		write_rows(w, name.data);
 	file_replace_release(&index);
 	buf_release(&name);
 	return r;

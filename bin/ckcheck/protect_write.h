@@ -35,4 +35,7 @@ struct protect_write {
 int protect_write(const struct protect_write *config, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* The JSON object for a file that was written and holds so many recovery blocks. */
+void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint64_t block_size);
+
 #endif

@@ -263,7 +263,7 @@ int restore_commit(struct restore *r, struct err *err)
 		memset(&now, 0, sizeof(now));
 	if (restore_has_changed(&r->old, &now))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
-	error = is_there ? writers_refuse(r->path, err) : 0; /* they would go on in the copy */
+	error = is_there ? writers_refuse(r->path, err) : 0; /* it would write on into the copy */
 	if (error == 0 && is_there)
 		error = keep_copy(r, err);
 	return error < 0 ? error : file_replace_commit(&r->file, err);

@@ -276,6 +276,15 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	return read_file(s, e);
 }
 
+/* A line of a damaged file is OK. The file is whole again once all of its lines are. */
+static void confirm_line(uint64_t *damage)
+{
+	if (*damage >= UNCONFIRMED)
+		*damage -= UNCONFIRMED;
+	if (*damage < UNCONFIRMED && (*damage & HAS_FAILED) == 0)
+		*damage &= ~(uint64_t)IS_DAMAGED;
+}
+
 static bool see_verdict(void *context, const struct hash_job *job)
 {
 	struct scrub *s = context;
@@ -287,8 +296,8 @@ static bool see_verdict(void *context, const struct hash_job *job)
 		(void)map_add(&s->damaged, name, IS_DAMAGED | HAS_FAILED); /* it is new */
 	else if (damage != NULL && !is_good)
 		*damage |= IS_DAMAGED | HAS_FAILED;
-	else if (damage != NULL && *damage >= UNCONFIRMED && (*damage -= UNCONFIRMED) < HAS_FAILED)
-		*damage &= ~(uint64_t)IS_DAMAGED;
+	else if (damage != NULL)
+		confirm_line(damage);
 	if (s->pass != PASS_DAMAGED) {
 		buf_reset(&s->last);
 		buf_add(&s->last, name);

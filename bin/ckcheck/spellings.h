@@ -20,7 +20,7 @@ struct spellings {
 	char real[PATH_MAX], name[2 * PATH_MAX]; /* private */
 };
 
-/* folder is not copied, and s cannot be. */
+/* s points to folder and into itself: keep the one, and do not copy the other. */
 void spellings_find(struct spellings *s, const char *folder);
 
 /*

@@ -37,7 +37,7 @@ int fd_guard_standard(void)
 	return 0;
 }
 
-static int open_again(const char *path, int flags, unsigned mode)
+static int open_despite_signals(const char *path, int flags, unsigned mode)
 {
 	int fd;
 
@@ -49,12 +49,12 @@ static int open_again(const char *path, int flags, unsigned mode)
 
 int fd_open(const char *path, int flags, unsigned mode)
 {
-	int fd = open_again(path, flags, mode);
+	int fd = open_despite_signals(path, flags, mode);
 	struct stat st;
 
 	if (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && stat(path, &st) == 0 &&
 	    S_ISREG(st.st_mode))
-		fd = open_again(path, flags & ~O_NONBLOCK, mode);
+		fd = open_despite_signals(path, flags & ~O_NONBLOCK, mode);
 	return fd;
 }
 

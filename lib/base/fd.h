@@ -21,12 +21,12 @@
 int fd_guard_standard(void);
 
 /*
- * open(2) with O_CLOEXEC. O_NONBLOCK is for pipes and devices: it does wait until a file server has
- * given its lease of a regular file back, which the kernel bounds (45 s).
+ * open(2) with O_CLOEXEC. Even with O_NONBLOCK it waits for a regular file that a file server holds
+ * a lease of; the kernel ends that after 45 s by default.
  */
 int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
 
-/* fstat(2), in less time than glibc before 2.39 needs: that has the kernel look up a path of "". */
+/* fstat(2), but faster: glibc 2.36 calls fstatat, which has the kernel look up an empty path. */
 int fd_stat(int fd, struct stat *st) __attribute__((warn_unused_result));
 
 /* Whether the file at path is the one that is open here, and not another one since. */

@@ -130,7 +130,7 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	if (size > end || z->start > end - size)
 		return fail(z->data, err, "the directory at the end is damaged");
 	z->shift = end - size - z->start;
-	/* That is what is left of a damaged end, or the end of an archive within this one. */
+	/* A zeroed end record, or that of an inner archive, looks as if a program stood before. */
 	reader_seek(z->data, 0);
 	if (z->shift > 0 && (size == 0 || zip_is_begun(reader_peek(z->data, 4))))
 		return fail(z->data, err,

@@ -81,12 +81,13 @@ static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **st
 	struct sigaction giving = { .sa_handler = give_lease_back }, before;
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "leased");
+	bool has_lease;
 	int fd;
 
 	(void)state;
 	leased = fd_open(path, O_RDWR | O_CREAT, 0600);
 	assert_int_equal(sigaction(SIGIO, &giving, &before), 0);
-	(void)fcntl(leased, F_SETLEASE, F_WRLCK); /* not every file system has them */
+	has_lease = fcntl(leased, F_SETLEASE, F_WRLCK) == 0;
 	fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
 	assert_true(fd >= 0);
 	fd_close(fd);
@@ -94,6 +95,8 @@ static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **st
 	assert_int_equal(sigaction(SIGIO, &before, NULL), 0);
 	free(path);
 	unit_dir_remove(&dir);
+	if (!has_lease)
+		skip(); /* not every file system has them */
 }
 
 static void test_fd__open_of_what_is_not_there_says_so(void **state)

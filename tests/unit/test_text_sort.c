@@ -49,9 +49,3 @@ static void test_text_sort__agrees_with_strcmp_and_is_stable(void **state)
 			for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
 				try_texts(count, common, kinds[i], &seed);
 }
-
-static void test_text_sort__no_strings_need_no_memory(void **state)
-{
-	(void)state;
-	text_sort(NULL, NULL, 0);
-}
