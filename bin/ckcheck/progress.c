@@ -159,7 +159,7 @@ void progress_add(struct progress *p, const char *path, uint64_t bytes)
 {
 	int wanted = NAME_WANTED;
 
-	if (p == NULL || p->drawer == NULL)
+	if (p == NULL)
 		return;
 	atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
 	if (atomic_load_explicit(&p->name_state, memory_order_relaxed) != NAME_WANTED ||
