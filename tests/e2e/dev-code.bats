@@ -250,16 +250,12 @@ lines()
 	refuses 'lib/base/a.c:4: take and tell' dev/tidy lib/base/a.c
 }
 
-@test "tidy: a file of 501 lines, a main of 151" {
+@test "tidy: a file of 1001 lines, a main of 151" {
 	tidy_tree
-	{ echo '/* x */'; lines 499 ';'; } >lib/base/a.c
+	{ echo '/* x */'; lines 999 ';'; } >lib/base/a.c
 	accepts dev/tidy lib/base/a.c
 	echo ';' >>lib/base/a.c
-	refuses 'lib/base/a.c:501: 501 lines, 500 allowed' dev/tidy lib/base/a.c
-	echo 'lib/base/a.c  read as a whole' >dev/long-files
-	accepts dev/tidy lib/base/a.c
-	echo '/* x */' >lib/base/a.c
-	refuses 'dev/long-files: lib/base/a.c is not long' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:1001: 1001 lines, 1000 allowed' dev/tidy lib/base/a.c
 	{ echo '/* x */'; lines 150 ';'; } >bin/demo/main.c
 	refuses 'bin/demo/main.c:151: 151 lines, 150 allowed' dev/tidy bin/demo/main.c
 }
