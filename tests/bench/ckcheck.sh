@@ -50,19 +50,19 @@ if command -v rhash >/dev/null 2>&1; then
 		"ckcheck sum -a crc32 $big" "rhash --crc32" "rhash --crc32 $big"
 fi
 if command -v b3sum >/dev/null 2>&1; then
-	row wall "$(claimed "$small_b3sum")" "$small" \
+	row wall "$small_b3sum" "$small" \
 		"ckcheck sum -r $tree" \
 		"b3sum --no-mmap" "find $tree -type f -print0 | xargs -0 b3sum --no-mmap"
-	row wall "$(claimed 1)" "sum -a blake3, one file of $bench_size" \
+	row wall 1 "sum -a blake3, one file of $bench_size" \
 		"ckcheck sum -a blake3 $big" "b3sum" "b3sum $big"
 fi
-row wall "$(claimed 1)" "sum -a xxh128, one file of $bench_size" \
+row wall 1 "sum -a xxh128, one file of $bench_size" \
 	"ckcheck sum -a xxh128 $big" "xxhsum -H2" "xxhsum -q -H2 $big"
 row wall - "sum -a blake2b, one file of $bench_size" \
 	"ckcheck sum -a blake2b $big" "b2sum" "b2sum $big"
 row wall - "sum -a xxh3, one file of $bench_size" \
 	"ckcheck sum -a xxh3 $big" "xxhsum -H3" "xxhsum -q -H3 $big"
-row wall "$(claimed 2.2)" "sum -a crc32, one file of $bench_size" \
+row wall 2.2 "sum -a crc32, one file of $bench_size" \
 	"ckcheck sum -a crc32 $big" "cksum" "cksum $big"
 for crc in CRC-64/XZ CRC-64/NVME; do
 	row wall - "sum -a $crc, one file of $bench_size" \
@@ -72,7 +72,7 @@ head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
 row wall 3 "test, text packed by gzip" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
 
 : >"$bench_dir/empty"
-row wall "$(claimed 1)" '20 sums of an empty file' \
+row wall 1 '20 sums of an empty file' \
 	"for i in \$(seq 20); do ckcheck sum $bench_dir/empty; done" \
 	'30 starts of sha256sum' "for i in \$(seq 30); do sha256sum $bench_dir/empty; done"
 

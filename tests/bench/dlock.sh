@@ -16,8 +16,8 @@ limited() {
 				seconds, seconds / ours, (v[NR] - v[1]) / ours * 100)
 		}' >"$bench_dir/limited"
 	cat "$bench_dir/limited" >>"$table"
-	awk -F '\t' '{ printf("%sok - %s: %.4f s, limit %.4f s, %s\n", ($7 < 1 ? "not " : ""),
-		$1, $5, $6, $2) }' "$bench_dir/limited"
+	awk -F '\t' -v missed="$missed" '{ printf("%sok - %s: %.4f s, limit %.4f s, %s\n",
+		($7 < 1 ? missed : ""), $1, $5, $6, $2) }' "$bench_dir/limited"
 }
 
 now_s() {

@@ -21,7 +21,7 @@ row cpu - "map, layout balanced, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -l balanced -N $nodes <$keys" \
 	'layout ring' "hashring map -N $nodes <$keys"
 
-row cpu "$(claimed 0.6)" "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
+row cpu 0.6 "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
 	"hashring map --vnodes 1000 -N $many_nodes <$keys" \
 	'100 nodes of 160 points' "hashring map -N $nodes <$keys"
 
@@ -42,6 +42,6 @@ row wall 1 "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	'8 x /bin/true' "for i in \$(seq 80); do /bin/true; done"
 
-row wall "$(claimed 1)" "map, one key, ten starts, 100 nodes" \
+row wall 1 "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	"mawk '{print \$1}'" "for i in 1 2 3 4 5 6 7 8 9 10; do echo key | mawk '{print \$1}'; done"

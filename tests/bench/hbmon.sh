@@ -19,8 +19,10 @@ compared() {
 				spread["ours"])
 		}' >"$hbmon_dir/row"
 	cat "$hbmon_dir/row" >>"$table"
-	awk -F '\t' '{ printf("%sok - %s: %.4f %s, %s %.4f, ratio %s (claim %s)\n",
-		($7 + 0 < $4 + 0 ? "not " : ""), $1, $5, $3, $2, $6, $7, $4) }' "$hbmon_dir/row"
+	awk -F '\t' -v missed="$missed" '{
+		printf("%sok - %s: %.4f %s, %s %.4f, ratio %s (claim %s)\n",
+			($7 + 0 < $4 + 0 ? missed : ""), $1, $5, $3, $2, $6, $7, $4)
+	}' "$hbmon_dir/row"
 	: >"$hbmon_dir/ours"
 	: >"$hbmon_dir/peer"
 }

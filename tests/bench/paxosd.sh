@@ -181,7 +181,7 @@ figure() {
 		}')
 		row="$row $cell |"
 	done
-	case $row in *missed*) is_missed='not ' ;; esac
+	case $row in *missed*) is_missed=$missed ;; esac
 	case $4 in
 	'>'*) claim="${4#>} times etcd" ;;
 	'<'*) claim="${4#<} of etcd" ;;

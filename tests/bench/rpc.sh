@@ -87,14 +87,11 @@ if command -v socat >/dev/null 2>&1; then
 		row wall 1 "$rpc_title, of a static program" "$rpc_map static >/dev/null" \
 			'a second' "$rpc_second"
 	fi
-	# The small run holds no row to a ratio below 1.
-	rpc_claim=0.7
-	[ "$mode" = --write ] || rpc_claim=-
-	row wall "$rpc_claim" "a stream of $bench_size through cat and back, unix socket" \
+	row wall 0.7 "a stream of $bench_size through cat and back, unix socket" \
 		"head -c $bench_bytes /dev/zero | rpc call unix:$bench_dir/rpc cat >/dev/null" \
 		socat \
 		"head -c $bench_bytes /dev/zero | socat - UNIX:$bench_dir/socat >/dev/null"
-	row wall "$rpc_claim" "the same with TLS" \
+	row wall 0.7 "the same with TLS" \
 		"head -c $bench_bytes /dev/zero |
 			rpc call -k $bench_dir/rpc.key 127.0.0.1:$tls_port cat >/dev/null" \
 		'socat with OpenSSL' \

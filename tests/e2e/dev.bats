@@ -388,3 +388,16 @@ apt-get install -y --no-install-recommends --no-remove make'
 		grep -v '^FORCE$\|^need-\|^all$' | sort -u >targets
 	diff named targets
 }
+
+@test "bench: the smoke run fails for a broken command, but not for a slow one" {
+	mkdir -p root/tests/bench
+	cat >root/tests/bench/demo.sh <<-'END'
+		row wall 1000 slow 'seq 100000 >/dev/null' peer true
+		limit late 0 'seq 1000000'
+		row wall 1 broken false peer true
+	END
+	HOLDFAST_ROOT=$PWD/root run "$dev/bench" --smoke
+	grep -q '^ok - slow' <<<"$output"
+	grep -q '^ok - late' <<<"$output"
+	grep -q '^not ok - broken' <<<"$output"
+}
