@@ -2,6 +2,8 @@
  * hbmon key: the key of a sender, made of the monitor's.
  */
 #include <stddef.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "keys.h"
@@ -21,6 +23,17 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 /* clang-format on */
+
+/* The shell creates the file in `hbmon key NAME >FILE`, usually with a world-readable mode. */
+static void restrict_output_file(void)
+{
+	struct stat st;
+
+	if (fstat(STDOUT_FILENO, &st) < 0 || !S_ISREG(st.st_mode) || (st.st_mode & 0027) == 0)
+		return;
+	if (fchmod(STDOUT_FILENO, st.st_mode & 0700) < 0)
+		log_warning("cannot restrict the mode of the output file; other users can read it");
+}
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
@@ -45,6 +58,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	heartbeat_key(hmac, name, key);
 	hmac_free(hmac);
+	restrict_output_file();
 	out_add(out, span_of(text, heartbeat_key_write(name, key, text)));
 	out_char(out, '\n');
 	return EXIT_YES;

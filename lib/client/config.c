@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/fd.h"
+#include "base/key_file.h"
 #include "base/mem.h"
 #include "codec/hex.h"
 
@@ -133,6 +134,10 @@ int config_load(struct config *out, const char *path, struct err *err)
 		else
 			r = config_parse(out, span_of(text.data, (size_t)size), err);
 	}
+	if (r == 0 && out->values[CONFIG_USER] != NULL)
+		r = key_file_check_mode(path, err);
+	if (r < 0)
+		config_release(out);
 	(void)fd_close(fd); /* it was only read */
 	buf_release(&text);
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;

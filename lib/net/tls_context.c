@@ -105,6 +105,8 @@ static int set_certificates(const struct tls_context *t, const struct tls_config
 		/* libssl does not say why it cannot open a file. */
 		if (r == 0 && files[i] != NULL && access(files[i], R_OK) < 0)
 			r = err_set_errno(err, -errno);
+		if (r == 0 && files[i] != NULL && files[i] == c->certificate_key)
+			r = key_file_check_mode(files[i], err);
 		if (r < 0)
 			return err_wrap(err, r, "%s", files[i]);
 	}

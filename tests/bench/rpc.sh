@@ -35,7 +35,7 @@ if command -v socat >/dev/null 2>&1; then
 	rpc_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
 	socat_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
 	tls_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
-	openssl rand -hex 32 >"$bench_dir/rpc.key"
+	(umask 077 && openssl rand -hex 32 >"$bench_dir/rpc.key")
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
 		-days 2 -keyout "$bench_dir/tls.key" -out "$bench_dir/tls.pem" 2>/dev/null
 	cat "$bench_dir/tls.key" >>"$bench_dir/tls.pem"

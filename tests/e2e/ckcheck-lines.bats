@@ -203,7 +203,7 @@ make_collision()
 
 @test "ckcheck sum: the output is not the key" {
 	put a a
-	(umask 077 && openssl rand -hex 32 >key)
+	make_key key
 	cp key old
 	run -64 ckcheck sum --hmac key -o ./key a
 	cmp key old

@@ -207,7 +207,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 }
 
 @test "ckcheck --hmac: a manifest that somebody else has changed is not used" {
-	openssl rand -hex 32 >key
+	make_key key
 	echo a >a
 	echo b >b
 	run -0 ckcheck sum --hmac key -o SUMS a b
@@ -246,7 +246,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_status 0
 	assert_stderr_has 'its HMAC was not checked'
 	run -64 ckcheck pipe --hmac key "$(sha256sum <a | cut -c -64)" <a
-	openssl rand -hex 32 >other
+	make_key other
 	run -1 ckcheck check --hmac other genuine
 	run -64 ckcheck sum --hmac key a
 	run -64 ckcheck sum --hmac key -a crc32 -o x a
@@ -339,7 +339,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 }
 
 @test "ckcheck --hmac: no set of parity passes for a manifest, and no weak digest gets an HMAC" {
-	openssl rand -hex 32 >key
+	make_key key
 	echo a >a
 	echo b >b
 	ckcheck parity -o SUMS a b

@@ -35,6 +35,7 @@ has_hosts()
 @test "config: option, variable, the user's file and the host's name the store, in this order" {
 	has_hosts || skip 'nothing can be mounted here'
 	printf '# ours\n\nstore = http://host:2379\nuser = a:b=c\n' >host
+	chmod 600 host
 	for tool in dcount dlock once paxosctl; do
 		run_tool on_host "$tool" --show-store
 		assert_output_is $'http://host:2379\t/etc/holdfast.conf'
@@ -138,7 +139,7 @@ refuses()
 
 @test "config: a key from a command is read, and no tool waits for one from a named pipe" {
 	mkfifo named
-	openssl rand -hex 32 >key
+	make_key key
 	echo a >a
 	ckcheck sum --hmac key -o SUMS a
 	ckcheck check --hmac <(cat key) SUMS
@@ -153,6 +154,49 @@ refuses()
 		rpc call -n --key-file named 127.0.0.1:1 x
 		rpc serve --certificate key --certificate-key named --authority key --method a=true
 	END
+}
+
+@test "config: every tool refuses a key that other users can read or write" {
+	make_key key
+	echo a >a
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a \
+		-keyout tls.key -out tls.pem 2>/dev/null
+	for mode in 644 620 602; do
+		chmod "$mode" key tls.key
+		while read -r call; do
+			# shellcheck disable=SC2086 # words
+			run -77 timeout 60 $call </dev/null
+			assert_output_has "(mode 0$mode); run: chmod g-w,o-rw "
+		done <<-'END'
+			ckcheck sum --hmac key -o SUMS a
+			hbmon key -k key web1
+			hbmon send -k key 127.0.0.1:1
+			hbmon watch -k key -l 127.0.0.1:0
+			paxosd -n a -d data -k key -l 127.0.0.1:0
+			rpc call -n --key-file key 127.0.0.1:1 x
+			rpc call -n --certificate tls.pem --certificate-key tls.key 127.0.0.1:1 x
+			rpc serve -l 127.0.0.1:0 --key-file key --method a=true
+		END
+	done
+	run -77 ckcheck sum --hmac - -o SUMS a <key
+	chmod 640 key
+	ckcheck sum --hmac key -o SUMS a
+}
+
+@test "config: hbmon key restricts the mode of the file that it writes to" {
+	make_key key
+	(umask 022 && hbmon key -k key web1 >web1.key)
+	[ "$(stat -c %a web1.key)" = 600 ]
+}
+
+@test "config: a password in a world-readable configuration file is refused" {
+	printf 'store = local:%s/store.db\nuser = a:b\n' "$PWD" >user/holdfast.conf
+	chmod 644 user/holdfast.conf
+	run_tool dcount incr x
+	assert_status 77
+	assert_stderr_has 'user/holdfast.conf: holds a secret but is world-readable'
+	chmod 640 user/holdfast.conf
+	dcount incr x
 }
 
 @test "config: a file that may not be read or written is 77 in every tool" {

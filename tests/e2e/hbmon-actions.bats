@@ -37,7 +37,7 @@ has_no_zombie()
 
 	port=$(free_port)
 	secret=0123456789abcdef0123456789abcdef
-	echo "$secret" >key
+	(umask 077 && echo "$secret" >key)
 	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" 503 204 >requests 3>&- 4>&- &
 	pids+=("$!")
 	watch --webhook "http://127.0.0.1:$port/in" --webhook-key key

@@ -13,7 +13,7 @@ setup()
 {
 	setup_folder
 	pids=()
-	openssl rand -hex 32 >master
+	make_key master
 	monitors=10.0.0.1:7788,10.0.0.2:7788,10.0.0.3:7788
 }
 

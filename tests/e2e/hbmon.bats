@@ -82,12 +82,12 @@ load ../lib/hbmon
 }
 
 @test "hbmon: with a key nobody speaks for another" {
-	openssl rand -hex 32 >master
+	make_key master
 	hbmon key -k master web1 >web1.key
 	hbmon key -k master web2 >web2.key
 	watch -k master
 	send web1
-	sed 's/^web2/web1/' web2.key >forged.key
+	(umask 077 && sed 's/^web2/web1/' web2.key >forged.key)
 	hbmon send -k forged.key "$monitor" 2>sent 3>&- 4>&- &
 	pids+=("$!")
 	hbmon send -k web2.key "$monitor" 3>&- 4>&- &
@@ -106,8 +106,8 @@ load ../lib/hbmon
 }
 
 @test "hbmon: two keys are good while one replaces the other" {
-	openssl rand -hex 32 >old
-	openssl rand -hex 32 >new
+	make_key old
+	make_key new
 	hbmon key -k old web1 >web1.key
 	hbmon key -k new web2 >web2.key
 	watch -k new --old-key-file old
@@ -375,8 +375,8 @@ knows()
 
 @test "hbmon: members of a group find each other, and notice who fails and who leaves" {
 	a=$(free_port) b=$(free_port) c=$(free_port)
-	openssl rand -hex 32 >key
-	openssl rand -hex 32 >other
+	make_key key
+	make_key other
 	member b "$b" -k key --join "127.0.0.1:$a"
 	member c "$c" -k key --join "127.0.0.1:$b"
 	wait_until 60 knows b 'c	up'

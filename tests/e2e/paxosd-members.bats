@@ -288,8 +288,8 @@ is_watched()
 @test "members: a new key reaches one after the other, under load, and nothing is lost" {
 	local member
 
-	echo 'the old key of all members' >old
-	echo 'the new key of all members' >new
+	make_key old
+	make_key new
 	launch_three --protocol raft --key-file old
 	start_load
 	let_work 100
@@ -372,7 +372,7 @@ ask_as()
 @test "members: who connects and says nothing keeps nobody apart after a restart" {
 	local member host
 
-	echo 'the key of all members' >key
+	make_key key
 	launch_three --key-file key
 	wait_until 120 paxosctl put -t 5s color red
 	for host in 1 2 3; do

@@ -17,7 +17,7 @@ teardown()
 	# From one address of this host to another of them looks as from elsewhere.
 	elsewhere=$(hostname -I | tr ' ' '\n' | grep -v : | grep -m 1 .) ||
 		skip 'there is only loopback'
-	echo 0123456789abcdef0123456789abcdef >key
+	make_key key
 	start --data d -l '*:0' --key-file key
 	grep -q 'clients of other hosts need a password' log
 	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}

@@ -94,7 +94,7 @@ has_begun_or_ended()
 }
 
 @test "paxosd: members that others can reach need a key" {
-	echo short >key
+	(umask 077 && echo short >key)
 	run_tool paxosd --key-file key
 	assert_status 65
 	run_tool paxosd --key-file gone

@@ -289,7 +289,7 @@ has_ended()
 @test "paxosd: a cluster goes on without its leader, for every protocol" {
 	local protocol
 
-	echo 0123456789abcdef >key
+	make_key key
 	[ -n "$(protocols)" ]
 	for protocol in $(protocols); do
 		rm -f log

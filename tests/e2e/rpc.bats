@@ -192,8 +192,8 @@ load ../lib/rpc
 }
 
 @test "rpc: without proof other hosts and other users are turned away" {
-	openssl rand -hex 32 >key
-	openssl rand -hex 32 >other
+	make_key key
+	make_key other
 	run_tool rpc serve -l '*:0' -m id=id
 	assert_status 64
 	[[ $stderr == *'must prove who they are'* ]]
@@ -415,7 +415,7 @@ load ../lib/rpc
 	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/healthz" >health
 	[ "$(cat health)" = ok ]
 	# A certificate proves nothing to who has a key.
-	openssl rand -hex 32 >key
+	make_key key
 	server=127.0.0.1:$(free_port)
 	openssl s_server -accept "$server" -cert server.pem -key server.key -quiet \
 		</dev/null >heard 2>openssl 3>&- 4>&- &

@@ -92,6 +92,12 @@ assert_file_is()
 	diff -u <(printf '%s\n' "$2") "$1" || fail "$1 differs"
 }
 
+# make_key FILE: creates a random key that only its owner can read.
+make_key()
+{
+	(umask 077 && openssl rand -hex 32 >"$1")
+}
+
 # A TCP port of the loopback that nothing uses at this moment.
 free_port()
 {
