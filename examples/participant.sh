@@ -8,9 +8,9 @@ PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 if [ $# -gt 0 ]; then
 	cd "$TPC_EXAMPLE"
 	case $1 in
-	prepare) # all that can fail happens here; exit 2 says no, and that nothing is left
+	prepare) # all that can fail happens here; "refused" says no, and that nothing is left
 		cat >"new.$2"
-		grep -q '[0-9]' "new.$2" || { rm "new.$2"; exit 2; }
+		grep -q '[0-9]' "new.$2" || { rm "new.$2"; echo 'tpc-answer: refused'; exit 0; }
 		mv "new.$2" "$2"
 		;;
 	commit) # may be called again: then there is nothing to do any more
@@ -18,7 +18,7 @@ if [ $# -gt 0 ]; then
 		;;
 	rollback) rm -f "new.$2" "$2" ;;
 	list) find tpc.* 2>/dev/null || : ;;
-	*) exit 64 ;;
+	*) echo 'tpc-answer: unsupported' ;;
 	esac
 	exit 0
 fi

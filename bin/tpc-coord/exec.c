@@ -7,6 +7,9 @@
  *
  * rpc:HOST:PORT/METHOD, such a HOOK on another host, called through rpc(1).
  *
+ * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
+ * Other answers are a marked line on standard output (core/txn/hook_output.h).
+ *
  * Nothing is kept between two calls. A rollback that overtakes a prepare ends it first, with all
  * that it has started.
  */
@@ -14,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/exit.h"
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "hook_state.h"
@@ -26,16 +29,8 @@ enum {
 	GRACE_MS = 1000
 };
 
-/* The exit statuses of a hook. */
-enum {
-	HOOK_YES = 0,
-	HOOK_REFUSED = 2, /* of prepare: nothing is left behind */
-	HOOK_READ_ONLY = 3,
-	HOOK_HEURISTIC_COMMIT = 4,
-	HOOK_HEURISTIC_ROLLBACK = 5,
-	HOOK_HEURISTIC_MIXED = 6,
-	HOOK_HEURISTIC_HAZARD = 7
-};
+/* The answer of a hook that does not implement an optional verb. */
+#define UNSUPPORTED SPAN_LITERAL("unsupported")
 
 static const char *verb_name(const struct hook *h, enum txn_verb verb)
 {
@@ -111,42 +106,51 @@ void hook_free_call(struct hook_call *c)
 	mem_free(c);
 }
 
-static enum txn_answer answer_of(enum txn_verb verb, const struct child_result *result)
+/* Only list, status and the batch verbs return data. Other output goes to standard error. */
+static void forward_output(struct hook_call *c)
 {
-	if (result->is_late)
-		return TXN_UNKNOWN;
-	switch (result->code) {
-	case HOOK_YES:
-		return TXN_DONE;
-	case HOOK_REFUSED:
-		return verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN;
-	case HOOK_READ_ONLY:
-		return verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_UNKNOWN;
-	case HOOK_HEURISTIC_COMMIT:
-		return TXN_HEURISTIC_COMMIT;
-	case HOOK_HEURISTIC_ROLLBACK:
-		return TXN_HEURISTIC_ROLLBACK;
-	case HOOK_HEURISTIC_MIXED:
-		return TXN_HEURISTIC_MIXED;
-	case HOOK_HEURISTIC_HAZARD:
-		return TXN_HEURISTIC_HAZARD;
-	default:
-		return TXN_UNKNOWN;
-	}
+	if (c->call == NULL || c->asks_status)
+		return;
+	(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* a failure cannot be reported */
+	buf_reset(&c->output);
 }
 
-void hook_explain(const struct child_result *result, char why[static HOOK_WHY_BYTES])
+int hook_finish(struct hook_call *c, const struct child_result *result, struct span *word_out,
+		struct err *err)
 {
-	struct buf b = BUF_INIT(HOOK_WHY_BYTES - 1);
+	int r = hook_output_end(&c->parser, &c->output, word_out, err);
 
+	forward_output(c);
+	if (buf_error(&c->output) < 0)
+		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
 	if (result->is_late)
-		buf_add_str(&b, "it took too long and was ended");
-	else if (result->killed_by != 0)
-		buf_addf(&b, "killed by signal %d", result->killed_by);
-	else if (result->code != 0)
-		buf_addf(&b, "exit status %u", result->code);
-	memcpy(why, b.size == 0 ? "" : b.data, b.size + 1);
-	buf_release(&b);
+		return err_set(err, -ETIMEDOUT, "it took too long and was ended");
+	if (result->killed_by != 0)
+		return err_set(err, -EIO, "killed by signal %d", result->killed_by);
+	if (result->code != 0)
+		return err_set(err, -EIO, "exit status %u", result->code);
+	return r;
+}
+
+static enum txn_answer reject_answer(struct span word, const char *verb, struct err *why)
+{
+	(void)err_set(why, 0, "'%.*s' is not a valid answer to %s", (int)word.len, word.data, verb);
+	return TXN_UNKNOWN;
+}
+
+/* Interpret the answer word of a call that exited with status 0. */
+static enum txn_answer answer_of(const struct hook_call *c, struct span word, struct err *why)
+{
+	enum txn_verb verb = c->call->verb;
+	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
+	int last = verb == TXN_PREPARE ? TXN_REFUSED : TXN_HEURISTIC_HAZARD;
+
+	if (word.len == 0 || (verb == TXN_FORGET && span_equal(word, UNSUPPORTED)))
+		return TXN_DONE;
+	for (int answer = first; answer <= last; answer++)
+		if (span_equal(word, span_str(txn_answer_names[answer])))
+			return (enum txn_answer)answer;
+	return reject_answer(word, verb_name(c->owner, verb), why);
 }
 
 static void on_end(void *arg, const struct child_result *result)
@@ -154,16 +158,19 @@ static void on_end(void *arg, const struct child_result *result)
 	struct hook_call *c = arg;
 	const struct participant_call *call = c->call, *after = c->after;
 	struct hook *h = c->owner;
-	char why[HOOK_WHY_BYTES];
+	enum txn_answer answer = TXN_UNKNOWN;
+	struct err why = { "" };
+	struct span word;
 
-	hook_explain(result, why);
+	if (hook_finish(c, result, &word, &why) == 0)
+		answer = answer_of(c, word, &why);
 	hook_free_call(c);
 	h->count--;
 	if (after != NULL)
 		hook_start_call(h, after, after->deadline_ms);
 	else
 		hook_start_waiting(h);
-	call->on_answer(call->arg, answer_of(call->verb, result), why);
+	call->on_answer(call->arg, answer, why.text);
 }
 
 /* Hands on what there is room for. */
@@ -220,19 +227,16 @@ int hook_start(struct hook_call *c, const struct child_calls *calls, uint64_t de
 		{ "TPC_ATTEMPT", attempt },
 		{ NULL, NULL },
 	};
-	/* Standard output is for answers: what a hook writes goes to standard error. */
-	struct child_config config = {
-		.argv = c->owner->server == NULL ? hook : remote,
-		.variables = variables,
-		.streams = { c->many != NULL || (call != NULL && call->verb == TXN_PREPARE)
-				     ? CHILD_PIPE
-				     : CHILD_NOTHING,
-			     call == NULL || c->asks_status ? CHILD_PIPE : STDERR_FILENO,
-			     CHILD_SAME },
-		.has_group = true,
-		.timeout_ms = time_left(c->owner, deadline_ms),
-		.grace_ms = GRACE_MS
-	};
+	struct child_config config = { .argv = c->owner->server == NULL ? hook : remote,
+				       .variables = variables,
+				       .streams = { c->many != NULL || (call != NULL &&
+									call->verb == TXN_PREPARE)
+							    ? CHILD_PIPE
+							    : CHILD_NOTHING,
+						    CHILD_PIPE, CHILD_SAME },
+				       .has_group = true,
+				       .timeout_ms = time_left(c->owner, deadline_ms),
+				       .grace_ms = GRACE_MS };
 	int r;
 
 	deadline[num_put(config.timeout_ms, deadline)] = '\0';
@@ -249,7 +253,8 @@ bool hook_keep_output(void *arg, int stream, struct span piece)
 	struct hook_call *c = arg;
 
 	(void)stream; /* only this one has a pipe */
-	buf_add(&c->output, piece);
+	hook_output_feed(&c->parser, piece, &c->output);
+	forward_output(c);
 	if (buf_error(&c->output) < 0)
 		child_task_stop(c->task);
 	return true;
@@ -263,14 +268,16 @@ static void on_status(void *arg, const struct child_result *result)
 {
 	struct hook_call *c = arg;
 	const struct participant_call *call = c->call;
-	struct span word = span_trim(buf_span(&c->output));
-	bool is_commit = call->verb == TXN_COMMIT, is_known = result->code == 0;
-	bool is_committed = is_known && span_starts(word, SPAN_LITERAL("committed"));
-	bool is_aborted = is_known && span_starts(word, SPAN_LITERAL("aborted"));
+	struct span word = SPAN_LITERAL("");
+	bool is_known = hook_finish(c, result, &word, NULL) == 0;
+	struct span state = span_trim(buf_span(&c->output));
+	bool is_commit = call->verb == TXN_COMMIT;
+	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
+	bool is_aborted = is_known && span_starts(state, SPAN_LITERAL("aborted"));
 	uint64_t deadline_ms = c->deadline_ms;
 	struct hook *h = c->owner;
 
-	h->has_no_status = h->has_no_status || result->code == EXIT_USAGE;
+	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
 	hook_free_call(c);
 	h->count--;
 	if (!is_committed && !is_aborted) {
@@ -345,25 +352,34 @@ static void call_hook(void *participant, const struct participant_call *call)
 
 /* --- list */
 
+/* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
+static enum txn_answer list_answer(struct hook_call *c, const struct child_result *result,
+				   struct err *why)
+{
+	struct span word;
+
+	if (hook_finish(c, result, &word, why) < 0) {
+		(void)err_wrap(why, 0, "list failed");
+		return TXN_UNKNOWN;
+	}
+	if (word.len == 0)
+		return TXN_DONE;
+	return span_equal(word, UNSUPPORTED) ? TXN_REFUSED : reject_answer(word, "list", why);
+}
+
 static void on_list_end(void *arg, const struct child_result *result)
 {
 	struct hook_call *c = arg;
 	const struct participant_list *list = c->list;
+	struct err why = { "" };
+	enum txn_answer answer = list_answer(c, result, &why);
 	struct span rest = buf_span(&c->output), line;
-	enum txn_answer answer = TXN_REFUSED;
-	char why[HOOK_WHY_BYTES];
 
-	hook_explain(result, why);
-	if (buf_error(&c->output) < 0 || result->is_late || result->code == EXIT_RETRY ||
-	    (c->owner->server != NULL && result->code > EXIT_USAGE)) /* it was not asked */
-		answer = TXN_UNKNOWN;
-	else if (result->code == 0)
-		answer = TXN_DONE;
 	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
 		if (span_starts(line, list->prefix))
 			list->on_branch(list->arg, line);
 	hook_free_call(c);
-	list->on_end(list->arg, answer, why);
+	list->on_end(list->arg, answer, why.text);
 }
 
 static void list_hook(void *participant, const struct participant_list *list)

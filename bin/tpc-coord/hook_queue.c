@@ -100,21 +100,25 @@ static void read_ids(struct span output, struct tree *ids)
 			(void)tree_add(ids, line);
 }
 
-/* The hook may know nothing of this verb: then it has said nothing either. */
+/*
+ * Branches that the hook did not confirm are retried individually, unless it timed out. The output
+ * of a failed batch confirms nothing.
+ */
 static void on_many_end(void *arg, const struct child_result *result)
 {
 	struct hook_call *c = arg, *many = c->many, *next;
 	size_t count = 0;
-	bool was_asked = !result->is_late && (result->code == 0 || result->code == EXIT_USAGE);
+	bool was_asked = !result->is_late;
 	struct tree done = TREE_INIT;
-	char why[HOOK_WHY_BYTES];
+	struct err why = { "" };
 	struct hook *h = c->owner;
+	struct span word;
 
-	hook_explain(result, why);
-	read_ids(buf_span(&c->output), &done);
+	if (hook_finish(c, result, &word, &why) == 0 && word.len == 0)
+		read_ids(buf_span(&c->output), &done);
 	for (next = many; next != NULL; next = next->next)
 		count += tree_find(&done, span_str(next->call->id)) != NULL;
-	h->has_no_many = h->has_no_many || (was_asked && count == 0);
+	h->has_no_many = h->has_no_many || (result->code == 0 && count == 0);
 	c->many = NULL;
 	hook_free_call(c);
 	h->count--;
@@ -129,7 +133,7 @@ static void on_many_end(void *arg, const struct child_result *result)
 			continue;
 		}
 		mem_free(many);
-		call->on_answer(call->arg, is_done ? TXN_DONE : TXN_UNKNOWN, is_done ? "" : why);
+		call->on_answer(call->arg, is_done ? TXN_DONE : TXN_UNKNOWN, why.text);
 	}
 	tree_release(&done);
 	hook_start_waiting(h);

@@ -6,12 +6,12 @@
 #define TPC_COORD_HOOK_STATE_H
 
 #include "base/buf.h"
+#include "core/txn/hook_output.h"
 #include "participant.h"
 
 enum {
 	HOOK_RUNNING_MAX = 32, /* calls of a hook at a time; others wait */
-	HOOK_LIST_BYTES = 16 << 20,
-	HOOK_WHY_BYTES = 200
+	HOOK_LIST_BYTES = 16 << 20
 };
 
 struct hook_call {
@@ -27,6 +27,7 @@ struct hook_call {
 	bool asks_status; /* before the call is made again */
 	bool is_single; /* while it waits: not to be one of many */
 	struct buf ids; /* of many: the input */
+	struct hook_output parser;
 	struct buf output; /* of list, status and many */
 };
 
@@ -55,7 +56,12 @@ void hook_free_call(struct hook_call *c);
 bool hook_keep_output(void *arg, int stream, struct span piece);
 void hook_write_input(void *arg);
 
-void hook_explain(const struct child_result *result, char why[static HOOK_WHY_BYTES]);
+/*
+ * Evaluate a hook that has exited. Return 0 if it succeeded, with its answer word in *word_out
+ * (empty if it gave none, and valid until c is freed). Otherwise return a negative errno.
+ */
+int hook_finish(struct hook_call *c, const struct child_result *result, struct span *word_out,
+		struct err *err) __attribute__((warn_unused_result));
 
 void hook_start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms);
 

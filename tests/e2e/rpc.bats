@@ -493,7 +493,7 @@ load ../lib/rpc
 	run_tool tpc-coord run --log decisions plan
 	assert_status 1
 	[ "$(find prepared committed -type f)" = "" ]
-	printf '#!/bin/sh\n[ "$1" != list ] || exit 64\n' >no
+	printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' >no
 	run_tool tpc-coord run --log decisions plan
 	assert_status 0
 	[ "$(cat committed/*)" = hello ]

@@ -21,7 +21,7 @@ setup()
 		commit) [ ! -e "$2" ] || mv "$2" "$TPC_BRANCH" ;;
 		rollback) rm -f "$2" ;;
 		list) find tpc.* 2>/dev/null; exit 0 ;;
-		*) exit 64 ;;
+		*) echo 'tpc-answer: unsupported' ;;
 		esac
 	END
 	chmod +x hook
@@ -51,7 +51,7 @@ plan()
 }
 
 @test "tpc-coord: one that refuses rolls back all others" {
-	printf '#!/bin/sh\nexit 2\n' >refuse
+	printf '#!/bin/sh\n[ "$1" != prepare ] || echo tpc-answer: refused\n' >refuse
 	chmod +x refuse
 	plan one exec:./hook hello two exec:./refuse world
 	run_tool tpc-coord run --log log --gid greeting plan
@@ -109,7 +109,7 @@ plan()
 @test "tpc-coord: an outcome against the decision has a name and a status until it is forgotten" {
 	cat >rebel <<-'END'
 		#!/bin/sh
-		[ "$1" != commit ] || { ./hook rollback "$2"; exit 5; }
+		[ "$1" != commit ] || { ./hook rollback "$2"; exec echo 'tpc-answer: heuristic-rollback'; }
 		exec ./hook "$@"
 	END
 	chmod +x rebel

@@ -387,7 +387,7 @@ begin()
 		#!/bin/sh
 		case $1 in
 		prepare) timeout 60 head -n 1 go >/dev/null ;;
-		list) exit 64 ;;
+		list) echo 'tpc-answer: unsupported' ;;
 		esac
 	END
 	chmod +x hook

@@ -31,7 +31,7 @@ setup()
 		#!/bin/sh
 		case $1 in
 		prepare) read -r code && exit "$code" ;;
-		list) exit 64 ;;
+		list) echo 'tpc-answer: unsupported' ;;
 		esac
 	END
 	chmod +x voter
@@ -130,7 +130,7 @@ stop_serve()
 		case $1 in
 		prepare) touch preparing; timeout 60 head -n 1 go >/dev/null ;;
 		run) cat >work ;;
-		list) exit 64 ;;
+		list) echo 'tpc-answer: unsupported' ;;
 		esac
 	END
 	chmod +x slow
@@ -301,6 +301,6 @@ stop_serve()
 	run -75 tpc-coord recover --log log -t 300ms
 	echo >go
 	tpc-coord recover --log log
-	run -2 ./hook run "$(cat id)"
+	run -1 ./hook run "$(cat id)"
 	[ "$(xargs <acts)" = 'run undo' ]
 }

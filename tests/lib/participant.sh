@@ -38,7 +38,7 @@ commit)
 rollback) rm -f "$2" ;;
 list) find tpc.* 2>/dev/null || : ;;
 status) [ -e "$2" ] || cat "said.$TPC_BRANCH" 2>/dev/null || : ;;
-*) exit 64 ;;
+*) echo 'tpc-answer: unsupported' ;;
 esac
 if [ "$at" = "${HOOK_TRACE%% *}" ]; then
 	strace -f -p $PPID -o /dev/null -e "inject=fdatasync:${HOOK_TRACE#* }" 2>traced &

@@ -1,0 +1,60 @@
+/*
+ * The marker's first letter occurs only once in it, so a failed match never needs backtracking.
+ */
+#include "core/txn/hook_output.h"
+
+#include <errno.h>
+
+#include "base/banned.h"
+
+static const char marker[] = "tpc-answer:";
+
+static void release_withheld(struct hook_output *o, struct buf *rest)
+{
+	if (o->matched == 0)
+		return;
+	buf_add(rest, span_of(marker, o->matched));
+	o->matched = 0;
+	o->is_mid_line = true;
+}
+
+static void feed_byte(struct hook_output *o, char c, struct buf *rest)
+{
+	if (o->in_answer) {
+		o->in_answer = c != '\n';
+		if (o->in_answer && o->word_size < sizeof(o->word))
+			o->word[o->word_size++] = c;
+		return;
+	}
+	if (o->has_answer && c != '\n' && c != '\r' && c != ' ' && c != '\t')
+		o->is_misplaced = true;
+	if (c != marker[o->matched])
+		release_withheld(o, rest);
+	if (c != marker[o->matched]) {
+		buf_add_char(rest, c);
+		o->is_mid_line = c != '\n';
+	} else if (++o->matched == sizeof(marker) - 1) {
+		o->matched = 0;
+		o->in_answer = o->has_answer = true;
+		o->is_misplaced = o->is_misplaced || o->is_mid_line;
+	}
+}
+
+void hook_output_feed(struct hook_output *o, struct span piece, struct buf *rest)
+{
+	for (size_t i = 0; i < piece.len; i++)
+		feed_byte(o, piece.data[i], rest);
+}
+
+int hook_output_end(struct hook_output *o, struct buf *rest, struct span *word_out, struct err *err)
+{
+	struct span word = span_trim(span_of(o->word, o->word_size));
+
+	release_withheld(o, rest);
+	if (o->is_misplaced)
+		return err_set(err, -EBADMSG, "'%s' must start the last line of output", marker);
+	if (o->has_answer && word.len == 0)
+		return err_set(err, -EBADMSG, "'%s' must be followed by a word", marker);
+	*word_out = word;
+	return 0;
+}

@@ -1,0 +1,37 @@
+/*
+ * Separates the answer of a hook from the rest of its standard output.
+ *
+ * A hook gives a special answer by printing "tpc-answer: WORD" as its last line. The marker in any
+ * other position is an error rather than ordinary output, because ignoring it would turn an
+ * intended "no" into a "yes". The parser is pure and uses constant memory.
+ */
+#ifndef CORE_TXN_HOOK_OUTPUT_H
+#define CORE_TXN_HOOK_OUTPUT_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+enum {
+	HOOK_OUTPUT_WORD_BYTES = 64
+};
+
+/* Parser state. All fields are private and start as zero. */
+struct hook_output {
+	size_t matched; /* bytes of the marker that were seen and are being withheld */
+	bool is_mid_line, in_answer, has_answer, is_misplaced;
+	char word[HOOK_OUTPUT_WORD_BYTES];
+	size_t word_size;
+};
+
+/* Parse the next piece of output, and append everything except answer lines to `rest`. */
+void hook_output_feed(struct hook_output *o, struct span piece, struct buf *rest);
+
+/*
+ * Finish parsing, and append any withheld bytes to `rest`. Set *word_out to the answer, which
+ * points into o and is truncated to HOOK_OUTPUT_WORD_BYTES, or to an empty span if there is none.
+ * Return -EBADMSG if the marker has no word, or is not at the start of the last non-blank line.
+ */
+int hook_output_end(struct hook_output *o, struct buf *rest, struct span *word_out, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
