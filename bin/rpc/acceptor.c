@@ -1,6 +1,10 @@
 /*
  * A connection waits here for its first byte, which tells the protocol. With TLS it comes back as
  * another descriptor, and waits for the first byte inside.
+ *
+ * A connection reaches a protocol parser only after it has been admitted. Until then it counts
+ * against a fixed limit; when that is exceeded, the source with the most such connections loses
+ * its oldest one.
  */
 #include "acceptor.h"
 
@@ -8,13 +12,14 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "codec/xxh.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
@@ -24,7 +29,8 @@
 enum {
 	SILENT_MS = 10000, /* until the first byte */
 	NAME_MS = 1000, /* that the name of a user is believed */
-	WAITING_MAX = 1024, /* whoever waits for the longest time gives way */
+	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
+	BUCKETS = 1024, /* sources of connections are counted by their hash */
 	FIRST_OF_TLS = 0x16, /* a handshake record */
 	FIRST_OF_CALLS = 0x00 /* see CALL_PREAMBLE */
 };
@@ -35,12 +41,16 @@ struct pending {
 	struct acceptor *acceptor;
 	struct loop_poll *poll; /* NULL: it is not watched yet, or by somebody else */
 	int fd; /* -1: somebody else has it */
+	struct tls_connection *handshake; /* owns the descriptor while it is not NULL */
 	uint64_t due_ms;
+	size_t bucket;
 	struct caller caller;
 	struct address from;
 	bool is_here; /* it comes from this host */
-	bool is_encrypted; /* it came through TLS */
-	bool is_unidentified; /* no descriptor was free to ask the kernel who it is */
+	bool is_local; /* it uses a Unix socket */
+	bool is_encrypted; /* it has completed a TLS handshake */
+	bool is_admitted; /* the caller is authenticated and may use the server */
+	bool is_unidentified; /* the name of its user could not be looked up */
 	bool is_refused; /* and told so: until it has read that */
 };
 
@@ -50,7 +60,8 @@ struct acceptor {
 	struct listener *listener;
 	struct loop_timer *timer;
 	struct pending *first; /* the newest */
-	size_t count;
+	size_t unadmitted, unadmitted_max;
+	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
 	char **paths; /* of the unix sockets */
 	size_t path_count;
 	/* The last user that was looked up: a directory service may be slow. */
@@ -59,20 +70,52 @@ struct acceptor {
 	uint64_t user_until_ms;
 };
 
+static void uncount(const struct pending *p)
+{
+	if (p->is_admitted)
+		return;
+	p->acceptor->unadmitted--;
+	p->acceptor->buckets[p->bucket]--;
+}
+
+static void admit(struct pending *p, enum caller_kind kind, const char *prefix, const char *name)
+{
+	uncount(p);
+	p->is_admitted = true;
+	p->caller.kind = kind;
+	p->caller.is_trusted = kind != CALLER_USER || p->caller.is_admin;
+	(void)snprintf(p->caller.name, sizeof(p->caller.name), "%s%s", prefix, name);
+}
+
 static void free_pending(struct pending *p)
 {
 	if (p->next != NULL)
 		p->next->at = p->at;
 	*p->at = p->next;
-	p->acceptor->count--;
+	uncount(p);
 	loop_poll_free(p->poll);
 	mem_free(p);
 }
 
 static void close_pending(struct pending *p)
 {
-	(void)fd_close(p->fd); /* nothing was promised */
+	int fd = p->fd;
+
+	tls_abort(p->handshake);
 	free_pending(p);
+	(void)fd_close(fd); /* nothing was promised */
+}
+
+static void evict_one(struct acceptor *a)
+{
+	struct pending *victim = NULL;
+
+	for (struct pending *p = a->first; p != NULL; p = p->next)
+		if (!p->is_admitted &&
+		    (victim == NULL || a->buckets[p->bucket] >= a->buckets[victim->bucket]))
+			victim = p;
+	if (victim != NULL)
+		close_pending(victim);
 }
 
 /* --- Its protocol. */
@@ -83,28 +126,34 @@ static void on_encrypted(void *arg, int fd, const char *name)
 {
 	struct pending *p = arg;
 
+	p->handshake = NULL;
 	if (fd < 0) {
 		free_pending(p);
 		return;
 	}
-	(void)snprintf(p->caller.name, sizeof(p->caller.name), "%s", name[0] == '\0' ? "-" : name);
-	p->caller.is_trusted = true;
 	p->is_encrypted = true;
+	if (p->acceptor->config.has_key)
+		admit(p, CALLER_KEY, "", "key");
+	else if (name[0] != '\0')
+		admit(p, CALLER_CERTIFICATE, "cert:", name);
 	await_first_byte(p, fd);
 }
 
-static bool may_call(const struct pending *p)
+static const char *refusal_text(const struct pending *p)
 {
-	return p->is_encrypted || p->caller.is_admin || p->caller.name[0] != '\0' ||
-	       p->acceptor->config.is_insecure;
+	if (p->is_unidentified)
+		return "the server cannot look up the caller's user name";
+	if (p->is_local)
+		return "no method of this server allows this user";
+	if (p->is_encrypted)
+		return "the client certificate must have exactly one valid common name";
+	return "the server requires authentication with --key-file or a certificate";
 }
 
 /* Its first call is answered. Whatever else it sends is dropped, for it might miss the answer. */
 static void refuse(struct pending *p, bool is_http)
 {
-	const char *text = p->is_unidentified
-				   ? "its server has too many open files"
-				   : "this server wants a proof: --key-file, or a certificate";
+	const char *text = refusal_text(p);
 	const struct call_refused why = {
 		.why = p->is_unidentified ? CALL_BUSY : CALL_DENIED,
 		.text = span_str(text),
@@ -127,15 +176,13 @@ static void refuse(struct pending *p, bool is_http)
 	p->is_refused = true;
 }
 
+/* One read per event, so that a fast sender cannot occupy the loop. */
 static void drop_input(struct pending *p)
 {
-	char room[4096];
-	int64_t n;
+	char room[16384];
+	int64_t n = socket_read(p->fd, room, sizeof(room));
 
-	do {
-		n = socket_read(p->fd, room, sizeof(room));
-	} while (n > 0);
-	if (n != -EAGAIN)
+	if (n <= 0 && n != -EAGAIN)
 		close_pending(p);
 }
 
@@ -159,16 +206,17 @@ static bool must_wait(struct pending *p)
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return true;
-	if (n == 1 && first == FIRST_OF_TLS && a->config.tls != NULL && !p->is_encrypted) {
+	if (n == 1 && first == FIRST_OF_TLS && a->config.tls != NULL && !p->is_local &&
+	    !p->is_encrypted) {
 		p->due_ms = UINT64_MAX; /* the handshake has a time of its own */
-		tls_accept(a->config.tls, hand_over(p), on_encrypted, p);
+		p->handshake = tls_accept(a->config.tls, hand_over(p), on_encrypted, p);
 		return false;
 	}
-	if (n == 1 && first != FIRST_OF_TLS && !may_call(p)) {
+	if (n == 1 && first != FIRST_OF_TLS && !p->is_admitted) {
 		refuse(p, first != FIRST_OF_CALLS);
 		return true;
 	}
-	if (n != 1 || !may_call(p)) {
+	if (n != 1 || !p->is_admitted) {
 		close_pending(p);
 		return false;
 	}
@@ -212,6 +260,7 @@ static void await_first_byte(struct pending *p, int fd)
 
 /* --- Its user. */
 
+/* Return the user's name, "" if the user has none, or NULL if the lookup fails. */
 static const char *name_of(struct acceptor *a, uint32_t uid)
 {
 	uint64_t now_ms = loop_now_ms(a->loop);
@@ -219,27 +268,53 @@ static const char *name_of(struct acceptor *a, uint32_t uid)
 
 	if (a->uid == uid && now_ms < a->user_until_ms)
 		return a->user;
+	errno = 0;
 	entry = getpwuid(uid);
-	if (entry != NULL)
-		(void)snprintf(a->user, sizeof(a->user), "%s", entry->pw_name);
-	else
-		(void)snprintf(a->user, sizeof(a->user), "%u", uid);
+	if (entry == NULL && errno != 0 && errno != ENOENT)
+		return NULL;
+	(void)snprintf(a->user, sizeof(a->user), "%s", entry == NULL ? "" : entry->pw_name);
 	a->uid = uid;
 	a->user_until_ms = now_ms + NAME_MS;
 	return a->user;
 }
 
-static void find_user(struct pending *p)
+static void admit_user(struct pending *p)
 {
-	uint32_t uid;
-	int r = socket_user(p->fd, &uid);
+	struct caller *caller = &p->caller;
+	char number[NUM_TEXT_BYTES];
+	const char *name;
 
-	p->is_unidentified = r == -EMFILE || r == -ENFILE;
-	if (r < 0)
+	caller->is_admin = caller->uid == 0 || caller->uid == geteuid();
+	if (!caller->is_admin &&
+	    !methods_allow_user(&p->acceptor->config.server->methods, caller->uid))
 		return;
-	p->caller.is_admin = uid == 0 || uid == geteuid();
-	p->caller.is_trusted = p->caller.is_admin;
-	(void)snprintf(p->caller.name, sizeof(p->caller.name), "%s", name_of(p->acceptor, uid));
+	name = name_of(p->acceptor, caller->uid);
+	number[num_put(caller->uid, number)] = '\0';
+	if (name == NULL)
+		p->is_unidentified = true;
+	else if (name[0] == '\0')
+		admit(p, CALLER_USER, "uid:", number);
+	else
+		admit(p, CALLER_USER, "user:", name);
+}
+
+/* Take the caller's identity from the socket where that is possible, and count the connection. */
+static void identify(struct pending *p)
+{
+	struct acceptor *a = p->acceptor;
+	bool has_user = p->is_local && socket_user(p->fd, &p->caller.uid) == 0;
+	/* Local users are numbered down from the end, where no unicast network is. */
+	uint64_t origin = p->is_local ? ~(uint64_t)p->caller.uid : address_network(&p->from);
+
+	if (p->is_local || !p->is_here)
+		p->caller.source = origin;
+	p->bucket = xxh3(span_of(&origin, sizeof(origin)), 0) % BUCKETS;
+	a->buckets[p->bucket]++;
+	a->unadmitted++;
+	if (has_user)
+		admit_user(p);
+	else if (!p->is_local && a->config.is_insecure)
+		admit(p, CALLER_ANONYMOUS, "", "anonymous");
 }
 
 static void on_connection(void *arg, int fd, const struct address *from)
@@ -247,46 +322,35 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	struct acceptor *a = arg;
 	struct pending *p;
 	struct err err;
-	bool is_local;
 
 	if (fd < 0) { /* it is tried again */
 		(void)err_set_errno(&err, fd);
 		log_warning("callers wait for a connection: %s", err.text);
 		return;
 	}
-	is_local = address_sockaddr(from)->sa_family == AF_UNIX;
 	p = mem_zalloc(1, sizeof(*p));
 	*p = (struct pending){ .acceptor = a, .fd = fd, .next = a->first, .at = &a->first };
 	if (p->next != NULL)
 		p->next->at = &p->next;
 	a->first = p;
-	a->count++;
-	p->is_here = is_local || address_is_loopback(from);
+	p->is_local = address_sockaddr(from)->sa_family == AF_UNIX;
+	p->is_here = p->is_local || address_is_loopback(from);
 	p->from = *from;
-	if (!p->is_here)
-		p->caller.source = address_network(from);
-	/* With a key or certificates they are the only proof over TCP. */
-	if (is_local || a->config.tls == NULL)
-		find_user(p);
-	if (a->config.is_insecure && !p->caller.is_admin) {
-		p->caller.is_trusted = true;
-		if (p->caller.name[0] == '\0')
-			(void)snprintf(p->caller.name, sizeof(p->caller.name), "-");
-	}
+	identify(p);
 	await_first_byte(p, fd);
+	if (a->unadmitted > a->unadmitted_max)
+		evict_one(a);
 }
 
 static void on_time(void *arg)
 {
 	struct acceptor *a = arg;
 	uint64_t now_ms = loop_now_ms(a->loop);
-	size_t count = 0;
 	struct pending *next;
 
 	for (struct pending *p = a->first; p != NULL; p = next) {
 		next = p->next;
-		count++;
-		if (p->due_ms <= now_ms || (count > WAITING_MAX && p->fd >= 0))
+		if (p->due_ms <= now_ms)
 			close_pending(p);
 	}
 	connections_look(a->config.server);
@@ -302,27 +366,21 @@ int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, 
 	int r;
 
 	if (strncmp(address, "unix:", 5) == 0) {
-		int fd = unix_socket_listen(address + 5, err);
+		int fd = methods_have_allowed(&a->config.server->methods, CALLER_USER)
+				 ? unix_socket_listen_public(address + 5, err)
+				 : unix_socket_listen(address + 5, err);
 
 		if (fd < 0)
 			return fd;
-		/* Others may connect where a method names them: the kernel says who they are. */
-		if (!a->config.is_insecure && methods_have_allowed(&a->config.server->methods) &&
-		    chmod(address + 5, 0666) < 0)
-			log_warning("%s: other users cannot connect", address);
 		a->paths = mem_resize(a->paths, a->path_count + 1, sizeof(a->paths[0]));
 		a->paths[a->path_count++] = mem_copy(address + 5, strlen(address + 5));
 		buf_add_str(bound, address);
 		return listener_adopt(a->listener, fd);
 	}
+	if (a->config.tls == NULL && !a->config.is_insecure)
+		return err_set(err, -EINVAL,
+			       "a TCP listener requires --key-file, --certificate or --insecure");
 	r = address_resolve(span_str(address), &list, err);
-	for (uint32_t i = 0; r == 0 && i < list.count; i++)
-		if (a->config.tls == NULL && !a->config.is_insecure &&
-		    !address_is_loopback(&list.all[i]))
-			r = err_set(err, -EINVAL,
-				    "other hosts can reach it, and must prove who they are: "
-				    "openssl rand -hex 32 >rpc.key, and --key-file rpc.key on both "
-				    "sides; or --insecure");
 	if (r == 0)
 		r = listener_add(a->listener, &list, &all, err);
 	if (r == 0)
@@ -333,8 +391,12 @@ int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, 
 struct acceptor *acceptor_new(const struct acceptor_config *config)
 {
 	struct acceptor *a = mem_zalloc(1, sizeof(*a));
+	struct rlimit files;
 
 	a->config = *config;
+	a->unadmitted_max = UNADMITTED_MAX;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < UNADMITTED_MAX)
+		a->unadmitted_max = files.rlim_cur / 4;
 	a->loop = config->server->loop;
 	a->listener = listener_new(a->loop, on_connection, a);
 	a->timer = loop_timer_new(a->loop, on_time, a);

@@ -17,7 +17,8 @@ struct acceptor_config {
 	struct server *server;
 	struct http_server *http;
 	struct tls *tls; /* NULL: none */
-	bool is_insecure; /* whoever can connect may call */
+	bool has_key; /* tls uses a shared key rather than certificates */
+	bool is_insecure; /* admit TCP clients without authentication */
 };
 
 struct acceptor *acceptor_new(const struct acceptor_config *config);

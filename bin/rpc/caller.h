@@ -1,5 +1,5 @@
 /*
- * Who is at the other end of a connection, and how we know.
+ * The identity of a client, and the credential that established it.
  */
 #ifndef RPC_CALLER_H
 #define RPC_CALLER_H
@@ -8,19 +8,24 @@
 #include <stdint.h>
 
 enum {
-	CALLER_NAME_BYTES = 256
+	CALLER_NAME_BYTES = 272 /* the longest common name, with its prefix */
 };
 
-/* Each is kept as long as the server: there are few. */
+enum caller_kind {
+	CALLER_UNKNOWN, /* not authenticated */
+	CALLER_ANONYMOUS, /* "anonymous": a TCP client of a server with --insecure */
+	CALLER_KEY, /* "key": a holder of the shared key */
+	CALLER_CERTIFICATE, /* "cert:NAME": the common name of a verified certificate */
+	CALLER_USER /* "user:NAME", or "uid:N" without a name: SO_PEERCRED of a Unix socket */
+};
+
 struct caller {
-	struct caller *next;
-	/*
-	 * A user of this host, that of a certificate, or "-": whoever has the key, or is not asked.
-	 */
-	char name[CALLER_NAME_BYTES];
-	bool is_admin; /* root or the user of the server: may call everything */
-	bool is_trusted; /* may call what is not kept for others */
-	uint64_t source; /* of --per-peer: the same for all connections of one host */
+	enum caller_kind kind;
+	char name[CALLER_NAME_BYTES]; /* includes the kind, so names of two kinds never collide */
+	uint32_t uid; /* only for CALLER_USER */
+	bool is_admin; /* root or the server's user: may call every method, and drain the server */
+	bool is_trusted; /* may call methods without allow=, and read statistics */
+	uint64_t source; /* for --per-peer: identifies a remote host or a local user */
 };
 
 #endif

@@ -275,9 +275,7 @@ static void start_next(void *arg)
 static void explain_denial(struct commands *all, const struct caller *caller,
 			   struct call_refused *why)
 {
-	const char *name = caller->name[0] == '\0' ? "nobody that it knows" : caller->name;
-
-	(void)err_set(&all->denial, 0, "to its server the caller is %s", name);
+	(void)err_set(&all->denial, 0, "the method does not allow %s", caller->name);
 	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
 }
 

@@ -125,18 +125,11 @@ static void refuse(struct connection *c, uint32_t number, const struct call_refu
 static void answer(struct connection *c, uint32_t number, struct span name)
 {
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), *out = call_link_out(c->link);
+	struct call_refused why;
 	struct span rest;
 
-	if (!c->caller.is_trusted) {
-		refuse(c, number,
-		       &(struct call_refused){
-			       .why = CALL_DENIED,
-			       .text = SPAN_LITERAL("only root and the user of the server may ask"),
-		       });
-		return;
-	}
-	if (!c->server->answer(c->server, name, &text)) {
-		refuse(c, number, &(struct call_refused){ .why = CALL_NO_METHOD });
+	if (!c->server->answer(c->server, &c->caller, name, &text, &why)) {
+		refuse(c, number, &why);
 		return;
 	}
 	assert(buf_error(&text) == 0); /* far more than all methods take */

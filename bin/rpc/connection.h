@@ -17,8 +17,12 @@ struct server {
 	struct commands *commands;
 	struct connection *connections; /* a list */
 	size_t connection_count;
-	/* What rpc.NAME answers to a caller; false: there is no such name. */
-	bool (*answer)(struct server *s, struct span name, struct buf *out);
+	/*
+	 * Run the built-in method rpc.NAME and append its output. If there is no such method, or
+	 * the caller may not use it, return false and set *why.
+	 */
+	bool (*answer)(struct server *s, const struct caller *caller, struct span name,
+		       struct buf *out, struct call_refused *why);
 };
 
 struct connection;

@@ -75,10 +75,37 @@ static int set_user(struct method *m, const char *user, struct err *err)
 	return r < 0 ? r : add_word(m, "--", err);
 }
 
+/* Parse the value of allow=: NAME, user:NAME, uid:N or cert:NAME. */
+static int add_grant(struct method *m, const char *who, struct err *err)
+{
+	struct method_grant grant = { .kind = CALLER_USER };
+	struct span s = span_str(who);
+	uint64_t uid;
+
+	if (m->grant_count == METHOD_ALLOWED_MAX)
+		return err_set(err, -EINVAL, "more than %d times allow=", METHOD_ALLOWED_MAX);
+	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
+		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
+	} else if (span_starts(s, SPAN_LITERAL("uid:")) &&
+		   num_parse(span_from(s, 4), 0, UINT32_MAX - 1, &uid) == 0) {
+		grant.uid = (uint32_t)uid;
+	} else {
+		const char *name = span_starts(s, SPAN_LITERAL("user:")) ? who + 5 : who;
+		const struct passwd *entry = getpwnam(name);
+
+		if (entry == NULL)
+			return err_set(err, -EINVAL,
+				       "no local user %s (for a certificate, use allow=cert:NAME)",
+				       name);
+		grant.uid = entry->pw_uid;
+	}
+	m->grants[m->grant_count++] = grant;
+	return 0;
+}
+
 static int set_attribute(struct method *m, char *text, struct err *err)
 {
 	struct span s = span_str(text);
-	size_t allowed = 0;
 
 	if (span_equal(s, SPAN_LITERAL("idem"))) {
 		m->is_idempotent = true;
@@ -93,12 +120,7 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 		return set_user(m, text + 5, err);
 	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
 		return err_set(err, -EINVAL, "%s: must be idem, timeout=, user= or allow=", text);
-	while (m->allowed[allowed] != NULL)
-		allowed++;
-	if (allowed == METHOD_ALLOWED_MAX)
-		return err_set(err, -EINVAL, "more than %d times allow=", METHOD_ALLOWED_MAX);
-	m->allowed[allowed] = text + 6;
-	return 0;
+	return add_grant(m, text + 6, err);
 }
 
 /* The "=" before the command: behind NAME and its attributes, of which all but idem have one. */
@@ -237,21 +259,40 @@ bool method_is_there(const struct method *m)
 	return !m->is_of_folder || access(m->words[0], X_OK) == 0;
 }
 
-bool methods_have_allowed(const struct methods *m)
+bool methods_have_allowed(const struct methods *m, enum caller_kind kind)
 {
-	const struct method *method = m->first;
+	for (const struct method *method = m->first; method != NULL; method = method->next)
+		for (size_t i = 0; i < method->grant_count; i++)
+			if (method->grants[i].kind == kind)
+				return true;
+	return false;
+}
 
-	while (method != NULL && method->allowed[0] == NULL)
-		method = method->next;
-	return method != NULL;
+static bool is_granted(const struct method *m, const struct caller *caller)
+{
+	for (size_t i = 0; i < m->grant_count; i++) {
+		const struct method_grant *grant = &m->grants[i];
+
+		if (grant->kind == caller->kind &&
+		    (grant->kind == CALLER_USER ? grant->uid == caller->uid
+						: strcmp(grant->name, caller->name) == 0))
+			return true;
+	}
+	return false;
+}
+
+bool methods_allow_user(const struct methods *m, uint32_t uid)
+{
+	const struct caller user = { .kind = CALLER_USER, .uid = uid };
+
+	for (const struct method *method = m->first; method != NULL; method = method->next)
+		if (is_granted(method, &user))
+			return true;
+	return false;
 }
 
 bool method_allows(const struct method *m, const struct caller *caller)
 {
-	if (caller->is_admin || (caller->is_trusted && m->allowed[0] == NULL))
-		return true;
-	for (size_t i = 0; m->allowed[i] != NULL; i++)
-		if (span_equal(span_str(m->allowed[i]), span_str(caller->name)))
-			return true;
-	return false;
+	return caller->is_admin || (caller->is_trusted && m->grant_count == 0) ||
+	       is_granted(m, caller);
 }

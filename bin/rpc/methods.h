@@ -21,6 +21,13 @@ enum {
 	METHODS_MAX = 10000 /* of the folder */
 };
 
+/* One allow= attribute. */
+struct method_grant {
+	enum caller_kind kind; /* CALLER_USER or CALLER_CERTIFICATE */
+	uint32_t uid; /* of a user */
+	const char *name; /* of a certificate, as in struct caller */
+};
+
 struct method {
 	struct method *next;
 	char *text; /* NAME and all that follows, cut into strings */
@@ -31,8 +38,8 @@ struct method {
 	size_t count;
 	bool is_idempotent; /* may run twice for one call */
 	uint64_t timeout_ms; /* 0: none */
-	const char
-		*allowed[METHOD_ALLOWED_MAX + 1]; /* who may call it; none: whoever may connect */
+	struct method_grant grants[METHOD_ALLOWED_MAX];
+	size_t grant_count; /* 0: every trusted caller may call it */
 };
 
 struct methods {
@@ -51,8 +58,11 @@ const struct method *methods_find(struct methods *m, struct span name);
 
 bool method_allows(const struct method *m, const struct caller *caller);
 
-/* Whether one of them names who may call it. */
-bool methods_have_allowed(const struct methods *m);
+/* Return whether any method has an allow= attribute for a caller of this kind. */
+bool methods_have_allowed(const struct methods *m, enum caller_kind kind);
+
+/* Return whether any method has an allow= attribute for this local user. */
+bool methods_allow_user(const struct methods *m, uint32_t uid);
 
 /* Looks again which there are in the folder; m->first is the list of all. */
 void methods_refresh(struct methods *m);

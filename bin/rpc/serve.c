@@ -7,7 +7,9 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -43,7 +45,7 @@ static struct serve_config config = { .slots = 8, .queue = 32, .per_peer = 32 };
 static const struct opt options[] = {
 	{ .name = "listen", .letter = 'l', .kind = OPT_TEXTS, .argument = "ADDRESS",
 	  .offset = offsetof(struct serve_config, listen),
-	  .help = "HOST:PORT or unix:PATH, also several times (default: 127.0.0.1:7070)" },
+	  .help = "listen on unix:PATH or HOST:PORT; repeatable (default: a Unix socket)" },
 	{ .name = "method", .letter = 'm', .kind = OPT_TEXTS, .argument = "NAME=COMMAND",
 	  .offset = offsetof(struct serve_config, methods),
 	  .help = "a command that may be called; attributes stand behind NAME: see rpc(1)" },
@@ -58,7 +60,7 @@ static const struct opt options[] = {
 	FILE_OPTION("authority", authority, "certificates that those of callers are proven by"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct serve_config, is_insecure),
-	  .help = "let everybody who can connect call, without proof" },
+	  .help = "accept TCP clients without authentication" },
 	{ .name = "allow-origin", .kind = OPT_TEXTS, .argument = "ORIGIN",
 	  .offset = offsetof(struct serve_config, origins),
 	  .help = "let pages of this website call, such as http://localhost:3000" },
@@ -91,11 +93,11 @@ struct serving {
 
 /* --- rpc.list, rpc.stat, rpc.ping and rpc.drain: lines with tabs, which the callers know. */
 
-static void list_methods(struct server *s, struct buf *out)
+static void list_methods(struct server *s, const struct caller *caller, struct buf *out)
 {
 	methods_refresh(&s->methods);
 	for (const struct method *m = s->methods.first; m != NULL; m = m->next)
-		if (method_is_there(m))
+		if (method_allows(m, caller) && method_is_there(m))
 			buf_addf(out, "%s\t%s\t%llu\n", m->name, m->is_idempotent ? "idem" : "once",
 				 (unsigned long long)m->timeout_ms);
 }
@@ -123,16 +125,30 @@ static void write_counts(const struct server *s, struct buf *out)
 
 static void drain(struct serving *s);
 
-static bool answer(struct server *server, struct span name, struct buf *out)
+static bool deny(struct call_refused *why, const char *text)
 {
-	if (span_equal(name, SPAN_LITERAL("list")))
-		list_methods(server, out);
-	else if (span_equal(name, SPAN_LITERAL("stat")))
+	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(text) };
+	return false;
+}
+
+static bool answer(struct server *server, const struct caller *caller, struct span name,
+		   struct buf *out, struct call_refused *why)
+{
+	if (span_equal(name, SPAN_LITERAL("list"))) {
+		list_methods(server, caller, out);
+	} else if (span_equal(name, SPAN_LITERAL("stat"))) {
+		if (!caller->is_trusted)
+			return deny(why, "this user may not read statistics");
 		write_counts(server, out);
-	else if (span_equal(name, SPAN_LITERAL("drain")))
+	} else if (span_equal(name, SPAN_LITERAL("drain"))) {
+		if (!caller->is_admin)
+			return deny(why, "only root and the server's user may drain it, "
+					 "through a Unix socket");
 		drain((struct serving *)server);
-	else
-		return span_equal(name, SPAN_LITERAL("ping"));
+	} else if (!span_equal(name, SPAN_LITERAL("ping"))) {
+		*why = (struct call_refused){ .why = CALL_NO_METHOD };
+		return false;
+	}
 	return true;
 }
 
@@ -224,6 +240,42 @@ static const char *choose_store(const char *named)
 	return chosen;
 }
 
+/* Reject security options that contradict each other or would have no effect. */
+static int check_security(const struct serving *s, struct err *err)
+{
+	const struct serve_config *c = s->config;
+	bool has_tcp = false;
+
+	for (size_t i = 0; i < c->listen.count; i++)
+		has_tcp = has_tcp || strncmp(c->listen.items[i], "unix:", 5) != 0;
+	if (c->is_insecure && s->tls != NULL)
+		return err_set(err, -EINVAL,
+			       "--insecure cannot be combined with --key-file or --certificate");
+	if (c->certificate == NULL && (c->authority != NULL || c->certificate_key != NULL))
+		return err_set(err, -EINVAL,
+			       "--authority and --certificate-key require --certificate");
+	if (c->certificate == NULL && methods_have_allowed(&s->server.methods, CALLER_CERTIFICATE))
+		return err_set(err, -EINVAL, "allow=cert:NAME requires --certificate");
+	if (!has_tcp && (c->is_insecure || s->tls != NULL))
+		return err_set(err, -EINVAL,
+			       "--key-file, --certificate and --insecure apply only to TCP, "
+			       "and require --listen HOST:PORT");
+	return 0;
+}
+
+/* The directory must not be writable by other users, who could take the socket's name. */
+static int listen_by_default(struct serving *s, struct buf *bound, struct err *err)
+{
+	const char *dir = geteuid() == 0 ? "/run" : getenv("XDG_RUNTIME_DIR");
+	char address[LIMIT_ERR_BYTES];
+
+	if (dir == NULL || dir[0] != '/')
+		return err_set(err, -EINVAL,
+			       "cannot choose a socket: set XDG_RUNTIME_DIR or use --listen");
+	(void)snprintf(address, sizeof(address), "unix:%s/holdfast-rpc.sock", dir);
+	return acceptor_listen(s->acceptor, address, bound, err);
+}
+
 static int begin(struct serving *s, struct buf *bound, struct err *err)
 {
 	const struct serve_config *c = s->config;
@@ -234,6 +286,8 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 		r = err_set(err, -EINVAL, "nothing to call: --method NAME=COMMAND, or --dir DIR");
 	if (r == 0)
 		r = open_tls(s, err);
+	if (r == 0)
+		r = check_security(s, err);
 	if (r < 0)
 		return r;
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -255,9 +309,10 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 	s->acceptor = acceptor_new(&(struct acceptor_config){ .server = &s->server,
 							      .http = s->http,
 							      .tls = s->tls,
+							      .has_key = c->key_file != NULL,
 							      .is_insecure = c->is_insecure });
 	if (c->listen.count == 0)
-		return acceptor_listen(s->acceptor, "127.0.0.1:7070", bound, err);
+		return listen_by_default(s, bound, err);
 	for (size_t i = 0; r == 0 && i < c->listen.count; i++) {
 		if (i > 0)
 			buf_add_char(bound, ' ');
@@ -294,8 +349,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		(void)loop_run(s.server.loop);
 	}
 	buf_release(&bound);
-	tls_free(s.tls);
 	acceptor_free(s.acceptor);
+	tls_free(s.tls);
 	http_server_free(s.http);
 	while (s.server.connections != NULL)
 		connection_free(s.server.connections);

@@ -475,6 +475,7 @@ static void serve_metrics(const struct server *s, struct http_request *request)
 void web_serve(void *arg, struct http_request *request)
 {
 	struct server *server = arg;
+	const struct caller *caller = http_peer_of(request);
 	bool is_get = span_equal(request->method, SPAN_LITERAL("GET"));
 
 	if (is_get && span_equal(request->path, SPAN_LITERAL("/healthz"))) {
@@ -483,7 +484,11 @@ void web_serve(void *arg, struct http_request *request)
 		else
 			http_reply(request, 200, "text/plain", SPAN_LITERAL("ok\n"));
 	} else if (is_get && span_equal(request->path, SPAN_LITERAL("/metrics"))) {
-		serve_metrics(server, request);
+		if (caller->is_trusted)
+			serve_metrics(server, request);
+		else
+			http_reply(request, 403, "text/plain",
+				   SPAN_LITERAL("this user may not read metrics\n"));
 	} else if (span_equal(request->method, SPAN_LITERAL("POST"))) {
 		serve_calls(server, request);
 	} else {

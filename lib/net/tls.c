@@ -29,7 +29,7 @@ struct tls {
 	struct loop *loop;
 	const struct tls_library *lib;
 	struct tls_context context;
-	struct carried *first; /* a list */
+	struct tls_connection *first; /* a list */
 	char piece[PIECE_BYTES];
 };
 
@@ -49,8 +49,8 @@ enum stage {
 	REFUSED /* until the other side has read why */
 };
 
-struct carried {
-	struct carried *next, **at;
+struct tls_connection {
+	struct tls_connection *next, **at;
 	struct tls *tls;
 	SSL *ssl;
 	BIO *in, *out; /* of ssl, which owns them */
@@ -59,6 +59,7 @@ struct carried {
 	tls_ready_fn *on_ready;
 	void *arg;
 	enum stage stage;
+	const char *refusal; /* static text: why the stage is REFUSED */
 	bool is_client, has_received; /* received: data, not only the handshake */
 };
 
@@ -69,7 +70,7 @@ static void free_side(struct side *s)
 	buf_release(&s->out);
 }
 
-static void free_carried(struct carried *c)
+static void free_carried(struct tls_connection *c)
 {
 	if (c->next != NULL)
 		c->next->at = c->at;
@@ -105,7 +106,7 @@ static bool send_out(struct side *s)
 }
 
 /* What libssl has for the outside. */
-static void read_sealed(struct carried *c)
+static void read_sealed(struct tls_connection *c)
 {
 	int n;
 
@@ -115,7 +116,7 @@ static void read_sealed(struct carried *c)
 
 /* --- The handshake. */
 
-static const char *why_not(const struct carried *c)
+static const char *why_not(const struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
 	long verified = lib->SSL_get_verify_result(c->ssl);
@@ -136,31 +137,51 @@ static const char *why_not(const struct carried *c)
 	return text == NULL ? "the other side ended the handshake" : text;
 }
 
-static void give_up(struct carried *c, int error, const char *why)
+static void give_up(struct tls_connection *c, int error, const char *why)
 {
-	if (c->stage == SHAKING)
+	if (c->stage == SHAKING || (c->stage == REFUSED && !c->is_client))
 		c->on_ready(c->arg, error, why);
 	free_carried(c);
 }
 
-static void find_name(const struct carried *c, char name[static NAME_BYTES])
+static bool is_valid_name(const unsigned char *text, int size)
+{
+	for (int i = 0; i < size; i++)
+		if (text[i] < ' ' || text[i] == 0x7f)
+			return false;
+	return size > 0 && size < NAME_BYTES;
+}
+
+/* Copy the peer's common name as UTF-8, or "" if it is missing, ambiguous or malformed. */
+static void find_name(const struct tls_connection *c, char name[static NAME_BYTES])
 {
 	const struct tls_library *lib = c->tls->lib;
 	X509 *certificate = lib->SSL_get1_peer_certificate(c->ssl);
+	const X509_NAME *subject;
+	unsigned char *text = NULL;
+	int at, size = 0;
 
 	name[0] = '\0';
 	if (certificate == NULL)
 		return;
-	if (lib->X509_NAME_get_text_by_NID(lib->X509_get_subject_name(certificate), NID_commonName,
-					   name, NAME_BYTES) < 0)
-		name[0] = '\0';
+	subject = lib->X509_get_subject_name(certificate);
+	at = lib->X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	if (at >= 0 && lib->X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
+		size = lib->ASN1_STRING_to_UTF8(
+			&text,
+			lib->X509_NAME_ENTRY_get_data(lib->X509_NAME_get_entry(subject, at)));
+	if (is_valid_name(text, size)) {
+		memcpy(name, text, (size_t)size);
+		name[size] = '\0';
+	}
+	lib->CRYPTO_free(text, "", 0);
 	lib->X509_free(certificate);
 }
 
 static void on_inner(void *arg, unsigned events);
 
 /* Opens the pair and hands one end out. False: the connection is gone. */
-static bool begin(struct carried *c)
+static bool begin(struct tls_connection *c)
 {
 	char name[NAME_BYTES];
 	int ends[2];
@@ -185,40 +206,41 @@ static bool begin(struct carried *c)
 
 /*
  * The other side may have sent more meanwhile. Its kernel would drop the reason if this end closed
- * before it has read that.
+ * before it has read that. A server reports the failure only when it closes the socket, so that its
+ * limit on unauthenticated connections covers this stage too.
  */
-static void refuse(struct carried *c)
+static void refuse(struct tls_connection *c)
 {
 	read_sealed(c); /* the reason */
 	(void)send_out(&c->outer);
-	c->on_ready(c->arg, -EACCES, why_not(c));
+	c->refusal = why_not(c);
+	if (c->is_client)
+		c->on_ready(c->arg, -EACCES, c->refusal);
 	c->stage = REFUSED;
 	socket_end(c->outer.fd);
 	loop_poll_set(c->outer.poll, LOOP_READABLE);
 }
 
-static void drop_input(struct carried *c)
+/* One read per event, so that a fast sender cannot occupy the loop. */
+static void drop_input(struct tls_connection *c)
 {
-	int64_t n;
+	int64_t n = socket_read(c->outer.fd, c->tls->piece, PIECE_BYTES);
 
-	do {
-		n = socket_read(c->outer.fd, c->tls->piece, PIECE_BYTES);
-	} while (n > 0);
-	if (n != -EAGAIN)
-		free_carried(c);
+	if (n <= 0 && n != -EAGAIN)
+		give_up(c, -EACCES, c->refusal);
 }
 
 /*
  * libssl calls the key that both sides have a session to resume. Without it a server can still
  * finish the handshake by a certificate, which proves nothing here.
  */
-static bool is_proven(const struct carried *c)
+static bool is_proven(const struct tls_connection *c)
 {
 	return !c->tls->context.has_key || c->tls->lib->SSL_session_reused(c->ssl) == 1;
 }
 
 /* False: nothing more can be carried. */
-static bool shake(struct carried *c)
+static bool shake(struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
 	int r;
@@ -247,7 +269,7 @@ static void set_events(struct side *s, bool is_open)
 }
 
 /* From outside to libssl. False: the connection broke. */
-static bool read_outer(struct carried *c)
+static bool read_outer(struct tls_connection *c)
 {
 	int64_t n = socket_read(c->outer.fd, c->tls->piece, PIECE_BYTES);
 
@@ -261,7 +283,7 @@ static bool read_outer(struct carried *c)
  * With TLS 1.3 a client may send before the server has judged its certificate. The alert that it
  * was not accepted says that nothing of this has reached the server's program.
  */
-static void see_refusal(const struct carried *c)
+static void see_refusal(const struct tls_connection *c)
 {
 	struct pollfd user = { .fd = c->inner.fd };
 	int alert = ERR_GET_REASON(c->tls->lib->ERR_peek_last_error()) - SSL_AD_REASON_OFFSET;
@@ -273,7 +295,7 @@ static void see_refusal(const struct carried *c)
 }
 
 /* From libssl to the inner socket. */
-static bool open_seals(struct carried *c)
+static bool open_seals(struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
 	int n = 0;
@@ -295,7 +317,7 @@ static bool open_seals(struct carried *c)
 }
 
 /* From the inner socket to libssl. */
-static bool read_inner(struct carried *c)
+static bool read_inner(struct tls_connection *c)
 {
 	int64_t n = socket_read(c->inner.fd, c->tls->piece, PIECE_BYTES);
 
@@ -309,7 +331,7 @@ static bool read_inner(struct carried *c)
 }
 
 /* Moves what can be moved, and ends the connection where one side has ended and the other knows. */
-static void carry(struct carried *c)
+static void carry(struct tls_connection *c)
 {
 	bool is_whole = c->stage != OPEN || open_seals(c);
 
@@ -331,7 +353,7 @@ static void carry(struct carried *c)
 
 static void on_event(void *arg, unsigned events)
 {
-	struct carried *c = arg;
+	struct tls_connection *c = arg;
 
 	if (c->stage == REFUSED) {
 		drop_input(c);
@@ -348,7 +370,7 @@ static void on_event(void *arg, unsigned events)
 
 static void on_inner(void *arg, unsigned events)
 {
-	struct carried *c = arg;
+	struct tls_connection *c = arg;
 
 	if (events & LOOP_READABLE && !c->inner.has_ended && !read_inner(c)) {
 		give_up(c, -ECONNRESET, "the connection broke");
@@ -359,7 +381,7 @@ static void on_inner(void *arg, unsigned events)
 
 static void on_time(void *arg)
 {
-	struct carried *c = arg;
+	struct tls_connection *c = arg;
 
 	if (c->stage == OPEN && !socket_is_unanswered(c->outer.fd))
 		loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + LOOK_MS);
@@ -370,11 +392,11 @@ static void on_time(void *arg)
 }
 
 /* A socket that can be written to is connected: then the handshake begins. */
-static struct carried *add(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
+static struct tls_connection *add(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
 {
-	struct carried *c = mem_zalloc(1, sizeof(*c));
+	struct tls_connection *c = mem_zalloc(1, sizeof(*c));
 
-	*c = (struct carried){ .tls = t, .on_ready = on_ready, .arg = arg };
+	*c = (struct tls_connection){ .tls = t, .on_ready = on_ready, .arg = arg };
 	c->outer.fd = fd;
 	c->inner.fd = -1;
 	socket_watch_host(fd);
@@ -398,16 +420,23 @@ static struct carried *add(struct tls *t, int fd, tls_ready_fn *on_ready, void *
 	return c;
 }
 
-void tls_accept(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
+struct tls_connection *tls_accept(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
 {
-	const struct carried *c = add(t, fd, on_ready, arg);
+	struct tls_connection *c = add(t, fd, on_ready, arg);
 
 	t->lib->SSL_set_accept_state(c->ssl);
+	return c;
+}
+
+void tls_abort(struct tls_connection *c)
+{
+	if (c != NULL)
+		free_carried(c);
 }
 
 void tls_connect(struct tls *t, int fd, const char *host, tls_ready_fn *on_ready, void *arg)
 {
-	struct carried *c = add(t, fd, on_ready, arg);
+	struct tls_connection *c = add(t, fd, on_ready, arg);
 	X509_VERIFY_PARAM *wanted = t->lib->SSL_get0_param(c->ssl);
 
 	c->is_client = true;

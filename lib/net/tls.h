@@ -20,6 +20,7 @@
 #include "net/loop.h"
 
 struct tls;
+struct tls_connection;
 
 struct tls_config {
 	struct loop *loop;
@@ -41,13 +42,22 @@ void tls_free(struct tls *t);
 
 /*
  * Once, never inside the call that gave it: the descriptor is the callee's, and the name that of
- * the other's certificate ("" where a key proved it); both end with the call. Or fd is a negative
- * errno, and the name says what went wrong.
+ * the other's certificate; both end with the call. Or fd is a negative errno, and the name says
+ * what went wrong.
+ *
+ * The name is the common name in UTF-8. It is "" if a key was used, or unless the certificate has
+ * exactly one common name of 1 to 255 bytes without control characters.
  */
 typedef void tls_ready_fn(void *arg, int fd, const char *name);
 
-/* Takes the connected socket. A handshake may last ten seconds. */
-void tls_accept(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg);
+/*
+ * Start the server side of a handshake, which may last ten seconds. Takes ownership of the socket.
+ * The result is valid until on_ready is called. If on_ready reports an error, the socket is closed.
+ */
+struct tls_connection *tls_accept(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg);
+
+/* Close a connection whose handshake has not finished, without calling on_ready. Accepts NULL. */
+void tls_abort(struct tls_connection *c);
 
 /*
  * The same for who connects. The certificate must be for the host, which may be an address. An

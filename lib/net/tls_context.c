@@ -140,6 +140,8 @@ int tls_context_open(struct tls_context *t, const struct tls_config *config, str
 		return -ELIBACC;
 	*t = (struct tls_context){ .lib = lib, .ssl = lib->SSL_CTX_new(lib->TLS_method()) };
 	(void)lib->SSL_CTX_ctrl(t->ssl, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL);
+	/* Sessions are not resumed, so every connection presents a currently valid credential. */
+	(void)lib->SSL_CTX_set_num_tickets(t->ssl, 0);
 	(void)lib->SSL_CTX_set_ex_data(t->ssl, 0, t);
 	return config->key_file != NULL ? set_key(t, config->key_file, err)
 					: set_certificates(t, config, err);

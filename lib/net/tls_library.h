@@ -14,11 +14,13 @@
 
 /* An X-macro, so that none can be forgotten. */
 #define TLS_FUNCTIONS(X) \
+	X(ASN1_STRING_to_UTF8) \
 	X(BIO_ctrl) \
 	X(BIO_new) \
 	X(BIO_read) \
 	X(BIO_s_mem) \
 	X(BIO_write) \
+	X(CRYPTO_free) \
 	X(ERR_clear_error) \
 	X(ERR_peek_last_error) \
 	X(ERR_reason_error_string) \
@@ -30,6 +32,7 @@
 	X(SSL_CTX_new) \
 	X(SSL_CTX_set_ciphersuites) \
 	X(SSL_CTX_set_default_verify_paths) \
+	X(SSL_CTX_set_num_tickets) \
 	X(SSL_CTX_set_psk_find_session_callback) \
 	X(SSL_CTX_set_psk_use_session_callback) \
 	X(SSL_CTX_set_verify) \
@@ -58,7 +61,9 @@
 	X(SSL_shutdown) \
 	X(SSL_write) \
 	X(TLS_method) \
-	X(X509_NAME_get_text_by_NID) \
+	X(X509_NAME_ENTRY_get_data) \
+	X(X509_NAME_get_entry) \
+	X(X509_NAME_get_index_by_NID) \
 	X(X509_VERIFY_PARAM_set1_host) \
 	X(X509_VERIFY_PARAM_set1_ip_asc) \
 	X(X509_free) \

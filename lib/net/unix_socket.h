@@ -16,12 +16,16 @@
  */
 int unix_socket_listen(const char *path, struct err *err) __attribute__((warn_unused_result));
 
+/* Like unix_socket_listen, but every user may connect. Check each peer with socket_user. */
+int unix_socket_listen_public(const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* A connected descriptor, or a negative errno. */
 int unix_socket_connect(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * The user of the process at the other end: of a unix socket, or of a connection over TCP from this
- * host. -ENOTCONN for any other, and where the kernel does not say.
+ * Store the user ID of the peer of a connected Unix socket (SO_PEERCRED). Return 0, or -ENOTCONN
+ * if the socket carries no credentials, as with TCP, or another negative errno.
  */
 int socket_user(int fd, uint32_t *uid_out) __attribute__((warn_unused_result));
 

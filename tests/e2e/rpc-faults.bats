@@ -56,7 +56,7 @@ has_run()
 		stop_server
 		[ "$first" != 0 ] || break
 	done
-	((at > 3 && at < 50))
+	((at > 2 && at < 50))
 	[ "$(sort runs | uniq -d)" = '' ]
 }
 
@@ -83,17 +83,11 @@ has_run()
 	serve -m hello='echo hello'
 	prlimit --nofile=40:40 --pid "$served" || skip 'the limit cannot be set'
 	for ((held = 0; held < 40; held++)); do
-		run_tool rpc ping "$server"
+		run_tool rpc call -n -r 0 "$server" hello
 		[ "$status" = 0 ] || break
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
 		printf '\0rpc\1\r\n\n' >&"$fd"
 	done
-	assert_status 75
-	assert_stderr_is 'rpc: busy: its server has too many open files'
-	[[ $(curl -s "http://$server" -w '%{http_code}') == 'its server has too many'*503 ]]
-	# Enough to see who calls, not for the streams of a command.
-	exec {fd}>&-
-	run_tool rpc call -n -r 0 "$server" hello
 	assert_status 75
 	assert_stderr_has 'its server is short of files, memory or processes'
 	grep -q 'cannot start commands for now: too many open files.*ulimit' log

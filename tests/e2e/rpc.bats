@@ -68,12 +68,12 @@ load ../lib/rpc
 	chmod +x methods/one
 	echo text >methods/two
 	serve -d methods
-	[ "$(rpc call -n "$server" one)" = "one $(id -un)" ]
+	[ "$(rpc call -n "$server" one)" = "one anonymous" ]
 	run -127 rpc call -n "$server" two
 	run -127 rpc call -n "$server" ../methods/one
 	[ "$(rpc list "$server")" = $'one\tonce\t0' ]
 	cp methods/one methods/new
-	[ "$(rpc call -n "$server" new)" = "new $(id -un)" ]
+	[ "$(rpc call -n "$server" new)" = "new anonymous" ]
 	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
 	stop_server
 	serve -m id,user=nobody='id -un'
@@ -191,12 +191,12 @@ load ../lib/rpc
 	[ "$(wc -l <runs)" = 3 ]
 }
 
-@test "rpc: without proof other hosts and other users are turned away" {
+@test "rpc: a server with a key refuses callers without that key" {
 	make_key key
 	make_key other
 	run_tool rpc serve -l '*:0' -m id=id
 	assert_status 64
-	[[ $stderr == *'must prove who they are'* ]]
+	[[ $stderr == *'requires --key-file, --certificate or --insecure' ]]
 	serve -k key -m hello='echo hello' -m touch=touch
 	[ "$(rpc call -n -k key "$server" hello)" = hello ]
 	run_tool rpc call -n "$server" touch started
@@ -211,28 +211,11 @@ load ../lib/rpc
 	run_tool rpc call -n --tls -k key "$server" touch started
 	assert_status 64
 	[ ! -e started ]
-	[[ $(curl -s -d '{}' "http://$server") == 'this server wants a proof'* ]]
+	[[ $(curl -s -d '{}' "http://$server") == 'the server requires authentication'* ]]
 	head -c 3000000 /dev/urandom >data
 	stop_server
 	serve -k key -m cat=cat
 	rpc call -k key "$server" cat <data | cmp - data
-	[ "$(id -u)" = 0 ] || return 0
-	stop_server
-	chmod 711 .
-	serve -m id=id -m open,allow=nobody='echo open' -l "unix:$PWD/socket"
-	as_nobody()
-	{
-		setpriv --reuid=nobody --regid=nogroup --clear-groups "$HOLDFAST_BIN/rpc" "$@"
-	}
-	as_nobody --version >/dev/null || return 0 # its folder is closed to others
-	run_tool as_nobody call -n "$server" id
-	assert_status 77
-	assert_stderr_is 'rpc: id: not allowed: to its server the caller is nobody'
-	[ "$(as_nobody call -n "$server" open)" = open ]
-	[ "$(as_nobody call -n unix:socket open)" = open ]
-	chmod 600 socket
-	run_tool as_nobody call -n unix:socket open
-	assert_status 77
 }
 
 @test "rpc: a server that is full says so, and one that leaves lets its commands end" {
@@ -256,7 +239,7 @@ load ../lib/rpc
 	run_tool rpc call -n -r 0 "$server" job
 	assert_status 75
 	assert_stderr_is 'rpc: job: busy; again in 400 ms'
-	rpc drain "$server"
+	rpc drain "unix:$PWD/a"
 	run_tool rpc call -n -r 0 "$server" job
 	[ "$status" = 69 ] || assert_status 75
 	: >go
@@ -396,13 +379,13 @@ load ../lib/rpc
 		new bob
 	} 2>openssl
 	serve --certificate server.pem --certificate-key server.key --authority ca.pem \
-		-m who='printenv RPC_CALLER' -m hers,allow=alice='echo hers'
+		-m who='printenv RPC_CALLER' -m hers,allow=cert:alice='echo hers'
 	as()
 	{
 		rpc call -n --authority ca.pem --certificate "$1.pem" --certificate-key "$1.key" \
 			"$server" "$2"
 	}
-	[ "$(as alice who)" = alice ]
+	[ "$(as alice who)" = cert:alice ]
 	[ "$(as alice hers)" = hers ]
 	run_tool as bob hers
 	assert_status 77

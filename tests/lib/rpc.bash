@@ -14,12 +14,19 @@ teardown()
 	end_jobs "${pids[@]}"
 }
 
-# serve [OPTION...]: a server at $server, whose messages are in `log`
+# serve [OPTION...]: start a server at $server that logs to the file `log`. A TCP server that is
+# given neither a key nor a certificate runs with --insecure.
 serve()
 {
+	local insecure=--insecure
+
+	case " $server $* " in
+	' unix:'* | *' -k '* | *' --key-file '* | *' --certificate '*) insecure= ;;
+	esac
 	rm -f ready
 	mkfifo ready
-	rpc serve --listen "$server" --ready-fd 9 "$@" 9>ready 2>>log 3>&- 4>&- &
+	rpc serve --listen "$server" ${insecure:+"$insecure"} --ready-fd 9 "$@" \
+		9>ready 2>>log 3>&- 4>&- &
 	served=$!
 	pids+=("$served")
 	read -r _ <ready

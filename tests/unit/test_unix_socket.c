@@ -60,35 +60,23 @@ static void test_unix_socket__takes_the_place_of_one_that_died_and_of_no_other(v
 	unit_dir_remove(&dir);
 }
 
-/* One of IPv4 may come to a listener of IPv6. */
-static void test_unix_socket__knows_the_user_behind_a_port_of_this_host(void **state)
+static void test_unix_socket__a_tcp_connection_has_no_user(void **state)
 {
-	static const char *const listeners[] = { "127.0.0.1:0", "[::1]:0", "[::]:0" };
+	struct address any, bound, from;
+	struct pollfd waits = { .events = POLLIN };
+	uint32_t uid;
+	int ours, theirs;
 
 	(void)state;
-	for (size_t i = 0; i < 3; i++) {
-		struct address any, bound, from;
-		struct pollfd waits = { .events = POLLIN };
-		char text[ADDRESS_TEXT_BYTES], v4[ADDRESS_TEXT_BYTES];
-		uint32_t uid = 12345;
-		int ours, theirs;
-
-		assert_true(address_parse(span_str(listeners[i]), &any));
-		waits.fd = socket_listen(&any, &bound);
-		if (waits.fd < 0 && i > 0)
-			continue; /* this host has no IPv6 */
-		assert_true(waits.fd >= 0);
-		snprintf(v4, sizeof(v4), "127.0.0.1%s", strrchr(address_text(&bound, text), ':'));
-		if (i == 2)
-			assert_true(address_parse(span_str(v4), &bound));
-		ours = socket_connect(&bound);
-		assert_true(ours >= 0);
-		assert_int_equal(poll(&waits, 1, 60000), 1);
-		theirs = socket_accept(waits.fd, &from);
-		assert_int_equal(socket_user(theirs, &uid), 0);
-		assert_int_equal(uid, geteuid());
-		close(ours);
-		close(theirs);
-		close(waits.fd);
-	}
+	assert_true(address_parse(span_str("127.0.0.1:0"), &any));
+	waits.fd = socket_listen(&any, &bound);
+	assert_true(waits.fd >= 0);
+	ours = socket_connect(&bound);
+	assert_true(ours >= 0);
+	assert_int_equal(poll(&waits, 1, 60000), 1);
+	theirs = socket_accept(waits.fd, &from);
+	assert_int_equal(socket_user(theirs, &uid), -ENOTCONN);
+	close(ours);
+	close(theirs);
+	close(waits.fd);
 }

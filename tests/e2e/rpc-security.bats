@@ -1,0 +1,208 @@
+#!/usr/bin/env bats
+# Authentication and authorization in rpc serve, and what its commands inherit.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2016 # expanded by eval or by the method's shell
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+load ../lib/rpc
+
+# Skip unless commands can run as other users. Sets `public` to a directory that they can reach,
+# with a copy of rpc, and changes to it.
+need_other_users()
+{
+	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
+	public=$(mktemp -d /tmp/rpc-security.XXXXXX)
+	chmod 755 "$public"
+	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"
+	PATH=$public:$PATH
+	cd "$public" || return 1
+}
+
+teardown()
+{
+	end_jobs "${pids[@]}"
+	[ -z "${public:-}" ] || rm -rf "$public"
+}
+
+# as USER COMMAND...
+as()
+{
+	setpriv --reuid="$1" --regid=65534 --clear-groups "${@:2}"
+}
+
+# issue FILE SUBJECT: write FILE.key, and FILE.pem signed by the CA.
+issue()
+{
+	openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "$2" \
+		-keyout "$1.key" -out "$1.csr" 2>>openssl
+	openssl x509 -req -in "$1.csr" -CA ca.pem -CAkey ca.key -days 2 -out "$1.pem" \
+		-extfile <(echo 'subjectAltName=IP:127.0.0.1') 2>>openssl
+}
+
+# serve_with_certificates [OPTION...]
+serve_with_certificates()
+{
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca \
+		-days 2 -keyout ca.key -out ca.pem 2>>openssl
+	issue server /CN=server
+	serve --certificate server.pem --certificate-key server.key --authority ca.pem "$@"
+}
+
+# with_certificate FILE VERB [ARG...]
+with_certificate()
+{
+	rpc "$2" --authority ca.pem --certificate "$1.pem" --certificate-key "$1.key" \
+		"$server" "${@:3}" </dev/null
+}
+
+new_key()
+{
+	(umask 077 && openssl rand -hex 32 >key)
+}
+
+# refuses_to_start MESSAGE OPTION...
+refuses_to_start()
+{
+	run_tool timeout 10 rpc serve "${@:2}"
+	assert_status 64
+	assert_stderr_has "$1"
+}
+
+@test "rpc: TCP requires authentication on loopback too, and contradictory options are errors" {
+	new_key
+	refuses_to_start 'requires --key-file, --certificate or --insecure' -l "$server" -m a=true
+	refuses_to_start 'cannot be combined' -l "$server" -k key --insecure -m a=true
+	refuses_to_start 'require --listen HOST:PORT' -k key -m a=true
+	refuses_to_start 'require --certificate' -l "$server" -k key --authority key -m a=true
+	refuses_to_start 'requires --certificate' -l unix:socket -m a,allow=cert:alice=true
+	refuses_to_start 'no local user no-such-user' -l unix:socket -m a,allow=no-such-user=true
+}
+
+@test "rpc: a TCP client is never identified as a local user" {
+	serve -m who='printenv RPC_CALLER' -m "mark,allow=$(id -un)=touch marked"
+	[ "$(rpc call -n "$server" who)" = anonymous ]
+	run -77 rpc call -n "$server" mark
+	# The client has closed each socket by the time that the server accepts it.
+	body='{"jsonrpc":"2.0","method":"mark"}'
+	kill -STOP "$served"
+	for _ in {1..20}; do
+		printf 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s' \
+			"${#body}" "$body" >"/dev/tcp/${server/:/\/}"
+	done
+	kill -CONT "$served"
+	rpc ping "$server"
+	has_count started 1
+	[ ! -e marked ]
+}
+
+@test "rpc: the default listener is a private Unix socket" {
+	command=(env)
+	if [ "$(id -u)" = 0 ]; then
+		need_other_users
+		chown nobody .
+		command=(setpriv --reuid=nobody --regid=65534 --clear-groups env)
+	fi
+	run_tool timeout 10 "${command[@]}" -u XDG_RUNTIME_DIR rpc serve -m a=true
+	assert_status 64
+	"${command[@]}" XDG_RUNTIME_DIR="$PWD" rpc serve -m who='printenv RPC_CALLER' 3>&- 4>&- &
+	wait_until 30 rpc ping unix:holdfast-rpc.sock
+	[ "$(stat -c %a holdfast-rpc.sock)" = 600 ]
+	[ "$(rpc call -n unix:holdfast-rpc.sock who)" = "user:$(id -un)" ]
+}
+
+@test "rpc: a local user can use only the methods that allow that user" {
+	need_other_users
+	server=unix:socket
+	serve -m id=id -m who,allow=nobody,allow=uid:54321='printenv RPC_CALLER'
+	[ "$(as nobody rpc call -n "$server" who)" = user:nobody ]
+	[ "$(as 54321 rpc call -n "$server" who)" = uid:54321 ]
+	run_tool as nobody rpc call -n "$server" id
+	assert_status 77
+	assert_stderr_is 'rpc: id: not allowed: the method does not allow user:nobody'
+	[ "$(as nobody rpc list "$server" | cut -f 1)" = who ]
+	run -77 as nobody rpc stat "$server"
+	run -77 as nobody rpc drain "$server"
+	run -22 as nobody curl -sf --unix-socket socket http://localhost/metrics
+	run_tool as daemon rpc call -n "$server" who
+	assert_status 77
+	assert_stderr_has 'no method of this server allows this user'
+}
+
+@test "rpc: the server buffers nothing for a local user that no method allows" {
+	need_other_users
+	server=unix:socket
+	serve -m a,allow=daemon=true
+	# The beginning of a 3 MB request.
+	printf '\0rpc\1\r\n\n\1\0\0\0\1\0\57\0\0' >request
+	head -c 2000000 /dev/zero >>request
+	as nobody timeout 30 socat -t 0 -,ignoreeof UNIX:socket <request >response
+	grep -aq 'no method of this server allows this user' response
+}
+
+@test "rpc: only an administrator on a Unix socket can drain the server" {
+	new_key
+	serve -k key -l unix:socket -m a=true
+	run_tool rpc drain -k key "$server"
+	assert_status 77
+	rpc call -n -k key "$server" a
+	rpc drain unix:socket
+	wait "$served"
+}
+
+@test "rpc: certificate names and local user names are separate" {
+	me=$(id -un)
+	serve_with_certificates -m "local,allow=$me=true" -m "remote,allow=cert:$me=true" \
+		-m who='printenv RPC_CALLER'
+	issue me "/CN=$me"
+	[ "$(with_certificate me call who)" = "cert:$me" ]
+	with_certificate me call remote
+	run -77 with_certificate me call local
+	run -77 with_certificate me drain
+	issue prefixed "/CN=user:$me"
+	run -77 with_certificate prefixed call local
+}
+
+@test "rpc: a certificate needs exactly one common name, without control characters" {
+	serve_with_certificates -m a=true
+	issue alice /CN=alice
+	with_certificate alice call a
+	issue two /CN=alice/CN=mallory
+	issue none /O=alice
+	issue newline $'/CN=alice\nmallory'
+	# Patch a NUL into the subject, then sign the certificate again.
+	issue nul /CN=alice@.mallory
+	openssl x509 -in nul.pem -outform DER | LC_ALL=C sed 's/alice@/alice\x00/' >nul.der
+	openssl x509 -inform DER -in nul.der -signkey nul.key -clrext |
+		openssl x509 -CA ca.pem -CAkey ca.key -days 2 -out nul.pem
+	for name in nul two none newline; do
+		run_tool with_certificate "$name" call a
+		assert_status 77
+		assert_stderr_has 'exactly one valid common name'
+	done
+}
+
+@test "rpc: a client that caches TLS sessions can connect repeatedly" {
+	serve_with_certificates -m a=true
+	issue alice /CN=alice
+	run_tool curl -sS --cacert ca.pem --cert alice.pem --key alice.key -H 'Connection: close' \
+		"https://$server/healthz?[1-4]"
+	assert_output_is $'ok\nok\nok\nok'
+}
+
+@test "rpc: stalled, refused and silent connections do not lock out callers" {
+	new_key
+	real=$(command -v rpc)
+	# shellcheck disable=SC2317 # called by serve
+	rpc() { exec prlimit --nofile=128:128 "$real" "$@"; }
+	serve -k key -m a=true
+	unset -f rpc
+	for bytes in '\26' '\26not a handshake' 'GET' ''; do
+		for _ in {1..150}; do
+			exec {fd}<>"/dev/tcp/${server/:/\/}"
+			printf '%b' "${bytes/\\/\\0}" >&"$fd"
+		done
+		rpc call -n -r 0 -k key "$server" a
+	done
+	run -1 grep 'too many open files' log
+}
