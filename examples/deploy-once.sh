@@ -5,7 +5,8 @@
 #
 # The host offers the command:
 #
-#	rpc serve --listen '*:7070' --key-file /etc/rpc.key --method 'deploy=/usr/local/bin/deploy'
+#	rpc serve --listen '*:7070' --key-file /etc/rpc.key \
+#		--method 'deploy,args=1=/usr/local/bin/deploy'
 #
 # Without arguments it shows this on this host, while the caller and the server are killed.
 set -eu
@@ -44,7 +45,7 @@ END
 chmod +x "$dir/deploy"
 serve()
 {
-	rpc serve --listen "unix:$dir/socket" --method "deploy=$dir/deploy" 2>/dev/null &
+	rpc serve --listen "unix:$dir/socket" --method "deploy,args=1=$dir/deploy" 2>/dev/null &
 	server=$!
 	until rpc ping "unix:$dir/socket" >/dev/null 2>&1; do sleep 0.1; done
 }

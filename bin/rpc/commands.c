@@ -279,6 +279,17 @@ static void explain_denial(struct commands *all, const struct caller *caller,
 	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
 }
 
+static void explain_arguments(struct commands *all, const struct method *method,
+			      struct call_refused *why)
+{
+	if (method->arguments_max == 0)
+		(void)err_set(&all->denial, 0, "the method accepts no arguments (see args=)");
+	else
+		(void)err_set(&all->denial, 0, "too many arguments: the method has args=%llu",
+			      (unsigned long long)method->arguments_max);
+	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
+}
+
 static bool is_refused(struct commands *all, const struct method *method,
 		       const struct call_start *start, const struct caller *caller,
 		       struct call_refused *why)
@@ -294,6 +305,8 @@ static bool is_refused(struct commands *all, const struct method *method,
 		why->why = CALL_NO_METHOD;
 	else if (!method_allows(method, caller))
 		explain_denial(all, caller, why);
+	else if (start->count > method->arguments_max)
+		explain_arguments(all, method, why);
 	else if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
 		why->why = CALL_NOT_REPEATABLE;
 	else if (same < all->config.source_max &&

@@ -10,8 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/call.h"
@@ -34,10 +36,11 @@ static bool name_is_good(struct span name)
 	return true;
 }
 
-static struct method *add(struct methods *m, char *text)
+static struct method *add(struct methods *m, char *text, const struct method *attributes)
 {
-	struct method *method = mem_zalloc(1, sizeof(*method));
+	struct method *method = mem_alloc(sizeof(*method));
 
+	*method = *attributes;
 	method->text = text;
 	method->name = text;
 	if (m->first == NULL)
@@ -116,10 +119,18 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 			return err_set(err, -EINVAL, "%s: must be a time such as 10s", text);
 		return 0;
 	}
+	if (span_starts(s, SPAN_LITERAL("args="))) {
+		if (span_equal(s, SPAN_LITERAL("args=any")))
+			m->arguments_max = CALL_ARGUMENTS_MAX;
+		else if (num_parse(span_from(s, 5), 0, CALL_ARGUMENTS_MAX, &m->arguments_max) < 0)
+			return err_set(err, -EINVAL, "%s: must be args=N or args=any", text);
+		return 0;
+	}
 	if (span_starts(s, SPAN_LITERAL("user=")))
 		return set_user(m, text + 5, err);
 	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
-		return err_set(err, -EINVAL, "%s: must be idem, timeout=, user= or allow=", text);
+		return err_set(err, -EINVAL,
+			       "%s: must be allow=, args=, idem, timeout= or user=", text);
 	return add_grant(m, text + 6, err);
 }
 
@@ -138,8 +149,13 @@ static char *find_command(char *text)
 	return *at == '=' ? at : NULL;
 }
 
-/* Looks where execvp(3) does. */
-static int check_program(const char *name, struct err *err)
+static bool is_executable(const char *path, struct stat *out)
+{
+	return stat(path, out) == 0 && S_ISREG(out->st_mode) && access(path, X_OK) == 0;
+}
+
+/* Search as execvp(3) does, and store the status of the program. */
+static bool find_program(const char *name, struct stat *out)
 {
 	const char *path = strchr(name, '/') != NULL ? "" : getenv("PATH");
 	struct span rest = span_str(path == NULL ? "/bin:/usr/bin" : path), dir;
@@ -148,24 +164,30 @@ static int check_program(const char *name, struct err *err)
 	while (!is_there && span_cut(&rest, ':', &dir)) {
 		char *file = path_join(dir, span_str(name));
 
-		is_there = access(file, X_OK) == 0;
+		is_there = is_executable(file, out);
 		mem_free(file);
 	}
-	return is_there ? 0 : err_set(err, -ENOENT, "there is no program %s", name);
+	return is_there;
+}
+
+static int check_program(const char *name, struct err *err)
+{
+	struct stat file;
+
+	return find_program(name, &file) ? 0
+					 : err_set(err, -ENOENT, "there is no program %s", name);
 }
 
 static int read_method(struct methods *m, const char *text, struct err *err)
 {
-	struct method *method = add(m, mem_copy(text, strlen(text)));
+	struct method *method = add(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
 	char *command = find_command(method->text), *save = NULL, *word;
 	size_t before;
 	int r = 0;
 
 	if (command == NULL || command[1 + strspn(command + 1, " \t")] == '\0')
-		return err_set(
-			err, -EINVAL,
-			"must be NAME=COMMAND, or NAME,ATTRIBUTE=COMMAND with idem, timeout=, "
-			"user= or allow=");
+		return err_set(err, -EINVAL,
+			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc(1)");
 	*command++ = '\0';
 	word = strtok_r(method->text, ",", &save);
 	if (word == NULL || !name_is_good(span_str(word)))
@@ -187,20 +209,74 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 	return r < 0 ? r : check_program(method->words[before], err);
 }
 
+/*
+ * Editors and package managers name their backups in too many ways to list. So the name of a file
+ * may contain a dot only before the extension of a script language.
+ */
+static bool file_name_is_good(struct span name)
+{
+	static const char *const extensions[] = { "",    ".sh", ".bash", ".py",
+						  ".pl", ".rb", ".js",   ".php" };
+	struct span extension = span_from(name, span_find(name, '.'));
+
+	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
+		if (span_equal(extension, span_str(extensions[i])))
+			return name_is_good(name);
+	return false;
+}
+
+static void warn_about_names(const struct methods *m, DIR *stream)
+{
+	const struct dirent *entry;
+	struct stat file;
+
+	while ((entry = readdir(stream)) != NULL) {
+		char *path = path_join(span_str(m->dir), span_str(entry->d_name));
+
+		if (!file_name_is_good(span_str(entry->d_name)) && is_executable(path, &file))
+			log_warning("not offering %s because of its name; see --dir in rpc(1)",
+				    path);
+		mem_free(path);
+	}
+}
+
+static int read_dir(struct methods *m, const char *text, struct err *err)
+{
+	char *attributes, *save = NULL, *word;
+	DIR *stream;
+	int r = 0;
+
+	m->dir = mem_copy(text, strlen(text));
+	attributes = m->dir + strcspn(m->dir, ",");
+	if (*attributes == ',')
+		*attributes++ = '\0';
+	for (word = strtok_r(attributes, ",", &save); r == 0 && word != NULL;
+	     word = strtok_r(NULL, ",", &save))
+		r = set_attribute(&m->dir_attributes, word, err);
+	if (r < 0)
+		return r;
+	stream = access(m->dir, X_OK) < 0 ? NULL : opendir(m->dir);
+	if (stream == NULL) {
+		(void)err_set_errno(err, -errno);
+		return -ENOENT;
+	}
+	warn_about_names(m, stream);
+	(void)closedir(stream); /* it was only read */
+	return 0;
+}
+
 int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
 {
-	*m = (struct methods){ .dir = dir };
-	if (dir != NULL && access(dir, R_OK | X_OK) < 0) {
-		(void)err_set_errno(err, -errno);
-		return err_wrap(err, -ENOENT, "--dir %s", dir);
-	}
-	for (size_t i = 0; i < texts->count; i++) {
-		int r = read_method(m, texts->items[i], err);
+	int r;
 
+	*m = (struct methods){ .first = NULL };
+	for (size_t i = 0; i < texts->count; i++) {
+		r = read_method(m, texts->items[i], err);
 		if (r < 0)
 			return err_wrap(err, r, "--method %s", texts->items[i]);
 	}
-	return 0;
+	r = dir == NULL ? 0 : read_dir(m, dir, err);
+	return r < 0 ? err_wrap(err, r, "--dir %s", dir) : 0;
 }
 
 void methods_release(struct methods *m)
@@ -210,23 +286,54 @@ void methods_release(struct methods *m)
 
 		m->first = method->next;
 		if (method->is_of_folder)
-			mem_free((char *)(uintptr_t)method->words[0]);
+			mem_free((char *)(uintptr_t)method->words[method->count - 1]);
 		mem_free(method->text);
 		mem_free(method);
 	}
+	mem_free(m->dir);
 }
 
-/* NULL where it is no executable. */
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* Whether a word of the command names the file: as its program, or as the script of a program. */
+static bool uses_file(const struct method *m, const struct stat *file)
+{
+	struct stat other;
+
+	for (size_t i = 0; i < m->count; i++)
+		if ((stat(m->words[i], &other) == 0 && is_same_file(&other, file)) ||
+		    (find_program(m->words[i], &other) && is_same_file(&other, file)))
+			return true;
+	return false;
+}
+
+/* A file that --method uses is not offered, because that would bypass the method's attributes. */
+static bool is_offered(const struct methods *m, const char *path)
+{
+	struct stat file;
+
+	if (!is_executable(path, &file))
+		return false;
+	for (const struct method *method = m->first; method != NULL && !method->is_of_folder;
+	     method = method->next)
+		if (uses_file(method, &file))
+			return false;
+	return true;
+}
+
 static const struct method *add_file(struct methods *m, struct span name)
 {
 	char *path = path_join(span_str(m->dir), name);
 	struct method *method;
 
-	if (access(path, X_OK) < 0 || m->count == METHODS_MAX) {
+	if (m->count == METHODS_MAX || !is_offered(m, path)) {
 		mem_free(path);
 		return NULL;
 	}
-	method = add(m, mem_copy(name.data, name.len));
+	method = add(m, mem_copy(name.data, name.len), &m->dir_attributes);
 	method->is_of_folder = true;
 	method->words[method->count++] = path;
 	m->count++;
@@ -237,8 +344,8 @@ const struct method *methods_find(struct methods *m, struct span name)
 {
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (span_equal(span_str(method->name), name))
-			return method_is_there(method) ? method : NULL;
-	return m->dir != NULL && name_is_good(name) ? add_file(m, name) : NULL;
+			return methods_offer(m, method) ? method : NULL;
+	return m->dir != NULL && file_name_is_good(name) ? add_file(m, name) : NULL;
 }
 
 void methods_refresh(struct methods *m)
@@ -254,18 +361,25 @@ void methods_refresh(struct methods *m)
 	(void)closedir(stream); /* it was only read */
 }
 
-bool method_is_there(const struct method *m)
+bool methods_offer(const struct methods *m, const struct method *method)
 {
-	return !m->is_of_folder || access(m->words[0], X_OK) == 0;
+	return !method->is_of_folder || is_offered(m, method->words[method->count - 1]);
+}
+
+static bool has_grant(const struct method *m, enum caller_kind kind)
+{
+	for (size_t i = 0; i < m->grant_count; i++)
+		if (m->grants[i].kind == kind)
+			return true;
+	return false;
 }
 
 bool methods_have_allowed(const struct methods *m, enum caller_kind kind)
 {
 	for (const struct method *method = m->first; method != NULL; method = method->next)
-		for (size_t i = 0; i < method->grant_count; i++)
-			if (method->grants[i].kind == kind)
-				return true;
-	return false;
+		if (has_grant(method, kind))
+			return true;
+	return has_grant(&m->dir_attributes, kind);
 }
 
 static bool is_granted(const struct method *m, const struct caller *caller)
@@ -288,7 +402,7 @@ bool methods_allow_user(const struct methods *m, uint32_t uid)
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (is_granted(method, &user))
 			return true;
-	return false;
+	return is_granted(&m->dir_attributes, &user);
 }
 
 bool method_allows(const struct method *m, const struct caller *caller)

@@ -36,6 +36,7 @@ struct method {
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* of the command, with a NULL behind them */
 	size_t count;
+	uint64_t arguments_max; /* that a call may add */
 	bool is_idempotent; /* may run twice for one call */
 	uint64_t timeout_ms; /* 0: none */
 	struct method_grant grants[METHOD_ALLOWED_MAX];
@@ -44,11 +45,16 @@ struct method {
 
 struct methods {
 	struct method *first, **last;
-	const char *dir; /* NULL: none */
+	char *dir; /* NULL: none; the attributes follow its NUL */
+	struct method dir_attributes; /* copied into each method of the directory */
 	size_t count; /* found there */
 };
 
-/* "NAME[,idem][,timeout=TIME][,user=NAME][,allow=WHO]=COMMAND [ARG...]" each. */
+/*
+ * Parse the --method options, "NAME[,ATTRIBUTE...]=COMMAND [ARG...]", and the --dir option,
+ * "DIR[,ATTRIBUTE...]" or NULL. Return -EINVAL for a malformed option, and -ENOENT if a program or
+ * the directory is missing. Call methods_release in any case.
+ */
 int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 void methods_release(struct methods *m);
@@ -67,7 +73,7 @@ bool methods_allow_user(const struct methods *m, uint32_t uid);
 /* Looks again which there are in the folder; m->first is the list of all. */
 void methods_refresh(struct methods *m);
 
-/* Whether the file of one that was found in the folder is still there. */
-bool method_is_there(const struct method *m);
+/* Return whether the method may be offered now. A file in the directory may have changed. */
+bool methods_offer(const struct methods *m, const struct method *method);
 
 #endif

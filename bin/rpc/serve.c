@@ -51,7 +51,7 @@ static const struct opt options[] = {
 	  .help = "a command that may be called; attributes stand behind NAME: see rpc(1)" },
 	{ .name = "dir", .letter = 'd', .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct serve_config, dir),
-	  .help = "each executable in this folder may be called" },
+	  .help = "offer each executable in this directory; attributes may follow DIR: see rpc(1)" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_file),
 	  .help = "file with the key that callers must have too" },
@@ -97,7 +97,7 @@ static void list_methods(struct server *s, const struct caller *caller, struct b
 {
 	methods_refresh(&s->methods);
 	for (const struct method *m = s->methods.first; m != NULL; m = m->next)
-		if (method_allows(m, caller) && method_is_there(m))
+		if (method_allows(m, caller) && methods_offer(&s->methods, m))
 			buf_addf(out, "%s\t%s\t%llu\n", m->name, m->is_idempotent ? "idem" : "once",
 				 (unsigned long long)m->timeout_ms);
 }

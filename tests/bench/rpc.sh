@@ -41,8 +41,8 @@ if command -v socat >/dev/null 2>&1; then
 	cat "$bench_dir/tls.key" >>"$bench_dir/tls.pem"
 	echo 'int main(void) { return 0; }' >"$bench_dir/static.c"
 	gcc -O2 -static -o "$bench_dir/static" "$bench_dir/static.c"
-	rpc serve -l "127.0.0.1:$rpc_port" -l "unix:$bench_dir/rpc" -m true=/bin/true -m cat=cat \
-		-m "static=$bench_dir/static" --insecure 2>/dev/null &
+	rpc serve -l "127.0.0.1:$rpc_port" -l "unix:$bench_dir/rpc" --insecure -m cat=cat \
+		-m true,args=1=/bin/true -m "static,args=1=$bench_dir/static" 2>/dev/null &
 	rpc_pids=$!
 	rpc serve -l "127.0.0.1:$tls_port" -k "$bench_dir/rpc.key" -m cat=cat 2>/dev/null &
 	rpc_pids="$rpc_pids $!"

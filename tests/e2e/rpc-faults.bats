@@ -31,7 +31,7 @@ has_run()
 @test "rpc: a server that is killed at any step has run a command once, or says that it may have" {
 	need_die_at
 	for ((at = 1; at < 50; at++)); do
-		DIE_AT=$at DIE_OF=rpc serve -m job='sh job'
+		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
 		run_tool env XDG_RUNTIME_DIR=/dev/null rpc call -r 0 "$server" job "plain-$at" <job
 		case $status in
 		0) has_run "plain-$at" 1 ;;
@@ -39,11 +39,11 @@ has_run()
 		*) fail "$(show_run)" ;;
 		esac
 		kill_server
-		DIE_AT=$at DIE_OF=rpc serve -m job='sh job'
+		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
 		run_tool rpc call -r 0 -i "key-$at" "$server" job "key-$at" <job
 		first=$status
 		kill_server
-		serve -m job='sh job'
+		serve -m job,args=1='sh job'
 		# Its input may have been cut off: then it has ended, and nobody knows how.
 		run_tool rpc call --quiet -i "key-$at" "$server" job "key-$at" <job
 		if [ "$status" = 0 ]; then
@@ -62,7 +62,7 @@ has_run()
 
 @test "rpc: a caller that is killed at any step leaves nothing behind, and can ask again" {
 	need_die_at
-	serve -m job='sh job'
+	serve -m job,args=1='sh job'
 	for ((at = 1; at < 50; at++)); do
 		code=0
 		DIE_AT=$at rpc call "$server" job "plain-$at" <job >/dev/null || code=$?

@@ -56,11 +56,6 @@ with_certificate()
 		"$server" "${@:3}" </dev/null
 }
 
-new_key()
-{
-	(umask 077 && openssl rand -hex 32 >key)
-}
-
 # refuses_to_start MESSAGE OPTION...
 refuses_to_start()
 {
@@ -70,7 +65,7 @@ refuses_to_start()
 }
 
 @test "rpc: TCP requires authentication on loopback too, and contradictory options are errors" {
-	new_key
+	make_key key
 	refuses_to_start 'requires --key-file, --certificate or --insecure' -l "$server" -m a=true
 	refuses_to_start 'cannot be combined' -l "$server" -k key --insecure -m a=true
 	refuses_to_start 'require --listen HOST:PORT' -k key -m a=true
@@ -141,7 +136,7 @@ refuses_to_start()
 }
 
 @test "rpc: only an administrator on a Unix socket can drain the server" {
-	new_key
+	make_key key
 	serve -k key -l unix:socket -m a=true
 	run_tool rpc drain -k key "$server"
 	assert_status 77
@@ -191,7 +186,7 @@ refuses_to_start()
 }
 
 @test "rpc: stalled, refused and silent connections do not lock out callers" {
-	new_key
+	make_key key
 	real=$(command -v rpc)
 	# shellcheck disable=SC2317 # called by serve
 	rpc() { exec prlimit --nofile=128:128 "$real" "$@"; }
@@ -205,4 +200,46 @@ refuses_to_start()
 		rpc call -n -r 0 -k key "$server" a
 	done
 	run -1 grep 'too many open files' log
+}
+
+@test "rpc: a method accepts only as many arguments as it declares" {
+	echo 'top secret' >secret
+	serve -m when=date -m two,args=2=echo
+	run_tool rpc call -n "$server" when -f secret
+	assert_status 77
+	assert_stderr_is 'rpc: when: not allowed: the method accepts no arguments (see args=)'
+	run -77 rpc call -n -i key "$server" when -f secret
+	run_tool curl -s -d '{"jsonrpc":"2.0","method":"when","params":["-fsecret"],"id":1}' \
+		"http://$server"
+	assert_output_has 'accepts no arguments'
+	[ "$(rpc call -n "$server" two a b)" = 'a b' ]
+	run -77 rpc call -n "$server" two a b c
+	refuses_to_start 'must be args=N or args=any' -l unix:socket -m a,args=many=true
+}
+
+@test "rpc: --dir offers no backup files, and no file that --method restricts" {
+	mkdir -p methods/directory
+	for name in open open.sh open.{bak,orig,dpkg-old,sh.1,old.sh} open~ direct script found; do
+		printf '#!/bin/sh\necho "$@"\n' >"methods/$name"
+		chmod +x "methods/$name"
+	done
+	ln -s direct methods/link
+	PATH=$PATH:$PWD/methods serve -d methods -m "a,allow=$(id -un)=./methods/direct" \
+		-m "b,allow=$(id -un)=sh methods/script" -m "c,allow=$(id -un)=found"
+	for name in open.bak directory direct link script found; do
+		run -127 rpc call -n "$server" "$name"
+	done
+	[ "$(rpc list "$server" | cut -f 1 | sort)" = $'open\nopen.sh' ]
+	grep -q 'not offering methods/open.bak' log
+	run -77 rpc call -n "$server" open x
+	ln -f methods/direct methods/open
+	run -127 rpc call -n "$server" open
+}
+
+@test "rpc: the attributes of --dir apply to each of its methods" {
+	mkdir methods
+	ln -s "$(command -v basename)" methods/base
+	serve -l unix:socket -d "methods,args=1,allow=$(id -un)"
+	[ "$(rpc call -n unix:socket base a/b)" = b ]
+	run -77 rpc call -n "$server" base a/b
 }

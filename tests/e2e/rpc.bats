@@ -14,7 +14,7 @@ load ../lib/rpc
 		echo errors >&2
 		exit 7
 	END
-	serve -m all='sh all' -m hello='echo hello' -l "unix:$PWD/socket"
+	serve -m all,args=any='sh all' -m hello,args=1='echo hello' -l "unix:$PWD/socket"
 	odd=$'a  b\n"$(x)"\xff'
 	printf 'in\0put' >input
 	run_tool rpc call "$server" all '' "$odd" -- -t <input
@@ -45,7 +45,7 @@ load ../lib/rpc
 
 @test "rpc: large streams pass unharmed in both directions, and end where their reader does" {
 	echo 'IFS=" "; echo "$*" | wc -c' >count
-	serve -m cat=cat -m yes=yes -m sum='sha256sum' -m count='sh count'
+	serve -m cat=cat -m yes=yes -m sum='sha256sum' -m count,args=any='sh count'
 	head -c 20000000 /dev/urandom >data
 	rpc call "$server" cat <data | cmp - data
 	# Nothing was piled up on the way.
@@ -81,7 +81,7 @@ load ../lib/rpc
 }
 
 @test "rpc: in a loop that reads standard input, -n leaves it alone" {
-	serve -m hello='echo hello'
+	serve -m hello,args=1='echo hello'
 	printf 'a\nb\n' | while read -r name; do
 		rpc call -n "$server" hello "$name"
 	done >names
@@ -137,7 +137,7 @@ load ../lib/rpc
 		test ! -e slow || timeout 1 tail -f /dev/null
 		exit 3
 	END
-	serve -m job='sh job'
+	serve -m job,args=1='sh job'
 	for _ in 1 2; do
 		run_tool rpc call -i a "$server" job one <<<in
 		assert_status 3
@@ -197,7 +197,7 @@ load ../lib/rpc
 	run_tool rpc serve -l '*:0' -m id=id
 	assert_status 64
 	[[ $stderr == *'requires --key-file, --certificate or --insecure' ]]
-	serve -k key -m hello='echo hello' -m touch=touch
+	serve -k key -m hello='echo hello' -m touch,args=1=touch
 	[ "$(rpc call -n -k key "$server" hello)" = hello ]
 	run_tool rpc call -n "$server" touch started
 	assert_status 77
@@ -254,7 +254,7 @@ load ../lib/rpc
 
 @test "rpc: of several servers the next is asked where one is gone, or slow" {
 	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
-	serve -m who='echo first' -m slow,idem='tail -f /dev/null' -m large='sh large'
+	serve -m who,args=1='echo first' -m slow,idem='tail -f /dev/null' -m large='sh large'
 	echo "$served" >first
 	gone=127.0.0.1:$(free_port)
 	[ "$(rpc call -n --via "$gone,$server" who -x)" = 'first -x' ]
@@ -276,7 +276,7 @@ load ../lib/rpc
 		timeout "0.$((RANDOM % 3))1" tail -f /dev/null
 		printf '%s\t%s\n' "$@"
 	END
-	serve -q 1000 --per-peer 1000 -m work='bash work'
+	serve -q 1000 --per-peer 1000 -m work,args=2='bash work'
 	seq 50 | rpc map --via "$server" --jobs 20 work x >out
 	[ "$(cut -f 1 out)" = "$(seq 50)" ]
 	[ "$(sed -n 7p out)" = $'7\t0\tx\\t7\t' ]
@@ -313,8 +313,9 @@ load ../lib/rpc
 	echo "echo '[\"hello\", 5]'" >get_data
 	printf 'printf "a\\377"; echo no >&2; exit 9' >fail
 	echo 'touch begun; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >slow
-	serve -m subtract='sh subtract' -m sum='sh sum' -m get_data='sh get_data' \
-		-m fail='sh fail' -m slow='sh slow' -m update=true -m notify_hello='touch hello'
+	serve -m subtract,args=2='sh subtract' -m sum,args=3='sh sum' -m get_data='sh get_data' \
+		-m fail='sh fail' -m slow='sh slow' -m update,args=any=true \
+		-m notify_hello,args=1='touch hello'
 	ask()
 	{
 		curl -s -d "$1" "${@:2}" "http://$server"
@@ -469,7 +470,7 @@ load ../lib/rpc
 		*) exit 64 ;;
 		esac
 	END
-	serve -m "hook=sh $PWD/hook"
+	serve -m "hook,args=2=sh $PWD/hook"
 	printf 'far rpc:%s/hook\n\thello\nnear exec:%s/no\n\tx\n' "$server" "$PWD" >plan
 	printf '#!/bin/sh\n[ "$1" != prepare ] || exit 2\n' >no
 	chmod +x no
