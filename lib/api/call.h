@@ -75,7 +75,8 @@ struct api_call {
 		struct api_work *work; /* a password in another thread */
 	};
 	void (*on_end)(struct api_call *call);
-	bool has_begun_anew; /* the reading, at a later revision */
+	uint32_t restart_count; /* of a range that compactions have overtaken */
+	uint32_t message_count; /* read from the body of a stream so far */
 	struct span user; /* that has logged in; empty: none. Freed with the call */
 	const ProtobufCMessageDescriptor *answer; /* that has a header and nothing else */
 	void (*then)(struct api_call *call); /* behind api_read_then */

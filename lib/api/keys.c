@@ -64,8 +64,10 @@ static void write_checked(struct api_call *call, replica_done_fn *done)
 {
 	struct kv_entry *entry = &call->api->entry;
 	enum kv_error error = kv_program_check(&entry->program);
+	/* A trial run is rolled back, so it does not change the replicated state. */
+	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(call->api->replica);
 
-	if (error == KV_OK && kv_is_too_much(replica_kv(call->api->replica), &entry->program))
+	if (error == KV_OK && kv_is_too_much(kv, &entry->program))
 		error = KV_ERR_TOO_MUCH;
 	if (error != KV_OK)
 		api_fail_kv(call, error);
@@ -84,11 +86,14 @@ void api_put(struct api_call *call, const ProtobufCMessage *message)
 static void delete_keys(struct api_call *call, struct kv_delete del)
 {
 	struct kv_program *program = &api_entry(call, KV_ENTRY_WRITE)->program;
+	const struct kv *kv = replica_kv(call->api->replica);
 	struct kv_keys left = { .key = { .len = 0 }, .end = del.keys.end };
 	char *kept = call->kept; /* viewed by what is left over from the last time */
 
 	call->kept = NULL;
-	if (!del.wants_prev && kv_cut_delete(replica_kv(call->api->replica), &del.keys)) {
+	/* Splitting scans the range, so it is done only for a client that may delete it. */
+	if (!del.wants_prev && kv_auth_may(kv, call->user, KV_ACCESS_WRITE, &del.keys) &&
+	    kv_cut_delete(kv, &del.keys)) {
 		left.key = del.keys.end;
 		left = api_keep_keys(call, &left);
 	}

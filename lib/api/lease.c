@@ -140,6 +140,10 @@ static void renew_next(struct api_call *call)
 				     &api->arena, &message, &err);
 		if (error < 0)
 			break;
+		if (call->message_count++ == LIMIT_API_LIST) {
+			api_fail(call, API_INVALID_ARGUMENT, "holdfast: too many renewals at once");
+			return;
+		}
 		call->id = (uint64_t)((const Api__LeaseKeepAliveRequest *)message)->id;
 		if (!may_use(call, call->id))
 			return;

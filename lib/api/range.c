@@ -6,8 +6,8 @@
  * that other requests do not wait for all of it. Its revision is that of the first piece.
  *
  * An answer of up to WHOLE_BYTES is sent only when it is complete. If a compaction comes in
- * between, a range of the current revision starts again; the third time it is read in one go, since
- * a store may compact faster than it is read in pieces.
+ * between, a range of the current revision starts again. A store may compact faster than it is read
+ * in pieces, so the third and last attempt starts with a piece of LAST_TRY_BYTES.
  *
  * A range that is sorted by something else than the key has its order, and no values yet, when all
  * keys were read; only then it has a first piece.
@@ -33,6 +33,8 @@ enum {
 	FIRST_BYTES = 64 << 10, /* many may begin in a turn */
 	PIECE_BYTES = 256 << 10, /* less than a millisecond */
 	WHOLE_BYTES = 4 << 20,
+	LAST_TRY_BYTES = 16 << 20,
+	RESTARTS_MAX = 2,
 	SORTED_BYTES = 64 << 20, /* kept to sort by something else than the key */
 	LOOK_MS = 100, /* how often compactions are looked at */
 	NEAR_REVISIONS = 1000 /* younger ones are safe from compactions by themselves */
@@ -147,12 +149,12 @@ static void begin(struct api_call *call, size_t wanted)
 
 static void begin_anew(struct api_call *call)
 {
-	size_t wanted = call->has_begun_anew ? SIZE_MAX : FIRST_BYTES;
-
 	end_reading(call);
 	call->on_end = NULL;
-	call->has_begun_anew = true;
-	begin(call, wanted);
+	if (++call->restart_count > RESTARTS_MAX)
+		api_fail_kv(call, KV_ERR_TOO_MUCH);
+	else
+		begin(call, call->restart_count == RESTARTS_MAX ? LAST_TRY_BYTES : FIRST_BYTES);
 }
 
 /* Whether a compaction may soon take what is left to read. */

@@ -42,3 +42,20 @@ teardown()
 	curl -sS "$store_url/v3/kv/range" -d "{$sorted,\"sort_target\":\"MOD\"}" |
 		jq -e '.kvs | length == 52 and .[0].key == "NTI="'
 }
+
+@test "work: sorting by value is charged even if the response is small" {
+	start_store paxosd
+	export HOLDFAST_STORE=$store_url
+	head -c 1000000 /dev/zero | tr '\0' x >value
+	for i in $(seq 10); do
+		paxosctl put "$i" <value >/dev/null
+	done
+	for count in 2 8; do
+		jq -n --argjson n "$count" '{ request_range: { key: "AA==", range_end: "AA==",
+			keys_only: true, limit: 1, sort_target: "VALUE", sort_order: "DESCEND" } } |
+			{ success: [limit($n; repeat(.))] }' |
+			curl -sS "$store_url/v3/kv/txn" -d @- >"response$count"
+	done
+	jq -e '.responses | length == 2' response2
+	grep -q 'reads or changes too much at once' response8
+}

@@ -112,6 +112,7 @@ static void check(struct kv *limited, struct kv *free_one, const struct kv_entry
 	kv_status(limited, &after);
 	if (a.error == KV_ERR_TOO_MUCH) {
 		fuzz_require(after.revision == before.revision);
+		fuzz_require(after.bytes == before.bytes);
 		fuzz_require(a.item_count == 0);
 	} else {
 		apply(free_one, entry, &b);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "codec/base64.h"
+#include "codec/message.h"
 #include "core/kv/snapshot.h"
 
 #include "unit/unit.h"
@@ -317,6 +318,23 @@ static void test_api_server__who_hangs_up_frees_what_it_held(void **state)
 		request.on_gone(&request);
 		assert_int_equal(host.cancel_count, i + 1);
 	}
+	close_api();
+}
+
+static void test_api_server__a_keepalive_request_has_a_limited_number_of_renewals(void **state)
+{
+	struct buf body = BUF_INIT(1 << 20);
+	struct http_request request;
+
+	(void)state;
+	open_api();
+	for (int i = 0; i < 2 * LIMIT_API_LIST; i++)
+		buf_add_str(&body, "{}");
+	request = request_of("POST", "/v3/lease/keepalive", body.data);
+	send(&request);
+	assert_int_equal(host.chunk_count, LIMIT_API_LIST + 1);
+	assert_non_null(strstr(host.said.data, "too many renewals at once"));
+	buf_release(&body);
 	close_api();
 }
 

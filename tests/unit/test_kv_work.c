@@ -96,28 +96,25 @@ static void test_kv_work__a_log_from_before_the_limit_is_applied_as_it_was(void 
 	kvs_release(&unread);
 }
 
-/* What a program of an operation and one more costs, found by trying limits. */
+/* Return the smallest budget that suffices for two operations, and apply them once. */
 static uint64_t cost(struct kvs *s, struct kv_op first, struct kv_op second)
 {
-	uint64_t low = 1, high = 1 << 20;
+	enum kv_error error = KV_ERR_TOO_MUCH;
+	uint64_t budget = 0;
 
-	while (low < high) {
-		uint64_t middle = (low + high) / 2;
+	while (error == KV_ERR_TOO_MUCH) {
 		struct kv_program p = { 0 };
 
-		kv_program_add_op(&p, kvs_txn_op(0, 3, 0));
+		kv_program_add_op(&p, kvs_txn_op(0, 2, 0));
 		kv_program_add_op(&p, first);
 		kv_program_add_op(&p, second);
-		kv_program_add_op(&p, kvs_put_op("refuse", "")); /* and so nothing changes: */
-		p.ops[3].put.lease = 99;
-		limit(s, middle);
-		if (kvs_run(s, &p) == KV_ERR_TOO_MUCH)
-			low = middle + 1;
-		else
-			high = middle;
+		limit(s, ++budget);
+		error = kvs_run(s, &p);
+		assert_null(kv_broken(s->kv));
 	}
+	assert_int_equal(error, KV_OK);
 	limit(s, 0);
-	return low;
+	return budget;
 }
 
 static void test_kv_work__bytes_that_are_answered_count(void **state)
@@ -138,7 +135,7 @@ static void test_kv_work__bytes_that_are_answered_count(void **state)
 	assert_int_equal(cost(&s, count, none) - nothing, 2 * 64);
 	assert_int_equal(cost(&s, keys, none) - nothing, 2 * 64 + 2);
 	assert_int_equal(cost(&s, all, none) - nothing, 2 * 64 + 13);
-	assert_int_equal(cost(&s, some, none) - nothing, 2 * 64 + 11); /* the largest one */
+	assert_int_equal(cost(&s, some, none) - nothing, 2 * 64 + 11);
 	assert_int_equal(cost(&s, all, all) - nothing, 2 * (2 * 64 + 13));
 	assert_int_equal(cost(&s, put, kvs_range_op("c", "")) - nothing, 64 + 6);
 	put = kvs_put_op("a", "");
@@ -146,6 +143,76 @@ static void test_kv_work__bytes_that_are_answered_count(void **state)
 	assert_int_equal(cost(&s, put, none) - nothing, 64 + 11);
 	assert_int_equal(cost(&s, kvs_delete_op("a", "c"), none) - nothing, 2 * 4 * 64);
 	kvs_release(&s);
+}
+
+/* A member that does not read the reply must charge as much as the member that does. */
+static void test_kv_work__sorting_copying_and_long_keys_are_charged_on_every_member(void **state)
+{
+	struct kv_op sort = kvs_range_op("a", "b"), count = kvs_range_op("b", "c"),
+		     copy = kvs_put_op("a", ""), none = kvs_range_op("x", "");
+	char text[1601] = "";
+
+	(void)state;
+	memset(text, 'b', sizeof(text) - 1);
+	sort.range.target = KV_SORT_VALUE;
+	sort.range.limit = 1;
+	sort.range.is_keys_only = true;
+	count.range.is_count_only = true;
+	copy.put.ignores_value = true;
+	for (int is_unread = 0; is_unread < 2; is_unread++) {
+		struct kvs s = kvs_new();
+
+		(void)kvs_put(&s, "a", text);
+		(void)kvs_put(&s, text, "");
+		s.reply.is_unread = is_unread;
+		assert_int_equal(cost(&s, sort, none), 1 + 3 * 64 + (1600 + 2 + 1) + 1);
+		assert_int_equal(cost(&s, copy, none), 1 + 1600);
+		assert_int_equal(cost(&s, count, none), 1 + 64 + 1600 / 16);
+		kvs_release(&s);
+	}
+}
+
+/* Both stores apply the same number of entries, so their hashes are comparable. */
+static void test_kv_work__a_refused_program_is_rolled_back_completely(void **state)
+{
+	struct kvs stores[2] = { kvs_new(), kvs_new() };
+	struct kv_snapshot *snapshots[2];
+	struct kv_program p = { 0 };
+
+	(void)state;
+	for (int i = 0; i < 2; i++) {
+		struct kvs *s = &stores[i];
+
+		assert_int_equal(kvs_lease(s, KV_ENTRY_LEASE_GRANT, 7, 60), KV_OK);
+		assert_int_equal(kvs_lease(s, KV_ENTRY_LEASE_GRANT, 8, 60), KV_OK);
+		(void)kvs_put(s, "hidden", "1");
+		(void)kvs_delete(s, "hidden", "");
+		fill(s, 2000);
+		assert_int_equal(kvs_put_leased(s, "k000001", 7), KV_OK);
+		assert_int_equal(kvs_put_leased(s, "moved", 7), KV_OK);
+		snapshots[i] = kv_snapshot_open(s->kv);
+		assert_int_equal(kvs_compact(s, kvs_revision(s)), KV_OK);
+		limit(s, 1500 * 256);
+	}
+	kv_program_add_op(&p, kvs_txn_op(0, 4, 0));
+	kv_program_add_op(&p, kvs_put_op("hidden", "2"));
+	kv_program_add_op(&p, kvs_put_op("moved", "2"));
+	kv_program_add_op(&p, kvs_put_op("new", "2"));
+	p.ops[2].put.lease = p.ops[3].put.lease = 8;
+	kv_program_add_op(&p, kvs_delete_op("k", "l"));
+	assert_int_equal(kvs_run(&stores[0], &p), KV_ERR_TOO_MUCH);
+	assert_int_equal(stores[0].reply.result_count, 0);
+	assert_int_equal(kvs_apply(&stores[1], (struct kv_entry){ .type = KV_ENTRY_NOOP }), KV_OK);
+	for (int i = 0; i < 2; i++) {
+		assert_null(kv_broken(stores[i].kv));
+		kv_snapshot_close(snapshots[i]);
+		assert_int_equal(kvs_lease(&stores[i], KV_ENTRY_LEASE_REVOKE, 7, 0), KV_OK);
+		fill(&stores[i], 2000);
+		assert_int_equal(kvs_compact(&stores[i], kvs_revision(&stores[i])), KV_OK);
+	}
+	assert_true(kv_hash(stores[0].kv) == kv_hash(stores[1].kv));
+	kvs_release(&stores[0]);
+	kvs_release(&stores[1]);
 }
 
 /* While a snapshot is read a member still has what a compaction took away. */

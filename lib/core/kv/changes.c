@@ -78,6 +78,13 @@ void kv_changes_pop(struct kv_changes *c)
 		drop_chunk(c);
 }
 
+/* An emptied chunk stays for the next push. */
+void kv_changes_pop_newest(struct kv_changes *c)
+{
+	assert(c->count > 0);
+	c->count--;
+}
+
 struct kv_record *kv_changes_get(const struct kv_changes *c, size_t number)
 {
 	assert(number < c->count);

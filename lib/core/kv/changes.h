@@ -27,6 +27,9 @@ void kv_changes_push(struct kv_changes *c, struct kv_record *record);
 /* Takes the oldest off. */
 void kv_changes_pop(struct kv_changes *c);
 
+/* Remove the newest change. The queue must not be empty. */
+void kv_changes_pop_newest(struct kv_changes *c);
+
 /* By number, 0 is the oldest. */
 struct kv_record *kv_changes_get(const struct kv_changes *c, size_t number);
 

@@ -209,6 +209,20 @@ void kv_history_drop_oldest(struct tree_node *node)
 	settle(node);
 }
 
+void kv_history_drop_newest(struct tree_node *node)
+{
+	struct history *h;
+
+	if (!is_array(node)) {
+		kv_history_drop_oldest(node);
+		return;
+	}
+	h = array_of(node);
+	assert(h->head < h->count);
+	kv_record_free(h->records[--h->count]);
+	settle(node);
+}
+
 bool kv_history_hide_oldest(struct tree_node *node)
 {
 	struct history *h = is_array(node) ? array_of(node) : make_array(node);

@@ -3,8 +3,8 @@
  * Private to core/kv. A history owns its records; the order of their revisions is the caller's to
  * keep.
  *
- * Records leave at the old end alone. While a snapshot is being read they are only hidden: no
- * question finds them any more, but the snapshot still walks over them, until kv_history_flush.
+ * Committed records leave only at the old end. While a snapshot is being read they are only hidden:
+ * no question finds them any more, but the snapshot still walks over them, until kv_history_flush.
  */
 #ifndef CORE_KV_HISTORY_H
 #define CORE_KV_HISTORY_H
@@ -63,7 +63,10 @@ struct kv_record *kv_history_before(const struct kv_record *record);
 /* Frees the oldest record; the node's value is NULL once there is none. */
 void kv_history_drop_oldest(struct tree_node *node);
 
-/* Hides it instead; true where it is the first one hidden of this history. */
+/* Free the newest record, which must not be hidden. The value of an emptied node is NULL. */
+void kv_history_drop_newest(struct tree_node *node);
+
+/* Hides the oldest instead of freeing it; true where it is the first one hidden of this history. */
 bool kv_history_hide_oldest(struct tree_node *node);
 
 /* Frees the hidden ones. */

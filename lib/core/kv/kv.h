@@ -90,16 +90,17 @@ enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply
 
 /*
  * Whether a program that was checked would change anything now. Where its conditions do not hold,
- * or it is refused, kv_read answers it.
+ * or it is refused, kv_read answers it. The program may be run and rolled back to find out; that
+ * leaves the state and all views of it intact.
  */
-bool kv_would_write(const struct kv *kv, const struct kv_program *program);
+bool kv_would_write(struct kv *kv, const struct kv_program *program);
 
 /*
  * Whether a program that was checked is more work than one request may be, and nothing but the host
  * would refuse it: the store has no limit yet (KV_ENTRY_LIMIT). Once it has, it counts when the
- * program runs, since it may have grown by then.
+ * program runs, since it may have grown by then. Like kv_would_write, this may do a trial run.
  */
-bool kv_is_too_much(const struct kv *kv, const struct kv_program *program);
+bool kv_is_too_much(struct kv *kv, const struct kv_program *program);
 
 /*
  * For hosts that delete more keys than one request may: makes a range as short as that wants it.

@@ -12,6 +12,7 @@
 #include "codec/wire.h"
 #include "core/kv/limit.h"
 #include "core/kv/state.h"
+#include "core/kv/work.h"
 
 #include "base/banned.h"
 
@@ -57,13 +58,15 @@ static const struct kv_record *record_of(const struct kv_range *range, const str
 	return record == NULL || kv_record_is_deletion(record) ? NULL : record;
 }
 
-uint64_t kv_range_item_bytes(const struct kv_range *range, const struct tree_node *node)
+static void add_item(const struct kv_range *range, const struct kv_record *record,
+		     struct kv_work *work, struct kv_reply *reply)
 {
-	const struct kv_record *record = record_of(range, node);
+	struct kv_item item = kv_item_of(record);
 
-	if (record == NULL || range->is_count_only || !is_within_bounds(range, record))
-		return 0;
-	return node->key_size + (range->is_keys_only ? 0 : (uint64_t)record->value_size);
+	if (range->is_keys_only)
+		item.value = span_of("", 0);
+	(void)kv_work_spend(work, item.key.len + item.value.len); /* the caller checks */
+	kv_reply_add_item(reply, &item);
 }
 
 /* --- Ranges that are sorted by something else than the key. */
@@ -118,11 +121,12 @@ static void drop_place(struct kv_reading *r, struct tree_node *place)
 }
 
 /* Of more than the limit the last ones go at once. */
-static void sort_in(struct kv_reading *r, const struct kv_record *record)
+static void sort_in(struct kv_reading *r, const struct kv_record *record, struct kv_work *work)
 {
 	struct span place = place_of(r, record);
 	struct tree_node *node;
 
+	(void)kv_work_spend(work, place.len); /* the caller checks */
 	if (r->range.limit > 0 && r->sorted.count == r->range.limit) {
 		r->has_more = true;
 		node = tree_last(&r->sorted);
@@ -130,28 +134,27 @@ static void sort_in(struct kv_reading *r, const struct kv_record *record)
 			return;
 		drop_place(r, node);
 	}
+	(void)kv_work_spend(work, KV_ITEM_COST); /* likewise */
 	node = tree_add(&r->sorted, place);
 	node->value = (void *)(uintptr_t)kv_record_key(record).len;
 	r->sorted_bytes += sizeof(*node) + place.len;
 }
 
 /* The next items in their order, which are looked up again: the store may have gone on. */
-static void read_sorted(const struct kv *kv, struct kv_reading *r, size_t wanted,
+static void read_sorted(const struct kv *kv, struct kv_reading *r, struct kv_work *work,
 			struct kv_reply *reply)
 {
 	struct tree_node *place = tree_first(&r->sorted);
 
-	for (size_t used = 0; place != NULL && used < wanted; place = tree_first(&r->sorted)) {
+	for (; place != NULL && work->left > 0; place = tree_first(&r->sorted)) {
 		struct span key = tree_key(place);
 		const struct tree_node *node =
 			tree_find(&kv->keys, span_from(key, key.len - (uintptr_t)place->value));
 		const struct kv_record *record = node == NULL ? NULL : record_of(&r->range, node);
 
 		if (record != NULL) {
-			struct kv_item item = kv_item_of(record);
-
-			kv_reply_add_item(reply, &item);
-			used += (size_t)kv_record_cost(record);
+			(void)kv_work_visit(work, node); /* the loop checks */
+			add_item(&r->range, record, work, reply);
 		}
 		drop_place(r, place);
 	}
@@ -165,30 +168,27 @@ static bool is_sorted(const struct kv_range *range)
 	return range->target != KV_SORT_KEY;
 }
 
-/* Counts a key and adds it, as the range wants it. Returns how much work that was, in bytes. */
-static size_t read_key(struct kv_reading *r, const struct tree_node *node, struct kv_reply *reply)
+/* Count a key, and sort or add it if the range selects it. */
+static void read_key(struct kv_reading *r, const struct tree_node *node, struct kv_work *work,
+		     struct kv_reply *reply)
 {
 	const struct kv_range *range = &r->range;
 	const struct kv_record *record = record_of(range, node);
-	struct kv_item item;
 
+	(void)kv_work_visit(work, node); /* the caller checks */
 	if (record == NULL)
-		return KV_ITEM_COST;
+		return;
 	r->count++;
 	if (range->is_count_only || !is_within_bounds(range, record))
-		return KV_ITEM_COST;
+		return;
 	if (is_sorted(range)) {
-		sort_in(r, record);
-		return KV_ITEM_COST + r->place.size;
-	}
-	if (range->limit > 0 && r->item_count == range->limit) {
+		sort_in(r, record, work);
+	} else if (range->limit > 0 && r->item_count == range->limit) {
 		r->has_more = true;
-		return KV_ITEM_COST;
+	} else {
+		r->item_count++;
+		add_item(range, record, work, reply);
 	}
-	r->item_count++;
-	item = kv_item_of(record);
-	kv_reply_add_item(reply, &item);
-	return (size_t)kv_record_cost(record);
 }
 
 /* Whether the keys are wanted from the last to the first. */
@@ -224,43 +224,40 @@ static void stop_at(struct kv_reading *r, const struct tree_node *node)
 	r->range.keys.end = buf_span(&r->next);
 }
 
-static void read_keys(const struct kv *kv, struct kv_reading *r, size_t wanted,
+static void read_keys(const struct kv *kv, struct kv_reading *r, struct kv_work *work,
 		      struct kv_reply *reply)
 {
 	const struct kv_range *range = &r->range;
 	const struct tree_node *node = first_node(kv, range);
 	bool back = goes_back(range);
-	size_t used = 0;
 
 	r->is_over = true;
 	for (; node != NULL && kv_keys_have(&range->keys, tree_key(node));
 	     node = back ? tree_prev(node) : tree_next(node)) {
-		if (used >= wanted) {
+		if (work->left == 0) {
 			stop_at(r, node);
 			break;
 		}
-		used += read_key(r, node, reply);
+		read_key(r, node, work, reply);
 	}
 }
 
-static void read_piece(const struct kv *kv, struct kv_reading *r, size_t wanted,
+static void read_piece(const struct kv *kv, struct kv_reading *r, struct kv_work *work,
 		       struct kv_reply *reply)
 {
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_RANGE);
 	size_t first = reply->item_count;
 
 	if (!r->is_in_order) {
-		read_keys(kv, r, wanted, reply);
+		read_keys(kv, r, work, reply);
 		r->is_in_order = r->is_over && is_sorted(&r->range);
 	}
 	if (r->is_in_order)
-		read_sorted(kv, r, wanted, reply);
+		read_sorted(kv, r, work, reply);
 	result->revision = kv->revision + (kv->sub > 0);
 	result->count = r->count;
 	result->has_more = r->has_more;
 	result->item_count = reply->item_count - first;
-	for (size_t i = first; r->range.is_keys_only && i < reply->item_count; i++)
-		reply->items[i].value = span_of("", 0);
 }
 
 struct kv_reading kv_reading_of(const struct kv_range *range)
@@ -293,15 +290,16 @@ enum kv_error kv_read_on(const struct kv *kv, struct kv_reading *r, size_t wante
 		return reply->error;
 	if (r->range.revision == 0)
 		r->range.revision = kv->revision;
-	read_piece(kv, r, wanted, reply);
+	read_piece(kv, r, &(struct kv_work){ wanted }, reply);
 	return KV_OK;
 }
 
-void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_reply *reply)
+void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_work *work,
+		  struct kv_reply *reply)
 {
 	struct kv_reading all = kv_reading_of(range);
 
-	read_piece(kv, &all, SIZE_MAX, reply);
+	read_piece(kv, &all, work, reply);
 	kv_reading_release(&all);
 }
 

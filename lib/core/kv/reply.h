@@ -38,7 +38,7 @@ struct kv_reply {
 	enum kv_error error;
 	bool is_repeated; /* the entry came before; this is what was answered then */
 	/*
-	 * Set by who looks at the error alone: nothing is read for the reply. An entry of a
+	 * Set by who looks at the error alone: no items are added to the reply. An entry of a
 	 * session, whose answer is kept, clears it.
 	 */
 	bool is_unread;

@@ -4,9 +4,11 @@
  *   1. which list of each transaction is taken. All compares, those of nested transactions too, see
  *      the store as it was before the program.
  *   2. what could refuse an operation that is taken: leases and keys that must be there, revisions
- *      that can be read, and that all of them together are too much work. After it nothing fails,
- *      so a program is applied whole or not at all.
+ *      that can be read.
  *   3. the operations that are taken, in their order; each sees what those before it wrote.
+ *
+ * Passes 1 and 3 charge the work budget (core/kv/work.h). If it runs out, the changes are rolled
+ * back, so a program is applied completely or not at all.
  */
 #include "core/kv/run.h"
 
@@ -69,13 +71,12 @@ static bool holds_for(const struct kv_compare *c, const struct kv_record *record
 	return fits(c->result, number < c->number ? -1 : number > c->number);
 }
 
-/* What it costs to look: of two values that are compared the shorter one is read. */
+/* Comparing two values reads as many bytes as the shorter one has. */
 static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *record)
 {
 	if (c->target != KV_COMPARE_VALUE)
-		return KV_ITEM_COST;
-	return KV_ITEM_COST +
-	       (c->value.len < record->value_size ? c->value.len : record->value_size);
+		return 0;
+	return c->value.len < record->value_size ? c->value.len : record->value_size;
 }
 
 /*
@@ -92,7 +93,7 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 
 		if (record == NULL)
 			continue;
-		if (!kv_work_spend(work, cost_of(c, record)))
+		if (!kv_work_visit(work, node) || !kv_work_spend(work, cost_of(c, record)))
 			return false;
 		if (kv_record_is_deletion(record))
 			continue;
@@ -179,14 +180,17 @@ static enum kv_error check_taken(const struct kv *kv, const struct kv_program *p
 	return error;
 }
 
-static void add_previous(struct kv_reply *reply, const struct kv_record *record)
+static void add_previous(struct kv_reply *reply, const struct kv_record *record,
+			 struct kv_work *work)
 {
 	struct kv_item item = kv_item_of(record);
 
+	(void)kv_work_spend(work, kv_record_cost(record)); /* the caller checks */
 	kv_reply_add_item(reply, &item);
 }
 
-static void run_put(struct kv *kv, const struct kv_put *put, struct kv_reply *reply)
+static void run_put(struct kv *kv, const struct kv_put *put, struct kv_work *work,
+		    struct kv_reply *reply)
 {
 	const struct kv_record *before = find_live(kv, put->key);
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_PUT);
@@ -196,19 +200,21 @@ static void run_put(struct kv *kv, const struct kv_put *put, struct kv_reply *re
 	if (put->ignores_value) {
 		assert(before != NULL);
 		value = kv_record_value(before);
+		(void)kv_work_spend(work, value.len); /* the caller checks */
 	}
 	if (put->ignores_lease) {
 		assert(before != NULL);
 		lease = before->lease;
 	}
 	if (put->wants_prev && before != NULL)
-		add_previous(reply, before);
+		add_previous(reply, before, work);
 	kv_write_put(kv, put->key, value, lease);
 	result->revision = kv_write_revision(kv);
 	result->item_count = reply->item_count - result->first_item;
 }
 
-static void run_delete(struct kv *kv, const struct kv_delete *del, struct kv_reply *reply)
+static void run_delete(struct kv *kv, const struct kv_delete *del, struct kv_work *work,
+		       struct kv_reply *reply)
 {
 	struct tree_node *node = tree_first_from(&kv->keys, del->keys.key);
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_DELETE);
@@ -216,10 +222,12 @@ static void run_delete(struct kv *kv, const struct kv_delete *del, struct kv_rep
 	for (; node != NULL && kv_keys_reach(&del->keys, tree_key(node)); node = tree_next(node)) {
 		const struct kv_record *before = kv_live(node);
 
+		if (!kv_work_delete(work, node))
+			return;
 		if (before == NULL)
 			continue;
 		if (del->wants_prev)
-			add_previous(reply, before);
+			add_previous(reply, before, work);
 		kv_write_delete(kv, node);
 		result->count++;
 	}
@@ -235,10 +243,16 @@ static void run_txn(const struct kv_txn *txn, bool succeeded, struct kv_reply *r
 	result->count = succeeded ? txn->success_count : txn->failure_count;
 }
 
-static void run_taken(struct kv *kv, const struct kv_program *p, const struct taken *taken,
+/*
+ * Run the selected operations, and return false if the budget ran out. The caller ends the revision
+ * or rolls it back.
+ */
+static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *taken,
 		      struct kv_reply *reply)
 {
-	for (size_t i = 0; i < p->op_count; i++) {
+	struct kv_work *work = &taken->work;
+
+	for (size_t i = 0; i < p->op_count && work->left > 0; i++) {
 		const struct kv_op *op = &p->ops[i];
 
 		if (!taken->is_taken[i])
@@ -247,30 +261,20 @@ static void run_taken(struct kv *kv, const struct kv_program *p, const struct ta
 		case KV_OP_NONE:
 			break;
 		case KV_OP_RANGE:
-			if (!reply->is_unread)
-				kv_range_add(kv, &op->range, reply);
+			kv_range_add(kv, &op->range, work, reply);
 			break;
 		case KV_OP_PUT:
-			run_put(kv, &op->put, reply);
+			run_put(kv, &op->put, work, reply);
 			break;
 		case KV_OP_DELETE:
-			run_delete(kv, &op->del, reply);
+			run_delete(kv, &op->del, work, reply);
 			break;
 		case KV_OP_TXN:
 			run_txn(&op->txn, taken->succeeded[i], reply);
 			break;
 		}
 	}
-	kv_write_end(kv);
-}
-
-/* Whether what is taken is too much work, of which the compares have had their part. */
-static bool is_too_much(const struct kv *kv, const struct kv_program *p, uint64_t work_max,
-			struct taken *taken)
-{
-	if (work_max != 0)
-		kv_work_spend_ops(&taken->work, kv, p, taken->is_taken);
-	return taken->work.left == 0;
+	return work->left > 0;
 }
 
 enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_max,
@@ -282,12 +286,30 @@ enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_ma
 	if (error != KV_OK)
 		return error;
 	choose(kv, program, work_max, &taken);
-	error = check_taken(kv, program, &taken);
-	if (is_too_much(kv, program, work_max, &taken))
-		error = KV_ERR_TOO_MUCH;
-	if (error == KV_OK)
-		run_taken(kv, program, &taken, reply);
-	return error;
+	error = taken.work.left == 0 ? KV_ERR_TOO_MUCH : check_taken(kv, program, &taken);
+	if (error != KV_OK)
+		return error;
+	if (!run_taken(kv, program, &taken, reply)) {
+		kv_write_roll_back(kv);
+		kv_reply_reset(reply);
+		return KV_ERR_TOO_MUCH;
+	}
+	kv_write_end(kv);
+	return KV_OK;
+}
+
+/* Run the selected operations and roll them back. Return whether the budget ran out. */
+static bool exceeds_budget(struct kv *kv, const struct kv_program *p, struct taken *taken)
+{
+	struct kv_reply reply;
+
+	kv_reply_init(&reply);
+	reply.is_unread = true;
+	if (check_taken(kv, p, taken) == KV_OK)
+		(void)run_taken(kv, p, taken, &reply); /* the result is the remaining budget */
+	kv_write_roll_back(kv);
+	kv_reply_release(&reply);
+	return taken->work.left == 0;
 }
 
 /* A lone range or deletion is done whatever it takes: who cannot wait asks for pieces of it. */
@@ -307,27 +329,25 @@ enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply
 	return reply->error;
 }
 
-bool kv_would_write(const struct kv *kv, const struct kv_program *program)
+bool kv_would_write(struct kv *kv, const struct kv_program *program)
 {
 	uint64_t work_max = work_max_of(program);
 	struct taken taken;
 
 	choose(kv, program, work_max, &taken);
-	if (is_too_much(kv, program, work_max, &taken))
-		return false;
 	for (size_t i = 0; i < program->op_count; i++)
 		if (taken.is_taken[i] &&
 		    (program->ops[i].type == KV_OP_PUT || program->ops[i].type == KV_OP_DELETE))
-			return true;
+			return work_max == 0 || !exceeds_budget(kv, program, &taken);
 	return false;
 }
 
-bool kv_is_too_much(const struct kv *kv, const struct kv_program *program)
+bool kv_is_too_much(struct kv *kv, const struct kv_program *program)
 {
 	struct taken taken;
 
-	if (kv->work_max != 0)
+	if (kv->work_max != 0 || program->ops[0].type == KV_OP_PUT)
 		return false;
 	choose(kv, program, LIMIT_KV_WORK_BYTES, &taken);
-	return is_too_much(kv, program, LIMIT_KV_WORK_BYTES, &taken);
+	return exceeds_budget(kv, program, &taken);
 }

@@ -1,8 +1,13 @@
 /*
- * How much work a request is, counted before it changes anything, so that none can hold the members
- * up or use up their memory. In bytes: those that it answers, and a price for each key that it
- * looks at or deletes. Versions that only a snapshot still holds are not counted, for members take
- * theirs at different times and have to come to the same. Private to core/kv.
+ * The work budget of a request, which keeps one request from stalling the members or exhausting
+ * their memory. Private to core/kv.
+ *
+ * Work is measured in bytes. The code that visits, compares, sorts, copies, returns or deletes a
+ * key charges the budget as it goes and stops when the budget is exhausted; core/kv/run then rolls
+ * the request back. Bytes that arrive in the request are not charged, because its size is limited.
+ *
+ * Every member must reach the same verdict, so a charge may depend only on the replicated state:
+ * not on whether anybody reads the reply, and not on versions that only an open snapshot retains.
  */
 #ifndef CORE_KV_WORK_H
 #define CORE_KV_WORK_H
@@ -13,27 +18,41 @@
 #include "core/kv/program.h"
 #include "core/kv/state.h"
 
-/* What is left for a request; 0: it is too much, and stays so. */
 struct kv_work {
-	uint64_t left;
+	uint64_t left; /* 0: exhausted */
 };
 
 enum {
-	KV_DELETION_COST = 4 * KV_ITEM_COST /* with what the key costs as one that is looked at */
+	KV_DELETION_COST = 4 * KV_ITEM_COST, /* includes the visit to the key */
+	KV_KEY_BYTES_PER_COST = 16 /* comparing bytes is this much cheaper than returning them */
 };
 
-/* Takes off what a step costs; false where it is too much. */
+/* Charge cost bytes. Return false if the budget is exhausted. */
 static inline bool kv_work_spend(struct kv_work *work, uint64_t cost)
 {
 	work->left = cost < work->left ? work->left - cost : 0;
 	return work->left > 0;
 }
 
-/* Sets what requests may be from now on; 0: any. */
-void kv_work_limit(struct kv *kv, uint64_t work_max);
+/*
+ * Charge for stepping to a key and comparing it with the bounds of a range. A key that only an open
+ * snapshot retains is free. Return false if the budget is exhausted.
+ */
+static inline bool kv_work_visit(struct kv_work *work, const struct tree_node *node)
+{
+	uint64_t cost = KV_ITEM_COST + tree_key(node).len / KV_KEY_BYTES_PER_COST;
 
-/* The same for all operations of a program that are going to run. */
-void kv_work_spend_ops(struct kv_work *work, const struct kv *kv, const struct kv_program *program,
-		       const bool *is_taken);
+	return kv_work_spend(work, kv_history_newest(node) == NULL ? 0 : cost);
+}
+
+/* Charge for visiting a key and, if it is live, deleting it. Return false as above. */
+static inline bool kv_work_delete(struct kv_work *work, const struct tree_node *node)
+{
+	return kv_work_visit(work, node) &&
+	       kv_work_spend(work, kv_live(node) == NULL ? 0 : KV_DELETION_COST - KV_ITEM_COST);
+}
+
+/* Set the budget of all later requests; 0 means unlimited. */
+void kv_work_limit(struct kv *kv, uint64_t work_max);
 
 #endif

@@ -77,3 +77,36 @@ void kv_write_end(struct kv *kv)
 	kv->revision = kv_write_revision(kv);
 	kv->sub = 0;
 }
+
+/* The inverse of kv_write_put or kv_write_delete, for the newest change. */
+static void undo_change(struct kv *kv)
+{
+	const struct kv_record *record = kv_changes_get(&kv->changes, kv->changes.count - 1);
+	const struct kv_record *before = kv_history_before(record);
+	bool was_live = before != NULL && !kv_record_is_deletion(before);
+	struct tree_node *node = record->node;
+
+	assert(record->mod_revision == kv->revision + 1);
+	kv_lease_move_key(kv, tree_key(node), record->lease, was_live ? before->lease : 0);
+	kv->items_hash -= kv_hash_record(record);
+	kv->bytes -= kv_record_cost(record);
+	kv->record_count--;
+	if (was_live) {
+		kv->key_count++;
+		kv->past_bytes -= kv_record_cost(before);
+	}
+	if (kv_record_is_deletion(record))
+		kv->past_bytes -= kv_record_cost(record);
+	else
+		kv->key_count--;
+	kv_changes_pop_newest(&kv->changes);
+	kv_history_drop_newest(node);
+	if (node->value == NULL)
+		tree_remove(&kv->keys, node);
+}
+
+void kv_write_roll_back(struct kv *kv)
+{
+	for (; kv->sub > 0; kv->sub--)
+		undo_change(kv);
+}

@@ -21,6 +21,9 @@ uint64_t kv_write_revision(const struct kv *kv);
 /* Ends the revision; without a change there is none. */
 void kv_write_end(struct kv *kv);
 
+/* Undo all changes since the last kv_write_end. Views of the undone records become invalid. */
+void kv_write_roll_back(struct kv *kv);
+
 /* Adds a finished record at the new end of its key's history, which takes it over. */
 void kv_write_record(struct kv *kv, struct kv_record *record);
 
