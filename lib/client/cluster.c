@@ -199,13 +199,26 @@ static void try_one(struct cluster *c, const struct etcd_call *call, uint64_t ti
 		a->may_go_on = true;
 }
 
-/* Says who asks; where that is not done, a tells why. */
+/* The timeout of a request that must end by the deadline. Never 0, which would mean no limit. */
+static uint64_t timeout_until(uint64_t deadline)
+{
+	uint64_t now = clock_now_ms();
+
+	return deadline > now ? deadline - now : 1;
+}
+
+/*
+ * Log in, and return whether that succeeded; otherwise a holds the reason. A login changes nothing,
+ * so one without an answer is STORE_UNAVAILABLE and not STORE_UNKNOWN.
+ */
 static bool log_in(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
 {
 	struct arena arena = ARENA_INIT;
 	struct etcd_call call = user_call(&c->user, &arena);
 
 	try_one(c, &call, timeout_ms, a);
+	if (a->result == STORE_UNKNOWN)
+		a->result = STORE_UNAVAILABLE;
 	if (a->result == STORE_DONE && !user_keep_token(&c->user, a->answer)) {
 		a->result = STORE_DENIED;
 		(void)snprintf(a->reason, sizeof(a->reason), "the server gives no token");
@@ -215,17 +228,26 @@ static bool log_in(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
 }
 
 /*
- * Who asks is said when the store wants to know, so that it costs nothing elsewhere. Each change to
- * the users of etcd ends all logins, also one that was just made.
+ * Send the call, and log in only if the store demands it, so that a store without authentication
+ * costs no extra request. In etcd every change to the users invalidates all tokens, even one that
+ * was just issued, so the login may have to be repeated.
  */
-static void try_as_user(struct cluster *c, const struct etcd_call *call, uint64_t timeout_ms,
+static void try_as_user(struct cluster *c, const struct etcd_call *call, uint64_t deadline,
 			struct attempt *a)
 {
-	try_one(c, call, timeout_ms, a);
+	try_one(c, call, timeout_until(deadline), a);
 	for (unsigned i = 0; i < LOGINS && c->user.login != NULL && user_is_asked_for(a->error) &&
-			     log_in(c, timeout_ms, a);
+			     log_in(c, timeout_until(deadline), a);
 	     i++)
-		try_one(c, call, timeout_ms, a);
+		try_one(c, call, timeout_until(deadline), a);
+}
+
+/* Pause after this many failed rounds, but not beyond the deadline. */
+static void back_off(struct cluster *c, unsigned rounds, uint64_t deadline)
+{
+	uint64_t pause_ms = cluster_pause_ms(c, rounds), left_ms = timeout_until(deadline);
+
+	cluster_wait(c, pause_ms < left_ms ? pause_ms : left_ms);
 }
 
 enum store_result cluster_log_in(struct cluster *c, struct err *err)
@@ -284,7 +306,7 @@ static enum store_result identify_until(struct cluster *c, uint64_t deadline, st
 		if (result != IDENTITY_SILENT)
 			break;
 		alone = who.is_connected ? 0 : alone + 1;
-		cluster_wait(c, cluster_pause_ms(c, rounds));
+		back_off(c, rounds, deadline);
 	}
 	c->is_split = result == IDENTITY_OTHER;
 	if (result != IDENTITY_FOUND) {
@@ -355,13 +377,11 @@ static enum store_result ask_until(struct cluster *c, const struct etcd_call *ca
 	struct attempt a;
 
 	for (;;) {
-		uint64_t now = clock_now_ms();
-
-		if (now >= deadline || alone >= CLUSTER_ROUNDS_ALONE * c->urls.count)
+		if (clock_now_ms() >= deadline || alone >= CLUSTER_ROUNDS_ALONE * c->urls.count)
 			return is_unknown && call->kind != ETCD_READ ? STORE_UNKNOWN
 								     : STORE_UNAVAILABLE;
-		try_as_user(c, call, deadline - now, &a);
-		check_refusal(c, deadline - now, &a);
+		try_as_user(c, call, deadline, &a);
+		check_refusal(c, timeout_until(deadline), &a);
 		is_unknown = is_unknown || a.result == STORE_UNKNOWN;
 		alone = a.is_connected ? 0 : alone + 1;
 		if (!a.may_go_on)
@@ -375,7 +395,7 @@ static enum store_result ask_until(struct cluster *c, const struct etcd_call *ca
 		if (a.is_foreign)
 			cluster_identify_again(c);
 		if (++tries % c->urls.count == 0)
-			cluster_wait(c, cluster_pause_ms(c, tries / (unsigned)c->urls.count - 1));
+			back_off(c, tries / (unsigned)c->urls.count - 1, deadline);
 	}
 	out->error = a.error;
 	out->message = a.answer;

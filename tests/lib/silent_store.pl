@@ -1,0 +1,26 @@
+#!/usr/bin/perl
+# A store that demands a login and then stops answering: it refuses every request that has no
+# token, and never answers a request whose path matches the pattern. Prints its URL when it listens.
+#
+#	silent_store.pl PATTERN
+use strict;
+use warnings;
+use IO::Socket::INET;
+
+my $server = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 16) or die "listen: $!";
+my @unanswered;
+
+$| = 1;
+print 'http://127.0.0.1:', $server->sockport, "\n";
+while (my $client = $server->accept) {
+	my $body = '{"code":3,"message":"etcdserver: user name is empty"}';
+
+	sysread($client, my $request, 65536) or next;
+	if ($request =~ /^POST \S*$ARGV[0]/) {
+		push @unanswered, $client;
+		next;
+	}
+	print $client "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: ",
+		length($body), "\r\n\r\n", $body;
+	close $client;
+}
