@@ -274,8 +274,10 @@ static enum exit_code run_watch(const void *given, struct opt_operands operands,
 	if (!read_condition(w.config->until, &w.condition))
 		return EXIT_USAGE;
 	code = common_open(&w.config->common, w.name, &s);
-	if (code == EXIT_YES)
+	if (code == EXIT_YES) {
+		store_set_wait(s, w.config->wait_ms);
 		code = follow(&w, s);
+	}
 	store_free(s);
 	return code;
 }

@@ -35,7 +35,7 @@ static const struct opt acquire_options[] = {
 	NO_WAIT_OPTIONS(keep_config),
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct keep_config, wait_ms),
-	  .help = "wait so long for the lock (default: for ever)" },
+	  .help = "maximum wait for the lock and for an unavailable store" },
 	{ .name = "ttl", .letter = 'T', .old_letter = 't', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .offset = offsetof(struct keep_config, ttl_ms),
@@ -59,8 +59,11 @@ static enum exit_code wait_for_lock(struct lock *l, const struct keep_config *c,
 	uint64_t start_ms = clock_now_ms(), passed_ms = 0, wait_ms = c->is_try ? 0 : c->wait_ms;
 	struct lock_notice notice = { 0 };
 	struct err err;
-	enum store_result result = lock_enter(l, s, options, &err);
+	enum store_result result;
 
+	if (wait_ms != UINT64_MAX)
+		store_set_wait(s, wait_ms);
+	result = lock_enter(l, s, options, &err);
 	while (result == STORE_DONE && l->state != LOCK_HELD) {
 		if (l->state == LOCK_BUSY || l->state == LOCK_TOLD ||
 		    (l->state == LOCK_WAITS && passed_ms >= wait_ms)) {

@@ -50,7 +50,7 @@ static const struct opt options[] = {
 	  .help = "let so many hold it at once" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
-	  .help = "wait so long for the lock (default: for ever)" },
+	  .help = "maximum wait for the lock and for an unavailable store" },
 	{ .name = "ttl", .letter = 'T', .old_letter = 't', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .offset = offsetof(struct run_config, ttl_ms),

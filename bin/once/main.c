@@ -34,7 +34,7 @@ static const struct opt run_options[] = {
 	  .help = "keep the result for this time (default: 24h; 0: for ever)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
-	  .help = "wait so long for a run that is under way (default: 0)" },
+	  .help = "maximum wait for a concurrent run and for an unavailable store (default: 0)" },
 	{ .name = "no-wait", .letter = 'n', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, never_waits),
 	  .help = "end with status 75 at once when a run is under way" },

@@ -46,7 +46,7 @@ struct running {
 	const struct run_config *config;
 	const char *key;
 	char *const *argv;
-	uint64_t kept_ms;
+	uint64_t kept_ms, wait_ms;
 	struct store *store;
 	struct request_record record;
 	struct lease lease;
@@ -224,6 +224,7 @@ static enum exit_code run_command(struct running *r, const char *shell, struct b
 
 	number[num_put(r->record.attempt, number)] = '\0';
 	error = child_run(&run, result);
+	store_set_wait(r->store, r->wait_ms); /* the result gets a full wait of its own */
 	if (error == 0)
 		return EXIT_YES;
 	err_set_errno(&why, error);
@@ -338,11 +339,29 @@ static enum exit_code after_crash(struct running *r)
 	return EXIT_UNKNOWN;
 }
 
+/*
+ * Claim the key and run the command. Termination signals stay blocked from the claim on, so that the
+ * result is recorded in any case; they are unblocked again if another process claimed the key first.
+ */
+static enum exit_code take_key(struct running *r)
+{
+	enum exit_code code;
+	sigset_t mask;
+
+	(void)sigprocmask(SIG_BLOCK, NULL, &mask); /* cannot fail with these arguments */
+	child_block_signals();
+	code = r->record.state == REQUEST_CRASHED ? after_crash(r) : start(r);
+	if (code == EXIT_RETRY && r->told == NULL)
+		(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	return code;
+}
+
 static enum exit_code run(struct running *r, struct out *out)
 {
-	uint64_t end_ms = clock_now_ms() + (r->config->never_waits ? 0 : r->config->wait_ms);
+	uint64_t end_ms = clock_now_ms() + r->wait_ms;
 	enum exit_code code;
 
+	store_set_wait(r->store, r->wait_ms);
 	for (;;) {
 		uint64_t now_ms = clock_now_ms();
 
@@ -359,9 +378,7 @@ static enum exit_code run(struct running *r, struct out *out)
 		}
 		if (r->record.state == REQUEST_DONE)
 			return replay(r, out);
-		code = r->record.state == REQUEST_RUNNING   ? EXIT_RETRY
-		       : r->record.state == REQUEST_CRASHED ? after_crash(r)
-							    : start(r);
+		code = r->record.state == REQUEST_RUNNING ? EXIT_RETRY : take_key(r);
 		if (code != EXIT_RETRY || r->told != NULL)
 			return code;
 		if (now_ms >= end_ms) {
@@ -419,7 +436,8 @@ enum exit_code run_run(const void *given, struct opt_operands operands, struct o
 	struct running r = { .config = c,
 			     .key = operands.items[0],
 			     .argv = operands.items + 1,
-			     .kept_ms = c->kept_ms };
+			     .kept_ms = c->kept_ms,
+			     .wait_ms = c->never_waits ? 0 : c->wait_ms };
 	struct buf key = BUF_INIT(2 * LIMIT_NAME_BYTES);
 	struct slot slot = { 0 };
 	bool has_run = false;
@@ -435,7 +453,6 @@ enum exit_code run_run(const void *given, struct opt_operands operands, struct o
 	}
 	code = once_open(&c->common, r.key, &r.store);
 	if (code == EXIT_YES) {
-		child_block_signals(); /* what the command did is kept in any case */
 		request_record_init(&r.record, r.store, ONCE_KIND, r.key);
 		code = run(&r, out);
 		write_status(&r);

@@ -167,6 +167,7 @@ static enum exit_code look(const struct decide_config *c, struct store *s, struc
 	enum exit_code code;
 	struct err err;
 
+	store_set_wait(s, c->wait_ms);
 	kv_reply_init(&reply);
 	do {
 		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);

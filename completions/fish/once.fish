@@ -29,7 +29,7 @@ complete -c once -n '__once_types run -eq 0 --keep-for --wait -w --slot --retrie
 complete -c once -n '__once_types run -eq 1 --keep-for --wait -w --slot --retries --lost-after --on-crash --keep --match --max-out --status-fd --store -s --timeout -t' -a '(__fish_complete_command)'
 complete -c once -n '__once_types run -ge 2 --keep-for --wait -w --slot --retries --lost-after --on-crash --keep --match --max-out --status-fd --store -s --timeout -t' -F
 complete -c once -n 'not __fish_seen_subcommand_from status show list gc forget' -l keep-for -x -d 'keep the result for this time (default: 24h; 0: for ever)'
-complete -c once -n 'not __fish_seen_subcommand_from status show list gc forget' -s w -l wait -x -d 'wait so long for a run that is under way (default: 0)'
+complete -c once -n 'not __fish_seen_subcommand_from status show list gc forget' -s w -l wait -x -d 'maximum wait for a concurrent run and for an unavailable store (default: 0)'
 complete -c once -n 'not __fish_seen_subcommand_from status show list gc forget' -s n -l no-wait -d 'end with status 75 at once when a run is under way'
 complete -c once -n 'not __fish_seen_subcommand_from status show list gc forget' -l slot -x -d 'once for each day, week or month here, or for each such TIME in UTC'
 complete -c once -n 'not __fish_seen_subcommand_from status show list gc forget' -l retries -x -d 'run a command that fails up to N times more (default: 0)'

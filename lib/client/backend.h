@@ -32,6 +32,8 @@ struct store {
 	bool may_be_stale;
 	enum store_owner owner; /* of new leases */
 	int wake_fd; /* -1: none */
+	uint64_t wait_end_ms; /* set by store_set_wait; 0: an outage is reported at once */
+	bool has_reported_wait;
 };
 
 struct store_watch {

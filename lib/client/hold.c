@@ -29,7 +29,7 @@ enum {
 	MARGIN_MIN_MS = 200,
 	MARGIN_MAX_MS = 2000,
 	GRACE_PART = 4,
-	AGAIN_MS = 1000, /* when the store has gone */
+	RETRY_PAUSE_MS = 250, /* while the store is unavailable */
 	VARIABLES = 6,
 	VARIABLE_BYTES = LIMIT_NAME_BYTES + 32,
 	COMMAND_BYTES = 200 /* of it are shown to others */
@@ -169,13 +169,24 @@ static bool acquire_slot(struct holding *h)
 {
 	if (h->options->lock.mode == LOCK_SLOTS)
 		h->result->store = lock_acquire_slot(&h->lock, &h->slot, &h->result->err);
-	return h->result->store == STORE_DONE || stop(h, HOLD_FAILED, 0);
+	return h->result->store == STORE_DONE;
 }
 
 /*
- * True: the lock is held. When the lease ends meanwhile the place is lost, and we queue again. A
- * store that is not there at the start is told at once; one that goes away later may come back.
+ * Return whether to retry after the store failed. Without a time limit, a store that has never
+ * answered is reported at once, because the likely cause is a wrong address and not an outage.
  */
+static bool may_retry(const struct holding *h, bool has_answered, uint64_t passed_ms)
+{
+	enum store_result result = h->result->store;
+
+	if (passed_ms >= h->options->wait_ms || result == STORE_LOST || result == STORE_DENIED)
+		return false;
+	return has_answered || (h->options->wait_ms != UINT64_MAX &&
+				(result == STORE_UNAVAILABLE || result == STORE_UNKNOWN));
+}
+
+/* Return true once the lock is held. A waiter whose lease expires joins the queue again. */
 static bool acquire(struct holding *h)
 {
 	uint64_t start_ms = clock_now_ms(), wait_ms = h->options->wait_ms, passed_ms = 0;
@@ -184,7 +195,7 @@ static bool acquire(struct holding *h)
 	struct lock_notice notice = { 0 };
 	struct lock *l = &h->lock;
 	struct supervisor_result ended;
-	bool is_typed, was_there = false;
+	bool is_typed, was_there = false, is_wait_reported = false;
 
 	for (;; passed_ms = clock_now_ms() - start_ms) {
 		int number;
@@ -204,14 +215,19 @@ static bool acquire(struct holding *h)
 				    ended.code);
 		}
 		if (result->store != STORE_DONE) {
-			if (!was_there || passed_ms >= wait_ms || result->store == STORE_LOST)
+			if (!may_retry(h, was_there, clock_now_ms() - start_ms))
 				return stop(h, HOLD_FAILED, 0);
+			if (!is_wait_reported && isatty(STDERR_FILENO))
+				log_warning("waiting for the store: %s", result->err.text);
+			is_wait_reported = true;
 			l->state = LOCK_ENDED;
-			(void)poll(&wake, 1, AGAIN_MS);
+			(void)poll(&wake, 1, RETRY_PAUSE_MS);
 			continue;
 		}
+		if (l->state == LOCK_HELD && acquire_slot(h))
+			return true;
 		if (l->state == LOCK_HELD)
-			return acquire_slot(h);
+			continue;
 		if (l->state == LOCK_TOLD) /* broken before this process knew that it has it */
 			return stop(h, HOLD_LOST, 0);
 		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITS && passed_ms >= wait_ms))

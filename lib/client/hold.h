@@ -36,7 +36,7 @@ struct hold_options {
 	const struct store_options *store;
 	const char *standard; /* the store where none is named */
 	struct lock_options lock; /* command: filled here */
-	uint64_t wait_ms; /* UINT64_MAX: for ever */
+	uint64_t wait_ms; /* for the lock and for the store; UINT64_MAX: forever for the lock */
 	uint64_t grace_ms; /* between SIGTERM and SIGKILL */
 	uint64_t least_ms; /* so long it stays locked, also where the command is faster */
 	int leftovers; /* index into hold_leftovers, or -1 */

@@ -59,7 +59,8 @@ static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t 
 		*ttl_s = message_number(((const Api__LeaseGrantResponse *)answer)->ttl);
 		*lease_out = (uint64_t)((const Api__LeaseGrantResponse *)answer)->id;
 	}
-	return result;
+	/* A lease whose ID never arrived has no keys and expires, so nothing is in doubt. */
+	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 
 static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,

@@ -45,8 +45,7 @@ enum store_result lease_grant(struct lease *l, struct store *s, uint64_t ttl_s, 
 	result = store_lease_grant(s, &l->ttl_s, &l->id, err);
 	if (result == STORE_DONE)
 		count_from(l, sent_ms);
-	/* A lease whose ID never arrived has no keys and expires, so nothing is in doubt. */
-	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
+	return result;
 }
 
 static enum store_result renew(struct lease *l, struct err *err)

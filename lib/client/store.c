@@ -4,10 +4,19 @@
 #include "client/store.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
 
+#include "base/clock.h"
+#include "base/log.h"
 #include "client/backend.h"
 
 #include "base/banned.h"
+
+enum {
+	RETRY_PAUSE_MS = 250
+};
 
 enum exit_code store_exit(enum store_result result)
 {
@@ -128,11 +137,49 @@ void store_wake_on(struct store *s, int fd)
 		s->backend->wake_on(s, fd);
 }
 
+void store_set_wait(struct store *s, uint64_t wait_ms)
+{
+	s->wait_end_ms = clock_now_ms() + wait_ms;
+}
+
+static bool is_termination_pending(void)
+{
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 &&
+	       (sigismember(&pending, SIGTERM) || sigismember(&pending, SIGINT) ||
+		sigismember(&pending, SIGHUP));
+}
+
+/* Return whether the request that had this result is to be sent again, and pause before that. */
+static bool wait_for_store(struct store *s, enum store_result result, const struct err *err)
+{
+	struct pollfd wake = { .fd = s->wake_fd, .events = POLLIN };
+	uint64_t now_ms, left_ms;
+
+	if (result != STORE_UNAVAILABLE)
+		return false;
+	now_ms = clock_now_ms();
+	if (now_ms >= s->wait_end_ms)
+		return false;
+	if (!s->has_reported_wait && err != NULL && isatty(STDERR_FILENO))
+		log_warning("waiting for the store: %s", err->text);
+	s->has_reported_wait = true;
+	left_ms = s->wait_end_ms - now_ms;
+	return poll(&wake, 1, left_ms < RETRY_PAUSE_MS ? (int)left_ms : RETRY_PAUSE_MS) <= 0 &&
+	       !is_termination_pending();
+}
+
 enum store_result store_run(struct store *s, const struct kv_program *program,
 			    struct kv_reply *reply, struct err *err)
 {
-	kv_reply_reset(reply);
-	return s->backend->run(s, program, reply, err);
+	enum store_result result;
+
+	do {
+		kv_reply_reset(reply);
+		result = s->backend->run(s, program, reply, err);
+	} while (wait_for_store(s, result, err));
+	return result;
 }
 
 enum store_result store_run_op(struct store *s, struct kv_op op, struct kv_reply *reply,
@@ -165,7 +212,12 @@ struct kv_keys store_prefix(struct span prefix, struct buf *b)
 enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				    struct err *err)
 {
-	return s->backend->lease_grant(s, ttl_s, lease_out, err);
+	enum store_result result;
+
+	do
+		result = s->backend->lease_grant(s, ttl_s, lease_out, err);
+	while (wait_for_store(s, result, err));
+	return result;
 }
 
 enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
@@ -187,7 +239,12 @@ enum store_result store_compact(struct store *s, uint64_t revision, struct err *
 enum store_result store_watch_open(struct store *s, const struct store_watch_options *options,
 				   struct store_watch **out, struct err *err)
 {
-	return s->backend->watch_open(s, options, out, err);
+	enum store_result result;
+
+	do
+		result = s->backend->watch_open(s, options, out, err);
+	while (wait_for_store(s, result, err));
+	return result;
 }
 
 enum store_result store_watch_next(struct store_watch *w, uint64_t timeout_ms,

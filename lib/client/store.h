@@ -81,6 +81,14 @@ void store_allow_stale(struct store *s);
 void store_wake_on(struct store *s, int fd);
 
 /*
+ * Ride out an outage for the next wait_ms: store_run, store_lease_grant and store_watch_open retry
+ * instead of returning STORE_UNAVAILABLE, which is safe because the request had no effect. The
+ * retries stop early when the descriptor of store_wake_on is readable, or when a blocked SIGTERM,
+ * SIGINT or SIGHUP is pending. If standard error is a terminal, the wait is reported there once.
+ */
+void store_set_wait(struct store *s, uint64_t wait_ms);
+
+/*
  * Runs a program. With STORE_DONE the reply is filled; its items are valid until the next call on
  * the store. With STORE_REFUSED reply->error says why where core/kv knows the reason (KV_OK: it
  * does not), and err does in words, as for all that follows here.

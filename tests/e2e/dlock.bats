@@ -297,7 +297,7 @@ revoked()
 @test "dlock: without a store nothing runs, at once" {
 	run -69 --separate-stderr timeout 30 dlock --store http://127.0.0.1:1 "$k" -- touch ran
 	assert_stderr_has 'the command was not run'
-	run -69 timeout 30 dlock --store http://127.0.0.1:1 -w 1h "$k" -- touch ran
+	run -69 timeout 30 dlock --store http://127.0.0.1:1 "$k" -- touch ran
 	run -64 dlock --store nowhere "$k" -- touch ran
 	[ ! -e ran ]
 }
