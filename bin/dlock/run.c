@@ -80,6 +80,7 @@ static const struct opt options[] = {
 	{ .name = "status-fd", .kind = OPT_FD, .argument = "N",
 	  .offset = offsetof(struct run_config, status_fd),
 	  .help = "write what happened to this descriptor, as a JSON object" },
+	STORE_PASS_CREDENTIALS_OPTION,
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -180,11 +181,13 @@ static enum exit_code run_locked(const struct run_config *c, const struct hold_o
 
 	if (c->is_reentrant && has_already(c, name, &result.token)) {
 		write_status(c, name, "held", &result, EXIT_YES);
+		store_options_hide_credentials(&c->store);
 		(void)execvp(hold->argv[0], hold->argv);
 		result.error = -errno;
 		return hold_report(hold, &result);
 	}
 	hold_run(hold, &result);
+	store_options_hide_credentials(&c->store);
 	code = hold_report(hold, &result);
 	if (result.end == HOLD_BUSY)
 		code = (enum exit_code)c->busy_code;

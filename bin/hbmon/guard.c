@@ -30,7 +30,7 @@ enum {
 	GRACE_MS = 3000,
 	KEPT_S = 30 * 86400,
 	SKEW_MS = 5000, /* by which the clocks of monitors may differ */
-	OWN_ARGUMENTS = 8,
+	OWN_ARGUMENTS = 9,
 	KEY_BYTES = 256
 };
 
@@ -49,6 +49,7 @@ static const struct opt options[] = {
 	  .help = "the number of the incident (default: HBMON_INCARNATION, as a hook has it)" },
 	{ .name = "locked", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct guard_config, is_locked), .help = "under the lock" },
+	STORE_PASS_CREDENTIALS_OPTION,
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -159,6 +160,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 
 	if (code != EXIT_YES)
 		return code;
+	store_options_hide_credentials(&c->store);
 	(void)snprintf(key, sizeof(key), "%s/%" PRIu64, name, c->epoch);
 	child_block_signals(); /* what the command did is kept in any case */
 	request_record_init(&r.record, r.store, "hbmon", key);
@@ -177,12 +179,13 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 static enum exit_code run_locked(const struct guard_config *c, struct opt_operands operands)
 {
 	char lock[KEY_BYTES], epoch[KEY_BYTES], timeout[KEY_BYTES], store[] = "--store";
-	char verb[] = "guard", locked[] = "--locked", end[] = "--";
+	char verb[] = "guard", locked[] = "--locked", pass[] = "--pass-credentials", end[] = "--";
 	char *tool = tool_path("hbmon");
 	char **argv = mem_zalloc(operands.count + OWN_ARGUMENTS + 2, sizeof(*argv));
 	size_t count = 0;
 	struct hold_result result;
-	struct hold_options hold = { .store = &c->store,
+	struct store_options outer = c->store;
+	struct hold_options hold = { .store = &outer,
 				     .standard = STORE_HERE,
 				     .lock = { .name = lock, .ttl_s = TTL_S },
 				     .wait_ms = UINT64_MAX,
@@ -190,6 +193,7 @@ static enum exit_code run_locked(const struct guard_config *c, struct opt_operan
 				     .leftovers = -1,
 				     .argv = argv };
 
+	outer.passes_credentials = true; /* the inner process decides for the command */
 	(void)snprintf(lock, sizeof(lock), "hbmon/%s", operands.items[0]);
 	(void)snprintf(epoch, sizeof(epoch), "--epoch=%" PRIu64, c->epoch);
 	(void)snprintf(timeout, sizeof(timeout), "--timeout=%" PRIu64 "ms", c->store.timeout_ms);
@@ -198,6 +202,8 @@ static enum exit_code run_locked(const struct guard_config *c, struct opt_operan
 	argv[count++] = locked;
 	argv[count++] = epoch;
 	argv[count++] = timeout;
+	if (c->store.passes_credentials)
+		argv[count++] = pass;
 	if (c->store.url != NULL) {
 		argv[count++] = store;
 		argv[count++] = (char *)(uintptr_t)c->store.url;

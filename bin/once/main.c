@@ -69,6 +69,7 @@ static const struct opt run_options[] = {
 	  .choices = (const char *const[]){ "nowhere", "leased", "claimed", "running", "ran",
 					      "kept", NULL },
 	  .offset = offsetof(struct run_config, crash_at), .help = "die there, for tests" },
+	STORE_PASS_CREDENTIALS_OPTION,
 	STORE_OPTIONS,
 	{ .name = NULL },
 };

@@ -340,10 +340,10 @@ static enum exit_code after_crash(struct running *r)
 }
 
 /*
- * Claim the key and run the command. Termination signals stay blocked from the claim on, so that the
- * result is recorded in any case; they are unblocked again if another process claimed the key first.
+ * Claim the key and run the command. Termination signals stay blocked from the claim on, so that
+ * the result is recorded in any case. They are unblocked if another process claimed the key first.
  */
-static enum exit_code take_key(struct running *r)
+static enum exit_code claim_and_run(struct running *r)
 {
 	enum exit_code code;
 	sigset_t mask;
@@ -378,7 +378,7 @@ static enum exit_code run(struct running *r, struct out *out)
 		}
 		if (r->record.state == REQUEST_DONE)
 			return replay(r, out);
-		code = r->record.state == REQUEST_RUNNING ? EXIT_RETRY : take_key(r);
+		code = r->record.state == REQUEST_RUNNING ? EXIT_RETRY : claim_and_run(r);
 		if (code != EXIT_RETRY || r->told != NULL)
 			return code;
 		if (now_ms >= end_ms) {
@@ -453,6 +453,7 @@ enum exit_code run_run(const void *given, struct opt_operands operands, struct o
 	}
 	code = once_open(&c->common, r.key, &r.store);
 	if (code == EXIT_YES) {
+		store_options_hide_credentials(&c->common.store);
 		request_record_init(&r.record, r.store, ONCE_KIND, r.key);
 		code = run(&r, out);
 		write_status(&r);

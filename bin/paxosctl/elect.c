@@ -43,6 +43,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct elect_config, leftovers),
 	  .help = "for processes that outlive the command: wait, leave them, or kill them "
 		  "(default: leave daemons, wait for others)" },
+	STORE_PASS_CREDENTIALS_OPTION,
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };

@@ -44,6 +44,7 @@ static const struct opt options[] = {
 	{ .name = "exec", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct watch_config, command),
 	  .help = "run this shell command for each change, one after the other" },
+	STORE_PASS_CREDENTIALS_OPTION,
 	{ .name = "from", .letter = 'f', .kind = OPT_NUMBER, .argument = "REV", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct watch_config, revision),
 	  .help = "start with the changes of this revision (default: what comes from now on)" },
@@ -270,6 +271,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				 &w.wanted.keys.key))
 		code = common_open(&c->common, &w.store);
 	if (code == EXIT_YES) {
+		store_options_hide_credentials(&c->common.store);
 		if (c->has_prefix)
 			w.wanted.keys = store_prefix(w.wanted.keys.key, &end);
 		code = watch(&w);

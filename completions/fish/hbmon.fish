@@ -165,6 +165,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from forget' -l version -d 'show th
 complete -c hbmon -n '__hbmon_types guard -eq 1 --epoch --store -s --timeout -t' -a '(__fish_complete_command)'
 complete -c hbmon -n '__hbmon_types guard -ge 2 --epoch --store -s --timeout -t' -F
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -l epoch -x -d 'the number of the incident (default: HBMON_INCARNATION, as a hook has it)'
+complete -c hbmon -n '__fish_seen_subcommand_from guard' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER'
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -s s -l store -x -d 'http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -s t -l timeout -x -d 'how long a request may take (default: 5s)'
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -l new-store -d 'go on where the file of local:PATH is lost or damaged'

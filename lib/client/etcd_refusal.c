@@ -31,7 +31,8 @@ static const char *advice(struct span text)
 		/* It does not take writes again by itself. */
 		{ "database space exceeded", ": delete keys, then run `paxosctl alarm disarm`" },
 		{ "user name is empty",
-		  ": set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf" },
+		  ": set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a nested "
+		  "call needs --pass-credentials on the outer command" },
 		{ "invalid user ID or password",
 		  ": check HOLDFAST_USER, or `user` in the configuration file" },
 		{ "etcdserver: no leader",

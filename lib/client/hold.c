@@ -278,8 +278,8 @@ static void end_command_now(struct holding *h)
 static void start(struct holding *h)
 {
 	char texts[VARIABLES][VARIABLE_BYTES];
-	const char *variables[VARIABLES + 1] = { texts[0], texts[1], texts[2],
-						 texts[3], texts[4], NULL };
+	const char *variables[VARIABLES + 2] = { texts[0], texts[1], texts[2], texts[3], texts[4] };
+	size_t count = VARIABLES - 1;
 	const char *kind = h->options->lock.is_election ? "ELECT" : "DLOCK";
 	bool has_slot = h->options->lock.mode == LOCK_SLOTS;
 	int null;
@@ -292,7 +292,10 @@ static void start(struct holding *h)
 		       supervisor_line_fd(h->supervisor));
 	(void)snprintf(texts[4], VARIABLE_BYTES, "%s_LEASE=%" PRIu64, kind, h->lock.lease.id);
 	(void)snprintf(texts[5], VARIABLE_BYTES, "DLOCK_SLOT=%" PRIu64, h->slot);
-	variables[5] = has_slot ? texts[5] : NULL;
+	if (has_slot)
+		variables[count++] = texts[5];
+	if (!h->options->store->passes_credentials)
+		variables[count++] = STORE_USER_VARIABLE;
 	supervisor_run(h->supervisor, variables);
 	/* The ends of its pipes are the command's to close. */
 	null = fd_open("/dev/null", O_RDWR, 0);

@@ -106,7 +106,7 @@ static int configured_value(enum config_name name, char **out, struct err *err)
 
 char *store_options_user(void)
 {
-	const char *user = variable("HOLDFAST_USER");
+	const char *user = variable(STORE_USER_VARIABLE);
 	struct err err;
 	char *found;
 
@@ -115,6 +115,12 @@ char *store_options_user(void)
 	if (configured_value(CONFIG_USER, &found, &err) < 0)
 		log_warning("%s", err.text); /* the store may want to know nobody */
 	return found;
+}
+
+void store_options_hide_credentials(const struct store_options *options)
+{
+	if (!options->passes_credentials)
+		(void)unsetenv(STORE_USER_VARIABLE); /* fails only for an invalid name */
 }
 
 int store_options_key_file(char **out, struct err *err)

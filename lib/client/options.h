@@ -23,6 +23,7 @@ struct store_options {
 	uint64_t timeout_ms;
 	int is_new; /* a lost file may be replaced */
 	int is_shown; /* by store_options_show */
+	int passes_credentials; /* commands inherit HOLDFAST_USER */
 	const char *standard; /* what that takes where nothing is named; NULL: STORE_HERE */
 };
 
@@ -41,7 +42,15 @@ struct store_options {
 	{ .name = "show-store", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, is_shown), .answer = store_options_show, \
 	  .help = "only show which store is used, and where it is named" }
+
+/* For verbs that run a command; see store_options_hide_credentials. */
+#define STORE_PASS_CREDENTIALS_OPTION \
+	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
+	  .offset = offsetof(struct store_options, passes_credentials), \
+	  .help = "let the command inherit the store password in HOLDFAST_USER" }
 /* clang-format on */
+
+#define STORE_USER_VARIABLE "HOLDFAST_USER"
 
 #define STORE_OPTIONS_DEFAULTS \
 	{ \
@@ -81,6 +90,12 @@ char *store_options_own_path(const char *name);
 
 /* NAME:PASSWORD of HOLDFAST_USER or the configuration, to be freed; NULL: none. */
 char *store_options_user(void);
+
+/*
+ * Remove HOLDFAST_USER from this process's environment, so that commands do not inherit the store
+ * password, unless --pass-credentials was given. Call this after the store has been opened.
+ */
+void store_options_hide_credentials(const struct store_options *options);
 
 /* The file with the key that members share, as the configuration has it; NULL: none. */
 int store_options_key_file(char **out, struct err *err) __attribute__((warn_unused_result));

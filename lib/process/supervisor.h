@@ -77,7 +77,10 @@ void supervisor_free(struct supervisor *l);
 /* When the command is asked to end, and when it is killed; points of clock_now_ms. */
 void supervisor_extend(struct supervisor *l, uint64_t ask_ms, uint64_t kill_ms);
 
-/* Runs the command with these added to its environment: "NAME=value", and NULL at the end. */
+/*
+ * Run the command. variables is a NULL-terminated list of changes to its environment: "NAME=value"
+ * sets a variable, and "NAME" removes one.
+ */
 void supervisor_run(struct supervisor *l, const char *const *variables);
 
 /*

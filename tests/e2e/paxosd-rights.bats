@@ -11,6 +11,28 @@ teardown()
 	kill_all
 }
 
+@test "clients: a command inherits the store password only with --pass-credentials" {
+	# shellcheck disable=SC2016,SC2034 # expanded by eval and by the command's shell
+	local show='echo "${HOLDFAST_USER:-none}"' call
+
+	start --data d
+	paxosctl put k v
+	export HOLDFAST_USER=backup:secret
+	while read -r call; do
+		eval "${call/OPTION/}" >seen </dev/null
+		assert_file_is seen none
+		eval "${call/OPTION/--pass-credentials}" >seen </dev/null
+		assert_file_is seen backup:secret
+	done <<-'END'
+		dlock OPTION a -- sh -c "$show"
+		dlock --pass-credentials a -- dlock -r OPTION a -- sh -c "$show"
+		once OPTION "k$SRANDOM" -- sh -c "$show"
+		paxosctl elect OPTION e me sh -c "$show"
+		paxosctl watch OPTION --now --count 1 --exec "$show" k
+		hbmon guard OPTION --epoch 1 "g$SRANDOM" -- sh -c "$show"
+	END
+}
+
 @test "paxosd: a key proves members, and lets no client of another host in" {
 	local elsewhere
 
