@@ -2,6 +2,7 @@
  * rpc list, ping, stat and drain: questions that a server answers itself, without a command.
  */
 #include <stddef.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -61,8 +62,9 @@ static void on_end(void *arg, const struct attempts_result *result)
 
 /* The answer of rpc.NAME; says what is wrong. */
 static enum exit_code ask(const struct ask_config *c, const char *address, const char *method,
-			  struct buf *answer)
+			  struct buf *answer, struct out *out)
 {
+	bool is_query = strcmp(method, "rpc.drain") != 0;
 	struct targets targets;
 	struct asking a = { .text = BUF_INIT(LIMIT_RECORD_BYTES) };
 	enum exit_code code = targets_open(&targets, &c->target);
@@ -73,8 +75,12 @@ static enum exit_code ask(const struct ask_config *c, const char *address, const
 
 	if (code == EXIT_YES)
 		code = targets_add(&targets, address);
+	if (code == EXIT_YES && targets.count > 1) {
+		log_error("cannot ask %s: specify exactly one server", address);
+		code = EXIT_USAGE;
+	}
 	if (code != EXIT_YES) {
-		targets_close(&targets);
+		targets_close(&targets, code, out);
 		return code;
 	}
 	a.loop = targets.loop;
@@ -83,11 +89,11 @@ static enum exit_code ask(const struct ask_config *c, const char *address, const
 							     .count = targets.count,
 							     .budget = targets.budget,
 							     .due_ms = targets.due_ms,
+							     .is_query = is_query,
 							     .method = span_str(method) },
 				  &events);
 	attempts_end_input(attempts);
 	(void)loop_run(a.loop);
-	targets_close(&targets);
 	if (buf_error(&a.text) < 0) {
 		a.result.code = EXIT_IO;
 		log_error("%s: an answer of more than %d bytes", address, LIMIT_RECORD_BYTES);
@@ -97,6 +103,7 @@ static enum exit_code ask(const struct ask_config *c, const char *address, const
 	if (answer != NULL)
 		buf_move(answer, &a.text);
 	buf_release(&a.text);
+	targets_close(&targets, a.result.code, out);
 	return a.result.code;
 }
 
@@ -117,7 +124,7 @@ static enum exit_code ask_records(const struct ask_config *c, const char *addres
 				  const char *method, const char *const *names, struct out *out)
 {
 	struct buf answer = BUF_INIT(LIMIT_RECORD_BYTES);
-	enum exit_code code = ask(c, address, method, &answer);
+	enum exit_code code = ask(c, address, method, &answer, out);
 	struct span rest = buf_span(&answer), line, field;
 
 	while (code == EXIT_YES && rest.len > 0 && span_cut(&rest, '\n', &line)) {
@@ -151,7 +158,7 @@ static enum exit_code stat_run(const void *given, struct opt_operands operands, 
 static enum exit_code ping_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	uint64_t begin_us = clock_now_us();
-	enum exit_code code = ask(given, operands.items[0], "rpc.ping", NULL);
+	enum exit_code code = ask(given, operands.items[0], "rpc.ping", NULL, out);
 	char time[NUM_TEXT_BYTES];
 
 	if (code != EXIT_YES)
@@ -164,8 +171,7 @@ static enum exit_code ping_run(const void *given, struct opt_operands operands, 
 
 static enum exit_code drain_run(const void *given, struct opt_operands operands, struct out *out)
 {
-	(void)out; /* nothing to say */
-	return ask(given, operands.items[0], "rpc.drain", NULL);
+	return ask(given, operands.items[0], "rpc.drain", NULL, out);
 }
 
 #define ASK_VERB(verb, text, table) \

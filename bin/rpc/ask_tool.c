@@ -13,8 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	WORDS_MAX = 8,
-	ANSWER_MS = 500
+	WORDS_MAX = 8
 };
 
 static bool read_some(struct child *c, struct buf *to)
@@ -27,13 +26,13 @@ static bool read_some(struct child *c, struct buf *to)
 	return n > 0;
 }
 
-bool ask_tool(const char *const *words, struct buf *answer)
+bool ask_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer)
 {
 	char *argv[WORDS_MAX + 1] = { tool_path(words[0]) };
 	const struct child_config config = {
 		.argv = argv,
 		.streams = { CHILD_NOTHING, CHILD_PIPE, CHILD_SAME },
-		.timeout_ms = ANSWER_MS,
+		.timeout_ms = timeout_ms,
 	};
 	struct child child;
 	bool has_answered = false;

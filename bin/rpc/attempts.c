@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
 
@@ -20,18 +21,22 @@ enum {
 	INPUT_KEPT = 1 << 20,
 	PAUSE_MS = 50, /* before the first retry; twice as long before each further one */
 	PAUSE_MS_MAX = 5000,
-	LAST_WORD_MS =
-		7000 /* behind the deadline: the server ends the command, which may take 5 s */
+	FAILOVER_MS_MIN = 250, /* bounds of the wait for one server while others are untried */
+	FAILOVER_MS_MAX = 2000,
+	PROBE_MS = 1000, /* for a sign of life from a server that must terminate a command */
+	TERMINATE_MS = 7000 /* for the end of that command, which gets SIGKILL after 5 s */
 };
 
 struct
 try {
 	struct attempts *owner;
 	struct call_request *request; /* NULL: none */
+	struct loop_timer *failover; /* gives up on a server that has not greeted the client */
 	size_t target;
 	uint64_t begin_ms;
 	size_t sent; /* bytes of the kept input */
 	uint64_t written[3]; /* by its command, on 1 and 2 */
+	bool is_repeated; /* when it was sent, another try may have started the command */
 };
 
 struct attempts {
@@ -41,20 +46,41 @@ struct attempts {
 	struct try *chosen; /* whose output was passed on; NULL: none yet */
 	struct loop_timer *retry, *hedge, *due;
 	struct buf input;
-	bool is_input_cut, is_input_whole, may_have_run, is_cancelled;
+	bool is_input_cut, is_input_whole;
+	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
+	uint64_t lost; /* tries that may have started the command, and whose outcome is unknown */
 	uint64_t passed[3]; /* bytes of its output */
 	uint64_t used, pause_ms, seed;
 	size_t next; /* the target of the next try */
 	struct attempts_result result; /* the last failure */
 };
 
+static bool is_sent(const struct try *t)
+{
+	return t->request != NULL && call_client_is_sent(t->request);
+}
+
+static bool is_any_sent(const struct attempts *a)
+{
+	return is_sent(&a->tries[0]) || is_sent(&a->tries[1]);
+}
+
+static void drop(struct try *t)
+{
+	if (t->request != NULL)
+		call_client_drop(t->request);
+	t->request = NULL;
+	loop_timer_set(t->failover, UINT64_MAX);
+}
+
 void attempts_free(struct attempts *a)
 {
 	if (a == NULL)
 		return;
-	for (size_t i = 0; i < TRIES; i++)
-		if (a->tries[i].request != NULL)
-			call_client_drop(a->tries[i].request);
+	for (size_t i = 0; i < TRIES; i++) {
+		drop(&a->tries[i]);
+		loop_timer_free(a->tries[i].failover);
+	}
 	loop_timer_free(a->retry);
 	loop_timer_free(a->hedge);
 	loop_timer_free(a->due);
@@ -62,7 +88,13 @@ void attempts_free(struct attempts *a)
 	mem_free(a);
 }
 
-static void end(struct attempts *a)
+static void fail(struct attempts *a, enum exit_code code, const char *why)
+{
+	a->result = (struct attempts_result){ .code = code };
+	(void)snprintf(a->result.why, sizeof(a->result.why), "%s", why);
+}
+
+static void finish(struct attempts *a)
 {
 	struct attempts_events events = a->events;
 	struct attempts_result result = a->result;
@@ -71,10 +103,16 @@ static void end(struct attempts *a)
 	events.on_end(events.arg, &result);
 }
 
-static void fail(struct attempts *a, enum exit_code code, const char *why)
+/* End without a result from the command. A later failure says nothing about a try that was lost. */
+static void give_up(struct attempts *a)
 {
-	a->result = (struct attempts_result){ .code = code };
-	(void)snprintf(a->result.why, sizeof(a->result.why), "%s", why);
+	struct err err;
+
+	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN && a->result.code != EXIT_KEY_REUSED) {
+		(void)err_set(&err, 0, "it may have run; asked again: %s", a->result.why);
+		fail(a, EXIT_UNKNOWN, err.text);
+	}
+	finish(a);
 }
 
 static struct span server_at(const struct attempts *a, size_t target)
@@ -93,12 +131,9 @@ static void choose(struct attempts *a, struct try *t)
 		budget_note_time(a->config.budget, server_at(a, t->target), a->config.method,
 				 loop_now_ms(a->config.loop) - t->begin_ms);
 	loop_timer_set(a->hedge, UINT64_MAX);
-	for (size_t i = 0; i < TRIES; i++) {
-		if (&a->tries[i] == t || a->tries[i].request == NULL)
-			continue;
-		call_client_drop(a->tries[i].request);
-		a->tries[i].request = NULL;
-	}
+	for (size_t i = 0; i < TRIES; i++)
+		if (&a->tries[i] != t)
+			drop(&a->tries[i]);
 }
 
 static void on_output(void *arg, int stream, struct span piece)
@@ -123,6 +158,8 @@ static void send_input(struct try *t)
 	struct attempts *a = t->owner;
 	struct span rest = span_from(buf_span(&a->input), t->sent);
 
+	if (!is_sent(t))
+		return;
 	while (rest.len > 0 && call_client_room(t->request) > 0) {
 		struct span piece = rest;
 
@@ -161,39 +198,54 @@ static const struct try *only_one(const struct attempts *a)
 	return only;
 }
 
+/* Return the try that input can go to directly, because no other try and no kept byte needs it. */
+static const struct try *direct_try(const struct attempts *a)
+{
+	const struct try *only = only_one(a);
+
+	return only != NULL && (a->is_input_cut || only->sent == a->input.size) ? only : NULL;
+}
+
 /* As long as it is kept there is room. Then it goes straight to the only try. */
 size_t attempts_room(const struct attempts *a)
 {
-	const struct try *only;
-
 	if (a->is_input_whole)
 		return 0;
 	if (!a->is_input_cut && a->input.size < INPUT_KEPT)
 		return INPUT_KEPT - a->input.size;
-	only = only_one(a);
-	return only == NULL || (!a->is_input_cut && only->sent < a->input.size)
-		       ? 0
-		       : call_client_room(only->request);
+	return direct_try(a) == NULL ? 0 : call_client_room(direct_try(a)->request);
+}
+
+/* Input beyond what is kept can go to only one try: keep the one that was sent first. */
+static void stop_hedging(struct attempts *a)
+{
+	struct try *second = &a->tries[!is_sent(&a->tries[0]) || a->tries[0].is_repeated ? 0 : 1];
+
+	loop_timer_set(a->hedge, UINT64_MAX);
+	if (a->tries[0].request == NULL || a->tries[1].request == NULL)
+		return;
+	a->lost += is_sent(second);
+	drop(second);
 }
 
 void attempts_write(struct attempts *a, struct span bytes)
 {
-	const struct try *only;
+	const struct try *direct = direct_try(a);
 
-	if (!a->is_input_cut && a->input.size < INPUT_KEPT) {
+	/* A retry may have begun since attempts_room offered the room. */
+	if (!a->is_input_cut && (a->input.size < INPUT_KEPT || direct == NULL)) {
 		buf_add(&a->input, bytes);
 		for (size_t i = 0; i < TRIES; i++)
-			if (a->tries[i].request != NULL)
-				send_input(&a->tries[i]);
+			send_input(&a->tries[i]);
+		if (a->input.size >= INPUT_KEPT)
+			stop_hedging(a);
 		return;
 	}
 	/* More than is kept: nobody else can have it from the start any more. */
 	a->is_input_cut = true;
 	buf_release(&a->input);
-	loop_timer_set(a->hedge, UINT64_MAX);
-	only = only_one(a);
-	if (only != NULL)
-		call_client_write(only->request, bytes);
+	assert(direct != NULL); /* once input is cut, the end of its try is the end of the call */
+	call_client_write(direct->request, bytes);
 }
 
 void attempts_end_input(struct attempts *a)
@@ -257,7 +309,6 @@ static bool judge(struct attempts *a, struct try *t, const struct call_result *r
 	case CALL_HAS_ENDED:
 		choose(a, t);
 		a->result = (struct attempts_result){ .code = result->end.code,
-						      .is_of_command = true,
 						      .is_replayed = result->end.is_replayed };
 		if (result->end.is_late)
 			fail(a, EXIT_DEADLINE, "ended by its deadline");
@@ -274,8 +325,8 @@ static bool judge(struct attempts *a, struct try *t, const struct call_result *r
 		fail(a, result->error == -EACCES ? EXIT_DENIED : EXIT_UNAVAILABLE, result->why);
 		return !can_repeat || (result->error == -EACCES && a->config.count == 1);
 	case CALL_LOST:
-		a->may_have_run = true;
-		fail(a, EXIT_UNKNOWN, result->why);
+		a->lost += !a->config.is_query;
+		fail(a, a->config.is_query ? EXIT_UNAVAILABLE : EXIT_UNKNOWN, result->why);
 		return !can_repeat;
 	}
 	return true;
@@ -297,10 +348,13 @@ static bool may_retry(struct attempts *a)
 {
 	size_t size = strlen(a->result.why);
 
+	if (a->lost > a->config.retries)
+		return false;
+	if (a->used < a->config.count)
+		return true;
 	if (a->used > a->config.retries)
 		return false;
-	if (a->used < a->config.count || a->config.budget == NULL ||
-	    budget_allows(a->config.budget, server_at(a, a->next)))
+	if (a->config.budget == NULL || budget_allows(a->config.budget, server_at(a, a->next)))
 		return true;
 	(void)snprintf(a->result.why + size, sizeof(a->result.why) - size,
 		       "; not tried again, since too many calls of this server have failed lately");
@@ -327,21 +381,18 @@ static void on_end(void *arg, const struct call_result *result)
 	bool is_last;
 
 	t->request = NULL;
+	loop_timer_set(t->failover, UINT64_MAX);
 	note(a, t->target, result);
-	is_last = judge(a, t, result) || a->is_cancelled || !may_retry(a);
-	if (result->outcome != CALL_HAS_ENDED && only_one(a) != NULL)
+	is_last = judge(a, t, result) || a->is_stopping || !may_retry(a);
+	if (result->outcome == CALL_HAS_ENDED) {
+		finish(a);
+		return;
+	}
+	if (only_one(a) != NULL)
 		return; /* the other one goes on */
 	pause_ms = a->used < a->config.count ? 0 : a->pause_ms;
 	if (is_last || (a->config.due_ms > 0 && now_ms + pause_ms >= a->config.due_ms)) {
-		if (a->may_have_run &&
-		    (a->result.code == EXIT_RETRY || a->result.code == EXIT_UNAVAILABLE) &&
-		    !a->result.is_of_command) {
-			struct err err;
-
-			(void)err_set(&err, 0, "it may have run; asked again: %s", a->result.why);
-			fail(a, EXIT_UNKNOWN, err.text);
-		}
-		end(a);
+		give_up(a);
 		return;
 	}
 	if (pause_ms > 0) {
@@ -366,6 +417,11 @@ static void set_hedge(const struct attempts *a, size_t target)
 		loop_timer_set(a->hedge, loop_now_ms(c->loop) + after_ms);
 }
 
+static bool is_overdue(const struct attempts *a)
+{
+	return a->config.due_ms > 0 && a->config.due_ms <= loop_now_ms(a->config.loop);
+}
+
 static struct call_start start_of(const struct attempts *a)
 {
 	const struct attempts_config *c = &a->config;
@@ -374,8 +430,58 @@ static struct call_start start_of(const struct attempts *a)
 				    .key = c->key,
 				    .timeout_ms =
 					    c->due_ms == 0 ? 0 : c->due_ms - loop_now_ms(c->loop),
-				    .is_repeated = a->may_have_run || only_one(a) != NULL,
+				    .is_repeated = a->lost > 0 || is_any_sent(a),
 				    .count = c->argument_count };
+}
+
+/* Send the call to a server that has greeted the client. */
+static void send_call(struct try *t)
+{
+	struct attempts *a = t->owner;
+	struct call_start start = start_of(a);
+
+	if (is_overdue(a))
+		return; /* on_due follows in this turn of the loop */
+	loop_timer_set(t->failover, UINT64_MAX);
+	t->is_repeated = start.is_repeated;
+	call_client_send(t->request, &start, a->config.arguments);
+	send_input(t);
+}
+
+static void on_ready(void *arg)
+{
+	send_call(arg);
+	on_room(arg);
+}
+
+static void on_failover(void *arg)
+{
+	struct try *t = arg;
+	struct err why;
+
+	(void)err_set(&why, 0, "%s: the server does not respond",
+		      call_client_address(t->owner->config.targets[t->target]));
+	drop(t);
+	on_end(t, &(struct call_result){ .outcome = CALL_UNREACHED, .why = why.text });
+}
+
+/* Give this server only its share of the remaining time, so that the untried ones get theirs. */
+static void set_failover(const struct try *t)
+{
+	const struct attempts *a = t->owner;
+	uint64_t now_ms = loop_now_ms(a->config.loop), wait_ms = FAILOVER_MS_MAX;
+
+	if (a->used >= a->config.count)
+		return;
+	if (a->config.due_ms > 0) {
+		uint64_t left_ms = a->config.due_ms - now_ms;
+
+		wait_ms = left_ms / (a->config.count - a->used + 1);
+		if (wait_ms < FAILOVER_MS_MIN)
+			wait_ms = left_ms / 2 < FAILOVER_MS_MIN ? left_ms / 2 : FAILOVER_MS_MIN;
+	}
+	loop_timer_set(t->failover,
+		       now_ms + (wait_ms < FAILOVER_MS_MAX ? wait_ms : FAILOVER_MS_MAX));
 }
 
 /* Calls nothing before it returns. */
@@ -383,102 +489,134 @@ static void begin_try(struct attempts *a)
 {
 	const struct attempts_config *c = &a->config;
 	struct try *t = a->tries[0].request == NULL ? &a->tries[0] : &a->tries[1];
-	struct call_start start = start_of(a);
-	const struct call_events events = {
-		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = t
-	};
+	const struct call_events events = { .on_ready = on_ready,
+					    .on_output = on_output,
+					    .on_room = on_room,
+					    .on_end = on_end,
+					    .arg = t };
 
 	*t = (struct try){ .owner = a,
+			   .failover = t->failover,
 			   .target = choose_target(a),
 			   .begin_ms = loop_now_ms(c->loop) };
-	t->request = call_client_start(c->targets[t->target], &start, c->arguments, &events);
+	t->request = call_client_request(c->targets[t->target], &events);
 	a->next = (t->target + 1) % c->count;
 	a->used++;
 	if (a->used == 1)
 		set_hedge(a, t->target);
-	send_input(t);
-}
-
-/* Sets the result where no server need be asked. */
-static bool is_hopeless(struct attempts *a)
-{
-	const struct attempts_config *c = &a->config;
-	struct call_start start = start_of(a);
-	const char *fault = call_start_fault(&start, c->arguments);
-
-	if (fault != NULL)
-		fail(a, EXIT_MALFORMED, fault);
-	else if (c->due_ms > 0 && c->due_ms <= loop_now_ms(c->loop))
-		fail(a, a->may_have_run ? EXIT_UNKNOWN : EXIT_DEADLINE, "its time was over");
+	if (call_client_is_ready(c->targets[t->target]))
+		send_call(t);
 	else
-		return false;
-	return true;
+		set_failover(t);
 }
 
 static void try_next(void *arg)
 {
-	if (is_hopeless(arg))
-		end(arg);
-	else
-		begin_try(arg);
+	struct attempts *a = arg;
+
+	if (a->is_stopping)
+		give_up(a);
+	else if (!is_overdue(a)) /* otherwise on_due follows */
+		begin_try(a);
 }
 
 static void start_hedge(void *arg)
 {
-	const struct attempts *a = arg;
+	struct attempts *a = arg;
 
-	if (only_one(a) != NULL && a->tries[TRIES - 1].request == NULL)
-		try_next(arg);
+	if (only_one(a) != NULL && !is_overdue(a))
+		begin_try(a);
 }
 
-/* To the server itself: there is no command whose end must be waited for. */
-static bool is_question(const struct attempts_config *c)
+/* --- Deadline and cancellation. */
+
+/*
+ * Stop trying. End at once if no server has the call; otherwise wait for the command's termination,
+ * but only as long as the server responds.
+ */
+static void stop(struct attempts *a)
 {
-	return span_starts(c->method, SPAN_LITERAL("rpc."));
+	uint64_t now_ms = loop_now_ms(a->config.loop);
+
+	a->is_stopping = true;
+	loop_timer_set(a->hedge, UINT64_MAX);
+	loop_timer_set(a->due, now_ms + TERMINATE_MS);
+	for (size_t i = 0; i < TRIES; i++) {
+		if (is_sent(&a->tries[i]))
+			call_client_probe(a->config.targets[a->tries[i].target], PROBE_MS);
+		else
+			drop(&a->tries[i]);
+	}
+	if (!is_any_sent(a))
+		loop_timer_set(a->retry, now_ms);
 }
 
 static void on_due(void *arg)
 {
 	struct attempts *a = arg;
+	const struct try *t = a->tries[0].request != NULL ? &a->tries[0] : &a->tries[1];
+	struct err why;
 
-	if (is_question(&a->config))
+	if (a->config.is_query) {
 		fail(a, EXIT_DEADLINE, "the server does not answer");
-	else
-		fail(a, EXIT_UNKNOWN,
-		     "its deadline is over, and the server does not say what became of it");
-	end(a);
+		finish(a);
+	} else if (a->is_stopping && is_any_sent(a)) {
+		fail(a, EXIT_UNKNOWN, "the server has not confirmed that the command terminated");
+		finish(a);
+	} else {
+		if (t->request != NULL && !is_any_sent(a)) {
+			(void)err_set(&why, 0, "cannot reach %s before the deadline",
+				      call_client_address(a->config.targets[t->target]));
+			fail(a, EXIT_UNAVAILABLE, why.text);
+		}
+		stop(a);
+	}
 }
 
 struct attempts *attempts_start(const struct attempts_config *config,
 				const struct attempts_events *events)
 {
 	struct attempts *a = mem_zalloc(1, sizeof(*a));
-	uint64_t now_ms = loop_now_ms(config->loop);
+	struct call_start start;
+	const char *fault;
 
 	a->config = *config;
 	a->events = *events;
 	a->next = config->first;
 	a->pause_ms = PAUSE_MS;
 	if (getrandom(&a->seed, sizeof(a->seed), 0) < 0)
-		a->seed = now_ms;
+		a->seed = loop_now_ms(config->loop);
 	buf_init(&a->input, 2 * INPUT_KEPT);
 	a->retry = loop_timer_new(config->loop, try_next, a);
 	a->hedge = loop_timer_new(config->loop, start_hedge, a);
 	a->due = loop_timer_new(config->loop, on_due, a);
-	if (is_hopeless(a))
-		loop_timer_set(a->retry, now_ms);
-	else
-		begin_try(a); /* a timer may wait for the next millisecond */
+	for (size_t i = 0; i < TRIES; i++) {
+		a->tries[i].owner = a;
+		a->tries[i].failover = loop_timer_new(config->loop, on_failover, &a->tries[i]);
+	}
+	start = start_of(a);
+	fault = call_start_fault(&start, config->arguments);
+	if (fault != NULL)
+		fail(a, EXIT_MALFORMED, fault);
+	else if (is_overdue(a))
+		fail(a, EXIT_DEADLINE, "the deadline passed before the call was sent");
+	if (fault != NULL || is_overdue(a)) {
+		stop(a);
+		return a;
+	}
 	if (config->due_ms > 0)
-		loop_timer_set(a->due, config->due_ms + (is_question(config) ? 0 : LAST_WORD_MS));
+		loop_timer_set(a->due, config->due_ms);
+	begin_try(a); /* a timer may wait for the next millisecond */
 	return a;
 }
 
 void attempts_cancel(struct attempts *a)
 {
-	a->is_cancelled = true;
-	loop_timer_set(a->due, loop_now_ms(a->config.loop) + LAST_WORD_MS);
+	if (a->result.code == EXIT_YES)
+		fail(a, EXIT_UNAVAILABLE, ""); /* the caller knows why nothing was sent */
 	for (size_t i = 0; i < TRIES; i++)
-		if (a->tries[i].request != NULL)
+		if (is_sent(&a->tries[i]))
 			call_client_cancel(a->tries[i].request);
+	if (!a->is_stopping)
+		stop(a);
 }

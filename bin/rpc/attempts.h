@@ -28,6 +28,7 @@ struct attempts_config {
 	 */
 	uint64_t hedge_ms;
 	uint64_t due_ms; /* 0: no deadline */
+	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
 	struct span method, key;
 	const char *const *arguments;
 	uint32_t argument_count;
@@ -35,7 +36,6 @@ struct attempts_config {
 
 struct attempts_result {
 	enum exit_code code; /* of the command, or what became of the call */
-	bool is_of_command;
 	bool is_replayed;
 	char why[LIMIT_ERR_BYTES]; /* for people; empty: nothing to say */
 };
@@ -56,7 +56,7 @@ size_t attempts_room(const struct attempts *a);
 void attempts_write(struct attempts *a, struct span bytes);
 void attempts_end_input(struct attempts *a);
 
-/* Ends the command, wherever it runs; on_end follows, when the server has said so. */
+/* Stop retrying, and terminate the command if the call was sent. on_end follows. */
 void attempts_cancel(struct attempts *a);
 
 /* For one that has not ended when its loop is over: on_end is not called. NULL is fine. */

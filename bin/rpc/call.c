@@ -221,7 +221,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const char *addresses = c.config->via;
 	enum exit_code code;
 
-	(void)out; /* the command's output goes straight on */
 	if (addresses == NULL) {
 		addresses = operands.items[0];
 		operands.items++;
@@ -240,8 +239,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		health_sort(&c.targets, c.config->monitor);
 	if (code == EXIT_YES)
 		code = call(&c, operands);
-	targets_close(&c.targets);
-	return exit_as_command(code);
+	code = exit_as_command(code);
+	targets_close(&c.targets, code, out);
+	return code;
 }
 
 const struct opt_verb call_verb = {

@@ -259,6 +259,8 @@ void connection_open(struct server *s, int fd, const struct caller *caller)
 		c->next->at = &c->next;
 	s->connections = c;
 	s->connection_count++;
+	call_write(call_link_out(c->link), CALL_HELLO, 0, SPAN_LITERAL(""));
+	call_link_send(c->link);
 }
 
 void connection_free(struct connection *c)

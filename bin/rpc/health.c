@@ -12,6 +12,10 @@
 
 #include "base/banned.h"
 
+enum {
+	MONITOR_MS = 500
+};
+
 /* "web1" is the host of "web1:7070". */
 static bool is_of(struct span name, struct span address)
 {
@@ -37,7 +41,7 @@ void health_sort(struct targets *t, const char *monitor)
 	struct buf answer = BUF_INIT(LIMIT_RECORD_BYTES);
 	size_t used = 0;
 
-	if (!ask_tool(status, &answer))
+	if (!ask_tool(status, targets_time_slice(t, MONITOR_MS), &answer))
 		log_warning("--monitor %s: does not answer", monitor);
 	else if (buf_error(&answer) < 0)
 		log_warning("--monitor %s: answers with more than %d bytes; the rest is ignored",

@@ -409,7 +409,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = targets_add(&m->targets, m->config->via);
 	if (code == EXIT_YES)
 		code = map_all(m);
-	targets_close(&m->targets);
+	targets_close(&m->targets, code, out);
 	mem_free(m);
 	return code;
 }

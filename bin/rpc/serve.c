@@ -22,6 +22,7 @@
 #include "base/banned.h"
 
 enum {
+	TOOL_MS = 30000, /* for a tool that is run at startup */
 	LAST_ENDS_MS = 200 /* for the ends of the last commands, on their way to their callers */
 };
 
@@ -226,7 +227,7 @@ static const char *choose_store(const char *named)
 	struct span rest, store;
 	const char *chosen = named;
 
-	if (named == NULL && ask_tool(words, &answer)) {
+	if (named == NULL && ask_tool(words, TOOL_MS, &answer)) {
 		rest = buf_span(&answer);
 		(void)span_cut(&rest, '\t', &store);
 		if (span_equal(rest, SPAN_LITERAL("nobody\n"))) {

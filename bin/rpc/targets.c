@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -17,7 +18,8 @@
 #include "base/banned.h"
 
 enum {
-	CONNECT_MS = 10000
+	CONNECT_MS = 10000,
+	ADDRESS_MS = 1000 /* for one of several addresses of a name */
 };
 
 const char *targets_key_fault(const char *key)
@@ -74,6 +76,14 @@ enum exit_code targets_open(struct targets *t, const struct target_options *opti
 	return r == -EINVAL ? EXIT_USAGE : r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
 }
 
+uint64_t targets_time_slice(const struct targets *t, uint64_t max_ms)
+{
+	uint64_t now_ms = loop_now_ms(t->loop);
+	uint64_t slice_ms = t->due_ms > now_ms ? (t->due_ms - now_ms) / 4 + 1 : 1;
+
+	return t->due_ms > 0 && slice_ms < max_ms ? slice_ms : max_ms;
+}
+
 struct call_client *targets_find(struct targets *t, struct span address)
 {
 	const uint64_t *place = map_find(&t->addresses, address);
@@ -84,8 +94,12 @@ struct call_client *targets_find(struct targets *t, struct span address)
 		return NULL;
 	(void)map_add(&t->addresses, address, t->count); /* it is new */
 	t->all = mem_resize(t->all, t->count + 1, sizeof(t->all[0]));
-	t->all[t->count] = call_client_new(&(struct call_client_config){
-		.loop = t->loop, .address = address, .tls = t->tls, .connect_ms = CONNECT_MS });
+	t->all[t->count] = call_client_new(
+		&(struct call_client_config){ .loop = t->loop,
+					      .address = address,
+					      .tls = t->tls,
+					      .connect_ms = CONNECT_MS,
+					      .address_ms = targets_time_slice(t, ADDRESS_MS) });
 	return t->all[t->count++];
 }
 
@@ -137,8 +151,10 @@ enum exit_code targets_sort(struct targets *t, const char *key)
 	return r < 0 ? EXIT_USAGE : EXIT_YES;
 }
 
-void targets_close(struct targets *t)
+void targets_close(struct targets *t, enum exit_code code, struct out *out)
 {
+	if (loop_has_background(t->loop)) /* exit() would wait for the name lookup */
+		_exit((int)(out_flush(out) < 0 ? EXIT_IO : code));
 	tls_free(t->tls); /* first, since it may still be connecting for a client */
 	for (size_t i = 0; i < t->count; i++)
 		call_client_free(t->all[i]);

@@ -26,7 +26,7 @@ struct target_options {
 #define TARGET_OPTIONS(config, field) \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1, \
 	  .max = (uint64_t)1 << 40, .offset = offsetof(config, field.timeout_ms), \
-	  .help = "the deadline: commands that still run then are ended (default: none)" }, \
+	  .help = "deadline for the whole call, including connecting (default: none)" }, \
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
 	  .hint = OPT_HINT_FILE, .offset = offsetof(config, field.key_file), \
 	  .help = "file with the key that the other side has too" }, \
@@ -69,6 +69,13 @@ struct call_client *targets_find(struct targets *t, struct span address);
  */
 enum exit_code targets_sort(struct targets *t, const char *key);
 
-void targets_close(struct targets *t);
+/* Return the time for one preparatory step: max_ms, or a quarter of what the deadline leaves. */
+uint64_t targets_time_slice(const struct targets *t, uint64_t max_ms);
+
+/*
+ * Release everything. If a name lookup is still blocked, flush out and exit the process with code
+ * instead, so this must be the last action of a verb.
+ */
+void targets_close(struct targets *t, enum exit_code code, struct out *out);
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/exit.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "codec/base64.h"
@@ -127,7 +128,8 @@ static void add_result(struct web_call *c)
 static void add_failure(struct web_call *c, const struct call_end *end)
 {
 	add_head(c, "error");
-	buf_addf(&c->answer, "{\"code\": %u, \"message\": \"%s %u\", \"data\": {", end->code,
+	buf_addf(&c->answer, "{\"code\": %u, \"message\": \"%s %u\", \"data\": {",
+		 end->is_late ? (unsigned)EXIT_DEADLINE : end->code,
 		 end->is_late ? "ended by its deadline, exit status" : "exit status", end->code);
 	add_text(&c->answer, "output", buf_span(&c->output));
 	buf_add_str(&c->answer, ", ");
@@ -231,7 +233,7 @@ static void on_end(void *arg, const struct call_end *end)
 	else if (end->is_cut)
 		add_error(c, INTERNAL_ERROR,
 			  "it has run, but only the first part of its output was kept");
-	else if (end->code == 0)
+	else if (end->code == 0 && !end->is_late)
 		add_result(c);
 	else
 		add_failure(c, end);

@@ -27,6 +27,7 @@ static size_t payload_max(enum call_type type)
 	case CALL_CREDIT:
 	case CALL_END:
 	case CALL_DRAINING:
+	case CALL_HELLO:
 	case CALL_TYPES:
 		break;
 	}

@@ -5,10 +5,14 @@
  *	type u8, call u32, length u32, payload
  *
  *	caller					server
+ *						<- HELLO, once, with call number 0
  *	START method, arguments, time left ->
  *	INPUT... INPUT_END ->			<- OUTPUT..., ERRORS...
  *						<- END exit status: the last frame of the call
  *						<- or REFUSED, alone: it never started
+ *
+ * The client sends START only after HELLO, so it knows that a server which never greeted it has not
+ * received the call. A server that rejects the connection sends REFUSED instead of HELLO.
  *
  * Numbers of calls are the caller's, and never used twice on one connection. Each of the three
  * streams of a call has a window: who sends may have CALL_WINDOW_BYTES and one frame on the way,
@@ -47,6 +51,7 @@ enum call_type {
 	CALL_END,
 	CALL_REFUSED,
 	CALL_DRAINING, /* this server takes no more calls on this connection; those it has go on */
+	CALL_HELLO, /* the server is ready for calls */
 	CALL_TYPES
 };
 

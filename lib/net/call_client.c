@@ -1,6 +1,6 @@
 /*
- * Calls that start while there is no connection wait for it. When it is lost all of them end, and
- * the next call makes a new one.
+ * Requests wait in a list until the server has greeted the client, and only then can be sent. When
+ * the connection fails, all requests end, and the next request makes a new connection.
  */
 #include "net/call_client.h"
 
@@ -8,10 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/fd.h"
 #include "base/mem.h"
 #include "net/call_link.h"
 #include "net/dial.h"
+#include "net/lookup.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
 
@@ -19,14 +21,26 @@
 
 enum {
 	CREDIT_BYTES = CALL_WINDOW_BYTES / 4, /* told together */
-	LOOK_MS = 5000 /* whether the server's host still answers */
+	LOOK_MS = 5000, /* whether the server's host still answers */
+	BACKLOG_MS = 10 /* between attempts to connect to a Unix socket whose backlog is full */
+};
+
+enum state {
+	IDLE, /* the timer starts a connection */
+	RESOLVING,
+	BACKLOGGED, /* the timer tries the Unix socket again */
+	DIALING,
+	HANDSHAKING, /* net/tls has the socket, and its own timeout */
+	AWAITING_HELLO,
+	READY, /* the timer checks the server's host */
+	PROBING /* ready, and the server must send a frame before the timer expires */
 };
 
 struct call_request {
 	struct call_request *next, **at; /* at is what points here */
 	struct call_client *client;
 	struct call_events events; /* on_end is NULL where nobody listens any more */
-	uint32_t number;
+	uint32_t number; /* 0: not sent yet */
 	int64_t room; /* for input */
 	uint32_t taken[3]; /* of 1 and 2, and not told yet */
 	bool is_whole; /* its input */
@@ -35,21 +49,56 @@ struct call_request {
 struct call_client {
 	struct call_client_config config;
 	char *address;
-	struct call_request *first;
-	struct buf early; /* frames for a connection that is not there yet */
+	enum state state;
+	struct call_request *sent, *unsent; /* both newest first */
 	uint32_t last;
-	struct loop_timer *timer; /* the end of connecting; or to fail; with a link, to look */
+	struct loop_timer *timer;
+	uint64_t connect_by_ms;
 	struct loop_poll *poll; /* of a socket that connects */
 	int fd;
 	struct dial dial;
 	struct call_link *link;
 	struct err why;
-	bool is_opening, is_given_up;
+	bool has_lookup; /* a lookup cannot be cancelled, so it may outlive RESOLVING */
+	bool is_freed; /* the end of the lookup frees the memory */
 };
 
-static struct buf *out_of(struct call_client *c)
+static void unlist(struct call_request *r)
 {
-	return c->link == NULL ? &c->early : call_link_out(c->link);
+	if (r->next != NULL)
+		r->next->at = r->at;
+	*r->at = r->next;
+}
+
+static void push(struct call_request **list, struct call_request *r)
+{
+	r->next = *list;
+	r->at = list;
+	if (r->next != NULL)
+		r->next->at = &r->next;
+	*list = r;
+}
+
+/* Move all requests to another list, which reverses their order. */
+static void move_all(struct call_request **from, struct call_request **to)
+{
+	while (*from != NULL) {
+		struct call_request *r = *from;
+
+		*from = r->next;
+		push(to, r);
+	}
+}
+
+static void enter(struct call_client *c, enum state state, uint64_t until_ms)
+{
+	c->state = state;
+	loop_timer_set(c->timer, until_ms);
+}
+
+static uint64_t after(const struct call_client *c, uint64_t ms)
+{
+	return loop_now_ms(c->config.loop) + ms;
 }
 
 /* --- The ends of calls. */
@@ -58,29 +107,10 @@ static void end(struct call_request *r, const struct call_result *result)
 {
 	struct call_events events = r->events;
 
-	if (r->next != NULL)
-		r->next->at = r->at;
-	*r->at = r->next;
+	unlist(r);
 	mem_free(r);
 	if (events.on_end != NULL)
 		events.on_end(events.arg, result);
-}
-
-/* Those that start meanwhile, in what is called here, belong to the next connection. */
-static void end_all(struct call_client *c, enum call_outcome outcome, int error)
-{
-	struct call_result result = { .outcome = outcome, .error = error, .why = c->why.text };
-	uint32_t last = c->last;
-	struct call_request **at = &c->first;
-
-	while (*at != NULL) {
-		if ((*at)->number > last) {
-			at = &(*at)->next;
-			continue;
-		}
-		end(*at, &result);
-		at = &c->first;
-	}
 }
 
 static void close_socket(struct call_client *c)
@@ -92,22 +122,34 @@ static void close_socket(struct call_client *c)
 	c->fd = -1;
 }
 
-static void on_lost(struct call_client *c, enum call_outcome outcome, int error)
+/* End all requests. Any that their callbacks create belong to the next connection. */
+static void disconnect(struct call_client *c, const struct call_result *of_unsent)
 {
+	const struct call_result lost = { .outcome = CALL_LOST, .why = c->why.text };
+	struct call_request *ending = NULL;
+
 	close_socket(c);
 	call_link_free(c->link);
 	c->link = NULL;
-	c->is_opening = c->is_given_up = false;
-	loop_timer_set(c->timer, UINT64_MAX);
-	buf_release(&c->early);
-	end_all(c, outcome, error);
+	enter(c, IDLE, UINT64_MAX);
+	move_all(&c->sent, &ending);
+	move_all(&c->unsent, &ending);
+	while (ending != NULL)
+		end(ending, call_client_is_sent(ending) ? &lost : of_unsent);
+}
+
+/* The reason is in c->why. */
+static void fail(struct call_client *c, int error)
+{
+	disconnect(c, &(struct call_result){
+			      .outcome = CALL_UNREACHED, .error = error, .why = c->why.text });
 }
 
 /* --- What the server says. */
 
 static struct call_request *find(const struct call_client *c, uint32_t number)
 {
-	struct call_request *r = c->first;
+	struct call_request *r = c->sent;
 
 	while (r != NULL && r->number != number)
 		r = r->next;
@@ -121,7 +163,8 @@ static void deliver_output(struct call_request *r, int stream, struct span piece
 
 	r->taken[stream] += (uint32_t)piece.len;
 	if (r->taken[stream] >= CREDIT_BYTES) {
-		call_write_credit(out_of(c), number, (unsigned)stream, r->taken[stream]);
+		call_write_credit(call_link_out(c->link), number, (unsigned)stream,
+				  r->taken[stream]);
 		r->taken[stream] = 0;
 	}
 	if (r->events.on_end != NULL)
@@ -156,11 +199,39 @@ static int read_end(struct call_request *r, const struct call_frame *frame)
 	return 0;
 }
 
+static int read_greeting(struct call_client *c, const struct call_frame *frame)
+{
+	struct call_result result = { .outcome = CALL_WAS_REFUSED };
+	struct call_request *waiting = NULL;
+
+	if (frame->type == CALL_REFUSED &&
+	    call_read_refused(frame->payload, &result.refused) == 0) {
+		disconnect(c, &result);
+		return 0;
+	}
+	if (frame->type != CALL_HELLO)
+		return -EBADMSG;
+	enter(c, READY, after(c, LOOK_MS));
+	move_all(&c->unsent, &waiting);
+	while (waiting != NULL) {
+		struct call_request *r = waiting;
+
+		unlist(r);
+		push(&c->unsent, r);
+		r->events.on_ready(r->events.arg);
+	}
+	return 0;
+}
+
 static int on_frame(void *arg, const struct call_frame *frame)
 {
 	struct call_client *c = arg;
 	struct call_request *r = find(c, frame->call);
 
+	if (c->state == AWAITING_HELLO)
+		return read_greeting(c, frame);
+	if (c->state == PROBING)
+		enter(c, READY, after(c, LOOK_MS));
 	if (frame->type == CALL_DRAINING)
 		return 0; /* it refuses those that come now */
 	if (r == NULL)
@@ -182,7 +253,7 @@ static void on_room(void *arg)
 	const struct call_client *c = arg;
 	struct call_request *next;
 
-	for (struct call_request *r = c->first; r != NULL; r = next) {
+	for (struct call_request *r = c->sent; r != NULL; r = next) {
 		next = r->next;
 		if (r->room > 0 && r->events.on_end != NULL && r->events.on_room != NULL)
 			r->events.on_room(r->events.arg);
@@ -198,17 +269,14 @@ static void on_link_end(void *arg, int error)
 			      c->address);
 	else
 		(void)err_wrap(&c->why, err_set_errno(&c->why, error), "%s", c->address);
-	on_lost(c, CALL_LOST, error);
+	fail(c, 0);
 }
 
 /* --- Its connection. */
 
 static void open_link(struct call_client *c, int fd)
 {
-	struct buf *out;
-
-	c->is_opening = false;
-	loop_timer_set(c->timer, loop_now_ms(c->config.loop) + LOOK_MS);
+	enter(c, AWAITING_HELLO, after(c, c->config.connect_ms));
 	c->link = call_link_new(&(struct call_link_config){ .loop = c->config.loop,
 							    .fd = fd,
 							    .on_frame = on_frame,
@@ -217,13 +285,10 @@ static void open_link(struct call_client *c, int fd)
 							    .arg = c });
 	if (c->link == NULL) {
 		(void)err_set(&c->why, -ENOSPC, "no room for one more connection");
-		on_lost(c, CALL_UNREACHED, 0);
+		fail(c, 0);
 		return;
 	}
-	out = call_link_out(c->link);
-	buf_add(out, buf_span(&c->early));
-	buf_release(&c->early);
-	call_link_send(c->link);
+	call_link_send(c->link); /* the preamble */
 }
 
 static void on_sealed(void *arg, int fd, const char *name)
@@ -235,7 +300,7 @@ static void on_sealed(void *arg, int fd, const char *name)
 		return;
 	}
 	(void)err_set(&c->why, fd, "%s: no secure connection: %s", c->address, name);
-	on_lost(c, CALL_UNREACHED, fd);
+	fail(c, fd);
 }
 
 static void use_socket(struct call_client *c)
@@ -245,7 +310,7 @@ static void use_socket(struct call_client *c)
 	char name[LIMIT_NAME_BYTES + 1] = "";
 
 	c->fd = -1;
-	if (c->config.tls == NULL || strncmp(c->address, "unix:", 5) == 0) {
+	if (c->config.tls == NULL) {
 		open_link(c, fd);
 		return;
 	}
@@ -253,11 +318,18 @@ static void use_socket(struct call_client *c)
 		host = (size_t)(strrchr(c->address, ':') - c->address);
 	if (host < sizeof(name))
 		memcpy(name, c->address, host);
-	loop_timer_set(c->timer, UINT64_MAX); /* the handshake has a time of its own */
+	enter(c, HANDSHAKING, UINT64_MAX);
 	tls_connect(c->config.tls, fd, name[0] == '[' ? name + 1 : name, on_sealed, c);
 }
 
 static void dial_on(struct call_client *c);
+
+static void try_next_address(struct call_client *c, int error)
+{
+	close_socket(c);
+	dial_failed(&c->dial, error);
+	dial_on(c);
+}
 
 static void on_connected(void *arg, unsigned events)
 {
@@ -266,9 +338,7 @@ static void on_connected(void *arg, unsigned events)
 
 	(void)events;
 	if (r < 0) {
-		close_socket(c);
-		dial_failed(&c->dial, r);
-		dial_on(c);
+		try_next_address(c, r);
 		return;
 	}
 	loop_poll_free(c->poll);
@@ -279,6 +349,8 @@ static void on_connected(void *arg, unsigned events)
 static void dial_on(struct call_client *c)
 {
 	while ((c->fd = dial_next(&c->dial)) >= 0) {
+		uint64_t until_ms = after(c, c->config.address_ms);
+
 		if (socket_is_connected(c->fd)) {
 			use_socket(c); /* the server is on this host */
 			return;
@@ -286,6 +358,9 @@ static void dial_on(struct call_client *c)
 		c->poll = loop_poll_new(c->config.loop, c->fd, on_connected, c);
 		if (c->poll != NULL) {
 			loop_poll_set(c->poll, LOOP_WRITABLE);
+			if (c->dial.left == 1 && until_ms < c->connect_by_ms)
+				until_ms = c->connect_by_ms;
+			enter(c, DIALING, until_ms);
 			return;
 		}
 		close_socket(c);
@@ -293,79 +368,136 @@ static void dial_on(struct call_client *c)
 	}
 	c->fd = -1;
 	c->why = c->dial.why;
-	on_lost(c, CALL_UNREACHED, 0);
+	fail(c, 0);
+}
+
+static void on_resolved(void *arg, const struct lookup *found)
+{
+	struct call_client *c = arg;
+
+	c->has_lookup = false;
+	if (c->is_freed) {
+		mem_free(c);
+	} else if (c->state == RESOLVING && found->result < 0) {
+		c->why = found->err;
+		fail(c, 0);
+	} else if (c->state == RESOLVING) {
+		dial_begin(&c->dial, &found->list);
+		dial_on(c);
+	}
+}
+
+static void connect_unix(struct call_client *c)
+{
+	int fd = unix_socket_try_connect(c->address + 5, &c->why);
+
+	if (fd == -EAGAIN && loop_now_ms(c->config.loop) < c->connect_by_ms)
+		enter(c, BACKLOGGED, after(c, BACKLOG_MS));
+	else if (fd < 0)
+		fail(c, fd);
+	else
+		open_link(c, fd);
 }
 
 /* Runs in the timer, since a call is never ended before it was given. */
 static void connect_now(struct call_client *c)
 {
-	struct address_list list = { .count = 0 };
-	int fd;
+	struct address_list list = { .count = 1 };
 
-	loop_timer_set(c->timer, loop_now_ms(c->config.loop) + c->config.connect_ms);
+	c->connect_by_ms = after(c, c->config.connect_ms);
 	if (strncmp(c->address, "unix:", 5) == 0) {
-		fd = unix_socket_connect(c->address + 5, &c->why);
-		if (fd < 0)
-			on_lost(c, CALL_UNREACHED, fd);
-		else
-			open_link(c, fd);
-		return;
+		connect_unix(c);
+	} else if (address_parse(span_str(c->address), &list.all[0])) {
+		dial_begin(&c->dial, &list);
+		dial_on(c);
+	} else {
+		enter(c, RESOLVING, c->connect_by_ms);
+		if (!c->has_lookup)
+			lookup_begin(c->config.loop, span_str(c->address), 0, on_resolved, c);
+		c->has_lookup = true;
 	}
-	if (address_resolve(span_str(c->address), &list, &c->why) < 0) {
-		on_lost(c, CALL_UNREACHED, 0);
-		return;
-	}
-	dial_begin(&c->dial, &list);
-	dial_on(c);
 }
 
 static void on_time(void *arg)
 {
 	struct call_client *c = arg;
 
-	if (c->link != NULL) {
+	switch (c->state) {
+	case IDLE:
+		connect_now(c);
+		break;
+	case BACKLOGGED:
+		connect_unix(c);
+		break;
+	case DIALING:
+		try_next_address(c, -ETIMEDOUT);
+		break;
+	case READY:
 		call_link_look(c->link);
-		loop_timer_set(c->timer, loop_now_ms(c->config.loop) + LOOK_MS);
-		return;
+		enter(c, READY, after(c, LOOK_MS));
+		break;
+	case RESOLVING:
+	case HANDSHAKING:
+	case AWAITING_HELLO:
+	case PROBING:
+		(void)err_set(&c->why, -ETIMEDOUT, "%s: %s", c->address,
+			      c->state == RESOLVING ? "name lookup timed out"
+						    : "the server does not respond");
+		fail(c, 0);
+		break;
 	}
-	if (c->is_opening || c->is_given_up) {
-		(void)err_set(&c->why, -ETIMEDOUT, "%s: no connection %s", c->address,
-			      c->is_given_up ? "yet" : "in time");
-		on_lost(c, CALL_UNREACHED, 0);
-		return;
-	}
-	c->is_opening = true;
-	connect_now(c);
 }
 
 /* --- What callers use. */
 
-struct call_request *call_client_start(struct call_client *c, const struct call_start *start,
-				       const char *const *arguments,
-				       const struct call_events *events)
+struct call_request *call_client_request(struct call_client *c, const struct call_events *events)
 {
 	struct call_request *r = mem_zalloc(1, sizeof(*r));
 
-	*r = (struct call_request){ .client = c,
-				    .events = *events,
-				    .number = ++c->last,
-				    .room = CALL_WINDOW_BYTES,
-				    .next = c->first,
-				    .at = &c->first };
-	if (r->next != NULL)
-		r->next->at = &r->next;
-	c->first = r;
-	if (c->link == NULL && !c->is_opening)
-		loop_timer_set(c->timer, loop_now_ms(c->config.loop));
-	call_write_start(out_of(c), r->number, start, arguments);
+	*r = (struct call_request){ .client = c, .events = *events };
+	push(&c->unsent, r);
+	if (c->state == IDLE)
+		enter(c, IDLE, after(c, 0));
 	return r;
+}
+
+bool call_client_is_ready(const struct call_client *c)
+{
+	return c->state == READY || c->state == PROBING;
+}
+
+void call_client_send(struct call_request *r, const struct call_start *start,
+		      const char *const *arguments)
+{
+	struct call_client *c = r->client;
+
+	assert(call_client_is_ready(c));
+	assert(!call_client_is_sent(r));
+	unlist(r);
+	push(&c->sent, r);
+	r->number = ++c->last;
+	r->room = CALL_WINDOW_BYTES;
+	call_write_start(call_link_out(c->link), r->number, start, arguments);
+}
+
+bool call_client_is_sent(const struct call_request *r)
+{
+	return r->number != 0;
+}
+
+/* The link is gone while disconnect() is ending the requests one by one. */
+static void write_frame(const struct call_request *r, enum call_type type, struct span payload)
+{
+	assert(call_client_is_sent(r));
+	if (r->client->link != NULL)
+		call_write(call_link_out(r->client->link), type, r->number, payload);
 }
 
 size_t call_client_room(const struct call_request *r)
 {
 	const struct call_client *c = r->client;
 
-	if (r->is_whole || r->room <= 0 || (c->link != NULL && call_link_is_full(c->link)))
+	if (r->is_whole || r->room <= 0 || c->link == NULL || call_link_is_full(c->link))
 		return 0;
 	return r->room < CALL_DATA_BYTES_MAX ? (size_t)r->room : CALL_DATA_BYTES_MAX;
 }
@@ -373,30 +505,39 @@ size_t call_client_room(const struct call_request *r)
 void call_client_write(struct call_request *r, struct span bytes)
 {
 	r->room -= (int64_t)bytes.len;
-	call_write(out_of(r->client), CALL_INPUT, r->number, bytes);
+	write_frame(r, CALL_INPUT, bytes);
 }
 
 void call_client_end_input(struct call_request *r)
 {
 	r->is_whole = true;
-	call_write(out_of(r->client), CALL_INPUT_END, r->number, SPAN_LITERAL(""));
+	write_frame(r, CALL_INPUT_END, SPAN_LITERAL(""));
 }
 
 void call_client_cancel(struct call_request *r)
 {
-	struct call_client *c = r->client;
-
-	call_write(out_of(c), CALL_CANCEL, r->number, SPAN_LITERAL(""));
-	if (c->link != NULL)
-		return;
-	c->is_given_up = true; /* nobody need wait for a connection any more */
-	loop_timer_set(c->timer, loop_now_ms(c->config.loop));
+	write_frame(r, CALL_CANCEL, SPAN_LITERAL(""));
 }
 
 void call_client_drop(struct call_request *r)
 {
 	r->events.on_end = NULL;
-	call_client_cancel(r);
+	if (call_client_is_sent(r))
+		call_client_cancel(r);
+	else
+		end(r, NULL);
+}
+
+/* Any frame counts as the response, even a refusal. No request has the number of the ping. */
+void call_client_probe(struct call_client *c, uint64_t timeout_ms)
+{
+	const struct call_start ping = { .method = SPAN_LITERAL("rpc.ping") };
+
+	assert(call_client_is_ready(c));
+	if (c->state == PROBING)
+		return;
+	call_write_start(call_link_out(c->link), ++c->last, &ping, NULL);
+	enter(c, PROBING, after(c, timeout_ms));
 }
 
 const char *call_client_address(const struct call_client *c)
@@ -411,7 +552,6 @@ struct call_client *call_client_new(const struct call_client_config *config)
 	c->config = *config;
 	c->address = mem_copy(config->address.data, config->address.len);
 	c->fd = -1;
-	buf_init(&c->early, 64 << 20);
 	c->timer = loop_timer_new(config->loop, on_time, c);
 	return c;
 }
@@ -422,14 +562,16 @@ void call_client_free(struct call_client *c)
 		return;
 	close_socket(c);
 	call_link_free(c->link);
-	while (c->first != NULL) {
-		struct call_request *r = c->first;
+	move_all(&c->unsent, &c->sent);
+	while (c->sent != NULL) {
+		struct call_request *r = c->sent;
 
-		c->first = r->next;
+		c->sent = r->next;
 		mem_free(r);
 	}
-	buf_release(&c->early);
 	loop_timer_free(c->timer);
 	mem_free(c->address);
-	mem_free(c);
+	c->is_freed = true;
+	if (!c->has_lookup)
+		mem_free(c);
 }

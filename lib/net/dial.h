@@ -16,7 +16,7 @@
 struct dial {
 	struct address_list list;
 	uint32_t at; /* private: in the list */
-	uint32_t left; /* private: not tried yet */
+	uint32_t left; /* addresses that have not failed yet, including the current one */
 	struct err why; /* empty as long as nothing failed */
 };
 

@@ -19,7 +19,7 @@ enum {
 	BACKLOG = 128
 };
 
-static int open_socket(const char *path, struct sockaddr_un *name, struct err *err)
+static int open_socket(const char *path, int flags, struct sockaddr_un *name, struct err *err)
 {
 	size_t size = strlen(path);
 	int fd;
@@ -29,20 +29,30 @@ static int open_socket(const char *path, struct sockaddr_un *name, struct err *e
 		return err_set(err, -ENAMETOOLONG, "%s: the path of a socket has 1 to %zu bytes",
 			       path, sizeof(name->sun_path) - 1);
 	memcpy(name->sun_path, path, size);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
 	return fd < 0 ? err_set_errno(err, -errno) : fd;
 }
 
-int unix_socket_connect(const char *path, struct err *err)
+static int connect_to(const char *path, int flags, struct err *err)
 {
 	struct sockaddr_un name;
-	int fd = open_socket(path, &name, err), r;
+	int fd = open_socket(path, flags, &name, err), r;
 
 	if (fd < 0 || connect(fd, (const struct sockaddr *)&name, sizeof(name)) == 0)
 		return fd;
 	r = err_set_errno(err, -errno);
 	(void)fd_close(fd); /* the first error is the one to tell */
 	return err_wrap(err, r, "%s", path);
+}
+
+int unix_socket_connect(const char *path, struct err *err)
+{
+	return connect_to(path, 0, err);
+}
+
+int unix_socket_try_connect(const char *path, struct err *err)
+{
+	return connect_to(path, SOCK_NONBLOCK, err);
 }
 
 /* The umask sets the mode. A later chmod could be redirected to another file by a symlink. */
@@ -72,7 +82,7 @@ static bool is_left_behind(const char *path)
 static int listen_at(const char *path, mode_t mode, struct err *err)
 {
 	struct sockaddr_un name;
-	int fd = open_socket(path, &name, err), r;
+	int fd = open_socket(path, 0, &name, err), r;
 
 	if (fd < 0)
 		return fd;

@@ -24,6 +24,12 @@ int unix_socket_listen_public(const char *path, struct err *err)
 int unix_socket_connect(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
+ * Connect without blocking. Return a non-blocking descriptor, which the caller owns, or a negative
+ * errno: -EAGAIN if the listener's backlog is full.
+ */
+int unix_socket_try_connect(const char *path, struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Store the user ID of the peer of a connected Unix socket (SO_PEERCRED). Return 0, or -ENOTCONN
  * if the socket carries no credentials, as with TCP, or another negative errno.
  */

@@ -35,6 +35,7 @@ has_run()
 		run_tool env XDG_RUNTIME_DIR=/dev/null rpc call -r 0 "$server" job "plain-$at" <job
 		case $status in
 		0) has_run "plain-$at" 1 ;;
+		69) has_run "plain-$at" 0 ;;
 		120) ;;
 		*) fail "$(show_run)" ;;
 		esac
@@ -117,7 +118,7 @@ has_run()
 	serve -c 1 -q 5 --per-peer 2 -m job='sh job'
 	rpc call -n "$server" job &
 	wait_until 30 test -s runs
-	run_tool rpc call -n -t 0.2 "$server" job
+	run_tool rpc call -n -t 1 "$server" job
 	assert_status 124
 	assert_stderr_is 'rpc: job: its time was over before it could start'
 	rpc call -n "$server" job &

@@ -102,7 +102,7 @@ load ../lib/rpc
 			'! grep -q "^State:.[^Z]" "/proc/$(cat child)/status" 2>/dev/null'
 		rm child
 	}
-	run_tool rpc call -n -t 0.3 "$server" tree
+	run_tool rpc call -n -t 1 "$server" tree
 	assert_status 124
 	assert_stderr_is 'rpc: tree: ended by its deadline'
 	gone
