@@ -86,6 +86,7 @@ struct calling {
 	struct attempts *attempts; /* NULL: it is over */
 	struct input *input; /* NULL: none, or at its end */
 	int asked; /* the signal that asked for an end, or 0 */
+	bool has_input_failed;
 	enum exit_code code;
 };
 
@@ -111,14 +112,19 @@ static void want_input(void *arg)
 		input_want(c->input, attempts_room(c->attempts));
 }
 
-static void on_input(void *arg, struct span piece)
+/* After a read error the command must not see an end of input, so it is cancelled instead. */
+static void on_input(void *arg, struct span piece, bool has_failed)
 {
 	struct calling *c = arg;
 
 	if (piece.len == 0) {
 		input_free(c->input);
 		c->input = NULL;
-		attempts_end_input(c->attempts);
+		c->has_input_failed = has_failed;
+		if (has_failed)
+			attempts_cancel(c->attempts);
+		else
+			attempts_end_input(c->attempts);
 		return;
 	}
 	attempts_write(c->attempts, piece);
@@ -135,7 +141,7 @@ static void on_end(void *arg, const struct attempts_result *result)
 	loop_stop(c->targets.loop);
 	if (c->code == EXIT_IO)
 		return; /* its output is lost */
-	c->code = result->code;
+	c->code = c->has_input_failed ? EXIT_IO : result->code;
 	if (result->why[0] != '\0')
 		log_error("%s: %s", c->method, result->why);
 	else if (result->is_replayed && !c->config->is_quiet)

@@ -59,11 +59,11 @@ static void read_piece(void *arg)
 	n = fd_read(STDIN_FILENO, i->piece, size);
 	if (n < 0) {
 		(void)err_set_errno(&err, (int)n);
-		log_error("standard input: %s", err.text);
+		log_error("cannot read standard input: %s", err.text);
 	}
 	i->wanted = 0;
 	i->is_busy = true;
-	i->on_piece(i->arg, span_of(i->piece, n < 0 ? 0 : (size_t)n));
+	i->on_piece(i->arg, span_of(i->piece, n < 0 ? 0 : (size_t)n), n < 0);
 	i->is_busy = false;
 	if (i->is_freed)
 		release(i);

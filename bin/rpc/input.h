@@ -10,8 +10,11 @@
 
 struct input;
 
-/* A piece; an empty one is the end. An error is told there, and ends it too. */
-typedef void input_fn(void *arg, struct span piece);
+/*
+ * Receive a piece of input. An empty piece is the last one: the end of the input or, if has_failed,
+ * a read error, which has already been logged.
+ */
+typedef void input_fn(void *arg, struct span piece, bool has_failed);
 
 struct input *input_new(struct loop *loop, input_fn *on_piece, void *arg);
 

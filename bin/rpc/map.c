@@ -317,14 +317,17 @@ static void go_on(struct mapping *m)
 }
 
 /* Only asked for when all lines before were handed out. */
-static void on_input(void *arg, struct span piece)
+static void on_input(void *arg, struct span piece, bool has_failed)
 {
 	struct mapping *m = arg;
 
 	if (piece.len == 0) {
 		input_free(m->input);
 		m->input = NULL;
-		line_fed(&m->lines, 0);
+		if (has_failed) /* running calls finish; an incomplete last line is not called */
+			m->code = EXIT_IO;
+		else
+			line_fed(&m->lines, 0);
 	}
 	while (piece.len > 0) {
 		size_t size;
@@ -358,10 +361,11 @@ static void show(void *arg)
 
 static enum exit_code summarise(const struct mapping *m)
 {
+	if (m->failed > 0)
+		log_error("%llu of %llu calls failed: %s", (unsigned long long)m->failed,
+			  (unsigned long long)m->done, m->failures.data);
 	if (m->code != EXIT_YES || m->failed == 0)
 		return m->code;
-	log_error("%llu of %llu calls failed: %s", (unsigned long long)m->failed,
-		  (unsigned long long)m->done, m->failures.data);
 	return m->failed == m->done ? EXIT_NO : EXIT_MIXED;
 }
 
