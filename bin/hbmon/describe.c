@@ -74,7 +74,7 @@ const struct event *describe_job(struct description *d, const struct job_entry *
 		.address = "-",
 		.output = e->output,
 		.blame = e->job.cause == PEER_EXIT && e->job.status != 0 ? "process" : "-",
-		.incarnation = e->job.run,
+		.incarnation = e->run,
 		.is_job = true,
 	};
 	return &d->event;

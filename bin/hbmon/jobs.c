@@ -12,7 +12,7 @@
 #include "base/banned.h"
 
 enum {
-	LINE_BYTES = 512
+	LINE_BYTES = 1024
 };
 
 struct jobs {
@@ -42,8 +42,9 @@ static uint64_t keep(const struct job_entry *e)
 	return position;
 }
 
-static void report_change(struct job_entry *e, struct span output)
+static void report_change(struct job_entry *e, uint64_t run, struct span output)
 {
+	e->run = run;
 	e->changed_ms = clock_wall_ms();
 	e->output = output;
 	e->owner->config.on_change(e->owner->config.arg, e);
@@ -55,7 +56,7 @@ static void on_due(void *arg)
 	struct job_entry *e = arg;
 
 	if (job_look(&e->job, loop_now_ms(e->owner->config.loop))) {
-		report_change(e, (struct span){ .len = 0 });
+		report_change(e, e->job.run, (struct span){ .len = 0 });
 		(void)keep(e); /* nobody waits for it */
 	}
 	loop_timer_set(e->timer, e->job.due_ms);
@@ -106,7 +107,7 @@ bool jobs_add_report(struct jobs *j, const struct heartbeat *h, uint64_t *positi
 						    : job_end(&e->job, &run, h->status);
 	loop_timer_set(e->timer, e->job.due_ms);
 	if (is_changed)
-		report_change(e, h->output);
+		report_change(e, run.run, h->output);
 	*position_out = keep(e);
 	return true;
 }

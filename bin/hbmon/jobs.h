@@ -20,6 +20,7 @@ struct job_entry {
 	struct job job;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	uint64_t changed_ms; /* since 1970 */
+	uint64_t run; /* the run that the change is about; with overlaps, not always the latest */
 	struct span output; /* of the run that is told; valid during the call */
 	/* private */
 	struct jobs *owner;

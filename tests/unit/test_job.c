@@ -69,6 +69,35 @@ static void test_job__a_run_without_an_end_is_noticed_with_the_next_one(void **s
 	assert_true(job_end(&j, &second, 0));
 }
 
+static void test_job__the_failure_of_an_overtaken_run_is_reported_once(void **state)
+{
+	struct job j = { .due_ms = UINT64_MAX };
+	struct job_run slow = run_at(1), slower = run_at(2), slowest = run_at(3);
+
+	(void)state;
+	assert_false(job_begin(&j, &slow));
+	assert_true(pass(&j, 4, 0));
+	assert_true(job_end(&j, &slow, 3));
+	assert_int_equal(j.state, PEER_DOWN);
+	assert_int_equal(j.status, 3);
+	assert_false(job_end(&j, &slowest, 0)); /* an old success does not clear it */
+	assert_true(pass(&j, 5, 0));
+	assert_false(job_end(&j, &slow, 3));
+	assert_true(job_end(&j, &slower, 4)); /* its start was never reported */
+	assert_int_equal(j.due_ms, 30 * (uint64_t)HOUR);
+}
+
+static void test_job__a_long_spool_that_is_sent_twice_changes_nothing(void **state)
+{
+	struct job j = { .due_ms = UINT64_MAX };
+
+	(void)state;
+	for (uint64_t hour = 1; hour <= 3 * JOB_FAILURES; hour++)
+		assert_true(pass(&j, hour, 1));
+	for (uint64_t hour = 1; hour <= 3 * JOB_FAILURES; hour++)
+		assert_false(pass(&j, hour, 1));
+}
+
 static void test_job__a_clock_that_is_set_back_hides_no_run(void **state)
 {
 	struct job j = { .due_ms = UINT64_MAX };
@@ -104,6 +133,7 @@ static void test_job__a_line_of_the_file_comes_back(void **state)
 	assert_int_equal(read.began_ms, j.began_ms + 600);
 	assert_int_equal(read.state, PEER_DOWN);
 	assert_int_equal(read.ended, 500);
+	assert_false(pass(&read, 500, 3));
 	for (size_t size = 0; size + 10 <= line.size; size++)
 		assert_false(job_read(&read, &name, 0, span_of(line.data, size)));
 	buf_add_str(&line, "\t1");

@@ -11,7 +11,8 @@
 #include "base/banned.h"
 
 enum {
-	NUMBERS = 8
+	FIXED_NUMBERS = 8,
+	NUMBERS = FIXED_NUMBERS + JOB_FAILURES
 };
 
 static bool change(struct job *j, enum peer_state state, enum peer_cause cause)
@@ -44,17 +45,37 @@ bool job_begin(struct job *j, const struct job_run *r)
 	return has_no_end && change(j, PEER_DOWN, PEER_GONE);
 }
 
+/* Return the oldest entry of j->failed, which is 0 if there is a free one. */
+static uint64_t *oldest_failure(struct job *j)
+{
+	uint64_t *oldest = &j->failed[0];
+
+	for (size_t i = 1; i < JOB_FAILURES; i++)
+		if (j->failed[i] < *oldest)
+			oldest = &j->failed[i];
+	return oldest;
+}
+
+static bool is_new_failure(struct job *j, uint64_t run)
+{
+	for (size_t i = 0; i < JOB_FAILURES; i++)
+		if (j->failed[i] == run)
+			return false;
+	return run > *oldest_failure(j);
+}
+
 bool job_end(struct job *j, const struct job_run *r, uint8_t status)
 {
-	bool is_begun = !is_later(j, r);
-
-	if (is_begun && r->run <= j->ended)
-		return false;
-	if (!is_begun) {
+	if (is_later(j, r)) {
 		j->ended = j->run; /* the end of this one says more than that it had none */
 		(void)job_begin(j, r);
 	}
-	j->ended = r->run;
+	if (r->run > j->ended)
+		j->ended = r->run;
+	else if (status == 0 || !is_new_failure(j, r->run))
+		return false;
+	if (status != 0)
+		*oldest_failure(j) = r->run;
 	j->status = status;
 	if (status != 0)
 		return change(j, PEER_DOWN, PEER_EXIT);
@@ -78,20 +99,23 @@ void job_write(const struct job *j, struct span name, uint64_t ahead_ms, struct 
 	buf_addf(out, "\t%d\t%d\t%u\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64,
 		 (int)j->state, (int)j->cause, j->status, j->changes, j->run, j->ended, due_ms,
 		 began_ms);
+	for (size_t i = 0; i < JOB_FAILURES; i++)
+		buf_addf(out, "\t%" PRIu64, j->failed[i]);
 }
 
 bool job_read(struct job *j, struct span *name, uint64_t ahead_ms, struct span line)
 {
-	static const uint64_t most[NUMBERS] = { PEER_DOWN,      PEER_MISSED,   UINT8_MAX,
-						UINT64_MAX,     UINT64_MAX,    UINT64_MAX,
-						UINT64_MAX / 2, UINT64_MAX / 2 };
+	static const uint64_t most[FIXED_NUMBERS] = { PEER_DOWN,      PEER_MISSED,   UINT8_MAX,
+						      UINT64_MAX,     UINT64_MAX,    UINT64_MAX,
+						      UINT64_MAX / 2, UINT64_MAX / 2 };
 	uint64_t numbers[NUMBERS];
 	struct span first, field;
 
 	if (!span_cut(&line, '\t', &first))
 		return false;
 	for (size_t i = 0; i < NUMBERS; i++)
-		if (!span_cut(&line, '\t', &field) || num_parse(field, 0, most[i], &numbers[i]) < 0)
+		if (!span_cut(&line, '\t', &field) ||
+		    num_parse(field, 0, i < FIXED_NUMBERS ? most[i] : UINT64_MAX, &numbers[i]) < 0)
 			return false;
 	if (line.data != NULL || numbers[0] == PEER_SUSPECT)
 		return false;
@@ -106,5 +130,7 @@ bool job_read(struct job *j, struct span *name, uint64_t ahead_ms, struct span l
 				     : numbers[6] > ahead_ms ? numbers[6] - ahead_ms
 							     : 0,
 			   .began_ms = numbers[7] > ahead_ms ? numbers[7] - ahead_ms : 0 };
+	for (size_t i = 0; i < JOB_FAILURES; i++)
+		j->failed[i] = numbers[FIXED_NUMBERS + i];
 	return true;
 }

@@ -11,6 +11,10 @@
 #include "base/buf.h"
 #include "core/detect/peer.h"
 
+enum {
+	JOB_FAILURES = 16 /* failed runs that are remembered, to recognize repeated reports */
+};
+
 struct job {
 	enum peer_state state, previous; /* PEER_UNKNOWN, PEER_UP or PEER_DOWN */
 	enum peer_cause cause;
@@ -18,6 +22,7 @@ struct job {
 	uint64_t changes;
 	uint64_t run; /* the last one that has begun; later ones have higher numbers */
 	uint64_t ended; /* the last one whose end is known */
+	uint64_t failed[JOB_FAILURES]; /* private: the latest runs that failed, unordered; or 0 */
 	uint64_t began_ms; /* private: when that run began; 0: not known */
 	uint64_t due_ms; /* the next run must have begun by then; UINT64_MAX: it is late already */
 };
@@ -29,7 +34,13 @@ struct job_run {
 	uint64_t every_ms, grace_ms;
 };
 
-/* All of them return whether there is something to tell. */
+/*
+ * Each function returns whether there is a change to report.
+ *
+ * Runs may overlap and end in any order. job_end reports each failure once, even if a later run has
+ * already succeeded, unless JOB_FAILURES later runs have failed. The success of a run is ignored if
+ * a later run has already ended.
+ */
 bool job_begin(struct job *j, const struct job_run *r);
 bool job_end(struct job *j, const struct job_run *r, uint8_t status);
 bool job_look(struct job *j, uint64_t now_ms);
