@@ -182,6 +182,9 @@ struct locate_verdict judge_decide(struct judge *j, const struct member *m, uint
 	struct locate_facts f = { .own = monitor_host_answers(m) ? LOCATE_HUNG : LOCATE_SILENT };
 	struct locate_verdict v;
 
+	if (m->peer.is_link_over)
+		f.own = LOCATE_CLOSED;
+	f.is_overdue = now_us - m->heard_us >= j->config.detect_us;
 	count(j);
 	observers_facts(j->config.observers, m, now_us, &f);
 	f.quorum = j->config.quorum > 0 ? j->config.quorum : (1 + f.other_count) / 2 + 1;
@@ -197,6 +200,9 @@ struct locate_verdict judge_decide(struct judge *j, const struct member *m, uint
 			warn_alone(j);
 	}
 	v = locate(&f);
+	/* A reset came from a firewall, or from a live host whose process died with unread data. */
+	if (v.blame == LOCATE_HOST && m->was_reset)
+		v.blame = LOCATE_UNKNOWN;
 	if (!v.is_down && (v.cause == PEER_SILENT || v.cause == PEER_HUNG))
 		warn_short(j, m, &f);
 	return v;

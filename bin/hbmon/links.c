@@ -87,8 +87,9 @@ static bool read_member_frame(struct links *l, struct member *m, struct span fra
 }
 
 /*
- * The kernel of the other host ends the connection of a process that has died. Any other error,
- * such as a time-out, says something of the network alone.
+ * The kernel closes the connection of a process that has died. A reset proves nothing: a NAT that
+ * has forgotten the connection sends one, and so does a firewall that rejects packets. After a
+ * reset or any other error, only missing heartbeats can make the sender down.
  */
 static void read_member(struct links *l, struct member *m)
 {
@@ -103,7 +104,8 @@ static void read_member(struct links *l, struct member *m)
 	if (r == -EAGAIN)
 		return;
 	link_drop(m);
-	if (r == 0 || r == -ECONNRESET)
+	m->was_reset = r == -ECONNRESET;
+	if (r == 0)
 		monitor_link_end(m);
 }
 
@@ -178,6 +180,7 @@ static bool give_to_member(struct connection *c)
 
 	link_drop(m);
 	forget(c);
+	m->was_reset = false;
 	m->link.fd = c->stream.fd;
 	c->stream.fd = -1;
 	m->round_trip_us = (uint32_t)(clock_now_us() - c->asked_us);

@@ -104,10 +104,11 @@ static void ask(struct member *m, uint64_t incarnation, const struct address *to
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	size_t size = monitor_ping(m, incarnation, m->peer.changes, frame);
 
+	/* Only datagrams from the listening socket pass a NAT or a stateful firewall. */
+	if (to->size > 0)
+		(void)udp_send(m->fd, to, span_of(frame, size)); /* or the next one */
 	if (m->port != NULL)
 		port_ask(m->port, span_of(frame, size));
-	else if (to->size > 0)
-		(void)udp_send(m->fd, to, span_of(frame, size)); /* or the next one */
 	link_ask(m, span_of(frame, size));
 	if (m->peer.state == PEER_SUSPECT && m->monitor->config.on_doubt != NULL && m->port == NULL)
 		m->monitor->config.on_doubt(m->monitor->config.arg, m);
@@ -209,13 +210,14 @@ static void on_port_closed(void *arg)
 	learn(arg, &(struct input){ .kind = INPUT_REFUSED, .at_us = clock_now_us() });
 }
 
-/* The kernel of a dead process closes its port too: that is the proof. */
+/* A monitor without observers takes a closed UDP port as confirmation, which is faster. */
 void monitor_link_end(struct member *m)
 {
 	learn(m, &(struct input){ .kind = INPUT_LINK_END,
 				  .at_us = clock_now_us(),
 				  .a = ANSWER_US + 2 * (uint64_t)m->round_trip_us });
-	if (m->peer.state != PEER_SUSPECT || m->address.size == 0)
+	if (m->peer.state != PEER_SUSPECT || m->address.size == 0 ||
+	    m->monitor->config.has_observers)
 		return;
 	m->port = port_new(m->monitor->config.loop, &m->address, on_port_closed, m);
 	ask(m, m->incarnation, &m->address);

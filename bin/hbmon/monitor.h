@@ -44,6 +44,7 @@ struct member {
 	uint8_t asked; /* over it, in which state: the end of its count of changes */
 	bool is_taken : 1; /* the host took a question of that state */
 	/* not private */
+	bool was_reset : 1; /* its last connection was reset, and it has not reconnected */
 	bool is_unproven : 1; /* no process has answered a ping: its beats may be copies */
 	bool is_reported : 1; /* that its beats are rare, or that there are two of it */
 	uint8_t status; /* of its command, where the cause is PEER_EXIT */
@@ -63,6 +64,7 @@ struct monitor_config {
 	uint64_t mistake_every_ms; /* mean time between mistakes, at least; 0: senders decide */
 	struct keyring *keys;
 	const struct places *places; /* NULL: none */
+	bool has_observers; /* judge must confirm that a closed connection means a dead process */
 	monitor_fn *on_change;
 	monitor_doubt_fn *on_doubt; /* again and again while a sender is suspect; may be NULL */
 	monitor_judge_fn *judge; /* a sender is silent for too long; NULL: then it is down */
@@ -138,7 +140,7 @@ void monitor_lose(struct monitor *m);
 /* False where the pong answers no ping of this monitor. from is NULL on a connection. */
 bool monitor_answer(struct member *m, const struct heartbeat *pong, const struct address *from);
 
-/* Its connection has ended without a last word. */
+/* Report that the sender's side closed the connection without announcing its exit. */
 void monitor_link_end(struct member *m);
 
 /* It has said its last word. */

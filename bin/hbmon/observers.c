@@ -121,6 +121,8 @@ static enum locate_view view_of(const struct member *m)
 		return LOCATE_LEFT;
 	if (m->peer.state == PEER_DOWN && m->blame == LOCATE_PROCESS && m->peer.cause != PEER_HUNG)
 		return LOCATE_GONE;
+	if (m->peer.is_link_over)
+		return LOCATE_CLOSED;
 	return m->peer.cause == PEER_HUNG || monitor_host_answers(m) ? LOCATE_HUNG : LOCATE_SILENT;
 }
 

@@ -117,6 +117,7 @@ static int open_monitor(struct receiver *r, const struct receiver_config *c, str
 					 .mistake_every_ms = c->mistake_every_ms,
 					 .keys = &r->keys,
 					 .places = r->places,
+					 .has_observers = c->observers != NULL,
 					 .on_change = on_change,
 					 .on_input = r->calls.on_input == NULL ? NULL : on_input,
 					 .on_doubt = on_doubt,

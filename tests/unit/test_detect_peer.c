@@ -158,6 +158,22 @@ static void test_detect_peer__a_closed_port_settles_it_when_the_connection_has_e
 	assert_int_equal(peer_refused(&b.peer), PEER_QUIET); /* a firewall may say so */
 }
 
+static void test_detect_peer__observers_can_overrule_a_closed_connection(void **state)
+{
+	struct world w = start();
+
+	(void)state;
+	see(&w, peer_link_end(&w.peer, w.now_us, 20 * MS));
+	pass(&w, w.now_us + 19 * MS);
+	assert_true(peer_is_over(&w.peer, &rules, w.now_us + MS));
+	see(&w, peer_judge(&w.peer, PEER_GONE, w.now_us + SECOND));
+	pass(&w, w.now_us + HALF);
+	assert_int_equal(w.peer.state, PEER_SUSPECT);
+	(void)beat(&w); /* too late to have been in flight when the connection was closed */
+	assert_int_equal(w.peer.state, PEER_UP);
+	assert_int_equal(w.downs, 0);
+}
+
 static void test_detect_peer__a_lost_connection_alone_is_no_failure(void **state)
 {
 	struct world w = start();

@@ -45,17 +45,35 @@ static struct locate_verdict judge_silence(const struct locate_facts *f, uint32_
 	return down(PEER_SILENT, f->are_most_silent ? LOCATE_UNKNOWN : LOCATE_HOST);
 }
 
+/*
+ * A closed connection usually means that the process died, but a proxy on the path can close it
+ * too. Any observer that still hears the sender overrules the evidence. The verdict waits for the
+ * answers of a quorum, but not beyond the detection time.
+ */
+static struct locate_verdict judge_closed(const struct locate_facts *f)
+{
+	uint32_t answered = 1 + f->other_count - count(f, LOCATE_NO_ANSWER);
+
+	if (count(f, LOCATE_HEARS) > 0 || (answered < f->quorum && !f->is_overdue))
+		return suspect(PEER_GONE, LOCATE_NOBODY);
+	return down(PEER_GONE, LOCATE_PROCESS);
+}
+
 struct locate_verdict locate(const struct locate_facts *f)
 {
 	uint32_t hung = count(f, LOCATE_HUNG) + (f->own == LOCATE_HUNG);
-	uint32_t missing = 1 + count(f, LOCATE_SILENT) + count(f, LOCATE_HUNG);
+	uint32_t missing =
+		1 + count(f, LOCATE_SILENT) + count(f, LOCATE_HUNG) + count(f, LOCATE_CLOSED);
 
-	assert(f->own == LOCATE_SILENT || f->own == LOCATE_HUNG);
+	assert(f->own == LOCATE_SILENT || f->own == LOCATE_HUNG || f->own == LOCATE_CLOSED);
 	assert(f->other_count <= LOCATE_OBSERVERS_MAX);
 	if (count(f, LOCATE_GONE) > 0)
 		return down(PEER_GONE, LOCATE_PROCESS);
 	if (count(f, LOCATE_LEFT) > 0)
 		return down(PEER_LEAVE, LOCATE_NOBODY);
+	/* The first answers may predate the death, so they do not yet blame the link. */
+	if (f->own == LOCATE_CLOSED && !(f->is_overdue && count(f, LOCATE_HEARS) > 0))
+		return judge_closed(f);
 	if (count(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_UNREACHABLE,
 			       f->is_way_there_open ? LOCATE_LINK_FROM : LOCATE_LINK);

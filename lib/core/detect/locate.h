@@ -31,6 +31,7 @@ enum locate_view {
 	LOCATE_HEARS, /* it still hears the sender */
 	LOCATE_SILENT, /* nothing comes from there */
 	LOCATE_HUNG, /* the host answers, the process does not */
+	LOCATE_CLOSED, /* its connection was closed, and it has not answered since */
 	LOCATE_GONE, /* the process has ended */
 	LOCATE_LEFT /* it has ended as planned */
 };
@@ -42,7 +43,7 @@ enum locate_canary {
 };
 
 struct locate_facts {
-	enum locate_view own; /* LOCATE_SILENT or LOCATE_HUNG */
+	enum locate_view own; /* LOCATE_SILENT, LOCATE_HUNG or LOCATE_CLOSED */
 	enum locate_view others[LOCATE_OBSERVERS_MAX];
 	uint32_t other_count;
 	uint32_t quorum; /* observers, with the monitor itself, that must miss the sender */
@@ -51,6 +52,7 @@ struct locate_facts {
 	bool is_zone_silent; /* no host of its zone is heard, and there are two or more */
 	bool are_most_silent; /* of all hosts that were heard: see locate_are_most */
 	bool is_own_zone_heard; /* hosts of the monitor's zone are heard, and no other ones */
+	bool is_overdue; /* nothing has been heard from the sender for the whole detection time */
 	bool has_waited; /* so long that the verdict must not wait any longer for a canary */
 };
 

@@ -27,7 +27,7 @@ static enum peer_step change(struct peer *p, enum peer_state state, enum peer_ca
 	p->cause = cause;
 	p->changes++;
 	p->next_ping_us = 0;
-	p->is_link_over = false;
+	p->is_link_over = p->is_postponed = false;
 	p->wait_until_us = 0;
 	return PEER_CHANGED;
 }
@@ -91,7 +91,7 @@ enum peer_step peer_beat(struct peer *p, const struct detector_beat *beat, uint6
 	if (p->state == PEER_UNKNOWN || p->state == PEER_DOWN)
 		return PEER_PING;
 	/* One that was on its way when the connection ended says nothing. */
-	if (p->state == PEER_SUSPECT && !p->is_link_over && is_next)
+	if (p->state == PEER_SUSPECT && (!p->is_link_over || p->is_postponed) && is_next)
 		return change(p, PEER_UP, PEER_HEARD);
 	return PEER_QUIET;
 }
@@ -155,7 +155,7 @@ static uint64_t down_us(const struct peer *p, const struct peer_rules *rules)
 
 bool peer_is_over(const struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
-	return p->state == PEER_SUSPECT && !p->is_link_over && now_us >= down_us(p, rules);
+	return p->state == PEER_SUSPECT && now_us >= down_us(p, rules);
 }
 
 enum peer_step peer_judge(struct peer *p, enum peer_cause cause, uint64_t until_us)
@@ -169,6 +169,7 @@ enum peer_step peer_judge(struct peer *p, enum peer_cause cause, uint64_t until_
 		return change(p, cause == PEER_LEAVE ? PEER_LEFT : PEER_DOWN, cause);
 	if (cause != p->cause)
 		step = change(p, PEER_SUSPECT, cause);
+	p->is_postponed = p->is_link_over;
 	p->wait_until_us = until_us;
 	p->next_ping_us = next_ping_us;
 	return step;

@@ -55,7 +55,8 @@ struct peer_rules {
 struct peer {
 	enum peer_state state, previous;
 	enum peer_cause cause;
-	bool is_link_over; /* private: its connection has ended, and it must answer */
+	bool is_link_over : 1; /* the sender's side closed the connection, and it must answer */
+	bool is_postponed : 1; /* private: a verdict has extended the wait for that answer */
 	uint32_t changes; /* how often state or cause changed */
 	struct detector detector;
 	/* private */
@@ -82,7 +83,7 @@ enum peer_step peer_start(struct peer *p, uint32_t interval_us, uint64_t now_us)
 /* The process that was heard last has answered a ping. */
 enum peer_step peer_answer(struct peer *p, uint64_t now_us);
 
-/* Its connection ended. If it lives it answers within wait_us. */
+/* The connection was closed, not reset. A live sender answers a ping within wait_us. */
 enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us);
 
 /* Its host says that nobody listens where its datagrams came from. Alone that proves nothing. */
@@ -98,8 +99,9 @@ enum peer_step peer_miss(struct peer *p);
 enum peer_step peer_end(struct peer *p, enum peer_cause cause, uint8_t status);
 
 /*
- * Whether the next look would find it down by silence alone. Who can ask others does so before, and
- * calls peer_judge: then it is down or left at once, by this cause, or not before until_us.
+ * Return whether the next peer_look would declare the sender down. A caller that has other
+ * observers consults them first and calls peer_judge: with until_us 0 the sender is down or left at
+ * once, with the given cause; otherwise it stays suspect at least until until_us.
  */
 bool peer_is_over(const struct peer *p, const struct peer_rules *rules, uint64_t now_us);
 enum peer_step peer_judge(struct peer *p, enum peer_cause cause, uint64_t until_us);
