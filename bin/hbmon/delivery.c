@@ -15,7 +15,8 @@
 #include "base/banned.h"
 
 enum {
-	REPORTS_BYTES = 1 << 20 /* a thousand runs and more */
+	REPORTS_BYTES = 1 << 20, /* a thousand runs and more */
+	CONNECT_MS = 1500 /* for one address, if there is another one to try */
 };
 
 struct delivery {
@@ -28,6 +29,7 @@ struct delivery {
 	uint32_t at;
 	struct stream stream; /* fd -1: none */
 	struct loop_poll *poll;
+	struct loop_timer *connect_timer;
 	bool is_busy, is_connected;
 	struct err why;
 };
@@ -36,6 +38,7 @@ static void close_stream(struct delivery *d)
 {
 	loop_poll_free(d->poll);
 	d->poll = NULL;
+	loop_timer_set(d->connect_timer, UINT64_MAX);
 	(void)fd_close(d->stream.fd); /* what counts was acknowledged */
 	stream_release(&d->stream);
 	d->stream.fd = -1;
@@ -159,6 +162,8 @@ static bool connect_to(struct delivery *d, const struct address *to)
 		return false;
 	}
 	loop_poll_set(d->poll, LOOP_WRITABLE);
+	if (d->at < d->list.count)
+		loop_timer_set(d->connect_timer, loop_now_ms(d->sender->loop) + CONNECT_MS);
 	return true;
 }
 
@@ -169,6 +174,14 @@ static void connect_next(struct delivery *d)
 		if (connect_to(d, &d->list.all[d->at++]))
 			return;
 	end(d);
+}
+
+static void on_connect_timeout(void *arg)
+{
+	struct delivery *d = arg;
+
+	if (!socket_is_connected(d->stream.fd))
+		connect_next(d);
 }
 
 static void on_found(void *arg, const struct lookup *found)
@@ -232,6 +245,7 @@ struct delivery *delivery_new(struct sender *sender, struct span text, loop_fn *
 				.on_idle = on_idle,
 				.arg = arg,
 				.stream = { .fd = -1 } };
+	d->connect_timer = loop_timer_new(sender->loop, on_connect_timeout, d);
 	buf_init(&d->reports, REPORTS_BYTES);
 	return d;
 }
@@ -241,6 +255,7 @@ void delivery_free(struct delivery *d)
 	if (d == NULL)
 		return;
 	close_stream(d);
+	loop_timer_free(d->connect_timer);
 	buf_release(&d->reports);
 	mem_free(d);
 }

@@ -18,7 +18,8 @@
 #include "base/banned.h"
 
 enum {
-	GREET_MS = 30000,
+	GREET_MS = 30000, /* longest time between two greetings */
+	GREET_DETECTS = 10, /* the usual time, as a multiple of the detection time */
 	NUMBERS = 256, /* questions whose answers still count */
 	ASKERS_MAX = 4 * LOCATE_OBSERVERS_MAX
 };
@@ -40,6 +41,8 @@ struct observer {
 	int fd; /* -1: none yet */
 	struct loop_poll *poll;
 	bool is_reported; /* that it cannot be reached */
+	bool has_answered; /* since the last greeting */
+	bool is_silent; /* it did not answer between the last two greetings */
 };
 
 /* One that has asked, and which of its questions were answered. */
@@ -272,6 +275,7 @@ static void read_views(struct observer *from, const struct heartbeat *h)
 	    now_us - o->asked_us[h->number % NUMBERS] > o->config.detect_us / 2 ||
 	    !has_voice(from, h->name))
 		return;
+	from->has_answered = true;
 	while (heartbeat_view_next(&rest, &v)) {
 		struct member *m = monitor_find(o->config.monitor, v.name);
 		bool is_heard = v.silent_ms * (uint64_t)1000 < o->config.detect_us / 2;
@@ -333,6 +337,20 @@ static void set_address(struct observer *to, const struct address *address)
 		loop_poll_set(to->poll, LOOP_READABLE);
 }
 
+/* Keep the address in use while it is listed and answers; otherwise try the next one. */
+static void choose_address(struct observer *to, const struct address_list *list)
+{
+	uint32_t next = 0;
+
+	for (uint32_t i = 0; i < list->count; i++)
+		if (address_equal(&list->all[i], &to->address))
+			next = to->is_silent ? (i + 1) % list->count : i;
+	if (address_equal(&list->all[next], &to->address))
+		return;
+	set_address(to, &list->all[next]);
+	send_question(to->owner); /* the greeting went to the previous address */
+}
+
 static void on_found(void *arg, const struct lookup *found)
 {
 	struct observer *to = arg;
@@ -340,10 +358,10 @@ static void on_found(void *arg, const struct lookup *found)
 	if (to->owner->is_over)
 		return;
 	if (found->result == 0)
-		set_address(to, &found->list.all[0]);
+		choose_address(to, &found->list);
 	else if (!to->is_reported)
-		log_warning("--observers: %.*s: %s; trying again every 30s", (int)to->text.len,
-			    to->text.data, found->err.text);
+		log_warning("--observers: %.*s: %s; trying again", (int)to->text.len, to->text.data,
+			    found->err.text);
 	to->is_reported = found->result < 0;
 }
 
@@ -351,6 +369,7 @@ static void on_found(void *arg, const struct lookup *found)
 static void greet(void *arg)
 {
 	struct observers *o = arg;
+	uint64_t wait_ms = GREET_DETECTS * o->config.detect_us / 1000;
 	struct address address;
 
 	for (uint32_t i = 0; i < o->count; i++) {
@@ -362,13 +381,16 @@ static void greet(void *arg)
 				    "same --key-file and --observers?",
 				    (int)to->text.len, to->text.data);
 		}
+		to->is_silent = !to->has_answered;
+		to->has_answered = false;
 		if (address_parse(to->text, &address))
 			set_address(to, &address);
 		else
 			lookup_begin(o->config.loop, to->text, 0, on_found, to);
 	}
 	send_question(o);
-	loop_timer_set(o->timer, loop_now_ms(o->config.loop) + GREET_MS);
+	loop_timer_set(o->timer,
+		       loop_now_ms(o->config.loop) + (wait_ms < GREET_MS ? wait_ms : GREET_MS));
 }
 
 static int read_list(struct observers *o, const char *list, struct err *err)

@@ -1,5 +1,10 @@
 /*
- * A name is looked up again now and then while no address answers, for it may have moved.
+ * Maintains a sender's connection and datagram socket for one monitor.
+ *
+ * The monitor's name is resolved periodically and after every failed round of connection attempts.
+ * When the address in use is no longer listed, a new target takes over. The old target is retired:
+ * it keeps sending until its connection ends, so that a monitor that still runs at the old address
+ * does not report a live sender as down.
  */
 #include "target.h"
 
@@ -17,7 +22,10 @@
 
 enum {
 	AGAIN_MS = 1000,
-	LOOKUP_MS = 30000,
+	CONNECT_MS = 3000, /* for one address, before the next one is tried */
+	LOOKUP_BEATS = 20, /* heartbeat intervals between lookups, within the limits below */
+	LOOKUP_MIN_MS = 1000,
+	LOOKUP_MAX_MS = 30000,
 	LINK_MS = 5000, /* after which the monitor knows of the connection */
 	LAST_COPIES = 3 /* of what nobody asks for again: datagrams get lost */
 };
@@ -27,13 +35,15 @@ struct target {
 	struct span text;
 	struct address_list list;
 	uint32_t at; /* in the list */
-	uint64_t ask_ms; /* when the name may be asked for again */
+	struct loop_timer *lookup_timer; /* NULL if text is a numeric address */
 	bool is_looked_up; /* now */
+	bool is_retired; /* never reconnects */
+	struct target *retired; /* the targets that this one replaced, newest first */
 	struct address to; /* of datagrams; size 0: not known yet */
 	int udp; /* -1: none */
 	struct loop_poll *udp_poll, *link_poll;
 	struct stream link; /* fd -1: none */
-	struct loop_timer *timer; /* for the next attempt */
+	struct loop_timer *timer; /* starts the next attempt to connect, or ends this one */
 	bool is_linked;
 	bool is_asked; /* by the monitor, on this connection: it knows the key */
 	uint64_t linked_ms; /* since then */
@@ -79,11 +89,24 @@ static void close_link(struct target *t)
 	t->is_linked = t->is_asked = false;
 }
 
+static void close_udp(struct target *t)
+{
+	loop_poll_free(t->udp_poll);
+	t->udp_poll = NULL;
+	(void)fd_close(t->udp); /* what was sent has left */
+	t->udp = -1;
+}
+
 static void try_again(struct target *t, uint64_t after_ms)
 {
 	close_link(t);
-	loop_timer_set(t->timer, loop_now_ms(t->sender->loop) + after_ms);
+	if (t->is_retired)
+		close_udp(t);
+	else
+		loop_timer_set(t->timer, loop_now_ms(t->sender->loop) + after_ms);
 }
+
+static void resolve(void *arg);
 
 /* Only this process can answer: it has the key, and is the one that was asked. */
 static void answer(struct target *t, struct span frame, bool is_udp)
@@ -133,6 +156,7 @@ static void fail(struct target *t, int error)
 		if (!span_equal(t->text, span_str(address)))
 			err_wrap(&err, error, "%s", address);
 		log_failure(t, err.text);
+		resolve(t);
 	}
 	try_again(t, t->at == 0 ? AGAIN_MS : 0);
 }
@@ -152,6 +176,9 @@ static void on_link(void *arg, unsigned events)
 	}
 	if (!t->is_linked) {
 		loop_poll_set(t->link_poll, LOOP_READABLE);
+		loop_timer_set(t->timer, UINT64_MAX);
+		/* Keepalives detect a vanished monitor, and keep the mapping of a NAT alive. */
+		socket_watch_host(t->link.fd);
 		t->linked_ms = loop_now_ms(t->sender->loop);
 	}
 	t->is_linked = true;
@@ -171,9 +198,7 @@ static void on_link(void *arg, unsigned events)
 /* Datagrams go where the connection goes, and also while there is none. */
 static int open_udp(struct target *t, const struct address *to)
 {
-	loop_poll_free(t->udp_poll);
-	t->udp_poll = NULL;
-	(void)fd_close(t->udp); /* what was sent has left */
+	close_udp(t);
 	t->to = *to;
 	t->udp = udp_open(to);
 	if (t->udp < 0)
@@ -204,39 +229,117 @@ static void open_both(struct target *t)
 		r = open_udp(t, to);
 	if (r >= 0)
 		t->link_poll = loop_poll_new(t->sender->loop, t->link.fd, on_link, t);
-	if (t->link_poll == NULL)
+	if (t->link_poll == NULL) {
 		fail(t, r < 0 ? r : -ENOSPC);
-	else
-		loop_poll_set(t->link_poll, LOOP_WRITABLE);
-}
-
-static void on_found(void *arg, const struct lookup *found)
-{
-	struct target *t = arg;
-
-	t->is_looked_up = false;
-	if (found->result == 0) {
-		t->list = found->list;
-		t->at = 0;
-	} else if (t->list.count == 0) {
-		log_failure(t, found->err.text);
+		return;
 	}
-	if (t->list.count == 0)
-		try_again(t, AGAIN_MS);
-	else
-		open_both(t);
+	loop_poll_set(t->link_poll, LOOP_WRITABLE);
+	loop_timer_set(t->timer, loop_now_ms(t->sender->loop) + CONNECT_MS);
 }
 
 static void on_time(void *arg)
 {
 	struct target *t = arg;
-	uint64_t now_ms = loop_now_ms(t->sender->loop);
 
-	if (t->at != 0 || now_ms < t->ask_ms) {
+	if (t->link.fd < 0)
 		open_both(t);
-		return;
+	else if (socket_is_connected(t->link.fd))
+		on_link(t, LOOP_WRITABLE); /* this process was paused while it connected */
+	else
+		fail(t, -ETIMEDOUT);
+}
+
+static struct target *allocate(struct sender *sender, struct span text, bool is_name)
+{
+	struct target *t = mem_zalloc(1, sizeof(*t));
+
+	*t = (struct target){ .sender = sender, .text = text, .udp = -1, .link = { .fd = -1 } };
+	t->timer = loop_timer_new(sender->loop, on_time, t);
+	if (is_name)
+		t->lookup_timer = loop_timer_new(sender->loop, resolve, t);
+	return t;
+}
+
+/* Free the retired targets whose connections have ended. */
+static void prune_retired(struct target *t)
+{
+	while (t->retired != NULL) {
+		struct target *old = t->retired;
+
+		if (old->is_linked) {
+			t = old;
+			continue;
+		}
+		t->retired = old->retired;
+		old->retired = NULL;
+		target_free(old);
 	}
-	t->ask_ms = now_ms + LOOKUP_MS;
+}
+
+/* Retire a connected target, and return the unconnected target that replaces it. */
+static struct target *retire(struct target *old)
+{
+	struct sender *s = old->sender;
+	struct target *t = allocate(s, old->text, true);
+
+	old->is_retired = true;
+	loop_timer_set(old->lookup_timer, UINT64_MAX);
+	t->retired = old;
+	prune_retired(t);
+	for (size_t i = 0; i < s->target_count; i++)
+		if (s->targets[i] == old)
+			s->targets[i] = t;
+	return t;
+}
+
+/* Switch to a new, non-empty list of addresses. Return the target that is current afterwards. */
+static struct target *use_addresses(struct target *t, const struct address_list *list)
+{
+	for (uint32_t i = 0; t->list.count > 0 && i < list->count; i++)
+		if (address_equal(&list->all[i], &t->list.all[t->at])) {
+			/* The order of an answer varies, so keep the position of this round. */
+			struct address current = list->all[i];
+
+			t->at = t->at < list->count ? t->at : list->count - 1;
+			t->list = *list;
+			t->list.all[i] = t->list.all[t->at];
+			t->list.all[t->at] = current;
+			return t;
+		}
+	if (t->is_linked)
+		t = retire(t);
+	close_link(t);
+	t->list = *list;
+	t->at = 0;
+	open_both(t);
+	return t;
+}
+
+/* If the lookup failed, the last known addresses stay in use. */
+static void on_found(void *arg, const struct lookup *found)
+{
+	struct target *t = arg;
+	uint64_t wait_ms = (uint64_t)t->sender->interval_us / 1000 * LOOKUP_BEATS;
+
+	if (found->result == 0)
+		t = use_addresses(t, &found->list);
+	else if (t->list.count == 0)
+		log_failure(t, found->err.text);
+	/* Cleared last, so that a connection that fails at once cannot start a loop of lookups. */
+	((struct target *)arg)->is_looked_up = false;
+	if (t->list.count == 0 || wait_ms < LOOKUP_MIN_MS)
+		wait_ms = LOOKUP_MIN_MS;
+	if (wait_ms > LOOKUP_MAX_MS)
+		wait_ms = LOOKUP_MAX_MS;
+	loop_timer_set(t->lookup_timer, loop_now_ms(t->sender->loop) + wait_ms);
+}
+
+static void resolve(void *arg)
+{
+	struct target *t = arg;
+
+	if (t->lookup_timer == NULL || t->is_looked_up)
+		return;
 	t->is_looked_up = true;
 	lookup_begin(t->sender->loop, t->text, 0, on_found, t);
 }
@@ -248,15 +351,16 @@ bool target_may_be(const struct sender *s, const struct address *to)
 
 struct target *target_new(struct sender *sender, struct span text)
 {
-	struct target *t = mem_zalloc(1, sizeof(*t));
+	struct address address;
+	bool is_name = !address_parse(text, &address);
+	struct target *t = allocate(sender, text, is_name);
 
-	*t = (struct target){ .sender = sender, .text = text, .udp = -1, .link = { .fd = -1 } };
-	t->timer = loop_timer_new(sender->loop, on_time, t);
-	if (address_parse(text, &t->list.all[0])) {
-		t->list.count = 1;
-		t->ask_ms = UINT64_MAX;
+	if (is_name) {
+		resolve(t);
+	} else {
+		address_list_add(&t->list, &address);
+		open_both(t);
 	}
-	on_time(t);
 	return t;
 }
 
@@ -267,7 +371,7 @@ uint32_t target_wish_us(const struct target *t)
 
 bool target_is_settled(const struct target *t)
 {
-	return t->is_known || (t->link.fd < 0 && !t->is_looked_up);
+	return t->is_known || (t->link.fd < 0 && !(t->is_looked_up && t->list.count == 0));
 }
 
 void target_warn_end(const struct target *t)
@@ -279,21 +383,26 @@ void target_warn_end(const struct target *t)
 
 void target_free(struct target *t)
 {
-	if (t->is_linked)
-		socket_end(t->link.fd);
-	close_link(t);
-	loop_poll_free(t->udp_poll);
-	(void)fd_close(t->udp); /* what was sent has left */
-	loop_timer_free(t->timer);
-	mem_free(t);
+	for (struct target *next; t != NULL; t = next) {
+		next = t->retired;
+		if (t->is_linked)
+			socket_end(t->link.fd);
+		close_link(t);
+		close_udp(t);
+		loop_timer_free(t->timer);
+		loop_timer_free(t->lookup_timer);
+		mem_free(t);
+	}
 }
 
 void target_send(struct target *t, const struct heartbeat *h)
 {
 	int copies = h->type == HEARTBEAT_BEAT ? 1 : LAST_COPIES;
 
-	if (t->is_linked && h->type != HEARTBEAT_BEAT)
-		(void)put(t, h, false); /* the datagrams say the same */
-	for (int i = 0; i < copies && t->udp >= 0; i++)
-		(void)put(t, h, true); /* where it is lost, the next one counts */
+	for (; t != NULL; t = t->retired) {
+		if (t->is_linked && h->type != HEARTBEAT_BEAT)
+			(void)put(t, h, false); /* the datagrams say the same */
+		for (int i = 0; i < copies && t->udp >= 0; i++)
+			(void)put(t, h, true); /* where it is lost, the next one counts */
+	}
 }

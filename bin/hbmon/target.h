@@ -34,7 +34,10 @@ struct sender {
 /* Whether this sender may send there: other hosts need a key. */
 bool target_may_be(const struct sender *s, const struct address *to);
 
-/* text is HOST:PORT, and stays the caller's as long as the target. */
+/*
+ * Create a target for text, which is HOST:PORT and must outlive it. The caller stores the result in
+ * sender->targets and keeps no other pointer: the entry is replaced when the name's address changes.
+ */
 struct target *target_new(struct sender *sender, struct span text);
 
 /* After the loop. The connection ends in order: what was sent arrives. */
