@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "launch.h"
 #include "once_call.h"
 #include "process/child_loop.h"
 #include "process/tool_path.h"
@@ -23,7 +25,6 @@
 #include "base/banned.h"
 
 enum {
-	GRACE_MS = 5000,
 	WAIT_MS_MAX = 86400000, /* for a call with the same key */
 	RETRY_MS = 200 /* when to come back where all places are taken, a waiting call each */
 };
@@ -38,6 +39,7 @@ struct command {
 	const char *key, *caller; /* key: NULL: none */
 	uint64_t source, timeout_ms, due_ms; /* due: UINT64_MAX: whenever */
 	struct child_task *task; /* NULL: it waits */
+	struct watchdog_entry *watched; /* NULL until it is started */
 	int status_fd; /* of once, or -1 */
 	struct buf input; /* that it has not taken yet */
 	size_t written; /* bytes of it */
@@ -51,7 +53,7 @@ struct commands {
 	struct loop_timer *timer;
 	struct command *first, **last;
 	struct commands_counts counts;
-	char *once; /* where it is */
+	char *once, *rpc; /* paths of these tools */
 	struct err denial; /* the text of the last one */
 	loop_fn *on_idle;
 	void *arg;
@@ -61,6 +63,7 @@ struct commands {
 
 static void free_command(struct command *c)
 {
+	watchdog_remove(c->watched);
 	(void)fd_close(c->status_fd); /* it was only read */
 	buf_release(&c->input);
 	arena_release(&c->texts);
@@ -162,6 +165,30 @@ static uint64_t time_left(const struct command *c, uint64_t now_ms)
 	return left;
 }
 
+/*
+ * Limit what the command inherits, and how long it can outlive the server: a keyed command until
+ * due_ms, any other command not at all. The parent-death signal matters if the watchdog is killed
+ * together with the server.
+ */
+static int confine(struct command *c, uint64_t due_ms, struct child_config *config)
+{
+	const struct method *m = c->method;
+
+	if (c->key != NULL || m->user != NULL) {
+		if (!method_has_program(m))
+			return -ENOENT; /* once would record this failure as the key's result */
+		config->argv = launch_words(c->owner->rpc, m, c->argv, &c->texts);
+	}
+	if (c->key == NULL) {
+		config->variables = launch_environment(config->variables, m->variables, &c->texts);
+		config->has_only_variables = true;
+		config->parent_death_signal = SIGTERM;
+	}
+	c->watched = watchdog_add(c->owner->config.watchdog, c->key == NULL ? 0 : due_ms);
+	config->pid_out = &c->watched->pid;
+	return 0;
+}
+
 static int start(struct command *c, uint64_t now_ms)
 {
 	uint64_t left_ms = time_left(c, now_ms);
@@ -176,9 +203,9 @@ static int start(struct command *c, uint64_t now_ms)
 	struct child_config config = { .argv = c->argv,
 				       .variables = variables,
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
-				       .has_group = true,
+				       .has_session = true,
 				       .timeout_ms = left_ms,
-				       .grace_ms = GRACE_MS };
+				       .grace_ms = COMMANDS_GRACE_MS };
 	struct child_calls calls = {
 		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = c
 	};
@@ -188,6 +215,9 @@ static int start(struct command *c, uint64_t now_ms)
 	due[left_ms == 0 ? 0 : num_put(now_ms + left_ms, due)] = '\0';
 	if (c->is_input_whole && c->input.size == 0)
 		config.streams[STDIN_FILENO] = CHILD_NOTHING; /* a pipe costs more */
+	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
+	if (r < 0)
+		return r;
 	if (c->key != NULL) {
 		/* The end for once is the only descriptor that a command has from here. */
 		if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 || fcntl(ends[1], F_SETFD, 0) < 0)
@@ -197,7 +227,7 @@ static int start(struct command *c, uint64_t now_ms)
 					     .store = c->owner->config.store,
 					     .method = c->method,
 					     .key = c->key,
-					     .argv = c->argv,
+					     .argv = config.argv,
 					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
 					     .status_fd = ends[1] },
 			&c->texts);
@@ -436,6 +466,7 @@ struct commands *commands_new(const struct commands_config *config)
 	child_loop_keep_files();
 	c->timer = loop_timer_new(config->loop, start_next, c);
 	c->once = tool_path("once");
+	c->rpc = tool_path("rpc");
 	return c;
 }
 
@@ -454,5 +485,6 @@ void commands_free(struct commands *c)
 	}
 	loop_timer_free(c->timer);
 	mem_free(c->once);
+	mem_free(c->rpc);
 	mem_free(c);
 }

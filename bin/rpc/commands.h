@@ -12,12 +12,18 @@
 #include "codec/call.h"
 #include "methods.h"
 #include "net/loop.h"
+#include "process/watchdog.h"
 
 struct commands;
 struct command; /* valid until on_end or on_refused returns, or until command_leave */
 
+enum {
+	COMMANDS_GRACE_MS = 5000 /* from SIGTERM to SIGKILL */
+};
+
 struct commands_config {
 	struct loop *loop;
+	struct watchdog *watchdog; /* has room for running_max commands; stays the caller's */
 	uint64_t running_max, waiting_max, source_max; /* the last: of one host, both together */
 	uint64_t input_max; /* bytes for one command; 0: any */
 	const char *store; /* of once; NULL: as it finds one */

@@ -1,6 +1,9 @@
 /*
  * rpc: commands on other hosts, with their arguments, streams and exit status.
  */
+#include <string.h>
+
+#include "launch.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -15,5 +18,7 @@ int main(int argc, char **argv)
 		.verbs = verbs,
 	};
 
+	if (argc > 1 && strcmp(argv[1], LAUNCH_OPTION) == 0)
+		return launch_main(argc - 2, argv + 2);
 	return opt_main(&tool, argc, argv);
 }

@@ -58,24 +58,29 @@ static int add_word(struct method *m, const char *word, struct err *err)
 	return 0;
 }
 
-/* It runs by setpriv(1), with the groups that the user has, and no way back. */
 static int set_user(struct method *m, const char *user, struct err *err)
 {
 	const struct passwd *entry = getpwnam(user);
-	int r;
 
 	if (entry == NULL)
 		return err_set(err, -EINVAL, "there is no user %s", user);
-	(void)snprintf(m->user, sizeof(m->user), "--reuid=%u", entry->pw_uid);
-	(void)snprintf(m->group, sizeof(m->group), "--regid=%u", entry->pw_gid);
-	r = add_word(m, "setpriv", err);
-	if (r == 0)
-		r = add_word(m, m->user, err);
-	if (r == 0)
-		r = add_word(m, m->group, err);
-	if (r == 0)
-		r = add_word(m, "--init-groups", err);
-	return r < 0 ? r : add_word(m, "--", err);
+	if (m->user != NULL)
+		return err_set(err, -EINVAL, "user= may be given only once");
+	if (geteuid() != 0 && geteuid() != entry->pw_uid)
+		return err_set(err, -EINVAL, "user=%s requires a server that runs as root", user);
+	m->user = user;
+	return 0;
+}
+
+static int add_variable(struct method *m, const char *name, struct err *err)
+{
+	size_t used = strlen(m->variables), room = sizeof(m->variables) - used;
+
+	if (name[0] == '\0')
+		return err_set(err, -EINVAL, "env= requires the name of a variable");
+	if ((size_t)snprintf(m->variables + used, room, "%s,", name) >= room)
+		return err_set(err, -EINVAL, "too many env= attributes");
+	return 0;
 }
 
 /* Parse the value of allow=: NAME, user:NAME, uid:N or cert:NAME. */
@@ -126,11 +131,13 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 			return err_set(err, -EINVAL, "%s: must be args=N or args=any", text);
 		return 0;
 	}
+	if (span_starts(s, SPAN_LITERAL("env=")))
+		return add_variable(m, text + 4, err);
 	if (span_starts(s, SPAN_LITERAL("user=")))
 		return set_user(m, text + 5, err);
 	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
 		return err_set(err, -EINVAL,
-			       "%s: must be allow=, args=, idem, timeout= or user=", text);
+			       "%s: must be allow=, args=, env=, idem, timeout= or user=", text);
 	return add_grant(m, text + 6, err);
 }
 
@@ -170,19 +177,17 @@ static bool find_program(const char *name, struct stat *out)
 	return is_there;
 }
 
-static int check_program(const char *name, struct err *err)
+bool method_has_program(const struct method *m)
 {
 	struct stat file;
 
-	return find_program(name, &file) ? 0
-					 : err_set(err, -ENOENT, "there is no program %s", name);
+	return find_program(m->words[0], &file);
 }
 
 static int read_method(struct methods *m, const char *text, struct err *err)
 {
 	struct method *method = add(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
 	char *command = find_command(method->text), *save = NULL, *word;
-	size_t before;
 	int r = 0;
 
 	if (command == NULL || command[1 + strspn(command + 1, " \t")] == '\0')
@@ -200,13 +205,12 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 			return err_set(err, -EINVAL, "there is another method of this name");
 	while (r == 0 && (word = strtok_r(NULL, ",", &save)) != NULL)
 		r = set_attribute(method, word, err);
-	before = method->count;
 	for (word = strtok_r(command, " \t", &save); r == 0 && word != NULL;
 	     word = strtok_r(NULL, " \t", &save))
 		r = add_word(method, word, err);
-	if (r == 0 && before > 0)
-		r = check_program(method->words[0], err); /* setpriv(1) */
-	return r < 0 ? r : check_program(method->words[before], err);
+	if (r == 0 && !method_has_program(method))
+		r = err_set(err, -ENOENT, "there is no program %s", method->words[0]);
+	return r;
 }
 
 /*
@@ -286,7 +290,7 @@ void methods_release(struct methods *m)
 
 		m->first = method->next;
 		if (method->is_of_folder)
-			mem_free((char *)(uintptr_t)method->words[method->count - 1]);
+			mem_free((char *)(uintptr_t)method->words[0]);
 		mem_free(method->text);
 		mem_free(method);
 	}
@@ -363,7 +367,7 @@ void methods_refresh(struct methods *m)
 
 bool methods_offer(const struct methods *m, const struct method *method)
 {
-	return !method->is_of_folder || is_offered(m, method->words[method->count - 1]);
+	return !method->is_of_folder || is_offered(m, method->words[0]);
 }
 
 static bool has_grant(const struct method *m, enum caller_kind kind)

@@ -18,6 +18,7 @@
 enum {
 	METHOD_WORDS_MAX = 64,
 	METHOD_ALLOWED_MAX = 16,
+	METHOD_VARIABLES_BYTES = 512,
 	METHODS_MAX = 10000 /* of the folder */
 };
 
@@ -31,7 +32,8 @@ struct method_grant {
 struct method {
 	struct method *next;
 	char *text; /* NAME and all that follows, cut into strings */
-	char user[NUM_TEXT_BYTES + 16], group[NUM_TEXT_BYTES + 16]; /* options of setpriv(1) */
+	const char *user; /* NULL: the user of the server */
+	char variables[METHOD_VARIABLES_BYTES]; /* the names in env=, each followed by a comma */
 	bool is_of_folder;
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* of the command, with a NULL behind them */
@@ -61,6 +63,9 @@ void methods_release(struct methods *m);
 
 /* NULL where there is none; valid until methods_release. */
 const struct method *methods_find(struct methods *m, struct span name);
+
+/* Return whether the method's program exists and is executable. */
+bool method_has_program(const struct method *m);
 
 bool method_allows(const struct method *m, const struct caller *caller);
 

@@ -27,6 +27,7 @@ char **once_call_words(const struct once_call *c, struct arena *texts)
 		c->tool,
 		"run",
 		"--quiet",
+		"--pass-credentials", /* to rpc --launch, which applies env= */
 		is_idempotent ? "--keep=ok" : "--keep=always",
 		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
 		"--status-fd",

@@ -86,6 +86,7 @@ struct serving {
 	struct server server; /* the first member: one is the other */
 	const struct serve_config *config;
 	struct tls *tls;
+	struct watchdog *watchdog;
 	struct http_server *http;
 	struct acceptor *acceptor;
 	struct loop_timer *timer; /* to end, when the last answers have left */
@@ -291,12 +292,16 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 		r = check_security(s, err);
 	if (r < 0)
 		return r;
+	r = watchdog_open(&s->watchdog, c->slots, COMMANDS_GRACE_MS);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
 	}
 	s->server.commands =
 		commands_new(&(struct commands_config){ .loop = s->server.loop,
+							.watchdog = s->watchdog,
 							.running_max = c->slots,
 							.waiting_max = c->queue,
 							.source_max = c->per_peer,
@@ -356,6 +361,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	while (s.server.connections != NULL)
 		connection_free(s.server.connections);
 	commands_free(s.server.commands);
+	watchdog_free(s.watchdog);
 	methods_release(&s.server.methods);
 	loop_timer_free(s.timer);
 	loop_free(s.server.loop);

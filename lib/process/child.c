@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,19 +41,20 @@ static bool is_replaced(const char *entry, const struct child_variable *variable
 	return false;
 }
 
-static char **environment_with(const struct child_variable *variables, struct arena *a)
+static char **environment_with(char *const *inherited, const struct child_variable *variables,
+			       struct arena *a)
 {
 	size_t count = 0, added = 0, used = 0;
 	char **all;
 
-	while (environ != NULL && environ[count] != NULL)
+	while (inherited != NULL && inherited[count] != NULL)
 		count++;
 	while (variables[added].name != NULL)
 		added++;
 	all = arena_alloc(a, count + added + 1, sizeof(all[0]));
 	for (size_t i = 0; i < count; i++)
-		if (!is_replaced(environ[i], variables))
-			all[used++] = environ[i];
+		if (!is_replaced(inherited[i], variables))
+			all[used++] = inherited[i];
 	for (size_t i = 0; i < added; i++) {
 		size_t name = strlen(variables[i].name), value = strlen(variables[i].value);
 		char *text = arena_alloc(a, name + value + 2, 1);
@@ -152,10 +154,37 @@ static int execute(const struct beginning *b)
 	}
 }
 
+static const char *search_path(void)
+{
+	const char *path = getenv("PATH");
+
+	return path == NULL ? "/bin:/usr/bin" : path;
+}
+
+int child_exec(char *const *argv, const struct child_variable *variables)
+{
+	struct arena a = ARENA_INIT;
+	int error =
+		execute(&(struct beginning){ .argv = argv,
+					     .environment = environment_with(NULL, variables, &a),
+					     .folders = search_path() });
+
+	arena_release(&a);
+	return -error;
+}
+
 static _Noreturn void become_command(struct beginning *b)
 {
-	if (b->config->has_group)
+	const struct child_config *config = b->config;
+
+	if (config->has_session)
+		(void)setsid();
+	else if (config->has_group)
 		(void)setpgid(0, 0);
+	if (config->pid_out != NULL)
+		*config->pid_out = getpid();
+	if (config->parent_death_signal != 0)
+		(void)prctl(PR_SET_PDEATHSIG, (unsigned long)config->parent_death_signal);
 	b->error = set_streams(b);
 	reset_signals();
 	if (b->error == 0)
@@ -174,7 +203,7 @@ static int spawn(struct child *c, const struct child_config *config)
 	struct beginning b = { .config = config,
 			       .argv = config->argv,
 			       .environment = environ,
-			       .folders = getenv("PATH"),
+			       .folders = search_path(),
 			       .theirs = c->theirs };
 	sigset_t all, before;
 
@@ -183,9 +212,8 @@ static int spawn(struct child *c, const struct child_config *config)
 		b.argv = words;
 	}
 	if (config->variables != NULL)
-		b.environment = environment_with(config->variables, &a);
-	if (b.folders == NULL)
-		b.folders = "/bin:/usr/bin";
+		b.environment = environment_with(config->has_only_variables ? NULL : environ,
+						 config->variables, &a);
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before); /* the set is a good one */
 	c->pid = vfork();

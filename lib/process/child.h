@@ -33,12 +33,16 @@ struct child_config {
 	char *const *argv; /* looked for in PATH; NULL at the end */
 	const char *shell; /* a command for /bin/sh, instead of argv */
 	const struct child_variable *variables; /* besides our own, up to a name NULL; or NULL */
+	bool has_only_variables; /* `variables` is the whole environment; nothing is inherited */
 	int streams[3]; /* standard input, output and error: a descriptor of ours, or see above */
 	/*
 	 * A process group of its own: signals from a terminal do not reach it, and it cannot read
 	 * from there. For commands of daemons.
 	 */
 	bool has_group;
+	bool has_session; /* a session of its own, and so a group but no controlling terminal */
+	int parent_death_signal; /* sent to the command when this thread exits; 0: none */
+	volatile pid_t *pid_out; /* the child stores its process ID here before exec; or NULL */
 	uint64_t timeout_ms; /* 0: none */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL; 0: killed at once */
 };
@@ -67,6 +71,13 @@ struct child {
 
 /* Starts it. 0, or a negative errno: then there is nothing to release. */
 int child_start(struct child *c, const struct child_config *config)
+	__attribute__((warn_unused_result));
+
+/*
+ * Replace this process with the command, which is looked up as child_start does. `variables` is its
+ * whole environment. Return only on failure, with a negative errno.
+ */
+int child_exec(char *const *argv, const struct child_variable *variables)
 	__attribute__((warn_unused_result));
 
 /* Kills it where it is not over; closes the pipes. */

@@ -131,7 +131,8 @@ static bool is_wanted(const struct descendant *process, const struct search *sea
 {
 	if (process->parent == search->parent)
 		return true;
-	if (search->pid != 0 && (process->pid == search->pid || process->group == search->pid))
+	if (search->pid != 0 && (process->pid == search->pid || process->group == search->pid ||
+				 process->session == search->pid))
 		return true;
 	return search->known != NULL && is_known(process, search->known);
 }

@@ -35,7 +35,7 @@ struct descendant_tree {
 };
 
 /*
- * Sends a signal (0: none) to a child of ours, to the process group that it leads, if any, and to
+ * Sends a signal (0: none) to a child of ours, to the process group or session that it leads, and to
  * all below them; also to those that an earlier call has found and whose parent has ended since.
  * Returns how many of them live. The child was not waited for yet, so that its number is its own.
  */

@@ -243,3 +243,106 @@ refuses_to_start()
 	[ "$(rpc call -n unix:socket base a/b)" = b ]
 	run -77 rpc call -n "$server" base a/b
 }
+
+@test "rpc: a command inherits only standard variables and those that env= names" {
+	export SECRET=hidden WANTED=shown LC_PAPER=C HOLDFAST_USER=name:password RPC_KEY_FILE=key
+	serve -m plain=env -m more,env=WANTED,env=HOLDFAST_USER=env
+	unset RPC_KEY_FILE
+	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*'
+	for key in '' first; do
+		rpc call -n ${key:+-i "$key"} "$server" plain >plain
+		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" plain
+		grep -qx LC_PAPER=C plain
+		grep -qx "RPC_KEY=$key" plain
+		rpc call -n ${key:+-i "$key"} "$server" more >more
+		grep -qx WANTED=shown more
+		grep -qx HOLDFAST_USER=name:password more
+		run -1 grep SECRET more
+	done
+	# The store was still available to once.
+	run_tool rpc call -n -i first "$server" plain
+	assert_stderr_has 'has run before'
+	[ -e store ]
+}
+
+@test "rpc: a user= method gets the identity, home and working directory of that user" {
+	need_other_users
+	printf '#!/bin/sh\necho "$(id -un) $(id -G) $USER $HOME $(pwd -P) ${SECRET-}"\n' >show
+	chmod 755 show
+	SECRET=hidden serve -m daemon,user=daemon=./show -m nobody,user=nobody=./show
+	for user in daemon nobody; do
+		home=$(getent passwd "$user" | cut -d : -f 6)
+		expected="$user $(id -G "$user") $user $home $(cd "$home" || cd / && pwd -P) "
+		[ "$(rpc call -n "$server" "$user")" = "$expected" ]
+		[ "$(rpc call -n -i key "$server" "$user")" = "$expected" ]
+	done
+	run_tool as nobody timeout 10 rpc serve -l unix:socket -m a,user=root=true
+	assert_status 64
+}
+
+@test "rpc: a command cannot open the terminal of the server" {
+	command -v script >/dev/null || skip 'script is not installed'
+	echo ': </dev/tty' >open-terminal
+	server=unix:socket
+	script -qc "sh open-terminal && exec rpc serve -l $server -m 'tty=sh open-terminal'" \
+		/dev/null </dev/null >log 3>&- 4>&- &
+	wait_until 30 rpc ping "$server"
+	for key in '' first; do
+		run_tool rpc call -n ${key:+-i "$key"} "$server" tty
+		assert_stderr_has '/dev/tty: No such device or address'
+	done
+	rpc drain "$server"
+}
+
+@test "rpc: a missing program does not use up a key" {
+	cp "$(type -P true)" program
+	serve -m a=./program
+	mv program away
+	run -126 rpc call -n -i key "$server" a
+	mv away program
+	rpc call -n -i key "$server" a
+}
+
+# has_exited PID_FILE: a zombie counts as exited.
+has_exited()
+{
+	! grep -q '^State:.[^Z]' "/proc/$(cat "$1")/status"
+}
+
+@test "rpc: after SIGKILL of the server, only keyed commands go on, until their deadline" {
+	# timeout(1) moves to a process group of its own.
+	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
+	echo 'trap "" TERM; echo $$ >stubborn; exec sleep 100' >ignore
+	serve -m job,args=1='sh job' -m limited,timeout=5s='sh job limited' -m ignore='sh ignore'
+	rpc call -n -r 0 "$server" job plain &
+	rpc call -n -r 0 "$server" ignore &
+	rpc call -n -r 0 -i key "$server" job keyed &
+	for file in plain stubborn keyed; do
+		wait_until 30 test -s "$file"
+	done
+	pids+=("$(cat keyed)")
+	rpc call -n -r 0 -i key "$server" limited &
+	wait_until 30 test -s limited
+	kill -9 "$served"
+	for file in plain stubborn limited; do
+		wait_until 30 has_exited "$file"
+	done
+	run -1 has_exited keyed
+}
+
+@test "rpc: a command is terminated even if the watchdog is killed with the server" {
+	user=
+	if [ "$(id -u)" = 0 ]; then
+		user=,user=nobody
+	fi
+	serve -m "wait$user=sleep 100"
+	rpc call -n -r 0 "$server" wait &
+	wait_until 30 pgrep -x -P "$served" sleep
+	pgrep -P "$served" >pid
+	pids+=("$(cat pid)")
+	# The watchdog has the command line of the server, which includes its port.
+	mapfile -t both < <(pgrep -f "^rpc serve --listen $server ")
+	kill -STOP "${both[@]}"
+	kill -9 "${both[@]}"
+	wait_until 30 has_exited pid
+}

@@ -1,0 +1,184 @@
+/*
+ * The watchdog learns of the daemon's exit from the end of a pipe. A new child holds that pipe open
+ * until it calls exec, and stores its own process ID before that, so no command can be missed.
+ */
+#include "process/watchdog.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/clock.h"
+#include "base/fd.h"
+#include "base/mem.h"
+#include "process/descendants.h"
+
+#include "base/banned.h"
+
+enum {
+	CHECK_MS = 50
+};
+
+struct watchdog {
+	struct watchdog_entry *entries; /* shared with the watchdog process */
+	size_t capacity;
+	uint64_t grace_ms;
+	int fd; /* the daemon's end of the pipe, or -1 */
+};
+
+/* A command whose daemon has exited. */
+struct orphan {
+	pid_t pid;
+	int pidfd; /* -1 if the kernel has none */
+	uint64_t term_at_ms;
+	uint64_t kill_at_ms; /* 0 until SIGTERM has been sent */
+	struct descendant_tree tree;
+};
+
+static bool has_exited(const struct orphan *o)
+{
+	struct pollfd process = { .fd = o->pidfd, .events = POLLIN };
+
+	return o->pidfd >= 0 ? poll(&process, 1, 0) > 0 : kill(o->pid, 0) < 0;
+}
+
+/* Send the signal that is due, if any. Return false when nothing remains to be done. */
+static bool advance(struct orphan *o, uint64_t grace_ms)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	if (now_ms < o->term_at_ms)
+		return !has_exited(o);
+	if (o->kill_at_ms == 0) {
+		o->kill_at_ms = now_ms + grace_ms;
+		return descendants_signal_tree(&o->tree, o->pid, SIGTERM) > 0 || !has_exited(o);
+	}
+	if (now_ms < o->kill_at_ms)
+		return descendants_signal_tree(&o->tree, o->pid, 0) > 0 || !has_exited(o);
+	(void)descendants_signal_tree(&o->tree, o->pid, SIGKILL); /* there is no further step */
+	return false;
+}
+
+static void terminate_orphans(const struct watchdog *w)
+{
+	struct orphan *all = mem_zalloc(w->capacity, sizeof(all[0]));
+	size_t count = 0;
+
+	for (size_t i = 0; i < w->capacity; i++) {
+		const struct watchdog_entry *entry = &w->entries[i];
+
+		if (entry->pid != 0 && entry->until_ms != UINT64_MAX)
+			all[count++] = (struct orphan){
+				.pid = entry->pid,
+				.pidfd = (int)syscall(SYS_pidfd_open, entry->pid, 0),
+				.term_at_ms = entry->until_ms,
+			};
+	}
+	while (count > 0) {
+		for (size_t i = count; i-- > 0;) {
+			if (advance(&all[i], w->grace_ms))
+				continue;
+			mem_free(all[i].tree.items);
+			all[i] = all[--count];
+		}
+		clock_pause(CHECK_MS);
+	}
+	mem_free(all);
+}
+
+/* The watchdog keeps none of the daemon's descriptors, and only SIGKILL can terminate it. */
+static _Noreturn void watch(const struct watchdog *w, int fd)
+{
+	sigset_t all;
+	char byte;
+
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	(void)prctl(PR_SET_NAME, "watchdog");
+	for (int i = 0; i < 3; i++)
+		(void)fd_close(i); /* nothing was written */
+	fd_close_others(&fd, 1);
+	if (fd_read(fd, &byte, 1) == 0)
+		terminate_orphans(w);
+	_exit(0);
+}
+
+/* Fork twice, so that the watchdog is in neither the daemon's session nor its process tree. */
+static int start(struct watchdog *w)
+{
+	int ends[2], status = 0, r;
+	pid_t pid;
+
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return -errno;
+	w->fd = ends[1];
+	pid = fork();
+	if (pid == 0) {
+		(void)setsid(); /* cannot fail in a new process */
+		pid = fork();
+		if (pid == 0)
+			watch(w, ends[0]);
+		_exit(pid < 0);
+	}
+	r = pid < 0 || waitpid(pid, &status, 0) < 0 ? -errno : 0;
+	(void)fd_close(ends[0]); /* the watchdog has it */
+	return r == 0 && status != 0 ? -EAGAIN : r;
+}
+
+int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
+{
+	void *entries = mmap(NULL, capacity * sizeof(struct watchdog_entry), PROT_READ | PROT_WRITE,
+			     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	struct watchdog *w;
+	int r;
+
+	if (entries == MAP_FAILED)
+		return -errno;
+	w = mem_alloc(sizeof(*w));
+	*w = (struct watchdog){
+		.entries = entries, .capacity = capacity, .grace_ms = grace_ms, .fd = -1
+	};
+	r = getpid() == 1 ? 0 : start(w); /* when process 1 exits, the kernel kills all others */
+	if (r < 0) {
+		watchdog_free(w);
+		return r;
+	}
+	*out = w;
+	return 0;
+}
+
+void watchdog_free(struct watchdog *w)
+{
+	if (w == NULL)
+		return;
+	(void)fd_close(w->fd); /* nothing was written */
+	(void)munmap(w->entries, w->capacity * sizeof(w->entries[0])); /* it was mapped */
+	mem_free(w);
+}
+
+struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms)
+{
+	size_t i = 0;
+
+	while (i < w->capacity && w->entries[i].is_used)
+		i++;
+	assert(i < w->capacity);
+	w->entries[i].is_used = true;
+	w->entries[i].until_ms = until_ms;
+	return &w->entries[i];
+}
+
+void watchdog_remove(struct watchdog_entry *entry)
+{
+	if (entry == NULL)
+		return;
+	entry->pid = 0;
+	entry->is_used = false;
+}

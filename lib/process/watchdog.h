@@ -1,0 +1,48 @@
+/*
+ * Terminates the commands of a daemon after the daemon has been killed.
+ *
+ * One watchdog process serves all commands. It shares a table of them with the daemon, and sleeps
+ * until the daemon has exited. It then sends SIGTERM to each command in the table and to the
+ * command's descendants, and SIGKILL after a grace period.
+ *
+ *	entry = watchdog_add(w, 0);
+ *	r = child_start(&child, &(struct child_config){ ..., .pid_out = &entry->pid });
+ *	...when the command has ended, or could not be started...
+ *	watchdog_remove(entry);
+ */
+#ifndef PROCESS_WATCHDOG_H
+#define PROCESS_WATCHDOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct watchdog;
+
+struct watchdog_entry {
+	volatile pid_t pid; /* of the command; 0 until it has been started */
+	volatile uint64_t until_ms; /* private */
+	bool is_used; /* private */
+};
+
+/*
+ * Start a watchdog for at most `capacity` commands at a time. Call it before any signal handlers or
+ * threads exist. Return 0 or a negative errno.
+ */
+int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
+	__attribute__((warn_unused_result));
+
+/* Release the watchdog, which then treats any remaining entries as orphaned. Accepts NULL. */
+void watchdog_free(struct watchdog *w);
+
+/*
+ * Reserve an entry; one must be free. The command may outlive the daemon until until_ms, a value of
+ * clock_now_ms: 0 means not at all, and UINT64_MAX means without a limit.
+ */
+struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms);
+
+/* Release an entry. Accepts NULL. */
+void watchdog_remove(struct watchdog_entry *entry);
+
+#endif
