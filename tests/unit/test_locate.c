@@ -142,8 +142,9 @@ static void test_locate__silence_needs_a_quorum(void **state)
 			uint32_t missing = 1;
 
 			for (int k = 0; k < 2; k++)
-				missing +=
-					f.others[k] == LOCATE_SILENT || f.others[k] == LOCATE_HUNG;
+				missing += f.others[k] == LOCATE_SILENT ||
+					   f.others[k] == LOCATE_HUNG ||
+					   f.others[k] == LOCATE_CLOSED;
 			if (v.is_down && (v.cause == PEER_SILENT || v.cause == PEER_HUNG))
 				assert_true(missing >= quorum);
 		}
