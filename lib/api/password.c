@@ -170,9 +170,16 @@ static struct api_work *new_work(struct api_call *call, enum kv_auth_op op, cons
 static void hash_password(struct api_call *call, enum kv_auth_op op, const char *name,
 			  const char *password)
 {
-	struct api_work *work = new_work(call, op, name, password);
+	struct api_work *work;
 	uint8_t salt[32];
 
+	/* This is also what a request with only hashedPassword, an unknown field, looks like. */
+	if (*password == '\0') {
+		api_fail(call, API_INVALID_ARGUMENT,
+			 "holdfast: the password is empty (hashedPassword is not supported)");
+		return;
+	}
+	work = new_work(call, op, name, password);
 	api_random(call, salt);
 	work->rounds = call->api->config.password_rounds;
 	if (work->rounds == 0)

@@ -57,7 +57,6 @@ start_with_users()
 {
 	start "$@"
 	post auth/user/add '{"name":"root","password":"a"}'
-	post auth/role/add '{"name":"root"}'
 	post auth/user/grant '{"user":"root","role":"root"}'
 	post auth/enable '{}' | grep -q header
 	export HOLDFAST_USER=root:a

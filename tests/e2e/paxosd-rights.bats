@@ -58,7 +58,6 @@ teardown()
 	start --data d
 	[ "$(paxosctl auth status)" = disabled ]
 	paxosctl user add root <<<secret
-	paxosctl role add root
 	paxosctl user grant-role root root
 	paxosctl user add jobs <<<'a b'
 	paxosctl user add nobody --no-password
@@ -86,7 +85,7 @@ teardown()
 	run -77 env HOLDFAST_USER=jobs:new dcount next invoice
 	paxosctl user delete jobs
 	paxosctl role delete jobs
-	[ "$(paxosctl role list)" = root ]
+	[ -z "$(paxosctl role list)" ]
 	run -64 paxosctl user add jobs </dev/null
 	run -64 paxosctl user grant-role jobs
 	run -1 paxosctl user get jobs

@@ -135,6 +135,22 @@ static void test_api_auth__tokens_end(void **state)
 	close_api();
 }
 
+static void test_api_auth__a_password_cannot_be_set_to_the_empty_string(void **state)
+{
+	static const char refusal[] =
+		ERROR("holdfast: the password is empty (hashedPassword is not supported)", "3");
+
+	(void)state;
+	open_with_users();
+	ask_as(root_token, "/v3/auth/user/changepw", "{\"name\":\"u\",\"hashedPassword\":\"JDJh\"}",
+	       400, refusal);
+	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"v\",\"hashedPassword\":\"JDJh\"}", 400,
+	       refusal);
+	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"v\"}", 400, refusal);
+	log_in("u", user_token);
+	close_api();
+}
+
 static void test_api_auth__watches_and_locks_need_rights_too(void **state)
 {
 	struct http_request request =

@@ -129,7 +129,8 @@ static enum kv_error change_user(struct kv_auth *auth, const struct kv_auth_chan
 		tree_remove(&user->roles, granted);
 		return KV_OK;
 	}
-	if (find(&auth->roles, change->role) == NULL)
+	/* The role root needs no permissions, so it can be granted without having been added. */
+	if (find(&auth->roles, change->role) == NULL && !span_equal(change->role, root))
 		return KV_ERR_ROLE_NOT_FOUND;
 	(void)tree_add(&user->roles, change->role); /* a name without a value */
 	return KV_OK;

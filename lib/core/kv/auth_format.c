@@ -77,7 +77,7 @@ static void put_role(struct wire_writer *w, struct span name, const struct kv_ro
 	}
 }
 
-/* Roles come first: users have none that is not there. */
+/* Roles come first, because every granted role other than root must exist. */
 void kv_auth_encode(const struct kv_auth *auth, struct wire_writer *w)
 {
 	wire_put_bool(w, auth->is_enabled);
