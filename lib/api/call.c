@@ -143,7 +143,7 @@ void api_start_stream(struct api_call *call)
 	call->is_streaming = true;
 }
 
-bool api_send(struct api_call *call, const ProtobufCMessage *message)
+bool api_try_send(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct buf *body = &call->api->body;
 
@@ -153,7 +153,12 @@ bool api_send(struct api_call *call, const ProtobufCMessage *message)
 	message_write(body, message);
 	buf_add_str(body, "}\n");
 	arena_reset(&call->api->arena);
-	if (buf_error(body) == 0 && http_stream_send(call->request, buf_span(body)) == 0)
+	return buf_error(body) == 0 && http_stream_send(call->request, buf_span(body)) == 0;
+}
+
+bool api_send(struct api_call *call, const ProtobufCMessage *message)
+{
+	if (api_try_send(call, message))
 		return true;
 	http_drop(call->request);
 	api_end(call);

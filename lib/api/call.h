@@ -178,6 +178,13 @@ bool api_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
 
 /*
+ * Send one message of a stream like api_send, but leave the call open on failure. Return false,
+ * with nothing sent, if the message does not fit within LIMIT_HTTP_QUEUE_BYTES.
+ */
+bool api_try_send(struct api_call *call, const ProtobufCMessage *message)
+	__attribute__((warn_unused_result));
+
+/*
  * Whether the client of a stream has taken most of what it was sent and may have more. The server
  * ends the request of one that is too slow.
  */

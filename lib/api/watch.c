@@ -16,6 +16,7 @@
 #include "api/auth.h"
 #include "api/kv.h"
 #include "core/kv/limit.h"
+#include "net/limit.h"
 
 #include "base/banned.h"
 
@@ -31,6 +32,7 @@ struct api_watch {
 	struct api_watch *next;
 	int64_t id;
 	struct kv_watch place;
+	uint64_t start_revision; /* as requested, or 0; no progress is reported before it */
 	bool wants_progress;
 	uint64_t sent_ms;
 	uint64_t announced_revision; /* the client knows that it has all up to here */
@@ -44,6 +46,7 @@ struct api_stream {
 	size_t count;
 	int64_t next_id, highest_id;
 	bool is_behind; /* the client has to read before it gets more, or others have their turn */
+	bool owes_progress; /* a progress request is waiting for its response */
 };
 
 static Api__WatchResponse *response_of(struct api *api, uint64_t revision, int64_t id)
@@ -101,17 +104,38 @@ static bool cancel_compacted(struct api_stream *stream, struct api_watch **place
 	return api_send(stream->call, &response->base);
 }
 
+/* Cancel a watch whose next message is too large to send. Return false if the stream ended. */
+static bool cancel_too_large(struct api_stream *stream, struct api_watch **place, uint64_t revision)
+{
+	struct api *api = stream->call->api;
+	Api__WatchResponse *response = response_of(api, 0, (*place)->id);
+	char reason[LIMIT_ERR_BYTES];
+
+	(void)snprintf(reason, sizeof(reason),
+		       "holdfast: the events of revision %llu exceed %d MB: create the watch with "
+		       "\"fragment\"",
+		       (unsigned long long)revision, LIMIT_HTTP_QUEUE_BYTES >> 20);
+	response->canceled = true;
+	response->cancel_reason = arena_copy(&api->arena, span_str(reason));
+	remove_watch(stream, place);
+	return api_send(stream->call, &response->base);
+}
+
+/* Send api->events in one message. Return false, with nothing sent, if they are too large. */
 static bool send_events(struct api_stream *stream, struct api_watch *watch)
 {
 	struct api *api = stream->call->api;
-	Api__WatchResponse *response = response_of(api, watch->place.next_revision - 1, watch->id);
+	Api__WatchResponse *response;
 
+	if (api->events.bytes > LIMIT_HTTP_QUEUE_BYTES)
+		return false;
+	response = response_of(api, watch->place.next_revision - 1, watch->id);
 	response->fragment = api->events.is_fragment;
 	response->n_events = api->events.count;
 	response->events = api_kv_events(&api->events, &api->arena);
 	watch->sent_ms = loop_now_ms(api->loop);
 	watch->announced_revision = api->events.events[api->events.count - 1].item.mod_revision;
-	return api_send(stream->call, &response->base);
+	return api_try_send(stream->call, &response->base);
 }
 
 static bool has_time(const struct api *api)
@@ -150,10 +174,31 @@ static bool feed_watch(struct api_stream *stream, struct api_watch ***place)
 		if (api->events.count == 0 && api->changes_left > 0)
 			break;
 		if (api->events.count > 0 && !send_events(stream, watch))
-			return false;
+			return cancel_too_large(stream, *place,
+						api->events.events[0].item.mod_revision);
 	}
 	*place = &watch->next;
 	return true;
+}
+
+/*
+ * Answer a pending progress request if that is safe. A client resumes every watch of the stream
+ * after the reported revision, so it must be neither ahead of nor behind what any watch was sent,
+ * nor before the start of a watch. Return false if the stream ended.
+ */
+static bool answer_progress(struct api_stream *stream)
+{
+	struct api *api = stream->call->api;
+	uint64_t revision;
+
+	if (!stream->owes_progress || stream->is_behind)
+		return true;
+	revision = api_revision(api);
+	for (const struct api_watch *watch = stream->watches; watch != NULL; watch = watch->next)
+		if (revision < watch->start_revision)
+			return true;
+	stream->owes_progress = false;
+	return api_send(stream->call, &response_of(api, revision, -1)->base);
 }
 
 static bool feed_stream(struct api_stream *stream)
@@ -164,7 +209,7 @@ static bool feed_stream(struct api_stream *stream)
 	while (*place != NULL)
 		if (!feed_watch(stream, &place))
 			return false;
-	return true;
+	return answer_progress(stream);
 }
 
 static struct kv_status status_of(const struct api *api)
@@ -195,6 +240,7 @@ static bool send_progress(struct api_stream *stream)
 
 	for (struct api_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
 		if (!watch->wants_progress || stream->is_behind ||
+		    status.revision < watch->start_revision ||
 		    (now_ms - watch->sent_ms < PROGRESS_MS && !is_left_behind(watch, &status)))
 			continue;
 		watch->sent_ms = now_ms;
@@ -285,6 +331,8 @@ static const char *refuse_watch(struct api_stream *stream, const Api__WatchCreat
 		return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
 	if (api_check_read(stream->call, &keys) != KV_OK)
 		return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+	if (request->start_revision < 0)
+		return kv_error_text(KV_ERR_COMPACTED);
 	if (keys.key.len > LIMIT_KV_KEY_BYTES || keys.end.len > LIMIT_KV_KEY_BYTES)
 		return kv_error_text(KV_ERR_REQUEST_TOO_LARGE);
 	if (keys.end.len > 0 && !span_equal(keys.end, span_of("", 1)) &&
@@ -309,14 +357,14 @@ static struct api_watch *new_watch(struct api_stream *stream,
 	if (keys.end.len > 0)
 		memcpy(watch->keys + keys.key.len, keys.end.data, keys.end.len);
 	watch->id = request->watch_id != 0 ? request->watch_id : choose_id(stream);
+	watch->start_revision = (uint64_t)request->start_revision;
 	watch->wants_progress = request->progress_notify;
 	watch->sent_ms = loop_now_ms(api->loop);
 	watch->place = (struct kv_watch){
 		.keys = { .key = span_of(watch->keys, keys.key.len),
 			  .end = span_of(watch->keys + keys.key.len, keys.end.len) },
-		.next_revision = request->start_revision > 0    ? (uint64_t)request->start_revision
-				 : request->start_revision == 0 ? api_revision(api) + 1
-								: 1,
+		.next_revision =
+			watch->start_revision > 0 ? watch->start_revision : api_revision(api) + 1,
 		.wants_prev = request->prev_kv,
 		.may_fragment = request->fragment,
 		.bytes_max = MESSAGE_BYTES,
@@ -370,21 +418,6 @@ static bool cancel(struct api_stream *stream, int64_t id)
 	return api_send(stream->call, &response->base);
 }
 
-/* Up to where all watches of the stream have been served. */
-static bool answer_progress(struct api_stream *stream)
-{
-	struct api *api = stream->call->api;
-	uint64_t revision;
-
-	if (!feed_stream(stream))
-		return false;
-	revision = api_revision(api);
-	for (const struct api_watch *watch = stream->watches; watch != NULL; watch = watch->next)
-		if (sent_revision(api, watch) < revision)
-			revision = sent_revision(api, watch);
-	return api_send(stream->call, &response_of(api, revision, -1)->base);
-}
-
 static bool execute(struct api_stream *stream, const Api__WatchRequest *request)
 {
 	switch (request->request_union_case) {
@@ -393,7 +426,8 @@ static bool execute(struct api_stream *stream, const Api__WatchRequest *request)
 	case API__WATCH_REQUEST__REQUEST_UNION_CANCEL_REQUEST:
 		return cancel(stream, request->cancel_request->watch_id);
 	case API__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST:
-		return answer_progress(stream);
+		stream->owes_progress = true;
+		return feed_stream(stream);
 	case API__WATCH_REQUEST__REQUEST_UNION__NOT_SET:
 	case _API__WATCH_REQUEST__REQUEST_UNION__CASE_IS_INT_SIZE:
 		break;

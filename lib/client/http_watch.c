@@ -1,8 +1,8 @@
 /*
- * A watch is one long answer: a JSON object a line. The API puts all changes of a revision into one
- * message. So after a break the watch resumes behind the last revision that it saw, on another
- * server if need be, and no change is missing or repeated. A watch without changes gets the current
- * revision now and then, so that a compaction does not overtake it.
+ * A watch is one long answer: a JSON object a line. A large revision arrives in fragments, which
+ * are collected and returned together. So after a break the watch resumes behind the last revision
+ * that it saw, on another server if need be, and no change is missing or repeated. A watch without
+ * changes gets the current revision now and then, so that a compaction does not overtake it.
  *
  * A server that hangs, or lost its cluster, keeps its connections open. So when a watch has been
  * silent for a while, that server is asked a question that only a working one can answer.
@@ -51,6 +51,7 @@ struct http_watch {
 	struct arena arena; /* of the latest message, which the events view */
 	struct kv_event *events;
 	size_t event_cap;
+	size_t fragment_events, fragment_bytes; /* collected so far of an incomplete revision */
 };
 
 static struct http_client *client_of(const struct http_watch *w)
@@ -211,11 +212,12 @@ static void start_stream(struct http_watch *w)
 	create.range_end = message_bytes(buf_span(&w->end));
 	create.start_revision = (int64_t)w->next_revision;
 	create.progress_notify = true;
+	create.fragment = true;
 	create.prev_kv = w->wants_prev;
 	buf_reset(&w->request);
 	message_write(&w->request, &request.base);
 	buf_reset(&w->input);
-	w->taken = 0;
+	w->taken = w->fragment_events = w->fragment_bytes = 0;
 	w->is_created = false;
 	w->heard_ms = clock_now_ms();
 	w->server = cluster_current(c);
@@ -237,14 +239,16 @@ static void start_stream(struct http_watch *w)
 static void read_events(struct http_watch *w, const Api__WatchResponse *message,
 			struct store_events *out)
 {
-	size_t count = message->n_events;
+	size_t first = w->fragment_events, count = first + message->n_events;
 
+	if (message->n_events == 0)
+		return;
 	if (count > w->event_cap) {
 		w->event_cap = count;
 		w->events = mem_resize(w->events, count, sizeof(w->events[0]));
 	}
-	for (size_t i = 0; i < count; i++) {
-		const Api__Event *event = message->events[i];
+	for (size_t i = first; i < count; i++) {
+		const Api__Event *event = message->events[i - first];
 
 		w->events[i] = (struct kv_event){
 			.is_deletion = event->type == API__EVENT__EVENT_TYPE__DELETE,
@@ -253,8 +257,10 @@ static void read_events(struct http_watch *w, const Api__WatchResponse *message,
 			.prev = etcd_item(event->prev_kv),
 		};
 	}
-	if (count > 0)
-		w->next_revision = w->events[count - 1].item.mod_revision + 1;
+	w->fragment_events = message->fragment ? count : 0;
+	if (message->fragment)
+		return;
+	w->next_revision = w->events[count - 1].item.mod_revision + 1;
 	*out = (struct store_events){ .items = w->events, .count = count };
 }
 
@@ -286,7 +292,21 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 	struct etcd_refusal refusal;
 	uint64_t revision;
 
-	arena_reset(&w->arena);
+	if (w->fragment_events == 0) {
+		arena_reset(&w->arena);
+		w->fragment_bytes = 0;
+	}
+	w->fragment_bytes += line.len;
+	if (w->fragment_bytes > LIMIT_REPLY_BYTES) {
+		(void)snprintf(
+			w->reason, sizeof(w->reason),
+			"the changes of one revision exceed %d MB: watch fewer keys, or omit "
+			"the previous values",
+			LIMIT_REPLY_BYTES >> 20);
+		refuse(w, STORE_REFUSED);
+		leave(w);
+		return;
+	}
 	message = (const Api__WatchResponse *)message_read_answer(&api__watch_response__descriptor,
 								  line, &w->arena, NULL);
 	if (message == NULL) {
@@ -312,7 +332,8 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 		w->failures = 0;
 		if (w->next_revision == 0)
 			w->next_revision = revision + 1;
-	} else if (message->n_events == 0 && revision >= w->next_revision) {
+	} else if (message->n_events == 0 && w->fragment_events == 0 &&
+		   revision >= w->next_revision) {
 		w->next_revision = revision + 1; /* all up to there was sent */
 	}
 	read_events(w, message, out);

@@ -59,3 +59,16 @@ teardown()
 	jq -e '.responses | length == 2' response2
 	grep -q 'reads or changes too much at once' response8
 }
+
+@test "work: a watch delivers a revision whose events exceed 64 MB" {
+	start_store paxosd
+	export HOLDFAST_STORE=$store_url
+	head -c 1400000 /dev/zero | tr '\0' x >value
+	for i in $(seq 37); do
+		paxosctl put "k$i" <value >/dev/null
+	done
+	paxosctl del -p k >/dev/null
+	timeout 120 paxosctl watch -p k -P -f 39 --count 37 >events
+	[ "$(wc -l <events)" -eq 37 ]
+	[ "$(wc -c <events)" -gt $((37 * 1400000)) ]
+}

@@ -50,6 +50,7 @@ struct host {
 	bool is_ended, is_dropped;
 	bool is_muted; /* answers other than streams are not kept */
 	size_t queued_bytes;
+	size_t chunk_bytes_max; /* 0: unlimited */
 	uint64_t kept_max; /* by http_keep */
 	bool is_from_elsewhere; /* requests come from another host */
 	const void *source; /* that one */
@@ -190,6 +191,8 @@ int http_stream_send(struct http_request *request, struct span chunk)
 {
 	(void)request;
 	assert_true(chunk.len > 0); /* an empty one would be the last */
+	if (host.chunk_bytes_max > 0 && chunk.len > host.chunk_bytes_max)
+		return -EMSGSIZE;
 	buf_add(&host.said, chunk);
 	host.chunk_count++;
 	return 0;

@@ -93,3 +93,80 @@ static void test_api_watch__too_many_watches_at_once_are_refused(void **state)
 	buf_release(&body);
 	close_api();
 }
+
+#define PROGRESS(revision) RESULT(HEADER(revision) ",\"watch_id\":\"-1\"")
+
+static void test_api_watch__progress_waits_until_every_watch_has_caught_up(void **state)
+{
+	struct http_request request =
+		request_of("POST", "/v3/watch",
+			   "{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":\"2\"}}"
+			   "{\"create_request\":{\"key\":\"Yg==\"}}{\"progress_request\":{}}");
+
+	(void)state;
+	open_api();
+	change("/v3/kv/put", "{\"key\":\"YQ==\"}");
+	change("/v3/kv/put", "{\"key\":\"YQ==\"}");
+	host.queued_bytes = 64 << 20;
+	send(&request);
+	assert_int_equal(host.chunk_count, 2); /* both "created" */
+	host.queued_bytes = 0;
+	host_pass(50);
+	assert_int_equal(host.chunk_count, 4);
+	assert_true(span_ends(buf_span(&host.said), SPAN_LITERAL(PROGRESS("3"))));
+	request.on_gone(&request);
+	close_api();
+}
+
+static void test_api_watch__progress_never_precedes_the_start_of_a_watch(void **state)
+{
+	struct http_request request =
+		request_of("POST", "/v3/watch",
+			   "{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":\"3\","
+			   "\"progress_notify\":true}}{\"progress_request\":{}}");
+
+	(void)state;
+	open_api();
+	send(&request);
+	change("/v3/kv/put", "{\"key\":\"Yg==\"}");
+	host_pass(3600 * 1000);
+	expect_said(RESULT(HEADER("1") ",\"created\":true"));
+	change("/v3/kv/put", "{\"key\":\"Yg==\"}");
+	expect_said(PROGRESS("3"));
+	request.on_gone(&request);
+	close_api();
+}
+
+static void test_api_watch__a_negative_start_revision_is_refused(void **state)
+{
+	struct http_request request =
+		request_of("POST", "/v3/watch",
+			   "{\"create_request\":{\"key\":\"YQ==\"}}"
+			   "{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":\"-1\"}}");
+
+	(void)state;
+	open_api();
+	send(&request);
+	assert_int_equal(said_count("required revision has been compacted"), 1);
+	request.on_gone(&request);
+	close_api();
+}
+
+static void test_api_watch__an_oversized_revision_cancels_only_its_watch(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/watch",
+						 "{\"create_request\":{\"key\":\"YWFh\"}}"
+						 "{\"create_request\":{\"key\":\"Yg==\"}}");
+
+	(void)state;
+	open_api();
+	send(&request);
+	host.chunk_bytes_max = 1000;
+	put_large(7);
+	assert_int_equal(said_count("the events of revision 2 exceed"), 1);
+	change("/v3/kv/put", "{\"key\":\"Yg==\"}");
+	assert_int_equal(said_count("\"events\""), 1);
+	assert_false(host.is_dropped);
+	request.on_gone(&request);
+	close_api();
+}

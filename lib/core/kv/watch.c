@@ -57,15 +57,14 @@ static size_t bytes_of(const struct kv_event *event)
 
 /* What a read has done so far. */
 struct reading {
-	size_t bytes; /* in all */
 	size_t whole; /* events of the revisions before the one that is being read */
+	size_t whole_bytes; /* their size */
 };
 
 /* Whether the read has had enough of it; asked before a revision. */
-static bool is_full(const struct kv_watch *watch, const struct reading *r,
-		    const struct kv_events *events)
+static bool is_full(const struct kv_watch *watch, const struct kv_events *events)
 {
-	return (watch->bytes_max > 0 && r->bytes >= watch->bytes_max) ||
+	return (watch->bytes_max > 0 && events->bytes >= watch->bytes_max) ||
 	       (watch->changes_max > 0 && events->changes >= watch->changes_max);
 }
 
@@ -76,10 +75,11 @@ static bool is_full(const struct kv_watch *watch, const struct reading *r,
 static bool overflows(struct kv_watch *watch, const struct kv_event *event, uint32_t sub,
 		      const struct reading *r, struct kv_events *events)
 {
-	if (watch->bytes_max == 0 || r->bytes + bytes_of(event) <= watch->bytes_max)
+	if (watch->bytes_max == 0 || events->bytes + bytes_of(event) <= watch->bytes_max)
 		return false;
 	if (r->whole > 0) {
 		events->count = r->whole;
+		events->bytes = r->whole_bytes;
 		return true;
 	}
 	if (!watch->may_fragment || events->count == 0)
@@ -94,15 +94,16 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 	struct reading r = { 0 };
 
 	assert(watch->next_revision > 0);
-	events->count = events->changes = 0;
+	events->count = events->changes = events->bytes = 0;
 	events->is_fragment = false;
 	events->compact_revision = 0;
 	if (watch->next_revision < kv->compact_revision) {
 		events->compact_revision = kv->compact_revision;
 		return KV_ERR_COMPACTED;
 	}
-	for (size_t i = kv_changes_from(&kv->changes, watch->next_revision); i < kv->changes.count;
-	     i++) {
+	/* The changes of a revision are consecutive, so next_sub is an offset from its first. */
+	for (size_t i = kv_changes_from(&kv->changes, watch->next_revision) + watch->next_sub;
+	     i < kv->changes.count; i++) {
 		const struct kv_record *record = kv_changes_get(&kv->changes, i);
 		struct kv_event event;
 
@@ -110,17 +111,18 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 			watch->next_revision = record->mod_revision;
 			watch->next_sub = 0;
 			r.whole = events->count;
-			if (is_full(watch, &r, events))
+			r.whole_bytes = events->bytes;
+			if (is_full(watch, events))
 				return KV_OK;
 		}
 		events->changes++;
-		if (record->sub < watch->next_sub || !wants(watch, record))
+		if (!wants(watch, record))
 			continue;
 		event = event_of(watch, record);
 		if (overflows(watch, &event, record->sub, &r, events))
 			return KV_OK;
 		*add_event(events) = event;
-		r.bytes += bytes_of(&event);
+		events->bytes += bytes_of(&event);
 	}
 	if (watch->next_revision <= kv->revision) {
 		watch->next_revision = kv->revision + 1;

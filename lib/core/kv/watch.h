@@ -44,6 +44,7 @@ struct kv_events {
 	struct kv_event *events;
 	size_t count;
 	size_t changes; /* that were looked at for them */
+	size_t bytes; /* of their keys and values, previous versions included */
 	bool is_fragment; /* more events of the last revision follow in the next read */
 	uint64_t compact_revision; /* with KV_ERR_COMPACTED: the first that can be watched */
 	size_t cap; /* private */
