@@ -217,6 +217,8 @@ static const char *template_of(const struct database_task *t)
 		return d->list_one;
 	case STEP_OUTCOME:
 		return d->outcome;
+	case STEP_OUTCOME_AFTER_PROMOTION:
+		return d->outcome_after_promotion;
 	case STEP_LIST:
 		return d->list;
 	}
@@ -356,7 +358,9 @@ void database_call(void *participant, const struct participant_call *call)
 	t = add_task(db, call->deadline_ms);
 	t->call = call;
 	t->branch = b;
-	if (b->changes[0] == '\0')
+	/* The evidence may come from a shared store, and becomes part of a statement. */
+	if (b->changes[0] == '\0' &&
+	    call->evidence[strspn(call->evidence, "0123456789ABCDEF:/")] == '\0')
 		(void)snprintf(b->changes, sizeof(b->changes), "%s", call->evidence);
 	b->task = t;
 	start(t);

@@ -196,6 +196,9 @@ static void end_missing(struct database_task *t, const char *outcome)
 	} else if (outcome != NULL && strcmp(outcome, "aborted") == 0) {
 		database_explain(t, "it was prepared, and somebody else has rolled it back");
 		database_finish(t, TXN_HEURISTIC_ROLLBACK);
+	} else if (outcome != NULL && strcmp(outcome, "lost") == 0) {
+		database_explain(t, "the prepared branch was lost in a failover");
+		database_finish(t, TXN_HEURISTIC_ROLLBACK);
 	} else {
 		database_explain(t, "it was prepared, and is gone");
 		database_finish(t, TXN_HEURISTIC_HAZARD);
@@ -212,7 +215,8 @@ static void end_inquiry(struct database_task *t, const struct sql_answer *a)
 
 	if (a->outcome == SQL_DONE && strcmp(t->value, "committed") == 0 && !has_crashed) {
 		database_finish(t, TXN_DONE);
-	} else if (a->outcome == SQL_DONE && strcmp(t->value, "aborted") == 0) {
+	} else if (a->outcome == SQL_DONE &&
+		   (strcmp(t->value, "aborted") == 0 || strcmp(t->value, "lost") == 0)) {
 		database_explain(t, "it had not committed");
 		database_finish(t, TXN_REFUSED);
 	} else {
@@ -293,7 +297,10 @@ void database_answered(void *arg, const struct sql_answer *a)
 		end_look(t, a);
 		break;
 	case STEP_OUTCOME:
-		if (t->call->verb == TXN_INQUIRE)
+	case STEP_OUTCOME_AFTER_PROMOTION:
+		if (strcmp(t->value, "promoted") == 0)
+			database_send(t, STEP_OUTCOME_AFTER_PROMOTION);
+		else if (t->call->verb == TXN_INQUIRE)
 			end_inquiry(t, a);
 		else
 			end_missing(t, t->value);

@@ -12,7 +12,7 @@
 
 enum {
 	DATABASE_SERVER_BYTES = 256,
-	DATABASE_VALUE_BYTES = 24 /* a transaction's number, or its outcome */
+	DATABASE_VALUE_BYTES = 64 /* the evidence for a branch, or its outcome */
 };
 
 enum database_step {
@@ -25,6 +25,7 @@ enum database_step {
 	STEP_FENCE,
 	STEP_LOOK,
 	STEP_OUTCOME,
+	STEP_OUTCOME_AFTER_PROMOTION,
 	STEP_LIST
 };
 

@@ -46,7 +46,13 @@ struct dialect {
 	const char *list, *list_one;
 	size_t list_column; /* that has the name, also behind prepare */
 
-	const char *outcome; /* a row: committed, aborted, or something else; or NULL */
+	/*
+	 * Queries for the fate of a branch that is gone; NULL if the server cannot tell. They return
+	 * one row: "committed", "aborted", or any other value if the fate is unknown. `outcome` may
+	 * also return "promoted" after a failover. outcome_after_promotion, which may need more
+	 * privileges, is then asked, and returns "lost" if the branch never reached this server.
+	 */
+	const char *outcome, *outcome_after_promotion;
 
 	/* SQLSTATEs of commit and rollback: no such branch; nothing was in it. */
 	const char *missing, *empty;

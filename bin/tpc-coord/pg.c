@@ -9,6 +9,10 @@
  * txid_status tells what became of a transaction that is gone, also when somebody has ended it by
  * hand. But a crash takes the numbers that no prepare or commit has brought to disk, and the server
  * gives them out again. So behind its name is when it has crashed last: its statistics begin then.
+ *
+ * A promoted standby also reuses the transaction IDs that it never received. The evidence for a
+ * branch is therefore "TXID:TIMELINE:LSN", where LSN is the WAL position after its work. On a later
+ * timeline the ID counts only if the timeline history shows that the server received that position.
  */
 #include "database.h"
 
@@ -24,13 +28,29 @@
 	"JOIN pg_foreign_table ON ftrelid = relation WHERE pid = pg_backend_pid() " \
 	"AND mode NOT IN ('AccessShareLock', 'RowShareLock')))"
 
+/* In hexadecimal. Fails on a standby. pg_control_checkpoint() would lag behind a promotion. */
+#define TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
+
+#define EVIDENCE(txid) \
+	"SELECT CASE WHEN NOT pg_is_in_recovery() THEN " txid " || ':' || " TIMELINE \
+	" || ':' || pg_current_wal_insert_lsn() END"
+
+#define FROM_EVIDENCE \
+	" FROM (SELECT e[1]::bigint AS txid, e[2] AS timeline, e[3]::pg_lsn AS lsn " \
+	"FROM string_to_array('$', ':') e) evidence"
+
+/* The WAL position at which this server left the timeline of the evidence, or NULL. */
+#define SWITCH_POINT \
+	"substring(pg_read_file('pg_wal/' || " TIMELINE " || '.history') FROM " \
+	"'(?n)^' || ('x' || timeline)::bit(32)::bigint || '[[:blank:]]([0-9A-F/]+)')::pg_lsn"
+
 static const struct dialect postgres = {
 	.driver = &sql_postgres,
 	.kind = SQL_TEXT_POSTGRES,
 	.begin = "SET application_name = #; BEGIN",
-	.changes = "SELECT txid_current_if_assigned()",
+	.changes = EVIDENCE("txid_current_if_assigned()"),
 	/* With a number it commits as the decision, or its prepare refuses it. */
-	.changes_if_notified = "SELECT CASE WHEN NOT pg_is_in_recovery() THEN txid_current() END",
+	.changes_if_notified = EVIDENCE("txid_current()"),
 	.prepare = "PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 1,
 	.end_read_only = "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",
@@ -47,7 +67,12 @@ static const struct dialect postgres = {
 	.list = SERVER "SELECT gid FROM pg_prepared_xact() WHERE dbid = "
 		       "(SELECT oid FROM pg_database WHERE datname = current_database())",
 	.list_one = SERVER "SELECT gid FROM pg_prepared_xact() WHERE gid = %",
-	.outcome = "SELECT txid_status($)",
+	.outcome = "SELECT CASE WHEN pg_is_in_recovery() THEN NULL "
+		   "WHEN timeline <> " TIMELINE " THEN 'promoted' "
+		   "ELSE txid_status(txid) END" FROM_EVIDENCE,
+	.outcome_after_promotion = "SELECT CASE " SWITCH_POINT " >= lsn "
+				   "WHEN true THEN txid_status(txid) "
+				   "WHEN false THEN 'lost' END" FROM_EVIDENCE,
 	.missing = "42704",
 	.empty = "",
 	.taken = "", /* prepare says so, and has rolled back */
