@@ -13,11 +13,13 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/wire.h"
+#include "commit_archive.h"
 #include "core/txn/plan.h"
 #include "storage/folder.h"
 #include "storage/wal.h"
@@ -33,17 +35,18 @@ struct waiter {
 };
 
 enum {
+	STATE_BYTES = 49,
 	RECORD_BYTES = 128, /* of a record, besides its body */
 	COMPACT_BYTES = 4 << 20 /* written since the last time, at least */
 };
-
-#define KEPT_MS (30ULL * 86400000) /* the names of transactions that have ended */
 
 struct decision_log {
 	struct loop *loop;
 	struct folder folder;
 	struct wal *wal;
 	struct journal journal;
+	struct commit_archive archive;
+	uint64_t damaged_epoch; /* the latest in which a transaction was discarded as damaged */
 	uint64_t epoch; /* the last one with a transaction */
 	bool is_old; /* a participant has shown that it lacks transactions */
 	bool has_new_epoch; /* which no sync has begun to write */
@@ -63,7 +66,24 @@ struct decision_log {
 	struct loop_timer *timer; /* has failed: tells the waiters */
 };
 
-/* Who has ended and was never named is of no interest any more. */
+static bool had_heuristic_outcome(const struct journal_txn *t)
+{
+	for (uint32_t i = 0; i < t->description.count; i++)
+		if (t->answers[i] >= TXN_HEURISTIC_COMMIT)
+			return true;
+	return false;
+}
+
+/* Remove a finished transaction from the journal, and retain only what a verdict needs. */
+static void archive_transaction(struct decision_log *l, struct journal_txn *t)
+{
+	if (t->is_damaged && t->number >> 32 > l->damaged_epoch)
+		l->damaged_epoch = t->number >> 32;
+	if (!t->is_damaged && t->last == TXN_RECORD_COMMIT)
+		commit_archive_add(&l->archive, &t->description);
+	journal_remove(&l->journal, t);
+}
+
 static void apply(struct decision_log *l, const struct journal_record *r)
 {
 	bool is_good = journal_apply(&l->journal, r);
@@ -73,8 +93,9 @@ static void apply(struct decision_log *l, const struct journal_record *r)
 	if (l->on_record != NULL)
 		l->on_record(l->record_arg, r, is_good);
 	t = journal_find(&l->journal, r->number);
-	if (t != NULL && journal_is_over(t) && !t->description.is_named)
-		journal_remove(&l->journal, t);
+	if (t != NULL && journal_is_over(t) && !t->description.is_named &&
+	    !had_heuristic_outcome(t))
+		archive_transaction(l, t);
 }
 
 static void replay(void *arg, const struct wal_record *record)
@@ -87,10 +108,17 @@ static void replay(void *arg, const struct wal_record *record)
 
 	if (record->type == WAL_STATE) {
 		struct wire w = wire_reader(record->body);
+		uint64_t damaged_epoch;
 
 		l->base = wire_u64(&w);
 		l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
 		l->is_old = wire_u8(&w) != 0;
+		l->archive.first = wire_u64(&w);
+		l->archive.next = wire_u64(&w);
+		commit_archive_raise_horizon(&l->archive, wire_u64(&w));
+		damaged_epoch = wire_u64(&w);
+		if (damaged_epoch > l->damaged_epoch)
+			l->damaged_epoch = damaged_epoch;
 		l->written += RECORD_BYTES;
 		return;
 	}
@@ -213,8 +241,10 @@ static void trim(void *arg, enum decision_log_result result)
 	struct decision_log *l = arg;
 
 	l->is_compacting = false;
-	if (result == DECISION_LOG_DURABLE)
-		wal_trim(l->wal, l->base);
+	if (result != DECISION_LOG_DURABLE)
+		return;
+	wal_trim(l->wal, l->base);
+	commit_archive_delete_expired(&l->archive);
 }
 
 /* A damaged transaction stays where it is, for somebody to look at: then nothing is removed. */
@@ -228,7 +258,7 @@ static bool has_damage(const struct decision_log *l)
 
 static void write_state(struct decision_log *l)
 {
-	uint8_t room[17];
+	uint8_t room[STATE_BYTES];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 	struct wal_record state = { .type = WAL_STATE, .body = span_of(room, sizeof(room)) };
 	uint64_t bytes = wal_bytes(l->wal);
@@ -236,6 +266,10 @@ static void write_state(struct decision_log *l)
 	wire_put_u64(&w, l->base);
 	wire_put_u64(&w, l->epoch);
 	wire_put_u8(&w, l->is_old);
+	wire_put_u64(&w, l->archive.first);
+	wire_put_u64(&w, l->archive.next);
+	wire_put_u64(&w, l->archive.horizon_s);
+	wire_put_u64(&w, l->damaged_epoch);
 	if (l->error == 0)
 		l->error = wal_append(l->wal, &state, 1);
 	l->has_new_file |= wal_bytes(l->wal) != bytes;
@@ -247,13 +281,21 @@ static void compact(struct decision_log *l)
 	struct journal_txn *next;
 
 	l->written = 0;
+	if (commit_archive_flush(&l->archive) < 0)
+		return; /* the log keeps the decisions until the next attempt */
+	commit_archive_expire(&l->archive, now_ms / 1000);
 	journal_copy_resources(&l->journal, copy, l);
 	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = next) {
+		const struct txn_description *d = &t->description;
+
 		next = journal_next(t);
-		if (journal_is_over(t) && t->ended_ms + KEPT_MS < now_ms)
+		if (journal_is_over(t) && t->ended_ms + d->retain_ms < now_ms) {
+			commit_archive_raise_horizon(&l->archive,
+						     txn_description_branch(d, 0, 0).expires_s);
 			journal_remove(&l->journal, t);
-		else
+		} else {
 			journal_copy_txn(t, copy, l);
+		}
 	}
 	l->compact_at = COMPACT_BYTES + 2 * l->written;
 	l->written = 0;
@@ -316,7 +358,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	return r;
 }
 
-static struct decision_log *make(struct loop *loop)
+static struct decision_log *make(struct loop *loop, const char *dir)
 {
 	struct decision_log *l = mem_zalloc(1, sizeof(*l));
 
@@ -325,6 +367,7 @@ static struct decision_log *make(struct loop *loop)
 	l->folder.lock_fd = -1;
 	l->compact_at = COMPACT_BYTES;
 	journal_init(&l->journal);
+	commit_archive_init(&l->archive, dir);
 	return l;
 }
 
@@ -365,7 +408,7 @@ int decision_log_open(struct decision_log **out, struct loop *loop, const char *
 	struct folder_identity identity = {
 		.cluster = place, .member = 1, .protocol = "tpc", .has_own_count = true
 	};
-	struct decision_log *l = make(loop);
+	struct decision_log *l = make(loop, dir);
 	int r;
 
 	if (folder_peek(&l->folder, dir, NULL) == 0)
@@ -387,7 +430,7 @@ int decision_log_open(struct decision_log **out, struct loop *loop, const char *
 int decision_log_peek(struct decision_log **out, const char *dir, decision_log_record_fn *on_record,
 		      void *arg, struct err *err)
 {
-	struct decision_log *l = make(NULL);
+	struct decision_log *l = make(NULL, dir);
 	int r = folder_peek(&l->folder, dir, err);
 
 	l->on_record = on_record;
@@ -419,6 +462,7 @@ void decision_log_close(struct decision_log *l)
 	if (l->wal != NULL)
 		wal_close(l->wal);
 	journal_release(&l->journal);
+	commit_archive_release(&l->archive);
 	folder_release(&l->folder);
 	loop_timer_free(l->timer);
 	mem_free(l);
@@ -454,10 +498,46 @@ uint64_t decision_log_number(struct decision_log *l)
 	return l->epoch << 32 | l->transactions;
 }
 
-bool decision_log_skip_epoch(struct decision_log *l)
+/* Whether a commit decision for this branch could be missing from the log. */
+static bool may_lack_decision(const struct decision_log *l, const struct branch_id *id)
 {
-	l->epoch += l->transactions == 0;
-	return l->transactions == 0;
+	if (l->is_old || l->health.is_forgetful || id->epoch <= l->damaged_epoch ||
+	    id->expires_s <= l->archive.horizon_s || id->expires_s < clock_wall_ms() / 1000)
+		return true;
+	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+		if (t->is_damaged && t->number >> 32 == id->epoch)
+			return true;
+	return false;
+}
+
+enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
+					 char name_out[static BRANCH_GID_BYTES + 1])
+{
+	const struct journal_txn *t = journal_find_branch(&l->journal, id);
+	struct span name;
+	int r;
+
+	memset(name_out, 0, BRANCH_GID_BYTES + 1);
+	if (t == NULL) {
+		r = commit_archive_find(&l->archive, id, name_out);
+		if (r == 0)
+			return VERDICT_COMMITTED;
+		return r != -ENOENT || may_lack_decision(l, id) ? VERDICT_UNKNOWN
+								: VERDICT_PRESUMED_ABORT;
+	}
+	name = t->description.parts[id->number].name;
+	memcpy(name_out, name.data, name.len);
+	if (!t->is_ended)
+		return VERDICT_UNFINISHED;
+	/* The operator may have repaired the data by hand. */
+	if (t->is_given_up || t->answers[id->number] >= TXN_HEURISTIC_COMMIT)
+		return VERDICT_UNKNOWN;
+	return t->last == TXN_RECORD_COMMIT ? VERDICT_COMMITTED : VERDICT_ABORTED;
+}
+
+uint64_t decision_log_check_archive(const struct decision_log *l)
+{
+	return commit_archive_count_damaged(&l->archive);
 }
 
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out)
@@ -479,6 +559,8 @@ void decision_log_note_old(struct decision_log *l, bool is_old)
 	if (l->is_old == is_old)
 		return;
 	l->is_old = is_old;
+	/* The decisions that this copy lacks stay unknown, even after it is back in use. */
+	commit_archive_raise_horizon(&l->archive, (clock_wall_ms() + TXN_RETAIN_MS) / 1000);
 	write_state(l);
 }
 

@@ -4,6 +4,7 @@
  *
  *	DIR/meta, DIR/lock	storage/folder
  *	DIR/log/		storage/wal
+ *	DIR/commits.N		commit_archive
  *
  * Once a write or a sync has failed nobody knows what is on disk, and all that follows fails too:
  * whoever waits for a decision has to say that the outcome is unknown.
@@ -74,8 +75,24 @@ uint64_t decision_log_coordinator(const struct decision_log *l);
 void decision_log_note_old(struct decision_log *l, bool is_old);
 bool decision_log_is_old(const struct decision_log *l);
 
-/* Leaves this epoch to the branches of a start that a power cut has taken. False: it is in use. */
-bool decision_log_skip_epoch(struct decision_log *l);
+/* What must happen to a prepared branch, according to the log that created it. */
+enum branch_verdict {
+	VERDICT_UNFINISHED, /* its transaction has not ended, and will finish it */
+	VERDICT_COMMITTED, /* its transaction has ended; the branch has reappeared */
+	VERDICT_ABORTED, /* likewise */
+	VERDICT_PRESUMED_ABORT, /* the log has no decision, and would still have a commit */
+	VERDICT_UNKNOWN /* the decision may have expired or been lost, or an operator overrode it */
+};
+
+/*
+ * Return the verdict on a branch of this log. name_out receives the participant's name in the plan,
+ * or "" if it is not known. May read the commit archive, and blocks while it does.
+ */
+enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
+					 char name_out[static BRANCH_GID_BYTES + 1]);
+
+/* Read the whole commit archive, and return the number of its files that are missing or corrupt. */
+uint64_t decision_log_check_archive(const struct decision_log *l);
 
 /* A number for a new transaction. */
 uint64_t decision_log_number(struct decision_log *l);

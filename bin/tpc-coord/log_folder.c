@@ -168,20 +168,6 @@ uint64_t log_folder_next(const struct log_folder *f)
 	return at_ms;
 }
 
-bool log_folder_has_work(const struct log_folder *f, unsigned number)
-{
-	struct decision_log *l;
-	bool has_work = false;
-
-	if (log_folder_peek(f, number, &l, NULL) < 0)
-		return true;
-	for (struct journal_txn *t = journal_first(decision_log_journal(l)); t != NULL;
-	     t = journal_next(t))
-		has_work = has_work || !t->is_ended;
-	decision_log_close(l);
-	return has_work;
-}
-
 int log_folder_find(const struct log_folder *f, const char *gid, unsigned but, unsigned *number_out,
 		    struct err *err)
 {

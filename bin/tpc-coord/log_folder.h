@@ -73,9 +73,6 @@ bool log_folder_has(const struct log_folder *f, unsigned number);
 void log_folder_note_next(const struct log_folder *f, uint64_t at_ms);
 uint64_t log_folder_next(const struct log_folder *f);
 
-/* Whether a transaction in this log has not ended; true where the log cannot be read. */
-bool log_folder_has_work(const struct log_folder *f, unsigned number);
-
 /*
  * The log that knows a transaction by this name, but for one; LOG_FOLDER_ANY: none. Fails where
  * none of those that can be read does, and another one cannot be read.

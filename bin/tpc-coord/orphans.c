@@ -79,6 +79,7 @@ static void count_transactions(const struct survey *s, uint64_t older_ms, struct
 
 enum owner {
 	OWNER_KNOWN, /* a transaction in a log has it */
+	OWNER_ENDED, /* it has reappeared after its transaction ended, and recover will resolve it */
 	OWNER_LOST, /* this folder made it, and no log knows why, or it was forgotten */
 	OWNER_OTHER /* another coordinator, which is none of our business */
 };
@@ -86,7 +87,8 @@ enum owner {
 static enum owner owner_of(const struct survey *s, struct span id)
 {
 	const struct survey_log *log;
-	const struct journal_txn *t;
+	char name[BRANCH_GID_BYTES + 1];
+	enum branch_verdict verdict;
 	struct branch_id branch;
 
 	if (!branch_id_read(id, &branch))
@@ -94,9 +96,13 @@ static enum owner owner_of(const struct survey *s, struct span id)
 	log = survey_log_of(s, &branch);
 	if (log == NULL)
 		return survey_is_of_folder(s, &branch) ? OWNER_LOST : OWNER_OTHER;
-	t = journal_find_gid(decision_log_journal(log->log), branch.gid);
-	if (t != NULL && t->description.epoch == branch.epoch)
-		return t->is_given_up ? OWNER_LOST : OWNER_KNOWN;
+	verdict = decision_log_verdict(log->log, &branch, name);
+	if (verdict == VERDICT_UNFINISHED)
+		return OWNER_KNOWN;
+	if (verdict == VERDICT_COMMITTED || verdict == VERDICT_ABORTED)
+		return OWNER_ENDED;
+	if (verdict == VERDICT_UNKNOWN)
+		return OWNER_LOST;
 	/* It may have begun since the log was read, but not in an epoch before the last. */
 	if (log->is_used && branch.epoch + 1 >= decision_log_epoch(log->log))
 		return OWNER_KNOWN;
@@ -121,6 +127,10 @@ static void count_branches(const struct survey *s, struct counts *c, struct out 
 		enum owner owner = owner_of(s, tree_key(n));
 
 		c->foreign += owner == OWNER_OTHER;
+		if (owner == OWNER_ENDED) {
+			c->late++;
+			add_name(c, tree_key(n));
+		}
 		if (owner != OWNER_LOST)
 			continue;
 		c->unknown++;
@@ -160,15 +170,6 @@ static enum exit_code summarise(const struct counts *c, struct out *out)
 	return (enum exit_code)state;
 }
 
-static void warn_of_silence(struct span address, const char *why)
-{
-	struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
-
-	plan_show_address(address, &shown);
-	log_warning("%s: %s", shown.data, why);
-	buf_release(&shown);
-}
-
 static enum exit_code orphans(const void *given, struct opt_operands addresses, struct out *out)
 {
 	const struct orphans_config *c = given;
@@ -187,8 +188,7 @@ static enum exit_code orphans(const void *given, struct opt_operands addresses, 
 	count_transactions(&s, c->older_ms, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
 	code = c->is_plain ? EXIT_YES : summarise(&counts, out);
-	for (struct tree_node *n = tree_first(&s.silent); n != NULL; n = tree_next(n))
-		warn_of_silence(tree_key(n), n->value);
+	survey_warn_of_silence(&s);
 	buf_release(&counts.names);
 	survey_release(&s);
 	return code;

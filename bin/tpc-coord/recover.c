@@ -11,11 +11,16 @@
 #include "log_folder.h"
 #include "report.h"
 #include "session.h"
+#include "survey.h"
+#include "sweep.h"
 #include "takeover.h"
-#include "undo.h"
 #include "verbs.h"
 
 #include "base/banned.h"
+
+enum {
+	SURVEY_MS = 5000 /* the longest that a silent participant delays the start of a pass */
+};
 
 struct recover_config {
 	uint64_t timeout_ms, every_ms;
@@ -48,10 +53,10 @@ struct pass {
 	struct loop_timer *look;
 	struct log_folder folder;
 	struct session *sessions[LOG_FOLDER_LOGS];
-	struct undo *undos[LOG_FOLDER_LOGS];
+	struct sweep *sweeps[LOG_FOLDER_LOGS];
 	struct takeover *others; /* transactions of other hosts, or NULL */
-	size_t count, undoing;
-	bool is_listed; /* what a power cut has left is found by lists, which all have given */
+	size_t count, sweeping;
+	bool is_swept; /* an earlier pass has heard from all participants of all logs */
 	bool is_interrupted;
 	enum exit_code code;
 };
@@ -65,7 +70,7 @@ static void look(void *arg)
 	for (size_t i = 0; i < p->count; i++)
 		if (session_is_busy(p->sessions[i]))
 			return;
-	if (p->undoing == 0 && takeover_left(p->others, &waiting) == waiting)
+	if (p->sweeping == 0 && takeover_left(p->others, &waiting) == waiting)
 		loop_stop(p->host.loop);
 }
 
@@ -81,11 +86,11 @@ static void on_change(void *arg, struct transaction *t)
 	look_soon(arg);
 }
 
-static void on_undone(void *arg)
+static void on_swept(void *arg)
 {
 	struct pass *p = arg;
 
-	p->undoing--;
+	p->sweeping--;
 	look_soon(p);
 }
 
@@ -97,20 +102,51 @@ static void on_signal(void *arg)
 	loop_stop(p->host.loop);
 }
 
-static void open_logs(struct pass *p)
+static bool has_work(const struct survey *s, const struct survey_log *log)
+{
+	const struct journal_txn *t = journal_first(decision_log_journal(log->log));
+	char prefix[BRANCH_PREFIX_BYTES + 1];
+	const struct tree_node *branch;
+
+	for (; t != NULL; t = journal_next(t))
+		if (!t->is_ended)
+			return true;
+	branch_id_prefix(log->coordinator, prefix);
+	branch = tree_first_from(&s->branches, span_str(prefix));
+	return branch != NULL && span_starts(tree_key(branch), span_str(prefix));
+}
+
+/*
+ * Mark the logs that have neither an unfinished transaction nor a prepared branch. They are not
+ * opened, because a process that finds all logs locked creates another one.
+ */
+static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_FOLDER_LOGS])
+{
+	uint64_t timeout_ms = p->config->timeout_ms;
+	struct survey s;
+
+	if (survey_make(&s, p->config->log, NULL, timeout_ms < SURVEY_MS ? timeout_ms : SURVEY_MS,
+			NULL) < 0)
+		return;
+	for (size_t i = 0; i < s.count; i++)
+		is_idle[s.logs[i].number] = !has_work(&s, &s.logs[i]);
+	survey_warn_of_silence(&s);
+	survey_release(&s);
+}
+
+static void open_logs(struct pass *p, const bool is_idle[static LOG_FOLDER_LOGS])
 {
 	const struct session_options session = { .timeout_ms = p->config->timeout_ms,
 						 .on_change = on_change,
 						 .arg = p };
-	const struct undo_options undo = { .timeout_ms = p->config->timeout_ms,
-					   .on_end = on_undone,
-					   .arg = p };
+	const struct sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
+					     .on_end = on_swept,
+					     .arg = p };
 
 	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++) {
 		enum exit_code code;
 
-		if (!log_folder_has(&p->folder, i) || (p->is_listed && p->config->store == NULL &&
-						       !log_folder_has_work(&p->folder, i)))
+		if (is_idle[i] || !log_folder_has(&p->folder, i))
 			continue;
 		code = session_open_log(&p->sessions[p->count], &session, &p->host, &p->folder, i);
 		if (code == EXIT_YES)
@@ -118,9 +154,9 @@ static void open_logs(struct pass *p)
 		else if (code != EXIT_RETRY) /* a process that lives works on that one */
 			p->code = exit_worse(p->code, code);
 	}
-	p->undoing = p->count;
+	p->sweeping = p->count;
 	for (size_t i = 0; i < p->count; i++)
-		p->undos[i] = undo_start(session_coordinator(p->sessions[i]), &undo);
+		p->sweeps[i] = sweep_start(session_coordinator(p->sessions[i]), &sweep);
 }
 
 static void start_takeover(struct pass *p)
@@ -156,14 +192,14 @@ static void close_logs(struct pass *p)
 	bool is_done = takeover_left(p->others, &waiting) == 0;
 
 	takeover_each(p->others, report, p);
-	p->is_listed = true;
+	p->is_swept = true;
 	for (size_t i = 0; i < p->count; i++) {
-		undo_report(p->undos[i]);
-		p->is_listed = p->is_listed && undo_failures(p->undos[i]) == 0;
-		if (undo_kept(p->undos[i]) > 0 ||
+		sweep_report(p->sweeps[i]);
+		p->is_swept = p->is_swept && sweep_failures(p->sweeps[i]) == 0;
+		if (sweep_kept(p->sweeps[i]) > 0 ||
 		    resources_log_is_old(session_coordinator(p->sessions[i])->resources))
 			p->code = exit_worse(p->code, EXIT_MALFORMED);
-		is_done = is_done && undo_failures(p->undos[i]) == 0 &&
+		is_done = is_done && sweep_failures(p->sweeps[i]) == 0 &&
 			  session_left(p->sessions[i]) == 0;
 		for (size_t j = 0; (t = session_left_at(p->sessions[i], j)) != NULL; j++)
 			report(p, t);
@@ -172,7 +208,7 @@ static void close_logs(struct pass *p)
 	takeover_free(p->others);
 	for (size_t i = 0; i < p->count; i++) {
 		session_stop(p->sessions[i]);
-		undo_free(p->undos[i]);
+		sweep_free(p->sweeps[i]);
 		session_close(p->sessions[i]);
 	}
 	if (!is_done && p->code != EXIT_MALFORMED) /* to call again does not help then */
@@ -182,13 +218,17 @@ static void close_logs(struct pass *p)
 /* EXIT_RETRY: something is left for the next one. */
 static enum exit_code run_pass(struct pass *p)
 {
+	bool is_idle[LOG_FOLDER_LOGS] = { false };
+
+	if (p->is_swept && p->config->store == NULL)
+		find_idle_logs(p, is_idle);
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
 	p->host.sql_pools = &p->sql_pools;
 	loop_signal(p->host.loop, SIGTERM, on_signal, p);
 	loop_signal(p->host.loop, SIGINT, on_signal, p);
 	p->look = loop_timer_new(p->host.loop, look, p);
-	open_logs(p);
+	open_logs(p, is_idle);
 	start_takeover(p);
 	look_soon(p);
 	loop_run(p->host.loop);
@@ -218,13 +258,11 @@ static enum exit_code recover(const void *given, struct opt_operands operands, s
 		log_folder_release(&folder);
 		return log_folder_status(r);
 	}
-	for (bool is_listed = false;;) {
-		struct pass p = {
-			.config = c, .out = out, .folder = folder, .is_listed = is_listed
-		};
+	for (bool is_swept = false;;) {
+		struct pass p = { .config = c, .out = out, .folder = folder, .is_swept = is_swept };
 
 		code = run_pass(&p);
-		is_listed = p.is_listed;
+		is_swept = p.is_swept;
 		if (c->every_ms == 0 || p.is_interrupted || out_flush(out) < 0)
 			break;
 		log_folder_note_next(&folder, clock_wall_ms() + c->every_ms);

@@ -311,6 +311,28 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 	return is_possible;
 }
 
+/* Whether a log in the directory has committed the transaction of this branch. */
+static bool is_committed_branch(const struct resolve_config *c, const char *id)
+{
+	char name[BRANCH_GID_BYTES + 1];
+	const struct survey_log *log;
+	struct branch_id branch;
+	enum branch_verdict verdict;
+	bool is_committed;
+	struct survey s;
+
+	if (!branch_id_read(span_str(id), &branch) || survey_make(&s, c->log, NULL, 0, NULL) < 0)
+		return false;
+	log = survey_log_of(&s, &branch);
+	verdict = log == NULL ? VERDICT_UNKNOWN : decision_log_verdict(log->log, &branch, name);
+	is_committed = verdict == VERDICT_COMMITTED ||
+		       (verdict == VERDICT_UNFINISHED &&
+			journal_find_branch(decision_log_journal(log->log), &branch)->last ==
+				TXN_RECORD_COMMIT);
+	survey_release(&s);
+	return is_committed;
+}
+
 static enum exit_code resolve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct resolve_config *c = given;
@@ -331,6 +353,8 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 		return EXIT_USAGE;
 	}
 	request.text = span_str(c->reason);
+	if (c->address != NULL && !decision.is_commit && is_committed_branch(c, gid))
+		return refuse_decided(span_str(gid), true);
 	if (c->address != NULL)
 		return branch_end(c->address, gid, decision.is_commit ? TXN_COMMIT : TXN_ROLLBACK,
 				  c->timeout_ms);
@@ -351,9 +375,7 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 	const struct txn_description *d = &t->description;
 
 	for (uint32_t i = 0; i < d->count && t->is_mixed; i++) {
-		const struct branch_id branch = {
-			.coordinator = coordinator, .epoch = d->epoch, .number = i, .gid = d->gid
-		};
+		const struct branch_id branch = txn_description_branch(d, coordinator, i);
 		char *address, id[BRANCH_ID_BYTES + 1];
 
 		if (t->answers[i] < TXN_HEURISTIC_COMMIT)

@@ -20,12 +20,12 @@ enum {
 };
 
 struct run_config {
-	uint64_t timeout_ms;
+	uint64_t timeout_ms, retain_ms;
 	const char *gid, *log, *store;
 	int is_json;
 };
 
-static struct run_config config = { .timeout_ms = 30000 };
+static struct run_config config = { .timeout_ms = 30000, .retain_ms = TXN_RETAIN_MS };
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -37,6 +37,7 @@ static const struct opt options[] = {
 	  .help = "name of the transaction: it runs once, whatever happens" },
 	LOG_OPTION(run_config),
 	STORE_OPTION(run_config),
+	RETAIN_OPTION(run_config),
 	OPT_JSON(run_config),
 	{ .name = NULL },
 };
@@ -181,6 +182,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct running r = { .config = given };
 	struct session_options session = { .log = r.config->log,
 					   .store = r.config->store,
+					   .retain_ms = r.config->retain_ms,
 					   .gid = r.config->gid,
 					   .timeout_ms = r.config->timeout_ms,
 					   .on_change = on_change,

@@ -11,29 +11,35 @@
 #include "process/child_loop.h"
 #include "log_folder.h"
 #include "service.h"
-#include "undo.h"
+#include "sweep.h"
 #include "verbs.h"
 
 #include "base/banned.h"
 
 struct serve_config {
-	uint64_t timeout_ms;
+	uint64_t timeout_ms, retain_ms, every_ms;
 	const char *log, *store;
 	int ready_fd;
 };
 
-static struct serve_config config = { .timeout_ms = 30000 };
+static struct serve_config config = { .timeout_ms = 30000,
+				      .retain_ms = TXN_RETAIN_MS,
+				      .every_ms = 10000 };
 
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct serve_config, timeout_ms),
 	  .help = "how long a participant may take to answer after a crash (default: 30s)" },
+	{ .name = "every", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
+	  .max = (uint64_t)1 << 40, .offset = offsetof(struct serve_config, every_ms),
+	  .help = "look for reappeared branches at this interval (default: 10s)" },
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
 	  .offset = offsetof(struct serve_config, ready_fd),
 	  .help = "write a newline to this descriptor when scripts can connect, and close it" },
 	LOG_OPTION(serve_config),
 	STORE_OPTION(serve_config),
+	RETAIN_OPTION(serve_config),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -42,21 +48,27 @@ struct serving {
 	struct loop *loop;
 	struct service *service;
 	const struct coordinator *coordinator;
-	struct undo_options undo_options;
-	struct undo *undo; /* of what a power cut has left */
+	struct sweep_options sweep_options;
+	struct sweep *sweep;
+	struct loop_timer *next_sweep;
+	uint64_t every_ms;
 };
 
-/* The cut may have taken a whole epoch, which would be ours. Once we use it, its branches stay. */
-static void on_undone(void *arg)
+/* recover cannot open the log while it is in use here, and a failover can happen at any time. */
+static void start_sweep(void *arg)
 {
 	struct serving *s = arg;
 
-	undo_report(s->undo);
-	if (!undo_has_spared(s->undo) || decision_log_is_old(s->coordinator->log) ||
-	    !decision_log_skip_epoch(s->coordinator->log))
-		return;
-	undo_free(s->undo);
-	s->undo = undo_start(s->coordinator, &s->undo_options);
+	sweep_free(s->sweep);
+	s->sweep = sweep_start(s->coordinator, &s->sweep_options);
+}
+
+static void on_swept(void *arg)
+{
+	struct serving *s = arg;
+
+	sweep_report(s->sweep);
+	loop_timer_set(s->next_sweep, loop_now_ms(s->loop) + s->every_ms);
 }
 
 static void stop(void *arg)
@@ -82,12 +94,12 @@ static void on_change(void *arg, struct transaction *t)
 static enum exit_code serve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct serve_config *c = given;
-	struct serving s = { .undo_options = { .timeout_ms = c->timeout_ms,
-					       .is_in_use = true,
-					       .on_end = on_undone,
-					       .arg = &s } };
+	struct serving s = { .every_ms = c->every_ms,
+			     .sweep_options = {
+				     .timeout_ms = c->timeout_ms, .on_end = on_swept, .arg = &s } };
 	const struct session_options options_of_session = { .log = c->log,
 							    .store = c->store,
+							    .retain_ms = c->retain_ms,
 							    .timeout_ms = c->timeout_ms,
 							    .on_change = on_change,
 							    .arg = &s };
@@ -111,13 +123,15 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	} else {
 		loop_signal(s.loop, SIGTERM, on_signal, &s);
 		loop_signal(s.loop, SIGINT, on_signal, &s);
-		s.undo = undo_start(s.coordinator, &s.undo_options);
+		s.next_sweep = loop_timer_new(s.loop, start_sweep, &s);
+		start_sweep(&s);
 		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
 		loop_run(s.loop);
 	}
 	mem_free(path);
 	session_stop(session);
-	undo_free(s.undo);
+	sweep_free(s.sweep);
+	loop_timer_free(s.next_sweep);
 	service_free(s.service);
 	session_close(session);
 	return code;

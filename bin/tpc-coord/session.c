@@ -114,6 +114,7 @@ static void start(struct session *s)
 
 	s->coordinator.resources = resources_new(&resources);
 	s->coordinator.store = s->options.store;
+	s->coordinator.retain_ms = s->options.retain_ms;
 	s->coordinator.stores = decision_stores_new(s->coordinator.loop);
 	restore(s);
 }

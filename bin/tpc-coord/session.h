@@ -16,6 +16,7 @@ struct session_options {
 	const char *store; /* URL of the one that decides; NULL: the log does */
 	const char *gid; /* takes the log that knows this name, if there is one; or NULL */
 	uint64_t timeout_ms; /* to wait for a log, and for the calls of transactions */
+	uint64_t retain_ms; /* retention period of new transactions */
 	transaction_fn *on_change; /* of those that were left behind: not to be freed; or NULL */
 	void *arg;
 };

@@ -182,10 +182,8 @@ void survey_release(struct survey *s)
 bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
 			const struct journal_txn *t, uint32_t branch)
 {
-	const struct branch_id id = { .coordinator = log->coordinator,
-				      .epoch = t->description.epoch,
-				      .number = branch,
-				      .gid = t->description.gid };
+	const struct branch_id id =
+		txn_description_branch(&t->description, log->coordinator, branch);
 	char text[BRANCH_ID_BYTES + 1];
 
 	branch_id_write(&id, text);
@@ -195,6 +193,17 @@ bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
 bool survey_is_silent(const struct survey *s, struct span address)
 {
 	return tree_find(&s->silent, address) != NULL;
+}
+
+void survey_warn_of_silence(const struct survey *s)
+{
+	for (struct tree_node *n = tree_first(&s->silent); n != NULL; n = tree_next(n)) {
+		struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+
+		plan_show_address(tree_key(n), &shown);
+		log_warning("%s: %s", shown.data, (const char *)n->value);
+		buf_release(&shown);
+	}
 }
 
 const struct survey_log *survey_log_of(const struct survey *s, const struct branch_id *id)

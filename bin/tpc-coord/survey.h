@@ -42,6 +42,9 @@ bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
 /* Whether the participant at this address has not answered. */
 bool survey_is_silent(const struct survey *s, struct span address);
 
+/* Log a warning with the reason for each participant that has not answered. */
+void survey_warn_of_silence(const struct survey *s);
+
 /* The log that has made a branch, or NULL. */
 const struct survey_log *survey_log_of(const struct survey *s, const struct branch_id *id);
 

@@ -24,6 +24,7 @@ struct coordinator {
 	struct decision_stores *stores;
 	const char *store; /* URL of the one that decides about new ones; NULL: the log does */
 	uint64_t id; /* as in branch ids */
+	uint64_t retain_ms; /* retention period of new transactions */
 };
 
 struct transaction;

@@ -25,6 +25,7 @@ static void describe(const struct transaction *t, struct wire_writer *w)
 				     .is_named = t->options.is_named,
 				     .epoch = t->epoch,
 				     .begun_ms = t->begun_ms,
+				     .retain_ms = t->retain_ms,
 				     .store = span_str(
 					     t->store == NULL ? "" : decision_store_url(t->store)),
 				     .others_ms = t->others_ms,

@@ -47,10 +47,11 @@ static void on_retry(void *arg)
 static struct branch *add_branch(struct transaction *t, const char *name, struct resource *resource)
 {
 	struct branch *b = &t->branches[t->count];
-	struct branch_id id = { .coordinator = t->coordinator.id,
-				.epoch = t->epoch,
-				.number = t->count,
-				.gid = span_str(t->gid) };
+	const struct txn_description d = { .gid = span_str(t->gid),
+					   .epoch = t->epoch,
+					   .begun_ms = t->begun_ms,
+					   .retain_ms = t->retain_ms };
+	const struct branch_id id = txn_description_branch(&d, t->coordinator.id, t->count);
 
 	*b = (struct branch){ .owner = t,
 			      .number = t->count++,
@@ -165,6 +166,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct pl
 	t->epoch = decision_log_epoch(c->log);
 	t->number = decision_log_number(c->log);
 	t->begun_ms = clock_wall_ms();
+	t->retain_ms = c->retain_ms;
 	t->others_ms = t->begun_ms + options->timeout_ms + OTHERS_MS;
 	loop_timer_set(t->deadline, t->deadline_ms);
 	for (uint32_t i = 0; i < plan->count; i++) {
@@ -224,6 +226,7 @@ struct transaction *transaction_restore(const struct coordinator *c,
 	t->epoch = d->epoch;
 	t->number = known->number;
 	t->begun_ms = d->begun_ms;
+	t->retain_ms = d->retain_ms;
 	t->others_ms = d->others_ms;
 	t->is_restored = true;
 	if (d->store.len > 0 && !restore_store(t, d->store, err)) {

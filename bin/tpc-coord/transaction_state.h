@@ -40,7 +40,7 @@ struct transaction {
 	struct txn txn; /* once it has begun */
 	uint32_t count;
 	char *gid;
-	uint64_t number, epoch, begun_ms, others_ms; /* as in the log */
+	uint64_t number, epoch, begun_ms, retain_ms, others_ms; /* as in the log */
 	uint64_t deadline_ms;
 	struct branch *branches;
 	struct branch_call *calls; /* that are not answered */

@@ -17,6 +17,11 @@
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .fault = decision_store_fault, .offset = offsetof(struct config, store), \
 	  .help = "keep decisions in paxosd or etcd, so that any host can finish" }
+
+#define RETAIN_OPTION(config) \
+	{ .name = "retain", .kind = OPT_DURATION, .argument = "TIME", .min = 1000, \
+	  .max = TXN_RETAIN_MS_MAX, .offset = offsetof(struct config, retain_ms), \
+	  .help = "keep names and commit decisions for this long (default: 30d)" }
 /* clang-format on */
 
 extern const struct opt_verb run_verb, serve_verb, begin_verb, exec_verb, commit_verb, abort_verb,

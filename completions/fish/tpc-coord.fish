@@ -34,18 +34,21 @@ complete -c tpc-coord -n __fish_use_subcommand -a check -d 'Checks the logs, and
 complete -c tpc-coord -n __fish_use_subcommand -a dump -d 'Writes all records of the logs.'
 complete -c tpc-coord -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c tpc-coord -n __fish_use_subcommand -l version -d 'show the version'
-complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --gid --log --store -s' -F
+complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --gid --log --store -s --retain' -F
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s t -l timeout -x -d 'abort when it is not decided by then (default: 30s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l gid -x -d 'name of the transaction: it runs once, whatever happens'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l log -x -a '(__fish_complete_directories)' -d 'folder of the decision log'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s s -l store -x -d 'keep decisions in paxosd or etcd, so that any host can finish'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l retain -x -d 'keep names and commit decisions for this long (default: 30d)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s j -l json -d 'write one JSON object a line'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l help -d 'show this'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l version -d 'show the version'
 complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -s t -l timeout -x -d 'how long a participant may take to answer after a crash (default: 30s)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -l every -x -d 'look for reappeared branches at this interval (default: 10s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -l ready-fd -x -d 'write a newline to this descriptor when scripts can connect, and close it'
 complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -l log -x -a '(__fish_complete_directories)' -d 'folder of the decision log'
 complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -s s -l store -x -d 'keep decisions in paxosd or etcd, so that any host can finish'
+complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -l retain -x -d 'keep names and commit decisions for this long (default: 30d)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -l help -d 'show this'
 complete -c tpc-coord -n '__fish_seen_subcommand_from serve' -l version -d 'show the version'
 complete -c tpc-coord -n '__tpc_coord_types begin -ge 0 --timeout -t --gid --log' -F

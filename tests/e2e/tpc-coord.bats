@@ -161,7 +161,7 @@ plan()
 	[[ $output == *$'\tcommitted\t'*two ]] || fail "$output"
 	tpc-coord forget --unfinished --log log "${output%%$'\t'*}"
 	run_tool tpc-coord recover --log log
-	assert_status 0
+	assert_status 65
 	run_tool tpc-coord orphans --older 0s --log log
 	assert_status 2
 	[[ $output == *'1 branches without a transaction'* ]] || fail "$output"

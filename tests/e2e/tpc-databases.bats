@@ -162,7 +162,7 @@ run_plan()
 }
 
 @test "tpc-coord: a wrong database, and a user without rights, are a no" {
-	local id=tpc.0123456789abcdef.1.0.x other=${pg_address/dbname=postgres/dbname=template1}
+	local id=tpc.0123456789abcdef.1.1.0.x other=${pg_address/dbname=postgres/dbname=template1}
 	local work='update account set balance = 0'
 
 	pg 'create role guest login'
@@ -440,12 +440,19 @@ finish()
 	grep 'shop' err
 }
 
-# next_id BRANCH GID: the name that this branch will have in the transaction that is run next
+# next_id BRANCH GID: the name that this branch will have in the next run_frozen
 next_id()
 {
-	local epoch=${in_ledger#tpc.*.}
+	local -a part
 
-	echo "${in_ledger%."$epoch"}.$((${epoch%%.*} + 1)).$1.$2"
+	IFS=. read -ra part <<<"$in_ledger"
+	echo "tpc.${part[1]}.$((part[2] + 1)).$((2000000000 + 30 * 86400)).$1.$2"
+}
+
+# The name of a branch contains a time, so it is predictable only while the clock stands still.
+run_frozen()
+{
+	FIXED_CLOCK=2000000000 LD_PRELOAD=$PWD/fixed_clock.so run_plan "$@"
 }
 
 is_asleep()
@@ -454,19 +461,20 @@ is_asleep()
 }
 
 @test "tpc-coord: a branch whose name is taken already is a no, and the other one stays" {
+	compile_preload fixed_clock
 	begin --gid move
 	finish 0
 	transfer
 	in_ledger=$(next_id 0 next)
 	pg "begin; insert into account values (2, 0); prepare transaction '$in_ledger'"
-	run_plan --gid next
+	run_frozen --gid next
 	assert_status 1
 	assert_stderr_has "ledger: transaction identifier \"$in_ledger\" is already in use"
 	pg "rollback prepared '$in_ledger'"
 	in_shop=$(next_id 1 last)
 	my "xa start '$in_shop'; insert into books.account values (2, 0); xa end '$in_shop';
 		xa prepare '$in_shop'"
-	run_plan --gid last
+	run_frozen --gid last
 	assert_status 1
 	assert_stderr_has 'shop: XAER_DUPID'
 	my "xa rollback '$in_shop'"
@@ -474,7 +482,7 @@ is_asleep()
 	in_shop=$(next_id 1 late)
 	my "do get_lock('$in_shop', 0); select sleep(60)" 3>&- 4>&- &
 	wait_until 20 is_asleep
-	run_plan --gid late
+	run_frozen --gid late
 	my "kill is_used_lock('$in_shop')"
 	assert_status 1
 	assert_stderr_has 'another session has the lock'

@@ -169,3 +169,27 @@ reuse_transaction_ids()
 	assert_output_is $'move\tcommitted\t-'
 	has 90 110
 }
+
+# The transfer commits everywhere, but the promoted standby has only received the PREPARE.
+commit_and_lose_commit()
+{
+	start_standby
+	start_transfer "$@"
+	cut_replication
+	open_gate
+	wait "$coordinator"
+	has 90 110
+	crash_and_hold pg
+	promote
+	is_true pg 'select count(*) = 1 from pg_prepared_xacts'
+}
+
+@test "tpc-coord: a committed branch that reappears after a promotion is committed again" {
+	commit_and_lose_commit
+	run_tool tpc-coord orphans --log log
+	assert_status 1
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_stderr_has 'committed branches that reappeared after their commit: 1'
+	has 90 110
+}

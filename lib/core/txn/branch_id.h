@@ -1,7 +1,7 @@
 /*
- * The name of a branch at its participant: "tpc.COORDINATOR.EPOCH.NUMBER.GID", where COORDINATOR
- * has 16 hexadecimal digits. It says whose branch it is, so that nobody touches those of others,
- * and which start of the coordinator made it. Pure.
+ * The name of a branch at its participant: "tpc.COORDINATOR.EPOCH.EXPIRES.NUMBER.GID", where
+ * COORDINATOR has 16 hexadecimal digits. It identifies the coordinator that owns the branch, the
+ * start of that coordinator which created it, and how long its decision is retained. Pure.
  */
 #ifndef CORE_TXN_BRANCH_ID_H
 #define CORE_TXN_BRANCH_ID_H
@@ -20,6 +20,7 @@ enum {
 struct branch_id {
 	uint64_t coordinator;
 	uint64_t epoch; /* up to UINT32_MAX */
+	uint64_t expires_s; /* end of the retention period, in seconds since 1970 */
 	uint32_t number; /* of the branch in its transaction */
 	struct span gid; /* a view */
 };
@@ -29,6 +30,9 @@ bool branch_gid_is_valid(struct span gid);
 
 /* With a NUL behind it; the gid is valid. */
 void branch_id_write(const struct branch_id *id, char text[static BRANCH_ID_BYTES + 1]);
+
+/* Write the ID of the branch's transaction, which is the name of its branch number 0. */
+void branch_id_write_transaction(const struct branch_id *id, char text[static BRANCH_ID_BYTES + 1]);
 
 /* What all branches of this coordinator begin with. */
 void branch_id_prefix(uint64_t coordinator, char text[static BRANCH_PREFIX_BYTES + 1]);

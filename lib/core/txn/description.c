@@ -1,12 +1,11 @@
 /*
- * The format: version, flags, epoch, time, sum, store, gid, and for each participant what it can
- * do, its name, its address, and what it said.
+ * The format: version, flags, epoch, time, retention, sum, store, gid, and for each participant
+ * what it can do, its name, its address, and what it said.
  */
 #include "core/txn/description.h"
 
 #include <errno.h>
 
-#include "core/txn/branch_id.h"
 #include "core/txn/plan.h"
 
 #include "base/banned.h"
@@ -16,12 +15,23 @@ enum {
 	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_COMPENSATE | TXN_CAN_LIST
 };
 
+struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,
+					uint32_t number)
+{
+	return (struct branch_id){ .coordinator = coordinator,
+				   .epoch = d->epoch,
+				   .expires_s = (d->begun_ms + d->retain_ms) / 1000,
+				   .number = number,
+				   .gid = d->gid };
+}
+
 void txn_description_write(struct wire_writer *w, const struct txn_description *d)
 {
 	wire_put_u8(w, FORMAT);
 	wire_put_bool(w, d->is_named);
 	wire_put_u64(w, d->epoch);
 	wire_put_u64(w, d->begun_ms);
+	wire_put_u64(w, d->retain_ms);
 	wire_put_u64(w, d->plan_sum);
 	wire_put_bytes(w, d->store);
 	wire_put_u64(w, d->others_ms);
@@ -47,12 +57,13 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 	d.is_named = wire_bool(&w);
 	d.epoch = wire_u64(&w);
 	d.begun_ms = wire_u64(&w);
+	d.retain_ms = wire_u64(&w);
 	d.plan_sum = wire_u64(&w);
 	d.store = wire_bytes(&w, TXN_STORE_BYTES);
 	d.others_ms = wire_u64(&w);
 	d.gid = wire_bytes(&w, BRANCH_GID_BYTES);
 	d.count = wire_u8(&w);
-	if (d.count > TXN_BRANCHES_MAX || d.epoch > UINT32_MAX)
+	if (d.count > TXN_BRANCHES_MAX || d.epoch > UINT32_MAX || d.retain_ms > TXN_RETAIN_MS_MAX)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < d.count; i++) {
 		struct txn_part *part = &d.parts[i];

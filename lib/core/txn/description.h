@@ -5,6 +5,7 @@
 #define CORE_TXN_DESCRIPTION_H
 
 #include "codec/wire.h"
+#include "core/txn/branch_id.h"
 #include "core/txn/txn.h"
 
 enum {
@@ -16,6 +17,10 @@ enum {
 	TXN_STORE_BYTES = 32 << 10, /* of its URL */
 	TXN_PART_TEXT_BYTES = 255 /* of server and evidence */
 };
+
+/* The default and the longest retention period of a decision. */
+#define TXN_RETAIN_MS (30 * 86400000ULL)
+#define TXN_RETAIN_MS_MAX (365 * 86400000ULL)
 
 struct txn_part {
 	struct span name, address; /* as in the plan */
@@ -29,6 +34,7 @@ struct txn_description {
 	bool is_named; /* by the user */
 	uint64_t epoch; /* of the coordinator when it began */
 	uint64_t begun_ms; /* since 1970 */
+	uint64_t retain_ms; /* how long its name and its decision are kept after it has ended */
 	/*
 	 * The store that decides; empty: this log does. Others may decide from then on (since
 	 * 1970).
@@ -39,6 +45,10 @@ struct txn_description {
 	uint32_t count;
 	struct txn_part parts[TXN_BRANCHES_MAX];
 };
+
+/* Return the ID of a branch of this transaction. Its gid is a view of the description's. */
+struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,
+					uint32_t number);
 
 void txn_description_write(struct wire_writer *w, const struct txn_description *d);
 

@@ -72,6 +72,17 @@ struct journal_txn *journal_find_gid(const struct journal *j, struct span gid)
 	return value_of(tree_find(&j->gids, gid));
 }
 
+struct journal_txn *journal_find_branch(const struct journal *j, const struct branch_id *id)
+{
+	struct journal_txn *t = journal_find_gid(j, id->gid);
+	struct branch_id known;
+
+	if (t == NULL || id->number >= t->description.count)
+		return NULL;
+	known = txn_description_branch(&t->description, id->coordinator, id->number);
+	return known.epoch == id->epoch && known.expires_s == id->expires_s ? t : NULL;
+}
+
 static struct journal_txn *add(struct journal *j, uint64_t number)
 {
 	uint8_t key[KEY_BYTES];

@@ -87,6 +87,9 @@ struct journal_txn *journal_find(const struct journal *j, uint64_t number);
 /* The latest transaction of this name, or NULL. */
 struct journal_txn *journal_find_gid(const struct journal *j, struct span gid);
 
+/* Return the transaction that this branch belongs to, or NULL. The coordinator is not compared. */
+struct journal_txn *journal_find_branch(const struct journal *j, const struct branch_id *id);
+
 /* Makes a txn of one that has not ended, for recovery. False: too much of it is damaged. */
 bool journal_restore(const struct journal_txn *t, struct txn *out);
 

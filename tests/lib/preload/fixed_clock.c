@@ -1,0 +1,18 @@
+/*
+ * Preloaded into a tool: the wall clock stands still at FIXED_CLOCK, in seconds since 1970. The other
+ * clocks keep running.
+ */
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *out)
+{
+	const char *seconds = getenv("FIXED_CLOCK");
+
+	if (clock != CLOCK_REALTIME || seconds == NULL)
+		return (int)syscall(SYS_clock_gettime, clock, out);
+	*out = (struct timespec){ .tv_sec = strtoll(seconds, NULL, 10) };
+	return 0;
+}
