@@ -24,7 +24,7 @@ static struct break_config config = { .store = STORE_OPTIONS_DEFAULTS };
 static const struct opt options[] = {
 	{ .name = "if-token", .kind = OPT_TEXT, .argument = "TOKEN",
 	  .offset = offsetof(struct break_config, token),
-	  .help = "only if the holder with this token still has it" },
+	  .help = "break only the holder with this token (default: all holders)" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -41,11 +41,15 @@ struct breaking {
 	struct err err;
 };
 
-/* The first holder up to a token, or any where that is 0; its data is copied. */
-static enum exit_code find_holder(struct breaking *b, const char *name, uint64_t token,
-				  uint64_t *last_out)
+/*
+ * Copy the oldest holder whose token is in [first, *last] into b, and lower *last to the newest
+ * such token. b->token is 0 if there is no such holder.
+ */
+static enum exit_code find_holder(struct breaking *b, const char *name, uint64_t first,
+				  uint64_t *last)
 {
 	struct lock_place *places = NULL;
+	uint64_t limit = *last;
 	size_t count = 0;
 	enum store_result result =
 		lock_queue_read(b->store, name, &b->reply, &places, &count, &b->err);
@@ -53,9 +57,9 @@ static enum exit_code find_holder(struct breaking *b, const char *name, uint64_t
 	b->token = 0;
 	b->revision = b->reply.revision;
 	for (size_t i = 0; i < count; i++) {
-		if (!places[i].is_holder || (token != 0 && places[i].token > token))
+		if (!places[i].is_holder || places[i].token < first || places[i].token > limit)
 			continue;
-		*last_out = places[i].token;
+		*last = places[i].token;
 		if (b->token != 0)
 			continue;
 		b->token = places[i].token;
@@ -120,13 +124,13 @@ static enum store_result wait_for_end(struct breaking *b)
 	return result;
 }
 
-/* All that hold it now, one after the other; not those who come after them. */
+/* Break the holder with this token, or all current holders if it is 0, but never a successor. */
 static enum exit_code break_all(struct breaking *b, const char *name, uint64_t token)
 {
-	uint64_t last = 0, ignored;
-	enum exit_code code = find_holder(b, name, 0, &last);
+	uint64_t last = token == 0 ? UINT64_MAX : token;
+	enum exit_code code = find_holder(b, name, token, &last);
 
-	if (code == EXIT_YES && (b->token == 0 || (token != 0 && b->token != token)))
+	if (code == EXIT_YES && b->token == 0)
 		return EXIT_NO;
 	while (code == EXIT_YES && b->token != 0) {
 		enum store_result result = notify_holder(b);
@@ -140,7 +144,7 @@ static enum exit_code break_all(struct breaking *b, const char *name, uint64_t t
 		}
 		code = store_report(result, &b->err);
 		if (code == EXIT_YES)
-			code = find_holder(b, name, last, &ignored);
+			code = find_holder(b, name, token, &last);
 	}
 	return code;
 }

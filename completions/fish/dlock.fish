@@ -82,7 +82,7 @@ complete -c dlock -n '__fish_seen_subcommand_from check' -l show-store -d 'only 
 complete -c dlock -n '__fish_seen_subcommand_from check' -l help -d 'show this'
 complete -c dlock -n '__fish_seen_subcommand_from check' -l version -d 'show the version'
 complete -c dlock -n '__dlock_types break -eq 0 --if-token --store -s --timeout -t' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
-complete -c dlock -n '__fish_seen_subcommand_from break' -l if-token -x -d 'only if the holder with this token still has it'
+complete -c dlock -n '__fish_seen_subcommand_from break' -l if-token -x -d 'break only the holder with this token (default: all holders)'
 complete -c dlock -n '__fish_seen_subcommand_from break' -s s -l store -x -d 'http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c dlock -n '__fish_seen_subcommand_from break' -s t -l timeout -x -d 'how long a request may take (default: 5s)'
 complete -c dlock -n '__fish_seen_subcommand_from break' -l new-store -d 'go on where the file of local:PATH is lost or damaged'

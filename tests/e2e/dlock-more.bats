@@ -63,6 +63,30 @@ broken()
 	on_each_store broken
 }
 
+broken_by_token()
+{
+	local name holders=()
+
+	for name in first second third; do
+		dlock --slots 3 "$k" -- sh -c "echo \$DLOCK_TOKEN >$name; exec tail -f /dev/null" \
+			2>>said &
+		holders+=("$!")
+		wait_until 60 test -s "$name"
+	done
+	dlock break --if-token "$(cat second)" "$k"
+	run -1 dlock break --if-token "$(cat second)" "$k"
+	[ "$(dlock who "$k" | cut -f 3)" = "$(cat first third)" ]
+	dlock break --if-token "$(cat first)" "$k"
+	[ "$(dlock who "$k" | cut -f 3)" = "$(cat third)" ]
+	dlock break "$k"
+	wait "${holders[@]}" || :
+	rm first second third
+}
+
+@test "dlock: break --if-token terminates one of several holders and spares the others" {
+	on_each_store broken_by_token
+}
+
 # The version of the place of the one who holds the lock: whoever breaks it makes a new one.
 version()
 {
