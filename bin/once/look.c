@@ -87,10 +87,16 @@ static enum exit_code print_output(const struct once_options *c, const char *key
 static enum exit_code forget(const struct once_options *c, const char *key,
 			     struct request_record *r, struct out *out)
 {
+	const char *where = ((const struct forget_config *)c)->where;
 	enum exit_code code;
 	bool is_ours = false;
 
-	(void)c, (void)out; /* the exit status says it all */
+	(void)out; /* the exit status says it all */
+	if (where != NULL && strcmp(where, r->where) != 0) {
+		log_error("cannot forget %s: its latest run is that of %s, not %s", key, r->where,
+			  where);
+		return EXIT_NO;
+	}
 	if (r->state == REQUEST_RUNNING) {
 		log_error("%s: is running (%s)", key, r->where);
 		return EXIT_RETRY;

@@ -5,6 +5,12 @@
 #define ONCE_LOOK_H
 
 #include "base/opt.h"
+#include "run.h"
+
+struct forget_config {
+	struct once_options common; /* must be first */
+	const char *where; /* HOST:PID of the only run that may be forgotten; NULL: any run */
+};
 
 enum exit_code status_run(const void *config, struct opt_operands operands, struct out *out);
 enum exit_code show_run(const void *config, struct opt_operands operands, struct out *out);

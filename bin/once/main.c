@@ -20,6 +20,7 @@ static struct run_config config = {
 	.common = COMMON_DEFAULTS, .kept_ms = 86400000, .lost_ms = 15000, .output_max = 256 << 10
 };
 static struct once_options look_config = COMMON_DEFAULTS;
+static struct forget_config forget_config = { .common = COMMON_DEFAULTS };
 static struct gc_config clean_config = { .common = COMMON_DEFAULTS, .older_ms = 2592000000 };
 
 /* clang-format off */
@@ -91,6 +92,14 @@ static const struct opt gc_options[] = {
 	{ .name = NULL },
 };
 
+static const struct opt forget_options[] = {
+	{ .name = "if-where", .kind = OPT_TEXT, .argument = "HOST:PID",
+	  .offset = offsetof(struct forget_config, where),
+	  .help = "forget the key only if this process made its latest run" },
+	STORE_OPTIONS,
+	{ .name = NULL },
+};
+
 static const struct opt plain_options[] = {
 	STORE_OPTIONS,
 	{ .name = NULL },
@@ -116,7 +125,7 @@ static const struct opt_verb verbs[] = {
 	  .options = gc_options, .config = &clean_config, .run = gc_run },
 	{ .name = "forget", .summary = "Forgets a key, so that its command runs again.",
 	  .hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	  .options = plain_options, .config = &look_config, .run = forget_run },
+	  .options = forget_options, .config = &forget_config, .run = forget_run },
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -151,6 +151,18 @@ old_ones()
 	assert_output_is ''
 }
 
+@test "once: forget --if-where spares the result of a later run" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -137 once --crash-at claimed --lost-after 1s "$k" -- true
+	wait_until 60 is_crashed "$k"
+	crashed=$(once status "$k" | cut -f 5)
+	once --on-crash rerun "$k" -- true
+	run -1 --separate-stderr once forget --if-where "$crashed" "$k"
+	assert_stderr_has "not $crashed"
+	once forget --if-where "$(once status "$k" | cut -f 5)" "$k"
+	run -1 once status "$k"
+}
+
 is_crashed()
 {
 	[ "$(once list "$1" | cut -f 2)" = crashed ]
