@@ -58,6 +58,7 @@ const struct event *describe_member(struct description *d, const struct member *
 		.blame = blame_text(d, m),
 		.address = m->address.size == 0 ? "-" : address_text(&m->address, d->address),
 		.incarnation = m->incarnation,
+		.token = m->token,
 		.interval_us = m->peer.detector.interval_us,
 	};
 	return &d->event;

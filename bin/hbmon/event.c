@@ -36,6 +36,7 @@ const struct event_field event_fields[] = {
 	FIELD(blame, EVENT_TEXT),
 	FIELD(condition, EVENT_TEXT),
 	FIELD(incarnation, EVENT_NUMBER),
+	FIELD(token, EVENT_NUMBER),
 	HIDDEN(is_job, EVENT_FLAG),
 	HIDDEN(is_announced, EVENT_FLAG),
 	HIDDEN(announced, EVENT_TEXT),

@@ -23,6 +23,7 @@ struct event {
 	const char *blame; /* what has failed: see hbmon(1) */
 	const char *condition; /* over its state: see core/detect/overlay */
 	uint64_t incarnation; /* of the process; 0: none */
+	uint64_t token; /* fencing token of the lock that the process ran under, or 0 */
 	/* Not for output, but kept in the journal. */
 	const char *announced; /* the last state that was */
 	uint64_t maintenance_until_ms; /* since 1970; 0: none; UINT64_MAX: until it is ended */

@@ -194,6 +194,7 @@ bool monitor_prove(struct member *m, const struct heartbeat *pong)
 		return false;
 	}
 	m->incarnation = pong->incarnation;
+	m->token = pong->token;
 	m->key = m->monitor->last_key;
 	m->window = (struct heartbeat_window){ .highest = 0 };
 	if (rate != NULL)
@@ -349,6 +350,7 @@ void monitor_restore(struct monitor *mon, const struct monitor_past *past)
 		return;
 	m->key = keyring_newest(mon->config.keys, KEYRING_SENDER, past->name);
 	m->incarnation = past->incarnation;
+	m->token = past->token;
 	m->is_unproven = true;
 	m->heard_us = clock_now_us();
 	learn(m, &(struct input){ .kind = INPUT_KNOWN,

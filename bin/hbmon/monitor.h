@@ -31,6 +31,7 @@ struct member {
 	uint64_t heard_us; /* the last time that anything came from it */
 	uint64_t learned_us; /* the last time that anything was learned of it */
 	uint64_t incarnation;
+	uint64_t token; /* fencing token of the lock that this incarnation runs under, or 0 */
 	struct doubt *doubt; /* of observers.h, while it is suspect; NULL: nobody was asked */
 	/* private */
 	struct monitor *monitor;
@@ -90,6 +91,7 @@ struct monitor_past {
 	enum peer_state state;
 	uint32_t interval_us;
 	uint64_t incarnation;
+	uint64_t token;
 };
 
 void monitor_restore(struct monitor *m, const struct monitor_past *past);

@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "core/detect/detector.h"
 #include "keys.h"
 #include "notify.h"
@@ -288,6 +289,18 @@ static void send_until_end(struct sending *s, char *const *argv)
 	notify_free(s->notify);
 }
 
+/* Return the fencing token of the enclosing dlock command, or 0 if there is none. */
+static uint64_t lock_token(void)
+{
+	const char *text = getenv("DLOCK_TOKEN");
+	uint64_t token = 0;
+
+	if (text == NULL || text[0] == '\0' || num_parse(span_str(text), 1, INT64_MAX, &token) == 0)
+		return token;
+	log_warning("ignoring DLOCK_TOKEN=%s: not a fencing token", text);
+	return 0;
+}
+
 static enum exit_code begin(const struct send_config *c, struct sending *s,
 			    struct opt_operands operands)
 {
@@ -296,6 +309,7 @@ static enum exit_code begin(const struct send_config *c, struct sending *s,
 	s->sender.is_insecure = c->is_insecure != 0;
 	s->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	s->sender.interval_us = (uint32_t)(c->interval_ms * 1000);
+	s->sender.token = lock_token();
 	s->sender.on_wish = adopt_interval;
 	s->sender.arg = s;
 	s->interval_ms = c->interval_ms;

@@ -73,6 +73,7 @@ static struct heartbeat frame_of(const struct sender *s, enum heartbeat_type typ
 {
 	return (struct heartbeat){ .type = type,
 				   .incarnation = s->incarnation,
+				   .token = s->token,
 				   .number = number,
 				   .sent_us = clock_now_us(),
 				   .interval_us = s->interval_us,

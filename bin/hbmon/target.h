@@ -21,6 +21,7 @@ struct sender {
 	struct hmac *hmac; /* with the sender's key; NULL: none */
 	bool is_insecure; /* other hosts need no key */
 	uint64_t incarnation;
+	uint64_t token; /* fencing token of the lock that the sender runs under, or 0 */
 	uint64_t number; /* of the last beat */
 	uint32_t interval_us;
 	loop_fn *on_wish; /* a monitor wants another interval: see target_wish_us */

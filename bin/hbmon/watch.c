@@ -115,7 +115,8 @@ static void restore_member(void *arg, struct subject *s)
 				 &(struct monitor_past){ .name = span_str(last.name),
 							 .state = s->state,
 							 .interval_us = (uint32_t)last.interval_us,
-							 .incarnation = last.incarnation });
+							 .incarnation = last.incarnation,
+							 .token = last.token });
 }
 
 /* --- Its end: hooks run to theirs, and all is written, unless asked twice. */

@@ -21,6 +21,8 @@ enum {
 	FIELD_TIMES = 3,
 	FIELD_OUTPUT = 4,
 	FIELD_VIEWS = 5,
+	FIELD_TOKEN = 6,
+	TOKEN_BYTES = 8,
 	VIEW_BYTES = 14, /* and the name */
 	TIMES_BYTES = 12,
 	FIELD_HEAD_BYTES = 4,
@@ -105,6 +107,13 @@ static void put_field(struct wire_writer *w, uint16_t type, struct span bytes)
 	wire_put_raw(w, bytes);
 }
 
+static void put_token(struct wire_writer *w, uint64_t token)
+{
+	wire_put_u16(w, FIELD_TOKEN);
+	wire_put_u16(w, TOKEN_BYTES);
+	wire_put_u64(w, token);
+}
+
 static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 {
 	uint8_t times[TIMES_BYTES];
@@ -114,6 +123,8 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 	put_field(w, FIELD_NAME, h->name);
 	if (h->type == HEARTBEAT_EXIT || h->type == HEARTBEAT_JOB_END)
 		put_field(w, FIELD_STATUS, span_of(&h->status, 1));
+	if (h->type == HEARTBEAT_PONG && h->token != 0)
+		put_token(w, h->token);
 	if (h->views.len > 0)
 		put_field(w, FIELD_VIEWS, h->views);
 	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_GOSSIP)
@@ -181,6 +192,13 @@ static void read_times(struct heartbeat *h, struct span bytes)
 	h->ran_s = wire_u32(&w);
 }
 
+static uint64_t read_token(struct span bytes)
+{
+	struct wire w = wire_reader(bytes);
+
+	return wire_u64(&w);
+}
+
 /* Those of later versions are passed over. */
 static int read_fields(struct heartbeat *h, struct span fields)
 {
@@ -200,6 +218,8 @@ static int read_fields(struct heartbeat *h, struct span fields)
 			h->output = bytes;
 		else if (type == FIELD_VIEWS && bytes.len <= HEARTBEAT_VIEWS_BYTES)
 			h->views = bytes;
+		else if (type == FIELD_TOKEN && bytes.len == TOKEN_BYTES)
+			h->token = read_token(bytes);
 	}
 	return wire_error(&w);
 }

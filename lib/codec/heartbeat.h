@@ -68,6 +68,7 @@ struct heartbeat {
 	uint64_t incarnation; /* another one for each start of the sender */
 	uint64_t number; /* of a beat, from 1; of a ping and a pong the nonce */
 	uint64_t sent_us; /* on the sender's clock, which never goes back */
+	uint64_t token; /* HEARTBEAT_PONG: fencing token of the sender's lock, or 0 */
 	uint32_t interval_us; /* until its next beat */
 	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END */
 	uint32_t every_s, grace_s, ran_s; /* HEARTBEAT_JOB_*: see core/detect/job.h */

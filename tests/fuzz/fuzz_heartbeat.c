@@ -39,6 +39,7 @@ static void check_frame(struct span bytes)
 	fuzz_require(again.number == h.number && again.sent_us == h.sent_us);
 	fuzz_require(again.interval_us == h.interval_us && span_equal(again.name, h.name));
 	fuzz_require(again.flags == h.flags && span_equal(again.views, h.views));
+	fuzz_require(h.type != HEARTBEAT_PONG || again.token == h.token);
 	check_views(h.views);
 	if (h.type == HEARTBEAT_JOB_END) {
 		fuzz_require(again.status == h.status && again.ran_s == h.ran_s);
