@@ -23,7 +23,8 @@ trap 'exit 130' INT TERM
 mkfifo "$work/ready" "$work/hooks"
 exec 3<>"$work/hooks"
 
-# In earnest the hook would be: systemctl restart "$HBMON_NAME"
+# In production, use --restart 'systemctl restart "$HBMON_NAME"' instead of this hook. A hook also
+# runs for `up`, and may run after the worker has recovered; --restart runs only while it is down.
 hbmon watch --listen "$monitor" --ready-fd 4 4>"$work/ready" \
 	--hook "echo \"\$HBMON_NAME \$HBMON_STATE \$HBMON_CAUSE\" >'$work/hooks'" >"$work/log" &
 pids=$!

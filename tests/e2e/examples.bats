@@ -6,7 +6,7 @@ load ../lib/store
 
 @test "examples: every runbook has a test" {
 	for file in "$HOLDFAST_SOURCE"/examples/*.sh; do
-		grep -q "^@test \"examples: ${file##*/} " "$BATS_TEST_FILENAME" ||
+		grep -q "^@test \"examples: ${file##*/} " "$BATS_TEST_DIRNAME"/*.bats ||
 			fail "no test of ${file##*/}" || return 1
 	done
 }
@@ -204,17 +204,6 @@ load ../lib/store
 	# A monitor that stood still hears only the silence.
 	[[ $output == $'worker-1 up heard\nworker-2 up heard\nworker-2 down '@(gone|silent) ]] ||
 		fail "$(show_run)"
-}
-
-@test "examples: fail-over.sh moves a service once, and refuses the old one" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/fail-over.sh" \
-		"$(free_port)"
-	assert_output_is "node a serves
-down: a hung process; fail-overs: 1
-node b serves
-node a with its old token: status 121; the data is of node b"
-	[ "$(ls tmp)" = "" ]
 }
 
 @test "examples: watch-cron.sh notices a job that failed, and one that did not run" {
