@@ -1,5 +1,5 @@
 #!/bin/sh
-# Deploys a release to a host, once, whatever dies meanwhile:
+# Deploys a release to a host at most once, even if the client or the server dies meanwhile:
 #
 #	examples/deploy-once.sh web1:7070 v17
 #
@@ -8,23 +8,30 @@
 #	rpc serve --listen '*:7070' --key-file /etc/rpc.key \
 #		--method 'deploy,args=1=/usr/local/bin/deploy'
 #
+# "Once" holds for one release, one server and one caller, for 24 hours. Each host runs its own
+# deploy, even if the hosts share a store. Do not start these servers with a common --group: only
+# one of them would deploy. Within the 24 hours, a repeated request reports the first result, even
+# a failure, and does not deploy again, so it cannot roll back to an earlier release.
+#
 # Without arguments it shows this on this host, while the caller and the server are killed.
 set -eu
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 
-# Status 120 means that nobody knows yet: the same key asks for the result of the same deploy.
+# Status 120 means that the outcome is unknown. A retry with the same key fetches the result.
 deploy()
 {
+	failure=
 	for attempt in 1 2 3 4 5 6 7 8 9 10; do
 		status=0
-		rpc call --no-input --quiet ${KEY_FILE:+--key-file "$KEY_FILE"} --id "deploy-$2" \
+		rpc call --no-input ${KEY_FILE:+--key-file "$KEY_FILE"} --id "deploy-$2" \
 			"$1" deploy "$2" || status=$?
 		case $status in
 		69 | 75 | 120) sleep "$attempt" ;;
 		*) return "$status" ;;
 		esac
+		[ "$failure" = 120 ] || failure=$status # a later refusal does not undo "may have run"
 	done
-	return "$status"
+	return "$failure"
 }
 
 if [ $# -gt 0 ]; then

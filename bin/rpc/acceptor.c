@@ -85,6 +85,8 @@ static void admit(struct pending *p, enum caller_kind kind, const char *prefix, 
 	p->caller.kind = kind;
 	p->caller.is_trusted = kind != CALLER_USER || p->caller.is_admin;
 	(void)snprintf(p->caller.name, sizeof(p->caller.name), "%s%s", prefix, name);
+	p->caller.key_scope =
+		key_scope_of_caller(&p->acceptor->config.server->key_scope, p->caller.name);
 }
 
 static void free_pending(struct pending *p)

@@ -37,6 +37,7 @@ try {
 	size_t sent; /* bytes of the kept input */
 	uint64_t written[3]; /* by its command, on 1 and 2 */
 	bool is_repeated; /* when it was sent, another try may have started the command */
+	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
 };
 
 struct attempts {
@@ -49,6 +50,7 @@ struct attempts {
 	bool is_input_cut, is_input_whole;
 	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
 	uint64_t lost; /* tries that may have started the command, and whose outcome is unknown */
+	char scope[CALL_SCOPE_BYTES]; /* of the key, on the server that got the call last */
 	uint64_t passed[3]; /* bytes of its output */
 	uint64_t used, pause_ms, seed;
 	size_t next; /* the target of the next try */
@@ -108,7 +110,7 @@ static void give_up(struct attempts *a)
 {
 	struct err err;
 
-	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN && a->result.code != EXIT_KEY_REUSED) {
+	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN) {
 		(void)err_set(&err, 0, "it may have run; asked again: %s", a->result.why);
 		fail(a, EXIT_UNKNOWN, err.text);
 	}
@@ -320,6 +322,7 @@ static bool judge(struct attempts *a, struct try *t, const struct call_result *r
 			     "it has run before, and only the first part of its output was kept");
 		return true;
 	case CALL_WAS_REFUSED:
+		a->lost += result->refused.why == CALL_KEY_RUNS;
 		return !judge_refusal(a, &result->refused) || !can_repeat;
 	case CALL_UNREACHED:
 		fail(a, result->error == -EACCES ? EXIT_DENIED : EXIT_UNAVAILABLE, result->why);
@@ -382,7 +385,8 @@ static void on_end(void *arg, const struct call_result *result)
 
 	t->request = NULL;
 	loop_timer_set(t->failover, UINT64_MAX);
-	note(a, t->target, result);
+	if (!t->is_out_of_scope)
+		note(a, t->target, result);
 	is_last = judge(a, t, result) || a->is_stopping || !may_retry(a);
 	if (result->outcome == CALL_HAS_ENDED) {
 		finish(a);
@@ -434,14 +438,25 @@ static struct call_start start_of(const struct attempts *a)
 				    .count = c->argument_count };
 }
 
-/* Send the call to a server that has greeted the client. */
+/*
+ * Send the call to a server that has greeted the client. A key prevents a second run only within
+ * its scope, so a call with a key that may have started is not sent anywhere else.
+ */
 static void send_call(struct try *t)
 {
 	struct attempts *a = t->owner;
 	struct call_start start = start_of(a);
+	struct span scope = call_client_scope(a->config.targets[t->target]);
 
 	if (is_overdue(a))
 		return; /* on_due follows in this turn of the loop */
+	if (start.is_repeated && start.key.len > 0 &&
+	    !span_equal(scope, span_of(a->scope, sizeof(a->scope)))) {
+		t->is_out_of_scope = true;
+		loop_timer_set(t->failover, loop_now_ms(a->config.loop));
+		return;
+	}
+	memcpy(a->scope, scope.data, sizeof(a->scope));
 	loop_timer_set(t->failover, UINT64_MAX);
 	t->is_repeated = start.is_repeated;
 	call_client_send(t->request, &start, a->config.arguments);
@@ -459,8 +474,9 @@ static void on_failover(void *arg)
 	struct try *t = arg;
 	struct err why;
 
-	(void)err_set(&why, 0, "%s: the server does not respond",
-		      call_client_address(t->owner->config.targets[t->target]));
+	(void)err_set(&why, 0, "%s: %s", call_client_address(t->owner->config.targets[t->target]),
+		      t->is_out_of_scope ? "the server is not in the same group for this caller"
+					 : "the server does not respond");
 	drop(t);
 	on_end(t, &(struct call_result){ .outcome = CALL_UNREACHED, .why = why.text });
 }

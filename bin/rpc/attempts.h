@@ -2,7 +2,7 @@
  * One call from start to end, whatever happens on its way: to the next server where one is gone or
  * has no place, again after a pause, to a second one where the first is slow. It is sent again only
  * where that cannot run a command twice: it never started, or the server says that it may run
- * again, or it has a key.
+ * again, or it has a key and the server has the same key scope (see key_scope.h).
  */
 #ifndef RPC_ATTEMPTS_H
 #define RPC_ATTEMPTS_H

@@ -4,13 +4,11 @@
 #include <signal.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/num.h"
-#include "codec/hex.h"
 #include "attempts.h"
 #include "health.h"
 #include "input.h"
@@ -18,10 +16,6 @@
 #include "verbs.h"
 
 #include "base/banned.h"
-
-enum {
-	KEY_BYTES = 32 /* of one that is made here */
-};
 
 struct call_config {
 	struct target_options target;
@@ -62,7 +56,7 @@ static const struct opt options[] = {
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .fault = targets_key_fault,
 	  .offset = offsetof(struct call_config, key),
-	  .help = "run it once for this key: later calls get the same result" },
+	  .help = "idempotency key: run once per caller and server, or group of servers" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct call_config, retries),
 	  .help = "try again where it cannot have run, or may run twice (default: 2)" },
@@ -170,20 +164,9 @@ static void on_terminate(void *arg)
 	on_signal(arg, SIGTERM);
 }
 
-/* One that nobody has had: the call may be tried again, and nobody else gets its result. */
-static struct span make_key(char text[static KEY_BYTES])
-{
-	uint8_t bytes[KEY_BYTES / 2];
-
-	if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes))
-		return SPAN_LITERAL(""); /* then without a key */
-	hex_encode(span_of(bytes, sizeof(bytes)), text);
-	return span_of(text, KEY_BYTES);
-}
-
 static enum exit_code call(struct calling *c, struct opt_operands words)
 {
-	char key[KEY_BYTES];
+	char key[TARGETS_KEY_BYTES];
 	struct loop *loop = c->targets.loop;
 	struct attempts_config attempts = {
 		.loop = loop,
@@ -193,7 +176,7 @@ static enum exit_code call(struct calling *c, struct opt_operands words)
 		.retries = c->config->retries,
 		.due_ms = c->targets.due_ms,
 		.method = span_str(words.items[0]),
-		.key = span_str(c->config->key == NULL ? "" : c->config->key),
+		.key = span_str(targets_choose_key(c->config->key, key)),
 		.arguments = (const char *const *)words.items + 1,
 		.argument_count = (uint32_t)words.count - 1,
 	};
@@ -204,8 +187,6 @@ static enum exit_code call(struct calling *c, struct opt_operands words)
 	c->method = words.items[0];
 	if (c->config->hedge != NULL)
 		(void)read_hedge(c->config->hedge, &attempts.hedge_ms); /* it was checked */
-	if (c->config->key != NULL && strcmp(c->config->key, "auto") == 0)
-		attempts.key = make_key(key);
 	c->attempts = attempts_start(&attempts, &events);
 	if (c->config->has_no_input) {
 		attempts_end_input(c->attempts);

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "key_scope.h"
+
 enum {
 	CALLER_NAME_BYTES = 272 /* the longest common name, with its prefix */
 };
@@ -22,6 +24,7 @@ enum caller_kind {
 struct caller {
 	enum caller_kind kind;
 	char name[CALLER_NAME_BYTES]; /* includes the kind, so names of two kinds never collide */
+	struct key_scope key_scope; /* of its idempotency keys on this server */
 	uint32_t uid; /* only for CALLER_USER */
 	bool is_admin; /* root or the server's user: may call every method, and drain the server */
 	bool is_trusted; /* may call methods without allow=, and read statistics */

@@ -37,6 +37,7 @@ struct command {
 	struct arena texts;
 	char **argv; /* of the method and the call */
 	const char *key, *caller; /* key: NULL: none */
+	struct key_scope key_scope;
 	uint64_t source, timeout_ms, due_ms; /* due: UINT64_MAX: whenever */
 	struct child_task *task; /* NULL: it waits */
 	struct watchdog_entry *watched; /* NULL until it is started */
@@ -227,6 +228,7 @@ static int start(struct command *c, uint64_t now_ms)
 					     .store = c->owner->config.store,
 					     .method = c->method,
 					     .key = c->key,
+					     .scope = c->key_scope.text,
 					     .argv = config.argv,
 					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
 					     .status_fd = ends[1] },
@@ -379,6 +381,7 @@ bool commands_add(struct commands *all, const struct method *method, const struc
 			       .calls = *calls,
 			       .method = method,
 			       .source = caller->source,
+			       .key_scope = caller->key_scope,
 			       .due_ms = start->timeout_ms == 0 ? UINT64_MAX
 								: now_ms + start->timeout_ms,
 			       .status_fd = -1 };

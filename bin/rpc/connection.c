@@ -259,7 +259,7 @@ void connection_open(struct server *s, int fd, const struct caller *caller)
 		c->next->at = &c->next;
 	s->connections = c;
 	s->connection_count++;
-	call_write(call_link_out(c->link), CALL_HELLO, 0, SPAN_LITERAL(""));
+	call_write(call_link_out(c->link), CALL_HELLO, 0, span_str(caller->key_scope.text));
 	call_link_send(c->link);
 }
 

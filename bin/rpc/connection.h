@@ -15,6 +15,7 @@ struct server {
 	struct loop *loop;
 	struct methods methods;
 	struct commands *commands;
+	struct key_scope key_scope; /* of this server or its group */
 	struct connection *connections; /* a list */
 	size_t connection_count;
 	/*

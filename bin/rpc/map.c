@@ -53,7 +53,7 @@ static const struct opt options[] = {
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .fault = targets_key_fault,
 	  .offset = offsetof(struct map_config, key),
-	  .help = "run each line once for this key, however often all of this is started" },
+	  .help = "idempotency key: run each line once per caller and server, or group" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct map_config, retries),
 	  .help = "try again where it cannot have run, or may run twice (default: 2)" },
@@ -226,15 +226,16 @@ static void refuse(struct item *i, const char *why)
 	(void)snprintf(i->result.why, sizeof(i->result.why), "%s", why);
 }
 
-/* The same line gets the same result again. */
+/* The same line gets the same result again, except with --id auto, where each call is new. */
 static struct span make_key(struct item *i)
 {
-	const char *key = i->owner->config->key;
+	const char *option = i->owner->config->key;
+	const char *key = targets_choose_key(option, i->key);
 
-	if (key == NULL)
-		return SPAN_LITERAL("");
+	if (key != option)
+		return span_str(key);
 	(void)snprintf(i->key, sizeof(i->key), "%.100s/%016" PRIx64, key,
-		       xxh3(span_of(i->line, i->size), 0));
+		       xxh3(span_of(i->line, i->size), xxh3(span_str(key), 0)));
 	return span_str(i->key);
 }
 

@@ -6,8 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/exit.h"
 #include "base/fd.h"
+#include "base/limit.h"
 #include "codec/json_read.h"
 
 #include "base/banned.h"
@@ -17,11 +19,16 @@ enum {
 	WORDS = 20
 };
 
+static_assert(sizeof("rpc//@") - 1 + CALL_METHOD_BYTES_MAX + CALL_KEY_BYTES_MAX +
+			      CALL_SCOPE_BYTES <=
+		      LIMIT_NAME_BYTES,
+	      "the key of once is never truncated");
+
 char **once_call_words(const struct once_call *c, struct arena *texts)
 {
 	char **words, *fd = arena_alloc(texts, NUM_TEXT_BYTES, 1);
 	char *wait = arena_alloc(texts, NUM_TEXT_BYTES, 1), *key;
-	size_t count = 0, used = 0, size = strlen(c->method->name) + strlen(c->key) + 8;
+	size_t count = 0, used = 0, size = LIMIT_NAME_BYTES + 1;
 	bool is_idempotent = c->method->is_idempotent;
 	const char *const all[] = {
 		c->tool,
@@ -41,7 +48,7 @@ char **once_call_words(const struct once_call *c, struct arena *texts)
 	(void)snprintf(fd, NUM_TEXT_BYTES, "%d", c->status_fd);
 	(void)snprintf(wait, NUM_TEXT_BYTES, "%llums", (unsigned long long)c->wait_ms);
 	key = arena_alloc(texts, size, 1);
-	(void)snprintf(key, size, "rpc/%s/%s", c->method->name, c->key);
+	(void)snprintf(key, size, "rpc/%s/%s@%s", c->method->name, c->key, c->scope);
 	while (c->argv[count] != NULL)
 		count++;
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));

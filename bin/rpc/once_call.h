@@ -12,7 +12,7 @@
 struct once_call {
 	const char *tool, *store; /* store: NULL: as once finds one */
 	const struct method *method;
-	const char *key;
+	const char *key, *scope; /* scope: see key_scope.h */
 	char *const *argv; /* of the command */
 	uint64_t wait_ms; /* for the same call, where it runs already */
 	int status_fd; /* where once says what happened */

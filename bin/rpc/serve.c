@@ -22,18 +22,25 @@
 #include "base/banned.h"
 
 enum {
+	GROUP_BYTES_MAX = 200,
 	TOOL_MS = 30000, /* for a tool that is run at startup */
 	LAST_ENDS_MS = 200 /* for the ends of the last commands, on their way to their callers */
 };
 
 struct serve_config {
 	struct opt_texts listen, methods, origins;
-	const char *dir, *key_file, *certificate, *certificate_key, *authority, *store;
+	const char *dir, *key_file, *certificate, *certificate_key, *authority, *store, *group;
 	uint64_t slots, queue, per_peer, input_max;
 	int is_insecure, ready_fd;
 };
 
 static struct serve_config config = { .slots = 8, .queue = 32, .per_peer = 32 };
+
+static const char *group_fault(const char *name)
+{
+	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must have 1 to 200 bytes"
+								 : NULL;
+}
 
 /* clang-format off */
 #define FILE_OPTION(long_name, field, text) \
@@ -75,6 +82,9 @@ static const struct opt options[] = {
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
 	  .offset = offsetof(struct serve_config, store),
 	  .help = "where results of calls with a key are kept (default: see once(1))" },
+	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .fault = group_fault,
+	  .offset = offsetof(struct serve_config, group),
+	  .help = "share idempotency keys with the servers of this group in the same store" },
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
 	  .offset = offsetof(struct serve_config, ready_fd),
 	  .help = "write a newline to this descriptor when callers can connect, and close it" },
@@ -278,9 +288,41 @@ static int listen_by_default(struct serving *s, struct buf *bound, struct err *e
 	return acceptor_listen(s->acceptor, address, bound, err);
 }
 
+static int listen_everywhere(struct serving *s, struct buf *bound, struct err *err)
+{
+	const struct serve_config *c = s->config;
+	int r = c->listen.count == 0 ? listen_by_default(s, bound, err) : 0;
+
+	for (size_t i = 0; r == 0 && i < c->listen.count; i++) {
+		if (i > 0)
+			buf_add_char(bound, ' ');
+		r = acceptor_listen(s->acceptor, c->listen.items[i], bound, err);
+		if (r < 0)
+			(void)err_wrap(err, r, "--listen %s", c->listen.items[i]);
+	}
+	return r;
+}
+
+/* A server without a group is identified by its first address, or by all if the kernel chose one. */
+static int find_key_scope(struct serving *s, const char *store, const char *bound, struct err *err)
+{
+	const struct serve_config *c = s->config;
+	const char *address = c->listen.count == 0 ? bound : c->listen.items[0];
+
+	if (c->group != NULL && store != c->store) /* choose_store found none */
+		return err_set(err, -EINVAL, "--group requires a store that its servers share");
+	if (c->group != NULL)
+		return key_scope_of_group(c->group, store, &s->server.key_scope, err);
+	if (span_ends(span_str(address), SPAN_LITERAL(":0")))
+		address = bound;
+	s->server.key_scope = key_scope_of_server(address);
+	return 0;
+}
+
 static int begin(struct serving *s, struct buf *bound, struct err *err)
 {
 	const struct serve_config *c = s->config;
+	const char *store;
 	struct rlimit files;
 	int r = methods_open(&s->server.methods, &c->methods, c->dir, err);
 
@@ -299,14 +341,14 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
 	}
-	s->server.commands =
-		commands_new(&(struct commands_config){ .loop = s->server.loop,
-							.watchdog = s->watchdog,
-							.running_max = c->slots,
-							.waiting_max = c->queue,
-							.source_max = c->per_peer,
-							.input_max = c->input_max,
-							.store = choose_store(c->store) });
+	store = choose_store(c->store);
+	s->server.commands = commands_new(&(struct commands_config){ .loop = s->server.loop,
+								     .watchdog = s->watchdog,
+								     .running_max = c->slots,
+								     .waiting_max = c->queue,
+								     .source_max = c->per_peer,
+								     .input_max = c->input_max,
+								     .store = store });
 	s->http = http_server_new(&(struct http_server_config){ .loop = s->server.loop,
 								.handler = web_serve,
 								.arg = &s->server,
@@ -317,16 +359,8 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 							      .tls = s->tls,
 							      .has_key = c->key_file != NULL,
 							      .is_insecure = c->is_insecure });
-	if (c->listen.count == 0)
-		return listen_by_default(s, bound, err);
-	for (size_t i = 0; r == 0 && i < c->listen.count; i++) {
-		if (i > 0)
-			buf_add_char(bound, ' ');
-		r = acceptor_listen(s->acceptor, c->listen.items[i], bound, err);
-		if (r < 0)
-			(void)err_wrap(err, r, "--listen %s", c->listen.items[i]);
-	}
-	return r;
+	r = listen_everywhere(s, bound, err);
+	return r < 0 ? r : find_key_scope(s, store, bound->data, err);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -344,9 +378,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	r = begin(&s, &bound, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
-		code = r == -EINVAL    ? EXIT_USAGE
-		       : r == -ELIBACC ? EXIT_UNAVAILABLE
-				       : exit_from_errno(r);
+		code = r == -EINVAL                          ? EXIT_USAGE
+		       : r == -ELIBACC || r == -EHOSTUNREACH ? EXIT_UNAVAILABLE
+							     : exit_from_errno(r);
 	} else {
 		loop_signal(s.server.loop, SIGTERM, on_signal, &s);
 		loop_signal(s.server.loop, SIGINT, on_signal, &s);

@@ -7,11 +7,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "codec/hex.h"
 #include "core/ring/ring.h"
 #include "net/address.h"
 
@@ -26,6 +28,19 @@ const char *targets_key_fault(const char *key)
 {
 	return key[0] == '\0' || strlen(key) > CALL_KEY_BYTES_MAX ? "a key has 1 to 120 bytes"
 								  : NULL;
+}
+
+const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES])
+{
+	uint8_t bytes[TARGETS_KEY_BYTES / 2];
+
+	if (option == NULL || strcmp(option, "auto") != 0)
+		return option == NULL ? "" : option;
+	if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes))
+		return ""; /* without a key, a call that may have started is not retried */
+	hex_encode(span_of(bytes, sizeof(bytes)), generated);
+	generated[2 * sizeof(bytes)] = '\0';
+	return generated;
 }
 
 static int open_tls(struct targets *t, const struct target_options *o, struct err *err)

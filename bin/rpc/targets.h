@@ -13,7 +13,8 @@
 #include "net/tls.h"
 
 enum {
-	TARGETS_MAX = 10000
+	TARGETS_MAX = 10000,
+	TARGETS_KEY_BYTES = 33 /* of a generated key, including its NUL */
 };
 
 struct target_options {
@@ -43,6 +44,9 @@ struct target_options {
 
 /* Why it is no key for --id; NULL: it is one. */
 const char *targets_key_fault(const char *key);
+
+/* Return the key for the value of --id: "" for NULL, a random key in generated for "auto". */
+const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES]);
 
 struct targets {
 	struct loop *loop;

@@ -22,12 +22,13 @@ static size_t payload_max(enum call_type type)
 		return CALL_DATA_BYTES_MAX;
 	case CALL_REFUSED:
 		return CALL_REASON_BYTES_MAX + CALL_HEAD_BYTES;
+	case CALL_HELLO:
+		return CALL_SCOPE_BYTES;
 	case CALL_INPUT_END:
 	case CALL_CANCEL:
 	case CALL_CREDIT:
 	case CALL_END:
 	case CALL_DRAINING:
-	case CALL_HELLO:
 	case CALL_TYPES:
 		break;
 	}
@@ -90,7 +91,7 @@ static size_t size_of(const struct call_start *start, const char *const *argumen
 const char *call_start_fault(const struct call_start *start, const char *const *arguments)
 {
 	if (start->method.len > CALL_METHOD_BYTES_MAX)
-		return "the name of a method has at most 128 bytes";
+		return "the name of a method has at most 96 bytes";
 	if (start->count > CALL_ARGUMENTS_MAX)
 		return "more than 65536 arguments: pass them by standard input";
 	if (size_of(start, arguments) > CALL_START_BYTES_MAX - CALL_REASON_BYTES_MAX)

@@ -5,7 +5,7 @@
  *	type u8, call u32, length u32, payload
  *
  *	caller					server
- *						<- HELLO, once, with call number 0
+ *						<- HELLO key scope: once, as call 0
  *	START method, arguments, time left ->
  *	INPUT... INPUT_END ->			<- OUTPUT..., ERRORS...
  *						<- END exit status: the last frame of the call
@@ -35,8 +35,10 @@ enum {
 	CALL_START_BYTES_MAX = 3 << 20, /* more arguments than any Linux starts a command with */
 	CALL_WINDOW_BYTES = 1 << 20,
 	CALL_ARGUMENTS_MAX = 65536,
-	CALL_METHOD_BYTES_MAX = 128,
-	CALL_KEY_BYTES_MAX = 120, /* with the method it must fit into a key of once */
+	CALL_METHOD_BYTES_MAX = 96,
+	CALL_KEY_BYTES_MAX = 120, /* with the method and the scope it must fit into a key of once */
+	CALL_SCOPE_BYTES =
+		32, /* opaque; servers that send the same scope share the caller's keys */
 	CALL_REASON_BYTES_MAX = 1024
 };
 

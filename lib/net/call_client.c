@@ -58,6 +58,7 @@ struct call_client {
 	int fd;
 	struct dial dial;
 	struct call_link *link;
+	char scope[CALL_SCOPE_BYTES];
 	struct err why;
 	bool has_lookup; /* a lookup cannot be cancelled, so it may outlive RESOLVING */
 	bool is_freed; /* the end of the lookup frees the memory */
@@ -209,8 +210,9 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 		disconnect(c, &result);
 		return 0;
 	}
-	if (frame->type != CALL_HELLO)
+	if (frame->type != CALL_HELLO || frame->payload.len != sizeof(c->scope))
 		return -EBADMSG;
+	memcpy(c->scope, frame->payload.data, sizeof(c->scope));
 	enter(c, READY, after(c, LOOK_MS));
 	move_all(&c->unsent, &waiting);
 	while (waiting != NULL) {
@@ -464,6 +466,12 @@ struct call_request *call_client_request(struct call_client *c, const struct cal
 bool call_client_is_ready(const struct call_client *c)
 {
 	return c->state == READY || c->state == PROBING;
+}
+
+struct span call_client_scope(const struct call_client *c)
+{
+	assert(call_client_is_ready(c));
+	return span_of(c->scope, sizeof(c->scope));
 }
 
 void call_client_send(struct call_request *r, const struct call_start *start,

@@ -69,6 +69,9 @@ struct call_request *call_client_request(struct call_client *c, const struct cal
 /* Return whether the server has greeted this client on the current connection. */
 bool call_client_is_ready(const struct call_client *c);
 
+/* Return the key scope from that greeting, as a view of CALL_SCOPE_BYTES. The client must be ready. */
+struct span call_client_scope(const struct call_client *c);
+
 /* Send the call, once. The client must be ready. start and arguments are copied. */
 void call_client_send(struct call_request *r, const struct call_start *start,
 		      const char *const *arguments);

@@ -254,13 +254,14 @@ load ../lib/rpc
 
 @test "rpc: of several servers the next is asked where one is gone, or slow" {
 	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
-	serve -m who,args=1='echo first' -m slow,idem='tail -f /dev/null' -m large='sh large'
+	serve -m who,args=1='echo first' -m slow,idem='tail -f /dev/null' -m large='sh large' \
+		--group g
 	echo "$served" >first
 	gone=127.0.0.1:$(free_port)
 	[ "$(rpc call -n --via "$gone,$server" who -x)" = 'first -x' ]
 	one=$server
 	server=127.0.0.1:$(free_port)
-	serve -m slow,idem='echo second' -m large='sh large'
+	serve -m slow,idem='echo second' -m large='sh large' --group g
 	[ "$(rpc call -n --via "$one,$server" --hedge 0.2 slow)" = second ]
 	wait_until 30 eval 'rpc stat "$one" | grep -qx "running	0"'
 	# Of a large output only a part is kept for another try: that is no success.
