@@ -59,7 +59,7 @@ static const struct opt options[] = {
 	  .help = "a command that may be called; attributes stand behind NAME: see rpc(1)" },
 	{ .name = "dir", .letter = 'd', .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct serve_config, dir),
-	  .help = "offer each executable in this directory; attributes may follow DIR: see rpc(1)" },
+	  .help = "offer each executable in this directory; attributes may follow: see rpc(1)" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_file),
 	  .help = "file with the key that callers must have too" },

@@ -1,7 +1,7 @@
 /*
  * The same methods for whoever speaks HTTP: JSON-RPC 2.0 by POST, GET /healthz and GET /metrics.
  *
- *	curl --unix-socket rpc.sock -d '{"jsonrpc":"2.0","id":1,"method":"greet"}' http://localhost
+ *	curl --unix-socket SOCKET -d '{"jsonrpc":"2.0","id":1,"method":"greet"}' localhost
  *
  * What a command writes is its result: as it is where that is JSON, else as a string. Another exit
  * status than 0 is an error with this number.

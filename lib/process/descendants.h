@@ -35,9 +35,9 @@ struct descendant_tree {
 };
 
 /*
- * Sends a signal (0: none) to a child of ours, to the process group or session that it leads, and to
- * all below them; also to those that an earlier call has found and whose parent has ended since.
- * Returns how many of them live. The child was not waited for yet, so that its number is its own.
+ * Sends a signal (0: none) to a child of ours, to the process group or session that it leads, and
+ * to all below them; also to those that an earlier call has found and whose parent has ended since.
+ * Returns how many of them live. The caller must know that the process ID has not been reused.
  */
 size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int number);
 

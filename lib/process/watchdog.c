@@ -101,7 +101,7 @@ static _Noreturn void watch(const struct watchdog *w, int fd)
 
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
-	(void)prctl(PR_SET_NAME, "watchdog");
+	(void)prctl(PR_SET_NAME, "holdfast-guard");
 	for (int i = 0; i < 3; i++)
 		(void)fd_close(i); /* nothing was written */
 	fd_close_others(&fd, 1);

@@ -35,16 +35,16 @@ as()
 issue()
 {
 	openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "$2" \
-		-keyout "$1.key" -out "$1.csr" 2>>openssl
+		-keyout "$1.key" -out "$1.csr" 2>>openssl.log
 	openssl x509 -req -in "$1.csr" -CA ca.pem -CAkey ca.key -days 2 -out "$1.pem" \
-		-extfile <(echo 'subjectAltName=IP:127.0.0.1') 2>>openssl
+		-extfile <(echo 'subjectAltName=IP:127.0.0.1') 2>>openssl.log
 }
 
 # serve_with_certificates [OPTION...]
 serve_with_certificates()
 {
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca \
-		-days 2 -keyout ca.key -out ca.pem 2>>openssl
+		-days 2 -keyout ca.key -out ca.pem 2>>openssl.log
 	issue server /CN=server
 	serve --certificate server.pem --certificate-key server.key --authority ca.pem "$@"
 }
@@ -250,14 +250,14 @@ refuses_to_start()
 	unset RPC_KEY_FILE
 	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*'
 	for key in '' first; do
-		rpc call -n ${key:+-i "$key"} "$server" plain >plain
-		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" plain
-		grep -qx LC_PAPER=C plain
-		grep -qx "RPC_KEY=$key" plain
-		rpc call -n ${key:+-i "$key"} "$server" more >more
-		grep -qx WANTED=shown more
-		grep -qx HOLDFAST_USER=name:password more
-		run -1 grep SECRET more
+		rpc call -n ${key:+-i "$key"} "$server" plain >seen
+		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" seen
+		grep -qx LC_PAPER=C seen
+		grep -qx "RPC_KEY=$key" seen
+		rpc call -n ${key:+-i "$key"} "$server" more >seen
+		grep -qx WANTED=shown seen
+		grep -qx HOLDFAST_USER=name:password seen
+		run -1 grep SECRET seen
 	done
 	# The store was still available to once.
 	run_tool rpc call -n -i first "$server" plain
@@ -345,4 +345,22 @@ has_exited()
 	kill -STOP "${both[@]}"
 	kill -9 "${both[@]}"
 	wait_until 30 has_exited pid
+}
+
+@test "rpc: a flood from one address does not evict a slow client at another" {
+	make_key key
+	serve -k key -m a=true
+	mkfifo request
+	exec {slow}<>request
+	socat -d -d - "TCP:$server,bind=127.0.0.2" <request >response 2>socat.log 3>&- 4>&- &
+	wait_until 30 grep -q 'starting data transfer' socat.log
+	began=$SECONDS
+	for _ in {1..300}; do
+		exec {fd}<>"/dev/tcp/${server/:/\/}"
+	done
+	rpc ping -t 30 -k key "$server"
+	echo 'GET / HTTP/1.1' >&"$slow"
+	wait "$!"
+	((SECONDS - began < 8)) || skip 'the silent connection may have timed out'
+	grep -q '403 Forbidden' response
 }
