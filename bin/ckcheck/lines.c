@@ -128,6 +128,8 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	line->stamp = stamps_find(&l->stamps, line->text);
 	if (!stamp_is_none(&line->stamp))
 		l->proven = l->stamps.algs; /* they are of this manifest */
+	else if (line->stamp.written_ns == 0) /* saving will change the manifest's mtime */
+		line->stamp.written_ns = stamp_of(&l->before).written_ns;
 	line->style = l->style =
 		e->style == MANIFEST_UNTAGGED && l->is_of_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
@@ -138,6 +140,10 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	name = path_plain(line->name);
 	l->has_dots = name.data != line->name;
 	line->first = first_with(l, name, line->first);
+	if (line->first != l->count - 1) {
+		line->next = l->items[line->first].next;
+		l->items[line->first].next = l->count - 1;
+	}
 	return CHECK_SKIP;
 }
 
@@ -167,6 +173,7 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 		return EXIT_USAGE;
 	}
 	stamps_read(&l->stamps, l->state);
+	l->counts = l->stamps.counts;
 	code = check_listed(config, manifest, out, &listener);
 	code = exit_worse(code, l->code);
 	stamps_release(&l->stamps);
@@ -243,17 +250,6 @@ bool lines_are_missing_below(const struct lines *l, const char *folder)
 	return are_missing;
 }
 
-bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
-		       const struct stamp *now)
-{
-	struct stamp manifest = stamp_of(&l->before);
-
-	if (!stamp_is_none(&line->stamp))
-		return stamp_is_newer(now, &line->stamp);
-	/* The time of writing can be set, also to the future; that of the inode cannot. */
-	return now->written_ns >= manifest.written_ns && now->changed_ns >= manifest.written_ns;
-}
-
 static const char *unsupported_of(const struct lines *l, const struct line_of_file *line)
 {
 	if (l->is_alg_given || line->style == MANIFEST_TAGGED || line->style == MANIFEST_OPENSSL)
@@ -312,9 +308,14 @@ static void write_lines(const struct lines *l, struct out *out)
 static void write_stamps(const struct lines *l, struct out *out)
 {
 	stamps_write_algs(out, l->proven);
-	for (size_t i = 0; i < l->count; i++)
-		if (lines_has(l, &l->items[i]) && !stamp_is_none(&l->items[i].stamp))
-			stamps_write(out, l->items[i].text, &l->items[i].stamp);
+	stamps_write_counts(out, &l->counts);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct line_of_file *line = &l->items[i];
+
+		if (lines_has(l, line) &&
+		    (!stamp_is_none(&line->stamp) || line->stamp.written_ns != 0))
+			stamps_write(out, line->text, &line->stamp);
+	}
 }
 
 static int save_manifest(struct lines *l, struct file_replace *file, struct err *err)

@@ -34,6 +34,7 @@ struct line_of_file {
 	const char *name; /* NULL: a comment */
 	struct span digest;
 	size_t first; /* index of the first line with this name */
+	size_t next; /* index of another line with this name; 0 ends the list */
 	struct stamp stamp;
 	uint32_t algs, algs_else; /* as in a manifest_entry */
 	enum manifest_style style;
@@ -50,6 +51,7 @@ struct lines {
 	bool is_zero; /* lines end with NUL */
 	bool is_there; /* the manifest existed, or was saved */
 	bool is_changed, is_restamped; /* what lines_save has to write */
+	struct stamp_counts counts; /* read from the state file, and saved to it */
 	struct stat before; /* the manifest as it was read */
 	const char *name; /* of the manifest, as the user wrote it */
 	char *path, *state; /* the same and the file of the stamps, good in every folder */
@@ -89,10 +91,6 @@ bool lines_has_file(const struct lines *l);
 
 /* Whether lines name files below this folder, and all of them are LINE_MISSING. */
 bool lines_are_missing_below(const struct lines *l, const char *folder);
-
-/* Whether the file of a line, which has this stamp now, was written since the line was made. */
-bool lines_is_outdated(const struct lines *l, const struct line_of_file *line,
-		       const struct stamp *now);
 
 /* Whether a digest of this length may be of several kinds, and no file was OK by one of them. */
 bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line);

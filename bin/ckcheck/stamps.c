@@ -1,6 +1,6 @@
 /*
  * Text, so that people can look at it: "algorithm<TAB>NAME", and "HASH SIZE WRITTEN CHANGED INODE"
- * between tabs.
+ * between tabs. A checkpoint may add "counts<TAB>TOUCHED<TAB>REPLACED".
  */
 #include "stamps.h"
 
@@ -16,6 +16,8 @@
 #include "codec/xxh.h"
 
 #include "base/banned.h"
+
+#define COUNTS_HEAD "counts\t"
 
 enum {
 	LIMIT_STAMP_BYTES = 256, /* one line */
@@ -56,19 +58,44 @@ struct stamp stamp_to_keep(const struct stamp *before)
 	return s;
 }
 
-/* tar, zip and FAT keep whole seconds, or even ones. */
-static bool is_rounded(uint64_t now_ns, uint64_t then_ns)
+struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then)
 {
-	return now_ns % ns == 0 && then_ns % ns != 0 &&
-	       (now_ns > then_ns ? now_ns - then_ns : then_ns - now_ns) < coarsest_ns;
+	struct stamp s = *now;
+
+	s.changed_ns = 0;
+	if ((int64_t)then->written_ns > (int64_t)now->written_ns)
+		s.written_ns = then->written_ns;
+	return s;
 }
 
-bool stamp_is_newer(const struct stamp *now, const struct stamp *then)
+/* Return whether a file system or an archiver may have rounded `exact_ns` to `coarse_ns`. */
+static bool is_rounded(uint64_t coarse_ns, uint64_t exact_ns)
 {
-	if (now->written_ns != then->written_ns && !is_rounded(now->written_ns, then->written_ns))
-		return true;
-	/* Another size with the same time is damage, unless that time could not tell. */
-	return now->size != then->size && then->changed_ns == 0;
+	/* NTFS and SMB, utimes(2), Java and cloud storage, exFAT. */
+	static const int64_t steps_ns[] = { 100, 1000, 1000000, 10000000 };
+	uint64_t distance_ns = (int64_t)coarse_ns > (int64_t)exact_ns ? coarse_ns - exact_ns
+								      : exact_ns - coarse_ns;
+
+	for (size_t i = 0; i < sizeof(steps_ns) / sizeof(steps_ns[0]); i++)
+		if ((int64_t)coarse_ns % steps_ns[i] == 0 && distance_ns < (uint64_t)steps_ns[i])
+			return true;
+	/* tar keeps whole seconds. zip and FAT keep even ones, possibly in local time. */
+	return (int64_t)coarse_ns % (int64_t)ns == 0 && distance_ns < coarsest_ns;
+}
+
+enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then)
+{
+	uint64_t now_ns = now->written_ns, then_ns = then->written_ns;
+
+	/* A write in the same clock tick as the manifest's may have come after it. */
+	if (stamp_is_none(then) && now_ns == then_ns && now->changed_ns == now_ns)
+		return STAMP_NEWER;
+	if (now_ns == then_ns || is_rounded(now_ns, then_ns) || is_rounded(then_ns, now_ns))
+		return STAMP_SAME;
+	/* An mtime can be set to the future, but a ctime cannot. */
+	if (stamp_is_none(then) && (int64_t)now->changed_ns < (int64_t)then_ns)
+		return STAMP_OLDER;
+	return (int64_t)now_ns > (int64_t)then_ns ? STAMP_NEWER : STAMP_OLDER;
 }
 
 static void add_line(struct stamps *s, struct span line)
@@ -76,6 +103,7 @@ static void add_line(struct stamps *s, struct span line)
 	uint64_t numbers[NUMBERS];
 	struct span part;
 	unsigned count = 0;
+	bool is_counts = span_starts(line, SPAN_LITERAL(COUNTS_HEAD));
 
 	if (span_starts(line, SPAN_LITERAL(STAMPS_HEAD))) {
 		for (unsigned id = 0; id < DIGEST_COUNT; id++)
@@ -83,10 +111,14 @@ static void add_line(struct stamps *s, struct span line)
 				s->algs |= (uint32_t)1 << id;
 		return;
 	}
+	if (is_counts)
+		line = span_from(line, sizeof(COUNTS_HEAD) - 1);
 	while (count < NUMBERS && span_cut(&line, '\t', &part) &&
 	       num_parse(part, 0, UINT64_MAX, &numbers[count]) == 0)
 		count++;
-	if (count < NUMBERS)
+	if (is_counts && count == 2)
+		s->counts = (struct stamp_counts){ .touched = numbers[0], .replaced = numbers[1] };
+	if (is_counts || count < NUMBERS)
 		return;
 	s->items = mem_room(s->items, s->count, &s->cap, sizeof(s->items[0]));
 	s->items[s->count++] = (struct stamp_item){
@@ -158,14 +190,30 @@ void stamps_write_algs(struct out *out, uint32_t algs)
 		}
 }
 
+static void write_numbers(struct out *out, const uint64_t *numbers, unsigned count)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	for (unsigned i = 0; i < count; i++) {
+		out_add(out, span_of(digits, num_put(numbers[i], digits)));
+		out_char(out, i + 1 == count ? '\n' : '\t');
+	}
+}
+
+void stamps_write_counts(struct out *out, const struct stamp_counts *counts)
+{
+	const uint64_t numbers[] = { counts->touched, counts->replaced };
+
+	if (counts->touched == 0)
+		return;
+	out_add(out, SPAN_LITERAL(COUNTS_HEAD));
+	write_numbers(out, numbers, 2);
+}
+
 void stamps_write(struct out *out, struct span line, const struct stamp *stamp)
 {
 	const uint64_t numbers[NUMBERS] = { xxh3(line, 0), stamp->size, stamp->written_ns,
 					    stamp->changed_ns, stamp->inode };
-	char digits[NUM_TEXT_BYTES];
 
-	for (unsigned i = 0; i < NUMBERS; i++) {
-		out_add(out, span_of(digits, num_put(numbers[i], digits)));
-		out_char(out, i + 1 == NUMBERS ? '\n' : '\t');
-	}
+	write_numbers(out, numbers, NUMBERS);
 }

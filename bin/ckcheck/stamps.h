@@ -3,7 +3,8 @@
  * inode. A file that still looks so was not written since, and need not be read.
  *
  * They are kept in a file beside the manifest, by a hash of the whole line: stamps of a line that
- * somebody has changed mean nothing. Losing the file costs time alone.
+ * somebody has changed mean nothing. Without the file, mtimes are compared with the manifest's,
+ * and a corrupt file that was renamed is recognized only by its base name.
  */
 #ifndef CKCHECK_STAMPS_H
 #define CKCHECK_STAMPS_H
@@ -19,8 +20,25 @@
 /* How such a file begins. */
 #define STAMPS_HEAD "algorithm\t"
 
+/*
+ * For a file that has never been read, only written_ns is set (see stamp_is_none). It then holds
+ * the mtime of the manifest in which the file's line was first seen.
+ */
 struct stamp {
-	uint64_t size, written_ns, changed_ns, inode; /* all 0: there is none */
+	uint64_t size, written_ns, changed_ns, inode;
+};
+
+/* The mtime of a file, compared with the recorded one. */
+enum stamp_age {
+	STAMP_OLDER,
+	STAMP_SAME, /* equal, or one is a rounded form of the other */
+	STAMP_NEWER
+};
+
+/* Files with a newer mtime and unchanged contents. An interrupted update passes these on. */
+struct stamp_counts {
+	uint64_t touched;
+	uint64_t replaced; /* those of them that have a new or unknown inode */
 };
 
 struct stamps {
@@ -30,6 +48,7 @@ struct stamps {
 	} * items; /* private, as the rest */
 	size_t count, cap;
 	uint32_t algs; /* bits of the digests that the lines were found to be */
+	struct stamp_counts counts;
 };
 
 struct stamp stamp_of(const struct stat *st);
@@ -43,8 +62,14 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b);
  */
 struct stamp stamp_to_keep(const struct stamp *before);
 
-/* Whether the file was written between the two, and not only moved or given to somebody. */
-bool stamp_is_newer(const struct stamp *now, const struct stamp *then);
+/*
+ * Return the stamp to record for a file that failed verification. The file is read again by every
+ * update, and counts as edited only once its mtime is later than in both `now` and `then`.
+ */
+struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
+
+/* Compare the mtime of a file with the recorded one. */
+enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
 /* Reads such a file. One that is not there, and lines that are damaged, give no stamps. */
 void stamps_read(struct stamps *s, const char *path);
@@ -55,6 +80,7 @@ struct stamp stamps_find(const struct stamps *s, struct span line);
 
 /* The parts of such a file: its head, and a line for each file. */
 void stamps_write_algs(struct out *out, uint32_t algs);
+void stamps_write_counts(struct out *out, const struct stamp_counts *counts);
 void stamps_write(struct out *out, struct span line, const struct stamp *stamp);
 
 #endif

@@ -3,7 +3,10 @@
  * then what is new in folders. What is known replaces the manifest at the end, and from time to
  * time on the way, so that a long update that is killed goes on near where it was.
  *
- * A file that differs though it was not written since its line was made is damaged: the line stays.
+ * A file that no longer matches its checksum was either edited or corrupted. Only a newer mtime is
+ * evidence of an edit, and only if the file is not part of a copy (copy_evidence.h). That depends
+ * on the other files, so differences are collected first and judged later. A renamed file is judged
+ * against the entry of its old name (origins.h). In doubt, the old checksum is kept.
  */
 #include "update.h"
 
@@ -14,13 +17,16 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
+#include "base/mem.h"
 #include "base/path.h"
 #include "absent.h"
+#include "copy_evidence.h"
 #include "first_names.h"
 #include "folder.h"
 #include "hash_pool.h"
 #include "lines.h"
 #include "mac.h"
+#include "origins.h"
 #include "own_files.h"
 #include "spellings.h"
 #include "walk.h"
@@ -39,12 +45,34 @@ struct update_job {
 	size_t line;
 };
 
+/* A file whose contents the manifest does not have. */
+struct difference {
+	const char *path;
+	size_t line; /* that the file does not match, or NO_LINE */
+	struct stamp stamp;
+	uint32_t algs;
+	const uint8_t *digests; /* one for each bit of algs, lowest first, without padding */
+};
+
+/* Why a difference is not accepted as an edit. */
+enum doubt {
+	DOUBT_NONE,
+	DOUBT_SAME_TIME,
+	DOUBT_OLDER_TIME,
+	DOUBT_COPY,
+	DOUBT_COUNT
+};
+
 struct update {
 	const struct update_config *config;
 	struct out *out;
 	struct lines lines;
 	struct map fresh; /* names that the manifest lacked, without "./" */
 	struct absent absent; /* by index of their first line */
+	struct origins origins;
+	struct copy_evidence copies;
+	struct difference *differences; /* not judged yet */
+	size_t difference_count, difference_cap;
 	struct own_files own;
 	struct spellings folder; /* that is walked */
 	struct hash_pool *pool;
@@ -55,8 +83,8 @@ struct update {
 	bool is_lost; /* no file of the manifest was found: the disk may not be mounted */
 	uint64_t bytes; /* of listed files that are read */
 	uint64_t saved_ms;
-	uint64_t missing, damaged;
-	struct first_names names_missing, names_damaged;
+	uint64_t missing, failed[DOUBT_COUNT];
+	struct first_names names_missing, names_failed[DOUBT_COUNT];
 	enum exit_code code;
 };
 
@@ -73,44 +101,291 @@ static void write_change(const struct update *u, const char *verdict, const char
 		check_write_row(&u->config->check, u->out, verdict, path, from);
 }
 
-/* --- What files are found to be. */
+/* --- Judging differences. */
+
+static const uint8_t *digest_of(const struct difference *d, uint32_t alg)
+{
+	const uint8_t *digest = d->digests;
+
+	for (uint32_t before = d->algs & (alg - 1); before != 0; before &= before - 1)
+		digest += digest_alg((enum digest_id)__builtin_ctz(before))->size;
+	return digest;
+}
 
 /* A view until the next call. */
 static struct span make_text(struct update *u, enum manifest_style style, uint32_t alg,
-			     const struct hash_job *job)
+			     const char *path, const uint8_t *digest)
 {
-	enum digest_id id = (enum digest_id)__builtin_ctz(alg);
 	struct span text;
 
-	manifest_write(&u->text, style, u->lines.is_zero, id, span_str(job->path),
-		       job->digests[id]);
+	manifest_write(&u->text, style, u->lines.is_zero, (enum digest_id)__builtin_ctz(alg),
+		       span_str(path), digest);
 	text = out_drain(&u->text);
 	return span_of(text.data, text.len - 1); /* without its end */
 }
 
+/* Record the current contents of a file. `from` is its previous name, or NULL. */
+static void adopt(struct update *u, const struct difference *d, const char *from)
+{
+	struct line_of_file *l;
+	struct span text;
+	uint32_t alg;
+
+	u->lines.is_changed = true;
+	if (d->line == NO_LINE) {
+		size_t first = u->lines.count;
+
+		for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
+			alg = algs & -algs;
+			text = make_text(u, u->lines.style, alg, d->path, digest_of(d, alg));
+			l = lines_add(&u->lines, text);
+			l->first = first;
+			l->stamp = stamp_to_keep(&d->stamp);
+		}
+		write_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
+		return;
+	}
+	l = &u->lines.items[d->line];
+	alg = lines_settle_alg(&u->lines, l);
+	text = make_text(u, l->style, alg, d->path, digest_of(d, alg));
+	l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
+	l->stamp = stamp_to_keep(&d->stamp);
+	if (!u->lines.items[l->first].is_told_changed)
+		write_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
+	u->lines.items[l->first].is_told_changed = true;
+}
+
+static void report_failed(struct update *u, const char *path, enum doubt doubt)
+{
+	u->failed[doubt]++;
+	first_names_add(&u->names_failed[doubt], path);
+	write_row(u, "FAILED", path);
+}
+
+/* Return whether --accept names this file or a directory above it. */
+static bool is_accepted(const struct update *u, const char *path)
+{
+	struct span name = path_plain(path);
+
+	for (size_t i = 0; i < u->config->accepted.count; i++) {
+		struct span start = path_plain(u->config->accepted.items[i]);
+
+		if (u->config->accepted.items[i][0] == '\0')
+			continue;
+		if (start.len == 0 || span_equal(start, SPAN_LITERAL(".")))
+			return true;
+		while (span_ends(start, SPAN_LITERAL("/")))
+			start.len--;
+		if (span_starts(name, start) &&
+		    (name.len == start.len || name.data[start.len] == '/'))
+			return true;
+	}
+	return false;
+}
+
+static enum doubt find_doubt(const struct update *u, const struct difference *d,
+			     const struct stamp *then)
+{
+	enum stamp_age age = stamp_age(&d->stamp, then);
+
+	if (is_accepted(u, d->path))
+		return DOUBT_NONE;
+	if (age == STAMP_NEWER)
+		return copy_evidence_explains(&u->copies, &d->stamp, then) ? DOUBT_COPY
+									   : DOUBT_NONE;
+	return age == STAMP_SAME || stamp_is_none(then) ? DOUBT_SAME_TIME : DOUBT_OLDER_TIME;
+}
+
+/* Judge a listed file against its own line. */
+static void judge_in_place(struct update *u, const struct difference *d)
+{
+	struct line_of_file *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
+	enum doubt doubt = find_doubt(u, d, &l->stamp);
+
+	if (doubt == DOUBT_NONE) {
+		adopt(u, d, NULL);
+		return;
+	}
+	/* The next update must fail too, although it will see no evidence of a copy. */
+	l->stamp = stamp_of_failed(&d->stamp, &l->stamp);
+	u->lines.is_restamped = true;
+	if (!first->is_told_failed)
+		report_failed(u, d->path, doubt);
+	first->is_told_failed = true;
+}
+
+/* Return whether the file matches all comparable lines of an entry, and at least one. */
+static bool matches_entry(const struct update *u, const struct difference *d, size_t index)
+{
+	bool is_compared = false;
+
+	do {
+		const struct line_of_file *l = &u->lines.items[index];
+		uint32_t alg = lines_alg_of(&u->lines, l) & d->algs;
+
+		if (alg != 0 && memcmp(digest_of(d, alg), l->digest.data, l->digest.len) != 0)
+			return false;
+		is_compared |= alg != 0;
+		index = l->next;
+	} while (index != 0);
+	return is_compared;
+}
+
+/* List a renamed file that failed verification under its new name, with its old checksums. */
+static void carry_entry(struct update *u, const struct difference *d, const struct origin *origin)
+{
+	size_t first = u->lines.count, index = origin->line;
+
+	if (d->line != NO_LINE)
+		u->lines.items[u->lines.items[d->line].first].state = LINE_REMOVED;
+	do {
+		const struct line_of_file old = u->lines.items[index];
+		struct line_of_file *l =
+			lines_add(&u->lines, make_text(u, old.style, lines_alg_of(&u->lines, &old),
+						       d->path, (const uint8_t *)old.digest.data));
+
+		l->first = first;
+		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp);
+		index = old.next;
+	} while (index != 0);
+	u->lines.is_changed = true;
+	write_change(u, "MOVED", d->path, u->lines.items[origin->line].name);
+}
+
+/* Remove the entry of a missing file that has been found. Return its name, or NULL if it stays. */
+static const char *claim_entry(struct update *u, size_t index)
+{
+	struct line_of_file *l = &u->lines.items[index];
+
+	if (l->state != LINE_MISSING)
+		return NULL;
+	l->state = LINE_REMOVED;
+	u->is_lost = false;
+	return l->name;
+}
+
+/* Return the entry of another name that describes this file, or NULL. */
+static const struct origin *find_origin(struct update *u, const struct difference *d)
+{
+	const struct origin *origin = origins_find(&u->origins, d->path, &d->stamp, &u->copies);
+	const struct line_of_file *own = d->line == NO_LINE ? NULL : &u->lines.items[d->line];
+
+	if (origin == NULL || own == NULL)
+		return origin;
+	if (origin->line == own->first)
+		return NULL;
+	if (matches_entry(u, d, origin->line))
+		return origin;
+	/* Give up the file's own checksum only if its metadata fits the other entry better. */
+	if (stamp_age(&d->stamp, &own->stamp) == STAMP_SAME ||
+	    stamp_age(&d->stamp, &origin->stamp) == STAMP_NEWER)
+		return NULL;
+	return origin;
+}
+
+static void judge(struct update *u, const struct difference *d)
+{
+	const struct origin *origin = find_origin(u, d);
+	enum doubt doubt = DOUBT_NONE;
+
+	if (origin == NULL && d->line != NO_LINE) {
+		judge_in_place(u, d);
+		return;
+	}
+	if (origin != NULL && !matches_entry(u, d, origin->line))
+		doubt = find_doubt(u, d, &origin->stamp);
+	if (doubt == DOUBT_NONE) {
+		adopt(u, d, origin == NULL ? NULL : claim_entry(u, origin->line));
+		return;
+	}
+	(void)claim_entry(u, origin->line); /* carry_entry reports the old name */
+	carry_entry(u, d, origin);
+	report_failed(u, d->path, doubt);
+}
+
+static bool has_other_inode(const struct stamp *now, const struct stamp *then)
+{
+	return !stamp_is_none(then) && now->inode != then->inode;
+}
+
+/*
+ * Judge the listed files that still have their inodes. The other differences wait until the
+ * directories have been walked, because the previous file may turn up there under a new name.
+ */
+static void judge_rewritten_files(struct update *u)
+{
+	size_t waiting = 0;
+
+	for (size_t i = 0; i < u->difference_count; i++) {
+		const struct difference *d = &u->differences[i];
+		const struct line_of_file *l = &u->lines.items[d->line];
+
+		if (!has_other_inode(&d->stamp, &l->stamp)) {
+			judge_in_place(u, d);
+			continue;
+		}
+		if (l->first == d->line)
+			origins_add(&u->origins, d->line);
+		u->differences[waiting++] = *d;
+	}
+	u->difference_count = waiting;
+}
+
+static void judge_remaining_files(struct update *u)
+{
+	for (size_t i = 0; i < u->difference_count; i++) {
+		const struct difference *d = &u->differences[i];
+
+		if (d->line == NO_LINE || lines_has(&u->lines, &u->lines.items[d->line]))
+			judge(u, d);
+	}
+	u->difference_count = 0;
+}
+
+/* --- What files are found to be. */
+
+/* Describe a file that was hashed with `algs`. The result points into `job` and `room`. */
+static struct difference make_difference(const struct update_job *job, uint32_t algs,
+					 uint8_t room[static DIGEST_COUNT * LIMIT_DIGEST_BYTES])
+{
+	size_t size = 0;
+
+	for (uint32_t left = algs; left != 0; left &= left - 1) {
+		enum digest_id id = (enum digest_id)__builtin_ctz(left);
+
+		memcpy(room + size, job->hash.digests[id], digest_alg(id)->size);
+		size += digest_alg(id)->size;
+	}
+	return (struct difference){ .path = job->hash.path,
+				    .line = job->line,
+				    .stamp = job->stamp,
+				    .algs = algs,
+				    .digests = room };
+}
+
+static void defer(struct update *u, struct difference d)
+{
+	size_t size = (size_t)(digest_of(&d, (uint32_t)1 << DIGEST_COUNT) - d.digests);
+
+	d.path = arena_copy(&u->lines.arena, span_str(d.path));
+	d.digests = (const uint8_t *)arena_copy(&u->lines.arena, span_of(d.digests, size));
+	u->differences = mem_room(u->differences, u->difference_count, &u->difference_cap,
+				  sizeof(u->differences[0]));
+	u->differences[u->difference_count++] = d;
+}
+
 static void see_difference(struct update *u, struct line_of_file *l, const struct update_job *job)
 {
-	struct line_of_file *first = &u->lines.items[l->first];
+	uint8_t room[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
 
 	if (lines_is_ambiguous(&u->lines, l) && !u->is_second_round) {
 		l->state = LINE_PENDING; /* other files may tell */
 		u->is_undecided = true;
-	} else if (lines_is_outdated(&u->lines, l, &job->stamp)) {
-		struct span text =
-			make_text(u, l->style, lines_settle_alg(&u->lines, l), &job->hash);
-
-		l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
-		l->stamp = stamp_to_keep(&job->stamp);
-		u->lines.is_changed = true;
-		if (!first->is_told_changed)
-			write_change(u, "CHANGED", l->name, NULL);
-		first->is_told_changed = true;
-	} else if (!first->is_told_failed) {
-		first->is_told_failed = true;
-		u->damaged++;
-		first_names_add(&u->names_damaged, l->name);
-		write_row(u, "FAILED", l->name);
+		return;
 	}
+	if (l->first == job->line)
+		copy_evidence_add_changed(&u->copies, &job->stamp, &l->stamp);
+	defer(u, make_difference(job, l->algs | l->algs_else, room));
 }
 
 /* False, with a row and the reason, where a file could not be read. */
@@ -138,6 +413,8 @@ static void see_listed(struct update *u, const struct update_job *job)
 		return;
 	}
 	u->lines.proven |= (uint32_t)1 << alg;
+	if (l->first == job->line)
+		copy_evidence_add_unchanged(&u->copies, &job->stamp, &l->stamp);
 	l->stamp = stamp_to_keep(&job->stamp);
 	u->lines.is_restamped = true;
 }
@@ -145,7 +422,9 @@ static void see_listed(struct update *u, const struct update_job *job)
 /* A file that the manifest does not name: it is new, or one that is missing elsewhere. */
 static void see_new(struct update *u, const struct update_job *job)
 {
-	size_t first = u->lines.count;
+	uint8_t room[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
+	const struct origin *origin;
+	struct difference d;
 	int64_t id;
 
 	if (job->hash.verdict == HASH_MISSING || !is_read(u, &job->hash))
@@ -157,24 +436,22 @@ static void see_new(struct update *u, const struct update_job *job)
 		u->code = exit_worse(u->code, EXIT_IO);
 		return;
 	}
-	for (uint32_t algs = u->algs_new; algs != 0; algs &= algs - 1) {
-		struct line_of_file *l = lines_add(
-			&u->lines, make_text(u, u->lines.style, algs & -algs, &job->hash));
-
-		l->first = first;
-		l->stamp = stamp_to_keep(&job->stamp);
-	}
-	u->lines.is_changed = true;
+	d = make_difference(job, u->algs_new, room);
 	id = absent_pop(&u->absent, &job->hash);
-	if (id == ABSENT_NONE) {
-		write_change(u, "NEW", job->hash.path, NULL);
-	} else {
-		struct line_of_file *old = &u->lines.items[id];
-
-		old->state = LINE_REMOVED;
-		u->is_lost = false;
-		write_change(u, "MOVED", job->hash.path, old->name);
+	if (id != ABSENT_NONE) {
+		u->copies.found++;
+		copy_evidence_add_unchanged(&u->copies, &d.stamp, &u->lines.items[id].stamp);
+		adopt(u, &d, claim_entry(u, (size_t)id));
+		return;
 	}
+	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
+	if (origin == NULL) {
+		adopt(u, &d, NULL);
+		return;
+	}
+	u->copies.found++;
+	copy_evidence_add_changed(&u->copies, &d.stamp, &origin->stamp);
+	defer(u, d);
 }
 
 static void see_digest(void *context, void *arg)
@@ -188,6 +465,7 @@ static void see_digest(void *context, void *arg)
 		see_listed(u, job);
 	/* A manifest that is new must not be there before it is complete. */
 	if (u->lines.is_there && clock_now_ms() - u->saved_ms >= SAVE_EVERY_MS) {
+		u->lines.counts = u->copies.unchanged; /* these files will not be read again */
 		u->code = exit_worse(u->code, lines_save(&u->lines));
 		u->saved_ms = clock_now_ms();
 	}
@@ -212,11 +490,14 @@ static void choose_files(struct update *u)
 		is_there = stat(l->name, &st) == 0;
 		if (is_there && !S_ISDIR(st.st_mode)) {
 			now = stamp_of(&st);
+			u->copies.found += l->first == i;
 			l->state = stamp_equal(&now, &l->stamp) ? LINE_KEPT : LINE_PENDING;
 			u->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
 		} else if (is_there || errno == ENOENT || errno == ENOTDIR) {
 			l->state = LINE_MISSING;
 			absent_add(&u->absent, l->digest, l->first);
+			if (l->first == i)
+				origins_add(&u->origins, i);
 			missing += !is_there; /* a folder in its place is no lost disk */
 		} else {
 			l->state = LINE_PENDING; /* reading it tells why */
@@ -361,6 +642,7 @@ static void read_files(struct update *u, struct opt_operands folders)
 					   .count_context = &sizes };
 
 	u->saved_ms = clock_now_ms();
+	u->copies.unchanged = u->lines.counts;
 	u->pool = hash_pool_open(&config);
 	read_listed(u);
 	if (!is_supported(u)) {
@@ -370,8 +652,12 @@ static void read_files(struct update *u, struct opt_operands folders)
 	u->is_second_round = true;
 	if (u->is_undecided)
 		read_listed(u);
+	judge_rewritten_files(u);
 	read_folders(u, folders);
 	hash_pool_close(u->pool);
+	judge_remaining_files(u);
+	u->lines.is_restamped |= u->lines.counts.touched > 0;
+	u->lines.counts = (struct stamp_counts){ .touched = 0 };
 	if (u->is_lost && (!u->lines.is_changed || u->config->is_deleting)) {
 		check_log_no_files(u->lines.name, "not updated");
 		u->code = exit_worse(u->code, EXIT_NO);
@@ -396,18 +682,39 @@ static void read_files(struct update *u, struct opt_operands folders)
 	}
 }
 
+static void report_doubts(struct update *u)
+{
+	static const char *const reasons[DOUBT_COUNT] = {
+		[DOUBT_SAME_TIME] = "contents changed without a newer modification time",
+		[DOUBT_OLDER_TIME] = "contents changed and the modification time went backwards",
+		[DOUBT_COPY] = "contents changed in what looks like a copy, as other files have "
+			       "new modification times but unchanged contents",
+	};
+	bool has_failed = false;
+
+	for (unsigned doubt = 0; doubt < DOUBT_COUNT; doubt++) {
+		if (u->failed[doubt] == 0)
+			continue;
+		has_failed = true;
+		log_error("%s: %llu FAILED (%s)%s", u->lines.name,
+			  (unsigned long long)u->failed[doubt], reasons[doubt],
+			  first_names_text(&u->names_failed[doubt]));
+	}
+	if (!has_failed)
+		return;
+	u->code = exit_worse(u->code, EXIT_NO);
+	log_error("hint: the old checksums are kept; restore each corrupt file, and accept each "
+		  "deliberate change by running the update again with --accept PATH");
+}
+
 static void report(struct update *u, bool has_folders)
 {
 	const char *name = u->lines.name;
 
-	if (u->missing + u->damaged > 0)
+	if (u->missing > 0)
 		u->code = exit_worse(u->code, EXIT_NO);
 	(void)out_flush(u->out); /* the rows stand before their sum; an error is told at the end */
-	if (u->damaged > 0)
-		log_error("%s: %llu FAILED: they differ, but were not written since, and their "
-			  "lines stay. Restore them, or touch those that are right%s",
-			  name, (unsigned long long)u->damaged,
-			  first_names_text(&u->names_damaged));
+	report_doubts(u);
 	if (u->missing > 0)
 		log_error("%s: %llu MISSING: their lines stay (--delete removes them%s)%s", name,
 			  (unsigned long long)u->missing,
@@ -449,6 +756,7 @@ enum exit_code update_run(const void *config, struct opt_operands operands, stru
 	out_open(&u.text, -1);
 	map_init(&u.fresh, 0);
 	absent_init(&u.absent);
+	origins_init(&u.origins, &u.lines);
 	if (u.code == EXIT_YES && u.lines.is_there)
 		u.code = lines_read(&u.lines, &c->check, manifest, out);
 	else if (u.code == EXIT_YES)
@@ -466,8 +774,11 @@ enum exit_code update_run(const void *config, struct opt_operands operands, stru
 	out_release(&u.text);
 	map_release(&u.fresh);
 	absent_release(&u.absent);
+	origins_release(&u.origins);
+	mem_free(u.differences);
 	lines_release(&u.lines);
 	first_names_release(&u.names_missing);
-	first_names_release(&u.names_damaged);
+	for (unsigned doubt = 0; doubt < DOUBT_COUNT; doubt++)
+		first_names_release(&u.names_failed[doubt]);
 	return u.code;
 }

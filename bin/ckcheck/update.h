@@ -10,6 +10,7 @@
 struct update_config {
 	struct check_config check; /* first: its options are rows of the same form */
 	int is_deleting; /* lines of files that are gone */
+	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *state; /* NULL: beside the manifest */
 };
 

@@ -78,6 +78,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from update' -s L -l dereference 
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l exclude -x -d 'leave out files and folders with such names (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s x -l one-file-system -d 'do not enter folders on other file systems'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l delete -d 'remove the lines of files that are gone'
+complete -c ckcheck -n '__fish_seen_subcommand_from update' -l accept -r -F -d 'record the current contents of FAILED files at or below PATH (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s q -l quiet -d 'print only what is wrong'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s z -l zero -d 'end records with NUL, in the output and in a new manifest'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l state -r -F -d 'remember in FILE what was read (default: MANIFEST.update-state)'

@@ -1,0 +1,412 @@
+/*
+ * Drives ckcheck with random histories of a directory tree, and compares every result with a model
+ * that knows which files were edited and which were corrupted.
+ *
+ *	archive_model update FIRST_SEED COUNT
+ *
+ * Each history runs in a new subdirectory and is logged to standard output. The exit status is 1 at
+ * the first contradiction. Timestamps come from a simulated clock, so a seed is reproducible.
+ */
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "codec/md5.h"
+
+enum {
+	DIRS = 3,
+	FILES_AT_START = 12,
+	FILES_MAX = 64,
+	FILE_BYTES_MAX = 600,
+	NAME_BYTES = 64,
+	ROUNDS = 6,
+	STEPS_MAX = 4 /* per round */
+};
+
+struct contents {
+	size_t size;
+	char bytes[FILE_BYTES_MAX];
+};
+
+struct file {
+	unsigned dir, base;
+	struct contents good; /* what its owner wrote */
+	struct contents actual; /* what the disk holds */
+	bool is_recorded; /* ckcheck has seen `good`, and the file was not edited since */
+};
+
+static const int64_t second_ns = 1000000000;
+
+static struct model {
+	uint64_t random;
+	int64_t now_ns;
+	unsigned names; /* used so far */
+	unsigned dir_names[DIRS];
+	struct file files[FILES_MAX];
+	size_t count;
+	/* Since the last update: */
+	bool needs_inodes; /* something happened that only an inode number can trace */
+	bool is_copied, is_reset; /* the tree was copied; without its mtimes */
+} m;
+
+#define REQUIRE(condition, ...) \
+	do { \
+		if (!(condition)) { \
+			printf("CONTRADICTION: " __VA_ARGS__); \
+			printf(" (%s)\n", #condition); \
+			exit(1); \
+		} \
+	} while (0)
+
+/* Return a number below `limit` (Knuth's MMIX generator). */
+static unsigned pick(size_t limit)
+{
+	m.random = m.random * 6364136223846793005u + 1442695040888963407u;
+	return (unsigned)((m.random >> 33) % limit);
+}
+
+static int64_t advance_clock(void)
+{
+	m.now_ns += 10 * second_ns + pick((size_t)second_ns);
+	return m.now_ns;
+}
+
+/* Run a command, and return its exit status. */
+static int run(const char *const *argv)
+{
+	int status = 0;
+	pid_t pid;
+
+	for (size_t i = 0; argv[i] != NULL; i++)
+		printf("%s%c", argv[i], argv[i + 1] == NULL ? '\n' : ' ');
+	(void)fflush(stdout);
+	pid = fork();
+	if (pid == 0) {
+		execvp(argv[0], (char *const *)(uintptr_t)argv);
+		_exit(127);
+	}
+	REQUIRE(pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status), "%s", argv[0]);
+	REQUIRE(WEXITSTATUS(status) <= 1, "exit status %d", WEXITSTATUS(status));
+	return WEXITSTATUS(status);
+}
+
+/* --- Files. */
+
+/* The result stays valid for three more calls. */
+static const char *path_of(const struct file *f)
+{
+	static char paths[4][NAME_BYTES];
+	static unsigned next;
+	char *path = paths[next++ % 4];
+
+	(void)snprintf(path, NAME_BYTES, "p/d%u/f%u", m.dir_names[f->dir], f->base);
+	return path;
+}
+
+static bool are_equal(const struct contents *a, const struct contents *b)
+{
+	return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
+}
+
+static bool is_corrupt(const struct file *f)
+{
+	return !are_equal(&f->good, &f->actual);
+}
+
+static int64_t mtime_of(const char *path)
+{
+	struct stat st;
+
+	REQUIRE(stat(path, &st) == 0, "%s", path);
+	return st.st_mtim.tv_sec * second_ns + st.st_mtim.tv_nsec;
+}
+
+static void set_mtime(const char *path, int64_t ns)
+{
+	const struct timespec t = { .tv_sec = ns / second_ns, .tv_nsec = ns % second_ns };
+
+	REQUIRE(utimensat(AT_FDCWD, path, (struct timespec[]){ t, t }, 0) == 0, "%s", path);
+}
+
+static void store(const char *path, const struct contents *c, int64_t mtime_ns)
+{
+	FILE *out = fopen(path, "w");
+
+	REQUIRE(out != NULL && fwrite(c->bytes, 1, c->size, out) == c->size, "%s", path);
+	REQUIRE(fclose(out) == 0, "%s", path);
+	set_mtime(path, mtime_ns);
+}
+
+/* Write the file through a new inode, as editors and cp do. */
+static void replace(const struct file *f, int64_t mtime_ns)
+{
+	store("temporary", &f->actual, mtime_ns);
+	REQUIRE(rename("temporary", path_of(f)) == 0, "%s", path_of(f));
+}
+
+/* Few sizes are used, so that a size does not identify a file. */
+static void invent_contents(struct file *f)
+{
+	f->good.size = 200 * (1 + pick(FILE_BYTES_MAX / 200));
+	for (size_t i = 0; i < f->good.size; i++)
+		f->good.bytes[i] = (char)(1 + pick(255));
+	f->actual = f->good;
+	f->is_recorded = false;
+}
+
+static struct file *add_file(void)
+{
+	struct file *f = &m.files[m.count++];
+
+	REQUIRE(m.count <= FILES_MAX, "too many files");
+	*f = (struct file){ .dir = pick(DIRS), .base = m.names++ };
+	return f;
+}
+
+/* --- The steps of a history. Each gets a random file. */
+
+static void create_file(struct file *unused)
+{
+	struct file *f = add_file();
+
+	(void)unused;
+	invent_contents(f);
+	store(path_of(f), &f->actual, advance_clock());
+	printf("create %s\n", path_of(f));
+}
+
+static void edit_file(struct file *f)
+{
+	printf("edit %s\n", path_of(f));
+	invent_contents(f);
+	if (pick(2) == 0)
+		store(path_of(f), &f->actual, advance_clock());
+	else
+		replace(f, advance_clock());
+}
+
+static void corrupt_file(struct file *f)
+{
+	bool truncates = !m.is_copied && pick(4) == 0;
+
+	printf("%s %s\n", truncates ? "truncate" : "flip a bit of", path_of(f));
+	if (truncates)
+		f->actual.size--;
+	else
+		f->actual.bytes[pick(f->actual.size)] ^= (char)(1 << pick(7));
+	m.needs_inodes |= truncates;
+	store(path_of(f), &f->actual, mtime_of(path_of(f)));
+}
+
+static void delete_file(struct file *f)
+{
+	printf("delete %s\n", path_of(f));
+	REQUIRE(unlink(path_of(f)) == 0, "%s", path_of(f));
+	*f = m.files[--m.count];
+}
+
+static void duplicate_file(struct file *f)
+{
+	struct file *copy = add_file();
+
+	printf("copy %s to %s\n", path_of(f), path_of(copy));
+	copy->good = copy->actual = f->actual;
+	store(path_of(copy), &copy->actual, advance_clock());
+}
+
+/* Move a file to another directory, to a new name, or over another file. */
+static void rename_file(struct file *f)
+{
+	const char *from = path_of(f);
+	struct file *victim = &m.files[pick(m.count)];
+	unsigned kind = m.is_copied ? 0 : pick(3);
+	bool overwrites = kind == 2 && victim != f && f->is_recorded;
+
+	f->dir = overwrites ? victim->dir : pick(DIRS);
+	f->base = overwrites ? victim->base : kind == 0 ? f->base : m.names++;
+	m.needs_inodes |= kind != 0;
+	printf("rename %s to %s\n", from, path_of(f));
+	REQUIRE(rename(from, path_of(f)) == 0, "%s", from);
+	if (overwrites)
+		*victim = m.files[--m.count];
+}
+
+static void rename_directory(struct file *f)
+{
+	char from[NAME_BYTES], to[NAME_BYTES];
+
+	(void)snprintf(from, sizeof(from), "p/d%u", m.dir_names[f->dir]);
+	m.dir_names[f->dir] = m.names++;
+	(void)snprintf(to, sizeof(to), "p/d%u", m.dir_names[f->dir]);
+	printf("rename %s to %s\n", from, to);
+	REQUIRE(rename(from, to) == 0, "%s", from);
+}
+
+static void round_mtimes(struct file *unused)
+{
+	static const int64_t steps_ns[] = { 100, 1000, 1000000, 10000000, 1000000000, 2000000000 };
+	int64_t step_ns = steps_ns[pick(sizeof(steps_ns) / sizeof(steps_ns[0]))];
+	int64_t up_ns = pick(2) == 0 ? 0 : step_ns - 1;
+
+	(void)unused;
+	printf("round mtimes %s to %lld ns\n", up_ns == 0 ? "down" : "up", (long long)step_ns);
+	for (size_t i = 0; i < m.count; i++) {
+		const char *path = path_of(&m.files[i]);
+
+		set_mtime(path, (mtime_of(path) + up_ns) / step_ns * step_ns);
+	}
+}
+
+static void copy_files(bool resets)
+{
+	char name[NAME_BYTES];
+
+	printf("copy the tree %s its mtimes\n", resets ? "without" : "with");
+	/* All copies exist before an original goes, so each gets a new inode number. */
+	for (size_t i = 0; i < m.count; i++) {
+		(void)snprintf(name, sizeof(name), "copy%zu", i);
+		store(name, &m.files[i].actual,
+		      resets ? advance_clock() : mtime_of(path_of(&m.files[i])));
+	}
+	for (size_t i = 0; i < m.count; i++) {
+		(void)snprintf(name, sizeof(name), "copy%zu", i);
+		REQUIRE(rename(name, path_of(&m.files[i])) == 0, "%s", name);
+	}
+	m.is_copied = true;
+	m.is_reset |= resets;
+}
+
+/* Nothing can trace a corrupt file that loses its name or size and also its inode. */
+static void copy_tree(struct file *unused)
+{
+	(void)unused;
+	if (!m.needs_inodes && !m.is_copied)
+		copy_files(pick(2) == 0);
+}
+
+static void make_tree(void)
+{
+	char name[NAME_BYTES];
+
+	REQUIRE(mkdir("p", 0777) == 0, "p");
+	for (unsigned d = 0; d < DIRS; d++) {
+		m.dir_names[d] = m.names++;
+		(void)snprintf(name, sizeof(name), "p/d%u", m.dir_names[d]);
+		REQUIRE(mkdir(name, 0777) == 0, "%s", name);
+	}
+	while (m.count < FILES_AT_START)
+		create_file(NULL);
+}
+
+/* --- update */
+
+static bool is_listed(const char *manifest, const struct file *f, const struct contents *c)
+{
+	struct md5 digest = md5(span_of(c->bytes, c->size));
+	char line[2 * NAME_BYTES];
+
+	for (size_t i = 0; i < sizeof(digest); i++)
+		(void)snprintf(line + 2 * i, 3, "%02x", ((const uint8_t *)&digest)[i]);
+	(void)snprintf(line + 2 * sizeof(digest), NAME_BYTES + 8, "  %s\n", path_of(f));
+	return strstr(manifest, line) != NULL;
+}
+
+/* Run an update and check it. Return an edited file that it did not accept, or NULL. */
+static struct file *check_update(const char *accepted)
+{
+	int status =
+		run((const char *[]){ "ckcheck", "update", "-j1", "-amd5", "--delete", "S", "p",
+				      accepted == NULL ? NULL : "--accept", accepted, NULL });
+	char manifest[FILES_MAX * NAME_BYTES] = "";
+	FILE *in = fopen("S", "r");
+	struct file *doubted = NULL;
+	size_t corrupt = 0, lines = 0;
+
+	REQUIRE(in != NULL && fread(manifest, 1, sizeof(manifest) - 1, in) > 0, "no manifest");
+	(void)fclose(in);
+	for (const char *c = manifest; *c != '\0'; c++)
+		lines += *c == '\n';
+	REQUIRE(lines == m.count, "%zu lines for %zu files", lines, m.count);
+	for (struct file *f = m.files; f < m.files + m.count; f++) {
+		if (f->is_recorded) {
+			REQUIRE(is_listed(manifest, f, &f->good), "%s lost its checksum",
+				path_of(f));
+			corrupt += is_corrupt(f);
+		} else if (is_listed(manifest, f, &f->actual)) {
+			f->good = f->actual; /* no tool can know about corruption before now */
+			f->is_recorded = true;
+		} else {
+			REQUIRE(m.is_reset, "the edit of %s was not accepted", path_of(f));
+			doubted = f;
+		}
+	}
+	REQUIRE(status == (corrupt > 0 || doubted != NULL), "status %d with %zu corrupt files",
+		status, corrupt);
+	return doubted;
+}
+
+static void update(void)
+{
+	struct file *doubted = check_update(NULL);
+
+	for (size_t tries = 0; doubted != NULL; tries++) {
+		REQUIRE(tries < m.count, "--accept has no effect");
+		doubted = check_update(path_of(doubted));
+	}
+	m.needs_inodes = m.is_copied = m.is_reset = false;
+}
+
+static void test_update(void)
+{
+	static void (*const steps[])(
+		struct file *) = { corrupt_file, corrupt_file, edit_file,      edit_file,
+				   create_file,  rename_file,  rename_file,    rename_directory,
+				   round_mtimes, copy_tree,    duplicate_file, delete_file };
+
+	update();
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		struct file *last = NULL;
+
+		/* Steps often hit the same file, since combinations are what goes wrong. */
+		for (unsigned n = 1 + pick(STEPS_MAX); n > 0; n--) {
+			if (last == NULL || last >= m.files + m.count || pick(3) == 0)
+				last = &m.files[pick(m.count)];
+			steps[pick(sizeof(steps) / sizeof(steps[0]))](last);
+		}
+		update();
+		for (struct file *f = m.files; f < m.files + m.count; f++) {
+			if (!is_corrupt(f) || pick(3) == 0)
+				continue;
+			printf("restore %s\n", path_of(f));
+			f->actual = f->good;
+			store(path_of(f), &f->actual, mtime_of(path_of(f)));
+		}
+		while (m.count < FILES_AT_START)
+			create_file(NULL);
+	}
+}
+
+int main(int argc, char **argv)
+{
+	uint64_t first = argc == 4 ? strtoull(argv[2], NULL, 10) : 0;
+	uint64_t count = argc == 4 ? strtoull(argv[3], NULL, 10) : 0;
+
+	REQUIRE(count > 0, "usage: archive_model update FIRST_SEED COUNT");
+	for (uint64_t seed = first; seed < first + count; seed++) {
+		char name[NAME_BYTES];
+
+		printf("seed %llu\n", (unsigned long long)seed);
+		(void)snprintf(name, sizeof(name), "seed%llu", (unsigned long long)seed);
+		REQUIRE(mkdir(name, 0777) == 0 && chdir(name) == 0, "%s", name);
+		m = (struct model){ .random = seed, .now_ns = 1500000000 * second_ns };
+		make_tree();
+		test_update();
+		REQUIRE(chdir("..") == 0, "..");
+	}
+	return 0;
+}
