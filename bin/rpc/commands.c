@@ -140,14 +140,18 @@ static void write_input(void *arg)
 		command_stop(c);
 		return;
 	}
+	if (rest.len > 0)
+		c->watched->has_partial_input = true;
 	taken = rest.len == 0 ? 0 : child_task_write(c->task, rest);
 	c->taken += taken;
 	c->written += taken;
 	if (c->written == c->input.size) {
 		buf_release(&c->input);
 		c->written = 0;
-		if (c->is_input_whole)
+		if (c->is_input_whole) {
+			watchdog_release_input(c->watched);
 			child_task_end_input(c->task);
+		}
 	} else if (c->written >= CALL_WINDOW_BYTES) {
 		c->input.size -= c->written;
 		memmove(c->input.data, c->input.data + c->written, c->input.size);
@@ -164,6 +168,11 @@ static uint64_t time_left(const struct command *c, uint64_t now_ms)
 	if (c->method->timeout_ms > 0 && (left == 0 || c->method->timeout_ms < left))
 		left = c->method->timeout_ms;
 	return left;
+}
+
+static void hold_input(void *arg, int fd)
+{
+	watchdog_hold_input(arg, fd);
 }
 
 /*
@@ -187,6 +196,8 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 	}
 	c->watched = watchdog_add(c->owner->config.watchdog, c->key == NULL ? 0 : due_ms);
 	config->pid_out = &c->watched->pid;
+	config->on_input_pipe = hold_input;
+	config->arg = c->watched;
 	return 0;
 }
 

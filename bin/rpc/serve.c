@@ -334,13 +334,13 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 		r = check_security(s, err);
 	if (r < 0)
 		return r;
-	r = watchdog_open(&s->watchdog, c->slots, COMMANDS_GRACE_MS);
-	if (r < 0)
-		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
 	}
+	r = watchdog_open(&s->watchdog, c->slots, COMMANDS_GRACE_MS);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
 	store = choose_store(c->store);
 	s->server.commands = commands_new(&(struct commands_config){ .loop = s->server.loop,
 								     .watchdog = s->watchdog,

@@ -250,6 +250,8 @@ int child_start(struct child *c, const struct child_config *config)
 			     .pause_ms = LOOK_MS };
 	expect_ends();
 	r = open_pipes(c, config);
+	if (r == 0 && config->on_input_pipe != NULL && c->pipes[STDIN_FILENO] >= 0)
+		config->on_input_pipe(config->arg, c->pipes[STDIN_FILENO]);
 	if (r == 0)
 		r = spawn(c, config);
 	/* Those of its outputs stay open: else each would wake us when it ends, before SIGCHLD. */

@@ -1,15 +1,18 @@
 /*
- * The watchdog learns of the daemon's exit from the end of a pipe. A new child holds that pipe open
- * until it calls exec, and stores its own process ID before that, so no command can be missed.
+ * The watchdog learns of the daemon's exit from the end of a socket. A new child holds that socket
+ * open until it calls exec, and stores its own process ID before that, so no command can be missed.
+ *
+ * A message on the socket is the index of an entry, with the descriptor to hold for it or without one.
  */
 #include "process/watchdog.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -30,7 +33,12 @@ struct watchdog {
 	struct watchdog_entry *entries; /* shared with the watchdog process */
 	size_t capacity;
 	uint64_t grace_ms;
-	int fd; /* the daemon's end of the pipe, or -1 */
+	int fd; /* the daemon's end of the socket, or -1 */
+};
+
+/* Control data of a message with one descriptor. */
+struct rights {
+	_Alignas(struct cmsghdr) char bytes[CMSG_SPACE(sizeof(int))];
 };
 
 /* A command whose daemon has exited. */
@@ -74,11 +82,11 @@ static void terminate_orphans(const struct watchdog *w)
 	for (size_t i = 0; i < w->capacity; i++) {
 		const struct watchdog_entry *entry = &w->entries[i];
 
-		if (entry->pid != 0 && entry->until_ms != UINT64_MAX)
+		if (entry->pid != 0 && (entry->until_ms != UINT64_MAX || entry->holds_input))
 			all[count++] = (struct orphan){
 				.pid = entry->pid,
 				.pidfd = (int)syscall(SYS_pidfd_open, entry->pid, 0),
-				.term_at_ms = entry->until_ms,
+				.term_at_ms = entry->has_partial_input ? 0 : entry->until_ms,
 			};
 	}
 	while (count > 0) {
@@ -93,11 +101,32 @@ static void terminate_orphans(const struct watchdog *w)
 	mem_free(all);
 }
 
-/* The watchdog keeps none of the daemon's descriptors, and only SIGKILL can terminate it. */
+/* Apply one message to held, which has a descriptor or -1 for each entry. False: the daemon is gone. */
+static bool receive(int socket, int *held)
+{
+	size_t index = 0;
+	struct rights rights;
+	struct iovec part = { .iov_base = &index, .iov_len = sizeof(index) };
+	struct msghdr message = { .msg_iov = &part,
+				  .msg_iovlen = 1,
+				  .msg_control = rights.bytes,
+				  .msg_controllen = sizeof(rights.bytes) };
+	ssize_t size = recvmsg(socket, &message, 0);
+
+	if (size <= 0)
+		return size < 0 && errno == EINTR;
+	(void)fd_close(held[index]); /* nothing was written */
+	held[index] = -1;
+	if (message.msg_controllen >= CMSG_LEN(sizeof(int)))
+		memcpy(&held[index], rights.bytes + CMSG_LEN(0), sizeof(int));
+	return true;
+}
+
+/* The watchdog inherits none of the daemon's descriptors, and only SIGKILL can terminate it. */
 static _Noreturn void watch(const struct watchdog *w, int fd)
 {
+	int *held = mem_zalloc(w->capacity, sizeof(held[0]));
 	sigset_t all;
-	char byte;
 
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
@@ -105,8 +134,11 @@ static _Noreturn void watch(const struct watchdog *w, int fd)
 	for (int i = 0; i < 3; i++)
 		(void)fd_close(i); /* nothing was written */
 	fd_close_others(&fd, 1);
-	if (fd_read(fd, &byte, 1) == 0)
-		terminate_orphans(w);
+	for (size_t i = 0; i < w->capacity; i++)
+		held[i] = -1;
+	while (receive(fd, held))
+		continue;
+	terminate_orphans(w);
 	_exit(0);
 }
 
@@ -116,7 +148,7 @@ static int start(struct watchdog *w)
 	int ends[2], status = 0, r;
 	pid_t pid;
 
-	if (pipe2(ends, O_CLOEXEC) < 0)
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
 		return -errno;
 	w->fd = ends[1];
 	pid = fork();
@@ -171,8 +203,44 @@ struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms)
 		i++;
 	assert(i < w->capacity);
 	w->entries[i].is_used = true;
+	w->entries[i].owner = w;
 	w->entries[i].until_ms = until_ms;
 	return &w->entries[i];
+}
+
+/* Return whether the message was sent. It is not if there is no watchdog process. */
+static bool send_input(const struct watchdog_entry *entry, int fd)
+{
+	size_t index = (size_t)(entry - entry->owner->entries);
+	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(fd)),
+				      .cmsg_level = SOL_SOCKET,
+				      .cmsg_type = SCM_RIGHTS };
+	struct rights rights = { { 0 } };
+	struct iovec part = { .iov_base = &index, .iov_len = sizeof(index) };
+	const struct msghdr message = { .msg_iov = &part,
+					.msg_iovlen = 1,
+					.msg_control = rights.bytes,
+					.msg_controllen = fd < 0 ? 0 : sizeof(rights.bytes) };
+	ssize_t size;
+
+	memcpy(rights.bytes, &head, sizeof(head));
+	memcpy(rights.bytes + CMSG_LEN(0), &fd, sizeof(fd));
+	do
+		size = sendmsg(entry->owner->fd, &message, MSG_NOSIGNAL);
+	while (size < 0 && errno == EINTR);
+	return size > 0;
+}
+
+void watchdog_hold_input(struct watchdog_entry *entry, int fd)
+{
+	entry->holds_input = send_input(entry, fd);
+}
+
+void watchdog_release_input(struct watchdog_entry *entry)
+{
+	if (entry->holds_input)
+		(void)send_input(entry, -1); /* a watchdog that is gone holds nothing */
+	entry->holds_input = entry->has_partial_input = false;
 }
 
 void watchdog_remove(struct watchdog_entry *entry)
@@ -180,5 +248,6 @@ void watchdog_remove(struct watchdog_entry *entry)
 	if (entry == NULL)
 		return;
 	entry->pid = 0;
+	watchdog_release_input(entry);
 	entry->is_used = false;
 }

@@ -1,7 +1,7 @@
 /*
  * Terminates the commands of a daemon after the daemon has been killed.
  *
- * One watchdog process serves all commands. It shares a table of them with the daemon, and sleeps
+ * One watchdog process serves all commands. It shares a table of them with the daemon, and waits
  * until the daemon has exited. It then sends SIGTERM to each command in the table and to the
  * command's descendants, and SIGKILL after a grace period.
  *
@@ -23,7 +23,9 @@ struct watchdog;
 struct watchdog_entry {
 	volatile pid_t pid; /* of the command; 0 until it has been started */
 	volatile uint64_t until_ms; /* private */
-	bool is_used; /* private */
+	volatile bool has_partial_input; /* set by the daemon: overrides until_ms with 0 */
+	bool is_used, holds_input; /* private */
+	struct watchdog *owner; /* private */
 };
 
 /*
@@ -41,6 +43,15 @@ void watchdog_free(struct watchdog *w);
  * clock_now_ms: 0 means not at all, and UINT64_MAX means without a limit.
  */
 struct watchdog_entry *watchdog_add(struct watchdog *w, uint64_t until_ms);
+
+/*
+ * Keep a duplicate of fd, the write end of the command's input, open in the watchdog. The daemon's
+ * death then does not look like the end of input to the command. fd stays the caller's.
+ */
+void watchdog_hold_input(struct watchdog_entry *entry, int fd);
+
+/* Close that duplicate, if there is one, and clear has_partial_input: the input is complete. */
+void watchdog_release_input(struct watchdog_entry *entry);
 
 /* Release an entry. Accepts NULL. */
 void watchdog_remove(struct watchdog_entry *entry);

@@ -58,3 +58,25 @@ load ../lib/rpc
 	}
 	[ "$(slow_input | timeout 30 rpc call --via "$first,$server" --hedge 1ms count)" = 3145728 ]
 }
+
+@test "rpc: a command whose server is killed does not take partial input for all of it" {
+	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save
+	mkfifo input
+	for key in '' key; do
+		serve -m save='sh save'
+		rpc call -r 0 ${key:+-i "$key"} "$server" save <input &
+		exec 5>input
+		echo half >&5
+		wait_until 30 test -s partial
+		kill -9 "$served"
+		wait "$!" || [ "$?" = 120 ]
+		exec 5>&-
+		wait_until 30 eval '! grep -q "^State:.[^Z]" "/proc/$(cat pid)/status"'
+		[ ! -e target ]
+		rm partial
+		sed -i 's/trap "" TERM; //' save # the wait for SIGKILL is needed only once
+	done
+	serve -m save='sh save'
+	run_tool rpc call -i key "$server" save <<<whole
+	assert_status 143
+}

@@ -45,13 +45,14 @@ has_run()
 		first=$status
 		kill_server
 		serve -m job,args=1='sh job'
-		# Its input may have been cut off: then it has ended, and nobody knows how.
+		# Its input may have been cut off: then the watchdog has terminated it.
 		run_tool rpc call --quiet -i "key-$at" "$server" job "key-$at" <job
 		if [ "$status" = 0 ]; then
 			assert_output_is "done key-$at"
 			has_run "key-$at" 1
 		else
-			assert_status 120
+			assert_status 143
+			has_run "key-$at" 0
 			[ "$first" = 120 ]
 		fi
 		stop_server
