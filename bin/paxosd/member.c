@@ -24,6 +24,7 @@
 #include "api/api.h"
 #include "replica/replica.h"
 #include "quarantine.h"
+#include "refusal_log.h"
 #include "tracing.h"
 
 #include "base/banned.h"
@@ -47,6 +48,7 @@ struct member {
 	struct peer_net *peers;
 	struct api *api;
 	struct http_server *http;
+	struct refusal_log refusals;
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when another one is asked; 0: it did not lead, or is alone */
@@ -419,7 +421,10 @@ static int listen_to_clients(struct member *m, struct err *err)
 	const struct run_config *c = m->plan->config;
 	struct api_config config = { .loop = m->loop,
 				     .replica = m->replica,
-				     .needs_passwords = plan_needs_passwords(m->plan) };
+				     .needs_passwords = plan_needs_passwords(m->plan),
+				     .connections_max = http_default_connections_max(),
+				     .on_refusal = refusal_log_add,
+				     .refusal_arg = &m->refusals };
 	char text[ADDRESS_LIST_MAX * ADDRESS_TEXT_BYTES];
 	struct address_list bound;
 	int r;
@@ -427,6 +432,7 @@ static int listen_to_clients(struct member *m, struct err *err)
 	if (getrandom(config.random_bytes, sizeof(config.random_bytes), 0) !=
 	    sizeof(config.random_bytes))
 		return err_set_errno(err, -errno);
+	m->refusals.journal = m->journal;
 	m->api = api_new(&config);
 	m->http = http_server_new(&(struct http_server_config){ .loop = m->loop,
 								.handler = api_serve,
@@ -434,7 +440,9 @@ static int listen_to_clients(struct member *m, struct err *err)
 								.arg = m->api,
 								.origins = &c->allow_origin,
 								.on_trouble = advice_shortage,
-								.trouble_arg = &m->journal });
+								.trouble_arg = &m->journal,
+								.on_full = refusal_log_full,
+								.full_arg = &m->refusals });
 	r = http_server_listen(m->http, &m->plan->clients, &bound, err);
 	if (r < 0)
 		return err_wrap(err, r, "clients");

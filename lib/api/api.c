@@ -14,6 +14,7 @@
 #include "api/observe.h"
 #include "api/queue.h"
 #include "api/range.h"
+#include "api/slots.h"
 #include "api/task.h"
 #include "api/watch.h"
 #include "net/limit.h"
@@ -261,6 +262,7 @@ struct api *api_new(const struct api_config *config)
 	buf_init(&api->body, LIMIT_HTTP_REPLY_BYTES);
 	kv_reply_init(&api->reply);
 	kv_events_init(&api->events);
+	api_slots_open(api);
 	api_watch_open(api);
 	api_queue_open(api);
 	api_observe_open(api);
@@ -278,6 +280,7 @@ void api_free(struct api *api)
 	api_range_close(api);
 	api_queue_close(api);
 	api_watch_close(api);
+	api_slots_close(api);
 	while (api->resting != NULL) {
 		struct api_call *call = api->resting;
 

@@ -16,6 +16,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/span.h"
+
+struct address;
 struct http_request;
 struct loop;
 struct api;
@@ -31,6 +34,14 @@ struct api_config {
 	bool needs_passwords;
 	uint64_t timeout_ms; /* for requests whose clients say nothing; 0: 7 s, as etcd */
 	uint64_t watch_turn_us; /* that all watches have together in a turn; 0: 5 ms */
+	uint32_t connections_max; /* of the HTTP server; 0: LIMIT_HTTP_CONNECTIONS */
+	/*
+	 * Called when a stream or a login is refused; may be NULL. reason is a string literal,
+	 * address may be NULL and user may be empty.
+	 */
+	void (*on_refusal)(void *arg, const char *reason, const struct address *address,
+			   struct span user);
+	void *refusal_arg;
 };
 
 /*

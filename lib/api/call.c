@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
+#include "api/slots.h"
 
 #include "base/banned.h"
 
@@ -71,6 +72,8 @@ void api_end(struct api_call *call)
 
 	if (call->on_end != NULL)
 		call->on_end(call);
+	if (call->slot != NULL)
+		api_slot_release(call);
 	mem_free((char *)(uintptr_t)call->user.data);
 	mem_free(call->kept);
 	*call = (struct api_call){ .next = api->resting };

@@ -27,6 +27,7 @@ struct api_call;
 struct api_observer;
 struct api_place;
 struct api_reading;
+struct api_slot;
 struct api_stream;
 struct api_task;
 struct api_work;
@@ -40,6 +41,12 @@ enum api_right {
 	API_JUDGED, /* everybody may ask: the handler or the store judges by what is asked for */
 	API_FOR_ROOT, /* users with the role root */
 	API_FOR_ROOT_HERE /* likewise, by what this member knows: it tells nothing but that */
+};
+
+/* The kinds of long-running call that api/slots.h limits. */
+enum api_slot_kind {
+	API_SLOT_STREAM, /* a watch, an observer, or a wait for a lock or an election */
+	API_SLOT_LOGIN
 };
 
 struct api_route {
@@ -74,6 +81,7 @@ struct api_call {
 		struct api_reading *reading; /* of a large range */
 		struct api_work *work; /* a password in another thread */
 	};
+	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
 	uint32_t restart_count; /* of a range that compactions have overtaken */
 	uint32_t message_count; /* read from the body of a stream so far */
@@ -99,6 +107,10 @@ struct api {
 	uint32_t works_running;
 	uint64_t works_from_ms; /* none starts before */
 	struct loop_timer *works_timer;
+	/* Long-running calls. */
+	struct tree slot_counts;
+	struct api_slot *leader_slots; /* of streams that require a leader */
+	struct loop_timer *leader_timer;
 	/* Watches. */
 	struct api_stream *streams;
 	size_t watch_count;

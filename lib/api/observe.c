@@ -10,6 +10,7 @@
 #include "api/auth.h"
 #include "api/kv.h"
 #include "api/queue.h"
+#include "api/slots.h"
 
 #include "base/banned.h"
 
@@ -93,6 +94,8 @@ static void begin(struct api_call *call)
 		api_fail(call, API_UNKNOWN, kv_error_text(error));
 		return;
 	}
+	if (!api_slot_acquire(call, API_SLOT_STREAM))
+		return;
 	observer->place.next_revision = revision + 1;
 	api_start_stream(call);
 	(void)send_leader(observer, revision); /* if it ended there is nothing more to do */

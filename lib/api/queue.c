@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
+#include "api/slots.h"
 
 #include "base/banned.h"
 
@@ -341,9 +342,17 @@ static struct api_place *new_place(struct api_call *call, const struct api_queue
 
 void api_queue_join(struct api_call *call, const struct api_queue_options *options)
 {
-	struct api_place *place = new_place(call, options);
+	struct api_place *place;
 	struct kv_entry *entry;
 
+	/* The store would refuse the key, but only after granting a lease to an anonymous client. */
+	if (call->user.len == 0 && kv_auth(replica_kv(call->api->replica))->is_enabled) {
+		api_fail(call, API_UNKNOWN, kv_error_text(KV_ERR_USER_EMPTY));
+		return;
+	}
+	if (!api_slot_acquire(call, API_SLOT_STREAM))
+		return;
+	place = new_place(call, options);
 	call->place = place;
 	call->on_end = end_place;
 	call->request->on_gone = on_gone;

@@ -2,6 +2,9 @@
  * One POST is one stream with any number of watches: its body creates and cancels them, one message
  * after the other. A response with revision N in its header comes after all changes up to N, so a
  * client can always resume behind the last revision that it saw.
+ *
+ * The body is complete before the stream starts, so a stream without watches has nothing more to
+ * send and ends.
  */
 #include "api/watch.h"
 
@@ -15,6 +18,7 @@
 #include "core/kv/kv.h"
 #include "api/auth.h"
 #include "api/kv.h"
+#include "api/slots.h"
 #include "core/kv/limit.h"
 #include "net/limit.h"
 
@@ -201,7 +205,7 @@ static bool answer_progress(struct api_stream *stream)
 	return api_send(stream->call, &response_of(api, revision, -1)->base);
 }
 
-static bool feed_stream(struct api_stream *stream)
+static bool feed_watches(struct api_stream *stream)
 {
 	struct api_watch **place = &stream->watches;
 
@@ -210,6 +214,17 @@ static bool feed_stream(struct api_stream *stream)
 		if (!feed_watch(stream, &place))
 			return false;
 	return answer_progress(stream);
+}
+
+/* Send what is due, and end the stream if it has no watch left. Return false if it ended. */
+static bool feed_stream(struct api_stream *stream)
+{
+	if (!feed_watches(stream))
+		return false;
+	if (stream->count > 0)
+		return true;
+	api_finish(stream->call);
+	return false;
 }
 
 static struct kv_status status_of(const struct api *api)
@@ -427,7 +442,7 @@ static bool execute(struct api_stream *stream, const Api__WatchRequest *request)
 		return cancel(stream, request->cancel_request->watch_id);
 	case API__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST:
 		stream->owes_progress = true;
-		return feed_stream(stream);
+		return feed_watches(stream);
 	case API__WATCH_REQUEST__REQUEST_UNION__NOT_SET:
 	case _API__WATCH_REQUEST__REQUEST_UNION__CASE_IS_INT_SIZE:
 		break;
@@ -462,6 +477,8 @@ static void begin(struct api_call *call)
 	ProtobufCMessage *next;
 	uint32_t count = 0;
 
+	if (!api_slot_acquire(call, API_SLOT_STREAM))
+		return;
 	/* Many that come at once share the time of one, and go on with those that are behind. */
 	if (clock_now_us() >= api->watch_until_us + api->config.watch_turn_us)
 		start_turn(api);

@@ -264,6 +264,7 @@ static void hand_over(struct http_connection *c, const char *data)
 		.idempotency_key = http_parse_span(data, p->idempotency_key),
 		.body = http_parse_span(data, p->body),
 		.timeout_ms = p->timeout_ms,
+		.requires_leader = p->requires_leader,
 		.connection = c,
 	};
 	c->is_last = !p->is_kept || c->owner->is_draining;

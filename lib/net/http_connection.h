@@ -50,6 +50,7 @@ struct http_connection {
 	struct http_connection *older, *newer; /* the server's, of those at rest */
 	bool is_listed, is_used; /* used: it has had a request */
 	void *peer; /* of http_server_adopt */
+	struct address from; /* the client; its size is 0 if unknown */
 	struct http_source *source; /* where it comes from; NULL: from this host */
 	uint64_t held[HTTP_HELD_KINDS]; /* as the server knows it */
 	struct loop_poll *poll;

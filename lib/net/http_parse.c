@@ -75,6 +75,8 @@ static void end_header(struct http_parse *p)
 		p->idempotency_key = p->value;
 	else if (is_named(name, "grpc-timeout"))
 		p->timeout_ms = read_timeout(value);
+	else if (is_named(name, "grpc-metadata-hasleader") || is_named(name, "hasleader"))
+		p->requires_leader = is_named(value, "true");
 	else if (is_named(name, "expect"))
 		p->wants_continue = is_named(value, "100-continue");
 	p->name = p->value = (struct http_part){ .size = 0 };

@@ -36,6 +36,7 @@ struct http_parse {
 	/* valid after HTTP_PARSE_DONE */
 	struct http_part method, path, query, authorization, origin, idempotency_key, body;
 	uint64_t timeout_ms; /* of Grpc-Timeout; 0: none */
+	bool requires_leader; /* Grpc-Metadata-Hasleader: true */
 	size_t used; /* bytes of this request; the next one starts behind them */
 	bool is_kept; /* the connection lives on */
 	bool is_old; /* HTTP/1.0: no chunks in the answer */

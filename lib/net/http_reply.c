@@ -204,6 +204,11 @@ void *http_peer_of(const struct http_request *request)
 	return request->connection->peer;
 }
 
+const struct address *http_peer_address(const struct http_request *request)
+{
+	return request->connection->from.size == 0 ? NULL : &request->connection->from;
+}
+
 bool http_is_from_here(const struct http_request *request)
 {
 	return socket_is_from_here(request->connection->fd);

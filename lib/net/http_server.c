@@ -262,11 +262,40 @@ static bool is_idle(const struct http_connection *c)
 }
 
 /*
+ * Return a connection without a complete request from the address with the most connections, if
+ * that address has more than newcomer. This keeps a few addresses from holding every connection by
+ * sending a request on each of them now and then.
+ */
+static struct http_connection *find_over_share(const struct http_server *s,
+					       const struct http_source *newcomer)
+{
+	uint32_t most = newcomer == NULL ? 1 : newcomer->connections;
+	struct http_connection *found = NULL;
+
+	for (struct http_connection *c = s->oldest; c != NULL; c = c->newer) {
+		if (c->source != NULL && c->source->connections > most) {
+			most = c->source->connections;
+			found = c;
+		}
+	}
+	return found;
+}
+
+static void report_full(const struct http_server *s, const struct http_connection *c,
+			bool is_evicted)
+{
+	if (s->config.on_full != NULL)
+		s->config.on_full(s->config.full_arg, c->from.size == 0 ? NULL : &c->from,
+				  is_evicted);
+}
+
+/*
  * Who has been without a request for the longest time gives way to who comes, where there is no
  * room for both, or where one address has taken its share. Who waits for a lock has a request.
  */
-static bool make_room(struct http_server *s, const struct http_source *source)
+static bool make_room(struct http_server *s, const struct http_connection *newcomer)
 {
+	const struct http_source *source = newcomer->source;
 	bool is_of_one =
 		source != NULL && source->connections > (s->config.connections_max + 1) / 2;
 	struct http_connection *c = s->oldest;
@@ -275,6 +304,9 @@ static bool make_room(struct http_server *s, const struct http_source *source)
 		return true;
 	while (c != NULL && (!is_idle(c) || (is_of_one && c->source != source)))
 		c = c->newer;
+	if (c == NULL && !is_of_one)
+		c = find_over_share(s, source);
+	report_full(s, c == NULL ? newcomer : c, c != NULL);
 	if (c != NULL)
 		http_connection_close(c);
 	return c != NULL;
@@ -287,7 +319,9 @@ void http_server_adopt(struct http_server *s, int fd, const struct address *from
 	c->owner = &s->owner;
 	c->peer = peer;
 	c->source = from == NULL ? NULL : http_budget_enter(&s->budget, from);
-	if (!make_room(s, c->source) || !http_connection_open(c, fd)) {
+	if (from != NULL)
+		c->from = *from;
+	if (!make_room(s, c) || !http_connection_open(c, fd)) {
 		turn_away(fd);
 		http_budget_leave(&s->budget, c->source);
 		forget_peer(s, peer);
@@ -339,7 +373,7 @@ void http_server_drain(struct http_server *server)
 }
 
 /* Half of the descriptors that this process may have stay for others: the log ends without one. */
-static uint32_t connections_max(void)
+uint32_t http_default_connections_max(void)
 {
 	struct rlimit files;
 
@@ -354,7 +388,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 
 	s->config = *config;
 	if (s->config.connections_max == 0)
-		s->config.connections_max = connections_max();
+		s->config.connections_max = http_default_connections_max();
 	if (s->config.idle_ms == 0)
 		s->config.idle_ms = 3600 * 1000;
 	if (s->config.stall_ms == 0)

@@ -41,10 +41,17 @@ typedef void http_gone_fn(struct http_request *request);
 /* No connection can be taken for now: a negative errno, once until one is. */
 typedef void http_trouble_fn(void *arg, int error);
 
+/*
+ * A connection limit was reached. The connection of the client at address (NULL if unknown) was
+ * either evicted to make room, or refused.
+ */
+typedef void http_full_fn(void *arg, const struct address *address, bool is_evicted);
+
 struct http_request {
 	/* Views that are valid while the handler runs. Whatever the method, the body is whole. */
 	struct span method, path, query, authorization, idempotency_key, body;
 	uint64_t timeout_ms; /* what the client allows (Grpc-Timeout); 0: nothing said */
+	bool requires_leader; /* the client sent the gRPC metadata "hasleader: true" */
 	/* For the handler, before it answers: */
 	const char *headers; /* more lines of the answer, each with its "\r\n"; NULL: none */
 	void *user;
@@ -61,6 +68,8 @@ struct http_server_config {
 	void *arg; /* of both */
 	http_trouble_fn *on_trouble; /* may be NULL */
 	void *trouble_arg;
+	http_full_fn *on_full; /* may be NULL */
+	void *full_arg;
 	void (*forget_peer)(void *peer); /* of http_server_adopt; may be NULL */
 	/*
 	 * Websites whose pages may ask, such as "http://localhost:3000"; "*" is all. Others get
@@ -68,14 +77,17 @@ struct http_server_config {
 	 */
 	const struct opt_texts *origins; /* NULL: none */
 	/*
-	 * Who comes when there are so many takes the place of who has had no request for the
-	 * longest time, and for a second at least; where there is nobody, the answer is 503.
-	 * 0: half of the descriptors, at most LIMIT_HTTP_CONNECTIONS.
+	 * At this limit, a new connection evicts the one that has been idle longest, for at least a
+	 * second. Failing that, it evicts one that is between requests, from an address with more
+	 * connections than its own. Otherwise it gets status 503. 0: http_default_connections_max.
 	 */
 	uint32_t connections_max;
 	uint64_t idle_ms; /* a connection at rest is closed after this; 0: an hour */
 	uint64_t stall_ms; /* how far a request or answer may be behind 8 KB a second; 0: 30 s */
 };
+
+/* Return half of the file descriptor limit, but at most LIMIT_HTTP_CONNECTIONS. */
+uint32_t http_default_connections_max(void);
 
 struct http_server *http_server_new(const struct http_server_config *config);
 
@@ -105,6 +117,9 @@ size_t http_server_waiting(const struct http_server *server);
 
 /* Of http_server_adopt, or NULL. */
 void *http_peer_of(const struct http_request *request);
+
+/* Return the address of the client, valid as long as the request, or NULL if it is unknown. */
+const struct address *http_peer_address(const struct http_request *request);
 
 /* Whether it came from this host; asks the system. */
 bool http_is_from_here(const struct http_request *request);

@@ -125,6 +125,12 @@ void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t tim
  */
 void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg);
 
+/*
+ * Return whether this member cannot serve for the time being: it has had no leader for
+ * leader_wait_ms, or it is far behind the others.
+ */
+bool replica_is_cut_off(const struct replica *r);
+
 /* Forgets the waiting calls with that arg. Their writes may still happen. */
 void replica_cancel(struct replica *r, const void *arg);
 

@@ -290,7 +290,6 @@ bool replica_may_lag(const struct replica *r); /* what is given now may be answe
 bool replica_lags(const struct replica *r); /* it would be */
 
 /* replica_wait.c */
-bool replica_is_cut_off(const struct replica *r); /* to wait would be in vain */
 void replica_wait(struct replica_waiters *w, replica_done_fn *done, void *arg,
 		  uint64_t deadline_ms);
 void replica_answer(struct replica_waiters *w, uint32_t at, enum replica_result result,

@@ -94,3 +94,52 @@ teardown()
 	[ "$(paxosctl auth status)" = disabled ]
 	finish
 }
+
+# Start a member that accepts 64 connections, with authentication enabled for root:secret.
+start_small()
+{
+	mkdir bin
+	printf '#!/bin/sh\nexec prlimit --nofile=128 "%s" "$@"\n' "$(command -v paxosd)" >bin/paxosd
+	chmod +x bin/paxosd
+	PATH=$PWD/bin:$PATH start --data d
+	paxosctl user add root <<<secret
+	paxosctl role add root
+	paxosctl user grant-role root root
+	paxosctl auth enable
+}
+
+# Open a watch on a new connection, whose descriptor is left in fd. $1 is the token.
+open_watch()
+{
+	local body='{"create_request":{"key":"YQ=="}}' address=${HOLDFAST_STORE#http://}
+
+	exec {fd}<>"/dev/tcp/${address%:*}/${address#*:}"
+	printf 'POST /v3/watch HTTP/1.1\r\nAuthorization: %s\r\nContent-Length: %s\r\n\r\n%s' \
+		"$1" "${#body}" "$body" >&"$fd"
+	read -r -t 60 -u "$fd" _ code _
+}
+
+@test "paxosd: refused watches cannot fill the connection table" {
+	start_small
+	for _ in $(seq 64); do
+		open_watch ''
+	done
+	wait_until 30 curl -fsS "$HOLDFAST_STORE/health"
+	grep -q 'warning client: too many connections: closed an idle one address=127.0.0.1:' log
+	finish
+}
+
+@test "paxosd: the streams of a user are limited, and refusals are logged" {
+	start_small
+	token=$(curl -sS "$HOLDFAST_STORE/v3/auth/authenticate" \
+		-d '{"name":"root","password":"secret"}' | jq -r .token)
+	for _ in $(seq 52); do
+		open_watch "$token"
+		echo "$code"
+	done >codes
+	[ "$(uniq -c codes | xargs)" = '32 200 20 429' ]
+	[ "$(grep -c 'too many streams for one user .*user=root' log)" -lt 20 ]
+	grep -q 'too many streams for one user .*user=root' log
+	HOLDFAST_USER=root:secret paxosctl put -t 60s b 1
+	finish
+}

@@ -197,3 +197,20 @@ end_tokens()
 	echo >stop
 	wait "$holder"
 }
+
+@test "watch: a stream with hasleader ends when the majority is lost" {
+	local watcher
+
+	launch_three
+	paxosctl put -t 1m other 0
+	wait_until 60 paxosctl get -s "http://$net.3:2379" other
+	curl -sSN -m 120 -H 'Grpc-Metadata-Hasleader: true' -d '{"create_request":{"key":"eA=="}}' \
+		"http://$net.3:2379/v3/watch" >c.stream 3>&- 4>&- &
+	watcher=$!
+	echo "$watcher" >>pids
+	wait_until 60 grep -q created c.stream
+	stop_member a
+	stop_member b
+	wait "$watcher"
+	grep -q '"grpc_code":14.*etcdserver: no leader' c.stream
+}

@@ -14,11 +14,18 @@
 
 static struct api *api;
 
-static inline void open_api(void)
+static inline void open_api_with_connections(uint32_t connections_max)
 {
 	host_open();
-	api = api_new(&(struct api_config){
-		.random_bytes = { 7 }, .password_rounds = 10, .watch_turn_us = UINT32_MAX });
+	api = api_new(&(struct api_config){ .random_bytes = { 7 },
+					    .password_rounds = 10,
+					    .watch_turn_us = UINT32_MAX,
+					    .connections_max = connections_max });
+}
+
+static inline void open_api(void)
+{
+	open_api_with_connections(0);
 }
 
 static inline void close_api(void)

@@ -54,6 +54,8 @@ struct host {
 	uint64_t kept_max; /* by http_keep */
 	bool is_from_elsewhere; /* requests come from another host */
 	const void *source; /* that one */
+	struct address address; /* of the client */
+	bool is_cut_off;
 	uint64_t work_ms; /* what other threads take for their work */
 	size_t work_count;
 	const struct http_request *answered; /* the last one */
@@ -223,6 +225,18 @@ const void *http_source_of(const struct http_request *request)
 	return host.source;
 }
 
+const struct address *http_peer_address(const struct http_request *request)
+{
+	(void)request;
+	return host.address.size == 0 ? NULL : &host.address;
+}
+
+/* Make later requests come from an address such as "192.0.2.1:1". */
+static inline void host_set_client(const char *address)
+{
+	assert_true(address_parse(span_str(address), &host.address));
+}
+
 bool http_is_from_here(const struct http_request *request)
 {
 	(void)request;
@@ -284,6 +298,12 @@ void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
 	host.waiting = arg;
 	if (!host.is_silent)
 		done(arg, host.result, NULL);
+}
+
+bool replica_is_cut_off(const struct replica *r)
+{
+	(void)r;
+	return host.is_cut_off;
 }
 
 void replica_cancel(struct replica *r, const void *arg)

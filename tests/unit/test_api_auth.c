@@ -43,9 +43,8 @@ static void log_in(const char *name, char token[static 1024])
 }
 
 /* root, and u, who may do everything with a. */
-static void open_with_users(void)
+static void add_users(void)
 {
-	open_api();
 	ask("/v3/auth/authenticate", "{\"name\":\"u\"}", 400,
 	    ERROR("etcdserver: authentication is not enabled", "9"));
 	ask("/v3/auth/enable", "", 400, ERROR("etcdserver: root user does not exist", "9"));
@@ -66,6 +65,12 @@ static void open_with_users(void)
 	ask("/v3/auth/enable", "", 200, "{" HEADER("1") "}");
 	log_in("root", root_token);
 	log_in("u", user_token);
+}
+
+static void open_with_users(void)
+{
+	open_api();
+	add_users();
 }
 
 static void test_api_auth__a_token_opens_what_its_user_may(void **state)
@@ -162,16 +167,66 @@ static void test_api_auth__watches_and_locks_need_rights_too(void **state)
 	expect_said(RESULT(HEADER("1") ",\"watch_id\":\"-1\",\"created\":true,\"canceled\":true,"
 				       "\"cancel_reason\":\"rpc error: code = InvalidArgument desc "
 				       "= etcdserver: user name is empty\""));
-	request.on_gone(&request);
+	assert_true(host.is_ended);
 	request.authorization = span_str(user_token);
 	send(&request);
 	expect_said(
 		RESULT(HEADER("1") ",\"watch_id\":\"-1\",\"created\":true,\"canceled\":true,"
 				   "\"cancel_reason\":\"rpc error: code = PermissionDenied desc "
 				   "= etcdserver: permission denied\""));
-	request.on_gone(&request);
+	assert_true(host.is_ended);
 	ask_as(user_token, "/v3/lock/lock", "{\"name\":\"YQ==\",\"lease\":\"0\"}", 500,
 	       ERROR("etcdserver: permission denied", "2"));
+	close_api();
+}
+
+static void test_api_auth__an_anonymous_lock_request_creates_no_lease(void **state)
+{
+	(void)state;
+	open_with_users();
+	ask("/v3/lock/lock", "{\"name\":\"YQ==\"}", 500,
+	    ERROR("etcdserver: user name is empty", "2"));
+	assert_null(kv_lease_first(host.kv));
+	close_api();
+}
+
+/* Open watches until one is refused, and return how many were accepted. */
+static size_t open_watches(struct http_request *requests, const char *token, const char *address)
+{
+	host_set_client(address);
+	for (size_t count = 0;; count++) {
+		requests[count] =
+			request_of("POST", "/v3/watch", "{\"create_request\":{\"key\":\"YQ==\"}}");
+		requests[count].authorization = span_str(token);
+		send(&requests[count]);
+		if (host.is_ended) {
+			assert_int_equal(host.status, 429);
+			return count;
+		}
+		assert_true(count < 12);
+	}
+}
+
+static void test_api_auth__streams_are_limited_per_address_per_user_and_in_total(void **state)
+{
+	static const char refusal[] = ERROR("etcdserver: too many requests", "8");
+	struct http_request requests[32];
+
+	(void)state;
+	open_api_with_connections(16);
+	add_users();
+	assert_int_equal(open_watches(requests, user_token, "192.0.2.1:1"), 4);
+	assert_int_equal(open_watches(requests + 4, root_token, "192.0.2.1:2"), 0);
+	assert_int_equal(open_watches(requests + 4, user_token, "192.0.2.2:1"), 4);
+	assert_int_equal(open_watches(requests + 8, user_token, "192.0.2.3:1"), 0);
+	assert_int_equal(open_watches(requests + 8, root_token, "127.0.0.1:1"), 4);
+	ask_as(root_token, "/v3/lock/lock", "{\"name\":\"YQ==\"}", 429, refusal);
+	ask_as(root_token, "/v3/election/observe", "{\"name\":\"YQ==\"}", 429, refusal);
+	ask_as(user_token, "/v3/kv/range", "{\"key\":\"YQ==\"}", 200, "{" HEADER("1") "}");
+	requests[11].on_gone(&requests[11]);
+	assert_int_equal(open_watches(requests + 11, root_token, "192.0.2.3:1"), 1);
+	for (size_t i = 0; i < 12; i++)
+		requests[i].on_gone(&requests[i]);
 	close_api();
 }
 

@@ -422,11 +422,13 @@ static void test_api_server__a_watch_of_what_was_compacted_is_cancelled(void **s
 	for (int i = 0; i < 4; i++)
 		change("/v3/kv/put", "{\"key\":\"YQ==\"}");
 	change("/v3/kv/compaction", "{\"revision\":\"3\"}");
-	watch(&request, "{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":2}}");
+	request = request_of("POST", "/v3/watch",
+			     "{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":2}}");
+	send(&request);
 	expect_said(CREATED("5") RESULT(
 		"\"header\":{\"cluster_id\":\"1\",\"member_id\":\"2\",\"raft_term\":\"3\"},"
 		"\"canceled\":true,\"compact_revision\":\"3\""));
-	request.on_gone(&request);
+	assert_true(host.is_ended);
 	close_api();
 }
 

@@ -170,3 +170,33 @@ static void test_api_watch__an_oversized_revision_cancels_only_its_watch(void **
 	request.on_gone(&request);
 	close_api();
 }
+
+static void test_api_watch__a_stream_without_watches_ends(void **state)
+{
+	(void)state;
+	open_api();
+	ask("/v3/watch", "", 200, "");
+	ask("/v3/watch", "{\"progress_request\":{}}", 200, PROGRESS("1"));
+	close_api();
+}
+
+static void test_api_watch__only_hasleader_streams_end_on_an_isolated_member(void **state)
+{
+	struct http_request plain = request_of("POST", "/v3/watch", from_start), strict = plain,
+			    observer = request_of("POST", "/v3/election/observe",
+						  "{\"name\":\"YQ==\"}");
+
+	(void)state;
+	open_api();
+	strict.requires_leader = observer.requires_leader = true;
+	send(&strict);
+	send(&observer);
+	send(&plain);
+	host_pass(1000);
+	assert_false(host.is_ended);
+	host.is_cut_off = true;
+	host_pass(1000);
+	assert_int_equal(said_count("\"grpc_code\":14"), 2);
+	plain.on_gone(&plain);
+	close_api();
+}

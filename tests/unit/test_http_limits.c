@@ -108,6 +108,48 @@ static void test_http_limits__who_asked_some_time_ago_gives_way(void **state)
 	world_close(&w);
 }
 
+/* Give the server a connection from an address, with a request, and return the client's end. */
+static int adopt_from(struct world *w, const char *from)
+{
+	struct address address;
+	int fds[2];
+
+	assert_true(address_parse(span_str(from), &address));
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+	client_send(fds[1], SPAN_LITERAL(ANSWERED));
+	http_server_adopt(w->server, fds[0], &address, NULL);
+	return fds[1];
+}
+
+static void note_full(void *arg, const struct address *address, bool is_evicted)
+{
+	char text[ADDRESS_TEXT_BYTES];
+
+	buf_addf(arg, "%s %s\n", is_evicted ? "evicted" : "refused", address_text(address, text));
+}
+
+static void test_http_limits__two_active_addresses_cannot_hold_every_connection(void **state)
+{
+	static const char *const addresses[] = { "192.0.2.1:1", "192.0.2.1:1", "192.0.2.2:1",
+						 "192.0.2.2:1" };
+	struct buf events = BUF_INIT(1000);
+	struct world w;
+	int fds[4];
+
+	(void)state;
+	world_open(&w, &(struct http_server_config){
+			       .connections_max = 4, .on_full = note_full, .full_arg = &events });
+	for (size_t i = 0; i < 4; i++)
+		fds[i] = adopt_from(&w, addresses[i]);
+	world_run(&w, client_ask, once_more);
+	assert_true(span_starts(span_of(w.said, w.size), SPAN_LITERAL("HTTP/1.1 200 ")));
+	assert_true(span_starts(buf_span(&events), SPAN_LITERAL("evicted 192.0.2.")));
+	for (size_t i = 0; i < 4; i++)
+		close(fds[i]);
+	world_close(&w);
+	buf_release(&events);
+}
+
 enum {
 	BODIES = 60,
 	BODY_BYTES = 3000000,

@@ -1,0 +1,169 @@
+/*
+ * Counts long-running calls by kind, user and address, and ends the streams that require a leader.
+ * A counter exists only while it is above zero.
+ */
+#include "api/slots.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	LEADER_CHECK_MS = 250
+};
+
+enum scope {
+	SCOPE_USER,
+	SCOPE_ADDRESS,
+	SCOPE_TOTAL,
+	SCOPE_COUNT
+};
+
+static const struct {
+	uint32_t sixteenths; /* of all connections; 0: no limit */
+	const char *reason;
+} limits[][SCOPE_COUNT] = {
+	[API_SLOT_STREAM] = { [SCOPE_USER] = { 8, "too many streams for one user" },
+			      [SCOPE_ADDRESS] = { 4, "too many streams from one address" },
+			      [SCOPE_TOTAL] = { 12, "too many streams" } },
+	[API_SLOT_LOGIN] = { [SCOPE_ADDRESS] = { 1, "too many pending logins from one address" },
+			     [SCOPE_TOTAL] = { 2, "too many pending logins" } },
+};
+
+struct api_slot {
+	struct api_call *call;
+	struct tree_node *counters[SCOPE_COUNT]; /* in api->slot_counts; NULL: not limited */
+	struct api_slot *next, **link; /* in api->leader_slots; link is NULL if not listed */
+};
+
+void api_log_refusal(const struct api_call *call, const char *reason, struct span user)
+{
+	const struct api_config *config = &call->api->config;
+
+	if (config->on_refusal != NULL)
+		config->on_refusal(config->refusal_arg, reason, http_peer_address(call->request),
+				   user);
+}
+
+/* Return the counter that applies to the call in a scope, creating it if needed, or NULL. */
+static struct tree_node *counter_of(const struct api_call *call, enum api_slot_kind kind,
+				    enum scope scope)
+{
+	const struct address *address = http_peer_address(call->request);
+	char key[2 + LIMIT_NAME_BYTES] = { (char)kind, (char)scope };
+	size_t size = 2;
+
+	if (limits[kind][scope].sixteenths == 0)
+		return NULL;
+	if (scope == SCOPE_USER) {
+		if (call->user.len == 0)
+			return NULL;
+		assert(call->user.len <= LIMIT_NAME_BYTES);
+		memcpy(key + size, call->user.data, call->user.len);
+		size += call->user.len;
+	} else if (scope == SCOPE_ADDRESS) {
+		uint64_t network;
+
+		if (address == NULL || address_is_loopback(address))
+			return NULL;
+		network = address_network(address);
+		memcpy(key + size, &network, sizeof(network));
+		size += sizeof(network);
+	}
+	return tree_add(&call->api->slot_counts, span_of(key, size));
+}
+
+static void require_leader(struct api *api, struct api_slot *slot)
+{
+	if (api->leader_slots == NULL)
+		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
+	slot->next = api->leader_slots;
+	slot->link = &api->leader_slots;
+	if (slot->next != NULL)
+		slot->next->link = &slot->next;
+	api->leader_slots = slot;
+}
+
+bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
+{
+	struct api_slot *slot = mem_zalloc(1, sizeof(*slot));
+	uint64_t connections = call->api->config.connections_max;
+
+	assert(call->slot == NULL);
+	call->slot = slot;
+	slot->call = call;
+	for (enum scope scope = 0; scope < SCOPE_COUNT; scope++) {
+		struct tree_node *counter = counter_of(call, kind, scope);
+		uintptr_t others;
+
+		if (counter == NULL)
+			continue;
+		others = (uintptr_t)counter->value;
+		counter->value = (void *)(others + 1);
+		slot->counters[scope] = counter;
+		if (16 * (uint64_t)others >= connections * limits[kind][scope].sixteenths) {
+			api_log_refusal(call, limits[kind][scope].reason, call->user);
+			api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS); /* releases the slot */
+			return false;
+		}
+	}
+	if (kind == API_SLOT_STREAM && call->request->requires_leader)
+		require_leader(call->api, slot);
+	return true;
+}
+
+void api_slot_release(struct api_call *call)
+{
+	struct api_slot *slot = call->slot;
+
+	for (enum scope scope = 0; scope < SCOPE_COUNT; scope++) {
+		struct tree_node *counter = slot->counters[scope];
+
+		if (counter == NULL)
+			continue;
+		counter->value = (void *)((uintptr_t)counter->value - 1);
+		if (counter->value == NULL)
+			tree_remove(&call->api->slot_counts, counter);
+	}
+	if (slot->link != NULL)
+		*slot->link = slot->next;
+	if (slot->next != NULL)
+		slot->next->link = slot->link;
+	mem_free(slot);
+	call->slot = NULL;
+}
+
+/* As in etcd, this ends streamed responses, but not a call that waits for a lock. */
+static void check_leader(void *arg)
+{
+	struct api *api = arg;
+	struct api_slot *next;
+
+	if (replica_is_cut_off(api->replica)) {
+		for (struct api_slot *slot = api->leader_slots; slot != NULL; slot = next) {
+			next = slot->next;
+			if (slot->call->is_streaming)
+				api_fail_result(slot->call, REPLICA_NO_LEADER);
+		}
+	}
+	if (api->leader_slots != NULL)
+		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
+}
+
+void api_slots_open(struct api *api)
+{
+	if (api->config.connections_max == 0)
+		api->config.connections_max = LIMIT_HTTP_CONNECTIONS;
+	api->leader_timer = loop_timer_new(api->loop, check_leader, api);
+}
+
+void api_slots_close(struct api *api)
+{
+	assert(api->slot_counts.count == 0);
+	loop_timer_free(api->leader_timer);
+}

@@ -1,0 +1,39 @@
+/*
+ * Limits the calls that occupy a connection for a long time. Private to lib/api.
+ *
+ * The HTTP server never evicts a connection with an open request, so such calls must not fill the
+ * server. Each kind has a share of api_config.connections_max:
+ *
+ *	kind		in total	per user	per address
+ *	streams		3/4		1/2		1/4
+ *	logins		1/8		-		1/16
+ *
+ * The remaining eighth is always available for short requests. Loopback addresses have no limit of
+ * their own, and an IPv6 /64 network counts as one address.
+ */
+#ifndef API_SLOTS_H
+#define API_SLOTS_H
+
+#include "api/call.h"
+
+/*
+ * Reserve a slot until the call ends. If a limit is reached, log the refusal, fail the call with
+ * "too many requests" and return false.
+ *
+ * A stream whose request has the header hasleader is ended with "no leader" when this member is cut
+ * off from the cluster.
+ */
+bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
+	__attribute__((warn_unused_result));
+
+/* Release the slot of a call that has one. Called by api_end. */
+void api_slot_release(struct api_call *call);
+
+/* Report a refusal to api_config.on_refusal. reason is a string literal; user may be empty. */
+void api_log_refusal(const struct api_call *call, const char *reason, struct span user);
+
+/* Called by api_new and api_free. */
+void api_slots_open(struct api *api);
+void api_slots_close(struct api *api);
+
+#endif
