@@ -1,28 +1,34 @@
 /*
- * A socket without a file, which is gone with its process. The answer is a file in memory whose
- * descriptor is handed over, so a slow reader holds nothing up.
+ * The response is a file in memory whose descriptor is passed to the client, so that a slow reader
+ * cannot delay the monitor.
  */
 #include "control.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/path.h"
+#include "client/options.h"
 #include "net/address.h"
 #include "net/unix_socket.h"
+#include "storage/shared_file.h"
 
 #include "base/banned.h"
 
 enum {
-	BACKLOG = 16,
+	NAME_BYTES = 48,
 	QUESTIONS_MAX = 16, /* whose request has not come yet */
 	ANSWER_S = 5,
 	REQUEST_BYTES = 512,
@@ -30,6 +36,7 @@ enum {
 };
 
 static const char status_request[] = "status";
+static const char system_directory[] = "/run/hbmon";
 
 struct question {
 	struct control *owner;
@@ -39,6 +46,7 @@ struct question {
 
 struct control {
 	struct control_config config;
+	char *path;
 	int fd;
 	struct loop_poll *poll;
 	struct question questions[QUESTIONS_MAX];
@@ -58,18 +66,41 @@ bool control_port(struct span address, uint16_t *out)
 	return true;
 }
 
-/* A name that starts with a NUL is no file. */
-static socklen_t name_of(uint16_t port, struct sockaddr_un *out)
+/* Return the ID of the network namespace, or 0 if the kernel is older than Linux 5.14. */
+static uint64_t network_namespace(void)
 {
-	int size;
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	uint64_t cookie = 0;
+	socklen_t size = sizeof(cookie);
 
-	*out = (struct sockaddr_un){ .sun_family = AF_UNIX };
-	size = snprintf(out->sun_path + 1, sizeof(out->sun_path) - 1, "holdfast/hbmon/%u", port);
-	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
+	(void)getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &size);
+	(void)fd_close(fd); /* it was never connected */
+	return cookie;
 }
 
-/* Root and this user: nobody else may ask, or answer. */
-static bool is_trusted(int fd)
+/*
+ * Return the default path in the system's directory or the user's; the caller frees it. A port
+ * identifies a monitor only within one network namespace.
+ */
+static char *default_path(bool is_system, uint16_t port)
+{
+	char *own = is_system ? NULL : store_options_own_path("hbmon"), *path;
+	char name[NAME_BYTES];
+
+	(void)snprintf(name, sizeof(name), "%u-%" PRIu64 ".sock", port, network_namespace());
+	path = path_join(span_str(is_system ? system_directory : own), span_str(name));
+	mem_free(own);
+	return path;
+}
+
+static bool is_owner(const char *directory, uint32_t user)
+{
+	struct stat st;
+
+	return stat(directory, &st) == 0 && st.st_uid == user;
+}
+
+static bool is_trusted_client(int fd)
 {
 	uint32_t user;
 
@@ -148,7 +179,7 @@ static void on_connection(void *arg, unsigned events)
 	(void)events;
 	if (fd < 0)
 		return;
-	if (!is_trusted(fd)) {
+	if (!is_trusted_client(fd)) {
 		(void)fd_close(fd); /* nothing was said */
 		return;
 	}
@@ -162,26 +193,60 @@ static void on_connection(void *arg, unsigned events)
 		loop_poll_set(q->poll, LOOP_READABLE);
 }
 
-struct control *control_new(const struct control_config *config, struct err *err)
+/* Set c->path. A service user gets the system's directory if the administrator made it the owner. */
+static int choose_path(struct control *c, struct err *err)
+{
+	bool is_system = geteuid() == 0 || is_owner(system_directory, geteuid());
+
+	if (c->config.path != NULL) {
+		c->path = mem_copy(c->config.path, strlen(c->config.path));
+		return 0;
+	}
+	c->path = default_path(is_system, c->config.port);
+	if (!is_system)
+		return shared_file_make_folder(c->path, err);
+	if (mkdir(system_directory, 0755) < 0 && errno != EEXIST)
+		return err_wrap(err, err_set_errno(err, -errno), "cannot create %s",
+				system_directory);
+	return 0;
+}
+
+static int start_listening(struct control *c, struct err *err)
+{
+	int r = choose_path(c, err);
+
+	if (r < 0)
+		return r;
+	c->fd = unix_socket_listen(c->path, err);
+	if (c->fd < 0)
+		return c->fd;
+	if (fcntl(c->fd, F_SETFL, O_NONBLOCK) == 0)
+		c->poll = loop_poll_new(c->config.loop, c->fd, on_connection, c);
+	if (c->poll == NULL)
+		return err_set(err, -ENOSPC, "cannot poll %s", c->path);
+	loop_poll_set(c->poll, LOOP_READABLE);
+	return 0;
+}
+
+int control_open(struct control **out, const struct control_config *config, struct err *err)
 {
 	struct control *c = mem_zalloc(1, sizeof(*c));
-	struct sockaddr_un name;
-	socklen_t size = name_of(config->port, &name);
+	int r;
 
 	c->config = *config;
+	c->fd = -1;
 	for (size_t i = 0; i < QUESTIONS_MAX; i++)
 		c->questions[i] = (struct question){ .owner = c, .fd = -1 };
-	c->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (c->fd >= 0 && bind(c->fd, (struct sockaddr *)&name, size) == 0 &&
-	    listen(c->fd, BACKLOG) == 0)
-		c->poll = loop_poll_new(config->loop, c->fd, on_connection, c);
-	if (c->poll == NULL) {
-		(void)err_set_errno(err, -errno);
-		control_free(c);
-		return NULL;
-	}
-	loop_poll_set(c->poll, LOOP_READABLE);
-	return c;
+	r = start_listening(c, err);
+	*out = r == 0 ? c : NULL;
+	if (r == 0)
+		return 0;
+	control_free(c);
+	if (config->path != NULL)
+		return r;
+	log_warning("hbmon status will not find this process: %s", err->text);
+	log_warning("hint: choose another socket with --control PATH");
+	return 0;
 }
 
 void control_free(struct control *c)
@@ -191,7 +256,10 @@ void control_free(struct control *c)
 	for (size_t i = 0; i < QUESTIONS_MAX; i++)
 		end_question(&c->questions[i]);
 	loop_poll_free(c->poll);
+	if (c->fd >= 0)
+		(void)unlink(c->path); /* otherwise the next monitor replaces it */
 	(void)fd_close(c->fd); /* nobody asks any more */
+	mem_free(c->path);
 	mem_free(c);
 }
 
@@ -219,41 +287,84 @@ static int receive(int from)
 	return lseek(fd, 0, SEEK_SET) < 0 ? -errno : fd;
 }
 
-/* A descriptor with the answer, or a negative errno. */
-static int ask(uint16_t port, const char *request)
+/* Refuse a server whose user merely took the name in a directory such as /tmp. */
+static int check_server(int fd, const char *path, struct err *err)
 {
-	struct timeval patience = { .tv_sec = ANSWER_S };
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), r = 0;
-	struct sockaddr_un name;
-	socklen_t size = name_of(port, &name);
+	char *directory = path_dir(path);
+	uint32_t user = 0;
+	int r = socket_user(fd, &user);
 
-	if (fd < 0)
-		return -errno;
-	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
-	    connect(fd, (const struct sockaddr *)&name, size) < 0)
-		r = -errno;
-	else if (!is_trusted(fd))
-		r = -EACCES;
-	else if (send(fd, request, strlen(request), MSG_NOSIGNAL) < 0)
-		r = errno == EPIPE ? -EACCES : -errno;
-	if (r == 0)
-		r = receive(fd);
-	(void)fd_close(fd); /* the answer is another descriptor */
+	if (r < 0)
+		(void)err_set_errno(err, r);
+	else if (user != 0 && user != geteuid() && !is_owner(directory, user))
+		r = err_set(err, -EACCES,
+			    "the socket is served by user %" PRIu32 ", who does not own %s", user,
+			    directory);
+	mem_free(directory);
 	return r;
 }
 
-int control_ask(const char *monitor, const char *request, struct buf *text, struct err *err)
+/* Return a descriptor from which the response can be read, or a negative errno. */
+static int ask_at(const char *path, const char *request, struct err *err)
 {
-	uint16_t port;
-	int fd, r = 0;
+	struct timeval timeout = { .tv_sec = ANSWER_S };
+	int fd = unix_socket_try_connect(path, NULL), r;
 
-	if (!control_port(span_str(monitor), &port))
-		return err_set(err, -EINVAL, "not an address such as 127.0.0.1:7788");
-	fd = ask(port, request == NULL ? status_request : request);
-	if (fd == -ECONNREFUSED)
-		return err_set(err, fd, "no monitor (hbmon watch) listens there on this host");
+	if (fd == -ENOENT || fd == -ECONNREFUSED)
+		return err_set(err, -ECONNREFUSED, "no monitor (hbmon watch) is listening on %s",
+			       path);
 	if (fd < 0)
-		return err_set_errno(err, fd);
+		return err_set_errno(err, fd == -EAGAIN ? -ETIMEDOUT : fd);
+	r = check_server(fd, path, err);
+	if (r == 0) {
+		if (fcntl(fd, F_SETFL, 0) < 0 ||
+		    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0 ||
+		    send(fd, request, strlen(request), MSG_NOSIGNAL) < 0)
+			r = errno == EPIPE ? -EACCES : -errno;
+		else
+			r = receive(fd);
+		if (r < 0)
+			(void)err_set_errno(err, r);
+	}
+	(void)fd_close(fd); /* the response is another descriptor */
+	return r;
+}
+
+/* Like ask_at. Without an explicit path, try the user's own monitor and then the system's. */
+static int ask(const struct control_target *target, const char *request, struct err *err)
+{
+	int r = -ECONNREFUSED;
+	uint16_t port;
+
+	if (target->path != NULL && target->address != NULL)
+		return err_set(err, -EINVAL, "--control and --listen cannot be used together");
+	if (target->path != NULL)
+		return ask_at(target->path, request, err);
+	if (!control_port(span_str(control_target_name(target)), &port))
+		return err_set(err, -EINVAL, "not an address such as 127.0.0.1:7788");
+	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
+		char *path = default_path(is_system != 0, port);
+
+		r = ask_at(path, request, err);
+		mem_free(path);
+	}
+	return r;
+}
+
+const char *control_target_name(const struct control_target *target)
+{
+	if (target->path != NULL)
+		return target->path;
+	return target->address != NULL ? target->address : "127.0.0.1:7788";
+}
+
+int control_ask(const struct control_target *target, const char *request, struct buf *text,
+		struct err *err)
+{
+	int fd = ask(target, request == NULL ? status_request : request, err), r = 0;
+
+	if (fd < 0)
+		return fd;
 	for (int64_t n = 1; n > 0 && r == 0;) {
 		char *room = buf_room(text, PIECE_BYTES);
 

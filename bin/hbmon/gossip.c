@@ -29,7 +29,7 @@ enum {
 };
 
 struct gossip_config {
-	const char *name, *listen, *join, *key_file;
+	const char *name, *listen, *join, *key_file, *control;
 	uint64_t interval_ms;
 	struct reactions_config reactions;
 	int is_insecure, is_json, ready_fd;
@@ -74,6 +74,7 @@ static const struct opt options[] = {
 	  .min = 1, .max = 86400000,
 	  .offset = offsetof(struct gossip_config, reactions.hook_timeout_ms),
 	  .help = "end a hook with all that it started after this (default: 30s)" },
+	CONTROL_PATH_OPTION(struct gossip_config, control),
 	OPT_JSON(gossip_config),
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
 	  .offset = offsetof(struct gossip_config, ready_fd),
@@ -203,7 +204,11 @@ static int open_group(struct gossiping *g, const struct gossip_config *c, struct
 				      .arg = g };
 	struct address_list list = { .count = 0 };
 	struct hmac *maker = NULL;
-	uint16_t port = 0;
+	struct control_config control = { .loop = g->loop,
+					  .path = c->control,
+					  .report = write_states,
+					  .change = change,
+					  .arg = g };
 	int r = keys_find_name(c->name, g->name, err);
 
 	if (r == 0 && c->key_file != NULL)
@@ -222,16 +227,8 @@ static int open_group(struct gossiping *g, const struct gossip_config *c, struct
 	r = group_open(&g->group, &group, &list.all[0], err);
 	if (r < 0)
 		return err_wrap(err, r, "--listen %s", c->listen);
-	(void)control_port(span_str(c->listen), &port);
-	g->control = control_new(&(struct control_config){ .loop = g->loop,
-							   .port = port,
-							   .report = write_states,
-							   .change = change,
-							   .arg = g },
-				 err);
-	if (g->control == NULL)
-		log_warning("hbmon status will not find this member: %s", err->text);
-	return 0;
+	(void)control_port(span_str(c->listen), &control.port);
+	return control_open(&g->control, &control, err);
 }
 
 static void begin_output(struct gossiping *g, const struct gossip_config *c, int fd)

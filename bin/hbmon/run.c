@@ -6,8 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stddef.h>
-#include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -15,16 +13,17 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "client/options.h"
 #include "delivery.h"
 #include "keys.h"
 #include "relay.h"
+#include "storage/shared_file.h"
 #include "verbs.h"
 
 #include "base/banned.h"
 
 enum {
 	NOTICE_MS = 5000, /* with a monitor, once the job has ended */
-	FOLDER_BYTES = 64,
 	SPOOL_BYTES = 1 << 20 /* more is never kept */
 };
 
@@ -55,7 +54,7 @@ static const struct opt options[] = {
 	  .help = "send to other hosts without a key" },
 	{ .name = "spool", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct run_config, spool),
-	  .help = "keep reports here that no monitor has heard (default: /var/tmp/hbmon-UID)" },
+	  .help = "keep undelivered reports here (default: in the user's state directory)" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -115,24 +114,17 @@ static void warn_spool(const struct running *r, int error)
 	log_warning("--spool: %s: %s", r->path, err.text);
 }
 
-/* A folder that somebody else made could be read and changed by him. */
+/* The default directory is not in /var/tmp, where another user could take its name first. */
 static int open_spool(struct running *r)
 {
-	char standard[FOLDER_BYTES];
-	const char *folder = r->config->spool;
-	struct stat st;
+	char *own = r->config->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
+	int error = 0;
 
-	(void)snprintf(standard, sizeof(standard), "/var/tmp/hbmon-%u", geteuid());
-	if (folder == NULL) {
-		folder = standard;
-		(void)mkdir(folder, 0700); /* it may be there */
-	}
-	r->path = path_join(span_str(folder), r->sender.name);
-	if (lstat(folder, &st) < 0)
-		return -errno;
-	if (r->config->spool == NULL && (!S_ISDIR(st.st_mode) || st.st_uid != geteuid()))
-		return -EACCES;
-	return fd_open_locked(r->path, O_RDWR | O_CREAT, 0600);
+	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
+	if (own != NULL)
+		error = shared_file_make_folder(r->path, NULL);
+	mem_free(own);
+	return error < 0 ? error : fd_open_locked(r->path, O_RDWR | O_CREAT, 0600);
 }
 
 /* Old reports go first. */
@@ -145,7 +137,8 @@ static void load_spool(struct running *r)
 
 	r->spool = open_spool(r);
 	n = r->spool < 0 ? r->spool : fd_read_full(r->spool, room, SPOOL_BYTES);
-	if (n < 0 && r->has_ended) /* once */
+	/* A user without a home directory is warned only when a report is lost: see save_spool. */
+	if (n < 0 && r->has_ended && (r->spool >= 0 || r->config->spool != NULL))
 		warn_spool(r, (int)n);
 	buf_commit(&kept, n < 0 ? 0 : (size_t)n);
 	lost = delivery_load(r->delivery, buf_span(&kept));
@@ -177,6 +170,8 @@ static void save_spool(struct running *r)
 			    delivery_reason(r->delivery)[0] == '\0' ? "no answer"
 								    : delivery_reason(r->delivery),
 			    r->spool < 0 ? "; the report is lost" : "");
+	if (r->spool < 0 && left.len > 0 && r->config->spool == NULL)
+		warn_spool(r, r->spool);
 	if (r->spool < 0)
 		return;
 	if (left.len > 0)

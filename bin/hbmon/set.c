@@ -16,14 +16,14 @@ enum {
 };
 
 struct set_config {
-	const char *monitor;
+	struct control_target monitor;
 };
 
-static struct set_config config = { .monitor = "127.0.0.1:7788" };
+static struct set_config config;
 
 /* clang-format off */
 static const struct opt options[] = {
-	CONTROL_OPTION(struct set_config, monitor),
+	CONTROL_OPTIONS(struct set_config),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -60,13 +60,13 @@ static enum exit_code ask(const struct set_config *c, const char *request, const
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	struct err err;
-	int r = control_ask(c->monitor, request, &text, &err);
+	int r = control_ask(&c->monitor, request, &text, &err);
 	enum exit_code code = r < 0 ? control_exit(r) : EXIT_YES;
 
 	if (code == EXIT_NO_INPUT)
 		log_error("%s: no sender or job of that name is %s", name, wanted);
 	else if (r < 0)
-		log_error("%s: %s", c->monitor, err.text);
+		log_error("%s: %s", control_target_name(&c->monitor), err.text);
 	else
 		out_add(out, span_of(text.data, text.size - 1)); /* without the empty line */
 	buf_release(&text);

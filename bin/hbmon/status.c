@@ -21,15 +21,15 @@ enum {
 };
 
 struct status_config {
-	const char *monitor;
+	struct control_target monitor;
 	int is_json, is_plugin;
 };
 
-static struct status_config config = { .monitor = "127.0.0.1:7788" };
+static struct status_config config;
 
 /* clang-format off */
 static const struct opt options[] = {
-	CONTROL_OPTION(struct status_config, monitor),
+	CONTROL_OPTIONS(struct status_config),
 	{ .name = "exit-code", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct status_config, is_plugin),
 	  .help = "one line and the exit status of a Nagios plugin" },
@@ -135,7 +135,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	struct summary s = { .names = BUF_INIT(NAMES_BYTES) };
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err;
-	int r = control_ask(c->monitor, NULL, &text, &err);
+	int r = control_ask(&c->monitor, NULL, &text, &err);
 	enum exit_code code = control_exit(r);
 	bool is_all;
 
@@ -145,7 +145,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 		out_char(out, '\n');
 		code = (enum exit_code)NAGIOS_UNKNOWN;
 	} else if (r < 0) {
-		log_error("%s: %s", c->monitor, err.text);
+		log_error("%s: %s", control_target_name(&c->monitor), err.text);
 	} else {
 		is_all = go_through(c, buf_span(&text), names, &s, out);
 		code = c->is_plugin ? print_summary(&s, is_all, out)

@@ -31,14 +31,14 @@ enum {
 };
 
 struct top_config {
-	const char *monitor;
+	struct control_target monitor;
 };
 
-static struct top_config config = { .monitor = "127.0.0.1:7788" };
+static struct top_config config;
 
 /* clang-format off */
 static const struct opt options[] = {
-	CONTROL_OPTION(struct top_config, monitor),
+	CONTROL_OPTIONS(struct top_config),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -119,7 +119,7 @@ static void draw(const struct top *t, struct status_line *lines, size_t count, s
 	for (size_t i = 0; i < STATES - 1; i++)
 		buf_addf(out, "%s%zu %s\x1b[0m  ", counts[i] > 0 ? states[i].colour : "", counts[i],
 			 states[i].name);
-	buf_addf(out, " %s  %.8s UTC\x1b[K\n", t->config->monitor,
+	buf_addf(out, " %s  %.8s UTC\x1b[K\n", control_target_name(&t->config->monitor),
 		 clock_text(clock_wall_ms(), time) + 11);
 	buf_add_str(out, "\x1b[7m");
 	add_cell(out, SPAN_LITERAL("STATE"), 8);
@@ -148,12 +148,13 @@ static void refresh(void *arg)
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES), out = BUF_INIT(SCREEN_BYTES);
 	struct status_line *lines = NULL;
 	struct err err;
-	int r = control_ask(t->config->monitor, NULL, &text, &err);
+	int r = control_ask(&t->config->monitor, NULL, &text, &err);
 	struct span rest = buf_span(&text);
 	size_t count = 0, cap = 0;
 
 	if (r < 0) {
-		buf_addf(&out, "\x1b[H%s: %s\x1b[K\n\x1b[J", t->config->monitor, err.text);
+		buf_addf(&out, "\x1b[H%s: %s\x1b[K\n\x1b[J",
+			 control_target_name(&t->config->monitor), err.text);
 	} else {
 		lines = mem_room(lines, count, &cap, sizeof(lines[0]));
 		while (status_line_read(&rest, &lines[count]))

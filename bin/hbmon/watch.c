@@ -183,6 +183,8 @@ static void on_signal(void *arg)
 	}
 	w->is_ending = true;
 	receiver_end(w->receiver);
+	control_free(w->control); /* a successor needs its name as soon as it has the port */
+	w->control = NULL;
 	w->patience_ms = loop_now_ms(w->loop) + PATIENCE_MS;
 	on_idle(w);
 }
@@ -205,21 +207,18 @@ static bool change(void *arg, struct span request, struct out *out)
 	return requests_apply(w->subjects, request, out);
 }
 
-static void open_control(struct watching *w, const struct address *address)
+static int open_control(struct watching *w, struct err *err)
 {
+	struct control_config control = { .loop = w->loop,
+					  .path = w->config->control,
+					  .report = write_states,
+					  .change = change,
+					  .arg = w };
 	char text[ADDRESS_TEXT_BYTES];
-	uint16_t port = 0;
-	struct err err;
 
-	(void)control_port(span_str(address_text(address, text)), &port);
-	w->control = control_new(&(struct control_config){ .loop = w->loop,
-							   .port = port,
-							   .report = write_states,
-							   .change = change,
-							   .arg = w },
-				 &err);
-	if (w->control == NULL)
-		log_warning("hbmon status will not find this monitor: %s", err.text);
+	(void)control_port(span_str(address_text(receiver_address(w->receiver), text)),
+			   &control.port);
+	return control_open(&w->control, &control, err);
 }
 
 static void begin_output(struct watching *w, int fd)
@@ -316,7 +315,7 @@ static int begin_input(struct watching *w, struct err *err)
 	subjects_each(w->subjects, restore_member, w);
 	r = receiver_listen(w->receiver, err);
 	if (r == 0)
-		open_control(w, receiver_address(w->receiver));
+		r = open_control(w, err);
 	if (r == 0 && w->web != NULL)
 		r = web_listen(w->web, c->metrics, monitor_name(receiver_monitor(w->receiver)),
 			       err);

@@ -3,6 +3,7 @@
  */
 #include "watch_options.h"
 
+#include "control.h"
 #include "escalation.h"
 #include "hooks.h"
 #include "webhook.h"
@@ -97,6 +98,7 @@ const struct opt watch_options[] = {
 	{ .name = "record", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct watch_config, record),
 	  .help = "add what is heard of each sender to this file, for hbmon replay" },
+	CONTROL_PATH_OPTION(struct watch_config, control),
 	OPT_JSON(watch_config),
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
 	  .offset = offsetof(struct watch_config, ready_fd),
