@@ -268,6 +268,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		loop_signal(g.loop, SIGINT, on_signal, &g);
 		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
 		(void)loop_run(g.loop);
+		if (!lines_check_written(g.lines))
+			g.code = EXIT_IO;
 	}
 	group_free(g.group);
 	control_free(g.control);

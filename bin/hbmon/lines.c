@@ -69,6 +69,14 @@ bool lines_are_idle(const struct lines *l)
 	return writer_error(l->writer) < 0 || writer_written(l->writer) == writer_added(l->writer);
 }
 
+bool lines_check_written(const struct lines *l)
+{
+	if (!lines_are_idle(l))
+		log_error(
+			"cannot write output: it is not being read, and the last events are lost");
+	return lines_are_idle(l);
+}
+
 struct lines *lines_new(const struct lines_config *config)
 {
 	struct lines *l = mem_zalloc(1, sizeof(*l));

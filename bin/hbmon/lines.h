@@ -31,4 +31,7 @@ void lines_free(struct lines *l);
 /* Whether all is written, or nothing more can be. */
 bool lines_are_idle(const struct lines *l);
 
+/* Call before exiting. If lines are still queued, log an error and return false. */
+bool lines_check_written(const struct lines *l);
+
 #endif

@@ -72,6 +72,7 @@ static void write_lines(void *arg)
 {
 	struct recording *r = arg;
 
+	loop_timer_set(r->timer, UINT64_MAX);
 	if (!r->has_ended && !writer_add(r->writer, buf_span(&r->lines)))
 		end_with(r, -ENOBUFS);
 	buf_reset(&r->lines);
@@ -107,7 +108,6 @@ int recording_open(struct recording **out, const char *path, uint64_t detect_us,
 	if (r->fd < 0) {
 		int error = err_wrap(err, err_set_errno(err, r->fd), "--record %s", path);
 
-		r->has_ended = true;
 		recording_free(r);
 		return error;
 	}
@@ -124,12 +124,21 @@ bool recording_is_idle(const struct recording *r)
 	return r->has_ended || writer_written(r->writer) == writer_added(r->writer);
 }
 
+void recording_flush(struct recording *r)
+{
+	if (r->lines.size > 0)
+		write_lines(r);
+}
+
+bool recording_is_complete(const struct recording *r)
+{
+	return !r->has_ended && r->lines.size == 0 && recording_is_idle(r);
+}
+
 void recording_free(struct recording *r)
 {
 	if (r == NULL)
 		return;
-	if (!r->has_ended)
-		end_with(r, write_whole(r, buf_span(&r->lines))); /* the thread is at rest */
 	writer_free(r->writer);
 	(void)fd_close(r->fd); /* each write was checked */
 	loop_timer_free(r->timer);

@@ -27,7 +27,13 @@ void recording_add(struct recording *r, const char *name, const struct input *in
 /* Whether nothing is being written. */
 bool recording_is_idle(const struct recording *r);
 
-/* Writes the rest. Not while the loop has background work. NULL is fine. */
+/* Start writing the buffered lines now. */
+void recording_flush(struct recording *r);
+
+/* Return whether every input so far has been written. */
+bool recording_is_complete(const struct recording *r);
+
+/* Discard unflushed lines and free r, which may be NULL. The loop must have no background work. */
 void recording_free(struct recording *r);
 
 #endif

@@ -265,6 +265,18 @@ static void start_command(struct running *r, char *const *argv)
 	on_command_end(r, &none);
 }
 
+/* A job that did its work has failed all the same where its output is lost. */
+static enum exit_code code_of(const struct running *r)
+{
+	struct err err;
+
+	if (r->output_error == 0)
+		return r->code;
+	(void)err_set_errno(&err, r->output_error);
+	log_error("cannot write output: %s", err.text);
+	return r->code == EXIT_YES ? EXIT_IO : r->code;
+}
+
 static void run_job(struct running *r, char *const *argv)
 {
 	struct loop *loop = r->sender.loop;
@@ -285,23 +297,11 @@ static void run_job(struct running *r, char *const *argv)
 	(void)loop_run(loop);
 	save_spool(r);
 	if (loop_has_background(loop))
-		_exit((int)r->code); /* a name server is silent, and nobody waits for it */
+		_exit((int)code_of(r)); /* a name server is silent, and nobody waits for it */
 	delivery_free(r->delivery);
 	loop_timer_free(r->timer);
 	child_loop_free(r->commands);
 	close_spool(r);
-}
-
-/* A job that did its work has failed all the same where its output is lost. */
-static enum exit_code code_of(const struct running *r)
-{
-	struct err err;
-
-	if (r->output_error == 0)
-		return r->code;
-	(void)err_set_errno(&err, r->output_error);
-	log_error("cannot write output: %s", err.text);
-	return r->code == EXIT_YES ? EXIT_IO : r->code;
 }
 
 static enum exit_code check(const struct run_config *c, struct running *r, struct buf *text)

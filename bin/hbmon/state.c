@@ -239,6 +239,11 @@ bool state_is_idle(const struct state *s)
 	return event_log_is_idle(s->log);
 }
 
+bool state_is_saved(const struct state *s)
+{
+	return event_log_is_idle(s->log) && event_log_is_kept(s->log, 0);
+}
+
 void state_free(struct state *s)
 {
 	if (s == NULL)

@@ -38,4 +38,7 @@ bool state_is_kept(const struct state *s, uint64_t position);
 /* Whether nothing waits to be written. */
 bool state_is_idle(const struct state *s);
 
+/* Return whether the current state is durable: no write is pending, and the last one succeeded. */
+bool state_is_saved(const struct state *s);
+
 #endif

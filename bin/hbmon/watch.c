@@ -26,6 +26,7 @@
 #include "base/banned.h"
 
 enum {
+	POLL_MS = 20, /* at the end, between checks whether the disk has caught up */
 	PATIENCE_MS = 1000 /* at the end, for a reader of output, and before a word on hooks */
 };
 
@@ -130,29 +131,36 @@ static void on_idle(void *arg)
 		loop_timer_set(w->timer, loop_now_ms(w->loop));
 }
 
-static bool is_written(const struct watching *w)
+static bool is_disk_busy(const struct watching *w)
 {
-	return lines_are_idle(w->lines) && (w->state == NULL || state_is_idle(w->state)) &&
-	       (w->recording == NULL || recording_is_idle(w->recording));
+	return (w->state != NULL && !state_is_idle(w->state)) ||
+	       (w->recording != NULL && !recording_is_idle(w->recording));
 }
 
+/* Hooks and the disk are awaited without a limit, the reader of standard output is not. */
 static void look_for_end(void *arg)
 {
 	struct watching *w = arg;
 	uint64_t now_ms = loop_now_ms(w->loop);
-	bool has_hooks = !reactions_are_idle(w->reactions);
+	bool has_hooks, is_busy;
 
 	events_hand_on(w->events);
-	if (has_hooks && now_ms >= w->patience_ms) {
-		log_warning("waiting for hooks to end; a second signal ends them");
+	has_hooks = !reactions_are_idle(w->reactions);
+	is_busy = has_hooks || is_disk_busy(w);
+	if (is_busy && now_ms >= w->patience_ms) {
+		log_warning(
+			"%s",
+			has_hooks
+				? "waiting for hooks to end; a second signal ends them"
+				: "waiting for the disk; a second signal discards unwritten events");
 		w->patience_ms = UINT64_MAX;
-	} else if (!has_hooks && w->patience_ms == UINT64_MAX) {
+	} else if (!is_busy && w->patience_ms == UINT64_MAX) {
 		w->patience_ms = now_ms + PATIENCE_MS;
 	}
-	if (!has_hooks && (now_ms >= w->patience_ms || is_written(w)))
+	if (!is_busy && (now_ms >= w->patience_ms || lines_are_idle(w->lines)))
 		loop_stop(w->loop);
 	else
-		loop_timer_set(w->timer, w->patience_ms);
+		loop_timer_set(w->timer, is_disk_busy(w) ? now_ms + POLL_MS : w->patience_ms);
 }
 
 static void on_kept(void *arg)
@@ -164,29 +172,52 @@ static void on_kept(void *arg)
 	on_idle(w);
 }
 
-/* Nobody would hear of a failure. */
+static void begin_shutdown(struct watching *w)
+{
+	w->is_ending = true;
+	receiver_end(w->receiver);
+	control_free(w->control); /* a successor needs its name as soon as it has the port */
+	w->control = NULL;
+	if (w->recording != NULL)
+		recording_flush(w->recording);
+	w->patience_ms = loop_now_ms(w->loop) + PATIENCE_MS;
+	on_idle(w);
+}
+
+/* Further failures could not be reported, so the monitor saves what it has and exits. */
 static void on_output_error(void *arg)
 {
 	struct watching *w = arg;
 
 	w->code = EXIT_IO;
-	loop_stop(w->loop);
+	if (!w->is_ending)
+		begin_shutdown(w);
 }
 
 static void on_signal(void *arg)
 {
 	struct watching *w = arg;
 
-	if (w->is_ending) {
+	if (w->is_ending)
 		loop_stop(w->loop);
-		return;
+	else
+		begin_shutdown(w);
+}
+
+/* Log each destination that did not get all events, and make the exit status say so. */
+static void check_written(struct watching *w)
+{
+	events_hand_on(w->events);
+	if (w->state != NULL && !state_is_saved(w->state)) {
+		log_error("cannot write to %s: the latest events are lost", w->config->state);
+		w->code = EXIT_IO;
 	}
-	w->is_ending = true;
-	receiver_end(w->receiver);
-	control_free(w->control); /* a successor needs its name as soon as it has the port */
-	w->control = NULL;
-	w->patience_ms = loop_now_ms(w->loop) + PATIENCE_MS;
-	on_idle(w);
+	if (w->recording != NULL && !recording_is_complete(w->recording)) {
+		log_error("cannot write to %s: the recording is incomplete", w->config->record);
+		w->code = EXIT_IO;
+	}
+	if (!lines_check_written(w->lines))
+		w->code = EXIT_IO;
 }
 
 /* --- Its beginning. */
@@ -354,6 +385,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		loop_signal(w.loop, SIGINT, on_signal, &w);
 		readiness_announce(w.config->ready_fd, getenv("NOTIFY_SOCKET"));
 		(void)loop_run(w.loop);
+		check_written(&w);
 		warn_left(&w);
 	}
 	control_free(w.control);
@@ -363,14 +395,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	web_free(w.web);
 	reactions_free(w.reactions);
 	subjects_free(w.subjects);
-	if (loop_has_background(w.loop)) {
-		if (!lines_are_idle(w.lines))
-			log_warning(
-				lines_are_idle(w.lines)
-					? "the disk does not answer: what was written last is lost"
-					: "nobody reads standard output: its last lines are lost");
-		_exit((int)w.code);
-	}
+	if (loop_has_background(w.loop))
+		_exit((int)w.code); /* a thread is blocked on the disk, a pipe or a name server */
 	recording_free(w.recording);
 	state_free(w.state);
 	lines_free(w.lines);

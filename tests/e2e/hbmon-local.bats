@@ -108,3 +108,63 @@ watch_as()
 	run -77 as 0 /run/hbmon.bin status --control /var/tmp/socket
 	assert_output_has 'served by user 1002, who does not own /var/tmp'
 }
+
+# Start a monitor with --state, stall its disk, and ask it to exit while an event is unwritten.
+stop_with_stalled_disk()
+{
+	compile_preload bad_disk
+	mkdir state
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk watch --state state
+	run_job true # returns when the report is durable
+	mkfifo disk
+	for name in first second; do
+		hbmon send -n "$name" "$monitor" -- true
+		wait_until 60 has "$name" left exit:0
+	done
+	kill "$watcher"
+}
+
+@test "hbmon: watch waits for a slow disk before it exits" {
+	stop_with_stalled_disk
+	wait_until 20 grep -q 'waiting for the disk' log
+	exec {disk}<>disk
+	printf '%100s' '' >&"$disk"
+	wait "$watcher"
+	grep -q $'second\tleft' state/events
+}
+
+@test "hbmon: watch fails if a second signal discards unwritten events" {
+	stop_with_stalled_disk
+	kill -INT "$watcher"
+	wait "$watcher" || result=$?
+	[ "$result" = 74 ]
+	grep -q 'cannot write to state: the latest events are lost' log
+}
+
+@test "hbmon: watch fails at exit if the disk has failed" {
+	compile_preload bad_disk
+	mkdir state
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk watch --state state
+	run_job true
+	touch disk
+	send web
+	wait_until 60 grep -q 'input/output error' log
+	kill "$watcher"
+	wait "$watcher" || result=$?
+	[ "$result" = 74 ]
+}
+
+@test "hbmon: watch fails at exit if its output is not being read" {
+	mkfifo events
+	exec {reader}<>events
+	dd if=/dev/zero of=events bs=4096 count=1024 oflag=nonblock 2>/dev/null || :
+	watch --record beats
+	run_job true
+	send web
+	wait_until 60 hbmon status -l "$monitor" web
+	kill "$watcher"
+	wait "$watcher" || result=$?
+	exec {reader}<&-
+	[ "$result" = 74 ]
+	grep -q $'\tweb\tstart\t' beats
+}
