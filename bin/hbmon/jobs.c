@@ -8,11 +8,13 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/printable.h"
 
 #include "base/banned.h"
 
 enum {
-	LINE_BYTES = 1024
+	LINE_BYTES = 1024,
+	ESCAPED_BYTES = 4 * HEARTBEAT_OUTPUT_BYTES /* each byte may become \xNN */
 };
 
 struct jobs {
@@ -42,11 +44,14 @@ static uint64_t keep(const struct job_entry *e)
 	return position;
 }
 
+/* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
 static void report_change(struct job_entry *e, uint64_t run, struct span output)
 {
+	char escaped[ESCAPED_BYTES];
+
 	e->run = run;
 	e->changed_ms = clock_wall_ms();
-	e->output = output;
+	e->output = span_of(escaped, printable_copy(escaped, sizeof(escaped), &output, true));
 	e->owner->config.on_change(e->owner->config.arg, e);
 	e->output = (struct span){ .len = 0 };
 }

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/printable.h"
 #include "client/options.h"
 #include "delivery.h"
 #include "keys.h"
@@ -224,7 +225,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 	size_t size = piece.len < sizeof(r->output) ? piece.len : sizeof(r->output);
 	size_t kept = sizeof(r->output) - size;
 
-	int error = fd_write(stream, piece);
+	int error = printable_forward(stream, piece);
 
 	if (r->output_error == 0)
 		r->output_error = error;

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/printable.h"
 #include "control.h"
 #include "net/loop.h"
 #include "status_line.h"
@@ -26,6 +27,7 @@
 
 enum {
 	REFRESH_MS = 1000,
+	CELL_BYTES = 256,
 	SCREEN_BYTES = 1 << 18,
 	STATES = 5
 };
@@ -80,10 +82,13 @@ static int compare(const void *a, const void *b)
 		      : span_compare(left->field[STATUS_NAME], right->field[STATUS_NAME]);
 }
 
+/* The text comes from the monitor, which may run as a less privileged user. */
 static void add_cell(struct buf *out, struct span text, int width)
 {
-	buf_addf(out, "%-*.*s ", width, (int)text.len < width ? (int)text.len : width,
-		 text.data == NULL ? "" : text.data);
+	char cell[CELL_BYTES];
+	int size = (int)printable_copy(cell, sizeof(cell), &text, false);
+
+	buf_addf(out, "%-*.*s ", width, size < width ? size : width, cell);
 }
 
 static void add_line(struct buf *out, const struct status_line *line, int columns)

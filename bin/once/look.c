@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fd.h"
 #include "base/log.h"
+#include "base/printable.h"
 #include "codec/row.h"
 #include "run.h"
 
@@ -80,7 +80,7 @@ static enum exit_code print_output(const struct once_options *c, const char *key
 		return EXIT_NO;
 	}
 	out_add(out, buf_span(&r->out));
-	return fd_write(STDERR_FILENO, buf_span(&r->err)) < 0 ? EXIT_IO : EXIT_YES;
+	return printable_forward(STDERR_FILENO, buf_span(&r->err)) < 0 ? EXIT_IO : EXIT_YES;
 }
 
 /* Not while it runs: the next call would run it beside itself. */

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/num.h"
+#include "base/printable.h"
 #include "attempts.h"
 #include "health.h"
 #include "input.h"
@@ -87,7 +87,7 @@ struct calling {
 static void on_output(void *arg, int stream, struct span piece)
 {
 	struct calling *c = arg;
-	int r = c->code == EXIT_IO ? 0 : fd_write(stream, piece);
+	int r = c->code == EXIT_IO ? 0 : printable_forward(stream, piece);
 	struct err err;
 
 	if (r == 0)

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/utf8.h"
@@ -78,4 +79,9 @@ int printable_write(int fd, struct span text)
 		r = fd_write(fd, span_of(piece, size));
 	}
 	return r;
+}
+
+int printable_forward(int fd, struct span text)
+{
+	return isatty(fd) != 0 ? printable_write(fd, text) : fd_write(fd, text);
 }

@@ -48,3 +48,43 @@ on_terminal()
 	kill $holders
 	wait
 }
+
+# start_daemon COMMAND...: its output goes to the file "daemon", and it ends with the test.
+start_daemon()
+{
+	mkfifo ready
+	"$@" --ready-fd 9 9>ready >daemon 2>log 3>&- 4>&- &
+	read -r _ <ready
+}
+
+teardown()
+{
+	end_jobs
+}
+
+@test "terminal: the output of a job is escaped by hbmon run, and in every event" {
+	monitor=127.0.0.1:$(free_port)
+	# shellcheck disable=SC2016 # expanded by the hook
+	start_daemon hbmon watch -l "$monitor" --hook 'echo "$HBMON_OUTPUT" >>hook'
+	set -- hbmon run -n job --to "$monitor" --every 1h --spool . -- printf 'a\033[2Jb'
+	[ "$("$@")" = $'a\033[2Jb' ]
+	wait_until 60 test -s hook -a -s daemon
+	run -1 grep $'\033' daemon hook
+	grep -qF 'a\x1b[2Jb' hook
+	[ "$(on_terminal "$@")" = 'a\x1b[2Jb' ]
+}
+
+@test "terminal: remote and stored output is escaped, and so is the command of a lock's holder" {
+	export HOLDFAST_STORE="local:$PWD/store" XDG_RUNTIME_DIR=$PWD
+	printf '#!/bin/sh\nprintf "a\\033[2Jb" >&2\n' >noisy
+	chmod +x noisy
+	start_daemon rpc serve --listen unix:socket -m noisy=./noisy
+	[ "$(rpc call unix:socket noisy 2>&1 </dev/null)" = $'a\033[2Jb' ]
+	[ "$(on_terminal rpc call unix:socket noisy)" = 'a\x1b[2Jb' ]
+	once key -- ./noisy 2>/dev/null
+	[ "$(on_terminal once -q key -- ./noisy)" = 'a\x1b[2Jb' ]
+	for verb in who list; do
+		shown=$(on_terminal dlock lock -- sh -c "dlock $verb lock" $'a\033[2Jb')
+		[[ $shown == *'[2Jb'* && $shown != *$'\033[2J'* ]]
+	done
+}
