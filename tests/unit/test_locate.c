@@ -43,6 +43,9 @@ static const struct row rows[] = {
 	{ "closed for another observer only",
 	  { SEE(SILENT, CLOSED, HEARS) },
 	  SUSPECT(UNREACHABLE, LINK) },
+	{ "another observer is about to know more",
+	  { SEE(SILENT, CLOSED, CLOSED) },
+	  SUSPECT(SILENT, UNKNOWN) },
 	{ "it hangs for all", { SEE(HUNG, HUNG, HUNG) }, DOWN(HUNG, PROCESS) },
 	{ "one reaches its host", { SEE(SILENT, HUNG, SILENT) }, DOWN(HUNG, PROCESS) },
 	{ "it hangs, the others are away",
@@ -142,9 +145,8 @@ static void test_locate__silence_needs_a_quorum(void **state)
 			uint32_t missing = 1;
 
 			for (int k = 0; k < 2; k++)
-				missing += f.others[k] == LOCATE_SILENT ||
-					   f.others[k] == LOCATE_HUNG ||
-					   f.others[k] == LOCATE_CLOSED;
+				missing +=
+					f.others[k] == LOCATE_SILENT || f.others[k] == LOCATE_HUNG;
 			if (v.is_down && (v.cause == PEER_SILENT || v.cause == PEER_HUNG))
 				assert_true(missing >= quorum);
 		}

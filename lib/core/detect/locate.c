@@ -62,8 +62,8 @@ static struct locate_verdict judge_closed(const struct locate_facts *f)
 struct locate_verdict locate(const struct locate_facts *f)
 {
 	uint32_t hung = count(f, LOCATE_HUNG) + (f->own == LOCATE_HUNG);
-	uint32_t missing =
-		1 + count(f, LOCATE_SILENT) + count(f, LOCATE_HUNG) + count(f, LOCATE_CLOSED);
+	/* LOCATE_CLOSED does not count: that observer is about to reach a more precise verdict. */
+	uint32_t missing = 1 + count(f, LOCATE_SILENT) + count(f, LOCATE_HUNG);
 
 	assert(f->own == LOCATE_SILENT || f->own == LOCATE_HUNG || f->own == LOCATE_CLOSED);
 	assert(f->other_count <= LOCATE_OBSERVERS_MAX);
