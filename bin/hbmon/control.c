@@ -193,7 +193,7 @@ static void on_connection(void *arg, unsigned events)
 		loop_poll_set(q->poll, LOOP_READABLE);
 }
 
-/* Set c->path. A service user gets the system's directory if the administrator made it the owner. */
+/* Set c->path. A service user gets the system's directory if it owns that directory. */
 static int choose_path(struct control *c, struct err *err)
 {
 	bool is_system = geteuid() == 0 || is_owner(system_directory, geteuid());

@@ -38,12 +38,12 @@ struct control_config {
 	{ \
 		.name = "control", .kind = OPT_TEXT, .argument = "PATH", .hint = OPT_HINT_FILE, \
 		.offset = offsetof(config, member), \
-		.help = "the monitor's control socket (default: derived from the port of --listen)" \
+		.help = "the monitor's control socket (default: named after the port)" \
 	}
 
 /*
- * Create the socket and start serving requests. Return 0, or a negative errno if config->path cannot
- * be used. If the default path cannot be used, log a warning, set *out to NULL and return 0:
+ * Create the socket and start serving requests. Return 0, or a negative errno if config->path
+ * cannot be used. If the default path cannot be used, log a warning, set *out to NULL and return 0:
  * monitoring matters more than queries.
  */
 int control_open(struct control **out, const struct control_config *config, struct err *err)

@@ -37,7 +37,7 @@ bool target_may_be(const struct sender *s, const struct address *to);
 
 /*
  * Create a target for text, which is HOST:PORT and must outlive it. The caller stores the result in
- * sender->targets and keeps no other pointer: the entry is replaced when the name's address changes.
+ * sender->targets and keeps no other pointer: the entry is replaced when the address changes.
  */
 struct target *target_new(struct sender *sender, struct span text);
 

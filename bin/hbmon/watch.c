@@ -148,11 +148,9 @@ static void look_for_end(void *arg)
 	has_hooks = !reactions_are_idle(w->reactions);
 	is_busy = has_hooks || is_disk_busy(w);
 	if (is_busy && now_ms >= w->patience_ms) {
-		log_warning(
-			"%s",
-			has_hooks
-				? "waiting for hooks to end; a second signal ends them"
-				: "waiting for the disk; a second signal discards unwritten events");
+		log_warning("%s", has_hooks
+					  ? "waiting for hooks to end; a second signal ends them"
+					  : "waiting for the disk; a second signal ends the wait");
 		w->patience_ms = UINT64_MAX;
 	} else if (!is_busy && w->patience_ms == UINT64_MAX) {
 		w->patience_ms = now_ms + PATIENCE_MS;

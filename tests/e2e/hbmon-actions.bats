@@ -187,8 +187,9 @@ transitions()
 	wait_until 20 has_lines 2 hooks
 	[ "$(hbmon status --listen "$monitor" | cut -f 2)" = left ]
 	kill "$watcher"
-	wait "$watcher"
-	grep -q 'its last lines are lost' log
+	wait "$watcher" || result=$?
+	[ "$result" = 74 ]
+	grep -q 'the last events are lost' log
 	exec 8>&-
 }
 

@@ -65,6 +65,7 @@ has_link()
 # has_reset MONITOR: whether one of the monitor's connections was reset
 has_reset()
 {
+	# shellcheck disable=SC2016 # expanded by awk
 	on "$1" awk '/^Tcp: [0-9]/ { exit $9 == 0 }' /proc/net/snmp
 }
 
@@ -166,7 +167,8 @@ set_nat_ports()
 	start_monitor mon1 --observers 10.0.0.3:7788
 	start_monitor mon2 --detect 300ms --observers monitor:7788
 	start_sender web monitor:7788,10.0.0.3:7788
-	(exec_with_names web hbmon run -n job --to monitor:7788 --every 1h --insecure --spool . true)
+	(exec_with_names web hbmon run -n job --to monitor:7788 --every 1h --insecure \
+		--spool . true)
 	sees mon1 job up heard
 	wait_until 30 sees mon1 web up heard
 	block web mon2
