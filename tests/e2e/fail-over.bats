@@ -50,7 +50,7 @@ is_queued()
 	dlock list service | grep -qw waits
 }
 
-# start_failover [VARIABLE=VALUE...]: return when node a serves, with these variables, and b waits
+# start_failover: return when node a serves and b waits; $node_ttl and $watchdog_us configure a
 start_failover()
 {
 	local i port
@@ -67,11 +67,9 @@ start_failover()
 		read -r _ <"ready.$i"
 	done
 	# A long TTL shows that the lock was released or broken, and did not just expire.
-	export TTL=1h "$@"
-	start_node a
-	unset WATCHDOG_USEC
+	TTL=${node_ttl:-1h} WATCHDOG_USEC=${watchdog_us:-60000000} start_node a
 	wait_until 60 all_saw $'a\tup'
-	TTL=1h start_node b
+	TTL=1h WATCHDOG_USEC=60000000 start_node b
 	wait_until 60 is_queued
 }
 
@@ -109,7 +107,7 @@ process_tree()
 }
 
 @test "examples: fail-over.sh breaks the lock of a service that hangs" {
-	start_failover WATCHDOG_USEC=1000000
+	watchdog_us=1000000 start_failover
 	rm a/alive
 	assert_failover down
 	all_saw $'a\tdown\t.*\thung'
@@ -123,7 +121,7 @@ process_tree()
 }
 
 @test "examples: fail-over.sh replaces a node that is frozen, which ends when it wakes up" {
-	start_failover TTL=3s
+	node_ttl=3s start_failover
 	mapfile -t frozen < <(process_tree "$(cat a/node)")
 	kill -STOP "${frozen[@]}"
 	assert_failover down
