@@ -41,6 +41,7 @@ const struct event_field event_fields[] = {
 	HIDDEN(is_announced, EVENT_FLAG),
 	HIDDEN(announced, EVENT_TEXT),
 	HIDDEN(announced_degraded, EVENT_FLAG),
+	HIDDEN(has_hidden_failure, EVENT_FLAG),
 	HIDDEN(maintenance_until_ms, EVENT_NUMBER),
 	HIDDEN(is_acknowledged, EVENT_FLAG),
 	HIDDEN(since_ms, EVENT_TIME),

@@ -104,7 +104,7 @@ static void on_due(void *arg);
 static bool is_repeated(const struct subject *s)
 {
 	return s->owner->config.repeat_ms > 0 && s->state == PEER_DOWN &&
-	       s->overlay.announced_state == PEER_DOWN && !s->overlay.is_flapping &&
+	       s->overlay.announced_state == PEER_DOWN && !s->overlay.has_hidden_failure &&
 	       s->overlay.maintenance_until_ms == 0 && !subject_last(s).is_acknowledged;
 }
 
@@ -132,6 +132,7 @@ static void add_event(struct subject *s, const struct event *change, enum overla
 	e.is_announced = news != OVERLAY_QUIET;
 	e.announced = peer_state_names[o->announced_state];
 	e.announced_degraded = o->announced_degraded;
+	e.has_hidden_failure = o->has_hidden_failure;
 	e.maintenance_until_ms = until_wall_ms(o);
 	added = events_add(s->owner->config.events, &e);
 	if (s->state != PEER_DOWN)
@@ -154,7 +155,8 @@ static void add_again(struct subject *s, const char *previous, const char *cause
 	e.previous = previous;
 	e.cause = cause;
 	e.number = 0;
-	e.output = span_of(NULL, 0);
+	if (e.is_announced || news == OVERLAY_QUIET) /* a delayed alert keeps the job's output */
+		e.output = span_of(NULL, 0);
 	add_event(s, &e, news);
 }
 
@@ -304,6 +306,7 @@ void subjects_restore(struct subjects *s, const struct event *e)
 	o->is_degraded = strcmp(e->condition, "degraded") == 0;
 	o->announced_state = state_of(e->announced);
 	o->announced_degraded = e->announced_degraded;
+	o->has_hidden_failure = e->has_hidden_failure;
 	o->maintenance_until_ms = until_loop_ms(e->maintenance_until_ms);
 	set_last(subject, e);
 }

@@ -25,3 +25,25 @@ load ../lib/hbmon
 	wait_until 60 grep -q 'down 9' hooks
 	[ "$(head -n 5 hooks | paste -s -d ,)" = 'up 7,down 7,up 0,left 0,up 9' ]
 }
+
+@test "hbmon: orderly restarts do not suppress the alert for a crash" {
+	watch --hook 'echo "$HBMON_STATE $HBMON_CONDITION" >>hooks'
+	for lines in 1 3 5; do
+		send web
+		wait_until 60 has_lines "$lines" hooks
+		kill "-$((lines < 5 ? 15 : 9))" "$sender"
+		wait "$sender" || :
+		wait_until 20 has_lines "$((lines + 1))" hooks
+	done
+	[ "$(paste -s -d , hooks)" = 'up -,left -,up -,left -,up -,down -' ]
+}
+
+@test "hbmon: a failure that lasts is announced and repeated while the job is flapping" {
+	watch --flap-half-life 1m --repeat 1s \
+		--hook 'echo "$HBMON_STATE $HBMON_CONDITION $HBMON_OUTPUT" >>hooks'
+	for command in true false true false true false true 'printf full; false'; do
+		hbmon run -n job --to "$monitor" --every 1h --spool . -- sh -c "$command" || :
+	done
+	wait_until 30 grep -qx 'down flapping full' hooks
+	wait_until 30 eval 'grep -A 1 full hooks | grep -qx "down flapping "'
+}

@@ -3,10 +3,13 @@
  */
 #include "core/detect/overlay.h"
 
+#include "base/splitmix.h"
 #include "unit/unit.h"
 
 enum {
-	MINUTE = 60000
+	SECOND = 1000,
+	MINUTE = 60000,
+	HOLD = 15 * SECOND
 };
 
 static struct overlay start(void)
@@ -75,7 +78,7 @@ static void test_detect_overlay__a_suspicion_hides_no_change(void **state)
 	assert_int_equal(o.state, PEER_UP);
 }
 
-static void test_detect_overlay__flapping_is_two_announcements(void **state)
+static void test_detect_overlay__brief_changes_are_suppressed(void **state)
 {
 	struct overlay o = start();
 	uint64_t now_ms = MINUTE, last_ms;
@@ -90,13 +93,15 @@ static void test_detect_overlay__flapping_is_two_announcements(void **state)
 		flapping += news == OVERLAY_FLAPPING;
 		quiet += news == OVERLAY_QUIET;
 		assert_int_equal(overlay_look(&o, now_ms), OVERLAY_QUIET);
-		now_ms += MINUTE;
+		now_ms += SECOND;
 	}
-	last_ms = now_ms - MINUTE;
+	last_ms = now_ms - SECOND;
 	assert_int_equal(changed, 2); /* a restart is no flapping */
 	assert_int_equal(flapping, 1);
 	assert_int_equal(quiet, 98);
 	assert_string_equal(overlay_name(&o, now_ms), "flapping");
+	assert_int_equal(overlay_due_ms(&o), last_ms + HOLD);
+	assert_int_equal(overlay_look(&o, last_ms + HOLD), OVERLAY_CHANGED);
 	now_ms = overlay_due_ms(&o);
 	assert_in_range(now_ms - last_ms, 59 * MINUTE, 60 * MINUTE);
 	assert_int_equal(overlay_look(&o, now_ms - 1), OVERLAY_QUIET);
@@ -169,5 +174,94 @@ static void test_detect_overlay__each_failure_of_a_job_is_announced(void **state
 	for (uint64_t i = 2; i < 20; i++)
 		assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_EXIT, i), OVERLAY_CHANGED);
 	assert_int_equal(overlay_change(&o, PEER_UP, PEER_HEARD, 20), OVERLAY_CHANGED);
-	assert_int_equal(overlay_change(&o, PEER_UP, PEER_RESTARTED, 21), OVERLAY_FLAPPING);
+	assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_EXIT, 21), OVERLAY_FLAPPING);
+	/* Further failures do not restart the hold time. */
+	assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_EXIT, HOLD), OVERLAY_QUIET);
+	assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_EXIT, 21 + HOLD), OVERLAY_CHANGED);
+}
+
+static void test_detect_overlay__orderly_restarts_are_not_flapping(void **state)
+{
+	struct overlay o = start();
+
+	(void)state;
+	for (uint64_t i = 2; i < 20; i++) {
+		assert_int_equal(overlay_change(&o, PEER_LEFT, PEER_LEAVE, i), OVERLAY_CHANGED);
+		assert_int_equal(overlay_change(&o, PEER_UP, PEER_HEARD, i), OVERLAY_CHANGED);
+		assert_int_equal(overlay_change(&o, PEER_UP, PEER_RESTARTED, i), OVERLAY_CHANGED);
+	}
+	assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_GONE, 20), OVERLAY_CHANGED);
+}
+
+static void test_detect_overlay__restarts_after_crashes_are_flapping(void **state)
+{
+	struct overlay o = start();
+
+	(void)state;
+	for (uint64_t i = 2; i < 5; i++) {
+		assert_int_equal(overlay_change(&o, PEER_SUSPECT, PEER_GONE, i), OVERLAY_QUIET);
+		assert_int_equal(overlay_change(&o, PEER_UP, PEER_RESTARTED, i),
+				 i < 4 ? OVERLAY_CHANGED : OVERLAY_FLAPPING);
+	}
+}
+
+static void test_detect_overlay__a_new_failure_in_maintenance_is_announced(void **state)
+{
+	struct overlay o = start();
+
+	(void)state;
+	assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_GONE, 2), OVERLAY_CHANGED);
+	overlay_maintain(&o, MINUTE);
+	assert_int_equal(overlay_change(&o, PEER_UP, PEER_HEARD, 3), OVERLAY_QUIET);
+	assert_int_equal(overlay_change(&o, PEER_DOWN, PEER_GONE, 4), OVERLAY_QUIET);
+	assert_int_equal(overlay_look(&o, MINUTE), OVERLAY_CHANGED);
+}
+
+static void test_detect_overlay__an_endless_crash_loop_is_announced_each_half_life(void **state)
+{
+	struct overlay o = start();
+	unsigned count = 0;
+
+	(void)state;
+	for (uint64_t now_ms = SECOND; now_ms < 61 * MINUTE; now_ms += SECOND) {
+		enum peer_state next = o.state == PEER_UP ? PEER_DOWN : PEER_UP;
+
+		if (overlay_change(&o, next, PEER_GONE, now_ms) != OVERLAY_QUIET &&
+		    now_ms > MINUTE) {
+			assert_int_equal(next, PEER_DOWN);
+			count++;
+		}
+	}
+	assert_int_equal(count, 4);
+}
+
+/* In random histories, each failure that outlasts the hold time is announced, as is its end. */
+static void test_detect_overlay__every_lasting_change_is_announced(void **state)
+{
+	static const enum peer_state states[] = { PEER_UP, PEER_DOWN, PEER_LEFT };
+	struct overlay o = start();
+	enum peer_state truth = PEER_UP, told = PEER_UP;
+	uint64_t now_ms = 1;
+
+	(void)state;
+	for (uint64_t i = 0; i < 100000; i++) {
+		uint64_t random = splitmix_of(i), length_ms = (random >> 8) % (2 * HOLD);
+		uint64_t end_ms = now_ms + length_ms + (i % 100 == 0 ? 90 * MINUTE : 0);
+		bool is_told;
+
+		if (states[random % 3] == truth)
+			continue;
+		truth = states[random % 3];
+		is_told = overlay_change(&o, truth, PEER_GONE, now_ms) != OVERLAY_QUIET;
+		for (uint64_t due_ms; (due_ms = overlay_due_ms(&o)) <= end_ms;) {
+			bool is_news = overlay_look(&o, due_ms) != OVERLAY_QUIET;
+
+			is_told = is_told || (is_news && due_ms <= now_ms + HOLD);
+		}
+		told = is_told ? truth : told;
+		if (length_ms >= HOLD)
+			assert_true(truth == PEER_DOWN ? is_told : told == truth);
+		told = o.announced_state;
+		now_ms = end_ms;
+	}
 }

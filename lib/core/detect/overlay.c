@@ -22,11 +22,14 @@ static bool is_maintained(const struct overlay *o, uint64_t now_ms)
 
 static bool is_announced(const struct overlay *o)
 {
-	return o->state == o->announced_state && o->is_degraded == o->announced_degraded;
+	return o->state == o->announced_state && o->is_degraded == o->announced_degraded &&
+	       !o->has_hidden_failure;
 }
 
-static enum overlay_news announce(struct overlay *o, enum overlay_news news)
+static enum overlay_news announce(struct overlay *o, enum overlay_news news, uint64_t now_ms)
 {
+	o->announced_ms = now_ms;
+	o->has_hidden_failure = false;
 	o->announced_state = o->state;
 	o->announced_degraded = o->is_degraded;
 	return news;
@@ -46,6 +49,20 @@ static void add_penalty(struct overlay *o, uint64_t now_ms)
 	o->penalty_ms = now_ms;
 }
 
+/*
+ * Return the time at which the current state of a flapping subject is announced, or UINT64_MAX if
+ * there is nothing to announce yet.
+ */
+static uint64_t release_ms(const struct overlay *o)
+{
+	uint64_t held_ms = o->changed_ms + o->half_life_ms / OVERLAY_HOLDS_PER_HALF_LIFE;
+	uint64_t reminder_ms = o->announced_ms + o->half_life_ms;
+
+	if (is_announced(o) || o->is_suspect)
+		return UINT64_MAX;
+	return o->state == PEER_DOWN && reminder_ms < held_ms ? reminder_ms : held_ms;
+}
+
 /* The state or what is known of it has changed. Changes in maintenance are nobody's fault. */
 static enum overlay_news judge(struct overlay *o, bool is_fault, uint64_t now_ms)
 {
@@ -54,9 +71,10 @@ static enum overlay_news judge(struct overlay *o, bool is_fault, uint64_t now_ms
 	if (is_fault)
 		add_penalty(o, now_ms);
 	if (o->is_flapping)
-		return OVERLAY_QUIET;
+		return now_ms < release_ms(o) ? OVERLAY_QUIET
+					      : announce(o, OVERLAY_CHANGED, now_ms);
 	o->is_flapping = (double)o->penalty > flapping_above;
-	return announce(o, o->is_flapping ? OVERLAY_FLAPPING : OVERLAY_CHANGED);
+	return announce(o, o->is_flapping ? OVERLAY_FLAPPING : OVERLAY_CHANGED, now_ms);
 }
 
 enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum peer_cause cause,
@@ -64,13 +82,21 @@ enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum 
 {
 	enum peer_state before = o->state;
 	bool is_restart = cause == PEER_RESTARTED;
+	bool is_failure_or_recovery = (before == PEER_DOWN) != (state == PEER_DOWN);
+	/* A process that is replaced while it is still healthy has not failed. */
+	bool is_crash_restart = is_restart && o->is_suspect;
 
 	assert(state != PEER_UNKNOWN);
+	o->is_suspect = state == PEER_SUSPECT;
 	if (state == PEER_SUSPECT || (state == PEER_UP && before == PEER_UP && !is_restart))
 		return OVERLAY_QUIET;
+	if (state != before || is_restart)
+		o->changed_ms = now_ms;
 	o->state = state;
+	o->has_hidden_failure = state == PEER_DOWN; /* until announce() */
 	o->is_degraded = o->is_degraded && state == PEER_UP;
-	return judge(o, before != PEER_UNKNOWN && (before != state || is_restart), now_ms);
+	return judge(o, before != PEER_UNKNOWN && (is_failure_or_recovery || is_crash_restart),
+		     now_ms);
 }
 
 enum overlay_news overlay_degrade(struct overlay *o, bool is_degraded, uint64_t now_ms)
@@ -78,6 +104,7 @@ enum overlay_news overlay_degrade(struct overlay *o, bool is_degraded, uint64_t 
 	if (o->state != PEER_UP || o->is_degraded == is_degraded)
 		return OVERLAY_QUIET;
 	o->is_degraded = is_degraded;
+	o->changed_ms = now_ms;
 	return judge(o, true, now_ms);
 }
 
@@ -102,12 +129,13 @@ enum overlay_news overlay_look(struct overlay *o, uint64_t now_ms)
 		return OVERLAY_QUIET;
 	o->maintenance_until_ms = 0;
 	if (o->is_flapping && now_ms < stable_ms(o))
-		return OVERLAY_QUIET;
+		return now_ms < release_ms(o) ? OVERLAY_QUIET
+					      : announce(o, OVERLAY_CHANGED, now_ms);
 	if (o->is_flapping) {
 		o->is_flapping = false;
-		return announce(o, OVERLAY_STABLE);
+		return announce(o, OVERLAY_STABLE, now_ms);
 	}
-	return is_announced(o) ? OVERLAY_QUIET : announce(o, OVERLAY_CHANGED);
+	return is_announced(o) ? OVERLAY_QUIET : announce(o, OVERLAY_CHANGED, now_ms);
 }
 
 uint64_t overlay_due_ms(const struct overlay *o)
@@ -115,7 +143,7 @@ uint64_t overlay_due_ms(const struct overlay *o)
 	if (o->maintenance_until_ms != 0)
 		return o->maintenance_until_ms;
 	if (o->is_flapping)
-		return stable_ms(o);
+		return release_ms(o) < stable_ms(o) ? release_ms(o) : stable_ms(o);
 	return is_announced(o) ? UINT64_MAX : 0;
 }
 
