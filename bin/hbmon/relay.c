@@ -18,7 +18,10 @@ static void pass(struct relay *r, int number)
 
 static void on_term(void *arg)
 {
-	pass(arg, SIGTERM);
+	struct relay *r = arg;
+
+	r->stop_signal = SIGTERM;
+	pass(r, SIGTERM);
 }
 
 static void on_hangup(void *arg)
@@ -31,6 +34,7 @@ static void on_interrupt(void *arg)
 {
 	struct relay *r = arg;
 
+	r->stop_signal = SIGINT;
 	if (r->command == NULL || tcgetpgrp(STDIN_FILENO) != getpgrp())
 		pass(r, SIGINT);
 }

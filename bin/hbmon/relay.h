@@ -10,6 +10,7 @@
 struct relay {
 	struct loop *loop;
 	struct child_task *command; /* NULL: none */
+	int stop_signal; /* the last SIGTERM or SIGINT that this process received, or 0 */
 };
 
 /* The relay lives as long as the loop. */

@@ -267,6 +267,12 @@ static enum exit_code open_notify(struct sending *s)
 	return EXIT_IO;
 }
 
+/* Return whether the command died of a request to stop that this process also received. */
+static bool was_stopped(const struct sending *s)
+{
+	return s->relay.stop_signal != 0 && (int)s->code == 128 + s->relay.stop_signal;
+}
+
 static void send_until_end(struct sending *s, char *const *argv)
 {
 	s->relay.loop = s->sender.loop;
@@ -281,6 +287,8 @@ static void send_until_end(struct sending *s, char *const *argv)
 	if (argv[0] == NULL || start_command(s, argv) == 0)
 		(void)loop_run(s->sender.loop);
 	s->sender.number++;
+	if (was_stopped(s))
+		s->last_word = HEARTBEAT_LEAVE;
 	if (s->last_word != 0)
 		send_all(s, s->last_word);
 	loop_poll_free(s->pid_poll);

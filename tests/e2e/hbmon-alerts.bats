@@ -47,3 +47,30 @@ load ../lib/hbmon
 	wait_until 30 grep -qx 'down flapping full' hooks
 	wait_until 30 eval 'grep -A 1 full hooks | grep -qx "down flapping "'
 }
+
+@test "hbmon: stopping send with a command is not a failure, but killing the command is" {
+	watch
+	for name in TERM INT command failing; do
+		script='echo $$ >pid; exec tail -f /dev/null'
+		[ "$name" != failing ] ||
+			script='trap "exit 3" TERM; echo $$ >pid
+				tail -f --pid $$ /dev/null & wait'
+		rm -f pid
+		env --default-signal=INT hbmon send -n "$name" "$monitor" -- sh -c "$script" \
+			3>&- 4>&- &
+		sender=$!
+		wait_until 60 has "$name" up heard
+		wait_until 60 test -s pid
+		case $name in
+		command) kill "$(cat pid)" ;;
+		failing) kill "$sender" ;;
+		*) kill "-$name" "$sender" ;;
+		esac
+		wait "$sender" || echo "$?" >>statuses
+	done
+	wait_until 20 has failing down exit:3
+	has TERM left leave
+	has INT left leave
+	has command down exit:143
+	assert_file_is statuses $'143\n130\n143\n3'
+}
