@@ -104,15 +104,36 @@ static bool is_outdated(const struct action *a)
 	return a->owner->config.is_newest_only && a->first->next != NULL;
 }
 
-void action_end(struct action *a, const char *cause, struct span output, bool is_again)
+/* Return whether a failed event must make way for the newer events of its sender. */
+static bool must_yield(const struct action *a, enum action_result result, uint64_t now_ms)
+{
+	if (a->first->next == NULL)
+		return false;
+	return result == ACTION_REJECTED ||
+	       (result == ACTION_FAILED &&
+		now_ms - a->failing_since_ms >= a->owner->config.block_ms);
+}
+
+void action_end(struct action *a, const char *cause, struct span output, enum action_result result)
 {
 	struct actions *s = a->owner;
+	uint64_t now_ms = loop_now_ms(s->config.loop);
+	bool is_again = result != ACTION_DONE && !is_outdated(a);
 
-	is_again = is_again && !is_outdated(a);
+	if (result == ACTION_DONE)
+		a->failing_since_ms = 0;
+	else if (result == ACTION_FAILED && a->failing_since_ms == 0)
+		a->failing_since_ms = now_ms;
+	if (is_again && must_yield(a, result, now_ms)) {
+		log_error(
+			"--%s: dropped an event that blocks newer ones: name=%s state=%s cause=%s",
+			s->config.word, a->name, a->event->state, cause);
+		is_again = false;
+	}
 	report_end(a, cause, output, !is_again);
 	a->is_running = false;
 	s->running--;
-	loop_timer_set(s->timer, loop_now_ms(s->config.loop)); /* there is room for another one */
+	loop_timer_set(s->timer, now_ms); /* there is room for another one */
 	if (is_again) {
 		try_later(a);
 	} else {
@@ -158,7 +179,7 @@ static void start_next(void *arg)
 		r = s->config.start(s->config.start_arg, a);
 		if (r < 0)
 			action_end(a, "failed", span_str((err_set_errno(&err, r), err.text)),
-				   false);
+				   ACTION_DONE);
 	}
 }
 
@@ -219,7 +240,7 @@ void actions_add(struct actions *s, struct event *e)
 	}
 	s->is_full = s->count >= LIMIT_HOOKS;
 	append(a, e);
-	if (a->timer != NULL && is_outdated(a))
+	if (a->timer != NULL) /* do not make the new event wait for the backoff of an old one */
 		on_pause_end(a);
 	else if (a->first->event == e)
 		push_ready(a);

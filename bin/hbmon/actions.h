@@ -18,7 +18,16 @@ enum {
 	LIMIT_HOOKS = 100000, /* changes of state that wait for their command */
 	ACTIONS_RUNNING_MAX = 8,
 	ACTIONS_PAUSE_MS = 1000, /* before the second attempt; each time twice as long */
-	ACTIONS_PAUSE_MS_MAX = 300000
+	ACTIONS_PAUSE_MS_MAX = 300000,
+	ACTIONS_BLOCK_TIMEOUTS = 10 /* actions_config.block_ms, in multiples of --hook-timeout */
+};
+
+/* The outcome of one attempt. A sender's newest event is retried until it is done. */
+enum action_result {
+	ACTION_DONE, /* do not retry */
+	ACTION_REJECTED, /* retry unless a newer event is waiting */
+	ACTION_FAILED, /* retry, but hold up newer events for only block_ms */
+	ACTION_UNAVAILABLE /* retry in order: the receiver would not accept newer events either */
 };
 
 /* The one that is under way, or next, for one sender. */
@@ -31,6 +40,7 @@ struct action {
 	char *name;
 	struct waiting *first, **last;
 	uint64_t done; /* the number of the last event that is */
+	uint64_t failing_since_ms; /* first ACTION_FAILED since the last ACTION_DONE, or 0 */
 	bool is_running, is_ending; /* ending: that is not kept yet */
 	struct loop_timer *timer; /* NULL: it does not wait for another attempt */
 };
@@ -44,6 +54,7 @@ struct actions_config {
 	const char *word; /* "hook": the state of the event that tells of an end */
 	action_fn *start;
 	void *start_arg;
+	uint64_t block_ms; /* see ACTION_FAILED */
 	bool is_newest_only; /* leave out what is outdated when its turn comes */
 	bool is_chosen; /* by the caller: not each announced event is for it */
 	loop_fn *on_idle;
@@ -70,8 +81,8 @@ bool actions_has(const struct actions *s, struct span name);
 /* The number of the last event for which it was done, or 0. */
 uint64_t actions_done(const struct actions *s, struct span name);
 
-/* output is what there was to say. is_again: not now, try it later. */
-void action_end(struct action *a, const char *cause, struct span output, bool is_again);
+/* Finish the current attempt. cause and output are copied into the event that reports it. */
+void action_end(struct action *a, const char *cause, struct span output, enum action_result result);
 
 /* Whether nothing runs or could begin. */
 bool actions_are_idle(const struct actions *s);

@@ -113,7 +113,8 @@ static void on_end(void *arg, const struct child_result *result)
 				    a->event->state, result->code);
 	}
 	run->action = NULL;
-	action_end(a, cause, buf_span(&run->output), !result->is_late && result->code == AGAIN);
+	action_end(a, cause, buf_span(&run->output),
+		   !result->is_late && result->code == AGAIN ? ACTION_FAILED : ACTION_DONE);
 }
 
 static int start(void *arg, struct action *a)

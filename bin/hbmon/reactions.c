@@ -147,6 +147,8 @@ int reactions_open(struct reactions **out, struct loop *loop, struct events *eve
 	r->standard = (struct actions_config){ .loop = loop,
 					       .events = events,
 					       .is_newest_only = config->is_newest_only != 0,
+					       .block_ms = ACTIONS_BLOCK_TIMEOUTS *
+							   config->hook_timeout_ms,
 					       .on_idle = on_idle,
 					       .idle_arg = arg };
 	if (config->hook != NULL || config->escalate != NULL || config->restart != NULL) {

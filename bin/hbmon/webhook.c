@@ -18,6 +18,7 @@
 
 enum {
 	HEADERS_BYTES_MAX = 1024,
+	BODY_BYTES = 200, /* of an error response, for the log and the event */
 	ID_BYTES = 160,
 	STATUS_BYTES = 16,
 	SIGNATURE_BYTES = 44 /* of HMAC_BYTES in base64 */
@@ -69,12 +70,25 @@ static void add_headers(const struct webhook *w, const struct event *e, struct s
 		sign(w->config.key, id, time, body, headers);
 }
 
+static enum action_result classify(const struct http_answer *answer)
+{
+	unsigned status = answer->status;
+
+	if (answer->outcome != HTTP_ANSWERED)
+		return answer->outcome == HTTP_NOT_SENT ? ACTION_UNAVAILABLE : ACTION_FAILED;
+	if (status / 100 == 2)
+		return ACTION_DONE;
+	if (status == 429 || (status >= 502 && status <= 504))
+		return ACTION_UNAVAILABLE;
+	return status >= 500 || status == 408 ? ACTION_FAILED : ACTION_REJECTED;
+}
+
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct post *post = arg;
 	struct action *a = post->action;
 	const struct webhook_config *c = &post->owner->config;
-	bool is_good = answer->outcome == HTTP_ANSWERED && answer->status / 100 == 2;
+	enum action_result result = classify(answer);
 	char status[STATUS_BYTES] = "unreachable";
 	struct span why = SPAN_LITERAL("");
 
@@ -83,11 +97,15 @@ static void on_done(void *arg, const struct http_answer *answer)
 		(void)snprintf(status, sizeof(status), "status:%u", answer->status);
 	else
 		why = span_str(answer->reason);
-	if (!is_good && a->attempt == 1)
-		log_warning("--%s: %s, %s: %s%s%s; trying again", c->actions.word, a->event->name,
-			    a->event->state, status, why.len > 0 ? ": " : "", why.data);
+	if (answer->outcome == HTTP_ANSWERED && result != ACTION_DONE && answer->body.len > 0)
+		why = span_of(answer->body.data,
+			      answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
+	if (result != ACTION_DONE && a->attempt == 1)
+		log_warning("--%s: %s, %s: %s%s%.*s", c->actions.word, a->event->name,
+			    a->event->state, status, why.len > 0 ? ": " : "", (int)why.len,
+			    why.data);
 	post->action = NULL;
-	action_end(a, status, why, !is_good);
+	action_end(a, status, why, result);
 }
 
 static int start(void *arg, struct action *a)

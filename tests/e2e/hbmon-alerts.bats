@@ -74,3 +74,40 @@ load ../lib/hbmon
 	has command down exit:143
 	assert_file_is statuses $'143\n130\n143\n3'
 }
+
+# start_receiver STATUS...: a webhook receiver at $url that answers with these statuses in turn
+start_receiver()
+{
+	local port
+
+	port=$(free_port)
+	url=http://127.0.0.1:$port/
+	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" 204 "$@" >requests 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 curl -sf -d ready "$url"
+}
+
+# deliveries: the state and the result of each webhook request that was answered
+deliveries()
+{
+	awk -F '\t' '$3 == "webhook" && $5 != "unreachable" { print $4, $5 }' events | paste -s -d ,
+}
+
+@test "hbmon: a rejected webhook does not block newer ones, and an outage loses none" {
+	start_receiver 503 '400 no such channel' '400 no such channel' 204
+	kill -STOP "${pids[0]}" # until both events are queued
+	watch --webhook "$url"
+	hbmon send -n web "$monitor" -- false || :
+	wait_until 60 has web down exit:1
+	kill -CONT "${pids[0]}"
+	wait_until 60 has web webhook status:204
+	[ "$(deliveries)" = 'up status:503,up status:400,down status:400,down status:204' ]
+	grep -q 'dropped an event that blocks newer ones: name=web state=up' log
+	grep -q 'no such channel' log
+}
+
+@test "hbmon: a hook that keeps asking for a retry blocks newer events only for a while" {
+	watch --hook-timeout 200ms --hook '[ "$HBMON_STATE" != up ] || exit 75'
+	hbmon send -n web "$monitor" -- false || :
+	wait_until 30 grep -q $'web\thook\tdown' events
+}
