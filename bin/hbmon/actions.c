@@ -46,6 +46,7 @@ static void drop_first(struct action *a)
 		a->last = &a->first;
 	a->owner->count--;
 	a->attempt = 1;
+	a->is_cancelled = false;
 	event_release(w->event);
 	mem_free(w);
 }
@@ -176,6 +177,10 @@ static void start_next(void *arg)
 		a->event = a->first->event;
 		a->is_running = true;
 		s->running++;
+		if (a->is_cancelled) {
+			action_end(a, "cancelled", span_of(NULL, 0), ACTION_DONE);
+			continue;
+		}
 		r = s->config.start(s->config.start_arg, a);
 		if (r < 0)
 			action_end(a, "failed", span_str((err_set_errno(&err, r), err.text)),
@@ -255,6 +260,17 @@ void actions_hear(struct actions *s, const struct event *e)
 	a = find(s, span_str(e->name));
 	if (a != NULL && a->is_ending)
 		finish(a);
+}
+
+void actions_cancel(struct actions *s, struct span name)
+{
+	struct action *a = find(s, name);
+
+	if (a == NULL || a->first == NULL)
+		return;
+	a->is_cancelled = true;
+	if (a->timer != NULL)
+		on_pause_end(a);
 }
 
 bool actions_has(const struct actions *s, struct span name)

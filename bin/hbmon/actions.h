@@ -41,6 +41,7 @@ struct action {
 	struct waiting *first, **last;
 	uint64_t done; /* the number of the last event that is */
 	uint64_t failing_since_ms; /* first ACTION_FAILED since the last ACTION_DONE, or 0 */
+	bool is_cancelled; /* the first event must not be attempted again */
 	bool is_running, is_ending; /* ending: that is not kept yet */
 	struct loop_timer *timer; /* NULL: it does not wait for another attempt */
 };
@@ -74,6 +75,9 @@ void actions_add(struct actions *s, struct event *e);
 
 /* For each event, once it is kept: one that tells of an end lets the next one begin. */
 void actions_hear(struct actions *s, const struct event *e);
+
+/* Skip any further attempts at this sender's first event. A running attempt is not interrupted. */
+void actions_cancel(struct actions *s, struct span name);
 
 /* Whether something runs or waits for this sender. */
 bool actions_has(const struct actions *s, struct span name);

@@ -170,6 +170,9 @@ void escalation_hear(struct escalation *s, struct event *e)
 
 	if (f == NULL)
 		return;
+	/* A pending restart would hit the process that has replaced the failed one. */
+	if (s->config.restart != NULL && !e->is_job && !is_down(e))
+		actions_cancel(s->config.restart, span_str(e->name));
 	/* From here on the clock on the wall may be set: it says nothing of a time that passes. */
 	if (f->event == NULL || f->event->incident != e->incident) {
 		f->step = 0;

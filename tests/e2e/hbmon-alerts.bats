@@ -111,3 +111,11 @@ deliveries()
 	hbmon send -n web "$monitor" -- false || :
 	wait_until 30 grep -q $'web\thook\tdown' events
 }
+
+@test "hbmon: a pending restart does not hit a sender that has recovered" {
+	watch --restart 'exit 75'
+	hbmon send -n web "$monitor" -- false || :
+	wait_until 60 has web restart exit:75
+	send web
+	wait_until 20 has web restart cancelled
+}
