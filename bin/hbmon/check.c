@@ -284,7 +284,7 @@ static void on_command_end(void *arg, const struct child_result *result)
 {
 	struct check *c = arg;
 	enum nagios state =
-		result->code <= NAGIOS_UNKNOWN ? (enum nagios)result->code : NAGIOS_CRITICAL;
+		result->code <= NAGIOS_WARNING ? (enum nagios)result->code : NAGIOS_CRITICAL;
 	char text[LIMIT_ERR_BYTES];
 	struct span all = buf_span(&c->output), line = { .len = 0 }, words = { .len = 0 };
 
@@ -339,7 +339,7 @@ void check_start(struct check *c)
 		(void)http_client_start(http_loop_client(c->http),
 					&(struct http_call){ .url = c->target,
 							     .timeout_ms = c->timeout_ms,
-							     .is_repeatable = true,
+							     .is_isolated = true,
 							     .on_done = on_answer,
 							     .arg = c });
 	else

@@ -57,6 +57,7 @@ struct probing {
 	struct streak streak;
 	uint64_t due_ms;
 	bool is_reported; /* that it cannot be looked at */
+	bool has_result; /* --once has printed its line */
 	struct out *out;
 	enum exit_code code;
 };
@@ -72,6 +73,9 @@ static void print_plugin(struct probing *p, const struct check_result *r)
 {
 	char took[2 * NUM_TEXT_BYTES];
 
+	if (p->has_result) /* a signal and the result may arrive in the same turn of the loop */
+		return;
+	p->has_result = true;
 	(void)snprintf(took, sizeof(took), "%" PRIu64 ".%06" PRIu64, r->took_us / 1000000,
 		       r->took_us % 1000000);
 	out_add(p->out, SPAN_LITERAL("PROBE "));
@@ -109,6 +113,9 @@ static void on_done(void *arg, const struct check_result *r)
 	struct probing *p = arg;
 	const struct probe_config *c = p->config;
 	uint64_t now_ms = loop_now_ms(p->loop);
+	enum streak_result result = r->state == NAGIOS_OK        ? STREAK_GOOD
+				    : r->state == NAGIOS_UNKNOWN ? STREAK_UNKNOWN
+								 : STREAK_BAD;
 
 	if (c->is_once) {
 		print_plugin(p, r);
@@ -117,7 +124,7 @@ static void on_done(void *arg, const struct check_result *r)
 	if (r->state == NAGIOS_UNKNOWN && !p->is_reported)
 		log_warning("%s: cannot tell: %s", p->target, r->text);
 	p->is_reported = r->state == NAGIOS_UNKNOWN;
-	if (!p->is_reported && streak_add(&p->streak, r->state == NAGIOS_OK, c->rise, c->fall))
+	if (streak_add(&p->streak, result, c->rise, c->fall))
 		print_change(p, r);
 	p->due_ms += c->interval_ms;
 	if (p->due_ms < now_ms)
@@ -136,6 +143,8 @@ static void on_signal(void *arg)
 {
 	struct probing *p = arg;
 
+	if (p->config->is_once)
+		print_plugin(p, &(struct check_result){ NAGIOS_UNKNOWN, 0, "interrupted" });
 	loop_stop(p->loop);
 }
 

@@ -58,6 +58,8 @@ struct http_call {
 	 * then? Without this the outcome is HTTP_UNKNOWN.
 	 */
 	bool is_repeatable;
+	/* Use a new connection and close it afterwards; reuse no TLS session or cached address. */
+	bool is_isolated;
 	http_body_fn *on_body; /* for answers that stream; NULL: collected */
 	http_done_fn *on_done;
 	void *arg; /* of both */

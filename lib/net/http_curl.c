@@ -137,6 +137,12 @@ static void set_call(struct request *r, const struct http_call *call)
 	r->curl->curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_timeout_ms);
 	/* The connection of a stream is lost with it: the kept ones are for others. */
 	r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)(call->on_body != NULL));
+	if (call->is_isolated) {
+		r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+		r->curl->curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+		r->curl->curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+		r->curl->curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+	}
 	set_headers(r, call);
 	if (call->body.data == NULL)
 		return;

@@ -126,7 +126,8 @@ struct http_exchange *http_direct_start(struct http_direct *d, const struct http
 
 	if (!http_target_of(call->url, &to))
 		return NULL;
-	if (call->on_body == NULL) /* the connection of a stream is lost with it */
+	/* the connection of a stream is lost with it */
+	if (call->on_body == NULL && !call->is_isolated)
 		w = reuse_kept(d, &to.address);
 	if (w == NULL)
 		w = new_wire(d);
@@ -207,7 +208,7 @@ static void report_done(struct http_direct *d, struct http_wire *w)
 	answer.body = buf_span(&body);
 	answer.reason = is_answered ? NULL : http_wire_reason(w, &err);
 	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
-	if (is_answered && w->response.is_kept && d->kept_count < KEPT_MAX)
+	if (is_answered && w->response.is_kept && !call.is_isolated && d->kept_count < KEPT_MAX)
 		keep(d, w);
 	else
 		free_wire(d, w);

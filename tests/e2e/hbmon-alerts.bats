@@ -119,3 +119,38 @@ deliveries()
 	send web
 	wait_until 20 has web restart cancelled
 }
+
+# start_probe TARGET: probe it until the test ends, and write the changes to `changes`
+start_probe()
+{
+	hbmon probe --interval 20ms --timeout 30s --rise 1 --fall 2 "$1" >changes 2>log 3>&- 4>&- &
+	pids+=("$!")
+}
+
+@test "hbmon: probe notices a closed listener although old connections still work" {
+	for host in 127.0.0.1 localhost; do # the second is reached through libcurl
+		port=$(free_port)
+		rm -f closed
+		perl "$HOLDFAST_SOURCE/tests/lib/keep_alive.pl" "$port" 3>&- 4>&- &
+		pids+=("$!")
+		start_probe "http://$host:$port/"
+		wait_until 60 grep -q $'\tup\t.*\tstatus 200' changes
+		touch closed
+		wait_until 20 grep -q $'\tdown\tup\t' changes
+		kill "${pids[@]: -2}"
+		wait "${pids[@]: -2}" || :
+	done
+}
+
+@test "hbmon: probe counts exit status 3 as a failure" {
+	start_probe 'exec:test ! -e stopped || exit 3'
+	wait_until 60 grep -q $'\tup\tunknown' changes
+	touch stopped
+	wait_until 20 grep -q $'\tdown\tup\texit status 3' changes
+	run -2 hbmon probe --once 'exec:exit 3'
+}
+
+@test "hbmon: an interrupted probe --once does not report success" {
+	run -3 hbmon probe --once --timeout 60s 'exec:kill $PPID; exec tail -f /dev/null'
+	assert_output_has 'PROBE UNKNOWN'
+}

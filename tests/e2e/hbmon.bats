@@ -255,7 +255,7 @@ load ../lib/hbmon
 	rm broken
 	wait_until 60 has_lines 3 looks
 	[ "$(cut -f 3,4 looks | paste -s -d ' ')" = $'up\tunknown down\tup up\tdown' ]
-	[ ! -s unknown ]
+	wait_until 60 grep -q $'down\tunknown' unknown
 }
 
 @test "hbmon: a sender sends as often as the monitor needs" {

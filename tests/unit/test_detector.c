@@ -143,14 +143,16 @@ static void test_detector__beats_do_not_drift(void **state)
 
 static void test_detector__one_odd_result_changes_nothing(void **state)
 {
-	static const char results[] = "++-+---+-++";
+	static const char results[] = "++-+---+-++??+??????++?-?-";
+	static const char kinds[] = "+-?"; /* in the order of enum streak_result */
 	char changes[sizeof(results)] = "";
 	struct streak s = { .state = PEER_UNKNOWN };
 
 	(void)state;
-	for (size_t i = 0; results[i] != '\0'; i++)
-		changes[i] = !streak_add(&s, results[i] == '+', 2, 3) ? '.'
-			     : s.state == PEER_UP                     ? 'u'
-								      : 'd';
-	assert_string_equal(changes, ".u....d...u");
+	for (size_t i = 0; results[i] != '\0'; i++) {
+		enum streak_result result = (enum streak_result)(strchr(kinds, results[i]) - kinds);
+
+		changes[i] = streak_add(&s, result, 2, 3) ? "?u-d"[s.state] : '.';
+	}
+	assert_string_equal(changes, ".u....d...u.....?..d.u..?d");
 }

@@ -17,13 +17,29 @@ struct streak {
 	bool is_good; /* private: the last one */
 };
 
-/* `rise` good results make it up, `fall` bad ones down. Whether the state has changed. */
-static inline bool streak_add(struct streak *s, bool is_good, uint64_t rise, uint64_t fall)
+enum streak_result {
+	STREAK_GOOD,
+	STREAK_BAD,
+	STREAK_UNKNOWN /* the check could not be made */
+};
+
+/*
+ * Add the result of a check, and return whether the state has changed.
+ *
+ * `rise` good results in a row make the state up. After `fall` results in a row that are not good,
+ * a bad result makes it down, and an unknown result changes up to unknown. After twice as many, the
+ * state is down in either case.
+ */
+static inline bool streak_add(struct streak *s, enum streak_result result, uint64_t rise,
+			      uint64_t fall)
 {
+	bool is_good = result == STREAK_GOOD;
 	enum peer_state next = is_good ? PEER_UP : PEER_DOWN;
 
 	s->count = is_good == s->is_good ? s->count + 1 : 1;
 	s->is_good = is_good;
+	if (result == STREAK_UNKNOWN && s->state != PEER_DOWN && s->count < 2 * fall)
+		next = PEER_UNKNOWN;
 	if (s->state == next || s->count < (is_good ? rise : fall))
 		return false;
 	s->previous = s->state;
