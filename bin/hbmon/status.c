@@ -113,10 +113,11 @@ static bool go_through(const struct status_config *c, struct span text, struct o
 
 static enum exit_code print_summary(const struct summary *s, bool is_all, struct out *out)
 {
-	enum nagios state = s->down > 0      ? NAGIOS_CRITICAL
-			    : !is_all        ? NAGIOS_UNKNOWN
-			    : s->suspect > 0 ? NAGIOS_WARNING
-					     : NAGIOS_OK;
+	bool is_empty = s->up + s->suspect + s->down + s->left == 0;
+	enum nagios state = s->down > 0           ? NAGIOS_CRITICAL
+			    : !is_all || is_empty ? NAGIOS_UNKNOWN
+			    : s->suspect > 0      ? NAGIOS_WARNING
+						  : NAGIOS_OK;
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	buf_addf(&line, "HBMON %s - %zu up, %zu suspect, %zu down, %zu left", nagios_name(state),

@@ -154,3 +154,9 @@ start_probe()
 	run -3 hbmon probe --once --timeout 60s 'exec:kill $PPID; exec tail -f /dev/null'
 	assert_output_has 'PROBE UNKNOWN'
 }
+
+@test "hbmon: status --exit-code is UNKNOWN while the monitor knows no senders" {
+	watch
+	run -3 hbmon status --listen "$monitor" --exit-code
+	assert_output_has 'HBMON UNKNOWN - 0 up'
+}
