@@ -44,9 +44,11 @@ echo 'workers = 8' >"$backup/settings"
 report=$(keep scrub "$backup" 2>&1)
 echo "a whole backup: ${#report} bytes of mail"
 
-# A bad sector, a file that was cut off, and one that is gone.
+# A bad sector, a file that was cut off, and one that is gone. Real damage leaves the mtimes alone.
+touch -r "$backup/orders" "$work/mtime"
 dd if=/dev/urandom of="$backup/customers" bs=512 seek=100 count=1 conv=notrunc status=none
 truncate -s -1000 "$backup/orders"
+touch -r "$work/mtime" "$backup/customers" "$backup/orders"
 rm "$backup/settings"
 for night in 1 2 3; do
 	(keep scrub "$backup") 2>/dev/null || echo "night $night: there is damage"

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "codec/crc.h"
+#include "repair_rules.h"
 
 #include "base/banned.h"
 
@@ -108,6 +109,20 @@ const char *members_find_other_table(const struct members *m)
 	}
 	buf_release(&table);
 	return found;
+}
+
+bool members_is_newer(const struct members *m, size_t file)
+{
+	const struct member *member = &m->all[file];
+
+	if (member->state != FILE_DAMAGED && member->state != FILE_BROKEN)
+		return false;
+	/* The second parity file is always a little newer than the first. */
+	if (file >= m->set->data_count &&
+	    (members_are_meant(m->set->files[file].name) ||
+	     memchr(member->is_bad, 0, m->set->files[file].block_count)))
+		return false;
+	return repair_is_newer(&member->seen, m->mtime);
 }
 
 /* --- Blocks. */
@@ -226,12 +241,15 @@ static void log_reason(void *context, void *arg)
 int members_open(struct members *m, const char *path, struct progress *progress, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY, 0), r;
+	struct stat st;
 
 	*m = (struct members){ .set = parity_new(),
 			       .table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES),
 			       .progress = progress };
 	if (fd < 0)
 		return err_set_errno(err, fd);
+	if (fstat(fd, &st) == 0) /* otherwise all files count as newer, which is safe */
+		m->mtime = st.st_mtim;
 	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
 		    ? parity_read(m->set, buf_span(&m->table), err)
 		    : err_set(err, -EBADMSG,
@@ -262,6 +280,10 @@ void members_check(struct members *m, uint64_t jobs)
 	}
 	pool_drain(pool);
 	pool_free(pool);
+	for (size_t f = m->set->data_count; f < m->count; f++)
+		if (m->all[f].state == FILE_WHOLE &&
+		    repair_is_later(m->mtime, m->all[f].seen.st_mtim))
+			m->mtime = m->all[f].seen.st_mtim;
 }
 
 void members_release(struct members *m)

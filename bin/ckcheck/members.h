@@ -24,6 +24,7 @@ struct members {
 	struct buf table; /* of the set, as it stands in its parity files */
 	struct member all[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* as set->files */
 	size_t count;
+	struct timespec mtime; /* of the oldest parity file, once the files have been checked */
 	struct progress *progress; /* of all that is read for this set */
 };
 
@@ -40,6 +41,9 @@ void members_release(struct members *m);
 
 /* The name of a parity file of the set that has another table, which is whole; or NULL. */
 const char *members_find_other_table(const struct members *m);
+
+/* Return whether a file differs from the set and may have been edited since the set was written. */
+bool members_is_newer(const struct members *m, size_t file);
 
 /* Where the first block of a file is in it. */
 uint64_t members_offset(const struct members *m, size_t file);

@@ -243,6 +243,10 @@ const struct opt protect_options[] = {
 const struct opt repair_options[] = {
 	FLAG(repair_config, is_purging, 1, "purge", 0,
 	     "keep no damaged files once all are repaired"),
+	FLAG(repair_config, is_dry_run, 1, "dry-run", 0,
+	     "show what would be repaired, and change nothing"),
+	FLAG(repair_config, overwrites_newer, 1, "overwrite-newer", 0,
+	     "also restore files that are newer than the set, undoing their edits"),
 	QUIET(repair_config),
 	FOLDER_OPTION(repair_config, directory),
 	JOBS(repair_config),

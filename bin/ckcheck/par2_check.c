@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "codec/manifest.h"
 #include "first_names.h"
+#include "repair_rules.h"
 
 #include "base/banned.h"
 
@@ -47,6 +48,18 @@ void par2_write_verdict(const struct check_config *config, struct out *out, enum
 		check_write_row(config, out, verdict_of(state), path, NULL);
 }
 
+bool par2_is_newer(const struct blocks *b, size_t file)
+{
+	return (b->states[file] == FILE_DAMAGED || b->states[file] == FILE_BROKEN) &&
+	       repair_is_newer(&b->stats[file], b->volumes->mtime);
+}
+
+void par2_log_no_recovery(const char *path)
+{
+	log_error("%s: no recovery blocks are left, so future damage cannot be repaired", path);
+	log_error("hint: remove the set and write a new one with 'ckcheck protect'");
+}
+
 /* Whether a repair would do, in words. */
 static void log_repair_advice(const struct blocks *b, const char *path,
 			      const struct first_names *bad, size_t bad_files)
@@ -55,7 +68,7 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 	size_t there = v->recovery_count;
 
 	if (bad_files == 0 && there == 0)
-		log_warning("%s: no recovery blocks are there: damage could not be repaired", path);
+		par2_log_no_recovery(path);
 	if (bad_files == 0)
 		return;
 	if (b->lost <= there)
@@ -77,7 +90,7 @@ enum exit_code par2_check(const struct check_config *config, const char *path,
 	struct blocks b;
 	struct err err;
 	struct first_names bad = { .count = 0 };
-	size_t bad_files = 0;
+	size_t bad_files = 0, newer = 0;
 	enum exit_code code = par2_open(&v, path, config->directory, progress);
 
 	if (code != EXIT_YES)
@@ -91,12 +104,17 @@ enum exit_code par2_check(const struct check_config *config, const char *path,
 		if (b.states[f] == FILE_WHOLE)
 			continue;
 		bad_files++;
+		newer += par2_is_newer(&b, f);
 		first_names_add(&bad, b.sources[f]);
 		code = exit_worse(code, b.states[f] >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
 	}
 	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
-	if (!config->is_status)
+	if (v.recovery_count == 0)
+		code = exit_worse(code, EXIT_NO);
+	if (!config->is_status) {
 		log_repair_advice(&b, path, &bad, bad_files);
+		repair_log_newer(path, newer);
+	}
 	first_names_release(&bad);
 	blocks_release(&b);
 	volumes_release(&v);

@@ -16,6 +16,12 @@ enum exit_code par2_open(struct volumes *v, const char *path, const char *folder
 enum exit_code par2_check(const struct check_config *config, const char *path,
 			  struct progress *progress, struct out *out);
 
+/* Return whether a file differs from the set and may have been edited since the set was written. */
+bool par2_is_newer(const struct blocks *b, size_t file);
+
+/* Report that the set at `path` has no usable recovery block. */
+void par2_log_no_recovery(const char *path);
+
 /* The verdict on a file that has this state, where the user wants to see it. */
 void par2_write_verdict(const struct check_config *config, struct out *out, enum file_state state,
 			const char *path);

@@ -15,7 +15,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/crc.h"
-#include "codec/row.h"
 #include "core/erasure/gf16.h"
 #include "core/erasure/reed_solomon.h"
 #include "first_names.h"
@@ -24,6 +23,7 @@
 #include "par2_check.h"
 #include "restore.h"
 #include "slices.h"
+#include "writers.h"
 
 #include "base/banned.h"
 
@@ -32,18 +32,21 @@ enum {
 	ALIGNMENT = 64
 };
 
-/* Names start at `folder`, which stays entered; that of the parity file does not. */
-static enum exit_code find_members(struct members *m, const char *path, const char *folder,
-				   uint64_t jobs, struct progress *progress,
-				   struct folder_visit *visit)
+enum exit_code parity_open(struct members *m, const char *path, struct progress *progress)
 {
 	struct err err;
 	int r = members_open(m, path, progress, &err);
 
-	if (r < 0) {
-		log_error("%s: %s", path, err.text);
-		return exit_from_errno(r);
-	}
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s: %s", path, err.text);
+	return exit_from_errno(r);
+}
+
+/* Names start at `folder`, which stays entered; that of the parity file does not. */
+static enum exit_code find_members(struct members *m, const char *folder, uint64_t jobs,
+				   struct folder_visit *visit)
+{
 	if (!folder_enter(visit, folder)) {
 		m->count = 0;
 		return EXIT_NO_INPUT;
@@ -71,16 +74,18 @@ enum exit_code parity_check(const struct check_config *config, const char *path,
 {
 	struct folder_visit visit = { .left = -1 };
 	struct members m;
-	enum exit_code code =
-		find_members(&m, path, config->directory, config->jobs, progress, &visit);
+	enum exit_code code = parity_open(&m, path, progress);
 	struct first_names names = { .count = 0 };
-	size_t bad = 0, lost = 0;
+	size_t bad = 0, lost = 0, newer = 0;
 
+	if (code == EXIT_YES)
+		code = find_members(&m, config->directory, config->jobs, &visit);
 	for (size_t f = 0; f < m.count; f++) {
 		par2_write_verdict(config, out, m.all[f].state, m.set->files[f].name);
 		if (m.all[f].state == FILE_WHOLE)
 			continue;
 		bad++;
+		newer += members_is_newer(&m, f);
 		first_names_add(&names, m.set->files[f].name);
 		code = exit_worse(code, m.all[f].state >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
 	}
@@ -97,6 +102,8 @@ enum exit_code parity_check(const struct check_config *config, const char *path,
 			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
 			"of them and cannot be restored%s",
 			path, bad, m.count, lost, m.set->parity_count, first_names_text(&names));
+	if (!config->is_status)
+		repair_log_newer(path, newer);
 	folder_leave(&visit);
 	first_names_release(&names);
 	members_release(&m);
@@ -106,10 +113,11 @@ enum exit_code parity_check(const struct check_config *config, const char *path,
 /* --- repair */
 
 struct mending {
-	struct members m;
+	struct members *m;
 	const struct repair_config *config;
 	char *path; /* of the parity file that was named, good in every folder */
 	struct restore *files; /* of m, by their numbers */
+	enum repair_plan plans[PARITY_DATA_MAX + PARITY_SUMS_MAX];
 	bool is_mended[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
 	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* no new file could be made for it */
 	struct slice_reader readers[PARITY_DATA_MAX + PARITY_SUMS_MAX];
@@ -126,8 +134,8 @@ static bool is_bad(const struct members *m, size_t f, size_t block)
 
 static int read_row(struct mending *x, size_t f, uint64_t at, char *to, size_t size)
 {
-	const struct parity_file *file = &x->m.set->files[f];
-	uint64_t offset = members_offset(&x->m, f);
+	const struct parity_file *file = &x->m->set->files[f];
+	uint64_t offset = members_offset(x->m, f);
 
 	return slice_read(&x->readers[f], file->name, offset + at, offset + file->size, to, size);
 }
@@ -135,7 +143,7 @@ static int read_row(struct mending *x, size_t f, uint64_t at, char *to, size_t s
 /* to += the sum of all data rows, each with its constant to the power of `exponent`. */
 static void add_data(const struct mending *x, char *to, unsigned exponent, size_t size)
 {
-	for (size_t f = 0; f < x->m.set->data_count; f++)
+	for (size_t f = 0; f < x->m->set->data_count; f++)
 		gf16_add_one(to, x->rows[f], size, gf16_power(x->constants[f], exponent));
 }
 
@@ -146,10 +154,10 @@ static int find_sums(struct mending *x, size_t block, uint64_t at, size_t size, 
 	size_t found = 0;
 	int r = 0;
 
-	for (size_t s = 0; s < x->m.set->parity_count && found < count && r == 0; s++) {
-		size_t f = x->m.set->data_count + s;
+	for (size_t s = 0; s < x->m->set->parity_count && found < count && r == 0; s++) {
+		size_t f = x->m->set->data_count + s;
 
-		if (is_bad(&x->m, f, block))
+		if (is_bad(x->m, f, block))
 			continue;
 		r = read_row(x, f, at, x->sums[found], size);
 		add_data(x, x->sums[found], (unsigned)s, size);
@@ -162,14 +170,14 @@ static int find_sums(struct mending *x, size_t block, uint64_t at, size_t size, 
 /* All rows of a piece: read where they are whole, computed where they are not. */
 static int solve_piece(struct mending *x, size_t block, uint64_t at, size_t size)
 {
-	const struct parity_set *set = x->m.set;
+	const struct parity_set *set = x->m->set;
 	uint16_t constants[PARITY_SUMS_MAX], exponents[PARITY_SUMS_MAX];
 	uint16_t matrix[PARITY_SUMS_MAX * PARITY_SUMS_MAX];
 	size_t lost[PARITY_SUMS_MAX], count = 0, solved;
 	int r = 0;
 
 	for (size_t f = 0; f < set->data_count && r == 0; f++) {
-		if (is_bad(&x->m, f, block)) {
+		if (is_bad(x->m, f, block)) {
 			memset(x->rows[f], 0, size);
 			constants[count] = x->constants[f];
 			lost[count++] = f;
@@ -200,11 +208,11 @@ static int read_piece(struct mending *x, size_t block, uint64_t at, size_t size)
 	bool is_hit = false;
 	int r = 0;
 
-	for (size_t f = 0; f < x->m.count; f++)
-		is_hit = is_hit || (x->is_mended[f] && is_bad(&x->m, f, block));
+	for (size_t f = 0; f < x->m->count; f++)
+		is_hit = is_hit || (x->is_mended[f] && is_bad(x->m, f, block));
 	if (is_hit)
 		return solve_piece(x, block, at, size);
-	for (size_t f = 0; f < x->m.count && r == 0; f++)
+	for (size_t f = 0; f < x->m->count && r == 0; f++)
 		if (x->is_mended[f])
 			r = read_row(x, f, at, x->rows[f], size);
 	return r;
@@ -214,14 +222,14 @@ static int write_piece(struct mending *x, uint64_t at, size_t size, uint32_t *cr
 {
 	int r = 0;
 
-	for (size_t f = 0; f < x->m.count && r == 0; f++) {
-		uint64_t end = x->m.set->files[f].size, left = at < end ? end - at : 0;
+	for (size_t f = 0; f < x->m->count && r == 0; f++) {
+		uint64_t end = x->m->set->files[f].size, left = at < end ? end - at : 0;
 		struct span bytes = span_of(x->rows[f], left < size ? (size_t)left : size);
 
 		if (!x->is_mended[f] || bytes.len == 0)
 			continue;
 		crcs[f] = crc32c(crcs[f], bytes);
-		r = fd_write_at(x->files[f].file.fd, bytes, members_offset(&x->m, f) + at);
+		r = fd_write_at(x->files[f].file.fd, bytes, members_offset(x->m, f) + at);
 	}
 	return r;
 }
@@ -229,7 +237,7 @@ static int write_piece(struct mending *x, uint64_t at, size_t size, uint32_t *cr
 static int mend_block(struct mending *x, size_t block, struct err *err)
 {
 	uint32_t crcs[PARITY_DATA_MAX + PARITY_SUMS_MAX] = { 0 };
-	const struct parity_set *set = x->m.set;
+	const struct parity_set *set = x->m->set;
 	uint64_t length = parity_length(set), at = block * set->block_size;
 	uint64_t end = length - at < set->block_size ? length : at + set->block_size;
 	int r = 0;
@@ -244,7 +252,7 @@ static int mend_block(struct mending *x, size_t block, struct err *err)
 	}
 	if (r < 0)
 		return err_set_errno(err, r);
-	for (size_t f = 0; f < x->m.count; f++)
+	for (size_t f = 0; f < x->m->count; f++)
 		if (x->is_mended[f] && block < set->files[f].block_count &&
 		    crcs[f] != set->files[f].crcs[block])
 			return err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
@@ -254,21 +262,23 @@ static int mend_block(struct mending *x, size_t block, struct err *err)
 /* Refuses a name that leads to another file by now: one of the set, or one without its blocks. */
 static int refuse_link(const struct mending *x, size_t f, struct err *err)
 {
-	const struct parity_file *file = &x->m.set->files[f];
-	char real[PATH_MAX];
+	const struct parity_file *file = &x->m->set->files[f];
+	char real[PATH_MAX], own[PATH_MAX];
 	struct stat st;
 
-	for (size_t g = 0; g < x->m.count; g++) {
-		const char *name = x->m.set->files[g].name;
+	if (realpath(file->name, own) == NULL)
+		own[0] = '\0';
+	for (size_t g = 0; g < x->m->count; g++) {
+		const char *name = x->m->set->files[g].name;
+		bool stays = x->m->all[g].state == FILE_WHOLE || x->plans[g] != REPAIR_RESTORE;
 
-		if (x->m.all[g].state == FILE_WHOLE && realpath(name, real) != NULL &&
-		    strcmp(real, x->files[f].path) == 0)
+		if (stays && realpath(name, real) != NULL && strcmp(real, own) == 0)
 			return err_set(err, -EEXIST,
 				       "%s leads to %s: remove the link, and repair again",
 				       file->name, name);
 	}
 	if (lstat(file->name, &st) == 0 && S_ISLNK(st.st_mode) &&
-	    memchr(x->m.all[f].is_bad, 0, file->block_count) == NULL)
+	    memchr(x->m->all[f].is_bad, 0, file->block_count) == NULL)
 		return err_set(err, -EEXIST,
 			       "%s is a symbolic link to another file: remove the link, and repair "
 			       "again",
@@ -276,37 +286,41 @@ static int refuse_link(const struct mending *x, size_t f, struct err *err)
 	return 0;
 }
 
-/* Opens the new file. False, with a message, where that is not possible. */
+/* Opens the new file, except in a dry run. False, with a message, where that is not possible. */
 static bool open_new(struct mending *x, size_t f)
 {
-	const struct parity_file *file = &x->m.set->files[f];
-	const struct restore_place place = {
-		.path = file->name, .folder = "", .seen = &x->m.all[f].seen, .set = x->path
-	};
+	const struct parity_file *file = &x->m->set->files[f];
+	const struct restore_place place = { .path = file->name,
+					     .folder = "",
+					     .seen = &x->m->all[f].seen,
+					     .set = x->path,
+					     .set_time = x->m->mtime };
 	struct err err;
+	int r = x->config->is_dry_run ? writers_refuse(file->name, &err)
+				      : restore_open(&x->files[f], &place, &err);
 
-	if (restore_open(&x->files[f], &place, &err) < 0 || refuse_link(x, f, &err) < 0) {
+	if (r < 0 || refuse_link(x, f, &err) < 0) {
 		log_error("%s: not repaired: %s", file->name, err.text);
 		x->is_refused[f] = true;
 		return false;
 	}
-	progress_expect(x->m.progress, file->size);
+	progress_expect(x->m->progress, file->size);
 	return true;
 }
 
 /* Fills the new files. */
 static int mend(struct mending *x, struct err *err)
 {
-	const struct parity_set *set = x->m.set;
-	size_t blocks = set->files[x->m.count - 1].block_count;
+	const struct parity_set *set = x->m->set;
+	size_t blocks = set->files[x->m->count - 1].block_count;
 	int r = 0;
 
 	for (size_t block = 0; block < blocks && r == 0; block++)
 		r = mend_block(x, block, err);
-	for (size_t f = set->data_count; f < x->m.count && r == 0; f++) {
+	for (size_t f = set->data_count; f < x->m->count && r == 0; f++) {
 		if (!x->is_mended[f])
 			continue;
-		r = members_write_table(x->files[f].file.fd, buf_span(&x->m.table),
+		r = members_write_table(x->files[f].file.fd, buf_span(&x->m->table),
 					parity_length(set));
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
@@ -324,40 +338,40 @@ static bool has_lost_block(const struct members *m, size_t f)
 static enum exit_code write_verdict(const struct mending *x, size_t f, bool is_done,
 				    struct out *out)
 {
-	enum file_state state = x->m.all[f].state;
+	enum file_state state = x->m->all[f].state;
 	const char *verdict = "LOST";
 	enum exit_code code = EXIT_NO;
-	struct row row;
 
-	if (state == FILE_WHOLE || (x->is_mended[f] && is_done)) {
-		verdict = state == FILE_WHOLE ? "OK" : "REPAIRED";
+	if (x->plans[f] == REPAIR_IGNORE)
+		return EXIT_YES;
+	if (state == FILE_WHOLE || x->plans[f] == REPAIR_KEEP_NEWER) {
+		verdict = state == FILE_WHOLE ? "OK" : "NEWER";
+		code = EXIT_YES; /* a newer file is no reason to keep the damaged copies */
+	} else if (x->is_mended[f] && is_done) {
+		verdict = x->config->is_dry_run ? "REPAIRABLE" : "REPAIRED";
 		code = EXIT_YES;
 	} else if (state == FILE_UNREADABLE || x->is_mended[f] || x->is_refused[f]) {
 		verdict = state == FILE_UNREADABLE ? "UNREADABLE" : "FAILED";
 		code = EXIT_IO;
 	}
-	if (state == FILE_WHOLE && x->config->is_quiet)
-		return code;
-	row_open(&row, out, x->config->is_json ? ROW_JSON : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict));
-	row_text(&row, "path", span_str(x->m.set->files[f].name));
-	row_close(&row);
+	repair_write_verdict(x->config, out, verdict, x->m->set->files[f].name);
 	return code;
 }
 
 /* Gives the new files their names, and tells what became of each. */
 static enum exit_code commit(struct mending *x, const char *path, bool is_filled, struct out *out)
 {
-	char **copies = mem_zalloc(x->m.count, sizeof(*copies));
+	char **copies = mem_zalloc(x->m->count, sizeof(*copies));
 	enum exit_code code = EXIT_YES;
 	size_t copy_count = 0;
 
-	for (size_t f = 0; f < x->m.count; f++) {
+	for (size_t f = 0; f < x->m->count; f++) {
 		bool is_done = is_filled;
 		struct err err;
 
-		if (is_filled && x->is_mended[f] && restore_commit(&x->files[f], &err) < 0) {
-			log_error("%s: not repaired: %s", x->m.set->files[f].name, err.text);
+		if (is_filled && x->is_mended[f] && !x->config->is_dry_run &&
+		    restore_commit(&x->files[f], &err) < 0) {
+			log_error("%s: not repaired: %s", x->m->set->files[f].name, err.text);
 			is_done = false;
 		}
 		copies[copy_count] = restore_detach_copy(&x->files[f], x->config->is_purging != 0);
@@ -374,27 +388,28 @@ static enum exit_code repair_members(struct mending *x, const char *path, struct
 	enum exit_code code;
 	struct err err;
 
-	reed_solomon_constants(x->constants, x->m.set->data_count);
-	x->files = mem_zalloc(x->m.count, sizeof(*x->files));
-	x->room = mem_alloc_aligned(ALIGNMENT, (x->m.count + PARITY_SUMS_MAX) * PIECE_BYTES);
-	for (size_t f = 0; f < x->m.count; f++) {
-		enum file_state state = x->m.all[f].state;
+	reed_solomon_constants(x->constants, x->m->set->data_count);
+	x->files = mem_zalloc(x->m->count, sizeof(*x->files));
+	x->room = mem_alloc_aligned(ALIGNMENT, (x->m->count + PARITY_SUMS_MAX) * PIECE_BYTES);
+	for (size_t f = 0; f < x->m->count; f++) {
+		enum file_state state = x->m->all[f].state;
 
 		x->files[f].file = (struct file_replace)FILE_REPLACE_INIT;
-		x->readers[f] = (struct slice_reader)SLICE_READER_INIT(x->m.progress);
+		x->readers[f] = (struct slice_reader)SLICE_READER_INIT(x->m->progress);
 		x->rows[f] = x->room + f * PIECE_BYTES;
-		x->is_mended[f] = state != FILE_WHOLE && state != FILE_UNREADABLE &&
-				  !has_lost_block(&x->m, f) && open_new(x, f);
+		x->is_mended[f] = x->plans[f] == REPAIR_RESTORE && state != FILE_WHOLE &&
+				  state != FILE_UNREADABLE && !has_lost_block(x->m, f) &&
+				  open_new(x, f);
 		is_needed = is_needed || x->is_mended[f];
 	}
 	for (size_t s = 0; s < PARITY_SUMS_MAX; s++)
-		x->sums[s] = x->room + (x->m.count + s) * PIECE_BYTES;
-	if (is_needed && mend(x, &err) < 0) {
+		x->sums[s] = x->room + (x->m->count + s) * PIECE_BYTES;
+	if (is_needed && !x->config->is_dry_run && mend(x, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 		is_filled = false;
 	}
 	code = commit(x, path, is_filled, out);
-	for (size_t f = 0; f < x->m.count; f++) {
+	for (size_t f = 0; f < x->m->count; f++) {
 		slice_reader_release(&x->readers[f]);
 		restore_release(&x->files[f]);
 	}
@@ -403,24 +418,46 @@ static enum exit_code repair_members(struct mending *x, const char *path, struct
 	return code;
 }
 
-enum exit_code parity_repair(const struct repair_config *config, struct opt_operands operands,
-			     struct progress *progress, struct out *out)
+/* Fill x->plans. Return the number of files that are kept because they are newer than the set. */
+static size_t make_plans(struct mending *x, const bool *is_named)
 {
-	const char *path = operands.items[0];
+	size_t newer = 0;
+
+	for (size_t f = 0; f < x->m->count; f++) {
+		if (is_named != NULL && !is_named[f])
+			x->plans[f] = REPAIR_IGNORE;
+		else if (!x->config->overwrites_newer && members_is_newer(x->m, f))
+			x->plans[f] = REPAIR_KEEP_NEWER;
+		else
+			x->plans[f] = REPAIR_RESTORE;
+		newer += x->plans[f] == REPAIR_KEEP_NEWER;
+	}
+	return newer;
+}
+
+enum exit_code parity_repair(struct members *m, const char *path,
+			     const struct repair_config *config, const bool *is_named,
+			     struct out *out)
+{
 	struct mending *x = mem_zalloc(1, sizeof(*x));
 	struct folder_visit visit = { .left = -1 };
-	enum exit_code code = EXIT_USAGE;
+	enum exit_code code;
 
+	x->m = m;
 	x->config = config;
 	x->path = own_files_path(path, "");
-	if (operands.count > 1)
-		log_error("%s: the other files of the set are known by their names", path);
-	else
-		code = find_members(&x->m, path, config->directory, config->jobs, progress, &visit);
-	if (code == EXIT_YES)
-		code = is_of_two_times(&x->m, path) ? EXIT_NO : repair_members(x, path, out);
+	code = find_members(m, config->directory, config->jobs, &visit);
+	if (code == EXIT_YES && is_of_two_times(m, path))
+		code = EXIT_NO;
+	if (code == EXIT_YES) {
+		size_t newer = make_plans(x, is_named);
+
+		code = exit_worse(repair_members(x, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
+		(void)out_flush(
+			out); /* rows come before the summary; errors are reported at exit */
+		repair_log_newer(path, newer);
+	}
 	folder_leave(&visit);
-	members_release(&x->m);
 	mem_free(x->path);
 	mem_free(x);
 	return code;

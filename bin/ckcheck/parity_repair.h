@@ -6,14 +6,21 @@
 
 #include "check.h"
 #include "members.h"
-#include "repair.h"
+#include "repair_rules.h"
+
+/* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
+enum exit_code parity_open(struct members *m, const char *path, struct progress *progress);
 
 /* A verdict for each file of the set that the parity file at `path` belongs to. */
 enum exit_code parity_check(const struct check_config *config, const char *path,
 			    struct progress *progress, struct out *out);
 
-/* The first operand is a parity file of the set; there are no others. */
-enum exit_code parity_repair(const struct repair_config *config, struct opt_operands operands,
-			     struct progress *progress, struct out *out);
+/*
+ * Check the files of the set that was opened from `path`, repair them, and write their verdicts.
+ * `is_named` has one element for each file and selects it; NULL selects all files.
+ */
+enum exit_code parity_repair(struct members *m, const char *path,
+			     const struct repair_config *config, const bool *is_named,
+			     struct out *out);
 
 #endif

@@ -1,455 +1,312 @@
 /*
- * Lost blocks are computed into an unnamed file first; then each file is put together anew beside
- * the damaged one, and takes its place. A damaged file keeps another name, by which its good blocks
- * are found while others are put together.
- *
- * Where nobody wants the damaged file, and all blocks but the lost ones are in their places, only
- * these are written, into the file itself. That needs no room for a second file. Whatever ends it
- * halfway, no other blocks are damaged than before, and the next repair can restore them again.
+ * Sorts the operands into sets, files of those sets, and other files to search for blocks. All sets
+ * are opened before anything is repaired, so that a mistyped file name changes nothing.
  */
 #include "repair.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "blocks.h"
-#include "codec/crc.h"
-#include "codec/row.h"
 #include "par2_check.h"
+#include "par2_repair.h"
 #include "parity_repair.h"
-#include "restore.h"
-#include "solve.h"
-#include "writers.h"
 
 #include "base/banned.h"
 
-enum {
-	PIECE_BYTES = 256 << 10
-};
-
-struct repair {
-	const struct repair_config *config;
+struct set {
+	const char *path;
+	struct members *members; /* of a parity set; NULL for a PAR2 set */
 	struct volumes volumes;
-	struct blocks blocks;
-	struct file_replace solved; /* lost blocks, one behind the other; it never gets a name */
-	int solve_error; /* 0, -ENODATA: more is lost than can be computed, or why it failed */
-	size_t *numbers; /* of each slice among those that are lost */
-	bool is_in_place; /* all slices that are known are where they belong */
-	char **copies; /* of damaged files */
-	size_t copy_count;
-	char *piece;
+	bool *is_named; /* for each file */
+	bool has_named;
 };
 
-/* Bytes of a slice that was computed, into the piece. */
-static int read_solved(struct repair *r, size_t slice, uint64_t at, size_t size)
+struct job {
+	const struct repair_config *config;
+	struct progress progress;
+	struct set *sets;
+	size_t set_count;
+	struct map set_files; /* resolved paths of the volumes and parity files of open sets */
+	char **files; /* the operands that are not sets */
+	size_t file_count;
+	struct map named; /* resolved paths of `files` -> 1 if a set has a file at or below it */
+	bool has_named;
+	char **searched; /* the `files` that belong to no set */
+	size_t searched_count;
+	bool *is_used; /* for each of `searched` */
+	enum exit_code code;
+};
+
+/* Call realpath without a buffer on the stack, since resolve recurses. Return NULL on failure. */
+static char *real_path(const char *path)
 {
-	int64_t n = fd_read_at(r->solved.fd, r->piece, size,
-			       r->numbers[slice] * r->volumes.set->slice_size + at);
+	char *room = mem_alloc(PATH_MAX);
 
-	if (n != (int64_t)size)
-		return n < 0 ? (int)n : -EIO;
-	progress_add(r->volumes.progress, r->volumes.paths[0], size);
-	return 0;
-}
-
-/* --- Putting a file together anew. */
-
-/* Bytes of a slice, from where they were found or from the solved ones. */
-static int read_slice(struct repair *r, struct slice_reader *reader, size_t slice, uint64_t at,
-		      size_t size)
-{
-	if (r->blocks.places[slice].is_known)
-		return blocks_read(&r->blocks, reader, slice, at, r->piece, size);
-	return read_solved(r, slice, at, size);
-}
-
-/* A slice as it is in the file, which has its last one cut off. */
-static int write_slice(struct repair *r, struct slice_reader *reader, const struct par2_file *file,
-		       size_t number, int fd)
-{
-	uint64_t slice_size = r->volumes.set->slice_size;
-	uint64_t left = file->size - number * slice_size;
-	uint32_t crc = 0;
-	int error = 0;
-
-	for (uint64_t at = 0; at < slice_size && error == 0; at += PIECE_BYTES) {
-		size_t size =
-			slice_size - at < PIECE_BYTES ? (size_t)(slice_size - at) : PIECE_BYTES;
-		size_t in_file = left < size ? (size_t)left : size;
-
-		error = read_slice(r, reader, file->slice_first + number, at, size);
-		crc = crc32(crc, span_of(r->piece, size));
-		if (error == 0)
-			error = fd_write(fd, span_of(r->piece, in_file));
-		left -= in_file;
-	}
-	return error == 0 && crc != file->slices[number].crc ? -EAGAIN : error;
-}
-
-/* Puts a file together in `fd`. */
-static int fill(struct repair *r, size_t f, int fd, struct err *err)
-{
-	const struct par2_file *file = &r->volumes.set->files[f];
-	struct slice_reader reader = SLICE_READER_INIT(r->volumes.progress);
-	int error = 0;
-
-	for (size_t i = 0; i < file->slice_count && error == 0; i++)
-		error = write_slice(r, &reader, file, i, fd);
-	slice_reader_release(&reader);
-	if (error == -EAGAIN)
-		return err_set(err, error, "a file changed meanwhile: repair again");
-	return error < 0 ? err_set_errno(err, error) : 0;
-}
-
-static bool is_symbolic_link(const char *path)
-{
-	struct stat st;
-
-	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
-}
-
-/* The file outside of the set that is the same as this one; or NULL. */
-static const char *find_renamed(const struct repair *r, size_t f)
-{
-	const struct par2_file *file = &r->volumes.set->files[f];
-	const struct place *first;
-	struct stat st;
-
-	if (file->slice_count == 0)
-		return NULL;
-	first = &r->blocks.places[file->slice_first];
-	if (!first->is_known || first->source < r->volumes.set->file_count ||
-	    stat(r->blocks.sources[first->source], &st) < 0 || (uint64_t)st.st_size != file->size)
-		return NULL;
-	for (size_t i = 0; i < file->slice_count; i++)
-		if (!first[i].is_known || first[i].source != first->source ||
-		    first[i].offset != i * r->volumes.set->slice_size)
-			return NULL;
-	return r->blocks.sources[first->source];
-}
-
-static int replace_file(struct repair *r, size_t f, struct err *err)
-{
-	const struct restore_place place = { .path = r->blocks.sources[f],
-					     .folder = r->volumes.folder,
-					     .seen = &r->blocks.stats[f],
-					     .renamed = find_renamed(r, f),
-					     .set = r->volumes.paths[0] };
-	struct restore file;
-	int error = restore_open(&file, &place, err);
-
-	if (error == 0)
-		error = fill(r, f, file.file.fd, err);
-	if (error == 0)
-		error = restore_commit(&file, err);
-	if (file.copy != NULL) {
-		mem_free(r->blocks.sources[f]);
-		r->blocks.sources[f] = mem_copy(file.copy, strlen(file.copy));
-		r->copies[r->copy_count] = restore_detach_copy(&file, r->config->is_purging != 0);
-		r->copy_count += r->copies[r->copy_count] != NULL;
-	}
-	restore_release(&file);
-	return error;
-}
-
-/* --- Links. */
-
-static bool is_same_file(const struct stat *a, const struct stat *b)
-{
-	return a->st_nlink > 0 && a->st_dev == b->st_dev && a->st_ino == b->st_ino;
-}
-
-/* Another file of the set that is the same one on disk, but should not be; or NULL. */
-static const char *find_mistaken_link(const struct repair *r, size_t f)
-{
-	const struct par2_file *files = r->volumes.set->files;
-
-	for (size_t g = 0; g < r->volumes.set->file_count; g++)
-		if (is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
-		    memcmp(&files[f].md5, &files[g].md5, sizeof(struct md5)) != 0)
-			return r->blocks.sources[g];
+	if (realpath(path, room) != NULL)
+		return room;
+	mem_free(room);
 	return NULL;
 }
 
-/* Symbolic links are followed: refuses one that leads to a file which a repair would damage. */
-static int refuse_link(const struct repair *r, size_t f, struct err *err)
-{
-	const char *path = r->blocks.sources[f], *other = find_mistaken_link(r, f);
-	char real[PATH_MAX], other_real[PATH_MAX];
-
-	if (is_symbolic_link(path) && !blocks_has_own(&r->blocks, f))
-		return err_set(err, -EEXIST,
-			       "it is a symbolic link to another file: remove the link, "
-			       "and repair again");
-	if (other != NULL && realpath(path, real) != NULL && realpath(other, other_real) != NULL &&
-	    strcmp(real, other_real) == 0)
-		return err_set(err, -EEXIST,
-			       "%s leads to the same file: remove the link, and repair again",
-			       other);
-	return 0;
-}
-
-/* Other names of a file that was repaired need no repair. */
-static void note_links(struct repair *r, size_t f)
-{
-	char *path = volumes_path(&r->volumes, r->volumes.set->files[f].name);
-	struct stat now = { .st_nlink = 0 }, other;
-
-	(void)stat(path, &now);
-	for (size_t g = 0; g < r->volumes.set->file_count; g++)
-		if (g != f && is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
-		    stat(r->blocks.sources[g], &other) == 0 && is_same_file(&now, &other))
-			r->blocks.states[g] = FILE_WHOLE;
-	mem_free(path);
-}
-
-/* --- Writing the lost blocks of a file into itself. */
-
-static int write_solved(struct repair *r, const struct par2_file *file, size_t number, int fd)
-{
-	uint64_t slice_size = r->volumes.set->slice_size, start = number * slice_size;
-	uint64_t size_all = file->size - start < slice_size ? file->size - start : slice_size;
-	int error = 0;
-
-	for (uint64_t at = 0; at < size_all && error == 0; at += PIECE_BYTES) {
-		uint64_t left = size_all - at;
-		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
-
-		error = read_solved(r, file->slice_first + number, at, size);
-		if (error == 0)
-			error = fd_write_at(fd, span_of(r->piece, size), start + at);
-	}
-	return error;
-}
-
-/* Its size comes first, so that nothing is cut off that somebody appends meanwhile. */
-static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
-{
-	const struct par2_file *file = &r->volumes.set->files[f];
-	const struct place *places = r->blocks.places + file->slice_first;
-	struct stat old;
-	int error = fd_stat(fd, &old);
-
-	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
-		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
-	if (error == 0 && (uint64_t)old.st_size != file->size &&
-	    ftruncate(fd, (off_t)file->size) < 0)
-		error = -errno;
-	for (size_t i = 0; i < file->slice_count && error == 0; i++)
-		error = places[i].is_known ? 0 : write_solved(r, file, i, fd);
-	if (error == 0)
-		error = fd_sync(fd);
-	return error < 0 ? err_set_errno(err, error) : 0;
-}
-
 /*
- * Closes fd: others who write can be seen only then. Its time does not tell of them, as a file
- * server may set that when it likes.
+ * Return an absolute form of a path that need not exist; the caller frees it. Symbolic links are
+ * resolved in directories only, because a set may protect a file under the name of a link.
  */
-static int write_into(struct repair *r, size_t f, int fd, struct err *err)
+static char *resolve(const char *path)
 {
-	const char *path = r->blocks.sources[f];
-	int watch = writers_watch(path), error;
-	const struct stat *old = &r->blocks.stats[f];
-	struct stat now;
-	bool is_shared;
+	char *plain = mem_copy(path, strlen(path)), *dir, *parent, *resolved;
+	struct stat st;
 
-	error = write_lost(r, f, fd, err);
-	is_shared = writers_have_closed(watch);
-	if (fd_close(fd) < 0 && error == 0)
-		error = err_set_errno(err, -EIO);
-	(void)writers_have_closed(watch); /* that was this process */
-	is_shared = is_shared || writers_refuse(path, NULL) < 0 || writers_have_closed(watch) ||
-		    stat(path, &now) < 0 || !is_same_file(old, &now) ||
-		    (uint64_t)now.st_size != r->volumes.set->files[f].size;
-	(void)fd_close(watch); /* nothing was written */
-	if (error == 0 && is_shared)
-		return err_set(err, -EBUSY,
-			       "another program opened it for writing while its lost blocks "
-			       "were written: it may be a mixture of both");
-	/* As in restore_commit: damage to a disk does not change the times. */
-	if (error == 0 &&
-	    utimensat(AT_FDCWD, path, (struct timespec[]){ old->st_atim, old->st_mtim },
-		      AT_SYMLINK_NOFOLLOW) < 0)
-		log_warning("%s: its time could not be restored", path);
-	return error;
+	for (size_t size = strlen(plain); size > 1 && plain[size - 1] == '/'; size--)
+		plain[size - 1] = '\0';
+	resolved = stat(plain, &st) == 0 && S_ISDIR(st.st_mode) ? real_path(plain) : NULL;
+	if (resolved != NULL) {
+		mem_free(plain);
+		return resolved;
+	}
+	dir = path_dir(plain);
+	if (strcmp(dir, plain) == 0 || strlen(plain) >= PATH_MAX) {
+		mem_free(dir);
+		return plain;
+	}
+	parent = resolve(dir);
+	resolved = path_join(span_str(parent), span_str(path_name(plain)));
+	mem_free(parent);
+	mem_free(dir);
+	mem_free(plain);
+	return resolved;
 }
 
-/*
- * A disk that fails may not take what is written to the same place. A file without any block of its
- * own may be another one that got a link here. And where blocks stay lost, damaged files are kept.
- */
-static bool is_written_into(const struct repair *r, size_t f)
+/* Resolve `name` relative to `base`, or to the current directory if `base` is NULL. */
+static char *resolve_in(const char *base, const char *name)
 {
-	return r->config->is_purging && r->is_in_place && r->solve_error == 0 &&
-	       r->blocks.states[f] == FILE_DAMAGED && blocks_has_own(&r->blocks, f) &&
-	       find_mistaken_link(r, f) == NULL &&
-	       !restore_is_linked(r->blocks.sources[f], r->volumes.folder);
-}
+	bool is_relative = base != NULL && name[0] != '/' && name[0] != '\0';
+	char *path = path_join(span_str(is_relative ? base : ""), span_str(name));
+	char *resolved = resolve(path);
 
-static int repair_file(struct repair *r, size_t f, struct err *err)
-{
-	int fd = -1, error = refuse_link(r, f, err);
-
-	if (error == 0)
-		error = writers_refuse(r->blocks.sources[f], err);
-	if (error < 0)
-		return error;
-	if (is_written_into(r, f))
-		fd = fd_open(r->blocks.sources[f], O_WRONLY | O_NOCTTY | O_NONBLOCK, 0);
-	return fd < 0 ? replace_file(r, f, err) : write_into(r, f, fd, err);
-}
-
-/* Computes the lost blocks, where there are any. 0, or an error after a message. */
-static int solve(struct repair *r, const char *path)
-{
-	char *place = path_join(span_str(r->volumes.folder), SPAN_LITERAL("ckcheck-repair"));
-	struct err err;
-	size_t number = 0;
-	int error;
-
-	r->numbers = mem_zalloc(r->volumes.set->slice_count, sizeof(*r->numbers));
-	for (size_t i = 0; i < r->volumes.set->slice_count; i++)
-		if (!r->blocks.places[i].is_known)
-			r->numbers[i] = number++;
-	error = number == 0 ? 0 : file_replace_open(&r->solved, place, &err);
-	if (number > 0 && error == 0)
-		error = solve_blocks(&r->blocks, r->solved.fd, r->config->jobs, &err);
-	mem_free(place);
-	if (error < 0)
-		log_error("%s: %s%s", path, error == -ENODATA ? "" : "not repaired: ", err.text);
-	return error;
-}
-
-static void write_verdict(const struct repair *r, struct out *out, const char *verdict, size_t f)
-{
-	char *path = volumes_path(&r->volumes, r->volumes.set->files[f].name);
-	struct row row;
-
-	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict));
-	row_text(&row, "path", span_str(path));
-	row_close(&row);
 	mem_free(path);
+	return resolved;
 }
 
-static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
+static void add_path(struct map *paths, const char *base, const char *name)
 {
-	enum file_state state = r->blocks.states[f];
-	const struct par2_file *file = &r->volumes.set->files[f];
-	struct err err;
+	char *resolved = resolve_in(base, name);
 
-	if (state == FILE_WHOLE) {
-		if (!r->config->is_quiet)
-			write_verdict(r, out, "OK", f);
-		return EXIT_YES;
-	}
-	if (state == FILE_UNREADABLE) {
-		write_verdict(r, out, "UNREADABLE", f);
-		return EXIT_IO;
-	}
-	if (r->solve_error < 0 && blocks_lost_of(&r->blocks, file) > 0) {
-		bool is_lost = r->solve_error == -ENODATA;
-
-		write_verdict(r, out, is_lost ? "LOST" : "FAILED", f);
-		return is_lost ? EXIT_NO : EXIT_IO;
-	}
-	if (repair_file(r, f, &err) < 0) {
-		log_error("%s: not repaired: %s", file->name, err.text);
-		write_verdict(r, out, "FAILED", f);
-		return EXIT_IO;
-	}
-	note_links(r, f);
-	write_verdict(r, out, "REPAIRED", f);
-	return EXIT_YES;
+	(void)map_add(paths, span_str(resolved), 0); /* a path may be given twice */
+	mem_free(resolved);
 }
 
-/* Missing ones first: a copy of a damaged file must not take their names. */
-static enum exit_code restore_files(struct repair *r, struct out *out)
+static const uint64_t *find_path(const struct map *paths, const char *base, const char *name)
 {
-	enum exit_code code = EXIT_YES;
+	char *resolved = resolve_in(base, name);
+	const uint64_t *value = map_find(paths, span_str(resolved));
 
-	for (size_t f = 0; f < r->volumes.set->file_count; f++)
-		if (r->blocks.states[f] == FILE_MISSING)
-			code = exit_worse(code, restore_file(r, f, out));
-	for (size_t f = 0; f < r->volumes.set->file_count; f++)
-		if (r->blocks.states[f] != FILE_MISSING)
-			code = exit_worse(code, restore_file(r, f, out));
-	return code;
+	mem_free(resolved);
+	return value;
 }
 
-static enum exit_code repair_set(struct repair *r, const char *path, struct out *out)
+/* --- Sets. */
+
+static bool has_parity_set(const struct job *j, const struct members *m)
 {
+	for (size_t i = 0; i < j->set_count; i++)
+		if (j->sets[i].members != NULL &&
+		    span_equal(buf_span(&j->sets[i].members->table), buf_span(&m->table)))
+			return true;
+	return false;
+}
+
+static void release_set(struct set *s)
+{
+	if (s->members == NULL)
+		volumes_release(&s->volumes);
+	else
+		members_release(s->members);
+	mem_free(s->members);
+	mem_free(s->is_named);
+}
+
+static void open_parity_set(struct job *j, const char *path)
+{
+	struct set s = { .path = path, .members = mem_alloc(sizeof(struct members)) };
+	enum exit_code code = parity_open(s.members, path, &j->progress);
+
+	j->code = exit_worse(j->code, code);
+	if (code != EXIT_YES || has_parity_set(j, s.members)) {
+		release_set(&s);
+		return;
+	}
+	for (size_t f = s.members->set->data_count; f < s.members->count; f++)
+		add_path(&j->set_files, j->config->directory, s.members->set->files[f].name);
+	j->sets[j->set_count++] = s;
+}
+
+/* `repair *.par2` names every volume of a set, but the set is read only once. */
+static void open_par2_set(struct job *j, const char *path)
+{
+	struct set s = { .path = path };
 	enum exit_code code;
 
-	r->piece = mem_alloc(PIECE_BYTES);
-	r->copies = mem_zalloc(r->volumes.set->file_count, sizeof(*r->copies));
-	r->is_in_place = blocks_are_in_place(&r->blocks);
-	for (size_t f = 0; f < r->volumes.set->file_count; f++) {
-		const struct par2_file *file = &r->volumes.set->files[f];
-
-		if (r->blocks.states[f] != FILE_WHOLE && r->blocks.states[f] != FILE_UNREADABLE)
-			progress_expect(r->volumes.progress,
-					is_written_into(r, f) ? blocks_lost_of(&r->blocks, file) *
-									r->volumes.set->slice_size
-							      : file->size);
-	}
-	r->solve_error = solve(r, path);
-	code = restore_files(r, out);
-	restore_end_copies(r->copies, r->copy_count, r->config->is_purging != 0, code == EXIT_YES,
-			   path);
-	mem_free(r->numbers);
-	mem_free(r->piece);
-	file_replace_release(&r->solved);
-	return code;
+	if (find_path(&j->set_files, NULL, path) != NULL)
+		return;
+	code = par2_open(&s.volumes, path, j->config->directory, &j->progress);
+	j->code = exit_worse(j->code, code);
+	if (code != EXIT_YES)
+		return;
+	for (size_t i = 0; i < s.volumes.count && !s.volumes.has_foreign_packets; i++)
+		add_path(&j->set_files, NULL, s.volumes.paths[i]);
+	j->sets[j->set_count++] = s;
 }
 
-static enum exit_code find_and_repair(struct repair *r, struct opt_operands operands,
-				      struct progress *progress, struct out *out)
+static void open_sets(struct job *j, struct opt_operands operands)
 {
-	const char *path = operands.items[0];
-	const struct opt_operands others = { .items = operands.items + 1,
-					     .count = operands.count - 1 };
-	enum exit_code code = par2_open(&r->volumes, path, r->config->directory, progress);
-	struct err err;
+	size_t count = 0;
 
-	if (code != EXIT_YES)
-		return code;
-	for (size_t i = 0; i < others.count; i++)
-		if (access(others.items[i], F_OK) < 0)
-			log_warning("%s: not searched: it is not there", others.items[i]);
-	if (blocks_find(&r->blocks, &r->volumes, others, r->config->jobs, &err) < 0) {
-		log_error("%s: %s", path, err.text);
-		code = EXIT_IO;
-	} else {
-		code = repair_set(r, path, out);
+	for (size_t i = 0; i < operands.count; i++) {
+		if (members_are_meant(operands.items[i]))
+			open_parity_set(j, operands.items[i]);
+		else if (i == 0 || volumes_are_meant(operands.items[i]))
+			open_par2_set(j, operands.items[i]);
+		else
+			j->files[count++] = operands.items[i];
 	}
-	blocks_release(&r->blocks);
-	volumes_release(&r->volumes);
-	return code;
+	/* A parity file that is lost or unrecognizable still names its set, not just itself. */
+	for (size_t i = 0; i < count; i++)
+		if (find_path(&j->set_files, NULL, j->files[i]) == NULL)
+			j->files[j->file_count++] = j->files[i];
+}
+
+/* --- Named files. */
+
+/* Return whether an operand names this file or a directory above it, and mark all that do. */
+static bool match_file(struct job *j, const char *base, const char *name)
+{
+	char *resolved = resolve_in(base, name);
+	size_t size = strlen(resolved);
+	bool is_named = false;
+
+	for (size_t end = 1; end <= size; end++) {
+		uint64_t *is_matched = NULL;
+
+		if (end == 1 || end == size || resolved[end] == '/')
+			is_matched = map_find(&j->named, span_of(resolved, end));
+		if (is_matched != NULL) {
+			*is_matched = 1;
+			is_named = true;
+		}
+	}
+	mem_free(resolved);
+	return is_named;
+}
+
+static void match_set(struct job *j, struct set *s)
+{
+	bool is_parity = s->members != NULL;
+	size_t count = is_parity ? s->members->count : s->volumes.set->file_count;
+
+	s->is_named = mem_zalloc(count, sizeof(*s->is_named));
+	for (size_t f = 0; f < count; f++) {
+		s->is_named[f] =
+			is_parity ? match_file(j, j->config->directory,
+					       s->members->set->files[f].name)
+				  : match_file(j, s->volumes.folder, s->volumes.set->files[f].name);
+		s->has_named |= s->is_named[f];
+	}
+	j->has_named |= s->has_named;
+}
+
+/* Return false, after a message, if an operand is neither in a set nor a file to search. */
+static bool sort_files(struct job *j)
+{
+	bool is_valid = true;
+
+	/* With -C, a name may be given as the shell completes it or as the set has it. */
+	for (size_t i = 0; i < j->file_count; i++) {
+		add_path(&j->named, NULL, j->files[i]);
+		add_path(&j->named, j->config->directory, j->files[i]);
+	}
+	for (size_t i = 0; i < j->set_count && j->file_count > 0; i++)
+		match_set(j, &j->sets[i]);
+	for (size_t i = 0; i < j->file_count; i++) {
+		const uint64_t *here = find_path(&j->named, NULL, j->files[i]);
+		const uint64_t *there = find_path(&j->named, j->config->directory, j->files[i]);
+		struct stat st;
+
+		if ((here != NULL && *here != 0) || (there != NULL && *there != 0))
+			continue;
+		if (stat(j->files[i], &st) == 0 && S_ISREG(st.st_mode)) {
+			j->searched[j->searched_count++] = j->files[i];
+			continue;
+		}
+		log_error("cannot repair %s: not in any of the given sets", j->files[i]);
+		is_valid = false;
+	}
+	return is_valid;
+}
+
+/* --- The verb. */
+
+static enum exit_code repair_set(struct job *j, struct set *s, struct out *out)
+{
+	const struct par2_request request = {
+		.config = j->config,
+		.is_named = j->has_named ? s->is_named : NULL,
+		.searched = { .items = j->searched, .count = j->searched_count },
+		.is_used = j->is_used,
+	};
+
+	if (j->file_count > 0 && !s->has_named && (s->members != NULL || j->searched_count == 0))
+		return EXIT_YES;
+	if (s->members != NULL)
+		return parity_repair(s->members, s->path, j->config, s->is_named, out);
+	return par2_repair(&s->volumes, s->path, &request, out);
+}
+
+static void repair_sets(struct job *j, struct out *out)
+{
+	if (!sort_files(j)) {
+		j->code = exit_worse(j->code, EXIT_NO_INPUT);
+		return;
+	}
+	for (size_t i = 0; i < j->set_count; i++)
+		j->code = exit_worse(j->code, repair_set(j, &j->sets[i], out));
+	for (size_t i = 0; i < j->searched_count; i++) {
+		if (j->is_used[i])
+			continue;
+		log_error("cannot repair %s: not in any of the given sets, and not needed as a "
+			  "source of blocks",
+			  j->searched[i]);
+		j->code = exit_worse(j->code, EXIT_NO);
+	}
 }
 
 enum exit_code repair_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	struct repair r = { .config = config, .solved = FILE_REPLACE_INIT };
-	struct progress progress = { .bytes_total = 0 };
-	enum exit_code code;
+	struct job j = { .config = config,
+			 .sets = mem_zalloc(operands.count, sizeof(struct set)),
+			 .files = mem_zalloc(operands.count, sizeof(char *)),
+			 .searched = mem_zalloc(operands.count, sizeof(char *)),
+			 .is_used = mem_zalloc(operands.count, sizeof(bool)) };
 
-	progress_start(&progress, (enum progress_mode)r.config->progress);
-	code = members_are_meant(operands.items[0])
-		       ? parity_repair(r.config, operands, &progress, out)
-		       : find_and_repair(&r, operands, &progress, out);
-	progress_end(&progress);
-	return code;
+	map_init(&j.set_files, 0);
+	map_init(&j.named, 0);
+	progress_start(&j.progress, (enum progress_mode)j.config->progress);
+	open_sets(&j, operands);
+	if (j.set_count > 0)
+		repair_sets(&j, out);
+	progress_end(&j.progress);
+	for (size_t i = 0; i < j.set_count; i++)
+		release_set(&j.sets[i]);
+	map_release(&j.set_files);
+	map_release(&j.named);
+	mem_free(j.sets);
+	mem_free(j.files);
+	mem_free(j.searched);
+	mem_free(j.is_used);
+	return j.code;
 }

@@ -1,22 +1,13 @@
 /*
- * `repair`: files of a PAR2 set as they were.
+ * `repair`: restores the files of PAR2 sets and parity sets.
  */
 #ifndef CKCHECK_REPAIR_H
 #define CKCHECK_REPAIR_H
 
-#include <stdint.h>
-
 #include "base/opt.h"
+#include "repair_rules.h"
 
-struct repair_config {
-	const char *directory; /* where names start; NULL: the folder of the set */
-	int is_purging; /* damaged copies are removed at the end */
-	int is_quiet;
-	int is_json;
-	uint64_t jobs; /* 0: as many as processors */
-	int progress; /* enum progress_mode */
-};
-
+/* The operands are sets and files, in any order, except that the first one must be a set. */
 opt_run repair_run;
 
 #endif

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "repair_rules.h"
 #include "writers.h"
 
 #include "base/banned.h"
@@ -120,6 +121,12 @@ bool restore_has_changed(const struct stat *a, const struct stat *b)
 	       a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec;
 }
 
+struct timespec restore_mtime(const struct stat *old, struct timespec set_time)
+{
+	return old->st_nlink == 0 || repair_is_later(old->st_mtim, set_time) ? set_time
+									     : old->st_mtim;
+}
+
 /* Only who may write a file may give it attributes. False: errno says why. */
 static bool set_attribute(int fd, const char *name, struct span value)
 {
@@ -205,6 +212,7 @@ int restore_open(struct restore *r, const struct restore_place *place, struct er
 	}
 	if (error == 0 && restore_has_changed(place->seen, &r->old))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+	r->mtime = restore_mtime(&r->old, place->set_time);
 	error = error < 0 ? err_set_errno(err, error) : file_replace_open(&r->file, r->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
 		copy_attributes(r->path, r->file.fd);
@@ -248,13 +256,12 @@ static int keep_copy(struct restore *r, struct err *err)
 
 int restore_commit(struct restore *r, struct err *err)
 {
-	/* The times that the file had: damage to a disk does not change them. */
-	const struct timespec times[2] = { r->old.st_atim, r->old.st_mtim };
 	bool is_there = r->old.st_nlink > 0;
+	const struct timespec times[2] = { is_there ? r->old.st_atim : r->mtime, r->mtime };
 	struct stat now;
 	int error;
 
-	if (is_there && futimens(r->file.fd, times) < 0)
+	if (futimens(r->file.fd, times) < 0)
 		warn(r->path, "its time could not be restored");
 	error = fd_sync(r->file.fd); /* here, as it may take minutes */
 	if (error < 0)

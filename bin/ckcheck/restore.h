@@ -28,6 +28,7 @@ struct restore {
 	bool is_linked; /* a symbolic link has led to it */
 	char path[PATH_MAX]; /* the target, symbolic links followed */
 	struct stat old; /* private; zeros: there was none */
+	struct timespec mtime; /* private */
 };
 
 /* Whether a file is another one, or was written, between the two. Links to it may have changed. */
@@ -37,10 +38,17 @@ struct restore_place {
 	const char *path;
 	const char *folder; /* where the names of the set start: path begins with it, if at all */
 	const struct stat *seen; /* what was found damaged; zeros: there was no file */
+	struct timespec set_time; /* mtime of the set */
 	/* Where there is no file: */
 	const char *renamed; /* what has its mode and owner, or NULL */
 	const char *set; /* else it is open to nobody who may not read this file of its set */
 };
+
+/*
+ * Return the mtime for a repaired file: that of `old` (all zeros if the file was missing), but
+ * never later than the set's, or the next repair would take the file for an edited one.
+ */
+struct timespec restore_mtime(const struct stat *old, struct timespec set_time);
 
 /*
  * For a file from which others can be restored, as it tells what is in them: opens it to nobody who

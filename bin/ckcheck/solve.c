@@ -201,7 +201,7 @@ int solve_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 		if (!b->places[i].is_known)
 			lost[found++] = constants[i];
 	if (choose(&s, lost))
-		r = run(&s, jobs, err);
+		r = fd < 0 ? 0 : run(&s, jobs, err);
 	else
 		r = err_set(err, -ENODATA,
 			    "these recovery blocks cannot solve it: more are needed");

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "packets.h"
+#include "repair_rules.h"
 
 #include "base/banned.h"
 
@@ -29,6 +30,7 @@ struct volume {
 	struct volumes *all;
 	size_t number;
 	int fd;
+	struct timespec mtime;
 	struct err *err;
 	bool is_other; /* it has packets of another set */
 };
@@ -140,13 +142,17 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 	char *body;
 	int r = 0;
 
-	if (!all->is_begun)
+	if (!all->is_begun) {
 		all->set->id = h->set;
+		all->mtime = v->mtime;
+	}
 	all->is_begun = true;
 	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
-		v->is_other = true;
+		v->is_other = all->has_foreign_packets = true;
 		return 0;
 	}
+	if (repair_is_later(all->mtime, v->mtime))
+		all->mtime = v->mtime;
 	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
 		all->packet_size = h->size;
 		add_recovery(v, offset);
@@ -194,6 +200,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		log_warning("%s: not used: %s", packets.path, why.text);
 	} else {
 		packets.size = (uint64_t)st.st_size;
+		v.mtime = st.st_mtim;
 		r = packets_read(&packets);
 		if (r == 0 && (all->is_begun || all->count > 1 || packets.error < 0))
 			log_damage(&packets);

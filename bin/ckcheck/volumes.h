@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
 
 #include "base/err.h"
 #include "codec/par2.h"
@@ -27,6 +28,8 @@ struct volumes {
 	size_t count;
 	struct recovery *recovery; /* by rising exponent, each once */
 	size_t recovery_count, recovery_cap;
+	struct timespec mtime; /* of the oldest volume */
+	bool has_foreign_packets; /* a volume holds packets of another set */
 	struct progress *progress; /* of all that is read for this set; or NULL */
 	uint64_t packet_size; /* private: of a recovery packet */
 	bool is_begun; /* private: set->id is known */

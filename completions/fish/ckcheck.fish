@@ -153,6 +153,8 @@ complete -c ckcheck -n '__fish_seen_subcommand_from parity' -l help -d 'show thi
 complete -c ckcheck -n '__fish_seen_subcommand_from parity' -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -F
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l purge -d 'keep no damaged files once all are repaired'
+complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l dry-run -d 'show what would be repaired, and change nothing'
+complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l overwrite-newer -d 'also restore files that are newer than the set, undoing their edits'
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -s q -l quiet -d 'print no line for a file that is OK'
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -s C -l directory -x -a '(__fish_complete_directories)' -d 'names of files start at DIR, not at the current folder'
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -s j -l jobs -x -d 'hash this many files at once (default: one for each processor)'

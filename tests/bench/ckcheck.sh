@@ -116,10 +116,12 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 	par2_repair="$damage=$bench_dir/peer/data; par2 repair -qq $bench_dir/peer/data.par2
 		rm -f $bench_dir/peer/data.[0-9]*"
 	row wall 10 'repair of 13 MiB in it, into the file itself' \
-		"$damage=$set/data; ckcheck repair --purge $set/data.par2" \
+		"$damage=$set/data
+			ckcheck repair --overwrite-newer --purge $set/data.par2" \
 		'par2 repair' "$par2_repair"
 	row wall 10 'the same, the damaged file is kept' \
-		"$damage=$set/data; ckcheck repair $set/data.par2 2>/dev/null
+		"$damage=$set/data
+			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null
 			rm $set/data.damaged" \
 		'par2 repair' "$par2_repair"
 fi

@@ -13,3 +13,11 @@ run_model()
 @test "ckcheck update: no random history gets a corrupt file recorded" {
 	run_model update 25
 }
+
+@test "ckcheck repair: no random history loses an edit or a repairable file (PAR2)" {
+	run_model par2 25
+}
+
+@test "ckcheck repair: no random history loses an edit or a repairable file (parity)" {
+	run_model parity 25
+}

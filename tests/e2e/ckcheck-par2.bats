@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
+load ../lib/rot
 
 # Files of all sizes where something changes: 1 and around the 16 KiB that have their own hash, and
 # whole multiples of a block.
@@ -23,7 +24,8 @@ make_files()
 overwrite()
 {
 	head -c "$3" /dev/zero | tr '\0' x |
-		dd of="$1" bs=64K seek="$2" oflag=seek_bytes conv=notrunc status=none
+		keep_mtime "$1" dd of="$1" bs=64K seek="$2" oflag=seek_bytes conv=notrunc \
+			status=none
 }
 
 all_are_good()
@@ -88,6 +90,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M none disk && seq 50000 >disk/x &&
 		ckcheck protect disk/x &&
 		printf Z | dd of=disk/x bs=1 seek=9 conv=notrunc status=none
+		touch -d 2020-01-01 disk/x
 		cat /dev/zero >disk/filler 2>/dev/null
 		ckcheck repair disk/x.par2
 		echo $?
@@ -104,7 +107,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	seq 1000 >data
 	ckcheck protect data
-	sed -i '1i inserted' data
+	keep_mtime data sed -i '1i inserted' data
 	run_tool strace -o trace -e inject=unlink:error=EBUSY ckcheck repair --purge data.par2
 	assert_output_is $'REPAIRED\tdata'
 	assert_stderr_has 'data.damaged: could not be removed: device or resource busy'
@@ -122,10 +125,10 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	all_are_good
 	[ sub/large -ef link ]
 	[ "$(stat -c '%a %Y' sub/large)" = "640 $(date -d 2020-01-01 +%s)" ]
-	truncate -s -5000 sub/large
+	keep_mtime sub/large truncate -s -5000 sub/large
 	run -0 ckcheck repair -q --purge set.par2
 	echo more >>sub/large
-	run -0 ckcheck repair -q --purge set.par2
+	run -0 ckcheck repair -q --purge --overwrite-newer set.par2
 	all_are_good
 	[ sub/large -ef link ]
 }
@@ -135,6 +138,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	seq 1 8999 >b # has most blocks of a
 	seq 500000 510000 >other
 	mkdir good
+	touch -d 2020-01-01 other
 	cp a b other good
 	for purge in '' --purge; do
 		rm -f set*
@@ -170,7 +174,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	echo more >>a
 	cp a damaged
 	truncate -s 9 b
-	run -1 ckcheck repair --purge set.par2
+	run -1 ckcheck repair --purge --overwrite-newer set.par2
 	[[ $output == *$'REPAIRED\ta'* && $output == *$'LOST\tb'* ]]
 	cmp a.damaged damaged
 }
@@ -182,7 +186,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	cp a* good
 	ckcheck protect -o set --redundancy 100 a a.damaged
 	rm a.damaged
-	sed -i '1i inserted' a
+	keep_mtime a sed -i '1i inserted' a
 	run -0 ckcheck repair --purge set.par2
 	cmp a good/a
 	cmp a.damaged good/a.damaged
@@ -195,7 +199,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	{ head -c 100000 v2; echo later; } >v3
 	cp v3 good
 	ln -sfn v3 current
-	run -0 --separate-stderr ckcheck repair --purge current.par2
+	run -0 --separate-stderr ckcheck repair --purge --overwrite-newer current.par2
 	[ "$output" = $'REPAIRED\tcurrent' ]
 	assert_stderr_has 'v3.damaged: kept, as a symbolic link led to it'
 	cmp v3.damaged good
@@ -206,7 +210,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	make_files
 	ckcheck protect -r -o set.par2 --block-size 4096 --redundancy 1 .
 	{ head -c 8192 sub/large; echo inserted; tail -c +8193 sub/large; } >new
-	mv new sub/large
+	keep_mtime sub/large mv new sub/large
 	mv f40960 renamed
 	mkdir elsewhere
 	mv f16385 elsewhere
@@ -333,7 +337,7 @@ harm()
 	'one block more') overwrite sub/large 4096 32769 ;;
 	'inserted bytes')
 		{ head -c 9000 sub/large; echo inserted; tail -c +9001 sub/large; } >new
-		mv new sub/large
+		keep_mtime sub/large mv new sub/large
 		;;
 	'renamed files') mv f40960 other && mv f1 f2 ;;
 	'damaged, cut and doubled volumes')
@@ -367,7 +371,7 @@ harm()
 			if [ "$folder" = ours ]; then
 				run par2 repair -q -q set.par2 f* other*
 			else
-				run ckcheck repair -q set.par2 f* other*
+				run ckcheck repair -q set.par2
 			fi
 			if [ "$kind" = 'one block more' ]; then
 				[ "$status" != 0 ]
@@ -419,7 +423,8 @@ harm()
 			# shellcheck disable=SC2086 # an option or none
 			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck repair $purge set.par2 ||
 				code=$?
-			ckcheck repair -q --purge set.par2
+			# Writing into the file itself has changed its mtime.
+			ckcheck repair -q --purge ${purge:+--overwrite-newer} set.par2
 			cmp data good/data
 			cmp sub/small good/sub/small
 		done
@@ -436,7 +441,7 @@ harm()
 	seq 9001 | tee ../later >../out/a
 	rm -r sub
 	ln -s ../out sub
-	run -0 ckcheck repair --purge set.par2
+	run -0 ckcheck repair --purge --overwrite-newer set.par2
 	cmp ../out/a.damaged ../later
 	[ "$(id -u)" -eq 0 ] || skip 'only root can give a link away'
 	rm ../out/a

@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
+load ../lib/rot
 
 # Files of different sizes on "disks" d1 to d4, and a copy of all in ../good.N.
 make_disks()
@@ -34,7 +35,7 @@ damage()
 	byte=$(od -An -tu1 -j $(($2 * 65536)) -N1 "$1")
 	# shellcheck disable=SC2059 # the byte is the format
 	printf "\\$(printf %03o $((byte ^ 1)))" |
-		dd of="$1" bs=64K seek="$2" conv=notrunc status=none
+		keep_mtime "$1" dd of="$1" bs=64K seek="$2" conv=notrunc status=none
 }
 
 @test "ckcheck: parity restores every pair of lost files" {
@@ -61,7 +62,7 @@ damage()
 	damage d2/b 0 # two in one block
 	damage d4/d 3
 	damage d5/p 3 # and two in another one
-	head -c 1000 /dev/zero >>d3/c
+	keep_mtime d3/c truncate -s +1000 d3/c
 	touch -d 2020-01-01 d4/d
 	run_tool ckcheck check d5/p
 	assert_status 1

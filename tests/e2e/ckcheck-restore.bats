@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
+load ../lib/rot
 
 # data, which is damaged; good; and data.par2 and parity, by each of which it can be restored.
 make_damaged()
@@ -13,7 +14,7 @@ make_damaged()
 	echo other >other
 	ckcheck protect data
 	ckcheck parity -o parity data other
-	printf xxxxxxxx | dd of=data bs=1 seek=5000 conv=notrunc status=none
+	printf xxxxxxxx | keep_mtime data dd of=data bs=1 seek=5000 conv=notrunc status=none
 }
 
 needs_leases()
@@ -139,7 +140,7 @@ while_repairing()
 	name=$(printf 'é%.0s' $(seq 127))
 	seq 9000 >"$name"
 	ckcheck protect -o set "$name"
-	sed -i '1i inserted' "$name"
+	keep_mtime "$name" sed -i '1i inserted' "$name"
 	run -0 ckcheck repair set.par2
 	seq 9000 | cmp - "$name"
 	printf '%s\n' ./*.damaged | iconv -f UTF-8 -t UTF-16 >/dev/null
@@ -151,7 +152,7 @@ while_repairing()
 	seq 2 9000 >b
 	ckcheck parity -o p -o q a b
 	ln -s -f nowhere/a a
-	sed -i 1s/2/x/ b
+	rot b
 	run -74 --separate-stderr ckcheck repair -q p
 	assert_output_is $'FAILED\ta\nREPAIRED\tb'
 	assert_stderr_has 'ckcheck: a: not repaired: '

@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
+load ../lib/rot
 
 @test "ckcheck: -r takes regular files only, in byte order, and says what it skips" {
 	mkdir -p tree/b tree/a
@@ -242,7 +243,7 @@ NEW\ttree/sub/newer'
 	ckcheck protect x
 	run -0 ckcheck list --json x.par2
 	assert_output_is "$(ckcheck sum -a md5 --json x)"
-	echo damage | dd of=x conv=notrunc status=none
+	rot x
 	run -0 --separate-stderr ckcheck repair --json x.par2
 	assert_output_is '{"verdict":"REPAIRED","path":"x"}'
 }

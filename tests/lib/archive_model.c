@@ -2,7 +2,7 @@
  * Drives ckcheck with random histories of a directory tree, and compares every result with a model
  * that knows which files were edited and which were corrupted.
  *
- *	archive_model update FIRST_SEED COUNT
+ *	archive_model update|par2|parity FIRST_SEED COUNT
  *
  * Each history runs in a new subdirectory and is logged to standard output. The exit status is 1 at
  * the first contradiction. Timestamps come from a simulated clock, so a seed is reproducible.
@@ -391,12 +391,127 @@ static void test_update(void)
 	}
 }
 
+/* --- repair */
+
+/* What a path of the set holds. */
+struct slot {
+	char path[NAME_BYTES];
+	struct contents protected;
+	const struct file *file; /* now at this path, or NULL */
+	bool is_selected;
+};
+
+static bool holds(const char *path, const struct contents *expected)
+{
+	struct contents c = { .size = 0 };
+	FILE *in = fopen(path, "r");
+
+	if (in == NULL)
+		return expected == NULL;
+	c.size = fread(c.bytes, 1, sizeof(c.bytes), in);
+	(void)fclose(in);
+	return expected != NULL && are_equal(&c, expected);
+}
+
+static void protect(bool is_parity, struct slot *slots)
+{
+	const char *argv[FILES_AT_START + 8] = { "ckcheck", "protect", "-j1", "-oset",
+						 "--redundancy=100" };
+	char command[2 * NAME_BYTES];
+
+	if (is_parity) {
+		argv[1] = "parity";
+		argv[3] = "-oset.1";
+		argv[4] = "-oset.2";
+	}
+	for (size_t i = 0; i < FILES_AT_START; i++) {
+		(void)snprintf(slots[i].path, NAME_BYTES, "%s", path_of(&m.files[i]));
+		slots[i].protected = m.files[i].good;
+		m.files[i].is_recorded = true;
+		argv[5 + i] = slots[i].path;
+	}
+	REQUIRE(run(argv) == 0, "cannot protect");
+	(void)advance_clock();
+	(void)snprintf(command, sizeof(command), "touch -d @%lld set.*",
+		       (long long)(m.now_ns / second_ns));
+	REQUIRE(run((const char *[]){ "sh", "-c", command, NULL }) == 0, "cannot date the set");
+}
+
+/* Check the tree after a repair. `can_repair` says whether the redundancy was sufficient. */
+static void check_repair(const struct slot *slots, int status, bool can_repair)
+{
+	bool is_complete = true;
+
+	for (const struct slot *s = slots; s < slots + FILES_AT_START; s++) {
+		bool is_edited = s->file != NULL && !s->file->is_recorded;
+		bool is_restored = holds(s->path, &s->protected);
+		bool is_untouched = holds(s->path, s->file == NULL ? NULL : &s->file->actual);
+
+		if (is_edited || !s->is_selected)
+			REQUIRE(is_untouched, "%s was modified", s->path);
+		else
+			REQUIRE(is_restored || (is_untouched && !can_repair), "%s", s->path);
+		is_complete &= is_restored || !s->is_selected;
+	}
+	REQUIRE(status == !is_complete, "status %d", status);
+}
+
+static void repair(bool is_parity, struct slot *slots)
+{
+	const char *argv[FILES_AT_START + 8] = { "ckcheck", "repair", "-j1", "--dry-run",
+						 is_parity ? "set.1" : "set.par2" };
+	bool names_files = pick(2) == 0;
+	size_t count = 5, differing = 0;
+	int predicted, status;
+
+	for (struct slot *s = slots; s < slots + FILES_AT_START; s++) {
+		for (const struct file *f = m.files; f < m.files + m.count; f++)
+			s->file = strcmp(path_of(f), s->path) == 0 ? f : s->file;
+		differing += s->file == NULL || !are_equal(&s->file->actual, &s->protected);
+		s->is_selected = !names_files || s == slots || pick(2) == 0;
+		if (names_files && s->is_selected)
+			argv[count++] = s->path;
+	}
+	predicted = run(argv);
+	for (const struct slot *s = slots; s < slots + FILES_AT_START; s++)
+		REQUIRE(holds(s->path, s->file == NULL ? NULL : &s->file->actual),
+			"the dry run modified %s", s->path);
+	argv[3] = pick(2) == 0 ? "--purge" : "-q";
+	status = run(argv);
+	REQUIRE(status == predicted, "the dry run had status %d", predicted);
+	check_repair(slots, status, !is_parity || differing <= 2);
+}
+
+static void copy_tree_with_mtimes(struct file *unused)
+{
+	(void)unused;
+	copy_files(false);
+}
+
+static void test_repair(bool is_parity)
+{
+	static void (*const steps[])(struct file *) = {
+		corrupt_file,     corrupt_file,          corrupt_file,   edit_file,
+		edit_file,        rename_file,           rename_file,    round_mtimes,
+		rename_directory, copy_tree_with_mtimes, duplicate_file, delete_file
+	};
+	struct slot slots[FILES_AT_START] = { 0 };
+
+	protect(is_parity, slots);
+	for (unsigned n = 1 + pick(STEPS_MAX); n > 0; n--) {
+		struct file *f = &m.files[pick(m.count)];
+
+		steps[pick(sizeof(steps) / sizeof(steps[0]))](f);
+	}
+	repair(is_parity, slots);
+}
+
 int main(int argc, char **argv)
 {
 	uint64_t first = argc == 4 ? strtoull(argv[2], NULL, 10) : 0;
 	uint64_t count = argc == 4 ? strtoull(argv[3], NULL, 10) : 0;
 
-	REQUIRE(count > 0, "usage: archive_model update FIRST_SEED COUNT");
+	REQUIRE(count > 0, "usage: archive_model update|par2|parity FIRST_SEED COUNT");
 	for (uint64_t seed = first; seed < first + count; seed++) {
 		char name[NAME_BYTES];
 
@@ -405,7 +520,10 @@ int main(int argc, char **argv)
 		REQUIRE(mkdir(name, 0777) == 0 && chdir(name) == 0, "%s", name);
 		m = (struct model){ .random = seed, .now_ns = 1500000000 * second_ns };
 		make_tree();
-		test_update();
+		if (strcmp(argv[1], "update") == 0)
+			test_update();
+		else
+			test_repair(strcmp(argv[1], "parity") == 0);
 		REQUIRE(chdir("..") == 0, "..");
 	}
 	return 0;

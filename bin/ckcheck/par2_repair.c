@@ -1,0 +1,514 @@
+/*
+ * Lost blocks are computed into an unnamed file first; then each file is put together anew beside
+ * the damaged one, and takes its place. A damaged file keeps another name, by which its good blocks
+ * are found while others are put together.
+ *
+ * Where nobody wants the damaged file, and all blocks but the lost ones are in their places, only
+ * these are written, into the file itself. That needs no room for a second file. Whatever ends it
+ * halfway, no other blocks are damaged than before, and the next repair can restore them again.
+ * The file then has a new mtime, so that repair needs --overwrite-newer.
+ */
+#include "par2_repair.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/fd.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "blocks.h"
+#include "codec/crc.h"
+#include "par2_check.h"
+#include "restore.h"
+#include "solve.h"
+#include "writers.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 256 << 10
+};
+
+struct repair {
+	const struct repair_config *config;
+	const struct volumes *volumes;
+	struct blocks blocks;
+	enum repair_plan *plans; /* for each file */
+	struct file_replace solved; /* lost blocks, one behind the other; it never gets a name */
+	int solve_error; /* 0, -ENODATA: more is lost than can be computed, or why it failed */
+	size_t *numbers; /* of each slice among those that are lost */
+	bool is_in_place; /* all slices that are known are where they belong */
+	char **copies; /* of damaged files */
+	size_t copy_count;
+	char *piece;
+};
+
+/* Bytes of a slice that was computed, into the piece. */
+static int read_solved(struct repair *r, size_t slice, uint64_t at, size_t size)
+{
+	int64_t n = fd_read_at(r->solved.fd, r->piece, size,
+			       r->numbers[slice] * r->volumes->set->slice_size + at);
+
+	if (n != (int64_t)size)
+		return n < 0 ? (int)n : -EIO;
+	progress_add(r->volumes->progress, r->volumes->paths[0], size);
+	return 0;
+}
+
+/* --- Putting a file together anew. */
+
+/* Bytes of a slice, from where they were found or from the solved ones. */
+static int read_slice(struct repair *r, struct slice_reader *reader, size_t slice, uint64_t at,
+		      size_t size)
+{
+	if (r->blocks.places[slice].is_known)
+		return blocks_read(&r->blocks, reader, slice, at, r->piece, size);
+	return read_solved(r, slice, at, size);
+}
+
+/* A slice as it is in the file, which has its last one cut off. */
+static int write_slice(struct repair *r, struct slice_reader *reader, const struct par2_file *file,
+		       size_t number, int fd)
+{
+	uint64_t slice_size = r->volumes->set->slice_size;
+	uint64_t left = file->size - number * slice_size;
+	uint32_t crc = 0;
+	int error = 0;
+
+	for (uint64_t at = 0; at < slice_size && error == 0; at += PIECE_BYTES) {
+		size_t size =
+			slice_size - at < PIECE_BYTES ? (size_t)(slice_size - at) : PIECE_BYTES;
+		size_t in_file = left < size ? (size_t)left : size;
+
+		error = read_slice(r, reader, file->slice_first + number, at, size);
+		crc = crc32(crc, span_of(r->piece, size));
+		if (error == 0)
+			error = fd_write(fd, span_of(r->piece, in_file));
+		left -= in_file;
+	}
+	return error == 0 && crc != file->slices[number].crc ? -EAGAIN : error;
+}
+
+/* Puts a file together in `fd`. */
+static int fill(struct repair *r, size_t f, int fd, struct err *err)
+{
+	const struct par2_file *file = &r->volumes->set->files[f];
+	struct slice_reader reader = SLICE_READER_INIT(r->volumes->progress);
+	int error = 0;
+
+	for (size_t i = 0; i < file->slice_count && error == 0; i++)
+		error = write_slice(r, &reader, file, i, fd);
+	slice_reader_release(&reader);
+	if (error == -EAGAIN)
+		return err_set(err, error, "a file changed meanwhile: repair again");
+	return error < 0 ? err_set_errno(err, error) : 0;
+}
+
+static bool is_symbolic_link(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+}
+
+/* The file outside of the set that is the same as this one; or NULL. */
+static const char *find_renamed(const struct repair *r, size_t f)
+{
+	const struct par2_file *file = &r->volumes->set->files[f];
+	const struct place *first;
+	struct stat st;
+
+	if (file->slice_count == 0)
+		return NULL;
+	first = &r->blocks.places[file->slice_first];
+	if (!first->is_known || first->source < r->volumes->set->file_count ||
+	    stat(r->blocks.sources[first->source], &st) < 0 || (uint64_t)st.st_size != file->size)
+		return NULL;
+	for (size_t i = 0; i < file->slice_count; i++)
+		if (!first[i].is_known || first[i].source != first->source ||
+		    first[i].offset != i * r->volumes->set->slice_size)
+			return NULL;
+	return r->blocks.sources[first->source];
+}
+
+static int replace_file(struct repair *r, size_t f, struct err *err)
+{
+	const struct restore_place place = { .path = r->blocks.sources[f],
+					     .folder = r->volumes->folder,
+					     .seen = &r->blocks.stats[f],
+					     .renamed = find_renamed(r, f),
+					     .set = r->volumes->paths[0],
+					     .set_time = r->volumes->mtime };
+	struct restore file;
+	int error = restore_open(&file, &place, err);
+
+	if (error == 0)
+		error = fill(r, f, file.file.fd, err);
+	if (error == 0)
+		error = restore_commit(&file, err);
+	if (file.copy != NULL) {
+		mem_free(r->blocks.sources[f]);
+		r->blocks.sources[f] = mem_copy(file.copy, strlen(file.copy));
+		r->copies[r->copy_count] = restore_detach_copy(&file, r->config->is_purging != 0);
+		r->copy_count += r->copies[r->copy_count] != NULL;
+	}
+	restore_release(&file);
+	return error;
+}
+
+/* --- Links. */
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_nlink > 0 && a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* Another file of the set that is the same one on disk, but should not be; or NULL. */
+static const char *find_mistaken_link(const struct repair *r, size_t f)
+{
+	const struct par2_file *files = r->volumes->set->files;
+
+	for (size_t g = 0; g < r->volumes->set->file_count; g++)
+		if (is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
+		    memcmp(&files[f].md5, &files[g].md5, sizeof(struct md5)) != 0)
+			return r->blocks.sources[g];
+	return NULL;
+}
+
+/* Symbolic links are followed: refuses one that leads to a file which a repair would damage. */
+static int refuse_link(const struct repair *r, size_t f, struct err *err)
+{
+	const char *path = r->blocks.sources[f], *other = find_mistaken_link(r, f);
+	char real[PATH_MAX], other_real[PATH_MAX];
+
+	if (is_symbolic_link(path) && !blocks_has_own(&r->blocks, f))
+		return err_set(err, -EEXIST,
+			       "it is a symbolic link to another file: remove the link, "
+			       "and repair again");
+	if (other != NULL && realpath(path, real) != NULL && realpath(other, other_real) != NULL &&
+	    strcmp(real, other_real) == 0)
+		return err_set(err, -EEXIST,
+			       "%s leads to the same file: remove the link, and repair again",
+			       other);
+	return 0;
+}
+
+/* Other names of a file that was repaired need no repair. */
+static void note_links(struct repair *r, size_t f)
+{
+	char *path = volumes_path(r->volumes, r->volumes->set->files[f].name);
+	struct stat now = { .st_nlink = 0 }, other;
+
+	(void)stat(path, &now);
+	for (size_t g = 0; g < r->volumes->set->file_count; g++)
+		if (g != f && is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
+		    stat(r->blocks.sources[g], &other) == 0 && is_same_file(&now, &other))
+			r->blocks.states[g] = FILE_WHOLE;
+	mem_free(path);
+}
+
+/* --- Writing the lost blocks of a file into itself. */
+
+static int write_solved(struct repair *r, const struct par2_file *file, size_t number, int fd)
+{
+	uint64_t slice_size = r->volumes->set->slice_size, start = number * slice_size;
+	uint64_t size_all = file->size - start < slice_size ? file->size - start : slice_size;
+	int error = 0;
+
+	for (uint64_t at = 0; at < size_all && error == 0; at += PIECE_BYTES) {
+		uint64_t left = size_all - at;
+		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
+
+		error = read_solved(r, file->slice_first + number, at, size);
+		if (error == 0)
+			error = fd_write_at(fd, span_of(r->piece, size), start + at);
+	}
+	return error;
+}
+
+/* Its size comes first, so that nothing is cut off that somebody appends meanwhile. */
+static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
+{
+	const struct par2_file *file = &r->volumes->set->files[f];
+	const struct place *places = r->blocks.places + file->slice_first;
+	struct stat old;
+	int error = fd_stat(fd, &old);
+
+	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
+		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+	if (error == 0 && (uint64_t)old.st_size != file->size &&
+	    ftruncate(fd, (off_t)file->size) < 0)
+		error = -errno;
+	for (size_t i = 0; i < file->slice_count && error == 0; i++)
+		error = places[i].is_known ? 0 : write_solved(r, file, i, fd);
+	if (error == 0)
+		error = fd_sync(fd);
+	return error < 0 ? err_set_errno(err, error) : 0;
+}
+
+/*
+ * Closes fd: others who write can be seen only then. Its time does not tell of them, as a file
+ * server may set that when it likes.
+ */
+static int write_into(struct repair *r, size_t f, int fd, struct err *err)
+{
+	const char *path = r->blocks.sources[f];
+	int watch = writers_watch(path), error;
+	const struct stat *old = &r->blocks.stats[f];
+	const struct timespec times[2] = { old->st_atim, restore_mtime(old, r->volumes->mtime) };
+	struct stat now;
+	bool is_shared;
+
+	error = write_lost(r, f, fd, err);
+	is_shared = writers_have_closed(watch);
+	if (fd_close(fd) < 0 && error == 0)
+		error = err_set_errno(err, -EIO);
+	(void)writers_have_closed(watch); /* that was this process */
+	is_shared = is_shared || writers_refuse(path, NULL) < 0 || writers_have_closed(watch) ||
+		    stat(path, &now) < 0 || !is_same_file(old, &now) ||
+		    (uint64_t)now.st_size != r->volumes->set->files[f].size;
+	(void)fd_close(watch); /* nothing was written */
+	if (error == 0 && is_shared)
+		return err_set(err, -EBUSY,
+			       "another program opened it for writing while its lost blocks "
+			       "were written: it may be a mixture of both");
+	if (error == 0 && utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) < 0)
+		log_warning("%s: its time could not be restored", path);
+	return error;
+}
+
+/*
+ * A disk that fails may not take what is written to the same place. A file without any block of its
+ * own may be another one that got a link here. And where blocks stay lost, damaged files are kept.
+ */
+static bool is_written_into(const struct repair *r, size_t f)
+{
+	return r->config->is_purging && r->is_in_place && r->solve_error == 0 &&
+	       r->blocks.states[f] == FILE_DAMAGED && blocks_has_own(&r->blocks, f) &&
+	       find_mistaken_link(r, f) == NULL &&
+	       !restore_is_linked(r->blocks.sources[f], r->volumes->folder);
+}
+
+static int repair_file(struct repair *r, size_t f, struct err *err)
+{
+	int fd = -1, error = refuse_link(r, f, err);
+
+	if (error == 0)
+		error = writers_refuse(r->blocks.sources[f], err);
+	if (error < 0 || r->config->is_dry_run)
+		return error;
+	if (is_written_into(r, f))
+		fd = fd_open(r->blocks.sources[f], O_WRONLY | O_NOCTTY | O_NONBLOCK, 0);
+	return fd < 0 ? replace_file(r, f, err) : write_into(r, f, fd, err);
+}
+
+/* --- Choosing the files. */
+
+static bool needs_repair(const struct repair *r, size_t f)
+{
+	return r->plans[f] == REPAIR_RESTORE && r->blocks.states[f] != FILE_WHOLE &&
+	       r->blocks.states[f] != FILE_UNREADABLE;
+}
+
+/* Return whether a searched file holds blocks of this file, and mark each one that does. */
+static bool uses_searched(const struct repair *r, const struct par2_request *request, size_t f)
+{
+	const struct par2_set *set = r->volumes->set;
+	const struct place *places = r->blocks.places + set->files[f].slice_first;
+	bool is_found = false;
+
+	for (size_t i = 0; i < set->files[f].slice_count; i++) {
+		if (!places[i].is_known || places[i].source < set->file_count ||
+		    places[i].source - set->file_count >= request->searched.count)
+			continue;
+		request->is_used[places[i].source - set->file_count] = true;
+		is_found = true;
+	}
+	return is_found;
+}
+
+/* Fill r->plans. Return the number of files that are kept because they are newer than the set. */
+static size_t make_plans(struct repair *r, const struct par2_request *request)
+{
+	size_t count = r->volumes->set->file_count, newer = 0;
+	bool has_source = request->searched.count == 0;
+
+	r->plans = mem_zalloc(count, sizeof(*r->plans));
+	for (size_t f = 0; f < count; f++) {
+		r->plans[f] = uses_searched(r, request, f) ? REPAIR_RESTORE : REPAIR_IGNORE;
+		has_source |= r->plans[f] == REPAIR_RESTORE;
+	}
+	for (size_t f = 0; f < count; f++) {
+		if (request->is_named == NULL ? has_source : request->is_named[f])
+			r->plans[f] = REPAIR_RESTORE;
+		if (needs_repair(r, f) && !r->config->overwrites_newer &&
+		    par2_is_newer(&r->blocks, f)) {
+			r->plans[f] = REPAIR_KEEP_NEWER;
+			newer++;
+		}
+	}
+	return newer;
+}
+
+/* Return whether a file that is not repaired now has blocks in one that is. */
+static bool are_copies_needed(const struct repair *r)
+{
+	const struct par2_set *set = r->volumes->set;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct place *places = r->blocks.places + set->files[f].slice_first;
+
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (r->plans[f] != REPAIR_RESTORE && places[i].is_known &&
+			    places[i].source < set->file_count && needs_repair(r, places[i].source))
+				return true;
+	}
+	return false;
+}
+
+/* --- The repair of a set. */
+
+/* Compute the lost blocks if a selected file needs them. Return 0, or an error after a message. */
+static int solve(struct repair *r, const char *path)
+{
+	const struct par2_set *set = r->volumes->set;
+	size_t number = 0, needed = 0;
+	struct err err;
+	char *place;
+	int error = 0;
+
+	for (size_t f = 0; f < set->file_count; f++)
+		needed += needs_repair(r, f) ? blocks_lost_of(&r->blocks, &set->files[f]) : 0;
+	if (needed == 0)
+		return 0;
+	r->numbers = mem_zalloc(set->slice_count, sizeof(*r->numbers));
+	for (size_t i = 0; i < set->slice_count; i++)
+		if (!r->blocks.places[i].is_known)
+			r->numbers[i] = number++;
+	place = path_join(span_str(r->volumes->folder), SPAN_LITERAL("ckcheck-repair"));
+	if (!r->config->is_dry_run)
+		error = file_replace_open(&r->solved, place, &err);
+	if (error == 0)
+		error = solve_blocks(&r->blocks, r->solved.fd, r->config->jobs, &err);
+	mem_free(place);
+	if (error < 0)
+		log_error("%s: %s%s", path, error == -ENODATA ? "" : "not repaired: ", err.text);
+	return error;
+}
+
+static void write_verdict(const struct repair *r, struct out *out, const char *verdict, size_t f)
+{
+	char *path = volumes_path(r->volumes, r->volumes->set->files[f].name);
+
+	repair_write_verdict(r->config, out, verdict, path);
+	mem_free(path);
+}
+
+/* A file that is kept because it is newer does not count as a failure here. */
+static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
+{
+	enum file_state state = r->blocks.states[f];
+	const struct par2_file *file = &r->volumes->set->files[f];
+	struct err err;
+
+	if (r->plans[f] == REPAIR_IGNORE)
+		return EXIT_YES;
+	if (state == FILE_WHOLE || r->plans[f] == REPAIR_KEEP_NEWER) {
+		write_verdict(r, out, state == FILE_WHOLE ? "OK" : "NEWER", f);
+		return EXIT_YES;
+	}
+	if (state == FILE_UNREADABLE) {
+		write_verdict(r, out, "UNREADABLE", f);
+		return EXIT_IO;
+	}
+	if (r->solve_error < 0 && blocks_lost_of(&r->blocks, file) > 0) {
+		bool is_lost = r->solve_error == -ENODATA;
+
+		write_verdict(r, out, is_lost ? "LOST" : "FAILED", f);
+		return is_lost ? EXIT_NO : EXIT_IO;
+	}
+	if (repair_file(r, f, &err) < 0) {
+		log_error("%s: not repaired: %s", file->name, err.text);
+		write_verdict(r, out, "FAILED", f);
+		return EXIT_IO;
+	}
+	if (!r->config->is_dry_run)
+		note_links(r, f);
+	write_verdict(r, out, r->config->is_dry_run ? "REPAIRABLE" : "REPAIRED", f);
+	return EXIT_YES;
+}
+
+/* Missing ones first: a copy of a damaged file must not take their names. */
+static enum exit_code restore_files(struct repair *r, struct out *out)
+{
+	enum exit_code code = EXIT_YES;
+
+	for (size_t f = 0; f < r->volumes->set->file_count; f++)
+		if (r->blocks.states[f] == FILE_MISSING)
+			code = exit_worse(code, restore_file(r, f, out));
+	for (size_t f = 0; f < r->volumes->set->file_count; f++)
+		if (r->blocks.states[f] != FILE_MISSING)
+			code = exit_worse(code, restore_file(r, f, out));
+	return code;
+}
+
+static enum exit_code repair_set(struct repair *r, const char *path, struct out *out)
+{
+	const struct par2_set *set = r->volumes->set;
+	enum exit_code code;
+
+	r->piece = mem_alloc(PIECE_BYTES);
+	r->copies = mem_zalloc(set->file_count, sizeof(*r->copies));
+	r->is_in_place = blocks_are_in_place(&r->blocks);
+	for (size_t f = 0; f < set->file_count && !r->config->is_dry_run; f++) {
+		uint64_t lost_bytes = blocks_lost_of(&r->blocks, &set->files[f]) * set->slice_size;
+
+		if (needs_repair(r, f))
+			progress_expect(r->volumes->progress,
+					is_written_into(r, f) ? lost_bytes : set->files[f].size);
+	}
+	r->solve_error = solve(r, path);
+	code = restore_files(r, out);
+	restore_end_copies(r->copies, r->copy_count, r->config->is_purging != 0,
+			   code == EXIT_YES && !are_copies_needed(r), path);
+	mem_free(r->numbers);
+	mem_free(r->piece);
+	file_replace_release(&r->solved);
+	return code;
+}
+
+enum exit_code par2_repair(const struct volumes *volumes, const char *path,
+			   const struct par2_request *request, struct out *out)
+{
+	struct repair r = { .config = request->config,
+			    .volumes = volumes,
+			    .solved = FILE_REPLACE_INIT };
+	enum exit_code code = EXIT_IO;
+	struct err err;
+
+	if (blocks_find(&r.blocks, volumes, request->searched, r.config->jobs, &err) < 0) {
+		log_error("%s: %s", path, err.text);
+	} else {
+		size_t newer = make_plans(&r, request);
+
+		code = exit_worse(repair_set(&r, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
+		(void)out_flush(
+			out); /* rows come before the summary; errors are reported at exit */
+		repair_log_newer(path, newer);
+		if (code == EXIT_YES && request->is_named == NULL && volumes->recovery_count == 0) {
+			par2_log_no_recovery(path);
+			code = EXIT_NO;
+		}
+	}
+	mem_free(r.plans);
+	blocks_release(&r.blocks);
+	return code;
+}

@@ -1,0 +1,28 @@
+/*
+ * Restores the files of one PAR2 set.
+ */
+#ifndef CKCHECK_PAR2_REPAIR_H
+#define CKCHECK_PAR2_REPAIR_H
+
+#include <stdbool.h>
+
+#include "base/opt.h"
+#include "repair_rules.h"
+#include "volumes.h"
+
+struct par2_request {
+	const struct repair_config *config;
+	const bool *is_named; /* for each file of the set; NULL selects all files */
+	/*
+	 * Other files to search for blocks. A file of the set is also selected if one of its blocks
+	 * is found in them. If any block is, and `is_named` is NULL, all files are selected.
+	 */
+	struct opt_operands searched;
+	bool *is_used; /* for each searched file; set to true if it holds a block that was lost */
+};
+
+/* Repair the selected files and write their verdicts. `path` names the set in messages. */
+enum exit_code par2_repair(const struct volumes *volumes, const char *path,
+			   const struct par2_request *request, struct out *out);
+
+#endif
