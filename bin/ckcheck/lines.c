@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "base/safe_path.h"
 #include "base/fd.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -321,7 +322,7 @@ static void write_stamps(const struct lines *l, struct out *out)
 static int save_manifest(struct lines *l, struct file_replace *file, struct err *err)
 {
 	/* Keeps another update out from the question to the answer, where there can be locks. */
-	int lock = fd_open_locked(l->path, O_RDONLY, 0), r = 0;
+	int lock = safe_path_open_locked(l->path, O_RDONLY, 0), r = 0;
 
 	if (!is_as_read(l))
 		r = err_set(err, -EAGAIN, "it was changed meanwhile; update it again");

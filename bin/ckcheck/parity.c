@@ -223,7 +223,7 @@ static int write_outputs(struct making *m, struct err *err)
 		r = err_set(err, r, "the names and checksums of the files are too large");
 	m->offset = parity_offset(table.size);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
-		r = file_replace_open(&m->outputs[i], m->config->outputs.items[i], err);
+		r = file_replace_open_secret(&m->outputs[i], m->config->outputs.items[i], err);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
 		restore_restrict(m->outputs[i].fd, m->config->outputs.items[i], m->stats,
 				 m->set->data_count);

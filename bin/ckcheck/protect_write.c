@@ -91,7 +91,7 @@ static int open_volumes(struct writing *w, struct err *err)
 
 		buf_addf(&name, "%s.vol%0*zu+%0*zu.par2", w->config->stem, (int)digits(total),
 			 v->first, (int)digits(largest), v->count);
-		r = file_replace_open(&v->file, name.data, err);
+		r = file_replace_open_secret(&v->file, name.data, err);
 		if (r < 0)
 			r = err_wrap(err, r, "%s", name.data);
 		else
@@ -282,7 +282,7 @@ static int commit(struct writing *w, struct err *err)
 	int r = 0;
 
 	buf_addf(&name, "%s.par2", w->config->stem);
-	r = file_replace_open(&index, name.data, err);
+	r = file_replace_open_secret(&index, name.data, err);
 	if (r == 0) {
 		restore_restrict(index.fd, name.data, w->config->stats, w->config->set->file_count);
 		r = fd_write(index.fd, buf_span(&w->packets));

@@ -213,7 +213,8 @@ int restore_open(struct restore *r, const struct restore_place *place, struct er
 	if (error == 0 && restore_has_changed(place->seen, &r->old))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
 	r->mtime = restore_mtime(&r->old, place->set_time);
-	error = error < 0 ? err_set_errno(err, error) : file_replace_open(&r->file, r->path, err);
+	error = error < 0 ? err_set_errno(err, error)
+			  : file_replace_open(&r->file, place->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
 		copy_attributes(r->path, r->file.fd);
 	else if (error == 0 && adopt_model(r->file.fd, place) < 0)

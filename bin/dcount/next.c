@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/safe_path.h"
 #include "base/err.h"
 #include "base/fd.h"
 #include "base/limit.h"
@@ -149,7 +150,7 @@ static enum exit_code load(const char *path, const struct buf *file, const char 
 
 static enum exit_code next_of_file(const struct next_config *c, const char *name, int64_t *out)
 {
-	int fd = fd_open_locked(c->file, O_RDWR | O_CREAT, 0666), r;
+	int fd = safe_path_open_locked(c->file, O_RDWR | O_CREAT, 0666), r;
 	struct state state = { .next = 1 };
 	struct buf file = BUF_INIT(FILE_BYTES);
 	enum exit_code code;

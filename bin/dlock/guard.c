@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/safe_path.h"
 #include "base/err.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -109,7 +110,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 	(void)config, (void)out; /* there are no options; the output belongs to the command */
 	if (!common_token(operands.items[1], &token))
 		return EXIT_USAGE;
-	fd = fd_open_locked(path, O_RDWR | O_CREAT, 0666);
+	fd = safe_path_open_locked(path, O_RDWR | O_CREAT, 0666);
 	if (fd < 0)
 		return refuse(path, fd);
 	r = read_token(fd, &highest);

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 
+#include "base/safe_path.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fd.h"
@@ -242,7 +243,7 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 	}
 	if (!are_operands_good(action, operands))
 		return EXIT_USAGE;
-	lock = fd_open_locked(c->path, O_RDONLY, 0);
+	lock = safe_path_open_locked(c->path, O_RDONLY, 0);
 	if (lock < 0) {
 		err_set_errno(&err, lock);
 		log_error("%s: %s", c->path, err.text);

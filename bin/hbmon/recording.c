@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/safe_path.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -96,7 +97,8 @@ int recording_open(struct recording **out, const char *path, uint64_t detect_us,
 	struct recording *r = mem_zalloc(1, sizeof(*r));
 
 	*r = (struct recording){ .path = path,
-				 .fd = fd_open(path, O_WRONLY | O_CREAT | O_APPEND, 0644),
+				 .fd = safe_path_open(path, O_WRONLY | O_CREAT | O_APPEND, 0644,
+						      NULL),
 				 .lines = BUF_INIT(FULL_BYTES + LINE_BYTES),
 				 .loop = loop };
 	r->timer = loop_timer_new(loop, write_lines, r);

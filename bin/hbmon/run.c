@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
+#include "base/safe_path.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
@@ -125,7 +126,7 @@ static int open_spool(struct running *r)
 	if (own != NULL)
 		error = shared_file_make_folder(r->path, NULL);
 	mem_free(own);
-	return error < 0 ? error : fd_open_locked(r->path, O_RDWR | O_CREAT, 0600);
+	return error < 0 ? error : safe_path_open_locked(r->path, O_RDWR | O_CREAT, 0600);
 }
 
 /* Old reports go first. */

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
+#include "base/safe_path.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/limit.h"
@@ -240,7 +241,7 @@ static enum exit_code run_load(const struct bench_config *c, struct load_config 
 	if (code != EXIT_YES)
 		return code;
 	if (c->history != NULL) {
-		fd = fd_open(c->history, O_WRONLY | O_CREAT | O_TRUNC, 0666);
+		fd = safe_path_open(c->history, O_WRONLY | O_CREAT | O_TRUNC, 0666, NULL);
 		r = fd < 0 ? fd : 0;
 	}
 	if (fd >= 0) {

@@ -207,7 +207,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)umask(077); /* it has all that the store keeps from others, passwords too */
 	if (code == EXIT_YES)
-		r = file_replace_open(&file, path, &err);
+		r = file_replace_open_secret(&file, path, &err);
 	s.fd = file.fd;
 	if (code == EXIT_YES && r == 0)
 		code = fetch(cluster, &s);

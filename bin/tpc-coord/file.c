@@ -2,14 +2,10 @@
  * file:DIR, files that change together with the other participants. The work is done by threads,
  * since it can only block.
  */
-#include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/mem.h"
-#include "base/path.h"
 #include "base/tree.h"
 #include "file_stage.h"
 #include "participant.h"
@@ -54,17 +50,12 @@ struct job {
 static void *create(const struct participant_host *host, const char *address, struct err *err)
 {
 	struct folder *f = mem_zalloc(1, sizeof(*f));
-	char *lists;
 
-	if (realpath(address, f->dir) == NULL) {
-		err_set_errno(err, -errno);
+	if (file_stage_init(address, f->dir, err) < 0) {
 		err_wrap(err, 0, "%s", address);
 		mem_free(f);
 		return NULL;
 	}
-	lists = path_join(span_str(f->dir), SPAN_LITERAL(".tpc"));
-	(void)mkdir(lists, 0700); /* prepare says why it cannot be used */
-	mem_free(lists);
 	f->host = host;
 	f->last_commit = &f->commits;
 	return f;

@@ -11,13 +11,14 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/permissions.h"
+#include "base/safe_path.h"
 
 #include "base/banned.h"
 
 enum {
 	COPY_BYTES = 1 << 20,
-	WAIT_MS = 50,
-	MODE_BITS = 07777
+	WAIT_MS = 50
 };
 
 static int copy_bytes(int from, int to, const atomic_bool *is_stopped)
@@ -38,41 +39,70 @@ static int copy_bytes(int from, int to, const atomic_bool *is_stopped)
 	return r;
 }
 
-/* As cp does: a file that is there keeps its owner and mode. */
-static int copy_mode(int from, int to, const char *target)
+/* Return whether the permissions of `target` admit a reader that those of `source` do not. */
+static bool adds_readers(const struct stat *source, const struct stat *target)
 {
-	struct stat source, old;
+	bool is_same_group = (source->st_mode & S_IRGRP) != 0 && source->st_gid == target->st_gid;
 
-	if (fstat(from, &source) < 0)
-		return -errno;
-	if (S_ISDIR(source.st_mode))
-		return -EISDIR;
-	if (!S_ISREG(source.st_mode))
-		source.st_mode = 0600; /* a pipe has none that means something */
-	if (lstat(target, &old) == 0 && S_ISREG(old.st_mode)) {
-		(void)!fchown(to, old.st_uid, old.st_gid); /* only root can */
-		source.st_mode = old.st_mode;
-	}
-	return fchmod(to, source.st_mode & MODE_BITS) < 0 ? -errno : 0;
+	if ((source->st_mode & S_IROTH) != 0)
+		return false;
+	if ((target->st_mode & S_IROTH) != 0 ||
+	    ((target->st_mode & S_IRGRP) != 0 && !is_same_group))
+		return true;
+	/* Only root can pass on the target's owner. */
+	return geteuid() == 0 && target->st_uid != 0 && target->st_uid != source->st_uid;
 }
 
-int file_copy(const char *source, const char *copy, const char *target,
-	      const atomic_bool *is_stopped, struct err *err)
+/* The source's group bits are valid only for the same group, and only without an ACL. */
+static int set_new_mode(int to, const struct stat *source, struct err *err)
 {
-	int from = fd_open(source, O_RDONLY | O_NONBLOCK, 0), to, r;
+	mode_t mode = source->st_mode & 0777;
+	struct stat copy;
 
-	if (from < 0) {
-		err_set_errno(err, from);
-		return err_wrap(err, from, "%s", source);
-	}
-	to = fd_open(copy, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
-	r = to < 0 ? to : copy_bytes(from, to, is_stopped);
-	if (r == 0)
-		r = copy_mode(from, to, target);
-	if (r == 0)
+	if (fd_stat(to, &copy) < 0 || copy.st_gid != source->st_gid || permissions_has_acl(to))
+		mode = permissions_limit_group(mode);
+	return fchmod(to, mode) < 0 ? err_set_errno(err, -errno) : 0;
+}
+
+static int set_permissions(const struct file_copy *c, int from, int to, struct err *err)
+{
+	struct stat source, old;
+	int r = fd_stat(from, &source);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	if (!S_ISREG(source.st_mode))
+		source.st_mode = 0600; /* the mode of a pipe says nothing about its contents */
+	if (permissions_has_acl(from))
+		source.st_mode = permissions_limit_group(source.st_mode);
+	if (fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(old.st_mode))
+		return set_new_mode(to, &source, err);
+	/* Any user who can write to the directory could have put this target there. */
+	if (permissions_dir_is_shared(c->dir_fd) && adds_readers(&source, &old))
+		return err_set(
+			err, -EACCES,
+			"the existing file is readable by more users than %s, and other users "
+			"can write to its directory; give both the same owner and mode",
+			c->source);
+	return permissions_inherit(to, c->dir_fd, c->target, &old, err);
+}
+
+int file_copy(const struct file_copy *c, struct err *err)
+{
+	int from = safe_path_open(c->source, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err), to, r;
+
+	if (from < 0)
+		return err_wrap(err, from, "%s", c->source);
+	to = fd_open_at(c->dir_fd, c->staged, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	r = to < 0 ? to : copy_bytes(from, to, c->is_stopped);
+	r = r < 0 ? err_set_errno(err, r) : set_permissions(c, from, to, err);
+	if (r == 0) {
 		r = fd_sync(to);
+		if (r < 0)
+			err_set_errno(err, r);
+	}
 	(void)fd_close(from); /* only read */
 	if (to >= 0 && fd_close(to) < 0 && r == 0)
-		r = -EIO;
-	return r < 0 ? err_set_errno(err, r) : 0;
+		r = err_set_errno(err, -EIO);
+	return r;
 }

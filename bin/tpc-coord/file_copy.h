@@ -8,11 +8,21 @@
 
 #include "base/err.h"
 
+struct file_copy {
+	const char *source; /* a path; a pipe is allowed */
+	int dir_fd;
+	const char *staged, *target; /* names in dir_fd */
+	const atomic_bool *is_stopped; /* or NULL */
+};
+
 /*
- * Makes `copy` of `source`, synced, with owner and mode for the place of `target`. Blocks; gives up
- * with -ECANCELED once *is_stopped is set, which may be NULL. The caller removes what it leaves.
+ * Create the file `staged` with the contents of the source, and sync it. It gets the permissions of
+ * the target if that is a regular file, and otherwise the mode of the source, without set-ID bits.
+ *
+ * The call blocks. Return 0, -EEXIST if `staged` exists, -ECANCELED once *is_stopped is set,
+ * -EACCES if the copy could expose the source to another user, or another negative errno. After a
+ * failure the caller removes `staged`.
  */
-int file_copy(const char *source, const char *copy, const char *target,
-	      const atomic_bool *is_stopped, struct err *err) __attribute__((warn_unused_result));
+int file_copy(const struct file_copy *c, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -4,11 +4,11 @@
 #include "file_list.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 
 #include "base/buf.h"
 #include "base/fd.h"
-#include "base/file.h"
 #include "codec/wire_buf.h"
 #include "codec/xxh.h"
 
@@ -43,16 +43,34 @@ int file_list_write(int fd, const struct file_changes *changes)
 	return r;
 }
 
-int file_list_read(const char *path, struct arena *a, struct file_changes *out, struct err *err)
+static int read_bytes(int dir_fd, const char *name, struct buf *b)
+{
+	int fd = fd_open_at(dir_fd, name, O_RDONLY | O_NOFOLLOW, 0);
+	struct stat st = { .st_size = 0 };
+	int64_t n = fd < 0 ? fd : fd_stat(fd, &st);
+
+	if (n == 0 && st.st_size > 0) {
+		char *room = buf_room(b, (size_t)st.st_size);
+
+		n = room == NULL ? -EMSGSIZE : fd_read_full(fd, room, (size_t)st.st_size);
+	}
+	if (n > 0)
+		buf_commit(b, (size_t)n);
+	(void)fd_close(fd); /* only read */
+	return n < 0 ? (int)n : 0;
+}
+
+int file_list_read(int dir_fd, const char *name, struct arena *a, struct file_changes *out,
+		   struct err *err)
 {
 	struct buf b = BUF_INIT(LIST_BYTES);
-	int r = file_read(path, &b, err);
+	int r = read_bytes(dir_fd, name, &b);
 	struct wire w, sum;
 	uint32_t count;
 
 	if (r < 0) {
 		buf_release(&b);
-		return r;
+		return err_set_errno(err, r);
 	}
 	w = wire_reader(span_of(b.data, b.size < 8 ? 0 : b.size - 8));
 	sum = wire_reader(span_from(buf_span(&b), b.size < 8 ? b.size : b.size - 8));
@@ -60,7 +78,7 @@ int file_list_read(const char *path, struct arena *a, struct file_changes *out, 
 	if (wire_u64(&sum) != xxh64(span_of(b.data, b.size < 8 ? 0 : b.size - 8), 0) ||
 	    wire_done(&sum) < 0 || count > FILE_CHANGES_MAX) {
 		buf_release(&b);
-		return err_set(err, -EBADMSG, "%s: damaged", path);
+		return err_set(err, -EBADMSG, ".tpc/%s: damaged", name);
 	}
 	out->items = arena_zalloc(a, count, sizeof(out->items[0]));
 	out->count = count;
@@ -69,5 +87,5 @@ int file_list_read(const char *path, struct arena *a, struct file_changes *out, 
 		out->items[i].name = arena_copy(a, wire_bytes(&w, PATH_MAX));
 	}
 	buf_release(&b);
-	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, "%s: damaged", path) : 0;
+	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, ".tpc/%s: damaged", name) : 0;
 }

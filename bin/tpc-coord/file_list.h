@@ -12,8 +12,11 @@
 /* The caller syncs the file. */
 int file_list_write(int fd, const struct file_changes *changes) __attribute__((warn_unused_result));
 
-/* The changes are in the arena. -ENOENT: there is no such list; -EBADMSG: it is damaged. */
-int file_list_read(const char *path, struct arena *a, struct file_changes *out, struct err *err)
-	__attribute__((warn_unused_result));
+/*
+ * Read the list `name` in the directory dir_fd; the changes are allocated in the arena. Return
+ * -ENOENT if there is no such list, -EBADMSG if it is corrupt, or another negative errno.
+ */
+int file_list_read(int dir_fd, const char *name, struct arena *a, struct file_changes *out,
+		   struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -15,6 +15,7 @@
 #ifndef TPC_COORD_FILE_STAGE_H
 #define TPC_COORD_FILE_STAGE_H
 
+#include <limits.h>
 #include <stdatomic.h>
 
 #include "base/err.h"
@@ -26,6 +27,13 @@ struct file_stage {
 	const char *dir, *id;
 	const atomic_bool *is_stopped; /* prepare gives up; or NULL */
 };
+
+/*
+ * Resolve the participant's address to the absolute path that the other functions take as `dir`,
+ * and create DIR/.tpc if possible. Return 0 or a negative errno.
+ */
+int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * TXN_DONE, TXN_READ_ONLY where there are no changes, or TXN_REFUSED; err says why. TXN_UNKNOWN:

@@ -10,7 +10,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdbool.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -37,24 +36,29 @@ int fd_guard_standard(void)
 	return 0;
 }
 
-static int open_despite_signals(const char *path, int flags, unsigned mode)
+static int open_despite_signals(int dir_fd, const char *path, int flags, unsigned mode)
 {
 	int fd;
 
 	do {
-		fd = open(path, flags | O_CLOEXEC, mode);
+		fd = openat(dir_fd, path, flags | O_CLOEXEC, mode);
 	} while (fd < 0 && errno == EINTR);
 	return fd < 0 ? -errno : fd;
 }
 
 int fd_open(const char *path, int flags, unsigned mode)
 {
-	int fd = open_despite_signals(path, flags, mode);
+	return fd_open_at(AT_FDCWD, path, flags, mode);
+}
+
+int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
+{
+	int fd = open_despite_signals(dir_fd, path, flags, mode);
 	struct stat st;
 
-	if (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && stat(path, &st) == 0 &&
+	if (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && fstatat(dir_fd, path, &st, 0) == 0 &&
 	    S_ISREG(st.st_mode))
-		fd = open_despite_signals(path, flags & ~O_NONBLOCK, mode);
+		fd = open_despite_signals(dir_fd, path, flags & ~O_NONBLOCK, mode);
 	return fd;
 }
 
@@ -81,21 +85,6 @@ bool fd_is_at(int fd, const char *path)
 
 	return fstat(fd, &open_one) == 0 && stat(path, &named) == 0 &&
 	       open_one.st_ino == named.st_ino && open_one.st_dev == named.st_dev;
-}
-
-int fd_open_locked(const char *path, int flags, unsigned mode)
-{
-	for (;;) {
-		int fd = fd_open(path, flags, mode), r = fd < 0 ? fd : -EINTR;
-
-		while (r == -EINTR)
-			r = flock(fd, LOCK_EX) < 0 ? -errno : 0;
-		if (fd < 0 || (r == 0 && fd_is_at(fd, path)))
-			return fd;
-		(void)fd_close(fd); /* nothing was written */
-		if (r < 0)
-			return r;
-	}
 }
 
 int64_t fd_read(int fd, void *bytes, size_t size)

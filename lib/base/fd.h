@@ -26,17 +26,15 @@ int fd_guard_standard(void);
  */
 int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
 
+/* Like fd_open, but a relative path starts at the directory dir_fd. */
+int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
+	__attribute__((warn_unused_result));
+
 /* fstat(2), but faster: glibc 2.36 calls fstatat, which has the kernel look up an empty path. */
 int fd_stat(int fd, struct stat *st) __attribute__((warn_unused_result));
 
 /* Whether the file at path is the one that is open here, and not another one since. */
 bool fd_is_at(int fd, const char *path);
-
-/*
- * Opens a file and waits for its lock (flock). One that was removed or replaced meanwhile is opened
- * again: whoever comes next locks the new one.
- */
-int fd_open_locked(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
 
 /*
  * Up to size bytes; 0 is the end. Standard input is waited for also where another process that

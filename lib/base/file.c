@@ -23,6 +23,8 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/permissions.h"
+#include "base/safe_path.h"
 
 #include "base/banned.h"
 
@@ -71,23 +73,12 @@ int file_refuse_named_pipe(const char *path, struct err *err)
 	return err_set(err, -ESPIPE, "named pipes are read only as standard input");
 }
 
-/*
- * Owner and mode of the new file: those of the target that it replaces, else ours and 0666 less the
- * umask. Set-user-ID bits are never handed on, and what cannot be given to the old owner is not
- * opened wider to a group than it was to everybody.
- */
-static int adopt_owner(int fd, const struct stat *target)
+static int set_default_mode(int fd, struct err *err)
 {
-	mode_t mode = target->st_mode & 0777, mask;
+	mode_t mask = umask(0);
 
-	if (target->st_nlink == 0) { /* there is none */
-		mask = umask(0);
-		umask(mask);
-		mode = 0666 & ~mask;
-	} else if (fchown(fd, target->st_uid, target->st_gid) < 0) {
-		mode = (mode & 0707) | ((mode & 07) << 3);
-	}
-	return fchmod(fd, mode) < 0 ? -errno : 0;
+	umask(mask);
+	return fchmod(fd, 0666 & ~mask) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
 /* A name beside the target; `attempt` steps over what a process of the same number left behind. */
@@ -110,7 +101,7 @@ static int open_named(struct file_replace *f)
 	for (unsigned attempt = 0; fd == -EEXIST && attempt < TEMP_NAMES_MAX; attempt++) {
 		mem_free(f->temp);
 		f->temp = temp_name(f, attempt);
-		fd = fd_open(f->temp, O_CREAT | O_EXCL | O_RDWR, 0600);
+		fd = fd_open_at(f->dir_fd, path_name(f->temp), O_CREAT | O_EXCL | O_RDWR, 0600);
 	}
 	if (fd < 0) {
 		mem_free(f->temp); /* whatever has that name is not ours to remove */
@@ -125,7 +116,7 @@ static int open_new(struct file_replace *f)
 	int fd = -EOPNOTSUPP;
 
 	if (access("/proc/self/fd", X_OK) == 0)
-		fd = fd_open(f->dir, O_TMPFILE | O_RDWR, 0600);
+		fd = fd_open_at(f->dir_fd, ".", O_TMPFILE | O_RDWR, 0600);
 	if (fd == -EOPNOTSUPP || fd == -EISDIR || fd == -EINVAL) {
 		fd = open_named(f);
 		if (fd >= 0)
@@ -147,33 +138,62 @@ static bool is_standard_output(const char *path, const struct stat *target)
 		out.st_dev == target->st_dev && out.st_ino == target->st_ino);
 }
 
-int file_replace_open(struct file_replace *f, const char *path, struct err *err)
+/* Find the target and open its directory. target->st_nlink is 0 if the target does not exist. */
+static int find_target(struct file_replace *f, const char *path, struct stat *target,
+		       struct err *err)
 {
-	struct stat target, link;
+	struct safe_path at;
 	char real[PATH_MAX];
+	struct stat link;
+	int r = safe_path_resolve(&at, path, err);
+
+	if (r == 0 && at.is_proc_link && realpath(path, real) != NULL) {
+		(void)fd_close(at.dir_fd);
+		r = safe_path_resolve(&at, real, err);
+	}
+	if (r < 0)
+		return r;
+	f->name = mem_copy(at.name, strlen(at.name));
+	f->dir = mem_copy(at.dir, strlen(at.dir));
+	f->dir_fd = fd_open_at(at.dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	if (fstatat(at.dir_fd, at.name, target, AT_SYMLINK_NOFOLLOW) < 0)
+		target->st_nlink = 0;
+	(void)fd_close(at.dir_fd);
+	if (target->st_nlink > 0 && !S_ISREG(target->st_mode))
+		return err_set(err, -EINVAL, "not a regular file");
+	if (is_standard_output(path, target))
+		return err_set(err, -EINVAL, "is standard output, and this must be another file");
+	if (target->st_nlink == 0 && lstat(path, &link) == 0 && S_ISLNK(link.st_mode))
+		return err_set(err, -ENOENT, "a symbolic link that leads nowhere");
+	return f->dir_fd < 0 ? err_set_errno(err, f->dir_fd) : 0;
+}
+
+static int open_replacement(struct file_replace *f, const char *path, bool is_secret,
+			    struct err *err)
+{
+	struct stat target = { .st_nlink = 0 };
 	int r;
 
 	*f = (struct file_replace)FILE_REPLACE_INIT;
-	if (stat(path, &target) < 0)
-		target.st_nlink = 0;
-	else if (!S_ISREG(target.st_mode))
-		return err_set(err, -EINVAL, "not a regular file");
-	if (is_standard_output(path, &target))
-		return err_set(err, -EINVAL, "is standard output, and this must be another file");
-	if (realpath(path, real) != NULL)
-		path = real;
-	else if (lstat(path, &link) == 0)
-		return err_set(err, -ENOENT, "a symbolic link that leads nowhere");
-	f->path = mem_copy(path, strlen(path));
-	f->dir = path_dir(f->path);
-	f->dir_fd = fd_open(f->dir, O_RDONLY | O_DIRECTORY, 0);
-	if (f->dir_fd < 0)
-		return err_set_errno(err, f->dir_fd);
+	r = find_target(f, path, &target, err);
+	if (r < 0)
+		return r;
 	f->fd = open_new(f);
 	if (f->fd < 0)
 		return err_set_errno(err, f->fd);
-	r = adopt_owner(f->fd, &target);
-	return r < 0 ? err_set_errno(err, r) : 0;
+	if (target.st_nlink == 0 || (is_secret && permissions_dir_is_shared(f->dir_fd)))
+		return set_default_mode(f->fd, err);
+	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, err);
+}
+
+int file_replace_open(struct file_replace *f, const char *path, struct err *err)
+{
+	return open_replacement(f, path, false, err);
+}
+
+int file_replace_open_secret(struct file_replace *f, const char *path, struct err *err)
+{
+	return open_replacement(f, path, true, err);
 }
 
 /* Gives an unnamed file a name; rename can replace a target, linkat cannot. */
@@ -186,7 +206,9 @@ static int name_it(struct file_replace *f)
 	for (unsigned attempt = 0; r == -EEXIST && attempt < TEMP_NAMES_MAX; attempt++) {
 		char *temp = temp_name(f, attempt);
 
-		r = linkat(AT_FDCWD, proc, AT_FDCWD, temp, AT_SYMLINK_FOLLOW) < 0 ? -errno : 0;
+		r = linkat(AT_FDCWD, proc, f->dir_fd, path_name(temp), AT_SYMLINK_FOLLOW) < 0
+			    ? -errno
+			    : 0;
 		if (r == 0)
 			f->temp = temp;
 		else
@@ -208,7 +230,7 @@ int file_replace_commit(struct file_replace *f, struct err *err)
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &old);
 	r = name_it(f);
-	if (r == 0 && rename(f->temp, f->path) < 0)
+	if (r == 0 && renameat(f->dir_fd, path_name(f->temp), f->dir_fd, f->name) < 0)
 		r = -errno;
 	if (r == 0) {
 		cleanup_clear(f->temp);
@@ -227,13 +249,13 @@ int file_replace_commit(struct file_replace *f, struct err *err)
 void file_replace_release(struct file_replace *f)
 {
 	if (f->temp != NULL) {
-		(void)unlink(f->temp); /* nothing was promised under this name */
+		(void)unlinkat(f->dir_fd, path_name(f->temp), 0); /* it was never committed */
 		cleanup_clear(f->temp);
 	}
 	(void)fd_close(f->fd);
 	(void)fd_close(f->dir_fd); /* read only */
 	mem_free(f->temp);
 	mem_free(f->dir);
-	mem_free(f->path);
+	mem_free(f->name);
 	*f = (struct file_replace)FILE_REPLACE_INIT;
 }

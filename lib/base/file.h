@@ -27,10 +27,10 @@ int file_refuse_named_pipe(const char *path, struct err *err) __attribute__((war
 
 struct file_replace {
 	int fd; /* write here; what was written can be read again */
-	char *path; /* private: the target, symbolic links followed */
-	char *dir; /* private */
-	char *temp; /* private: a name beside it, or NULL while the new file has none */
-	int dir_fd; /* private: of dir, to sync it */
+	char *name; /* private: of the target in dir_fd, symbolic links followed */
+	char *dir; /* private: path of dir_fd, for removing temp after a signal */
+	char *temp; /* private: path of the new file, or NULL while it has no name */
+	int dir_fd; /* private: the target's directory */
 };
 
 /* An all-zero fd would be stdin, so a struct that was never opened starts like this. */
@@ -40,11 +40,22 @@ struct file_replace {
 	}
 
 /*
- * Starts a replacement in the target's folder. Where the file system can (O_TMPFILE) the new file
- * has no name until it is committed, so that even kill -9 leaves nothing behind. An existing target
- * keeps its mode. Standard output is refused, as "-" too.
+ * Start a replacement in the target's directory. Where the file system supports O_TMPFILE, the new
+ * file has no name until it is committed, so even kill -9 leaves nothing behind.
+ *
+ * Symbolic links are followed as base/safe_path.h describes. An existing target keeps its owner,
+ * mode and ACL as base/permissions.h describes; a new file gets mode 0666 less the umask.
+ * Return -EINVAL for standard output, "-" or a target that is not a regular file, -EACCES for an
+ * untrusted link or a planted file, or another negative errno.
  */
 int file_replace_open(struct file_replace *f, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Like file_replace_open, for confidential contents. In a directory that other users can write, the
+ * permissions of an existing target are ignored, because one of those users may have chosen them.
+ */
+int file_replace_open_secret(struct file_replace *f, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

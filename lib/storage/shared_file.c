@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/safe_path.h"
 #include "storage/names.h"
 
 #include "base/banned.h"
@@ -127,33 +128,42 @@ static void share_file(int fd, int dir_fd)
 	struct stat dir;
 
 	if (fstat(dir_fd, &dir) == 0 && (dir.st_mode & shared) == shared)
-		(void)fchmod(fd, 0660); /* somebody who was faster has done it */
+		(void)fchmod(fd, 0660); /* some file systems have no modes */
 }
 
-static int make_file(const char *path, struct err *err)
+/* O_EXCL ensures that only a file created here has its mode changed. */
+static int make_file(const struct safe_path *at, struct err *err)
 {
-	char *dir = path_dir(path);
-	int fd = fd_open(path, O_RDWR | O_CREAT, 0600), dir_fd = fd_open(dir, O_RDONLY, 0);
-	int r = fd < 0 ? fd : dir_fd < 0 ? dir_fd : fd_sync(dir_fd);
+	int fd = fd_open_at(at->dir_fd, at->name, O_RDWR | O_CREAT | O_EXCL, 0600);
+	int dir_fd = fd_open_at(at->dir_fd, ".", O_RDONLY, 0);
+	int r = fd < 0 && fd != -EEXIST ? fd : dir_fd < 0 ? dir_fd : 0;
 
-	if (r == 0)
+	if (r == 0 && fd >= 0)
 		share_file(fd, dir_fd);
+	if (r == 0)
+		r = fd_sync(dir_fd);
 	(void)fd_close(fd); /* nothing was written */
 	(void)fd_close(dir_fd);
-	if (r == -ENOENT)
-		err_set(err, r, "there is no folder %s; make it first, unless it is misspelt", dir);
-	else if (r < 0)
-		err_set_errno(err, r);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+static void explain_missing_dir(const char *path, struct err *err)
+{
+	char *dir = path_dir(path);
+
+	err_set(err, 0, "there is no folder %s; make it first, unless it is misspelt", dir);
 	mem_free(dir);
-	return r;
 }
 
 int shared_file_find(const char *path, bool may_replace, struct err *err)
 {
 	char *note = note_of(path);
-	int r = 0;
+	struct safe_path at;
+	int r = safe_path_resolve(&at, path, err);
 
-	if (access(path, R_OK | W_OK) < 0)
+	if (r == -ENOENT)
+		explain_missing_dir(path, err);
+	if (r == 0 && access(path, R_OK | W_OK) < 0)
 		r = errno == ENOENT ? 1 : err_set_errno(err, -errno);
 	if (r == 1 && !may_replace && access(note, F_OK) == 0)
 		r = err_set(err, -ENOENT,
@@ -161,7 +171,7 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 			    "dcount list --new-store -s 'local:%s'",
 			    path);
 	if (r == 1) {
-		r = make_file(path, err);
+		r = make_file(&at, err);
 		if (r == 0)
 			names_warn(path);
 	}
@@ -169,6 +179,7 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 		r = check_file_system(path, err);
 	if (r == 0)
 		r = check_names(path, err);
+	(void)fd_close(at.dir_fd);
 	mem_free(note);
 	return r;
 }
@@ -215,7 +226,7 @@ static void share_note(int fd, const char *path)
 int shared_file_note(const char *path, struct err *err)
 {
 	char *note = note_of(path);
-	int fd = fd_open(note, O_RDWR | O_CREAT | O_EXCL, 0600);
+	int fd = safe_path_open(note, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
 
 	mem_free(note);
 	if (fd < 0)
@@ -227,7 +238,7 @@ int shared_file_note(const char *path, struct err *err)
 int shared_file_liveness(const char *path)
 {
 	char *note = note_of(path);
-	int fd = fd_open(note, O_RDWR, 0);
+	int fd = safe_path_open(note, O_RDWR, 0, NULL);
 
 	mem_free(note);
 	return fd;

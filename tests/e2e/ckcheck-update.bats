@@ -258,7 +258,7 @@ MISSING\ttree/c'
 	echo new >tree/new
 	ckcheck update -q SUMS tree
 	cp SUMS new
-	for call in write fsync linkat rename; do
+	for call in write fsync linkat renameat; do
 		for ((count = 1; ; count++)); do
 			cp old SUMS
 			cp old-state SUMS.update-state

@@ -94,3 +94,15 @@ int unlink(const char *path)
 	count_call();
 	return (int)syscall(SYS_unlinkat, AT_FDCWD, path, 0);
 }
+
+int renameat(int old_dir, const char *old, int new_dir, const char *new)
+{
+	count_call();
+	return (int)syscall(SYS_renameat2, old_dir, old, new_dir, new, 0);
+}
+
+int unlinkat(int dir, const char *path, int flags)
+{
+	count_call();
+	return (int)syscall(SYS_unlinkat, dir, path, flags);
+}
