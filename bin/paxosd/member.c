@@ -233,10 +233,12 @@ static void on_drain(void *arg)
 
 	replica_status(m->replica, &status);
 	is_leading = must_lead(m, &status);
-	if ((http_server_waiting(m->http) == 0 && !is_leading) || now_ms >= m->drain_until_ms)
+	if ((http_server_waiting(m->http) == 0 && !is_leading) || now_ms >= m->drain_until_ms) {
+		api_stop(m->api);
 		loop_stop(m->loop);
-	else
+	} else {
 		loop_timer_set(m->drain, now_ms + DRAIN_STEP_MS);
+	}
 }
 
 static void end(struct member *m)

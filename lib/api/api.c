@@ -11,7 +11,9 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "api/auth.h"
+#include "api/login.h"
 #include "api/observe.h"
+#include "api/password.h"
 #include "api/queue.h"
 #include "api/range.h"
 #include "api/slots.h"
@@ -268,8 +270,13 @@ struct api *api_new(const struct api_config *config)
 	api_observe_open(api);
 	api_task_open(api);
 	api_range_open(api);
-	api_password_open(api);
+	api_login_open(api);
 	return api;
+}
+
+void api_stop(struct api *api)
+{
+	api->is_stopping = true;
 }
 
 void api_free(struct api *api)
@@ -277,6 +284,7 @@ void api_free(struct api *api)
 	if (api == NULL)
 		return;
 	api_password_close(api);
+	api_login_close(api);
 	api_range_close(api);
 	api_queue_close(api);
 	api_watch_close(api);

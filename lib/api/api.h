@@ -50,6 +50,9 @@ struct api_config {
  */
 struct api *api_new(const struct api_config *config);
 
+/* Start no more password hashes. Call it with loop_stop, which waits for the running ones. */
+void api_stop(struct api *api);
+
 /* No request may be open. NULL is fine. */
 void api_free(struct api *api);
 

@@ -39,8 +39,4 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 #define API_CHANGE_USERS(call, answer, ...) \
 	api_change_users(call, &api__##answer##__descriptor, (struct kv_auth_change){ __VA_ARGS__ })
 
-/* For api_new and api_free. */
-void api_password_open(struct api *api);
-void api_password_close(struct api *api);
-
 #endif

@@ -23,6 +23,7 @@
 #include "api/api.h"
 #include "replica/replica.h"
 
+struct api_attempt;
 struct api_call;
 struct api_observer;
 struct api_place;
@@ -31,6 +32,7 @@ struct api_slot;
 struct api_stream;
 struct api_task;
 struct api_work;
+struct hmac;
 
 typedef void api_handler(struct api_call *call, const ProtobufCMessage *message);
 
@@ -61,7 +63,7 @@ struct api_call {
 	struct api *api;
 	struct http_request *request;
 	const struct api_route *route; /* NULL: none of those with messages */
-	struct api_call *next; /* of those at rest */
+	struct api_call *next; /* among the unused calls, or the calls of one login attempt */
 	/* What a handler remembers until the replica answers. */
 	struct kv_range range; /* to be read, or what is left to be deleted */
 	uint64_t deleted; /* keys of a range that is deleted in pieces */
@@ -80,6 +82,7 @@ struct api_call {
 		struct api_task *task; /* that goes on by itself */
 		struct api_reading *reading; /* of a large range */
 		struct api_work *work; /* a password in another thread */
+		struct api_attempt *attempt; /* a login */
 	};
 	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
@@ -103,10 +106,12 @@ struct api {
 	struct api_call *resting;
 	uint64_t lease_count; /* that got an id here */
 	uint64_t random_count; /* of api_random */
-	struct api_work *works; /* passwords that wait for a thread */
-	uint32_t works_running;
-	uint64_t works_from_ms; /* none starts before */
-	struct loop_timer *works_timer;
+	/* Passwords and logins. */
+	struct api_work *queued_works, *running_works;
+	bool is_stopping;
+	struct tree accounts;
+	size_t verified_count; /* accounts with a cached password */
+	struct hmac *login_hmac;
 	/* Long-running calls. */
 	struct tree slot_counts;
 	struct api_slot *leader_slots; /* of streams that require a leader */

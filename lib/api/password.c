@@ -1,79 +1,47 @@
 /*
- * Passwords are hashed and checked in other threads: hashing is slow by design, and any client may
- * ask for it. Few run at once, one host's requests wait behind those of other hosts, and a wrong
- * password is followed by a pause. So guessing takes a small part of one processor and delays other
- * logins only a little. The time taken does not show whether a user exists: for an unknown name
- * another user's password is checked, and the answer is no.
+ * The queue of password hashes, and the routes that set a password.
  */
+#include "api/password.h"
+
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "codec/hmac.h"
 #include "codec/password.h"
-#include "core/kv/kv.h"
 #include "api/auth.h"
 
 #include "base/banned.h"
 
-enum {
-	WORKS_MAX = 2, /* passwords in other threads at once */
-	PAUSE_FACTOR = 10, /* how much longer than a wrong one took nothing is checked, */
-	PAUSE_MS_MAX = 500 /* and at most so long */
-};
-
-/* A password on its way through another thread; the call may end meanwhile. */
+/* One hash. The worker thread touches only password, salt, rounds, stored and result. */
 struct api_work {
 	struct api *api;
-	struct api_work *next; /* that waits for a thread */
-	struct api_call *call; /* NULL: its client is gone */
-	const void *source; /* the host that it comes from */
-	uint32_t turn; /* how many of the same host were waiting before it */
-	uint64_t start_ms;
-	enum kv_auth_op op; /* what comes of it; KV_AUTH_ENABLE: a token */
+	struct api_work *next; /* in the queue, or among the running hashes */
 	char *name, *password;
 	uint8_t stored[PASSWORD_STORED_BYTES];
-	uint8_t salt[PASSWORD_SALT_BYTES];
-	uint32_t rounds; /* of a new one */
-	uint64_t since; /* of one that is being checked */
-	bool is_known; /* it is the password of this user */
 	int result;
+	/* For a check. */
+	api_password_fn *done; /* NULL for a new password */
+	void *arg;
+	/* For a new password. */
+	struct api_call *call; /* NULL if the client has disconnected */
+	enum kv_auth_op op;
+	uint8_t salt[PASSWORD_SALT_BYTES];
+	uint32_t rounds;
 };
 
-/* The thread goes on alone. */
-static void leave_work(struct api_call *call)
+enum {
+	THREADS_MAX = 2
+};
+
+static struct api_work *new_work(struct api *api, struct span name, const char *password)
 {
-	call->work->call = NULL;
-}
+	struct api_work *work = mem_zalloc(1, sizeof(*work));
 
-static void compute(void *arg)
-{
-	struct api_work *work = arg;
-	struct span password = span_str(work->password);
-
-	if (work->op != KV_AUTH_ENABLE) {
-		work->result = password_hash(password, work->salt, work->rounds, work->stored);
-		return;
-	}
-	work->result = password_check(password, span_of(work->stored, sizeof(work->stored)));
-	if (work->result == 1 && !work->is_known)
-		work->result = 0;
-}
-
-static void answer_authenticated(struct api_call *call, const struct api_work *work)
-{
-	struct api *api = call->api;
-	struct span name = span_str(work->name);
-	const struct kv_user *user = kv_auth_user(replica_kv(api->replica), name);
-	Api__AuthenticateResponse *response;
-
-	/* The user may have gone, or have another password, since the check began. */
-	if (work->result != 1 || user == NULL || user->since != work->since) {
-		api_fail_kv(call, KV_ERR_AUTH_FAILED);
-		return;
-	}
-	response = api_response(api, &api__authenticate_response__descriptor, api_revision(api));
-	response->token = api_token(api, name);
-	api_answer(call, &response->base);
+	work->api = api;
+	work->name = mem_copy(name.data, name.len);
+	work->password = mem_copy(password, strlen(password));
+	return work;
 }
 
 static void free_work(struct api_work *work)
@@ -83,93 +51,155 @@ static void free_work(struct api_work *work)
 	mem_free(work);
 }
 
+static void compute(void *arg)
+{
+	struct api_work *work = arg;
+	struct span password = span_str(work->password);
+
+	if (work->done == NULL)
+		work->result = password_hash(password, work->salt, work->rounds, work->stored);
+	else
+		work->result =
+			password_check(password, span_of(work->stored, sizeof(work->stored)));
+}
+
+/* Return whether a thread is free and no hash is running for the same user. */
+static bool may_start(const struct api_work *work)
+{
+	size_t count = 0;
+
+	for (const struct api_work *w = work->api->running_works; w != NULL; w = w->next)
+		if (++count == THREADS_MAX || strcmp(w->name, work->name) == 0)
+			return false;
+	return true;
+}
+
 static void on_computed(void *arg);
 
-/* Those whose clients have gone are left alone. */
 static void start_works(struct api *api)
 {
-	uint64_t now_ms = loop_now_ms(api->loop);
+	struct api_work **link = &api->queued_works;
 
-	while (api->works != NULL && api->works_running < WORKS_MAX &&
-	       now_ms >= api->works_from_ms) {
-		struct api_work *work = api->works;
+	while (*link != NULL && !api->is_stopping) {
+		struct api_work *work = *link;
 
-		api->works = work->next;
-		if (work->call == NULL) {
-			free_work(work);
+		if (!may_start(work)) {
+			link = &work->next;
 			continue;
 		}
-		api->works_running++;
-		work->start_ms = now_ms;
+		*link = work->next;
+		work->next = api->running_works;
+		api->running_works = work;
 		loop_work(api->loop, compute, on_computed, work);
+		link = &api->queued_works;
 	}
+}
+
+/* Take ownership of work and queue it. If the queue is full, free it and return false. */
+static bool queue_work(struct api_work *work)
+{
+	struct api_work **link = &work->api->queued_works;
+
+	for (size_t count = 1; *link != NULL; link = &(*link)->next) {
+		if (count++ == LIMIT_PASSWORD_QUEUE) {
+			free_work(work);
+			return false;
+		}
+	}
+	*link = work;
+	start_works(work->api);
+	return true;
+}
+
+/* The stored form has a random salt, so it identifies the user as well. */
+static bool is_same_check(const struct api_work *a, const struct api_work *b)
+{
+	size_t size = strlen(a->password);
+
+	return a->done != NULL && b->done != NULL &&
+	       memcmp(a->stored, b->stored, sizeof(a->stored)) == 0 &&
+	       strlen(b->password) == size &&
+	       hmac_equal((const uint8_t *)a->password, (const uint8_t *)b->password, size);
+}
+
+/* Move the queued checks that are identical to work into a list that starts with work. */
+static void collect_same_checks(struct api_work *work)
+{
+	struct api_work **link = &work->api->queued_works, *last = work;
+
+	while (*link != NULL) {
+		if (!is_same_check(work, *link)) {
+			link = &(*link)->next;
+			continue;
+		}
+		last->next = *link;
+		last = *link;
+		last->result = work->result;
+		*link = last->next;
+	}
+	last->next = NULL;
+}
+
+static void store_password(const struct api_work *work)
+{
+	struct api_call *call = work->call;
+
+	call->on_end = NULL;
+	if (work->result < 0) {
+		api_fail(call, API_UNKNOWN, "holdfast: libcrypto is not installed");
+		return;
+	}
+	api_change_users(
+		call,
+		work->op == KV_AUTH_USER_ADD ? &api__auth_user_add_response__descriptor
+					     : &api__auth_user_change_password_response__descriptor,
+		(struct kv_auth_change){ .op = work->op,
+					 .user = span_str(work->name),
+					 .secret = span_of(work->stored, sizeof(work->stored)) });
 }
 
 static void on_computed(void *arg)
 {
-	struct api_work *work = arg;
+	struct api_work *work = arg, *next;
 	struct api *api = work->api;
-	struct api_call *call = work->call;
-	uint64_t now_ms = loop_now_ms(api->loop), pause_ms;
+	struct api_work **link = &api->running_works;
 
-	api->works_running--;
-	if (work->op == KV_AUTH_ENABLE && work->result != 1) {
-		pause_ms = PAUSE_FACTOR * (now_ms - work->start_ms);
-		api->works_from_ms = now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
-		loop_timer_set(api->works_timer, api->works_from_ms);
+	while (*link != work)
+		link = &(*link)->next;
+	*link = work->next;
+	collect_same_checks(work);
+	for (; work != NULL; work = next) {
+		next = work->next;
+		if (work->done != NULL)
+			work->done(work->arg, work->result);
+		else if (work->call != NULL)
+			store_password(work);
+		free_work(work);
 	}
 	start_works(api);
-	if (call != NULL) {
-		call->on_end = NULL;
-		if (work->result < 0)
-			api_fail(call, API_UNKNOWN, "holdfast: libcrypto is not installed");
-		else if (work->op == KV_AUTH_ENABLE)
-			answer_authenticated(call, work);
-		else if (work->op == KV_AUTH_USER_ADD)
-			API_CHANGE_USERS(call, auth_user_add_response, .op = work->op,
-					 .user = span_str(work->name),
-					 .secret = span_of(work->stored, sizeof(work->stored)));
-		else
-			API_CHANGE_USERS(call, auth_user_change_password_response, .op = work->op,
-					 .user = span_str(work->name),
-					 .secret = span_of(work->stored, sizeof(work->stored)));
-	}
-	free_work(work);
 }
 
-/* Each host has its turn: behind those that have waited as long, and before the rest of others. */
-static void queue_work(struct api_work *work)
+bool api_password_check(struct api *api, struct span name, const char *password, struct span stored,
+			api_password_fn *done, void *arg)
 {
-	struct api_work **place = &work->api->works;
+	struct api_work *work = new_work(api, name, password);
 
-	for (const struct api_work *w = work->api->works; w != NULL; w = w->next)
-		work->turn += w->source == work->source && w->call != NULL;
-	while (*place != NULL && (*place)->turn <= work->turn)
-		place = &(*place)->next;
-	work->next = *place;
-	*place = work;
-	start_works(work->api);
+	assert(stored.len == sizeof(work->stored));
+	memcpy(work->stored, stored.data, stored.len);
+	work->done = done;
+	work->arg = arg;
+	return queue_work(work);
 }
 
-static struct api_work *new_work(struct api_call *call, enum kv_auth_op op, const char *name,
-				 const char *password)
+static void abandon_work(struct api_call *call)
 {
-	struct api_work *work = mem_zalloc(1, sizeof(*work));
-
-	work->api = call->api;
-	work->call = call;
-	work->op = op;
-	work->source = http_source_of(call->request);
-	work->name = mem_copy(name, strlen(name));
-	work->password = mem_copy(password, strlen(password));
-	call->work = work;
-	call->on_end = leave_work;
-	return work;
+	call->work->call = NULL;
 }
 
 static void hash_password(struct api_call *call, enum kv_auth_op op, const char *name,
 			  const char *password)
 {
+	uint32_t rounds = call->api->config.password_rounds;
 	struct api_work *work;
 	uint8_t salt[32];
 
@@ -179,46 +209,22 @@ static void hash_password(struct api_call *call, enum kv_auth_op op, const char 
 			 "holdfast: the password is empty (hashedPassword is not supported)");
 		return;
 	}
-	work = new_work(call, op, name, password);
-	api_random(call, salt);
-	work->rounds = call->api->config.password_rounds;
-	if (work->rounds == 0)
-		work->rounds = PASSWORD_ROUNDS;
-	memcpy(work->salt, salt, sizeof(work->salt));
-	queue_work(work);
-}
-
-/* Any user who has a password; NULL where nobody can log in. */
-static const struct kv_user *any_user(const struct kv *kv)
-{
-	for (struct tree_node *n = tree_first(&kv_auth(kv)->users); n != NULL; n = tree_next(n)) {
-		const struct kv_user *user = n->value;
-
-		if (user->password.len == PASSWORD_STORED_BYTES)
-			return user;
+	if (strlen(password) > LIMIT_PASSWORD_BYTES) {
+		api_fail(call, API_INVALID_ARGUMENT,
+			 "holdfast: the password is longer than 1024 bytes");
+		return;
 	}
-	return NULL;
-}
-
-void api_authenticate(struct api_call *call, const ProtobufCMessage *message)
-{
-	const Api__AuthenticateRequest *request = (const Api__AuthenticateRequest *)message;
-	const struct kv *kv = replica_kv(call->api->replica);
-	const struct kv_user *user = kv_auth_user(kv, span_str(request->name));
-	bool is_known = user != NULL && user->password.len == PASSWORD_STORED_BYTES;
-	const struct kv_user *checked = is_known ? user : any_user(kv);
-	struct api_work *work;
-
-	if (!kv_auth(kv)->is_enabled) {
-		api_fail_kv(call, KV_ERR_AUTH_DISABLED);
-	} else if (checked == NULL) {
-		api_fail_kv(call, KV_ERR_AUTH_FAILED);
-	} else {
-		work = new_work(call, KV_AUTH_ENABLE, request->name, request->password);
-		work->is_known = is_known;
-		work->since = checked->since;
-		memcpy(work->stored, checked->password.data, checked->password.len);
-		queue_work(work);
+	work = new_work(call->api, span_str(name), password);
+	work->call = call;
+	work->op = op;
+	work->rounds = rounds == 0 ? PASSWORD_ROUNDS : rounds;
+	api_random(call, salt);
+	memcpy(work->salt, salt, sizeof(work->salt));
+	call->work = work;
+	call->on_end = abandon_work;
+	if (!queue_work(work)) {
+		call->on_end = NULL;
+		api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS);
 	}
 }
 
@@ -243,24 +249,13 @@ void api_user_change_password(struct api_call *call, const ProtobufCMessage *mes
 	hash_password(call, KV_AUTH_USER_PASSWORD, request->name, request->password);
 }
 
-static void on_pause_over(void *arg)
-{
-	start_works(arg);
-}
-
-void api_password_open(struct api *api)
-{
-	api->works_timer = loop_timer_new(api->loop, on_pause_over, api);
-}
-
-/* What is left waits for clients that have gone. */
 void api_password_close(struct api *api)
 {
-	while (api->works != NULL) {
-		struct api_work *work = api->works;
+	assert(api->running_works == NULL);
+	while (api->queued_works != NULL) {
+		struct api_work *work = api->queued_works;
 
-		api->works = work->next;
+		api->queued_works = work->next;
 		free_work(work);
 	}
-	loop_timer_free(api->works_timer);
 }

@@ -194,11 +194,6 @@ void http_keep(struct http_request *request, uint64_t bytes)
 	http_connection_hold(request->connection);
 }
 
-const void *http_source_of(const struct http_request *request)
-{
-	return request->connection->source;
-}
-
 void *http_peer_of(const struct http_request *request)
 {
 	return request->connection->peer;

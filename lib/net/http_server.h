@@ -127,9 +127,6 @@ bool http_is_from_here(const struct http_request *request);
 /* Where its client has found this host; false if that is gone. */
 bool http_own_address(const struct http_request *request, struct address *out);
 
-/* Stands for the host that it came from, as long as one of its requests is open; NULL: this one. */
-const void *http_source_of(const struct http_request *request);
-
 /* Answers; head and body leave in one write. The content type is NULL where there is no body. */
 void http_reply(struct http_request *request, unsigned status, const char *content_type,
 		struct span body);

@@ -143,3 +143,27 @@ open_watch()
 	HOLDFAST_USER=root:secret paxosctl put -t 60s b 1
 	finish
 }
+
+# Print the CPU time that the member has used, in clock ticks.
+cpu_ticks()
+{
+	awk '{ print $14 + $15 }' "/proc/$pid/stat"
+}
+
+@test "paxosd: 500 simultaneous logins cost less than 100 password checks" {
+	start --data d
+	paxosctl user add root <<<secret
+	paxosctl role add root
+	paxosctl user grant-role root root
+	paxosctl auth enable
+	before=$(cpu_ticks)
+	HOLDFAST_USER=root:wrong run -77 paxosctl put -t 60s a 1
+	one=$(($(cpu_ticks) - before + 1))
+	grep -q 'warning client: login failed address=127.0.0.1:.* user=root' log
+	seq 500 | sed "s,.*,url = $HOLDFAST_STORE/v3/auth/authenticate," >urls
+	curl -sS -m 120 --parallel --parallel-immediate --parallel-max 250 --retry 9 -K urls \
+		-d '{"name":"root","password":"secret"}' >responses
+	[ "$(grep -o '"token"' responses | wc -l)" -eq 500 ]
+	(($(cpu_ticks) - before < 100 * one))
+	finish
+}

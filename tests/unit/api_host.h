@@ -42,7 +42,7 @@ struct host {
 	loop_fn *before_sleep;
 	void *sleep_arg;
 	uint64_t now_ms;
-	struct loop_timer timers[8];
+	struct loop_timer timers[128];
 	size_t timer_count;
 	/* Answers. */
 	struct buf said;
@@ -53,11 +53,16 @@ struct host {
 	size_t chunk_bytes_max; /* 0: unlimited */
 	uint64_t kept_max; /* by http_keep */
 	bool is_from_elsewhere; /* requests come from another host */
-	const void *source; /* that one */
 	struct address address; /* of the client */
 	bool is_cut_off;
-	uint64_t work_ms; /* what other threads take for their work */
 	size_t work_count;
+	bool is_work_held; /* other threads finish only in host_finish_work */
+	struct host_work {
+		loop_fn *done;
+		void *arg;
+	} held_works[2];
+	size_t held_count;
+	unsigned reply_count, ok_count; /* of all requests, and of those with status 200 */
 	const struct http_request *answered; /* the last one */
 };
 
@@ -95,9 +100,14 @@ uint64_t loop_now_ms(const struct loop *loop)
 
 struct loop_timer *loop_timer_new(struct loop *loop, loop_fn *on_time, void *arg)
 {
-	struct loop_timer *timer = &host.timers[host.timer_count++];
+	struct loop_timer *timer = host.timers;
 
 	(void)loop;
+	while (timer < host.timers + host.timer_count && timer->on_time != NULL)
+		timer++;
+	if (timer == host.timers + host.timer_count)
+		host.timer_count++;
+	assert_true(host.timer_count <= sizeof(host.timers) / sizeof(host.timers[0]));
 	*timer = (struct loop_timer){ .at_ms = UINT64_MAX, .on_time = on_time, .arg = arg };
 	return timer;
 }
@@ -109,17 +119,29 @@ void loop_timer_set(struct loop_timer *timer, uint64_t at_ms)
 
 void loop_timer_free(struct loop_timer *timer)
 {
-	timer->at_ms = UINT64_MAX;
+	*timer = (struct loop_timer){ .at_ms = UINT64_MAX };
 }
 
-/* Another thread that is done at once. */
+/* Another thread, which finishes at once unless is_work_held is set. */
 void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
 {
 	(void)loop;
 	host.work_count++;
-	host.now_ms += host.work_ms;
 	work(arg);
-	done(arg);
+	if (!host.is_work_held) {
+		done(arg);
+		return;
+	}
+	assert_true(host.held_count < 2);
+	host.held_works[host.held_count++] = (struct host_work){ done, arg };
+}
+
+/* Finish the work that was started last. */
+static inline void host_finish_work(void)
+{
+	struct host_work work = host.held_works[--host.held_count];
+
+	work.done(work.arg);
 }
 
 void loop_before_sleep(struct loop *loop, loop_fn *hook, void *arg)
@@ -167,6 +189,8 @@ void http_reply(struct http_request *request, unsigned status, const char *conte
 {
 	(void)content_type;
 	host.answered = request;
+	host.reply_count++;
+	host.ok_count += status == 200;
 	host.status = status;
 	if (host.is_muted)
 		return;
@@ -217,12 +241,6 @@ void http_keep(struct http_request *request, uint64_t bytes)
 	(void)request;
 	if (bytes > host.kept_max)
 		host.kept_max = bytes;
-}
-
-const void *http_source_of(const struct http_request *request)
-{
-	(void)request;
-	return host.source;
 }
 
 const struct address *http_peer_address(const struct http_request *request)

@@ -1,0 +1,32 @@
+/*
+ * Hashes and checks passwords in worker threads, because hashing is slow by design. Private to
+ * lib/api.
+ *
+ * At most two hashes run at once, and at most one for each user, so guesses at one user's password
+ * leave a thread for the others. Queued checks of the same user and password share one hash.
+ */
+#ifndef API_PASSWORD_H
+#define API_PASSWORD_H
+
+#include "api/call.h"
+
+enum {
+	LIMIT_PASSWORD_BYTES = 1024,
+	LIMIT_PASSWORD_QUEUE = 1024 /* hashes that wait for a thread */
+};
+
+/* Receives the result of password_check: 1 if correct, 0 if wrong, or a negative errno. */
+typedef void api_password_fn(void *arg, int result);
+
+/*
+ * Check password against stored, the PASSWORD_STORED_BYTES of the user name, and call done on the
+ * loop. All arguments are copied. Return false, without calling done, if the queue is full. done is
+ * not called for a check that is still queued when the API is freed.
+ */
+bool api_password_check(struct api *api, struct span name, const char *password, struct span stored,
+			api_password_fn *done, void *arg) __attribute__((warn_unused_result));
+
+/* Called by api_free. No hash may be running. */
+void api_password_close(struct api *api);
+
+#endif
