@@ -164,6 +164,8 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 						 .context = l };
 	enum exit_code code;
 	const char *recoding = NULL;
+	struct err err;
+	int r;
 
 	l->is_zero = config->is_zero != 0;
 	l->is_alg_given = config->alg >= 0;
@@ -173,7 +175,14 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 		log_error("%s: %s", l->name, recoding);
 		return EXIT_USAGE;
 	}
-	stamps_read(&l->stamps, l->state);
+	r = stamps_read(&l->stamps, l->state);
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot read %s: %s (--state FILE puts it elsewhere)", l->state,
+			  err.text);
+		stamps_release(&l->stamps);
+		return exit_from_errno(r);
+	}
 	l->counts = l->stamps.counts;
 	code = check_listed(config, manifest, out, &listener);
 	code = exit_worse(code, l->code);

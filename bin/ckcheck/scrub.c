@@ -113,13 +113,21 @@ static bool has_budget(const struct scrub *s)
 
 /* --- What is remembered. */
 
-static void read_state(struct scrub *s)
+/* A missing state file means that this is the first run. Any other error is reported. */
+static enum exit_code read_state(struct scrub *s)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES), name = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span rest, line, kind, number;
+	struct err err;
+	int r = file_read(s->state, &text, &err);
 
-	/* Without one this is the first time. */
-	rest = file_read(s->state, &text, NULL) == 0 ? buf_span(&text) : span_of("", 0);
+	if (r < 0 && r != -ENOENT && r != -ENOTDIR) {
+		log_error("cannot read %s: %s (--state FILE puts it elsewhere)", s->state,
+			  err.text);
+		buf_release(&text);
+		return exit_from_errno(r);
+	}
+	rest = buf_span(&text);
 	while (rest.len > 0 && span_cut(&rest, '\n', &line)) {
 		if (!span_cut(&line, '\t', &kind))
 			continue;
@@ -136,6 +144,7 @@ static void read_state(struct scrub *s)
 	}
 	buf_release(&name);
 	buf_release(&text);
+	return EXIT_YES;
 }
 
 static void write_state(const struct scrub *s, struct out *out)
@@ -403,8 +412,9 @@ enum exit_code scrub_run(const void *config, struct opt_operands operands, struc
 				   : own_files_path(c->state, "");
 	if (c->budget != NULL)
 		s.unit = parse_budget(c->budget, &s.budget);
-	read_state(&s);
-	code = check_listed(&c->check, operands, out, &listener);
+	code = read_state(&s);
+	if (code == EXIT_YES)
+		code = check_listed(&c->check, operands, out, &listener);
 	if (s.files > 0 && s.code == EXIT_YES)
 		(void)save_state(&s); /* the code says it */
 	if (s.files > 0)

@@ -4,6 +4,7 @@
  */
 #include "stamps.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 
@@ -137,12 +138,12 @@ static int by_line(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-void stamps_read(struct stamps *s, const char *path)
+int stamps_read(struct stamps *s, const char *path)
 {
 	struct span lines[BATCH];
 	struct line reader;
 	int fd = fd_open(path, O_RDONLY, 0);
-	int64_t n = fd < 0 ? 0 : 1;
+	int64_t n = fd < 0 ? fd : 1;
 
 	*s = (struct stamps){ .count = 0 };
 	line_open(&reader, '\n', LIMIT_STAMP_BYTES);
@@ -160,6 +161,7 @@ void stamps_read(struct stamps *s, const char *path)
 	(void)fd_close(fd); /* it was only read */
 	if (s->count > 0)
 		qsort(s->items, s->count, sizeof(s->items[0]), by_line);
+	return n == -ENOENT || n == -ENOTDIR ? 0 : (int)n;
 }
 
 void stamps_release(struct stamps *s)

@@ -71,8 +71,11 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
 /* Compare the mtime of a file with the recorded one. */
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
-/* Reads such a file. One that is not there, and lines that are damaged, give no stamps. */
-void stamps_read(struct stamps *s, const char *path);
+/*
+ * Read such a file. A missing file and damaged lines give no stamps. Return 0, or a negative errno if
+ * the file cannot be read. s must be released in either case.
+ */
+int stamps_read(struct stamps *s, const char *path) __attribute__((warn_unused_result));
 void stamps_release(struct stamps *s);
 
 /* Of this line of a manifest; one that is none where there is no stamp. */

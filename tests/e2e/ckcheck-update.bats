@@ -209,7 +209,7 @@ MISSING\ttree/c'
 		mkdir -p SUMS.$verb-state
 		run_tool ckcheck $verb SUMS
 		assert_status 74
-		assert_stderr_has "$verb-state: not a regular file (--state FILE puts it elsewhere)"
+		assert_stderr_has "$verb-state: is a directory (--state FILE puts it elsewhere)"
 	done
 	run_tool ckcheck sum -o /dev/full tree/a
 	assert_status 74

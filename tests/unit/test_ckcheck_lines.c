@@ -97,12 +97,12 @@ static void test_lines__a_damaged_file_of_stamps_gives_none(void **state)
 	(void)state;
 	write_file(path, "algorithm\tmd5\nalgorithm\tnone\n1\t2\t3\t4\n1\t2\t3\t4\tx\n\t\n"
 			 "18446744073709551616\t1\t1\t1\t1\n7\t1\t2\t3\t4\n1\t2");
-	stamps_read(&s, path);
+	assert_int_equal(stamps_read(&s, path), 0);
 	assert_int_equal(s.count, 1);
 	assert_int_equal(s.algs, 1u << DIGEST_MD5);
 	stamps_release(&s);
 	assert_int_equal(unlink(path), 0);
-	stamps_read(&s, path);
+	assert_int_equal(stamps_read(&s, path), 0);
 	assert_int_equal(s.count, 0);
 	stamps_release(&s);
 	mem_free(path);
