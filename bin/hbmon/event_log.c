@@ -76,12 +76,13 @@ static int find_files(const char *folder, uint64_t *first, uint64_t *last)
 {
 	DIR *dir = opendir(folder);
 	struct dirent *entry;
+	int r;
 
 	*first = UINT64_MAX;
 	*last = 0;
 	if (dir == NULL)
 		return -errno;
-	while ((entry = readdir(dir)) != NULL) {
+	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
 		uint64_t number = number_in(entry->d_name);
 
 		if (number == 0)
@@ -89,8 +90,9 @@ static int find_files(const char *folder, uint64_t *first, uint64_t *last)
 		*first = number < *first ? number : *first;
 		*last = number > *last ? number : *last;
 	}
+	r = -errno;
 	(void)closedir(dir); /* it was read */
-	return 0;
+	return r;
 }
 
 /* Calls for all good lines. *size_out: up to the end of the last whole one. */

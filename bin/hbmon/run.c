@@ -142,6 +142,10 @@ static void load_spool(struct running *r)
 	/* A user without a home directory is warned only when a report is lost: see save_spool. */
 	if (n < 0 && r->has_ended && (r->spool >= 0 || r->config->spool != NULL))
 		warn_spool(r, (int)n);
+	if (n < 0) { /* saving would overwrite the reports that could not be read */
+		(void)fd_close(r->spool);
+		r->spool = -1;
+	}
 	buf_commit(&kept, n < 0 ? 0 : (size_t)n);
 	lost = delivery_load(r->delivery, buf_span(&kept));
 	if (n == SPOOL_BYTES)

@@ -80,3 +80,67 @@ load ../lib/rpc
 	run_tool rpc call -i key "$server" save <<<whole
 	assert_status 143
 }
+
+@test "tools exit 74 if standard input is a directory or is closed" {
+	printf 'hashring 1\nnode a\nnode b\n' >ring
+	while read -r command; do
+		for input in '</' '<&-'; do
+			run_tool sh -c "$command $input"
+			[ "$status" = 74 ] || fail "$command $input" "$(show_run)"
+		done
+	done <<-END
+		paxosctl put key
+		paxosctl txn
+		paxosctl decide name --input
+		paxosctl check-history
+		paxosctl user add name
+		hashring map --ring ring
+		hashring grep a --ring ring
+		hashring split --ring ring -o part%n
+		hashring stats --keys --ring ring
+		hashring plan --keys ring ring
+		hashring import --from haproxy
+		lincheck check
+		ckcheck sum
+		ckcheck check
+		ckcheck test
+		ckcheck pipe $(sha256sum </dev/null | cut -c 1-64)
+		tpc-coord run --log decisions -
+		hbmon replay -
+		hbmon simulate -
+	END
+}
+
+@test "ckcheck: update and scrub fail if their state file cannot be read, and keep it" {
+	compile_preload during_read
+	mkdir data
+	echo text >data/file
+	ckcheck sum data/file >SUMS
+	for verb in update scrub; do
+		ckcheck "$verb" --state "$verb.kept" SUMS
+		before=$(stat -c %i "$verb.kept")
+		run_tool during_read .kept false ckcheck "$verb" --state "$verb.kept" SUMS
+		assert_status 74
+		assert_stderr_has "$verb.kept: input/output error"
+		[ "$(stat -c %i "$verb.kept")" = "$before" ]
+	done
+}
+
+@test "hbmon: run does not overwrite a spool file that it cannot read" {
+	compile_preload during_read
+	job=(hbmon run -n nightly --to "$server" --every 1h --spool . --)
+	run -1 "${job[@]}" false
+	cp nightly before
+	run_tool during_read /nightly false "${job[@]}" true
+	assert_stderr_has 'input/output error'
+	cmp before nightly
+}
+
+@test "hbmon: report fails if the state directory cannot be listed" {
+	strace -o trace true 2>/dev/null || skip 'tracing is not permitted'
+	mkdir state
+	touch state/events
+	ASAN_OPTIONS=detect_leaks=0 run_tool strace -o trace -e inject=getdents64:error=EIO \
+		hbmon report --state state
+	assert_status 74
+}
