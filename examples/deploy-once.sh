@@ -29,7 +29,7 @@ deploy()
 		69 | 75 | 120) sleep "$attempt" ;;
 		*) return "$status" ;;
 		esac
-		[ "$failure" = 120 ] || failure=$status # a later refusal does not undo "may have run"
+		[ "$failure" = 120 ] || failure=$status # an unknown outcome stays unknown
 	done
 	return "$failure"
 }

@@ -72,8 +72,8 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
 /*
- * Read such a file. A missing file and damaged lines give no stamps. Return 0, or a negative errno if
- * the file cannot be read. s must be released in either case.
+ * Read such a file. A missing file and damaged lines give no stamps. Return 0, or a negative errno
+ * if the file cannot be read. s must be released in either case.
  */
 int stamps_read(struct stamps *s, const char *path) __attribute__((warn_unused_result));
 void stamps_release(struct stamps *s);

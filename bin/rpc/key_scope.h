@@ -1,8 +1,8 @@
 /*
  * The scope in which an idempotency key is unique: one caller, on one server or group of servers.
  *
- * The scope is part of the name under which a result is stored, so calls with different scopes never
- * share a result, even in one store. The server also sends it in its greeting, and the client
+ * The scope is part of the name under which a result is stored, so calls with different scopes
+ * never share a result, even in one store. The server also sends it in its greeting, and the client
  * repeats a call that may have started only where the scope is the same.
  */
 #ifndef RPC_KEY_SCOPE_H
@@ -23,8 +23,8 @@ struct key_scope key_scope_of_server(const char *address);
 
 /*
  * Read the scope of a group from its store, where the first member creates it at random. Groups of
- * the same name in different stores therefore have different scopes. store is a URL, or NULL for the
- * configured store. Blocks. Return 0, or -EHOSTUNREACH if the store cannot be used.
+ * the same name in different stores therefore have different scopes. store is a URL, or NULL for
+ * the configured store. Blocks. Return 0, or -EHOSTUNREACH if the store cannot be used.
  */
 int key_scope_of_group(const char *name, const char *store, struct key_scope *out, struct err *err)
 	__attribute__((warn_unused_result));

@@ -303,7 +303,7 @@ static int listen_everywhere(struct serving *s, struct buf *bound, struct err *e
 	return r;
 }
 
-/* A server without a group is identified by its first address, or by all if the kernel chose one. */
+/* A server without a group is identified by its first address; port 0 means the bound ones. */
 static int find_key_scope(struct serving *s, const char *store, const char *bound, struct err *err)
 {
 	const struct serve_config *c = s->config;

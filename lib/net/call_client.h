@@ -69,7 +69,7 @@ struct call_request *call_client_request(struct call_client *c, const struct cal
 /* Return whether the server has greeted this client on the current connection. */
 bool call_client_is_ready(const struct call_client *c);
 
-/* Return the key scope from that greeting, as a view of CALL_SCOPE_BYTES. The client must be ready. */
+/* Return a view of the CALL_SCOPE_BYTES of key scope in that greeting. The client must be ready. */
 struct span call_client_scope(const struct call_client *c);
 
 /* Send the call, once. The client must be ready. start and arguments are copied. */

@@ -43,7 +43,7 @@ struct child_config {
 	bool has_session; /* a session of its own, and so a group but no controlling terminal */
 	int parent_death_signal; /* sent to the command when this thread exits; 0: none */
 	volatile pid_t *pid_out; /* the child stores its process ID here before exec; or NULL */
-	/* Called before the command exists, with our end of its input if that is a pipe; or NULL. */
+	/* Called with the write end of an input pipe before the command starts; or NULL. */
 	void (*on_input_pipe)(void *arg, int fd);
 	void *arg;
 	uint64_t timeout_ms; /* 0: none */

@@ -2,7 +2,7 @@
  * The watchdog learns of the daemon's exit from the end of a socket. A new child holds that socket
  * open until it calls exec, and stores its own process ID before that, so no command can be missed.
  *
- * A message on the socket is the index of an entry, with the descriptor to hold for it or without one.
+ * A message on the socket is the index of an entry, with or without a descriptor to hold for it.
  */
 #include "process/watchdog.h"
 
@@ -101,7 +101,7 @@ static void terminate_orphans(const struct watchdog *w)
 	mem_free(all);
 }
 
-/* Apply one message to held, which has a descriptor or -1 for each entry. False: the daemon is gone. */
+/* Apply one message to held (a descriptor or -1 per entry). Return false if the daemon is gone. */
 static bool receive(int socket, int *held)
 {
 	size_t index = 0;

@@ -28,14 +28,14 @@ full_listener()
 frozen_server()
 {
 	frozen=127.0.0.1:$(free_port)
-	server=$frozen serve -m mark='touch frozen-ran' "$@"
+	server=$frozen serve -m mark='touch frozen-ran'
 	kill -STOP "$served"
 }
 
 # assert_not_sent ARG...: rpc gives up at its deadline of 0.2 s, well before any other timeout.
 assert_not_sent()
 {
-	run_tool timeout 6 rpc "$1" -t 0.2 "${@:2}" </dev/null
+	run_tool timeout -s KILL 6 rpc "$1" -t 0.2 "${@:2}" </dev/null
 	assert_status 69
 	assert_stderr_has 'before the deadline'
 }
@@ -44,7 +44,7 @@ assert_not_sent()
 	full_listener "$server"
 	assert_not_sent call "$server" mark
 	assert_not_sent drain "$server"
-	run_tool timeout 6 rpc map -t 0.2 mark <<<"$server"
+	run_tool timeout -s KILL 6 rpc map -t 0.2 mark <<<"$server"
 	assert_status 1
 	assert_output_has $'\t69\t'
 	full_listener unix:socket
@@ -61,9 +61,9 @@ assert_not_sent()
 	serve -m hello='echo hello'
 	compile_preload silent_names
 	LD_PRELOAD=$PWD/silent_names.so assert_not_sent call host.test:1 hello
-	LD_PRELOAD=$PWD/silent_names.so run_tool timeout 6 rpc ping -t 0.2 host.test:1
+	LD_PRELOAD=$PWD/silent_names.so run_tool timeout -s KILL 6 rpc ping -t 0.2 host.test:1
 	assert_status 124
-	LD_PRELOAD=$PWD/silent_names.so run_tool timeout 30 \
+	LD_PRELOAD=$PWD/silent_names.so run_tool timeout -s KILL 30 \
 		rpc call -n -t 3 --via "host.test:1,localhost:${server#*:}" hello
 	assert_status 0
 	assert_output_is hello
@@ -86,7 +86,7 @@ assert_not_sent()
 	echo 'kill -STOP "$(cat pid)"' >freeze
 	serve -m freeze='sh freeze'
 	echo "$served" >pid
-	run_tool timeout 8 rpc call -n -t 1.5 "$server" freeze
+	run_tool timeout -s KILL 8 rpc call -n -t 1.5 "$server" freeze
 	assert_status 120
 	assert_stderr_is "rpc: freeze: $server: the server does not respond"
 }
@@ -104,8 +104,9 @@ assert_not_sent()
 
 @test "rpc: a server that closes the connection before its greeting has not received the call" {
 	perl -MSocket -e '
-		socket(L, AF_UNIX, SOCK_STREAM, 0) && bind(L, pack_sockaddr_un("closing")) or die $!;
-		listen(L, 8) && open(F, ">", "listening") or die $!;
+		socket(L, AF_UNIX, SOCK_STREAM, 0) or die $!;
+		bind(L, pack_sockaddr_un("closing")) && listen(L, 8) or die $!;
+		open(F, ">", "listening") or die $!;
 		close(C) while accept(C, L)' 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 30 test -e listening
