@@ -179,6 +179,9 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 		if (!keys_cut_bytes(records[i], number + i, &p->names[i], &p->bytes[i],
 				    &p->has_bytes))
 			return EXIT_MALFORMED;
+	if (keys_check(p->old.ring, p->names, count, number) < count ||
+	    keys_check(p->new.ring, p->names, count, number) < count)
+		return EXIT_MALFORMED;
 	count_keys(p, count);
 	if (buf_error(&p->held) == 0)
 		return EXIT_YES;

@@ -10,6 +10,7 @@
 #include "codec/row.h"
 #include "core/ring/ring.h"
 #include "core/ring/shifted.h"
+#include "keys.h"
 #include "ring_load.h"
 #include "verbs.h"
 #include "zones.h"
@@ -160,8 +161,14 @@ static enum exit_code explain_run(const void *config, struct opt_operands operan
 		return code;
 	if (c->spread >= 0)
 		code = zones_spread(&loaded, (uint32_t)c->replicas, (enum zones_rule)c->spread);
-	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++)
-		explain_key(c, &loaded, span_str(operands.items[i]), out);
+	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++) {
+		struct span key = span_str(operands.items[i]);
+
+		if (keys_check(loaded.ring, &key, 1, 0) == 0)
+			code = EXIT_MALFORMED;
+		else
+			explain_key(c, &loaded, key, out);
+	}
 	loaded_ring_release(&loaded);
 	return code;
 }

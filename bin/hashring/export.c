@@ -112,8 +112,13 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 {
 	const char *hash = layout_hash_name(s);
 	struct span function = span_of(hash, span_find(span_str(hash), '+'));
-	const char *balance = c->key != NULL ? c->key : "uri";
+	struct buf own = BUF_INIT(LIMIT_NAME_BYTES);
+	const char *balance = c->key != NULL ? c->key : "uri whole";
 
+	if (s->balance.method != BALANCE_KEY) {
+		balance_format(&s->balance, &own);
+		balance = own.data;
+	}
 	ADD(out, "backend ", c->name, "\n");
 	/* In mode tcp, haproxy replaces these by round robin. */
 	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
@@ -134,6 +139,7 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 			ADD(out, n->state == RING_STATE_BACKUP ? " backup" : " disabled");
 		ADD(out, "\n");
 	}
+	buf_release(&own);
 }
 
 static void write_twemproxy(const struct export_config *c, const struct ring_spec *s,
@@ -287,15 +293,22 @@ static const char *node_fault(enum ring_layout layout, const struct ring_node *n
 }
 
 /* False, and said, for a key that the peer would not hash. */
-static bool can_hash_key(const struct export_config *c, enum ring_layout layout)
+static bool can_hash_key(const struct export_config *c, const struct ring_spec *s)
 {
-	if (c->key == NULL || writers[layout] == write_nginx)
+	struct balance given = { .method = BALANCE_KEY };
+
+	if (c->key == NULL || writers[s->layout] == write_nginx)
 		return true;
-	if (layout != RING_LAYOUT_HAPROXY)
+	(void)balance_parse(span_str(c->key), &given); /* other methods hash the whole key */
+	if (s->layout != RING_LAYOUT_HAPROXY)
 		log_error("--hash-key: only nginx and haproxy have one");
 	else if (!haproxy_is_hashing(span_str(c->key)))
-		log_error("--hash-key %s: haproxy needs a balance that hashes, such as uri, source "
-			  "or 'url_param id'",
+		log_error("--hash-key %s: haproxy needs a balance that hashes, such as "
+			  "'url_param id'",
+			  c->key);
+	else if (!balance_equal(&given, &s->balance))
+		log_error("--hash-key %s: haproxy would place keys differently from this ring; "
+			  "set source or uri with a balance line in the ring file",
 			  c->key);
 	else
 		return true;
@@ -327,7 +340,7 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 			return false;
 		}
 	}
-	return can_hash_key(c, s->layout);
+	return can_hash_key(c, s);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)

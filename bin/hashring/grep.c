@@ -35,6 +35,7 @@ static enum exit_code print_matches(void *arg, struct span *records, size_t coun
 	struct grep *g = arg;
 	size_t good = keys_cut(&g->config->key, records, count, number, g->keys);
 
+	good = keys_check(g->ring, g->keys, good, number);
 	ring_map(g->ring, g->keys, good, g->nodes);
 	for (size_t i = 0; i < good; i++) {
 		if ((g->nodes[i] == g->node) == (g->config->is_inverted != 0))

@@ -44,6 +44,10 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 		log_warning("%s: took section %.*s, and skipped %u other%s that no ring describes",
 			    path, (int)section.name.len, section.name.data, section.skipped,
 			    section.skipped == 1 ? "" : "s");
+	if (r == 0 && section.key.len > 0)
+		log_warning(
+			"%s: the peer hashes only \"%.*s\"; give hashring that value as the key",
+			path, (int)section.key.len, section.key.data);
 	buf_release(&text);
 	buf_release(&ring);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;

@@ -34,6 +34,20 @@ size_t keys_cut(const struct key_choice *choice, const struct span *records, siz
 	return count;
 }
 
+size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number)
+{
+	size_t good = ring_count_valid_keys(ring, keys, count);
+
+	if (good < count && number == 0)
+		log_error("%.*s: not an IP address, which balance source needs",
+			  (int)keys[good].len, keys[good].data);
+	else if (good < count)
+		log_error(
+			"input line %llu: the key is not an IP address, which balance source needs",
+			(unsigned long long)(number + good));
+	return good;
+}
+
 bool keys_cut_bytes(struct span record, uint64_t number, struct span *key, uint64_t *bytes,
 		    bool *has_bytes)
 {

@@ -9,6 +9,7 @@
 
 #include "base/opt.h"
 #include "base/span.h"
+#include "core/ring/ring.h"
 
 struct key_choice {
 	uint64_t field; /* from 1 on; 0: the whole record is the key */
@@ -37,6 +38,12 @@ struct key_choice {
  */
 size_t keys_cut(const struct key_choice *choice, const struct span *records, size_t count,
 		uint64_t number, struct span *keys);
+
+/*
+ * Return how many of the keys precede the first one that the ring cannot take, and report that one.
+ * number is the input line of the first key, or 0 if the keys are operands.
+ */
+size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number);
 
 /*
  * KEY, or KEY TAB BYTES: the bytes are 0 where there are none, and has_bytes is then left as it is.

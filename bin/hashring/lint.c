@@ -170,13 +170,18 @@ static void check_layout(struct lint *l)
 		     "for another one");
 	if (s->layout == RING_LAYOUT_CARBON_JUMP)
 		find(l, "order", NULL,
-		     "nodes are sorted by name=, or else by address: one that is added or removed "
-		     "must be the last in that order, or keys move between all behind it");
+		     "nodes with name= come first, sorted by it, then the others in the order of "
+		     "the file; only the last node can be added or removed without moving other "
+		     "keys");
 	if ((s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT) &&
 	    is_mostly_down(s))
 		find(l, "tries", NULL,
 		     "most of the weight is down, and after 20 tries nginx gives a key to its "
 		     "servers in turn; remove the servers that are down");
+	if (s->layout == RING_LAYOUT_DALLI && is_mostly_down(s))
+		find(l, "tries", NULL,
+		     "most of the weight is down, and dalli fails a request after 20 tries; remove "
+		     "the servers that are down");
 	if (s->hash == RING_HASH_NUMBER)
 		find(l, "none", NULL,
 		     s->is_avalanched

@@ -148,6 +148,7 @@ static enum exit_code map_records(void *arg, struct span *records, size_t count,
 	m->records = records;
 	if (keys == fields)
 		good = keys_cut(&m->config->key, records, count, number, fields);
+	good = keys_check(m->ring->ring, keys, good, number);
 	if (m->bounded != NULL)
 		bounded_map(m->bounded, keys, good, m->nodes);
 	else

@@ -72,6 +72,7 @@ static enum exit_code share_out(void *arg, struct span *records, size_t count, u
 	struct split *s = arg;
 	size_t good = keys_cut(&s->config->key, records, count, number, s->keys);
 
+	good = keys_check(s->ring, s->keys, good, number);
 	ring_map(s->ring, s->keys, good, s->nodes);
 	for (size_t i = 0; i < good; i++) {
 		struct out *out = &s->parts[s->nodes[i]].out;

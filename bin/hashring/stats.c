@@ -49,6 +49,8 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 		if (!keys_cut_bytes(records[i], number + i, &s->names[i], &s->sizes[i],
 				    &s->has_bytes))
 			return EXIT_MALFORMED;
+	if (keys_check(s->loaded->ring, s->names, count, number) < count)
+		return EXIT_MALFORMED;
 	ring_map(s->loaded->ring, s->names, count, s->nodes);
 	s->total += count;
 	for (size_t i = 0; i < count; i++) {

@@ -182,6 +182,11 @@ static enum exit_code write_ring(const struct steps *s, const struct ring_spec *
 		buf_addf(&b, "vnodes %u\n", spec->vnodes);
 	if (spec->seed != 0)
 		buf_addf(&b, "seed %llu\n", (unsigned long long)spec->seed);
+	if (spec->balance.method != BALANCE_KEY) {
+		buf_add_str(&b, "balance ");
+		balance_format(&spec->balance, &b);
+		buf_add_char(&b, '\n');
+	}
 	if (spec->tag_open != '\0')
 		buf_addf(&b, "tag %c%c\n", spec->tag_open, spec->tag_close);
 	for (uint32_t i = 0; i < spec->node_count; i++) {

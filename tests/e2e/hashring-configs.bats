@@ -16,9 +16,9 @@ ring_of() {
 	assert_status 0
 	assert_stderr_has 'conf: took section b, and skipped 1 other '
 	run_tool hashring import --from nginx --section b conf
-	assert_stderr_is ''
+	[[ $stderr != *skipped* ]]
 	run_tool hashring import --from nginx <<<'upstream b { hash k; server y; }'
-	assert_stderr_is ''
+	[[ $stderr != *skipped* ]]
 }
 
 @test "hashring import: the list of libketama becomes a ring file with its layout" {
@@ -102,4 +102,32 @@ ring_of() {
 	done
 	ring_of dalli 'a:1 weight=3' b:2
 	[ "$(hashring export ring)" = a:1:3,b:2:1 ]
+}
+
+@test "hashring import: what the peer hashes is applied, reported or refused" {
+	backend() {
+		printf 'backend b\nbalance %s\nhash-type consistent\nserver a a:1\n' "$1" >conf
+	}
+	backend 'uri depth 2 # comment'
+	hashring import --from haproxy conf >ring
+	hashring export ring | grep -qx '	balance uri depth 2'
+	run -64 hashring export --hash-key uri ring
+	backend source
+	hashring import --from haproxy conf >ring
+	for verb in map 'stats --keys' 'grep a:1'; do
+		# shellcheck disable=SC2086 # words
+		run -65 hashring $verb --ring ring <<<$'10.0.0.1\nweb1'
+		assert_output_has 'input line 2: the key is not an IP address'
+	done
+	run -65 hashring plan --keys ring ring <<<web1
+	run -65 hashring explain --ring ring web1
+	backend 'url_param id'
+	run -0 hashring import --from haproxy conf
+	assert_output_has 'the peer hashes only "url_param id"'
+	for method in 'hdr(host) use_domain_only' 'hash src' 'uri len x'; do
+		backend "$method"
+		run -65 hashring import --from haproxy conf
+	done
+	# shellcheck disable=SC2016 # a variable of nginx
+	run -65 hashring import --from nginx <<<'upstream u { hash $binary_remote_addr; server a; }'
 }

@@ -214,3 +214,63 @@ memcached_keys() {
 	ring_of twemproxy '/run/socket name=a:' | hashring export - >conf
 	nutcracker -t -c conf
 }
+
+# random_rings ROUNDS LAYOUT...: set RING_SEED and RING_ROUNDS to try other and more rings.
+random_rings() {
+	local layout
+
+	[ "$HOLDFAST_MODE" = release ] || set -- 1 "${@:2}"
+	for layout in "${@:2}"; do
+		"$HOLDFAST_SOURCE/tests/peers/random_rings.py" "$layout" "${RING_ROUNDS:-$1}" \
+			"${RING_SEED:-1}" 3>&-
+	done
+}
+
+needs_python_module() {
+	/usr/bin/python3 -c "import $1" 2>/dev/null || skip "the Python module $1 is not installed"
+}
+
+@test "hashring and nginx agree on random rings" {
+	needs nginx
+	random_rings 2 nginx nginx-consistent
+}
+
+@test "hashring and haproxy agree on random rings, with balance source, uri and url_param" {
+	needs haproxy
+	random_rings 4 haproxy
+}
+
+@test "hashring and twemproxy agree on random rings" {
+	needs nutcracker
+	random_rings 4 twemproxy
+}
+
+@test "hashring and libmemcached agree on random rings" {
+	pkg-config --exists libmemcached || skip 'libmemcached-dev is not installed'
+	random_rings 4 libmemcached libmemcached-unweighted libmemcached-spy
+}
+
+@test "hashring and dalli agree on random rings" {
+	ruby -e 'require "dalli"' 2>/dev/null || skip 'ruby-dalli is not installed'
+	random_rings 4 dalli
+}
+
+@test "hashring and redis agree on random rings" {
+	needs redis-server redis-cli
+	random_rings 1 redis
+}
+
+@test "hashring and the Python driver of Cassandra agree on random rings" {
+	needs_python_module cassandra
+	random_rings 4 cassandra
+}
+
+@test "hashring and carbon-c-relay agree on random rings" {
+	needs carbon-c-relay
+	random_rings 4 carbon_ch fnv1a_ch jump_fnv1a_ch
+}
+
+@test "hashring and carbon-relay agree on random rings" {
+	needs_python_module carbon
+	random_rings 2 carbon-relay carbon-relay-fnv1a
+}

@@ -81,7 +81,7 @@ static void test_ring_import__a_backend_of_haproxy(void **state)
 		    " server y 10.0.0.2:80 check\n server z 10.0.0.3:80 backup\n"
 		    "frontend c\n default_backend b\n",
 		    "",
-		    "hashring 1\nlayout haproxy\nhash djb2+avalanche\n"
+		    "hashring 1\nlayout haproxy\nhash djb2+avalanche\nbalance uri\n"
 		    "node 10.0.0.1:80 weight=2 id=7\nnode 10.0.0.2:80 weight=4\n"
 		    "node 10.0.0.3:80 weight=4 state=backup\n");
 	/* Each default-server changes what it names; those of "defaults" are for all sections. */
@@ -92,14 +92,14 @@ static void test_ring_import__a_backend_of_haproxy(void **state)
 		"backend b\n hash-type consistent\n server x 10.0.0.1:80\n"
 		" default-server weight 5\n default-server inter 2s\n server y 10.0.0.2:80\n",
 		"",
-		"hashring 1\nlayout haproxy\nnode 10.0.0.1:80 weight=3\n"
+		"hashring 1\nlayout haproxy\nbalance source\nnode 10.0.0.1:80 weight=3\n"
 		"node 10.0.0.2:80 weight=5\n");
 	expect_refused(RING_IMPORT_HAPROXY,
 		       "backend a\n balance uri\n hash-type consistent md4\n server x y\n",
 		       "what it makes is no ring: line 3: unknown hash md4");
 }
 
-#define HASHING " balance uri\n hash-type consistent\n"
+#define HASHING " balance hdr(host)\n hash-type consistent\n"
 #define HAPROXY "hashring 1\nlayout haproxy\n"
 
 static void test_ring_import__a_backend_inherits_from_its_defaults(void **state)

@@ -18,6 +18,7 @@ struct server {
 /* What a section passes on to others. */
 struct settings {
 	bool is_hashing, is_consistent, is_avalanched;
+	struct span balance; /* what follows the keyword, without a comment */
 	struct span function; /* empty: the default */
 	struct span factor; /* the keyword hash-balance-factor, where that is not 0 */
 	struct span unread; /* as in struct sections */
@@ -145,6 +146,31 @@ static void read_hash_type(struct settings *s, struct span rest)
 	s->is_avalanched = cut_word(&rest, &word);
 }
 
+static void read_balance(struct settings *s, struct span rest)
+{
+	s->is_hashing = haproxy_is_hashing(rest);
+	s->balance = span_trim(span_of(rest.data, span_find(rest, '#')));
+}
+
+/* Record what haproxy hashes, and refuse a method that transforms the key. */
+static void set_key(struct sections *m, struct span balance)
+{
+	struct span rest = balance, method, word;
+
+	if (balance_parse(balance, &m->balance) || !cut_word(&rest, &method))
+		return;
+	m->key = balance;
+	if (is_one_of(method, "source uri"))
+		sections_refuse(m, balance, "an option of balance is not understood");
+	while (cut_word(&rest, &word))
+		if (is_one_of(word, "use_domain_only"))
+			sections_refuse(m, balance, "use_domain_only is not supported");
+		else if (is_one_of(method, "hash") && is_one_of(word, "src dst"))
+			sections_refuse(m, balance,
+					"an address is hashed in binary form, which only "
+					"balance source is supported for");
+}
+
 static void read_setting(struct settings *s, struct span keyword, struct span rest)
 {
 	struct span word;
@@ -152,7 +178,7 @@ static void read_setting(struct settings *s, struct span keyword, struct span re
 	if (is_one_of(keyword, "default-server"))
 		read_server_words(&s->server, rest);
 	else if (is_one_of(keyword, "balance"))
-		s->is_hashing = haproxy_is_hashing(rest);
+		read_balance(s, rest);
 	else if (is_one_of(keyword, "hash-type"))
 		read_hash_type(s, rest);
 	else if (is_one_of(keyword, "hash-balance-factor") && cut_word(&rest, &word))
@@ -173,6 +199,8 @@ static void end_section(struct reader *r)
 	/* Where lines are missing, the section may hash although it does not say so. */
 	if (s->is_consistent && (s->is_hashing || s->unread.data != NULL))
 		m->layout = SPAN_LITERAL("haproxy");
+	if (s->is_hashing)
+		set_key(m, s->balance);
 	m->hash = s->function;
 	m->is_avalanched = s->is_avalanched;
 	if (s->unread.data != NULL)

@@ -4,6 +4,7 @@
 #include "core/ring/import.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/limit.h"
 #include "base/map.h"
@@ -47,6 +48,17 @@ static bool is_other_nginx_method(struct span word)
 	       span_equal(word, SPAN_LITERAL("random"));
 }
 
+/* hash KEY [consistent]; */
+static void set_nginx_hash(struct sections *m, const struct nginx_directive *d)
+{
+	const struct span binary = SPAN_LITERAL("binary_remote_addr");
+
+	m->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
+	m->key = d->words[1];
+	if (memmem(m->key.data, m->key.len, binary.data, binary.len) != NULL)
+		sections_refuse(m, m->key, "a binary key cannot be given as a line of text");
+}
+
 static void read_nginx(struct sections *m, struct span text)
 {
 	struct nginx_directive d;
@@ -67,8 +79,7 @@ static void read_nginx(struct sections *m, struct span text)
 		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("include")))
 			sections_add_unread(m, d.words[0]);
 		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("hash")))
-			m->layout = d.count == 3 ? SPAN_LITERAL("nginx-consistent")
-						 : SPAN_LITERAL("nginx");
+			set_nginx_hash(m, &d);
 		else if (d.end == ';' && d.count > 0 && is_other_nginx_method(d.words[0]))
 			m->layout = span_of(NULL, 0);
 	}
@@ -353,6 +364,8 @@ int ring_import(enum ring_import_format format, struct span text,
 	if (r < 0)
 		return err_wrap(err, r, "what it makes is no ring");
 	ring_spec_release(&spec);
-	*section = (struct ring_import_section){ .name = m.taken, .skipped = m.count - 1 };
+	*section = (struct ring_import_section){ .name = m.taken,
+						 .key = m.taken_key,
+						 .skipped = m.count - 1 };
 	return 0;
 }

@@ -24,6 +24,7 @@ extern const char *const ring_import_names[];
 /* An upstream, backend, pool or datacenter. */
 struct ring_import_section {
 	struct span name; /* empty: the only one that places keys by a hash */
+	struct span key; /* result: the expression whose value the peer hashes, or empty */
 	unsigned skipped; /* other sections */
 };
 

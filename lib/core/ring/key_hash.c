@@ -9,6 +9,7 @@
 #include "codec/md5.h"
 #include "codec/sha1.h"
 #include "codec/xxh.h"
+#include "core/ring/balance.h"
 
 #include "base/banned.h"
 
@@ -370,6 +371,8 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 		return hsieh(key);
 	case RING_HASH_WT6:
 		return wt6(key);
+	case RING_HASH_ADDRESS:
+		return balance_source_hash(key, &word) ? word : sdbm(key);
 	case RING_HASH_NUMBER:
 		return number(key);
 	}

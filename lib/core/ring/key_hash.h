@@ -41,6 +41,7 @@ enum ring_hash {
 	RING_HASH_SDBM,
 	RING_HASH_DJB2,
 	RING_HASH_WT6,
+	RING_HASH_ADDRESS, /* haproxy's "balance source"; SDBM for a key that is no IP address */
 	RING_HASH_NUMBER /* the number with which the key begins */
 };
 

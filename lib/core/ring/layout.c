@@ -34,6 +34,8 @@ const char *const ring_layout_names[] = {
 	[RING_LAYOUT_CASSANDRA] = "cassandra",
 	[RING_LAYOUT_HASH_RING] = "hash_ring",
 	[RING_LAYOUT_DALLI] = "dalli",
+	[RING_LAYOUT_CARBON_RELAY] = "carbon-relay",
+	[RING_LAYOUT_CARBON_RELAY_FNV1A] = "carbon-relay-fnv1a",
 	[RING_LAYOUT_CARBON] = "carbon_ch",
 	[RING_LAYOUT_CARBON_FNV1A] = "fnv1a_ch",
 	[RING_LAYOUT_CARBON_JUMP] = "jump_fnv1a_ch",
@@ -171,6 +173,12 @@ static const struct traits layouts[] = {
 	[RING_LAYOUT_CASSANDRA] = { .hashes = token_hash, .has_tokens = true, .has_states = true },
 	[RING_LAYOUT_HASH_RING] = { .hashes = md5_hash, .has_weights = true, .has_states = true },
 	[RING_LAYOUT_DALLI] = { .hashes = crc32_hash, .has_weights = true, .has_states = true },
+	[RING_LAYOUT_CARBON_RELAY] = { .hashes = carbon_hash,
+				       .has_names = true,
+				       .has_states = true },
+	[RING_LAYOUT_CARBON_RELAY_FNV1A] = { .hashes = carbon_fnv1a_hash,
+					     .has_names = true,
+					     .has_states = true },
 	[RING_LAYOUT_CARBON] = { .hashes = carbon_hash, .has_names = true, .has_states = true },
 	[RING_LAYOUT_CARBON_FNV1A] = { .hashes = carbon_fnv1a_hash,
 				       .has_names = true,
@@ -301,6 +309,9 @@ static int check_given(const struct ring_spec *spec, const struct layout_given *
 	    (spec->tag_open != '{' || spec->tag_close != '}'))
 		return in_line(given->tag_line, err,
 			       err_set(err, -EBADMSG, "layout %s always has the tag {}", layout));
+	if (given->balance_line > 0 && spec->layout != RING_LAYOUT_HAPROXY)
+		return in_line(given->balance_line, err,
+			       err_set(err, -EBADMSG, "layout %s does not use balance", layout));
 	if (given->slots_line > 0 && !t->has_slots)
 		return in_line(given->slots_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use slots=", layout));

@@ -14,7 +14,7 @@
 /* What a text gave, as far as not every layout has it: the lines, or 0 where it did not. */
 struct layout_given {
 	struct span hash; /* empty: none */
-	uint32_t hash_line, vnodes_line, seed_line, tag_line, slots_line, tokens_line;
+	uint32_t hash_line, vnodes_line, seed_line, tag_line, balance_line, slots_line, tokens_line;
 };
 
 /* Whether any layout has a hash of this name. */

@@ -5,7 +5,6 @@
 #include "core/ring/peer_points.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -15,6 +14,7 @@
 #include "codec/md5.h"
 #include "codec/sha1.h"
 #include "codec/xxh.h"
+#include "core/ring/graphite.h"
 #include "core/ring/slots.h"
 
 #include "base/banned.h"
@@ -31,11 +31,15 @@ enum {
 	TEXT_ROOM = LIMIT_NAME_BYTES + 32
 };
 
-/* twemproxy and haproxy count and place only servers that are up. */
+/* Return false for a node that the peer leaves out when it builds its ring. */
 static bool is_counted(const struct ring_spec *spec, uint32_t node)
 {
+	enum ring_layout layout = spec->layout;
+
 	return spec->nodes[node].state == RING_STATE_UP ||
-	       (spec->layout != RING_LAYOUT_TWEMPROXY && spec->layout != RING_LAYOUT_HAPROXY);
+	       !(layout == RING_LAYOUT_TWEMPROXY || layout == RING_LAYOUT_LIBMEMCACHED ||
+		 layout == RING_LAYOUT_LIBMEMCACHED_SPY || layout == RING_LAYOUT_HAPROXY ||
+		 layout == RING_LAYOUT_ENVOY || graphite_is_c_relay(layout));
 }
 
 struct peer_sums peer_sums(const struct ring_spec *spec)
@@ -113,12 +117,11 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 	case RING_LAYOUT_KETAMA:
 		return ketama_count(weight, sums);
 	case RING_LAYOUT_LIBMEMCACHED:
+	case RING_LAYOUT_LIBMEMCACHED_SPY:
 	case RING_LAYOUT_TWEMPROXY:
 		return memcached_count(weight, sums);
 	case RING_LAYOUT_LIBMEMCACHED_EQUAL:
 		return EQUAL_POINTS;
-	case RING_LAYOUT_LIBMEMCACHED_SPY:
-		return KETAMA_POINTS;
 	case RING_LAYOUT_NGINX_CONSISTENT:
 		return (uint64_t)weight * KETAMA_POINTS;
 	case RING_LAYOUT_HAPROXY:
@@ -131,6 +134,8 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 		return share_of(weight, sums, KETAMA_POINTS / POINTS_A_HASH) * HASH_RING_POINTS;
 	case RING_LAYOUT_DALLI:
 		return share_of(weight, sums, KETAMA_POINTS);
+	case RING_LAYOUT_CARBON_RELAY:
+	case RING_LAYOUT_CARBON_RELAY_FNV1A:
 	case RING_LAYOUT_CARBON:
 	case RING_LAYOUT_CARBON_FNV1A:
 		return EQUAL_POINTS;
@@ -294,33 +299,6 @@ static struct point *add_dalli(struct point *p, const struct ring_spec *spec, ui
 	return p;
 }
 
-/*
- * "('10.0.0.1', 'a'):7", as python writes a pair, or "7-a"; without an instance None, or the
- * address.
- */
-static struct point *add_carbon(struct point *p, const struct ring_spec *spec, uint32_t node,
-				uint32_t count)
-{
-	const struct ring_node *n = &spec->nodes[node];
-	int host = (int)span_find(span_str(n->address), ':');
-	char text[2 * TEXT_ROOM];
-
-	for (uint32_t i = 0; i < count; i++) {
-		int size = spec->layout == RING_LAYOUT_CARBON_FNV1A
-				   ? snprintf(text, sizeof(text), "%u-%s", i, n->label)
-			   : n->has_name ? snprintf(text, sizeof(text), "('%.*s', '%s'):%u", host,
-						    n->address, n->label, i)
-					 : snprintf(text, sizeof(text), "('%.*s', None):%u", host,
-						    n->address, i);
-
-		*p++ = (struct point){
-			.at = (uint64_t)key_hash32(spec->hash, span_of(text, (size_t)size)) << 48,
-			.node = node
-		};
-	}
-	return p;
-}
-
 struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uint32_t node,
 			      uint32_t count)
 {
@@ -336,8 +314,8 @@ struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uin
 		return add_hash_ring(p, spec, node, count);
 	if (spec->layout == RING_LAYOUT_DALLI)
 		return add_dalli(p, spec, node, count);
-	if (spec->layout == RING_LAYOUT_CARBON || spec->layout == RING_LAYOUT_CARBON_FNV1A)
-		return add_carbon(p, spec, node, count);
+	if (graphite_is_carbon_relay(spec->layout) || graphite_is_c_relay(spec->layout))
+		return graphite_add_points(p, spec, node, count);
 	return add_memcached(p, spec, node, count);
 }
 
@@ -403,7 +381,7 @@ size_t peer_points_finish(const struct ring_spec *spec, struct point *points, si
 	/* The arcs of both end before a point: hash_ring looks for the first one above a hash. */
 	if (spec->layout == RING_LAYOUT_DALLI || spec->layout == RING_LAYOUT_HASH_RING)
 		move_down(points, count);
-	if (spec->layout != RING_LAYOUT_NGINX_CONSISTENT)
+	if (spec->layout != RING_LAYOUT_NGINX_CONSISTENT && !graphite_is_c_relay(spec->layout))
 		return count;
 	for (size_t i = 1; i < count; i++)
 		if (points[i].at != points[kept - 1].at)

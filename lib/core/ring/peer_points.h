@@ -28,9 +28,9 @@ struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uin
 			      uint32_t count);
 
 /*
- * What the peer does with all points once they are in order: nginx drops all but the first of equal
- * ones; haproxy looks for the nearest point, so that an arc ends half-way to the next. Returns how
- * many are left.
+ * What the peer does with all points once they are in order: nginx and carbon-c-relay drop all but
+ * the first of equal ones; haproxy looks for the nearest point, so that an arc ends half-way to the
+ * next. Returns how many are left.
  */
 size_t peer_points_finish(const struct ring_spec *spec, struct point *points, size_t count);
 

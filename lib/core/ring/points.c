@@ -6,6 +6,7 @@
 #include "core/ring/points.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -13,6 +14,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/xxh.h"
+#include "core/ring/graphite.h"
 #include "core/ring/peer_points.h"
 
 #include "base/banned.h"
@@ -179,54 +181,62 @@ static struct point *sort_points(struct point *points, size_t count)
 	return at;
 }
 
-static uint32_t *as_configured(const struct ring_spec *spec)
+/* The context of qsort_r for the two orders below. */
+struct node_order {
+	const struct ring_spec *spec;
+};
+
+static int compare_labels(const void *a, const void *b, void *arg)
+{
+	const struct ring_node *nodes = ((const struct node_order *)arg)->spec->nodes;
+
+	return strcmp(nodes[*(const uint32_t *)a].label, nodes[*(const uint32_t *)b].label);
+}
+
+static int compare_relay_nodes(const void *a, const void *b, void *arg)
+{
+	return graphite_compare_nodes(((const struct node_order *)arg)->spec, *(const uint32_t *)a,
+				      *(const uint32_t *)b);
+}
+
+/* The indexes of the nodes, sorted by compare, or in the order of the ring file if it is NULL. */
+static uint32_t *sorted_nodes(const struct ring_spec *spec,
+			      int (*compare)(const void *, const void *, void *))
 {
 	uint32_t *order = mem_resize(NULL, spec->node_count, sizeof(*order));
 
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		order[i] = i;
+	if (compare != NULL)
+		qsort_r(order, spec->node_count, sizeof(*order), compare,
+			&(struct node_order){ spec });
 	return order;
 }
 
 uint32_t *points_by_label(const struct ring_spec *spec)
 {
-	uint32_t *order = as_configured(spec);
-
-	/* Heap sort by label: no recursion, no worst case. */
-	for (uint32_t end = spec->node_count, root = end / 2; end > 1;) {
-		uint32_t at, child, moving;
-
-		if (root > 0) {
-			moving = order[--root];
-		} else {
-			moving = order[--end];
-			order[end] = order[0];
-		}
-		for (at = root; (child = 2 * at + 1) < end; at = child) {
-			if (child + 1 < end && strcmp(spec->nodes[order[child]].label,
-						      spec->nodes[order[child + 1]].label) < 0)
-				child++;
-			if (strcmp(spec->nodes[moving].label, spec->nodes[order[child]].label) >= 0)
-				break;
-			order[at] = order[child];
-		}
-		order[at] = moving;
-	}
-	return order;
+	return sorted_nodes(spec, compare_labels);
 }
 
-/* Node by node, in the order by which the layout breaks ties. */
+uint32_t *points_node_order(const struct ring_spec *spec)
+{
+	if (has_own_points(spec))
+		return points_by_label(spec);
+	if (graphite_is_c_relay(spec->layout) || spec->layout == RING_LAYOUT_CARBON_JUMP)
+		return sorted_nodes(spec, compare_relay_nodes);
+	return sorted_nodes(spec, NULL);
+}
+
 static struct point *add_points(struct point *p, const struct ring_spec *spec,
 				const uint32_t *counts)
 {
-	bool is_own = has_own_points(spec);
-	uint32_t *order = is_own ? points_by_label(spec) : as_configured(spec);
+	uint32_t *order = points_node_order(spec);
 
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		uint32_t node = order[i];
 
-		p = is_own ? add_ring_points(p, spec, node, counts[node])
-			   : peer_points_add(p, spec, node, counts[node]);
+		p = has_own_points(spec) ? add_ring_points(p, spec, node, counts[node])
+					 : peer_points_add(p, spec, node, counts[node]);
 	}
 	mem_free(order);
 	return p;
@@ -243,6 +253,8 @@ struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts
 		end = add_points(points, spec, counts);
 	}
 	assert(end == points + total);
+	if (graphite_is_carbon_relay(spec->layout))
+		graphite_displace_points(points, total);
 	return sort_points(points, total);
 }
 

@@ -37,4 +37,10 @@ void points_search(const struct ring_spec *spec, const uint32_t *counts, const b
 /* The nodes in the order of their labels; freed with mem_free. */
 uint32_t *points_by_label(const struct ring_spec *spec);
 
+/*
+ * Return the node indexes in the order in which the layout breaks ties, or for jump_fnv1a_ch
+ * numbers its buckets. The caller frees the array with mem_free.
+ */
+uint32_t *points_node_order(const struct ring_spec *spec);
+
 #endif

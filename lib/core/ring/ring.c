@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
+#include "codec/crc.h"
 #include "core/ring/circle.h"
 #include "core/ring/maglev.h"
 #include "core/ring/partitions.h"
@@ -22,6 +23,7 @@
 
 enum {
 	BATCH = 256,
+	DALLI_ATTEMPTS = 20,
 	SEARCHED_MAX = 4, /* keys, before it is faster to sort the points */
 };
 
@@ -31,6 +33,8 @@ struct ring {
 	bool is_avalanched;
 	uint64_t seed;
 	char tag_open, tag_close;
+	struct balance balance;
+	bool is_rehashing; /* dalli with a server down: the circle includes that server */
 	uint32_t node_count, replicas;
 	bool *takes_keys; /* by node */
 	uint32_t *point_counts; /* by node */
@@ -40,7 +44,7 @@ struct ring {
 	struct circle circle; /* empty where a function computes the nodes of a hash */
 	struct remainder remainder; /* modulo and nginx */
 	struct straws *straws; /* rendezvous and tree */
-	uint32_t *places; /* maglev and envoy-maglev; jump_fnv1a_ch: the nodes by name */
+	uint32_t *places; /* maglev and envoy-maglev; jump_fnv1a_ch: the node of each bucket */
 };
 
 uint32_t ring_jump(uint64_t hash, uint32_t buckets)
@@ -91,6 +95,28 @@ static void find_by_probes(const struct ring *ring, uint64_t hash, uint32_t *nod
 {
 	for (uint32_t found = 0; found < ring->replicas; found++)
 		nodes[found] = circle_probe(&ring->circle, hash, nodes, found);
+}
+
+/*
+ * dalli does not move the key of a server that is down to the next server on the circle. It hashes
+ * the key again behind the number of the attempt. Where dalli gives up, take the nodes in order.
+ */
+static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *nodes)
+{
+	const struct circle *c = &ring->circle;
+	uint32_t found = 0, prefix = 0;
+
+	for (uint32_t attempt = 0; found < ring->replicas; attempt++) {
+		char digits[NUM_TEXT_BYTES];
+		uint32_t node =
+			attempt >= DALLI_ATTEMPTS
+				? attempt - DALLI_ATTEMPTS
+				: c->owners[circle_find(c, (uint64_t)crc32(prefix, key) << 32)];
+
+		if (ring->takes_keys[node] && !ring_is_among(nodes, found, node))
+			nodes[found++] = node;
+		prefix = crc32(0, span_of(digits, num_put(attempt, digits)));
+	}
 }
 
 /* Gives the nodes of a hash where that is not done by arcs. */
@@ -145,12 +171,25 @@ static int check_replicas(const struct ring *ring, struct err *err)
 	return 0;
 }
 
+static void build_rehash_circle(struct ring *ring, const struct ring_spec *spec,
+				const struct point *points, size_t count)
+{
+	bool *is_listed = mem_zalloc(spec->node_count, sizeof(*is_listed));
+
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		is_listed[i] = ring->takes_keys[i] || spec->nodes[i].state == RING_STATE_DOWN;
+	circle_init(&ring->circle, points, count, is_listed, 1);
+	mem_free(is_listed);
+}
+
 static void build_circle(struct ring *ring, const struct ring_spec *spec)
 {
 	size_t count = ring->points;
 	struct point *points = points_build(spec, ring->point_counts, &count);
 
-	if (ring->layout == RING_LAYOUT_MULTI_PROBE)
+	if (ring->is_rehashing)
+		build_rehash_circle(ring, spec, points, count);
+	else if (ring->layout == RING_LAYOUT_MULTI_PROBE)
 		circle_init(&ring->circle, points, drop_idle(ring, points, count), ring->takes_keys,
 			    1);
 	else
@@ -175,7 +214,7 @@ static void finish(struct ring *ring, const struct ring_spec *spec)
 	else if (ring->layout == RING_LAYOUT_MAGLEV || ring->layout == RING_LAYOUT_ENVOY_MAGLEV)
 		ring->places = maglev_new(spec, ring->takes_keys);
 	else if (ring->layout == RING_LAYOUT_CARBON_JUMP)
-		ring->places = points_by_label(spec);
+		ring->places = points_node_order(spec);
 }
 
 static bool has_points(enum ring_layout layout)
@@ -193,7 +232,8 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	assert(replicas >= 1);
 	assert(replicas <= LIMIT_RING_REPLICAS);
 	ring->layout = spec->layout;
-	ring->hash = spec->hash;
+	ring->hash = spec->balance.method == BALANCE_SOURCE ? RING_HASH_ADDRESS : spec->hash;
+	ring->balance = spec->balance;
 	ring->is_avalanched = spec->is_avalanched;
 	ring->seed = spec->seed;
 	ring->tag_open = spec->tag_open;
@@ -210,6 +250,8 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		ring->takes_keys[i] =
 			spec->nodes[i].state == RING_STATE_UP && ring->point_counts[i] > 0;
+	for (uint32_t i = 0; i < spec->node_count && spec->layout == RING_LAYOUT_DALLI; i++)
+		ring->is_rehashing = ring->is_rehashing || spec->nodes[i].state == RING_STATE_DOWN;
 	if (r == 0)
 		r = check_replicas(ring, err);
 	if (r < 0) {
@@ -269,7 +311,8 @@ void ring_free(struct ring *ring)
 
 bool ring_has_points(const struct ring *ring)
 {
-	return ring->circle.owners != NULL && ring->layout != RING_LAYOUT_MULTI_PROBE;
+	return ring->circle.owners != NULL && ring->layout != RING_LAYOUT_MULTI_PROBE &&
+	       !ring->is_rehashing;
 }
 
 uint32_t ring_point_count(const struct ring *ring, uint32_t node)
@@ -284,20 +327,34 @@ uint32_t ring_point_count(const struct ring *ring, uint32_t node)
  */
 struct span ring_hashed_part(const struct ring *ring, struct span key)
 {
-	size_t left = span_find(key, ring->tag_open);
-	struct span inside = span_from(key, left + 1);
-	size_t right = span_find(inside, ring->tag_close);
+	struct span inside;
+	size_t left, right;
 
+	if (ring->balance.method == BALANCE_URI)
+		key = balance_uri_part(&ring->balance, key);
+	left = span_find(key, ring->tag_open);
+	inside = span_from(key, left + 1);
+	right = span_find(inside, ring->tag_close);
 	return ring->tag_open != '\0' && left < key.len && right > 0 && right < inside.len
 		       ? span_of(inside.data, right)
 		       : key;
+}
+
+size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count)
+{
+	uint32_t hash;
+
+	for (size_t i = 0; ring->hash == RING_HASH_ADDRESS && i < count; i++)
+		if (!balance_source_hash(keys[i], &hash))
+			return i;
+	return count;
 }
 
 /* The parts of the keys that are hashed: the keys themselves where there is no tag. */
 static const struct span *hashed_parts(const struct ring *ring, const struct span *keys,
 				       size_t count, struct span *parts)
 {
-	if (ring->tag_open == '\0')
+	if (ring->tag_open == '\0' && ring->balance.method != BALANCE_URI)
 		return keys;
 	for (size_t i = 0; i < count; i++)
 		parts[i] = ring_hashed_part(ring, keys[i]);
@@ -366,7 +423,8 @@ uint64_t ring_arc_end(const struct ring *ring, size_t i, uint32_t *node_out)
 bool ring_hash_alike(const struct ring *a, const struct ring *b)
 {
 	return a->hash == b->hash && a->seed == b->seed && a->is_avalanched == b->is_avalanched &&
-	       a->tag_open == b->tag_open && a->tag_close == b->tag_close;
+	       a->tag_open == b->tag_open && a->tag_close == b->tag_close &&
+	       balance_equal(&a->balance, &b->balance);
 }
 
 /*
@@ -414,6 +472,11 @@ static void map_batch(const struct ring *ring, const struct span *keys, size_t c
 		for (size_t i = 0; i < count; i++)
 			remainder_nginx_nodes(&ring->remainder, parts[i], replicas,
 					      &nodes[i * replicas]);
+		return;
+	}
+	if (ring->is_rehashing) {
+		for (size_t i = 0; i < count; i++)
+			find_by_rehash(ring, parts[i], &nodes[i * replicas]);
 		return;
 	}
 	hash_parts(ring, parts, count, hashes);

@@ -69,6 +69,12 @@ int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t 
 /* The part of a key that is hashed: all of it, or what the tag encloses. */
 struct span ring_hashed_part(const struct ring *ring, struct span key);
 
+/*
+ * Return the index of the first key that the ring's peer could not receive, or count. Only "balance
+ * source" restricts keys, to IP addresses. ring_map accepts any key, so that shares can be sampled.
+ */
+size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count);
+
 /* Whether keys fall into arcs of a circle; other layouts compute the nodes of each hash. */
 bool ring_has_points(const struct ring *ring);
 

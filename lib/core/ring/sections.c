@@ -8,7 +8,8 @@
 void sections_begin(struct sections *m, struct span name)
 {
 	m->section = name;
-	m->layout = m->hash = m->tag = span_of(NULL, 0);
+	m->layout = m->hash = m->tag = m->key = span_of(NULL, 0);
+	m->balance = (struct balance){ .method = BALANCE_KEY };
 	m->is_avalanched = false;
 	m->fault.at = NULL;
 	buf_reset(&m->nodes);
@@ -36,6 +37,7 @@ void sections_end(struct sections *m)
 	if (!is_wanted || m->found++ > 0)
 		return;
 	m->taken = name;
+	m->taken_key = m->key;
 	m->refused = m->fault;
 	buf_add_str(m->to, "hashring 1\nlayout ");
 	buf_add(m->to, m->layout);
@@ -43,6 +45,10 @@ void sections_end(struct sections *m)
 		buf_add_str(m->to, "\nhash ");
 		buf_add(m->to, m->hash);
 		buf_add_str(m->to, m->is_avalanched ? "+avalanche" : "");
+	}
+	if (m->balance.method != BALANCE_KEY) {
+		buf_add_str(m->to, "\nbalance ");
+		balance_format(&m->balance, m->to);
 	}
 	if (m->tag.len > 0) {
 		buf_add_str(m->to, "\ntag ");

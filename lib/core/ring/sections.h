@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/span.h"
+#include "core/ring/balance.h"
 
 /* Why a section gives no ring. */
 struct sections_fault {
@@ -22,11 +23,13 @@ struct sections {
 	struct span section; /* where we are; data NULL: in none */
 	struct span layout, hash, tag; /* of the section; empty: not said */
 	bool is_avalanched;
+	struct balance balance;
+	struct span key; /* the expression whose value the peer hashes; empty: none */
 	struct sections_fault fault; /* the first of the section */
 	struct buf nodes; /* of the section */
 	struct buf *to;
 	struct sections_fault refused; /* that of the section that is meant */
-	struct span taken; /* its name */
+	struct span taken, taken_key; /* its name and its key expression */
 	unsigned found, count; /* sections that are meant, and all */
 	int error; /* of its nodes: 0, or -EMSGSIZE */
 };

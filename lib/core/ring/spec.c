@@ -85,7 +85,7 @@ static bool add_label(struct reader *r, const struct facts *f)
 	const struct ring_node *nodes = r->spec->nodes;
 	struct key_table *t = &r->labels;
 
-	if (r->spec->layout == RING_LAYOUT_CARBON)
+	if (r->spec->layout == RING_LAYOUT_CARBON || r->spec->layout == RING_LAYOUT_CARBON_RELAY)
 		return true; /* it hashes the host with the instance */
 	if (t->count == 0 && f->label.data == f->address.data)
 		return true;
@@ -238,6 +238,11 @@ static int read_setting(struct reader *r, struct span key, struct span value)
 		s->tag_open = value.data[0];
 		s->tag_close = value.data[1];
 		r->given.tag_line = r->line;
+	} else if (span_equal(key, SPAN_LITERAL("balance"))) {
+		if (!balance_parse(value, &s->balance))
+			return bad(r, "balance must be source, or uri with its options, not",
+				   value);
+		r->given.balance_line = r->line;
 	} else {
 		return bad(r, "unknown setting", key);
 	}
@@ -252,6 +257,8 @@ static int read_file_line(struct reader *r, struct span line)
 		return 0;
 	if (span_equal(key, SPAN_LITERAL("node")))
 		return read_node(r, line);
+	if (span_equal(key, SPAN_LITERAL("balance")))
+		return read_setting(r, key, span_trim(line));
 	if (!span_word(&line, &value) || span_word(&line, &more))
 		return bad(r, "needs exactly one value:", key);
 	return read_setting(r, key, value);

@@ -8,14 +8,15 @@
  *	vnodes 160                       ring: points for each unit of weight
  *	seed 0                           seed of the hash, where the layout has one
  *	tag {}                           hash only what these two enclose, where they do
+ *	balance uri depth 2              haproxy: see core/ring/balance.h
  *	node 10.0.1.1:11211 weight=600 zone=eu-1/r1 state=up name=cache-a
  *
  * name= is what our own layouts and twemproxy hash instead of the address, so that a host can be
  * replaced without moving a key; id= is that of a haproxy server, slots= those of a redis master,
  * tokens= those of a Cassandra node; zone= is where it stands, for `tree`. A node with state=down
  * or state=drain takes no keys, and no other key moves because of it, except where the peer itself
- * moves some (twemproxy, haproxy, envoy-maglev, modulo). The bare list of libketama (ADDRESS
- * [WEIGHT] a line) is read too.
+ * moves some (twemproxy, libmemcached, haproxy, envoy, modulo). The bare list of libketama
+ * (ADDRESS [WEIGHT] a line) is read too.
  */
 #ifndef CORE_RING_SPEC_H
 #define CORE_RING_SPEC_H
@@ -25,6 +26,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "core/ring/balance.h"
 #include "core/ring/key_hash.h"
 
 enum {
@@ -59,7 +61,9 @@ enum ring_layout {
 	RING_LAYOUT_CASSANDRA, /* the tokens of a cluster with Murmur3Partitioner */
 	RING_LAYOUT_HASH_RING, /* python's hash_ring */
 	RING_LAYOUT_DALLI, /* ruby's memcached client */
-	RING_LAYOUT_CARBON, /* graphite: carbon_ch */
+	RING_LAYOUT_CARBON_RELAY, /* Graphite's carbon-relay */
+	RING_LAYOUT_CARBON_RELAY_FNV1A, /* carbon-relay with ROUTER_HASH_TYPE = fnv1a_ch */
+	RING_LAYOUT_CARBON, /* carbon-c-relay: carbon_ch */
 	RING_LAYOUT_CARBON_FNV1A, /* fnv1a_ch */
 	RING_LAYOUT_CARBON_JUMP, /* jump_fnv1a_ch */
 	RING_LAYOUT_MODULO /* the hash modulo the sum of the weights */
@@ -105,6 +109,7 @@ struct ring_spec {
 	uint32_t vnodes;
 	uint64_t seed;
 	char tag_open, tag_close; /* both 0: whole keys are hashed */
+	struct balance balance; /* haproxy only */
 	struct ring_node *nodes;
 	uint32_t node_count;
 	int32_t *slots; /* redis: the node of each slot; else NULL */

@@ -1,0 +1,119 @@
+/*
+ * Parses and applies haproxy's "balance source" and "balance uri".
+ */
+#include "core/ring/balance.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/num.h"
+
+#include "base/banned.h"
+
+static bool parse_limit(struct span *text, uint32_t *out)
+{
+	struct span word;
+	uint64_t number;
+
+	if (!span_word(text, &word) || num_parse(word, 1, INT32_MAX, &number) < 0)
+		return false;
+	*out = (uint32_t)number;
+	return true;
+}
+
+bool balance_parse(struct span text, struct balance *out)
+{
+	struct balance b = { .method = BALANCE_URI };
+	struct span word;
+	bool is_valid = true;
+
+	if (span_equal(span_trim(text), SPAN_LITERAL("source"))) {
+		*out = (struct balance){ .method = BALANCE_SOURCE };
+		return true;
+	}
+	if (!span_word(&text, &word) || !span_equal(word, SPAN_LITERAL("uri")))
+		return false;
+	while (is_valid && span_word(&text, &word)) {
+		if (span_equal(word, SPAN_LITERAL("whole")))
+			b.is_whole = true;
+		else if (span_equal(word, SPAN_LITERAL("path-only")))
+			b.is_path_only = true;
+		else if (span_equal(word, SPAN_LITERAL("len")))
+			is_valid = parse_limit(&text, &b.len);
+		else
+			is_valid = span_equal(word, SPAN_LITERAL("depth")) &&
+				   parse_limit(&text, &b.depth);
+	}
+	if (is_valid)
+		*out = b;
+	return is_valid;
+}
+
+void balance_format(const struct balance *b, struct buf *out)
+{
+	assert(b->method != BALANCE_KEY);
+	buf_add_str(out, b->method == BALANCE_SOURCE ? "source" : "uri");
+	if (b->is_whole)
+		buf_add_str(out, " whole");
+	if (b->is_path_only)
+		buf_add_str(out, " path-only");
+	if (b->len > 0)
+		buf_addf(out, " len %u", b->len);
+	if (b->depth > 0)
+		buf_addf(out, " depth %u", b->depth);
+}
+
+bool balance_equal(const struct balance *a, const struct balance *b)
+{
+	return a->method == b->method && a->is_whole == b->is_whole &&
+	       a->is_path_only == b->is_path_only && a->len == b->len && a->depth == b->depth;
+}
+
+/* The URI from the first slash after its authority; empty if there is none. */
+static struct span without_authority(struct span uri)
+{
+	size_t colon = span_find(uri, ':');
+
+	if (span_starts(uri, SPAN_LITERAL("/")))
+		return uri;
+	if (!span_starts(span_from(uri, colon), SPAN_LITERAL("://")))
+		return span_of(uri.data, 0);
+	uri = span_from(uri, colon + 3);
+	return span_from(uri, span_find(uri, '/'));
+}
+
+struct span balance_uri_part(const struct balance *b, struct span uri)
+{
+	uint32_t slashes = 0;
+
+	if (b->is_path_only)
+		uri = without_authority(uri);
+	if (b->len > 0 && uri.len > b->len)
+		uri.len = b->len;
+	if (!b->is_whole)
+		uri.len = span_find(uri, '?');
+	for (size_t i = 0; b->depth > 0 && i < uri.len; i++)
+		if (uri.data[i] == '/' && ++slashes > b->depth)
+			return span_of(uri.data, i);
+	return uri;
+}
+
+bool balance_source_hash(struct span address, uint32_t *hash_out)
+{
+	char text[INET6_ADDRSTRLEN];
+	uint8_t bytes[16] = { 0 };
+	uint32_t hash = 0;
+
+	if (address.len == 0 || address.len >= sizeof(text) ||
+	    span_find(address, '\0') < address.len)
+		return false;
+	memcpy(text, address.data, address.len);
+	text[address.len] = '\0';
+	if (inet_pton(strchr(text, ':') == NULL ? AF_INET : AF_INET6, text, bytes) != 1)
+		return false;
+	for (unsigned i = 0; i < sizeof(bytes); i++)
+		hash ^= (uint32_t)bytes[i] << (24 - 8 * (i % 4));
+	*hash_out = hash;
+	return true;
+}

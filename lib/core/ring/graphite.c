@@ -1,0 +1,124 @@
+/*
+ * Places points as carbon 1.1 and carbon-c-relay 3.7 do. tests/peers/random_rings.py compares the
+ * result with both.
+ */
+#include "core/ring/graphite.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+
+#include "base/banned.h"
+
+enum {
+	DEFAULT_PORT = 2003,
+	POSITION_MAX = 0xffff,
+	POSITION_SHIFT = 48,
+	TEXT_BYTES = 2 * LIMIT_NAME_BYTES + 64
+};
+
+struct server {
+	struct span host; /* without the brackets of an IPv6 address */
+	uint64_t port;
+	const char *instance; /* NULL: none */
+};
+
+static struct server server_of(const struct ring_node *n)
+{
+	struct server s = { .port = DEFAULT_PORT, .instance = n->has_name ? n->label : NULL };
+	struct span rest = span_str(n->address);
+	bool has_brackets = rest.data[0] == '[';
+
+	rest = span_from(rest, has_brackets);
+	s.host = span_of(rest.data, span_find(rest, has_brackets ? ']' : ':'));
+	rest = span_from(rest, s.host.len + has_brackets + 1);
+	if (num_parse(rest, 0, UINT16_MAX, &s.port) < 0)
+		s.port = DEFAULT_PORT;
+	return s;
+}
+
+/* The text that is hashed for a point. With MD5 it is a tuple as Python prints it. */
+static int point_text(const struct ring_spec *spec, const struct server *s, uint32_t number,
+		      char text[static TEXT_BYTES])
+{
+	int host = (int)s->host.len;
+
+	if (spec->hash == RING_HASH_MD5_16 && s->instance != NULL)
+		return snprintf(text, TEXT_BYTES, "('%.*s', '%s'):%u", host, s->host.data,
+				s->instance, number);
+	if (spec->hash == RING_HASH_MD5_16)
+		return snprintf(text, TEXT_BYTES, "('%.*s', None):%u", host, s->host.data, number);
+	if (s->instance != NULL || graphite_is_carbon_relay(spec->layout))
+		return snprintf(text, TEXT_BYTES, "%u-%s", number,
+				s->instance != NULL ? s->instance : "None");
+	return snprintf(text, TEXT_BYTES, "%u-%.*s:%u", number, host, s->host.data,
+			(unsigned)s->port);
+}
+
+struct point *graphite_add_points(struct point *p, const struct ring_spec *spec, uint32_t node,
+				  uint32_t count)
+{
+	struct server s = server_of(&spec->nodes[node]);
+	char text[TEXT_BYTES];
+
+	for (uint32_t i = 0; i < count; i++) {
+		size_t size = (size_t)point_text(spec, &s, i, text);
+		uint64_t position = key_hash32(spec->hash, span_of(text, size));
+
+		*p++ = (struct point){ .at = position << POSITION_SHIFT, .node = node };
+	}
+	return p;
+}
+
+void graphite_displace_points(struct point *points, size_t count)
+{
+	/* For each position, how far ahead the search for a free one continues; 0: it is free. */
+	uint32_t *skips = mem_zalloc(POSITION_MAX + count + 1, sizeof(*skips));
+
+	for (size_t i = 0; i < count; i++) {
+		uint32_t position = (uint32_t)(points[i].at >> POSITION_SHIFT);
+
+		for (; skips[position] > 0; position += skips[position])
+			skips[position] += skips[position + skips[position]]; /* path halving */
+		skips[position] = 1;
+		/* A point may move past the last hash. It then serves only as a replica. */
+		points[i].at = position <= POSITION_MAX
+				       ? (uint64_t)position << POSITION_SHIFT
+				       : ((uint64_t)POSITION_MAX << POSITION_SHIFT) + position;
+	}
+	mem_free(skips);
+}
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+	return (a > b) - (a < b);
+}
+
+/* A server without an instance comes last. */
+static int compare_instances(const char *a, const char *b, bool is_numeric)
+{
+	uint64_t x, y;
+
+	if (a == NULL || b == NULL)
+		return (a == NULL) - (b == NULL);
+	if (is_numeric && num_parse(span_str(a), 0, INT32_MAX, &x) == 0 &&
+	    num_parse(span_str(b), 0, INT32_MAX, &y) == 0)
+		return compare_numbers(x, y);
+	return strcmp(a, b);
+}
+
+int graphite_compare_nodes(const struct ring_spec *spec, uint32_t one, uint32_t other)
+{
+	struct server a = server_of(&spec->nodes[one]), b = server_of(&spec->nodes[other]);
+	bool is_jump = spec->layout == RING_LAYOUT_CARBON_JUMP;
+	int order = is_jump ? 0 : span_compare(a.host, b.host);
+
+	if (order == 0)
+		order = spec->layout == RING_LAYOUT_CARBON_FNV1A
+				? compare_numbers(a.port, b.port)
+				: compare_instances(a.instance, b.instance, is_jump);
+	return order != 0 ? order : compare_numbers(one, other);
+}

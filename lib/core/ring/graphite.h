@@ -1,0 +1,43 @@
+/*
+ * The rings of Graphite's two relays. Both put 100 points for each server on a circle of 16 bits,
+ * so points often collide, and they resolve collisions differently:
+ *
+ * - carbon-relay moves the later point up until its position is free, so the order of the
+ *   configuration matters.
+ * - carbon-c-relay gives the position to the server with the lowest host name, and then the lowest
+ *   instance (carbon_ch) or port (fnv1a_ch).
+ */
+#ifndef CORE_RING_GRAPHITE_H
+#define CORE_RING_GRAPHITE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "core/ring/spec.h"
+
+static inline bool graphite_is_carbon_relay(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_CARBON_RELAY || layout == RING_LAYOUT_CARBON_RELAY_FNV1A;
+}
+
+/* True for the two layouts of carbon-c-relay that have points. */
+static inline bool graphite_is_c_relay(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_CARBON || layout == RING_LAYOUT_CARBON_FNV1A;
+}
+
+/* Write count points of a node to p, and return the position after them. */
+struct point *graphite_add_points(struct point *p, const struct ring_spec *spec, uint32_t node,
+				  uint32_t count);
+
+/* Move colliding points as carbon-relay does. The points are in the order of their creation. */
+void graphite_displace_points(struct point *points, size_t count);
+
+/*
+ * Compare two nodes as strcmp does, in the order of carbon-c-relay: that in which they win a
+ * collision, or for jump_fnv1a_ch that of their buckets. The configuration order breaks a tie.
+ */
+int graphite_compare_nodes(const struct ring_spec *spec, uint32_t one, uint32_t other);
+
+#endif
