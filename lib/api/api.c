@@ -286,6 +286,7 @@ void api_free(struct api *api)
 	api_password_close(api);
 	api_login_close(api);
 	api_range_close(api);
+	api_observe_close(api);
 	api_queue_close(api);
 	api_watch_close(api);
 	api_slots_close(api);

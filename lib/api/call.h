@@ -134,6 +134,10 @@ struct api {
 	/* Locks and elections. */
 	struct api_place *places;
 	struct api_observer *observers;
+	struct api_observer
+		*next_observer; /* where the next time slice starts; NULL: at the head */
+	bool are_observers_behind; /* observer_timer is set */
+	struct loop_timer *observer_timer;
 	struct api_task *backup; /* the one that is being sent */
 	struct loop_timer *queue_timer;
 };

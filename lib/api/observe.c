@@ -1,10 +1,14 @@
 /*
  * An observer gets every leader and every value that a leader proclaims, in order: for each
  * revision that changed a key under the name, the leader at that revision is looked up.
+ *
+ * Each lookup scans all keys under the name, which may be any prefix that the user can read. So the
+ * observers share a time slice; when it is used up, a timer continues with the next observer.
  */
 #include "api/observe.h"
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
 #include "api/auth.h"
@@ -15,7 +19,8 @@
 #include "base/banned.h"
 
 enum {
-	QUEUE_BYTES = 1 << 20 /* an observer that has not taken so much is cut off */
+	QUEUE_BYTES = 1 << 20, /* an observer that has not taken so much is cut off */
+	CHANGES = 4096 /* examined for one observer at a time */
 };
 
 struct api_observer {
@@ -30,6 +35,8 @@ static void end_observer(struct api_call *call)
 {
 	struct api_observer *observer = call->observer;
 
+	if (call->api->next_observer == observer)
+		call->api->next_observer = observer->next;
 	*observer->link = observer->next;
 	if (observer->next != NULL)
 		observer->next->link = observer->link;
@@ -59,29 +66,69 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 	return api_send(call, &response->base);
 }
 
-static void send_to_all(void *arg)
+/*
+ * Report the changes that an observer has not seen. Return false if the time ran out first. The
+ * observer may have ended afterwards.
+ */
+static bool feed_observer(struct api_observer *o, uint64_t until_us)
 {
-	struct api *api = arg;
-	struct api_observer *next;
+	struct api *api = o->call->api;
+	const struct kv_events *events = &api->events;
 
-	for (struct api_observer *o = api->observers; o != NULL; o = next) {
-		const struct kv *kv = replica_kv(api->replica);
+	while (o->place.next_revision <= api_revision(api)) {
 		uint64_t last = 0;
 
-		next = o->next;
-		if (kv_watch_read(kv, &o->place, &api->events) != KV_OK) {
-			/* Too far behind to know who led meanwhile. */
-			o->place.next_revision = api->events.compact_revision;
-			continue;
+		if (kv_watch_read(replica_kv(api->replica), &o->place, &api->events) != KV_OK) {
+			/* The leaders in between are unknown; go on with the oldest known. */
+			o->place.next_revision = events->compact_revision + 1;
+			if (!send_leader(o, events->compact_revision))
+				return true;
 		}
-		for (size_t i = 0; i < api->events.count; i++) {
-			uint64_t revision = api->events.events[i].item.mod_revision;
+		for (size_t i = 0; i < events->count; i++) {
+			uint64_t revision = events->events[i].item.mod_revision;
 
-			if (revision != last && !send_leader(o, revision))
-				break;
+			if (revision == last)
+				continue;
+			if (!send_leader(o, revision))
+				return true;
 			last = revision;
+			if (clock_now_us() >= until_us) {
+				o->place.next_revision = revision + 1;
+				return false;
+			}
+		}
+		if (clock_now_us() >= until_us)
+			return false;
+	}
+	return true;
+}
+
+/* Feed the observers for one time slice, starting where the previous slice stopped. */
+static void feed_observers(void *arg)
+{
+	struct api *api = arg;
+	uint64_t until_us = clock_now_us() + api->config.watch_turn_us;
+	struct api_observer *o = api->next_observer;
+
+	/* After a partial pass, the observers at the head of the list may be behind. */
+	api->are_observers_behind = o != NULL;
+	for (o = o == NULL ? api->observers : o; o != NULL; o = api->next_observer) {
+		api->next_observer = o->next;
+		if (!feed_observer(o, until_us)) {
+			api->are_observers_behind = true;
+			break;
 		}
 	}
+	if (api->are_observers_behind)
+		loop_timer_set(api->observer_timer, loop_now_ms(api->loop));
+}
+
+static void on_applied(void *arg)
+{
+	struct api *api = arg;
+
+	if (api->observers != NULL && !api->are_observers_behind)
+		feed_observers(api);
 }
 
 static void begin(struct api_call *call)
@@ -110,7 +157,8 @@ void api_observe(struct api_call *call, const ProtobufCMessage *message)
 	observer = mem_zalloc(1, sizeof(*observer) + API_QUEUE_KEYS_BYTES(name.len));
 	observer->call = call;
 	observer->place = (struct kv_watch){ .keys = api_queue_keys(observer->keys, name),
-					     .next_revision = UINT64_MAX };
+					     .next_revision = UINT64_MAX,
+					     .changes_max = CHANGES };
 	observer->next = api->observers;
 	observer->link = &api->observers;
 	if (observer->next != NULL)
@@ -123,5 +171,13 @@ void api_observe(struct api_call *call, const ProtobufCMessage *message)
 
 void api_observe_open(struct api *api)
 {
-	replica_on_applied(api->replica, send_to_all, api);
+	api->observer_timer = loop_timer_new(api->loop, feed_observers, api);
+	replica_on_applied(api->replica, on_applied, api);
+	replica_on_replaced(api->replica, on_applied, api);
+}
+
+void api_observe_close(struct api *api)
+{
+	assert(api->observers == NULL);
+	loop_timer_free(api->observer_timer);
 }

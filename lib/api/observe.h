@@ -6,7 +6,8 @@
 
 struct api;
 
-/* For api_new. */
+/* For api_new and api_free. */
 void api_observe_open(struct api *api);
+void api_observe_close(struct api *api);
 
 #endif

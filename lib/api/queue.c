@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
+#include "core/kv/limit.h"
 #include "api/slots.h"
 
 #include "base/banned.h"
@@ -53,6 +54,7 @@ static void end_place(struct api_call *call)
 	*place->link = place->next;
 	if (place->next != NULL)
 		place->next->link = place->link;
+	buf_release(&place->predecessor);
 	mem_free(place->bytes);
 	mem_free(place);
 }
@@ -112,18 +114,43 @@ static bool is_there(struct api *api, struct span key, uint64_t revision)
 	       api->reply.item_count == 1 && api->reply.items[0].create_revision == revision;
 }
 
+/*
+ * Return whether an older key is still in the queue. The queue is scanned only when the remembered
+ * predecessor has gone, so that a release costs one scan rather than one for each waiter.
+ */
+static bool has_predecessor(struct api_place *place)
+{
+	struct api *api = place->call->api;
+	struct kv_range range = { .keys = place->keys,
+				  .limit = 1,
+				  .order = KV_SORT_DESCEND,
+				  .target = KV_SORT_CREATE,
+				  .is_keys_only = true,
+				  .max_create = place->revision - 1 };
+
+	if (place->predecessor_revision != 0 &&
+	    is_there(api, buf_span(&place->predecessor), place->predecessor_revision))
+		return true;
+	if (kv_range(replica_kv(api->replica), &range, &api->reply) != KV_OK)
+		return true;
+	if (api->reply.item_count == 0)
+		return false;
+	buf_reset(&place->predecessor);
+	buf_add(&place->predecessor, api->reply.items[0].key);
+	place->predecessor_revision = api->reply.items[0].create_revision;
+	return true;
+}
+
 /* Looks whether it is this place's turn; the place may be over when it returns. */
 static void look(struct api_place *place)
 {
 	struct api *api = place->call->api;
-	const struct kv_item *first;
 
 	if (!is_there(api, place->key, place->revision)) {
 		enter(place); /* at the end of the queue, if the lease still lives */
 		return;
 	}
-	first = api_queue_first(api, place->keys, 0);
-	if (first != NULL && first->create_revision == place->revision)
+	if (!has_predecessor(place))
 		place->on_turn(place);
 }
 
@@ -203,6 +230,7 @@ static void start_waiting(struct api_place *place, uint64_t revision)
 	struct api *api = place->call->api;
 
 	place->revision = revision;
+	place->predecessor_revision = 0;
 	place->watch.next_revision = revision + 1;
 	set_timer(api);
 	look(place);
@@ -324,6 +352,7 @@ static struct api_place *new_place(struct api_call *call, const struct api_queue
 		memcpy(value, options->value.data, options->value.len);
 	place->name = span_of(place->bytes, options->name.len);
 	place->value = span_of(value, options->value.len);
+	buf_init(&place->predecessor, LIMIT_KV_KEY_BYTES);
 	place->keeps_value = options->keeps_value;
 	place->on_turn = options->on_turn;
 	place->deadline_ms = call->request->timeout_ms == 0

@@ -21,6 +21,8 @@ struct api_place {
 	uint64_t old_revision; /* of a key that was there already, while its value changes */
 	bool is_gone; /* the client hung up while the key was on its way */
 	bool keeps_value; /* a key that is there already stays as it is */
+	struct buf predecessor; /* the key just ahead in the queue, when last looked up */
+	uint64_t predecessor_revision; /* of its creation; 0: not known */
 	struct kv_watch watch; /* of keys that go */
 	uint64_t deadline_ms; /* UINT64_MAX: none */
 	void (*on_turn)(struct api_place *place); /* answers the call */

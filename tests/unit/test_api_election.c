@@ -189,3 +189,41 @@ static void test_api_election__a_reign(void **state)
 	ask("/v3/election/proclaim", body, 500, ERROR("election: not leader", "2"));
 	close_api();
 }
+
+static void test_api_election__a_waiter_whose_predecessor_leaves_keeps_waiting(void **state)
+{
+	struct http_request second, third;
+
+	(void)state;
+	open_with_leases();
+	change("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}");
+	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\"}");
+	wait_for(&third, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	second.on_gone(&second);
+	host_turn();
+	assert_false(host.is_ended);
+	ask("/v3/lock/unlock", "{\"key\":\"bC83\"}", 200,
+	    "{" HEADER("6") ",\"key\":\"bC84\",\"create_revision\":\"4\"}");
+	close_api();
+}
+
+/* The time slice is a microsecond, which is less than the lookups for all observers take. */
+static void test_api_election__observers_yield_and_still_see_every_leader(void **state)
+{
+	static struct http_request observers[200];
+
+	(void)state;
+	host_open();
+	api = api_new(&(struct api_config){ .watch_turn_us = 1 });
+	for (size_t i = 0; i < 200; i++)
+		wait_for(&observers[i], "/v3/election/observe", "{\"name\":\"ZQ==\"}");
+	for (int i = 0; i < 3; i++)
+		change("/v3/kv/put", "{\"key\":\"ZS83\"}");
+	assert_in_range(host.chunk_count, 1, 199);
+	for (int turn = 0; turn < 2000; turn++)
+		host_pass(1);
+	assert_int_equal(host.chunk_count, 3 * 200);
+	for (size_t i = 0; i < 200; i++)
+		observers[i].on_gone(&observers[i]);
+	close_api();
+}

@@ -106,6 +106,33 @@ static void test_api_range__a_large_range_in_another_order_is_read_in_pieces_too
 	close_api();
 }
 
+static void test_api_range__the_last_attempt_at_an_overtaken_range_is_bounded(void **state)
+{
+	struct http_request request = request_of(
+		"POST", "/v3/kv/range",
+		"{\"key\":\"AA==\",\"range_end\":\"AA==\",\"sort_target\":\"VALUE\",\"limit\":1}");
+	struct buf body = BUF_INIT(4 << 20);
+
+	(void)state;
+	open_api();
+	for (int i = 0; i < 26; i++) {
+		buf_reset(&body);
+		buf_addf(&body, "{\"key\":\"YWF%c\",\"value\":\"", 'a' + i);
+		for (int j = 0; j < 170000; j++)
+			buf_add_str(&body, "YWFhYWFh");
+		buf_add_str(&body, "\"}");
+		change("/v3/kv/put", body.data);
+	}
+	send(&request);
+	forget_before("29");
+	forget_before("31");
+	assert_false(host.is_ended);
+	forget_before("33");
+	assert_non_null(strstr(host.said.data, "too much at once"));
+	buf_release(&body);
+	close_api();
+}
+
 static void test_api_range__a_large_range_whose_revision_goes_begins_anew(void **state)
 {
 	static const char past[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"revision\":21}";

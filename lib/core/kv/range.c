@@ -7,8 +7,7 @@
  */
 #include "core/kv/range.h"
 
-#include <string.h>
-
+#include "base/assert.h"
 #include "codec/wire.h"
 #include "core/kv/limit.h"
 #include "core/kv/state.h"
@@ -71,18 +70,25 @@ static void add_item(const struct kv_range *range, const struct kv_record *recor
 
 /* --- Ranges that are sorted by something else than the key. */
 
-/* A text whose byte order is that of the values, also before others: a zero is two bytes. */
-static void add_value(struct buf *b, struct span value)
+/*
+ * Append an encoding of value that sorts like the value even when a key follows it: a zero byte
+ * becomes 0 255, and 0 0 ends it. Every byte is XORed with mask, which reverses the order if 255.
+ */
+static void add_value(struct buf *b, struct span value, uint8_t mask)
 {
-	const char *zero;
+	uint8_t *out = (uint8_t *)buf_room(b, 2 * value.len + 2);
+	size_t size = 0;
 
-	while (value.len > 0 && (zero = memchr(value.data, '\0', value.len)) != NULL) {
-		buf_add(b, span_of(value.data, (size_t)(zero - value.data)));
-		buf_add(b, span_of("\0\377", 2));
-		value = span_from(value, (size_t)(zero - value.data) + 1);
+	assert(out != NULL);
+	for (size_t i = 0; i < value.len; i++) {
+		uint8_t byte = (uint8_t)value.data[i];
+
+		out[size] = byte ^ mask;
+		out[size + 1] = (uint8_t)~mask; /* overwritten unless the byte is zero */
+		size += byte == 0 ? 2 : 1;
 	}
-	buf_add(b, value);
-	buf_add(b, span_of("\0\0", 2));
+	out[size] = out[size + 1] = mask;
+	buf_commit(b, size + 2);
 }
 
 static uint64_t number_of(enum kv_sort_target target, const struct kv_record *record)
@@ -100,16 +106,15 @@ static struct span place_of(struct kv_reading *r, const struct kv_record *record
 {
 	char number[sizeof(uint64_t)];
 	struct wire_writer w = wire_writer(number, sizeof(number));
+	bool is_descending = r->range.order == KV_SORT_DESCEND;
 	struct buf *b = &r->place;
 
 	buf_reset(b);
-	wire_put_u64(&w, number_of(r->range.target, record));
+	wire_put_u64(&w, number_of(r->range.target, record) ^ (is_descending ? UINT64_MAX : 0));
 	if (r->range.target == KV_SORT_VALUE)
-		add_value(b, kv_record_value(record));
+		add_value(b, kv_record_value(record), is_descending ? UINT8_MAX : 0);
 	else
 		buf_add(b, span_of(number, w.used));
-	for (size_t i = 0; r->range.order == KV_SORT_DESCEND && i < b->size; i++)
-		b->data[i] = (char)~b->data[i];
 	buf_add(b, kv_record_key(record));
 	return buf_span(b);
 }
