@@ -418,6 +418,7 @@ harm()
 	for purge in '' --purge; do
 		for ((step = 1, code = 137; code == 137; step++)); do
 			overwrite data 5000 100
+			touch -d 2020-01-01 data
 			rm -rf sub data.damaged*
 			code=0
 			# shellcheck disable=SC2086 # an option or none
