@@ -19,10 +19,11 @@
 #include "recode.h"
 #include "restore.h"
 #include "slices.h"
+#include "volumes.h"
 
 #include "base/banned.h"
 
-#define CREATOR "holdfast " HOLDFAST_VERSION
+#define CREATOR VOLUMES_CREATOR HOLDFAST_VERSION
 
 enum {
 	VOLUMES_MAX = 20 /* each but the last has twice the blocks of the one before it */

@@ -134,6 +134,15 @@ static void add_recovery(struct volume *v, uint64_t offset)
 				   .offset = offset + PAR2_RECOVERY_HEAD_BYTES };
 }
 
+static bool is_own_creator(const struct volume *v, uint64_t offset)
+{
+	char start[sizeof(VOLUMES_CREATOR) - 1];
+
+	return fd_read_at(v->fd, start, sizeof(start), offset + PAR2_HEADER_BYTES) ==
+		       sizeof(start) &&
+	       memcmp(start, VOLUMES_CREATOR, sizeof(start)) == 0;
+}
+
 static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
 {
 	struct volume *v = context;
@@ -157,6 +166,8 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 		all->packet_size = h->size;
 		add_recovery(v, offset);
 	}
+	if (h->type == PAR2_CREATOR)
+		all->is_own = is_own_creator(v, offset);
 	if (h->type >= PAR2_RECOVERY || size > LIMIT_PAR2_PACKET_BYTES)
 		return 0;
 	body = mem_alloc((size_t)size);
@@ -234,6 +245,45 @@ static void sort_recovery(struct volumes *v)
 	v->recovery_count = kept;
 }
 
+static bool exists(const struct volumes *v, const char *name)
+{
+	char *path = volumes_path(v, name);
+	struct stat st;
+	bool is_there = lstat(path, &st) == 0;
+
+	mem_free(path);
+	return is_there;
+}
+
+/* Replace the backslashes in a name with slashes, unless the name must be taken literally. */
+static void convert_name(const struct volumes *v, char *name)
+{
+	size_t size = strlen(name);
+	char *converted = mem_copy(name, size), *dir;
+
+	for (size_t i = 0; i < size; i++)
+		if (converted[i] == '\\')
+			converted[i] = '/';
+	dir = path_dir(converted);
+	/* ckcheck does not run on Windows, so the name of a lost file in its own set is literal. */
+	if (path_is_inside(span_of(converted, size)) && !exists(v, name) &&
+	    (!v->is_own || exists(v, dir)))
+		memcpy(name, converted, size);
+	mem_free(dir);
+	mem_free(converted);
+}
+
+/* Some Windows programs separate directories with backslashes, and then never with slashes. */
+static void convert_windows_names(struct volumes *v)
+{
+	for (size_t f = 0; f < v->set->file_count; f++)
+		if (strchr(v->set->files[f].name, '/') != NULL)
+			return;
+	for (size_t f = 0; f < v->set->file_count; f++)
+		if (strchr(v->set->files[f].name, '\\') != NULL)
+			convert_name(v, v->set->files[f].name);
+}
+
 int volumes_open(struct volumes *v, const char *path, const char *folder, struct progress *progress,
 		 struct err *err)
 {
@@ -272,8 +322,10 @@ int volumes_open(struct volumes *v, const char *path, const char *folder, struct
 		r = err_set(err, -EBADMSG, "no whole PAR2 packet in it");
 	if (r == 0)
 		r = par2_finish(v->set, err);
-	if (r == 0)
+	if (r == 0) {
 		sort_recovery(v);
+		convert_windows_names(v);
+	}
 	return r;
 }
 

@@ -14,6 +14,9 @@
 #include "codec/par2.h"
 #include "slices.h"
 
+/* How the creator packet of a set written by ckcheck begins. */
+#define VOLUMES_CREATOR "holdfast "
+
 /* Where the data of a recovery slice is. */
 struct recovery {
 	uint32_t exponent;
@@ -32,6 +35,7 @@ struct volumes {
 	bool has_foreign_packets; /* a volume holds packets of another set */
 	struct progress *progress; /* of all that is read for this set; or NULL */
 	uint64_t packet_size; /* private: of a recovery packet */
+	bool is_own; /* private: the set was written by ckcheck */
 	bool is_begun; /* private: set->id is known */
 };
 

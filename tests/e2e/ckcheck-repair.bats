@@ -129,6 +129,42 @@ make_sets()
 	done
 }
 
+# from_windows VOLUME...: give the packets another creator, and recompute their MD5 fields.
+from_windows()
+{
+	perl -0777 -i -MDigest::MD5=md5 -pe '
+		s/holdfast /QuickPar /g;
+		for (my $at = 0; $at < length; $at += $size) {
+			$size = unpack "V", substr $_, $at + 8, 4;
+			substr($_, $at + 16, 16) = md5(substr $_, $at + 32, $size - 32);
+		}' "$@"
+}
+
+@test "ckcheck: backslashes in a PAR2 set from Windows separate directories" {
+	mkdir -p top/d
+	cd top
+	seq 1000 >'d\f'
+	seq 2000 3000 >'..\out'
+	ckcheck protect --redundancy 100 -o set 'd\f' '..\out'
+	from_windows set*
+	run -0 ckcheck check set.par2
+	mv 'd\f' d/f
+	run -0 --separate-stderr ckcheck check set.par2
+	assert_output_has $'OK\td/f'
+	rm -r d '..\out'
+	run -0 ckcheck repair set.par2
+	seq 1000 | cmp - d/f
+	[ ! -e ../out ]
+}
+
+@test "ckcheck: a lost file with a backslash in its name is restored under that name" {
+	seq 1000 >'a\b'
+	ckcheck protect --redundancy 100 -o set 'a\b'
+	rm 'a\b'
+	run -0 ckcheck repair set.par2
+	seq 1000 | cmp - 'a\b'
+}
+
 @test "ckcheck: every verb processes all operands, also after one that fails" {
 	mkdir x y
 	for f in x/a y/b; do seq 1000 | gzip >$f; done
