@@ -61,7 +61,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct gossip_config, join), .fault = join_fault,
 	  .help = "members to ask for all others (default: wait until one comes)" },
 	KEYS_OPTION(struct gossip_config, "the key of the group, the same for all members"),
-	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
+	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct gossip_config, is_insecure),
 	  .help = "talk to other hosts without a key" },
 	{ .name = "interval", .letter = 'i', .kind = OPT_DURATION, .argument = "TIME",

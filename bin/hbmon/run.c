@@ -51,7 +51,7 @@ static const struct opt options[] = {
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, grace_ms),
 	  .help = "how late it may begin (default: 1h)" },
 	KEYS_OPTION(struct run_config, "the key of this job, from hbmon key"),
-	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
+	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct run_config, is_insecure),
 	  .help = "send to other hosts without a key" },
 	{ .name = "spool", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,

@@ -53,7 +53,7 @@ static const struct opt options[] = {
 	{ .name = "sd-notify", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct send_config, has_notify),
 	  .help = "the command says when it is ready and alive, as services of systemd do" },
-	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
+	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct send_config, is_insecure),
 	  .help = "send to other hosts without a key" },
 	{ .name = NULL },

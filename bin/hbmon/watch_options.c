@@ -37,7 +37,7 @@ const struct opt watch_options[] = {
 	{ .name = "old-key-file", .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, receiver.old_key_file),
 	  .help = "also accept senders whose keys were made of this one" },
-	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
+	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct watch_config, receiver.is_insecure),
 	  .help = "listen to other hosts without a key" },
 	{ .name = "detect", .kind = OPT_DURATION, .argument = "TIME",

@@ -18,6 +18,10 @@
 
 #include "base/banned.h"
 
+enum {
+	OPTIONS_MAX = 128 /* of one verb */
+};
+
 const struct opt *opt_find(const struct opt_verb *verb, struct span name)
 {
 	for (const struct opt *o = verb->options; o->name != NULL; o++)
@@ -192,6 +196,7 @@ struct cursor {
 	int argc;
 	int at;
 	size_t replaced; /* operands, by options that stand for one */
+	bool is_given[OPTIONS_MAX]; /* by index in the option table */
 };
 
 /* Stores o with its argument: the text behind the option's own, or the next word. */
@@ -210,6 +215,8 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 		}
 		text = c->argv[c->at++];
 	}
+	assert(o - verb->options < OPTIONS_MAX);
+	c->is_given[o - verb->options] = true;
 	c->replaced += o->is_operand;
 	r = store(o, verb->config, text);
 	return r < 0 ? refuse_value(o, r, text, err) : EXIT_YES;
@@ -308,6 +315,25 @@ static enum exit_code check_count(const struct opt_verb *verb, size_t count, str
 	return EXIT_USAGE;
 }
 
+static enum exit_code check_conflicts(const struct opt_verb *verb, const struct cursor *c,
+				      struct err *err)
+{
+	for (const struct opt *o = verb->options; o->name != NULL; o++) {
+		const struct opt *other;
+
+		if (o->conflicts == NULL)
+			continue;
+		other = opt_find(verb, span_str(o->conflicts));
+		assert(other != NULL);
+		if (c->is_given[o - verb->options] && c->is_given[other - verb->options]) {
+			err_set(err, -EINVAL, "--%s cannot be used with --%s", o->name,
+				other->name);
+			return EXIT_USAGE;
+		}
+	}
+	return EXIT_YES;
+}
+
 enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 			 struct opt_operands *operands_out, struct err *err)
 {
@@ -331,6 +357,8 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 			code = parse_letters(verb, word + 1, &c, err);
 		}
 	}
+	if (code == EXIT_YES)
+		code = check_conflicts(verb, &c, err);
 	if (code == EXIT_YES && opt_question(verb) == NULL)
 		code = check_count(verb, count, err);
 	if (code != EXIT_YES)

@@ -76,6 +76,7 @@ struct opt {
 	uint64_t min, max; /* numbers, sizes, durations */
 	const char *const *choices; /* OPT_CHOICE, ends with NULL */
 	const char *(*fault)(const char *text); /* OPT_TEXT: why it is wrong; NULL: it is not */
+	const char *conflicts; /* long name of an option that must not be given with this one */
 	enum opt_hint hint;
 	bool is_operand; /* stands for the first operand, so that a command begins one earlier */
 	bool is_hidden; /* test hooks, names known from other tools: not in help and completions */

@@ -183,6 +183,15 @@ refuses()
 	ckcheck sum --hmac key -o SUMS a
 }
 
+@test "config: hbmon refuses a key together with --insecure" {
+	make_key key
+	for call in 'watch -l 127.0.0.1:0' 'send 127.0.0.1:1' 'gossip -l 127.0.0.1:0' run; do
+		# shellcheck disable=SC2086 # words
+		run -64 timeout 60 hbmon $call --insecure -k key </dev/null
+		assert_output_has '--insecure cannot be used with --key-file'
+	done
+}
+
 @test "config: hbmon key restricts the mode of the file that it writes to" {
 	make_key key
 	(umask 022 && hbmon key -k key web1 >web1.key)
