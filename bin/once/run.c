@@ -361,7 +361,8 @@ static enum exit_code run(struct running *r, struct out *out)
 	uint64_t end_ms = clock_now_ms() + r->wait_ms;
 	enum exit_code code;
 
-	store_set_wait(r->store, r->wait_ms);
+	if (!r->config->skips_store_wait)
+		store_set_wait(r->store, r->wait_ms);
 	for (;;) {
 		uint64_t now_ms = clock_now_ms();
 

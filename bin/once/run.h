@@ -21,7 +21,7 @@ struct run_config {
 	uint64_t kept_ms, wait_ms, lost_ms, output_max, retries;
 	const char *slot; /* NULL: none */
 	const char *on_crash;
-	int keeps_all, never_waits, is_quiet;
+	int keeps_all, never_waits, skips_store_wait, is_quiet;
 	const char *match; /* NULL: nothing */
 	int status_fd; /* 0: none */
 	int crash_at; /* for tests: an enum crash_point */

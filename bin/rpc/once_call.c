@@ -37,6 +37,7 @@ char **once_call_words(const struct once_call *c, struct arena *texts)
 		"--pass-credentials", /* to rpc --launch, which applies env= */
 		is_idempotent ? "--keep=ok" : "--keep=always",
 		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
+		"--no-store-wait", /* so that the client can try another server */
 		"--status-fd",
 		fd,
 		"--wait",

@@ -131,3 +131,10 @@ assert_runs()
 	done
 	assert_runs 'A A A A'
 }
+
+@test "rpc: a keyed call is refused promptly while the store is down" {
+	serve --store http://127.0.0.1:1 -m mark='touch ran'
+	run timeout 120 rpc call -n -i k "$server" mark
+	assert_status 69
+	[ ! -e ran ]
+}
