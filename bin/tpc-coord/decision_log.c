@@ -66,12 +66,13 @@ struct decision_log {
 	struct loop_timer *timer; /* has failed: tells the waiters */
 };
 
-static bool had_heuristic_outcome(const struct journal_txn *t)
+/* Whether a verdict on this finished transaction needs more than the archive would retain. */
+static bool is_irregular(const struct journal_txn *t)
 {
 	for (uint32_t i = 0; i < t->description.count; i++)
 		if (t->answers[i] >= TXN_HEURISTIC_COMMIT)
 			return true;
-	return false;
+	return t->last == TXN_RECORD_BEGIN && t->description.store.len > 0;
 }
 
 /* Remove a finished transaction from the journal, and retain only what a verdict needs. */
@@ -93,8 +94,7 @@ static void apply(struct decision_log *l, const struct journal_record *r)
 	if (l->on_record != NULL)
 		l->on_record(l->record_arg, r, is_good);
 	t = journal_find(&l->journal, r->number);
-	if (t != NULL && journal_is_over(t) && !t->description.is_named &&
-	    !had_heuristic_outcome(t))
+	if (t != NULL && journal_is_over(t) && !t->description.is_named && !is_irregular(t))
 		archive_transaction(l, t);
 }
 
@@ -532,6 +532,8 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
 	/* The operator may have repaired the data by hand. */
 	if (t->is_given_up || t->answers[id->number] >= TXN_HEURISTIC_COMMIT)
 		return VERDICT_UNKNOWN;
+	if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0)
+		return VERDICT_UNKNOWN; /* it was forgotten when its store had no decision */
 	return t->last == TXN_RECORD_COMMIT ? VERDICT_COMMITTED : VERDICT_ABORTED;
 }
 

@@ -5,25 +5,17 @@
 #include "decision_store.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
-#include "client/decision.h"
-#include "codec/hex.h"
 
 #include "base/banned.h"
-
-enum {
-	TIMEOUT_MS = 5000,
-	ID_DIGITS = 16,
-	ID_BYTES = 2 * ID_DIGITS + 1 /* coordinator and number of the transaction */
-};
 
 struct waiting {
 	struct waiting *next;
 	struct decision_request request;
-	char id[ID_BYTES + 1];
+	struct decision_record record;
 	char *description;
 	enum decision_answer answer;
 	struct err why;
@@ -52,6 +44,7 @@ struct decision_stores *decision_stores_new(struct loop *loop)
 
 static void free_waiting(struct waiting *w)
 {
+	buf_release(&w->record.description);
 	mem_free(w->description);
 	mem_free(w);
 }
@@ -91,7 +84,7 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 	for (s = all->first; s != NULL; s = s->next)
 		if (strcmp(s->url, url) == 0)
 			return s;
-	if (store_open(&store, url, TIMEOUT_MS, err) < 0)
+	if (store_open(&store, url, DECISION_STORE_TIMEOUT_MS, err) < 0)
 		return NULL;
 	s = mem_zalloc(1, sizeof(*s));
 	s->loop = all->loop;
@@ -107,47 +100,59 @@ const char *decision_store_url(const struct decision_store *s)
 	return s->url;
 }
 
+static enum decision_answer decide(struct store *store, struct waiting *w)
+{
+	const struct decision_request *q = &w->request;
+
+	if (decision_make(store, &q->txn, q->verb == DECISION_COMMIT, &w->record, &w->why) !=
+	    STORE_DONE)
+		return DECISION_IS_UNKNOWN;
+	if (w->record.is_decided)
+		return w->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
+	if (clock_wall_ms() / 1000 <= q->expires_s)
+		return DECISION_IS_ABORT; /* it never reached the store */
+	(void)err_set(&w->why, 0, "the decision has expired; see tpc-coord forget --unfinished");
+	return DECISION_IS_UNKNOWN;
+}
+
 /* In the thread. */
 static void ask(void *arg)
 {
 	struct decision_store *s = arg;
 	struct waiting *w = s->first;
-	enum store_result result = STORE_DONE;
-	bool is_commit = false;
+	const struct decision_request *q = &w->request;
+	bool is_begun;
 
-	w->why.text[0] = '\0';
-	switch (w->request.verb) {
+	w->answer = DECISION_IS_UNKNOWN;
+	switch (q->verb) {
 	case DECISION_BEGIN:
-		result = decision_begin(s->store, w->id, w->request.description, &w->why);
+		if (decision_begin(s->store, &q->txn, &is_begun, &w->why) == STORE_DONE)
+			w->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
 		break;
 	case DECISION_COMMIT:
 	case DECISION_ABORT:
-		result = decision_make(s->store, w->id, w->request.verb == DECISION_COMMIT,
-				       &is_commit, &w->why);
+		w->answer = decide(s->store, w);
 		break;
 	case DECISION_END:
-	case DECISION_END_OTHER:
-		result = decision_end(s->store, w->id, w->request.verb == DECISION_END, &w->why);
+		if (decision_end(s->store, &q->txn, &q->outcome, &w->why) == STORE_DONE)
+			w->answer = DECISION_DONE;
 		break;
 	}
-	if (result != STORE_DONE)
-		w->answer = DECISION_IS_UNKNOWN;
-	else if (w->request.verb != DECISION_COMMIT && w->request.verb != DECISION_ABORT)
-		w->answer = DECISION_DONE;
-	else
-		w->answer = is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
 }
 
 static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
 	struct waiting *w = s->first;
+	const struct decision_reply reply = { .answer = w->answer,
+					      .why = w->why.text,
+					      .description = buf_span(&w->record.description) };
 
 	s->first = w->next;
 	if (s->first != NULL)
 		loop_work(s->loop, ask, on_done, s);
 	if (w->request.on_answer != NULL)
-		w->request.on_answer(w->request.arg, w->answer, w->why.text);
+		w->request.on_answer(w->request.arg, &reply);
 	free_waiting(w);
 }
 
@@ -156,12 +161,9 @@ void decision_store_ask(struct decision_store *s, const struct decision_request 
 	struct waiting *w = mem_zalloc(1, sizeof(*w)), **at = &s->first;
 
 	w->request = *request;
-	(void)snprintf(w->id, sizeof(w->id), "%016" PRIx64 ".%016" PRIx64, request->coordinator,
-		       request->number);
-	if (request->description.len > 0) {
-		w->description = mem_copy(request->description.data, request->description.len);
-		w->request.description.data = w->description;
-	}
+	w->description = mem_copy(request->txn.description.data, request->txn.description.len);
+	w->request.txn.description.data = w->description;
+	buf_init(&w->record.description, TXN_DESCRIPTION_BYTES);
 	while (*at != NULL)
 		at = &(*at)->next;
 	*at = w;
@@ -169,28 +171,9 @@ void decision_store_ask(struct decision_store *s, const struct decision_request 
 		loop_work(s->loop, ask, on_done, s);
 }
 
-struct listing {
-	decision_store_each *each;
-	void *arg;
-};
-
-static void on_begun(void *arg, const char *id, struct span description)
+int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
 {
-	const struct listing *l = arg;
-	struct span number = span_str(id), coordinator;
-	uint64_t numbers[2];
-
-	if (span_cut(&number, '.', &coordinator) && hex_number(coordinator, &numbers[0]) == 0 &&
-	    hex_number(number, &numbers[1]) == 0)
-		l->each(l->arg, numbers[0], numbers[1], description);
-}
-
-int decision_store_list(struct decision_store *s, decision_store_each *each, void *arg,
-			struct err *err)
-{
-	struct listing l = { each, arg };
-
-	return decision_list(s->store, on_begun, &l, err) == STORE_DONE ? 0 : -EIO;
+	return decision_list(s->store, each, arg, err) == STORE_DONE ? 0 : -EIO;
 }
 
 void decision_store_forget(struct decision_store *s, const void *arg)

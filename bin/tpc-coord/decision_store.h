@@ -7,7 +7,12 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "client/decision.h"
 #include "net/loop.h"
+
+enum {
+	DECISION_STORE_TIMEOUT_MS = 5000 /* of one request */
+};
 
 /* All that a process uses. */
 struct decision_stores;
@@ -30,23 +35,30 @@ enum decision_verb {
 	DECISION_BEGIN,
 	DECISION_COMMIT,
 	DECISION_ABORT,
-	DECISION_END, /* by its own coordinator */
-	DECISION_END_OTHER
+	DECISION_END
 };
 
 enum decision_answer {
 	DECISION_DONE, /* BEGIN, END: it is written */
 	DECISION_IS_COMMIT, /* COMMIT, ABORT: what was decided, by whomever */
-	DECISION_IS_ABORT,
+	DECISION_IS_ABORT, /* also BEGIN: it must not begin */
 	DECISION_IS_UNKNOWN /* no answer: ask again */
 };
 
-typedef void decision_store_fn(void *arg, enum decision_answer answer, const char *why);
+struct decision_reply {
+	enum decision_answer answer;
+	const char *why; /* of DECISION_IS_UNKNOWN */
+	struct span description; /* COMMIT, ABORT: the store's copy, which may be empty */
+};
+
+/* The reply is valid during the call. */
+typedef void decision_store_fn(void *arg, const struct decision_reply *reply);
 
 struct decision_request {
 	enum decision_verb verb;
-	uint64_t coordinator, number;
-	struct span description; /* of BEGIN; copied */
+	struct decision_txn txn; /* its description is copied */
+	uint64_t expires_s; /* as in its branch IDs */
+	struct decision_outcome outcome; /* of END */
 	decision_store_fn *on_answer; /* NULL: nobody waits */
 	void *arg;
 };
@@ -57,10 +69,8 @@ void decision_store_ask(struct decision_store *s, const struct decision_request 
  * Those that have begun and not ended. Blocks, and may not be called while the loop runs. -EIO: err
  * says why.
  */
-typedef void decision_store_each(void *arg, uint64_t coordinator, uint64_t number,
-				 struct span description);
-int decision_store_list(struct decision_store *s, decision_store_each *each, void *arg,
-			struct err *err) __attribute__((warn_unused_result));
+int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Nobody waits any more for answers with this arg. */
 void decision_store_forget(struct decision_store *s, const void *arg);

@@ -65,7 +65,7 @@ static void show_progress(void *arg)
 	loop_timer_set(f->progress, loop_now_ms(f->loop) + PROGRESS_MS);
 }
 
-enum exit_code follow_run(struct follow *f, struct out *out)
+void follow_wait(struct follow *f)
 {
 	uint64_t now_ms = loop_now_ms(f->loop);
 
@@ -83,5 +83,10 @@ enum exit_code follow_run(struct follow *f, struct out *out)
 	loop_timer_free(f->end);
 	loop_timer_free(f->progress);
 	f->end = NULL;
+}
+
+enum exit_code follow_run(struct follow *f, struct out *out)
+{
+	follow_wait(f);
 	return report_transaction(f->transaction, f->is_json, out);
 }

@@ -23,6 +23,9 @@ struct follow {
 /* To be called by the on_change of all transactions; before follow_run it does nothing. */
 void follow_change(struct follow *f);
 
+/* Run the loop until the transaction has ended or the time is up, without reporting it. */
+void follow_wait(struct follow *f);
+
 /* The status says how it ended. */
 enum exit_code follow_run(struct follow *f, struct out *out);
 

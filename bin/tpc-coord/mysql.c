@@ -49,6 +49,7 @@ static void *create(const struct participant_host *host, const char *address, st
 
 const struct participant_type mysql_type = {
 	.scheme = "mysql",
+	.is_shared = true,
 	.has_path = true,
 	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
 	.create = create,

@@ -106,3 +106,13 @@ const struct participant_type missing_type = {
 	.list = list_missing,
 	.release = release_missing,
 };
+
+bool participant_is_shared(struct span address)
+{
+	char *text = mem_copy(address.data, address.len);
+	const char *rest;
+	const struct participant_type *type = participant_find(text, &rest);
+
+	mem_free(text);
+	return type != NULL && type->is_shared;
+}

@@ -81,6 +81,7 @@ struct participant_list {
 struct participant_type {
 	const char *scheme; /* "pg" of pg:CONNINFO */
 	unsigned can; /* a sum of txn_can */
+	bool is_shared; /* a server that every host reaches at the same address */
 	bool has_path; /* the address is one: it is made absolute, since others use it later */
 	/*
 	 * The address is what follows the colon. Checks it and loads libraries, but need not
@@ -129,6 +130,9 @@ char *participant_address(const char *text);
 int participant_make_absolute(const char *address, struct span folder, struct span *work,
 			      struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Whether any host may finish a branch at this address; see is_shared. */
+bool participant_is_shared(struct span address);
 
 /* The type and the address of "pg:host=/run/postgresql"; NULL: there is no such type. */
 const struct participant_type *participant_find(const char *text, const char **address_out);

@@ -85,6 +85,7 @@ static void *create(const struct participant_host *host, const char *address, st
 
 const struct participant_type pg_type = {
 	.scheme = "pg",
+	.is_shared = true,
 	.can = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST,
 	.create = create,
 	.call = database_call,

@@ -11,6 +11,7 @@
 #include "log_folder.h"
 #include "report.h"
 #include "session.h"
+#include "store_query.h"
 #include "survey.h"
 #include "sweep.h"
 #include "takeover.h"
@@ -102,6 +103,11 @@ static void on_signal(void *arg)
 	loop_stop(p->host.loop);
 }
 
+static uint64_t survey_ms(const struct pass *p)
+{
+	return p->config->timeout_ms < SURVEY_MS ? p->config->timeout_ms : SURVEY_MS;
+}
+
 static bool has_work(const struct survey *s, const struct survey_log *log)
 {
 	const struct journal_txn *t = journal_first(decision_log_journal(log->log));
@@ -122,11 +128,9 @@ static bool has_work(const struct survey *s, const struct survey_log *log)
  */
 static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_FOLDER_LOGS])
 {
-	uint64_t timeout_ms = p->config->timeout_ms;
 	struct survey s;
 
-	if (survey_make(&s, p->config->log, NULL, timeout_ms < SURVEY_MS ? timeout_ms : SURVEY_MS,
-			NULL) < 0)
+	if (survey_make(&s, p->config->log, NULL, survey_ms(p), NULL) < 0)
 		return;
 	for (size_t i = 0; i < s.count; i++)
 		is_idle[s.logs[i].number] = !has_work(&s, &s.logs[i]);
@@ -139,9 +143,6 @@ static void open_logs(struct pass *p, const bool is_idle[static LOG_FOLDER_LOGS]
 	const struct session_options session = { .timeout_ms = p->config->timeout_ms,
 						 .on_change = on_change,
 						 .arg = p };
-	const struct sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
-					     .on_end = on_swept,
-					     .arg = p };
 
 	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++) {
 		enum exit_code code;
@@ -154,6 +155,15 @@ static void open_logs(struct pass *p, const bool is_idle[static LOG_FOLDER_LOGS]
 		else if (code != EXIT_RETRY) /* a process that lives works on that one */
 			p->code = exit_worse(p->code, code);
 	}
+}
+
+static void start_sweeps(struct pass *p)
+{
+	const struct sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
+					     .spared = takeover_ids(p->others),
+					     .on_end = on_swept,
+					     .arg = p };
+
 	p->sweeping = p->count;
 	for (size_t i = 0; i < p->count; i++)
 		p->sweeps[i] = sweep_start(session_coordinator(p->sessions[i]), &sweep);
@@ -161,7 +171,7 @@ static void open_logs(struct pass *p, const bool is_idle[static LOG_FOLDER_LOGS]
 
 static void start_takeover(struct pass *p)
 {
-	uint64_t own[LOG_FOLDER_LOGS];
+	struct decision_log *own[LOG_FOLDER_LOGS];
 	const struct takeover_options takeover = { .host = p->host,
 						   .store = p->config->store,
 						   .own = own,
@@ -171,7 +181,7 @@ static void start_takeover(struct pass *p)
 						   .arg = p };
 
 	for (size_t i = 0; i < p->count; i++)
-		own[i] = session_coordinator(p->sessions[i])->id;
+		own[i] = session_coordinator(p->sessions[i])->log;
 	if (p->config->store != NULL)
 		p->others = takeover_start(&takeover);
 }
@@ -220,7 +230,9 @@ static enum exit_code run_pass(struct pass *p)
 {
 	bool is_idle[LOG_FOLDER_LOGS] = { false };
 
-	if (p->is_swept && p->config->store == NULL)
+	if (p->config->store != NULL)
+		p->code = store_query_sweep(p->config->store, survey_ms(p));
+	else if (p->is_swept)
 		find_idle_logs(p, is_idle);
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
@@ -230,6 +242,7 @@ static enum exit_code run_pass(struct pass *p)
 	p->look = loop_timer_new(p->host.loop, look, p);
 	open_logs(p, is_idle);
 	start_takeover(p);
+	start_sweeps(p);
 	look_soon(p);
 	loop_run(p->host.loop);
 	close_logs(p);

@@ -20,6 +20,7 @@
 #include "report.h"
 #include "retire.h"
 #include "session.h"
+#include "store_query.h"
 #include "survey.h"
 #include "verbs.h"
 
@@ -387,14 +388,28 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 	}
 }
 
+/* Other hosts would go on with a transaction that is left in its store, which may have committed. */
 static enum exit_code write_forgotten(void *arg, const struct change *change)
 {
+	const struct journal_txn *t = change->txn;
+	enum txn_record decision = t->last;
 	uint8_t room[JOURNAL_TIME_BYTES];
-	const struct journal_record record =
-		journal_forgotten(change->txn->number, clock_wall_ms(), room);
+	struct journal_record records[2];
+	size_t count = 0;
 
 	(void)arg;
-	return write_records(change, &record, 1) == 0 ? EXIT_YES : EXIT_IO;
+	if (!t->is_ended && t->description.store.len > 0) {
+		enum exit_code code = store_query_abandon(t, change->coordinator, &decision);
+
+		if (code != EXIT_YES)
+			return code;
+	}
+	if (t->last < TXN_RECORD_COMMIT && decision != t->last)
+		records[count++] = (struct journal_record){ .kind = (uint8_t)decision,
+							    .number = t->number,
+							    .body = t->bytes };
+	records[count++] = journal_forgotten(t->number, clock_wall_ms(), room);
+	return write_records(change, records, count) == 0 ? EXIT_YES : EXIT_IO;
 }
 
 /* Whether it may be forgotten; if so its participants hear it. */

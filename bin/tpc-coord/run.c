@@ -11,6 +11,7 @@
 #include "gid.h"
 #include "report.h"
 #include "session.h"
+#include "store_query.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -141,8 +142,24 @@ static void report_others(const struct running *r)
 			    count - OTHERS_SHOWN);
 }
 
+/* With a store, a name belongs to one transaction on all hosts. See store_query_report_name. */
+static bool report_other_host(const struct running *r, const char *own_id, struct out *out,
+			      enum exit_code *code_out)
+{
+	const struct store_query_name query = { .url = r->config->store,
+						.gid = r->config->gid,
+						.own_id = own_id,
+						.plan_sum = r->plan_sum,
+						.timeout_ms = r->config->timeout_ms,
+						.is_json = r->config->is_json };
+
+	return query.url != NULL && query.gid != NULL &&
+	       store_query_report_name(&query, out, code_out);
+}
+
 static enum exit_code follow(struct running *r, struct out *out)
 {
+	const struct transaction *t = r->follow.transaction;
 	enum exit_code code;
 
 	r->follow.loop = session_coordinator(r->session)->loop;
@@ -150,7 +167,11 @@ static enum exit_code follow(struct running *r, struct out *out)
 	r->follow.timeout_ms = r->config->timeout_ms;
 	r->follow.is_json = r->config->is_json;
 	r->follow.may_abort = r->own != NULL;
-	code = follow_run(&r->follow, out);
+	follow_wait(&r->follow);
+	/* An attempt that did not get the name says nothing about the outcome of the name. */
+	if (transaction_outcome(t) != TRANSACTION_ABORTED || transaction_has_name(t) ||
+	    !report_other_host(r, transaction_id(t), out, &code))
+		code = report_transaction(t, r->config->is_json, out);
 	report_others(r);
 	if (!resources_log_is_old(session_coordinator(r->session)->resources))
 		return code;
@@ -161,8 +182,14 @@ static enum exit_code follow(struct running *r, struct out *out)
 static enum exit_code run_session(struct running *r, struct out *out)
 {
 	const struct journal_txn *known = session_known(r->session);
+	char known_id[BRANCH_ID_BYTES + 1];
 	enum exit_code code;
 
+	/* A commit in the log is final, and an unfinished transaction is checked once it has ended. */
+	session_known_id(r->session, known_id);
+	if ((known == NULL || (known->is_ended && known->last != TXN_RECORD_COMMIT)) &&
+	    report_other_host(r, known_id, out, &code))
+		return code;
 	if (known != NULL && known->description.plan_sum != r->plan_sum) {
 		log_error("%s: this name belongs to a transaction with another plan", r->gid);
 		return EXIT_KEY_REUSED;

@@ -137,6 +137,10 @@ static void look(struct request *r)
 	bool is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
 	bool is_over = transaction_is_ended(t) || r->is_late;
 
+	if (r->ask.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
+		refuse(r, EXIT_KEY_REUSED, transaction_why(t));
+		return;
+	}
 	if (r->ask.kind == TXN_REQUEST_EXEC && !r->has_worked && !is_decided &&
 	    !transaction_is_aborting(t)) {
 		int error = transaction_work(t, r->ask.name, r->ask.text);

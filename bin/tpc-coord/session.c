@@ -239,6 +239,21 @@ const struct journal_txn *session_known(const struct session *s)
 					    : t;
 }
 
+void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1])
+{
+	const struct journal_txn *t = session_known(s);
+	struct decision_log *log = s->coordinator.log;
+	struct branch_id first;
+
+	id[0] = '\0';
+	if (t == NULL)
+		return;
+	if (journal_find(decision_log_journal(log), t->number) != t)
+		log = s->past;
+	first = txn_description_branch(&t->description, decision_log_coordinator(log), 0);
+	branch_id_write(&first, id);
+}
+
 struct transaction *session_find(const struct session *s, const char *gid)
 {
 	for (size_t i = 0; i < s->left_count; i++)

@@ -55,6 +55,9 @@ const struct coordinator *session_coordinator(const struct session *s);
 /* What the logs know of the transaction with the gid of the options; or NULL. */
 const struct journal_txn *session_known(const struct session *s);
 
+/* Write the ID of the transaction that session_known returns, or "" if there is none. */
+void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1]);
+
 /* One that was left behind and is not ended, by its name; or NULL. */
 struct transaction *session_find(const struct session *s, const char *gid);
 

@@ -163,6 +163,14 @@ int survey_make(struct survey *s, const char *dir, char *const *addresses, uint6
 	return 0;
 }
 
+void survey_ask(struct survey *s, const struct tree *addresses, uint64_t timeout_ms)
+{
+	*s = (struct survey){ .branches = TREE_INIT, .silent = TREE_INIT, .addresses = TREE_INIT };
+	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n))
+		add_address(s, tree_key(n));
+	ask_all(s, timeout_ms);
+}
+
 static void release_texts(struct tree *t)
 {
 	for (struct tree_node *n = tree_first(t); n != NULL; n = tree_next(n))

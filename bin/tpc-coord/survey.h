@@ -33,6 +33,10 @@ struct survey {
  */
 int survey_make(struct survey *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
 		struct err *err) __attribute__((warn_unused_result));
+
+/* Like survey_make, but read no logs, and ask only the addresses that are the keys of this tree. */
+void survey_ask(struct survey *s, const struct tree *addresses, uint64_t timeout_ms);
+
 void survey_release(struct survey *s);
 
 /* Whether a branch of this transaction is prepared. */

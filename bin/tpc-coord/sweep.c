@@ -89,6 +89,7 @@ static bool is_active(const struct sweep *s, const struct branch_id *branch)
 
 	branch_id_write_transaction(branch, id);
 	return tree_find(&s->unfinished, span_str(id)) != NULL ||
+	       (s->options.spared != NULL && tree_find(s->options.spared, span_str(id)) != NULL) ||
 	       (t != NULL && (!t->is_ended || t->number > s->last_number));
 }
 

@@ -13,6 +13,7 @@ struct sweep;
 
 struct sweep_options {
 	uint64_t timeout_ms; /* of each call */
+	const struct tree *spared; /* IDs of transactions that a store decides; or NULL */
 	loop_fn *on_end; /* is called once, later, from the loop */
 	void *arg;
 };

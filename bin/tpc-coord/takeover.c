@@ -1,10 +1,8 @@
 /*
  * Each transaction has participants of its own, since these serve one coordinator. It has no log
- * here: the store says how it was decided, and forgets it in the end.
+ * here: the store says how it was decided, and records its end.
  */
 #include "takeover.h"
-
-#include <inttypes.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -14,7 +12,8 @@
 
 struct taken {
 	struct taken *next;
-	uint64_t coordinator, number;
+	const struct tree_node *id; /* in takeover.ids */
+	uint64_t coordinator;
 	struct buf description;
 	struct resources *resources;
 	struct transaction *transaction; /* NULL: it is not to be finished, or cannot be */
@@ -24,41 +23,58 @@ struct takeover {
 	struct takeover_options options;
 	struct decision_stores *stores;
 	struct taken *first;
+	struct tree ids;
 	size_t failures;
 };
 
-static bool is_own(const struct takeover *t, uint64_t coordinator)
+/* Return the log of this coordinator if it is open in this process, or NULL. */
+static struct decision_log *find_own_log(const struct takeover *t, uint64_t coordinator)
 {
 	for (size_t i = 0; i < t->options.own_count; i++)
-		if (t->options.own[i] == coordinator)
-			return true;
-	return false;
+		if (decision_log_coordinator(t->options.own[i]) == coordinator)
+			return t->options.own[i];
+	return NULL;
 }
 
-/* A participant without a server, such as a hook, exists on its own host alone. */
-static bool can_finish(const struct txn_description *d)
+/*
+ * A hook or a directory exists only on its own host. It must be known to the log there, so that a
+ * writer to the store cannot have an arbitrary program run.
+ */
+static bool can_finish(const struct txn_description *d, struct decision_log *own)
 {
-	for (uint32_t i = 0; i < d->count; i++)
-		if (d->parts[i].server.len == 0) {
-			log_warning("%.*s: only its own host can finish it, because of %.*s",
-				    (int)d->gid.len, d->gid.data, (int)d->parts[i].name.len,
-				    d->parts[i].name.data);
-			return false;
-		}
+	for (uint32_t i = 0; i < d->count; i++) {
+		const struct txn_part *part = &d->parts[i];
+
+		if (participant_is_shared(part->address) ||
+		    (own != NULL &&
+		     journal_resource_can(decision_log_journal(own), part->address) != 0))
+			continue;
+		log_warning("%.*s: only its own host can finish it, because of %.*s",
+			    (int)d->gid.len, d->gid.data, (int)part->name.len, part->name.data);
+		return false;
+	}
 	return true;
 }
 
-static void note(void *arg, uint64_t coordinator, uint64_t number, struct span description)
+static void note(void *arg, struct span id, struct span description)
 {
 	struct takeover *t = arg;
+	const struct journal_txn *known = NULL;
+	struct decision_log *own;
+	struct branch_id branch;
 	struct taken *one;
 
-	if (is_own(t, coordinator))
+	if (!branch_id_read(id, &branch))
 		return;
+	own = find_own_log(t, branch.coordinator);
+	if (own != NULL)
+		known = journal_find_branch(decision_log_journal(own), &branch);
+	if (known != NULL && !known->is_ended)
+		return; /* the session of that log finishes it */
 	one = mem_zalloc(1, sizeof(*one));
 	one->next = t->first;
-	one->coordinator = coordinator;
-	one->number = number;
+	one->id = tree_add(&t->ids, id);
+	one->coordinator = branch.coordinator;
 	buf_init(&one->description, description.len);
 	buf_add(&one->description, description);
 	t->first = one;
@@ -67,9 +83,8 @@ static void note(void *arg, uint64_t coordinator, uint64_t number, struct span d
 /* False: it should be finished, but cannot be. */
 static bool finish_one(struct takeover *t, struct taken *one)
 {
-	struct journal_txn known = { .number = one->number,
-				     .last = TXN_RECORD_BEGIN,
-				     .agent = TXN_NO_BRANCH };
+	struct decision_log *own = find_own_log(t, one->coordinator);
+	struct journal_txn known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
 	const struct resources_config resources = { .host = t->options.host,
 						    .coordinator = one->coordinator };
 	struct coordinator c = { .loop = t->options.host.loop,
@@ -81,13 +96,13 @@ static bool finish_one(struct takeover *t, struct taken *one)
 	struct err err;
 
 	if (txn_description_read(buf_span(&one->description), &known.description) < 0) {
-		log_warning("%s: %016" PRIx64 ".%016" PRIx64 " is damaged, or of a later version",
-			    t->options.store, one->coordinator, one->number);
+		log_warning("%s: %.*s is damaged, or of a later version", t->options.store,
+			    (int)tree_key(one->id).len, tree_key(one->id).data);
 		return false;
 	}
-	if (known.description.others_ms > clock_wall_ms())
+	if (own == NULL && known.description.others_ms > clock_wall_ms())
 		return true;
-	if (!can_finish(&known.description))
+	if (!can_finish(&known.description, own))
 		return false;
 	one->resources = c.resources = resources_new(&resources);
 	one->transaction = transaction_restore(&c, &known, &options, &err);
@@ -104,6 +119,7 @@ struct takeover *takeover_start(const struct takeover_options *options)
 	struct err err;
 
 	t->options = *options;
+	tree_init(&t->ids);
 	t->stores = decision_stores_new(options->host.loop);
 	store = decision_stores_open(t->stores, options->store, &err);
 	if (store == NULL || decision_store_list(store, note, t, &err) < 0) {
@@ -137,7 +153,13 @@ void takeover_free(struct takeover *t)
 		mem_free(one);
 	}
 	decision_stores_free(t->stores);
+	tree_release(&t->ids);
 	mem_free(t);
+}
+
+const struct tree *takeover_ids(const struct takeover *t)
+{
+	return t == NULL ? NULL : &t->ids;
 }
 
 void takeover_each(const struct takeover *t, takeover_fn *each, void *arg)

@@ -1,6 +1,7 @@
 /*
  * Finishes transactions of other hosts whose decisions are in a store: those that are older than
- * their time-out, since their coordinators would have decided by then.
+ * their time-out, since their coordinators would have decided by then. Also finishes
+ * those of this host's logs that the store still has although the log has ended or lost them.
  */
 #ifndef TPC_COORD_TAKEOVER_H
 #define TPC_COORD_TAKEOVER_H
@@ -13,7 +14,7 @@ struct takeover;
 struct takeover_options {
 	struct participant_host host;
 	const char *store; /* its URL */
-	const uint64_t *own; /* coordinators whose logs are open here */
+	struct decision_log *const *own; /* the logs that are open in this process */
 	size_t own_count;
 	uint64_t timeout_ms;
 	transaction_fn *on_change; /* the transactions are not to be freed */
@@ -26,6 +27,9 @@ struct takeover *takeover_start(const struct takeover_options *options);
 /* Once the loop does not run any more; in this order. NULL is fine. */
 void takeover_stop(struct takeover *t);
 void takeover_free(struct takeover *t);
+
+/* Return the IDs of the transactions that it has found, as keys; NULL if t is NULL. */
+const struct tree *takeover_ids(const struct takeover *t);
 
 typedef void takeover_fn(void *arg, const struct transaction *t);
 void takeover_each(const struct takeover *t, takeover_fn *each, void *arg);

@@ -215,14 +215,23 @@ bool transaction_resolve(struct transaction *t, bool is_commit, struct span reas
 
 void transaction_give_up(struct transaction *t)
 {
+	bool is_in_store = t->store != NULL && t->txn.state != TXN_ENDED;
+
 	t->has_begun = true;
 	txn_give_up(&t->txn);
+	if (is_in_store)
+		transaction_leave_store(t);
 	transaction_turn(t);
 }
 
 const char *transaction_gid(const struct transaction *t)
 {
 	return t->gid;
+}
+
+const char *transaction_id(const struct transaction *t)
+{
+	return t->branches[0].id;
 }
 
 const char *transaction_address(const struct transaction *t, struct span name)
@@ -252,7 +261,18 @@ bool transaction_is_ended(const struct transaction *t)
 
 bool transaction_has_worked(const struct transaction *t)
 {
-	return t->has_begun && t->calls == NULL && !transaction_is_aborting(t);
+	return t->has_begun && t->calls == NULL && !transaction_is_aborting(t) &&
+	       (t->store == NULL || t->records == NULL);
+}
+
+bool transaction_has_name(const struct transaction *t)
+{
+	return t->has_name;
+}
+
+bool transaction_is_name_taken(const struct transaction *t)
+{
+	return t->is_name_taken;
 }
 
 bool transaction_is_aborting(const struct transaction *t)

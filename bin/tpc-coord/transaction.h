@@ -87,6 +87,9 @@ extern const char *const transaction_outcome_names[];
 
 const char *transaction_gid(const struct transaction *t);
 
+/* Return its ID, as branch_id_write_transaction writes it. */
+const char *transaction_id(const struct transaction *t);
+
 /* Of the participant with this name; "": there is none. */
 const char *transaction_address(const struct transaction *t, struct span name);
 
@@ -97,6 +100,12 @@ bool transaction_is_ended(const struct transaction *t);
 
 /* All work that was given is done, and none has failed. */
 bool transaction_has_worked(const struct transaction *t);
+
+/* Whether the store has confirmed to this process that the name belongs to this transaction. */
+bool transaction_has_name(const struct transaction *t);
+
+/* Whether it was aborted because another transaction in the store has its name. */
+bool transaction_is_name_taken(const struct transaction *t);
 
 /* It is being rolled back. Its outcome is open until the log has the abort. */
 bool transaction_is_aborting(const struct transaction *t);

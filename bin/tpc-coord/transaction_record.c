@@ -45,6 +45,16 @@ static void describe(const struct transaction *t, struct wire_writer *w)
 	txn_description_write(w, &d);
 }
 
+void transaction_describe(const struct transaction *t, struct buf *out)
+{
+	struct wire_writer w = wire_buf(out);
+	int r;
+
+	describe(t, &w);
+	r = wire_end(&w);
+	assert(r == 0); /* plans have smaller caps */
+}
+
 void transaction_free_wait(struct record_wait *wait)
 {
 	struct record_wait **at = &wait->owner->records;
@@ -113,19 +123,24 @@ static void on_end_durable(void *arg, enum decision_log_result result)
 {
 	struct transaction *t = ((struct record_wait *)arg)->owner;
 
+	if (result == DECISION_LOG_DURABLE) {
+		transaction_end_in_store(arg);
+		return;
+	}
 	transaction_free_wait(arg);
-	if (result == DECISION_LOG_DURABLE)
-		transaction_leave_store(t);
 	transaction_turn(t);
 }
 
-/* Until the log has a commit for certain, the store must keep it. */
-static void leave_store(struct transaction *t, const struct txn_effect *e)
+/* Until the log has a commit for certain, the store must keep it without an expiry. */
+void transaction_leave_store(struct transaction *t)
 {
+	const struct txn_effect end = { .is_record = true, .record = TXN_RECORD_END };
+	struct record_wait *wait = add_wait(t, &end);
+
 	if (t->coordinator.log != NULL && t->txn.is_committed)
-		decision_log_sync(t->coordinator.log, on_end_durable, add_wait(t, e));
+		decision_log_sync(t->coordinator.log, on_end_durable, wait);
 	else
-		transaction_leave_store(t);
+		transaction_end_in_store(wait);
 }
 
 void transaction_write(struct transaction *t, const struct txn_effect *e)
@@ -155,6 +170,6 @@ void transaction_write(struct transaction *t, const struct txn_effect *e)
 	else if (wait != NULL)
 		transaction_end_wait(wait, false);
 	if (t->store != NULL && (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED))
-		leave_store(t, e);
+		transaction_leave_store(t);
 	buf_release(&body);
 }

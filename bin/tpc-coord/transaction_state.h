@@ -50,6 +50,7 @@ struct transaction {
 	struct loop_timer *deadline, *change;
 	unsigned learning; /* new participants that have not said yet what they can do */
 	bool has_begun, wants_commit, wants_abort, is_restored;
+	bool has_name, is_name_taken; /* the store has given the name to it, or to another one */
 	bool is_turning, is_late, is_unknown;
 	char *why;
 };
@@ -73,8 +74,14 @@ void transaction_free_wait(struct record_wait *wait);
 /* Has the store keep the transaction, or decide, and then ends the wait. */
 void transaction_ask_store(struct record_wait *wait);
 
-/* Nobody needs the store for this transaction any more. */
+/* Append the current description of the transaction to an empty buffer. */
+void transaction_describe(const struct transaction *t, struct buf *out);
+
+/* Record the end in the store. The transaction does not count as ended until the store answers. */
 void transaction_leave_store(struct transaction *t);
+
+/* The second half of transaction_leave_store, once the log has the end. Frees the wait. */
+void transaction_end_in_store(struct record_wait *wait);
 
 /* After a crash: goes on with what the store has decided, or decides to abort. */
 void transaction_learn_decision(struct transaction *t);

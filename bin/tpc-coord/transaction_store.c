@@ -7,24 +7,41 @@
  */
 #include "transaction_state.h"
 
+#include "base/log.h"
+#include "base/mem.h"
+
 #include "base/banned.h"
 
 enum {
 	RETRY_MS = 200
 };
 
+/* Whether a participant has not followed the decision, or an operator has abandoned a commit. */
+static bool needs_operator(const struct transaction *t)
+{
+	for (uint32_t i = 0; t->txn.is_committed && i < t->txn.count; i++)
+		if (t->txn.branches[i].state == TXN_PREPARED)
+			return true;
+	return txn_is_mixed(&t->txn);
+}
+
 static void ask(struct transaction *t, enum decision_verb verb, decision_store_fn *on_answer,
 		void *arg)
 {
+	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
 	struct decision_request request = { .verb = verb,
-					    .coordinator = t->coordinator.id,
-					    .number = t->number,
+					    .txn.coordinator = t->coordinator.id,
+					    .expires_s = (t->begun_ms + t->retain_ms) / 1000,
+					    .outcome = { .is_commit = t->txn.is_committed,
+							 .is_late = t->is_late,
+							 .is_mixed = needs_operator(t) },
 					    .on_answer = on_answer,
 					    .arg = arg };
 
-	if (verb == DECISION_BEGIN)
-		request.description = buf_span(&((struct record_wait *)arg)->body);
+	transaction_describe(t, &description);
+	request.txn.description = buf_span(&description);
 	decision_store_ask(t->store, &request);
+	buf_release(&description);
 }
 
 static void on_retry(void *arg)
@@ -45,16 +62,22 @@ static void retry(struct transaction *t, const char *why)
 	loop_timer_set(t->store_retry, loop_now_ms(t->coordinator.loop) + RETRY_MS);
 }
 
-static void on_begun(void *arg, enum decision_answer answer, const char *why)
+static void on_begun(void *arg, const struct decision_reply *reply)
 {
 	struct record_wait *wait = arg;
+	struct transaction *t = wait->owner;
 
-	if (answer == DECISION_IS_UNKNOWN)
-		(void)transaction_abort(wait->owner, why); /* nobody has promised anything */
+	/* No branch is prepared yet, so an abort cannot fail. */
+	t->has_name = reply->answer == DECISION_DONE;
+	t->is_name_taken = reply->answer == DECISION_IS_ABORT && t->txn.state < TXN_ABORTING;
+	if (t->is_name_taken)
+		(void)transaction_abort(t, "another transaction in the store has this name");
+	else if (reply->answer == DECISION_IS_UNKNOWN)
+		(void)transaction_abort(t, reply->why);
 	transaction_end_wait(wait, false);
 }
 
-static void on_decided(void *arg, enum decision_answer answer, const char *why)
+static void on_decided(void *arg, const struct decision_reply *reply)
 {
 	struct record_wait *wait = arg;
 	struct transaction *t = wait->owner;
@@ -62,15 +85,15 @@ static void on_decided(void *arg, enum decision_answer answer, const char *why)
 					       .number = t->number,
 					       .body = buf_span(&wait->body) };
 
-	if (answer == DECISION_IS_UNKNOWN) {
-		retry(t, why);
+	if (reply->answer == DECISION_IS_UNKNOWN) {
+		retry(t, reply->why);
 		return;
 	}
-	if (answer == DECISION_IS_COMMIT)
+	if (reply->answer == DECISION_IS_COMMIT)
 		decision_log_write(t->coordinator.log, &record, NULL, NULL);
 	else
 		transaction_explain(t, NULL, "another process has rolled it back");
-	transaction_end_wait(wait, answer != DECISION_IS_COMMIT);
+	transaction_end_wait(wait, reply->answer != DECISION_IS_COMMIT);
 }
 
 void transaction_ask_store(struct record_wait *wait)
@@ -81,23 +104,53 @@ void transaction_ask_store(struct record_wait *wait)
 	    is_begin ? on_begun : on_decided, wait);
 }
 
-void transaction_leave_store(struct transaction *t)
+static void on_ended(void *arg, const struct decision_reply *reply)
 {
-	ask(t, t->coordinator.log != NULL ? DECISION_END : DECISION_END_OTHER, NULL, NULL);
+	struct transaction *t = ((struct record_wait *)arg)->owner;
+
+	if (reply->answer != DECISION_DONE && (t->has_name || t->is_restored))
+		log_warning(
+			"%s: cannot record its end in the store: %s; recover --store will do it",
+			t->gid, reply->why);
+	transaction_free_wait(arg);
+	transaction_turn(t);
 }
 
-static void on_learned(void *arg, enum decision_answer answer, const char *why)
+void transaction_end_in_store(struct record_wait *wait)
+{
+	ask(wait->owner, DECISION_END, on_ended, wait);
+}
+
+/* The description from the beginning lacks the evidence that came with the votes. */
+static void adopt_evidence(struct transaction *t, struct span description)
+{
+	struct txn_description d;
+
+	if (txn_description_read(description, &d) < 0 || d.count != t->count)
+		return;
+	for (uint32_t i = 0; i < t->count; i++) {
+		struct branch *b = &t->branches[i];
+
+		mem_free(b->server);
+		mem_free(b->evidence);
+		b->server = mem_copy(d.parts[i].server.data, d.parts[i].server.len);
+		b->evidence = mem_copy(d.parts[i].evidence.data, d.parts[i].evidence.len);
+	}
+}
+
+static void on_learned(void *arg, const struct decision_reply *reply)
 {
 	const struct txn_effect commit = { .is_record = true, .record = TXN_RECORD_COMMIT };
 	struct transaction *t = arg;
 
 	t->learning = 0;
-	if (answer == DECISION_IS_UNKNOWN) {
-		retry(t, why);
+	if (reply->answer == DECISION_IS_UNKNOWN) {
+		retry(t, reply->why);
 		loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 		return;
 	}
-	if (answer == DECISION_IS_COMMIT) {
+	if (reply->answer == DECISION_IS_COMMIT) {
+		adopt_evidence(t, reply->description);
 		txn_restore(&t->txn, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
 		transaction_write(t, &commit); /* or its end would be that of an abort */
 	}

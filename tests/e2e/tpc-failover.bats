@@ -193,3 +193,28 @@ commit_and_lose_commit()
 	assert_stderr_has 'committed branches that reappeared after their commit: 1'
 	has 90 110
 }
+
+@test "tpc-coord --store: another host commits a branch that reappears after a promotion" {
+	start_store paxosd
+	commit_and_lose_commit --store "$store_url"
+	run_tool tpc-coord recover --store "$store_url" --log other
+	assert_status 0
+	assert_stderr_has 'is now committed'
+	has 90 110
+}
+
+@test "tpc-coord --store: every host learns that a promotion has lost a branch" {
+	start_store paxosd
+	compile_preload old_clock
+	start_standby
+	cut_replication
+	touch old # by the clock of the other hosts, the coordinator is overdue
+	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so \
+		start_transfer --store "$store_url" --gid move
+	lose_primary_and_coordinator
+	promote
+	reuse_transaction_ids
+	run -123 tpc-coord recover --store "$store_url" --log other
+	run -123 tpc-coord run --store "$store_url" --log third --gid move plan
+	has 100 110
+}

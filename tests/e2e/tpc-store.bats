@@ -36,6 +36,7 @@ setup()
 
 teardown()
 {
+	[ -z "${server:-}" ] || kill "$server"
 	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
 }
 
@@ -132,4 +133,146 @@ shop_has_prepared()
 	coordinator
 	assert_status 69
 	assert_stderr_has 'lite: cannot promise, as --store needs it'
+}
+
+# on HOST VERB ARGUMENT...
+on()
+{
+	run_tool tpc-coord "$2" --store "$store_url" --log "$1" "${@:3}"
+}
+
+has_no_unfinished()
+{
+	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/begun
+}
+
+@test "tpc-coord --store: a name runs once on all hosts, with paxosd and etcd" {
+	local kind host pid pids moved=0
+
+	for kind in paxosd etcd; do
+		if [ "$kind" = etcd ]; then
+			stop_store "$store_pid"
+			start_store etcd
+		fi
+		for host in A B; do
+			on "$kind$host" run --gid invoice plan
+			assert_status 0
+			assert_output_is $'invoice\tcommitted\t-'
+		done
+		pids=()
+		for host in A B C D; do
+			tpc-coord run --store "$store_url" --log "$kind$host" --gid race plan &
+			pids+=($!)
+		done
+		for pid in "${pids[@]}"; do
+			wait "$pid"
+		done
+		moved=$((moved + 2))
+		has $((1000 - moved)) $((1000 + moved))
+		has_no_unfinished
+	done
+	sed 's/ 1$/ 2/' plan >larger
+	on E run --gid invoice larger
+	assert_status 122
+}
+
+@test "tpc-coord --store: begin refuses a name that another host has used" {
+	on A run --gid invoice plan
+	mkfifo ready
+	tpc-coord serve --store "$store_url" --log B --ready-fd 9 9>ready 3>&- 4>&- &
+	server=$!
+	read -r _ <ready
+	run -122 tpc-coord begin --log B --gid invoice plan
+	tpc-coord commit --log B "$(tpc-coord begin --log B plan)"
+	kill "$server"
+	wait "$server"
+	server=
+	on B run --gid invoice plan # its own log has only the refused attempt
+	assert_output_is $'invoice\tcommitted\t-'
+	has 998 1002
+}
+
+@test "tpc-coord --store: without the store the outcome of a name is not guessed" {
+	on A run --gid invoice plan
+	stop_store "$store_pid"
+	on B run --gid invoice plan
+	assert_status 69
+	assert_output_is ''
+}
+
+@test "tpc-coord --store: a database that is down leaves no unfinished transaction in the store" {
+	sed -i 's/port=5439/port=1/' plan
+	coordinator --gid down
+	assert_status 1
+	has_no_unfinished
+	on other recover
+	assert_status 0
+	on other run --gid down plan
+	assert_status 1
+	assert_stderr_has 'it ran before'
+}
+
+# hook_plan ACTION: a plan with a hook that runs ACTION when it is told to commit.
+hook_plan()
+{
+	# shellcheck disable=SC2016 # a script as text
+	printf '#!/bin/sh\ncase $1 in list | status) %s ;; commit) %s ;; esac\n' \
+		'echo tpc-answer: unsupported' "$1" >hook
+	chmod +x hook
+	printf 'mail exec:./hook\n\tx\n' >>plan
+}
+
+@test "tpc-coord --store: recover ends what the store still has after the log has ended it" {
+	hook_plan "[ -e stopped ] || { kill -STOP $store_pid; touch stopped; }"
+	tpc-coord run --store "$store_url" --log log plan 3>&- 4>&- &
+	wait_until 60 sh -c 'tpc-coord dump --log log | grep -qw end'
+	kill -KILL "$!" || : # or it has given up on the store
+	wait "$!" || :
+	kill -CONT "$store_pid"
+	paxosctl get -s "$store_url" --prefix holdfast/tpc/begun >/dev/null
+	on log recover
+	assert_status 0
+	has_no_unfinished
+	has 999 1001
+}
+
+@test "tpc-coord --store: forget --unfinished ends the transaction in the store too" {
+	# shellcheck disable=SC2016 # a script as text
+	hook_plan 'kill -KILL $PPID'
+	coordinator --gid abandoned
+	assert_status 137
+	tpc-coord forget --unfinished --log log abandoned
+	has_no_unfinished
+	on other run --gid abandoned plan
+	assert_status 123
+	for branch in $(tpc-coord orphans --list --log log | cut -f 1); do
+		case $branch in
+		*.0.abandoned) tpc-coord resolve "$branch" commit --at "$pg_address" --reason test ;;
+		*) tpc-coord resolve "$branch" commit --at "$my_address" --reason test ;;
+		esac
+	done
+	has 999 1001
+}
+
+@test "tpc-coord --store: a writer to the store cannot make recover run a program" {
+	printf '#!/bin/sh\ntouch "%s/ran"\n' "$PWD" >evil
+	chmod +x evil
+	paxosctl put -s "$store_url" "holdfast/tpc/participant/exec:$PWD/evil" ''
+	on other recover
+	assert_status 0
+	[ ! -e ran ]
+}
+
+@test "tpc-coord --store: an expired decision is not taken for an abort" {
+	compile_preload fixed_clock
+	# shellcheck disable=SC2016 # a script as text
+	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -KILL $PPID\n' >hook
+	chmod +x hook
+	printf 'mail exec:./hook\n\tx\n' >plan
+	coordinator --gid old
+	assert_status 137
+	paxosctl del -s "$store_url" --prefix holdfast/tpc/
+	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so on log recover
+	assert_status 120
+	tpc-coord forget --unfinished --log log old
 }

@@ -11,11 +11,12 @@
 struct world {
 	struct unit_dir dir;
 	struct store *store;
+	struct decision_record record; /* the last one that was read */
 };
 
 static struct world open_world(void)
 {
-	struct world w = { .dir = unit_dir_make() };
+	struct world w = { .dir = unit_dir_make(), .record = DECISION_RECORD_INIT };
 	char url[UNIT_PATH_BYTES + 16], *path = unit_path(&w.dir, "store.db");
 
 	(void)snprintf(url, sizeof(url), "local:%s", path);
@@ -26,32 +27,67 @@ static struct world open_world(void)
 
 static void close_world(struct world *w)
 {
+	buf_release(&w->record.description);
 	store_free(w->store);
 	unit_dir_remove(&w->dir);
 }
 
-static void begin(struct world *w, const char *id)
+/* One transaction of a coordinator; all have the same participant twice. */
+struct example {
+	uint8_t room[512];
+	struct decision_txn txn;
+	struct branch_id id;
+};
+
+static void describe(struct example *e, uint64_t coordinator, const char *gid, const char *evidence)
 {
-	assert_int_equal(decision_begin(w->store, id, SPAN_LITERAL("who takes part"), NULL),
+	const struct txn_part part = { .name = SPAN_LITERAL("a"),
+				       .address = SPAN_LITERAL("pg:host=a"),
+				       .can = TXN_CAN_PREPARE,
+				       .server = SPAN_LITERAL("server"),
+				       .evidence = span_str(evidence) };
+	const struct txn_description d = { .gid = span_str(gid),
+					   .is_named = true,
+					   .retain_ms = TXN_RETAIN_MS,
+					   .plan_sum = 17,
+					   .count = 2,
+					   .parts = { part, part } };
+	struct wire_writer w = wire_writer(e->room, sizeof(e->room));
+
+	txn_description_write(&w, &d);
+	assert_int_equal(wire_end(&w), 0);
+	e->txn = (struct decision_txn){ coordinator, span_of(e->room, w.used) };
+	e->id = txn_description_branch(&d, coordinator, 1);
+}
+
+static bool begin(struct world *w, const struct example *e)
+{
+	bool is_begun = false;
+
+	assert_int_equal(decision_begin(w->store, &e->txn, &is_begun, NULL), STORE_DONE);
+	return is_begun;
+}
+
+static bool decide(struct world *w, const struct example *e, bool wants_commit)
+{
+	assert_int_equal(decision_make(w->store, &e->txn, wants_commit, &w->record, NULL),
 			 STORE_DONE);
+	return w->record.outcome.is_commit;
 }
 
-static bool decide(struct world *w, const char *id, bool wants_commit)
+static void end(struct world *w, const struct example *e, struct decision_outcome outcome)
 {
-	bool is_commit = !wants_commit;
-
-	assert_int_equal(decision_make(w->store, id, wants_commit, &is_commit, NULL), STORE_DONE);
-	return is_commit;
+	assert_int_equal(decision_end(w->store, &e->txn, &outcome, NULL), STORE_DONE);
 }
 
-static void count(void *arg, const char *id, struct span description)
+static void count(void *arg, struct span name, struct span value)
 {
-	assert_true(span_equal(description, SPAN_LITERAL("who takes part")));
-	assert_true(strlen(id) == 1);
+	(void)name;
+	(void)value;
 	++*(size_t *)arg;
 }
 
-static size_t begun(struct world *w)
+static size_t unfinished(struct world *w)
 {
 	size_t found = 0;
 
@@ -59,49 +95,112 @@ static size_t begun(struct world *w)
 	return found;
 }
 
-static void test_decision__the_first_one_counts(void **state)
+static uint64_t owner_of(struct world *w, const char *gid)
+{
+	struct decision_name name;
+
+	assert_int_equal(decision_read_name(w->store, span_str(gid), &name, NULL), STORE_DONE);
+	return name.is_claimed && name.plan_sum == 17 ? name.id.coordinator : 0;
+}
+
+static uint64_t lease_of(struct world *w, const char *key)
+{
+	const struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = span_str(key) };
+	struct kv_reply reply;
+	uint64_t lease;
+
+	kv_reply_init(&reply);
+	assert_int_equal(store_run_op(w->store, get, &reply, NULL), STORE_DONE);
+	assert_int_equal(reply.item_count, 1);
+	lease = reply.items[0].lease;
+	kv_reply_release(&reply);
+	return lease;
+}
+
+static void test_decision__the_first_one_counts_and_a_commit_keeps_its_evidence(void **state)
 {
 	struct world w = open_world();
+	struct example a, a_voted, b;
 
 	(void)state;
-	begin(&w, "a");
-	begin(&w, "b");
-	assert_true(decide(&w, "a", true));
-	assert_true(decide(&w, "a", false));
-	assert_true(decide(&w, "a", true));
-	assert_false(decide(&w, "b", false));
-	assert_false(decide(&w, "b", true));
-	assert_int_equal(begun(&w), 2);
+	describe(&a, 1, "a", "");
+	describe(&a_voted, 1, "a", "evidence");
+	describe(&b, 1, "b", "");
+	assert_true(begin(&w, &a));
+	assert_true(begin(&w, &b));
+	assert_true(decide(&w, &a_voted, true));
+	assert_true(decide(&w, &a, false));
+	assert_true(span_equal(buf_span(&w.record.description), a_voted.txn.description));
+	assert_false(decide(&w, &b, false));
+	assert_false(decide(&w, &b, true));
+	assert_int_equal(unfinished(&w), 2);
 	close_world(&w);
 }
 
-static void test_decision__nobody_commits_what_has_not_begun_or_has_ended(void **state)
+static void test_decision__a_transaction_cannot_commit_or_begin_after_its_end(void **state)
 {
 	struct world w = open_world();
+	struct example a;
 
 	(void)state;
-	assert_false(decide(&w, "a", true));
-	begin(&w, "a");
-	assert_true(decide(&w, "a", true));
-	assert_int_equal(decision_end(w.store, "a", true, NULL), STORE_DONE);
-	assert_false(decide(&w, "a", true));
-	assert_int_equal(begun(&w), 0);
+	describe(&a, 1, "a", "");
+	assert_false(decide(&w, &a, true));
+	assert_false(w.record.is_decided);
+	end(&w, &a, (struct decision_outcome){ .is_late = true });
+	assert_false(begin(&w, &a));
+	assert_false(decide(&w, &a, true));
+	assert_true(w.record.outcome.is_late);
+	assert_int_equal(unfinished(&w), 0);
+	assert_int_equal(owner_of(&w, "a"), 1);
 	close_world(&w);
 }
 
-static void test_decision__what_others_end_is_remembered(void **state)
+static void test_decision__a_name_belongs_to_one_coordinator(void **state)
 {
 	struct world w = open_world();
+	struct example first, second;
 
 	(void)state;
-	begin(&w, "a");
-	begin(&w, "b");
-	assert_true(decide(&w, "a", true));
-	assert_int_equal(decision_end(w.store, "a", false, NULL), STORE_DONE);
-	assert_int_equal(decision_end(w.store, "a", false, NULL), STORE_DONE);
-	assert_int_equal(decision_end(w.store, "b", false, NULL), STORE_DONE);
-	assert_int_equal(begun(&w), 0);
-	assert_true(decide(&w, "a", false));
-	assert_false(decide(&w, "b", true));
+	describe(&first, 1, "a", "");
+	describe(&second, 2, "a", "");
+	assert_int_equal(owner_of(&w, "a"), 0);
+	assert_true(begin(&w, &first));
+	assert_false(begin(&w, &second));
+	assert_false(decide(&w, &second, true));
+	end(&w, &second, (struct decision_outcome){ .is_commit = false });
+	assert_int_equal(owner_of(&w, "a"), 1);
+	assert_int_equal(lease_of(&w, "holdfast/tpc/name/a"), 0);
+	close_world(&w);
+}
+
+static void test_decision__ended_transactions_are_retained_under_a_shared_lease(void **state)
+{
+	struct world w = open_world();
+	size_t participants = 0;
+	struct example a, b;
+	uint64_t lease, ttl_s;
+
+	(void)state;
+	describe(&a, 1, "a", "");
+	describe(&b, 1, "b", "");
+	assert_true(begin(&w, &a));
+	assert_true(decide(&w, &a, true));
+	end(&w, &a, (struct decision_outcome){ .is_commit = true, .is_mixed = true });
+	end(&w, &b, (struct decision_outcome){ .is_commit = false });
+	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
+	assert_true(w.record.outcome.is_commit && w.record.outcome.is_mixed);
+	assert_false(w.record.is_unfinished);
+	lease = lease_of(&w, "holdfast/tpc/name/a");
+	assert_int_equal(lease_of(&w, "holdfast/tpc/name/b"), lease);
+	assert_int_equal(store_lease_renew(w.store, lease, &ttl_s, NULL), STORE_DONE);
+	assert_true(ttl_s > TXN_RETAIN_MS / 1000);
+	assert_int_equal(decision_list_participants(w.store, count, &participants, NULL),
+			 STORE_DONE);
+	assert_int_equal(participants, 1);
+
+	assert_int_equal(store_lease_revoke(w.store, lease, NULL), STORE_DONE);
+	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
+	assert_false(w.record.is_decided || w.record.outcome.is_mixed);
+	assert_int_equal(owner_of(&w, "a"), 0);
 	close_world(&w);
 }

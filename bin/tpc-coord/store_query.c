@@ -1,0 +1,275 @@
+/*
+ * Three independent parts: the outcome of a name, reappeared branches, and abandoned transactions.
+ */
+#include "store_query.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "branch_end.h"
+#include "participant.h"
+#include "report.h"
+#include "survey.h"
+
+#include "base/banned.h"
+
+enum {
+	POLL_MS = 100
+};
+
+/* Return NULL on failure; err has the reason. */
+static struct store *open_store(const char *url, struct err *err)
+{
+	struct store *store;
+
+	return store_open(&store, url, DECISION_STORE_TIMEOUT_MS, err) < 0 ? NULL : store;
+}
+
+static enum exit_code status_of(enum store_result result)
+{
+	return result == STORE_DENIED ? EXIT_DENIED : EXIT_UNAVAILABLE;
+}
+
+/* --- The outcome of a name. */
+
+/* Wait until the transaction has ended or the time is up. Abort it if its coordinator is overdue. */
+static enum store_result await_end(struct store *store, const struct branch_id *id,
+				   uint64_t timeout_ms, struct decision_record *record,
+				   struct err *err)
+{
+	uint64_t end_ms = clock_now_ms() + timeout_ms;
+	struct txn_description d;
+
+	while (true) {
+		enum store_result result = decision_read(store, id, record, err);
+
+		if (result != STORE_DONE || !record->is_unfinished ||
+		    txn_description_read(buf_span(&record->description), &d) < 0)
+			return result;
+		if (d.others_ms <= clock_wall_ms()) {
+			struct buf copy = BUF_INIT(TXN_DESCRIPTION_BYTES);
+			struct decision_txn txn = { .coordinator = id->coordinator };
+
+			buf_add(&copy, buf_span(&record->description));
+			txn.description = buf_span(&copy);
+			result = decision_make(store, &txn, false, record, err);
+			buf_release(&copy);
+			return result;
+		}
+		if (clock_now_ms() >= end_ms)
+			return result;
+		clock_pause(POLL_MS);
+	}
+}
+
+static enum exit_code report_record(const struct store_query_name *q,
+				    const struct decision_record *record, struct out *out)
+{
+	const struct decision_outcome *o = &record->outcome;
+	struct buf pending = BUF_INIT(TXN_REPLY_BYTES);
+	struct txn_reply reply = { .is_late = o->is_late,
+				   .mixed = SPAN_LITERAL("see the host that finished it"),
+				   .why = span_str(o->is_late ? "the deadline has passed" : "") };
+	struct txn_description d = { .count = 0 };
+	enum exit_code code;
+
+	if (!record->is_decided && record->is_unfinished) {
+		log_error("%s: another host is running this transaction", q->gid);
+		return EXIT_RETRY;
+	}
+	if (record->is_unfinished && txn_description_read(buf_span(&record->description), &d) < 0)
+		d.count = 0;
+	for (uint32_t i = 0; i < d.count; i++) {
+		buf_add_str(&pending, i == 0 ? "" : ",");
+		buf_add(&pending, d.parts[i].name);
+	}
+	reply.pending = buf_span(&pending);
+	reply.outcome = !record->is_decided ? TRANSACTION_UNKNOWN
+			: o->is_mixed       ? TRANSACTION_MIXED
+			: o->is_commit      ? TRANSACTION_COMMITTED
+					    : TRANSACTION_ABORTED;
+	log_warning("%s: it ran before, and this is its outcome", q->gid);
+	code = report_reply(span_str(q->gid), &reply, q->is_json, out);
+	buf_release(&pending);
+	return code;
+}
+
+static bool is_other(const struct decision_name *name, const char *own_id)
+{
+	char id[BRANCH_ID_BYTES + 1];
+
+	if (!name->is_claimed)
+		return false;
+	branch_id_write_transaction(&name->id, id);
+	return strcmp(id, own_id) != 0;
+}
+
+bool store_query_report_name(const struct store_query_name *q, struct out *out,
+			     enum exit_code *code_out)
+{
+	struct decision_record record = DECISION_RECORD_INIT;
+	enum store_result result = STORE_UNAVAILABLE;
+	struct decision_name name;
+	struct err err;
+	struct store *store = open_store(q->url, &err);
+
+	if (store != NULL)
+		result = decision_read_name(store, span_str(q->gid), &name, &err);
+	if (result == STORE_DONE && !is_other(&name, q->own_id)) {
+		store_free(store);
+		return false;
+	}
+	if (result == STORE_DONE && name.plan_sum == q->plan_sum)
+		result = await_end(store, &name.id, q->timeout_ms, &record, &err);
+	if (result != STORE_DONE) {
+		log_error("%s: cannot look up the name in the store: %s", q->gid, err.text);
+		*code_out = status_of(result);
+	} else if (name.plan_sum != q->plan_sum) {
+		log_error("%s: this name belongs to a transaction with another plan", q->gid);
+		*code_out = EXIT_KEY_REUSED;
+	} else {
+		*code_out = report_record(q, &record, out);
+	}
+	buf_release(&record.description);
+	store_free(store);
+	return true;
+}
+
+/* --- Reappeared branches. */
+
+static void add_address(void *arg, struct span address, struct span value)
+{
+	(void)value; /* it is empty */
+	if (participant_is_shared(address))
+		(void)tree_add(arg, address);
+}
+
+/* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
+static enum store_result find_ended(struct store *store, const struct survey *s, struct tree *ended,
+				    struct err *err)
+{
+	struct decision_record record = DECISION_RECORD_INIT;
+	enum store_result result = STORE_DONE;
+
+	for (struct tree_node *n = tree_first(&s->branches); n != NULL && result == STORE_DONE;
+	     n = tree_next(n)) {
+		struct branch_id id;
+
+		if (!branch_id_read(tree_key(n), &id))
+			continue;
+		result = decision_read(store, &id, &record, err);
+		if (result == STORE_DONE && record.is_decided && !record.is_unfinished)
+			tree_add(ended, tree_key(n))->value =
+				mem_copy(&record.outcome, sizeof(record.outcome));
+	}
+	buf_release(&record.description);
+	return result;
+}
+
+static enum exit_code resolve_branch(struct span id, const char *address,
+				     const struct decision_outcome *outcome, uint64_t timeout_ms)
+{
+	char *text = mem_copy(id.data, id.len);
+	enum txn_verb verb = outcome->is_commit ? TXN_COMMIT : TXN_ROLLBACK;
+	enum exit_code code = EXIT_YES;
+
+	if (outcome->is_mixed) {
+		log_error("%s: the branch stays prepared because its transaction was mixed or "
+			  "abandoned; see tpc-coord resolve --at",
+			  text);
+		code = EXIT_MALFORMED;
+	} else if (branch_end(address, text, verb, timeout_ms) != EXIT_YES) {
+		code = EXIT_RETRY;
+	} else {
+		log_warning("%s: the branch reappeared after its transaction ended, and is now %s",
+			    text, outcome->is_commit ? "committed" : "rolled back");
+	}
+	mem_free(text);
+	return code;
+}
+
+/* Most candidates have simply been finished since the first list, so the servers are asked again. */
+static enum exit_code resolve_ended(const struct tree *addresses, const struct tree *ended,
+				    uint64_t timeout_ms)
+{
+	enum exit_code code = EXIT_YES;
+	struct survey s;
+
+	survey_ask(&s, addresses, timeout_ms);
+	survey_warn_of_silence(&s);
+	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
+		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
+
+		if (branch != NULL)
+			code = exit_worse(code, resolve_branch(tree_key(n), branch->value, n->value,
+							       timeout_ms));
+	}
+	survey_release(&s);
+	return code;
+}
+
+/* A silent server is only a warning: nothing is known to be pending there, and it may be retired. */
+enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms)
+{
+	struct tree addresses = TREE_INIT, ended = TREE_INIT;
+	enum store_result result = STORE_UNAVAILABLE;
+	enum exit_code code = EXIT_YES;
+	struct err err;
+	struct store *store = open_store(url, &err);
+
+	if (store != NULL)
+		result = decision_list_participants(store, add_address, &addresses, &err);
+	if (result == STORE_DONE) {
+		struct survey s;
+
+		survey_ask(&s, &addresses, timeout_ms);
+		result = find_ended(store, &s, &ended, &err);
+		if (ended.count == 0)
+			survey_warn_of_silence(&s);
+		survey_release(&s);
+	}
+	if (ended.count > 0)
+		code = resolve_ended(&addresses, &ended, timeout_ms);
+	if (result != STORE_DONE) {
+		log_error("cannot look for reappeared branches: %s", err.text);
+		code = exit_worse(code, EXIT_RETRY);
+	}
+	for (struct tree_node *n = tree_first(&ended); n != NULL; n = tree_next(n))
+		mem_free(n->value);
+	tree_release(&ended);
+	tree_release(&addresses);
+	store_free(store);
+	return code;
+}
+
+/* --- Abandoned transactions. */
+
+enum exit_code store_query_abandon(const struct journal_txn *t, uint64_t coordinator,
+				   enum txn_record *decision_out)
+{
+	const struct txn_description *d = &t->description;
+	const struct decision_txn txn = { .coordinator = coordinator, .description = t->bytes };
+	struct decision_record record = DECISION_RECORD_INIT;
+	enum store_result result = STORE_UNAVAILABLE;
+	char *url = mem_copy(d->store.data, d->store.len);
+	struct err err;
+	struct store *store = open_store(url, &err);
+
+	if (store != NULL)
+		result = decision_make(store, &txn, false, &record, &err);
+	if (result == STORE_DONE && record.is_unfinished) {
+		record.outcome.is_mixed = record.outcome.is_commit;
+		result = decision_end(store, &txn, &record.outcome, &err);
+	}
+	if (result != STORE_DONE)
+		log_error("%.*s: cannot end it in the store: %s", (int)d->gid.len, d->gid.data,
+			  err.text);
+	else if (record.is_decided)
+		*decision_out = record.outcome.is_commit ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
+	buf_release(&record.description);
+	store_free(store);
+	mem_free(url);
+	return result == STORE_DONE ? EXIT_YES : status_of(result);
+}
