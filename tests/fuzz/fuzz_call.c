@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (call_read_credit(frame.payload, &stream, &bytes) == 0)
 			fuzz_require(stream <= 2);
 		if (call_read_end(frame.payload, &end) == 0)
-			fuzz_require(frame.payload.len == 3);
+			fuzz_require(frame.payload.len == 5);
 		if (call_read_refused(frame.payload, &refused) == 0)
 			fuzz_require(refused.text.len <= CALL_REASON_BYTES_MAX);
 		rest = span_from(rest, (size_t)used);
