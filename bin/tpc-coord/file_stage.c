@@ -647,12 +647,13 @@ static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
 				    : fd_open_at(root->lists_fd, ".", O_RDONLY | O_DIRECTORY, 0);
 	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
 	const struct dirent *entry;
+	int r;
 
 	if (stream == NULL) {
 		(void)fd_close(fd);
 		return fd < 0 ? fd : -ENOMEM;
 	}
-	while ((entry = readdir(stream)) != NULL) {
+	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
 		struct span id = span_str(entry->d_name);
 
 		if (span_ends(id, span_str(DRAFT)))
@@ -662,8 +663,9 @@ static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
 		else if (id.data[0] != '.')
 			fn(arg, id);
 	}
+	r = -errno;
 	(void)closedir(stream); /* only read */
-	return 0;
+	return r;
 }
 
 int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)

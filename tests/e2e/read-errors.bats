@@ -144,3 +144,16 @@ load ../lib/rpc
 		hbmon report --state state
 	assert_status 74
 }
+
+@test "tpc-coord: orphans does not report OK if it cannot list the staged files" {
+	strace -o trace true 2>/dev/null || skip 'tracing is not permitted'
+	mkdir site
+	echo text >page
+	printf 'site file:%s/site\n\tput page %s/page\n' "$PWD" "$PWD" >plan
+	tpc-coord run --log decisions plan
+	tpc-coord orphans --log decisions "file:$PWD/site"
+	mapfile -t lists < <(find "$PWD/site" -type d -printf '-P%p\n')
+	ASAN_OPTIONS=detect_leaks=0 run_tool strace -f -o trace "${lists[@]}" \
+		-e inject=getdents64:error=EIO tpc-coord orphans --log decisions "file:$PWD/site"
+	assert_status 3
+}
