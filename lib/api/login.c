@@ -278,7 +278,7 @@ static void evaluate_next(struct account *account)
 		attempt->outcome = OUTCOME_OVERLOADED;
 }
 
-/* Return the pending attempt with this password, adding it if needed, or NULL if there is no room. */
+/* Find or add the pending attempt with this password. Return NULL if there is no room. */
 static struct api_attempt *attempt_of(struct account *account, const char *password,
 				      const uint8_t digest[static HMAC_BYTES])
 {

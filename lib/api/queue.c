@@ -374,7 +374,7 @@ void api_queue_join(struct api_call *call, const struct api_queue_options *optio
 	struct api_place *place;
 	struct kv_entry *entry;
 
-	/* The store would refuse the key, but only after granting a lease to an anonymous client. */
+	/* The store would refuse an anonymous client only after granting it a lease. */
 	if (call->user.len == 0 && kv_auth(replica_kv(call->api->replica))->is_enabled) {
 		api_fail(call, API_UNKNOWN, kv_error_text(KV_ERR_USER_EMPTY));
 		return;

@@ -175,7 +175,7 @@ is_not_believed()
 }
 
 @test "paxosd: the log does not wait for those who log in" {
-	local token pids='' _
+	local token pids='' i
 
 	start_store paxosd
 	post user/add '{"name":"root","password":"a"}'
@@ -185,15 +185,16 @@ is_not_believed()
 	token=$(curl -sS "$store_url/v3/auth/authenticate" -d '{"name":"root","password":"a"}' |
 		jq -r .token)
 	: >answers
-	for _ in {1..60}; do
+	# Each guess has its own address and password, so each needs its own hash.
+	for i in {1..150}; do
 		curl -sS -w '\n' -o /dev/null "$store_url/v3/auth/authenticate" \
-			-d '{"name":"root","password":"b"}' >>answers &
+			--interface "127.0.1.$i" -d '{"name":"root","password":"'"$i"'"}' >>answers &
 		pids="$pids $!"
 	done
 	wait_until 60 test -s answers
 	curl -sS -H "Authorization: $token" "$store_url/v3/kv/put" -d '{"key":"YQ=="}' |
 		grep -q header
-	[ "$(wc -l <answers)" -lt 50 ]
+	[ "$(wc -l <answers)" -lt 150 ]
 	# shellcheck disable=SC2086 # a list
 	kill $pids 2>/dev/null || true
 	stop_store "$store_pid"
