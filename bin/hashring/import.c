@@ -48,6 +48,8 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 		log_warning(
 			"%s: the peer hashes only \"%.*s\"; give hashring that value as the key",
 			path, (int)section.key.len, section.key.data);
+	if (r == 0 && section.warning != NULL)
+		log_warning("%s: %s", path, section.warning);
 	buf_release(&text);
 	buf_release(&ring);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;

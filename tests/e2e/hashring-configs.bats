@@ -131,3 +131,23 @@ ring_of() {
 	# shellcheck disable=SC2016 # a variable of nginx
 	run -65 hashring import --from nginx <<<'upstream u { hash $binary_remote_addr; server a; }'
 }
+
+@test "hashring import: haproxy lines that change the key or override the hash are reported" {
+	# import FRONTEND_LINE BALANCE [BACKEND_LINE]
+	import() {
+		printf '%s\n' 'backend b' "balance $2" 'hash-type consistent' 'server a a:1' \
+			"${3-}" 'frontend f' "$1" | hashring import --from haproxy >ring
+	}
+	for bind in ':::80 v4v6' '[::]:80' ':81,:::80'; do
+		run -0 import "bind $bind" source
+		assert_output_has '::ffff:A.B.C.D'
+	done
+	run -0 import 'http-request set-path /v2%[path]' uri
+	assert_output_has 'the rewritten URI'
+	run -65 import '' uri 'use-server a if { path_beg /a }'
+	assert_output_has 'overrides the hash'
+	run -0 import 'bind :::80 v6only' source 'http-request set-path /'
+	[ -z "$output" ]
+	run -0 import 'bind :::80' uri 'http-request set-header a b'
+	[ -z "$output" ]
+}

@@ -21,6 +21,7 @@ struct settings {
 	struct span balance; /* what follows the keyword, without a comment */
 	struct span function; /* empty: the default */
 	struct span factor; /* the keyword hash-balance-factor, where that is not 0 */
+	struct span use_server; /* the keyword use-server, if the section has such a rule */
 	struct span unread; /* as in struct sections */
 	struct server server;
 };
@@ -29,6 +30,7 @@ struct reader {
 	struct sections *sections;
 	struct settings now; /* of the section where we are */
 	bool is_in_defaults;
+	bool has_dual_stack, has_uri_rewrite; /* in any section */
 	struct settings *defaults; /* of all such sections that have ended */
 	size_t count, cap;
 	struct map places; /* in defaults, by name */
@@ -183,8 +185,41 @@ static void read_setting(struct settings *s, struct span keyword, struct span re
 		read_hash_type(s, rest);
 	else if (is_one_of(keyword, "hash-balance-factor") && cut_word(&rest, &word))
 		s->factor = is_one_of(word, "0") ? span_of(NULL, 0) : keyword;
+	else if (is_one_of(keyword, "use-server"))
+		s->use_server = keyword;
 	else if (is_one_of(keyword, "server-template .if .elif .else") && s->unread.data == NULL)
 		s->unread = keyword;
+}
+
+/* Whether the arguments of "bind" describe an IPv6 socket that accepts IPv4 clients too. */
+static bool is_dual_stack(struct span rest)
+{
+	struct span addresses, word;
+
+	if (!cut_word(&rest, &addresses))
+		return false;
+	while (cut_word(&rest, &word))
+		if (is_one_of(word, "v6only"))
+			return false;
+	while (span_cut(&addresses, ',', &word))
+		if (span_starts(word, SPAN_LITERAL(":::")) ||
+		    span_starts(word, SPAN_LITERAL("[::]")) ||
+		    span_starts(word, SPAN_LITERAL("ipv6@")))
+			return true;
+	return false;
+}
+
+/* Record a line, in a frontend or a backend, that can change a key before it is hashed. */
+static void read_key_change(struct reader *r, struct span keyword, struct span rest)
+{
+	struct span action;
+
+	if (is_one_of(keyword, "bind"))
+		r->has_dual_stack |= is_dual_stack(rest);
+	else if (is_one_of(keyword, "http-request") && cut_word(&rest, &action))
+		r->has_uri_rewrite |= is_one_of(action, "normalize-uri replace-path replace-pathq "
+							"replace-uri set-path set-pathq set-query "
+							"set-uri");
 }
 
 static void end_section(struct reader *r)
@@ -209,6 +244,9 @@ static void end_section(struct reader *r)
 		sections_refuse(m, s->factor,
 				"keys move with the load, as with map --cap; import a copy "
 				"without this line");
+	if (s->use_server.data != NULL)
+		sections_refuse(m, s->use_server,
+				"this rule overrides the hash; import a copy without this line");
 	sections_end(m);
 }
 
@@ -254,9 +292,16 @@ void haproxy_read(struct sections *m, struct span text)
 			add_server(&r, word, line);
 		} else {
 			read_setting(&r.now, word, line);
+			read_key_change(&r, word, line);
 		}
 	}
 	end_section(&r);
+	if (m->taken_balance.method == BALANCE_SOURCE && r.has_dual_stack)
+		m->warning = "haproxy hashes an IPv4 client of a dual-stack bind line as "
+			     "::ffff:A.B.C.D; give hashring such addresses in that form";
+	if (m->taken_balance.method == BALANCE_URI && r.has_uri_rewrite)
+		m->warning = "haproxy hashes a URI after http-request rules have rewritten it; "
+			     "give hashring the rewritten URI";
 	map_release(&r.places);
 	mem_free(r.defaults);
 }

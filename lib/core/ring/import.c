@@ -364,8 +364,8 @@ int ring_import(enum ring_import_format format, struct span text,
 	if (r < 0)
 		return err_wrap(err, r, "what it makes is no ring");
 	ring_spec_release(&spec);
-	*section = (struct ring_import_section){ .name = m.taken,
-						 .key = m.taken_key,
-						 .skipped = m.count - 1 };
+	*section = (struct ring_import_section){
+		.name = m.taken, .key = m.taken_key, .warning = m.warning, .skipped = m.count - 1
+	};
 	return 0;
 }

@@ -25,6 +25,7 @@ extern const char *const ring_import_names[];
 struct ring_import_section {
 	struct span name; /* empty: the only one that places keys by a hash */
 	struct span key; /* result: the expression whose value the peer hashes, or empty */
+	const char *warning; /* result: static text on how the peer changes keys, or NULL */
 	unsigned skipped; /* other sections */
 };
 

@@ -38,6 +38,7 @@ void sections_end(struct sections *m)
 		return;
 	m->taken = name;
 	m->taken_key = m->key;
+	m->taken_balance = m->balance;
 	m->refused = m->fault;
 	buf_add_str(m->to, "hashring 1\nlayout ");
 	buf_add(m->to, m->layout);

@@ -30,6 +30,8 @@ struct sections {
 	struct buf *to;
 	struct sections_fault refused; /* that of the section that is meant */
 	struct span taken, taken_key; /* its name and its key expression */
+	struct balance taken_balance; /* its balance method */
+	const char *warning; /* static text about its keys, or NULL */
 	unsigned found, count; /* sections that are meant, and all */
 	int error; /* of its nodes: 0, or -EMSGSIZE */
 };
