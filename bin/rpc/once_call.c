@@ -3,6 +3,7 @@
  */
 #include "once_call.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -90,6 +91,20 @@ static bool has_run(struct span status, const struct child_result *result, enum 
 	return false;
 }
 
+/*
+ * Whether the deadline terminated a command of this call. once blocks SIGTERM from the moment it
+ * claims the key, so if it died of that signal, it was still waiting, and an earlier call with the
+ * same key may still be running.
+ */
+static bool was_terminated(struct span status, const struct child_result *result,
+			   enum call_refusal *why)
+{
+	if (status.len > 0)
+		return has_run(status, result, why);
+	*why = CALL_KEY_WAITING;
+	return result->killed_by != SIGTERM;
+}
+
 bool once_call_ended(int status_fd, const struct child_result *result, struct call_end *end,
 		     enum call_refusal *why)
 {
@@ -104,7 +119,8 @@ bool once_call_ended(int status_fd, const struct child_result *result, struct ca
 		status = json_read_text(json_read_member(root, "result"));
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
 	end->is_cut = json_read_member(root, "cut") != NULL;
-	is_there = result->is_late || has_run(status, result, why);
+	is_there = result->is_late ? was_terminated(status, result, why)
+				   : has_run(status, result, why);
 	json_read_free(root);
 	return is_there;
 }

@@ -120,7 +120,8 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_KEY_CRASHED, 9, "the call with this key died, and nobody knows what it did") \
 	X(CALL_KEY_RUNS, 10, "the call with this key still runs") \
 	X(CALL_BAD, 11, "malformed") \
-	X(CALL_NO_STORE, 12, "the store for its result cannot be used")
+	X(CALL_NO_STORE, 12, "the store for its result cannot be used") \
+	X(CALL_KEY_WAITING, 13, "timed out waiting for the store or an earlier call with this key")
 
 #define CALL_REFUSAL_ENUM(name, number, text) name = number,
 enum call_refusal {
