@@ -21,8 +21,11 @@
 
 #include "base/banned.h"
 
-/* Every command inherits these, and the variables that begin with LC_. */
-static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ";
+/*
+ * Every command inherits these, and the variables that begin with LC_. Without HOLDFAST_STORE,
+ * which contains no password, dlock and once would silently use a store private to this host.
+ */
+static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ,HOLDFAST_STORE";
 
 /* The server sets these for each call. */
 static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY", "RPC_DEADLINE" };

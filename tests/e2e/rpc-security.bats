@@ -248,11 +248,12 @@ refuses_to_start()
 	export SECRET=hidden WANTED=shown LC_PAPER=C HOLDFAST_USER=name:password RPC_KEY_FILE=key
 	serve -m plain=env -m more,env=WANTED,env=HOLDFAST_USER=env
 	unset RPC_KEY_FILE
-	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*'
+	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*|HOLDFAST_STORE'
 	for key in '' first; do
 		rpc call -n ${key:+-i "$key"} "$server" plain >seen
 		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" seen
 		grep -qx LC_PAPER=C seen
+		grep -qxF "HOLDFAST_STORE=$HOLDFAST_STORE" seen
 		grep -qx "RPC_KEY=$key" seen
 		rpc call -n ${key:+-i "$key"} "$server" more >seen
 		grep -qx WANTED=shown seen
