@@ -151,3 +151,11 @@ ring_of() {
 	run -0 import 'bind :::80' uri 'http-request set-header a b'
 	[ -z "$output" ]
 }
+
+@test "hashring: a carbon_ch node that has lost all its points is not counted as a replica" {
+	nodes=127.0.0.1:2003:1,127.0.0.1:2103:1
+	run -64 hashring map -l carbon_ch -N "$nodes" -R 2 <<<key
+	assert_output_has 'only 1 node takes keys'
+	run -0 hashring map -l carbon_ch -N "$nodes" --cap 1.2 <<<key
+	run -0 hashring map -l carbon_ch -N "$nodes,127.0.0.2:2003:1" -R 2 <<<key
+}

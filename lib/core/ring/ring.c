@@ -12,6 +12,7 @@
 #include "base/splitmix.h"
 #include "codec/crc.h"
 #include "core/ring/circle.h"
+#include "core/ring/graphite.h"
 #include "core/ring/maglev.h"
 #include "core/ring/partitions.h"
 #include "core/ring/points.h"
@@ -151,12 +152,34 @@ static size_t drop_idle(const struct ring *ring, struct point *points, size_t co
 	return kept;
 }
 
-static int check_replicas(const struct ring *ring, struct err *err)
+/* Count the nodes that take keys and keep at least one point after collisions are resolved. */
+static uint32_t count_point_owners(const struct ring *ring, const struct ring_spec *spec)
+{
+	size_t count = ring->points;
+	struct point *points = points_build(spec, ring->point_counts, &count);
+	bool *is_counted = mem_zalloc(ring->node_count, sizeof(*is_counted));
+	uint32_t owners = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		uint32_t node = points[i].node;
+
+		owners += ring->takes_keys[node] && !is_counted[node];
+		is_counted[node] = true;
+	}
+	mem_free(is_counted);
+	mem_free(points);
+	return owners;
+}
+
+static int check_replicas(const struct ring *ring, const struct ring_spec *spec, struct err *err)
 {
 	uint32_t replicas = ring->replicas, takers = 0;
 
 	for (uint32_t i = 0; i < ring->node_count; i++)
 		takers += ring->takes_keys[i];
+	/* In these layouts, a node loses all its points to another with the same hashed text. */
+	if (replicas > 1 && takers >= replicas && graphite_is_c_relay(ring->layout))
+		takers = count_point_owners(ring, spec);
 	if (takers < replicas)
 		return err_set(err, -EBADMSG, "%u replicas wanted, but only %u node%s take%s keys",
 			       replicas, takers, takers == 1 ? "" : "s", takers == 1 ? "s" : "");
@@ -253,7 +276,7 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	for (uint32_t i = 0; i < spec->node_count && spec->layout == RING_LAYOUT_DALLI; i++)
 		ring->is_rehashing = ring->is_rehashing || spec->nodes[i].state == RING_STATE_DOWN;
 	if (r == 0)
-		r = check_replicas(ring, err);
+		r = check_replicas(ring, spec, err);
 	if (r < 0) {
 		ring_free(ring);
 		return r;
