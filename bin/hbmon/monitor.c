@@ -174,16 +174,41 @@ static void learn(struct member *m, const struct input *in)
 	apply_step(m, step);
 }
 
+/* Return what a pong says about the process: that it is alive, is hung, or failed to start. */
+static struct input input_of_pong(const struct heartbeat *pong, bool is_new, uint64_t now_us)
+{
+	struct input in = { .kind = INPUT_ANSWER, .at_us = now_us };
+
+	if ((pong->flags & HEARTBEAT_START_FAILED) != 0) {
+		in.kind = INPUT_EXIT;
+		in.a = pong->status;
+		in.b = is_new;
+	} else if ((pong->flags & HEARTBEAT_IS_HUNG) != 0) {
+		in.kind = INPUT_HUNG;
+		in.b = is_new;
+	} else if (is_new) {
+		in.kind = INPUT_START;
+		in.a = pong->interval_us;
+	}
+	return in;
+}
+
 bool monitor_prove(struct member *m, const struct heartbeat *pong)
 {
 	bool is_alive = m->peer.state == PEER_UP || m->peer.state == PEER_SUSPECT;
 	struct rate *rate = rate_of(m);
-	uint64_t now_us = clock_now_us();
+	bool is_new = pong->incarnation != m->incarnation;
+	struct input in = input_of_pong(pong, is_new, clock_now_us());
 
-	m->heard_us = now_us;
+	/* A process that failed to start does not displace one that may be running. */
+	if (is_new && is_alive && in.kind == INPUT_EXIT)
+		return false;
+	if (in.kind == INPUT_EXIT && m->peer.state != PEER_DOWN)
+		m->status = pong->status;
+	m->heard_us = in.at_us;
 	m->is_unproven = false;
-	if (pong->incarnation == m->incarnation) {
-		learn(m, &(struct input){ .kind = INPUT_ANSWER, .at_us = now_us });
+	if (!is_new) {
+		learn(m, &in);
 		return true;
 	}
 	if (is_alive && pong->incarnation < m->incarnation) {
@@ -200,7 +225,7 @@ bool monitor_prove(struct member *m, const struct heartbeat *pong)
 	if (rate != NULL)
 		*rate = (struct rate){ .wanted_us = 0 };
 	link_drop(m); /* of the process before */
-	learn(m, &(struct input){ .kind = INPUT_START, .at_us = now_us, .a = pong->interval_us });
+	learn(m, &in);
 	if (rate == NULL)
 		pace_check_interval(m, m->monitor->rules.detect_us);
 	return true;

@@ -129,7 +129,7 @@ size_t monitor_ping(struct member *m, uint64_t incarnation, uint64_t context,
 /* Whether a pong answers such a ping. */
 bool monitor_is_answer(struct member *m, const struct heartbeat *pong, uint64_t context);
 
-/* The process has answered a ping. False where an older one has its name and lives. */
+/* The process has answered a ping. Return false if another live process keeps the name. */
 bool monitor_prove(struct member *m, const struct heartbeat *pong);
 
 /* A heartbeat that came as a datagram, at at_us. */

@@ -150,11 +150,13 @@ static void open_targets(struct sending *s)
 {
 	struct span rest = span_str(s->addresses), each;
 
+	if (s->sender.target_count > 0)
+		return;
 	while (span_cut(&rest, ',', &each))
 		s->sender.targets[s->sender.target_count++] = target_new(&s->sender, each);
 }
 
-/* Until it is ready, no monitor hears of it. */
+/* No monitor hears of the command until it is ready or has failed. */
 static void on_word(void *arg, enum notify_word word)
 {
 	struct sending *s = arg;
@@ -168,18 +170,34 @@ static void on_word(void *arg, enum notify_word word)
 	}
 }
 
-static void on_command_end(void *arg, const struct child_result *result)
+/* Return whether the command died of a request to stop that this process also received. */
+static bool was_stopped(const struct sending *s)
 {
-	struct sending *s = arg;
+	return s->relay.stop_signal != 0 && (int)s->code == 128 + s->relay.stop_signal;
+}
 
+/* Record the command's exit status, and give the monitors time to connect and hear it. */
+static void finish_command(struct sending *s, enum exit_code code, bool was_ready)
+{
 	s->relay.command = NULL;
-	s->code = (enum exit_code)result->code;
+	s->code = code;
 	s->last_word = HEARTBEAT_EXIT;
+	if (!was_ready && !was_stopped(s) && code != EXIT_YES) {
+		s->sender.start_status = (uint8_t)code;
+		open_targets(s);
+	}
 	s->end_ms = loop_now_ms(s->sender.loop) + SETTLE_MS;
 	loop_timer_set(s->timer, 0);
 }
 
-static int start_command(struct sending *s, char *const *argv)
+static void on_command_end(void *arg, const struct child_result *result)
+{
+	struct sending *s = arg;
+
+	finish_command(s, (enum exit_code)result->code, s->sender.target_count > 0);
+}
+
+static void start_command(struct sending *s, char *const *argv)
 {
 	struct child_config command = { .argv = argv };
 	struct child_calls calls = { .on_end = on_command_end, .arg = s };
@@ -193,10 +211,8 @@ static int start_command(struct sending *s, char *const *argv)
 	if (r < 0) {
 		err_set_errno(&err, r);
 		log_error("%s: %s", argv[0], err.text);
-		s->code = exit_not_run(r);
-		s->last_word = HEARTBEAT_EXIT;
+		finish_command(s, exit_not_run(r), false);
 	}
-	return r;
 }
 
 /* How it ended only its parent knows, so nothing is said: that counts as a failure. */
@@ -267,12 +283,6 @@ static enum exit_code open_notify(struct sending *s)
 	return EXIT_IO;
 }
 
-/* Return whether the command died of a request to stop that this process also received. */
-static bool was_stopped(const struct sending *s)
-{
-	return s->relay.stop_signal != 0 && (int)s->code == 128 + s->relay.stop_signal;
-}
-
 static void send_until_end(struct sending *s, char *const *argv)
 {
 	s->relay.loop = s->sender.loop;
@@ -284,8 +294,9 @@ static void send_until_end(struct sending *s, char *const *argv)
 		s->pid_poll = loop_poll_new(s->sender.loop, s->pid_fd, on_process_end, s);
 	if (s->pid_poll != NULL)
 		loop_poll_set(s->pid_poll, LOOP_READABLE);
-	if (argv[0] == NULL || start_command(s, argv) == 0)
-		(void)loop_run(s->sender.loop);
+	if (argv[0] != NULL)
+		start_command(s, argv);
+	(void)loop_run(s->sender.loop);
 	s->sender.number++;
 	if (was_stopped(s))
 		s->last_word = HEARTBEAT_LEAVE;

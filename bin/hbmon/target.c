@@ -109,17 +109,26 @@ static void try_again(struct target *t, uint64_t after_ms)
 
 static void resolve(void *arg);
 
-/* Only this process can answer: it has the key, and is the one that was asked. */
+/*
+ * Answer a ping. A sender whose command has failed answers only the first ping of a connection, so
+ * that a monitor that has not heard of the failure learns of it.
+ */
 static void answer(struct target *t, struct span frame, bool is_udp)
 {
 	const struct sender *s = t->sender;
+	uint16_t failure = (s->is_hung ? HEARTBEAT_IS_HUNG : 0) |
+			   (s->start_status != 0 ? HEARTBEAT_START_FAILED : 0);
 	struct heartbeat ping, pong;
 
-	if (s->is_hung || heartbeat_read(&ping, frame) < 0 || ping.type != HEARTBEAT_PING ||
+	if (failure != 0 && (is_udp || t->is_asked))
+		return;
+	if (heartbeat_read(&ping, frame) < 0 || ping.type != HEARTBEAT_PING ||
 	    ping.incarnation != s->incarnation || !span_equal(ping.name, s->name) ||
 	    !heartbeat_is_sealed(s->hmac, frame))
 		return;
 	pong = frame_of(s, HEARTBEAT_PONG, ping.number);
+	pong.flags = failure;
+	pong.status = s->start_status;
 	t->is_known = put(t, &pong, is_udp) || t->is_known; /* a lost one is asked for again */
 	for (size_t i = 0; i < s->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
 		if (s->targets[i] != t)
@@ -185,8 +194,8 @@ static void on_link(void *arg, unsigned events)
 	t->is_linked = true;
 	while ((r = stream_read(&t->link, &frame)) == 1) {
 		t->is_reported = false;
-		t->is_asked = true;
 		answer(t, frame, false);
+		t->is_asked = true;
 	}
 	if (r == -EAGAIN)
 		return;

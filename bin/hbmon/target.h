@@ -26,7 +26,8 @@ struct sender {
 	uint32_t interval_us;
 	loop_fn *on_wish; /* a monitor wants another interval: see target_wish_us */
 	void *arg;
-	bool is_hung; /* its command is: it does not answer, either */
+	bool is_hung; /* the command is hung */
+	uint8_t start_status; /* exit status of a command that failed before it was ready, or 0 */
 	struct udp_batch batch; /* for all of them */
 	struct target *targets[TARGETS_MAX];
 	size_t target_count;

@@ -121,7 +121,8 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 	bool is_job = h->type == HEARTBEAT_JOB_BEGIN || h->type == HEARTBEAT_JOB_END;
 
 	put_field(w, FIELD_NAME, h->name);
-	if (h->type == HEARTBEAT_EXIT || h->type == HEARTBEAT_JOB_END)
+	if (h->type == HEARTBEAT_EXIT || h->type == HEARTBEAT_JOB_END ||
+	    (h->type == HEARTBEAT_PONG && (h->flags & HEARTBEAT_START_FAILED) != 0))
 		put_field(w, FIELD_STATUS, span_of(&h->status, 1));
 	if (h->type == HEARTBEAT_PONG && h->token != 0)
 		put_token(w, h->token);

@@ -53,7 +53,9 @@ enum heartbeat_type {
 
 enum heartbeat_flag {
 	HEARTBEAT_TELL_ALL = 1, /* answer to all monitors: the direct way may be broken */
-	HEARTBEAT_NO_LINK = 2 /* the monitor has no connection of the sender */
+	HEARTBEAT_NO_LINK = 2, /* the monitor has no connection of the sender */
+	HEARTBEAT_IS_HUNG = 4, /* pong: the command is hung */
+	HEARTBEAT_START_FAILED = 8 /* pong: the command failed with `status` before it was ready */
 };
 
 enum heartbeat_link {
@@ -63,14 +65,14 @@ enum heartbeat_link {
 
 struct heartbeat {
 	enum heartbeat_type type;
-	uint16_t flags; /* of a ping: a sum of heartbeat_flag */
+	uint16_t flags; /* of a ping or a pong: a sum of heartbeat_flag */
 	uint16_t key_number; /* heartbeat_read: see heartbeat_key_number */
 	uint64_t incarnation; /* another one for each start of the sender */
 	uint64_t number; /* of a beat, from 1; of a ping and a pong the nonce */
 	uint64_t sent_us; /* on the sender's clock, which never goes back */
 	uint64_t token; /* HEARTBEAT_PONG: fencing token of the sender's lock, or 0 */
 	uint32_t interval_us; /* until its next beat */
-	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END */
+	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END, HEARTBEAT_START_FAILED */
 	uint32_t every_s, grace_s, ran_s; /* HEARTBEAT_JOB_*: see core/detect/job.h */
 	struct span output; /* HEARTBEAT_JOB_END: the last that it wrote; a view of the frame */
 	struct span views; /* see heartbeat_view_next; a view of the frame */

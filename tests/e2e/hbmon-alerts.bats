@@ -160,3 +160,45 @@ start_probe()
 	run -3 hbmon status --listen "$monitor" --exit-code
 	assert_output_has 'HBMON UNKNOWN - 0 up'
 }
+
+@test "hbmon: a command that fails to start is down, once, and is never up" {
+	watch --record record
+	hbmon send -n web "$monitor" -- true
+	wait_until 60 has web left exit:0
+	# A sender waits only briefly for the monitor, so a busy host may need several attempts.
+	fail_to_start()
+	{
+		hbmon send -n "$1" "$monitor" "${@:3}" || :
+		has "$1" down "$2"
+	}
+	wait_until 60 fail_to_start web exit:3 --sd-notify -- sh -c 'exit 3'
+	fail_to_start web exit:3 --sd-notify -- sh -c 'exit 3'
+	wait_until 60 fail_to_start typo exit:127 -- ./missing
+	send db
+	wait_until 60 has db up heard
+	run ! fail_to_start db exit:127 -- ./missing
+	kill "$watcher"
+	wait "$watcher"
+	[ "$(cut -f 2,3 events | grep -v suspect | paste -s -d , | tr '\t' ' ')" = \
+		'web up,web left,web down,typo down,db up' ]
+	diff <(cut -f 2-5 events) <(hbmon replay record | cut -f 2-5)
+}
+
+@test "hbmon: a monitor that starts after a service has hung announces the hang" {
+	DLOCK_TOKEN=7 WATCHDOG_USEC=400000 hbmon send -n web --sd-notify "$monitor" -- \
+		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+	pids+=("$!")
+	touch alive
+	watch
+	wait_until 60 has web up heard
+	rm alive
+	wait_until 60 has web down hung
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --hook 'echo "$HBMON_STATE $HBMON_CAUSE $HBMON_TOKEN" >>hooks'
+	wait_until 60 test -s hooks
+	[ "$(cat hooks)" = 'down hung 7' ]
+	touch alive
+	wait_until 60 is_back web
+}

@@ -27,9 +27,9 @@ static const struct {
 	[INPUT_LINK_END] = { "link-end", { UINT32_MAX } },
 	[INPUT_REFUSED] = { .name = "refused" },
 	[INPUT_LEAVE] = { "leave", { UINT8_MAX } },
-	[INPUT_EXIT] = { "exit", { UINT8_MAX } },
+	[INPUT_EXIT] = { "exit", { UINT8_MAX, 1 } },
 	[INPUT_MISSED] = { .name = "missed" },
-	[INPUT_HUNG] = { .name = "hung" },
+	[INPUT_HUNG] = { "hung", { 0, 1 } },
 	[INPUT_LOOK] = { .name = "look" },
 	[INPUT_STALL] = { "stall", { (uint64_t)1 << 60 } },
 	[INPUT_VERDICT] = { "verdict", { PEER_ISOLATED, (uint64_t)1 << 60, LOCATE_OBSERVER } },
@@ -56,11 +56,12 @@ enum peer_step input_apply(struct peer *p, const struct peer_rules *rules, const
 	case INPUT_LEAVE:
 		return peer_end(p, PEER_LEAVE, (uint8_t)in->a);
 	case INPUT_EXIT:
-		return peer_end(p, PEER_EXIT, (uint8_t)in->a);
+		return in->b != 0 ? peer_start_failed(p, PEER_EXIT)
+				  : peer_end(p, PEER_EXIT, (uint8_t)in->a);
 	case INPUT_MISSED:
 		return peer_miss(p);
 	case INPUT_HUNG:
-		return peer_end(p, PEER_HUNG, 0);
+		return in->b != 0 ? peer_start_failed(p, PEER_HUNG) : peer_end(p, PEER_HUNG, 0);
 	case INPUT_LOOK:
 		return peer_look(p, rules, in->at_us);
 	case INPUT_VERDICT:

@@ -21,9 +21,9 @@ enum input_kind { /* and what a, b and c are; 0 where nothing is said */
 	INPUT_LINK_END, /* in which time, in us, it answers if it lives */
 	INPUT_REFUSED, /* its port is closed */
 	INPUT_LEAVE, /* exit status: it was asked to end */
-	INPUT_EXIT, /* exit status: its command has ended */
+	INPUT_EXIT, /* exit status: its command has ended; 1 for peer_start_failed */
 	INPUT_MISSED, /* it should be there, and has never been heard */
-	INPUT_HUNG, /* its command does not answer */
+	INPUT_HUNG, /* 0: its command does not answer; 1 for peer_start_failed */
 	INPUT_LOOK, /* the time has come */
 	INPUT_STALL, /* for how long, in us, the monitor stood still */
 	INPUT_VERDICT, /* peer_cause and until_us: see peer_judge; locate_blame */

@@ -107,6 +107,15 @@ enum peer_step peer_start(struct peer *p, uint32_t interval_us, uint64_t now_us)
 	return change(p, PEER_UP, is_alive ? PEER_RESTARTED : PEER_HEARD);
 }
 
+enum peer_step peer_start_failed(struct peer *p, enum peer_cause cause)
+{
+	assert(cause == PEER_EXIT || cause == PEER_HUNG);
+	detector_reset(&p->detector);
+	if (p->state == PEER_DOWN && cause == PEER_EXIT)
+		return PEER_QUIET;
+	return change(p, PEER_DOWN, cause);
+}
+
 enum peer_step peer_answer(struct peer *p, uint64_t now_us)
 {
 	if (p->state == PEER_LEFT)

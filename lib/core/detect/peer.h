@@ -99,6 +99,13 @@ enum peer_step peer_miss(struct peer *p);
 enum peer_step peer_end(struct peer *p, enum peer_cause cause, uint8_t status);
 
 /*
+ * Record a new process that had already failed when it was first heard; cause is PEER_EXIT or
+ * PEER_HUNG. The sender is down without having been up. An exit is not reported for a sender that
+ * is down already, so a restart loop is a single failure.
+ */
+enum peer_step peer_start_failed(struct peer *p, enum peer_cause cause);
+
+/*
  * Return whether the next peer_look would declare the sender down. A caller that has other
  * observers consults them first and calls peer_judge: with until_us 0 the sender is down or left at
  * once, with the given cause; otherwise it stays suspect at least until until_us.
