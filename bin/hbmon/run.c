@@ -247,6 +247,15 @@ static void on_command_end(void *arg, const struct child_result *result)
 
 	r->relay.command = NULL;
 	r->code = (enum exit_code)result->code;
+	/* A job whose output was lost has failed, and the monitor must be told so. */
+	if (r->output_error != 0) {
+		struct err err;
+
+		(void)err_set_errno(&err, r->output_error);
+		log_error("cannot write output: %s", err.text);
+		if (r->code == EXIT_YES)
+			r->code = EXIT_IO;
+	}
 	r->has_ended = true;
 	loop_timer_set(r->timer, loop_now_ms(r->sender.loop) + NOTICE_MS);
 	if (delivery_is_idle(r->delivery))
@@ -271,18 +280,6 @@ static void start_command(struct running *r, char *const *argv)
 	on_command_end(r, &none);
 }
 
-/* A job that did its work has failed all the same where its output is lost. */
-static enum exit_code code_of(const struct running *r)
-{
-	struct err err;
-
-	if (r->output_error == 0)
-		return r->code;
-	(void)err_set_errno(&err, r->output_error);
-	log_error("cannot write output: %s", err.text);
-	return r->code == EXIT_YES ? EXIT_IO : r->code;
-}
-
 static void run_job(struct running *r, char *const *argv)
 {
 	struct loop *loop = r->sender.loop;
@@ -303,7 +300,7 @@ static void run_job(struct running *r, char *const *argv)
 	(void)loop_run(loop);
 	save_spool(r);
 	if (loop_has_background(loop))
-		_exit((int)code_of(r)); /* a name server is silent, and nobody waits for it */
+		_exit((int)r->code); /* a name server is silent, and nobody waits for it */
 	delivery_free(r->delivery);
 	loop_timer_free(r->timer);
 	child_loop_free(r->commands);
@@ -349,7 +346,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		r->sender.loop = loop_new();
 		run_job(r, argv);
 		loop_free(r->sender.loop);
-		code = code_of(r);
+		code = r->code;
 	}
 	hmac_free(r->sender.hmac);
 	buf_release(&text);

@@ -202,3 +202,10 @@ start_probe()
 	touch alive
 	wait_until 60 is_back web
 }
+
+@test "hbmon: a job whose output cannot be written is down" {
+	watch
+	run_tool sh -c "hbmon run -n dump --to $monitor --every 1h --spool . -- echo hi >/dev/full"
+	assert_status 74
+	wait_until 60 has dump down exit:74
+}
