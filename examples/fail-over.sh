@@ -10,6 +10,7 @@
 #	MONITORS	the addresses of all monitors: HOST:PORT,...
 #	KEY_FILE	the monitor's or the node's key (see hbmon key); not needed on loopback
 #	TTL		time until the lock of a lost node expires (default: 15s)
+#	WATCHDOG_USEC	microseconds without WATCHDOG=1 that count as a hang (default: 10000000)
 #
 # A lock decides which node runs the service. After a crash, dlock releases the lock by itself.
 # After a hang, the monitors break it. If the whole node is frozen or lost, the lock expires.

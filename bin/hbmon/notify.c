@@ -23,7 +23,8 @@
 
 enum {
 	MESSAGE_BYTES = 4096,
-	WATCHDOG_US = 10000000
+	WATCHDOG_US = 10000000,
+	STOP_PERIODS = 9 /* watchdog periods for a shutdown: by default 90 s, as in systemd */
 };
 
 static const uint64_t watchdog_max_us = (uint64_t)1 << 50;
@@ -34,7 +35,7 @@ struct notify {
 	struct loop_poll *poll;
 	struct loop_timer *timer; /* off until the command has said that it is alive */
 	uint64_t watchdog_us;
-	bool is_ready, is_hung;
+	bool is_ready, is_hung, has_watchdog, is_stopping;
 	char name[sizeof(((struct sockaddr_un *)0)->sun_path) + 1], period[NUM_TEXT_BYTES];
 	struct child_variable variables[3]; /* the last one is empty */
 };
@@ -63,6 +64,14 @@ static void on_late(void *arg)
 	set_hung(arg, true);
 }
 
+static void restart_watchdog(struct notify *n)
+{
+	uint64_t limit_ms = n->watchdog_us / 1000 * (n->is_stopping ? STOP_PERIODS : 1);
+
+	if (n->has_watchdog)
+		loop_timer_set(n->timer, loop_now_ms(n->config.loop) + limit_ms + 1);
+}
+
 static void read_line(struct notify *n, struct span line)
 {
 	uint64_t period_us;
@@ -71,12 +80,14 @@ static void read_line(struct notify *n, struct span line)
 		n->is_ready = true;
 		n->config.on_word(n->config.arg, NOTIFY_READY);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
-		loop_timer_set(n->timer, loop_now_ms(n->config.loop) + n->watchdog_us / 1000 + 1);
+		n->has_watchdog = true;
+		restart_watchdog(n);
 		set_hung(n, false);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=trigger"))) {
 		set_hung(n, true);
 	} else if (span_equal(line, SPAN_LITERAL("STOPPING=1"))) {
-		loop_timer_set(n->timer, UINT64_MAX);
+		n->is_stopping = true;
+		restart_watchdog(n);
 	} else if (span_starts(line, SPAN_LITERAL("WATCHDOG_USEC=")) &&
 		   num_parse(span_from(line, 14), 1000, watchdog_max_us, &period_us) == 0) {
 		n->watchdog_us = period_us;

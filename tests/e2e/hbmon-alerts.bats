@@ -209,3 +209,14 @@ start_probe()
 	assert_status 74
 	wait_until 60 has dump down exit:74
 }
+
+@test "hbmon: a service that hangs while it shuts down is down" {
+	watch
+	touch alive
+	NOTIFY_EXTRA=STOPPING=1 WATCHDOG_USEC=100000 hbmon send -n web --sd-notify "$monitor" -- \
+		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -s events
+	rm alive
+	wait_until 60 has web down hung
+}

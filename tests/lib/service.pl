@@ -1,14 +1,15 @@
 #!/usr/bin/perl
-# A service that says to systemd that it is ready and alive, as long as the file `alive` is there. It
-# ends with its parent.
+# A service that says to systemd that it is ready and alive, as long as the file `alive` is there.
+# It ends with its parent. NOTIFY_EXTRA is appended to each message.
 use strict;
 use warnings;
 use Socket;
 
 socket(my $fd, AF_UNIX, SOCK_DGRAM, 0) or die "socket: $!";
 (my $name = $ENV{NOTIFY_SOCKET}) =~ s/^@/\0/;
+my $message = "READY=1\nWATCHDOG=1\n" . ($ENV{NOTIFY_EXTRA} // '');
 my $parent = getppid;
 while (getppid == $parent) {
-	send($fd, "READY=1\nWATCHDOG=1", 0, sockaddr_un($name)) if -e 'alive';
+	send($fd, $message, 0, sockaddr_un($name)) if -e 'alive';
 	select(undef, undef, undef, 0.05);
 }
