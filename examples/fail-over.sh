@@ -8,12 +8,14 @@
 # Environment:
 #	HOLDFAST_STORE	the store, which nodes and monitors share
 #	MONITORS	the addresses of all monitors: HOST:PORT,...
-#	KEY_FILE	the monitor's or the node's key (see hbmon key); not needed on loopback
+#	KEY_FILE	the monitor's or the node's key (see hbmon key); optional on
+#			loopback, but without it any local user can force a failover
 #	TTL		time until the lock of a lost node expires (default: 15s)
 #	WATCHDOG_USEC	microseconds without WATCHDOG=1 that count as a hang (default: 10000000)
 #
 # A lock decides which node runs the service. After a crash, dlock releases the lock by itself.
 # After a hang, the monitors break it. If the whole node is frozen or lost, the lock expires.
+# If `hbmon send` itself hangs, a majority of the monitors must be running to break the lock.
 #
 # COMMAND must send READY=1 and then WATCHDOG=1 regularly, as a systemd service does (see
 # sd_notify(3)); a hang before the first WATCHDOG=1 is not detected. It should write its data
