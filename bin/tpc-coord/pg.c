@@ -44,6 +44,14 @@
 	"substring(pg_read_file('pg_wal/' || " TIMELINE " || '.history') FROM " \
 	"'(?n)^' || ('x' || timeline)::bit(32)::bigint || '[[:blank:]]([0-9A-F/]+)')::pg_lsn"
 
+/*
+ * A prepared transaction belongs to the role that is current at PREPARE, and only that role or a
+ * superuser can finish it. So return to the connection's own role first; this also keeps a role
+ * from reaching the next branch that uses the session. Deferred triggers run before the reset,
+ * because they must have the privileges that the work chose.
+ */
+#define RESET_ROLE "SET CONSTRAINTS ALL IMMEDIATE; SET SESSION AUTHORIZATION DEFAULT; RESET ROLE; "
+
 static const struct dialect postgres = {
 	.driver = &sql_postgres,
 	.kind = SQL_TEXT_POSTGRES,
@@ -51,13 +59,14 @@ static const struct dialect postgres = {
 	.changes = EVIDENCE("txid_current_if_assigned()"),
 	/* With a number it commits as the decision, or its prepare refuses it. */
 	.changes_if_notified = EVIDENCE("txid_current()"),
-	.prepare = "PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
-	.prepare_steps = 1,
-	.end_read_only = "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",
+	.prepare = RESET_ROLE
+	"PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
+	.prepare_steps = 4,
+	.end_read_only = RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",
 	.foreign = "22012", /* division by zero */
 	/* A prepare is durable whatever the settings say. */
-	.commit_alone = "SELECT set_config('synchronous_commit', 'local', true) "
-			"WHERE current_setting('synchronous_commit') = 'off'; COMMIT",
+	.commit_alone = RESET_ROLE "SELECT set_config('synchronous_commit', 'local', true) "
+				   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT",
 	.commit = "COMMIT PREPARED %",
 	.rollback = "ROLLBACK PREPARED %",
 	.undo = "ROLLBACK",
