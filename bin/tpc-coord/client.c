@@ -119,7 +119,7 @@ static enum exit_code ask(const struct client_config *c, const struct txn_reques
 /* A step on the way: nothing to say but that it went wrong. */
 static enum exit_code run_step(const struct client_config *c, const struct txn_request *request)
 {
-	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
+	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
 	struct txn_request step = *request;
 	char folder[TXN_FOLDER_BYTES];
 	struct txn_reply reply;
@@ -240,7 +240,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 static enum exit_code end(const struct client_config *c, const char *gid,
 			  enum txn_request_kind kind, struct out *out)
 {
-	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
+	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
 	struct txn_request request = { .kind = kind, .gid = span_str(gid) };
 	struct txn_reply reply;
 	enum exit_code code;

@@ -177,7 +177,7 @@ void connections_free(struct connections *all)
 
 void connection_reply(struct connection *c, const struct txn_reply *reply)
 {
-	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
+	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
 	struct wire_writer w = wire_buf(&bytes);
 	struct iovec part;
 

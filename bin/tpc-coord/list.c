@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/row.h"
+#include "pending_note.h"
 #include "survey.h"
 #include "verbs.h"
 
@@ -78,6 +79,7 @@ static void write_txn(const struct survey *s, const struct survey_log *log,
 		      const struct journal_txn *t, bool is_json, struct out *out)
 {
 	uint64_t now_ms = clock_wall_ms(), begun_ms = t->description.begun_ms;
+	struct buf reason = BUF_INIT(PENDING_NOTE_BYTES);
 	struct row row;
 
 	row_open(&row, out, is_json ? ROW_JSON : ROW_TSV);
@@ -92,7 +94,13 @@ static void write_txn(const struct survey *s, const struct survey_log *log,
 		row_nothing(&row, "next_s");
 	else
 		row_number(&row, "next_s", s->next_ms > now_ms ? (s->next_ms - now_ms) / 1000 : 0);
+	survey_reason(s, log, t, &reason);
+	if (reason.size > 0)
+		row_text(&row, "reason", buf_span(&reason));
+	else
+		row_nothing(&row, "reason");
 	row_close(&row);
+	buf_release(&reason);
 }
 
 static enum exit_code list(const void *given, struct opt_operands operands, struct out *out)

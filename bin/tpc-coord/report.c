@@ -36,6 +36,8 @@ static void explain(struct span gid, const struct txn_reply *r)
 {
 	int length = (int)gid.len;
 
+	if (r->failures.len > 0)
+		log_warning("%.*s: %.*s", length, gid.data, (int)r->failures.len, r->failures.data);
 	if (r->outcome == TRANSACTION_MIXED)
 		log_error("%.*s: these participants have not done what was decided: %.*s", length,
 			  gid.data, (int)r->mixed.len, r->mixed.data);
@@ -80,16 +82,27 @@ enum exit_code report_end(enum exit_code code, struct out *out)
 	return code;
 }
 
-void report_collect(const struct transaction *t, struct txn_reply *reply, struct buf *pending,
-		    struct buf *mixed)
+static struct span collect_text(const struct transaction *t, struct arena *texts,
+				void (*list)(const struct transaction *, struct buf *))
 {
-	transaction_list_pending(t, pending);
-	transaction_list_mixed(t, mixed);
-	*reply = (struct txn_reply){ .outcome = (uint8_t)transaction_outcome(t),
-				     .is_late = transaction_is_late(t),
-				     .pending = buf_span(pending),
-				     .mixed = buf_span(mixed),
-				     .why = span_str(transaction_why(t)) };
+	struct buf text = BUF_INIT(TXN_REPLY_BYTES);
+	const char *copy;
+
+	list(t, &text);
+	copy = arena_copy(texts, buf_span(&text));
+	buf_release(&text);
+	return span_str(copy);
+}
+
+void report_collect(const struct transaction *t, struct txn_reply *reply, struct arena *texts)
+{
+	*reply =
+		(struct txn_reply){ .outcome = (uint8_t)transaction_outcome(t),
+				    .is_late = transaction_is_late(t),
+				    .pending = collect_text(t, texts, transaction_list_pending),
+				    .mixed = collect_text(t, texts, transaction_list_mixed),
+				    .why = span_str(transaction_why(t)),
+				    .failures = collect_text(t, texts, transaction_list_failures) };
 }
 
 static enum transaction_outcome outcome_of(const struct journal_txn *t)
@@ -126,14 +139,13 @@ void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, 
 
 enum exit_code report_transaction(const struct transaction *t, bool is_json, struct out *out)
 {
-	struct buf pending = BUF_INIT(TXN_REPLY_BYTES), mixed = BUF_INIT(TXN_REPLY_BYTES);
+	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 	enum exit_code code;
 
-	report_collect(t, &reply, &pending, &mixed);
+	report_collect(t, &reply, &texts);
 	code = report_reply(span_str(transaction_gid(t)), &reply, is_json, out);
-	buf_release(&pending);
-	buf_release(&mixed);
+	arena_release(&texts);
 	return code;
 }
 

@@ -5,6 +5,7 @@
 #ifndef TPC_COORD_REPORT_H
 #define TPC_COORD_REPORT_H
 
+#include "base/arena.h"
 #include "base/exit.h"
 #include "base/out.h"
 #include "core/txn/request.h"
@@ -22,8 +23,7 @@ enum exit_code report_end(enum exit_code code, struct out *out);
 enum exit_code report_known(const struct journal_txn *t, bool is_json, struct out *out);
 
 /* The same in two steps, where the transaction is in another process. */
-void report_collect(const struct transaction *t, struct txn_reply *reply, struct buf *pending,
-		    struct buf *mixed);
+void report_collect(const struct transaction *t, struct txn_reply *reply, struct arena *texts);
 void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *names);
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,
 			    struct out *out);

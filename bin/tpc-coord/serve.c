@@ -101,6 +101,7 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 							    .store = c->store,
 							    .retain_ms = c->retain_ms,
 							    .timeout_ms = c->timeout_ms,
+							    .logs_failures = true,
 							    .on_change = on_change,
 							    .arg = &s };
 	struct session *session;

@@ -88,13 +88,12 @@ static struct transaction *transaction_of(const struct request *r)
 
 static void report(struct request *r)
 {
-	struct buf pending = BUF_INIT(TXN_REPLY_BYTES), mixed = BUF_INIT(TXN_REPLY_BYTES);
+	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 
-	report_collect(transaction_of(r), &reply, &pending, &mixed);
+	report_collect(transaction_of(r), &reply, &texts);
 	send_reply(r, &reply);
-	buf_release(&pending);
-	buf_release(&mixed);
+	arena_release(&texts);
 }
 
 /* --- Transactions. */

@@ -103,6 +103,7 @@ static enum exit_code open_log(struct session *s)
 		r = log_folder_open(&s->folder, &choice, &s->coordinator.log, &s->coordinator.id,
 				    &err);
 	s->number = choice.number;
+	s->coordinator.log_dir = s->folder.dir;
 	return r < 0 ? say(r, &err) : EXIT_YES;
 }
 
@@ -114,6 +115,7 @@ static void start(struct session *s)
 
 	s->coordinator.resources = resources_new(&resources);
 	s->coordinator.store = s->options.store;
+	s->coordinator.logs_failures = s->options.logs_failures;
 	s->coordinator.retain_ms = s->options.retain_ms;
 	s->coordinator.stores = decision_stores_new(s->coordinator.loop);
 	restore(s);
@@ -151,6 +153,7 @@ enum exit_code session_open_log(struct session **out, const struct session_optio
 	s->options = *options;
 	s->host = *host;
 	s->coordinator.loop = host->loop;
+	s->coordinator.log_dir = folder->dir;
 	r = log_folder_open(folder, &choice, &s->coordinator.log, &s->coordinator.id, &err);
 	if (r < 0) {
 		session_close(s);

@@ -17,6 +17,7 @@ struct session_options {
 	const char *gid; /* takes the log that knows this name, if there is one; or NULL */
 	uint64_t timeout_ms; /* to wait for a log, and for the calls of transactions */
 	uint64_t retain_ms; /* retention period of new transactions */
+	bool logs_failures; /* see struct coordinator */
 	transaction_fn *on_change; /* of those that were left behind: not to be freed; or NULL */
 	void *arg;
 };

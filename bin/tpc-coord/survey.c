@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "participant.h"
+#include "pending_note.h"
 
 #include "base/banned.h"
 
@@ -115,6 +116,7 @@ static void add_address(struct survey *s, struct span address)
 
 static void read_logs(struct survey *s, const struct log_folder *folder)
 {
+	s->dir = mem_copy(folder->dir, strlen(folder->dir));
 	s->next_ms = log_folder_next(folder);
 	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++) {
 		struct survey_log *log = &s->logs[s->count];
@@ -183,6 +185,7 @@ void survey_release(struct survey *s)
 	tree_release(&s->branches); /* its values are the addresses */
 	release_texts(&s->silent);
 	release_texts(&s->addresses);
+	mem_free(s->dir);
 	for (size_t i = 0; i < s->count; i++)
 		decision_log_close(s->logs[i].log);
 }
@@ -196,6 +199,17 @@ bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
 
 	branch_id_write(&id, text);
 	return tree_find(&s->branches, span_str(text)) != NULL;
+}
+
+void survey_reason(const struct survey *s, const struct survey_log *log,
+		   const struct journal_txn *t, struct buf *out)
+{
+	const struct pending_note note = { .dir = s->dir,
+					   .coordinator = log->coordinator,
+					   .number = t->number };
+
+	if (!t->is_ended)
+		pending_note_read(&note, out);
 }
 
 bool survey_is_silent(const struct survey *s, struct span address)

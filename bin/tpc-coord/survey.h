@@ -5,6 +5,7 @@
 #ifndef TPC_COORD_SURVEY_H
 #define TPC_COORD_SURVEY_H
 
+#include "base/buf.h"
 #include "base/tree.h"
 #include "core/txn/branch_id.h"
 #include "log_folder.h"
@@ -25,6 +26,7 @@ struct survey {
 	struct tree branches; /* the ids of all that is prepared; the value is its address */
 	struct tree silent; /* addresses that did not answer; the value is the reason */
 	struct tree addresses; /* private */
+	char *dir; /* private */
 };
 
 /*
@@ -42,6 +44,10 @@ void survey_release(struct survey *s);
 /* Whether a branch of this transaction is prepared. */
 bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
 			const struct journal_txn *t, uint32_t branch);
+
+/* Append the last recorded reason why an unfinished transaction is pending, if there is one. */
+void survey_reason(const struct survey *s, const struct survey_log *log,
+		   const struct journal_txn *t, struct buf *out);
 
 /* Whether the participant at this address has not answered. */
 bool survey_is_silent(const struct survey *s, struct span address);

@@ -8,7 +8,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
+#include "pending_note.h"
 #include "transaction_state.h"
 
 #include "base/banned.h"
@@ -36,6 +38,42 @@ static void free_call(struct branch_call *c)
 	mem_free(c);
 }
 
+static void write_note(struct transaction *t)
+{
+	const struct pending_note note = { .dir = t->coordinator.log_dir,
+					   .coordinator = t->coordinator.id,
+					   .number = t->number };
+	struct buf text = BUF_INIT(PENDING_NOTE_BYTES);
+
+	if (t->txn.state != TXN_ENDED)
+		transaction_list_failures(t, &text);
+	if (note.dir != NULL)
+		pending_note_write(&note, buf_span(&text));
+	t->has_note = text.size > 0;
+	buf_release(&text);
+}
+
+/* Remember why a call after the vote has not finished the branch as decided. */
+static void note_failure(struct branch *b, enum txn_verb verb, enum txn_answer answer,
+			 const char *why)
+{
+	struct transaction *t = b->owner;
+	struct err text = { "" };
+
+	if (answer == TXN_UNKNOWN)
+		(void)err_set(&text, 0, "%s failed: %s", txn_verb_names[verb], why);
+	else if (answer > TXN_UNKNOWN)
+		(void)err_set(&text, 0, "%s%s%s", txn_answer_names[answer],
+			      why[0] == '\0' ? "" : ": ", why);
+	if (strcmp(text.text, b->failure == NULL ? "" : b->failure) == 0)
+		return;
+	mem_free(b->failure);
+	b->failure = text.text[0] == '\0' ? NULL : mem_copy(text.text, strlen(text.text));
+	if (b->failure != NULL && t->coordinator.logs_failures)
+		log_warning("%s: %s: %s", t->gid, b->name, b->failure);
+	write_note(t);
+}
+
 static void end_call(void *arg, enum txn_answer answer, const char *why)
 {
 	struct branch_call *c = arg;
@@ -55,6 +93,8 @@ static void end_call(void *arg, enum txn_answer answer, const char *why)
 		t->is_late = t->is_late || (!t->is_restored &&
 					    loop_now_ms(t->coordinator.loop) >= t->deadline_ms);
 	}
+	if (verb != TXN_WORK && verb != TXN_PREPARE)
+		note_failure(b, verb, verb == TXN_FORGET ? TXN_DONE : answer, why);
 	if (t->txn.branches[b->number].is_paused)
 		transaction_pause(t, b->number);
 	transaction_turn(t);
@@ -123,6 +163,8 @@ void transaction_turn(struct transaction *t)
 			call_participant(t, &e);
 	}
 	t->is_turning = false;
+	if (t->txn.state == TXN_ENDED && (t->has_note || t->is_restored))
+		write_note(t); /* removes it, including one from an earlier process */
 	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 }
 
@@ -144,6 +186,7 @@ void transaction_free(struct transaction *t)
 		mem_free(t->branches[i].name);
 		mem_free(t->branches[i].server);
 		mem_free(t->branches[i].evidence);
+		mem_free(t->branches[i].failure);
 		buf_release(&t->branches[i].work);
 		loop_timer_free(t->branches[i].retry);
 	}
@@ -312,6 +355,21 @@ void transaction_list_busy(const struct transaction *t, struct buf *text)
 	for (const struct branch_call *c = t->calls; c != NULL; c = c->next)
 		buf_addf(text, "%s%s %s", text->size == 0 ? "" : ", ", c->branch->name,
 			 txn_verb_names[c->call.verb]);
+}
+
+void transaction_list_failures(const struct transaction *t, struct buf *text)
+{
+	for (uint32_t i = 0; i < t->txn.count; i++) {
+		const struct txn_branch *state = &t->txn.branches[i];
+		const struct branch *b = &t->branches[i];
+		const char *separator = text->size == 0 ? "" : "; ";
+
+		if (b->failure != NULL && state->state != TXN_OUT)
+			buf_addf(text, "%s%s: %s", separator, b->name, b->failure);
+		else if (state->is_busy && state->verb != TXN_WORK && state->verb != TXN_PREPARE)
+			buf_addf(text, "%s%s: no answer to %s yet", separator, b->name,
+				 txn_verb_names[state->verb]);
+	}
 }
 
 void transaction_list_pending(const struct transaction *t, struct buf *names)

@@ -20,6 +20,8 @@
 struct coordinator {
 	struct loop *loop;
 	struct decision_log *log; /* NULL: that of the transaction is on another host */
+	const char *log_dir; /* for pending_note.h; NULL if log is */
+	bool logs_failures; /* log each new reason why a participant is pending */
 	struct resources *resources;
 	struct decision_stores *stores;
 	const char *store; /* URL of the one that decides about new ones; NULL: the log does */
@@ -124,6 +126,12 @@ const char *transaction_why(const struct transaction *t);
 
 /* The participants that are at work now, and what they do: "ledger prepare, shop work". */
 void transaction_list_busy(const struct transaction *t, struct buf *text);
+
+/*
+ * Append the latest failure of each participant that is pending or has a heuristic outcome, as in
+ * "ledger: commit failed: permission denied; mail: no answer to commit yet".
+ */
+void transaction_list_failures(const struct transaction *t, struct buf *text);
 
 /* The participants that still have to be told, or have done otherwise, between commas. */
 void transaction_list_pending(const struct transaction *t, struct buf *names);

@@ -14,6 +14,7 @@ struct branch {
 	bool is_new; /* the log does not know the participant yet */
 	char id[BRANCH_ID_BYTES + 1];
 	char *server, *evidence; /* as in participant.h; NULL: not known */
+	char *failure; /* of its latest call after the vote, or NULL */
 	struct buf work;
 	size_t handed_on; /* of the work */
 	enum txn_verb verb; /* the latest, and how often it was called */
@@ -52,6 +53,7 @@ struct transaction {
 	bool has_begun, wants_commit, wants_abort, is_restored;
 	bool has_name, is_name_taken; /* the store has given the name to it, or to another one */
 	bool is_turning, is_late, is_unknown;
+	bool has_note; /* this process has written a pending_note */
 	char *why;
 };
 

@@ -247,7 +247,7 @@ plan()
 	assert_status 1
 	[[ $stderr == *'two has nothing that is prepared, so this cannot be committed'* ]]
 	run_tool tpc-coord list --log log
-	[[ $output == x$'\taborting\t'*$'\tone\t-' ]] || fail "$output"
+	[[ $output == x$'\taborting\t'*$'\tone\t-\t-' ]] || fail "$output"
 	run_tool tpc-coord resolve x abort --reason broken --log log
 	assert_status 0
 	assert_output_is $'x\taborted\t-'

@@ -122,3 +122,31 @@ assert_calls()
 	END
 	assert_file_is files/data old
 }
+
+@test "tpc-coord: run, recover and list say why a participant is pending" {
+	echo 'exit 7' >on-commit
+	run_with exec --gid stuck -t 3s
+	assert_output_is $'stuck\tcommitted\tpending:subject'
+	assert_stderr_has 'stuck: subject: commit failed: exit status 7'
+	echo 'exit 6' >on-commit
+	run_tool tpc-coord recover --log log
+	assert_status 75
+	assert_stderr_has 'stuck: subject: commit failed: exit status 6'
+	[ "$(tpc-coord list --log log --json | jq -r .reason)" = \
+		'subject: commit failed: exit status 6' ]
+	rm on-commit
+	tpc-coord recover --log log
+	[ -z "$(ls log/pending)" ]
+}
+
+@test "tpc-coord: serve and commit say why a participant is pending" {
+	echo 'exit 7' >on-commit
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 2>serve.log 3>&- 4>&- &
+	read -r _ <ready
+	printf 'subject exec:./hook\n\twork\n' | tpc-coord begin --log log --gid stuck -
+	wait_until 60 sh -c 'tpc-coord commit --log log stuck 2>&1 | grep "failed: exit status 7"'
+	[ "$(grep -c 'stuck: subject: commit failed: exit status 7' serve.log)" = 1 ]
+	rm on-commit
+	kill -KILL "$!"
+}

@@ -26,7 +26,8 @@ teardown_file()
 setup()
 {
 	setup_folder
-	pg 'delete from audit; delete from account; insert into account values (100)'
+	pg "set lock_timeout = '20s'; delete from audit; delete from account;
+		insert into account values (100)"
 	mkdir files
 	echo paid >receipt
 }
@@ -51,4 +52,30 @@ plan()
 	done
 	[ "$(pg 'select balance from account; select gid from pg_prepared_xacts')" = 102 ]
 	[ "$(pg 'select who from audit' | xargs)" = 'boss boss' ]
+}
+
+@test "tpc-coord: the error of the server explains a pending participant" {
+	# Replace the prepared branch with one of a superuser, and kill the coordinator.
+	cat >handover <<-END
+		#!/bin/sh
+		[ "\$1" != run ] || { touch prepared; timeout 60 head -n 1 go >/dev/null; }
+	END
+	chmod +x handover
+	mkfifo go
+	plan 'set role boss; update account set balance = 0'
+	printf 'pause saga:./handover\n\tx\n' >>plan
+	tpc-coord run --log log --gid owner plan 3>&- 4>&- &
+	wait_until 60 test -e prepared
+	id=$(pg 'select gid from pg_prepared_xacts')
+	pg "rollback prepared '$id'"
+	pg "begin; prepare transaction '$id'"
+	kill -KILL "$!"
+	echo >go
+	run_tool tpc-coord recover --log log
+	assert_status 75
+	assert_stderr_has 'owner: ledger: rollback failed: permission denied'
+	run_tool tpc-coord list --log log
+	assert_output_has 'ledger: rollback failed: permission denied'
+	pg "rollback prepared '$id'"
+	tpc-coord recover --log log
 }

@@ -52,6 +52,7 @@ void txn_reply_write(struct wire_writer *w, const struct txn_reply *r)
 	wire_put_bytes(w, r->pending);
 	wire_put_bytes(w, r->mixed);
 	wire_put_bytes(w, r->why);
+	wire_put_bytes(w, r->failures);
 }
 
 int txn_reply_read(struct span bytes, struct txn_reply *out)
@@ -65,6 +66,7 @@ int txn_reply_read(struct span bytes, struct txn_reply *out)
 	r.pending = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.mixed = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.why = wire_bytes(&w, TXN_REPLY_BYTES);
+	r.failures = wire_bytes(&w, TXN_REPLY_BYTES);
 	if (wire_done(&w) < 0 || version != VERSION)
 		return -EBADMSG;
 	*out = r;

@@ -45,6 +45,7 @@ struct txn_reply {
 	bool is_late; /* aborted by the deadline */
 	struct span pending, mixed; /* participants, between commas */
 	struct span why;
+	struct span failures; /* why participants are pending or mixed; may be empty */
 };
 
 void txn_reply_write(struct wire_writer *w, const struct txn_reply *r);
