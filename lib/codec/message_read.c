@@ -182,6 +182,20 @@ static int read_bytes(struct reader *r, struct value value, ProtobufCBinaryData 
 	return 0;
 }
 
+/* A string is stored as a C string, so a NUL would silently truncate a name or a password. */
+static int read_string(struct reader *r, struct value value, char **out)
+{
+	struct span text;
+
+	if (value.kind != JSON_PULL_STRING)
+		return wrong_type(r, value, "string");
+	text = json_pull_text(value.raw, r->arena);
+	if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
+		return err_set(r->err, -EBADMSG, "holdfast: a string contains a NUL character");
+	*out = arena_copy(r->arena, text);
+	return 0;
+}
+
 /* One value, of a plain field or an item of a list, to where it belongs. */
 static int read_value(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
 		      void *place)
@@ -205,10 +219,7 @@ static int read_value(struct reader *r, const ProtobufCFieldDescriptor *field, s
 		*(protobuf_c_boolean *)place = value.raw.data[0] == 't';
 		return 0;
 	case PROTOBUF_C_TYPE_STRING:
-		if (value.kind != JSON_PULL_STRING)
-			return wrong_type(r, value, "string");
-		*(char **)place = arena_copy(r->arena, json_pull_text(value.raw, r->arena));
-		return 0;
+		return read_string(r, value, place);
 	case PROTOBUF_C_TYPE_BYTES:
 		return read_bytes(r, value, place);
 	case PROTOBUF_C_TYPE_MESSAGE:

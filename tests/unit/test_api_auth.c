@@ -176,6 +176,20 @@ static void test_api_auth__watches_and_locks_need_rights_too(void **state)
 	close_api();
 }
 
+static void test_api_auth__a_nul_does_not_truncate_a_name_or_password(void **state)
+{
+	static const char refusal[] = ERROR("holdfast: a string contains a NUL character", "3");
+
+	(void)state;
+	open_with_users();
+	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"v\",\"password\":\"a\\u0000b\"}", 400,
+	       refusal);
+	ask_as(root_token, "/v3/auth/user/grant", "{\"user\":\"u\\u0000v\",\"role\":\"root\"}", 400,
+	       refusal);
+	ask("/v3/auth/authenticate", "{\"name\":\"u\",\"password\":\"pw\\u0000x\"}", 400, refusal);
+	close_api();
+}
+
 static void test_api_auth__an_anonymous_lock_request_creates_no_lease(void **state)
 {
 	(void)state;
