@@ -50,10 +50,17 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 	struct api *api = call->api;
 	const struct kv_item *leader = api_queue_first(api, observer->place.keys, revision);
 	Api__LeaderResponse *response;
+	enum kv_error error;
 
 	if (leader == NULL || (leader->create_revision == observer->sent_create &&
 			       leader->mod_revision == observer->sent_mod))
 		return true;
+	/* The user may have lost the right to read since the stream began. */
+	error = api_check_read(call, &observer->place.keys);
+	if (error != KV_OK) {
+		api_fail(call, API_UNKNOWN, kv_error_text(error));
+		return false;
+	}
 	if (http_stream_queued_bytes(call->request) > QUEUE_BYTES) {
 		http_drop(call->request);
 		api_end(call);

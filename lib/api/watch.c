@@ -108,21 +108,41 @@ static bool cancel_compacted(struct api_stream *stream, struct api_watch **place
 	return api_send(stream->call, &response->base);
 }
 
-/* Cancel a watch whose next message is too large to send. Return false if the stream ended. */
-static bool cancel_too_large(struct api_stream *stream, struct api_watch **place, uint64_t revision)
+/* Return why the user of a stream may not read keys, in the words of etcd, or NULL. */
+static const char *denial_of(const struct api_stream *stream, const struct kv_keys *keys)
+{
+	enum kv_error error = api_check_read(stream->call, keys);
+
+	if (error == KV_OK)
+		return NULL;
+	if (error == KV_ERR_USER_EMPTY)
+		return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
+	return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+}
+
+/* Cancel a watch and tell the client why. Return false if the stream ended. */
+static bool cancel_with_reason(struct api_stream *stream, struct api_watch **place,
+			       const char *reason)
 {
 	struct api *api = stream->call->api;
 	Api__WatchResponse *response = response_of(api, 0, (*place)->id);
+
+	response->canceled = true;
+	response->cancel_reason = arena_copy(&api->arena, span_str(reason));
+	remove_watch(stream, place);
+	return api_send(stream->call, &response->base);
+}
+
+/* Cancel a watch whose next message is too large to send. Return false if the stream ended. */
+static bool cancel_too_large(struct api_stream *stream, struct api_watch **place, uint64_t revision)
+{
 	char reason[LIMIT_ERR_BYTES];
 
 	(void)snprintf(reason, sizeof(reason),
 		       "holdfast: the events of revision %llu exceed %d MB: create the watch with "
 		       "\"fragment\"",
 		       (unsigned long long)revision, LIMIT_HTTP_QUEUE_BYTES >> 20);
-	response->canceled = true;
-	response->cancel_reason = arena_copy(&api->arena, span_str(reason));
-	remove_watch(stream, place);
-	return api_send(stream->call, &response->base);
+	return cancel_with_reason(stream, place, reason);
 }
 
 /* Send api->events in one message. Return false, with nothing sent, if they are too large. */
@@ -164,6 +184,7 @@ static bool feed_watch(struct api_stream *stream, struct api_watch ***place)
 
 	while (watch->place.next_revision <= api_revision(api)) {
 		enum kv_error error;
+		const char *denial;
 
 		if (!api_may_send(stream->call) || !has_time(api)) {
 			stream->is_behind = true;
@@ -177,6 +198,10 @@ static bool feed_watch(struct api_stream *stream, struct api_watch ***place)
 			return cancel_compacted(stream, *place);
 		if (api->events.count == 0 && api->changes_left > 0)
 			break;
+		/* The user may have lost the right to read since the watch was created. */
+		denial = denial_of(stream, &watch->place.keys);
+		if (denial != NULL)
+			return cancel_with_reason(stream, *place, denial);
 		if (api->events.count > 0 && !send_events(stream, watch))
 			return cancel_too_large(stream, *place,
 						api->events.events[0].item.mod_revision);
@@ -339,13 +364,12 @@ static int64_t choose_id(struct api_stream *stream)
 static const char *refuse_watch(struct api_stream *stream, const Api__WatchCreateRequest *request)
 {
 	struct kv_keys keys = api_kv_keys(request->key, request->range_end);
+	const char *denial = denial_of(stream, &keys);
 
 	if (stream->count == LIMIT_API_LIST)
 		return "holdfast: too many watches in a stream";
-	if (api_check_read(stream->call, &keys) == KV_ERR_USER_EMPTY)
-		return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
-	if (api_check_read(stream->call, &keys) != KV_OK)
-		return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+	if (denial != NULL)
+		return denial;
 	if (request->start_revision < 0)
 		return kv_error_text(KV_ERR_COMPACTED);
 	if (keys.key.len > LIMIT_KV_KEY_BYTES || keys.end.len > LIMIT_KV_KEY_BYTES)

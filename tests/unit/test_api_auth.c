@@ -190,6 +190,47 @@ static void test_api_auth__a_nul_does_not_truncate_a_name_or_password(void **sta
 	close_api();
 }
 
+/* Open a stream as u, let root make a request, and expect that a later write is not reported. */
+static void expect_stream_denied(const char *path, const char *body, const char *root_path,
+				 const char *root_body)
+{
+	struct http_request stream = request_of("POST", path, body);
+
+	open_with_users();
+	ask_as(root_token, "/v3/auth/role/grant",
+	       "{\"name\":\"r\",\"perm\":{\"key\":\"ZQ==\",\"range_end\":\"Zg==\"}}", 200,
+	       "{" HEADER("1") "}");
+	stream.authorization = span_str(user_token);
+	send(&stream);
+	assert_false(host.is_ended);
+	ask_as(root_token, root_path, root_body, 200, "{" HEADER("1") "}");
+
+	struct http_request put =
+		request_of("POST", "/v3/kv/put", "{\"key\":\"ZS8x\",\"value\":\"c2VjcmV0\"}");
+
+	put.authorization = span_str(root_token);
+	send(&put);
+	assert_null(strstr(host.said.data, "c2VjcmV0"));
+	assert_non_null(strstr(host.said.data, "permission denied"));
+	close_api();
+}
+
+static void test_api_auth__a_stream_ends_when_its_user_loses_the_right_to_read(void **state)
+{
+	static const char *const streams[][2] = {
+		{ "/v3/watch", "{\"create_request\":{\"key\":\"ZS8x\"}}" },
+		{ "/v3/election/observe", "{\"name\":\"ZQ==\"}" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		expect_stream_denied(streams[i][0], streams[i][1], "/v3/auth/user/revoke",
+				     "{\"name\":\"u\",\"role\":\"r\"}");
+		expect_stream_denied(streams[i][0], streams[i][1], "/v3/auth/user/delete",
+				     "{\"name\":\"u\"}");
+	}
+}
+
 static void test_api_auth__an_anonymous_lock_request_creates_no_lease(void **state)
 {
 	(void)state;
