@@ -239,6 +239,7 @@ void api_serve(void *arg, struct http_request *request)
 
 	arena_reset(&api->arena);
 	request->headers = API_CORS_HEADERS;
+	request->is_anonymous = true; /* until it is admitted as a user, or logs in */
 	if (span_equal(request->method, SPAN_LITERAL("OPTIONS"))) {
 		http_reply(request, 200, NULL, SPAN_LITERAL(""));
 	} else if (route == NULL) {

@@ -114,12 +114,15 @@ static enum kv_error check_right(struct api_call *call)
 
 	if (right == API_FOR_ALL)
 		return KV_OK;
-	if (!kv_auth(replica_kv(call->api->replica))->is_enabled)
-		return call->api->config.needs_passwords && !http_is_from_here(call->request)
-			       ? KV_ERR_PERMISSION_DENIED
-			       : KV_OK;
+	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
+		if (call->api->config.needs_passwords && !http_is_from_here(call->request))
+			return KV_ERR_PERMISSION_DENIED;
+		call->request->is_anonymous = false;
+		return KV_OK;
+	}
 	if (!identify(call))
 		return KV_ERR_AUTH_TOKEN;
+	call->request->is_anonymous = call->user.len == 0;
 	if (right == API_FOR_USERS && call->user.len == 0)
 		return KV_ERR_USER_EMPTY;
 	return right == API_FOR_ROOT || right == API_FOR_ROOT_HERE ? api_check_root(call) : KV_OK;

@@ -179,6 +179,7 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 	case OUTCOME_CORRECT:
 		response = api_response(api, &api__authenticate_response__descriptor,
 					api_revision(api));
+		call->request->is_anonymous = false;
 		response->token = api_token(api, name_of(account));
 		api_answer(call, &response->base);
 		break;

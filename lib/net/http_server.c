@@ -77,6 +77,7 @@ static void on_request(struct http_connection *c, struct span origin)
 	unsigned status = c->parse.status;
 
 	c->origin = allowed_origin(server_of(c), origin);
+	c->request.is_anonymous = status != 0 || (origin.len > 0 && c->origin == NULL);
 	if (status == 413 && config->on_too_large != NULL)
 		config->on_too_large(config->arg, &c->request);
 	else if (status != 0)
@@ -281,6 +282,20 @@ static struct http_connection *find_over_share(const struct http_server *s,
 	return found;
 }
 
+/*
+ * Return the oldest connection whose latest request was anonymous, in any state. Shares per address
+ * do not stop a local user, a peer with many addresses, or one that reads no responses.
+ */
+static struct http_connection *find_anonymous(const struct http_server *s)
+{
+	struct http_connection *found = NULL;
+
+	for (struct http_connection *c = s->alive; c != NULL; c = c->next)
+		if (c->request.is_anonymous)
+			found = c;
+	return found;
+}
+
 static void report_full(const struct http_server *s, const struct http_connection *c,
 			bool is_evicted)
 {
@@ -304,6 +319,8 @@ static bool make_room(struct http_server *s, const struct http_connection *newco
 		return true;
 	while (c != NULL && (!is_idle(c) || (is_of_one && c->source != source)))
 		c = c->newer;
+	if (c == NULL && !is_of_one)
+		c = find_anonymous(s);
 	if (c == NULL && !is_of_one)
 		c = find_over_share(s, source);
 	report_full(s, c == NULL ? newcomer : c, c != NULL);

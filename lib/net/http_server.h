@@ -54,6 +54,7 @@ struct http_request {
 	bool requires_leader; /* the client sent the gRPC metadata "hasleader: true" */
 	/* For the handler, before it answers: */
 	const char *headers; /* more lines of the answer, each with its "\r\n"; NULL: none */
+	bool is_anonymous; /* the client has not authenticated: see connections_max */
 	void *user;
 	http_gone_fn *on_gone; /* the client hung up: do not answer; never inside a call of yours */
 	http_gone_fn *on_drained; /* nothing of a stream waits any more; the same. May be NULL */
@@ -78,8 +79,9 @@ struct http_server_config {
 	const struct opt_texts *origins; /* NULL: none */
 	/*
 	 * At this limit, a new connection evicts the one that has been idle longest, for at least a
-	 * second. Failing that, it evicts one that is between requests, from an address with more
-	 * connections than its own. Otherwise it gets status 503. 0: http_default_connections_max.
+	 * second. Failing that, it evicts the oldest whose latest request is_anonymous, or else one
+	 * that is between requests, from an address with more connections than its own. Otherwise
+	 * it gets status 503. 0: http_default_connections_max.
 	 */
 	uint32_t connections_max;
 	uint64_t idle_ms; /* a connection at rest is closed after this; 0: an hour */

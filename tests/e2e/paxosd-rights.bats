@@ -129,6 +129,27 @@ open_watch()
 	finish
 }
 
+@test "paxosd: active anonymous connections from loopback do not lock out other clients" {
+	local address header fds=()
+
+	start_small
+	address=${HOLDFAST_STORE#http://}
+	for header in 'Accept: */*' 'Authorization: forged' 'Origin: http://a.example'; do
+		for _ in $(seq 64); do
+			exec {fd}<>"/dev/tcp/${address%:*}/${address#*:}"
+			fds+=("$fd")
+			printf 'POST /v3/kv/range HTTP/1.1\r\n%s\r\n\r\n' "$header" >&"$fd"
+			read -r -t 60 -u "$fd" _
+		done
+		curl -fsS "$HOLDFAST_STORE/health"
+		for fd in "${fds[@]}"; do
+			exec {fd}>&-
+		done
+		fds=()
+	done
+	finish
+}
+
 @test "paxosd: the streams of a user are limited, and refusals are logged" {
 	start_small
 	token=$(curl -sS "$HOLDFAST_STORE/v3/auth/authenticate" \
