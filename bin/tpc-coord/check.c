@@ -100,7 +100,7 @@ static enum exit_code summarise(struct reading *r, const struct decision_log *lo
 	struct row row;
 
 	decision_log_health(log, &health);
-	health.damaged += decision_log_check_archive(log);
+	health.damaged += decision_log_scan_archive(log, NULL, NULL);
 	row_open(&row, r->out, r->config->is_json ? ROW_JSON : ROW_TSV);
 	row_number(&row, "log", r->number);
 	row_text(&row, "state",

@@ -19,7 +19,6 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/wire.h"
-#include "commit_archive.h"
 #include "core/txn/plan.h"
 #include "storage/folder.h"
 #include "storage/wal.h"
@@ -45,7 +44,11 @@ struct decision_log {
 	struct folder folder;
 	struct wal *wal;
 	struct journal journal;
-	struct commit_archive archive;
+	struct archive archive;
+	struct journal
+		found; /* the last result of decision_log_find, if it came from the archive */
+	uint64_t archived_index; /* of the entry that last added to the archive */
+	uint64_t deletable; /* archive files below this number expired before the last compaction */
 	uint64_t damaged_epoch; /* the latest in which a transaction was discarded as damaged */
 	uint64_t epoch; /* the last one with a transaction */
 	bool is_old; /* a participant has shown that it lacks transactions */
@@ -66,22 +69,23 @@ struct decision_log {
 	struct loop_timer *timer; /* has failed: tells the waiters */
 };
 
-/* Whether a verdict on this finished transaction needs more than the archive would retain. */
+/* Whether there is more to know about this finished transaction than the archive would retain. */
 static bool is_irregular(const struct journal_txn *t)
 {
 	for (uint32_t i = 0; i < t->description.count; i++)
 		if (t->answers[i] >= TXN_HEURISTIC_COMMIT)
 			return true;
-	return t->last == TXN_RECORD_BEGIN && t->description.store.len > 0;
+	return t->reason != NULL || (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0);
 }
 
-/* Remove a finished transaction from the journal, and retain only what a verdict needs. */
+/* Remove a finished transaction from the journal, and retain its name and its commit. */
 static void archive_transaction(struct decision_log *l, struct journal_txn *t)
 {
 	if (t->is_damaged && t->number >> 32 > l->damaged_epoch)
 		l->damaged_epoch = t->number >> 32;
-	if (!t->is_damaged && t->last == TXN_RECORD_COMMIT)
-		commit_archive_add(&l->archive, &t->description);
+	if (!t->is_damaged && (t->last == TXN_RECORD_COMMIT || t->description.is_named))
+		archive_add(&l->archive, t);
+	l->archived_index = l->index;
 	journal_remove(&l->journal, t);
 }
 
@@ -94,7 +98,7 @@ static void apply(struct decision_log *l, const struct journal_record *r)
 	if (l->on_record != NULL)
 		l->on_record(l->record_arg, r, is_good);
 	t = journal_find(&l->journal, r->number);
-	if (t != NULL && journal_is_over(t) && !t->description.is_named && !is_irregular(t))
+	if (t != NULL && journal_is_over(t) && !is_irregular(t))
 		archive_transaction(l, t);
 }
 
@@ -113,9 +117,12 @@ static void replay(void *arg, const struct wal_record *record)
 		l->base = wire_u64(&w);
 		l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
 		l->is_old = wire_u8(&w) != 0;
+		/* The log's files may still contain records from before a compaction. */
+		if (l->archived_index <= l->base)
+			archive_discard_pending(&l->archive);
 		l->archive.first = wire_u64(&w);
 		l->archive.next = wire_u64(&w);
-		commit_archive_raise_horizon(&l->archive, wire_u64(&w));
+		archive_raise_horizon(&l->archive, wire_u64(&w));
 		damaged_epoch = wire_u64(&w);
 		if (damaged_epoch > l->damaged_epoch)
 			l->damaged_epoch = damaged_epoch;
@@ -244,7 +251,7 @@ static void trim(void *arg, enum decision_log_result result)
 	if (result != DECISION_LOG_DURABLE)
 		return;
 	wal_trim(l->wal, l->base);
-	commit_archive_delete_expired(&l->archive);
+	archive_delete_before(&l->archive, l->deletable);
 }
 
 /* A damaged transaction stays where it is, for somebody to look at: then nothing is removed. */
@@ -281,17 +288,18 @@ static void compact(struct decision_log *l)
 	struct journal_txn *next;
 
 	l->written = 0;
-	if (commit_archive_flush(&l->archive) < 0)
+	if (archive_flush(&l->archive) < 0)
 		return; /* the log keeps the decisions until the next attempt */
-	commit_archive_expire(&l->archive, now_ms / 1000);
+	l->deletable = l->archive.first; /* a reader may still expect the files that expire now */
+	archive_expire(&l->archive, now_ms / 1000);
 	journal_copy_resources(&l->journal, copy, l);
 	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = next) {
 		const struct txn_description *d = &t->description;
 
 		next = journal_next(t);
 		if (journal_is_over(t) && t->ended_ms + d->retain_ms < now_ms) {
-			commit_archive_raise_horizon(&l->archive,
-						     txn_description_branch(d, 0, 0).expires_s);
+			archive_raise_horizon(&l->archive,
+					      txn_description_branch(d, 0, 0).expires_s);
 			journal_remove(&l->journal, t);
 		} else {
 			journal_copy_txn(t, copy, l);
@@ -367,7 +375,8 @@ static struct decision_log *make(struct loop *loop, const char *dir)
 	l->folder.lock_fd = -1;
 	l->compact_at = COMPACT_BYTES;
 	journal_init(&l->journal);
-	commit_archive_init(&l->archive, dir);
+	journal_init(&l->found);
+	archive_init(&l->archive, dir);
 	return l;
 }
 
@@ -462,7 +471,8 @@ void decision_log_close(struct decision_log *l)
 	if (l->wal != NULL)
 		wal_close(l->wal);
 	journal_release(&l->journal);
-	commit_archive_release(&l->archive);
+	journal_release(&l->found);
+	archive_release(&l->archive);
 	folder_release(&l->folder);
 	loop_timer_free(l->timer);
 	mem_free(l);
@@ -510,36 +520,68 @@ static bool may_lack_decision(const struct decision_log *l, const struct branch_
 	return false;
 }
 
-enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
-					 char name_out[static BRANCH_GID_BYTES + 1])
+static enum branch_verdict verdict_of(const struct journal_txn *t, uint32_t branch,
+				      struct branch_origin *origin_out)
 {
-	const struct journal_txn *t = journal_find_branch(&l->journal, id);
-	struct span name;
-	int r;
+	struct span name = t->description.parts[branch].name;
 
-	memset(name_out, 0, BRANCH_GID_BYTES + 1);
-	if (t == NULL) {
-		r = commit_archive_find(&l->archive, id, name_out);
-		if (r == 0)
-			return VERDICT_COMMITTED;
-		return r != -ENOENT || may_lack_decision(l, id) ? VERDICT_UNKNOWN
-								: VERDICT_PRESUMED_ABORT;
-	}
-	name = t->description.parts[id->number].name;
-	memcpy(name_out, name.data, name.len);
+	origin_out->number = t->number;
+	memcpy(origin_out->name, name.data, name.len);
 	if (!t->is_ended)
 		return VERDICT_UNFINISHED;
 	/* The operator may have repaired the data by hand. */
-	if (t->is_given_up || t->answers[id->number] >= TXN_HEURISTIC_COMMIT)
+	if (t->is_given_up || t->answers[branch] >= TXN_HEURISTIC_COMMIT)
 		return VERDICT_UNKNOWN;
 	if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0)
 		return VERDICT_UNKNOWN; /* it was forgotten when its store had no decision */
 	return t->last == TXN_RECORD_COMMIT ? VERDICT_COMMITTED : VERDICT_ABORTED;
 }
 
-uint64_t decision_log_check_archive(const struct decision_log *l)
+enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
+					 struct branch_origin *origin_out)
 {
-	return commit_archive_count_damaged(&l->archive);
+	const struct journal_txn *t = journal_find_branch(&l->journal, id);
+	enum branch_verdict verdict = VERDICT_UNKNOWN;
+	struct journal archived;
+	int r;
+
+	*origin_out = (struct branch_origin){ .number = 0 };
+	if (t != NULL)
+		return verdict_of(t, id->number, origin_out);
+	journal_init(&archived);
+	r = archive_load_branch(&l->archive, id, &archived);
+	if (r == 0)
+		verdict = verdict_of(journal_first(&archived), id->number, origin_out);
+	else if (r == -ENOENT && !may_lack_decision(l, id))
+		verdict = VERDICT_PRESUMED_ABORT;
+	journal_release(&archived);
+	return verdict;
+}
+
+int decision_log_find(struct decision_log *l, struct span gid, const struct journal_txn **out,
+		      struct err *err)
+{
+	*out = journal_find_gid(&l->journal, gid);
+	if (*out == NULL)
+		*out = journal_find_gid(&l->found, gid);
+	if (*out != NULL)
+		return 0;
+	journal_release(&l->found);
+	journal_init(&l->found);
+	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG)
+		return err_set(err, -EBADMSG, "its archive is damaged; see tpc-coord(1), Damage");
+	*out = journal_find_gid(&l->found, gid);
+	return 0;
+}
+
+uint64_t decision_log_scan_archive(const struct decision_log *l, archive_fn *each, void *arg)
+{
+	return archive_scan(&l->archive, each, arg);
+}
+
+uint64_t decision_log_last_number(const struct decision_log *l)
+{
+	return l->epoch << 32 | (l->transactions == 0 ? UINT32_MAX : l->transactions);
 }
 
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out)
@@ -562,7 +604,7 @@ void decision_log_note_old(struct decision_log *l, bool is_old)
 		return;
 	l->is_old = is_old;
 	/* The decisions that this copy lacks stay unknown, even after it is back in use. */
-	commit_archive_raise_horizon(&l->archive, (clock_wall_ms() + TXN_RETAIN_MS) / 1000);
+	archive_raise_horizon(&l->archive, (clock_wall_ms() + TXN_RETAIN_MS) / 1000);
 	write_state(l);
 }
 

@@ -4,7 +4,7 @@
  *
  *	DIR/meta, DIR/lock	storage/folder
  *	DIR/log/		storage/wal
- *	DIR/commits.N		commit_archive
+ *	DIR/archive.N		archive
  *
  * Once a write or a sync has failed nobody knows what is on disk, and all that follows fails too:
  * whoever waits for a decision has to say that the outcome is unknown.
@@ -12,6 +12,7 @@
 #ifndef TPC_COORD_DECISION_LOG_H
 #define TPC_COORD_DECISION_LOG_H
 
+#include "archive.h"
 #include "base/err.h"
 #include "core/txn/journal.h"
 #include "net/loop.h"
@@ -56,7 +57,7 @@ void decision_log_health(const struct decision_log *l, struct decision_log_healt
 /* When the loop does not run any more. NULL is fine. */
 void decision_log_close(struct decision_log *l);
 
-/* What is in it. Transactions that have ended stay only where the user gave them a name. */
+/* What is in it. Transactions that have ended stay only if an operator had to deal with them. */
 struct journal *decision_log_journal(struct decision_log *l);
 
 /* Why it fails: a negative errno, or 0. */
@@ -84,15 +85,28 @@ enum branch_verdict {
 	VERDICT_UNKNOWN /* the decision may have expired or been lost, or an operator overrode it */
 };
 
-/*
- * Return the verdict on a branch of this log. name_out receives the participant's name in the plan,
- * or "" if it is not known. May read the commit archive, and blocks while it does.
- */
-enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
-					 char name_out[static BRANCH_GID_BYTES + 1]);
+struct branch_origin {
+	uint64_t number; /* of its transaction; 0 if not known */
+	char name[BRANCH_GID_BYTES + 1]; /* of the participant in the plan; "" if not known */
+};
 
-/* Read the whole commit archive, and return the number of its files that are missing or corrupt. */
-uint64_t decision_log_check_archive(const struct decision_log *l);
+/* Return the verdict on a branch of this log. May read the archive, and blocks while it does. */
+enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
+					 struct branch_origin *origin_out);
+
+/*
+ * Find the latest transaction with this gid, in the journal or, if it was named, in the archive.
+ * *out is NULL if there is none, and is valid until the next write or the next search for another
+ * gid. Returns 0, or -EBADMSG if the archive is damaged and may contain the name.
+ */
+int decision_log_find(struct decision_log *l, struct span gid, const struct journal_txn **out,
+		      struct err *err) __attribute__((warn_unused_result));
+
+/* See archive_scan. */
+uint64_t decision_log_scan_archive(const struct decision_log *l, archive_fn *each, void *arg);
+
+/* Return a number that only transactions which begin later exceed. */
+uint64_t decision_log_last_number(const struct decision_log *l);
 
 /* A number for a new transaction. */
 uint64_t decision_log_number(struct decision_log *l);

@@ -103,6 +103,20 @@ static void write_txn(const struct survey *s, const struct survey_log *log,
 	buf_release(&reason);
 }
 
+struct listing {
+	const struct survey *survey;
+	const struct survey_log *log;
+	bool is_json;
+	struct out *out;
+};
+
+static void write_archived(void *arg, const struct journal_txn *t)
+{
+	const struct listing *l = arg;
+
+	write_txn(l->survey, l->log, t, l->is_json, l->out);
+}
+
 static enum exit_code list(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct list_config *c = given;
@@ -120,7 +134,14 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 	for (size_t i = 0; i < s.count; i++) {
 		const struct survey_log *log = &s.logs[i];
 		const struct journal_txn *t = journal_first(decision_log_journal(log->log));
+		struct listing listing = { &s, log, c->is_json, out };
 
+		if (c->has_all &&
+		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
+			log_error("the archive of log %u is damaged; see tpc-coord(1), Damage",
+				  log->number);
+			s.unreadable++;
+		}
 		for (; t != NULL; t = journal_next(t)) {
 			if (t->is_ended && !t->is_mixed && !c->has_all)
 				continue;

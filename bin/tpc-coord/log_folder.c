@@ -177,8 +177,11 @@ int log_folder_find(const struct log_folder *f, const char *gid, unsigned but, u
 	for (unsigned i = 0; i < LOG_FOLDER_LOGS && *number_out == LOG_FOLDER_ANY; i++) {
 		struct decision_log *l = NULL;
 		int r = i == but ? -ENOENT : log_folder_peek(f, i, &l, failure < 0 ? NULL : err);
+		const struct journal_txn *t = NULL;
 
-		if (r == 0 && journal_find_gid(decision_log_journal(l), span_str(gid)) != NULL)
+		if (r == 0)
+			r = decision_log_find(l, span_str(gid), &t, failure < 0 ? NULL : err);
+		if (t != NULL)
 			*number_out = i;
 		if (r < 0 && r != -ENOENT && failure == 0)
 			failure = err_wrap(err, r, "%s: log %u may know it", gid, i);

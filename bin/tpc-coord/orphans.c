@@ -87,7 +87,7 @@ enum owner {
 static enum owner owner_of(const struct survey *s, struct span id)
 {
 	const struct survey_log *log;
-	char name[BRANCH_GID_BYTES + 1];
+	struct branch_origin origin;
 	enum branch_verdict verdict;
 	struct branch_id branch;
 
@@ -96,7 +96,7 @@ static enum owner owner_of(const struct survey *s, struct span id)
 	log = survey_log_of(s, &branch);
 	if (log == NULL)
 		return survey_is_of_folder(s, &branch) ? OWNER_LOST : OWNER_OTHER;
-	verdict = decision_log_verdict(log->log, &branch, name);
+	verdict = decision_log_verdict(log->log, &branch, &origin);
 	if (verdict == VERDICT_UNFINISHED)
 		return OWNER_KNOWN;
 	if (verdict == VERDICT_COMMITTED || verdict == VERDICT_ABORTED)

@@ -103,7 +103,7 @@ static bool ask_server(const struct resolve_config *c, const struct txn_request 
 struct change {
 	struct decision_log *log;
 	uint64_t coordinator;
-	struct journal_txn *txn;
+	const struct journal_txn *txn;
 	struct loop *loop;
 };
 typedef enum exit_code change_fn(void *arg, const struct change *change);
@@ -156,8 +156,11 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 			"%s: another process works with its log, and has not ended in time; call "
 			"again",
 			gid);
+	if (r == 0)
+		r = decision_log_find(change.log, span_str(gid), &change.txn, &err);
+	if (r == 0 && change.txn == NULL)
+		r = err_set(&err, -ENOENT, "%s: it has ended in the meantime", gid);
 	if (r == 0) {
-		change.txn = journal_find_gid(decision_log_journal(change.log), span_str(gid));
 		code = fn(arg, &change);
 	} else {
 		log_error("%s", err.text);
@@ -315,7 +318,7 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 /* Whether a log in the directory has committed the transaction of this branch. */
 static bool is_committed_branch(const struct resolve_config *c, const char *id)
 {
-	char name[BRANCH_GID_BYTES + 1];
+	struct branch_origin origin;
 	const struct survey_log *log;
 	struct branch_id branch;
 	enum branch_verdict verdict;
@@ -325,7 +328,7 @@ static bool is_committed_branch(const struct resolve_config *c, const char *id)
 	if (!branch_id_read(span_str(id), &branch) || survey_make(&s, c->log, NULL, 0, NULL) < 0)
 		return false;
 	log = survey_log_of(&s, &branch);
-	verdict = log == NULL ? VERDICT_UNKNOWN : decision_log_verdict(log->log, &branch, name);
+	verdict = log == NULL ? VERDICT_UNKNOWN : decision_log_verdict(log->log, &branch, &origin);
 	is_committed = verdict == VERDICT_COMMITTED ||
 		       (verdict == VERDICT_UNFINISHED &&
 			journal_find_branch(decision_log_journal(log->log), &branch)->last ==
@@ -416,9 +419,11 @@ static enum exit_code write_forgotten(void *arg, const struct change *change)
 static enum exit_code prepare_to_forget(const struct resolve_config *c, struct decision_log *log,
 					const char *gid)
 {
-	const struct journal_txn *t = journal_find_gid(decision_log_journal(log), span_str(gid));
+	const struct journal_txn *t;
 	struct txn restored;
 
+	if (decision_log_find(log, span_str(gid), &t, NULL) < 0 || t == NULL)
+		return EXIT_YES; /* change_log reports it */
 	if (!t->is_ended && journal_restore(t, &restored) && restored.state == TXN_DECIDING) {
 		log_error("%s: it is not decided; run tpc-coord recover, or resolve it", gid);
 		return EXIT_NO;

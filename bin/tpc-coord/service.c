@@ -290,7 +290,7 @@ static void answer_from_other_log(struct request *r, const char *gid)
 			    : session_peek_other(r->owner->session, gid, &log, &err);
 
 	if (error == 0)
-		known = journal_find_gid(decision_log_journal(log), r->ask.gid);
+		error = decision_log_find(log, r->ask.gid, &known, &err);
 	if (known != NULL)
 		answer_known(r, known);
 	else if (error == 0 || error == -ENOENT)
@@ -402,12 +402,20 @@ static void start(struct request *r)
 {
 	struct service *s = r->owner;
 	struct tree_node *node = tree_find(&s->transactions, r->ask.gid);
-	const struct journal_txn *known = journal_find_gid(
-		decision_log_journal(session_coordinator(s->session)->log), r->ask.gid);
+	bool is_random = r->ask.kind == TXN_REQUEST_BEGIN && !r->ask.is_named;
+	const struct journal_txn *known = NULL;
 	char gid[BRANCH_GID_BYTES + 1] = "";
 	struct served *t = node == NULL ? NULL : node->value;
 	struct transaction *left;
+	struct err err;
 
+	if (!is_random && (t == NULL || r->ask.kind == TXN_REQUEST_FORGET) &&
+	    decision_log_find(session_coordinator(s->session)->log, r->ask.gid, &known, &err) < 0) {
+		err_wrap(&err, 0, "the log may know it");
+		refuse(r, r->ask.kind == TXN_REQUEST_BEGIN ? EXIT_MALFORMED : EXIT_UNKNOWN,
+		       err.text);
+		return;
+	}
 	memcpy(gid, r->ask.gid.data, r->ask.gid.len);
 	if (r->ask.kind == TXN_REQUEST_BEGIN) {
 		begin_new(r, gid, t != NULL || known != NULL);

@@ -77,10 +77,10 @@ static int find_log(struct session *s, const char *gid, unsigned *number_out, st
 		r = log_folder_peek(&s->folder, *number_out, &s->past, err);
 	if (r < 0 || s->past == NULL)
 		return r;
-	t = journal_find_gid(decision_log_journal(s->past), span_str(gid));
+	r = decision_log_find(s->past, span_str(gid), &t, err);
 	if (t != NULL && t->is_ended)
 		*number_out = LOG_FOLDER_ANY;
-	return 0;
+	return r;
 }
 
 static enum exit_code open_log(struct session *s)
@@ -232,27 +232,34 @@ const struct coordinator *session_coordinator(const struct session *s)
 	return &s->coordinator;
 }
 
+/* find_log has searched all logs, so `past` has the name if any of them does. */
+static const struct journal_txn *find_known(const struct session *s, struct decision_log **log_out)
+{
+	struct decision_log *const logs[] = { s->coordinator.log, s->past };
+	const struct journal_txn *t = NULL;
+
+	for (size_t i = 0; s->past != NULL && i < 2 && t == NULL; i++)
+		if (decision_log_find(logs[i], span_str(s->options.gid), &t, NULL) == 0)
+			*log_out = logs[i];
+	return t;
+}
+
 const struct journal_txn *session_known(const struct session *s)
 {
-	struct span gid = span_str(s->options.gid == NULL ? "" : s->options.gid);
-	const struct journal_txn *t =
-		journal_find_gid(decision_log_journal(s->coordinator.log), gid);
+	struct decision_log *log;
 
-	return t == NULL && s->past != NULL ? journal_find_gid(decision_log_journal(s->past), gid)
-					    : t;
+	return find_known(s, &log);
 }
 
 void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1])
 {
-	const struct journal_txn *t = session_known(s);
-	struct decision_log *log = s->coordinator.log;
+	struct decision_log *log = NULL;
+	const struct journal_txn *t = find_known(s, &log);
 	struct branch_id first;
 
 	id[0] = '\0';
 	if (t == NULL)
 		return;
-	if (journal_find(decision_log_journal(log), t->number) != t)
-		log = s->past;
 	first = txn_description_branch(&t->description, decision_log_coordinator(log), 0);
 	branch_id_write(&first, id);
 }

@@ -80,35 +80,34 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	end_one(list->owner);
 }
 
-/* Whether the branch's transaction has been running at any time during this sweep. */
-static bool is_active(const struct sweep *s, const struct branch_id *branch)
+static bool is_spared(const struct sweep *s, const struct branch_id *branch)
 {
-	const struct journal_txn *t =
-		journal_find_branch(decision_log_journal(s->coordinator.log), branch);
 	char id[BRANCH_ID_BYTES + 1];
 
 	branch_id_write_transaction(branch, id);
 	return tree_find(&s->unfinished, span_str(id)) != NULL ||
-	       (s->options.spared != NULL && tree_find(s->options.spared, span_str(id)) != NULL) ||
-	       (t != NULL && (!t->is_ended || t->number > s->last_number));
+	       (s->options.spared != NULL && tree_find(s->options.spared, span_str(id)) != NULL);
 }
 
 static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 {
 	struct sweep_list *list = arg;
 	struct sweep *s = list->owner;
+	struct branch_origin origin;
 	enum branch_verdict verdict;
 	struct sweep_branch *b;
 
-	if (is_active(s, branch))
+	if (is_spared(s, branch))
 		return;
-	b = mem_zalloc(1, sizeof(*b));
-	verdict = decision_log_verdict(s->coordinator.log, branch, b->name);
+	verdict = decision_log_verdict(s->coordinator.log, branch, &origin);
+	if (verdict == VERDICT_UNFINISHED || origin.number > s->last_number)
+		return;
 	if (verdict == VERDICT_UNKNOWN) {
 		list->kept++;
-		mem_free(b);
 		return;
 	}
+	b = mem_zalloc(1, sizeof(*b));
+	memcpy(b->name, origin.name, sizeof(b->name));
 	b->is_commit = verdict == VERDICT_COMMITTED;
 	b->list = list;
 	b->next = s->branches;
@@ -184,9 +183,9 @@ struct sweep *sweep_start(const struct coordinator *c, const struct sweep_option
 	s->options = *options;
 	s->end = loop_timer_new(c->loop, options->on_end, options->arg);
 	s->pending = 1;
+	s->last_number = decision_log_last_number(c->log);
 	tree_init(&s->unfinished);
 	for (; t != NULL; t = journal_next(t)) {
-		s->last_number = t->number;
 		if (!t->is_ended && !t->is_damaged) {
 			const struct branch_id first =
 				txn_description_branch(&t->description, c->id, 0);

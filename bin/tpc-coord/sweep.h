@@ -20,7 +20,7 @@ struct sweep_options {
 
 /*
  * Ask all participants that the log knows. Transactions may begin and end during the sweep if they
- * are named, so that the journal keeps them.
+ * are named, so that the log retains them.
  */
 struct sweep *sweep_start(const struct coordinator *c, const struct sweep_options *options);
 

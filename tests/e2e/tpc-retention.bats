@@ -78,7 +78,7 @@ assert_orphan()
 	reappear
 	run -1 tpc-coord resolve "$branch" abort --at exec:./hook --reason test --log log
 	mkdir away
-	mv log/0/commits.* away
+	mv log/0/archive.* away
 	assert_orphan
 	run -65 tpc-coord check --log log
 	mv away/* log/0
@@ -87,10 +87,27 @@ assert_orphan()
 
 	# An expired decision is deleted, and stays unknown even if the clock was wrong.
 	days_later 31 compact_log
-	[ ! -e log/0/commits.0 ]
+	[ ! -e log/0/archive.0 ]
 	reappear
 	assert_orphan
 	tpc-coord check --log log
+}
+
+@test "tpc-coord: a name outlives compaction outside the log, and a lost one does not run again" {
+	tpc-coord run --log log --gid paid plan
+	printf 'one exec:false\n\tx\n' >failing
+	run -1 tpc-coord run --log log --gid refused failing
+	compact_log
+	rm state/*
+	run_tool tpc-coord run --log log --gid paid plan
+	assert_output_is $'paid\tcommitted\t-'
+	run -1 tpc-coord run --log log --gid refused failing
+	run -122 tpc-coord run --log log --gid paid failing
+	tpc-coord list --all -t 0 --log log | cut -f 1,2 >names
+	[ "$(cat names)" = $'paid\tcommitted\nrefused\taborted' ]
+	sed -i 's/paid/pa1d/' log/0/archive.0
+	run -65 tpc-coord run --log log --gid paid plan
+	[ "$(ls state)" = '' ]
 }
 
 @test "tpc-coord: abort is presumed only during the retention period" {

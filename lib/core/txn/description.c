@@ -25,6 +25,14 @@ struct branch_id txn_description_branch(const struct txn_description *d, uint64_
 				   .gid = d->gid };
 }
 
+bool txn_description_has_branch(const struct txn_description *d, const struct branch_id *id)
+{
+	const struct branch_id own = txn_description_branch(d, id->coordinator, id->number);
+
+	return id->number < d->count && own.epoch == id->epoch && own.expires_s == id->expires_s &&
+	       span_equal(own.gid, id->gid);
+}
+
 void txn_description_write(struct wire_writer *w, const struct txn_description *d)
 {
 	wire_put_u8(w, FORMAT);

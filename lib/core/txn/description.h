@@ -50,6 +50,9 @@ struct txn_description {
 struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,
 					uint32_t number);
 
+/* Whether this is a branch of the transaction. The coordinator is not compared. */
+bool txn_description_has_branch(const struct txn_description *d, const struct branch_id *id);
+
 void txn_description_write(struct wire_writer *w, const struct txn_description *d);
 
 /* Views of the bytes. -EBADMSG: they are none, or no transaction could be so. */

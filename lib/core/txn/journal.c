@@ -75,12 +75,8 @@ struct journal_txn *journal_find_gid(const struct journal *j, struct span gid)
 struct journal_txn *journal_find_branch(const struct journal *j, const struct branch_id *id)
 {
 	struct journal_txn *t = journal_find_gid(j, id->gid);
-	struct branch_id known;
 
-	if (t == NULL || id->number >= t->description.count)
-		return NULL;
-	known = txn_description_branch(&t->description, id->coordinator, id->number);
-	return known.epoch == id->epoch && known.expires_s == id->expires_s ? t : NULL;
+	return t != NULL && txn_description_has_branch(&t->description, id) ? t : NULL;
 }
 
 static struct journal_txn *add(struct journal *j, uint64_t number)
@@ -301,6 +297,13 @@ void journal_copy_resources(const struct journal *j, journal_copy_fn *copy, void
 	}
 }
 
+void journal_copy_end(const struct journal_txn *t, struct wire_writer *w)
+{
+	wire_put_u64(w, t->ended_ms);
+	wire_put_raw(w, span_of(t->answers, t->description.count));
+	wire_put_u8(w, t->is_late);
+}
+
 void journal_copy_txn(const struct journal_txn *t, journal_copy_fn *copy, void *arg)
 {
 	struct journal_record r = { .kind = (uint8_t)(JOURNAL_AGENT + t->agent),
@@ -326,9 +329,7 @@ void journal_copy_txn(const struct journal_txn *t, journal_copy_fn *copy, void *
 		copy(arg, &r);
 	if (!t->is_ended)
 		return;
-	wire_put_u64(&w, t->ended_ms);
-	wire_put_raw(&w, span_of(t->answers, t->description.count));
-	wire_put_u8(&w, t->is_late);
+	journal_copy_end(t, &w);
 	r.kind = t->is_given_up ? JOURNAL_FORGOTTEN
 		 : t->is_mixed  ? TXN_RECORD_MIXED
 				: TXN_RECORD_END;

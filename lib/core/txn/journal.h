@@ -104,4 +104,7 @@ typedef void journal_copy_fn(void *arg, const struct journal_record *record);
 void journal_copy_resources(const struct journal *j, journal_copy_fn *copy, void *arg);
 void journal_copy_txn(const struct journal_txn *t, journal_copy_fn *copy, void *arg);
 
+/* Write the body of the record that has ended this transaction, as journal_write_end did. */
+void journal_copy_end(const struct journal_txn *t, struct wire_writer *w);
+
 #endif
