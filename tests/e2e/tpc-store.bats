@@ -255,11 +255,20 @@ hook_plan()
 }
 
 @test "tpc-coord --store: a writer to the store cannot make recover run a program" {
+	local key=holdfast/tpc/begun/tpc.0000000000000001.1.0.0.x address=exec:$PWD/evil
+
 	printf '#!/bin/sh\ntouch "%s/ran"\n' "$PWD" >evil
 	chmod +x evil
-	paxosctl put -s "$store_url" "holdfast/tpc/participant/exec:$PWD/evil" ''
+	paxosctl put -s "$store_url" "holdfast/tpc/participant/$address" ''
+	# An overdue transaction "x" whose one participant "a" claims to be the server "s".
+	{
+		printf '\1'
+		head -c 45 /dev/zero
+		printf '\0\0\0\1x\1\1\0\0\0\1a\0\0\0%b%s\0\0\0\1s\0\0\0\0' \
+			"\\x$(printf %x "${#address}")" "$address"
+	} | paxosctl put -s "$store_url" "$key"
 	on other recover
-	assert_status 0
+	assert_stderr_has 'only its own host can finish it, because of a'
 	[ ! -e ran ]
 }
 
