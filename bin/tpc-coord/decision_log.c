@@ -102,6 +102,28 @@ static void apply(struct decision_log *l, const struct journal_record *r)
 		archive_transaction(l, t);
 }
 
+static void replay_state(struct decision_log *l, struct span body)
+{
+	struct wire w = wire_reader(body);
+	uint64_t base = wire_u64(&w), damaged_epoch;
+
+	/* The log's files may still contain records from before a compaction. */
+	if (base > l->base)
+		l->written = 0;
+	if (l->archived_index <= base)
+		archive_discard_pending(&l->archive);
+	l->base = base;
+	l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
+	l->is_old = wire_u8(&w) != 0;
+	l->archive.first = wire_u64(&w);
+	l->archive.next = wire_u64(&w);
+	archive_raise_horizon(&l->archive, wire_u64(&w));
+	damaged_epoch = wire_u64(&w);
+	if (damaged_epoch > l->damaged_epoch)
+		l->damaged_epoch = damaged_epoch;
+	l->written += RECORD_BYTES;
+}
+
 static void replay(void *arg, const struct wal_record *record)
 {
 	struct decision_log *l = arg;
@@ -110,25 +132,8 @@ static void replay(void *arg, const struct wal_record *record)
 				    .is_lost = record->is_lost,
 				    .body = record->body };
 
-	if (record->type == WAL_STATE) {
-		struct wire w = wire_reader(record->body);
-		uint64_t damaged_epoch;
-
-		l->base = wire_u64(&w);
-		l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
-		l->is_old = wire_u8(&w) != 0;
-		/* The log's files may still contain records from before a compaction. */
-		if (l->archived_index <= l->base)
-			archive_discard_pending(&l->archive);
-		l->archive.first = wire_u64(&w);
-		l->archive.next = wire_u64(&w);
-		archive_raise_horizon(&l->archive, wire_u64(&w));
-		damaged_epoch = wire_u64(&w);
-		if (damaged_epoch > l->damaged_epoch)
-			l->damaged_epoch = damaged_epoch;
-		l->written += RECORD_BYTES;
-		return;
-	}
+	if (record->type == WAL_STATE)
+		replay_state(l, record->body);
 	if (record->type != WAL_ENTRY)
 		return;
 	l->written += RECORD_BYTES + record->body.len;

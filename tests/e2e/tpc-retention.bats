@@ -110,6 +110,17 @@ assert_orphan()
 	[ "$(ls state)" = '' ]
 }
 
+@test "tpc-coord: a compacted log is not compacted again by each call" {
+	local files i
+
+	compact_log
+	files=$(find log/0 -name 'archive.*' | wc -l)
+	for i in {1..4}; do
+		tpc-coord run --log log plan
+	done
+	(($(find log/0 -name 'archive.*' | wc -l) <= files + 1))
+}
+
 @test "tpc-coord: abort is presumed only during the retention period" {
 	tpc-coord run --log log --retain 40d --gid x plan
 	branch=$(cat branch)-undecided
