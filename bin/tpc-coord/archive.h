@@ -28,8 +28,8 @@ void archive_init(struct archive *a, const char *dir);
 void archive_release(struct archive *a);
 
 /*
- * Add a transaction that has ended as it was decided. It stays in memory until archive_flush. Of its
- * participants only the names are kept.
+ * Add a transaction that has ended as it was decided. It stays in memory until archive_flush.
+ * Of its participants only the names are kept.
  */
 void archive_add(struct archive *a, const struct journal_txn *t);
 

@@ -47,10 +47,11 @@ struct dialect {
 	size_t list_column; /* that has the name, also behind prepare */
 
 	/*
-	 * Queries for the fate of a branch that is gone; NULL if the server cannot tell. They return
-	 * one row: "committed", "aborted", or any other value if the fate is unknown. `outcome` may
-	 * also return "promoted" after a failover. outcome_after_promotion, which may need more
-	 * privileges, is then asked, and returns "lost" if the branch never reached this server.
+	 * Queries for the fate of a branch that is gone; NULL if the server cannot tell. They
+	 * return a row: "committed", "aborted", or any other value if the fate is unknown.
+	 * `outcome` may also return "promoted" after a failover. outcome_after_promotion, which
+	 * may need more privileges, is then asked, and returns "lost" if the branch never reached
+	 * this server.
 	 */
 	const char *outcome, *outcome_after_promotion;
 

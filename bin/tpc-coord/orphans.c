@@ -79,7 +79,7 @@ static void count_transactions(const struct survey *s, uint64_t older_ms, struct
 
 enum owner {
 	OWNER_KNOWN, /* a transaction in a log has it */
-	OWNER_ENDED, /* it has reappeared after its transaction ended, and recover will resolve it */
+	OWNER_ENDED, /* it reappeared after its transaction ended; recover will resolve it */
 	OWNER_LOST, /* this folder made it, and no log knows why, or it was forgotten */
 	OWNER_OTHER /* another coordinator, which is none of our business */
 };

@@ -391,7 +391,7 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 	}
 }
 
-/* Other hosts would go on with a transaction that is left in its store, which may have committed. */
+/* The store may have a commit that the log lacks, and other hosts must stop retrying. */
 static enum exit_code write_forgotten(void *arg, const struct change *change)
 {
 	const struct journal_txn *t = change->txn;

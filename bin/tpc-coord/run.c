@@ -185,7 +185,7 @@ static enum exit_code run_session(struct running *r, struct out *out)
 	char known_id[BRANCH_ID_BYTES + 1];
 	enum exit_code code;
 
-	/* A commit in the log is final, and an unfinished transaction is checked once it has ended. */
+	/* A logged commit is final. An unfinished transaction is checked when it has ended. */
 	session_known_id(r->session, known_id);
 	if ((known == NULL || (known->is_ended && known->last != TXN_RECORD_COMMIT)) &&
 	    report_other_host(r, known_id, out, &code))

@@ -34,7 +34,7 @@ static enum exit_code status_of(enum store_result result)
 
 /* --- The outcome of a name. */
 
-/* Wait until the transaction has ended or the time is up. Abort it if its coordinator is overdue. */
+/* Wait for the transaction to end, up to timeout_ms. Abort it if its coordinator is overdue. */
 static enum store_result await_end(struct store *store, const struct branch_id *id,
 				   uint64_t timeout_ms, struct decision_record *record,
 				   struct err *err)
@@ -190,7 +190,7 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 	return code;
 }
 
-/* Most candidates have simply been finished since the first list, so the servers are asked again. */
+/* Most candidates have just been finished since the first list, so ask the servers again. */
 static enum exit_code resolve_ended(const struct tree *addresses, const struct tree *ended,
 				    uint64_t timeout_ms)
 {
@@ -210,7 +210,7 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 	return code;
 }
 
-/* A silent server is only a warning: nothing is known to be pending there, and it may be retired. */
+/* A silent server is only a warning: it has no known pending work, and may be retired. */
 enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms)
 {
 	struct tree addresses = TREE_INIT, ended = TREE_INIT;

@@ -234,10 +234,10 @@ void sweep_report(const struct sweep *s)
 			log_warning("%s: cannot resolve leftover branches: %zu: %s", shown,
 				    list->failed, list->why.text);
 		if (list->kept > 0)
-			log_error(
-				"%s: branches stay prepared because their decisions are unknown: %zu; "
-				"see tpc-coord orphans --list and tpc-coord(1), Damage",
-				shown, list->kept);
+			log_error("%s: branches stay prepared because their decisions are "
+				  "unknown: %zu; "
+				  "see tpc-coord orphans --list and tpc-coord(1), Damage",
+				  shown, list->kept);
 	}
 }
 

@@ -35,7 +35,7 @@ struct decision_outcome {
 	bool is_mixed; /* a participant may not have followed the decision */
 };
 
-/* What a store knows about a transaction. Start with DECISION_RECORD_INIT; release `description`. */
+/* What a store knows about a transaction. Use DECISION_RECORD_INIT, and release `description`. */
 struct decision_record {
 	bool is_unfinished; /* it has begun and not ended */
 	bool is_decided; /* `outcome` is valid */

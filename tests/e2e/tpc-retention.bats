@@ -111,11 +111,11 @@ assert_orphan()
 }
 
 @test "tpc-coord: a compacted log is not compacted again by each call" {
-	local files i
+	local files
 
 	compact_log
 	files=$(find log/0 -name 'archive.*' | wc -l)
-	for i in {1..4}; do
+	for _ in {1..4}; do
 		tpc-coord run --log log plan
 	done
 	(($(find log/0 -name 'archive.*' | wc -l) <= files + 1))

@@ -247,9 +247,10 @@ hook_plan()
 	assert_status 123
 	for branch in $(tpc-coord orphans --list --log log | cut -f 1); do
 		case $branch in
-		*.0.abandoned) tpc-coord resolve "$branch" commit --at "$pg_address" --reason test ;;
-		*) tpc-coord resolve "$branch" commit --at "$my_address" --reason test ;;
+		*.0.abandoned) address=$pg_address ;;
+		*) address=$my_address ;;
 		esac
+		tpc-coord resolve "$branch" commit --at "$address" --reason test
 	done
 	has 999 1001
 }

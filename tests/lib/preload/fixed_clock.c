@@ -1,6 +1,6 @@
 /*
- * Preloaded into a tool: the wall clock stands still at FIXED_CLOCK, in seconds since 1970. The other
- * clocks keep running.
+ * Preloaded into a tool: the wall clock stands still at FIXED_CLOCK, in seconds since 1970. The
+ * other clocks keep running.
  */
 #include <stdlib.h>
 #include <sys/syscall.h>
