@@ -80,16 +80,18 @@ static void write_verdict(struct check *c, const char *verdict, const struct has
 			  const char *alg)
 {
 	bool is_json = c->config->is_json != 0;
+	char *url = job->source == HASH_FETCHED ? entry_name_redacted(job->path) : NULL;
 	struct row row;
 
 	row_open(&row, c->out, is_json ? ROW_JSON : c->config->is_zero ? ROW_ZERO : ROW_TSV);
 	row_text(&row, "verdict", span_str(verdict));
-	row_text(&row, "path", span_str(job->path));
+	row_text(&row, "path", span_str(url != NULL ? url : job->path));
 	if (is_json && alg != NULL)
 		row_text(&row, "alg", span_str(alg));
 	if (is_json && job->verdict != HASH_DONE)
 		row_text(&row, "error", span_str(job->err.text));
 	row_close(&row);
+	mem_free(url);
 }
 
 /* No algorithm gave the expected digest. Of some that is to be expected. */
@@ -213,6 +215,8 @@ static void submit_entry(struct check *c, struct span record, struct manifest_en
 	}
 	if (base != NULL && entry_name_below(base, entry->name).len == entry->name.len)
 		url = download_url(base, entry->name);
+	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
+		url = path_join(span_str(base), entry_name_below(base, entry->name));
 	job = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
 	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
 	job->size_max = c->config->size_max;

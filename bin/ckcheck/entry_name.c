@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/redact.h"
 #include "base/mem.h"
 #include "base/path.h"
 
@@ -98,7 +99,15 @@ struct span entry_name_of_subject(const char *manifest)
 	return span_of(name.data, dot == NULL ? 0 : (size_t)(dot - name.data));
 }
 
-struct span entry_name_below(const char *base, struct span name)
+char *entry_name_redacted(const char *url)
+{
+	char *copy = mem_copy(url, strlen(url));
+
+	redact_urls(copy);
+	return copy;
+}
+
+static struct span strip_base(const char *base, struct span name)
 {
 	struct span folder = span_str(base == NULL ? "" : base);
 
@@ -108,6 +117,19 @@ struct span entry_name_below(const char *base, struct span name)
 	    name.data[folder.len] != '/')
 		return name;
 	return span_from(name, folder.len + 1);
+}
+
+struct span entry_name_below(const char *base, struct span name)
+{
+	struct span below = strip_base(base, name);
+	char *redacted;
+
+	if (below.len < name.len || base == NULL || strchr(base, '@') == NULL)
+		return below;
+	redacted = entry_name_redacted(base); /* as sum writes it */
+	below = strip_base(redacted, name);
+	mem_free(redacted);
+	return below;
 }
 
 bool entry_name_hides_path(struct span address)

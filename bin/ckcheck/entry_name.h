@@ -37,4 +37,7 @@ struct span entry_name_below(const char *base, struct span name);
 /* Whether an address has a dot or a slash that only its server sees: %2e, %2f. */
 bool entry_name_hides_path(struct span address);
 
+/* Return a copy of a URL with its password hidden. The caller frees it with mem_free. */
+char *entry_name_redacted(const char *url);
+
 #endif

@@ -63,8 +63,9 @@ struct sum {
 
 static void write_record(struct sum *s, const struct hash_job *job, unsigned index)
 {
+	char *url = job->source == HASH_FETCHED ? entry_name_redacted(job->path) : NULL;
 	const struct manifest_line line = {
-		.name = span_str(job->path),
+		.name = span_str(url != NULL ? url : job->path),
 		.digest = algorithms_result(&s->algorithms, index, job),
 		.tag = algorithms_tag(&s->algorithms, index),
 		.size = job->size,
@@ -74,6 +75,7 @@ static void write_record(struct sum *s, const struct hash_job *job, unsigned ind
 		manifest_write_json(s->out, algorithms_name(&s->algorithms, index), &line);
 	else
 		manifest_write_line(s->out, s->style, s->config->is_zero != 0, &line);
+	mem_free(url);
 }
 
 /* Whether a file that was found in a folder has no place in the manifest. */

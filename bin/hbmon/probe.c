@@ -5,8 +5,11 @@
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+#include "base/redact.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/num.h"
@@ -51,6 +54,7 @@ static const struct opt options[] = {
 struct probing {
 	const struct probe_config *config;
 	const char *target;
+	char *shown; /* the target without its password */
 	struct loop *loop;
 	struct loop_timer *timer;
 	struct check *check;
@@ -81,7 +85,7 @@ static void print_plugin(struct probing *p, const struct check_result *r)
 	out_add(p->out, SPAN_LITERAL("PROBE "));
 	out_add(p->out, span_str(nagios_name(r->state)));
 	out_add(p->out, SPAN_LITERAL(" - "));
-	add_text(p->out, p->target);
+	add_text(p->out, p->shown);
 	out_add(p->out, SPAN_LITERAL(": "));
 	add_text(p->out, r->text);
 	out_add(p->out, SPAN_LITERAL(" | time="));
@@ -98,7 +102,7 @@ static void print_change(struct probing *p, const struct check_result *r)
 
 	row_open(&row, p->out, p->config->is_json ? ROW_JSON : ROW_TSV);
 	row_text(&row, "time", span_str(clock_text(clock_wall_ms(), time)));
-	row_text(&row, "target", span_str(p->target));
+	row_text(&row, "target", span_str(p->shown));
 	row_text(&row, "state", span_str(peer_state_names[p->streak.state]));
 	row_text(&row, "previous", span_str(peer_state_names[p->streak.previous]));
 	row_text(&row, "cause", span_str(r->text));
@@ -122,7 +126,7 @@ static void on_done(void *arg, const struct check_result *r)
 		return;
 	}
 	if (r->state == NAGIOS_UNKNOWN && !p->is_reported)
-		log_warning("%s: cannot tell: %s", p->target, r->text);
+		log_warning("%s: cannot tell: %s", p->shown, r->text);
 	p->is_reported = r->state == NAGIOS_UNKNOWN;
 	if (streak_add(&p->streak, result, c->rise, c->fall))
 		print_change(p, r);
@@ -155,12 +159,14 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	};
 	struct err err;
 
+	p.shown = mem_copy(p.target, strlen(p.target));
+	redact_urls(p.shown);
 	p.timer = loop_timer_new(p.loop, look, &p);
 	p.check = check_new(p.loop, p.target, p.config->timeout_ms, on_done, &p, &err);
 	if (p.check == NULL && p.config->is_once) {
 		print_plugin(&p, &(struct check_result){ NAGIOS_UNKNOWN, 0, err.text });
 	} else if (p.check == NULL) {
-		log_error("%s: %s", p.target, err.text);
+		log_error("%s: %s", redact_address(span_str(p.target)).text, err.text);
 		p.code = EXIT_USAGE;
 	} else {
 		loop_signal(p.loop, SIGTERM, on_signal, &p);
@@ -174,6 +180,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	check_free(p.check);
 	loop_timer_free(p.timer);
 	loop_free(p.loop);
+	mem_free(p.shown);
 	return p.code;
 }
 

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/redact.h"
 #include "base/limit.h"
 #include "base/log.h"
 #include "member_change.h"
@@ -88,7 +89,8 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 		(void)snprintf(url, LIMIT_URL_BYTES, "http://%s", address.data);
 		return true;
 	}
-	log_error("member: %s is not an address such as http://HOST:2380", given);
+	log_error("member: %s is not an address such as http://HOST:2380",
+		  redact_address(span_str(given)).text);
 	return false;
 }
 

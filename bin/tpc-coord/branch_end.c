@@ -63,6 +63,7 @@ enum exit_code branch_end(const char *address, const char *id, enum txn_verb ver
 					 .attempt = 1,
 					 .on_answer = on_answer,
 					 .arg = &end };
+	struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
 	struct branch_id branch;
 
 	if (!branch_id_read(span_str(id), &branch)) {
@@ -76,7 +77,9 @@ enum exit_code branch_end(const char *address, const char *id, enum txn_verb ver
 	loop_free(host.loop);
 	if (end.answer == TXN_DONE)
 		return EXIT_YES;
-	log_error("%s: %s %s: %s %s", address, txn_verb_names[verb], id,
+	plan_show_address(span_str(address), &shown);
+	log_error("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "", txn_verb_names[verb], id,
 		  txn_answer_names[end.answer], end.why);
+	buf_release(&shown);
 	return EXIT_UNKNOWN;
 }

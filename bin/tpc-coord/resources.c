@@ -108,7 +108,8 @@ static void *create(struct resources *r, const char *address,
 
 	*type_out = participant_find(address, &rest);
 	if (*type_out == NULL) {
-		err_set(err, 0, "%s: no such kind of participant", address);
+		err_set(err, 0, "%.*s: no such kind of participant", (int)strcspn(address, ":= "),
+			address);
 		return NULL;
 	}
 	return (*type_out)->create(&r->config.host, rest, err);

@@ -164,7 +164,11 @@ static void ask_all(struct sweep *s)
 		list->resource = resources_open(s->coordinator.resources, address, &err);
 		if (list->resource == NULL) {
 			s->failures++;
-			log_warning("%s: %s", address, err.text);
+			struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+
+			plan_show_address(key, &shown);
+			log_warning("%s: %s", shown.data, err.text);
+			buf_release(&shown);
 		} else {
 			s->pending++;
 			s->list_count++;

@@ -4,6 +4,7 @@
  */
 #include "takeover.h"
 
+#include "base/redact.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -123,7 +124,7 @@ struct takeover *takeover_start(const struct takeover_options *options)
 	t->stores = decision_stores_new(options->host.loop);
 	store = decision_stores_open(t->stores, options->store, &err);
 	if (store == NULL || decision_store_list(store, note, t, &err) < 0) {
-		log_error("%s: %s", options->store, err.text);
+		log_error("%s: %s", redact_address(span_str(options->store)).text, err.text);
 		t->failures++;
 	}
 	for (struct taken *one = t->first; one != NULL; one = one->next)

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/redact.h"
 #include "base/printable.h"
 #include "base/span.h"
 
@@ -25,6 +26,7 @@ int err_set(struct err *err, int error, const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof(text), format, args); /* cut on purpose */
 	va_end(args);
+	redact_urls(text);
 	rest = span_str(text);
 	err->text[printable_copy(err->text, sizeof(err->text) - 1, &rest, false)] = '\0';
 	return error;

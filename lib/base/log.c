@@ -13,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/redact.h"
 #include "base/fd.h"
 #include "base/limit.h"
 #include "base/printable.h"
@@ -71,9 +72,11 @@ __attribute__((format(printf, 2, 0))) static void say(const char *prefix, const 
 	char line[LIMIT_LOG_LINE_BYTES], text[LIMIT_LOG_LINE_BYTES];
 	size_t room = sizeof(line) - 1; /* one byte stays for the newline */
 	size_t size = 0;
-	struct span rest =
-		span_of(text, bounded(vsnprintf(text, sizeof(text), format, args), sizeof(text)));
+	struct span rest;
 
+	text[bounded(vsnprintf(text, sizeof(text), format, args), sizeof(text))] = '\0';
+	redact_urls(text);
+	rest = span_str(text);
 	pthread_mutex_lock(&log_lock);
 	if (is_progress && answer_is_open) {
 		pthread_mutex_unlock(&log_lock);

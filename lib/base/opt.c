@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/redact.h"
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/fd.h"
@@ -184,7 +185,8 @@ static enum exit_code refuse_value(const struct opt *o, int error, const char *t
 						 i == 0 ? "" : ", ", o->choices[i]);
 		err_set(err, error, "--%s %s: must be one of %s", o->name, text, names);
 	} else if (o->fault != NULL)
-		err_set(err, error, "--%s %s: %s", o->name, text, o->fault(text));
+		err_set(err, error, "--%s %s: %s", o->name, redact_address(span_str(text)).text,
+			o->fault(text));
 	else
 		err_set(err, error, "--%s %s: not %s", o->name, text, wanted[o->kind]);
 	return EXIT_USAGE;

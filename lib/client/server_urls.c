@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/redact.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -72,6 +73,11 @@ int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 	int r = 0;
 
 	*out = (struct server_urls){ .count = 0 };
+	if (span_find(rest, '@') < rest.len)
+		return err_set(
+			err, -EINVAL,
+			"store %s: a URL cannot contain credentials; set HOLDFAST_USER instead",
+			redact_address(rest).text);
 	while (r == 0 && span_cut(&rest, ',', &part))
 		r = add_url(out, &scheme, span_trim(part), err);
 	return r < 0 ? err_wrap(err, r, "store %s", urls) : 0;

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "base/redact.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "client/backend.h"
@@ -84,7 +85,8 @@ static int open_any(struct store **out, const char *url, uint64_t timeout_ms, bo
 	else if (span_starts(text, SPAN_LITERAL("local:")) && text.len > sizeof("local:") - 1)
 		r = local_store_open(out, url + sizeof("local:") - 1, timeout_ms, may_replace, err);
 	else
-		r = err_set(err, -EINVAL, "store %s: not http://HOST:2379 or local:PATH", url);
+		r = err_set(err, -EINVAL, "store %s: not http://HOST:2379 or local:PATH",
+			    redact_address(text).text);
 	if (r == 0)
 		(*out)->wake_fd = -1;
 	return r;

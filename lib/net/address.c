@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "base/redact.h"
 #include "base/assert.h"
 #include "base/num.h"
 
@@ -99,8 +100,8 @@ int address_resolve(struct span text, struct address_list *list, struct err *err
 		return 0;
 	}
 	if (!cut_port(text, host, &port))
-		return err_set(err, -EINVAL, "%.*s: not an address such as 127.0.0.1:2379",
-			       (int)text.len, text.data);
+		return err_set(err, -EINVAL, "%s: not an address such as 127.0.0.1:2379",
+			       redact_address(text).text);
 	digits[num_put(port, digits)] = '\0';
 	if (strcmp(host, "*") == 0)
 		hints.ai_flags |= AI_PASSIVE;

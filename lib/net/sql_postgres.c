@@ -58,6 +58,21 @@ struct postgres {
 	PGconn *db;
 };
 
+/*
+ * libpq ends the password of a URI at its first '@' or '/', and takes the rest for a host, port or
+ * database, which its error messages then quote.
+ */
+static bool has_ambiguous_password(const char *address)
+{
+	const char *rest;
+
+	if (strncmp(address, "postgres://", 11) != 0 && strncmp(address, "postgresql://", 13) != 0)
+		return false;
+	rest = strstr(address, "://") + 3;
+	rest += strcspn(rest, "@/");
+	return *rest != '\0' && rest[1 + strcspn(rest + 1, "@?")] == '@';
+}
+
 static int check(const char *address, struct err *err)
 {
 	PQconninfoOption *options;
@@ -66,12 +81,23 @@ static int check(const char *address, struct err *err)
 
 	if (library_load(&library, err) < 0)
 		return -ELIBACC;
+	if (has_ambiguous_password(address))
+		return err_set(
+			err, -EINVAL,
+			"malformed connection URI: write '@' as %%40 and '/' as %%2F in a name "
+			"or password");
 	options = pq.PQconninfoParse(address, &why);
 	if (options != NULL) {
 		pq.PQconninfoFree(options);
 		return 0;
 	}
-	r = err_set(err, -EINVAL, "%.*s", (int)strcspn(why != NULL ? why : "", "\n"), why);
+	/* The message of libpq quotes parts of the address. */
+	if (why == NULL || strchr(address, '@') != NULL || strcasestr(address, "password") != NULL)
+		r = err_set(
+			err, -EINVAL,
+			"malformed connection string (not shown, as it may contain a password)");
+	else
+		r = err_set(err, -EINVAL, "%.*s", (int)strcspn(why, "\n"), why);
 	pq.PQfreemem(why);
 	return r;
 }

@@ -131,3 +131,11 @@ teardown()
 	ckcheck sum "$url/sub/%2e%2e/large" >SUMS
 	run -65 ckcheck check --base "$url/sub" SUMS
 }
+
+@test "ckcheck: manifests and results do not contain the password of a URL" {
+	ckcheck sum "${url/localhost/me:secret@localhost}/large" >sums
+	run ! grep secret sums
+	run_tool ckcheck check sums --base "${url/localhost/me:secret@localhost}"
+	assert_status 0
+	assert_output_is "OK	${url/localhost/me:***@localhost}/large"
+}

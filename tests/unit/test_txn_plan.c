@@ -109,6 +109,8 @@ static void test_plan__shows_addresses_without_passwords(void **state)
 		  "pg:postgresql://me:***@db:5432/books" },
 		{ "pg:postgresql://db:5432/books?password=x",
 		  "pg:postgresql://db:5432/books?password=***" },
+		{ "pg:password=a b c user = x", "pg:password=*** user = x" },
+		{ "pg:postgresql://me:password@a/b@db/books", "pg:postgresql://me:***@db/books" },
 		{ "exec:/a/b", "exec:/a/b" },
 	};
 

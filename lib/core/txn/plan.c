@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/redact.h"
 #include "core/txn/branch_id.h"
 
 #include "base/banned.h"
@@ -135,29 +136,51 @@ static size_t value_size(struct span value)
 	return value.len;
 }
 
+/* The size of the words before the next KEYWORD=: the rest of a password that lacks quotes. */
+static size_t stray_size(struct span text)
+{
+	struct span before = span_of(text.data, span_find(text, '='));
+
+	if (before.len == text.len)
+		return text.len;
+	while (before.len > 0 && before.data[before.len - 1] == ' ')
+		before.len--;
+	while (before.len > 0 && before.data[before.len - 1] != ' ')
+		before.len--;
+	return before.len == 0 ? 0 : before.len - 1;
+}
+
 void plan_show_address(struct span address, struct buf *out)
 {
 	static const char word[] = "password";
-	const char *url = address.len == 0 ? NULL : memmem(address.data, address.len, "://", 3);
+	struct buf copy = BUF_INIT(address.len + sizeof("***"));
+	struct span conninfo = span_from(address, strlen("pg:"));
 	size_t i = 0;
 
+	/* A colon before the first '=' means a URI, even if its scheme is mistyped. */
+	if (span_starts(address, SPAN_LITERAL("pg:")) &&
+	    span_find(conninfo, ':') < span_find(conninfo, '=') &&
+	    !span_starts(span_from(conninfo, span_find(conninfo, ':')), SPAN_LITERAL("://")))
+		buf_addf(&copy, "pg:%s", redact_address(conninfo).text);
+	else
+		buf_add(&copy, address);
+	if (copy.size > 0) {
+		redact_urls(copy.data);
+		address = span_str(copy.data);
+	}
 	while (i < address.len) {
 		struct span rest = span_from(address, i);
-		size_t size = sizeof(word) - 1, end = span_find(rest, '@');
+		size_t size = sizeof(word) - 1;
 
-		if (span_starts(rest, span_str(word))) {
-			while (size < rest.len &&
-			       (rest.data[size] == ' ' || rest.data[size] == '='))
-				size++;
-			buf_add_str(out, "password=***");
-			i += size + value_size(span_from(rest, size));
-		} else if (url != NULL && rest.data > url + 2 && rest.data[0] == ':' &&
-			   end < rest.len && span_find(rest, '/') > end) {
-			buf_add_str(out, ":***");
-			i += end;
-		} else {
-			buf_add_char(out, rest.data[0]);
-			i++;
+		if (!span_starts(rest, span_str(word))) {
+			buf_add_char(out, address.data[i++]);
+			continue;
 		}
+		while (size < rest.len && (rest.data[size] == ' ' || rest.data[size] == '='))
+			size++;
+		buf_add_str(out, "password=***");
+		size += value_size(span_from(rest, size));
+		i += size + stray_size(span_from(rest, size));
 	}
+	buf_release(&copy);
 }

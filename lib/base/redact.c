@@ -1,0 +1,85 @@
+/*
+ * Only text is examined here, and nothing is allocated, so error paths can always use it.
+ */
+#include "base/redact.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+#define DIGITS "0123456789"
+#define BLANKS " \t\n"
+
+/* Hide the text between a colon and a later '@'. Return the new position of the '@'. */
+static char *hide(char *colon, const char *at)
+{
+	size_t size = (size_t)(at - colon) - 1, stars = size < 3 ? size : 3;
+
+	memset(colon + 1, '*', stars);
+	return memmove(colon + 1 + stars, at, strlen(at) + 1);
+}
+
+/* Return whether the colon in the authority of a URL introduces a port and not a password. */
+static bool is_port(const char *colon)
+{
+	size_t digits = strspn(colon + 1, DIGITS);
+
+	if (colon[strcspn(colon, "@/" BLANKS)] == '@')
+		return false;
+	return digits > 0 && strchr("/?#,:;)'\"" BLANKS, colon[1 + digits]) != NULL;
+}
+
+/* Hide the password of the URL whose authority starts here. Return where to continue. */
+static char *hide_after_scheme(char *authority)
+{
+	char *colon = authority + strcspn(authority, ":/[" BLANKS), *at;
+
+	if (*colon != ':' || is_port(colon))
+		return authority;
+	at = strchr(colon, '@');
+	return at == NULL ? authority : hide(colon, memrchr(at, '@', strcspn(at, BLANKS)));
+}
+
+/* Without a scheme, require a port and no slash, so that file names are left alone. */
+static void hide_in_word(char *word)
+{
+	char *at = memrchr(word, '@', strcspn(word, "/" BLANKS)), *colon, *port;
+
+	if (at == NULL)
+		return;
+	colon = memchr(word, ':', (size_t)(at - word));
+	port = at + strcspn(at, ":/" BLANKS);
+	if (colon != NULL && *port == ':' && strspn(port + 1, DIGITS) > 0)
+		(void)hide(colon, at);
+}
+
+void redact_urls(char *text)
+{
+	if (strchr(text, '@') == NULL)
+		return;
+	for (char *url = strstr(text, "://"); url != NULL; url = strstr(url, "://"))
+		url = hide_after_scheme(url + 3);
+	for (char *word = text; *word != '\0'; word += strspn(word, BLANKS)) {
+		hide_in_word(word);
+		word += strcspn(word, BLANKS);
+	}
+}
+
+struct redacted redact_address(struct span address)
+{
+	const char *at = address.len == 0 ? NULL : memrchr(address.data, '@', address.len);
+	struct span head = span_of(address.data, at == NULL ? 0 : (size_t)(at - address.data));
+	size_t colon = span_find(head, ':');
+	struct redacted r;
+
+	if (span_starts(span_from(head, colon), SPAN_LITERAL("://")))
+		colon += 3 + span_find(span_from(head, colon + 3), ':');
+	if (colon + 1 >= head.len)
+		(void)snprintf(r.text, sizeof(r.text), "%.*s", (int)address.len,
+			       address.len == 0 ? "" : address.data);
+	else
+		(void)snprintf(r.text, sizeof(r.text), "%.*s:***%.*s", (int)colon, address.data,
+			       (int)(address.len - head.len), at);
+	return r;
+}

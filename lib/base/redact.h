@@ -1,0 +1,29 @@
+/*
+ * Hides passwords in URLs before they are shown.
+ *
+ * A password is often the reason why a URL is malformed, so these functions do not parse URLs
+ * strictly, and prefer to hide too much. base/err and base/log apply redact_urls to every message.
+ */
+#ifndef BASE_REDACT_H
+#define BASE_REDACT_H
+
+#include "base/limit.h"
+#include "base/span.h"
+
+/*
+ * Replace the password of each SCHEME://USER:PASSWORD@HOST and USER:PASSWORD@HOST:PORT in a string
+ * with up to three asterisks. The string is changed in place and never grows.
+ */
+void redact_urls(char *text);
+
+struct redacted {
+	char text[LIMIT_ERR_BYTES];
+};
+
+/*
+ * Return a copy of a rejected address for an error message, truncated if necessary. Everything from
+ * the first colon (not counting that of "://") to the last '@' is hidden, whatever it contains.
+ */
+struct redacted redact_address(struct span address);
+
+#endif

@@ -1,0 +1,57 @@
+/*
+ * Passwords in URLs are hidden, and other text is left alone.
+ */
+#include "base/redact.h"
+
+#include <stdio.h>
+
+#include "unit/unit.h"
+
+static void assert_redacted(const char *text, const char *expected)
+{
+	char copy[200];
+
+	(void)snprintf(copy, sizeof(copy), "%s", text);
+	redact_urls(copy);
+	assert_string_equal(copy, expected);
+}
+
+static void test_redact__hides_passwords_with_any_characters(void **state)
+{
+	static const char *const passwords[] = { "secret",  "se/cret", "se@cret",  "s@e/cret",
+						 "se cret", "se:cret", "se?c#ret", "se%zz",
+						 "12345",   "12,345",  "[secret]", "/secret" };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(passwords) / sizeof(passwords[0]); i++) {
+		char text[200];
+
+		(void)snprintf(text, sizeof(text), "store http://me:%s@db:1/x: down", passwords[i]);
+		assert_redacted(text, "store http://me:***@db:1/x: down");
+		(void)snprintf(text, sizeof(text), "me:%s@db", passwords[i]);
+		assert_string_equal(redact_address(span_str(text)).text, "me:***@db");
+	}
+	assert_redacted("http://a:1,http://me:secret@b:2", "http://a:1,http://me:***@b:2");
+	assert_redacted("at me:secret@db:1: down", "at me:***@db:1: down");
+	assert_redacted("redis://:x@db", "redis://:*@db");
+}
+
+static void test_redact__leaves_other_text_alone(void **state)
+{
+	static const char *const texts[] = { "",
+					     "@",
+					     "http://",
+					     "http://db:8080/icon@2x.png",
+					     "http://[::1]:80/a@b",
+					     "http://me@db:1",
+					     "http://db:2379: user me@example.org is unknown",
+					     "photos/12:30@2x.png: no such file",
+					     "local:/home/me@example.org/store",
+					     "unix:@abstract" };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		assert_redacted(texts[i], texts[i]);
+	assert_string_equal(redact_address(span_str("http://me@db:1")).text, "http://me@db:1");
+	assert_string_equal(redact_address(span_str("")).text, "");
+}
