@@ -395,7 +395,7 @@ static int solve(struct repair *r, const char *path)
 			r->numbers[i] = number++;
 	place = path_join(span_str(r->volumes->folder), SPAN_LITERAL("ckcheck-repair"));
 	if (!r->config->is_dry_run)
-		error = file_replace_open(&r->solved, place, &err);
+		error = file_replace_open_secret(&r->solved, place, &err);
 	if (error == 0)
 		error = solve_blocks(&r->blocks, r->solved.fd, r->config->jobs, &err);
 	mem_free(place);
