@@ -5,6 +5,8 @@
 #ifndef UNIT_TEXT_HISTORY_H
 #define UNIT_TEXT_HISTORY_H
 
+#include <stdio.h>
+
 #include "core/history/history.h"
 
 /* The first four blanks of a line are tabs. */
