@@ -67,6 +67,7 @@ static int set_new_mode(int to, const struct stat *source, struct err *err)
 static int set_permissions(const struct file_copy *c, int from, int to, struct err *err)
 {
 	struct stat source, old;
+	bool is_shared = permissions_dir_is_shared(c->dir_fd), allow_acl;
 	int r = fd_stat(from, &source);
 
 	if (r < 0)
@@ -78,13 +79,15 @@ static int set_permissions(const struct file_copy *c, int from, int to, struct e
 	if (fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(old.st_mode))
 		return set_new_mode(to, &source, err);
 	/* Any user who can write to the directory could have put this target there. */
-	if (permissions_dir_is_shared(c->dir_fd) && adds_readers(&source, &old))
+	if (is_shared && adds_readers(&source, &old))
 		return err_set(
 			err, -EACCES,
 			"the existing file is readable by more users than %s, and other users "
 			"can write to its directory; give both the same owner and mode",
 			c->source);
-	return permissions_inherit(to, c->dir_fd, c->target, &old, err);
+	/* With an ACL, the group bits also admit every user and group that the ACL names. */
+	allow_acl = !is_shared || (source.st_mode & S_IROTH) != 0 || (old.st_mode & S_IRGRP) == 0;
+	return permissions_inherit(to, c->dir_fd, c->target, &old, allow_acl, err);
 }
 
 int file_copy(const struct file_copy *c, struct err *err)

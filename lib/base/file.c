@@ -183,7 +183,7 @@ static int open_replacement(struct file_replace *f, const char *path, bool is_se
 		return err_set_errno(err, f->fd);
 	if (target.st_nlink == 0 || (is_secret && permissions_dir_is_shared(f->dir_fd)))
 		return set_default_mode(f->fd, err);
-	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, err);
+	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, true, err);
 }
 
 int file_replace_open(struct file_replace *f, const char *path, struct err *err)

@@ -50,19 +50,42 @@ mode_t permissions_limit_group(mode_t mode)
 	return mode & (0707 | (mode & 07) << 3);
 }
 
-/* Read the ACL into XATTR_SIZE_MAX bytes. Return its size, 0 if there is none, or an errno. */
-static int read_acl(int dir_fd, const char *name, char *acl)
+/* Open `name`. Return -EAGAIN if its owner, group or mode is no longer that of `old`. */
+static int open_unchanged(int dir_fd, const char *name, int flags, const struct stat *old)
 {
-	char path[PATH_MAX];
-	ssize_t size;
-	int fd, r;
+	int fd = fd_open_at(dir_fd, name, flags | O_NOFOLLOW, 0);
+	struct stat now;
+	int r = fd < 0 ? fd : fd_stat(fd, &now);
 
+	if (r < 0) {
+		(void)fd_close(fd);
+		return r;
+	}
+	if (now.st_uid == old->st_uid && now.st_gid == old->st_gid && now.st_mode == old->st_mode)
+		return fd;
+	(void)fd_close(fd);
+	return -EAGAIN;
+}
+
+/*
+ * Read the ACL into XATTR_SIZE_MAX bytes. Return its size, 0 if there is none, or an errno.
+ * Reading it by name would let another user substitute a file with an ACL of their choice.
+ */
+static int read_acl(int dir_fd, const char *name, const struct stat *old, char *acl)
+{
+	int fd = open_unchanged(dir_fd, name, O_PATH, old), r;
+	char path[32];
+	ssize_t size;
+
+	if (fd < 0)
+		return fd;
 	/* Going through /proc works without read permission, and does not break a lease. */
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", dir_fd, name);
-	size = lgetxattr(path, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	size = getxattr(path, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
 	r = size < 0 ? -errno : (int)size;
+	(void)fd_close(fd);
 	if (r == -ENOENT) {
-		fd = fd_open_at(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+		fd = open_unchanged(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOCTTY, old);
 		size = fd < 0 ? 0 : fgetxattr(fd, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
 		r = fd < 0 ? fd : size < 0 ? -errno : (int)size;
 		(void)fd_close(fd);
@@ -103,19 +126,24 @@ static int apply(int fd, const struct stat *old, char *acl, size_t acl_size)
 }
 
 int permissions_inherit(int fd, int dir_fd, const char *name, const struct stat *old,
-			struct err *err)
+			bool allow_acl, struct err *err)
 {
 	char *acl;
-	int r;
+	int size, r;
 
 	if (permissions_is_planted(dir_fd, old))
 		return err_set(err, -EACCES,
 			       "the file belongs to another user (uid %u) in a sticky directory",
 			       (unsigned)old->st_uid);
 	acl = mem_alloc(XATTR_SIZE_MAX);
-	r = read_acl(dir_fd, name, acl);
-	if (r >= 0)
-		r = apply(fd, old, acl, (size_t)r);
+	size = read_acl(dir_fd, name, old, acl);
+	r = size < 0 || (size > 0 && !allow_acl) ? size : apply(fd, old, acl, (size_t)size);
 	mem_free(acl);
+	if (r > 0)
+		return err_set(err, -EACCES,
+			       "the existing file has an ACL that could expose private contents");
+	if (r == -EAGAIN)
+		return err_set(err, r,
+			       "the file's owner or mode changed while it was being replaced");
 	return r < 0 ? err_wrap(err, err_set_errno(err, r), "cannot preserve permissions") : 0;
 }

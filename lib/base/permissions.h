@@ -30,9 +30,12 @@ mode_t permissions_limit_group(mode_t mode);
 /*
  * Give the new file `fd` the permissions of the regular file `name` in dir_fd, which is described
  * by `old`. If the caller cannot assign the old group, the new group gets no more access than other
- * users. Return 0, -EACCES if the old file may have been planted, or another negative errno.
+ * users. Return 0 or a negative errno:
+ *
+ * -EACCES  the old file may have been planted, or it has an ACL and allow_acl is false
+ * -EAGAIN  `name` no longer has the owner, group and mode of `old`
  */
 int permissions_inherit(int fd, int dir_fd, const char *name, const struct stat *old,
-			struct err *err) __attribute__((warn_unused_result));
+			bool allow_acl, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -100,6 +100,16 @@ assert_private_is_unchanged()
 	assert_stderr_has 'in a sticky directory'
 }
 
+@test "tpc-coord: the ACL of a planted target does not expose a private source" {
+	chmod 640 secret
+	(umask 027 && echo old >shared/log)
+	setfacl -m u:65534:r shared/log 2>/dev/null || skip 'ACLs are not available'
+	change 'put log secret'
+	assert_status 1
+	assert_stderr_has 'has an ACL'
+	run ! grep -r secret shared
+}
+
 @test "tpc-coord: another user's link redirects neither a source nor the directory" {
 	plant_link ../secret shared/upload
 	change 'put fresh shared/upload'

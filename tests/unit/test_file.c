@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/limit.h"
+#include "base/permissions.h"
 
 #include "unit/unit.h"
 
@@ -364,4 +366,28 @@ static void test_file__release_of_what_was_never_opened_does_nothing(void **stat
 	(void)state;
 	file_replace_release(&f);
 	assert_int_equal(f.fd, -1);
+}
+
+/* Another user exchanges the target between the caller's stat and the reading of its ACL. */
+static void test_file__permissions_are_not_taken_from_a_substituted_file(void **state)
+{
+	struct unit_dir dir = unit_dir_make();
+	char *path = unit_path(&dir, "f"), *parent = unit_path(&dir, ".");
+	int dir_fd = fd_open(parent, O_RDONLY | O_DIRECTORY, 0);
+	int fd = fd_open_at(dir_fd, "new", O_WRONLY | O_CREAT, 0600);
+	struct stat old;
+	struct err err;
+
+	(void)state;
+	put(path, SPAN_LITERAL("private"));
+	assert_int_equal(stat(path, &old), 0);
+	assert_int_equal(unlinkat(dir_fd, "f", 0), 0);
+	put(path, SPAN_LITERAL("substitute"));
+	assert_int_equal(chmod(path, 0644), 0);
+	assert_int_equal(permissions_inherit(fd, dir_fd, "f", &old, true, &err), -EAGAIN);
+	fd_close(fd);
+	fd_close(dir_fd);
+	free(parent);
+	free(path);
+	unit_dir_remove(&dir);
 }
