@@ -42,7 +42,8 @@ void origins_add(struct origins *o, size_t line);
  *
  * - its inode and mtime;
  * - its size and an mtime that is precise enough to be unique;
- * - its base name and size, if the mtime is unchanged or `copies` explains it.
+ * - its base name and size, if the mtime is unchanged, `copies` explains it, or the entry has
+ *   failed before.
  *
  * If `copies` is NULL, any mtime counts as explained.
  */

@@ -26,6 +26,7 @@ enum {
 	BATCH = 256
 };
 
+static const uint64_t failed_bit = (uint64_t)1 << 63; /* in changed_ns; no ctime has it */
 static const uint64_t ns = 1000000000;
 static const uint64_t coarsest_ns = 2000000000; /* between the times of a file system: FAT's */
 
@@ -59,14 +60,24 @@ struct stamp stamp_to_keep(const struct stamp *before)
 	return s;
 }
 
-struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then)
+struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest)
 {
 	struct stamp s = *now;
 
-	s.changed_ns = 0;
+	s.changed_ns = failed_bit | xxh3(digest, 0);
 	if ((int64_t)then->written_ns > (int64_t)now->written_ns)
 		s.written_ns = then->written_ns;
 	return s;
+}
+
+bool stamp_has_failed(const struct stamp *s)
+{
+	return (s->changed_ns & failed_bit) != 0;
+}
+
+bool stamp_has_failed_with(const struct stamp *s, struct span digest)
+{
+	return s->changed_ns == (failed_bit | xxh3(digest, 0));
 }
 
 /* Return whether a file system or an archiver may have rounded `exact_ns` to `coarse_ns`. */
@@ -96,6 +107,9 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then)
 	/* An mtime can be set to the future, but a ctime cannot. */
 	if (stamp_is_none(then) && (int64_t)now->changed_ns < (int64_t)then_ns)
 		return STAMP_OLDER;
+	/* A recorded mtime in the future must not make a real write, at the ctime, look older. */
+	if ((int64_t)then_ns > (int64_t)now->changed_ns && now->changed_ns - now_ns < coarsest_ns)
+		return STAMP_NEWER;
 	return (int64_t)now_ns > (int64_t)then_ns ? STAMP_NEWER : STAMP_OLDER;
 }
 

@@ -64,9 +64,16 @@ struct stamp stamp_to_keep(const struct stamp *before);
 
 /*
  * Return the stamp to record for a file that failed verification. The file is read again by every
- * update, and counts as edited only once its mtime is later than in both `now` and `then`.
+ * update, and counts as edited only once its mtime is later than in both `now` and `then`, and its
+ * checksum is no longer `digest`. A hash of `digest` takes the place of the ctime.
  */
-struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then);
+struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest);
+
+/* Return whether a recorded stamp was made by stamp_of_failed. */
+bool stamp_has_failed(const struct stamp *s);
+
+/* Return whether a recorded stamp was made by stamp_of_failed with this digest. */
+bool stamp_has_failed_with(const struct stamp *s, struct span digest);
 
 /* Compare the mtime of a file with the recorded one. */
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);

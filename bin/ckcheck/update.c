@@ -60,6 +60,7 @@ enum doubt {
 	DOUBT_SAME_TIME,
 	DOUBT_OLDER_TIME,
 	DOUBT_COPY,
+	DOUBT_FAILED_BEFORE,
 	DOUBT_COUNT
 };
 
@@ -110,6 +111,14 @@ static const uint8_t *digest_of(const struct difference *d, uint32_t alg)
 	for (uint32_t before = d->algs & (alg - 1); before != 0; before &= before - 1)
 		digest += digest_alg((enum digest_id)__builtin_ctz(before))->size;
 	return digest;
+}
+
+/* Return the file's first digest among `algs`, or its first digest if it has none of those. */
+static struct span first_digest(const struct difference *d, uint32_t algs)
+{
+	int id = __builtin_ctz((d->algs & algs) != 0 ? d->algs & algs : d->algs);
+
+	return span_of(digest_of(d, (uint32_t)1 << id), digest_alg((enum digest_id)id)->size);
 }
 
 /* A view until the next call. */
@@ -190,6 +199,9 @@ static enum doubt find_doubt(const struct update *u, const struct difference *d,
 
 	if (is_accepted(u, d->path))
 		return DOUBT_NONE;
+	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
+		if (age == STAMP_NEWER && stamp_has_failed_with(then, first_digest(d, algs)))
+			return DOUBT_FAILED_BEFORE;
 	if (age == STAMP_NEWER)
 		return copy_evidence_explains(&u->copies, &d->stamp, then) ? DOUBT_COPY
 									   : DOUBT_NONE;
@@ -207,7 +219,7 @@ static void judge_in_place(struct update *u, const struct difference *d)
 		return;
 	}
 	/* The next update must fail too, although it will see no evidence of a copy. */
-	l->stamp = stamp_of_failed(&d->stamp, &l->stamp);
+	l->stamp = stamp_of_failed(&d->stamp, &l->stamp, first_digest(d, l->algs));
 	u->lines.is_restamped = true;
 	if (!first->is_told_failed)
 		report_failed(u, d->path, doubt);
@@ -245,7 +257,7 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 						       d->path, (const uint8_t *)old.digest.data));
 
 		l->first = first;
-		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp);
+		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp, first_digest(d, old.algs));
 		index = old.next;
 	} while (index != 0);
 	u->lines.is_changed = true;
@@ -689,6 +701,7 @@ static void report_doubts(struct update *u)
 		[DOUBT_OLDER_TIME] = "contents changed and the modification time went backwards",
 		[DOUBT_COPY] = "contents changed in what looks like a copy, as other files have "
 			       "new modification times but unchanged contents",
+		[DOUBT_FAILED_BEFORE] = "contents are the same as when an earlier update failed",
 	};
 	bool has_failed = false;
 

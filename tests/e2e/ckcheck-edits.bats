@@ -173,3 +173,28 @@ expect_failed()
 	done
 	((code == 1 && step > 10))
 }
+
+@test "ckcheck update: a file that has failed is not accepted by a later mtime" {
+	make_tree
+	rot p/d/a
+	expect_failed p/d/a
+	touch -d 2021-01-01 p/d/*
+	expect_failed p/d/a
+	cp p/d/a p/a
+	rm p/d/a
+	expect_failed p/a
+	run -0 ckcheck update --accept p/a S p
+	echo edited >>p/a
+	touch -d tomorrow p/a
+	run -0 ckcheck update S p
+}
+
+@test "ckcheck update: an edit of a file that was dated in the future is accepted" {
+	make_tree
+	touch -d '+1 year' p/e p/f
+	run -0 ckcheck update S p
+	echo edited >>p/e
+	rot p/f
+	run -1 --separate-stderr ckcheck update S p
+	assert_output_is $'CHANGED\tp/e\nFAILED\tp/f'
+}

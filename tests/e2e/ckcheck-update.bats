@@ -78,8 +78,7 @@ MISSING\ttree/c'
 	run_tool ckcheck update -q SUMS tree
 	assert_output_is $'FAILED\ttree/a\nFAILED\ttree/b'
 	cmp SUMS old
-	touch tree/a tree/b
-	run_tool ckcheck update SUMS tree
+	run_tool ckcheck update --accept tree SUMS tree
 	assert_status 0
 	assert_output_is $'CHANGED\ttree/a\nCHANGED\ttree/b'
 }
