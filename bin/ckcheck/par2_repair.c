@@ -157,7 +157,7 @@ static int replace_file(struct repair *r, size_t f, struct err *err)
 	if (file.copy != NULL) {
 		mem_free(r->blocks.sources[f]);
 		r->blocks.sources[f] = mem_copy(file.copy, strlen(file.copy));
-		r->copies[r->copy_count] = restore_detach_copy(&file, r->config->is_purging != 0);
+		r->copies[r->copy_count] = restore_detach_copy(&file, r->config);
 		r->copy_count += r->copies[r->copy_count] != NULL;
 	}
 	restore_release(&file);
@@ -291,6 +291,10 @@ static int write_into(struct repair *r, size_t f, int fd, struct err *err)
  */
 static bool is_written_into(const struct repair *r, size_t f)
 {
+	/* A file that has grown may have been edited, so its contents are kept. */
+	if (!r->config->overwrites_newer &&
+	    (uint64_t)r->blocks.stats[f].st_size > r->volumes->set->files[f].size)
+		return false;
 	return r->config->is_purging && r->is_in_place && r->solve_error == 0 &&
 	       r->blocks.states[f] == FILE_DAMAGED && blocks_has_own(&r->blocks, f) &&
 	       find_mistaken_link(r, f) == NULL &&

@@ -374,7 +374,7 @@ static enum exit_code commit(struct mending *x, const char *path, bool is_filled
 			log_error("%s: not repaired: %s", x->m->set->files[f].name, err.text);
 			is_done = false;
 		}
-		copies[copy_count] = restore_detach_copy(&x->files[f], x->config->is_purging != 0);
+		copies[copy_count] = restore_detach_copy(&x->files[f], x->config);
 		copy_count += copies[copy_count] != NULL;
 		code = exit_worse(code, write_verdict(x, f, is_done, out));
 	}

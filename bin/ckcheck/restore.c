@@ -5,6 +5,7 @@
 #include "restore.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -15,13 +16,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "repair_rules.h"
 #include "writers.h"
 
 #include "base/banned.h"
 
 enum {
 	COPIES_MAX = 1000, /* of a damaged file */
+	COMPARE_BYTES = 64 << 10,
 	LINKS_MAX = 100, /* that are looked at on the way to a file */
 	ATTRIBUTE_BYTES = 64 << 10 /* the kernel has no larger one, and no longer list of them */
 };
@@ -277,14 +278,50 @@ int restore_commit(struct restore *r, struct err *err)
 	return error < 0 ? error : file_replace_commit(&r->file, err);
 }
 
-char *restore_detach_copy(struct restore *r, bool is_purging)
+/* Return whether the file `whole` begins with all of the file `part`; false after any error. */
+static bool is_prefix(const char *part, const char *whole)
+{
+	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
+	int part_fd = fd_open(part, flags, 0), whole_fd = fd_open(whole, flags, 0);
+	char *a = mem_alloc(2 * COMPARE_BYTES), *b = a + COMPARE_BYTES;
+	int64_t size = -1;
+
+	while (part_fd >= 0 && whole_fd >= 0 &&
+	       (size = fd_read_full(part_fd, a, COMPARE_BYTES)) > 0)
+		if (fd_read_full(whole_fd, b, (size_t)size) != size ||
+		    memcmp(a, b, (size_t)size) != 0)
+			break;
+	mem_free(a);
+	(void)fd_close(part_fd);
+	(void)fd_close(whole_fd);
+	return size == 0;
+}
+
+/*
+ * Corruption overwrites or truncates a file, whereas most edits change its size in other ways. The
+ * mtimes miss an edit if the editor preserved them, or if the set was copied or touched later.
+ */
+static bool looks_edited(const struct restore *r, const char *copy)
+{
+	struct stat repaired;
+
+	return stat(r->path, &repaired) == 0 && repaired.st_size != r->old.st_size &&
+	       !is_prefix(copy, r->path);
+}
+
+char *restore_detach_copy(struct restore *r, const struct repair_config *config)
 {
 	char *copy = r->copy;
 
 	r->copy = NULL;
-	if (copy == NULL || !r->is_linked || !is_purging)
+	if (copy == NULL || !config->is_purging)
 		return copy;
-	log_warning("%s: kept, as a symbolic link led to it", copy);
+	if (r->is_linked)
+		log_warning("%s: kept, as a symbolic link led to it", copy);
+	else if (!config->overwrites_newer && looks_edited(r, copy))
+		log_warning("%s: kept, as its size suggests an edit rather than damage", copy);
+	else
+		return copy;
 	mem_free(copy);
 	return NULL;
 }

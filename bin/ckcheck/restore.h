@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "base/file.h"
+#include "repair_rules.h"
 
 struct restore {
 	struct file_replace file; /* write into its fd */
@@ -70,10 +71,10 @@ int restore_open(struct restore *r, const struct restore_place *place, struct er
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * r->copy, for restore_end_copies. NULL where there is none; and where it would be removed, but a
- * link has led to it: that may be another file, or a later version.
+ * r->copy, for restore_end_copies. NULL where there is none; and where it would be removed, but may
+ * be another file or a later version: a link has led to it, or its size suggests an edit.
  */
-char *restore_detach_copy(struct restore *r, bool is_purging);
+char *restore_detach_copy(struct restore *r, const struct repair_config *config);
 void restore_release(struct restore *r);
 
 /*

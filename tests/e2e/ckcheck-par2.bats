@@ -108,7 +108,8 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	seq 1000 >data
 	ckcheck protect data
 	keep_mtime data sed -i '1i inserted' data
-	run_tool strace -o trace -e inject=unlink:error=EBUSY ckcheck repair --purge data.par2
+	run_tool strace -o trace -e inject=unlink:error=EBUSY \
+		ckcheck repair --purge --overwrite-newer data.par2
 	assert_output_is $'REPAIRED\tdata'
 	assert_stderr_has 'data.damaged: could not be removed: device or resource busy'
 }

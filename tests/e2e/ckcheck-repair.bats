@@ -197,3 +197,18 @@ from_windows()
 		0 check P
 	END
 }
+
+@test "ckcheck repair: --purge keeps an edit that the mtimes do not reveal" {
+	for set in p.par2 P; do
+		for edit in "\$a caption" 1d; do
+			make_sets
+			keep_mtime p/c sed -i "$edit" p/c
+			cp p/c edited
+			keep_mtime p/d/a truncate -s -10 p/d/a
+			run -0 --separate-stderr ckcheck repair --purge $set
+			assert_stderr_has 'c.damaged: kept'
+			cmp edited p/c.damaged
+			diff -r good/d p/d
+		done
+	done
+}
