@@ -49,7 +49,8 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs
 		for tpc_hook in quick slow; do
 			# shellcheck disable=SC2016
-			printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' >"$bench_dir/$tpc_hook"
+			printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' \
+				>"$bench_dir/$tpc_hook"
 			chmod +x "$bench_dir/$tpc_hook"
 			printf "%s exec:$bench_dir/$tpc_hook\n\tx\n" a b \
 				>"$bench_dir/$tpc_hook.plan"

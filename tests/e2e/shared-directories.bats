@@ -144,7 +144,8 @@ assert_private_is_unchanged()
 	# A saga step runs between prepare and commit. The copy of the lock is part of the attack.
 	cat >swap <<-'END'
 		#!/bin/sh
-		cp -P shared/sub/.tpc-* private && mv shared/sub moved && ln -s ../private shared/sub
+		cp -P shared/sub/.tpc-* private && mv shared/sub moved &&
+			ln -s ../private shared/sub
 	END
 	chmod +x swap
 	printf 'files file:shared\n\tdelete sub/victim\nswap saga:./swap\n\tx\n' >plan

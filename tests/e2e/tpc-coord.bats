@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Transactions over hooks.
 # shellcheck disable=SC2154 # set by run
+# shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
@@ -109,7 +110,8 @@ plan()
 @test "tpc-coord: an outcome against the decision has a name and a status until it is forgotten" {
 	cat >rebel <<-'END'
 		#!/bin/sh
-		[ "$1" != commit ] || { ./hook rollback "$2"; exec echo 'tpc-answer: heuristic-rollback'; }
+		[ "$1" != commit ] ||
+			{ ./hook rollback "$2"; exec echo 'tpc-answer: heuristic-rollback'; }
 		exec ./hook "$@"
 	END
 	chmod +x rebel

@@ -55,7 +55,8 @@ flip()
 
 	HOOK_KILL=prepare:two run_tool tpc-coord run --log log --gid payment plan
 	tpc-coord forget --unfinished --log log payment
-	printf '#!/bin/sh\n[ "$1" = list ] && a=unsupported\necho "tpc-answer: ${a:-read-only}"\n' >reader
+	printf '%s\n' '#!/bin/sh' '[ "$1" = list ] && a=unsupported' \
+		'echo "tpc-answer: ${a:-read-only}"' >reader
 	chmod +x reader
 	hook=$(printf './%.0s' {1..1900})reader
 	printf "p%s exec:$hook\n\tx\n" {1..64} >large # half a megabyte in the log
@@ -261,7 +262,8 @@ leave_prepared()
 	run_tool tpc-coord forget --unfinished --log log x
 	assert_stderr_has 'it is not decided'
 	# shellcheck disable=SC2016
-	printf '#!/bin/sh\n[ "$1" != commit ] || exec echo tpc-answer: heuristic-rollback\nexec ./hook "$@"\n' >rebel
+	printf '%s\n' '#!/bin/sh' '[ "$1" != commit ] || exec echo tpc-answer: heuristic-rollback' \
+		'exec ./hook "$@"' >rebel
 	chmod +x rebel
 	printf 'one exec:./rebel\n\thello\n' >plan
 	mkfifo ready
@@ -367,7 +369,8 @@ leave_prepared()
 @test "tpc-coord: a process that syncs no decision syncs its epoch" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
-	printf '#!/bin/sh\n[ "$1" = list ] && a=unsupported\necho "tpc-answer: ${a:-read-only}"\n' >hook
+	printf '%s\n' '#!/bin/sh' '[ "$1" = list ] && a=unsupported' \
+		'echo "tpc-answer: ${a:-read-only}"' >hook
 	tpc-coord run --log log plan
 	strace -f -o trace -e trace=fsync,fdatasync tpc-coord run --log log plan
 	[ "$(grep -c 'sync(' trace)" = 1 ] || fail "$(grep 'sync(' trace)"
