@@ -15,7 +15,12 @@ PKG_CONFIG  ?= pkg-config
 ifeq ($(origin CC),default)
 CC          := gcc
 endif
-CFLAGS      ?= -O2 -g
+CFLAGS      ?= -O2 -g1
+
+# Use all cores. A -j on the command line takes precedence, and a sub-make shares its parent's jobs.
+ifeq ($(MAKELEVEL),0)
+MAKEFLAGS   += -j$(shell nproc)
+endif
 
 # Objects of one mode never meet those of another. Executables of the release land in build/bin, of
 # another mode in its folder.
@@ -24,19 +29,37 @@ BIN := $(if $(filter release,$(MODE)),build/bin,$(B)/tools)
 
 VERSION := $(shell sed -n 's/^\#define HOLDFAST_VERSION "\(.*\)"/\1/p' lib/base/version.h)
 
-# --- What there is: found by wildcard, so that a new tool, module or test edits nothing here.
+# --- Sources are found by wildcard, so that a new tool, module or test needs no change here.
+# $(call find,DIRECTORIES,PATTERNS): the matching files at any depth.
+find       = $(foreach d,$(wildcard $(1:=/*)),$(filter $(2),$(d)) $(call find,$(d),$(2)))
 TOOLS     := $(patsubst bin/%/main.c,%,$(wildcard bin/*/main.c))
-LATE_SRC  := lib/storage/late_libm.c
-LIB_SRC   := $(filter-out $(LATE_SRC),$(wildcard lib/*/*.c lib/*/*/*.c lib/*/*/*/*.c))
-HEADERS   := $(wildcard lib/*/*.h lib/*/*/*.h lib/*/*/*/*.h bin/*/*.h)
-UNITS     := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_*.c))
-FUZZERS   := $(patsubst tests/fuzz/%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
+LIB_SRC   := $(call find,lib,%.c)
+HEADERS   := $(call find,lib bin,%.h)
 HELPERS   := $(patsubst tests/lib/%.c,%,$(wildcard tests/lib/*.c))
-E2E       := $(wildcard tests/e2e/*.bats)
 MAN_PAGES := $(wildcard man/*.[1-8])
-C_FILES   := $(wildcard lib/*/*.[ch] lib/*/*/*.[ch] lib/*/*/*/*.[ch] bin/*/*.[ch] tests/*/*.[ch])
+C_FILES    = $(call find,lib bin tests,%.c %.h)
+
+# tests/unit and tests/fuzz mirror lib/ and bin/. TOOL=NAME selects the tests of one tool: those in
+# its own directories and those of the library directories listed here.
+LIB_OF_ckcheck   := integrity core/erasure codec/archive codec/crc codec/digest codec/hash codec/manifest
+LIB_OF_dcount    := client
+LIB_OF_dlock     := client process
+LIB_OF_hashring  := core/ring
+LIB_OF_hbmon     := monitor core/detect
+LIB_OF_lincheck  := core/history
+LIB_OF_once      := client
+LIB_OF_paxosctl  := client trace
+LIB_OF_paxosd    := api replica storage core/cluster core/consensus core/kv
+LIB_OF_rpc       := rpc
+LIB_OF_tpc-coord := coordinator core/txn
+ifneq ($(filter-out $(TOOLS),$(TOOL)),)
+$(error TOOL must be one of: $(TOOLS))
+endif
+tests_in   = $(patsubst $(1)/%.c,%,$(call find,$(if $(TOOL),$(addprefix $(1)/,bin/$(TOOL) $(LIB_OF_$(TOOL))),$(1)),%.c))
+UNITS     := $(call tests_in,tests/unit)
+FUZZERS   := $(filter-out replay,$(call tests_in,tests/fuzz))
+E2E       := $(call find,tests/e2e$(TOOL:%=/%),%.bats)
 LIB       := $(B)/libholdfast.a
-LATE      := $(B)/liblate.a
 # C of the schema in proto/, made at build time.
 PROTO     := $(patsubst proto/%.proto,$(B)/proto/%.pb-c,$(wildcard proto/*.proto))
 
@@ -45,12 +68,16 @@ PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash jans
 # llhttp, or where there is none http-parser, which it replaces.
 LLHTTP        := $(shell $(PKG_CONFIG) --exists libllhttp 2>/dev/null && echo llhttp)
 PKG_CFLAGS    += $(if $(LLHTTP),-DHAVE_LLHTTP $(shell $(PKG_CONFIG) --cflags libllhttp))
-# Static libraries, where there are some: to load SQLite takes 0.3 ms of every call, jansson 0.03.
-static         = $(if $(findstring /,$(shell $(CC) -print-file-name=lib$(1).a)),-l:lib$(1).a,-l$(1))
-# Debian calls that of libuv libuv_a; to load the other one takes 0.1 ms.
-PKG_LIBS      := $(if $(findstring /,$(shell $(CC) -print-file-name=libuv_a.a)),-l:libuv_a.a,$(shell $(PKG_CONFIG) --libs libuv 2>/dev/null)) \
-                 $(if $(LLHTTP),$(shell $(PKG_CONFIG) --libs-only-L libllhttp)) $(call static,$(or $(LLHTTP),http_parser)) \
-                 $(call static,protobuf-c) $(call static,jansson) $(call static,z) -lm $(call static,sqlite3) $(LATE) -lm -ldl
+# Shared libraries receive the system's security updates. STATIC=1 links static ones where they exist,
+# which saves a fraction of a millisecond in each call.
+ifeq ($(STATIC),1)
+library        = $(if $(findstring /,$(shell $(CC) -print-file-name=lib$(or $(2),$(1)).a)),-l:lib$(or $(2),$(1)).a,-l$(1))
+else
+library        = -l$(1)
+endif
+PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L libuv $(if $(LLHTTP),libllhttp) 2>/dev/null) \
+                 $(call library,uv,uv_a) $(call library,$(or $(LLHTTP),http_parser)) $(call library,protobuf-c) \
+                 $(call library,jansson) $(call library,z) $(call library,sqlite3) -lm -ldl
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion $(if $(CI),-Werror)
@@ -58,16 +85,16 @@ MODE_release  := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 # The optimizer takes half of the time of these builds, and hides faults. What it does not do there it
 # cannot know either: it would warn of variables that are always set, and of texts that always fit.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation
-MODE_asan     := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
-MODE_tsan     := -O1 -fsanitize=thread -DSANITIZED $(UNKNOWN)
+MODE_asan     := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
+MODE_tsan     := -O1 -g -fsanitize=thread -DSANITIZED $(UNKNOWN)
 MODE_cover    := --coverage -O0
 MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSANITIZED
 LINK_cover    := --coverage
-ALL_CFLAGS     = -std=c11 -D_GNU_SOURCE -Ilib -isystem $(B)/proto -pthread -fno-common -ffp-contract=off $(WARNINGS) $(CPPFLAGS) $(CFLAGS) \
+ALL_CFLAGS     = -std=c11 -D_GNU_SOURCE -Ilib -iquote . -isystem $(B)/proto -pthread -fno-common -ffp-contract=off $(WARNINGS) $(CPPFLAGS) $(CFLAGS) \
                  $(MODE_$(MODE)) $(PKG_CFLAGS)
 # With z,now all symbols are looked up at once, and the table of them is read-only afterwards: a short call starts sooner.
 ALL_LDFLAGS    = -pthread $(filter -fsanitize%,$(MODE_$(MODE))) $(LINK_$(MODE)) -Wl,--as-needed,-z,now,--gc-sections $(LDFLAGS)
-X86           := $(findstring x86_64,$(shell uname -m))
+X86           := $(findstring x86_64,$(shell $(CC) -dumpmachine 2>/dev/null))
 
 ifeq ($(V),1)
 Q :=
@@ -92,9 +119,10 @@ need-libraries:
 	@dev/packages --check build
 
 # Rebuilds everything when the flags change, and only then.
+FLAGS := $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) $(PKG_LIBS)
 $(B)/flags: FORCE
 	@mkdir -p $(@D)
-	@echo '$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS)' | cmp -s - $@ || echo '$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS)' >$@
+	@echo '$(FLAGS)' | cmp -s - $@ || echo '$(FLAGS)' >$@
 .PHONY: FORCE
 FORCE:
 
@@ -115,27 +143,23 @@ $(B)/proto/%.pb-c.o: $(B)/proto/%.pb-c.c $(B)/flags
 	$(say) CC $<
 	$(Q)$(CC) $(ALL_CFLAGS) -w -fdata-sections -ffunction-sections -c -o $@ $<
 
-$(LIB): $(LIB_SRC:%.c=$(B)/%.o) $(PROTO:%=%.o) | $(LATE)
-$(LATE): $(LATE_SRC:%.c=$(B)/%.o)
-$(LIB) $(LATE):
+$(LIB): $(LIB_SRC:%.c=$(B)/%.o) $(PROTO:%=%.o)
 	$(say) AR $@
 	$(Q)rm -f $@ && ar rcs $@ $^
 
-define TOOL
-$(BIN)/$(1): $(patsubst %.c,$(B)/%.o,$(wildcard bin/$(1)/*.c)) $(LIB)
+define TOOL_RULES
+$(BIN)/$(1): $(patsubst %.c,$(B)/%.o,$(call find,bin/$(1),%.c)) $(LIB)
 	@mkdir -p $$(@D)
 	$$(say) LINK $$@
 	$$(Q)$(CC) $$(ALL_LDFLAGS) -o $$@ $$^ $(PKG_LIBS)
 
 # What a tool is made of, for its unit tests.
-$(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(wildcard bin/$(1)/*.c)))
+$(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(call find,bin/$(1),%.c)))
 	$$(say) AR $$@
 	$$(Q)rm -f $$@ && ar rcs $$@ $$^
-$(filter $(B)/tests/unit/test_$(1)_%,$(UNITS:%=$(B)/tests/unit/%)): $(B)/$(1).a
+$(filter $(B)/tests/unit/bin/$(1)/% $(B)/tests/unit/test_$(1)_%,$(UNITS:%=$(B)/tests/unit/%)): $(B)/$(1).a
 endef
-$(foreach t,$(TOOLS),$(eval $(call TOOL,$(t))))
-# It needs libm for pictures alone.
-$(BIN)/hashring: $(LATE)
+$(foreach t,$(TOOLS),$(eval $(call TOOL_RULES,$(t))))
 
 .PHONY: asan tsan cover
 asan tsan cover:
@@ -148,7 +172,7 @@ $(B)/tests/unit/%.main.c: tests/unit/%.c dev/unit-main
 	$(Q)dev/unit-main $< >$@
 $(B)/tests/unit/%.main.o: $(B)/tests/unit/%.main.c $(B)/flags
 	$(say) CC $<
-	$(Q)$(CC) $(ALL_CFLAGS) -Wno-missing-prototypes -Itests -I. -MMD -MP -c -o $@ $<
+	$(Q)$(CC) $(ALL_CFLAGS) -Wno-missing-prototypes -Itests -MMD -MP -c -o $@ $<
 $(B)/tests/unit/%: $(B)/tests/unit/%.main.o $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $(filter-out $(LIB),$^) $(LIB) -lcmocka -lcrypto $(PKG_LIBS)
@@ -159,11 +183,11 @@ $(B)/tests/lib/%: tests/lib/%.c $(B)/flags $(LIB)
 $(B)/tests/fuzz/%: tests/fuzz/%.c tests/fuzz/replay.c $(wildcard tests/fuzz/*.h) $(LIB)
 	@mkdir -p $(@D)
 	$(say) LINK $@
-	$(Q)$(CC) $(ALL_CFLAGS) -Itests -I. $(ALL_LDFLAGS) -o $@ $< tests/fuzz/replay.c $(LIB) $(PKG_LIBS)
+	$(Q)$(CC) $(ALL_CFLAGS) -Itests $(ALL_LDFLAGS) -o $@ $< tests/fuzz/replay.c $(LIB) $(PKG_LIBS)
 build/fuzz/bin/%: tests/fuzz/%.c $(wildcard tests/fuzz/*.h) build/fuzz/libholdfast.a
 	@mkdir -p $(@D)
 	$(say) LINK $@
-	$(Q)clang $(ALL_CFLAGS) -Itests -I. -fsanitize=fuzzer,address,undefined -o $@ $< build/fuzz/libholdfast.a $(PKG_LIBS)
+	$(Q)clang $(ALL_CFLAGS) -Itests -fsanitize=fuzzer,address,undefined -o $@ $< build/fuzz/libholdfast.a $(PKG_LIBS)
 SIM_SRC := $(wildcard tests/sim/*.c)
 $(B)/tests/sim/sim: $(SIM_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@
@@ -282,7 +306,7 @@ ci:
 test:
 	@dev/packages --install build test
 	+@$(MAKE) ci
-VALGRIND_UNITS := $(filter-out test_liveness_wait test_child_missing test_listener test_detect_quality,$(UNITS))
+VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_detect_quality,$(UNITS))
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 
