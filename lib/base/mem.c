@@ -6,6 +6,7 @@
 #define BANNED_HOME_OF_EXIT
 #include "base/mem.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,6 @@
 
 #include "base/assert.h"
 #include "base/exit.h"
-#include "base/log.h"
 
 #include "base/banned.h"
 
@@ -28,7 +28,8 @@ static uint64_t test_fail_after;
 
 static _Noreturn void mem_exhausted(size_t size)
 {
-	dprintf(STDERR_FILENO, "%s: cannot allocate %zu bytes: out of memory\n", log_name(), size);
+	dprintf(STDERR_FILENO, "%s: cannot allocate %zu bytes: out of memory\n",
+		program_invocation_short_name, size);
 	_exit(EXIT_IO);
 }
 
