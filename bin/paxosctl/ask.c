@@ -4,6 +4,7 @@
 #include "ask.h"
 
 #include "base/clock.h"
+#include "client/store_open.h"
 
 #include "base/banned.h"
 
@@ -21,7 +22,7 @@ bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn
 	struct err err;
 
 	call.arena = &arena;
-	if (cluster_open(&one, url, timeout_ms, &err) == 0)
+	if (store_open_servers(&one, url, timeout_ms, &err) == 0)
 		result = cluster_ask(one, &call, &answer, &err);
 	if (result == STORE_DONE && etcd_header(answer.message) == NULL) {
 		err_set(&err, 0, "%s: not an answer of the etcd v3 API", url);

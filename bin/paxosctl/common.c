@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/limit.h"
 #include "base/log.h"
+#include "client/store_open.h"
 #include "codec/hex.h"
 
 #include "base/banned.h"
@@ -39,7 +40,7 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct clus
 	int r = store_options_choose(&choice, &c->store, STORE_SERVER_HERE, &err);
 
 	if (r == 0 && span_starts(span_str(choice.url), SPAN_LITERAL("http")))
-		r = cluster_open(out, choice.url, c->store.timeout_ms, &err);
+		r = store_open_servers(out, choice.url, c->store.timeout_ms, &err);
 	else if (r == 0)
 		r = err_set(&err, -EINVAL, "store %s: this needs servers, http://HOST:2379",
 			    choice.url);

@@ -10,6 +10,7 @@
 #include "base/limit.h"
 #include "base/log.h"
 #include "client/server_urls.h"
+#include "client/store_open.h"
 #include "common.h"
 #include "member_list.h"
 #include "verbs.h"
@@ -59,7 +60,8 @@ static struct cluster *open_urls(const struct paxosctl_options *c, const struct 
 	struct cluster *cluster = NULL;
 	struct err err;
 
-	if (urls->size == 0 || cluster_open(&cluster, urls->data, c->store.timeout_ms, &err) < 0)
+	if (urls->size == 0 ||
+	    store_open_servers(&cluster, urls->data, c->store.timeout_ms, &err) < 0)
 		return NULL;
 	return cluster;
 }

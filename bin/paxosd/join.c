@@ -9,6 +9,7 @@
 
 #include "client/etcd.h"
 #include "client/cluster.h"
+#include "client/store_open.h"
 
 #include "base/banned.h"
 
@@ -151,7 +152,7 @@ static int ask(struct join *out, const struct plan *plan, struct cluster *cluste
 int join_ask(struct join *out, const struct plan *plan, struct err *err)
 {
 	struct cluster *cluster = NULL;
-	int r = cluster_open(&cluster, plan->config->join, ANSWER_MS, err);
+	int r = store_open_servers(&cluster, plan->config->join, ANSWER_MS, err);
 
 	r = r < 0 ? err_wrap(err, r, "--join") : ask(out, plan, cluster, err);
 	cluster_free(cluster);

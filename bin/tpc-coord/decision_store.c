@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/store_open.h"
 
 #include "base/banned.h"
 

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/store_open.h"
 #include "branch_end.h"
 #include "participant.h"
 #include "report.h"

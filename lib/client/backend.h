@@ -40,12 +40,4 @@ struct store_watch {
 	struct store *store;
 };
 
-/* The etcd v3 JSON API. */
-int http_store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* A file; path is what stands behind "local:". */
-int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
-		     struct err *err) __attribute__((warn_unused_result));
-
 #endif

@@ -22,7 +22,6 @@
 #include "base/num.h"
 #include "base/splitmix.h"
 #include "client/identity.h"
-#include "client/options.h"
 #include "client/server_urls.h"
 #include "client/user.h"
 
@@ -42,7 +41,7 @@ struct cluster {
 	bool is_identified; /* the servers have said whose they are */
 	bool is_split; /* and it was not one cluster, or not that which is wanted */
 	bool is_required; /* the id below: it never changes */
-	bool is_standard; /* STORE_SERVER_HERE */
+	bool is_standard; /* see is_default in cluster_config */
 	uint64_t id; /* of the cluster; 0: any, or they do not say */
 	uint64_t timeout_ms;
 	uint64_t draws; /* of pauses */
@@ -432,17 +431,18 @@ enum store_result cluster_ask(struct cluster *c, const struct etcd_call *call,
 
 /* --- Opening. */
 
-int cluster_open(struct cluster **out, const char *urls, uint64_t timeout_ms, struct err *err)
+int cluster_open(struct cluster **out, const struct cluster_config *config, struct err *err)
 {
 	struct cluster *c = mem_zalloc(1, sizeof(*c));
 	int r;
 
-	c->timeout_ms = timeout_ms;
-	c->is_standard = strcmp(urls, STORE_SERVER_HERE) == 0;
-	c->user.login = store_options_user();
+	c->timeout_ms = config->timeout_ms;
+	c->is_standard = config->is_default;
+	if (config->login != NULL)
+		c->user.login = mem_copy(config->login, strlen(config->login));
 	buf_init(&c->url, 2 * LIMIT_URL_BYTES);
 	buf_init(&c->request, LIMIT_REPLY_BYTES);
-	r = server_urls_read(&c->urls, urls, err);
+	r = server_urls_read(&c->urls, config->urls, err);
 	/* Only pauses are random here; a fixed seed would still be right. */
 	if (getrandom(&c->draws, sizeof(c->draws), GRND_NONBLOCK) < 0)
 		c->draws = clock_now_ms();

@@ -26,8 +26,15 @@ struct cluster_answer {
 	enum kv_error error; /* of STORE_REFUSED, as in struct etcd_refusal */
 };
 
-/* urls: "http://h1:2379,h2:2379"; what has no scheme takes that of the one before it. */
-int cluster_open(struct cluster **out, const char *urls, uint64_t timeout_ms, struct err *err)
+struct cluster_config {
+	const char
+		*urls; /* "http://h1:2379,h2:2379"; a URL without a scheme has the previous one's */
+	const char *login; /* NAME:PASSWORD, or NULL; it is copied */
+	uint64_t timeout_ms; /* of one request, including its retries */
+	bool is_default; /* the user named no store, so an error says how to name one */
+};
+
+int cluster_open(struct cluster **out, const struct cluster_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 void cluster_free(struct cluster *c);
 

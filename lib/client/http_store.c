@@ -135,18 +135,11 @@ static const struct store_backend backend = {
 	.require = require_cluster,
 };
 
-int http_store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
+struct store *http_store_new(struct cluster *cluster)
 {
-	struct cluster *cluster;
-	struct http_store *h;
-	int r;
+	struct http_store *h = mem_zalloc(1, sizeof(*h));
 
-	r = cluster_open(&cluster, url, timeout_ms, err);
-	if (r < 0)
-		return r;
-	h = mem_zalloc(1, sizeof(*h));
 	h->store.backend = &backend;
 	h->cluster = cluster;
-	*out = &h->store;
-	return 0;
+	return &h->store;
 }

@@ -15,6 +15,9 @@ struct http_store {
 		arena; /* of the latest request and its answer, which the items of the reply view */
 };
 
+/* Return a store that uses these servers. It takes ownership of cluster. */
+struct store *http_store_new(struct cluster *cluster);
+
 enum store_result http_watch_open(struct store *s, const struct store_watch_options *options,
 				  struct store_watch **out, struct err *err);
 enum store_result http_watch_next(struct store_watch *w, uint64_t timeout_ms,

@@ -15,6 +15,13 @@ struct local_store {
 	struct kv_entry grant; /* of a lease, to be written with what comes next; lease 0: none */
 };
 
+/*
+ * Open the store in the file at path. With may_replace, a lost file is replaced by a new store; see
+ * store_open_anew.
+ */
+int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
+		     struct err *err) __attribute__((warn_unused_result));
+
 /* What an error means that came before anything was committed. */
 enum store_result local_store_failure(int error);
 

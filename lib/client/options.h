@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/opt.h"
 #include "client/store.h"
+#include "client/store_open.h"
 
 struct store_options {
 	const char *url; /* NULL: see store_options_choose */
@@ -59,8 +60,6 @@ struct store_options {
 
 /* What tools take when nothing is said: the file of this user. */
 #define STORE_HERE "local:"
-/* A paxosd on this host where it listens by itself. */
-#define STORE_SERVER_HERE "http://127.0.0.1:2379"
 #define STORE_FOLDER_OF_ROOT "/var/lib/holdfast"
 #define STORE_HOST_CONFIG "/etc/holdfast.conf"
 

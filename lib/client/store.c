@@ -1,5 +1,5 @@
 /*
- * Chooses the backend by the URL, and passes calls on to it.
+ * Passes calls on to the backend of a store, and retries them during an outage if asked to.
  */
 #include "client/store.h"
 
@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/redact.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "client/backend.h"
@@ -37,69 +36,6 @@ enum exit_code store_exit(enum store_result result)
 		return EXIT_UNKNOWN;
 	}
 	return EXIT_INTERNAL;
-}
-
-enum exit_code store_open_exit(int error)
-{
-	switch (error) {
-	case -EINVAL:
-		return EXIT_USAGE;
-	case -EPROTO:
-		return EXIT_MALFORMED;
-	case -EACCES:
-	case -EPERM:
-	case -EROFS:
-		return EXIT_DENIED;
-	case -ENOSPC:
-	case -EDQUOT:
-	case -ESTALE:
-	case -EBADMSG:
-	case -EMFILE:
-	case -ENFILE:
-		return EXIT_IO;
-	default:
-		return EXIT_UNAVAILABLE;
-	}
-}
-
-const char *store_url_fault(const char *url)
-{
-	struct span text = span_str(url);
-
-	if (span_starts(text, SPAN_LITERAL("http://")) ||
-	    span_starts(text, SPAN_LITERAL("https://")) ||
-	    span_starts(text, SPAN_LITERAL("local:")))
-		return NULL;
-	return "not a store such as http://HOST:2379 or local:PATH";
-}
-
-static int open_any(struct store **out, const char *url, uint64_t timeout_ms, bool may_replace,
-		    struct err *err)
-{
-	struct span text = span_str(url);
-	int r;
-
-	if (span_starts(text, SPAN_LITERAL("http://")) ||
-	    span_starts(text, SPAN_LITERAL("https://")))
-		r = http_store_open(out, url, timeout_ms, err);
-	else if (span_starts(text, SPAN_LITERAL("local:")) && text.len > sizeof("local:") - 1)
-		r = local_store_open(out, url + sizeof("local:") - 1, timeout_ms, may_replace, err);
-	else
-		r = err_set(err, -EINVAL, "store %s: not http://HOST:2379 or local:PATH",
-			    redact_address(text).text);
-	if (r == 0)
-		(*out)->wake_fd = -1;
-	return r;
-}
-
-int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
-{
-	return open_any(out, url, timeout_ms, false, err);
-}
-
-int store_open_anew(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
-{
-	return open_any(out, url, timeout_ms, true, err);
 }
 
 void store_free(struct store *s)

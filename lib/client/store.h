@@ -45,23 +45,6 @@ enum store_result {
 /* The exit status that says it; a refusal is EXIT_NO. */
 enum exit_code store_exit(enum store_result result);
 
-/* The same for an error of store_open. */
-enum exit_code store_open_exit(int error);
-
-/* Why a text names no store, for the options that take one; NULL: it may name one. */
-const char *store_url_fault(const char *url);
-
-/* -EINVAL for a URL that names no store. */
-int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * The same, but where the file of a local store is lost, which is refused otherwise, it begins a
- * new one. Its revisions go on behind all that the lost one can have given out: they start at the
- * time of the calendar in microseconds.
- */
-int store_open_anew(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
-	__attribute__((warn_unused_result));
 void store_free(struct store *s); /* NULL is fine */
 
 /*

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/store.h"
+#include "client/store_open.h"
 #include "storage/rows.h"
 
 #include "fuzz/fuzz.h"

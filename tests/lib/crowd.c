@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "client/etcd.h"
 #include "client/cluster.h"
+#include "client/store_open.h"
 
 enum {
 	CALL_MS = 5000,
@@ -356,7 +357,7 @@ int main(int argc, char **argv)
 	struct rlimit files;
 	struct err err;
 
-	if (argc != 5 || cluster_open(&cluster, argv[1], CALL_MS, &err) < 0) {
+	if (argc != 5 || store_open_servers(&cluster, argv[1], CALL_MS, &err) < 0) {
 		fprintf(stderr, "usage: crowd URL,... WATCHES LEASES TTL\n");
 		return 64;
 	}

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/file.h"
+#include "client/store_open.h"
 #include "stores/world.h"
 
 enum {

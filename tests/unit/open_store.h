@@ -5,6 +5,7 @@
 #define UNIT_OPEN_STORE_H
 
 #include "client/store.h"
+#include "client/store_open.h"
 
 #include "unit/unit.h"
 

@@ -3,6 +3,7 @@
  * the other reads, across snapshots and the end of leases.
  */
 #include "client/store.h"
+#include "client/store_open.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -4,6 +4,7 @@
 #include "client/request_record.h"
 
 #include "client/backend.h"
+#include "client/store_open.h"
 #include "unit/unit.h"
 
 enum {

@@ -3,6 +3,7 @@
  * goes on where it broke.
  */
 #include "client/store.h"
+#include "client/store_open.h"
 
 #include "unit/http_servers.h"
 #include "unit/open_store.h"

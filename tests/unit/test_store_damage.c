@@ -3,6 +3,7 @@
  * refused, or it answers as before. Never is anything that was acknowledged undone without a word.
  */
 #include "client/store.h"
+#include "client/store_open.h"
 
 #include <errno.h>
 #include <fcntl.h>
