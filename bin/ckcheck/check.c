@@ -21,8 +21,7 @@
 #include "folder.h"
 #include "mac.h"
 #include "manifest_file.h"
-#include "par2_check.h"
-#include "parity_repair.h"
+#include "members.h"
 #include "tally.h"
 #include "volumes.h"
 
@@ -35,6 +34,7 @@ enum {
 struct check {
 	const struct check_config *config;
 	const struct check_listener *listener; /* or NULL */
+	check_set_fn *check_set; /* NULL: recovery sets are refused */
 	struct hash_pool *hash_pool;
 	struct out *out;
 	const char *manifest; /* as the user named it */
@@ -411,23 +411,19 @@ static enum exit_code check_operand(struct check *c, const char *path)
 			  path, c->config->base != NULL ? "--base" : "--from-disk");
 		return EXIT_USAGE;
 	}
-	if (c->listener == NULL)
-		return is_par2 ? par2_check(c->config, path, progress, c->out)
-			       : parity_check(c->config, path, progress, c->out);
+	if (c->check_set != NULL)
+		return c->check_set(c->config, path, progress, c->out);
 	log_error("%s: is no manifest; 'ckcheck list' makes one of a PAR2 file", path);
 	return EXIT_USAGE;
 }
 
-enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)
-{
-	return check_listed(config, operands, out, NULL);
-}
-
-enum exit_code check_listed(const struct check_config *cc, struct opt_operands operands,
-			    struct out *out, const struct check_listener *listener)
+static enum exit_code check_operands(const struct check_config *cc, struct opt_operands operands,
+				     struct out *out, const struct check_listener *listener,
+				     check_set_fn *check_set)
 {
 	struct check c = { .config = cc,
 			   .listener = listener,
+			   .check_set = check_set,
 			   .out = out,
 			   .names = BUF_INIT(LIMIT_RECORD_BYTES),
 			   .path = BUF_INIT(LIMIT_RECORD_BYTES),
@@ -464,4 +460,16 @@ enum exit_code check_listed(const struct check_config *cc, struct opt_operands o
 	mem_free(c.site);
 	buf_release(&c.key);
 	return code;
+}
+
+enum exit_code check_all(const struct check_config *config, struct opt_operands operands,
+			 struct out *out, check_set_fn *check_set)
+{
+	return check_operands(config, operands, out, NULL, check_set);
+}
+
+enum exit_code check_listed(const struct check_config *config, struct opt_operands manifests,
+			    struct out *out, const struct check_listener *listener)
+{
+	return check_operands(config, manifests, out, listener, NULL);
 }

@@ -1,5 +1,5 @@
 /*
- * ckcheck check: manifests in, a verdict a file out.
+ * Verifies files against checksum manifests.
  */
 #ifndef CKCHECK_CHECK_H
 #define CKCHECK_CHECK_H
@@ -32,7 +32,18 @@ struct check_config {
 	uint64_t size_max; /* of a file there */
 };
 
-opt_run check_run;
+struct progress;
+
+/* Verify the files of the PAR2 or parity set at path, and return the exit status. */
+typedef enum exit_code check_set_fn(const struct check_config *config, const char *path,
+				    struct progress *progress, struct out *out);
+
+/*
+ * Verify the files of each manifest, write a verdict for each file, and return the worst exit
+ * status. An operand that is a recovery set goes to check_set. No operand means standard input.
+ */
+enum exit_code check_all(const struct check_config *config, struct opt_operands operands,
+			 struct out *out, check_set_fn *check_set);
 
 /* What becomes of an entry of a manifest. */
 enum check_wish {
@@ -58,7 +69,7 @@ struct check_listener {
 	bool (*again)(void *context);
 };
 
-/* The same with a listener; NULL: nobody. */
+/* Like check_all, but report each entry to a listener, and refuse recovery sets. */
 enum exit_code check_listed(const struct check_config *config, struct opt_operands manifests,
 			    struct out *out, const struct check_listener *listener);
 

@@ -7,6 +7,7 @@
 
 #include "base/opt.h"
 #include "codec/cpu.h"
+#include "check_verb.h"
 #include "options.h"
 
 #include "base/banned.h"
