@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "base/printable.h"
+#include "base/terminal.h"
 #include "client/options.h"
 #include "delivery.h"
 #include "keys.h"
@@ -230,7 +230,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 	size_t size = piece.len < sizeof(r->output) ? piece.len : sizeof(r->output);
 	size_t kept = sizeof(r->output) - size;
 
-	int error = printable_forward(stream, piece);
+	int error = terminal_forward(stream, piece);
 
 	if (r->output_error == 0)
 		r->output_error = error;

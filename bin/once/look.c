@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "base/printable.h"
+#include "base/terminal.h"
 #include "codec/row.h"
 #include "run.h"
 
@@ -80,7 +80,7 @@ static enum exit_code print_output(const struct once_options *c, const char *key
 		return EXIT_NO;
 	}
 	out_add(out, buf_span(&r->out));
-	return printable_forward(STDERR_FILENO, buf_span(&r->err)) < 0 ? EXIT_IO : EXIT_YES;
+	return terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0 ? EXIT_IO : EXIT_YES;
 }
 
 /* Not while it runs: the next call would run it beside itself. */

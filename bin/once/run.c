@@ -16,7 +16,7 @@
 #include "base/limit.h"
 #include "base/log.h"
 #include "base/num.h"
-#include "base/printable.h"
+#include "base/terminal.h"
 #include "calendar.h"
 #include "client/lease.h"
 #include "client/request_record.h"
@@ -145,7 +145,7 @@ static enum exit_code replay(struct running *r, struct out *out)
 	r->told = "replayed";
 	r->code = (unsigned)r->record.code;
 	out_add(out, buf_span(&r->record.out));
-	if (printable_forward(STDERR_FILENO, buf_span(&r->record.err)) < 0)
+	if (terminal_forward(STDERR_FILENO, buf_span(&r->record.err)) < 0)
 		return EXIT_IO;
 	r->is_part = r->record.is_cut;
 	if (r->is_part)

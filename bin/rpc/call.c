@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/num.h"
-#include "base/printable.h"
+#include "base/terminal.h"
 #include "attempts.h"
 #include "health.h"
 #include "input.h"
@@ -87,7 +87,7 @@ struct calling {
 static void on_output(void *arg, int stream, struct span piece)
 {
 	struct calling *c = arg;
-	int r = c->code == EXIT_IO ? 0 : printable_forward(stream, piece);
+	int r = c->code == EXIT_IO ? 0 : terminal_forward(stream, piece);
 	struct err err;
 
 	if (r == 0)

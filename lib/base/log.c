@@ -17,6 +17,7 @@
 #include "base/fd.h"
 #include "base/limit.h"
 #include "base/printable.h"
+#include "base/terminal.h"
 #include "base/span.h"
 
 #include "base/banned.h"
@@ -136,7 +137,7 @@ int log_answer(int fd, struct span text)
 
 	pthread_mutex_lock(&log_lock);
 	erase_progress();
-	r = printable_write(fd, text);
+	r = terminal_write(fd, text);
 	answer_is_open = text.data[text.len - 1] != '\n';
 	pthread_mutex_unlock(&log_lock);
 	return r;

@@ -6,16 +6,13 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/fd.h"
 #include "base/utf8.h"
 
 #include "base/banned.h"
 
 enum {
-	ESCAPE_BYTES = 4, /* \x1b */
-	PIECE_BYTES = 4096
+	ESCAPE_BYTES = 4 /* \x1b */
 };
 
 /* Whether a character of this length does no more than to stand there. */
@@ -66,22 +63,4 @@ size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines
 		*text = span_from(*text, is_shown ? length : 1);
 	}
 	return used;
-}
-
-int printable_write(int fd, struct span text)
-{
-	char piece[PIECE_BYTES];
-	int r = 0;
-
-	while (text.len > 0 && r == 0) {
-		size_t size = printable_copy(piece, sizeof(piece), &text, true);
-
-		r = fd_write(fd, span_of(piece, size));
-	}
-	return r;
-}
-
-int printable_forward(int fd, struct span text)
-{
-	return isatty(fd) != 0 ? printable_write(fd, text) : fd_write(fd, text);
 }

@@ -18,13 +18,4 @@
  */
 size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines);
 
-/* Writes lines of text to a terminal. 0 or a negative errno. */
-int printable_write(int fd, struct span text) __attribute__((warn_unused_result));
-
-/*
- * Forward the output of another program: escaped as by printable_write if fd is a terminal, and
- * unchanged otherwise. Return 0 or a negative errno.
- */
-int printable_forward(int fd, struct span text) __attribute__((warn_unused_result));
-
 #endif

@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/limit.h"
-#include "base/printable.h"
+#include "base/terminal.h"
 
 #include "base/banned.h"
 
@@ -89,8 +89,8 @@ void journal_line(const struct journal *j, enum journal_level level, const char 
 	}
 	buf_add_str(&line, j->is_json ? "}\n" : "\n");
 	buf_release(&pair);
-	r = j->is_json ? printable_forward(STDERR_FILENO, buf_span(&line))
-		       : printable_write(STDERR_FILENO, buf_span(&line));
+	r = j->is_json ? terminal_forward(STDERR_FILENO, buf_span(&line))
+		       : terminal_write(STDERR_FILENO, buf_span(&line));
 	if (r < 0)
 		buf_reset(&line); /* it was the last resort */
 	buf_release(&line);

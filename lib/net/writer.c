@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/printable.h"
+#include "base/terminal.h"
 
 #include "base/banned.h"
 
@@ -31,7 +31,7 @@ static void work(void *arg)
 	if (w->config.write_out != NULL)
 		w->error = w->config.write_out(w->config.arg, bytes);
 	else
-		w->error = w->is_terminal ? printable_write(w->config.fd, bytes)
+		w->error = w->is_terminal ? terminal_write(w->config.fd, bytes)
 					  : fd_write(w->config.fd, bytes);
 }
 

@@ -2,6 +2,7 @@
  * What may go to a terminal as it is, and how the rest is written out.
  */
 #include "base/printable.h"
+#include "base/terminal.h"
 
 #include <errno.h>
 #include <sys/mman.h>
@@ -72,8 +73,8 @@ static void test_printable__a_long_text_is_written_whole(void **state)
 
 	(void)state;
 	memset(text, '\r', sizeof(text));
-	assert_int_equal(printable_write(fd, span_of(text, sizeof(text))), 0);
+	assert_int_equal(terminal_write(fd, span_of(text, sizeof(text))), 0);
 	assert_int_equal(fd_read_at(fd, shown, sizeof(shown), 0), 2 * sizeof(text));
 	fd_close(fd);
-	assert_int_equal(printable_write(-1, SPAN_LITERAL("x")), -EBADF);
+	assert_int_equal(terminal_write(-1, SPAN_LITERAL("x")), -EBADF);
 }
