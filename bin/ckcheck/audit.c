@@ -7,17 +7,17 @@
 
 #include <string.h>
 
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "absent.h"
-#include "check.h"
-#include "folder.h"
-#include "hash_pool.h"
-#include "own_files.h"
-#include "spellings.h"
-#include "walk.h"
+#include "collections/map.h"
+#include "integrity/manifest/move_detect.h"
+#include "integrity/manifest/path_aliases.h"
+#include "integrity/manifest/verify.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scan/hash_pool.h"
+#include "integrity/scan/sidecars.h"
+#include "integrity/scan/walk.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -4,7 +4,7 @@
 #ifndef CKCHECK_AUDIT_H
 #define CKCHECK_AUDIT_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 /* Its config is a struct check_config. */
 opt_run audit_run;

@@ -3,10 +3,10 @@
  */
 #include "check_verb.h"
 
-#include "check.h"
+#include "integrity/manifest/verify.h"
+#include "integrity/parity/volumes.h"
 #include "par2_check.h"
 #include "parity_repair.h"
-#include "volumes.h"
 
 #include "base/banned.h"
 

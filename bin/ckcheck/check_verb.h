@@ -4,7 +4,7 @@
 #ifndef CKCHECK_CHECK_VERB_H
 #define CKCHECK_CHECK_VERB_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 opt_run check_run;
 

@@ -5,8 +5,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "base/opt.h"
-#include "codec/cpu.h"
+#include "cli/opt.h"
+#include "codec/accel/cpu.h"
 #include "check_verb.h"
 #include "options.h"
 

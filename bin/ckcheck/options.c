@@ -5,13 +5,13 @@
 
 #include <stddef.h>
 
-#include "base/pool.h"
-#include "codec/digest.h"
-#include "folder.h"
-#include "net/download.h"
-#include "mac.h"
-#include "own_files.h"
-#include "progress.h"
+#include "cli/progress.h"
+#include "codec/digest/digest.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scan/sidecars.h"
+#include "net/http/download.h"
+#include "os/thread_pool.h"
 
 #include "base/banned.h"
 

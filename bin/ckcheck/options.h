@@ -4,9 +4,9 @@
 #ifndef CKCHECK_OPTIONS_H
 #define CKCHECK_OPTIONS_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
+#include "integrity/manifest/verify.h"
 #include "audit.h"
-#include "check.h"
 #include "par2_check.h"
 #include "parity.h"
 #include "pipe.h"
@@ -14,8 +14,8 @@
 #include "repair.h"
 #include "scrub.h"
 #include "sum.h"
-#include "update.h"
 #include "test.h"
+#include "update.h"
 
 extern struct sum_config sum_config;
 extern struct check_config check_config;

@@ -5,10 +5,10 @@
 
 #include <errno.h>
 
-#include "base/log.h"
-#include "codec/manifest.h"
-#include "first_names.h"
-#include "repair_rules.h"
+#include "codec/manifest/manifest.h"
+#include "integrity/repair/repair_rules.h"
+#include "integrity/scan/failure_sample.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

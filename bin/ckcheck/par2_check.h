@@ -4,9 +4,9 @@
 #ifndef CKCHECK_PAR2_CHECK_H
 #define CKCHECK_PAR2_CHECK_H
 
-#include "base/opt.h"
-#include "blocks.h"
-#include "check.h"
+#include "cli/opt.h"
+#include "integrity/manifest/verify.h"
+#include "integrity/parity/blocks.h"
 
 /* Opens a set; a message and a code other than EXIT_YES where that fails. */
 enum exit_code par2_open(struct volumes *v, const char *path, const char *folder,

@@ -19,17 +19,17 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fd.h"
-#include "base/file.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "blocks.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
+#include "integrity/parity/blocks.h"
+#include "integrity/parity/decode.h"
+#include "integrity/repair/restore.h"
+#include "integrity/repair/writers.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
 #include "par2_check.h"
-#include "restore.h"
-#include "solve.h"
-#include "writers.h"
 
 #include "base/banned.h"
 

@@ -6,9 +6,9 @@
 
 #include <stdbool.h>
 
-#include "base/opt.h"
-#include "repair_rules.h"
-#include "volumes.h"
+#include "cli/opt.h"
+#include "integrity/parity/volumes.h"
+#include "integrity/repair/repair_rules.h"
 
 struct par2_request {
 	const struct repair_config *config;

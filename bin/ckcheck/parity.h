@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 struct parity_config {
 	struct opt_texts outputs; /* one or two */

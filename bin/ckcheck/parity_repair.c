@@ -11,19 +11,19 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 #include "core/erasure/gf16.h"
 #include "core/erasure/reed_solomon.h"
-#include "first_names.h"
-#include "folder.h"
-#include "own_files.h"
+#include "integrity/repair/restore.h"
+#include "integrity/repair/slices.h"
+#include "integrity/repair/writers.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scan/failure_sample.h"
+#include "integrity/scan/sidecars.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "par2_check.h"
-#include "restore.h"
-#include "slices.h"
-#include "writers.h"
 
 #include "base/banned.h"
 

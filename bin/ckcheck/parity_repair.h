@@ -4,9 +4,9 @@
 #ifndef CKCHECK_PARITY_REPAIR_H
 #define CKCHECK_PARITY_REPAIR_H
 
-#include "check.h"
-#include "members.h"
-#include "repair_rules.h"
+#include "integrity/manifest/verify.h"
+#include "integrity/parity/raid_set.h"
+#include "integrity/repair/repair_rules.h"
 
 /* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
 enum exit_code parity_open(struct members *m, const char *path, struct progress *progress);

@@ -12,15 +12,15 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "codec/manifest.h"
-#include "entry_name.h"
-#include "mac.h"
-#include "manifest_file.h"
-#include "progress.h"
+#include "cli/progress.h"
+#include "codec/manifest/manifest.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/manifest/manifest_file.h"
+#include "os/fd.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

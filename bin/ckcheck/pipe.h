@@ -4,7 +4,7 @@
 #ifndef CKCHECK_PIPE_H
 #define CKCHECK_PIPE_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 struct pipe_config {
 	const char *manifest;

@@ -12,17 +12,17 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "folder.h"
-#include "hash_source.h"
-#include "progress.h"
-#include "protect_hash.h"
-#include "protect_write.h"
-#include "volumes.h"
-#include "walk.h"
+#include "cli/progress.h"
+#include "collections/map.h"
+#include "integrity/parity/protect_hash.h"
+#include "integrity/parity/protect_write.h"
+#include "integrity/parity/volumes.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scan/hash_source.h"
+#include "integrity/scan/walk.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

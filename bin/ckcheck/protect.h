@@ -6,8 +6,8 @@
 
 #include <stdint.h>
 
-#include "base/opt.h"
-#include "walk.h"
+#include "cli/opt.h"
+#include "integrity/scan/walk.h"
 
 struct protect_config {
 	const char *output; /* NULL: the operand with .par2 behind it */

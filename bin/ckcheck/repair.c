@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "collections/map.h"
+#include "os/log.h"
 #include "par2_check.h"
 #include "par2_repair.h"
 #include "parity_repair.h"

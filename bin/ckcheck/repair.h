@@ -4,8 +4,8 @@
 #ifndef CKCHECK_REPAIR_H
 #define CKCHECK_REPAIR_H
 
-#include "base/opt.h"
-#include "repair_rules.h"
+#include "cli/opt.h"
+#include "integrity/repair/repair_rules.h"
 
 /* The operands are sets and files, in any order, except that the first one must be a set. */
 opt_run repair_run;

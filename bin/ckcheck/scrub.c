@@ -13,17 +13,17 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/limit.h"
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/pool.h"
 #include "codec/tsv.h"
-#include "own_files.h"
+#include "collections/map.h"
+#include "integrity/scan/sidecars.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
 
 #include "base/banned.h"
 

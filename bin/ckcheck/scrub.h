@@ -5,8 +5,8 @@
 #ifndef CKCHECK_SCRUB_H
 #define CKCHECK_SCRUB_H
 
-#include "base/opt.h"
-#include "check.h"
+#include "cli/opt.h"
+#include "integrity/manifest/verify.h"
 
 struct scrub_config {
 	struct check_config check; /* first: its options are rows of the same form */

@@ -6,8 +6,8 @@
 
 #include <stdint.h>
 
-#include "base/opt.h"
-#include "walk.h"
+#include "cli/opt.h"
+#include "integrity/scan/walk.h"
 
 struct sum_config {
 	const char *algorithm; /* of digest_names, or what checksum_parse takes; NULL: the usual */

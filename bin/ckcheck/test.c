@@ -11,18 +11,18 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "base/pool.h"
-#include "codec/container.h"
-#include "codec/row.h"
-#include "first_names.h"
-#include "hash_source.h"
-#include "progress.h"
-#include "walk.h"
+#include "cli/progress.h"
+#include "cli/row.h"
+#include "codec/archive/container.h"
+#include "integrity/scan/failure_sample.h"
+#include "integrity/scan/hash_source.h"
+#include "integrity/scan/walk.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
 
 #include "base/banned.h"
 

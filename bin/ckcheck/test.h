@@ -6,8 +6,8 @@
 
 #include <stdint.h>
 
-#include "base/opt.h"
-#include "walk.h"
+#include "cli/opt.h"
+#include "integrity/scan/walk.h"
 
 struct test_config {
 	int is_recursive;

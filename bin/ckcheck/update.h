@@ -4,8 +4,8 @@
 #ifndef CKCHECK_UPDATE_H
 #define CKCHECK_UPDATE_H
 
-#include "base/opt.h"
-#include "check.h"
+#include "cli/opt.h"
+#include "integrity/manifest/verify.h"
 
 struct update_config {
 	struct check_config check; /* first: its options are rows of the same form */

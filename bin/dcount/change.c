@@ -3,8 +3,8 @@
  */
 #include <stddef.h>
 
-#include "base/log.h"
 #include "core/kv/limit.h"
+#include "os/log.h"
 #include "common.h"
 #include "counter.h"
 #include "rule.h"

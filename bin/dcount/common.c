@@ -5,8 +5,8 @@
 
 #include "base/err.h"
 #include "base/limit.h"
-#include "base/log.h"
-#include "codec/row.h"
+#include "cli/row.h"
+#include "os/log.h"
 #include "counter.h"
 
 #include "base/banned.h"

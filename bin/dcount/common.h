@@ -8,9 +8,9 @@
 #include <stdint.h>
 
 #include "base/exit.h"
-#include "base/opt.h"
-#include "base/out.h"
-#include "client/options.h"
+#include "cli/opt.h"
+#include "client/open/options.h"
+#include "os/out.h"
 
 extern const struct opt_verb incr_verb, decr_verb, get_verb, set_verb, cas_verb, next_verb;
 extern const struct opt_verb limit_verb, watch_verb, reset_verb, list_verb, del_verb;

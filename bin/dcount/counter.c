@@ -7,10 +7,10 @@
 
 #include "base/err.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/num.h"
-#include "client/options.h"
+#include "client/open/options.h"
 #include "core/kv/limit.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -3,7 +3,7 @@
  */
 #include <stddef.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "common.h"
 
 #include "base/banned.h"

@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/safe_path.h"
 #include "base/err.h"
-#include "base/fd.h"
 #include "base/limit.h"
-#include "base/log.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 #include "core/kv/limit.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
 #include "common.h"
 #include "counter.h"
 #include "rule.h"

@@ -3,9 +3,9 @@
  */
 #include <stddef.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "common.h"
 #include "counter.h"
 

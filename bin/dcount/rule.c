@@ -17,11 +17,11 @@
 #include <sys/random.h>
 
 #include "base/buf.h"
-#include "base/clock.h"
 #include "base/err.h"
-#include "base/log.h"
-#include "client/options.h"
+#include "client/open/options.h"
 #include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "counter.h"
 
 #include "base/banned.h"

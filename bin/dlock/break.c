@@ -3,12 +3,12 @@
  * everything, and gives the lock back; so mutual exclusion holds here too. A holder that does not
  * hear it loses its lease, and has ended by then.
  */
-#include "base/clock.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "client/lock_queue.h"
+#include "client/recipes/lock_queue.h"
 #include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "common.h"
 
 #include "base/banned.h"

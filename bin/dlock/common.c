@@ -4,9 +4,9 @@
 #include "common.h"
 
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/num.h"
-#include "client/lock_queue.h"
+#include "client/recipes/lock_queue.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

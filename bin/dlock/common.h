@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 #include "base/exit.h"
-#include "base/opt.h"
-#include "client/options.h"
+#include "cli/opt.h"
+#include "client/open/options.h"
 
 extern const struct opt_verb run_verb, guard_verb, who_verb, list_verb, check_verb, break_verb;
 extern const struct opt_verb acquire_verb, renew_verb, release_verb;

@@ -9,16 +9,16 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/safe_path.h"
 #include "base/err.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/path.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+#include "storage/unlink_check.h"
 #include "common.h"
-#include "storage/names.h"
 
 #include "base/banned.h"
 

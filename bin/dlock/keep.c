@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "client/lock_notice.h"
+#include "client/recipes/lock_notice.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "common.h"
 
 #include "base/banned.h"

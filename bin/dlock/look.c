@@ -1,10 +1,10 @@
 /*
  * dlock who, list and check: who has a lock, and who waits for it.
  */
-#include "base/log.h"
 #include "base/mem.h"
-#include "client/lock_queue.h"
-#include "codec/row.h"
+#include "cli/row.h"
+#include "client/recipes/lock_queue.h"
+#include "os/log.h"
 #include "common.h"
 
 #include "base/banned.h"

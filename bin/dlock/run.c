@@ -8,14 +8,14 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "client/hold.h"
-#include "client/lock_queue.h"
-#include "codec/json_write.h"
-#include "common.h"
+#include "client/recipes/lock_queue.h"
+#include "client/recipes/locked_run.h"
+#include "codec/json/json_write.h"
+#include "os/log.h"
 #include "process/child_run.h"
+#include "common.h"
 
 #include "base/banned.h"
 

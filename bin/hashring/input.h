@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 #include "base/exit.h"
-#include "base/out.h"
 #include "base/span.h"
+#include "os/out.h"
 #include "verbs.h"
 
 enum {

@@ -3,9 +3,9 @@
  */
 #include "keys.h"
 
-#include "base/log.h"
 #include "base/num.h"
 #include "base/splitmix.h"
+#include "os/log.h"
 #include "input.h"
 
 #include "base/banned.h"

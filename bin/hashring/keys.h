@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/opt.h"
 #include "base/span.h"
+#include "cli/opt.h"
 #include "core/ring/ring.h"
 
 struct key_choice {

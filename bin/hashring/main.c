@@ -2,8 +2,8 @@
  * hashring: keys in, nodes out.
  */
 #include "base/exit.h"
-#include "base/opt.h"
-#include "codec/cpu.h"
+#include "cli/opt.h"
+#include "codec/accel/cpu.h"
 #include "verbs.h"
 
 #define BANNED_HOME_OF_ENVIRONMENT

@@ -5,10 +5,10 @@
 
 #include <stddef.h>
 
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
+#include "collections/map.h"
 #include "core/ring/slots.h"
 
 #include "base/banned.h"

@@ -8,9 +8,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/file.h"
 #include "base/limit.h"
-#include "base/log.h"
+#include "os/file.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

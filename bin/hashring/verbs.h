@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "core/ring/spec.h"
 
 extern const struct opt_verb map_verb, explain_verb, grep_verb, split_verb, stats_verb, plan_verb,

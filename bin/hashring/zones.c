@@ -4,9 +4,9 @@
  */
 #include "zones.h"
 
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
+#include "collections/map.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -1,26 +1,26 @@
 /*
  * hbmon guard: a recovery that several monitors want, done once.
  *
- * The command runs under a lock of the store, by client/hold: so two never run at once, and one
- * that has lost its lock is ended. Between the two is this tool again, which looks under the lock
- * whether the incident was dealt with already. Its record has the process that failed in its key,
- * and the time at which the recovery began: whoever last heard that process before then speaks of
- * the same incident.
+ * The command runs under a lock of the store, by client/recipes/locked_run: so two never run at
+ * once, and one that has lost its lock is ended. Between the two is this tool again, which looks
+ * under the lock whether the incident was dealt with already. Its record has the process that
+ * failed in its key, and the time at which the recovery began: whoever last heard that process
+ * before then speaks of the same incident.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "client/hold.h"
-#include "client/request_record.h"
+#include "client/recipes/locked_run.h"
+#include "client/recipes/request_record.h"
+#include "monitor/status_line.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "process/child_run.h"
 #include "process/tool_path.h"
-#include "status_line.h"
 #include "verbs.h"
 
 #include "base/banned.h"

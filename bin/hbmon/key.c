@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "keys.h"
+#include "monitor/key_files.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "base/log.h"
-#include "codec/row.h"
+#include "cli/row.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

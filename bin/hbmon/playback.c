@@ -10,13 +10,13 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fd.h"
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/line.h"
-#include "monitor.h"
+#include "collections/map.h"
+#include "monitor/receiver/monitor.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "recording.h"
 
 #include "base/banned.h"

@@ -9,13 +9,13 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/redact.h"
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/num.h"
-#include "check.h"
-#include "codec/row.h"
+#include "base/redact.h"
+#include "cli/row.h"
 #include "core/detect/streak.h"
+#include "monitor/probe.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -9,12 +9,12 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "base/safe_path.h"
-#include "base/clock.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "net/writer.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
 

@@ -4,10 +4,10 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "core/detect/candidate.h"
-#include "describe.h"
+#include "monitor/receiver/describe.h"
+#include "os/log.h"
 #include "playback.h"
 #include "verbs.h"
 

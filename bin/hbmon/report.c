@@ -5,13 +5,13 @@
 #include <fnmatch.h>
 #include <stddef.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
+#include "collections/map.h"
 #include "core/detect/availability.h"
-#include "event_log.h"
-#include "subjects.h"
+#include "monitor/event/subjects.h"
+#include "monitor/journal/event_log.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

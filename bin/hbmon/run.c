@@ -8,17 +8,17 @@
 #include <stddef.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
-#include "base/safe_path.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "base/terminal.h"
-#include "client/options.h"
-#include "delivery.h"
-#include "keys.h"
-#include "relay.h"
+#include "client/open/options.h"
+#include "monitor/key_files.h"
+#include "monitor/sender/job_report.h"
+#include "monitor/sender/signal_forward.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+#include "os/terminal.h"
 #include "storage/shared_file.h"
 #include "verbs.h"
 

@@ -8,16 +8,16 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "core/detect/detector.h"
-#include "keys.h"
-#include "notify.h"
-#include "relay.h"
-#include "target.h"
+#include "monitor/key_files.h"
+#include "monitor/sender/notify.h"
+#include "monitor/sender/signal_forward.h"
+#include "monitor/sender/target.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #define BANNED_HOME_OF_ENVIRONMENT

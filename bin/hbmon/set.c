@@ -3,9 +3,9 @@
  */
 #include <stddef.h>
 
-#include "base/log.h"
 #include "base/num.h"
-#include "control.h"
+#include "monitor/control.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

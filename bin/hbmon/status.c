@@ -5,12 +5,12 @@
 
 #include "base/buf.h"
 #include "base/limit.h"
-#include "base/log.h"
-#include "base/nagios.h"
 #include "base/num.h"
-#include "codec/row.h"
-#include "control.h"
-#include "status_line.h"
+#include "cli/nagios.h"
+#include "cli/row.h"
+#include "monitor/control.h"
+#include "monitor/status_line.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -11,16 +11,16 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/printable.h"
-#include "control.h"
+#include "monitor/control.h"
+#include "monitor/status_line.h"
 #include "net/loop.h"
-#include "status_line.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -4,7 +4,7 @@
 #ifndef HBMON_VERBS_H
 #define HBMON_VERBS_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 extern const struct opt_verb ack_verb, forget_verb, gossip_verb, guard_verb, key_verb, plan_verb,
 	probe_verb, replay_verb, report_verb, run_verb, send_verb, set_verb, simulate_verb,

@@ -8,20 +8,20 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/log.h"
-#include "control.h"
 #include "daemon/readiness.h"
-#include "describe.h"
-#include "lines.h"
-#include "receiver.h"
+#include "monitor/control.h"
+#include "monitor/journal/checkpoint.h"
+#include "monitor/receiver/describe.h"
+#include "monitor/receiver/receiver.h"
+#include "monitor/status/event_output.h"
+#include "monitor/status/requests.h"
+#include "monitor/status/status_table.h"
+#include "monitor/status/web.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "recording.h"
-#include "requests.h"
-#include "state.h"
-#include "states.h"
 #include "verbs.h"
 #include "watch_options.h"
-#include "web.h"
 
 #include "base/banned.h"
 

@@ -3,10 +3,10 @@
  */
 #include "watch_options.h"
 
-#include "control.h"
-#include "escalation.h"
-#include "hooks.h"
-#include "webhook.h"
+#include "monitor/action/escalation.h"
+#include "monitor/action/hooks.h"
+#include "monitor/action/webhook.h"
+#include "monitor/control.h"
 
 #include "base/banned.h"
 

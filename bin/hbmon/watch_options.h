@@ -4,9 +4,9 @@
 #ifndef HBMON_WATCH_OPTIONS_H
 #define HBMON_WATCH_OPTIONS_H
 
-#include "base/opt.h"
-#include "reactions.h"
-#include "receiver.h"
+#include "cli/opt.h"
+#include "monitor/action/dispatch.h"
+#include "monitor/receiver/receiver.h"
 
 struct watch_config {
 	struct receiver_config receiver;

@@ -7,11 +7,11 @@
 
 #include <stddef.h>
 
-#include "base/clock.h"
 #include "base/err.h"
-#include "base/log.h"
-#include "base/pool.h"
 #include "core/history/history.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
 #include "load.h"
 #include "report.h"
 #include "svg.h"

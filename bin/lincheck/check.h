@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 struct check_config {
 	int model; /* enum history_model */

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fd.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "codec/line.h"
+#include "os/fd.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

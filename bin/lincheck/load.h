@@ -5,7 +5,7 @@
 #define LINCHECK_LOAD_H
 
 #include "base/exit.h"
-#include "codec/event.h"
+#include "core/history/event.h"
 #include "core/history/history.h"
 
 /* Reads path ("-": standard input) into h and ends it. Complaints name the file and the line. */

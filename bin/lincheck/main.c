@@ -3,11 +3,11 @@
  */
 #include <stddef.h>
 
-#include "base/opt.h"
-#include "base/pool.h"
-#include "check.h"
-#include "codec/event.h"
+#include "cli/opt.h"
+#include "core/history/event.h"
 #include "core/history/model.h"
+#include "os/thread_pool.h"
+#include "check.h"
 
 #include "base/banned.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/limit.h"
 #include "base/num.h"
-#include "codec/row.h"
+#include "cli/row.h"
 
 #include "base/banned.h"
 

@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/out.h"
 #include "core/history/window.h"
+#include "os/out.h"
 
 struct report {
 	struct out *out;

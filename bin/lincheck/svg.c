@@ -10,13 +10,13 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "codec/xml.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
 #include "report.h"
 
 #include "base/banned.h"

@@ -4,10 +4,10 @@
  */
 #include "gc.h"
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/limit.h"
 #include "codec/tsv.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 

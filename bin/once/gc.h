@@ -4,7 +4,7 @@
 #ifndef ONCE_GC_H
 #define ONCE_GC_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "run.h"
 
 struct gc_config {

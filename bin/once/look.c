@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/log.h"
-#include "base/terminal.h"
-#include "codec/row.h"
+#include "cli/row.h"
+#include "os/log.h"
+#include "os/terminal.h"
 #include "run.h"
 
 #include "base/banned.h"

@@ -4,7 +4,7 @@
 #ifndef ONCE_LOOK_H
 #define ONCE_LOOK_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "run.h"
 
 struct forget_config {

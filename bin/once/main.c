@@ -3,7 +3,7 @@
  */
 #include <stddef.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "core/kv/limit.h"
 #include "gc.h"
 #include "look.h"

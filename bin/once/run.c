@@ -11,18 +11,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/num.h"
-#include "base/terminal.h"
-#include "calendar.h"
-#include "client/lease.h"
-#include "client/request_record.h"
-#include "codec/json_write.h"
-#include "codec/xxh.h"
+#include "client/recipes/lease.h"
+#include "client/recipes/request_record.h"
+#include "codec/hash/xxh.h"
+#include "codec/json/json_write.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "os/terminal.h"
 #include "process/child_run.h"
+#include "calendar.h"
 
 #include "base/banned.h"
 

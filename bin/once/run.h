@@ -4,9 +4,9 @@
 #ifndef ONCE_RUN_H
 #define ONCE_RUN_H
 
-#include "base/opt.h"
-#include "client/options.h"
-#include "client/request_record.h"
+#include "cli/opt.h"
+#include "client/open/options.h"
+#include "client/recipes/request_record.h"
 
 /* Of its records in the store. */
 #define ONCE_KIND "once"

@@ -5,12 +5,12 @@
 
 #include <errno.h>
 
-#include "base/clock.h"
-#include "base/file.h"
 #include "base/limit.h"
-#include "base/log.h"
-#include "client/store_open.h"
+#include "client/open/store_open.h"
 #include "codec/hex.h"
+#include "os/clock.h"
+#include "os/file.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -14,14 +14,14 @@
 
 #include "base/buf.h"
 #include "base/exit.h"
-#include "base/opt.h"
-#include "base/out.h"
 #include "base/span.h"
-#include "client/cluster.h"
-#include "client/options.h"
+#include "cli/opt.h"
+#include "cli/row.h"
+#include "client/etcd/endpoints.h"
+#include "client/open/options.h"
 #include "client/store.h"
-#include "codec/row.h"
-#include "storage/folder.h"
+#include "os/out.h"
+#include "storage/data_directory.h"
 
 struct paxosctl_options {
 	struct store_options store;

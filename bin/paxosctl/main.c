@@ -3,7 +3,7 @@
  */
 #include <stddef.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -4,7 +4,7 @@
 #ifndef PAXOSCTL_VERBS_H
 #define PAXOSCTL_VERBS_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 extern const struct opt_verb get_verb, put_verb, del_verb, txn_verb, watch_verb, lease_verb;
 extern const struct opt_verb compact_verb, member_verb, status_verb, health_verb, alarm_verb;

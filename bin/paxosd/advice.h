@@ -6,8 +6,8 @@
 #define PAXOSD_ADVICE_H
 
 #include "base/exit.h"
-#include "daemon/journal.h"
-#include "data_folder.h"
+#include "daemon/log.h"
+#include "data_setup.h"
 
 /* Writes what there is to do about an error of the start; gives back the status that says it. */
 enum exit_code advice_give(int error, const struct data_folder *home, const struct plan *plan,

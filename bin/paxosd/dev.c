@@ -12,13 +12,13 @@
 #include <sys/wait.h>
 
 #include "base/buf.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "codec/hmac.h"
-#include "member.h"
+#include "codec/digest/hmac.h"
 #include "net/socket.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "replica/roster.h"
+#include "member.h"
 
 #include "base/banned.h"
 

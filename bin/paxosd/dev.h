@@ -4,8 +4,8 @@
 #ifndef PAXOSD_DEV_H
 #define PAXOSD_DEV_H
 
-#include "daemon/journal.h"
-#include "base/out.h"
+#include "daemon/log.h"
+#include "os/out.h"
 #include "run.h"
 
 /*

@@ -7,9 +7,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "client/etcd.h"
-#include "client/cluster.h"
-#include "client/store_open.h"
+#include "client/etcd/endpoints.h"
+#include "client/etcd/etcd.h"
+#include "client/open/store_open.h"
 
 #include "base/banned.h"
 

@@ -4,7 +4,7 @@
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <stddef.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 #include "run.h"
 
 #include "base/banned.h"

@@ -4,7 +4,7 @@
 #ifndef PAXOSD_MEMBER_H
 #define PAXOSD_MEMBER_H
 
-#include "daemon/journal.h"
+#include "daemon/log.h"
 #include "plan.h"
 
 /* Runs until SIGTERM or SIGINT; says what goes wrong. */

@@ -5,15 +5,15 @@
 
 #include <errno.h>
 
-#include "advertise.h"
-#include "base/fd.h"
-#include "base/key_file.h"
 #include "base/limit.h"
 #include "base/mem.h"
-#include "client/options.h"
-#include "codec/xxh.h"
+#include "client/open/options.h"
+#include "codec/hash/xxh.h"
 #include "core/consensus/core.h"
 #include "net/socket.h"
+#include "os/fd.h"
+#include "os/key_file.h"
+#include "advertise.h"
 
 #include "base/banned.h"
 

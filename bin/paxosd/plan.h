@@ -9,8 +9,8 @@
 #define PAXOSD_PLAN_H
 
 #include "base/err.h"
-#include "net/address.h"
 #include "core/cluster/members.h"
+#include "net/address.h"
 #include "run.h"
 
 struct plan {

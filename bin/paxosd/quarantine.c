@@ -6,10 +6,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 

@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
 #include "base/limit.h"
 #include "base/num.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 

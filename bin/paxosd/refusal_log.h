@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/span.h"
-#include "daemon/journal.h"
+#include "daemon/log.h"
 #include "net/address.h"
 
 enum {

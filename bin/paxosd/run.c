@@ -10,11 +10,11 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "daemon/journal.h"
-#include "base/log.h"
+#include "daemon/log.h"
+#include "os/log.h"
+#include "replica/replica.h"
 #include "dev.h"
 #include "member.h"
-#include "replica/replica.h"
 #include "plan.h"
 
 #include "base/banned.h"

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 /* Of a member that was given no name. */
 #define RUN_NAME "default"

@@ -5,7 +5,7 @@
 #ifndef PAXOSD_TRACING_H
 #define PAXOSD_TRACING_H
 
-#include "daemon/journal.h"
+#include "daemon/log.h"
 #include "net/loop.h"
 #include "trace/trace.h"
 #include "run.h"

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "base/num.h"
-#include "base/terminal.h"
-#include "attempts.h"
+#include "os/log.h"
+#include "os/terminal.h"
+#include "rpc/client/retry.h"
 #include "health.h"
 #include "input.h"
 #include "targets.h"

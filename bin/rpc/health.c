@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "ask_tool.h"
+#include "os/log.h"
+#include "rpc/run_tool.h"
 
 #include "base/banned.h"
 

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fd.h"
-#include "base/log.h"
 #include "base/mem.h"
+#include "os/fd.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

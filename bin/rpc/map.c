@@ -8,14 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "attempts.h"
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
+#include "cli/row.h"
+#include "codec/hash/xxh.h"
 #include "codec/line.h"
-#include "codec/row.h"
 #include "codec/tsv.h"
-#include "codec/xxh.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "rpc/client/retry.h"
 #include "input.h"
 #include "targets.h"
 #include "verbs.h"

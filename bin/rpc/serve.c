@@ -11,13 +11,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "daemon/readiness.h"
-#include "acceptor.h"
-#include "ask_tool.h"
+#include "os/log.h"
+#include "rpc/run_tool.h"
+#include "rpc/server/acceptor.h"
+#include "rpc/server/jsonrpc.h"
 #include "verbs.h"
-#include "web.h"
 
 #include "base/banned.h"
 

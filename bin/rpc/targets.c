@@ -10,12 +10,12 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/hex.h"
 #include "core/ring/ring.h"
 #include "net/address.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -6,11 +6,11 @@
 #define RPC_TARGETS_H
 
 #include "base/exit.h"
-#include "base/map.h"
-#include "base/opt.h"
-#include "budget.h"
-#include "net/call_client.h"
-#include "net/tls.h"
+#include "cli/opt.h"
+#include "collections/map.h"
+#include "net/tls/tls.h"
+#include "rpc/client/budget.h"
+#include "rpc/client/call_client.h"
 
 enum {
 	TARGETS_MAX = 10000,

@@ -4,7 +4,7 @@
 #ifndef RPC_VERBS_H
 #define RPC_VERBS_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 extern const struct opt_verb call_verb, drain_verb, list_verb, map_verb, ping_verb, serve_verb,
 	stat_verb;

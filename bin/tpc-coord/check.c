@@ -5,11 +5,11 @@
 #include <inttypes.h>
 
 #include "base/buf.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "codec/row.h"
+#include "cli/row.h"
+#include "coordinator/log/log_directory.h"
 #include "core/txn/plan.h"
-#include "log_folder.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -7,16 +7,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/file.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "codec/wire_buf.h"
-#include "gid.h"
-#include "log_folder.h"
+#include "coordinator/log/log_directory.h"
+#include "coordinator/participant/participant.h"
+#include "coordinator/transaction/gid.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
-#include "participant.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
 #include "report.h"
 #include "verbs.h"
 

@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "base/exit.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "codec/wire_buf.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

@@ -4,11 +4,11 @@
 #include <errno.h>
 
 #include "base/buf.h"
-#include "base/clock.h"
-#include "base/log.h"
-#include "codec/row.h"
-#include "pending_note.h"
-#include "survey.h"
+#include "cli/row.h"
+#include "coordinator/log/pending_note.h"
+#include "coordinator/recovery/inspect.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

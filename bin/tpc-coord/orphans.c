@@ -4,13 +4,13 @@
 #include <errno.h>
 
 #include "base/buf.h"
-#include "base/clock.h"
 #include "base/limit.h"
-#include "base/log.h"
-#include "base/nagios.h"
+#include "cli/nagios.h"
+#include "coordinator/recovery/inspect.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/plan.h"
-#include "survey.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -6,15 +6,15 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "log_folder.h"
+#include "coordinator/log/log_directory.h"
+#include "coordinator/recovery/inspect.h"
+#include "coordinator/recovery/sweep.h"
+#include "coordinator/recovery/takeover.h"
+#include "coordinator/transaction/session.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "report.h"
-#include "session.h"
 #include "store_query.h"
-#include "survey.h"
-#include "sweep.h"
-#include "takeover.h"
 #include "verbs.h"
 
 #include "base/banned.h"

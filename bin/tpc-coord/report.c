@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/log.h"
-#include "codec/row.h"
+#include "cli/row.h"
 #include "core/txn/branch_id.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -7,9 +7,9 @@
 
 #include "base/arena.h"
 #include "base/exit.h"
-#include "base/out.h"
+#include "coordinator/transaction/transaction.h"
 #include "core/txn/request.h"
-#include "transaction.h"
+#include "os/out.h"
 
 enum exit_code report_transaction(const struct transaction *t, bool is_json, struct out *out);
 

@@ -9,20 +9,20 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "branch_end.h"
+#include "coordinator/log/log_directory.h"
+#include "coordinator/recovery/branch_end.h"
+#include "coordinator/recovery/inspect.h"
+#include "coordinator/recovery/retire.h"
+#include "coordinator/transaction/gid.h"
+#include "coordinator/transaction/session.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "client.h"
-#include "follow.h"
-#include "gid.h"
-#include "log_folder.h"
 #include "report.h"
-#include "retire.h"
-#include "session.h"
 #include "store_query.h"
-#include "survey.h"
 #include "verbs.h"
+#include "wait.h"
 
 #include "base/banned.h"
 

@@ -4,15 +4,15 @@
  */
 #include <string.h>
 
-#include "base/file.h"
-#include "base/log.h"
-#include "codec/xxh.h"
-#include "follow.h"
-#include "gid.h"
+#include "codec/hash/xxh.h"
+#include "coordinator/transaction/gid.h"
+#include "coordinator/transaction/session.h"
+#include "os/file.h"
+#include "os/log.h"
 #include "report.h"
-#include "session.h"
 #include "store_query.h"
 #include "verbs.h"
+#include "wait.h"
 
 #include "base/banned.h"
 

@@ -5,13 +5,13 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#include "base/log.h"
 #include "base/mem.h"
+#include "coordinator/log/log_directory.h"
+#include "coordinator/recovery/sweep.h"
 #include "daemon/readiness.h"
+#include "os/log.h"
 #include "process/child_loop.h"
-#include "log_folder.h"
 #include "service.h"
-#include "sweep.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/tree.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
+#include "collections/tree.h"
+#include "coordinator/log/log_directory.h"
 #include "connection.h"
-#include "log_folder.h"
 #include "report.h"
 
 #include "base/banned.h"

@@ -9,7 +9,7 @@
 #ifndef TPC_COORD_SERVICE_H
 #define TPC_COORD_SERVICE_H
 
-#include "session.h"
+#include "coordinator/transaction/session.h"
 
 struct service;
 

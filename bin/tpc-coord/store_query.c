@@ -5,14 +5,14 @@
 
 #include <string.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "base/mem.h"
-#include "client/store_open.h"
-#include "branch_end.h"
-#include "participant.h"
+#include "client/open/store_open.h"
+#include "coordinator/participant/participant.h"
+#include "coordinator/recovery/branch_end.h"
+#include "coordinator/recovery/inspect.h"
+#include "os/clock.h"
+#include "os/log.h"
 #include "report.h"
-#include "survey.h"
 
 #include "base/banned.h"
 

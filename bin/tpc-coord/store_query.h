@@ -6,9 +6,9 @@
 #define TPC_COORD_STORE_QUERY_H
 
 #include "base/exit.h"
-#include "base/out.h"
-#include "client/decision.h"
-#include "core/txn/journal.h"
+#include "client/recipes/decision.h"
+#include "core/txn/txn_table.h"
+#include "os/out.h"
 
 struct store_query_name {
 	const char *url, *gid;

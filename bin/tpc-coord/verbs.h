@@ -4,7 +4,7 @@
 #ifndef TPC_COORD_VERBS_H
 #define TPC_COORD_VERBS_H
 
-#include "base/opt.h"
+#include "cli/opt.h"
 
 /* --log, as all verbs have it: a macro, because initialisers cannot call. */
 /* clang-format off */

@@ -7,9 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/limit.h"
-#include "base/mem.h"
 #include "api/auth.h"
 #include "api/login.h"
 #include "api/observe.h"
@@ -19,6 +16,9 @@
 #include "api/slots.h"
 #include "api/task.h"
 #include "api/watch.h"
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
 #include "net/limit.h"
 
 #include "base/banned.h"

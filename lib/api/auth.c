@@ -9,8 +9,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "codec/digest/hmac.h"
 #include "codec/hex.h"
-#include "codec/hmac.h"
 #include "core/kv/kv.h"
 
 #include "base/banned.h"

@@ -7,10 +7,10 @@
 
 #include <string.h>
 
+#include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
-#include "api/slots.h"
 
 #include "base/banned.h"
 

@@ -12,15 +12,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/api.h"
 #include "base/arena.h"
 #include "base/buf.h"
-#include "codec/message.h"
+#include "codec/protocol/message.h"
 #include "core/kv/entry.h"
 #include "core/kv/reply.h"
 #include "core/kv/watch.h"
-#include "net/http_server.h"
+#include "net/http/http_server.h"
 #include "net/loop.h"
-#include "api/api.h"
 #include "replica/replica.h"
 
 struct api_attempt;

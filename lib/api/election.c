@@ -4,12 +4,12 @@
  */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "core/kv/kv.h"
 #include "api/auth.h"
 #include "api/kv.h"
 #include "api/queue.h"
+#include "base/assert.h"
+#include "base/mem.h"
+#include "core/kv/kv.h"
 
 #include "base/banned.h"
 

@@ -2,9 +2,9 @@
  * What operators and their monitors ask with GET: the version of the API, whether this member can
  * serve, and metrics in the text format of Prometheus.
  */
+#include "api/call.h"
 #include "base/assert.h"
 #include "core/kv/kv.h"
-#include "api/call.h"
 
 #include "base/banned.h"
 

@@ -5,10 +5,10 @@
  * each, so that other requests do not wait for all of it. It is refused if the client wants the
  * deleted values.
  */
-#include "base/mem.h"
-#include "core/kv/kv.h"
 #include "api/call.h"
 #include "api/kv.h"
+#include "base/mem.h"
+#include "core/kv/kv.h"
 
 #include "base/banned.h"
 

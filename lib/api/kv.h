@@ -14,7 +14,7 @@
 #ifndef API_KV_H
 #define API_KV_H
 
-#include "codec/message.h"
+#include "codec/protocol/message.h"
 #include "core/kv/program.h"
 #include "core/kv/reply.h"
 #include "core/kv/watch.h"

@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/auth.h"
 #include "base/assert.h"
 #include "base/splitmix.h"
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
-#include "api/auth.h"
 
 #include "base/banned.h"
 

@@ -23,14 +23,14 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/limit.h"
-#include "base/mem.h"
-#include "codec/hmac.h"
-#include "codec/password.h"
 #include "api/auth.h"
 #include "api/password.h"
 #include "api/slots.h"
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/digest/hmac.h"
+#include "codec/digest/password.h"
 
 #include "base/banned.h"
 

@@ -3,12 +3,12 @@
  */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/version.h"
-#include "codec/crc.h"
-#include "core/kv/kv.h"
 #include "api/auth.h"
 #include "api/kv.h"
+#include "base/assert.h"
+#include "base/version.h"
+#include "codec/crc/crc.h"
+#include "core/kv/kv.h"
 
 #include "base/banned.h"
 

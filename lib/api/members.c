@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/assert.h"
-#include "net/http_server.h"
 #include "api/auth.h"
+#include "base/assert.h"
+#include "net/http/http_server.h"
 
 #include "base/banned.h"
 

@@ -7,14 +7,14 @@
  */
 #include "api/observe.h"
 
-#include "base/assert.h"
-#include "base/clock.h"
-#include "base/mem.h"
-#include "core/kv/kv.h"
 #include "api/auth.h"
 #include "api/kv.h"
 #include "api/queue.h"
 #include "api/slots.h"
+#include "base/assert.h"
+#include "base/mem.h"
+#include "core/kv/kv.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 

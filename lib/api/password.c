@@ -5,11 +5,11 @@
 
 #include <string.h>
 
+#include "api/auth.h"
 #include "base/assert.h"
 #include "base/mem.h"
-#include "codec/hmac.h"
-#include "codec/password.h"
-#include "api/auth.h"
+#include "codec/digest/hmac.h"
+#include "codec/digest/password.h"
 
 #include "base/banned.h"
 

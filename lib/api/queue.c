@@ -7,11 +7,11 @@
 
 #include <string.h>
 
+#include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
-#include "api/slots.h"
 
 #include "base/banned.h"
 

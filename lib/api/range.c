@@ -20,11 +20,11 @@
 
 #include <inttypes.h>
 
+#include "api/auth.h"
+#include "api/kv.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
-#include "api/auth.h"
-#include "api/kv.h"
 #include "net/limit.h"
 
 #include "base/banned.h"

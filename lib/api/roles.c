@@ -2,9 +2,9 @@
  * Questions about users and roles. Every user may ask about itself and its own roles; the rest is
  * for users with the role root.
  */
+#include "api/auth.h"
 #include "base/assert.h"
 #include "core/kv/kv.h"
-#include "api/auth.h"
 
 #include "base/banned.h"
 

@@ -7,11 +7,11 @@
 
 #include <errno.h>
 
+#include "api/auth.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
 #include "core/kv/snapshot.h"
-#include "api/auth.h"
 
 #include "base/banned.h"
 

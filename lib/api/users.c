@@ -2,8 +2,8 @@
  * Changes of users and roles, except those with a password (api/password.c). Like all writes, they
  * are checked for permission again when they are applied. Their answers have only a header.
  */
-#include "base/limit.h"
 #include "api/auth.h"
+#include "base/limit.h"
 #include "core/kv/limit.h"
 
 #include "base/banned.h"

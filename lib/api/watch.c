@@ -11,16 +11,16 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/clock.h"
-#include "base/mem.h"
-#include "codec/message.h"
-#include "core/kv/kv.h"
 #include "api/auth.h"
 #include "api/kv.h"
 #include "api/slots.h"
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/protocol/message.h"
+#include "core/kv/kv.h"
 #include "core/kv/limit.h"
 #include "net/limit.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 

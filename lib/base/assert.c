@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/exit.h"
 #include "base/abort_hook.h"
+#include "base/exit.h"
 
 #include "base/banned.h"
 

@@ -1,7 +1,7 @@
 /*
  * Calls that this project does not make, as compile errors that name the replacement. Included last
  * by every .c in bin/ and lib/. A module that is the home of such a call (base/mem of malloc,
- * base/fd of read) says so by defining BANNED_HOME_OF_<group> before it includes this file.
+ * os/fd of read) says so by defining BANNED_HOME_OF_<group> before it includes this file.
  */
 #ifndef BASE_BANNED_H
 #define BASE_BANNED_H
@@ -43,13 +43,13 @@
 #ifndef BANNED_HOME_OF_MEMORY /* base/mem */
 #pragma GCC poison malloc calloc realloc free strdup strndup asprintf vasprintf reallocarray
 #endif
-#ifndef BANNED_HOME_OF_FILES /* base/fd */
+#ifndef BANNED_HOME_OF_FILES /* os/fd */
 #pragma GCC poison open openat creat read pread write pwrite fsync fdatasync close
 #endif
-#ifndef BANNED_HOME_OF_STDERR /* base/log */
+#ifndef BANNED_HOME_OF_STDERR /* os/log */
 #pragma GCC poison printf fprintf vfprintf puts fputs putchar perror stderr stdout
 #endif
-#ifndef BANNED_HOME_OF_CLOCK /* base/clock */
+#ifndef BANNED_HOME_OF_CLOCK /* os/clock */
 #pragma GCC poison clock_gettime gettimeofday
 #endif
 #ifndef BANNED_HOME_OF_ENVIRONMENT /* the main of a tool */

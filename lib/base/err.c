@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/redact.h"
 #include "base/printable.h"
+#include "base/redact.h"
 #include "base/span.h"
 
 #include "base/banned.h"

@@ -2,7 +2,7 @@
  * Hides passwords in URLs before they are shown.
  *
  * A password is often the reason why a URL is malformed, so these functions do not parse URLs
- * strictly, and prefer to hide too much. base/err and base/log apply redact_urls to every message.
+ * strictly, and prefer to hide too much. base/err and os/log apply redact_urls to every message.
  */
 #ifndef BASE_REDACT_H
 #define BASE_REDACT_H

@@ -8,9 +8,9 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/log.h"
 #include "client/backend.h"
+#include "os/clock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 

@@ -89,7 +89,7 @@ struct kv_keys store_prefix(struct span prefix, struct buf *b);
 
 /*
  * Leases: a store deletes the keys of a lease that was not renewed for its time. The store may give
- * more time than was asked for. client/lease.h keeps one alive.
+ * more time than was asked for. client/recipes/lease.h keeps one alive.
  */
 enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				    struct err *err);

@@ -6,8 +6,8 @@
 #define CODEC_TSV_H
 
 #include "base/buf.h"
-#include "base/out.h"
 #include "base/span.h"
+#include "os/out.h"
 
 void tsv_field(struct out *out, struct span field);
 

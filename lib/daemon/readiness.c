@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "base/fd.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

@@ -9,9 +9,9 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "base/redact.h"
 #include "base/assert.h"
 #include "base/num.h"
+#include "base/redact.h"
 
 #include "base/banned.h"
 

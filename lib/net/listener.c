@@ -5,9 +5,9 @@
 
 #include <errno.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
 #include "net/socket.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

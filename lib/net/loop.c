@@ -14,10 +14,10 @@
 #include <uv.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
-#include "base/deadlines.h"
-#include "base/fd.h"
 #include "base/mem.h"
+#include "collections/timer_heap.h"
+#include "os/clock.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

@@ -8,9 +8,9 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
-#include "base/fd.h"
 #include "base/mem.h"
-#include "base/terminal.h"
+#include "os/fd.h"
+#include "os/terminal.h"
 
 #include "base/banned.h"
 

@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "base/arena.h"
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

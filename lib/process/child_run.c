@@ -12,9 +12,9 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

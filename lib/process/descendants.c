@@ -21,10 +21,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "os/clock.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

@@ -17,11 +17,11 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
-#include "process/descendants.h"
-#include "base/fd.h"
-#include "process/supervisor_shared.h"
 #include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "process/descendants.h"
+#include "process/supervisor_shared.h"
 
 #include "base/banned.h"
 

@@ -12,9 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "os/clock.h"
+#include "os/fd.h"
 #include "process/descendants.h"
-#include "base/fd.h"
 #include "process/supervisor_shared.h"
 
 #include "base/banned.h"

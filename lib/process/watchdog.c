@@ -18,9 +18,9 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
 #include "process/descendants.h"
 
 #include "base/banned.h"

@@ -11,16 +11,16 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "core/kv/limit.h"
 #include "net/limit.h"
-#include "replica/state.h"
+#include "os/clock.h"
 #include "replica/snapshot_load.h"
+#include "replica/state.h"
+#include "storage/snapshot_file.h"
 #include "storage/wal.h"
 #include "trace/trace.h"
-#include "storage/snapshot_file.h"
 
 #include "base/banned.h"
 

@@ -13,7 +13,7 @@
  * and applies once however often it arrives.
  *
  * Messages leave through config.send and come in by replica_on_link and replica_on_frame, which
- * have the shapes of net/peer. Everything runs on the loop's thread.
+ * have the shapes of net/peer/peer. Everything runs on the loop's thread.
  */
 #ifndef REPLICA_REPLICA_H
 #define REPLICA_REPLICA_H
@@ -24,11 +24,11 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "core/cluster/members.h"
 #include "core/kv/entry.h"
 #include "core/kv/kv.h"
 #include "core/kv/reply.h"
 #include "net/loop.h"
-#include "core/cluster/members.h"
 
 struct replica;
 struct trace;
@@ -48,10 +48,11 @@ enum {
 
 struct replica_config {
 	struct loop *loop;
-	const char *dir; /* the data folder, which is the caller's alone (storage/folder.h) */
+	const char
+		*dir; /* the data folder, which is the caller's alone (storage/data_directory.h) */
 	const char *protocol; /* its name in core_protocols */
 	uint64_t cluster, self; /* not 0 */
-	uint64_t secret; /* random, kept with the folder: storage/folder.h has it */
+	uint64_t secret; /* random, kept with the folder: storage/data_directory.h has it */
 	uint64_t boot; /* random, another one at every start */
 	bool had_log; /* the folder has had one: an empty one was lost, and is refused */
 	/*

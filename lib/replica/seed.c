@@ -13,7 +13,7 @@
 #include "core/cluster/state.h"
 #include "core/kv/snapshot.h"
 #include "replica/roster.h"
-#include "storage/folder.h"
+#include "storage/data_directory.h"
 #include "storage/snapshot_file.h"
 #include "storage/wal.h"
 

@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "core/kv/kv.h"
 #include "core/cluster/members.h"
+#include "core/kv/kv.h"
 
 struct seed {
 	uint64_t cluster; /* not 0 */

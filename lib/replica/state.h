@@ -8,9 +8,9 @@
 #define REPLICA_STATE_H
 
 #include "base/buf.h"
-#include "core/cluster/state.h"
 #include "core/cluster/blob.h"
 #include "core/cluster/lease_timers.h"
+#include "core/cluster/state.h"
 #include "replica/replica.h"
 #include "storage/wal.h"
 

@@ -12,11 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
 #include "codec/wire.h"
-#include "replica/state.h"
+#include "os/fd.h"
 #include "replica/snapshot_load.h"
+#include "replica/state.h"
 #include "storage/snapshot_file.h"
 
 #include "base/banned.h"

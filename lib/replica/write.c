@@ -4,11 +4,11 @@
  * applied only once, so sending it again is always safe.
  */
 #include "base/assert.h"
-#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/wire_buf.h"
 #include "core/cluster/batch.h"
 #include "core/kv/limit.h"
+#include "os/clock.h"
 #include "replica/state.h"
 
 #include "base/banned.h"

@@ -9,12 +9,12 @@
 
 #include <errno.h>
 
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 #include "codec/wire.h"
+#include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 

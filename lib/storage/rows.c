@@ -17,13 +17,13 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/limit.h"
 #include "base/mem.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "storage/prealloc.h"
 #include "storage/rows_state.h"
-#include "storage/spare.h"
 
 #include "base/banned.h"
 

@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
 #include "storage/rows_state.h"
 #include "storage/shared_file.h"
 

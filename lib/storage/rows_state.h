@@ -8,8 +8,8 @@
 #include <sqlite3.h>
 
 #include "storage/liveness_lock.h"
-#include "storage/names.h"
 #include "storage/rows.h"
+#include "storage/unlink_check.h"
 
 enum rows_sql {
 	ROWS_SQL_READ,

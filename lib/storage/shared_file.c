@@ -14,14 +14,14 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/clock.h"
-#include "base/fd.h"
 #include "base/limit.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "base/safe_path.h"
-#include "storage/names.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+#include "storage/unlink_check.h"
 
 #include "base/banned.h"
 

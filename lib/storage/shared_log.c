@@ -13,12 +13,12 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "codec/hash/xxh.h"
 #include "codec/wire.h"
-#include "codec/xxh.h"
+#include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 

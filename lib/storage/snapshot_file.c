@@ -16,12 +16,12 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "codec/crc.h"
-#include "codec/gz.h"
+#include "codec/archive/gz.h"
+#include "codec/crc/crc.h"
 #include "codec/wire.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

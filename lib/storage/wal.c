@@ -12,10 +12,10 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
+#include "os/fd.h"
 #include "storage/wal_state.h"
 
 #include "base/banned.h"

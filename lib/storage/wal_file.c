@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "os/fd.h"
 #include "storage/wal.h"
 #include "storage/wal_state.h"
 

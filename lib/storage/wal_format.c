@@ -4,9 +4,9 @@
 #include "storage/wal_format.h"
 
 #include "base/assert.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
+#include "codec/hash/xxh.h"
 #include "codec/wire.h"
-#include "codec/xxh.h"
 
 #include "base/banned.h"
 

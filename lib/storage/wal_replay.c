@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/fd.h"
 #include "base/mem.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
+#include "os/fd.h"
 #include "storage/wal.h"
 #include "storage/wal_state.h"
 

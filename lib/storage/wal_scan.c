@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
+#include "os/fd.h"
 #include "storage/wal.h"
 #include "storage/wal_state.h"
 

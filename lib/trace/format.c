@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 #include "core/cluster/blob.h"
 
 #include "base/banned.h"

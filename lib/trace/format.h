@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "codec/wire.h"
-#include "core/consensus/core.h"
 #include "core/cluster/members.h"
+#include "core/consensus/core.h"
 
 /*
  * A file is the magic, then blocks: u32 size, u32 crc32c of the body, u32 crc32c of the eight bytes

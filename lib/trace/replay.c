@@ -10,10 +10,10 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
-#include "base/fd.h"
 #include "base/mem.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 #include "core/cluster/blob.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

@@ -13,10 +13,10 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
-#include "base/fd.h"
 #include "base/mem.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 #include "codec/wire_buf.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 

@@ -10,7 +10,7 @@ setup()
 	only_in_release
 }
 
-cc_flags=(-std=c11 -D_GNU_SOURCE -Ilib -O2 -pthread)
+cc_flags=(-std=c11 -D_GNU_SOURCE -Ilib -iquote . -O2 -pthread)
 
 # --- dev/check-layers
 
@@ -79,10 +79,26 @@ layers_tree()
 @test "layers: base/banned.h is the last include, the own header the first" {
 	layers_tree
 	append lib/base/num.c '#include <errno.h>'
-	prepend lib/base/map.c '#include <errno.h>'
+	prepend lib/collections/map.c '#include <errno.h>'
 	refuses 'the last include is not "base/banned.h"' dev/check-layers
 	grep -F 'lib/base/num.c' <<<"$output"
-	grep -F 'lib/base/map.c:1: the first include is not its own "base/map.h"' <<<"$output"
+	grep -F 'lib/collections/map.c:1: the first include is not its own "collections/map.h"' <<<"$output"
+}
+
+@test "layers: directories may not form a cycle" {
+	layers_tree
+	prepend lib/net/loop.h '#include "net/tls/tls.h"'
+	refuses 'a cycle between directories:' dev/check-layers
+	assert_output_has 'lib/net/tls'
+}
+
+@test "layers: a directory has at most 20 modules" {
+	layers_tree
+	mkdir lib/base/many
+	touch lib/base/many/m{1..20}.h
+	accepts dev/check-layers
+	touch lib/base/many/m21.h
+	refuses 'lib/base/many: 21 modules, 20 allowed' dev/check-layers
 }
 
 @test "layers: no file is named util" {
@@ -123,7 +139,7 @@ compile()
 @test "pure: lib/core may not log, read files or ask the environment" {
 	pure_tree
 	mkdir -p lib/core/detect build/release/lib/core/detect
-	printf '%s\n' '#include <stdlib.h>' '#include "base/file.h"' '#include "base/log.h"' \
+	printf '%s\n' '#include <stdlib.h>' '#include "os/file.h"' '#include "os/log.h"' \
 		'char *f(void);' \
 		'char *f(void) { log_error("x"); return getenv("HOME"); }' >lib/core/detect/phi.c
 	gcc "${cc_flags[@]}" -w -c -o build/release/lib/core/detect/phi.o lib/core/detect/phi.c
@@ -193,13 +209,13 @@ compile()
 @test "banned calls do not compile, in lib and bin" {
 	copy_tree lib bin
 	append lib/base/num.c 'void num_bad(char *to); void num_bad(char *to) { strcpy(to, "x"); }'
-	append bin/hashring/map.c 'void bad(void); void bad(void) { free(malloc(1)); }'
+	append bin/hashring/filter/map.c 'void bad(void); void bad(void) { free(malloc(1)); }'
 	run gcc "${cc_flags[@]}" -fsyntax-only lib/base/num.c
 	assert_status 1
 	[[ $output == *'lib/base/num.c'*'poisoned "strcpy"'* ]]
-	run gcc "${cc_flags[@]}" -fsyntax-only bin/hashring/map.c
+	run gcc "${cc_flags[@]}" -fsyntax-only bin/hashring/filter/map.c
 	assert_status 1
-	[[ $output == *'bin/hashring/map.c'*'poisoned "malloc"'* ]]
+	[[ $output == *'bin/hashring/filter/map.c'*'poisoned "malloc"'* ]]
 }
 
 # --- dev/tidy. Its own words are put together, so that it does not find them here.

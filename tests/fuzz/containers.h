@@ -1,12 +1,12 @@
 /*
- * A container in memory, read by codec/container. For its fuzzer and its unit tests.
+ * A container in memory, read by codec/archive/container. For its fuzzer and its unit tests.
  */
 #ifndef FUZZ_CONTAINERS_H
 #define FUZZ_CONTAINERS_H
 
 #include <string.h>
 
-#include "codec/container.h"
+#include "codec/archive/container.h"
 
 static int64_t read_span(void *context, void *bytes, size_t size, uint64_t offset)
 {

@@ -3,7 +3,7 @@
  * that read and written again as the same bytes.
  */
 #include "base/limit.h"
-#include "codec/message.h"
+#include "codec/protocol/message.h"
 
 #include "fuzz/fuzz.h"
 

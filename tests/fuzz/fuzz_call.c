@@ -2,7 +2,7 @@
  * Input: what a caller or a server of rpc sends behind its preamble. Each frame that is understood
  * comes back from the bytes that are made of it.
  */
-#include "codec/call.h"
+#include "codec/protocol/call.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * Whatever comes, a reply that is taken has its items in the answer's own bytes.
  */
 #include "base/assert.h"
-#include "client/etcd.h"
+#include "client/etcd/etcd.h"
 #include "fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "client/config.h"
+#include "client/open/config.h"
 
 #include "fuzz/fuzz.h"
 

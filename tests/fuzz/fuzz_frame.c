@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "net/frame.h"
+#include "net/peer/frame.h"
 
 #include "fuzz/fuzz.h"
 

@@ -2,21 +2,21 @@
  * Input: datagrams for a monitor without a key, each behind its size in 16 bits, from its senders,
  * other monitors and strangers. Between them its timers fire. Whatever comes, it goes on.
  */
-#include "bin/hbmon/monitor.h"
+#include "monitor/receiver/monitor.h"
 
 #include "fuzz/fuzz.h"
 
 /* What the fuzzer links has the library alone. */
-#include "bin/hbmon/monitor.c"
+#include "monitor/receiver/monitor.c"
 
 /* It comes first: it includes what these may not include any more. */
-#include "bin/hbmon/keyring.c"
-#include "bin/hbmon/observers.c"
-#include "bin/hbmon/pace.c"
-#include "bin/hbmon/places.c"
-#include "bin/hbmon/port.c"
+#include "monitor/keyring.c"
+#include "monitor/receiver/observers.c"
+#include "monitor/receiver/pace.c"
+#include "monitor/receiver/inventory.c"
+#include "monitor/receiver/port_probe.c"
 
-#include "bin/hbmon/datagrams.c"
+#include "monitor/receiver/udp_listener.c"
 
 /* There are no connections here. */
 void link_drop(struct member *m)

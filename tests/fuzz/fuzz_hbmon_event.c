@@ -2,12 +2,12 @@
  * Input: the names of fields and an event, two lines of the file in which a monitor keeps events.
  * An event that is read is written again as a line that means the same.
  */
-#include "bin/hbmon/event.h"
+#include "monitor/event/event.h"
 
 #include "fuzz/fuzz.h"
 
 /* What the fuzzer links has the library alone. */
-#include "bin/hbmon/event.c"
+#include "monitor/event/event.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

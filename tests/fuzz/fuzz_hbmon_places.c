@@ -2,12 +2,12 @@
  * Input: the file with the senders that there should be. Each of them is found by its name, and
  * those of a zone have its number.
  */
-#include "bin/hbmon/places.h"
+#include "monitor/receiver/inventory.h"
 
 #include "fuzz/fuzz.h"
 
 /* What the fuzzer links has the library alone. */
-#include "bin/hbmon/places.c"
+#include "monitor/receiver/inventory.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "codec/heartbeat.h"
+#include "codec/protocol/heartbeat.h"
 
 #include "fuzz/fuzz.h"
 

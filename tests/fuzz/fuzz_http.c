@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "net/http_parse.h"
+#include "net/http/http_parse.h"
 
 #include "fuzz/fuzz.h"
 

@@ -3,7 +3,7 @@
  * the connection. Whatever the pieces, the same body comes out, and the same is left behind it.
  */
 #include "base/buf.h"
-#include "net/http_response.h"
+#include "net/http/http_response.h"
 
 #include "fuzz/fuzz.h"
 

@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "codec/icmp.h"
+#include "codec/protocol/icmp.h"
 
 #include "fuzz/fuzz.h"
 

@@ -3,7 +3,7 @@
  * Whatever they say, all that is not ended can be restored and asks for a limited number of things,
  * and a transaction whose decision is in the log does nothing against it.
  */
-#include "core/txn/journal.h"
+#include "core/txn/txn_table.h"
 
 #include "fuzz/fuzz.h"
 

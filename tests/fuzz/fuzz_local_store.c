@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "client/open/store_open.h"
 #include "client/store.h"
-#include "client/store_open.h"
 #include "storage/rows.h"
 
 #include "fuzz/fuzz.h"

@@ -6,9 +6,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/out.h"
-#include "codec/manifest.h"
 #include "base/utf8.h"
+#include "codec/manifest/manifest.h"
+#include "os/out.h"
 
 #include "fuzz/fuzz.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/opt.h"
 #include "base/span.h"
+#include "cli/opt.h"
 
 #include "fuzz/fuzz.h"
 

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "codec/par2.h"
+#include "codec/manifest/par2.h"
 
 #include "fuzz/fuzz.h"
 

@@ -3,7 +3,7 @@
  * and is written again as the same bytes.
  */
 #include "base/path.h"
-#include "codec/parity.h"
+#include "codec/manifest/parity.h"
 
 #include "fuzz/fuzz.h"
 

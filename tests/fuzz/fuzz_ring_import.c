@@ -1,7 +1,7 @@
 /*
  * Input: one byte that chooses the format, then a configuration. What is accepted is a ring file.
  */
-#include "core/ring/import.h"
+#include "core/ring/import/import.h"
 #include "core/ring/spec.h"
 
 #include "fuzz/fuzz.h"

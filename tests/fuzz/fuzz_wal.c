@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fd.h"
+#include "os/fd.h"
 #include "storage/wal.h"
 
 #include "fuzz/fuzz.h"

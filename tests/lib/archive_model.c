@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "codec/md5.h"
+#include "codec/hash/md5.h"
 
 enum {
 	DIRS = 3,

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "codec/heartbeat.h"
-#include "codec/sha256.h"
+#include "codec/hash/sha256.h"
+#include "codec/protocol/heartbeat.h"
 
-/* codec/hmac, with a kernel of our choice. */
+/* codec/digest/hmac, with a kernel of our choice. */
 static sha256_fn *kernel;
 static sha256_fn *chosen_kernel(void)
 {
@@ -16,7 +16,7 @@ static sha256_fn *chosen_kernel(void)
 }
 #define sha256_kernel chosen_kernel
 #define BANNED_HOME_OF_STDERR
-#include "../../lib/codec/hmac.c" /* the copy in the library stays there */
+#include "codec/digest/hmac.c" /* the copy in the library stays there */
 
 enum {
 	BEATS = 300000

@@ -14,10 +14,10 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "base/clock.h"
-#include "client/etcd.h"
-#include "client/cluster.h"
-#include "client/store_open.h"
+#include "client/etcd/endpoints.h"
+#include "client/etcd/etcd.h"
+#include "client/open/store_open.h"
+#include "os/clock.h"
 
 enum {
 	CALL_MS = 5000,

@@ -27,9 +27,9 @@
 #include <unistd.h>
 
 #include "base/splitmix.h"
-#include "net/frame.h"
-#include "net/socket.h"
 #include "core/cluster/members.h"
+#include "net/peer/frame.h"
+#include "net/socket.h"
 
 enum {
 	MEMBERS_MAX = 16,

@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "codec/heartbeat.h"
+#include "codec/protocol/heartbeat.h"
 #include "net/udp.h"
 
 enum {

@@ -14,13 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/file.h"
 #include "codec/wire_buf.h"
 #include "core/txn/request.h"
 #include "net/socket.h"
-#include "net/sql.h"
+#include "net/sql/sql.h"
 #include "net/unix_socket.h"
+#include "os/fd.h"
+#include "os/file.h"
 
 enum {
 	CLIENTS_MAX = 1000

@@ -5,8 +5,8 @@
  *	lapse KEY		puts it with a short lease, and waits until that has ended
  *	renewed KEY		puts it with one that is renewed for longer than its time
  */
-#include "base/clock.h"
 #include "base/num.h"
+#include "os/clock.h"
 #include "stores/world.h"
 
 enum {

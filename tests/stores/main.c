@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/file.h"
-#include "client/store_open.h"
+#include "client/open/store_open.h"
+#include "os/file.h"
 #include "stores/world.h"
 
 enum {

@@ -8,8 +8,8 @@
  */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/num.h"
+#include "os/clock.h"
 #include "stores/world.h"
 
 enum {

@@ -8,13 +8,13 @@
 
 #include <errno.h>
 
+#include "api/api.h"
 #include "base/buf.h"
 #include "codec/wire_buf.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
-#include "net/http_server.h"
+#include "net/http/http_server.h"
 #include "net/loop.h"
-#include "api/api.h"
 #include "replica/replica.h"
 
 struct loop_timer {
@@ -182,7 +182,7 @@ static inline void host_pass(uint64_t ms)
 	host_turn();
 }
 
-/* --- net/http_server */
+/* --- net/http/http_server */
 
 void http_reply(struct http_request *request, unsigned status, const char *content_type,
 		struct span body)

@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 
 #include "base/mem.h"
-#include "net/http_server.h"
+#include "net/http/http_server.h"
 #include "unit/unit.h"
 
 enum {

@@ -4,8 +4,8 @@
 #ifndef UNIT_OPEN_STORE_H
 #define UNIT_OPEN_STORE_H
 
+#include "client/open/store_open.h"
 #include "client/store.h"
-#include "client/store_open.h"
 
 #include "unit/unit.h"
 

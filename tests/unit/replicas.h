@@ -11,7 +11,7 @@
 #include <ftw.h>
 #include <sys/stat.h>
 
-#include "base/clock.h"
+#include "os/clock.h"
 #include "replica/replica.h"
 
 #include "unit/kvs.h"

@@ -1,12 +1,12 @@
 /*
  * Which addresses of a member others hear of.
  */
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/mem.h"
-#include "client/options.h"
-#include "codec/xxh.h"
+#include "client/open/options.h"
+#include "codec/hash/xxh.h"
 #include "net/socket.h"
+#include "os/fd.h"
+#include "os/file.h"
 #include "unit/unit.h"
 
 #undef setjmp /* banned by what follows */

@@ -1,11 +1,11 @@
 /*
  * Messages of the API between JSON and structs. Replies and refusals are the bytes of etcd 3.4.23.
  */
-#include "codec/message.h"
+#include "codec/protocol/message.h"
 
 #include <errno.h>
 
-#include "codec/json_string.h"
+#include "codec/json/json_string.h"
 
 #include "unit/unit.h"
 

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "codec/base64.h"
-#include "codec/message.h"
+#include "codec/protocol/message.h"
 #include "core/kv/snapshot.h"
 
 #include "unit/unit.h"

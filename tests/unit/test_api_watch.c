@@ -3,7 +3,7 @@
  */
 #include "api/api.h"
 
-#include "codec/message.h"
+#include "codec/protocol/message.h"
 #include "unit/unit.h"
 
 #include "unit/api_ask.h"

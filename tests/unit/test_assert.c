@@ -3,8 +3,8 @@
  */
 #include "base/assert.h"
 
-#include "base/exit.h"
 #include "base/abort_hook.h"
+#include "base/exit.h"
 
 #include "unit/unit.h"
 

@@ -1,10 +1,10 @@
 /*
  * BLAKE3 by each kernel, against the official test vectors: byte i is i modulo 251.
  */
-#include "codec/blake3.h"
+#include "codec/hash/blake3.h"
 
 #include "codec/hex.h"
-#include "codec/lanes_kernel.h"
+#include "codec/hash/lanes_kernel.h"
 
 #include "unit/unit.h"
 

@@ -1,13 +1,13 @@
 /*
  * The frames of calls, and two ends that speak them.
  */
-#include "codec/call.h"
+#include "codec/protocol/call.h"
 
 #include <errno.h>
 #include <sys/socket.h>
 
 #include "codec/hex.h"
-#include "net/call_link.h"
+#include "rpc/call_link.h"
 #include "unit/unit.h"
 
 static void assert_bytes(const struct buf *b, const char *expected)

@@ -2,9 +2,9 @@
  * Checksums of devices and protocols: the check value of each CRC in the catalogue, known answers
  * of the simple sums, pieces of any size, and parameters that are wrong.
  */
-#include "codec/checksum.h"
+#include "codec/crc/checksum.h"
 
-#include "codec/checksum_table.h"
+#include "codec/crc/checksum_table.h"
 #include "codec/hex.h"
 
 #include "unit/unit.h"

@@ -8,8 +8,8 @@
 #include "unit/unit.h"
 
 #include "base/buf.h"
-#include "base/clock.h"
 #include "net/loop.h"
+#include "os/clock.h"
 #include "process/child_loop.h"
 #include "process/child_run.h"
 

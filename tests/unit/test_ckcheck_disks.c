@@ -1,7 +1,7 @@
 /*
  * Which devices are spinning disks, by a folder that is laid out as sysfs.
  */
-#include "bin/ckcheck/disks.h"
+#include "integrity/scan/disks.h"
 
 #include <sys/sysmacros.h>
 

@@ -2,10 +2,10 @@
  * A manifest in memory: what is saved, and that nobody else's change is lost.
  */
 #include "base/buf.h"
-#include "base/fd.h"
-#include "base/file.h"
 #include "base/mem.h"
-#include "bin/ckcheck/lines.h"
+#include "integrity/manifest/manifest_edit.h"
+#include "os/fd.h"
+#include "os/file.h"
 #include "unit/unit.h"
 
 #define LINE_A "900150983cd24fb0d6963f7d28e17f72  a\n"

@@ -1,11 +1,11 @@
 /*
  * The line that says how far long work is.
  */
-#include "bin/ckcheck/progress.h"
+#include "cli/progress.h"
 
 #include <fcntl.h>
 
-#include "base/log.h"
+#include "os/log.h"
 #include "unit/unit.h"
 
 enum {

@@ -1,7 +1,7 @@
 /*
  * A signal takes the half-made file away, and the process still dies by it.
  */
-#include "base/cleanup.h"
+#include "os/cleanup.h"
 
 #include <signal.h>
 #include <sys/stat.h>

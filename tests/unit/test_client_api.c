@@ -1,7 +1,7 @@
 /*
  * Programs as JSON of the etcd v3 API, its answers as replies, and what its refusals mean.
  */
-#include "client/etcd.h"
+#include "client/etcd/etcd.h"
 
 #include <errno.h>
 

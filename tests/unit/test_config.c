@@ -1,7 +1,7 @@
 /*
  * What a configuration file means.
  */
-#include "client/config.h"
+#include "client/open/config.h"
 
 #include <errno.h>
 

@@ -2,13 +2,13 @@
  * Files that carry checksums: whole ones pass, and a change of any byte that a checksum covers is
  * found, by zlib and by ISA-L.
  */
-#include "codec/container.h"
+#include "codec/archive/container.h"
 
 #include <errno.h>
 
 #include "base/mem.h"
-#include "codec/crc.h"
-#include "codec/gz.h"
+#include "codec/archive/gz.h"
+#include "codec/crc/crc.h"
 
 #include "fuzz/containers.h"
 #include "unit/unit.h"

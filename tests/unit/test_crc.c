@@ -1,9 +1,9 @@
 /*
  * Cyclic redundancy checks: known values, and sums continued over pieces.
  */
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 
-#include "codec/cpu.h"
+#include "codec/accel/cpu.h"
 
 #include "unit/unit.h"
 

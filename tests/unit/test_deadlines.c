@@ -1,7 +1,7 @@
 /*
  * Deadlines that move, against a search through all of them.
  */
-#include "base/deadlines.h"
+#include "collections/timer_heap.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * Decisions in a store that is a file: the first one counts, for all that ask.
  */
-#include "client/decision.h"
+#include "client/recipes/decision.h"
 
 #include <string.h>
 

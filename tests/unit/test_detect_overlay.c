@@ -1,7 +1,7 @@
 /*
  * What is announced of a sender, on a clock of its own.
  */
-#include "core/detect/overlay.h"
+#include "core/detect/suppression.h"
 
 #include "base/splitmix.h"
 #include "unit/unit.h"

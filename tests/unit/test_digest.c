@@ -2,7 +2,7 @@
  * Digests by name: known answers, pieces, and reuse. The answers are those of coreutils, xxhsum
  * and the RFCs.
  */
-#include "codec/digest.h"
+#include "codec/digest/digest.h"
 
 #include "codec/hex.h"
 

@@ -2,14 +2,14 @@
  * Digests of many texts at once are those of libcrypto, with each set of instructions that this
  * processor has.
  */
-#include "codec/digest_many.h"
+#include "codec/digest/digest_many.h"
 
 #include <errno.h>
 #include <openssl/evp.h>
 
-#include "codec/cpu.h"
-#include "codec/lanes_kernel.h"
-#include "codec/sha256.h"
+#include "codec/accel/cpu.h"
+#include "codec/hash/lanes_kernel.h"
+#include "codec/hash/sha256.h"
 
 #include "unit/unit.h"
 

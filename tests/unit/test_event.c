@@ -2,7 +2,7 @@
  * Events of histories in three formats: what each field says, which lines say nothing, and what is
  * refused with which words.
  */
-#include "codec/event.h"
+#include "core/history/event.h"
 
 #include "unit/unit.h"
 

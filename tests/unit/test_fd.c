@@ -1,7 +1,7 @@
 /*
  * Descriptors: short reads and writes end here, and errors are negative numbers.
  */
-#include "base/fd.h"
+#include "os/fd.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,16 +1,16 @@
 /*
  * Whole files: a reader sees the old or the new contents, whatever fails on the way.
  */
-#include "base/file.h"
+#include "os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/limit.h"
-#include "base/permissions.h"
+#include "os/fd.h"
+#include "os/permissions.h"
 
 #include "unit/unit.h"
 

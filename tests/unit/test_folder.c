@@ -1,15 +1,15 @@
 /*
  * The data folder: one user at a time, who is the one that it belongs to.
  */
-#include "storage/folder.h"
+#include "storage/data_directory.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "base/fd.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
+#include "os/fd.h"
 
 #include "unit/unit.h"
 

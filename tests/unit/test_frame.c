@@ -1,7 +1,7 @@
 /*
  * Frames: what is written comes out, and nothing else does.
  */
-#include "net/frame.h"
+#include "net/peer/frame.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 /*
  * The bytes of messages between members, which other versions must read.
  */
-#include "codec/gossip.h"
+#include "codec/protocol/gossip.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * gzip in memory: what was packed comes back, and damage does not.
  */
-#include "codec/gz.h"
+#include "codec/archive/gz.h"
 
 #include <errno.h>
 

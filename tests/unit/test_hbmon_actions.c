@@ -4,7 +4,7 @@
  */
 #include <stdio.h>
 
-#include "bin/hbmon/actions.h"
+#include "monitor/action/action_queue.h"
 #include "unit/unit.h"
 
 struct world {

@@ -1,7 +1,7 @@
 /*
  * Steps of an escalation as text.
  */
-#include "bin/hbmon/escalation.h"
+#include "monitor/action/escalation.h"
 #include "unit/unit.h"
 
 static void test_hbmon_escalation__a_command_may_have_commas_and_steps_have_an_order(void **state)

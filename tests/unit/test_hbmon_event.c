@@ -2,7 +2,7 @@
  * An event as a line of the journal.
  */
 #include "base/mem.h"
-#include "bin/hbmon/event.h"
+#include "monitor/event/event.h"
 #include "unit/unit.h"
 
 static void test_hbmon_event__what_is_saved_is_loaded_again(void **state)

@@ -4,10 +4,10 @@
 #include <fcntl.h>
 
 #include "base/buf.h"
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "bin/hbmon/event_log.h"
+#include "monitor/journal/event_log.h"
+#include "os/fd.h"
 #include "unit/unit.h"
 
 struct world {

@@ -1,7 +1,7 @@
 /*
  * The queue of a monitor's events.
  */
-#include "bin/hbmon/events.h"
+#include "monitor/event/event_queue.h"
 #include "unit/unit.h"
 
 struct reader {

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/fd.h"
 #include "base/num.h"
-#include "bin/hbmon/lines.h"
+#include "monitor/status/event_output.h"
+#include "os/fd.h"
 #include "unit/unit.h"
 
 struct world {

@@ -5,20 +5,20 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "codec/heartbeat.h"
+#include "codec/protocol/heartbeat.h"
 #include "core/detect/peer.h"
 #include "net/udp.h"
 #include "unit/unit.h"
 
 #undef setjmp /* banned by what follows */
-#include "bin/hbmon/monitor.c"
-#include "bin/hbmon/keyring.c"
-#include "bin/hbmon/observers.c"
-#include "bin/hbmon/pace.c"
-#include "bin/hbmon/places.c"
-#include "bin/hbmon/port.c"
+#include "monitor/receiver/monitor.c"
+#include "monitor/keyring.c"
+#include "monitor/receiver/observers.c"
+#include "monitor/receiver/pace.c"
+#include "monitor/receiver/inventory.c"
+#include "monitor/receiver/port_probe.c"
 
-#include "bin/hbmon/datagrams.c"
+#include "monitor/receiver/udp_listener.c"
 
 enum {
 	FRAMES_MAX = 16

@@ -3,7 +3,7 @@
  */
 #include <stdio.h>
 
-#include "bin/hbmon/page.h"
+#include "monitor/status/page.h"
 #include "unit/unit.h"
 
 struct world {

@@ -4,7 +4,7 @@
 #include "unit/unit.h"
 
 #undef setjmp /* banned by what follows */
-#include "bin/hbmon/places.c"
+#include "monitor/receiver/inventory.c"
 
 static void test_hbmon_places__a_line_names_a_sender_its_zone_and_group(void **state)
 {

@@ -2,7 +2,7 @@
  * What a monitor knows of a sender beyond its state: since when, whether it is announced, and what
  * people say of it.
  */
-#include "bin/hbmon/subjects.h"
+#include "monitor/event/subjects.h"
 #include "unit/unit.h"
 
 struct world {

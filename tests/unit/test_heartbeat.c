@@ -1,7 +1,7 @@
 /*
  * Heartbeats on the wire: what comes back, what is refused, and which copies count.
  */
-#include "codec/heartbeat.h"
+#include "codec/protocol/heartbeat.h"
 
 #include <errno.h>
 

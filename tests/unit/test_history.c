@@ -5,9 +5,9 @@
 
 #include <errno.h>
 
-#include "unit/unit.h"
 #include "unit/histories.h"
 #include "unit/text_history.h"
+#include "unit/unit.h"
 
 static struct event_word word(const char *text)
 {

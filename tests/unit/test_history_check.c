@@ -4,10 +4,10 @@
  */
 #include "core/history/check.h"
 
-#include "unit/unit.h"
 #include "unit/histories.h"
 #include "unit/small_histories.h"
 #include "unit/text_history.h"
+#include "unit/unit.h"
 
 enum {
 	CASES = 100000

@@ -4,10 +4,10 @@
  */
 #include "core/history/window.h"
 
-#include "unit/unit.h"
 #include "unit/histories.h"
 #include "unit/small_histories.h"
 #include "unit/text_history.h"
+#include "unit/unit.h"
 
 enum {
 	CASES = 20000

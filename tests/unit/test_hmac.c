@@ -1,7 +1,7 @@
 /*
  * HMAC-SHA256 against the vectors of RFC 4231.
  */
-#include "codec/hmac.h"
+#include "codec/digest/hmac.h"
 
 #include "codec/hex.h"
 #include "unit/unit.h"

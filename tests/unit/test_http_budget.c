@@ -1,7 +1,7 @@
 /*
  * What clients hold, by address.
  */
-#include "net/http_budget.h"
+#include "net/http/http_budget.h"
 
 #include "net/limit.h"
 #include "unit/unit.h"

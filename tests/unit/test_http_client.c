@@ -3,11 +3,11 @@
  * answer did not come, and that nothing is sent twice without leave. All of it holds for servers
  * with a name too, which are libcurl's.
  */
-#include "net/http_client.h"
+#include "net/http/http_client.h"
 
 #include <errno.h>
 
-#include "base/clock.h"
+#include "os/clock.h"
 #include "unit/http_servers.h"
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * What requests have alike: lists that any of them may leave, and a cap on the answer.
  */
-#include "net/http_exchange.h"
+#include "net/http/http_exchange.h"
 
 #include "unit/unit.h"
 

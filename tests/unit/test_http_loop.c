@@ -1,7 +1,7 @@
 /*
  * Requests on an event loop, to servers named by a number and by a name, which is libcurl's part.
  */
-#include "net/http_loop.h"
+#include "net/http/http_loop.h"
 
 #include "unit/http_servers.h"
 #include "unit/unit.h"

@@ -1,7 +1,7 @@
 /*
  * Answers of HTTP in pieces of every size: the same must come out of all.
  */
-#include "net/http_response.h"
+#include "net/http/http_response.h"
 
 #include "base/buf.h"
 #include "unit/unit.h"

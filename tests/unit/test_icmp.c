@@ -1,7 +1,7 @@
 /*
  * Pings: the bytes of the request, and which packets answer it.
  */
-#include "codec/icmp.h"
+#include "codec/protocol/icmp.h"
 
 #include "unit/unit.h"
 

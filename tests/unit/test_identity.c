@@ -1,7 +1,7 @@
 /*
  * Whose the servers of a URL are: one that lost its data may have begun a cluster of its own.
  */
-#include "client/identity.h"
+#include "client/etcd/identity.h"
 
 #include "client/store.h"
 

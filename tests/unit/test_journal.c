@@ -1,7 +1,7 @@
 /*
  * Lines of daemons: a pair is a pair, whatever is in it.
  */
-#include "daemon/journal.h"
+#include "daemon/log.h"
 
 #include "base/limit.h"
 #include "unit/unit.h"

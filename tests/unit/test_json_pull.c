@@ -1,7 +1,7 @@
 /*
  * JSON in one pass: values, names, escapes, what is skipped, and every way to be wrong.
  */
-#include "codec/json_pull.h"
+#include "codec/json/json_pull.h"
 
 #include <errno.h>
 #include <string.h>

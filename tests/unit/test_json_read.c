@@ -1,7 +1,7 @@
 /*
  * JSON from outside: values of every kind, what is not there, and the caps.
  */
-#include "codec/json_read.h"
+#include "codec/json/json_read.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 /*
  * JSON objects, one a line.
  */
-#include "codec/json_write.h"
+#include "codec/json/json_write.h"
 
 #include "unit/unit.h"
 #include "unit/written.h"

@@ -1,7 +1,7 @@
 /*
  * Keys that hosts share: what they are read from, and that nothing waits for ever.
  */
-#include "base/key_file.h"
+#include "os/key_file.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /*
  * Things that are found by keys of their own. tests/unit/test_map.c asks the same table for more.
  */
-#include "base/key_table.h"
+#include "collections/key_table.h"
 
 #include <stdio.h>
 

@@ -6,10 +6,10 @@
 
 #include <errno.h>
 
-#include "base/file.h"
 #include "base/limit.h"
 #include "codec/hex.h"
 #include "codec/wire_buf.h"
+#include "os/file.h"
 
 #include "core/kv/limit.h"
 #include "unit/unit.h"

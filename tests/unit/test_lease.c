@@ -2,10 +2,10 @@
  * A lease as its owner keeps it: the deadline counts from when the renewal was sent, and a lease
  * that is gone is over at once.
  */
-#include "client/lease.h"
+#include "client/recipes/lease.h"
 
-#include "base/clock.h"
 #include "client/backend.h"
+#include "os/clock.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * What a local store does when it is full, here of a megabyte, and when its file is damaged.
  */
-#include "client/local_state.h"
+#include "client/local/local_state.h"
 
 #include <errno.h>
 

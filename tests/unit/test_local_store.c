@@ -2,14 +2,14 @@
  * The store in a file as several processes share it, each with a handle of its own: what one writes
  * the other reads, across snapshots and the end of leases.
  */
+#include "client/open/store_open.h"
 #include "client/store.h"
-#include "client/store_open.h"
 
 #include <errno.h>
 #include <signal.h>
 #include <sqlite3.h>
 
-#include "base/clock.h"
+#include "os/clock.h"
 #include "storage/shared_log.h"
 
 #include "unit/unit.h"

@@ -2,7 +2,7 @@
  * Places in a queue, as one process has them. What happens between several is in
  * tests/e2e/dlock.bats.
  */
-#include "client/lock.h"
+#include "client/recipes/lock.h"
 
 #include <unistd.h>
 

@@ -1,7 +1,7 @@
 /*
  * Who may enter, over all small queues; and places as keys and values.
  */
-#include "client/lock_queue.h"
+#include "client/recipes/lock_queue.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * Lines for people: one line a message whatever is in it.
  */
-#include "base/log.h"
+#include "os/log.h"
 
 #include "base/limit.h"
 

@@ -7,7 +7,7 @@
 #include <signal.h>
 #include <sys/socket.h>
 
-#include "base/clock.h"
+#include "os/clock.h"
 #include "unit/unit.h"
 
 enum {

@@ -2,7 +2,7 @@
  * Lines of manifests: what is read as what, what is refused and why, and that all that is written
  * is read again.
  */
-#include "codec/manifest.h"
+#include "codec/manifest/manifest.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * Written manifests: byte for byte as coreutils, and read again as what was written.
  */
-#include "codec/manifest.h"
+#include "codec/manifest/manifest.h"
 
 #include "unit/unit.h"
 #include "unit/written.h"

@@ -1,7 +1,7 @@
 /*
  * The hash map: keys of any bytes, values that stay, order of insertion.
  */
-#include "base/map.h"
+#include "collections/map.h"
 
 #include "unit/unit.h"
 

@@ -2,11 +2,11 @@
  * MD5 in lanes: every kernel against libcrypto, for every length around a block and every count
  * around a batch.
  */
-#include "codec/md5.h"
+#include "codec/hash/md5.h"
 
 #include <openssl/evp.h>
 
-#include "codec/lanes_kernel.h"
+#include "codec/hash/lanes_kernel.h"
 
 #include "unit/unit.h"
 

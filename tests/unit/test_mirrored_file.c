@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "base/fd.h"
+#include "os/fd.h"
 
 #include "unit/unit.h"
 

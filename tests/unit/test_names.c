@@ -1,7 +1,7 @@
 /*
  * Whether the names of open files still mean them.
  */
-#include "storage/names.h"
+#include "storage/unlink_check.h"
 
 #include <errno.h>
 #include <sys/stat.h>

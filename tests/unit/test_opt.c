@@ -1,7 +1,7 @@
 /*
  * Options: every kind, every way to write one, and what is refused with which words.
  */
-#include "base/opt.h"
+#include "cli/opt.h"
 
 #include "base/err.h"
 

@@ -1,7 +1,7 @@
 /*
  * What the option tables say, and the body of main: the answer to stdout, complaints to stderr.
  */
-#include "base/opt_help.h"
+#include "cli/opt_help.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -1,14 +1,14 @@
 /*
  * Buffered output: order of bytes, and errors that cannot be missed.
  */
-#include "base/out.h"
+#include "os/out.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 
-#include "base/fd.h"
 #include "base/limit.h"
+#include "os/fd.h"
 
 #include "unit/unit.h"
 

@@ -2,7 +2,7 @@
  * PAR2 packets: what is written is read again in any order; what is not allowed is refused by name.
  * That the bytes are those of par2cmdline is for tests/e2e.
  */
-#include "codec/par2.h"
+#include "codec/manifest/par2.h"
 
 #include <errno.h>
 

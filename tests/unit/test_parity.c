@@ -1,7 +1,7 @@
 /*
  * The table of a parity set: read as it was written; damage and names that lead out are refused.
  */
-#include "codec/parity.h"
+#include "codec/manifest/parity.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 /*
  * Stored passwords: right and wrong ones, and the same key as from openssl.
  */
-#include "codec/password.h"
+#include "codec/digest/password.h"
 
 #include <errno.h>
 

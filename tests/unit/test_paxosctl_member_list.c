@@ -1,7 +1,7 @@
 /*
  * A member as a row, however many addresses it has.
  */
-#include "bin/paxosctl/member_list.h"
+#include "bin/paxosctl/cluster/member_list.h"
 
 #include "base/buf.h"
 #include "base/limit.h"

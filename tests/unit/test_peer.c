@@ -1,7 +1,7 @@
 /*
  * Two members in one process, over real sockets on one loop.
  */
-#include "net/peer.h"
+#include "net/peer/peer.h"
 
 #include <unistd.h>
 

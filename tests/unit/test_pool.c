@@ -1,7 +1,7 @@
 /*
  * Parallel work with results in order. The laws hold for every number of threads and every window.
  */
-#include "base/pool.h"
+#include "os/thread_pool.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

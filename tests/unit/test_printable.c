@@ -2,12 +2,12 @@
  * What may go to a terminal as it is, and how the rest is written out.
  */
 #include "base/printable.h"
-#include "base/terminal.h"
+#include "os/terminal.h"
 
 #include <errno.h>
 #include <sys/mman.h>
 
-#include "base/fd.h"
+#include "os/fd.h"
 
 #include "unit/unit.h"
 

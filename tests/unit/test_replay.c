@@ -8,16 +8,16 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/abort_hook.h"
 #include "base/assert.h"
 #include "base/exit.h"
-#include "base/fd.h"
-#include "base/file.h"
-#include "base/abort_hook.h"
+#include "core/cluster/blob.h"
 #include "core/consensus/paxos/paxos.h"
 #include "core/consensus/raft/raft.h"
 #include "core/consensus/zab/zab.h"
 #include "net/loop.h"
-#include "core/cluster/blob.h"
+#include "os/fd.h"
+#include "os/file.h"
 #include "trace/trace.h"
 
 #include "unit/unit.h"

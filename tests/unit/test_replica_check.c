@@ -5,9 +5,9 @@
 
 #include "unit/unit.h"
 
-#include "replica/state.h"
 #include "replica/seed.h"
-#include "storage/folder.h"
+#include "replica/state.h"
+#include "storage/data_directory.h"
 
 #include "unit/replicas.h"
 

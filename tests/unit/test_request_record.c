@@ -1,10 +1,10 @@
 /*
  * Records on a store whose answers get lost: before the change is made, or after.
  */
-#include "client/request_record.h"
+#include "client/recipes/request_record.h"
 
 #include "client/backend.h"
-#include "client/store_open.h"
+#include "client/open/store_open.h"
 #include "unit/unit.h"
 
 enum {

@@ -8,10 +8,10 @@
 
 #include "base/buf.h"
 #include "base/limit.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 enum {
 	KEYS = 20000,

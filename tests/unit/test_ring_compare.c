@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <math.h>
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 enum {
 	NODES = 5,

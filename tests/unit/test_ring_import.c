@@ -1,7 +1,7 @@
 /*
  * Configurations of peers become ring files.
  */
-#include "core/ring/import.h"
+#include "core/ring/import/import.h"
 
 #include <errno.h>
 

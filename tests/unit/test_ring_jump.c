@@ -5,12 +5,12 @@
 #include "core/ring/ring.h"
 
 #include "base/buf.h"
-#include "codec/digest.h"
+#include "codec/digest/digest.h"
+#include "codec/hash/xxh.h"
 #include "codec/hex.h"
-#include "codec/xxh.h"
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 static void test_ring_jump__published_values(void **state)
 {

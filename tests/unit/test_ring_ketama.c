@@ -4,11 +4,11 @@
  */
 #include "core/ring/ring.h"
 
-#include "codec/digest.h"
+#include "codec/digest/digest.h"
 #include "codec/hex.h"
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 static void add_text(struct digest *d, const char *text)
 {

@@ -8,11 +8,11 @@
 
 #include "base/buf.h"
 #include "base/limit.h"
-#include "codec/digest.h"
+#include "codec/digest/digest.h"
 #include "codec/hex.h"
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 static const char weighted[] = "10.0.0.1:11211 1\n10.0.0.2:11212 2\n10.0.0.3:11211 1\n"
 			       "10.0.0.4:11213 3\n10.0.0.5:11211 1\n";

@@ -9,8 +9,8 @@
 #include "base/buf.h"
 #include "base/limit.h"
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 enum {
 	KEYS = 5000

@@ -6,8 +6,8 @@
 #include "base/buf.h"
 #include "base/limit.h"
 
-#include "unit/unit.h"
 #include "unit/rings.h"
+#include "unit/unit.h"
 
 enum {
 	NODES = 100

@@ -1,7 +1,7 @@
 /*
  * The bound on round trips, as RFC 6298 has it.
  */
-#include "net/round_trip.h"
+#include "net/peer/round_trip.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * The same record in each form.
  */
-#include "codec/row.h"
+#include "cli/row.h"
 
 #include "unit/unit.h"
 #include "unit/written.h"

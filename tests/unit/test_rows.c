@@ -8,8 +8,8 @@
 #include <sqlite3.h>
 #include <stdatomic.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
+#include "os/clock.h"
 
 #include "unit/unit.h"
 

@@ -4,7 +4,7 @@
 #include "unit/unit.h"
 
 #undef setjmp /* banned by what follows */
-#include "bin/rpc/budget.c"
+#include "rpc/client/budget.c"
 
 static void test_rpc_budget__failures_use_it_up_and_successes_give_it_back(void **state)
 {

@@ -7,7 +7,7 @@
 
 #include "unit/unit.h"
 
-#include "storage/folder.h"
+#include "storage/data_directory.h"
 
 #include "unit/replicas.h"
 

@@ -1,9 +1,9 @@
 /*
  * SHA-1 of our own gives what libcrypto gives.
  */
-#include "codec/sha1.h"
+#include "codec/hash/sha1.h"
 
-#include "codec/digest.h"
+#include "codec/digest/digest.h"
 #include "codec/hex.h"
 
 #include "unit/unit.h"

@@ -1,7 +1,7 @@
 /*
  * SHA-256 against libcrypto, with the instructions of this processor and without.
  */
-#include "codec/sha256.h"
+#include "codec/hash/sha256.h"
 
 #include <openssl/sha.h>
 

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
-#include "base/fd.h"
 #include "base/mem.h"
+#include "os/fd.h"
 
 #include "unit/unit.h"
 

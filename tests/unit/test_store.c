@@ -2,8 +2,8 @@
  * The store on HTTP against servers that fail: what is asked again, what is not, and that a watch
  * goes on where it broke.
  */
+#include "client/open/store_open.h"
 #include "client/store.h"
-#include "client/store_open.h"
 
 #include "unit/http_servers.h"
 #include "unit/open_store.h"

@@ -2,8 +2,8 @@
  * Single bits of a store of this host, flipped one at a time while nobody uses it: the store is
  * refused, or it answers as before. Never is anything that was acknowledged undone without a word.
  */
+#include "client/open/store_open.h"
 #include "client/store.h"
-#include "client/store_open.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
  * Which file is the store of a user: all processes of one must come to the same, wherever they
  * start and whatever their environment lacks.
  */
-#include "client/options.h"
+#include "client/open/options.h"
 
 #include <pwd.h>
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 
 #include "unit/unit.h"
 
-#include "base/clock.h"
 #include "base/num.h"
+#include "os/clock.h"
 
 enum {
 	LONG_MS = 60000

@@ -1,7 +1,7 @@
 /*
  * The order is that of strcmp, whatever the strings have in common.
  */
-#include "base/text_sort.h"
+#include "collections/text_sort.h"
 
 #include "unit/unit.h"
 

@@ -1,7 +1,7 @@
 /*
  * The ordered map, against a sorted array.
  */
-#include "base/tree.h"
+#include "collections/tree.h"
 
 #include "unit/unit.h"
 

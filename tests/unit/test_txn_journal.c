@@ -2,7 +2,7 @@
  * A log that has grown is written again: what it says must stay the same.
  */
 #include "codec/wire_buf.h"
-#include "core/txn/journal.h"
+#include "core/txn/txn_table.h"
 #include "unit/unit.h"
 
 static const struct txn_description described = { .is_named = true,

@@ -5,7 +5,7 @@
  * read-only; in the end each participant has done what was decided; and what the user has heard
  * stays true.
  */
-#include "base/map.h"
+#include "collections/map.h"
 #include "core/txn/txn.h"
 
 #include "unit/unit.h"

@@ -1,7 +1,7 @@
 /*
  * Connections of those who do not prove who they are, beside members that want to meet.
  */
-#include "net/unproven.h"
+#include "net/peer/pending_auth.h"
 
 #include <unistd.h>
 

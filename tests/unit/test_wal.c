@@ -8,7 +8,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "base/fd.h"
+#include "os/fd.h"
 
 #include "unit/unit.h"
 

@@ -1,9 +1,9 @@
 /*
  * xxHash: known values, batches and pieces.
  */
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 
-#include "codec/cpu.h"
+#include "codec/accel/cpu.h"
 
 #include "unit/unit.h"
 

@@ -12,8 +12,8 @@
 
 #include <sys/mman.h>
 
-#include "base/fd.h"
-#include "base/out.h"
+#include "os/fd.h"
+#include "os/out.h"
 
 enum {
 	WRITTEN_BYTES = 1 << 16

@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "base/tree.h"
+#include "collections/tree.h"
 
 #include "base/banned.h"
 

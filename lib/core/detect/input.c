@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "base/num.h"
-#include "codec/heartbeat.h"
+#include "codec/protocol/heartbeat.h"
 
 #include "base/banned.h"
 

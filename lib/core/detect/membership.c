@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 
 #include "base/banned.h"
 

@@ -14,9 +14,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/map.h"
-#include "codec/gossip.h"
-#include "codec/heartbeat.h"
+#include "codec/protocol/gossip.h"
+#include "codec/protocol/heartbeat.h"
+#include "collections/map.h"
 
 enum {
 	MEMBERSHIP_MAX = 10000, /* those that are gone make room first */

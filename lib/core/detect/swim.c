@@ -12,7 +12,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 
 #include "base/banned.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "codec/cpu.h"
+#include "codec/accel/cpu.h"
 
 #include "base/banned.h"
 

@@ -14,9 +14,9 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "collections/map.h"
 
 #include "base/banned.h"
 

@@ -23,7 +23,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "codec/event.h"
+#include "core/history/event.h"
 #include "core/history/model.h"
 
 struct history;

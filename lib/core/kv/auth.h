@@ -15,8 +15,8 @@
 #include <stdint.h>
 
 #include "base/span.h"
-#include "base/tree.h"
 #include "codec/wire.h"
+#include "collections/tree.h"
 #include "core/kv/error.h"
 #include "core/kv/program.h"
 

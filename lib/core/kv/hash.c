@@ -5,7 +5,7 @@
 #include "core/kv/hash.h"
 
 #include "base/assert.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 #include "core/kv/state.h"
 
 #include "base/banned.h"

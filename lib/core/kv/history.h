@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "base/span.h"
-#include "base/tree.h"
+#include "collections/tree.h"
 
 /* One version of a key, in one allocation with its value. It never changes and never moves. */
 struct kv_record {

@@ -26,7 +26,7 @@
 
 #include "base/buf.h"
 #include "base/span.h"
-#include "base/tree.h"
+#include "collections/tree.h"
 #include "core/kv/entry.h"
 #include "core/kv/error.h"
 #include "core/kv/program.h"

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 #include "core/kv/hash.h"
 #include "core/kv/limit.h"
 #include "core/kv/state.h"

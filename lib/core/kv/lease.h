@@ -13,7 +13,7 @@
 
 #include <stdint.h>
 
-#include "base/tree.h"
+#include "collections/tree.h"
 #include "core/kv/entry.h"
 #include "core/kv/kv.h"
 

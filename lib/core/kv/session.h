@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "base/span.h"
-#include "base/tree.h"
+#include "collections/tree.h"
 #include "core/kv/kv.h"
 
 struct kv_session_result {

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "base/tree.h"
+#include "collections/tree.h"
 #include "core/kv/auth.h"
 #include "core/kv/changes.h"
 #include "core/kv/entry.h"

@@ -5,10 +5,10 @@
 
 #include "base/assert.h"
 #include "base/splitmix.h"
-#include "codec/crc.h"
-#include "codec/md5.h"
-#include "codec/sha1.h"
-#include "codec/xxh.h"
+#include "codec/crc/crc.h"
+#include "codec/hash/md5.h"
+#include "codec/hash/sha1.h"
+#include "codec/hash/xxh.h"
 #include "core/ring/balance.h"
 
 #include "base/banned.h"

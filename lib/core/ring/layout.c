@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "base/map.h"
+#include "collections/map.h"
 #include "core/ring/slots.h"
 #include "core/ring/tokens.h"
 

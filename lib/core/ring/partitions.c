@@ -13,7 +13,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 #include "core/ring/points.h"
 
 #include "base/banned.h"

@@ -13,7 +13,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
 #include "core/ring/graphite.h"
 #include "core/ring/peer_points.h"
 

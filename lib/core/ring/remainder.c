@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 
 #include "base/banned.h"
 

@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "codec/crc.h"
+#include "codec/crc/crc.h"
 #include "core/ring/circle.h"
 #include "core/ring/graphite.h"
 #include "core/ring/maglev.h"

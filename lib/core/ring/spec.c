@@ -7,12 +7,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/key_table.h"
 #include "base/limit.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/utf8.h"
+#include "collections/key_table.h"
+#include "collections/map.h"
 #include "core/ring/layout.h"
 #include "core/ring/slots.h"
 #include "core/ring/tokens.h"

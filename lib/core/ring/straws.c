@@ -13,10 +13,10 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "codec/xxh.h"
+#include "codec/hash/xxh.h"
+#include "collections/map.h"
 
 #include "base/banned.h"
 

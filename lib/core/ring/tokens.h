@@ -6,8 +6,8 @@
 #define CORE_RING_TOKENS_H
 
 #include "base/err.h"
-#include "base/map.h"
 #include "base/span.h"
+#include "collections/map.h"
 #include "core/ring/spec.h"
 
 /*

@@ -1,0 +1,372 @@
+/*
+ * hashring export: the configuration by which a peer places keys as the ring does; what `import`
+ * reads.
+ */
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "core/ring/import/haproxy_conf.h"
+#include "core/ring/layout.h"
+#include "core/ring/slots.h"
+#include "core/ring/tokens.h"
+#include "os/log.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	REDIS_BUS_OFFSET = 10000 /* from the port of clients to that of the cluster */
+};
+
+struct export_config {
+	const char *name;
+	const char *key; /* NULL: not given */
+	int layout; /* of a bare list; -1: as it says */
+};
+
+/* Whether a configuration can have the text as it is, also within double quotes. */
+static bool is_plain(const char *text, const char *special)
+{
+	for (; *text != '\0'; text++)
+		if ((unsigned char)*text < ' ' || strchr("\"\\", *text) != NULL ||
+		    strchr(special, *text) != NULL)
+			return false;
+	return true;
+}
+
+static const char *name_fault(const char *name)
+{
+	static const char allowed[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+
+	return name[0] == '\0' || name[0] == '-' || name[strspn(name, allowed)] != '\0'
+		       ? "must be letters, digits, _ and dots, or - between them"
+		       : NULL;
+}
+
+static const char *key_fault(const char *key)
+{
+	return key[0] == '\0' || !is_plain(key, "") ? "must be text without \" and \\" : NULL;
+}
+
+static struct export_config config = { .name = "cache", .layout = -1 };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
+	  .choices = ring_layout_names, .offset = offsetof(struct export_config, layout),
+	  .help = "layout of a bare list (default: ring)" },
+	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME", .fault = name_fault,
+	  .offset = offsetof(struct export_config, name),
+	  .help = "of the upstream, backend, pool or datacenter (default: cache)" },
+	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .fault = key_fault,
+	  .offset = offsetof(struct export_config, key),
+	  .help = "what nginx hashes (default: $request_uri), or the balance of haproxy (uri)" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static void add_number(struct out *out, const char *before, uint64_t number)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	out_add(out, span_str(before));
+	out_add(out, span_of(digits, num_put(number, digits)));
+}
+
+static void add_all(struct out *out, const char *const *texts)
+{
+	for (; *texts != NULL; texts++)
+		out_add(out, span_str(*texts));
+}
+
+/* A macro, so that a line of the configuration reads as one. */
+#define ADD(out, ...) add_all((out), (const char *const[]){ __VA_ARGS__, NULL })
+
+static void write_nginx(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	const char *key = c->key != NULL ? c->key : "$request_uri";
+	const char *quote = is_plain(key, " ;{}#'") ? "" : "\"";
+
+	ADD(out, "upstream ", c->name, " {\n\thash ", quote, key, quote,
+	    s->layout == RING_LAYOUT_NGINX_CONSISTENT ? " consistent;\n" : ";\n");
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const struct ring_node *n = &s->nodes[i];
+
+		ADD(out, "\tserver ", n->address);
+		if (n->weight != 1)
+			add_number(out, " weight=", n->weight);
+		ADD(out, n->state == RING_STATE_UP ? ";\n" : " down;\n");
+	}
+	ADD(out, "}\n");
+}
+
+/* Each server has its id, so that it keeps its place when another one is taken out. */
+static void write_haproxy(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	const char *hash = layout_hash_name(s);
+	struct span function = span_of(hash, span_find(span_str(hash), '+'));
+	struct buf own = BUF_INIT(LIMIT_NAME_BYTES);
+	const char *balance = c->key != NULL ? c->key : "uri whole";
+
+	if (s->balance.method != BALANCE_KEY) {
+		balance_format(&s->balance, &own);
+		balance = own.data;
+	}
+	ADD(out, "backend ", c->name, "\n");
+	/* In mode tcp, haproxy replaces these by round robin. */
+	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
+	    span_starts(span_str(balance), SPAN_LITERAL("hdr")))
+		ADD(out, "\tmode http\n");
+	ADD(out, "\tbalance ", balance, "\n\thash-type consistent ");
+	out_add(out, function);
+	ADD(out, s->is_avalanched ? " avalanche\n" : "\n");
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const struct ring_node *n = &s->nodes[i];
+
+		add_number(out, "\tserver s", n->id);
+		ADD(out, " ", n->address);
+		add_number(out, " id ", n->id);
+		if (n->weight != 1)
+			add_number(out, " weight ", n->weight);
+		if (n->state != RING_STATE_UP)
+			ADD(out, n->state == RING_STATE_BACKUP ? " backup" : " disabled");
+		ADD(out, "\n");
+	}
+	buf_release(&own);
+}
+
+static void write_twemproxy(const struct export_config *c, const struct ring_spec *s,
+			    struct out *out)
+{
+	const char tag[] = { s->tag_open, s->tag_close, '\0' };
+
+	ADD(out, c->name, ":\n  listen: 127.0.0.1:22121\n  hash: ", layout_hash_name(s),
+	    "\n  distribution: ketama\n");
+	if (tag[0] != '\0')
+		ADD(out, "  hash_tag: \"", tag, "\"\n");
+	ADD(out, "  servers:\n");
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const struct ring_node *n = &s->nodes[i];
+		bool needs_quotes = strchr("[*&!|>%`", n->address[0]) != NULL ||
+				    span_ends(span_str(n->label), SPAN_LITERAL(":"));
+		const char *quote = needs_quotes ? "\"" : "";
+
+		if (n->state != RING_STATE_UP)
+			log_warning("node %s is written as a comment: twemproxy has no state=%s",
+				    n->address, ring_state_names[n->state]);
+		ADD(out, n->state == RING_STATE_UP ? "   - " : "#  - ", quote, n->address);
+		add_number(out, ":", n->weight);
+		if (n->has_name)
+			ADD(out, " ", n->label);
+		ADD(out, quote, "\n");
+	}
+}
+
+/* What libketama and pylibmc read. */
+static void write_list(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	(void)c; /* a list has no name */
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		ADD(out, s->nodes[i].address);
+		add_number(out, "\t", s->nodes[i].weight);
+		ADD(out, "\n");
+	}
+}
+
+/* The port of HOST:PORT, or 0. */
+static uint64_t port_of(const char *address)
+{
+	const char *colon = strrchr(address, ':');
+	uint64_t port;
+
+	if (colon == NULL || num_parse(span_str(colon + 1), 1, UINT16_MAX, &port) < 0)
+		return 0;
+	return port;
+}
+
+/* HOST:PORT:WEIGHT,...: what dalli reads from MEMCACHE_SERVERS. */
+static void write_dalli(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	(void)c; /* a list has no name */
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		ADD(out, i > 0 ? "," : "", s->nodes[i].address);
+		add_number(out, ":", s->nodes[i].weight);
+	}
+	ADD(out, "\n");
+}
+
+/* As CLUSTER NODES answers. A ring knows no ids, so the masters are numbered. */
+static void write_redis(const struct export_config *c, const struct ring_spec *s, struct out *out)
+{
+	struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	(void)c; /* a cluster has no name */
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const char *address = s->nodes[i].address;
+		uint64_t bus = port_of(address) + REDIS_BUS_OFFSET;
+
+		buf_reset(&line);
+		buf_addf(&line, "%040x %s@%u master - 0 0 %u connected ", i + 1, address,
+			 bus <= UINT16_MAX ? (unsigned)bus : 0, i + 1);
+		ring_slots_put(s, i, ' ', &line);
+		out_add(out, span_trim(buf_span(&line)));
+		ADD(out, "\n");
+	}
+	buf_release(&line);
+}
+
+static int compare_tokens(const void *left, const void *right)
+{
+	const struct point *a = left, *b = right;
+
+	return a->at < b->at ? -1 : a->at > b->at;
+}
+
+/* As nodetool ring prints a datacenter: the last token, and then a line for each. */
+static void write_cassandra(const struct export_config *c, const struct ring_spec *s,
+			    struct out *out)
+{
+	struct point *tokens = mem_resize(NULL, s->token_count, sizeof(*tokens));
+	struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	memcpy(tokens, s->tokens, s->token_count * sizeof(*tokens));
+	qsort(tokens, s->token_count, sizeof(*tokens), compare_tokens);
+	ADD(out, "Datacenter: ", c->name, "\n==========\n",
+	    "Address          Rack         Status State   Load  Owns  Token\n");
+	buf_addf(&line, "%57s%lld\n", "", (long long)ring_token_at(tokens[s->token_count - 1].at));
+	out_add(out, buf_span(&line));
+	for (size_t i = 0; i < s->token_count; i++) {
+		const struct ring_node *n = &s->nodes[tokens[i].node];
+
+		buf_reset(&line);
+		buf_addf(&line, "%-16s %-12s Up     Normal  ?     ?     %lld\n", n->address,
+			 n->zone != NULL ? n->zone : "rack1",
+			 (long long)ring_token_at(tokens[i].at));
+		out_add(out, buf_span(&line));
+	}
+	buf_release(&line);
+	mem_free(tokens);
+}
+
+typedef void write_fn(const struct export_config *c, const struct ring_spec *s, struct out *out);
+
+static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
+	[RING_LAYOUT_KETAMA] = write_list,
+	[RING_LAYOUT_LIBMEMCACHED] = write_list,
+	[RING_LAYOUT_NGINX] = write_nginx,
+	[RING_LAYOUT_NGINX_CONSISTENT] = write_nginx,
+	[RING_LAYOUT_HAPROXY] = write_haproxy,
+	[RING_LAYOUT_TWEMPROXY] = write_twemproxy,
+	[RING_LAYOUT_LIBMEMCACHED_EQUAL] = write_list,
+	[RING_LAYOUT_LIBMEMCACHED_SPY] = write_list,
+	[RING_LAYOUT_HASH_RING] = write_list,
+	[RING_LAYOUT_DALLI] = write_dalli,
+	[RING_LAYOUT_REDIS] = write_redis,
+	[RING_LAYOUT_CASSANDRA] = write_cassandra,
+};
+
+/* What the peer cannot express of a node, so that it fails or places keys elsewhere; or NULL. */
+static const char *node_fault(enum ring_layout layout, const struct ring_node *n)
+{
+	write_fn *writer = writers[layout];
+	bool has_states =
+		writer == write_nginx || writer == write_haproxy || writer == write_twemproxy;
+	bool needs_port = writer == write_redis || writer == write_dalli ||
+			  (writer == write_twemproxy && n->address[0] != '/');
+
+	if (!is_plain(n->address, ";{}#'$,@") || !is_plain(n->label, "#"))
+		return "the peer cannot read this name";
+	if (n->weight == 0 && writer != write_haproxy)
+		return "the peer has no weight=0: remove the node";
+	if (n->state != RING_STATE_UP && !has_states)
+		return "the peer has no state=";
+	if (needs_port && port_of(n->address) == 0)
+		return "the peer needs HOST:PORT";
+	return NULL;
+}
+
+/* False, and said, for a key that the peer would not hash. */
+static bool can_hash_key(const struct export_config *c, const struct ring_spec *s)
+{
+	struct balance given = { .method = BALANCE_KEY };
+
+	if (c->key == NULL || writers[s->layout] == write_nginx)
+		return true;
+	(void)balance_parse(span_str(c->key), &given); /* other methods hash the whole key */
+	if (s->layout != RING_LAYOUT_HAPROXY)
+		log_error("--hash-key: only nginx and haproxy have one");
+	else if (!haproxy_is_hashing(span_str(c->key)))
+		log_error("--hash-key %s: haproxy needs a balance that hashes, such as "
+			  "'url_param id'",
+			  c->key);
+	else if (!balance_equal(&given, &s->balance))
+		log_error("--hash-key %s: haproxy would place keys differently from this ring; "
+			  "set source or uri with a balance line in the ring file",
+			  c->key);
+	else
+		return true;
+	return false;
+}
+
+/* False, and said, where the ring has what the peer cannot express. */
+static bool can_export(const struct export_config *c, const struct ring_spec *s, const char *path)
+{
+	const char *layout = ring_layout_names[s->layout];
+	const char tag[] = { s->tag_open, s->tag_close, '\0' };
+	bool has_tags = s->layout == RING_LAYOUT_TWEMPROXY || s->layout == RING_LAYOUT_REDIS;
+
+	if (writers[s->layout] == NULL) {
+		log_error("%s: layout %s has no configuration that export can write%s", path,
+			  layout,
+			  s->is_bare && c->layout < 0 ? "; name that of the peer with -l" : "");
+		return false;
+	}
+	if (tag[0] != '\0' && (!has_tags || !is_plain(tag, ""))) {
+		log_error("%s: the peer of layout %s cannot have the tag %s", path, layout, tag);
+		return false;
+	}
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		const char *fault = node_fault(s->layout, &s->nodes[i]);
+
+		if (fault != NULL) {
+			log_error("%s: node %s: %s", path, s->nodes[i].address, fault);
+			return false;
+		}
+	}
+	return can_hash_key(c, s);
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct export_config *c = given;
+	struct ring_spec spec;
+	enum exit_code code = ring_load(operands.items[0], NULL, c->layout, &spec);
+
+	if (code != EXIT_YES)
+		return code;
+	if (can_export(c, &spec, operands.items[0]))
+		writers[spec.layout](c, &spec, out);
+	else
+		code = EXIT_USAGE;
+	ring_spec_release(&spec);
+	return code;
+}
+
+const struct opt_verb export_verb = {
+	.name = "export",
+	.summary = "Prints the configuration of the peer that places keys as the ring does.",
+	.operands = "RING",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

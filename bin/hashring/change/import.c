@@ -1,0 +1,81 @@
+/*
+ * hashring import: a ring file from the configuration of a peer.
+ */
+#include <stddef.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/limit.h"
+#include "core/ring/import/import.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+struct import_config {
+	int format; /* enum ring_import_format, or -1 */
+	const char *section;
+};
+
+static enum exit_code import_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct import_config *c = config;
+	const char *path = operands.count > 0 ? operands.items[0] : "-";
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES), ring = BUF_INIT(LIMIT_CONFIG_BYTES);
+	struct ring_import_section section = { .name = span_str(c->section) };
+	struct err err;
+	int r;
+
+	if (c->format < 0) {
+		log_error("no format: give --from nginx, haproxy, twemproxy, redis, cassandra or "
+			  "ketama");
+		return EXIT_USAGE;
+	}
+	r = file_read(path, &text, &err);
+	if (r == 0)
+		r = ring_import((enum ring_import_format)c->format, buf_span(&text), &section,
+				&ring, &err);
+	if (r == 0)
+		out_add(out, buf_span(&ring));
+	else
+		log_error("%s: %s", path, err.text);
+	if (r == 0 && c->section[0] == '\0' && section.skipped > 0)
+		log_warning("%s: took section %.*s, and skipped %u other%s that no ring describes",
+			    path, (int)section.name.len, section.name.data, section.skipped,
+			    section.skipped == 1 ? "" : "s");
+	if (r == 0 && section.key.len > 0)
+		log_warning(
+			"%s: the peer hashes only \"%.*s\"; give hashring that value as the key",
+			path, (int)section.key.len, section.key.data);
+	if (r == 0 && section.warning != NULL)
+		log_warning("%s: %s", path, section.warning);
+	buf_release(&text);
+	buf_release(&ring);
+	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
+static struct import_config import_config = { .format = -1, .section = "" };
+
+/* clang-format off */
+static const struct opt import_options[] = {
+	{ .name = "from", .kind = OPT_CHOICE, .argument = "FORMAT", .choices = ring_import_names,
+	  .offset = offsetof(struct import_config, format),
+	  .help = "whose it is: nginx, haproxy, twemproxy, redis, cassandra or ketama" },
+	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME",
+	  .offset = offsetof(struct import_config, section),
+	  .help = "the upstream, backend, pool or datacenter, where there are several" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb import_verb = {
+	.name = "import",
+	.summary = "Prints the ring file that places keys as the configuration of a peer does.",
+	.operands = "[FILE]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = 1,
+	.options = import_options,
+	.config = &import_config,
+	.run = import_run,
+};

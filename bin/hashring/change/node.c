@@ -1,0 +1,285 @@
+/*
+ * hashring node: changes a ring file by one node, and tells what moves. The file is locked from
+ * reading to replacing, so that two changes at a time are both kept; it is replaced in one step.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/limit.h"
+#include "base/utf8.h"
+#include "core/ring/edit.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+#include "bin/hashring/output.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+#include "comparison.h"
+
+#include "base/banned.h"
+
+struct node_config {
+	const char *path;
+	int is_trial;
+	struct comparison comparison;
+};
+
+enum action_kind {
+	ACTION_ADD,
+	ACTION_REMOVE,
+	ACTION_SET
+};
+
+struct action {
+	const char *name;
+	enum action_kind kind;
+	const char *key, *value; /* ACTION_SET; value NULL: the operand behind the node */
+};
+
+static const struct action actions[] = {
+	{ .name = "add", .kind = ACTION_ADD },
+	{ .name = "rm", .kind = ACTION_REMOVE },
+	{ .name = "weight", .kind = ACTION_SET, .key = "weight" },
+	{ .name = "zone", .kind = ACTION_SET, .key = "zone" },
+	{ .name = "drain", .kind = ACTION_SET, .key = "state", .value = "drain" },
+	{ .name = "down", .kind = ACTION_SET, .key = "state", .value = "down" },
+	{ .name = "up", .kind = ACTION_SET, .key = "state", .value = "" },
+};
+
+/* The action with its number of operands, or NULL, and said. */
+static const struct action *find_action(struct opt_operands operands)
+{
+	const char *name = operands.items[0];
+
+	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+		const struct action *a = &actions[i];
+		bool needs_value = a->kind == ACTION_SET && a->value == NULL;
+
+		if (strcmp(name, a->name) != 0)
+			continue;
+		if (a->kind == ACTION_ADD || operands.count == (needs_value ? 3 : 2))
+			return a;
+		log_error("node %s: needs a node%s", name,
+			  needs_value ? " and a value" : " and nothing else");
+		return NULL;
+	}
+	log_error("%s: must be add, rm, weight, zone, drain, down or up", name);
+	return NULL;
+}
+
+static int edit_text(const struct action *a, struct opt_operands operands, struct span text,
+		     struct buf *to)
+{
+	struct span node = span_str(operands.items[1]);
+	struct buf facts = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	switch (a->kind) {
+	case ACTION_REMOVE:
+		return ring_edit_remove(text, node, to);
+	case ACTION_SET:
+		return ring_edit_set(text, node, span_str(a->key),
+				     span_str(a->value != NULL ? a->value : operands.items[2]), to);
+	case ACTION_ADD:
+		break;
+	}
+	for (size_t i = 2; i < operands.count; i++)
+		buf_addf(&facts, "%s%s", i > 2 ? " " : "", operands.items[i]);
+	ring_edit_add(text, node, buf_span(&facts), to);
+	buf_release(&facts);
+	return 0;
+}
+
+/* Slots and tokens that the file leaves open would be shared out anew among more or fewer nodes. */
+static int change_text(const struct action *a, struct opt_operands operands, struct span text,
+		       struct buf *to)
+{
+	struct buf fixed = BUF_INIT(2 * (size_t)LIMIT_CONFIG_BYTES); /* `to` has the cap */
+	struct ring_spec spec;
+	int r;
+
+	if (a->kind != ACTION_SET && ring_spec_parse(&spec, text, -1, NULL) == 0) {
+		if (spec.is_shared_out) {
+			ring_edit_write_shares(text, &spec, &fixed);
+			text = buf_span(&fixed);
+		}
+		ring_spec_release(&spec);
+	}
+	r = edit_text(a, operands, text, to);
+	buf_release(&fixed);
+	return r;
+}
+
+static enum exit_code load_text(const char *path, struct span text, struct loaded_ring *l)
+{
+	struct err err;
+	enum exit_code code;
+
+	if (ring_spec_parse(&l->spec, text, -1, &err) < 0) {
+		log_error("%s: %s", path, err.text);
+		return EXIT_MALFORMED;
+	}
+	code = ring_build(&l->spec, path, 1, &l->ring);
+	if (code != EXIT_YES)
+		ring_spec_release(&l->spec);
+	return code;
+}
+
+static enum exit_code compare_texts(const struct node_config *c, struct span old, struct span new,
+				    struct out *out)
+{
+	struct loaded_ring before, after;
+	enum exit_code code = load_text(c->path, old, &before);
+
+	if (code != EXIT_YES)
+		return code;
+	code = load_text(c->path, new, &after);
+	if (code == EXIT_YES) {
+		code = comparison_print(&c->comparison, &before, &after, out);
+		loaded_ring_release(&after);
+	}
+	loaded_ring_release(&before);
+	return code;
+}
+
+/* A bare list has no place for what this verb writes. */
+static bool is_ring_file(struct span text)
+{
+	struct span line, word;
+
+	text = utf8_without_mark(text);
+	while (span_cut(&text, '\n', &line)) {
+		line = span_trim(ring_spec_without_comment(line));
+		if (span_word(&line, &word))
+			return span_equal(word, SPAN_LITERAL("hashring"));
+	}
+	return false;
+}
+
+static enum exit_code change_file(const struct node_config *c, const struct action *action,
+				  struct opt_operands operands, struct out *out)
+{
+	struct buf old = BUF_INIT(LIMIT_CONFIG_BYTES), new = BUF_INIT(LIMIT_CONFIG_BYTES);
+	enum exit_code code = EXIT_YES;
+	struct err err;
+	int r = file_read(c->path, &old, &err);
+
+	if (r < 0) {
+		log_error("%s: %s", c->path, err.text);
+		code = exit_from_errno(r);
+	} else if (!is_ring_file(buf_span(&old))) {
+		log_error("%s: is a bare list: make it a ring file, whose first line is hashring 1 "
+			  "and whose nodes are lines such as node ADDRESS weight=2",
+			  c->path);
+		code = EXIT_MALFORMED;
+	} else if (change_text(action, operands, buf_span(&old), &new) < 0) {
+		log_error("%s: has no node %s", c->path, operands.items[1]);
+		code = EXIT_USAGE;
+	} else if (buf_error(&new) < 0) {
+		log_error("%s: would be longer than %d bytes", c->path, LIMIT_CONFIG_BYTES);
+		code = EXIT_MALFORMED;
+	}
+	if (code == EXIT_YES)
+		code = compare_texts(c, buf_span(&old), buf_span(&new), out);
+	if (code == EXIT_YES && out_flush(out) < 0)
+		code = EXIT_IO; /* the reason is told at the end */
+	if (code == EXIT_YES && !c->is_trial)
+		code = output_replace(c->path, buf_span(&new));
+	else if (code != EXIT_YES)
+		log_error("%s: stays as it is", c->path);
+	buf_release(&old);
+	buf_release(&new);
+	return code;
+}
+
+/* Why the ring file would say something else than operand i does; or NULL. */
+static const char *operand_fault(const struct action *a, struct span word, size_t i)
+{
+	if (word.len == 0)
+		return "cannot be empty";
+	for (size_t k = 0; k < word.len; k++)
+		if ((unsigned char)word.data[k] <= ' ')
+			return "cannot have a blank or a control character";
+	if (a->kind != ACTION_ADD)
+		return NULL;
+	if (word.data[0] == '#')
+		return "cannot begin with #";
+	if (i > 1)
+		return span_find(word, '=') == word.len - 1 ? "needs something behind =" : NULL;
+	if (span_find(word, '=') < word.len)
+		return "cannot have =: write NODE weight=2";
+	return span_find(word, ',') < word.len ? "cannot have a comma: add one at a time" : NULL;
+}
+
+static bool are_operands_good(const struct action *a, struct opt_operands operands)
+{
+	for (size_t i = 1; i < operands.count; i++) {
+		const char *fault = operand_fault(a, span_str(operands.items[i]), i);
+
+		if (fault != NULL) {
+			log_error("node %s: a %s %s", a->name, i == 1 ? "node" : "value", fault);
+			return false;
+		}
+	}
+	return true;
+}
+
+static enum exit_code node_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct node_config *c = config;
+	const struct action *action = find_action(operands);
+	enum exit_code code;
+	struct err err;
+	int lock;
+
+	if (action == NULL)
+		return EXIT_USAGE;
+	if (c->path == NULL || strcmp(c->path, "-") == 0) {
+		log_error("no ring file: give --ring RING");
+		return EXIT_USAGE;
+	}
+	if (!are_operands_good(action, operands))
+		return EXIT_USAGE;
+	lock = safe_path_open_locked(c->path, O_RDONLY, 0);
+	if (lock < 0) {
+		err_set_errno(&err, lock);
+		log_error("%s: %s", c->path, err.text);
+		return exit_from_errno(lock);
+	}
+	code = change_file(c, action, operands, out);
+	(void)fd_close(lock); /* nothing was written to it */
+	return code;
+}
+
+static struct node_config node_config = { .comparison = { .max_move = COMPARISON_ALL } };
+
+/* clang-format off */
+static const struct opt node_options[] = {
+	{ .name = "ring", .kind = OPT_TEXT, .argument = "RING", .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct node_config, path), .help = "the ring file to change" },
+	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct node_config, is_trial),
+	  .help = "print what would move, and change nothing" },
+	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
+	  .offset = offsetof(struct node_config, comparison.max_move),
+	  .help = "change nothing and exit with 1 when more than this moves" },
+	{ .name = "json", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct node_config, comparison.is_json),
+	  .help = "print pairs of nodes as JSON objects" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb node_verb = {
+	.name = "node",
+	.summary = "Changes one node of a ring file, and prints what moves.",
+	.operands = "add|rm|weight|zone|drain|down|up NODE [VALUE...]",
+	.operands_min = 2,
+	.operands_max = SIZE_MAX,
+	.options = node_options,
+	.config = &node_config,
+	.run = node_run,
+};

@@ -1,0 +1,126 @@
+/*
+ * hashring plan: what a change of the ring moves, before it is made.
+ */
+#include <string.h>
+
+#include "os/log.h"
+#include "bin/hashring/input.h"
+#include "bin/hashring/output.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+#include "comparison.h"
+#include "steps.h"
+
+#include "base/banned.h"
+
+struct plan_config {
+	int layout; /* enum ring_layout, for bare lists; -1: not given */
+	struct record_choice records;
+	struct comparison comparison;
+	uint64_t steps; /* 0: not given */
+	const char *output;
+};
+
+/* What would be ignored is refused. */
+static const char *find_fault(const struct plan_config *c)
+{
+	bool reads_keys = c->comparison.reads_keys || c->comparison.lists_keys;
+
+	if (c->comparison.rate > 0 && !reads_keys)
+		return "--rate: needs --keys or --moves, and the bytes of each key behind a tab";
+	if (c->steps > 0 && reads_keys)
+		return "--steps: computes without keys; compare the files of --output by --keys";
+	if (c->steps == 0 && c->output != NULL)
+		return "--output: needs --steps";
+	return NULL;
+}
+
+static enum exit_code compare(const struct plan_config *c, const struct comparison *comparison,
+			      const struct loaded_ring *old, const struct loaded_ring *new,
+			      struct out *out)
+{
+	struct steps_config steps = { .count = c->steps,
+				      .output = c->output,
+				      .comparison = *comparison };
+
+	return c->steps > 0 ? steps_print(&steps, old, new, out)
+			    : comparison_print(comparison, old, new, out);
+}
+
+static enum exit_code plan_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct plan_config *c = config;
+	struct comparison comparison = c->comparison;
+	struct ring_choice choice = { .layout = c->layout };
+	struct loaded_ring old, new;
+	const char *fault = find_fault(c);
+	enum exit_code code;
+
+	if (fault != NULL) {
+		log_error("%s", fault);
+		return EXIT_USAGE;
+	}
+	comparison.records = c->records;
+	comparison.reads_keys |= comparison.lists_keys;
+	choice.path = operands.items[0];
+	code = loaded_ring_open(&old, &choice, comparison.reads_keys, 1);
+	if (code != EXIT_YES)
+		return code;
+	choice.path = operands.items[1];
+	code = loaded_ring_open(&new, &choice, comparison.reads_keys, 1);
+	if (code == EXIT_YES) {
+		if (!comparison.reads_keys && c->steps == 0 && input_may_have_records())
+			log_warning("standard input is not read: give --keys if it has keys");
+		code = compare(c, &comparison, &old, &new, out);
+		loaded_ring_release(&new);
+	}
+	loaded_ring_release(&old);
+	return code;
+}
+
+static struct plan_config plan_config = { .layout = -1,
+					  .comparison = { .max_move = COMPARISON_ALL } };
+
+/* clang-format off */
+static const struct opt plan_options[] = {
+	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
+	  .choices = ring_layout_names, .offset = offsetof(struct plan_config, layout),
+	  .help = "layout of bare lists (default: ring)" },
+	{ .name = "keys", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct plan_config, comparison.reads_keys),
+	  .help = "count the keys of standard input: KEY or KEY TAB BYTES a line" },
+	{ .name = "moves", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct plan_config, comparison.lists_keys),
+	  .help = "as --keys, and print each key that moves: KEY, OLD NODE, NEW NODE, BYTES" },
+	{ .name = "steps", .kind = OPT_NUMBER, .argument = "N", .min = 2, .max = LIMIT_RING_STEPS,
+	  .offset = offsetof(struct plan_config, steps),
+	  .help = "go there in this many steps, and print the weights of each" },
+	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
+	  .hint = OPT_HINT_FILE, .fault = output_fault,
+	  .offset = offsetof(struct plan_config, output),
+	  .help = "write the ring file of each step; %n stands for its number" },
+	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
+	  .offset = offsetof(struct plan_config, comparison.max_move),
+	  .help = "exit with 1 when more than this moves, in one step if there are several" },
+	{ .name = "rate", .kind = OPT_SIZE, .argument = "BYTES", .min = 1, .max = UINT64_MAX,
+	  .offset = offsetof(struct plan_config, comparison.rate),
+	  .help = "say how long the move takes at this many bytes a second" },
+	{ .name = "json", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct plan_config, comparison.is_json),
+	  .help = "print pairs of nodes as JSON objects" },
+	RECORD_OPTIONS(plan_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb plan_verb = {
+	.name = "plan",
+	.summary = "Prints how much a change of the ring would move, from which node to which.",
+	.operands = "OLD NEW",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = plan_options,
+	.config = &plan_config,
+	.run = plan_run,
+};

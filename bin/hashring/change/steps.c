@@ -1,0 +1,356 @@
+/*
+ * Weights are whole numbers, and a node often has the weight 1. So all weights are multiplied where
+ * that moves no key: layout ring has the same points with four times the weights and a fourth of
+ * the vnodes, and others look only at the parts of the sum. Where it does move keys, a step has the
+ * whole weight that is nearest.
+ */
+#include "steps.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "cli/row.h"
+#include "collections/map.h"
+#include "core/ring/layout.h"
+#include "os/log.h"
+#include "bin/hashring/output.h"
+#include "bin/hashring/pairs.h"
+#include "bin/hashring/shares.h"
+
+#include "base/banned.h"
+
+/* What may be multiplied. */
+enum staging {
+	STAGING_NONE, /* the layout has no weights */
+	STAGING_WHOLE,
+	STAGING_PARTS,
+	STAGING_POINTS
+};
+
+static const enum staging stagings[] = {
+	[RING_LAYOUT_RING] = STAGING_POINTS,        [RING_LAYOUT_KETAMA] = STAGING_PARTS,
+	[RING_LAYOUT_LIBMEMCACHED] = STAGING_PARTS, [RING_LAYOUT_TWEMPROXY] = STAGING_PARTS,
+	[RING_LAYOUT_ENVOY] = STAGING_PARTS,        [RING_LAYOUT_ENVOY_MAGLEV] = STAGING_PARTS,
+	[RING_LAYOUT_HASH_RING] = STAGING_PARTS,    [RING_LAYOUT_DALLI] = STAGING_PARTS,
+	[RING_LAYOUT_BALANCED] = STAGING_PARTS,     [RING_LAYOUT_RENDEZVOUS] = STAGING_PARTS,
+	[RING_LAYOUT_TREE] = STAGING_PARTS,         [RING_LAYOUT_MULTI_PROBE] = STAGING_WHOLE,
+	[RING_LAYOUT_NGINX] = STAGING_WHOLE,        [RING_LAYOUT_NGINX_CONSISTENT] = STAGING_WHOLE,
+	[RING_LAYOUT_HAPROXY] = STAGING_WHOLE,      [RING_LAYOUT_MODULO] = STAGING_WHOLE,
+	[RING_LAYOUT_MAGLEV] = STAGING_PARTS,
+};
+
+static enum staging staging_of(enum ring_layout layout)
+{
+	return layout < sizeof(stagings) / sizeof(stagings[0]) ? stagings[layout] : STAGING_NONE;
+}
+
+/* A node of one ring or of both. */
+struct member {
+	const struct ring_node *old, *new; /* one of them may be NULL */
+	uint64_t weight; /* in this step, as multiplied */
+	uint32_t place; /* in the ring of this step, or PAIRS_NONE */
+};
+
+struct steps {
+	const struct steps_config *config;
+	const struct loaded_ring *old, *new;
+	enum staging staging;
+	struct member *members; /* the nodes of NEW in their order, then those that leave */
+	uint32_t member_count;
+	double unit; /* what the weight 1 has become in this step */
+	struct out *out;
+};
+
+/* --- The ring of a step */
+
+static bool is_up(const struct ring_node *n)
+{
+	return n != NULL && n->state == RING_STATE_UP;
+}
+
+/* Taken out before and after: what keeps its state keeps its points too. */
+static bool stays_out(const struct member *m)
+{
+	return m->old != NULL && m->new != NULL && !is_up(m->old) && !is_up(m->new);
+}
+
+/* The weight between both rings, times the number of steps. */
+static uint64_t weight_at(const struct steps *s, const struct member *m, uint64_t step)
+{
+	bool is_ring = s->staging == STAGING_POINTS;
+	uint64_t from = is_up(m->old) || stays_out(m) ? m->old->weight : 0;
+	uint64_t to = is_up(m->new) || stays_out(m) ? m->new->weight : 0;
+
+	return from * (is_ring ? s->old->spec.vnodes : 1) * (s->config->count - step) +
+	       to * (is_ring ? s->new->spec.vnodes : 1) * step;
+}
+
+/* Sets the weight of each member, and returns how many vnodes a unit of it has. */
+static uint32_t choose_weights(struct steps *s, uint64_t step)
+{
+	uint64_t count = s->config->count, divisor = 0;
+
+	if (s->staging == STAGING_POINTS)
+		divisor = s->new->spec.vnodes;
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		struct member *m = &s->members[i];
+
+		m->weight = weight_at(s, m, step);
+		if (s->staging != STAGING_PARTS)
+			m->weight = (m->weight + count / 2) / count;
+		divisor = shares_common_divisor(divisor, m->weight);
+	}
+	if (s->staging == STAGING_WHOLE || divisor == 0)
+		divisor = 1;
+	for (uint32_t i = 0; i < s->member_count; i++)
+		s->members[i].weight /= divisor;
+	s->unit = s->staging == STAGING_POINTS  ? (double)s->new->spec.vnodes / (double)divisor
+		  : s->staging == STAGING_PARTS ? (double)count / (double)divisor
+						: 1;
+	return s->staging == STAGING_POINTS ? (uint32_t)divisor : s->new->spec.vnodes;
+}
+
+/* Nodes are those of the rings that were read; only the array is new. */
+static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_ring *l)
+{
+	char name[NUM_TEXT_BYTES + 8] = "step ";
+
+	name[5 + num_put(step, name + 5)] = '\0';
+	l->spec = s->new->spec;
+	l->spec.vnodes = choose_weights(s, step);
+	l->spec.nodes = mem_zalloc(s->member_count, sizeof(l->spec.nodes[0]));
+	l->spec.node_count = 0;
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		struct member *m = &s->members[i];
+		struct ring_node *n = &l->spec.nodes[l->spec.node_count];
+
+		m->place = PAIRS_NONE;
+		if (m->weight == 0 && (m->old == NULL || m->new == NULL))
+			continue; /* not there yet, or not any more */
+		if (m->weight > LIMIT_RING_WEIGHT) {
+			log_error("%s: node %s would need the weight %llu, above %d: take fewer "
+				  "steps",
+				  name, (m->new != NULL ? m->new : m->old)->address,
+				  (unsigned long long)m->weight, LIMIT_RING_WEIGHT);
+			mem_free(l->spec.nodes);
+			return EXIT_USAGE;
+		}
+		*n = *(m->new != NULL ? m->new : m->old);
+		n->weight = (uint32_t)m->weight;
+		n->state = stays_out(m) ? n->state : RING_STATE_UP;
+		m->place = l->spec.node_count++;
+	}
+	if (ring_build(&l->spec, name, 1, &l->ring) == EXIT_YES)
+		return EXIT_YES;
+	mem_free(l->spec.nodes);
+	return EXIT_MALFORMED;
+}
+
+/* The last step is NEW as it is. */
+static void set_last_weights(struct steps *s)
+{
+	s->unit = 1;
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		struct member *m = &s->members[i];
+
+		m->weight = is_up(m->new) ? m->new->weight : 0;
+		m->place = m->new != NULL ? (uint32_t)(m->new - s->new->spec.nodes) : PAIRS_NONE;
+	}
+}
+
+/* --- What is said of it */
+
+static void add_fact(struct buf *b, const char *key, const char *value)
+{
+	buf_addf(b, " %s=%s", key, value);
+}
+
+static enum exit_code write_ring(const struct steps *s, const struct ring_spec *spec,
+				 const char *step)
+{
+	struct buf b = BUF_INIT(LIMIT_CONFIG_BYTES);
+	char *path = output_path(s->config->output, step);
+	enum exit_code code;
+
+	buf_addf(&b, "hashring 1\nlayout %s\nhash %s\n", ring_layout_names[spec->layout],
+		 layout_hash_name(spec));
+	if (spec->layout == RING_LAYOUT_RING)
+		buf_addf(&b, "vnodes %u\n", spec->vnodes);
+	if (spec->seed != 0)
+		buf_addf(&b, "seed %llu\n", (unsigned long long)spec->seed);
+	if (spec->balance.method != BALANCE_KEY) {
+		buf_add_str(&b, "balance ");
+		balance_format(&spec->balance, &b);
+		buf_add_char(&b, '\n');
+	}
+	if (spec->tag_open != '\0')
+		buf_addf(&b, "tag %c%c\n", spec->tag_open, spec->tag_close);
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		const struct ring_node *n = &spec->nodes[i];
+
+		buf_addf(&b, "node %s weight=%u", n->address, n->weight);
+		if (n->has_name)
+			add_fact(&b, "name", n->label);
+		if (n->zone != NULL)
+			add_fact(&b, "zone", n->zone);
+		if (n->has_own_id)
+			buf_addf(&b, " id=%u", n->id);
+		if (n->state != RING_STATE_UP)
+			add_fact(&b, "state", ring_state_names[n->state]);
+		buf_add_char(&b, '\n');
+	}
+	code = output_replace(path, buf_span(&b));
+	buf_release(&b);
+	mem_free(path);
+	return code;
+}
+
+/* A row for each node whose weight differs between OLD and NEW. */
+static void print_weights(const struct steps *s, uint64_t step, const struct loaded_ring *l)
+{
+	double *shares = mem_zalloc(l->spec.node_count, sizeof(*shares));
+
+	(void)shares_measure(l->ring, l->spec.node_count, shares);
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		const struct member *m = &s->members[i];
+		const struct ring_node *n = m->new != NULL ? m->new : m->old;
+		uint64_t whole = s->config->count;
+		struct row row;
+
+		if (weight_at(s, m, 0) == weight_at(s, m, whole))
+			continue;
+		row_open(&row, s->out, s->config->comparison.is_json ? ROW_JSON : ROW_TSV);
+		row_number(&row, "step", step);
+		row_text(&row, "node", span_str(n->address));
+		row_decimal(&row, "weight", (double)m->weight / s->unit);
+		row_decimal(&row, "percent", m->place == PAIRS_NONE ? 0 : shares[m->place] * 100);
+		row_close(&row);
+	}
+	mem_free(shares);
+}
+
+static enum exit_code report_step(const struct steps *s, uint64_t step,
+				  const struct loaded_ring *before, const struct loaded_ring *after)
+{
+	struct comparison comparison = s->config->comparison;
+	enum exit_code code = EXIT_YES;
+	char digits[NUM_TEXT_BYTES];
+
+	digits[num_put(step, digits)] = '\0';
+	print_weights(s, step, after);
+	if (s->config->output != NULL)
+		code = write_ring(s, &after->spec, digits);
+	comparison.step = step;
+	return code != EXIT_YES ? code : comparison_print(&comparison, before, after, s->out);
+}
+
+/* --- All steps */
+
+static void release_step(struct loaded_ring *l)
+{
+	ring_free(l->ring);
+	mem_free(l->spec.nodes);
+}
+
+static enum exit_code print_all(struct steps *s)
+{
+	struct loaded_ring before = *s->old, after = { .ring = NULL };
+	enum exit_code worst = EXIT_YES, code = EXIT_YES;
+
+	for (uint64_t step = 1; step < s->config->count && code <= EXIT_NO; step++) {
+		code = build_step(s, step, &after);
+		if (code != EXIT_YES)
+			break;
+		code = report_step(s, step, &before, &after);
+		worst = exit_worse(worst, code);
+		if (step > 1)
+			release_step(&before);
+		before = after;
+	}
+	if (code <= EXIT_NO) {
+		set_last_weights(s);
+		code = report_step(s, s->config->count, &before, s->new);
+	}
+	if (before.ring != s->old->ring)
+		release_step(&before);
+	return exit_worse(worst, code);
+}
+
+static void find_members(struct steps *s)
+{
+	struct node_pair *pairs = pairs_of(&s->old->spec, &s->new->spec, &s->member_count);
+
+	s->members = mem_zalloc(s->member_count, sizeof(s->members[0]));
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		if (pairs[i].old != PAIRS_NONE)
+			s->members[i].old = &s->old->spec.nodes[pairs[i].old];
+		if (pairs[i].new != PAIRS_NONE)
+			s->members[i].new = &s->new->spec.nodes[pairs[i].new];
+	}
+	mem_free(pairs);
+}
+
+/* A node that takes the name= of one at another address: both cannot be in one ring. */
+static bool has_successor(const struct steps *s)
+{
+	struct map labels;
+	bool is_found = false;
+
+	map_init(&labels, 0);
+	for (uint32_t i = 0; i < s->member_count && !is_found; i++) {
+		const struct member *m = &s->members[i];
+
+		is_found =
+			!map_add(&labels, span_str((m->new != NULL ? m->new : m->old)->label), i);
+	}
+	map_release(&labels);
+	return is_found;
+}
+
+/* Why there are no steps between both; NULL where there are. */
+static const char *find_fault(const struct steps *s)
+{
+	const struct ring_spec *old = &s->old->spec, *new = &s->new->spec;
+
+	if (old->layout != new->layout || !ring_hash_alike(s->old->ring, s->new->ring))
+		return "the rings differ in more than their nodes and weights";
+	if (s->staging == STAGING_NONE)
+		return "the layout has no weights";
+	if (has_successor(s))
+		return "a node has the name= of another one, and so its keys: no steps are needed";
+	for (uint32_t i = 0; i < s->member_count; i++) {
+		const struct member *m = &s->members[i];
+
+		if (old->layout == RING_LAYOUT_HAPROXY &&
+		    !(m->new != NULL ? m->new : m->old)->has_own_id)
+			return "each server of haproxy needs an id=, or a change renumbers it";
+		if (m->old != NULL && m->new != NULL &&strcmp(m->old->label, m->new->label) != 0)
+			return "a node has another name= in the new ring";
+	}
+	return NULL;
+}
+
+enum exit_code steps_print(const struct steps_config *config, const struct loaded_ring *old,
+			   const struct loaded_ring *new, struct out *out)
+{
+	struct steps s = { .config = config,
+			   .old = old,
+			   .new = new,
+			   .staging = staging_of(new->spec.layout),
+			   .out = out };
+	enum exit_code code = EXIT_USAGE;
+	const char *fault;
+
+	find_members(&s);
+	fault = find_fault(&s);
+	if (fault != NULL)
+		log_error("--steps: %s", fault);
+	else
+		code = print_all(&s);
+	mem_free(s.members);
+	return code;
+}

@@ -1,0 +1,161 @@
+/*
+ * The owner of a key and the nodes behind it are asked in turn. Where all of them are full, the
+ * least loaded of all nodes takes the key: so there is always an answer. With replicas each copy
+ * counts as a key, and no node takes two copies of one.
+ */
+#include "bounded.h"
+
+#include <stdbool.h>
+
+#include "base/mem.h"
+#include "os/log.h"
+#include "bin/hashring/input.h"
+#include "bin/hashring/shares.h"
+
+#include "base/banned.h"
+
+enum {
+	MORE_ASKED = 7 /* nodes that are asked behind those of a key */
+};
+
+struct bounded {
+	const struct ring *ring;
+	uint32_t node_count, replicas, next_count;
+	double cap, weight_sum;
+	double *weights; /* by node; 0 for one that takes no keys */
+	uint64_t *loads; /* by node: its keys */
+	uint64_t total, moved, spilled; /* copies */
+	uint32_t next[INPUT_BATCH * LIMIT_RING_REPLICAS];
+};
+
+static uint32_t least(uint32_t a, uint32_t b)
+{
+	return a < b ? a : b;
+}
+
+enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uint32_t replicas,
+			   uint64_t cap)
+{
+	const struct ring_spec *spec = &loaded->spec;
+	struct bounded *b;
+	struct ring *ring = NULL;
+	uint32_t takers = 0;
+
+	*out = NULL;
+	if (spec->layout == RING_LAYOUT_REDIS) {
+		log_error("--cap: only its own master of a redis cluster takes a key");
+		return EXIT_USAGE;
+	}
+	b = mem_zalloc(1, sizeof(*b));
+	b->node_count = spec->node_count;
+	b->replicas = replicas;
+	b->cap = (double)cap / 1000;
+	b->weights = mem_zalloc(spec->node_count, sizeof(b->weights[0]));
+	b->loads = mem_zalloc(spec->node_count, sizeof(b->loads[0]));
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		if (ring_point_count(loaded->ring, i) > 0)
+			b->weights[i] = (double)shares_weight(spec, i);
+		b->weight_sum += b->weights[i];
+		takers += b->weights[i] > 0;
+	}
+	b->next_count = least(takers, least(replicas + MORE_ASKED, LIMIT_RING_REPLICAS));
+	/* Some rings know fewer nodes of a key; the one that was loaded knows its replicas. */
+	while (b->next_count > replicas && ring_new(&ring, spec, b->next_count, NULL) < 0)
+		b->next_count--;
+	if (ring != NULL) {
+		ring_free(loaded->ring);
+		loaded->ring = ring;
+	}
+	b->ring = loaded->ring;
+	*out = b;
+	return EXIT_YES;
+}
+
+void bounded_free(struct bounded *b)
+{
+	if (b == NULL)
+		return;
+	mem_free(b->weights);
+	mem_free(b->loads);
+	mem_free(b);
+}
+
+/* Whether the node may have one more of all copies, those of this key included. */
+static bool has_room(const struct bounded *b, uint32_t node)
+{
+	return (double)b->loads[node] * b->weight_sum <
+	       b->cap * (double)b->total * b->weights[node];
+}
+
+/* But for the `found` nodes that have a copy already. */
+static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uint32_t found)
+{
+	uint32_t best = UINT32_MAX;
+
+	for (uint32_t i = 0; i < b->node_count; i++)
+		if (b->weights[i] > 0 && !ring_is_among(nodes, found, i) &&
+		    (best == UINT32_MAX || (double)b->loads[i] * b->weights[best] <
+						   (double)b->loads[best] * b->weights[i]))
+			best = i;
+	return best;
+}
+
+/* The node of one more copy of a key, whose first `found` are on `nodes`. */
+static uint32_t choose(struct bounded *b, const uint32_t *next, const uint32_t *nodes,
+		       uint32_t found)
+{
+	uint32_t i = 0, node;
+
+	while (i < b->next_count && (!has_room(b, next[i]) || ring_is_among(nodes, found, next[i])))
+		i++;
+	node = i < b->next_count ? next[i] : least_loaded(b, nodes, found);
+	if (!ring_is_among(next, b->replicas, node)) {
+		b->moved++;
+		b->spilled += i == b->next_count;
+	}
+	return node;
+}
+
+void bounded_map(struct bounded *b, const struct span *keys, size_t count, uint32_t *nodes)
+{
+	ring_map(b->ring, keys, count, b->next);
+	for (size_t i = 0; i < count; i++, nodes += b->replicas) {
+		b->total += b->replicas;
+		for (uint32_t found = 0; found < b->replicas; found++) {
+			nodes[found] = choose(b, &b->next[i * b->next_count], nodes, found);
+			b->loads[nodes[found]]++;
+		}
+	}
+}
+
+/* The most that a node has, 1 being its part; one copy less, as parts are no whole numbers. */
+static double highest_load(const struct bounded *b)
+{
+	double highest = 0;
+
+	for (uint32_t i = 0; i < b->node_count; i++)
+		if (b->loads[i] > 0) {
+			double load = (double)(b->loads[i] - 1) * b->weight_sum /
+				      ((double)b->total * b->weights[i]);
+
+			highest = load > highest ? load : highest;
+		}
+	return highest;
+}
+
+void bounded_report(const struct bounded *b)
+{
+	double load = highest_load(b);
+
+	if (b->moved > 0)
+		log_error("%llu of %llu %s went on to another node, because theirs had %.2f times "
+			  "its part",
+			  (unsigned long long)b->moved, (unsigned long long)b->total,
+			  b->replicas == 1 ? "keys" : "copies", b->cap);
+	if (b->spilled > 0)
+		log_error("%llu of them went to the least loaded, as the next ones were full too",
+			  (unsigned long long)b->spilled);
+	if (load > b->cap)
+		log_error("--cap: a node has %.2f times its part, as %u copies need as many nodes",
+			  load, b->replicas);
+}

@@ -1,0 +1,104 @@
+/*
+ * hashring grep: the records of one node, or all others.
+ */
+#include <string.h>
+
+#include "base/mem.h"
+#include "core/ring/ring.h"
+#include "os/log.h"
+#include "bin/hashring/input.h"
+#include "bin/hashring/keys.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+struct grep_config {
+	struct ring_choice ring;
+	struct key_choice key;
+	struct record_choice records;
+	int is_inverted;
+};
+
+struct grep {
+	const struct grep_config *config;
+	const struct ring *ring;
+	struct out *out;
+	uint32_t node;
+	bool has_found;
+	struct span keys[INPUT_BATCH];
+	uint32_t nodes[INPUT_BATCH];
+};
+
+static enum exit_code print_matches(void *arg, struct span *records, size_t count, uint64_t number)
+{
+	struct grep *g = arg;
+	size_t good = keys_cut(&g->config->key, records, count, number, g->keys);
+
+	good = keys_check(g->ring, g->keys, good, number);
+	ring_map(g->ring, g->keys, good, g->nodes);
+	for (size_t i = 0; i < good; i++) {
+		if ((g->nodes[i] == g->node) == (g->config->is_inverted != 0))
+			continue;
+		g->has_found = true;
+		out_add(g->out, records[i]);
+		out_char(g->out, g->config->records.is_zero ? '\0' : '\n');
+	}
+	return good == count ? EXIT_YES : EXIT_MALFORMED;
+}
+
+static enum exit_code grep_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct grep_config *c = config;
+	struct loaded_ring loaded;
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, true, 1);
+	struct grep *g;
+	uint32_t node = 0;
+
+	if (code != EXIT_YES)
+		return code;
+	while (node < loaded.spec.node_count &&
+	       strcmp(loaded.spec.nodes[node].address, operands.items[0]) != 0)
+		node++;
+	if (node == loaded.spec.node_count) {
+		log_error("%s: the ring has no such node", operands.items[0]);
+		loaded_ring_release(&loaded);
+		return EXIT_USAGE;
+	}
+	g = mem_zalloc(1, sizeof(*g));
+	g->config = c;
+	g->ring = loaded.ring;
+	g->out = out;
+	g->node = node;
+	code = input_read(&c->records, out, print_matches, g);
+	if (code == EXIT_YES && !g->has_found)
+		code = EXIT_NO;
+	mem_free(g);
+	loaded_ring_release(&loaded);
+	return code;
+}
+
+static struct grep_config grep_config = { .ring = { .layout = -1 }, .key = { .separator = '\t' } };
+
+/* clang-format off */
+static const struct opt grep_options[] = {
+	RING_OPTIONS(grep_config),
+	{ .name = "invert-match", .letter = 'v', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct grep_config, is_inverted),
+	  .help = "print the records of all other nodes" },
+	KEY_OPTIONS(grep_config),
+	RECORD_OPTIONS(grep_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb grep_verb = {
+	.name = "grep",
+	.summary = "Prints the records of standard input whose key belongs to a node.",
+	.operands = "NODE",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = grep_options,
+	.config = &grep_config,
+	.run = grep_run,
+};

@@ -1,0 +1,248 @@
+/*
+ * The filter: blocks of input are split into records, hashed and looked up in batches, and written
+ * with their nodes. The way of a record is short: it is read once, hashed where it lies, and copied
+ * once.
+ */
+#include <stddef.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/line.h"
+#include "core/ring/ring.h"
+#include "os/log.h"
+#include "bin/hashring/input.h"
+#include "bin/hashring/keys.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
+#include "bounded.h"
+
+#include "base/banned.h"
+
+struct map_config {
+	struct ring_choice ring;
+	int is_node_only;
+	struct key_choice key;
+	struct record_choice records;
+	uint64_t replicas;
+	int spread; /* enum zones_rule; -1: not given */
+	uint64_t cap; /* thousandths; 0: not given */
+};
+
+enum {
+	STRIDE = 32
+};
+
+static_assert((int)LINE_SLACK >= (int)STRIDE, "records are copied in strides");
+
+/* What a node adds to a record: its name between the separator and, for the only one, the end. */
+struct suffix {
+	const char *text; /* a stride may be read from everywhere in it */
+	size_t len;
+};
+
+struct map {
+	const struct map_config *config;
+	struct loaded_ring *ring;
+	struct bounded *bounded; /* with --cap */
+	struct suffix *suffixes; /* by node */
+	char *texts; /* of all suffixes */
+	size_t suffix_max;
+	struct out *out;
+	char separator;
+	const struct span *records;
+	uint32_t *nodes; /* of the records: as many for each as there are replicas */
+};
+
+static void build_suffixes(struct map *m, const struct ring_spec *spec)
+{
+	bool is_single = m->config->replicas == 1;
+	size_t size = STRIDE;
+	char *at;
+
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		size += strlen(spec->nodes[i].address) + 2;
+	m->texts = at = mem_zalloc(size, 1);
+	m->suffixes = mem_resize(NULL, spec->node_count, sizeof(m->suffixes[0]));
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		struct span address = span_str(spec->nodes[i].address);
+		const char *text = at;
+		size_t len;
+
+		if (!m->config->is_node_only)
+			*at++ = '\t';
+		memcpy(at, address.data, address.len);
+		at += address.len;
+		if (is_single)
+			*at++ = m->separator;
+		len = (size_t)(at - text);
+		m->suffixes[i] = (struct suffix){ .text = text, .len = len };
+		m->suffix_max = len > m->suffix_max ? len : m->suffix_max;
+	}
+}
+
+/* Copies in strides: a short copy of constant size costs less than one of exact size. */
+static char *put(char *to, const char *from, size_t len)
+{
+	memcpy(to, from, STRIDE);
+	if (len > STRIDE)
+		memcpy(to + STRIDE, from + STRIDE, len - STRIDE);
+	return to + len;
+}
+
+/* One node each: the common case, and the loop that decides the speed of the tool. */
+static void write_singles(struct map *m, size_t count)
+{
+	/* In variables of their own, or each copy makes the compiler read them from m again. */
+	const struct span *records = m->records, *last = &records[count - 1];
+	const struct suffix *suffixes = m->suffixes;
+	size_t is_whole = !m->config->is_node_only;
+	/* The records of a batch lie behind each other. */
+	size_t input = (size_t)(last->data + last->len - records[0].data);
+	size_t size = input + count * m->suffix_max + 2 * STRIDE;
+	char *start, *at;
+
+	if (size > LIMIT_BLOCK_BYTES) { /* very long records */
+		for (size_t i = 0; i < count; i++) {
+			const struct suffix *s = &suffixes[m->nodes[i]];
+
+			out_add(m->out, span_of(records[i].data, records[i].len * is_whole));
+			out_add(m->out, span_of(s->text, s->len));
+		}
+		return;
+	}
+	start = at = out_room(m->out, size);
+	for (size_t i = 0; i < count; i++) {
+		const struct suffix *s = &suffixes[m->nodes[i]];
+
+		at = put(at, records[i].data, records[i].len * is_whole);
+		at = put(at, s->text, s->len);
+	}
+	out_commit(m->out, (size_t)(at - start));
+}
+
+static void write_replicas(struct map *m, struct span record, const uint32_t *nodes)
+{
+	bool is_node_only = m->config->is_node_only;
+
+	if (!is_node_only)
+		out_add(m->out, record);
+	for (uint64_t i = 0; i < m->config->replicas; i++) {
+		const struct suffix *s = &m->suffixes[nodes[i]];
+
+		if (is_node_only && i > 0)
+			out_char(m->out, '\t');
+		out_add(m->out, span_of(s->text, s->len));
+	}
+	out_char(m->out, m->separator);
+}
+
+static enum exit_code map_records(void *arg, struct span *records, size_t count, uint64_t number)
+{
+	struct map *m = arg;
+	struct span fields[INPUT_BATCH], *keys = m->config->key.field > 0 ? fields : records;
+	size_t good = count;
+
+	m->records = records;
+	if (keys == fields)
+		good = keys_cut(&m->config->key, records, count, number, fields);
+	good = keys_check(m->ring->ring, keys, good, number);
+	if (m->bounded != NULL)
+		bounded_map(m->bounded, keys, good, m->nodes);
+	else
+		ring_map_some(m->ring->ring, &m->ring->spec, keys, good, m->nodes);
+	if (m->config->replicas == 1 && good > 0)
+		write_singles(m, good);
+	for (size_t i = 0; m->config->replicas > 1 && i < good; i++)
+		write_replicas(m, m->records[i], &m->nodes[i * m->config->replicas]);
+	return good == count ? EXIT_YES : EXIT_MALFORMED;
+}
+
+/* What the options ask of the ring beyond the nodes of a key. */
+static enum exit_code prepare(struct map *m, struct loaded_ring *loaded)
+{
+	const struct map_config *c = m->config;
+
+	if (c->cap > 0 && c->spread >= 0) {
+		log_error("--cap: a node with room may be in any zone: leave out --spread");
+		return EXIT_USAGE;
+	}
+	if (c->cap > 0)
+		return bounded_new(&m->bounded, loaded, (uint32_t)c->replicas, c->cap);
+	return c->spread < 0
+		       ? EXIT_YES
+		       : zones_spread(loaded, (uint32_t)c->replicas, (enum zones_rule)c->spread);
+}
+
+static enum exit_code map_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct map_config *c = config;
+	struct loaded_ring loaded;
+	bool is_changed = c->cap > 0 || c->spread >= 0;
+	enum exit_code code =
+		is_changed ? loaded_ring_open(&loaded, &c->ring, true, (uint32_t)c->replicas)
+			   : loaded_ring_begin(&loaded, &c->ring, (uint32_t)c->replicas);
+	struct map *m;
+
+	(void)operands; /* the verb takes none */
+	if (code != EXIT_YES)
+		return code;
+	m = mem_zalloc(1, sizeof(*m));
+	m->config = c;
+	m->out = out;
+	m->separator = c->records.is_zero ? '\0' : '\n';
+	m->nodes = mem_resize(NULL, INPUT_BATCH * c->replicas, sizeof(m->nodes[0]));
+	build_suffixes(m, &loaded.spec);
+	code = prepare(m, &loaded);
+	m->ring = &loaded;
+	if (code == EXIT_YES)
+		code = input_read(&c->records, out, map_records, m);
+	if (m->bounded != NULL) {
+		(void)out_flush(out); /* the report stands below; an error is told at the end */
+		bounded_report(m->bounded);
+	}
+	bounded_free(m->bounded);
+	mem_free(m->suffixes);
+	mem_free(m->texts);
+	loaded_ring_release(&loaded);
+	mem_free(m->nodes);
+	mem_free(m);
+	return code;
+}
+
+static struct map_config map_config = {
+	.ring = { .layout = -1 }, .key = { .separator = '\t' }, .replicas = 1, .spread = -1
+};
+
+/* clang-format off */
+static const struct opt map_options[] = {
+	RING_OPTIONS(map_config),
+	{ .name = "node-only", .letter = 'n', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct map_config, is_node_only),
+	  .help = "print the nodes without the record" },
+	KEY_OPTIONS(map_config),
+	{ .name = "replicas", .letter = 'R', .kind = OPT_NUMBER, .argument = "R", .min = 1,
+	  .max = LIMIT_RING_REPLICAS, .offset = offsetof(struct map_config, replicas),
+	  .help = "print this many different nodes for each key, the owner first" },
+	{ .name = "spread", .kind = OPT_CHOICE, .argument = "RULE", .choices = zones_rule_names,
+	  .offset = offsetof(struct map_config, spread),
+	  .help = "replicas in different zones; zone=strict: or none at all" },
+	{ .name = "cap", .kind = OPT_DECIMAL, .argument = "FACTOR", .min = 1010, .max = 1000000,
+	  .offset = offsetof(struct map_config, cap),
+	  .help = "no node gets more than its part of the keys times this, such as 1.25" },
+	RECORD_OPTIONS(map_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb map_verb = {
+	.name = "map",
+	.summary = "Prints each record of standard input with the node that its key belongs to.",
+	.operands = "",
+	.instead = "keys come from standard input, the ring from --ring or -N",
+	.options = map_options,
+	.config = &map_config,
+	.run = map_run,
+};

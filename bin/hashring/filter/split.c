@@ -1,0 +1,180 @@
+/*
+ * hashring split: the records of each node into a file of its own. The files appear together at the
+ * end, or none does.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "core/ring/ring.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "bin/hashring/input.h"
+#include "bin/hashring/keys.h"
+#include "bin/hashring/output.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+struct split_config {
+	struct ring_choice ring;
+	struct key_choice key;
+	struct record_choice records;
+	const char *output;
+};
+
+struct part {
+	char *path;
+	struct file_replace file;
+	struct out out;
+};
+
+struct split {
+	const struct split_config *config;
+	const struct ring *ring;
+	struct part *parts; /* by node */
+	uint32_t node_count;
+	struct span keys[INPUT_BATCH];
+	uint32_t nodes[INPUT_BATCH];
+};
+
+static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
+{
+	s->parts = mem_zalloc(spec->node_count, sizeof(s->parts[0]));
+	s->node_count = spec->node_count;
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		s->parts[i].file = (struct file_replace)FILE_REPLACE_INIT;
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		struct part *part = &s->parts[i];
+		struct err err;
+		int r;
+
+		if (strchr(spec->nodes[i].address, '/') != NULL) {
+			log_error("%s: a node with / cannot name a file", spec->nodes[i].address);
+			return EXIT_USAGE;
+		}
+		part->path = output_path(s->config->output, spec->nodes[i].address);
+		r = file_replace_open(&part->file, part->path, &err);
+		if (r < 0) {
+			log_error("%s: %s%s", part->path, err.text,
+				  r == -EMFILE ? " (one for each node; see ulimit -n)" : "");
+			return exit_not_written(r);
+		}
+		out_open(&part->out, part->file.fd);
+	}
+	return EXIT_YES;
+}
+
+static enum exit_code share_out(void *arg, struct span *records, size_t count, uint64_t number)
+{
+	struct split *s = arg;
+	size_t good = keys_cut(&s->config->key, records, count, number, s->keys);
+
+	good = keys_check(s->ring, s->keys, good, number);
+	ring_map(s->ring, s->keys, good, s->nodes);
+	for (size_t i = 0; i < good; i++) {
+		struct out *out = &s->parts[s->nodes[i]].out;
+
+		out_add(out, records[i]);
+		out_char(out, s->config->records.is_zero ? '\0' : '\n');
+	}
+	return good == count ? EXIT_YES : EXIT_MALFORMED;
+}
+
+static enum exit_code report(const struct part *part, const char *text)
+{
+	log_error("%s: %s", part->path, text);
+	return EXIT_IO;
+}
+
+/* All files are whole before the first one gets its name. */
+static enum exit_code commit_parts(struct split *s)
+{
+	struct err err;
+
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		int r = out_flush(&s->parts[i].out);
+
+		if (r < 0) {
+			err_set_errno(&err, r);
+			return report(&s->parts[i], err.text);
+		}
+	}
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		int r = file_replace_commit(&s->parts[i].file, &err);
+
+		if (r < 0)
+			return report(&s->parts[i], err.text);
+	}
+	return EXIT_YES;
+}
+
+static void release_parts(struct split *s)
+{
+	for (uint32_t i = 0; i < s->node_count; i++) {
+		/* An error was told when the file was committed, or the file is given up. */
+		int ignored = out_finish(&s->parts[i].out);
+
+		(void)ignored;
+		file_replace_release(&s->parts[i].file);
+		mem_free(s->parts[i].path);
+	}
+	mem_free(s->parts);
+}
+
+static enum exit_code split_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct split_config *c = config;
+	struct loaded_ring loaded;
+	enum exit_code code;
+	struct split *s;
+
+	(void)operands; /* the verb takes none */
+	if (c->output == NULL) {
+		log_error("no files: give -o PATTERN, such as -o 'keys-%%n.txt'");
+		return EXIT_USAGE;
+	}
+	code = loaded_ring_open(&loaded, &c->ring, true, 1);
+	if (code != EXIT_YES)
+		return code;
+	s = mem_zalloc(1, sizeof(*s));
+	s->config = c;
+	s->ring = loaded.ring;
+	code = open_parts(s, &loaded.spec);
+	if (code == EXIT_YES)
+		code = input_read(&c->records, out, share_out, s);
+	if (code == EXIT_YES)
+		code = commit_parts(s);
+	release_parts(s);
+	mem_free(s);
+	loaded_ring_release(&loaded);
+	return code;
+}
+
+static struct split_config split_config = { .ring = { .layout = -1 },
+					    .key = { .separator = '\t' } };
+
+/* clang-format off */
+static const struct opt split_options[] = {
+	RING_OPTIONS(split_config),
+	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
+	  .hint = OPT_HINT_FILE, .fault = output_fault,
+	  .offset = offsetof(struct split_config, output),
+	  .help = "write to these files; %n stands for the node" },
+	KEY_OPTIONS(split_config),
+	RECORD_OPTIONS(split_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb split_verb = {
+	.name = "split",
+	.summary = "Writes the records of standard input to a file for each node.",
+	.operands = "",
+	.instead = "keys come from standard input, the ring from --ring or -N",
+	.options = split_options,
+	.config = &split_config,
+	.run = split_run,
+};

@@ -1,0 +1,78 @@
+/*
+ * hashring dump: the circle as it is, to compare it with that of a peer.
+ */
+#include <stddef.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "cli/row.h"
+#include "core/ring/ring.h"
+#include "core/ring/shifted.h"
+#include "os/log.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+struct dump_config {
+	struct ring_choice ring;
+	int is_json;
+};
+
+static enum exit_code dump_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct dump_config *c = config;
+	struct loaded_ring loaded;
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	struct point *shifted;
+	size_t count;
+
+	(void)operands; /* the verb takes none */
+	if (code != EXIT_YES)
+		return code;
+	count = ring_arc_count(loaded.ring);
+	shifted = shifted_points(&loaded.spec, &count);
+	if (count == 0) {
+		log_error("layout %s computes the node of a key: it has no points",
+			  ring_layout_names[loaded.spec.layout]);
+		code = EXIT_USAGE;
+	}
+	for (size_t i = 0; i < count; i++) {
+		char digits[NUM_TEXT_BYTES];
+		struct point p;
+		struct row row;
+
+		if (shifted != NULL)
+			p = shifted[i];
+		else
+			p.at = ring_arc_end(loaded.ring, i, &p.node);
+		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+		row_text(&row, "point", span_of(digits, ring_put_hash(loaded.ring, p.at, digits)));
+		row_text(&row, "node", span_str(loaded.spec.nodes[p.node].address));
+		row_close(&row);
+	}
+	mem_free(shifted);
+	loaded_ring_release(&loaded);
+	return code;
+}
+
+static struct dump_config dump_config = { .ring = { .layout = -1 } };
+
+/* clang-format off */
+static const struct opt dump_options[] = {
+	RING_OPTIONS(dump_config),
+	{ .name = "json", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct dump_config, is_json), .help = "print JSON objects" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb dump_verb = {
+	.name = "dump",
+	.summary = "Prints the points of the ring, each with its node.",
+	.operands = "",
+	.instead = "the ring comes from --ring or -N",
+	.options = dump_options,
+	.config = &dump_config,
+	.run = dump_run,
+};

@@ -1,0 +1,205 @@
+/*
+ * hashring explain: why a key is where it is, and who has it next.
+ */
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "cli/row.h"
+#include "core/ring/ring.h"
+#include "core/ring/shifted.h"
+#include "bin/hashring/keys.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
+
+#include "base/banned.h"
+
+struct explain_config {
+	struct ring_choice ring;
+	uint64_t replicas;
+	int spread; /* enum zones_rule; -1: not given */
+	int is_json;
+};
+
+/*
+ * Who has the key when its node is down: asked of a ring in which it is, because some peers then
+ * place their other nodes anew. False where nobody has.
+ */
+static bool find_next(struct ring_spec *spec, struct span key, uint32_t node, uint32_t *next_out)
+{
+	enum ring_state was = spec->nodes[node].state;
+	struct ring *ring;
+	int r;
+
+	if (spec->layout == RING_LAYOUT_REDIS)
+		return false;
+	spec->nodes[node].state = RING_STATE_DOWN;
+	r = ring_new(&ring, spec, 1, NULL);
+	spec->nodes[node].state = was;
+	if (r < 0)
+		return false;
+	ring_map(ring, &key, 1, next_out);
+	ring_free(ring);
+	return true;
+}
+
+/* A fact on a line of its own, or one of many in an object. */
+static void write_fact(struct row *row, struct out *out, bool is_json, const char *name,
+		       struct span text)
+{
+	if (is_json) {
+		row_text(row, name, text);
+		return;
+	}
+	row_open(row, out, ROW_TSV);
+	row_text(row, "name", span_str(name));
+	row_text(row, "value", text);
+	row_close(row);
+}
+
+static void write_hash(struct row *row, struct out *out, bool is_json, const char *name,
+		       const struct ring *ring, uint64_t hash)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	write_fact(row, out, is_json, name, span_of(digits, ring_put_hash(ring, hash, digits)));
+}
+
+/* As the peer has it. */
+static uint64_t point_of(const struct loaded_ring *l, uint64_t hash)
+{
+	size_t count;
+	struct point *shifted = shifted_points(&l->spec, &count);
+	uint64_t point = shifted != NULL ? shifted_point_at(l->spec.layout, shifted, count, hash)
+					 : ring_point_at(l->ring, hash);
+
+	mem_free(shifted);
+	return point;
+}
+
+/* The nodes of the key without regard to zones, as many as can be had; returns how many. */
+static uint32_t find_order(const struct ring_spec *spec, struct span key, uint32_t *order)
+{
+	uint32_t count = LIMIT_RING_REPLICAS;
+	struct ring *ring = NULL;
+
+	while (count > 0 && ring_begin(&ring, spec, count, NULL) < 0)
+		count--;
+	if (count > 0)
+		ring_map_some(ring, spec, &key, 1, order);
+	ring_free(ring);
+	return count;
+}
+
+/* Adds the nodes that come before the last replica and are none, each with the reason. */
+static void add_skipped(struct buf *to, const struct ring_spec *spec, struct span key,
+			const uint32_t *nodes, uint32_t replicas)
+{
+	uint32_t order[LIMIT_RING_REPLICAS], count = find_order(spec, key, order), met = 0;
+
+	for (uint32_t i = 0; i < count && met < replicas; i++) {
+		const struct ring_node *n = &spec->nodes[order[i]];
+		uint32_t k = 0;
+
+		if (ring_is_among(nodes, replicas, order[i])) {
+			met++;
+			continue;
+		}
+		while (k < replicas && strcmp(spec->nodes[nodes[k]].zone, n->zone) != 0)
+			k++;
+		if (k < replicas)
+			buf_addf(to, "%s%s (zone %s has %s)", to->size > 0 ? ", " : "", n->address,
+				 n->zone, spec->nodes[nodes[k]].address);
+	}
+}
+
+static void explain_key(const struct explain_config *c, struct loaded_ring *l, struct span key,
+			struct out *out)
+{
+	uint64_t hash = ring_hash_key(l->ring, key);
+	uint32_t nodes[LIMIT_RING_REPLICAS], next;
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+	bool is_json = c->is_json;
+	struct row row;
+
+	ring_map(l->ring, &key, 1, nodes);
+	if (is_json)
+		row_open(&row, out, ROW_JSON);
+	write_fact(&row, out, is_json, "key", key);
+	write_fact(&row, out, is_json, "hashed", ring_hashed_part(l->ring, key));
+	write_fact(&row, out, is_json, "layout", span_str(ring_layout_names[l->spec.layout]));
+	write_hash(&row, out, is_json, "hash", l->ring, hash);
+	if (ring_has_points(l->ring))
+		write_hash(&row, out, is_json, "point", l->ring, point_of(l, hash));
+	write_fact(&row, out, is_json, "node", span_str(l->spec.nodes[nodes[0]].address));
+	if (find_next(&l->spec, key, nodes[0], &next))
+		write_fact(&row, out, is_json, "next", span_str(l->spec.nodes[next].address));
+	for (uint32_t i = 0; i < c->replicas; i++)
+		buf_addf(&text, "%s%s", i > 0 ? " " : "", l->spec.nodes[nodes[i]].address);
+	if (c->replicas > 1)
+		write_fact(&row, out, is_json, "replicas", buf_span(&text));
+	buf_reset(&text);
+	if (c->spread >= 0)
+		add_skipped(&text, &l->spec, key, nodes, (uint32_t)c->replicas);
+	if (text.size > 0)
+		write_fact(&row, out, is_json, "skipped", buf_span(&text));
+	if (is_json)
+		row_close(&row);
+	buf_release(&text);
+}
+
+static enum exit_code explain_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct explain_config *c = config;
+	struct loaded_ring loaded;
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, (uint32_t)c->replicas);
+
+	if (code != EXIT_YES)
+		return code;
+	if (c->spread >= 0)
+		code = zones_spread(&loaded, (uint32_t)c->replicas, (enum zones_rule)c->spread);
+	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++) {
+		struct span key = span_str(operands.items[i]);
+
+		if (keys_check(loaded.ring, &key, 1, 0) == 0)
+			code = EXIT_MALFORMED;
+		else
+			explain_key(c, &loaded, key, out);
+	}
+	loaded_ring_release(&loaded);
+	return code;
+}
+
+static struct explain_config explain_config = { .ring = { .layout = -1 },
+						.replicas = 1,
+						.spread = -1 };
+
+/* clang-format off */
+static const struct opt explain_options[] = {
+	RING_OPTIONS(explain_config),
+	{ .name = "replicas", .letter = 'R', .kind = OPT_NUMBER, .argument = "R", .min = 1,
+	  .max = LIMIT_RING_REPLICAS, .offset = offsetof(struct explain_config, replicas),
+	  .help = "print this many different nodes too, the owner first" },
+	{ .name = "spread", .kind = OPT_CHOICE, .argument = "RULE", .choices = zones_rule_names,
+	  .offset = offsetof(struct explain_config, spread),
+	  .help = "replicas in different zones; print the nodes that are skipped for that" },
+	{ .name = "json", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct explain_config, is_json),
+	  .help = "print a JSON object for each key" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb explain_verb = {
+	.name = "explain",
+	.summary = "Prints how a key is placed: its hash, its point, its node, and the next one.",
+	.operands = "KEY...",
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = explain_options,
+	.config = &explain_config,
+	.run = explain_run,
+};

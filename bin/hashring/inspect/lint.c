@@ -1,0 +1,409 @@
+/*
+ * hashring lint: traps of a ring that is well formed, each with what to do.
+ */
+#include <string.h>
+
+#include "base/mem.h"
+#include "cli/row.h"
+#include "core/ring/ring.h"
+#include "os/log.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/shares.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+struct lint_config {
+	struct ring_choice ring;
+	int is_json;
+};
+
+struct lint {
+	const struct lint_config *config;
+	const struct loaded_ring *loaded;
+	struct out *out;
+	unsigned count;
+};
+
+enum {
+	GRPC_POINTS_MAX = 4096,
+	KETAMA_HASHES = 40, /* for a node of the mean weight; each gives four points */
+	LARGE_WEIGHT = 100
+};
+
+#define LOAD_MAX 1.25 /* above this a node is said to be too busy */
+
+static void find(struct lint *l, const char *name, const char *node, const char *text)
+{
+	struct row row;
+
+	l->count++;
+	row_open(&row, l->out, l->config->is_json ? ROW_JSON : ROW_TSV);
+	row_text(&row, "trap", span_str(name));
+	if (node != NULL)
+		row_text(&row, "node", span_str(node));
+	else
+		row_nothing(&row, "node");
+	row_text(&row, "text", span_str(text));
+	row_close(&row);
+}
+
+static bool has_equal_weights(const struct ring_spec *spec)
+{
+	for (uint32_t i = 1; i < spec->node_count; i++)
+		if (spec->nodes[i].weight != spec->nodes[0].weight)
+			return false;
+	return true;
+}
+
+/* The port of memcached, or weights such as megabytes of memory. */
+static bool has_memcached_servers(const struct ring_spec *spec)
+{
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		if (spec->nodes[i].weight < LARGE_WEIGHT &&
+		    !span_ends(span_str(spec->nodes[i].address), SPAN_LITERAL(":11211")))
+			return false;
+	return true;
+}
+
+/* The last character of a key changes only the lowest bits of these. */
+static bool leaves_suffixes_together(enum ring_hash hash)
+{
+	return hash == RING_HASH_CRC16 || hash == RING_HASH_WT6 || hash == RING_HASH_FNV1_32 ||
+	       hash == RING_HASH_FNV1_64 || hash == RING_HASH_FNV1A_64 || hash == RING_HASH_SDBM ||
+	       hash == RING_HASH_DJB2;
+}
+
+/* How many points each of so many nodes has, if all are like the first one. */
+static uint32_t points_of_equals(const struct ring_spec *spec, uint32_t count)
+{
+	struct ring_spec equals = *spec;
+	struct ring *ring = NULL;
+	uint32_t points;
+
+	equals.nodes = mem_zalloc(count, sizeof(equals.nodes[0]));
+	equals.node_count = count;
+	for (uint32_t i = 0; i < count; i++)
+		equals.nodes[i].weight = spec->nodes[0].weight;
+	points = ring_begin(&ring, &equals, 1, NULL) == 0 ? ring_point_count(ring, 0) : 0;
+	ring_free(ring);
+	mem_free(equals.nodes);
+	return points;
+}
+
+/* Of the nodes among which the layout shares its points out. */
+static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
+{
+	uint32_t count = 0;
+
+	*weights_out = 0;
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		if (spec->layout != RING_LAYOUT_TWEMPROXY ||
+		    spec->nodes[i].state == RING_STATE_UP) {
+			*weights_out += spec->nodes[i].weight;
+			count++;
+		}
+	return count;
+}
+
+/* Layouts that give each node its part of all points, and so count anew at each change. */
+static void check_counts(struct lint *l)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	bool has_floats = s->layout == RING_LAYOUT_KETAMA ||
+			  s->layout == RING_LAYOUT_LIBMEMCACHED ||
+			  s->layout == RING_LAYOUT_TWEMPROXY;
+	uint64_t weights;
+	uint32_t count = count_nodes(s, &weights), points;
+
+	if (!has_floats && s->layout != RING_LAYOUT_ENVOY && s->layout != RING_LAYOUT_HASH_RING &&
+	    s->layout != RING_LAYOUT_DALLI)
+		return;
+	points = points_of_equals(s, count);
+	if (!has_equal_weights(s))
+		find(l, "weights", NULL,
+		     "with unequal weights this layout moves keys between nodes that stay, "
+		     "whenever one changes: see hashring plan");
+	else if ((count > 1 && points_of_equals(s, count + 1) != points) ||
+		 (count > 2 && points_of_equals(s, count - 1) != points))
+		find(l, "rounding", NULL,
+		     "with one node more or less each node has another number of points, so that "
+		     "keys move between nodes that stay: see hashring plan");
+	for (uint32_t i = 0; has_floats && i < s->node_count; i++)
+		if (s->nodes[i].state == RING_STATE_UP &&
+		    ring_point_count(l->loaded->ring, i) !=
+			    (uint64_t)KETAMA_HASHES * count * s->nodes[i].weight / weights * 4) {
+			find(l, "float", s->nodes[i].address,
+			     "a float rounds the number of its points, so that clients which "
+			     "compute exactly place some keys elsewhere; use one kind of client");
+			break;
+		}
+}
+
+/* Whether the servers that are down have more than half of the weights. */
+static bool is_mostly_down(const struct ring_spec *spec)
+{
+	uint64_t all = 0, up = 0;
+
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		all += spec->nodes[i].weight;
+		up += shares_weight(spec, i);
+	}
+	return 2 * up < all;
+}
+
+static void check_layout(struct lint *l)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+
+	if (s->layout == RING_LAYOUT_MODULO || s->layout == RING_LAYOUT_NGINX)
+		find(l, "remainder", NULL,
+		     "nearly all keys move whenever a node is added or removed; nginx has "
+		     "'hash KEY consistent'");
+	if (s->is_bare && l->config->ring.layout < 0 && has_memcached_servers(s))
+		find(l, "ketama", NULL,
+		     "servers as in a list for memcached clients, which place keys by another "
+		     "layout than ring: name theirs, such as -l ketama");
+	if (s->layout == RING_LAYOUT_JUMP)
+		find(l, "order", NULL,
+		     "nodes can be added and removed only at the end of the list; use state=down "
+		     "for another one");
+	if (s->layout == RING_LAYOUT_CARBON_JUMP)
+		find(l, "order", NULL,
+		     "nodes with name= come first, sorted by it, then the others in the order of "
+		     "the file; only the last node can be added or removed without moving other "
+		     "keys");
+	if ((s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT) &&
+	    is_mostly_down(s))
+		find(l, "tries", NULL,
+		     "most of the weight is down, and after 20 tries nginx gives a key to its "
+		     "servers in turn; remove the servers that are down");
+	if (s->layout == RING_LAYOUT_DALLI && is_mostly_down(s))
+		find(l, "tries", NULL,
+		     "most of the weight is down, and dalli fails a request after 20 tries; remove "
+		     "the servers that are down");
+	if (s->hash == RING_HASH_NUMBER)
+		find(l, "none", NULL,
+		     s->is_avalanched
+			     ? "keys that do not begin with a number all share a node; take sdbm"
+			     : "small numbers, and keys that do not begin with a number, all "
+			       "share a node; take sdbm with avalanche");
+	if (s->layout == RING_LAYOUT_TWEMPROXY && s->hash == RING_HASH_CRC32_MIDDLE)
+		find(l, "crc32", NULL,
+		     "this hash has 15 bits of 32, so that one node gets nearly all keys; take "
+		     "crc32a");
+	if (!s->is_avalanched && leaves_suffixes_together(s->hash))
+		find(l, "suffixes", NULL,
+		     s->layout == RING_LAYOUT_HAPROXY
+			     ? "keys that differ only in their last character mostly share a node; "
+			       "add avalanche to hash-type"
+			     : "keys that differ only in their last character mostly share a node; "
+			       "md5 and murmur spread them");
+}
+
+/* What clients of the same pool may do otherwise. */
+static void check_clients(struct lint *l)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	bool is_signed = s->hash == RING_HASH_FNV1_32 || s->hash == RING_HASH_FNV1_64 ||
+			 s->hash == RING_HASH_FNV1A_32 || s->hash == RING_HASH_FNV1A_64 ||
+			 s->hash == RING_HASH_ONE_AT_A_TIME || s->hash == RING_HASH_HSIEH;
+
+	if (s->layout == RING_LAYOUT_TWEMPROXY && is_signed)
+		find(l, "signed", NULL,
+		     "a key with a byte from 0x80 on is elsewhere for a twemproxy on ARM; md5 and "
+		     "murmur are the same everywhere");
+	if (s->layout == RING_LAYOUT_ENVOY && ring_arc_count(l->loaded->ring) > GRPC_POINTS_MAX)
+		find(l, "grpc", NULL,
+		     "the ring has more than 4096 points, which gRPC clients do not make, so that "
+		     "they place keys elsewhere");
+	if (s->layout == RING_LAYOUT_LIBMEMCACHED_SPY)
+		find(l, "slash", NULL,
+		     "libmemcached writes a / before each address, spymemcached itself does "
+		     "not: Java clients place keys as layout ketama, and hash a name as "
+		     "name/10.0.0.1:11211");
+	for (uint32_t i = 0; s->layout == RING_LAYOUT_TWEMPROXY && i < s->node_count; i++)
+		if (s->nodes[i].weight != 1 && s->nodes[i].has_name) {
+			find(l, "named", s->nodes[i].address,
+			     "twemproxy uses the weight of a server with a name too, though its "
+			     "documentation denies it");
+			break;
+		}
+}
+
+/* Whether carbon_ch gives both the same points: it hashes host and instance, but not the port. */
+static bool is_same_instance(const struct ring_spec *spec, uint32_t one, uint32_t other)
+{
+	const struct ring_node *a = &spec->nodes[one], *b = &spec->nodes[other];
+	size_t host = strcspn(a->address, ":");
+
+	return spec->layout == RING_LAYOUT_CARBON && host == strcspn(b->address, ":") &&
+	       memcmp(a->address, b->address, host) == 0 && a->has_name == b->has_name &&
+	       (!a->has_name || strcmp(a->label, b->label) == 0);
+}
+
+static bool repeats_instance(const struct ring_spec *spec, uint32_t node)
+{
+	for (uint32_t i = 0; spec->layout == RING_LAYOUT_CARBON && i < node; i++)
+		if (is_same_instance(spec, i, node))
+			return true;
+	return false;
+}
+
+/* Two nodes at one point: where the hash has 32 bits or fewer, that happens. */
+static void check_points(struct lint *l)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	uint64_t last = 0, made = 0;
+	uint32_t last_node = 0, node;
+
+	if (s->layout == RING_LAYOUT_RING || s->layout == RING_LAYOUT_HAPROXY)
+		return; /* the order of lines does not matter to these */
+	for (size_t i = 0; i < ring_arc_count(l->loaded->ring); i++) {
+		uint64_t end = ring_arc_end(l->loaded->ring, i, &node);
+
+		if (i > 0 && end == last && node != last_node &&
+		    !is_same_instance(s, node, last_node)) {
+			find(l, "collision", s->nodes[node].address,
+			     "it has a point in common with another node, and the order of their "
+			     "lines decides who gets the keys: keep it everywhere");
+			return;
+		}
+		last = end;
+		last_node = node;
+	}
+	for (uint32_t i = 0; i < s->node_count; i++)
+		made += ring_point_count(l->loaded->ring, i);
+	if (s->layout == RING_LAYOUT_NGINX_CONSISTENT && made > ring_arc_count(l->loaded->ring))
+		find(l, "collision", NULL,
+		     "two nodes have a point in common, and the order of their lines decides who "
+		     "gets the keys: keep it everywhere");
+}
+
+/* A host name, not an IP address or a socket. */
+static bool is_host_name(struct span address)
+{
+	if (span_starts(address, SPAN_LITERAL("[")) ||
+	    span_starts(address, SPAN_LITERAL("unix:")) || span_starts(address, SPAN_LITERAL("/")))
+		return false;
+	for (size_t i = 0; i < address.len; i++)
+		if (strchr("0123456789.:", address.data[i]) == NULL)
+			return true;
+	return false;
+}
+
+static void check_name(struct lint *l, const struct ring_node *n)
+{
+	enum ring_layout layout = l->loaded->spec.layout;
+
+	if (!is_host_name(span_str(n->address)))
+		return;
+	if (layout == RING_LAYOUT_NGINX_CONSISTENT)
+		find(l, "name", n->address,
+		     "if this name has several addresses, nginx gives each of its keys to all of "
+		     "them in turn; write the addresses instead");
+	if (layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_ENVOY_MAGLEV)
+		find(l, "name", n->address,
+		     "envoy hashes the address that it finds for this name, unless it has "
+		     "use_hostname_for_hashing");
+}
+
+static void check_node(struct lint *l, uint32_t node, double load)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	const struct ring_node *n = &s->nodes[node];
+
+	check_name(l, n);
+	if (s->layout == RING_LAYOUT_HAPROXY && !n->has_own_id)
+		find(l, "id", n->address,
+		     "haproxy numbers this server by its position, so that a removal before it "
+		     "moves its keys; give it an id");
+	if (s->layout == RING_LAYOUT_KETAMA &&
+	    span_ends(span_str(n->address), SPAN_LITERAL(":11211")))
+		find(l, "port", n->address,
+		     "libmemcached leaves this port out of the hash; its clients need the layout "
+		     "libmemcached");
+	if (s->layout == RING_LAYOUT_DALLI &&
+	    span_find(span_str(n->address), ':') == strlen(n->address))
+		find(l, "port", n->address,
+		     "dalli hashes each server with its port, also the default one: add :11211");
+	if (s->layout == RING_LAYOUT_REDIS && ring_point_count(l->loaded->ring, node) == 0)
+		find(l, "slots", n->address, "this master has no slots and so no keys");
+	else if (repeats_instance(s, node))
+		find(l, "instance", n->address,
+		     "carbon_ch does not hash the port, so an earlier node of this host takes its "
+		     "keys; give each its instance as name=");
+	else if (n->weight > 0 && n->state == RING_STATE_UP && load <= 0)
+		find(l, "light", n->address,
+		     "its weight is too small against the others: it gets no keys");
+	if (load > LOAD_MAX)
+		find(l, "busy", n->address,
+		     shares_can_have_more_points(s->layout)
+			     ? "it has over 1.25 times its part of the keys; see what hashring "
+			       "tune says"
+		     : s->layout == RING_LAYOUT_CASSANDRA
+			     ? "it has over 1.25 times its part of the keys; more tokens for each "
+			       "node (num_tokens) share them out more evenly"
+			     : "it has over 1.25 times its part of the keys; the layout balanced "
+			       "is more even");
+}
+
+static void check_zones(struct lint *l)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	uint32_t with = 0;
+
+	for (uint32_t i = 0; i < s->node_count; i++)
+		with += s->nodes[i].zone != NULL;
+	for (uint32_t i = 0; with > 0 && i < s->node_count; i++)
+		if (s->nodes[i].zone == NULL)
+			find(l, "zone", s->nodes[i].address, "it has no zone, and others have one");
+}
+
+static enum exit_code lint_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct lint_config *c = config;
+	struct loaded_ring loaded;
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	struct lint l = { .config = c, .loaded = &loaded, .out = out };
+	double *wanted, *shares;
+
+	(void)operands; /* the verb takes none */
+	if (code != EXIT_YES)
+		return code;
+	wanted = shares_wanted(&loaded.spec);
+	shares = mem_zalloc(loaded.spec.node_count, sizeof(*shares));
+	(void)shares_measure(loaded.ring, loaded.spec.node_count, shares);
+	check_counts(&l);
+	check_layout(&l);
+	check_clients(&l);
+	check_points(&l);
+	for (uint32_t i = 0; i < loaded.spec.node_count; i++)
+		check_node(&l, i, wanted[i] > 0 ? shares[i] / wanted[i] : 0);
+	check_zones(&l);
+	mem_free(wanted);
+	mem_free(shares);
+	loaded_ring_release(&loaded);
+	return l.count > 0 ? EXIT_NO : EXIT_YES;
+}
+
+static struct lint_config lint_config = { .ring = { .layout = -1 } };
+
+/* clang-format off */
+static const struct opt lint_options[] = {
+	RING_OPTIONS(lint_config),
+	{ .name = "json", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct lint_config, is_json), .help = "print JSON objects" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb lint_verb = {
+	.name = "lint",
+	.summary = "Prints the traps of a ring, each with what to do.",
+	.operands = "",
+	.instead = "the ring comes from --ring or -N",
+	.options = lint_options,
+	.config = &lint_config,
+	.run = lint_run,
+};

@@ -1,0 +1,151 @@
+/*
+ * hashring tune: how many points it takes until no node has much more than it should. Layout ring
+ * has vnodes for that. Where each unit of weight has its points, all weights are multiplied.
+ */
+#include <stddef.h>
+
+#include "base/mem.h"
+#include "cli/row.h"
+#include "core/ring/ring.h"
+#include "os/log.h"
+#include "bin/hashring/ring_load.h"
+#include "bin/hashring/shares.h"
+#include "bin/hashring/verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	VNODES_MIN = 16
+};
+
+struct tune_config {
+	struct ring_choice ring;
+	uint64_t percent;
+	int is_json;
+};
+
+static struct tune_config config = { .ring = { .layout = -1 }, .percent = 10 };
+
+/* The busiest node's part over what it should have; 0 where there are too many points. */
+static double busiest_load(const struct ring_spec *spec, const double *wanted, uint64_t *points)
+{
+	double *shares = mem_zalloc(spec->node_count, sizeof(*shares)), most = 0;
+	struct ring *ring;
+
+	*points = 0;
+	if (ring_new(&ring, spec, 1, NULL) == 0) {
+		(void)shares_measure(ring, spec->node_count, shares);
+		for (uint32_t i = 0; i < spec->node_count; i++) {
+			*points += ring_point_count(ring, i);
+			if (wanted[i] > 0 && shares[i] / wanted[i] > most)
+				most = shares[i] / wanted[i];
+		}
+		ring_free(ring);
+	}
+	mem_free(shares);
+	return most;
+}
+
+static void write_row(const struct tune_config *c, const char *name, uint64_t number, double load,
+		      uint64_t points, struct out *out)
+{
+	struct row row;
+
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_number(&row, name, number);
+	row_decimal(&row, "load", load);
+	row_number(&row, "points", points);
+	row_close(&row);
+}
+
+/* Doubles the vnodes or the weights. False where the layout has no more. */
+static bool add_points(struct ring_spec *spec)
+{
+	uint32_t weight_max =
+		spec->layout == RING_LAYOUT_HAPROXY ? LIMIT_HAPROXY_WEIGHT : LIMIT_RING_WEIGHT;
+
+	if (spec->layout == RING_LAYOUT_RING) {
+		spec->vnodes *= 2;
+		return spec->vnodes <= LIMIT_RING_VNODES;
+	}
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		if (spec->nodes[i].weight > weight_max / 2)
+			return false;
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		spec->nodes[i].weight *= 2;
+	return true;
+}
+
+static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, struct out *out)
+{
+	bool is_ring = spec->layout == RING_LAYOUT_RING, is_enough = false;
+	double *wanted = shares_wanted(spec);
+	uint64_t factor = 1;
+
+	if (is_ring)
+		spec->vnodes = VNODES_MIN;
+	do {
+		uint64_t points;
+		double load = busiest_load(spec, wanted, &points);
+
+		if (points == 0)
+			break;
+		write_row(c, is_ring ? "vnodes" : "factor", is_ring ? spec->vnodes : factor, load,
+			  points, out);
+		is_enough = load * 100 <= (double)(100 + c->percent);
+		factor *= 2;
+	} while (!is_enough && add_points(spec));
+	mem_free(wanted);
+	if (is_enough)
+		return EXIT_YES;
+	log_error("no number of points is enough: allow more with --above, or take the layout "
+		  "balanced");
+	return EXIT_NO;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct tune_config *c = given;
+	struct loaded_ring loaded;
+	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+
+	(void)operands; /* there are none */
+	if (code != EXIT_YES)
+		return code;
+	if (shares_can_have_more_points(loaded.spec.layout)) {
+		code = tune(c, &loaded.spec, out);
+	} else {
+		bool is_even =
+			!ring_has_points(loaded.ring) || loaded.spec.layout == RING_LAYOUT_BALANCED;
+
+		log_error(is_even ? "layout %s is even as it is"
+				  : "layout %s cannot have more points; balanced is even without "
+				    "them",
+			  ring_layout_names[loaded.spec.layout]);
+		code = EXIT_USAGE;
+	}
+	loaded_ring_release(&loaded);
+	return code;
+}
+
+/* clang-format off */
+static const struct opt options[] = {
+	RING_OPTIONS(tune_config),
+	{ .name = "above", .kind = OPT_NUMBER, .argument = "PERCENT", .min = 1, .max = 1000,
+	  .offset = offsetof(struct tune_config, percent),
+	  .help = "how much more than its part a node may have (default: 10)" },
+	{ .name = "json", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct tune_config, is_json), .help = "print JSON objects" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb tune_verb = {
+	.name = "tune",
+	.summary = "Finds how many points share the keys out evenly enough.",
+	.operands = "",
+	.instead = "the ring comes from --ring or -N",
+	.options = options,
+	.config = &config,
+	.run = run,
+};

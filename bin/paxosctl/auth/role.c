@@ -1,0 +1,201 @@
+/*
+ * paxosctl role: names for what users may do with keys.
+ */
+#include <stddef.h>
+#include <string.h>
+
+#include "os/log.h"
+#include "bin/paxosctl/verbs.h"
+#include "account.h"
+
+#include "base/banned.h"
+
+struct role_config {
+	struct paxosctl_options common;
+	int has_prefix;
+};
+
+static struct role_config config = { .common = COMMON_DEFAULTS };
+
+static const struct opt options[] = {
+	{ .name = "prefix",
+	  .letter = 'p',
+	  .kind = OPT_FLAG,
+	  .value = 1,
+	  .offset = offsetof(struct role_config, has_prefix),
+	  .help = "all keys that start with KEY; '' is all keys" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+
+static const char *const permissions[] = {
+	[API__PERMISSION__TYPE__READ] = "read",
+	[API__PERMISSION__TYPE__WRITE] = "write",
+	[API__PERMISSION__TYPE__READWRITE] = "readwrite",
+};
+
+enum {
+	PERMISSIONS = sizeof(permissions) / sizeof(permissions[0])
+};
+
+static enum exit_code add(struct account *a)
+{
+	Api__AuthRoleAddRequest request = API__AUTH_ROLE_ADD_REQUEST__INIT;
+
+	request.name = a->words[0];
+	return account_change(
+		a, (struct etcd_call)ETCD_CALL("/v3/auth/role/add", auth_role_add, request));
+}
+
+static enum exit_code remove_role(struct account *a)
+{
+	Api__AuthRoleDeleteRequest request = API__AUTH_ROLE_DELETE_REQUEST__INIT;
+
+	request.role = a->words[0];
+	return account_change(
+		a, (struct etcd_call)ETCD_CALL("/v3/auth/role/delete", auth_role_delete, request));
+}
+
+static enum exit_code list(struct account *a)
+{
+	Api__AuthRoleListRequest request = API__AUTH_ROLE_LIST_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/auth/role/list", auth_role_list, request);
+	const ProtobufCMessage *answer;
+	enum exit_code code = account_ask(a, call, &answer);
+
+	if (code == EXIT_YES) {
+		const Api__AuthRoleListResponse *all = (const Api__AuthRoleListResponse *)answer;
+
+		account_print(a, "role", all->roles, all->n_roles);
+	}
+	return code;
+}
+
+static void print_permission(struct account *a, const Api__Permission *permission)
+{
+	struct row row;
+
+	common_row(&row, a->common, a->out);
+	row_text(&row, "may", span_str(permissions[permission->permtype % PERMISSIONS]));
+	row_bytes(&row, "key", message_span(permission->key));
+	row_bytes(&row, "end", message_span(permission->range_end));
+	row_close(&row);
+}
+
+static enum exit_code get(struct account *a)
+{
+	Api__AuthRoleGetRequest request = API__AUTH_ROLE_GET_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/auth/role/get", auth_role_get, request);
+	const ProtobufCMessage *answer;
+	enum exit_code code;
+
+	request.role = a->words[0];
+	code = account_ask(a, call, &answer);
+	if (code == EXIT_YES) {
+		const Api__AuthRoleGetResponse *role = (const Api__AuthRoleGetResponse *)answer;
+
+		for (size_t i = 0; i < role->n_perm; i++)
+			print_permission(a, role->perm[i]);
+	}
+	return code;
+}
+
+/* KEY [END] behind the other words, or a prefix; the bytes are in `b`. */
+static bool read_keys(const struct account *a, size_t at, struct buf b[static 2],
+		      struct kv_keys *out)
+{
+	const struct role_config *c = a->config;
+	bool has_end = a->count > at + 1;
+
+	*out = (struct kv_keys){ .end = SPAN_LITERAL("") };
+	if (has_end && c->has_prefix) {
+		log_error("role: a prefix has no END");
+		return false;
+	}
+	if (!common_read_key(a->common, a->words[at], c->has_prefix != 0, &b[0], &out->key))
+		return false;
+	if (c->has_prefix)
+		*out = store_prefix(out->key, &b[1]);
+	return !has_end || common_read_key(a->common, a->words[at + 1], false, &b[1], &out->end);
+}
+
+static enum exit_code grant_permission(struct account *a)
+{
+	Api__AuthRoleGrantPermissionRequest request = API__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT;
+	struct buf b[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
+	Api__Permission permission = API__PERMISSION__INIT;
+	enum exit_code code = EXIT_USAGE;
+	struct kv_keys keys;
+	int type = 0;
+
+	while (type < PERMISSIONS && strcmp(permissions[type], a->words[1]) != 0)
+		type++;
+	if (type == PERMISSIONS) {
+		log_error("role grant-permission %s: must be read, write or readwrite",
+			  a->words[1]);
+		return EXIT_USAGE;
+	}
+	if (read_keys(a, 2, b, &keys)) {
+		request.name = a->words[0];
+		request.perm = &permission;
+		permission.permtype = (Api__Permission__Type)type;
+		permission.key = message_bytes(keys.key);
+		permission.range_end = message_bytes(keys.end);
+		code = account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/role/grant",
+								     auth_role_grant_permission,
+								     request));
+	}
+	buf_release(&b[0]);
+	buf_release(&b[1]);
+	return code;
+}
+
+static enum exit_code revoke_permission(struct account *a)
+{
+	Api__AuthRoleRevokePermissionRequest request =
+		API__AUTH_ROLE_REVOKE_PERMISSION_REQUEST__INIT;
+	struct buf b[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
+	enum exit_code code = EXIT_USAGE;
+	struct kv_keys keys;
+
+	if (read_keys(a, 1, b, &keys)) {
+		request.role = a->words[0];
+		request.key = message_bytes(keys.key);
+		request.range_end = message_bytes(keys.end);
+		code = account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/role/revoke",
+								     auth_role_revoke_permission,
+								     request));
+	}
+	buf_release(&b[0]);
+	buf_release(&b[1]);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	static const struct account_action actions[] = {
+		{ "add", 1, 1, add },
+		{ "delete", 1, 1, remove_role },
+		{ "get", 1, 1, get },
+		{ "list", 0, 0, list },
+		{ "grant-permission", 3, 4, grant_permission },
+		{ "revoke-permission", 2, 3, revoke_permission },
+		{ .name = NULL },
+	};
+	const struct role_config *c = given;
+	struct account a = { .common = &c->common, .config = c, .arena = ARENA_INIT, .out = out };
+
+	return account_run(actions, &role_verb, &a, operands);
+}
+
+const struct opt_verb role_verb = {
+	.name = "role",
+	.summary = "Adds, changes and lists roles: what users may do with which keys.",
+	.operands = "list | add ROLE | delete ROLE | get ROLE | grant-permission ROLE "
+		    "read|write|readwrite KEY [END] | revoke-permission ROLE KEY [END]",
+	.operands_min = 1,
+	.operands_max = 5,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

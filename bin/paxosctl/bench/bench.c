@@ -1,0 +1,316 @@
+/*
+ * paxosctl bench: how fast a store answers, and at which rate it still does so in time. With a
+ * history it is the client side of a test for linearizability.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stddef.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "load.h"
+
+#include "base/banned.h"
+
+enum {
+	LIMIT_BENCH_CLIENTS = 10000, /* requests of a benchmark under way at once */
+	LIMIT_BENCH_KEYS = 1 << 24, /* keys that it uses */
+	SEARCH_STEPS = 7,
+	KEPT_PERCENT = 97 /* of a rate that counts as reached */
+};
+
+enum progress_mode {
+	PROGRESS_AUTO,
+	PROGRESS_ON,
+	PROGRESS_OFF
+};
+
+struct bench_config {
+	struct paxosctl_options common;
+	uint64_t clients, time_ms, count, keys, value_bytes, rate, p99_ms;
+	int finds_capacity, has_histogram, is_stale, progress;
+	const char *history, *prefix;
+};
+
+static struct bench_config config = { .common = COMMON_DEFAULTS,
+				      .clients = 64,
+				      .value_bytes = 256 };
+
+#define BENCH_NUMBER(field, long_name, short_name, low, high, text) \
+	{ \
+		.name = long_name, .old_letter = short_name, .kind = OPT_NUMBER, .argument = "N", \
+		.min = low, .max = high, .offset = offsetof(struct bench_config, field), \
+		.help = text \
+	}
+#define BENCH_FLAG(field, long_name, short_name, number, text) \
+	{ \
+		.name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = number, \
+		.offset = offsetof(struct bench_config, field), .help = text \
+	}
+
+/* clang-format off */
+static const struct opt options[] = {
+	BENCH_NUMBER(clients, "clients", 'c', 1, LIMIT_BENCH_CLIENTS,
+		"requests under way at once (default: 64)"),
+	{ .name = "duration", .letter = 'd', .kind = OPT_DURATION, .argument = "TIME", .min = 1,
+	  .max = 86400000, .offset = offsetof(struct bench_config, time_ms),
+	  .help = "run for this time (default: 10s, or until --count)" },
+	BENCH_NUMBER(count, "count", 'n', 1, INT64_MAX, "end after N requests"),
+	BENCH_NUMBER(keys, "keys", 'k', 1, LIMIT_BENCH_KEYS,
+		"use N keys (default: 1000; of mix 5)"),
+	{ .name = "value-size", .letter = 'b', .kind = OPT_SIZE, .argument = "SIZE",
+	  .max = LIMIT_REQUEST_BYTES, .offset = offsetof(struct bench_config, value_bytes),
+	  .help = "put values of this size (default: 256)" },
+	BENCH_NUMBER(rate, "rate", 'r', 1, 10000000,
+		"start N requests a second, whatever the answers do"),
+	BENCH_FLAG(finds_capacity, "find-capacity", 'F', 1,
+		"search the highest rate that is answered in time"),
+	{ .name = "p99", .kind = OPT_DURATION, .argument = "TIME", .min = 1, .max = 3600000,
+	  .offset = offsetof(struct bench_config, p99_ms),
+	  .help = "what in time means: for 99 of 100 requests (default: 20ms)" },
+	BENCH_FLAG(has_histogram, "histogram", 'H', 1, "add how many requests took how long"),
+	BENCH_FLAG(is_stale, "stale", 0, 1, "let each server answer reads from what it has"),
+	{ .name = "history", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct bench_config, history),
+	  .help = "of mix: write calls and answers to FILE, for check-history and lincheck" },
+	{ .name = "prefix", .kind = OPT_TEXT, .argument = "TEXT",
+	  .offset = offsetof(struct bench_config, prefix),
+	  .help = "start of the keys, which are deleted before and after (default: new ones)" },
+	BENCH_FLAG(progress, "progress", 0, PROGRESS_ON, "show progress on standard error"),
+	BENCH_FLAG(progress, "no-progress", 0, PROGRESS_OFF, "show no progress"),
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static const char *const kinds[] = {
+	[LOAD_PUT] = "put",     [LOAD_RANGE] = "range", [LOAD_TXN] = "txn",
+	[LOAD_LEASE] = "lease", [LOAD_WATCH] = "watch", [LOAD_MIX] = "mix",
+};
+
+static void print(const struct bench_config *c, const struct load_result *r, uint64_t capacity,
+		  struct out *out)
+{
+	const struct latency *l = &r->latency;
+	const struct {
+		const char *name;
+		uint64_t value;
+	} fields[] = {
+		{ "capacity_per_second", capacity },
+		{ "per_second", r->took_us == 0 ? 0 : l->total * 1000000 / r->took_us },
+		{ "answered", l->total },
+		{ "refused", r->refused },
+		{ "unknown", r->unknown },
+		{ "failed_twice", r->failed_twice },
+		{ "p50_us", latency_at(l, 500000) },
+		{ "p99_us", latency_at(l, 990000) },
+		{ "p99.9_us", latency_at(l, 999000) },
+		{ "max_us", l->max_us },
+	};
+	struct row row;
+
+	/* In TSV a line a number, because nobody counts nine columns. */
+	common_row(&row, &c->common, out);
+	for (size_t i = c->finds_capacity ? 0 : 1; i < sizeof(fields) / sizeof(fields[0]); i++) {
+		if (!c->common.is_json)
+			row_text(&row, "name", span_str(fields[i].name));
+		row_number(&row, fields[i].name, fields[i].value);
+		if (!c->common.is_json && i + 1 < sizeof(fields) / sizeof(fields[0])) {
+			row_close(&row);
+			common_row(&row, &c->common, out);
+		}
+	}
+	row_close(&row);
+	for (size_t i = 0; c->has_histogram && i < LATENCY_BUCKETS; i++) {
+		if (l->counts[i] == 0)
+			continue;
+		common_row(&row, &c->common, out);
+		if (!c->common.is_json)
+			row_text(&row, "name", SPAN_LITERAL("histogram"));
+		row_number(&row, "until_us", latency_bucket_us(i));
+		row_number(&row, "count", l->counts[i]);
+		row_close(&row);
+	}
+}
+
+/* Deletes all keys of the load. */
+static enum store_result clean(struct cluster *cluster, const char *prefix, struct err *err)
+{
+	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_op op = { .type = KV_OP_DELETE,
+			    .del.keys = store_prefix(span_str(prefix), &end) };
+	struct kv_program p = { .ops = &op, .op_count = 1 };
+	struct arena arena = ARENA_INIT;
+	struct etcd_call call = etcd_call_of(&p, false, &arena);
+	struct cluster_answer answer;
+	enum store_result result;
+
+	call.kind = ETCD_REPEATABLE;
+	result = cluster_ask(cluster, &call, &answer, err);
+	buf_release(&end);
+	arena_release(&arena);
+	return result;
+}
+
+/* Halves the distance between a rate that holds and one that does not. */
+static int search(const struct bench_config *c, struct cluster *cluster, struct load_config *load,
+		  struct load_result *result, uint64_t *capacity_out, struct err *err)
+{
+	uint64_t low = 0, high, bound_us = (c->p99_ms == 0 ? 20 : c->p99_ms) * 1000;
+	struct load_result *best = mem_zalloc(1, sizeof(*best));
+	int r = load_run(cluster, load, result, err);
+
+	high = result->took_us == 0 ? 0 : result->latency.total * 1100000 / result->took_us;
+	for (int i = 0; r == 0 && i < SEARCH_STEPS && high > low + 1; i++) {
+		uint64_t kept;
+
+		load->rate = low + (high - low) / 2;
+		r = load_run(cluster, load, result, err);
+		kept = result->took_us == 0 ? 0 : result->latency.total * 1000000 / result->took_us;
+		if (r == 0 && latency_at(&result->latency, 990000) <= bound_us &&
+		    kept * 100 >= load->rate * KEPT_PERCENT) {
+			low = load->rate;
+			*best = *result;
+		} else {
+			high = load->rate;
+		}
+	}
+	*result = *best;
+	*capacity_out = low;
+	mem_free(best);
+	return r;
+}
+
+static enum exit_code measure(const struct bench_config *c, struct cluster *cluster,
+			      struct load_config *load, struct out *out)
+{
+	struct load_result *result = mem_zalloc(1, sizeof(*result));
+	struct load_config fill = *load;
+	enum exit_code code;
+	uint64_t capacity = 0;
+	struct err err;
+	int r = 0;
+
+	code = store_report_answer(clean(cluster, load->prefix, &err), &err);
+	if (code == EXIT_YES && load->kind == LOAD_RANGE) {
+		fill.kind = LOAD_PUT;
+		fill.fills = true;
+		fill.rate = fill.time_ms = 0;
+		fill.operations_max = fill.keys;
+		r = load_run(cluster, &fill, result, &err);
+	}
+	if (code == EXIT_YES && r == 0)
+		r = c->finds_capacity ? search(c, cluster, load, result, &capacity, &err)
+				      : load_run(cluster, load, result, &err);
+	if (r < 0) {
+		log_error("%s", err.text);
+		code = EXIT_UNAVAILABLE;
+	} else if (code == EXIT_YES) {
+		print(c, result, capacity, out);
+		if (result->refused + result->unknown > 0)
+			log_warning("%llu requests without a good answer, the last: %s",
+				    (unsigned long long)(result->refused + result->unknown),
+				    result->reason);
+		if (result->latency.total == 0)
+			code = c->finds_capacity ? EXIT_NO : EXIT_UNAVAILABLE;
+		if (clean(cluster, load->prefix, &err) != STORE_DONE)
+			log_warning("keys that start with %s are left: %s", load->prefix, err.text);
+	}
+	mem_free(result);
+	return code;
+}
+
+static enum exit_code run_load(const struct bench_config *c, struct load_config *load,
+			       struct out *out)
+{
+	struct out history = { 0 };
+	struct cluster *cluster;
+	enum exit_code code;
+	int fd = -1, r = 0;
+	struct err err;
+
+	code = common_open_cluster(&c->common, &cluster);
+	if (code != EXIT_YES)
+		return code;
+	if (c->history != NULL) {
+		fd = safe_path_open(c->history, O_WRONLY | O_CREAT | O_TRUNC, 0666, NULL);
+		r = fd < 0 ? fd : 0;
+	}
+	if (fd >= 0) {
+		out_open(&history, fd);
+		load->history = &history;
+	}
+	if (r == 0)
+		code = measure(c, cluster, load, out);
+	if (fd >= 0) {
+		r = out_finish(&history);
+		r = fd_close(fd) < 0 && r == 0 ? -EIO : r;
+	}
+	if (r < 0) {
+		err_set_errno(&err, r);
+		log_error("%s: %s", c->history, err.text);
+		code = EXIT_IO;
+	}
+	cluster_free(cluster);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct bench_config *c = given;
+	struct load_config load = { .clients = c->clients,
+				    .value_bytes = c->value_bytes,
+				    .rate = c->rate,
+				    .time_ms = c->time_ms,
+				    .operations_max = c->count,
+				    .keys = c->keys,
+				    .may_be_stale = c->is_stale != 0 };
+	char prefix[LIMIT_NAME_BYTES];
+	size_t kind = 0, count = sizeof(kinds) / sizeof(kinds[0]);
+
+	while (kind < count && (kinds[kind] == NULL || strcmp(kinds[kind], operands.items[0]) != 0))
+		kind++;
+	if (kind == count) {
+		log_error("bench %s: must be one of put, range, txn, lease, watch, mix",
+			  operands.items[0]);
+		return EXIT_USAGE;
+	}
+	load.kind = (enum load_kind)kind;
+	if ((c->history != NULL && load.kind != LOAD_MIX) || (c->finds_capacity && c->rate != 0)) {
+		log_error(c->finds_capacity ? "--rate: not while the capacity is searched"
+					    : "--history: only of mix");
+		return EXIT_USAGE;
+	}
+	if (load.time_ms == 0 && load.operations_max == 0)
+		load.time_ms = c->finds_capacity ? 3000 : 10000;
+	if (load.keys == 0)
+		load.keys = load.kind == LOAD_MIX ? 5 : 1000;
+	load.shows_progress = c->progress == PROGRESS_ON ||
+			      (c->progress == PROGRESS_AUTO && isatty(STDERR_FILENO));
+	(void)snprintf(prefix, sizeof(prefix), "bench/%llu/", (unsigned long long)clock_now_us());
+	load.prefix = c->prefix == NULL ? prefix : c->prefix;
+	if (load.prefix[0] == '\0' || strlen(load.prefix) >= LIMIT_NAME_BYTES) {
+		log_error("--prefix: 1 to %d bytes", LIMIT_NAME_BYTES - 1);
+		return EXIT_USAGE;
+	}
+	return run_load(c, &load, out);
+}
+
+const struct opt_verb bench_verb = {
+	.name = "bench",
+	.summary = "Measures how fast a store answers.",
+	.operands = "put|range|txn|lease|watch|mix",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

@@ -1,0 +1,119 @@
+/*
+ * paxosctl check-history: does a history hold, judged by the revisions in it?
+ */
+#include <errno.h>
+#include <stddef.h>
+
+#include "base/limit.h"
+#include "core/history/history.h"
+#include "core/history/revisions.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+/* 0, or -EBADMSG with the line that is wrong (0: none is). */
+static int load(struct history *h, struct span text, uint64_t *line_out, struct err *err)
+{
+	struct event_reader reader = EVENT_READER_INIT;
+	enum event_outcome outcome = EVENT_NOTHING;
+	struct event event;
+	struct span line;
+	int r = 0;
+
+	*line_out = 0;
+	while (r == 0 && span_cut(&text, '\n', &line)) {
+		++*line_out;
+		while (r == 0 && (outcome = event_next(&reader, &line, &event, err)) == EVENT_READ)
+			r = history_add(h, &event, *line_out, err);
+		if (outcome == EVENT_MALFORMED)
+			r = -EBADMSG;
+	}
+	if (r == 0)
+		r = event_end(&reader, err);
+	event_reader_release(&reader);
+	if (r == 0)
+		r = history_end(h, line_out, err);
+	if (r == 0 && history_called(h) == 0) {
+		*line_out = 0;
+		r = err_set(err, -EBADMSG, "no operation found");
+	}
+	return r;
+}
+
+static void print_op(const struct paxosctl_options *c, const struct history *h,
+		     const struct history_op *op, const char *what, struct out *out)
+{
+	struct row row;
+
+	common_row(&row, c, out);
+	row_text(&row, "verdict", span_str(what));
+	row_text(&row, "process", history_process(h, op->process));
+	row_text(&row, "operation", span_str(op->verb->name));
+	row_number(&row, "revision", op->revision);
+	row_number(&row, "invoke", op->invoke_line);
+	row_number(&row, "return", op->return_line);
+	row_close(&row);
+}
+
+static enum exit_code print_result(const struct paxosctl_options *c, const struct history *h,
+				   const char *path, struct out *out)
+{
+	struct history_fault fault;
+	struct row row;
+
+	switch (history_check_revisions(h, &fault)) {
+	case HISTORY_HOLDS:
+		common_row(&row, c, out);
+		row_text(&row, "verdict", SPAN_LITERAL("linearizable"));
+		row_number(&row, "keys", history_part_count(h));
+		row_number(&row, "operations", history_called(h));
+		row_close(&row);
+		return EXIT_YES;
+	case HISTORY_FAILS:
+		print_op(c, h, fault.op, fault.what, out);
+		if (fault.other != NULL)
+			print_op(c, h, fault.other, "against", out);
+		return EXIT_NO;
+	case HISTORY_SILENT:
+		break;
+	}
+	log_error("%s: line %llu: the answer %s", path, (unsigned long long)fault.op->return_line,
+		  fault.what);
+	return EXIT_MALFORMED;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const char *path = operands.count == 0 ? "-" : operands.items[0];
+	struct history *h = history_new(HISTORY_KV, LIMIT_HISTORY_EVENTS);
+	struct buf text = BUF_INIT(LIMIT_REPLY_BYTES);
+	enum exit_code code;
+	uint64_t line = 0;
+	struct err err;
+	int r = file_read(path, &text, &err);
+
+	if (r == 0)
+		r = load(h, buf_span(&text), &line, &err);
+	if (r < 0 && line > 0)
+		log_error("%s: line %llu: %s", path, (unsigned long long)line, err.text);
+	else if (r < 0)
+		log_error("%s: %s", path, err.text);
+	code = r < 0 ? exit_from_errno(r) : print_result(given, h, path, out);
+	history_free(h);
+	buf_release(&text);
+	return code;
+}
+
+const struct opt_verb check_history_verb = {
+	.name = "check-history",
+	.summary = "Says whether a history is linearizable, by the revisions in it.",
+	.operands = "[FILE]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run,
+};

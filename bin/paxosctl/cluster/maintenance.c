@@ -1,0 +1,127 @@
+/*
+ * paxosctl alarm and compact: the upkeep of a store.
+ */
+#include <stddef.h>
+
+#include "base/num.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+/* The alarms that are left where the request asks for a change. */
+static enum exit_code ask(struct cluster *cluster, const Api__AlarmRequest *request,
+			  struct arena *arena, const Api__AlarmResponse **out)
+{
+	struct etcd_call call = ETCD_CALL("/v3/maintenance/alarm", alarm, *request);
+	struct cluster_answer answer;
+	enum store_result result;
+	struct err err;
+
+	call.arena = arena;
+	result = cluster_ask(cluster, &call, &answer, &err);
+	*out = (const Api__AlarmResponse *)answer.message;
+	return store_report_answer(result, &err);
+}
+
+static void print(const struct paxosctl_options *c, const Api__AlarmResponse *list, struct out *out)
+{
+	for (size_t i = 0; i < list->n_alarms; i++) {
+		const Api__AlarmMember *alarm = list->alarms[i];
+		struct row row;
+
+		common_row(&row, c, out);
+		row_id(&row, "member", alarm->memberid);
+		row_text(&row, "alarm",
+			 span_str(protobuf_c_enum_descriptor_get_value(&api__alarm_type__descriptor,
+								       (int)alarm->alarm)
+					  ->name));
+		row_close(&row);
+	}
+}
+
+/* Every alarm is named with its member: a server may take another request for a new alarm. */
+static enum exit_code disarm(struct cluster *cluster, const Api__AlarmResponse *list,
+			     struct arena *arena)
+{
+	Api__AlarmRequest request = API__ALARM_REQUEST__INIT;
+	const Api__AlarmResponse *left;
+	enum exit_code code = EXIT_YES;
+
+	request.action = API__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE;
+	for (size_t i = 0; i < list->n_alarms && code == EXIT_YES; i++) {
+		request.memberid = list->alarms[i]->memberid;
+		request.alarm = list->alarms[i]->alarm;
+		code = ask(cluster, &request, arena, &left);
+	}
+	return code;
+}
+
+static enum exit_code run_alarm(const void *given, struct opt_operands operands, struct out *out)
+{
+	bool is_disarm = operands.count == 1;
+	const struct paxosctl_options *c = given;
+	Api__AlarmRequest request = API__ALARM_REQUEST__INIT;
+	const Api__AlarmResponse *list;
+	struct arena arena = ARENA_INIT;
+	struct cluster *cluster = NULL;
+	enum exit_code code;
+
+	if (is_disarm && !span_equal(span_str(operands.items[0]), SPAN_LITERAL("disarm"))) {
+		log_error("alarm %s: only disarm is known", operands.items[0]);
+		return EXIT_USAGE;
+	}
+	code = common_open_cluster(c, &cluster);
+	if (code == EXIT_YES)
+		code = ask(cluster, &request, &arena, &list);
+	if (code == EXIT_YES && is_disarm) {
+		code = disarm(cluster, list, &arena);
+	} else if (code == EXIT_YES) {
+		print(c, list, out);
+		code = list->n_alarms > 0 ? EXIT_NO : EXIT_YES;
+	}
+	arena_release(&arena);
+	cluster_free(cluster);
+	return code;
+}
+
+static enum exit_code run_compact(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct store *s = NULL;
+	enum exit_code code;
+	uint64_t revision;
+	struct err err;
+
+	(void)out; /* the exit status says it all */
+	if (num_parse(span_str(operands.items[0]), 1, INT64_MAX, &revision) < 0) {
+		log_error("compact %s: not a revision", operands.items[0]);
+		return EXIT_USAGE;
+	}
+	code = common_open(given, &s);
+	if (code == EXIT_YES)
+		code = store_report_answer(store_compact(s, revision, &err), &err);
+	store_free(s);
+	return code;
+}
+
+const struct opt_verb alarm_verb = {
+	.name = "alarm",
+	.summary = "Writes the alarms that are on, or takes them off.",
+	.operands = "[disarm]",
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run_alarm,
+};
+
+const struct opt_verb compact_verb = {
+	.name = "compact",
+	.summary = "Forgets values that were replaced before a revision.",
+	.operands = "REV",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run_compact,
+};

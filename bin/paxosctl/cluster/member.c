@@ -1,0 +1,143 @@
+/*
+ * paxosctl member: who belongs to the cluster, and who shall.
+ */
+#include <stddef.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/redact.h"
+#include "net/address.h"
+#include "os/log.h"
+#include "bin/paxosctl/verbs.h"
+#include "member_change.h"
+#include "member_list.h"
+
+#include "base/banned.h"
+
+enum what {
+	LIST,
+	ADD,
+	REMOVE,
+	PROMOTE,
+	UPDATE,
+	REPLACE,
+	WHATS
+};
+
+static const struct {
+	const char *word;
+	size_t operands; /* behind it */
+} whats[WHATS] = {
+	[LIST] = { "list", 0 },       [ADD] = { "add", 2 },       [REMOVE] = { "remove", 1 },
+	[PROMOTE] = { "promote", 1 }, [UPDATE] = { "update", 2 }, [REPLACE] = { "replace", 3 },
+};
+
+/* Without a majority there is no change, and somebody may need to know whom to start. */
+static enum exit_code print_all(const struct paxosctl_options *c, struct cluster *cluster,
+				struct out *out)
+{
+	struct member_list list = { .count = 0 };
+	struct err err;
+	enum store_result result = member_list_read(&list, cluster, &err);
+	enum exit_code code = store_report_answer(result, &err);
+
+	if (result == STORE_UNAVAILABLE &&
+	    member_list_read_known(&list, cluster, &err) == STORE_DONE)
+		log_warning("member: what follows one of them knows, and it may be old");
+	for (size_t i = 0; i < list.count; i++)
+		member_print(c, list.all[i], "", out);
+	member_list_release(&list);
+	return code;
+}
+
+static enum exit_code change(const struct paxosctl_options *c, struct cluster *cluster,
+			     enum what what, char *const *words, struct out *out)
+{
+	switch (what) {
+	case ADD:
+		return member_add(c, cluster, words[0], words[1], out);
+	case REMOVE:
+		return member_remove(cluster, words[0]);
+	case PROMOTE:
+		return member_promote(cluster, words[0]);
+	case UPDATE:
+		return member_update(cluster, words[0], words[1]);
+	case REPLACE:
+		return member_replace(c, cluster,
+				      &(struct member_replacement){
+					      .old = words[0], .name = words[1], .url = words[2] },
+				      out);
+	case LIST:
+	case WHATS:
+		break;
+	}
+	return print_all(c, cluster, out);
+}
+
+/*
+ * The URL of an address, with or without its scheme. Judged before anything is changed: a member
+ * may have to go before the one in its place is asked for.
+ */
+static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
+{
+	struct span scheme = SPAN_LITERAL("http://"), address = span_str(given);
+
+	if (span_starts(address, scheme))
+		address = span_from(address, scheme.len);
+	if (address_is_valid(address) && !span_ends(address, SPAN_LITERAL(":0")) &&
+	    address.len + scheme.len < LIMIT_URL_BYTES) {
+		(void)snprintf(url, LIMIT_URL_BYTES, "http://%s", address.data);
+		return true;
+	}
+	log_error("member: %s is not an address such as http://HOST:2380",
+		  redact_address(span_str(given)).text);
+	return false;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct paxosctl_options *c = given;
+	struct cluster *cluster = NULL;
+	enum what what = LIST;
+	char url[LIMIT_URL_BYTES], *words[4] = { NULL };
+	enum exit_code code;
+
+	while (operands.count > 0 && what < WHATS &&
+	       (strcmp(operands.items[0], whats[what].word) != 0 ||
+		operands.count != whats[what].operands + 1))
+		what++;
+	if (what == WHATS) {
+		log_error("member: must be one of list, add NAME URL, remove MEMBER, promote "
+			  "MEMBER, update MEMBER URL, replace MEMBER NAME URL");
+		return EXIT_USAGE;
+	}
+	for (size_t i = 1; i < operands.count; i++) {
+		words[i - 1] = operands.items[i];
+		if (words[i - 1][0] == '\0') { /* a variable that is not set */
+			log_error("member %s: an operand is empty", operands.items[0]);
+			return EXIT_USAGE;
+		}
+	}
+	if (what == ADD || what == UPDATE || what == REPLACE) {
+		if (!parse_url(operands.items[operands.count - 1], url))
+			return EXIT_USAGE;
+		words[operands.count - 2] = url;
+	}
+	code = common_open_cluster(c, &cluster);
+	if (code != EXIT_YES)
+		return code;
+	code = change(c, cluster, what, words, out);
+	cluster_free(cluster);
+	return code;
+}
+
+const struct opt_verb member_verb = {
+	.name = "member",
+	.summary = "Writes the members, or changes who takes part.",
+	.operands = "[list | add NAME URL | remove MEMBER | promote MEMBER | update MEMBER URL | "
+		    "replace MEMBER NAME URL]",
+	.operands_max = 4,
+	.options = common_options,
+	.config = &common_config,
+	.run = run,
+};

@@ -1,0 +1,306 @@
+/*
+ * The cluster gives a member its number, and the member tells its name when it joins. A name is
+ * looked up here, in the list of now.
+ */
+#include "member_change.h"
+
+#include <string.h>
+
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "member_list.h"
+#include "request.h"
+
+#include "base/banned.h"
+
+enum {
+	PROMOTE_STEP_MS = 100,
+	ALIVE_MS = 2000 /* who has not answered by then is taken for dead */
+};
+
+static enum exit_code report_none(const char *who)
+{
+	log_error("member %s: there is none, or more than one: give the number or the URL", who);
+	return EXIT_NO;
+}
+
+/* All of them can be asked for twice: the second time finds it done. */
+static enum store_result post(struct cluster *cluster, struct etcd_call call, struct err *err)
+{
+	struct arena arena = ARENA_INIT;
+	struct cluster_answer answer;
+	enum store_result result;
+
+	call.arena = &arena;
+	result = cluster_ask(cluster, &call, &answer, err);
+	arena_release(&arena);
+	return result;
+}
+
+/* The number of a member; 0 and a line on stderr where it cannot be told. */
+static uint64_t look_up(struct cluster *cluster, const char *who, enum exit_code *code_out)
+{
+	struct member_list list = { .count = 0 };
+	struct err err;
+	uint64_t id = 0;
+
+	*code_out = store_report_answer(member_list_read(&list, cluster, &err), &err);
+	if (*code_out == EXIT_YES) {
+		id = member_find(&list, who);
+		*code_out = id == 0 ? report_none(who) : EXIT_YES;
+	}
+	member_list_release(&list);
+	return id;
+}
+
+/* --- one more */
+
+/* Two of a name could not be told apart: the old one goes first. */
+static enum exit_code check_new(struct cluster *cluster, const char *name, const char *url)
+{
+	struct member_list list = { .count = 0 };
+	struct err err;
+	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
+	bool is_there = member_at_url(&list, url) != NULL;
+
+	for (size_t i = 0; i < list.count; i++)
+		is_there = is_there || strcmp(list.all[i]->name, name) == 0;
+	if (is_there) {
+		log_error("member add %s: there is one: remove it first", name);
+		code = EXIT_NO;
+	}
+	member_list_release(&list);
+	return code;
+}
+
+/* Where the answer was lost, the list has the new one. */
+static enum exit_code add(const struct paxosctl_options *c, struct cluster *cluster,
+			  const struct member_replacement *r, struct out *out, uint64_t *id_out)
+{
+	Api__MemberAddRequest request = API__MEMBER_ADD_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/cluster/member/add", member_add, request);
+	struct member_list list = { .count = 0 };
+	const Api__Member *added = NULL;
+	char *url = message_text(r->url);
+	enum store_result result;
+	struct err err, list_err;
+
+	request.n_peerurls = 1;
+	request.peerurls = &url;
+	request.islearner = true;
+	result = post(cluster, call, &err);
+	if ((result == STORE_DONE || result == STORE_REFUSED) &&
+	    member_list_read(&list, cluster, &list_err) == STORE_DONE)
+		added = member_at_url(&list, r->url);
+	if (added != NULL) {
+		result = STORE_DONE;
+		*id_out = added->id;
+		member_print(c, added, r->name, out);
+		(void)out_flush(
+			out); /* who waits for it starts the member; told again at the end */
+	} else if (result == STORE_DONE) {
+		err = list_err;
+		result = STORE_UNKNOWN;
+	}
+	member_list_release(&list);
+	return store_report_answer(result, &err);
+}
+
+enum exit_code member_add(const struct paxosctl_options *c, struct cluster *cluster,
+			  const char *name, const char *url, struct out *out)
+{
+	struct member_replacement r = { .name = name, .url = url };
+	enum exit_code code = check_new(cluster, name, url);
+	uint64_t id;
+
+	return code == EXIT_YES ? add(c, cluster, &r, out, &id) : code;
+}
+
+/* --- one less */
+
+static enum exit_code remove_id(struct cluster *cluster, uint64_t id)
+{
+	Api__MemberRemoveRequest request = API__MEMBER_REMOVE_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/cluster/member/remove", member_remove, request);
+	struct member_list list = { .count = 0 };
+	struct err err, list_err;
+	enum store_result result;
+
+	request.id = id;
+	result = post(cluster, call, &err);
+	if (result == STORE_REFUSED && member_list_read(&list, cluster, &list_err) == STORE_DONE &&
+	    member_of_id(&list, id) == NULL)
+		result = STORE_DONE; /* by the time before, whose answer was lost */
+	member_list_release(&list);
+	return store_report_answer(result, &err);
+}
+
+enum exit_code member_remove(struct cluster *cluster, const char *who)
+{
+	enum exit_code code;
+	uint64_t id = look_up(cluster, who, &code);
+
+	return id == 0 ? code : remove_id(cluster, id);
+}
+
+/* --- other changes */
+
+enum exit_code member_update(struct cluster *cluster, const char *who, const char *url)
+{
+	Api__MemberUpdateRequest request = API__MEMBER_UPDATE_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/cluster/member/update", member_update, request);
+	char *new_url = message_text(url);
+	enum exit_code code;
+	struct err err;
+
+	request.id = look_up(cluster, who, &code);
+	request.n_peerurls = 1;
+	request.peerurls = &new_url;
+	return request.id == 0 ? code : store_report_answer(post(cluster, call, &err), &err);
+}
+
+/* Nothing is wrong here: what holds it up is where the new member is. */
+static enum exit_code report_behind(const struct err *err)
+{
+	log_error("%s", err->text);
+	log_error("member: the new one has not caught up in time: check that it runs with --join "
+		  "and the key, read its log, then run this again");
+	return EXIT_NO;
+}
+
+static enum store_result promote_id(struct cluster *cluster, uint64_t id, struct err *err)
+{
+	Api__MemberPromoteRequest request = API__MEMBER_PROMOTE_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/cluster/member/promote", member_promote, request);
+
+	request.id = id;
+	return post(cluster, call, err);
+}
+
+/* One that has not joined yet has no name, one that lags behind is refused. */
+enum exit_code member_promote(struct cluster *cluster, const char *who)
+{
+	uint64_t end_ms = clock_now_ms() + cluster_timeout_ms(cluster);
+	enum store_result result = STORE_REFUSED;
+	struct err err;
+
+	while (result == STORE_REFUSED) {
+		struct member_list list = { .count = 0 };
+		enum exit_code code =
+			store_report_answer(member_list_read(&list, cluster, &err), &err);
+		uint64_t id = member_find(&list, who);
+		bool is_voter = id != 0 && !member_of_id(&list, id)->islearner;
+
+		member_list_release(&list);
+		if (code != EXIT_YES || is_voter)
+			return code;
+		if (id != 0)
+			result = promote_id(cluster, id, &err);
+		if (clock_now_ms() >= end_ms && id == 0)
+			return report_none(who);
+		if (clock_now_ms() >= end_ms && result == STORE_REFUSED)
+			return report_behind(&err);
+		if (result == STORE_REFUSED)
+			cluster_wait(cluster, PROMOTE_STEP_MS);
+	}
+	return store_report_answer(result, &err);
+}
+
+/* --- one for another */
+
+static void read_id(void *arg, const struct asked *asked)
+{
+	uint64_t *id = arg;
+
+	if (asked->answer != NULL)
+		*id = etcd_header(asked->answer)->member_id;
+}
+
+/* Whether a member answers at one of its URLs for clients. */
+static bool is_alive(const Api__Member *member)
+{
+	uint64_t id = 0;
+
+	for (size_t i = 0; i < member->n_clienturls && id != member->id; i++)
+		(void)ask_one(member->clienturls[i], ALIVE_MS, ask_status, read_id, &id);
+	return id == member->id;
+}
+
+/* Where each of the two is, and whether the old one has to make room first. */
+struct places {
+	uint64_t old, new;
+	bool is_old_first;
+};
+
+/*
+ * A new one may have the name and the URL of the old one. If a member answers there, it is the new
+ * one of a call before this.
+ */
+static void sort_places(const struct member_list *list, const struct member_replacement *r,
+			struct places *out)
+{
+	const Api__Member *at_url = member_at_url(list, r->url), *old;
+	bool has_name, is_old_alive;
+
+	*out = (struct places){ .old = member_find(list, r->old) };
+	old = member_of_id(list, out->old);
+	has_name = old != NULL && member_find(list, r->name) == out->old;
+	is_old_alive = old != NULL && is_alive(old);
+	if (old != NULL && at_url == old && has_name && is_old_alive)
+		out->old = 0;
+	else if (old != NULL)
+		out->is_old_first = at_url == old || has_name || !is_old_alive;
+	if (at_url != NULL && (at_url != old || out->old == 0))
+		out->new = at_url->id;
+}
+
+static enum exit_code find_places(const struct paxosctl_options *c, struct cluster *cluster,
+				  const struct member_replacement *r, struct places *at,
+				  struct out *out)
+{
+	struct member_list list = { .count = 0 };
+	const Api__Member *new;
+	struct err err;
+	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
+
+	sort_places(&list, r, at);
+	new = member_of_id(&list, at->new);
+	if (code == EXIT_YES && new != NULL) {
+		member_print(c, new, r->name, out);
+		(void)out_flush(out); /* told again at the end */
+	}
+	if (code == EXIT_YES && new != NULL && at->old == 0 && !new->islearner)
+		log_warning("member: %s runs and votes: nothing is left to do; to replace it all "
+			    "the same, stop it first",
+			    r->name);
+	if (code == EXIT_YES && at->old == 0 && at->new == 0) {
+		code = report_none(r->old);
+		log_error("member: if %s was removed already: paxosctl member add %s %s", r->old,
+			  r->name, r->url);
+	}
+	member_list_release(&list);
+	return code;
+}
+
+enum exit_code member_replace(const struct paxosctl_options *c, struct cluster *cluster,
+			      const struct member_replacement *r, struct out *out)
+{
+	struct places at;
+	char number[NUM_TEXT_BYTES];
+	enum exit_code code = find_places(c, cluster, r, &at, out);
+
+	if (code == EXIT_YES && at.old != 0 && at.is_old_first) {
+		code = remove_id(cluster, at.old);
+		at.old = 0;
+	}
+	if (code == EXIT_YES && at.new == 0)
+		code = add(c, cluster, r, out, &at.new);
+	if (code == EXIT_YES) {
+		number[num_put(at.new, number)] = '\0';
+		code = member_promote(cluster, number);
+	}
+	if (code == EXIT_YES && at.old != 0)
+		code = remove_id(cluster, at.old);
+	return code;
+}

@@ -1,0 +1,193 @@
+/*
+ * paxosctl move-leader: another member is to lead, before this one's host is touched.
+ *
+ * Only the leader can hand over. Its address may not be in the URL that was given, so the members'
+ * own are asked too; the same answers tell who has the most of the log.
+ */
+#include <stddef.h>
+
+#include "base/limit.h"
+#include "client/etcd/server_urls.h"
+#include "client/open/store_open.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "member_list.h"
+#include "request.h"
+
+#include "base/banned.h"
+
+/* What the servers say of themselves. */
+struct statuses {
+	const struct member_list *list;
+	struct {
+		uint64_t id, applied;
+		char url[LIMIT_URL_BYTES];
+	} seen[LIMIT_ENDPOINTS];
+	size_t count;
+	uint64_t leader, epoch;
+};
+
+static bool has_seen(const struct statuses *s, uint64_t id)
+{
+	for (size_t i = 0; i < s->count; i++)
+		if (s->seen[i].id == id)
+			return true;
+	return false;
+}
+
+/* One that is down neither leads nor shall lead. */
+static void read_status(void *arg, const struct asked *asked)
+{
+	const Api__StatusResponse *status = (const Api__StatusResponse *)asked->answer;
+	struct statuses *s = arg;
+
+	if (status == NULL || has_seen(s, status->header->member_id) || s->count == LIMIT_ENDPOINTS)
+		return;
+	s->seen[s->count].id = status->header->member_id;
+	s->seen[s->count].applied = status->raftappliedindex;
+	(void)snprintf(s->seen[s->count].url, LIMIT_URL_BYTES, "%s", asked->url);
+	s->count++;
+	if (status->leader != 0 && status->raftterm >= s->epoch) {
+		s->leader = status->leader;
+		s->epoch = status->raftterm;
+	}
+}
+
+/* Opens the servers of a list of URLs; NULL where there is none, or none that can be asked. */
+static struct cluster *open_urls(const struct paxosctl_options *c, const struct buf *urls)
+{
+	struct cluster *cluster = NULL;
+	struct err err;
+
+	if (urls->size == 0 ||
+	    store_open_servers(&cluster, urls->data, c->store.timeout_ms, &err) < 0)
+		return NULL;
+	return cluster;
+}
+
+static void add_url(struct buf *urls, const char *url)
+{
+	if (urls->size > 0)
+		buf_add_char(urls, ',');
+	buf_add_str(urls, url);
+}
+
+/* Members that the given URL does not name are asked where they say that they are. */
+static void ask_other_members(const struct paxosctl_options *c, struct statuses *s)
+{
+	struct buf urls = BUF_INIT(LIMIT_ENDPOINTS * (size_t)LIMIT_URL_BYTES);
+	struct cluster *cluster;
+
+	for (size_t i = 0; i < s->list->count; i++)
+		if (!has_seen(s, s->list->all[i]->id) && s->list->all[i]->n_clienturls > 0)
+			add_url(&urls, s->list->all[i]->clienturls[0]);
+	cluster = open_urls(c, &urls);
+	if (cluster != NULL)
+		(void)ask_each(cluster, ask_status, read_status, s); /* who is down is left out */
+	cluster_free(cluster);
+	buf_release(&urls);
+}
+
+/* The voter that has the most of the log and does not lead; 0: there is none. */
+static uint64_t best_follower(const struct statuses *s)
+{
+	uint64_t best = 0, applied = 0;
+
+	for (size_t i = 0; i < s->count; i++) {
+		const Api__Member *m = member_of_id(s->list, s->seen[i].id);
+
+		if (m == NULL || m->islearner || s->seen[i].id == s->leader ||
+		    (best != 0 && s->seen[i].applied <= applied))
+			continue;
+		best = s->seen[i].id;
+		applied = s->seen[i].applied;
+	}
+	return best;
+}
+
+static enum exit_code choose(const struct statuses *s, const char *wanted, uint64_t *target_out)
+{
+	*target_out = wanted == NULL ? best_follower(s) : member_find(s->list, wanted);
+	if (wanted == NULL && *target_out == 0)
+		log_error("move-leader: no other member that could lead answers");
+	else if (*target_out == 0)
+		log_error("move-leader %s: there is none, or more than one: give the number",
+			  wanted);
+	else if (member_of_id(s->list, *target_out)->islearner)
+		log_error("move-leader %s: it is a learner, which cannot lead yet", wanted);
+	else
+		return EXIT_YES;
+	return EXIT_NO;
+}
+
+/*
+ * The leader is asked first. One that has handed over meanwhile says so, and the next one is asked:
+ * once the target leads it has nothing left to do, and agrees.
+ */
+static enum exit_code hand_over(const struct paxosctl_options *c, const struct statuses *s,
+				uint64_t target)
+{
+	struct buf urls = BUF_INIT(LIMIT_ENDPOINTS * (size_t)LIMIT_URL_BYTES);
+	Api__MoveLeaderRequest request = API__MOVE_LEADER_REQUEST__INIT;
+	struct arena arena = ARENA_INIT;
+	struct etcd_call call =
+		ETCD_CALL("/v3/maintenance/transfer-leadership", move_leader, request);
+	enum store_result result = STORE_UNAVAILABLE;
+	struct cluster_answer answer;
+	struct cluster *cluster;
+	struct err err;
+
+	err_set(&err, 0, "no server that leads answers");
+	for (int pass = 0; pass < 2; pass++)
+		for (size_t i = 0; i < s->count; i++)
+			if ((s->seen[i].id == s->leader) == (pass == 0))
+				add_url(&urls, s->seen[i].url);
+	request.targetid = target;
+	call.arena = &arena;
+	cluster = open_urls(c, &urls);
+	if (cluster != NULL)
+		result = cluster_ask(cluster, &call, &answer, &err);
+	arena_release(&arena);
+	cluster_free(cluster);
+	buf_release(&urls);
+	return store_report_answer(result, &err);
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const char *wanted = operands.count == 0 ? NULL : operands.items[0];
+	const struct paxosctl_options *c = given;
+	struct member_list list = { .count = 0 };
+	struct cluster *cluster = NULL;
+	struct statuses s = { .count = 0 };
+	uint64_t target = 0;
+	struct err err;
+	enum exit_code code = common_open_cluster(c, &cluster);
+
+	if (code == EXIT_YES)
+		code = store_report_answer(member_list_read(&list, cluster, &err), &err);
+	if (code == EXIT_YES) {
+		s.list = &list;
+		(void)ask_each(cluster, ask_status, read_status, &s); /* the same */
+		ask_other_members(c, &s);
+		code = choose(&s, wanted, &target);
+	}
+	if (code == EXIT_YES && target != s.leader)
+		code = hand_over(c, &s, target);
+	if (code == EXIT_YES)
+		member_print(c, member_of_id(&list, target), "", out);
+	member_list_release(&list);
+	cluster_free(cluster);
+	return code;
+}
+
+const struct opt_verb move_leader_verb = {
+	.name = "move-leader",
+	.summary = "Lets another member lead, and writes its row.",
+	.operands = "[MEMBER]",
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run,
+};

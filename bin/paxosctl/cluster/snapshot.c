@@ -1,0 +1,239 @@
+/*
+ * paxosctl snapshot: a copy of the whole store in a file, from one server. It comes as a stream of
+ * pieces; the file gets its name when the last one is on disk.
+ */
+#include <errno.h>
+#include <stddef.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "member_list.h"
+
+#include "base/banned.h"
+
+enum {
+	BUSY_MS_MAX = 600000 /* a member saves its own store now and then, which takes its time */
+};
+
+struct snapshot {
+	int fd;
+	struct buf input; /* lines that are not whole yet */
+	struct arena arena; /* of the latest one */
+	uint64_t bytes, remaining;
+	bool is_heard; /* something came since it was set to false */
+	bool is_busy; /* a server is saving already, for itself or somebody else */
+	bool is_done;
+	enum store_result result;
+	int error; /* of the file */
+	struct err err;
+};
+
+static bool read_message(struct snapshot *s, struct span line)
+{
+	const Api__SnapshotResponse *piece;
+	struct etcd_refusal refusal;
+
+	arena_reset(&s->arena);
+	piece = (const Api__SnapshotResponse *)message_read_answer(
+		&api__snapshot_response__descriptor, line, &s->arena, NULL);
+	if (piece == NULL) {
+		etcd_refusal_of(&refusal, 200, line);
+		err_set(&s->err, 0, "%s", refusal.text);
+		return false;
+	}
+	s->error = fd_write(s->fd, message_span(piece->blob));
+	s->bytes += piece->blob.len;
+	s->remaining = piece->remaining_bytes;
+	return s->error == 0;
+}
+
+static bool on_piece(void *arg, struct span piece)
+{
+	struct snapshot *s = arg;
+	size_t taken = 0;
+	struct span line;
+
+	s->is_heard = true;
+	buf_add(&s->input, piece);
+	while (buf_cut_line(&s->input, &taken, &line))
+		if (span_trim(line).len > 0 && !read_message(s, line))
+			return false;
+	return buf_error(&s->input) == 0;
+}
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	struct snapshot *s = arg;
+	struct etcd_refusal refusal;
+
+	s->is_done = true;
+	s->result = STORE_UNAVAILABLE;
+	if (answer->status != 0 && answer->status != 200) {
+		etcd_refusal_of(&refusal, answer->status, buf_span(&s->input));
+		err_set(&s->err, 0, "%s", refusal.text);
+		s->is_busy = s->is_busy || refusal.is_elsewhere;
+		if (refusal.result != STORE_UNKNOWN) /* nothing can have changed */
+			s->result = refusal.result;
+	} else if (s->err.text[0] != '\0' || s->error < 0) {
+		return; /* on_piece knows why */
+	} else if (answer->outcome != HTTP_ANSWERED) {
+		err_set(&s->err, 0, "%s", answer->reason);
+	} else if (s->bytes == 0 || s->remaining != 0) {
+		err_set(&s->err, 0, "the snapshot ended early");
+	} else {
+		s->result = STORE_DONE;
+	}
+}
+
+/* Until the end, or until nothing has come for the time that a request may take. */
+static void wait_for_pieces(struct cluster *c, struct http_exchange *exchange, struct snapshot *s)
+{
+	uint64_t most_ms = cluster_timeout_ms(c), now = clock_now_ms(), heard = now;
+
+	while (!s->is_done && now - heard < most_ms) {
+		s->is_heard = false;
+		if (http_client_run(cluster_http(c), most_ms - (now - heard)) < 0)
+			break;
+		now = clock_now_ms();
+		if (s->is_heard)
+			heard = now; /* to write it may have taken long, too */
+	}
+	if (s->is_done)
+		return;
+	http_client_cancel(cluster_http(c), exchange);
+	err_set(&s->err, 0, "%s: silent for too long", cluster_url(c, cluster_current(c)));
+	s->result = STORE_UNAVAILABLE;
+}
+
+/* No time limit for the whole: it takes as long as the store is large. */
+static void fetch_here(struct cluster *c, struct snapshot *s)
+{
+	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
+	struct http_exchange *exchange;
+
+	if (cluster_authorization(c) == NULL)
+		(void)cluster_log_in(c, &s->err); /* a server that wants it says so */
+	s->is_done = false;
+	s->err.text[0] = '\0';
+	buf_reset(&s->input);
+	buf_addf(&url, "%s/v3/maintenance/snapshot", cluster_url(c, cluster_current(c)));
+	exchange = http_client_start(
+		cluster_http(c), &(struct http_call){ .url = url.data,
+						      .body = SPAN_LITERAL("{}"),
+						      .authorization = cluster_authorization(c),
+						      .connect_timeout_ms = cluster_timeout_ms(c),
+						      .on_body = on_piece,
+						      .on_done = on_done,
+						      .arg = s });
+	wait_for_pieces(c, exchange, s);
+	buf_release(&url);
+}
+
+/* Asks one server after the other, until one has sent something. */
+static void fetch_somewhere(struct cluster *c, struct snapshot *s)
+{
+	s->result = STORE_UNAVAILABLE;
+	s->is_busy = false;
+	for (size_t i = 0; i < cluster_count(c) && s->result == STORE_UNAVAILABLE; i++) {
+		if (i > 0)
+			cluster_skip(c);
+		fetch_here(c, s);
+		if (s->bytes > 0 || s->error < 0)
+			break;
+	}
+}
+
+/*
+ * From a server that has all that was acknowledged before: one that answers for the majority.
+ * Where there is none the copy may be all that is left to save.
+ */
+static enum exit_code fetch(struct cluster *c, struct snapshot *s)
+{
+	uint64_t end_ms = clock_now_ms() + BUSY_MS_MAX;
+	struct member_list list = { .count = 0 };
+	bool has_majority = member_list_read(&list, c, &s->err) == STORE_DONE;
+
+	member_list_release(&list);
+	if (!has_majority && cluster_is_split(c))
+		return store_report_answer(STORE_UNAVAILABLE, &s->err);
+	if (!has_majority)
+		log_warning("snapshot: it has only what one server knows to be decided; `restore` "
+			    "takes the folder of a member too: %s",
+			    s->err.text);
+	fetch_somewhere(c, s);
+	for (unsigned rounds = 0; s->result == STORE_UNAVAILABLE && s->bytes == 0 && s->is_busy &&
+				  clock_now_ms() < end_ms;
+	     rounds++) {
+		if (rounds == 0)
+			log_warning("snapshot: this waits: %s", s->err.text);
+		cluster_wait(c, cluster_pause_ms(c, rounds));
+		fetch_somewhere(c, s);
+	}
+	if (s->error < 0) {
+		err_set_errno(&s->err, s->error);
+		log_error("cannot write the snapshot: %s", s->err.text);
+		return EXIT_IO;
+	}
+	return store_report_answer(s->result, &s->err);
+}
+
+static void print(const struct paxosctl_options *c, const char *path, uint64_t bytes,
+		  struct out *out)
+{
+	struct row row;
+
+	common_row(&row, c, out);
+	row_text(&row, "file", span_str(path));
+	row_number(&row, "bytes", bytes);
+	row_close(&row);
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct snapshot s = { .input = BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct file_replace file = FILE_REPLACE_INIT;
+	const char *path = operands.items[0];
+	const struct paxosctl_options *c = given;
+	struct cluster *cluster = NULL;
+	enum exit_code code = common_open_cluster(c, &cluster);
+	struct err err;
+	int r = 0;
+
+	(void)umask(077); /* it has all that the store keeps from others, passwords too */
+	if (code == EXIT_YES)
+		r = file_replace_open_secret(&file, path, &err);
+	s.fd = file.fd;
+	if (code == EXIT_YES && r == 0)
+		code = fetch(cluster, &s);
+	if (code == EXIT_YES && r == 0)
+		r = file_replace_commit(&file, &err);
+	if (r < 0) {
+		log_error("%s: %s", path, err.text);
+		code = exit_not_written(r);
+	}
+	if (code == EXIT_YES)
+		print(c, path, s.bytes, out);
+	file_replace_release(&file);
+	cluster_free(cluster);
+	buf_release(&s.input);
+	arena_release(&s.arena);
+	return code;
+}
+
+const struct opt_verb snapshot_verb = {
+	.name = "snapshot",
+	.summary = "Saves a copy of the whole store in a file.",
+	.operands = "FILE",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run,
+};

@@ -1,0 +1,158 @@
+/*
+ * paxosctl status and health: each server of the URL asked apart.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "request.h"
+
+#include "base/banned.h"
+
+struct status_output {
+	const struct paxosctl_options *common;
+	struct out *out;
+	size_t healthy;
+	uint64_t cluster; /* that they should be of; 0: not known yet */
+	bool is_split;
+};
+
+static const char *role_of(const Api__StatusResponse *status)
+{
+	if (status->islearner)
+		return "learner";
+	if (status->leader == 0)
+		return "no-leader";
+	return status->leader == status->header->member_id ? "leader" : "follower";
+}
+
+static void print_status(void *arg, const struct asked *asked)
+{
+	const struct status_output *t = arg;
+	const Api__StatusResponse *status = (const Api__StatusResponse *)asked->answer;
+	struct row row;
+
+	if (status == NULL) {
+		log_error("%s", asked->err->text);
+		return;
+	}
+	common_row(&row, t->common, t->out);
+	row_text(&row, "url", span_str(asked->url));
+	row_text(&row, "role", span_str(role_of(status)));
+	row_id(&row, "member", status->header->member_id);
+	/* Of etcd that of the program; of paxosd it is the one whose API it has. */
+	row_text(&row, "version",
+		 span_str(status->release[0] != '\0' ? status->release : status->version));
+	row_number(&row, "revision", message_number(status->header->revision));
+	row_number(&row, "epoch", status->raftterm);
+	row_number(&row, "index", status->raftindex);
+	row_number(&row, "applied", status->raftappliedindex);
+	row_number(&row, "bytes", message_number(status->dbsize));
+	row_text(&row, "name", span_str(status->name));
+	row_close(&row);
+}
+
+/* Whose a server is, which it says to everybody. */
+static void read_cluster(void *arg, const struct asked *asked)
+{
+	uint64_t *cluster = arg;
+
+	if (asked->answer != NULL)
+		*cluster = etcd_header(asked->answer)->cluster_id;
+}
+
+/* A server that says no because of who asks has answered for the cluster. */
+static void print_health(void *arg, const struct asked *asked)
+{
+	struct status_output *t = arg;
+	bool is_denied = asked->result == STORE_DENIED, is_ok = asked->answer != NULL || is_denied;
+	char cluster[17] = "-";
+	uint64_t id = 0;
+	struct row row;
+
+	read_cluster(&id, asked);
+	if (is_denied)
+		(void)ask_one(asked->url, t->common->store.timeout_ms, ask_status, read_cluster,
+			      &id);
+	if (id != 0)
+		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, id);
+	common_row(&row, t->common, t->out);
+	row_text(&row, "url", span_str(asked->url));
+	row_text(&row, "health", span_str(is_ok ? "ok" : "down"));
+	row_number(&row, "ms", asked->took_ms);
+	row_text(&row, "cluster", span_str(cluster));
+	row_close(&row);
+	if (!is_ok)
+		log_error("%s", asked->err->text);
+	t->healthy += is_ok;
+	t->is_split = t->is_split || (id != 0 && t->cluster != 0 && id != t->cluster);
+	t->cluster = t->cluster == 0 ? id : t->cluster;
+}
+
+/* All answer: yes; some: no; none: there is no store. */
+static enum exit_code exit_of(size_t answered, size_t count)
+{
+	if (answered == 0)
+		return EXIT_UNAVAILABLE;
+	return answered < count ? EXIT_NO : EXIT_YES;
+}
+
+static enum exit_code run_status(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct status_output t = { .common = given, .out = out };
+	struct cluster *cluster;
+	enum exit_code code = common_open_cluster(t.common, &cluster);
+
+	(void)operands; /* there are none */
+	if (code != EXIT_YES)
+		return code;
+	code = exit_of(ask_each(cluster, ask_status, print_status, &t), cluster_count(cluster));
+	cluster_free(cluster);
+	return code;
+}
+
+/* A read that needs a leader and most of the members. */
+static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct kv_op op = { .type = KV_OP_RANGE,
+			    .range = { .keys.key = SPAN_LITERAL("health"), .is_keys_only = true } };
+	struct kv_program question = { .ops = &op, .op_count = 1 };
+	struct arena arena = ARENA_INIT;
+	struct status_output t = { .common = given, .out = out };
+	struct cluster *cluster;
+	enum exit_code code = common_open_cluster(t.common, &cluster);
+
+	(void)operands; /* there are none */
+	if (code != EXIT_YES)
+		return code;
+	t.cluster = cluster_id(cluster);
+	(void)ask_each(cluster, etcd_call_of(&question, false, &arena), print_health, &t);
+	arena_release(&arena);
+	code = exit_of(t.healthy, cluster_count(cluster));
+	cluster_free(cluster);
+	if (!t.is_split)
+		return code;
+	log_error("health: these servers are not all of one cluster, so they are no one store: one "
+		  "that was lost may have begun another; end it and see to its data folder");
+	return code == EXIT_YES ? EXIT_NO : code;
+}
+
+const struct opt_verb status_verb = {
+	.name = "status",
+	.summary = "Writes what each server of the URL says of itself.",
+	.operands = "",
+	.options = common_options,
+	.config = &common_config,
+	.run = run_status,
+};
+
+const struct opt_verb health_verb = {
+	.name = "health",
+	.summary = "Says whether each server of the URL can answer for the cluster.",
+	.operands = "",
+	.options = common_options,
+	.config = &common_config,
+	.run = run_health,
+};

@@ -1,0 +1,231 @@
+/*
+ * paxosctl decide: a register that is written once. Whoever proposes a value hears which one was
+ * decided, and all hear the same: consensus for one call.
+ *
+ * The value is a key of its own, put if it does not exist. Asked for twice that changes nothing, so
+ * a proposal whose answer was lost is made again, and finds its own value.
+ */
+#include <stddef.h>
+
+#include "base/limit.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	PAUSE_MS = 50 /* between proposals whose answers were lost */
+};
+
+struct decide_config {
+	struct paxosctl_options common;
+	int is_input, is_raw, has_status;
+	uint64_t wait_ms;
+};
+
+static struct decide_config config = { .common = COMMON_DEFAULTS };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
+	  .max = (uint64_t)1 << 40, .offset = offsetof(struct decide_config, wait_ms),
+	  .help = "without a value: wait so long until there is a decision" },
+	{ .name = "input", .old_letter = 'i', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct decide_config, is_input),
+	  .help = "propose standard input without the newline at its end" },
+	{ .name = "exit-code", .letter = 'e', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct decide_config, has_status),
+	  .help = "end with status 1 where another value was decided" },
+	{ .name = "raw", .letter = 'r', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct decide_config, is_raw),
+	  .help = "write the bytes of the value as they are, without a newline" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static const char prefix[] = "holdfast/decide/";
+
+static void print(const struct decide_config *c, const struct kv_item *item, struct out *out)
+{
+	struct row row;
+
+	if (c->is_raw) {
+		out_add(out, item->value);
+		return;
+	}
+	common_row(&row, &c->common, out);
+	if (c->common.is_json)
+		row_bytes(&row, "name", span_from(item->key, sizeof(prefix) - 1));
+	row_value(&row, "value", item->value);
+	if (c->common.is_json)
+		row_number(&row, "revision", item->mod_revision);
+	row_close(&row);
+}
+
+/* Puts the value where there is none, and reads what is there then, in one step. */
+static enum store_result propose_once(struct store *s, struct span key, struct span value,
+				      struct kv_reply *reply, struct err *err)
+{
+	struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = key };
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
+					      .txn = { .compare_count = 1,
+						       .success_count = 2,
+						       .failure_count = 1 } });
+	kv_program_add_op(
+		&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, .value = value } });
+	kv_program_add_op(&p, get);
+	kv_program_add_op(&p, get);
+	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = key,
+							.target = KV_COMPARE_CREATE,
+							.result = KV_COMPARE_EQUAL });
+	result = store_run(s, &p, reply, err);
+	kv_program_release(&p);
+	return result;
+}
+
+static enum exit_code propose(const struct decide_config *c, struct store *s, struct span key,
+			      struct span value, struct out *out)
+{
+	uint64_t end_ms = clock_now_ms() + c->common.store.timeout_ms;
+	enum store_result result;
+	enum exit_code code;
+	bool is_unknown = false;
+	struct kv_reply reply;
+	struct err err;
+
+	kv_reply_init(&reply);
+	do {
+		if (is_unknown)
+			clock_pause(PAUSE_MS);
+		result = propose_once(s, key, value, &reply, &err);
+		is_unknown = is_unknown || result == STORE_UNKNOWN;
+	} while ((result == STORE_UNKNOWN || (is_unknown && result == STORE_UNAVAILABLE)) &&
+		 clock_now_ms() < end_ms);
+	if (is_unknown && result == STORE_UNAVAILABLE)
+		result = STORE_UNKNOWN;
+	code = store_report_answer(result, &err);
+	if (code == EXIT_YES && reply.item_count == 0) {
+		log_error("decide: the store did not give the value");
+		code = EXIT_UNKNOWN;
+	}
+	if (code == EXIT_YES) {
+		print(c, &reply.items[0], out);
+		if (c->has_status && !span_equal(reply.items[0].value, value))
+			code = EXIT_NO;
+	}
+	kv_reply_release(&reply);
+	return code;
+}
+
+/*
+ * The first change behind a revision at which the key was not there. EXIT_RETRY: after a break the
+ * store has forgotten where the watch was.
+ */
+static enum exit_code await(const struct decide_config *c, struct store *s,
+			    const struct store_watch_options *wanted, uint64_t end_ms,
+			    struct out *out)
+{
+	struct store_watch *w = NULL;
+	struct store_events events = { .count = 0 };
+	uint64_t now_ms = clock_now_ms();
+	struct err err;
+	enum store_result result = store_watch_open(s, wanted, &w, &err);
+	bool is_open = result == STORE_DONE;
+	enum exit_code code;
+
+	if (is_open)
+		result = store_watch_next(w, end_ms > now_ms ? end_ms - now_ms : 0, &events, &err);
+	if (is_open && result == STORE_REFUSED) {
+		store_watch_free(w);
+		return EXIT_RETRY;
+	}
+	code = store_report_answer(result, &err);
+	if (result == STORE_REFUSED)
+		code = EXIT_UNAVAILABLE; /* 1 would say that there is no decision */
+	if (code == EXIT_YES && events.count == 0)
+		code = EXIT_DEADLINE;
+	else if (code == EXIT_YES)
+		print(c, &events.items[0].item, out);
+	store_watch_free(w);
+	return code;
+}
+
+static enum exit_code look(const struct decide_config *c, struct store *s, struct span key,
+			   struct out *out)
+{
+	struct store_watch_options wanted = { .keys.key = key };
+	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = key };
+	uint64_t end_ms = clock_now_ms() + c->wait_ms;
+	struct kv_reply reply;
+	enum exit_code code;
+	struct err err;
+
+	store_set_wait(s, c->wait_ms);
+	kv_reply_init(&reply);
+	do {
+		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
+		wanted.from_revision = reply.revision + 1;
+		if (code == EXIT_YES && reply.item_count > 0)
+			print(c, &reply.items[0], out);
+		else if (code == EXIT_YES)
+			code = c->wait_ms == 0 ? EXIT_NO : await(c, s, &wanted, end_ms, out);
+	} while (code == EXIT_RETRY);
+	kv_reply_release(&reply);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct decide_config *c = given;
+	bool is_proposal = operands.count == 2 || c->is_input != 0;
+	bool is_input = c->is_input || (is_proposal && strcmp(operands.items[1], "-") == 0);
+	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct buf digits = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span name, value = SPAN_LITERAL("");
+	enum exit_code code = EXIT_USAGE;
+	struct store *s = NULL;
+
+	if (operands.count == 2 && c->is_input)
+		log_error("decide: a value and --input: only one of them");
+	else if (is_proposal ? c->wait_ms != 0 : c->has_status != 0)
+		log_error("decide: --wait is for no value, --exit-code for one");
+	else if (common_read_key(&c->common, operands.items[0], false, &digits, &name) &&
+		 (operands.count == 1 ||
+		  common_read(&c->common, operands.items[1], &bytes, &value)))
+		code = is_input ? common_read_input(&c->common, &bytes, &value) : EXIT_YES;
+	if (code == EXIT_YES) {
+		buf_add_str(&key, prefix);
+		buf_add(&key, name);
+		code = common_open(&c->common, &s);
+	}
+	if (code == EXIT_YES && buf_error(&key) < 0) {
+		log_error("decide: the name is too long");
+		code = EXIT_USAGE;
+	}
+	if (code == EXIT_YES)
+		code = is_proposal ? propose(c, s, buf_span(&key), value, out)
+				   : look(c, s, buf_span(&key), out);
+	store_free(s);
+	buf_release(&bytes);
+	buf_release(&digits);
+	buf_release(&key);
+	return code;
+}
+
+const struct opt_verb decide_verb = {
+	.name = "decide",
+	.summary = "Writes the value decided for a name; the first one proposed wins.",
+	.operands = "NAME [VALUE]",
+	.operands_min = 1,
+	.operands_max = 2,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

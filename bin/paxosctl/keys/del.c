@@ -1,0 +1,99 @@
+/*
+ * paxosctl del: takes away a key, perhaps only if, or all with a prefix.
+ */
+#include <stddef.h>
+
+#include "base/limit.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "guard.h"
+
+#include "base/banned.h"
+
+struct del_config {
+	struct paxosctl_options common;
+	int has_prefix;
+	uint64_t revision;
+	const char *value;
+};
+
+static struct del_config config = { .common = COMMON_DEFAULTS };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct del_config, has_prefix),
+	  .help = "all keys that start with KEY; '' is all keys" },
+	{ .name = "if-rev", .old_letter = 'r', .kind = OPT_NUMBER, .argument = "REV", .min = 1,
+	  .max = INT64_MAX, .offset = offsetof(struct del_config, revision),
+	  .help = "only if the key was last changed at this revision" },
+	{ .name = "if-value", .letter = 'v', .kind = OPT_TEXT, .argument = "VALUE",
+	  .offset = offsetof(struct del_config, value), .help = "only if the key has this value" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static void print(const struct del_config *c, const struct kv_reply *reply, uint64_t deleted,
+		  struct out *out)
+{
+	struct row row;
+
+	common_row(&row, &c->common, out);
+	row_number(&row, "deleted", deleted);
+	if (c->common.is_json)
+		row_number(&row, "revision", reply->revision);
+	row_close(&row);
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct del_config *c = given;
+	struct guard guard = { .has_revision = c->revision != 0,
+			       .has_value = c->value != NULL,
+			       .revision = c->revision };
+	struct buf key = BUF_INIT(LIMIT_RECORD_BYTES), expected = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct buf end = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct kv_op op = { .type = KV_OP_DELETE };
+	enum exit_code code = EXIT_USAGE;
+	struct store *s = NULL;
+	struct kv_reply reply;
+	uint64_t deleted;
+
+	kv_reply_init(&reply);
+	if (c->has_prefix && (c->revision != 0 || c->value != NULL))
+		log_error("--prefix: not with a condition on one key");
+	else if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &key,
+				 &guard.key) &&
+		 (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
+		code = common_open(&c->common, &s);
+	if (code == EXIT_YES) {
+		op.del.keys.key = guard.key;
+		if (c->has_prefix)
+			op.del.keys = store_prefix(guard.key, &end);
+		code = guard_run(s, &guard, op, &reply);
+	}
+	if (code == EXIT_YES) {
+		deleted = reply.results[reply.result_count - 1].count;
+		print(c, &reply, deleted, out);
+		code = deleted == 0 ? EXIT_NO : EXIT_YES;
+	}
+	kv_reply_release(&reply);
+	store_free(s);
+	buf_release(&key);
+	buf_release(&expected);
+	buf_release(&end);
+	return code;
+}
+
+const struct opt_verb del_verb = {
+	.name = "del",
+	.summary = "Deletes a key, or keys, and writes how many there were.",
+	.operands = "KEY",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

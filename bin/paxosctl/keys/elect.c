@@ -1,0 +1,166 @@
+/*
+ * paxosctl elect: a command that runs on one host at a time, and moves to another one when that
+ * fails. It is a lock whose queue has the keys of etcd's elections, so clients of both take part.
+ */
+#include <stddef.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "client/recipes/locked_run.h"
+#include "core/kv/limit.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+struct elect_config {
+	struct paxosctl_options common;
+	uint64_t wait_ms, ttl_ms, grace_ms;
+	int leftovers;
+};
+
+static struct elect_config config = {
+	.common = COMMON_DEFAULTS,
+	.wait_ms = UINT64_MAX,
+	.ttl_ms = 15000,
+	.grace_ms = 3000,
+	.leftovers = -1,
+};
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
+	  .max = (uint64_t)1 << 40, .offset = offsetof(struct elect_config, wait_ms),
+	  .help = "give up with status 75 after this time (default: never)" },
+	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME", .min = 1000,
+	  .max = 86400000, .offset = offsetof(struct elect_config, ttl_ms),
+	  .help = "without a word from this host another leads after this time (default: 15s)" },
+	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
+	  .offset = offsetof(struct elect_config, grace_ms),
+	  .help = "the time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
+	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT", .choices = hold_leftovers,
+	  .offset = offsetof(struct elect_config, leftovers),
+	  .help = "for processes that outlive the command: wait, leave them, or kill them "
+		  "(default: leave daemons, wait for others)" },
+	STORE_PASS_CREDENTIALS_OPTION,
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/* The name as a string in b; NULL, and a line on stderr, where an election cannot have it. */
+static const char *read_name(const struct paxosctl_options *c, const char *text, struct buf *b)
+{
+	struct span name;
+
+	if (!common_read(c, text, b, &name))
+		return NULL;
+	if (!c->is_hex)
+		buf_add(b, name);
+	buf_add_char(b, '\0');
+	if (buf_error(b) == 0 && strlen(b->data) == b->size - 1 && lock_name_is_good(b->data))
+		return b->data;
+	log_error("an election has a name of 1 to %d bytes without control characters",
+		  LIMIT_NAME_BYTES);
+	return NULL;
+}
+
+/* --- Who leads: the oldest key under the name. */
+
+static void print(const struct paxosctl_options *c, const char *name, const struct kv_item *item,
+		  struct out *out)
+{
+	struct row row;
+
+	common_row(&row, c, out);
+	if (c->is_json)
+		row_bytes(&row, "name", span_str(name));
+	row_value(&row, "value", item->value);
+	if (c->is_json)
+		row_number(&row, "token", item->create_revision);
+	row_close(&row);
+}
+
+static enum exit_code look(const struct paxosctl_options *c, const char *name, struct out *out)
+{
+	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_op op = {
+		.type = KV_OP_RANGE,
+		.range = { .order = KV_SORT_ASCEND, .target = KV_SORT_CREATE, .limit = 1 }
+	};
+	struct store *s = NULL;
+	struct kv_reply reply;
+	enum exit_code code;
+	struct err err;
+
+	kv_reply_init(&reply);
+	buf_addf(&prefix, "%s/", name);
+	op.range.keys = store_prefix(buf_span(&prefix), &end);
+	code = common_open(c, &s);
+	if (code == EXIT_YES)
+		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
+	if (code == EXIT_YES && reply.item_count == 0)
+		code = EXIT_NO;
+	if (code == EXIT_YES)
+		print(c, name, &reply.items[0], out);
+	kv_reply_release(&reply);
+	store_free(s);
+	buf_release(&prefix);
+	buf_release(&end);
+	return code;
+}
+
+/* --- Leading. */
+
+/* The operands are NAME VALUE COMMAND [ARG...]. */
+static enum exit_code lead(const struct elect_config *c, const char *name, struct span value,
+			   struct opt_operands operands)
+{
+	const struct hold_options hold = { .store = &c->common.store,
+					   .standard = STORE_SERVER_HERE,
+					   .lock = { .name = name,
+						     .is_election = true,
+						     .value = value,
+						     .ttl_s = (c->ttl_ms + 999) / 1000,
+						     .is_try = c->wait_ms == 0 },
+					   .wait_ms = c->wait_ms,
+					   .grace_ms = c->grace_ms,
+					   .leftovers = c->leftovers,
+					   .argv = operands.items + 2 };
+	struct hold_result result;
+
+	hold_run(&hold, &result);
+	return exit_as_command(hold_report(&hold, &result));
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), b = BUF_INIT(LIMIT_RECORD_BYTES);
+	const struct elect_config *c = given;
+	const char *name = read_name(&c->common, operands.items[0], &b);
+	enum exit_code code = EXIT_USAGE;
+	struct span value;
+
+	if (operands.count == 2)
+		log_error("elect: behind the value stands a command");
+	else if (name != NULL && operands.count == 1)
+		code = look(&c->common, name, out);
+	else if (name != NULL && common_read(&c->common, operands.items[1], &bytes, &value))
+		code = lead(c, name, value, operands);
+	buf_release(&bytes);
+	buf_release(&b);
+	return code;
+}
+
+const struct opt_verb elect_verb = {
+	.name = "elect",
+	.summary = "Runs a command while this one leads, or writes who leads.",
+	.operands = "NAME [VALUE -- COMMAND [ARG...]]",
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.command_at = 3,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

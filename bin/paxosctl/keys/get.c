@@ -1,0 +1,148 @@
+/*
+ * paxosctl get: one key, or a range of them.
+ */
+#include <stddef.h>
+
+#include "base/limit.h"
+#include "client/pages.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+struct get_config {
+	struct paxosctl_options common;
+	int has_prefix, is_long, is_raw, is_count, is_stale, is_keys;
+	uint64_t limit, revision;
+};
+
+static struct get_config config = { .common = COMMON_DEFAULTS };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct get_config, has_prefix),
+	  .help = "all keys that start with KEY; '' is all keys" },
+	{ .name = "long", .old_letter = 'l', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct get_config, is_long),
+	  .help = "add the revisions of change and creation, the version and the lease" },
+	{ .name = "keys", .old_letter = 'k', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct get_config, is_keys), .help = "write the keys alone" },
+	{ .name = "count", .old_letter = 'c', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct get_config, is_count),
+	  .help = "write how many keys there are" },
+	{ .name = "raw", .letter = 'r', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct get_config, is_raw),
+	  .help = "write the bytes of the value as they are, without a newline" },
+	{ .name = "limit", .old_letter = 'n', .kind = OPT_NUMBER, .argument = "N", .min = 1,
+	  .max = INT64_MAX, .offset = offsetof(struct get_config, limit),
+	  .help = "at most N keys" },
+	{ .name = "revision", .letter = 'R', .kind = OPT_NUMBER, .argument = "REV", .min = 1,
+	  .max = INT64_MAX, .offset = offsetof(struct get_config, revision),
+	  .help = "as it was at this revision" },
+	{ .name = "stale", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct get_config, is_stale),
+	  .help = "let the server answer from what it has, which may be old" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static void print_item(const struct get_config *c, const struct kv_item *item, struct out *out)
+{
+	bool is_whole = c->common.is_json || c->is_long;
+	struct row row;
+
+	common_row(&row, &c->common, out);
+	if (c->has_prefix || c->is_keys || is_whole) {
+		row_bytes(&row, "key", item->key);
+		if (!c->is_keys)
+			row_bytes(&row, "value", item->value);
+	} else {
+		row_value(&row, "value", item->value);
+	}
+	if (is_whole) {
+		row_number(&row, "mod_revision", item->mod_revision);
+		row_number(&row, "create_revision", item->create_revision);
+		row_number(&row, "version", item->version);
+		row_id(&row, "lease", item->lease);
+	}
+	row_close(&row);
+}
+
+static void print(const struct get_config *c, const struct kv_reply *reply, struct out *out)
+{
+	struct row row;
+
+	if (c->is_count) {
+		common_row(&row, &c->common, out);
+		row_number(&row, "count", reply->results[0].count);
+		row_close(&row);
+	}
+	for (size_t i = 0; i < reply->item_count; i++)
+		if (c->is_raw)
+			out_add(out, reply->items[i].value);
+		else
+			print_item(c, &reply->items[i], out);
+}
+
+static enum exit_code get(const struct get_config *c, struct store *store, struct kv_range range,
+			  struct out *out)
+{
+	struct pages pages = pages_of(range);
+	enum exit_code code = EXIT_YES;
+	struct kv_reply reply;
+	bool is_empty = false;
+	struct err err;
+
+	kv_reply_init(&reply);
+	while (!pages.is_over && code == EXIT_YES && !out_has_no_reader(out)) {
+		code = store_report_answer(pages_next(&pages, store, &reply, &err), &err);
+		if (code != EXIT_YES)
+			break;
+		is_empty = reply.results[0].count == 0;
+		print(c, &reply, out);
+	}
+	kv_reply_release(&reply);
+	pages_release(&pages);
+	return is_empty ? EXIT_NO : code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct get_config *c = given;
+	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), end = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct kv_range range = { .limit = c->limit,
+				  .revision = c->revision,
+				  .is_keys_only = c->is_keys != 0,
+				  .is_count_only = c->is_count != 0 };
+	struct store *store = NULL;
+	enum exit_code code;
+
+	code = common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
+			       &range.keys.key)
+		       ? common_open(&c->common, &store)
+		       : EXIT_USAGE;
+	if (code == EXIT_YES) {
+		if (c->has_prefix)
+			range.keys = store_prefix(range.keys.key, &end);
+		if (c->is_stale)
+			store_allow_stale(store);
+		code = get(c, store, range, out);
+	}
+	store_free(store);
+	buf_release(&bytes);
+	buf_release(&end);
+	return code;
+}
+
+const struct opt_verb get_verb = {
+	.name = "get",
+	.summary = "Writes the value of a key, or keys and values.",
+	.operands = "KEY",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

@@ -1,0 +1,144 @@
+/*
+ * paxosctl lease: a time after which the store deletes keys by itself, unless somebody renews it.
+ */
+#include <errno.h>
+#include <stddef.h>
+#include <sys/timerfd.h>
+
+#include "base/num.h"
+#include "client/recipes/lease.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+static void print(const struct paxosctl_options *c, uint64_t lease, uint64_t ttl_s, struct out *out)
+{
+	struct row row;
+
+	common_row(&row, c, out);
+	row_id(&row, "lease", lease);
+	row_number(&row, "ttl", ttl_s);
+	row_close(&row);
+}
+
+static enum exit_code grant(const struct paxosctl_options *c, const char *text, struct out *out)
+{
+	uint64_t ttl_ms, ttl_s, lease;
+	struct store *s = NULL;
+	enum exit_code code;
+	struct err err;
+
+	if (num_parse_seconds(span_str(text), 1, (uint64_t)LIMIT_LEASE_S * 1000, &ttl_ms) < 0) {
+		log_error("lease grant %s: not a duration such as 30s", text);
+		return EXIT_USAGE;
+	}
+	ttl_s = (ttl_ms + 999) / 1000;
+	code = common_open(c, &s);
+	if (code == EXIT_YES)
+		code = store_report_answer(store_lease_grant(s, &ttl_s, &lease, &err), &err);
+	if (code == EXIT_YES)
+		print(c, lease, ttl_s, out);
+	store_free(s);
+	return code;
+}
+
+/* Makes the descriptor ripe when the time of the lease is over. */
+static void set_alarm(int fd, const struct lease *lease)
+{
+	uint64_t at_ms = lease->deadline_ms;
+	struct itimerspec spec = { .it_value = { .tv_sec = (time_t)(at_ms / 1000),
+						 .tv_nsec = (long)(at_ms % 1000) * 1000000 } };
+
+	(void)timerfd_settime(fd, TFD_TIMER_ABSTIME, &spec, NULL); /* fails for no time there is */
+}
+
+/* Until the lease ends, whoever ends it. */
+static enum exit_code keep(struct store *s, uint64_t id, struct err *err)
+{
+	struct lease lease;
+	enum store_result result = lease_adopt(&lease, s, id, err);
+	int fd;
+
+	if (result != STORE_DONE)
+		return store_report_answer(result, err);
+	/* A server that says nothing must not keep us from telling in time. */
+	fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+	if (fd < 0) {
+		err_set_errno(err, -errno);
+		log_error("lease keep: no timer: %s", err->text);
+		return EXIT_IO;
+	}
+	store_wake_on(s, fd);
+	while (result != STORE_REFUSED && result != STORE_DENIED && lease_left_ms(&lease) > 0) {
+		set_alarm(fd, &lease);
+		clock_pause(lease_due_ms(&lease));
+		result = lease_renew_if_due(&lease, err);
+	}
+	store_wake_on(s, -1);
+	(void)fd_close(fd); /* it holds no data */
+	log_error("lease %llu is lost: %s", (unsigned long long)id, err->text);
+	return EXIT_LOST;
+}
+
+static enum exit_code renew(const struct paxosctl_options *c, struct store *s, uint64_t id,
+			    struct out *out)
+{
+	uint64_t ttl_s;
+	struct err err;
+	enum exit_code code = store_report_answer(store_lease_renew(s, id, &ttl_s, &err), &err);
+
+	if (code == EXIT_YES && ttl_s == 0)
+		code = EXIT_NO;
+	if (code == EXIT_YES)
+		print(c, id, ttl_s, out);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct span verb = span_str(operands.items[0]);
+	const struct paxosctl_options *c = given;
+	struct store *s = NULL;
+	enum exit_code code;
+	struct err err;
+	uint64_t id;
+
+	if (span_equal(verb, SPAN_LITERAL("grant")))
+		return grant(c, operands.items[1], out);
+	if (!span_equal(verb, SPAN_LITERAL("renew")) && !span_equal(verb, SPAN_LITERAL("keep")) &&
+	    !span_equal(verb, SPAN_LITERAL("revoke"))) {
+		log_error("lease %s: must be one of grant, renew, keep, revoke", operands.items[0]);
+		return EXIT_USAGE;
+	}
+	if (num_parse(span_str(operands.items[1]), 1, INT64_MAX, &id) < 0) {
+		log_error("lease %s: not the number of a lease", operands.items[1]);
+		return EXIT_USAGE;
+	}
+	code = common_open(c, &s);
+	if (code != EXIT_YES)
+		return code;
+	if (span_equal(verb, SPAN_LITERAL("renew")))
+		code = renew(c, s, id, out);
+	else if (span_equal(verb, SPAN_LITERAL("keep")))
+		code = keep(s, id, &err);
+	else
+		code = store_report_answer(store_lease_revoke(s, id, &err), &err);
+	store_free(s);
+	return code;
+}
+
+const struct opt_verb lease_verb = {
+	.name = "lease",
+	.summary = "Grants, renews or revokes a lease: the time that keys have.",
+	.operands = "grant TIME | renew ID | keep ID | revoke ID",
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = common_options,
+	.config = &common_config,
+	.run = run,
+};

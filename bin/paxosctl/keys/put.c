@@ -1,0 +1,140 @@
+/*
+ * paxosctl put: a value under a key, perhaps only if, perhaps only for a time.
+ */
+#include <stddef.h>
+
+#include "base/limit.h"
+#include "core/kv/limit.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "guard.h"
+
+#include "base/banned.h"
+
+struct put_config {
+	struct paxosctl_options common;
+	int is_absent, is_raw;
+	uint64_t revision, ttl_ms, lease;
+	const char *value;
+};
+
+static struct put_config config = { .common = COMMON_DEFAULTS, .revision = UINT64_MAX };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "if-absent", .letter = 'a', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct put_config, is_absent),
+	  .help = "only if the key does not exist" },
+	{ .name = "if-rev", .old_letter = 'r', .kind = OPT_NUMBER, .argument = "REV",
+	  .max = INT64_MAX, .offset = offsetof(struct put_config, revision),
+	  .help = "only if the key was last changed at this revision (0: does not exist)" },
+	{ .name = "if-value", .letter = 'v', .kind = OPT_TEXT, .argument = "VALUE",
+	  .offset = offsetof(struct put_config, value), .help = "only if the key has this value" },
+	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
+	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct put_config, ttl_ms),
+	  .help = "delete the key after this time, at the earliest" },
+	{ .name = "lease", .old_letter = 'l', .kind = OPT_NUMBER, .argument = "ID", .min = 1,
+	  .max = INT64_MAX, .offset = offsetof(struct put_config, lease),
+	  .help = "delete the key when this lease ends" },
+	{ .name = "raw", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct put_config, is_raw),
+	  .help = "take standard input with the newline at its end" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/* The second operand, or standard input where there is none, or a dash. */
+static enum exit_code read_value(const struct put_config *c, struct opt_operands operands,
+				 struct buf *bytes, struct span *out)
+{
+	enum exit_code code;
+
+	if (operands.count == 2 && strcmp(operands.items[1], "-") != 0)
+		return common_read(&c->common, operands.items[1], bytes, out) ? EXIT_YES
+									      : EXIT_USAGE;
+	code = common_read_input(&c->common, bytes, out);
+	if (code == EXIT_YES && c->is_raw)
+		*out = buf_span(bytes);
+	return code;
+}
+
+static void print(const struct put_config *c, const struct kv_reply *reply, uint64_t lease,
+		  struct out *out)
+{
+	struct row row;
+
+	common_row(&row, &c->common, out);
+	row_number(&row, "revision", reply->revision);
+	if (lease != 0 && c->common.is_json)
+		row_id(&row, "lease", lease);
+	row_close(&row);
+}
+
+/* With a time the key gets a lease of its own, which goes again where the key was not put. */
+static enum exit_code put(const struct put_config *c, struct store *s, const struct guard *guard,
+			  struct span value, struct out *out)
+{
+	uint64_t lease = c->lease, ttl_s = (c->ttl_ms + 999) / 1000;
+	enum exit_code code = EXIT_YES;
+	struct kv_reply reply;
+	struct err err;
+
+	kv_reply_init(&reply);
+	if (c->ttl_ms != 0)
+		code = store_report_answer(store_lease_grant(s, &ttl_s, &lease, &err), &err);
+	if (code == EXIT_YES)
+		code = guard_run(
+			s, guard,
+			(struct kv_op){
+				.type = KV_OP_PUT,
+				.put = { .key = guard->key, .value = value, .lease = lease } },
+			&reply);
+	if (code == EXIT_YES)
+		print(c, &reply, lease, out);
+	else if (c->ttl_ms != 0 && lease != 0 && code != EXIT_UNKNOWN)
+		(void)store_lease_revoke(s, lease, &err); /* else it ends by itself */
+	kv_reply_release(&reply);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct put_config *c = given;
+	struct guard guard = { .is_absent = c->is_absent != 0,
+			       .has_revision = c->revision != UINT64_MAX,
+			       .has_value = c->value != NULL,
+			       .revision = c->revision };
+	struct buf key = BUF_INIT(LIMIT_RECORD_BYTES), bytes = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct buf expected = BUF_INIT(LIMIT_RECORD_BYTES);
+	enum exit_code code = EXIT_USAGE;
+	struct store *s = NULL;
+	struct span value = { .data = "", .len = 0 };
+
+	if (c->ttl_ms != 0 && c->lease != 0)
+		log_error("--ttl and --lease: only one of them");
+	else if (common_read_key(&c->common, operands.items[0], false, &key, &guard.key) &&
+		 (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
+		code = read_value(c, operands, &bytes, &value);
+	if (code == EXIT_YES)
+		code = common_open(&c->common, &s);
+	if (code == EXIT_YES)
+		code = put(c, s, &guard, value, out);
+	store_free(s);
+	buf_release(&key);
+	buf_release(&bytes);
+	buf_release(&expected);
+	return code;
+}
+
+const struct opt_verb put_verb = {
+	.name = "put",
+	.summary = "Puts a value, or standard input, under a key and writes the revision.",
+	.operands = "KEY [VALUE]",
+	.operands_min = 1,
+	.operands_max = 2,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

@@ -1,0 +1,295 @@
+/*
+ * paxosctl watch: changes as a stream of lines, each written as soon as it is known; or a command
+ * for each.
+ */
+#include <errno.h>
+#include <stddef.h>
+#include <sys/mman.h>
+
+#include "base/err.h"
+#include "base/limit.h"
+#include "client/pages.h"
+#include "collections/tree.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "watch_command.h"
+
+#include "base/banned.h"
+
+enum {
+	AGAIN_MS = 100
+};
+
+struct watch_config {
+	struct paxosctl_options common;
+	int has_prefix, wants_prev, starts_now;
+	uint64_t revision, count, idle_ms;
+	const char *command; /* NULL: write a line */
+};
+
+static struct watch_config config = { .common = COMMON_DEFAULTS };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct watch_config, has_prefix),
+	  .help = "all keys that start with KEY; '' is all keys" },
+	{ .name = "now", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct watch_config, starts_now),
+	  .help = "begin with what is there, and go on after a compaction or restore" },
+	{ .name = "exec", .kind = OPT_TEXT, .argument = "COMMAND",
+	  .offset = offsetof(struct watch_config, command),
+	  .help = "run this shell command for each change, one after the other" },
+	STORE_PASS_CREDENTIALS_OPTION,
+	{ .name = "from", .letter = 'f', .kind = OPT_NUMBER, .argument = "REV", .min = 1,
+	  .max = INT64_MAX, .offset = offsetof(struct watch_config, revision),
+	  .help = "start with the changes of this revision (default: what comes from now on)" },
+	{ .name = "prev", .letter = 'P', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct watch_config, wants_prev),
+	  .help = "add the value that the key had before" },
+	{ .name = "count", .old_letter = 'n', .kind = OPT_NUMBER, .argument = "N", .min = 1,
+	  .max = INT64_MAX, .offset = offsetof(struct watch_config, count),
+	  .help = "end after N changes" },
+	{ .name = "idle", .old_letter = 'i', .kind = OPT_DURATION, .argument = "TIME", .min = 1,
+	  .max = (uint64_t)1 << 40, .offset = offsetof(struct watch_config, idle_ms),
+	  .help = "end with status 124 when nothing has changed for this time" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/* What a watch goes through: the keys as they are, with --now, and then change after change. */
+struct watching {
+	const struct watch_config *config;
+	struct store *store;
+	struct store_watch_options wanted;
+	struct out *out;
+	struct tree known; /* with --now: what was told; `value` is the revision of the key */
+	uint64_t left; /* changes until it ends */
+	unsigned status; /* of the last command */
+};
+
+static void print(const struct watch_config *c, const struct kv_event *event, struct out *out)
+{
+	struct row row;
+
+	common_row(&row, &c->common, out);
+	row_number(&row, "revision", event->item.mod_revision);
+	row_text(&row, "type", span_str(event->is_deletion ? "del" : "put"));
+	row_bytes(&row, "key", event->item.key);
+	row_bytes(&row, "value", event->item.value);
+	if (c->wants_prev)
+		row_bytes(&row, "prev", event->prev.value);
+	row_close(&row);
+}
+
+/*
+ * Its input is what `get` writes, or with --json what this verb does. It is in memory and not in a
+ * pipe, so that a command which does not read it holds nothing up.
+ */
+static enum exit_code run_command(struct watching *w, const struct kv_event *event)
+{
+	const struct watch_config *c = w->config;
+	int fd = memfd_create("change", MFD_CLOEXEC), r = fd < 0 ? -errno : 0;
+	enum exit_code code = EXIT_IO;
+	struct out input;
+	struct row row;
+	struct err err;
+
+	out_open(&input, fd);
+	if (c->common.is_json) {
+		print(c, event, &input);
+	} else if (!event->is_deletion) {
+		common_row(&row, &c->common, &input);
+		row_value(&row, "value", event->item.value);
+		row_close(&row);
+	}
+	r = r < 0 ? r : out_finish(&input);
+	if (r == 0) {
+		code = watch_command_run(c->command, event, fd, &w->status);
+	} else {
+		err_set_errno(&err, r);
+		log_error("--exec: no input for the command: %s", err.text);
+	}
+	(void)fd_close(fd); /* it was only read */
+	return code;
+}
+
+/* One change, unless there were enough. */
+static enum exit_code print_event(struct watching *w, const struct kv_event *event)
+{
+	struct tree_node *node;
+
+	if (w->left == 0)
+		return EXIT_YES;
+	w->left--;
+	if (w->config->starts_now && event->is_deletion) {
+		node = tree_find(&w->known, event->item.key);
+		if (node != NULL)
+			tree_remove(&w->known, node);
+	} else if (w->config->starts_now) {
+		node = tree_add(&w->known, event->item.key);
+		node->value = (void *)(uintptr_t)event->item.mod_revision;
+	}
+	if (w->config->command != NULL)
+		return run_command(w, event);
+	print(w->config, event, w->out);
+	return EXIT_YES;
+}
+
+/* Keys that were told and are no longer there. */
+static enum exit_code print_missing(struct watching *w, const struct tree *there, uint64_t revision)
+{
+	struct tree_node *node = tree_first(&w->known), *next;
+	struct kv_event event = { .is_deletion = true, .item.mod_revision = revision };
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	enum exit_code code = EXIT_YES;
+
+	for (; node != NULL && code == EXIT_YES; node = next) {
+		next = tree_next(node);
+		if (tree_find(there, tree_key(node)) != NULL)
+			continue;
+		buf_reset(&key);
+		buf_add(&key, tree_key(node)); /* the node goes */
+		event.item.key = buf_span(&key);
+		code = print_event(w, &event);
+	}
+	buf_release(&key);
+	return code;
+}
+
+/*
+ * Tells how the keys are where they differ from what was told: all of them at first, and what was
+ * missed when the watch cannot go on where it was. Puts the watch behind that.
+ */
+static enum store_result look(struct watching *w, enum exit_code *code, struct err *err)
+{
+	struct pages pages = pages_of((struct kv_range){ .keys = w->wanted.keys });
+	enum store_result result = STORE_DONE;
+	struct tree there = TREE_INIT;
+	uint64_t revision = 0;
+	struct kv_reply reply;
+
+	kv_reply_init(&reply);
+	while (result == STORE_DONE && *code == EXIT_YES && !pages.is_over) {
+		result = pages_next(&pages, w->store, &reply, err);
+		revision = revision == 0 ? reply.revision : revision;
+		for (size_t i = 0; result == STORE_DONE && i < reply.item_count; i++) {
+			struct kv_event event = { .item = reply.items[i] };
+			const struct tree_node *known = tree_find(&w->known, event.item.key);
+
+			(void)tree_add(&there, event.item.key);
+			if (*code == EXIT_YES &&
+			    (known == NULL || (uintptr_t)known->value != event.item.mod_revision))
+				*code = print_event(w, &event);
+		}
+	}
+	if (result == STORE_DONE && *code == EXIT_YES)
+		*code = print_missing(w, &there, revision);
+	w->wanted.from_revision = revision + 1;
+	tree_release(&there);
+	kv_reply_release(&reply);
+	pages_release(&pages);
+	return result;
+}
+
+/* Changes until there were enough, or the watch ends. */
+static enum store_result follow(struct watching *w, enum exit_code *code, struct err *err)
+{
+	uint64_t idle_ms = w->config->idle_ms == 0 ? UINT64_MAX : w->config->idle_ms;
+	struct store_watch *watch = NULL;
+	struct store_events events;
+	enum store_result result = store_watch_open(w->store, &w->wanted, &watch, err);
+
+	while (result == STORE_DONE && *code == EXIT_YES && w->left > 0) {
+		if (out_flush(w->out) < 0)
+			*code = EXIT_IO; /* the reader is gone, or the disk is full: main says so */
+		else
+			result = store_watch_next(watch, idle_ms, &events, err);
+		if (*code == EXIT_YES && result == STORE_DONE && events.count == 0)
+			*code = out_has_no_reader(w->out) ? EXIT_IO : EXIT_DEADLINE;
+		for (size_t i = 0; *code == EXIT_YES && result == STORE_DONE && i < events.count;
+		     i++)
+			*code = print_event(w, &events.items[i]);
+	}
+	store_watch_free(watch);
+	return result;
+}
+
+/*
+ * With --now it goes on after a compaction and a restore, which refuse what the watch needs next.
+ * The store that says so may be gone again a moment later.
+ */
+static enum exit_code watch(struct watching *w)
+{
+	bool starts_now = w->config->starts_now != 0, has_begun = false;
+	enum exit_code code = EXIT_YES;
+	enum store_result result;
+	struct err err;
+
+	for (;;) {
+		store_wake_on(w->store, -1);
+		result = starts_now ? look(w, &code, &err) : STORE_DONE;
+		has_begun = has_begun || result == STORE_DONE;
+		if (w->config->command == NULL)
+			store_wake_on(w->store, out_pipe(w->out));
+		if (result == STORE_DONE && code == EXIT_YES && w->left > 0)
+			result = follow(w, &code, &err);
+		if (result == STORE_DONE || !starts_now || !has_begun ||
+		    (result != STORE_REFUSED && result != STORE_UNAVAILABLE))
+			break;
+		clock_pause(AGAIN_MS);
+	}
+	if (result == STORE_REFUSED)
+		log_error("%s; --now does that", err.text);
+	else if (result != STORE_DONE)
+		code = store_report_answer(result, &err);
+	else if (code == EXIT_YES)
+		code = (enum exit_code)w->status;
+	return result == STORE_REFUSED ? EXIT_NO : code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct watch_config *c = given;
+	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), end = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct watching w = { .config = c,
+			      .wanted = { .from_revision = c->revision,
+					  .wants_prev = c->wants_prev != 0 },
+			      .out = out,
+			      .known = TREE_INIT,
+			      .left = c->count == 0 ? UINT64_MAX : c->count };
+	enum exit_code code = EXIT_USAGE;
+
+	if (c->starts_now && c->revision != 0)
+		log_error("--now and --from: only one of them");
+	else if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
+				 &w.wanted.keys.key))
+		code = common_open(&c->common, &w.store);
+	if (code == EXIT_YES) {
+		store_options_hide_credentials(&c->common.store);
+		if (c->has_prefix)
+			w.wanted.keys = store_prefix(w.wanted.keys.key, &end);
+		code = watch(&w);
+	}
+	store_free(w.store);
+	tree_release(&w.known);
+	buf_release(&bytes);
+	buf_release(&end);
+	return code;
+}
+
+const struct opt_verb watch_verb = {
+	.name = "watch",
+	.summary = "Writes a line for each change: revision, put or del, key, value.",
+	.operands = "KEY",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

@@ -1,0 +1,64 @@
+/*
+ * One command at a time, started by the shell and waited for.
+ */
+#include "watch_command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/num.h"
+#include "core/kv/limit.h"
+#include "os/log.h"
+#include "process/child_run.h"
+
+#include "base/banned.h"
+
+static int run(const char *command, const struct kv_event *event, int input,
+	       struct child_result *result)
+{
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES + 1);
+	char revision[NUM_TEXT_BYTES + 1];
+	struct child_variable variables[] = { { "PAXOSCTL_KEY", "" },
+					      { "PAXOSCTL_TYPE",
+						event->is_deletion ? "del" : "put" },
+					      { "PAXOSCTL_REVISION", revision },
+					      { .name = NULL } };
+	int r;
+
+	buf_add(&key, event->item.key);
+	buf_add_char(&key, '\0'); /* what stands behind a NUL cannot be told */
+	variables[0].value = key.data;
+	revision[num_put(event->item.mod_revision, revision)] = '\0';
+	r = child_run(&(struct child_run){ .command = { .shell = command,
+							.variables = variables,
+							.streams = { input } } },
+		      result);
+	buf_release(&key);
+	return r;
+}
+
+enum exit_code watch_command_run(const char *command, const struct kv_event *event, int input,
+				 unsigned *status_out)
+{
+	struct child_result result;
+	int r = lseek(input, 0, SEEK_SET) < 0 ? -errno : run(command, event, input, &result);
+	struct err err;
+
+	if (r < 0) {
+		err_set_errno(&err, r);
+		log_error("--exec: cannot run a command: %s", err.text);
+		return EXIT_IO;
+	}
+	if (result.end_signal != 0)
+		(void)raise(result.end_signal); /* comes back where it is ignored */
+	*status_out = result.code;
+	if (result.code != 0)
+		log_error("--exec: revision %" PRIu64 " of %.*s: the command ended with status %u",
+			  event->item.mod_revision, (int)event->item.key.len, event->item.key.data,
+			  result.code);
+	return EXIT_YES;
+}

@@ -1,0 +1,290 @@
+/*
+ * paxosctl restore: the data folders of a new cluster, out of a saved snapshot, or of the folder of
+ * a member of one that is lost. They are made under another name, and have theirs when all are
+ * whole and on disk.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "core/kv/snapshot.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "replica/seed.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+#include "salvage.h"
+#include "sequence.h"
+
+#include "base/banned.h"
+
+enum {
+	READ_BYTES = 1 << 20,
+	BUMP = 1000000000, /* more changes than a cluster makes between a snapshot and its loss */
+	BUMP_PER_MS = 100
+};
+
+struct config {
+	struct paxosctl_options common;
+	const char *cluster;
+	int protocol;
+	uint64_t raise;
+};
+
+static struct config config = { .common = COMMON_DEFAULTS };
+
+static const char *const protocols[] = { "paxos", "raft", "zab", NULL };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "cluster", .letter = 'c', .kind = OPT_TEXT, .argument = "NAME=ADDRESS,...",
+	  .offset = offsetof(struct config, cluster),
+	  .help = "members of the new cluster and where they listen for each other" },
+	{ .name = "protocol", .kind = OPT_CHOICE, .argument = "PROTOCOL", .choices = protocols,
+	  .offset = offsetof(struct config, protocol),
+	  .help = "how its members agree: paxos, raft or zab" },
+	{ .name = "raise", .kind = OPT_NUMBER, .argument = "N", .max = INT64_MAX,
+	  .offset = offsetof(struct config, raise),
+	  .help = "let all sequences of `dcount next` go on N numbers later" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/*
+ * A snapshot may be restored again when the cluster that came of it is lost too, and that one must
+ * not give the same revisions either: so each restore starts higher than those before it, by what
+ * a cluster can have changed in the meantime.
+ */
+static int read_file(const char *path, struct kv_restore *restore, struct err *err)
+{
+	int fd = fd_open(path, O_RDONLY, 0);
+	char *bytes;
+	int64_t n;
+	int r = 0;
+
+	if (fd < 0)
+		return err_set_errno(err, fd);
+	bytes = mem_alloc(READ_BYTES);
+	while (r == 0 && (n = fd_read(fd, bytes, READ_BYTES)) != 0)
+		r = n < 0 ? err_set_errno(err, (int)n)
+			  : kv_restore_add(restore, span_of(bytes, (size_t)n), err);
+	mem_free(bytes);
+	(void)fd_close(fd); /* read only */
+	return r;
+}
+
+static int read_store(const char *path, struct kv **out, struct err *err)
+{
+	struct kv_restore_config how = { .revision_bump = BUMP + clock_wall_ms() * BUMP_PER_MS };
+	struct kv_restore *restore = kv_restore_open(&how);
+	struct stat st;
+	int r = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? salvage(path, restore, err)
+							    : read_file(path, restore, err);
+
+	if (r == 0)
+		r = kv_restore_end(restore, out, err);
+	kv_restore_free(restore);
+	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
+}
+
+static int read_members(const struct config *c, struct cluster_members *members, struct err *err)
+{
+	static const char name[] = "default"; /* as paxosd calls itself */
+	struct cluster_member alone = { .id = cluster_member_id(span_str(name)),
+					.role = CORE_VOTER };
+	int r;
+
+	*members = (struct cluster_members){ .count = 0 };
+	if (c->cluster == NULL) {
+		memcpy(alone.name, name, sizeof(name));
+		(void)cluster_members_put(members, &alone); /* the first one has room */
+		return 0;
+	}
+	r = cluster_members_parse(members, span_str(c->cluster), err);
+	for (uint32_t i = 0; i < members->count && r == 0; i++)
+		if (strchr(members->all[i].name, '/') != NULL || members->all[i].name[0] == '.')
+			r = err_set(err, -EINVAL, "--cluster: %s is no name for a folder",
+				    members->all[i].name);
+	return r;
+}
+
+static int sync_folder(const char *path)
+{
+	int fd = fd_open(path, O_RDONLY | O_DIRECTORY, 0);
+	int r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* read only */
+	return r;
+}
+
+/* The folder of one member: `top` itself, or one of its name in it. */
+static char *folder_of(const struct seed *seed, const struct cluster_member *m, const char *top)
+{
+	return seed->has_addresses ? path_join(span_str(top), span_str(m->name))
+				   : mem_copy(top, strlen(top));
+}
+
+static int write_folders(const struct seed *seed, const char *top, struct err *err)
+{
+	int r = 0;
+
+	for (uint32_t i = 0; i < seed->members->count && r == 0; i++) {
+		char *dir = folder_of(seed, &seed->members->all[i], top);
+
+		r = seed_write(seed, seed->members->all[i].id, dir, err);
+		mem_free(dir);
+	}
+	if (r == 0 && (r = sync_folder(top)) < 0)
+		(void)err_set_errno(err, r);
+	return r;
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *place)
+{
+	(void)st;
+	(void)type;
+	(void)place;
+	(void)remove(path); /* what stays has a name that says what it is */
+	return 0;
+}
+
+/* Makes all, and then gives it its name. */
+static int write_all(const struct seed *seed, const char *dir, struct err *err)
+{
+	static const char end[] = ".part.XXXXXX";
+	struct buf name = BUF_INIT(strlen(dir) + sizeof(end));
+	char *parent = path_dir(dir);
+	int r;
+
+	buf_addf(&name, "%s%s", dir, end);
+	r = buf_error(&name);
+	if (r == 0 && mkdtemp(name.data) == NULL)
+		r = -errno;
+	if (r < 0) {
+		err_set_errno(err, r);
+	} else {
+		r = write_folders(seed, name.data, err);
+		if (r == 0) {
+			r = rename(name.data, dir) < 0 ? -errno : sync_folder(parent);
+			if (r < 0)
+				err_set_errno(err, r);
+		}
+		if (r < 0)
+			(void)nftw(name.data, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
+	}
+	if (r < 0)
+		(void)err_wrap(err, r, "cannot make %s", dir);
+	mem_free(parent);
+	buf_release(&name);
+	return r;
+}
+
+/* What an operator must know of what they go back to. */
+static void warn_of_age(uint64_t time_ms, size_t sequences, uint64_t raised)
+{
+	char text[CLOCK_TEXT_BYTES];
+
+	if (time_ms > 0)
+		log_warning("restore: the store is that of %s: what changed later is gone",
+			    clock_text(time_ms, text));
+	if (sequences > 0 && raised == 0)
+		log_warning("restore: %zu sequence%s of `dcount next` may give out numbers again: "
+			    "--raise N lifts them above those given out later",
+			    sequences, sequences == 1 ? "" : "s");
+}
+
+static void print(const struct paxosctl_options *c, const struct seed *seed, const char *dir,
+		  struct out *out)
+{
+	struct kv_status status;
+
+	kv_status(seed->kv, &status);
+	for (uint32_t i = 0; i < seed->members->count; i++) {
+		const struct cluster_member *m = &seed->members->all[i];
+		char *path = folder_of(seed, m, dir);
+		struct row row;
+
+		common_row(&row, c, out);
+		row_text(&row, "name", span_str(m->name));
+		row_text(&row, "folder", span_str(path));
+		row_number(&row, "revision", status.revision);
+		row_number(&row, "time", status.time_ms / 1000);
+		row_close(&row);
+		mem_free(path);
+	}
+}
+
+static int restore(const struct config *c, const char *snapshot, const char *dir, struct out *out,
+		   struct err *err)
+{
+	struct cluster_members members;
+	struct seed seed = { .protocol = protocols[c->protocol],
+			     .members = &members,
+			     .has_addresses = c->cluster != NULL };
+	struct kv_status status;
+	size_t sequences = 0;
+	struct stat st;
+	int r = read_members(c, &members, err);
+
+	if (r < 0)
+		return r;
+	if (lstat(dir, &st) == 0)
+		return err_set(err, -EEXIST, "%s is there already", dir);
+	if (getrandom(&seed.cluster, sizeof(seed.cluster), 0) != sizeof(seed.cluster))
+		return err_set(err, -EIO, "the system gives no random numbers");
+	seed.cluster |= 1;
+	r = read_store(snapshot, &seed.kv, err);
+	if (r == 0)
+		r = sequences_raise(seed.kv, c->raise, &sequences, err);
+	if (r == 0)
+		r = write_all(&seed, dir, err);
+	if (r == 0) {
+		kv_status(seed.kv, &status);
+		warn_of_age(status.time_ms, sequences, c->raise);
+		print(&c->common, &seed, dir, out);
+	}
+	kv_free(seed.kv);
+	return r;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct span dir = span_str(operands.items[1]);
+	struct err err;
+	char *path;
+	int r;
+
+	while (dir.len > 1 && dir.data[dir.len - 1] == '/')
+		dir.len--;
+	path = mem_copy(dir.data, dir.len);
+	r = restore(given, operands.items[0], path, out, &err);
+	mem_free(path);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s", err.text);
+	if (r == -EBUSY)
+		return EXIT_RETRY;
+	return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+}
+
+const struct opt_verb restore_verb = {
+	.name = "restore",
+	.summary =
+		"Makes the data of a new cluster out of a snapshot, or of a member that is left.",
+	.operands = "FILE DIR",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

@@ -1,0 +1,132 @@
+/*
+ * The newest snapshot that is whole, and the entries behind it in their order.
+ */
+#include "salvage.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/log.h"
+#include "replica/snapshot_load.h"
+#include "storage/data_directory.h"
+#include "storage/snapshot_file.h"
+#include "storage/wal.h"
+#include "bin/paxosctl/common.h"
+
+#include "base/banned.h"
+
+enum {
+	SLICE_BYTES = 512 << 10
+};
+
+static void load_snapshot(const char *dir, uint64_t self, struct cluster_state *out)
+{
+	struct core_members alone = { .count = 1, .all = { { .id = self, .role = CORE_VOTER } } };
+	uint64_t index = UINT64_MAX;
+	int r = -ENOENT;
+
+	while (r < 0 && (index = snapshot_find(dir, index)) != 0) {
+		char *path = snapshot_path(dir, index);
+
+		r = snapshot_load(path, out);
+		mem_free(path);
+	}
+	if (r < 0)
+		cluster_state_init(out, &alone);
+}
+
+static void note_last(void *arg, const struct wal_record *record)
+{
+	uint64_t *last = arg;
+
+	if (record->type == WAL_ENTRY && record->index > *last)
+		*last = record->index;
+}
+
+/*
+ * False where an entry is missing or damaged, which has nothing behind it. Nor has one that was cut
+ * and not replaced: it is of an earlier epoch than the one before it. With Multi-Paxos it may have
+ * been decided all the same.
+ */
+static bool apply_log(struct wal *wal, uint64_t last, bool has_cuts, struct cluster_state *state)
+{
+	struct buf body = BUF_INIT(LIMIT_WAL_BODY_BYTES);
+	struct kv_reply reply;
+	struct wal_record record;
+	bool is_cut = false;
+
+	kv_reply_init(&reply);
+	while (!is_cut && state->applied < last &&
+	       wal_read(wal, state->applied + 1, &record, &body) == 0) {
+		struct core_blob blob = { .data = (const uint8_t *)record.body.data,
+					  .size = (uint32_t)record.body.len };
+		struct core_entry entry = { .index = record.index,
+					    .epoch = record.epoch,
+					    .kind = (enum core_kind)record.kind,
+					    .blob = &blob };
+		struct cluster_batch batch;
+
+		is_cut = has_cuts && record.epoch < state->epoch;
+		if (!is_cut && cluster_state_begin(state, &entry, &batch))
+			while (cluster_state_next(state, &reply))
+				;
+	}
+	kv_reply_release(&reply);
+	buf_release(&body);
+	return is_cut || state->applied >= last;
+}
+
+static int hand_over(struct kv *kv, struct kv_restore *to, struct err *err)
+{
+	struct kv_snapshot *snapshot = kv_snapshot_open(kv);
+	struct buf piece = BUF_INIT(SLICE_BYTES + KV_SNAPSHOT_ROOM_BYTES);
+	bool has_more = true;
+	int r = 0;
+
+	while (r == 0 && has_more) {
+		buf_reset(&piece);
+		has_more = kv_snapshot_read(snapshot, &piece, SLICE_BYTES);
+		r = kv_restore_add(to, buf_span(&piece), err);
+	}
+	kv_snapshot_close(snapshot);
+	buf_release(&piece);
+	return r;
+}
+
+int salvage(const char *dir, struct kv_restore *to, struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
+	struct cluster_state state = { 0 };
+	struct wal_report report;
+	struct wal *wal = NULL;
+	struct folder folder;
+	uint64_t last = 0;
+	int r = common_look(&folder, dir, err);
+
+	if (r == 0) {
+		load_snapshot(dir, folder.member, &state);
+		r = wal_open(&wal,
+			     &(struct wal_config){ .dir = path,
+						   .seed = folder.secret,
+						   .snapshot_index = state.applied,
+						   .is_read_only = true,
+						   .replay = note_last,
+						   .arg = &last },
+			     &report, err);
+	}
+	if (r == 0) {
+		bool has_all = apply_log(wal, last, strcmp(folder.protocol, "paxos") != 0, &state);
+
+		if (!has_all || report.is_forgetful)
+			log_warning("%s: an entry is missing or damaged: it has those up to %llu",
+				    dir, (unsigned long long)state.applied);
+		r = hand_over(state.kv, to, err);
+	}
+	wal_close(wal);
+	folder_release(&folder);
+	cluster_state_release(&state);
+	mem_free(path);
+	return r;
+}

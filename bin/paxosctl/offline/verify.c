@@ -1,0 +1,176 @@
+/*
+ * paxosctl verify: reads all that a stopped member has on disk, and names what is damaged.
+ */
+#include <errno.h>
+#include <stddef.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "core/kv/kv.h"
+#include "os/log.h"
+#include "replica/snapshot_load.h"
+#include "storage/data_directory.h"
+#include "storage/mirrored_file.h"
+#include "storage/snapshot_file.h"
+#include "storage/wal.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	LIST_BYTES_MAX = 64 << 10
+};
+
+struct look {
+	const struct paxosctl_options *config;
+	struct out *out;
+	uint64_t snapshot; /* index of the newest one that is whole; 0: none */
+	uint64_t faults;
+};
+
+/* One line: the file, what in it, its number or how many, and what became of it. */
+static void print_fault(struct look *l, const char *where, const char *what, uint64_t number,
+			const char *fault)
+{
+	struct row row;
+
+	l->faults++;
+	common_row(&row, l->config, l->out);
+	row_text(&row, "file", span_str(where));
+	row_text(&row, "record", span_str(what));
+	row_number(&row, "number", number);
+	row_text(&row, "fault", span_str(fault));
+	row_close(&row);
+}
+
+/*
+ * The list of members, and the incarnations of their data folders. A restored member has neither
+ * before its first start, but a snapshot that has the first.
+ */
+static int look_at_lists(struct look *l, const char *dir, struct err *err)
+{
+	static const char *const names[] = { "members", "incarnations" };
+	int r = 0;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && r >= 0; i++) {
+		struct buf b = BUF_INIT(LIST_BYTES_MAX);
+
+		r = mirrored_file_load(dir, names[i], &b, err);
+		if (r == 1)
+			print_fault(l, names[i], "copies", 1, "damaged, the other copy is whole");
+		else if (r == -EBADMSG)
+			print_fault(l, names[i], "copies", 2, "damaged");
+		else if (r == -ENOENT && i == 0 && snapshot_find(dir, UINT64_MAX) == 0)
+			print_fault(l, names[i], "copies", 2, "missing");
+		r = r == -ENOENT || r == -EBADMSG ? 0 : r;
+		buf_release(&b);
+	}
+	return r < 0 ? r : 0;
+}
+
+static void look_at_snapshots(struct look *l, const char *dir)
+{
+	uint64_t index = UINT64_MAX;
+
+	while ((index = snapshot_find(dir, index)) != 0) {
+		char *path = snapshot_path(dir, index);
+		struct cluster_state state;
+
+		if (snapshot_load(path, &state) < 0)
+			print_fault(l, path_name(path), "snapshot", index, "damaged");
+		else if (l->snapshot == 0)
+			l->snapshot = index;
+		cluster_state_release(&state);
+		mem_free(path);
+	}
+}
+
+static void on_record(void *arg, const struct wal_record *record)
+{
+	struct look *l = arg;
+
+	if (record->is_lost)
+		print_fault(l, "log", record->type == WAL_ENTRY ? "entry" : "state", record->index,
+			    "damaged");
+}
+
+static int look_at_log(struct look *l, const char *dir, const struct folder *folder,
+		       struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
+	struct wal_config how = { .dir = path,
+				  .seed = folder->secret,
+				  .was_begun = folder->has_log,
+				  .snapshot_index = l->snapshot,
+				  .is_read_only = true,
+				  .replay = on_record,
+				  .arg = l };
+	struct wal_report report;
+	struct wal *wal = NULL;
+	uint64_t gone;
+	int r = wal_open(&wal, &how, &report, err);
+
+	mem_free(path);
+	if (r == -ENOENT) {
+		print_fault(l, "log", "files", 0, "missing");
+		return 0;
+	}
+	if (r < 0)
+		return r;
+	wal_close(wal);
+	if (report.mended > 0)
+		print_fault(l, "log", "copies", report.mended, "damaged, the other copy is whole");
+	gone = report.gone_index > report.base_index ? report.gone_index : report.base_index;
+	if (report.lost_records > 0)
+		print_fault(l, "log", "records", report.lost_records, "lost");
+	else if (report.is_new && report.is_forgetful)
+		print_fault(l, "log", "files", 0, "missing");
+	else if (gone > l->snapshot)
+		print_fault(l, "log", "entries", gone,
+			    "missing up to here, and no snapshot has them");
+	else if (report.is_forgetful)
+		print_fault(l, "log", "files", 1, "damaged, or the latest state is lost");
+	return 0;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct look l = { .config = given, .out = out };
+	const char *dir = operands.items[0];
+	struct folder folder;
+	struct err err;
+	int r = common_look(&folder, dir, &err);
+
+	if (r == -EBADMSG) {
+		/* Without it nobody can read the log. */
+		print_fault(&l, "meta", "copies", 2, "damaged or missing");
+		return EXIT_NO;
+	}
+	if (r == 0 && folder.has_bad_copy)
+		print_fault(&l, "meta", "copies", 1, "damaged, the other copy is whole");
+	if (r == 0)
+		r = look_at_lists(&l, dir, &err);
+	if (r == 0) {
+		look_at_snapshots(&l, dir);
+		r = look_at_log(&l, dir, &folder, &err);
+	}
+	folder_release(&folder);
+	if (r < 0) {
+		log_error("%s", err.text);
+		return r == -EBUSY ? EXIT_RETRY : exit_from_errno(r);
+	}
+	return l.faults > 0 ? EXIT_NO : EXIT_YES;
+}
+
+const struct opt_verb verify_verb = {
+	.name = "verify",
+	.summary = "Names what is damaged in the folder of a stopped member.",
+	.operands = "DIR",
+	.hint = OPT_HINT_DIR,
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run,
+};

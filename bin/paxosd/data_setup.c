@@ -1,0 +1,215 @@
+/*
+ * Whose the folder is comes from the folder itself where there is one, and else from the options or
+ * from the cluster that is joined.
+ */
+#include "data_setup.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+#include "core/consensus/core.h"
+#include "os/clock.h"
+#include "replica/roster.h"
+#include "storage/snapshot_file.h"
+#include "join.h"
+
+#include "base/banned.h"
+
+enum {
+	BUSY_MS = 10000, /* as long as a process that was killed may take to give back its memory */
+	BUSY_STEP_MS = 50
+};
+
+/* The protocol of a new folder where none was asked for. */
+static const char *first_protocol(void)
+{
+	for (size_t i = 0; core_protocols[i] != NULL; i++)
+		if (strcmp(core_protocols[i]->name, "paxos") == 0)
+			return "paxos";
+	return core_protocols[0]->name;
+}
+
+/*
+ * An empty folder may be the place where the disk with the data was not mounted. So it begins a
+ * store only for who says so, or has others to ask (core/cluster/newcomer), or has nothing set up.
+ */
+static bool may_begin(const struct plan *plan)
+{
+	const struct run_config *c = plan->config;
+	bool is_plain = c->data == NULL && c->listen_peer == NULL && c->cluster == NULL &&
+			strcmp(c->name, RUN_NAME) == 0;
+
+	return c->is_new || c->dev_members != 0 || plan->members.count > 1 || is_plain;
+}
+
+/* Who a new folder belongs to: the cluster that runs, that of the list, or one of its own. */
+static int choose(struct data_folder *h, const struct plan *plan, struct folder_identity *identity,
+		  struct err *err)
+{
+	struct join join = { .cluster = 0 };
+	int r;
+
+	if (plan->config->join != NULL) {
+		r = join_ask(&join, plan, err);
+		h->first = join.members;
+		identity->cluster = join.cluster;
+		identity->member = join.self;
+		identity->protocol = join.protocol;
+		return r;
+	}
+	if (!may_begin(plan))
+		return err_set(err, -ENOMEDIUM, "the folder %s has no data: is its disk mounted?",
+			       plan->data);
+	h->first = plan->members;
+	identity->protocol = identity->protocol == NULL ? first_protocol() : identity->protocol;
+	if (identity->cluster == 0 && getrandom(&identity->cluster, sizeof(identity->cluster), 0) !=
+					      sizeof(identity->cluster))
+		return err_set_errno(err, -errno);
+	identity->cluster = plan->cluster == 0 ? identity->cluster | 1 : plan->cluster;
+	return 0;
+}
+
+/* The folder of a member that was here before: it knows more than the options. */
+static int recognise(struct data_folder *h, const struct plan *plan,
+		     struct folder_identity *identity, struct err *err)
+{
+	const struct cluster_member *self = cluster_members_find(&h->first, h->folder.member);
+
+	if (self == NULL || strcmp(self->name, plan->config->name) != 0)
+		return err_set(err, -EINVAL, "the folder %s is of member %s, not %s", plan->data,
+			       self == NULL ? "?" : self->name, plan->config->name);
+	identity->member = h->folder.member;
+	return 0;
+}
+
+/*
+ * There is no list of members. A folder that was restored has none, for its snapshot tells; one
+ * that was lost comes back out of --cluster, whose hash is the cluster. Nobody is alone by a guess:
+ * such a member would lead itself.
+ */
+static int find_roster(struct data_folder *h, const struct plan *plan, struct err *err)
+{
+	int r = incarnations_load(&h->incarnations, plan->data, err);
+	bool is_list = plan->cluster != 0 && plan->cluster == h->folder.cluster;
+
+	h->first = plan->members;
+	if (r < 0)
+		return r;
+	if (plan->cluster == 0 && h->folder.member != plan->self)
+		return err_set(err, -EINVAL, "the folder %s is not of member %s: see --name",
+			       plan->data, plan->config->name);
+	if (!is_list && snapshot_find(plan->data, UINT64_MAX) != 0)
+		return 0;
+	if (is_list || h->incarnations.count == 0)
+		return roster_save(&h->first, plan->data, err);
+	return err_set(err, -EBADMSG,
+		       "%s has lost its list of members: give --cluster as the first time, or "
+		       "replace the member",
+		       plan->data);
+}
+
+/* Ids do not count: one that was replaced by itself has another. */
+static bool are_alike(const struct cluster_members *a, const struct cluster_members *b)
+{
+	uint32_t found = 0;
+
+	for (uint32_t i = 0; i < a->count; i++)
+		for (uint32_t k = 0; k < b->count; k++)
+			found += strcmp(a->all[i].name, b->all[k].name) == 0 &&
+				 strcmp(a->all[i].peer_urls, b->all[k].peer_urls) == 0;
+	return a->count == b->count && found == a->count;
+}
+
+/*
+ * Whether the folder began with the list that is given, if any. What was restored is another
+ * cluster than the one that the list began at first.
+ */
+static bool is_of_list(const struct data_folder *h, const struct plan *plan)
+{
+	struct cluster_members first;
+
+	return plan->cluster == 0 || plan->cluster == h->folder.cluster ||
+	       (roster_load(&first, plan->data, NULL) == 0 && are_alike(&first, &plan->members));
+}
+
+/* Somebody wants to add a member, or had a typing error in the first list. */
+static int refuse_list(const struct plan *plan, struct err *err)
+{
+	return err_set(err, -EINVAL,
+		       "--cluster: %s began with another list: leave the option out, and change "
+		       "members with `paxosctl member`; or delete the folder if that cluster never "
+		       "began",
+		       plan->data);
+}
+
+/* The list is there before the folder is anybody's, so that no log begins without it. */
+static int keep_roster(struct data_folder *h, const struct plan *plan, struct err *err)
+{
+	if (mkdir(plan->data, 0700) < 0 && errno != EEXIST) {
+		int r = err_set_errno(err, -errno);
+
+		return err_wrap(err, r, "cannot make the folder %s", plan->data);
+	}
+	return roster_save(&h->first, plan->data, err);
+}
+
+static int open_folder(struct data_folder *h, const struct plan *plan, struct err *err)
+{
+	struct folder_identity identity = { .cluster = plan->cluster,
+					    .member = plan->self,
+					    .protocol = plan->config->protocol };
+	int r = folder_look(&h->folder, plan->data, err);
+
+	if (r == 0 && !is_of_list(h, plan)) {
+		r = refuse_list(plan, err);
+	} else if (r == 0) {
+		identity.cluster = h->folder.cluster;
+		r = roster_load(&h->first, plan->data, err);
+		if (r == -ENOENT)
+			r = find_roster(h, plan, err);
+		else if (r == 0)
+			r = recognise(h, plan, &identity, err);
+	} else if (r == -ENOENT) {
+		r = choose(h, plan, &identity, err);
+		if (r == 0)
+			r = keep_roster(h, plan, err);
+	}
+	folder_release(&h->folder);
+	return r < 0 ? r : folder_open(&h->folder, plan->data, &identity, err);
+}
+
+int data_folder_open(struct data_folder *h, const struct plan *plan, const struct journal *journal,
+		     struct err *err)
+{
+	uint64_t until_ms = clock_now_ms() + BUSY_MS;
+	int r = open_folder(h, plan, err);
+
+	if (r == -EBUSY)
+		JOURNAL(journal, WARNING, "daemon",
+			"another process has the data folder: waiting for its end", "folder",
+			plan->data);
+	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_folder(h, plan, err))
+		clock_pause(BUSY_STEP_MS);
+	if (r == 0 && plan->config->is_new && !h->folder.is_new)
+		JOURNAL(journal, WARNING, "daemon",
+			"the folder has a store already: leave --new out, which would begin "
+			"another one if the disk were missing",
+			"folder", plan->data);
+	return r < 0 ? r : incarnations_load(&h->incarnations, plan->data, err);
+}
+
+bool data_folder_is_known(struct data_folder *h, uint64_t commit)
+{
+	uint64_t self = h->folder.member;
+
+	h->newcomer = newcomer_begin(&h->first, self,
+				     commit > 0 || incarnations_find(&h->incarnations, self) != 0);
+	return h->newcomer.first == NULL;
+}
+
+void data_folder_close(struct data_folder *h)
+{
+	folder_release(&h->folder);
+}

@@ -1,0 +1,189 @@
+/*
+ * rpc list, ping, stat and drain: questions that a server answers itself, without a command.
+ */
+#include <stddef.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "cli/row.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "rpc/client/retry.h"
+#include "targets.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+struct ask_config {
+	struct target_options target;
+	int is_json;
+};
+
+static struct ask_config config = { .target.timeout_ms = 5000 };
+
+static const struct opt plain_options[] = {
+	TARGET_OPTIONS(struct ask_config, target),
+	{ .name = NULL },
+};
+
+static const struct opt record_options[] = {
+	OPT_JSON(ask_config),
+	TARGET_OPTIONS(struct ask_config, target),
+	{ .name = NULL },
+};
+
+struct asking {
+	struct loop *loop;
+	struct buf text;
+	struct attempts_result result;
+};
+
+static void on_output(void *arg, int stream, struct span piece)
+{
+	struct asking *a = arg;
+
+	(void)stream; /* there is only one */
+	buf_add(&a->text, piece);
+}
+
+static void on_room(void *arg)
+{
+	(void)arg; /* there is no input */
+}
+
+static void on_end(void *arg, const struct attempts_result *result)
+{
+	struct asking *a = arg;
+
+	a->result = *result;
+	loop_stop(a->loop);
+}
+
+/* The answer of rpc.NAME; says what is wrong. */
+static enum exit_code ask(const struct ask_config *c, const char *address, const char *method,
+			  struct buf *answer, struct out *out)
+{
+	bool is_query = strcmp(method, "rpc.drain") != 0;
+	struct targets targets;
+	struct asking a = { .text = BUF_INIT(LIMIT_RECORD_BYTES) };
+	enum exit_code code = targets_open(&targets, &c->target);
+	const struct attempts_events events = {
+		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = &a
+	};
+	struct attempts *attempts;
+
+	if (code == EXIT_YES)
+		code = targets_add(&targets, address);
+	if (code == EXIT_YES && targets.count > 1) {
+		log_error("cannot ask %s: specify exactly one server", address);
+		code = EXIT_USAGE;
+	}
+	if (code != EXIT_YES) {
+		targets_close(&targets, code, out);
+		return code;
+	}
+	a.loop = targets.loop;
+	attempts = attempts_start(&(struct attempts_config){ .loop = a.loop,
+							     .targets = targets.all,
+							     .count = targets.count,
+							     .budget = targets.budget,
+							     .due_ms = targets.due_ms,
+							     .is_query = is_query,
+							     .method = span_str(method) },
+				  &events);
+	attempts_end_input(attempts);
+	(void)loop_run(a.loop);
+	if (buf_error(&a.text) < 0) {
+		a.result.code = EXIT_IO;
+		log_error("%s: an answer of more than %d bytes", address, LIMIT_RECORD_BYTES);
+	}
+	if (a.result.why[0] != '\0')
+		log_error("%s", a.result.why);
+	if (answer != NULL)
+		buf_move(answer, &a.text);
+	buf_release(&a.text);
+	targets_close(&targets, a.result.code, out);
+	return a.result.code;
+}
+
+/* --- Records: lines with tabs. */
+
+/* Numbers are those whose name says so. */
+static void write_field(struct row *row, const char *name, struct span text)
+{
+	uint64_t number;
+
+	if (num_parse(text, 0, UINT64_MAX, &number) == 0)
+		row_number(row, name, number);
+	else
+		row_text(row, name, text);
+}
+
+static enum exit_code ask_records(const struct ask_config *c, const char *address,
+				  const char *method, const char *const *names, struct out *out)
+{
+	struct buf answer = BUF_INIT(LIMIT_RECORD_BYTES);
+	enum exit_code code = ask(c, address, method, &answer, out);
+	struct span rest = buf_span(&answer), line, field;
+
+	while (code == EXIT_YES && rest.len > 0 && span_cut(&rest, '\n', &line)) {
+		struct row row;
+
+		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+		for (size_t i = 0; names[i] != NULL && span_cut(&line, '\t', &field); i++)
+			write_field(&row, names[i], field);
+		row_close(&row);
+	}
+	buf_release(&answer);
+	return code;
+}
+
+static enum exit_code list_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	static const char *const names[] = { "method", "repeat", "timeout_ms", NULL };
+
+	return ask_records(given, operands.items[0], "rpc.list", names, out);
+}
+
+static enum exit_code stat_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	static const char *const names[] = { "name", "value", NULL };
+
+	return ask_records(given, operands.items[0], "rpc.stat", names, out);
+}
+
+/* --- The others. */
+
+static enum exit_code ping_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	uint64_t begin_us = clock_now_us();
+	enum exit_code code = ask(given, operands.items[0], "rpc.ping", NULL, out);
+	char time[NUM_TEXT_BYTES];
+
+	if (code != EXIT_YES)
+		return code;
+	time[num_put(clock_now_us() - begin_us, time)] = '\0';
+	out_add(out, span_str(time));
+	out_add(out, SPAN_LITERAL(" us\n"));
+	return EXIT_YES;
+}
+
+static enum exit_code drain_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	return ask(given, operands.items[0], "rpc.drain", NULL, out);
+}
+
+#define ASK_VERB(verb, text, table) \
+	{ \
+		.name = #verb, .summary = text, .operands = "ADDRESS", .operands_min = 1, \
+		.operands_max = 1, .options = table, .config = &config, .run = verb##_run \
+	}
+
+const struct opt_verb list_verb = ASK_VERB(list, "Writes the methods of a server.", record_options);
+const struct opt_verb stat_verb =
+	ASK_VERB(stat, "Writes how many commands a server runs, and has run.", record_options);
+const struct opt_verb ping_verb =
+	ASK_VERB(ping, "Writes how long a server takes to answer.", plain_options);
+const struct opt_verb drain_verb =
+	ASK_VERB(drain, "Ends a server when its commands have ended.", plain_options);

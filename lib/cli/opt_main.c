@@ -1,0 +1,229 @@
+/*
+ * From the arguments of main to the verb that is meant: help and version, the default verb, and
+ * what is said to a word that is none. Then the verb runs, and its output is checked.
+ */
+#include "cli/opt.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/span.h"
+#include "cli/opt_help.h"
+#include "cli/opt_parse.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Before a command only the options in front of all else are looked at: the rest may be its own. */
+static bool asks(const struct opt_verb *verb, int argc, char **argv, const char *option)
+{
+	for (int i = 0; i < argc && strcmp(argv[i], "--") != 0; i++) {
+		if (strcmp(argv[i], option) == 0)
+			return true;
+		if (verb != NULL && verb->command_at != 0 && argv[i][0] != '-')
+			return false;
+	}
+	return false;
+}
+
+/* --help, or -h where no option has that letter. */
+static bool asks_for_help(const struct opt_verb *verb, int argc, char **argv)
+{
+	return asks(verb, argc, argv, "--help") ||
+	       ((verb == NULL || opt_find_letter(verb, 'h') == NULL) &&
+		asks(verb, argc, argv, "-h"));
+}
+
+static const struct opt_verb *find_verb(const struct opt_tool *tool, const char *name)
+{
+	for (const struct opt_verb *v = tool->verbs; v->name != NULL; v++)
+		if (strcmp(v->name, name) == 0)
+			return v;
+	return NULL;
+}
+
+/*
+ * Where no verb is named: the verb that the first word nearly is. It may also be the name of a file
+ * or a lock, so it is only told when something went wrong.
+ */
+static const char *verb_meant(const struct opt_tool *tool, bool is_named, int argc, char **argv)
+{
+	if (is_named || argc == 0 || argv[0][0] == '-')
+		return NULL;
+	return opt_nearest_verb(tool, span_str(argv[0]));
+}
+
+/* is_named: and not the one that is meant where there is none. */
+static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_verb *verb,
+			       bool is_named, int argc, char **argv, struct out *out)
+{
+	const char *meant = verb_meant(tool, is_named, argc, argv);
+	struct opt_operands operands;
+	const struct opt *asked;
+	enum exit_code code;
+	struct err err;
+
+	if (asks_for_help(verb, argc, argv)) {
+		opt_help_verb(tool, verb, out);
+		return EXIT_YES;
+	}
+	code = opt_parse(verb, argc, argv, &operands, &err);
+	if (code != EXIT_YES) {
+		log_error("%s%s%s (see %s%s%s --help)", err.text,
+			  meant == NULL ? "" : "; did you mean the verb ",
+			  meant == NULL ? "" : meant, tool->name, meant == NULL ? " " : "",
+			  meant == NULL ? verb->name : "");
+		return code;
+	}
+	asked = opt_question(verb);
+	if (asked != NULL)
+		return asked->answer(verb->config, operands, out);
+	/* What was meant for a verb must not be run as a command. */
+	if (!is_named && verb->command_at != 0 && find_verb(tool, operands.items[0]) != NULL) {
+		log_error("%s: a verb stands before all options (see %s --help)", operands.items[0],
+			  tool->name);
+		return EXIT_USAGE;
+	}
+	code = verb->run(verb->config, operands, out);
+	if (meant != NULL && (code == EXIT_NO_INPUT || code == EXIT_NOT_FOUND ||
+			      (code == EXIT_USAGE && operands.count == 1)))
+		log_error("did you mean the verb %s (see %s --help)", meant, tool->name);
+	return code;
+}
+
+/* help, help VERB, -h and --help in place of a verb. */
+static bool print_help(const struct opt_tool *tool, int argc, char **argv, struct out *out)
+{
+	const struct opt_verb *verb = argc < 3 ? NULL : find_verb(tool, argv[2]);
+	/* In front of a command, help may be the name of a lock. */
+	bool is_word = strcmp(argv[1], "help") == 0 &&
+		       (argc == 2 || verb != NULL || tool->default_verb == NULL);
+
+	if (is_word && verb != NULL)
+		opt_help_verb(tool, verb, out);
+	else if (is_word || asks_for_help(&tool->verbs[0], 1, argv + 1))
+		opt_help_tool(tool, out);
+	else
+		return false;
+	return true;
+}
+
+/* The first verb that has the option, or NULL. */
+static const struct opt_verb *verb_with(const struct opt_tool *tool, const char *word)
+{
+	bool is_long = word[1] == '-';
+	struct span name = span_str(word + (is_long ? 2 : 1));
+
+	name.len = span_find(name, '=');
+	for (const struct opt_verb *verb = tool->verbs; verb->name != NULL && name.len > 0; verb++)
+		if ((is_long ? opt_find(verb, name) : opt_find_letter(verb, name.data[0])) != NULL)
+			return verb;
+	return NULL;
+}
+
+/* The first word names no verb, or there is none. */
+static enum exit_code refuse_verb(const struct opt_tool *tool, int argc, char **argv)
+{
+	const char *near = argc == 0 ? NULL : opt_nearest_verb(tool, span_str(argv[0]));
+	const struct opt_verb *with =
+		argc == 0 || argv[0][0] != '-' ? NULL : verb_with(tool, argv[0]);
+
+	if (argc == 0)
+		log_error("missing verb (see %s --help)", tool->name);
+	else if (with != NULL)
+		log_error("%s: the verb comes first, as in: %s %s %s (see %s --help)", argv[0],
+			  tool->name, with->name, argv[0], tool->name);
+	else if (argv[0][0] == '-')
+		log_error("%s: a verb stands before all options (see %s --help)", argv[0],
+			  tool->name);
+	else
+		log_error("unknown verb %s%s%s (see %s --help)", argv[0],
+			  near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
+			  tool->name);
+	return EXIT_USAGE;
+}
+
+static bool is_question(const struct opt_verb *verb, const char *word)
+{
+	const struct opt *o = span_starts(span_str(word), SPAN_LITERAL("--"))
+				      ? opt_find(verb, span_str(word + 2))
+				      : NULL;
+
+	return o != NULL && o->answer != NULL;
+}
+
+static enum exit_code run_tool(const struct opt_tool *tool, int argc, char **argv, struct out *out)
+{
+	const struct opt_verb *verb = argc < 2 ? NULL : find_verb(tool, argv[1]);
+	int skipped = verb == NULL ? 1 : 2;
+
+	if (verb == NULL && tool->default_verb != NULL)
+		verb = find_verb(tool, tool->default_verb);
+	if (argc < 2)
+		return verb == NULL ? refuse_verb(tool, 0, argv + argc)
+				    : run_verb(tool, verb, false, 0, argv + argc, out);
+	if (skipped == 1 && print_help(tool, argc, argv, out))
+		return EXIT_YES;
+	if (asks(verb, argc - skipped, argv + skipped, "--version")) {
+		opt_version(tool, out);
+		return EXIT_YES;
+	}
+	if (strcmp(argv[1], "--dump-options") == 0) {
+		opt_dump(tool, out);
+		return EXIT_YES;
+	}
+	if (verb == NULL && is_question(&tool->verbs[0], argv[1]))
+		verb = &tool->verbs[0];
+	if (verb == NULL)
+		return refuse_verb(tool, argc - 1, argv + 1);
+	return run_verb(tool, verb, skipped == 2, argc - skipped, argv + skipped, out);
+}
+
+static void go_on(int number)
+{
+	(void)number;
+}
+
+/*
+ * Where `ulimit -f` ends a file a write fails, and is told, instead of ending the tool without a
+ * word. A command that is run has the signal as it was: a handler does not outlive an exec.
+ */
+static void catch_file_limit(void)
+{
+	struct sigaction before;
+
+	(void)sigaction(SIGXFSZ, &(struct sigaction){ .sa_handler = go_on }, &before);
+	if (before.sa_handler == SIG_IGN)
+		(void)sigaction(SIGXFSZ, &before, NULL);
+}
+
+int opt_main(const struct opt_tool *tool, int argc, char **argv)
+{
+	struct out out;
+	enum exit_code code;
+	struct err err;
+	int r;
+
+	log_open(tool->name);
+	/* A caller may ignore it and hand that on: then nobody hears how a command has ended. */
+	(void)sigaction(SIGCHLD, &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
+	catch_file_limit();
+	r = fd_guard_standard();
+	if (r < 0) {
+		err_set_errno(&err, r);
+		log_error("cannot open /dev/null: %s", err.text);
+		return EXIT_IO;
+	}
+	out_open(&out, 1);
+	code = run_tool(tool, argc, argv, &out);
+	r = out_finish(&out);
+	if (r < 0) {
+		err_set_errno(&err, r);
+		log_error("cannot write output: %s", err.text);
+		code = exit_worse(code, EXIT_IO);
+	}
+	return (int)code;
+}

@@ -1,0 +1,191 @@
+/*
+ * The drawing thread sleeps in poll on an eventfd, so that the end need not wait for it. It asks
+ * for a name after each line, and the next thread that has read something gives one: so names cost
+ * nothing while nobody looks.
+ */
+#include "cli/progress.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	DRAW_EVERY_MS = 250,
+	DRAW_AFTER_MS = 1000, /* where nobody has asked for it */
+	RATE_LINES = 32, /* that have a say in the rate, about */
+	NAME_SHOWN_BYTES = 40 /* folders at the front are left out of a longer one */
+};
+
+enum name_state {
+	NAME_NOT_WANTED,
+	NAME_WANTED,
+	NAME_IN_WORK,
+	NAME_READY
+};
+
+struct progress_drawer {
+	pthread_t thread, counter;
+	int ending; /* eventfd: readable when the work is done */
+	int folder;
+	atomic_bool is_ending;
+	bool has_counter;
+	int pause_ms; /* before it begins */
+	uint64_t start_ms;
+	uint64_t drawn_ms, drawn_bytes; /* what the last line was made of */
+	uint64_t lines; /* that have a say in the rate */
+	uint64_t rate; /* bytes a second */
+	char name[PROGRESS_NAME_BYTES];
+};
+
+static uint64_t find_rate(struct progress_drawer *d, uint64_t bytes, uint64_t now_ms)
+{
+	uint64_t since_ms = d->drawn_ms == 0 ? d->start_ms : d->drawn_ms;
+	uint64_t rate =
+		(bytes - d->drawn_bytes) * 1000 / (now_ms > since_ms ? now_ms - since_ms : 1);
+
+	d->lines += d->lines < RATE_LINES;
+	d->rate = (d->rate * (d->lines - 1) + rate) / d->lines;
+	d->drawn_ms = now_ms;
+	d->drawn_bytes = bytes;
+	return d->rate;
+}
+
+static void draw(struct progress *p, uint64_t now_ms)
+{
+	uint64_t bytes = p->bytes, total = p->bytes_total, files = p->files;
+	uint64_t rate = find_rate(p->drawer, bytes, now_ms);
+	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	bool has_total = total > bytes;
+	char text[NUM_TEXT_BYTES];
+
+	if (atomic_load(&p->name_state) == NAME_READY) {
+		memcpy(p->drawer->name, p->name, sizeof(p->name));
+		atomic_store(&p->name_state, NAME_WANTED);
+	}
+	buf_add_str(&line, num_format_size(bytes, text));
+	if (has_total)
+		buf_addf(&line, " of %s", num_format_size(total, text));
+	if (files > 0)
+		buf_addf(&line, ", %llu files", (unsigned long long)files);
+	buf_addf(&line, ", %s/s", num_format_size(rate, text));
+	if (has_total && rate > 0)
+		buf_addf(&line, ", %s left", num_format_time((total - bytes) * 1000 / rate, text));
+	if (p->drawer->name[0] != '\0')
+		buf_addf(&line, ": %s", p->drawer->name);
+	log_progress("%s", line.data);
+	buf_release(&line);
+}
+
+static void *run_counter(void *arg)
+{
+	struct progress *p = arg;
+	uint64_t total = p->count(p->context, p->drawer->folder, &p->drawer->is_ending);
+
+	atomic_fetch_add(&p->bytes_total, total);
+	return NULL;
+}
+
+static void *run_drawer(void *arg)
+{
+	struct progress *p = arg;
+	struct progress_drawer *d = p->drawer;
+	struct pollfd ending = { .fd = d->ending, .events = POLLIN };
+
+	if (poll(&ending, 1, d->pause_ms) > 0)
+		return NULL;
+	if (p->count != NULL)
+		d->has_counter = pthread_create(&d->counter, NULL, run_counter, p) == 0;
+	while (poll(&ending, 1, DRAW_EVERY_MS) <= 0) /* a signal only makes it draw early */
+		draw(p, clock_now_ms());
+	return NULL;
+}
+
+static void free_drawer(struct progress *p)
+{
+	struct progress_drawer *d = p->drawer;
+
+	(void)fd_close(d->ending); /* nothing was written to a disk */
+	(void)fd_close(d->folder);
+	mem_free(d);
+	p->drawer = NULL;
+}
+
+void progress_start(struct progress *p, enum progress_mode mode)
+{
+	struct progress_drawer *d;
+
+	if (mode == PROGRESS_OFF || (mode == PROGRESS_AUTO && !isatty(STDERR_FILENO)))
+		return;
+	d = p->drawer = mem_zalloc(1, sizeof(*d));
+	d->ending = eventfd(0, EFD_CLOEXEC);
+	d->folder = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	d->start_ms = clock_now_ms();
+	d->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
+	atomic_store(&p->name_state, NAME_WANTED);
+	/* No descriptor or thread to be had: the work goes on without a picture. */
+	if (d->ending < 0 || pthread_create(&d->thread, NULL, run_drawer, p) != 0)
+		free_drawer(p);
+}
+
+static void set_name(struct progress *p, const char *path)
+{
+	size_t len = strlen(path);
+	const char *slash;
+
+	while (len > NAME_SHOWN_BYTES && (slash = memchr(path, '/', len)) != NULL) {
+		len -= (size_t)(slash + 1 - path);
+		path = slash + 1;
+	}
+	len = len < sizeof(p->name) ? len : sizeof(p->name) - 1;
+	memcpy(p->name, path, len);
+	p->name[len] = '\0';
+}
+
+void progress_add(struct progress *p, const char *path, uint64_t bytes)
+{
+	int wanted = NAME_WANTED;
+
+	if (p == NULL)
+		return;
+	atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);
+	if (atomic_load_explicit(&p->name_state, memory_order_relaxed) != NAME_WANTED ||
+	    !atomic_compare_exchange_strong(&p->name_state, &wanted, NAME_IN_WORK))
+		return;
+	set_name(p, path);
+	atomic_store(&p->name_state, NAME_READY);
+}
+
+void progress_expect(struct progress *p, uint64_t bytes)
+{
+	if (p != NULL)
+		atomic_fetch_add_explicit(&p->bytes_total, bytes, memory_order_relaxed);
+}
+
+void progress_end(struct progress *p)
+{
+	struct progress_drawer *d = p->drawer;
+
+	if (d == NULL)
+		return;
+	atomic_store(&d->is_ending, true);
+	(void)eventfd_write(d->ending, 1); /* fails only when the counter is full */
+	pthread_join(d->thread, NULL);
+	if (d->has_counter)
+		pthread_join(d->counter, NULL);
+	free_drawer(p);
+	log_progress_end();
+}

@@ -1,0 +1,139 @@
+/*
+ * Records in two forms from one list of fields.
+ */
+#include "cli/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/num.h"
+#include "codec/hex.h"
+#include "codec/tsv.h"
+
+#include "base/banned.h"
+
+enum {
+	DECIMAL_ROOM = 320 /* the largest double has 309 digits before the point */
+};
+
+void row_open(struct row *r, struct out *out, unsigned form)
+{
+	*r = (struct row){ .out = out, .form = form, .is_first = true };
+	if (form & ROW_JSON)
+		json_open(&r->json, out);
+}
+
+static void start_field(struct row *r)
+{
+	if (!r->is_first)
+		out_char(r->out, '\t');
+	r->is_first = false;
+}
+
+void row_text(struct row *r, const char *name, struct span text)
+{
+	if (r->form & ROW_JSON) {
+		json_text(&r->json, name, text);
+		return;
+	}
+	start_field(r);
+	if (r->form & ROW_ZERO)
+		out_add(r->out, text);
+	else
+		tsv_field(r->out, text);
+}
+
+void row_number(struct row *r, const char *name, uint64_t number)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	if (r->form & ROW_JSON) {
+		json_number(&r->json, name, number);
+		return;
+	}
+	start_field(r);
+	out_add(r->out, span_of(digits, num_put(number, digits)));
+}
+
+/* A number that is written the same in both forms. */
+static void add_digits(struct row *r, const char *name, struct span digits)
+{
+	if (r->form & ROW_JSON) {
+		json_raw(&r->json, name, digits);
+		return;
+	}
+	start_field(r);
+	out_add(r->out, digits);
+}
+
+void row_integer(struct row *r, const char *name, int64_t number)
+{
+	char digits[NUM_TEXT_BYTES + 1];
+
+	(void)snprintf(digits, sizeof(digits), "%" PRId64, number);
+	add_digits(r, name, span_str(digits));
+}
+
+void row_decimal(struct row *r, const char *name, double number)
+{
+	char digits[DECIMAL_ROOM];
+
+	(void)snprintf(digits, sizeof(digits), "%.3f", number);
+	add_digits(r, name, span_str(digits));
+}
+
+void row_nothing(struct row *r, const char *name)
+{
+	if (r->form & ROW_JSON) {
+		json_nothing(&r->json, name);
+		return;
+	}
+	start_field(r);
+	out_char(r->out, '-');
+}
+
+void row_id(struct row *r, const char *name, uint64_t id)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	row_text(r, name, span_of(digits, num_put(id, digits)));
+}
+
+void row_bytes(struct row *r, const char *name, struct span bytes)
+{
+	struct buf digits = BUF_INIT(2 * (size_t)LIMIT_REPLY_BYTES),
+		   key = BUF_INIT(LIMIT_NAME_BYTES);
+	char *room;
+
+	if (!(r->form & ROW_HEX)) {
+		row_text(r, name, bytes);
+		return;
+	}
+	room = buf_room(&digits, 2 * bytes.len + 1);
+	if (room != NULL) {
+		hex_encode(bytes, room);
+		buf_commit(&digits, 2 * bytes.len);
+	}
+	buf_addf(&key, "%s_hex", name);
+	row_text(r, key.data, buf_span(&digits));
+	buf_release(&digits);
+	buf_release(&key);
+}
+
+void row_value(struct row *r, const char *name, struct span bytes)
+{
+	if (r->form & (ROW_JSON | ROW_HEX))
+		row_bytes(r, name, bytes);
+	else
+		out_add(r->out, bytes);
+}
+
+void row_close(struct row *r)
+{
+	if (r->form & ROW_JSON)
+		json_close(&r->json);
+	else
+		out_char(r->out, r->form & ROW_ZERO ? '\0' : '\n');
+}

@@ -1,0 +1,502 @@
+/*
+ * One call at a time over several servers. The pause between rounds doubles and has a random part,
+ * so that clients that failed together do not retry together.
+ *
+ * If no server accepts a connection for a few rounds, the call fails at once. If a server answers
+ * that there is no leader, one is being elected, and the call goes on until its timeout.
+ *
+ * A hanging server accepts a write and never answers, and its outcome stays unknown. So the first
+ * write goes to a server that has just answered something else.
+ */
+#include "client/etcd/endpoints.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/splitmix.h"
+#include "client/etcd/identity.h"
+#include "client/etcd/server_urls.h"
+#include "client/etcd/user.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	PAUSE_FIRST_MS = 20,
+	PAUSE_MAX_MS = 1000,
+	LOGINS = 3 /* for one request */
+};
+
+struct cluster {
+	struct http_client *http;
+	struct server_urls urls;
+	size_t current;
+	bool has_answered; /* the current one, the last time */
+	bool is_identified; /* the servers have said whose they are */
+	bool is_split; /* and it was not one cluster, or not that which is wanted */
+	bool is_required; /* the id below: it never changes */
+	bool is_standard; /* see is_default in cluster_config */
+	uint64_t id; /* of the cluster; 0: any, or they do not say */
+	uint64_t timeout_ms;
+	uint64_t draws; /* of pauses */
+	struct user user;
+	struct buf url, request;
+};
+
+/* One attempt at one server. */
+struct attempt {
+	struct cluster *cluster;
+	const struct etcd_call *call;
+	const ProtobufCMessage *answer; /* of STORE_DONE */
+	bool is_done, is_connected;
+	bool is_woken; /* it was given up for something else */
+	bool may_go_on; /* elsewhere, or again */
+	bool is_foreign; /* it was no server of ours */
+	bool is_mute; /* to ask again is in vain */
+	enum store_result result;
+	enum kv_error error;
+	char reason[LIMIT_ERR_BYTES];
+};
+
+const char *cluster_advice(const struct cluster *c)
+{
+	return c->is_standard ? "; this is the standard store, a paxosd on this host: start it, or "
+				"name another with --store or HOLDFAST_STORE"
+			      : "";
+}
+
+uint64_t cluster_pause_ms(struct cluster *c, unsigned rounds)
+{
+	uint64_t most = (uint64_t)PAUSE_FIRST_MS << (rounds < 6 ? rounds : 6);
+
+	if (most > PAUSE_MAX_MS)
+		most = PAUSE_MAX_MS;
+	return most / 2 + splitmix_below(&c->draws, most / 2 + 1);
+}
+
+void cluster_wait(struct cluster *c, uint64_t ms)
+{
+	uint64_t now = clock_now_ms(), end = now + ms;
+
+	for (; now < end; now = clock_now_ms())
+		if (http_client_run(c->http, end - now) != 0)
+			return; /* the next call finds out why */
+}
+
+bool cluster_has(const struct cluster *c, const Api__ResponseHeader *header)
+{
+	return c->id == 0 || header == NULL || header->cluster_id == 0 ||
+	       header->cluster_id == c->id;
+}
+
+/* A server that has lost its data may come back as another store. */
+static void refuse_foreign(struct attempt *a)
+{
+	a->result = STORE_UNAVAILABLE;
+	a->may_go_on = a->is_foreign = true;
+	(void)snprintf(a->reason, sizeof(a->reason), "is of another cluster than the others");
+}
+
+/* A change whose answer cannot be read was made: nothing that could be told as a no. */
+static void read_answer(struct attempt *a, struct span body)
+{
+	struct err err;
+
+	a->answer = message_read_answer(a->call->answer, body, a->call->arena, &err);
+	if (a->answer == NULL) {
+		a->result = a->call->kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
+		a->is_mute = true;
+		err_wrap(&err, 0, "cannot read the answer");
+		(void)snprintf(a->reason, sizeof(a->reason), "%s", err.text);
+	} else if (!cluster_has(a->cluster, etcd_header(a->answer))) {
+		refuse_foreign(a); /* what it did there is nothing here */
+	} else {
+		a->result = STORE_DONE;
+	}
+}
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	struct attempt *a = arg;
+	struct etcd_refusal refusal;
+
+	a->is_done = true;
+	a->is_connected = answer->outcome != HTTP_NOT_SENT;
+	if (answer->outcome == HTTP_ANSWERED && answer->status == 200) {
+		read_answer(a, answer->body);
+	} else if (answer->outcome == HTTP_ANSWERED) {
+		etcd_refusal_of(&refusal, answer->status, answer->body);
+		a->result = refusal.result;
+		a->error = refusal.error;
+		a->may_go_on = refusal.is_elsewhere;
+		a->is_mute = refusal.is_mute;
+		(void)snprintf(a->reason, sizeof(a->reason), "%s", refusal.text);
+	} else {
+		a->result = a->is_connected ? STORE_UNKNOWN : STORE_UNAVAILABLE;
+		a->may_go_on = !a->is_connected;
+		(void)snprintf(a->reason, sizeof(a->reason), "%s", answer->reason);
+	}
+}
+
+/* Serves the attempt until it has an answer, or somebody wants the caller's attention. */
+static void await(struct cluster *c, struct http_exchange *exchange, struct attempt *a)
+{
+	int r = 0;
+
+	while (!a->is_done && r != HTTP_CLIENT_WOKEN) {
+		r = http_client_run(c->http, UINT64_MAX);
+		assert(r >= 0); /* epoll_wait on a descriptor of ours */
+	}
+	if (a->is_done)
+		return;
+	http_client_cancel(c->http, exchange);
+	a->is_woken = a->is_connected = true;
+	a->result = STORE_UNKNOWN;
+	(void)snprintf(a->reason, sizeof(a->reason), "interrupted");
+}
+
+static void try_one(struct cluster *c, const struct etcd_call *call, uint64_t timeout_ms,
+		    struct attempt *a)
+{
+	bool is_repeatable = call->kind != ETCD_WRITE;
+
+	*a = (struct attempt){ .cluster = c, .call = call };
+	buf_reset(&c->request);
+	if (call->request == NULL)
+		buf_add_str(&c->request, "{}");
+	else
+		message_write(&c->request, call->request);
+	if (buf_error(&c->request) < 0) {
+		a->result = STORE_REFUSED;
+		a->error = KV_ERR_REQUEST_TOO_LARGE;
+		(void)snprintf(a->reason, sizeof(a->reason), "the request is too large");
+		return;
+	}
+	/* Of a server that accepts and says nothing a question does not wait for all its time. */
+	if (is_repeatable && c->urls.count > 1 && timeout_ms > c->timeout_ms / c->urls.count + 1)
+		timeout_ms = c->timeout_ms / c->urls.count + 1;
+	buf_reset(&c->url);
+	buf_addf(&c->url, "%s%s", c->urls.all[c->current], call->path);
+	await(c,
+	      http_client_start(c->http,
+				&(struct http_call){ .url = c->url.data,
+						     .body = buf_span(&c->request),
+						     .authorization = c->user.token,
+						     .timeout_ms = timeout_ms,
+						     .connect_timeout_ms = c->timeout_ms / 2 + 1,
+						     .is_repeatable = is_repeatable,
+						     .on_done = on_done,
+						     .arg = a }),
+	      a);
+	if (is_repeatable && a->result == STORE_UNKNOWN && !a->is_woken && !a->is_mute)
+		a->may_go_on = true;
+}
+
+/* The timeout of a request that must end by the deadline. Never 0, which would mean no limit. */
+static uint64_t timeout_until(uint64_t deadline)
+{
+	uint64_t now = clock_now_ms();
+
+	return deadline > now ? deadline - now : 1;
+}
+
+/*
+ * Log in, and return whether that succeeded; otherwise a holds the reason. A login changes nothing,
+ * so one without an answer is STORE_UNAVAILABLE and not STORE_UNKNOWN.
+ */
+static bool log_in(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
+{
+	struct arena arena = ARENA_INIT;
+	struct etcd_call call = user_call(&c->user, &arena);
+
+	try_one(c, &call, timeout_ms, a);
+	if (a->result == STORE_UNKNOWN)
+		a->result = STORE_UNAVAILABLE;
+	if (a->result == STORE_DONE && !user_keep_token(&c->user, a->answer)) {
+		a->result = STORE_DENIED;
+		(void)snprintf(a->reason, sizeof(a->reason), "the server gives no token");
+	}
+	arena_release(&arena);
+	return a->result == STORE_DONE;
+}
+
+/*
+ * Send the call, and log in only if the store demands it, so that a store without authentication
+ * costs no extra request. In etcd every change to the users invalidates all tokens, even one that
+ * was just issued, so the login may have to be repeated.
+ */
+static void try_as_user(struct cluster *c, const struct etcd_call *call, uint64_t deadline,
+			struct attempt *a)
+{
+	try_one(c, call, timeout_until(deadline), a);
+	for (unsigned i = 0; i < LOGINS && c->user.login != NULL && user_is_asked_for(a->error) &&
+			     log_in(c, timeout_until(deadline), a);
+	     i++)
+		try_one(c, call, timeout_until(deadline), a);
+}
+
+/* Pause after this many failed rounds, but not beyond the deadline. */
+static void back_off(struct cluster *c, unsigned rounds, uint64_t deadline)
+{
+	uint64_t pause_ms = cluster_pause_ms(c, rounds), left_ms = timeout_until(deadline);
+
+	cluster_wait(c, pause_ms < left_ms ? pause_ms : left_ms);
+}
+
+enum store_result cluster_log_in(struct cluster *c, struct err *err)
+{
+	struct attempt a;
+
+	if (c->user.login == NULL) {
+		err_set(err, 0, "neither HOLDFAST_USER nor a configuration file names a user");
+		return STORE_REFUSED;
+	}
+	if (!log_in(c, c->timeout_ms, &a))
+		err_set(err, 0, "%s: %s", c->urls.all[c->current], a.reason);
+	return a.result;
+}
+
+struct user *cluster_user(struct cluster *c)
+{
+	return c->user.login == NULL ? NULL : &c->user;
+}
+
+const char *cluster_authorization(const struct cluster *c)
+{
+	return c->user.token;
+}
+
+/* Asks servers whose they are: those that are given, from the current one on. */
+static enum identity_result identify(struct cluster *c, size_t first, size_t count,
+				     uint64_t most_ms, struct identity *out)
+{
+	uint64_t share_ms = c->timeout_ms / c->urls.count + 1;
+
+	return identity_ask(&(struct identity_question){ .http = c->http,
+							 .urls = c->urls.all + first,
+							 .count = count,
+							 .cluster = c->id,
+							 .timeout_ms = most_ms < share_ms
+									       ? most_ms
+									       : share_ms },
+			    out);
+}
+
+static enum store_result identify_until(struct cluster *c, uint64_t deadline, struct err *err)
+{
+	enum identity_result result = IDENTITY_SILENT;
+	struct identity who = { .cluster = 0 };
+	unsigned alone = 0;
+
+	if (c->is_identified || (c->urls.count == 1 && c->id == 0))
+		return STORE_DONE; /* there is nothing to compare */
+	for (unsigned rounds = 0; alone < CLUSTER_ROUNDS_ALONE; rounds++) {
+		uint64_t now = clock_now_ms();
+
+		if (now >= deadline)
+			break;
+		result = identify(c, 0, c->urls.count, deadline - now, &who);
+		if (result != IDENTITY_SILENT)
+			break;
+		alone = who.is_connected ? 0 : alone + 1;
+		back_off(c, rounds, deadline);
+	}
+	c->is_split = result == IDENTITY_OTHER;
+	if (result != IDENTITY_FOUND) {
+		err_set(err, 0, "%s", who.reason[0] == '\0' ? "no time is left" : who.reason);
+		return STORE_UNAVAILABLE;
+	}
+	c->is_identified = true;
+	c->id = who.cluster;
+	c->current = who.server;
+	c->has_answered = who.is_leader; /* the others may have no leader */
+	return STORE_DONE;
+}
+
+void cluster_identify_again(struct cluster *c)
+{
+	uint64_t id = c->id;
+	struct identity who;
+
+	if (c->is_required)
+		return;
+	c->id = 0;
+	if (identify(c, 0, c->urls.count, c->timeout_ms, &who) == IDENTITY_FOUND &&
+	    who.is_majority) {
+		id = who.cluster;
+		c->current = who.server;
+	}
+	c->id = id;
+}
+
+enum store_result cluster_identify(struct cluster *c, struct err *err)
+{
+	return identify_until(c, clock_now_ms() + c->timeout_ms, err);
+}
+
+bool cluster_is_split(const struct cluster *c)
+{
+	return c->is_split;
+}
+
+uint64_t cluster_id(const struct cluster *c)
+{
+	return c->id;
+}
+
+void cluster_require(struct cluster *c, uint64_t id)
+{
+	c->id = id;
+	c->is_required = true;
+	c->is_identified = false;
+}
+
+/* Refusals do not name the cluster; that of a server not heard before may be a stranger's. */
+static void check_refusal(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
+{
+	struct identity who;
+
+	if ((a->result == STORE_REFUSED || a->result == STORE_DENIED) && c->id != 0 &&
+	    !c->has_answered && identify(c, c->current, 1, timeout_ms, &who) == IDENTITY_OTHER)
+		refuse_foreign(a);
+}
+
+/* One server after the other until the time is over, if there is any left. */
+static enum store_result ask_until(struct cluster *c, const struct etcd_call *call,
+				   uint64_t deadline, struct cluster_answer *out, struct err *err)
+{
+	unsigned tries = 0, alone = 0;
+	bool is_unknown = false, was_heard = false;
+	struct attempt a;
+
+	for (;;) {
+		if (clock_now_ms() >= deadline || alone >= CLUSTER_ROUNDS_ALONE * c->urls.count)
+			return is_unknown && call->kind != ETCD_READ ? STORE_UNKNOWN
+								     : STORE_UNAVAILABLE;
+		try_as_user(c, call, deadline, &a);
+		check_refusal(c, timeout_until(deadline), &a);
+		is_unknown = is_unknown || a.result == STORE_UNKNOWN;
+		alone = a.is_connected ? 0 : alone + 1;
+		if (!a.may_go_on)
+			break;
+		/* Who answers that there is no leader says more than who is not there. */
+		if (a.is_connected || !was_heard)
+			err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a.reason,
+				a.is_connected ? "" : cluster_advice(c));
+		was_heard = was_heard || a.is_connected;
+		cluster_skip(c);
+		if (a.is_foreign)
+			cluster_identify_again(c);
+		if (++tries % c->urls.count == 0)
+			back_off(c, tries / (unsigned)c->urls.count - 1, deadline);
+	}
+	out->error = a.error;
+	out->message = a.answer;
+	if (a.result != STORE_DONE)
+		err_set(err, 0, "%s: %s", c->urls.all[c->current], a.reason);
+	if (a.result != STORE_UNKNOWN)
+		c->has_answered = true;
+	else if (!a.is_woken)
+		cluster_skip(c);
+	return a.result == STORE_UNKNOWN && call->kind == ETCD_READ ? STORE_UNAVAILABLE : a.result;
+}
+
+enum store_result cluster_ask(struct cluster *c, const struct etcd_call *call,
+			      struct cluster_answer *out, struct err *err)
+{
+	/* Whatever the answer is, and to whom. */
+	struct kv_op any = { .type = KV_OP_RANGE,
+			     .range = { .keys.key = SPAN_LITERAL("\0"), .is_keys_only = true } };
+	struct kv_program question = { .ops = &any, .op_count = 1 };
+	uint64_t deadline = clock_now_ms() + c->timeout_ms;
+
+	*out = (struct cluster_answer){ .message = NULL };
+	if (identify_until(c, deadline, err) != STORE_DONE)
+		return STORE_UNAVAILABLE;
+	err_set(err, 0, "no time is left");
+	if (call->kind == ETCD_WRITE && c->urls.count > 1 && !c->has_answered) {
+		struct etcd_call first = etcd_call_of(&question, false, call->arena);
+
+		if (ask_until(c, &first, deadline, out, err) == STORE_UNAVAILABLE)
+			return STORE_UNAVAILABLE;
+	}
+	return ask_until(c, call, deadline, out, err);
+}
+
+/* --- Opening. */
+
+int cluster_open(struct cluster **out, const struct cluster_config *config, struct err *err)
+{
+	struct cluster *c = mem_zalloc(1, sizeof(*c));
+	int r;
+
+	c->timeout_ms = config->timeout_ms;
+	c->is_standard = config->is_default;
+	if (config->login != NULL)
+		c->user.login = mem_copy(config->login, strlen(config->login));
+	buf_init(&c->url, 2 * LIMIT_URL_BYTES);
+	buf_init(&c->request, LIMIT_REPLY_BYTES);
+	r = server_urls_read(&c->urls, config->urls, err);
+	/* Only pauses are random here; a fixed seed would still be right. */
+	if (getrandom(&c->draws, sizeof(c->draws), GRND_NONBLOCK) < 0)
+		c->draws = clock_now_ms();
+	if (r == 0)
+		r = http_client_open(&c->http, err);
+	if (r < 0) {
+		cluster_free(c);
+		return r;
+	}
+	*out = c;
+	return 0;
+}
+
+void cluster_free(struct cluster *c)
+{
+	if (c == NULL)
+		return;
+	http_client_free(c->http);
+	server_urls_release(&c->urls);
+	user_forget(&c->user);
+	mem_free(c->user.login);
+	buf_release(&c->url);
+	buf_release(&c->request);
+	mem_free(c);
+}
+
+struct http_client *cluster_http(struct cluster *c)
+{
+	return c->http;
+}
+
+uint64_t cluster_timeout_ms(const struct cluster *c)
+{
+	return c->timeout_ms;
+}
+
+size_t cluster_count(const struct cluster *c)
+{
+	return c->urls.count;
+}
+
+const char *cluster_url(const struct cluster *c, size_t index)
+{
+	assert(index < c->urls.count);
+	return c->urls.all[index];
+}
+
+size_t cluster_current(const struct cluster *c)
+{
+	return c->current;
+}
+
+void cluster_skip(struct cluster *c)
+{
+	c->current = (c->current + 1) % c->urls.count;
+	c->has_answered = false;
+}

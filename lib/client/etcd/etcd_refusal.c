@@ -1,0 +1,180 @@
+/*
+ * What an error of the API says about the request. The codes are those of gRPC. Where one code
+ * means both "not done" and "unknown", the text decides, as in every client.
+ */
+#include "client/etcd/etcd.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+enum grpc_code {
+	GRPC_CANCELED = 1,
+	GRPC_INVALID_ARGUMENT = 3,
+	GRPC_NOT_FOUND = 5,
+	GRPC_ALREADY_EXISTS = 6,
+	GRPC_PERMISSION_DENIED = 7,
+	GRPC_RESOURCE_EXHAUSTED = 8,
+	GRPC_FAILED_PRECONDITION = 9,
+	GRPC_OUT_OF_RANGE = 11,
+	GRPC_UNIMPLEMENTED = 12,
+	GRPC_UNAUTHENTICATED = 16
+};
+
+/* What the user of a tool can do about a refusal, by the end of its text; "" where that says it. */
+static const char *advice(struct span text)
+{
+	static const struct {
+		const char *end, *advice;
+	} all[] = {
+		/* It does not take writes again by itself. */
+		{ "database space exceeded", ": delete keys, then run `paxosctl alarm disarm`" },
+		{ "user name is empty",
+		  ": set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a nested "
+		  "call needs --pass-credentials on the outer command" },
+		{ "invalid user ID or password",
+		  ": check HOLDFAST_USER, or `user` in the configuration file" },
+		{ "etcdserver: no leader",
+		  ": a majority of the members must run; `paxosctl status` shows each" },
+	};
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		if (span_ends(text, span_str(all[i].end)))
+			return all[i].advice;
+	return "";
+}
+
+/* Texts of refusals that came before the request was taken, and pass. */
+static bool is_elsewhere(struct span text)
+{
+	static const char *const texts[] = {
+		"etcdserver: no leader",         "etcdserver: not leader",
+		"etcdserver: too many requests", "etcdserver: rpc not supported for learner",
+		"raft proposal dropped",         "holdfast: another snapshot is being taken",
+	};
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		if (span_equal(text, span_str(texts[i])))
+			return true;
+	return false;
+}
+
+/*
+ * Texts of refusals to answer: the request was taken, and what it changes is changed. Their codes
+ * are also those of requests that were refused before.
+ */
+static bool is_mute(struct span text)
+{
+	return span_equal(text, SPAN_LITERAL("holdfast: the answer is too large")) ||
+	       span_equal(text, span_str(kv_error_text(KV_ERR_RESULT_DROPPED))) ||
+	       span_equal(text, span_str(kv_error_text(KV_ERR_SEQUENCE_OLD))) ||
+	       span_starts(text, SPAN_LITERAL("grpc: trying to send message larger than max"));
+}
+
+static enum kv_error error_of(struct span text)
+{
+	for (int e = KV_OK + 1; e < KV_ERR_COUNT; e++)
+		if (span_equal(text, span_str(kv_error_text((enum kv_error)e))))
+			return (enum kv_error)e;
+	return KV_OK;
+}
+
+static enum store_result result_of(uint32_t code, unsigned status)
+{
+	switch (code) {
+	case GRPC_INVALID_ARGUMENT:
+	case GRPC_NOT_FOUND:
+	case GRPC_ALREADY_EXISTS:
+	case GRPC_RESOURCE_EXHAUSTED:
+	case GRPC_FAILED_PRECONDITION:
+	case GRPC_OUT_OF_RANGE:
+	case GRPC_UNIMPLEMENTED:
+		return STORE_REFUSED;
+	case GRPC_PERMISSION_DENIED:
+	case GRPC_UNAUTHENTICATED:
+		return STORE_DENIED;
+	case 0: /* not of the API: a proxy, or another server */
+		return status >= 400 && status < 500 ? STORE_UNAVAILABLE : STORE_UNKNOWN;
+	default:
+		return STORE_UNKNOWN;
+	}
+}
+
+/* The codes of some of these say that the request makes no sense, or nothing at all. */
+bool etcd_is_denied(struct span text)
+{
+	static const char *const ends[] = { "user name is empty", "permission denied",
+					    "invalid auth token", "invalid user ID or password",
+					    "revision of auth store is old" };
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		if (span_ends(text, span_str(ends[i])))
+			return true;
+	return false;
+}
+
+void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text)
+{
+	static const char *const starts[] = { "rpc error: code = InvalidArgument desc = ",
+					      "etcdserver: ", "auth: " };
+	struct span shown = text;
+
+	for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++)
+		if (span_starts(shown, span_str(starts[i])))
+			shown = span_from(shown, strlen(starts[i]));
+	(void)snprintf(out, LIMIT_ERR_BYTES, "%.*s%s", (int)shown.len, shown.data, advice(text));
+}
+
+/* The code and text of a failure, of which a stream has a form of its own; 0 and "": of none. */
+static uint32_t read_failure(struct span body, struct arena *arena, struct span *text_out)
+{
+	const ProtobufCMessage *message =
+		message_read_answer(&api__stream_failure__descriptor, body, arena, NULL);
+	const Api__StreamFailure *stream = (const Api__StreamFailure *)message;
+	const Api__Failure *failure;
+
+	if (stream != NULL && stream->error != NULL) {
+		*text_out = span_str(stream->error->message);
+		return stream->error->grpc_code;
+	}
+	message = message_read_answer(&api__failure__descriptor, body, arena, NULL);
+	if (message == NULL)
+		return 0;
+	failure = (const Api__Failure *)message;
+	*text_out = span_str(failure->message[0] != '\0' ? failure->message : failure->error);
+	return failure->code;
+}
+
+void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body)
+{
+	struct arena arena = ARENA_INIT;
+	struct span text = { .data = "", .len = 0 };
+	uint32_t code = read_failure(body, &arena, &text);
+
+	if (text.len == 0 && status == 413) /* it did not get as far as the API */
+		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
+	out->is_elsewhere = is_elsewhere(text);
+	out->is_mute = is_mute(text);
+	out->result = out->is_elsewhere ? STORE_UNAVAILABLE
+		      : out->is_mute    ? STORE_UNKNOWN
+					: result_of(code, status);
+	out->error = error_of(text);
+	if (span_equal(text, SPAN_LITERAL("auth: user name is empty")))
+		out->error = KV_ERR_USER_EMPTY;
+	/* Signed tokens of etcd end with each change to its users. */
+	if (span_equal(text, SPAN_LITERAL("etcdserver: revision of auth store is old")))
+		out->error = KV_ERR_AUTH_TOKEN;
+	if (out->error == KV_ERR_REQUEST_TOO_LARGE)
+		out->result = STORE_REFUSED;
+	if (etcd_is_denied(text))
+		out->result = STORE_DENIED;
+	if (text.len > 0)
+		etcd_refusal_text(out->text, text);
+	else
+		(void)snprintf(out->text, sizeof(out->text), "%sstatus %u of HTTP",
+			       status == 404 ? "it is no store, or does not know this request: "
+					     : "",
+			       status);
+	arena_release(&arena);
+}

@@ -1,0 +1,145 @@
+/*
+ * The store on the etcd v3 JSON API: paxosd, or etcd itself.
+ */
+#include "client/etcd/http_store.h"
+
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+static struct http_store *of(struct store *s)
+{
+	return (struct http_store *)s; /* its first member */
+}
+
+static enum store_result run(struct store *s, const struct kv_program *program,
+			     struct kv_reply *reply, struct err *err)
+{
+	struct http_store *h = of(s);
+	struct cluster_answer answer;
+	struct etcd_call call;
+	enum store_result result;
+
+	arena_reset(&h->arena);
+	call = etcd_call_of(program, s->may_be_stale, &h->arena);
+	result = cluster_ask(h->cluster, &call, &answer, err);
+	if (result == STORE_REFUSED)
+		reply->error = answer.error;
+	if (result == STORE_DONE && etcd_reply(reply, answer.message, err) < 0)
+		return call.kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
+	return result;
+}
+
+/* A lease may be asked for twice: one that was granted to nobody ends by itself. */
+static enum store_result ask(struct store *s, struct etcd_call call,
+			     const ProtobufCMessage **answer_out, struct err *err)
+{
+	struct http_store *h = of(s);
+	struct cluster_answer answer;
+	enum store_result result;
+
+	arena_reset(&h->arena);
+	call.arena = &h->arena;
+	result = cluster_ask(h->cluster, &call, &answer, err);
+	*answer_out = answer.message;
+	return result;
+}
+
+static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+				     struct err *err)
+{
+	Api__LeaseGrantRequest request = API__LEASE_GRANT_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/lease/grant", lease_grant, request);
+	const ProtobufCMessage *answer;
+	enum store_result result;
+
+	request.ttl = (int64_t)*ttl_s;
+	result = ask(s, call, &answer, err);
+	if (result == STORE_DONE) {
+		*ttl_s = message_number(((const Api__LeaseGrantResponse *)answer)->ttl);
+		*lease_out = (uint64_t)((const Api__LeaseGrantResponse *)answer)->id;
+	}
+	/* A lease whose ID never arrived has no keys and expires, so nothing is in doubt. */
+	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
+}
+
+static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+				     struct err *err)
+{
+	Api__LeaseKeepAliveRequest request = API__LEASE_KEEP_ALIVE_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/lease/keepalive", lease_keep_alive, request);
+	const ProtobufCMessage *answer;
+	enum store_result result;
+
+	request.id = (int64_t)lease;
+	result = ask(s, call, &answer, err);
+	if (result == STORE_DONE)
+		*ttl_s_out = message_number(((const Api__LeaseKeepAliveResponse *)answer)->ttl);
+	return result;
+}
+
+static enum store_result lease_revoke(struct store *s, uint64_t lease, struct err *err)
+{
+	Api__LeaseRevokeRequest request = API__LEASE_REVOKE_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/lease/revoke", lease_revoke, request);
+	const ProtobufCMessage *answer;
+
+	request.id = (int64_t)lease;
+	return ask(s, call, &answer, err);
+}
+
+/* Asked for twice, it is refused as done: so it is sent once. */
+static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
+{
+	Api__CompactionRequest request = API__COMPACTION_REQUEST__INIT;
+	struct etcd_call call = { .path = "/v3/kv/compaction",
+				  .request = &request.base,
+				  .answer = &api__compaction_response__descriptor,
+				  .kind = ETCD_WRITE };
+	const ProtobufCMessage *answer;
+
+	request.revision = (int64_t)revision;
+	return ask(s, call, &answer, err);
+}
+
+static void wake_on(struct store *s, int fd)
+{
+	http_client_wake_on(cluster_http(of(s)->cluster), fd);
+}
+
+static void require_cluster(struct store *s, uint64_t cluster)
+{
+	cluster_require(of(s)->cluster, cluster);
+}
+
+static void http_store_free(struct store *s)
+{
+	struct http_store *h = of(s);
+
+	cluster_free(h->cluster);
+	arena_release(&h->arena);
+	mem_free(h);
+}
+
+static const struct store_backend backend = {
+	.end = http_store_free,
+	.run = run,
+	.lease_grant = lease_grant,
+	.lease_renew = lease_renew,
+	.lease_revoke = lease_revoke,
+	.compact = compact,
+	.watch_open = http_watch_open,
+	.watch_next = http_watch_next,
+	.watch_free = http_watch_free,
+	.wake_on = wake_on,
+	.require = require_cluster,
+};
+
+struct store *http_store_new(struct cluster *cluster)
+{
+	struct http_store *h = mem_zalloc(1, sizeof(*h));
+
+	h->store.backend = &backend;
+	h->cluster = cluster;
+	return &h->store;
+}

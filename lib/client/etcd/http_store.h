@@ -1,0 +1,27 @@
+/*
+ * The http:// store, as its two modules share it. Private to lib/client.
+ */
+#ifndef CLIENT_ETCD_HTTP_STORE_H
+#define CLIENT_ETCD_HTTP_STORE_H
+
+#include "base/arena.h"
+#include "client/backend.h"
+#include "client/etcd/endpoints.h"
+
+struct http_store {
+	struct store store;
+	struct cluster *cluster;
+	struct arena
+		arena; /* of the latest request and its answer, which the items of the reply view */
+};
+
+/* Return a store that uses these servers. It takes ownership of cluster. */
+struct store *http_store_new(struct cluster *cluster);
+
+enum store_result http_watch_open(struct store *s, const struct store_watch_options *options,
+				  struct store_watch **out, struct err *err);
+enum store_result http_watch_next(struct store_watch *w, uint64_t timeout_ms,
+				  struct store_events *out, struct err *err);
+void http_watch_free(struct store_watch *w);
+
+#endif

@@ -1,0 +1,482 @@
+/*
+ * A watch is one long answer: a JSON object a line. A large revision arrives in fragments, which
+ * are collected and returned together. So after a break the watch resumes behind the last revision
+ * that it saw, on another server if need be, and no change is missing or repeated. A watch without
+ * changes gets the current revision now and then, so that a compaction does not overtake it.
+ *
+ * A server that hangs, or lost its cluster, keeps its connections open. So when a watch has been
+ * silent for a while, that server is asked a question that only a working one can answer.
+ *
+ * Login tokens expire, and with etcd they end with the server and with each change to its users. So
+ * a watch that is refused logs in and tries again.
+ */
+#include "client/etcd/http_store.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	SILENCE_MS = 3000, /* then it is asked whether it lives */
+	PROBE_MS = 3000, /* and has so long to answer */
+	LOGINS = 3 /* in a row */
+};
+
+struct http_watch {
+	struct store_watch watch;
+	struct http_store *store;
+	struct buf key, end;
+	bool wants_prev;
+	uint64_t next_revision; /* 0: not known yet */
+	struct http_exchange *stream, *probe; /* NULL: there is none; the probe may be a login */
+	size_t server; /* of both */
+	uint64_t heard_ms;
+	uint64_t start_ms; /* when the next stream may begin */
+	unsigned failures; /* in a row */
+	unsigned unconnected; /* of these, the last ones, to servers that accept nobody */
+	bool is_created;
+	bool wants_login; /* the last stream was refused for who asks */
+	unsigned logins; /* since a stream was last accepted */
+	enum store_result ended; /* STORE_DONE: it goes on */
+	char reason[LIMIT_ERR_BYTES];
+	struct buf input; /* of the stream; `taken` bytes of it were read */
+	size_t taken;
+	struct buf url, request, probe_url, probe_request;
+	struct arena arena; /* of the latest message, which the events view */
+	struct kv_event *events;
+	size_t event_cap;
+	size_t fragment_events, fragment_bytes; /* collected so far of an incomplete revision */
+};
+
+static struct http_client *client_of(const struct http_watch *w)
+{
+	return cluster_http(w->store->cluster);
+}
+
+static void say(struct http_watch *w, const char *reason)
+{
+	(void)snprintf(w->reason, sizeof(w->reason), "%s", reason);
+}
+
+/* The stream is over; the next one goes to the next server, after a pause. */
+static void plan_next(struct http_watch *w)
+{
+	struct cluster *c = w->store->cluster;
+
+	w->start_ms = clock_now_ms() + cluster_pause_ms(c, w->failures++);
+	if (cluster_current(c) == w->server)
+		cluster_skip(c);
+}
+
+static void drop(struct http_watch *w)
+{
+	if (w->stream == NULL)
+		return;
+	http_client_cancel(client_of(w), w->stream);
+	w->stream = NULL;
+	plan_next(w);
+}
+
+/* The store said no, and why in w->reason. */
+static void refuse(struct http_watch *w, enum store_result result)
+{
+	if (result == STORE_DENIED && w->logins < LOGINS)
+		w->wants_login = true;
+	else if (result == STORE_DENIED || result == STORE_REFUSED)
+		w->ended = result;
+}
+
+static bool on_piece(void *arg, struct span piece)
+{
+	struct http_watch *w = arg;
+
+	w->heard_ms = clock_now_ms();
+	buf_add(&w->input, piece);
+	return buf_error(&w->input) == 0;
+}
+
+static void on_end(void *arg, const struct http_answer *answer)
+{
+	struct http_watch *w = arg;
+	struct etcd_refusal refusal;
+
+	w->stream = NULL;
+	w->unconnected = answer->outcome == HTTP_NOT_SENT ? w->unconnected + 1 : 0;
+	plan_next(w);
+	if (answer->outcome == HTTP_ANSWERED && answer->status != 200) {
+		etcd_refusal_of(&refusal, answer->status, buf_span(&w->input));
+		say(w, refusal.text);
+		refuse(w, refusal.result);
+		w->taken = w->input.size;
+	} else if (answer->outcome == HTTP_NOT_SENT) {
+		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
+			       cluster_advice(w->store->cluster));
+	} else {
+		say(w, answer->reason == NULL ? "the server ended it" : answer->reason);
+	}
+}
+
+static void on_probe(void *arg, const struct http_answer *answer)
+{
+	struct http_watch *w = arg;
+
+	w->probe = NULL;
+	w->heard_ms = clock_now_ms();
+	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
+		return;
+	say(w, "the server does not answer");
+	drop(w);
+}
+
+/* A linearizable read: it needs a leader and most of the members. */
+static void start_probe(struct http_watch *w)
+{
+	buf_reset(&w->probe_url);
+	buf_addf(&w->probe_url, "%s/v3/kv/range", cluster_url(w->store->cluster, w->server));
+	w->probe = http_client_start(
+		client_of(w),
+		&(struct http_call){ .url = w->probe_url.data,
+				     .body = buf_span(&w->probe_request),
+				     .authorization = cluster_authorization(w->store->cluster),
+				     .timeout_ms = PROBE_MS,
+				     .is_repeatable = true,
+				     .on_done = on_probe,
+				     .arg = w });
+}
+
+static void on_login(void *arg, const struct http_answer *answer)
+{
+	struct http_watch *w = arg;
+	struct etcd_refusal refusal = { .result = STORE_UNAVAILABLE };
+	const ProtobufCMessage *message = NULL;
+
+	w->probe = NULL;
+	arena_reset(&w->arena);
+	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
+		message = message_read_answer(&api__authenticate_response__descriptor, answer->body,
+					      &w->arena, NULL);
+	if (message != NULL && user_keep_token(cluster_user(w->store->cluster), message)) {
+		w->wants_login = false;
+		return;
+	}
+	if (answer->outcome == HTTP_ANSWERED)
+		etcd_refusal_of(&refusal, answer->status, answer->body);
+	if (refusal.result == STORE_DENIED)
+		say(w, refusal.text);
+	if (refusal.result == STORE_DENIED || refusal.result == STORE_REFUSED)
+		w->ended = STORE_DENIED; /* else for the reason that the stream had */
+	plan_next(w);
+}
+
+static void start_login(struct http_watch *w)
+{
+	struct cluster *c = w->store->cluster;
+	struct etcd_call call;
+
+	if (cluster_user(c) == NULL) {
+		w->ended = STORE_DENIED;
+		return;
+	}
+	w->logins++;
+	arena_reset(&w->arena);
+	call = user_call(cluster_user(c), &w->arena);
+	buf_reset(&w->request);
+	message_write(&w->request, call.request);
+	w->server = cluster_current(c);
+	buf_reset(&w->probe_url);
+	buf_addf(&w->probe_url, "%s%s", cluster_url(c, w->server), call.path);
+	w->probe =
+		http_client_start(client_of(w), &(struct http_call){ .url = w->probe_url.data,
+								     .body = buf_span(&w->request),
+								     .timeout_ms = PROBE_MS,
+								     .is_repeatable = true,
+								     .on_done = on_login,
+								     .arg = w });
+}
+
+static void start_stream(struct http_watch *w)
+{
+	Api__WatchCreateRequest create = API__WATCH_CREATE_REQUEST__INIT;
+	Api__WatchRequest request = API__WATCH_REQUEST__INIT;
+	struct cluster *c = w->store->cluster;
+
+	request.request_union_case = API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+	request.create_request = &create;
+	create.key = message_bytes(buf_span(&w->key));
+	create.range_end = message_bytes(buf_span(&w->end));
+	create.start_revision = (int64_t)w->next_revision;
+	create.progress_notify = true;
+	create.fragment = true;
+	create.prev_kv = w->wants_prev;
+	buf_reset(&w->request);
+	message_write(&w->request, &request.base);
+	buf_reset(&w->input);
+	w->taken = w->fragment_events = w->fragment_bytes = 0;
+	w->is_created = false;
+	w->heard_ms = clock_now_ms();
+	w->server = cluster_current(c);
+	buf_reset(&w->url);
+	buf_addf(&w->url, "%s/v3/watch", cluster_url(c, w->server));
+	w->stream = http_client_start(
+		client_of(w), &(struct http_call){ .url = w->url.data,
+						   .body = buf_span(&w->request),
+						   .authorization = cluster_authorization(c),
+						   .connect_timeout_ms = PROBE_MS,
+						   .is_repeatable = true,
+						   .on_body = on_piece,
+						   .on_done = on_end,
+						   .arg = w });
+}
+
+/* --- Messages. */
+
+static void read_events(struct http_watch *w, const Api__WatchResponse *message,
+			struct store_events *out)
+{
+	size_t first = w->fragment_events, count = first + message->n_events;
+
+	if (message->n_events == 0)
+		return;
+	if (count > w->event_cap) {
+		w->event_cap = count;
+		w->events = mem_resize(w->events, count, sizeof(w->events[0]));
+	}
+	for (size_t i = first; i < count; i++) {
+		const Api__Event *event = message->events[i - first];
+
+		w->events[i] = (struct kv_event){
+			.is_deletion = event->type == API__EVENT__EVENT_TYPE__DELETE,
+			.item = etcd_item(event->kv),
+			.has_prev = event->prev_kv != NULL,
+			.prev = etcd_item(event->prev_kv),
+		};
+	}
+	w->fragment_events = message->fragment ? count : 0;
+	if (message->fragment)
+		return;
+	w->next_revision = w->events[count - 1].item.mod_revision + 1;
+	*out = (struct store_events){ .items = w->events, .count = count };
+}
+
+/* The store does not go on with the watch. */
+static void read_end(struct http_watch *w, const Api__WatchResponse *message)
+{
+	struct span why = span_str(message->cancel_reason);
+
+	if (message->compact_revision > 0)
+		(void)snprintf(w->reason, sizeof(w->reason),
+			       "changes before revision %lld are gone (compacted, or restored): "
+			       "read the keys anew, and watch from then on",
+			       (long long)message->compact_revision);
+	else
+		etcd_refusal_text(w->reason, why);
+	refuse(w, etcd_is_denied(why) ? STORE_DENIED : STORE_REFUSED);
+}
+
+/* The stream is of no use any more: what stands behind the message comes again. */
+static void leave(struct http_watch *w)
+{
+	w->taken = w->input.size;
+	drop(w);
+}
+
+static void read_message(struct http_watch *w, struct span line, struct store_events *out)
+{
+	const Api__WatchResponse *message;
+	struct etcd_refusal refusal;
+	uint64_t revision;
+
+	if (w->fragment_events == 0) {
+		arena_reset(&w->arena);
+		w->fragment_bytes = 0;
+	}
+	w->fragment_bytes += line.len;
+	if (w->fragment_bytes > LIMIT_REPLY_BYTES) {
+		(void)snprintf(
+			w->reason, sizeof(w->reason),
+			"the changes of one revision exceed %d MB: watch fewer keys, or omit "
+			"the previous values",
+			LIMIT_REPLY_BYTES >> 20);
+		refuse(w, STORE_REFUSED);
+		leave(w);
+		return;
+	}
+	message = (const Api__WatchResponse *)message_read_answer(&api__watch_response__descriptor,
+								  line, &w->arena, NULL);
+	if (message == NULL) {
+		etcd_refusal_of(&refusal, 200, line);
+		say(w, refusal.text);
+		refuse(w, refusal.result);
+		leave(w);
+		return;
+	}
+	if (!cluster_has(w->store->cluster, message->header)) {
+		say(w, "is of another cluster than the others");
+		cluster_identify_again(w->store->cluster);
+		leave(w);
+		return;
+	}
+	revision = message->header == NULL ? 0 : message_number(message->header->revision);
+	if (message->canceled) {
+		read_end(w, message);
+		leave(w);
+	} else if (message->created) {
+		w->is_created = true;
+		w->logins = 0;
+		w->failures = 0;
+		if (w->next_revision == 0)
+			w->next_revision = revision + 1;
+	} else if (message->n_events == 0 && w->fragment_events == 0 &&
+		   revision >= w->next_revision) {
+		w->next_revision = revision + 1; /* all up to there was sent */
+	}
+	read_events(w, message, out);
+}
+
+/* Reads one line; false when there is none that is whole. */
+static bool read_line(struct http_watch *w, struct store_events *out)
+{
+	struct span line;
+
+	if (!buf_cut_line(&w->input, &w->taken, &line))
+		return false;
+	if (span_trim(line).len > 0)
+		read_message(w, line, out);
+	return true;
+}
+
+/* --- The wait. */
+
+/* How long a server may say nothing, until it is asked for a sign of life, or the next one is. */
+static uint64_t silence_max_ms(const struct http_watch *w)
+{
+	uint64_t share_ms =
+		cluster_timeout_ms(w->store->cluster) / cluster_count(w->store->cluster);
+
+	return w->is_created || share_ms > SILENCE_MS ? SILENCE_MS : share_ms + 1;
+}
+
+/* Does what is due by the time; gives back how long nothing will be. */
+static uint64_t run_due(struct http_watch *w, uint64_t now)
+{
+	uint64_t silent_ms = now > w->heard_ms ? now - w->heard_ms : 0;
+
+	if (w->stream == NULL && w->probe != NULL && w->wants_login)
+		return PROBE_MS;
+	if (w->stream == NULL) {
+		if (now < w->start_ms)
+			return w->start_ms - now;
+		if (w->wants_login)
+			start_login(w);
+		else
+			start_stream(w);
+		return w->ended == STORE_DONE ? silence_max_ms(w) : 0;
+	}
+	if (silent_ms < silence_max_ms(w))
+		return silence_max_ms(w) - silent_ms;
+	if (!w->is_created && cluster_count(w->store->cluster) > 1) {
+		say(w, "the server does not answer");
+		drop(w);
+		return 0;
+	}
+	if (w->probe == NULL)
+		start_probe(w);
+	return PROBE_MS;
+}
+
+/* Waits for changes, or for the first sign of a server that watches. */
+static enum store_result wait_for(struct http_watch *w, uint64_t timeout_ms, bool is_opening,
+				  struct store_events *out, struct err *err)
+{
+	unsigned unconnected_max =
+		CLUSTER_ROUNDS_ALONE * (unsigned)cluster_count(w->store->cluster);
+	uint64_t start = clock_now_ms(), passed = 0, left;
+	int r;
+
+	*out = (struct store_events){ 0 };
+	for (;;) {
+		while (w->ended == STORE_DONE && read_line(w, out))
+			if (out->count > 0 || (is_opening && w->is_created))
+				return STORE_DONE;
+		if (w->ended != STORE_DONE || (is_opening && w->unconnected >= unconnected_max)) {
+			err_set(err, 0, "%s", w->reason);
+			return w->ended != STORE_DONE ? w->ended : STORE_UNAVAILABLE;
+		}
+		if (passed >= timeout_ms)
+			return STORE_DONE;
+		left = run_due(w, start + passed);
+		if (left > timeout_ms - passed)
+			left = timeout_ms - passed;
+		r = http_client_run(client_of(w), left);
+		if (r != 0)
+			return r == HTTP_CLIENT_WOKEN ? STORE_DONE : STORE_UNAVAILABLE;
+		passed = clock_now_ms() - start;
+	}
+}
+
+enum store_result http_watch_next(struct store_watch *watch, uint64_t timeout_ms,
+				  struct store_events *out, struct err *err)
+{
+	return wait_for((struct http_watch *)watch, timeout_ms, false, out, err);
+}
+
+enum store_result http_watch_open(struct store *s, const struct store_watch_options *options,
+				  struct store_watch **out, struct err *err)
+{
+	Api__RangeRequest probe = API__RANGE_REQUEST__INIT;
+	struct http_watch *w = mem_zalloc(1, sizeof(*w));
+	struct store_events events;
+	enum store_result result;
+
+	w->watch.store = s;
+	w->store = (struct http_store *)s;
+	w->wants_prev = options->wants_prev;
+	w->next_revision = options->from_revision;
+	buf_init(&w->key, LIMIT_KV_KEY_BYTES);
+	buf_init(&w->end, LIMIT_KV_KEY_BYTES);
+	buf_init(&w->url, 2 * LIMIT_URL_BYTES);
+	buf_init(&w->probe_url, 2 * LIMIT_URL_BYTES);
+	buf_init(&w->request, 4 * LIMIT_KV_KEY_BYTES);
+	buf_init(&w->probe_request, 4 * LIMIT_KV_KEY_BYTES);
+	buf_init(&w->input, LIMIT_REPLY_BYTES);
+	buf_add(&w->key, options->keys.key);
+	buf_add(&w->end, options->keys.end);
+	probe.key = message_bytes(options->keys.key);
+	probe.keys_only = true;
+	message_write(&w->probe_request, &probe.base);
+	result = cluster_identify(w->store->cluster, err);
+	if (result == STORE_DONE)
+		result = wait_for(w, cluster_timeout_ms(w->store->cluster), true, &events, err);
+	if (result == STORE_DONE && !w->is_created) {
+		err_set(err, 0, "%s", w->reason[0] == '\0' ? "no answer in time" : w->reason);
+		result = STORE_UNAVAILABLE;
+	}
+	if (result != STORE_DONE)
+		http_watch_free(&w->watch);
+	else
+		*out = &w->watch;
+	return result;
+}
+
+void http_watch_free(struct store_watch *watch)
+{
+	struct http_watch *w = (struct http_watch *)watch;
+	struct buf *all[] = { &w->key,     &w->end,           &w->url,  &w->probe_url,
+			      &w->request, &w->probe_request, &w->input };
+
+	if (w->stream != NULL)
+		http_client_cancel(client_of(w), w->stream);
+	if (w->probe != NULL)
+		http_client_cancel(client_of(w), w->probe);
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		buf_release(all[i]);
+	arena_release(&w->arena);
+	mem_free(w->events);
+	mem_free(w);
+}

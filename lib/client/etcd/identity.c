@@ -1,0 +1,213 @@
+/*
+ * The request is /v3/maintenance/status, which a server answers by itself. Its answer also names
+ * the leader: a write that is sent there first is least likely to get lost.
+ */
+#include "client/etcd/identity.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "client/etcd/etcd.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	SLOW_MS = 250 /* for the others, once somebody has answered */
+};
+
+struct server {
+	struct http_exchange *exchange; /* NULL: it is over */
+	bool has_answered, is_connected, is_leader;
+	uint64_t cluster; /* 0: it does not say */
+	char reason[LIMIT_NAME_BYTES]; /* why it has not answered */
+};
+
+struct asking {
+	const struct identity_question *question;
+	struct server servers[LIMIT_ENDPOINTS];
+};
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	struct arena arena = ARENA_INIT;
+	const ProtobufCMessage *message = NULL;
+	const Api__ResponseHeader *header;
+	struct server *s = arg;
+
+	s->exchange = NULL;
+	s->is_connected = answer->outcome != HTTP_NOT_SENT;
+	s->has_answered = answer->outcome == HTTP_ANSWERED;
+	if (!s->has_answered)
+		(void)snprintf(s->reason, sizeof(s->reason), "%s", answer->reason);
+	else if (answer->status == 200)
+		message = message_read_answer(&api__status_response__descriptor, answer->body,
+					      &arena, NULL);
+	header = message == NULL ? NULL : etcd_header(message);
+	if (header != NULL) {
+		s->cluster = header->cluster_id;
+		s->is_leader = s->cluster != 0 &&
+			       header->member_id == ((const Api__StatusResponse *)message)->leader;
+	}
+	arena_release(&arena);
+}
+
+/* How many are of a cluster. */
+static size_t count_of(const struct asking *a, uint64_t cluster)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < a->question->count; i++)
+		count += a->servers[i].has_answered && a->servers[i].cluster == cluster;
+	return count;
+}
+
+/* The cluster of the most; 0: nobody names one. */
+static uint64_t most_common(const struct asking *a)
+{
+	uint64_t found = 0;
+	size_t most = 0;
+
+	for (size_t i = 0; i < a->question->count; i++) {
+		uint64_t cluster = a->servers[i].cluster;
+
+		if (cluster != 0 && count_of(a, cluster) > most) {
+			most = count_of(a, cluster);
+			found = cluster;
+		}
+	}
+	return found;
+}
+
+/* Whether no further answer can change what is made of them. */
+static bool is_decided(const struct asking *a)
+{
+	uint64_t wanted = a->question->cluster;
+
+	if (wanted != 0)
+		return count_of(a, wanted) > 0;
+	wanted = most_common(a);
+	return wanted != 0 && count_of(a, wanted) > a->question->count / 2;
+}
+
+/* Serves the questions until it is decided, or nobody else will answer. */
+static bool await(struct asking *a)
+{
+	uint64_t now = clock_now_ms(), end = now + a->question->timeout_ms;
+	bool is_first = true;
+
+	for (; now < end; now = clock_now_ms()) {
+		size_t answers = 0, waiting = 0;
+
+		for (size_t i = 0; i < a->question->count; i++) {
+			answers += a->servers[i].has_answered;
+			waiting += a->servers[i].exchange != NULL;
+		}
+		if (waiting == 0 || is_decided(a))
+			return true;
+		if (answers > 0 && is_first) {
+			is_first = false;
+			end = now + SLOW_MS < end ? now + SLOW_MS : end;
+		}
+		if (http_client_run(a->question->http, end - now) == HTTP_CLIENT_WOKEN)
+			return false;
+	}
+	return true;
+}
+
+/* The leader where it is known, or else the first in the order of the URL. */
+static void choose(const struct asking *a, struct identity *out)
+{
+	size_t count = a->question->count;
+
+	out->server = count;
+	for (size_t i = 0; i < count; i++) {
+		const struct server *s = &a->servers[i];
+
+		if (s->has_answered && s->cluster == out->cluster &&
+		    (out->server == count || s->is_leader)) {
+			out->server = i;
+			out->is_leader = s->is_leader;
+		}
+	}
+	assert(out->server < count);
+}
+
+/* Names a server of another cluster than that one. */
+static enum identity_result refuse(const struct asking *a, uint64_t cluster, struct identity *out)
+{
+	size_t i = 0;
+
+	while (a->servers[i].cluster == cluster || a->servers[i].cluster == 0)
+		i++;
+	(void)snprintf(out->reason, sizeof(out->reason),
+		       a->question->cluster != 0
+			       ? "%s is of cluster %016llx, and %016llx is wanted"
+			       : "%s is of cluster %016llx, and others of %016llx: they are no one "
+				 "store; see `paxosctl health`",
+		       a->question->urls[i], (unsigned long long)a->servers[i].cluster,
+		       (unsigned long long)cluster);
+	return IDENTITY_OTHER;
+}
+
+static enum identity_result conclude(const struct asking *a, struct identity *out)
+{
+	uint64_t wanted = a->question->cluster, cluster = wanted != 0 ? wanted : most_common(a);
+	size_t answers = 0, others = 0;
+
+	*out = (struct identity){ .cluster = cluster };
+	for (size_t i = 0; i < a->question->count; i++) {
+		const struct server *s = &a->servers[i];
+
+		answers += s->has_answered;
+		others += s->has_answered && s->cluster != 0 && s->cluster != cluster;
+		out->is_connected = out->is_connected || s->is_connected;
+		if (!s->has_answered && (out->reason[0] == '\0' || s->is_connected))
+			(void)snprintf(out->reason, sizeof(out->reason), "%s: %s",
+				       a->question->urls[i],
+				       s->reason[0] == '\0' ? "no answer" : s->reason);
+	}
+	if (answers == 0)
+		return IDENTITY_SILENT;
+	if (others > 0 && !is_decided(a))
+		return refuse(a, cluster, out);
+	if (wanted != 0 && count_of(a, wanted) == 0) {
+		(void)snprintf(out->reason, sizeof(out->reason),
+			       "no server says that it is of cluster %016llx, which is wanted",
+			       (unsigned long long)wanted);
+		return IDENTITY_OTHER;
+	}
+	out->is_majority = cluster != 0 && count_of(a, cluster) > a->question->count / 2;
+	choose(a, out);
+	return IDENTITY_FOUND;
+}
+
+enum identity_result identity_ask(const struct identity_question *question, struct identity *out)
+{
+	struct asking a = { .question = question };
+	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
+	bool is_over;
+
+	assert(question->count <= LIMIT_ENDPOINTS);
+	for (size_t i = 0; i < question->count; i++) {
+		buf_reset(&url);
+		buf_addf(&url, "%s/v3/maintenance/status", question->urls[i]);
+		a.servers[i].exchange = http_client_start(
+			question->http, &(struct http_call){ .url = url.data,
+							     .body = SPAN_LITERAL("{}"),
+							     .timeout_ms = question->timeout_ms,
+							     .is_repeatable = true,
+							     .on_done = on_done,
+							     .arg = &a.servers[i] });
+	}
+	buf_release(&url);
+	is_over = await(&a);
+	for (size_t i = 0; i < question->count; i++)
+		if (a.servers[i].exchange != NULL)
+			http_client_cancel(question->http, a.servers[i].exchange);
+	if (is_over)
+		return conclude(&a, out);
+	*out = (struct identity){ .is_connected = true, .reason = "interrupted" };
+	return IDENTITY_WOKEN;
+}

@@ -1,0 +1,53 @@
+/*
+ * The first colon ends the name; the password may contain others.
+ */
+#include "client/etcd/user.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+enum {
+	TOKEN_BYTES_MAX = 1024
+};
+
+bool user_is_asked_for(enum kv_error error)
+{
+	return error == KV_ERR_USER_EMPTY || error == KV_ERR_AUTH_TOKEN;
+}
+
+struct etcd_call user_call(const struct user *u, struct arena *arena)
+{
+	struct span login = span_str(u->login), name = login;
+	Api__AuthenticateRequest *request = arena_alloc(arena, 1, sizeof(*request));
+
+	name.len = span_find(login, ':');
+	api__authenticate_request__init(request);
+	request->name = arena_copy(arena, name);
+	request->password = u->login + (name.len < login.len ? name.len + 1 : login.len);
+	return (struct etcd_call){ .path = "/v3/auth/authenticate",
+				   .request = &request->base,
+				   .answer = &api__authenticate_response__descriptor,
+				   .kind = ETCD_REPEATABLE,
+				   .arena = arena };
+}
+
+bool user_keep_token(struct user *u, const ProtobufCMessage *answer)
+{
+	const char *token = ((const Api__AuthenticateResponse *)answer)->token;
+	size_t size = strlen(token);
+
+	user_forget(u);
+	/* It becomes a line of a header. */
+	if (size > 0 && size <= TOKEN_BYTES_MAX && strpbrk(token, "\r\n") == NULL)
+		u->token = mem_copy(token, size);
+	return u->token != NULL;
+}
+
+void user_forget(struct user *u)
+{
+	mem_free(u->token);
+	u->token = NULL;
+}

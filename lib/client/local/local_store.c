@@ -1,0 +1,284 @@
+/*
+ * A store for one host, without a daemon: the state machine of the replicated store (core/kv),
+ * whose log is a file that all processes append to in turn (client/local/local_state). So a script
+ * gets on a laptop what it gets on a cluster: the same revisions, transactions, leases and watches.
+ *
+ * Leases that belong to a process end with the host. So they, and the keys bound to them, are not
+ * synced to disk; all else is. The grant of such a lease is written together with the next change,
+ * which usually uses it.
+ */
+#include "client/local/local_store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/random.h>
+
+#include "base/mem.h"
+#include "client/etcd/etcd.h"
+#include "core/kv/lease.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+static struct local_store *of(struct store *s)
+{
+	return (struct local_store *)s; /* its first member */
+}
+
+enum store_result local_store_failure(int error)
+{
+	return error == -ENOSPC                        ? STORE_FULL
+	       : error == -ESTALE || error == -EBADMSG ? STORE_LOST
+						       : STORE_UNAVAILABLE;
+}
+
+static enum store_result result_of(const struct kv_reply *reply, struct err *err)
+{
+	if (reply->error == KV_OK)
+		return STORE_DONE;
+	err_set(err, 0, "%s", kv_error_text(reply->error));
+	return STORE_REFUSED;
+}
+
+/* Whether a program does nothing but put keys that go with our own lease. */
+static bool is_fleeting(const struct local_store *l, const struct kv_program *program)
+{
+	for (size_t i = 0; i < program->op_count; i++) {
+		const struct kv_op *op = &program->ops[i];
+
+		if (op->type == KV_OP_DELETE ||
+		    (op->type == KV_OP_PUT &&
+		     (op->put.lease == 0 || op->put.lease != l->own_lease)))
+			return false;
+	}
+	return true;
+}
+
+static bool is_loose(const struct local_store *l, const struct kv_entry *entry)
+{
+	switch (entry->type) {
+	case KV_ENTRY_WRITE:
+		return is_fleeting(l, &entry->program);
+	case KV_ENTRY_LEASE_REVOKE:
+		return entry->lease == l->own_lease;
+	case KV_ENTRY_LEASE_EXPIRE:
+		return true;
+	case KV_ENTRY_LEASE_GRANT:
+	case KV_ENTRY_LEASE_RENEW:
+	case KV_ENTRY_NOOP:
+	case KV_ENTRY_COMPACT:
+	case KV_ENTRY_AUTH:
+	case KV_ENTRY_LIMIT:
+		return false;
+	}
+	return false;
+}
+
+/* Deadlines follow the leases in the same transaction. */
+static int set_deadline(struct local_store *l, const struct kv_entry *entry, uint64_t ttl_s,
+			struct err *err)
+{
+	struct shared_log_deadline deadline = { .id = entry->lease, .span_ms = ttl_s * 1000 };
+
+	deadline.at_ms = entry->time_ms + deadline.span_ms;
+	if (entry->type == KV_ENTRY_LEASE_REVOKE)
+		return shared_log_deadline_drop(l->state.log, entry->lease, err);
+	if (entry->type != KV_ENTRY_LEASE_GRANT)
+		return 0;
+	deadline.is_fleeting = entry->lease == l->own_lease;
+	if (deadline.is_fleeting && l->owner == STORE_PROCESS)
+		deadline.liveness = l->state.liveness.file;
+	return shared_log_deadline_set(l->state.log, &deadline, err);
+}
+
+static int append(struct local_store *l, struct kv_entry *entry, struct kv_reply *reply,
+		  struct err *err)
+{
+	int r = local_state_write(&l->state, entry, reply, err);
+
+	return r == 0 && reply->error == KV_OK ? set_deadline(l, entry, reply->ttl_s, err) : r;
+}
+
+/* What has nothing to write is answered at once: a condition that does not hold costs no sync. */
+static bool is_answered(struct local_store *l, struct kv_entry *entry, struct kv_reply *reply)
+{
+	return entry->type == KV_ENTRY_WRITE && !kv_would_write(l->state.kv, &entry->program) &&
+	       kv_read(l->state.kv, &entry->program, reply) != KV_ERR_COMPACTED;
+}
+
+/*
+ * One entry in a transaction of its own. What fails before the commit has not happened; of a failed
+ * commit nobody knows, unless the disk is full.
+ */
+static enum store_result propose(struct local_store *l, struct kv_entry *entry,
+				 struct kv_reply *reply, struct err *err)
+{
+	bool is_unknown = false;
+	int r = local_state_begin(&l->state, is_loose(l, entry), err);
+	bool writes = r == 0 && !is_answered(l, entry, reply);
+
+	/* Where it is refused, what needs the lease is too. */
+	if (writes && l->grant.lease != 0)
+		r = append(l, &l->grant, &l->state.reply, err);
+	if (writes && r == 0)
+		r = append(l, entry, reply, err);
+	if (r == 0) {
+		r = local_state_commit(&l->state, err);
+		is_unknown = r < 0 && r != -ENOSPC;
+	}
+	rows_end(l->state.log);
+	if (r == 0) {
+		if (writes)
+			l->grant.lease = 0;
+		return result_of(reply, err);
+	}
+	local_state_forget(&l->state);
+	if (r != -EMSGSIZE && r != -EDQUOT)
+		return is_unknown ? STORE_UNKNOWN : local_store_failure(r);
+	reply->error = r == -EDQUOT ? KV_ERR_NO_SPACE : KV_ERR_REQUEST_TOO_LARGE;
+	return result_of(reply, err);
+}
+
+/* --- The interface. */
+
+static enum store_result run(struct store *s, const struct kv_program *program,
+			     struct kv_reply *reply, struct err *err)
+{
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .program = *program };
+	struct local_store *l = of(s);
+
+	reply->error = kv_program_check(&entry.program);
+	if (reply->error != KV_OK)
+		return result_of(reply, err);
+	if (!etcd_is_read(program))
+		return propose(l, &entry, reply, err);
+	do {
+		int r = local_state_look(&l->state, err);
+
+		if (r < 0)
+			return local_store_failure(r);
+		(void)kv_read(l->state.kv, &entry.program, reply); /* reply->error says it too */
+	} while (reply->error == KV_ERR_COMPACTED && local_state_recall(&l->state));
+	return result_of(reply, err);
+}
+
+static void set_liveness(struct store *s, int fd)
+{
+	struct liveness_lock *liveness = &of(s)->state.liveness;
+
+	liveness_lock_release(liveness);
+	liveness_lock_init(liveness, fcntl(fd, F_DUPFD_CLOEXEC, 0));
+}
+
+static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+				     struct err *err)
+{
+	struct kv_entry entry = { .type = KV_ENTRY_LEASE_GRANT, .ttl_s = *ttl_s };
+	struct local_store *l = of(s);
+	enum store_result result;
+
+	if (getrandom(&entry.lease, sizeof(entry.lease), 0) != sizeof(entry.lease)) {
+		err_set_errno(err, -errno);
+		return STORE_UNAVAILABLE;
+	}
+	entry.lease = (entry.lease & SHARED_LOG_ID_MAX) | 1;
+	*lease_out = entry.lease;
+	if (l->store.owner == STORE_NOBODY) {
+		result = propose(l, &entry, &l->state.reply, err);
+		*ttl_s = result == STORE_DONE ? l->state.reply.ttl_s : *ttl_s;
+		return result;
+	}
+	l->grant = entry;
+	if (l->store.owner == STORE_KEYS)
+		return STORE_DONE;
+	l->own_lease = entry.lease;
+	l->owner = l->store.owner;
+	/* Where nobody can see whether we live, it ends with its time. */
+	if (l->owner == STORE_PROCESS &&
+	    liveness_lock_hold(local_state_liveness(&l->state), entry.lease) < 0)
+		l->owner = STORE_HOST;
+	return STORE_DONE;
+}
+
+/* Nobody else can end it meanwhile, so there is nothing to tell others but its new time. */
+static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+				     struct err *err)
+{
+	struct local_store *l = of(s);
+	const struct kv_lease *found = NULL;
+	int r = local_state_begin(&l->state, true, err);
+
+	if (r == 0)
+		found = kv_lease_find(l->state.kv, lease);
+	*ttl_s_out = found == NULL ? 0 : found->ttl_s;
+	if (found != NULL)
+		r = shared_log_deadline_move(l->state.log, lease,
+					     clock_now_ms() + found->ttl_s * 1000, err);
+	if (r == 0)
+		r = local_state_commit(&l->state, err);
+	rows_end(l->state.log);
+	if (r == 0)
+		return STORE_DONE;
+	local_state_forget(&l->state);
+	return local_store_failure(r);
+}
+
+static enum store_result lease_revoke(struct store *s, uint64_t lease, struct err *err)
+{
+	struct kv_entry entry = { .type = KV_ENTRY_LEASE_REVOKE, .lease = lease };
+	struct local_store *l = of(s);
+	bool is_written = l->grant.lease == 0 || l->grant.lease != lease;
+	enum store_result result =
+		is_written ? propose(l, &entry, &l->state.reply, err) : STORE_DONE;
+
+	if (!is_written)
+		l->grant.lease = 0;
+	if (result == STORE_DONE && lease == l->own_lease)
+		liveness_lock_drop(&l->state.liveness,
+				   lease); /* who waits for it need not wait for us */
+	return result;
+}
+
+static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
+{
+	struct kv_entry entry = { .type = KV_ENTRY_COMPACT, .revision = revision };
+
+	return propose(of(s), &entry, &of(s)->state.reply, err);
+}
+
+static void end(struct store *s)
+{
+	local_state_release(&of(s)->state);
+	mem_free(s);
+}
+
+static const struct store_backend backend = {
+	.end = end,
+	.run = run,
+	.lease_grant = lease_grant,
+	.lease_renew = lease_renew,
+	.lease_revoke = lease_revoke,
+	.compact = compact,
+	.watch_open = local_watch_open,
+	.watch_next = local_watch_next,
+	.watch_free = local_watch_free,
+	.set_liveness = set_liveness,
+};
+
+int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
+		     struct err *err)
+{
+	struct rows_config log = { .path = path,
+				   .timeout_ms = timeout_ms,
+				   .may_replace = may_replace };
+	struct local_store *l = mem_zalloc(1, sizeof(*l));
+	int r = local_state_open(&l->state, &log, err);
+
+	l->store.backend = &backend;
+	if (r < 0) {
+		end(&l->store);
+		return err_wrap(err, r, "store %s", path);
+	}
+	*out = &l->store;
+	return 0;
+}

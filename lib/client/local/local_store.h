@@ -1,0 +1,34 @@
+/*
+ * The local: store, as its two modules share it. Private to lib/client.
+ */
+#ifndef CLIENT_LOCAL_LOCAL_STORE_H
+#define CLIENT_LOCAL_LOCAL_STORE_H
+
+#include "client/backend.h"
+#include "client/local/local_state.h"
+
+struct local_store {
+	struct store store;
+	struct local_state state;
+	uint64_t own_lease; /* the last one that belongs to a process; 0: there is none */
+	enum store_owner owner; /* of it */
+	struct kv_entry grant; /* of a lease, to be written with what comes next; lease 0: none */
+};
+
+/*
+ * Open the store in the file at path. With may_replace, a lost file is replaced by a new store; see
+ * store_open_anew.
+ */
+int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
+		     struct err *err) __attribute__((warn_unused_result));
+
+/* What an error means that came before anything was committed. */
+enum store_result local_store_failure(int error);
+
+enum store_result local_watch_open(struct store *s, const struct store_watch_options *options,
+				   struct store_watch **out, struct err *err);
+enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_ms,
+				   struct store_events *out, struct err *err);
+void local_watch_free(struct store_watch *watch);
+
+#endif

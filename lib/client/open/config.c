@@ -1,0 +1,151 @@
+/*
+ * A lock in the wrong store excludes nobody. So everything that could name another store than the
+ * writer meant is refused: unknown names, repeated names, relative paths.
+ */
+#include "client/open/config.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "codec/hex.h"
+#include "os/fd.h"
+#include "os/key_file.h"
+
+#include "base/banned.h"
+
+enum {
+	FILE_BYTES_MAX = 65536
+};
+
+static const char *const names[CONFIG_NAMES] = {
+	[CONFIG_STORE] = "store",
+	[CONFIG_CLUSTER] = "cluster",
+	[CONFIG_USER] = "user",
+	[CONFIG_KEY_FILE] = "key-file",
+};
+
+/* NULL, or what is wrong with a value. */
+static const char *check_value(enum config_name name, struct span value)
+{
+	const struct span local = SPAN_LITERAL("local:");
+
+	if (value.len == 0 || memchr(value.data, '\0', value.len) != NULL)
+		return "needs a value";
+	switch (name) {
+	case CONFIG_STORE:
+		return span_starts(value, local) && value.len > local.len &&
+				       value.data[local.len] != '/'
+			       ? "must be an absolute path, or each folder would have its own store"
+			       : NULL;
+	case CONFIG_CLUSTER:
+		return hex_number(value, &(uint64_t){ 0 }) == 0
+			       ? NULL
+			       : "is not the id of a cluster, 16 digits 0-9a-f";
+	case CONFIG_USER:
+		return span_find(value, ':') < value.len ? NULL : "is not NAME:PASSWORD";
+	case CONFIG_KEY_FILE:
+		return value.data[0] == '/' ? NULL : "must be an absolute path";
+	case CONFIG_NAMES:
+		break;
+	}
+	return NULL;
+}
+
+static int parse_line(struct config *c, struct span line, struct err *err)
+{
+	struct span name = span_of(line.data, span_find(line, '=')), value;
+	const char *wrong;
+	int at = 0;
+
+	value = span_trim(span_from(line, name.len < line.len ? name.len + 1 : line.len));
+	name = span_trim(name);
+	while (at < CONFIG_NAMES && !span_equal(name, span_str(names[at])))
+		at++;
+	if (at == CONFIG_NAMES)
+		return err_set(err, -EINVAL,
+			       "%.*s: not one of store, cluster, user and key-file, as in "
+			       "store = http://HOST:2379",
+			       (int)(name.len < 40 ? name.len : 40), name.data);
+	wrong = c->values[at] != NULL ? "stands twice" : check_value((enum config_name)at, value);
+	if (wrong != NULL)
+		return err_set(err, -EINVAL, "%s %s", names[at], wrong);
+	c->values[at] = mem_copy(value.data, value.len);
+	return 0;
+}
+
+int config_parse(struct config *out, struct span text, struct err *err)
+{
+	struct span line;
+	int r = 0;
+
+	*out = (struct config){ { NULL } };
+	for (unsigned number = 1; r == 0 && span_cut(&text, '\n', &line); number++) {
+		line = span_trim(line);
+		if (line.len > 0 && line.data[0] != '#')
+			r = parse_line(out, line, err);
+		if (r < 0)
+			(void)err_wrap(err, r, "line %u", number); /* it stays the same error */
+	}
+	if (r == 0 && out->values[CONFIG_CLUSTER] != NULL && out->values[CONFIG_STORE] == NULL)
+		r = err_set(err, -EINVAL, "cluster needs the store in the same file");
+	if (r < 0)
+		config_release(out);
+	return r;
+}
+
+/* Whoever can write the file could send root to a store of his own, where every lock is free. */
+static int check_owner(int fd, struct err *err)
+{
+	struct stat info;
+
+	if (geteuid() != 0)
+		return 0;
+	if (fstat(fd, &info) < 0)
+		return err_set_errno(err, -errno);
+	if (info.st_uid == 0 && (info.st_mode & 022) == 0)
+		return 0;
+	return err_set(err, -EPERM,
+		       "root does not read a file that others can write; chown it to root and "
+		       "chmod go-w, or name the store with --store");
+}
+
+int config_load(struct config *out, const char *path, struct err *err)
+{
+	int fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
+	struct buf text = BUF_INIT(FILE_BYTES_MAX);
+	int64_t size;
+	int r;
+
+	*out = (struct config){ { NULL } };
+	if (fd == -ENOENT || fd == -ENOTDIR)
+		return 0;
+	r = fd < 0 ? err_set_errno(err, fd) : check_owner(fd, err);
+	if (r == 0) {
+		size = fd_read_full(fd, buf_room(&text, FILE_BYTES_MAX), FILE_BYTES_MAX);
+		if (size < 0)
+			r = err_set_errno(err, (int)size);
+		else if (size == FILE_BYTES_MAX)
+			r = err_set(err, -EINVAL, "is too large");
+		else
+			r = config_parse(out, span_of(text.data, (size_t)size), err);
+	}
+	if (r == 0 && out->values[CONFIG_USER] != NULL)
+		r = key_file_check_mode(path, err);
+	if (r < 0)
+		config_release(out);
+	(void)fd_close(fd); /* it was only read */
+	buf_release(&text);
+	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
+}
+
+void config_release(struct config *c)
+{
+	for (int i = 0; i < CONFIG_NAMES; i++)
+		mem_free(c->values[i]);
+	*c = (struct config){ { NULL } };
+}

@@ -1,0 +1,309 @@
+/*
+ * The only place where tools read the store's name from the environment. An option counts before a
+ * variable, a variable before the user's file, and that before the host's.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "client/open/options.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "client/open/config.h"
+#include "codec/hex.h"
+#include "codec/tsv.h"
+#include "os/log.h"
+#include "storage/shared_file.h"
+
+#include "base/banned.h"
+
+enum {
+	FILES = 2
+};
+
+static const char *variable(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value == NULL || value[0] == '\0' ? NULL : value;
+}
+
+/* A folder of the environment. One that depends on where we are would be another store in each. */
+static const char *folder(const char *name)
+{
+	const char *path = variable(name);
+
+	return path == NULL || path[0] != '/' ? NULL : path;
+}
+
+/* Also where a service starts without HOME, so that it has the same locks as its user's shell. */
+static const char *home_folder(void)
+{
+	const char *home = folder("HOME");
+	const struct passwd *user;
+
+	if (home != NULL)
+		return home;
+	if (geteuid() == 0)
+		return "/root";
+	user = getpwuid(geteuid());
+	return user != NULL ? user->pw_dir : "";
+}
+
+/* A file in the folder that `own` names, or in `usual` below the home. */
+static char *file_of_user(const char *own, const char *usual, const char *name)
+{
+	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	if (folder(own) != NULL)
+		buf_addf(&path, "%s/%s", folder(own), name);
+	else
+		buf_addf(&path, "%s/%s/%s", home_folder(), usual, name);
+	return buf_detach(&path, NULL);
+}
+
+/* --- Configuration files. */
+
+/* The first file that has the value, or an empty one; path_out, which is to be freed, names it. */
+static int find_config(enum config_name name, struct config *out, char **path_out, struct err *err)
+{
+	char *paths[FILES] = { file_of_user("XDG_CONFIG_HOME", ".config", "holdfast.conf"),
+			       mem_copy(STORE_HOST_CONFIG, strlen(STORE_HOST_CONFIG)) };
+	int r = 0;
+
+	*out = (struct config){ { NULL } };
+	*path_out = NULL;
+	for (int i = 0; i < FILES; i++) {
+		if (r == 0 && out->values[name] == NULL) {
+			mem_free(*path_out);
+			*path_out = paths[i];
+			config_release(out);
+			r = config_load(out, paths[i], err);
+		} else {
+			mem_free(paths[i]);
+		}
+	}
+	return r;
+}
+
+/* Takes a value out of the files; NULL where none has it. */
+static int configured_value(enum config_name name, char **out, struct err *err)
+{
+	struct config config;
+	char *path;
+	int r = find_config(name, &config, &path, err);
+
+	*out = r == 0 ? config.values[name] : NULL;
+	config.values[name] = NULL;
+	config_release(&config);
+	mem_free(path);
+	return r;
+}
+
+char *store_options_user(void)
+{
+	const char *user = variable(STORE_USER_VARIABLE);
+	struct err err;
+	char *found;
+
+	if (user != NULL)
+		return mem_copy(user, strlen(user));
+	if (configured_value(CONFIG_USER, &found, &err) < 0)
+		log_warning("%s", err.text); /* the store may want to know nobody */
+	return found;
+}
+
+void store_options_hide_credentials(const struct store_options *options)
+{
+	if (!options->passes_credentials)
+		(void)unsetenv(STORE_USER_VARIABLE); /* fails only for an invalid name */
+}
+
+int store_options_key_file(char **out, struct err *err)
+{
+	return configured_value(CONFIG_KEY_FILE, out, err);
+}
+
+/* --- Which store. */
+
+char *store_options_own_path(const char *name)
+{
+	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	buf_addf(&path, "holdfast/%s", name);
+	if (geteuid() != 0) {
+		char *own = file_of_user("XDG_STATE_HOME", ".local/state", path.data);
+
+		buf_release(&path);
+		return own;
+	}
+	buf_reset(&path);
+	buf_addf(&path, "%s/%s", STORE_FOLDER_OF_ROOT, name);
+	return buf_detach(&path, NULL);
+}
+
+/* "local:" alone is the file of this user. */
+static char *full_url(const char *url)
+{
+	struct buf b = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	char *path;
+
+	if (strcmp(url, STORE_HERE) != 0)
+		return mem_copy(url, strlen(url));
+	path = store_options_own_path("store.db");
+	buf_addf(&b, "%s%s", url, path);
+	mem_free(path);
+	return buf_detach(&b, NULL);
+}
+
+static int choose_by_config(struct store_choice *out, const char *standard, struct err *err)
+{
+	struct config config;
+	const char *store;
+	int r = find_config(CONFIG_STORE, &config, &out->named_by, err);
+
+	store = config.values[CONFIG_STORE];
+	if (r < 0 || store == NULL) {
+		mem_free(out->named_by);
+		out->named_by = NULL;
+	}
+	if (r == 0) {
+		out->is_own = strcmp(store != NULL ? store : standard, STORE_HERE) == 0;
+		out->url = full_url(store != NULL ? store : standard);
+		if (config.values[CONFIG_CLUSTER] != NULL)
+			r = hex_number(span_str(config.values[CONFIG_CLUSTER]), &out->cluster);
+	}
+	config_release(&config);
+	return r;
+}
+
+int store_options_choose(struct store_choice *out, const struct store_options *options,
+			 const char *standard, struct err *err)
+{
+	const char *url = options->url != NULL ? options->url : variable("HOLDFAST_STORE");
+	const char *by = options->url != NULL ? "--store" : "HOLDFAST_STORE";
+
+	*out = (struct store_choice){ .url = NULL };
+	if (url == NULL)
+		return choose_by_config(out, standard, err);
+	out->url = full_url(url);
+	out->is_own = strcmp(url, STORE_HERE) == 0;
+	out->named_by = mem_copy(by, strlen(by));
+	return 0;
+}
+
+void store_choice_release(struct store_choice *c)
+{
+	mem_free(c->url);
+	mem_free(c->named_by);
+	*c = (struct store_choice){ .url = NULL };
+}
+
+enum exit_code store_options_show(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct store_options *options = config;
+	struct store_choice choice;
+	struct err err;
+	int r = store_options_choose(
+		&choice, options, options->standard == NULL ? STORE_HERE : options->standard, &err);
+
+	(void)operands; /* of the verb that does not run */
+	if (r < 0) {
+		log_error("%s", err.text);
+		return store_open_exit(r);
+	}
+	tsv_field(out, span_str(choice.url));
+	out_char(out, '\t');
+	tsv_field(out, span_str(choice.named_by == NULL ? "nobody" : choice.named_by));
+	out_char(out, '\n');
+	store_choice_release(&choice);
+	return EXIT_YES;
+}
+
+int store_options_liveness(const struct store_options *options, const char *standard)
+{
+	const struct span scheme = SPAN_LITERAL(STORE_HERE);
+	struct store_choice choice;
+	int r = store_options_choose(&choice, options, standard, NULL);
+
+	if (r == 0)
+		r = span_starts(span_str(choice.url), scheme)
+			    ? shared_file_liveness(choice.url + scheme.len)
+			    : -ENOTSUP;
+	store_choice_release(&choice);
+	return r;
+}
+
+/* The file of this user: its folder is ours to make. */
+static int open_own(const struct store_choice *choice, struct err *err)
+{
+	int r = shared_file_make_folder(choice->url + strlen(STORE_HERE), err);
+
+	if (r < 0) /* as for users of services, whose home is nowhere */
+		return err_wrap(err, r, "no store of this user; --store local:PATH names another");
+	if (choice->named_by == NULL)
+		log_warning("no store is named, so this is %s, which other users and hosts do not "
+			    "see; --store " STORE_HERE " says that it is meant",
+			    choice->url);
+	return 0;
+}
+
+int store_open_options(struct store **out, const struct store_options *options,
+		       const char *standard, struct err *err)
+{
+	struct store_choice choice;
+	int r = store_options_choose(&choice, options, standard, err);
+
+	if (r == 0 && choice.is_own)
+		r = open_own(&choice, err);
+	if (r == 0 && options->is_new)
+		r = store_open_anew(out, choice.url, options->timeout_ms, err);
+	else if (r == 0)
+		r = store_open(out, choice.url, options->timeout_ms, err);
+	if (r == 0 && choice.cluster != 0) {
+		r = store_require_cluster(*out, choice.cluster, err);
+		if (r < 0) {
+			store_free(*out);
+			(void)err_wrap(err, r, "%s: cluster", choice.named_by);
+		}
+	}
+	store_choice_release(&choice);
+	return r;
+}
+
+/* The exit status of a refusal depends on who asks. */
+static enum exit_code report(enum store_result result, enum exit_code refused,
+			     const struct err *err)
+{
+	if (result == STORE_UNKNOWN)
+		log_error("outcome unknown: %s", err->text);
+	else if (result != STORE_DONE)
+		log_error("%s", err->text);
+	return result == STORE_REFUSED ? refused : store_exit(result);
+}
+
+enum exit_code store_report(enum store_result result, const struct err *err)
+{
+	return report(result, EXIT_UNAVAILABLE, err);
+}
+
+enum exit_code store_report_answer(enum store_result result, const struct err *err)
+{
+	return report(result, EXIT_NO, err);
+}
+
+enum exit_code store_open_or_log(struct store **out, const struct store_options *options,
+				 const char *standard)
+{
+	struct err err;
+	int r = store_open_options(out, options, standard, &err);
+
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s", err.text);
+	return store_open_exit(r);
+}

@@ -1,0 +1,370 @@
+/*
+ * Each operation is one store transaction whose comparisons make a repetition harmless.
+ */
+#include "client/recipes/decision.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "client/pages.h"
+#include "codec/hex.h"
+#include "core/kv/limit.h"
+
+#include "base/banned.h"
+
+#define PREFIX "holdfast/tpc/"
+#define BEGUN PREFIX "begun/"
+#define NAME PREFIX "name/"
+#define PARTICIPANT PREFIX "participant/"
+
+enum {
+	LEASE_SHARED_S = 3600, /* the longest time for which new keys get the same lease */
+	LEASE_MARGIN_S = 10 /* covers the time between choosing a lease and using it */
+};
+
+/* A store transaction about one distributed transaction, with the memory that it refers to. */
+struct request {
+	struct kv_program program;
+	struct kv_reply reply;
+	struct txn_description description;
+	struct buf begun, decided, mixed, name; /* keys */
+	struct buf claim; /* the value of `name` */
+	struct buf participants[TXN_BRANCHES_MAX]; /* keys */
+};
+
+static struct buf key_of(const char *prefix, struct span name)
+{
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+
+	buf_add_str(&key, prefix);
+	buf_add(&key, name);
+	return key;
+}
+
+/* Leaves r->description as it is. */
+static void request_set_keys(struct request *r, const struct branch_id *branch)
+{
+	char id[BRANCH_ID_BYTES + 1];
+
+	branch_id_write_transaction(branch, id);
+	kv_reply_init(&r->reply);
+	r->begun = key_of(BEGUN, span_str(id));
+	r->decided = key_of(PREFIX "decided/", span_str(id));
+	r->mixed = key_of(PREFIX "mixed/", span_str(id));
+	r->name = key_of(NAME, branch->gid);
+	buf_init(&r->claim, LIMIT_KV_KEY_BYTES);
+	buf_addf(&r->claim, "%s %016" PRIx64, id, r->description.plan_sum);
+}
+
+/* r must be zeroed. It needs no release if this fails. */
+static bool request_init(struct request *r, const struct decision_txn *txn, struct err *err)
+{
+	struct branch_id first;
+
+	if (txn_description_read(txn->description, &r->description) < 0) {
+		(void)err_set(err, -EBADMSG, "malformed description of a transaction");
+		return false;
+	}
+	first = txn_description_branch(&r->description, txn->coordinator, 0);
+	request_set_keys(r, &first);
+	return true;
+}
+
+static void request_release(struct request *r)
+{
+	kv_program_release(&r->program);
+	kv_reply_release(&r->reply);
+	buf_release(&r->begun);
+	buf_release(&r->decided);
+	buf_release(&r->mixed);
+	buf_release(&r->name);
+	buf_release(&r->claim);
+	for (size_t i = 0; i < TXN_BRANCHES_MAX; i++)
+		buf_release(&r->participants[i]);
+}
+
+static void add_txn(struct request *r, uint32_t compares, uint32_t successes, uint32_t failures)
+{
+	kv_program_add_op(
+		&r->program,
+		(struct kv_op){ .type = KV_OP_TXN, .txn = { compares, successes, failures, 0 } });
+}
+
+static void add_if_exists(struct request *r, const struct buf *key, bool exists)
+{
+	kv_program_add_compare(
+		&r->program,
+		(struct kv_compare){ .keys.key = buf_span(key),
+				     .result = exists ? KV_COMPARE_GREATER : KV_COMPARE_EQUAL });
+}
+
+static struct kv_op put_of(const struct buf *key, struct span value, uint64_t lease)
+{
+	return (struct kv_op){ .type = KV_OP_PUT,
+			       .put = { .key = buf_span(key), .value = value, .lease = lease } };
+}
+
+static struct kv_op get_of(const struct buf *key)
+{
+	return (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = buf_span(key) };
+}
+
+static struct span decision_text(bool is_commit, bool is_late)
+{
+	return span_str(is_commit ? "commit" : is_late ? "abort late" : "abort");
+}
+
+/* Append three reads to the program, run it, and release the request. */
+static enum store_result run_and_read(struct store *s, struct request *r,
+				      struct decision_record *out, struct err *err)
+{
+	enum store_result result;
+
+	kv_program_add_op(&r->program, get_of(&r->mixed));
+	kv_program_add_op(&r->program, get_of(&r->begun));
+	kv_program_add_op(&r->program, get_of(&r->decided));
+	result = store_run(s, &r->program, &r->reply, err);
+	out->is_unfinished = out->is_decided = false;
+	out->outcome = (struct decision_outcome){ .is_commit = false };
+	buf_reset(&out->description);
+	for (size_t i = 0; result == STORE_DONE && i < r->reply.item_count; i++) {
+		const struct kv_item *item = &r->reply.items[i];
+
+		if (span_equal(item->key, buf_span(&r->decided))) {
+			out->is_decided = true;
+			out->outcome.is_commit =
+				span_equal(item->value, decision_text(true, false));
+			out->outcome.is_late = span_equal(item->value, decision_text(false, true));
+			continue;
+		}
+		out->is_unfinished |= span_equal(item->key, buf_span(&r->begun));
+		out->outcome.is_mixed |= span_equal(item->key, buf_span(&r->mixed));
+		buf_reset(&out->description);
+		buf_add(&out->description, item->value);
+	}
+	request_release(r);
+	return result;
+}
+
+enum store_result decision_begin(struct store *s, const struct decision_txn *txn,
+				 bool *is_begun_out, struct err *err)
+{
+	struct request r = { 0 };
+	enum store_result result;
+	uint32_t count;
+
+	if (!request_init(&r, txn, err))
+		return STORE_REFUSED;
+	count = r.description.is_named ? 2 : 1;
+	add_txn(&r, count, count, 0);
+	add_if_exists(&r, &r.decided, false);
+	kv_program_add_op(&r.program, put_of(&r.begun, txn->description, 0));
+	if (r.description.is_named) {
+		add_if_exists(&r, &r.name, false);
+		kv_program_add_op(&r.program, put_of(&r.name, buf_span(&r.claim), 0));
+	}
+	result = store_run(s, &r.program, &r.reply, err);
+	if (result == STORE_DONE)
+		*is_begun_out = r.reply.results[0].succeeded;
+	request_release(&r);
+	return result;
+}
+
+enum store_result decision_make(struct store *s, const struct decision_txn *txn, bool wants_commit,
+				struct decision_record *out, struct err *err)
+{
+	struct request r = { 0 };
+
+	if (!request_init(&r, txn, err))
+		return STORE_REFUSED;
+	add_txn(&r, 0, 4, 0);
+	add_txn(&r, 2, wants_commit ? 2 : 1, 0);
+	add_if_exists(&r, &r.decided, false);
+	add_if_exists(&r, &r.begun, true);
+	kv_program_add_op(&r.program, put_of(&r.decided, decision_text(wants_commit, false), 0));
+	if (wants_commit)
+		kv_program_add_op(&r.program, put_of(&r.begun, txn->description, 0));
+	return run_and_read(s, &r, out, err);
+}
+
+/* Grant the lease for retained keys, and publish it in a key that expires when it gets too old. */
+static enum store_result grant_lease(struct store *s, const struct buf *key, uint64_t retain_s,
+				     uint64_t *lease_out, struct err *err)
+{
+	uint64_t shared_s = retain_s < LEASE_SHARED_S ? retain_s : LEASE_SHARED_S, key_lease, ttl_s;
+	enum store_result result = store_lease_grant(s, &shared_s, &key_lease, err);
+	char digits[2 * sizeof(uint64_t) + 1];
+	struct kv_reply reply;
+
+	if (result != STORE_DONE)
+		return result;
+	ttl_s = retain_s + shared_s + LEASE_MARGIN_S;
+	result = store_lease_grant(s, &ttl_s, lease_out, err);
+	if (result != STORE_DONE)
+		return result;
+	(void)snprintf(digits, sizeof(digits), "%016" PRIx64, *lease_out);
+	kv_reply_init(&reply);
+	result = store_run_op(s, put_of(key, span_str(digits), key_lease), &reply, err);
+	kv_reply_release(&reply);
+	return result;
+}
+
+/*
+ * Return a lease that lasts for at least retain_ms. Transactions share leases, because a store
+ * allows far fewer leases than keys. No client's clock is involved.
+ */
+static enum store_result find_lease(struct store *s, uint64_t retain_ms, uint64_t *lease_out,
+				    struct err *err)
+{
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	uint64_t retain_s = retain_ms / 1000 + 1;
+	enum store_result result;
+	struct kv_reply reply;
+
+	buf_addf(&key, PREFIX "lease/%" PRIu64, retain_s);
+	kv_reply_init(&reply);
+	result = store_run_op(s, get_of(&key), &reply, err);
+	if (result == STORE_DONE &&
+	    (reply.item_count == 0 || hex_number(reply.items[0].value, lease_out) < 0))
+		result = grant_lease(s, &key, retain_s, lease_out, err);
+	kv_reply_release(&reply);
+	buf_release(&key);
+	return result;
+}
+
+/* Add a write for each server that has answered, and return their number. */
+static uint32_t add_participants(struct request *r, uint64_t lease)
+{
+	const struct txn_description *d = &r->description;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < d->count; i++) {
+		bool is_new = d->parts[i].server.len > 0;
+
+		for (uint32_t j = 0; j < i && is_new; j++)
+			is_new = !span_equal(d->parts[j].address, d->parts[i].address);
+		if (!is_new)
+			continue;
+		r->participants[i] = key_of(PARTICIPANT, d->parts[i].address);
+		kv_program_add_op(&r->program, put_of(&r->participants[i], span_str(""), lease));
+		count++;
+	}
+	return count;
+}
+
+/* Add one operation that attaches the name to the lease, unless another transaction has it. */
+static void add_name(struct request *r, uint64_t lease)
+{
+	add_txn(r, 1, 1, 1);
+	add_if_exists(r, &r->name, false);
+	kv_program_add_op(&r->program, put_of(&r->name, buf_span(&r->claim), lease));
+	add_txn(r, 1, 1, 0);
+	kv_program_add_compare(&r->program, (struct kv_compare){ .keys.key = buf_span(&r->name),
+								 .target = KV_COMPARE_VALUE,
+								 .value = buf_span(&r->claim) });
+	kv_program_add_op(&r->program, put_of(&r->name, buf_span(&r->claim), lease));
+}
+
+enum store_result decision_end(struct store *s, const struct decision_txn *txn,
+			       const struct decision_outcome *outcome, struct err *err)
+{
+	struct span text = decision_text(outcome->is_commit, outcome->is_late);
+	struct request r = { 0 };
+	enum store_result result;
+	uint64_t lease = 0;
+
+	if (!request_init(&r, txn, err))
+		return STORE_REFUSED;
+	result = find_lease(s, r.description.retain_ms, &lease, err);
+	if (result == STORE_DONE) {
+		uint32_t count = 2 + (uint32_t)outcome->is_mixed + (uint32_t)r.description.is_named;
+
+		add_txn(&r, 0, 0, 0);
+		kv_program_add_op(&r.program, (struct kv_op){ .type = KV_OP_DELETE,
+							      .del.keys.key = buf_span(&r.begun) });
+		kv_program_add_op(&r.program, put_of(&r.decided, text, lease));
+		if (outcome->is_mixed)
+			kv_program_add_op(&r.program, put_of(&r.mixed, txn->description, lease));
+		if (r.description.is_named)
+			add_name(&r, lease);
+		count += add_participants(&r, lease);
+		r.program.ops[0].txn.success_count = count;
+		result = store_run(s, &r.program, &r.reply, err);
+	}
+	request_release(&r);
+	return result;
+}
+
+enum store_result decision_read(struct store *s, const struct branch_id *branch,
+				struct decision_record *out, struct err *err)
+{
+	struct request r = { 0 };
+
+	request_set_keys(&r, branch);
+	add_txn(&r, 0, 3, 0);
+	return run_and_read(s, &r, out, err);
+}
+
+static bool parse_claim(struct span value, struct span gid, struct decision_name *out)
+{
+	struct span id;
+
+	if (!span_cut(&value, ' ', &id) || !branch_id_read(id, &out->id) ||
+	    !span_equal(out->id.gid, gid))
+		return false;
+	out->id.gid = gid;
+	return hex_number(value, &out->plan_sum) == 0;
+}
+
+enum store_result decision_read_name(struct store *s, struct span gid, struct decision_name *out,
+				     struct err *err)
+{
+	struct buf key = key_of(NAME, gid);
+	enum store_result result;
+	struct kv_reply reply;
+
+	kv_reply_init(&reply);
+	result = store_run_op(s, get_of(&key), &reply, err);
+	out->is_claimed = result == STORE_DONE && reply.item_count > 0;
+	if (out->is_claimed && !parse_claim(reply.items[0].value, gid, out)) {
+		(void)err_set(err, -EBADMSG, "the key %s is malformed", key.data);
+		result = STORE_REFUSED;
+	}
+	kv_reply_release(&reply);
+	buf_release(&key);
+	return result;
+}
+
+static enum store_result list(struct store *s, const char *prefix, decision_fn *each, void *arg,
+			      struct err *err)
+{
+	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct pages pages =
+		pages_of((struct kv_range){ .keys = store_prefix(span_str(prefix), &end) });
+	enum store_result result = STORE_DONE;
+	struct kv_reply reply;
+
+	kv_reply_init(&reply);
+	while (result == STORE_DONE && !pages.is_over) {
+		result = pages_next(&pages, s, &reply, err);
+		for (size_t i = 0; result == STORE_DONE && i < reply.item_count; i++)
+			each(arg, span_from(reply.items[i].key, strlen(prefix)),
+			     reply.items[i].value);
+	}
+	kv_reply_release(&reply);
+	pages_release(&pages);
+	buf_release(&end);
+	return result;
+}
+
+enum store_result decision_list(struct store *s, decision_fn *each, void *arg, struct err *err)
+{
+	return list(s, BEGUN, each, arg, err);
+}
+
+enum store_result decision_list_participants(struct store *s, decision_fn *each, void *arg,
+					     struct err *err)
+{
+	return list(s, PARTICIPANT, each, arg, err);
+}

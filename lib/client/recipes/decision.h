@@ -1,0 +1,98 @@
+/*
+ * Keeps the decisions of transactions in a store. A decision is a key that is created once, so the
+ * first host to write it decides and all others learn the result. It does what one more participant
+ * with a majority of votes would do (Gray and Lamport, "Consensus on Transaction Commit", 2006).
+ *
+ * The keys are below holdfast/tpc/, and ID is that of branch_id_write_transaction:
+ *
+ *	begun/ID		the description, from which any host can finish the transaction
+ *	decided/ID		"commit", "abort" or "abort late"
+ *	mixed/ID		the description of a transaction that needs an operator
+ *	name/GID		"ID PLAN-SUM" of the one transaction that may use this name
+ *	participant/ADDRESS	empty; a server at which a finished branch may reappear
+ *	lease/SECONDS		the lease that keys with this retention period currently share
+ *
+ * When a transaction ends, begun/ID is deleted, and its other keys expire after its retention
+ * period. All calls block, cost the same however many keys are retained, and may be repeated.
+ */
+#ifndef CLIENT_RECIPES_DECISION_H
+#define CLIENT_RECIPES_DECISION_H
+
+#include <stdbool.h>
+
+#include "client/store.h"
+#include "core/txn/description.h"
+
+/* Identifies a transaction. Calls return STORE_REFUSED if the description is malformed. */
+struct decision_txn {
+	uint64_t coordinator;
+	struct span description; /* from txn_description_write */
+};
+
+struct decision_outcome {
+	bool is_commit;
+	bool is_late; /* aborted by its deadline */
+	bool is_mixed; /* a participant may not have followed the decision */
+};
+
+/* What a store knows about a transaction. Use DECISION_RECORD_INIT, and release `description`. */
+struct decision_record {
+	bool is_unfinished; /* it has begun and not ended */
+	bool is_decided; /* `outcome` is valid */
+	struct decision_outcome outcome;
+	struct buf description; /* empty unless it is unfinished or mixed */
+};
+
+#define DECISION_RECORD_INIT \
+	{ \
+		.description = BUF_INIT(TXN_DESCRIPTION_BYTES) \
+	}
+
+/*
+ * Register a transaction, and claim its name if the user chose one. Must succeed before any branch
+ * is prepared. *is_begun_out is false, and nothing is written, if the name is already claimed or
+ * the transaction has already ended.
+ */
+enum store_result decision_begin(struct store *s, const struct decision_txn *txn,
+				 bool *is_begun_out, struct err *err);
+
+/*
+ * Decide an unfinished transaction unless it is already decided, and read the result. A commit
+ * replaces the stored description, which gives other hosts the evidence from the votes. The result
+ * is undecided only if the transaction never began or its keys have expired.
+ */
+enum store_result decision_make(struct store *s, const struct decision_txn *txn, bool wants_commit,
+				struct decision_record *out, struct err *err);
+
+/*
+ * Record that the transaction has ended, and start its retention period. A commit must have been
+ * decided by decision_make if any branch was prepared. Claims the name if it is still free.
+ */
+enum store_result decision_end(struct store *s, const struct decision_txn *txn,
+			       const struct decision_outcome *outcome, struct err *err);
+
+/* Read what the store knows about the transaction of a branch. */
+enum store_result decision_read(struct store *s, const struct branch_id *branch,
+				struct decision_record *out, struct err *err);
+
+struct decision_name {
+	bool is_claimed;
+	struct branch_id id; /* its gid is a view of the argument */
+	uint64_t plan_sum;
+};
+
+/* Read which transaction has claimed a name. Returns STORE_REFUSED if the key is malformed. */
+enum store_result decision_read_name(struct store *s, struct span gid, struct decision_name *out,
+				     struct err *err);
+
+/* The arguments are valid during the call. */
+typedef void decision_fn(void *arg, struct span name, struct span value);
+
+/* Call `each` with the ID and the description of every unfinished transaction. */
+enum store_result decision_list(struct store *s, decision_fn *each, void *arg, struct err *err);
+
+/* Call `each` with the address of every server that has retained transactions. */
+enum store_result decision_list_participants(struct store *s, decision_fn *each, void *arg,
+					     struct err *err);
+
+#endif

@@ -1,0 +1,89 @@
+/*
+ * Renewal at a third of the time, so that two attempts may fail.
+ */
+#include "client/recipes/lease.h"
+
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	RENEWALS = 3, /* in the time of a lease */
+	AGAIN_MS = 100 /* after a failure */
+};
+
+static uint64_t until(uint64_t point_ms)
+{
+	uint64_t now = clock_now_ms();
+
+	return point_ms > now ? point_ms - now : 0;
+}
+
+/* The store has heard of the lease at sent_ms or later. */
+static void count_from(struct lease *l, uint64_t sent_ms)
+{
+	uint64_t time_ms = l->ttl_s > l->spare_s ? (l->ttl_s - l->spare_s) * 1000 : 0;
+
+	l->deadline_ms = sent_ms + time_ms;
+	l->renewal_ms = sent_ms + time_ms / RENEWALS;
+}
+
+void lease_spare(struct lease *l, uint64_t spare_s)
+{
+	uint64_t sent_ms = l->deadline_ms - (l->ttl_s - l->spare_s) * 1000;
+
+	l->spare_s = spare_s;
+	count_from(l, sent_ms);
+}
+
+enum store_result lease_grant(struct lease *l, struct store *s, uint64_t ttl_s, struct err *err)
+{
+	uint64_t sent_ms = clock_now_ms();
+	enum store_result result;
+
+	*l = (struct lease){ .store = s, .ttl_s = ttl_s };
+	result = store_lease_grant(s, &l->ttl_s, &l->id, err);
+	if (result == STORE_DONE)
+		count_from(l, sent_ms);
+	return result;
+}
+
+static enum store_result renew(struct lease *l, struct err *err)
+{
+	uint64_t sent_ms = clock_now_ms(), ttl_s;
+	enum store_result result = store_lease_renew(l->store, l->id, &ttl_s, err);
+
+	if (result == STORE_DONE && ttl_s == 0) {
+		l->deadline_ms = 0;
+		err_set(err, 0, "the lease has ended");
+		return STORE_REFUSED;
+	}
+	if (result == STORE_DONE) {
+		l->ttl_s = ttl_s;
+		count_from(l, sent_ms);
+	} else {
+		l->renewal_ms = clock_now_ms() + AGAIN_MS;
+	}
+	return result;
+}
+
+enum store_result lease_adopt(struct lease *l, struct store *s, uint64_t id, struct err *err)
+{
+	*l = (struct lease){ .store = s, .id = id };
+	return renew(l, err);
+}
+
+uint64_t lease_due_ms(const struct lease *l)
+{
+	return until(l->renewal_ms);
+}
+
+uint64_t lease_left_ms(const struct lease *l)
+{
+	return until(l->deadline_ms);
+}
+
+enum store_result lease_renew_if_due(struct lease *l, struct err *err)
+{
+	return lease_due_ms(l) > 0 ? STORE_DONE : renew(l, err);
+}

@@ -1,0 +1,74 @@
+/*
+ * Costs one more request, a second after the wait began, and only at a terminal: a script that
+ * waits sends none.
+ */
+#include "client/recipes/lock_notice.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	NOTICE_MS = 1000
+};
+
+/* The keys of an election say no more than what its leader wants others to know. */
+static void name_leader(struct lock *l, struct kv_reply *reply)
+{
+	struct kv_op oldest = { .type = KV_OP_RANGE,
+				.range = { .keys = { buf_span(&l->queue), buf_span(&l->queue_end) },
+					   .order = KV_SORT_ASCEND,
+					   .target = KV_SORT_CREATE,
+					   .limit = 1 } };
+
+	if (store_run_op(l->store, oldest, reply, NULL) == STORE_DONE && reply->item_count > 0)
+		log_warning("%s: waits while %.*s leads", l->options.name,
+			    (int)reply->items[0].value.len, reply->items[0].value.data);
+}
+
+static void name_holder(struct lock *l, struct kv_reply *reply)
+{
+	uint64_t now_s = clock_wall_ms() / 1000;
+	struct lock_place *places = NULL;
+	char time[NUM_TEXT_BYTES];
+	size_t count = 0;
+
+	if (lock_queue_read(l->store, l->options.name, reply, &places, &count, NULL) !=
+		    STORE_DONE ||
+	    count == 0 || places[0].token == l->token) {
+		mem_free(places);
+		return;
+	}
+	/* Clocks of hosts differ. */
+	num_format_time(places[0].since_s < now_s ? (now_s - places[0].since_s) * 1000 : 0, time);
+	log_warning("%s: waits for process %" PRIu64 " on %.*s, which came %s ago: %.*s",
+		    l->options.name, places[0].pid, (int)places[0].host.len, places[0].host.data,
+		    time, (int)places[0].command.len, places[0].command.data);
+	mem_free(places);
+}
+
+void lock_notice_wait(struct lock_notice *n, struct lock *l, uint64_t passed_ms,
+		      uint64_t timeout_ms, struct err *err)
+{
+	uint64_t left_ms = passed_ms < NOTICE_MS ? NOTICE_MS - passed_ms : 0;
+	struct kv_reply reply;
+
+	if (!n->is_over && left_ms == 0 && l->state == LOCK_WAITS) {
+		n->is_over = true;
+		if (isatty(STDERR_FILENO)) {
+			kv_reply_init(&reply);
+			if (l->options.is_election)
+				name_leader(l, &reply);
+			else
+				name_holder(l, &reply);
+			kv_reply_release(&reply);
+		}
+	}
+	lock_wait(l, n->is_over || timeout_ms < left_ms ? timeout_ms : left_ms, err);
+}

@@ -1,0 +1,138 @@
+/*
+ * Places as keys and values, and the one rule of who may enter.
+ */
+#include "client/recipes/lock_queue.h"
+
+#include <inttypes.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "codec/hex.h"
+#include "core/kv/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	FIELDS = 7
+};
+
+bool lock_name_is_good(const char *name)
+{
+	size_t size = strlen(name);
+
+	for (size_t i = 0; i < size; i++)
+		if ((unsigned char)name[i] < 0x20 || name[i] == 0x7f)
+			return false;
+	return size > 0 && size <= LIMIT_NAME_BYTES;
+}
+
+/* The number behind the name only tells places apart. */
+static bool parse_key(struct span key, struct lock_place *out)
+{
+	struct span rest = span_from(key, sizeof(LOCK_PREFIX) - 1);
+	size_t tab = span_find(rest, '\t');
+	uint8_t id[8];
+
+	out->key = key;
+	out->name = span_of(rest.data, tab);
+	rest = span_from(rest, tab + 1);
+	return tab > 0 && rest.len == 2 * sizeof(id) && hex_decode(rest, id) == 0;
+}
+
+bool lock_place_parse(const struct kv_item *item, struct lock_place *out)
+{
+	struct span rest = item->value, fields[FIELDS];
+	uint64_t mode, kind;
+
+	*out = (struct lock_place){ .token = item->create_revision, .lease = item->lease };
+	if (!parse_key(item->key, out))
+		return false;
+	for (size_t i = 0; i < FIELDS; i++)
+		if (!span_cut(&rest, '\t', &fields[i]))
+			return false;
+	out->host = fields[3];
+	out->command = fields[6];
+	if (num_parse(fields[0], LOCK_EXCLUSIVE, LOCK_SLOTS, &mode) < 0 ||
+	    num_parse(fields[1], 0, UINT64_MAX, &out->slots) < 0 ||
+	    num_parse(fields[2], LOCK_RUNS, LOCK_BROKEN, &kind) < 0 ||
+	    num_parse(fields[4], 0, UINT64_MAX, &out->pid) < 0 ||
+	    num_parse(fields[5], 0, UINT64_MAX, &out->since_s) < 0)
+		return false;
+	out->mode = (enum lock_mode)mode;
+	out->kind = (enum lock_kind)kind;
+	return true;
+}
+
+void lock_place_write(const struct lock_place *place, struct buf *out)
+{
+	buf_addf(out, "%d\t%" PRIu64 "\t%d\t%.*s\t%" PRIu64 "\t%" PRIu64 "\t", (int)place->mode,
+		 place->slots, (int)place->kind, (int)place->host.len, place->host.data, place->pid,
+		 place->since_s);
+	for (size_t i = 0; i < place->command.len; i++)
+		buf_add_char(out, (unsigned char)place->command.data[i] < 0x20
+					  ? ' '
+					  : place->command.data[i]);
+}
+
+size_t lock_place_needs(const struct lock_place *place, const struct lock_before *before)
+{
+	size_t exclusive = before->counts[LOCK_EXCLUSIVE], shared = before->counts[LOCK_SHARED];
+	size_t slots = before->counts[LOCK_SLOTS];
+
+	switch (place->mode) {
+	case LOCK_EXCLUSIVE:
+		return exclusive + shared + slots;
+	case LOCK_SHARED:
+		return exclusive + slots;
+	case LOCK_SLOTS:
+		return exclusive + shared + (slots < place->slots ? 0 : slots - place->slots + 1);
+	}
+	return exclusive;
+}
+
+static int by_name_and_token(const void *a, const void *b)
+{
+	const struct lock_place *p = a, *q = b;
+	int r = span_compare(p->name, q->name);
+
+	return r != 0 ? r : p->token < q->token ? -1 : p->token > q->token;
+}
+
+static void find_holders(struct lock_place *places, size_t count)
+{
+	struct lock_before before = { { 0 } };
+
+	for (size_t i = 0; i < count; i++) {
+		if (i == 0 || !span_equal(places[i].name, places[i - 1].name))
+			before = (struct lock_before){ { 0 } };
+		places[i].is_holder = lock_place_needs(&places[i], &before) == 0;
+		before.counts[places[i].mode]++;
+	}
+}
+
+enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
+				  struct lock_place **out, size_t *count_out, struct err *err)
+{
+	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_op op = { .type = KV_OP_RANGE };
+	enum store_result result;
+
+	buf_add_str(&prefix, LOCK_PREFIX);
+	if (name != NULL)
+		buf_addf(&prefix, "%s\t", name);
+	op.range.keys = store_prefix(buf_span(&prefix), &end);
+	result = store_run_op(s, op, reply, err);
+	buf_release(&prefix);
+	buf_release(&end);
+	if (result != STORE_DONE)
+		return result;
+	*out = mem_zalloc(reply->item_count + 1, sizeof((*out)[0]));
+	*count_out = 0;
+	for (size_t i = 0; i < reply->item_count; i++)
+		if (lock_place_parse(&reply->items[i], &(*out)[*count_out]))
+			++*count_out;
+	qsort(*out, *count_out, sizeof((*out)[0]), by_name_and_token);
+	find_holders(*out, *count_out);
+	return STORE_DONE;
+}

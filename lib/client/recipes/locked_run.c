@@ -1,0 +1,448 @@
+/*
+ * One thread. It sleeps in the store's waits, which a signal or the end of the command interrupts.
+ * So renewing the lease, passing on signals and noticing the end never wait for each other, and
+ * nothing polls.
+ */
+#include "client/recipes/locked_run.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/epoll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "client/recipes/lock_notice.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/supervisor.h"
+
+#include "base/banned.h"
+
+enum {
+	MARGIN_PART = 5, /* of the lease: for the kill itself, and clocks of different speed */
+	MARGIN_MIN_MS = 200,
+	MARGIN_MAX_MS = 2000,
+	GRACE_PART = 4,
+	RETRY_PAUSE_MS = 250, /* while the store is unavailable */
+	VARIABLES = 6,
+	VARIABLE_BYTES = LIMIT_NAME_BYTES + 32,
+	COMMAND_BYTES = 200 /* of it are shown to others */
+};
+
+const char *const hold_leftovers[] = { "wait", "leave", "kill", NULL };
+
+static const int passed_on[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
+
+struct holding {
+	const struct hold_options *options;
+	struct hold_result *result;
+	struct store *store;
+	struct supervisor *supervisor;
+	struct lock lock;
+	sigset_t mask; /* as it was */
+	int signals, wake; /* a signalfd; an epoll descriptor of it and the supervisor */
+	int liveness_fd; /* of the store: others see by it that the supervisor has ended */
+	uint64_t slot; /* of LOCK_SLOTS */
+	uint64_t supervisor_deadline_ms, kill_ms; /* that the supervisor knows; what came of it */
+	bool is_cut; /* the command was told to end before its time */
+};
+
+/* --- Signals. */
+
+static int catch_signals(struct holding *h)
+{
+	struct sigaction now;
+	sigset_t caught, blocked;
+
+	sigemptyset(&caught);
+	for (size_t i = 0; i < sizeof(passed_on) / sizeof(passed_on[0]); i++)
+		if (sigaction(passed_on[i], NULL, &now) == 0 && now.sa_handler != SIG_IGN)
+			sigaddset(&caught, passed_on[i]);
+	blocked = caught;
+	sigaddset(&blocked, SIGPIPE); /* a command need not read what it is told */
+	(void)sigprocmask(SIG_BLOCK, &blocked, &h->mask); /* the set is a good one */
+	h->signals = signalfd(-1, &caught, SFD_CLOEXEC | SFD_NONBLOCK);
+	return h->signals < 0 ? -errno : 0;
+}
+
+/* The next signal that came, or 0. One that was typed the command has too. */
+static int next_signal(struct holding *h, bool *is_typed)
+{
+	struct signalfd_siginfo info;
+
+	if (fd_read(h->signals, &info, sizeof(info)) != sizeof(info))
+		return 0;
+	*is_typed = info.ssi_code == SI_KERNEL;
+	return (int)info.ssi_signo;
+}
+
+/* --- Getting ready. */
+
+static int watch(struct holding *h, int fd)
+{
+	struct epoll_event event = { .events = EPOLLIN };
+
+	return epoll_ctl(h->wake, EPOLL_CTL_ADD, fd, &event) < 0 ? -errno : 0;
+}
+
+static int open_store(struct holding *h)
+{
+	return store_open_options(&h->store, h->options->store, h->options->standard,
+				  &h->result->err);
+}
+
+/* First of all, while this process is small; but a store on this host must have been begun. */
+static int open_supervisor(struct holding *h)
+{
+	static const enum supervisor_leftovers leftovers[] = { SUPERVISOR_LEAVE_DAEMONS,
+							       SUPERVISOR_WAIT, SUPERVISOR_LEAVE,
+							       SUPERVISOR_KILL };
+	struct supervisor_config config = { .argv = h->options->argv,
+					    .mask = h->mask,
+					    .leftovers = leftovers[h->options->leftovers + 1],
+					    .grace_ms = h->options->grace_ms };
+	int r = 0;
+
+	h->liveness_fd = store_options_liveness(h->options->store, h->options->standard);
+	if (h->liveness_fd == -ENOENT) {
+		r = open_store(h);
+		h->liveness_fd = store_options_liveness(h->options->store, h->options->standard);
+	}
+	config.liveness_fd = h->liveness_fd;
+	return r < 0 ? r : supervisor_open(&h->supervisor, &config, &h->result->err);
+}
+
+static int open_all(struct holding *h)
+{
+	int r = catch_signals(h);
+
+	if (r == 0)
+		r = open_supervisor(h);
+	if (r == 0) {
+		h->wake = epoll_create1(EPOLL_CLOEXEC);
+		r = h->wake < 0 ? -errno : watch(h, h->signals);
+	}
+	if (r == 0)
+		r = watch(h, supervisor_fd(h->supervisor));
+	if (r == 0 && h->store == NULL)
+		r = open_store(h);
+	if (r == 0) {
+		store_wake_on(h->store, h->wake);
+		store_set_liveness(h->store, h->liveness_fd);
+	}
+	return r;
+}
+
+static void close_all(struct holding *h)
+{
+	static const struct timespec now;
+	sigset_t pipe;
+
+	store_free(h->store); /* meanwhile the processes of the supervisor end */
+	supervisor_free(h->supervisor);
+	(void)fd_close(h->wake); /* none holds data */
+	(void)fd_close(h->signals);
+	(void)fd_close(h->liveness_fd);
+	/* A command that did not read what it was told has left a signal that would strike now. */
+	sigemptyset(&pipe);
+	sigaddset(&pipe, SIGPIPE);
+	(void)sigtimedwait(&pipe, NULL, &now);
+	(void)sigprocmask(SIG_SETMASK, &h->mask, NULL);
+}
+
+/* --- Waiting for the lock. */
+
+static bool stop(struct holding *h, enum hold_end end, unsigned code)
+{
+	h->result->end = end;
+	h->result->code = code;
+	return false;
+}
+
+static bool acquire_slot(struct holding *h)
+{
+	if (h->options->lock.mode == LOCK_SLOTS)
+		h->result->store = lock_acquire_slot(&h->lock, &h->slot, &h->result->err);
+	return h->result->store == STORE_DONE;
+}
+
+/*
+ * Return whether to retry after the store failed. Without a time limit, a store that has never
+ * answered is reported at once, because the likely cause is a wrong address and not an outage.
+ */
+static bool may_retry(const struct holding *h, bool has_answered, uint64_t passed_ms)
+{
+	enum store_result result = h->result->store;
+
+	if (passed_ms >= h->options->wait_ms || result == STORE_LOST || result == STORE_DENIED)
+		return false;
+	return has_answered || (h->options->wait_ms != UINT64_MAX &&
+				(result == STORE_UNAVAILABLE || result == STORE_UNKNOWN));
+}
+
+/* Return true once the lock is held. A waiter whose lease expires joins the queue again. */
+static bool acquire(struct holding *h)
+{
+	uint64_t start_ms = clock_now_ms(), wait_ms = h->options->wait_ms, passed_ms = 0;
+	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
+	struct hold_result *result = h->result;
+	struct lock_notice notice = { 0 };
+	struct lock *l = &h->lock;
+	struct supervisor_result ended;
+	bool is_typed, was_there = false, is_wait_reported = false;
+
+	for (;; passed_ms = clock_now_ms() - start_ms) {
+		int number;
+
+		if (l->state == LOCK_ENDED) {
+			lock_release(l);
+			result->store = lock_enter(l, h->store, &h->options->lock, &result->err);
+			was_there = was_there || result->store == STORE_DONE;
+		}
+		number = next_signal(h, &is_typed);
+		if (number != 0)
+			return stop(h, HOLD_STOPPED, 128U + (unsigned)number);
+		if (supervisor_has_ended(h->supervisor, &ended)) {
+			result->error = ended.error;
+			return stop(h,
+				    ended.end == SUPERVISOR_NOT_RUN ? HOLD_NOT_RUN : HOLD_STOPPED,
+				    ended.code);
+		}
+		if (result->store != STORE_DONE) {
+			if (!may_retry(h, was_there, clock_now_ms() - start_ms))
+				return stop(h, HOLD_FAILED, 0);
+			if (!is_wait_reported && isatty(STDERR_FILENO))
+				log_warning("waiting for the store: %s", result->err.text);
+			is_wait_reported = true;
+			l->state = LOCK_ENDED;
+			(void)poll(&wake, 1, RETRY_PAUSE_MS);
+			continue;
+		}
+		if (l->state == LOCK_HELD && acquire_slot(h))
+			return true;
+		if (l->state == LOCK_HELD)
+			continue;
+		if (l->state == LOCK_TOLD) /* broken before this process knew that it has it */
+			return stop(h, HOLD_LOST, 0);
+		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITS && passed_ms >= wait_ms))
+			return stop(h, HOLD_BUSY, 0);
+		lock_notice_wait(&notice, l, passed_ms, wait_ms - passed_ms, &result->err);
+	}
+}
+
+/* --- Holding it. */
+
+/* Moves the end of the command on, behind the lease. */
+static void follow_lease(struct holding *h)
+{
+	const struct lease *lease = &h->lock.lease;
+	uint64_t time_ms = (lease->ttl_s - lease->spare_s) * 1000, margin_ms, grace_ms, kill_ms;
+	char line[VARIABLE_BYTES];
+
+	if (lease->deadline_ms == h->supervisor_deadline_ms || lease->deadline_ms == 0)
+		return;
+	h->supervisor_deadline_ms = lease->deadline_ms;
+	margin_ms = time_ms / MARGIN_PART;
+	margin_ms = margin_ms < MARGIN_MIN_MS ? MARGIN_MIN_MS : margin_ms;
+	margin_ms = margin_ms > MARGIN_MAX_MS ? MARGIN_MAX_MS : margin_ms;
+	grace_ms = h->options->grace_ms;
+	grace_ms = grace_ms > time_ms / GRACE_PART ? time_ms / GRACE_PART : grace_ms;
+	kill_ms = lease->deadline_ms - margin_ms;
+	supervisor_extend(h->supervisor, kill_ms - grace_ms, kill_ms);
+	(void)snprintf(line, sizeof(line), "%" PRIu64 "\n", kill_ms);
+	supervisor_say(h->supervisor, line);
+	h->kill_ms = kill_ms;
+}
+
+/*
+ * The lease is gone, so somebody else may hold the lock: nothing can be waited for. Or somebody
+ * wants it: then there is time to end well.
+ */
+static void end_command_now(struct holding *h)
+{
+	uint64_t now_ms = clock_now_ms();
+	uint64_t kill_ms = h->lock.state == LOCK_ENDED ? now_ms : now_ms + h->options->grace_ms;
+
+	h->is_cut = true;
+	kill_ms = kill_ms < h->kill_ms ? kill_ms : h->kill_ms;
+	/* Who was stopped meanwhile comes too late even for that. */
+	supervisor_extend(h->supervisor, now_ms < kill_ms ? now_ms : kill_ms, kill_ms);
+}
+
+static void start(struct holding *h)
+{
+	char texts[VARIABLES][VARIABLE_BYTES];
+	const char *variables[VARIABLES + 2] = { texts[0], texts[1], texts[2], texts[3], texts[4] };
+	size_t count = VARIABLES - 1;
+	const char *kind = h->options->lock.is_election ? "ELECT" : "DLOCK";
+	bool has_slot = h->options->lock.mode == LOCK_SLOTS;
+	int null;
+
+	follow_lease(h);
+	(void)snprintf(texts[0], VARIABLE_BYTES, "%s_NAME=%s", kind, h->options->lock.name);
+	(void)snprintf(texts[1], VARIABLE_BYTES, "%s_TOKEN=%" PRIu64, kind, h->lock.token);
+	(void)snprintf(texts[2], VARIABLE_BYTES, "%s_DEADLINE=%" PRIu64, kind, h->kill_ms);
+	(void)snprintf(texts[3], VARIABLE_BYTES, "%s_LEASE_FD=%d", kind,
+		       supervisor_line_fd(h->supervisor));
+	(void)snprintf(texts[4], VARIABLE_BYTES, "%s_LEASE=%" PRIu64, kind, h->lock.lease.id);
+	(void)snprintf(texts[5], VARIABLE_BYTES, "DLOCK_SLOT=%" PRIu64, h->slot);
+	if (has_slot)
+		variables[count++] = texts[5];
+	if (!h->options->store->passes_credentials)
+		variables[count++] = STORE_USER_VARIABLE;
+	supervisor_run(h->supervisor, variables);
+	/* The ends of its pipes are the command's to close. */
+	null = fd_open("/dev/null", O_RDWR, 0);
+	(void)dup2(null, STDIN_FILENO);
+	(void)dup2(null, STDOUT_FILENO);
+	(void)fd_close(null); /* nothing was written */
+}
+
+static void follow_command(struct holding *h, struct supervisor_result *ended)
+{
+	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
+	bool is_typed;
+	int number;
+
+	while (!supervisor_has_ended(h->supervisor, ended)) {
+		uint64_t left_ms = supervisor_left_ms(h->supervisor);
+		const char *names = supervisor_waits_for(h->supervisor);
+
+		if (names != NULL)
+			log_warning("%s: waits for processes that the command left: %s "
+				    "(--leftovers leave goes on without them)",
+				    h->options->lock.name, names);
+
+		while ((number = next_signal(h, &is_typed)) != 0)
+			supervisor_signal(h->supervisor, number, is_typed);
+		if (h->is_cut) {
+			(void)poll(&wake, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
+			continue;
+		}
+		h->result->err.text[0] = '\0'; /* what went wrong before is over */
+		lock_wait(&h->lock, left_ms, &h->result->err);
+		if (h->lock.state == LOCK_HELD)
+			follow_lease(h);
+		else
+			end_command_now(h);
+	}
+}
+
+static void run(struct holding *h)
+{
+	struct hold_result *result = h->result;
+	struct supervisor_result ended;
+
+	result->token = h->lock.token;
+	start(h);
+	follow_command(h, &ended);
+	result->code = ended.code;
+	result->left = ended.left;
+	memcpy(result->names, ended.names, sizeof(result->names));
+	result->error = ended.error;
+	result->end = ended.end == SUPERVISOR_DONE      ? HOLD_RAN
+		      : ended.end == SUPERVISOR_NOT_RUN ? HOLD_NOT_RUN
+							: HOLD_LOST;
+}
+
+static void release_lock(struct holding *h)
+{
+	uint64_t held_ms = clock_now_ms() - h->lock.held_ms, least_ms = h->options->least_ms;
+	uint64_t deadline_ms = h->lock.lease.deadline_ms, now_ms;
+	struct hold_result *result = h->result;
+
+	/* What a command that was killed has set going may go on: the delay is for it. */
+	if (result->end == HOLD_LOST && result->token != 0 && h->options->lock.delay_s > 0)
+		lock_release(&h->lock);
+	else if (result->end == HOLD_RAN && held_ms < least_ms)
+		result->is_released = lock_keep(&h->lock, (least_ms - held_ms + 999) / 1000,
+						&result->kept_err) == STORE_DONE;
+	else
+		result->is_released = lock_leave(&h->lock, &result->kept_err) == STORE_DONE;
+	now_ms = clock_now_ms();
+	result->expires_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+}
+
+static void name_command(char *const *argv, struct buf *out)
+{
+	for (size_t i = 0; argv[i] != NULL && buf_left(out) > 1; i++) {
+		size_t size = strlen(argv[i]);
+
+		if (i > 0)
+			buf_add_char(out, ' ');
+		buf_add(out, span_of(argv[i], size < buf_left(out) ? size : buf_left(out)));
+	}
+}
+
+void hold_run(const struct hold_options *options, struct hold_result *out)
+{
+	struct buf command = BUF_INIT(COMMAND_BYTES);
+	struct hold_options all = *options;
+	struct holding h = {
+		.options = &all, .result = out, .signals = -1, .wake = -1, .liveness_fd = -1
+	};
+
+	*out = (struct hold_result){ .is_released = true };
+	name_command(options->argv, &command);
+	all.lock.command = command.data == NULL ? "" : command.data;
+	h.lock.state = LOCK_ENDED;
+	out->error = open_all(&h);
+	all.lock.outlives_process = h.liveness_fd < 0;
+	if (out->error < 0) {
+		(void)stop(&h, HOLD_FAILED, 0);
+		out->store = STORE_UNAVAILABLE;
+	} else if (acquire(&h)) {
+		run(&h);
+	}
+	if (h.store != NULL)
+		release_lock(&h);
+	buf_release(&command);
+	close_all(&h);
+}
+
+enum exit_code hold_report(const struct hold_options *options, const struct hold_result *result)
+{
+	const char *name = options->lock.name;
+	struct err err;
+
+	if (!result->is_released)
+		log_warning("cannot release %s: %s; it expires in %" PRIu64 " s", name,
+			    result->kept_err.text, (result->expires_ms + 999) / 1000);
+	switch (result->end) {
+	case HOLD_RAN:
+		if (result->left > 0 && result->names[0] != '\0')
+			log_warning("%s: the command left running: %s", name, result->names);
+		else if (result->left > 0)
+			log_warning("%s: the command left %u processes behind, which were ended",
+				    name, result->left);
+		return (enum exit_code)result->code;
+	case HOLD_STOPPED:
+		return (enum exit_code)result->code;
+	case HOLD_BUSY:
+		return EXIT_RETRY;
+	case HOLD_FAILED:
+		log_error("%s: the command was not run: %s", name, result->err.text);
+		return result->error < 0 ? store_open_exit(result->error)
+		       : result->store == STORE_REFUSED || result->store == STORE_UNKNOWN
+			       ? EXIT_UNAVAILABLE
+			       : store_exit(result->store);
+	case HOLD_NOT_RUN:
+		err_set_errno(&err, result->error);
+		log_error("%s: cannot run %s: %s", options->lock.name, options->argv[0], err.text);
+		return exit_not_run(result->error);
+	case HOLD_LOST:
+		log_error("%s: the %s was lost, and the command %s%s%s", name,
+			  options->lock.is_election ? "lead" : "lock",
+			  result->token == 0 ? "was not run" : "ended",
+			  result->token == 0 || result->err.text[0] == '\0' ? "" : ": ",
+			  result->token == 0 ? "" : result->err.text);
+		return EXIT_LOST;
+	}
+	return EXIT_INTERNAL;
+}

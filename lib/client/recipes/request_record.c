@@ -1,0 +1,401 @@
+/*
+ * Each change is a transaction on the revision of the one before. So of two processes that start,
+ * or one that comes back late, only one succeeds.
+ */
+#include "client/recipes/request_record.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/num.h"
+#include "client/pages.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	LINE_BYTES = 256,
+	NUMBERS = 5, /* in a line */
+	UNKNOWN_MAX = 5 /* lost answers in a row */
+};
+
+const char *const request_state_names[] = {
+	[REQUEST_NONE] = "none",     [REQUEST_RUNNING] = "running", [REQUEST_CRASHED] = "crashed",
+	[REQUEST_FAILED] = "failed", [REQUEST_DONE] = "done",       [REQUEST_FOREIGN] = "foreign",
+};
+
+void request_record_init(struct request_record *r, struct store *s, const char *kind,
+			 const char *key)
+{
+	struct buf *keys[] = { &r->key, &r->out_key, &r->err_key, &r->run_key };
+	static const char *const suffixes[] = { "", "-out", "-err", "-run" };
+
+	*r = (struct request_record){ .store = s };
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+		buf_init(keys[i], LIMIT_KV_KEY_BYTES);
+		buf_addf(keys[i], "holdfast/%s%s/%s", kind, suffixes[i], key);
+	}
+	kv_reply_init(&r->reply);
+}
+
+void request_record_release(struct request_record *r)
+{
+	struct buf *all[] = { &r->key, &r->out_key, &r->err_key, &r->run_key, &r->out, &r->err };
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		buf_release(all[i]);
+	kv_reply_release(&r->reply);
+}
+
+/* --- The line of text. */
+
+/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT HOST:PID UNTIL" */
+static void write_line(char line[static LINE_BYTES], const struct request_record *r)
+{
+	(void)snprintf(line, LINE_BYTES,
+		       "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %s %" PRIu64,
+		       request_state_names[r->state], r->print, r->code, r->time_s, r->is_cut,
+		       r->attempt, r->where, r->until_s);
+}
+
+static enum request_state state_of(struct span word)
+{
+	static const enum request_state written[] = { REQUEST_RUNNING, REQUEST_FAILED,
+						      REQUEST_DONE };
+
+	for (size_t i = 0; i < sizeof(written) / sizeof(written[0]); i++)
+		if (span_equal(word, span_str(request_state_names[written[i]])))
+			return written[i];
+	return REQUEST_FOREIGN;
+}
+
+/* Whether a run still goes on is not known then. */
+static void read_line(struct span line, struct request_record *r)
+{
+	uint64_t numbers[NUMBERS] = { 0 };
+	struct span word = { 0 };
+	enum request_state state;
+
+	r->state = REQUEST_FOREIGN;
+	(void)span_word(&line, &word); /* none is no state */
+	state = state_of(word);
+	for (size_t i = 0; i < NUMBERS; i++)
+		if (!span_word(&line, &word) || num_parse(word, 0, UINT64_MAX, &numbers[i]) < 0)
+			return;
+	if (!span_word(&line, &word))
+		return;
+	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)word.len, word.data);
+	r->until_s = 0; /* earlier versions did not say it */
+	if (span_word(&line, &word) && num_parse(word, 0, UINT64_MAX, &r->until_s) < 0)
+		return;
+	r->print = numbers[0];
+	r->code = numbers[1];
+	r->time_s = numbers[2];
+	r->is_cut = numbers[3] != 0;
+	r->attempt = numbers[4];
+	r->state = state;
+}
+
+/* --- Reading. */
+
+static struct kv_op get_of(const struct buf *key)
+{
+	return (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = buf_span(key) };
+}
+
+static const struct kv_item *item_of(const struct request_record *r, size_t result)
+{
+	const struct kv_result *found = &r->reply.results[result];
+
+	return found->item_count == 0 ? NULL : &r->reply.items[found->first_item];
+}
+
+static void copy_output(const struct kv_item *item, struct buf *out)
+{
+	buf_release(out);
+	buf_init(out, LIMIT_REPLY_BYTES);
+	if (item != NULL)
+		buf_add(out, item->value);
+}
+
+enum store_result request_record_read(struct request_record *r, bool wants_output)
+{
+	struct kv_program p = { 0 };
+	const struct kv_item *item;
+	enum store_result result;
+
+	kv_program_add_op(
+		&p, (struct kv_op){ .type = KV_OP_TXN, .txn.success_count = wants_output ? 4 : 2 });
+	kv_program_add_op(&p, get_of(&r->key));
+	kv_program_add_op(&p, get_of(&r->run_key));
+	if (wants_output) {
+		kv_program_add_op(&p, get_of(&r->out_key));
+		kv_program_add_op(&p, get_of(&r->err_key));
+	}
+	result = store_run(r->store, &p, &r->reply, &r->why);
+	kv_program_release(&p);
+	if (result != STORE_DONE)
+		return result;
+	r->read_revision = r->reply.revision;
+	item = item_of(r, 1);
+	r->revision = item == NULL ? 0 : item->mod_revision;
+	r->lease = item == NULL ? 0 : item->lease;
+	r->state = REQUEST_NONE;
+	r->attempt = 0;
+	if (item != NULL)
+		read_line(item->value, r);
+	if (r->state == REQUEST_RUNNING && item_of(r, 2) == NULL)
+		r->state = REQUEST_CRASHED;
+	if (wants_output) {
+		copy_output(item_of(r, 3), &r->out);
+		copy_output(item_of(r, 4), &r->err);
+	}
+	return STORE_DONE;
+}
+
+/* This key goes when the run is done, and when who ran it is gone. */
+enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms)
+{
+	struct store_watch_options options = { .keys.key = buf_span(&r->run_key),
+					       .from_revision = r->read_revision + 1,
+					       .is_of_end = true };
+	struct store_watch *w = NULL;
+	struct store_events events;
+	enum store_result result = store_watch_open(r->store, &options, &w, &r->why);
+
+	if (result == STORE_DONE)
+		result = store_watch_next(w, timeout_ms, &events, &r->why);
+	store_watch_free(w);
+	return result;
+}
+
+/* --- Changes. */
+
+static void add_put(struct kv_program *p, const struct buf *key, struct span value, uint64_t lease)
+{
+	kv_program_add_op(
+		p,
+		(struct kv_op){ .type = KV_OP_PUT,
+				.put = { .key = buf_span(key), .value = value, .lease = lease } });
+}
+
+static void add_delete(struct kv_program *p, const struct buf *key)
+{
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_DELETE, .del.keys.key = buf_span(key) });
+}
+
+/* What a change makes of the record; by the lease, on one key or the other, it is known again. */
+struct expected {
+	char line[LINE_BYTES]; /* empty: nothing, it is deleted */
+	uint64_t lease;
+};
+
+/* Whether the record is as an earlier attempt would have made it. */
+static bool is_stored(const struct request_record *r, const struct expected *expected)
+{
+	const struct kv_item *key = item_of(r, 1), *run_key = item_of(r, 2);
+
+	if (key == NULL || expected->line[0] == '\0')
+		return key == NULL && expected->line[0] == '\0';
+	return span_equal(key->value, span_str(expected->line)) &&
+	       (run_key == NULL ? key->lease : run_key->lease) == expected->lease;
+}
+
+/*
+ * Runs a transaction that needs the record as it was read. When the answer gets lost it is sent
+ * again: the condition holds for one of the attempts at most, and where it does not the record
+ * tells whether it was for an earlier one.
+ */
+static enum store_result commit(struct request_record *r, struct kv_program *p,
+				const struct expected *expected, bool *is_ours)
+{
+	const struct kv_item *key;
+	enum store_result result;
+	unsigned unknown = 0;
+
+	p->ops[0].txn.compare_count = 1;
+	p->ops[0].txn.success_count = (uint32_t)p->op_count - 1;
+	p->ops[0].txn.failure_count = 2;
+	kv_program_add_op(p, get_of(&r->key));
+	kv_program_add_op(p, get_of(&r->run_key));
+	kv_program_add_compare(p, (struct kv_compare){ .keys.key = buf_span(&r->key),
+						       .target = KV_COMPARE_MOD,
+						       .number = (int64_t)r->revision });
+	do
+		result = store_run(r->store, p, &r->reply, &r->why);
+	while (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX);
+	kv_program_release(p);
+	if (result != STORE_DONE)
+		return unknown > 0 ? STORE_UNKNOWN : result;
+	*is_ours = r->reply.results[0].succeeded || (unknown > 0 && is_stored(r, expected));
+	if (!*is_ours)
+		return STORE_DONE;
+	key = r->reply.results[0].succeeded ? NULL : item_of(r, 1);
+	r->revision = key == NULL ? r->reply.revision : key->mod_revision;
+	return STORE_DONE;
+}
+
+/* Of no key any more; where that fails it ends by itself. */
+static void end_lease(struct request_record *r, uint64_t lease)
+{
+	struct err err;
+
+	if (lease != 0)
+		(void)store_lease_revoke(r->store, lease, &err);
+}
+
+static void set_where(struct request_record *r)
+{
+	char host[REQUEST_WHERE_BYTES - 16] = "";
+
+	(void)gethostname(host, sizeof(host) - 1); /* a name that is too long is cut */
+	(void)snprintf(r->where, sizeof(r->where), "%s:%ld", host, (long)getpid());
+}
+
+enum store_result request_record_start(struct request_record *r, uint64_t print,
+				       const struct lease *lease, bool *is_ours)
+{
+	struct expected expected = { .lease = lease->id };
+	uint64_t old_lease = r->lease;
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	r->state = REQUEST_RUNNING;
+	r->print = print;
+	r->attempt++;
+	r->code = r->until_s = r->lease = 0;
+	r->is_cut = false;
+	set_where(r);
+	r->time_s = clock_wall_ms() / 1000;
+	write_line(expected.line, r);
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
+	add_put(&p, &r->key, span_str(expected.line), 0);
+	add_put(&p, &r->run_key, SPAN_LITERAL("1"), lease->id);
+	add_delete(&p, &r->out_key);
+	add_delete(&p, &r->err_key);
+	result = commit(r, &p, &expected, is_ours);
+	if (result == STORE_DONE && *is_ours)
+		end_lease(r, old_lease);
+	return result;
+}
+
+enum store_result request_record_finish(struct request_record *r, enum request_state state,
+					uint64_t kept_s, bool *is_ours)
+{
+	enum store_result result = STORE_DONE;
+	struct kv_program p = { 0 };
+	struct expected expected = { 0 };
+
+	if (kept_s != 0) {
+		store_own_leases(r->store, STORE_KEYS);
+		result = store_lease_grant(r->store, &kept_s, &expected.lease, &r->why);
+		store_own_leases(r->store, STORE_NOBODY);
+	}
+	if (result != STORE_DONE)
+		return result;
+	r->state = state;
+	r->time_s = clock_wall_ms() / 1000;
+	r->until_s = kept_s == 0 ? 0 : r->time_s + kept_s;
+	write_line(expected.line, r);
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
+	add_put(&p, &r->key, span_str(expected.line), expected.lease);
+	add_put(&p, &r->out_key, buf_span(&r->out), expected.lease);
+	add_put(&p, &r->err_key, buf_span(&r->err), expected.lease);
+	add_delete(&p, &r->run_key);
+	result = commit(r, &p, &expected, is_ours);
+	if (result != STORE_UNKNOWN && (result != STORE_DONE || !*is_ours))
+		end_lease(r, expected.lease);
+	return result;
+}
+
+enum store_result request_record_forget(struct request_record *r, bool *is_ours)
+{
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
+	add_delete(&p, &r->key);
+	add_delete(&p, &r->out_key);
+	add_delete(&p, &r->err_key);
+	add_delete(&p, &r->run_key);
+	result = commit(r, &p, &(struct expected){ .lease = 0 }, is_ours);
+	if (result == STORE_DONE && *is_ours)
+		end_lease(r, r->lease);
+	return result;
+}
+
+/* --- Many of them. */
+
+/* Whoever runs it has a key of its own. */
+static enum store_result see_whether_it_runs(struct store *s, const char *kind, const char *key,
+					     struct request_record *r, struct err *err)
+{
+	struct buf run_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	enum store_result result;
+	struct kv_reply reply;
+
+	buf_addf(&run_key, "holdfast/%s-run/%s", kind, key);
+	kv_reply_init(&reply);
+	result = store_run_op(s, get_of(&run_key), &reply, err);
+	if (result == STORE_DONE && reply.item_count == 0)
+		r->state = REQUEST_CRASHED;
+	kv_reply_release(&reply);
+	buf_release(&run_key);
+	return result;
+}
+
+/* The items of a reply live until the next call on the store, so they are copied first. */
+static enum store_result list_page(struct store *s, const char *kind, const struct kv_reply *reply,
+				   request_record_fn *each, void *arg, struct err *err)
+{
+	size_t prefix_bytes = strlen("holdfast/") + strlen(kind) + 1;
+	enum store_result result = STORE_DONE;
+	struct buf lines = BUF_INIT(LIMIT_REPLY_BYTES);
+	struct span rest, key, line;
+
+	for (size_t i = 0; i < reply->item_count; i++) {
+		buf_add(&lines, span_from(reply->items[i].key, prefix_bytes));
+		buf_add_char(&lines, '\0');
+		buf_add(&lines, reply->items[i].value);
+		buf_add_char(&lines, '\0');
+	}
+	rest = buf_span(&lines);
+	while (result == STORE_DONE && span_cut(&rest, '\0', &key) &&
+	       span_cut(&rest, '\0', &line)) {
+		struct request_record r = { .store = s };
+
+		read_line(line, &r);
+		if (r.state == REQUEST_RUNNING)
+			result = see_whether_it_runs(s, kind, key.data, &r, err);
+		if (result == STORE_DONE && r.state != REQUEST_FOREIGN)
+			each(arg, key.data, &r);
+	}
+	buf_release(&lines);
+	return result;
+}
+
+enum store_result request_record_list(struct store *s, const char *kind, const char *prefix,
+				      request_record_fn *each, void *arg, struct err *err)
+{
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	enum store_result result = STORE_DONE;
+	struct kv_reply reply;
+	struct pages pages;
+
+	buf_addf(&key, "holdfast/%s/%s", kind, prefix);
+	pages = pages_of((struct kv_range){ .keys = store_prefix(buf_span(&key), &end) });
+	kv_reply_init(&reply);
+	while (result == STORE_DONE && !pages.is_over) {
+		result = pages_next(&pages, s, &reply, err);
+		if (result == STORE_DONE)
+			result = list_page(s, kind, &reply, each, arg, err);
+	}
+	kv_reply_release(&reply);
+	pages_release(&pages);
+	buf_release(&key);
+	buf_release(&end);
+	return result;
+}

@@ -1,0 +1,109 @@
+/*
+ * glibc has asked the processor already, and knows whether the system saves the registers of
+ * vectors. GCC's __builtin_cpu_supports would ask again at each start of a program.
+ */
+#include "codec/accel/cpu.h"
+
+#include <errno.h>
+#include <stdatomic.h>
+
+#ifdef __x86_64__
+#include <sys/platform/x86.h>
+#endif
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	IS_KNOWN = 1 << 8 /* beside them: the processor was asked */
+};
+
+/* Bits of enum cpu_extension. */
+static atomic_uint usable;
+
+static const struct {
+	const char *name;
+	unsigned extension;
+} names_known[] = {
+	{ "generic", 0 },         { "sha", CPU_SHA },         { "avx2", CPU_AVX2 },
+	{ "avx512", CPU_AVX512 }, { "vpclmul", CPU_VPCLMUL }, { "gfni", CPU_GFNI },
+};
+
+/* Those that the processor has. */
+static unsigned ask(void)
+{
+	unsigned there = 0;
+#ifdef __x86_64__
+	if (CPU_FEATURE_ACTIVE(SHA) && CPU_FEATURE_ACTIVE(SSE4_1)) /* the kernels use both */
+		there |= CPU_SHA;
+	if (CPU_FEATURE_ACTIVE(AVX2))
+		there |= CPU_AVX2;
+	if (CPU_FEATURE_ACTIVE(AVX512F) && CPU_FEATURE_ACTIVE(AVX512BW))
+		there |= CPU_AVX512;
+	if ((there & CPU_AVX512) != 0 && CPU_FEATURE_ACTIVE(GFNI))
+		there |= CPU_GFNI;
+	if (CPU_FEATURE_ACTIVE(AVX2) && CPU_FEATURE_ACTIVE(VPCLMULQDQ))
+		there |= CPU_VPCLMUL;
+#endif
+	return there;
+}
+
+bool cpu_has(enum cpu_extension extension)
+{
+	unsigned known = atomic_load_explicit(&usable, memory_order_relaxed);
+
+	if (known == 0) {
+		known = ask() | IS_KNOWN;
+		atomic_store_explicit(&usable, known, memory_order_relaxed);
+	}
+	return (known & extension) != 0;
+}
+
+bool cpu_is_zen4(void)
+{
+#ifdef __x86_64__
+	/* Only AMD has SSE4A; VP2INTERSECT came with Zen 5. */
+	return CPU_FEATURE_PRESENT(SSE4A) && CPU_FEATURE_PRESENT(AVX512F) &&
+	       !CPU_FEATURE_PRESENT(AVX512_VP2INTERSECT);
+#else
+	return false;
+#endif
+}
+
+int cpu_restrict(struct span names, struct err *err)
+{
+	unsigned there = ask(), used = 0;
+	struct span name;
+
+	while (span_cut(&names, ',', &name)) {
+		size_t i = 0, count = sizeof(names_known) / sizeof(names_known[0]);
+
+		while (i < count && !span_equal(name, span_str(names_known[i].name)))
+			i++;
+		if (i == count)
+			return err_set(
+				err, -EINVAL,
+				"%.*s is not known: generic, or a list of sha, avx2, avx512, "
+				"vpclmul, gfni",
+				(int)(name.len > 40 ? 40 : name.len), name.data);
+		if ((names_known[i].extension & ~there) != 0)
+			return err_set(err, -ENOTSUP, "this processor has no %s",
+				       names_known[i].name);
+		used |= names_known[i].extension;
+	}
+	atomic_store_explicit(&usable, used | IS_KNOWN, memory_order_relaxed);
+	return 0;
+}
+
+enum exit_code cpu_restrict_tool(const char *tool, const char *value)
+{
+	struct err err;
+	int r = value == NULL ? 0 : cpu_restrict(span_str(value), &err);
+
+	if (r == 0)
+		return EXIT_YES;
+	log_open(tool);
+	log_error("HOLDFAST_CPU: %s", err.text);
+	return r == -ENOTSUP ? EXIT_UNAVAILABLE : EXIT_USAGE;
+}

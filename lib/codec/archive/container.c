@@ -1,0 +1,203 @@
+/*
+ * gzip: RFC 1952. A file is one member or several, and tapes add zeros behind them.
+ */
+#include "codec/archive/container.h"
+
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#include "codec/archive/png.h"
+#include "codec/archive/zip.h"
+#include "codec/crc/crc.h"
+#include "codec/little_endian.h"
+
+#include "base/banned.h"
+
+enum {
+	GZIP_HEAD_BYTES = 10, /* without what the flags announce */
+	GZIP_TAIL_BYTES = 8, /* CRC-32 and size */
+	GZIP_DEFLATE = 8, /* the only method */
+	GZIP_HAS_CRC = 2, /* flags: of the header itself */
+	GZIP_HAS_EXTRA = 4,
+	GZIP_HAS_NAME = 8,
+	GZIP_HAS_COMMENT = 16,
+	GZIP_RESERVED = 0xe0
+};
+
+static const struct {
+	const char *end;
+	enum container_kind kind;
+} names[] = {
+	{ ".gz", CONTAINER_GZIP },  { ".tgz", CONTAINER_GZIP },  { ".svgz", CONTAINER_GZIP },
+	{ ".zz", CONTAINER_ZLIB },  { ".zlib", CONTAINER_ZLIB }, { ".zip", CONTAINER_ZIP },
+	{ ".jar", CONTAINER_ZIP },  { ".war", CONTAINER_ZIP },   { ".apk", CONTAINER_ZIP },
+	{ ".whl", CONTAINER_ZIP },  { ".epub", CONTAINER_ZIP },  { ".docx", CONTAINER_ZIP },
+	{ ".xlsx", CONTAINER_ZIP }, { ".pptx", CONTAINER_ZIP },  { ".odt", CONTAINER_ZIP },
+	{ ".ods", CONTAINER_ZIP },  { ".png", CONTAINER_PNG },
+};
+
+static bool is_gzip_begun(struct span first)
+{
+	return span_starts(first, SPAN_LITERAL("\x1f\x8b"));
+}
+
+/* RFC 1950: deflate, a window of up to 32 KiB, a multiple of 31, and no dictionary. */
+static bool is_zlib_begun(struct span first)
+{
+	const uint8_t *b = (const uint8_t *)first.data;
+
+	return first.len >= 2 && (b[0] & 15) == 8 && b[0] >> 4 <= 7 &&
+	       (b[0] << 8 | b[1]) % 31 == 0 && (b[1] & 32) == 0;
+}
+
+enum container_kind container_kind(struct span name, struct span first, bool guesses)
+{
+	if (is_gzip_begun(first))
+		return CONTAINER_GZIP;
+	if (png_is_begun(first))
+		return CONTAINER_PNG;
+	if (zip_is_begun(first))
+		return CONTAINER_ZIP;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		size_t len = strlen(names[i].end);
+
+		if (name.len > len &&
+		    strncasecmp(name.data + name.len - len, names[i].end, len) == 0)
+			return names[i].kind;
+	}
+	return guesses && is_zlib_begun(first) ? CONTAINER_ZLIB : CONTAINER_OTHER;
+}
+
+/* How many bytes are left. */
+static uint64_t count_rest(struct reader *r, bool *is_padding_out)
+{
+	uint64_t count = 0;
+	struct span bytes;
+
+	*is_padding_out = true;
+	while ((bytes = reader_peek(r, 1)).len > 0) {
+		for (size_t i = 0; i < bytes.len && *is_padding_out; i++)
+			*is_padding_out = bytes.data[i] == 0;
+		count += bytes.len;
+		reader_skip(r, bytes.len);
+	}
+	return count;
+}
+
+/* Passes bytes of a header that its checksum covers. False at the end of the file. */
+static bool pass(struct reader *r, size_t size, uint32_t *crc)
+{
+	struct span bytes = reader_peek(r, size);
+
+	if (bytes.len < size)
+		return false;
+	*crc = crc32(*crc, span_of(bytes.data, size));
+	reader_skip(r, size);
+	return true;
+}
+
+/* The same of a text, with the NUL at its end. */
+static bool pass_text(struct reader *r, uint32_t *crc)
+{
+	for (;;) {
+		struct span bytes = reader_peek(r, 1);
+		size_t size = span_find(bytes, '\0');
+
+		if (size < bytes.len)
+			return pass(r, size + 1, crc);
+		if (bytes.len == 0 || !pass(r, bytes.len, crc))
+			return false;
+	}
+}
+
+static int pass_header(struct reader *r, struct err *err)
+{
+	const char *why = "the header is damaged";
+	struct span head = reader_peek(r, GZIP_HEAD_BYTES);
+	uint32_t crc = 0;
+	unsigned flags;
+	bool is_whole;
+
+	if (head.len < GZIP_HEAD_BYTES || !is_gzip_begun(head) || head.data[2] != GZIP_DEFLATE)
+		return reader_fail(r, err, why);
+	flags = (uint8_t)head.data[3];
+	if ((flags & GZIP_RESERVED) != 0)
+		return reader_fail(r, err, why);
+	is_whole = pass(r, GZIP_HEAD_BYTES, &crc);
+	if ((flags & GZIP_HAS_EXTRA) != 0) {
+		head = reader_peek(r, 2);
+		is_whole = head.len >= 2 && pass(r, 2 + (size_t)little(head.data, 2), &crc);
+	}
+	if ((flags & GZIP_HAS_NAME) != 0)
+		is_whole = is_whole && pass_text(r, &crc);
+	if ((flags & GZIP_HAS_COMMENT) != 0)
+		is_whole = is_whole && pass_text(r, &crc);
+	if (is_whole && (flags & GZIP_HAS_CRC) != 0) {
+		head = reader_peek(r, 2);
+		is_whole = head.len >= 2 && little(head.data, 2) == (crc & UINT16_MAX);
+		reader_skip(r, is_whole ? 2 : 0);
+	}
+	return is_whole ? 0 : reader_fail(r, err, why);
+}
+
+/* One member after the other, to the end or to what is none. */
+static int test_members(struct reader *r, struct inflater *i, struct err *err)
+{
+	uint64_t size = r->source->size;
+	int result;
+
+	do {
+		struct span tail;
+
+		result = pass_header(r, err);
+		if (result < 0)
+			return result;
+		result = inflater_read(i, INFLATE_BARE, r,
+				       size == UINT64_MAX ? size : size - reader_offset(r), err);
+		if (result < 0)
+			return result;
+		tail = reader_peek(r, GZIP_TAIL_BYTES);
+		if (tail.len < GZIP_TAIL_BYTES)
+			return reader_fail(r, err, "the packed data are cut off");
+		if (little(tail.data, 4) != inflater_crc(i))
+			return reader_fail(r, err, "the CRC-32 differs");
+		if (little(tail.data + 4, 4) != (inflater_size(i) & UINT32_MAX))
+			return reader_fail(r, err, "the size differs");
+		reader_skip(r, GZIP_TAIL_BYTES);
+	} while (is_gzip_begun(reader_peek(r, 2)));
+	return 0;
+}
+
+int container_test(enum container_kind kind, struct reader *reader, struct inflater *inflater,
+		   uint64_t *trailing_out, struct err *err)
+{
+	uint64_t trailing;
+	bool is_padding;
+	int r = -ENOTSUP;
+
+	if (reader_peek(reader, 1).len == 0 && reader->error == 0)
+		return err_set(err, kind == CONTAINER_OTHER ? r : -EBADMSG, "is empty");
+	switch (kind) {
+	case CONTAINER_OTHER:
+		return err_set(err, r, "not a gzip, zlib, zip or PNG file");
+	case CONTAINER_GZIP:
+		r = test_members(reader, inflater, err);
+		break;
+	case CONTAINER_ZLIB:
+		r = inflater_read(inflater, INFLATE_ZLIB, reader, reader->source->size, err);
+		break;
+	case CONTAINER_ZIP:
+		return zip_test(reader, inflater, trailing_out, err);
+	case CONTAINER_PNG:
+		r = png_test(reader, inflater, err);
+		break;
+	}
+	if (r < 0)
+		return r;
+	trailing = count_rest(reader, &is_padding);
+	if (reader->error < 0)
+		return err_set_errno(err, reader->error);
+	*trailing_out = kind == CONTAINER_GZIP && is_padding ? 0 : trailing;
+	return 0;
+}

@@ -1,0 +1,136 @@
+/*
+ * A member packs its whole store again and again while it serves, and ISA-L
+ * takes a fraction of the time for it.
+ */
+#include "codec/archive/gz.h"
+
+#include <errno.h>
+#include <zlib.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/accel/isal.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW_GZIP = 15 + 16, /* the largest window, with gzip's head and sums */
+	MEMORY_LEVEL = 8, /* the usual one */
+	BLOCK_BYTES = 1 << 15, /* at least this much is in one that cannot be packed */
+	ROOM_BYTES = 1024, /* heads, sums, and tables */
+};
+
+/* Both take bytes to read without const, and leave them alone. */
+static Bytef *input(struct span s)
+{
+	union {
+		const char *in;
+		Bytef *out;
+	} pointer = { .in = s.data };
+
+	return pointer.out;
+}
+
+/* Both give back how much they have written; there is room for the worst case. */
+static size_t pack_by_isal(const struct isal *isal, struct span bytes, char *room, size_t size)
+{
+	struct isal_zstream *z = mem_alloc(sizeof(*z));
+	size_t written;
+	int r;
+
+	isal->isal_deflate_init(z);
+	z->next_in = input(bytes);
+	z->avail_in = (uint32_t)bytes.len;
+	z->next_out = (uint8_t *)room;
+	z->avail_out = (uint32_t)size;
+	z->gzip_flag = IGZIP_GZIP;
+	z->end_of_stream = 1;
+	z->level = 1;
+	z->level_buf_size = ISAL_DEF_LVL1_DEFAULT;
+	z->level_buf = mem_alloc(z->level_buf_size);
+	r = isal->isal_deflate(z);
+	assert(r == COMP_OK);
+	assert(z->internal_state.state == ZSTATE_END);
+	written = z->total_out;
+	mem_free(z->level_buf);
+	mem_free(z);
+	return written;
+}
+
+static size_t pack_by_zlib(struct span bytes, char *room, size_t size)
+{
+	z_stream z = { .next_in = input(bytes),
+		       .avail_in = (uInt)bytes.len,
+		       .next_out = (Bytef *)room,
+		       .avail_out = (uInt)size };
+	int r = deflateInit2(&z, Z_BEST_SPEED, Z_DEFLATED, WINDOW_GZIP, MEMORY_LEVEL,
+			     Z_DEFAULT_STRATEGY);
+
+	assert(r == Z_OK); /* only without memory */
+	r = deflate(&z, Z_FINISH);
+	assert(r == Z_STREAM_END);
+	(void)deflateEnd(&z); /* it only frees */
+	return z.total_out;
+}
+
+int gz_pack(struct span bytes, struct buf *out)
+{
+	size_t bound = bytes.len + bytes.len / BLOCK_BYTES * 5 + ROOM_BYTES;
+	const struct isal *isal = isal_load();
+	char *room = buf_room(out, bound);
+
+	assert(bytes.len <= UINT32_MAX / 2);
+	if (room == NULL)
+		return -EMSGSIZE;
+	buf_commit(out, isal == NULL ? pack_by_zlib(bytes, room, bound)
+				     : pack_by_isal(isal, bytes, room, bound));
+	return 0;
+}
+
+int gz_unpack(struct span packed, size_t size, struct buf *out)
+{
+	z_stream z = { .next_in = input(packed), .avail_in = (uInt)packed.len };
+	char *room = buf_room(out, size + 1);
+	int r;
+
+	if (room == NULL)
+		return -EMSGSIZE;
+	if (inflateInit2(&z, WINDOW_GZIP) != Z_OK)
+		return -ENOMEM;
+	z.next_out = (Bytef *)room;
+	z.avail_out = (uInt)size + 1; /* one more, to see whether there is more */
+	r = inflate(&z, Z_FINISH);
+	(void)inflateEnd(&z); /* it only frees */
+	if (r != Z_STREAM_END || z.total_out != size || z.avail_in != 0)
+		return -EBADMSG;
+	buf_commit(out, size);
+	return 0;
+}
+
+int gz_unpack_all(struct span packed, struct buf *out)
+{
+	z_stream z = { .next_in = input(packed), .avail_in = (uInt)packed.len };
+	int r = Z_OK;
+
+	assert(packed.len <= UINT32_MAX / 2);
+	if (inflateInit2(&z, WINDOW_GZIP) != Z_OK)
+		return -ENOMEM;
+	while (r == Z_OK || (r == Z_STREAM_END && z.avail_in > 0)) {
+		size_t left = buf_left(out), size = left < BLOCK_BYTES ? left : BLOCK_BYTES;
+
+		if (size == 0) {
+			(void)inflateEnd(&z); /* it only frees */
+			return -EMSGSIZE;
+		}
+		if (r == Z_STREAM_END)
+			(void)inflateReset(&z); /* it cannot fail: the next member */
+		z.next_out = (Bytef *)buf_room(out, size);
+		z.avail_out = (uInt)size;
+		r = inflate(&z, Z_NO_FLUSH);
+		buf_commit(out, size - z.avail_out);
+		for (; r == Z_STREAM_END && z.avail_in > 0 && *z.next_in == 0; z.avail_in--)
+			z.next_in++; /* padding */
+	}
+	(void)inflateEnd(&z); /* it only frees */
+	return r == Z_STREAM_END ? 0 : -EBADMSG;
+}

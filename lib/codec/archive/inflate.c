@@ -1,0 +1,200 @@
+/*
+ * Both libraries check the sums of zlib streams themselves. Those of gzip are left to our caller,
+ * because ISA-L 2.30 takes a header for damaged that has a checksum and comes in two pieces. It
+ * reads ahead, up to eight bytes of the piece in which a stream ends; they are given back.
+ */
+#include "codec/archive/inflate.h"
+
+#include <errno.h>
+#include <zlib.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/accel/isal.h"
+
+#include "base/banned.h"
+
+enum {
+	OUT_BYTES = 128 << 10,
+	ISAL_FROM_BYTES = 64 << 10 /* to load it takes as long as zlib needs for this much */
+};
+
+struct inflater {
+	const struct isal *isal; /* NULL: zlib has this stream */
+	struct inflate_state *state; /* of ISA-L, made at first use */
+	z_stream zlib;
+	bool has_zlib;
+	enum inflate_form form;
+	uint64_t size;
+	uint32_t crc;
+	const char *fault;
+	uint8_t out[OUT_BYTES];
+};
+
+struct inflater *inflater_new(void)
+{
+	return mem_zalloc(1, sizeof(struct inflater));
+}
+
+void inflater_free(struct inflater *i)
+{
+	if (i == NULL)
+		return;
+	if (i->has_zlib)
+		(void)inflateEnd(&i->zlib); /* it only frees */
+	mem_free(i->state);
+	mem_free(i);
+}
+
+static void begin_isal(struct inflater *i)
+{
+	static const uint32_t flags[] = {
+		[INFLATE_ZLIB] = ISAL_ZLIB, [INFLATE_BARE] = ISAL_DEFLATE
+	};
+
+	if (i->state == NULL)
+		i->state = mem_zalloc(1, sizeof(*i->state));
+	i->isal->isal_inflate_init(i->state);
+	i->state->crc_flag = flags[i->form];
+}
+
+static void begin_zlib(struct inflater *i)
+{
+	static const int windows[] = { [INFLATE_ZLIB] = MAX_WBITS, [INFLATE_BARE] = -MAX_WBITS };
+	int r = i->has_zlib ? inflateReset2(&i->zlib, windows[i->form])
+			    : inflateInit2(&i->zlib, windows[i->form]);
+
+	assert(r == Z_OK); /* only without memory */
+	i->has_zlib = true;
+}
+
+void inflater_begin(struct inflater *i, enum inflate_form form, uint64_t packed_size)
+{
+	i->form = form;
+	i->size = 0;
+	i->crc = 0;
+	i->fault = NULL;
+	i->isal = packed_size < ISAL_FROM_BYTES ? NULL : isal_load();
+	if (i->isal != NULL)
+		begin_isal(i);
+	else
+		begin_zlib(i);
+}
+
+static const char *isal_fault(int r)
+{
+	switch (r) {
+	case ISAL_INCORRECT_CHECKSUM:
+		return "the checksum differs";
+	case ISAL_INVALID_WRAPPER:
+	case ISAL_UNSUPPORTED_METHOD:
+		return "the header is damaged";
+	case ISAL_NEED_DICT:
+		return "a dictionary is needed";
+	default:
+		return "the packed data are damaged";
+	}
+}
+
+static enum inflate_result add_by_isal(struct inflater *i, struct span *input)
+{
+	struct inflate_state *s = i->state;
+	size_t size, ahead;
+	int r;
+
+	s->next_in = (uint8_t *)(uintptr_t)input->data; /* it only reads */
+	s->avail_in = (uint32_t)input->len;
+	do {
+		s->next_out = i->out;
+		s->avail_out = OUT_BYTES;
+		r = i->isal->isal_inflate(s);
+		size = OUT_BYTES - s->avail_out;
+		i->size += size;
+		if (i->form == INFLATE_BARE && size > 0)
+			i->crc = i->isal->crc32_gzip_refl(i->crc, i->out, size);
+		if (r != ISAL_DECOMP_OK && r != ISAL_END_INPUT && r != ISAL_OUT_OVERFLOW) {
+			i->fault = isal_fault(r);
+			return INFLATE_DAMAGED;
+		}
+	} while (s->block_state != ISAL_BLOCK_FINISH && (s->avail_in > 0 || s->avail_out == 0));
+	if (s->block_state != ISAL_BLOCK_FINISH) {
+		*input = span_from(*input, input->len);
+		return INFLATE_MORE;
+	}
+	ahead = s->read_in_length > 0 ? (size_t)s->read_in_length / 8 : 0;
+	size = input->len - s->avail_in;
+	*input = span_from(*input, size - (ahead < size ? ahead : size));
+	return INFLATE_END;
+}
+
+static enum inflate_result add_by_zlib(struct inflater *i, struct span *input)
+{
+	z_stream *z = &i->zlib;
+	size_t size;
+	int r;
+
+	z->next_in = (Bytef *)(uintptr_t)input->data; /* it only reads */
+	z->avail_in = (uInt)input->len;
+	do {
+		z->next_out = i->out;
+		z->avail_out = OUT_BYTES;
+		r = inflate(z, Z_NO_FLUSH);
+		size = OUT_BYTES - z->avail_out;
+		i->size += size;
+		if (i->form == INFLATE_BARE && size > 0)
+			i->crc = (uint32_t)crc32(i->crc, i->out, (uInt)size);
+	} while (r == Z_OK && (z->avail_in > 0 || z->avail_out == 0));
+	*input = span_from(*input, input->len - z->avail_in);
+	if (r == Z_STREAM_END)
+		return INFLATE_END;
+	if (r == Z_OK || r == Z_BUF_ERROR) /* it has all there is */
+		return INFLATE_MORE;
+	i->fault = r == Z_NEED_DICT ? "a dictionary is needed"
+		   : z->msg != NULL ? z->msg
+				    : "the packed data are damaged";
+	return INFLATE_DAMAGED;
+}
+
+enum inflate_result inflater_add(struct inflater *i, struct span *input)
+{
+	return i->isal != NULL ? add_by_isal(i, input) : add_by_zlib(i, input);
+}
+
+uint64_t inflater_size(const struct inflater *i)
+{
+	return i->size;
+}
+
+uint32_t inflater_crc(const struct inflater *i)
+{
+	return i->crc;
+}
+
+const char *inflater_fault(const struct inflater *i)
+{
+	return i->fault;
+}
+
+int inflater_read(struct inflater *i, enum inflate_form form, struct reader *from,
+		  uint64_t packed_size, struct err *err)
+{
+	enum inflate_result result = INFLATE_MORE;
+
+	inflater_begin(i, form, packed_size);
+	while (result == INFLATE_MORE) {
+		struct span bytes = reader_peek(from, 1), rest;
+
+		if (from->error < 0)
+			return err_set_errno(err, from->error);
+		if (bytes.len > packed_size)
+			bytes.len = (size_t)packed_size;
+		if (bytes.len == 0)
+			return err_set(err, -EBADMSG, "the packed data are cut off");
+		rest = bytes;
+		result = inflater_add(i, &rest);
+		reader_skip(from, bytes.len - rest.len);
+		if (packed_size != UINT64_MAX)
+			packed_size -= bytes.len - rest.len;
+	}
+	return result == INFLATE_DAMAGED ? reader_fail(from, err, i->fault) : 0;
+}

@@ -1,0 +1,92 @@
+/*
+ * PNG specification (W3C), 5.3: length, type, data, and a CRC-32 over type and data. The data of
+ * all IDAT chunks together are one zlib stream.
+ */
+#include "codec/archive/png.h"
+
+#include <errno.h>
+
+#include "codec/crc/crc.h"
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+enum {
+	HEAD_BYTES = 8, /* length and type */
+	SUM_BYTES = 4,
+	LENGTH_MAX = INT32_MAX
+};
+
+struct image {
+	struct reader *reader;
+	struct inflater *inflater;
+	enum inflate_result data; /* INFLATE_MORE before the first IDAT too */
+};
+
+static const char signature[] = { (char)0x89, 'P', 'N', 'G', '\r', '\n', 0x1a, '\n' };
+
+bool png_is_begun(struct span first)
+{
+	return span_starts(first, span_of(signature, 4));
+}
+
+/* Passes `size` bytes, and gives those of the image to the inflater. */
+static bool pass(struct image *m, uint32_t size, bool is_data, uint32_t *crc)
+{
+	while (size > 0) {
+		struct span bytes = reader_peek(m->reader, 1), rest;
+
+		if (bytes.len == 0)
+			return false;
+		bytes.len = bytes.len < size ? bytes.len : size;
+		*crc = crc32(*crc, bytes);
+		rest = bytes;
+		if (is_data && m->data == INFLATE_MORE)
+			m->data = inflater_add(m->inflater, &rest);
+		reader_skip(m->reader, bytes.len);
+		size -= (uint32_t)bytes.len;
+	}
+	return true;
+}
+
+/* One chunk, whose type is set. */
+static int test_chunk(struct image *m, uint32_t *type, struct err *err)
+{
+	struct wire w = wire_reader(reader_peek(m->reader, HEAD_BYTES));
+	uint32_t length = wire_u32(&w), crc = 0;
+
+	*type = wire_u32(&w);
+	if (wire_error(&w) < 0)
+		return reader_fail(m->reader, err, "the image is cut off");
+	if (length > LENGTH_MAX)
+		return reader_fail(m->reader, err, "the length of a chunk is damaged");
+	reader_skip(m->reader, HEAD_BYTES - sizeof(*type));
+	if (!pass(m, sizeof(*type), false, &crc) ||
+	    !pass(m, length, *type == 0x49444154 /* IDAT */, &crc))
+		return reader_fail(m->reader, err, "the image is cut off");
+	w = wire_reader(reader_peek(m->reader, SUM_BYTES));
+	if (crc != wire_u32(&w))
+		return reader_fail(m->reader, err, "the CRC-32 of a chunk differs");
+	reader_skip(m->reader, SUM_BYTES);
+	return 0;
+}
+
+int png_test(struct reader *reader, struct inflater *inflater, struct err *err)
+{
+	const struct span head = span_of(signature, sizeof(signature));
+	struct image m = { .reader = reader, .inflater = inflater, .data = INFLATE_MORE };
+	uint32_t type = 0;
+	int r = 0;
+
+	if (!span_starts(reader_peek(reader, head.len), head))
+		return reader_fail(reader, err, "the header is damaged");
+	reader_skip(reader, head.len);
+	inflater_begin(inflater, INFLATE_ZLIB, reader->source->size);
+	while (r == 0 && type != 0x49454e44 /* IEND */)
+		r = test_chunk(&m, &type, err);
+	if (r == 0 && m.data == INFLATE_DAMAGED)
+		return err_set(err, -EBADMSG, "image data: %s", inflater_fault(inflater));
+	if (r == 0 && m.data == INFLATE_MORE)
+		return err_set(err, -EBADMSG, "image data: cut off");
+	return r;
+}

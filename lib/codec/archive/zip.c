@@ -1,0 +1,339 @@
+/*
+ * PKWARE's APPNOTE.TXT 6.3, sections 4.3 to 4.5. What stands before the first entry, as in an
+ * archive that unpacks itself, moves all offsets; the directory ends where its end record begins,
+ * and that tells by how much.
+ *
+ * Entries that share their packed data make a small archive unpack to anything. They must fit into
+ * the file side by side, or nothing of what is left is unpacked.
+ */
+#include "codec/archive/zip.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "codec/archive/container.h"
+#include "codec/crc/crc.h"
+#include "codec/little_endian.h"
+
+#include "base/banned.h"
+
+enum {
+	END_BYTES = 22, /* of the end record, without its comment */
+	COMMENT_BYTES_MAX = UINT16_MAX,
+	END64_BYTES = 56,
+	LOCATOR_BYTES = 20,
+	ENTRY_BYTES = 46, /* in the directory, without name, extra fields and comment */
+	LOCAL_BYTES = 30, /* the same in front of the packed data */
+	EXTRA_HEAD_BYTES = 4,
+	EXTRA_ZIP64 = 1,
+	IS_ENCRYPTED = 1, /* flags */
+	HAS_SUMS_BEHIND = 8, /* the packed data, not before them */
+	STORED = 0, /* methods */
+	DEFLATED = 8
+};
+
+struct zip {
+	struct reader *data;
+	struct inflater *inflater;
+	uint64_t start; /* of the directory */
+	uint64_t shift; /* what is added to offsets */
+	uint64_t count; /* of entries */
+	uint64_t packed; /* bytes of the entries that were read */
+	uint64_t damaged, opaque; /* entries */
+};
+
+struct entry {
+	struct span name;
+	unsigned flags, method;
+	uint32_t crc;
+	uint64_t packed, size, offset;
+};
+
+bool zip_is_begun(struct span first)
+{
+	return span_starts(first, SPAN_LITERAL("PK\3\4")) ||
+	       span_starts(first, SPAN_LITERAL("PK\5\6"));
+}
+
+static int fail(const struct reader *r, struct err *err, const char *why)
+{
+	return r->error < 0 ? err_set_errno(err, r->error) : err_set(err, -EBADMSG, "%s", why);
+}
+
+/* --- Where the directory is. */
+
+/* The last end record; its comment may be cut off, or have something behind it. */
+static const char *find_end(struct span tail)
+{
+	for (size_t at = tail.len < END_BYTES ? 0 : tail.len - END_BYTES + 1; at-- > 0;)
+		if (memcmp(tail.data + at, "PK\5\6", 4) == 0 &&
+		    little(tail.data + at + 20, 2) <= tail.len - at - END_BYTES)
+			return tail.data + at;
+	return NULL;
+}
+
+/* Reads the larger numbers of zip64, where there are some. `end` is where the end record is. */
+static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *err)
+{
+	const char *why = "the zip64 directory is damaged";
+	struct span bytes;
+	uint64_t at;
+
+	if (*end < LOCATOR_BYTES + END64_BYTES)
+		return 0;
+	reader_seek(z->data, *end - LOCATOR_BYTES);
+	bytes = reader_peek(z->data, LOCATOR_BYTES);
+	if (!span_starts(bytes, SPAN_LITERAL("PK\6\7")))
+		return z->data->error < 0 ? err_set_errno(err, z->data->error) : 0;
+	/* It lies right before its locator, or, where it is longer, at the offset there. */
+	at = little(bytes.data + 8, 8);
+	reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
+	bytes = reader_peek(z->data, END64_BYTES);
+	if (!span_starts(bytes, SPAN_LITERAL("PK\6\6"))) {
+		if (at > *end - LOCATOR_BYTES - END64_BYTES)
+			return fail(z->data, err, why);
+		reader_seek(z->data, at);
+		bytes = reader_peek(z->data, END64_BYTES);
+	}
+	if (bytes.len < END64_BYTES || !span_starts(bytes, SPAN_LITERAL("PK\6\6")))
+		return fail(z->data, err, why);
+	*end = reader_offset(z->data);
+	z->count = little(bytes.data + 32, 8);
+	*size = little(bytes.data + 40, 8);
+	z->start = little(bytes.data + 48, 8);
+	return 0;
+}
+
+static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err)
+{
+	uint64_t file_size = z->data->source->size, end, size, trailing;
+	uint64_t tail_size = END_BYTES + COMMENT_BYTES_MAX;
+	struct span tail;
+	const char *found;
+	int r;
+
+	tail_size = tail_size < file_size ? tail_size : file_size;
+	reader_seek(z->data, file_size - tail_size);
+	tail = reader_peek(z->data, tail_size);
+	found = find_end(tail);
+	if (found == NULL)
+		return fail(z->data, err,
+			    "the directory at the end is missing: the file is cut off");
+	end = file_size - tail_size + (uint64_t)(found - tail.data);
+	trailing = file_size - end - END_BYTES - little(found + 20, 2);
+	z->count = little(found + 10, 2);
+	size = little(found + 12, 4);
+	z->start = little(found + 16, 4);
+	r = read_end64(z, &end, &size, err);
+	if (r < 0)
+		return r;
+	if (size > end || z->start > end - size)
+		return fail(z->data, err, "the directory at the end is damaged");
+	z->shift = end - size - z->start;
+	/* A zeroed end record, or that of an inner archive, looks as if a program stood before. */
+	reader_seek(z->data, 0);
+	if (z->shift > 0 && (size == 0 || zip_is_begun(reader_peek(z->data, 4))))
+		return fail(z->data, err,
+			    "the directory at the end is not that of the first entries");
+	z->start += z->shift;
+	*trailing_out = trailing;
+	return 0;
+}
+
+/* --- Its entries. */
+
+/* Numbers of an entry that do not fit into 32 bits stand in an extra field, in this order. */
+static void read_extra(struct span extra, struct entry *e)
+{
+	uint64_t *const numbers[] = { &e->size, &e->packed, &e->offset };
+
+	while (extra.len >= EXTRA_HEAD_BYTES) {
+		size_t size = (size_t)little(extra.data + 2, 2);
+		struct span field = span_from(extra, EXTRA_HEAD_BYTES);
+
+		field.len = field.len < size ? field.len : size;
+		for (size_t i = 0; little(extra.data, 2) == EXTRA_ZIP64 && i < 3; i++) {
+			if (*numbers[i] != UINT32_MAX || field.len < 8)
+				continue;
+			*numbers[i] = little(field.data, 8);
+			field = span_from(field, 8);
+		}
+		extra = span_from(extra, EXTRA_HEAD_BYTES + size);
+	}
+}
+
+static bool is_entry_begun(struct span bytes)
+{
+	return span_starts(bytes, SPAN_LITERAL("PK\1\2"));
+}
+
+/* The next entry; its name is valid until the directory is read on. */
+static int read_entry(struct reader *directory, struct entry *e, struct err *err)
+{
+	struct span bytes = reader_peek(directory, ENTRY_BYTES);
+	size_t name, extra, size;
+
+	if (bytes.len < ENTRY_BYTES || !is_entry_begun(bytes))
+		return fail(directory, err, "the directory at the end is damaged");
+	name = (size_t)little(bytes.data + 28, 2);
+	extra = (size_t)little(bytes.data + 30, 2);
+	size = ENTRY_BYTES + name + extra + (size_t)little(bytes.data + 32, 2);
+	bytes = reader_peek(directory, size);
+	if (bytes.len < size)
+		return fail(directory, err, "the directory at the end is cut off");
+	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name),
+			     .flags = (unsigned)little(bytes.data + 8, 2),
+			     .method = (unsigned)little(bytes.data + 10, 2),
+			     .crc = (uint32_t)little(bytes.data + 16, 4),
+			     .packed = little(bytes.data + 20, 4),
+			     .size = little(bytes.data + 24, 4),
+			     .offset = little(bytes.data + 42, 4) };
+	read_extra(span_of(bytes.data + ENTRY_BYTES + name, extra), e);
+	reader_skip(directory, size);
+	return 0;
+}
+
+/* The reader to the packed data of an entry, behind the copy of its head. */
+static int find_data(struct zip *z, const struct entry *e, struct err *err)
+{
+	struct span head;
+	uint64_t size, crc;
+
+	if (e->offset > z->start - z->shift)
+		return fail(z->data, err, "its offset is damaged");
+	reader_seek(z->data, e->offset + z->shift);
+	head = reader_peek(z->data, LOCAL_BYTES);
+	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
+		return fail(z->data, err, "its header is damaged");
+	if (little(head.data + 8, 2) != e->method)
+		return fail(z->data, err, "its method stands twice, and they differ");
+	crc = little(head.data + 14, 4);
+	if ((e->flags & HAS_SUMS_BEHIND) == 0 && crc != 0 && crc != e->crc)
+		return fail(z->data, err, "its CRC-32 stands twice, and they differ");
+	size = LOCAL_BYTES + little(head.data + 26, 2) + little(head.data + 28, 2);
+	reader_seek(z->data, reader_offset(z->data) + size);
+	if (reader_offset(z->data) > z->start || e->packed > z->start - reader_offset(z->data))
+		return fail(z->data, err, "its size is damaged");
+	return 0;
+}
+
+static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *err)
+{
+	while (size > 0) {
+		struct span bytes = reader_peek(z->data, 1);
+
+		if (bytes.len == 0)
+			return fail(z->data, err, "it is cut off");
+		bytes.len = bytes.len < size ? bytes.len : (size_t)size;
+		*crc = crc32(*crc, bytes);
+		reader_skip(z->data, bytes.len);
+		size -= bytes.len;
+	}
+	return 0;
+}
+
+static int test_entry(struct zip *z, const struct entry *e, struct err *err)
+{
+	uint64_t size = e->packed;
+	uint32_t crc = 0;
+	int r = find_data(z, e, err);
+
+	if (r < 0)
+		return r;
+	if ((e->flags & IS_ENCRYPTED) != 0)
+		return err_set(err, -ENOTSUP, "it is encrypted");
+	if (e->method != STORED && e->method != DEFLATED)
+		return err_set(err, -ENOTSUP, "it is packed by method %u, not by deflate",
+			       e->method);
+	if (e->method == STORED) {
+		r = sum_stored(z, e->packed, &crc, err);
+	} else {
+		r = inflater_read(z->inflater, INFLATE_BARE, z->data, e->packed, err);
+		size = inflater_size(z->inflater);
+		crc = inflater_crc(z->inflater);
+	}
+	if (r < 0)
+		return r;
+	if (size != e->size)
+		return err_set(err, -EBADMSG, "its size differs");
+	return crc == e->crc ? 0 : err_set(err, -EBADMSG, "the CRC-32 differs");
+}
+
+/* Keeps the first thing that is wrong, in err. Only what ends the test is returned. */
+static int judge_entry(struct zip *z, const struct entry *e, struct err *err)
+{
+	struct err why;
+	int r;
+
+	z->packed += e->packed;
+	if (e->packed > z->data->source->size || z->packed > z->data->source->size)
+		return err_set(err, -EBADMSG,
+			       "its entries overlap: a zip bomb, or a damaged directory");
+	r = test_entry(z, e, &why);
+	if (r == 0)
+		return 0;
+	if (r != -EBADMSG && r != -ENOTSUP)
+		return err_set(err, r, "%s", why.text);
+	/* What is damaged counts more than what cannot be tested. */
+	if (z->damaged == 0 && (z->opaque == 0 || r == -EBADMSG))
+		(void)err_set(err, r, "%.*s: %s", (int)e->name.len, e->name.data, why.text);
+	if (r == -EBADMSG)
+		z->damaged++;
+	else
+		z->opaque++;
+	return 0;
+}
+
+/*
+ * All that are there, whatever their number in the end record, which may be damaged. Without zip64
+ * some tools write its lower 16 bits alone.
+ */
+static int judge_entries(struct zip *z, struct reader *directory, struct err *err)
+{
+	uint64_t count = 0;
+
+	for (; count < z->count || is_entry_begun(reader_peek(directory, ENTRY_BYTES)); count++) {
+		struct entry entry = { .flags = 0 };
+		int r = read_entry(directory, &entry, err);
+
+		if (r == 0)
+			r = judge_entry(z, &entry, err);
+		if (r < 0)
+			return r;
+	}
+	return count % (UINT16_MAX + 1) == z->count % (UINT16_MAX + 1)
+		       ? 0
+		       : fail(directory, err,
+			      "the directory at the end has more entries than it counts");
+}
+
+int zip_test(struct reader *reader, struct inflater *inflater, uint64_t *trailing_out,
+	     struct err *err)
+{
+	struct zip z = { .data = reader, .inflater = inflater };
+	struct reader directory;
+	uint64_t trailing = 0, others;
+	int r;
+
+	if (reader->source->size == UINT64_MAX)
+		return err_set(err, -ENOTSUP,
+			       "a zip archive can be tested in a file, not in a pipe");
+	r = find_directory(&z, &trailing, err);
+	if (r < 0)
+		return r;
+	reader_open(&directory, reader->source, CONTAINER_ROOM_BYTES);
+	reader_seek(&directory, z.start);
+	r = judge_entries(&z, &directory, err);
+	reader_release(&directory);
+	if (r < 0)
+		return r;
+	if (z.damaged + z.opaque > 0) {
+		r = z.damaged > 0 ? -EBADMSG : -ENOTSUP;
+		others = (z.damaged > 0 ? z.damaged : z.opaque) - 1;
+		return others == 0 ? r
+				   : err_wrap(err, r, "%llu entries, the first is",
+					      (unsigned long long)others + 1);
+	}
+	*trailing_out = trailing;
+	return 0;
+}

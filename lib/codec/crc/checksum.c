@@ -1,0 +1,352 @@
+/*
+ * Names and parameters, the simple sums, and what a CRC does before and behind its bytes.
+ */
+#include "codec/crc/checksum.h"
+
+#include <endian.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/num.h"
+#include "codec/accel/inline.h"
+#include "codec/crc/checksum_table.h"
+
+#include "base/banned.h"
+
+enum {
+	ADLER_MODULUS = 65521,
+	STRETCH_BYTES = 64 << 10 /* the sums of so many need no modulus to fit into 64 bits */
+};
+
+/* A name, with or without the "CRC-" that many of them begin with. */
+static bool find_named(struct span name, struct checksum *out)
+{
+	for (const struct checksum *c = checksum_table; c->kind != CHECKSUM_NONE; c++) {
+		const char *known = c->name;
+
+		if ((strlen(known) == name.len && strncasecmp(known, name.data, name.len) == 0) ||
+		    (c->kind == CHECKSUM_CRC && strlen(known + 4) == name.len &&
+		     strncasecmp(known + 4, name.data, name.len) == 0)) {
+			*out = *c;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A decimal number, or hexadecimal digits behind 0x, of at most 128 bits. */
+static bool parse_word(struct span text, crc_word *out)
+{
+	crc_word value = 0;
+	uint64_t small;
+
+	if (!span_starts(text, SPAN_LITERAL("0x"))) {
+		if (num_parse(text, 0, UINT64_MAX, &small) < 0)
+			return false;
+		*out = small;
+		return true;
+	}
+	if (text.len < 3 || text.len > 2 + CRC_WORD_BITS / 4)
+		return false;
+	for (size_t i = 2; i < text.len; i++) {
+		const char *digits = "0123456789abcdef0123456789ABCDEF";
+		const char *digit = memchr(digits, text.data[i], 32);
+
+		if (digit == NULL)
+			return false;
+		value = value << 4 | (unsigned)((digit - digits) % 16);
+	}
+	*out = value;
+	return true;
+}
+
+static bool set_parameter(struct checksum *c, struct span text)
+{
+	size_t equals = span_find(text, '=');
+	struct span name = span_of(text.data, equals), value = span_from(text, equals + 1);
+	crc_word number;
+
+	if (span_equal(text, SPAN_LITERAL("refin")))
+		return c->is_input_reflected = true;
+	if (span_equal(text, SPAN_LITERAL("refout")))
+		return c->is_output_reflected = true;
+	if (!parse_word(value, &number))
+		return false;
+	if (span_equal(name, SPAN_LITERAL("width")) && number >= 1 && number <= CRC_WORD_BITS)
+		c->width = (unsigned)number;
+	else if (span_equal(name, SPAN_LITERAL("poly")))
+		c->polynomial = number;
+	else if (span_equal(name, SPAN_LITERAL("init")))
+		c->initial = number;
+	else if (span_equal(name, SPAN_LITERAL("xorout")))
+		c->final_xor = number;
+	else
+		return false;
+	return true;
+}
+
+static bool fits(crc_word value, unsigned width)
+{
+	return width == CRC_WORD_BITS || value >> width == 0;
+}
+
+bool checksum_parse(struct span text, struct checksum *out, const char **why)
+{
+	bool has_prefix = text.len > 4 && strncasecmp(text.data, "crc:", 4) == 0;
+	struct span rest = has_prefix ? span_from(text, 4) : text, part;
+	struct checksum c = { .kind = CHECKSUM_CRC };
+
+	if (find_named(rest, out))
+		return true;
+	*why = "not an algorithm that is known here";
+	if (!has_prefix || span_find(rest, '=') == rest.len)
+		return false;
+	*why = "parameters are width=BITS,poly=0xHEX and, if needed, init=0xHEX,refin,refout,"
+	       "xorout=0xHEX";
+	if (text.len >= sizeof(c.name))
+		return false;
+	memcpy(c.name, text.data, text.len);
+	while (span_cut(&rest, ',', &part))
+		if (!set_parameter(&c, part))
+			return false;
+	if (c.width == 0 || c.polynomial == 0)
+		return false;
+	*why = "a parameter has more bits than width";
+	if (!fits(c.polynomial, c.width) || !fits(c.initial, c.width) ||
+	    !fits(c.final_xor, c.width))
+		return false;
+	*out = c;
+	return true;
+}
+
+size_t checksum_size(const struct checksum *c)
+{
+	return (c->width + 7) / 8;
+}
+
+static bool is_crc(const struct checksum *c)
+{
+	return c->kind == CHECKSUM_CRC || c->kind == CHECKSUM_CKSUM;
+}
+
+void checksum_begin(struct checksum_run *run, const struct checksum *c)
+{
+	run->checksum = c;
+	run->low = c->kind == CHECKSUM_ADLER ? 1 : 0;
+	run->high = run->position = run->word = 0;
+	if (!is_crc(c))
+		return;
+	crc_any_prepare(&run->crc, c->width, c->polynomial, c->is_input_reflected);
+	run->reg = crc_any_register(&run->crc, c->initial);
+	run->part_size = 0;
+	run->factor = 1;
+}
+
+/* --- Two sums, the second one of the values of the first: Fletcher's and Adler's. */
+
+static unsigned word_bytes(const struct checksum *c)
+{
+	return c->kind == CHECKSUM_ADLER ? 1 : c->width / 16;
+}
+
+static uint64_t modulus(const struct checksum *c)
+{
+	return c->kind == CHECKSUM_ADLER ? ADLER_MODULUS : ((uint64_t)1 << c->width / 2) - 1;
+}
+
+/* Adds the word that was begun; its other bytes are zeros. */
+static void end_word(struct checksum_run *run)
+{
+	run->low += run->word;
+	run->high += run->low;
+	run->word = 0;
+}
+
+/* A byte at this position, of a word that a piece has only in part. */
+static void add_to_word(struct checksum_run *run, uint64_t position, char byte, unsigned size)
+{
+	run->word |= (uint64_t)(uint8_t)byte << 8 * (position % size);
+	if ((position + 1) % size == 0)
+		end_word(run);
+}
+
+/* Inline, so that each size of a word has its own loop. */
+INLINE void add_to_both(struct checksum_run *run, struct span bytes, unsigned size)
+{
+	uint64_t low, high;
+	size_t at = 0;
+
+	for (; at < bytes.len && (run->position + at) % size != 0; at++)
+		add_to_word(run, run->position + at, bytes.data[at], size);
+#pragma GCC unroll 4
+	for (low = run->low, high = run->high; at + size <= bytes.len; at += size) {
+		uint32_t word = 0;
+
+		memcpy(&word, bytes.data + at, size);
+		low += le32toh(word);
+		high += low;
+	}
+	run->low = low % modulus(run->checksum);
+	run->high = high % modulus(run->checksum);
+	for (; at < bytes.len; at++)
+		add_to_word(run, run->position + at, bytes.data[at], size);
+}
+
+/* --- One sum. */
+
+static uint64_t xor_all(struct span bytes)
+{
+	uint64_t sum = 0, word;
+	size_t at = 0;
+
+	for (; at + sizeof(word) <= bytes.len; at += sizeof(word)) {
+		memcpy(&word, bytes.data + at, sizeof(word));
+		sum ^= word;
+	}
+	for (; at < bytes.len; at++)
+		sum ^= (uint8_t)bytes.data[at];
+	for (unsigned bits = 32; bits >= 8; bits /= 2)
+		sum ^= sum >> bits;
+	return sum & 0xff;
+}
+
+/* Bytes at even positions count `factor` times. */
+static uint64_t sum_all(struct span bytes, uint64_t position, unsigned factor)
+{
+	uint64_t first = 0, second = 0;
+
+#pragma GCC unroll 4
+	for (size_t at = 0; at + 1 < bytes.len; at += 2) {
+		first += (uint8_t)bytes.data[at];
+		second += (uint8_t)bytes.data[at + 1];
+	}
+	if (bytes.len % 2 != 0)
+		first += (uint8_t)bytes.data[bytes.len - 1];
+	return position % 2 == 0 ? factor * first + second : first + factor * second;
+}
+
+static void add_stretch(struct checksum_run *run, struct span bytes)
+{
+	switch (run->checksum->kind) {
+	case CHECKSUM_PARITY_EVEN:
+	case CHECKSUM_PARITY_ODD:
+	case CHECKSUM_XOR:
+		run->low ^= xor_all(bytes);
+		break;
+	case CHECKSUM_LRC:
+		run->low += sum_all(bytes, run->position, 1);
+		break;
+	case CHECKSUM_INTERNET:
+		run->low += sum_all(bytes, run->position, 256);
+		while (run->low > 0xffff)
+			run->low = (run->low & 0xffff) + (run->low >> 16);
+		break;
+	case CHECKSUM_FLETCHER:
+	case CHECKSUM_ADLER:
+		if (word_bytes(run->checksum) == 1)
+			add_to_both(run, bytes, 1);
+		else if (word_bytes(run->checksum) == 2)
+			add_to_both(run, bytes, 2);
+		else
+			add_to_both(run, bytes, 4);
+		break;
+	case CHECKSUM_CRC:
+	case CHECKSUM_CKSUM:
+		run->reg = crc_any_add(&run->crc, run->reg, bytes);
+		break;
+	case CHECKSUM_NONE:
+		break;
+	}
+	run->position += bytes.len;
+}
+
+void checksum_add(struct checksum_run *run, struct span bytes)
+{
+	for (; bytes.len > STRETCH_BYTES; bytes = span_from(bytes, STRETCH_BYTES))
+		add_stretch(run, span_of(bytes.data, STRETCH_BYTES));
+	add_stretch(run, bytes);
+}
+
+bool checksum_has_parts(const struct checksum_run *run)
+{
+	return is_crc(run->checksum);
+}
+
+crc_word checksum_of_part(const struct checksum_run *run, struct span bytes)
+{
+	return crc_any_add(&run->crc, 0, bytes);
+}
+
+void checksum_add_part(struct checksum_run *run, crc_word part, uint64_t size)
+{
+	if (size != run->part_size)
+		run->factor = crc_any_factor(&run->crc, size);
+	run->part_size = size;
+	run->reg = crc_any_join(&run->crc, run->reg, part, run->factor);
+	run->position += size;
+}
+
+/* --- Results. */
+
+static crc_word value_of_crc(const struct checksum_run *run)
+{
+	const struct checksum *c = run->checksum;
+	crc_word value = crc_any_number(&run->crc, run->reg);
+
+	return (c->is_output_reflected ? crc_any_reflect(value, c->width) : value) ^ c->final_xor;
+}
+
+/* The number of bytes follows them, the lowest octet first, and no more octets than it has. */
+static crc_word value_of_cksum(struct checksum_run *run)
+{
+	for (uint64_t left = run->position; left > 0; left >>= 8) {
+		char octet = (char)(left & 0xff);
+
+		run->reg = crc_any_add(&run->crc, run->reg, span_of(&octet, 1));
+	}
+	return value_of_crc(run);
+}
+
+static crc_word value_of_both(struct checksum_run *run)
+{
+	const struct checksum *c = run->checksum;
+
+	if (run->position % word_bytes(c) != 0)
+		end_word(run);
+	return run->high % modulus(c) << c->width / 2 | run->low % modulus(c);
+}
+
+static crc_word value_of(struct checksum_run *run)
+{
+	switch (run->checksum->kind) {
+	case CHECKSUM_CRC:
+		return value_of_crc(run);
+	case CHECKSUM_CKSUM:
+		return value_of_cksum(run);
+	case CHECKSUM_PARITY_EVEN:
+		return (unsigned)__builtin_parityll(run->low);
+	case CHECKSUM_PARITY_ODD:
+		return 1 - (unsigned)__builtin_parityll(run->low);
+	case CHECKSUM_XOR:
+		return run->low;
+	case CHECKSUM_LRC:
+		return (uint8_t)(0 - run->low);
+	case CHECKSUM_INTERNET:
+		return (uint16_t)~run->low;
+	case CHECKSUM_FLETCHER:
+	case CHECKSUM_ADLER:
+		return value_of_both(run);
+	case CHECKSUM_NONE:
+		break;
+	}
+	return 0;
+}
+
+void checksum_end(struct checksum_run *run, uint8_t result[static CHECKSUM_BYTES])
+{
+	size_t size = checksum_size(run->checksum);
+	crc_word value = value_of(run);
+
+	for (size_t i = 0; i < size; i++)
+		result[i] = (uint8_t)(value >> (8 * (size - 1 - i)));
+}

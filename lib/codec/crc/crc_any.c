@@ -1,0 +1,175 @@
+/*
+ * By ISA-L where that knows the polynomial; else eight bytes a step (Kounavis and Berry, "A
+ * Systematic Approach to Building High Performance Software-based CRC Generators", 2005), or one
+ * where the register has more than 64 bits.
+ */
+#include "codec/crc/crc_any.h"
+
+#include <endian.h>
+#include <string.h>
+
+#include "codec/accel/isal.h"
+
+#include "base/banned.h"
+
+enum {
+	ISAL_FROM_BYTES = 64 << 10 /* in one piece: fewer are summed before it is loaded */
+};
+
+crc_word crc_any_reflect(crc_word value, unsigned width)
+{
+	crc_word result = 0;
+
+	for (unsigned i = 0; i < width; i++, value >>= 1)
+		result = result << 1 | (value & 1);
+	return result;
+}
+
+static crc_word swap_bytes(crc_word value)
+{
+	return (crc_word)__builtin_bswap64((uint64_t)value) << 64 |
+	       __builtin_bswap64((uint64_t)(value >> 64));
+}
+
+crc_word crc_any_register(const struct crc_any *c, crc_word number)
+{
+	return c->is_reflected ? crc_any_reflect(number, c->width)
+			       : swap_bytes(number << (CRC_WORD_BITS - c->width));
+}
+
+crc_word crc_any_number(const struct crc_any *c, crc_word reg)
+{
+	return c->is_reflected ? crc_any_reflect(reg, c->width)
+			       : swap_bytes(reg) >> (CRC_WORD_BITS - c->width);
+}
+
+/* --- Numbers as polynomials, modulo that of the CRC. */
+
+static crc_word times_x(const struct crc_any *c, crc_word number)
+{
+	crc_word highest = number >> (c->width - 1);
+
+	return (number ^ highest << (c->width - 1)) << 1 ^ (-highest & c->polynomial);
+}
+
+static crc_word multiply(const struct crc_any *c, crc_word a, crc_word b)
+{
+	crc_word product = 0;
+
+	for (; a != 0; a >>= 1, b = times_x(c, b))
+		product ^= -(a & 1) & b;
+	return product;
+}
+
+void crc_any_prepare(struct crc_any *c, unsigned width, crc_word polynomial, bool is_reflected)
+{
+	crc_word power = polynomial; /* x^width, and so the remainder of the last bit of a byte */
+
+	if (c->width == width && c->polynomial == polynomial && c->is_reflected == is_reflected)
+		return;
+	c->width = width;
+	c->polynomial = polynomial;
+	c->is_reflected = is_reflected;
+	for (unsigned bit = 0; bit < 8; bit++, power = times_x(c, power))
+		c->remainders[is_reflected ? 0x80 >> bit : 1 << bit] = crc_any_register(c, power);
+	for (unsigned byte = 1; byte < 256; byte++) {
+		c->remainders[byte] =
+			c->remainders[byte & -byte] ^ c->remainders[byte & (byte - 1)];
+		c->slices[0][byte] = (uint64_t)c->remainders[byte];
+	}
+	for (unsigned zeros = 1; zeros < 8; zeros++)
+		for (unsigned byte = 1; byte < 256; byte++) {
+			uint64_t before = c->slices[zeros - 1][byte];
+
+			c->slices[zeros][byte] = before >> 8 ^ c->slices[0][before & 0xff];
+		}
+}
+
+/* What follows moves the first register by 8 bits for each byte: a product with x^(8 size). */
+crc_word crc_any_factor(const struct crc_any *c, uint64_t size)
+{
+	crc_word factor = 1, power = 1;
+
+	for (unsigned bit = 0; bit < 8; bit++)
+		power = times_x(c, power);
+	for (; size > 0; size >>= 1, power = multiply(c, power, power))
+		if ((size & 1) != 0)
+			factor = multiply(c, factor, power);
+	return factor;
+}
+
+crc_word crc_any_join(const struct crc_any *c, crc_word first, crc_word second, crc_word factor)
+{
+	return crc_any_register(c, multiply(c, crc_any_number(c, first), factor)) ^ second;
+}
+
+/* --- Bytes. */
+
+/* ISA-L inverts its sums before and after. */
+typedef uint64_t crc64_fn(uint64_t sum, const unsigned char *bytes, uint64_t size);
+
+static crc64_fn *find_crc64(const struct crc_any *c)
+{
+	const struct isal *isal = c->width == 64 ? isal_load() : NULL;
+
+	if (isal == NULL)
+		return NULL;
+	switch ((uint64_t)c->polynomial) {
+	case 0x42f0e1eba9ea3693:
+		return c->is_reflected ? isal->crc64_ecma_refl : isal->crc64_ecma_norm;
+	case 0x1b:
+		return c->is_reflected ? isal->crc64_iso_refl : isal->crc64_iso_norm;
+	case 0xad93d23594c935a9:
+		return c->is_reflected ? isal->crc64_jones_refl : isal->crc64_jones_norm;
+	default:
+		return NULL;
+	}
+}
+
+/* False where ISA-L has no such CRC. Of 32 bits it has that of gzip, cksum and bzip2. */
+static bool add_by_library(const struct crc_any *c, crc_word *reg, struct span bytes)
+{
+	const struct isal *isal =
+		c->width == 32 && c->polynomial == 0x04c11db7 ? isal_load() : NULL;
+	const uint8_t *data = (const uint8_t *)bytes.data;
+	crc64_fn *crc64 = find_crc64(c);
+	uint64_t sum = (uint64_t)(c->is_reflected ? *reg : crc_any_number(c, *reg));
+
+	if (crc64 != NULL)
+		sum = ~crc64(~sum, data, bytes.len);
+	else if (isal != NULL)
+		sum = (uint32_t) ~(c->is_reflected ? isal->crc32_gzip_refl : isal->crc32_ieee)(
+			~(uint32_t)sum, data, bytes.len);
+	else
+		return false;
+	*reg = c->is_reflected ? sum : crc_any_register(c, sum);
+	return true;
+}
+
+static uint64_t add_words(const struct crc_any *c, uint64_t reg, const char *bytes, size_t count)
+{
+	for (size_t at = 0; at < count; at++) {
+		uint64_t word;
+
+		memcpy(&word, bytes + 8 * at, sizeof(word));
+		word = le64toh(word) ^ reg;
+		reg = 0;
+#pragma GCC unroll 8
+		for (unsigned i = 0; i < 8; i++)
+			reg ^= c->slices[7 - i][word >> 8 * i & 0xff];
+	}
+	return reg;
+}
+
+crc_word crc_any_add(const struct crc_any *c, crc_word reg, struct span bytes)
+{
+	size_t words = c->width <= 64 ? bytes.len / 8 : 0;
+
+	if (bytes.len >= ISAL_FROM_BYTES && add_by_library(c, &reg, bytes))
+		return reg;
+	if (words > 0)
+		reg = add_words(c, (uint64_t)reg, bytes.data, words);
+	for (size_t i = 8 * words; i < bytes.len; i++)
+		reg = reg >> 8 ^ c->remainders[(uint8_t)reg ^ (uint8_t)bytes.data[i]];
+	return reg;
+}

@@ -1,0 +1,196 @@
+/*
+ * The table of algorithms and one state for all of them: a number for a CRC, a state of our own, or
+ * a context of libcrypto. CRCs and XXH3 are written most significant byte first, as their tools
+ * print them.
+ */
+#include "codec/digest/digest.h"
+
+#include <errno.h>
+#include <stdbool.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/accel/cpu.h"
+#include "codec/crc/crc.h"
+#include "codec/digest/digest_crypto.h"
+#include "codec/hash/blake3.h"
+#include "codec/hash/sha256.h"
+#include "codec/hash/xxh.h"
+
+#include "base/banned.h"
+
+static const struct digest_alg algs[DIGEST_COUNT] = {
+	[DIGEST_SHA256] = { "sha256", "SHA256", 32 },
+	[DIGEST_SHA512] = { "sha512", "SHA512", 64 },
+	[DIGEST_SHA1] = { "sha1", "SHA1", 20 },
+	[DIGEST_MD5] = { "md5", "MD5", 16 },
+	[DIGEST_BLAKE2B] = { "blake2b", "BLAKE2b", 64 },
+	[DIGEST_CRC32] = { "crc32", "CRC32", 4 },
+	[DIGEST_CRC32C] = { "crc32c", "CRC32C", 4 },
+	[DIGEST_XXH3] = { "xxh3", "XXH3", 8, .needs_tag = true },
+	[DIGEST_BLAKE3] = { "blake3", "BLAKE3", BLAKE3_BYTES },
+	[DIGEST_XXH64] = { "xxh64", "XXH64", 8 },
+	[DIGEST_XXH128] = { "xxh128", "XXH128", 16, .needs_tag = true },
+	[DIGEST_XXH32] = { "xxh32", "XXH32", 4 },
+	[DIGEST_SHA224] = { "sha224", "SHA224", 28 },
+	[DIGEST_SHA384] = { "sha384", "SHA384", 48 },
+};
+
+const char *const digest_names[] = {
+	"sha256", "sha512", "sha1",   "md5",   "blake2b", "crc32",  "crc32c", "xxh3",
+	"blake3", "xxh64",  "xxh128", "xxh32", "sha224",  "sha384", NULL,
+};
+
+static_assert(sizeof(digest_names) / sizeof(digest_names[0]) == DIGEST_COUNT + 1,
+	      "a name for each id");
+
+struct digest {
+	enum digest_id id;
+	uint32_t crc;
+	struct xxh *xxh;
+	struct blake3 *blake3;
+	struct sha256 *sha256;
+	struct digest_crypto *crypto;
+};
+
+const struct digest_alg *digest_alg(enum digest_id id)
+{
+	assert(id < DIGEST_COUNT);
+	return &algs[id];
+}
+
+/* Our own SHA-256 is as fast as libcrypto's where the processor has instructions for it. */
+static void open_sha256(struct digest *d)
+{
+	if (!cpu_has(CPU_SHA) && digest_crypto_open(&d->crypto, DIGEST_SHA256, NULL) == 0)
+		return;
+	d->sha256 = mem_zalloc(1, sizeof(*d->sha256));
+	*d->sha256 = sha256_start(sha256_kernel());
+}
+
+int digest_open(struct digest **out, enum digest_id id, struct err *err)
+{
+	struct digest *d = mem_zalloc(1, sizeof(*d));
+	int r = 0;
+
+	assert(id < DIGEST_COUNT);
+	d->id = id;
+	if (id == DIGEST_XXH3 || id == DIGEST_XXH128)
+		d->xxh = xxh_new(XXH_3);
+	else if (id == DIGEST_XXH64 || id == DIGEST_XXH32)
+		d->xxh = xxh_new(id == DIGEST_XXH64 ? XXH_64 : XXH_32);
+	else if (id == DIGEST_BLAKE3)
+		d->blake3 = blake3_new();
+	else if (id == DIGEST_SHA256)
+		open_sha256(d);
+	else if (id != DIGEST_CRC32 && id != DIGEST_CRC32C)
+		r = digest_crypto_open(&d->crypto, id, err);
+	if (r < 0) {
+		digest_free(d);
+		return r;
+	}
+	*out = d;
+	return 0;
+}
+
+void digest_add(struct digest *d, struct span bytes)
+{
+	if (d->crypto != NULL)
+		digest_crypto_add(d->crypto, bytes);
+	else if (d->xxh != NULL)
+		xxh_add(d->xxh, bytes);
+	else if (d->blake3 != NULL)
+		blake3_add(d->blake3, bytes);
+	else if (d->sha256 != NULL)
+		sha256_add(d->sha256, bytes);
+	else if (d->id == DIGEST_CRC32)
+		d->crc = crc32(d->crc, bytes);
+	else
+		d->crc = crc32c(d->crc, bytes);
+}
+
+bool digest_is_serial(enum digest_id id)
+{
+	return id != DIGEST_CRC32 && id != DIGEST_CRC32C && id != DIGEST_BLAKE3;
+}
+
+void digest_prepare(enum digest_id id, struct digest_part *part)
+{
+	if (id == DIGEST_CRC32)
+		part->crc = crc32(0, part->bytes);
+	else if (id == DIGEST_CRC32C)
+		part->crc = crc32c(0, part->bytes);
+	else if (id == DIGEST_BLAKE3 && !part->is_last)
+		part->blake3 = blake3_part(part->bytes, part->offset);
+}
+
+void digest_add_part(struct digest *d, const struct digest_part *part)
+{
+	if (d->id == DIGEST_CRC32)
+		d->crc = crc32_join(d->crc, part->crc, part->bytes.len);
+	else if (d->id == DIGEST_CRC32C)
+		d->crc = crc32c_join(d->crc, part->crc, part->bytes.len);
+	else if (d->id == DIGEST_BLAKE3 && !part->is_last)
+		blake3_add_part(d->blake3, part->blake3, part->bytes.len);
+	else
+		digest_add(d, part->bytes);
+}
+
+static void put_big_endian(uint64_t value, size_t size, uint8_t *bytes)
+{
+	for (size_t i = 0; i < size; i++)
+		bytes[i] = (uint8_t)(value >> (8 * (size - 1 - i)));
+}
+
+static void put_number(const struct digest *d, uint8_t *result)
+{
+	uint64_t high;
+
+	if (d->id == DIGEST_XXH128) {
+		put_big_endian(xxh_value_128(d->xxh, &high), 8, result + 8);
+		put_big_endian(high, 8, result);
+	} else {
+		put_big_endian(d->xxh != NULL ? xxh_value(d->xxh) : d->crc, algs[d->id].size,
+			       result);
+	}
+}
+
+int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
+{
+	int r = 0;
+
+	if (d->crypto != NULL)
+		r = digest_crypto_end(d->crypto, result);
+	else if (d->blake3 != NULL)
+		blake3_end(d->blake3, result);
+	else if (d->sha256 != NULL)
+		sha256_end(d->sha256, result);
+	else
+		put_number(d, result);
+	digest_reset(d);
+	return r;
+}
+
+void digest_reset(struct digest *d)
+{
+	d->crc = 0;
+	if (d->xxh != NULL)
+		xxh_reset(d->xxh);
+	if (d->blake3 != NULL)
+		blake3_reset(d->blake3);
+	if (d->sha256 != NULL)
+		*d->sha256 = sha256_start(d->sha256->kernel);
+	if (d->crypto != NULL)
+		digest_crypto_reset(d->crypto);
+}
+
+void digest_free(struct digest *d)
+{
+	if (d == NULL)
+		return;
+	xxh_free(d->xxh);
+	blake3_free(d->blake3);
+	mem_free(d->sha256);
+	digest_crypto_free(d->crypto);
+	mem_free(d);
+}

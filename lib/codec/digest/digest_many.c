@@ -1,0 +1,209 @@
+/*
+ * Each text has a lane until it ends, and then the next text has it. All lanes go as far as the
+ * shortest of them, so the kernel works on whole blocks alone; padding is a text of its own.
+ */
+#include "codec/digest/digest_many.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "codec/accel/cpu.h"
+#include "codec/hash/hash_block.h"
+#include "codec/hash/lanes_kernel.h"
+#include "codec/hash/sha1.h"
+#include "codec/hash/sha256.h"
+
+#include "base/banned.h"
+
+enum {
+	STEPS_MAX = 3,
+	WORTH_LANES = 4, /* from so many texts on, lanes are faster than one after the other */
+	WORTH_WIDE_LANES = 12 /* the same against two at once by the SHA instructions */
+};
+
+/* One way to add blocks to several texts. */
+struct step {
+	unsigned lanes, worth; /* how many texts it takes, and from how many on it is the best */
+	lanes_add *add;
+};
+
+/* A text in its lane. */
+struct lane {
+	const char *at;
+	size_t blocks, tail_blocks; /* of what is at `at`, and of the tail that follows */
+	uint8_t tail[2 * LANES_BLOCK_BYTES];
+	const struct digest_piece *piece;
+};
+
+struct digest_kind {
+	bool is_big_endian;
+	unsigned words;
+	struct lanes_state start;
+	struct step steps[STEPS_MAX]; /* best first; the last one takes a single text */
+};
+
+static void add_one_sha256(struct lanes_state *states, const char *const *texts, size_t count)
+{
+	sha256_kernel()(states->words, (const uint8_t *)texts[0], count);
+}
+
+static void add_two_sha256(struct lanes_state *states, const char *const *texts, size_t count)
+{
+	uint32_t *const words[] = { states[0].words, states[1].words };
+	const uint8_t *const blocks[] = { (const uint8_t *)texts[0], (const uint8_t *)texts[1] };
+
+	sha256_add_two(words, blocks, count);
+}
+
+static void add_one_sha1(struct lanes_state *states, const char *const *texts, size_t count)
+{
+	sha1_add_blocks(states->words, (const uint8_t *)texts[0], count);
+}
+
+static void add_one_md5(struct lanes_state *states, const char *const *texts, size_t count)
+{
+	md5_add_blocks(states->words, (const uint8_t *)texts[0], count);
+}
+
+bool digest_many_has(enum digest_id id)
+{
+	return id == DIGEST_SHA256 || id == DIGEST_SHA1 || id == DIGEST_MD5;
+}
+
+static struct digest_kind kind_of(enum digest_id id)
+{
+	const struct lanes_kernel *k = lanes_kernel(0);
+	struct digest_kind kind = { .is_big_endian = id != DIGEST_MD5,
+				    .words = (unsigned)digest_alg(id)->size / 4,
+				    .start = { { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476,
+						 0xc3d2e1f0 } } }; /* of SHA-1, and of MD5 */
+	struct step *step = kind.steps;
+
+	assert(digest_many_has(id));
+	if (id == DIGEST_SHA256) {
+		bool has_sha = cpu_has(CPU_SHA);
+
+		if (!has_sha)
+			*step++ = (struct step){ k->lanes, WORTH_LANES, k->sha256 };
+		else if (k->lanes >= WORTH_WIDE_LANES)
+			*step++ = (struct step){ k->lanes, WORTH_WIDE_LANES,
+						 cpu_is_zen4() ? k->sha256_mixed : k->sha256 };
+		if (has_sha)
+			*step++ = (struct step){ 2, 2, add_two_sha256 };
+		*step = (struct step){ 1, 1, add_one_sha256 };
+		memcpy(kind.start.words, sha256_start(NULL).state, sizeof(kind.start.words));
+	} else if (id == DIGEST_SHA1) {
+		*step++ = (struct step){ k->lanes, WORTH_LANES, k->sha1 };
+		*step = (struct step){ 1, 1, add_one_sha1 };
+	} else {
+		*step++ = (struct step){ k->md5_lanes, WORTH_LANES, k->md5 };
+		*step = (struct step){ 1, 1, add_one_md5 };
+	}
+	return kind;
+}
+
+static void go_to_tail(struct lane *lane)
+{
+	lane->at = (const char *)lane->tail;
+	lane->blocks = lane->tail_blocks;
+	lane->tail_blocks = 0;
+}
+
+/* Returns the state before the piece. */
+static struct lanes_state enter(struct lane *lane, const struct digest_kind *kind,
+				const struct digest_piece *piece)
+{
+	size_t whole = piece->bytes.len / LANES_BLOCK_BYTES;
+	struct span rest = span_from(piece->bytes, whole * LANES_BLOCK_BYTES);
+	struct digest_stream *stream = piece->stream;
+	struct lanes_state state = kind->start;
+
+	assert(piece->result != NULL || (whole > 0 && rest.len == 0));
+	if (stream->size > 0)
+		memcpy(state.words, stream->words, sizeof(state.words));
+	stream->size += piece->bytes.len;
+	lane->piece = piece;
+	lane->at = piece->bytes.data;
+	lane->blocks = whole;
+	lane->tail_blocks = 0;
+	if (piece->result != NULL)
+		lane->tail_blocks =
+			hash_block_last(rest, stream->size, kind->is_big_endian, lane->tail);
+	if (whole == 0)
+		go_to_tail(lane);
+	return state;
+}
+
+/* Whether the piece has ended. */
+static bool advance(struct lane *lane, size_t blocks)
+{
+	lane->at += blocks * LANES_BLOCK_BYTES;
+	lane->blocks -= blocks;
+	if (lane->blocks > 0)
+		return false;
+	go_to_tail(lane);
+	return lane->blocks == 0;
+}
+
+static void leave(const struct digest_kind *kind, const struct lanes_state *state,
+		  const struct digest_piece *piece)
+{
+	memcpy(piece->stream->words, state->words, sizeof(state->words));
+	for (unsigned i = 0; piece->result != NULL && i < kind->words; i++) {
+		uint32_t word =
+			kind->is_big_endian ? __builtin_bswap32(state->words[i]) : state->words[i];
+
+		memcpy(piece->result + 4 * i, &word, sizeof(word));
+	}
+}
+
+/* Adds as many blocks to the first texts as the shortest of them has; gives back how many. */
+static size_t add_blocks(const struct step *step, struct lane *const *lanes,
+			 struct lanes_state *states, unsigned live)
+{
+	const char *texts[LANES_MAX];
+	size_t blocks = lanes[0]->blocks;
+
+	for (unsigned i = 0; i < step->lanes; i++) {
+		const struct lane *lane =
+			lanes[i < live ? i : 0]; /* a lane too many reads it too */
+
+		texts[i] = lane->at;
+		blocks = lane->blocks < blocks ? lane->blocks : blocks;
+	}
+	step->add(states, texts, blocks);
+	return blocks;
+}
+
+void digest_many(enum digest_id id, const struct digest_piece *pieces, size_t count)
+{
+	struct digest_kind kind = kind_of(id);
+	const struct step *step = kind.steps;
+	struct lane places[LANES_MAX], *lanes[LANES_MAX];
+	struct lanes_state states[LANES_MAX] = { 0 };
+	unsigned live = 0;
+	size_t next = 0;
+
+	for (unsigned i = 0; i < LANES_MAX; i++)
+		lanes[i] = &places[i];
+	while (live > 0 || next < count) {
+		size_t blocks;
+
+		for (; live < LANES_MAX && next < count; next++, live++)
+			states[live] = enter(lanes[live], &kind, &pieces[next]);
+		while (live < step->worth)
+			step++;
+		blocks = add_blocks(step, lanes, states, live);
+		for (unsigned i = live < step->lanes ? live : step->lanes; i-- > 0;) {
+			struct lane *lane = lanes[i];
+
+			if (!advance(lane, blocks))
+				continue;
+			leave(&kind, &states[i], lane->piece);
+			live--;
+			lanes[i] = lanes[live];
+			states[i] = states[live];
+			lanes[live] = lane;
+		}
+	}
+}

@@ -1,0 +1,61 @@
+/*
+ * PBKDF2 by libcrypto. One block of it is as long as a sum of HMAC-SHA256, and that is enough.
+ */
+#include "codec/digest/password.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "codec/accel/crypto.h"
+#include "codec/digest/hmac.h"
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+enum {
+	ROUNDS_MAX = 10000000 /* of what somebody else stored */
+};
+
+static_assert(PASSWORD_STORED_BYTES == 4 + PASSWORD_SALT_BYTES + HMAC_BYTES, "the stored form");
+
+static int derive(struct span text, struct span salt, uint32_t rounds,
+		  uint8_t key[static HMAC_BYTES])
+{
+	const struct crypto *lib = crypto_load(NULL);
+	EVP_MD *digest = lib == NULL ? NULL : lib->EVP_MD_fetch(NULL, "SHA256", NULL);
+	int is_ok;
+
+	if (digest == NULL)
+		return -ELIBACC;
+	is_ok = lib->PKCS5_PBKDF2_HMAC(text.len == 0 ? "" : text.data, (int)text.len,
+				       (const unsigned char *)salt.data, (int)salt.len, (int)rounds,
+				       digest, HMAC_BYTES, key);
+	lib->EVP_MD_free(digest);
+	lib->OPENSSL_thread_stop(); /* what it keeps for a thread of a pool would stay to the end */
+	return is_ok ? 0 : -EIO;
+}
+
+int password_hash(struct span text, const uint8_t salt[static PASSWORD_SALT_BYTES], uint32_t rounds,
+		  uint8_t stored[static PASSWORD_STORED_BYTES])
+{
+	struct wire_writer w = wire_writer(stored, PASSWORD_STORED_BYTES);
+
+	wire_put_u32(&w, rounds);
+	wire_put_raw(&w, span_of(salt, PASSWORD_SALT_BYTES));
+	return derive(text, span_of(salt, PASSWORD_SALT_BYTES), rounds, stored + w.used);
+}
+
+int password_check(struct span text, struct span stored)
+{
+	struct wire w = wire_reader(stored);
+	uint32_t rounds = wire_u32(&w);
+	struct span salt = wire_raw(&w, PASSWORD_SALT_BYTES), wanted = wire_raw(&w, HMAC_BYTES);
+	uint8_t key[HMAC_BYTES];
+	int r;
+
+	if (wire_done(&w) < 0 || rounds == 0 || rounds > ROUNDS_MAX)
+		return -EBADMSG;
+	r = derive(text, salt, rounds, key);
+	return r < 0 ? r : hmac_equal(key, (const uint8_t *)wanted.data, HMAC_BYTES);
+}

@@ -1,0 +1,77 @@
+/*
+ * The mixing of BLAKE3, in as many lanes as WORD has. A template, included by a source that has
+ * defined
+ *	WORD       a GCC vector of 32-bit words, or uint32_t
+ *	ROTATE_16  where there is a better way than two shifts to rotate words by 16 bits,
+ *	ROTATE_8   and by 8
+ */
+#include <stdint.h>
+
+#include "codec/accel/inline.h"
+
+enum {
+	BLAKE3_CHUNK_START = 1,
+	BLAKE3_CHUNK_END = 2,
+	BLAKE3_PARENT = 4,
+	BLAKE3_ROOT = 8
+};
+
+static const uint32_t blake3_start[8] = { 0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a,
+					  0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19 };
+
+/* Which word of the block each round takes, in order: the permutation of the paper, repeated. */
+static const uint8_t blake3_order[7][16] = {
+	{ 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15 },
+	{ 2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8 },
+	{ 3, 4, 10, 12, 13, 2, 7, 14, 6, 5, 9, 0, 11, 15, 8, 1 },
+	{ 10, 7, 12, 9, 14, 3, 13, 15, 4, 0, 11, 2, 5, 8, 1, 6 },
+	{ 12, 13, 9, 11, 15, 10, 14, 8, 7, 2, 5, 3, 0, 1, 6, 4 },
+	{ 9, 14, 11, 5, 8, 12, 15, 1, 13, 3, 0, 10, 2, 6, 4, 7 },
+	{ 11, 15, 5, 0, 1, 9, 8, 6, 14, 10, 2, 12, 3, 4, 7, 13 },
+};
+
+/* Macros, because the type differs a source and the shift counts must be constants. */
+#define ROTATE(x, by) ((x) >> (by) | (x) << (32 - (by)))
+#ifndef ROTATE_16
+#define ROTATE_16(x) ROTATE(x, 16)
+#define ROTATE_8(x) ROTATE(x, 8)
+#endif
+#define QUARTER(a, b, c, d, x, y) \
+	do { \
+		(a) += (b) + (x); \
+		(d) = ROTATE_16((d) ^ (a)); \
+		(c) += (d); \
+		(b) = ROTATE((b) ^ (c), 12); \
+		(a) += (b) + (y); \
+		(d) = ROTATE_8((d) ^ (a)); \
+		(c) += (d); \
+		(b) = ROTATE((b) ^ (c), 7); \
+	} while (0)
+
+/*
+ * v: the value so far, the constants, the counter, the length and the flags; the value comes out.
+ */
+INLINE void blake3_mix(WORD v[static 16], const WORD block[static 16])
+{
+#pragma GCC unroll 7
+	for (unsigned r = 0; r < 7; r++) {
+		const uint8_t *o = blake3_order[r];
+
+		QUARTER(v[0], v[4], v[8], v[12], block[o[0]], block[o[1]]);
+		QUARTER(v[1], v[5], v[9], v[13], block[o[2]], block[o[3]]);
+		QUARTER(v[2], v[6], v[10], v[14], block[o[4]], block[o[5]]);
+		QUARTER(v[3], v[7], v[11], v[15], block[o[6]], block[o[7]]);
+		QUARTER(v[0], v[5], v[10], v[15], block[o[8]], block[o[9]]);
+		QUARTER(v[1], v[6], v[11], v[12], block[o[10]], block[o[11]]);
+		QUARTER(v[2], v[7], v[8], v[13], block[o[12]], block[o[13]]);
+		QUARTER(v[3], v[4], v[9], v[14], block[o[14]], block[o[15]]);
+	}
+#pragma GCC unroll 8
+	for (unsigned i = 0; i < 8; i++)
+		v[i] ^= v[i + 8];
+}
+
+#undef ROTATE
+#undef ROTATE_16
+#undef ROTATE_8
+#undef QUARTER

@@ -1,0 +1,292 @@
+/*
+ * The kernels of one instruction set. A template, included by a source that has defined
+ *	LANES         words of 32 bits in a register: 4, 8 or 16
+ *	KERNEL, NAME  the name of the table, and the one in it
+ */
+#include <string.h>
+#if LANES == 16
+#include <immintrin.h>
+#endif
+
+#include "codec/accel/inline.h"
+#include "codec/hash/lanes_kernel.h"
+
+typedef uint32_t word __attribute__((vector_size(4 * LANES)));
+
+/* Elements of two vectors by their numbers, which GCC and clang write differently. */
+#ifdef __clang__
+#define CHOOSE(type, a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
+#else
+#define CHOOSE(type, a, b, ...) __builtin_shuffle(a, b, (type){ __VA_ARGS__ })
+#endif
+
+#define FOUR(f, j, s) f(j, s), f(j + 1, s), f(j + 2, s), f(j + 3, s)
+#if LANES == 4
+#define ALL(f, s) FOUR(f, 0, s)
+#elif LANES == 8
+#define ALL(f, s) FOUR(f, 0, s), FOUR(f, 4, s)
+#else
+#define ALL(f, s) FOUR(f, 0, s), FOUR(f, 4, s), FOUR(f, 8, s), FOUR(f, 12, s)
+#endif
+
+/*
+ * Orders that processors have an instruction for, as the index of element j in two vectors; `half`
+ * is 0 or 1. Within each 128 bits: words of both in turn. And of whole vectors: every second part
+ * of 128 bits.
+ */
+#define WORDS_IN_TURN(j, half) ((j) / 4 * 4 + 2 * (half) + (j) % 4 / 2 + (j) % 2 * LANES)
+#define SECOND_PARTS(j, half) ((j) / 4 * 8 + 4 * (half) + (j) % 4)
+
+/* Each row and the one `distance` behind it become these two halves. */
+#define MIX_ROWS(rows, distance, order) \
+	_Pragma("GCC unroll 16") for (unsigned i = 0; i < LANES; i++) \
+	{ \
+		if ((i & (distance)) == 0) { \
+			word a = (rows)[i], b = (rows)[i + (distance)]; \
+\
+			(rows)[i] = CHOOSE(word, a, b, ALL(order, 0)); \
+			(rows)[i + (distance)] = CHOOSE(word, a, b, ALL(order, 1)); \
+		} \
+	}
+
+/* Rows of LANES words become columns. */
+INLINE void transpose(word rows[LANES])
+{
+	MIX_ROWS(rows, 2, WORDS_IN_TURN)
+	MIX_ROWS(rows, 1, WORDS_IN_TURN)
+#if LANES > 4
+	MIX_ROWS(rows, 4, SECOND_PARTS)
+#endif
+#if LANES > 8
+	MIX_ROWS(rows, 8, SECOND_PARTS)
+#endif
+}
+
+#if LANES > 4
+typedef uint8_t bytes __attribute__((vector_size(4 * LANES)));
+
+/* The bytes of each word in another order, whose digits are their numbers: one instruction. */
+#define MOVED(j, order) \
+	4 * (j) + ((order) >> 12), 4 * (j) + ((order) >> 8 & 3), 4 * (j) + ((order) >> 4 & 3), \
+		4 * (j) + ((order)&3)
+#define MOVE_BYTES(x, order) ((word)CHOOSE(bytes, (bytes)(x), (bytes)(x), ALL(MOVED, order)))
+
+INLINE word swap_bytes(word x)
+{
+	return MOVE_BYTES(x, 0x3210);
+}
+#else
+INLINE word swap_bytes(word x)
+{
+	return ((x << 8 | x >> 24) & 0x00ff00ff) | ((x >> 8 | x << 24) & 0xff00ff00);
+}
+#endif
+
+#if LANES == 8 /* AVX2 rotates words in three steps */
+#define ROTATE_16(x) MOVE_BYTES(x, 0x2301)
+#define ROTATE_8(x) MOVE_BYTES(x, 0x1230)
+#endif
+
+/* Vectors may be loaded from anywhere. */
+typedef word loose_word __attribute__((aligned(1), may_alias));
+
+/* Word w of the block at this place of each text goes to block[w]. */
+INLINE void load_block(const char *const *texts, size_t at, word block[static 16])
+{
+#pragma GCC unroll 4
+	for (unsigned part = 0; part < 16; part += LANES) {
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			block[part + i] =
+				*(const loose_word *)(const void *)(texts[i] + at + 4 * part);
+		transpose(block + part);
+	}
+	/* The processor does not follow so many texts by itself. */
+#pragma GCC unroll 16
+	for (unsigned i = 0; i < LANES; i++)
+		__builtin_prefetch(texts[i] + at + 2 * LANES_BLOCK_BYTES);
+}
+
+/* The other way: `count` words that are `step` apart, 4 or 8, lane after lane. */
+INLINE void store_lanes(const word *words, unsigned step, unsigned count, void *to)
+{
+	const unsigned kept = count < LANES ? count : LANES;
+
+#pragma GCC unroll 2
+	for (unsigned part = 0; part < count; part += LANES) {
+		word rows[LANES];
+
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			rows[i] = words[(part + i % kept) * step];
+		transpose(rows);
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			memcpy((char *)to + 4 * (i * count + part), &rows[i], 4 * kept);
+	}
+}
+
+#define WORD word
+#include "codec/hash/blake3_lanes.h"
+
+static void hash_blake3(const struct blake3_texts *t, struct blake3_value *results)
+{
+	word v[16], block[16], low = { 0 }, high = { 0 };
+	const char *texts[LANES];
+
+	for (unsigned i = 0; i < LANES; i++) {
+		texts[i] = t->texts + t->stride * i;
+		low[i] = (uint32_t)(t->counter + (t->are_chunks ? i : 0));
+		high[i] = (uint32_t)((t->counter + (t->are_chunks ? i : 0)) >> 32);
+	}
+#pragma GCC unroll 8
+	for (unsigned i = 0; i < 8; i++)
+		v[i] = (word){ 0 } + blake3_start[i];
+	for (size_t at = 0; at < t->stride; at += LANES_BLOCK_BYTES) {
+		bool is_last = at + LANES_BLOCK_BYTES == t->stride;
+		uint32_t flags = !t->are_chunks ? BLAKE3_PARENT
+						: (at == 0 ? BLAKE3_CHUNK_START : 0u) |
+							  (is_last ? BLAKE3_CHUNK_END : 0u);
+
+		load_block(texts, at, block);
+#pragma GCC unroll 4
+		for (unsigned i = 0; i < 4; i++)
+			v[8 + i] = (word){ 0 } + blake3_start[i];
+		v[12] = low;
+		v[13] = high;
+		v[14] = (word){ 0 } + LANES_BLOCK_BYTES;
+		v[15] = (word){ 0 } + flags;
+		blake3_mix(v, block);
+	}
+	store_lanes(v, 1, 8, results);
+}
+
+#include "codec/hash/sha256_lanes.h"
+
+#define ROWS add_sha256
+#define BLOCK sha256_block
+#define WORDS 8
+#define REGISTERS 1
+#define BIG_ENDIAN_WORDS true
+#include "codec/hash/lanes_rows.h"
+
+#if LANES == 16
+#include "codec/hash/sha256_mixed.h"
+#endif
+
+#include "codec/hash/sha1_lanes.h"
+
+#define ROWS add_sha1
+#define BLOCK sha1_block
+#define WORDS 5
+#define REGISTERS 1
+#define BIG_ENDIAN_WORDS true
+#include "codec/hash/lanes_rows.h"
+
+/* Each step of MD5 waits for the one before it: meanwhile the same step of other texts is done. */
+#define MD5_REGISTERS 2
+#ifdef __x86_64__
+#define MD5_SETTLE(x) __asm__("" : "+v"(x))
+#else
+#define MD5_SETTLE(x) (void)0
+#endif
+#include "codec/hash/md5_lanes.h"
+
+#define ROWS add_md5
+#define BLOCK md5_block
+#define WORDS 4
+#define REGISTERS MD5_REGISTERS
+#define BIG_ENDIAN_WORDS false
+#include "codec/hash/lanes_rows.h"
+
+enum {
+	MD5_LANES = LANES * MD5_REGISTERS
+};
+
+#if LANES == 16
+/* Keys with their padding. A load with a mask touches nothing behind the key. */
+INLINE void load_keys(const struct span *keys, word block[static 16 * MD5_REGISTERS])
+{
+	static const uint8_t padding[2 * LANES_BLOCK_BYTES] = { [LANES_BLOCK_BYTES] = 0x80 };
+
+#pragma GCC unroll 2
+	for (unsigned r = 0; r < MD5_REGISTERS; r++, keys += LANES) {
+		word rows[LANES];
+
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++) {
+			size_t len = keys[i].len;
+			__m512i row = _mm512_loadu_si512(padding + LANES_BLOCK_BYTES - len);
+
+			row = _mm512_mask_loadu_epi8(row, ((uint64_t)1 << len) - 1, keys[i].data);
+			rows[i] = (word)_mm512_mask_set1_epi32(row, 1 << 14, (int)len * 8);
+		}
+		transpose(rows);
+#pragma GCC unroll 16
+		for (unsigned i = 0; i < LANES; i++)
+			block[i * MD5_REGISTERS + r] = rows[i];
+	}
+}
+#else
+/* The words of one key and its padding into lane `lane`; rows from `rows` on stay zero. */
+static inline void load_key(uint32_t words[16][MD5_LANES], unsigned lane, struct span key,
+			    unsigned rows)
+{
+	size_t whole = key.len / 4, left = key.len % 4;
+	uint32_t last = 0;
+
+	for (size_t i = 0; i < whole; i++)
+		memcpy(&words[i][lane], key.data + 4 * i, 4);
+	if (left > 0)
+		memcpy(&last, key.data + 4 * whole, left);
+	words[whole][lane] = last | (uint32_t)0x80 << (8 * left);
+	for (size_t i = whole + 1; i < rows; i++)
+		words[i][lane] = 0;
+	words[14][lane] = (uint32_t)key.len * 8;
+}
+
+INLINE void load_keys(const struct span *keys, word block[static 16 * MD5_REGISTERS])
+{
+	uint32_t words[16][MD5_LANES];
+	size_t longest = 0;
+	unsigned rows;
+
+	for (unsigned lane = 0; lane < MD5_LANES; lane++)
+		longest = keys[lane].len > longest ? keys[lane].len : longest;
+	rows = (unsigned)longest / 4 + 1;
+	for (unsigned i = rows; i < 16; i++)
+		memset(words[i], 0, sizeof(words[i]));
+	for (unsigned lane = 0; lane < MD5_LANES; lane++)
+		load_key(words, lane, keys[lane], rows);
+	memcpy(block, words, sizeof(words));
+}
+#endif
+
+static void hash_md5_short(const struct span *keys, struct md5 *results)
+{
+	static const uint32_t start[4] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 };
+	word block[16 * MD5_REGISTERS], state[4 * MD5_REGISTERS];
+
+	load_keys(keys, block);
+#pragma GCC unroll 8
+	for (unsigned i = 0; i < 4 * MD5_REGISTERS; i++)
+		state[i] = (word){ 0 } + start[i / MD5_REGISTERS];
+	md5_block(state, block);
+#pragma GCC unroll 2
+	for (unsigned r = 0; r < MD5_REGISTERS; r++)
+		store_lanes(state + r, MD5_REGISTERS, 4, results + r * LANES);
+}
+
+const struct lanes_kernel KERNEL = {
+	.name = NAME,
+	.lanes = LANES,
+	.md5_lanes = MD5_LANES,
+	.sha256 = add_sha256,
+#if LANES == 16
+	.sha256_mixed = add_sha256_mixed,
+#endif
+	.sha1 = add_sha1,
+	.md5 = add_md5,
+	.md5_short = hash_md5_short,
+	.blake3 = hash_blake3,
+};

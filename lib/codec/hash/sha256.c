@@ -1,0 +1,186 @@
+/*
+ * FIPS 180-4, section 6.2; with the instructions of x86-64 where the processor has them, which are
+ * six times as fast.
+ */
+#include "codec/hash/sha256.h"
+
+#include <string.h>
+
+#ifdef __x86_64__
+#include <immintrin.h>
+#endif
+
+#include "codec/accel/cpu.h"
+#include "codec/hash/hash_block.h"
+
+#define WORD uint32_t
+#include "codec/hash/sha256_lanes.h"
+
+#include "base/banned.h"
+
+enum {
+	ROUNDS = 64
+};
+
+void sha256_portable(uint32_t state[static 8], const uint8_t *blocks, size_t count)
+{
+	for (; count > 0; count--, blocks += SHA256_BLOCK_BYTES) {
+		uint32_t words[16];
+
+		hash_block_words(blocks, words);
+		sha256_block(state, words);
+	}
+}
+
+#ifdef __x86_64__
+
+enum {
+	TEXTS_MAX = 2
+};
+
+/*
+ * The instructions want the state as ABEF and CDGH, and do four rounds with four words. Each waits
+ * for the one before it: with two texts at a time nothing stands still.
+ */
+__attribute__((target("sha,sse4.1"), always_inline)) static inline void add_blocks_x86(
+	uint32_t *const *states, const uint8_t *const *texts, size_t count, unsigned n)
+{
+	const __m128i swap = _mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203);
+	__m128i abef[TEXTS_MAX], cdgh[TEXTS_MAX];
+
+#pragma GCC unroll 2
+	for (unsigned t = 0; t < n; t++) {
+		__m128i dcba = _mm_loadu_si128((const __m128i *)(const void *)states[t]);
+		__m128i hgfe = _mm_loadu_si128((const __m128i *)(const void *)(states[t] + 4));
+		__m128i cdab = _mm_shuffle_epi32(dcba, 0xb1), efgh = _mm_shuffle_epi32(hgfe, 0x1b);
+
+		abef[t] = _mm_alignr_epi8(cdab, efgh, 8);
+		cdgh[t] = _mm_blend_epi16(efgh, cdab, 0xf0);
+	}
+	for (size_t at = 0; at < count * SHA256_BLOCK_BYTES; at += SHA256_BLOCK_BYTES) {
+		__m128i abef_before[TEXTS_MAX], cdgh_before[TEXTS_MAX], w[TEXTS_MAX][4];
+
+#pragma GCC unroll 2
+		for (unsigned t = 0; t < n; t++) {
+			abef_before[t] = abef[t];
+			cdgh_before[t] = cdgh[t];
+		}
+#pragma GCC unroll 16
+		for (int i = 0; i < ROUNDS / 4; i++) {
+#pragma GCC unroll 2
+			for (unsigned t = 0; t < n; t++) {
+				__m128i *now = &w[t][i % 4], sum;
+
+				if (i < 4) {
+					*now = _mm_loadu_si128(
+						(const __m128i *)(const void *)(texts[t] + at) + i);
+					*now = _mm_shuffle_epi8(*now, swap);
+				} else {
+					sum = _mm_sha256msg1_epu32(*now, w[t][(i + 1) % 4]);
+					sum = _mm_add_epi32(sum,
+							    _mm_alignr_epi8(w[t][(i + 3) % 4],
+									    w[t][(i + 2) % 4], 4));
+					*now = _mm_sha256msg2_epu32(sum, w[t][(i + 3) % 4]);
+				}
+				sum = _mm_add_epi32(*now,
+						    _mm_load_si128((const __m128i *)(const void *)
+									   sha256_constants +
+								   i));
+				cdgh[t] = _mm_sha256rnds2_epu32(cdgh[t], abef[t], sum);
+				abef[t] = _mm_sha256rnds2_epu32(abef[t], cdgh[t],
+								_mm_shuffle_epi32(sum, 0x0e));
+			}
+		}
+#pragma GCC unroll 2
+		for (unsigned t = 0; t < n; t++) {
+			abef[t] = _mm_add_epi32(abef[t], abef_before[t]);
+			cdgh[t] = _mm_add_epi32(cdgh[t], cdgh_before[t]);
+		}
+	}
+#pragma GCC unroll 2
+	for (unsigned t = 0; t < n; t++) {
+		__m128i feba = _mm_shuffle_epi32(abef[t], 0x1b);
+		__m128i dchg = _mm_shuffle_epi32(cdgh[t], 0xb1);
+
+		_mm_storeu_si128((__m128i *)(void *)states[t], _mm_blend_epi16(feba, dchg, 0xf0));
+		_mm_storeu_si128((__m128i *)(void *)(states[t] + 4),
+				 _mm_alignr_epi8(dchg, feba, 8));
+	}
+}
+
+__attribute__((target("sha,sse4.1"))) static void add_one_x86(uint32_t state[static 8],
+							      const uint8_t *blocks, size_t count)
+{
+	add_blocks_x86(&state, &blocks, count, 1);
+}
+
+__attribute__((target("sha,sse4.1"))) void sha256_add_two(uint32_t *const states[static 2],
+							  const uint8_t *const texts[static 2],
+							  size_t count)
+{
+	add_blocks_x86(states, texts, count, 2);
+}
+
+#else
+
+/* Nobody asks for it: there are no SHA instructions. */
+void sha256_add_two(uint32_t *const states[static 2], const uint8_t *const texts[static 2],
+		    size_t count)
+{
+	sha256_portable(states[0], texts[0], count);
+	sha256_portable(states[1], texts[1], count);
+}
+
+#endif
+
+sha256_fn *sha256_kernel(void)
+{
+#ifdef __x86_64__
+	if (cpu_has(CPU_SHA))
+		return add_one_x86;
+#endif
+	return sha256_portable;
+}
+
+struct sha256 sha256_start(sha256_fn *kernel)
+{
+	return (struct sha256){ .kernel = kernel,
+				.state = { 0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a,
+					   0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19 } };
+}
+
+void sha256_add(struct sha256 *s, struct span bytes)
+{
+	size_t used = s->size % SHA256_BLOCK_BYTES, blocks;
+
+	if (bytes.len == 0)
+		return; /* there may be no bytes to point to */
+	s->size += bytes.len;
+	if (used > 0) {
+		size_t part = SHA256_BLOCK_BYTES - used;
+
+		if (bytes.len < part) {
+			memcpy(s->block + used, bytes.data, bytes.len);
+			return;
+		}
+		memcpy(s->block + used, bytes.data, part);
+		s->kernel(s->state, s->block, 1);
+		bytes = span_from(bytes, part);
+	}
+	blocks = bytes.len / SHA256_BLOCK_BYTES;
+	if (blocks > 0)
+		s->kernel(s->state, (const uint8_t *)bytes.data, blocks);
+	bytes = span_from(bytes, blocks * SHA256_BLOCK_BYTES);
+	if (bytes.len > 0)
+		memcpy(s->block, bytes.data, bytes.len);
+}
+
+void sha256_end(struct sha256 *s, uint8_t sum[static SHA256_BYTES])
+{
+	struct span rest = span_of(s->block, s->size % SHA256_BLOCK_BYTES);
+	uint8_t last[2 * HASH_BLOCK_BYTES];
+
+	s->kernel(s->state, last, hash_block_last(rest, s->size, true, last));
+	for (size_t i = 0; i < SHA256_BYTES; i++)
+		sum[i] = (uint8_t)(s->state[i / 4] >> (24 - 8 * (i % 4)));
+}

@@ -1,0 +1,378 @@
+/*
+ * RFC 8259 by hand. Why not a library: jansson takes 13 us to build a tree of a put of 256 bytes,
+ * which is more than all else that the daemon does for it.
+ */
+#include "codec/json/json_pull.h"
+
+#include <errno.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+
+#include "base/banned.h"
+
+void json_pull_init(struct json_pull *p, struct span text)
+{
+	p->rest = text;
+	p->error = 0;
+	p->reason.text[0] = '\0';
+	p->depth = 0;
+	p->wants_comma = false;
+}
+
+/* The next character cannot be: "invalid character 'x' looking for beginning of value". */
+static void refuse(struct json_pull *p, const char *where)
+{
+	unsigned char c = p->rest.len == 0 ? 0 : (unsigned char)p->rest.data[0];
+
+	if (p->error != 0)
+		return;
+	if (p->rest.len == 0)
+		p->error = err_set(&p->reason, -EBADMSG, "unexpected EOF");
+	else if (c < 0x20 || c >= 0x7f)
+		p->error =
+			err_set(&p->reason, -EBADMSG, "invalid character '\\x%02x' %s", c, where);
+	else
+		p->error = err_set(&p->reason, -EBADMSG, "invalid character '%c' %s", c, where);
+}
+
+static void advance(struct json_pull *p, size_t size)
+{
+	assert(size <= p->rest.len);
+	p->rest.data += size;
+	p->rest.len -= size;
+}
+
+static bool is_blank(char c)
+{
+	return c == ' ' || c == '\n' || c == '\t' || c == '\r';
+}
+
+bool json_pull_is_end(struct json_pull *p)
+{
+	while (p->rest.len > 0 && is_blank(p->rest.data[0]))
+		advance(p, 1);
+	return p->rest.len == 0;
+}
+
+/* The next character that is not blank; NUL at the end and after an error. */
+static char peek(struct json_pull *p)
+{
+	return p->error != 0 || json_pull_is_end(p) ? '\0' : p->rest.data[0];
+}
+
+/*
+ * Whether one of eight characters is a quote, a backslash or a control: a byte below its limit sets
+ * the highest bit by the borrow.
+ */
+static bool ends_plain(const char *characters)
+{
+	const uint64_t ones = 0x0101010101010101, highs = ones * 0x80;
+	uint64_t word, quotes, backslashes;
+
+	memcpy(&word, characters, sizeof(word));
+	quotes = word ^ ones * '"'; /* 0 where the character is one */
+	backslashes = word ^ ones * '\\';
+	word = (word - ones * 0x20) & ~word;
+	word |= (quotes - ones) & ~quotes;
+	word |= (backslashes - ones) & ~backslashes;
+	return (word & highs) != 0;
+}
+
+/* How many of the characters belong to a string: up to a quote, a backslash or a control. */
+static size_t plain_size(struct span text)
+{
+	size_t size = 0;
+
+	while (text.len - size >= 8 && !ends_plain(text.data + size))
+		size += 8;
+	while (size < text.len && text.data[size] != '"' && text.data[size] != '\\' &&
+	       (unsigned char)text.data[size] >= 0x20)
+		size++;
+	return size;
+}
+
+static bool is_hex(char c)
+{
+	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
+}
+
+/* At a backslash: steps over what it escapes. */
+static void pull_escape(struct json_pull *p)
+{
+	char c;
+
+	advance(p, 1);
+	c = p->rest.len == 0 ? '\0' : p->rest.data[0];
+	if (c == '\0' || strchr("\"\\/bfnrtu", c) == NULL) {
+		refuse(p, "in string escape code");
+		return;
+	}
+	advance(p, 1);
+	for (int i = 0; c == 'u' && i < 4; i++) {
+		if (p->rest.len == 0 || !is_hex(p->rest.data[0])) {
+			refuse(p, "in \\u hexadecimal character escape");
+			return;
+		}
+		advance(p, 1);
+	}
+}
+
+/* At the first quote. */
+static struct span pull_string(struct json_pull *p)
+{
+	const char *start = p->rest.data + 1;
+	struct span text;
+
+	advance(p, 1);
+	while (p->error == 0) {
+		advance(p, plain_size(p->rest));
+		if (p->rest.len == 0 || (unsigned char)p->rest.data[0] < 0x20)
+			refuse(p, "in string literal");
+		else if (p->rest.data[0] == '\\')
+			pull_escape(p);
+		else
+			break;
+	}
+	text = span_of(start, (size_t)(p->rest.data - start));
+	if (p->error == 0)
+		advance(p, 1);
+	return text;
+}
+
+static size_t pull_digits(struct json_pull *p, const char *where)
+{
+	size_t count = 0;
+
+	while (count < p->rest.len && p->rest.data[count] >= '0' && p->rest.data[count] <= '9')
+		count++;
+	if (count == 0)
+		refuse(p, where);
+	advance(p, count);
+	return count;
+}
+
+static bool pull_one_of(struct json_pull *p, const char *characters)
+{
+	if (p->rest.len == 0 || p->rest.data[0] == '\0' ||
+	    strchr(characters, p->rest.data[0]) == NULL)
+		return false;
+	advance(p, 1);
+	return true;
+}
+
+/* The grammar of numbers: no plus, no zero in front, digits on both sides of the point. */
+static struct span pull_number(struct json_pull *p)
+{
+	const char *start = p->rest.data;
+
+	(void)pull_one_of(p, "-"); /* it may stand there */
+	if (!pull_one_of(p, "0"))
+		(void)pull_digits(p, "in numeric literal");
+	if (p->error == 0 && pull_one_of(p, "."))
+		(void)pull_digits(p, "after decimal point in numeric literal");
+	if (p->error == 0 && pull_one_of(p, "eE")) {
+		(void)pull_one_of(p, "+-"); /* likewise */
+		(void)pull_digits(p, "in exponent of numeric literal");
+	}
+	return span_of(start, (size_t)(p->rest.data - start));
+}
+
+static struct span pull_literal(struct json_pull *p, struct span word)
+{
+	struct span raw = p->rest;
+
+	for (size_t i = 0; i < word.len; i++) {
+		if (p->rest.len == 0 || p->rest.data[0] != word.data[i]) {
+			refuse(p, "in a literal");
+			return SPAN_LITERAL("");
+		}
+		advance(p, 1);
+	}
+	return span_of(raw.data, word.len);
+}
+
+static enum json_pull_kind open_nested(struct json_pull *p, enum json_pull_kind kind)
+{
+	if (p->depth == LIMIT_JSON_DEPTH) {
+		p->error = err_set(&p->reason, -EBADMSG, "JSON nested deeper than %d",
+				   LIMIT_JSON_DEPTH);
+		return JSON_PULL_NONE;
+	}
+	p->depth++;
+	p->wants_comma = false;
+	advance(p, 1);
+	return kind;
+}
+
+enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw)
+{
+	enum json_pull_kind kind = JSON_PULL_NUMBER;
+	char c = peek(p);
+
+	*raw = SPAN_LITERAL("");
+	if (c == '{' || c == '[')
+		return open_nested(p, c == '{' ? JSON_PULL_OBJECT : JSON_PULL_ARRAY);
+	if (c == '"') {
+		*raw = pull_string(p);
+		kind = JSON_PULL_STRING;
+	} else if (c == '-' || (c >= '0' && c <= '9')) {
+		*raw = pull_number(p);
+	} else if (c == 't' || c == 'f') {
+		*raw = pull_literal(p, c == 't' ? SPAN_LITERAL("true") : SPAN_LITERAL("false"));
+		kind = JSON_PULL_BOOL;
+	} else if (c == 'n') {
+		*raw = pull_literal(p, SPAN_LITERAL("null"));
+		kind = JSON_PULL_NULL;
+	} else {
+		refuse(p, "looking for beginning of value");
+	}
+	p->wants_comma = true;
+	if (p->error == 0)
+		return kind;
+	*raw = SPAN_LITERAL(""); /* an escape may be cut in two */
+	return JSON_PULL_NONE;
+}
+
+/* Whether something follows inside of what `closing` ends; the comma or the end is read. */
+static bool pull_next(struct json_pull *p, char closing, const char *where)
+{
+	char c = peek(p);
+
+	if (p->error != 0)
+		return false;
+	assert(p->depth > 0);
+	if (c == closing) {
+		advance(p, 1);
+		p->depth--;
+		p->wants_comma = true;
+		return false;
+	}
+	if (!p->wants_comma)
+		return true;
+	if (c != ',') {
+		refuse(p, where);
+		return false;
+	}
+	advance(p, 1);
+	p->wants_comma = false;
+	return true;
+}
+
+bool json_pull_item(struct json_pull *p)
+{
+	return pull_next(p, ']', "after array element");
+}
+
+bool json_pull_member(struct json_pull *p, struct span *name)
+{
+	if (!pull_next(p, '}', "after object key:value pair"))
+		return false;
+	if (peek(p) != '"') {
+		refuse(p, "looking for beginning of object key string");
+		return false;
+	}
+	*name = pull_string(p);
+	if (peek(p) != ':') {
+		refuse(p, "after object key");
+		return false;
+	}
+	advance(p, 1);
+	return true;
+}
+
+void json_pull_skip(struct json_pull *p)
+{
+	unsigned depth = p->depth;
+	bool is_object[LIMIT_JSON_DEPTH + 1] = { false }; /* of what was opened here */
+	struct span ignored;
+
+	do {
+		enum json_pull_kind kind = json_pull_value(p, &ignored);
+
+		if (kind == JSON_PULL_OBJECT || kind == JSON_PULL_ARRAY)
+			is_object[p->depth] = kind == JSON_PULL_OBJECT;
+		while (p->error == 0 && p->depth > depth &&
+		       !(is_object[p->depth] ? json_pull_member(p, &ignored) : json_pull_item(p)))
+			;
+	} while (p->error == 0 && p->depth > depth);
+}
+
+/* Four hexadecimal digits, which were checked. */
+static uint32_t code_unit(const char *digits)
+{
+	uint32_t code = 0;
+
+	for (int i = 0; i < 4; i++) {
+		char c = digits[i];
+
+		code = code << 4 | (uint32_t)(c <= '9' ? c - '0' : (c | 0x20) - 'a' + 10);
+	}
+	return code;
+}
+
+static char *put_utf8(char *to, uint32_t code)
+{
+	if (code < 0x80) {
+		*to++ = (char)code;
+	} else if (code < 0x800) {
+		*to++ = (char)(0xc0 | code >> 6);
+		*to++ = (char)(0x80 | (code & 0x3f));
+	} else if (code < 0x10000) {
+		*to++ = (char)(0xe0 | code >> 12);
+		*to++ = (char)(0x80 | (code >> 6 & 0x3f));
+		*to++ = (char)(0x80 | (code & 0x3f));
+	} else {
+		*to++ = (char)(0xf0 | code >> 18);
+		*to++ = (char)(0x80 | (code >> 12 & 0x3f));
+		*to++ = (char)(0x80 | (code >> 6 & 0x3f));
+		*to++ = (char)(0x80 | (code & 0x3f));
+	}
+	return to;
+}
+
+/* Behind "\u" at text[i]: one character of one or two units; half of a pair is U+FFFD. */
+static uint32_t character(struct span text, size_t *i)
+{
+	uint32_t code = code_unit(text.data + *i), low;
+
+	*i += 4;
+	if (code < 0xd800 || code > 0xdfff)
+		return code;
+	if (code > 0xdbff || text.len - *i < 6 || text.data[*i] != '\\' || text.data[*i + 1] != 'u')
+		return 0xfffd;
+	low = code_unit(text.data + *i + 2);
+	if (low < 0xdc00 || low > 0xdfff)
+		return 0xfffd;
+	*i += 6;
+	return 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
+}
+
+struct span json_pull_text(struct span raw, struct arena *arena)
+{
+	static const char letters[] = "bfnrt", meanings[] = "\b\f\n\r\t";
+	char *text, *to;
+
+	if (raw.len == 0 || memchr(raw.data, '\\', raw.len) == NULL)
+		return raw;
+	/* What is escaped takes more room than what it stands for. */
+	text = to = arena_alloc(arena, raw.len, 1);
+	for (size_t i = 0; i < raw.len;) {
+		const char *letter;
+		char c = raw.data[i++];
+
+		if (c != '\\') {
+			*to++ = c;
+			continue;
+		}
+		c = raw.data[i++];
+		letter = strchr(letters, c);
+		if (c == 'u')
+			to = put_utf8(to, character(raw, &i));
+		else
+			*to++ = letter == NULL ? c : meanings[letter - letters];
+	}
+	return span_of(text, (size_t)(to - text));
+}

@@ -1,0 +1,96 @@
+/*
+ * Braces are counted outside of strings; what is inside of an object is for its reader to judge.
+ */
+#include "codec/json/objects.h"
+
+#include "base/banned.h"
+
+/*
+ * Goes to the start of the next object: past blanks, commas, brackets of arrays, and tags of EDN
+ * such as #jepsen.history.Op. False at the end, and where something else stands.
+ */
+static bool find_start(struct objects *o, struct span *line)
+{
+	for (; line->len > 0; *line = span_from(*line, 1)) {
+		switch (line->data[0]) {
+		case '{':
+			return true;
+		case '[':
+		case '(':
+			o->lists++;
+			break;
+		case ']':
+		case ')':
+			if (o->lists-- == 0)
+				return false;
+			break;
+		case '#':
+			while (line->len > 1 && line->data[1] != '{' && line->data[1] != ' ')
+				*line = span_from(*line, 1);
+			break;
+		case ' ':
+		case '\t':
+		case '\r':
+		case ',':
+			break;
+		default:
+			return false;
+		}
+	}
+	return false;
+}
+
+/* How many bytes of the line belong to the object that is open. */
+static size_t measure(struct objects *o, struct span line)
+{
+	size_t at = 0;
+
+	do {
+		char c = line.data[at];
+
+		if (o->is_escaped)
+			o->is_escaped = false;
+		else if (o->is_quoted && c == '\\')
+			o->is_escaped = true;
+		else if (c == '"')
+			o->is_quoted = !o->is_quoted;
+		else if (!o->is_quoted && (c == '{' || c == '}'))
+			o->depth = c == '{' ? o->depth + 1 : o->depth - 1;
+		at++;
+	} while (at < line.len && o->depth > 0);
+	return at;
+}
+
+enum objects_outcome objects_cut(struct objects *o, struct span *line, struct span *object)
+{
+	bool is_begun = o->depth > 0;
+	size_t size;
+
+	if (!is_begun) {
+		buf_reset(&o->text);
+		if (!find_start(o, line))
+			return line->len == 0 ? OBJECTS_NONE : OBJECTS_MALFORMED;
+	}
+	size = line->len == 0 ? 0 : measure(o, *line);
+	*object = span_of(line->data, size);
+	*line = span_from(*line, size);
+	if (is_begun || o->depth > 0) {
+		buf_add(&o->text, *object);
+		if (o->depth > 0)
+			buf_add_char(&o->text, '\n');
+		*object = buf_span(&o->text);
+	}
+	if (buf_error(&o->text) < 0)
+		return OBJECTS_MALFORMED;
+	return o->depth > 0 ? OBJECTS_NONE : OBJECTS_CUT;
+}
+
+bool objects_are_whole(const struct objects *o)
+{
+	return o->depth == 0 && o->lists == 0;
+}
+
+void objects_release(struct objects *o)
+{
+	buf_release(&o->text);
+}

@@ -1,0 +1,19 @@
+/*
+ * Little-endian numbers of other people's formats.
+ */
+#ifndef CODEC_LITTLE_ENDIAN_H
+#define CODEC_LITTLE_ENDIAN_H
+
+#include <stdint.h>
+
+/* The number in the next `size` bytes, at most eight. */
+static inline uint64_t little(const char *at, unsigned size)
+{
+	uint64_t value = 0;
+
+	while (size-- > 0)
+		value = value << 8 | (uint8_t)at[size];
+	return value;
+}
+
+#endif

@@ -1,0 +1,437 @@
+/*
+ * Reading manifests. Where a format is ambiguous the reader keeps all readings (algs)
+ * and lets the file decide: a SHA-512 cannot pass for a BLAKE2b by accident. What no digest could
+ * settle is refused: 16 bare digits are XXH64 to most writers, and the reversed form may not be
+ * mixed with the standard one, because "HEX  NAME" would then name two files.
+ */
+#include "codec/manifest/manifest.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/utf8.h"
+#include "codec/hex.h"
+#include "codec/manifest/manifest_columns.h"
+
+#include "base/banned.h"
+
+#define SIGNED_MESSAGE "-----BEGIN PGP SIGNED MESSAGE-----"
+
+/* Names that others use for our algorithms, beside our own tag. */
+static const struct {
+	const char *tag;
+	enum digest_id id;
+} other_tags[] = {
+	{ "SHA2-256", DIGEST_SHA256 },     { "SHA2-512", DIGEST_SHA512 },
+	{ "SHA-256", DIGEST_SHA256 },      { "SHA-512", DIGEST_SHA512 },
+	{ "SHA2-224", DIGEST_SHA224 },     { "SHA2-384", DIGEST_SHA384 },
+	{ "SHA-224", DIGEST_SHA224 },      { "SHA-384", DIGEST_SHA384 },
+	{ "BLAKE2B-512", DIGEST_BLAKE2B }, { "CRC32B", DIGEST_CRC32 },
+};
+
+static uint32_t bit(enum digest_id id)
+{
+	return (uint32_t)1 << id;
+}
+
+/* In any case: "sha256" is SHA256 too. */
+static bool is_named(struct span tag, const char *name)
+{
+	return tag.len == strlen(name) && strncasecmp(tag.data, name, tag.len) == 0;
+}
+
+static uint32_t alg_of_tag(struct span tag)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if (is_named(tag, digest_alg(id)->tag))
+			return bit(id);
+	for (size_t i = 0; i < sizeof(other_tags) / sizeof(other_tags[0]); i++)
+		if (is_named(tag, other_tags[i].tag))
+			return bit(other_tags[i].id);
+	return 0;
+}
+
+static uint32_t algs_that_fit(uint32_t algs, size_t size)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if (digest_alg(id)->size != size)
+			algs &= ~bit(id);
+	return algs;
+}
+
+static uint32_t algs_untagged(void)
+{
+	uint32_t algs = 0;
+
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if (!digest_alg(id)->needs_tag)
+			algs |= bit(id);
+	return algs;
+}
+
+/*
+ * What an untagged digest may be, by its size; the hint only says what is tried first. BLAKE3,
+ * which looks like SHA-256, and XXH32, which looks like a CRC, are tried last. XXH3 and XXH128 are
+ * taken only where the hint names them: anybody can make a file whose XXH128 is the MD5 of another
+ * one.
+ */
+static void set_untagged(const struct manifest_reader *reader, struct manifest_entry *e)
+{
+	const uint32_t last = bit(DIGEST_BLAKE3) | bit(DIGEST_XXH32);
+	uint32_t first = reader->algs_hint;
+	uint32_t algs =
+		reader->algs_only != 0 ? reader->algs_only : algs_untagged() | reader->algs_hint;
+
+	algs = algs_that_fit(algs, e->digest_size);
+	if ((algs & first) == 0)
+		first = (algs & ~last) == 0 ? algs : ~last;
+	e->algs = algs & first;
+	e->algs_else = algs & ~first;
+}
+
+static bool read_digest(struct span digits, struct manifest_entry *e)
+{
+	if (digits.len == 0 || digits.len > 2 * LIMIT_DIGEST_BYTES)
+		return false;
+	e->digest_size = digits.len / 2;
+	return hex_decode(digits, e->digest) == 0;
+}
+
+/* The words for a tag that is not known, in names; a sentence with parentheses has no tag. */
+static const char *refuse_tag(struct span tag, struct buf *names)
+{
+	struct span rest = tag, word;
+
+	buf_reset(names);
+	if (span_word(&rest, &word) && word.len == tag.len)
+		buf_addf(names, "%.*s is not supported", (int)(tag.len > 40 ? 40 : tag.len),
+			 tag.data);
+	return names->size == 0 ? "not a checksum line" : names->data;
+}
+
+/* "XXH64_LE": the lowest byte of the number stands first. False for another tag. */
+static bool cut_little_endian(struct span *tag)
+{
+	if (!span_starts(*tag, SPAN_LITERAL("XXH")) || !span_ends(*tag, SPAN_LITERAL("_LE")))
+		return false;
+	tag->len -= 3;
+	return true;
+}
+
+static void reverse_digest(struct manifest_entry *e)
+{
+	for (size_t i = 0; i < e->digest_size / 2; i++) {
+		uint8_t byte = e->digest[i];
+
+		e->digest[i] = e->digest[e->digest_size - 1 - i];
+		e->digest[e->digest_size - 1 - i] = byte;
+	}
+}
+
+static const char *read_tagged(const struct manifest_reader *reader, struct span line,
+			       struct buf *names, struct manifest_entry *e)
+{
+	size_t left = span_find(line, '('), right = line.len;
+	struct span tag = span_trim(span_of(line.data, left));
+	struct span digits;
+	const char *why;
+	bool is_little;
+
+	if (left == line.len)
+		return "not a checksum line";
+	while (right > left && line.data[right - 1] != ')')
+		right--;
+	if (right <= left + 1)
+		return "no name in parentheses";
+	digits = span_trim(span_from(line, right));
+	if (!span_starts(digits, SPAN_LITERAL("=")))
+		return "no = behind the name";
+	digits = span_trim(span_from(digits, 1));
+	is_little = cut_little_endian(&tag);
+	e->algs = alg_of_tag(tag);
+	if (e->algs == 0 && !checksum_parse(tag, &e->checksum, &why))
+		return refuse_tag(tag, names);
+	if (reader->algs_only != 0 && (e->algs & reader->algs_only) == 0)
+		return "another algorithm than the one asked for";
+	if (!read_digest(digits, e) ||
+	    (e->algs != 0 ? algs_that_fit(e->algs, e->digest_size) == 0
+			  : e->digest_size != checksum_size(&e->checksum)))
+		return "not a digest of this algorithm";
+	if (is_little)
+		reverse_digest(e);
+	e->name = span_of(line.data + left + 1, right - left - 2);
+	e->style = left > 0 && line.data[left - 1] != ' ' ? MANIFEST_OPENSSL : MANIFEST_TAGGED;
+	return NULL;
+}
+
+/*
+ * A digest behind the name, as SFV files have it, or alone. A tagged line that is damaged, or has
+ * an algorithm that is not known, is none.
+ */
+static bool read_last(const struct manifest_reader *reader, struct span line,
+		      struct manifest_entry *e)
+{
+	size_t at = line.len;
+
+	while (at > 0 && isxdigit((unsigned char)line.data[at - 1]))
+		at--;
+	if (line.len - at < 8 || !read_digest(span_from(line, at), e) ||
+	    alg_of_tag(span_trim(span_of(line.data, span_find(line, '(')))) != 0)
+		return false;
+	set_untagged(reader, e);
+	if (e->algs == 0)
+		return false;
+	e->name = at == 0 ? reader->subject : span_trim(span_of(line.data, at));
+	e->style = at == 0 ? MANIFEST_ALONE : MANIFEST_NAME_FIRST;
+	return e->name.len > 0 && (at == 0 || e->name.len < at) &&
+	       !span_ends(e->name, SPAN_LITERAL("="));
+}
+
+/* Where the digits of an untagged line end: at a blank, or a tab, which coreutils takes too. */
+static size_t find_blank(struct span line)
+{
+	size_t blank = span_find(line, ' '), tab = span_find(line, '\t');
+
+	return blank < tab ? blank : tab;
+}
+
+/* Whether it starts with digits of a digest and a blank, as untagged lines do and tags do not. */
+static bool looks_untagged(struct span line)
+{
+	size_t digits = 0;
+
+	while (digits < line.len && isxdigit((unsigned char)line.data[digits]))
+		digits++;
+	return digits >= 8 && digits < line.len && digits == find_blank(line);
+}
+
+static const char *read_untagged(struct manifest_reader *reader, struct span line,
+				 struct manifest_entry *e)
+{
+	size_t digits = find_blank(line);
+	struct span rest;
+	bool is_standard;
+
+	if (!read_digest(span_of(line.data, digits), e))
+		return "not a digest";
+	set_untagged(reader, e);
+	if (e->algs == 0)
+		return reader->algs_only != 0 ? "not a digest of this algorithm"
+					      : "a digest of a length that is not known here";
+	rest = span_from(line, digits + 1);
+	is_standard = rest.len > 1 && (rest.data[0] == ' ' || rest.data[0] == '*') &&
+		      !reader->has_reversed;
+	if (!is_standard && reader->has_standard)
+		return "one blank before the name, and two elsewhere";
+	if (is_standard)
+		reader->has_standard = true;
+	else
+		reader->has_reversed = true;
+	e->name = is_standard ? span_from(rest, 1) : rest;
+	e->style = is_standard ? MANIFEST_UNTAGGED : MANIFEST_REVERSED;
+	return NULL;
+}
+
+/* The name with \\, \n and \r turned back; false for another escape. */
+static bool unescape(struct span name, struct buf *names, struct span *out)
+{
+	buf_reset(names);
+	for (size_t i = 0; i < name.len; i++) {
+		char c = name.data[i];
+
+		if (c == '\\') {
+			if (++i == name.len)
+				return false;
+			c = name.data[i] == 'n' ? '\n' : name.data[i] == 'r' ? '\r' : '\\';
+			if (c == '\\' && name.data[i] != '\\')
+				return false;
+		}
+		buf_add_char(names, c);
+	}
+	*out = buf_span(names);
+	return buf_error(names) == 0;
+}
+
+/*
+ * Whether the line belongs to a signature: the armor of gpg --clear-sign, or the two lines before
+ * the digests that signify writes.
+ */
+static bool is_of_signature(struct manifest_reader *r, struct span line)
+{
+	bool is_end = span_starts(line, SPAN_LITERAL("-----END PGP SIGNATURE-----"));
+	bool is_inside = r->is_in_signature || r->is_before_signature;
+
+	r->is_before_signature = span_starts(line, SPAN_LITERAL("untrusted comment: "));
+	if (span_starts(line, SPAN_LITERAL("-----BEGIN PGP SIGNATURE-----")) || is_end) {
+		r->is_in_signature = !is_end;
+		r->is_behind_signature = true;
+	} else if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE))) {
+		r->has_message = true;
+	} else if (!is_inside && !r->is_before_signature &&
+		   !(r->is_signed && span_starts(line, SPAN_LITERAL("Hash: ")))) {
+		return false;
+	}
+	r->is_signed = true;
+	return true;
+}
+
+/* Why the line shows that a signature does not cover all; or NULL. Armor is words and headers. */
+static const char *find_unsigned(const struct manifest_reader *r, struct span line)
+{
+	size_t blank = find_blank(line);
+	bool is_armor = blank == line.len || (blank > 0 && line.data[blank - 1] == ':') ||
+			span_starts(line, SPAN_LITERAL("-----"));
+
+	if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE)))
+		return r->has_entry || r->has_message ? "the lines before this one are not signed"
+						      : NULL;
+	if (r->is_behind_signature && !(r->is_in_signature && is_armor))
+		return "not signed: it stands behind the signed lines";
+	return NULL;
+}
+
+static enum manifest_kind read_header(struct manifest_reader *reader, struct span line)
+{
+	if (!span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-")))
+		reader->columns.is_known = manifest_columns_parse(line, &reader->columns);
+	return MANIFEST_NOTHING;
+}
+
+/* In an SFV file a name may begin as a comment does elsewhere, or as a CRC with one blank. */
+static bool is_sfv_line(const struct manifest_reader *reader, struct span line)
+{
+	uint8_t crc[4];
+
+	if (!reader->is_sfv || line.len < 10 || span_starts(line, SPAN_LITERAL("# ")) ||
+	    line.data[line.len - 9] != ' ' || hex_decode(span_from(line, line.len - 8), crc) < 0)
+		return false;
+	return !looks_untagged(line) ||
+	       (find_blank(line) == 8 && line.data[9] != ' ' && line.data[9] != '*');
+}
+
+static const char *read_line(struct manifest_reader *reader, struct span line, struct buf *names,
+			     struct manifest_entry *e)
+{
+	bool has_form = reader->has_standard || reader->has_reversed;
+
+	if (reader->is_hashdeep) {
+		const char *why = manifest_columns_read(&reader->columns, line, e);
+
+		return why == NULL && reader->algs_only != 0 && e->algs != reader->algs_only
+			       ? "another algorithm than the one asked for"
+			       : why;
+	}
+	if (!has_form && is_sfv_line(reader, line) && read_last(reader, line, e))
+		return NULL;
+	if (!has_form && reader->algs_only == 0 && manifest_columns_cksum(line, e))
+		return NULL;
+	return looks_untagged(line) ? read_untagged(reader, line, e)
+				    : read_tagged(reader, line, names, e);
+}
+
+enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
+				 struct buf *names, struct manifest_entry *out, const char **why)
+{
+	bool is_escaped, is_first = !reader->has_begun;
+	struct span line = is_first ? utf8_without_mark(record) : record;
+
+	reader->has_begun = true;
+	reader->is_hashdeep |= is_first && span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-"));
+	reader->is_sfv |= is_first && (span_starts(line, SPAN_LITERAL(";")) ||
+				       reader->algs_hint == bit(DIGEST_CRC32));
+	while (!reader->is_zero && span_ends(line, SPAN_LITERAL("\r")))
+		line.len--;
+	if (reader->is_hashdeep && span_starts(line, SPAN_LITERAL("%%%%")))
+		return read_header(reader, line);
+	if (line.len == 0 || line.data[0] == ';' ||
+	    (line.data[0] == '#' && !is_sfv_line(reader, line)))
+		return MANIFEST_NOTHING;
+	*why = find_unsigned(reader, line);
+	reader->has_unsigned |= *why != NULL;
+	if (is_of_signature(reader, line) || *why != NULL)
+		return *why == NULL ? MANIFEST_NOTHING : MANIFEST_MALFORMED;
+	is_escaped = !reader->is_zero && !reader->is_hashdeep && line.data[0] == '\\';
+	line = span_from(line, is_escaped);
+	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+		line = span_from(line, 1);
+	out->is_zero = reader->is_zero;
+	out->algs_else = 0;
+	out->has_size = false;
+	out->checksum.kind = CHECKSUM_NONE;
+	*why = read_line(reader, line, names, out);
+	if (*why != NULL && !reader->is_hashdeep && read_last(reader, line, out)) {
+		out->checksum.kind = CHECKSUM_NONE; /* it looked like a tag */
+		*why = NULL;
+	}
+	if (*why == NULL && out->name.len == 0)
+		*why = "no name";
+	if (*why == NULL && memchr(out->name.data, '\0', out->name.len) != NULL)
+		*why = "a NUL in the name (a manifest of -z needs -z)";
+	if (*why == NULL && is_escaped && !unescape(out->name, names, &out->name))
+		*why = "an unknown escape in the name";
+	reader->has_entry |= *why == NULL;
+	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
+}
+
+/* Whether word stands in text, in any case. */
+static bool mentions(struct span text, const char *word)
+{
+	size_t len = strlen(word);
+
+	for (size_t at = 0; at + len <= text.len; at++)
+		if (strncasecmp(text.data + at, word, len) == 0)
+			return true;
+	return false;
+}
+
+uint32_t manifest_algs_of_name(struct span file_name)
+{
+	uint32_t algs = 0;
+
+	if (mentions(file_name, "b2sum") || span_ends(file_name, SPAN_LITERAL(".b2")) ||
+	    mentions(file_name, "blake2"))
+		algs |= bit(DIGEST_BLAKE2B);
+	if (mentions(file_name, "b3sum") || span_ends(file_name, SPAN_LITERAL(".b3")))
+		algs |= bit(DIGEST_BLAKE3);
+	if (span_ends(file_name, SPAN_LITERAL(".sfv")))
+		algs |= bit(DIGEST_CRC32);
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if (mentions(file_name, digest_alg(id)->name))
+			algs |= bit(id);
+	if (algs == 0 && mentions(file_name, "xxh"))
+		algs = bit(DIGEST_XXH32) | bit(DIGEST_XXH64) | bit(DIGEST_XXH128);
+	/* Who says crc32c says crc32 too. */
+	if ((algs & bit(DIGEST_CRC32C)) != 0)
+		algs &= ~bit(DIGEST_CRC32);
+	return algs;
+}
+
+const char *manifest_unsupported(struct span file_name, size_t digest_size)
+{
+	static const struct {
+		const char *pattern, *name;
+		size_t size_min, size_max;
+	} table[] = {
+		{ "*sha3?(@([!0-9a-f]|224|256|384|512)*)", "SHA-3", 28, 64 },
+		{ "*b2sum*", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "*blake2*", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "*sha512?([-_])@(224|256)*", "SHA-512 of fewer bits", 28, 32 },
+		{ "*ripemd*", "RIPEMD-160", 20, 20 },
+		{ "*rmd160*", "RIPEMD-160", 20, 20 },
+	};
+	char name[NAME_MAX + 1] = "";
+
+	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0 ||
+	    file_name.len > NAME_MAX)
+		return NULL;
+	if (file_name.len > 0)
+		memcpy(name, file_name.data, file_name.len);
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+		if (digest_size >= table[i].size_min && digest_size <= table[i].size_max &&
+		    fnmatch(table[i].pattern, name, FNM_CASEFOLD | FNM_EXTMATCH) == 0)
+			return table[i].name;
+	return NULL;
+}

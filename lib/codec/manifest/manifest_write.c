@@ -1,0 +1,197 @@
+/*
+ * Writing manifests, byte for byte as the tools do whose forms they are.
+ */
+#include <string.h>
+
+#include "base/num.h"
+#include "codec/hex.h"
+#include "codec/json/json_write.h"
+#include "codec/manifest/manifest.h"
+
+#include "base/banned.h"
+
+static bool has_line_end(struct span name)
+{
+	return span_find(name, '\n') < name.len || span_find(name, '\r') < name.len;
+}
+
+static bool needs_escape(struct span name, enum manifest_style style)
+{
+	/* Other readers of SFV files know no escapes: only what could not be read is escaped. */
+	if (style == MANIFEST_NAME_FIRST)
+		return span_starts(name, SPAN_LITERAL("\\")) || has_line_end(name);
+	for (size_t i = 0; i < name.len; i++)
+		if (name.data[i] == '\\' || name.data[i] == '\n' || name.data[i] == '\r')
+			return true;
+	return false;
+}
+
+static void add_name(struct out *out, struct span name, bool is_escaped)
+{
+	size_t plain = 0;
+
+	for (size_t i = 0; is_escaped && i < name.len; i++) {
+		char c = name.data[i];
+
+		if (c != '\\' && c != '\n' && c != '\r')
+			continue;
+		out_add(out, span_of(name.data + plain, i - plain));
+		out_char(out, '\\');
+		out_char(out, c == '\n' ? 'n' : c == '\r' ? 'r' : '\\');
+		plain = i + 1;
+	}
+	out_add(out, span_from(name, plain));
+}
+
+/* RFC 8493, 2.1.3. */
+static void add_name_of_bagit(struct out *out, struct span name)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if (name.data[i] == '\n')
+			out_add(out, SPAN_LITERAL("%0A"));
+		else if (name.data[i] == '\r')
+			out_add(out, SPAN_LITERAL("%0D"));
+		else if (name.data[i] == '%')
+			out_add(out, SPAN_LITERAL("%25"));
+		else
+			out_char(out, name.data[i]);
+}
+
+static void add_digits(struct out *out, struct span digest)
+{
+	char digits[2 * LIMIT_DIGEST_BYTES];
+
+	hex_encode(digest, digits);
+	out_add(out, span_of(digits, 2 * digest.len));
+}
+
+static void add_number(struct out *out, uint64_t number)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	out_add(out, span_of(digits, num_put(number, digits)));
+}
+
+static uint64_t number_of(struct span digest)
+{
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < digest.len; i++)
+		number = number << 8 | (uint8_t)digest.data[i];
+	return number;
+}
+
+static void add_tagged(struct out *out, const struct manifest_line *l, bool is_escaped,
+		       bool is_openssl)
+{
+	out_add(out, span_str(l->tag));
+	out_add(out, is_openssl ? SPAN_LITERAL("(") : SPAN_LITERAL(" ("));
+	add_name(out, l->name, is_escaped);
+	out_add(out, is_openssl ? SPAN_LITERAL(")= ") : SPAN_LITERAL(") = "));
+	add_digits(out, l->digest);
+}
+
+void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
+			 const struct manifest_line *l)
+{
+	bool is_escaped = !is_zero && style <= MANIFEST_NAME_FIRST && needs_escape(l->name, style);
+
+	if (is_escaped)
+		out_char(out, '\\');
+	switch (style) {
+	case MANIFEST_UNTAGGED:
+	case MANIFEST_REVERSED:
+		add_digits(out, l->digest);
+		out_add(out, style == MANIFEST_REVERSED ? SPAN_LITERAL(" ") : SPAN_LITERAL("  "));
+		/* "HEX  a" would be the file "a". */
+		if (style == MANIFEST_REVERSED && (span_starts(l->name, SPAN_LITERAL(" ")) ||
+						   span_starts(l->name, SPAN_LITERAL("*"))))
+			out_add(out, SPAN_LITERAL("./"));
+		add_name(out, l->name, is_escaped);
+		break;
+	case MANIFEST_TAGGED:
+	case MANIFEST_OPENSSL:
+		add_tagged(out, l, is_escaped, style == MANIFEST_OPENSSL);
+		break;
+	case MANIFEST_NAME_FIRST:
+		add_name(out, l->name, is_escaped);
+		out_char(out, ' ');
+		add_digits(out, l->digest);
+		break;
+	case MANIFEST_ALONE:
+		add_digits(out, l->digest);
+		break;
+	case MANIFEST_BAGIT:
+		add_digits(out, l->digest);
+		out_add(out, SPAN_LITERAL("  "));
+		add_name_of_bagit(out, l->name);
+		break;
+	case MANIFEST_HASHDEEP:
+		add_number(out, l->size);
+		out_char(out, ',');
+		add_digits(out, l->digest);
+		out_char(out, ',');
+		out_add(out, l->name);
+		break;
+	case MANIFEST_CKSUM:
+		add_number(out, number_of(l->digest));
+		out_char(out, ' ');
+		add_number(out, l->size);
+		out_char(out, ' ');
+		out_add(out, l->name);
+		break;
+	}
+	out_char(out, is_zero ? '\0' : '\n');
+}
+
+bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name)
+{
+	const struct manifest_line line = { .name = name, .digest = SPAN_LITERAL("\0\0\0\0") };
+	struct manifest_reader reader = { .is_zero = is_zero };
+	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct manifest_entry entry;
+	const char *why;
+	struct out out;
+	struct span text;
+	bool is_same;
+
+	if (style == MANIFEST_HASHDEEP || style == MANIFEST_CKSUM)
+		return is_zero || !has_line_end(name);
+	if (style != MANIFEST_NAME_FIRST)
+		return style != MANIFEST_ALONE;
+	out_open(&out, -1);
+	manifest_write_line(&out, style, is_zero, &line);
+	text = out_drain(&out);
+	is_same = manifest_read(&reader, span_of(text.data, text.len - 1), &names, &entry, &why) ==
+			  MANIFEST_ENTRY &&
+		  span_equal(entry.name, name);
+	buf_release(&names);
+	out_release(&out);
+	return is_same;
+}
+
+void manifest_write_json(struct out *out, const char *alg, const struct manifest_line *l)
+{
+	char digits[2 * LIMIT_DIGEST_BYTES];
+	struct json_write j;
+
+	hex_encode(l->digest, digits);
+	json_open(&j, out);
+	json_text(&j, "path", l->name);
+	json_text(&j, "alg", span_str(alg));
+	json_text(&j, "digest", span_of(digits, 2 * l->digest.len));
+	json_number(&j, "size", l->size);
+	json_close(&j);
+}
+
+void manifest_write(struct out *out, enum manifest_style style, bool is_zero, enum digest_id id,
+		    struct span name, const uint8_t *digest)
+{
+	const struct manifest_line line = { .name = name,
+					    .tag = digest_alg(id)->tag,
+					    .digest = span_of(digest, digest_alg(id)->size) };
+
+	if (digest_alg(id)->needs_tag && style != MANIFEST_OPENSSL)
+		style = MANIFEST_TAGGED;
+	manifest_write_line(out, style, is_zero, &line);
+}

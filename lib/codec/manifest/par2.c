@@ -1,0 +1,391 @@
+/*
+ * Parity Volume Set Specification 2.0. Files stand in the order of their ids, compared as numbers
+ * of 128 bits whose last byte is the highest; the numbers of slices follow from that order.
+ */
+#include "codec/manifest/par2.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+
+#include "base/banned.h"
+
+enum {
+	ID_BYTES = 16,
+	TYPE_BYTES = 16,
+	MAIN_HEAD_BYTES = 12,
+	FILE_HEAD_BYTES = 56,
+	CHECKSUM_BYTES = 20
+};
+
+static const char magic[8] = { 'P', 'A', 'R', '2', '\0', 'P', 'K', 'T' };
+
+static const char types[PAR2_OTHER][TYPE_BYTES + 1] = {
+	[PAR2_MAIN] = "PAR 2.0\0Main\0\0\0\0",      [PAR2_FILE] = "PAR 2.0\0FileDesc",
+	[PAR2_CHECKSUMS] = "PAR 2.0\0IFSC\0\0\0\0", [PAR2_RECOVERY] = "PAR 2.0\0RecvSlic",
+	[PAR2_CREATOR] = "PAR 2.0\0Creator\0",
+};
+
+/* What was read, in any order. */
+struct par2_packets {
+	struct map by_id; /* the number of a file in `files` */
+	struct par2_file *files;
+	size_t file_cap, slices_read;
+	char *ids; /* of the main packet, or NULL */
+	size_t id_count;
+};
+
+static_assert(sizeof(struct md5) == ID_BYTES, "a hash is stored as it is");
+
+static uint64_t get_number(const char *bytes, size_t size)
+{
+	uint64_t value = 0;
+
+	for (size_t i = size; i > 0; i--)
+		value = value << 8 | (uint8_t)bytes[i - 1];
+	return value;
+}
+
+static void put_number(char *bytes, size_t size, uint64_t value)
+{
+	for (size_t i = 0; i < size; i++)
+		bytes[i] = (char)(uint8_t)(value >> (8 * i));
+}
+
+static void add_number(struct buf *b, size_t size, uint64_t value)
+{
+	char bytes[8];
+
+	put_number(bytes, size, value);
+	buf_add(b, span_of(bytes, size));
+}
+
+bool par2_header_read(const char bytes[static PAR2_HEADER_BYTES], struct par2_header *header)
+{
+	struct par2_header h = { .size = get_number(bytes + 8, 8) };
+
+	if (memcmp(bytes, magic, sizeof(magic)) != 0 || h.size < PAR2_HEADER_BYTES ||
+	    h.size % 4 != 0)
+		return false;
+	memcpy(&h.hash, bytes + 16, ID_BYTES);
+	memcpy(&h.set, bytes + 32, ID_BYTES);
+	while (h.type < PAR2_OTHER && memcmp(bytes + 48, types[h.type], TYPE_BYTES) != 0)
+		h.type++;
+	*header = h;
+	return true;
+}
+
+size_t par2_find(struct span bytes)
+{
+	const char *found = memmem(bytes.data, bytes.len, magic, sizeof(magic));
+
+	return found == NULL ? bytes.len : (size_t)(found - bytes.data);
+}
+
+uint32_t par2_exponent(const char bytes[static 4])
+{
+	return (uint32_t)get_number(bytes, 4);
+}
+
+struct par2_set *par2_new(void)
+{
+	struct par2_set *set = mem_zalloc(1, sizeof(*set));
+
+	set->packets = mem_zalloc(1, sizeof(*set->packets));
+	map_init(&set->packets->by_id, 0);
+	return set;
+}
+
+static void free_files(struct par2_file *files, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		mem_free(files[i].name);
+		mem_free(files[i].slices);
+	}
+	mem_free(files);
+}
+
+void par2_free(struct par2_set *set)
+{
+	if (set == NULL)
+		return;
+	free_files(set->packets->files, set->packets->by_id.count);
+	free_files(set->files, set->file_count);
+	map_release(&set->packets->by_id);
+	mem_free(set->packets->ids);
+	mem_free(set->packets);
+	mem_free(set);
+}
+
+/* The file with this id, a new one at first; NULL where there are too many. */
+static struct par2_file *file_of(struct par2_packets *p, struct span id)
+{
+	const uint64_t *found = map_find(&p->by_id, id);
+	size_t index = p->by_id.count;
+
+	if (found != NULL)
+		return &p->files[*found];
+	if (index == LIMIT_PAR2_FILES)
+		return NULL;
+	p->files = mem_room(p->files, index, &p->file_cap, sizeof(*p->files));
+	(void)map_add(&p->by_id, id, index); /* it is new */
+	p->files[index] = (struct par2_file){ .size = 0 };
+	memcpy(&p->files[index].id, id.data, ID_BYTES);
+	return &p->files[index];
+}
+
+static int add_main(struct par2_set *set, struct span body, struct err *err)
+{
+	struct par2_packets *p = set->packets;
+	uint64_t slice_size, count;
+
+	if (p->ids != NULL)
+		return 0;
+	if (body.len < MAIN_HEAD_BYTES)
+		return err_set(err, -EBADMSG, "the main packet is cut off");
+	slice_size = get_number(body.data, 8);
+	count = get_number(body.data + 8, 4);
+	if (slice_size == 0 || slice_size % 4 != 0 || slice_size > LIMIT_PAR2_SLICE_BYTES)
+		return err_set(err, -EBADMSG, "the block size %llu is not supported",
+			       (unsigned long long)slice_size);
+	if (count == 0 || count > LIMIT_PAR2_FILES || count * ID_BYTES > body.len - MAIN_HEAD_BYTES)
+		return err_set(err, -EBADMSG, "the main packet has no list of files");
+	set->slice_size = slice_size;
+	p->id_count = count;
+	p->ids = mem_copy(body.data + MAIN_HEAD_BYTES, count * ID_BYTES);
+	return 0;
+}
+
+static int add_description(struct par2_packets *p, struct span body, struct err *err)
+{
+	struct par2_file *file;
+
+	if (body.len <= FILE_HEAD_BYTES)
+		return err_set(err, -EBADMSG, "a file has no name");
+	file = file_of(p, span_of(body.data, ID_BYTES));
+	if (file == NULL)
+		return err_set(err, -EBADMSG, "more than %d files", LIMIT_PAR2_FILES);
+	if (file->name != NULL)
+		return 0;
+	memcpy(&file->md5, body.data + 16, ID_BYTES);
+	memcpy(&file->md5_first, body.data + 32, ID_BYTES);
+	file->size = get_number(body.data + 48, 8);
+	file->name = mem_copy(body.data + FILE_HEAD_BYTES, body.len - FILE_HEAD_BYTES);
+	return 0;
+}
+
+static int add_checksums(struct par2_packets *p, struct span body, struct err *err)
+{
+	size_t count = body.len < ID_BYTES ? 0 : (body.len - ID_BYTES) / CHECKSUM_BYTES;
+	struct par2_file *file;
+
+	if (count == 0)
+		return 0;
+	file = file_of(p, span_of(body.data, ID_BYTES));
+	if (file == NULL)
+		return err_set(err, -EBADMSG, "more than %d files", LIMIT_PAR2_FILES);
+	if (file->slices != NULL) /* volumes repeat it */
+		return 0;
+	if (count > PAR2_SLICES_MAX - p->slices_read)
+		return err_set(err, -EBADMSG, "more than %d blocks", PAR2_SLICES_MAX);
+	p->slices_read += count;
+	file->slice_count = count;
+	file->slices = mem_zalloc(count, sizeof(*file->slices));
+	for (size_t i = 0; i < count; i++) {
+		const char *from = body.data + ID_BYTES + i * CHECKSUM_BYTES;
+
+		memcpy(&file->slices[i].md5, from, ID_BYTES);
+		file->slices[i].crc = (uint32_t)get_number(from + ID_BYTES, 4);
+	}
+	return 0;
+}
+
+int par2_add(struct par2_set *set, enum par2_type type, struct span body, struct err *err)
+{
+	switch (type) {
+	case PAR2_MAIN:
+		return add_main(set, body, err);
+	case PAR2_FILE:
+		return add_description(set->packets, body, err);
+	case PAR2_CHECKSUMS:
+		return add_checksums(set->packets, body, err);
+	case PAR2_RECOVERY:
+	case PAR2_CREATOR:
+	case PAR2_OTHER:
+		return 0;
+	}
+	return 0;
+}
+
+uint64_t par2_slices_of(uint64_t size, uint64_t slice_size)
+{
+	return size / slice_size + (size % slice_size != 0);
+}
+
+/* Whether a file that the main packet names is described as it must be. */
+static int check_file(const struct par2_set *set, const struct par2_file *file, struct err *err)
+{
+	if (file == NULL || file->name == NULL)
+		return err_set(err, -EBADMSG, "the description of a file is missing");
+	if (!path_is_inside(span_str(file->name)))
+		return err_set(err, -EBADMSG, "the name %s leads out of the folder", file->name);
+	if (par2_slices_of(file->size, set->slice_size) != file->slice_count)
+		return err_set(err, -EBADMSG, "the checksums of %s are missing", file->name);
+	return 0;
+}
+
+int par2_finish(struct par2_set *set, struct err *err)
+{
+	struct par2_packets *p = set->packets;
+
+	if (p->ids == NULL)
+		return err_set(err, -EBADMSG, "the main packet is missing");
+	set->files = mem_zalloc(p->id_count, sizeof(*set->files));
+	for (size_t i = 0; i < p->id_count; i++) {
+		const uint64_t *index = map_find(&p->by_id, span_of(p->ids + i * ID_BYTES, 16));
+		struct par2_file *file = index == NULL ? NULL : &p->files[*index];
+		int r = check_file(set, file, err);
+
+		if (r < 0)
+			return r;
+		file->slice_first = set->slice_count;
+		set->slice_count += file->slice_count;
+		set->files[set->file_count++] = *file;
+		file->name = NULL; /* a file that is named twice is missing the second time */
+		file->slices = NULL;
+	}
+	return 0;
+}
+
+struct par2_file *par2_add_file(struct par2_set *set)
+{
+	set->files = mem_resize(set->files, set->file_count + 1, sizeof(*set->files));
+	set->files[set->file_count] = (struct par2_file){ .size = 0 };
+	return &set->files[set->file_count++];
+}
+
+static int compare_ids(const void *left, const void *right)
+{
+	const struct par2_file *a = left, *b = right;
+
+	for (unsigned i = 4; i > 0; i--)
+		if (a->id.words[i - 1] != b->id.words[i - 1])
+			return a->id.words[i - 1] < b->id.words[i - 1] ? -1 : 1;
+	return 0;
+}
+
+static struct md5 id_of(const struct par2_file *file)
+{
+	struct buf b = BUF_INIT(LIMIT_PAR2_PACKET_BYTES);
+	struct md5 id;
+
+	buf_add(&b, span_of(&file->md5_first, ID_BYTES));
+	add_number(&b, 8, file->size);
+	buf_add_str(&b, file->name);
+	id = md5(buf_span(&b));
+	buf_release(&b);
+	return id;
+}
+
+static void write_main(const struct par2_set *set, struct buf *body)
+{
+	add_number(body, 8, set->slice_size);
+	add_number(body, 4, set->file_count);
+	for (size_t i = 0; i < set->file_count; i++)
+		buf_add(body, span_of(&set->files[i].id, ID_BYTES));
+}
+
+void par2_seal(struct par2_set *set)
+{
+	struct buf body = BUF_INIT(LIMIT_PAR2_PACKET_BYTES);
+
+	for (size_t i = 0; i < set->file_count; i++)
+		set->files[i].id = id_of(&set->files[i]);
+	qsort(set->files, set->file_count, sizeof(*set->files), compare_ids);
+	for (size_t i = 0; i < set->file_count; i++) {
+		set->files[i].slice_first = set->slice_count;
+		set->slice_count += set->files[i].slice_count;
+	}
+	write_main(set, &body);
+	set->id = md5(buf_span(&body));
+	buf_release(&body);
+}
+
+static void put_header(const struct par2_set *set, enum par2_type type, uint64_t size,
+		       char header[static PAR2_HEADER_BYTES])
+{
+	memset(header, 0, PAR2_HEADER_BYTES);
+	memcpy(header, magic, sizeof(magic));
+	put_number(header + 8, 8, size);
+	memcpy(header + 32, &set->id, ID_BYTES);
+	memcpy(header + 48, types[type], TYPE_BYTES);
+}
+
+void par2_put_hash(char *packet, const struct md5 *hash)
+{
+	memcpy(packet + 16, hash, ID_BYTES);
+}
+
+/* Appends the packet, and empties its body for the next one. */
+static void write_packet(const struct par2_set *set, enum par2_type type, struct buf *body,
+			 struct buf *to)
+{
+	char header[PAR2_HEADER_BYTES];
+	size_t start = to->size;
+	struct md5 hash;
+
+	while (body->size % 4 != 0)
+		buf_add_char(body, '\0');
+	put_header(set, type, PAR2_HEADER_BYTES + body->size, header);
+	buf_add(to, span_of(header, sizeof(header)));
+	buf_add(to, buf_span(body));
+	buf_reset(body);
+	if (buf_error(to) < 0)
+		return;
+	hash = md5(span_from(buf_span(to), start + PAR2_HASHED_FROM));
+	par2_put_hash(to->data + start, &hash);
+}
+
+static void write_file(const struct par2_set *set, const struct par2_file *file, struct buf *to)
+{
+	struct buf body = BUF_INIT(LIMIT_PAR2_PACKET_BYTES);
+
+	buf_add(&body, span_of(&file->id, ID_BYTES));
+	buf_add(&body, span_of(&file->md5, ID_BYTES));
+	buf_add(&body, span_of(&file->md5_first, ID_BYTES));
+	add_number(&body, 8, file->size);
+	buf_add_str(&body, file->name);
+	write_packet(set, PAR2_FILE, &body, to);
+	buf_add(&body, span_of(&file->id, ID_BYTES));
+	for (size_t i = 0; i < file->slice_count; i++) {
+		buf_add(&body, span_of(&file->slices[i].md5, ID_BYTES));
+		add_number(&body, 4, file->slices[i].crc);
+	}
+	write_packet(set, PAR2_CHECKSUMS, &body, to);
+	buf_release(&body);
+}
+
+void par2_write(const struct par2_set *set, const char *creator, struct buf *to)
+{
+	struct buf body = BUF_INIT(LIMIT_PAR2_PACKET_BYTES);
+
+	write_main(set, &body);
+	write_packet(set, PAR2_MAIN, &body, to);
+	for (size_t i = 0; i < set->file_count; i++)
+		write_file(set, &set->files[i], to);
+	buf_add_str(&body, creator);
+	write_packet(set, PAR2_CREATOR, &body, to);
+	buf_release(&body);
+}
+
+void par2_recovery_head(const struct par2_set *set, uint32_t exponent,
+			char head[static PAR2_RECOVERY_HEAD_BYTES])
+{
+	put_header(set, PAR2_RECOVERY, PAR2_RECOVERY_HEAD_BYTES + set->slice_size, head);
+	put_number(head + PAR2_HEADER_BYTES, 4, exponent);
+}

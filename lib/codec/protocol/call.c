@@ -1,0 +1,242 @@
+/*
+ * Frames of codec/wire: numbers are big-endian, and bytes stand behind their length.
+ */
+#include "codec/protocol/call.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "codec/wire_buf.h"
+
+#include "base/banned.h"
+
+static size_t payload_max(enum call_type type)
+{
+	switch (type) {
+	case CALL_START:
+		return CALL_START_BYTES_MAX;
+	case CALL_INPUT:
+	case CALL_OUTPUT:
+	case CALL_ERRORS:
+		return CALL_DATA_BYTES_MAX;
+	case CALL_REFUSED:
+		return CALL_REASON_BYTES_MAX + CALL_HEAD_BYTES;
+	case CALL_HELLO:
+		return CALL_SCOPE_BYTES;
+	case CALL_INPUT_END:
+	case CALL_CANCEL:
+	case CALL_CREDIT:
+	case CALL_END:
+	case CALL_DRAINING:
+	case CALL_TYPES:
+		break;
+	}
+	return CALL_HEAD_BYTES;
+}
+
+int64_t call_read(struct span bytes, struct call_frame *out)
+{
+	struct wire w = wire_reader(bytes);
+	uint8_t type = wire_u8(&w);
+	uint32_t size;
+
+	if (bytes.len < CALL_HEAD_BYTES)
+		return bytes.len > 0 && (type == 0 || type >= CALL_TYPES) ? -EBADMSG : 0;
+	*out = (struct call_frame){ .type = type, .call = wire_u32(&w) };
+	size = wire_u32(&w);
+	if (type == 0 || type >= CALL_TYPES || size > payload_max(out->type))
+		return -EBADMSG;
+	if (bytes.len - CALL_HEAD_BYTES < size)
+		return 0;
+	out->payload = wire_raw(&w, size);
+	return (int64_t)CALL_HEAD_BYTES + size;
+}
+
+static void put_head(struct wire_writer *w, enum call_type type, uint32_t call, size_t size)
+{
+	wire_put_u8(w, (uint8_t)type);
+	wire_put_u32(w, call);
+	wire_put_u32(w, (uint32_t)size);
+}
+
+/* Only the cap of the buffer can be met, and the buffer says so itself. */
+static void end(struct wire_writer *w)
+{
+	if (wire_end(w) < 0)
+		return;
+}
+
+void call_write(struct buf *out, enum call_type type, uint32_t call, struct span payload)
+{
+	struct wire_writer w = wire_buf(out);
+
+	put_head(&w, type, call, payload.len);
+	wire_put_raw(&w, payload);
+	end(&w);
+}
+
+/* --- START: flags, time, method, key, and arguments, each with a NUL behind it. */
+
+/* With the NUL behind each. */
+static size_t size_of(const struct call_start *start, const char *const *arguments)
+{
+	size_t size = 0;
+
+	for (uint32_t i = 0; i < start->count; i++)
+		size += strlen(arguments[i]) + 1;
+	return size;
+}
+
+const char *call_start_fault(const struct call_start *start, const char *const *arguments)
+{
+	if (start->method.len > CALL_METHOD_BYTES_MAX)
+		return "the name of a method has at most 96 bytes";
+	if (start->count > CALL_ARGUMENTS_MAX)
+		return "more than 65536 arguments: pass them by standard input";
+	if (size_of(start, arguments) > CALL_START_BYTES_MAX - CALL_REASON_BYTES_MAX)
+		return "arguments of more than 3 MiB: pass them by standard input";
+	return NULL;
+}
+
+void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
+		      const char *const *arguments)
+{
+	struct wire_writer w = wire_buf(out);
+	size_t size = 1 + 8 + 4 + start->method.len + 4 + start->key.len + 4 + 4;
+	size_t all = size_of(start, arguments);
+
+	put_head(&w, CALL_START, call, size + all);
+	wire_put_bool(&w, start->is_repeated);
+	wire_put_u64(&w, start->timeout_ms);
+	wire_put_bytes(&w, start->method);
+	wire_put_bytes(&w, start->key);
+	wire_put_u32(&w, start->count);
+	wire_put_u32(&w, (uint32_t)all);
+	for (uint32_t i = 0; i < start->count; i++)
+		wire_put_raw(&w, span_of(arguments[i], strlen(arguments[i]) + 1));
+	end(&w);
+}
+
+struct span call_argument(struct span *rest)
+{
+	struct span argument = span_of(rest->data, span_find(*rest, '\0'));
+
+	*rest = span_from(*rest, argument.len + 1);
+	return argument;
+}
+
+int call_read_start(struct span payload, struct call_start *out)
+{
+	struct wire w = wire_reader(payload);
+	uint32_t count = 0;
+
+	out->is_repeated = wire_bool(&w);
+	out->timeout_ms = wire_u64(&w);
+	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
+	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
+	out->count = wire_u32(&w);
+	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
+	for (size_t i = 0; wire_error(&w) == 0 && i < out->arguments.len; i++)
+		count += out->arguments.data[i] == '\0';
+	if (count != out->count || count > CALL_ARGUMENTS_MAX ||
+	    (count == 0) != (out->arguments.len == 0) ||
+	    (count > 0 && out->arguments.data[out->arguments.len - 1] != '\0'))
+		wire_fail(&w);
+	return wire_done(&w);
+}
+
+/* --- The small ones. */
+
+void call_write_credit(struct buf *out, uint32_t call, unsigned stream, uint32_t bytes)
+{
+	struct wire_writer w = wire_buf(out);
+
+	put_head(&w, CALL_CREDIT, call, 5);
+	wire_put_u8(&w, (uint8_t)stream);
+	wire_put_u32(&w, bytes);
+	end(&w);
+}
+
+int call_read_credit(struct span payload, unsigned *stream_out, uint32_t *bytes_out)
+{
+	struct wire w = wire_reader(payload);
+
+	*stream_out = wire_u8(&w);
+	*bytes_out = wire_u32(&w);
+	if (*stream_out > 2)
+		wire_fail(&w);
+	return wire_done(&w);
+}
+
+void call_write_end(struct buf *out, uint32_t call, const struct call_end *e)
+{
+	struct wire_writer w = wire_buf(out);
+
+	put_head(&w, CALL_END, call, 5);
+	wire_put_u8(&w, e->code);
+	wire_put_bool(&w, e->is_late);
+	wire_put_bool(&w, e->is_replayed);
+	wire_put_bool(&w, e->is_cut);
+	wire_put_bool(&w, e->is_flooded);
+	end(&w);
+}
+
+int call_read_end(struct span payload, struct call_end *out)
+{
+	struct wire w = wire_reader(payload);
+
+	out->code = wire_u8(&w);
+	out->is_late = wire_bool(&w);
+	out->is_replayed = wire_bool(&w);
+	out->is_cut = wire_bool(&w);
+	out->is_flooded = wire_bool(&w);
+	return wire_done(&w);
+}
+
+static const char *text_of(enum call_refusal why)
+{
+#define CALL_REFUSAL_CASE(name, number, text) \
+	case name: \
+		return text;
+	switch (why) {
+		CALL_REFUSALS(CALL_REFUSAL_CASE)
+	}
+#undef CALL_REFUSAL_CASE
+	return "refused";
+}
+
+void call_explain_refusal(const struct call_refused *refused, struct err *out)
+{
+	char again[32] = "";
+
+	if (refused->retry_ms > 0)
+		(void)snprintf(again, sizeof(again), "; again in %u ms", refused->retry_ms);
+	(void)err_set(out, 0, "%s%s%.*s%s", text_of(refused->why),
+		      refused->text.len > 0 ? ": " : "", (int)refused->text.len, refused->text.data,
+		      again);
+}
+
+void call_write_refused(struct buf *out, uint32_t call, const struct call_refused *refused)
+{
+	struct wire_writer w = wire_buf(out);
+	struct span text = refused->text;
+
+	if (text.len > CALL_REASON_BYTES_MAX)
+		text.len = CALL_REASON_BYTES_MAX;
+	put_head(&w, CALL_REFUSED, call, 1 + 4 + 4 + text.len);
+	wire_put_u8(&w, (uint8_t)refused->why);
+	wire_put_u32(&w, refused->retry_ms);
+	wire_put_bytes(&w, text);
+	end(&w);
+}
+
+int call_read_refused(struct span payload, struct call_refused *out)
+{
+	struct wire w = wire_reader(payload);
+
+	out->why = wire_u8(&w);
+	out->retry_ms = wire_u32(&w);
+	out->text = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	return wire_done(&w);
+}

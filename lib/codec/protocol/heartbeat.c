@@ -1,0 +1,314 @@
+/*
+ * The name travels in each beat: so a monitor that has just started knows which key to check it
+ * with, and what it answers is never longer than what it was sent.
+ */
+#include "codec/protocol/heartbeat.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "codec/hash/xxh.h"
+#include "codec/hex.h"
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+enum {
+	VERSION = 1,
+	SIZE_AT = 46,
+	FIELD_NAME = 1,
+	FIELD_STATUS = 2,
+	FIELD_TIMES = 3,
+	FIELD_OUTPUT = 4,
+	FIELD_VIEWS = 5,
+	FIELD_TOKEN = 6,
+	TOKEN_BYTES = 8,
+	VIEW_BYTES = 14, /* and the name */
+	TIMES_BYTES = 12,
+	FIELD_HEAD_BYTES = 4,
+	FIELDS_BYTES_MAX = HEARTBEAT_BYTES_MAX - HEARTBEAT_HEAD_BYTES - HEARTBEAT_SEAL_BYTES
+};
+
+static_assert((int)HEARTBEAT_NAME_BYTES + 1 + (int)TIMES_BYTES + (int)HEARTBEAT_OUTPUT_BYTES +
+			      4 * (int)FIELD_HEAD_BYTES <=
+		      (int)FIELDS_BYTES_MAX,
+	      "all fields have room");
+
+bool heartbeat_name_is_good(struct span name)
+{
+	if (name.len == 0 || name.len > HEARTBEAT_NAME_BYTES)
+		return false;
+	for (size_t i = 0; i < name.len; i++)
+		if (name.data[i] <= ' ' || name.data[i] > '~')
+			return false;
+	return true;
+}
+
+void heartbeat_key(struct hmac *hmac, struct span name, uint8_t key[static HMAC_BYTES])
+{
+	hmac_add(hmac, SPAN_LITERAL("hbmon sender "));
+	hmac_add(hmac, name);
+	hmac_end(hmac, key);
+}
+
+void heartbeat_observer_key(struct hmac *hmac, struct span name, uint8_t key[static HMAC_BYTES])
+{
+	hmac_add(hmac, SPAN_LITERAL("hbmon observer "));
+	hmac_add(hmac, name);
+	hmac_end(hmac, key);
+}
+
+uint16_t heartbeat_key_number(struct hmac *hmac)
+{
+	uint8_t sum[HMAC_BYTES];
+
+	if (hmac == NULL)
+		return 0;
+	hmac_add(hmac, SPAN_LITERAL("hbmon key number"));
+	hmac_end(hmac, sum);
+	return (uint16_t)(1 + (sum[0] << 8 | sum[1]) % UINT16_MAX);
+}
+
+size_t heartbeat_key_write(struct span name, const uint8_t key[static HMAC_BYTES],
+			   char text[static HEARTBEAT_KEY_TEXT_BYTES])
+{
+	assert(heartbeat_name_is_good(name));
+	memcpy(text, name.data, name.len);
+	text[name.len] = '\t';
+	hex_encode(span_of(key, HMAC_BYTES), text + name.len + 1);
+	return name.len + 1 + (size_t)2 * HMAC_BYTES;
+}
+
+bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static HMAC_BYTES])
+{
+	struct span rest = text, first;
+
+	if (!span_cut(&rest, '\t', &first) || !heartbeat_name_is_good(first) ||
+	    rest.len != (size_t)2 * HMAC_BYTES || hex_decode(rest, key) < 0)
+		return false;
+	*name = first;
+	return true;
+}
+
+/* Of all but the seal itself. */
+static void seal_of(struct hmac *hmac, struct span bytes, uint8_t seal[static HMAC_BYTES])
+{
+	memset(seal, 0, HMAC_BYTES);
+	if (hmac == NULL)
+		return;
+	hmac_add(hmac, bytes);
+	hmac_end(hmac, seal);
+}
+
+static void put_field(struct wire_writer *w, uint16_t type, struct span bytes)
+{
+	wire_put_u16(w, type);
+	wire_put_u16(w, (uint16_t)bytes.len);
+	wire_put_raw(w, bytes);
+}
+
+static void put_token(struct wire_writer *w, uint64_t token)
+{
+	wire_put_u16(w, FIELD_TOKEN);
+	wire_put_u16(w, TOKEN_BYTES);
+	wire_put_u64(w, token);
+}
+
+static void put_fields(struct wire_writer *w, const struct heartbeat *h)
+{
+	uint8_t times[TIMES_BYTES];
+	struct wire_writer t = wire_writer(times, sizeof(times));
+	bool is_job = h->type == HEARTBEAT_JOB_BEGIN || h->type == HEARTBEAT_JOB_END;
+
+	put_field(w, FIELD_NAME, h->name);
+	if (h->type == HEARTBEAT_EXIT || h->type == HEARTBEAT_JOB_END ||
+	    (h->type == HEARTBEAT_PONG && (h->flags & HEARTBEAT_START_FAILED) != 0))
+		put_field(w, FIELD_STATUS, span_of(&h->status, 1));
+	if (h->type == HEARTBEAT_PONG && h->token != 0)
+		put_token(w, h->token);
+	if (h->views.len > 0)
+		put_field(w, FIELD_VIEWS, h->views);
+	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_GOSSIP)
+		put_field(w, FIELD_OUTPUT, h->output);
+	if (!is_job)
+		return;
+	wire_put_u32(&t, h->every_s);
+	wire_put_u32(&t, h->grace_s);
+	wire_put_u32(&t, h->ran_s);
+	put_field(w, FIELD_TIMES, span_of(times, sizeof(times)));
+	if (h->output.len > 0)
+		put_field(w, FIELD_OUTPUT, h->output);
+}
+
+size_t heartbeat_seal(const struct heartbeat *h, struct hmac *hmac,
+		      uint8_t frame[static HEARTBEAT_BYTES_MAX])
+{
+	struct wire_writer w = wire_writer(frame, HEARTBEAT_BYTES_MAX);
+	uint8_t seal[HMAC_BYTES];
+	size_t fields;
+
+	assert(heartbeat_name_is_good(h->name));
+	assert(h->output.len <= HEARTBEAT_OUTPUT_BYTES);
+	assert(h->views.len <= HEARTBEAT_VIEWS_BYTES);
+	assert(h->views.len == 0 || h->output.len == 0);
+	wire_put_raw(&w, SPAN_LITERAL("HB"));
+	wire_put_u8(&w, VERSION);
+	wire_put_u8(&w, (uint8_t)h->type);
+	wire_put_u16(&w, h->flags);
+	wire_put_u16(&w, heartbeat_key_number(hmac));
+	wire_put_u64(&w, xxh3(h->name, 0));
+	wire_put_u64(&w, h->incarnation);
+	wire_put_u64(&w, h->number);
+	wire_put_u64(&w, h->sent_us);
+	wire_put_u32(&w, h->interval_us);
+	wire_put_u32(&w, 0); /* the size of the fields belongs here */
+	put_fields(&w, h);
+	fields = w.used - HEARTBEAT_HEAD_BYTES;
+	frame[SIZE_AT] = (uint8_t)(fields >> 8);
+	frame[SIZE_AT + 1] = (uint8_t)fields;
+	seal_of(hmac, span_of(frame, w.used), seal);
+	wire_put_raw(&w, span_of(seal, HEARTBEAT_SEAL_BYTES));
+	assert(wire_end(&w) == 0);
+	return w.used;
+}
+
+size_t heartbeat_size(struct span head)
+{
+	struct wire w = wire_reader(head);
+	size_t fields;
+
+	if (head.len < HEARTBEAT_HEAD_BYTES || !span_starts(head, SPAN_LITERAL("HB\1")))
+		return 0;
+	(void)wire_raw(&w, SIZE_AT);
+	fields = wire_u16(&w);
+	return fields > FIELDS_BYTES_MAX ? 0 : HEARTBEAT_HEAD_BYTES + fields + HEARTBEAT_SEAL_BYTES;
+}
+
+static void read_times(struct heartbeat *h, struct span bytes)
+{
+	struct wire w = wire_reader(bytes);
+
+	h->every_s = wire_u32(&w);
+	h->grace_s = wire_u32(&w);
+	h->ran_s = wire_u32(&w);
+}
+
+static uint64_t read_token(struct span bytes)
+{
+	struct wire w = wire_reader(bytes);
+
+	return wire_u64(&w);
+}
+
+/* Those of later versions are passed over. */
+static int read_fields(struct heartbeat *h, struct span fields)
+{
+	struct wire w = wire_reader(fields);
+
+	while (wire_done(&w) < 0 && wire_error(&w) == 0) {
+		uint16_t type = wire_u16(&w);
+		struct span bytes = wire_raw(&w, wire_u16(&w));
+
+		if (type == FIELD_NAME)
+			h->name = bytes;
+		else if (type == FIELD_STATUS && bytes.len == 1)
+			h->status = (uint8_t)bytes.data[0];
+		else if (type == FIELD_TIMES && bytes.len == TIMES_BYTES)
+			read_times(h, bytes);
+		else if (type == FIELD_OUTPUT && bytes.len <= HEARTBEAT_OUTPUT_BYTES)
+			h->output = bytes;
+		else if (type == FIELD_VIEWS && bytes.len <= HEARTBEAT_VIEWS_BYTES)
+			h->views = bytes;
+		else if (type == FIELD_TOKEN && bytes.len == TOKEN_BYTES)
+			h->token = read_token(bytes);
+	}
+	return wire_error(&w);
+}
+
+int heartbeat_read(struct heartbeat *out, struct span frame)
+{
+	struct heartbeat h = { .status = 0 };
+	struct wire w = wire_reader(frame);
+	struct span fields;
+	uint64_t hash;
+	uint8_t type;
+
+	if (heartbeat_size(frame) != frame.len || frame.len == 0)
+		return -EBADMSG;
+	(void)wire_raw(&w, 3);
+	type = wire_u8(&w);
+	h.flags = wire_u16(&w);
+	h.key_number = wire_u16(&w);
+	hash = wire_u64(&w);
+	h.type = (enum heartbeat_type)type;
+	h.incarnation = wire_u64(&w);
+	h.number = wire_u64(&w);
+	h.sent_us = wire_u64(&w);
+	h.interval_us = wire_u32(&w);
+	(void)wire_u16(&w);
+	fields = wire_raw(&w, wire_u16(&w));
+	if (wire_error(&w) < 0 || read_fields(&h, fields) < 0 || type < HEARTBEAT_BEAT ||
+	    (h.output.len > 0 && h.views.len > 0) || type > HEARTBEAT_GOSSIP ||
+	    !heartbeat_name_is_good(h.name) || xxh3(h.name, 0) != hash)
+		return -EBADMSG;
+	*out = h;
+	return 0;
+}
+
+bool heartbeat_is_sealed(struct hmac *hmac, struct span frame)
+{
+	size_t size = frame.len - HEARTBEAT_SEAL_BYTES;
+	uint8_t seal[HMAC_BYTES];
+
+	assert(frame.len > HEARTBEAT_SEAL_BYTES);
+	seal_of(hmac, span_of(frame.data, size), seal);
+	return hmac_equal(seal, (const uint8_t *)frame.data + size, HEARTBEAT_SEAL_BYTES);
+}
+
+bool heartbeat_view_add(struct buf *views, const struct heartbeat_view *v)
+{
+	uint8_t bytes[VIEW_BYTES + HEARTBEAT_NAME_BYTES];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+
+	wire_put_u8(&w, v->view);
+	wire_put_u32(&w, v->silent_ms);
+	wire_put_u64(&w, v->incarnation);
+	wire_put_u8(&w, (uint8_t)v->name.len);
+	wire_put_raw(&w, v->name);
+	assert(wire_end(&w) == 0);
+	if (views->size + w.used > HEARTBEAT_VIEWS_BYTES)
+		return false;
+	buf_add(views, span_of(bytes, w.used));
+	return true;
+}
+
+bool heartbeat_view_next(struct span *views, struct heartbeat_view *out)
+{
+	struct wire w = wire_reader(*views);
+	struct heartbeat_view v;
+
+	v.view = wire_u8(&w);
+	v.silent_ms = wire_u32(&w);
+	v.incarnation = wire_u64(&w);
+	v.name = wire_raw(&w, wire_u8(&w));
+	if (wire_error(&w) < 0 || !heartbeat_name_is_good(v.name))
+		return false;
+	*views = span_from(*views, VIEW_BYTES + v.name.len);
+	*out = v;
+	return true;
+}
+
+bool heartbeat_window_add(struct heartbeat_window *w, uint64_t number)
+{
+	uint64_t ahead = number - w->highest, behind = w->highest - number;
+
+	if (number > w->highest) {
+		w->seen = (ahead < 64 ? w->seen << ahead : 0) | 1;
+		w->highest = number;
+		return true;
+	}
+	if (behind >= 64 || (w->seen >> behind & 1) != 0)
+		return false;
+	w->seen |= (uint64_t)1 << behind;
+	return true;
+}

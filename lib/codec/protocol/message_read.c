@@ -1,0 +1,416 @@
+/*
+ * JSON to structs, by walking the message's descriptor. Recursion is as deep as the JSON, which has
+ * its cap. The words about wrong types are those of the gateway (grpc-gateway 1 on Go's
+ * encoding/json), because clients show and some compare them.
+ */
+#include "codec/protocol/message.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/num.h"
+#include "codec/base64.h"
+#include "codec/json/json_pull.h"
+
+#include "base/banned.h"
+
+enum {
+	NAME_BYTES = 64 /* longer ones are in no schema of ours */
+};
+
+struct reader {
+	struct json_pull json;
+	struct arena *arena;
+	struct err *err;
+	size_t list_max;
+};
+
+/* A value that was pulled; what is nested follows in r->json. */
+struct value {
+	enum json_pull_kind kind;
+	struct span raw;
+};
+
+static int read_message(struct reader *r, const ProtobufCMessageDescriptor *type,
+			struct value value, ProtobufCMessage **out);
+
+/* An enum's name as the gateway knows it: api.RangeRequest.SortOrder is ..._SortOrder there. */
+static const char *enum_name(const ProtobufCEnumDescriptor *type, char name[static NAME_BYTES * 2])
+{
+	size_t skipped = strlen(type->package_name) + 1;
+	char *dot;
+
+	assert(strlen(type->name) < NAME_BYTES);
+	(void)snprintf(name, (size_t)NAME_BYTES * 2, "etcdserverpb.%s", type->name + skipped);
+	dot = strchr(name + strlen("etcdserverpb."), '.');
+	if (dot != NULL)
+		*dot = '_';
+	return name;
+}
+
+static const char *target_name(const ProtobufCFieldDescriptor *field,
+			       char name[static NAME_BYTES * 2])
+{
+	switch ((int)field->type) { /* the schema has no other types */
+	case PROTOBUF_C_TYPE_INT64:
+		return "int64";
+	case PROTOBUF_C_TYPE_UINT64:
+		return "uint64";
+	case PROTOBUF_C_TYPE_UINT32:
+		return "uint32";
+	case PROTOBUF_C_TYPE_BOOL:
+		return "bool";
+	case PROTOBUF_C_TYPE_STRING:
+		return "string";
+	case PROTOBUF_C_TYPE_BYTES:
+		return "[]uint8";
+	case PROTOBUF_C_TYPE_MESSAGE:
+		return "map[string]json.RawMessage";
+	case PROTOBUF_C_TYPE_ENUM:
+		return enum_name(field->descriptor, name);
+	default:
+		assert(!"a type that the schema does not use");
+		return "";
+	}
+}
+
+/* What fits an error text of a value from outside. */
+static int shown(struct span text)
+{
+	return (int)(text.len < NAME_BYTES ? text.len : NAME_BYTES);
+}
+
+static int wrong_type(struct reader *r, struct value value, const char *target)
+{
+	static const char *const kinds[] = {
+		[JSON_PULL_NONE] = "",         [JSON_PULL_NULL] = "null",
+		[JSON_PULL_BOOL] = "bool",     [JSON_PULL_NUMBER] = "number",
+		[JSON_PULL_STRING] = "string", [JSON_PULL_ARRAY] = "array",
+		[JSON_PULL_OBJECT] = "object",
+	};
+
+	if (r->json.error != 0)
+		return err_set(r->err, -EBADMSG, "%s", r->json.reason.text);
+	return err_set(r->err, -EBADMSG, "json: cannot unmarshal %s into Go value of type %s",
+		       kinds[value.kind], target);
+}
+
+/* Digits with an optional sign; the two's complement is what both kinds of 64 bits have. */
+static bool parse_integer(struct span text, bool is_signed, uint64_t *out)
+{
+	bool is_negative = span_starts(text, SPAN_LITERAL("-"));
+	uint64_t max = is_signed ? (uint64_t)INT64_MAX + is_negative : UINT64_MAX, number;
+
+	if (num_parse(span_from(text, is_negative), 0, max, &number) < 0)
+		return false;
+	if (is_negative && !is_signed && number != 0)
+		return false;
+	*out = is_negative ? -number : number;
+	return true;
+}
+
+static int read_integer(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
+			uint64_t *out)
+{
+	char name[NAME_BYTES * 2];
+
+	if (value.kind != JSON_PULL_NUMBER && value.kind != JSON_PULL_STRING)
+		return wrong_type(r, value, target_name(field, name));
+	if (parse_integer(value.raw, field->type == PROTOBUF_C_TYPE_INT64, out))
+		return 0;
+	if (value.raw.len == 0)
+		return err_set(r->err, -EBADMSG, "unexpected end of JSON input");
+	if (memchr("-0123456789", value.raw.data[0], 11) == NULL)
+		return err_set(r->err, -EBADMSG,
+			       "invalid character '%c' looking for beginning of value",
+			       value.raw.data[0]);
+	return err_set(r->err, -EBADMSG,
+		       "json: cannot unmarshal number %.*s into Go value of type %s",
+		       shown(value.raw), value.raw.data, target_name(field, name));
+}
+
+static const ProtobufCEnumValue *find_enum(const ProtobufCEnumDescriptor *type, struct span name)
+{
+	for (unsigned i = 0; i < type->n_values; i++)
+		if (span_equal(span_str(type->values[i].name), name))
+			return &type->values[i];
+	return NULL;
+}
+
+static int read_enum(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
+		     int *out)
+{
+	bool is_order = field->descriptor == &api__range_request__sort_order__descriptor;
+	const ProtobufCEnumValue *found;
+	char name[NAME_BYTES * 2];
+	uint64_t number;
+
+	if (value.kind == JSON_PULL_STRING) {
+		found = find_enum(field->descriptor, value.raw);
+	} else if (value.kind != JSON_PULL_NUMBER) {
+		return wrong_type(r, value, target_name(field, name));
+	} else if (!parse_integer(value.raw, true, &number) || (int64_t)number != (int32_t)number) {
+		return err_set(r->err, -EBADMSG,
+			       "json: cannot unmarshal number %.*s into Go value of type %s",
+			       shown(value.raw), value.raw.data, target_name(field, name));
+	} else {
+		/* Stricter than the gateway: nobody behind this has to expect unknown ones. */
+		found = protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number);
+		if (found == NULL && is_order) /* clients send it, and it means none */
+			found = protobuf_c_enum_descriptor_get_value(field->descriptor, 0);
+	}
+	if (found == NULL)
+		return err_set(r->err, -EBADMSG, "unknown value \"%.*s\" for enum %s",
+			       shown(value.raw), value.raw.data, target_name(field, name));
+	*out = found->value;
+	return 0;
+}
+
+static int read_bytes(struct reader *r, struct value value, ProtobufCBinaryData *out)
+{
+	struct span text = json_pull_text(value.raw, r->arena);
+	size_t size, bad;
+	uint8_t *bytes;
+
+	if (value.kind != JSON_PULL_STRING)
+		return wrong_type(r, value, "[]uint8");
+	bytes = arena_alloc(r->arena, text.len / 4 + 1, 3);
+	if (base64_decode(text, bytes, &size, &bad) < 0)
+		return err_set(r->err, -EBADMSG, "illegal base64 data at input byte %zu", bad);
+	*out = (ProtobufCBinaryData){ .len = size, .data = bytes };
+	return 0;
+}
+
+/* A string is stored as a C string, so a NUL would silently truncate a name or a password. */
+static int read_string(struct reader *r, struct value value, char **out)
+{
+	struct span text;
+
+	if (value.kind != JSON_PULL_STRING)
+		return wrong_type(r, value, "string");
+	text = json_pull_text(value.raw, r->arena);
+	if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
+		return err_set(r->err, -EBADMSG, "holdfast: a string contains a NUL character");
+	*out = arena_copy(r->arena, text);
+	return 0;
+}
+
+/* One value, of a plain field or an item of a list, to where it belongs. */
+static int read_value(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
+		      void *place)
+{
+	uint64_t number = 0;
+	int error = 0;
+
+	switch ((int)field->type) { /* the schema has no other types */
+	case PROTOBUF_C_TYPE_INT64:
+	case PROTOBUF_C_TYPE_UINT64:
+		return read_integer(r, field, value, place);
+	case PROTOBUF_C_TYPE_UINT32:
+		error = read_integer(r, field, value, &number);
+		if (error == 0 && number > UINT32_MAX)
+			return err_set(r->err, -EBADMSG, "a number does not fit 32 bits");
+		*(uint32_t *)place = (uint32_t)number;
+		return error;
+	case PROTOBUF_C_TYPE_BOOL:
+		if (value.kind != JSON_PULL_BOOL)
+			return wrong_type(r, value, "bool");
+		*(protobuf_c_boolean *)place = value.raw.data[0] == 't';
+		return 0;
+	case PROTOBUF_C_TYPE_STRING:
+		return read_string(r, value, place);
+	case PROTOBUF_C_TYPE_BYTES:
+		return read_bytes(r, value, place);
+	case PROTOBUF_C_TYPE_MESSAGE:
+		return read_message(r, field->descriptor, value, place);
+	case PROTOBUF_C_TYPE_ENUM:
+		return read_enum(r, field, value, place);
+	default:
+		assert(!"a type that the schema does not use");
+		return -EBADMSG;
+	}
+}
+
+static struct value pull_value(struct reader *r)
+{
+	struct value value;
+
+	value.kind = json_pull_value(&r->json, &value.raw);
+	return value;
+}
+
+static size_t value_size(const ProtobufCFieldDescriptor *field)
+{
+	switch ((int)field->type) { /* the schema has no other types */
+	case PROTOBUF_C_TYPE_BYTES:
+		return sizeof(ProtobufCBinaryData);
+	case PROTOBUF_C_TYPE_BOOL:
+	case PROTOBUF_C_TYPE_ENUM:
+	case PROTOBUF_C_TYPE_UINT32:
+		return sizeof(uint32_t);
+	default: /* a number of 64 bits or a pointer */
+		return sizeof(uint64_t);
+	}
+}
+
+static int read_list(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
+		     char *message)
+{
+	size_t count = 0, cap = 0, size = value_size(field);
+	char *items = NULL;
+
+	if (value.kind != JSON_PULL_ARRAY)
+		return wrong_type(r, value, "[]json.RawMessage");
+	for (; json_pull_item(&r->json); count++) {
+		int error;
+
+		if (count == r->list_max)
+			return err_set(r->err, -EMSGSIZE, "more than %zu in %s", count,
+				       field->name);
+		if (count == cap) {
+			char *old = items;
+
+			cap = cap == 0 ? 4 : cap * 2;
+			items = arena_zalloc(r->arena, cap, size);
+			if (count > 0)
+				memcpy(items, old, count * size);
+		}
+		error = read_value(r, field, pull_value(r), items + count * size);
+		if (error < 0)
+			return error;
+	}
+	memcpy(message + field->offset, &items, sizeof(items));
+	memcpy(message + field->quantifier_offset, &count, sizeof(count));
+	return 0;
+}
+
+/* The generated tables are sorted for a search by NUL-terminated names; this asks for a span. */
+static const ProtobufCFieldDescriptor *find_exact(const ProtobufCMessageDescriptor *type,
+						  struct span name)
+{
+	for (unsigned i = 0; i < type->n_fields; i++) {
+		const char *other = type->fields[i].name;
+
+		if (name.len > 0 && other[0] == name.data[0] && span_equal(span_str(other), name))
+			return &type->fields[i];
+	}
+	return NULL;
+}
+
+/* By its name in the schema, or the same in lowerCamel: prevKv is prev_kv. NULL: unknown. */
+static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescriptor *type,
+						  struct span name)
+{
+	const ProtobufCFieldDescriptor *field = find_exact(type, name);
+	char plain[NAME_BYTES];
+	size_t size = 0;
+
+	if (field != NULL || name.len > NAME_BYTES / 2)
+		return field;
+	for (size_t i = 0; i < name.len; i++) {
+		char c = name.data[i];
+		bool is_capital = c >= 'A' && c <= 'Z';
+
+		if (is_capital)
+			plain[size++] = '_';
+		plain[size++] = (char)(is_capital ? c - 'A' + 'a' : c);
+	}
+	return find_exact(type, span_of(plain, size));
+}
+
+static int read_field(struct reader *r, const ProtobufCFieldDescriptor *field, char *message)
+{
+	struct value value = pull_value(r);
+	int error;
+
+	if (value.kind == JSON_PULL_NULL)
+		return 0;
+	if (field->label == PROTOBUF_C_LABEL_REPEATED)
+		return read_list(r, field, value, message);
+	error = read_value(r, field, value, message + field->offset);
+	/* Which of several it is; a later one replaces it. */
+	if (error == 0 && (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)
+		memcpy(message + field->quantifier_offset, &field->id, sizeof(field->id));
+	return error;
+}
+
+static int read_message(struct reader *r, const ProtobufCMessageDescriptor *type,
+			struct value value, ProtobufCMessage **out)
+{
+	ProtobufCMessage *message = message_empty(type, r->arena);
+	struct span name;
+
+	*out = message;
+	if (value.kind == JSON_PULL_NULL)
+		return 0;
+	if (value.kind != JSON_PULL_OBJECT)
+		return wrong_type(r, value, "map[string]json.RawMessage");
+	while (json_pull_member(&r->json, &name)) {
+		const ProtobufCFieldDescriptor *field = find_field(type, name);
+		int error = 0;
+
+		if (field == NULL)
+			json_pull_skip(&r->json);
+		else
+			error = read_field(r, field, (char *)message);
+		if (error < 0)
+			return error;
+	}
+	return r->json.error == 0 ? 0 : wrong_type(r, value, "");
+}
+
+ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type, struct arena *arena)
+{
+	ProtobufCMessage *message = arena_alloc(arena, 1, type->sizeof_message);
+
+	type->message_init(message);
+	return message;
+}
+
+int message_read(const ProtobufCMessageDescriptor *type, struct span *body, struct arena *arena,
+		 ProtobufCMessage **message_out, struct err *err)
+{
+	struct reader r = { .arena = arena, .err = err, .list_max = LIMIT_API_LIST };
+	ProtobufCMessage *message;
+	int error;
+
+	json_pull_init(&r.json, *body);
+	if (json_pull_is_end(&r.json))
+		return err_set(err, -ENODATA, "EOF");
+	error = read_message(&r, type, pull_value(&r), &message);
+	if (error < 0)
+		return error;
+	*body = r.json.rest;
+	*message_out = message;
+	return 0;
+}
+
+/* The first name in an object; "" where there is none. Its value is pulled next. */
+static struct span first_name(struct reader *r)
+{
+	struct span name, ignored;
+
+	if (json_pull_value(&r->json, &ignored) == JSON_PULL_OBJECT &&
+	    json_pull_member(&r->json, &name))
+		return name;
+	return SPAN_LITERAL("");
+}
+
+const ProtobufCMessage *message_read_answer(const ProtobufCMessageDescriptor *type,
+					    struct span text, struct arena *arena, struct err *err)
+{
+	struct reader r = { .arena = arena, .err = err, .list_max = SIZE_MAX };
+	ProtobufCMessage *message;
+	struct span name;
+
+	json_pull_init(&r.json, text);
+	name = first_name(&r);
+	if (span_equal(name, SPAN_LITERAL("error")) && find_exact(type, name) == NULL) {
+		err_set(err, 0, "a failure");
+		return NULL;
+	}
+	if (!span_equal(name, SPAN_LITERAL("result")))
+		json_pull_init(&r.json, text);
+	return read_message(&r, type, pull_value(&r), &message) < 0 ? NULL : message;
+}

@@ -1,0 +1,228 @@
+/*
+ * Structs to JSON, by walking the message's descriptor. Every reply of the daemon goes through
+ * here: each field asks the buffer for room once and is written in place. Keys with their values,
+ * of which large replies consist, are written without a look at the descriptor: in half the time.
+ */
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/num.h"
+#include "codec/base64.h"
+#include "codec/json/json_string.h"
+#include "codec/protocol/message.h"
+
+#include "base/banned.h"
+
+/* ,"name": with the comma but for the first. */
+static void write_name(struct buf *out, const char *name, bool *is_first)
+{
+	size_t size = strlen(name);
+	char *room = buf_room(out, size + 4), *to = room;
+
+	if (room == NULL)
+		return;
+	if (!*is_first)
+		*to++ = ',';
+	*is_first = false;
+	*to++ = '"';
+	memcpy(to, name, size);
+	to += size;
+	*to++ = '"';
+	*to++ = ':';
+	buf_commit(out, (size_t)(to - room));
+}
+
+static void write_number(struct buf *out, uint64_t number, bool is_negative, bool is_quoted)
+{
+	char *room = buf_room(out, NUM_TEXT_BYTES), *to = room;
+
+	if (room == NULL)
+		return;
+	if (is_quoted)
+		*to++ = '"';
+	if (is_negative)
+		*to++ = '-';
+	to += num_put(is_negative ? -number : number, to);
+	if (is_quoted)
+		*to++ = '"';
+	buf_commit(out, (size_t)(to - room));
+}
+
+static void write_bytes(struct buf *out, struct span bytes)
+{
+	size_t size = base64_size(bytes.len);
+	char *room = buf_room(out, size + 2);
+
+	if (room == NULL)
+		return;
+	room[0] = '"';
+	base64_encode(bytes, room + 1);
+	room[size + 1] = '"';
+	buf_commit(out, size + 2);
+}
+
+static void write_enum(struct buf *out, const ProtobufCEnumDescriptor *type, int number)
+{
+	const ProtobufCEnumValue *value = protobuf_c_enum_descriptor_get_value(type, number);
+
+	if (value == NULL)
+		write_number(out, (uint64_t)number, number < 0, false);
+	else
+		json_string_write(out, span_str(value->name));
+}
+
+/* --- Keys with their values: in one go, each field with the comma before it. */
+
+enum {
+	KEY_VALUE_BYTES = 256 /* names, numbers and marks of all fields */
+};
+
+static char *put_bytes(char *to, struct span name, struct span bytes)
+{
+	if (bytes.len == 0)
+		return to;
+	memcpy(to, name.data, name.len);
+	to += name.len;
+	base64_encode(bytes, to);
+	to += base64_size(bytes.len);
+	*to++ = '"';
+	return to;
+}
+
+static char *put_number(char *to, struct span name, int64_t number)
+{
+	if (number == 0)
+		return to;
+	memcpy(to, name.data, name.len);
+	to += name.len;
+	if (number < 0)
+		*to++ = '-';
+	to += num_put(number < 0 ? -(uint64_t)number : (uint64_t)number, to);
+	*to++ = '"';
+	return to;
+}
+
+static void write_key_value(struct buf *out, const Api__KeyValue *kv)
+{
+	struct span key = message_span(kv->key), value = message_span(kv->value);
+	char *room = buf_room(out, KEY_VALUE_BYTES + base64_size(key.len) + base64_size(value.len)),
+	     *to = room;
+
+	if (room == NULL)
+		return;
+	to = put_bytes(to, SPAN_LITERAL(",\"key\":\""), key);
+	to = put_number(to, SPAN_LITERAL(",\"create_revision\":\""), kv->create_revision);
+	to = put_number(to, SPAN_LITERAL(",\"mod_revision\":\""), kv->mod_revision);
+	to = put_number(to, SPAN_LITERAL(",\"version\":\""), kv->version);
+	to = put_bytes(to, SPAN_LITERAL(",\"value\":\""), value);
+	to = put_number(to, SPAN_LITERAL(",\"lease\":\""), kv->lease);
+	if (to == room)
+		to++;
+	*room = '{'; /* in place of the first comma */
+	*to++ = '}';
+	buf_commit(out, (size_t)(to - room));
+}
+
+/* --- Everything else. */
+
+/* A value of a field or of an item of its list. */
+static void write_value(struct buf *out, const ProtobufCFieldDescriptor *field, const void *place)
+{
+	switch ((int)field->type) { /* the schema has no other types */
+	case PROTOBUF_C_TYPE_INT64:
+		write_number(out, *(const uint64_t *)place, *(const int64_t *)place < 0, true);
+		return;
+	case PROTOBUF_C_TYPE_UINT64:
+		write_number(out, *(const uint64_t *)place, false, true);
+		return;
+	case PROTOBUF_C_TYPE_UINT32:
+		write_number(out, *(const uint32_t *)place, false, false);
+		return;
+	case PROTOBUF_C_TYPE_BOOL:
+		buf_add_str(out, *(const protobuf_c_boolean *)place ? "true" : "false");
+		return;
+	case PROTOBUF_C_TYPE_STRING:
+		json_string_write(out, span_str(*(char *const *)place));
+		return;
+	case PROTOBUF_C_TYPE_BYTES:
+		write_bytes(out, message_span(*(const ProtobufCBinaryData *)place));
+		return;
+	case PROTOBUF_C_TYPE_MESSAGE:
+		message_write(out, *(ProtobufCMessage *const *)place);
+		return;
+	case PROTOBUF_C_TYPE_ENUM:
+		write_enum(out, field->descriptor, *(const int *)place);
+		return;
+	default:
+		assert(!"a type that the schema does not use");
+	}
+}
+
+/* Whether a plain field has its default, which is never written. */
+static bool is_default(const ProtobufCFieldDescriptor *field, const void *place)
+{
+	switch ((int)field->type) { /* the schema has no other types */
+	case PROTOBUF_C_TYPE_UINT32:
+	case PROTOBUF_C_TYPE_BOOL:
+	case PROTOBUF_C_TYPE_ENUM:
+		return *(const uint32_t *)place == 0;
+	case PROTOBUF_C_TYPE_STRING:
+		return *(char *const *)place == NULL || **(char *const *)place == '\0';
+	case PROTOBUF_C_TYPE_BYTES:
+		return ((const ProtobufCBinaryData *)place)->len == 0;
+	default: /* a number of 64 bits or a pointer to a message */
+		return *(const uint64_t *)place == 0;
+	}
+}
+
+static size_t item_size(const ProtobufCFieldDescriptor *field)
+{
+	if (field->type == PROTOBUF_C_TYPE_BYTES)
+		return sizeof(ProtobufCBinaryData);
+	return field->type == PROTOBUF_C_TYPE_ENUM ? sizeof(int) : sizeof(void *);
+}
+
+static void write_list(struct buf *out, const ProtobufCFieldDescriptor *field, const char *items,
+		       size_t count)
+{
+	size_t size = item_size(field);
+
+	for (size_t i = 0; i < count; i++) {
+		buf_add_char(out, i == 0 ? '[' : ',');
+		write_value(out, field, items + i * size);
+	}
+	buf_add_char(out, ']');
+}
+
+void message_write(struct buf *out, const ProtobufCMessage *message)
+{
+	const ProtobufCMessageDescriptor *type = message->descriptor;
+	const char *start = (const char *)message;
+	bool is_first = true;
+
+	if (type == &api__key_value__descriptor) {
+		write_key_value(out, (const Api__KeyValue *)message);
+		return;
+	}
+	buf_add_char(out, '{');
+	for (unsigned i = 0; i < type->n_fields; i++) {
+		const ProtobufCFieldDescriptor *field = &type->fields[i];
+		const void *place = start + field->offset;
+		const void *quantifier = start + field->quantifier_offset;
+
+		if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+			if (*(const size_t *)quantifier == 0)
+				continue;
+			write_name(out, field->name, &is_first);
+			write_list(out, field, *(char *const *)place, *(const size_t *)quantifier);
+			continue;
+		}
+		if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0
+			    ? *(const uint32_t *)quantifier != field->id
+			    : is_default(field, place))
+			continue;
+		write_name(out, field->name, &is_first);
+		write_value(out, field, place);
+	}
+	buf_add_char(out, '}');
+}

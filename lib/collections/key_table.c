@@ -1,0 +1,120 @@
+/*
+ * Open addressing with linear probing; at most three quarters of the slots are used. Keys come from
+ * files and sockets, so the hash is keyed: SipHash-1-3 (Aumasson and Bernstein, 2012, with the
+ * reduced rounds that hash tables use).
+ */
+#include "collections/key_table.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+enum {
+	FIRST_SLOTS = 16
+};
+
+struct sip {
+	uint64_t v[4];
+};
+
+static uint64_t rotate(uint64_t x, unsigned bits)
+{
+	return x << bits | x >> (64 - bits);
+}
+
+static inline void sip_round(struct sip *s)
+{
+	uint64_t *v = s->v;
+
+	v[0] += v[1];
+	v[1] = rotate(v[1], 13) ^ v[0];
+	v[0] = rotate(v[0], 32);
+	v[2] += v[3];
+	v[3] = rotate(v[3], 16) ^ v[2];
+	v[0] += v[3];
+	v[3] = rotate(v[3], 21) ^ v[0];
+	v[2] += v[1];
+	v[1] = rotate(v[1], 17) ^ v[2];
+	v[2] = rotate(v[2], 32);
+}
+
+static void sip_word(struct sip *s, uint64_t word)
+{
+	s->v[3] ^= word;
+	sip_round(s);
+	s->v[0] ^= word;
+}
+
+static uint64_t siphash(uint64_t seed, struct span key)
+{
+	struct sip s = { .v = { 0x736f6d6570736575 ^ seed, 0x646f72616e646f6d ^ ~seed,
+				0x6c7967656e657261 ^ seed, 0x7465646279746573 ^ ~seed } };
+	uint64_t word;
+	size_t at = 0;
+
+	for (; key.len - at >= sizeof(word); at += sizeof(word)) {
+		memcpy(&word, key.data + at, sizeof(word));
+		sip_word(&s, word);
+	}
+	word = 0;
+	for (size_t i = key.len; i > at; i--)
+		word = word << 8 | (uint8_t)key.data[i - 1];
+	sip_word(&s, word | (uint64_t)key.len << 56);
+	s.v[2] ^= 0xff;
+	for (int i = 0; i < 3; i++)
+		sip_round(&s);
+	return s.v[0] ^ s.v[1] ^ s.v[2] ^ s.v[3];
+}
+
+/* The slot of the thing with this key, or the free one where it belongs. */
+static size_t find_slot(const struct key_table *t, key_table_fn *key_of, const void *things,
+			struct span key)
+{
+	size_t mask = t->slot_count - 1;
+	size_t slot = (size_t)siphash(t->seed, key) & mask;
+
+	while (t->slots[slot] != 0 && !span_equal(key_of(things, t->slots[slot] - 1), key))
+		slot = (slot + 1) & mask;
+	return slot;
+}
+
+size_t key_table_find(const struct key_table *t, key_table_fn *key_of, const void *things,
+		      struct span key)
+{
+	uint32_t place = t->count == 0 ? 0 : t->slots[find_slot(t, key_of, things, key)];
+
+	return place == 0 ? KEY_TABLE_NONE : place - 1;
+}
+
+static void grow(struct key_table *t, key_table_fn *key_of, const void *things)
+{
+	if (t->count < t->slot_count / 4 * 3)
+		return;
+	t->slot_count = t->slot_count == 0 ? FIRST_SLOTS : t->slot_count * 2;
+	mem_free(t->slots);
+	t->slots = mem_zalloc(t->slot_count, sizeof(t->slots[0]));
+	for (size_t i = 0; i < t->count; i++)
+		t->slots[find_slot(t, key_of, things, key_of(things, i))] = (uint32_t)i + 1;
+}
+
+bool key_table_add(struct key_table *t, key_table_fn *key_of, const void *things, struct span key)
+{
+	size_t slot;
+
+	assert(t->count < UINT32_MAX);
+	grow(t, key_of, things);
+	slot = find_slot(t, key_of, things, key);
+	if (t->slots[slot] != 0)
+		return false;
+	t->slots[slot] = (uint32_t)++t->count;
+	return true;
+}
+
+void key_table_release(struct key_table *t)
+{
+	mem_free(t->slots);
+	*t = (struct key_table){ .seed = t->seed };
+}

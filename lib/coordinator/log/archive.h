@@ -1,0 +1,73 @@
+/*
+ * Retains the names and decisions of finished transactions outside the decision log.
+ *
+ * They are needed so that a name runs only once, and because a participant that is failed over or
+ * restored can bring back a branch that was already committed. Every process replays the whole log,
+ * so they move to immutable files, DIR/archive.N, one for each compaction. Opening a log reads none
+ * of these files, and a lookup makes three small reads in each.
+ */
+#ifndef COORDINATOR_LOG_ARCHIVE_H
+#define COORDINATOR_LOG_ARCHIVE_H
+
+#include "base/buf.h"
+#include "core/txn/txn_table.h"
+
+struct archive {
+	/* The files first to next - 1 must exist. The owner persists these three fields. */
+	uint64_t first, next;
+	uint64_t horizon_s; /* decisions that expire at or before this time may be gone */
+	/* private */
+	char *dir;
+	struct buf pending; /* entries that are not in a file yet */
+	size_t pending_count;
+	uint64_t earliest_s, latest_s; /* bounds on their times of expiry */
+};
+
+/* Initialize an empty archive in the directory of a log. dir is copied. */
+void archive_init(struct archive *a, const char *dir);
+void archive_release(struct archive *a);
+
+/*
+ * Add a transaction that has ended as it was decided. It stays in memory until archive_flush.
+ * Of its participants only the names are kept.
+ */
+void archive_add(struct archive *a, const struct journal_txn *t);
+
+/* Discard the transactions in memory, because a file already has them. */
+void archive_discard_pending(struct archive *a);
+
+/*
+ * Write the added transactions durably to the next file. Blocks. Returns 0 or a negative errno, in
+ * which case they stay in memory.
+ */
+int archive_flush(struct archive *a) __attribute__((warn_unused_result));
+
+/* Raise horizon_s, because a decision that expires at expires_s is no longer known. */
+void archive_raise_horizon(struct archive *a, uint64_t expires_s);
+
+/* Advance `first` past the files in which every transaction has expired. */
+void archive_expire(struct archive *a, uint64_t now_s);
+
+/* Delete the files with a number below `end`, which is at most the durable value of `first`. */
+void archive_delete_before(const struct archive *a, uint64_t end);
+
+/*
+ * Add to `out`, which must be empty, the latest named transaction with this gid, or the transaction
+ * of this branch. Returns 0, -ENOENT if there is none, or -EBADMSG if none was found but the part
+ * of the archive that may contain it is missing or corrupt.
+ */
+int archive_load_name(const struct archive *a, struct span gid, struct journal *out)
+	__attribute__((warn_unused_result));
+int archive_load_branch(const struct archive *a, const struct branch_id *id, struct journal *out)
+	__attribute__((warn_unused_result));
+
+/* t is valid during the call. */
+typedef void archive_fn(void *arg, const struct journal_txn *t);
+
+/*
+ * Read the whole archive, oldest file first, and call `each`, unless it is NULL, for every named
+ * transaction. Returns the number of files that are missing or corrupt.
+ */
+uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg);
+
+#endif

@@ -1,0 +1,619 @@
+/*
+ * Each record is an entry of storage/wal. The entry's kind and epoch, which are kept twice, hold
+ * the kind of the record and the number of the transaction, so that a damaged body leaves the
+ * decision.
+ *
+ * To open a log that was left in order needs no sync. Its epoch is a record too, which is durable
+ * with the first one that has to be, or when the log is closed. If a power cut takes it, it takes
+ * all of that epoch, and the next start uses the same one. Where a transaction was left unfinished,
+ * all is synced before anybody acts on it: so no branch is of an epoch later than the next. A start
+ * without a transaction uses no epoch, or an old copy would catch up by being opened.
+ */
+#include "coordinator/log/decision_log.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/wire.h"
+#include "core/txn/plan.h"
+#include "os/clock.h"
+#include "storage/data_directory.h"
+#include "storage/wal.h"
+
+#include "base/banned.h"
+
+struct waiter {
+	struct waiter *next;
+	uint64_t record; /* of the log */
+	bool is_written; /* as far as is known */
+	decision_log_fn *call;
+	void *arg;
+};
+
+enum {
+	STATE_BYTES = 49,
+	RECORD_BYTES = 128, /* of a record, besides its body */
+	COMPACT_BYTES = 4 << 20 /* written since the last time, at least */
+};
+
+struct decision_log {
+	struct loop *loop;
+	struct folder folder;
+	struct wal *wal;
+	struct journal journal;
+	struct archive archive;
+	struct journal
+		found; /* the last result of decision_log_find, if it came from the archive */
+	uint64_t archived_index; /* of the entry that last added to the archive */
+	uint64_t deletable; /* archive files below this number expired before the last compaction */
+	uint64_t damaged_epoch; /* the latest in which a transaction was discarded as damaged */
+	uint64_t epoch; /* the last one with a transaction */
+	bool is_old; /* a participant has shown that it lacks transactions */
+	bool has_new_epoch; /* which no sync has begun to write */
+	uint64_t index; /* of the last entry */
+	uint64_t base; /* entries up to here may be gone: they were copied, or are not needed */
+	uint64_t written, compact_at; /* bytes since the last compaction */
+	bool is_compacting;
+	bool has_new_file; /* it gets its name by a sync; until then a crash takes what is in it */
+	uint32_t transactions; /* of this start */
+	struct decision_log_health health;
+	decision_log_record_fn *on_record; /* while it is read, or NULL */
+	void *record_arg;
+	int error;
+	struct wal_sync sync;
+	struct wal_maintenance maintenance;
+	struct waiter *first, **last; /* in the order of their records */
+	struct loop_timer *timer; /* has failed: tells the waiters */
+};
+
+/* Whether there is more to know about this finished transaction than the archive would retain. */
+static bool is_irregular(const struct journal_txn *t)
+{
+	for (uint32_t i = 0; i < t->description.count; i++)
+		if (t->answers[i] >= TXN_HEURISTIC_COMMIT)
+			return true;
+	return t->reason != NULL || (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0);
+}
+
+/* Remove a finished transaction from the journal, and retain its name and its commit. */
+static void archive_transaction(struct decision_log *l, struct journal_txn *t)
+{
+	if (t->is_damaged && t->number >> 32 > l->damaged_epoch)
+		l->damaged_epoch = t->number >> 32;
+	if (!t->is_damaged && (t->last == TXN_RECORD_COMMIT || t->description.is_named))
+		archive_add(&l->archive, t);
+	l->archived_index = l->index;
+	journal_remove(&l->journal, t);
+}
+
+static void apply(struct decision_log *l, const struct journal_record *r)
+{
+	bool is_good = journal_apply(&l->journal, r);
+	struct journal_txn *t;
+
+	l->health.damaged += !is_good;
+	if (l->on_record != NULL)
+		l->on_record(l->record_arg, r, is_good);
+	t = journal_find(&l->journal, r->number);
+	if (t != NULL && journal_is_over(t) && !is_irregular(t))
+		archive_transaction(l, t);
+}
+
+static void replay_state(struct decision_log *l, struct span body)
+{
+	struct wire w = wire_reader(body);
+	uint64_t base = wire_u64(&w), damaged_epoch;
+
+	/* The log's files may still contain records from before a compaction. */
+	if (base > l->base)
+		l->written = 0;
+	if (l->archived_index <= base)
+		archive_discard_pending(&l->archive);
+	l->base = base;
+	l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
+	l->is_old = wire_u8(&w) != 0;
+	l->archive.first = wire_u64(&w);
+	l->archive.next = wire_u64(&w);
+	archive_raise_horizon(&l->archive, wire_u64(&w));
+	damaged_epoch = wire_u64(&w);
+	if (damaged_epoch > l->damaged_epoch)
+		l->damaged_epoch = damaged_epoch;
+	l->written += RECORD_BYTES;
+}
+
+static void replay(void *arg, const struct wal_record *record)
+{
+	struct decision_log *l = arg;
+	struct journal_record r = { .kind = record->kind,
+				    .number = record->epoch,
+				    .is_lost = record->is_lost,
+				    .body = record->body };
+
+	if (record->type == WAL_STATE)
+		replay_state(l, record->body);
+	if (record->type != WAL_ENTRY)
+		return;
+	l->written += RECORD_BYTES + record->body.len;
+	if (record->index > l->index)
+		l->index = record->index;
+	apply(l, &r);
+}
+
+/* All up to the record that is durable, or all when nothing will be any more. */
+static void call_waiters(struct decision_log *l, uint64_t durable)
+{
+	while (l->first != NULL && (l->error < 0 || l->first->record <= durable)) {
+		struct waiter *w = l->first;
+
+		l->first = w->next;
+		if (l->first == NULL)
+			l->last = &l->first;
+		w->call(w->arg, l->error == 0   ? DECISION_LOG_DURABLE
+				: w->is_written ? DECISION_LOG_UNKNOWN
+						: DECISION_LOG_NOT_WRITTEN);
+		mem_free(w);
+	}
+}
+
+static void fail(void *arg)
+{
+	call_waiters(arg, 0);
+}
+
+static void run_sync(void *arg)
+{
+	struct decision_log *l = arg;
+
+	wal_sync_run(&l->sync);
+}
+
+static void start_sync(struct decision_log *l);
+
+static void end_sync(void *arg)
+{
+	struct decision_log *l = arg;
+	int r = wal_sync_end(l->wal, &l->sync);
+
+	if (r < 0 && l->error == 0)
+		l->error = r;
+	call_waiters(l, l->sync.number);
+	start_sync(l);
+}
+
+/* One at a time: what comes meanwhile is synced together by the next one. */
+static void start_sync(struct decision_log *l)
+{
+	if (l->error < 0 || (l->first == NULL && !l->has_new_file) ||
+	    !wal_sync_start(l->wal, &l->sync))
+		return;
+	l->has_new_file = l->has_new_epoch = false;
+	loop_work(l->loop, run_sync, end_sync, l);
+}
+
+static void run_maintenance(void *arg)
+{
+	struct decision_log *l = arg;
+
+	wal_maintenance_run(&l->maintenance);
+}
+
+static void end_maintenance(void *arg)
+{
+	struct decision_log *l = arg;
+
+	wal_maintenance_end(l->wal, &l->maintenance);
+}
+
+static bool append(struct decision_log *l, const struct journal_record *record)
+{
+	struct wal_record r = { .type = WAL_ENTRY,
+				.kind = record->kind,
+				.index = l->index + 1,
+				.epoch = record->number,
+				.body = record->body };
+	uint64_t bytes = wal_bytes(l->wal);
+
+	if (l->error == 0)
+		l->error = wal_append(l->wal, &r, 1);
+	if (l->error < 0)
+		return false;
+	l->has_new_file |= wal_bytes(l->wal) != bytes;
+	l->index++;
+	l->written += RECORD_BYTES + record->body.len;
+	return true;
+}
+
+static void add_waiter(struct decision_log *l, bool is_written, decision_log_fn *call, void *arg)
+{
+	struct waiter *w = mem_alloc(sizeof(*w));
+
+	*w = (struct waiter){
+		.record = wal_last(l->wal), .is_written = is_written, .call = call, .arg = arg
+	};
+	*l->last = w;
+	l->last = &w->next;
+	if (l->error < 0)
+		loop_timer_set(l->timer, loop_now_ms(l->loop));
+	start_sync(l);
+}
+
+/* --- Compaction: what is still wanted is written again, and then the old files may go. */
+
+static void copy(void *arg, const struct journal_record *record)
+{
+	(void)append(arg, record); /* an error stays */
+}
+
+/* The copies are durable. */
+static void trim(void *arg, enum decision_log_result result)
+{
+	struct decision_log *l = arg;
+
+	l->is_compacting = false;
+	if (result != DECISION_LOG_DURABLE)
+		return;
+	wal_trim(l->wal, l->base);
+	archive_delete_before(&l->archive, l->deletable);
+}
+
+/* A damaged transaction stays where it is, for somebody to look at: then nothing is removed. */
+static bool has_damage(const struct decision_log *l)
+{
+	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+		if (t->is_damaged)
+			return true;
+	return false;
+}
+
+static void write_state(struct decision_log *l)
+{
+	uint8_t room[STATE_BYTES];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+	struct wal_record state = { .type = WAL_STATE, .body = span_of(room, sizeof(room)) };
+	uint64_t bytes = wal_bytes(l->wal);
+
+	wire_put_u64(&w, l->base);
+	wire_put_u64(&w, l->epoch);
+	wire_put_u8(&w, l->is_old);
+	wire_put_u64(&w, l->archive.first);
+	wire_put_u64(&w, l->archive.next);
+	wire_put_u64(&w, l->archive.horizon_s);
+	wire_put_u64(&w, l->damaged_epoch);
+	if (l->error == 0)
+		l->error = wal_append(l->wal, &state, 1);
+	l->has_new_file |= wal_bytes(l->wal) != bytes;
+}
+
+static void compact(struct decision_log *l)
+{
+	uint64_t now_ms = clock_wall_ms(), base = l->index;
+	struct journal_txn *next;
+
+	l->written = 0;
+	if (archive_flush(&l->archive) < 0)
+		return; /* the log keeps the decisions until the next attempt */
+	l->deletable = l->archive.first; /* a reader may still expect the files that expire now */
+	archive_expire(&l->archive, now_ms / 1000);
+	journal_copy_resources(&l->journal, copy, l);
+	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = next) {
+		const struct txn_description *d = &t->description;
+
+		next = journal_next(t);
+		if (journal_is_over(t) && t->ended_ms + d->retain_ms < now_ms) {
+			archive_raise_horizon(&l->archive,
+					      txn_description_branch(d, 0, 0).expires_s);
+			journal_remove(&l->journal, t);
+		} else {
+			journal_copy_txn(t, copy, l);
+		}
+	}
+	l->compact_at = COMPACT_BYTES + 2 * l->written;
+	l->written = 0;
+	l->base = base;
+	write_state(l);
+	l->is_compacting = true;
+	add_waiter(l, true, trim, l);
+}
+
+void decision_log_write(struct decision_log *l, const struct journal_record *record,
+			decision_log_fn *on_durable, void *arg)
+{
+	bool is_written = l->error == 0;
+
+	if (append(l, record))
+		apply(l, record);
+	if (on_durable != NULL)
+		add_waiter(l, is_written, on_durable, arg);
+	else if (l->has_new_file)
+		start_sync(l);
+	if (l->error == 0 && l->written > l->compact_at && !l->is_compacting && !has_damage(l))
+		compact(l);
+	if (l->error == 0 && wal_maintenance_start(l->wal, &l->maintenance))
+		loop_work(l->loop, run_maintenance, end_maintenance, l);
+}
+
+void decision_log_sync(struct decision_log *l, decision_log_fn *on_durable, void *arg)
+{
+	add_waiter(l, l->error == 0, on_durable, arg);
+}
+
+static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
+	struct wal_config config = { .dir = path,
+				     .seed = l->folder.secret,
+				     .was_begun = l->folder.has_log,
+				     .snapshot_index = l->folder.has_log ? UINT64_MAX : 0,
+				     .is_read_only = is_read_only,
+				     .is_resumed = true,
+				     .replay = replay,
+				     .arg = l };
+	struct wal_report report;
+	int r = wal_open(&l->wal, &config, &report, err);
+
+	mem_free(path);
+	l->health.records = report.records;
+	l->health.lost = report.lost_records;
+	/* The first files are gone, and nobody has copied what was in them. */
+	if (r == 0 && report.gone_index > l->base)
+		report.is_forgetful = true;
+	l->health.is_forgetful = r == 0 && report.is_forgetful;
+	if (r == 0 && report.is_forgetful && !is_read_only)
+		return err_set(err, -EBADMSG,
+			       "%s: %" PRIu64 " records of the log are lost, and decisions may be "
+			       "among them; see tpc-coord(1), Damage",
+			       dir, report.lost_records);
+	if (r == 0 && !l->folder.has_log && !is_read_only)
+		r = folder_note_log(&l->folder, dir, err);
+	return r;
+}
+
+static struct decision_log *make(struct loop *loop, const char *dir)
+{
+	struct decision_log *l = mem_zalloc(1, sizeof(*l));
+
+	l->loop = loop;
+	l->last = &l->first;
+	l->folder.lock_fd = -1;
+	l->compact_at = COMPACT_BYTES;
+	journal_init(&l->journal);
+	journal_init(&l->found);
+	archive_init(&l->archive, dir);
+	return l;
+}
+
+static bool has_unfinished(const struct decision_log *l)
+{
+	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+		if (!t->is_ended)
+			return true;
+	return false;
+}
+
+static void sync_now(struct decision_log *l)
+{
+	while (l->error == 0 && wal_sync_start(l->wal, &l->sync)) {
+		wal_sync_run(&l->sync);
+		l->error = wal_sync_end(l->wal, &l->sync);
+	}
+}
+
+/* What is unfinished may depend on records that are not on disk yet. */
+static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
+{
+	if (l->epoch < l->folder.boots && !l->folder.is_new)
+		l->epoch = l->folder.boots;
+	write_state(l);
+	if (has_unfinished(l))
+		sync_now(l);
+	if (l->error < 0) {
+		err_set_errno(err, l->error);
+		return err_wrap(err, l->error, "cannot write the log in %s", dir);
+	}
+	return 0;
+}
+
+int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir, uint32_t place,
+		      struct err *err)
+{
+	struct folder_identity identity = {
+		.cluster = place, .member = 1, .protocol = "tpc", .has_own_count = true
+	};
+	struct decision_log *l = make(loop, dir);
+	int r;
+
+	if (folder_peek(&l->folder, dir, NULL) == 0)
+		identity.cluster = 0; /* it keeps the place where it was made */
+	r = folder_open(&l->folder, dir, &identity, err);
+	if (r == 0)
+		r = open_wal(l, dir, false, err);
+	if (r == 0)
+		r = begin_epoch(l, dir, err);
+	if (r < 0) {
+		decision_log_close(l);
+		return r;
+	}
+	l->timer = loop_timer_new(loop, fail, l);
+	*out = l;
+	return 0;
+}
+
+int decision_log_peek(struct decision_log **out, const char *dir, decision_log_record_fn *on_record,
+		      void *arg, struct err *err)
+{
+	struct decision_log *l = make(NULL, dir);
+	int r = folder_peek(&l->folder, dir, err);
+
+	l->on_record = on_record;
+	l->record_arg = arg;
+	if (r == 0)
+		r = open_wal(l, dir, true, err);
+	if (r < 0) {
+		decision_log_close(l);
+		return r;
+	}
+	wal_close(l->wal); /* all of it is in the journal */
+	l->wal = NULL;
+	*out = l;
+	return 0;
+}
+
+void decision_log_close(struct decision_log *l)
+{
+	if (l == NULL)
+		return;
+	while (l->first != NULL) {
+		struct waiter *w = l->first;
+
+		l->first = w->next;
+		mem_free(w);
+	}
+	if (l->has_new_epoch)
+		sync_now(l);
+	if (l->wal != NULL)
+		wal_close(l->wal);
+	journal_release(&l->journal);
+	journal_release(&l->found);
+	archive_release(&l->archive);
+	folder_release(&l->folder);
+	loop_timer_free(l->timer);
+	mem_free(l);
+}
+
+struct journal *decision_log_journal(struct decision_log *l)
+{
+	return &l->journal;
+}
+
+int decision_log_error(const struct decision_log *l)
+{
+	return l->error;
+}
+
+uint64_t decision_log_epoch(const struct decision_log *l)
+{
+	return l->epoch + (l->transactions == 0);
+}
+
+uint64_t decision_log_coordinator(const struct decision_log *l)
+{
+	return l->folder.cluster << 32 | (l->folder.incarnation & UINT32_MAX);
+}
+
+uint64_t decision_log_number(struct decision_log *l)
+{
+	if (l->transactions++ == 0) {
+		l->epoch++;
+		l->has_new_epoch = true;
+		write_state(l);
+	}
+	return l->epoch << 32 | l->transactions;
+}
+
+/* Whether a commit decision for this branch could be missing from the log. */
+static bool may_lack_decision(const struct decision_log *l, const struct branch_id *id)
+{
+	if (l->is_old || l->health.is_forgetful || id->epoch <= l->damaged_epoch ||
+	    id->expires_s <= l->archive.horizon_s || id->expires_s < clock_wall_ms() / 1000)
+		return true;
+	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+		if (t->is_damaged && t->number >> 32 == id->epoch)
+			return true;
+	return false;
+}
+
+static enum branch_verdict verdict_of(const struct journal_txn *t, uint32_t branch,
+				      struct branch_origin *origin_out)
+{
+	struct span name = t->description.parts[branch].name;
+
+	origin_out->number = t->number;
+	memcpy(origin_out->name, name.data, name.len);
+	if (!t->is_ended)
+		return VERDICT_UNFINISHED;
+	/* The operator may have repaired the data by hand. */
+	if (t->is_given_up || t->answers[branch] >= TXN_HEURISTIC_COMMIT)
+		return VERDICT_UNKNOWN;
+	if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0)
+		return VERDICT_UNKNOWN; /* it was forgotten when its store had no decision */
+	return t->last == TXN_RECORD_COMMIT ? VERDICT_COMMITTED : VERDICT_ABORTED;
+}
+
+enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
+					 struct branch_origin *origin_out)
+{
+	const struct journal_txn *t = journal_find_branch(&l->journal, id);
+	enum branch_verdict verdict = VERDICT_UNKNOWN;
+	struct journal archived;
+	int r;
+
+	*origin_out = (struct branch_origin){ .number = 0 };
+	if (t != NULL)
+		return verdict_of(t, id->number, origin_out);
+	journal_init(&archived);
+	r = archive_load_branch(&l->archive, id, &archived);
+	if (r == 0)
+		verdict = verdict_of(journal_first(&archived), id->number, origin_out);
+	else if (r == -ENOENT && !may_lack_decision(l, id))
+		verdict = VERDICT_PRESUMED_ABORT;
+	journal_release(&archived);
+	return verdict;
+}
+
+int decision_log_find(struct decision_log *l, struct span gid, const struct journal_txn **out,
+		      struct err *err)
+{
+	*out = journal_find_gid(&l->journal, gid);
+	if (*out == NULL)
+		*out = journal_find_gid(&l->found, gid);
+	if (*out != NULL)
+		return 0;
+	journal_release(&l->found);
+	journal_init(&l->found);
+	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG)
+		return err_set(err, -EBADMSG, "its archive is damaged; see tpc-coord(1), Damage");
+	*out = journal_find_gid(&l->found, gid);
+	return 0;
+}
+
+uint64_t decision_log_scan_archive(const struct decision_log *l, archive_fn *each, void *arg)
+{
+	return archive_scan(&l->archive, each, arg);
+}
+
+uint64_t decision_log_last_number(const struct decision_log *l)
+{
+	return l->epoch << 32 | (l->transactions == 0 ? UINT32_MAX : l->transactions);
+}
+
+void decision_log_health(const struct decision_log *l, struct decision_log_health *out)
+{
+	*out = l->health;
+}
+
+void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,
+			 void *arg)
+{
+	uint8_t room[JOURNAL_TIME_BYTES];
+	struct journal_record record = journal_forgotten(number, clock_wall_ms(), room);
+
+	decision_log_write(l, &record, on_durable, arg);
+}
+
+void decision_log_note_old(struct decision_log *l, bool is_old)
+{
+	if (l->is_old == is_old)
+		return;
+	l->is_old = is_old;
+	/* The decisions that this copy lacks stay unknown, even after it is back in use. */
+	archive_raise_horizon(&l->archive, (clock_wall_ms() + TXN_RETAIN_MS) / 1000);
+	write_state(l);
+}
+
+bool decision_log_is_old(const struct decision_log *l)
+{
+	return l->is_old;
+}

@@ -1,0 +1,185 @@
+/*
+ * A queue for each store. Only the thread touches the connection, and only the loop the queue: the
+ * thread has the first request until it is done.
+ */
+#include "coordinator/log/decision_store.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "client/open/store_open.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+struct waiting {
+	struct waiting *next;
+	struct decision_request request;
+	struct decision_record record;
+	char *description;
+	enum decision_answer answer;
+	struct err why;
+};
+
+struct decision_store {
+	struct decision_store *next;
+	struct loop *loop;
+	char *url;
+	struct store *store;
+	struct waiting *first;
+};
+
+struct decision_stores {
+	struct loop *loop;
+	struct decision_store *first;
+};
+
+struct decision_stores *decision_stores_new(struct loop *loop)
+{
+	struct decision_stores *all = mem_zalloc(1, sizeof(*all));
+
+	all->loop = loop;
+	return all;
+}
+
+static void free_waiting(struct waiting *w)
+{
+	buf_release(&w->record.description);
+	mem_free(w->description);
+	mem_free(w);
+}
+
+void decision_stores_free(struct decision_stores *all)
+{
+	struct decision_store *s;
+
+	while (all != NULL && (s = all->first) != NULL) {
+		all->first = s->next;
+		while (s->first != NULL) {
+			struct waiting *next = s->first->next;
+
+			free_waiting(s->first);
+			s->first = next;
+		}
+		store_free(s->store);
+		mem_free(s->url);
+		mem_free(s);
+	}
+	mem_free(all);
+}
+
+const char *decision_store_fault(const char *url)
+{
+	if (strncmp(url, "local:", strlen("local:")) == 0)
+		return "it is on this host alone, as the log is";
+	return store_url_fault(url);
+}
+
+struct decision_store *decision_stores_open(struct decision_stores *all, const char *url,
+					    struct err *err)
+{
+	struct decision_store *s;
+	struct store *store;
+
+	for (s = all->first; s != NULL; s = s->next)
+		if (strcmp(s->url, url) == 0)
+			return s;
+	if (store_open(&store, url, DECISION_STORE_TIMEOUT_MS, err) < 0)
+		return NULL;
+	s = mem_zalloc(1, sizeof(*s));
+	s->loop = all->loop;
+	s->url = mem_copy(url, strlen(url));
+	s->store = store;
+	s->next = all->first;
+	all->first = s;
+	return s;
+}
+
+const char *decision_store_url(const struct decision_store *s)
+{
+	return s->url;
+}
+
+static enum decision_answer decide(struct store *store, struct waiting *w)
+{
+	const struct decision_request *q = &w->request;
+
+	if (decision_make(store, &q->txn, q->verb == DECISION_COMMIT, &w->record, &w->why) !=
+	    STORE_DONE)
+		return DECISION_IS_UNKNOWN;
+	if (w->record.is_decided)
+		return w->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
+	if (clock_wall_ms() / 1000 <= q->expires_s)
+		return DECISION_IS_ABORT; /* it never reached the store */
+	(void)err_set(&w->why, 0, "the decision has expired; see tpc-coord forget --unfinished");
+	return DECISION_IS_UNKNOWN;
+}
+
+/* In the thread. */
+static void ask(void *arg)
+{
+	struct decision_store *s = arg;
+	struct waiting *w = s->first;
+	const struct decision_request *q = &w->request;
+	bool is_begun;
+
+	w->answer = DECISION_IS_UNKNOWN;
+	switch (q->verb) {
+	case DECISION_BEGIN:
+		if (decision_begin(s->store, &q->txn, &is_begun, &w->why) == STORE_DONE)
+			w->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
+		break;
+	case DECISION_COMMIT:
+	case DECISION_ABORT:
+		w->answer = decide(s->store, w);
+		break;
+	case DECISION_END:
+		if (decision_end(s->store, &q->txn, &q->outcome, &w->why) == STORE_DONE)
+			w->answer = DECISION_DONE;
+		break;
+	}
+}
+
+static void on_done(void *arg)
+{
+	struct decision_store *s = arg;
+	struct waiting *w = s->first;
+	const struct decision_reply reply = { .answer = w->answer,
+					      .why = w->why.text,
+					      .description = buf_span(&w->record.description) };
+
+	s->first = w->next;
+	if (s->first != NULL)
+		loop_work(s->loop, ask, on_done, s);
+	if (w->request.on_answer != NULL)
+		w->request.on_answer(w->request.arg, &reply);
+	free_waiting(w);
+}
+
+void decision_store_ask(struct decision_store *s, const struct decision_request *request)
+{
+	struct waiting *w = mem_zalloc(1, sizeof(*w)), **at = &s->first;
+
+	w->request = *request;
+	w->description = mem_copy(request->txn.description.data, request->txn.description.len);
+	w->request.txn.description.data = w->description;
+	buf_init(&w->record.description, TXN_DESCRIPTION_BYTES);
+	while (*at != NULL)
+		at = &(*at)->next;
+	*at = w;
+	if (s->first == w)
+		loop_work(s->loop, ask, on_done, s);
+}
+
+int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
+{
+	return decision_list(s->store, each, arg, err) == STORE_DONE ? 0 : -EIO;
+}
+
+void decision_store_forget(struct decision_store *s, const void *arg)
+{
+	for (struct waiting *w = s->first; w != NULL; w = w->next)
+		if (w->request.arg == arg)
+			w->request.on_answer = NULL;
+}

@@ -1,0 +1,19 @@
+/*
+ * Participants that are databases. What to do is the same for all (database.c); how it is said is a
+ * dialect (dialect.h).
+ */
+#ifndef COORDINATOR_PARTICIPANT_DATABASE_H
+#define COORDINATOR_PARTICIPANT_DATABASE_H
+
+#include "coordinator/participant/dialect.h"
+#include "coordinator/participant/participant.h"
+
+/* For the types of participants: see participant.h. */
+void *database_create(const struct participant_host *host, const struct dialect *dialect,
+		      const char *address, struct err *err);
+void database_call(void *participant, const struct participant_call *call);
+void database_list(void *participant, const struct participant_list *list);
+bool database_is_named(const void *participant, const char *id);
+void database_release(void *participant);
+
+#endif

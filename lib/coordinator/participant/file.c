@@ -1,0 +1,275 @@
+/*
+ * file:DIR, files that change together with the other participants. The work is done by threads,
+ * since it can only block.
+ */
+#include <limits.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "collections/tree.h"
+#include "coordinator/participant/file_stage.h"
+#include "coordinator/participant/participant.h"
+
+#include "base/banned.h"
+
+enum {
+	RETRY_MS = 50, /* between looks whether another transaction has ended */
+	COMMITS_MAX = 500 /* at once */
+};
+
+/* Commits that share their syncs. One batch at a time: what comes meanwhile is the next one. */
+struct batch {
+	struct job *jobs[COMMITS_MAX];
+	struct file_commit commits[COMMITS_MAX];
+	size_t count;
+};
+
+struct folder {
+	const struct participant_host *host;
+	char dir[PATH_MAX]; /* absolute: locks name it */
+	struct batch *batch; /* under way, or NULL */
+	struct job *commits, **last_commit; /* that wait for the next one */
+	struct job *jobs; /* under way */
+	size_t prepares; /* of them */
+};
+
+struct job {
+	struct folder *owner;
+	struct job *next, **at; /* at is what points here */
+	const struct participant_call *call; /* or */
+	const struct participant_list *list;
+	const struct participant_call *after; /* the rollback that has overtaken this one */
+	struct job *next_commit;
+	atomic_bool is_stopped;
+	struct loop_timer *retry; /* or NULL */
+	enum txn_answer answer;
+	struct tree ids; /* of list */
+	struct err err;
+};
+
+static void *create(const struct participant_host *host, const char *address, struct err *err)
+{
+	struct folder *f = mem_zalloc(1, sizeof(*f));
+
+	if (file_stage_init(address, f->dir, err) < 0) {
+		err_wrap(err, 0, "%s", address);
+		mem_free(f);
+		return NULL;
+	}
+	f->host = host;
+	f->last_commit = &f->commits;
+	return f;
+}
+
+static void add_id(void *arg, struct span id)
+{
+	(void)tree_add(arg, id);
+}
+
+static void work(void *arg)
+{
+	struct job *j = arg;
+	struct file_stage stage = { .dir = j->owner->dir, .is_stopped = &j->is_stopped };
+
+	if (j->list != NULL) {
+		j->answer = file_stage_list(stage.dir, add_id, &j->ids, &j->err) < 0 ? TXN_UNKNOWN
+										     : TXN_DONE;
+		return;
+	}
+	stage.id = j->call->id;
+	switch (j->call->verb) {
+	case TXN_PREPARE:
+		j->answer = file_stage_prepare(&stage, j->call->work, &j->err);
+		break;
+	case TXN_ROLLBACK:
+		j->answer = file_stage_rollback(&stage, &j->err);
+		break;
+	case TXN_WORK:
+	case TXN_COMMIT: /* see commit_batch */
+	case TXN_COMMIT_ALONE:
+	case TXN_INQUIRE:
+	case TXN_FORGET:
+		j->answer = TXN_DONE;
+		break;
+	}
+}
+
+static void start(struct folder *f, const struct participant_call *call,
+		  const struct participant_list *list);
+
+static void free_job(struct job *j)
+{
+	loop_timer_free(j->retry);
+	tree_release(&j->ids);
+	mem_free(j);
+}
+
+static void finish(struct job *j)
+{
+	if (j->next != NULL)
+		j->next->at = j->at;
+	*j->at = j->next;
+	j->owner->prepares -= j->call != NULL && j->call->verb == TXN_PREPARE;
+	if (j->list != NULL) {
+		for (struct tree_node *n = tree_first_from(&j->ids, j->list->prefix);
+		     n != NULL && span_starts(tree_key(n), j->list->prefix); n = tree_next(n))
+			j->list->on_branch(j->list->arg, tree_key(n));
+		j->list->on_end(j->list->arg, j->answer, j->err.text);
+	} else {
+		if (j->after != NULL)
+			start(j->owner, j->after, NULL);
+		j->call->on_answer(j->call->arg, j->answer, j->err.text);
+	}
+	free_job(j);
+}
+
+static void end(void *arg);
+
+static void try_again(void *arg)
+{
+	struct job *j = arg;
+
+	if (atomic_load(&j->is_stopped))
+		finish(j);
+	else
+		loop_work(j->owner->host->loop, work, end, j);
+}
+
+/* A file that another transaction changes is waited for, as a row in a database is. */
+static void end(void *arg)
+{
+	struct job *j = arg;
+	struct loop *loop = j->owner->host->loop;
+	uint64_t again_ms = loop_now_ms(loop) + RETRY_MS;
+
+	if (j->call == NULL || j->call->verb != TXN_PREPARE || j->answer != TXN_UNKNOWN) {
+		finish(j);
+		return;
+	}
+	j->answer = TXN_REFUSED;
+	if (atomic_load(&j->is_stopped) || again_ms >= j->call->deadline_ms) {
+		finish(j);
+		return;
+	}
+	if (j->retry == NULL)
+		j->retry = loop_timer_new(loop, try_again, j);
+	loop_timer_set(j->retry, again_ms);
+}
+
+/* --- Commits. */
+
+static void commit_batch(void *arg)
+{
+	struct folder *f = arg;
+
+	file_stage_commit(f->dir, f->batch->commits, f->batch->count);
+}
+
+static void start_batch(struct folder *f);
+
+static void end_batch(void *arg)
+{
+	struct folder *f = arg;
+	struct batch *b = f->batch;
+
+	f->batch = NULL;
+	start_batch(f);
+	for (size_t i = 0; i < b->count; i++) {
+		b->jobs[i]->answer = b->commits[i].answer;
+		b->jobs[i]->err = b->commits[i].err;
+		finish(b->jobs[i]);
+	}
+	mem_free(b);
+}
+
+static void start_batch(struct folder *f)
+{
+	struct batch *b;
+
+	if (f->batch != NULL || f->commits == NULL)
+		return;
+	b = f->batch = mem_zalloc(1, sizeof(*b));
+	while (f->commits != NULL && b->count < COMMITS_MAX) {
+		struct job *j = f->commits;
+
+		f->commits = j->next_commit;
+		b->jobs[b->count] = j;
+		b->commits[b->count++] = (struct file_commit){ .id = j->call->id,
+							       .folder = j->call->evidence,
+							       .is_first = j->call->attempt == 1 };
+	}
+	if (f->commits == NULL)
+		f->last_commit = &f->commits;
+	loop_work(f->host->loop, commit_batch, end_batch, f);
+}
+
+static void start(struct folder *f, const struct participant_call *call,
+		  const struct participant_list *list)
+{
+	struct job *j = mem_zalloc(1, sizeof(*j));
+
+	j->owner = f;
+	j->next = f->jobs;
+	j->at = &f->jobs;
+	if (j->next != NULL)
+		j->next->at = &j->next;
+	f->jobs = j;
+	f->prepares += call != NULL && call->verb == TXN_PREPARE;
+	j->call = call;
+	j->list = list;
+	tree_init(&j->ids);
+	if (call == NULL || call->verb != TXN_COMMIT) {
+		loop_work(f->host->loop, work, end, j);
+		return;
+	}
+	*f->last_commit = j;
+	f->last_commit = &j->next_commit;
+	start_batch(f);
+}
+
+static void call_folder(void *participant, const struct participant_call *call)
+{
+	struct folder *f = participant;
+
+	if (call->verb == TXN_WORK) { /* prepare gets all of it */
+		call->on_answer(call->arg, TXN_DONE, "");
+		return;
+	}
+	for (struct job *j = f->jobs; j != NULL && call->verb == TXN_ROLLBACK && f->prepares > 0;
+	     j = j->next)
+		if (j->call != NULL && strcmp(j->call->id, call->id) == 0) {
+			j->after = call;
+			atomic_store(&j->is_stopped, true);
+			return;
+		}
+	start(f, call, NULL);
+}
+
+static void list_folder(void *participant, const struct participant_list *list)
+{
+	start(participant, NULL, list);
+}
+
+/* The loop waits for its threads before it ends: what is left waits for other transactions. */
+static void release(void *participant)
+{
+	struct folder *f = participant;
+
+	while (f->jobs != NULL) {
+		struct job *next = f->jobs->next;
+
+		free_job(f->jobs);
+		f->jobs = next;
+	}
+	mem_free(f);
+}
+
+const struct participant_type file_type = {
+	.scheme = "file",
+	.has_path = true,
+	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.create = create,
+	.call = call_folder,
+	.list = list_folder,
+	.release = release,
+};

@@ -1,0 +1,682 @@
+/*
+ * A lock is a symbolic link to the list of its transaction. So whoever meets it sees whose it is,
+ * and one that leads nowhere belongs to a transaction that a crash has undone before it was
+ * prepared.
+ *
+ * Order of what reaches the disk: new contents and locks, then the list. On commit: the new names
+ * of the files, then the mark of the list that says so. Only then the locks go, and the list last.
+ * Each step can be repeated. If a list has no mark and a lock is missing, the commit cannot see
+ * what was prepared, as on a disk that is not mounted.
+ *
+ * Other users may be able to write to DIR and the directories below it. Every operation therefore
+ * starts from an open descriptor of DIR and follows no symbolic link below it, staged files are
+ * created with O_EXCL, and lists and locks count only if they belong to the coordinator's user.
+ */
+#include "coordinator/participant/file_stage.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "collections/tree.h"
+#include "coordinator/participant/file_copy.h"
+#include "coordinator/participant/file_list.h"
+#include "os/fd.h"
+#include "os/permissions.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+#define LISTS ".tpc"
+#define NAME_LINK ".name"
+
+/* Behind the id in the name of a list. No id has a plus sign. */
+#define DRAFT "+draft"
+#define RENAMED "+renamed"
+static const char *const suffixes[] = { DRAFT, "", RENAMED }; /* in the order of time */
+
+/* The participant's directory, open for the duration of one operation. */
+struct root {
+	const char *path;
+	int fd, lists_fd; /* of DIR and DIR/.tpc */
+	const char *parent; /* the subdirectory that was opened last, relative to DIR; or NULL */
+	int parent_fd;
+	struct arena arena;
+};
+
+/* The files of one change. All are valid until the next directory is opened. */
+struct place {
+	int dir_fd;
+	const char *target, *lock, *staged; /* names in dir_fd */
+};
+
+static const char *join(struct arena *a, const char *left, const char *middle, const char *right)
+{
+	size_t first = strlen(left), second = strlen(middle), third = strlen(right);
+	char *text = arena_alloc(a, first + second + third + 1, 1);
+
+	memcpy(text, left, first);
+	memcpy(text + first, middle, second);
+	memcpy(text + first + second, right, third + 1);
+	return text;
+}
+
+/* Open DIR. If DIR/.tpc cannot be opened, lists_fd is a negative errno. Always close_root. */
+static int open_root(struct root *root, const char *path, struct err *err)
+{
+	*root = (struct root){ .path = path, .lists_fd = -1, .parent_fd = -1, .arena = ARENA_INIT };
+	root->fd = safe_path_open(join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0, err);
+	if (root->fd < 0)
+		return root->fd;
+	root->lists_fd = fd_open_at(root->fd, LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	return 0;
+}
+
+static void close_root(struct root *root)
+{
+	(void)fd_close(root->fd); /* nothing is written through these descriptors */
+	(void)fd_close(root->lists_fd);
+	(void)fd_close(root->parent_fd);
+	arena_release(&root->arena);
+}
+
+/* Check that DIR/.tpc is open and that no other user can forge a list in it. */
+static int check_lists(const struct root *root, struct err *err)
+{
+	struct stat st;
+	int r = root->lists_fd < 0 ? root->lists_fd : fd_stat(root->lists_fd, &st);
+
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
+	if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+		return err_set(err, -EACCES,
+			       "%s/" LISTS " must belong to uid %u and not be writable by others",
+			       root->path, (unsigned)geteuid());
+	return 0;
+}
+
+static int open_trusted_root(struct root *root, const char *path, struct err *err)
+{
+	int r = open_root(root, path, err);
+
+	return r < 0 ? r : check_lists(root, err);
+}
+
+int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *err)
+{
+	struct root root;
+	int r = open_root(&root, address, err);
+
+	if (r == 0 && realpath(address, dir) == NULL)
+		r = err_set_errno(err, -errno);
+	if (r == 0 && !fd_is_at(root.fd, dir))
+		r = err_set(err, -ESTALE, "the directory was replaced while it was being opened");
+	if (r == 0)
+		(void)mkdirat(root.fd, LISTS, 0700); /* prepare reports a failure */
+	close_root(&root);
+	return r;
+}
+
+/* The directory part of a relative name: "" for "x", and "a/b/" for "a/b/x". */
+static struct span parent_of(const char *name)
+{
+	return span_of(name, (size_t)(path_name(name) - name));
+}
+
+/* Replace *fd with its subdirectory `name`, or with a negative errno. */
+static void descend(int *fd, const char *name, struct err *err)
+{
+	int next = fd_open_at(*fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
+	struct stat st;
+
+	if (next < 0 && fstatat(*fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
+		err_set(err, next, "%s is a symbolic link; name the directory itself", name);
+	else if (next < 0)
+		err_set_errno(err, next);
+	(void)fd_close(*fd);
+	*fd = next;
+}
+
+/* Open a directory below DIR. Return a descriptor that the root owns, or a negative errno. */
+static int open_parent(struct root *root, struct span parent, struct err *err)
+{
+	struct span rest = parent, part;
+
+	if (parent.len == 0)
+		return root->fd;
+	if (root->parent_fd >= 0 && span_equal(span_str(root->parent), parent))
+		return root->parent_fd;
+	(void)fd_close(root->parent_fd);
+	root->parent = arena_copy(&root->arena, parent);
+	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
+	if (root->parent_fd < 0)
+		return err_set_errno(err, root->parent_fd);
+	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part))
+		if (part.len > 0)
+			descend(&root->parent_fd, arena_copy(&root->arena, part), err);
+	return root->parent_fd;
+}
+
+static int open_place(struct root *root, const char *name, struct place *p, struct err *err)
+{
+	char hash[24];
+
+	p->target = path_name(name);
+	(void)snprintf(hash, sizeof(hash), "%016llx",
+		       (unsigned long long)xxh64(span_str(p->target), 0));
+	p->lock = join(&root->arena, ".tpc-", hash, "");
+	p->staged = join(&root->arena, p->lock, "", ".new");
+	p->dir_fd = open_parent(root, parent_of(name), err);
+	return p->dir_fd < 0 ? p->dir_fd : 0;
+}
+
+/* The name of a list in DIR/.tpc. */
+static const char *list_name(struct root *root, const char *id, const char *suffix)
+{
+	return join(&root->arena, id, "", suffix);
+}
+
+/* Compare only the id, because the directory may have had another path when it was locked. */
+static bool is_ours(const char *id, const struct place *p)
+{
+	char owner[PATH_MAX] = "";
+	struct stat st;
+
+	return fstatat(p->dir_fd, p->lock, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	       st.st_uid == geteuid() &&
+	       readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) > 0 &&
+	       strcmp(path_name(owner), id) == 0;
+}
+
+/* Open the place of a change. Return 1 if `id` holds its lock, 0 if not, or a negative errno. */
+static int open_locked_place(struct root *root, const char *id, const char *name, struct place *p,
+			     struct err *err)
+{
+	int r = open_place(root, name, p, err);
+
+	if (r == -ENOENT || r == -ENOTDIR)
+		return 0;
+	return r < 0 ? err_wrap(err, r, "%s", name) : is_ours(id, p);
+}
+
+/* Looks in the order in which a list gets its names, so that a rename cannot hide it. */
+static bool is_gone(struct root *root, const char *list)
+{
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+		if (faccessat(root->lists_fd, list_name(root, list, suffixes[i]), F_OK, 0) == 0 ||
+		    errno != ENOENT)
+			return false;
+	return true;
+}
+
+/*
+ * The transaction of this lock does not exist any more, or never was prepared. If the folder was
+ * moved, its list is here and not where the lock leads.
+ */
+static bool is_dead(struct root *root, const struct place *p)
+{
+	char owner[PATH_MAX] = "";
+	ssize_t size = readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1);
+
+	if (size <= 0)
+		return size < 0 && errno == ENOENT;
+	return is_gone(root, owner) && is_gone(root, path_name(owner));
+}
+
+static int lock_place(struct root *root, const char *id, const struct place *p, struct err *err)
+{
+	const char *list = join(&root->arena, root->path, "/" LISTS "/", id);
+	int r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
+
+	if (r == -EEXIST && is_dead(root, p)) {
+		(void)unlinkat(p->dir_fd, p->lock, 0); /* or somebody else was faster */
+		r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
+	}
+	if (r == -EEXIST && is_ours(id, p))
+		return err_set(err, r, "it is named twice");
+	if (r == -EEXIST)
+		return err_set(err, -EBUSY, "another transaction changes it");
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* --- Prepare. */
+
+/* Everything that could fail on commit is tried here. */
+static int stage_change(const struct file_stage *s, const struct place *p,
+			const struct file_change *c, struct err *err)
+{
+	const struct file_copy copy = { .source = c->source,
+					.dir_fd = p->dir_fd,
+					.staged = p->staged,
+					.target = p->target,
+					.is_stopped = s->is_stopped };
+	struct stat old;
+	int r = fstatat(p->dir_fd, p->target, &old, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+
+	if (r == 0 && S_ISDIR(old.st_mode))
+		return err_set(err, -EISDIR, "it is a folder");
+	if (c->kind == FILE_DELETE)
+		return r < 0 ? err_set_errno(err, r) : 0;
+	/* An existing entry was left by a crash or planted by another user, so never reuse it. */
+	if (unlinkat(p->dir_fd, p->staged, 0) < 0 && errno != ENOENT)
+		return err_wrap(err, err_set_errno(err, -errno), "cannot remove %s", p->staged);
+	if (c->kind == FILE_PUT)
+		return file_copy(&copy, err);
+	return symlinkat(c->source, p->dir_fd, p->staged) < 0 ? err_set_errno(err, -errno) : 0;
+}
+
+/* Entries of folders that have changed. */
+static void add_folders(const struct file_changes *changes, struct tree *folders)
+{
+	for (size_t i = 0; i < changes->count; i++)
+		(void)tree_add(folders, parent_of(changes->items[i].name));
+}
+
+static int sync_folders(struct root *root, const struct tree *folders, struct err *err)
+{
+	for (struct tree_node *n = tree_first(folders); n != NULL; n = tree_next(n)) {
+		struct span name = tree_key(n);
+		int parent = open_parent(root, name, NULL);
+		int fd = parent < 0 ? parent : fd_open_at(parent, ".", O_RDONLY | O_DIRECTORY, 0);
+		int r = fd < 0 ? fd : fd_sync(fd);
+
+		(void)fd_close(fd); /* only read */
+		if (r < 0)
+			return err_wrap(err, err_set_errno(err, r), "%s/%s", root->path,
+					arena_copy(&root->arena, name));
+	}
+	return 0;
+}
+
+static int stage_all(struct root *root, const struct file_stage *s,
+		     const struct file_changes *changes, struct err *err)
+{
+	struct tree folders = TREE_INIT;
+	int r;
+
+	for (size_t i = 0; i < changes->count; i++) {
+		const struct file_change *c = &changes->items[i];
+		struct place p;
+
+		r = open_place(root, c->name, &p, err);
+		if (r == 0)
+			r = lock_place(root, s->id, &p, err);
+		if (r == 0)
+			r = stage_change(s, &p, c, err);
+		if (r < 0)
+			return err_wrap(err, r, "%s", c->name);
+	}
+	add_folders(changes, &folders);
+	r = sync_folders(root, &folders, err);
+	tree_release(&folders);
+	return r;
+}
+
+/* The name of the folder, as the text of `name`. */
+static int read_name(const struct root *root, struct err *name)
+{
+	ssize_t size = readlinkat(root->lists_fd, NAME_LINK, name->text, sizeof(name->text) - 1);
+
+	name->text[size < 0 ? 0 : size] = '\0';
+	return size < 0 ? -errno : 0;
+}
+
+/* A folder is named after the first branch that is prepared in it. */
+static int give_name(const struct root *root, const char *id, struct err *name)
+{
+	if (symlinkat(id, root->lists_fd, NAME_LINK) < 0 && errno != EEXIST)
+		return -errno;
+	return read_name(root, name);
+}
+
+/* Return whether the open file is still the entry `name` of DIR/.tpc. */
+static bool is_listed_as(const struct root *root, int fd, const char *name)
+{
+	struct stat opened, named;
+
+	return fd_stat(fd, &opened) == 0 &&
+	       fstatat(root->lists_fd, name, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
+	       opened.st_ino == named.st_ino && opened.st_dev == named.st_dev;
+}
+
+/* Create and lock a draft. Try again if a concurrent sweep removes it before it is locked. */
+static int open_draft(const struct root *root, const char *name)
+{
+	for (;;) {
+		int fd = fd_open_at(root->lists_fd, name, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW,
+				    0600);
+		int r = fd < 0 ? fd : -EINTR;
+
+		while (r == -EINTR)
+			r = flock(fd, LOCK_EX) < 0 ? -errno : 0;
+		if (fd < 0 || (r == 0 && is_listed_as(root, fd, name)))
+			return fd;
+		(void)fd_close(fd); /* nothing was written */
+		if (r < 0)
+			return r;
+	}
+}
+
+static int roll_back(struct root *root, const char *id, struct err *err);
+
+static int prepare(struct root *root, const struct file_stage *s,
+		   const struct file_changes *changes, struct err *err)
+{
+	const char *draft = list_name(root, s->id, DRAFT);
+	int fd = open_draft(root, draft);
+	int r = fd < 0 ? fd : file_list_write(fd, changes);
+
+	if (r < 0)
+		err_wrap(err, err_set_errno(err, r), "%s/" LISTS "/%s", root->path, draft);
+	if (r == 0)
+		r = stage_all(root, s, changes, err);
+	if (r == 0) {
+		r = fd_sync(fd);
+		if (r == 0 && renameat(root->lists_fd, draft, root->lists_fd, s->id) < 0)
+			r = -errno;
+		if (r == 0)
+			r = give_name(root, s->id, err);
+		if (r == 0)
+			r = fd_sync(root->lists_fd);
+		if (r < 0)
+			err_set_errno(err, r);
+	}
+	if (r < 0)
+		(void)roll_back(root, s->id, NULL);
+	(void)fd_close(fd); /* it was synced, or is gone */
+	return r;
+}
+
+enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work, struct err *err)
+{
+	struct arena a = ARENA_INIT;
+	struct file_changes changes;
+	struct root root;
+	int r = file_changes_read(&changes, work, &a, err);
+
+	if (r < 0 || changes.count == 0) {
+		arena_release(&a);
+		return r < 0 ? TXN_REFUSED : TXN_READ_ONLY;
+	}
+	r = open_trusted_root(&root, s->dir, err);
+	if (r == 0)
+		r = prepare(&root, s, &changes, err);
+	close_root(&root);
+	arena_release(&a);
+	return r == -EBUSY ? TXN_UNKNOWN : r < 0 ? TXN_REFUSED : TXN_DONE;
+}
+
+/* --- The second phase. */
+
+static int check_locks(struct root *root, struct file_commit *c)
+{
+	for (size_t i = 0; i < c->changes.count; i++) {
+		const char *name = c->changes.items[i].name;
+		struct place p;
+		int r = open_locked_place(root, c->id, name, &p, &c->err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			return err_set(
+				&c->err, -ESTALE,
+				"%s: what was prepared is not there: is its disk not mounted?",
+				name);
+	}
+	return 0;
+}
+
+/*
+ * Rename the staged file over its target; return -ENOENT if it is gone. In a sticky directory,
+ * another user cannot replace the target, but can take the staging name once an interrupted commit
+ * has freed it. A genuine staged file belongs to the coordinator or to the owner of the target.
+ */
+static int install(const struct place *p)
+{
+	struct stat staged, target;
+
+	if (fstatat(p->dir_fd, p->staged, &staged, AT_SYMLINK_NOFOLLOW) < 0)
+		return -errno;
+	if (permissions_is_planted(p->dir_fd, &staged) &&
+	    (fstatat(p->dir_fd, p->target, &target, AT_SYMLINK_NOFOLLOW) < 0 ||
+	     target.st_uid != staged.st_uid))
+		return -ENOENT;
+	return renameat(p->dir_fd, p->staged, p->dir_fd, p->target) < 0 ? -errno : 0;
+}
+
+/* The new files get their names. Returns how many had gone. */
+static int rename_all(struct root *root, struct file_commit *commit)
+{
+	int gone = 0;
+
+	for (size_t i = 0; i < commit->changes.count; i++) {
+		const struct file_change *c = &commit->changes.items[i];
+		struct place p;
+		int r = open_locked_place(root, commit->id, c->name, &p, &commit->err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			r = -ENOENT;
+		else if (c->kind == FILE_DELETE)
+			r = unlinkat(p.dir_fd, p.target, 0) < 0 ? -errno : 0;
+		else
+			r = install(&p);
+		if (r < 0 && r != -ENOENT)
+			return err_wrap(&commit->err, err_set_errno(&commit->err, r), "%s",
+					c->name);
+		gone += r < 0;
+	}
+	return gone;
+}
+
+/* These need not be durable: a lock without a list is void. */
+static void drop_locks(struct root *root, const char *id, const struct file_changes *changes)
+{
+	for (size_t i = 0; i < changes->count; i++) {
+		struct place p;
+
+		if (open_locked_place(root, id, changes->items[i].name, &p, NULL) <= 0)
+			continue;
+		(void)unlinkat(p.dir_fd, p.staged, 0); /* of a rollback */
+		(void)unlinkat(p.dir_fd, p.lock, 0);
+	}
+}
+
+/* Reads the list, and renames unless it is marked. Returns as rename_all; -ENOENT: no list. */
+static int begin_commit(struct root *root, struct file_commit *c)
+{
+	int r = file_list_read(root->lists_fd, c->id, &root->arena, &c->changes, &c->err);
+
+	c->is_marked = r == -ENOENT;
+	if (c->is_marked)
+		return file_list_read(root->lists_fd, list_name(root, c->id, RENAMED), &root->arena,
+				      &c->changes, &c->err);
+	if (r == 0 && !c->is_first)
+		r = check_locks(root, c);
+	return r < 0 ? r : rename_all(root, c);
+}
+
+/* Once the new names are durable. A commit whose list cannot be marked has failed. */
+static int mark_lists(struct root *root, struct file_commit *commits, size_t count)
+{
+	bool has_marks = false;
+
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+
+		if (c->gone >= 0 && !c->is_marked &&
+		    renameat(root->lists_fd, c->id, root->lists_fd,
+			     list_name(root, c->id, RENAMED)) < 0) {
+			err_set_errno(&c->err, -errno);
+			c->gone = -EIO;
+		}
+		has_marks = has_marks || c->gone >= 0;
+	}
+	return has_marks ? fd_sync(root->lists_fd) : 0;
+}
+
+/* The changes and the mark are durable, and nobody needs the list any more. */
+static int end_commit(struct root *root, struct file_commit *c)
+{
+	drop_locks(root, c->id, &c->changes);
+	if (unlinkat(root->lists_fd, list_name(root, c->id, RENAMED), 0) < 0 && errno != ENOENT)
+		return err_set_errno(&c->err, -errno);
+	return 0;
+}
+
+/* What is not there was committed earlier, if this is the folder where it was prepared. */
+static enum txn_answer judge_missing(const struct root *root, struct file_commit *c)
+{
+	struct err name;
+
+	if (c->folder[0] == '\0' ||
+	    (read_name(root, &name) == 0 && strcmp(name.text, c->folder) == 0))
+		return TXN_DONE;
+	err_set(&c->err, 0, "another folder is at this place now: is its disk not mounted?");
+	return TXN_UNKNOWN;
+}
+
+static enum txn_answer judge_commit(struct file_commit *c, int r)
+{
+	if (r < 0)
+		return r == -ENOENT ? TXN_HEURISTIC_HAZARD : TXN_UNKNOWN;
+	if (c->gone == 0 || !c->is_first)
+		return TXN_DONE;
+	err_set(&c->err, 0, "somebody has taken away %d prepared changes", c->gone);
+	return TXN_HEURISTIC_MIXED;
+}
+
+void file_stage_commit(const char *dir, struct file_commit *commits, size_t count)
+{
+	struct tree folders = TREE_INIT;
+	struct root root;
+	struct err err;
+	int opened = open_trusted_root(&root, dir, &err), synced;
+
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+
+		c->gone = opened < 0 ? err_set(&c->err, opened, "%s", err.text)
+				     : begin_commit(&root, c);
+		if (c->gone >= 0 && !c->is_marked)
+			add_folders(&c->changes, &folders);
+	}
+	synced = sync_folders(&root, &folders, &err);
+	if (synced == 0) {
+		synced = mark_lists(&root, commits, count);
+		if (synced < 0)
+			err_set_errno(&err, synced);
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+		int r = c->gone < 0 ? c->gone : 0;
+
+		if (r == 0 && synced < 0)
+			r = err_set(&c->err, -EIO, "%s", err.text);
+		if (r == 0)
+			r = end_commit(&root, c);
+		c->answer =
+			r == -ENOENT && !c->is_first ? judge_missing(&root, c) : judge_commit(c, r);
+	}
+	tree_release(&folders);
+	close_root(&root);
+}
+
+static int roll_back(struct root *root, const char *id, struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && r == 0; i++) {
+		const char *name = list_name(root, id, suffixes[i]);
+		struct file_changes changes = { .count = 0 };
+
+		r = file_list_read(root->lists_fd, name, &root->arena, &changes, err);
+		if (r == 0)
+			drop_locks(root, id, &changes);
+		/* One that was not written to its end has nothing staged. */
+		if (r == -EBADMSG && i == 0)
+			r = 0;
+		if (r == 0 && unlinkat(root->lists_fd, name, 0) < 0 && errno != ENOENT)
+			r = err_set_errno(err, -errno);
+		if (r == -ENOENT)
+			r = 0;
+	}
+	return r;
+}
+
+enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
+{
+	struct root root;
+	int r = open_trusted_root(&root, s->dir, err);
+
+	if (r == 0)
+		r = roll_back(&root, s->id, err);
+	close_root(&root);
+	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
+}
+
+/* What a dead process was preparing: nobody got its vote. */
+static void sweep(struct root *root, const char *draft)
+{
+	const char *id = arena_copy(&root->arena, span_of(draft, strlen(draft) - strlen(DRAFT)));
+	int fd;
+
+	if (check_lists(root, NULL) < 0)
+		return; /* root may list the branches of another user, but not act on them */
+	fd = fd_open_at(root->lists_fd, draft, O_RDONLY | O_NOFOLLOW, 0);
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && is_listed_as(root, fd, draft))
+		(void)roll_back(root, id, NULL); /* the next list tries again */
+	(void)fd_close(fd); /* only read */
+}
+
+static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
+{
+	int fd = root->lists_fd < 0 ? root->lists_fd
+				    : fd_open_at(root->lists_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *entry;
+	int r;
+
+	if (stream == NULL) {
+		(void)fd_close(fd);
+		return fd < 0 ? fd : -ENOMEM;
+	}
+	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
+		struct span id = span_str(entry->d_name);
+
+		if (span_ends(id, span_str(DRAFT)))
+			sweep(root, entry->d_name);
+		else if (span_ends(id, span_str(RENAMED)))
+			fn(arg, span_of(id.data, id.len - strlen(RENAMED)));
+		else if (id.data[0] != '.')
+			fn(arg, id);
+	}
+	r = -errno;
+	(void)closedir(stream); /* only read */
+	return r;
+}
+
+int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)
+{
+	struct root root;
+	int r = open_root(&root, dir, err);
+
+	if (r == 0)
+		r = list_ids(&root, fn, arg);
+	if (r < 0 && r != -ENOENT && root.fd >= 0)
+		err_wrap(err, err_set_errno(err, r), "%s/" LISTS, dir);
+	close_root(&root);
+	return r == -ENOENT ? 0 : r;
+}

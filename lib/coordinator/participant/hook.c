@@ -1,0 +1,443 @@
+/*
+ * exec:HOOK, a program that takes part: HOOK VERB ID, for the verbs prepare, commit, rollback,
+ * list, status and forget. The work of the plan is its standard input in prepare.
+ *
+ * saga:HOOK, one that cannot promise: HOOK run ID does the work at once, HOOK undo ID compensates
+ * it.
+ *
+ * rpc:HOST:PORT/METHOD, such a HOOK on another host, called through rpc(1).
+ *
+ * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
+ * Other answers are a marked line on standard output (core/txn/hook_output.h).
+ *
+ * Nothing is kept between two calls. A rollback that overtakes a prepare ends it first, with all
+ * that it has started.
+ */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "coordinator/participant/hook_state.h"
+#include "os/fd.h"
+#include "process/tool_path.h"
+
+#include "base/banned.h"
+
+enum {
+	GRACE_MS = 1000
+};
+
+/* The answer of a hook that does not implement an optional verb. */
+#define UNSUPPORTED SPAN_LITERAL("unsupported")
+
+static const char *verb_name(const struct hook *h, enum txn_verb verb)
+{
+	if (h->compensates)
+		return verb == TXN_PREPARE ? "run" : "undo";
+	return txn_verb_names[verb];
+}
+
+static void start_waiting(void *arg)
+{
+	hook_start_waiting(arg);
+}
+
+static struct hook *new_hook(const struct participant_host *host)
+{
+	struct hook *h = mem_zalloc(1, sizeof(*h));
+
+	h->host = host;
+	h->last_waiting = &h->waiting;
+	h->turn = loop_timer_new(host->loop, start_waiting, h);
+	return h;
+}
+
+static void *create_hook(const struct participant_host *host, const char *address, struct err *err)
+{
+	struct hook *h;
+
+	if (strchr(address, '/') != NULL && access(address, X_OK) < 0) {
+		err_set_errno(err, -errno);
+		err_wrap(err, -errno, "cannot run %s", address);
+		return NULL;
+	}
+	h = new_hook(host);
+	h->path = mem_copy(address, strlen(address));
+	return h;
+}
+
+static void *create_saga(const struct participant_host *host, const char *address, struct err *err)
+{
+	struct hook *h = create_hook(host, address, err);
+
+	if (h != NULL)
+		h->compensates = true;
+	return h;
+}
+
+static void *create_rpc(const struct participant_host *host, const char *address, struct err *err)
+{
+	const char *slash = strrchr(address, '/');
+	struct hook *h;
+
+	if (slash == NULL || slash == address || slash[1] == '\0') {
+		(void)err_set(err, -EINVAL, "%s: must be HOST:PORT/METHOD", address);
+		return NULL;
+	}
+	h = new_hook(host);
+	h->path = tool_path("rpc");
+	h->server = mem_copy(address, (size_t)(slash - address));
+	h->method = mem_copy(slash + 1, strlen(slash + 1));
+	return h;
+}
+
+void hook_free_call(struct hook_call *c)
+{
+	struct hook_call **at = &c->owner->calls;
+
+	while (*at != c)
+		at = &(*at)->next;
+	*at = c->next;
+	hook_free_waiting(c->many);
+	buf_release(&c->output);
+	buf_release(&c->ids);
+	mem_free(c);
+}
+
+/* Only list, status and the batch verbs return data. Other output goes to standard error. */
+static void forward_output(struct hook_call *c)
+{
+	if (c->call == NULL || c->asks_status)
+		return;
+	(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* a failure cannot be reported */
+	buf_reset(&c->output);
+}
+
+int hook_finish(struct hook_call *c, const struct child_result *result, struct span *word_out,
+		struct err *err)
+{
+	int r = hook_output_end(&c->parser, &c->output, word_out, err);
+
+	forward_output(c);
+	if (buf_error(&c->output) < 0)
+		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
+	if (result->is_late)
+		return err_set(err, -ETIMEDOUT, "it took too long and was ended");
+	if (result->killed_by != 0)
+		return err_set(err, -EIO, "killed by signal %d", result->killed_by);
+	if (result->code != 0)
+		return err_set(err, -EIO, "exit status %u", result->code);
+	return r;
+}
+
+static enum txn_answer reject_answer(struct span word, const char *verb, struct err *why)
+{
+	(void)err_set(why, 0, "'%.*s' is not a valid answer to %s", (int)word.len, word.data, verb);
+	return TXN_UNKNOWN;
+}
+
+/* Interpret the answer word of a call that exited with status 0. */
+static enum txn_answer answer_of(const struct hook_call *c, struct span word, struct err *why)
+{
+	enum txn_verb verb = c->call->verb;
+	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
+	int last = verb == TXN_PREPARE ? TXN_REFUSED : TXN_HEURISTIC_HAZARD;
+
+	if (word.len == 0 || (verb == TXN_FORGET && span_equal(word, UNSUPPORTED)))
+		return TXN_DONE;
+	for (int answer = first; answer <= last; answer++)
+		if (span_equal(word, span_str(txn_answer_names[answer])))
+			return (enum txn_answer)answer;
+	return reject_answer(word, verb_name(c->owner, verb), why);
+}
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct hook_call *c = arg;
+	const struct participant_call *call = c->call, *after = c->after;
+	struct hook *h = c->owner;
+	enum txn_answer answer = TXN_UNKNOWN;
+	struct err why = { "" };
+	struct span word;
+
+	if (hook_finish(c, result, &word, &why) == 0)
+		answer = answer_of(c, word, &why);
+	hook_free_call(c);
+	h->count--;
+	if (after != NULL)
+		hook_start_call(h, after, after->deadline_ms);
+	else
+		hook_start_waiting(h);
+	call->on_answer(call->arg, answer, why.text);
+}
+
+/* Hands on what there is room for. */
+void hook_write_input(void *arg)
+{
+	struct hook_call *c = arg;
+	struct span input = c->many != NULL ? buf_span(&c->ids) : c->call->work;
+
+	c->written += child_task_write(c->task, span_from(input, c->written));
+	if (c->written == input.len)
+		child_task_end_input(c->task);
+}
+
+/* 0: for ever. */
+static uint64_t time_left(const struct hook *h, uint64_t deadline_ms)
+{
+	uint64_t now_ms = loop_now_ms(h->host->loop);
+
+	if (deadline_ms == UINT64_MAX)
+		return 0;
+	return deadline_ms > now_ms ? deadline_ms - now_ms : 1;
+}
+
+struct hook_call *hook_add_call(struct hook *h)
+{
+	struct hook_call *c = mem_zalloc(1, sizeof(*c));
+
+	c->owner = h;
+	c->next = h->calls;
+	buf_init(&c->output, HOOK_LIST_BYTES);
+	buf_init(&c->ids, HOOK_LIST_BYTES);
+	h->calls = c;
+	return c;
+}
+
+int hook_start(struct hook_call *c, const struct child_calls *calls, uint64_t deadline_ms)
+{
+	const struct participant_call *call = c->call;
+	const char *name = c->many != NULL  ? hook_many_name(c->many->call->verb)
+			   : call == NULL   ? "list"
+			   : c->asks_status ? "status"
+					    : verb_name(c->owner, call->verb);
+	char *verb = mem_copy(name, strlen(name));
+	char deadline[NUM_TEXT_BYTES], attempt[NUM_TEXT_BYTES] = "";
+	char *id = call == NULL ? NULL : mem_copy(call->id, strlen(call->id));
+	char word[] = "call", *hook[] = { c->owner->path, verb, id, NULL };
+	char *remote[] = {
+		c->owner->path, word, c->owner->server, c->owner->method, verb, id, NULL
+	};
+	const struct child_variable variables[] = {
+		{ "TPC_DEADLINE_MS", deadline },
+		{ call == NULL ? NULL : "TPC_GID", call == NULL ? NULL : call->gid },
+		{ "TPC_BRANCH", call == NULL ? NULL : call->name },
+		{ "TPC_ATTEMPT", attempt },
+		{ NULL, NULL },
+	};
+	struct child_config config = { .argv = c->owner->server == NULL ? hook : remote,
+				       .variables = variables,
+				       .streams = { c->many != NULL || (call != NULL &&
+									call->verb == TXN_PREPARE)
+							    ? CHILD_PIPE
+							    : CHILD_NOTHING,
+						    CHILD_PIPE, CHILD_SAME },
+				       .has_group = true,
+				       .timeout_ms = time_left(c->owner, deadline_ms),
+				       .grace_ms = GRACE_MS };
+	int r;
+
+	deadline[num_put(config.timeout_ms, deadline)] = '\0';
+	if (call != NULL)
+		attempt[num_put(call->attempt, attempt)] = '\0';
+	r = child_loop_start(c->owner->host->children, &config, calls, &c->task);
+	mem_free(verb);
+	mem_free(id);
+	return r;
+}
+
+bool hook_keep_output(void *arg, int stream, struct span piece)
+{
+	struct hook_call *c = arg;
+
+	(void)stream; /* only this one has a pipe */
+	hook_output_feed(&c->parser, piece, &c->output);
+	forward_output(c);
+	if (buf_error(&c->output) < 0)
+		child_task_stop(c->task);
+	return true;
+}
+
+static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
+		   bool asks_status);
+
+/* What has ended already, perhaps by somebody else, is not asked for again. */
+static void on_status(void *arg, const struct child_result *result)
+{
+	struct hook_call *c = arg;
+	const struct participant_call *call = c->call;
+	struct span word = SPAN_LITERAL("");
+	bool is_known = hook_finish(c, result, &word, NULL) == 0;
+	struct span state = span_trim(buf_span(&c->output));
+	bool is_commit = call->verb == TXN_COMMIT;
+	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
+	bool is_aborted = is_known && span_starts(state, SPAN_LITERAL("aborted"));
+	uint64_t deadline_ms = c->deadline_ms;
+	struct hook *h = c->owner;
+
+	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
+	hook_free_call(c);
+	h->count--;
+	if (!is_committed && !is_aborted) {
+		launch(h, call, deadline_ms, false);
+		return;
+	}
+	hook_start_waiting(h);
+	call->on_answer(call->arg,
+			is_committed == is_commit ? TXN_DONE
+			: is_committed            ? TXN_HEURISTIC_COMMIT
+						  : TXN_HEURISTIC_ROLLBACK,
+			"its status says so");
+}
+
+void hook_start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)
+{
+	launch(h, call, deadline_ms,
+	       call->attempt > 1 && (call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK) &&
+		       !h->compensates && !h->has_no_status);
+}
+
+static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
+		   bool asks_status)
+{
+	struct hook_call *c = hook_add_call(h);
+	const struct child_calls calls = { .on_end = asks_status ? on_status : on_end,
+					   .on_output = hook_keep_output,
+					   .on_room = hook_write_input,
+					   .arg = c };
+	struct err err;
+	int r;
+
+	c->call = call;
+	c->asks_status = asks_status;
+	c->deadline_ms = deadline_ms;
+	h->count++;
+	r = hook_start(c, &calls, deadline_ms);
+	if (r < 0) {
+		hook_free_call(c);
+		h->count--;
+		err_set_errno(&err, r);
+		call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN,
+				err.text);
+	} else if (call->verb == TXN_PREPARE) {
+		hook_write_input(c);
+	}
+}
+
+static void call_hook(void *participant, const struct participant_call *call)
+{
+	struct hook *h = participant;
+
+	if (call->verb == TXN_WORK) { /* it is kept until prepare */
+		call->on_answer(call->arg, TXN_DONE, "");
+		return;
+	}
+	for (struct hook_call *c = h->calls; c != NULL && call->verb == TXN_ROLLBACK; c = c->next)
+		if (c->call != NULL && strcmp(c->call->id, call->id) == 0) {
+			c->after = call;
+			child_task_stop(c->task);
+			return;
+		}
+	if (call->verb == TXN_ROLLBACK && hook_cancel_waiting(h, call))
+		return;
+	if (h->count < HOOK_RUNNING_MAX && call->attempt == 1)
+		hook_start_call(h, call, call->deadline_ms);
+	else
+		hook_enqueue(h, call);
+	if (call->attempt > 1) /* after a crash thousands may come in this turn of the loop */
+		loop_timer_set(h->turn, loop_now_ms(h->host->loop));
+}
+
+/* --- list */
+
+/* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
+static enum txn_answer list_answer(struct hook_call *c, const struct child_result *result,
+				   struct err *why)
+{
+	struct span word;
+
+	if (hook_finish(c, result, &word, why) < 0) {
+		(void)err_wrap(why, 0, "list failed");
+		return TXN_UNKNOWN;
+	}
+	if (word.len == 0)
+		return TXN_DONE;
+	return span_equal(word, UNSUPPORTED) ? TXN_REFUSED : reject_answer(word, "list", why);
+}
+
+static void on_list_end(void *arg, const struct child_result *result)
+{
+	struct hook_call *c = arg;
+	const struct participant_list *list = c->list;
+	struct err why = { "" };
+	enum txn_answer answer = list_answer(c, result, &why);
+	struct span rest = buf_span(&c->output), line;
+
+	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
+		if (span_starts(line, list->prefix))
+			list->on_branch(list->arg, line);
+	hook_free_call(c);
+	list->on_end(list->arg, answer, why.text);
+}
+
+static void list_hook(void *participant, const struct participant_list *list)
+{
+	struct hook_call *c = hook_add_call(participant);
+	const struct child_calls calls = { .on_output = hook_keep_output,
+					   .on_end = on_list_end,
+					   .arg = c };
+	struct err err;
+	int r;
+
+	c->list = list;
+	r = hook_start(c, &calls, list->deadline_ms);
+	if (r < 0) {
+		hook_free_call(c);
+		err_set_errno(&err, r);
+		list->on_end(list->arg, TXN_UNKNOWN, err.text);
+	}
+}
+
+static void release_hook(void *participant)
+{
+	struct hook *h = participant;
+
+	while (h->calls != NULL)
+		hook_free_call(h->calls);
+	hook_free_waiting(h->waiting);
+	loop_timer_free(h->turn);
+	mem_free(h->path);
+	mem_free(h->server);
+	mem_free(h->method);
+	mem_free(h);
+}
+
+const struct participant_type exec_type = {
+	.scheme = "exec",
+	.has_path = true,
+	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.create = create_hook,
+	.call = call_hook,
+	.list = list_hook,
+	.release = release_hook,
+};
+
+const struct participant_type rpc_type = {
+	.scheme = "rpc",
+	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.create = create_rpc,
+	.call = call_hook,
+	.list = list_hook,
+	.release = release_hook,
+};
+
+const struct participant_type saga_type = {
+	.scheme = "saga",
+	.has_path = true,
+	.can = TXN_CAN_COMPENSATE,
+	.create = create_saga,
+	.call = call_hook,
+	.release = release_hook,
+};

@@ -1,0 +1,118 @@
+/*
+ * The types of participants, by their schemes.
+ */
+#include "coordinator/participant/participant.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "core/txn/file_changes.h"
+#include "core/txn/plan.h"
+
+#include "base/banned.h"
+
+const struct participant_type *const participant_types[] = { &exec_type,   &rpc_type, &saga_type,
+							     &file_type,   &pg_type,  &mysql_type,
+							     &sqlite_type, NULL };
+
+const struct participant_type *participant_find(const char *text, const char **address_out)
+{
+	for (size_t i = 0; participant_types[i] != NULL; i++) {
+		size_t size = strlen(participant_types[i]->scheme);
+
+		if (strncmp(text, participant_types[i]->scheme, size) == 0 && text[size] == ':') {
+			*address_out = text + size + 1;
+			return participant_types[i];
+		}
+	}
+	return NULL;
+}
+
+char *participant_address(const char *text)
+{
+	const char *path;
+	const struct participant_type *type = participant_find(text, &path);
+	struct buf address = BUF_INIT(PLAN_ADDRESS_BYTES + PATH_MAX);
+	char folder[PATH_MAX];
+
+	if (type == NULL || !type->has_path || path[0] == '/' ||
+	    ((type == &exec_type || type == &saga_type) && strchr(path, '/') == NULL) ||
+	    getcwd(folder, sizeof(folder)) == NULL)
+		return mem_copy(text, strlen(text));
+	buf_addf(&address, "%s:%s/%s", type->scheme, folder, path);
+	return buf_detach(&address, NULL);
+}
+
+int participant_make_absolute(const char *address, struct span folder, struct span *work,
+			      struct arena *arena, struct err *err)
+{
+	struct buf text = BUF_INIT(PLAN_BYTES);
+	const char *rest;
+	int r;
+
+	if (participant_find(address, &rest) != &file_type)
+		return 0;
+	r = file_changes_make_absolute(*work, folder, &text);
+	if (r == 0)
+		*work = span_of(arena_copy(arena, buf_span(&text)), text.size);
+	buf_release(&text);
+	if (r == -EINVAL)
+		return err_set(err, r, "a source is relative, and the current folder has no path");
+	return r < 0 ? err_set(err, r, "this is too much work") : 0;
+}
+
+int participant_check(const struct plan *plan, struct err *err)
+{
+	struct buf kinds = BUF_INIT(LIMIT_NAME_BYTES);
+	int r = 0;
+
+	for (size_t i = 0; participant_types[i] != NULL; i++)
+		buf_addf(&kinds, " %s:", participant_types[i]->scheme);
+	for (uint32_t i = 0; i < plan->count && r == 0; i++) {
+		const struct plan_part *part = &plan->parts[i];
+		const char *rest;
+
+		if (participant_find(part->address, &rest) == NULL)
+			r = err_set(err, -EBADMSG,
+				    "line %" PRIu64 ": an address begins with one of%s", part->line,
+				    kinds.data);
+	}
+	buf_release(&kinds);
+	return r;
+}
+
+static void call_missing(void *participant, const struct participant_call *call)
+{
+	call->on_answer(call->arg, TXN_UNKNOWN, participant);
+}
+
+static void list_missing(void *participant, const struct participant_list *list)
+{
+	list->on_end(list->arg, TXN_UNKNOWN, participant);
+}
+
+static void release_missing(void *participant)
+{
+	(void)participant; /* the text is the caller's */
+}
+
+const struct participant_type missing_type = {
+	.call = call_missing,
+	.list = list_missing,
+	.release = release_missing,
+};
+
+bool participant_is_shared(struct span address)
+{
+	char *text = mem_copy(address.data, address.len);
+	const char *rest;
+	const struct participant_type *type = participant_find(text, &rest);
+
+	mem_free(text);
+	return type != NULL && type->is_shared;
+}

@@ -1,0 +1,353 @@
+/*
+ * sqlite:FILE, a database in a file. It cannot prepare, so it is the last agent: when all others
+ * are prepared its commit is the decision. The same commit writes a row about itself:
+ *
+ *	holdfast_tpc: id (the branch), is_committed, time
+ *
+ * That row answers what became of the branch if nobody heard. Where there is none the question
+ * writes one that says no, which a commit that comes later cannot get past.
+ *
+ * SQLite blocks, so each call is a job of the loop's threads. Waiting for another writer is not
+ * one: that one may need a thread to go on.
+ */
+#include <errno.h>
+#include <sqlite3.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "collections/tree.h"
+#include "coordinator/participant/participant.h"
+
+#include "base/banned.h"
+
+enum {
+	BUSY_PAUSE_MS = 5,
+	WORK_STEPS = 1000, /* of SQLite, between two looks whether they are still wanted */
+	WHY_BYTES = 200,
+	TEXT_BYTES = 1000
+};
+
+struct branch {
+	struct file *file;
+	struct tree_node *node; /* by its id */
+	sqlite3 *db; /* while it is open */
+	bool has_row; /* in the transaction */
+	const struct participant_call *call; /* under way, */
+	const struct participant_call *after; /* and the rollback that has overtaken it */
+	atomic_bool is_overtaken;
+	struct loop_timer *pause; /* before it is tried again */
+	bool is_pausing;
+	int code; /* of SQLite */
+	char why[WHY_BYTES];
+	bool is_committed; /* what the row says */
+};
+
+struct file {
+	struct loop *loop;
+	char *path;
+	struct tree branches;
+};
+
+/* --- In a thread. */
+
+static int execute(struct branch *b, const char *text, sqlite3_callback on_row)
+{
+	char *why = NULL;
+
+	b->code = sqlite3_exec(b->db, text, on_row, b, &why);
+	if (b->code != SQLITE_OK)
+		(void)snprintf(b->why, sizeof(b->why), "%s",
+			       why != NULL ? why : sqlite3_errstr(b->code));
+	sqlite3_free(why);
+	return b->code;
+}
+
+static int is_unwanted(void *arg)
+{
+	struct branch *b = arg;
+
+	return atomic_load(&b->is_overtaken);
+}
+
+/* Where this was done before it does nothing. */
+static int begin(struct branch *b)
+{
+	if (b->db == NULL) {
+		b->code = sqlite3_open_v2(b->file->path, &b->db,
+					  SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+		if (b->code != SQLITE_OK) {
+			(void)snprintf(b->why, sizeof(b->why), "%s", sqlite3_errmsg(b->db));
+			return b->code;
+		}
+		sqlite3_progress_handler(b->db, WORK_STEPS, is_unwanted, b);
+		(void)sqlite3_extended_result_codes(b->db, 0);
+	}
+	if (!sqlite3_get_autocommit(b->db))
+		return SQLITE_OK;
+	/* With FULL a power cut may bring the journal back, and undo the decision. */
+	return execute(b, "PRAGMA synchronous = EXTRA; BEGIN IMMEDIATE", NULL);
+}
+
+/* Rolls back what is not committed. */
+static void end(struct branch *b)
+{
+	(void)sqlite3_close(b->db);
+	b->db = NULL;
+	b->has_row = false;
+}
+
+/* Those that rollback and commit rely on, and those that would stop other transactions. */
+static bool is_fixed_pragma(const char *name)
+{
+	static const char *const names[] = {
+		"journal_mode",    "synchronous",     "fullfsync",           "checkpoint_fullfsync",
+		"locking_mode",    "writable_schema", "schema_version",      "busy_timeout",
+		"hard_heap_limit", "soft_heap_limit", "temp_store_directory"
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (sqlite3_stricmp(name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+/* The work cannot end the transaction, or reach a file whose commit would be another one. */
+static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
+		     const char *trigger)
+{
+	(void)arg, (void)schema, (void)trigger; /* the rules are the same everywhere */
+	if (action == SQLITE_PRAGMA && value != NULL && is_fixed_pragma(name))
+		return SQLITE_DENY;
+	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
+}
+
+static void work(struct branch *b)
+{
+	char *text;
+
+	if (begin(b) != SQLITE_OK)
+		return;
+	text = mem_copy(b->call->work.data, b->call->work.len);
+	(void)sqlite3_set_authorizer(b->db, authorize, NULL); /* it cannot fail */
+	/* A call that is busy is repeated, and with it would be the statements that have run. */
+	if (execute(b, text, NULL) == SQLITE_BUSY)
+		b->code = SQLITE_ERROR;
+	(void)sqlite3_set_authorizer(b->db, NULL, NULL);
+	mem_free(text);
+}
+
+/*
+ * The row of this branch. Another one in its place is an error when it commits, and the answer when
+ * it asks.
+ */
+static int write_row(struct branch *b, bool is_commit)
+{
+	struct buf text = BUF_INIT(TEXT_BYTES);
+
+	buf_addf(&text,
+		 "CREATE TABLE IF NOT EXISTS holdfast_tpc (id TEXT PRIMARY KEY, "
+		 "is_committed INTEGER, time INTEGER) WITHOUT ROWID;"
+		 "CREATE INDEX IF NOT EXISTS holdfast_tpc_time ON holdfast_tpc (time);"
+		 "DELETE FROM holdfast_tpc WHERE time < strftime('%%s', 'now', '-90 days') + 0;"
+		 "INSERT %s INTO holdfast_tpc VALUES ('%s', %d, strftime('%%s', 'now') + 0);",
+		 is_commit ? "" : "OR IGNORE", b->call->id, is_commit);
+	assert(buf_error(&text) == 0);
+	b->has_row = execute(b, text.data, NULL) == SQLITE_OK;
+	buf_release(&text);
+	return b->code;
+}
+
+static void commit(struct branch *b)
+{
+	if (b->has_row || write_row(b, true) == SQLITE_OK)
+		execute(b, "COMMIT", NULL);
+}
+
+static int read_row(void *arg, int count, char **values, char **names)
+{
+	struct branch *b = arg;
+
+	(void)names;
+	assert(count == 1);
+	b->is_committed = values[0][0] == '1';
+	return 0;
+}
+
+static void inquire(struct branch *b)
+{
+	struct buf text = BUF_INIT(TEXT_BYTES);
+
+	if (begin(b) != SQLITE_OK || (!b->has_row && write_row(b, false) != SQLITE_OK))
+		return;
+	buf_addf(&text, "SELECT is_committed FROM holdfast_tpc WHERE id = '%s'; COMMIT",
+		 b->call->id);
+	if (execute(b, text.data, read_row) == SQLITE_OK)
+		(void)snprintf(b->why, sizeof(b->why), "it had not committed");
+	buf_release(&text);
+}
+
+static void act(void *arg)
+{
+	struct branch *b = arg;
+
+	b->code = SQLITE_OK;
+	switch (b->call->verb) {
+	case TXN_WORK:
+		work(b);
+		break;
+	case TXN_COMMIT_ALONE:
+		commit(b);
+		break;
+	case TXN_INQUIRE:
+		inquire(b);
+		break;
+	case TXN_PREPARE:
+	case TXN_COMMIT:
+	case TXN_ROLLBACK:
+	case TXN_FORGET:
+		break;
+	}
+	if (b->code != SQLITE_BUSY && (b->code != SQLITE_OK || b->call->verb != TXN_WORK))
+		end(b);
+}
+
+/* --- On the loop. */
+
+static void start(struct branch *b, const struct participant_call *call);
+
+static void drop(struct branch *b)
+{
+	loop_timer_free(b->pause);
+	tree_remove(&b->file->branches, b->node);
+	mem_free(b);
+}
+
+static void finish(struct branch *b, enum txn_answer answer)
+{
+	const struct participant_call *call = b->call, *after = b->after;
+	char why[WHY_BYTES];
+
+	memcpy(why, b->why, sizeof(why));
+	b->call = b->after = NULL;
+	if (after == NULL && b->db == NULL)
+		drop(b);
+	call->on_answer(call->arg, answer, answer == TXN_DONE ? "" : why);
+	if (after != NULL)
+		start(b, after);
+}
+
+static enum txn_answer answer_of(const struct branch *b)
+{
+	if (b->code == SQLITE_OK)
+		return b->call->verb == TXN_INQUIRE && !b->is_committed ? TXN_REFUSED : TXN_DONE;
+	/* An error of the disk may come behind the commit. */
+	return b->call->verb == TXN_WORK || b->code == SQLITE_CONSTRAINT ? TXN_REFUSED
+									 : TXN_UNKNOWN;
+}
+
+static void on_done(void *arg)
+{
+	struct branch *b = arg;
+	uint64_t now_ms = loop_now_ms(b->file->loop);
+
+	if (b->code != SQLITE_BUSY) {
+		finish(b, answer_of(b));
+	} else if (b->after == NULL && now_ms < b->call->deadline_ms) {
+		b->is_pausing = true;
+		loop_timer_set(b->pause, now_ms + BUSY_PAUSE_MS);
+	} else {
+		end(b); /* nothing is committed */
+		finish(b, b->call->verb == TXN_INQUIRE ? TXN_UNKNOWN : TXN_REFUSED);
+	}
+}
+
+static void on_pause(void *arg)
+{
+	struct branch *b = arg;
+
+	b->is_pausing = false;
+	loop_work(b->file->loop, act, on_done, b);
+}
+
+static void start(struct branch *b, const struct participant_call *call)
+{
+	b->call = call;
+	b->why[0] = '\0';
+	atomic_store(&b->is_overtaken, false);
+	if (call->verb == TXN_ROLLBACK) {
+		end(b);
+		finish(b, TXN_DONE);
+	} else if (call->verb == TXN_COMMIT_ALONE && b->db == NULL) {
+		(void)snprintf(b->why, sizeof(b->why), "its transaction has ended");
+		finish(b, TXN_REFUSED);
+	} else {
+		loop_work(b->file->loop, act, on_done, b);
+	}
+}
+
+static void call_file(void *participant, const struct participant_call *call)
+{
+	struct file *f = participant;
+	struct tree_node *node = tree_add(&f->branches, span_str(call->id));
+	struct branch *b = node->value;
+
+	if (b == NULL) {
+		node->value = b = mem_zalloc(1, sizeof(*b));
+		b->file = f;
+		b->node = node;
+		b->pause = loop_timer_new(f->loop, on_pause, b);
+	}
+	if (b->call == NULL) {
+		start(b, call);
+		return;
+	}
+	assert(call->verb == TXN_ROLLBACK);
+	b->after = call;
+	atomic_store(&b->is_overtaken, true);
+	if (b->is_pausing)
+		loop_timer_set(b->pause, loop_now_ms(f->loop)); /* it gives up then */
+}
+
+/* A file that is missing is not created: a mistyped path would be an empty database. */
+static void *create_file(const struct participant_host *host, const char *address, struct err *err)
+{
+	struct file *f;
+
+	/* To open and close it would end the locks that this process has on it. */
+	if (access(address, R_OK | W_OK) < 0) {
+		(void)err_wrap(err, err_set_errno(err, -errno), "%s", address);
+		return NULL;
+	}
+	f = mem_zalloc(1, sizeof(*f));
+	f->loop = host->loop;
+	f->path = mem_copy(address, strlen(address));
+	tree_init(&f->branches);
+	return f;
+}
+
+static void release_file(void *participant)
+{
+	struct file *f = participant;
+	struct tree_node *node;
+
+	while ((node = tree_first(&f->branches)) != NULL) {
+		end(node->value);
+		drop(node->value);
+	}
+	tree_release(&f->branches);
+	mem_free(f->path);
+	mem_free(f);
+}
+
+const struct participant_type sqlite_type = {
+	.scheme = "sqlite",
+	.has_path = true,
+	.can = TXN_CAN_COMMIT_ALONE,
+	.create = create_file,
+	.call = call_file,
+	.release = release_file,
+};

@@ -1,0 +1,85 @@
+/*
+ * The participant is created for this one call, on a loop of its own.
+ */
+#include "coordinator/recovery/branch_end.h"
+
+#include <string.h>
+
+#include "coordinator/participant/participant.h"
+#include "core/txn/branch_id.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct branch_end {
+	struct loop *loop;
+	enum txn_answer answer;
+	char why[LIMIT_ERR_BYTES];
+};
+
+static void on_answer(void *arg, enum txn_answer answer, const char *why)
+{
+	struct branch_end *e = arg;
+	size_t size = strnlen(why, sizeof(e->why) - 1);
+
+	e->answer = answer;
+	memcpy(e->why, why, size);
+	e->why[size] = '\0';
+	loop_stop(e->loop);
+}
+
+static void call_branch(const struct participant_host *host, const char *address,
+			struct participant_call *call, struct branch_end *end)
+{
+	const char *rest;
+	const struct participant_type *type = participant_find(address, &rest);
+	struct err err = { "no such kind of participant" };
+	void *participant = type == NULL ? NULL : type->create(host, rest, &err);
+
+	if (participant == NULL) {
+		on_answer(end, TXN_UNKNOWN, err.text);
+		child_loop_free(host->children);
+		return;
+	}
+	type->call(participant, call);
+	loop_run(host->loop);
+	child_loop_free(host->children);
+	type->release(participant);
+}
+
+enum exit_code branch_end(const char *address, const char *id, enum txn_verb verb,
+			  uint64_t timeout_ms)
+{
+	struct participant_host host = { .loop = loop_new() };
+	struct branch_end end = { .loop = host.loop };
+	char gid[BRANCH_GID_BYTES + 1] = "";
+	struct participant_call call = { .verb = verb,
+					 .id = id,
+					 .gid = gid,
+					 .name = "",
+					 .server = "",
+					 .evidence = "",
+					 .deadline_ms = loop_now_ms(host.loop) + timeout_ms,
+					 .attempt = 1,
+					 .on_answer = on_answer,
+					 .arg = &end };
+	struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+	struct branch_id branch;
+
+	if (!branch_id_read(span_str(id), &branch)) {
+		log_error("%s: not a branch; tpc-coord orphans --list writes them", id);
+		loop_free(host.loop);
+		return EXIT_USAGE;
+	}
+	memcpy(gid, branch.gid.data, branch.gid.len);
+	host.children = child_loop_new(host.loop);
+	call_branch(&host, address, &call, &end);
+	loop_free(host.loop);
+	if (end.answer == TXN_DONE)
+		return EXIT_YES;
+	plan_show_address(span_str(address), &shown);
+	log_error("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "", txn_verb_names[verb], id,
+		  txn_answer_names[end.answer], end.why);
+	buf_release(&shown);
+	return EXIT_UNKNOWN;
+}

@@ -1,0 +1,146 @@
+/*
+ * A log that is free is looked at first, and then opened: a transaction that begins in between
+ * keeps the participant.
+ */
+#include "coordinator/recovery/retire.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "coordinator/participant/participant.h"
+#include "coordinator/recovery/inspect.h"
+#include "core/txn/plan.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Of a transaction that is damaged nobody knows who took part. */
+static bool is_needed(struct decision_log *log, struct span address)
+{
+	const struct journal_txn *t = journal_first(decision_log_journal(log));
+
+	for (; t != NULL; t = journal_next(t)) {
+		if (!t->is_ended && t->is_damaged)
+			return true;
+		for (uint32_t i = 0; !t->is_ended && i < t->description.count; i++)
+			if (span_equal(t->description.parts[i].address, address))
+				return true;
+	}
+	return false;
+}
+
+static bool has_prepared(const struct survey *s, struct span address)
+{
+	struct branch_id id;
+
+	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n))
+		if (span_equal(span_str(n->value), address) && branch_id_read(tree_key(n), &id) &&
+		    (survey_log_of(s, &id) != NULL || survey_is_of_folder(s, &id)))
+			return true;
+	return false;
+}
+
+struct removal {
+	struct loop *loop;
+	enum decision_log_result result;
+};
+
+static void on_written(void *arg, enum decision_log_result result)
+{
+	struct removal *r = arg;
+
+	r->result = result;
+	loop_stop(r->loop);
+}
+
+static enum exit_code write_removal(struct decision_log *log, struct loop *loop,
+				    struct span address)
+{
+	struct buf body = BUF_INIT(PLAN_ADDRESS_BYTES + 1);
+	struct journal_record record = { .kind = JOURNAL_RESOURCE };
+	struct removal removal = { .loop = loop };
+
+	if (is_needed(log, address)) {
+		log_error("a transaction that has not ended may need it; see tpc-coord list");
+		return EXIT_NO;
+	}
+	buf_add_char(&body, 0); /* it can do nothing any more */
+	buf_add(&body, address);
+	record.body = buf_span(&body);
+	decision_log_write(log, &record, on_written, &removal);
+	loop_run(loop);
+	buf_release(&body);
+	if (removal.result == DECISION_LOG_DURABLE)
+		return EXIT_YES;
+	log_error("cannot write the log");
+	return EXIT_IO;
+}
+
+static enum exit_code remove_from(const char *dir, unsigned number, struct span address)
+{
+	struct log_choice choice = { .number = number, .loop = loop_new() };
+	struct decision_log *log = NULL;
+	struct log_folder folder;
+	enum exit_code code;
+	uint64_t coordinator;
+	struct err err;
+	int r = log_folder_look(&folder, dir, &err);
+
+	if (r == 0)
+		r = log_folder_open(&folder, &choice, &log, &coordinator, &err);
+	if (r == 0) {
+		code = write_removal(log, choice.loop, address);
+	} else {
+		log_error("%s", err.text);
+		code = log_folder_status(r);
+	}
+	decision_log_close(log);
+	log_folder_release(&folder);
+	loop_free(choice.loop);
+	return code;
+}
+
+static enum exit_code remove_from_all(const struct survey *s, const char *dir, struct span address)
+{
+	enum exit_code code = EXIT_NO_INPUT;
+
+	if (has_prepared(s, address)) {
+		log_error("it is there, and has something prepared; see tpc-coord orphans");
+		return EXIT_NO;
+	}
+	for (size_t i = 0; i < s->count && (code == EXIT_YES || code == EXIT_NO_INPUT); i++) {
+		const struct survey_log *log = &s->logs[i];
+
+		if (journal_resource_can(decision_log_journal(log->log), address) == 0)
+			continue;
+		if (log->is_used) {
+			log_error("a process works with log %u, such as tpc-coord serve; call "
+				  "again when it has ended",
+				  log->number);
+			return EXIT_RETRY;
+		}
+		code = remove_from(dir, log->number, address);
+	}
+	if (code == EXIT_NO_INPUT)
+		log_error("no log knows a participant with this address");
+	return code;
+}
+
+enum exit_code retire_participant(const char *dir, const char *address, uint64_t timeout_ms)
+{
+	char *whole = participant_address(address);
+	enum exit_code code;
+	struct survey s;
+	struct err err;
+	int r = survey_make(&s, dir, NULL, timeout_ms, &err);
+
+	if (r == 0) {
+		code = remove_from_all(&s, dir, span_str(whole));
+		survey_release(&s);
+	} else {
+		log_error("%s", err.text);
+		code = log_folder_status(r);
+	}
+	mem_free(whole);
+	return code;
+}

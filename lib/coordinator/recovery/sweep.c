@@ -1,0 +1,264 @@
+/*
+ * One list for each participant, one commit or rollback for each branch that is left over.
+ */
+#include "coordinator/recovery/sweep.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct sweep_branch {
+	struct sweep_list *list;
+	struct sweep_branch *next;
+	char id[BRANCH_ID_BYTES + 1], gid[BRANCH_GID_BYTES + 1], name[BRANCH_GID_BYTES + 1];
+	bool is_commit;
+	struct participant_call call;
+};
+
+struct sweep_list {
+	struct sweep *owner;
+	struct resource *resource;
+	size_t committed, rolled_back, failed;
+	size_t kept; /* nobody knows what was decided */
+	struct err why; /* the first one failed */
+};
+
+struct sweep {
+	struct coordinator coordinator;
+	struct sweep_options options;
+	struct sweep_list *lists; /* one for each participant */
+	struct sweep_branch *branches;
+	/* These transactions may end while a list that still has their branch is under way. */
+	struct tree unfinished; /* IDs of those that were unfinished at the start */
+	uint64_t last_number; /* those with a higher number began after the start */
+	size_t list_count;
+	size_t pending; /* lists and calls that are under way */
+	size_t failures; /* participants that could not be asked */
+	struct loop_timer *end;
+};
+
+/* No participant has anything that a damaged or lost transaction could need. */
+static void forget_damage(struct decision_log *log)
+{
+	struct journal_txn *next;
+
+	decision_log_note_old(log, false);
+	for (struct journal_txn *t = journal_first(decision_log_journal(log)); t != NULL;
+	     t = next) {
+		struct journal_record r = { .kind = JOURNAL_FORGOTTEN, .number = t->number };
+
+		next = journal_next(t);
+		if (t->is_damaged)
+			decision_log_write(log, &r, NULL, NULL);
+	}
+}
+
+static void end_one(struct sweep *s)
+{
+	if (--s->pending > 0)
+		return;
+	if (sweep_kept(s) + sweep_failures(s) == 0)
+		forget_damage(s->coordinator.log);
+	loop_timer_set(s->end, loop_now_ms(s->coordinator.loop));
+}
+
+static void on_answer(void *arg, enum txn_answer answer, const char *why)
+{
+	const struct sweep_branch *b = arg;
+	struct sweep_list *list = b->list;
+	bool is_done = answer == TXN_DONE || answer == TXN_READ_ONLY;
+
+	if (b->is_commit && (is_done || answer == TXN_HEURISTIC_COMMIT))
+		list->committed++;
+	else if (!b->is_commit && (is_done || answer == TXN_REFUSED))
+		list->rolled_back++;
+	else if (list->failed++ == 0)
+		(void)err_set(&list->why, 0, "%s", why[0] != '\0' ? why : txn_answer_names[answer]);
+	end_one(list->owner);
+}
+
+static bool is_spared(const struct sweep *s, const struct branch_id *branch)
+{
+	char id[BRANCH_ID_BYTES + 1];
+
+	branch_id_write_transaction(branch, id);
+	return tree_find(&s->unfinished, span_str(id)) != NULL ||
+	       (s->options.spared != NULL && tree_find(s->options.spared, span_str(id)) != NULL);
+}
+
+static void on_branch(void *arg, const char *id, const struct branch_id *branch)
+{
+	struct sweep_list *list = arg;
+	struct sweep *s = list->owner;
+	struct branch_origin origin;
+	enum branch_verdict verdict;
+	struct sweep_branch *b;
+
+	if (is_spared(s, branch))
+		return;
+	verdict = decision_log_verdict(s->coordinator.log, branch, &origin);
+	if (verdict == VERDICT_UNFINISHED || origin.number > s->last_number)
+		return;
+	if (verdict == VERDICT_UNKNOWN) {
+		list->kept++;
+		return;
+	}
+	b = mem_zalloc(1, sizeof(*b));
+	memcpy(b->name, origin.name, sizeof(b->name));
+	b->is_commit = verdict == VERDICT_COMMITTED;
+	b->list = list;
+	b->next = s->branches;
+	s->branches = b;
+	memcpy(b->id, id, strlen(id));
+	memcpy(b->gid, branch->gid.data, branch->gid.len);
+}
+
+/* Not before the list has ended: then nobody changes what is listed. */
+static void on_listed(void *arg, enum txn_answer answer, const char *why)
+{
+	struct sweep_list *list = arg;
+	struct sweep *s = list->owner;
+
+	for (struct sweep_branch *b = s->branches; b != NULL && answer == TXN_DONE; b = b->next) {
+		if (b->list != list)
+			continue;
+		b->call =
+			(struct participant_call){ .verb = b->is_commit ? TXN_COMMIT : TXN_ROLLBACK,
+						   .id = b->id,
+						   .gid = b->gid,
+						   .name = b->name,
+						   .server = "",
+						   .evidence = "",
+						   .deadline_ms = loop_now_ms(s->coordinator.loop) +
+								  s->options.timeout_ms,
+						   .attempt = 2,
+						   .on_answer = on_answer,
+						   .arg = b };
+		s->pending++;
+		resource_call(list->resource, &b->call);
+	}
+	if (answer != TXN_DONE) {
+		s->failures++;
+		log_warning("%s: cannot list what is prepared: %s", resource_shown(list->resource),
+			    why);
+	}
+	end_one(s);
+}
+
+static void ask_all(struct sweep *s)
+{
+	const struct journal *journal = decision_log_journal(s->coordinator.log);
+	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) + s->options.timeout_ms;
+
+	s->lists = mem_zalloc(journal->resources.count, sizeof(s->lists[0]));
+	for (struct tree_node *n = tree_first(&journal->resources); n != NULL; n = tree_next(n)) {
+		struct sweep_list *list = &s->lists[s->list_count];
+		struct span key = tree_key(n);
+		char *address = mem_copy(key.data, key.len);
+		struct err err;
+
+		list->owner = s;
+		list->resource = resources_open(s->coordinator.resources, address, &err);
+		if (list->resource == NULL) {
+			s->failures++;
+			struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+
+			plan_show_address(key, &shown);
+			log_warning("%s: %s", shown.data, err.text);
+			buf_release(&shown);
+		} else {
+			s->pending++;
+			s->list_count++;
+			resource_list(list->resource, deadline_ms, on_branch, on_listed, list);
+		}
+		mem_free(address);
+	}
+}
+
+struct sweep *sweep_start(const struct coordinator *c, const struct sweep_options *options)
+{
+	struct journal_txn *t = journal_first(decision_log_journal(c->log));
+	struct sweep *s = mem_zalloc(1, sizeof(*s));
+
+	s->coordinator = *c;
+	s->options = *options;
+	s->end = loop_timer_new(c->loop, options->on_end, options->arg);
+	s->pending = 1;
+	s->last_number = decision_log_last_number(c->log);
+	tree_init(&s->unfinished);
+	for (; t != NULL; t = journal_next(t)) {
+		if (!t->is_ended && !t->is_damaged) {
+			const struct branch_id first =
+				txn_description_branch(&t->description, c->id, 0);
+			char id[BRANCH_ID_BYTES + 1];
+
+			branch_id_write(&first, id);
+			(void)tree_add(&s->unfinished, span_str(id));
+		}
+	}
+	ask_all(s);
+	end_one(s);
+	return s;
+}
+
+void sweep_free(struct sweep *s)
+{
+	if (s == NULL)
+		return;
+	while (s->branches != NULL) {
+		struct sweep_branch *next = s->branches->next;
+
+		mem_free(s->branches);
+		s->branches = next;
+	}
+	loop_timer_free(s->end);
+	tree_release(&s->unfinished);
+	mem_free(s->lists);
+	mem_free(s);
+}
+
+void sweep_report(const struct sweep *s)
+{
+	for (size_t i = 0; i < s->list_count; i++) {
+		const struct sweep_list *list = &s->lists[i];
+		const char *shown = resource_shown(list->resource);
+
+		if (list->committed > 0)
+			log_warning(
+				"%s: committed branches that reappeared after their commit: %zu",
+				shown, list->committed);
+		if (list->rolled_back > 0)
+			log_warning("%s: rolled back what was prepared and no transaction needs: "
+				    "%zu",
+				    shown, list->rolled_back);
+		if (list->failed > 0)
+			log_warning("%s: cannot resolve leftover branches: %zu: %s", shown,
+				    list->failed, list->why.text);
+		if (list->kept > 0)
+			log_error("%s: branches stay prepared because their decisions are "
+				  "unknown: %zu; "
+				  "see tpc-coord orphans --list and tpc-coord(1), Damage",
+				  shown, list->kept);
+	}
+}
+
+size_t sweep_kept(const struct sweep *s)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < s->list_count; i++)
+		count += s->lists[i].kept;
+	return count;
+}
+
+size_t sweep_failures(const struct sweep *s)
+{
+	size_t count = s->failures;
+
+	for (size_t i = 0; i < s->list_count; i++)
+		count += s->lists[i].failed;
+	return count;
+}

@@ -1,0 +1,39 @@
+/*
+ * Resolves prepared branches that belong to no unfinished transaction of a log. They have two
+ * causes: a power cut lost the record of a beginning, or a participant was failed over or restored
+ * and brought back a branch that had been finished. decision_log_verdict decides whether a branch
+ * is committed, rolled back or left for an operator. Branches of other logs are never touched.
+ */
+#ifndef COORDINATOR_RECOVERY_SWEEP_H
+#define COORDINATOR_RECOVERY_SWEEP_H
+
+#include "coordinator/transaction/transaction.h"
+
+struct sweep;
+
+struct sweep_options {
+	uint64_t timeout_ms; /* of each call */
+	const struct tree *spared; /* IDs of transactions that a store decides; or NULL */
+	loop_fn *on_end; /* is called once, later, from the loop */
+	void *arg;
+};
+
+/*
+ * Ask all participants that the log knows. Transactions may begin and end during the sweep if they
+ * are named, so that the log retains them.
+ */
+struct sweep *sweep_start(const struct coordinator *c, const struct sweep_options *options);
+
+/* Free a sweep that has ended, or whose resources are gone. NULL is accepted. */
+void sweep_free(struct sweep *s);
+
+/* Log a line for each participant at which there was something to do. */
+void sweep_report(const struct sweep *s);
+
+/* Return the number of branches that stay prepared because their decision is unknown. */
+size_t sweep_kept(const struct sweep *s);
+
+/* Return the number of branches that could not be resolved plus that of silent participants. */
+size_t sweep_failures(const struct sweep *s);
+
+#endif

@@ -1,0 +1,40 @@
+/*
+ * Finishes transactions of other hosts whose decisions are in a store: those that are older than
+ * their time-out, since their coordinators would have decided by then. Also finishes
+ * those of this host's logs that the store still has although the log has ended or lost them.
+ */
+#ifndef COORDINATOR_RECOVERY_TAKEOVER_H
+#define COORDINATOR_RECOVERY_TAKEOVER_H
+
+#include "coordinator/participant/participant.h"
+#include "coordinator/transaction/transaction.h"
+
+struct takeover;
+
+struct takeover_options {
+	struct participant_host host;
+	const char *store; /* its URL */
+	struct decision_log *const *own; /* the logs that are open in this process */
+	size_t own_count;
+	uint64_t timeout_ms;
+	transaction_fn *on_change; /* the transactions are not to be freed */
+	void *arg;
+};
+
+/* Reads the store before the loop runs. What it cannot do is logged, and counted as left. */
+struct takeover *takeover_start(const struct takeover_options *options);
+
+/* Once the loop does not run any more; in this order. NULL is fine. */
+void takeover_stop(struct takeover *t);
+void takeover_free(struct takeover *t);
+
+/* Return the IDs of the transactions that it has found, as keys; NULL if t is NULL. */
+const struct tree *takeover_ids(const struct takeover *t);
+
+typedef void takeover_fn(void *arg, const struct transaction *t);
+void takeover_each(const struct takeover *t, takeover_fn *each, void *arg);
+
+/* How many have not ended; and of them, how many wait for a participant or the store. */
+size_t takeover_left(const struct takeover *t, size_t *waiting_out);
+
+#endif

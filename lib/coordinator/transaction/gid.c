@@ -1,0 +1,39 @@
+/*
+ * A random name has 16 hexadecimal digits.
+ */
+#include "coordinator/transaction/gid.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+#include "codec/hex.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+bool gid_is_good(const char *gid)
+{
+	if (branch_gid_is_valid(span_str(gid)))
+		return true;
+	log_error("a transaction has a name of 1 to %d letters, digits and .-_:", BRANCH_GID_BYTES);
+	return false;
+}
+
+enum exit_code gid_choose(const char *given, char gid[static BRANCH_GID_BYTES + 1])
+{
+	uint64_t number;
+
+	memset(gid, 0, BRANCH_GID_BYTES + 1);
+	if (given != NULL) {
+		if (!gid_is_good(given))
+			return EXIT_USAGE;
+		memcpy(gid, given, strlen(given));
+		return EXIT_YES;
+	}
+	if (getrandom(&number, sizeof(number), 0) != sizeof(number)) {
+		log_error("the system gives no random numbers");
+		return EXIT_IO;
+	}
+	hex_encode(span_of(&number, sizeof(number)), gid);
+	return EXIT_YES;
+}

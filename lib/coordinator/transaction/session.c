@@ -1,0 +1,300 @@
+/*
+ * Opening takes up unfinished transactions at once, since their branches may hold locks that new
+ * ones wait for.
+ */
+#include "coordinator/transaction/session.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "coordinator/log/log_directory.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct session {
+	struct session_options options;
+	struct coordinator coordinator;
+	bool is_alone; /* with a host and a folder of its own */
+	struct participant_host host;
+	struct log_folder folder;
+	unsigned number; /* of the log in it */
+	struct decision_log *past; /* what the log said that knows the name; or NULL */
+	struct transaction **left; /* that a dead process left behind */
+	size_t left_count, busy; /* the latter: see session_is_busy */
+};
+
+static enum exit_code say(int error, const struct err *err)
+{
+	log_error("%s", err->text);
+	return log_folder_status(error);
+}
+
+static void on_change(void *arg, struct transaction *t)
+{
+	struct session *s = arg;
+
+	if (s->options.on_change != NULL)
+		s->options.on_change(s->options.arg, t);
+}
+
+static void restore(struct session *s)
+{
+	const struct transaction_options options = { .timeout_ms = s->options.timeout_ms,
+						     .on_change = on_change,
+						     .arg = s };
+	struct journal *journal = decision_log_journal(s->coordinator.log);
+	struct journal_txn *next;
+	size_t count = 0;
+
+	for (struct journal_txn *t = journal_first(journal); t != NULL; t = journal_next(t))
+		count++;
+	s->left = mem_zalloc(count, sizeof(s->left[0]));
+	for (struct journal_txn *t = journal_first(journal); t != NULL; t = next) {
+		struct transaction *one;
+		struct err err;
+
+		next = journal_next(t); /* this one may end now, and be forgotten */
+		if (t->is_ended || t->is_damaged) /* recover looks for what the latter may need */
+			continue;
+		one = transaction_restore(&s->coordinator, t, &options, &err);
+		if (one != NULL)
+			s->left[s->left_count++] = one;
+		else
+			log_warning("%.*s: not finished: %s", (int)t->description.gid.len,
+				    t->description.gid.data, err.text);
+	}
+}
+
+/* The log to open for a name: the one that has to finish its transaction, or any. */
+static int find_log(struct session *s, const char *gid, unsigned *number_out, struct err *err)
+{
+	int r = log_folder_find(&s->folder, gid, LOG_FOLDER_ANY, number_out, err);
+	const struct journal_txn *t;
+
+	if (r == 0 && *number_out != LOG_FOLDER_ANY)
+		r = log_folder_peek(&s->folder, *number_out, &s->past, err);
+	if (r < 0 || s->past == NULL)
+		return r;
+	r = decision_log_find(s->past, span_str(gid), &t, err);
+	if (t != NULL && t->is_ended)
+		*number_out = LOG_FOLDER_ANY;
+	return r;
+}
+
+static enum exit_code open_log(struct session *s)
+{
+	const struct session_options *o = &s->options;
+	struct log_choice choice = { .number = LOG_FOLDER_ANY,
+				     .timeout_ms = o->timeout_ms,
+				     .loop = s->coordinator.loop };
+	struct err err;
+	int r = log_folder_init(&s->folder, o->log, &err);
+
+	if (r == 0 && o->gid != NULL) {
+		r = log_folder_claim(&s->folder, o->gid, o->timeout_ms);
+		if (r < 0)
+			err_set(&err, r, "%s: another process runs this transaction", o->gid);
+		else
+			r = find_log(s, o->gid, &choice.number, &err);
+	}
+	if (r == 0)
+		r = log_folder_open(&s->folder, &choice, &s->coordinator.log, &s->coordinator.id,
+				    &err);
+	s->number = choice.number;
+	s->coordinator.log_dir = s->folder.dir;
+	return r < 0 ? say(r, &err) : EXIT_YES;
+}
+
+static void start(struct session *s)
+{
+	const struct resources_config resources = { .host = s->host,
+						    .log = s->coordinator.log,
+						    .coordinator = s->coordinator.id };
+
+	s->coordinator.resources = resources_new(&resources);
+	s->coordinator.store = s->options.store;
+	s->coordinator.logs_failures = s->options.logs_failures;
+	s->coordinator.retain_ms = s->options.retain_ms;
+	s->coordinator.stores = decision_stores_new(s->coordinator.loop);
+	restore(s);
+}
+
+enum exit_code session_open(struct session **out, const struct session_options *options)
+{
+	struct session *s = mem_zalloc(1, sizeof(*s));
+	enum exit_code code;
+
+	s->options = *options;
+	s->is_alone = true;
+	s->coordinator.loop = loop_new();
+	code = open_log(s);
+	if (code != EXIT_YES) {
+		session_close(s);
+		return code;
+	}
+	s->host = (struct participant_host){ .loop = s->coordinator.loop,
+					     .children = child_loop_new(s->coordinator.loop) };
+	start(s);
+	*out = s;
+	return EXIT_YES;
+}
+
+enum exit_code session_open_log(struct session **out, const struct session_options *options,
+				const struct participant_host *host,
+				const struct log_folder *folder, unsigned number)
+{
+	struct log_choice choice = { .number = number, .loop = host->loop };
+	struct session *s = mem_zalloc(1, sizeof(*s));
+	struct err err;
+	int r;
+
+	s->options = *options;
+	s->host = *host;
+	s->coordinator.loop = host->loop;
+	s->coordinator.log_dir = folder->dir;
+	r = log_folder_open(folder, &choice, &s->coordinator.log, &s->coordinator.id, &err);
+	if (r < 0) {
+		session_close(s);
+		return r == -EBUSY ? EXIT_RETRY : say(r, &err);
+	}
+	start(s);
+	*out = s;
+	return EXIT_YES;
+}
+
+void session_stop(struct session *s)
+{
+	if (s->is_alone) {
+		child_loop_free(s->host.children);
+		s->host.children = NULL;
+	}
+	resources_free(s->coordinator.resources);
+	s->coordinator.resources = NULL;
+}
+
+void session_close(struct session *s)
+{
+	if (s == NULL)
+		return;
+	session_stop(s);
+	for (size_t i = 0; i < s->left_count; i++)
+		transaction_free(s->left[i]);
+	mem_free(s->left);
+	decision_stores_free(s->coordinator.stores);
+	decision_log_close(s->coordinator.log);
+	decision_log_close(s->past);
+	log_folder_release(&s->folder);
+	if (s->is_alone)
+		loop_free(s->coordinator.loop);
+	mem_free(s);
+}
+
+int session_claim(const struct session *s, const char *gid, struct err *err)
+{
+	unsigned number;
+	int r = log_folder_claim(&s->folder, gid, 0);
+
+	if (r < 0)
+		return -EEXIST;
+	r = log_folder_find(&s->folder, gid, s->number, &number, err);
+	if (r == 0 && number != LOG_FOLDER_ANY)
+		r = -EEXIST;
+	if (r < 0)
+		log_folder_drop(&s->folder, gid);
+	return r;
+}
+
+void session_drop(const struct session *s, const char *gid)
+{
+	log_folder_drop(&s->folder, gid);
+}
+
+int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
+		       struct err *err)
+{
+	unsigned number;
+	int r = log_folder_claim(&s->folder, gid, 0);
+
+	if (r < 0)
+		return err_set(err, -EBUSY, "another process runs this transaction");
+	r = log_folder_find(&s->folder, gid, s->number, &number, err);
+	if (r == 0)
+		r = number == LOG_FOLDER_ANY ? -ENOENT
+					     : log_folder_peek(&s->folder, number, out, err);
+	log_folder_drop(&s->folder, gid);
+	return r;
+}
+
+const struct coordinator *session_coordinator(const struct session *s)
+{
+	return &s->coordinator;
+}
+
+/* find_log has searched all logs, so `past` has the name if any of them does. */
+static const struct journal_txn *find_known(const struct session *s, struct decision_log **log_out)
+{
+	struct decision_log *const logs[] = { s->coordinator.log, s->past };
+	const struct journal_txn *t = NULL;
+
+	for (size_t i = 0; s->past != NULL && i < 2 && t == NULL; i++)
+		if (decision_log_find(logs[i], span_str(s->options.gid), &t, NULL) == 0)
+			*log_out = logs[i];
+	return t;
+}
+
+const struct journal_txn *session_known(const struct session *s)
+{
+	struct decision_log *log;
+
+	return find_known(s, &log);
+}
+
+void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1])
+{
+	struct decision_log *log = NULL;
+	const struct journal_txn *t = find_known(s, &log);
+	struct branch_id first;
+
+	id[0] = '\0';
+	if (t == NULL)
+		return;
+	first = txn_description_branch(&t->description, decision_log_coordinator(log), 0);
+	branch_id_write(&first, id);
+}
+
+struct transaction *session_find(const struct session *s, const char *gid)
+{
+	for (size_t i = 0; i < s->left_count; i++)
+		if (strcmp(transaction_gid(s->left[i]), gid) == 0)
+			return s->left[i];
+	return NULL;
+}
+
+struct transaction *session_left_at(const struct session *s, size_t index)
+{
+	return index < s->left_count ? s->left[index] : NULL;
+}
+
+/* Asked after each change: there may be thousands, and the one that was busy mostly still is. */
+bool session_is_busy(struct session *s)
+{
+	for (size_t i = 0; i < s->left_count; i++) {
+		const struct transaction *t = s->left[s->busy];
+
+		if (!transaction_is_ended(t) && !transaction_is_waiting(t))
+			return true;
+		s->busy = (s->busy + 1) % s->left_count;
+	}
+	return false;
+}
+
+size_t session_left(const struct session *s)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < s->left_count; i++)
+		count += !transaction_is_ended(s->left[i]);
+	return count;
+}

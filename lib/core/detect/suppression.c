@@ -1,0 +1,157 @@
+/*
+ * Damping works as that of routes in BGP (RFC 2439): each change adds to a penalty, which halves in
+ * a fixed time. So a host that restarts (down, up) is announced as it is, and the third change
+ * within some minutes is not. The penalty has a cap: after four half-lives without a change
+ * everything is stable.
+ */
+#include "core/detect/suppression.h"
+
+#include <math.h>
+
+#include "base/assert.h"
+
+#include "base/banned.h"
+
+static const double penalty_of_change = 1000, flapping_above = 2000, stable_below = 750,
+		    penalty_max = 12000;
+
+static bool is_maintained(const struct overlay *o, uint64_t now_ms)
+{
+	return now_ms < o->maintenance_until_ms;
+}
+
+static bool is_announced(const struct overlay *o)
+{
+	return o->state == o->announced_state && o->is_degraded == o->announced_degraded &&
+	       !o->has_hidden_failure;
+}
+
+static enum overlay_news announce(struct overlay *o, enum overlay_news news, uint64_t now_ms)
+{
+	o->announced_ms = now_ms;
+	o->has_hidden_failure = false;
+	o->announced_state = o->state;
+	o->announced_degraded = o->is_degraded;
+	return news;
+}
+
+static double penalty_at(const struct overlay *o, uint64_t now_ms)
+{
+	assert(now_ms >= o->penalty_ms);
+	return (double)o->penalty * exp2(-(double)(now_ms - o->penalty_ms) / o->half_life_ms);
+}
+
+static void add_penalty(struct overlay *o, uint64_t now_ms)
+{
+	if (o->half_life_ms == 0)
+		return;
+	o->penalty = (float)fmin(penalty_at(o, now_ms) + penalty_of_change, penalty_max);
+	o->penalty_ms = now_ms;
+}
+
+/*
+ * Return the time at which the current state of a flapping subject is announced, or UINT64_MAX if
+ * there is nothing to announce yet.
+ */
+static uint64_t release_ms(const struct overlay *o)
+{
+	uint64_t held_ms = o->changed_ms + o->half_life_ms / OVERLAY_HOLDS_PER_HALF_LIFE;
+	uint64_t reminder_ms = o->announced_ms + o->half_life_ms;
+
+	if (is_announced(o) || o->is_suspect)
+		return UINT64_MAX;
+	return o->state == PEER_DOWN && reminder_ms < held_ms ? reminder_ms : held_ms;
+}
+
+/* The state or what is known of it has changed. Changes in maintenance are nobody's fault. */
+static enum overlay_news judge(struct overlay *o, bool is_fault, uint64_t now_ms)
+{
+	if (is_maintained(o, now_ms))
+		return OVERLAY_QUIET;
+	if (is_fault)
+		add_penalty(o, now_ms);
+	if (o->is_flapping)
+		return now_ms < release_ms(o) ? OVERLAY_QUIET
+					      : announce(o, OVERLAY_CHANGED, now_ms);
+	o->is_flapping = (double)o->penalty > flapping_above;
+	return announce(o, o->is_flapping ? OVERLAY_FLAPPING : OVERLAY_CHANGED, now_ms);
+}
+
+enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum peer_cause cause,
+				 uint64_t now_ms)
+{
+	enum peer_state before = o->state;
+	bool is_restart = cause == PEER_RESTARTED;
+	bool is_failure_or_recovery = (before == PEER_DOWN) != (state == PEER_DOWN);
+	/* A process that is replaced while it is still healthy has not failed. */
+	bool is_crash_restart = is_restart && o->is_suspect;
+
+	assert(state != PEER_UNKNOWN);
+	o->is_suspect = state == PEER_SUSPECT;
+	if (state == PEER_SUSPECT || (state == PEER_UP && before == PEER_UP && !is_restart))
+		return OVERLAY_QUIET;
+	if (state != before || is_restart)
+		o->changed_ms = now_ms;
+	o->state = state;
+	o->has_hidden_failure = state == PEER_DOWN; /* until announce() */
+	o->is_degraded = o->is_degraded && state == PEER_UP;
+	return judge(o, before != PEER_UNKNOWN && (is_failure_or_recovery || is_crash_restart),
+		     now_ms);
+}
+
+enum overlay_news overlay_degrade(struct overlay *o, bool is_degraded, uint64_t now_ms)
+{
+	if (o->state != PEER_UP || o->is_degraded == is_degraded)
+		return OVERLAY_QUIET;
+	o->is_degraded = is_degraded;
+	o->changed_ms = now_ms;
+	return judge(o, true, now_ms);
+}
+
+void overlay_maintain(struct overlay *o, uint64_t until_ms)
+{
+	o->maintenance_until_ms = until_ms;
+}
+
+/* When the penalty is small enough. */
+static uint64_t stable_ms(const struct overlay *o)
+{
+	double half_lives = log2((double)o->penalty / stable_below);
+
+	if (o->half_life_ms == 0 || half_lives <= 0)
+		return o->penalty_ms;
+	return o->penalty_ms + (uint64_t)ceil(half_lives * o->half_life_ms);
+}
+
+enum overlay_news overlay_look(struct overlay *o, uint64_t now_ms)
+{
+	if (now_ms < overlay_due_ms(o))
+		return OVERLAY_QUIET;
+	o->maintenance_until_ms = 0;
+	if (o->is_flapping && now_ms < stable_ms(o))
+		return now_ms < release_ms(o) ? OVERLAY_QUIET
+					      : announce(o, OVERLAY_CHANGED, now_ms);
+	if (o->is_flapping) {
+		o->is_flapping = false;
+		return announce(o, OVERLAY_STABLE, now_ms);
+	}
+	return is_announced(o) ? OVERLAY_QUIET : announce(o, OVERLAY_CHANGED, now_ms);
+}
+
+uint64_t overlay_due_ms(const struct overlay *o)
+{
+	if (o->maintenance_until_ms != 0)
+		return o->maintenance_until_ms;
+	if (o->is_flapping)
+		return release_ms(o) < stable_ms(o) ? release_ms(o) : stable_ms(o);
+	return is_announced(o) ? UINT64_MAX : 0;
+}
+
+const char *overlay_name(const struct overlay *o, uint64_t now_ms)
+{
+	if (is_maintained(o, now_ms))
+		return "maintenance";
+	if (o->is_flapping)
+		return "flapping";
+	return o->is_degraded ? "degraded" : "-";
+}

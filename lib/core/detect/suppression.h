@@ -1,0 +1,78 @@
+/*
+ * Which changes of a sender, job or service are announced: to hooks, webhooks and people. Three
+ * conditions lie over its state and never change it:
+ *
+ * - maintenance, until a given time: nothing is announced. When it ends, the state is announced if
+ *   it is not the one that was announced last.
+ * - flapping, after too many failures and recoveries in a short time. The start and the end of
+ *   flapping are announced. In between, a change is announced only if it lasts for the hold time
+ *   (the half-life divided by OVERLAY_HOLDS_PER_HALF_LIFE), or if it is a failure and nothing has
+ *   been announced for a half-life. Orderly exits and restarts do not count as flapping.
+ * - degraded: it is up, but says that something is wrong.
+ *
+ *	struct overlay o = { .half_life_ms = OVERLAY_HALF_LIFE_MS };
+ *	switch (overlay_change(&o, peer.state, peer.cause, now_ms)) ...
+ *	if (now_ms >= overlay_due_ms(&o))
+ *		switch (overlay_look(&o, now_ms)) ...
+ *
+ * Pure: times are the caller's, in milliseconds, and never go back. What must outlive the caller's
+ * process are maintenance_until_ms, announced_state, announced_degraded and has_hidden_failure.
+ */
+#ifndef CORE_DETECT_SUPPRESSION_H
+#define CORE_DETECT_SUPPRESSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/detect/peer.h"
+
+enum {
+	OVERLAY_HALF_LIFE_MS = 15 * 60000, /* the usual one */
+	OVERLAY_HOLDS_PER_HALF_LIFE = 60
+};
+
+/* What the caller announces. All but the first come with the state, and whether it is degraded. */
+enum overlay_news {
+	OVERLAY_QUIET,
+	OVERLAY_CHANGED,
+	OVERLAY_FLAPPING, /* it changes too often: brief changes are suppressed from now on */
+	OVERLAY_STABLE
+};
+
+struct overlay {
+	uint64_t maintenance_until_ms; /* 0: none; UINT64_MAX: until it is ended */
+	uint64_t penalty_ms;
+	uint64_t changed_ms; /* time of the last change */
+	uint64_t announced_ms; /* time of the last announcement */
+	float penalty; /* as it was at penalty_ms */
+	uint32_t half_life_ms; /* of the penalty for changes; 0: it never flaps */
+	enum peer_state state; /* the last one that was no suspicion */
+	bool is_degraded;
+	bool is_flapping;
+	bool is_suspect;
+	bool has_hidden_failure; /* it is down, and this failure has not been announced */
+	enum peer_state announced_state;
+	bool announced_degraded;
+};
+
+/*
+ * For each change of a peer, job or streak. Suspicions are never announced, nor is the end of one;
+ * a restart is, and so is each failure of a job, also where the last run has failed too.
+ */
+enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum peer_cause cause,
+				 uint64_t now_ms);
+
+/* For what a sender that is up says of itself, or a check of it. */
+enum overlay_news overlay_degrade(struct overlay *o, bool is_degraded, uint64_t now_ms);
+
+/* Begins maintenance, or moves its end; until_ms = 0 ends it, and overlay_due_ms is now. */
+void overlay_maintain(struct overlay *o, uint64_t until_ms);
+
+/* To be called at overlay_due_ms, which is UINT64_MAX as long as there is nothing to wait for. */
+enum overlay_news overlay_look(struct overlay *o, uint64_t now_ms);
+uint64_t overlay_due_ms(const struct overlay *o);
+
+/* "maintenance", "flapping", "degraded", or "-": the one that counts most. */
+const char *overlay_name(const struct overlay *o, uint64_t now_ms);
+
+#endif

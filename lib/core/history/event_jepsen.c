@@ -1,0 +1,248 @@
+/*
+ * Events as Jepsen logs them: any text, a number of the process, the type, the operation and its
+ * value in EDN, of which words, strings and vectors are read; or as its history.edn has them, in
+ * maps. [k v] is a tuple of
+ * jepsen.independent, which carries the key, except as the value of cas, where it is old and new
+ * and a tuple is [k [old new]]. Lines of other shape, and those of the nemesis, say nothing of
+ * clients and are passed over; the value of :fail and :info is a reason and passed over too.
+ */
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+
+#include "base/num.h"
+#include "core/history/event.h"
+
+#include "base/banned.h"
+
+static const struct span tuple_tag = { .data = "#jepsen.independent/tuple", .len = 25 };
+
+static bool is_blank(char c)
+{
+	return c == ' ' || c == ',' || c == '\n';
+}
+
+static void skip_blanks(struct span *rest)
+{
+	while (rest->len > 0 && is_blank(rest->data[0]))
+		*rest = span_from(*rest, 1);
+}
+
+/* Takes one character off the front, where it is c. */
+static bool skip_char(struct span *rest, char c)
+{
+	skip_blanks(rest);
+	if (rest->len == 0 || rest->data[0] != c)
+		return false;
+	*rest = span_from(*rest, 1);
+	return true;
+}
+
+/* A string behind its opening quote; unescaped into text. */
+static bool read_string(struct buf *text, struct span *rest, struct event_word *out)
+{
+	static const char letters[] = "tnr\"\\", bytes[] = "\t\n\r\"\\";
+	size_t start = text->size;
+
+	for (size_t i = 0; i < rest->len; i++) {
+		char c = rest->data[i];
+		const char *letter;
+
+		if (c == '"') {
+			*rest = span_from(*rest, i + 1);
+			*out = (struct event_word){
+				.text = span_of(text->data + start, text->size - start),
+			};
+			return true;
+		}
+		if (c == '\\') {
+			letter = ++i == rest->len
+					 ? NULL
+					 : memchr(letters, rest->data[i], sizeof(letters) - 1);
+			if (letter == NULL)
+				return false;
+			c = bytes[letter - letters];
+		}
+		buf_add_char(text, c);
+	}
+	return false;
+}
+
+/* A number, keyword, symbol, nil or string. */
+static bool read_word(struct buf *text, struct span *rest, struct event_word *out)
+{
+	size_t len = 0;
+
+	if (skip_char(rest, '"'))
+		return read_string(text, rest, out);
+	while (len < rest->len && !is_blank(rest->data[len]) && rest->data[len] != '[' &&
+	       rest->data[len] != ']' && rest->data[len] != '"')
+		len++;
+	*out = (struct event_word){
+		.is_nil = span_equal(span_of(rest->data, len), SPAN_LITERAL("nil")),
+		.text = span_of(rest->data, len),
+	};
+	*rest = span_from(*rest, len);
+	return len > 0;
+}
+
+/* The rest of [first second]. */
+static bool read_pair(struct buf *text, struct span *rest, struct event_word *first,
+		      struct event_word *second)
+{
+	return read_word(text, rest, first) && read_word(text, rest, second) &&
+	       skip_char(rest, ']');
+}
+
+static bool read_value(struct buf *text, struct span rest, struct event *out)
+{
+	bool is_cas = span_equal(out->op, SPAN_LITERAL("cas"));
+	struct event_word first;
+
+	skip_blanks(&rest);
+	if (span_starts(rest, tuple_tag))
+		rest = span_from(rest, tuple_tag.len);
+	if (!skip_char(&rest, '[')) {
+		if (!read_word(text, &rest, &out->value))
+			return false;
+	} else {
+		if (!read_word(text, &rest, &first))
+			return false;
+		if (skip_char(&rest, '[')) {
+			out->key = first;
+			out->is_pair = true;
+			if (!read_pair(text, &rest, &out->value, &out->second))
+				return false;
+		} else if (read_word(text, &rest, is_cas ? &out->second : &out->value)) {
+			out->is_pair = is_cas;
+			*(is_cas ? &out->value : &out->key) = first;
+		} else {
+			return false;
+		}
+		if (!skip_char(&rest, ']'))
+			return false;
+	}
+	skip_blanks(&rest);
+	return rest.len == 0;
+}
+
+static bool is_number(struct span word)
+{
+	for (size_t i = 0; i < word.len; i++)
+		if (word.data[i] < '0' || word.data[i] > '9')
+			return false;
+	return word.len > 0;
+}
+
+/* A keyword without its colon. */
+static struct span name_of(struct span word)
+{
+	return span_from(word, span_starts(word, SPAN_LITERAL(":")));
+}
+
+static enum event_outcome parse_value(struct event_reader *r, struct span value, struct event *out,
+				      struct err *why)
+{
+	if (out->type == EVENT_FAIL || out->type == EVENT_INFO || value.len == 0)
+		return EVENT_READ;
+	buf_reset(&r->text);
+	(void)buf_room(&r->text, value.len); /* words are views: it must not move any more */
+	if (read_value(&r->text, value, out))
+		return EVENT_READ;
+	(void)err_set(why, -EBADMSG, "value %.*s is no word, [a b] or [key value]", (int)value.len,
+		      value.data);
+	return EVENT_MALFORMED;
+}
+
+/* A number, a type behind a colon, an operation and its value, with anything before them. */
+static enum event_outcome read_log_line(struct event_reader *r, struct span line, struct event *out,
+					struct err *why)
+{
+	struct span word, value;
+	bool is_found = false;
+
+	while (!is_found && span_word(&line, &word)) {
+		is_found = is_number(out->process) && word.data[0] == ':' &&
+			   event_type_of(name_of(word), &out->type);
+		if (!is_found)
+			out->process = word;
+	}
+	if (!is_found)
+		return EVENT_NOTHING;
+	if (!span_word(&line, &word)) {
+		(void)err_set(why, -EBADMSG, "no operation behind the type");
+		return EVENT_MALFORMED;
+	}
+	out->op = name_of(word);
+	line = span_trim(line);
+	return parse_value(r, span_cut(&line, '\t', &value) ? span_trim(value) : line, out, why);
+}
+
+/* Cuts the next form off the front: a word, or all between brackets that match. */
+static bool cut_form(struct span *rest, struct span *out)
+{
+	bool is_quoted = false;
+	unsigned depth = 0;
+	size_t at = 0;
+
+	skip_blanks(rest);
+	for (; at < rest->len; at++) {
+		char c = rest->data[at];
+
+		if (is_quoted && c == '\\')
+			at++;
+		else if (c == '"')
+			is_quoted = !is_quoted;
+		else if (!is_quoted && strchr("[{(", c) != NULL)
+			depth++;
+		else if (!is_quoted && depth > 0 && strchr("]})", c) != NULL)
+			depth--;
+		else if (!is_quoted && depth == 0 && is_blank(c) &&
+			 !span_equal(span_of(rest->data, at), tuple_tag))
+			break;
+	}
+	*out = span_of(rest->data, at < rest->len ? at : rest->len);
+	*rest = span_from(*rest, at);
+	return out->len > 0 && depth == 0 && !is_quoted;
+}
+
+/* A map of history.edn. */
+static enum event_outcome read_map(struct event_reader *r, struct span line, struct event *out,
+				   struct err *why)
+{
+	struct span rest = span_of(line.data + 1, line.len - 2), key, form;
+	struct span value = { .data = "", .len = 0 };
+	bool has_type = false, is_good = true;
+
+	for (skip_blanks(&rest); rest.len > 0 && is_good; skip_blanks(&rest)) {
+		is_good = cut_form(&rest, &key) && cut_form(&rest, &form);
+		if (!is_good)
+			break;
+		if (span_equal(key, SPAN_LITERAL(":process")))
+			out->process = form;
+		else if (span_equal(key, SPAN_LITERAL(":type")))
+			has_type = event_type_of(name_of(form), &out->type);
+		else if (span_equal(key, SPAN_LITERAL(":f")))
+			out->op = name_of(form);
+		else if (span_equal(key, SPAN_LITERAL(":value")))
+			value = form;
+		else if (span_equal(key, SPAN_LITERAL(":time")))
+			is_good = out->has_time = num_parse(form, 0, UINT64_MAX, &out->time) == 0;
+	}
+	if (is_good && span_starts(out->process, SPAN_LITERAL(":")))
+		return EVENT_NOTHING; /* the nemesis */
+	if (is_good && has_type && is_number(out->process) && out->op.len > 0)
+		return parse_value(r, value, out, why);
+	(void)err_set(why, -EBADMSG, "no map with :process, :type, :f and :value");
+	return EVENT_MALFORMED;
+}
+
+enum event_outcome event_read_jepsen(struct event_reader *r, struct span line, struct event *out,
+				     struct err *why)
+{
+	line = span_trim(line);
+	out->process = SPAN_LITERAL("");
+	if (span_starts(line, SPAN_LITERAL("{")) && span_ends(line, SPAN_LITERAL("}")))
+		return read_map(r, line, out, why);
+	return read_log_line(r, line, out, why);
+}

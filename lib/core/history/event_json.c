@@ -1,0 +1,172 @@
+/*
+ * Events as JSON objects. Numbers, strings and bools are values by their text: 1 and "1" are the
+ * same, because clients of one store often write the one and read the other.
+ */
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+
+#include "base/num.h"
+#include "codec/json/json_pull.h"
+#include "core/history/event.h"
+
+#include "base/banned.h"
+
+/* The members that say something; "f" is what Jepsen calls the operation. */
+enum member {
+	PROCESS,
+	TYPE,
+	OP,
+	F,
+	KEY,
+	TIME,
+	VALUE,
+	REVISION,
+	CHANGED,
+	MEMBERS
+};
+
+/* The text of the next value with all that is in it. */
+static struct span pull_whole(struct json_pull *json)
+{
+	const char *start = json->rest.data;
+
+	json_pull_skip(json);
+	return span_trim(span_of(start, (size_t)(json->rest.data - start)));
+}
+
+/* The texts of the members; "" for those that are not there. */
+static int read_members(struct span line, struct span members[static MEMBERS], struct err *why)
+{
+	static const char *const names[MEMBERS] = { "process", "type",  "op",       "f",      "key",
+						    "time",    "value", "revision", "changed" };
+	struct json_pull json;
+	struct span name;
+
+	json_pull_init(&json, line);
+	if (json_pull_value(&json, &name) == JSON_PULL_OBJECT)
+		while (json_pull_member(&json, &name)) {
+			struct span value = pull_whole(&json);
+
+			for (size_t i = 0; i < MEMBERS; i++)
+				if (span_equal(name, span_str(names[i])))
+					members[i] = value;
+		}
+	return json.error == 0 ? 0 : err_set(why, -EBADMSG, "not JSON: %s", json.reason.text);
+}
+
+static enum json_pull_kind read_value(struct event_reader *r, struct span whole, struct span *text)
+{
+	enum json_pull_kind kind;
+	struct json_pull json;
+
+	*text = SPAN_LITERAL("");
+	if (whole.len == 0)
+		return JSON_PULL_NULL;
+	json_pull_init(&json, whole);
+	kind = json_pull_value(&json, text);
+	if (kind == JSON_PULL_STRING)
+		*text = json_pull_text(*text, &r->arena);
+	return kind;
+}
+
+static struct span read_string(struct event_reader *r, struct span whole)
+{
+	struct span text;
+
+	return read_value(r, whole, &text) == JSON_PULL_STRING ? text : SPAN_LITERAL("");
+}
+
+static bool is_whole_number(struct span text)
+{
+	uint64_t ignored;
+
+	return num_parse(span_from(text, text.data[0] == '-'), 0, UINT64_MAX, &ignored) == 0;
+}
+
+/* A value as a word; false where it is an array, an object or a fraction. Absent is nil. */
+static bool read_word(struct event_reader *r, struct span whole, struct event_word *out)
+{
+	enum json_pull_kind kind = read_value(r, whole, &out->text);
+
+	out->is_nil = kind == JSON_PULL_NULL;
+	return kind == JSON_PULL_NUMBER ? is_whole_number(out->text)
+					: kind == JSON_PULL_NULL || kind == JSON_PULL_BOOL ||
+						  kind == JSON_PULL_STRING;
+}
+
+/* A word, or two in an array. */
+static bool read_words(struct event_reader *r, struct span whole, struct event *out)
+{
+	struct span items[2] = { { .data = "" }, { .data = "" } }, item;
+	struct json_pull json;
+	size_t count = 0;
+
+	if (!span_starts(whole, SPAN_LITERAL("[")))
+		return read_word(r, whole, &out->value);
+	json_pull_init(&json, whole);
+	(void)json_pull_value(&json, &item); /* the array, which was read before */
+	while (json_pull_item(&json)) {
+		item = pull_whole(&json);
+		if (count < 2)
+			items[count] = item;
+		count++;
+	}
+	out->is_pair = count == 2;
+	return out->is_pair && read_word(r, items[0], &out->value) &&
+	       read_word(r, items[1], &out->second);
+}
+
+/* A number from 0 on; false where it is something else. */
+static bool read_number(struct event_reader *r, struct span whole, uint64_t *out)
+{
+	struct span text;
+
+	return read_value(r, whole, &text) == JSON_PULL_NUMBER &&
+	       num_parse(text, 0, INT64_MAX, out) == 0;
+}
+
+static bool read_time(struct event_reader *r, struct span whole, struct event *out)
+{
+	struct span text;
+
+	if (read_value(r, whole, &text) == JSON_PULL_NULL)
+		return true;
+	out->has_time = read_number(r, whole, &out->time);
+	return out->has_time;
+}
+
+enum event_outcome event_read_json(struct event_reader *r, struct span line, struct event *out,
+				   struct err *why)
+{
+	struct span members[MEMBERS] = { { .len = 0 } };
+	struct event_word process;
+
+	arena_reset(&r->arena);
+	if (read_members(line, members, why) < 0)
+		return EVENT_MALFORMED;
+	out->op = read_string(r, members[members[OP].len > 0 ? OP : F]);
+	if (!read_word(r, members[PROCESS], &process) || process.is_nil)
+		(void)err_set(why, -EBADMSG, "no \"process\", or it is no number or string");
+	else if (!event_type_of(read_string(r, members[TYPE]), &out->type))
+		(void)err_set(why, -EBADMSG, "no \"type\", or it is not invoke, ok, fail or info");
+	else if (span_equal(process.text, SPAN_LITERAL("nemesis")))
+		return EVENT_NOTHING;
+	else if (out->op.len == 0)
+		(void)err_set(why, -EBADMSG, "no \"op\" or \"f\", or it is no string");
+	else if (!read_word(r, members[KEY], &out->key))
+		(void)err_set(why, -EBADMSG, "\"key\" is no number or string");
+	else if (!read_time(r, members[TIME], out))
+		(void)err_set(why, -EBADMSG, "\"time\" is no whole number");
+	else if (!read_words(r, members[VALUE], out) &&
+		 (out->type == EVENT_INVOKE || out->type == EVENT_OK))
+		(void)err_set(why, -EBADMSG,
+			      "\"value\" is no number, string, null or [old, new] of them");
+	else {
+		(void)read_number(r, members[REVISION], &out->revision); /* else it is 0 */
+		(void)read_number(r, members[CHANGED], &out->changed);
+		out->process = process.text;
+		return EVENT_READ;
+	}
+	return EVENT_MALFORMED;
+}

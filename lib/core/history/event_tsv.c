@@ -1,0 +1,167 @@
+/*
+ * Events as tab-separated fields. The value of a compare-and-set is a pair in brackets, with a
+ * comma or blanks between: [3 2].
+ *
+ * Editors and terminals turn tabs into blanks. In a line without any tab each blank is taken for
+ * one; where that gives no event the line was filled up to columns of eight, and a run of blanks is
+ * one tab. A run that may hide an empty field is refused.
+ */
+#include <errno.h>
+#include <stddef.h>
+
+#include "base/num.h"
+#include "codec/tsv.h"
+#include "core/history/event.h"
+
+#include "base/banned.h"
+
+enum {
+	PROCESS,
+	TYPE,
+	OPERATION,
+	KEY,
+	VALUE,
+	TIME,
+	FIELDS,
+	COLUMN = 8
+};
+
+/* The fields of a line with tabs; how many there are, at most FIELDS + 1. */
+static int cut_at_tabs(struct span line, struct span fields[static FIELDS])
+{
+	struct span field;
+	int count = 0;
+
+	for (; span_cut(&line, '\t', &field); count++) {
+		if (count == FIELDS)
+			return FIELDS + 1;
+		fields[count] = field;
+	}
+	return count;
+}
+
+/* The same at blanks outside of brackets; with is_run a run of them is one separator. */
+static int cut_at_blanks(struct span line, bool is_run, struct span fields[static FIELDS])
+{
+	int count = 0;
+
+	line = span_trim(line);
+	while (count < FIELDS) {
+		size_t end = span_starts(line, SPAN_LITERAL("[")) ? span_find(line, ']') : 0;
+		size_t next;
+
+		end += span_find(span_from(line, end), ' ');
+		fields[count++] = span_of(line.data, end);
+		if (end == line.len)
+			return count;
+		for (next = end + 1; is_run && line.data[next] == ' '; next++)
+			if (next - end >= COLUMN)
+				return -EINVAL;
+		line = span_from(line, next);
+	}
+	return FIELDS + 1;
+}
+
+static int cut_fields(struct span line, struct span fields[static FIELDS])
+{
+	enum event_type type;
+	int count;
+
+	if (span_find(line, '\t') < line.len)
+		return cut_at_tabs(line, fields);
+	count = cut_at_blanks(line, false, fields);
+	if (count <= FIELDS && count > OPERATION && event_type_of(fields[TYPE], &type) &&
+	    fields[OPERATION].len > 0)
+		return count;
+	for (size_t i = 0; i < FIELDS; i++)
+		fields[i] = SPAN_LITERAL("");
+	return cut_at_blanks(line, true, fields);
+}
+
+/* Unescapes fields in place; their bytes are in text then. */
+static int unescape(struct buf *text, size_t size, struct span fields[static FIELDS])
+{
+	buf_reset(text);
+	(void)buf_room(text, size); /* fields are views: the buffer must not move any more */
+	for (size_t i = 0; i < FIELDS; i++) {
+		size_t start = text->size;
+
+		if (span_find(fields[i], '\\') == fields[i].len)
+			continue;
+		if (tsv_parse(text, fields[i]) < 0)
+			return -EBADMSG;
+		fields[i] = span_of(text->data + start, text->size - start);
+	}
+	return 0;
+}
+
+static struct event_word word(struct span text)
+{
+	text = span_trim(text);
+	return (struct event_word){
+		.is_nil = text.len == 0 || span_equal(text, SPAN_LITERAL("nil")),
+		.text = text,
+	};
+}
+
+/* [OLD NEW] or [OLD,NEW] without its brackets. */
+static bool read_pair(struct span inside, struct event *out)
+{
+	struct span first, second, more;
+	size_t comma = span_find(inside, ',');
+
+	if (comma < inside.len) {
+		first = span_of(inside.data, comma);
+		second = span_from(inside, comma + 1);
+		if (span_find(second, ',') < second.len)
+			return false;
+	} else if (!span_word(&inside, &first) || !span_word(&inside, &second) ||
+		   span_word(&inside, &more)) {
+		return false;
+	}
+	out->value = word(first);
+	out->second = word(second);
+	out->is_pair = true;
+	return true;
+}
+
+enum event_outcome event_read_tsv(struct event_reader *r, struct span line, struct event *out,
+				  struct err *why)
+{
+	struct span fields[FIELDS], value;
+	int count;
+
+	for (size_t i = 0; i < FIELDS; i++)
+		fields[i] = SPAN_LITERAL("");
+	count = cut_fields(line, fields);
+	if (count == -EINVAL)
+		(void)err_set(why, -EBADMSG, "blanks that may hide an empty field: use tabs");
+	else if (unescape(&r->text, line.len, fields) < 0)
+		(void)err_set(why, -EBADMSG, "a backslash that begins no \\t, \\n, \\r or \\\\");
+	else if (count < KEY || count > FIELDS)
+		(void)err_set(why, -EBADMSG,
+			      "%d fields instead of PROCESS TYPE OPERATION KEY VALUE [TIME]",
+			      count);
+	else if (!event_type_of(fields[TYPE], &out->type))
+		(void)err_set(why, -EBADMSG, "type %.*s is not invoke, ok, fail or info",
+			      (int)fields[TYPE].len, fields[TYPE].data);
+	else if (fields[TIME].len > 0 && num_parse(fields[TIME], 0, UINT64_MAX, &out->time) < 0)
+		(void)err_set(why, -EBADMSG, "time %.*s is no whole number", (int)fields[TIME].len,
+			      fields[TIME].data);
+	else {
+		value = fields[VALUE];
+		out->has_time = fields[TIME].len > 0;
+		out->process = fields[PROCESS];
+		out->op = fields[OPERATION];
+		out->key = word(fields[KEY]);
+		if (value.len < 2 || value.data[0] != '[' || value.data[value.len - 1] != ']') {
+			out->value = word(value);
+			return EVENT_READ;
+		}
+		if (read_pair(span_of(value.data + 1, value.len - 2), out))
+			return EVENT_READ;
+		(void)err_set(why, -EBADMSG, "value %.*s is no pair [OLD NEW]", (int)value.len,
+			      value.data);
+	}
+	return EVENT_MALFORMED;
+}

@@ -1,0 +1,307 @@
+/*
+ * A line is a keyword and its values. A backend begins with the settings of a "defaults" section:
+ * the one that it names with "from", or else the last one (configuration manual, section 4).
+ */
+#include "core/ring/import/haproxy_conf.h"
+
+#include "base/mem.h"
+#include "collections/map.h"
+
+#include "base/banned.h"
+
+/* What a server says, or default-server for those that follow. Empty: not said. */
+struct server {
+	struct span weight, id, hash_key;
+	bool is_disabled, is_backup;
+};
+
+/* What a section passes on to others. */
+struct settings {
+	bool is_hashing, is_consistent, is_avalanched;
+	struct span balance; /* what follows the keyword, without a comment */
+	struct span function; /* empty: the default */
+	struct span factor; /* the keyword hash-balance-factor, where that is not 0 */
+	struct span use_server; /* the keyword use-server, if the section has such a rule */
+	struct span unread; /* as in struct sections */
+	struct server server;
+};
+
+struct reader {
+	struct sections *sections;
+	struct settings now; /* of the section where we are */
+	bool is_in_defaults;
+	bool has_dual_stack, has_uri_rewrite; /* in any section */
+	struct settings *defaults; /* of all such sections that have ended */
+	size_t count, cap;
+	struct map places; /* in defaults, by name */
+};
+
+static bool is_one_of(struct span word, const char *names)
+{
+	struct span rest = span_str(names), name;
+
+	while (span_word(&rest, &name))
+		if (span_equal(word, name))
+			return true;
+	return false;
+}
+
+/* The next word before a comment, without its quotes. Quotes and \ keep blanks and # in it. */
+static bool cut_word(struct span *rest, struct span *word)
+{
+	struct span text = span_trim(*rest);
+	char quote = '\0';
+	size_t i;
+
+	for (i = 0; i < text.len; i++) {
+		char c = text.data[i];
+
+		if (c == '\\' && quote != '\'' && i + 1 < text.len)
+			i++;
+		else if (quote != '\0')
+			quote = c == quote ? '\0' : quote;
+		else if (c == '"' || c == '\'')
+			quote = c;
+		else if (c == ' ' || c == '\t' || c == '#')
+			break;
+	}
+	if (i == 0)
+		return false;
+	*word = span_of(text.data, i);
+	*rest = span_from(text, i);
+	if (i >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
+	    text.data[i - 1] == text.data[0])
+		*word = span_of(text.data + 1, i - 2);
+	return true;
+}
+
+/* Keywords of a server whose value is any text, and so may look like a keyword. */
+static bool has_free_value(struct span word)
+{
+	return is_one_of(word, "addr agent-addr agent-send alpn ca-file check-alpn check-sni "
+			       "check-pool-conn-name cookie crl-file crt guid interface namespace "
+			       "npn pool-conn-name redir resolvers sni socks4 source track usesrc "
+			       "verifyhost") ||
+	       span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"));
+}
+
+/* Of two keywords about the same thing the later one counts. */
+static void read_server_words(struct server *s, struct span rest)
+{
+	struct span word;
+
+	while (cut_word(&rest, &word)) {
+		struct span *value = is_one_of(word, "weight")     ? &s->weight
+				     : is_one_of(word, "id")       ? &s->id
+				     : is_one_of(word, "hash-key") ? &s->hash_key
+								   : NULL;
+
+		if (value != NULL || has_free_value(word))
+			(void)cut_word(&rest, value != NULL ? value : &word); /* haproxy needs it */
+		else if (is_one_of(word, "disabled enabled"))
+			s->is_disabled = is_one_of(word, "disabled");
+		else if (is_one_of(word, "backup no-backup"))
+			s->is_backup = is_one_of(word, "backup");
+	}
+}
+
+/* server NAME ADDRESS [KEYWORD...]; a backup still has its number. */
+static void add_server(struct reader *r, struct span keyword, struct span rest)
+{
+	struct sections *m = r->sections;
+	struct server s = r->now.server;
+	struct span name, address;
+
+	if (!cut_word(&rest, &name) || !cut_word(&rest, &address)) {
+		sections_add_unread(m, keyword);
+		return;
+	}
+	read_server_words(&s, rest);
+	if (s.hash_key.len > 0 && !is_one_of(s.hash_key, "id"))
+		sections_refuse(m, s.hash_key, "only hash-key id is known here");
+	sections_begin_node(m, address);
+	if (s.weight.len > 0)
+		sections_add_fact(m, "weight", s.weight);
+	if (s.id.len > 0)
+		sections_add_fact(m, "id", s.id);
+	if (s.is_disabled || s.is_backup)
+		sections_add_fact(m, "state", span_str(s.is_disabled ? "down" : "backup"));
+	buf_add_char(&m->nodes, '\n');
+}
+
+bool haproxy_is_hashing(struct span balance)
+{
+	struct span word;
+
+	return cut_word(&balance, &word) && is_one_of(span_of(word.data, span_find(word, '(')),
+						      "hash hdr rdp-cookie source uri url_param");
+}
+
+/* hash-type METHOD [FUNCTION [avalanche]] replaces all three. */
+static void read_hash_type(struct settings *s, struct span rest)
+{
+	struct span word;
+
+	s->is_consistent = cut_word(&rest, &word) && is_one_of(word, "consistent");
+	if (!cut_word(&rest, &s->function))
+		s->function = span_of(NULL, 0);
+	s->is_avalanched = cut_word(&rest, &word);
+}
+
+static void read_balance(struct settings *s, struct span rest)
+{
+	s->is_hashing = haproxy_is_hashing(rest);
+	s->balance = span_trim(span_of(rest.data, span_find(rest, '#')));
+}
+
+/* Record what haproxy hashes, and refuse a method that transforms the key. */
+static void set_key(struct sections *m, struct span balance)
+{
+	struct span rest = balance, method, word;
+
+	if (balance_parse(balance, &m->balance) || !cut_word(&rest, &method))
+		return;
+	m->key = balance;
+	if (is_one_of(method, "source uri"))
+		sections_refuse(m, balance, "an option of balance is not understood");
+	while (cut_word(&rest, &word))
+		if (is_one_of(word, "use_domain_only"))
+			sections_refuse(m, balance, "use_domain_only is not supported");
+		else if (is_one_of(method, "hash") && is_one_of(word, "src dst"))
+			sections_refuse(m, balance,
+					"an address is hashed in binary form, which only "
+					"balance source is supported for");
+}
+
+static void read_setting(struct settings *s, struct span keyword, struct span rest)
+{
+	struct span word;
+
+	if (is_one_of(keyword, "default-server"))
+		read_server_words(&s->server, rest);
+	else if (is_one_of(keyword, "balance"))
+		read_balance(s, rest);
+	else if (is_one_of(keyword, "hash-type"))
+		read_hash_type(s, rest);
+	else if (is_one_of(keyword, "hash-balance-factor") && cut_word(&rest, &word))
+		s->factor = is_one_of(word, "0") ? span_of(NULL, 0) : keyword;
+	else if (is_one_of(keyword, "use-server"))
+		s->use_server = keyword;
+	else if (is_one_of(keyword, "server-template .if .elif .else") && s->unread.data == NULL)
+		s->unread = keyword;
+}
+
+/* Whether the arguments of "bind" describe an IPv6 socket that accepts IPv4 clients too. */
+static bool is_dual_stack(struct span rest)
+{
+	struct span addresses, word;
+
+	if (!cut_word(&rest, &addresses))
+		return false;
+	while (cut_word(&rest, &word))
+		if (is_one_of(word, "v6only"))
+			return false;
+	while (span_cut(&addresses, ',', &word))
+		if (span_starts(word, SPAN_LITERAL(":::")) ||
+		    span_starts(word, SPAN_LITERAL("[::]")) ||
+		    span_starts(word, SPAN_LITERAL("ipv6@")))
+			return true;
+	return false;
+}
+
+/* Record a line, in a frontend or a backend, that can change a key before it is hashed. */
+static void read_key_change(struct reader *r, struct span keyword, struct span rest)
+{
+	struct span action;
+
+	if (is_one_of(keyword, "bind"))
+		r->has_dual_stack |= is_dual_stack(rest);
+	else if (is_one_of(keyword, "http-request") && cut_word(&rest, &action))
+		r->has_uri_rewrite |= is_one_of(action, "normalize-uri replace-path replace-pathq "
+							"replace-uri set-path set-pathq set-query "
+							"set-uri");
+}
+
+static void end_section(struct reader *r)
+{
+	struct sections *m = r->sections;
+	const struct settings *s = &r->now;
+
+	if (r->is_in_defaults) {
+		r->defaults = mem_room(r->defaults, r->count, &r->cap, sizeof(r->defaults[0]));
+		r->defaults[r->count++] = *s;
+	}
+	/* Where lines are missing, the section may hash although it does not say so. */
+	if (s->is_consistent && (s->is_hashing || s->unread.data != NULL))
+		m->layout = SPAN_LITERAL("haproxy");
+	if (s->is_hashing)
+		set_key(m, s->balance);
+	m->hash = s->function;
+	m->is_avalanched = s->is_avalanched;
+	if (s->unread.data != NULL)
+		sections_add_unread(m, s->unread);
+	if (s->factor.data != NULL)
+		sections_refuse(m, s->factor,
+				"keys move with the load, as with map --cap; import a copy "
+				"without this line");
+	if (s->use_server.data != NULL)
+		sections_refuse(m, s->use_server,
+				"this rule overrides the hash; import a copy without this line");
+	sections_end(m);
+}
+
+/* defaults [NAME] [from NAME], backend NAME [from NAME], or another kind. */
+static void begin_section(struct reader *r, struct span kind, struct span rest)
+{
+	bool is_backend = is_one_of(kind, "backend listen");
+	struct span words[3];
+	size_t count = 0;
+
+	while (count < 3 && cut_word(&rest, &words[count]))
+		count++;
+	r->is_in_defaults = is_one_of(kind, "defaults");
+	r->now = is_backend && r->count > 0 ? r->defaults[r->count - 1]
+					    : (struct settings){ .is_hashing = false };
+	if (count >= 2 && is_one_of(words[count - 2], "from")) {
+		const uint64_t *place = map_find(&r->places, words[count - 1]);
+
+		r->now = place != NULL ? r->defaults[*place] : (struct settings){ .unread = kind };
+		count -= 2;
+	}
+	if (is_backend && count > 0)
+		sections_begin(r->sections, words[0]);
+	if (r->is_in_defaults && count > 0)
+		(void)map_add(&r->places, words[0], r->count); /* "from" needs a unique name */
+}
+
+void haproxy_read(struct sections *m, struct span text)
+{
+	struct reader r = { .sections = m };
+	struct span line, word;
+
+	map_init(&r.places, 0);
+	while (span_cut(&text, '\n', &line)) {
+		if (!cut_word(&line, &word))
+			continue;
+		if (is_one_of(word, "global defaults frontend backend listen userlist peers "
+				    "resolvers mailers cache program ring http-errors fcgi-app "
+				    "log-forward crt-store")) {
+			end_section(&r);
+			begin_section(&r, word, line);
+		} else if (is_one_of(word, "server")) {
+			add_server(&r, word, line);
+		} else {
+			read_setting(&r.now, word, line);
+			read_key_change(&r, word, line);
+		}
+	}
+	end_section(&r);
+	if (m->taken_balance.method == BALANCE_SOURCE && r.has_dual_stack)
+		m->warning = "haproxy hashes an IPv4 client of a dual-stack bind line as "
+			     "::ffff:A.B.C.D; give hashring such addresses in that form";
+	if (m->taken_balance.method == BALANCE_URI && r.has_uri_rewrite)
+		m->warning = "haproxy hashes a URI after http-request rules have rewritten it; "
+			     "give hashring the rewritten URI";
+	map_release(&r.places);
+	mem_free(r.defaults);
+}

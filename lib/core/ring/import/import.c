@@ -1,0 +1,371 @@
+/*
+ * Each format is read section by section (core/ring/import/sections).
+ */
+#include "core/ring/import/import.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "collections/map.h"
+#include "core/ring/import/haproxy_conf.h"
+#include "core/ring/import/nginx_conf.h"
+#include "core/ring/import/nodetool.h"
+#include "core/ring/import/sections.h"
+#include "core/ring/spec.h"
+
+#include "base/banned.h"
+
+const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "redis",
+					  "cassandra", "ketama",  NULL };
+
+/* server ADDRESS [weight=N] [down] [backup] ...; A backup is not in the ring. */
+static void add_nginx_server(struct sections *m, const struct span *words, size_t count)
+{
+	for (size_t i = 1; i < count; i++) {
+		if (span_equal(words[i], SPAN_LITERAL("backup")))
+			return;
+		if (span_find(words[i], '\n') < words[i].len)
+			sections_add_unread(m, words[0]);
+	}
+	sections_begin_node(m, words[1]);
+	for (size_t i = 2; i < count; i++) {
+		if (span_starts(words[i], SPAN_LITERAL("weight=")))
+			sections_add_fact(m, "weight", span_from(words[i], 7));
+		else if (span_equal(words[i], SPAN_LITERAL("down")))
+			sections_add_fact(m, "state", words[i]);
+	}
+	buf_add_char(&m->nodes, '\n');
+}
+
+/* Of several methods in an upstream, nginx takes the last. */
+static bool is_other_nginx_method(struct span word)
+{
+	return span_equal(word, SPAN_LITERAL("least_conn")) ||
+	       span_equal(word, SPAN_LITERAL("least_time")) ||
+	       span_equal(word, SPAN_LITERAL("ip_hash")) ||
+	       span_equal(word, SPAN_LITERAL("random"));
+}
+
+/* hash KEY [consistent]; */
+static void set_nginx_hash(struct sections *m, const struct nginx_directive *d)
+{
+	const struct span binary = SPAN_LITERAL("binary_remote_addr");
+
+	m->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
+	m->key = d->words[1];
+	if (memmem(m->key.data, m->key.len, binary.data, binary.len) != NULL)
+		sections_refuse(m, m->key, "a binary key cannot be given as a line of text");
+}
+
+static void read_nginx(struct sections *m, struct span text)
+{
+	struct nginx_directive d;
+
+	while (nginx_cut_directive(&text, &d)) {
+		bool is_line = d.end == ';' && d.count >= 2;
+
+		if (d.has_more_words)
+			sections_add_unread(m, d.words[0]);
+		if (d.end == '}' && m->section.data != NULL)
+			sections_end(m);
+		else if (d.end == '{' && d.count == 2 &&
+			 span_equal(d.words[0], SPAN_LITERAL("upstream")))
+			sections_begin(m, d.words[1]);
+		else if (is_line && m->section.data != NULL &&
+			 span_equal(d.words[0], SPAN_LITERAL("server")))
+			add_nginx_server(m, d.words, d.count);
+		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("include")))
+			sections_add_unread(m, d.words[0]);
+		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("hash")))
+			set_nginx_hash(m, &d);
+		else if (d.end == ';' && d.count > 0 && is_other_nginx_method(d.words[0]))
+			m->layout = span_of(NULL, 0);
+	}
+}
+
+/* A value of YAML without its quotes. */
+static struct span yaml_value(struct span value)
+{
+	value = span_trim(value);
+	if (value.len >= 2 && (value.data[0] == '"' || value.data[0] == '\'') &&
+	    value.data[value.len - 1] == value.data[0])
+		return span_of(value.data + 1, value.len - 2);
+	return value;
+}
+
+/* - HOST:PORT:WEIGHT [NAME] */
+static void add_twemproxy_server(struct sections *m, struct span value)
+{
+	struct span server, name;
+	size_t colon;
+
+	if (!span_word(&value, &server))
+		return;
+	for (colon = server.len; colon > 0 && server.data[colon - 1] != ':';)
+		colon--;
+	sections_begin_node(m, span_of(server.data, colon > 0 ? colon - 1 : 0));
+	sections_add_fact(m, "weight", span_from(server, colon));
+	if (span_word(&value, &name))
+		sections_add_fact(m, "name", name);
+	buf_add_char(&m->nodes, '\n');
+}
+
+static void read_twemproxy(struct sections *m, struct span text)
+{
+	struct span line, key;
+
+	while (span_cut(&text, '\n', &line)) {
+		bool is_pool;
+
+		line = ring_spec_without_comment(line);
+		is_pool = line.len > 0 && (unsigned char)line.data[0] > ' ' && line.data[0] != '-';
+		line = span_trim(line);
+		if (line.len == 0)
+			continue;
+		if (line.data[0] == '-') {
+			add_twemproxy_server(m, yaml_value(span_from(line, 1)));
+			continue;
+		}
+		(void)span_cut(&line, ':', &key); /* the line is not empty */
+		if (is_pool) {
+			sections_end(m);
+			sections_begin(m, key);
+			m->layout = SPAN_LITERAL("twemproxy");
+		} else if (span_equal(key, SPAN_LITERAL("hash"))) {
+			m->hash = yaml_value(line);
+		} else if (span_equal(key, SPAN_LITERAL("hash_tag"))) {
+			m->tag = yaml_value(line);
+		} else if (span_equal(key, SPAN_LITERAL("distribution")) &&
+			   !span_equal(yaml_value(line), SPAN_LITERAL("ketama"))) {
+			m->layout = span_of(NULL, 0); /* ketama is the default */
+		}
+	}
+	sections_end(m);
+}
+
+/* Whether the flags of a redis node, as in "myself,master,fail?", have this one. */
+static bool has_flag(struct span flags, struct span wanted)
+{
+	struct span flag;
+
+	while (span_cut(&flags, ',', &flag))
+		if (span_equal(flag, wanted))
+			return true;
+	return false;
+}
+
+/*
+ * ID ADDRESS@PORT FLAGS MASTER PING PONG EPOCH LINK SLOTS...
+ * A slot that is on its way, [SLOT->-ID], is listed with its owner too. A master that fails has its
+ * slots until a replica takes them over; without any, it is only remembered.
+ */
+static void read_redis(struct sections *m, struct span text)
+{
+	struct span line, words[8], slots;
+
+	sections_begin(m, SPAN_LITERAL("cluster"));
+	while (span_cut(&text, '\n', &line)) {
+		size_t count = 0;
+		bool is_first = true;
+
+		line = span_trim(line);
+		while (count < 8 && span_word(&line, &words[count]))
+			count++;
+		if (count < 8 || !has_flag(words[2], SPAN_LITERAL("master")) ||
+		    (span_trim(line).len == 0 && has_flag(words[2], SPAN_LITERAL("fail"))))
+			continue;
+		m->layout = SPAN_LITERAL("redis");
+		sections_begin_node(m, span_of(words[1].data, span_find(words[1], '@')));
+		for (; span_word(&line, &slots); is_first = false) {
+			if (slots.data[0] == '[')
+				continue;
+			buf_add_str(&m->nodes, is_first ? " slots=" : ",");
+			buf_add(&m->nodes, slots);
+		}
+		buf_add_char(&m->nodes, '\n');
+	}
+	sections_end(m);
+}
+
+/* A node of Cassandra and its tokens so far, separated by commas. */
+struct owner {
+	struct span address, rack;
+	struct buf tokens;
+};
+
+struct owners {
+	struct map places; /* in items, by address */
+	struct owner *items;
+	size_t count, cap;
+};
+
+static void add_token(struct owners *o, const struct nodetool_line *line)
+{
+	uint64_t *place = map_find(&o->places, line->address);
+	struct owner *owner;
+
+	if (place == NULL) {
+		(void)map_add(&o->places, line->address, o->count);
+		o->items = mem_room(o->items, o->count, &o->cap, sizeof(o->items[0]));
+		o->items[o->count++] = (struct owner){ .address = line->address,
+						       .rack = line->rack,
+						       .tokens = BUF_INIT(LIMIT_CONFIG_BYTES) };
+	}
+	owner = &o->items[place == NULL ? o->count - 1 : *place];
+	if (owner->tokens.size > 0)
+		buf_add_char(&owner->tokens, ',');
+	buf_add(&owner->tokens, line->token);
+}
+
+/* Writes the nodes of the datacenter that ends here, if there are any. */
+static void end_datacenter(struct sections *m, struct owners *o)
+{
+	if (o->count > 0 || m->fault.at != NULL)
+		m->layout = SPAN_LITERAL("cassandra");
+	for (size_t i = 0; i < o->count; i++) {
+		struct owner *owner = &o->items[i];
+
+		sections_begin_node(m, owner->address);
+		buf_add_str(&m->nodes, " zone=");
+		for (size_t k = 0; k < owner->rack.len; k++)
+			buf_add_char(&m->nodes,
+				     owner->rack.data[k] == ' ' ? '_' : owner->rack.data[k]);
+		sections_add_fact(m, "tokens", buf_span(&owner->tokens));
+		buf_add_char(&m->nodes, '\n');
+		buf_release(&owner->tokens);
+	}
+	o->count = 0;
+	map_release(&o->places);
+	map_init(&o->places, 0);
+	sections_end(m);
+}
+
+/*
+ * Below "Datacenter: NAME" a line for each token, which begins with the address of its node. A node
+ * that is down keeps its tokens; one that is joining has none yet.
+ */
+static void read_cassandra(struct sections *m, struct span text)
+{
+	struct owners owners = { .count = 0 };
+	struct nodetool_line owner;
+	struct span line, word;
+
+	map_init(&owners.places, 0);
+	while (span_cut(&text, '\n', &line)) {
+		int r = nodetool_read_line(line, &owner);
+
+		if (r < 0)
+			sections_add_unread(m, owner.address);
+		else if (r > 0 && !span_equal(owner.state, SPAN_LITERAL("Joining")))
+			add_token(&owners, &owner);
+		if (r != 0 || !span_word(&line, &word) ||
+		    !span_equal(word, SPAN_LITERAL("Datacenter:")))
+			continue;
+		end_datacenter(m, &owners);
+		sections_begin(m, span_trim(line));
+	}
+	end_datacenter(m, &owners);
+	map_release(&owners.places);
+	mem_free(owners.items);
+}
+
+/* The list is a ring as it is, and only lacks its layout. */
+static int read_ketama(struct sections *m, struct span text, struct err *err)
+{
+	struct ring_spec spec;
+	int r = ring_spec_parse(&spec, text, RING_LAYOUT_KETAMA, err);
+
+	if (r < 0)
+		return r;
+	sections_begin(m, SPAN_LITERAL("servers"));
+	m->layout = SPAN_LITERAL("ketama");
+	for (uint32_t i = 0; i < spec.node_count; i++)
+		buf_addf(&m->nodes, "node %s weight=%u\n", spec.nodes[i].address,
+			 spec.nodes[i].weight);
+	sections_end(m);
+	ring_spec_release(&spec);
+	return 0;
+}
+
+/* Says why there is not one section. */
+static int refuse_sections(const struct sections *m, enum ring_import_format format,
+			   struct err *err)
+{
+	static const char *const kinds[][2] = {
+		{ "upstream", " with a hash directive" },
+		{ "backend", " with hash-type consistent and a balance that hashes" },
+		{ "pool", " with distribution: ketama" },
+		{ "master", " as 'redis-cli cluster nodes' prints them" },
+		{ "datacenter", " with tokens as 'nodetool ring' prints them" },
+		{ "section", " in a list of servers" }
+	};
+	int len = (int)(m->wanted.len > 200 ? 200 : m->wanted.len);
+
+	return err_set(err, -EBADMSG, "%s %s%s%.*s%s%s", m->found == 0 ? "no" : "more than one",
+		       kinds[format][0], len > 0 ? " " : "", len, len > 0 ? m->wanted.data : "",
+		       kinds[format][1],
+		       m->found > 0 && len == 0 ? ": name one with --section" : "");
+}
+
+/* Names the line of the fault. */
+static int refuse_line(struct span text, struct sections_fault fault, struct err *err)
+{
+	struct span line = span_of(NULL, 0);
+	unsigned number = 1;
+
+	while (span_cut(&text, '\n', &line) && line.data + line.len < fault.at)
+		number++;
+	line = span_trim(line);
+	return err_set(err, -EBADMSG, "line %u: %s: %.*s", number, fault.why,
+		       (int)(line.len > 100 ? 100 : line.len), line.data);
+}
+
+int ring_import(enum ring_import_format format, struct span text,
+		struct ring_import_section *section, struct buf *to, struct err *err)
+{
+	struct sections m = { .wanted = section->name,
+			      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
+			      .to = to };
+	struct ring_spec spec;
+	int r = 0;
+
+	switch (format) {
+	case RING_IMPORT_NGINX:
+		read_nginx(&m, text);
+		break;
+	case RING_IMPORT_HAPROXY:
+		haproxy_read(&m, text);
+		break;
+	case RING_IMPORT_TWEMPROXY:
+		read_twemproxy(&m, text);
+		break;
+	case RING_IMPORT_REDIS:
+		read_redis(&m, text);
+		break;
+	case RING_IMPORT_CASSANDRA:
+		read_cassandra(&m, text);
+		break;
+	case RING_IMPORT_KETAMA:
+		r = read_ketama(&m, text, err);
+		break;
+	}
+	buf_release(&m.nodes);
+	if (r < 0)
+		return r;
+	if (m.found != 1)
+		return refuse_sections(&m, format, err);
+	if (m.refused.at != NULL)
+		return refuse_line(text, m.refused, err);
+	if (m.error < 0 || buf_error(to) < 0)
+		return err_set(err, -EBADMSG, "too large");
+	r = ring_spec_parse(&spec, buf_span(to), -1, err);
+	if (r < 0)
+		return err_wrap(err, r, "what it makes is no ring");
+	ring_spec_release(&spec);
+	*section = (struct ring_import_section){
+		.name = m.taken, .key = m.taken_key, .warning = m.warning, .skipped = m.count - 1
+	};
+	return 0;
+}

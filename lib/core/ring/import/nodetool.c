@@ -1,0 +1,58 @@
+/*
+ * ADDRESS RACK STATUS STATE LOAD OWNS TOKEN. The status and the state are what a line is known by:
+ * a rack may have blanks, and one of 12 characters or more has none behind it.
+ */
+#include "core/ring/import/nodetool.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+static bool is_state(struct span word)
+{
+	return span_equal(word, SPAN_LITERAL("Normal")) ||
+	       span_equal(word, SPAN_LITERAL("Joining")) ||
+	       span_equal(word, SPAN_LITERAL("Leaving")) ||
+	       span_equal(word, SPAN_LITERAL("Moving"));
+}
+
+/* The rack is what stands before the status. False where there is no status. */
+static bool cut_status(struct span text, struct span *rack_out)
+{
+	static const char *const names[] = { "Up", "Down", "?" };
+
+	text = span_trim(text);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (span_ends(text, span_str(names[i]))) {
+			*rack_out = span_trim(span_of(text.data, text.len - strlen(names[i])));
+			return true;
+		}
+	return false;
+}
+
+/* An IP address or a host name with dots; not "Warning:" or a token. */
+static bool is_address(struct span word)
+{
+	return span_find(word, '.') + 1 < word.len || span_find(word, ':') + 1 < word.len;
+}
+
+int nodetool_read_line(struct span line, struct nodetool_line *out)
+{
+	struct span rest;
+
+	if (!span_word(&line, &out->address))
+		return 0;
+	rest = line;
+	while (span_word(&rest, &out->state)) {
+		size_t before = (size_t)(out->state.data - line.data);
+
+		if (!is_state(out->state) || !cut_status(span_of(line.data, before), &out->rack))
+			continue;
+		out->token = out->state;
+		while (span_word(&rest, &out->token))
+			;
+		return 1;
+	}
+	return is_address(out->address) ? -EBADMSG : 0;
+}

@@ -1,0 +1,142 @@
+/*
+ * The spelling of the manifest comes first: a file may really be called so.
+ */
+#include "integrity/manifest/entry_name.h"
+
+#include <fnmatch.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "base/redact.h"
+
+#include "base/banned.h"
+
+static void add_other_name(struct buf *out, struct span name, char separator)
+{
+	static const struct {
+		const char *code;
+		char byte;
+	} codes[] = { { "%0A", '\n' }, { "%0D", '\r' }, { "%25", '%' } };
+
+	while (name.len > 0) {
+		char byte = name.data[0] == separator ? '/' : name.data[0];
+		size_t length = 1;
+
+		for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]) && name.len >= 3; i++)
+			if (strncasecmp(name.data, codes[i].code, 3) == 0) {
+				byte = codes[i].byte;
+				length = 3;
+			}
+		buf_add_char(out, byte);
+		name = span_from(name, length);
+	}
+}
+
+bool entry_name_is_of_bagit(const char *manifest)
+{
+	char *folder, *declaration;
+	bool is_there;
+
+	if (fnmatch("?(tag)manifest-*.txt", path_name(manifest), FNM_EXTMATCH) != 0)
+		return false;
+	folder = path_dir(manifest);
+	declaration = path_join(span_str(folder), SPAN_LITERAL("bagit.txt"));
+	is_there = access(declaration, F_OK) == 0;
+	mem_free(declaration);
+	mem_free(folder);
+	return is_there;
+}
+
+struct span entry_name_of_bagit(struct span name, struct buf *other)
+{
+	buf_reset(other);
+	add_other_name(other, name, '/');
+	return buf_span(other);
+}
+
+struct span entry_name_on_disk(struct span name, bool is_of_bagit, struct buf *other)
+{
+	struct stat st;
+
+	if (memchr(name.data, '\\', name.len) == NULL && memchr(name.data, '%', name.len) == NULL)
+		return name;
+	if (is_of_bagit && entry_name_of_bagit(name, other).len > 0 && lstat(other->data, &st) == 0)
+		return buf_span(other);
+	buf_reset(other);
+	buf_add(other, name);
+	if (buf_error(other) < 0 || lstat(other->data, &st) == 0)
+		return name;
+	buf_reset(other);
+	add_other_name(other, name, '\\');
+	return lstat(other->data, &st) == 0 ? buf_span(other) : name;
+}
+
+struct span entry_name_plain(struct span name)
+{
+	while (span_starts(name, SPAN_LITERAL("./")))
+		name = span_from(name, 2);
+	return name;
+}
+
+struct span entry_name_last_part(struct span name)
+{
+	const char *slash = memrchr(name.data, '/', name.len);
+
+	if (span_ends(name, SPAN_LITERAL("/-")))
+		return SPAN_LITERAL("./-"); /* and not standard input */
+	return slash == NULL ? name : span_from(name, (size_t)(slash - name.data) + 1);
+}
+
+struct span entry_name_of_subject(const char *manifest)
+{
+	struct span name = span_str(path_name(manifest));
+	const char *dot = memrchr(name.data, '.', name.len);
+
+	return span_of(name.data, dot == NULL ? 0 : (size_t)(dot - name.data));
+}
+
+char *entry_name_redacted(const char *url)
+{
+	char *copy = mem_copy(url, strlen(url));
+
+	redact_urls(copy);
+	return copy;
+}
+
+static struct span strip_base(const char *base, struct span name)
+{
+	struct span folder = span_str(base == NULL ? "" : base);
+
+	while (span_ends(folder, SPAN_LITERAL("/")))
+		folder.len--;
+	if (folder.len == 0 || !span_starts(name, folder) || name.len == folder.len ||
+	    name.data[folder.len] != '/')
+		return name;
+	return span_from(name, folder.len + 1);
+}
+
+struct span entry_name_below(const char *base, struct span name)
+{
+	struct span below = strip_base(base, name);
+	char *redacted;
+
+	if (below.len < name.len || base == NULL || strchr(base, '@') == NULL)
+		return below;
+	redacted = entry_name_redacted(base); /* as sum writes it */
+	below = strip_base(redacted, name);
+	mem_free(redacted);
+	return below;
+}
+
+bool entry_name_hides_path(struct span address)
+{
+	for (size_t at = 0; at + 3 <= address.len; at++)
+		if (strncasecmp(address.data + at, "%2e", 3) == 0 ||
+		    strncasecmp(address.data + at, "%2f", 3) == 0)
+			return true;
+	return false;
+}

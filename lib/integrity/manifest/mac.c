@@ -1,0 +1,120 @@
+/*
+ * The line covers names and order too, so none can be swapped, left out or cut off. An old manifest
+ * that was right once is still right: only its date tells.
+ */
+#include "integrity/manifest/mac.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/digest/digest.h"
+#include "codec/digest/hmac.h"
+#include "codec/hex.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	PREFIX_BYTES = sizeof(MAC_LINE) - 1,
+	LINE_BYTES = PREFIX_BYTES + 2 * HMAC_BYTES + 1, /* with its end */
+};
+
+enum exit_code mac_read_key(const char *path, struct buf *key)
+{
+	struct err err;
+	int r = path == NULL ? 0 : key_file_read(path, KEY_FILE_BYTES_MIN, key, &err);
+
+	if (r < 0)
+		log_error("--hmac: %s", err.text);
+	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
+bool mac_accepts(uint32_t algs)
+{
+	static const uint32_t strong = 1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 |
+				       1u << DIGEST_SHA224 | 1u << DIGEST_SHA384 |
+				       1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3;
+
+	if ((algs & strong) == 0)
+		log_error("--hmac: a file can be changed and keep such a checksum: take -a sha256");
+	return (algs & strong) != 0;
+}
+
+void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac)
+{
+	if (is_signed)
+		log_warning("%s: its signature was not checked (gpg and signify do that)",
+			    manifest);
+	if (has_mac)
+		log_warning("%s: its HMAC was not checked (--hmac KEYFILE does that)", manifest);
+}
+
+/* The HMAC of the first `size` bytes. */
+static int compute(int fd, uint64_t size, struct span key, uint8_t mac[static HMAC_BYTES])
+{
+	struct hmac *h = hmac_new(key);
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	int64_t n = 1;
+
+	for (uint64_t at = 0; at < size && n > 0; at += (uint64_t)n) {
+		uint64_t left = size - at;
+
+		n = fd_read_at(fd, block, left < LIMIT_BLOCK_BYTES ? left : LIMIT_BLOCK_BYTES, at);
+		if (n > 0)
+			hmac_add(h, span_of(block, (size_t)n));
+	}
+	hmac_end(h, mac);
+	hmac_free(h);
+	mem_free(block);
+	return n < 0 ? (int)n : n == 0 ? -EIO : 0;
+}
+
+int mac_append(int fd, struct span key, bool is_zero, struct err *err)
+{
+	char line[LINE_BYTES];
+	uint8_t mac[HMAC_BYTES];
+	struct stat st;
+	int r = fstat(fd, &st) < 0 ? -errno : compute(fd, (uint64_t)st.st_size, key, mac);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	memcpy(line, MAC_LINE, PREFIX_BYTES);
+	hex_encode(span_of(mac, sizeof(mac)), line + PREFIX_BYTES);
+	line[LINE_BYTES - 1] = is_zero ? '\0' : '\n';
+	r = fd_write_at(fd, span_of(line, sizeof(line)), (uint64_t)st.st_size);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* The same, and -ENODATA where there is no such line. */
+static int compare(int fd, struct span key)
+{
+	uint8_t mac[HMAC_BYTES], said[HMAC_BYTES];
+	char line[LINE_BYTES];
+	struct stat st;
+	uint64_t size = fstat(fd, &st) < 0 ? 0 : (uint64_t)st.st_size;
+	int64_t n = size < LINE_BYTES ? 0 : fd_read_at(fd, line, LINE_BYTES, size - LINE_BYTES);
+	int r;
+
+	if (n < 0)
+		return (int)n;
+	if (n < LINE_BYTES || memcmp(line, MAC_LINE, PREFIX_BYTES) != 0 ||
+	    hex_decode(span_of(line + PREFIX_BYTES, 2 * HMAC_BYTES), said) < 0)
+		return -ENODATA;
+	r = compute(fd, size - LINE_BYTES, key, mac);
+	return r < 0 ? r : hmac_equal(mac, said, HMAC_BYTES) ? 0 : -EKEYREJECTED;
+}
+
+int mac_verify(int fd, struct span key, struct err *err)
+{
+	int r = compare(fd, key);
+
+	if (r == -ENODATA)
+		return err_set(err, -EKEYREJECTED, "not used: it has no HMAC at its end");
+	if (r == -EKEYREJECTED)
+		return err_set(err, r, "not used: it was changed, or made with another key");
+	return r < 0 ? err_set_errno(err, r) : 0;
+}

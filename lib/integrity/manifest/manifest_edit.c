@@ -1,0 +1,385 @@
+/*
+ * Stamps stand for whole lines, so it does not matter which of the two files was replaced when the
+ * process or the power went: those of another manifest, older or newer, are at worst of no use.
+ */
+#include "integrity/manifest/manifest_edit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/manifest/manifest_file.h"
+#include "integrity/manifest/path_aliases.h"
+#include "integrity/scan/sidecars.h"
+#include "net/http/download.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+enum exit_code lines_open(struct lines *l, const char *manifest, const char *state,
+			  const char *hmac)
+{
+	*l = (struct lines){ .name = manifest,
+			     .is_of_bagit = entry_name_is_of_bagit(manifest),
+			     .path = own_files_path(manifest, ""),
+			     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
+	l->state = state == NULL ? own_files_path(manifest, OWN_UPDATE_STATE)
+				 : own_files_path(state, "");
+	l->style = l->is_of_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
+	l->is_there = stat(l->path, &l->before) == 0;
+	if (strcmp(manifest, "-") == 0 || (!l->is_there && download_is_url(manifest))) {
+		log_error("%s: cannot be updated: the manifest must be a file on this host",
+			  manifest);
+		return EXIT_USAGE;
+	}
+	if (state != NULL && own_files_are_same(state, manifest)) {
+		log_error("--state: %s is the manifest itself", state);
+		return EXIT_USAGE;
+	}
+	if (state != NULL && !own_files_may_hold_state(state, STAMPS_HEAD))
+		return EXIT_USAGE;
+	return mac_read_key(hmac, &l->key);
+}
+
+void lines_release(struct lines *l)
+{
+	key_table_release(&l->names);
+	mem_free(l->firsts);
+	buf_release(&l->key);
+	arena_release(&l->arena);
+	mem_free(l->items);
+	mem_free(l->path);
+	mem_free(l->state);
+}
+
+struct line_of_file *lines_add(struct lines *l, struct span text)
+{
+	struct line_of_file *line;
+
+	l->items = mem_room(l->items, l->count, &l->cap, sizeof(l->items[0]));
+	line = &l->items[l->count];
+	*line = (struct line_of_file){ .text = span_of(arena_copy(&l->arena, text), text.len),
+				       .first = l->count };
+	l->count++;
+	return line;
+}
+
+static struct span name_at(const void *lines, size_t place)
+{
+	const struct lines *l = lines;
+
+	return path_plain(l->items[l->firsts[place]].name);
+}
+
+bool lines_has_name(const struct lines *l, struct span name)
+{
+	return key_table_find(&l->names, name_at, l, name) != KEY_TABLE_NONE;
+}
+
+/* The index of the first line with this name, which is `index` where there was none. */
+static size_t first_with(struct lines *l, struct span name, size_t index)
+{
+	size_t count = l->names.count;
+
+	if (!key_table_add(&l->names, name_at, l, name))
+		return l->firsts[key_table_find(&l->names, name_at, l, name)];
+	l->firsts = mem_room(l->firsts, count, &l->firsts_cap, sizeof(l->firsts[0]));
+	l->firsts[count] = index;
+	return index;
+}
+
+static enum check_wish see_record(void *context, struct span record, const struct manifest_entry *e)
+{
+	struct lines *l = context;
+	struct line_of_file *line = lines_add(l, record);
+	struct span name;
+	char *digest;
+
+	if (e == NULL) {
+		l->is_signed |= span_starts(record, SPAN_LITERAL("-----BEGIN PGP SIGN")) ||
+				span_starts(record, SPAN_LITERAL("untrusted comment: "));
+		if (span_starts(record, SPAN_LITERAL(MAC_LINE))) {
+			l->has_mac = true;
+			line->state = LINE_REMOVED; /* a new one is written */
+		}
+		return CHECK_SKIP;
+	}
+	if (e->algs == 0 || e->style == MANIFEST_HASHDEEP) {
+		if (l->code == EXIT_YES)
+			log_error("%s: lines of this form cannot be updated: "
+				  "make it anew with 'ckcheck sum'",
+				  l->name);
+		l->code = EXIT_USAGE;
+		return CHECK_SKIP;
+	}
+	line->name = span_ends(line->text, e->name) ? line->text.data + line->text.len - e->name.len
+						    : arena_copy(&l->arena, e->name);
+	digest = arena_alloc(&l->arena, e->digest_size, 1);
+	memcpy(digest, e->digest, e->digest_size);
+	line->digest = span_of(digest, e->digest_size);
+	line->algs = e->algs;
+	line->algs_else = e->algs_else;
+	line->stamp = stamps_find(&l->stamps, line->text);
+	if (!stamp_is_none(&line->stamp))
+		l->proven = l->stamps.algs; /* they are of this manifest */
+	else if (line->stamp.written_ns == 0) /* saving will change the manifest's mtime */
+		line->stamp.written_ns = stamp_of(&l->before).written_ns;
+	line->style = l->style =
+		e->style == MANIFEST_UNTAGGED && l->is_of_bagit ? MANIFEST_BAGIT : e->style;
+	l->is_zero = e->is_zero;
+	if (span_equal(e->name, SPAN_LITERAL("-"))) {
+		line->name = NULL; /* no file: it stays, as a comment does */
+		return CHECK_SKIP;
+	}
+	name = path_plain(line->name);
+	l->has_dots = name.data != line->name;
+	line->first = first_with(l, name, line->first);
+	if (line->first != l->count - 1) {
+		line->next = l->items[line->first].next;
+		l->items[line->first].next = l->count - 1;
+	}
+	return CHECK_SKIP;
+}
+
+/* For progress: no file is read for the lines. */
+static uint64_t share_of(const void *context, uint64_t bytes)
+{
+	(void)context;
+	(void)bytes;
+	return 0;
+}
+
+enum exit_code lines_read(struct lines *l, const struct check_config *config,
+			  struct opt_operands manifest, struct out *out)
+{
+	const struct check_listener listener = { .record = see_record,
+						 .share = share_of,
+						 .context = l };
+	enum exit_code code;
+	const char *recoding = NULL;
+	struct err err;
+	int r;
+
+	l->is_zero = config->is_zero != 0;
+	l->is_alg_given = config->alg >= 0;
+	if (S_ISREG(l->before.st_mode))
+		recoding = manifest_file_recoding(l->path);
+	if (recoding != NULL) {
+		log_error("%s: %s", l->name, recoding);
+		return EXIT_USAGE;
+	}
+	r = stamps_read(&l->stamps, l->state);
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot read %s: %s (--state FILE puts it elsewhere)", l->state,
+			  err.text);
+		stamps_release(&l->stamps);
+		return exit_from_errno(r);
+	}
+	l->counts = l->stamps.counts;
+	code = check_listed(config, manifest, out, &listener);
+	code = exit_worse(code, l->code);
+	stamps_release(&l->stamps);
+	if (code == EXIT_YES && l->is_signed) {
+		log_error("%s: is signed, and would not be after a change: make it anew", l->name);
+		code = EXIT_NO;
+	} else if (code == EXIT_YES && l->has_mac && l->key.size == 0) {
+		log_error("%s: has an HMAC, and needs a new one after a change: --hmac KEYFILE",
+			  l->name);
+		code = EXIT_NO;
+	}
+	return code;
+}
+
+/* Whether the manifest is the one that was read, and nobody else has written it since. */
+static bool is_as_read(const struct lines *l)
+{
+	const struct stat *old = &l->before;
+	struct stat now;
+
+	if (stat(l->path, &now) < 0)
+		return !l->is_there;
+	return l->is_there && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
+	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
+	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
+}
+
+bool lines_has(const struct lines *l, const struct line_of_file *line)
+{
+	return line->state != LINE_REMOVED && l->items[line->first].state != LINE_REMOVED;
+}
+
+/* New ones have no name here, but a stamp. */
+bool lines_has_file(const struct lines *l)
+{
+	for (size_t i = 0; i < l->count; i++) {
+		const struct line_of_file *line = &l->items[i];
+
+		if (lines_has(l, line) && (line->name != NULL || !stamp_is_none(&line->stamp)))
+			return true;
+	}
+	return false;
+}
+
+static bool are_missing_below(const struct lines *l, const char *folder)
+{
+	struct span start = path_plain(folder);
+	bool has_any = false;
+
+	while (span_ends(start, SPAN_LITERAL("/")))
+		start.len--;
+	for (size_t i = 0; i < l->count; i++) {
+		const struct line_of_file *line = &l->items[i];
+		struct span name = path_plain(line->name == NULL ? "" : line->name);
+
+		if (name.len <= start.len || !span_starts(name, start) ||
+		    (name.data[start.len] != '/' && name.data[start.len] != '\\'))
+			continue;
+		if (line->state != LINE_MISSING)
+			return false;
+		has_any = true;
+	}
+	return has_any;
+}
+
+bool lines_are_missing_below(const struct lines *l, const char *folder)
+{
+	struct spellings s;
+	bool are_missing = false;
+
+	spellings_find(&s, folder);
+	for (size_t i = 0; i < s.count; i++)
+		are_missing |= s.folders[i][0] != '\0' && are_missing_below(l, s.folders[i]);
+	return are_missing;
+}
+
+static const char *unsupported_of(const struct lines *l, const struct line_of_file *line)
+{
+	if (l->is_alg_given || line->style == MANIFEST_TAGGED || line->style == MANIFEST_OPENSSL)
+		return NULL;
+	return manifest_unsupported(span_str(path_name(l->name)), line->digest.len);
+}
+
+bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line)
+{
+	uint32_t algs = line->algs | line->algs_else;
+	bool may_be_xxh128 =
+		!l->is_alg_given && algs == 1u << DIGEST_MD5 && line->style == MANIFEST_UNTAGGED;
+
+	return ((algs & (algs - 1)) != 0 || may_be_xxh128 || unsupported_of(l, line) != NULL) &&
+	       (algs & l->proven) == 0;
+}
+
+const char *lines_unsupported(const struct lines *l)
+{
+	const char *name = NULL;
+
+	for (size_t i = 0; i < l->count && name == NULL && l->proven == 0; i++)
+		name = unsupported_of(l, &l->items[i]);
+	return name;
+}
+
+uint32_t lines_alg_of(const struct lines *l, const struct line_of_file *line)
+{
+	uint32_t algs = (line->algs | line->algs_else) & l->proven;
+
+	algs = algs != 0 ? algs : line->algs;
+	return algs & -algs;
+}
+
+uint32_t lines_settle_alg(struct lines *l, const struct line_of_file *line)
+{
+	uint32_t alg = lines_alg_of(l, line);
+
+	if (lines_is_ambiguous(l, line) &&
+	    (manifest_algs_of_name(span_str(path_name(l->name))) & alg) == 0)
+		log_warning("%s: no file fits its line: they are taken for %s (-a names another)",
+			    l->name, digest_names[__builtin_ctz(alg)]);
+	l->proven |= alg;
+	return alg;
+}
+
+static void write_lines(const struct lines *l, struct out *out)
+{
+	for (size_t i = 0; i < l->count; i++)
+		if (lines_has(l, &l->items[i])) {
+			out_add(out, l->items[i].text);
+			out_char(out, l->is_zero ? '\0' : '\n');
+		}
+}
+
+static void write_stamps(const struct lines *l, struct out *out)
+{
+	stamps_write_algs(out, l->proven);
+	stamps_write_counts(out, &l->counts);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct line_of_file *line = &l->items[i];
+
+		if (lines_has(l, line) &&
+		    (!stamp_is_none(&line->stamp) || line->stamp.written_ns != 0))
+			stamps_write(out, line->text, &line->stamp);
+	}
+}
+
+static int save_manifest(struct lines *l, struct file_replace *file, struct err *err)
+{
+	/* Keeps another update out from the question to the answer, where there can be locks. */
+	int lock = safe_path_open_locked(l->path, O_RDONLY, 0), r = 0;
+
+	if (!is_as_read(l))
+		r = err_set(err, -EAGAIN, "it was changed meanwhile; update it again");
+	else
+		r = file_replace_commit(file, err);
+	if (r == 0)
+		l->is_there = stat(l->path, &l->before) == 0;
+	(void)fd_close(lock); /* it was only read */
+	return r;
+}
+
+static int save(struct lines *l, bool is_manifest, struct err *err)
+{
+	struct file_replace file;
+	struct out out;
+	int r = file_replace_open(&file, is_manifest ? l->path : l->state, err);
+
+	if (r == 0) {
+		out_open(&out, file.fd);
+		if (is_manifest)
+			write_lines(l, &out);
+		else
+			write_stamps(l, &out);
+		r = out_finish(&out);
+		if (r < 0)
+			(void)err_set_errno(err, r);
+		else if (is_manifest && l->key.size > 0)
+			r = mac_append(file.fd, buf_span(&l->key), l->is_zero, err);
+	}
+	if (r == 0)
+		r = is_manifest ? save_manifest(l, &file, err) : file_replace_commit(&file, err);
+	file_replace_release(&file);
+	return r;
+}
+
+enum exit_code lines_save(struct lines *l)
+{
+	struct err err;
+	int r = l->is_changed ? save(l, true, &err) : 0;
+
+	if (r < 0) {
+		log_error("%s: not written: %s", l->name, err.text);
+	} else if (l->is_changed || l->is_restamped) {
+		r = save(l, false, &err);
+		if (r < 0)
+			log_error("%s: %s (--state FILE puts it elsewhere)", l->state, err.text);
+	}
+	if (r == 0)
+		l->is_changed = l->is_restamped = false;
+	return r == -EAGAIN ? EXIT_RETRY : r < 0 ? exit_not_written(r) : EXIT_YES;
+}

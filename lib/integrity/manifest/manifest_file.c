@@ -1,0 +1,296 @@
+/*
+ * What is not plain text is copied into memory as such. That is decided by the first block, since a
+ * pipe cannot be read twice.
+ */
+#include "integrity/manifest/manifest_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "codec/archive/gz.h"
+#include "codec/line.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/scan/hash_source.h"
+#include "net/http/download.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH = 256,
+	PACKED_BYTES_MAX = 256 << 20,
+	PLAIN_BYTES_MAX = 1 << 30
+};
+
+static const uint64_t verified_bytes_max = (uint64_t)4 << 30; /* held in memory */
+
+/* What is left to read of a file, as a file in memory and at its start; or an error. */
+static int copy_into_memory(int from, uint64_t size_max)
+{
+	int memory = memfd_create("manifest", MFD_CLOEXEC), r = memory < 0 ? -errno : 0;
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	uint64_t size = 0;
+	int64_t n = 1;
+
+	while (r == 0 && n > 0) {
+		n = fd_read(from, block, LIMIT_BLOCK_BYTES);
+		size += n < 0 ? 0 : (uint64_t)n;
+		if (n < 0 || size > size_max)
+			r = n < 0 ? (int)n : -EFBIG;
+		else
+			r = fd_write(memory, span_of(block, (size_t)n));
+	}
+	mem_free(block);
+	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
+		return memory;
+	(void)fd_close(memory); /* nothing is lost */
+	return r;
+}
+
+/* A manifest on a web server, once all of it is here: one that is cut off looks whole. */
+static int fetch(const char *url, struct err *err)
+{
+	struct download *download;
+	struct err why;
+	int r = download_open(&download, url, PACKED_BYTES_MAX, err), memory;
+
+	if (r < 0)
+		return r;
+	memory = copy_into_memory(download_fd(download), PACKED_BYTES_MAX);
+	r = download_close(download, &why);
+	if (r == 0 && memory >= 0)
+		return memory;
+	(void)fd_close(memory); /* nothing is lost */
+	return r < 0 ? err_set(err, r, "%s", why.text) : err_set_errno(err, memory);
+}
+
+/* The manifest that fd has, if its HMAC is right. What was verified is used, and not the file. */
+static int open_verified(int fd, struct span key, struct err *err)
+{
+	int memory = copy_into_memory(fd, verified_bytes_max);
+	int r = memory < 0 ? err_set_errno(err, memory) : mac_verify(memory, key, err);
+
+	if (r == 0)
+		return memory;
+	(void)fd_close(memory); /* nothing is lost */
+	return r;
+}
+
+int manifest_file_open(const char *path, struct span key, struct err *err)
+{
+	bool is_stdin = strcmp(path, "-") == 0;
+	int fd = is_stdin ? 0 : file_refuse_named_pipe(path, err), copy;
+
+	if (fd < 0)
+		return fd;
+	if (is_stdin)
+		log_typed_input();
+	fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
+	if (fd < 0 && download_is_url(path))
+		fd = fetch(path, err);
+	else if (fd < 0)
+		(void)err_set_errno(err, fd);
+	if (fd < 0)
+		return fd;
+	if (key.len == 0)
+		return fd;
+	copy = open_verified(fd, key, err);
+	manifest_file_close(fd);
+	return copy;
+}
+
+void manifest_file_close(int fd)
+{
+	if (fd != STDIN_FILENO)
+		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+}
+
+/* --- Manifests that are no plain text. */
+
+static bool is_packed(struct span begin)
+{
+	return span_starts(begin, SPAN_LITERAL("\x1f\x8b"));
+}
+
+const char *manifest_file_recoding(const char *path)
+{
+	char begin[2];
+	int fd = fd_open(path, O_RDONLY, 0);
+	int64_t n = fd < 0 ? 0 : fd_read_at(fd, begin, sizeof(begin), 0);
+	struct span text = span_of(begin, n < 0 ? 0 : (size_t)n);
+
+	manifest_file_close(fd);
+	if (is_packed(text))
+		return "is packed by gzip: unpack it first, with gunzip";
+	if (utf8_is_utf16(text))
+		return "is in UTF-16: convert it first, with iconv -f UTF-16 -t UTF-8";
+	return NULL;
+}
+
+static int read_rest(int fd, struct buf *all)
+{
+	int64_t n;
+
+	do {
+		char *room = buf_room(all, LIMIT_BLOCK_BYTES);
+
+		n = room == NULL ? -EMSGSIZE : fd_read(fd, room, LIMIT_BLOCK_BYTES);
+		if (n > 0)
+			buf_commit(all, (size_t)n);
+	} while (n > 0);
+	return (int)n;
+}
+
+/* The manifest as plain text, in memory and at its start; `begin` was read from fd already. */
+static int copy_plain(int fd, struct span begin, struct err *err)
+{
+	struct buf all = BUF_INIT(PACKED_BYTES_MAX), plain = BUF_INIT(PLAIN_BYTES_MAX);
+	int memory = -1, r;
+
+	buf_add(&all, begin);
+	r = read_rest(fd, &all);
+	if (r == 0 && is_packed(begin)) {
+		r = gz_unpack_all(buf_span(&all), &plain);
+		buf_release(&all);
+		all = plain;
+		plain = (struct buf)BUF_INIT(PLAIN_BYTES_MAX);
+	}
+	if (r == 0 && utf8_is_utf16(buf_span(&all))) {
+		utf8_add_utf16(&plain, buf_span(&all));
+		r = buf_error(&plain);
+		buf_release(&all);
+		all = plain;
+	}
+	if (r == 0) {
+		memory = memfd_create("manifest", MFD_CLOEXEC);
+		r = memory < 0 ? -errno : fd_write(memory, buf_span(&all));
+	}
+	buf_release(&all);
+	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
+		return memory;
+	(void)fd_close(memory); /* nothing is lost */
+	if (r == -EBADMSG)
+		return err_set(err, r, "is packed by gzip, and damaged");
+	return err_set_errno(err, r);
+}
+
+/* --- Records. */
+
+/* Whether there is nothing to read at this moment. */
+static bool is_pausing(int fd)
+{
+	struct pollfd input = { .fd = fd, .events = POLLIN };
+
+	return poll(&input, 1, 0) == 0;
+}
+
+/*
+ * Whether records end with NUL, by the first block. -z decides only where that has neither a NUL
+ * nor a newline: the user may have given it for the output alone.
+ */
+static bool has_zeros(struct span block, bool is_said)
+{
+	bool has_line = span_find(block, '\n') < block.len;
+
+	return span_find(block, '\0') < block.len || (is_said && !has_line);
+}
+
+/* Until a NUL has come, the room is full or the input ends. */
+static int64_t read_to_zero(int fd, char *room, size_t size)
+{
+	size_t used = 0;
+	int64_t n;
+
+	do {
+		n = fd_read(fd, room + used, size - used);
+		used += n < 0 ? 0 : (size_t)n;
+	} while (n > 0 && used < size && memchr(room + used - n, '\0', (size_t)n) == NULL);
+	return n < 0 ? n : (int64_t)used;
+}
+
+/* The records that are whole. -ECANCELED where no more are wanted. */
+static int hand_on(struct line *line, const struct manifest_reading *reading, bool is_end,
+		   struct err *err)
+{
+	struct span records[BATCH];
+	size_t count;
+
+	while ((count = line_batch(line, records, BATCH)) > 0) {
+		if (is_end && *reading->is_zero && span_find(records[0], '\n') < records[0].len)
+			return err_set(err, -EBADMSG, "is damaged: it has lines behind a NUL byte");
+		for (size_t i = 0; i < count; i++)
+			if (!reading->record(reading->context, records[i], line->number + i))
+				return -ECANCELED;
+	}
+	return 0;
+}
+
+/*
+ * 0 at the end, and 1 where it has to be copied first: then nothing was handed on, and *copy is the
+ * copy or an error.
+ */
+static int read_records(int fd, const struct manifest_reading *reading, int *copy, struct err *err)
+{
+	struct line line;
+	bool is_first = true;
+	int64_t n = 1;
+	int r = 0;
+
+	line_open(&line, *reading->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
+	while (n > 0 && r == 0) {
+		size_t size;
+		char *room = line_room(&line, &size);
+		struct span block;
+
+		n = room == NULL                    ? -EMSGSIZE
+		    : is_first && *reading->is_zero ? read_to_zero(fd, room, size)
+						    : fd_read(fd, room, size);
+		if (n < 0)
+			break;
+		block = span_of(room, (size_t)n);
+		if (is_first && copy != NULL && (is_packed(block) || utf8_is_utf16(block))) {
+			*copy = copy_plain(fd, block, err);
+			r = 1;
+			break;
+		}
+		if (is_first) {
+			*reading->is_zero = has_zeros(block, *reading->is_zero);
+			line.separator = *reading->is_zero ? '\0' : '\n';
+		}
+		is_first = false;
+		line_fed(&line, (size_t)n);
+		r = hand_on(&line, reading, n == 0, err);
+		if (n > 0 && r == 0 && reading->pause != NULL && is_pausing(fd))
+			reading->pause(reading->context);
+	}
+	line_release(&line);
+	if (n == -EMSGSIZE)
+		return err_set(err, (int)n, "a line is longer than %d bytes", LIMIT_RECORD_BYTES);
+	return n < 0 ? err_set_errno(err, (int)n) : r == -ECANCELED ? 0 : r;
+}
+
+int manifest_file_read(int fd, const struct manifest_reading *reading, struct err *err)
+{
+	int copy = -1, r;
+
+	if (fd != STDIN_FILENO)
+		(void)lseek(fd, 0, SEEK_SET); /* a pipe is read once */
+	r = read_records(fd, reading, &copy, err);
+	if (r <= 0)
+		return r;
+	if (copy < 0)
+		return copy;
+	r = read_records(copy, reading, NULL, err);
+	(void)fd_close(copy); /* nothing is lost */
+	return r;
+}

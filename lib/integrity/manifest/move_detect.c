@@ -1,0 +1,60 @@
+/*
+ * Files with the same digest form a list, of which the map knows the first.
+ */
+#include "integrity/manifest/move_detect.h"
+
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+void absent_init(struct absent *a)
+{
+	*a = (struct absent){ .count = 0 };
+	map_init(&a->digests, 0);
+	map_init(&a->longest, 0);
+}
+
+void absent_release(struct absent *a)
+{
+	map_release(&a->digests);
+	map_release(&a->longest);
+	mem_free(a->files);
+}
+
+void absent_add(struct absent *a, struct span digest, size_t id)
+{
+	uint64_t *first = map_find(&a->digests, digest);
+	uint64_t *longest = map_find(&a->longest, span_of(&id, sizeof(id)));
+
+	if (longest == NULL)
+		(void)map_add(&a->longest, span_of(&id, sizeof(id)), digest.len); /* it is new */
+	else if (digest.len > *longest)
+		*longest = digest.len;
+	a->files = mem_room(a->files, a->count, &a->cap, sizeof(a->files[0]));
+	a->files[a->count++] = (struct absent_file){ .id = id, .next = first == NULL ? 0 : *first };
+	if (first == NULL)
+		(void)map_add(&a->digests, digest, a->count); /* it is new */
+	else
+		*first = a->count;
+}
+
+int64_t absent_pop(struct absent *a, const struct hash_job *job)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
+		struct span digest = span_of(job->digests[id], digest_alg(id)->size);
+		uint64_t *first = (job->algs >> id & 1) == 0 ? NULL : map_find(&a->digests, digest);
+
+		while (first != NULL && *first != 0) {
+			const struct absent_file *file = &a->files[*first - 1];
+			uint64_t *longest =
+				map_find(&a->longest, span_of(&file->id, sizeof(file->id)));
+
+			*first = file->next;
+			if (*longest != digest.len)
+				continue;
+			*longest = 0;
+			return (int64_t)file->id;
+		}
+	}
+	return ABSENT_NONE;
+}

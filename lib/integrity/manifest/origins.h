@@ -1,0 +1,53 @@
+/*
+ * Finds the manifest entry of a renamed file by its metadata. A file that was both corrupted and
+ * renamed cannot be found by its checksum, and would otherwise be recorded as a new file.
+ *
+ * The candidates are the entries whose file is missing, or whose name now leads to another inode.
+ */
+#ifndef INTEGRITY_MANIFEST_ORIGINS_H
+#define INTEGRITY_MANIFEST_ORIGINS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "collections/map.h"
+#include "integrity/manifest/copy_evidence.h"
+#include "integrity/manifest/manifest_edit.h"
+
+struct origin {
+	size_t line; /* index of the entry's first line */
+	struct stamp stamp; /* as it was recorded */
+};
+
+struct origins {
+	const struct lines *lines; /* private, like the other fields */
+	struct map chains; /* key -> number of its first link; links are numbered from 1 */
+	struct origin *items;
+	struct origin_link {
+		size_t item;
+		uint64_t next;
+	} * links;
+	size_t count, cap, link_count, link_cap;
+};
+
+/* Start an empty index. `lines` must outlive it. */
+void origins_init(struct origins *o, const struct lines *lines);
+void origins_release(struct origins *o);
+
+/* Add the entry whose first line has this index. Invalidates earlier results of origins_find. */
+void origins_add(struct origins *o, size_t line);
+
+/*
+ * Return the entry that most likely describes the file at `path`, or NULL. A file matches by:
+ *
+ * - its inode and mtime;
+ * - its size and an mtime that is precise enough to be unique;
+ * - its base name and size, if the mtime is unchanged, `copies` explains it, or the entry has
+ *   failed before.
+ *
+ * If `copies` is NULL, any mtime counts as explained.
+ */
+const struct origin *origins_find(struct origins *o, const char *path, const struct stamp *now,
+				  const struct copy_evidence *copies);
+
+#endif

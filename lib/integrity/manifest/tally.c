@@ -1,0 +1,55 @@
+/*
+ * The sum stands behind thousands of verdicts, so it has the names that matter.
+ */
+#include "integrity/manifest/tally.h"
+
+#include "base/limit.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+void tally_reset(struct tally *t)
+{
+	tally_release(t);
+	*t = (struct tally){ .good = 0 };
+}
+
+void tally_release(struct tally *t)
+{
+	first_names_release(&t->bad);
+}
+
+void tally_name(struct tally *t, const char *path)
+{
+	first_names_add(&t->bad, path);
+}
+
+uint64_t tally_files(const struct tally *t)
+{
+	return t->good + t->mismatched + t->unknown + t->missing + t->unreadable + t->unstable;
+}
+
+void tally_log(const struct tally *t, const char *manifest, bool has_names)
+{
+	const struct {
+		uint64_t count;
+		const char *name;
+	} parts[] = {
+		{ t->good, "OK" },
+		{ t->mismatched, "FAILED" },
+		{ t->unknown, "UNKNOWN" },
+		{ t->missing, "MISSING" },
+		{ t->unreadable, "UNREADABLE" },
+		{ t->unstable, "UNSTABLE" },
+		{ t->malformed, "malformed lines" },
+	};
+	struct buf text = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		if (parts[i].count > 0)
+			buf_addf(&text, "%s%llu %s", text.size == 0 ? "" : ", ",
+				 (unsigned long long)parts[i].count, parts[i].name);
+	log_error("%s: %llu files: %s%s", manifest, (unsigned long long)tally_files(t), text.data,
+		  has_names && t->good > 0 ? first_names_text(&t->bad) : "");
+	buf_release(&text);
+}

@@ -1,0 +1,475 @@
+/*
+ * Checking files against manifests. Each manifest is judged by itself: one that lists nothing is
+ * malformed, because a check that checked nothing must not say yes.
+ */
+#include "integrity/manifest/verify.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "cli/row.h"
+#include "codec/manifest/manifest.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/manifest/manifest_file.h"
+#include "integrity/manifest/tally.h"
+#include "integrity/manifest/verify_count.h"
+#include "integrity/parity/raid_set.h"
+#include "integrity/parity/volumes.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scan/hash_pool.h"
+#include "net/http/download.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	LIMIT_MANIFEST_COMPLAINTS = 20 /* malformed lines that are named one by one */
+};
+
+struct check {
+	const struct check_config *config;
+	const struct check_listener *listener; /* or NULL */
+	check_set_fn *check_set; /* NULL: recovery sets are refused */
+	struct hash_pool *hash_pool;
+	struct out *out;
+	const char *manifest; /* as the user named it */
+	struct manifest_reader reader;
+	struct buf names;
+	struct buf path; /* of a name that is written otherwise on this disk */
+	struct buf key; /* of HMACs */
+	bool has_mac, is_of_bagit;
+	char *site; /* folder of a missing file whose name is an address, or NULL */
+	struct tally tally;
+	bool is_repeated; /* the listener goes through the manifest once more */
+	enum exit_code code; /* EXIT_NO_INPUT where the folder of the names is missing */
+};
+
+void check_write_row(const struct check_config *config, struct out *out, const char *verdict,
+		     const char *path, const char *from)
+{
+	struct row row;
+
+	row_open(&row, out, config->is_json ? ROW_JSON : config->is_zero ? ROW_ZERO : ROW_TSV);
+	row_text(&row, "verdict", span_str(verdict));
+	row_text(&row, "path", span_str(path));
+	if (from != NULL)
+		row_text(&row, "from", span_str(from));
+	row_close(&row);
+}
+
+/* Remembers where a file can be read that 'ckcheck sum URL' has named. */
+static void see_missing(struct check *c, const char *path)
+{
+	bool is_first = c->listener == NULL && c->site == NULL && download_is_url(path);
+	char *folder = is_first ? path_dir(path) : NULL;
+
+	c->tally.missing++;
+	if (folder != NULL && download_is_url(folder))
+		c->site = folder;
+	else
+		mem_free(folder);
+}
+
+/* alg is the name of the algorithm by which the file is OK, or NULL. */
+static void write_verdict(struct check *c, const char *verdict, const struct hash_job *job,
+			  const char *alg)
+{
+	bool is_json = c->config->is_json != 0;
+	char *url = job->source == HASH_FETCHED ? entry_name_redacted(job->path) : NULL;
+	struct row row;
+
+	row_open(&row, c->out, is_json ? ROW_JSON : c->config->is_zero ? ROW_ZERO : ROW_TSV);
+	row_text(&row, "verdict", span_str(verdict));
+	row_text(&row, "path", span_str(url != NULL ? url : job->path));
+	if (is_json && alg != NULL)
+		row_text(&row, "alg", span_str(alg));
+	if (is_json && job->verdict != HASH_DONE)
+		row_text(&row, "error", span_str(job->err.text));
+	row_close(&row);
+	mem_free(url);
+}
+
+/* No algorithm gave the expected digest. Of some that is to be expected. */
+static const char *judge_mismatch(struct check *c, const struct hash_job *job)
+{
+	const char *name = NULL;
+
+	if (job->algs != 0)
+		name = manifest_unsupported(
+			span_str(path_name(c->manifest)),
+			digest_alg((enum digest_id)__builtin_ctz(job->algs))->size);
+	if (name == NULL || c->config->alg >= 0 || (job->algs & c->tally.algs) != 0) {
+		c->tally.mismatched++;
+		c->tally.md5 += job->algs == 1u << DIGEST_MD5;
+		return "FAILED";
+	}
+	if (c->tally.unknown++ == 0)
+		log_error("%s: by its name this is %s, which is not supported", c->manifest, name);
+	return "UNKNOWN";
+}
+
+static void check_done(void *context, void *arg)
+{
+	struct check *c = context;
+	const struct hash_job *job = arg;
+	enum digest_id id = DIGEST_COUNT;
+	const char *verdict = "OK", *alg = NULL;
+
+	if (c->listener != NULL && c->listener->entry != NULL &&
+	    c->listener->entry(c->listener->context, job)) {
+		c->tally.ignored++;
+		return;
+	}
+	switch (job->verdict) {
+	case HASH_DONE:
+		alg = hash_match_name(job);
+		if (alg == NULL) {
+			verdict = judge_mismatch(c, job);
+			break;
+		}
+		c->tally.good++;
+		id = hash_match(job);
+		if (id == DIGEST_COUNT)
+			break;
+		c->tally.algs |= (uint32_t)1 << id;
+		if (!digest_alg(id)->needs_tag)
+			c->reader.algs_hint = c->tally.algs; /* likely the next one too */
+		break;
+	case HASH_MISSING:
+		/* If damage has put NULs into a manifest, the lines between them are one name. */
+		if (c->config->ignores_missing &&
+		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
+			c->tally.ignored++;
+			return;
+		}
+		verdict = "MISSING";
+		see_missing(c, job->path);
+		break;
+	case HASH_UNREADABLE:
+		verdict = "UNREADABLE";
+		c->tally.unreadable++;
+		break;
+	case HASH_UNSTABLE:
+		verdict = "UNSTABLE";
+		c->tally.unstable++;
+		break;
+	case HASH_UNKNOWN:
+		verdict = "UNKNOWN";
+		if (c->tally.unknown++ == 0)
+			log_error("%s: %s", c->manifest, job->err.text);
+		break;
+	}
+	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE)
+		log_error("%s: %s", job->path, job->err.text);
+	if (!c->config->is_status && !(c->config->is_quiet && alg != NULL))
+		write_verdict(c, verdict, job, alg);
+	if (alg == NULL)
+		tally_name(&c->tally, job->path);
+}
+
+static void report_malformed(struct check *c, uint64_t number, const char *why)
+{
+	c->tally.malformed++;
+	if (c->tally.malformed <= LIMIT_MANIFEST_COMPLAINTS)
+		log_error("%s: line %llu: %s", c->manifest, (unsigned long long)number, why);
+	else if (c->tally.malformed == LIMIT_MANIFEST_COMPLAINTS + 1)
+		log_error("%s: further malformed lines are only counted", c->manifest);
+}
+
+static enum check_wish ask_listener(const struct check *c, struct span record,
+				    const struct manifest_entry *entry)
+{
+	if (c->listener == NULL || c->listener->record == NULL)
+		return entry == NULL ? CHECK_SKIP : CHECK_READ;
+	return c->listener->record(c->listener->context, record, entry);
+}
+
+/* Who writes a manifest that comes from elsewhere has no say in what is read here. */
+static bool leads_out(const struct check *c, struct span name)
+{
+	struct span below = entry_name_below(c->config->base, name);
+
+	if (c->config->base == NULL && !download_is_url(c->manifest))
+		return false;
+	if (below.len < name.len && entry_name_hides_path(below))
+		return true;
+	return !path_is_inside(entry_name_plain(below)) ||
+	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
+}
+
+static void submit_entry(struct check *c, struct span record, struct manifest_entry *entry)
+{
+	enum check_wish wish = ask_listener(c, record, entry);
+	const char *base = c->config->base;
+	struct hash_job *job;
+	char *url = NULL;
+
+	if (wish == CHECK_SKIP) {
+		c->tally.ignored++;
+		return;
+	}
+	if (base != NULL && entry_name_below(base, entry->name).len == entry->name.len)
+		url = download_url(base, entry->name);
+	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
+		url = path_join(span_str(base), entry_name_below(base, entry->name));
+	job = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
+	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
+	job->size_max = c->config->size_max;
+	mem_free(url);
+	job->algs = entry->algs;
+	job->algs_else = entry->algs_else;
+	job->checksum = entry->checksum;
+	job->expects_size = entry->has_size;
+	job->expected_size = entry->has_size ? entry->size : 0;
+	memcpy(job->expected, entry->digest, sizeof(job->expected));
+	hash_pool_submit(c->hash_pool);
+	if (wish == CHECK_READ_AND_WAIT)
+		hash_pool_drain(c->hash_pool);
+}
+
+/* False where the rest need not be read. */
+static bool submit_record(void *context, struct span record, uint64_t number)
+{
+	struct check *c = context;
+	struct manifest_entry entry;
+	const char *why = NULL;
+
+	switch (manifest_read(&c->reader, record, &c->names, &entry, &why)) {
+	case MANIFEST_NOTHING:
+		c->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
+		(void)ask_listener(c, record, NULL); /* there is no file to read */
+		break;
+	case MANIFEST_MALFORMED:
+		if (!c->is_repeated)
+			report_malformed(c, number, why);
+		break;
+	case MANIFEST_ENTRY:
+		if (c->config->is_basename)
+			entry.name = entry_name_last_part(entry.name);
+		entry.name = entry_name_on_disk(entry.name, c->is_of_bagit, &c->path);
+		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
+			report_malformed(c, number, "standard input is the manifest itself");
+		else if (leads_out(c, entry.name))
+			report_malformed(c, number, "the name leads out of the folder");
+		else
+			submit_entry(c, record, &entry);
+		break;
+	}
+	return c->out->error == 0;
+}
+
+static void pause_input(void *context)
+{
+	struct check *c = context;
+
+	hash_pool_pause(c->hash_pool);
+}
+
+/* Reads the manifest, again as often as the listener wants. 0, or an error. */
+static int read_records(struct check *c, int fd, struct err *err)
+{
+	const struct manifest_reading reading = { .context = c,
+						  .record = submit_record,
+						  .pause = pause_input,
+						  .is_zero = &c->reader.is_zero };
+	const struct manifest_reader start = c->reader;
+	int r = manifest_file_read(fd, &reading, err);
+
+	hash_pool_drain(c->hash_pool);
+	while (r == 0 && c->listener != NULL && c->listener->again != NULL &&
+	       c->listener->again(c->listener->context)) {
+		c->is_repeated = true;
+		c->reader = start;
+		r = manifest_file_read(fd, &reading, err);
+		hash_pool_drain(c->hash_pool);
+	}
+	return r;
+}
+
+void check_log_no_files(const char *manifest, const char *effect)
+{
+	log_error(
+		"%s: %s: none of its files is there. Names start at the current folder, or with -C "
+		"DIR at another; or is a disk not mounted? If they are gone for good, remove this "
+		"manifest",
+		manifest, effect);
+}
+
+/* Nothing is where the names say: they may have been written from another folder. */
+static void hint_at_folder(const struct check *c)
+{
+	char *folder = path_dir(c->manifest);
+
+	if (c->config->base != NULL || c->config->is_status)
+		;
+	else if (c->site != NULL)
+		log_error("%s: names are addresses: --base %s/ reads those files from there",
+			  c->manifest, c->site);
+	else if (download_is_url(c->manifest))
+		log_error("%s: files are looked for on this host; --base %s/ finds them there",
+			  c->manifest, folder);
+	else if (c->config->directory == NULL)
+		log_error("%s: names start at the current folder; -C %s starts elsewhere, "
+			  "--basename leaves folders out of names",
+			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : folder);
+	mem_free(folder);
+}
+
+/*
+ * 32 bare digits are MD5 to most writers, and XXH128 to xxhsum. That is not tried by itself:
+ * anybody can make a file with a certain XXH128, which would then pass for one with this MD5.
+ */
+static void hint_at_xxhsum(const struct check *c, uint64_t files)
+{
+	if (c->tally.md5 == files && c->config->alg < 0 && c->reader.has_standard)
+		log_error("%s: if xxhsum has written it, -a xxh128 is needed", c->manifest);
+}
+
+/* The tally in words, where there is something to say, and in an exit code. */
+static enum exit_code judge(const struct check *c)
+{
+	const struct tally *t = &c->tally;
+	uint64_t files = tally_files(t);
+	enum exit_code code = EXIT_YES;
+
+	if (t->malformed > 0 && (!c->config->is_lenient || files + t->ignored == 0))
+		code = EXIT_MALFORMED;
+	if (files + t->ignored == 0) {
+		log_error("%s: no checksum lines found", c->manifest);
+		return EXIT_MALFORMED;
+	}
+	if (t->unreadable + t->unstable > 0)
+		code = exit_worse(code, EXIT_IO);
+	if (t->mismatched + t->missing > 0)
+		code = exit_worse(code, EXIT_NO);
+	if (t->unknown > 0)
+		code = exit_worse(code, EXIT_UNAVAILABLE);
+	if (code != EXIT_YES)
+		(void)out_flush(c->out); /* the verdicts stand before their sum; told at the end */
+	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
+		hint_at_folder(c);
+	if (files == 0 && c->listener == NULL) {
+		log_error("%s: no file was verified", c->manifest);
+		return exit_worse(code, EXIT_NO);
+	}
+	if (code != EXIT_YES && !c->config->is_status)
+		tally_log(t, c->manifest, !c->config->is_quiet);
+	if (files > 0 && !c->config->is_status)
+		hint_at_xxhsum(c, files);
+	return code;
+}
+
+static enum exit_code check_manifest(struct check *c, const char *path)
+{
+	struct folder_visit visit;
+	struct err err;
+	int fd = manifest_file_open(path, buf_span(&c->key), &err), r = 0;
+
+	if (fd < 0) {
+		log_error("%s: %s", path, err.text);
+		return fd == -EKEYREJECTED ? EXIT_NO : exit_from_errno(fd);
+	}
+	c->manifest = path;
+	tally_reset(&c->tally);
+	mem_free(c->site);
+	c->site = NULL;
+	c->reader = check_reader(c->config, path);
+	c->has_mac = false;
+	c->is_of_bagit = entry_name_is_of_bagit(path);
+	if (!folder_enter(&visit, c->config->directory)) {
+		c->code = EXIT_NO_INPUT;
+	} else {
+		r = read_records(c, fd, &err);
+		folder_leave(&visit);
+	}
+	if (!c->config->is_status)
+		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
+	manifest_file_close(fd);
+	if (r < 0) {
+		log_error("%s: %s", path, err.text);
+		return exit_from_errno(r);
+	}
+	return c->code == EXIT_YES ? judge(c) : c->code;
+}
+
+static enum exit_code check_operand(struct check *c, const char *path)
+{
+	struct progress *progress = hash_pool_progress(c->hash_pool);
+	bool is_par2 = volumes_are_meant(path);
+
+	/* Anybody can make a set, and give it the name of a manifest. */
+	if (c->key.size > 0 || (!is_par2 && !members_are_meant(path)))
+		return check_manifest(c, path);
+	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
+		log_error("%s: is no manifest, which %s needs; 'ckcheck list' makes one of a "
+			  "PAR2 file",
+			  path, c->config->base != NULL ? "--base" : "--from-disk");
+		return EXIT_USAGE;
+	}
+	if (c->check_set != NULL)
+		return c->check_set(c->config, path, progress, c->out);
+	log_error("%s: is no manifest; 'ckcheck list' makes one of a PAR2 file", path);
+	return EXIT_USAGE;
+}
+
+static enum exit_code check_operands(const struct check_config *cc, struct opt_operands operands,
+				     struct out *out, const struct check_listener *listener,
+				     check_set_fn *check_set)
+{
+	struct check c = { .config = cc,
+			   .listener = listener,
+			   .check_set = check_set,
+			   .out = out,
+			   .names = BUF_INIT(LIMIT_RECORD_BYTES),
+			   .path = BUF_INIT(LIMIT_RECORD_BYTES),
+			   .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
+	const struct check_sizes sizes = { .config = cc,
+					   .manifests = operands,
+					   .listener = listener };
+	struct hash_pool_config hash_pool = {
+		.jobs = cc->jobs,
+		.job_size = sizeof(struct hash_job),
+		.done = check_done,
+		.out = out,
+		.context = &c,
+		.progress = (enum progress_mode)cc->progress,
+		.reading = (enum hash_reading)cc->reading,
+		.count = check_count,
+		.count_context = &sizes,
+	};
+	enum exit_code code = mac_read_key(cc->hmac, &c.key);
+
+	if (code != EXIT_YES) {
+		buf_release(&c.key);
+		return code;
+	}
+	c.hash_pool = hash_pool_open(&hash_pool);
+	if (operands.count == 0)
+		code = check_manifest(&c, "-");
+	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++)
+		code = exit_worse(code, check_operand(&c, operands.items[i]));
+	hash_pool_close(c.hash_pool);
+	buf_release(&c.names);
+	buf_release(&c.path);
+	tally_release(&c.tally);
+	mem_free(c.site);
+	buf_release(&c.key);
+	return code;
+}
+
+enum exit_code check_all(const struct check_config *config, struct opt_operands operands,
+			 struct out *out, check_set_fn *check_set)
+{
+	return check_operands(config, operands, out, NULL, check_set);
+}
+
+enum exit_code check_listed(const struct check_config *config, struct opt_operands manifests,
+			    struct out *out, const struct check_listener *listener)
+{
+	return check_operands(config, manifests, out, listener, NULL);
+}

@@ -1,0 +1,190 @@
+/*
+ * A CRC is linear: that of a window without its first byte and with another one behind it follows
+ * from the old one, by a table for the byte that leaves. Two places of the file are read at once,
+ * so that a window may be larger than memory.
+ */
+#include "integrity/parity/block_scan.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/crc/crc.h"
+#include "codec/digest/digest.h"
+#include "integrity/repair/slices.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 64 << 10,
+	BUCKETS = 1 << 16
+};
+
+struct wanted {
+	const struct par2_slice *slice;
+	size_t number;
+	uint32_t next; /* of its bucket: index + 1, or 0 */
+};
+
+struct search {
+	uint64_t slice_size;
+	uint32_t step[256]; /* a byte enters */
+	uint32_t leave[256]; /* a byte leaves */
+	uint32_t start; /* what the initial value of a CRC adds */
+	struct wanted *wanted;
+	size_t count, cap, left;
+	uint32_t buckets[BUCKETS];
+	struct slice_reader head, tail;
+	const char *path;
+	char entering[PIECE_BYTES], leaving[PIECE_BYTES], piece[PIECE_BYTES];
+};
+
+/* The register, begun with `value`, behind `size` zeros. */
+static uint32_t over_zeros(struct search *s, uint32_t value, uint64_t size)
+{
+	uint32_t sum = ~value;
+
+	memset(s->piece, 0, sizeof(s->piece));
+	while (size > 0) {
+		size_t part = size < sizeof(s->piece) ? (size_t)size : sizeof(s->piece);
+
+		sum = crc32(sum, span_of(s->piece, part));
+		size -= part;
+	}
+	return ~sum;
+}
+
+struct search *search_new(uint64_t slice_size, struct progress *progress)
+{
+	struct search *s = mem_zalloc(1, sizeof(*s));
+
+	s->slice_size = slice_size;
+	s->head = s->tail = (struct slice_reader)SLICE_READER_INIT(progress);
+	for (unsigned i = 0; i < 256; i++) {
+		char byte = (char)i;
+
+		s->step[i] = ~crc32(~(uint32_t)0, span_of(&byte, 1));
+	}
+	for (unsigned bit = 1; bit < 256; bit <<= 1) {
+		s->leave[bit] = over_zeros(s, s->step[bit], slice_size);
+		for (unsigned i = 1; i < bit; i++)
+			s->leave[bit + i] = s->leave[bit] ^ s->leave[i];
+	}
+	s->start = over_zeros(s, ~(uint32_t)0, slice_size);
+	return s;
+}
+
+void search_free(struct search *s)
+{
+	if (s == NULL)
+		return;
+	slice_reader_release(&s->head);
+	slice_reader_release(&s->tail);
+	mem_free(s->wanted);
+	mem_free(s);
+}
+
+void search_add(struct search *s, const struct par2_slice *slice, size_t number)
+{
+	uint32_t *bucket = &s->buckets[(~slice->crc ^ s->start) % BUCKETS];
+
+	s->wanted = mem_room(s->wanted, s->count, &s->cap, sizeof(*s->wanted));
+	s->wanted[s->count++] =
+		(struct wanted){ .slice = slice, .number = number, .next = *bucket };
+	*bucket = (uint32_t)s->count;
+	s->left++;
+}
+
+/* The MD5 of the window at `offset`, and its register without the initial value. */
+static int hash_window(struct search *s, uint64_t offset, struct digest *digest,
+		       uint32_t *register_out)
+{
+	uint32_t sum = ~(uint32_t)0;
+
+	for (uint64_t at = 0; at < s->slice_size; at += sizeof(s->piece)) {
+		uint64_t left = s->slice_size - at;
+		size_t size = left < sizeof(s->piece) ? (size_t)left : sizeof(s->piece);
+		int r = slice_read(&s->head, s->path, offset + at, UINT64_MAX, s->piece, size);
+
+		if (r < 0)
+			return r;
+		if (digest != NULL)
+			digest_add(digest, span_of(s->piece, size));
+		sum = crc32(sum, span_of(s->piece, size));
+	}
+	*register_out = ~sum;
+	return 0;
+}
+
+/* 1 where the window is a slice that is looked for, 0 where it is none, or an error. */
+static int match(struct search *s, uint32_t value, uint64_t offset, search_found *found,
+		 void *context)
+{
+	uint32_t *link = &s->buckets[value % BUCKETS], ignored;
+	uint8_t hash[LIMIT_DIGEST_BYTES];
+	struct digest *digest = NULL;
+	int is_found = 0, r = 0;
+
+	while (*link != 0 && r == 0) {
+		struct wanted *w = &s->wanted[*link - 1];
+
+		if (w->slice->crc == ~(value ^ s->start) && digest == NULL) {
+			r = digest_open(&digest, DIGEST_MD5, NULL);
+			if (r == 0)
+				r = hash_window(s, offset, digest, &ignored);
+			if (r == 0)
+				r = digest_end(digest, hash);
+		}
+		if (r == 0 && digest != NULL &&
+		    memcmp(hash, &w->slice->md5, sizeof(w->slice->md5)) == 0) {
+			found(context, w->number, offset);
+			*link = w->next;
+			s->left--;
+			is_found = 1;
+		} else {
+			link = &w->next;
+		}
+	}
+	digest_free(digest);
+	return r < 0 ? r : is_found;
+}
+
+/* The next bytes that enter and leave a window at `offset`. */
+static int read_pieces(struct search *s, uint64_t offset, size_t size)
+{
+	int r = slice_read(&s->head, s->path, offset + s->slice_size, UINT64_MAX, s->entering,
+			   size);
+
+	return r < 0 ? r : slice_read(&s->tail, s->path, offset, UINT64_MAX, s->leaving, size);
+}
+
+int search_file(struct search *s, const char *path, uint64_t from, uint64_t end,
+		search_found *found, void *context)
+{
+	uint64_t offset = from;
+	uint32_t value = 0;
+	int r = 0;
+
+	s->path = path;
+	if (s->left > 0 && offset < end) {
+		progress_expect(s->head.progress, 2 * (end - offset));
+		r = hash_window(s, offset, NULL, &value);
+	}
+	while (r == 0 && s->left > 0 && offset < end) {
+		size_t size = end - offset < PIECE_BYTES ? (size_t)(end - offset) : PIECE_BYTES;
+
+		r = read_pieces(s, offset, size);
+		for (size_t i = 0; i < size && r == 0; i++, offset++) {
+			if (s->buckets[value % BUCKETS] != 0)
+				r = match(s, value, offset, found, context);
+			value = s->step[(value ^ (uint8_t)s->entering[i]) & 255] ^ value >> 8 ^
+				s->leave[(uint8_t)s->leaving[i]];
+		}
+		if (r > 0) { /* the one behind it is likely the next one */
+			offset += s->slice_size - 1;
+			r = offset < end ? hash_window(s, offset, NULL, &value) : 0;
+		}
+	}
+	slice_reader_release(&s->head); /* their paths are the caller's */
+	slice_reader_release(&s->tail);
+	return r;
+}

@@ -1,0 +1,387 @@
+/*
+ * First each slice is read where it belongs, all threads at once: mostly that is all. Only what is
+ * not there is searched for, and only where no slice was found.
+ */
+#include "integrity/parity/blocks.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "integrity/parity/block_scan.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 64,
+	LINE_BYTES = 64
+};
+
+/* Reading the slices where they belong. */
+struct reading {
+	struct blocks *blocks;
+	char *rooms[LIMIT_JOBS]; /* one a thread */
+};
+
+struct run_job {
+	struct slice_run run;
+	struct par2_slice results[SLICES_AT_ONCE];
+	int errors[SLICES_AT_ONCE];
+	size_t file;
+};
+
+/* Each slice by itself: a bad sector costs one of them, not all of its neighbours. */
+static void hash_alone(struct run_job *job, char *room)
+{
+	for (size_t i = 0; i < job->run.count; i++) {
+		struct slice_run one = job->run;
+
+		one.first += i;
+		one.count = 1;
+		one.results += i;
+		one.error = 0;
+		slice_run_hash(&one, room);
+		job->errors[i] = one.error;
+	}
+}
+
+static void hash_run(void *context, void *arg, unsigned thread)
+{
+	struct reading *r = context;
+	struct run_job *job = arg;
+
+	if (r->rooms[thread] == NULL)
+		r->rooms[thread] = mem_alloc_aligned(LINE_BYTES, SLICES_ROOM_BYTES);
+	job->run.results = job->results;
+	memset(job->errors, 0, sizeof(job->errors));
+	slice_run_hash(&job->run, r->rooms[thread]);
+	if (job->run.error < 0)
+		hash_alone(job, r->rooms[thread]);
+}
+
+static void note_error(struct blocks *b, size_t file, int error)
+{
+	enum file_state state = error == -EIO ? FILE_BROKEN : FILE_UNREADABLE;
+	struct err err;
+
+	if (b->states[file] == state)
+		return;
+	b->states[file] = state;
+	(void)err_set_errno(&err, error);
+	log_error("%s: %s", b->sources[file], err.text);
+}
+
+static void compare_run(void *context, void *arg)
+{
+	struct blocks *b = ((struct reading *)context)->blocks;
+	const struct run_job *job = arg;
+	const struct par2_file *file = &b->volumes->set->files[job->file];
+
+	for (size_t i = 0; i < job->run.count; i++) {
+		size_t number = job->run.first + i;
+
+		if (job->errors[i] < 0) {
+			note_error(b, job->file, job->errors[i]);
+			continue;
+		}
+		if (memcmp(&job->results[i].md5, &file->slices[number].md5, sizeof(struct md5)) !=
+		    0) {
+			if (b->states[job->file] == FILE_WHOLE)
+				b->states[job->file] = FILE_DAMAGED;
+			continue;
+		}
+		b->places[file->slice_first + number] =
+			(struct place){ .is_known = true,
+					.source = (uint32_t)job->file,
+					.offset = number * b->volumes->set->slice_size };
+	}
+}
+
+/* What can be said of a file without reading it; what hinders that is told. */
+static void look_at(struct blocks *b, size_t file)
+{
+	struct stat st = { .st_nlink = 0 };
+	struct err err;
+
+	b->states[file] = FILE_UNREADABLE;
+	if (stat(b->sources[file], &st) < 0 && (errno == ENOENT || errno == ENOTDIR)) {
+		b->states[file] = FILE_MISSING;
+	} else if (stat(b->sources[file], &st) < 0) {
+		(void)err_set_errno(&err, -errno);
+		log_error("%s: %s", b->sources[file], err.text);
+	} else if (!S_ISREG(st.st_mode)) {
+		log_error("%s: not a regular file", b->sources[file]);
+	} else {
+		b->states[file] = (uint64_t)st.st_size == b->volumes->set->files[file].size
+					  ? FILE_WHOLE
+					  : FILE_DAMAGED;
+	}
+	memcpy(&b->stats[file], &st, sizeof(st));
+}
+
+static void read_files(struct blocks *b, uint64_t jobs)
+{
+	struct reading reading = { .blocks = b };
+	const struct par2_set *set = b->volumes->set;
+	struct pool_config config = { .threads = pool_threads(jobs),
+				      .window = WINDOW,
+				      .job_size = sizeof(struct run_job),
+				      .work = hash_run,
+				      .done = compare_run,
+				      .context = &reading };
+	struct pool *pool = pool_open(&config);
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct par2_file *file = &set->files[f];
+
+		look_at(b, f);
+		if (b->states[f] != FILE_WHOLE && b->states[f] != FILE_DAMAGED)
+			continue;
+		progress_expect(b->volumes->progress, file->size);
+		for (size_t i = 0; i < file->slice_count; i += SLICES_AT_ONCE) {
+			size_t left = file->slice_count - i;
+			struct run_job *job = pool_job(pool);
+
+			job->file = f;
+			job->run = (struct slice_run){
+				.path = b->sources[f],
+				.file_size = file->size,
+				.slice_size = set->slice_size,
+				.first = i,
+				.count = left < SLICES_AT_ONCE ? left : SLICES_AT_ONCE,
+				.progress = b->volumes->progress,
+			};
+			pool_submit(pool);
+		}
+	}
+	pool_drain(pool);
+	pool_free(pool);
+	for (size_t i = 0; i < LIMIT_JOBS; i++)
+		mem_free(reading.rooms[i]);
+}
+
+/* What a search has found, and where. */
+struct finding {
+	struct blocks *blocks;
+	uint32_t source;
+};
+
+static void note_place(void *context, size_t number, uint64_t offset)
+{
+	struct finding *f = context;
+
+	f->blocks->places[number] =
+		(struct place){ .is_known = true, .source = f->source, .offset = offset };
+	f->blocks->lost--;
+}
+
+/* Searches a whole file, or the parts of a damaged one where no slice was found. */
+static int search_source(struct blocks *b, struct search *search, size_t source)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct finding finding = { .blocks = b, .source = (uint32_t)source };
+	const char *path = b->sources[source];
+	uint64_t from = 0, size;
+	struct stat st;
+	int r = 0;
+
+	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return 0;
+	size = (uint64_t)st.st_size;
+	if (source < set->file_count) {
+		const struct par2_file *file = &set->files[source];
+
+		for (size_t i = 0; i < file->slice_count && r == 0; i++) {
+			const struct place *p = &b->places[file->slice_first + i];
+			uint64_t start = i * set->slice_size;
+
+			if (!p->is_known || p->source != source || p->offset != start)
+				continue;
+			if (from < start)
+				r = search_file(search, path, from, start < size ? start : size,
+						note_place, &finding);
+			from = start + set->slice_size;
+		}
+	}
+	return r < 0 ? r : search_file(search, path, from, size, note_place, &finding);
+}
+
+static void add_source(struct blocks *b, const char *path)
+{
+	b->sources = mem_resize(b->sources, b->source_count + 1, sizeof(*b->sources));
+	b->sources[b->source_count++] = mem_copy(path, strlen(path));
+}
+
+/* Files beside a missing one that have its size: it may have been renamed. */
+static void add_siblings(struct blocks *b, const struct map *known, size_t file)
+{
+	char *folder = path_dir(b->sources[file]);
+	DIR *dir = opendir(folder);
+	const struct dirent *entry;
+	struct stat st;
+
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		char *path = path_join(span_str(folder), span_str(entry->d_name));
+
+		if (map_find(known, span_str(path)) == NULL && stat(path, &st) == 0 &&
+		    S_ISREG(st.st_mode) &&
+		    (uint64_t)st.st_size == b->volumes->set->files[file].size)
+			add_source(b, path);
+		mem_free(path);
+	}
+	if (dir != NULL)
+		(void)closedir(dir); /* opened for reading */
+	mem_free(folder);
+}
+
+static void add_others(struct blocks *b, struct opt_operands others)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct map known;
+
+	map_init(&known, 0);
+	for (size_t f = 0; f < set->file_count; f++) {
+		char *folder = path_dir(b->sources[f]);
+		char *path = path_join(span_str(folder), span_str(path_name(b->sources[f])));
+
+		(void)map_add(&known, span_str(path), f); /* as add_siblings makes it */
+		mem_free(path);
+		mem_free(folder);
+	}
+	for (size_t i = 0; i < others.count; i++)
+		add_source(b, others.items[i]);
+	for (size_t f = 0; f < set->file_count; f++)
+		if (b->states[f] == FILE_MISSING)
+			add_siblings(b, &known, f);
+	map_release(&known);
+}
+
+static int search_sources(struct blocks *b, struct opt_operands others)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct search *search = search_new(set->slice_size, b->volumes->progress);
+	int r = 0;
+
+	add_others(b, others);
+	for (size_t f = 0; f < set->file_count; f++)
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (!b->places[set->files[f].slice_first + i].is_known)
+				search_add(search, &set->files[f].slices[i],
+					   set->files[f].slice_first + i);
+	for (size_t s = 0; s < b->source_count && b->lost > 0 && r == 0; s++) {
+		bool is_whole = s < set->file_count && b->states[s] != FILE_DAMAGED;
+
+		r = is_whole ? 0 : search_source(b, search, s);
+		if (r < 0 && r != -ELIBACC) {
+			log_warning("%s: not searched to its end", b->sources[s]);
+			r = 0;
+		}
+	}
+	search_free(search);
+	return r;
+}
+
+int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
+		uint64_t jobs, struct err *err)
+{
+	const struct par2_set *set = volumes->set;
+	int r = 0;
+
+	*b = (struct blocks){ .volumes = volumes };
+	b->states = mem_zalloc(set->file_count, sizeof(*b->states));
+	b->stats = mem_zalloc(set->file_count, sizeof(*b->stats));
+	b->places = mem_zalloc(set->slice_count, sizeof(*b->places));
+	for (size_t f = 0; f < set->file_count; f++) {
+		char *path = volumes_path(volumes, set->files[f].name);
+
+		add_source(b, path);
+		mem_free(path);
+	}
+	read_files(b, jobs);
+	for (size_t i = 0; i < set->slice_count; i++)
+		b->lost += !b->places[i].is_known;
+	if (b->lost > 0)
+		r = search_sources(b, others);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+void blocks_release(struct blocks *b)
+{
+	for (size_t i = 0; i < b->source_count; i++)
+		mem_free(b->sources[i]);
+	mem_free(b->sources);
+	mem_free(b->states);
+	mem_free(b->stats);
+	mem_free(b->places);
+	*b = (struct blocks){ .volumes = NULL };
+}
+
+/* The file that a slice belongs to: the last one that starts at or before it. */
+static const struct par2_file *file_of(const struct par2_set *set, size_t slice)
+{
+	size_t low = 0, high = set->file_count;
+
+	while (high - low > 1) {
+		size_t middle = low + (high - low) / 2;
+
+		if (set->files[middle].slice_first <= slice)
+			low = middle;
+		else
+			high = middle;
+	}
+	return &set->files[low];
+}
+
+int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slice, uint64_t at,
+		char *to, size_t size)
+{
+	const struct par2_set *set = b->volumes->set;
+	const struct par2_file *file = file_of(set, slice);
+	uint64_t start = (slice - file->slice_first) * set->slice_size;
+	uint64_t length =
+		file->size - start < set->slice_size ? file->size - start : set->slice_size;
+	const struct place *p = &b->places[slice];
+
+	return slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to,
+			  size);
+}
+
+bool blocks_are_in_place(const struct blocks *b)
+{
+	const struct par2_set *set = b->volumes->set;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct place *places = b->places + set->files[f].slice_first;
+
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (places[i].is_known &&
+			    (places[i].source != f || places[i].offset != i * set->slice_size))
+				return false;
+	}
+	return true;
+}
+
+bool blocks_has_own(const struct blocks *b, size_t file)
+{
+	const struct par2_file *f = &b->volumes->set->files[file];
+
+	for (size_t i = 0; i < f->slice_count; i++)
+		if (b->places[f->slice_first + i].is_known &&
+		    b->places[f->slice_first + i].source == file)
+			return true;
+	return false;
+}
+
+size_t blocks_lost_of(const struct blocks *b, const struct par2_file *file)
+{
+	size_t lost = 0;
+
+	for (size_t i = 0; i < file->slice_count; i++)
+		lost += !b->places[file->slice_first + i].is_known;
+	return lost;
+}

@@ -1,0 +1,217 @@
+/*
+ * A recovery block less what the present blocks contribute is a sum over the lost ones alone: with
+ * as many of these sums as there are lost blocks, the inverse of the matrix of factors gives the
+ * blocks.
+ */
+#include "integrity/parity/decode.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "core/erasure/gf16.h"
+#include "core/erasure/reed_solomon.h"
+#include "integrity/repair/encode.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ALIGNMENT = 64,
+	BATCH = 64 /* sums that one call turns into blocks: as many inputs stay in the cache */
+};
+
+struct solving {
+	const struct blocks *blocks;
+	int fd;
+	struct recovery *chosen; /* one for each lost block */
+	uint16_t *exponents; /* of these */
+	uint16_t *factors; /* of sum i in block o: factors[i * lost + o] */
+	struct par2_slice *results; /* checksums of the computed blocks */
+	struct slice_reader reader, recovery_reader;
+};
+
+/* The inverse, with rows and columns exchanged, as sums want it. */
+static void turn(uint16_t *matrix, size_t count)
+{
+	for (size_t r = 0; r < count; r++) {
+		for (size_t c = 0; c < r; c++) {
+			uint16_t kept = matrix[r * count + c];
+
+			matrix[r * count + c] = matrix[c * count + r];
+			matrix[c * count + r] = kept;
+		}
+	}
+}
+
+/* Chooses recovery blocks whose equations can be solved. False where there are none. */
+static bool choose(struct solving *s, const uint16_t *lost)
+{
+	const struct volumes *v = s->blocks->volumes;
+	size_t count = s->blocks->lost, next = count, bad;
+
+	memcpy(s->chosen, v->recovery, count * sizeof(*s->chosen));
+	for (;;) {
+		for (size_t i = 0; i < count; i++)
+			s->exponents[i] = (uint16_t)s->chosen[i].exponent;
+		reed_solomon_matrix(lost, s->exponents, count, s->factors);
+		bad = reed_solomon_invert(s->factors, count);
+		if (bad == count)
+			break;
+		if (next == v->recovery_count)
+			return false;
+		/* That equation follows from others: another one takes its place, at the end. */
+		memmove(s->chosen + bad, s->chosen + bad + 1,
+			(count - bad - 1) * sizeof(*s->chosen));
+		s->chosen[count - 1] = v->recovery[next++];
+	}
+	turn(s->factors, count);
+	return true;
+}
+
+static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
+{
+	struct solving *s = context;
+	int r;
+
+	if (!s->blocks->places[slice].is_known)
+		return 0;
+	r = blocks_read(s->blocks, &s->reader, slice, at, to, size);
+	return r < 0 ? r : 1;
+}
+
+/* The recovery blocks are added to the sums of what is there. */
+static int add_recovery(struct solving *s, uint64_t at, char *const *sums, size_t size)
+{
+	const struct volumes *v = s->blocks->volumes;
+	char *bytes = mem_alloc_aligned(ALIGNMENT, size);
+	int r = 0;
+
+	for (size_t i = 0; i < s->blocks->lost && r == 0; i++) {
+		const struct recovery *from = &s->chosen[i];
+
+		r = slice_read(&s->recovery_reader, v->paths[from->volume], from->offset + at,
+			       UINT64_MAX, bytes, size);
+		if (r == 0)
+			gf16_add_one(sums[i], bytes, size, 1);
+	}
+	mem_free(bytes);
+	return r;
+}
+
+static int solve_column(void *context, uint64_t at, char *const *sums, size_t size,
+			struct pool *pool)
+{
+	struct solving *s = context;
+	const uint64_t slice_size = s->blocks->volumes->set->slice_size;
+	size_t count = s->blocks->lost;
+	char *room, **blocks;
+	int r = add_recovery(s, at, sums, size);
+
+	if (r < 0)
+		return r;
+	room = mem_alloc_aligned(ALIGNMENT, count * size);
+	memset(room, 0, count * size);
+	blocks = mem_zalloc(count, sizeof(*blocks));
+	for (size_t i = 0; i < count; i++)
+		blocks[i] = room + i * size;
+	for (size_t i = 0; i < count; i += BATCH) {
+		const struct gf16_sums products = {
+			.outputs = blocks,
+			.inputs = (const char *const *)(sums + i),
+			.input_count = count - i < BATCH ? count - i : BATCH,
+			.factors = s->factors + i * count,
+			.stride = count,
+			.size = size,
+		};
+
+		recode_add(pool, &products, count);
+	}
+	for (size_t i = 0; i < count; i += SLICES_AT_ONCE)
+		slices_hash(s->results + i, (const char *const *)(blocks + i),
+			    count - i < SLICES_AT_ONCE ? count - i : SLICES_AT_ONCE, at, size,
+			    slice_size);
+	for (size_t i = 0; i < count && r == 0; i++)
+		r = fd_write_at(s->fd, span_of(blocks[i], size), i * slice_size + at);
+	mem_free(blocks);
+	mem_free(room);
+	return r;
+}
+
+/* Whether the blocks are those that were lost. */
+static bool are_right(const struct solving *s)
+{
+	const struct par2_set *set = s->blocks->volumes->set;
+	const struct par2_slice *result = s->results;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct par2_file *file = &set->files[f];
+
+		for (size_t i = 0; i < file->slice_count; i++)
+			if (!s->blocks->places[file->slice_first + i].is_known &&
+			    memcmp(&result++->md5, &file->slices[i].md5, sizeof(struct md5)) != 0)
+				return false;
+	}
+	return true;
+}
+
+static int run(struct solving *s, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *set = s->blocks->volumes->set;
+	struct recode recode = { .jobs = jobs,
+				 .slice_count = set->slice_count,
+				 .slice_size = set->slice_size,
+				 .exponents = s->exponents,
+				 .sum_count = s->blocks->lost,
+				 .context = s,
+				 .load = load,
+				 .done = solve_column };
+	int r;
+
+	/* Each slice, or a recovery block in its place. */
+	progress_expect(s->blocks->volumes->progress, set->slice_count * set->slice_size);
+	r = recode_run(&recode);
+	if (r < 0)
+		return err_set_errno(err, r);
+	return are_right(s) ? 0 : err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
+}
+
+int solve_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct solving s = { .blocks = b,
+			     .fd = fd,
+			     .reader = SLICE_READER_INIT(b->volumes->progress),
+			     .recovery_reader = SLICE_READER_INIT(b->volumes->progress) };
+	uint16_t *constants, *lost;
+	size_t found = 0;
+	int r;
+
+	if (b->lost > b->volumes->recovery_count)
+		return err_set(err, -ENODATA, "%zu blocks lost, only %zu recovery blocks", b->lost,
+			       b->volumes->recovery_count);
+	constants = mem_zalloc(set->slice_count, sizeof(*constants));
+	lost = mem_zalloc(b->lost, sizeof(*lost));
+	s.chosen = mem_zalloc(b->lost, sizeof(*s.chosen));
+	s.results = mem_zalloc(b->lost, sizeof(*s.results));
+	s.exponents = mem_zalloc(b->lost, sizeof(*s.exponents));
+	s.factors = mem_zalloc(b->lost * b->lost, sizeof(*s.factors));
+	reed_solomon_constants(constants, set->slice_count);
+	for (size_t i = 0; i < set->slice_count; i++)
+		if (!b->places[i].is_known)
+			lost[found++] = constants[i];
+	if (choose(&s, lost))
+		r = fd < 0 ? 0 : run(&s, jobs, err);
+	else
+		r = err_set(err, -ENODATA,
+			    "these recovery blocks cannot solve it: more are needed");
+	mem_free(constants);
+	mem_free(lost);
+	mem_free(s.chosen);
+	mem_free(s.results);
+	mem_free(s.exponents);
+	mem_free(s.factors);
+	slice_reader_release(&s.reader);
+	slice_reader_release(&s.recovery_reader);
+	return r;
+}

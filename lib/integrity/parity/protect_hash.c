@@ -1,0 +1,166 @@
+/*
+ * Files are hashed in parallel, each one by one thread. What a file's hash is reaches the set only
+ * at the end: meanwhile others read it.
+ */
+#include "integrity/parity/protect_hash.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "codec/digest/digest.h"
+#include "integrity/repair/slices.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 256,
+	BLOCK_BYTES = 256 << 10
+};
+
+struct protect_hash {
+	struct par2_set *set;
+	char *const *paths;
+	struct md5 *hashes; /* of the files */
+	uint64_t jobs;
+	struct progress *progress;
+	bool is_first; /* only the first bytes */
+	bool has_failed;
+	atomic_bool is_stopped;
+	pthread_t thread;
+	bool has_thread;
+	char *rooms[LIMIT_JOBS]; /* one a thread of the pool */
+};
+
+struct hash_job {
+	size_t file;
+	int error;
+};
+
+static int hash_file(struct protect_hash *h, size_t file, char *room)
+{
+	struct slice_reader reader = SLICE_READER_INIT(h->is_first ? NULL : h->progress);
+	uint64_t size_all = h->set->files[file].size;
+	uint64_t end = h->is_first && size_all > PAR2_FIRST_BYTES ? PAR2_FIRST_BYTES : size_all;
+	struct digest *digest = NULL;
+	uint8_t bytes[LIMIT_DIGEST_BYTES] = { 0 };
+	int r = digest_open(&digest, DIGEST_MD5, NULL);
+
+	for (uint64_t at = 0; at < end && r == 0 && !h->is_stopped; at += BLOCK_BYTES) {
+		size_t size = end - at < BLOCK_BYTES ? (size_t)(end - at) : BLOCK_BYTES;
+
+		r = slice_read(&reader, h->paths[file], at, end, room, size);
+		digest_add(digest, span_of(room, size));
+	}
+	if (r == 0)
+		r = digest_end(digest, bytes);
+	memcpy(&h->hashes[file], bytes, sizeof(h->hashes[file]));
+	digest_free(digest);
+	slice_reader_release(&reader);
+	return r;
+}
+
+static void work(void *context, void *arg, unsigned thread)
+{
+	struct protect_hash *h = context;
+	struct hash_job *job = arg;
+
+	if (h->rooms[thread] == NULL)
+		h->rooms[thread] = mem_zalloc(1, BLOCK_BYTES);
+	job->error = hash_file(h, job->file, h->rooms[thread]);
+}
+
+static void done(void *context, void *arg)
+{
+	struct protect_hash *h = context;
+	const struct hash_job *job = arg;
+	struct err err;
+
+	if (job->error == 0)
+		return;
+	(void)err_set_errno(&err, job->error);
+	log_error("%s: %s", h->paths[job->file], err.text);
+	h->has_failed = true;
+}
+
+static void *hash_files(void *arg)
+{
+	struct protect_hash *h = arg;
+	struct pool_config config = { .threads = pool_threads(h->jobs),
+				      .window = WINDOW,
+				      .job_size = sizeof(struct hash_job),
+				      .work = work,
+				      .done = done,
+				      .context = h };
+	struct pool *pool = pool_open(&config);
+
+	for (size_t f = 0; f < h->set->file_count && !h->has_failed && !h->is_stopped; f++) {
+		struct hash_job *job = pool_job(pool);
+
+		*job = (struct hash_job){ .file = f };
+		pool_submit(pool);
+	}
+	pool_drain(pool);
+	pool_free(pool);
+	for (size_t i = 0; i < LIMIT_JOBS; i++)
+		mem_free(h->rooms[i]);
+	return NULL;
+}
+
+static struct protect_hash *open_hash(struct par2_set *set, char *const *paths, uint64_t jobs,
+				      struct progress *progress)
+{
+	struct protect_hash *h = mem_zalloc(1, sizeof(*h));
+
+	h->set = set;
+	h->paths = paths;
+	h->jobs = jobs;
+	h->progress = progress;
+	h->hashes = mem_zalloc(set->file_count, sizeof(*h->hashes));
+	return h;
+}
+
+bool protect_hash_first(struct par2_set *set, char *const *paths, uint64_t jobs,
+			struct progress *progress)
+{
+	struct protect_hash *h = open_hash(set, paths, jobs, progress);
+
+	h->is_first = true;
+	(void)hash_files(h);
+	return protect_hash_end(h, true);
+}
+
+struct protect_hash *protect_hash_begin(struct par2_set *set, char *const *paths, uint64_t jobs,
+					struct progress *progress)
+{
+	struct protect_hash *h = open_hash(set, paths, jobs, progress);
+
+	h->has_thread =
+		pool_threads(jobs) > 1 && pthread_create(&h->thread, NULL, hash_files, h) == 0;
+	if (!h->has_thread)
+		(void)hash_files(h);
+	return h;
+}
+
+bool protect_hash_end(struct protect_hash *h, bool is_wanted)
+{
+	bool is_done;
+
+	if (!is_wanted)
+		h->is_stopped = true;
+	if (h->has_thread)
+		(void)pthread_join(h->thread, NULL);
+	for (size_t f = 0; f < h->set->file_count; f++) {
+		struct par2_file *file = &h->set->files[f];
+
+		*(h->is_first ? &file->md5_first : &file->md5) = h->hashes[f];
+	}
+	is_done = !h->has_failed;
+	mem_free(h->hashes);
+	mem_free(h);
+	return is_done;
+}

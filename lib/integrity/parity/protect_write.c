@@ -1,0 +1,337 @@
+/*
+ * A volume repeats the packets that describe the set, between its recovery blocks too, at 0, 1, 2,
+ * 4, 8 and so on: what is left of a volume that was cut off is still of use.
+ */
+#include "integrity/parity/protect_write.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/version.h"
+#include "cli/row.h"
+#include "codec/crc/crc.h"
+#include "codec/digest/digest.h"
+#include "core/erasure/reed_solomon.h"
+#include "integrity/parity/volumes.h"
+#include "integrity/repair/encode.h"
+#include "integrity/repair/restore.h"
+#include "integrity/repair/slices.h"
+#include "os/fd.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+#define CREATOR VOLUMES_CREATOR HOLDFAST_VERSION
+
+enum {
+	VOLUMES_MAX = 20 /* each but the last has twice the blocks of the one before it */
+};
+
+struct volume {
+	struct file_replace file;
+	size_t first, count;
+	char *name;
+};
+
+struct writing {
+	const struct protect_write *config;
+	struct buf packets; /* those that describe the set; until all is read only their size */
+	struct par2_slice *slices; /* of all files, in the order of the set */
+	struct volume volumes[VOLUMES_MAX];
+	size_t volume_count;
+	struct digest **hashes; /* one a recovery packet */
+	struct slice_reader reader;
+	size_t file; /* that of the slice which was read last */
+	bool is_unreadable; /* that file */
+};
+
+static unsigned digits(size_t number)
+{
+	unsigned count = 1;
+
+	for (; number > 9; number /= 10)
+		count++;
+	return count;
+}
+
+/* How often the packets stand before the recovery block with this number in its volume. */
+static uint64_t copies_before(size_t number)
+{
+	uint64_t copies = 1;
+
+	for (; number > 0; number /= 2)
+		copies++;
+	return copies;
+}
+
+static uint64_t offset_of(const struct writing *w, size_t number)
+{
+	uint64_t packet = PAR2_RECOVERY_HEAD_BYTES + w->config->set->slice_size;
+
+	return number * packet + copies_before(number) * w->packets.size;
+}
+
+static int open_volumes(struct writing *w, struct err *err)
+{
+	size_t total = w->config->recovery_count, largest = 0, count = 1;
+	int r = 0;
+
+	for (size_t first = 0; first < total; first += count, count *= 2) {
+		struct volume *v = &w->volumes[w->volume_count++];
+
+		v->first = first;
+		v->count = total - first < count ? total - first : count;
+		largest = v->count > largest ? v->count : largest;
+		v->file = (struct file_replace)FILE_REPLACE_INIT;
+	}
+	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
+		struct volume *v = &w->volumes[i];
+		struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
+
+		buf_addf(&name, "%s.vol%0*zu+%0*zu.par2", w->config->stem, (int)digits(total),
+			 v->first, (int)digits(largest), v->count);
+		r = file_replace_open_secret(&v->file, name.data, err);
+		if (r < 0)
+			r = err_wrap(err, r, "%s", name.data);
+		else
+			restore_restrict(v->file.fd, name.data, w->config->stats,
+					 w->config->set->file_count);
+		v->name = buf_detach(&name, NULL);
+	}
+	return r;
+}
+
+/* The file of a slice; they are asked for in their order, again and again. */
+static const struct par2_file *file_of(struct writing *w, size_t slice)
+{
+	const struct par2_set *set = w->config->set;
+
+	if (slice < set->files[w->file].slice_first)
+		w->file = 0;
+	while (slice >= set->files[w->file].slice_first + set->files[w->file].slice_count)
+		w->file++;
+	return &set->files[w->file];
+}
+
+static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
+{
+	struct writing *w = context;
+	const struct par2_file *file = file_of(w, slice);
+	uint64_t offset = (slice - file->slice_first) * w->config->set->slice_size + at;
+	int r = slice_read(&w->reader, w->config->paths[w->file], offset, file->size, to, size);
+
+	w->is_unreadable = r < 0;
+	return r < 0 ? r : 1;
+}
+
+static void hash(void *context, size_t first, const char *const *rows, size_t count, uint64_t at,
+		 size_t size)
+{
+	struct writing *w = context;
+
+	for (size_t i = 0; i < count; i += SLICES_AT_ONCE)
+		slices_hash(w->slices + first + i, rows + i,
+			    count - i < SLICES_AT_ONCE ? count - i : SLICES_AT_ONCE, at, size,
+			    w->config->set->slice_size);
+	for (size_t i = 0; i < count; i++) {
+		struct par2_slice *slice = &w->slices[first + i];
+
+		slice->crc = crc32(at == 0 ? 0 : slice->crc, span_of(rows[i], size));
+	}
+}
+
+static int write_sums(void *context, uint64_t at, char *const *sums, size_t size, struct pool *pool)
+{
+	struct writing *w = context;
+	int r = 0;
+
+	(void)pool;
+	for (size_t i = 0; i < w->volume_count; i++) {
+		const struct volume *v = &w->volumes[i];
+
+		for (size_t n = 0; n < v->count && r == 0; n++) {
+			struct span bytes = span_of(sums[v->first + n], size);
+
+			digest_add(w->hashes[v->first + n], bytes);
+			r = fd_write_at(v->file.fd, bytes,
+					offset_of(w, n) + PAR2_RECOVERY_HEAD_BYTES + at);
+		}
+	}
+	return r;
+}
+
+/* The hash of a recovery packet begins with its head. */
+static int begin_hashes(struct writing *w, struct err *err)
+{
+	char head[PAR2_RECOVERY_HEAD_BYTES];
+	int r = 0;
+
+	w->hashes = mem_zalloc(w->config->recovery_count, sizeof(struct digest *));
+	for (size_t i = 0; i < w->config->recovery_count && r == 0; i++) {
+		r = digest_open(&w->hashes[i], DIGEST_MD5, err);
+		par2_recovery_head(w->config->set, (uint32_t)i, head);
+		if (r == 0)
+			digest_add(w->hashes[i], span_of(head + PAR2_HASHED_FROM,
+							 sizeof(head) - PAR2_HASHED_FROM));
+	}
+	return r;
+}
+
+/* All that is in a volume beside the data of recovery blocks. */
+static int end_volume(struct writing *w, const struct volume *v)
+{
+	char head[PAR2_RECOVERY_HEAD_BYTES];
+	uint8_t hash[LIMIT_DIGEST_BYTES];
+	struct md5 md5;
+	int r = 0;
+
+	for (size_t n = 0; n < v->count && r == 0; n++) {
+		par2_recovery_head(w->config->set, (uint32_t)(v->first + n), head);
+		r = digest_end(w->hashes[v->first + n], hash);
+		memcpy(&md5, hash, sizeof(md5));
+		par2_put_hash(head, &md5);
+		if (r == 0)
+			r = fd_write_at(v->file.fd, span_of(head, sizeof(head)), offset_of(w, n));
+	}
+	for (size_t n = 0; n <= v->count && r == 0; n = n == 0 ? 1 : 2 * n)
+		r = fd_write_at(v->file.fd, buf_span(&w->packets),
+				offset_of(w, n) - w->packets.size);
+	return r;
+}
+
+/* The packets with all checksums; they have the same size as without. */
+static int describe(struct writing *w, struct err *err)
+{
+	const struct par2_set *set = w->config->set;
+	int r = w->config->confirm(w->config->context, err);
+
+	for (size_t f = 0; f < set->file_count; f++)
+		memcpy(set->files[f].slices, w->slices + set->files[f].slice_first,
+		       set->files[f].slice_count * sizeof(*w->slices));
+	buf_reset(&w->packets);
+	par2_write(set, CREATOR, &w->packets);
+	return r;
+}
+
+static int make_volumes(struct writing *w, struct err *err)
+{
+	const struct par2_set *set = w->config->set;
+	uint16_t *exponents = mem_zalloc(w->config->recovery_count, sizeof(*exponents));
+	struct recode recode = { .jobs = w->config->jobs,
+				 .slice_count = set->slice_count,
+				 .slice_size = set->slice_size,
+				 .exponents = exponents,
+				 .sum_count = w->config->recovery_count,
+				 .context = w,
+				 .load = load,
+				 .loaded = hash,
+				 .done = write_sums };
+	int r;
+
+	for (size_t i = 0; i < w->config->recovery_count; i++)
+		exponents[i] = (uint16_t)i;
+	r = recode_run(&recode);
+	mem_free(exponents);
+	if (r < 0) {
+		r = err_set_errno(err, r);
+		return w->is_unreadable ? err_wrap(err, r, "%s", w->config->paths[w->file]) : r;
+	}
+	r = describe(w, err);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < w->volume_count && r == 0; i++)
+		r = end_volume(w, &w->volumes[i]);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint64_t block_size)
+{
+	struct stat st;
+	struct row row;
+
+	row_open(&row, out, ROW_JSON);
+	row_text(&row, "path", span_str(path));
+	if (stat(path, &st) == 0)
+		row_number(&row, "size", (uint64_t)st.st_size);
+	else
+		row_nothing(&row, "size");
+	row_number(&row, "blocks", blocks);
+	row_number(&row, "block_size", block_size);
+	row_close(&row);
+}
+
+static void write_rows(const struct writing *w, const char *index)
+{
+	const struct protect_write *c = w->config;
+
+	for (size_t i = 0; i < w->volume_count; i++)
+		protect_write_row(c->json, w->volumes[i].name, w->volumes[i].count,
+				  c->set->slice_size);
+	protect_write_row(c->json, index, 0, c->set->slice_size);
+}
+
+/*
+ * The volumes get their names, and then the file that a user gives to other commands. All are on
+ * the disk before, as that takes longest: a signal meanwhile leaves nothing.
+ */
+static int commit(struct writing *w, struct err *err)
+{
+	struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct file_replace index = FILE_REPLACE_INIT;
+	int r = 0;
+
+	buf_addf(&name, "%s.par2", w->config->stem);
+	r = file_replace_open_secret(&index, name.data, err);
+	if (r == 0) {
+		restore_restrict(index.fd, name.data, w->config->stats, w->config->set->file_count);
+		r = fd_write(index.fd, buf_span(&w->packets));
+		r = r < 0 ? err_set_errno(err, r) : 0;
+	}
+	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
+		r = fd_sync(w->volumes[i].file.fd);
+		r = r < 0 ? err_set_errno(err, r) : 0;
+	}
+	for (size_t i = 0; i < w->volume_count && r == 0; i++)
+		r = file_replace_commit(&w->volumes[i].file, err);
+	if (r == 0)
+		r = file_replace_commit(&index, err);
+	if (r == 0 && w->config->json != NULL)
+		write_rows(w, name.data);
+	file_replace_release(&index);
+	buf_release(&name);
+	return r;
+}
+
+int protect_write(const struct protect_write *config, struct err *err)
+{
+	struct writing w = { .config = config,
+			     .packets = BUF_INIT(LIMIT_PAR2_INDEX_BYTES),
+			     .reader = SLICE_READER_INIT(config->progress) };
+	int r;
+
+	w.slices = mem_zalloc(config->set->slice_count, sizeof(*w.slices));
+	par2_write(config->set, CREATOR, &w.packets);
+	r = buf_error(&w.packets);
+	if (r < 0)
+		return err_set(err, r, "the names and checksums of the files are too large");
+	r = begin_hashes(&w, err);
+	if (r == 0)
+		r = open_volumes(&w, err);
+	if (r == 0)
+		r = make_volumes(&w, err);
+	if (r == 0)
+		r = commit(&w, err);
+	for (size_t i = 0; i < w.volume_count; i++) {
+		file_replace_release(&w.volumes[i].file);
+		mem_free(w.volumes[i].name);
+	}
+	for (size_t i = 0; i < config->recovery_count; i++)
+		digest_free(w.hashes[i]);
+	mem_free(w.hashes);
+	mem_free(w.slices);
+	slice_reader_release(&w.reader);
+	buf_release(&w.packets);
+	return r;
+}

@@ -1,0 +1,296 @@
+/*
+ * A block that cannot be read is bad, and the next one is tried: that is how disks fail. A parity
+ * file has its table at both ends, so that damage to one does not cost all of the parity.
+ */
+#include "integrity/parity/raid_set.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "codec/crc/crc.h"
+#include "integrity/repair/repair_rules.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 256 << 10
+};
+
+/* --- Tables. */
+
+int members_write_table(int fd, struct span table, uint64_t length)
+{
+	uint64_t offset = parity_offset(table.len);
+	char head[PARITY_HEAD_BYTES];
+	int r;
+
+	parity_write_head(table, head);
+	r = fd_write_at(fd, span_of(head, sizeof(head)), 0);
+	if (r == 0)
+		r = fd_write_at(fd, table, sizeof(head));
+	if (r == 0)
+		r = fd_write_at(fd, table, offset + length);
+	if (r == 0)
+		r = fd_write_at(fd, span_of(head, sizeof(head)), offset + length + table.len);
+	return r;
+}
+
+/* The table whose head is at `head_at`: behind it, or before it at the end of the file. */
+static bool read_table(int fd, uint64_t head_at, bool is_last, struct buf *table)
+{
+	char head[PARITY_HEAD_BYTES], *room;
+	size_t size;
+
+	buf_reset(table);
+	if (fd_read_at(fd, head, sizeof(head), head_at) != sizeof(head))
+		return false;
+	size = parity_read_head(head);
+	if (size == 0 || (is_last && size > head_at))
+		return false;
+	room = buf_room(table, size);
+	if (room == NULL ||
+	    fd_read_at(fd, room, size, is_last ? head_at - size : sizeof(head)) != (int64_t)size)
+		return false;
+	buf_commit(table, size);
+	return parity_fits(head, buf_span(table));
+}
+
+static bool read_first_table(int fd, struct buf *table)
+{
+	return read_table(fd, 0, false, table);
+}
+
+static bool read_last_table(int fd, struct buf *table)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && st.st_size > PARITY_HEAD_BYTES &&
+	       read_table(fd, (uint64_t)st.st_size - PARITY_HEAD_BYTES, true, table);
+}
+
+bool members_are_meant(const char *path)
+{
+	char head[PARITY_HEAD_BYTES];
+	struct stat st;
+	bool is_it = false;
+	int fd = -1;
+
+	if (stat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > PARITY_HEAD_BYTES)
+		fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
+	if (fd < 0)
+		return false;
+	for (int i = 0; i < 2 && !is_it; i++)
+		is_it = fd_read_at(fd, head, sizeof(head),
+				   i == 0 ? 0 : (uint64_t)st.st_size - sizeof(head)) ==
+				sizeof(head) &&
+			parity_read_head(head) > 0;
+	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	return is_it;
+}
+
+const char *members_find_other_table(const struct members *m)
+{
+	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
+	const char *found = NULL;
+
+	for (size_t f = m->set->data_count; f < m->count && found == NULL; f++) {
+		int fd = fd_open(m->set->files[f].name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+
+		if (fd >= 0 && (read_first_table(fd, &table) || read_last_table(fd, &table)) &&
+		    !span_equal(buf_span(&table), buf_span(&m->table)))
+			found = m->set->files[f].name;
+		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	}
+	buf_release(&table);
+	return found;
+}
+
+bool members_is_newer(const struct members *m, size_t file)
+{
+	const struct member *member = &m->all[file];
+
+	if (member->state != FILE_DAMAGED && member->state != FILE_BROKEN)
+		return false;
+	/* The second parity file is always a little newer than the first. */
+	if (file >= m->set->data_count &&
+	    (members_are_meant(m->set->files[file].name) ||
+	     memchr(member->is_bad, 0, m->set->files[file].block_count)))
+		return false;
+	return repair_is_newer(&member->seen, m->mtime);
+}
+
+/* --- Blocks. */
+
+uint64_t members_offset(const struct members *m, size_t file)
+{
+	return file < m->set->data_count ? 0 : parity_offset(m->table.size);
+}
+
+bool members_have_lost(const struct members *m, size_t block)
+{
+	size_t bad = 0;
+
+	for (size_t f = 0; f < m->count; f++)
+		bad += block < m->set->files[f].block_count && m->all[f].is_bad[block] != 0;
+	return bad > m->set->parity_count;
+}
+
+/* 1 where the block is whole, 0 where it is not, or a negative errno. */
+static int check_block(const struct members *m, size_t f, size_t block, int fd, char *piece)
+{
+	const struct parity_file *file = &m->set->files[f];
+	uint64_t at = block * m->set->block_size, left = file->size - at;
+	uint32_t crc = 0;
+
+	left = left < m->set->block_size ? left : m->set->block_size;
+	while (left > 0) {
+		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
+		int64_t n = fd_read_at(fd, piece, size, members_offset(m, f) + at);
+
+		if (n < 0)
+			return (int)n;
+		if (n < (int64_t)size)
+			return 0;
+		crc = crc32c(crc, span_of(piece, size));
+		progress_add(m->progress, file->name, size);
+		at += size;
+		left -= size;
+	}
+	return crc == file->crcs[block];
+}
+
+/* Whether what is beside the blocks is as it must be too: the length, and the tables. */
+static bool has_good_ends(const struct members *m, size_t f, int fd)
+{
+	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
+	uint64_t size = m->set->files[f].size;
+	struct stat st;
+	bool is_good;
+
+	if (fstat(fd, &st) < 0)
+		return false;
+	if (f < m->set->data_count)
+		return (uint64_t)st.st_size == size;
+	is_good = read_first_table(fd, &table) &&
+		  span_equal(buf_span(&table), buf_span(&m->table)) &&
+		  read_last_table(fd, &table) && span_equal(buf_span(&table), buf_span(&m->table));
+	buf_release(&table);
+	return is_good && (uint64_t)st.st_size ==
+				  members_offset(m, f) + size + m->table.size + PARITY_HEAD_BYTES;
+}
+
+struct job {
+	size_t file;
+	int error; /* of the last call that has failed, or 0 */
+};
+
+static void check_file(void *context, void *arg, unsigned thread)
+{
+	struct members *m = context;
+	struct job *job = arg;
+	size_t f = job->file;
+	const struct parity_file *file = &m->set->files[f];
+	int fd = fd_open(file->name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	char *piece;
+
+	(void)thread;
+	m->all[f].state = FILE_WHOLE;
+	if (fd < 0) {
+		memset(m->all[f].is_bad, 1, file->block_count);
+		m->all[f].state = fd == -ENOENT || fd == -ENOTDIR ? FILE_MISSING : FILE_UNREADABLE;
+		job->error = m->all[f].state == FILE_MISSING ? 0 : fd;
+		return;
+	}
+	job->error = fd_stat(fd, &m->all[f].seen);
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
+	piece = mem_alloc(PIECE_BYTES);
+	for (size_t block = 0; block < file->block_count; block++) {
+		int r = check_block(m, f, block, fd, piece);
+
+		if (r == 1)
+			continue;
+		m->all[f].is_bad[block] = 1;
+		job->error = r < 0 ? r : job->error;
+		if (m->all[f].state != FILE_BROKEN)
+			m->all[f].state = r < 0 ? FILE_BROKEN : FILE_DAMAGED;
+	}
+	if (m->all[f].state == FILE_WHOLE && !has_good_ends(m, f, fd))
+		m->all[f].state = FILE_DAMAGED;
+	mem_free(piece);
+	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+}
+
+static void log_reason(void *context, void *arg)
+{
+	const struct members *m = context;
+	const struct job *job = arg;
+	struct err err;
+
+	if (job->error == 0)
+		return;
+	(void)err_set_errno(&err, job->error);
+	log_error("%s: %s", m->set->files[job->file].name, err.text);
+}
+
+int members_open(struct members *m, const char *path, struct progress *progress, struct err *err)
+{
+	int fd = fd_open(path, O_RDONLY, 0), r;
+	struct stat st;
+
+	*m = (struct members){ .set = parity_new(),
+			       .table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES),
+			       .progress = progress };
+	if (fd < 0)
+		return err_set_errno(err, fd);
+	if (fstat(fd, &st) == 0) /* otherwise all files count as newer, which is safe */
+		m->mtime = st.st_mtim;
+	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
+		    ? parity_read(m->set, buf_span(&m->table), err)
+		    : err_set(err, -EBADMSG,
+			      "the table of the set is damaged at both ends; another parity file "
+			      "of the set has it too");
+	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
+	return r;
+}
+
+void members_check(struct members *m, uint64_t jobs)
+{
+	const struct pool_config config = { .threads = pool_threads(jobs),
+					    .window = PARITY_DATA_MAX,
+					    .job_size = sizeof(struct job),
+					    .work = check_file,
+					    .done = log_reason,
+					    .context = m };
+	struct pool *pool = pool_open(&config);
+
+	for (size_t f = 0; f < m->count; f++) {
+		struct job *job = pool_job(pool);
+
+		m->all[f].is_bad = mem_zalloc(m->set->files[f].block_count, 1);
+		*job = (struct job){ .file = f };
+		progress_expect(m->progress, m->set->files[f].size);
+		pool_submit(pool);
+	}
+	pool_drain(pool);
+	pool_free(pool);
+	for (size_t f = m->set->data_count; f < m->count; f++)
+		if (m->all[f].state == FILE_WHOLE &&
+		    repair_is_later(m->mtime, m->all[f].seen.st_mtim))
+			m->mtime = m->all[f].seen.st_mtim;
+}
+
+void members_release(struct members *m)
+{
+	for (size_t f = 0; f < m->count; f++)
+		mem_free(m->all[f].is_bad);
+	buf_release(&m->table);
+	parity_free(m->set);
+	*m = (struct members){ .count = 0 };
+}

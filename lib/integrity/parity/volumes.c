@@ -1,0 +1,341 @@
+/*
+ * The first whole packet says which set is meant.
+ */
+#include "integrity/parity/volumes.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/parity/packets.h"
+#include "integrity/repair/repair_rules.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	MAGIC_BYTES = 8
+};
+
+/* A volume that is read. */
+struct volume {
+	struct volumes *all;
+	size_t number;
+	int fd;
+	struct timespec mtime;
+	struct err *err;
+	bool is_other; /* it has packets of another set */
+};
+
+bool volumes_are_meant(const char *path)
+{
+	char bytes[PAR2_HEADER_BYTES] = { 0 };
+	struct span name = span_str(path);
+	struct stat st;
+	int fd;
+
+	if (span_ends(name, SPAN_LITERAL(".par2")) || span_ends(name, SPAN_LITERAL(".PAR2")))
+		return true;
+	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return false;
+	fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
+	if (fd < 0 || fd_read_at(fd, bytes, sizeof(bytes), 0) < MAGIC_BYTES)
+		bytes[0] = '\0';
+	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	return par2_find(span_of(bytes, sizeof(bytes))) == 0;
+}
+
+char *volumes_path(const struct volumes *v, const char *name)
+{
+	if (strcmp(v->folder, ".") == 0)
+		return mem_copy(name, strlen(name));
+	return path_join(span_str(v->folder), span_str(name));
+}
+
+/* Whether the text goes on as the name of a volume does behind its stem. */
+static bool is_numbered(const char *text)
+{
+	return strncasecmp(text, ".vol", 4) == 0 &&
+	       isdigit((unsigned char)text[text[4] == '-' ? 5 : 4]);
+}
+
+char *volumes_stem(const char *path)
+{
+	struct span stem = span_str(path);
+	const char *volume;
+
+	if (stem.len > 5 && strncasecmp(stem.data + stem.len - 5, ".par2", 5) == 0)
+		stem.len -= 5;
+	volume = memrchr(stem.data, '.', stem.len);
+	if (volume != NULL && is_numbered(volume) &&
+	    memchr(volume, '+', stem.len - (size_t)(volume - stem.data)) != NULL)
+		stem.len = (size_t)(volume - stem.data);
+	return mem_copy(stem.data, stem.len);
+}
+
+static int by_text(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+char **volumes_list(const char *stem, size_t *count)
+{
+	char *folder = path_dir(stem);
+	const char *start = path_name(stem);
+	size_t start_size = strlen(start);
+	char **paths = NULL;
+	DIR *dir = opendir(folder);
+	const struct dirent *entry;
+
+	*count = 0;
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		size_t size = strlen(entry->d_name);
+		bool is_volume = size >= start_size + 5 &&
+				 memcmp(entry->d_name, start, start_size) == 0 &&
+				 entry->d_name[start_size] == '.' &&
+				 strcasecmp(entry->d_name + size - 5, ".par2") == 0;
+
+		if (!is_volume ||
+		    (size > start_size + 5 && !is_numbered(entry->d_name + start_size)))
+			continue;
+		paths = mem_resize(paths, *count + 1, sizeof(*paths));
+		paths[(*count)++] = strcmp(folder, ".") == 0 && stem == start
+					    ? mem_copy(entry->d_name, size)
+					    : path_join(span_str(folder), span_str(entry->d_name));
+	}
+	if (dir != NULL)
+		(void)closedir(dir); /* opened for reading */
+	mem_free(folder);
+	if (*count > 0)
+		qsort(paths, *count, sizeof(*paths), by_text);
+	return paths;
+}
+
+static void add_recovery(struct volume *v, uint64_t offset)
+{
+	struct volumes *all = v->all;
+	char bytes[4];
+
+	if (fd_read_at(v->fd, bytes, sizeof(bytes), offset + PAR2_HEADER_BYTES) != sizeof(bytes))
+		return;
+	all->recovery = mem_room(all->recovery, all->recovery_count, &all->recovery_cap,
+				 sizeof(*all->recovery));
+	all->recovery[all->recovery_count++] =
+		(struct recovery){ .exponent = par2_exponent(bytes),
+				   .volume = v->number,
+				   .offset = offset + PAR2_RECOVERY_HEAD_BYTES };
+}
+
+static bool is_own_creator(const struct volume *v, uint64_t offset)
+{
+	char start[sizeof(VOLUMES_CREATOR) - 1];
+
+	return fd_read_at(v->fd, start, sizeof(start), offset + PAR2_HEADER_BYTES) ==
+		       sizeof(start) &&
+	       memcmp(start, VOLUMES_CREATOR, sizeof(start)) == 0;
+}
+
+static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
+{
+	struct volume *v = context;
+	struct volumes *all = v->all;
+	uint64_t size = h->size - PAR2_HEADER_BYTES;
+	char *body;
+	int r = 0;
+
+	if (!all->is_begun) {
+		all->set->id = h->set;
+		all->mtime = v->mtime;
+	}
+	all->is_begun = true;
+	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
+		v->is_other = all->has_foreign_packets = true;
+		return 0;
+	}
+	if (repair_is_later(all->mtime, v->mtime))
+		all->mtime = v->mtime;
+	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
+		all->packet_size = h->size;
+		add_recovery(v, offset);
+	}
+	if (h->type == PAR2_CREATOR)
+		all->is_own = is_own_creator(v, offset);
+	if (h->type >= PAR2_RECOVERY || size > LIMIT_PAR2_PACKET_BYTES)
+		return 0;
+	body = mem_alloc((size_t)size);
+	if (fd_read_at(v->fd, body, (size_t)size, offset + PAR2_HEADER_BYTES) == (int64_t)size)
+		r = par2_add(all->set, h->type, span_of(body, (size_t)size), v->err);
+	mem_free(body);
+	return r;
+}
+
+/* Less can be repaired than its owner thinks. */
+static void log_damage(const struct packets *p)
+{
+	struct err why = { .text = "damaged" };
+
+	if (p->error < 0)
+		(void)err_set_errno(&why, p->error);
+	if (p->whole_bytes < p->size || p->size == 0)
+		log_warning(
+			"%s: %s: %llu of its %llu bytes are of use; protect the files anew once "
+			"they are OK",
+			p->path, why.text, (unsigned long long)p->whole_bytes,
+			(unsigned long long)p->size);
+}
+
+/* A volume that cannot be read is as one that is not there, but for a line. */
+static int read_volume(struct volumes *all, size_t number, struct err *err)
+{
+	struct volume v = { .all = all, .number = number, .err = err };
+	struct packets packets = { .path = all->paths[number],
+				   .progress = all->progress,
+				   .fn = add_packet,
+				   .context = &v };
+	struct stat st;
+	int r = 0;
+
+	packets.fd = v.fd = fd_open(packets.path, O_RDONLY | O_NONBLOCK, 0);
+	if (v.fd < 0 || fstat(v.fd, &st) < 0 || !S_ISREG(st.st_mode)) {
+		struct err why;
+
+		(void)err_set_errno(&why, v.fd < 0 ? v.fd : -EINVAL);
+		log_warning("%s: not used: %s", packets.path, why.text);
+	} else {
+		packets.size = (uint64_t)st.st_size;
+		v.mtime = st.st_mtim;
+		r = packets_read(&packets);
+		if (r == 0 && (all->is_begun || all->count > 1 || packets.error < 0))
+			log_damage(&packets);
+	}
+	if (v.is_other)
+		log_warning("%s: not used: it has blocks of another set", packets.path);
+	(void)fd_close(v.fd); /* opened for reading: nothing can be lost */
+	return r;
+}
+
+static int by_exponent(const void *a, const void *b)
+{
+	const struct recovery *x = a, *y = b;
+
+	return x->exponent < y->exponent ? -1 : x->exponent > y->exponent;
+}
+
+/* Each exponent once, and none where the blocks have another size than the set says. */
+static void sort_recovery(struct volumes *v)
+{
+	size_t kept = 0;
+
+	if (v->packet_size != PAR2_RECOVERY_HEAD_BYTES + v->set->slice_size)
+		v->recovery_count = 0;
+	if (v->recovery_count > 0)
+		qsort(v->recovery, v->recovery_count, sizeof(*v->recovery), by_exponent);
+	for (size_t i = 0; i < v->recovery_count; i++)
+		if (v->recovery[i].exponent < UINT16_MAX &&
+		    (kept == 0 || v->recovery[kept - 1].exponent != v->recovery[i].exponent))
+			v->recovery[kept++] = v->recovery[i];
+	v->recovery_count = kept;
+}
+
+static bool exists(const struct volumes *v, const char *name)
+{
+	char *path = volumes_path(v, name);
+	struct stat st;
+	bool is_there = lstat(path, &st) == 0;
+
+	mem_free(path);
+	return is_there;
+}
+
+/* Replace the backslashes in a name with slashes, unless the name must be taken literally. */
+static void convert_name(const struct volumes *v, char *name)
+{
+	size_t size = strlen(name);
+	char *converted = mem_copy(name, size), *dir;
+
+	for (size_t i = 0; i < size; i++)
+		if (converted[i] == '\\')
+			converted[i] = '/';
+	dir = path_dir(converted);
+	/* ckcheck does not run on Windows, so the name of a lost file in its own set is literal. */
+	if (path_is_inside(span_of(converted, size)) && !exists(v, name) &&
+	    (!v->is_own || exists(v, dir)))
+		memcpy(name, converted, size);
+	mem_free(dir);
+	mem_free(converted);
+}
+
+/* Some Windows programs separate directories with backslashes, and then never with slashes. */
+static void convert_windows_names(struct volumes *v)
+{
+	for (size_t f = 0; f < v->set->file_count; f++)
+		if (strchr(v->set->files[f].name, '/') != NULL)
+			return;
+	for (size_t f = 0; f < v->set->file_count; f++)
+		if (strchr(v->set->files[f].name, '\\') != NULL)
+			convert_name(v, v->set->files[f].name);
+}
+
+int volumes_open(struct volumes *v, const char *path, const char *folder, struct progress *progress,
+		 struct err *err)
+{
+	char *stem = volumes_stem(path);
+	char **others;
+	size_t other_count;
+	struct stat named = { .st_ino = 0 }, other;
+	int r = 0;
+
+	*v = (struct volumes){ .set = par2_new(), .progress = progress };
+	v->folder = folder == NULL ? path_dir(path) : mem_copy(folder, strlen(folder));
+	others = volumes_list(stem, &other_count);
+	mem_free(stem);
+	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
+	if (stat(path, &named) == 0)
+		v->paths[v->count++] = mem_copy(path, strlen(path));
+	else if (errno == ENOENT && other_count > 0)
+		log_warning("%s: no such file: the other volumes of its set are used", path);
+	else
+		r = err_set_errno(err, -errno);
+	progress_expect(progress, (uint64_t)named.st_size);
+	for (size_t i = 0; i < other_count; i++) {
+		bool is_there = r == 0 && stat(others[i], &other) == 0;
+
+		if (is_there && other.st_ino == named.st_ino) {
+			mem_free(others[i]);
+			continue;
+		}
+		v->paths[v->count++] = others[i];
+		progress_expect(progress, is_there ? (uint64_t)other.st_size : 0);
+	}
+	mem_free(others);
+	for (size_t i = 0; i < v->count && r == 0; i++)
+		r = read_volume(v, i, err);
+	if (r == 0 && !v->is_begun)
+		r = err_set(err, -EBADMSG, "no whole PAR2 packet in it");
+	if (r == 0)
+		r = par2_finish(v->set, err);
+	if (r == 0) {
+		sort_recovery(v);
+		convert_windows_names(v);
+	}
+	return r;
+}
+
+void volumes_release(struct volumes *v)
+{
+	for (size_t i = 0; i < v->count; i++)
+		mem_free(v->paths[i]);
+	mem_free(v->paths);
+	mem_free(v->folder);
+	mem_free(v->recovery);
+	par2_free(v->set);
+	*v = (struct volumes){ .set = NULL };
+}

@@ -1,0 +1,61 @@
+/*
+ * A PAR2 set on disk: the file that the user names, and those beside it that belong to it:
+ * x.par2, x.vol00+01.par2. Every packet is verified before it counts.
+ */
+#ifndef INTEGRITY_PARITY_VOLUMES_H
+#define INTEGRITY_PARITY_VOLUMES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <time.h>
+
+#include "base/err.h"
+#include "codec/manifest/par2.h"
+#include "integrity/repair/slices.h"
+
+/* How the creator packet of a set written by ckcheck begins. */
+#define VOLUMES_CREATOR "holdfast "
+
+/* Where the data of a recovery slice is. */
+struct recovery {
+	uint32_t exponent;
+	size_t volume;
+	uint64_t offset;
+};
+
+struct volumes {
+	struct par2_set *set;
+	char *folder; /* where the names of its files start */
+	char **paths;
+	size_t count;
+	struct recovery *recovery; /* by rising exponent, each once */
+	size_t recovery_count, recovery_cap;
+	struct timespec mtime; /* of the oldest volume */
+	bool has_foreign_packets; /* a volume holds packets of another set */
+	struct progress *progress; /* of all that is read for this set; or NULL */
+	uint64_t packet_size; /* private: of a recovery packet */
+	bool is_own; /* private: the set was written by ckcheck */
+	bool is_begun; /* private: set->id is known */
+};
+
+/* Whether the file begins as a volume does. */
+bool volumes_are_meant(const char *path);
+
+/* folder may be NULL: that of path. Release it also after an error. */
+int volumes_open(struct volumes *v, const char *path, const char *folder, struct progress *progress,
+		 struct err *err) __attribute__((warn_unused_result));
+void volumes_release(struct volumes *v);
+
+/* The path of a file of the set; mem_free it. */
+char *volumes_path(const struct volumes *v, const char *name);
+
+/*
+ * What volumes of a set have in common: "a/x" of "a/x.par2" and "a/x.vol00+01.par2"; mem_free it.
+ */
+char *volumes_stem(const char *path);
+
+/* The paths of all volumes with this stem, sorted; mem_free each, and the list. */
+char **volumes_list(const char *stem, size_t *count);
+
+#endif

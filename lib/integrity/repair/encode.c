@@ -1,0 +1,210 @@
+/*
+ * While the pool adds the products of one batch of slices, the next batch is loaded. The sums are
+ * shared out among the threads, so that none waits for another within a batch.
+ */
+#include "integrity/repair/encode.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "core/erasure/gf16.h"
+#include "core/erasure/reed_solomon.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 64,
+	SHARES = 2, /* for each thread: one that is held up leaves work to the others */
+	COLUMN_BYTES_MAX = 1 << 20,
+	COLUMN_BYTES_MIN = 4096,
+	SUMS_BYTES_MAX = 256 << 20,
+	ALIGNMENT = 64
+};
+
+struct batch {
+	struct gf16_sums sums;
+	char *room;
+	const char *inputs[RECODE_BATCH]; /* in room */
+	uint16_t *factors;
+	size_t first; /* slice */
+	uint64_t at;
+};
+
+/* A job: some of the sums, or what `loaded` does. */
+struct share {
+	const struct gf16_sums *sums; /* or NULL */
+	size_t first, end;
+	const struct recode *r;
+	const struct batch *batch;
+};
+
+static void work(void *context, void *job, unsigned thread)
+{
+	const struct share *s = job;
+	const struct batch *b = s->batch;
+
+	(void)context;
+	(void)thread;
+	if (s->sums != NULL)
+		gf16_add(s->sums, s->first, s->end);
+	else
+		s->r->loaded(s->r->context, b->first, b->inputs, b->sums.input_count, b->at,
+			     b->sums.size);
+}
+
+static void ignore(void *context, void *job)
+{
+	(void)context;
+	(void)job;
+}
+
+static void submit(struct pool *pool, const struct gf16_sums *sums, size_t count)
+{
+	size_t shares = SHARES * (size_t)pool_size(pool);
+
+	shares = count < shares ? count : shares;
+	for (size_t i = 0; i < shares; i++) {
+		struct share *s = pool_job(pool);
+
+		*s = (struct share){ .sums = sums,
+				     .first = count * i / shares,
+				     .end = count * (i + 1) / shares };
+		pool_submit(pool);
+	}
+}
+
+void recode_add(struct pool *pool, const struct gf16_sums *sums, size_t count)
+{
+	submit(pool, sums, count);
+	pool_drain(pool);
+}
+
+/* What one run works with. */
+struct columns {
+	const struct recode *r;
+	struct pool *pool;
+	uint16_t *constants;
+	char **sums, *sum_room;
+	struct batch batches[2]; /* one is loaded while the other is worked on */
+	size_t size; /* of a column */
+};
+
+/* Adds a batch to the sums once the one before it is added. */
+static void submit_batch(struct columns *c, struct batch *b)
+{
+	pool_drain(c->pool);
+	if (c->r->loaded != NULL) {
+		struct share *s = pool_job(c->pool);
+
+		*s = (struct share){ .r = c->r, .batch = b };
+		pool_submit(c->pool);
+	}
+	submit(c->pool, &b->sums, c->r->sum_count);
+}
+
+/* Loads slices from *slice on until the batch is full. 0 or a negative errno. */
+static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
+{
+	const struct recode *r = c->r;
+	struct gf16_sums *sums = &b->sums;
+	int n = 0;
+
+	b->first = *slice;
+	b->at = at;
+	sums->size = size;
+	sums->input_count = 0;
+	for (; *slice < r->slice_count && sums->input_count < RECODE_BATCH && n >= 0; ++*slice) {
+		n = r->load(r->context, *slice, at, b->room + sums->input_count * c->size, size);
+		if (n <= 0)
+			continue;
+		reed_solomon_factors(c->constants[*slice], r->exponents, r->sum_count,
+				     b->factors + sums->input_count * r->sum_count);
+		sums->input_count++;
+	}
+	return n < 0 ? n : 0;
+}
+
+/* The sums of one column over all slices. */
+static int add_column(struct columns *c, uint64_t at, size_t size)
+{
+	const struct recode *r = c->r;
+	size_t slice = 0;
+	int result = 0;
+
+	memset(c->sum_room, 0, r->sum_count * c->size);
+	for (size_t i = 0; slice < r->slice_count && result == 0; i ^= 1) {
+		result = load_batch(c, &c->batches[i], &slice, at, size);
+		if (result == 0)
+			submit_batch(c, &c->batches[i]);
+	}
+	pool_drain(c->pool);
+	return result < 0 ? result : r->done(r->context, at, c->sums, size, c->pool);
+}
+
+/* As wide as memory allows: each column is another pass over the files. */
+static size_t column_size(const struct recode *r)
+{
+	size_t size = SUMS_BYTES_MAX / r->sum_count / ALIGNMENT * ALIGNMENT;
+
+	size = size < COLUMN_BYTES_MIN ? COLUMN_BYTES_MIN : size;
+	size = size > COLUMN_BYTES_MAX ? COLUMN_BYTES_MAX : size;
+	return r->slice_size < size ? (size_t)r->slice_size : size;
+}
+
+static void open_columns(struct columns *c)
+{
+	const struct recode *r = c->r;
+
+	c->constants = mem_zalloc(r->slice_count, sizeof(*c->constants));
+	reed_solomon_constants(c->constants, r->slice_count);
+	c->sums = mem_zalloc(r->sum_count, sizeof(*c->sums));
+	c->sum_room = mem_alloc_aligned(ALIGNMENT, r->sum_count * c->size);
+	for (size_t i = 0; i < r->sum_count; i++)
+		c->sums[i] = c->sum_room + i * c->size;
+	for (size_t i = 0; i < 2; i++) {
+		struct batch *b = &c->batches[i];
+
+		b->room = mem_alloc_aligned(ALIGNMENT, RECODE_BATCH * c->size);
+		for (size_t n = 0; n < RECODE_BATCH; n++)
+			b->inputs[n] = b->room + n * c->size;
+		b->factors = mem_zalloc(RECODE_BATCH * r->sum_count, sizeof(*b->factors));
+		b->sums = (struct gf16_sums){ .outputs = c->sums,
+					      .inputs = b->inputs,
+					      .factors = b->factors,
+					      .stride = r->sum_count };
+	}
+}
+
+static void release_columns(struct columns *c)
+{
+	mem_free(c->constants);
+	mem_free(c->sums);
+	mem_free(c->sum_room);
+	for (size_t i = 0; i < 2; i++) {
+		mem_free(c->batches[i].room);
+		mem_free(c->batches[i].factors);
+	}
+}
+
+int recode_run(const struct recode *r)
+{
+	struct pool_config config = { .threads = pool_threads(r->jobs),
+				      .window = WINDOW,
+				      .job_size = sizeof(struct share),
+				      .work = work,
+				      .done = ignore };
+	struct columns c = { .r = r, .size = column_size(r) };
+	int result = 0;
+
+	c.pool = pool_open(&config);
+	open_columns(&c);
+	for (uint64_t at = 0; at < r->slice_size && result == 0; at += c.size) {
+		uint64_t left = r->slice_size - at;
+
+		result = add_column(&c, at, left < c.size ? (size_t)left : c.size);
+	}
+	pool_free(c.pool);
+	release_columns(&c);
+	return result;
+}

@@ -1,0 +1,45 @@
+/*
+ * The rules that repairs from PAR2 sets and from parity sets have in common.
+ */
+#ifndef INTEGRITY_REPAIR_REPAIR_RULES_H
+#define INTEGRITY_REPAIR_REPAIR_RULES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#include "os/out.h"
+
+struct repair_config {
+	const char *directory; /* where names start; NULL: the default for the kind of set */
+	int is_purging; /* damaged copies are removed at the end */
+	int is_dry_run;
+	int overwrites_newer;
+	int is_quiet;
+	int is_json;
+	uint64_t jobs; /* 0: as many as processors */
+	int progress; /* enum progress_mode */
+};
+
+/* What a repair does with one file of a set. */
+enum repair_plan {
+	REPAIR_RESTORE, /* if it is damaged or missing */
+	REPAIR_KEEP_NEWER, /* it differs from the set, but may have been edited */
+	REPAIR_IGNORE /* the user named other files */
+};
+
+/* Return whether `a` is later than `b`. */
+bool repair_is_later(struct timespec a, struct timespec b);
+
+/* Return whether a file may have been edited after a set with the mtime `set_time` was written. */
+bool repair_is_newer(const struct stat *file, struct timespec set_time);
+
+/* Report that `count` differing files are newer than the set, and what to do. Silent for 0. */
+void repair_log_newer(const char *set, size_t count);
+
+/* Write one result row. --quiet suppresses the verdict "OK". */
+void repair_write_verdict(const struct repair_config *config, struct out *out, const char *verdict,
+			  const char *path);
+
+#endif

@@ -1,0 +1,354 @@
+/*
+ * The damaged file gets its second name by a link before its first one is taken, so that at no
+ * moment either is missing, whatever ends the process.
+ */
+#include "integrity/repair/restore.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/repair/writers.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	COPIES_MAX = 1000, /* of a damaged file */
+	COMPARE_BYTES = 64 << 10,
+	LINKS_MAX = 100, /* that are looked at on the way to a file */
+	ATTRIBUTE_BYTES = 64 << 10 /* the kernel has no larger one, and no longer list of them */
+};
+
+/* A warning with the reason that is in errno. */
+static void warn(const char *path, const char *what)
+{
+	struct err err;
+
+	(void)err_set_errno(&err, -errno);
+	log_warning("%s: %s: %s", path, what, err.text);
+}
+
+static size_t start_below(const char *path, const char *folder)
+{
+	size_t size = strlen(folder);
+
+	while (size > 0 && folder[size - 1] == '/')
+		size--;
+	return strncmp(path, folder, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
+}
+
+/* Makes the folders that lead to path, below `folder`. */
+static int make_folders(char *path, const char *folder)
+{
+	for (char *slash = strchr(path + start_below(path, folder), '/'); slash != NULL;
+	     slash = strchr(slash + 1, '/')) {
+		int error = 0;
+
+		*slash = '\0';
+		if (mkdir(path, 0777) < 0 && errno != EEXIST)
+			error = -errno;
+		*slash = '/';
+		if (error < 0)
+			return error;
+	}
+	return 0;
+}
+
+static int count_links(const char *path, const char *folder, int *count, struct err *err);
+
+/* Where a link leads, there may be more. */
+static int count_link(const char *link, const struct stat *st, const char *folder, int *count,
+		      struct err *err)
+{
+	char *target, *dir, *next;
+	ssize_t size;
+	int r;
+
+	if (st->st_uid != 0 && st->st_uid != geteuid())
+		return err_set(err, -EPERM,
+			       "%s is a symbolic link of another user: repair as that user, or "
+			       "remove the link",
+			       link);
+	if (++*count > LINKS_MAX)
+		return err_set_errno(err, -ELOOP);
+	target = mem_alloc(PATH_MAX);
+	size = readlink(link, target, PATH_MAX);
+	dir = path_dir(link);
+	next = size > 0 && target[0] == '/'
+		       ? mem_copy(target, (size_t)size)
+		       : path_join(span_str(dir), span_of(target, size < 0 ? 0 : (size_t)size));
+	r = count_links(next, folder, count, err);
+	mem_free(next);
+	mem_free(dir);
+	mem_free(target);
+	return r;
+}
+
+/* Adds how many links are on the way; -EPERM where one is another user's. */
+static int count_links(const char *path, const char *folder, int *count, struct err *err)
+{
+	size_t size = strlen(path);
+	int r = 0;
+
+	for (size_t end = start_below(path, folder); end <= size && r == 0; end++) {
+		char *part = end == size || path[end] == '/' ? mem_copy(path, end) : NULL;
+		struct stat st;
+
+		if (part != NULL && lstat(part, &st) == 0 && S_ISLNK(st.st_mode))
+			r = count_link(part, &st, folder, count, err);
+		mem_free(part);
+	}
+	return r;
+}
+
+bool restore_is_linked(const char *path, const char *folder)
+{
+	int count = 0;
+
+	return count_links(path, folder, &count, NULL) < 0 || count > 0;
+}
+
+bool restore_has_changed(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev != b->st_dev || a->st_ino != b->st_ino || a->st_size != b->st_size ||
+	       a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec;
+}
+
+struct timespec restore_mtime(const struct stat *old, struct timespec set_time)
+{
+	return old->st_nlink == 0 || repair_is_later(old->st_mtim, set_time) ? set_time
+									     : old->st_mtim;
+}
+
+/* Only who may write a file may give it attributes. False: errno says why. */
+static bool set_attribute(int fd, const char *name, struct span value)
+{
+	struct stat st;
+	bool is_set = fsetxattr(fd, name, value.data, value.len, 0) == 0;
+
+	if (is_set || errno != EACCES || fstat(fd, &st) < 0 || fchmod(fd, st.st_mode | S_IWUSR) < 0)
+		return is_set;
+	is_set = fsetxattr(fd, name, value.data, value.len, 0) == 0;
+	return fchmod(fd, st.st_mode) == 0 && is_set;
+}
+
+/* Access lists are among them. Capabilities are not handed on, as set-user-ID bits are not. */
+static void copy_attributes(const char *from, int fd)
+{
+	char *names = mem_alloc(2 * ATTRIBUTE_BYTES), *value = names + ATTRIBUTE_BYTES;
+	ssize_t size = listxattr(from, names, ATTRIBUTE_BYTES);
+
+	for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
+		ssize_t n = getxattr(from, names + at, value, ATTRIBUTE_BYTES);
+
+		if (strcmp(names + at, "security.capability") == 0)
+			log_warning("%s: its capabilities are not restored", from);
+		else if (n < 0 || !set_attribute(fd, names + at, span_of(value, (size_t)n)))
+			warn(from, "an extended attribute could not be restored");
+	}
+	mem_free(names);
+}
+
+/* Takes from the group and from others what they may not do with the model. */
+static int restrict_mode(int fd, const struct stat *model)
+{
+	struct stat now;
+	mode_t allowed = 0700 | model->st_mode;
+
+	if (fstat(fd, &now) < 0)
+		return -errno;
+	if (now.st_gid != model->st_gid) /* this group is among the others there */
+		allowed = (allowed & 0707) | (allowed & 07) << 3;
+	if ((now.st_mode & 0777 & ~allowed) == 0)
+		return 0;
+	return fchmod(fd, now.st_mode & 0777 & allowed) < 0 ? -errno : 0;
+}
+
+void restore_restrict(int fd, const char *path, const struct stat *files, size_t count)
+{
+	int r = 0;
+
+	for (size_t f = 0; f < count && r == 0; f++)
+		if (f == 0 || files[f].st_mode != files[f - 1].st_mode ||
+		    files[f].st_gid != files[f - 1].st_gid)
+			r = restrict_mode(fd, &files[f]);
+	if (r < 0)
+		warn(path, "more users can read it than its files");
+}
+
+/* Mode and owner of a file that is lost. */
+static int adopt_model(int fd, const struct restore_place *place)
+{
+	struct stat model;
+
+	if (stat(place->renamed != NULL ? place->renamed : place->set, &model) < 0)
+		return -errno;
+	if (place->renamed == NULL || fchown(fd, model.st_uid, model.st_gid) < 0)
+		return restrict_mode(fd, &model);
+	return fchmod(fd, model.st_mode & 0777) < 0 ? -errno : 0;
+}
+
+int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
+{
+	struct span name = span_str(place->path);
+	int links = 0, error = count_links(place->path, place->folder, &links, err);
+
+	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = links > 0 };
+	if (error < 0)
+		return error;
+	if (realpath(place->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
+		memset(&r->old, 0, sizeof(r->old));
+		if (name.len >= sizeof(r->path))
+			return err_set_errno(err, -ENAMETOOLONG);
+		memcpy(r->path, name.data, name.len + 1);
+		error = make_folders(r->path, place->folder);
+	}
+	if (error == 0 && restore_has_changed(place->seen, &r->old))
+		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+	r->mtime = restore_mtime(&r->old, place->set_time);
+	error = error < 0 ? err_set_errno(err, error)
+			  : file_replace_open(&r->file, place->path, err);
+	if (error == 0 && r->old.st_nlink > 0)
+		copy_attributes(r->path, r->file.fd);
+	else if (error == 0 && adopt_model(r->file.fd, place) < 0)
+		warn(r->path, "it has the mode of any new file");
+	return error;
+}
+
+/* How much of the path leaves room for what is put behind it, in whole characters of UTF-8. */
+static int stem_of_copy(const char *path)
+{
+	const char *name = path_name(path);
+	size_t size = strnlen(name, NAME_MAX - strlen(".damaged-999"));
+
+	while (size > 0 && (name[size] & 0xc0) == 0x80)
+		size--;
+	return (int)(name + size - path);
+}
+
+/* Gives the damaged file a second name, so that it stays when the first is taken. */
+static int keep_copy(struct restore *r, struct err *err)
+{
+	int error = -EEXIST, stem = stem_of_copy(r->path);
+
+	for (unsigned i = 1; error == -EEXIST && i < COPIES_MAX; i++) {
+		struct buf name = BUF_INIT(PATH_MAX);
+
+		buf_addf(&name, i == 1 ? "%.*s.damaged" : "%.*s.damaged-%u", stem, r->path, i);
+		error = buf_error(&name);
+		if (error == 0 && link(r->path, name.data) < 0)
+			error = -errno;
+		/* File systems without links: for a moment there is no file, but its copy. */
+		if ((error == -EPERM || error == -ENOTSUP) && access(name.data, F_OK) < 0)
+			error = rename(r->path, name.data) < 0 ? -errno : 0;
+		if (error == 0)
+			r->copy = mem_copy(name.data, name.size);
+		buf_release(&name);
+	}
+	return error < 0 ? err_wrap(err, err_set_errno(err, error), "cannot keep a copy") : 0;
+}
+
+int restore_commit(struct restore *r, struct err *err)
+{
+	bool is_there = r->old.st_nlink > 0;
+	const struct timespec times[2] = { is_there ? r->old.st_atim : r->mtime, r->mtime };
+	struct stat now;
+	int error;
+
+	if (futimens(r->file.fd, times) < 0)
+		warn(r->path, "its time could not be restored");
+	error = fd_sync(r->file.fd); /* here, as it may take minutes */
+	if (error < 0)
+		return err_set_errno(err, error);
+	if (stat(r->path, &now) < 0)
+		memset(&now, 0, sizeof(now));
+	if (restore_has_changed(&r->old, &now))
+		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+	error = is_there ? writers_refuse(r->path, err) : 0; /* it would write on into the copy */
+	if (error == 0 && is_there)
+		error = keep_copy(r, err);
+	return error < 0 ? error : file_replace_commit(&r->file, err);
+}
+
+/* Return whether the file `whole` begins with all of the file `part`; false after any error. */
+static bool is_prefix(const char *part, const char *whole)
+{
+	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
+	int part_fd = fd_open(part, flags, 0), whole_fd = fd_open(whole, flags, 0);
+	char *a = mem_alloc(2 * COMPARE_BYTES), *b = a + COMPARE_BYTES;
+	int64_t size = -1;
+
+	while (part_fd >= 0 && whole_fd >= 0 &&
+	       (size = fd_read_full(part_fd, a, COMPARE_BYTES)) > 0)
+		if (fd_read_full(whole_fd, b, (size_t)size) != size ||
+		    memcmp(a, b, (size_t)size) != 0)
+			break;
+	mem_free(a);
+	(void)fd_close(part_fd);
+	(void)fd_close(whole_fd);
+	return size == 0;
+}
+
+/*
+ * Corruption overwrites or truncates a file, whereas most edits change its size in other ways. The
+ * mtimes miss an edit if the editor preserved them, or if the set was copied or touched later.
+ */
+static bool looks_edited(const struct restore *r, const char *copy)
+{
+	struct stat repaired;
+
+	return stat(r->path, &repaired) == 0 && repaired.st_size != r->old.st_size &&
+	       !is_prefix(copy, r->path);
+}
+
+char *restore_detach_copy(struct restore *r, const struct repair_config *config)
+{
+	char *copy = r->copy;
+
+	r->copy = NULL;
+	if (copy == NULL || !config->is_purging)
+		return copy;
+	if (r->is_linked)
+		log_warning("%s: kept, as a symbolic link led to it", copy);
+	else if (!config->overwrites_newer && looks_edited(r, copy))
+		log_warning("%s: kept, as its size suggests an edit rather than damage", copy);
+	else
+		return copy;
+	mem_free(copy);
+	return NULL;
+}
+
+void restore_release(struct restore *r)
+{
+	file_replace_release(&r->file);
+	mem_free(r->copy);
+	r->copy = NULL;
+}
+
+void restore_end_copies(char **copies, size_t count, bool is_purging, bool is_whole,
+			const char *subject)
+{
+	bool removes = is_purging && is_whole;
+
+	if (count == 1 && !removes)
+		log_warning("%s: the damaged file is kept as %s: remove it once you do not need it",
+			    subject, copies[0]);
+	else if (count > 1 && !removes)
+		log_warning("%s: %zu damaged files are kept as NAME.damaged: remove them once you "
+			    "do not need them",
+			    subject, count);
+	for (size_t i = 0; i < count; i++) {
+		if (removes && unlink(copies[i]) < 0)
+			warn(copies[i], "could not be removed");
+		mem_free(copies[i]);
+	}
+	mem_free(copies);
+}

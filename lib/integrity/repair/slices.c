@@ -1,0 +1,86 @@
+/*
+ * A slice may be larger than memory: all slices of a run are read a strip at a time, which fits the
+ * second-level cache.
+ */
+#include "integrity/repair/slices.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64_t end, char *to,
+	       size_t size)
+{
+	size_t wanted = offset >= end ? 0 : end - offset < size ? (size_t)(end - offset) : size;
+	int64_t n = 0;
+
+	if (wanted > 0 && (r->path == NULL || strcmp(r->path, path) != 0)) {
+		slice_reader_release(r);
+		r->fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+		if (r->fd < 0)
+			return r->fd;
+		r->path = path;
+	}
+	if (wanted > 0)
+		n = fd_read_at(r->fd, to, wanted, offset);
+	if (n < 0)
+		return (int)n;
+	if (n > 0)
+		progress_add(r->progress, path, (uint64_t)n);
+	memset(to + n, 0, size - (size_t)n);
+	return 0;
+}
+
+void slice_reader_release(struct slice_reader *r)
+{
+	(void)fd_close(r->fd); /* opened for reading: nothing can be lost */
+	r->fd = -1;
+	r->path = NULL;
+}
+
+void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
+		 size_t size, uint64_t slice_size)
+{
+	struct md5 states[MD5_ROWS];
+	const char *all[MD5_ROWS];
+
+	if (at == 0)
+		md5_rows_begin(states);
+	for (size_t i = 0; i < SLICES_AT_ONCE; i++) {
+		all[i] = rows[i < count ? i : 0]; /* the result of those behind count is dropped */
+		if (at > 0)
+			states[i] = results[i < count ? i : 0].md5;
+	}
+	if (at + size == slice_size)
+		md5_rows_end(states, all, size, slice_size);
+	else
+		md5_rows_add(states, all, size);
+	for (size_t i = 0; i < count; i++)
+		results[i].md5 = states[i];
+}
+
+void slice_run_hash(struct slice_run *run, char *room)
+{
+	struct slice_reader reader = SLICE_READER_INIT(run->progress);
+	const char *rows[SLICES_AT_ONCE];
+	size_t size;
+
+	for (size_t i = 0; i < SLICES_AT_ONCE; i++)
+		rows[i] = room + i * SLICES_ROW_BYTES;
+	for (uint64_t at = 0; at < run->slice_size && run->error == 0; at += size) {
+		uint64_t left = run->slice_size - at;
+
+		size = left < SLICES_STRIP_BYTES ? (size_t)left : SLICES_STRIP_BYTES;
+		for (size_t i = 0; i < run->count && run->error == 0; i++)
+			run->error = slice_read(&reader, run->path,
+						(run->first + i) * run->slice_size + at,
+						run->file_size, room + i * SLICES_ROW_BYTES, size);
+		if (run->error == 0)
+			slices_hash(run->results, rows, run->count, at, size, run->slice_size);
+	}
+	slice_reader_release(&reader);
+}

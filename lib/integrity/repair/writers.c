@@ -1,0 +1,76 @@
+/*
+ * A lease for reading (fcntl(2)) is given only while nobody has the file open for writing; those
+ * who have come and gone are told by inotify(7).
+ */
+#include "integrity/repair/writers.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <signal.h>
+#include <sys/inotify.h>
+#include <sys/vfs.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ZFS_MAGIC = 0x2fc12fc1
+};
+
+/* NFS and SMB refuse a lease also where the server has given them none. */
+static bool is_local(int fd)
+{
+	static const uint32_t local[] = { EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,      BTRFS_SUPER_MAGIC,
+					  ZFS_MAGIC,        F2FS_SUPER_MAGIC,     MSDOS_SUPER_MAGIC,
+					  TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC };
+	struct statfs fs;
+	bool is_there = false;
+
+	if (fstatfs(fd, &fs) < 0)
+		return false;
+	for (size_t i = 0; i < sizeof(local) / sizeof(local[0]); i++)
+		is_there |= (uint32_t)fs.f_type == local[i];
+	return is_there;
+}
+
+/* Who breaks a lease sends a signal: SIGIO would end the process, and SIGURG does nothing. */
+static int get_lease(int fd)
+{
+	if (!is_local(fd))
+		return -EOPNOTSUPP;
+	return fcntl(fd, F_SETSIG, SIGURG) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 ? -errno : 0;
+}
+
+int writers_refuse(const char *path, struct err *err)
+{
+	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int r = fd < 0 ? fd : get_lease(fd);
+
+	(void)fd_close(fd); /* it was not even read */
+	if (r != -EAGAIN)
+		return 0;
+	return err_set(err, -EBUSY,
+		       "another program has it open for writing: stop that, and repair again");
+}
+
+int writers_watch(const char *path)
+{
+	int watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+
+	if (watch < 0 || inotify_add_watch(watch, path, IN_CLOSE_WRITE) >= 0)
+		return watch;
+	(void)fd_close(watch); /* nothing was written */
+	return -1;
+}
+
+bool writers_have_closed(int watch)
+{
+	struct inotify_event event;
+	bool has_any = false;
+
+	while (watch >= 0 && fd_read(watch, &event, sizeof(event)) > 0)
+		has_any |= (event.mask & IN_CLOSE_WRITE) != 0;
+	return has_any;
+}

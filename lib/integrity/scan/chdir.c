@@ -1,0 +1,45 @@
+/*
+ * The folder that is left stays open, so that it is found again whatever its name is by then.
+ */
+#include "integrity/scan/chdir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stddef.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+bool folder_enter(struct folder_visit *v, const char *dir)
+{
+	struct err err;
+	int r;
+
+	v->left = -1;
+	if (dir == NULL)
+		return true;
+	r = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	if (r >= 0) {
+		v->left = r;
+		r = chdir(dir) < 0 ? -errno : 0;
+	}
+	if (r == 0)
+		return true;
+	folder_leave(v);
+	(void)err_set_errno(&err, r);
+	log_error("-C %s: %s", dir, err.text);
+	return false;
+}
+
+void folder_leave(struct folder_visit *v)
+{
+	/* It was the current folder a moment ago. */
+	if (v->left >= 0 && fchdir(v->left) < 0)
+		log_error("cannot return to the folder at the start");
+	(void)fd_close(v->left); /* it holds no data */
+	v->left = -1;
+}

@@ -1,0 +1,158 @@
+/*
+ * sysfs is asked once for each device.
+ */
+#include "integrity/scan/disks.h"
+
+#include <dirent.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sysmacros.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+enum {
+	DEVICES_MAX = 256, /* further ones count as not spinning */
+	LAYERS_MAX = 8, /* of volumes on volumes */
+	VALUE_BYTES = 256
+};
+
+struct device {
+	dev_t number;
+	char *disk; /* the folder of the spinning disk beneath it, or NULL */
+	pthread_mutex_t *lock; /* its own, or that of an earlier device on the same disk, or NULL */
+	pthread_mutex_t own;
+};
+
+struct disks {
+	const char *folder;
+	pthread_mutex_t lock;
+	struct device devices[DEVICES_MAX];
+	size_t count;
+};
+
+struct disks *disks_new(const char *folder)
+{
+	struct disks *d = mem_zalloc(1, sizeof(*d));
+
+	d->folder = folder;
+	pthread_mutex_init(&d->lock, NULL);
+	return d;
+}
+
+void disks_free(struct disks *d)
+{
+	if (d == NULL)
+		return;
+	for (size_t i = 0; i < d->count; i++) {
+		mem_free(d->devices[i].disk);
+		pthread_mutex_destroy(&d->devices[i].own);
+	}
+	pthread_mutex_destroy(&d->lock);
+	mem_free(d);
+}
+
+/* Whether the folder has a file of this name that begins with one of the words. */
+static bool begins(const char *folder, const char *name, const char *const *words)
+{
+	char *path = path_join(span_str(folder), span_str(name));
+	struct buf value = BUF_INIT(VALUE_BYTES);
+	bool is_read = file_read(path, &value, NULL) == 0, is_found = false;
+
+	for (; is_read && !is_found && *words != NULL; words++)
+		is_found = span_starts(buf_span(&value), span_str(*words));
+	buf_release(&value);
+	mem_free(path);
+	return is_found;
+}
+
+static bool has(const char *folder, const char *name)
+{
+	return begins(folder, name, (const char *const[]){ "", NULL });
+}
+
+/* Those of virtio and Xen, and loop devices, have no model. */
+static bool is_spinning(const char *folder)
+{
+	static const char *const virtual[] = { "QEMU",   "VMware",  "VBOX",    "Msft",
+					       "Google", "NUTANIX", "Virtual", NULL };
+
+	return begins(folder, "queue/rotational", (const char *const[]){ "1", NULL }) &&
+	       has(folder, "device/model") && !begins(folder, "device/model", virtual) &&
+	       !begins(folder, "device/vendor", virtual);
+}
+
+/* The folder of what a partition or a volume is on; NULL for a disk. */
+static char *find_beneath(const char *folder)
+{
+	char *members, *first = NULL;
+	const struct dirent *entry;
+	DIR *dir;
+
+	if (has(folder, "partition"))
+		return path_dir(folder);
+	members = path_join(span_str(folder), SPAN_LITERAL("slaves"));
+	dir = opendir(members);
+	while (dir != NULL && first == NULL && (entry = readdir(dir)) != NULL)
+		if (entry->d_name[0] != '.')
+			first = path_join(span_str(members), span_str(entry->d_name));
+	if (dir != NULL)
+		(void)closedir(dir); /* it was only read */
+	mem_free(members);
+	return first;
+}
+
+/* The real path of the folder of the spinning disk beneath a device, or NULL. */
+static char *find_disk(const char *folder, dev_t number)
+{
+	struct buf start = BUF_INIT(PATH_MAX);
+	char real[PATH_MAX], *path;
+
+	buf_addf(&start, "%s/%u:%u", folder, major(number), minor(number));
+	path = buf_detach(&start, NULL);
+	for (unsigned layer = 0; layer < LAYERS_MAX && realpath(path, real) != NULL; layer++) {
+		mem_free(path);
+		path = find_beneath(real);
+		if (path == NULL)
+			return is_spinning(real) ? mem_copy(real, strlen(real)) : NULL;
+	}
+	mem_free(path);
+	return NULL;
+}
+
+static void add_device(struct disks *d, dev_t number)
+{
+	struct device *new = &d->devices[d->count++], *same = d->devices;
+
+	new->number = number;
+	new->disk = find_disk(d->folder, number);
+	pthread_mutex_init(&new->own, NULL);
+	if (new->disk == NULL)
+		return;
+	while (same->disk == NULL || strcmp(same->disk, new->disk) != 0)
+		same++;
+	new->lock = &same->own;
+}
+
+pthread_mutex_t *disks_lock_of(struct disks *d, const struct stat *st)
+{
+	dev_t number = S_ISBLK(st->st_mode) ? st->st_rdev : st->st_dev;
+	pthread_mutex_t *lock;
+	size_t i = 0;
+
+	if (d == NULL || (!S_ISREG(st->st_mode) && !S_ISBLK(st->st_mode)))
+		return NULL;
+	pthread_mutex_lock(&d->lock);
+	while (i < d->count && d->devices[i].number != number)
+		i++;
+	if (i == d->count && i < DEVICES_MAX)
+		add_device(d, number);
+	lock = i < d->count ? d->devices[i].lock : NULL;
+	pthread_mutex_unlock(&d->lock);
+	return lock;
+}

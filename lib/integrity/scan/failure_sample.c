@@ -1,0 +1,42 @@
+/*
+ * Names may be long: one that does not fit into half a line of the log is more, too.
+ */
+#include "integrity/scan/failure_sample.h"
+
+#include <string.h>
+
+#include "base/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	NAMES_MAX = 5
+};
+
+void first_names_add(struct first_names *n, const char *path)
+{
+	static const char more[] = " and more";
+
+	if (n->is_full)
+		return;
+	if (n->count == 0)
+		buf_init(&n->text, LIMIT_LOG_LINE_BYTES / 2);
+	n->is_full = n->count == NAMES_MAX || strlen(path) + 2 + sizeof(more) > buf_left(&n->text);
+	if (n->is_full)
+		buf_add_str(&n->text, n->count == 0 ? "" : more);
+	else
+		buf_addf(&n->text, "%s%s", n->count == 0 ? ": " : ", ", path);
+	n->count++;
+}
+
+const char *first_names_text(const struct first_names *n)
+{
+	return n->text.size == 0 ? "" : n->text.data;
+}
+
+void first_names_release(struct first_names *n)
+{
+	buf_release(&n->text);
+	n->count = 0;
+	n->is_full = false;
+}

@@ -1,0 +1,395 @@
+/*
+ * Plain read in blocks that fit the second-level cache: mapping a file dies with SIGBUS when it is
+ * truncated, and is slower on small files.
+ */
+#include "integrity/scan/hash_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "codec/digest/digest_many.h"
+#include "integrity/scan/hash_many.h"
+#include "integrity/scan/hash_parts.h"
+#include "integrity/scan/hash_source.h"
+#include "net/http/download.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	BLOCK_BYTES = DIGEST_PART_BYTES,
+	ALIGNMENT = 4096
+};
+
+struct hasher {
+	const struct hasher_config *config;
+	struct many_files many;
+	char *block; /* of a large file; allocated at first use */
+	struct digest *digests[DIGEST_COUNT]; /* opened at first use */
+	struct checksum_run checksum;
+};
+
+struct hasher *hasher_new(const struct hasher_config *config)
+{
+	struct hasher *h = mem_zalloc(1, sizeof(*h));
+
+	h->config = h->many.config = config;
+	return h;
+}
+
+void hasher_free(struct hasher *h)
+{
+	if (h == NULL)
+		return;
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		digest_free(h->digests[id]);
+	many_files_release(&h->many);
+	mem_free(h->block);
+	mem_free(h);
+}
+
+int hash_probe(uint32_t algs, struct err *err)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
+		struct digest *d = NULL;
+		int r = (algs >> id & 1) != 0 ? digest_open(&d, id, err) : 0;
+
+		digest_free(d);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int open_digests(struct hasher *h, uint32_t algs, struct err *err)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
+		int r = 0;
+
+		if ((algs >> id & 1) == 0)
+			continue;
+		if (h->digests[id] == NULL)
+			r = digest_open(&h->digests[id], id, err);
+		else
+			digest_reset(h->digests[id]);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+static int finish_digests(struct hasher *h, struct hash_job *job)
+{
+	int r = 0;
+
+	for (unsigned id = 0; id < DIGEST_COUNT && r == 0; id++)
+		if ((job->algs >> id & 1) != 0)
+			r = digest_end(h->digests[id], job->digests[id]);
+	return r;
+}
+
+static void add_block(struct hasher *h, const struct hash_job *job, size_t size)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if ((job->algs >> id & 1) != 0)
+			digest_add(h->digests[id], span_of(h->block, size));
+	if (job->checksum.kind != CHECKSUM_NONE)
+		checksum_add(&h->checksum, span_of(h->block, size));
+	progress_add(h->config->progress, job->path, size);
+}
+
+/* One block after the other, as a pipe needs it. */
+static int read_blocks(struct hasher *h, struct hash_job *job, int fd)
+{
+	int64_t n;
+
+	job->size = 0;
+	while ((n = fd_read_full(fd, h->block, BLOCK_BYTES)) > 0) {
+		add_block(h, job, (size_t)n);
+		job->size += (uint64_t)n;
+		if (n < BLOCK_BYTES)
+			break;
+	}
+	return n < 0 ? (int)n : 0;
+}
+
+/* The same as read_once. */
+static int read_parts(struct hasher *h, struct hash_job *job, int fd, uint64_t size)
+{
+	const struct hash_parts parts = {
+		.fd = fd,
+		.size = size,
+		.algs = job->algs,
+		.digests = h->digests,
+		.checksum = job->checksum.kind == CHECKSUM_NONE ? NULL : &h->checksum,
+		.reading = h->config->reading,
+		.block = h->block,
+		.path = job->path,
+		.progress = h->config->progress,
+		.idle = h->config->idle,
+	};
+
+	job->size = size;
+	return hash_parts_run(&parts);
+}
+
+/* Sizes of files without blocks, as those of proc, say nothing. */
+static bool has_parts(const struct hasher *h, const struct stat *st)
+{
+	return S_ISREG(st->st_mode) &&
+	       (st->st_size >= HASH_PARTS_BYTES_MIN ||
+		(h->config->reading != HASH_USUAL && st->st_size > 0 && st->st_blocks > 0));
+}
+
+/* The same as read_once. A small file costs a spinning disk one move of its head in any case. */
+static int read_bytes(struct hasher *h, struct hash_job *job, int fd, const struct stat *st)
+{
+	bool is_small = S_ISREG(st->st_mode) && st->st_size <= SMALL_FILE_BYTES;
+	pthread_mutex_t *disk = is_small ? NULL : disks_lock_of(h->config->disks, st);
+	int r;
+
+	if (disk != NULL) {
+		atomic_fetch_add(h->config->idle, 1); /* the one who reads may use its processor */
+		pthread_mutex_lock(disk);
+		atomic_fetch_sub(h->config->idle, 1);
+	}
+	r = has_parts(h, st) && fd != STDIN_FILENO ? read_parts(h, job, fd, (uint64_t)st->st_size)
+						   : read_blocks(h, job, fd);
+	if (disk != NULL)
+		pthread_mutex_unlock(disk);
+	return r;
+}
+
+/* Reads fd to its end. 0, 1 when it changed meanwhile, or an error with its text. */
+static int read_once(struct hasher *h, struct hash_job *job, int fd)
+{
+	struct stat before, after;
+	off_t start = 0;
+	int r;
+
+	if (fstat(fd, &before) < 0)
+		return err_set_errno(&job->err, -errno);
+	hash_source_note(job, &before);
+	r = hash_source_check(job, &before);
+	if (r == 0)
+		r = open_digests(h, job->algs, &job->err);
+	if (r < 0)
+		return r;
+	if (h->block == NULL)
+		h->block = mem_alloc_aligned(ALIGNMENT, BLOCK_BYTES);
+	r = hash_source_begin(fd, h->config->reading, &before, &job->err);
+	if (r < 0)
+		return r;
+	if (S_ISREG(before.st_mode) && fd == STDIN_FILENO)
+		start = lseek(fd, 0, SEEK_CUR); /* a shell may have read some of it */
+	if (job->checksum.kind != CHECKSUM_NONE)
+		checksum_begin(&h->checksum, &job->checksum);
+	r = read_bytes(h, job, fd, &before);
+	if (r != 0)
+		return r < 0 ? err_set_errno(&job->err, r) : r;
+	if (fstat(fd, &after) < 0)
+		return err_set_errno(&job->err, -errno);
+	if (hash_source_has_changed(&before, &after, job->size + (uint64_t)start))
+		return 1;
+	if (job->checksum.kind != CHECKSUM_NONE)
+		checksum_end(&h->checksum, job->checksum_value);
+	r = finish_digests(h, job);
+	return r < 0 ? err_set(&job->err, r, "libcrypto failed") : 0;
+}
+
+/* What came counts only once it is known that it was all. */
+static int fetch_and_read(struct hasher *h, struct hash_job *job)
+{
+	struct download *download;
+	struct err err;
+	int r = download_open(&download, job->path, job->size_max, &job->err), end;
+
+	if (r < 0)
+		return r;
+	r = read_once(h, job, download_fd(download));
+	end = download_close(download, &err);
+	return end < 0 ? err_set(&job->err, end, "%s", err.text) : r;
+}
+
+static int open_and_read(struct hasher *h, struct hash_job *job)
+{
+	int fd, r;
+
+	if (job->source == HASH_FETCHED)
+		return fetch_and_read(h, job);
+	fd = hash_source_open(job);
+	if (fd < 0)
+		return fd;
+	r = read_once(h, job, fd);
+	hash_source_close(fd);
+	return r;
+}
+
+enum digest_id hash_match(const struct hash_job *job)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if ((job->algs >> id & 1) != 0 &&
+		    memcmp(job->digests[id], job->expected, digest_alg(id)->size) == 0)
+			return (enum digest_id)id;
+	return DIGEST_COUNT;
+}
+
+const char *hash_match_name(const struct hash_job *job)
+{
+	enum digest_id id = hash_match(job);
+
+	if (job->expects_size && job->size != job->expected_size)
+		return NULL;
+	if (job->checksum.kind != CHECKSUM_NONE &&
+	    memcmp(job->checksum_value, job->expected, checksum_size(&job->checksum)) == 0)
+		return job->checksum.name;
+	return id == DIGEST_COUNT ? NULL : digest_alg(id)->name;
+}
+
+static void run_once(struct hasher *h, struct hash_job *job, bool can_reread)
+{
+	int r = open_and_read(h, job);
+
+	if (r > 0 && can_reread)
+		r = open_and_read(h, job);
+	if (r == 0) {
+		job->verdict = HASH_DONE;
+	} else if (r > 0) {
+		job->verdict = HASH_UNSTABLE;
+		(void)err_set(&job->err, -EAGAIN, "changed while it was read");
+	} else {
+		job->verdict = r == -ENOENT || r == -ENOTDIR ? HASH_MISSING
+			       : r == -ELIBACC               ? HASH_UNKNOWN
+							     : HASH_UNREADABLE;
+	}
+}
+
+void hasher_run(struct hasher *h, struct hash_job *job)
+{
+	bool can_reread = !hash_source_is_stdin(job) && job->source != HASH_FETCHED;
+
+	if (!can_reread) {
+		job->algs |= job->algs_else;
+		job->algs_else = 0;
+	}
+	run_once(h, job, can_reread);
+	if (job->verdict == HASH_DONE && job->algs_else != 0 && hash_match(job) == DIGEST_COUNT) {
+		job->algs = job->algs_else;
+		run_once(h, job, can_reread);
+	}
+}
+
+bool hasher_keep(struct hasher *h, struct hash_job *job)
+{
+	return h->config->reading == HASH_USUAL && many_files_add(&h->many, job);
+}
+
+unsigned hasher_count_kept(const struct hasher *h)
+{
+	return h->many.count;
+}
+
+static void hash_text(struct hasher *h, struct hash_job *job, enum digest_id id, struct span text)
+{
+	int r = open_digests(h, (uint32_t)1 << id, &job->err);
+
+	if (r == 0) {
+		digest_add(h->digests[id], text);
+		r = digest_end(h->digests[id], job->digests[id]);
+		if (r < 0)
+			(void)err_set(&job->err, r, "libcrypto failed");
+	}
+	if (r < 0)
+		job->verdict = r == -ELIBACC ? HASH_UNKNOWN : HASH_UNREADABLE;
+}
+
+/* One digest of those of these files that want it. */
+static void hash_pieces(struct hasher *h, uint32_t files, enum digest_id id)
+{
+	struct digest_piece pieces[MANY_FILES_MAX];
+	size_t count = 0;
+
+	for (unsigned i = 0; i < h->many.count; i++) {
+		struct many_file *f = &h->many.files[i];
+
+		if ((files >> i & 1) == 0 || (f->job->algs >> id & 1) == 0)
+			continue;
+		if (!digest_many_has(id))
+			hash_text(h, f->job, id, f->piece);
+		else
+			pieces[count++] = (struct digest_piece){
+				.bytes = f->piece,
+				.stream = &f->streams[id],
+				.result = f->fd < 0 ? f->job->digests[id] : NULL,
+			};
+	}
+	if (count > 0)
+		digest_many(id, pieces, count);
+}
+
+/* Whether it has none of the digests that were expected first, and others are left to try. */
+static bool begin_else(struct hash_job *job)
+{
+	if (job->verdict != HASH_DONE || job->algs_else == 0 || hash_match(job) != DIGEST_COUNT)
+		return false;
+	job->algs = job->algs_else;
+	job->algs_else = 0;
+	return true;
+}
+
+static void hash_checksum(struct hasher *h, struct hash_job *job, struct span text)
+{
+	if (job->checksum.kind == CHECKSUM_NONE)
+		return;
+	checksum_begin(&h->checksum, &job->checksum);
+	checksum_add(&h->checksum, text);
+	checksum_end(&h->checksum, job->checksum_value);
+}
+
+struct leaving {
+	struct hasher *hasher;
+	hasher_kept *fn;
+	void *context;
+};
+
+/* The bytes of a long file are gone: for other digests it is read again. */
+static void leave(void *context, struct many_file *f)
+{
+	const struct leaving *l = context;
+
+	if (f->has_failed || begin_else(f->job))
+		hasher_run(l->hasher, f->job);
+	l->fn(l->context, f->job);
+}
+
+void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context)
+{
+	struct many_files *m = &h->many;
+	uint32_t files = 0;
+
+	many_files_read(m);
+	for (unsigned i = 0; i < m->count; i++) {
+		files |= (uint32_t)!m->files[i].has_failed << i;
+		m->files[i].job->verdict = HASH_DONE;
+		hash_checksum(h, m->files[i].job, m->files[i].piece);
+	}
+	while (files != 0) {
+		for (unsigned id = 0; id < DIGEST_COUNT; id++)
+			hash_pieces(h, files, id);
+		files = 0;
+		for (unsigned i = 0; i < m->count; i++) {
+			struct many_file *f = &m->files[i];
+
+			if (f->is_long || !begin_else(f->job))
+				continue;
+			memset(f->streams, 0, sizeof(f->streams));
+			files |= (uint32_t)1 << i;
+		}
+	}
+	many_files_leave(m, leave, &(struct leaving){ h, fn, context });
+}

@@ -1,0 +1,127 @@
+/*
+ * What is in any way odd is left to the reader of single files, which tells why it fails.
+ */
+#include "integrity/scan/hash_many.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "integrity/scan/hash_source.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ALIGNMENT = 4096,
+	LINE_BYTES = 64,
+	PIECE_BYTES = 32 << 10, /* those of a round fit into the second-level cache */
+	LONG_FILE_BYTES = 64 << 20 /* at most: other threads cannot help with what one has begun */
+};
+
+static bool has_lanes(const struct hash_job *job)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if ((job->algs >> id & 1) != 0 && !digest_many_has(id))
+			return false;
+	return job->checksum.kind == CHECKSUM_NONE;
+}
+
+/* While a thread is idle, a long file is done sooner by that one. */
+static bool is_wanted(const struct many_files *m, const struct hash_job *job, const struct stat *st)
+{
+	const struct hasher_config *c = m->config;
+
+	if (!S_ISREG(st->st_mode) || st->st_size == 0 || st->st_size > LONG_FILE_BYTES)
+		return false;
+	return st->st_size <= SMALL_FILE_BYTES ||
+	       (c->keeps_open && has_lanes(job) && *c->idle <= 0 &&
+		disks_lock_of(c->disks, st) == NULL);
+}
+
+/* False where it could not be read, or is not the same before and after. */
+static bool read_piece(struct many_files *m, struct many_file *f)
+{
+	uint64_t left = (uint64_t)f->before.st_size - f->job->size;
+	size_t size = f->is_long && left > PIECE_BYTES ? PIECE_BYTES : (size_t)left;
+	char *to = m->room + m->used;
+	bool is_good = fd_read_at(f->fd, to, size, f->job->size) == (int64_t)size;
+	struct stat after;
+
+	f->job->size += size;
+	if (is_good && size == left)
+		is_good = fd_stat(f->fd, &after) == 0 &&
+			  !hash_source_has_changed(&f->before, &after, f->job->size);
+	if (!is_good || size == left) {
+		hash_source_close(f->fd);
+		f->fd = -1;
+	}
+	if (!is_good)
+		return false;
+	f->piece = span_of(to, size);
+	/* An odd number of lines, so that equal pieces use different sets of the cache. */
+	m->used += ((size + LINE_BYTES - 1) / LINE_BYTES | 1) * LINE_BYTES;
+	progress_add(m->config->progress, f->job->path, size);
+	return true;
+}
+
+bool many_files_add(struct many_files *m, struct hash_job *job)
+{
+	struct many_file *f = &m->files[m->count];
+
+	assert(m->count < MANY_FILES_MAX);
+	*f = (struct many_file){ .job = job };
+	/* Opening something else than a file may wait for somebody: what is here comes first. */
+	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
+	    (job->source != HASH_WALKED &&
+	     (stat(job->path, &f->before) < 0 || !is_wanted(m, job, &f->before))))
+		return false;
+	__builtin_prefetch(&job->checksum.kind); /* it comes while the kernel works */
+	f->fd = hash_source_open_regular(job);
+	if (f->fd < 0)
+		return false;
+	if (job->source == HASH_WALKED &&
+	    (fd_stat(f->fd, &f->before) < 0 || !is_wanted(m, job, &f->before))) {
+		hash_source_close(f->fd);
+		return false;
+	}
+	if (m->room == NULL)
+		m->room = mem_alloc_aligned(ALIGNMENT,
+					    MANY_FILES_MAX * (SMALL_FILE_BYTES + LINE_BYTES));
+	hash_source_note(job, &f->before);
+	job->size = 0;
+	f->is_long = f->before.st_size > SMALL_FILE_BYTES;
+	if (!f->is_long && !read_piece(m, f))
+		return false;
+	m->count++;
+	return true;
+}
+
+void many_files_read(struct many_files *m)
+{
+	for (struct many_file *f = m->files; f < m->files + m->count; f++)
+		if (f->is_long)
+			f->has_failed = !read_piece(m, f);
+}
+
+void many_files_leave(struct many_files *m, many_files_fn *fn, void *context)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < m->count; i++) {
+		if (m->files[i].fd < 0)
+			fn(context, &m->files[i]);
+		else if (kept++ != i)
+			m->files[kept - 1] = m->files[i];
+	}
+	m->count = kept;
+	m->used = 0;
+}
+
+void many_files_release(struct many_files *m)
+{
+	assert(m->count == 0);
+	mem_free(m->room);
+}

@@ -1,0 +1,218 @@
+/*
+ * The bridge between a pool, which knows nothing of files, and hashers, which know nothing of
+ * threads.
+ */
+#include "integrity/scan/hash_pool.h"
+
+#include <dirent.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "base/mem.h"
+#include "integrity/scan/hash_source.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 4096,
+	LOOK_AHEAD = 32, /* files */
+	READERS = 16, /* threads at least, where nothing can be read ahead */
+	FLUSH_EVERY_MS = 200,
+	OWN_FILES = 8
+};
+
+struct hash_pool {
+	struct hash_pool_config config;
+	struct pool *pool;
+	struct hasher *hashers[LIMIT_JOBS]; /* each used by its own thread alone */
+	struct hasher_config hashing;
+	atomic_int idle; /* processors that could be busy and are not */
+	struct progress progress;
+	uint64_t flushed_ms;
+	bool has_stdin; /* a job has named it */
+};
+
+/* How many files may be open at once beside our own. */
+static uint64_t count_free_descriptors(void)
+{
+	uint64_t used = OWN_FILES;
+	struct rlimit files;
+	DIR *inherited;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
+		return UINT64_MAX;
+	inherited = opendir("/proc/self/fd");
+	while (inherited != NULL && readdir(inherited) != NULL)
+		used++;
+	if (inherited != NULL)
+		(void)closedir(inherited); /* it was only read */
+	return files.rlim_cur > used ? files.rlim_cur - used : 1;
+}
+
+static void finish(void *context, struct hash_job *job)
+{
+	struct hash_pool *c = context;
+
+	pool_finish(c->pool, job);
+}
+
+/* A disk that has many requests at a time reads several times as much as with one. */
+static void look_ahead(struct hash_pool *c)
+{
+	const struct hash_job *job;
+
+	while ((job = pool_ahead(c->pool, LOOK_AHEAD)) != NULL)
+		hash_source_expect(job);
+}
+
+static void run_alone(struct hash_pool *c, struct hasher *h, struct hash_job *job)
+{
+	while (hasher_count_kept(h) > 0)
+		hasher_hash_kept(h, finish, c);
+	hasher_run(h, job);
+	finish(c, job);
+}
+
+/* Takes files as long as some wait and there is room, and then goes on with all of them. */
+static void work(void *context, void *job, unsigned thread)
+{
+	struct hash_pool *c = context;
+	struct hasher *h = c->hashers[thread];
+	uint64_t fetched = 0, before = 0; /* from disks */
+
+	if (h == NULL)
+		h = c->hashers[thread] = hasher_new(&c->hashing);
+	atomic_fetch_sub(&c->idle, 1);
+	while (job != NULL || hasher_count_kept(h) > 0) {
+		/* Files that are in the page cache already are only delayed by it. */
+		if (fetched != before && c->config.reading == HASH_USUAL)
+			look_ahead(c);
+		if (job == NULL || !hasher_keep(h, job)) {
+			if (job == NULL)
+				hasher_hash_kept(h, finish, c);
+			else
+				run_alone(c, h, job);
+			before = fetched;
+			fetched = hash_source_disk_bytes();
+		}
+		job = hasher_count_kept(h) < MANY_FILES_MAX ? pool_another(c->pool) : NULL;
+	}
+	atomic_fetch_add(&c->idle, 1);
+}
+
+static void flush(void *context)
+{
+	struct hash_pool *c = context;
+
+	c->flushed_ms = clock_now_ms();
+	(void)out_flush(c->config.out); /* the error sticks and is told at the end */
+}
+
+static void done(void *context, void *job)
+{
+	struct hash_pool *c = context;
+	struct hash_job *hash = job;
+
+	c->progress.files++;
+	c->config.done(c->config.context, job);
+	if (hash->path != hash->short_path)
+		mem_free(hash->path);
+	memset(job, 0, c->config.job_size);
+	if (clock_now_ms() - c->flushed_ms >= FLUSH_EVERY_MS)
+		flush(c);
+}
+
+/* As many as files may be open at once. */
+static unsigned choose_threads(const struct hash_pool_config *config, uint64_t descriptors)
+{
+	unsigned threads = pool_threads(config->jobs);
+
+	if (config->jobs == 0 && config->reading != HASH_USUAL && threads < READERS)
+		threads = READERS;
+	return threads < descriptors ? threads : (unsigned)descriptors;
+}
+
+struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
+{
+	struct hash_pool *c = mem_zalloc(1, sizeof(*c));
+	uint64_t descriptors = config->has_one_file ? 1 : count_free_descriptors();
+	unsigned threads = choose_threads(config, descriptors);
+	struct pool_config pool = {
+		.threads = threads,
+		.window = WINDOW,
+		.job_size = config->job_size,
+		.finishes_itself = true,
+		.work = work,
+		.done = done,
+		.idle = flush,
+		.context = c,
+	};
+
+	c->config = *config;
+	c->idle = (int)pool_threads(config->jobs);
+	c->hashing = (struct hasher_config){
+		.reading = config->reading,
+		.progress = &c->progress,
+		.idle = &c->idle,
+		.disks = config->jobs == 0 ? disks_new(DISKS_FOLDER) : NULL,
+		.keeps_open = threads > 1 && descriptors / threads > 2 * MANY_FILES_MAX,
+	};
+	c->pool = pool_open(&pool);
+	c->progress.bytes_total = config->bytes_total;
+	c->progress.count = config->count;
+	c->progress.context = config->count_context;
+	progress_start(&c->progress, config->progress);
+	return c;
+}
+
+void *hash_pool_job(struct hash_pool *c, struct span path)
+{
+	bool is_stdin = span_equal(path, SPAN_LITERAL("-"));
+	struct hash_job *job;
+
+	if (is_stdin && c->has_stdin)
+		pool_drain(c->pool);
+	else if (is_stdin)
+		log_typed_input();
+	c->has_stdin |= is_stdin;
+	job = pool_job(c->pool);
+	job->path = path.len < sizeof(job->short_path)
+			    ? memcpy(job->short_path, path.data, path.len)
+			    : mem_copy(path.data, path.len);
+	return job;
+}
+
+void hash_pool_submit(struct hash_pool *c)
+{
+	pool_submit(c->pool);
+}
+
+struct progress *hash_pool_progress(struct hash_pool *c)
+{
+	return &c->progress;
+}
+
+void hash_pool_pause(struct hash_pool *c)
+{
+	pool_drain(c->pool);
+	flush(c);
+}
+
+void hash_pool_drain(struct hash_pool *c)
+{
+	pool_drain(c->pool);
+}
+
+void hash_pool_close(struct hash_pool *c)
+{
+	pool_drain(c->pool);
+	pool_free(c->pool);
+	progress_end(&c->progress);
+	for (unsigned i = 0; i < LIMIT_JOBS; i++)
+		hasher_free(c->hashers[i]);
+	disks_free(c->hashing.disks);
+	mem_free(c);
+}

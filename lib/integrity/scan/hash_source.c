@@ -1,0 +1,196 @@
+/*
+ * What a user names is read whatever it is; what a walk or a manifest names must come to an end.
+ */
+#include "integrity/scan/hash_source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "integrity/scan/hash_file.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ADVISE_BYTES = 1 << 20,
+	EXPECT_BYTES = 256 << 10, /* the kernel reads ahead by itself behind them */
+	DIRECT_BYTES = 4096 /* a multiple of the blocks of every usual disk */
+};
+
+bool hash_source_is_stdin(const struct hash_job *job)
+{
+	return job->source != HASH_WALKED && strcmp(job->path, "-") == 0;
+}
+
+int hash_source_check(struct hash_job *job, const struct stat *st)
+{
+	bool is_finite = S_ISREG(st->st_mode) || S_ISBLK(st->st_mode) || S_ISDIR(st->st_mode);
+
+	if (job->source == HASH_NAMED || job->source == HASH_FETCHED || hash_source_is_stdin(job) ||
+	    is_finite)
+		return 0;
+	return err_set(&job->err, -EINVAL, "not a regular file");
+}
+
+static int open_flags(enum hash_source source)
+{
+	switch (source) {
+	case HASH_NAMED:
+		return O_RDONLY | O_NOCTTY;
+	case HASH_WALKED:
+		return O_RDONLY | O_NOCTTY | O_NOFOLLOW | O_NONBLOCK;
+	case HASH_LISTED:
+	case HASH_FETCHED: /* not opened here */
+		return O_RDONLY | O_NOCTTY | O_NONBLOCK;
+	}
+	return O_RDONLY;
+}
+
+int hash_source_open(struct hash_job *job)
+{
+	struct stat st;
+	int fd;
+
+	if (hash_source_is_stdin(job))
+		return STDIN_FILENO;
+	if (job->source == HASH_LISTED) {
+		int r = stat(job->path, &st) < 0 ? err_set_errno(&job->err, -errno)
+						 : hash_source_check(job, &st);
+
+		if (r < 0)
+			return r;
+	}
+	fd = fd_open(job->path, open_flags(job->source), 0);
+	return fd < 0 ? err_set_errno(&job->err, fd) : fd;
+}
+
+int hash_source_open_regular(const struct hash_job *job)
+{
+	return fd_open(job->path, open_flags(job->source) | O_NONBLOCK, 0);
+}
+
+void hash_source_note(struct hash_job *job, const struct stat *st)
+{
+	job->device = st->st_dev;
+	job->inode = st->st_ino;
+}
+
+void hash_source_expect(const struct hash_job *job)
+{
+	struct stat st;
+	int fd;
+
+	/* Opening something else than a file may wait for somebody. */
+	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
+	    (job->source != HASH_WALKED && (stat(job->path, &st) < 0 || !S_ISREG(st.st_mode))))
+		return;
+	fd = hash_source_open_regular(job);
+	if (fd < 0)
+		return;
+	(void)posix_fadvise(fd, 0, EXPECT_BYTES, POSIX_FADV_WILLNEED); /* a hint */
+	hash_source_close(fd);
+}
+
+void hash_source_close(int fd)
+{
+	if (fd != STDIN_FILENO)
+		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+}
+
+bool hash_source_has_changed(const struct stat *a, const struct stat *b, uint64_t size)
+{
+	if (!S_ISREG(a->st_mode))
+		return false;
+	if (a->st_ino != b->st_ino || a->st_size != b->st_size ||
+	    a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec ||
+	    a->st_ctim.tv_sec != b->st_ctim.tv_sec || a->st_ctim.tv_nsec != b->st_ctim.tv_nsec)
+		return true;
+	/* Files of proc and sysfs have no blocks and sizes that say nothing. */
+	return a->st_blocks != 0 && size != (uint64_t)a->st_size;
+}
+
+/* Whether there is no disk behind it. */
+static bool is_in_memory(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC ||
+					 fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC);
+}
+
+int hash_source_begin(int fd, enum hash_reading reading, const struct stat *st, struct err *err)
+{
+	int flags;
+
+	if (reading == HASH_USUAL && st->st_size > ADVISE_BYTES)
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
+	if (reading == HASH_NO_CACHE) /* a hint: no reading ahead, which would fill the cache */
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+	if (reading != HASH_FROM_DISK)
+		return 0;
+	flags = fcntl(fd, F_GETFL);
+	if ((!S_ISREG(st->st_mode) && !S_ISBLK(st->st_mode)) || is_in_memory(fd))
+		return err_set(err, -EOPNOTSUPP, "cannot be read from a disk: it is on none");
+	if (fd == STDIN_FILENO || flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0)
+		return err_set(err, -EOPNOTSUPP,
+			       "cannot be read from the disk: there is no way past the page cache");
+	return 0;
+}
+
+static int64_t read_direct(int fd, char *to, size_t size, uint64_t offset)
+{
+	size_t whole = (size + DIRECT_BYTES - 1) / DIRECT_BYTES * DIRECT_BYTES, done = 0;
+
+	while (done < size && done % DIRECT_BYTES == 0) {
+		int64_t n = fd_read_some_at(fd, to + done, whole - done, offset + done);
+
+		if (n <= 0)
+			return n < 0 ? n : (int64_t)done;
+		done += (size_t)n;
+	}
+	return (int64_t)(done < size ? done : size);
+}
+
+uint64_t hash_source_disk_bytes(void)
+{
+	struct rusage usage;
+
+	return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock * 512 : 0;
+}
+
+/* To ask the cache starts the reading of what it lacks, and that may be done before the answer. */
+static int64_t read_without_trace(int fd, char *to, size_t size, uint64_t offset)
+{
+	uint64_t before = hash_source_disk_bytes();
+	int64_t cached = fd_read_cached_at(fd, to, size, offset), n = 0;
+	uint64_t fetched = hash_source_disk_bytes() - before;
+	size_t done = cached < 0 ? 0 : (size_t)cached;
+	size_t kept = fetched > size ? 0 : size - (size_t)fetched;
+
+	if (done < size)
+		n = fd_read_at(fd, to + done, size - done, offset + done);
+	if (kept > done)
+		kept = done;
+	if (cached >= 0 && (n > 0 || fetched > 0))
+		(void)posix_fadvise(fd, (off_t)(offset + kept), (off_t)(size - kept),
+				    POSIX_FADV_DONTNEED); /* a hint */
+	return n < 0 ? n : n + (int64_t)done;
+}
+
+int64_t hash_source_read(int fd, enum hash_reading reading, char *to, size_t size, uint64_t offset)
+{
+	switch (reading) {
+	case HASH_USUAL:
+		break;
+	case HASH_FROM_DISK:
+		return read_direct(fd, to, size, offset);
+	case HASH_NO_CACHE:
+		return read_without_trace(fd, to, size, offset);
+	}
+	return fd_read_at(fd, to, size, offset);
+}

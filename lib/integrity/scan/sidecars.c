@@ -1,0 +1,106 @@
+/*
+ * Files are known by device and inode, so that it does not matter how a walk names them.
+ */
+#include "integrity/scan/sidecars.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	HEAD_BYTES = 16
+};
+
+static void add(struct own_files *o, const struct stat *st)
+{
+	if (o->count == OWN_FILES_MAX || own_files_has(o, st))
+		return;
+	o->items[o->count].device = st->st_dev;
+	o->items[o->count++].inode = st->st_ino;
+}
+
+void own_files_add(struct own_files *o, const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) == 0)
+		add(o, &st);
+}
+
+void own_files_add_open(struct own_files *o, int fd)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
+		add(o, &st);
+}
+
+void own_files_add_manifest(struct own_files *o, const char *manifest)
+{
+	static const char *const ends[] = { "", OWN_UPDATE_STATE, OWN_SCRUB_STATE };
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		char *path = own_files_path(manifest, ends[i]);
+
+		own_files_add(o, path);
+		mem_free(path);
+	}
+}
+
+bool own_files_has(const struct own_files *o, const struct stat *st)
+{
+	for (unsigned i = 0; i < o->count; i++)
+		if (o->items[i].inode == st->st_ino && o->items[i].device == st->st_dev)
+			return true;
+	return false;
+}
+
+bool own_files_may_hold_state(const char *path, const char *head)
+{
+	char start[HEAD_BYTES];
+	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
+	bool is_state = n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head));
+
+	(void)fd_close(fd); /* it was only read */
+	if (!is_state)
+		log_error("--state: %s is another kind of file, and is not replaced", path);
+	return is_state;
+}
+
+char *own_files_path(const char *path, const char *end)
+{
+	struct buf whole = BUF_INIT(2 * PATH_MAX);
+	char *dir = path_dir(path), real[PATH_MAX];
+
+	if (realpath(dir, real) == NULL) /* whoever opens the file says why */
+		buf_add_str(&whole, path);
+	else
+		buf_addf(&whole, "%s/%s", strcmp(real, "/") == 0 ? "" : real, path_name(path));
+	buf_add_str(&whole, end);
+	mem_free(dir);
+	return buf_detach(&whole, NULL);
+}
+
+bool own_files_are_same(const char *a, const char *b)
+{
+	char *first = own_files_path(a, ""), *second = own_files_path(b, "");
+	struct own_files there = { .count = 0 };
+	struct stat st;
+	bool is_same;
+
+	own_files_add(&there, a);
+	is_same = strcmp(first, second) == 0 || (stat(b, &st) == 0 && own_files_has(&there, &st));
+	mem_free(first);
+	mem_free(second);
+	return is_same;
+}

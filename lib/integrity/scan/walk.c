@@ -1,0 +1,297 @@
+/*
+ * Walking a tree without recursion: a stack of folders, each read whole and sorted before the first
+ * of its entries is visited. Not fts(3): glibc's takes a folder that cannot be read to its end for
+ * one that has ended, and a manifest that silently lacks files is the worst that this tool could
+ * make.
+ */
+#include "integrity/scan/walk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "collections/text_sort.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* A folder on the way: its entries, and the next one to visit. */
+struct folder {
+	char *path;
+	struct buf names; /* each behind its type and before a NUL; a folder may have millions */
+	uint32_t *places; /* of the names, in byte order */
+	size_t count, cap, next;
+	dev_t device; /* with inode: which folder it is, whatever led here */
+	ino_t inode;
+};
+
+struct walker {
+	struct walk_config *config;
+	const char *root; /* its real path, "" for "/"; NULL: links are not followed */
+	struct map entered; /* device and inode of each folder, where links are followed */
+	struct folder *stack;
+	size_t depth, stack_cap;
+};
+
+static void report_failure(struct walker *w, const char *path, int error)
+{
+	struct err err;
+
+	(void)err_set_errno(&err, -error);
+	if (!w->config->is_silent)
+		log_error("%s: %s", path, err.text);
+	w->config->failures++;
+}
+
+static void report_skipped(const struct walker *w, const char *path, const char *why)
+{
+	if (!w->config->is_silent)
+		log_warning("%s: skipped: %s", path, why);
+}
+
+static void add_name(struct folder *f, const struct dirent *entry)
+{
+	const char *name = entry->d_name;
+
+	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+		return;
+	f->places = mem_room(f->places, f->count, &f->cap, sizeof(f->places[0]));
+	buf_add_char(&f->names, (char)entry->d_type);
+	f->places[f->count] = (uint32_t)f->names.size;
+	buf_add(&f->names, span_of(name, strlen(name) + 1));
+	f->count += buf_error(&f->names) == 0;
+}
+
+/* Whether a folder is one that we are in, to which a symbolic link has led back. */
+static bool is_entered(const struct walker *w, const struct stat *st)
+{
+	for (size_t i = 0; i < w->depth; i++)
+		if (w->stack[i].inode == st->st_ino && w->stack[i].device == st->st_dev)
+			return true;
+	return false;
+}
+
+/*
+ * Puts a folder on the stack; takes path. What cannot be read of it is told, and the rest is
+ * visited.
+ */
+static void push_folder(struct walker *w, char *path, const struct stat *st)
+{
+	DIR *stream = opendir(path);
+	struct folder f = { .path = path,
+			    .names = BUF_INIT(UINT32_MAX),
+			    .device = st->st_dev,
+			    .inode = st->st_ino };
+
+	if (stream == NULL)
+		report_failure(w, path, errno);
+	while (stream != NULL) {
+		const struct dirent *entry;
+
+		errno = 0;
+		entry = readdir(stream);
+		if (entry == NULL) {
+			if (errno != 0)
+				report_failure(w, path, errno);
+			break;
+		}
+		add_name(&f, entry);
+	}
+	if (stream != NULL)
+		(void)closedir(stream); /* it was only read */
+	if (buf_error(&f.names) < 0)
+		report_failure(w, path, EOVERFLOW);
+	text_sort(f.names.data, f.places, (uint32_t)f.count);
+	w->stack = mem_room(w->stack, w->depth, &w->stack_cap, sizeof(w->stack[0]));
+	w->stack[w->depth++] = f;
+}
+
+/*
+ * With links each folder is taken once, and by its own name where it has one in this tree: links in
+ * both directions between folders would otherwise double their files with each step. Why a folder
+ * is not entered; NULL: it is.
+ */
+static const char *why_not_entered(struct walker *w, const char *path, const struct stat *st)
+{
+	const struct {
+		uint64_t device, inode;
+	} key = { st->st_dev, st->st_ino };
+	size_t root = w->root == NULL ? 0 : strlen(w->root);
+	char real[PATH_MAX];
+	struct stat link;
+
+	if (is_entered(w, st))
+		return "the link leads back to a folder around it";
+	if (w->root != NULL && lstat(path, &link) == 0 && S_ISLNK(link.st_mode) &&
+	    realpath(path, real) != NULL && strncmp(real, w->root, root) == 0 && real[root] == '/')
+		return "the link leads to a folder that is read by its own name";
+	if (!map_add(&w->entered, span_of(&key, sizeof(key)), 0))
+		return "this folder was read by another name";
+	return NULL;
+}
+
+static void leave(struct walker *w)
+{
+	struct folder *f = &w->stack[--w->depth];
+
+	buf_release(&f->names);
+	mem_free(f->places);
+	mem_free(f->path);
+}
+
+static bool fits(const char *pattern, const char *path, bool is_folder)
+{
+	struct span text = path_plain(pattern);
+	bool is_for_folders = span_ends(text, SPAN_LITERAL("/")), does_fit;
+	char *plain;
+
+	if (is_for_folders && !is_folder)
+		return false;
+	text.len -= is_for_folders;
+	plain = mem_copy(text.data, text.len);
+	does_fit = strchr(plain, '/') == NULL
+			   ? fnmatch(plain, path_name(path), 0) == 0
+			   : fnmatch(plain, path_plain(path).data, FNM_PATHNAME) == 0;
+	mem_free(plain);
+	return does_fit;
+}
+
+/* Whether the user wants nothing of it. st may be NULL for a file. */
+static bool is_left_out(const struct walker *w, const char *path, const struct stat *st)
+{
+	const struct walk_limits *limits = w->config->limits;
+	bool is_folder = st != NULL && S_ISDIR(st->st_mode);
+
+	if (limits == NULL)
+		return false;
+	for (size_t i = 0; i < limits->excluded.count; i++)
+		if (fits(limits->excluded.items[i], path, is_folder))
+			return true;
+	return is_folder && limits->stays_on_device && st->st_dev != w->stack[0].device;
+}
+
+/* One entry of the folder on top; false ends the walk. */
+static bool visit(struct walker *w, const char *name)
+{
+	const struct folder *top = &w->stack[w->depth - 1];
+	char *path = path_join(span_str(top->path), span_str(name));
+	bool goes_on = true, follows = w->config->follows_links;
+	const char *why;
+	struct stat st;
+
+	if (w->config->needs_names_only && name[-1] == DT_REG) {
+		goes_on =
+			is_left_out(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
+	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
+		report_failure(w, path, errno);
+	} else if (is_left_out(w, path, &st)) {
+		; /* nothing is said of what was asked for */
+	} else if (S_ISDIR(st.st_mode) && follows &&
+		   (why = why_not_entered(w, path, &st)) != NULL) {
+		report_skipped(w, path, why);
+	} else if (S_ISDIR(st.st_mode)) {
+		push_folder(w, path, &st);
+		return true;
+	} else if (S_ISREG(st.st_mode)) {
+		goes_on = w->config->fn(w->config->context, path, &st);
+	} else if (S_ISLNK(st.st_mode)) {
+		w->config->links_left_out++;
+	} else {
+		report_skipped(w, path, "not a regular file");
+	}
+	mem_free(path);
+	return goes_on;
+}
+
+/* The path without slashes at its end, so that "dir/" gives "dir/file". */
+static char *trimmed(const char *path)
+{
+	size_t len = strlen(path);
+
+	while (len > 1 && path[len - 1] == '/')
+		len--;
+	return mem_copy(path, len);
+}
+
+void walk(const char *path, struct walk_config *config)
+{
+	struct walker w = { .config = config };
+	bool goes_on = true;
+	char real[PATH_MAX];
+	struct stat st;
+
+	if (stat(path, &st) < 0) {
+		report_failure(&w, path, errno);
+		return;
+	}
+	map_init(&w.entered, 0);
+	if (config->follows_links && realpath(path, real) != NULL)
+		w.root = strcmp(real, "/") == 0 ? "" : real;
+	push_folder(&w, trimmed(path), &st);
+	while (goes_on && w.depth > 0) {
+		struct folder *top = &w.stack[w.depth - 1];
+
+		if (top->next == top->count)
+			leave(&w);
+		else
+			goes_on = visit(&w, top->names.data + top->places[top->next++]);
+	}
+	while (w.depth > 0)
+		leave(&w);
+	map_release(&w.entered);
+	mem_free(w.stack);
+}
+
+void walk_log_links(const struct walk_config *config)
+{
+	if (config->links_left_out > 0)
+		log_warning("symbolic links left out: %llu (-L follows them)",
+			    (unsigned long long)config->links_left_out);
+}
+
+struct sum {
+	uint64_t bytes;
+	const atomic_bool *is_ending;
+};
+
+static bool add_size(void *context, const char *path, const struct stat *st)
+{
+	struct sum *s = context;
+
+	(void)path;
+	s->bytes += (uint64_t)st->st_size;
+	return !*s->is_ending;
+}
+
+uint64_t walk_count(const void *context, int folder, const atomic_bool *is_ending)
+{
+	const struct walk_sizes *sizes = context;
+	struct sum sum = { .is_ending = is_ending };
+	struct walk_config config = { .fn = add_size,
+				      .context = &sum,
+				      .limits = sizes->limits,
+				      .follows_links = sizes->follows_links,
+				      .is_silent = true };
+	struct stat st;
+
+	(void)folder; /* it still is the current one */
+	for (size_t i = 0; i < sizes->paths.count && !*is_ending; i++) {
+		const char *path = sizes->paths.items[i];
+
+		if (stat(path, &st) < 0 || (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)))
+			return 0; /* a pipe, or an address */
+		if (S_ISDIR(st.st_mode))
+			walk(path, &config);
+		else
+			sum.bytes += (uint64_t)st.st_size;
+	}
+	return *is_ending ? 0 : sum.bytes;
+}

@@ -1,0 +1,189 @@
+/*
+ * Standard output of the monitor is for events: what a command writes becomes a part of the one
+ * that tells how it ended.
+ */
+#include "monitor/action/hooks.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	GRACE_MS = 5000,
+	AGAIN = 75, /* exit status: try it later */
+	NAME_BYTES = 32,
+	CAUSE_BYTES = 16
+};
+
+/* A command that runs. */
+struct run {
+	struct hooks *owner;
+	struct action *action; /* NULL: free */
+	struct buf output;
+};
+
+struct hooks {
+	struct hooks_config config;
+	struct actions *actions;
+	struct run runs[ACTIONS_RUNNING_MAX];
+	struct out json; /* for its standard input */
+};
+
+/* --- Its environment. */
+
+struct environment {
+	struct child_variable variables[EVENT_FIELDS_MAX + 2];
+	char names[EVENT_FIELDS_MAX][NAME_BYTES];
+	char numbers[EVENT_FIELDS_MAX][CLOCK_TEXT_BYTES];
+	char attempt[NUM_TEXT_BYTES];
+};
+
+static const char *value_of(const struct event *e, const struct event_field *f, char *number)
+{
+	if (f->kind == EVENT_TIME)
+		return clock_text(event_number(e, f), number);
+	if (f->kind != EVENT_NUMBER)
+		return event_bytes(e, f).data; /* of a copy: with a NUL behind it */
+	number[num_put(event_number(e, f), number)] = '\0';
+	return number;
+}
+
+static void fill(struct environment *env, const struct action *a)
+{
+	const struct event_field *f = event_fields;
+	size_t count = 0;
+
+	for (; f->name != NULL && !f->is_hidden; f++, count++) {
+		int size = snprintf(env->names[count], NAME_BYTES, "HBMON_%s", f->name);
+
+		for (int i = 0; i < size && i < NAME_BYTES; i++)
+			env->names[count][i] = (char)toupper(env->names[count][i]);
+		env->variables[count] =
+			(struct child_variable){ env->names[count],
+						 value_of(a->event, f, env->numbers[count]) };
+	}
+	env->attempt[num_put(a->attempt, env->attempt)] = '\0';
+	env->variables[count++] = (struct child_variable){ "HBMON_ATTEMPT", env->attempt };
+	env->variables[count] = (struct child_variable){ NULL, NULL };
+}
+
+/* --- Its run. */
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct run *run = arg;
+	struct buf *b = &run->output;
+
+	(void)stream;
+	if (piece.len > HOOKS_OUTPUT_BYTES_MAX)
+		piece = span_from(piece, piece.len - HOOKS_OUTPUT_BYTES_MAX);
+	if (piece.len > buf_left(b)) {
+		struct span kept = span_from(buf_span(b), piece.len);
+		struct buf rest = BUF_INIT(HOOKS_OUTPUT_BYTES_MAX);
+
+		buf_add(&rest, kept);
+		buf_move(b, &rest);
+	}
+	buf_add(b, piece);
+	return true;
+}
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct run *run = arg;
+	struct action *a = run->action;
+	const struct hooks_config *c = &run->owner->config;
+	char cause[CAUSE_BYTES] = "late", time[NUM_TEXT_BYTES];
+
+	if (result->is_late) {
+		log_warning("--%s: %s, %s: ended after %s, its time-out", c->actions.word,
+			    a->event->name, a->event->state,
+			    num_duration_text(c->timeout_ms, time));
+	} else {
+		(void)snprintf(cause, sizeof(cause), "exit:%u", result->code);
+		if (result->code != 0)
+			log_warning("--%s: %s, %s: exit status %u", c->actions.word, a->event->name,
+				    a->event->state, result->code);
+	}
+	run->action = NULL;
+	action_end(a, cause, buf_span(&run->output),
+		   !result->is_late && result->code == AGAIN ? ACTION_FAILED : ACTION_DONE);
+}
+
+static int start(void *arg, struct action *a)
+{
+	struct hooks *h = arg;
+	struct run *run = h->runs;
+	struct environment env;
+	struct child_config config = { .shell = h->config.command,
+				       .variables = env.variables,
+				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
+				       .has_group = true,
+				       .timeout_ms = h->config.timeout_ms,
+				       .grace_ms = GRACE_MS };
+	struct child_calls calls = { .on_output = on_output, .on_end = on_end };
+	struct child_task *task;
+	int r;
+
+	while (run->action != NULL)
+		run++; /* no more run at a time than there are */
+	if (h->config.is_starter)
+		config.streams[1] = config.streams[2] = STDERR_FILENO;
+	buf_reset(&run->output);
+	calls.arg = run;
+	fill(&env, a);
+	r = child_loop_start(h->config.children, &config, &calls, &task);
+	if (r < 0) {
+		log_error("--%s: %s, %s: cannot be started", h->config.actions.word, a->event->name,
+			  a->event->state);
+		return r;
+	}
+	run->action = a;
+	event_write(a->event, &h->json, ROW_JSON);
+	(void)child_task_write(task, out_drain(&h->json)); /* a pipe has room for an event */
+	child_task_end_input(task);
+	return 0;
+}
+
+const char *hooks_command_fault(const char *command)
+{
+	return command[0] == '\0' ? "it is empty: is a variable not set?" : NULL;
+}
+
+struct hooks *hooks_new(const struct hooks_config *config)
+{
+	struct hooks *h = mem_zalloc(1, sizeof(*h));
+	struct actions_config actions = config->actions;
+
+	h->config = *config;
+	out_open(&h->json, -1);
+	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
+		h->runs[i] = (struct run){ .owner = h, .output = BUF_INIT(HOOKS_OUTPUT_BYTES_MAX) };
+	actions.start = start;
+	actions.start_arg = h;
+	h->actions = actions_new(&actions);
+	return h;
+}
+
+void hooks_free(struct hooks *h)
+{
+	if (h == NULL)
+		return;
+	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
+		buf_release(&h->runs[i].output);
+	out_release(&h->json);
+	actions_free(h->actions);
+	mem_free(h);
+}
+
+struct actions *hooks_actions(const struct hooks *h)
+{
+	return h->actions;
+}

@@ -1,0 +1,173 @@
+/*
+ * The body stays where it is until the answer comes: each request that is under way has a place.
+ */
+#include "monitor/action/webhook.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "codec/base64.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	HEADERS_BYTES_MAX = 1024,
+	BODY_BYTES = 200, /* of an error response, for the log and the event */
+	ID_BYTES = 160,
+	STATUS_BYTES = 16,
+	SIGNATURE_BYTES = 44 /* of HMAC_BYTES in base64 */
+};
+
+/* A request under way. */
+struct post {
+	struct webhook *owner;
+	struct action *action; /* NULL: free */
+	struct out body;
+};
+
+struct webhook {
+	struct webhook_config config;
+	struct actions *actions;
+	struct post posts[ACTIONS_RUNNING_MAX];
+};
+
+static void sign(struct hmac *key, const char *id, const char *time, struct span body,
+		 struct buf *headers)
+{
+	uint8_t sum[HMAC_BYTES];
+	char signature[SIGNATURE_BYTES];
+
+	hmac_add(key, span_str(id));
+	hmac_add(key, SPAN_LITERAL("."));
+	hmac_add(key, span_str(time));
+	hmac_add(key, SPAN_LITERAL("."));
+	hmac_add(key, body);
+	hmac_end(key, sum);
+	static_assert(SIGNATURE_BYTES == (HMAC_BYTES + 2) / 3 * 4, "base64_size");
+	base64_encode(span_of(sum, sizeof(sum)), signature);
+	buf_add_str(headers, "webhook-signature: v1,");
+	buf_add(headers, span_of(signature, sizeof(signature)));
+	buf_add_str(headers, "\r\n");
+}
+
+/* The number alone would come again after a restart without --state: the time would not. */
+static void add_headers(const struct webhook *w, const struct event *e, struct span body,
+			struct buf *headers)
+{
+	char id[ID_BYTES], time[NUM_TEXT_BYTES];
+
+	(void)snprintf(id, sizeof(id), "%s/%" PRIu64 "/%" PRIu64, e->name, e->number, e->time_ms);
+	(void)snprintf(time, sizeof(time), "%" PRIu64, clock_wall_ms() / 1000);
+	buf_addf(headers, "webhook-id: %s\r\nIdempotency-Key: %s\r\nwebhook-timestamp: %s\r\n", id,
+		 id, time);
+	if (w->config.key != NULL)
+		sign(w->config.key, id, time, body, headers);
+}
+
+static enum action_result classify(const struct http_answer *answer)
+{
+	unsigned status = answer->status;
+
+	if (answer->outcome != HTTP_ANSWERED)
+		return answer->outcome == HTTP_NOT_SENT ? ACTION_UNAVAILABLE : ACTION_FAILED;
+	if (status / 100 == 2)
+		return ACTION_DONE;
+	if (status == 429 || (status >= 502 && status <= 504))
+		return ACTION_UNAVAILABLE;
+	return status >= 500 || status == 408 ? ACTION_FAILED : ACTION_REJECTED;
+}
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	struct post *post = arg;
+	struct action *a = post->action;
+	const struct webhook_config *c = &post->owner->config;
+	enum action_result result = classify(answer);
+	char status[STATUS_BYTES] = "unreachable";
+	struct span why = SPAN_LITERAL("");
+
+	out_release(&post->body);
+	if (answer->outcome == HTTP_ANSWERED)
+		(void)snprintf(status, sizeof(status), "status:%u", answer->status);
+	else
+		why = span_str(answer->reason);
+	if (answer->outcome == HTTP_ANSWERED && result != ACTION_DONE && answer->body.len > 0)
+		why = span_of(answer->body.data,
+			      answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
+	if (result != ACTION_DONE && a->attempt == 1)
+		log_warning("--%s: %s, %s: %s%s%.*s", c->actions.word, a->event->name,
+			    a->event->state, status, why.len > 0 ? ": " : "", (int)why.len,
+			    why.data);
+	post->action = NULL;
+	action_end(a, status, why, result);
+}
+
+static int start(void *arg, struct action *a)
+{
+	struct webhook *w = arg;
+	struct post *post = w->posts;
+	struct buf headers = BUF_INIT(HEADERS_BYTES_MAX);
+	struct http_call call = { .url = w->config.url,
+				  .timeout_ms = w->config.timeout_ms,
+				  .is_repeatable = true,
+				  .on_done = on_done };
+
+	while (post->action != NULL)
+		post++; /* no more are under way than there are */
+	post->action = a;
+	out_open(&post->body, -1);
+	event_write(a->event, &post->body, ROW_JSON);
+	call.body = out_drain(&post->body);
+	add_headers(w, a->event, call.body, &headers);
+	assert(buf_error(&headers) == 0); /* names are short */
+	call.headers = headers.data;
+	call.arg = post;
+	(void)http_client_start(http_loop_client(w->config.http), &call); /* nobody cancels it */
+	buf_release(&headers);
+	return 0;
+}
+
+const char *webhook_url_fault(const char *url)
+{
+	struct span text = span_str(url);
+
+	return span_starts(text, SPAN_LITERAL("http://")) ||
+			       span_starts(text, SPAN_LITERAL("https://"))
+		       ? NULL
+		       : "wanted is a URL: http://HOST/PATH or https://HOST/PATH";
+}
+
+struct webhook *webhook_new(const struct webhook_config *config)
+{
+	struct webhook *w = mem_zalloc(1, sizeof(*w));
+	struct actions_config actions = config->actions;
+
+	w->config = *config;
+	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
+		w->posts[i].owner = w;
+	actions.start = start;
+	actions.start_arg = w;
+	w->actions = actions_new(&actions);
+	return w;
+}
+
+void webhook_free(struct webhook *w)
+{
+	if (w == NULL)
+		return;
+	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
+		out_release(&w->posts[i].body);
+	actions_free(w->actions);
+	mem_free(w);
+}
+
+struct actions *webhook_actions(const struct webhook *w)
+{
+	return w->actions;
+}

@@ -1,0 +1,90 @@
+/*
+ * The control socket, through which status, top, set, ack and forget reach a monitor on this host.
+ * A request is one line of text, and the response is a sequence of lines.
+ *
+ * The socket is a file in a directory that other users cannot write, so they cannot take its name.
+ * The monitor accepts root and its own user. A client accepts a monitor that runs as root, as the
+ * client's user, or as the owner of the socket's directory.
+ */
+#ifndef MONITOR_CONTROL_H
+#define MONITOR_CONTROL_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/exit.h"
+#include "net/loop.h"
+#include "os/out.h"
+
+struct control;
+
+/* The port of an address; false where it is none. */
+bool control_port(struct span address, uint16_t *out);
+
+typedef void control_fn(void *arg, struct out *out);
+
+/* False: it is no request, or names nobody. */
+typedef bool control_change_fn(void *arg, struct span request, struct out *out);
+
+struct control_config {
+	struct loop *loop;
+	const char *path; /* of the socket; NULL for the default */
+	uint16_t port; /* that the monitor listens on; part of the default path */
+	control_fn *report; /* the state of all senders */
+	control_change_fn *change; /* all other requests; NULL: there are none */
+	void *arg; /* of both */
+};
+
+#define CONTROL_PATH_OPTION(config, member) \
+	{ \
+		.name = "control", .kind = OPT_TEXT, .argument = "PATH", .hint = OPT_HINT_FILE, \
+		.offset = offsetof(config, member), \
+		.help = "the monitor's control socket (default: named after the port)" \
+	}
+
+/*
+ * Create the socket and start serving requests. Return 0, or a negative errno if config->path
+ * cannot be used. If the default path cannot be used, log a warning, set *out to NULL and return 0:
+ * monitoring matters more than queries.
+ */
+int control_open(struct control **out, const struct control_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Stop serving and remove the socket. c may be NULL. */
+void control_free(struct control *c);
+
+/* --- For who asks. */
+
+/* The monitor that a client queries. At most one field may be set. */
+struct control_target {
+	const char *address; /* --listen */
+	const char *path; /* --control */
+};
+
+/* clang-format off */
+#define CONTROL_OPTIONS(config) \
+	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS", \
+	  .offset = offsetof(config, monitor.address), \
+	  .help = "where the monitor listens; its port counts (default: 127.0.0.1:7788)" }, \
+	CONTROL_PATH_OPTION(config, monitor.path)
+/* clang-format on */
+
+/* Return the name of the target for messages. */
+const char *control_target_name(const struct control_target *target);
+
+/*
+ * Send a request, or ask for the state of all senders if request is NULL, and append the response
+ * to text. Return 0 or a negative errno:
+ *
+ *	-EINVAL		the target is invalid
+ *	-ECONNREFUSED	no monitor is running there
+ *	-EACCES		one side does not trust the other's user
+ *	-ENOENT		the monitor refused the request
+ *	-ETIMEDOUT	the monitor did not respond within five seconds
+ */
+int control_ask(const struct control_target *target, const char *request, struct buf *text,
+		struct err *err) __attribute__((warn_unused_result));
+
+/* The exit status for such an error. */
+enum exit_code control_exit(int error);
+
+#endif

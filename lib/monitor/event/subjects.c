@@ -1,0 +1,349 @@
+/*
+ * An event of the subject has its whole state, so that the last one is enough to restore it.
+ */
+#include "monitor/event/subjects.h"
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "collections/key_table.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	KEY_BYTES = HEARTBEAT_NAME_BYTES + 1
+};
+
+struct subjects {
+	struct subjects_config config;
+	struct arena memory; /* of subjects, who stay as long as this */
+	struct key_table keys;
+	struct subject **all;
+	size_t cap;
+};
+
+struct span subject_key(struct span name, bool is_job, char key[static KEY_BYTES])
+{
+	key[0] = is_job ? 'j' : 's';
+	memcpy(key + 1, name.data, name.len);
+	return span_of(key, name.len + 1);
+}
+
+static struct span key_of(const void *all, size_t place)
+{
+	return span_str(((struct subject *const *)all)[place]->key);
+}
+
+struct subject *subjects_find(const struct subjects *s, struct span name, bool is_job)
+{
+	char key[KEY_BYTES];
+	size_t place =
+		name.len > HEARTBEAT_NAME_BYTES
+			? KEY_TABLE_NONE
+			: key_table_find(&s->keys, key_of, s->all, subject_key(name, is_job, key));
+
+	return place == KEY_TABLE_NONE ? NULL : s->all[place];
+}
+
+static struct subject *add_subject(struct subjects *s, const struct event *e)
+{
+	char text[KEY_BYTES];
+	struct span key = subject_key(span_str(e->name), e->is_job, text);
+	size_t count = s->keys.count;
+	struct subject *subject;
+
+	(void)key_table_add(&s->keys, key_of, s->all, key); /* it was not there */
+	s->all = mem_room(s->all, count, &s->cap, sizeof(s->all[0]));
+	subject = arena_zalloc(&s->memory, 1, offsetof(struct subject, key) + key.len + 1);
+	memcpy(subject->key, key.data, key.len);
+	subject->owner = s;
+	subject->overlay.half_life_ms = (uint32_t)s->config.half_life_ms;
+	s->all[count] = subject;
+	return subject;
+}
+
+struct event subject_last(const struct subject *s)
+{
+	return event_unpack(s->last, subject_name(s));
+}
+
+static void set_last(struct subject *s, const struct event *e)
+{
+	char *before = s->last;
+
+	s->last = event_pack(e);
+	mem_free(before); /* e may have had texts of it */
+}
+
+/* --- Time: that of the overlay is the loop's, that of an event is the world's. */
+
+static uint64_t ahead_ms(void)
+{
+	return clock_wall_ms() - clock_now_ms();
+}
+
+static uint64_t until_wall_ms(const struct overlay *o)
+{
+	return o->maintenance_until_ms == 0 || o->maintenance_until_ms == UINT64_MAX
+		       ? o->maintenance_until_ms
+		       : o->maintenance_until_ms + ahead_ms();
+}
+
+static uint64_t until_loop_ms(uint64_t until_ms)
+{
+	uint64_t ahead = ahead_ms();
+
+	if (until_ms == 0 || until_ms == UINT64_MAX)
+		return until_ms;
+	return until_ms > ahead + 1 ? until_ms - ahead : 1;
+}
+
+static void on_due(void *arg);
+
+/* Whether its failure is to be announced again. */
+static bool is_repeated(const struct subject *s)
+{
+	return s->owner->config.repeat_ms > 0 && s->state == PEER_DOWN &&
+	       s->overlay.announced_state == PEER_DOWN && !s->overlay.has_hidden_failure &&
+	       s->overlay.maintenance_until_ms == 0 && !subject_last(s).is_acknowledged;
+}
+
+static void arm(struct subject *s)
+{
+	uint64_t due_ms = overlay_due_ms(&s->overlay);
+	uint64_t again_ms = loop_now_ms(s->owner->config.loop) + s->owner->config.repeat_ms;
+
+	if (is_repeated(s) && again_ms < due_ms)
+		due_ms = again_ms;
+	if (due_ms != UINT64_MAX && s->timer == NULL)
+		s->timer = loop_timer_new(s->owner->config.loop, on_due, s);
+	if (s->timer != NULL)
+		loop_timer_set(s->timer, due_ms);
+}
+
+/* --- Events. */
+
+static void add_event(struct subject *s, const struct event *change, enum overlay_news news)
+{
+	const struct overlay *o = &s->overlay;
+	struct event e = *change, *added;
+
+	e.condition = overlay_name(o, loop_now_ms(s->owner->config.loop));
+	e.is_announced = news != OVERLAY_QUIET;
+	e.announced = peer_state_names[o->announced_state];
+	e.announced_degraded = o->announced_degraded;
+	e.has_hidden_failure = o->has_hidden_failure;
+	e.maintenance_until_ms = until_wall_ms(o);
+	added = events_add(s->owner->config.events, &e);
+	if (s->state != PEER_DOWN)
+		added->incident = 0;
+	else if (added->incident == 0)
+		added->incident = added->number;
+	set_last(s, added);
+	arm(s);
+}
+
+/* Its state is the same, but there is something to say of it. */
+static void add_again(struct subject *s, const char *previous, const char *cause,
+		      enum overlay_news news)
+{
+	struct event e = subject_last(s);
+	uint64_t now_ms = clock_wall_ms();
+
+	if (s->state != PEER_UP && now_ms > e.time_ms)
+		e.silent_ms += now_ms - e.time_ms;
+	e.previous = previous;
+	e.cause = cause;
+	e.number = 0;
+	if (e.is_announced || news == OVERLAY_QUIET) /* a delayed alert keeps the job's output */
+		e.output = span_of(NULL, 0);
+	add_event(s, &e, news);
+}
+
+/* What goes on from the last event, and what begins now. */
+static void continue_from(struct subject *s, enum peer_state state, enum peer_cause cause,
+			  struct event *e)
+{
+	struct event last = { .since_ms = 0 };
+
+	if (s->last != NULL)
+		last = subject_last(s);
+	e->reason = e->cause;
+	e->since_ms = clock_wall_ms();
+	if (s->last != NULL && s->state == state && cause != PEER_RESTARTED) {
+		e->since_ms = last.since_ms;
+		e->incident = last.incident;
+	}
+	if (state == PEER_SUSPECT)
+		e->up_since_ms = s->state == PEER_UP ? last.since_ms : last.up_since_ms;
+	/* A suspicion that was wrong changes nothing. */
+	if (state == PEER_UP && last.up_since_ms != 0 && cause != PEER_RESTARTED)
+		e->since_ms = last.up_since_ms;
+	/* Whoever takes care of a failure does so until it is over. */
+	if (state != PEER_UP && state != PEER_LEFT)
+		e->is_acknowledged = last.is_acknowledged;
+	s->state = state;
+}
+
+void subjects_change(struct subjects *s, const struct event *change, enum peer_state state,
+		     enum peer_cause cause)
+{
+	struct subject *subject = subjects_find(s, span_str(change->name), change->is_job);
+	struct event e = *change;
+
+	if (subject == NULL)
+		subject = add_subject(s, change);
+	continue_from(subject, state, cause, &e);
+	add_event(subject, &e,
+		  overlay_change(&subject->overlay, state, cause, loop_now_ms(s->config.loop)));
+}
+
+static void on_due(void *arg)
+{
+	struct subject *s = arg;
+	const char *before = peer_state_names[s->overlay.announced_state];
+	bool was_maintained = s->overlay.maintenance_until_ms != 0;
+	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
+	bool is_again = now_ms < overlay_due_ms(&s->overlay) && is_repeated(s);
+	enum overlay_news news = overlay_look(&s->overlay, now_ms);
+	struct event last = subject_last(s);
+
+	if (news == OVERLAY_STABLE)
+		add_again(s, before, "stable", news);
+	else if (news != OVERLAY_QUIET)
+		add_again(s, before, last.cause, news);
+	else if (was_maintained && s->overlay.maintenance_until_ms == 0)
+		add_again(s, last.state, "maintenance", news);
+	else if (is_again)
+		add_again(s, last.state, last.cause, OVERLAY_CHANGED);
+	else
+		arm(s);
+}
+
+void subject_maintain(struct subject *s, uint64_t for_ms)
+{
+	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
+
+	if (for_ms == 0) {
+		overlay_maintain(&s->overlay, now_ms);
+		arm(s); /* it ends as if its time were over */
+		return;
+	}
+	overlay_maintain(&s->overlay, for_ms < UINT64_MAX - now_ms ? now_ms + for_ms : UINT64_MAX);
+	add_again(s, subject_last(s).state, "maintenance", OVERLAY_QUIET);
+}
+
+void subject_degrade(struct subject *s, bool is_degraded)
+{
+	enum overlay_news news =
+		overlay_degrade(&s->overlay, is_degraded, loop_now_ms(s->owner->config.loop));
+
+	add_again(s, subject_last(s).state, is_degraded ? "degraded" : "recovered", news);
+}
+
+bool subject_acknowledge(struct subject *s)
+{
+	struct event last = subject_last(s);
+
+	if (s->overlay.state != PEER_DOWN)
+		return false;
+	last.is_acknowledged = true;
+	set_last(s, &last);
+	add_again(s, subject_last(s).state, "acknowledged", OVERLAY_QUIET);
+	return true;
+}
+
+bool subject_forget(struct subject *s)
+{
+	struct event e = subject_last(s);
+
+	if (s->state != PEER_DOWN && s->state != PEER_LEFT)
+		return false;
+	e.previous = peer_state_names[s->state];
+	e.state = peer_state_names[PEER_UNKNOWN];
+	e.cause = e.reason = "forgotten";
+	e.number = 0;
+	e.output = span_of(NULL, 0);
+	s->state = PEER_UNKNOWN;
+	s->overlay = (struct overlay){ .half_life_ms = s->overlay.half_life_ms };
+	add_event(s, &e, OVERLAY_QUIET);
+	return true;
+}
+
+/* --- From before a restart. */
+
+static enum peer_state state_of(const char *name)
+{
+	for (int i = PEER_UNKNOWN; i <= PEER_LEFT; i++)
+		if (strcmp(name, peer_state_names[i]) == 0)
+			return (enum peer_state)i;
+	return PEER_UNKNOWN;
+}
+
+enum peer_state subject_event_state(const struct event *e)
+{
+	return state_of(e->state);
+}
+
+bool subject_is_event(const struct event *e)
+{
+	return state_of(e->state) != PEER_UNKNOWN ||
+	       strcmp(e->state, peer_state_names[PEER_UNKNOWN]) == 0;
+}
+
+void subjects_restore(struct subjects *s, const struct event *e)
+{
+	struct subject *subject = subjects_find(s, span_str(e->name), e->is_job);
+	enum peer_state state = state_of(e->state);
+	struct overlay *o;
+
+	if (subject == NULL)
+		subject = add_subject(s, e);
+	subject->state = state;
+	o = &subject->overlay;
+	if (state != PEER_SUSPECT)
+		o->state = state;
+	o->is_degraded = strcmp(e->condition, "degraded") == 0;
+	o->announced_state = state_of(e->announced);
+	o->announced_degraded = e->announced_degraded;
+	o->has_hidden_failure = e->has_hidden_failure;
+	o->maintenance_until_ms = until_loop_ms(e->maintenance_until_ms);
+	set_last(subject, e);
+}
+
+void subjects_start(struct subjects *s)
+{
+	for (size_t i = 0; i < s->keys.count; i++)
+		arm(s->all[i]);
+}
+
+void subjects_each(const struct subjects *s, subjects_fn *each, void *arg)
+{
+	for (size_t i = 0; i < s->keys.count; i++)
+		if (s->all[i]->state != PEER_UNKNOWN)
+			each(arg, s->all[i]);
+}
+
+/* --- Its life. */
+
+struct subjects *subjects_new(const struct subjects_config *config)
+{
+	struct subjects *s = mem_zalloc(1, sizeof(*s));
+
+	s->config = *config;
+	return s;
+}
+
+void subjects_free(struct subjects *s)
+{
+	if (s == NULL)
+		return;
+	for (size_t i = 0; i < s->keys.count; i++) {
+		loop_timer_free(s->all[i]->timer);
+		mem_free(s->all[i]->last);
+	}
+	mem_free(s->all);
+	arena_release(&s->memory);
+	key_table_release(&s->keys);
+	mem_free(s);
+}

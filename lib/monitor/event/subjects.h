@@ -1,0 +1,92 @@
+/*
+ * All that has a state, senders and jobs: the last event of each, and the conditions that lie over
+ * its state (core/detect/suppression). From here all their events go out, with a word on whether
+ * they are to be announced.
+ */
+#ifndef MONITOR_EVENT_SUBJECTS_H
+#define MONITOR_EVENT_SUBJECTS_H
+
+#include "codec/protocol/heartbeat.h"
+#include "core/detect/suppression.h"
+#include "monitor/event/event_queue.h"
+
+struct subjects;
+
+/* There are many: see subject_last and subject_name. */
+struct subject {
+	struct overlay overlay;
+	/* private */
+	char *last; /* see event_pack */
+	struct subjects *owner;
+	struct loop_timer *timer; /* NULL: its condition never ended by itself */
+	/* not private */
+	enum peer_state state; /* as in the last event */
+	char key[]; /* see subject_key */
+};
+
+/* Its last event, whose texts are valid until the next one. */
+struct event subject_last(const struct subject *s);
+
+static inline const char *subject_name(const struct subject *s)
+{
+	return s->key + 1;
+}
+
+static inline bool subject_is_job(const struct subject *s)
+{
+	return s->key[0] == 'j';
+}
+
+struct subjects_config {
+	struct loop *loop;
+	struct events *events;
+	uint64_t
+		half_life_ms; /* of the penalty for changes (core/detect/suppression); 0: none flaps */
+	uint64_t repeat_ms; /* a failure is announced again as long as it lasts; 0: it is not */
+};
+
+struct subjects *subjects_new(const struct subjects_config *config);
+
+/* NULL is fine. */
+void subjects_free(struct subjects *s);
+
+/* It has changed: e says how. */
+void subjects_change(struct subjects *s, const struct event *e, enum peer_state state,
+		     enum peer_cause cause);
+
+/* Whether it tells of a state; others tell what was done. */
+bool subject_is_event(const struct event *e);
+enum peer_state subject_event_state(const struct event *e);
+
+/* Such an event from before a restart of the monitor. */
+void subjects_restore(struct subjects *s, const struct event *e);
+
+/* Sets the timers of all that were restored. */
+void subjects_start(struct subjects *s);
+
+/* A job and a sender may have the same name, but not the same key. */
+struct span subject_key(struct span name, bool is_job, char key[static HEARTBEAT_NAME_BYTES + 1]);
+
+/* NULL: not heard of. */
+struct subject *subjects_find(const struct subjects *s, struct span name, bool is_job);
+
+typedef void subjects_fn(void *arg, struct subject *subject);
+
+/* In the order of their first event, without those that were forgotten. */
+void subjects_each(const struct subjects *s, subjects_fn *each, void *arg);
+
+/* --- What people say of it. Each makes an event. */
+
+/* Nothing is announced for so long; 0: from now on it is, UINT64_MAX: until that is said. */
+void subject_maintain(struct subject *s, uint64_t for_ms);
+
+/* It is up, but something is wrong; or not any more. */
+void subject_degrade(struct subject *s, bool is_degraded);
+
+/* Somebody takes care of its failure: false where there is none. */
+bool subject_acknowledge(struct subject *s);
+
+/* It will not come back: its state is unknown until it does. False where it lives. */
+bool subject_forget(struct subject *s);
+
+#endif

@@ -1,0 +1,270 @@
+/*
+ * All members know the key of the group, and each seals with one of its own that is made of it, as
+ * observers do. A member asks those that it was told of for as long as it runs, more rarely once it
+ * has found somebody: one of them may come later, and know members that nobody here does. Names are
+ * looked up anew each time, since the address behind one may change.
+ */
+#include "monitor/group.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/mem.h"
+#include "net/lookup.h"
+#include "net/udp.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BUFFER_BYTES = 4 << 20,
+	BATCHES_MAX = 16, /* in a turn of the loop */
+	JOIN_INTERVALS = 10, /* between two questions of a member that is not alone */
+	IPV4_BYTES = 4,
+	IPV6_BYTES = 16
+};
+
+struct group {
+	struct group_config config;
+	struct keyring_key key;
+	struct swim *swim;
+	uint64_t number; /* of the last frame */
+	int fd;
+	bool is_v6;
+	struct loop_poll *poll;
+	struct loop_timer *timer, *join_timer;
+	int wait_count; /* intervals until members are asked again */
+	bool is_looking, is_namesake_told, is_unknown_told, has_left;
+	struct udp_batch batch;
+};
+
+/* --- Addresses. One of IPv4 is the same, whatever socket it was seen by. */
+
+static const uint8_t mapped[IPV6_BYTES - IPV4_BYTES] = { [10] = 0xff, [11] = 0xff };
+
+static struct gossip_place place_of(const struct address *a)
+{
+	const struct sockaddr_in *v4 = (const void *)a->bytes;
+	const struct sockaddr_in6 *v6 = (const void *)a->bytes;
+	bool is_v4 = v4->sin_family == AF_INET;
+	const uint8_t *ip = is_v4 ? (const uint8_t *)&v4->sin_addr : v6->sin6_addr.s6_addr;
+	struct gossip_place place = { .size = 0 };
+
+	if (!is_v4 && memcmp(ip, mapped, sizeof(mapped)) == 0) {
+		ip += sizeof(mapped);
+		is_v4 = true;
+	}
+	place.size = is_v4 ? IPV4_BYTES : IPV6_BYTES;
+	memcpy(place.bytes, ip, place.size);
+	memcpy(place.bytes + place.size, &v6->sin6_port, 2); /* in the same place as that of IPv4 */
+	place.size += 2;
+	return place;
+}
+
+/* False where a socket of that kind cannot send there. */
+static bool address_of(const struct gossip_place *place, bool is_v6, struct address *out)
+{
+	size_t size = place->size - 2u;
+	struct sockaddr_in v4 = { .sin_family = AF_INET };
+	struct sockaddr_in6 v6 = { .sin6_family = AF_INET6 };
+
+	*out = (struct address){ .size = 0 };
+	if (!is_v6 && size == IPV4_BYTES) {
+		memcpy(&v4.sin_addr, place->bytes, size);
+		memcpy(&v4.sin_port, place->bytes + size, 2);
+		memcpy(out->bytes, &v4, sizeof(v4));
+		out->size = sizeof(v4);
+	} else if (is_v6) {
+		memcpy(v6.sin6_addr.s6_addr, mapped, sizeof(mapped));
+		memcpy(v6.sin6_addr.s6_addr + IPV6_BYTES - size, place->bytes, size);
+		memcpy(&v6.sin6_port, place->bytes + size, 2);
+		memcpy(out->bytes, &v6, sizeof(v6));
+		out->size = sizeof(v6);
+	}
+	return out->size > 0;
+}
+
+const char *group_place_text(const struct gossip_place *place, char text[static ADDRESS_TEXT_BYTES])
+{
+	struct address address;
+
+	if (place->size == 0)
+		return "-";
+	(void)address_of(place, place->size > IPV4_BYTES + 2, &address); /* it fits */
+	return address_text(&address, text);
+}
+
+/* --- Datagrams. */
+
+static void send_message(void *arg, const struct gossip_place *to, struct span message)
+{
+	struct group *g = arg;
+	struct heartbeat h = { .type = HEARTBEAT_GOSSIP,
+			       .incarnation = swim_members(g->swim)->all[0].incarnation,
+			       .number = ++g->number,
+			       .output = message,
+			       .name = span_str(g->config.name) };
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	struct address address;
+	size_t size = heartbeat_seal(&h, keyring_use(g->config.keys, &g->key), frame);
+
+	if (address_of(to, g->is_v6, &address))
+		(void)udp_send(g->fd, &address, span_of(frame, size)); /* or the next one */
+}
+
+static void on_change(void *arg, const struct membership_entry *e)
+{
+	const struct group *g = arg;
+
+	g->config.on_change(g->config.arg, e);
+}
+
+static void arm(struct group *g)
+{
+	loop_timer_set(g->timer, swim_due_us(g->swim) / 1000 + 1);
+}
+
+static void receive_datagram(struct group *g, struct span frame, const struct address *from)
+{
+	struct swim_sender sender;
+	struct keyring_key key;
+	struct heartbeat h;
+
+	if (heartbeat_read(&h, frame) < 0 || h.type != HEARTBEAT_GOSSIP ||
+	    !keyring_find(g->config.keys, KEYRING_OBSERVER, h.name, h.key_number, &key) ||
+	    !heartbeat_is_sealed(keyring_use(g->config.keys, &key), frame))
+		return;
+	sender = (struct swim_sender){ .name = h.name,
+				       .incarnation = h.incarnation,
+				       .number = h.number,
+				       .place = place_of(from) };
+	if (swim_receive(g->swim, &sender, h.output, clock_now_us()) || g->is_namesake_told)
+		return;
+	g->is_namesake_told = true;
+	log_warning("another member has the name %s too: give each its own by --name",
+		    g->config.name);
+}
+
+static void on_readable(void *arg, unsigned events)
+{
+	struct group *g = arg;
+	int count = UDP_BATCH;
+
+	(void)events;
+	for (int i = 0; i < BATCHES_MAX && count == UDP_BATCH; i++) {
+		count = udp_receive(g->fd, &g->batch);
+		for (int j = 0; j < count; j++)
+			receive_datagram(g, g->batch.datagrams[j], &g->batch.from[j]);
+	}
+	arm(g);
+}
+
+static void on_time(void *arg)
+{
+	struct group *g = arg;
+
+	swim_look(g->swim, clock_now_us());
+	arm(g);
+}
+
+/* --- The first members. */
+
+static void on_found(void *arg, const struct lookup *found)
+{
+	struct group *g = arg;
+
+	g->is_looking = false;
+	if (g->has_left)
+		return;
+	if (found->result < 0 && !g->is_unknown_told)
+		log_warning("--join %s: %s; trying again", g->config.join, found->err.text);
+	g->is_unknown_told = found->result < 0;
+	for (uint32_t i = 0; i < found->list.count; i++) {
+		struct gossip_place place = place_of(&found->list.all[i]);
+
+		swim_join(g->swim, &place);
+	}
+}
+
+static void join(void *arg)
+{
+	struct group *g = arg;
+	bool is_alone = swim_members(g->swim)->alive_count == 1;
+
+	if (!g->is_looking && (is_alone || g->wait_count == 0)) {
+		g->is_looking = true;
+		g->wait_count = JOIN_INTERVALS;
+		lookup_begin(g->config.loop, span_str(g->config.join), 0, on_found, g);
+	}
+	g->wait_count -= g->wait_count > 0;
+	loop_timer_set(g->join_timer, loop_now_ms(g->config.loop) + g->config.interval_ms);
+}
+
+/* --- Its life. */
+
+int group_open(struct group **out, const struct group_config *config, const struct address *listen,
+	       struct err *err)
+{
+	struct group *g = mem_zalloc(1, sizeof(*g));
+	uint64_t now_us = clock_wall_ms() * 1000;
+	struct swim_config swim = { .name = span_str(config->name),
+				    .incarnation = now_us,
+				    .interval_us = config->interval_ms * 1000,
+				    .send = send_message,
+				    .on_change = on_change,
+				    .arg = g };
+	int r = 0;
+
+	g->config = *config;
+	g->number = now_us;
+	g->key = keyring_newest(config->keys, KEYRING_OBSERVER, swim.name);
+	g->is_v6 = address_sockaddr(listen)->sa_family == AF_INET6;
+	g->fd = udp_listen(listen, BUFFER_BYTES);
+	if (g->fd < 0)
+		r = err_set_errno(err, g->fd);
+	else if (getrandom(&swim.seed, sizeof(swim.seed), 0) != sizeof(swim.seed))
+		r = err_set(err, -EIO, "no random numbers");
+	if (r < 0) {
+		group_free(g);
+		return r;
+	}
+	g->swim = swim_new(&swim);
+	g->timer = loop_timer_new(config->loop, on_time, g);
+	g->join_timer = loop_timer_new(config->loop, join, g);
+	g->poll = loop_poll_new(config->loop, g->fd, on_readable, g);
+	loop_poll_set(g->poll, LOOP_READABLE);
+	if (config->join != NULL)
+		join(g);
+	arm(g);
+	*out = g;
+	return 0;
+}
+
+void group_leave(struct group *g)
+{
+	if (g->has_left)
+		return;
+	g->has_left = true;
+	swim_leave(g->swim);
+	loop_timer_set(g->timer, UINT64_MAX);
+	loop_timer_set(g->join_timer, UINT64_MAX);
+	loop_poll_set(g->poll, 0);
+}
+
+void group_free(struct group *g)
+{
+	if (g == NULL)
+		return;
+	if (g->swim != NULL)
+		group_leave(g);
+	swim_free(g->swim);
+	loop_timer_free(g->timer);
+	loop_timer_free(g->join_timer);
+	loop_poll_free(g->poll);
+	(void)fd_close(g->fd); /* nobody reads any more */
+	mem_free(g);
+}

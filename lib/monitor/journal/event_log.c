@@ -1,0 +1,398 @@
+/*
+ * A file that has become large is replaced by one that begins with a summary. The new one is whole
+ * before it has its name, so that there is always one that can be read.
+ *
+ * After a failure of the disk nothing is believed of what was written: once it works again, a new
+ * file is begun, with a summary too.
+ */
+#include "monitor/journal/event_log.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/path.h"
+#include "codec/crc/crc.h"
+#include "net/writer.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "storage/unlink_check.h"
+
+#include "base/banned.h"
+
+enum {
+	SUM_DIGITS = 8,
+	NAME_BYTES = 32
+};
+
+struct event_log {
+	struct event_log_config config;
+	int folder_fd; /* locked */
+	struct writer *writer;
+	struct loop_timer *timer; /* for a disk that is slow, or has failed */
+	uint64_t before; /* bytes that were given to earlier writers */
+	uint64_t summary_bytes;
+	struct buf *summary; /* takes what is added while one is made */
+	bool is_late;
+	bool has_failed; /* nothing is written until a new file begins */
+	bool is_recovering; /* it has begun, but is not on the disk yet */
+	/* Of the writer's thread while it is busy. */
+	int fd; /* -1: a new file begins */
+	uint64_t file_bytes;
+	uint64_t last_number; /* of the older files */
+};
+
+/* --- Files. */
+
+static char *path_of(const char *folder, const char *name)
+{
+	return path_join(span_str(folder), span_str(name));
+}
+
+/* The number of an older file, or 0. */
+static uint64_t number_in(const char *name)
+{
+	struct span rest = span_str(name);
+	uint64_t number;
+
+	if (!span_starts(rest, SPAN_LITERAL("events.")) ||
+	    num_parse(span_from(rest, sizeof("events.") - 1), 1, UINT64_MAX - 1, &number) < 0)
+		return 0;
+	return number;
+}
+
+/* The numbers of the older files: from first to last, without those that are gone. */
+static int find_files(const char *folder, uint64_t *first, uint64_t *last)
+{
+	DIR *dir = opendir(folder);
+	struct dirent *entry;
+	int r;
+
+	*first = UINT64_MAX;
+	*last = 0;
+	if (dir == NULL)
+		return -errno;
+	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
+		uint64_t number = number_in(entry->d_name);
+
+		if (number == 0)
+			continue;
+		*first = number < *first ? number : *first;
+		*last = number > *last ? number : *last;
+	}
+	r = -errno;
+	(void)closedir(dir); /* it was read */
+	return r;
+}
+
+/* Calls for all good lines. *size_out: up to the end of the last whole one. */
+static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t *size_out,
+		      struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+	int r = file_read(path, &text, err);
+	struct span rest = buf_span(&text);
+	size_t end, bad = 0;
+
+	*size_out = 0;
+	while (r == 0 && (end = span_find(rest, '\n')) < rest.len) {
+		struct span line = span_of(rest.data, end);
+		uint32_t sum = end <= SUM_DIGITS ? 0 : crc32c(0, span_from(line, SUM_DIGITS));
+		char digits[SUM_DIGITS + 1];
+
+		(void)snprintf(digits, sizeof(digits), "%08x", sum);
+		if (end > SUM_DIGITS && span_starts(line, span_str(digits)))
+			each(arg, span_from(line, SUM_DIGITS));
+		else
+			bad++;
+		rest = span_from(rest, end + 1);
+		*size_out += end + 1;
+	}
+	if (bad > 0)
+		log_warning("%s: %zu damaged lines are left out", path, bad);
+	buf_release(&text);
+	return r;
+}
+
+int event_log_read(const char *folder, event_log_fn *each, void *arg, struct err *err)
+{
+	uint64_t first, last, size;
+	int r = find_files(folder, &first, &last);
+	char *path = path_of(folder, "events");
+
+	if (r < 0)
+		r = err_wrap(err, err_set_errno(err, r), "%s", folder);
+	for (uint64_t i = first; r == 0 && i <= last; i++) {
+		char name[NAME_BYTES];
+		char *older;
+
+		(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)i);
+		older = path_of(folder, name);
+		r = read_lines(older, each, arg, &size, err);
+		if (r < 0 && r != -ENOENT)
+			(void)err_wrap(err, r, "%s", older);
+		r = r == -ENOENT ? 0 : r;
+		mem_free(older);
+	}
+	if (r == 0) {
+		r = read_lines(path, each, arg, &size, err);
+		if (r < 0)
+			(void)err_wrap(err, r, "%s", path);
+	}
+	mem_free(path);
+	return r;
+}
+
+/* --- In the writer's thread. */
+
+static int remove_oldest(struct event_log *l)
+{
+	uint64_t first, last;
+	int r = find_files(l->config.folder, &first, &last);
+	char name[NAME_BYTES];
+
+	if (r < 0 || first + EVENT_LOG_FILES_MAX > l->last_number)
+		return r;
+	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)first);
+	return unlinkat(l->folder_fd, name, 0) < 0 ? -errno : 0;
+}
+
+/* The file that was there keeps a name of its own, so that there is one at any time. */
+static int replace_file(struct event_log *l)
+{
+	char name[NAME_BYTES];
+
+	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)l->last_number + 1);
+	if (linkat(l->folder_fd, "events", l->folder_fd, name, 0) == 0)
+		l->last_number++;
+	else if (errno != ENOENT)
+		return -errno;
+	if (renameat(l->folder_fd, "events.new", l->folder_fd, "events") < 0)
+		return -errno;
+	return remove_oldest(l);
+}
+
+static int write_lines(void *arg, struct span lines)
+{
+	struct event_log *l = arg;
+	bool is_new = l->fd < 0;
+	int r;
+
+	if (is_new) {
+		char *path = path_of(l->config.folder, "events.new");
+
+		l->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+		l->file_bytes = 0;
+		mem_free(path);
+	}
+	r = l->fd < 0 ? l->fd : fd_write(l->fd, lines);
+	if (r == 0)
+		r = is_new ? fd_sync(l->fd) : fd_sync_data(l->fd);
+	if (r == 0)
+		r = is_new ? replace_file(l) : fd_check_name(l->fd);
+	if (r == 0 && is_new)
+		r = fd_sync(l->folder_fd);
+	l->file_bytes += lines.len;
+	return r;
+}
+
+/* --- On the loop. */
+
+static void on_written(void *arg);
+
+static void start_writer(struct event_log *l)
+{
+	l->before += l->writer == NULL ? 0 : writer_added(l->writer);
+	writer_free(l->writer);
+	l->writer = writer_new(&(struct writer_config){ .loop = l->config.loop,
+							.write_out = write_lines,
+							.bytes_max = LIMIT_CONFIG_BYTES,
+							.on_done = on_written,
+							.arg = l });
+}
+
+/* While the writer is at rest. */
+static void begin_file(struct event_log *l)
+{
+	struct buf summary = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	(void)fd_close(l->fd); /* each write was synced, or has failed */
+	l->fd = -1;
+	l->summary = &summary;
+	l->config.summarise(l->config.arg);
+	l->summary = NULL;
+	l->summary_bytes = summary.size;
+	if (buf_error(&summary) < 0 || !writer_add(l->writer, buf_span(&summary)))
+		l->has_failed = true;
+	buf_release(&summary);
+}
+
+static void on_written(void *arg)
+{
+	struct event_log *l = arg;
+	uint64_t now_ms = loop_now_ms(l->config.loop);
+	int error = writer_error(l->writer);
+	bool is_done = error < 0 || writer_written(l->writer) == writer_added(l->writer);
+	struct err err;
+
+	if (error < 0) {
+		err_set_errno(&err, error);
+		log_error("--state %s: %s: until that is over, a restart forgets what happens now",
+			  l->config.folder, err.text);
+		l->has_failed = true;
+	}
+	if (!is_done) {
+		loop_timer_set(l->timer, now_ms + EVENT_LOG_LATE_MS);
+	} else if (l->has_failed) {
+		loop_timer_set(l->timer, now_ms + l->config.retry_ms);
+	} else {
+		l->is_late = l->is_recovering = false;
+		loop_timer_set(l->timer, UINT64_MAX);
+		if (l->file_bytes > l->config.file_bytes &&
+		    l->file_bytes > l->summary_bytes + l->config.file_bytes / 2)
+			begin_file(l);
+	}
+	l->config.on_kept(l->config.arg);
+}
+
+static void on_time(void *arg)
+{
+	struct event_log *l = arg;
+
+	if (event_log_is_idle(l)) {
+		l->has_failed = false;
+		l->is_recovering = true;
+		start_writer(l);
+		begin_file(l);
+		return;
+	}
+	if (!l->is_late)
+		log_warning("--state %s: the disk is slow, and hooks do not wait for it",
+			    l->config.folder);
+	l->is_late = true;
+	l->config.on_kept(l->config.arg);
+}
+
+bool event_log_is_idle(const struct event_log *l)
+{
+	return writer_error(l->writer) < 0 || writer_written(l->writer) == writer_added(l->writer);
+}
+
+uint64_t event_log_add(struct event_log *l, struct span line)
+{
+	struct buf text = BUF_INIT(line.len + SUM_DIGITS + 1);
+
+	buf_addf(&text, "%08x", crc32c(0, line));
+	buf_add(&text, line);
+	buf_add_char(&text, '\n');
+	if (l->summary != NULL) {
+		buf_add(l->summary, buf_span(&text));
+	} else if (!l->has_failed) {
+		if (event_log_is_idle(l))
+			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_LATE_MS);
+		l->has_failed = !writer_add(l->writer, buf_span(&text)); /* it was full */
+	}
+	buf_release(&text);
+	return l->before + writer_added(l->writer);
+}
+
+bool event_log_is_kept(const struct event_log *l, uint64_t position)
+{
+	return !l->has_failed && !l->is_recovering &&
+	       l->before + writer_written(l->writer) >= position;
+}
+
+bool event_log_is_late(const struct event_log *l)
+{
+	return l->is_late || l->has_failed || l->is_recovering;
+}
+
+/* A monitor that was killed may need a moment to be gone. */
+static int lock_folder(const struct event_log *l)
+{
+	uint64_t late_ms = clock_now_ms() + EVENT_LOG_LATE_MS;
+
+	while (flock(l->folder_fd, LOCK_EX | LOCK_NB) < 0) {
+		if (errno != EWOULDBLOCK)
+			return -errno;
+		if (clock_now_ms() >= late_ms)
+			return -EBUSY;
+		clock_pause(10);
+	}
+	return 0;
+}
+
+static int open_file(struct event_log *l, struct err *err)
+{
+	char *path = path_of(l->config.folder, "events");
+	uint64_t first;
+	int r = find_files(l->config.folder, &first, &l->last_number);
+
+	if (r == 0)
+		r = read_lines(path, l->config.load, l->config.arg, &l->file_bytes, err);
+	if (r == 0) {
+		l->fd = fd_open(path, O_WRONLY | O_APPEND, 0);
+		r = l->fd < 0 ? l->fd : 0;
+		if (r == 0 && ftruncate(l->fd, (off_t)l->file_bytes) < 0)
+			r = -errno;
+	} else if (r == -ENOENT) {
+		r = faccessat(l->folder_fd, ".", W_OK, 0) < 0 ? -errno : 0;
+		/* Otherwise a disk that is not mounted would go unnoticed. */
+		log_warning("--state %s: is empty: nothing is known from before", l->config.folder);
+		names_warn(path);
+	}
+	mem_free(path);
+	return r;
+}
+
+int event_log_open(struct event_log **out, const struct event_log_config *config, struct err *err)
+{
+	struct event_log *l = mem_zalloc(1, sizeof(*l));
+	int r;
+
+	l->config = *config;
+	if (config->file_bytes == 0)
+		l->config.file_bytes = EVENT_LOG_FILE_BYTES;
+	if (config->retry_ms == 0)
+		l->config.retry_ms = EVENT_LOG_RETRY_MS;
+	l->fd = -1;
+	l->timer = loop_timer_new(config->loop, on_time, l);
+	l->folder_fd = fd_open(config->folder, O_RDONLY | O_DIRECTORY, 0);
+	r = l->folder_fd < 0 ? l->folder_fd : 0;
+	if (r == 0)
+		r = lock_folder(l);
+	if (r == 0)
+		r = open_file(l, err);
+	start_writer(l);
+	if (r == 0) {
+		*out = l;
+		return 0;
+	}
+	if (r == -EBUSY)
+		(void)err_set(err, r, "another monitor uses this folder");
+	else
+		(void)err_set_errno(err, r);
+	event_log_free(l);
+	return err_wrap(err, r, "--state %s", config->folder);
+}
+
+void event_log_free(struct event_log *l)
+{
+	if (l == NULL)
+		return;
+	loop_timer_free(l->timer);
+	writer_free(l->writer);
+	(void)fd_close(l->fd); /* each write was synced */
+	(void)fd_close(l->folder_fd); /* it holds no data */
+	mem_free(l);
+}

@@ -1,0 +1,87 @@
+/*
+ * Neither file is taken for the other: a sender that had the monitor's key could speak for all.
+ */
+#include "monitor/key_files.h"
+
+#include <errno.h>
+#include <sys/utsname.h>
+
+#include "os/key_file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+int keys_open_monitor(const char *path, struct hmac **out, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	uint8_t key[HMAC_BYTES];
+	struct span name;
+	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &text, err);
+
+	if (r == 0 && heartbeat_key_read(buf_span(&text), &name, key))
+		r = err_set(err, -EBADMSG, "%s: this is the key of a sender, %.*s", path,
+			    (int)name.len, name.data);
+	if (r == 0)
+		*out = hmac_new(buf_span(&text));
+	buf_release(&text);
+	return r;
+}
+
+int keys_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
+		     struct err *err)
+{
+	uint8_t key[HMAC_BYTES];
+	int r = key_file_read(path, 0, text, err);
+
+	if (r < 0)
+		return r;
+	if (!heartbeat_key_read(buf_span(text), name, key))
+		return err_set(err, -EBADMSG,
+			       "%s: not the key of a sender; make one where the monitor's key is: "
+			       "hbmon key -k FILE NAME",
+			       path);
+	*out = hmac_new(span_of(key, HMAC_BYTES));
+	return 0;
+}
+
+int keys_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1], struct err *err)
+{
+	struct utsname host = { .nodename = "" };
+	struct span name;
+
+	if (given == NULL)
+		(void)uname(&host); /* an empty name is refused */
+	name = span_str(given == NULL ? host.nodename : given);
+	if (!heartbeat_name_is_good(name))
+		return err_set(err, -EINVAL, "--name: must be 1 to %d letters, digits and signs",
+			       HEARTBEAT_NAME_BYTES);
+	memcpy(out, name.data, name.len + 1);
+	return 0;
+}
+
+enum exit_code keys_find_sender(const char *key_file, const char *name, struct buf *text,
+				struct hmac **hmac, struct span *out)
+{
+	char own[HEARTBEAT_NAME_BYTES + 1];
+	struct err err;
+	int r;
+
+	if (key_file != NULL) {
+		r = keys_open_sender(key_file, hmac, text, out, &err);
+	} else {
+		r = keys_find_name(name, own, &err);
+		if (r == 0)
+			buf_add_str(text, own);
+		*out = buf_span(text);
+	}
+	if (r < 0) {
+		log_error("%s", err.text);
+		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+	}
+	if (name != NULL && key_file != NULL && !span_equal(*out, span_str(name))) {
+		log_error("--name %s: the key is that of %.*s; make one: hbmon key %s", name,
+			  (int)out->len, out->data, name);
+		return EXIT_USAGE;
+	}
+	return EXIT_YES;
+}

@@ -1,0 +1,82 @@
+/*
+ * Texts that are put together are in the description; all others are constants, or the member's.
+ */
+#include "monitor/receiver/describe.h"
+
+#include <stdio.h>
+
+#include "base/banned.h"
+
+static const char *cause_text(struct description *d, enum peer_cause cause, uint8_t status)
+{
+	(void)snprintf(d->cause, sizeof(d->cause), cause == PEER_EXIT ? "%s:%u" : "%s",
+		       peer_cause_names[cause], status);
+	return d->cause;
+}
+
+/* What has failed, with its name where that is not the sender's. */
+static const char *blame_text(struct description *d, const struct member *m)
+{
+	const struct place *place;
+	const char *own = m->monitor == NULL ? "monitor" : monitor_name(m->monitor);
+
+	switch (m->blame) {
+	case LOCATE_NOBODY:
+		return "-";
+	case LOCATE_UNKNOWN:
+		return "unknown";
+	case LOCATE_PROCESS:
+		return "process";
+	case LOCATE_HOST:
+		return "host";
+	case LOCATE_LINK:
+	case LOCATE_LINK_FROM:
+		(void)snprintf(d->blame, sizeof(d->blame), "link:%s%c%s", m->name,
+			       m->blame == LOCATE_LINK ? '-' : '>', own);
+		break;
+	case LOCATE_ZONE:
+	case LOCATE_OWN_ZONE:
+		place = monitor_place(m->monitor, m->blame == LOCATE_ZONE ? m->name : own);
+		(void)snprintf(d->blame, sizeof(d->blame), "zone:%s",
+			       place == NULL || place->zone == NULL ? "-" : place->zone);
+		break;
+	case LOCATE_OBSERVER:
+		(void)snprintf(d->blame, sizeof(d->blame), "observer:%s", own);
+		break;
+	}
+	return d->blame;
+}
+
+const struct event *describe_member(struct description *d, const struct member *m, uint64_t now_us)
+{
+	d->event = (struct event){
+		.name = m->name,
+		.state = peer_state_names[m->peer.state],
+		.previous = peer_state_names[m->peer.previous],
+		.cause = cause_text(d, m->peer.cause, m->status),
+		.silent_ms = m->heard_us == 0 ? 0 : (now_us - m->heard_us) / 1000,
+		.blame = blame_text(d, m),
+		.address = m->address.size == 0 ? "-" : address_text(&m->address, d->address),
+		.incarnation = m->incarnation,
+		.token = m->token,
+		.interval_us = m->peer.detector.interval_us,
+	};
+	return &d->event;
+}
+
+const struct event *describe_job(struct description *d, const struct job_entry *e)
+{
+	d->event = (struct event){
+		.time_ms = e->changed_ms,
+		.name = e->name,
+		.state = peer_state_names[e->job.state],
+		.previous = peer_state_names[e->job.previous],
+		.cause = cause_text(d, e->job.cause, e->job.status),
+		.address = "-",
+		.output = e->output,
+		.blame = e->job.cause == PEER_EXIT && e->job.status != 0 ? "process" : "-",
+		.incarnation = e->run,
+		.is_job = true,
+	};
+	return &d->event;
+}

@@ -1,0 +1,45 @@
+/*
+ * The file with the senders and monitors that there should be, and where they are:
+ *
+ *	web1  zone=east  group=web
+ *	mon1  zone=west
+ *
+ * A line each, blanks between the words; # begins a comment.
+ */
+#ifndef MONITOR_RECEIVER_INVENTORY_H
+#define MONITOR_RECEIVER_INVENTORY_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/span.h"
+
+struct places;
+
+struct place {
+	const char *name;
+	const char *zone, *group; /* NULL: none */
+	size_t zone_index; /* the same for all of a zone, from 1; 0: none */
+};
+
+/* 0 or a negative errno; -EBADMSG with the number of the line that is wrong. */
+int places_open(struct places **out, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* The same for a text. */
+int places_read(struct places **out, struct span text, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* NULL is fine. */
+void places_free(struct places *p);
+
+/* NULL where it is not in the file, or there is no file. */
+const struct place *places_find(const struct places *p, struct span name);
+
+size_t places_zone_count(const struct places *p);
+
+/* All of them, in the order of the file. */
+size_t places_count(const struct places *p);
+const struct place *places_at(const struct places *p, size_t index);
+
+#endif

@@ -1,0 +1,26 @@
+/*
+ * The connection of a member. If it has none, these do nothing.
+ */
+#ifndef MONITOR_RECEIVER_LINK_H
+#define MONITOR_RECEIVER_LINK_H
+
+#include "monitor/receiver/monitor.h"
+
+static inline bool link_is_open(const struct member *m)
+{
+	return m->link.fd >= 0;
+}
+
+/* Ends it, which means nothing. */
+void link_drop(struct member *m);
+
+/* Sends a ping this way too: a kernel sends again what was lost. */
+void link_ask(struct member *m, struct span ping);
+
+/*
+ * Whether the other host has acknowledged a ping since the member last changed, be the process
+ * alive or not. It may take 0.2 s for that.
+ */
+bool link_is_taken(const struct member *m);
+
+#endif

@@ -1,0 +1,453 @@
+/*
+ * A question has a number that its answer repeats, so an old answer is worth nothing; and each
+ * question is answered once, so a copy of it makes nobody talk. An answer is as long as its
+ * question. Nothing is asked while all senders are well.
+ */
+#include "monitor/receiver/observers.h"
+
+#include <errno.h>
+#include <sys/random.h>
+
+#include "base/mem.h"
+#include "net/lookup.h"
+#include "net/udp.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	GREET_MS = 30000, /* longest time between two greetings */
+	GREET_DETECTS = 10, /* the usual time, as a multiple of the detection time */
+	NUMBERS = 256, /* questions whose answers still count */
+	ASKERS_MAX = 4 * LOCATE_OBSERVERS_MAX
+};
+
+/* What the others have answered about a sender that is suspect. */
+struct doubt {
+	struct {
+		enum locate_view view;
+		uint64_t at_us; /* 0: nothing yet */
+	} views[LOCATE_OBSERVERS_MAX];
+	bool is_way_there_open;
+};
+
+struct observer {
+	struct observers *owner;
+	struct span text; /* HOST:PORT */
+	char name[HEARTBEAT_NAME_BYTES + 1]; /* as it calls itself; "": it has never answered */
+	struct address address; /* size 0: not known yet */
+	int fd; /* -1: none yet */
+	struct loop_poll *poll;
+	bool is_reported; /* that it cannot be reached */
+	bool has_answered; /* since the last greeting */
+	bool is_silent; /* it did not answer between the last two greetings */
+};
+
+/* One that has asked, and which of its questions were answered. */
+struct asker {
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	uint64_t incarnation;
+	uint64_t heard_us;
+	struct heartbeat_window window;
+};
+
+struct observers {
+	struct observers_config config;
+	struct keyring_key key;
+	struct observer all[LOCATE_OBSERVERS_MAX];
+	uint32_t count;
+	uint64_t incarnation, number; /* of this process; of its last question */
+	uint64_t asked_us[NUMBERS]; /* when question number % NUMBERS left */
+	struct buf question;
+	struct asker askers[ASKERS_MAX];
+	size_t asker_count; /* ever */
+	struct loop_timer *timer; /* see greet */
+	bool is_over;
+	struct udp_batch batch;
+};
+
+/* --- Questions. */
+
+static void send_all(struct observers *o, struct heartbeat *h)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size;
+
+	h->incarnation = o->incarnation;
+	h->name = span_str(o->config.name);
+	size = heartbeat_seal(h, keyring_use(o->config.keys, &o->key), frame);
+	for (uint32_t i = 0; i < o->count; i++)
+		if (o->all[i].fd >= 0)
+			(void)udp_send(o->all[i].fd, &o->all[i].address, span_of(frame, size));
+}
+
+static void send_question(struct observers *o)
+{
+	struct heartbeat h = { .type = HEARTBEAT_QUESTION,
+			       .number = ++o->number,
+			       .views = buf_span(&o->question) };
+
+	o->asked_us[h.number % NUMBERS] = clock_now_us();
+	send_all(o, &h);
+	buf_reset(&o->question);
+}
+
+static void flush(void *arg)
+{
+	struct observers *o = arg;
+
+	if (o->question.size > 0)
+		send_question(o);
+}
+
+void observers_ask(struct observers *o, struct member *m)
+{
+	struct heartbeat_view v = { .incarnation = m->incarnation, .name = span_str(m->name) };
+
+	if (o == NULL)
+		return;
+	if (m->doubt == NULL)
+		m->doubt = mem_zalloc(1, sizeof(*m->doubt));
+	if (heartbeat_view_add(&o->question, &v))
+		return;
+	flush(o);
+	(void)heartbeat_view_add(&o->question, &v); /* it is empty now */
+}
+
+/* --- Answers. */
+
+static enum locate_view view_of(const struct member *m)
+{
+	if (m->peer.state == PEER_LEFT)
+		return LOCATE_LEFT;
+	if (m->peer.state == PEER_DOWN && m->blame == LOCATE_PROCESS && m->peer.cause != PEER_HUNG)
+		return LOCATE_GONE;
+	if (m->peer.is_link_over)
+		return LOCATE_CLOSED;
+	return m->peer.cause == PEER_HUNG || monitor_host_answers(m) ? LOCATE_HUNG : LOCATE_SILENT;
+}
+
+/*
+ * What this monitor knows of a sender that another one asks for. How an earlier process of that
+ * name has ended says nothing.
+ */
+static void look_up(const struct observers *o, struct heartbeat_view *v)
+{
+	const struct member *m = monitor_find(o->config.monitor, v->name);
+	uint64_t silent_ms;
+
+	v->view = LOCATE_STRANGER;
+	if (m == NULL || m->peer.state == PEER_UNKNOWN || m->incarnation < v->incarnation)
+		return;
+	silent_ms = (clock_now_us() - m->heard_us) / 1000;
+	v->silent_ms = silent_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)silent_ms;
+	v->view = (uint8_t)view_of(m);
+}
+
+static void answer(struct observers *o, const struct heartbeat *question,
+		   const struct address *from, int fd)
+{
+	struct buf views = BUF_INIT(HEARTBEAT_VIEWS_BYTES);
+	struct heartbeat h = { .type = HEARTBEAT_VIEWS,
+			       .incarnation = question->incarnation,
+			       .number = question->number,
+			       .name = span_str(o->config.name) };
+	struct span rest = question->views;
+	struct heartbeat_view v;
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size;
+
+	while (heartbeat_view_next(&rest, &v)) {
+		look_up(o, &v);
+		(void)heartbeat_view_add(&views, &v); /* as long as the question */
+	}
+	h.views = buf_span(&views);
+	size = heartbeat_seal(&h, keyring_use(o->config.keys, &o->key), frame);
+	(void)udp_send(fd, from, span_of(frame, size)); /* or the next one */
+	buf_release(&views);
+}
+
+/* Whether this question is new. */
+static bool is_new(struct observers *o, const struct heartbeat *h)
+{
+	size_t count = o->asker_count < ASKERS_MAX ? o->asker_count : ASKERS_MAX;
+	uint64_t now_us = clock_now_us();
+	struct asker *a = NULL;
+
+	for (size_t i = 0; i < count && a == NULL; i++)
+		if (span_equal(span_str(o->askers[i].name), h->name))
+			a = &o->askers[i];
+	if (a == NULL) {
+		a = &o->askers[o->asker_count++ % ASKERS_MAX];
+		*a = (struct asker){ .incarnation = 0 };
+		memcpy(a->name, h->name.data, h->name.len);
+	}
+	/* Its clock may have been set back, and it was started again. */
+	if (h->incarnation < a->incarnation && now_us - a->heard_us < 2000 * (uint64_t)GREET_MS)
+		return false;
+	if (h->incarnation != a->incarnation)
+		a->window = (struct heartbeat_window){ .highest = 0 };
+	a->incarnation = h->incarnation;
+	a->heard_us = now_us;
+	return heartbeat_window_add(&a->window, h->number);
+}
+
+/* A pong to this monitor came by way of another one: so the sender hears this monitor. */
+static void read_relayed(struct observers *o, struct span pong)
+{
+	struct heartbeat h;
+	struct member *m = monitor_read(o->config.monitor, pong, &h);
+
+	if (m != NULL && m->doubt != NULL && h.type == HEARTBEAT_PONG &&
+	    monitor_is_answer(m, &h, m->peer.changes))
+		m->doubt->is_way_there_open = true;
+}
+
+/* Whether another monitor has sealed this frame, which is read into *h. */
+static bool read_frame(struct observers *o, struct span frame, struct heartbeat *h)
+{
+	struct keyring_key key;
+
+	return heartbeat_read(h, frame) == 0 && h->type >= HEARTBEAT_QUESTION &&
+	       keyring_find(o->config.keys, KEYRING_OBSERVER, h->name, h->key_number, &key) &&
+	       heartbeat_is_sealed(keyring_use(o->config.keys, &key), frame);
+}
+
+bool observers_receive(struct observers *o, struct span datagram, const struct address *from,
+		       int fd)
+{
+	struct heartbeat h;
+
+	if (o == NULL || !read_frame(o, datagram, &h))
+		return false;
+	if (h.type == HEARTBEAT_QUESTION && is_new(o, &h))
+		answer(o, &h, from, fd);
+	else if (h.type == HEARTBEAT_RELAY)
+		read_relayed(o, h.output);
+	return true;
+}
+
+void observers_relay(struct observers *o, struct span pong)
+{
+	struct heartbeat h = { .type = HEARTBEAT_RELAY, .output = pong };
+
+	if (o != NULL)
+		send_all(o, &h);
+}
+
+uint32_t observers_count(const struct observers *o)
+{
+	return o == NULL ? 0 : o->count;
+}
+
+bool observers_has(const struct observers *o, struct span name)
+{
+	for (uint32_t i = 0; o != NULL && i < o->count; i++)
+		if (span_equal(span_str(o->all[i].name), name))
+			return true;
+	return false;
+}
+
+/* Each observer has one voice, also where it is in the list twice, or its answer was copied. */
+static bool has_voice(struct observer *from, struct span name)
+{
+	const struct observers *o = from->owner;
+
+	for (uint32_t i = 0; i < o->count; i++)
+		if (&o->all[i] != from && span_equal(span_str(o->all[i].name), name))
+			return false;
+	memcpy(from->name, name.data, name.len);
+	from->name[name.len] = '\0';
+	return true;
+}
+
+static void read_views(struct observer *from, const struct heartbeat *h)
+{
+	struct observers *o = from->owner;
+	uint64_t now_us = clock_now_us();
+	struct span rest = h->views;
+	struct heartbeat_view v;
+
+	if (h->incarnation != o->incarnation || h->number > o->number ||
+	    o->number - h->number >= NUMBERS ||
+	    now_us - o->asked_us[h->number % NUMBERS] > o->config.detect_us / 2 ||
+	    !has_voice(from, h->name))
+		return;
+	from->has_answered = true;
+	while (heartbeat_view_next(&rest, &v)) {
+		struct member *m = monitor_find(o->config.monitor, v.name);
+		bool is_heard = v.silent_ms * (uint64_t)1000 < o->config.detect_us / 2;
+
+		if (m == NULL || m->doubt == NULL || m->incarnation != v.incarnation ||
+		    v.view > LOCATE_LEFT)
+			continue;
+		m->doubt->views[from - o->all].at_us = now_us;
+		m->doubt->views[from - o->all].view = v.view == LOCATE_SILENT && is_heard
+							      ? LOCATE_HEARS
+							      : (enum locate_view)v.view;
+	}
+}
+
+static void on_datagrams(void *arg, unsigned events)
+{
+	struct observer *from = arg;
+	struct observers *o = from->owner;
+	int count = udp_receive(from->fd, &o->batch);
+	struct heartbeat h;
+
+	(void)events;
+	for (int i = 0; i < count; i++)
+		if (read_frame(o, o->batch.datagrams[i], &h) && h.type == HEARTBEAT_VIEWS)
+			read_views(from, &h);
+}
+
+void observers_facts(const struct observers *o, const struct member *m, uint64_t now_us,
+		     struct locate_facts *facts)
+{
+	if (o == NULL)
+		return;
+	for (uint32_t i = 0; i < o->count; i++) {
+		uint64_t at_us = m->doubt == NULL ? 0 : m->doubt->views[i].at_us;
+		bool is_fresh = at_us != 0 && now_us - at_us <= o->config.detect_us / 2;
+
+		/* All monitors may have the same list, with themselves in it. */
+		if (strcmp(o->all[i].name, o->config.name) != 0)
+			facts->others[facts->other_count++] =
+				is_fresh ? m->doubt->views[i].view : LOCATE_NO_ANSWER;
+	}
+	facts->is_way_there_open = m->doubt != NULL && m->doubt->is_way_there_open;
+}
+
+/* --- Addresses. */
+
+static void set_address(struct observer *to, const struct address *address)
+{
+	if (address_equal(&to->address, address))
+		return;
+	loop_poll_free(to->poll);
+	to->poll = NULL;
+	(void)fd_close(to->fd); /* what was sent has left */
+	to->address = *address;
+	to->fd = udp_open(address);
+	if (to->fd >= 0)
+		to->poll = loop_poll_new(to->owner->config.loop, to->fd, on_datagrams, to);
+	if (to->poll != NULL)
+		loop_poll_set(to->poll, LOOP_READABLE);
+}
+
+/* Keep the address in use while it is listed and answers; otherwise try the next one. */
+static void choose_address(struct observer *to, const struct address_list *list)
+{
+	uint32_t next = 0;
+
+	for (uint32_t i = 0; i < list->count; i++)
+		if (address_equal(&list->all[i], &to->address))
+			next = to->is_silent ? (i + 1) % list->count : i;
+	if (address_equal(&list->all[next], &to->address))
+		return;
+	set_address(to, &list->all[next]);
+	send_question(to->owner); /* the greeting went to the previous address */
+}
+
+static void on_found(void *arg, const struct lookup *found)
+{
+	struct observer *to = arg;
+
+	if (to->owner->is_over)
+		return;
+	if (found->result == 0)
+		choose_address(to, &found->list);
+	else if (!to->is_reported)
+		log_warning("--observers: %.*s: %s; trying again", (int)to->text.len, to->text.data,
+			    found->err.text);
+	to->is_reported = found->result < 0;
+}
+
+/* A name may have moved. The question without senders shows who is there. */
+static void greet(void *arg)
+{
+	struct observers *o = arg;
+	uint64_t wait_ms = GREET_DETECTS * o->config.detect_us / 1000;
+	struct address address;
+
+	for (uint32_t i = 0; i < o->count; i++) {
+		struct observer *to = &o->all[i];
+
+		if (o->number > 0 && to->fd >= 0 && to->name[0] == '\0' && !to->is_reported) {
+			to->is_reported = true;
+			log_warning("--observers: %.*s does not answer: is it a monitor with the "
+				    "same --key-file and --observers?",
+				    (int)to->text.len, to->text.data);
+		}
+		to->is_silent = !to->has_answered;
+		to->has_answered = false;
+		if (address_parse(to->text, &address))
+			set_address(to, &address);
+		else
+			lookup_begin(o->config.loop, to->text, 0, on_found, to);
+	}
+	send_question(o);
+	loop_timer_set(o->timer,
+		       loop_now_ms(o->config.loop) + (wait_ms < GREET_MS ? wait_ms : GREET_MS));
+}
+
+static int read_list(struct observers *o, const char *list, struct err *err)
+{
+	struct span rest = span_str(list), text;
+
+	while (span_cut(&rest, ',', &text)) {
+		if (!address_is_valid(text))
+			return err_set(err, -EINVAL,
+				       "--observers: not an address such as mon2:7788: %.*s",
+				       (int)text.len, text.data);
+		if (o->count == LOCATE_OBSERVERS_MAX)
+			return err_set(err, -EINVAL, "--observers: more than %d",
+				       LOCATE_OBSERVERS_MAX);
+		o->all[o->count++] = (struct observer){ .owner = o, .text = text, .fd = -1 };
+	}
+	return 0;
+}
+
+int observers_open(struct observers **out, const struct observers_config *config, const char *list,
+		   struct err *err)
+{
+	struct observers *o = mem_zalloc(1, sizeof(*o));
+	int r;
+
+	o->config = *config;
+	o->key = keyring_newest(config->keys, KEYRING_OBSERVER, span_str(config->name));
+	o->incarnation = clock_wall_ms();
+	buf_init(&o->question, HEARTBEAT_VIEWS_BYTES);
+	o->timer = loop_timer_new(config->loop, greet, o);
+	loop_before_sleep(config->loop, flush, o);
+	r = read_list(o, list, err);
+	if (r < 0) {
+		observers_free(o);
+		return r;
+	}
+	greet(o);
+	*out = o;
+	return 0;
+}
+
+void observers_end(struct observers *o)
+{
+	if (o == NULL || o->is_over)
+		return;
+	o->is_over = true;
+	for (uint32_t i = 0; i < o->count; i++) {
+		loop_poll_free(o->all[i].poll);
+		(void)fd_close(o->all[i].fd); /* nobody reads any more */
+	}
+	loop_forget_hook(o->config.loop, flush, o);
+	loop_timer_free(o->timer);
+	buf_release(&o->question);
+}
+
+void observers_free(struct observers *o)
+{
+	observers_end(o);
+	mem_free(o);
+}

@@ -1,0 +1,65 @@
+/*
+ * Only a connected socket hears of the refusal. On this host it is there when the call returns.
+ */
+#include "monitor/receiver/port_probe.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "net/socket.h"
+#include "net/udp.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+struct port {
+	struct address address;
+	int fd; /* -1: this host cannot ask */
+	struct loop_poll *poll;
+	loop_fn *on_refused;
+	void *arg;
+};
+
+static void look(void *arg, unsigned events)
+{
+	struct port *p = arg;
+
+	(void)events;
+	if (socket_error(p->fd) == -ECONNREFUSED)
+		p->on_refused(p->arg);
+}
+
+struct port *port_new(struct loop *loop, const struct address *address, loop_fn *on_refused,
+		      void *arg)
+{
+	struct port *p = mem_zalloc(1, sizeof(*p));
+
+	*p = (struct port){ .address = *address,
+			    .fd = udp_connect(address),
+			    .on_refused = on_refused,
+			    .arg = arg };
+	if (p->fd >= 0)
+		p->poll = loop_poll_new(loop, p->fd, look, p);
+	return p;
+}
+
+void port_ask(struct port *p, struct span datagram)
+{
+	int r = p->poll == NULL ? -EBADF : udp_send(p->fd, &p->address, datagram);
+
+	if (r == -ECONNREFUSED) {
+		p->on_refused(p->arg); /* the datagram before this one was */
+	} else if (r == 0) {
+		loop_poll_set(p->poll, LOOP_READABLE); /* an error has switched it off */
+		look(p, 0);
+	}
+}
+
+void port_free(struct port *p)
+{
+	if (p == NULL)
+		return;
+	loop_poll_free(p->poll);
+	(void)fd_close(p->fd); /* nobody asks any more */
+	mem_free(p);
+}

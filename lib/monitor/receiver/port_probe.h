@@ -1,0 +1,24 @@
+/*
+ * Is a port of another host still open? Its kernel refuses datagrams to a closed one, and that
+ * tells more surely than any silence that the process is gone.
+ */
+#ifndef MONITOR_RECEIVER_PORT_PROBE_H
+#define MONITOR_RECEIVER_PORT_PROBE_H
+
+#include "base/span.h"
+#include "net/address.h"
+#include "net/loop.h"
+
+struct port;
+
+/* on_refused may be called in port_ask, or later; free the port there if you like. */
+struct port *port_new(struct loop *loop, const struct address *address, loop_fn *on_refused,
+		      void *arg);
+
+/* Sends this datagram there. An answer may come, but not to this port object. */
+void port_ask(struct port *p, struct span datagram);
+
+/* NULL is fine. */
+void port_free(struct port *p);
+
+#endif

@@ -1,0 +1,25 @@
+/*
+ * Connections of senders. A sender says who it is and answers a ping; then both are silent, and the
+ * end of the connection tells that its process has ended. Reports of jobs come this way too.
+ */
+#ifndef MONITOR_RECEIVER_TCP_LISTENER_H
+#define MONITOR_RECEIVER_TCP_LISTENER_H
+
+#include "monitor/event/jobs.h"
+#include "monitor/receiver/monitor.h"
+
+struct links;
+
+struct links *links_new(struct loop *loop, struct monitor *monitor, struct jobs *jobs);
+
+/* Listens at *list; *bound_out has the addresses that this host has. 0 or a negative errno. */
+int links_listen(struct links *l, const struct address_list *list, struct address_list *bound_out,
+		 struct err *err) __attribute__((warn_unused_result));
+
+/* jobs_is_kept may have changed: reports are acknowledged then. */
+void links_acknowledge(struct links *l);
+
+/* Hears nothing more; monitor_free ends the connections of senders. NULL is fine. */
+void links_free(struct links *l);
+
+#endif

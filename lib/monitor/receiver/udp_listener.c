@@ -1,0 +1,192 @@
+/*
+ * Each address has a socket with a large buffer, because a monitor that stood still for a moment
+ * must not lose what came meanwhile. All of it is read before a timer judges a silence. The kernel
+ * says when each datagram arrived, so those that waited do not look late.
+ */
+#include "monitor/receiver/udp_listener.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "net/udp.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BUFFER_BYTES = 64 << 20, /* what 1000 senders send in a minute; more have more */
+	BUFFER_BYTES_MAX = 1 << 30,
+	SENDERS = 1000,
+	BATCHES_MAX = 4096, /* in a turn of the loop: more than the buffer holds */
+	CLOCK_SET_US = 50000
+};
+
+struct endpoint {
+	struct datagrams *owner;
+	int fd;
+	struct loop_poll *poll;
+	uint32_t lost; /* see udp_batch */
+	int buffer_bytes;
+};
+
+struct datagrams {
+	struct loop *loop;
+	struct monitor *monitor;
+	struct observers *observers; /* NULL: none */
+	struct endpoint endpoints[ADDRESS_LIST_MAX];
+	size_t count;
+	struct udp_batch batch;
+	uint64_t now_us, wall_us; /* the same moment, when the batch was read */
+	bool is_reported; /* that datagrams were lost */
+};
+
+/* Reads both clocks. False where that on the wall was set: then no arrival is known. */
+static bool read_clocks(struct datagrams *d)
+{
+	uint64_t now_us = clock_now_us(), wall_us = clock_wall_us();
+	uint64_t expected_us = d->wall_us + (now_us - d->now_us);
+	uint64_t error_us = wall_us > expected_us ? wall_us - expected_us : expected_us - wall_us;
+
+	d->now_us = now_us;
+	d->wall_us = wall_us;
+	return error_us < CLOCK_SET_US;
+}
+
+static uint64_t arrival_us(const struct datagrams *d, uint64_t wall_us)
+{
+	return wall_us == 0 || wall_us > d->wall_us ? d->now_us
+						    : d->now_us - (d->wall_us - wall_us);
+}
+
+static void receive_datagram(struct endpoint *p, struct span datagram, const struct address *from,
+			     uint64_t at_us)
+{
+	struct observers *observers = p->owner->observers;
+	struct heartbeat h;
+	struct member *m = monitor_read(p->owner->monitor, datagram, &h);
+
+	if (m == NULL) {
+		(void)observers_receive(observers, datagram, from, p->fd); /* or it is a stranger */
+		return;
+	}
+	m->fd = p->fd;
+	switch (h.type) {
+	case HEARTBEAT_BEAT:
+		monitor_beat(m, &h, from, at_us);
+		break;
+	case HEARTBEAT_PONG:
+		if (!monitor_answer(m, &h, from))
+			observers_relay(observers, datagram);
+		break;
+	case HEARTBEAT_LEAVE:
+	case HEARTBEAT_EXIT:
+	case HEARTBEAT_HUNG:
+		monitor_end(m, &h);
+		break;
+	case HEARTBEAT_PING: /* our own */
+	case HEARTBEAT_LINK: /* only over a connection, as what follows */
+	case HEARTBEAT_JOB_BEGIN:
+	case HEARTBEAT_JOB_END:
+	case HEARTBEAT_JOB_TAKEN:
+	case HEARTBEAT_QUESTION: /* not of senders, as what follows */
+	case HEARTBEAT_VIEWS:
+	case HEARTBEAT_RELAY:
+	case HEARTBEAT_GOSSIP: /* for hbmon gossip */
+		break;
+	}
+}
+
+static void look_for_losses(struct endpoint *p)
+{
+	struct datagrams *d = p->owner;
+
+	if (d->batch.lost == p->lost)
+		return;
+	if (!d->is_reported)
+		log_warning("%" PRIu32
+			    " heartbeats were lost here, because this monitor was busy or "
+			    "its buffer is too small: see net.core.rmem_max",
+			    d->batch.lost - p->lost);
+	d->is_reported = true;
+	p->lost = d->batch.lost;
+	monitor_lose(d->monitor);
+}
+
+static void fit_buffer(struct endpoint *p)
+{
+	size_t count = monitor_count(p->owner->monitor);
+
+	if (p->buffer_bytes == BUFFER_BYTES_MAX ||
+	    count <= (size_t)(p->buffer_bytes / BUFFER_BYTES * SENDERS))
+		return;
+	p->buffer_bytes *= 2;
+	(void)udp_set_buffer(p->fd, p->buffer_bytes); /* as far as this user may */
+}
+
+static void on_readable(void *arg, unsigned events)
+{
+	struct endpoint *p = arg;
+	struct datagrams *d = p->owner;
+	struct udp_batch *batch = &d->batch;
+	int count = UDP_BATCH;
+
+	(void)events;
+	batch->lost = p->lost;
+	for (int i = 0; i < BATCHES_MAX && count == UDP_BATCH; i++) {
+		bool is_known;
+
+		count = udp_receive(p->fd, batch);
+		is_known = read_clocks(d);
+		for (int j = 0; j < count; j++)
+			receive_datagram(p, batch->datagrams[j], &batch->from[j],
+					 is_known ? arrival_us(d, batch->wall_us[j]) : d->now_us);
+	}
+	look_for_losses(p);
+	fit_buffer(p);
+}
+
+int datagrams_listen(struct datagrams *d, const struct address_list *list, struct err *err)
+{
+	for (uint32_t i = 0; i < list->count; i++) {
+		struct endpoint *p = &d->endpoints[d->count];
+		char text[ADDRESS_TEXT_BYTES];
+
+		*p = (struct endpoint){ .owner = d,
+					.buffer_bytes = BUFFER_BYTES,
+					.fd = udp_listen(&list->all[i], BUFFER_BYTES) };
+		if (p->fd < 0)
+			return err_wrap(err, err_set_errno(err, p->fd), "%s, for datagrams",
+					address_text(&list->all[i], text));
+		d->count++;
+		p->poll = loop_poll_new(d->loop, p->fd, on_readable, p);
+		if (p->poll == NULL)
+			return err_set_errno(err, -ENOSPC);
+		loop_poll_set(p->poll, LOOP_READABLE);
+	}
+	return 0;
+}
+
+struct datagrams *datagrams_new(struct loop *loop, struct monitor *monitor,
+				struct observers *observers)
+{
+	struct datagrams *d = mem_zalloc(1, sizeof(*d));
+
+	d->loop = loop;
+	d->monitor = monitor;
+	d->observers = observers;
+	return d;
+}
+
+void datagrams_free(struct datagrams *d)
+{
+	if (d == NULL)
+		return;
+	for (size_t i = 0; i < d->count; i++) {
+		loop_poll_free(d->endpoints[i].poll);
+		(void)fd_close(d->endpoints[i].fd); /* nobody reads any more */
+	}
+	mem_free(d);
+}

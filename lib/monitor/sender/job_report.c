@@ -1,0 +1,261 @@
+/*
+ * A connection for each delivery: a job may run for hours, and need not hold one meanwhile.
+ */
+#include "monitor/sender/job_report.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "monitor/stream.h"
+#include "net/lookup.h"
+#include "net/socket.h"
+#include "os/clock.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	REPORTS_BYTES = 1 << 20, /* a thousand runs and more */
+	CONNECT_MS = 1500 /* for one address, if there is another one to try */
+};
+
+struct delivery {
+	struct sender *sender;
+	struct span text;
+	loop_fn *on_idle;
+	void *arg;
+	struct buf reports;
+	struct address_list list;
+	uint32_t at;
+	struct stream stream; /* fd -1: none */
+	struct loop_poll *poll;
+	struct loop_timer *connect_timer;
+	bool is_busy, is_connected;
+	struct err why;
+};
+
+static void close_stream(struct delivery *d)
+{
+	loop_poll_free(d->poll);
+	d->poll = NULL;
+	loop_timer_set(d->connect_timer, UINT64_MAX);
+	(void)fd_close(d->stream.fd); /* what counts was acknowledged */
+	stream_release(&d->stream);
+	d->stream.fd = -1;
+	d->is_connected = false;
+}
+
+static void end(struct delivery *d)
+{
+	close_stream(d);
+	d->is_busy = false;
+	d->on_idle(d->arg);
+}
+
+static bool put(struct delivery *d, const struct heartbeat *h)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = heartbeat_seal(h, d->sender->hmac, frame);
+
+	return stream_write(&d->stream, span_of(frame, size));
+}
+
+/* The first report. False: there is none. */
+static bool first(const struct delivery *d, struct heartbeat *out, size_t *size)
+{
+	struct span all = buf_span(&d->reports);
+
+	*size = heartbeat_size(all);
+	return *size > 0 && *size <= all.len && heartbeat_read(out, span_of(all.data, *size)) == 0;
+}
+
+static bool send_first(struct delivery *d)
+{
+	uint64_t now_us = clock_wall_ms() * 1000;
+	struct heartbeat h;
+	size_t size;
+
+	if (!first(d, &h, &size))
+		return false;
+	h.sent_us = h.sent_us < now_us ? now_us - h.sent_us : 0;
+	return put(d, &h);
+}
+
+static void drop_first(struct delivery *d)
+{
+	struct buf rest = BUF_INIT(REPORTS_BYTES);
+	struct heartbeat h;
+	size_t size;
+
+	if (first(d, &h, &size))
+		buf_add(&rest, span_from(buf_span(&d->reports), size));
+	buf_release(&d->reports);
+	d->reports = rest;
+}
+
+/* False: the connection is of no use any more. */
+static bool read_frame(struct delivery *d, struct span frame)
+{
+	struct heartbeat h, report;
+	size_t size;
+
+	if (heartbeat_read(&h, frame) < 0 || !heartbeat_is_sealed(d->sender->hmac, frame) ||
+	    !first(d, &report, &size))
+		return false;
+	if (h.type == HEARTBEAT_PING) {
+		h.type = HEARTBEAT_PONG;
+		return put(d, &h) && send_first(d);
+	}
+	if (h.type != HEARTBEAT_JOB_TAKEN || h.incarnation != report.incarnation ||
+	    h.number != (uint64_t)report.type)
+		return false;
+	drop_first(d);
+	return d->reports.size > 0 && send_first(d);
+}
+
+static void connect_next(struct delivery *d);
+
+static void on_stream(void *arg, unsigned events)
+{
+	struct delivery *d = arg;
+	struct heartbeat hello = { .type = HEARTBEAT_LINK,
+				   .incarnation = d->sender->incarnation,
+				   .number = HEARTBEAT_OF_JOB,
+				   .name = d->sender->name };
+	int r = d->is_connected ? 0 : socket_error(d->stream.fd);
+	struct span frame;
+
+	(void)events;
+	if (r < 0) {
+		(void)err_set_errno(&d->why, r);
+		connect_next(d);
+		return;
+	}
+	if (!d->is_connected) {
+		d->is_connected = put(d, &hello);
+		loop_poll_set(d->poll, LOOP_READABLE);
+	}
+	while ((r = stream_read(&d->stream, &frame)) == 1)
+		if (!read_frame(d, frame)) {
+			end(d);
+			return;
+		}
+	if (r != -EAGAIN) {
+		(void)err_set(&d->why, 0,
+			      "the monitor ended the connection: does it have the key?");
+		end(d);
+	}
+}
+
+/* Whether one more address is tried. */
+static bool connect_to(struct delivery *d, const struct address *to)
+{
+	if (!target_may_be(d->sender, to)) {
+		(void)err_set(&d->why, 0, "to send to other hosts needs --key-file, or --insecure");
+		return false;
+	}
+	d->stream.fd = socket_connect(to);
+	if (d->stream.fd >= 0)
+		d->poll = loop_poll_new(d->sender->loop, d->stream.fd, on_stream, d);
+	if (d->poll == NULL) {
+		(void)err_set_errno(&d->why, d->stream.fd < 0 ? d->stream.fd : -ENOSPC);
+		return false;
+	}
+	loop_poll_set(d->poll, LOOP_WRITABLE);
+	if (d->at < d->list.count)
+		loop_timer_set(d->connect_timer, loop_now_ms(d->sender->loop) + CONNECT_MS);
+	return true;
+}
+
+static void connect_next(struct delivery *d)
+{
+	close_stream(d);
+	while (d->at < d->list.count)
+		if (connect_to(d, &d->list.all[d->at++]))
+			return;
+	end(d);
+}
+
+static void on_connect_timeout(void *arg)
+{
+	struct delivery *d = arg;
+
+	if (!socket_is_connected(d->stream.fd))
+		connect_next(d);
+}
+
+static void on_found(void *arg, const struct lookup *found)
+{
+	struct delivery *d = arg;
+
+	d->why = found->err;
+	d->list = found->list;
+	d->at = 0;
+	if (found->result == 0)
+		d->why.text[0] = '\0';
+	connect_next(d);
+}
+
+void delivery_begin(struct delivery *d)
+{
+	if (d->is_busy || d->reports.size == 0)
+		return;
+	d->is_busy = true;
+	d->why.text[0] = '\0';
+	lookup_begin(d->sender->loop, d->text, 0, on_found, d);
+}
+
+struct buf *delivery_reports(struct delivery *d)
+{
+	return &d->reports;
+}
+
+size_t delivery_load(struct delivery *d, struct span reports)
+{
+	struct heartbeat h;
+	size_t size = heartbeat_size(reports);
+
+	while (size > 0 && size <= reports.len &&
+	       size + HEARTBEAT_BYTES_MAX <= buf_left(&d->reports) && /* with the next one */
+	       heartbeat_read(&h, span_of(reports.data, size)) == 0 &&
+	       span_equal(h.name, d->sender->name)) {
+		buf_add(&d->reports, span_of(reports.data, size));
+		reports = span_from(reports, size);
+		size = heartbeat_size(reports);
+	}
+	return reports.len;
+}
+
+bool delivery_is_idle(const struct delivery *d)
+{
+	return !d->is_busy;
+}
+
+const char *delivery_reason(const struct delivery *d)
+{
+	return d->why.text;
+}
+
+struct delivery *delivery_new(struct sender *sender, struct span text, loop_fn *on_idle, void *arg)
+{
+	struct delivery *d = mem_zalloc(1, sizeof(*d));
+
+	*d = (struct delivery){ .sender = sender,
+				.text = text,
+				.on_idle = on_idle,
+				.arg = arg,
+				.stream = { .fd = -1 } };
+	d->connect_timer = loop_timer_new(sender->loop, on_connect_timeout, d);
+	buf_init(&d->reports, REPORTS_BYTES);
+	return d;
+}
+
+void delivery_free(struct delivery *d)
+{
+	if (d == NULL)
+		return;
+	close_stream(d);
+	loop_timer_free(d->connect_timer);
+	buf_release(&d->reports);
+	mem_free(d);
+}

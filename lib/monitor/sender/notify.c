@@ -1,0 +1,181 @@
+/*
+ * A socket with an abstract name that the kernel makes up. Any process of this host can write
+ * there, so the kernel says who it was: this user, root, or a process that the command has started.
+ */
+#include "monitor/sender/notify.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "daemon/readiness.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "process/descendants.h"
+
+#include "base/banned.h"
+
+enum {
+	MESSAGE_BYTES = 4096,
+	WATCHDOG_US = 10000000,
+	STOP_PERIODS = 9 /* watchdog periods for a shutdown: by default 90 s, as in systemd */
+};
+
+static const uint64_t watchdog_max_us = (uint64_t)1 << 50;
+
+struct notify {
+	struct notify_config config;
+	int fd;
+	struct loop_poll *poll;
+	struct loop_timer *timer; /* off until the command has said that it is alive */
+	uint64_t watchdog_us;
+	bool is_ready, is_hung, has_watchdog, is_stopping;
+	char name[sizeof(((struct sockaddr_un *)0)->sun_path) + 1], period[NUM_TEXT_BYTES];
+	struct child_variable variables[3]; /* the last one is empty */
+};
+
+static bool is_below(pid_t pid)
+{
+	size_t count;
+	struct descendant *all = descendants_find(&count);
+	bool is_found = false;
+
+	for (size_t i = 0; i < count; i++)
+		is_found = is_found || all[i].pid == (uint64_t)pid;
+	mem_free(all);
+	return is_found;
+}
+
+static void set_hung(struct notify *n, bool is_hung)
+{
+	if (is_hung != n->is_hung)
+		n->config.on_word(n->config.arg, is_hung ? NOTIFY_HUNG : NOTIFY_ALIVE);
+	n->is_hung = is_hung;
+}
+
+static void on_late(void *arg)
+{
+	set_hung(arg, true);
+}
+
+static void restart_watchdog(struct notify *n)
+{
+	uint64_t limit_ms = n->watchdog_us / 1000 * (n->is_stopping ? STOP_PERIODS : 1);
+
+	if (n->has_watchdog)
+		loop_timer_set(n->timer, loop_now_ms(n->config.loop) + limit_ms + 1);
+}
+
+static void read_line(struct notify *n, struct span line)
+{
+	uint64_t period_us;
+
+	if (span_equal(line, SPAN_LITERAL("READY=1")) && !n->is_ready) {
+		n->is_ready = true;
+		n->config.on_word(n->config.arg, NOTIFY_READY);
+	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
+		n->has_watchdog = true;
+		restart_watchdog(n);
+		set_hung(n, false);
+	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=trigger"))) {
+		set_hung(n, true);
+	} else if (span_equal(line, SPAN_LITERAL("STOPPING=1"))) {
+		n->is_stopping = true;
+		restart_watchdog(n);
+	} else if (span_starts(line, SPAN_LITERAL("WATCHDOG_USEC=")) &&
+		   num_parse(span_from(line, 14), 1000, watchdog_max_us, &period_us) == 0) {
+		n->watchdog_us = period_us;
+	}
+}
+
+static void on_message(void *arg, unsigned events)
+{
+	struct notify *n = arg;
+	char bytes[MESSAGE_BYTES];
+	union {
+		struct cmsghdr head;
+		char bytes[CMSG_SPACE(sizeof(struct ucred))];
+	} control;
+	struct iovec part = { .iov_base = bytes, .iov_len = sizeof(bytes) - 1 };
+	struct msghdr message = { .msg_iov = &part,
+				  .msg_iovlen = 1,
+				  .msg_control = control.bytes,
+				  .msg_controllen = sizeof(control.bytes) };
+	ssize_t size = recvmsg(n->fd, &message, MSG_CMSG_CLOEXEC);
+	const struct cmsghdr *head = size < 0 ? NULL : CMSG_FIRSTHDR(&message);
+	struct span rest = span_of(bytes, size < 0 ? 0 : (size_t)size), line;
+	struct ucred from;
+
+	(void)events;
+	if (head == NULL || head->cmsg_type != SCM_CREDENTIALS)
+		return;
+	memcpy(&from, CMSG_DATA(head), sizeof(from));
+	if (from.uid != 0 && from.uid != geteuid() && !is_below(from.pid))
+		return;
+	bytes[size] = '\0';
+	readiness_notify(n->config.socket, bytes);
+	while (span_cut(&rest, '\n', &line))
+		read_line(n, line);
+}
+
+static int open_socket(struct notify *n)
+{
+	struct sockaddr_un name = { .sun_family = AF_UNIX };
+	socklen_t size = sizeof(name);
+	int yes = 1;
+
+	n->fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (n->fd < 0 || bind(n->fd, (const struct sockaddr *)&name, sizeof(name.sun_family)) < 0 ||
+	    setsockopt(n->fd, SOL_SOCKET, SO_PASSCRED, &yes, sizeof(yes)) < 0 ||
+	    getsockname(n->fd, (struct sockaddr *)&name, &size) < 0)
+		return -errno;
+	(void)snprintf(n->name, sizeof(n->name), "@%.*s",
+		       (int)(size - offsetof(struct sockaddr_un, sun_path) - 1), name.sun_path + 1);
+	return 0;
+}
+
+int notify_open(struct notify **out, const struct notify_config *config, struct err *err)
+{
+	struct notify *n = mem_zalloc(1, sizeof(*n));
+	int r;
+
+	*n = (struct notify){ .config = *config, .fd = -1 };
+	if (config->watchdog == NULL ||
+	    num_parse(span_str(config->watchdog), 1000, watchdog_max_us, &n->watchdog_us) < 0)
+		n->watchdog_us = WATCHDOG_US;
+	n->timer = loop_timer_new(config->loop, on_late, n);
+	(void)snprintf(n->period, sizeof(n->period), "%" PRIu64, n->watchdog_us);
+	n->variables[0] = (struct child_variable){ "NOTIFY_SOCKET", n->name };
+	n->variables[1] = (struct child_variable){ "WATCHDOG_USEC", n->period };
+	r = open_socket(n);
+	if (r == 0)
+		n->poll = loop_poll_new(config->loop, n->fd, on_message, n);
+	if (n->poll == NULL) {
+		notify_free(n);
+		return err_wrap(err, err_set_errno(err, r < 0 ? r : -ENOSPC), "--sd-notify");
+	}
+	loop_poll_set(n->poll, LOOP_READABLE);
+	*out = n;
+	return 0;
+}
+
+const struct child_variable *notify_variables(const struct notify *n)
+{
+	return n->variables;
+}
+
+void notify_free(struct notify *n)
+{
+	if (n == NULL)
+		return;
+	loop_poll_free(n->poll);
+	(void)fd_close(n->fd); /* nobody reads any more */
+	loop_timer_free(n->timer);
+	mem_free(n);
+}

@@ -1,0 +1,418 @@
+/*
+ * Maintains a sender's connection and datagram socket for one monitor.
+ *
+ * The monitor's name is resolved periodically and after every failed round of connection attempts.
+ * When the address in use is no longer listed, a new target takes over. The old target is retired:
+ * it keeps sending until its connection ends, so that a monitor that still runs at the old address
+ * does not report a live sender as down.
+ */
+#include "monitor/sender/target.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "monitor/stream.h"
+#include "net/lookup.h"
+#include "net/socket.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	AGAIN_MS = 1000,
+	CONNECT_MS = 3000, /* for one address, before the next one is tried */
+	LOOKUP_BEATS = 20, /* heartbeat intervals between lookups, within the limits below */
+	LOOKUP_MIN_MS = 1000,
+	LOOKUP_MAX_MS = 30000,
+	LINK_MS = 5000, /* after which the monitor knows of the connection */
+	LAST_COPIES = 3 /* of what nobody asks for again: datagrams get lost */
+};
+
+struct target {
+	struct sender *sender;
+	struct span text;
+	struct address_list list;
+	uint32_t at; /* in the list */
+	struct loop_timer *lookup_timer; /* NULL if text is a numeric address */
+	bool is_looked_up; /* now */
+	bool is_retired; /* never reconnects */
+	struct target *retired; /* the targets that this one replaced, newest first */
+	struct address to; /* of datagrams; size 0: not known yet */
+	int udp; /* -1: none */
+	struct loop_poll *udp_poll, *link_poll;
+	struct stream link; /* fd -1: none */
+	struct loop_timer *timer; /* starts the next attempt to connect, or ends this one */
+	bool is_linked;
+	bool is_asked; /* by the monitor, on this connection: it knows the key */
+	uint64_t linked_ms; /* since then */
+	bool is_known; /* to the monitor: it has asked, and was answered */
+	uint32_t wish_us;
+	bool is_reported; /* that it cannot be reached */
+};
+
+static void log_failure(struct target *t, const char *why)
+{
+	if (!t->is_reported)
+		log_warning("%.*s: %s; trying again every second", (int)t->text.len, t->text.data,
+			    why);
+	t->is_reported = true;
+}
+
+/* Seals and sends; on the connection where udp is false. */
+static bool put(struct target *t, const struct heartbeat *h, bool is_udp)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	struct span bytes = span_of(frame, heartbeat_seal(h, t->sender->hmac, frame));
+
+	return is_udp ? udp_send(t->udp, &t->to, bytes) == 0 : stream_write(&t->link, bytes);
+}
+
+static struct heartbeat frame_of(const struct sender *s, enum heartbeat_type type, uint64_t number)
+{
+	return (struct heartbeat){ .type = type,
+				   .incarnation = s->incarnation,
+				   .token = s->token,
+				   .number = number,
+				   .sent_us = clock_now_us(),
+				   .interval_us = s->interval_us,
+				   .name = s->name };
+}
+
+static void close_link(struct target *t)
+{
+	loop_poll_free(t->link_poll);
+	t->link_poll = NULL;
+	(void)fd_close(t->link.fd); /* it was silent */
+	stream_release(&t->link);
+	t->link = (struct stream){ .fd = -1 };
+	t->is_linked = t->is_asked = false;
+}
+
+static void close_udp(struct target *t)
+{
+	loop_poll_free(t->udp_poll);
+	t->udp_poll = NULL;
+	(void)fd_close(t->udp); /* what was sent has left */
+	t->udp = -1;
+}
+
+static void try_again(struct target *t, uint64_t after_ms)
+{
+	close_link(t);
+	if (t->is_retired)
+		close_udp(t);
+	else
+		loop_timer_set(t->timer, loop_now_ms(t->sender->loop) + after_ms);
+}
+
+static void resolve(void *arg);
+
+/*
+ * Answer a ping. A sender whose command has failed answers only the first ping of a connection, so
+ * that a monitor that has not heard of the failure learns of it.
+ */
+static void answer(struct target *t, struct span frame, bool is_udp)
+{
+	const struct sender *s = t->sender;
+	uint16_t failure = (s->is_hung ? HEARTBEAT_IS_HUNG : 0) |
+			   (s->start_status != 0 ? HEARTBEAT_START_FAILED : 0);
+	struct heartbeat ping, pong;
+
+	if (failure != 0 && (is_udp || t->is_asked))
+		return;
+	if (heartbeat_read(&ping, frame) < 0 || ping.type != HEARTBEAT_PING ||
+	    ping.incarnation != s->incarnation || !span_equal(ping.name, s->name) ||
+	    !heartbeat_is_sealed(s->hmac, frame))
+		return;
+	pong = frame_of(s, HEARTBEAT_PONG, ping.number);
+	pong.flags = failure;
+	pong.status = s->start_status;
+	t->is_known = put(t, &pong, is_udp) || t->is_known; /* a lost one is asked for again */
+	for (size_t i = 0; i < s->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
+		if (s->targets[i] != t)
+			(void)put(s->targets[i], &pong, true); /* it tells the one that asks */
+	if (ping.interval_us != t->wish_us) {
+		t->wish_us = ping.interval_us;
+		s->on_wish(s->arg);
+	}
+	if ((ping.flags & HEARTBEAT_NO_LINK) != 0 && t->is_linked && is_udp &&
+	    loop_now_ms(s->loop) - t->linked_ms > LINK_MS)
+		try_again(t, 0);
+}
+
+static void on_datagrams(void *arg, unsigned events)
+{
+	struct target *t = arg;
+	struct udp_batch *batch = &t->sender->batch;
+	int count = udp_receive(t->udp, batch);
+
+	(void)events;
+	for (int i = 0; i < count; i++)
+		answer(t, batch->datagrams[i], true);
+}
+
+/* The next address is tried at once; after the last one there is a pause. */
+static void fail(struct target *t, int error)
+{
+	char address[ADDRESS_TEXT_BYTES];
+	struct err err;
+
+	(void)address_text(&t->list.all[t->at], address);
+	t->at = (t->at + 1) % t->list.count;
+	if (t->at == 0) {
+		err_set_errno(&err, error);
+		if (!span_equal(t->text, span_str(address)))
+			err_wrap(&err, error, "%s", address);
+		log_failure(t, err.text);
+		resolve(t);
+	}
+	try_again(t, t->at == 0 ? AGAIN_MS : 0);
+}
+
+static void on_link(void *arg, unsigned events)
+{
+	struct heartbeat hello =
+		frame_of(((struct target *)arg)->sender, HEARTBEAT_LINK, HEARTBEAT_OF_PROCESS);
+	struct target *t = arg;
+	struct span frame;
+	int r = t->is_linked ? 0 : socket_error(t->link.fd);
+
+	(void)events;
+	if (r < 0 || (!t->is_linked && !put(t, &hello, false))) {
+		fail(t, r < 0 ? r : -EPIPE);
+		return;
+	}
+	if (!t->is_linked) {
+		loop_poll_set(t->link_poll, LOOP_READABLE);
+		loop_timer_set(t->timer, UINT64_MAX);
+		/* Keepalives detect a vanished monitor, and keep the mapping of a NAT alive. */
+		socket_watch_host(t->link.fd);
+		t->linked_ms = loop_now_ms(t->sender->loop);
+	}
+	t->is_linked = true;
+	while ((r = stream_read(&t->link, &frame)) == 1) {
+		t->is_reported = false;
+		answer(t, frame, false);
+		t->is_asked = true;
+	}
+	if (r == -EAGAIN)
+		return;
+	if (!t->is_asked)
+		log_failure(t, "the monitor ended the connection, perhaps because the keys do not "
+			       "fit");
+	try_again(t, AGAIN_MS);
+}
+
+/* Datagrams go where the connection goes, and also while there is none. */
+static int open_udp(struct target *t, const struct address *to)
+{
+	close_udp(t);
+	t->to = *to;
+	t->udp = udp_open(to);
+	if (t->udp < 0)
+		return t->udp;
+	t->udp_poll = loop_poll_new(t->sender->loop, t->udp, on_datagrams, t);
+	if (t->udp_poll == NULL)
+		return -ENOSPC;
+	loop_poll_set(t->udp_poll, LOOP_READABLE);
+	return 0;
+}
+
+static void open_both(struct target *t)
+{
+	const struct address *to = &t->list.all[t->at];
+	int r = 0;
+
+	if (!target_may_be(t->sender, to)) {
+		log_failure(t, "to send to other hosts needs --key-file, or --insecure");
+		try_again(t, AGAIN_MS);
+		return;
+	}
+	/*
+	 * A kernel closes the last descriptor of a dead process first. So the datagrams' comes
+	 * after the connection's: once that has ended the port is closed, which is the proof.
+	 */
+	r = t->link.fd = socket_connect(to);
+	if (r >= 0 && (t->udp < 0 || !address_equal(to, &t->to)))
+		r = open_udp(t, to);
+	if (r >= 0)
+		t->link_poll = loop_poll_new(t->sender->loop, t->link.fd, on_link, t);
+	if (t->link_poll == NULL) {
+		fail(t, r < 0 ? r : -ENOSPC);
+		return;
+	}
+	loop_poll_set(t->link_poll, LOOP_WRITABLE);
+	loop_timer_set(t->timer, loop_now_ms(t->sender->loop) + CONNECT_MS);
+}
+
+static void on_time(void *arg)
+{
+	struct target *t = arg;
+
+	if (t->link.fd < 0)
+		open_both(t);
+	else if (socket_is_connected(t->link.fd))
+		on_link(t, LOOP_WRITABLE); /* this process was paused while it connected */
+	else
+		fail(t, -ETIMEDOUT);
+}
+
+static struct target *allocate(struct sender *sender, struct span text, bool is_name)
+{
+	struct target *t = mem_zalloc(1, sizeof(*t));
+
+	*t = (struct target){ .sender = sender, .text = text, .udp = -1, .link = { .fd = -1 } };
+	t->timer = loop_timer_new(sender->loop, on_time, t);
+	if (is_name)
+		t->lookup_timer = loop_timer_new(sender->loop, resolve, t);
+	return t;
+}
+
+/* Free the retired targets whose connections have ended. */
+static void prune_retired(struct target *t)
+{
+	while (t->retired != NULL) {
+		struct target *old = t->retired;
+
+		if (old->is_linked) {
+			t = old;
+			continue;
+		}
+		t->retired = old->retired;
+		old->retired = NULL;
+		target_free(old);
+	}
+}
+
+/* Retire a connected target, and return the unconnected target that replaces it. */
+static struct target *retire(struct target *old)
+{
+	struct sender *s = old->sender;
+	struct target *t = allocate(s, old->text, true);
+
+	old->is_retired = true;
+	loop_timer_set(old->lookup_timer, UINT64_MAX);
+	t->retired = old;
+	prune_retired(t);
+	for (size_t i = 0; i < s->target_count; i++)
+		if (s->targets[i] == old)
+			s->targets[i] = t;
+	return t;
+}
+
+/* Switch to a new, non-empty list of addresses. Return the target that is current afterwards. */
+static struct target *use_addresses(struct target *t, const struct address_list *list)
+{
+	for (uint32_t i = 0; t->list.count > 0 && i < list->count; i++)
+		if (address_equal(&list->all[i], &t->list.all[t->at])) {
+			/* The order of an answer varies, so keep the position of this round. */
+			struct address current = list->all[i];
+
+			t->at = t->at < list->count ? t->at : list->count - 1;
+			t->list = *list;
+			t->list.all[i] = t->list.all[t->at];
+			t->list.all[t->at] = current;
+			return t;
+		}
+	if (t->is_linked)
+		t = retire(t);
+	close_link(t);
+	t->list = *list;
+	t->at = 0;
+	open_both(t);
+	return t;
+}
+
+/* If the lookup failed, the last known addresses stay in use. */
+static void on_found(void *arg, const struct lookup *found)
+{
+	struct target *t = arg;
+	uint64_t wait_ms = (uint64_t)t->sender->interval_us / 1000 * LOOKUP_BEATS;
+
+	if (found->result == 0)
+		t = use_addresses(t, &found->list);
+	else if (t->list.count == 0)
+		log_failure(t, found->err.text);
+	/* Cleared last, so that a connection that fails at once cannot start a loop of lookups. */
+	((struct target *)arg)->is_looked_up = false;
+	if (t->list.count == 0 || wait_ms < LOOKUP_MIN_MS)
+		wait_ms = LOOKUP_MIN_MS;
+	if (wait_ms > LOOKUP_MAX_MS)
+		wait_ms = LOOKUP_MAX_MS;
+	loop_timer_set(t->lookup_timer, loop_now_ms(t->sender->loop) + wait_ms);
+}
+
+static void resolve(void *arg)
+{
+	struct target *t = arg;
+
+	if (t->lookup_timer == NULL || t->is_looked_up)
+		return;
+	t->is_looked_up = true;
+	lookup_begin(t->sender->loop, t->text, 0, on_found, t);
+}
+
+bool target_may_be(const struct sender *s, const struct address *to)
+{
+	return s->hmac != NULL || s->is_insecure || address_is_loopback(to);
+}
+
+struct target *target_new(struct sender *sender, struct span text)
+{
+	struct address address;
+	bool is_name = !address_parse(text, &address);
+	struct target *t = allocate(sender, text, is_name);
+
+	if (is_name) {
+		resolve(t);
+	} else {
+		address_list_add(&t->list, &address);
+		open_both(t);
+	}
+	return t;
+}
+
+uint32_t target_wish_us(const struct target *t)
+{
+	return t->wish_us;
+}
+
+bool target_is_settled(const struct target *t)
+{
+	return t->is_known || (t->link.fd < 0 && !(t->is_looked_up && t->list.count == 0));
+}
+
+void target_warn_end(const struct target *t)
+{
+	if (!target_is_settled(t))
+		log_warning("%.*s: no answer in time: it does not hear how the command has ended",
+			    (int)t->text.len, t->text.data);
+}
+
+void target_free(struct target *t)
+{
+	for (struct target *next; t != NULL; t = next) {
+		next = t->retired;
+		if (t->is_linked)
+			socket_end(t->link.fd);
+		close_link(t);
+		close_udp(t);
+		loop_timer_free(t->timer);
+		loop_timer_free(t->lookup_timer);
+		mem_free(t);
+	}
+}
+
+void target_send(struct target *t, const struct heartbeat *h)
+{
+	int copies = h->type == HEARTBEAT_BEAT ? 1 : LAST_COPIES;
+
+	for (; t != NULL; t = t->retired) {
+		if (t->is_linked && h->type != HEARTBEAT_BEAT)
+			(void)put(t, h, false); /* the datagrams say the same */
+		for (int i = 0; i < copies && t->udp >= 0; i++)
+			(void)put(t, h, true); /* where it is lost, the next one counts */
+	}
+}

@@ -1,0 +1,30 @@
+/*
+ * What a monitor has seen and done, in the text format of Prometheus.
+ */
+#ifndef MONITOR_STATUS_METRICS_H
+#define MONITOR_STATUS_METRICS_H
+
+#include "base/buf.h"
+#include "monitor/event/subjects.h"
+
+enum {
+	METRICS_BUCKETS = 8,
+	METRICS_ACTIONS = 4
+};
+
+struct metrics {
+	uint64_t changes[PEER_LEFT + 1]; /* into each state */
+	uint64_t mistakes; /* suspicions of a sender that was up */
+	uint64_t detections[METRICS_BUCKETS + 1]; /* by the time that they took; the last: longer */
+	uint64_t detection_ms; /* of all */
+	uint64_t done[METRICS_ACTIONS], failed[METRICS_ACTIONS];
+};
+
+/* For each event. */
+void metrics_add(struct metrics *m, const struct event *e);
+
+/* Appends all of them, how many actions are left to do, and the state of each sender and job. */
+void metrics_write(const struct metrics *m, const struct subjects *subjects, size_t left,
+		   struct buf *out);
+
+#endif

@@ -1,0 +1,88 @@
+/*
+ * The request is read first, and applied when all of it is good.
+ */
+#include "monitor/status/requests.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+enum request_kind {
+	MAINTAIN,
+	DEGRADE,
+	ACKNOWLEDGE,
+	FORGET
+};
+
+struct request {
+	enum request_kind kind;
+	uint64_t for_ms;
+	bool is_on;
+	char pattern[256];
+	struct out *out;
+	size_t count; /* of those that it concerns */
+};
+
+static bool read_request(struct request *r, struct span text)
+{
+	struct span word, value = SPAN_LITERAL("");
+
+	if (!span_cut(&text, '\t', &word))
+		return false;
+	if (span_equal(word, SPAN_LITERAL("maintain")))
+		r->kind = MAINTAIN;
+	else if (span_equal(word, SPAN_LITERAL("degrade")))
+		r->kind = DEGRADE;
+	else if (span_equal(word, SPAN_LITERAL("acknowledge")))
+		r->kind = ACKNOWLEDGE;
+	else if (span_equal(word, SPAN_LITERAL("forget")))
+		r->kind = FORGET;
+	else
+		return false;
+	if ((r->kind == MAINTAIN || r->kind == DEGRADE) && !span_cut(&text, '\t', &value))
+		return false;
+	r->is_on = span_equal(value, SPAN_LITERAL("on"));
+	r->for_ms = UINT64_MAX;
+	if (r->kind == MAINTAIN && !span_equal(value, SPAN_LITERAL("forever")) &&
+	    num_parse(value, 0, UINT64_MAX, &r->for_ms) < 0)
+		return false;
+	if (text.len == 0 || text.len >= sizeof(r->pattern))
+		return false;
+	memcpy(r->pattern, text.data, text.len);
+	r->pattern[text.len] = '\0';
+	return true;
+}
+
+static void apply(void *arg, struct subject *s)
+{
+	struct request *r = arg;
+	const char *name = subject_name(s);
+	bool is_done = strcmp(r->pattern, name) == 0 || fnmatch(r->pattern, name, 0) == 0;
+
+	if (is_done && r->kind == ACKNOWLEDGE)
+		is_done = subject_acknowledge(s);
+	else if (is_done && r->kind == FORGET)
+		is_done = subject_forget(s);
+	else if (is_done && r->kind == DEGRADE)
+		subject_degrade(s, r->is_on);
+	else if (is_done)
+		subject_maintain(s, r->for_ms);
+	if (!is_done)
+		return;
+	out_add(r->out, span_str(name));
+	out_char(r->out, '\n');
+	r->count++;
+}
+
+bool requests_apply(struct subjects *s, struct span request, struct out *out)
+{
+	struct request r = { .out = out };
+
+	if (!read_request(&r, request))
+		return false;
+	subjects_each(s, apply, &r);
+	return r.count > 0;
+}

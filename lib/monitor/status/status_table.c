@@ -1,0 +1,55 @@
+/*
+ * A table with a line for each, which the monitor writes into a file in memory (control.h).
+ */
+#include "monitor/status/status_table.h"
+
+#include "base/num.h"
+#include "monitor/status_line.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+struct writing {
+	const struct states *states;
+	struct out *out;
+	uint64_t now_us;
+};
+
+/* Since it was last heard; of those that are not heard now, as it was at their last event. */
+static uint64_t silent_ms(const struct writing *w, const struct event *e)
+{
+	const struct member *m = w->states->monitor == NULL || e->is_job
+					 ? NULL
+					 : monitor_find(w->states->monitor, span_str(e->name));
+
+	return m == NULL || m->heard_us == 0 ? e->silent_ms : (w->now_us - m->heard_us) / 1000;
+}
+
+/* As it is: whoever reads the table escapes it for its own readers. */
+static void write_state(void *arg, struct subject *s)
+{
+	const struct writing *w = arg;
+	struct event e = subject_last(s);
+	char since[CLOCK_TEXT_BYTES], silent[NUM_TEXT_BYTES], number[NUM_TEXT_BYTES];
+	const char *const fields[STATUS_FIELDS] = {
+		[STATUS_NAME] = e.name,       [STATUS_STATE] = e.state,
+		[STATUS_CAUSE] = e.reason,    [STATUS_SINCE] = clock_text(e.since_ms, since),
+		[STATUS_SILENT_MS] = silent,  [STATUS_NUMBER] = number,
+		[STATUS_ADDRESS] = e.address, [STATUS_CONDITION] = e.condition,
+		[STATUS_BLAME] = e.blame,
+	};
+
+	silent[num_put(silent_ms(w, &e), silent)] = '\0';
+	number[num_put(e.number, number)] = '\0';
+	for (size_t i = 0; i < STATUS_FIELDS; i++) {
+		out_add(w->out, span_str(fields[i]));
+		out_char(w->out, i + 1 < STATUS_FIELDS ? '\t' : '\n');
+	}
+}
+
+void states_write(const struct states *s, struct out *out)
+{
+	struct writing w = { .states = s, .out = out, .now_us = clock_now_us() };
+
+	subjects_each(s->subjects, write_state, &w);
+}

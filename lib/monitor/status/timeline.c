@@ -1,0 +1,113 @@
+/*
+ * Most senders never change, so a row has only the room that it needs.
+ */
+#include "monitor/status/timeline.h"
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "collections/key_table.h"
+#include "monitor/event/subjects.h"
+
+#include "base/banned.h"
+
+struct row_of_changes {
+	struct timeline_change *all;
+	uint8_t count, cap;
+	char key[]; /* see subject_key */
+};
+
+struct timeline {
+	struct arena memory; /* of rows */
+	struct key_table keys;
+	struct row_of_changes **rows;
+	size_t cap;
+};
+
+static struct span key_of(const void *rows, size_t place)
+{
+	return span_str(((struct row_of_changes *const *)rows)[place]->key);
+}
+
+/* NULL: there is none. */
+static struct row_of_changes *find(const struct timeline *t, struct span key)
+{
+	size_t place = key_table_find(&t->keys, key_of, t->rows, key);
+
+	return place == KEY_TABLE_NONE ? NULL : t->rows[place];
+}
+
+static struct row_of_changes *row_for(struct timeline *t, const struct event *e)
+{
+	char text[HEARTBEAT_NAME_BYTES + 1];
+	struct span key = subject_key(span_str(e->name), e->is_job, text);
+	struct row_of_changes *row = find(t, key);
+	size_t count = t->keys.count;
+
+	if (row != NULL)
+		return row;
+	(void)key_table_add(&t->keys, key_of, t->rows, key); /* it was not there */
+	row = arena_zalloc(&t->memory, 1, sizeof(*row) + key.len + 1);
+	memcpy(row->key, key.data, key.len);
+	t->rows = mem_room(t->rows, count, &t->cap, sizeof(t->rows[0]));
+	t->rows[count] = row;
+	return row;
+}
+
+/* The last one before the hour says how it began. */
+static void forget_old(struct row_of_changes *r, uint64_t now_ms)
+{
+	size_t old = 0;
+
+	while (old + 1 < r->count && r->all[old + 1].time_ms + TIMELINE_MS <= now_ms)
+		old++;
+	if (old == 0 && r->count == TIMELINE_MAX)
+		old = 1;
+	r->count = (uint8_t)(r->count - old);
+	if (old > 0)
+		memmove(r->all, r->all + old, r->count * sizeof(r->all[0]));
+}
+
+void timeline_add(struct timeline *t, const struct event *e)
+{
+	struct row_of_changes *r = row_for(t, e);
+	struct timeline_change change = { .time_ms = e->time_ms,
+					  .state = (uint8_t)subject_event_state(e),
+					  .is_maintained = e->maintenance_until_ms > e->time_ms };
+
+	if (r->count > 0 && r->all[r->count - 1].state == change.state &&
+	    r->all[r->count - 1].is_maintained == change.is_maintained)
+		return;
+	forget_old(r, e->time_ms);
+	if (r->count == r->cap) {
+		r->cap = r->cap == 0 ? 1 : (uint8_t)(2 * r->cap);
+		r->all = mem_resize(r->all, r->cap, sizeof(r->all[0]));
+	}
+	r->all[r->count++] = change;
+}
+
+const struct timeline_change *timeline_of(const struct timeline *t, struct span name, bool is_job,
+					  size_t *count_out)
+{
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	const struct row_of_changes *row = find(t, subject_key(name, is_job, key));
+
+	*count_out = row == NULL ? 0 : row->count;
+	return row == NULL ? NULL : row->all;
+}
+
+struct timeline *timeline_new(void)
+{
+	return mem_zalloc(1, sizeof(struct timeline));
+}
+
+void timeline_free(struct timeline *t)
+{
+	if (t == NULL)
+		return;
+	for (size_t i = 0; i < t->keys.count; i++)
+		mem_free(t->rows[i]->all);
+	mem_free(t->rows);
+	arena_release(&t->memory);
+	key_table_release(&t->keys);
+	mem_free(t);
+}

@@ -1,0 +1,120 @@
+/*
+ * Pages are made when they are asked for: that is seldom, and each shows the present.
+ */
+#include "monitor/status/web.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "monitor/status/metrics.h"
+#include "monitor/status/page.h"
+#include "net/http/http_server.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+/* A browser neither loads anything for the page nor runs anything in it. */
+static const char page_headers[] =
+	"Content-Security-Policy: default-src 'none'; style-src 'unsafe-inline'; img-src data:; "
+	"frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n"
+	"Referrer-Policy: no-referrer\r\n";
+
+struct web {
+	struct web_config config;
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct http_server *server;
+	struct timeline *timeline;
+	struct metrics metrics;
+};
+
+/* Half of an answer would be taken for all of it. */
+static void reply(struct http_request *request, const char *type, struct buf *body)
+{
+	if (buf_error(body) < 0)
+		http_reply(request, 500, "text/plain", SPAN_LITERAL("too many senders for this\n"));
+	else
+		http_reply_buf(request, 200, type, body);
+	buf_release(body);
+}
+
+static void reply_page(const struct web *w, struct http_request *request)
+{
+	struct page page = { .name = w->name,
+			     .subjects = w->config.subjects,
+			     .timeline = w->timeline,
+			     .now_ms = clock_wall_ms() };
+	struct buf body = BUF_INIT(PAGE_BYTES_MAX);
+
+	page_write(&page, &body);
+	request->headers = page_headers;
+	reply(request, "text/html; charset=utf-8", &body);
+}
+
+static void reply_metrics(const struct web *w, struct http_request *request)
+{
+	struct buf body = BUF_INIT(PAGE_BYTES_MAX);
+
+	metrics_write(&w->metrics, w->config.subjects, reactions_left(*w->config.reactions), &body);
+	reply(request, "text/plain; version=0.0.4; charset=utf-8", &body);
+}
+
+static void on_request(void *arg, struct http_request *request)
+{
+	const struct web *w = arg;
+
+	if (!span_equal(request->method, SPAN_LITERAL("GET")))
+		http_reply(request, 405, "text/plain", SPAN_LITERAL("only GET\n"));
+	else if (span_equal(request->path, SPAN_LITERAL("/")))
+		reply_page(w, request);
+	else if (span_equal(request->path, SPAN_LITERAL("/metrics")))
+		reply_metrics(w, request);
+	else
+		http_reply(request, 404, "text/plain", SPAN_LITERAL("there are / and /metrics\n"));
+}
+
+static void on_event(void *arg, struct event *e)
+{
+	struct web *w = arg;
+
+	metrics_add(&w->metrics, e);
+	web_restore(w, e);
+}
+
+void web_restore(struct web *w, const struct event *e)
+{
+	if (subject_is_event(e))
+		timeline_add(w->timeline, e);
+}
+
+int web_listen(struct web *w, const char *address, const char *name, struct err *err)
+{
+	struct address_list list = { .count = 0 }, bound;
+	int r = address_resolve(span_str(address), &list, err);
+
+	(void)snprintf(w->name, sizeof(w->name), "%s", name);
+
+	if (r == 0)
+		r = http_server_listen(w->server, &list, &bound, err);
+	return r < 0 ? err_wrap(err, r, "--metrics %s", address) : 0;
+}
+
+struct web *web_new(const struct web_config *config)
+{
+	struct web *w = mem_zalloc(1, sizeof(*w));
+
+	w->config = *config;
+	w->timeline = timeline_new();
+	w->server = http_server_new(&(struct http_server_config){
+		.loop = config->loop, .handler = on_request, .arg = w, .connections_max = 64 });
+	events_subscribe(config->events, on_event, w);
+	return w;
+}
+
+void web_free(struct web *w)
+{
+	if (w == NULL)
+		return;
+	http_server_free(w->server);
+	timeline_free(w->timeline);
+	mem_free(w);
+}

@@ -1,0 +1,51 @@
+/*
+ * The head of a frame says how long it is. Frames are so few and short that they always fit into
+ * the buffer of a socket.
+ */
+#include "monitor/stream.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "net/socket.h"
+
+#include "base/banned.h"
+
+void stream_release(struct stream *s)
+{
+	mem_free(s->bytes);
+	s->bytes = NULL;
+	s->size = 0;
+}
+
+int stream_read(struct stream *s, struct span *frame_out)
+{
+	for (;;) {
+		size_t wanted = s->size < HEARTBEAT_HEAD_BYTES
+					? HEARTBEAT_HEAD_BYTES
+					: heartbeat_size(span_of(s->bytes, s->size));
+		int64_t n;
+
+		if (wanted == 0)
+			return -EBADMSG;
+		if (s->size == wanted) {
+			s->size = 0;
+			*frame_out = span_of(s->bytes, wanted);
+			return 1;
+		}
+		s->bytes = mem_resize(s->bytes, wanted, 1); /* few are as long as they may be */
+		n = socket_read(s->fd, s->bytes + s->size, wanted - s->size);
+		if (n <= 0 && s->size == 0)
+			stream_release(s);
+		if (n <= 0)
+			return (int)n;
+		s->size += (uint32_t)n;
+	}
+}
+
+bool stream_write(const struct stream *s, struct span frame)
+{
+	struct iovec part = { .iov_base = (void *)(uintptr_t)frame.data, .iov_len = frame.len };
+
+	return socket_write(s->fd, &part, 1) == (int64_t)frame.len;
+}

@@ -1,0 +1,40 @@
+/*
+ * The functions of libcurl that net/http/http_curl and net/http/download use. They are loaded when
+ * the first request wants them: most calls need none.
+ */
+#ifndef NET_HTTP_CURL_LIBRARY_H
+#define NET_HTTP_CURL_LIBRARY_H
+
+#define CURL_DISABLE_TYPECHECK
+#include <curl/curl.h>
+
+#include "os/dynlib.h"
+
+/* An X-macro, so that none can be forgotten. */
+#define CURL_FUNCTIONS(X) \
+	X(curl_global_init) \
+	X(curl_easy_init) \
+	X(curl_easy_cleanup) \
+	X(curl_easy_setopt) \
+	X(curl_easy_getinfo) \
+	X(curl_easy_perform) \
+	X(curl_easy_strerror) \
+	X(curl_slist_append) \
+	X(curl_slist_free_all) \
+	X(curl_multi_init) \
+	X(curl_multi_cleanup) \
+	X(curl_multi_setopt) \
+	X(curl_multi_add_handle) \
+	X(curl_multi_remove_handle) \
+	X(curl_multi_assign) \
+	X(curl_multi_socket_action) \
+	X(curl_multi_info_read)
+
+struct curl_library {
+	CURL_FUNCTIONS(LIBRARY_MEMBER)
+};
+
+/* On any thread; NULL, with a reason, where it is not installed or cannot start. */
+const struct curl_library *curl_library_load(struct err *err);
+
+#endif

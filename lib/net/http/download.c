@@ -1,0 +1,313 @@
+/*
+ * A thread for each transfer writes into a pipe. What broke off is continued only with If-Range
+ * (RFC 9110, 13.1.5): a file that was replaced meanwhile must not be joined from two halves.
+ */
+#include "net/http/download.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/version.h"
+#include "net/http/curl_library.h"
+#include "os/clock.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ATTEMPTS = 6, /* in vain, one after the other */
+	PAUSE_MS = 100, /* before the second one; each next one is twice as long */
+	REDIRECTS = 10,
+	CONNECT_MS = 30000,
+	SILENCE_S = 60 /* a transfer without a byte for so long has broken off */
+};
+
+struct download {
+	const struct curl_library *curl;
+	char *url;
+	uint64_t size_max, size; /* size: bytes that came */
+	bool is_resumed; /* this request is for the rest */
+	pthread_t thread;
+	int ends[2]; /* of the pipe: the reader's, ours */
+	CURL *easy;
+	struct buf version; /* the ETag or the date of the file; empty: the server names none */
+	bool is_left; /* nobody reads any more */
+	int error; /* the result */
+	struct err err;
+	char reason[CURL_ERROR_SIZE];
+};
+
+bool download_is_url(const char *text)
+{
+	return strncasecmp(text, "http://", 7) == 0 || strncasecmp(text, "https://", 8) == 0;
+}
+
+char *download_url(const char *folder, struct span name)
+{
+	struct buf b = BUF_INIT(LIMIT_RECORD_BYTES);
+
+	buf_add_str(&b, folder);
+	if (b.size > 0 && b.data[b.size - 1] != '/')
+		buf_add_char(&b, '/');
+	for (size_t i = 0; i < name.len; i++) {
+		char c = name.data[i];
+
+		if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+		    (c != '\0' && strchr("-._~/", c) != NULL))
+			buf_add_char(&b, c);
+		else
+			buf_addf(&b, "%%%02X", (unsigned)(uint8_t)c);
+	}
+	return buf_detach(&b, NULL);
+}
+
+/* --- On the thread. */
+
+static size_t on_header(char *data, size_t size, size_t count, void *arg)
+{
+	struct download *d = arg;
+	struct span line = span_of(data, size * count), name;
+
+	if (d->size > 0)
+		return line.len; /* it has been asked for this version */
+	if (span_starts(line, SPAN_LITERAL("HTTP/")))
+		buf_reset(&d->version); /* of another answer, behind a redirect */
+	name = span_of(line.data, span_find(line, ':'));
+	/* A weak tag does not promise the same bytes; a date is better than none. */
+	if ((name.len == 4 && strncasecmp(name.data, "ETag", 4) == 0) ||
+	    (name.len == 13 && strncasecmp(name.data, "Last-Modified", 13) == 0 &&
+	     d->version.size == 0)) {
+		struct span value = span_from(line, name.len + 1);
+
+		while (value.len > 0 && strchr("\r\n", value.data[value.len - 1]) != NULL)
+			value.len--;
+		value = span_trim(value);
+		if (span_starts(value, SPAN_LITERAL("W/")))
+			return line.len;
+		buf_reset(&d->version);
+		buf_add(&d->version, value);
+	}
+	return line.len;
+}
+
+/* For libcurl every status below 400 is a success: also a part of a file, or a list of files. */
+static bool is_the_file(struct download *d)
+{
+	long status = 0;
+
+	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	if (status == 200 || status == 203 || (d->is_resumed && (status == 206 || status == 416)))
+		return true;
+	d->error = err_set(&d->err, -EIO, "the server answers with status %ld, not with the file",
+			   status);
+	return false;
+}
+
+static size_t on_piece(char *data, size_t size, size_t count, void *arg)
+{
+	struct download *d = arg;
+	struct span piece = span_of(data, size * count);
+	char limit[NUM_TEXT_BYTES];
+
+	if (!is_the_file(d))
+		return 0;
+	if (piece.len > d->size_max - d->size)
+		d->error = err_set(&d->err, -EFBIG, "larger than %s",
+				   num_size_text(d->size_max, limit));
+	else if (fd_write(d->ends[1], piece) < 0)
+		d->is_left = true;
+	else
+		d->size += piece.len;
+	return d->error < 0 || d->is_left ? 0 : piece.len;
+}
+
+/* One request, from where the last one ended. */
+static CURLcode ask(struct download *d)
+{
+	bool is_secure = strncasecmp(d->url, "https:", 6) == 0;
+	struct curl_slist *headers = NULL;
+	CURLcode code;
+
+	d->is_resumed = d->size > 0;
+	if (d->is_resumed) {
+		struct buf line = BUF_INIT(LIMIT_ERR_BYTES);
+
+		buf_add_str(&line, "If-Range: ");
+		buf_add(&line, buf_span(&d->version));
+		headers = d->curl->curl_slist_append(NULL, line.data);
+		buf_release(&line);
+	}
+	d->reason[0] = '\0';
+	d->curl->curl_easy_setopt(d->easy, CURLOPT_URL, d->url);
+	d->curl->curl_easy_setopt(d->easy, CURLOPT_HTTPHEADER, headers);
+	d->curl->curl_easy_setopt(d->easy, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)d->size);
+	/* Older versions do not know this option, and would go anywhere. */
+	code = d->curl->curl_easy_setopt(d->easy, CURLOPT_REDIR_PROTOCOLS_STR,
+					 is_secure ? "https" : "http,https");
+	if (code == CURLE_OK)
+		code = d->curl->curl_easy_perform(d->easy);
+	d->curl->curl_slist_free_all(headers);
+	return code;
+}
+
+static void set_options(struct download *d)
+{
+	CURL *easy = d->easy;
+
+	d->curl->curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+	d->curl->curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 1L);
+	d->curl->curl_easy_setopt(easy, CURLOPT_MAXREDIRS, (long)REDIRECTS);
+	d->curl->curl_easy_setopt(easy, CURLOPT_FAILONERROR, 1L);
+	d->curl->curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+	d->curl->curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+	d->curl->curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	d->curl->curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
+	d->curl->curl_easy_setopt(easy, CURLOPT_USERAGENT, "holdfast/" HOLDFAST_VERSION);
+	d->curl->curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, d->reason);
+	d->curl->curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+	d->curl->curl_easy_setopt(easy, CURLOPT_HEADERDATA, d);
+	d->curl->curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_piece);
+	d->curl->curl_easy_setopt(easy, CURLOPT_WRITEDATA, d);
+}
+
+/* Whether another attempt may get further. */
+static bool is_passing(const struct download *d, CURLcode code)
+{
+	static const CURLcode broken[] = { CURLE_COULDNT_CONNECT,    CURLE_PARTIAL_FILE,
+					   CURLE_OPERATION_TIMEDOUT, CURLE_GOT_NOTHING,
+					   CURLE_SEND_ERROR,         CURLE_RECV_ERROR };
+	long status = 0;
+
+	if (d->size > 0 && d->version.size == 0)
+		return false; /* who knows whether it is still the same file */
+	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
+		if (code == broken[i])
+			return true;
+	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	return code == CURLE_HTTP_RETURNED_ERROR &&
+	       (status == 429 || status == 502 || status == 503 || status == 504);
+}
+
+static void judge(struct download *d, CURLcode code)
+{
+	long status = 0;
+
+	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	if (code == CURLE_RANGE_ERROR)
+		d->error = err_set(&d->err, -EAGAIN,
+				   "the transfer broke off, and the server cannot continue it, or "
+				   "the file has changed");
+	else if (code == CURLE_UNSUPPORTED_PROTOCOL)
+		d->error = err_set(&d->err, -EIO, "a redirect to another protocol is not followed");
+	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))
+		d->error = err_set(&d->err, -ENOENT, "no such file on the server");
+	else
+		d->error = err_set(&d->err, -EIO, "%s",
+				   d->reason[0] != '\0' ? d->reason
+							: d->curl->curl_easy_strerror(code));
+}
+
+static void *run(void *arg)
+{
+	struct download *d = arg;
+	CURLcode code = CURLE_OK;
+	unsigned vain = 0;
+
+	set_options(d);
+	do {
+		uint64_t before = d->size;
+
+		if (vain > 0)
+			clock_pause((uint64_t)PAUSE_MS << (vain - 1));
+		code = ask(d);
+		vain = d->size > before ? 1 : vain + 1;
+	} while (code != CURLE_OK && d->error == 0 && !d->is_left && vain < ATTEMPTS &&
+		 is_passing(d, code));
+	if (code != CURLE_OK && d->error == 0 && !d->is_left)
+		judge(d, code);
+	if (code == CURLE_OK)
+		(void)is_the_file(d); /* it may have had no bytes; the error says it */
+	(void)fd_close(d->ends[1]); /* a pipe */
+	return NULL;
+}
+
+/* --- For the reader. */
+
+/*
+ * A signal is for the thread that waits for it; and a pipe that nobody reads any more is no reason
+ * to die.
+ */
+static int start(struct download *d)
+{
+	sigset_t all, old;
+	int r;
+
+	(void)sigfillset(&all); /* these cannot fail */
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
+	r = pthread_create(&d->thread, NULL, run, d);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	return -r;
+}
+
+int download_open(struct download **out, const char *url, uint64_t size_max, struct err *err)
+{
+	const struct curl_library *curl = curl_library_load(err);
+	struct download *d;
+	int r;
+
+	if (curl == NULL)
+		return -ELIBACC;
+	d = mem_zalloc(1, sizeof(*d));
+	d->curl = curl;
+	d->url = mem_copy(url, strlen(url));
+	d->size_max = size_max;
+	buf_init(&d->version, LIMIT_ERR_BYTES / 2);
+	d->easy = d->curl->curl_easy_init();
+	if (d->easy == NULL)
+		r = -ENOMEM;
+	else
+		r = pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
+	if (r == 0) {
+		r = start(d);
+		if (r == 0) {
+			*out = d;
+			return 0;
+		}
+		(void)fd_close(d->ends[0]); /* nobody has written yet */
+		(void)fd_close(d->ends[1]);
+	}
+	d->curl->curl_easy_cleanup(d->easy);
+	mem_free(d->url);
+	mem_free(d);
+	return err_set_errno(err, r);
+}
+
+int download_fd(const struct download *d)
+{
+	return d->ends[0];
+}
+
+int download_close(struct download *d, struct err *err)
+{
+	int r;
+
+	if (d == NULL)
+		return 0;
+	(void)fd_close(d->ends[0]); /* the thread notices it */
+	(void)pthread_join(d->thread, NULL); /* it fails only for one that is none */
+	r = d->error < 0 ? err_set(err, d->error, "%s", d->err.text) : 0;
+	d->curl->curl_easy_cleanup(d->easy);
+	buf_release(&d->version);
+	mem_free(d->url);
+	mem_free(d);
+	return r;
+}

@@ -1,0 +1,413 @@
+/*
+ * A request mostly comes in one read: then it is parsed where it was read, in memory that all
+ * connections share, and only what is left over is kept. While an answer is on its way the
+ * connection is still read, because that is how a client that hangs up is noticed.
+ */
+#include "net/http/http_connection.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "net/limit.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	AHEAD_BYTES_MAX = 1 << 16, /* of requests that wait for the present one */
+	WRITE_BYTES_MAX = 1 << 20, /* in a turn, so that who takes much holds up nobody */
+	LEAST_BYTES_A_MS = 8 /* of a client that sends or takes more than fits into a moment */
+};
+
+void http_connection_hold(struct http_connection *c)
+{
+	c->owner->on_held(c, c->in.size, c->out.size - c->out_sent + c->request.kept_bytes);
+}
+
+static void watch(struct http_connection *c)
+{
+	bool is_waiting = c->state == HTTP_ASKED || c->state == HTTP_STREAMING ||
+			  (c->state == HTTP_READING && c->out.size > 0);
+	unsigned events = is_waiting && c->in.size >= AHEAD_BYTES_MAX ? LOOP_HANGUP : LOOP_READABLE;
+
+	http_connection_hold(c);
+	if (c->out.size > 0)
+		events |= LOOP_WRITABLE;
+	if (events == c->events)
+		return;
+	c->events = events;
+	loop_poll_set(c->poll, events);
+}
+
+void http_connection_close(struct http_connection *c)
+{
+	bool is_asked = c->state == HTTP_ASKED || c->state == HTTP_STREAMING;
+
+	if (c->state == HTTP_CLOSED)
+		return;
+	c->state = HTTP_CLOSED;
+	loop_poll_free(c->poll);
+	(void)fd_close(c->fd); /* nobody is left to tell */
+	c->owner->on_closed(c);
+	if (is_asked && c->request.on_gone != NULL)
+		c->request.on_gone(&c->request);
+}
+
+void http_connection_release(struct http_connection *c)
+{
+	assert(c->state == HTTP_CLOSED);
+	assert(!c->is_taking);
+	buf_release(&c->in);
+	buf_release(&c->out);
+	mem_free(c);
+}
+
+/* --- The pace of a client */
+
+static void start_pace(struct http_connection *c)
+{
+	c->due_ms = loop_now_ms(c->owner->loop) + c->owner->stall_ms;
+}
+
+/* Bytes buy time, at most as much as there was at first. */
+static void keep_pace(struct http_connection *c, uint64_t bytes)
+{
+	uint64_t last_ms = loop_now_ms(c->owner->loop) + c->owner->stall_ms;
+
+	c->due_ms += bytes / LEAST_BYTES_A_MS;
+	if (c->due_ms > last_ms)
+		c->due_ms = last_ms;
+}
+
+/* The first bytes wait for the client to take those that the kernel has. */
+static void start_stream_pace(struct http_connection *c)
+{
+	start_pace(c);
+	c->acked_bytes = c->written_bytes - socket_unacked_bytes(c->fd);
+}
+
+bool http_connection_is_held_up(const struct http_connection *c)
+{
+	return c->out.size > 0 || (c->state == HTTP_READING && c->in.size > 0);
+}
+
+bool http_connection_is_slow(struct http_connection *c)
+{
+	/* The kernel may have taken megabytes, and be writable again long after the client read. */
+	uint64_t taken =
+		c->out.size == 0 ? c->acked_bytes : c->written_bytes - socket_unacked_bytes(c->fd);
+
+	keep_pace(c, taken - c->acked_bytes);
+	c->acked_bytes = taken;
+	return loop_now_ms(c->owner->loop) > c->due_ms;
+}
+
+/* --- Out */
+
+/* All is said. The rest of the input is read and forgotten, or its reset would eat the answer. */
+static void linger(struct http_connection *c)
+{
+	c->state = HTTP_LINGERING;
+	if (c->out.size == 0)
+		socket_end(c->fd);
+}
+
+/* Keeps what the client did not take. */
+static void queue(struct http_connection *c, const struct iovec *parts, size_t count, size_t taken)
+{
+	if (c->out.size == 0)
+		start_stream_pace(c);
+	if (c->out_sent > c->out.size / 2) {
+		c->out.size -= c->out_sent;
+		memmove(c->out.data, c->out.data + c->out_sent, c->out.size);
+		c->out_sent = 0;
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct span part = span_of(parts[i].iov_base, parts[i].iov_len);
+		size_t skipped = taken < part.len ? taken : part.len;
+
+		taken -= skipped;
+		buf_add(&c->out, span_from(part, skipped));
+	}
+	assert(buf_error(&c->out) == 0); /* callers look at the room first */
+	watch(c);
+}
+
+static struct iovec next_part(char *data, size_t left)
+{
+	return (struct iovec){ data, left < WRITE_BYTES_MAX ? left : WRITE_BYTES_MAX };
+}
+
+/* How much the client took at once; a connection that is gone takes everything. */
+static size_t write_now(struct http_connection *c, const struct iovec *parts, size_t count)
+{
+	int64_t n;
+
+	if (c->is_broken)
+		return SIZE_MAX;
+	if (c->out.size > 0)
+		return 0;
+	n = socket_write(c->fd, parts, count);
+	if (n >= 0 || n == -EAGAIN) {
+		c->written_bytes += n < 0 ? 0 : (uint64_t)n;
+		return n < 0 ? 0 : (size_t)n;
+	}
+	c->is_broken = true;
+	c->owner->on_unfinished(c);
+	return SIZE_MAX;
+}
+
+void http_connection_write(struct http_connection *c, const struct iovec *parts, size_t count)
+{
+	size_t taken = write_now(c, parts, count), left = taken;
+
+	for (size_t i = 0; i < count; i++) {
+		if (parts[i].iov_len > left) {
+			queue(c, parts, count, taken);
+			break;
+		}
+		left -= parts[i].iov_len;
+	}
+}
+
+void http_connection_write_buf(struct http_connection *c, struct span head, struct buf *body)
+{
+	struct iovec parts[2] = { { (char *)(uintptr_t)head.data, head.len },
+				  next_part(body->data, body->size) };
+	size_t taken = write_now(c, parts, 2);
+
+	if (taken < head.len) { /* the kernel is full of answers before this one */
+		parts[1].iov_len = body->size;
+		queue(c, parts, 2, taken);
+	} else if (taken - head.len < body->size) {
+		buf_move(&c->out, body);
+		c->out_sent = taken - head.len;
+		start_stream_pace(c);
+		watch(c);
+	}
+}
+
+/* The client takes again. What it has taken of a large answer is given back at once. */
+static void flush(struct http_connection *c)
+{
+	struct iovec next = next_part(c->out.data + c->out_sent, c->out.size - c->out_sent);
+	int64_t n = socket_write(c->fd, &next, 1);
+
+	if (n == -EAGAIN)
+		return;
+	if (n < 0) {
+		http_connection_close(c);
+		return;
+	}
+	c->written_bytes += (uint64_t)n;
+	c->out_sent += (size_t)n;
+	if (c->out_sent < c->out.size) {
+		mem_forget(next.iov_base, (size_t)n);
+		http_connection_hold(c);
+		return;
+	}
+	buf_release(&c->out);
+	c->out_sent = 0;
+	if (c->state == HTTP_LINGERING)
+		socket_end(c->fd);
+	start_pace(c); /* of a request that was on its way meanwhile */
+	watch(c);
+	if (c->state == HTTP_STREAMING && c->request.on_drained != NULL)
+		c->request.on_drained(&c->request);
+	http_connection_resume(c);
+}
+
+void http_connection_answered(struct http_connection *c)
+{
+	c->owner->on_idle(c);
+	c->request.on_gone = NULL;
+	if (c->request.kept_bytes > 0) {
+		c->request.kept_bytes = 0;
+		http_connection_hold(c);
+	}
+	if (c->is_last) {
+		linger(c);
+		watch(c);
+		return;
+	}
+	c->state = HTTP_READING;
+	if (c->events != LOOP_READABLE)
+		watch(c);
+	if (!c->is_taking && c->in.size > 0)
+		c->owner->on_unfinished(c);
+}
+
+/* --- In */
+
+/* Bytes that make no sense, or are too many: an answer, and the end. */
+static void refuse(struct http_connection *c)
+{
+	c->owner->on_busy(c);
+	c->state = HTTP_ASKED;
+	c->is_last = true;
+	c->is_head = false;
+	c->origin = NULL;
+	c->request = (struct http_request){ .connection = c };
+	c->owner->on_request(c, SPAN_LITERAL(""));
+}
+
+static void hand_over(struct http_connection *c, const char *data)
+{
+	const struct http_parse *p = &c->parse;
+
+	c->request = (struct http_request){
+		.method = http_parse_span(data, p->method),
+		.path = http_parse_span(data, p->path),
+		.query = http_parse_span(data, p->query),
+		.authorization = http_parse_span(data, p->authorization),
+		.idempotency_key = http_parse_span(data, p->idempotency_key),
+		.body = http_parse_span(data, p->body),
+		.timeout_ms = p->timeout_ms,
+		.requires_leader = p->requires_leader,
+		.connection = c,
+	};
+	c->is_last = !p->is_kept || c->owner->is_draining;
+	c->is_bare = p->is_old;
+	c->is_head = p->is_head;
+	c->state = HTTP_ASKED;
+	c->is_used = true;
+	c->owner->on_busy(c);
+	c->owner->on_request(c, http_parse_span(data, p->origin));
+}
+
+static void say_continue(struct http_connection *c)
+{
+	static const char line[] = "HTTP/1.1 100 Continue\r\n\r\n";
+	struct iovec part = { (char *)(uintptr_t)line, sizeof(line) - 1 };
+
+	c->parse.wants_continue = false;
+	http_connection_write(c, &part, 1);
+}
+
+/* Hands over what is whole and returns how many bytes that was; *size may shrink. */
+static size_t parse_requests(struct http_connection *c, char *data, size_t *size)
+{
+	size_t used = 0, left;
+
+	c->is_taking = true;
+	while (c->state == HTTP_READING && !c->is_broken && c->out.size == 0 && used < *size) {
+		enum http_parse_result result;
+
+		left = *size - used;
+		result = http_parse(&c->parse, data + used, &left);
+		*size = result == HTTP_PARSE_MORE ? used + left : *size;
+		if (result == HTTP_PARSE_BAD)
+			refuse(c);
+		else if (result == HTTP_PARSE_MORE && c->parse.wants_continue)
+			say_continue(c);
+		if (result != HTTP_PARSE_DONE)
+			break;
+		left = c->parse.used;
+		hand_over(c, data + used);
+		used += left;
+		http_parse_start(&c->parse);
+	}
+	c->is_taking = false;
+	return used;
+}
+
+/* Its first bytes are here, and not all. */
+static void start_request(struct http_connection *c)
+{
+	if (c->state != HTTP_READING || c->out.size > 0)
+		return;
+	c->owner->on_idle(c);
+	start_pace(c);
+}
+
+void http_connection_resume(struct http_connection *c)
+{
+	size_t size = c->in.size, used;
+
+	if (c->is_broken)
+		http_connection_close(c);
+	if (c->state != HTTP_READING || size == 0)
+		return;
+	used = parse_requests(c, c->in.data, &size);
+	if (c->state == HTTP_CLOSED)
+		return;
+	if (c->state == HTTP_LINGERING || used == size) {
+		buf_release(&c->in);
+	} else {
+		memmove(c->in.data, c->in.data + used, size - used);
+		c->in.size = size - used;
+		if (used > 0)
+			start_request(c);
+	}
+	watch(c);
+}
+
+/* A read while nothing is kept. */
+static void parse_fresh(struct http_connection *c, char *data, size_t size)
+{
+	size_t used = parse_requests(c, data, &size);
+
+	if (c->state == HTTP_CLOSED || c->state == HTTP_LINGERING || used == size)
+		return;
+	buf_add(&c->in, span_of(data + used, size - used));
+	start_request(c);
+	watch(c);
+}
+
+static void read_more(struct http_connection *c)
+{
+	bool is_fresh = c->in.size == 0 || c->state == HTTP_LINGERING;
+	char *room = is_fresh ? c->owner->room : buf_room(&c->in, HTTP_READ_BYTES);
+	int64_t n;
+
+	assert(room != NULL); /* the parser stops before the cap of `in` */
+	n = socket_read(c->fd, room, HTTP_READ_BYTES);
+	if (n == -EAGAIN)
+		return;
+	if (n <= 0) {
+		http_connection_close(c);
+		return;
+	}
+	if (c->state == HTTP_LINGERING)
+		return;
+	if (c->state == HTTP_READING && c->out.size == 0)
+		keep_pace(c, (uint64_t)n);
+	if (is_fresh) {
+		parse_fresh(c, room, (size_t)n);
+		return;
+	}
+	buf_commit(&c->in, (size_t)n);
+	if (c->state == HTTP_READING)
+		http_connection_resume(c);
+	else
+		watch(c);
+}
+
+static void on_event(void *arg, unsigned events)
+{
+	struct http_connection *c = arg;
+
+	if (events & LOOP_WRITABLE && c->out.size > 0)
+		flush(c);
+	if (c->state == HTTP_CLOSED)
+		return;
+	if (events & LOOP_HANGUP)
+		http_connection_close(c);
+	else if (events & LOOP_READABLE)
+		read_more(c);
+}
+
+bool http_connection_open(struct http_connection *c, int fd)
+{
+	c->poll = loop_poll_new(c->owner->loop, fd, on_event, c);
+	if (c->poll == NULL)
+		return false;
+	c->fd = fd;
+	c->state = HTTP_READING;
+	buf_init(&c->in, LIMIT_HTTP_HEAD_BYTES + LIMIT_HTTP_BODY_BYTES + 4 * HTTP_READ_BYTES);
+	buf_init(&c->out, (size_t)LIMIT_HTTP_REPLY_BYTES + LIMIT_HTTP_QUEUE_BYTES);
+	http_parse_start(&c->parse);
+	watch(c);
+	return true;
+}

@@ -1,0 +1,308 @@
+/*
+ * libcurl's multi interface on the epoll descriptor of the client: the work of a turn grows with
+ * the sockets that are ready, not with those that are open.
+ *
+ * Whether a request may have reached the server is decided by the moment at which libcurl starts to
+ * send (its pre-request hook). The same hook stops what libcurl would do by itself: send a request
+ * a second time when a kept connection dies under it.
+ */
+#include "net/http/http_curl.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/epoll.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "net/http/curl_library.h"
+#include "net/limit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+struct request {
+	struct http_exchange x; /* the first member: one is the other */
+	struct http_curl *owner;
+	const struct curl_library *curl;
+	CURL *easy;
+	struct curl_slist *headers;
+	unsigned send_count;
+	char reason[CURL_ERROR_SIZE];
+};
+
+struct http_curl {
+	const struct curl_library *curl;
+	CURLM *multi;
+	struct http_exchange *active;
+	int epoll_fd;
+	uint64_t timer_ms; /* when libcurl wants to be called; UINT64_MAX: not by time */
+};
+
+/* --- What libcurl calls. */
+
+static int on_socket(CURL *easy, curl_socket_t fd, int what, void *arg, void *known)
+{
+	struct http_curl *c = arg;
+	struct epoll_event event = { .data = { .u64 = 2 * (uint64_t)fd + 1 } };
+	int r;
+
+	(void)easy;
+	if (what == CURL_POLL_REMOVE) {
+		/* The descriptor may be closed already, which took it out. */
+		(void)epoll_ctl(c->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+		return 0;
+	}
+	event.events =
+		(what & CURL_POLL_IN ? EPOLLIN : 0U) | (what & CURL_POLL_OUT ? EPOLLOUT : 0U);
+	r = epoll_ctl(c->epoll_fd, known != NULL ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd, &event);
+	if (known == NULL)
+		c->curl->curl_multi_assign(c->multi, fd, c);
+	return r;
+}
+
+static int on_timer(CURLM *multi, long after_ms, void *arg)
+{
+	struct http_curl *c = arg;
+
+	(void)multi;
+	c->timer_ms = after_ms < 0 ? UINT64_MAX : clock_now_ms() + (uint64_t)after_ms;
+	return 0;
+}
+
+static size_t on_piece(char *data, size_t size, size_t count, void *arg)
+{
+	struct request *r = arg;
+
+	return http_exchange_add(&r->x, span_of(data, size * count)) ? size * count : 0;
+}
+
+static int on_send(void *arg, char *to, char *from, int to_port, int from_port)
+{
+	struct request *r = arg;
+
+	(void)to, (void)from, (void)to_port, (void)from_port; /* any server will do */
+	if (r->send_count > 0 && !r->x.call.is_repeatable)
+		return CURL_PREREQFUNC_ABORT;
+	r->send_count++;
+	return CURL_PREREQFUNC_OK;
+}
+
+/* Commands that a tool runs have no business with its connections. */
+static int on_connect(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)arg;
+	(void)purpose;
+	return fcntl(fd, F_SETFD, FD_CLOEXEC) < 0 ? CURL_SOCKOPT_ERROR : CURL_SOCKOPT_OK;
+}
+
+/* --- Requests. */
+
+static void add_header(struct request *r, struct buf *line)
+{
+	assert(buf_error(line) == 0); /* users of the client know their limits */
+	r->headers = r->curl->curl_slist_append(r->headers, line->data);
+	buf_reset(line);
+}
+
+static void set_headers(struct request *r, const struct http_call *call)
+{
+	struct buf line = BUF_INIT(LIMIT_HTTP_HEAD_BYTES);
+	struct span rest = span_str(call->headers == NULL ? "" : call->headers), header;
+
+	r->headers = r->curl->curl_slist_append(NULL, "Content-Type: application/json");
+	/* Without this a large body would wait for the server's leave. */
+	r->headers = r->curl->curl_slist_append(r->headers, "Expect:");
+	if (call->authorization != NULL) {
+		buf_addf(&line, "Authorization: %s", call->authorization);
+		add_header(r, &line);
+	}
+	while (rest.len > 0 && span_cut(&rest, '\r', &header)) {
+		buf_add(&line, header);
+		add_header(r, &line);
+		rest = span_from(rest, 1); /* the newline */
+	}
+	buf_release(&line);
+	r->curl->curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers);
+}
+
+static void set_call(struct request *r, const struct http_call *call)
+{
+	CURL *easy = r->easy;
+
+	r->curl->curl_easy_setopt(easy, CURLOPT_URL, call->url);
+	r->curl->curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
+	r->curl->curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_timeout_ms);
+	/* The connection of a stream is lost with it: the kept ones are for others. */
+	r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)(call->on_body != NULL));
+	if (call->is_isolated) {
+		r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+		r->curl->curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+		r->curl->curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+		r->curl->curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+	}
+	set_headers(r, call);
+	if (call->body.data == NULL)
+		return;
+	r->curl->curl_easy_setopt(easy, CURLOPT_POST, 1L);
+	r->curl->curl_easy_setopt(easy, CURLOPT_POSTFIELDS, call->body.data);
+	r->curl->curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
+}
+
+static void set_options(struct request *r)
+{
+	CURL *easy = r->easy;
+
+	r->curl->curl_easy_setopt(easy, CURLOPT_PRIVATE, r);
+	r->curl->curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, r->reason);
+	r->curl->curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_piece);
+	r->curl->curl_easy_setopt(easy, CURLOPT_WRITEDATA, r);
+	r->curl->curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_send);
+	r->curl->curl_easy_setopt(easy, CURLOPT_PREREQDATA, r);
+	r->curl->curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_connect);
+	r->curl->curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+	/* An exit does not wait for a silent name server. */
+	r->curl->curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
+	r->curl->curl_easy_setopt(easy, CURLOPT_PROXY, "");
+	r->curl->curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	r->curl->curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+}
+
+struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call)
+{
+	struct request *r = mem_zalloc(1, sizeof(*r));
+	CURLMcode code;
+
+	assert(call->on_done != NULL);
+	r->owner = c;
+	r->curl = c->curl;
+	r->x.call = *call;
+	r->x.call.url = r->x.call.authorization = r->x.call.headers = NULL;
+	buf_init(&r->x.body, LIMIT_REPLY_BYTES);
+	r->easy = c->curl->curl_easy_init();
+	assert(r->easy != NULL); /* only without memory */
+	set_options(r);
+	set_call(r, call);
+	http_exchange_link(&r->x, &c->active);
+	code = c->curl->curl_multi_add_handle(c->multi, r->easy);
+	assert(code == CURLM_OK);
+	return &r->x;
+}
+
+/* Takes it out of libcurl's hands. */
+void http_curl_cancel(struct http_exchange *x)
+{
+	struct request *r = (struct request *)x;
+
+	http_exchange_unlink(x);
+	r->curl->curl_multi_remove_handle(r->owner->multi, r->easy);
+	r->curl->curl_easy_cleanup(r->easy);
+	r->curl->curl_slist_free_all(r->headers);
+	buf_release(&x->body);
+	mem_free(r);
+}
+
+/* --- The turn. */
+
+static void finish(struct request *r, CURLcode result)
+{
+	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
+	long status = 0;
+
+	r->curl->curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
+	answer.status = (unsigned)status;
+	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;
+	if (result != CURLE_OK) {
+		answer.outcome = r->send_count == 0 ? HTTP_NOT_SENT : HTTP_UNKNOWN;
+		answer.reason =
+			r->reason[0] != '\0' ? r->reason : r->curl->curl_easy_strerror(result);
+		if (buf_error(&r->x.body) < 0)
+			answer.reason = "the answer is too large";
+		else if (result == CURLE_ABORTED_BY_CALLBACK)
+			answer.reason = "the connection ended before an answer came";
+		else if (result == CURLE_UNSUPPORTED_PROTOCOL)
+			answer.reason = "what answers there speaks no HTTP";
+	}
+	r->x.call.on_done(r->x.call.arg, &answer);
+	http_curl_cancel(&r->x);
+}
+
+void http_curl_event(struct http_curl *c, int fd, uint32_t events)
+{
+	int mask = (events & EPOLLIN ? CURL_CSELECT_IN : 0) |
+		   (events & EPOLLOUT ? CURL_CSELECT_OUT : 0) |
+		   (events & (EPOLLERR | EPOLLHUP) ? CURL_CSELECT_ERR : 0);
+	int running;
+
+	c->curl->curl_multi_socket_action(c->multi, fd, mask, &running);
+}
+
+void http_curl_report(struct http_curl *c)
+{
+	const CURLMsg *message;
+	int left;
+
+	if (c->timer_ms <= clock_now_ms()) {
+		c->timer_ms = UINT64_MAX;
+		c->curl->curl_multi_socket_action(c->multi, CURL_SOCKET_TIMEOUT, 0, &left);
+	}
+	while ((message = c->curl->curl_multi_info_read(c->multi, &left)) != NULL) {
+		struct request *r;
+
+		if (message->msg != CURLMSG_DONE)
+			continue;
+		c->curl->curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &r);
+		finish(r, message->data.result);
+	}
+}
+
+uint64_t http_curl_due_ms(const struct http_curl *c)
+{
+	return c->timer_ms;
+}
+
+/* It has a pair of sockets to be woken by, which get the two lowest numbers that are free. */
+static CURLM *open_multi(const struct curl_library *curl, int any_fd)
+{
+	int pair[] = { fcntl(any_fd, F_DUPFD_CLOEXEC, 0), fcntl(any_fd, F_DUPFD_CLOEXEC, 0) };
+	CURLM *multi;
+
+	(void)fd_close(pair[0]); /* they were never used */
+	(void)fd_close(pair[1]);
+	multi = curl->curl_multi_init();
+	for (size_t i = 0; i < 2; i++)
+		(void)fcntl(pair[i], F_SETFD, FD_CLOEXEC); /* a libcurl without has none */
+	return multi;
+}
+
+struct http_curl *http_curl_new(int epoll_fd)
+{
+	const struct curl_library *curl = curl_library_load(NULL);
+	struct http_curl *c;
+
+	if (curl == NULL)
+		return NULL;
+	c = mem_zalloc(1, sizeof(*c));
+	c->curl = curl;
+	c->epoll_fd = epoll_fd;
+	c->timer_ms = UINT64_MAX;
+	c->multi = open_multi(curl, epoll_fd);
+	assert(c->multi != NULL); /* only without memory */
+	c->curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+	c->curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c);
+	c->curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timer);
+	c->curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERDATA, c);
+	return c;
+}
+
+void http_curl_free(struct http_curl *c)
+{
+	if (c == NULL)
+		return;
+	while (c->active != NULL)
+		http_curl_cancel(c->active);
+	c->curl->curl_multi_cleanup(c->multi);
+	mem_free(c);
+}

@@ -1,0 +1,43 @@
+/*
+ * What a request has under way, whichever way it goes. Private to net/http/http_client and its two
+ * ways, net/http/http_direct and net/http/http_curl.
+ */
+#ifndef NET_HTTP_HTTP_EXCHANGE_H
+#define NET_HTTP_HTTP_EXCHANGE_H
+
+#include "base/buf.h"
+#include "net/http/http_client.h"
+
+struct http_exchange {
+	struct http_exchange *next, **at; /* in a list: at is what points here */
+	struct http_call call; /* its texts were the caller's */
+	struct buf body; /* of the answer, where on_body does not take it */
+	bool is_direct;
+};
+
+static inline void http_exchange_link(struct http_exchange *x, struct http_exchange **list)
+{
+	x->next = *list;
+	x->at = list;
+	if (x->next != NULL)
+		x->next->at = &x->next;
+	*list = x;
+}
+
+static inline void http_exchange_unlink(struct http_exchange *x)
+{
+	if (x->next != NULL)
+		x->next->at = x->at;
+	*x->at = x->next;
+}
+
+/* A piece of the answer; false ends the exchange. */
+static inline bool http_exchange_add(struct http_exchange *x, struct span piece)
+{
+	if (x->call.on_body != NULL)
+		return x->call.on_body(x->call.arg, piece);
+	buf_add(&x->body, piece);
+	return buf_error(&x->body) == 0;
+}
+
+#endif

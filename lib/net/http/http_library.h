@@ -1,0 +1,74 @@
+/*
+ * The library behind net/http/http_parse and net/http/http_response: llhttp or, where the system
+ * has none, http-parser, which it replaces. Their callbacks are the same. Private to these two.
+ */
+#ifndef NET_HTTP_HTTP_LIBRARY_H
+#define NET_HTTP_HTTP_LIBRARY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/span.h"
+#include "net/http/http_parse.h"
+
+#ifdef HAVE_LLHTTP
+#include <llhttp.h>
+#define http_parser llhttp_t
+#define http_parser_settings llhttp_settings_t
+#define http_should_keep_alive llhttp_should_keep_alive
+#define http_method_str(method) llhttp_method_name((llhttp_method_t)(method))
+#else
+#include <http_parser.h>
+#endif
+
+static inline void http_library_start(http_parser *parser, bool is_response,
+				      const http_parser_settings *settings)
+{
+#ifdef HAVE_LLHTTP
+	llhttp_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST, settings);
+#else
+	(void)settings; /* given with the bytes */
+	http_parser_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST);
+#endif
+}
+
+/* What on_message_complete returns to leave the bytes behind the message alone. */
+static inline int http_library_pause(http_parser *parser)
+{
+#ifdef HAVE_LLHTTP
+	(void)parser; /* the value says it */
+	return HPE_PAUSED;
+#else
+	http_parser_pause(parser, 1);
+	return 0;
+#endif
+}
+
+/*
+ * Gives the parser bytes, none for the end of the connection, and cuts off those that it read.
+ * HTTP_PARSE_DONE where a callback made it pause.
+ */
+static inline enum http_parse_result http_library_run(http_parser *parser,
+						      const http_parser_settings *settings,
+						      struct span *bytes)
+{
+#ifdef HAVE_LLHTTP
+	llhttp_errno_t error = bytes->len == 0 ? llhttp_finish(parser)
+					       : llhttp_execute(parser, bytes->data, bytes->len);
+	size_t used = bytes->len;
+
+	(void)settings; /* given at the start */
+	if (error != HPE_OK && used > 0)
+		used = (size_t)(llhttp_get_error_pos(parser) - bytes->data);
+#else
+	size_t used = http_parser_execute(parser, settings, bytes->data, bytes->len);
+	enum http_errno error = HTTP_PARSER_ERRNO(parser);
+#endif
+
+	*bytes = span_from(*bytes, used);
+	if (error == HPE_PAUSED)
+		return HTTP_PARSE_DONE;
+	return error == HPE_OK ? HTTP_PARSE_MORE : HTTP_PARSE_BAD;
+}
+
+#endif

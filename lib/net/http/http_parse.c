@@ -1,0 +1,220 @@
+/*
+ * The library's parser behind places instead of pointers: a request that comes in
+ * one read is never copied, one that comes in pieces lies in the caller's buffer, which may move.
+ */
+#include "net/http/http_parse.h"
+
+#include "base/assert.h"
+#include "base/num.h"
+#include "net/http/http_library.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+static_assert(sizeof(http_parser) <= sizeof(((struct http_parse *)0)->parser), "it has room");
+
+static http_parser *parser_of(struct http_parse *p)
+{
+	return (http_parser *)(void *)p->parser;
+}
+
+/* Pieces of one thing lie behind each other: only frames of a chunked body come between. */
+static void extend(struct http_parse *p, struct http_part *part, const char *at, size_t size)
+{
+	uint32_t from = (uint32_t)(at - p->data);
+
+	if (part->size == 0)
+		part->from = from;
+	part->size = from + (uint32_t)size - part->from;
+}
+
+static int on_url(http_parser *parser, const char *at, size_t size)
+{
+	struct http_parse *p = parser->data;
+
+	extend(p, &p->url, at, size);
+	return 0;
+}
+
+static bool is_named(struct span name, const char *wanted)
+{
+	return name.len == strlen(wanted) && strncasecmp(name.data, wanted, name.len) == 0;
+}
+
+/* Digits and a unit: H M S m u n. What is no time is none. */
+static uint64_t read_timeout(struct span text)
+{
+	static const struct {
+		char unit;
+		uint64_t times, per;
+	} units[] = { { 'H', 3600000, 1 }, { 'M', 60000, 1 }, { 'S', 1000, 1 },
+		      { 'm', 1, 1 },       { 'u', 1, 1000 },  { 'n', 1, 1000000 } };
+	struct span digits = { .data = text.data, .len = text.len - (text.len > 0) };
+	uint64_t count;
+
+	/* Eight digits are all that gRPC allows, so no product is too large. */
+	if (num_parse(digits, 0, 99999999, &count) < 0)
+		return 0;
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+		if (text.data[text.len - 1] == units[i].unit)
+			return count * units[i].times / units[i].per + 1;
+	return 0;
+}
+
+/* A whole header: its name and value lie in the request. */
+static void end_header(struct http_parse *p)
+{
+	struct span name = http_parse_span(p->data, p->name);
+	struct span value = http_parse_span(p->data, p->value);
+
+	if (is_named(name, "authorization"))
+		p->authorization = p->value;
+	else if (is_named(name, "origin"))
+		p->origin = p->value;
+	else if (is_named(name, "idempotency-key"))
+		p->idempotency_key = p->value;
+	else if (is_named(name, "grpc-timeout"))
+		p->timeout_ms = read_timeout(value);
+	else if (is_named(name, "grpc-metadata-hasleader") || is_named(name, "hasleader"))
+		p->requires_leader = is_named(value, "true");
+	else if (is_named(name, "expect"))
+		p->wants_continue = is_named(value, "100-continue");
+	p->name = p->value = (struct http_part){ .size = 0 };
+	p->is_value = false;
+}
+
+static int on_name(http_parser *parser, const char *at, size_t size)
+{
+	struct http_parse *p = parser->data;
+
+	if (p->has_head)
+		return 0; /* a trailer: nobody asks for one */
+	if (p->is_value)
+		end_header(p);
+	extend(p, &p->name, at, size);
+	return 0;
+}
+
+static int on_value(http_parser *parser, const char *at, size_t size)
+{
+	struct http_parse *p = parser->data;
+
+	if (p->has_head)
+		return 0;
+	p->is_value = true;
+	extend(p, &p->value, at, size);
+	return 0;
+}
+
+/* The path of "/path?query", and of "http://host/path?query", which a proxy may be sent. */
+static void cut_url(struct http_parse *p)
+{
+	struct span url = http_parse_span(p->data, p->url), rest = url;
+	size_t at = 0, end;
+
+	if (url.len > 0 && url.data[0] != '/') {
+		while (at < url.len && !span_starts(span_from(url, at), SPAN_LITERAL("://")))
+			at++;
+		at = at == url.len ? 0 : at + 3;
+		at += at == 0 ? 0 : span_find(span_from(url, at), '/');
+	}
+	rest = span_from(url, at);
+	end = span_find(rest, '?');
+	p->path = (struct http_part){ p->url.from + (uint32_t)at, (uint32_t)end };
+	rest = span_from(rest, end + 1);
+	p->query = (struct http_part){ p->url.from + (uint32_t)(url.len - rest.len),
+				       (uint32_t)rest.len };
+}
+
+static int on_head(http_parser *parser)
+{
+	struct http_parse *p = parser->data;
+
+	if (p->is_value)
+		end_header(p);
+	cut_url(p);
+	p->has_head = true;
+	parser->upgrade = 0; /* to other protocols: not asked for any more, and not answered */
+	if (parser->method == HTTP_CONNECT)
+		p->status = 400;
+	if (parser->content_length != UINT64_MAX && parser->content_length > LIMIT_HTTP_BODY_BYTES)
+		p->status = 413;
+	return p->status == 0 ? 0 : -1;
+}
+
+static int on_body(http_parser *parser, const char *at, size_t size)
+{
+	struct http_parse *p = parser->data;
+	/* Where the parser is lies behind all that it has read: closing gaps is safe. */
+	char *data = (char *)(uintptr_t)p->data;
+
+	if (p->body.size == 0)
+		p->body.from = (uint32_t)(at - p->data);
+	if (size > LIMIT_HTTP_BODY_BYTES - p->body.size) {
+		p->status = 413;
+		return -1;
+	}
+	memmove(data + p->body.from + p->body.size, at, size);
+	p->body.size += (uint32_t)size;
+	return 0;
+}
+
+static int on_end(http_parser *parser)
+{
+	struct http_parse *p = parser->data;
+
+	p->is_kept = http_should_keep_alive(parser) != 0;
+	p->is_old = parser->http_major < 1 || (parser->http_major == 1 && parser->http_minor == 0);
+	p->is_head = parser->method == HTTP_HEAD;
+	return http_library_pause(parser); /* what follows is the next request */
+}
+
+static const http_parser_settings settings = { .on_url = on_url,
+					       .on_header_field = on_name,
+					       .on_header_value = on_value,
+					       .on_headers_complete = on_head,
+					       .on_body = on_body,
+					       .on_message_complete = on_end };
+
+void http_parse_start(struct http_parse *p)
+{
+	*p = (struct http_parse){ .used = 0 };
+	http_library_start(parser_of(p), false, &settings);
+}
+
+/* The method is the first word, whatever blank lines came before. */
+static void find_method(struct http_parse *p)
+{
+	while (p->data[p->method.from] == '\r' || p->data[p->method.from] == '\n')
+		p->method.from++;
+	p->method.size = (uint32_t)strlen(http_method_str(parser_of(p)->method));
+}
+
+enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size)
+{
+	struct span new_bytes = span_of(data + p->given, *size - p->given);
+	http_parser *parser = parser_of(p);
+	enum http_parse_result result;
+
+	if (new_bytes.len == 0)
+		return HTTP_PARSE_MORE; /* the parser would take it for the end of the connection */
+	parser->data = p;
+	p->data = data;
+	result = http_library_run(parser, &settings, &new_bytes);
+	p->used = *size - new_bytes.len;
+	if (result == HTTP_PARSE_DONE) {
+		find_method(p);
+		return HTTP_PARSE_DONE;
+	}
+	if (!p->has_head && p->used > LIMIT_HTTP_HEAD_BYTES)
+		p->status = 431;
+	if (result != HTTP_PARSE_MORE || p->status != 0) {
+		p->status = p->status == 0 ? 400 : p->status;
+		return HTTP_PARSE_BAD;
+	}
+	assert(new_bytes.len == 0);
+	if (p->body.size > 0)
+		*size = p->body.from + p->body.size;
+	p->given = *size;
+	return HTTP_PARSE_MORE;
+}

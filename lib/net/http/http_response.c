@@ -1,0 +1,70 @@
+/*
+ * The library's parser tells the body from its frames.
+ */
+#include "net/http/http_response.h"
+
+#include "base/assert.h"
+#include "net/http/http_library.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+static_assert(sizeof(http_parser) <= sizeof(((struct http_response *)0)->parser), "it has room");
+
+static http_parser *parser_of(struct http_response *r)
+{
+	return (http_parser *)(void *)r->parser;
+}
+
+static int on_head(http_parser *parser)
+{
+	struct http_response *r = parser->data;
+
+	if (parser->status_code == HTTP_STATUS_SWITCHING_PROTOCOLS)
+		return -1; /* nobody has asked for another one */
+	if (parser->status_code >= HTTP_STATUS_OK)
+		r->status = parser->status_code;
+	return 0;
+}
+
+static int on_body(http_parser *parser, const char *at, size_t size)
+{
+	struct http_response *r = parser->data;
+
+	return r->take(r->arg, span_of(at, size)) ? 0 : -1;
+}
+
+static int on_end(http_parser *parser)
+{
+	struct http_response *r = parser->data;
+
+	if (r->status == 0)
+		return 0; /* the answer is still to come */
+	r->is_kept = http_should_keep_alive(parser) != 0;
+	return http_library_pause(parser);
+}
+
+static const http_parser_settings settings = { .on_headers_complete = on_head,
+					       .on_body = on_body,
+					       .on_message_complete = on_end };
+
+void http_response_start(struct http_response *r)
+{
+	*r = (struct http_response){ .status = 0 };
+	http_library_start(parser_of(r), true, &settings);
+}
+
+enum http_parse_result http_response(struct http_response *r, struct span *bytes,
+				     http_response_fn *take, void *arg)
+{
+	size_t given = bytes->len;
+	enum http_parse_result result;
+
+	parser_of(r)->data = r;
+	r->take = take;
+	r->arg = arg;
+	result = http_library_run(parser_of(r), &settings, bytes);
+	if (r->status == 0)
+		r->head_size += given - bytes->len;
+	return r->head_size > LIMIT_HTTP_HEAD_BYTES ? HTTP_PARSE_BAD : result;
+}

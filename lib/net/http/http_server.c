@@ -1,0 +1,441 @@
+/*
+ * Listeners, the list of connections, and what handlers call. A connection that closes may still be
+ * in use further up the stack, so its memory goes at the end of the turn; at the same point those
+ * go on whose next request had already arrived when the one before was answered.
+ */
+#include "net/http/http_server.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "net/http/http_connection.h"
+#include "net/limit.h"
+#include "net/listener.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	SWEEP_MS = 1000,
+	IDLE_MS = 1000, /* behind an answer */
+	HEAD_BYTES_MAX = 4096
+};
+
+struct http_server {
+	struct http_owner owner;
+	struct http_server_config config;
+	struct listener *listener;
+	struct http_connection *alive, *closed; /* lists */
+	struct http_connection *oldest, *newest; /* at rest, or with a request that is not whole */
+	struct http_budget budget;
+	size_t alive_count;
+	bool has_waiting;
+	struct loop_timer *sweep, *later;
+};
+
+static struct http_server *server_of(const struct http_connection *c)
+{
+	return (struct http_server *)c->owner; /* its first member */
+}
+
+size_t http_server_connections(const struct http_server *server)
+{
+	return server->alive_count;
+}
+
+size_t http_server_waiting(const struct http_server *server)
+{
+	size_t count = 0;
+
+	for (const struct http_connection *c = server->alive; c != NULL; c = c->next)
+		count += c->state == HTTP_ASKED || c->out.size > 0;
+	return count;
+}
+
+/* The entry of the configuration that allows it, or NULL. */
+static const char *allowed_origin(const struct http_server *s, struct span origin)
+{
+	const struct opt_texts *origins = s->config.origins;
+
+	for (size_t i = 0; origins != NULL && i < origins->count; i++) {
+		const char *allowed = origins->items[i];
+
+		if (strcmp(allowed, "*") == 0 || span_equal(span_str(allowed), origin))
+			return allowed;
+	}
+	return NULL;
+}
+
+static void on_request(struct http_connection *c, struct span origin)
+{
+	const struct http_server_config *config = &server_of(c)->config;
+	unsigned status = c->parse.status;
+
+	c->origin = allowed_origin(server_of(c), origin);
+	c->request.is_anonymous = status != 0 || (origin.len > 0 && c->origin == NULL);
+	if (status == 413 && config->on_too_large != NULL)
+		config->on_too_large(config->arg, &c->request);
+	else if (status != 0)
+		http_reply(&c->request, status, "text/plain; charset=utf-8",
+			   status == 400 ? SPAN_LITERAL("malformed request\n")
+					 : SPAN_LITERAL("request is too large\n"));
+	else if (origin.len > 0 && c->origin == NULL)
+		http_reply(&c->request, 403, "text/plain; charset=utf-8",
+			   SPAN_LITERAL("pages of this origin may not ask: see --allow-origin\n"));
+	else
+		config->handler(config->arg, &c->request);
+}
+
+/* --- Who gives way */
+
+static void on_busy(struct http_connection *c)
+{
+	struct http_server *s = server_of(c);
+
+	if (!c->is_listed)
+		return;
+	*(c->older == NULL ? &s->oldest : &c->older->newer) = c->newer;
+	*(c->newer == NULL ? &s->newest : &c->newer->older) = c->older;
+	c->is_listed = false;
+}
+
+static void on_idle(struct http_connection *c)
+{
+	struct http_server *s = server_of(c);
+
+	on_busy(c);
+	c->since_ms = loop_now_ms(s->owner.loop);
+	c->older = s->newest;
+	c->newer = NULL;
+	*(c->older == NULL ? &s->oldest : &c->older->newer) = c;
+	s->newest = c;
+	c->is_listed = true;
+}
+
+/* Of those that hold something: who has the least time left, for its client is the slowest. */
+static struct http_connection *slowest(const struct http_server *s, enum http_held kind,
+				       const struct http_source *source)
+{
+	struct http_connection *found = NULL;
+
+	for (struct http_connection *c = s->alive; c != NULL; c = c->next)
+		if (c->held[kind] > 0 && (source == NULL || c->source == source) &&
+		    (found == NULL || c->due_ms <= found->due_ms))
+			found = c;
+	return found;
+}
+
+static void on_unfinished(struct http_connection *c)
+{
+	server_of(c)->has_waiting = true;
+	loop_timer_set(server_of(c)->later, loop_now_ms(c->owner->loop));
+}
+
+static void hold(struct http_connection *c, enum http_held kind, uint64_t bytes)
+{
+	struct http_server *s = server_of(c);
+	bool is_more = bytes > c->held[kind];
+
+	http_budget_hold(&s->budget, c->source, kind, &c->held[kind], bytes);
+	while (is_more &&
+	       (http_budget_is_over(&s->budget, kind) || http_source_is_over(c->source, kind))) {
+		bool is_of_one = http_source_is_over(c->source, kind);
+		struct http_connection *ends = slowest(s, kind, is_of_one ? c->source : NULL);
+
+		assert(ends != NULL); /* the sum is that of all connections */
+		http_budget_hold(&s->budget, ends->source, kind, &ends->held[kind], 0);
+		ends->is_broken = true;
+		on_unfinished(ends);
+	}
+}
+
+static void on_held(struct http_connection *c, uint64_t request_bytes, uint64_t answer_bytes)
+{
+	if (c->is_broken)
+		return;
+	if (request_bytes != c->held[HTTP_REQUESTS])
+		hold(c, HTTP_REQUESTS, request_bytes);
+	if (answer_bytes != c->held[HTTP_ANSWERS] && !c->is_broken)
+		hold(c, HTTP_ANSWERS, answer_bytes);
+}
+
+/* --- The list */
+
+static void on_closed(struct http_connection *c)
+{
+	struct http_server *s = server_of(c);
+
+	on_busy(c);
+	for (enum http_held kind = 0; kind < HTTP_HELD_KINDS; kind++)
+		http_budget_hold(&s->budget, c->source, kind, &c->held[kind], 0);
+	http_budget_leave(&s->budget, c->source);
+
+	*(c->previous == NULL ? &s->alive : &c->previous->next) = c->next;
+	if (c->next != NULL)
+		c->next->previous = c->previous;
+	s->alive_count--;
+	c->next = s->closed;
+	s->closed = c;
+	loop_timer_set(s->later, loop_now_ms(s->config.loop));
+}
+
+static void forget_peer(const struct http_server *s, void *peer)
+{
+	if (s->config.forget_peer != NULL)
+		s->config.forget_peer(peer);
+}
+
+static void release_closed(struct http_server *s)
+{
+	while (s->closed != NULL) {
+		struct http_connection *c = s->closed;
+
+		s->closed = c->next;
+		forget_peer(s, c->peer);
+		http_connection_release(c);
+	}
+}
+
+static void on_later(void *arg)
+{
+	struct http_server *s = arg;
+	struct http_connection *next;
+
+	if (s->has_waiting) {
+		s->has_waiting = false;
+		for (struct http_connection *c = s->alive; c != NULL; c = next) {
+			next = c->next;
+			http_connection_resume(c);
+		}
+	}
+	release_closed(s);
+}
+
+/* Handlers may take all the time they like. */
+static bool is_overdue(struct http_connection *c, uint64_t now_ms)
+{
+	const struct http_server_config *config = &server_of(c)->config;
+	uint64_t still_ms = now_ms - c->since_ms;
+
+	if (http_connection_is_held_up(c))
+		return http_connection_is_slow(c);
+	if (c->state == HTTP_LINGERING)
+		return still_ms > config->stall_ms;
+	return c->state == HTTP_READING && still_ms > config->idle_ms;
+}
+
+static void on_sweep(void *arg)
+{
+	struct http_server *s = arg;
+	uint64_t now_ms = loop_now_ms(s->config.loop);
+	struct http_connection *next;
+
+	for (struct http_connection *c = s->alive; c != NULL; c = next) {
+		next = c->next;
+		if (is_overdue(c, now_ms))
+			http_connection_close(c);
+	}
+	loop_timer_set(s->sweep, now_ms + SWEEP_MS);
+}
+
+/* --- Listening */
+
+/* One connection too many: it is told, and gone. */
+static void turn_away(int fd)
+{
+	static const char text[] = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
+				   "Content-Length: 0\r\n\r\n";
+	struct iovec part = { (char *)(uintptr_t)text, sizeof(text) - 1 };
+
+	(void)socket_write(fd, &part, 1); /* a courtesy */
+	(void)fd_close(fd);
+}
+
+/* One between two requests that follow each other is at work. */
+static bool is_idle(const struct http_connection *c)
+{
+	return !c->is_used || loop_now_ms(c->owner->loop) - c->since_ms >= IDLE_MS;
+}
+
+/*
+ * Return a connection without a complete request from the address with the most connections, if
+ * that address has more than newcomer. This keeps a few addresses from holding every connection by
+ * sending a request on each of them now and then.
+ */
+static struct http_connection *find_over_share(const struct http_server *s,
+					       const struct http_source *newcomer)
+{
+	uint32_t most = newcomer == NULL ? 1 : newcomer->connections;
+	struct http_connection *found = NULL;
+
+	for (struct http_connection *c = s->oldest; c != NULL; c = c->newer) {
+		if (c->source != NULL && c->source->connections > most) {
+			most = c->source->connections;
+			found = c;
+		}
+	}
+	return found;
+}
+
+/*
+ * Return the oldest connection whose latest request was anonymous, in any state. Shares per address
+ * do not stop a local user, a peer with many addresses, or one that reads no responses.
+ */
+static struct http_connection *find_anonymous(const struct http_server *s)
+{
+	struct http_connection *found = NULL;
+
+	for (struct http_connection *c = s->alive; c != NULL; c = c->next)
+		if (c->request.is_anonymous)
+			found = c;
+	return found;
+}
+
+static void report_full(const struct http_server *s, const struct http_connection *c,
+			bool is_evicted)
+{
+	if (s->config.on_full != NULL)
+		s->config.on_full(s->config.full_arg, c->from.size == 0 ? NULL : &c->from,
+				  is_evicted);
+}
+
+/*
+ * Who has been without a request for the longest time gives way to who comes, where there is no
+ * room for both, or where one address has taken its share. Who waits for a lock has a request.
+ */
+static bool make_room(struct http_server *s, const struct http_connection *newcomer)
+{
+	const struct http_source *source = newcomer->source;
+	bool is_of_one =
+		source != NULL && source->connections > (s->config.connections_max + 1) / 2;
+	struct http_connection *c = s->oldest;
+
+	if (s->alive_count < s->config.connections_max && !is_of_one)
+		return true;
+	while (c != NULL && (!is_idle(c) || (is_of_one && c->source != source)))
+		c = c->newer;
+	if (c == NULL && !is_of_one)
+		c = find_anonymous(s);
+	if (c == NULL && !is_of_one)
+		c = find_over_share(s, source);
+	report_full(s, c == NULL ? newcomer : c, c != NULL);
+	if (c != NULL)
+		http_connection_close(c);
+	return c != NULL;
+}
+
+void http_server_adopt(struct http_server *s, int fd, const struct address *from, void *peer)
+{
+	struct http_connection *c = mem_zalloc(1, sizeof(*c));
+
+	c->owner = &s->owner;
+	c->peer = peer;
+	c->source = from == NULL ? NULL : http_budget_enter(&s->budget, from);
+	if (from != NULL)
+		c->from = *from;
+	if (!make_room(s, c) || !http_connection_open(c, fd)) {
+		turn_away(fd);
+		http_budget_leave(&s->budget, c->source);
+		forget_peer(s, peer);
+		mem_free(c);
+		return;
+	}
+	c->next = s->alive;
+	if (s->alive != NULL)
+		s->alive->previous = c;
+	s->alive = c;
+	s->alive_count++;
+	on_idle(c);
+}
+
+static void on_connection(void *arg, int fd, const struct address *from)
+{
+	struct http_server *s = arg;
+
+	if (fd >= 0)
+		http_server_adopt(s, fd, from, NULL);
+	else if (s->config.on_trouble != NULL)
+		s->config.on_trouble(s->config.trouble_arg, fd);
+}
+
+int http_server_listen(struct http_server *server, const struct address_list *list,
+		       struct address_list *bound_out, struct err *err)
+{
+	return listener_add(server->listener, list, bound_out, err);
+}
+
+static void stop_listening(struct http_server *s)
+{
+	listener_free(s->listener);
+	s->listener = NULL;
+}
+
+void http_server_drain(struct http_server *server)
+{
+	struct http_connection *next;
+
+	server->owner.is_draining = true;
+	stop_listening(server);
+	for (struct http_connection *c = server->alive; c != NULL; c = next) {
+		next = c->next;
+		c->is_last = true;
+		if (c->state == HTTP_READING && c->in.size == 0 && c->out.size == 0)
+			http_connection_close(c);
+	}
+}
+
+/* Half of the descriptors that this process may have stay for others: the log ends without one. */
+uint32_t http_default_connections_max(void)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0 || files.rlim_cur / 2 > LIMIT_HTTP_CONNECTIONS)
+		return LIMIT_HTTP_CONNECTIONS;
+	return (uint32_t)files.rlim_cur / 2;
+}
+
+struct http_server *http_server_new(const struct http_server_config *config)
+{
+	struct http_server *s = mem_zalloc(1, sizeof(*s));
+
+	s->config = *config;
+	if (s->config.connections_max == 0)
+		s->config.connections_max = http_default_connections_max();
+	if (s->config.idle_ms == 0)
+		s->config.idle_ms = 3600 * 1000;
+	if (s->config.stall_ms == 0)
+		s->config.stall_ms = 30 * 1000;
+	s->owner.loop = config->loop;
+	s->owner.stall_ms = s->config.stall_ms;
+	buf_init(&s->owner.head, HEAD_BYTES_MAX);
+	s->owner.on_request = on_request;
+	s->owner.on_idle = on_idle;
+	s->owner.on_busy = on_busy;
+	s->owner.on_held = on_held;
+	s->owner.on_unfinished = on_unfinished;
+	s->owner.on_closed = on_closed;
+	s->listener = listener_new(config->loop, on_connection, s);
+	s->sweep = loop_timer_new(config->loop, on_sweep, s);
+	s->later = loop_timer_new(config->loop, on_later, s);
+	loop_timer_set(s->sweep, loop_now_ms(config->loop) + SWEEP_MS);
+	return s;
+}
+
+void http_server_free(struct http_server *server)
+{
+	if (server == NULL)
+		return;
+	stop_listening(server);
+	while (server->alive != NULL)
+		http_connection_close(server->alive);
+	release_closed(server);
+	loop_timer_free(server->sweep);
+	loop_timer_free(server->later);
+	buf_release(&server->owner.head);
+	mem_free(server);
+}

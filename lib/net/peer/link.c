@@ -1,0 +1,437 @@
+/*
+ * Both sides send their hello at once. When a side has the other's, it makes the keys of the
+ * session and sends READY, the first frame under them; a READY that can be read proves that the
+ * other side knows the key and is no recording. MET answers it, and BEGIN follows when the side
+ * takes part. A side that has both sent and read a BEGIN has a session; since each sends its own
+ * before all that its users say, nothing of a session is missed.
+ */
+#include "net/peer/link.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/wire.h"
+#include "net/limit.h"
+#include "net/socket.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	READ_BYTES = 1 << 18,
+	KEPT_BYTES_MAX = 1 << 20, /* a larger buffer goes when it is empty */
+	UNPROVEN_BYTES_MAX = 1024, /* of a frame that comes before the key is proven */
+	MOVING_MS = 20, /* between signs that a large frame is on its way */
+	ASK_MS = 500, /* between measurements of the round trip */
+	ASK_BYTES_MAX = 16 << 10 /* what waits in front of the question would be measured too */
+};
+
+void link_broke(struct link *l, const char *why)
+{
+	if (l->is_broken)
+		return;
+	l->is_broken = true;
+	if (why != NULL)
+		l->owner->on_trouble(l->owner->net, l->peer, why);
+	l->owner->on_broken(l->owner->net);
+}
+
+static void watch(struct link *l)
+{
+	bool waits_to_write = l->state == LINK_CONNECTING || l->is_stuck;
+
+	loop_poll_set(l->poll, LOOP_READABLE | (waits_to_write ? LOOP_WRITABLE : 0));
+}
+
+static void empty(struct buf *b)
+{
+	if (b->cap > KEPT_BYTES_MAX)
+		buf_release(b);
+	else
+		buf_reset(b);
+}
+
+/* --- Out */
+
+void link_send(struct link *l, uint8_t type, const struct span *parts, size_t count)
+{
+	if (l->is_broken || l->state == LINK_CLOSED)
+		return;
+	frame_write(&l->out_seal, &l->out, type, parts, count);
+	l->last_sent_ms = loop_now_ms(l->owner->config->loop);
+	if (buf_error(&l->out) < 0)
+		link_broke(l, "too much waits for this member: the session ends");
+}
+
+void link_flush(struct link *l)
+{
+	struct iovec rest;
+	int64_t n;
+
+	if (l->out.size == 0 || l->is_stuck || l->is_broken || l->state == LINK_CONNECTING)
+		return;
+	rest = (struct iovec){ l->out.data + l->out_sent, l->out.size - l->out_sent };
+	n = socket_write(l->fd, &rest, 1);
+	if (n < 0 && n != -EAGAIN) {
+		link_broke(l, NULL);
+		return;
+	}
+	l->out_sent += n < 0 ? 0 : (size_t)n;
+	if (l->out_sent == l->out.size) {
+		empty(&l->out);
+		l->out_sent = 0;
+		return;
+	}
+	/* What is sent goes when it is the larger part, so that moving costs little a byte. */
+	if (l->out_sent > l->out.size / 2) {
+		l->out.size -= l->out_sent;
+		memmove(l->out.data, l->out.data + l->out_sent, l->out.size);
+		l->out_sent = 0;
+	}
+	l->is_stuck = true;
+	watch(l);
+}
+
+/* --- In */
+
+static void send_hello(struct link *l)
+{
+	const struct peer_config *config = l->owner->config;
+	struct frame_hello hello = { .version = FRAME_VERSION,
+				     .cluster = config->cluster,
+				     .from = config->self,
+				     .to = l->peer,
+				     .has_key = config->key.len > 0,
+				     .boot = config->boot,
+				     .session = l->session,
+				     .incarnation = config->incarnation };
+	struct span part;
+
+	memcpy(hello.protocol, config->protocol, strlen(config->protocol));
+	l->hello_size = frame_hello_encode(&hello, l->hello);
+	part = span_of(l->hello, l->hello_size);
+	l->state = LINK_GREETING;
+	link_send(l, FRAME_HELLO, &part, 1);
+}
+
+/* From here on both sides seal with keys that only this session has. */
+static void make_keys(struct link *l, struct span their_hello)
+{
+	struct span ours = span_of(l->hello, l->hello_size), key = l->owner->config->key;
+	struct span dialer = l->is_dialer ? ours : their_hello;
+	struct span other = l->is_dialer ? their_hello : ours;
+
+	if (key.len == 0)
+		return;
+	frame_seal_key(&l->out_seal, key, dialer, other, l->is_dialer);
+	frame_seal_key(&l->in_seal, key, dialer, other, !l->is_dialer);
+}
+
+static void on_hello(struct link *l, const struct frame *frame)
+{
+	struct frame_hello hello;
+	const char *why;
+
+	if (frame->type != FRAME_HELLO || frame_hello_decode(&hello, frame->payload) < 0) {
+		link_broke(l, "is no member of a cluster, or speaks an unknown version");
+		return;
+	}
+	why = l->owner->judge(l, &hello);
+	if (why != NULL) {
+		link_broke(l, why);
+		return;
+	}
+	make_keys(l, frame->payload);
+	l->state = LINK_PROVING;
+	link_send(l, FRAME_READY, NULL, 0);
+}
+
+bool link_is_proven(const struct link *l)
+{
+	return l->owner->config->key.len > 0 || l->is_dialer;
+}
+
+/* Now that the key is proven, for else a stranger could end a member. */
+static bool is_same_member(struct link *l)
+{
+	const struct peer_config *config = l->owner->config;
+
+	if (config->on_hello == NULL || config->on_hello(config->arg, l->peer, l->incarnation))
+		return true;
+	l->owner->on_trouble(l->owner->net, l->peer,
+			     "lost its data folder: remove it and add it again");
+	link_send(l, FRAME_LOST, NULL, 0);
+	l->state = LINK_REFUSED;
+	return false;
+}
+
+/* --- Sessions, as users see them */
+
+static void report_session(struct link *l)
+{
+	const struct peer_config *config = l->owner->config;
+
+	if (!l->has_begun || !l->is_awaited || l->is_reported || l->is_broken)
+		return;
+	l->is_reported = true;
+	config->on_link(config->arg, l->peer, l->session, true);
+}
+
+void link_begin(struct link *l)
+{
+	link_send(l, FRAME_BEGIN, NULL, 0);
+	l->has_begun = true;
+	report_session(l);
+}
+
+void link_end(struct link *l)
+{
+	const struct peer_config *config = l->owner->config;
+
+	if (!l->is_reported)
+		return;
+	l->is_reported = false;
+	config->on_link(config->arg, l->peer, l->session, false);
+}
+
+/* The times are those of who asked, and opaque here. */
+static void on_ping(struct link *l, const struct frame *frame)
+{
+	uint64_t now_ms = loop_now_ms(l->owner->config->loop);
+	struct wire w = wire_reader(frame->payload);
+	uint64_t asked_ms = wire_u64(&w);
+
+	if (wire_done(&w) < 0)
+		return;
+	if (frame->type == FRAME_PING) {
+		link_send(l, FRAME_PONG, &frame->payload, 1);
+	} else if (asked_ms == l->asked_ms) {
+		round_trip_add(&l->trip, now_ms - asked_ms);
+		l->asked_ms = 0;
+	}
+}
+
+/* Users hear that the other side is alive while a slow link carries a large frame, either way. */
+static void report_moving(struct link *l)
+{
+	const struct peer_config *config = l->owner->config;
+
+	if (l->is_reported && config->on_moving != NULL)
+		config->on_moving(config->arg, l->peer, l->session);
+}
+
+static void on_session_frame(struct link *l, const struct frame *frame)
+{
+	const struct peer_config *config = l->owner->config;
+
+	if (frame->type == FRAME_PING || frame->type == FRAME_PONG)
+		on_ping(l, frame);
+	if (frame->type == FRAME_MOVING)
+		report_moving(l);
+	if (frame->type == FRAME_LOST) {
+		link_broke(l, NULL);
+		l->is_doubted = !link_is_proven(l);
+		if (config->on_lost != NULL && !l->is_doubted)
+			config->on_lost(config->arg, l->peer);
+	}
+	if (frame->type == FRAME_RECORDED && config->on_recorded != NULL)
+		config->on_recorded(config->arg, l->peer);
+	if (frame->type == FRAME_BEGIN) {
+		l->is_awaited = true;
+		report_session(l);
+	}
+	if (frame->type >= FRAME_OWN && l->is_reported)
+		config->on_frame(config->arg, l->peer, l->session, frame->type, frame->payload);
+}
+
+static void dispatch_frame(struct link *l, const struct frame *frame)
+{
+	switch (l->state) {
+	case LINK_CONNECTING:
+	case LINK_GREETING:
+		on_hello(l, frame);
+		break;
+	case LINK_PROVING:
+		if (frame->type != FRAME_READY) {
+			link_broke(l, "did not say that it is ready");
+			break;
+		}
+		if (!is_same_member(l))
+			break;
+		l->state = LINK_UP;
+		link_send(l, FRAME_RECORDED, NULL, 0);
+		l->owner->on_up(l);
+		break;
+	case LINK_UP:
+		on_session_frame(l, frame);
+		break;
+	case LINK_REFUSED:
+	case LINK_CLOSED:
+		break;
+	}
+}
+
+/* Whole frames in `in`, then what is left moves to the front. */
+static void read_frames(struct link *l)
+{
+	struct span rest = buf_span(&l->in);
+	struct frame frame;
+	enum frame_result result = FRAME_MORE;
+
+	while (!l->is_broken && l->state != LINK_CLOSED &&
+	       (result = frame_read(&l->in_seal, rest, &frame)) == FRAME_WHOLE) {
+		dispatch_frame(l, &frame);
+		rest = span_from(rest, frame.size);
+	}
+	if (l->is_broken || l->state == LINK_CLOSED)
+		return;
+	if (result == FRAME_BAD) {
+		link_broke(l, l->state == LINK_PROVING ? "has another key" : "sent a broken frame");
+		return;
+	}
+	if (rest.len == 0) {
+		empty(&l->in);
+		return;
+	}
+	if (l->state < LINK_UP && rest.len > UNPROVEN_BYTES_MAX) {
+		link_broke(l, "says too much before it has said who it is");
+		return;
+	}
+	memmove(l->in.data, rest.data, rest.len);
+	l->in.size = rest.len;
+}
+
+static void read_more(struct link *l)
+{
+	size_t size = l->state < LINK_UP ? UNPROVEN_BYTES_MAX : READ_BYTES;
+	char *room = buf_room(&l->in, size);
+	int64_t n;
+
+	assert(room != NULL); /* frames that do not fit are refused by their head */
+	n = socket_read(l->fd, room, size);
+	if (n == -EAGAIN)
+		return;
+	if (n <= 0) {
+		link_broke(l, NULL);
+		return;
+	}
+	l->heard_ms = loop_now_ms(l->owner->config->loop);
+	buf_commit(&l->in, (size_t)n);
+	read_frames(l);
+	if (l->state != LINK_UP || l->is_broken || l->in.size == 0 ||
+	    l->heard_ms - l->moved_ms < MOVING_MS)
+		return;
+	l->moved_ms = l->heard_ms;
+	link_send(l, FRAME_MOVING, NULL, 0);
+	report_moving(l);
+}
+
+static void on_event(void *arg, unsigned events)
+{
+	struct link *l = arg;
+
+	if (l->is_broken)
+		return;
+	if (l->state == LINK_CONNECTING) {
+		l->error = socket_error(l->fd);
+		if (l->error < 0) {
+			link_broke(l, NULL);
+			return;
+		}
+		send_hello(l);
+		watch(l);
+		return;
+	}
+	if (events & LOOP_WRITABLE && l->is_stuck) {
+		l->is_stuck = false;
+		watch(l);
+		link_flush(l);
+	}
+	if (events & (LOOP_READABLE | LOOP_HANGUP) && !l->is_broken)
+		read_more(l);
+}
+
+/* --- Time */
+
+static void ask(struct link *l, uint64_t now_ms)
+{
+	uint8_t bytes[sizeof(uint64_t)];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+	struct span part = span_of(bytes, sizeof(bytes));
+
+	wire_put_u64(&w, now_ms);
+	l->asked_ms = now_ms;
+	link_send(l, FRAME_PING, &part, 1);
+}
+
+void link_tick(struct link *l, uint64_t now_ms)
+{
+	uint64_t silence_ms = l->owner->config->silence_ms;
+
+	/* Who speaks slowly has no more time than who says nothing. */
+	if (l->state != LINK_UP && now_ms - l->begun_ms > silence_ms / 2) {
+		l->error = -ETIMEDOUT;
+		link_broke(l, l->is_dialer || l->state > LINK_UP
+				      ? NULL
+				      : "did not prove in time who it is");
+		return;
+	}
+	if (now_ms - l->heard_ms > silence_ms) {
+		l->error = -ETIMEDOUT;
+		link_broke(l, l->state == LINK_UP ? "has said nothing for some seconds" : NULL);
+		return;
+	}
+	if (l->state != LINK_UP)
+		return;
+	if (l->asked_ms == 0 && now_ms >= l->next_ask_ms &&
+	    l->out.size - l->out_sent + socket_unsent_bytes(l->fd) <= ASK_BYTES_MAX) {
+		l->next_ask_ms = now_ms + ASK_MS;
+		ask(l, now_ms);
+	} else if (now_ms - l->last_sent_ms > silence_ms / 5) {
+		link_send(l, FRAME_PING, NULL, 0);
+	}
+}
+
+/* --- Life */
+
+struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uint64_t session)
+{
+	struct link *l = mem_zalloc(1, sizeof(*l));
+
+	*l = (struct link){ .owner = owner, .fd = fd, .peer = peer, .session = session };
+	l->poll = loop_poll_new(l->owner->config->loop, fd, on_event, l);
+	if (l->poll == NULL) {
+		(void)fd_close(fd); /* nothing was sent */
+		mem_free(l);
+		return NULL;
+	}
+	l->begun_ms = l->heard_ms = l->last_sent_ms = loop_now_ms(l->owner->config->loop);
+	buf_init(&l->in, LIMIT_FRAME_BYTES + 2 * READ_BYTES);
+	buf_init(&l->out, LIMIT_PEER_QUEUE_BYTES);
+	l->is_dialer = peer != 0;
+	l->state = LINK_CONNECTING;
+	if (!l->is_dialer)
+		send_hello(l);
+	watch(l);
+	return l;
+}
+
+void link_close(struct link *l)
+{
+	if (l->state == LINK_CLOSED)
+		return;
+	l->state = LINK_CLOSED;
+	loop_poll_free(l->poll);
+	(void)fd_close(l->fd); /* the other side sees the end, whatever this says */
+}
+
+void link_free(struct link *l)
+{
+	link_close(l);
+	frame_seal_release(&l->in_seal);
+	frame_seal_release(&l->out_seal);
+	buf_release(&l->in);
+	buf_release(&l->out);
+	mem_free(l);
+}

@@ -1,0 +1,487 @@
+/*
+ * Which links there should be. A member is dialled by those with higher ids, so that two seldom
+ * dial each other; a link that comes up takes the place of an older one of the same member, which
+ * has been started again before its old connection was seen to end.
+ *
+ * Names are resolved in the thread pool at each attempt, because addresses move. All addresses of a
+ * name are tried before the next attempt; one at which somebody else answers counts as a failure.
+ */
+#include "net/peer/peer.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/splitmix.h"
+#include "net/dial.h"
+#include "net/listener.h"
+#include "net/lookup.h"
+#include "net/peer/link.h"
+#include "net/peer/pending_auth.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	TICK_MS = 100,
+	RETRY_FIRST_MS = 50,
+	RETRY_LAST_MS = 1000,
+	SILENCE_MS = 5000,
+	UNLINKED_MS = 2000, /* without a link, before the one with the lower id dials too */
+	UNLINKED_FIRST_MS = 200, /* the same, for one that waits to meet the others */
+	MISSED_MS = 3000, /* without a link, before a person hears why */
+	RESOLVING_MAX = 2, /* names at once: each may hold a thread for many seconds */
+	UNKNOWN_LOG_MS = 1000,
+	UNLISTED_MAX = 16 /* links of members that are not known here */
+};
+
+struct peer {
+	struct peer *next;
+	uint64_t id;
+	char *address; /* NULL: it is not listed, and forgotten with its link */
+	struct link *link; /* up; NULL: none */
+	bool is_dialling; /* resolving, connecting or greeting */
+	struct dial dial; /* its addresses */
+	bool is_troubled, is_missed; /* a person was told that it is refused, or does not answer */
+	uint64_t retry_ms, backoff_ms;
+	uint64_t unlinked_ms; /* since when there is no link */
+};
+
+struct peer_net {
+	struct peer_config config;
+	struct link_owner owner; /* of the links */
+	char *protocol, *key;
+	struct peer *peers;
+	struct link *links; /* all, strangers too */
+	struct loop_timer *tick, *later;
+	struct listener *listener;
+	uint64_t last_session;
+	uint64_t draws; /* of the retries */
+	uint64_t unknown_log_ms; /* when the next one may be told of */
+	size_t resolving;
+	bool is_over; /* freed, but for the names that are being resolved */
+};
+
+static struct peer *find(const struct peer_net *net, uint64_t id)
+{
+	struct peer *p = net->peers;
+
+	while (p != NULL && p->id != id)
+		p = p->next;
+	return p;
+}
+
+static void trouble(struct peer_net *net, uint64_t id, const char *what)
+{
+	struct peer *p = find(net, id);
+	uint64_t now_ms = loop_now_ms(net->config.loop);
+
+	if (net->config.on_trouble == NULL || (p != NULL && p->is_troubled))
+		return;
+	/* Strangers cannot fill the log. */
+	if (p == NULL && now_ms < net->unknown_log_ms)
+		return;
+	if (p != NULL)
+		p->is_troubled = true;
+	else
+		net->unknown_log_ms = now_ms + UNKNOWN_LOG_MS;
+	net->config.on_trouble(net->config.arg, id, what);
+}
+
+/* --- Links come and go */
+
+static void on_broken(struct peer_net *net)
+{
+	loop_timer_set(net->later, loop_now_ms(net->config.loop));
+}
+
+static bool has_room_for_unlisted(const struct peer_net *net)
+{
+	size_t unlisted = 0;
+
+	for (const struct peer *p = net->peers; p != NULL; p = p->next)
+		unlisted += p->address == NULL;
+	return unlisted < UNLISTED_MAX;
+}
+
+static struct peer *add_peer(struct peer_net *net, uint64_t id)
+{
+	struct peer *p = mem_zalloc(1, sizeof(*p));
+
+	*p = (struct peer){ .next = net->peers,
+			    .id = id,
+			    .backoff_ms = RETRY_FIRST_MS,
+			    .unlinked_ms = loop_now_ms(net->config.loop) };
+	net->peers = p;
+	return p;
+}
+
+static const char *judge(struct link *l, const struct frame_hello *hello)
+{
+	const struct peer_config *config = &l->owner->net->config;
+
+	if (hello->version != FRAME_VERSION)
+		return "speaks another version";
+	if (hello->cluster != config->cluster)
+		return "is of another cluster";
+	if (l->peer == 0 ? hello->to != config->self : hello->from != l->peer)
+		return "is not the member that was expected at its address";
+	if (hello->from == 0 || hello->from == config->self ||
+	    (find(l->owner->net, hello->from) == NULL && !has_room_for_unlisted(l->owner->net)))
+		return "is no member here";
+	l->peer = hello->from;
+	l->incarnation = hello->incarnation;
+	if (strcmp(hello->protocol, config->protocol) != 0)
+		return "runs another protocol";
+	if (hello->has_key != (config->key.len > 0))
+		return hello->has_key ? "has a key, this member has none"
+				      : "has no key, this member has one";
+	return NULL;
+}
+
+void peer_net_begin(struct peer_net *net)
+{
+	for (struct link *l = net->links; l != NULL && net->config.begins_later; l = l->next)
+		if (l->state == LINK_UP)
+			link_begin(l);
+	net->config.begins_later = false;
+}
+
+static void on_up(struct link *l)
+{
+	struct peer_net *net = l->owner->net;
+	uint64_t id = l->peer;
+	struct peer *p = find(net, id);
+	struct link *old = p == NULL ? NULL : p->link;
+
+	if (p == NULL && (l->is_dialer || !has_room_for_unlisted(net))) {
+		/* Who was dialled was removed meanwhile. */
+		link_broke(l, l->is_dialer ? NULL : "is no member here, like too many others");
+		return;
+	}
+	if (p == NULL)
+		p = add_peer(net, id);
+	p->link = l;
+	p->is_dialling = false;
+	p->is_troubled = p->is_missed = false;
+	p->backoff_ms = RETRY_FIRST_MS;
+	if (old != NULL) {
+		link_broke(old, NULL);
+		link_end(old);
+	}
+	if (!net->config.begins_later)
+		link_begin(l);
+}
+
+/* At random, for two members that lost each other would retry together. */
+static void retry_later(struct peer_net *net, struct peer *p)
+{
+	p->is_dialling = false;
+	p->retry_ms = loop_now_ms(net->config.loop) + p->backoff_ms / 2 +
+		      splitmix_below(&net->draws, p->backoff_ms);
+	p->backoff_ms = p->backoff_ms * 2 > RETRY_LAST_MS ? RETRY_LAST_MS : p->backoff_ms * 2;
+}
+
+static void forget(struct peer_net *net, struct peer *p)
+{
+	struct peer **at = &net->peers;
+
+	while (*at != p)
+		at = &(*at)->next;
+	*at = p->next;
+	mem_free(p->address);
+	mem_free(p);
+}
+
+static struct link *add_link(struct peer_net *net, int fd, uint64_t peer)
+{
+	struct link *l = link_new(&net->owner, fd, peer, ++net->last_session);
+
+	if (l == NULL)
+		return NULL;
+	l->next = net->links;
+	net->links = l;
+	return l;
+}
+
+/* The next address of the member, or a pause when all were tried. */
+static void connect_next(struct peer_net *net, struct peer *p)
+{
+	int fd = p->address == NULL || p->link != NULL ? -ENOENT : dial_next(&p->dial);
+
+	if (fd >= 0 && add_link(net, fd, p->id) != NULL)
+		return;
+	if (p->link == NULL && !p->is_missed && !p->is_troubled && p->dial.why.text[0] != '\0' &&
+	    loop_now_ms(net->config.loop) - p->unlinked_ms >= MISSED_MS) {
+		trouble(net, p->id, p->dial.why.text);
+		p->is_missed = true;
+		p->is_troubled = false; /* that it is refused would be news */
+	}
+	retry_later(net, p);
+}
+
+/* After a link is off the list: what its end means for the member. */
+static void end_link(struct peer_net *net, struct link *l)
+{
+	struct peer *p = find(net, l->peer);
+	bool was_up = p != NULL && p->link == l;
+
+	link_close(l);
+	if (was_up) {
+		p->link = NULL;
+		p->unlinked_ms = l->is_doubted ? 0 : loop_now_ms(net->config.loop);
+	}
+	if (p != NULL && was_up)
+		retry_later(net, p);
+	else if (p != NULL && l->is_dialer) {
+		dial_failed(&p->dial, l->error == 0 ? -ECONNRESET : l->error);
+		connect_next(net, p);
+	}
+	link_end(l);
+	/* An unlisted peer goes with its link; the callback may have listed or removed it. */
+	p = was_up ? find(net, l->peer) : NULL;
+	if (p != NULL && p->address == NULL && p->link == NULL)
+		forget(net, p);
+	link_free(l);
+}
+
+static void on_later(void *arg)
+{
+	struct peer_net *net = arg;
+	struct link **at = &net->links;
+
+	while (*at != NULL) {
+		struct link *l = *at;
+
+		if (!l->is_broken) {
+			at = &l->next;
+			continue;
+		}
+		*at = l->next;
+		end_link(net, l);
+		at = &net->links; /* the callback may have changed the list */
+	}
+}
+
+/* --- Dialling */
+
+static void free_rest(struct peer_net *net)
+{
+	mem_free(net->protocol);
+	mem_free(net->key);
+	mem_free(net);
+}
+
+/* One of two members connects; the other one does so after a while without a link. */
+static bool must_dial(const struct peer_net *net, const struct peer *p)
+{
+	uint64_t unlinked_max_ms = net->config.begins_later ? UNLINKED_FIRST_MS : UNLINKED_MS;
+
+	return p->id < net->config.self ||
+	       loop_now_ms(net->config.loop) - p->unlinked_ms >= unlinked_max_ms;
+}
+
+static void on_found(void *arg, const struct lookup *found)
+{
+	struct peer_net *net = arg;
+	struct peer *p = net->is_over ? NULL : find(net, found->id);
+
+	net->resolving--;
+	if (p != NULL) {
+		dial_begin(&p->dial, &found->list);
+		if (found->result < 0)
+			p->dial.why = found->err;
+		if (found->result < 0 || must_dial(net, p))
+			connect_next(net, p);
+		else
+			p->is_dialling = false; /* it was to know the hosts of members */
+	}
+	if (net->is_over && net->resolving == 0)
+		free_rest(net);
+}
+
+static void ask_for(struct peer_net *net, struct peer *p)
+{
+	p->is_dialling = true;
+	net->resolving++;
+	lookup_begin(net->config.loop, span_str(p->address), p->id, on_found, net);
+}
+
+/* --- Time */
+
+/* A name server may be silent for longer than anybody looks at a log. */
+static void check_name(struct peer_net *net, struct peer *p, uint64_t now_ms)
+{
+	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
+	    p->dial.why.text[0] != '\0' || now_ms - p->unlinked_ms < MISSED_MS)
+		return;
+	trouble(net, p->id, "its name has no address yet: no name server answers");
+	p->is_missed = true;
+	p->is_troubled = false;
+}
+
+static void on_tick(void *arg)
+{
+	struct peer_net *net = arg;
+	uint64_t now_ms = loop_now_ms(net->config.loop);
+
+	for (struct link *l = net->links; l != NULL; l = l->next)
+		link_tick(l, now_ms);
+	for (struct peer *p = net->peers; p != NULL; p = p->next) {
+		check_name(net, p, now_ms);
+		if (p->address != NULL && p->link == NULL && !p->is_dialling &&
+		    now_ms >= p->retry_ms && net->resolving < RESOLVING_MAX &&
+		    (p->dial.list.count == 0 || must_dial(net, p)))
+			ask_for(net, p);
+	}
+	loop_timer_set(net->tick, now_ms + TICK_MS);
+}
+
+static void flush(void *arg)
+{
+	struct peer_net *net = arg;
+
+	for (struct link *l = net->links; l != NULL && !net->is_over; l = l->next)
+		link_flush(l);
+}
+
+/* --- What others call */
+
+bool peer_is_proven(const struct peer_net *net, uint64_t peer)
+{
+	const struct peer *p = find(net, peer);
+
+	return p != NULL && p->link != NULL && link_is_proven(p->link);
+}
+
+void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t type,
+	       const struct span *parts, size_t count)
+{
+	const struct peer *p = find(net, peer);
+
+	assert(type >= PEER_FRAME_FIRST);
+	if (p != NULL && p->link != NULL && p->link->is_reported && p->link->session == session)
+		link_send(p->link, type, parts, count);
+}
+
+bool peer_is_linked(const struct peer_net *net, uint64_t peer)
+{
+	const struct peer *p = find(net, peer);
+
+	return p != NULL && p->link != NULL && p->link->is_reported;
+}
+
+uint64_t peer_answer_ms(const struct peer_net *net, uint64_t peer)
+{
+	const struct peer *p = find(net, peer);
+
+	return p == NULL || p->link == NULL ? 0 : round_trip_bound_ms(&p->link->trip);
+}
+
+void peer_net_put(struct peer_net *net, uint64_t peer, struct span address)
+{
+	struct peer *p = find(net, peer);
+
+	assert(peer != 0);
+	if (peer == net->config.self)
+		return;
+	if (p == NULL)
+		p = add_peer(net, peer);
+	mem_free(p->address);
+	p->address = mem_copy(address.data, address.len);
+	loop_timer_set(net->tick, loop_now_ms(net->config.loop));
+}
+
+void peer_net_remove(struct peer_net *net, uint64_t peer)
+{
+	struct peer *p = find(net, peer);
+
+	if (p == NULL)
+		return;
+	forget(net, p);
+	for (struct link *l = net->links; l != NULL; l = l->next) {
+		if (l->peer != peer)
+			continue;
+		link_broke(l, NULL);
+		link_end(l);
+	}
+}
+
+static bool has_member_at(const struct peer_net *net, const struct address *from)
+{
+	for (const struct peer *p = net->peers; p != NULL; p = p->next)
+		for (uint32_t i = 0; i < p->dial.list.count; i++)
+			if (address_is_same_host(&p->dial.list.all[i], from))
+				return true;
+	return false;
+}
+
+static void on_connection(void *arg, int fd, const struct address *from)
+{
+	struct peer_net *net = arg;
+	struct link *l = fd < 0 ? NULL : add_link(net, fd, 0), *last;
+
+	if (l == NULL) {
+		trouble(net, 0, "cannot be taken: this process may open no more files");
+		return;
+	}
+	l->from = *from;
+	l->is_expected = has_member_at(net, from);
+	last = unproven_above_limit(net->links, l);
+	if (last != NULL)
+		link_broke(last,
+			   "has to make room: too many connect and do not prove who they are");
+}
+
+int peer_net_listen(struct peer_net *net, const struct address_list *list,
+		    struct address_list *bound_out, struct err *err)
+{
+	loop_timer_set(net->tick, loop_now_ms(net->config.loop)); /* strangers have a time, too */
+	return listener_add(net->listener, list, bound_out, err);
+}
+
+struct peer_net *peer_net_new(const struct peer_config *config)
+{
+	struct peer_net *net = mem_zalloc(1, sizeof(*net));
+
+	assert(strlen(config->protocol) <= FRAME_PROTOCOL_BYTES);
+	net->config = *config;
+	net->owner = (struct link_owner){ .config = &net->config,
+					  .net = net,
+					  .judge = judge,
+					  .on_up = on_up,
+					  .on_trouble = trouble,
+					  .on_broken = on_broken };
+	net->protocol = mem_copy(config->protocol, strlen(config->protocol));
+	net->key = mem_copy(config->key.data, config->key.len);
+	net->config.protocol = net->protocol;
+	net->config.key = span_of(net->key, config->key.len);
+	net->config.silence_ms = config->silence_ms == 0 ? SILENCE_MS : config->silence_ms;
+	net->draws = (config->boot ^ config->self << 32) | 1; /* never 0 */
+	net->listener = listener_new(config->loop, on_connection, net);
+	net->tick = loop_timer_new(config->loop, on_tick, net);
+	net->later = loop_timer_new(config->loop, on_later, net);
+	loop_before_sleep(config->loop, flush, net);
+	return net;
+}
+
+void peer_net_free(struct peer_net *net)
+{
+	if (net == NULL)
+		return;
+	while (net->links != NULL) {
+		struct link *l = net->links;
+
+		net->links = l->next;
+		link_free(l);
+	}
+	while (net->peers != NULL)
+		forget(net, net->peers);
+	loop_forget_hook(net->config.loop, flush, net);
+	loop_timer_free(net->tick);
+	loop_timer_free(net->later);
+	listener_free(net->listener);
+	net->is_over = true;
+	if (net->resolving == 0)
+		free_rest(net);
+}

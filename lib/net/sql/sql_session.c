@@ -1,0 +1,126 @@
+/*
+ * The part of a session that does not depend on the protocol. An answer is given in a turn of the
+ * loop and never inside of the call that asked, so that callers need not expect it there.
+ */
+#include "net/sql/sql_session.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/span.h"
+
+#include "base/banned.h"
+
+static void on_late(void *arg)
+{
+	sql_session_answer(arg);
+}
+
+void sql_session_init(struct sql_session *s, struct loop *loop)
+{
+	s->loop = loop;
+	s->late = loop_timer_new(loop, on_late, s);
+}
+
+void sql_session_release(struct sql_session *s)
+{
+	sql_session_forget(s);
+	loop_timer_free(s->late);
+	mem_free((void *)(uintptr_t)s->call.text);
+}
+
+bool sql_session_is_open(const struct sql_session *s)
+{
+	return !s->is_over;
+}
+
+void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event)
+{
+	if (s->poll == NULL) {
+		/* Commands that this process starts have no business with the connection. */
+		(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+		s->poll = loop_poll_new(s->loop, fd, on_event, s);
+	}
+	if (s->poll != NULL)
+		loop_poll_set(s->poll, events);
+}
+
+void sql_session_forget(struct sql_session *s)
+{
+	loop_poll_free(s->poll);
+	s->poll = NULL;
+}
+
+bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
+{
+	assert(call->on_answer != NULL);
+	assert(s->call.on_answer == NULL);
+	s->call = *call;
+	if (call->text != NULL)
+		s->call.text = mem_copy(call->text, strlen(call->text));
+	s->is_beginning = true;
+	s->outcome = SQL_DONE;
+	s->state[0] = '\0';
+	s->number = 0;
+	s->done = 0;
+	s->has_left_transaction = false;
+	if (!s->is_over) {
+		s->why.text[0] = '\0';
+		return true;
+	}
+	s->outcome = SQL_UNREACHABLE; /* with the reason of the end */
+	sql_session_answer(s);
+	return false;
+}
+
+void sql_session_fail(struct sql_session *s, const char *state, unsigned number, const char *text)
+{
+	struct span line = span_str(text);
+
+	if (s->outcome != SQL_DONE)
+		return;
+	s->outcome = SQL_REFUSED;
+	s->number = number;
+	(void)snprintf(s->state, sizeof(s->state), "%s", state != NULL ? state : "");
+	line.len = span_find(line, '\n');
+	(void)err_set(&s->why, -EIO, "%.*s", (int)line.len, line.data);
+}
+
+void sql_session_answer(struct sql_session *s)
+{
+	struct sql_call call = s->call;
+	struct err why = s->why;
+	char state[SQL_STATE_BYTES];
+	struct sql_answer answer = { .outcome = s->outcome,
+				     .number = s->number,
+				     .state = state,
+				     .text = why.text,
+				     .done = s->done,
+				     .has_left_transaction = s->has_left_transaction };
+
+	if (s->is_beginning) {
+		loop_timer_set(s->late, loop_now_ms(s->loop));
+		return;
+	}
+	memcpy(state, s->state, sizeof(state));
+	s->call = (struct sql_call){ .text = NULL };
+	mem_free((void *)(uintptr_t)call.text);
+	call.on_answer(call.arg, &answer);
+}
+
+void sql_session_end(struct sql_session *s, const char *why)
+{
+	bool was_connected = s->is_connected;
+
+	sql_session_forget(s);
+	s->is_over = true;
+	s->is_connected = false;
+	if (s->outcome == SQL_DONE)
+		sql_session_fail(s, s->state, s->number, why);
+	s->outcome = was_connected ? SQL_LOST : SQL_UNREACHABLE;
+	if (s->call.on_answer != NULL)
+		sql_session_answer(s);
+}

@@ -1,0 +1,473 @@
+/*
+ * Four buffers between two sockets: what came from outside goes through libssl to the inner one,
+ * and the other way round. Each direction stops reading while the other side does not take it.
+ */
+#include "net/tls/tls.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "net/socket.h"
+#include "net/tls/tls_context.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	HANDSHAKE_MS = 10000,
+	LOOK_MS = 5000, /* whether the other host still answers */
+	PIECE_BYTES = 64 << 10,
+	FULL_BYTES = 256 << 10,
+	NAME_BYTES = 256
+};
+
+struct tls {
+	struct loop *loop;
+	const struct tls_library *lib;
+	struct tls_context context;
+	struct tls_connection *first; /* a list */
+	char piece[PIECE_BYTES];
+};
+
+/* One side of a connection that is carried. */
+struct side {
+	int fd;
+	struct loop_poll *poll;
+	struct buf out; /* for this socket */
+	size_t sent;
+	unsigned events;
+	bool has_ended; /* nothing more comes from there */
+};
+
+enum stage {
+	SHAKING,
+	OPEN, /* the user has his end */
+	REFUSED /* until the other side has read why */
+};
+
+struct tls_connection {
+	struct tls_connection *next, **at;
+	struct tls *tls;
+	SSL *ssl;
+	BIO *in, *out; /* of ssl, which owns them */
+	struct side outer, inner;
+	struct loop_timer *timer; /* the end of the handshake; afterwards to look */
+	tls_ready_fn *on_ready;
+	void *arg;
+	enum stage stage;
+	const char *refusal; /* static text: why the stage is REFUSED */
+	bool is_client, has_received; /* received: data, not only the handshake */
+};
+
+static void free_side(struct side *s)
+{
+	loop_poll_free(s->poll);
+	(void)fd_close(s->fd); /* what it had to get is there */
+	buf_release(&s->out);
+}
+
+static void free_carried(struct tls_connection *c)
+{
+	if (c->next != NULL)
+		c->next->at = c->at;
+	*c->at = c->next;
+	free_side(&c->outer);
+	free_side(&c->inner);
+	loop_timer_free(c->timer);
+	c->tls->lib->SSL_free(c->ssl);
+	mem_free(c);
+}
+
+/* --- The way out. */
+
+static size_t waiting(const struct side *s)
+{
+	return s->out.size - s->sent;
+}
+
+/* False: it takes nothing any more. */
+static bool send_out(struct side *s)
+{
+	struct iovec part = { .iov_base = s->out.data + s->sent, .iov_len = waiting(s) };
+	int64_t n = part.iov_len == 0 ? 0 : socket_write(s->fd, &part, 1);
+
+	if (n < 0 && n != -EAGAIN)
+		return false;
+	s->sent += n < 0 ? 0 : (size_t)n;
+	if (s->sent == s->out.size) {
+		buf_release(&s->out);
+		s->sent = 0;
+	}
+	return true;
+}
+
+/* What libssl has for the outside. */
+static void read_sealed(struct tls_connection *c)
+{
+	int n;
+
+	while ((n = c->tls->lib->BIO_read(c->out, c->tls->piece, PIECE_BYTES)) > 0)
+		buf_add(&c->outer.out, span_of(c->tls->piece, (size_t)n));
+}
+
+/* --- The handshake. */
+
+static const char *why_not(const struct tls_connection *c)
+{
+	const struct tls_library *lib = c->tls->lib;
+	long verified = lib->SSL_get_verify_result(c->ssl);
+	unsigned long error = lib->ERR_peek_last_error();
+	const char *text;
+
+	if (c->tls->context.has_key && (error != 0 || verified != X509_V_OK))
+		return "the keys differ, or the other side has none";
+	if (verified != X509_V_OK)
+		return lib->X509_verify_cert_error_string(verified);
+	if (ERR_GET_REASON(error) == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED)
+		return "the other side wants a certificate";
+	if (ERR_GET_REASON(error) == SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE)
+		return "the other side has no certificate, but perhaps a key";
+	if (ERR_GET_REASON(error) == SSL_R_TLSV1_ALERT_UNKNOWN_CA)
+		return "the other side does not know who signed our certificate";
+	text = lib->ERR_reason_error_string(error);
+	return text == NULL ? "the other side ended the handshake" : text;
+}
+
+static void give_up(struct tls_connection *c, int error, const char *why)
+{
+	if (c->stage == SHAKING || (c->stage == REFUSED && !c->is_client))
+		c->on_ready(c->arg, error, why);
+	free_carried(c);
+}
+
+static bool is_valid_name(const unsigned char *text, int size)
+{
+	for (int i = 0; i < size; i++)
+		if (text[i] < ' ' || text[i] == 0x7f)
+			return false;
+	return size > 0 && size < NAME_BYTES;
+}
+
+/* Copy the peer's common name as UTF-8, or "" if it is missing, ambiguous or malformed. */
+static void find_name(const struct tls_connection *c, char name[static NAME_BYTES])
+{
+	const struct tls_library *lib = c->tls->lib;
+	X509 *certificate = lib->SSL_get1_peer_certificate(c->ssl);
+	const X509_NAME *subject;
+	unsigned char *text = NULL;
+	int at, size = 0;
+
+	name[0] = '\0';
+	if (certificate == NULL)
+		return;
+	subject = lib->X509_get_subject_name(certificate);
+	at = lib->X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	if (at >= 0 && lib->X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
+		size = lib->ASN1_STRING_to_UTF8(
+			&text,
+			lib->X509_NAME_ENTRY_get_data(lib->X509_NAME_get_entry(subject, at)));
+	if (is_valid_name(text, size)) {
+		memcpy(name, text, (size_t)size);
+		name[size] = '\0';
+	}
+	lib->CRYPTO_free(text, "", 0);
+	lib->X509_free(certificate);
+}
+
+static void on_inner(void *arg, unsigned events);
+
+/* Opens the pair and hands one end out. False: the connection is gone. */
+static bool begin(struct tls_connection *c)
+{
+	char name[NAME_BYTES];
+	int ends[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0) {
+		give_up(c, -errno, "no descriptor is free");
+		return false;
+	}
+	c->inner.fd = ends[0];
+	c->inner.poll = loop_poll_new(c->tls->loop, ends[0], on_inner, c);
+	if (c->inner.poll == NULL) {
+		(void)fd_close(ends[1]); /* nobody has it yet */
+		give_up(c, -ENOSPC, "no room for one more connection");
+		return false;
+	}
+	c->stage = OPEN;
+	loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + LOOK_MS);
+	find_name(c, name);
+	c->on_ready(c->arg, ends[1], name);
+	return true;
+}
+
+/*
+ * The other side may have sent more meanwhile. Its kernel would drop the reason if this end closed
+ * before it has read that. A server reports the failure only when it closes the socket, so that its
+ * limit on unauthenticated connections covers this stage too.
+ */
+static void refuse(struct tls_connection *c)
+{
+	read_sealed(c); /* the reason */
+	(void)send_out(&c->outer);
+	c->refusal = why_not(c);
+	if (c->is_client)
+		c->on_ready(c->arg, -EACCES, c->refusal);
+	c->stage = REFUSED;
+	socket_end(c->outer.fd);
+	loop_poll_set(c->outer.poll, LOOP_READABLE);
+}
+
+/* One read per event, so that a fast sender cannot occupy the loop. */
+static void drop_input(struct tls_connection *c)
+{
+	int64_t n = socket_read(c->outer.fd, c->tls->piece, PIECE_BYTES);
+
+	if (n <= 0 && n != -EAGAIN)
+		give_up(c, -EACCES, c->refusal);
+}
+
+/*
+ * libssl calls the key that both sides have a session to resume. Without it a server can still
+ * finish the handshake by a certificate, which proves nothing here.
+ */
+static bool is_proven(const struct tls_connection *c)
+{
+	return !c->tls->context.has_key || c->tls->lib->SSL_session_reused(c->ssl) == 1;
+}
+
+/* False: nothing more can be carried. */
+static bool shake(struct tls_connection *c)
+{
+	const struct tls_library *lib = c->tls->lib;
+	int r;
+
+	lib->ERR_clear_error();
+	r = lib->SSL_do_handshake(c->ssl);
+	if (r == 1 && is_proven(c))
+		return begin(c);
+	if (r != 1 && lib->SSL_get_error(c->ssl, r) == SSL_ERROR_WANT_READ && !c->outer.has_ended)
+		return true;
+	refuse(c);
+	return false;
+}
+
+/* --- Data. */
+
+static void set_events(struct side *s, bool is_open)
+{
+	unsigned events = (is_open && !s->has_ended ? LOOP_READABLE : 0u) |
+			  (s->sent < s->out.size ? LOOP_WRITABLE : 0u);
+
+	if (s->poll == NULL || events == s->events)
+		return;
+	loop_poll_set(s->poll, events);
+	s->events = events;
+}
+
+/* From outside to libssl. False: the connection broke. */
+static bool read_outer(struct tls_connection *c)
+{
+	int64_t n = socket_read(c->outer.fd, c->tls->piece, PIECE_BYTES);
+
+	if (n == -EAGAIN)
+		return true;
+	c->outer.has_ended = n <= 0;
+	return n == 0 || (n > 0 && c->tls->lib->BIO_write(c->in, c->tls->piece, (int)n) == n);
+}
+
+/*
+ * With TLS 1.3 a client may send before the server has judged its certificate. The alert that it
+ * was not accepted says that nothing of this has reached the server's program.
+ */
+static void see_refusal(const struct tls_connection *c)
+{
+	struct pollfd user = { .fd = c->inner.fd };
+	int alert = ERR_GET_REASON(c->tls->lib->ERR_peek_last_error()) - SSL_AD_REASON_OFFSET;
+	bool is_refusal = alert == SSL_AD_CERTIFICATE_REQUIRED || alert == SSL_AD_UNKNOWN_CA ||
+			  (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN);
+
+	if (c->is_client && is_refusal && !c->has_received && poll(&user, 1, 0) == 0)
+		c->on_ready(c->arg, -EACCES, why_not(c)); /* its end is open: it listens */
+}
+
+/* From libssl to the inner socket. */
+static bool open_seals(struct tls_connection *c)
+{
+	const struct tls_library *lib = c->tls->lib;
+	int n = 0;
+
+	lib->ERR_clear_error();
+	while (waiting(&c->inner) < FULL_BYTES &&
+	       (n = lib->SSL_read(c->ssl, c->tls->piece, PIECE_BYTES)) > 0) {
+		buf_add(&c->inner.out, span_of(c->tls->piece, (size_t)n));
+		c->has_received = true;
+	}
+	if (waiting(&c->inner) >= FULL_BYTES)
+		return true;
+	n = lib->SSL_get_error(c->ssl, n);
+	if (n == SSL_ERROR_SSL)
+		see_refusal(c);
+	if (n == SSL_ERROR_ZERO_RETURN)
+		c->outer.has_ended = true;
+	return n == SSL_ERROR_WANT_READ || n == SSL_ERROR_ZERO_RETURN;
+}
+
+/* From the inner socket to libssl. */
+static bool read_inner(struct tls_connection *c)
+{
+	int64_t n = socket_read(c->inner.fd, c->tls->piece, PIECE_BYTES);
+
+	if (n == -EAGAIN)
+		return true;
+	if (n > 0)
+		return c->tls->lib->SSL_write(c->ssl, c->tls->piece, (int)n) == n;
+	c->inner.has_ended = true;
+	(void)c->tls->lib->SSL_shutdown(c->ssl); /* one word more, where there can be one */
+	return true;
+}
+
+/* Moves what can be moved, and ends the connection where one side has ended and the other knows. */
+static void carry(struct tls_connection *c)
+{
+	bool is_whole = c->stage != OPEN || open_seals(c);
+
+	read_sealed(c);
+	is_whole = is_whole && send_out(&c->outer);
+	/* Who closed the inner socket wants nothing more, but may have left a last word in it. */
+	if (c->stage == OPEN && !send_out(&c->inner)) {
+		buf_release(&c->inner.out);
+		c->inner.sent = 0;
+	}
+	if (!is_whole || (c->inner.has_ended && waiting(&c->outer) == 0) ||
+	    (c->outer.has_ended && waiting(&c->inner) == 0)) {
+		give_up(c, -ECONNRESET, "the connection ended");
+		return;
+	}
+	set_events(&c->outer, waiting(&c->inner) < FULL_BYTES);
+	set_events(&c->inner, waiting(&c->outer) < FULL_BYTES);
+}
+
+static void on_event(void *arg, unsigned events)
+{
+	struct tls_connection *c = arg;
+
+	if (c->stage == REFUSED) {
+		drop_input(c);
+		return;
+	}
+	if (events & LOOP_READABLE && !c->outer.has_ended && !read_outer(c)) {
+		give_up(c, -ECONNRESET, "the connection broke");
+		return;
+	}
+	if (c->stage == SHAKING && !shake(c))
+		return;
+	carry(c);
+}
+
+static void on_inner(void *arg, unsigned events)
+{
+	struct tls_connection *c = arg;
+
+	if (events & LOOP_READABLE && !c->inner.has_ended && !read_inner(c)) {
+		give_up(c, -ECONNRESET, "the connection broke");
+		return;
+	}
+	carry(c);
+}
+
+static void on_time(void *arg)
+{
+	struct tls_connection *c = arg;
+
+	if (c->stage == OPEN && !socket_is_unanswered(c->outer.fd))
+		loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + LOOK_MS);
+	else if (c->outer.poll == NULL)
+		give_up(c, -ENOSPC, "no room for one more connection");
+	else
+		give_up(c, -ETIMEDOUT, "the handshake took too long");
+}
+
+/* A socket that can be written to is connected: then the handshake begins. */
+static struct tls_connection *add(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
+{
+	struct tls_connection *c = mem_zalloc(1, sizeof(*c));
+
+	*c = (struct tls_connection){ .tls = t, .on_ready = on_ready, .arg = arg };
+	c->outer.fd = fd;
+	c->inner.fd = -1;
+	socket_watch_host(fd);
+	buf_init(&c->outer.out, 4 * FULL_BYTES);
+	buf_init(&c->inner.out, 4 * FULL_BYTES);
+	c->ssl = t->lib->SSL_new(t->context.ssl);
+	c->in = t->lib->BIO_new(t->lib->BIO_s_mem());
+	c->out = t->lib->BIO_new(t->lib->BIO_s_mem());
+	t->lib->SSL_set_bio(c->ssl, c->in, c->out);
+	c->timer = loop_timer_new(t->loop, on_time, c);
+	c->outer.poll = loop_poll_new(t->loop, fd, on_event, c);
+	loop_timer_set(c->timer, loop_now_ms(t->loop) + (c->outer.poll == NULL ? 0 : HANDSHAKE_MS));
+	c->outer.events = LOOP_READABLE | LOOP_WRITABLE;
+	if (c->outer.poll != NULL)
+		loop_poll_set(c->outer.poll, c->outer.events);
+	c->next = t->first;
+	c->at = &t->first;
+	if (c->next != NULL)
+		c->next->at = &c->next;
+	t->first = c;
+	return c;
+}
+
+struct tls_connection *tls_accept(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
+{
+	struct tls_connection *c = add(t, fd, on_ready, arg);
+
+	t->lib->SSL_set_accept_state(c->ssl);
+	return c;
+}
+
+void tls_abort(struct tls_connection *c)
+{
+	if (c != NULL)
+		free_carried(c);
+}
+
+void tls_connect(struct tls *t, int fd, const char *host, tls_ready_fn *on_ready, void *arg)
+{
+	struct tls_connection *c = add(t, fd, on_ready, arg);
+	X509_VERIFY_PARAM *wanted = t->lib->SSL_get0_param(c->ssl);
+
+	c->is_client = true;
+	t->lib->SSL_set_connect_state(c->ssl);
+	if (!t->context.has_key && t->lib->X509_VERIFY_PARAM_set1_ip_asc(wanted, host) != 1)
+		(void)t->lib->X509_VERIFY_PARAM_set1_host(wanted, host, 0); /* else none fits */
+}
+
+/* --- All of them. */
+
+int tls_open(struct tls **out, const struct tls_config *config, struct err *err)
+{
+	struct tls *t = mem_zalloc(1, sizeof(*t));
+	int r = tls_context_open(&t->context, config, err);
+
+	t->loop = config->loop;
+	t->lib = t->context.lib;
+	if (r < 0) {
+		tls_free(t);
+		return r;
+	}
+	*out = t;
+	return 0;
+}
+
+void tls_free(struct tls *t)
+{
+	if (t == NULL)
+		return;
+	while (t->first != NULL)
+		free_carried(t->first);
+	tls_context_release(&t->context);
+	mem_free(t);
+}

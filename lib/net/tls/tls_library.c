@@ -1,0 +1,15 @@
+/*
+ * libssl brings libcrypto with it.
+ */
+#include "net/tls/tls_library.h"
+
+#include "base/banned.h"
+
+static const char *const functions[] = { TLS_FUNCTIONS(LIBRARY_NAME) NULL };
+static struct tls_library tls;
+static struct library library = LIBRARY_INIT(functions, &tls, "libssl3", "libssl.so.3");
+
+const struct tls_library *tls_library_load(struct err *err)
+{
+	return library_load(&library, err) < 0 ? NULL : &tls;
+}

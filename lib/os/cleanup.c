@@ -1,0 +1,63 @@
+/*
+ * The handler does all by itself, with calls that are safe in one, so it works while every thread
+ * is stuck in a read that never ends.
+ */
+#include "os/cleanup.h"
+
+#include <limits.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/banned.h"
+
+enum {
+	FILES_MAX = 32
+};
+
+static char cleanup_paths[FILES_MAX][PATH_MAX];
+static atomic_bool cleanup_is_set[FILES_MAX];
+
+static void remove_and_die(int number)
+{
+	for (size_t i = 0; i < FILES_MAX; i++)
+		if (cleanup_is_set[i])
+			(void)unlink(cleanup_paths[i]); /* there is nobody to tell */
+	/* SA_RESETHAND: the default action is back, and strikes when the handler returns. */
+	(void)raise(number);
+}
+
+static void catch_signal(int number)
+{
+	struct sigaction action = { .sa_handler = remove_and_die, .sa_flags = (int)SA_RESETHAND };
+	struct sigaction old;
+
+	if (sigaction(number, NULL, &old) == 0 && old.sa_handler == SIG_IGN)
+		return;
+	sigemptyset(&action.sa_mask);
+	(void)sigaction(number, &action, NULL); /* fails for no signal that is used here */
+}
+
+void cleanup_set(const char *path)
+{
+	static const int numbers[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE, SIGXFSZ };
+	size_t len = strlen(path), slot = 0;
+
+	while (slot < FILES_MAX && cleanup_is_set[slot])
+		slot++;
+	if (len >= PATH_MAX || slot == FILES_MAX)
+		return;
+	memcpy(cleanup_paths[slot], path, len + 1);
+	cleanup_is_set[slot] = true;
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+		catch_signal(numbers[i]);
+}
+
+void cleanup_clear(const char *path)
+{
+	for (size_t i = 0; i < FILES_MAX; i++)
+		if (cleanup_is_set[i] && strcmp(cleanup_paths[i], path) == 0)
+			cleanup_is_set[i] = false;
+}

@@ -1,0 +1,77 @@
+/*
+ * The only reader of the clock.
+ */
+#define BANNED_HOME_OF_CLOCK
+#include "os/clock.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+
+#include "base/banned.h"
+
+uint64_t clock_now_ms(void)
+{
+	struct timespec now;
+	int r = clock_gettime(CLOCK_BOOTTIME, &now);
+
+	assert(r == 0);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+uint64_t clock_now_us(void)
+{
+	struct timespec now;
+	int r = clock_gettime(CLOCK_BOOTTIME, &now);
+
+	assert(r == 0);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+void clock_pause(uint64_t ms)
+{
+	struct timespec time = { .tv_sec = (time_t)(ms / 1000),
+				 .tv_nsec = (long)(ms % 1000) * 1000000 };
+
+	(void)clock_nanosleep(CLOCK_BOOTTIME, 0, &time, NULL); /* EINTR is an end too */
+}
+
+uint64_t clock_wall_us(void)
+{
+	struct timespec now;
+	int r = clock_gettime(CLOCK_REALTIME, &now);
+
+	assert(r == 0);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+uint64_t clock_wall_ms(void)
+{
+	return clock_wall_us() / 1000;
+}
+
+const char *clock_text(uint64_t wall_ms, char text[static CLOCK_TEXT_BYTES])
+{
+	time_t seconds = (time_t)(wall_ms / 1000);
+	struct tm parts;
+	size_t size =
+		strftime(text, CLOCK_TEXT_BYTES, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &parts));
+
+	(void)snprintf(text + size, CLOCK_TEXT_BYTES - size, ".%03uZ", (unsigned)(wall_ms % 1000));
+	return text;
+}
+
+struct timespec clock_deadline(uint64_t after_ms)
+{
+	struct timespec point;
+	int r = clock_gettime(CLOCK_MONOTONIC, &point);
+
+	assert(r == 0);
+	point.tv_sec += (time_t)(after_ms / 1000);
+	point.tv_nsec += (long)(after_ms % 1000) * 1000000;
+	if (point.tv_nsec >= 1000000000) {
+		point.tv_nsec -= 1000000000;
+		point.tv_sec++;
+	}
+	return point;
+}

@@ -1,0 +1,40 @@
+/*
+ * dlsym gives an object pointer; POSIX promises that it can be called as a function once it has
+ * that type.
+ */
+#include "os/dynlib.h"
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+static bool load(struct library *l)
+{
+	char *place = l->functions;
+	void *handle = NULL;
+
+	for (size_t i = 0; handle == NULL && l->files[i] != NULL; i++)
+		handle = dlopen(l->files[i], RTLD_LAZY | RTLD_LOCAL);
+	for (size_t i = 0; handle != NULL && l->names[i] != NULL; i++) {
+		void *function = dlsym(handle, l->names[i]);
+
+		if (function == NULL)
+			return false;
+		memcpy(place + i * sizeof(function), &function, sizeof(function));
+	}
+	return handle != NULL;
+}
+
+int library_load_once(struct library *l, struct err *err)
+{
+	(void)pthread_mutex_lock(&l->mutex); /* it fails only if it is held by this thread */
+	if (l->state == 0)
+		l->state = load(l) ? 1 : -1;
+	(void)pthread_mutex_unlock(&l->mutex);
+	if (l->state > 0)
+		return 0;
+	return err_set(err, -ELIBACC, "%s is not installed (Debian: %s)", l->files[0], l->package);
+}

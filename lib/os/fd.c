@@ -1,0 +1,325 @@
+/*
+ * System calls on descriptors, each with its loop.
+ */
+#define BANNED_HOME_OF_FILES
+#include "os/fd.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+static uint64_t test_fail_after;
+
+static bool test_says_fail(void)
+{
+	return test_fail_after != 0 && --test_fail_after == 0;
+}
+
+int fd_guard_standard(void)
+{
+	/* The wrong way round on purpose: what was closed can neither be read nor written. */
+	static const int flags[] = { O_WRONLY, O_RDONLY, O_RDONLY };
+
+	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+		if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", flags[fd]) < 0)
+			return -errno;
+	return 0;
+}
+
+static int open_despite_signals(int dir_fd, const char *path, int flags, unsigned mode)
+{
+	int fd;
+
+	do {
+		fd = openat(dir_fd, path, flags | O_CLOEXEC, mode);
+	} while (fd < 0 && errno == EINTR);
+	return fd < 0 ? -errno : fd;
+}
+
+int fd_open(const char *path, int flags, unsigned mode)
+{
+	return fd_open_at(AT_FDCWD, path, flags, mode);
+}
+
+int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
+{
+	int fd = open_despite_signals(dir_fd, path, flags, mode);
+	struct stat st;
+
+	if (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && fstatat(dir_fd, path, &st, 0) == 0 &&
+	    S_ISREG(st.st_mode))
+		fd = open_despite_signals(dir_fd, path, flags & ~O_NONBLOCK, mode);
+	return fd;
+}
+
+int fd_stat(int fd, struct stat *st)
+{
+#if defined(__x86_64__) || defined(__aarch64__) /* whose struct stat is that of the kernel */
+	return syscall(SYS_fstat, fd, st) < 0 ? -errno : 0;
+#else
+	return fstat(fd, st) < 0 ? -errno : 0;
+#endif
+}
+
+/* Waits until a non-blocking descriptor has data or room; a signal or an error ends it early. */
+static void wait_for(int fd, short events)
+{
+	struct pollfd wanted = { .fd = fd, .events = events };
+
+	(void)poll(&wanted, 1, -1); /* the next read or write says what is wrong */
+}
+
+bool fd_is_at(int fd, const char *path)
+{
+	struct stat open_one, named;
+
+	return fstat(fd, &open_one) == 0 && stat(path, &named) == 0 &&
+	       open_one.st_ino == named.st_ino && open_one.st_dev == named.st_dev;
+}
+
+int64_t fd_read(int fd, void *bytes, size_t size)
+{
+	ssize_t n;
+
+	while ((n = read(fd, bytes, size)) < 0) {
+		if (errno == EAGAIN && fd == STDIN_FILENO)
+			wait_for(fd, POLLIN);
+		else if (errno != EINTR)
+			return -errno;
+	}
+	return n;
+}
+
+int64_t fd_read_full(int fd, void *bytes, size_t size)
+{
+	size_t done = 0;
+
+	while (done < size) {
+		int64_t n = fd_read(fd, (char *)bytes + done, size - done);
+
+		if (n < 0)
+			return n;
+		if (n == 0)
+			break;
+		done += (size_t)n;
+	}
+	return (int64_t)done;
+}
+
+int fd_write(int fd, struct span bytes)
+{
+	while (bytes.len > 0) {
+		ssize_t n;
+
+		if (test_says_fail())
+			return -ENOSPC;
+		n = write(fd, bytes.data, bytes.len);
+		if (n >= 0)
+			bytes = span_from(bytes, (size_t)n);
+		else if (errno == EAGAIN)
+			wait_for(fd, POLLOUT);
+		else if (errno != EINTR)
+			return -errno;
+	}
+	return 0;
+}
+
+int64_t fd_write_some(int fd, struct span bytes)
+{
+	ssize_t n;
+
+	while ((n = write(fd, bytes.data, bytes.len)) < 0 && errno == EINTR)
+		;
+	return n >= 0 ? n : errno == EAGAIN ? 0 : -errno;
+}
+
+int fd_sync(int fd)
+{
+	if (test_says_fail())
+		return -ENOSPC;
+	return fsync(fd) < 0 ? -errno : 0;
+}
+
+int fd_sync_data(int fd)
+{
+	if (test_says_fail())
+		return -ENOSPC;
+	return fdatasync(fd) < 0 ? -errno : 0;
+}
+
+int fd_write_out(int fd, uint64_t offset, uint64_t size)
+{
+	const unsigned all =
+		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+
+	/* Some kernels that only look like Linux have no such call. */
+	if (sync_file_range(fd, (off_t)offset, (off_t)size, all) < 0 && errno != ENOSYS)
+		return -errno;
+	return 0;
+}
+
+int64_t fd_read_at(int fd, void *bytes, size_t size, uint64_t offset)
+{
+	size_t done = 0;
+
+	while (done < size) {
+		ssize_t n = pread(fd, (char *)bytes + done, size - done, (off_t)(offset + done));
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return -errno;
+		if (n == 0)
+			break;
+		done += (size_t)n;
+	}
+	return (int64_t)done;
+}
+
+int64_t fd_read_some_at(int fd, void *bytes, size_t size, uint64_t offset)
+{
+	ssize_t n;
+
+	while ((n = pread(fd, bytes, size, (off_t)offset)) < 0 && errno == EINTR)
+		;
+	return n < 0 ? -errno : n;
+}
+
+int64_t fd_read_cached_at(int fd, void *bytes, size_t size, uint64_t offset)
+{
+	struct iovec piece = { .iov_base = bytes, .iov_len = size };
+	ssize_t n = preadv2(fd, &piece, 1, (off_t)offset, RWF_NOWAIT);
+
+	if (n >= 0)
+		return n;
+	return errno == EAGAIN || errno == EINTR ? 0 : -EOPNOTSUPP;
+}
+
+int fd_write_at(int fd, struct span bytes, uint64_t offset)
+{
+	while (bytes.len > 0) {
+		ssize_t n;
+
+		if (test_says_fail())
+			return -ENOSPC;
+		n = pwrite(fd, bytes.data, bytes.len, (off_t)offset);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return -errno;
+		bytes = span_from(bytes, (size_t)n);
+		offset += (size_t)n;
+	}
+	return 0;
+}
+
+/* Takes n bytes off the front of the pieces. */
+static void skip_pieces(struct iovec **pieces, size_t *count, size_t n)
+{
+	while (*count > 0 && n >= (*pieces)->iov_len) {
+		n -= (*pieces)->iov_len;
+		(*pieces)++;
+		(*count)--;
+	}
+	if (n > 0) {
+		(*pieces)->iov_base = (char *)(*pieces)->iov_base + n;
+		(*pieces)->iov_len -= n;
+	}
+}
+
+int fd_write_pieces_at(int fd, struct iovec *pieces, size_t count, uint64_t offset)
+{
+	skip_pieces(&pieces, &count, 0);
+	while (count > 0) {
+		ssize_t n;
+
+		if (test_says_fail())
+			return -ENOSPC;
+		n = pwritev(fd, pieces, count < IOV_MAX ? (int)count : IOV_MAX, (off_t)offset);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return -errno;
+		offset += (size_t)n;
+		skip_pieces(&pieces, &count, (size_t)n);
+	}
+	return 0;
+}
+
+int fd_keep_private(int fd)
+{
+	int r = fd <= STDERR_FILENO ? fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
+				    : fcntl(fd, F_SETFD, FD_CLOEXEC);
+
+	if (r < 0)
+		return -errno;
+	return fd <= STDERR_FILENO ? r : fd;
+}
+
+int fd_check_name(int fd)
+{
+	struct stat file;
+
+	if (fstat(fd, &file) < 0)
+		return -errno;
+	return file.st_nlink == 0 ? -ESTALE : 0;
+}
+
+int fd_close(int fd)
+{
+	if (fd < 0)
+		return 0;
+	/* EINTR: Linux has released the descriptor already; closing again could hit a new one. */
+	return close(fd) < 0 && errno != EINTR ? -errno : 0;
+}
+
+static void close_listed(const int *kept, size_t count)
+{
+	DIR *own = opendir("/proc/self/fd");
+	const struct dirent *entry;
+	uint64_t fd = 0;
+
+	while (own != NULL && (entry = readdir(own)) != NULL) {
+		bool is_kept = num_parse(span_str(entry->d_name), 3, INT32_MAX, &fd) < 0;
+
+		for (size_t i = 0; i < count; i++)
+			is_kept = is_kept || (int)fd == kept[i];
+		if (!is_kept && (int)fd != dirfd(own))
+			(void)close((int)fd); /* whatever it is, it is not ours */
+	}
+	if (own != NULL)
+		closedir(own);
+}
+
+void fd_close_others(const int *kept, size_t count)
+{
+	int from = 3, next = 0;
+
+	while (next < INT32_MAX) {
+		next = INT32_MAX;
+		for (size_t i = 0; i < count; i++)
+			if (kept[i] >= from && kept[i] < next)
+				next = kept[i];
+		/* Linux before 5.9 cannot, and some containers forbid it. */
+		if (next > from && close_range((unsigned)from, (unsigned)next - 1, 0) < 0) {
+			close_listed(kept, count);
+			return;
+		}
+		from = next < INT32_MAX ? next + 1 : next;
+	}
+}
+
+void fd_test_fail_after(uint64_t count)
+{
+	test_fail_after = count;
+}

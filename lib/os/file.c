@@ -1,0 +1,261 @@
+/*
+ * Atomic replacement. The order is the point: bytes to disk, then the name, then the folder that
+ * holds the name (Pillai et al., All File Systems Are Not Created Equal, OSDI 2014).
+ */
+#include "os/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/cleanup.h"
+#include "os/fd.h"
+#include "os/permissions.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+enum {
+	TEMP_NAMES_MAX = 100,
+	TEMP_NAME_BYTES = 64,
+};
+
+int file_read(const char *path, struct buf *b, struct err *err)
+{
+	bool is_stdin = strcmp(path, "-") == 0;
+	int fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
+	int64_t n = fd;
+
+	while (n >= 0) {
+		size_t left = b->max - b->size;
+		char *room = buf_room(b, left < LIMIT_BLOCK_BYTES ? left : LIMIT_BLOCK_BYTES);
+		char extra;
+
+		if (left == 0) {
+			n = fd_read(fd, &extra, 1);
+			if (n > 0)
+				n = -EMSGSIZE;
+			break;
+		}
+		n = fd_read(fd, room, left < LIMIT_BLOCK_BYTES ? left : LIMIT_BLOCK_BYTES);
+		if (n <= 0)
+			break;
+		buf_commit(b, (size_t)n);
+	}
+	if (!is_stdin && fd >= 0)
+		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	if (n == -EMSGSIZE)
+		return err_set(err, -EMSGSIZE, "larger than %zu bytes", b->max);
+	return n < 0 ? err_set_errno(err, (int)n) : 0;
+}
+
+int file_refuse_named_pipe(const char *path, struct err *err)
+{
+	struct stat st;
+	struct statfs fs;
+
+	if (stat(path, &st) < 0 || !S_ISFIFO(st.st_mode) || statfs(path, &fs) < 0 ||
+	    fs.f_type == PIPEFS_MAGIC)
+		return 0;
+	return err_set(err, -ESPIPE, "named pipes are read only as standard input");
+}
+
+static int set_default_mode(int fd, struct err *err)
+{
+	mode_t mask = umask(0);
+
+	umask(mask);
+	return fchmod(fd, 0666 & ~mask) < 0 ? err_set_errno(err, -errno) : 0;
+}
+
+/* A name beside the target; `attempt` steps over what a process of the same number left behind. */
+static char *temp_name(const struct file_replace *f, unsigned attempt)
+{
+	struct buf name = BUF_INIT(TEMP_NAME_BYTES);
+	char *path;
+
+	buf_addf(&name, ".holdfast-%ld-%u.tmp", (long)getpid(), attempt);
+	path = path_join(span_str(f->dir), buf_span(&name));
+	buf_release(&name);
+	return path;
+}
+
+/* The fallback where the file system has no O_TMPFILE, or nothing could be named through /proc. */
+static int open_named(struct file_replace *f)
+{
+	int fd = -EEXIST;
+
+	for (unsigned attempt = 0; fd == -EEXIST && attempt < TEMP_NAMES_MAX; attempt++) {
+		mem_free(f->temp);
+		f->temp = temp_name(f, attempt);
+		fd = fd_open_at(f->dir_fd, path_name(f->temp), O_CREAT | O_EXCL | O_RDWR, 0600);
+	}
+	if (fd < 0) {
+		mem_free(f->temp); /* whatever has that name is not ours to remove */
+		f->temp = NULL;
+	}
+	return fd;
+}
+
+/* A file without a name where that is possible, and where a name can be given to it later. */
+static int open_new(struct file_replace *f)
+{
+	int fd = -EOPNOTSUPP;
+
+	if (access("/proc/self/fd", X_OK) == 0)
+		fd = fd_open_at(f->dir_fd, ".", O_TMPFILE | O_RDWR, 0600);
+	if (fd == -EOPNOTSUPP || fd == -EISDIR || fd == -EINVAL) {
+		fd = open_named(f);
+		if (fd >= 0)
+			cleanup_set(f->temp);
+	}
+	return fd;
+}
+
+/*
+ * Whether a stream is meant, which cannot be replaced: a tool that writes its rows to it as well
+ * would take a log's place, or leave a file named "-" and have its rows packed as a backup.
+ */
+static bool is_standard_output(const char *path, const struct stat *target)
+{
+	struct stat out;
+
+	return strcmp(path, "-") == 0 ||
+	       (target->st_nlink > 0 && fstat(STDOUT_FILENO, &out) == 0 &&
+		out.st_dev == target->st_dev && out.st_ino == target->st_ino);
+}
+
+/* Find the target and open its directory. target->st_nlink is 0 if the target does not exist. */
+static int find_target(struct file_replace *f, const char *path, struct stat *target,
+		       struct err *err)
+{
+	struct safe_path at;
+	char real[PATH_MAX];
+	struct stat link;
+	int r = safe_path_resolve(&at, path, err);
+
+	if (r == 0 && at.is_proc_link && realpath(path, real) != NULL) {
+		(void)fd_close(at.dir_fd);
+		r = safe_path_resolve(&at, real, err);
+	}
+	if (r < 0)
+		return r;
+	f->name = mem_copy(at.name, strlen(at.name));
+	f->dir = mem_copy(at.dir, strlen(at.dir));
+	f->dir_fd = fd_open_at(at.dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	if (fstatat(at.dir_fd, at.name, target, AT_SYMLINK_NOFOLLOW) < 0)
+		target->st_nlink = 0;
+	(void)fd_close(at.dir_fd);
+	if (target->st_nlink > 0 && !S_ISREG(target->st_mode))
+		return err_set(err, -EINVAL, "not a regular file");
+	if (is_standard_output(path, target))
+		return err_set(err, -EINVAL, "is standard output, and this must be another file");
+	if (target->st_nlink == 0 && lstat(path, &link) == 0 && S_ISLNK(link.st_mode))
+		return err_set(err, -ENOENT, "a symbolic link that leads nowhere");
+	return f->dir_fd < 0 ? err_set_errno(err, f->dir_fd) : 0;
+}
+
+static int open_replacement(struct file_replace *f, const char *path, bool is_secret,
+			    struct err *err)
+{
+	struct stat target = { .st_nlink = 0 };
+	int r;
+
+	*f = (struct file_replace)FILE_REPLACE_INIT;
+	r = find_target(f, path, &target, err);
+	if (r < 0)
+		return r;
+	f->fd = open_new(f);
+	if (f->fd < 0)
+		return err_set_errno(err, f->fd);
+	if (target.st_nlink == 0 || (is_secret && permissions_dir_is_shared(f->dir_fd)))
+		return set_default_mode(f->fd, err);
+	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, true, err);
+}
+
+int file_replace_open(struct file_replace *f, const char *path, struct err *err)
+{
+	return open_replacement(f, path, false, err);
+}
+
+int file_replace_open_secret(struct file_replace *f, const char *path, struct err *err)
+{
+	return open_replacement(f, path, true, err);
+}
+
+/* Gives an unnamed file a name; rename can replace a target, linkat cannot. */
+static int name_it(struct file_replace *f)
+{
+	char proc[64];
+	int r = f->temp != NULL ? 0 : -EEXIST;
+
+	(void)snprintf(proc, sizeof(proc), "/proc/self/fd/%d", f->fd); /* always fits */
+	for (unsigned attempt = 0; r == -EEXIST && attempt < TEMP_NAMES_MAX; attempt++) {
+		char *temp = temp_name(f, attempt);
+
+		r = linkat(AT_FDCWD, proc, f->dir_fd, path_name(temp), AT_SYMLINK_FOLLOW) < 0
+			    ? -errno
+			    : 0;
+		if (r == 0)
+			f->temp = temp;
+		else
+			mem_free(temp);
+	}
+	return r;
+}
+
+int file_replace_commit(struct file_replace *f, struct err *err)
+{
+	sigset_t all, old;
+	int r;
+
+	assert(f->fd >= 0);
+	r = fd_sync(f->fd);
+	if (r < 0)
+		return err_set_errno(err, r);
+	/* No signal between the name and the rename, so that Ctrl-C leaves no temporary name. */
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, &old);
+	r = name_it(f);
+	if (r == 0 && renameat(f->dir_fd, path_name(f->temp), f->dir_fd, f->name) < 0)
+		r = -errno;
+	if (r == 0) {
+		cleanup_clear(f->temp);
+		mem_free(f->temp);
+		f->temp = NULL;
+		r = fd_sync(f->dir_fd);
+	}
+	pthread_sigmask(SIG_SETMASK, &old, NULL);
+	if (r == 0) {
+		r = fd_close(f->fd);
+		f->fd = -1;
+	}
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+void file_replace_release(struct file_replace *f)
+{
+	if (f->temp != NULL) {
+		(void)unlinkat(f->dir_fd, path_name(f->temp), 0); /* it was never committed */
+		cleanup_clear(f->temp);
+	}
+	(void)fd_close(f->fd);
+	(void)fd_close(f->dir_fd); /* read only */
+	mem_free(f->temp);
+	mem_free(f->dir);
+	mem_free(f->name);
+	*f = (struct file_replace)FILE_REPLACE_INIT;
+}

@@ -1,0 +1,35 @@
+/*
+ * Reads shared keys from files, and checks the permissions of any file that holds a secret.
+ */
+#ifndef OS_KEY_FILE_H
+#define OS_KEY_FILE_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+enum {
+	LIMIT_KEY_FILE_BYTES = 4096,
+	KEY_FILE_BYTES_MIN = 16 /* of a key that nobody can guess */
+};
+
+/*
+ * Check that the file at path ("-" is standard input) is fit to hold a secret. Return -EPERM if it
+ * is a regular file that is world-readable, or writable by its group or by others. Group-readable
+ * files and pipes are accepted, and so is a path that does not exist, which the caller reports when
+ * it opens the file. The text in err does not begin with the path.
+ */
+int key_file_check_mode(const char *path, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Append the key in path to out, without trailing newlines. out must be limited to
+ * LIMIT_KEY_FILE_BYTES. Besides the errors of reading the file, return:
+ *
+ *	-EPERM		the file fails key_file_check_mode
+ *	-EBADMSG	the key is shorter than size_min bytes
+ *	-ESPIPE		path is a named pipe, whose writer might never arrive; the <(...) of a
+ *			shell is accepted
+ */
+int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

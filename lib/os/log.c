@@ -1,0 +1,144 @@
+/*
+ * The log sink: one of the few places with a process-wide state, the tool's name and what is on the
+ * last line of the screen. Control characters from file names are written out, so that a
+ * name can neither forge a line nor drive a terminal.
+ */
+#define BANNED_HOME_OF_STDERR
+#include "os/log.h"
+
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/printable.h"
+#include "base/redact.h"
+#include "base/span.h"
+#include "os/fd.h"
+#include "os/terminal.h"
+
+#include "base/banned.h"
+
+static const char *log_tool = "holdfast";
+static bool progress_is_shown;
+static bool answer_is_open; /* a line of it has no end yet */
+static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
+
+void log_open(const char *tool)
+{
+	log_tool = tool;
+}
+
+static size_t bounded(int printed, size_t room)
+{
+	if (printed < 0)
+		return 0;
+	return (size_t)printed < room ? (size_t)printed : room - 1;
+}
+
+static void put(const char *line, size_t size)
+{
+	if (fd_write(STDERR_FILENO, span_of(line, size)) < 0)
+		return; /* stderr is the last resort: there is nobody to tell */
+}
+
+static void erase_progress(void)
+{
+	if (progress_is_shown)
+		put("\r\033[K", 4);
+	progress_is_shown = false;
+}
+
+/* What fits on one line: a longer one could not be erased. */
+static size_t progress_room(void)
+{
+	struct winsize size = { .ws_col = 0 };
+
+	if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) < 0)
+		return LIMIT_LOG_LINE_BYTES; /* no terminal */
+	return size.ws_col == 0 ? 79 : size.ws_col - 1U;
+}
+
+__attribute__((format(printf, 2, 0))) static void say(const char *prefix, const char *format,
+						      va_list args, bool is_progress)
+{
+	char line[LIMIT_LOG_LINE_BYTES], text[LIMIT_LOG_LINE_BYTES];
+	size_t room = sizeof(line) - 1; /* one byte stays for the newline */
+	size_t size = 0;
+	struct span rest;
+
+	text[bounded(vsnprintf(text, sizeof(text), format, args), sizeof(text))] = '\0';
+	redact_urls(text);
+	rest = span_str(text);
+	pthread_mutex_lock(&log_lock);
+	if (is_progress && answer_is_open) {
+		pthread_mutex_unlock(&log_lock);
+		return;
+	}
+	if (progress_is_shown)
+		size = bounded(snprintf(line, room, "\r\033[K"), room);
+	if (is_progress && progress_room() < room - size)
+		room = size + progress_room();
+	size += bounded(snprintf(line + size, room - size, "%s%s", log_tool, prefix), room - size);
+	size += printable_copy(line + size, room - size, &rest, false);
+	if (!is_progress)
+		line[size++] = '\n';
+	progress_is_shown = is_progress;
+	put(line, size);
+	pthread_mutex_unlock(&log_lock);
+}
+
+void log_error(const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	say(": ", format, args, false);
+	va_end(args);
+}
+
+void log_warning(const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	say(": warning: ", format, args, false);
+	va_end(args);
+}
+
+void log_typed_input(void)
+{
+	if (isatty(STDIN_FILENO))
+		log_warning("reading what is typed here; Ctrl-D ends it");
+}
+
+void log_progress(const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	say(": ", format, args, true);
+	va_end(args);
+}
+
+void log_progress_end(void)
+{
+	pthread_mutex_lock(&log_lock);
+	erase_progress();
+	pthread_mutex_unlock(&log_lock);
+}
+
+int log_answer(int fd, struct span text)
+{
+	int r;
+
+	pthread_mutex_lock(&log_lock);
+	erase_progress();
+	r = terminal_write(fd, text);
+	answer_is_open = text.data[text.len - 1] != '\n';
+	pthread_mutex_unlock(&log_lock);
+	return r;
+}

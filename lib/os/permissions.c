@@ -1,0 +1,149 @@
+/*
+ * In the mode of a file with an ACL, the group bits are the ACL's mask and not the rights of the
+ * owning group (acl(5)). Copying the mode without the ACL would hand the mask to that group.
+ */
+#include "os/permissions.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+#define ACL_ATTRIBUTE "system.posix_acl_access"
+
+bool permissions_dir_is_shared(int dir_fd)
+{
+	struct stat dir;
+
+	return fd_stat(dir_fd, &dir) < 0 || (dir.st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
+	       (dir.st_uid != 0 && dir.st_uid != geteuid());
+}
+
+bool permissions_is_planted(int dir_fd, const struct stat *st)
+{
+	struct stat dir;
+
+	if (st->st_uid == geteuid())
+		return false;
+	return fd_stat(dir_fd, &dir) < 0 ||
+	       ((dir.st_mode & S_ISVTX) != 0 && st->st_uid != dir.st_uid);
+}
+
+bool permissions_has_acl(int fd)
+{
+	return fgetxattr(fd, ACL_ATTRIBUTE, NULL, 0) > 0;
+}
+
+mode_t permissions_limit_group(mode_t mode)
+{
+	return mode & (0707 | (mode & 07) << 3);
+}
+
+/* Open `name`. Return -EAGAIN if its owner, group or mode is no longer that of `old`. */
+static int open_unchanged(int dir_fd, const char *name, int flags, const struct stat *old)
+{
+	int fd = fd_open_at(dir_fd, name, flags | O_NOFOLLOW, 0);
+	struct stat now;
+	int r = fd < 0 ? fd : fd_stat(fd, &now);
+
+	if (r < 0) {
+		(void)fd_close(fd);
+		return r;
+	}
+	if (now.st_uid == old->st_uid && now.st_gid == old->st_gid && now.st_mode == old->st_mode)
+		return fd;
+	(void)fd_close(fd);
+	return -EAGAIN;
+}
+
+/*
+ * Read the ACL into XATTR_SIZE_MAX bytes. Return its size, 0 if there is none, or an errno.
+ * Reading it by name would let another user substitute a file with an ACL of their choice.
+ */
+static int read_acl(int dir_fd, const char *name, const struct stat *old, char *acl)
+{
+	int fd = open_unchanged(dir_fd, name, O_PATH, old), r;
+	char path[32];
+	ssize_t size;
+
+	if (fd < 0)
+		return fd;
+	/* Going through /proc works without read permission, and does not break a lease. */
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	size = getxattr(path, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
+	r = size < 0 ? -errno : (int)size;
+	(void)fd_close(fd);
+	if (r == -ENOENT) {
+		fd = open_unchanged(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOCTTY, old);
+		size = fd < 0 ? 0 : fgetxattr(fd, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
+		r = fd < 0 ? fd : size < 0 ? -errno : (int)size;
+		(void)fd_close(fd);
+	}
+	return r == -ENODATA || r == -ENOTSUP ? 0 : r;
+}
+
+/* Limit the ACL entry of the owning group to the rights of other users in `mode`. */
+static void limit_acl_group(char *acl, size_t size, mode_t mode)
+{
+	struct posix_acl_xattr_entry entry;
+
+	for (size_t at = sizeof(struct posix_acl_xattr_header); at + sizeof(entry) <= size;
+	     at += sizeof(entry)) {
+		memcpy(&entry, acl + at, sizeof(entry));
+		if (le16toh(entry.e_tag) == ACL_GROUP_OBJ)
+			entry.e_perm &= htole16((uint16_t)(mode & 07));
+		memcpy(acl + at, &entry, sizeof(entry));
+	}
+}
+
+static int apply(int fd, const struct stat *old, char *acl, size_t acl_size)
+{
+	mode_t mode = old->st_mode & 0777;
+	bool has_group = fchown(fd, old->st_uid, old->st_gid) == 0 ||
+			 fchown(fd, (uid_t)-1, old->st_gid) == 0;
+
+	if (acl_size > 0) {
+		if (!has_group)
+			limit_acl_group(acl, acl_size, mode);
+		/* Setting the ACL also sets the mode. */
+		return fsetxattr(fd, ACL_ATTRIBUTE, acl, acl_size, 0) < 0 ? -errno : 0;
+	}
+	/* The new file may have received the default ACL of its directory. */
+	if (permissions_has_acl(fd) && fremovexattr(fd, ACL_ATTRIBUTE) < 0)
+		return -errno;
+	return fchmod(fd, has_group ? mode : permissions_limit_group(mode)) < 0 ? -errno : 0;
+}
+
+int permissions_inherit(int fd, int dir_fd, const char *name, const struct stat *old,
+			bool allow_acl, struct err *err)
+{
+	char *acl;
+	int size, r;
+
+	if (permissions_is_planted(dir_fd, old))
+		return err_set(err, -EACCES,
+			       "the file belongs to another user (uid %u) in a sticky directory",
+			       (unsigned)old->st_uid);
+	acl = mem_alloc(XATTR_SIZE_MAX);
+	size = read_acl(dir_fd, name, old, acl);
+	r = size < 0 || (size > 0 && !allow_acl) ? size : apply(fd, old, acl, (size_t)size);
+	mem_free(acl);
+	if (r > 0)
+		return err_set(err, -EACCES,
+			       "the existing file has an ACL that could expose private contents");
+	if (r == -EAGAIN)
+		return err_set(err, r,
+			       "the file's owner or mode changed while it was being replaced");
+	return r < 0 ? err_wrap(err, err_set_errno(err, r), "cannot preserve permissions") : 0;
+}

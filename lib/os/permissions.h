@@ -1,0 +1,41 @@
+/*
+ * Carries the owner, group, mode and POSIX access ACL of a file over to its replacement.
+ *
+ * Set-user-ID, set-group-ID and sticky bits are never carried over. Neither are capabilities or
+ * other extended attributes.
+ */
+#ifndef OS_PERMISSIONS_H
+#define OS_PERMISSIONS_H
+
+#include <stdbool.h>
+#include <sys/stat.h>
+
+#include "base/err.h"
+
+/* Return whether a user other than root and the caller can add or rename entries in a directory. */
+bool permissions_dir_is_shared(int dir_fd);
+
+/*
+ * Return whether the file `st` may have been planted: the directory is sticky, and the file belongs
+ * neither to the caller nor to the directory's owner (the rule of fs.protected_regular).
+ */
+bool permissions_is_planted(int dir_fd, const struct stat *st);
+
+/* Return whether the open file has an access ACL. */
+bool permissions_has_acl(int fd);
+
+/* Reduce the group bits of a mode to those that all other users have too. */
+mode_t permissions_limit_group(mode_t mode);
+
+/*
+ * Give the new file `fd` the permissions of the regular file `name` in dir_fd, which is described
+ * by `old`. If the caller cannot assign the old group, the new group gets no more access than other
+ * users. Return 0 or a negative errno:
+ *
+ * -EACCES  the old file may have been planted, or it has an ACL and allow_acl is false
+ * -EAGAIN  `name` no longer has the owner, group and mode of `old`
+ */
+int permissions_inherit(int fd, int dir_fd, const char *name, const struct stat *old,
+			bool allow_acl, struct err *err) __attribute__((warn_unused_result));
+
+#endif

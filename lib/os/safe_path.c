@@ -1,0 +1,197 @@
+/*
+ * Walks a path one component at a time with O_NOFOLLOW. The owner and the target of a link are read
+ * from the same descriptor, so the link cannot be exchanged between the check and its use.
+ */
+#include "os/safe_path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	LINKS_MAX = 40 /* the kernel's limit */
+};
+
+struct walk {
+	struct safe_path *at;
+	char rest[2 * PATH_MAX]; /* the components that remain */
+	unsigned links;
+	uid_t link_owner; /* of the untrusted links so far; 0 if there were none */
+	bool has_several_owners;
+	char link_name[NAME_MAX + 1]; /* of the last untrusted link */
+};
+
+/* Descend into the directory `name`; "/" restarts at the root. */
+static int enter(struct safe_path *at, const char *name)
+{
+	bool is_root = name[0] == '/';
+	size_t used = is_root ? 0 : strlen(at->dir), size = is_root ? 0 : strlen(name);
+	int fd = fd_open_at(at->dir_fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
+
+	if (fd < 0)
+		return fd;
+	(void)fd_close(at->dir_fd);
+	at->dir_fd = fd;
+	if (size + 2 > sizeof(at->dir) - used)
+		return -ENAMETOOLONG;
+	memcpy(at->dir + used, name, size);
+	memcpy(at->dir + used + size, "/", 2);
+	return 0;
+}
+
+static void note_owner(struct walk *w, uid_t owner)
+{
+	uid_t self = geteuid();
+	struct stat dir;
+
+	if (owner == 0 || owner == self ||
+	    (self != 0 && fd_stat(w->at->dir_fd, &dir) == 0 && (dir.st_mode & S_IWOTH) == 0))
+		return;
+	if (w->link_owner != 0 && w->link_owner != owner)
+		w->has_several_owners = true;
+	w->link_owner = owner;
+	memcpy(w->link_name, w->at->name, sizeof(w->link_name));
+}
+
+/* Put the target of the link in front of the remaining components. */
+static int expand_link(struct walk *w, int link_fd)
+{
+	char target[PATH_MAX];
+	ssize_t size = readlinkat(link_fd, "", target, sizeof(target));
+	size_t rest_size = strlen(w->rest) + 1;
+
+	if (size <= 0)
+		return size < 0 ? -errno : -ENOENT;
+	if (++w->links > LINKS_MAX)
+		return -ELOOP;
+	if ((size_t)size == sizeof(target) || (size_t)size > sizeof(w->rest) - rest_size)
+		return -ENAMETOOLONG;
+	memmove(w->rest + size, w->rest, rest_size);
+	memcpy(w->rest, target, (size_t)size);
+	return target[0] == '/' ? enter(w->at, "/") : 0;
+}
+
+/* Return 1 if the current name is a link that has been expanded, 0 if not, or a negative errno. */
+static int follow(struct walk *w)
+{
+	int fd = fd_open_at(w->at->dir_fd, w->at->name, O_PATH | O_NOFOLLOW, 0), r;
+	struct statfs fs;
+	struct stat st;
+
+	if (fd < 0)
+		return fd == -ENOENT ? 0 : fd;
+	r = fd_stat(fd, &st);
+	if (r == 0 && S_ISLNK(st.st_mode)) {
+		note_owner(w, st.st_uid);
+		/* The target of such a link may be a pipe or a deleted file, which has no path. */
+		w->at->is_proc_link = w->rest[0] == '\0' && w->link_owner == 0 &&
+				      fstatfs(fd, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC;
+		if (!w->at->is_proc_link) {
+			r = expand_link(w, fd);
+			r = r < 0 ? r : 1;
+		}
+	}
+	(void)fd_close(fd);
+	return r;
+}
+
+/* Consume one component. Return 1 to continue, 0 at the end, or a negative errno. */
+static int step(struct walk *w)
+{
+	char *name = w->at->name;
+	const char *start = w->rest + strspn(w->rest, "/");
+	size_t size = strcspn(start, "/");
+	int r;
+
+	if (size > NAME_MAX)
+		return -ENAMETOOLONG;
+	if (size == 0) {
+		memcpy(name, ".", 2);
+		return 0;
+	}
+	memcpy(name, start, size);
+	name[size] = '\0';
+	memmove(w->rest, start + size, strlen(start + size) + 1);
+	if (w->rest[0] == '\0' && strcmp(name, "..") != 0)
+		return follow(w);
+	r = enter(w->at, name);
+	if (r != -ENOTDIR)
+		return r < 0 ? r : 1;
+	r = follow(w);
+	return r == 0 ? -ENOTDIR : r;
+}
+
+static int check_destination(const struct walk *w, struct err *err)
+{
+	struct stat dir;
+
+	if (w->link_owner == 0 || (!w->has_several_owners && fd_stat(w->at->dir_fd, &dir) == 0 &&
+				   dir.st_uid == w->link_owner))
+		return 0;
+	return err_set(err, -EACCES,
+		       "%s is a symbolic link of another user (uid %u) that leads outside that "
+		       "user's directories",
+		       w->link_name, (unsigned)w->link_owner);
+}
+
+int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
+{
+	struct walk w = { .at = out };
+	size_t size = strlen(path);
+	int r = size == 0 ? -ENOENT : size >= PATH_MAX ? -ENAMETOOLONG : 0;
+
+	*out = (struct safe_path){ .dir_fd = -1 };
+	if (r == 0) {
+		memcpy(w.rest, path, size + 1);
+		r = fd_open(path[0] == '/' ? "/" : ".", O_PATH | O_DIRECTORY, 0);
+	}
+	if (r < 0)
+		return err_set_errno(err, r);
+	out->dir_fd = r;
+	out->dir[0] = path[0] == '/' ? '/' : '\0';
+	do {
+		r = step(&w);
+	} while (r > 0);
+	r = r < 0 ? err_set_errno(err, r) : check_destination(&w, err);
+	if (r < 0) {
+		(void)fd_close(out->dir_fd);
+		out->dir_fd = -1;
+	}
+	return r;
+}
+
+int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
+{
+	struct safe_path at;
+	int fd = safe_path_resolve(&at, path, err);
+
+	if (fd < 0)
+		return fd;
+	fd = fd_open_at(at.dir_fd, at.name, at.is_proc_link ? flags : flags | O_NOFOLLOW, mode);
+	(void)fd_close(at.dir_fd);
+	return fd < 0 ? err_set_errno(err, fd) : fd;
+}
+
+int safe_path_open_locked(const char *path, int flags, unsigned mode)
+{
+	for (;;) {
+		int fd = safe_path_open(path, flags, mode, NULL), r = fd < 0 ? fd : -EINTR;
+
+		while (r == -EINTR)
+			r = flock(fd, LOCK_EX) < 0 ? -errno : 0;
+		if (fd < 0 || (r == 0 && fd_is_at(fd, path)))
+			return fd;
+		(void)fd_close(fd); /* nothing was written */
+		if (r < 0)
+			return r;
+	}
+}

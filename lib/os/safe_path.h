@@ -1,0 +1,44 @@
+/*
+ * Resolves a path without being redirected by another user's symbolic link.
+ *
+ * A link is untrusted if it belongs neither to root nor to the caller, and either the caller is
+ * root or the link is in a world-writable directory. An untrusted link is followed only if the path
+ * ends in a directory that belongs to the link's owner, so the link grants that user nothing new.
+ *
+ * The result is an open directory and a name in it. Later operations use the *at() system calls,
+ * and are therefore not affected if a directory in the path is renamed or replaced.
+ */
+#ifndef OS_SAFE_PATH_H
+#define OS_SAFE_PATH_H
+
+#include <limits.h>
+#include <stdbool.h>
+
+#include "base/err.h"
+
+struct safe_path {
+	int dir_fd; /* opened with O_PATH; the caller closes it */
+	char name[NAME_MAX + 1]; /* the last component, which need not exist; may be "." */
+	char dir[PATH_MAX]; /* a path of dir_fd without symbolic links; empty, or ends in '/' */
+	bool is_proc_link; /* name is a link such as /proc/self/fd/3, which was not followed */
+};
+
+/*
+ * Resolve all symbolic links in path, including one in the last component. Return 0, -EACCES for an
+ * untrusted link, or another negative errno as open(2) would. On failure dir_fd is -1.
+ */
+int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Open a file like fd_open, with the checks above. Return a descriptor or a negative errno. */
+int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Open a file like safe_path_open and wait for an exclusive flock(2) on it. If the file was removed
+ * or replaced during the wait, open and lock the new one.
+ */
+int safe_path_open_locked(const char *path, int flags, unsigned mode)
+	__attribute__((warn_unused_result));
+
+#endif

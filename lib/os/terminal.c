@@ -1,0 +1,33 @@
+/*
+ * Escapes text piece by piece through a buffer on the stack, so that it never allocates.
+ */
+#include "os/terminal.h"
+
+#include <unistd.h>
+
+#include "base/printable.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 4096
+};
+
+int terminal_write(int fd, struct span text)
+{
+	char piece[PIECE_BYTES];
+	int r = 0;
+
+	while (text.len > 0 && r == 0) {
+		size_t size = printable_copy(piece, sizeof(piece), &text, true);
+
+		r = fd_write(fd, span_of(piece, size));
+	}
+	return r;
+}
+
+int terminal_forward(int fd, struct span text)
+{
+	return isatty(fd) != 0 ? terminal_write(fd, text) : fd_write(fd, text);
+}

@@ -1,0 +1,299 @@
+/*
+ * A ring of jobs between three positions: delivered <= taken <= submitted, submitted - delivered <=
+ * window. Workers take the oldest job that nobody has; the caller delivers the oldest one once it
+ * is finished. One mutex guards the positions and flags; a job's bytes belong to one side at a
+ * time.
+ */
+#include "os/thread_pool.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <stdbool.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	IDLE_AFTER_MS = 100,
+	PREFETCH_JOBS = 4, /* ahead */
+	PREFETCH_BYTES = 256,
+	LINE_BYTES = 64,
+	PARTS = 8 /* of the window; the caller sleeps until one of them is finished */
+};
+
+struct worker {
+	struct pool *pool;
+	pthread_t thread;
+	unsigned number;
+};
+
+struct pool {
+	struct pool_config config;
+	char *jobs;
+	bool *finished;
+	uint64_t submitted, taken, delivered;
+	uint64_t awaited; /* the job whose end wakes the caller */
+	uint64_t ahead; /* the next one for pool_ahead */
+	pthread_mutex_t lock;
+	pthread_cond_t work_there, awaited_finished;
+	struct worker *workers;
+	unsigned worker_count, idle_count;
+	bool is_ending;
+	bool is_inline; /* no threads: one was asked for, or none could be had */
+};
+
+unsigned pool_threads(uint64_t wanted)
+{
+	cpu_set_t set;
+	int count = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : 1;
+
+	if (wanted == 0)
+		wanted = count < 1 ? 1 : (uint64_t)count;
+	return wanted > LIMIT_JOBS ? LIMIT_JOBS : (unsigned)wanted;
+}
+
+static void *job_at(struct pool *p, uint64_t position)
+{
+	return p->jobs + (position % p->config.window) * p->config.job_size;
+}
+
+/*
+ * The start of a job was last written long ago, or by another processor. Inline, because GCC drops
+ * the call of a function that has no other effect.
+ */
+__attribute__((always_inline)) static inline void prefetch(struct pool *p, uint64_t position)
+{
+	const char *job = job_at(p, position);
+
+	for (size_t at = 0; at < PREFETCH_BYTES && at < p->config.job_size; at += LINE_BYTES)
+		__builtin_prefetch(job + at);
+}
+
+struct pool *pool_open(const struct pool_config *config)
+{
+	struct pool *p = mem_zalloc(1, sizeof(*p));
+	pthread_condattr_t by_monotonic;
+	size_t first;
+
+	assert(config->threads >= 1);
+	assert(config->threads <= LIMIT_JOBS);
+	assert(config->window >= 1);
+	p->config = *config;
+	p->is_inline = config->threads == 1;
+	if (p->is_inline)
+		p->config.window = 1;
+	first = p->config.window / PARTS;
+	p->jobs = mem_zalloc(p->config.window, config->job_size);
+	/* The first jobs do without: a large page takes longer to clear than a few jobs take. */
+	mem_prefer_large_pages(job_at(p, first), (p->config.window - first) * config->job_size);
+	p->finished = mem_zalloc(p->config.window, sizeof(p->finished[0]));
+	p->workers = mem_zalloc(config->threads, sizeof(p->workers[0]));
+	pthread_mutex_init(&p->lock, NULL);
+	pthread_cond_init(&p->work_there, NULL);
+	pthread_condattr_init(&by_monotonic);
+	pthread_condattr_setclock(&by_monotonic, CLOCK_MONOTONIC);
+	pthread_cond_init(&p->awaited_finished, &by_monotonic);
+	pthread_condattr_destroy(&by_monotonic);
+	return p;
+}
+
+unsigned pool_size(const struct pool *p)
+{
+	return p->config.threads;
+}
+
+/* Holds the lock. */
+static void finish(struct pool *p, uint64_t position)
+{
+	p->finished[position % p->config.window] = true;
+	if (position % p->config.window == p->awaited % p->config.window)
+		pthread_cond_signal(&p->awaited_finished);
+}
+
+void *pool_another(struct pool *p)
+{
+	void *job = NULL;
+
+	if (p->is_inline)
+		return NULL;
+	pthread_mutex_lock(&p->lock);
+	if (p->taken < p->submitted && !p->is_ending)
+		job = job_at(p, p->taken++);
+	prefetch(p, p->taken + 1);
+	pthread_mutex_unlock(&p->lock);
+	return job;
+}
+
+const void *pool_ahead(struct pool *p, size_t distance)
+{
+	const void *job = NULL;
+
+	if (p->is_inline)
+		return NULL;
+	pthread_mutex_lock(&p->lock);
+	if (p->ahead < p->taken)
+		p->ahead = p->taken;
+	if (p->ahead < p->submitted && p->ahead - p->taken < distance)
+		job = job_at(p, p->ahead++);
+	pthread_mutex_unlock(&p->lock);
+	return job;
+}
+
+void pool_finish(struct pool *p, void *job)
+{
+	if (p->is_inline)
+		return;
+	pthread_mutex_lock(&p->lock);
+	finish(p, (uint64_t)((char *)job - p->jobs) / p->config.job_size);
+	pthread_mutex_unlock(&p->lock);
+}
+
+static void *run_worker(void *arg)
+{
+	struct worker *w = arg;
+	struct pool *p = w->pool;
+
+	pthread_mutex_lock(&p->lock);
+	while (!p->is_ending) {
+		uint64_t mine;
+
+		if (p->taken == p->submitted) {
+			p->idle_count++;
+			pthread_cond_wait(&p->work_there, &p->lock);
+			p->idle_count--;
+			continue;
+		}
+		mine = p->taken++;
+		pthread_mutex_unlock(&p->lock);
+		p->config.work(p->config.context, job_at(p, mine), w->number);
+		pthread_mutex_lock(&p->lock);
+		if (!p->config.finishes_itself)
+			finish(p, mine);
+	}
+	pthread_mutex_unlock(&p->lock);
+	return NULL;
+}
+
+/*
+ * Waits for the oldest job, or for a later one: to be woken for each short job takes as long as the
+ * job. Once that takes a while it lets the caller use the time. Holds the lock.
+ */
+static void wait_for_head(struct pool *p)
+{
+	struct timespec due = clock_deadline(IDLE_AFTER_MS);
+	uint64_t later = p->delivered + p->config.window / PARTS;
+
+	p->awaited = later < p->submitted && !p->finished[later % p->config.window] ? later
+										    : p->delivered;
+	if (pthread_cond_timedwait(&p->awaited_finished, &p->lock, &due) == 0 ||
+	    p->config.idle == NULL)
+		return;
+	pthread_mutex_unlock(&p->lock);
+	p->config.idle(p->config.context);
+	pthread_mutex_lock(&p->lock);
+}
+
+/*
+ * Delivers finished jobs from the oldest on until at most `left` are in flight. Called without the
+ * lock.
+ */
+static void deliver(struct pool *p, uint64_t left)
+{
+	pthread_mutex_lock(&p->lock);
+	while (p->delivered < p->submitted) {
+		uint64_t end = p->delivered;
+
+		for (; end < p->submitted && p->finished[end % p->config.window]; end++)
+			p->finished[end % p->config.window] = false;
+		if (end == p->delivered) {
+			if (p->submitted - p->delivered <= left)
+				break;
+			wait_for_head(p);
+			continue;
+		}
+		pthread_mutex_unlock(&p->lock);
+		for (; p->delivered < end; p->delivered++) {
+			prefetch(p, p->delivered + PREFETCH_JOBS);
+			p->config.done(p->config.context, job_at(p, p->delivered));
+		}
+		pthread_mutex_lock(&p->lock);
+	}
+	assert(p->submitted - p->delivered <= left);
+	pthread_mutex_unlock(&p->lock);
+}
+
+void *pool_job(struct pool *p)
+{
+	if (!p->is_inline)
+		deliver(p, p->config.window - 1);
+	return job_at(p, p->submitted);
+}
+
+static bool start_worker(struct pool *p)
+{
+	struct worker *w = &p->workers[p->worker_count];
+
+	w->pool = p;
+	w->number = p->worker_count;
+	if (pthread_create(&w->thread, NULL, run_worker, w) != 0)
+		return false;
+	p->worker_count++;
+	return true;
+}
+
+static void run_inline(struct pool *p)
+{
+	void *job = job_at(p, p->submitted);
+
+	p->config.work(p->config.context, job, 0);
+	p->config.done(p->config.context, job);
+	p->delivered = p->taken = ++p->submitted;
+}
+
+void pool_submit(struct pool *p)
+{
+	if (p->is_inline) {
+		run_inline(p);
+		return;
+	}
+	pthread_mutex_lock(&p->lock);
+	p->submitted++;
+	if (p->idle_count > 0)
+		pthread_cond_signal(&p->work_there);
+	/* A process at its limit of threads goes on with those it has, or with none. */
+	if (p->submitted - p->taken > p->idle_count && p->worker_count < p->config.threads &&
+	    !start_worker(p) && p->worker_count == 0)
+		p->is_inline = true; /* written only while no worker can read it */
+	if (p->is_inline)
+		p->submitted--;
+	pthread_mutex_unlock(&p->lock);
+	if (p->is_inline)
+		run_inline(p);
+}
+
+void pool_drain(struct pool *p)
+{
+	deliver(p, 0);
+}
+
+void pool_free(struct pool *p)
+{
+	if (p == NULL)
+		return;
+	pthread_mutex_lock(&p->lock);
+	p->is_ending = true;
+	pthread_cond_broadcast(&p->work_there);
+	pthread_mutex_unlock(&p->lock);
+	for (unsigned i = 0; i < p->worker_count; i++)
+		pthread_join(p->workers[i].thread, NULL);
+	pthread_mutex_destroy(&p->lock);
+	pthread_cond_destroy(&p->work_there);
+	pthread_cond_destroy(&p->awaited_finished);
+	mem_free(p->workers);
+	mem_free(p->finished);
+	mem_free(p->jobs);
+	mem_free(p);
+}

@@ -1,0 +1,240 @@
+/*
+ * Reads as much as has come, writes once a turn. Both buffers are given back when they are empty,
+ * so that a silent connection costs little.
+ */
+#include "rpc/call_link.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "net/socket.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	READ_BYTES = 256 << 10,
+	SHORT_BYTES = 4 << 10, /* most of what comes is shorter */
+	FULL_BYTES = 1 << 20,
+	QUEUE_BYTES_MAX = 64 << 20 /* far more than the windows of all calls allow */
+};
+
+struct call_link {
+	struct call_link_config config;
+	struct loop_poll *poll;
+	struct loop_timer *timer; /* to write, and to end */
+	struct buf in, out;
+	size_t sent; /* bytes of out */
+	int error;
+	bool has_much; /* to read, as the last piece shows */
+	bool has_preamble, has_ended, is_finishing, is_waiting, is_busy, is_freed;
+};
+
+static void release(struct call_link *l)
+{
+	loop_poll_free(l->poll);
+	loop_timer_free(l->timer);
+	(void)fd_close(l->config.fd); /* the other side has it, or is gone */
+	buf_release(&l->in);
+	buf_release(&l->out);
+	mem_free(l);
+}
+
+/* on_end is called by the timer: never inside a call of the user. */
+static void finish_with(struct call_link *l, int error)
+{
+	if (l->has_ended)
+		return;
+	l->has_ended = true;
+	l->error = error;
+	loop_poll_set(l->poll, 0);
+	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
+}
+
+/* Whether the link is still there, and wants more. */
+static bool use_frames(struct call_link *l)
+{
+	size_t used = 0;
+	int64_t size = 0;
+
+	if (!l->has_preamble && l->in.size >= CALL_PREAMBLE.len) {
+		l->has_preamble = span_starts(buf_span(&l->in), CALL_PREAMBLE);
+		used = CALL_PREAMBLE.len;
+		size = l->has_preamble ? 0 : -EBADMSG;
+	}
+	while (l->has_preamble && !l->is_freed && !l->has_ended) {
+		struct call_frame frame;
+
+		size = call_read(span_from(buf_span(&l->in), used), &frame);
+		if (size <= 0)
+			break;
+		used += (size_t)size;
+		size = l->config.on_frame(l->config.arg, &frame);
+		if (size < 0)
+			break;
+	}
+	if (l->is_freed)
+		return false;
+	if (size < 0) {
+		finish_with(l, (int)size);
+		return false;
+	}
+	l->in.size -= used;
+	if (l->in.size == 0)
+		buf_release(&l->in);
+	else if (used > 0)
+		memmove(l->in.data, l->in.data + used, l->in.size);
+	return true;
+}
+
+static void receive(struct call_link *l)
+{
+	size_t size = l->has_much ? READ_BYTES : SHORT_BYTES;
+	char *room = buf_room(&l->in, size);
+	int64_t n = room == NULL ? -EBADMSG : socket_read(l->config.fd, room, size);
+
+	if (n == -EAGAIN) {
+		if (l->in.size == 0)
+			buf_release(&l->in);
+		return;
+	}
+	if (n <= 0) {
+		finish_with(l, (int)n);
+		return;
+	}
+	buf_commit(&l->in, (size_t)n);
+	l->has_much = n >= SHORT_BYTES;
+	l->is_busy = true;
+	(void)use_frames(l); /* what it tells is in the link too */
+	l->is_busy = false;
+	if (l->is_freed)
+		release(l);
+}
+
+static void set_events(struct call_link *l)
+{
+	if (!l->has_ended)
+		loop_poll_set(l->poll, LOOP_READABLE | (l->is_waiting ? LOOP_WRITABLE : 0u));
+}
+
+static void send_queue(struct call_link *l)
+{
+	struct span rest = span_from(buf_span(&l->out), l->sent);
+	struct iovec part = { .iov_base = (char *)(uintptr_t)rest.data, .iov_len = rest.len };
+	int64_t n = rest.len == 0 ? 0 : socket_write(l->config.fd, &part, 1);
+
+	if (buf_error(&l->out) < 0)
+		n = -EMSGSIZE;
+	if (n < 0 && n != -EAGAIN) {
+		finish_with(l, (int)n);
+		return;
+	}
+	l->sent += n < 0 ? 0 : (size_t)n;
+	if (l->is_waiting != (l->sent < l->out.size)) {
+		l->is_waiting = !l->is_waiting;
+		set_events(l);
+	}
+	if (l->is_waiting)
+		return;
+	l->sent = 0;
+	if (l->out.size > CALL_DATA_BYTES_MAX)
+		buf_release(&l->out);
+	else
+		buf_reset(&l->out);
+	if (l->is_finishing)
+		finish_with(l, 0);
+}
+
+/* Who was refused room is told, also where all of it leaves at once. */
+static void send_and_report_room(struct call_link *l)
+{
+	bool was_full = l->is_waiting || call_link_is_full(l);
+
+	send_queue(l);
+	if (was_full && !l->is_waiting && !l->has_ended)
+		l->config.on_room(l->config.arg);
+}
+
+static void on_time(void *arg)
+{
+	struct call_link *l = arg;
+
+	if (l->has_ended)
+		l->config.on_end(l->config.arg, l->error);
+	else if (!l->is_waiting)
+		send_and_report_room(l);
+}
+
+static void on_socket(void *arg, unsigned events)
+{
+	struct call_link *l = arg;
+
+	if (events & LOOP_WRITABLE && l->is_waiting) {
+		send_and_report_room(l);
+		return; /* whatever else it was comes again, if the link is still there */
+	}
+	if (!l->has_ended)
+		receive(l);
+}
+
+void call_link_look(struct call_link *l)
+{
+	if (socket_is_unanswered(l->config.fd))
+		finish_with(l, -ETIMEDOUT);
+}
+
+struct buf *call_link_out(struct call_link *l)
+{
+	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
+	return &l->out;
+}
+
+void call_link_send(struct call_link *l)
+{
+	loop_timer_set(l->timer, UINT64_MAX); /* there is nothing left for it, but for an end */
+	send_queue(l);
+}
+
+bool call_link_is_full(const struct call_link *l)
+{
+	return l->out.size - l->sent >= FULL_BYTES;
+}
+
+void call_link_finish(struct call_link *l)
+{
+	l->is_finishing = true;
+	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
+}
+
+struct call_link *call_link_new(const struct call_link_config *config)
+{
+	struct call_link *l = mem_zalloc(1, sizeof(*l));
+
+	l->config = *config;
+	buf_init(&l->in, CALL_START_BYTES_MAX + CALL_HEAD_BYTES + READ_BYTES);
+	buf_init(&l->out, QUEUE_BYTES_MAX);
+	l->timer = loop_timer_new(config->loop, on_time, l);
+	l->poll = loop_poll_new(config->loop, config->fd, on_socket, l);
+	if (l->poll == NULL) {
+		release(l);
+		return NULL;
+	}
+	socket_watch_host(config->fd);
+	loop_poll_set(l->poll, LOOP_READABLE);
+	buf_add(&l->out, CALL_PREAMBLE); /* it leaves with the first frame */
+	return l;
+}
+
+void call_link_free(struct call_link *l)
+{
+	if (l == NULL)
+		return;
+	if (!l->is_busy) {
+		release(l);
+		return;
+	}
+	l->is_freed = true;
+	l->has_ended = true; /* nothing is called any more */
+	loop_timer_set(l->timer, UINT64_MAX);
+}

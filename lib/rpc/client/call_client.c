@@ -1,0 +1,585 @@
+/*
+ * Requests wait in a list until the server has greeted the client, and only then can be sent. When
+ * the connection fails, all requests end, and the next request makes a new connection.
+ */
+#include "rpc/client/call_client.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "net/dial.h"
+#include "net/lookup.h"
+#include "net/socket.h"
+#include "net/unix_socket.h"
+#include "os/fd.h"
+#include "rpc/call_link.h"
+
+#include "base/banned.h"
+
+enum {
+	CREDIT_BYTES = CALL_WINDOW_BYTES / 4, /* told together */
+	LOOK_MS = 5000, /* whether the server's host still answers */
+	BACKLOG_MS = 10 /* between attempts to connect to a Unix socket whose backlog is full */
+};
+
+enum state {
+	IDLE, /* the timer starts a connection */
+	RESOLVING,
+	BACKLOGGED, /* the timer tries the Unix socket again */
+	DIALING,
+	HANDSHAKING, /* net/tls/tls has the socket, and its own timeout */
+	AWAITING_HELLO,
+	READY, /* the timer checks the server's host */
+	PROBING /* ready, and the server must send a frame before the timer expires */
+};
+
+struct call_request {
+	struct call_request *next, **at; /* at is what points here */
+	struct call_client *client;
+	struct call_events events; /* on_end is NULL where nobody listens any more */
+	uint32_t number; /* 0: not sent yet */
+	int64_t room; /* for input */
+	uint32_t taken[3]; /* of 1 and 2, and not told yet */
+	bool is_whole; /* its input */
+};
+
+struct call_client {
+	struct call_client_config config;
+	char *address;
+	enum state state;
+	struct call_request *sent, *unsent; /* both newest first */
+	uint32_t last;
+	struct loop_timer *timer;
+	uint64_t connect_by_ms;
+	struct loop_poll *poll; /* of a socket that connects */
+	int fd;
+	struct dial dial;
+	struct call_link *link;
+	char scope[CALL_SCOPE_BYTES];
+	struct err why;
+	bool has_lookup; /* a lookup cannot be cancelled, so it may outlive RESOLVING */
+	bool is_freed; /* the end of the lookup frees the memory */
+};
+
+static void unlist(struct call_request *r)
+{
+	if (r->next != NULL)
+		r->next->at = r->at;
+	*r->at = r->next;
+}
+
+static void push(struct call_request **list, struct call_request *r)
+{
+	r->next = *list;
+	r->at = list;
+	if (r->next != NULL)
+		r->next->at = &r->next;
+	*list = r;
+}
+
+/* Move all requests to another list, which reverses their order. */
+static void move_all(struct call_request **from, struct call_request **to)
+{
+	while (*from != NULL) {
+		struct call_request *r = *from;
+
+		*from = r->next;
+		push(to, r);
+	}
+}
+
+static void enter(struct call_client *c, enum state state, uint64_t until_ms)
+{
+	c->state = state;
+	loop_timer_set(c->timer, until_ms);
+}
+
+static uint64_t after(const struct call_client *c, uint64_t ms)
+{
+	return loop_now_ms(c->config.loop) + ms;
+}
+
+/* --- The ends of calls. */
+
+static void end(struct call_request *r, const struct call_result *result)
+{
+	struct call_events events = r->events;
+
+	unlist(r);
+	mem_free(r);
+	if (events.on_end != NULL)
+		events.on_end(events.arg, result);
+}
+
+static void close_socket(struct call_client *c)
+{
+	loop_poll_free(c->poll);
+	c->poll = NULL;
+	if (c->fd >= 0)
+		(void)fd_close(c->fd); /* nothing was said there */
+	c->fd = -1;
+}
+
+/* End all requests. Any that their callbacks create belong to the next connection. */
+static void disconnect(struct call_client *c, const struct call_result *of_unsent)
+{
+	const struct call_result lost = { .outcome = CALL_LOST, .why = c->why.text };
+	struct call_request *ending = NULL;
+
+	close_socket(c);
+	call_link_free(c->link);
+	c->link = NULL;
+	enter(c, IDLE, UINT64_MAX);
+	move_all(&c->sent, &ending);
+	move_all(&c->unsent, &ending);
+	while (ending != NULL)
+		end(ending, call_client_is_sent(ending) ? &lost : of_unsent);
+}
+
+/* The reason is in c->why. */
+static void fail(struct call_client *c, int error)
+{
+	disconnect(c, &(struct call_result){
+			      .outcome = CALL_UNREACHED, .error = error, .why = c->why.text });
+}
+
+/* --- What the server says. */
+
+static struct call_request *find(const struct call_client *c, uint32_t number)
+{
+	struct call_request *r = c->sent;
+
+	while (r != NULL && r->number != number)
+		r = r->next;
+	return r;
+}
+
+static void deliver_output(struct call_request *r, int stream, struct span piece)
+{
+	struct call_client *c = r->client;
+	uint32_t number = r->number;
+
+	r->taken[stream] += (uint32_t)piece.len;
+	if (r->taken[stream] >= CREDIT_BYTES) {
+		call_write_credit(call_link_out(c->link), number, (unsigned)stream,
+				  r->taken[stream]);
+		r->taken[stream] = 0;
+	}
+	if (r->events.on_end != NULL)
+		r->events.on_output(r->events.arg, stream, piece);
+}
+
+static int add_credit(struct call_request *r, struct span payload)
+{
+	unsigned stream;
+	uint32_t bytes;
+	bool was_full = r->room <= 0;
+
+	if (call_read_credit(payload, &stream, &bytes) < 0 || stream != STDIN_FILENO ||
+	    bytes > 2 * CALL_WINDOW_BYTES)
+		return -EBADMSG;
+	r->room += bytes;
+	if (was_full && r->room > 0 && r->events.on_end != NULL && r->events.on_room != NULL)
+		r->events.on_room(r->events.arg);
+	return 0;
+}
+
+static int read_end(struct call_request *r, const struct call_frame *frame)
+{
+	struct call_result result = { .outcome = CALL_HAS_ENDED };
+
+	if (frame->type == CALL_REFUSED)
+		result.outcome = CALL_WAS_REFUSED;
+	if ((frame->type == CALL_REFUSED ? call_read_refused(frame->payload, &result.refused)
+					 : call_read_end(frame->payload, &result.end)) < 0)
+		return -EBADMSG;
+	end(r, &result);
+	return 0;
+}
+
+static int read_greeting(struct call_client *c, const struct call_frame *frame)
+{
+	struct call_result result = { .outcome = CALL_WAS_REFUSED };
+	struct call_request *waiting = NULL;
+
+	if (frame->type == CALL_REFUSED &&
+	    call_read_refused(frame->payload, &result.refused) == 0) {
+		disconnect(c, &result);
+		return 0;
+	}
+	if (frame->type != CALL_HELLO || frame->payload.len != sizeof(c->scope))
+		return -EBADMSG;
+	memcpy(c->scope, frame->payload.data, sizeof(c->scope));
+	enter(c, READY, after(c, LOOK_MS));
+	move_all(&c->unsent, &waiting);
+	while (waiting != NULL) {
+		struct call_request *r = waiting;
+
+		unlist(r);
+		push(&c->unsent, r);
+		r->events.on_ready(r->events.arg);
+	}
+	return 0;
+}
+
+static int on_frame(void *arg, const struct call_frame *frame)
+{
+	struct call_client *c = arg;
+	struct call_request *r = find(c, frame->call);
+
+	if (c->state == AWAITING_HELLO)
+		return read_greeting(c, frame);
+	if (c->state == PROBING)
+		enter(c, READY, after(c, LOOK_MS));
+	if (frame->type == CALL_DRAINING)
+		return 0; /* it refuses those that come now */
+	if (r == NULL)
+		return frame->call > c->last ? -EBADMSG : 0;
+	if (frame->type == CALL_OUTPUT || frame->type == CALL_ERRORS) {
+		deliver_output(r, frame->type == CALL_OUTPUT ? STDOUT_FILENO : STDERR_FILENO,
+			       frame->payload);
+		return 0;
+	}
+	if (frame->type == CALL_CREDIT)
+		return add_credit(r, frame->payload);
+	if (frame->type == CALL_END || frame->type == CALL_REFUSED)
+		return read_end(r, frame);
+	return -EBADMSG;
+}
+
+static void on_room(void *arg)
+{
+	const struct call_client *c = arg;
+	struct call_request *next;
+
+	for (struct call_request *r = c->sent; r != NULL; r = next) {
+		next = r->next;
+		if (r->room > 0 && r->events.on_end != NULL && r->events.on_room != NULL)
+			r->events.on_room(r->events.arg);
+	}
+}
+
+static void on_link_end(void *arg, int error)
+{
+	struct call_client *c = arg;
+
+	if (error == 0)
+		(void)err_set(&c->why, -ECONNRESET, "%s: the server closed the connection",
+			      c->address);
+	else
+		(void)err_wrap(&c->why, err_set_errno(&c->why, error), "%s", c->address);
+	fail(c, 0);
+}
+
+/* --- Its connection. */
+
+static void open_link(struct call_client *c, int fd)
+{
+	enter(c, AWAITING_HELLO, after(c, c->config.connect_ms));
+	c->link = call_link_new(&(struct call_link_config){ .loop = c->config.loop,
+							    .fd = fd,
+							    .on_frame = on_frame,
+							    .on_room = on_room,
+							    .on_end = on_link_end,
+							    .arg = c });
+	if (c->link == NULL) {
+		(void)err_set(&c->why, -ENOSPC, "no room for one more connection");
+		fail(c, 0);
+		return;
+	}
+	call_link_send(c->link); /* the preamble */
+}
+
+static void on_sealed(void *arg, int fd, const char *name)
+{
+	struct call_client *c = arg;
+
+	if (fd >= 0) {
+		open_link(c, fd);
+		return;
+	}
+	(void)err_set(&c->why, fd, "%s: no secure connection: %s", c->address, name);
+	fail(c, fd);
+}
+
+static void use_socket(struct call_client *c)
+{
+	int fd = c->fd;
+	size_t host = strcspn(c->address, "]");
+	char name[LIMIT_NAME_BYTES + 1] = "";
+
+	c->fd = -1;
+	if (c->config.tls == NULL) {
+		open_link(c, fd);
+		return;
+	}
+	if (c->address[host] == '\0')
+		host = (size_t)(strrchr(c->address, ':') - c->address);
+	if (host < sizeof(name))
+		memcpy(name, c->address, host);
+	enter(c, HANDSHAKING, UINT64_MAX);
+	tls_connect(c->config.tls, fd, name[0] == '[' ? name + 1 : name, on_sealed, c);
+}
+
+static void dial_on(struct call_client *c);
+
+static void try_next_address(struct call_client *c, int error)
+{
+	close_socket(c);
+	dial_failed(&c->dial, error);
+	dial_on(c);
+}
+
+static void on_connected(void *arg, unsigned events)
+{
+	struct call_client *c = arg;
+	int r = socket_error(c->fd);
+
+	(void)events;
+	if (r < 0) {
+		try_next_address(c, r);
+		return;
+	}
+	loop_poll_free(c->poll);
+	c->poll = NULL;
+	use_socket(c);
+}
+
+static void dial_on(struct call_client *c)
+{
+	while ((c->fd = dial_next(&c->dial)) >= 0) {
+		uint64_t until_ms = after(c, c->config.address_ms);
+
+		if (socket_is_connected(c->fd)) {
+			use_socket(c); /* the server is on this host */
+			return;
+		}
+		c->poll = loop_poll_new(c->config.loop, c->fd, on_connected, c);
+		if (c->poll != NULL) {
+			loop_poll_set(c->poll, LOOP_WRITABLE);
+			if (c->dial.left == 1 && until_ms < c->connect_by_ms)
+				until_ms = c->connect_by_ms;
+			enter(c, DIALING, until_ms);
+			return;
+		}
+		close_socket(c);
+		dial_failed(&c->dial, -ENOSPC);
+	}
+	c->fd = -1;
+	c->why = c->dial.why;
+	fail(c, 0);
+}
+
+static void on_resolved(void *arg, const struct lookup *found)
+{
+	struct call_client *c = arg;
+
+	c->has_lookup = false;
+	if (c->is_freed) {
+		mem_free(c);
+	} else if (c->state == RESOLVING && found->result < 0) {
+		c->why = found->err;
+		fail(c, 0);
+	} else if (c->state == RESOLVING) {
+		dial_begin(&c->dial, &found->list);
+		dial_on(c);
+	}
+}
+
+static void connect_unix(struct call_client *c)
+{
+	int fd = unix_socket_try_connect(c->address + 5, &c->why);
+
+	if (fd == -EAGAIN && loop_now_ms(c->config.loop) < c->connect_by_ms)
+		enter(c, BACKLOGGED, after(c, BACKLOG_MS));
+	else if (fd < 0)
+		fail(c, fd);
+	else
+		open_link(c, fd);
+}
+
+/* Runs in the timer, since a call is never ended before it was given. */
+static void connect_now(struct call_client *c)
+{
+	struct address_list list = { .count = 1 };
+
+	c->connect_by_ms = after(c, c->config.connect_ms);
+	if (strncmp(c->address, "unix:", 5) == 0) {
+		connect_unix(c);
+	} else if (address_parse(span_str(c->address), &list.all[0])) {
+		dial_begin(&c->dial, &list);
+		dial_on(c);
+	} else {
+		enter(c, RESOLVING, c->connect_by_ms);
+		if (!c->has_lookup)
+			lookup_begin(c->config.loop, span_str(c->address), 0, on_resolved, c);
+		c->has_lookup = true;
+	}
+}
+
+static void on_time(void *arg)
+{
+	struct call_client *c = arg;
+
+	switch (c->state) {
+	case IDLE:
+		connect_now(c);
+		break;
+	case BACKLOGGED:
+		connect_unix(c);
+		break;
+	case DIALING:
+		try_next_address(c, -ETIMEDOUT);
+		break;
+	case READY:
+		call_link_look(c->link);
+		enter(c, READY, after(c, LOOK_MS));
+		break;
+	case RESOLVING:
+	case HANDSHAKING:
+	case AWAITING_HELLO:
+	case PROBING:
+		(void)err_set(&c->why, -ETIMEDOUT, "%s: %s", c->address,
+			      c->state == RESOLVING ? "name lookup timed out"
+						    : "the server does not respond");
+		fail(c, 0);
+		break;
+	}
+}
+
+/* --- What callers use. */
+
+struct call_request *call_client_request(struct call_client *c, const struct call_events *events)
+{
+	struct call_request *r = mem_zalloc(1, sizeof(*r));
+
+	*r = (struct call_request){ .client = c, .events = *events };
+	push(&c->unsent, r);
+	if (c->state == IDLE)
+		enter(c, IDLE, after(c, 0));
+	return r;
+}
+
+bool call_client_is_ready(const struct call_client *c)
+{
+	return c->state == READY || c->state == PROBING;
+}
+
+struct span call_client_scope(const struct call_client *c)
+{
+	assert(call_client_is_ready(c));
+	return span_of(c->scope, sizeof(c->scope));
+}
+
+void call_client_send(struct call_request *r, const struct call_start *start,
+		      const char *const *arguments)
+{
+	struct call_client *c = r->client;
+
+	assert(call_client_is_ready(c));
+	assert(!call_client_is_sent(r));
+	unlist(r);
+	push(&c->sent, r);
+	r->number = ++c->last;
+	r->room = CALL_WINDOW_BYTES;
+	call_write_start(call_link_out(c->link), r->number, start, arguments);
+}
+
+bool call_client_is_sent(const struct call_request *r)
+{
+	return r->number != 0;
+}
+
+/* The link is gone while disconnect() is ending the requests one by one. */
+static void write_frame(const struct call_request *r, enum call_type type, struct span payload)
+{
+	assert(call_client_is_sent(r));
+	if (r->client->link != NULL)
+		call_write(call_link_out(r->client->link), type, r->number, payload);
+}
+
+size_t call_client_room(const struct call_request *r)
+{
+	const struct call_client *c = r->client;
+
+	if (r->is_whole || r->room <= 0 || c->link == NULL || call_link_is_full(c->link))
+		return 0;
+	return r->room < CALL_DATA_BYTES_MAX ? (size_t)r->room : CALL_DATA_BYTES_MAX;
+}
+
+void call_client_write(struct call_request *r, struct span bytes)
+{
+	r->room -= (int64_t)bytes.len;
+	write_frame(r, CALL_INPUT, bytes);
+}
+
+void call_client_end_input(struct call_request *r)
+{
+	r->is_whole = true;
+	write_frame(r, CALL_INPUT_END, SPAN_LITERAL(""));
+}
+
+void call_client_cancel(struct call_request *r)
+{
+	write_frame(r, CALL_CANCEL, SPAN_LITERAL(""));
+}
+
+void call_client_drop(struct call_request *r)
+{
+	r->events.on_end = NULL;
+	if (call_client_is_sent(r))
+		call_client_cancel(r);
+	else
+		end(r, NULL);
+}
+
+/* Any frame counts as the response, even a refusal. No request has the number of the ping. */
+void call_client_probe(struct call_client *c, uint64_t timeout_ms)
+{
+	const struct call_start ping = { .method = SPAN_LITERAL("rpc.ping") };
+
+	assert(call_client_is_ready(c));
+	if (c->state == PROBING)
+		return;
+	call_write_start(call_link_out(c->link), ++c->last, &ping, NULL);
+	enter(c, PROBING, after(c, timeout_ms));
+}
+
+const char *call_client_address(const struct call_client *c)
+{
+	return c->address;
+}
+
+struct call_client *call_client_new(const struct call_client_config *config)
+{
+	struct call_client *c = mem_zalloc(1, sizeof(*c));
+
+	c->config = *config;
+	c->address = mem_copy(config->address.data, config->address.len);
+	c->fd = -1;
+	c->timer = loop_timer_new(config->loop, on_time, c);
+	return c;
+}
+
+void call_client_free(struct call_client *c)
+{
+	if (c == NULL)
+		return;
+	close_socket(c);
+	call_link_free(c->link);
+	move_all(&c->unsent, &c->sent);
+	while (c->sent != NULL) {
+		struct call_request *r = c->sent;
+
+		c->sent = r->next;
+		mem_free(r);
+	}
+	loop_timer_free(c->timer);
+	mem_free(c->address);
+	c->is_freed = true;
+	if (!c->has_lookup)
+		mem_free(c);
+}

@@ -1,0 +1,639 @@
+/*
+ * Up to two tries run at a time. The first that writes something, or ends, is the one that counts;
+ * the other is cancelled. Input is kept as long as it is small, for those that come later.
+ */
+#include "rpc/client/retry.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/splitmix.h"
+
+#include "base/banned.h"
+
+enum {
+	TRIES = 2,
+	INPUT_KEPT = 1 << 20,
+	PAUSE_MS = 50, /* before the first retry; twice as long before each further one */
+	PAUSE_MS_MAX = 5000,
+	FAILOVER_MS_MIN = 250, /* bounds of the wait for one server while others are untried */
+	FAILOVER_MS_MAX = 2000,
+	PROBE_MS = 1000, /* for a sign of life from a server that must terminate a command */
+	TERMINATE_MS = 7000 /* for the end of that command, which gets SIGKILL after 5 s */
+};
+
+struct
+try {
+	struct attempts *owner;
+	struct call_request *request; /* NULL: none */
+	struct loop_timer *failover; /* gives up on a server that has not greeted the client */
+	size_t target;
+	uint64_t begin_ms;
+	size_t sent; /* bytes of the kept input */
+	uint64_t written[3]; /* by its command, on 1 and 2 */
+	bool is_repeated; /* when it was sent, another try may have started the command */
+	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
+};
+
+struct attempts {
+	struct attempts_config config;
+	struct attempts_events events;
+	struct try tries[TRIES];
+	struct try *chosen; /* whose output was passed on; NULL: none yet */
+	struct loop_timer *retry, *hedge, *due;
+	struct buf input;
+	bool is_input_cut, is_input_whole;
+	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
+	uint64_t lost; /* tries that may have started the command, and whose outcome is unknown */
+	char scope[CALL_SCOPE_BYTES]; /* of the key, on the server that got the call last */
+	uint64_t passed[3]; /* bytes of its output */
+	uint64_t used, pause_ms, seed;
+	size_t next; /* the target of the next try */
+	struct attempts_result result; /* the last failure */
+};
+
+static bool is_sent(const struct try *t)
+{
+	return t->request != NULL && call_client_is_sent(t->request);
+}
+
+static bool is_any_sent(const struct attempts *a)
+{
+	return is_sent(&a->tries[0]) || is_sent(&a->tries[1]);
+}
+
+static void drop(struct try *t)
+{
+	if (t->request != NULL)
+		call_client_drop(t->request);
+	t->request = NULL;
+	loop_timer_set(t->failover, UINT64_MAX);
+}
+
+void attempts_free(struct attempts *a)
+{
+	if (a == NULL)
+		return;
+	for (size_t i = 0; i < TRIES; i++) {
+		drop(&a->tries[i]);
+		loop_timer_free(a->tries[i].failover);
+	}
+	loop_timer_free(a->retry);
+	loop_timer_free(a->hedge);
+	loop_timer_free(a->due);
+	buf_release(&a->input);
+	mem_free(a);
+}
+
+static void fail(struct attempts *a, enum exit_code code, const char *why)
+{
+	a->result = (struct attempts_result){ .code = code };
+	(void)snprintf(a->result.why, sizeof(a->result.why), "%s", why);
+}
+
+static void finish(struct attempts *a)
+{
+	struct attempts_events events = a->events;
+	struct attempts_result result = a->result;
+
+	attempts_free(a);
+	events.on_end(events.arg, &result);
+}
+
+/* End without a result from the command. A later failure says nothing about a try that was lost. */
+static void give_up(struct attempts *a)
+{
+	struct err err;
+
+	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN) {
+		(void)err_set(&err, 0, "it may have run; asked again: %s", a->result.why);
+		fail(a, EXIT_UNKNOWN, err.text);
+	}
+	finish(a);
+}
+
+static struct span server_at(const struct attempts *a, size_t target)
+{
+	return span_str(call_client_address(a->config.targets[target]));
+}
+
+/* --- Output: that of the chosen try, and only what was not passed on before. */
+
+static void choose(struct attempts *a, struct try *t)
+{
+	if (a->chosen == t)
+		return;
+	a->chosen = t;
+	if (a->config.budget != NULL)
+		budget_note_time(a->config.budget, server_at(a, t->target), a->config.method,
+				 loop_now_ms(a->config.loop) - t->begin_ms);
+	loop_timer_set(a->hedge, UINT64_MAX);
+	for (size_t i = 0; i < TRIES; i++)
+		if (&a->tries[i] != t)
+			drop(&a->tries[i]);
+}
+
+static void on_output(void *arg, int stream, struct span piece)
+{
+	struct try *t = arg;
+	struct attempts *a = t->owner;
+	uint64_t begin = t->written[stream];
+
+	t->written[stream] += piece.len;
+	choose(a, t);
+	if (t->written[stream] <= a->passed[stream])
+		return;
+	piece = span_from(piece, (size_t)(a->passed[stream] - begin));
+	a->passed[stream] = t->written[stream];
+	a->events.on_output(a->events.arg, stream, piece);
+}
+
+/* --- Input. */
+
+static void send_input(struct try *t)
+{
+	struct attempts *a = t->owner;
+	struct span rest = span_from(buf_span(&a->input), t->sent);
+
+	if (!is_sent(t))
+		return;
+	while (rest.len > 0 && call_client_room(t->request) > 0) {
+		struct span piece = rest;
+
+		if (piece.len > call_client_room(t->request))
+			piece.len = call_client_room(t->request);
+		call_client_write(t->request, piece);
+		t->sent += piece.len;
+		rest = span_from(rest, piece.len);
+	}
+	if (a->is_input_whole && rest.len == 0 && !a->is_input_cut)
+		call_client_end_input(t->request);
+}
+
+static void on_room(void *arg)
+{
+	struct try *t = arg;
+	struct attempts *a = t->owner;
+
+	if (!a->is_input_cut && t->sent < a->input.size)
+		send_input(t);
+	if (attempts_room(a) > 0)
+		a->events.on_room(a->events.arg);
+}
+
+static const struct try *only_one(const struct attempts *a)
+{
+	const struct try *only = NULL;
+
+	for (size_t i = 0; i < TRIES; i++) {
+		if (a->tries[i].request == NULL)
+			continue;
+		if (only != NULL)
+			return NULL;
+		only = &a->tries[i];
+	}
+	return only;
+}
+
+/* Return the try that input can go to directly, because no other try and no kept byte needs it. */
+static const struct try *direct_try(const struct attempts *a)
+{
+	const struct try *only = only_one(a);
+
+	return only != NULL && (a->is_input_cut || only->sent == a->input.size) ? only : NULL;
+}
+
+/* As long as it is kept there is room. Then it goes straight to the only try. */
+size_t attempts_room(const struct attempts *a)
+{
+	if (a->is_input_whole)
+		return 0;
+	if (!a->is_input_cut && a->input.size < INPUT_KEPT)
+		return INPUT_KEPT - a->input.size;
+	return direct_try(a) == NULL ? 0 : call_client_room(direct_try(a)->request);
+}
+
+/* Input beyond what is kept can go to only one try: keep the one that was sent first. */
+static void stop_hedging(struct attempts *a)
+{
+	struct try *second = &a->tries[!is_sent(&a->tries[0]) || a->tries[0].is_repeated ? 0 : 1];
+
+	loop_timer_set(a->hedge, UINT64_MAX);
+	if (a->tries[0].request == NULL || a->tries[1].request == NULL)
+		return;
+	a->lost += is_sent(second);
+	drop(second);
+}
+
+void attempts_write(struct attempts *a, struct span bytes)
+{
+	const struct try *direct = direct_try(a);
+
+	/* A retry may have begun since attempts_room offered the room. */
+	if (!a->is_input_cut && (a->input.size < INPUT_KEPT || direct == NULL)) {
+		buf_add(&a->input, bytes);
+		for (size_t i = 0; i < TRIES; i++)
+			send_input(&a->tries[i]);
+		if (a->input.size >= INPUT_KEPT)
+			stop_hedging(a);
+		return;
+	}
+	/* More than is kept: nobody else can have it from the start any more. */
+	a->is_input_cut = true;
+	buf_release(&a->input);
+	assert(direct != NULL); /* once input is cut, the end of its try is the end of the call */
+	call_client_write(direct->request, bytes);
+}
+
+void attempts_end_input(struct attempts *a)
+{
+	a->is_input_whole = true;
+	for (size_t i = 0; i < TRIES; i++) {
+		if (a->tries[i].request == NULL)
+			continue;
+		if (a->is_input_cut)
+			call_client_end_input(a->tries[i].request);
+		else
+			send_input(&a->tries[i]);
+	}
+}
+
+/* --- How a try ends. */
+
+static const struct {
+	enum call_refusal why;
+	enum exit_code code;
+	bool may_retry;
+} refusals[] = {
+	{ CALL_BUSY, EXIT_RETRY, true },
+	{ CALL_LEAVING, EXIT_RETRY, true },
+	{ CALL_NO_METHOD, EXIT_NOT_FOUND, false },
+	{ CALL_DENIED, EXIT_DENIED, false },
+	{ CALL_LATE, EXIT_DEADLINE, false },
+	{ CALL_NOT_RUNNABLE, EXIT_NOT_RUNNABLE, false },
+	{ CALL_NOT_REPEATABLE, EXIT_UNKNOWN, false },
+	{ CALL_KEY_REUSED, EXIT_KEY_REUSED, false },
+	{ CALL_KEY_CRASHED, EXIT_UNKNOWN, false },
+	{ CALL_KEY_WAITING, EXIT_UNKNOWN, false },
+	{ CALL_KEY_RUNS, EXIT_RETRY, true },
+	{ CALL_BAD, EXIT_MALFORMED, false },
+	{ CALL_NO_STORE, EXIT_UNAVAILABLE, true },
+};
+
+/* Whether another try may have more luck. */
+static bool judge_refusal(struct attempts *a, const struct call_refused *refused)
+{
+	struct err err;
+
+	call_explain_refusal(refused, &err);
+	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+		if (refusals[i].why != refused->why)
+			continue;
+		fail(a, refusals[i].code, err.text);
+		if (refused->retry_ms > a->pause_ms && a->config.count == 1)
+			a->pause_ms = refused->retry_ms;
+		return refusals[i].may_retry;
+	}
+	fail(a, EXIT_UNAVAILABLE, err.text);
+	return false;
+}
+
+/* Whether it has said all there is to say, and no other try can change it. */
+static bool judge(struct attempts *a, struct try *t, const struct call_result *result)
+{
+	bool can_repeat = !a->is_input_cut && (a->chosen == NULL || a->config.key.len > 0);
+
+	switch (result->outcome) {
+	case CALL_HAS_ENDED:
+		choose(a, t);
+		a->result = (struct attempts_result){ .code = result->end.code,
+						      .is_replayed = result->end.is_replayed };
+		if (result->end.is_late)
+			fail(a, EXIT_DEADLINE, "ended by its deadline");
+		else if (result->end.is_flooded)
+			fail(a, EXIT_MALFORMED,
+			     "ended, since it got more input than its server allows");
+		else if (result->end.is_cut)
+			fail(a, EXIT_IO,
+			     "it has run before, and only the first part of its output was kept");
+		return true;
+	case CALL_WAS_REFUSED:
+		a->lost += result->refused.why == CALL_KEY_RUNS;
+		return !judge_refusal(a, &result->refused) || !can_repeat;
+	case CALL_UNREACHED:
+		fail(a, result->error == -EACCES ? EXIT_DENIED : EXIT_UNAVAILABLE, result->why);
+		return !can_repeat || (result->error == -EACCES && a->config.count == 1);
+	case CALL_LOST:
+		a->lost += !a->config.is_query;
+		fail(a, a->config.is_query ? EXIT_UNAVAILABLE : EXIT_UNKNOWN, result->why);
+		return !can_repeat;
+	}
+	return true;
+}
+
+/* What a server refuses for good says nothing about the server. */
+static void note(const struct attempts *a, size_t target, const struct call_result *result)
+{
+	bool is_busy = result->outcome == CALL_WAS_REFUSED && result->refused.why == CALL_BUSY;
+
+	if (a->config.budget != NULL)
+		budget_note(a->config.budget, server_at(a, target),
+			    is_busy || result->outcome == CALL_UNREACHED ||
+				    result->outcome == CALL_LOST);
+}
+
+/* The first time that a server is asked is no retry. Says so where the budget forbids one. */
+static bool may_retry(struct attempts *a)
+{
+	size_t size = strlen(a->result.why);
+
+	if (a->lost > a->config.retries)
+		return false;
+	if (a->used < a->config.count)
+		return true;
+	if (a->used > a->config.retries)
+		return false;
+	if (a->config.budget == NULL || budget_allows(a->config.budget, server_at(a, a->next)))
+		return true;
+	(void)snprintf(a->result.why + size, sizeof(a->result.why) - size,
+		       "; not tried again, since too many calls of this server have failed lately");
+	return false;
+}
+
+/* The next one, but for those that have failed again and again, where there are others. */
+static size_t choose_target(const struct attempts *a)
+{
+	for (size_t i = 0; a->config.budget != NULL && i < a->config.count; i++) {
+		size_t target = (a->next + i) % a->config.count;
+
+		if (!budget_is_broken(a->config.budget, server_at(a, target)))
+			return target;
+	}
+	return a->next;
+}
+
+static void on_end(void *arg, const struct call_result *result)
+{
+	struct try *t = arg;
+	struct attempts *a = t->owner;
+	uint64_t now_ms = loop_now_ms(a->config.loop), pause_ms;
+	bool is_last;
+
+	t->request = NULL;
+	loop_timer_set(t->failover, UINT64_MAX);
+	if (!t->is_out_of_scope)
+		note(a, t->target, result);
+	is_last = judge(a, t, result) || a->is_stopping || !may_retry(a);
+	if (result->outcome == CALL_HAS_ENDED) {
+		finish(a);
+		return;
+	}
+	if (only_one(a) != NULL)
+		return; /* the other one goes on */
+	pause_ms = a->used < a->config.count ? 0 : a->pause_ms;
+	if (is_last || (a->config.due_ms > 0 && now_ms + pause_ms >= a->config.due_ms)) {
+		give_up(a);
+		return;
+	}
+	if (pause_ms > 0) {
+		pause_ms = pause_ms * 4 / 5 + splitmix_next(&a->seed) % (pause_ms * 2 / 5 + 1);
+		a->pause_ms = a->pause_ms * 2 < PAUSE_MS_MAX ? a->pause_ms * 2 : PAUSE_MS_MAX;
+	}
+	loop_timer_set(a->retry, now_ms + pause_ms);
+}
+
+/* --- How one begins. */
+
+static void set_hedge(const struct attempts *a, size_t target)
+{
+	const struct attempts_config *c = &a->config;
+	uint64_t after_ms = c->hedge_ms;
+
+	if (after_ms == ATTEMPTS_HEDGE_SLOW)
+		after_ms = c->budget == NULL
+				   ? 0
+				   : budget_slow_ms(c->budget, server_at(a, target), c->method);
+	if (after_ms > 0)
+		loop_timer_set(a->hedge, loop_now_ms(c->loop) + after_ms);
+}
+
+static bool is_overdue(const struct attempts *a)
+{
+	return a->config.due_ms > 0 && a->config.due_ms <= loop_now_ms(a->config.loop);
+}
+
+static struct call_start start_of(const struct attempts *a)
+{
+	const struct attempts_config *c = &a->config;
+
+	return (struct call_start){ .method = c->method,
+				    .key = c->key,
+				    .timeout_ms =
+					    c->due_ms == 0 ? 0 : c->due_ms - loop_now_ms(c->loop),
+				    .is_repeated = a->lost > 0 || is_any_sent(a),
+				    .count = c->argument_count };
+}
+
+/*
+ * Send the call to a server that has greeted the client. A key prevents a second run only within
+ * its scope, so a call with a key that may have started is not sent anywhere else.
+ */
+static void send_call(struct try *t)
+{
+	struct attempts *a = t->owner;
+	struct call_start start = start_of(a);
+	struct span scope = call_client_scope(a->config.targets[t->target]);
+
+	if (is_overdue(a))
+		return; /* on_due follows in this turn of the loop */
+	if (start.is_repeated && start.key.len > 0 &&
+	    !span_equal(scope, span_of(a->scope, sizeof(a->scope)))) {
+		t->is_out_of_scope = true;
+		loop_timer_set(t->failover, loop_now_ms(a->config.loop));
+		return;
+	}
+	memcpy(a->scope, scope.data, sizeof(a->scope));
+	loop_timer_set(t->failover, UINT64_MAX);
+	t->is_repeated = start.is_repeated;
+	call_client_send(t->request, &start, a->config.arguments);
+	send_input(t);
+}
+
+static void on_ready(void *arg)
+{
+	send_call(arg);
+	on_room(arg);
+}
+
+static void on_failover(void *arg)
+{
+	struct try *t = arg;
+	struct err why;
+
+	(void)err_set(&why, 0, "%s: %s", call_client_address(t->owner->config.targets[t->target]),
+		      t->is_out_of_scope ? "the server is not in the same group for this caller"
+					 : "the server does not respond");
+	drop(t);
+	on_end(t, &(struct call_result){ .outcome = CALL_UNREACHED, .why = why.text });
+}
+
+/* Give this server only its share of the remaining time, so that the untried ones get theirs. */
+static void set_failover(const struct try *t)
+{
+	const struct attempts *a = t->owner;
+	uint64_t now_ms = loop_now_ms(a->config.loop), wait_ms = FAILOVER_MS_MAX;
+
+	if (a->used >= a->config.count)
+		return;
+	if (a->config.due_ms > 0) {
+		uint64_t left_ms = a->config.due_ms - now_ms;
+
+		wait_ms = left_ms / (a->config.count - a->used + 1);
+		if (wait_ms < FAILOVER_MS_MIN)
+			wait_ms = left_ms / 2 < FAILOVER_MS_MIN ? left_ms / 2 : FAILOVER_MS_MIN;
+	}
+	loop_timer_set(t->failover,
+		       now_ms + (wait_ms < FAILOVER_MS_MAX ? wait_ms : FAILOVER_MS_MAX));
+}
+
+/* Calls nothing before it returns. */
+static void begin_try(struct attempts *a)
+{
+	const struct attempts_config *c = &a->config;
+	struct try *t = a->tries[0].request == NULL ? &a->tries[0] : &a->tries[1];
+	const struct call_events events = { .on_ready = on_ready,
+					    .on_output = on_output,
+					    .on_room = on_room,
+					    .on_end = on_end,
+					    .arg = t };
+
+	*t = (struct try){ .owner = a,
+			   .failover = t->failover,
+			   .target = choose_target(a),
+			   .begin_ms = loop_now_ms(c->loop) };
+	t->request = call_client_request(c->targets[t->target], &events);
+	a->next = (t->target + 1) % c->count;
+	a->used++;
+	if (a->used == 1)
+		set_hedge(a, t->target);
+	if (call_client_is_ready(c->targets[t->target]))
+		send_call(t);
+	else
+		set_failover(t);
+}
+
+static void try_next(void *arg)
+{
+	struct attempts *a = arg;
+
+	if (a->is_stopping)
+		give_up(a);
+	else if (!is_overdue(a)) /* otherwise on_due follows */
+		begin_try(a);
+}
+
+static void start_hedge(void *arg)
+{
+	struct attempts *a = arg;
+
+	if (only_one(a) != NULL && !is_overdue(a))
+		begin_try(a);
+}
+
+/* --- Deadline and cancellation. */
+
+/*
+ * Stop trying. End at once if no server has the call; otherwise wait for the command's termination,
+ * but only as long as the server responds.
+ */
+static void stop(struct attempts *a)
+{
+	uint64_t now_ms = loop_now_ms(a->config.loop);
+
+	a->is_stopping = true;
+	loop_timer_set(a->hedge, UINT64_MAX);
+	loop_timer_set(a->due, now_ms + TERMINATE_MS);
+	for (size_t i = 0; i < TRIES; i++) {
+		if (is_sent(&a->tries[i]))
+			call_client_probe(a->config.targets[a->tries[i].target], PROBE_MS);
+		else
+			drop(&a->tries[i]);
+	}
+	if (!is_any_sent(a))
+		loop_timer_set(a->retry, now_ms);
+}
+
+static void on_due(void *arg)
+{
+	struct attempts *a = arg;
+	const struct try *t = a->tries[0].request != NULL ? &a->tries[0] : &a->tries[1];
+	struct err why;
+
+	if (a->config.is_query) {
+		fail(a, EXIT_DEADLINE, "the server does not answer");
+		finish(a);
+	} else if (a->is_stopping && is_any_sent(a)) {
+		fail(a, EXIT_UNKNOWN, "the server has not confirmed that the command terminated");
+		finish(a);
+	} else {
+		if (t->request != NULL && !is_any_sent(a)) {
+			(void)err_set(&why, 0, "cannot reach %s before the deadline",
+				      call_client_address(a->config.targets[t->target]));
+			fail(a, EXIT_UNAVAILABLE, why.text);
+		}
+		stop(a);
+	}
+}
+
+struct attempts *attempts_start(const struct attempts_config *config,
+				const struct attempts_events *events)
+{
+	struct attempts *a = mem_zalloc(1, sizeof(*a));
+	struct call_start start;
+	const char *fault;
+
+	a->config = *config;
+	a->events = *events;
+	a->next = config->first;
+	a->pause_ms = PAUSE_MS;
+	if (getrandom(&a->seed, sizeof(a->seed), 0) < 0)
+		a->seed = loop_now_ms(config->loop);
+	buf_init(&a->input, 2 * INPUT_KEPT);
+	a->retry = loop_timer_new(config->loop, try_next, a);
+	a->hedge = loop_timer_new(config->loop, start_hedge, a);
+	a->due = loop_timer_new(config->loop, on_due, a);
+	for (size_t i = 0; i < TRIES; i++) {
+		a->tries[i].owner = a;
+		a->tries[i].failover = loop_timer_new(config->loop, on_failover, &a->tries[i]);
+	}
+	start = start_of(a);
+	fault = call_start_fault(&start, config->arguments);
+	if (fault != NULL)
+		fail(a, EXIT_MALFORMED, fault);
+	else if (is_overdue(a))
+		fail(a, EXIT_DEADLINE, "the deadline passed before the call was sent");
+	if (fault != NULL || is_overdue(a)) {
+		stop(a);
+		return a;
+	}
+	if (config->due_ms > 0)
+		loop_timer_set(a->due, config->due_ms);
+	begin_try(a); /* a timer may wait for the next millisecond */
+	return a;
+}
+
+void attempts_cancel(struct attempts *a)
+{
+	if (a->result.code == EXIT_YES)
+		fail(a, EXIT_UNAVAILABLE, ""); /* the caller knows why nothing was sent */
+	for (size_t i = 0; i < TRIES; i++)
+		if (is_sent(&a->tries[i]))
+			call_client_cancel(a->tries[i].request);
+	if (!a->is_stopping)
+		stop(a);
+}

@@ -1,0 +1,431 @@
+/*
+ * A connection waits here for its first byte, which tells the protocol. With TLS it comes back as
+ * another descriptor, and waits for the first byte inside.
+ *
+ * A connection reaches a protocol parser only after it has been admitted. Until then it counts
+ * against a fixed limit; when that is exceeded, the source with the most such connections loses
+ * its oldest one.
+ */
+#include "rpc/server/acceptor.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "codec/hash/xxh.h"
+#include "net/listener.h"
+#include "net/socket.h"
+#include "net/unix_socket.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	SILENT_MS = 10000, /* until the first byte */
+	NAME_MS = 1000, /* that the name of a user is believed */
+	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
+	BUCKETS = 1024, /* sources of connections are counted by their hash */
+	FIRST_OF_TLS = 0x16, /* a handshake record */
+	FIRST_OF_CALLS = 0x00 /* see CALL_PREAMBLE */
+};
+
+/* A connection of which the user or the protocol is not known yet. */
+struct pending {
+	struct pending *next, **at;
+	struct acceptor *acceptor;
+	struct loop_poll *poll; /* NULL: it is not watched yet, or by somebody else */
+	int fd; /* -1: somebody else has it */
+	struct tls_connection *handshake; /* owns the descriptor while it is not NULL */
+	uint64_t due_ms;
+	size_t bucket;
+	struct caller caller;
+	struct address from;
+	bool is_here; /* it comes from this host */
+	bool is_local; /* it uses a Unix socket */
+	bool is_encrypted; /* it has completed a TLS handshake */
+	bool is_admitted; /* the caller is authenticated and may use the server */
+	bool is_unidentified; /* the name of its user could not be looked up */
+	bool is_refused; /* and told so: until it has read that */
+};
+
+struct acceptor {
+	struct acceptor_config config;
+	struct loop *loop;
+	struct listener *listener;
+	struct loop_timer *timer;
+	struct pending *first; /* the newest */
+	size_t unadmitted, unadmitted_max;
+	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
+	char **paths; /* of the unix sockets */
+	size_t path_count;
+	/* The last user that was looked up: a directory service may be slow. */
+	uint32_t uid;
+	char user[CALLER_NAME_BYTES];
+	uint64_t user_until_ms;
+};
+
+static void uncount(const struct pending *p)
+{
+	if (p->is_admitted)
+		return;
+	p->acceptor->unadmitted--;
+	p->acceptor->buckets[p->bucket]--;
+}
+
+static void admit(struct pending *p, enum caller_kind kind, const char *prefix, const char *name)
+{
+	uncount(p);
+	p->is_admitted = true;
+	p->caller.kind = kind;
+	p->caller.is_trusted = kind != CALLER_USER || p->caller.is_admin;
+	(void)snprintf(p->caller.name, sizeof(p->caller.name), "%s%s", prefix, name);
+	p->caller.key_scope =
+		key_scope_of_caller(&p->acceptor->config.server->key_scope, p->caller.name);
+}
+
+static void free_pending(struct pending *p)
+{
+	if (p->next != NULL)
+		p->next->at = p->at;
+	*p->at = p->next;
+	uncount(p);
+	loop_poll_free(p->poll);
+	mem_free(p);
+}
+
+static void close_pending(struct pending *p)
+{
+	int fd = p->fd;
+
+	tls_abort(p->handshake);
+	free_pending(p);
+	(void)fd_close(fd); /* nothing was promised */
+}
+
+static void evict_one(struct acceptor *a)
+{
+	struct pending *victim = NULL;
+
+	for (struct pending *p = a->first; p != NULL; p = p->next)
+		if (!p->is_admitted &&
+		    (victim == NULL || a->buckets[p->bucket] >= a->buckets[victim->bucket]))
+			victim = p;
+	if (victim != NULL)
+		close_pending(victim);
+}
+
+/* --- Its protocol. */
+
+static void await_first_byte(struct pending *p, int fd);
+
+static void on_encrypted(void *arg, int fd, const char *name)
+{
+	struct pending *p = arg;
+
+	p->handshake = NULL;
+	if (fd < 0) {
+		free_pending(p);
+		return;
+	}
+	p->is_encrypted = true;
+	if (p->acceptor->config.has_key)
+		admit(p, CALLER_KEY, "", "key");
+	else if (name[0] != '\0')
+		admit(p, CALLER_CERTIFICATE, "cert:", name);
+	await_first_byte(p, fd);
+}
+
+static const char *refusal_text(const struct pending *p)
+{
+	if (p->is_unidentified)
+		return "the server cannot look up the caller's user name";
+	if (p->is_local)
+		return "no method of this server allows this user";
+	if (p->is_encrypted)
+		return "the client certificate must have exactly one valid common name";
+	return "the server requires authentication with --key-file or a certificate";
+}
+
+/* Its first call is answered. Whatever else it sends is dropped, for it might miss the answer. */
+static void refuse(struct pending *p, bool is_http)
+{
+	const char *text = refusal_text(p);
+	const struct call_refused why = {
+		.why = p->is_unidentified ? CALL_BUSY : CALL_DENIED,
+		.text = span_str(text),
+	};
+	struct buf out = BUF_INIT(CALL_DATA_BYTES_MAX);
+	struct iovec part;
+
+	if (is_http) {
+		buf_addf(&out,
+			 "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: text/plain\r\n\r\n%s\n",
+			 p->is_unidentified ? "503 Service Unavailable" : "403 Forbidden", text);
+	} else {
+		buf_add(&out, CALL_PREAMBLE);
+		call_write_refused(&out, 1, &why);
+	}
+	part = (struct iovec){ .iov_base = out.data, .iov_len = out.size };
+	(void)socket_write(p->fd, &part, 1); /* it fits, or nobody reads it */
+	buf_release(&out);
+	socket_end(p->fd);
+	p->is_refused = true;
+}
+
+/* One read per event, so that a fast sender cannot occupy the loop. */
+static void drop_input(struct pending *p)
+{
+	char room[16384];
+	int64_t n = socket_read(p->fd, room, sizeof(room));
+
+	if (n <= 0 && n != -EAGAIN)
+		close_pending(p);
+}
+
+/* Whoever speaks its protocol has the descriptor from here on. */
+static int hand_over(struct pending *p)
+{
+	int fd = p->fd;
+
+	loop_poll_free(p->poll);
+	p->poll = NULL;
+	p->fd = -1;
+	return fd;
+}
+
+/* Whether there is more to wait for. */
+static bool must_wait(struct pending *p)
+{
+	struct acceptor *a = p->acceptor;
+	unsigned char first;
+	ssize_t n = recv(p->fd, &first, 1, MSG_PEEK);
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return true;
+	if (n == 1 && first == FIRST_OF_TLS && a->config.tls != NULL && !p->is_local &&
+	    !p->is_encrypted) {
+		p->due_ms = UINT64_MAX; /* the handshake has a time of its own */
+		p->handshake = tls_accept(a->config.tls, hand_over(p), on_encrypted, p);
+		return false;
+	}
+	if (n == 1 && first != FIRST_OF_TLS && !p->is_admitted) {
+		refuse(p, first != FIRST_OF_CALLS);
+		return true;
+	}
+	if (n != 1 || !p->is_admitted) {
+		close_pending(p);
+		return false;
+	}
+	if (first == FIRST_OF_CALLS) {
+		connection_open(a->config.server, hand_over(p), &p->caller);
+	} else {
+		struct caller *caller = mem_alloc(sizeof(*caller));
+
+		*caller = p->caller;
+		http_server_adopt(a->config.http, hand_over(p), p->is_here ? NULL : &p->from,
+				  caller);
+	}
+	free_pending(p);
+	return false;
+}
+
+static void on_input(void *arg, unsigned events)
+{
+	struct pending *p = arg;
+
+	(void)events;
+	if (p->is_refused)
+		drop_input(p);
+	else
+		(void)must_wait(p); /* it is watched already */
+}
+
+static void await_first_byte(struct pending *p, int fd)
+{
+	p->fd = fd;
+	p->due_ms = loop_now_ms(p->acceptor->loop) + SILENT_MS;
+	if (!must_wait(p))
+		return; /* a caller of this host has sent it by now */
+	p->poll = loop_poll_new(p->acceptor->loop, fd, on_input, p);
+	if (p->poll == NULL) {
+		close_pending(p);
+		return;
+	}
+	loop_poll_set(p->poll, LOOP_READABLE);
+}
+
+/* --- Its user. */
+
+/* Return the user's name, "" if the user has none, or NULL if the lookup fails. */
+static const char *name_of(struct acceptor *a, uint32_t uid)
+{
+	uint64_t now_ms = loop_now_ms(a->loop);
+	const struct passwd *entry;
+
+	if (a->uid == uid && now_ms < a->user_until_ms)
+		return a->user;
+	errno = 0;
+	entry = getpwuid(uid);
+	if (entry == NULL && errno != 0 && errno != ENOENT)
+		return NULL;
+	(void)snprintf(a->user, sizeof(a->user), "%s", entry == NULL ? "" : entry->pw_name);
+	a->uid = uid;
+	a->user_until_ms = now_ms + NAME_MS;
+	return a->user;
+}
+
+static void admit_user(struct pending *p)
+{
+	struct caller *caller = &p->caller;
+	char number[NUM_TEXT_BYTES];
+	const char *name;
+
+	caller->is_admin = caller->uid == 0 || caller->uid == geteuid();
+	if (!caller->is_admin &&
+	    !methods_allow_user(&p->acceptor->config.server->methods, caller->uid))
+		return;
+	name = name_of(p->acceptor, caller->uid);
+	number[num_put(caller->uid, number)] = '\0';
+	if (name == NULL)
+		p->is_unidentified = true;
+	else if (name[0] == '\0')
+		admit(p, CALLER_USER, "uid:", number);
+	else
+		admit(p, CALLER_USER, "user:", name);
+}
+
+/* Take the caller's identity from the socket where that is possible, and count the connection. */
+static void identify(struct pending *p)
+{
+	struct acceptor *a = p->acceptor;
+	bool has_user = p->is_local && socket_user(p->fd, &p->caller.uid) == 0;
+	/* Local users are numbered down from the end, where no unicast network is. */
+	uint64_t origin = p->is_local ? ~(uint64_t)p->caller.uid : address_network(&p->from);
+
+	if (p->is_local || !p->is_here)
+		p->caller.source = origin;
+	p->bucket = xxh3(span_of(&origin, sizeof(origin)), 0) % BUCKETS;
+	a->buckets[p->bucket]++;
+	a->unadmitted++;
+	if (has_user)
+		admit_user(p);
+	else if (!p->is_local && a->config.is_insecure)
+		admit(p, CALLER_ANONYMOUS, "", "anonymous");
+}
+
+static void on_connection(void *arg, int fd, const struct address *from)
+{
+	struct acceptor *a = arg;
+	struct pending *p;
+	struct err err;
+
+	if (fd < 0) { /* it is tried again */
+		(void)err_set_errno(&err, fd);
+		log_warning("callers wait for a connection: %s", err.text);
+		return;
+	}
+	p = mem_zalloc(1, sizeof(*p));
+	*p = (struct pending){ .acceptor = a, .fd = fd, .next = a->first, .at = &a->first };
+	if (p->next != NULL)
+		p->next->at = &p->next;
+	a->first = p;
+	p->is_local = address_sockaddr(from)->sa_family == AF_UNIX;
+	p->is_here = p->is_local || address_is_loopback(from);
+	p->from = *from;
+	identify(p);
+	await_first_byte(p, fd);
+	if (a->unadmitted > a->unadmitted_max)
+		evict_one(a);
+}
+
+static void on_time(void *arg)
+{
+	struct acceptor *a = arg;
+	uint64_t now_ms = loop_now_ms(a->loop);
+	struct pending *next;
+
+	for (struct pending *p = a->first; p != NULL; p = next) {
+		next = p->next;
+		if (p->due_ms <= now_ms)
+			close_pending(p);
+	}
+	connections_look(a->config.server);
+	loop_timer_set(a->timer, now_ms + 1000);
+}
+
+/* --- Opening and closing. */
+
+int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
+{
+	struct address_list list = { .count = 0 }, all = { .count = 0 };
+	char text[ADDRESS_LIST_MAX * ADDRESS_TEXT_BYTES];
+	int r;
+
+	if (strncmp(address, "unix:", 5) == 0) {
+		int fd = methods_have_allowed(&a->config.server->methods, CALLER_USER)
+				 ? unix_socket_listen_public(address + 5, err)
+				 : unix_socket_listen(address + 5, err);
+
+		if (fd < 0)
+			return fd;
+		a->paths = mem_resize(a->paths, a->path_count + 1, sizeof(a->paths[0]));
+		a->paths[a->path_count++] = mem_copy(address + 5, strlen(address + 5));
+		buf_add_str(bound, address);
+		return listener_adopt(a->listener, fd);
+	}
+	if (a->config.tls == NULL && !a->config.is_insecure)
+		return err_set(err, -EINVAL,
+			       "a TCP listener requires --key-file, --certificate or --insecure");
+	r = address_resolve(span_str(address), &list, err);
+	if (r == 0)
+		r = listener_add(a->listener, &list, &all, err);
+	if (r == 0)
+		buf_add_str(bound, address_list_text(&all, text));
+	return r;
+}
+
+struct acceptor *acceptor_new(const struct acceptor_config *config)
+{
+	struct acceptor *a = mem_zalloc(1, sizeof(*a));
+	struct rlimit files;
+
+	a->config = *config;
+	a->unadmitted_max = UNADMITTED_MAX;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < UNADMITTED_MAX)
+		a->unadmitted_max = files.rlim_cur / 4;
+	a->loop = config->server->loop;
+	a->listener = listener_new(a->loop, on_connection, a);
+	a->timer = loop_timer_new(a->loop, on_time, a);
+	loop_timer_set(a->timer, loop_now_ms(a->loop) + 1000);
+	return a;
+}
+
+void acceptor_close(struct acceptor *a)
+{
+	listener_free(a->listener);
+	a->listener = NULL;
+	for (size_t i = 0; i < a->path_count; i++) {
+		(void)unlink(a->paths[i]); /* somebody may have taken it away */
+		mem_free(a->paths[i]);
+	}
+	mem_free(a->paths);
+	a->paths = NULL;
+	a->path_count = 0;
+}
+
+void acceptor_free(struct acceptor *a)
+{
+	if (a == NULL)
+		return;
+	acceptor_close(a);
+	while (a->first != NULL)
+		close_pending(a->first);
+	loop_timer_free(a->timer);
+	mem_free(a);
+}

@@ -1,0 +1,34 @@
+/*
+ * The identity of a client, and the credential that established it.
+ */
+#ifndef RPC_SERVER_CALLER_H
+#define RPC_SERVER_CALLER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/server/key_scope.h"
+
+enum {
+	CALLER_NAME_BYTES = 272 /* the longest common name, with its prefix */
+};
+
+enum caller_kind {
+	CALLER_UNKNOWN, /* not authenticated */
+	CALLER_ANONYMOUS, /* "anonymous": a TCP client of a server with --insecure */
+	CALLER_KEY, /* "key": a holder of the shared key */
+	CALLER_CERTIFICATE, /* "cert:NAME": the common name of a verified certificate */
+	CALLER_USER /* "user:NAME", or "uid:N" without a name: SO_PEERCRED of a Unix socket */
+};
+
+struct caller {
+	enum caller_kind kind;
+	char name[CALLER_NAME_BYTES]; /* includes the kind, so names of two kinds never collide */
+	struct key_scope key_scope; /* of its idempotency keys on this server */
+	uint32_t uid; /* only for CALLER_USER */
+	bool is_admin; /* root or the server's user: may call every method, and drain the server */
+	bool is_trusted; /* may call methods without allow=, and read statistics */
+	uint64_t source; /* for --per-peer: identifies a remote host or a local user */
+};
+
+#endif

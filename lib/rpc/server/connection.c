@@ -1,0 +1,301 @@
+/*
+ * Each output of a call may be one window ahead of its reader; a command whose reader is slow
+ * waits, and nobody else does.
+ */
+#include "rpc/server/connection.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "rpc/call_link.h"
+
+#include "base/banned.h"
+
+enum {
+	CALLS_MAX = 4096, /* of a connection, at once */
+	CREDIT_BYTES = CALL_WINDOW_BYTES / 4 /* told together */
+};
+
+struct call {
+	struct call *next, **at; /* at is what points here */
+	struct connection *connection;
+	struct command *command;
+	uint32_t number;
+	int64_t credit[3]; /* what may still be sent of 1 and 2 */
+	uint32_t taken; /* of the input, and not told yet */
+	uint32_t untaken; /* of the input */
+};
+
+struct connection {
+	struct connection *next, **at;
+	struct server *server;
+	struct call_link *link;
+	struct caller caller;
+	struct call *calls;
+	size_t call_count;
+	uint32_t last; /* the largest number of a call; they only grow */
+};
+
+static void free_call(struct call *call)
+{
+	if (call->next != NULL)
+		call->next->at = call->at;
+	*call->at = call->next;
+	call->connection->call_count--;
+	mem_free(call);
+}
+
+static struct call *find_call(const struct connection *c, uint32_t number)
+{
+	struct call *call = c->calls;
+
+	while (call != NULL && call->number != number)
+		call = call->next;
+	return call;
+}
+
+/* --- What its command does. */
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct call *call = arg;
+	struct call_link *link = call->connection->link;
+
+	call->credit[stream] -= (int64_t)piece.len;
+	call_write(call_link_out(link), stream == STDOUT_FILENO ? CALL_OUTPUT : CALL_ERRORS,
+		   call->number, piece);
+	return call->credit[stream] > 0 && !call_link_is_full(link);
+}
+
+static void on_taken(void *arg, size_t bytes)
+{
+	struct call *call = arg;
+
+	call->untaken -= (uint32_t)bytes;
+	call->taken += (uint32_t)bytes;
+	if (call->taken < CREDIT_BYTES)
+		return;
+	call_write_credit(call_link_out(call->connection->link), call->number, STDIN_FILENO,
+			  call->taken);
+	call->taken = 0;
+}
+
+static void on_command_end(void *arg, const struct call_end *end)
+{
+	struct call *call = arg;
+
+	call_write_end(call_link_out(call->connection->link), call->number, end);
+	free_call(call);
+}
+
+static void on_refused(void *arg, const struct call_refused *why)
+{
+	struct call *call = arg;
+
+	call_write_refused(call_link_out(call->connection->link), call->number, why);
+	free_call(call);
+}
+
+static void resume(struct call *call)
+{
+	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+		if (call->credit[i] > 0)
+			command_resume(call->command, i);
+}
+
+static void on_room(void *arg)
+{
+	const struct connection *c = arg;
+
+	for (struct call *call = c->calls; call != NULL; call = call->next)
+		resume(call);
+}
+
+/* --- What the caller says. */
+
+static void refuse(struct connection *c, uint32_t number, const struct call_refused *why)
+{
+	call_write_refused(call_link_out(c->link), number, why);
+}
+
+/* rpc.NAME is answered here, without a command. */
+static void answer(struct connection *c, uint32_t number, struct span name)
+{
+	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), *out = call_link_out(c->link);
+	struct call_refused why;
+	struct span rest;
+
+	if (!c->server->answer(c->server, &c->caller, name, &text, &why)) {
+		refuse(c, number, &why);
+		return;
+	}
+	assert(buf_error(&text) == 0); /* far more than all methods take */
+	for (rest = buf_span(&text); rest.len > 0; rest = span_from(rest, CALL_DATA_BYTES_MAX)) {
+		struct span piece = rest;
+
+		if (piece.len > CALL_DATA_BYTES_MAX)
+			piece.len = CALL_DATA_BYTES_MAX;
+		call_write(out, CALL_OUTPUT, number, piece);
+	}
+	call_write_end(out, number, &(struct call_end){ .code = 0 });
+	buf_release(&text);
+}
+
+static int start(struct connection *c, const struct call_frame *frame)
+{
+	struct call_start start;
+	struct call_refused why = { .why = CALL_BUSY };
+	struct command_calls calls = { .on_output = on_output,
+				       .on_taken = on_taken,
+				       .on_end = on_command_end,
+				       .on_refused = on_refused,
+				       .waits_for_key = true };
+	struct call *call;
+	int r = call_read_start(frame->payload, &start);
+
+	if (r < 0 || frame->call <= c->last)
+		return -EBADMSG;
+	c->last = frame->call;
+	if (span_starts(start.method, SPAN_LITERAL("rpc."))) {
+		answer(c, frame->call, span_from(start.method, 4));
+		return 0;
+	}
+	call = mem_zalloc(1, sizeof(*call));
+	*call = (struct call){ .connection = c,
+			       .number = frame->call,
+			       .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
+	calls.arg = call;
+	if (c->call_count == CALLS_MAX ||
+	    !commands_add(c->server->commands, methods_find(&c->server->methods, start.method),
+			  &start, &c->caller, &calls, &call->command, &why)) {
+		refuse(c, frame->call, &why);
+		mem_free(call);
+		return 0;
+	}
+	call->next = c->calls;
+	call->at = &c->calls;
+	if (call->next != NULL)
+		call->next->at = &call->next;
+	c->calls = call;
+	c->call_count++;
+	return 0;
+}
+
+static int add_credit(struct call *call, struct span payload)
+{
+	unsigned stream;
+	uint32_t bytes;
+	int r = call_read_credit(payload, &stream, &bytes);
+
+	if (r < 0 || stream == STDIN_FILENO || bytes > 2 * CALL_WINDOW_BYTES)
+		return -EBADMSG;
+	call->credit[stream] += bytes;
+	if (call->credit[stream] > 2 * CALL_WINDOW_BYTES)
+		return -EBADMSG;
+	if (!call_link_is_full(call->connection->link))
+		resume(call);
+	return 0;
+}
+
+/* Frames of a call that has ended meanwhile were sent before its caller knew. */
+static int on_frame(void *arg, const struct call_frame *frame)
+{
+	struct connection *c = arg;
+	struct call *call;
+
+	if (frame->type == CALL_START)
+		return start(c, frame);
+	if (frame->call > c->last)
+		return -EBADMSG;
+	call = find_call(c, frame->call);
+	if (call == NULL)
+		return 0;
+	if (frame->type == CALL_CREDIT)
+		return add_credit(call, frame->payload);
+	if (frame->type == CALL_CANCEL) {
+		command_stop(call->command);
+		return 0;
+	}
+	if (frame->type == CALL_INPUT_END) {
+		command_end_input(call->command);
+		return 0;
+	}
+	if (frame->type != CALL_INPUT || call->untaken > CALL_WINDOW_BYTES)
+		return -EBADMSG;
+	call->untaken += (uint32_t)frame->payload.len;
+	command_write(call->command, frame->payload);
+	return 0;
+}
+
+static void on_end(void *arg, int error)
+{
+	(void)error; /* whoever called knows, or is gone */
+	connection_free(arg);
+}
+
+/* --- All of them. */
+
+void connection_open(struct server *s, int fd, const struct caller *caller)
+{
+	struct connection *c = mem_zalloc(1, sizeof(*c));
+
+	*c = (struct connection){ .server = s, .caller = *caller };
+	c->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
+							    .fd = fd,
+							    .on_frame = on_frame,
+							    .on_room = on_room,
+							    .on_end = on_end,
+							    .arg = c });
+	if (c->link == NULL) {
+		mem_free(c);
+		return;
+	}
+	c->next = s->connections;
+	c->at = &s->connections;
+	if (c->next != NULL)
+		c->next->at = &c->next;
+	s->connections = c;
+	s->connection_count++;
+	call_write(call_link_out(c->link), CALL_HELLO, 0, span_str(caller->key_scope.text));
+	call_link_send(c->link);
+}
+
+void connection_free(struct connection *c)
+{
+	while (c->calls != NULL) {
+		command_leave(c->calls->command);
+		free_call(c->calls);
+	}
+	if (c->next != NULL)
+		c->next->at = c->at;
+	*c->at = c->next;
+	c->server->connection_count--;
+	call_link_free(c->link);
+	mem_free(c);
+}
+
+struct connection *connection_next(const struct connection *c)
+{
+	return c->next;
+}
+
+void connection_finish(struct connection *c)
+{
+	call_link_finish(c->link);
+}
+
+void connections_drain(struct server *s)
+{
+	for (struct connection *c = s->connections; c != NULL; c = c->next)
+		call_write(call_link_out(c->link), CALL_DRAINING, 0, SPAN_LITERAL(""));
+}
+
+void connections_look(struct server *s)
+{
+	for (struct connection *c = s->connections; c != NULL; c = c->next)
+		if (c->calls != NULL)
+			call_link_look(c->link);
+}

@@ -1,0 +1,504 @@
+/*
+ * A list in the order of arrival. Those that run stand anywhere in it, since they started when a
+ * place was free.
+ */
+#include "rpc/server/executor.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/exit.h"
+#include "base/mem.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/child_loop.h"
+#include "process/tool_path.h"
+#include "rpc/server/launch.h"
+#include "rpc/server/once_call.h"
+
+#include "base/banned.h"
+
+enum {
+	WAIT_MS_MAX = 86400000, /* for a call with the same key */
+	RETRY_MS = 200 /* when to come back where all places are taken, a waiting call each */
+};
+
+struct command {
+	struct command *next, **at; /* at is what points here */
+	struct commands *owner;
+	struct command_calls calls;
+	const struct method *method;
+	struct arena texts;
+	char **argv; /* of the method and the call */
+	const char *key, *caller; /* key: NULL: none */
+	struct key_scope key_scope;
+	uint64_t source, timeout_ms, due_ms; /* due: UINT64_MAX: whenever */
+	struct child_task *task; /* NULL: it waits */
+	struct watchdog_entry *watched; /* NULL until it is started */
+	int status_fd; /* of once, or -1 */
+	struct buf input; /* that it has not taken yet */
+	size_t written; /* bytes of it */
+	uint64_t taken; /* of all input */
+	bool is_input_whole, is_flooded, is_stopped, is_left;
+};
+
+struct commands {
+	struct commands_config config;
+	struct child_loop *children;
+	struct loop_timer *timer;
+	struct command *first, **last;
+	struct commands_counts counts;
+	char *once, *rpc; /* paths of these tools */
+	struct err denial; /* the text of the last one */
+	loop_fn *on_idle;
+	void *arg;
+	bool is_draining;
+	bool is_short; /* of something that commands need, as was told */
+};
+
+static void free_command(struct command *c)
+{
+	watchdog_remove(c->watched);
+	(void)fd_close(c->status_fd); /* it was only read */
+	buf_release(&c->input);
+	arena_release(&c->texts);
+	mem_free(c);
+}
+
+static void end(struct command *c)
+{
+	struct commands *all = c->owner;
+
+	if (c->next != NULL)
+		c->next->at = c->at;
+	else
+		all->last = c->at;
+	*c->at = c->next;
+	if (c->task == NULL)
+		all->counts.waiting--;
+	else
+		all->counts.running--;
+	free_command(c);
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* a place is free */
+}
+
+static void refuse(struct command *c, enum call_refusal why, const char *text)
+{
+	struct call_refused refused = { .why = why, .text = span_str(text) };
+
+	c->owner->counts.refused++;
+	if (!c->is_left)
+		c->calls.on_refused(c->calls.arg, &refused);
+	end(c);
+}
+
+/* --- Its end. */
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct command *c = arg;
+	struct call_end told = { .code = (uint8_t)result->code,
+				 .is_late = result->is_late && !c->is_stopped,
+				 .is_flooded = c->is_flooded };
+	enum call_refusal why;
+
+	if (c->key != NULL && !once_call_ended(c->status_fd, result, &told, &why)) {
+		refuse(c, why, "");
+		return;
+	}
+	c->owner->counts.failed += told.code != 0;
+	c->owner->counts.replayed += told.is_replayed;
+	if (!c->is_left)
+		c->calls.on_end(c->calls.arg, &told);
+	end(c);
+}
+
+/* --- Its start. */
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct command *c = arg;
+
+	return c->is_left || c->calls.on_output(c->calls.arg, stream, piece);
+}
+
+static void write_input(void *arg)
+{
+	struct command *c = arg;
+	struct span rest = span_from(buf_span(&c->input), c->written);
+	uint64_t input_max = c->owner->config.input_max;
+	size_t taken;
+
+	if (input_max > 0 && rest.len > input_max - c->taken) {
+		c->is_flooded = true;
+		command_stop(c);
+		return;
+	}
+	if (rest.len > 0)
+		c->watched->has_partial_input = true;
+	taken = rest.len == 0 ? 0 : child_task_write(c->task, rest);
+	c->taken += taken;
+	c->written += taken;
+	if (c->written == c->input.size) {
+		buf_release(&c->input);
+		c->written = 0;
+		if (c->is_input_whole) {
+			watchdog_release_input(c->watched);
+			child_task_end_input(c->task);
+		}
+	} else if (c->written >= CALL_WINDOW_BYTES) {
+		c->input.size -= c->written;
+		memmove(c->input.data, c->input.data + c->written, c->input.size);
+		c->written = 0;
+	}
+	if (taken > 0 && !c->is_left)
+		c->calls.on_taken(c->calls.arg, taken);
+}
+
+static uint64_t time_left(const struct command *c, uint64_t now_ms)
+{
+	uint64_t left = c->due_ms == UINT64_MAX ? 0 : c->due_ms - now_ms;
+
+	if (c->method->timeout_ms > 0 && (left == 0 || c->method->timeout_ms < left))
+		left = c->method->timeout_ms;
+	return left;
+}
+
+static void hold_input(void *arg, int fd)
+{
+	watchdog_hold_input(arg, fd);
+}
+
+/*
+ * Limit what the command inherits, and how long it can outlive the server: a keyed command until
+ * due_ms, any other command not at all. The parent-death signal matters if the watchdog is killed
+ * together with the server.
+ */
+static int confine(struct command *c, uint64_t due_ms, struct child_config *config)
+{
+	const struct method *m = c->method;
+
+	if (c->key != NULL || m->user != NULL) {
+		if (!method_has_program(m))
+			return -ENOENT; /* once would record this failure as the key's result */
+		config->argv = launch_words(c->owner->rpc, m, c->argv, &c->texts);
+	}
+	if (c->key == NULL) {
+		config->variables = launch_environment(config->variables, m->variables, &c->texts);
+		config->has_only_variables = true;
+		config->parent_death_signal = SIGTERM;
+	}
+	c->watched = watchdog_add(c->owner->config.watchdog, c->key == NULL ? 0 : due_ms);
+	config->pid_out = &c->watched->pid;
+	config->on_input_pipe = hold_input;
+	config->arg = c->watched;
+	return 0;
+}
+
+static int start(struct command *c, uint64_t now_ms)
+{
+	uint64_t left_ms = time_left(c, now_ms);
+	char due[NUM_TEXT_BYTES];
+	struct child_variable variables[] = {
+		{ "RPC_METHOD", c->method->name },
+		{ "RPC_CALLER", c->caller },
+		{ "RPC_KEY", c->key == NULL ? "" : c->key },
+		{ "RPC_DEADLINE", due }, /* of this host's uptime, in milliseconds */
+		{ NULL, NULL },
+	};
+	struct child_config config = { .argv = c->argv,
+				       .variables = variables,
+				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
+				       .has_session = true,
+				       .timeout_ms = left_ms,
+				       .grace_ms = COMMANDS_GRACE_MS };
+	struct child_calls calls = {
+		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = c
+	};
+	uint64_t wait_ms = left_ms == 0 ? WAIT_MS_MAX : left_ms;
+	int ends[2] = { -1, -1 }, r;
+
+	due[left_ms == 0 ? 0 : num_put(now_ms + left_ms, due)] = '\0';
+	if (c->is_input_whole && c->input.size == 0)
+		config.streams[STDIN_FILENO] = CHILD_NOTHING; /* a pipe costs more */
+	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
+	if (r < 0)
+		return r;
+	if (c->key != NULL) {
+		/* The end for once is the only descriptor that a command has from here. */
+		if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 || fcntl(ends[1], F_SETFD, 0) < 0)
+			return -errno;
+		config.argv = once_call_words(
+			&(struct once_call){ .tool = c->owner->once,
+					     .store = c->owner->config.store,
+					     .method = c->method,
+					     .key = c->key,
+					     .scope = c->key_scope.text,
+					     .argv = config.argv,
+					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
+					     .status_fd = ends[1] },
+			&c->texts);
+	}
+	r = child_loop_start(c->owner->children, &config, &calls, &c->task);
+	(void)fd_close(ends[1]); /* the command has it */
+	c->status_fd = ends[0];
+	return r;
+}
+
+/* It may run later, or on another host. */
+static bool is_shortage(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -EAGAIN || error == -ENOMEM ||
+	       error == -ENOSPC;
+}
+
+static void refuse_for(struct command *c, int error)
+{
+	struct commands *all = c->owner;
+	struct err err;
+
+	(void)err_set_errno(&err, error);
+	if (!is_shortage(error)) {
+		refuse(c, CALL_NOT_RUNNABLE, err.text);
+		return;
+	}
+	if (!all->is_short)
+		log_warning("cannot start commands for now: %s", err.text);
+	all->is_short = true;
+	refuse(c, CALL_BUSY, "its server is short of files, memory or processes");
+}
+
+static void start_one(struct command *c, uint64_t now_ms)
+{
+	int r = start(c, now_ms);
+
+	if (r < 0) {
+		refuse_for(c, r);
+		return;
+	}
+	c->owner->is_short = false;
+	c->owner->counts.waiting--;
+	c->owner->counts.running++;
+	c->owner->counts.started++;
+	write_input(c);
+}
+
+/* Starts whoever has a place, and lets go of those whose time is over. */
+static void start_next(void *arg)
+{
+	struct commands *all = arg;
+	uint64_t now_ms = loop_now_ms(all->config.loop), due_ms = UINT64_MAX;
+	struct command *next;
+
+	for (const struct command *c = all->first; c != NULL; c = c->next)
+		if (c->task == NULL && c->due_ms < due_ms)
+			due_ms = c->due_ms;
+	loop_timer_set(all->timer, due_ms); /* first: what follows may set it earlier */
+	for (struct command *c = all->first; c != NULL; c = next) {
+		next = c->next;
+		if (c->task != NULL)
+			continue;
+		if (c->due_ms <= now_ms)
+			refuse(c, CALL_LATE, "");
+		else if (all->counts.running < all->config.running_max)
+			start_one(c, now_ms);
+	}
+	if (all->first == NULL && all->is_draining && all->on_idle != NULL)
+		all->on_idle(all->arg);
+}
+
+/* --- What callers use. */
+
+static void explain_denial(struct commands *all, const struct caller *caller,
+			   struct call_refused *why)
+{
+	(void)err_set(&all->denial, 0, "the method does not allow %s", caller->name);
+	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
+}
+
+static void explain_arguments(struct commands *all, const struct method *method,
+			      struct call_refused *why)
+{
+	if (method->arguments_max == 0)
+		(void)err_set(&all->denial, 0, "the method accepts no arguments (see args=)");
+	else
+		(void)err_set(&all->denial, 0, "too many arguments: the method has args=%llu",
+			      (unsigned long long)method->arguments_max);
+	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
+}
+
+static bool is_refused(struct commands *all, const struct method *method,
+		       const struct call_start *start, const struct caller *caller,
+		       struct call_refused *why)
+{
+	uint64_t same = 0;
+
+	*why = (struct call_refused){ .why = CALL_BUSY };
+	for (const struct command *c = all->first; c != NULL; c = c->next)
+		same += c->source == caller->source;
+	if (all->is_draining)
+		why->why = CALL_LEAVING;
+	else if (method == NULL)
+		why->why = CALL_NO_METHOD;
+	else if (!method_allows(method, caller))
+		explain_denial(all, caller, why);
+	else if (start->count > method->arguments_max)
+		explain_arguments(all, method, why);
+	else if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
+		why->why = CALL_NOT_REPEATABLE;
+	else if (same < all->config.source_max &&
+		 all->counts.waiting + all->counts.running <
+			 all->config.waiting_max + all->config.running_max)
+		return false;
+	else
+		why->retry_ms = (uint32_t)(RETRY_MS * (1 + all->counts.waiting));
+	return true;
+}
+
+/* The words of the method, then those of the call. */
+static char **words_of(struct command *c, const struct call_start *start)
+{
+	struct span rest = start->arguments;
+	char **argv = arena_alloc(&c->texts, c->method->count + start->count + 1, sizeof(argv[0]));
+	size_t used = 0;
+
+	for (; used < c->method->count; used++)
+		argv[used] = (char *)(uintptr_t)c->method->words[used];
+	for (uint32_t i = 0; i < start->count; i++)
+		argv[used++] = arena_copy(&c->texts, call_argument(&rest));
+	argv[used] = NULL;
+	return argv;
+}
+
+bool commands_add(struct commands *all, const struct method *method, const struct call_start *start,
+		  const struct caller *caller, const struct command_calls *calls,
+		  struct command **out, struct call_refused *why)
+{
+	uint64_t now_ms = loop_now_ms(all->config.loop);
+	struct command *c;
+
+	if (is_refused(all, method, start, caller, why)) {
+		all->counts.refused++;
+		return false;
+	}
+	c = mem_zalloc(1, sizeof(*c));
+	*c = (struct command){ .owner = all,
+			       .calls = *calls,
+			       .method = method,
+			       .source = caller->source,
+			       .key_scope = caller->key_scope,
+			       .due_ms = start->timeout_ms == 0 ? UINT64_MAX
+								: now_ms + start->timeout_ms,
+			       .status_fd = -1 };
+	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
+	c->argv = words_of(c, start);
+	c->caller = arena_copy(&c->texts, span_str(caller->name));
+	if (start->key.len > 0)
+		c->key = arena_copy(&c->texts, start->key);
+	c->at = all->last;
+	*all->last = c;
+	all->last = &c->next;
+	all->counts.waiting++;
+	loop_timer_set(all->timer, now_ms);
+	*out = c;
+	return true;
+}
+
+void command_write(struct command *c, struct span bytes)
+{
+	buf_add(&c->input, bytes);
+	if (c->task != NULL && c->input.size == bytes.len)
+		write_input(c);
+}
+
+void command_end_input(struct command *c)
+{
+	c->is_input_whole = true;
+	if (c->task != NULL && c->input.size == 0)
+		write_input(c);
+}
+
+void command_resume(struct command *c, int stream)
+{
+	if (c->task != NULL)
+		child_task_resume(c->task, stream);
+}
+
+void command_stop(struct command *c)
+{
+	c->is_stopped = true;
+	if (c->task != NULL) {
+		child_task_stop(c->task);
+		return;
+	}
+	c->due_ms = 0; /* it never starts */
+	loop_timer_set(c->owner->timer, loop_now_ms(c->owner->config.loop));
+}
+
+void command_leave(struct command *c)
+{
+	c->is_left = true;
+	if (c->key == NULL || c->task == NULL || !c->is_input_whole) {
+		command_stop(c);
+		return;
+	}
+	child_task_resume(c->task, STDOUT_FILENO);
+	child_task_resume(c->task, STDERR_FILENO);
+}
+
+void commands_drain(struct commands *c, loop_fn *on_idle, void *arg)
+{
+	c->is_draining = true;
+	c->on_idle = on_idle;
+	c->arg = arg;
+	loop_timer_set(c->timer, loop_now_ms(c->config.loop));
+}
+
+bool commands_are_draining(const struct commands *c)
+{
+	return c->is_draining;
+}
+
+struct commands_counts commands_count(const struct commands *c)
+{
+	return c->counts;
+}
+
+struct commands *commands_new(const struct commands_config *config)
+{
+	struct commands *c = mem_zalloc(1, sizeof(*c));
+
+	c->config = *config;
+	c->last = &c->first;
+	c->children = child_loop_new(config->loop);
+	child_loop_keep_files();
+	c->timer = loop_timer_new(config->loop, start_next, c);
+	c->once = tool_path("once");
+	c->rpc = tool_path("rpc");
+	return c;
+}
+
+void commands_free(struct commands *c)
+{
+	const struct call_refused why = { .why = CALL_LEAVING };
+
+	if (c == NULL)
+		return;
+	child_loop_free(c->children);
+	for (struct command *next, *command = c->first; command != NULL; command = next) {
+		next = command->next;
+		if (!command->is_left)
+			command->calls.on_refused(command->calls.arg, &why);
+		free_command(command);
+	}
+	loop_timer_free(c->timer);
+	mem_free(c->once);
+	mem_free(c->rpc);
+	mem_free(c);
+}

@@ -1,0 +1,184 @@
+/*
+ * `rpc --launch` is internal, and has no privileges beyond those of the process that runs it.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "rpc/server/launch.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "base/exit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/*
+ * Every command inherits these, and the variables that begin with LC_. Without HOLDFAST_STORE,
+ * which contains no password, dlock and once would silently use a store private to this host.
+ */
+static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ,HOLDFAST_STORE";
+
+/* The server sets these for each call. */
+static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY", "RPC_DEADLINE" };
+
+enum {
+	CALL_NAMES = sizeof(call_names) / sizeof(call_names[0]),
+	USER_NAMES = 4
+};
+
+static bool is_listed(struct span name, const char *names)
+{
+	struct span rest = span_str(names), item;
+
+	while (span_cut(&rest, ',', &item))
+		if (item.len > 0 && span_equal(item, name))
+			return true;
+	return false;
+}
+
+static bool is_set(struct span name, const struct child_variable *set)
+{
+	while (set->name != NULL && !span_equal(name, span_str(set->name)))
+		set++;
+	return set->name != NULL;
+}
+
+struct child_variable *launch_environment(const struct child_variable *set, const char *names,
+					  struct arena *a)
+{
+	size_t inherited = 0, used = 0;
+	struct child_variable *all;
+
+	while (environ != NULL && environ[inherited] != NULL)
+		inherited++;
+	while (set[used].name != NULL)
+		used++;
+	all = arena_zalloc(a, inherited + used + 1, sizeof(all[0]));
+	memcpy(all, set, used * sizeof(all[0]));
+	for (size_t i = 0; i < inherited; i++) {
+		struct span name = span_of(environ[i], strcspn(environ[i], "="));
+
+		if (environ[i][name.len] == '=' && !is_set(name, set) &&
+		    (is_listed(name, standard_names) || is_listed(name, names) ||
+		     span_starts(name, SPAN_LITERAL("LC_"))))
+			all[used++] = (struct child_variable){ arena_copy(a, name),
+							       environ[i] + name.len + 1 };
+	}
+	return all;
+}
+
+char **launch_words(const char *rpc, const struct method *m, char *const *argv, struct arena *a)
+{
+	const char *const head[] = { rpc, LAUNCH_OPTION, m->user == NULL ? "" : m->user,
+				     m->variables };
+	size_t count = 0, size = sizeof(head) / sizeof(head[0]);
+	char **words;
+
+	while (argv[count] != NULL)
+		count++;
+	words = arena_alloc(a, size + count + 1, sizeof(words[0]));
+	memcpy(words, head, sizeof(head));
+	memcpy(words + size, argv, (count + 1) * sizeof(words[0]));
+	return words;
+}
+
+/* Keep a relative path of the program valid after the working directory has changed. */
+static int make_absolute(char **program, struct arena *a)
+{
+	char dir[PATH_MAX], *path;
+
+	if (**program == '/' || strchr(*program, '/') == NULL)
+		return 0;
+	if (getcwd(dir, sizeof(dir)) == NULL)
+		return -errno;
+	path = path_join(span_str(dir), span_str(*program));
+	*program = arena_copy(a, span_str(path));
+	mem_free(path);
+	return 0;
+}
+
+/* A change of credentials clears the parent-death signal, so it is set again. */
+static int change_credentials(const char *user, uid_t uid, gid_t gid)
+{
+	int death_signal = 0;
+
+	if (geteuid() != 0 && geteuid() == uid)
+		return 0;
+	if (prctl(PR_GET_PDEATHSIG, &death_signal) < 0 || initgroups(user, gid) < 0 ||
+	    setresgid(gid, gid, gid) < 0 || setresuid(uid, uid, uid) < 0 ||
+	    prctl(PR_SET_PDEATHSIG, (unsigned long)death_signal) < 0)
+		return -errno;
+	return 0;
+}
+
+/* Become the user, enter the user's home directory, and store USER_NAMES variables in `set`. */
+static int become_user(const char *user, struct child_variable *set, struct arena *a)
+{
+	const struct passwd *entry = getpwnam(user);
+	const char *home;
+	int r;
+
+	if (entry == NULL)
+		return -ENOENT;
+	home = arena_copy(a, span_str(entry->pw_dir));
+	set[0] = (struct child_variable){ "HOME", home };
+	set[1] = (struct child_variable){ "USER", user };
+	set[2] = (struct child_variable){ "LOGNAME", user };
+	set[3] = (struct child_variable){ "SHELL", arena_copy(a, span_str(entry->pw_shell)) };
+	r = change_credentials(user, entry->pw_uid, entry->pw_gid);
+	if (r == 0 && chdir(home) < 0 && chdir("/") < 0)
+		r = -errno;
+	return r;
+}
+
+static int launch(const char *user, const char *names, char **argv, struct arena *a)
+{
+	struct child_variable set[CALL_NAMES + USER_NAMES + 1] = { { NULL, NULL } };
+	struct err err;
+	int r = 0;
+
+	for (size_t i = 0; i < CALL_NAMES; i++) {
+		const char *value = getenv(call_names[i]);
+
+		set[i] = (struct child_variable){ call_names[i], value == NULL ? "" : value };
+	}
+	if (user[0] != '\0') {
+		r = make_absolute(&argv[0], a);
+		if (r == 0)
+			r = become_user(user, set + CALL_NAMES, a);
+	}
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot run %s as user %s: %s", argv[0], user, err.text);
+		return EXIT_NOT_RUNNABLE;
+	}
+	fd_close_others(NULL, 0);
+	r = child_exec(argv, launch_environment(set, names, a));
+	(void)err_set_errno(&err, r);
+	log_error("cannot run %s: %s", argv[0], err.text);
+	return (int)exit_not_run(r);
+}
+
+int launch_main(int count, char **args)
+{
+	struct arena a = ARENA_INIT;
+	int code;
+
+	log_open("rpc");
+	if (count < 3) {
+		log_error("%s is for internal use by rpc serve", LAUNCH_OPTION);
+		return EXIT_USAGE;
+	}
+	code = launch(args[0], args[1], args + 2, &a);
+	arena_release(&a);
+	return code;
+}

@@ -1,0 +1,39 @@
+/*
+ * Gives the command of a method its user, working directory and environment.
+ *
+ * The environment is built from a list of allowed names, so secrets of the server do not reach the
+ * command. The server starts most commands directly. It starts a command through
+ *
+ *	rpc --launch USER NAMES COMMAND [ARG...]
+ *
+ * if the user must change, or if the command runs under once(1), which needs the server's
+ * environment for the store. USER may be empty. NAMES lists the env= attributes, separated by
+ * commas. Values are never arguments: ps(1) would show them, and once(1) would compare them.
+ */
+#ifndef RPC_SERVER_LAUNCH_H
+#define RPC_SERVER_LAUNCH_H
+
+#include "base/arena.h"
+#include "process/child.h"
+#include "rpc/server/methods.h"
+
+#define LAUNCH_OPTION "--launch"
+
+/*
+ * Return the complete environment for a command, allocated in the arena: the variables in `set`,
+ * and those variables of this process that are standard or listed in `names`. Both `set` and the
+ * result end with a NULL name.
+ */
+struct child_variable *launch_environment(const struct child_variable *set, const char *names,
+					  struct arena *a);
+
+/* Return argv preceded by "RPC --launch USER NAMES", allocated in the arena. */
+char **launch_words(const char *rpc, const struct method *m, char *const *argv, struct arena *a);
+
+/*
+ * Run `rpc --launch`; args begins with USER. Return only if the command cannot be executed, with
+ * the exit status for that.
+ */
+int launch_main(int count, char **args);
+
+#endif

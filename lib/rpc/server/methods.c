@@ -1,0 +1,416 @@
+/*
+ * The text of a method is cut in place: its words are views of it.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "rpc/server/methods.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/protocol/call.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Letters, digits and a few signs, so that a name is a file of the folder and nothing else. */
+static bool name_is_good(struct span name)
+{
+	if (name.len == 0 || name.len > CALL_METHOD_BYTES_MAX || name.data[0] == '.' ||
+	    span_starts(name, SPAN_LITERAL("rpc.")))
+		return false;
+	for (size_t i = 0; i < name.len; i++) {
+		char c = name.data[i];
+
+		if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') &&
+		    c != '.' && c != '-' && c != '_')
+			return false;
+	}
+	return true;
+}
+
+static struct method *add(struct methods *m, char *text, const struct method *attributes)
+{
+	struct method *method = mem_alloc(sizeof(*method));
+
+	*method = *attributes;
+	method->text = text;
+	method->name = text;
+	if (m->first == NULL)
+		m->last = &m->first;
+	*m->last = method;
+	m->last = &method->next;
+	return method;
+}
+
+static int add_word(struct method *m, const char *word, struct err *err)
+{
+	if (m->count == METHOD_WORDS_MAX)
+		return err_set(err, -EINVAL, "more than %d words", METHOD_WORDS_MAX);
+	m->words[m->count++] = word;
+	return 0;
+}
+
+static int set_user(struct method *m, const char *user, struct err *err)
+{
+	const struct passwd *entry = getpwnam(user);
+
+	if (entry == NULL)
+		return err_set(err, -EINVAL, "there is no user %s", user);
+	if (m->user != NULL)
+		return err_set(err, -EINVAL, "user= may be given only once");
+	if (geteuid() != 0 && geteuid() != entry->pw_uid)
+		return err_set(err, -EINVAL, "user=%s requires a server that runs as root", user);
+	m->user = user;
+	return 0;
+}
+
+static int add_variable(struct method *m, const char *name, struct err *err)
+{
+	size_t used = strlen(m->variables), room = sizeof(m->variables) - used;
+
+	if (name[0] == '\0')
+		return err_set(err, -EINVAL, "env= requires the name of a variable");
+	if ((size_t)snprintf(m->variables + used, room, "%s,", name) >= room)
+		return err_set(err, -EINVAL, "too many env= attributes");
+	return 0;
+}
+
+/* Parse the value of allow=: NAME, user:NAME, uid:N or cert:NAME. */
+static int add_grant(struct method *m, const char *who, struct err *err)
+{
+	struct method_grant grant = { .kind = CALLER_USER };
+	struct span s = span_str(who);
+	uint64_t uid;
+
+	if (m->grant_count == METHOD_ALLOWED_MAX)
+		return err_set(err, -EINVAL, "more than %d times allow=", METHOD_ALLOWED_MAX);
+	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
+		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
+	} else if (span_starts(s, SPAN_LITERAL("uid:")) &&
+		   num_parse(span_from(s, 4), 0, UINT32_MAX - 1, &uid) == 0) {
+		grant.uid = (uint32_t)uid;
+	} else {
+		const char *name = span_starts(s, SPAN_LITERAL("user:")) ? who + 5 : who;
+		const struct passwd *entry = getpwnam(name);
+
+		if (entry == NULL)
+			return err_set(err, -EINVAL,
+				       "no local user %s (for a certificate, use allow=cert:NAME)",
+				       name);
+		grant.uid = entry->pw_uid;
+	}
+	m->grants[m->grant_count++] = grant;
+	return 0;
+}
+
+static int set_attribute(struct method *m, char *text, struct err *err)
+{
+	struct span s = span_str(text);
+
+	if (span_equal(s, SPAN_LITERAL("idem"))) {
+		m->is_idempotent = true;
+		return 0;
+	}
+	if (span_starts(s, SPAN_LITERAL("timeout="))) {
+		if (num_parse_duration(span_from(s, 8), 1, (uint64_t)1 << 40, &m->timeout_ms) < 0)
+			return err_set(err, -EINVAL, "%s: must be a time such as 10s", text);
+		return 0;
+	}
+	if (span_starts(s, SPAN_LITERAL("args="))) {
+		if (span_equal(s, SPAN_LITERAL("args=any")))
+			m->arguments_max = CALL_ARGUMENTS_MAX;
+		else if (num_parse(span_from(s, 5), 0, CALL_ARGUMENTS_MAX, &m->arguments_max) < 0)
+			return err_set(err, -EINVAL, "%s: must be args=N or args=any", text);
+		return 0;
+	}
+	if (span_starts(s, SPAN_LITERAL("env=")))
+		return add_variable(m, text + 4, err);
+	if (span_starts(s, SPAN_LITERAL("user=")))
+		return set_user(m, text + 5, err);
+	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
+		return err_set(err, -EINVAL,
+			       "%s: must be allow=, args=, env=, idem, timeout= or user=", text);
+	return add_grant(m, text + 6, err);
+}
+
+/* The "=" before the command: behind NAME and its attributes, of which all but idem have one. */
+static char *find_command(char *text)
+{
+	char *at = text + strcspn(text, ",=");
+
+	while (*at == ',') {
+		const char *name = at + 1;
+
+		at += 1 + strcspn(name, ",=");
+		if (*at == '=' && strncmp(name, "idem=", 5) != 0)
+			at += 1 + strcspn(at + 1, ",=");
+	}
+	return *at == '=' ? at : NULL;
+}
+
+static bool is_executable(const char *path, struct stat *out)
+{
+	return stat(path, out) == 0 && S_ISREG(out->st_mode) && access(path, X_OK) == 0;
+}
+
+/* Search as execvp(3) does, and store the status of the program. */
+static bool find_program(const char *name, struct stat *out)
+{
+	const char *path = strchr(name, '/') != NULL ? "" : getenv("PATH");
+	struct span rest = span_str(path == NULL ? "/bin:/usr/bin" : path), dir;
+	bool is_there = false;
+
+	while (!is_there && span_cut(&rest, ':', &dir)) {
+		char *file = path_join(dir, span_str(name));
+
+		is_there = is_executable(file, out);
+		mem_free(file);
+	}
+	return is_there;
+}
+
+bool method_has_program(const struct method *m)
+{
+	struct stat file;
+
+	return find_program(m->words[0], &file);
+}
+
+static int read_method(struct methods *m, const char *text, struct err *err)
+{
+	struct method *method = add(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
+	char *command = find_command(method->text), *save = NULL, *word;
+	int r = 0;
+
+	if (command == NULL || command[1 + strspn(command + 1, " \t")] == '\0')
+		return err_set(err, -EINVAL,
+			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc(1)");
+	*command++ = '\0';
+	word = strtok_r(method->text, ",", &save);
+	if (word == NULL || !name_is_good(span_str(word)))
+		return err_set(err, -EINVAL,
+			       "a name has letters, digits, \".\", \"-\" and \"_\", and does not "
+			       "begin with \".\" or \"rpc.\"");
+	method->name = word;
+	for (const struct method *other = m->first; other != method; other = other->next)
+		if (strcmp(other->name, word) == 0)
+			return err_set(err, -EINVAL, "there is another method of this name");
+	while (r == 0 && (word = strtok_r(NULL, ",", &save)) != NULL)
+		r = set_attribute(method, word, err);
+	for (word = strtok_r(command, " \t", &save); r == 0 && word != NULL;
+	     word = strtok_r(NULL, " \t", &save))
+		r = add_word(method, word, err);
+	if (r == 0 && !method_has_program(method))
+		r = err_set(err, -ENOENT, "there is no program %s", method->words[0]);
+	return r;
+}
+
+/*
+ * Editors and package managers name their backups in too many ways to list. So the name of a file
+ * may contain a dot only before the extension of a script language.
+ */
+static bool file_name_is_good(struct span name)
+{
+	static const char *const extensions[] = { "",    ".sh", ".bash", ".py",
+						  ".pl", ".rb", ".js",   ".php" };
+	struct span extension = span_from(name, span_find(name, '.'));
+
+	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
+		if (span_equal(extension, span_str(extensions[i])))
+			return name_is_good(name);
+	return false;
+}
+
+static void warn_about_names(const struct methods *m, DIR *stream)
+{
+	const struct dirent *entry;
+	struct stat file;
+
+	while ((entry = readdir(stream)) != NULL) {
+		char *path = path_join(span_str(m->dir), span_str(entry->d_name));
+
+		if (!file_name_is_good(span_str(entry->d_name)) && is_executable(path, &file))
+			log_warning("not offering %s because of its name; see --dir in rpc(1)",
+				    path);
+		mem_free(path);
+	}
+}
+
+static int read_dir(struct methods *m, const char *text, struct err *err)
+{
+	char *attributes, *save = NULL, *word;
+	DIR *stream;
+	int r = 0;
+
+	m->dir = mem_copy(text, strlen(text));
+	attributes = m->dir + strcspn(m->dir, ",");
+	if (*attributes == ',')
+		*attributes++ = '\0';
+	for (word = strtok_r(attributes, ",", &save); r == 0 && word != NULL;
+	     word = strtok_r(NULL, ",", &save))
+		r = set_attribute(&m->dir_attributes, word, err);
+	if (r < 0)
+		return r;
+	stream = access(m->dir, X_OK) < 0 ? NULL : opendir(m->dir);
+	if (stream == NULL) {
+		(void)err_set_errno(err, -errno);
+		return -ENOENT;
+	}
+	warn_about_names(m, stream);
+	(void)closedir(stream); /* it was only read */
+	return 0;
+}
+
+int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
+{
+	int r;
+
+	*m = (struct methods){ .first = NULL };
+	for (size_t i = 0; i < texts->count; i++) {
+		r = read_method(m, texts->items[i], err);
+		if (r < 0)
+			return err_wrap(err, r, "--method %s", texts->items[i]);
+	}
+	r = dir == NULL ? 0 : read_dir(m, dir, err);
+	return r < 0 ? err_wrap(err, r, "--dir %s", dir) : 0;
+}
+
+void methods_release(struct methods *m)
+{
+	while (m->first != NULL) {
+		struct method *method = m->first;
+
+		m->first = method->next;
+		if (method->is_of_folder)
+			mem_free((char *)(uintptr_t)method->words[0]);
+		mem_free(method->text);
+		mem_free(method);
+	}
+	mem_free(m->dir);
+}
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* Whether a word of the command names the file: as its program, or as the script of a program. */
+static bool uses_file(const struct method *m, const struct stat *file)
+{
+	struct stat other;
+
+	for (size_t i = 0; i < m->count; i++)
+		if ((stat(m->words[i], &other) == 0 && is_same_file(&other, file)) ||
+		    (find_program(m->words[i], &other) && is_same_file(&other, file)))
+			return true;
+	return false;
+}
+
+/* A file that --method uses is not offered, because that would bypass the method's attributes. */
+static bool is_offered(const struct methods *m, const char *path)
+{
+	struct stat file;
+
+	if (!is_executable(path, &file))
+		return false;
+	for (const struct method *method = m->first; method != NULL && !method->is_of_folder;
+	     method = method->next)
+		if (uses_file(method, &file))
+			return false;
+	return true;
+}
+
+static const struct method *add_file(struct methods *m, struct span name)
+{
+	char *path = path_join(span_str(m->dir), name);
+	struct method *method;
+
+	if (m->count == METHODS_MAX || !is_offered(m, path)) {
+		mem_free(path);
+		return NULL;
+	}
+	method = add(m, mem_copy(name.data, name.len), &m->dir_attributes);
+	method->is_of_folder = true;
+	method->words[method->count++] = path;
+	m->count++;
+	return method;
+}
+
+const struct method *methods_find(struct methods *m, struct span name)
+{
+	for (const struct method *method = m->first; method != NULL; method = method->next)
+		if (span_equal(span_str(method->name), name))
+			return methods_offer(m, method) ? method : NULL;
+	return m->dir != NULL && file_name_is_good(name) ? add_file(m, name) : NULL;
+}
+
+void methods_refresh(struct methods *m)
+{
+	DIR *stream = m->dir == NULL ? NULL : opendir(m->dir);
+	const struct dirent *entry;
+
+	if (stream == NULL)
+		return;
+	while ((entry = readdir(stream)) != NULL)
+		if (entry->d_type != DT_DIR)
+			(void)methods_find(m, span_str(entry->d_name)); /* adds it */
+	(void)closedir(stream); /* it was only read */
+}
+
+bool methods_offer(const struct methods *m, const struct method *method)
+{
+	return !method->is_of_folder || is_offered(m, method->words[0]);
+}
+
+static bool has_grant(const struct method *m, enum caller_kind kind)
+{
+	for (size_t i = 0; i < m->grant_count; i++)
+		if (m->grants[i].kind == kind)
+			return true;
+	return false;
+}
+
+bool methods_have_allowed(const struct methods *m, enum caller_kind kind)
+{
+	for (const struct method *method = m->first; method != NULL; method = method->next)
+		if (has_grant(method, kind))
+			return true;
+	return has_grant(&m->dir_attributes, kind);
+}
+
+static bool is_granted(const struct method *m, const struct caller *caller)
+{
+	for (size_t i = 0; i < m->grant_count; i++) {
+		const struct method_grant *grant = &m->grants[i];
+
+		if (grant->kind == caller->kind &&
+		    (grant->kind == CALLER_USER ? grant->uid == caller->uid
+						: strcmp(grant->name, caller->name) == 0))
+			return true;
+	}
+	return false;
+}
+
+bool methods_allow_user(const struct methods *m, uint32_t uid)
+{
+	const struct caller user = { .kind = CALLER_USER, .uid = uid };
+
+	for (const struct method *method = m->first; method != NULL; method = method->next)
+		if (is_granted(method, &user))
+			return true;
+	return is_granted(&m->dir_attributes, &user);
+}
+
+bool method_allows(const struct method *m, const struct caller *caller)
+{
+	return caller->is_admin || (caller->is_trusted && m->grant_count == 0) ||
+	       is_granted(m, caller);
+}

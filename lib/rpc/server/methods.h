@@ -1,0 +1,84 @@
+/*
+ * What a server of rpc offers: commands by name, from options and from a folder whose executables
+ * are methods. Arguments of a call are put behind the words of the command; no shell sees them.
+ */
+#ifndef RPC_SERVER_METHODS_H
+#define RPC_SERVER_METHODS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/num.h"
+#include "base/span.h"
+#include "cli/opt.h"
+#include "rpc/server/caller.h"
+
+enum {
+	METHOD_WORDS_MAX = 64,
+	METHOD_ALLOWED_MAX = 16,
+	METHOD_VARIABLES_BYTES = 512,
+	METHODS_MAX = 10000 /* of the folder */
+};
+
+/* One allow= attribute. */
+struct method_grant {
+	enum caller_kind kind; /* CALLER_USER or CALLER_CERTIFICATE */
+	uint32_t uid; /* of a user */
+	const char *name; /* of a certificate, as in struct caller */
+};
+
+struct method {
+	struct method *next;
+	char *text; /* NAME and all that follows, cut into strings */
+	const char *user; /* NULL: the user of the server */
+	char variables[METHOD_VARIABLES_BYTES]; /* the names in env=, each followed by a comma */
+	bool is_of_folder;
+	const char *name;
+	const char *words[METHOD_WORDS_MAX + 1]; /* of the command, with a NULL behind them */
+	size_t count;
+	uint64_t arguments_max; /* that a call may add */
+	bool is_idempotent; /* may run twice for one call */
+	uint64_t timeout_ms; /* 0: none */
+	struct method_grant grants[METHOD_ALLOWED_MAX];
+	size_t grant_count; /* 0: every trusted caller may call it */
+};
+
+struct methods {
+	struct method *first, **last;
+	char *dir; /* NULL: none; the attributes follow its NUL */
+	struct method dir_attributes; /* copied into each method of the directory */
+	size_t count; /* found there */
+};
+
+/*
+ * Parse the --method options, "NAME[,ATTRIBUTE...]=COMMAND [ARG...]", and the --dir option,
+ * "DIR[,ATTRIBUTE...]" or NULL. Return -EINVAL for a malformed option, and -ENOENT if a program or
+ * the directory is missing. Call methods_release in any case.
+ */
+int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
+	__attribute__((warn_unused_result));
+void methods_release(struct methods *m);
+
+/* NULL where there is none; valid until methods_release. */
+const struct method *methods_find(struct methods *m, struct span name);
+
+/* Return whether the method's program exists and is executable. */
+bool method_has_program(const struct method *m);
+
+bool method_allows(const struct method *m, const struct caller *caller);
+
+/* Return whether any method has an allow= attribute for a caller of this kind. */
+bool methods_have_allowed(const struct methods *m, enum caller_kind kind);
+
+/* Return whether any method has an allow= attribute for this local user. */
+bool methods_allow_user(const struct methods *m, uint32_t uid);
+
+/* Looks again which there are in the folder; m->first is the list of all. */
+void methods_refresh(struct methods *m);
+
+/* Return whether the method may be offered now. A file in the directory may have changed. */
+bool methods_offer(const struct methods *m, const struct method *method);
+
+#endif

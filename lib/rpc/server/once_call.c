@@ -1,0 +1,126 @@
+/*
+ * once says what happened as a line of JSON, since its exit status may be that of the command.
+ */
+#include "rpc/server/once_call.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/exit.h"
+#include "base/limit.h"
+#include "codec/json/json_read.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	STATUS_BYTES = 1024,
+	WORDS = 20
+};
+
+static_assert(sizeof("rpc//@") - 1 + CALL_METHOD_BYTES_MAX + CALL_KEY_BYTES_MAX +
+			      CALL_SCOPE_BYTES <=
+		      LIMIT_NAME_BYTES,
+	      "the key of once is never truncated");
+
+char **once_call_words(const struct once_call *c, struct arena *texts)
+{
+	char **words, *fd = arena_alloc(texts, NUM_TEXT_BYTES, 1);
+	char *wait = arena_alloc(texts, NUM_TEXT_BYTES, 1), *key;
+	size_t count = 0, used = 0, size = LIMIT_NAME_BYTES + 1;
+	bool is_idempotent = c->method->is_idempotent;
+	const char *const all[] = {
+		c->tool,
+		"run",
+		"--quiet",
+		"--pass-credentials", /* to rpc --launch, which applies env= */
+		is_idempotent ? "--keep=ok" : "--keep=always",
+		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
+		"--no-store-wait", /* so that the client can try another server */
+		"--status-fd",
+		fd,
+		"--wait",
+		wait,
+		c->store == NULL ? NULL : "--store",
+		c->store,
+	};
+
+	(void)snprintf(fd, NUM_TEXT_BYTES, "%d", c->status_fd);
+	(void)snprintf(wait, NUM_TEXT_BYTES, "%llums", (unsigned long long)c->wait_ms);
+	key = arena_alloc(texts, size, 1);
+	(void)snprintf(key, size, "rpc/%s/%s@%s", c->method->name, c->key, c->scope);
+	while (c->argv[count] != NULL)
+		count++;
+	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		if (all[i] != NULL)
+			words[used++] = (char *)(uintptr_t)all[i];
+	words[used++] = key;
+	words[used++] = arena_copy(texts, SPAN_LITERAL("--"));
+	memcpy(words + used, c->argv, (count + 1) * sizeof(words[0]));
+	return words;
+}
+
+/* Whether it ran, now or before. */
+static bool has_run(struct span status, const struct child_result *result, enum call_refusal *why)
+{
+	static const struct {
+		const char *text;
+		enum call_refusal why;
+	} all[] = {
+		{ "busy", CALL_KEY_RUNS },
+		{ "reused", CALL_KEY_REUSED },
+		{ "crashed", CALL_KEY_CRASHED },
+	};
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+		if (!span_equal(status, span_str(all[i].text)))
+			continue;
+		*why = all[i].why;
+		return false;
+	}
+	if (status.len > 0 && !span_equal(status, SPAN_LITERAL("failed")))
+		return true; /* ran, or replayed */
+	if (result->code == EXIT_NOT_RUNNABLE || result->code == EXIT_NOT_FOUND)
+		*why = CALL_NOT_RUNNABLE;
+	else
+		*why = result->killed_by != 0 || result->code == EXIT_UNKNOWN ? CALL_KEY_CRASHED
+									      : CALL_NO_STORE;
+	return false;
+}
+
+/*
+ * Whether the deadline terminated a command of this call. once blocks SIGTERM from the moment it
+ * claims the key, so if it died of that signal, it was still waiting, and an earlier call with the
+ * same key may still be running.
+ */
+static bool was_terminated(struct span status, const struct child_result *result,
+			   enum call_refusal *why)
+{
+	if (status.len > 0)
+		return has_run(status, result, why);
+	*why = CALL_KEY_WAITING;
+	return result->killed_by != SIGTERM;
+}
+
+bool once_call_ended(int status_fd, const struct child_result *result, struct call_end *end,
+		     enum call_refusal *why)
+{
+	char text[STATUS_BYTES];
+	int64_t n = fd_read(status_fd, text, sizeof(text));
+	struct json_value *root = NULL;
+	struct span status = SPAN_LITERAL("");
+	struct err err;
+	bool is_there;
+
+	if (n > 0 && json_read_open(&root, span_of(text, (size_t)n), &err) == 0)
+		status = json_read_text(json_read_member(root, "result"));
+	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
+	end->is_cut = json_read_member(root, "cut") != NULL;
+	is_there = result->is_late ? was_terminated(status, result, why)
+				   : has_run(status, result, why);
+	json_read_free(root);
+	return is_there;
+}

@@ -1,0 +1,237 @@
+/*
+ * DIR/meta, a file of storage/mirrored_file.
+ */
+#include "storage/data_directory.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "codec/wire.h"
+#include "os/fd.h"
+#include "storage/mirrored_file.h"
+
+#include "base/banned.h"
+
+enum {
+	FORMAT = 1,
+	META_BYTES_MAX = 4088 /* as earlier versions wrote it, with zeros behind */
+};
+
+static int write_meta(const struct folder *f, const char *dir, struct err *err)
+{
+	uint8_t bytes[META_BYTES_MAX];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+
+	wire_put_u32(&w, FORMAT);
+	wire_put_u64(&w, f->cluster);
+	wire_put_u64(&w, f->member);
+	wire_put_u64(&w, f->secret);
+	wire_put_u64(&w, f->boots);
+	wire_put_raw(&w, span_of(f->protocol, sizeof(f->protocol)));
+	wire_put_bool(&w, f->has_log);
+	return mirrored_file_save(dir, "meta", span_of(bytes, w.used), err);
+}
+
+static int decode(struct folder *f, struct span bytes, struct err *err)
+{
+	struct wire w = wire_reader(bytes);
+	uint32_t format = wire_u32(&w);
+	struct span protocol;
+
+	if (format != FORMAT)
+		return err_set(err, -EINVAL, "it has format %u, and this program reads format %u",
+			       format, FORMAT);
+	f->cluster = wire_u64(&w);
+	f->member = wire_u64(&w);
+	f->secret = wire_u64(&w);
+	f->boots = wire_u64(&w);
+	protocol = wire_raw(&w, sizeof(f->protocol));
+	f->has_log = wire_bool(&w);
+	if (wire_error(&w) < 0)
+		return err_set(err, -EBADMSG, "its meta file is damaged");
+	memcpy(f->protocol, protocol.data, sizeof(f->protocol));
+	f->protocol[sizeof(f->protocol) - 1] = '\0';
+	return 0;
+}
+
+/* -ENOENT where there is no meta file. */
+static int read_meta(struct folder *f, const char *dir, struct err *err)
+{
+	struct buf b = BUF_INIT(META_BYTES_MAX);
+	int r = mirrored_file_load(dir, "meta", &b, err);
+
+	f->has_bad_copy = r == 1;
+	if (r >= 0)
+		r = decode(f, buf_span(&b), err);
+	buf_release(&b);
+	return r;
+}
+
+static int lock(struct folder *f, const char *dir, int flags, struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
+	int fd = fd_open(path, O_RDONLY | flags, 0600);
+
+	mem_free(path);
+	if (fd < 0)
+		return err_set_errno(err, fd);
+	f->lock_fd = fd;
+	if (flock(fd, LOCK_EX | LOCK_NB) < 0)
+		return errno == EWOULDBLOCK ? err_set(err, -EBUSY, "another process uses it")
+					    : err_set_errno(err, -errno);
+	return 0;
+}
+
+static int draw(uint64_t *out)
+{
+	return getrandom(out, sizeof(*out), 0) == sizeof(*out) ? 0 : -EIO;
+}
+
+static bool has(const char *dir, const char *name)
+{
+	char *path = path_join(span_str(dir), span_str(name));
+	struct stat st;
+	bool is_there = stat(path, &st) == 0;
+
+	mem_free(path);
+	return is_there;
+}
+
+/* Without a meta file: -ENOENT, and -EBADMSG where there is a log, for then it was lost. */
+static int judge_new(const char *dir, struct err *err)
+{
+	return has(dir, "log") ? err_set(err, -EBADMSG, "its meta file is gone") : -ENOENT;
+}
+
+/* Fills in what a new folder has. */
+static int make_new(struct folder *f, const struct folder_identity *identity, struct err *err)
+{
+	assert(identity->cluster != 0);
+	assert(identity->member != 0);
+	assert(strlen(identity->protocol) < sizeof(f->protocol));
+	f->is_new = true;
+	f->cluster = identity->cluster;
+	f->member = identity->member;
+	memcpy(f->protocol, identity->protocol, strlen(identity->protocol) + 1);
+	if (draw(&f->secret) < 0)
+		return err_set(err, -EIO, "the system gives no random numbers");
+	return 0;
+}
+
+static int compare(const struct folder *f, const struct folder_identity *identity, struct err *err)
+{
+	if (identity->protocol != NULL && strcmp(f->protocol, identity->protocol) != 0)
+		return err_set(err, -EINVAL, "it is of protocol %s, not %s", f->protocol,
+			       identity->protocol);
+	if (identity->cluster != 0 && f->cluster != identity->cluster)
+		return err_set(err, -EINVAL, "it is of cluster %016llx, not %016llx",
+			       (unsigned long long)f->cluster,
+			       (unsigned long long)identity->cluster);
+	if (identity->member != 0 && f->member != identity->member)
+		return err_set(err, -EINVAL, "it is of member %016llx, not %016llx",
+			       (unsigned long long)f->member, (unsigned long long)identity->member);
+	return 0;
+}
+
+/* Openings count from 1: number 0 names the folder itself. */
+static uint64_t name_opening(const struct folder *f, uint64_t number)
+{
+	return xxh64(span_of(&number, sizeof(number)), f->secret) | 1;
+}
+
+int folder_open(struct folder *f, const char *dir, const struct folder_identity *identity,
+		struct err *err)
+{
+	int r = 0;
+
+	*f = (struct folder){ .lock_fd = -1 };
+	if (mkdir(dir, 0700) < 0 && errno != EEXIST)
+		r = err_set_errno(err, -errno);
+	if (r == 0)
+		r = lock(f, dir, O_CREAT, err);
+	if (r == 0) {
+		r = read_meta(f, dir, err);
+		r = r == -ENOENT ? judge_new(dir, err) : r;
+		r = r == -ENOENT ? make_new(f, identity, err) : r;
+	}
+	if (r == 0)
+		r = compare(f, identity, err);
+	if (r == 0) {
+		f->incarnation = name_opening(f, 0);
+		if (f->is_new || f->has_bad_copy || !identity->has_own_count) {
+			f->boots++;
+			f->boot = name_opening(f, f->boots);
+			r = write_meta(f, dir, err);
+		}
+	}
+	if (r < 0) {
+		folder_release(f);
+		return err_wrap(err, r, "cannot use the folder %s", dir);
+	}
+	return 0;
+}
+
+int folder_note_log(struct folder *f, const char *dir, struct err *err)
+{
+	int r;
+
+	assert(f->lock_fd >= 0);
+	f->has_log = true;
+	r = write_meta(f, dir, err);
+	return r < 0 ? err_wrap(err, r, "cannot use the folder %s", dir) : 0;
+}
+
+/* What there is, or why it cannot be read. */
+static int look(struct folder *f, const char *dir, int r, struct err *err)
+{
+	if (r == 0) {
+		r = read_meta(f, dir, err);
+		r = r == -ENOENT ? judge_new(dir, err) : r;
+	}
+	if (r == -ENOENT && access(dir, F_OK) == 0)
+		err_set(err, r, "it is not of a member of paxosd");
+	if (r < 0) {
+		folder_release(f);
+		return err_wrap(err, r, "cannot read the folder %s", dir);
+	}
+	f->incarnation = name_opening(f, 0);
+	return 0;
+}
+
+int folder_look(struct folder *f, const char *dir, struct err *err)
+{
+	*f = (struct folder){ .lock_fd = -1 };
+	/* Somebody may have taken the lock file for one that was left behind. */
+	return look(f, dir, lock(f, dir, has(dir, "meta") || has(dir, "log") ? O_CREAT : 0, err),
+		    err);
+}
+
+int folder_peek(struct folder *f, const char *dir, struct err *err)
+{
+	*f = (struct folder){ .lock_fd = -1 };
+	return look(f, dir, 0, err);
+}
+
+bool folder_is_there(const struct folder *f, const char *dir)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
+	bool is_there = fd_is_at(f->lock_fd, path);
+
+	mem_free(path);
+	return is_there;
+}
+
+void folder_release(struct folder *f)
+{
+	(void)fd_close(f->lock_fd); /* gives the lock free */
+	f->lock_fd = -1;
+}

@@ -1,0 +1,104 @@
+/*
+ * An inode number may be used again, but not while the file that had it is open.
+ */
+#include "storage/unlink_check.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "base/span.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* 0: there is none. */
+static uint64_t file_at(const char *path)
+{
+	struct stat info;
+
+	return stat(path, &info) < 0 ? 0 : (uint64_t)info.st_ino;
+}
+
+void names_set(struct names *n, char *const *paths)
+{
+	for (n->count = 0; paths[n->count] != NULL; n->count++) {
+		assert(n->count < NAMES_MAX);
+		n->paths[n->count] = paths[n->count];
+		n->files[n->count] = file_at(paths[n->count]);
+	}
+}
+
+void names_release(struct names *n)
+{
+	for (size_t i = 0; i < n->count; i++)
+		mem_free(n->paths[i]);
+	n->count = 0;
+}
+
+int names_check(const struct names *n, struct err *err)
+{
+	for (size_t i = 0; i < n->count; i++) {
+		uint64_t file = file_at(n->paths[i]);
+
+		if (file == 0 || file != n->files[i])
+			return err_set(err, -ESTALE,
+				       "%s was %s while it was in use: the locks in it are lost",
+				       n->paths[i], file == 0 ? "removed" : "replaced");
+	}
+	return 0;
+}
+
+void names_watch(const struct names *n, int inotify_fd)
+{
+	/* An open file that is removed loses a link, which is an attribute. Who misses it looks. */
+	for (size_t i = 0; i < n->count; i++)
+		(void)inotify_add_watch(inotify_fd, n->paths[i],
+					IN_ATTRIB | IN_MOVE_SELF | IN_DELETE_SELF);
+}
+
+/* Whether the folder of `path`, which starts with `above`, is in a private one right there. */
+static bool is_private(char *path, size_t above)
+{
+	char *end = strchr(path + above + 1, '/');
+	struct stat info;
+
+	if (end != NULL)
+		*end = '\0';
+	return stat(path, &info) == 0 && (info.st_mode & 066) == 0;
+}
+
+const char *names_cleaned(const char *path)
+{
+	static const char *const cleaned[] = { "/tmp", "/var/tmp" };
+	char *dir = path_dir(path), real[PATH_MAX];
+	const char *found = NULL;
+
+	if (realpath(dir, real) == NULL)
+		real[0] = '\0';
+	for (size_t i = 0; i < sizeof(cleaned) / sizeof(cleaned[0]) && found == NULL; i++) {
+		size_t size = strlen(cleaned[i]);
+
+		if (strcmp(real, cleaned[i]) == 0 || (strncmp(real, cleaned[i], size) == 0 &&
+						      real[size] == '/' && !is_private(real, size)))
+			found = cleaned[i];
+	}
+	mem_free(dir);
+	return found;
+}
+
+void names_warn(const char *path)
+{
+	const char *cleaned = names_cleaned(path);
+
+	if (cleaned != NULL)
+		log_warning("%s: the system empties %s now and then, and what this new file knows "
+			    "is lost then; take a folder below /var/lib",
+			    path, cleaned);
+}
