@@ -157,7 +157,7 @@ $(BIN)/$(1): $(patsubst %.c,$(B)/%.o,$(call find,bin/$(1),%.c)) $(LIB)
 $(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(call find,bin/$(1),%.c)))
 	$$(say) AR $$@
 	$$(Q)rm -f $$@ && ar rcs $$@ $$^
-$(filter $(B)/tests/unit/bin/$(1)/% $(B)/tests/unit/test_$(1)_%,$(UNITS:%=$(B)/tests/unit/%)): $(B)/$(1).a
+$(filter $(B)/tests/unit/bin/$(1)/%,$(UNITS:%=$(B)/tests/unit/%)): $(B)/$(1).a
 endef
 $(foreach t,$(TOOLS),$(eval $(call TOOL_RULES,$(t))))
 
@@ -166,7 +166,7 @@ asan tsan cover:
 	+$(Q)$(MAKE) MODE=$@ all
 
 # --- Tests. Each unit test is one program; its list of cases is made from its source, so that none is forgotten.
-# test_TOOL_* may use what that tool is made of.
+# The tests in tests/unit/bin/TOOL are also linked with the modules of that tool.
 $(B)/tests/unit/%.main.c: tests/unit/%.c dev/unit-main
 	@mkdir -p $(@D)
 	$(Q)dev/unit-main $< >$@
@@ -251,22 +251,22 @@ scenario-break: $(B)/tests/scenario/scenario
 MINUTES ?= 10
 .PHONY: chaos soak hostile
 hostile: all $(HELPERS:%=$(B)/tests/lib/%)
-	@HOSTILE_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats hostile
+	@HOSTILE_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats cluster/hostile
 soak: all $(HELPERS:%=$(B)/tests/lib/%)
-	@SOAK_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats soak
+	@SOAK_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats cluster/soak
 chaos: all $(HELPERS:%=$(B)/tests/lib/%)
-	@CHAOS_PROTOCOL=$(PROTOCOL) CHAOS_SECONDS=$(SECONDS) dev/run-bats chaos
+	@CHAOS_PROTOCOL=$(PROTOCOL) CHAOS_SECONDS=$(SECONDS) dev/run-bats cluster/chaos
 
 # Coordinators and databases die while they move money: `make tpc-chaos TRANSACTIONS=500`.
 TRANSACTIONS ?= 500
 .PHONY: tpc-chaos
 tpc-chaos: all
-	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-chaos
+	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-coord/chaos
 
 # Bytes change on the disk of a member, one after the other: `make damage FLIPS=1000`.
 .PHONY: damage
 damage: all
-	@DISK_FLIPS=$(FLIPS) dev/run-bats disk
+	@DISK_FLIPS=$(FLIPS) dev/run-bats cluster/disk
 
 # 24 hours of simulated trouble, in longer worlds.
 .PHONY: sim-day

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # For tests that run on a file of this host and on a server of the API if there is one:
-# `load ../lib/both_stores` behind common and store. The server is there for all tests of a file.
+# `load ../../lib/both_stores` behind common and store. The server is there for all tests of a file.
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
 
 setup_file()

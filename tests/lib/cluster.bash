@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# A cluster of paxosd for tests: `load ../lib/cluster` behind common. Members are n1, n2 and n3; one
-# that dies starts again by itself.
+# A cluster of paxosd for tests: `load ../../lib/cluster` behind common. Members are n1, n2 and n3;
+# one that dies starts again by itself.
 #
 #	start_cluster --protocol raft     sets cluster_pid and HOLDFAST_STORE; lines are in log
 #	signal_member KILL "$(cluster_leader)"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What every end-to-end test uses: `load ../lib/common` at the top of a .bats file. Each test
+# What every end-to-end test uses: `load ../../lib/common` at the top of a .bats file. Each test
 # starts in an empty folder of its own, with the built tools first in PATH.
 #
 #	run_tool hashring map --nodes a,b <keys    sets status, output (stdout), stderr

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# PostgreSQL and MariaDB for tests, as a user without rights: `load ../lib/databases` behind common.
-# One pair serves all tests of a file. A server that is killed starts again by itself.
+# PostgreSQL and MariaDB for tests, as a user without rights: `load ../../lib/databases` behind
+# common. One pair serves all tests of a file. A server that is killed starts again by itself.
 #
 #	setup_file() { start_databases; }
 #	teardown_file() { stop_databases; }

@@ -3,7 +3,7 @@
 # The rules do not depend on how the tools were built, so they are tested in one mode.
 
 # shellcheck disable=SC2154 # status and output are set by run
-load ../lib/common
+load ../../lib/common
 
 only_in_release()
 {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A coordinator that dies at every moment that anybody could notice: `load ../lib/dies` behind
+# A coordinator that dies at every moment that anybody could notice: `load ../../lib/dies` behind
 # common.
 # shellcheck disable=SC2154 # set by run
 

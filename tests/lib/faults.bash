@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Faults of who holds a lock: `load ../lib/faults` behind common, with stubborn in the PATH and a
+# Faults of who holds a lock: `load ../../lib/faults` behind common, with stubborn in the PATH and a
 # store in HOLDFAST_STORE.
 #
 #	some_faults 20    so many, each with a lock of its own; fails where two held one at once

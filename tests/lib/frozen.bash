@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A holder that stands still as a whole, as on a host that is paused: `load ../lib/frozen` behind
+# A holder that stands still as a whole, as on a host that is paused: `load ../../lib/frozen` behind
 # common. Root has a control group for it, in which everything stops in the same moment; where none
 # can be made each process gets a signal, and the first ones wait for the last.
 #

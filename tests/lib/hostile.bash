@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# What strangers do to a cluster: `load ../lib/hostile` behind common, cluster, network and chaos.
-# Each attack goes on until end_attack, against all members at once.
+# What strangers do to a cluster: `load ../../lib/hostile` behind common, cluster, network and
+# chaos. Each attack goes on until end_attack, against all members at once.
 #
 #	attack idle
 #	end_attack

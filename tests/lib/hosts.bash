@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Hosts in network namespaces, joined by a switch: `load ../lib/hosts` behind common. Needs root.
+# Hosts in network namespaces, joined by a switch: `load ../../lib/hosts` behind common. Needs root.
 #
 #	start_hosts mon1 mon2 web1	10.0.0.1, 10.0.0.2, ...; skips where there are no namespaces
 #	on web1 COMMAND...		runs it there

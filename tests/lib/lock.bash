@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# What tests of locks share: `load ../lib/lock` behind common, store and both_stores. Each test has
-# a lock $k of its own.
+# What tests of locks share: `load ../../lib/lock` behind common, store and both_stores. Each test
+# has a lock $k of its own.
 # shellcheck disable=SC2016 # the command reads its variables
 
 setup()

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # status is for the caller
-# Single members of paxosd on free ports: `load ../lib/member` behind common.
+# Single members of paxosd on free ports: `load ../../lib/member` behind common.
 #
 #	start --data d     ready for clients; sets pid and HOLDFAST_STORE
 #	finish             SIGTERM, and its exit status is 0

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Members of paxosd one by one, which join and leave: `load ../lib/members` behind common. Each has
-# a host of its own (every address of 127.0.0.0/8 is on the loopback), so that no port is taken.
+# Members of paxosd one by one, which join and leave: `load ../../lib/members` behind common. Each
+# has a host of its own (every address of 127.0.0.0/8 is on the loopback), so that no port is taken.
 #
 #	choose_net			sets net
 #	launch a 1 --cluster "$(list_of a b c)"		member a on host 1, ready for clients

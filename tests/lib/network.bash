@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A cluster of paxosd whose members can be cut off from each other: `load ../lib/network` behind
+# A cluster of paxosd whose members can be cut off from each other: `load ../../lib/network` behind
 # common and cluster. Clients reach all of them at any time. What cluster.bash has works here too,
 # and a member that dies starts again by itself.
 #

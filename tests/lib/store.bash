@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Servers of the store's API for tests: `load ../lib/store` behind common. A test asks for a kind
+# Servers of the store's API for tests: `load ../../lib/store` behind common. A test asks for a kind
 # and skips where it is not there.
 #
 #	stores                         the kinds that can be started here: paxosd, etcd

@@ -1,6 +1,7 @@
 /*
  * stores: asks a store the questions of a file of cases, and compares its answers. What any store
- * must do alike stands in tests/stores/cases; tests/e2e/stores.bats gives it to every backend.
+ * must do alike stands in tests/stores/cases; tests/e2e/common/stores.bats gives it to every
+ * backend.
  *
  *	stores URL CASES...
  */

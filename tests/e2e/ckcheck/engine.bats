@@ -1,0 +1,224 @@
+# How ckcheck computes: kernels, threads, caches. The results never depend on it.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+@test "ckcheck: HOLDFAST_CPU forces a kernel, and the digests stay the same" {
+	mkdir tree
+	for i in $(seq 40); do
+		head -c $((i * 997)) /dev/zero | tr "\\0" "\\$((i + 100))" >"tree/$i"
+	done
+	for alg in sha256 sha1 md5; do
+		"${alg}sum" tree/* >want
+		for extensions in generic sha avx2 avx512 sha,avx2; do
+			HOLDFAST_CPU=$extensions ckcheck sum -a "$alg" tree/* >got 2>err ||
+				grep -q 'this processor has no' err
+			[ -s err ] || cmp got want
+		done
+		HOLDFAST_CPU=generic ckcheck sum -a "$alg" tree/* | cmp - want
+	done
+	HOLDFAST_CPU=mmx run -64 ckcheck sum tree/1
+}
+
+@test "ckcheck: several algorithms are computed in one read" {
+	mkfifo pipe
+	seq 100000 >data # a pipe cannot be read twice
+	cat data >pipe &
+	ckcheck sum -a sha256,xxh128,crc:16/modbus,md5 pipe data >SUMS
+	grep -q "^SHA256 (pipe) = $(sha256sum <data | cut -c1-64)$" SUMS
+	[ "$(cut -d ' ' -f 1 SUMS | head -n 4 | tr '\n' ' ')" = "SHA256 XXH128 CRC-16/MODBUS MD5 " ]
+	[ "$(grep -c . SUMS)" = 8 ]
+	grep data SUMS | ckcheck check -s
+	[ "$(ckcheck sum -a crc:width=16,poly=0x8005,refin,refout,md5 data | grep -c .)" = 2 ]
+	run -64 --separate-stderr ckcheck sum -a md5,sha1,md5 data
+	assert_stderr_has "an algorithm is named twice"
+	run -64 ckcheck sum -a md5,crc:16/modbus,lrc data
+	run -64 --separate-stderr ckcheck sum -a md5,sha1 --format sfv data
+	assert_stderr_has "take -a crc32"
+}
+
+@test "ckcheck: what xxhsum writes is checked, and the other way round" {
+	seq 100000 >data
+	ckcheck sum -a xxh32,xxh64,xxh128,xxh3 data | xxhsum -c --quiet
+	for kind in 0:xxh32 1:xxh64; do
+		[ "$(ckcheck sum -a "${kind#*:}" data)" = "$(xxhsum -q "-H${kind%:*}" data)" ]
+		xxhsum -q "-H${kind%:*}" data | ckcheck check -s
+	done
+	xxhsum -q -H2 data >sums.xxh
+	ckcheck check -s sums.xxh
+	# Its length is that of md5, for which nobody may slip in an XXH128.
+	run -1 ckcheck check - <sums.xxh
+}
+
+@test "ckcheck: a large file is hashed by several threads, and gives what a pipe gives" {
+	algs=sha256,sha1,md5,sha512,blake2b,blake3,crc32,crc32c,xxh3,xxh32,xxh64,xxh128,lrc
+	seq 900000 >large
+	for size in 4194304 5000001; do
+		head -c "$size" large >part
+		# All but the first need no order.
+		for list in "$algs" blake3,crc32,crc32c,cksum crc:64/xz crc:82/darc; do
+			ckcheck sum -j 4 -a "$list" part >got
+			ckcheck sum -a "$list" - <part | sed 's/(-)/(part)/' | cmp - got
+		done
+	done
+	[ "$(ckcheck sum -j 4 part)" = "$(sha256sum part)" ]
+	truncate -s 20M part
+	ckcheck sum -j 4 -a sha256,crc32 part >got
+	ckcheck check -s got
+}
+
+# How much of a file the page cache has: a number of bytes.
+cached() {
+	fincore -b -n -o RES "$1" | tr -d ' '
+}
+
+@test "ckcheck: --from-disk and --nocache leave the page cache as it was" {
+	command -v fincore >/dev/null || skip "fincore is not installed"
+	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
+	seq 900000 >large
+	head -c 5000 large >small
+	sha256sum large small >SUMS
+	sync large small
+	for option in --nocache --from-disk; do
+		for file in large small; do dd if="$file" iflag=nocache count=0 status=none; done
+		[ "$(cached large)" = 0 ] || skip "the page cache cannot be emptied here"
+		ckcheck sum "$option" large small | cmp - SUMS
+		ckcheck check -s "$option" SUMS
+		[ "$(cached large) $(cached small)" = "0 0" ]
+	done
+	ckcheck check -s SUMS
+	[ "$(cached large)" != 0 ]
+	before=$(cached large)
+	ckcheck check -s --nocache SUMS # what others had there stays
+	[ "$(cached large)" = "$before" ]
+}
+
+@test "ckcheck: files that are on a disk are asked for before their turn" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	command -v fincore >/dev/null || skip "fincore is not installed"
+	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
+	strace -o trace true 2>/dev/null || skip "nothing can be traced here"
+	mkdir tree
+	seq 200000 | split -a 3 -b 8000 - tree/f
+	sync tree/*
+	for file in tree/*; do dd if="$file" iflag=nocache count=0 status=none; done
+	[ "$(cached tree/faaa)" = 0 ] || skip "the page cache cannot be emptied here"
+	strace -f -e trace=fadvise64 -o trace ckcheck sum -j 2 -r tree >SUMS
+	grep -q WILLNEED trace
+	sha256sum tree/* | cmp - SUMS
+}
+
+@test "ckcheck: --from-disk says where there is no disk" {
+	run -74 --separate-stderr ckcheck sum --from-disk /proc/self/status
+	assert_stderr_has "/proc/self/status: cannot be read from a disk: it is on none"
+	echo x | run -74 ckcheck sum --from-disk
+}
+
+# long_files: 60 of them in tree, around the sizes of a piece and of a small file.
+long_files()
+{
+	local i
+
+	mkdir tree
+	head -c 400000 /dev/urandom >bytes
+	for i in $(seq 10 69); do
+		head -c $((32768 * (2 + i % 9) + i % 3 - 1)) <(echo "$i" && cat bytes) >"tree/$i"
+	done
+}
+
+@test "ckcheck: long files that are hashed side by side have their own digests" {
+	long_files
+	for alg in sha256 sha1 md5; do
+		"${alg}sum" tree/* >want
+		ckcheck sum -j 2 -a "$alg" -r tree | cmp - want
+		(ulimit -n 16 && ckcheck sum -j 2 -a "$alg" tree/*) | cmp - want
+	done
+	ckcheck sum -a blake3 -r tree >sums # looks like SHA-256, which is tried first
+	run -0 ckcheck check -q -j 2 sums
+	ckcheck sum -r tree >sums
+	printf xyz | dd of=tree/55 bs=1 seek=90000 conv=notrunc status=none
+	run -1 --separate-stderr ckcheck check -q -j 2 sums
+	assert_output_is $'FAILED\ttree/55'
+}
+
+@test "ckcheck: a file that cannot be read to its end gets no digest, and is UNREADABLE" {
+	compile_preload during_read
+	long_files
+	head -c 600000 /dev/urandom >tree/55
+	ckcheck sum -r tree >sums
+	for jobs in 1 2; do
+		# shellcheck disable=SC2016
+		run -74 --separate-stderr during_read tree/55 '[ $2 -lt 500000 ]' \
+			ckcheck sum -j $jobs -r tree
+		assert_output_is "$(grep -v tree/55 sums)"
+		assert_stderr_has 'tree/55: input/output error'
+		run -74 --separate-stderr during_read tree/55 false ckcheck check -q -j $jobs sums
+		assert_output_is $'UNREADABLE\ttree/55'
+	done
+}
+
+@test "ckcheck: a file that is cut, grown or replaced while it is read is read again" {
+	compile_preload during_read
+	long_files
+	for change in 'truncate -s 70000 tree/55' 'cat bytes >>tree/55' \
+		'cp bytes new; mv new tree/55'; do
+		for jobs in 1 2; do
+			rm -f changed
+			head -c 600000 /dev/urandom >tree/55
+			touch -d 2020-01-01 tree/55
+			run -0 during_read tree/55 \
+				"[ \$2 = 0 ] || [ -e changed ] || { $change; touch changed; }" \
+				ckcheck sum -j $jobs -r tree
+			[ -e changed ]
+			assert_output_is "$(sha256sum tree/*)"
+		done
+	done
+}
+
+@test "ckcheck: a spinning disk has one large file read at a time" {
+	compile_preload during_read
+	unshare -m true || skip 'no mounts of its own'
+	[ "$(nproc)" -gt 1 ] || skip 'there is one processor'
+	mkdir tree
+	head -c 12M /dev/urandom | split -b 2M - tree/
+	disk=block/$(stat -c %Hd:%Ld tree)
+	mkdir -p "$disk/queue" "$disk/device"
+	echo 1 >"$disk/queue/rotational"
+	echo ST4000 >"$disk/device/model"
+	# shellcheck disable=SC2016
+	run -0 during_read "$PWD/tree/" 'echo "$1" >>order' \
+		unshare -m sh -c 'mount --bind block /sys/dev/block && ckcheck sum -r tree'
+	assert_output_is "$(sha256sum tree/*)"
+	[ "$(uniq order | wc -l)" -eq 6 ]
+}
+
+@test "ckcheck: BLAKE3 of every kernel is that of b3sum, for short texts and around each part" {
+	command -v b3sum >/dev/null || skip 'b3sum is not installed'
+	mkdir tree
+	head -c 5M /dev/urandom >bytes
+	for size in $(seq 0 300) $((2 ** 22 + 2 ** 19)) $((2 ** 22 + 1)) 65536 65537 131072; do
+		head -c "$size" bytes >"tree/$size"
+	done
+	b3sum tree/* >want
+	for extensions in generic avx2 avx512; do
+		HOLDFAST_CPU=$extensions run ckcheck sum -a blake3 tree/*
+		[ "$status" = 69 ] || assert_output_is "$(cat want)"
+	done
+}
+
+@test "ckcheck: descriptors that it was given count against its limit" {
+	mkdir tree
+	head -c 20000000 /dev/urandom | split -b 200000 - tree/
+	(
+		for _ in $(seq 70); do
+			# shellcheck disable=SC2034 # it only has to be open
+			exec {unused}</dev/null
+		done
+		ulimit -n 100
+		ckcheck sum -j 2 -r tree >two
+		ckcheck sum -j 64 --nocache -r tree >many
+	)
+	sha256sum tree/* | cmp - two
+	cmp two many
+}

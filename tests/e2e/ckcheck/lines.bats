@@ -1,0 +1,224 @@
+# Manifests in which a file has several lines, or a name that is not that on the disk; and what
+# update takes for a change.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# put TEXT FILE: written long ago.
+put()
+{
+	printf %s "$1" >"$2"
+	touch -d '2020-01-01 12:00:00.5' "$2"
+}
+
+# SUMS has two lines of x, which is damaged so that its CRC-32 has stayed.
+make_collision()
+{
+	put plumless x
+	put other y
+	ckcheck sum -a "$1" -o SUMS x y
+	put buckeroo x
+}
+
+@test "ckcheck pipe: the input must fit all lines of its name" {
+	for algs in crc32,sha256 sha256,crc32 crc:32/iso-hdlc,md5; do
+		make_collision "$algs"
+		run -1 --separate-stderr ckcheck pipe --manifest SUMS x < <(cat x)
+		assert_output_is ''
+		[ "$(printf plumless | ckcheck pipe --manifest SUMS x)" = plumless ]
+	done
+	for i in $(seq 40); do printf '%064d  x\n' "$i"; done >SUMS
+	run -65 ckcheck pipe --manifest SUMS x </dev/null
+}
+
+@test "ckcheck update: any line of a file tells that it is damaged or changed, once" {
+	for algs in crc32,sha256 md5,sha256; do
+		make_collision "$algs"
+		run -1 --separate-stderr ckcheck update SUMS
+		assert_output_is $'FAILED\tx'
+		touch x
+		run -0 --separate-stderr ckcheck update SUMS
+		assert_output_is $'CHANGED\tx'
+		ckcheck check -s SUMS
+	done
+}
+
+@test "ckcheck scrub: a file is damaged until all of its lines fit" {
+	for algs in crc32,sha256 sha256,crc32; do
+		make_collision "$algs"
+		run -1 ckcheck scrub SUMS
+		for budget in 100% 100% 1% 1% 1% 1%; do
+			run -1 ckcheck scrub -b "$budget" SUMS
+			assert_output_has $'FAILED\tx'
+		done
+		put plumless x
+		run -0 ckcheck scrub -b 1% SUMS
+		run -1 grep damaged SUMS.scrub-state
+	done
+}
+
+@test "ckcheck: with -z a manifest of lines is still read as one" {
+	mkdir d
+	put one d/a
+	put two d/b
+	ckcheck sum -r -o SUMS d
+	cp SUMS old
+	put bad d/a
+	[ "$(ckcheck update -z SUMS d | tr '\0' /)" = $'FAILED\td/a/' ]
+	cmp SUMS old
+	[ "$(ckcheck check -z -q <SUMS | tr '\0' /)" = $'FAILED\td/a/' ]
+}
+
+@test "ckcheck update: damage is seen in a copy, also where that has coarser times" {
+	mkdir d
+	put 'all of it' d/cut
+	put 'all of it' d/coarse
+	ckcheck update -q SUMS d
+	put all copy
+	mv copy d/cut
+	put 'ALL of it' d/coarse
+	touch -d '2020-01-01 12:00:00' d/coarse
+	run -1 --separate-stderr ckcheck update SUMS
+	assert_output_is $'FAILED\td/coarse\nFAILED\td/cut'
+}
+
+@test "ckcheck update --delete: an empty folder is refused however it is spelled" {
+	mkdir d e
+	put a d/a
+	put e e/e
+	ckcheck sum -r -o SUMS d e
+	sed 's:/:\\:' SUMS >WINDOWS
+	ckcheck sum -r -o WHOLE "$(pwd -P)/d" e
+	rm d/a
+	for manifest in SUMS WINDOWS WHOLE; do
+		for folder in d "$PWD/d" d/. e/../d; do
+			run -1 --separate-stderr ckcheck update --delete "$manifest" "$folder"
+			assert_stderr_has 'is a disk not mounted?'
+		done
+	done
+}
+
+@test "ckcheck: in the manifest of a bag, names are as BagIt has them; elsewhere as they stand" {
+	mkdir data
+	put same 'data/x%'
+	put same 'data/x%25'
+	ckcheck sum -r -o manifest-sha256.txt data
+	run -0 --separate-stderr ckcheck check manifest-sha256.txt
+	assert_output_is $'OK\tdata/x%\nOK\tdata/x%25'
+	echo 'BagIt-Version: 1.0' >bagit.txt
+	ckcheck sum -r -o manifest-sha256.txt data
+	ckcheck update -q -a md5 manifest-md5.txt data
+	[ "$(cut -d ' ' -f 3 manifest-{sha256,md5}.txt | sort -u)" = $'data/x%25\ndata/x%2525' ]
+	ckcheck sum --format bagit -r -o manifest-sha512.txt data
+	run -0 ckcheck pipe --manifest manifest-sha512.txt 'data/x%' < <(printf same)
+	put sane 'data/x%'
+	run -1 --separate-stderr ckcheck check -q manifest-sha512.txt
+	assert_output_is $'FAILED\tdata/x%'
+	touch 'data/x%' $'data/y\nz'
+	ckcheck update -q manifest-sha512.txt data
+	ckcheck sum --format bagit -r data | cmp - manifest-sha512.txt
+}
+
+@test "ckcheck update: a guess of the algorithm is told; of its own manifest it needs none" {
+	mkdir d
+	put a d/a
+	xxhsum -q -H2 d/a >SUMS
+	ckcheck update -q SHA3SUMS d
+	echo b >d/a
+	run -0 --separate-stderr ckcheck update SUMS
+	assert_stderr_has 'they are taken for md5'
+	run -0 --separate-stderr ckcheck update SHA3SUMS
+	assert_stderr_is ''
+	md5sum d/a >OLD
+	echo c >d/a
+	run -0 --separate-stderr ckcheck update -a md5 OLD
+	assert_stderr_is ''
+}
+
+@test "ckcheck update: neither standard input nor its own state gets into the manifest" {
+	mkdir d
+	put a d/a
+	run -64 ckcheck update --state NEW ./NEW d
+	[ ! -e NEW ]
+	echo input | ckcheck sum - d/a >SUMS
+	cp SUMS old
+	touch -d '1 hour ago' SUMS
+	echo file >./-
+	run -0 ckcheck update SUMS <<<other
+	cmp SUMS old
+	echo input | sha256sum >SUMS
+	run -0 ckcheck update SUMS d
+	grep -q d/a SUMS
+}
+
+@test "ckcheck: a file has moved only if the longest of its digests says so" {
+	for algs in crc32,sha256 sha256,crc32; do
+		make_collision "$algs"
+		mv x forged
+		mv y moved
+		run -1 --separate-stderr ckcheck audit --exclude 'separate-*' SUMS
+		assert_output_is $'MOVED\t./moved\ty\nMISSING\tx\nNEW\t./forged'
+		run -1 --separate-stderr ckcheck update --exclude 'separate-*' SUMS .
+		assert_output_is $'NEW\tforged\nMOVED\tmoved\ty\nMISSING\tx'
+		rm forged moved SUMS*
+	done
+}
+
+@test "ckcheck: a file that is listed is not NEW by another spelling of its folder" {
+	mkdir d
+	put a d/a
+	ckcheck sum -r -o SUMS d
+	ckcheck sum -r -o WHOLE "$(pwd -P)/d"
+	for manifest in SUMS WHOLE; do
+		for folder in d/ "$PWD/d" d/. d/../d; do
+			for verb in audit update; do
+				run -0 --separate-stderr ckcheck "$verb" -q "$manifest" "$folder"
+			done
+		done
+		[ "$(wc -l <"$manifest")" = 1 ]
+	done
+}
+
+@test "ckcheck: zeros in a manifest of lines do not make the rest of it one name" {
+	for name in a b c d; do put "$name" "$name"; done
+	ckcheck sum -o SUMS a b c d
+	put bad c
+	dd if=/dev/zero of=SUMS bs=1 seek=67 count=1 conv=notrunc status=none
+	cp SUMS old
+	run -65 ckcheck check --ignore-missing SUMS
+	run -65 ckcheck update SUMS .
+	cmp SUMS old
+	truncate -s +100 SUMS
+	run -1 ckcheck check --ignore-missing SUMS
+}
+
+@test "ckcheck: -z is no reason not to see UTF-16, and --basename makes no standard input" {
+	put a a
+	sha256sum a | iconv -t UTF-16 >SUMS
+	ckcheck check -z -s SUMS
+	sha256sum </dev/null | sed 's:-$:dist/-:' >SUMS
+	run -1 ckcheck check --basename SUMS </dev/null
+}
+
+@test "ckcheck sum: the output is not the key" {
+	put a a
+	make_key key
+	cp key old
+	run -64 ckcheck sum --hmac key -o ./key a
+	cmp key old
+}
+
+@test "ckcheck check -z: the first piece from a pipe may end behind a newline in a name" {
+	put a $'a\nb'
+	sha256sum -z $'a\nb' >SUMS
+	mkfifo pipe
+	ckcheck check -z -s <pipe &
+	exec 9>pipe
+	head -c 68 SUMS >&9
+	# shellcheck disable=SC2016 # it is for perl
+	wait_until 10 perl -e 'ioctl STDIN, 0x541b, $n = "none"; exit unpack "i", $n' <&9 # FIONREAD
+	tail -c +69 SUMS >&9
+	exec 9>&-
+	wait $!
+}

@@ -1,0 +1,393 @@
+# ckcheck check: manifests as others write, sign, name and encode them.
+# shellcheck disable=SC2154,SC2094 # run sets status, output and stderr; files are only read
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+@test "ckcheck: the name of a manifest does not decide what its lines are" {
+	echo a >a
+	echo b >b
+	sha512sum a b >blake2-1.0.sums
+	run -0 ckcheck check blake2-1.0.sums
+	sha256sum a b >b3sum-1.8.sums
+	run -0 ckcheck check b3sum-1.8.sums
+	echo damage >b
+	run -1 --separate-stderr ckcheck check blake2-1.0.sums b3sum-1.8.sums
+	[ "$output" = $'OK\ta\nFAILED\tb\nOK\ta\nFAILED\tb' ]
+}
+
+@test "ckcheck: an algorithm that is not supported is named, and no file is called FAILED" {
+	echo a >a
+	openssl dgst -sha3-256 -r a >SHA3SUMS
+	run -69 --separate-stderr ckcheck check SHA3SUMS
+	assert_output_is $'UNKNOWN\ta'
+	assert_stderr_is "ckcheck: SHA3SUMS: by its name this is SHA-3, which is not supported
+ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
+	echo b >b
+	sha256sum b >SUMS
+	echo damage >b
+	run -1 ckcheck check SUMS SHA3SUMS
+	openssl dgst -sha3-384 -r a >SHA3SUMS
+	run -69 ckcheck check SHA3SUMS
+	sha384sum b | sed 's/b$/a/' >SHA384SUMS
+	run -1 ckcheck check SHA384SUMS
+	openssl dgst -sha3-256 a >SUMS
+	run -65 --separate-stderr ckcheck check SUMS
+	assert_stderr_has "ckcheck: SUMS: line 1: SHA3-256 is not supported"
+}
+
+@test "ckcheck: files that need a missing library are UNKNOWN, and hide no damage" {
+	mkdir none
+	: >none/libcrypto.so.3
+	echo a >a
+	echo b >b
+	{ sha512sum a; sha256sum a b; } >SUMS
+	LD_LIBRARY_PATH=$PWD/none run -69 --separate-stderr ckcheck check SUMS
+	assert_output_is $'UNKNOWN\ta\nOK\ta\nOK\tb'
+	assert_stderr_has 'SUMS: libcrypto.so.3 is not installed (Debian: libssl3)'
+	echo damage >b
+	for verb in check audit scrub; do
+		LD_LIBRARY_PATH=$PWD/none run -1 ckcheck "$verb" -q SUMS
+		assert_output_has $'UNKNOWN\ta\nFAILED\tb'
+	done
+	cp SUMS old
+	LD_LIBRARY_PATH=$PWD/none run -69 ckcheck update SUMS
+	cmp SUMS old
+}
+
+@test "ckcheck: a manifest that Windows wrote is read" {
+	mkdir sub
+	echo a >a
+	echo b >sub/b
+	{ printf '\xef\xbb\xbf'; sha256sum a | sed 's/$/\r/'; } >SUMS
+	sha256sum sub/b | sed 's:/:\\:; s/$/\r/' >>SUMS
+	run -0 ckcheck check SUMS
+	assert_output_is $'OK\ta\nOK\tsub/b'
+	for code in UTF-16 UTF-16LE UTF-16BE; do
+		iconv -t "$code" SUMS >SUMS.16
+		run -0 ckcheck check SUMS.16
+		assert_output_is $'OK\ta\nOK\tsub/b'
+	done
+	echo damage >a
+	run -1 ckcheck check --lenient SUMS
+	run -1 ckcheck check SUMS.16
+}
+
+@test "ckcheck: a manifest that is packed by gzip is read, also from a pipe" {
+	seq 3000 | split -l 10 - x
+	sha256sum x* >SUMS
+	gzip SUMS
+	run -0 ckcheck check SUMS.gz
+	[ "${#lines[@]}" = 300 ]
+	# shellcheck disable=SC2002 # a pipe cannot be read twice
+	cat SUMS.gz | ckcheck check -q
+	run -0 ckcheck pipe --manifest SUMS.gz xaa <xaa
+	truncate -s -20 SUMS.gz
+	run -65 --separate-stderr ckcheck check SUMS.gz
+	assert_stderr_is 'ckcheck: SUMS.gz: is packed by gzip, and damaged'
+}
+
+@test "ckcheck: a manifest of Windows may be packed, too" {
+	echo a >a
+	sha256sum a | iconv -t UTF-16 | gzip >SUMS.gz
+	run -0 ckcheck check SUMS.gz
+	assert_output_is $'OK\ta'
+}
+
+@test "ckcheck: a file that has not the size of its line is FAILED, whatever its checksum" {
+	echo abc >a
+	for format in cksum hashdeep; do
+		ckcheck sum --format "$format" a >right
+		sed -E 's/(^| )4([ ,])/\15\2/' right >wrong
+		run -0 ckcheck check right
+		for verb in check scrub; do
+			run -1 --separate-stderr ckcheck "$verb" wrong
+			assert_output_is $'FAILED\ta'
+		done
+		run -0 ckcheck pipe --manifest right a <a
+		run -1 ckcheck pipe --manifest wrong a <a
+	done
+}
+
+@test "ckcheck: manifests of hashdeep, cksum and BagIt are read" {
+	echo a >a
+	echo b >'b, c'
+	if command -v hashdeep >/dev/null; then
+		hashdeep -j 0 -l a 'b, c' >deep
+		run -0 ckcheck check deep
+		assert_output_is $'OK\ta\nOK\tb, c'
+		hashdeep -l -c tiger,sha1 a >deep
+		run -0 ckcheck check deep
+	fi
+	: >empty
+	cksum a 'b, c' empty >crcs
+	run -0 ckcheck check crcs
+	mkdir data
+	echo d >'data/100%'
+	sha256sum data/* | sed 's/%/%25/' >manifest-sha256.txt
+	run -0 ckcheck check manifest-sha256.txt
+	assert_output_is $'OK\tdata/100%'
+	echo damage | tee a >'data/100%'
+	run -1 ckcheck check crcs
+	run -1 ckcheck check manifest-sha256.txt
+	[ ! -e deep ] || run -1 ckcheck check deep
+}
+
+@test "ckcheck: manifests in the formats of others are written, and read by them" {
+	mkdir d
+	echo a >d/a
+	echo b >'d/b c'
+	touch 'd/back\slash' 'd/100%'
+	for format in gnu tag openssl reversed sfv bagit hashdeep cksum; do
+		ckcheck sum --format $format d/* >$format
+		run -0 --separate-stderr ckcheck check $format
+		[ "${#lines[@]}" = 4 ] || fail "$format" "$(show_run)"
+	done
+	cksum d/* | cmp - cksum
+	grep -q 'd/100%25$' bagit
+	! command -v cksfv >/dev/null || cksfv -q -f sfv
+	! command -v hashdeep >/dev/null || hashdeep -j 0 -l -a -k hashdeep d/*
+	echo x >' blank'
+	ckcheck sum --format reversed ' blank' | ckcheck check
+	run -64 --separate-stderr ckcheck sum --format sfv -a md5 d/a
+	assert_stderr_is 'ckcheck: --format sfv: has no md5: take -a crc32'
+}
+
+@test "ckcheck: a name that a format cannot hold is left out, and said" {
+	mkdir d
+	echo a >d/a
+	echo b >$'d/b\n2,'"$(sha256sum d/a | cut -c -64),forged"
+	echo c >$'d/c\r'
+	echo d >'d/d '
+	for format in hashdeep:2 cksum:2 sfv:1 tag:0; do
+		run_tool ckcheck sum --format "${format%:*}" d/*
+		assert_status $((${format#*:} > 0 ? 74 : 0))
+		[ "$(grep -c 'left out: lines of this format' <<<"$stderr")" = "${format#*:}" ]
+		run -0 ckcheck check <<<"$output"
+		[ "${#lines[@]}" = $((4 - ${format#*:})) ]
+	done
+	ckcheck sum --format sfv d/a >SUMS
+	run_tool ckcheck update SUMS d
+	assert_status 74
+	assert_stderr_has 'd/d : left out: lines as this manifest has them cannot hold such a name'
+	run -0 ckcheck check SUMS
+	[ "${#lines[@]}" = 3 ]
+}
+
+@test "ckcheck: what rhash, busybox, cksfv and xxhsum write is read, and the other way round" {
+	mkdir d
+	echo a >d/a
+	echo b >'d/b c'
+	: >d/empty
+	ckcheck sum d/* >ours
+	if command -v busybox >/dev/null; then
+		busybox sha256sum d/* | ckcheck check -q
+		busybox sha256sum -c -s ours
+	fi
+	if command -v rhash >/dev/null; then
+		for form in --sha256 '--sha1 --bsd' --sfv '--md5 --simple' '--blake2b --bsd'; do
+			# shellcheck disable=SC2086 # options are several words
+			rhash $form d/* | ckcheck check -q
+		done
+		for format in gnu tag sfv; do
+			ckcheck sum --format $format d/* >$format
+			rhash --skip-ok -c $format
+		done
+	fi
+	! command -v cksfv >/dev/null || cksfv d/* | ckcheck check -q
+	for form in -H0 -H1 -H3 '-H0 --tag' '-H1 --tag' '-H2 --tag --little-endian' \
+		'-H3 --little-endian'; do
+		# shellcheck disable=SC2086
+		xxhsum -q $form d/* | ckcheck check -q
+	done
+	xxhsum -q -H2 d/* >sums
+	run -0 ckcheck check -a xxh128 sums
+	run -1 --separate-stderr ckcheck check -q sums
+	assert_stderr_has 'if xxhsum has written it, -a xxh128 is needed'
+}
+
+@test "ckcheck --hmac: a manifest that somebody else has changed is not used" {
+	make_key key
+	echo a >a
+	echo b >b
+	run -0 ckcheck sum --hmac key -o SUMS a b
+	[ "$(tail -n 1 SUMS)" = "# HMAC-SHA256 $(head -n -1 SUMS |
+		openssl dgst -sha256 -hmac "$(cat key)" | sed 's/.* //')" ]
+	sha256sum -c --strict --status SUMS
+	run -0 --separate-stderr ckcheck check --hmac key SUMS
+	run -0 --separate-stderr ckcheck check SUMS
+	assert_stderr_has 'its HMAC was not checked'
+	echo c >c
+	run -0 ckcheck update --hmac key SUMS .
+	run -0 ckcheck audit --hmac key SUMS
+	run -0 ckcheck scrub --hmac key SUMS
+	run -1 --separate-stderr ckcheck update SUMS .
+	assert_stderr_has '--hmac KEYFILE'
+	cp SUMS genuine
+	# shellcheck disable=SC2016 # sed reads the $
+	for change in '/  b$/d' 's/  a$/  d/' '$d' 's/^# HMAC-SHA256 ./&0/'; do
+		sed "$change" genuine >SUMS
+		for verb in check audit update scrub; do
+			run -1 --separate-stderr ckcheck $verb --hmac key SUMS
+			[[ $output == '' && $stderr == *'SUMS: not used: it '* ]] ||
+				fail "$verb $change" "$(show_run)"
+		done
+	done
+	run_tool ckcheck pipe --hmac key --manifest genuine a <a
+	assert_status 0
+	assert_output_is a
+	assert_stderr_is ''
+	sed "s/^[0-9a-f]*  a$/$(sha256sum <b | cut -c -64)  a/" genuine >SUMS
+	run_tool ckcheck pipe --hmac key --manifest SUMS a <b
+	assert_status 1
+	assert_output_is ''
+	assert_stderr_has 'SUMS: not used: it was changed'
+	run_tool ckcheck pipe --manifest genuine a <a
+	assert_status 0
+	assert_stderr_has 'its HMAC was not checked'
+	run -64 ckcheck pipe --hmac key "$(sha256sum <a | cut -c -64)" <a
+	make_key other
+	run -1 ckcheck check --hmac other genuine
+	run -64 ckcheck sum --hmac key a
+	run -64 ckcheck sum --hmac key -a crc32 -o x a
+	echo short >other
+	run -65 ckcheck sum --hmac other -o x a
+}
+
+@test "ckcheck: a signed manifest is checked, and that its signature was not is said" {
+	echo a >a
+	{
+		printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA512' ''
+		sha256sum a
+		printf '%s\n' '-----BEGIN PGP SIGNATURE-----' '' iQGzBAEB \
+			'-----END PGP SIGNATURE-----'
+	} >SUMS
+	run -0 --separate-stderr ckcheck check SUMS
+	assert_output_is $'OK\ta'
+	warning="ckcheck: warning: SUMS: its signature was not checked (gpg and signify do that)"
+	assert_stderr_is "$warning"
+	run -0 --separate-stderr ckcheck pipe --manifest SUMS a <a
+	assert_stderr_is "$warning"
+}
+
+@test "ckcheck: published manifests as reports of bugs have them" {
+	echo a >a.iso
+	echo b >'b (1).mp3'
+	hash=$(sha256sum a.iso | cut -c 1-64)
+	echo "$hash  /srv/build/out/a.iso" >built
+	run -1 --separate-stderr ckcheck check built
+	assert_stderr_has "--basename leaves folders out of names"
+	run -0 ckcheck check --basename built
+	echo "$hash" >a.iso.sha256
+	run -0 ckcheck check a.iso.sha256
+	run -65 ckcheck check <a.iso.sha256
+	printf '; Generated by cksfv\r\na.iso ddeaa107\r\nb (1).mp3   F6C7F2C4\r\r\n' >SUMS.sfv
+	run -0 ckcheck check SUMS.sfv
+	assert_output_is $'OK\ta.iso\nOK\tb (1).mp3'
+	echo "a.iso $hash" >turned
+	run -0 ckcheck check turned
+}
+
+# shellcheck disable=SC2094 # the file is only read
+@test "ckcheck pipe: passes its input on only if it is the right one" {
+	seq 100000 >data
+	sum=$(sha256sum <data | cut -c -64)
+	ckcheck pipe "$sum" <data | cmp - data
+	ckcheck pipe "sha256:$sum" <data | cmp - data
+	ckcheck pipe "$(md5sum <data | cut -c -32)" <data | cmp - data
+	ckcheck pipe -a xxh3 "$(ckcheck sum -a xxh3 data | sed 's/.*= //')" <data | cmp - data
+	run_tool ckcheck pipe "$sum" < <(head -n 99999 data)
+	assert_status 1
+	assert_output_is ''
+	assert_stderr_is 'ckcheck: the input has another checksum: nothing was passed on'
+	mkdir dist
+	cp data dist/data
+	sha256sum dist/data >SUMS
+	ckcheck pipe --manifest SUMS data <data | cmp - data
+	run_tool ckcheck pipe --manifest SUMS other <data
+	assert_status 66
+	mkdir old
+	echo old >old/data
+	sha256sum old/data dist/data >SUMS
+	ckcheck pipe --manifest SUMS ./dist/data <data | cmp - data
+	run_tool ckcheck pipe --manifest SUMS dist/data <old/data
+	assert_status 1
+	run_tool ckcheck pipe --manifest SUMS data <data
+	assert_status 64
+	assert_stderr_has 'SUMS: has several files that are called data: name one with its folder'
+	sha256sum data >>SUMS
+	ckcheck pipe --manifest SUMS data <data | cmp - data
+	echo "$sum" >data.sha256
+	ckcheck pipe --manifest data.sha256 data <data | cmp - data
+	run_tool ckcheck pipe nonsense <data
+	assert_status 64
+	TMPDIR=/no/such run_tool ckcheck pipe "$sum" <data
+	assert_status 74
+	assert_stderr_has 'cannot keep the input in TMPDIR, or else /tmp: no such file'
+}
+
+@test "ckcheck pipe: says when it cannot pass on all of its input" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	seq 100000 >data
+	sum=$(sha256sum <data | cut -c -64)
+	strace -e trace=pread64 -o trace ckcheck pipe "$sum" <data >/dev/null
+	last=$(($(grep -c pread64 trace) - 1)) # the last one finds the end
+	run_tool strace -o trace -e "inject=pread64:error=EIO:when=$last" ckcheck pipe "$sum" <data
+	assert_status 74
+	assert_stderr_has 'ckcheck: not all was passed on: input/output error'
+}
+
+@test "ckcheck --hmac: no set of parity passes for a manifest, and no weak digest gets an HMAC" {
+	make_key key
+	echo a >a
+	echo b >b
+	ckcheck parity -o SUMS a b
+	ckcheck protect a
+	for set in SUMS a.par2; do
+		run -1 --separate-stderr ckcheck check --hmac key $set
+		assert_output_is ''
+		run -64 ckcheck check --from-disk $set
+		run -64 ckcheck check --base http://localhost/ $set
+	done
+	run -64 ckcheck update -a crc32 --hmac key NEW .
+	[ ! -e NEW ]
+	crc=$(ckcheck sum -a crc32 <a | cut -c -8)
+	run -0 ckcheck pipe "crc32:$crc" <a
+	run -64 ckcheck pipe -a sha256 "crc32:$crc" <a
+	run -64 ckcheck pipe "sha3:$crc" <a
+}
+
+@test "ckcheck: lines that a signature does not cover are not trusted" {
+	echo good >a
+	echo evil >evil
+	{
+		printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA512' ''
+		sha256sum a
+		printf '%s\n' '-----BEGIN PGP SIGNATURE-----' 'Version: GnuPG v2' '' iQGzBAEB \
+			'-----END PGP SIGNATURE-----'
+	} >signed
+	sha256sum evil >line
+	ckcheck check -s signed
+	cat line signed >before
+	cat signed line >behind
+	head -n -1 signed | cat - line >within
+	printf 'untrusted comment: \nx\n' | cat - before >comment
+	echo '-----BEGIN PGP SIGNED MESSAGE-----x' | cat - before >twice
+	for manifest in before behind within comment twice; do
+		run -65 ckcheck check $manifest
+		run -65 --separate-stderr ckcheck pipe --manifest $manifest evil <evil
+		assert_output_is ''
+	done
+}
+
+@test "ckcheck: in an SFV file names may begin as a comment or as a checksum" {
+	echo a >'#1 hit.mp3'
+	echo a >'20240101 trip.jpg'
+	printf '%s DDEAA107\n' '#1 hit.mp3' '20240101 trip.jpg' >x.sfv
+	printf '; a comment\n# made 20241225\n' | cat - x.sfv >LIST
+	for manifest in x.sfv LIST; do
+		run -0 ckcheck check $manifest
+		assert_output_is $'OK\t#1 hit.mp3\nOK\t20240101 trip.jpg'
+	done
+}

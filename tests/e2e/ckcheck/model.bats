@@ -1,0 +1,23 @@
+# Random histories of an archive, checked against tests/lib/archive_model.c. For a longer search,
+# set MODEL_SEED (the first seed) and MODEL_SEEDS (how many).
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+run_model()
+{
+	"$HOLDFAST_BUILD/tests/lib/archive_model" "$1" "${MODEL_SEED:-1}" "${MODEL_SEEDS:-$2}" \
+		>log 2>&1 || fail "$(tac log | sed '/^seed /q' | tac)"
+}
+
+@test "ckcheck update: no random history gets a corrupt file recorded" {
+	run_model update 25
+}
+
+@test "ckcheck repair: no random history loses an edit or a repairable file (PAR2)" {
+	run_model par2 25
+}
+
+@test "ckcheck repair: no random history loses an edit or a repairable file (parity)" {
+	run_model parity 25
+}

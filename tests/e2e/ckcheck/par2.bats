@@ -1,0 +1,492 @@
+# ckcheck protect, repair, list and check of PAR2 files, alone and with par2cmdline.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+# Files of all sizes where something changes: 1 and around the 16 KiB that have their own hash, and
+# whole multiples of a block.
+make_files()
+{
+	local size
+
+	mkdir sub
+	for size in 1 16383 16384 16385 40960; do
+		head -c "$size" /dev/urandom >"f$size"
+	done
+	head -c 300001 /dev/urandom >sub/large
+	cp -r . "$BATS_TEST_TMPDIR/../good.$BATS_TEST_NUMBER"
+	good=$BATS_TEST_TMPDIR/../good.$BATS_TEST_NUMBER
+}
+
+# overwrite FILE OFFSET SIZE
+overwrite()
+{
+	head -c "$3" /dev/zero | tr '\0' x |
+		keep_mtime "$1" dd of="$1" bs=64K seek="$2" oflag=seek_bytes conv=notrunc \
+			status=none
+}
+
+all_are_good()
+{
+	local f
+
+	for f in f1 f16383 f16384 f16385 f40960 sub/large; do
+		cmp "$f" "$good/$f" || return 1
+	done
+}
+
+@test "ckcheck: protect, damage, check and repair" {
+	make_files
+	run -0 ckcheck protect -r -o set --block-size 4096 --redundancy 10% .
+	[ "$output" = '' ]
+	run -0 ckcheck check -q set.par2
+	[ "$output" = '' ]
+	run -0 ckcheck list set.par2
+	md5sum --quiet -c - <<<"$output"
+
+	overwrite sub/large 5000 9000 # three blocks
+	touch -d 2020-01-01 sub/large
+	chmod 640 sub/large
+	rm f1
+	run -1 --separate-stderr ckcheck check -q set.par2
+	assert_output_has $'FAILED\tsub/large'
+	assert_output_has $'MISSING\tf1'
+	assert_stderr_has "4 blocks lost"
+	assert_stderr_has "'ckcheck repair' restores them: "
+	run -0 --separate-stderr ckcheck repair -q set.par2
+	assert_stderr_is "ckcheck: warning: set.par2: the damaged file is kept as \
+$PWD/sub/large.damaged: remove it once you do not need it"
+	assert_output_has $'REPAIRED\tsub/large'
+	assert_output_has $'REPAIRED\tf1'
+	all_are_good
+	[ "$(stat -c '%a %Y' sub/large)" = "640 $(date -d 2020-01-01 +%s)" ]
+	[ -f sub/large.damaged ]
+	run -0 ckcheck check -q set.par2
+}
+
+@test "ckcheck: repair restores as many blocks as there are recovery blocks, and not one more" {
+	head -c 409600 /dev/urandom >data
+	cp data good
+	ckcheck protect --block-size 4096 data # 100 blocks and 5 for recovery
+	overwrite data 100000 16385 # 5 of them
+	run -0 ckcheck repair --purge data.par2
+	cmp data good
+	[ ! -e data.damaged ]
+	overwrite data 100000 20481 # 6 of them
+	cp data damaged
+	run -1 --separate-stderr ckcheck check data.par2
+	assert_stderr_has "1 too few for a repair"
+	run -1 --separate-stderr ckcheck repair data.par2
+	[ "$output" = $'LOST\tdata' ]
+	assert_stderr_is "ckcheck: data.par2: 6 blocks lost, only 5 recovery blocks"
+	cmp data damaged
+}
+
+@test "ckcheck: repair says FAILED, not LOST, where it cannot write" {
+	mkdir disk
+	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
+	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M none disk && seq 50000 >disk/x &&
+		ckcheck protect disk/x &&
+		printf Z | dd of=disk/x bs=1 seek=9 conv=notrunc status=none
+		touch -d 2020-01-01 disk/x
+		cat /dev/zero >disk/filler 2>/dev/null
+		ckcheck repair disk/x.par2
+		echo $?
+		rm disk/filler
+		mount -o remount,ro disk && ckcheck repair disk/x.par2'
+	assert_status 74
+	assert_output_is $'FAILED\tdisk/x\n74\nFAILED\tdisk/x'
+	assert_stderr_has 'disk/x.par2: not repaired: no space left'
+	assert_stderr_has 'disk/x.par2: not repaired: read-only file system'
+}
+
+@test "ckcheck: repair says why it cannot remove a damaged file" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	seq 1000 >data
+	ckcheck protect data
+	keep_mtime data sed -i '1i inserted' data
+	run_tool strace -o trace -e inject=unlink:error=EBUSY \
+		ckcheck repair --purge --overwrite-newer data.par2
+	assert_output_is $'REPAIRED\tdata'
+	assert_stderr_has 'data.damaged: could not be removed: device or resource busy'
+}
+
+@test "ckcheck: repair --purge writes only what is lost, where the rest is in its place" {
+	make_files
+	ckcheck protect -r -o set --block-size 4096 --redundancy 10 .
+	ln sub/large link
+	chmod 640 sub/large
+	overwrite sub/large 5000 9000
+	touch -d 2020-01-01 sub/large
+	run -0 --separate-stderr ckcheck repair -q --purge set.par2
+	[ "$output$stderr" = $'REPAIRED\tsub/large' ]
+	all_are_good
+	[ sub/large -ef link ]
+	[ "$(stat -c '%a %Y' sub/large)" = "640 $(date -d 2020-01-01 +%s)" ]
+	keep_mtime sub/large truncate -s -5000 sub/large
+	run -0 ckcheck repair -q --purge set.par2
+	echo more >>sub/large
+	run -0 ckcheck repair -q --purge --overwrite-newer set.par2
+	all_are_good
+	[ sub/large -ef link ]
+}
+
+@test "ckcheck: repair follows no link to a file that is another one" {
+	seq 1 9000 >a
+	seq 1 8999 >b # has most blocks of a
+	seq 500000 510000 >other
+	mkdir good
+	touch -d 2020-01-01 other
+	cp a b other good
+	for purge in '' --purge; do
+		rm -f set*
+		cp good/a good/b .
+		ckcheck protect -o set --block-size 4096 --redundancy 100 a b
+		ln -f a b
+		# shellcheck disable=SC2086 # an option or none
+		run -0 ckcheck repair $purge set.par2
+		cmp a good/a
+		cmp b good/b
+		for target in a other; do
+			ln -sf "$target" b
+			# shellcheck disable=SC2086 # as above
+			run -74 --separate-stderr ckcheck repair -q $purge set.par2
+			[ "$output" = $'FAILED\tb' ]
+			assert_stderr_has 'remove the link'
+			cmp a good/a
+			cmp other good/other
+			rm b
+			run -0 ckcheck repair -q set.par2
+		done
+		ln -f other b
+		run -0 ckcheck repair --purge set.par2
+		cmp b good/b
+		cmp other good/other
+	done
+}
+
+@test "ckcheck: repair --purge removes no damaged file while another cannot be repaired" {
+	seq 9000 >a
+	seq 50000 >b
+	ckcheck protect -o set --block-size 4096 --redundancy 1 a b
+	echo more >>a
+	cp a damaged
+	truncate -s 9 b
+	run -1 ckcheck repair --purge --overwrite-newer set.par2
+	[[ $output == *$'REPAIRED\ta'* && $output == *$'LOST\tb'* ]]
+	cmp a.damaged damaged
+}
+
+@test "ckcheck: repair --purge keeps a file of the set that is named as a copy" {
+	seq 9000 >a
+	seq 8000 >a.damaged
+	mkdir good
+	cp a* good
+	ckcheck protect -o set --redundancy 100 a a.damaged
+	rm a.damaged
+	keep_mtime a sed -i '1i inserted' a
+	run -0 ckcheck repair --purge set.par2
+	cmp a good/a
+	cmp a.damaged good/a.damaged
+}
+
+@test "ckcheck: repair --purge keeps the file that a symbolic link leads to" {
+	seq 20000 >v2
+	ln -s v2 current
+	ckcheck protect --block-size 4096 --redundancy 20 current
+	{ head -c 100000 v2; echo later; } >v3
+	cp v3 good
+	ln -sfn v3 current
+	run -0 --separate-stderr ckcheck repair --purge --overwrite-newer current.par2
+	[ "$output" = $'REPAIRED\tcurrent' ]
+	assert_stderr_has 'v3.damaged: kept, as a symbolic link led to it'
+	cmp v3.damaged good
+	cmp current v2
+}
+
+@test "ckcheck: repair finds blocks behind inserted bytes and under other names" {
+	make_files
+	ckcheck protect -r -o set.par2 --block-size 4096 --redundancy 1 .
+	{ head -c 8192 sub/large; echo inserted; tail -c +8193 sub/large; } >new
+	keep_mtime sub/large mv new sub/large
+	mv f40960 renamed
+	mkdir elsewhere
+	mv f16385 elsewhere
+	run -0 --separate-stderr ckcheck repair -q set.par2 elsewhere/f16385
+	all_are_good
+}
+
+@test "ckcheck: repair uses what is left of volumes that are damaged or cut off" {
+	head -c 409600 /dev/urandom >data
+	cp data good
+	ckcheck protect --block-size 4096 --redundancy 15 data
+	overwrite data.par2 0 100
+	overwrite data.vol07+8.par2 0 3000
+	truncate -s -5000 data.vol07+8.par2
+	cp data.vol03+4.par2 data.vol99+4.par2
+	overwrite data 0 40000 # ten blocks of 100
+	run -0 ckcheck repair --purge data.par2
+	cmp data good
+}
+
+@test "ckcheck: check names volumes that are damaged, and does without the first file" {
+	head -c 409600 /dev/urandom >data
+	ckcheck protect -o data.volume --block-size 4096 data # no volume of the next set
+	ckcheck protect --block-size 4096 --redundancy 15 data
+	run -0 --separate-stderr ckcheck check data.par2
+	assert_stderr_is ''
+	truncate -s 9000 data.vol07+8.par2
+	run -0 --separate-stderr ckcheck check data.par2
+	assert_stderr_has 'data.vol07+8.par2: damaged: '
+	rm data.par2
+	overwrite data 0 10
+	run -0 --separate-stderr ckcheck repair --purge data.par2
+	assert_stderr_has 'data.par2: no such file: the other volumes of its set are used'
+}
+
+@test "ckcheck: a bad sector in a volume costs the packet that is on it, not those behind it" {
+	compile_preload during_read
+	head -c 409600 /dev/urandom >data
+	cp data good
+	ckcheck protect --block-size 4096 --redundancy 15 data
+	overwrite data 0 45000 # eleven blocks
+	# shellcheck disable=SC2016
+	run -0 --separate-stderr during_read vol07 '[ $2 -ge 4096 ]' \
+		ckcheck repair --purge data.par2
+	assert_stderr_has 'data.vol07+8.par2: input/output error: '
+	cmp data good
+}
+
+@test "ckcheck: repair reads a set of 20000 blocks, which volumes describe again and again" {
+	head -c 80000 /dev/urandom >data
+	cp data good
+	ckcheck protect --block-size 4 --redundancy 1 data
+	overwrite data 60000 100
+	run -0 --separate-stderr ckcheck repair --purge data.par2
+	[ "$output$stderr" = $'REPAIRED\tdata' ]
+	cmp data good
+}
+
+@test "ckcheck: protect writes nothing over a set, nor outside of its folder" {
+	mkdir in out
+	echo a >in/a
+	: >in/empty
+	run -0 --separate-stderr ckcheck protect -r in
+	assert_stderr_is 'ckcheck: warning: empty files left out: 1: PAR2 has no blocks for them'
+	run -1 --separate-stderr ckcheck protect -r in
+	assert_stderr_has 'in.par2: is there already'
+	run -64 --separate-stderr ckcheck protect -o out/set.par2 in/a
+	assert_stderr_has '-C names the folder to start at'
+	run -0 ckcheck protect -C in -o out/set.par2 a
+	rm in/a
+	run -1 ckcheck check -s -C in out/set.par2
+	run -0 ckcheck repair -C in out/set.par2
+	[ "$(cat in/a)" = a ]
+	run -64 ckcheck protect --block-size 6 -o b.par2 in/a
+	run -65 --separate-stderr ckcheck repair in/a
+	assert_stderr_is 'ckcheck: in/a: no whole PAR2 packet in it'
+}
+
+# The packets of all volumes of a set, as sorted lines, but for who made them.
+packets()
+{
+	local f
+
+	for f in "$1".par2 "$1".vol*.par2; do
+		od -An -v -tx1 "$f" | tr -d ' \n' | sed 's/5041523200504b54/\n&/g'
+	done | grep -v 43726561746f7200 | sort -u
+}
+
+@test "ckcheck: par2cmdline writes the same packets, and each repairs by the other's" {
+	command -v par2 >/dev/null || skip 'par2 is not installed'
+	make_files
+	: >f0 # neither has blocks for it
+	files='f0 f1 f16383 f16384 f16385 f40960 sub/large'
+	# shellcheck disable=SC2086 # a list of words
+	par2 create -q -s4096 -r7 theirs.par2 $files
+	# shellcheck disable=SC2086 # a list of words
+	ckcheck protect -o ours.par2 --block-size 4096 --redundancy 7 $files
+	packets ours >ours.txt
+	packets theirs >theirs.txt
+	[ "$(wc -l <ours.txt)" -gt 15 ]
+	cmp ours.txt theirs.txt
+	head -c 5000000 /dev/urandom >big # of blocks that are read in several parts
+	par2 create -q -s1500000 -r50 their-big.par2 big
+	ckcheck protect -o our-big.par2 --block-size 1500000 --redundancy 50 big
+	cmp <(packets our-big) <(packets their-big)
+	overwrite sub/large 70000 10000
+	run -0 ckcheck repair --purge theirs.par2
+	all_are_good
+	overwrite sub/large 70000 10000
+	run -0 par2 repair -q ours.par2
+	all_are_good
+	echo one >a # par2 0.8.1 makes no set of such a short name, but reads it
+	ckcheck protect a
+	overwrite a 0 3
+	run -0 par2 repair -q a.par2
+	[ "$(cat a)" = one ]
+}
+
+# harm KIND: does it to the files and the set in this folder; 8 of 98 blocks can be restored.
+harm()
+{
+	case $1 in
+	'as many blocks as there are recovery blocks') overwrite sub/large 4096 32768 ;;
+	'one block more') overwrite sub/large 4096 32769 ;;
+	'inserted bytes')
+		{ head -c 9000 sub/large; echo inserted; tail -c +9001 sub/large; } >new
+		keep_mtime sub/large mv new sub/large
+		;;
+	'renamed files') mv f40960 other && mv f1 f2 ;;
+	'damaged, cut and doubled volumes')
+		cat set.vol*.par2 set.vol*.par2 >set.vol9+9.par2
+		for volume in set.vol[0-8]*.par2; do
+			overwrite "$volume" 50 3000
+			truncate -s -50 "$volume"
+		done
+		overwrite set.par2 0 100
+		overwrite sub/large 4096 32768
+		;;
+	esac
+}
+
+@test "ckcheck: it and par2cmdline restore the same from each other's sets" {
+	command -v par2 >/dev/null || skip 'par2 is not installed'
+	make_files
+	mkdir ours theirs
+	for folder in ours theirs; do
+		cp -r f* sub "$folder"
+	done
+	(cd ours && ckcheck protect -r -o set --block-size 4096 --redundancy 8 f* sub)
+	(cd theirs && par2 create -q -q -s4096 -c8 set.par2 f* sub/large)
+	for kind in 'as many blocks as there are recovery blocks' 'one block more' \
+		'inserted bytes' 'renamed files' 'damaged, cut and doubled volumes'; do
+		for folder in ours theirs; do
+			echo "$kind, $folder"
+			cp -r "$folder" "$folder $kind"
+			cd "$folder $kind"
+			harm "$kind"
+			if [ "$folder" = ours ]; then
+				run par2 repair -q -q set.par2 f* other*
+			else
+				run ckcheck repair -q set.par2
+			fi
+			if [ "$kind" = 'one block more' ]; then
+				[ "$status" != 0 ]
+			else
+				[ "$status" = 0 ] || fail "$kind, $folder" "$(show_run)"
+				all_are_good
+			fi
+			cd "$OLDPWD"
+		done
+	done
+}
+
+@test "ckcheck: protect names a file that it cannot read, and leaves nothing" {
+	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
+	command -v strace >/dev/null || skip "strace is not installed"
+	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
+	head -c 1000000 /dev/urandom >data
+	for jobs in 1 4; do
+		run -74 --separate-stderr strace -f -o trace -P "$PWD/data" \
+			-e inject=pread64:error=EIO:when=4+ ckcheck protect -j "$jobs" -o set data
+		[[ $stderr == *'/data: input/output error'* ]]
+		[[ $stderr == *'set.par2: not written: '* ]]
+		! compgen -G 'set*'
+	done
+}
+
+@test "ckcheck: kill -9 at any step of protect and repair loses nothing" {
+	compile_preload die_at
+	mkdir sub good
+	head -c 40960 /dev/urandom >data
+	echo small >sub/small
+	cp -r data sub good
+	for ((step = 1, code = 137; code == 137; step++)); do
+		rm -f set*
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+			ckcheck protect --redundancy 20 -o set data sub/small || code=$?
+		for volume in set*; do # what has a name is whole
+			[ ! -e "$volume" ] || ckcheck check -s "$volume"
+		done
+	done
+	[ "$code" = 0 ]
+	((step > 10))
+	for purge in '' --purge; do
+		for ((step = 1, code = 137; code == 137; step++)); do
+			overwrite data 5000 100
+			touch -d 2020-01-01 data
+			rm -rf sub data.damaged*
+			code=0
+			# shellcheck disable=SC2086 # an option or none
+			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck repair $purge set.par2 ||
+				code=$?
+			# Writing into the file itself has changed its mtime.
+			ckcheck repair -q --purge ${purge:+--overwrite-newer} set.par2
+			cmp data good/data
+			cmp sub/small good/sub/small
+		done
+		[ "$code" = 0 ]
+	done
+	((step > 5))
+}
+
+@test "ckcheck: repair keeps what a linked folder has, and follows no link of another user" {
+	mkdir set out set/sub
+	seq 9000 >set/sub/a
+	cd set
+	ckcheck protect --redundancy 100 -o set sub/a
+	seq 9001 | tee ../later >../out/a
+	rm -r sub
+	ln -s ../out sub
+	run -0 ckcheck repair --purge --overwrite-newer set.par2
+	cmp ../out/a.damaged ../later
+	[ "$(id -u)" -eq 0 ] || skip 'only root can give a link away'
+	rm ../out/a
+	chown -h 65534 sub
+	run -74 --separate-stderr ckcheck repair set.par2
+	assert_stderr_has 'sub is a symbolic link of another user'
+	[ ! -e ../out/a ]
+	mv sub theirs
+	ln -s theirs sub
+	run -74 --separate-stderr ckcheck repair set.par2
+	assert_stderr_has 'theirs is a symbolic link of another user'
+}
+
+@test "ckcheck: neither a set nor a repair opens a file to more users" {
+	umask 022
+	seq 100 >secret
+	seq 200 >public
+	chmod 600 secret
+	ckcheck protect --redundancy 100 -o set secret public
+	ckcheck parity -o P secret public
+	[ "$(stat -c %a set* P | sort -u)" = 600 ]
+	for set in set.par2 P; do
+		rm secret
+		ckcheck repair $set
+		[ "$(stat -c %a secret)" = 600 ]
+	done
+	chmod 751 public
+	mv public renamed
+	ckcheck repair set.par2
+	[ "$(stat -c %a public)" = 751 ]
+	setfattr -n user.colour -v red public || skip 'there are no extended attributes'
+	overwrite public 0 1
+	ckcheck repair set.par2
+	[ "$(getfattr --only-values -n user.colour public)" = red ]
+}
+
+@test "ckcheck: a file that only begins as a lost one does not give it its mode" {
+	seq 90000 >secret
+	chmod 600 secret
+	ckcheck protect --redundancy 100 -o set secret
+	sed '$s/9/8/' secret >similar
+	chmod 666 similar
+	rm secret
+	ckcheck repair set.par2
+	[ "$(stat -c %a secret)" = 600 ]
+}

@@ -1,0 +1,194 @@
+# ckcheck parity: parity over files on different disks, made, checked and used.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+# Files of different sizes on "disks" d1 to d4, and a copy of all in ../good.N.
+make_disks()
+{
+	mkdir d1 d2 d3 d4 d5 d6
+	head -c 300001 /dev/urandom >d1/a
+	head -c 65536 /dev/urandom >d2/b
+	head -c 1 /dev/urandom >d3/c
+	head -c 1500000 /dev/urandom >d4/d
+	ckcheck parity -o d5/p -o d6/q d1/a d2/b d3/c d4/d
+	good=$BATS_TEST_TMPDIR/../good.$BATS_TEST_NUMBER
+	cp -r . "$good"
+}
+
+all_are_good()
+{
+	local f
+
+	for f in d1/a d2/b d3/c d4/d d5/p d6/q; do
+		cmp "$f" "$good/$f" || return 1
+	done
+}
+
+# damage FILE BLOCK: one byte of that block.
+damage()
+{
+	local byte
+
+	byte=$(od -An -tu1 -j $(($2 * 65536)) -N1 "$1")
+	# shellcheck disable=SC2059 # the byte is the format
+	printf "\\$(printf %03o $((byte ^ 1)))" |
+		keep_mtime "$1" dd of="$1" bs=64K seek="$2" conv=notrunc status=none
+}
+
+@test "ckcheck: parity restores every pair of lost files" {
+	make_disks
+	files=(d1/a d2/b d3/c d4/d d5/p d6/q)
+	for first in "${files[@]}"; do
+		for second in "${files[@]}"; do
+			[[ $first < $second && $first != d5/p ]] || continue
+			rm "$first" "$second"
+			from=d5/p
+			[ -e d5/p ] || from=d6/q
+			run -0 ckcheck repair -q "$from"
+			all_are_good
+		done
+	done
+	rm d5/p d6/q
+	ckcheck parity -o d5/p -o d6/q d1/a d2/b d3/c d4/d
+	all_are_good
+}
+
+@test "ckcheck: parity names what is damaged, and restores as much as is possible and no more" {
+	make_disks
+	damage d1/a 0
+	damage d2/b 0 # two in one block
+	damage d4/d 3
+	damage d5/p 3 # and two in another one
+	keep_mtime d3/c truncate -s +1000 d3/c
+	touch -d 2020-01-01 d4/d
+	run_tool ckcheck check d5/p
+	assert_status 1
+	assert_output_is "$(printf '%s\t%s\n' FAILED d1/a FAILED d2/b FAILED d3/c FAILED d4/d \
+		FAILED d5/p OK d6/q)"
+	assert_stderr_has "'ckcheck repair' restores them: "
+	run_tool ckcheck repair --purge d6/q
+	assert_status 0
+	assert_output_has $'REPAIRED\td5/p'
+	all_are_good
+	[ "$(stat -c %Y d4/d)" = "$(date -d 2020-01-01 +%s)" ]
+	[ ! -e d4/d.damaged ]
+
+	damage d1/a 0
+	damage d2/b 0
+	damage d4/d 0
+	damage d4/d 1
+	cp d4/d damaged
+	run_tool ckcheck check -q d5/p
+	assert_status 1
+	assert_stderr_has '1 blocks are damaged in more than 2 of them and cannot be restored'
+	run_tool ckcheck repair -q d5/p
+	assert_status 1
+	assert_output_is $'LOST\td1/a\nLOST\td2/b\nLOST\td4/d'
+	cmp d4/d damaged
+}
+
+@test "ckcheck: parity is found by either of its tables, and replaced only when asked" {
+	make_disks
+	head -c 100 /dev/zero | dd of=d5/p conv=notrunc status=none
+	damage d1/a 1
+	run -0 ckcheck repair -q --purge d5/p
+	all_are_good
+	run_tool ckcheck parity -o d5/p d1/a d2/b
+	assert_status 1
+	assert_stderr_has 'd5/p: is there already; --replace replaces it'
+	run -0 ckcheck parity --replace -o d5/p d1/a d2/b
+	run -0 ckcheck check -s d5/p
+}
+
+@test "ckcheck: parity has names below one folder, and refuses what cannot be protected" {
+	make_disks
+	mkdir elsewhere
+	rm d2/b
+	cd elsewhere
+	run -0 ckcheck repair --json -q -C .. ../d5/p
+	[ "$output" = '{"verdict":"REPAIRED","path":"d2/b"}' ]
+	cd "$OLDPWD"
+	all_are_good
+	run_tool ckcheck parity -o new /etc/passwd d1/a
+	assert_status 64
+	assert_stderr_has '/etc/passwd: is not below the folder where names start; -C names'
+	run_tool ckcheck parity -o new d1/a ./d1/a
+	assert_status 64
+	run_tool ckcheck parity d1/a d2/b
+	assert_status 64
+	assert_stderr_has '-o names the file for the parity'
+	run_tool ckcheck parity -o new d1/a d1
+	assert_status 74
+	run_tool ckcheck parity -o new d1/a gone
+	assert_status 66
+	[ ! -e new ]
+}
+
+@test "ckcheck: repair from parity follows no link to another file of the set" {
+	seq 9000 >a
+	seq 8000 >b
+	cp a good
+	ckcheck parity -o parity a b
+	ln -sf a b
+	run -74 --separate-stderr ckcheck repair --purge parity
+	assert_stderr_has 'b leads to a: remove the link'
+	cmp a good
+	rm b
+	run -0 ckcheck repair --purge parity
+	[ "$(tail -n 1 b)" = 8000 ]
+}
+
+@test "ckcheck: repair from parity destroys nothing that a symbolic link leads to" {
+	mkdir set out set/sub
+	seq 9000 >set/a
+	seq 8000 >set/sub/b
+	echo precious | tee victim >out/b
+	cd set
+	ckcheck parity -o P a sub/b
+	ln -sf ../victim a
+	run -74 --separate-stderr ckcheck repair --purge P
+	assert_stderr_has 'a is a symbolic link to another file'
+	assert_file_is ../victim precious
+	rm a
+	ckcheck repair P
+	rm -r sub
+	ln -s ../out sub # as to the disk that it is on
+	run -0 ckcheck repair --purge P
+	assert_file_is ../out/b.damaged precious
+}
+
+@test "ckcheck: parity --replace replaces nothing but parity" {
+	make_disks
+	ln -s d5 link
+	run -1 ckcheck parity --replace -o d1/a d2/b d3/c
+	run -1 ckcheck parity --replace -o link/p d5/p d2/b
+	all_are_good
+}
+
+@test "ckcheck: after kill -9 of parity, an old parity file takes no change back" {
+	compile_preload die_at
+	seq 8000 >b
+	mixed=0
+	for ((step = 1, code = 137; code == 137; step++)); do
+		rm -f P Q
+		seq 9000 >a
+		ckcheck parity -o P -o Q a b
+		echo new >>a
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+			ckcheck parity --replace -o P -o Q a b || code=$?
+		run ckcheck check -q P
+		[[ $output != *$'FAILED\tP'* ]]
+		[[ $output == *$'FAILED\tQ'* ]] || continue
+		mixed=$((mixed + 1))
+		run -1 --separate-stderr ckcheck repair --purge Q
+		assert_stderr_has 'Q: P was not written together with it'
+		rm Q
+		ckcheck repair P
+		[ "$(tail -n 1 a)" = new ]
+	done
+	((code == 0 && mixed > 0))
+}

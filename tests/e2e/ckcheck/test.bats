@@ -1,0 +1,126 @@
+# ckcheck test: files that carry checksums of what is in them.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# change FILE OFFSET: one byte becomes another one.
+change()
+{
+	printf '\377' | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+@test "ckcheck: test finds what is damaged, cut off and followed by garbage" {
+	seq 100000 | gzip >good.gz
+	cp good.gz damaged.gz
+	change damaged.gz 50000
+	head -c 100000 good.gz >cut.gz
+	{ cat good.gz good.gz; head -c 512 /dev/zero; } >padded.gz
+	{ cat good.gz; echo garbage; } >garbage.gz
+	echo text >text
+	run_tool ckcheck test good.gz damaged.gz cut.gz padded.gz garbage.gz text
+	assert_status 1 # of what is damaged, not 69 of the text
+	assert_output_is "$(printf '%s\t%s\n' OK good.gz FAILED damaged.gz FAILED cut.gz \
+		OK padded.gz TRAILING garbage.gz UNKNOWN text)"
+	assert_stderr_has 'cut.gz: the packed data are cut off'
+	assert_stderr_has 'garbage.gz: 8 bytes behind its end'
+	assert_stderr_has '6 files: 2 OK, 2 FAILED, 1 TRAILING, 1 UNKNOWN: '
+	run -1 ckcheck test -s damaged.gz
+	[ "$output" = '' ]
+	run -69 ckcheck test -s good.gz text
+	run -66 ckcheck test -s text gone.gz
+	run_tool ckcheck test --json cut.gz
+	assert_output_has '"verdict":"FAILED","path":"cut.gz","error":"the packed data are cut off"'
+	: >empty.gz
+	run_tool ckcheck test empty.gz
+	assert_status 1
+	assert_stderr_is 'ckcheck: empty.gz: is empty'
+	run -0 ckcheck test <good.gz
+	run -1 ckcheck test < <(cat cut.gz)
+}
+
+@test "ckcheck: test reads a file that changes once more, and is 74 if it changes again" {
+	head -c 50M /dev/zero | gzip -1 >part.gz
+	for _ in $(seq 12); do cat part.gz; done >large.gz
+	ckcheck test large.gz >out &
+	wait_until 10 sh -c "ls -l /proc/$!/fd | grep -q large.gz || ! kill -0 $!"
+	touch large.gz
+	wait $!
+	[ "$(cat out)" = $'OK\tlarge.gz' ]
+	ckcheck test large.gz >out &
+	while kill -0 $! 2>/dev/null; do touch large.gz; done
+	code=0
+	wait $! || code=$?
+	[ "$code $(cat out)" = $'74 UNSTABLE\tlarge.gz' ]
+}
+
+@test "ckcheck: nothing but sum waits for a named pipe" {
+	mkfifo pipe
+	seq 9 | gzip >a.gz
+	run_tool timeout 20 ckcheck test pipe a.gz
+	assert_status 74
+	assert_output_is $'UNREADABLE\tpipe\nOK\ta.gz'
+	assert_stderr_has 'pipe: named pipes are read only as standard input'
+	run -0 timeout 20 ckcheck test <(cat a.gz)
+	run -74 timeout 20 ckcheck check pipe
+	run -74 timeout 20 ckcheck update pipe a.gz
+	run -74 timeout 20 ckcheck pipe --manifest pipe a.gz
+	run -74 timeout 20 ckcheck protect -o set a.gz pipe
+	run -74 timeout 20 ckcheck parity -o parity a.gz pipe
+	run -0 timeout 20 ckcheck check <(sha256sum a.gz)
+}
+
+@test "ckcheck: test -r takes what can be tested, and counts the rest" {
+	mkdir -p d/e
+	seq 1000 | gzip >d/e/a.gz
+	echo 'x^2 + 1' >d/text
+	echo 'no longer gzip' >d/b.gz
+	run_tool ckcheck test -r d
+	assert_status 1
+	assert_output_is $'FAILED\td/b.gz\nOK\td/e/a.gz'
+	assert_stderr_has 'files of other kinds left out: 1'
+	rm d/b.gz
+	run_tool ckcheck test -r -q d
+	assert_status 0
+	[ "$output$stderr" = '' ]
+	rm d/e/a.gz
+	run_tool ckcheck test -r d
+	assert_status 66
+	assert_stderr_has 'there is no gzip, zlib, zip or PNG file to test'
+	run_tool ckcheck test d gone.gz
+	assert_status 74
+	assert_stderr_has 'd: is a directory (use -r)'
+	assert_stderr_has 'gone.gz: no such file'
+}
+
+@test "ckcheck: test knows the archives of zip, and names the damaged entry" {
+	command -v zip >/dev/null || skip 'zip is not installed'
+	seq 100000 >packed
+	head -c 1000 /dev/urandom >stored
+	zip -q plain.zip packed stored
+	zip -q large.zip - <packed # zip64: the size is not known
+	zip -q -P secret encrypted.zip packed
+	run -0 ckcheck test plain.zip large.zip
+	change plain.zip 5000
+	run_tool ckcheck test plain.zip encrypted.zip
+	assert_output_is $'FAILED\tplain.zip\nUNKNOWN\tencrypted.zip'
+	assert_stderr_has 'plain.zip: packed: '
+	assert_stderr_has 'encrypted.zip: packed: it is encrypted'
+}
+
+@test "ckcheck: test takes no remains of a zip archive for a whole one" {
+	command -v zip >/dev/null || skip 'zip is not installed'
+	seq 20000 >a
+	zip -q inner.zip a
+	zip -q outer.zip a inner.zip
+	head -c -12 inner.zip >zeroed.zip
+	truncate -r inner.zip zeroed.zip
+	end=$(LC_ALL=C grep -a -b -o $'PK\5\6' outer.zip | head -n 1 | cut -d : -f 1)
+	head -c $((end + 22)) outer.zip >cut.zip
+	cp inner.zip method.zip
+	change method.zip 8
+	{ echo '#!/bin/sh'; cat inner.zip; } >program.zip
+	run -1 --separate-stderr ckcheck test {zeroed,cut,method,outer,program}.zip
+	assert_output_is "$(printf 'FAILED\t%s.zip\n' zeroed cut method
+		printf 'OK\t%s.zip\n' outer program)"
+}

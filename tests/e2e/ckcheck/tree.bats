@@ -1,0 +1,249 @@
+# ckcheck sum of whole trees: symbolic links, and what becomes of a manifest that lacks files.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+@test "ckcheck: -r takes regular files only, in byte order, and says what it skips" {
+	mkdir -p tree/b tree/a
+	echo 1 >tree/b/x
+	echo 2 >tree/a/y
+	echo 3 >tree/Z
+	ln -s ../Z tree/a/link
+	ln -s .. tree/b/loop
+	mkfifo tree/pipe
+	run -0 --separate-stderr timeout 20 ckcheck sum -r tree/
+	[ "$(cut -c 67- <<<"$output")" = $'tree/Z\ntree/a/y\ntree/b/x' ]
+	[ "$stderr" = "ckcheck: warning: tree/pipe: skipped: not a regular file
+ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
+	cd tree
+	rm pipe
+	run -0 --separate-stderr ckcheck sum -r
+	[ "$(cut -c 67- <<<"$output")" = $'./Z\n./a/y\n./b/x' ]
+}
+
+@test "ckcheck: a manifest written into the tree leaves itself out" {
+	mkdir tree
+	echo 1 >tree/x
+	cd tree
+	ckcheck sum -r -o SUMS .
+	ckcheck sum -r -o SUMS .
+	[ "$(cut -c 67- SUMS)" = "./x" ]
+	ckcheck sum -r . >SUMS 2>../note
+	[ "$(cut -c 67- SUMS)" = "./x" ]
+	[ "$(cat ../note)" = "ckcheck: warning: ./SUMS: skipped: it is the output" ]
+	ckcheck scrub -q SUMS
+	ckcheck sum -r . >SUMS
+	[ "$(cut -c 67- SUMS)" = "./x" ] # and not what scrub remembers
+}
+
+@test "ckcheck: a folder that cannot be read to its end is 74" {
+	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
+	command -v strace >/dev/null || skip "strace is not installed"
+	mkdir many
+	for i in $(seq 1 50); do : >"many/$i"; done
+	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
+	run -74 strace -f -o trace -P "$PWD/many" -e inject=getdents64:error=EIO:when=2 \
+		ckcheck sum -r -o S many
+	[[ "$output" == *"ckcheck: many: "*"S: written without"* ]]
+}
+
+@test "ckcheck: -L sums what is behind links, once around a loop, and damage there is seen" {
+	mkdir -p tree/sub outside/deep
+	echo 1 >tree/a
+	echo 2 >outside/deep/x
+	ln -s ../outside tree/link
+	ln -s ../a tree/sub/same
+	ln -s .. tree/sub/up
+	run -0 --separate-stderr ckcheck sum -r -L tree
+	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/link/deep/x\ntree/sub/same' ]
+	assert_stderr_is \
+		"ckcheck: warning: tree/sub/up: skipped: the link leads back to a folder around it"
+	echo "$output" >SUMS
+	run -0 ckcheck audit -s -L SUMS tree
+	touch outside/new
+	run -1 --separate-stderr ckcheck audit -q -L SUMS tree
+	assert_output_is $'NEW\ttree/link/new'
+	echo 3 >outside/deep/x
+	run -1 ckcheck check -q SUMS
+}
+
+@test "ckcheck: -L takes each folder once, by its own name where it has one" {
+	mkdir -p tree/real outside/deep
+	echo 1 >tree/real/x
+	echo 2 >outside/deep/y
+	ln -s real tree/alias
+	ln -s ../outside/deep tree/b
+	ln -s ../outside tree/c
+	ln -s ../outside tree/d
+	run -0 --separate-stderr ckcheck sum -r -L tree
+	[ "$(cut -c 67- <<<"$output")" = $'tree/b/y\ntree/real/x' ]
+	assert_stderr_is "\
+ckcheck: warning: tree/alias: skipped: the link leads to a folder that is read by its own name
+ckcheck: warning: tree/c/deep: skipped: this folder was read by another name
+ckcheck: warning: tree/d: skipped: this folder was read by another name"
+	# Folders that link to each other would have 2^30 paths.
+	mkdir many outside/31
+	for i in $(seq 30); do
+		mkdir "outside/$i"
+		ln -s "../$((i + 1))" "outside/$i/a"
+		ln -s "../$((i + 1))" "outside/$i/b"
+	done
+	ln -s ../outside/1 many/1
+	run -0 timeout 20 ckcheck sum -r -L many
+}
+
+@test "ckcheck: with -L a link to nothing is told" {
+	mkdir tree
+	echo 1 >tree/a
+	ln -s nowhere tree/link
+	run -74 --separate-stderr ckcheck sum -r -L tree
+	[ "$output" = "$(sha256sum tree/a)" ]
+	[ "$stderr" = "ckcheck: tree/link: no such file or directory" ]
+}
+
+@test "ckcheck: -o writes the rest where something cannot be read, names it, and is 74" {
+	mkdir tree
+	echo 1 >tree/a
+	echo 2 >tree/c
+	ln -s b tree/b
+	echo old >SUMS
+	run -74 --separate-stderr ckcheck sum -r -L -o SUMS tree
+	assert_file_is SUMS "$(sha256sum tree/a tree/c)"
+	assert_stderr_is "ckcheck: tree/b: too many levels of symbolic links
+ckcheck: SUMS: written without files that are named above: 1"
+	rm tree/a tree/c
+	run -74 ckcheck sum -r -L -o SUMS tree
+	[ "$(wc -l <SUMS)" = 2 ]
+}
+
+@test "ckcheck: every verb that reads for long says how far it is" {
+	compile_preload slow_disk
+	mkdir tree
+	head -c 5000000 /dev/urandom >tree/a
+	seq 900000 >tree/b
+	gzip -c tree/b >tree/c.gz
+	ckcheck sum -r -o SUMS tree
+	while read -r call; do
+		# shellcheck disable=SC2086,SC2094 # words; the disk waits for what is written there
+		SLOW_DISK=err LD_PRELOAD=$PWD/slow_disk.so ckcheck $call --progress 2>err
+		grep -q ' of .*B/s' err
+	done <<-'END'
+		sum -r tree
+		check SUMS
+		audit SUMS tree
+		scrub -b 90% SUMS
+		update new tree
+		test -r tree
+		protect -o set tree/a
+		check set.par2
+		repair set.par2
+		parity -o even tree/a tree/b
+		repair even
+	END
+}
+
+@test "ckcheck: --progress draws on stderr and leaves stdout alone" {
+	mkfifo pipe
+	ckcheck sum --progress pipe >out 2>err 3>&- 4>&- &
+	exec 9>pipe
+	wait_until 10 grep -q 'B/s' err
+	exec 9>&-
+	wait "$!"
+	assert_file_is out "$(sha256sum </dev/null | sed 's/-/pipe/')"
+}
+
+@test "ckcheck: -o shows progress on a terminal, as > does" {
+	mkfifo pipe
+	script -qefc 'ckcheck sum -o SUMS pipe' screen </dev/null >/dev/null &
+	exec 9>pipe
+	wait_until 10 grep -q '0 B/s' screen
+	exec 9>&-
+	wait $!
+	[ "$(wc -l <SUMS)" = 1 ]
+}
+
+@test "ckcheck: names start at the current folder, or with -C at another" {
+	mkdir -p data/sub
+	echo 1 >data/sub/x
+	ckcheck sum -C data -r -o data/SUMS sub
+	assert_file_is data/SUMS "$(cd data && sha256sum sub/x)"
+	run -1 --separate-stderr ckcheck check data/SUMS
+	assert_stderr_has "names start at the current folder; -C data starts elsewhere"
+	run -0 ckcheck check -C data data/SUMS data/SUMS
+	run -66 ckcheck check -C nowhere data/SUMS
+	run -66 ckcheck sum -C nowhere -o new sub
+	[ ! -e new ]
+}
+
+@test "ckcheck: audit tells what is damaged, missing, moved and new" {
+	mkdir -p tree/sub
+	for f in same damaged gone old sub/twin; do echo "$f" >"tree/$f"; done
+	ckcheck sum -r -o SUMS tree
+	run -0 ckcheck audit -q SUMS
+	[ "$output" = '' ]
+	echo x >tree/damaged
+	rm tree/gone
+	mv tree/old tree/sub/new
+	cp tree/sub/new tree/sub/newer
+	echo fresh >tree/fresh
+	run -1 --separate-stderr ckcheck audit -q SUMS tree tree/sub
+	assert_output_is $'FAILED\ttree/damaged
+MOVED\ttree/sub/new\ttree/old
+MISSING\ttree/gone
+NEW\ttree/fresh
+NEW\ttree/sub/newer'
+	assert_stderr_has 'ckcheck: SUMS: 1 MISSING, 1 MOVED, 2 NEW'
+	mkdir elsewhere
+	mv tree elsewhere/tree
+	run -1 --separate-stderr ckcheck audit -q -C elsewhere SUMS
+	[ "$(grep -c MOVED <<<"$output")" = 1 ]
+	sha256sum --tag elsewhere/tree/fresh elsewhere/tree/same >TWO
+	md5sum --tag elsewhere/tree/fresh elsewhere/tree/same >>TWO
+	rm elsewhere/tree/same
+	run -1 --separate-stderr ckcheck audit -q TWO elsewhere/tree/sub
+	[ "$(grep -c MISSING <<<"$output")" = 1 ]
+	run -66 ckcheck audit nothing
+	echo malformed >>SUMS
+	run -65 ckcheck audit -q SUMS
+	assert_output_has $'MISSING\ttree/gone'
+}
+
+@test "ckcheck: --exclude leaves out names, paths and folders, in every verb that walks" {
+	mkdir -p tree/cache tree/sub/cache
+	touch tree/{a,b.log,cache/x,sub/c.log,sub/cache/y,sub/d}
+	run -0 ckcheck sum -r --exclude '*.log' --exclude cache/ tree
+	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/sub/d' ]
+	run -0 ckcheck sum -r --exclude 'tree/*.log' --exclude ./tree/sub/cache --exclude a/ tree
+	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/cache/x\ntree/sub/c.log\ntree/sub/d' ]
+	ckcheck sum tree/a >SUMS
+	run -0 ckcheck audit -q --exclude sub --exclude cache --exclude '*.log' SUMS tree
+	run -0 ckcheck update --exclude sub --exclude cache SUMS tree
+	assert_output_is $'NEW\ttree/b.log'
+	echo 1 >tree/sub/d
+	run -0 ckcheck protect -r --exclude x -o set.par2 tree
+	[ "$(ckcheck list set.par2 | cut -c 35-)" = tree/sub/d ]
+	gzip -k tree/a tree/sub/d
+	run -0 ckcheck test -r --exclude sub tree
+	[ "${lines[0]}" = $'OK\ttree/a.gz' ]
+}
+
+@test "ckcheck: --one-file-system does not enter what is mounted" {
+	mkdir -p tree/proc
+	touch tree/a
+	unshare -m mount -t tmpfs none tree/proc 2>/dev/null || skip 'nothing can be mounted'
+	run -0 unshare -m sh -c 'mount -t tmpfs none tree/proc && touch tree/proc/b &&
+		ckcheck sum -r -x tree && echo && ckcheck sum -r tree'
+	[ "$(cut -c 67- <<<"$output")" = $'tree/a\n\ntree/a\ntree/proc/b' ]
+}
+
+@test "ckcheck: --json of the verbs that know PAR2" {
+	seq 1000 >x
+	ckcheck protect x
+	run -0 ckcheck list --json x.par2
+	assert_output_is "$(ckcheck sum -a md5 --json x)"
+	rot x
+	run -0 --separate-stderr ckcheck repair --json x.par2
+	assert_output_is '{"verdict":"REPAIRED","path":"x"}'
+}

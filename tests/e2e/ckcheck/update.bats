@@ -1,0 +1,415 @@
+# ckcheck update and scrub: a manifest over the years, with files that come, go, change and rot.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# A tree of files that were written an hour ago, and its manifest.
+make_tree()
+{
+	mkdir -p tree/sub
+	for f in a b c sub/d; do
+		printf '%-1000s' "$f" >"tree/$f"
+	done
+	find tree -type f -exec touch -d '1 hour ago' {} +
+	ckcheck sum -r -o SUMS tree
+}
+
+# damage FILE: its bytes change, its times do not.
+damage()
+{
+	touch -r "$1" times
+	printf X | dd of="$1" bs=1 seek=10 conv=notrunc status=none
+	touch -r times "$1"
+}
+
+@test "ckcheck update: what is new, changed, moved and gone" {
+	make_tree
+	sed -i '1i # of the archive' SUMS
+	run_tool ckcheck update SUMS tree
+	assert_status 0
+	assert_output_is ''
+	echo other >tree/a
+	echo new >tree/new
+	mv tree/b tree/sub/b
+	rm tree/c
+	cp -p SUMS old
+	run_tool ckcheck update SUMS
+	assert_output_is $'CHANGED\ttree/a\nMISSING\ttree/b\nMISSING\ttree/c'
+	assert_stderr_has 'with a FOLDER, files that have moved are found'
+	cp -p old SUMS
+	run_tool ckcheck update SUMS tree
+	assert_status 1
+	assert_output_is $'CHANGED\ttree/a
+NEW\ttree/new
+MOVED\ttree/sub/b\ttree/b
+MISSING\ttree/c'
+	assert_stderr_is \
+		'ckcheck: SUMS: 1 MISSING: their lines stay (--delete removes them): tree/c'
+	run_tool ckcheck update --delete SUMS tree
+	assert_status 0
+	assert_output_is $'REMOVED\ttree/c'
+	[ "$(head -n 1 SUMS)" = '# of the archive' ]
+	[ "$(tail -n +2 SUMS | sort)" = "$(find tree -type f -exec sha256sum {} + | sort)" ]
+	run_tool ckcheck audit -q SUMS tree
+	assert_status 0
+}
+
+@test "ckcheck update: only files that were written since are read" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	make_tree
+	ckcheck update SUMS tree
+	touch tree/b
+	strace -f -e trace=openat -o trace ckcheck update SUMS tree
+	[ "$(grep -o 'tree/[a-d]"\|sub/d"' trace)" = 'tree/b"' ]
+}
+
+@test "ckcheck update: what differs but was not written is damaged, and its line stays" {
+	make_tree
+	cp SUMS old
+	damage tree/a
+	run_tool ckcheck update SUMS tree
+	assert_status 1
+	assert_output_is $'FAILED\ttree/a'
+	cmp SUMS old
+	ckcheck update SUMS tree || true
+	damage tree/b
+	run_tool ckcheck update -q SUMS tree
+	assert_output_is $'FAILED\ttree/a\nFAILED\ttree/b'
+	cmp SUMS old
+	run_tool ckcheck update --accept tree SUMS tree
+	assert_status 0
+	assert_output_is $'CHANGED\ttree/a\nCHANGED\ttree/b'
+}
+
+@test "ckcheck update: damage to a file that was just written is not recorded" {
+	mkdir tree
+	seq 500 >tree/a
+	ckcheck update -q SUMS tree
+	cp SUMS old
+	damage tree/a
+	run_tool ckcheck update SUMS tree
+	assert_status 1
+	assert_output_is $'FAILED\ttree/a'
+	cmp SUMS old
+	seq 501 1000 >tree/a
+	run_tool ckcheck update SUMS tree
+	assert_output_is $'CHANGED\ttree/a'
+}
+
+@test "ckcheck update: a manifest that is not there is made, as sum -r makes it" {
+	make_tree
+	cd tree
+	run_tool ckcheck update NEW
+	assert_status 66
+	run_tool ckcheck update -q -a md5 NEW .
+	assert_status 0
+	ckcheck update -q NEW .
+	cp NEW ../old
+	ckcheck scrub -q NEW
+	ckcheck sum -r -a md5 -o NEW .
+	cmp NEW ../old
+	mkdir ../empty
+	cd ../empty
+	run_tool ckcheck update SUMS .
+	assert_status 66
+	[ ! -e SUMS ]
+}
+
+@test "ckcheck update: a disk that is not mounted changes nothing" {
+	make_tree
+	cp SUMS old
+	mv tree mounted
+	mkdir tree
+	run_tool ckcheck update --delete SUMS tree
+	assert_status 1
+	assert_stderr_has 'none of its files is there'
+	echo other >tree/other
+	run_tool ckcheck update --delete SUMS tree
+	assert_status 1
+	cmp SUMS old
+	run_tool ckcheck update SUMS tree # here no line is lost
+	[ "$(head -n 4 SUMS)" = "$(cat old)" ]
+	cp old SUMS
+	# A folder with another name is something else.
+	rm -r tree
+	run_tool ckcheck update SUMS mounted
+	assert_status 0
+	[ "$(grep -c MOVED <<<"$output")" = 4 ]
+}
+
+@test "ckcheck update: lines keep the form and the digest that they have" {
+	make_tree
+	for tool in 'sha512sum --tag' b2sum 'openssl dgst -sha1 -r' 'cksfv -q'; do
+		command -v "${tool%% *}" >/dev/null || continue
+		$tool tree/a tree/b | grep -v '^;' >SUMS
+		echo "$tool" >tree/a
+		ckcheck update -q SUMS tree
+		echo "$tool." >tree/b
+		ckcheck update -q SUMS tree
+		sort -o SUMS SUMS
+		$tool tree/a tree/b tree/c tree/sub/d | grep -v '^;' | sed 's/ [*]/  /' |
+			sort >wanted
+		sed 's/ [*]/  /' SUMS | diff -i - wanted
+	done
+}
+
+@test "ckcheck update: a file with two lines moves once, and a copy of it is new" {
+	make_tree
+	ckcheck sum -a sha256,md5 -o SUMS tree/a tree/b
+	mv tree/a tree/x
+	cp tree/x tree/y
+	rm tree/c tree/sub/d
+	run_tool ckcheck update SUMS tree
+	assert_output_is $'MOVED\ttree/x\ttree/a\nNEW\ttree/y'
+	[ "$(grep -c 'tree/[bxy]' SUMS)" = 6 ]
+	[ "$(grep -c . SUMS)" = 6 ]
+}
+
+@test "ckcheck update: a file that became a folder is gone" {
+	make_tree
+	rm tree/a
+	mkdir tree/a
+	run_tool ckcheck update SUMS tree
+	assert_status 1
+	assert_output_is $'MISSING\ttree/a'
+	run_tool ckcheck update --delete SUMS tree
+	assert_status 0
+	assert_output_is $'REMOVED\ttree/a'
+	run -0 ckcheck check SUMS
+	sha256sum tree/b >one
+	mv tree/b kept
+	mkdir tree/b
+	cp one old
+	run_tool ckcheck update --delete one
+	assert_status 66
+	assert_stderr_has 'one: not written: there is no file to sum'
+	cmp one old
+	mv kept tree/b/b
+	run_tool ckcheck update --delete one tree/b
+	assert_status 0
+	assert_output_is $'MOVED\ttree/b/b\ttree/b'
+	run -0 ckcheck check one
+}
+
+@test "ckcheck update: a manifest that cannot be written is said to be so" {
+	make_tree
+	for manifest in http://localhost:1/SUMS -; do
+		run_tool ckcheck update "$manifest" tree <SUMS
+		assert_status 64
+		assert_output_is ''
+		assert_stderr_has 'the manifest must be a file on this host'
+	done
+	run_tool ckcheck update no/SUMS tree
+	assert_status 74
+	assert_stderr_is 'ckcheck: no/SUMS: not written: no such file or directory'
+	for verb in update scrub; do
+		mkdir -p SUMS.$verb-state
+		run_tool ckcheck $verb SUMS
+		assert_status 74
+		assert_stderr_has "$verb-state: is a directory (--state FILE puts it elsewhere)"
+	done
+	run_tool ckcheck sum -o /dev/full tree/a
+	assert_status 74
+	assert_stderr_is 'ckcheck: /dev/full: not written: not a regular file'
+}
+
+@test "ckcheck update: what is not plain text is not replaced by it" {
+	make_tree
+	gzip -k SUMS
+	iconv -f UTF-8 -t UTF-16 SUMS >wide
+	echo new >tree/new
+	for manifest in SUMS.gz:gunzip wide:iconv; do
+		cp "${manifest%:*}" old
+		run_tool ckcheck update "${manifest%:*}" tree
+		assert_status 64
+		assert_output_is ''
+		assert_stderr_has "first, with ${manifest#*:}"
+		cmp "${manifest%:*}" old
+	done
+	iconv -f UTF-16 -t UTF-8 wide >SUMS
+	run_tool ckcheck update SUMS tree
+	assert_output_is $'NEW\ttree/new'
+}
+
+@test "ckcheck update: a manifest of -z stays one" {
+	mkdir tree
+	touch -d '1 hour ago' $'tree/a\nb'
+	sha256sum -z tree/* >SUMS
+	echo new >tree/c
+	run_tool ckcheck update SUMS tree
+	assert_output_is $'NEW\ttree/c'
+	sha256sum -z tree/* | cmp - SUMS
+	ckcheck check -q SUMS
+	run_tool ckcheck update SUMS tree
+	assert_output_is ''
+}
+
+@test "ckcheck update: kill -9 at any step loses nothing" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	make_tree
+	ckcheck update SUMS tree
+	cp SUMS old
+	cp SUMS.update-state old-state
+	echo other >tree/a
+	echo new >tree/new
+	ckcheck update -q SUMS tree
+	cp SUMS new
+	for call in write fsync linkat renameat; do
+		for ((count = 1; ; count++)); do
+			cp old SUMS
+			cp old-state SUMS.update-state
+			run_tool strace -o trace -e "inject=$call:signal=KILL:when=$count" \
+				ckcheck update -q -j 1 SUMS tree
+			cmp -s SUMS old || cmp SUMS new
+			[ "$status" = 137 ] || break
+			ckcheck update -q SUMS tree
+			cmp SUMS new
+		done
+		((count > 1)) || fail "no $call" "$(show_run)"
+	done
+}
+
+@test "ckcheck scrub: a part each time, what was read longest ago first" {
+	make_tree
+	cp SUMS old
+	for wanted in a b c sub/d a; do
+		run_tool ckcheck scrub --budget 25% SUMS
+		assert_status 0
+		assert_output_is $'OK\ttree/'"$wanted"
+	done
+	run_tool ckcheck scrub -b 2K SUMS
+	assert_output_is $'OK\ttree/b\nOK\ttree/c\nOK\ttree/sub/d'
+	run_tool ckcheck scrub -b 1ms SUMS
+	[ "${lines[0]}" = $'OK\ttree/a' ]
+	run_tool ckcheck scrub SUMS
+	[ "${#lines[@]}" = 4 ]
+	cmp SUMS old
+	run_tool ckcheck scrub -b 20 SUMS
+	assert_status 64
+}
+
+@test "ckcheck scrub: a damaged file is told each time until it is OK" {
+	make_tree
+	damage tree/a
+	for wanted in $'FAILED\ttree/a' $'FAILED\ttree/a' $'FAILED\ttree/a'; do
+		run_tool ckcheck scrub -q -b 25% SUMS
+		assert_status 1
+		assert_output_is "$wanted"
+	done
+	printf '%-1000s' a >tree/a
+	run_tool ckcheck scrub -q -b 25% SUMS
+	assert_status 0
+	[ "$output$stderr" = '' ]
+	grep -q damaged SUMS.scrub-state && fail 'still damaged'
+	mv tree gone
+	run_tool ckcheck scrub -q -b 25% SUMS
+	assert_status 1
+	assert_stderr_has 'none of its files is there'
+	assert_output_is ''
+}
+
+@test "ckcheck scrub: a name that is listed twice keeps no file from being read" {
+	make_tree
+	ckcheck sum -r -o SUMS tree tree/a
+	for _ in 1 2 3 4 5 6; do
+		ckcheck scrub -b 1% SUMS
+	done >rows
+	assert_file_is rows "$(printf 'OK\ttree/%s\n' a b c sub/d a a)"
+}
+
+@test "ckcheck update: other sizes and times do not make a change of damage" {
+	make_tree
+	ckcheck update SUMS tree
+	touch -r tree/a times
+	: >tree/a
+	touch -r times tree/a
+	run -1 ckcheck update SUMS tree
+	assert_output_has $'FAILED\ttree/a'
+
+	touch -d 2021-01-01 tree/b # before a new manifest, behind the last update
+	ckcheck sum -r -o SUMS tree
+	damage tree/b
+	run -1 ckcheck update SUMS tree
+	assert_output_has $'FAILED\ttree/b'
+
+	touch -d tomorrow tree/c
+	ckcheck sum -o ONE tree/c
+	damage tree/c
+	touch -d '1 minute' ONE # a disk that rots changes no time of an inode
+	run -1 ckcheck update ONE
+	assert_output_has $'FAILED\ttree/c'
+}
+
+@test "ckcheck update: --delete spares the lines of one disk of several that is not mounted" {
+	make_tree
+	mkdir other
+	echo x >other/x
+	ckcheck update -q SUMS tree other
+	cp SUMS old
+	rm other/x
+	run -1 --separate-stderr ckcheck update --delete SUMS tree ./other/
+	assert_stderr_has 'none of the files in ./other/ is there'
+	cmp SUMS old
+	run -0 ckcheck update --delete SUMS tree
+	assert_output_is $'REMOVED\tother/x'
+}
+
+@test "ckcheck update: a guess of the algorithm is told, and a file called - is no input" {
+	echo a >a
+	touch -d '1 hour ago' a
+	ckcheck sum -a blake3 -o SUMS a
+	echo b >a
+	echo c >./-
+	run -0 --separate-stderr ckcheck update SUMS . </dev/null
+	assert_stderr_has 'they are taken for sha256'
+	sha256sum -c SUMS </dev/null
+}
+
+@test "ckcheck: --state replaces no other kind of file" {
+	make_tree
+	cp SUMS old
+	for verb in update scrub; do
+		run -64 ckcheck $verb --state SUMS SUMS
+		ckcheck $verb --state $verb.state SUMS
+		ckcheck $verb --state $verb.state SUMS
+	done
+	cmp SUMS old
+}
+
+@test "ckcheck update: one line that it cannot write anew keeps it from all" {
+	mkdir d
+	echo a >d/a
+	echo b >d/b
+	{ ckcheck sum --tag d/a; ckcheck sum -a adler32 d/b; } >mixed
+	ckcheck sum --format hashdeep d/* >deep
+	echo damage >d/b
+	for manifest in mixed deep; do
+		cp "$manifest" old
+		run -64 --separate-stderr ckcheck update "$manifest" d
+		assert_output_is ''
+		assert_stderr_is "ckcheck: $manifest: lines of this form cannot be updated: \
+make it anew with 'ckcheck sum'"
+		cmp "$manifest" old
+	done
+}
+
+@test "ckcheck update: a manifest of an algorithm that is not supported stays as it is" {
+	mkdir d
+	echo a >d/a
+	for kind in sha3-256:SHA3SUMS sha3-384:SHA3-384SUMS sha512-224:SHA512-224SUMS; do
+		openssl dgst "-${kind%:*}" -r d/a >"${kind#*:}"
+		cp "${kind#*:}" old
+		touch -d '1 hour ago' "${kind#*:}"
+		echo new >d/new
+		run -69 --separate-stderr ckcheck update "${kind#*:}" d
+		assert_output_is ''
+		assert_stderr_has 'which is not supported'
+		cmp "${kind#*:}" old
+		run -69 ckcheck check "${kind#*:}"
+	done
+	sha256sum d/a >sha3-sources.sums # only the name of what it is of
+	run -0 ckcheck update sha3-sources.sums d
+}

@@ -1,0 +1,141 @@
+# ckcheck with manifests and files on a web server.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_folder
+	unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
+	mkdir -p served/sub here
+	head -c 350000 /dev/urandom >served/large
+	echo small >'served/sub/a name+%'
+	(cd served && sha256sum large 'sub/a name+%' >SHA256SUMS)
+	port=$(free_port)
+	(cd served && exec "$HOLDFAST_BUILD/tests/lib/web_server" "$port" >../requests 3>&- 4>&-) &
+	server=$!
+	url=http://localhost:$port
+	wait_until 10 ckcheck sum "$url/large"
+	cd here || return 1
+}
+
+teardown()
+{
+	kill "$server"
+}
+
+@test "ckcheck: check reads manifest and files from a web server" {
+	run_tool ckcheck check "$url/SHA256SUMS" --base "$url/"
+	assert_status 0
+	assert_output_is "$(printf 'OK\t%s\n' "$url/large" "$url/sub/a%20name%2B%25")"
+	echo other >../served/large
+	run_tool ckcheck check -q "$url/to/SHA256SUMS" --base "$url"
+	assert_status 1
+	assert_output_is "FAILED	$url/large"
+	rm ../served/large
+	run_tool ckcheck check -q ../served/SHA256SUMS --base "$url"
+	assert_output_is "MISSING	$url/large"
+	run_tool ckcheck check "$url/gone"
+	assert_status 66
+	assert_stderr_is "ckcheck: $url/gone: no such file on the server"
+	run_tool ckcheck check "$url/SHA256SUMS"
+	assert_status 1
+	assert_stderr_has "files are looked for on this host; --base $url/ finds them there"
+	run -0 ckcheck check -C ../served --ignore-missing "$url/SHA256SUMS"
+}
+
+@test "ckcheck: what sum wrote of addresses is checked with --base" {
+	ckcheck sum "$url/large" "$url/sub/a%20name%2B%25" >SUMS
+	run_tool ckcheck check SUMS
+	assert_status 1
+	assert_stderr_has "SUMS: names are addresses: --base $url/ reads those files from there"
+	run_tool ckcheck check --base "$url/" SUMS
+	assert_status 0
+	assert_output_is "$(printf 'OK\t%s\n' "$url/large" "$url/sub/a%20name%2B%25")"
+	for name in "$url/large" "$url/sub/../large" "${url}0/large"; do
+		sed -i "1s|http.*|$name|" SUMS
+		run_tool ckcheck check --base "$url/sub" SUMS
+		assert_status 65
+		assert_output_is $'OK\t'"$url/sub/a%20name%2B%25"
+		assert_stderr_has 'line 1: the name leads out of the folder'
+	done
+}
+
+@test "ckcheck: names in a fetched manifest do not lead out of the folder" {
+	sum=$(sha256sum <../served/large)
+	for name in /etc/passwd ../served/large ./a/../../b; do
+		echo "${sum%-}$name"
+	done >../served/hostile
+	run_tool ckcheck check "$url/hostile"
+	assert_status 65
+	assert_output_is ''
+	assert_stderr_has "line 2: the name leads out of the folder"
+	run_tool ckcheck check ../served/hostile --base "$url/sub"
+	assert_status 65
+	assert_output_is ''
+}
+
+@test "ckcheck: a download goes on where it broke off, and ends where it is too large" {
+	sum=$(sha256sum <../served/large)
+	run_tool ckcheck sum "$url/to/cut/large"
+	assert_status 0
+	assert_output_is "${sum% -} $url/to/cut/large"
+	[ "$(grep -c 'GET /cut/large' ../requests)" = 4 ]
+	for way in old new; do
+		run_tool ckcheck sum "$url/$way/large"
+		assert_status 74
+		assert_output_is ''
+		assert_stderr_has 'the server cannot continue it, or the file has changed'
+	done
+	run_tool ckcheck sum --max-size 1M "$url/endless"
+	assert_status 74
+	assert_stderr_has 'larger than 1M'
+}
+
+@test "ckcheck: a redirect does not lead from https to http" {
+	local all=/etc/ssl/certs/ca-certificates.crt secure pid
+
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
+		-subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key \
+		-out certificate 2>log
+	{ [ -e "$all" ] && unshare -m mount --bind certificate "$all" 2>/dev/null; } ||
+		skip 'the list of certificates cannot be replaced here'
+	secure=$(free_port)
+	mkfifo answers
+	exec 5<>answers
+	openssl s_server -accept "127.0.0.1:$secure" -key key -cert certificate -quiet \
+		<answers >>log 2>&1 3>&- 4>&- &
+	pid=$!
+	printf 'HTTP/1.1 302 X\r\nLocation: %s/large\r\nContent-Length: 0\r\n\r\n' "$url" >&5
+	run_tool unshare -m sh -c "mount --bind certificate $all &&
+		exec ckcheck sum https://localhost:$secure/large"
+	exec 5>&-
+	kill "$pid"
+	assert_status 74
+	assert_output_is ''
+	assert_stderr_has 'a redirect to another protocol is not followed'
+}
+
+@test "ckcheck: an answer that is not the file gets no digest" {
+	for code in 204 206 300 302 304; do
+		run -74 --separate-stderr ckcheck sum "$url/status/$code"
+		assert_output_is ''
+		assert_stderr_has "status $code, not with the file"
+	done
+}
+
+@test "ckcheck: a fetched manifest names neither standard input nor escaped dots" {
+	sha256sum </dev/null >../served/STDIN
+	run -65 ckcheck check "$url/STDIN" </dev/null
+	ckcheck sum "$url/sub/%2e%2e/large" >SUMS
+	run -65 ckcheck check --base "$url/sub" SUMS
+}
+
+@test "ckcheck: manifests and results do not contain the password of a URL" {
+	ckcheck sum "${url/localhost/me:secret@localhost}/large" >sums
+	run ! grep secret sums
+	run_tool ckcheck check sums --base "${url/localhost/me:secret@localhost}"
+	assert_status 0
+	assert_output_is "OK	${url/localhost/me:***@localhost}/large"
+}

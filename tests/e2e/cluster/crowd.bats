@@ -1,0 +1,47 @@
+#!/usr/bin/env bats
+# Many watches and leases while the leader dies three times: see tests/lib/crowd.c for what must
+# hold.
+#
+#	CROWD="1000 5000 20" bats tests/e2e/cluster/crowd.bats     watches, leases, and their seconds
+# Takes long: starts first.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+
+teardown()
+{
+	stop_cluster
+}
+
+# survive_deaths PROTOCOL
+survive_deaths()
+{
+	local crowd name size
+
+	read -ra size <<<"${CROWD:-60 200 4}"
+	start_cluster --protocol "$1"
+	wait_until 120 paxosctl put -t 5s ready yes
+	"$HOLDFAST_BUILD/tests/lib/crowd" "$HOLDFAST_STORE" "${size[@]}" >seen 2>faults 3>&- 4>&- &
+	crowd=$!
+	wait_until 200 test -s seen || fail "$(cat faults)" || return 1
+	for _ in 1 2 3; do
+		name=$(cluster_leader)
+		signal_member KILL "$name"
+		wait_until 120 paxosctl health -t 5s
+	done
+	kill -TERM "$crowd"
+	wait "$crowd" || fail "$(cat faults)"
+	stop_cluster
+	assert_sound
+	echo "# $1: $(tail -n 1 seen)" >&3
+}
+
+@test "crowd: no watch has a gap, no lease ends early or stays, through three deaths of leaders" {
+	local protocol
+
+	for protocol in $(protocols_here); do
+		survive_deaths "$protocol"
+	done
+}

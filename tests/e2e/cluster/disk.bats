@@ -1,0 +1,424 @@
+#!/usr/bin/env bats
+# What can happen to the disk of one member while the others serve: it is full, it fails, bytes of
+# it change, files are gone. Nothing that was acknowledged is lost, no answer is wrong, and the
+# member serves again or says what to do.
+#
+#	DISK_FLIPS=500 bats tests/e2e/cluster/disk.bats -f byte     more changed bytes
+# shellcheck disable=SC2154 # status, output, stderr, net and the pids are set elsewhere
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+load ../../lib/members
+
+teardown()
+{
+	stop_members
+	if mountpoint -q small 2>/dev/null; then
+		umount small
+	fi
+}
+
+try_put()
+{
+	paxosctl put -t 5s "$1" "$2"
+}
+
+# The two that have a good disk go on.
+serves()
+{
+	wait_until 120 try_put "$1" "$1"
+}
+
+# has KEY...: the third member has what was written while it was away.
+has()
+{
+	local key
+
+	for key; do
+		wait_until 120 reads "http://$net.3:2379" "$key" "$key"
+	done
+}
+
+# start_again NAME HOST ARG...: launch, but it may refuse; sets status, 0 where it is ready.
+start_again()
+{
+	local name=$1 host=$2 pid
+
+	shift 2
+	rm -f "$name.log"
+	paxosd -n "$name" -l "$net.$host:2379" "$@" 2>"$name.log" 3>&- 4>&- &
+	pid=$!
+	declare -g "pid_$name=$pid"
+	echo "$pid" >>pids
+	wait_until 120 has_launched "$name" "$pid"
+	status=0
+	grep -q ' ready ' "$name.log" || wait "$pid" || status=$?
+}
+
+start_third()
+{
+	start_again c 3 "$@"
+}
+
+@test "disk: a member whose disk is full ends, and comes back when there is room" {
+	local list key=0
+
+	mkdir small
+	mount -t tmpfs -o size=9m none small 2>/dev/null || skip 'nothing can be mounted here'
+	choose_net
+	list=$(list_of a b c)
+	launch a 1 --cluster "$list"
+	launch b 2 --cluster "$list"
+	launch c 3 --cluster "$list" --data small/c
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	serves first
+	has first
+	head -c 500000 /dev/zero | tr '\0' x >large
+	while ! is_gone "$pid_c"; do
+		((++key < 200)) || fail 'it never fills' || return 1
+		paxosctl put -t 5s "k$key" <large >/dev/null || true
+	done
+	ended c
+	assert_status 74
+	grep -qi 'no space left on device' c.log
+	grep -q 'start it again' c.log
+	serves second
+
+	# As long as there is no room it says so; then it has everything.
+	start_third --data small/c
+	if [ "$status" = 0 ]; then
+		ended c
+	fi
+	assert_status 74
+	mount -o remount,size=200m small
+	start_third --data small/c
+	assert_status 0
+	has first second
+	serves third
+	has third
+}
+
+@test "disk: a member whose disk fails to sync ends at once, and has lost nothing" {
+	compile_preload bad_disk
+	launch_three
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	serves first
+	end_member c
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start_third
+	assert_status 0
+	has first
+	touch bad
+	serves second
+	ended c
+	assert_status 74
+	grep -qi 'input/output error' c.log
+	start_third
+	assert_status 0
+	has first second
+}
+
+# flip FILE OFFSET: changes one byte.
+flip()
+{
+	local byte
+
+	byte=$(od -An -tu1 -j "$2" -N 1 "$1")
+	printf %b "\\x$(printf %x $((byte ^ 255)))" |
+		dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+# choose_byte FOLDER [FILES]: a place that is in use, in any file of it; sets file and offset.
+choose_byte()
+{
+	local files near
+
+	mapfile -t files < <(find "$1" -type f -size +0 -name "${2:-*}")
+	while true; do
+		file=${files[RANDOM % ${#files[@]}]}
+		offset=$(((RANDOM << 15 | RANDOM) % $(stat -c %s "$file")))
+		# Near the ends of a file of the log, where it has something.
+		if [[ $file == *.wal ]] && ((RANDOM % 2)); then
+			offset=$((offset % 4096))
+		elif [[ $file == *.wal ]]; then
+			offset=$(($(stat -c %s "$file") - 1 - offset % 4096))
+		fi
+		near=$(od -An -tx1 -j $((offset / 8 * 8)) -N 8 "$file" | tr -d ' 0')
+		[ "$near" = "" ] || return 0
+	done
+}
+
+@test "disk: a changed byte is healed or told" {
+	local round refused=0
+
+	launch_three
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	serves before
+	has before
+	for ((round = 0; round < ${DISK_FLIPS:-8}; round++)); do
+		stop_member c
+		choose_byte c.paxosd
+		echo "round $round: $file, byte $offset"
+		cp "$file" kept
+		flip "$file" "$offset"
+		serves "k$round"
+		start_third
+		if [ "$status" != 0 ]; then
+			assert_status 65
+			((++refused))
+			cp kept "$file"
+			start_third
+			assert_status 0
+		fi
+		has before "k$round"
+	done
+	# There are two copies of all that others cannot give back.
+	[ "$refused" = 0 ]
+}
+
+@test "disk: a member says that records of its log are damaged, and gets them" {
+	local log place
+
+	launch_three
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	serves easy-to-find
+	has easy-to-find
+	stop_member c
+	log=$(echo c.paxosd/log/*1.wal)
+	place=$(grep -abo easy-to-find "$log" | head -n 1)
+	flip "$log" "${place%%:*}"
+	start_third
+	assert_status 0
+	grep -q 'records of the log are damaged' c.log
+	has easy-to-find
+}
+
+# Alone it would lead itself, as a cluster of the same name.
+@test "disk: a member that lost a file beside its log never stands for itself" {
+	local file
+
+	launch_three
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	serves first
+	has first
+	stop_member a
+	stop_member b
+	stop_member c
+	mv c.paxosd whole
+	for file in lock members incarnations; do
+		rm -rf c.paxosd
+		cp -r whole c.paxosd
+		rm "c.paxosd/$file"
+		for _ in 1 2; do
+			start_third
+			if [ "$file" = members ]; then
+				assert_status 65
+				grep -q 'lost its list of members' c.log
+				continue
+			fi
+			assert_status 0
+			run_tool paxosctl put -t 1s -s "http://$net.3:2379" alone yes
+			[ "$status" -ne 0 ]
+			stop_member c
+		done
+	done
+	# The list is the one that the cluster began with, or it is refused.
+	rm -r c.paxosd
+	mv whole c.paxosd
+	rm c.paxosd/members
+	start_third --cluster "$(list_of a c b)"
+	assert_status 64
+	grep -q 'began with another list: leave the option out' c.log
+	start_third --cluster "$(list_of a b c)"
+	assert_status 0
+	launch a 1
+	has first
+}
+
+# Three members whose folders have a snapshot as well, all of them stopped.
+make_folders()
+{
+	local name
+
+	choose_net
+	launch one 1 --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 try_put before before
+	paxosctl snapshot -s "$HOLDFAST_STORE" saved
+	end_member one
+	paxosctl restore --protocol "$1" --cluster "$(list_of a b c)" saved folders
+	for name in a b c; do
+		rm -rf "$name.paxosd"
+		mv "folders/$name" "$name.paxosd"
+	done
+	rm -r folders one.paxosd saved
+}
+
+# repair NAME HOST: one that refused gets back what it had; sets refused.
+repair()
+{
+	[ "$status" != 0 ] || return 0
+	assert_status 65
+	((++refused))
+	cp "kept.$1" "$1.paxosd/$file"
+	start_again "$1" "$2"
+	assert_status 0
+}
+
+# The two whose disks are bad, alone: they may say nothing, or what is true.
+says_nothing_wrong()
+{
+	local said
+
+	said=$(paxosctl get -t 1s -s "http://$net.1:2379,http://$net.2:2379" "$1" 2>&1) ||
+		[ $? != 1 ] || fail "$1 is gone" || return 1
+	[[ $said == "$1" || $said == paxosctl:* ]] || fail "$1 is $said"
+}
+
+# read_all KEY...: each member has them.
+read_all()
+{
+	local host key
+
+	for host in 1 2 3; do
+		for key; do
+			wait_until 120 reads "http://$net.$host:2379" "$key" "$key" || return 1
+		done
+	done
+}
+
+@test "disk: the same changed byte on two of three members loses nothing" {
+	local protocol round last=before refused=0 name
+	local -a kinds=('*.wal' 'snapshot.*' '*.wal' meta) protocols
+
+	mapfile -t protocols < <(protocols_here | tr ' ' '\n' | grep .)
+	protocol=${protocols[RANDOM % ${#protocols[@]}]}
+	make_folders "$protocol"
+	launch a 1
+	launch b 2
+	launch c 3
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+	for ((round = 0; round < ${DISK_FLIPS:-4}; round++)); do
+		wait_until 120 try_put "k$round" "k$round"
+		last=k$round
+		read_all "$last" # else the two may be all who have it, and nothing helps
+		stop_member a
+		stop_member b
+		stop_member c
+		choose_byte a.paxosd "${kinds[round % ${#kinds[@]}]}"
+		file=${file#a.paxosd/}
+		echo "$protocol, round $round: $file, byte $offset"
+		for name in a b; do
+			[ -e "$name.paxosd/$file" ] || continue
+			cp "$name.paxosd/$file" "kept.$name"
+			flip "$name.paxosd/$file" "$offset"
+		done
+		start_again a 1
+		repair a 1
+		start_again b 2
+		repair b 2
+		says_nothing_wrong "$last"
+		start_third
+		assert_status 0
+		read_all "$last" before
+	done
+	echo "refused: $refused"
+}
+
+# After a start it knows nothing to be decided, and a snapshot of it may be empty.
+@test "disk: the folder of the last member that is left has everything" {
+	local protocol
+
+	for protocol in $(protocols_here); do
+		launch_three --protocol "$protocol"
+		serves first
+		paxosctl put -t 1m gone yes
+		paxosctl del -t 1m gone
+		paxosctl bench put --count 300 --clients 8 --prefix many/ --no-progress
+		serves last
+		has last
+		stop_members
+		run_tool paxosctl restore c.paxosd new
+		assert_status 0
+		assert_stderr_has 'the store is that of'
+		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
+		echo "$!" >>pids
+		wait_until 60 reads "http://$net.4:2379" first first
+		[ "$(paxosctl get -t 1m -s "http://$net.4:2379" last)" = last ]
+		run_tool paxosctl get -t 1m -s "http://$net.4:2379" gone
+		assert_status 1
+		stop_members
+		rm -r new
+	done
+}
+
+# Writes of a leader that was alone stay in its log behind those that took their place.
+@test "disk: what a cluster has cut does not come back with the folder of a member" {
+	local protocol host i names=(. a b c)
+
+	for protocol in raft zab; do
+		has_protocol "$protocol" || continue
+		launch_three --protocol "$protocol"
+		serves first
+		wait_until 120 find_leader
+		for i in 1 2 3; do
+			[ "${names[i]}" = "$leading" ] && host=$i || stop_member "${names[i]}"
+		done
+		for i in {1..12}; do
+			paxosctl put -t 1s -s "http://$net.$host:2379" "cut$i" x >/dev/null 2>&1 &
+		done
+		wait_until 60 has_no_jobs_of put
+		stop_member "$leading"
+		for i in 1 2 3; do
+			[ "$i" = "$host" ] || launch "${names[i]}" "$i"
+		done
+		serves second
+		launch "$leading" "$host"
+		wait_until 120 reads "http://$net.$host:2379" second second
+		run_tool paxosctl get -t 1m -p cut
+		assert_status 1
+		stop_members
+		run_tool paxosctl restore "$leading.paxosd" new
+		assert_status 0
+		assert_stderr_has 'the store is that of'
+		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
+		echo "$!" >>pids
+		wait_until 60 reads "http://$net.4:2379" second second
+		run_tool paxosctl get -t 1m -s "http://$net.4:2379" -p cut
+		assert_status 1
+		stop_members
+		rm -r new
+	done
+}
+
+has_no_jobs_of()
+{
+	! jobs -r | grep -q "paxosctl $1"
+}
+
+@test "disk: a member that lost more than others can give back says what to do, and it works" {
+	local command
+
+	launch_three
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	serves first
+	has first
+	stop_member c
+	rm c.paxosd/log/*.wal
+	run -1 paxosctl verify c.paxosd
+	for _ in 1 2; do
+		start_third
+		assert_status 65
+	done
+	command=$(sed -n 's/.* run="\([^"]*\)".*/\1/p' c.log)
+	[[ $command == 'paxosctl member replace c c http://'* ]] || fail "$(cat c.log)"
+	serves second
+	rm -r c.paxosd
+	$command -t 2m >row 2>replace.log 3>&- 4>&- &
+	echo $! >>pids
+	wait_until 120 test -s row
+	start_third --join "$HOLDFAST_STORE"
+	assert_status 0
+	wait_until 120 is_voter c
+	has first second
+}

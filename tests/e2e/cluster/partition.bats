@@ -1,0 +1,248 @@
+#!/usr/bin/env bats
+# What becomes of a cluster whose network is cut: both ways, one way, again and again.
+# Takes long: starts first.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+load ../../lib/network
+load ../../lib/chaos
+
+setup()
+{
+	setup_folder
+	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
+}
+
+# for_each_protocol FUNCTION [PROTOCOL]: all at once, for most of the time is spent waiting.
+for_each_protocol()
+{
+	local protocol pid failed='' pids=()
+
+	for protocol in ${2:-$(protocols)}; do
+		on_cluster "$protocol" "$1" >"$protocol.out" 2>&1 3>&- 4>&- &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		wait "$pid" || failed=yes
+	done
+	[ -z "$failed" ] || fail "$(tail -n 25 ./*.out)"
+}
+
+on_cluster()
+{
+	trap stop_cluster EXIT
+	mkdir "$1"
+	cd "$1"
+	# The last lines tell what failed, without what bats does at each command.
+	set +T
+	trap - DEBUG ERR
+	set -ex
+	start_network --protocol "$1"
+	"$2"
+	stop_cluster
+	assert_sound
+}
+
+# takes URL VALUE: the servers do a write.
+takes()
+{
+	paxosctl put -t 2s -s "$1" key "$2"
+}
+
+# has URL VALUE: as all have it.
+has()
+{
+	[ "$(paxosctl get -t 2s -s "$1" key)" = "$2" ]
+}
+
+leads()
+{
+	[ -n "$(cluster_leader)" ]
+}
+
+# It says why it does nothing, and not only that time is over.
+says_no_leader()
+{
+	paxosctl put -t 2s -s "$1" key never 2>&1 | grep -q 'no leader'
+}
+
+leader_cut_off()
+{
+	local old url others
+
+	start_load
+	wait_until 60 leads
+	old=$(cluster_leader)
+	url=$(url_of "$old")
+	others=$(urls_without "$old")
+	wait_until 60 takes "$url" before
+	network cut "$old" '*'
+	wait_until 60 takes "$others" after
+
+	# Who was left alone gives the old value only to those who do not mind, and takes no other.
+	run_tool paxosctl get -t 500ms -s "$url" key
+	assert_status 69
+	[ "$(paxosctl get --stale -s "$url" key)" = before ]
+	wait_until 60 says_no_leader "$url"
+	# 120 where the time was over in the middle of an answer.
+	run_tool paxosctl put -t 500ms -s "$url" key never
+	[ "$status" = 120 ] || assert_status 69
+	# Its clients find the others by themselves.
+	[ "$(paxosctl get -t 1m -s "$url,$others" key)" = after ]
+
+	network heal '*' '*'
+	wait_until 60 has "$url" after
+	wait_until 60 takes "$url" last
+	stop_load
+	assert_linearizable
+}
+
+@test "partition: a leader that is cut off is replaced, says nothing old, and follows later" {
+	for_each_protocol leader_cut_off
+}
+
+lists()
+{
+	paxosctl member -t 5s -s "$1" | grep -q "$2"
+}
+
+# Who was left alone has missed who came, and does not say that there is nobody.
+newcomer_is_known()
+{
+	local new=http://${network_members[10]} alone
+
+	wait_until 60 takes "$HOLDFAST_STORE" first
+	alone=$(url_of n1)
+	network cut n1 '*'
+	wait_until 60 paxosctl member add -t 5s -s "$(urls_without n1)" n4 "$new"
+	wait_until 60 lists "$alone,$(urls_without n1)" "$new"
+	run_tool paxosctl member -t 5s -s "$alone"
+	assert_status 69
+	[ "$(wc -l <<<"$output")" = 3 ]
+	assert_stderr_has 'it may be old'
+	network heal '*' '*'
+	wait_until 60 lists "$alone" "$new"
+}
+
+@test "partition: a member that was cut off does not say who takes part" {
+	for_each_protocol newcomer_is_known raft
+}
+
+# Heartbeats that arrive while no answer comes back must not keep a cluster waiting.
+leader_half_cut_off()
+{
+	local old
+
+	wait_until 60 takes "$HOLDFAST_STORE" first
+	wait_until 60 leads
+	old=$(cluster_leader)
+	network mute "$old" '*'
+	wait_until 60 takes "$(urls_without "$old")" second
+	network heal '*' '*'
+	wait_until 60 has "$(url_of "$old")" second
+
+	old=$(cluster_leader)
+	network mute '*' "$old"
+	wait_until 60 takes "$(urls_without "$old")" third
+	network heal '*' '*'
+	wait_until 60 has "$(url_of "$old")" third
+}
+
+@test "partition: a leader that is not heard, or does not hear, is replaced" {
+	for_each_protocol leader_half_cut_off
+}
+
+# URL and epoch of who says that it leads.
+leadership()
+{
+	paxosctl status | awk -F '\t' '$2 == "leader" { print $1, $6 }'
+}
+
+is_settled()
+{
+	[ "$(leadership | wc -l)" = 1 ]
+}
+
+# It comes back full of hope each time, and stays a follower.
+stays_in_office()
+{
+	local before other way
+
+	wait_until 60 is_settled
+	before=$(leadership)
+	other=n1
+	[[ $before != "$(url_of n1) "* ]] || other=n2
+	for way in "cut $other *" "mute $other *" "mute * $other"; do
+		set -f
+		# shellcheck disable=SC2086
+		network $way
+		set +f
+		wait_until 10 is_past $((${EPOCHREALTIME/./} + 1000000))
+		network heal '*' '*'
+		wait_until 60 has "$(url_of "$other")" first
+	done
+	[ "$(leadership)" = "$before" ]
+}
+
+member_flaps()
+{
+	wait_until 60 takes "$HOLDFAST_STORE" first
+	# A busy machine may depose a leader without any help, but not each time.
+	wait_until 90 stays_in_office
+}
+
+@test "partition: a member that comes and goes does not depose a leader that works" {
+	for_each_protocol member_flaps
+}
+
+# Both by who leads and by who hands it on.
+large_put_keeps_leader()
+{
+	local before
+
+	wait_until 60 is_settled
+	before=$(leadership)
+	paxosctl put -t 30s -s "${before% *}" value <large
+	paxosctl put -t 30s -s "$(urls_without "$(cluster_leader)")" value <large
+	[ "$(leadership)" = "$before" ]
+}
+
+# A megabyte needs almost a second, which is longer than members wait for a leader that is silent.
+large_puts()
+{
+	wait_until 60 takes "$HOLDFAST_STORE" first
+	head -c 1000000 /dev/zero | tr '\0' x >large
+	network slow '*' '*' 1250000 5 0
+	wait_until 90 large_put_keeps_leader
+}
+
+@test "partition: a large value over slow links is written, and deposes nobody" {
+	for_each_protocol large_puts
+}
+
+stays_far_away()
+{
+	local before i
+
+	wait_until 60 is_settled
+	before=$(leadership)
+	for i in 1 2 3 4 5; do
+		wait_until 10 is_past $((${EPOCHREALTIME/./} + 1000000))
+		paxosctl put -t 5s key "$i"
+	done
+	[ "$(leadership)" = "$before" ]
+}
+
+# The other side of the earth over a bad line, with the times that members have by themselves.
+far_members()
+{
+	wait_until 60 takes "$HOLDFAST_STORE" first
+	network slow '*' '*' 12500000 100 10
+	wait_until 120 stays_far_away
+}
+
+@test "partition: members far from each other keep their leader, though much is lost" {
+	for_each_protocol far_members
+}

@@ -1,0 +1,239 @@
+#!/usr/bin/env bats
+# Which store is meant: options, variables and configuration files, alike in all tools on a store.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_folder
+	export XDG_CONFIG_HOME=$PWD/user
+	unset HOLDFAST_STORE HOLDFAST_USER
+	mkdir user
+}
+
+teardown()
+{
+	[ -z "${shared:-}" ] || rm -r "$shared"
+}
+
+# A command in a name space whose /etc/holdfast.conf is the file `host`.
+on_host()
+{
+	mkdir -p etc
+	cp host etc/holdfast.conf
+	cp /etc/passwd /etc/group etc
+	unshare -m sh -c 'mount --bind etc /etc && exec "$@"' sh "$@"
+}
+
+has_hosts()
+{
+	[ "$(id -u)" = 0 ] && unshare -m mount --bind . /mnt 2>/dev/null
+}
+
+@test "config: option, variable, the user's file and the host's name the store, in this order" {
+	has_hosts || skip 'nothing can be mounted here'
+	printf '# ours\n\nstore = http://host:2379\nuser = a:b=c\n' >host
+	chmod 600 host
+	for tool in dcount dlock once paxosctl; do
+		run_tool on_host "$tool" --show-store
+		assert_output_is $'http://host:2379\t/etc/holdfast.conf'
+	done
+	echo "store=local:$PWD/store.db" >user/holdfast.conf
+	run_tool on_host dcount get --show-store
+	assert_output_is "local:$PWD/store.db"$'\t'"$PWD/user/holdfast.conf"
+	export HOLDFAST_STORE=http://variable
+	run_tool on_host dlock --show-store
+	assert_output_is $'http://variable\tHOLDFAST_STORE'
+	run_tool on_host dlock --store local:x --show-store
+	assert_output_is $'local:x\t--store'
+}
+
+@test "config: a lock under an emptied environment is that of the configuration" {
+	echo "store = local:$PWD/store.db" >user/holdfast.conf
+	HOLDFAST_STORE=local:$PWD/store.db dlock x -- \
+		env -i PATH="$PATH" XDG_CONFIG_HOME="$XDG_CONFIG_HOME" sh -c \
+		'dlock -n x true; echo $?' >code
+	assert_file_is code 75
+}
+
+# refuses TEXT MESSAGE
+refuses()
+{
+	printf '# first\n%b\n' "$1" >user/holdfast.conf
+	run_tool dcount --show-store
+	assert_status 64
+	assert_stderr_has "dcount: $PWD/user/holdfast.conf: $2"
+}
+
+@test "config: what could mean another store is refused with its line" {
+	refuses 'stor = local:/x' 'line 2: stor: not one of store, cluster, user and key-file'
+	refuses 'store = local:x' 'line 2: store must be an absolute path'
+	refuses 'store =' 'line 2: store needs a value'
+	refuses 'store = http://a\nstore = http://b' 'line 3: store stands twice'
+	refuses 'cluster = 12' 'cluster needs the store in the same file'
+}
+
+@test "config: root does not read what others can write" {
+	[ "$(id -u)" = 0 ] || skip 'needs root'
+	echo 'store = http://trap:1' >user/holdfast.conf
+	chmod 666 user/holdfast.conf
+	run_tool dcount incr x
+	assert_status 77
+	assert_stderr_has "$PWD/user/holdfast.conf: root does not read a file that others can write"
+	chmod 644 user/holdfast.conf
+	chown 65534 user/holdfast.conf
+	run -77 dcount incr x
+	dcount incr -s "local:$PWD/store.db" x
+}
+
+@test "config: who falls back to the file of this user reads it once, unless it is named" {
+	local -a here=(env XDG_STATE_HOME="$PWD/state")
+
+	if [ "$(id -u)" = 0 ]; then
+		unshare -m true 2>/dev/null || skip 'no mount namespace here'
+		here=(unshare -m sh -c 'mount -t tmpfs none /var/lib && exec "$@"' sh)
+	fi
+	for call in 'dcount incr x' 'dlock x true' 'once x true'; do
+		# shellcheck disable=SC2086
+		run_tool "${here[@]}" $call
+		assert_status 0
+		assert_stderr_has 'no store is named'
+		[ "$(wc -l <<<"$stderr")" = 1 ]
+		# shellcheck disable=SC2086
+		HOLDFAST_STORE=local: run_tool "${here[@]}" $call
+		assert_stderr_is ''
+	done
+}
+
+@test "config: the users of a group share a store in a folder of theirs" {
+	[ "$(id -u)" = 0 ] || skip 'needs root'
+	local -a a=(setpriv --reuid=65533 --regid=65533 --groups=65500)
+	local -a b=(setpriv --reuid=65534 --regid=65534 --groups=65500)
+
+	others_can_run dcount || skip 'nobody else can run it here'
+	shared=$(mktemp -d)
+	chmod 711 "$shared"
+	install -d -m 2770 -g 65500 "$shared/group"
+	export HOLDFAST_STORE=local:$shared/group/store.db
+	[ "$(umask 077 && "${a[@]}" dcount incr x)" = 1 ]
+	[ "$("${b[@]}" dcount incr x)" = 2 ]
+	[ "$(dcount incr x)" = 3 ]
+	"${b[@]}" dlock acquire --ttl 1m y
+	run -75 "${a[@]}" dlock -n y true
+	dlock x -- "${a[@]}" sh -c 'dlock -n x true; echo $?' >code
+	assert_file_is code 75
+	run -77 setpriv --reuid=65533 --regid=65533 --clear-groups dcount get x
+}
+
+@test "config: if no store is named and no server is here, the message says how to name one" {
+	unshare -n true 2>/dev/null || skip 'needs a network of its own'
+	for verb in get watch; do
+		run -69 unshare -n "$HOLDFAST_BIN/paxosctl" "$verb" x
+		[[ $output == *'127.0.0.1:2379: '*'name another with --store or HOLDFAST_STORE' ]]
+	done
+	run -69 unshare -n "$HOLDFAST_BIN/paxosctl" get x -s http://127.0.0.1:1
+	[[ $output != *HOLDFAST_STORE* ]]
+}
+
+@test "config: a key from a command is read, and no tool waits for one from a named pipe" {
+	mkfifo named
+	make_key key
+	echo a >a
+	ckcheck sum --hmac key -o SUMS a
+	ckcheck check --hmac <(cat key) SUMS
+	while read -r call; do
+		# shellcheck disable=SC2086 # words
+		run -74 timeout 20 $call </dev/null
+		[[ $output == *"named: named pipes are read only as standard input" ]]
+	done <<-'END'
+		ckcheck check --hmac named SUMS
+		hbmon key -k named web1
+		paxosd -n a -d data -k named -l 127.0.0.1:0
+		rpc call -n --key-file named 127.0.0.1:1 x
+		rpc serve --certificate key --certificate-key named --authority key --method a=true
+	END
+}
+
+@test "config: every tool refuses a key that other users can read or write" {
+	make_key key
+	echo a >a
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a \
+		-keyout tls.key -out tls.pem 2>/dev/null
+	for mode in 644 620 602; do
+		chmod "$mode" key tls.key
+		while read -r call; do
+			# shellcheck disable=SC2086 # words
+			run -77 timeout 60 $call </dev/null
+			assert_output_has "(mode 0$mode); run: chmod g-w,o-rw "
+		done <<-'END'
+			ckcheck sum --hmac key -o SUMS a
+			hbmon key -k key web1
+			hbmon send -k key 127.0.0.1:1
+			hbmon watch -k key -l 127.0.0.1:0
+			paxosd -n a -d data -k key -l 127.0.0.1:0
+			rpc call -n --key-file key 127.0.0.1:1 x
+			rpc call -n --certificate tls.pem --certificate-key tls.key 127.0.0.1:1 x
+			rpc serve -l 127.0.0.1:0 --key-file key --method a=true
+		END
+	done
+	run -77 ckcheck sum --hmac - -o SUMS a <key
+	chmod 640 key
+	ckcheck sum --hmac key -o SUMS a
+}
+
+@test "config: hbmon refuses a key together with --insecure" {
+	make_key key
+	for call in 'watch -l 127.0.0.1:0' 'send 127.0.0.1:1' 'gossip -l 127.0.0.1:0' run; do
+		# shellcheck disable=SC2086 # words
+		run -64 timeout 60 hbmon $call --insecure -k key </dev/null
+		assert_output_has '--insecure cannot be used with --key-file'
+	done
+}
+
+@test "config: hbmon key restricts the mode of the file that it writes to" {
+	make_key key
+	(umask 022 && hbmon key -k key web1 >web1.key)
+	[ "$(stat -c %a web1.key)" = 600 ]
+}
+
+@test "config: a password in a world-readable configuration file is refused" {
+	printf 'store = local:%s/store.db\nuser = a:b\n' "$PWD" >user/holdfast.conf
+	chmod 644 user/holdfast.conf
+	run_tool dcount incr x
+	assert_status 77
+	assert_stderr_has 'user/holdfast.conf: holds a secret but is world-readable'
+	chmod 640 user/holdfast.conf
+	dcount incr x
+}
+
+@test "config: a file that may not be read or written is 77 in every tool" {
+	local -a bound=()
+
+	# Root may read everything, unless it is not allowed to.
+	[ "$(id -u)" != 0 ] || bound=(setpriv "--bounding-set=-dac_override,-dac_read_search")
+	"${bound[@]}" ckcheck --version || skip 'rights cannot be given up here'
+	export HOLDFAST_STORE=local:$PWD/store
+	echo a >secret
+	mkdir closed
+	chmod 0 secret closed
+	while read -r call; do
+		# shellcheck disable=SC2086 # words
+		run -77 "${bound[@]}" timeout 20 $call </dev/null
+		[[ $output == *"permission denied" ]]
+	done <<-'END'
+		ckcheck check secret
+		ckcheck sum -o closed/SUMS /etc/hostname
+		dcount next a --file closed/block
+		dlock guard secret 1 -- true
+		hashring map --ring secret
+		hbmon key -k secret web1
+		lincheck secret
+		paxosctl check-history secret
+		paxosd -k secret
+		rpc call -n --key-file secret 127.0.0.1:1 x
+		rpc call -n --authority secret 127.0.0.1:1 x
+		tpc-coord run --log log secret
+	END
+}

@@ -1,0 +1,248 @@
+# The runbooks in examples/ run as they are, and end with 0. A new one needs a line here.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+
+@test "examples: every runbook has a test" {
+	for file in "$HOLDFAST_SOURCE"/examples/*.sh; do
+		grep -q "^@test \"examples: ${file##*/} " "$BATS_TEST_DIRNAME"/../*/*.bats ||
+			fail "no test of ${file##*/}" || return 1
+	done
+}
+
+@test "examples: kill-leader.sh loses nothing and writes on" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/kill-leader.sh"
+	assert_output_is $'killed the leader, one of three\nbefore: 1, after: 2'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: restart-members.sh starts all members again and fails nobody twice" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/restart-members.sh"
+	assert_output_is $'each member has started again\nrequests that failed twice: 0'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: replace-member.sh has the old data on the new member" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/replace-member.sh"
+	assert_output_is $'lost c, one of three\nbefore, from d: 1'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: a runbook that does not come to its end says why" {
+	for name in kill-leader replace-member restart-members read-trace; do
+		run -1 --separate-stderr timeout 60 "$HOLDFAST_SOURCE/examples/$name.sh" nope
+		# shellcheck disable=SC2154 # set by run
+		grep -q 'there is no nope' <<<"$stderr" || fail "$name: $stderr" || return 1
+	done
+}
+
+@test "examples: quickstart.sh runs a job once, finds damage, moves only what must move" {
+	mkdir -p tree/sub
+	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
+	assert_output_has 'the job ran 1 time; hosts that have its answer: 3'
+	assert_output_has $'FAILED\tcopy'
+	assert_output_has "keys that moved between other nodes: 0"
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: quickstart.sh clears up when its reader goes away" {
+	mkdir tmp
+	exec 5> >(true)
+	wait "$!"
+	TMPDIR=$PWD/tmp "$HOLDFAST_SOURCE/examples/quickstart.sh" >&5 || true
+	exec 5>&-
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: quickstart.sh says what is wrong with its argument" {
+	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" gone
+	mkdir empty
+	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" empty
+}
+
+@test "examples: verify-mirror.sh names what to copy" {
+	run -0 "$HOLDFAST_SOURCE/examples/verify-mirror.sh"
+	mkdir origin mirror
+	echo 1 >origin/a
+	run -1 --separate-stderr "$HOLDFAST_SOURCE/examples/verify-mirror.sh" origin mirror
+	assert_output_is ./a
+	cp origin/a mirror/a
+	run -0 "$HOLDFAST_SOURCE/examples/verify-mirror.sh" origin mirror
+}
+
+@test "examples: keep-backup.sh finds damage in three places by and by, and repairs it" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/keep-backup.sh"
+	[ "${lines[0]}" = 'a whole backup: 0 bytes of mail' ]
+	for file in settings orders customers; do
+		assert_output_has $'REPAIRED\tmonday/'"$file"
+	done
+	[ "${lines[-1]}" = 'all is whole again' ]
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: check-history.sh finds what a cache breaks, and nothing under a lock" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/check-history.sh"
+	[ "${lines[0]}" = $'linearizable\t1 keys\t100 operations' ]
+	assert_output_has 'with the cache: not linearizable'
+	[ "$(ls tmp)" = "" ]
+	printf '0\tinvoke\tinc\tc\n0\tok\tinc\tc\n' >history
+	run -0 "$HOLDFAST_SOURCE/examples/check-history.sh" history counter drawing.svg
+	[ -s drawing.svg ]
+	run -65 "$HOLDFAST_SOURCE/examples/check-history.sh" history
+}
+
+@test "examples: drain-node.sh lists the keys of the node, and refuses one that is not there" {
+	run -0 "$HOLDFAST_SOURCE/examples/drain-node.sh"
+	printf 'hashring 1\nnode a\nnode b\n' >ring
+	run -64 "$HOLDFAST_SOURCE/examples/drain-node.sh" ring c </dev/null
+	seq 1 100 >keys
+	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/drain-node.sh" ring a <keys
+	[ "$(cut -f 2,3 <<<"$output" | sort -u)" = $'a\tb' ]
+}
+
+@test "examples: edit-key.sh saves a value only if nobody else has changed it" {
+	[ -n "$(stores)" ] || skip 'there is no server of the API: etcd is not installed'
+	start_store "$(stores | head -n 1)"
+	HOLDFAST_STORE=$store_url run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/edit-key.sh"
+	stop_store "$store_pid"
+	assert_output_is $'workers = 6\nworkers = 8'
+	assert_stderr_has 'was changed in the meantime'
+	# Nobody shall write anew what only cannot be read.
+	EDITOR='touch edited' HOLDFAST_STORE=http://127.0.0.1:1 \
+		run -69 "$HOLDFAST_SOURCE/examples/edit-key.sh" key
+	[ ! -e edited ]
+}
+
+@test "examples: rolling-restart.sh never has more than two at once" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/rolling-restart.sh"
+	[ "${lines[0]}" = 5 ]
+	[[ ${lines[1]} == 'at once: at most '[12] ]]
+	[ "$(ls tmp)" = "" ]
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -7 "$HOLDFAST_SOURCE/examples/rolling-restart.sh" sh -c 'exit 7'
+	[ "$(dcount get restarting)$(dcount get restarted)" = 01 ]
+	# Who is interrupted gives its place back.
+	export HOLDFAST_STORE=local:$PWD/places.db
+	# shellcheck disable=SC2016
+	run -130 "$HOLDFAST_SOURCE/examples/rolling-restart.sh" sh -c 'kill -TERM "$PPID"'
+	[ "$(dcount get restarting)" = 0 ]
+}
+
+@test "examples: configure-service.sh brings each configuration to the service, but a bad one" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/configure-service.sh"
+	assert_output_is $'serves with workers = 4\nrefused\nserves with workers = 8'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: one-of-many.sh runs the job of four hosts once" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/one-of-many.sh"
+	assert_output_is $'hosts that have the answer: 4\nruns: 1'
+	[ "$(ls tmp)" = "" ]
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -0 "$HOLDFAST_SOURCE/examples/one-of-many.sh" job echo did
+	assert_output_is did
+}
+
+@test "examples: one-at-a-time.sh goes on when a host dies while it deploys" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/one-at-a-time.sh"
+	assert_output_is 'host a died; the others: deployed deployed'
+	[ "$(ls tmp)" = "" ]
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -7 "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" sh -c 'exit 7'
+}
+
+@test "examples: restore-cluster.sh reads what was saved, at higher revisions" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/restore-cluster.sh"
+	[ "${lines[1]}" = 'color: red' ]
+	[ "${#lines[@]}" = 3 ]
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: agree.sh gives all hosts the same answer" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/agree.sh"
+	assert_output_is $'answers: 4\ndifferent ones: 1'
+	[ "$(ls tmp)" = "" ]
+	export HOLDFAST_STORE=local:$PWD/store.db
+	for host in x y; do
+		run -0 "$HOLDFAST_SOURCE/examples/agree.sh" primary "$host"
+		assert_output_is x
+	done
+}
+
+@test "examples: change-protocol.sh keeps the store, whichever protocol it had" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/change-protocol.sh" \
+		zab raft
+	assert_output_is $'agreeing by zab\nagreeing by raft\ncolor: red'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: read-trace.sh finds the change of leaders in a trace" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/read-trace.sh"
+	assert_output_has 'members that did what their code says: same'
+	assert_output_has 'saw the lead change'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: watch-workers.sh hears that a worker has died" {
+	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/watch-workers.sh" "$(free_port)"
+	# A monitor that stood still hears only the silence.
+	[[ $output == $'worker-1 up heard\nworker-2 up heard\nworker-2 down '@(gone|silent) ]] ||
+		fail "$(show_run)"
+}
+
+@test "examples: watch-cron.sh notices a job that failed, and one that did not run" {
+	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/watch-cron.sh" "$(free_port)"
+	assert_output_is "backup up heard
+the job ended with status 3
+backup down exit:3 the disk is full
+backup down missed"
+}
+
+@test "examples: participant.sh commits in both files or in none" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/participant.sh"
+	assert_output_is $'committed\naborted\nalice: -10, bob: +10'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: run-on-fleet.sh asks each host once, also when it is started again" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/run-on-fleet.sh"
+	assert_output_is "$(printf 'restarted web%s\n' 1 2 3 4; echo 'restarts: 4')"
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: deploy-once.sh deploys once, whatever dies meanwhile" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh"
+	assert_output_is $'the caller and the server are dead\ndeployed v17\ndeploys: 1'
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: move-money.sh moves it once while databases and coordinators are killed" {
+	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/move-money.sh"
+	assert_output_is $'ledger 920, shop 1080\nin doubt: 0'
+}
+
+@test "examples: move-redis-keys.sh loses no key while a server joins and another leaves" {
+	mkdir tmp
+	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/move-redis-keys.sh"
+	assert_output_is $'keys on a, which left: 0\nkeys at their new places: 60 of 60'
+	[ "$(ls tmp)" = "" ]
+}

@@ -1,0 +1,160 @@
+#!/usr/bin/env bats
+# A store in a file of this host whose disk is full: what adds something is refused as what it is,
+# and what gives something back is done.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_folder
+	mkdir small
+	mount -t tmpfs -o size=2m none small 2>/dev/null || skip 'nothing can be mounted here'
+	export HOLDFAST_STORE=local:$PWD/small/store.db
+}
+
+teardown()
+{
+	if mountpoint -q small; then
+		umount small
+	fi
+}
+
+fill()
+{
+	! cat /dev/zero >small/rest 2>/dev/null
+}
+
+# Until nothing more is taken: what is left of a block of the disk may have room for a few.
+fill_store()
+{
+	local count=0
+
+	fill
+	while paxosctl put filled "$((++count))" 2>/dev/null; do
+		((count < 100)) || fail 'it takes everything' || return 1
+	done
+}
+
+@test "full: what adds something ends with status 74, and nothing has happened" {
+	paxosctl put color red
+	fill_store
+	for _ in 1 2 3; do
+		run_tool paxosctl put color blue
+		assert_status 74
+		assert_stderr_has 'no space left on device'
+	done
+	run_tool dlock lock -- touch ran
+	assert_status 74
+	run_tool once key -- touch ran
+	assert_status 74
+	run_tool dcount incr counter
+	assert_status 74
+	[ ! -e ran ]
+	rm small/rest
+	paxosctl put color green
+	paxosctl watch --from 2 --count 2 color >seen
+	[ "$(cut -f 4 seen | paste -s)" = $'red\tgreen' ]
+}
+
+# fails_as_full FILE ERROR: a write to that file of the store ends so.
+fails_as_full()
+{
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	paxosctl put color red
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	run_tool strace -o trace -P "$PWD/small/$1" -e "inject=pwrite64:error=$2" \
+		paxosctl put color blue
+	assert_status 74
+	assert_stderr_has 'no space left on device'
+}
+
+@test "full: the end of a quota is a full disk" {
+	fails_as_full store.db-wal EDQUOT
+	[ "$(paxosctl get color)" = red ]
+}
+
+# Whatever fills it is faster than SQLite, which makes the index of its log anew.
+@test "full: a disk that has no space for an index either is told as a full disk" {
+	fails_as_full store.db-shm ENOSPC
+}
+
+@test "full: a store that cannot begin, or may not be written, says which" {
+	local tool
+
+	for tool in 'paxosctl get a' 'dcount incr a' 'dlock a -- true' 'dlock who a' \
+		'once a -- true'; do
+		rm -rf small/*
+		fill
+		# shellcheck disable=SC2086
+		run_tool $tool
+		assert_status 74
+		rm small/rest
+		mount -o remount,ro small
+		# shellcheck disable=SC2086
+		run_tool $tool
+		assert_status 77
+		mount -o remount,rw small
+	done
+}
+
+@test "full: keys, locks and results can be given back" {
+	local key token
+
+	for key in $(seq 40); do
+		paxosctl put "k$key" "$key"
+	done
+	once key -- true
+	token=$(dlock acquire --ttl 1h lock)
+	fill_store
+	for key in $(seq 40); do
+		[ "$(paxosctl del "k$key")" = 1 ]
+	done
+	dlock release lock "$token"
+	once gc --older 0s
+	[ -z "$(once list)" ]
+	[ -z "$(paxosctl get --prefix k)" ]
+}
+
+@test "full: what the disk does not take in the end has not happened either" {
+	local count=0 status=0
+
+	paxosctl put color red
+	fill_store
+	while [ "$status" -le 1 ]; do # 1: there is no such key
+		((++count < 5000)) || fail 'it takes everything' || return 1
+		status=0
+		paxosctl del none 2>said || status=$?
+	done
+	[ "$status" = 74 ]
+	grep -q 'no space left on device' said
+	run_tool paxosctl del color
+	assert_status 74
+	[ "$(paxosctl get color)" = red ]
+	rm small/rest
+	[ "$(paxosctl del color)" = 1 ]
+}
+
+@test "full: what is too large leaves room for what is not" {
+	head -c 1000000 /dev/zero | tr '\0' x >large
+	paxosctl put color red
+	head -c 900000 /dev/zero >small/rest
+	run_tool paxosctl put color <large
+	assert_status 74
+	paxosctl put color blue
+}
+
+# What comes with it, as an image of the store, is too much; the rest goes on.
+@test "full: a store that is larger than what is left takes what fits" {
+	local key
+
+	head -c 100000 /dev/urandom | base64 -w 0 >large
+	for key in 1 2 3 4; do
+		paxosctl put "k$key" <large
+	done
+	for key in $(seq 40); do
+		paxosctl put small "$key"
+	done
+	[ "$(paxosctl get small)" = 40 ]
+}

@@ -1,0 +1,56 @@
+#!/usr/bin/env bats
+# No tool prints the password of a URL, whether the URL is well formed or not.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# Every part of each password contains "secret". Nothing listens on port 1.
+passwords=(secret secret/secret secret@secret 'secret secret' secret%zz 'secret,secret#secret')
+
+# assert_hidden COMMAND...: the command reports something, but not the password.
+assert_hidden()
+{
+	run timeout 60 "$@" </dev/null
+	[[ -n $output && $output != *secret* ]] || fail "$*" "$output"
+}
+
+@test "a password in a store URL is not printed" {
+	for password in "${passwords[@]}"; do
+		for url in {http://,htp://,}"me:$password@127.0.0.1:1"; do
+			assert_hidden dlock -n --store "$url" name true
+			assert_hidden paxosctl get --store "$url" key
+			assert_hidden env HOLDFAST_STORE="$url" once key true
+			assert_hidden paxosd --join "$url" --data data
+			assert_hidden tpc-coord recover --log log --store "$url"
+		done
+	done
+}
+
+@test "a password in another address is not printed" {
+	for password in "${passwords[@]}"; do
+		url=http://me:$password@127.0.0.1:1
+		assert_hidden hbmon probe --once "$url"
+		assert_hidden hbmon watch --webhook "${url#http://}"
+		assert_hidden rpc call -r 0 "${url/,/}" method
+		assert_hidden paxosctl member add --store http://127.0.0.1:1 name "$url"
+		assert_hidden ckcheck sum "${url}x"
+	done
+}
+
+@test "tpc-coord: a password in a connection string is not printed" {
+	mkdir log
+	touch log/names
+	for password in "${passwords[@]}"; do
+		for address in "pg:postgresql://me:$password@127.0.0.1:1/db" \
+			"pg:postgresql://me:$password@[::1/db" \
+			"pg:postgres:/me:$password@127.0.0.1:1/db" \
+			"pg:host=127.0.0.1 port=1 password=$password"; do
+			printf 'ledger %s\n\tselect 1\n' "$address" >plan
+			assert_hidden tpc-coord run --log log plan
+			assert_hidden tpc-coord orphans --log log "$address"
+		done
+	done
+	assert_hidden tpc-coord recover --log log
+	assert_hidden tpc-coord dump --log log
+}

@@ -1,0 +1,159 @@
+#!/usr/bin/env bats
+# No tool takes a read error for the end of its input.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run; pids are per test; eval expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+@test "rpc: call does not start the command if its input cannot be read" {
+	echo precious >target
+	serve -m save='tee target'
+	run_tool rpc call "$server" save </
+	assert_status 74
+	assert_stderr_is 'rpc: cannot read standard input: is a directory'
+	run_tool rpc call -i key "$server" save 0>/dev/null
+	assert_status 74
+	has_count started 0
+	assert_file_is target precious
+}
+
+@test "rpc: a read error during a call cancels the command before it sees an end of input" {
+	compile_preload during_read
+	echo 'cat >partial && mv partial target' >save
+	serve -m save='sh save'
+	head -c 3M /dev/zero >data
+	for key in '' key; do
+		run_tool during_read /data '[ "$2" -lt 2500000 ]' \
+			rpc call ${key:+-i "$key"} "$server" save <data
+		assert_status 74
+		assert_stderr_is 'rpc: cannot read standard input: input/output error'
+		has_count running 0
+		[ -s partial ]
+		[ ! -e target ]
+		rm partial
+	done
+}
+
+@test "rpc: after a read error map reports its complete lines and does not call a partial one" {
+	compile_preload during_read
+	serve -m hello='echo hello'
+	run_tool rpc map hello </
+	assert_status 74
+	printf '%s\n%s' "$server" "$server" >hosts
+	run_tool during_read /hosts '[ "$2" = 0 ]' rpc map hello <hosts
+	assert_status 74
+	assert_output_is "$server"$'\t0\thello\t'
+	has_count started 1
+}
+
+@test "rpc: a hedged call delivers all of its input" {
+	first=unix:$PWD/first
+	server=$first serve -m count,idem='wc -c'
+	serve -m count,idem='wc -c'
+	slow_input()
+	{
+		wait_until 30 has_count started 1
+		head -c 3M /dev/zero
+	}
+	[ "$(slow_input | timeout 30 rpc call --via "$first,$server" --hedge 1ms count)" = 3145728 ]
+}
+
+@test "rpc: a command whose server is killed does not take partial input for all of it" {
+	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save
+	mkfifo input
+	for key in '' key; do
+		serve -m save='sh save'
+		rpc call -r 0 ${key:+-i "$key"} "$server" save <input &
+		exec 5>input
+		echo half >&5
+		wait_until 30 test -s partial
+		kill -9 "$served"
+		wait "$!" || [ "$?" = 120 ]
+		exec 5>&-
+		wait_until 30 eval '! grep -q "^State:.[^Z]" "/proc/$(cat pid)/status"'
+		[ ! -e target ]
+		rm partial
+		sed -i 's/trap "" TERM; //' save # the wait for SIGKILL is needed only once
+	done
+	serve -m save='sh save'
+	run_tool rpc call -i key "$server" save <<<whole
+	assert_status 143
+}
+
+@test "tools exit 74 if standard input is a directory or is closed" {
+	printf 'hashring 1\nnode a\nnode b\n' >ring
+	while read -r command; do
+		for input in '</' '<&-'; do
+			run_tool sh -c "$command $input"
+			[ "$status" = 74 ] || fail "$command $input" "$(show_run)"
+		done
+	done <<-END
+		paxosctl put key
+		paxosctl txn
+		paxosctl decide name --input
+		paxosctl check-history
+		paxosctl user add name
+		hashring map --ring ring
+		hashring grep a --ring ring
+		hashring split --ring ring -o part%n
+		hashring stats --keys --ring ring
+		hashring plan --keys ring ring
+		hashring import --from haproxy
+		lincheck check
+		ckcheck sum
+		ckcheck check
+		ckcheck test
+		ckcheck pipe $(sha256sum </dev/null | cut -c 1-64)
+		tpc-coord run --log decisions -
+		hbmon replay -
+		hbmon simulate -
+	END
+}
+
+@test "ckcheck: update and scrub fail if their state file cannot be read, and keep it" {
+	compile_preload during_read
+	mkdir data
+	echo text >data/file
+	ckcheck sum data/file >SUMS
+	for verb in update scrub; do
+		ckcheck "$verb" --state "$verb.kept" SUMS
+		before=$(stat -c %i "$verb.kept")
+		run_tool during_read .kept false ckcheck "$verb" --state "$verb.kept" SUMS
+		assert_status 74
+		assert_stderr_has "$verb.kept: input/output error"
+		[ "$(stat -c %i "$verb.kept")" = "$before" ]
+	done
+}
+
+@test "hbmon: run does not overwrite a spool file that it cannot read" {
+	compile_preload during_read
+	job=(hbmon run -n nightly --to "$server" --every 1h --spool . --)
+	run -1 "${job[@]}" false
+	cp nightly before
+	run_tool during_read /nightly false "${job[@]}" true
+	assert_stderr_has 'input/output error'
+	cmp before nightly
+}
+
+@test "hbmon: report fails if the state directory cannot be listed" {
+	strace -o trace true 2>/dev/null || skip 'tracing is not permitted'
+	mkdir state
+	touch state/events
+	ASAN_OPTIONS=detect_leaks=0 run_tool strace -o trace -e inject=getdents64:error=EIO \
+		hbmon report --state state
+	assert_status 74
+}
+
+@test "tpc-coord: orphans does not report OK if it cannot list the staged files" {
+	strace -o trace true 2>/dev/null || skip 'tracing is not permitted'
+	mkdir site
+	echo text >page
+	printf 'site file:%s/site\n\tput page %s/page\n' "$PWD" "$PWD" >plan
+	tpc-coord run --log decisions plan
+	tpc-coord orphans --log decisions "file:$PWD/site"
+	mapfile -t lists < <(find "$PWD/site" -type d -printf '-P%p\n')
+	ASAN_OPTIONS=detect_leaks=0 run_tool strace -f -o trace "${lists[@]}" \
+		-e inject=getdents64:error=EIO tpc-coord orphans --log decisions "file:$PWD/site"
+	assert_status 3
+}

@@ -1,0 +1,87 @@
+#!/usr/bin/env bats
+# One store is like another: every backend gives the answers of tests/stores/cases, all of them.
+# They are asked at the same time, since most of the time is that of leases.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+
+setup_file()
+{
+	local kind protocol
+	cd "$BATS_FILE_TMPDIR" || return 1
+	ask local "local:$PWD/store.db"
+	for protocol in paxos raft zab; do
+		start_store paxosd --protocol "$protocol" || return 1
+		ask "$protocol" "$store_url"
+	done
+	start_store paxosd || return 1
+	ask name "${store_url/127.0.0.1/localhost}"
+	for kind in $(stores | grep etcd); do
+		start_store "$kind" || return 1
+		ask "$kind" "$store_url"
+	done
+}
+
+# ask NAME URL: its answers are in NAME.tap when there is NAME.status.
+ask()
+{
+	store_pid=${store_pid:-}
+	echo "$store_pid" >"$1.pid"
+	{
+		status=0
+		"$HOLDFAST_BUILD/tests/stores/stores" "$2" "$HOLDFAST_SOURCE/tests/stores/cases" \
+			>"$1.tap" 2>&1 || status=$?
+		echo "$status" >"$1.status"
+	} 3>&- 4>&- &
+}
+
+teardown_file()
+{
+	local file pid
+
+	for file in "$BATS_FILE_TMPDIR"/*.pid; do
+		pid=$(cat "$file")
+		[ -z "$pid" ] || stop_store "$pid"
+	done
+}
+
+# Every case has a line in the answers, and none is a failure.
+answers_all()
+{
+	cd "$BATS_FILE_TMPDIR" || return 1
+	wait_until 240 test -s "$1.status"
+	grep -v '^ok' "$1.tap" || [ $? = 1 ]
+	[ "$(cat "$1.status")" = 0 ]
+	[ "$(grep -c '^ok' "$1.tap")" = "$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")" ]
+}
+
+@test "stores: there are at least 120 cases" {
+	[ "$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")" -ge 120 ]
+}
+
+@test "stores: a file of this host answers as the cases say" {
+	answers_all local
+}
+
+@test "stores: paxosd with Multi-Paxos answers as the cases say" {
+	answers_all paxos
+}
+
+@test "stores: paxosd with Raft answers as the cases say" {
+	answers_all raft
+}
+
+@test "stores: paxosd with Zab answers as the cases say" {
+	answers_all zab
+}
+
+@test "stores: a server that has a name answers as the cases say" {
+	answers_all name
+}
+
+@test "stores: a real etcd answers as the cases say" {
+	stores | grep -q etcd || skip 'etcd is not installed, or this is no build of the release'
+	answers_all etcd
+}

@@ -1,0 +1,90 @@
+# What tools say to a terminal: names, keys and values cannot drive it. In a pipe they are exact.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# on_terminal COMMAND...: what it shows there, standard error included. script(1) starts $SHELL,
+# and only bash reads every word that printf %q writes.
+on_terminal()
+{
+	SHELL=$(command -v bash) script -qec "$(printf '%q ' "$@")" /dev/null </dev/null |
+		sed $'s/.*\r\033\\[K//' | tr -d '\r' # less what was drawn over
+}
+
+@test "terminal: control characters of names, keys and values are written out, and exact in pipes" {
+	export HOLDFAST_STORE="local:$PWD/store"
+	name=$'bad\033[2Jname'
+	shown='bad\x1b[2Jname'
+	echo 1 >"$name"
+	sha256sum "$name" >SUMS
+	[ "$(on_terminal ckcheck check SUMS)" = "OK	$shown" ]
+	[ "$(ckcheck check SUMS)" = "OK	$name" ]
+	[[ "$(on_terminal ckcheck sum "$name" "$name.gone")" == *"ckcheck: $shown.gone: no such"* ]]
+	paxosctl put "$name" $'v\033c\n'
+	[ "$(on_terminal paxosctl get "$name")" = 'v\x1bc' ]
+	[ "$(on_terminal paxosctl get -p bad)" = "$shown	v\\x1bc\\n" ]
+	[ "$(paxosctl get "$name")" = $'v\033c' ]
+	once "$name" -- true
+	[[ "$(on_terminal once list)" == "$shown	"* ]]
+	echo "$name" >keys
+	[ "$(on_terminal sh -c 'hashring map -N a <keys')" = "$shown	a" ]
+}
+
+@test "terminal: who waits for a lock or an election hears after a second for whom" {
+	export HOLDFAST_STORE="local:$PWD/store"
+	dlock job -- sh -c 'echo >held; exec tail -f /dev/null' &
+	holders=$!
+	paxosctl elect mailer db1 -- sh -c 'echo >leads; exec tail -f /dev/null' &
+	holders="$holders $!"
+	wait_until 60 test -e held -a -e leads
+	on_terminal dlock -w 1.5 job -- true >lock &
+	on_terminal paxosctl elect -w 1.5 mailer db2 -- true >election &
+	run -75 dlock -w 1.5 job -- true
+	[ -z "$output" ]
+	wait_until 60 grep -q "job: waits for process .* on $(uname -n), .* ago: sh -c" lock
+	wait_until 60 grep -q 'mailer: waits while db1 leads' election
+	# shellcheck disable=SC2086 # two
+	kill $holders
+	wait
+}
+
+# start_daemon COMMAND...: its output goes to the file "daemon", and it ends with the test.
+start_daemon()
+{
+	mkfifo ready
+	"$@" --ready-fd 9 9>ready >daemon 2>log 3>&- 4>&- &
+	read -r _ <ready
+}
+
+teardown()
+{
+	end_jobs
+}
+
+@test "terminal: the output of a job is escaped by hbmon run, and in every event" {
+	monitor=127.0.0.1:$(free_port)
+	# shellcheck disable=SC2016 # expanded by the hook
+	start_daemon hbmon watch -l "$monitor" --hook 'echo "$HBMON_OUTPUT" >>hook'
+	set -- hbmon run -n job --to "$monitor" --every 1h --spool . -- printf 'a\033[2Jb'
+	[ "$("$@")" = $'a\033[2Jb' ]
+	wait_until 60 test -s hook -a -s daemon
+	run -1 grep $'\033' daemon hook
+	grep -qF 'a\x1b[2Jb' hook
+	[ "$(on_terminal "$@")" = 'a\x1b[2Jb' ]
+}
+
+@test "terminal: remote and stored output is escaped, and so is the command of a lock's holder" {
+	export HOLDFAST_STORE="local:$PWD/store" XDG_RUNTIME_DIR=$PWD
+	printf '#!/bin/sh\nprintf "a\\033[2Jb" >&2\n' >noisy
+	chmod +x noisy
+	start_daemon rpc serve --listen unix:socket -m noisy=./noisy
+	[ "$(rpc call unix:socket noisy 2>&1 </dev/null)" = $'a\033[2Jb' ]
+	[ "$(on_terminal rpc call unix:socket noisy)" = 'a\x1b[2Jb' ]
+	once key -- ./noisy 2>/dev/null
+	[ "$(on_terminal once -q key -- ./noisy)" = 'a\x1b[2Jb' ]
+	for verb in who list; do
+		shown=$(on_terminal dlock lock -- sh -c "dlock $verb lock" $'a\033[2Jb')
+		[[ $shown == *'[2Jb'* && $shown != *$'\033[2J'* ]]
+	done
+}

@@ -1,0 +1,438 @@
+#!/usr/bin/env bats
+# dcount as its user meets it, on a file of this host and on every server of the API that is there.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/both_stores
+load ../../lib/cluster
+load ../../lib/members
+
+teardown()
+{
+	stop_cluster
+	[ ! -e pids ] || stop_members
+}
+
+setup()
+{
+	setup_folder
+	c=counter$BATS_TEST_NUMBER
+}
+
+# says STATUS OUTPUT ARG...
+says()
+{
+	run --separate-stderr dcount "${@:3}"
+	assert_status "$1"
+	assert_output_is "$2"
+}
+
+changes()
+{
+	says 0 0 get "$c"
+	says 0 1 incr "$c"
+	says 0 6 incr "$c" 5
+	says 0 4 decr "$c" 2
+	says 0 4 get --stale "$c"
+	says 0 9 cas "$c" 4 9
+	says 1 '' cas "$c" 4 10
+	says 0 10 limit "$c" 10
+	says 1 '' limit "$c" 10
+	says 0 7 limit "$c" 10 -- -3
+	says 0 7 reset "$c"
+	says 0 -5 set "$c" -5
+	says 0 "$c"$'\t-5' list "$c"
+	says 0 "{\"name\":\"$c\",\"value\":-5}" get --json "$c"
+	says 0 9223372036854775807 set "$c" 9223372036854775807
+	run -65 dcount incr "$c"
+	says 0 9223372036854775807 get "$c"
+}
+
+@test "dcount: every change does what its rule says, or nothing" {
+	on_each_store changes
+}
+
+same_call()
+{
+	says 0 1 incr --id backup-monday "$c"
+	says 0 2 incr "$c"
+	says 0 1 incr --id backup-monday "$c"
+	says 0 2 limit --id second "$c" 2 0
+	says 0 3 incr "$c"
+	says 0 2 limit --id second "$c" 2 0
+	says 0 3 get "$c"
+	says 0 5 incr --id b/c "$c/a" 5
+	says 0 7 incr --id c "$c/a/b" 7 # another name of another counter
+}
+
+@test "dcount: a change with a name is done once and answered alike" {
+	on_each_store same_call
+}
+
+numbers_of_orders()
+{
+	says 0 1 next --id a17 "$c"
+	says 0 2 next --keep 0 --id a18 "$c"
+	says 0 1 next --id a17 "$c"
+	says 0 3 next "$c"
+	says 64 '' next --id a17 --file block "$c"
+	says 0 '' del "$c"
+	says 1 '' del "$c"
+	says 0 1 next --id a18 "$c" # of a new counter
+}
+
+@test "dcount: who asks for a number again gets it again, until the counter is deleted" {
+	on_each_store numbers_of_orders
+}
+
+times()
+{
+	says 0 1 incr --ttl 1s "$c"
+	dcount incr --shards 8 --ttl 1s "$c-shards"
+	dcount incr --shards 8 "$c-shards"
+	dcount set --ttl 1h "$c-set" 5
+	dcount set --ttl 1s "$c-set" 6
+	says 0 1 limit --per 3s "$c-rate" 2
+	says 0 2 limit --per 1h "$c-rate" 2
+	says 1 '' limit --per 1h "$c-rate" 2
+	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the first one is over
+	dcount watch --wait 60s --until 'eq 0' "$c-shards"
+	dcount watch --wait 60s --until 'eq 0' "$c-set"
+	dcount watch --wait 60s --until 'eq 0' "$c"
+	says 0 2 limit --per 1h "$c-rate" 2
+	says 0 "$c-rate"$'\t2' list "$c"
+}
+
+@test "dcount: a counter ends with its time, and of a rate each change does" {
+	on_each_store times
+}
+
+leases()
+{
+	curl -sS "$HOLDFAST_STORE/v3/lease/leases" -d '{}' | jq '.leases | length'
+}
+
+@test "dcount, dlock, once, paxosctl: what is refused or forgotten leaves no lease behind" {
+	start_store paxosd # where no lease of another test ends
+	echo "$store_pid" >>pids
+	export HOLDFAST_STORE=$store_url
+	says 1 '' limit --id x "$c" 0
+	dcount set --ttl 1h "$c" 5
+	dcount incr --ttl 1h "$c"
+	dcount set --ttl 1h "$c" 6
+	dcount del "$c"
+	paxosctl put "$c" 1
+	run -1 paxosctl put --ttl 1h --if-absent "$c" 2
+	run -75 dlock "$c" dlock --wait 0 "$c" true
+	run -1 once "$c" -- false
+	once "$c" -- true
+	run -122 once "$c" -- false
+	once forget "$c"
+	[ "$(leases)" = 0 ]
+}
+
+crowd()
+{
+	local i
+
+	for i in 1 2 3 4 5 6 7 8; do
+		for _ in 1 2 3 4 5; do
+			dcount incr "$c"
+		done >>"seen$i" &
+	done
+	wait
+	says 0 40 get "$c"
+	[ "$(sort -n seen? | uniq | wc -l)" = 40 ]
+	rm seen?
+}
+
+@test "dcount: of many who count at once each gets a number of its own" {
+	on_each_store crowd
+}
+
+shards()
+{
+	local i
+
+	says 0 1 incr "$c"
+	for i in 1 2 3 4 5 6; do
+		for _ in 1 2 3; do
+			dcount incr --shards 4 "$c"
+		done >>"seen$i" &
+	done
+	wait
+	says 0 19 get "$c"
+	[ "$(sort -n seen? | uniq | wc -l)" = 18 ]
+	rm seen?
+	says 0 17 decr --shards 4 "$c" 2
+	says 0 "$c"$'\t17' list "$c"
+	says 1 '' limit "$c" 17
+	says 0 18 limit "$c" 18
+	says 0 19 incr --id x --shards 8 "$c"
+	says 1 '' cas "$c" 18 50
+	says 0 50 cas "$c" 19 50
+	says 0 51 incr --shards 8 "$c"
+	says 0 51 reset "$c"
+	says 0 0 get "$c"
+}
+
+@test "dcount: a counter of many shards counts like one" {
+	on_each_store shards
+}
+
+watched_shards()
+{
+	local i
+
+	dcount watch --until 'ge 12' "$c" >seen &
+	watcher=$!
+	for i in 1 2 3 4 5 6; do
+		dcount incr --shards 4 "$c" 2 >/dev/null
+	done
+	wait "$watcher"
+	[ "$(tail -n 1 seen)" = 12 ]
+	sort -n seen | uniq | cmp - seen
+}
+
+@test "dcount: a watch adds the shards up" {
+	on_each_store watched_shards
+}
+
+numbers()
+{
+	says 0 1 next "$c"
+	for _ in 1 2 3 4 5 6 7; do
+		dcount next --file "state$1" --block 3 "$c"
+	done >numbers
+	[ "$(paste -sd ' ' numbers)" = '2 3 4 5 6 7 8' ]
+	says 0 11 next "$c"
+	# What is left in the file needs no store.
+	HOLDFAST_STORE=http://127.0.0.1:1 says 0 9 next -f "state$1" "$c"
+	sed -i 's/1/2/' "state$1"
+	run -65 dcount next -f "state$1" "$c"
+	rm "state$1"
+}
+
+@test "dcount: numbers come out of a block without a gap, and nobody else gets them" {
+	on_each_store numbers ''
+}
+
+@test "dcount: a file with the numbers of one counter has none for another" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	says 0 1 next -f block invoice
+	run -65 --separate-stderr dcount next -f block order
+	[[ $stderr == *'another counter, invoice' ]]
+	says 0 2 next -f block invoice
+	# One of an earlier version, without a name.
+	printf '%020d %020d e9e484c5\n' 5 102 >old
+	says 0 5 next -f old invoice
+	run -65 dcount next -f old order
+}
+
+barrier()
+{
+	dcount watch --until 'ge 3' "$c" >seen &
+	watcher=$!
+	for _ in 1 2 3; do
+		dcount incr "$c" >/dev/null
+	done
+	wait "$watcher"
+	[ "$(tail -n 1 seen)" = 3 ]
+	run -124 dcount watch --until 'gt 3' --wait 50ms "$c"
+	assert_output_is 3
+	for condition in 'eq 3' 'ne 4' 'lt 4' 'le 3' 'gt 2'; do
+		says 0 3 watch -u "$condition" "$c"
+	done
+}
+
+watched_by_head()
+{
+	timeout 60 bash -c "set -o pipefail; dcount watch $c | head -n 1" >lines || [ $? = 141 ]
+	assert_file_is lines 0
+}
+
+@test "dcount: a watch ends when its reader does" {
+	on_each_store watched_by_head
+}
+
+@test "dcount: a watch ends when its condition holds" {
+	on_each_store barrier
+}
+
+# count_through_stalls N: adds to the files done and unknown.
+count_through_stalls()
+{
+	local status
+
+	for _ in $(seq "$1"); do
+		status=0
+		dcount incr -t 300ms "$c" 2>>said || status=$?
+		case $status in
+		0) echo >>'done' ;;
+		120) echo >>unknown ;;
+		69) ;;
+		*) echo "$status" >>wrong ;;
+		esac
+	done >/dev/null
+}
+
+@test "dcount: answers that are lost while the server stands still count once, or are unknown" {
+	[ -n "$STORE" ] || skip 'there is no server of the API: etcd is not installed'
+	export HOLDFAST_STORE=$STORE
+	touch 'done' unknown
+	dcount incr "$c" >/dev/null
+	for _ in 1 2 3 4; do
+		count_through_stalls 8 &
+	done
+	for stall in 1 2 3; do
+		kill -STOP "$STORE_PID"
+		# Time passes by a watch that sees nothing.
+		dcount watch -s "local:$PWD/clock.db" --wait 500ms x >/dev/null || true
+		kill -CONT "$STORE_PID"
+		dcount watch -s "local:$PWD/clock.db" --wait 200ms x >/dev/null || true
+	done
+	wait
+	[ ! -e wrong ] || fail "$(cat wrong said)"
+	sum=$(($(dcount get "$c") - 1))
+	sure=$(wc -l <'done')
+	open=$(wc -l <unknown)
+	echo "stall $stall: sum $sum, done $sure, unknown $open"
+	[ "$sum" -ge "$sure" ]
+	[ "$sum" -le $((sure + open)) ]
+}
+
+# Half of them have a name for their change, and try until it is made.
+count_in_a_crowd()
+{
+	local i
+
+	for i in $(seq "$2"); do
+		{
+			if ((i % 2)); then
+				until dcount incr -t 60s --id "$1-$i" "$c" 2>>said; do
+					:
+				done >>values
+				echo 0 >>ends
+			else
+				status=0
+				dcount incr -t 60s "$c" >>values 2>>said || status=$?
+				echo "$status" >>ends
+			fi
+		} 3>&- 4>&- &
+	done
+}
+
+@test "dcount: 64 processes count through the deaths of leaders, and the sum is exact" {
+	local crowd=64 sum sure unknown
+
+	[ "$HOLDFAST_MODE" = release ] || crowd=8 # they are slow to start
+	start_cluster --protocol raft
+	wait_until 120 dcount set -t 5s "$c" 0
+	for round in 1 2; do
+		count_in_a_crowd "$round" "$crowd"
+		wait_until 240 lines_are values $(((round - 1) * crowd + 4))
+		signal_member KILL "$(cluster_leader)"
+	done
+	wait_until 400 lines_are ends $((2 * crowd))
+	sum=$(dcount get -t 60s "$c")
+	sure=$(grep -cx 0 ends) unknown=$(grep -cx 120 ends || true)
+	echo "sum $sum, done $sure, unknown $unknown"
+	sort said | uniq -c
+	[ "$sum" -ge "$sure" ]
+	[ "$sum" -le $((sure + unknown)) ]
+	[ "$(sort -n values | uniq | wc -l)" = "$sure" ]
+	stop_cluster
+	assert_sound
+}
+
+# lines_are FILE N: there are that many, or more.
+lines_are()
+{
+	[ "$(wc -l <"$1")" -ge "$2" ]
+}
+
+@test "dcount: usage is checked before a store is asked" {
+	export HOLDFAST_STORE=http://127.0.0.1:1
+	for words in 'incr' 'incr a x' 'incr a 99999999999999999999' 'set a' 'cas a 1' 'limit a' \
+		'watch -u ge a' 'watch -u xx_3 a' 'list a b' 'next -b 0 a' 'limit --per 1ms a 1' \
+		'del'; do
+		# shellcheck disable=SC2086
+		run -64 --separate-stderr dcount $words
+		[ "$(wc -l <<<"$stderr")" = 1 ]
+	done
+	run -64 dcount incr ''
+	run -69 dcount incr a
+}
+
+@test "dcount: a key that is no counter is refused" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	paxosctl put "holdfast/count/$c" many
+	for words in "get $c" "incr $c" "list $c" "watch $c"; do
+		# shellcheck disable=SC2086
+		run -65 dcount $words
+	done
+}
+
+@test "dcount: the folder of the store of this user is made, and no other" {
+	run_tool dcount incr -s "local:$PWD/mispelt/store.db" "$c"
+	assert_status 69
+	assert_stderr_has "there is no folder $PWD/mispelt; make it first"
+	[ ! -e mispelt ]
+	if [ "$(id -u)" = 0 ]; then
+		unshare -m true 2>/dev/null || skip 'no mount namespace here'
+		set -- unshare -m sh -c 'mount -t tmpfs none /var/lib && "$@"' sh
+	else
+		set -- env XDG_STATE_HOME="$PWD/state"
+	fi
+	[ "$("$@" env -u HOLDFAST_STORE dcount incr "$c")" = 1 ]
+	[ "$("$@" dcount incr -s local: "$c")" -ge 1 ]
+}
+
+@test "dcount: a user who cannot have a store reads how to name one" {
+	local -a other=()
+
+	if [ "$(id -u)" = 0 ]; then
+		others_can_run dcount || skip 'nobody else can run it here'
+		other=(setpriv --reuid=65534 --clear-groups)
+	fi
+	run -77 --separate-stderr "${other[@]}" env XDG_STATE_HOME=/etc dcount incr -s local: "$c"
+	assert_stderr_has '--store local:PATH'
+}
+
+@test "dcount: who finds a store of this host lost reads the command that begins a new one" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	dlock "$c" true
+	rm store.db
+	run -69 --separate-stderr dlock "$c" true
+	eval "${stderr#*new one: }"
+	dlock "$c" true
+}
+
+@test "dcount: every option of the table is accepted" {
+	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	for verb in get incr limit next set watch; do
+		every_option_works dcount "$verb" a
+	done
+	every_option_works dcount list
+}
+
+@test "dcount: who watches a quiet counter does not mind a restart behind a compaction" {
+	local watcher
+
+	choose_net
+	launch one 1 --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 60 dcount set "$c" 1
+	dcount watch -u 'ge 5' "$c" >seen 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 test -s seen
+	paxosctl put other 1
+	paxosctl compact "$(paxosctl put other 2)"
+	stop_member one
+	launch one 1
+	wait_until 60 dcount set "$c" 7
+	wait "$watcher"
+	assert_file_is seen $'1\n7'
+}

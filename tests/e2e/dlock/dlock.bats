@@ -1,0 +1,355 @@
+#!/usr/bin/env bats
+# dlock as its user meets it, on a file of this host and on a server of the API if there is one. The
+# first tests are the complaints about other tools of its kind.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/both_stores
+load ../../lib/lock
+load ../../lib/faults
+
+statuses()
+{
+	local code
+
+	for code in 0 1 2 64 75 121 126 128 143 255; do
+		run "-$code" dlock "$k" -- sh -c "exit $code"
+	done
+	run -137 dlock "$k" -- sh -c 'kill -KILL $$'
+	run -143 dlock "$k" -- sh -c 'kill -TERM $$'
+	run -127 --separate-stderr dlock "$k" -- no-such-command
+	assert_stderr_is "dlock: $k: cannot run no-such-command: no such file or directory"
+	run -126 dlock "$k" -- /
+	places_are 0
+}
+
+@test "dlock: the exit status is that of the command, or 128 and its signal" {
+	on_each_store statuses
+}
+
+# Some services ignore the ends of their children, and what they start does too.
+@test "dlock, once: the exit status is heard where the caller wants to hear none" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	for tool in dlock once; do
+		run -7 timeout -s KILL 60 env --ignore-signal=CHLD "$tool" a -- sh -c 'exit 7'
+	done
+}
+
+# STEP=1 takes all 256.
+@test "dlock: every status that has a meaning of its own passes, and others" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	for code in $(seq 0 "${STEP:-17}" 255) 65 66 69 70 74 77 120 122 124 127; do
+		got=0
+		dlock "$k" -- sh -c "exit $code" 2>/dev/null || got=$?
+		[ "$got" = "$code" ] || fail "$got instead of $code" || return 1
+	done
+}
+
+@test "dlock: stdin, stdout and stderr are the command's, and so are its options" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -0 --separate-stderr dlock "$k" sh -c 'cat; echo err >&2' < <(printf 'a\nb')
+	assert_output_is $'a\nb'
+	assert_stderr_is err
+	run -0 dlock "$k" printf '%s|' 'two words' '$HOME' -n --help --version -- x
+	assert_output_is 'two words|$HOME|-n|--help|--version|--|x|'
+	echo text | dlock "$k" -- sh -c 'exec >&-; read -r x; cat >&2' 2>seen | cat >out
+	[ "$(wc -c <out)$(wc -c <seen)" = 00 ]
+}
+
+@test "dlock: a reader sees the end when the command closes its output, not when it ends" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	mkfifo go
+	dlock "$k" -- sh -c 'echo out; exec >&-; read -r x <go; echo >ended' |
+		{ cat >out && echo >closed; } &
+	wait_until 60 test -e closed
+	[ ! -e ended ]
+	echo >go
+	wait_until 60 test -e ended
+	assert_file_is out out
+}
+
+nested()
+{
+	dlock "$k" -- sh -c 'echo "$DLOCK_NAME $DLOCK_TOKEN"
+		dlock "$DLOCK_NAME-inner" -- sh -c "echo \"\$DLOCK_NAME \$DLOCK_TOKEN\""
+		echo "$DLOCK_NAME $DLOCK_TOKEN"' >out
+	sed -n 1p out >first
+	sed -n 3p out | cmp - first
+	read -r name token <first
+	read -r inner inner_token < <(sed -n 2p out)
+	[ "$name $inner" = "$k $k-inner" ]
+	[ "$inner_token" -gt "$token" ]
+}
+
+# Its guards close what they inherit, and must not keep the pipe whose end tells of the command's.
+@test "dlock: the end of a command is heard on a kernel that cannot close a range" {
+	local without='inject=close_range:error=ENOSYS'
+
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace -e "$without" true 2>/dev/null || skip 'nothing can be traced here'
+	export HOLDFAST_STORE=local:$PWD/store.db
+	strace -D -f -o trace -e "$without" dlock "$k" -- true 3>&- 4>&- &
+	wait_until 60 eval "! kill -0 $! 2>/dev/null"
+	wait "$!"
+	grep -q INJECTED trace
+}
+
+@test "dlock: of nested locks the command sees the innermost" {
+	on_each_store nested
+}
+
+signals()
+{
+	local number pid
+
+	for number in TERM INT HUP USR1; do
+		rm -f ready
+		env --default-signal=INT dlock "$k" -- sh -c "
+			trap 'echo $number; kill \$!; exit 9' $number
+			tail -f /dev/null & echo >ready; wait" >out 2>/dev/null &
+		pid=$!
+		wait_until 60 test -s ready
+		kill "-$number" "$pid"
+		status=0
+		wait "$pid" || status=$?
+		assert_status 9
+		assert_file_is out "$number"
+	done
+	places_are 0
+}
+
+@test "dlock: signals go to the command" {
+	on_each_store signals
+}
+
+stopped_before()
+{
+	local number pid
+
+	hold
+	for number in TERM INT HUP; do
+		env --default-signal=INT dlock "$k" -- touch ran 2>/dev/null &
+		pid=$!
+		wait_until 60 places_are 2
+		kill "-$number" "$pid"
+		status=0
+		wait "$pid" || status=$?
+		assert_status $((128 + $(kill -l "$number")))
+		places_are 1
+	done
+	let_go
+	[ ! -e ran ]
+}
+
+@test "dlock: a signal ends the wait for the lock, and the place in the queue" {
+	on_each_store stopped_before
+}
+
+killed_before()
+{
+	local pid
+
+	hold
+	dlock "$k" -- touch ran 2>said &
+	pid=$!
+	wait_until 60 places_are 2
+	kill -KILL "$(pgrep -P "$(pgrep -P "$pid")")"
+	let_go
+	status=0
+	wait "$pid" || status=$?
+	assert_status 137
+	[ ! -s said ]
+	[ ! -e ran ]
+}
+
+@test "dlock: who lost a process while it waited runs nothing, and does not say that it did" {
+	on_each_store killed_before
+}
+
+busy()
+{
+	hold
+	run -75 --separate-stderr dlock -n "$k" -- touch ran
+	run -75 dlock -w 0.1 "$k" -- touch ran # as flock has it
+	run -9 dlock -E 9 -n "$k" -- touch ran
+	run -75 --separate-stderr dlock -w 0 --status-fd 3 "$k" -- touch ran 3>status
+	[ "$(jq -r '.result, .token' status | paste -s -d ' ')" = 'busy 0' ]
+	places_are 1
+	[ ! -e ran ]
+	dlock -w 60s "$k" -- cp held before &
+	wait_until 60 places_are 2
+	let_go
+	wait "$!"
+	[ -s before ]
+	run -0 dlock -n "$k" -- true
+}
+
+@test "dlock: who does not wait, or not long enough, hears it, and nothing runs" {
+	on_each_store busy
+}
+
+@test "dlock: a text is run by the shell, and a lock without a command is refused" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	[ "$(dlock "$k" -n -c 'echo a; echo b')" = $'a\nb' ]
+	run -64 dlock -c 'touch ran' "$k" touch ran
+	run -64 dlock "$k"
+	[[ $output == *"dlock acquire"* ]]
+	run -64 dlock lst
+	[[ $output == *"did you mean the verb list"* ]]
+	[ ! -e ran ]
+}
+
+@test "dlock: -s is the store, and what names none was meant for --shared" {
+	run -64 dlock -s job -- touch ran
+	[[ $output == *--shared*local:PATH* ]]
+	run -64 dlock -t 5s job -- touch ran
+	[[ $output == *--ttl* ]]
+	dlock -s "local:$PWD/store.db" -T 5 job -- touch ran
+	[ -e ran ]
+	[ -e store.db ]
+}
+
+@test "dlock, once: --status-fd may be the output, and is not the command's" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	for tool in dlock once; do
+		$tool --status-fd 1 "$k-1" -- echo ours >out
+		[ "$(head -n 1 out)" = ours ]
+		[ "$(tail -n 1 out | jq -r .result)" = ran ]
+		$tool --status-fd 5 "$k-2" -- sh -c '! { true >&5; } 2>/dev/null' 5>status
+		[ "$(jq -r .result status)" = ran ]
+		run -64 $tool --status-fd 5 "$k-3" -- touch ran 5>&-
+		[[ $output == *"--status-fd 5: not an open descriptor"* ]]
+	done
+	[ ! -e ran ]
+}
+
+queue()
+{
+	local i pids=
+
+	hold
+	for i in 1 2 3 4 5; do
+		dlock "$k" -- sh -c "echo $i \$DLOCK_TOKEN >>order" &
+		pids="$pids $!"
+		wait_until 60 places_are $((i + 1))
+	done
+	let_go
+	for i in $pids; do
+		wait "$i"
+	done
+	[ "$(cut -d ' ' -f 1 order | paste -s -d '')" = 12345 ]
+	cut -d ' ' -f 2 order | cat held - | sort -n -c -u
+}
+
+@test "dlock: who comes first is first, and tokens rise" {
+	on_each_store queue
+}
+
+# revoke_last: ends the lease of the newest place.
+revoke_last()
+{
+	paxosctl lease revoke "$(paxosctl get --prefix "holdfast/lock/$k"$'\t' --long |
+		sort -t $'\t' -n -k 4 | tail -n 1 | cut -f 6)"
+}
+
+dead_waiter()
+{
+	local waiter
+
+	hold
+	dlock -T 1s "$k" -- sh -c 'echo "$DLOCK_TOKEN" >ran' &
+	waiter=$!
+	wait_until 60 places_are 2
+	kill -STOP "$waiter"
+	wait_until 60 places_are 1
+	kill -CONT "$waiter"
+	wait_until 60 places_are 2
+	revoke_last
+	wait_until 60 places_are 2
+	[ ! -e ran ]
+	let_go
+	wait "$waiter"
+	[ "$(cat ran)" -gt "$(cat held)" ]
+}
+
+@test "dlock: a waiter whose lease has ended does not enter, but queues again" {
+	on_each_store dead_waiter
+}
+
+revoked()
+{
+	status=0
+	dlock "$k" -- stubborn "$PWD/log" 60000 2>said &
+	wait_until 60 test -s log
+	revoke_last
+	wait "$!" || status=$?
+	assert_status 121
+	assert_file_is said "dlock: $k: the lock was lost, and the command ended"
+	! pgrep -f "stubborn $PWD/log" # others run such a thing at the same time
+}
+
+@test "dlock: when the lease is gone the command is killed, and all that it has started" {
+	on_each_store revoked
+}
+
+@test "dlock: without a store nothing runs, at once" {
+	run -69 --separate-stderr timeout 30 dlock --store http://127.0.0.1:1 "$k" -- touch ran
+	assert_stderr_has 'the command was not run'
+	run -69 timeout 30 dlock --store http://127.0.0.1:1 "$k" -- touch ran
+	run -64 dlock --store nowhere "$k" -- touch ran
+	[ ! -e ran ]
+}
+
+@test "dlock: whoever of its processes is killed or stopped, no two hold the lock at once" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
+	export HOLDFAST_STORE=local:$PWD/store.db
+	some_faults 12
+}
+
+left_behind()
+{
+	status=0
+	dlock --leftovers kill --grace 100ms "$k" -- sh -c 'stubborn log 60000 & wait_for=log
+		until [ -s log ]; do :; done; exit 3' 2>said || status=$?
+	assert_status 3
+	grep -q 'left 3 processes behind' said
+	places_are 0
+}
+
+@test "dlock: what a command leaves behind does not outlive the lock, if that is wanted" {
+	on_each_store left_behind
+}
+
+@test "dlock: a daemon that was started goes on; what stays in the session keeps the lock" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	mkfifo go
+	dlock "$k" -- sh -c 'setsid tail -f /dev/null & cat go & exit 3' 2>said &
+	wait_until 60 grep -q 'waits for processes that the command left: cat' said
+	run -75 dlock -n "$k" -- true
+	echo >go
+	wait "$!" || [ $? = 3 ]
+	daemon=$(sed -n 's/.* left running: tail (\([0-9]*\))$/\1/p' said)
+	dlock -n "$k" -- true
+	kill "$daemon"
+}
+
+@test "dlock: a verb behind options is no lock whose command is the next word" {
+	run -64 --separate-stderr dlock --store "local:$PWD/store.db" who touch ran
+	assert_stderr_is 'dlock: who: a verb stands before all options (see dlock --help)'
+	run -0 dlock run --store "local:$PWD/store.db" who touch ran
+	[ -e ran ]
+}
+
+@test "dlock: every option of the table is accepted" {
+	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	every_option_works dlock run "$k" true
+	every_option_works dlock who "$k"
+	every_option_works dlock list
+	every_option_works dlock check "$k" 1
+	every_option_works dlock break "$k"
+	every_option_works dlock acquire "$k"
+	every_option_works dlock renew "$k" 1
+	every_option_works dlock release "$k" 1
+}

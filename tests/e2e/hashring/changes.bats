@@ -1,0 +1,103 @@
+# hashring node and plan: what is refused leaves no trace, and what is said is true.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup() {
+	setup_folder
+	printf 'hashring 1\nnode a\nnode b weight=3\nnode c\n' | tee ring >old
+	cat old - <<<'node d' >new
+}
+
+@test "hashring node: an operand that the file would read otherwise is refused" {
+	run -64 hashring node --ring ring weight b ''
+	run -64 hashring node --ring ring weight b '2 state=down'
+	run -64 hashring node --ring ring zone a 'rack #1'
+	run -64 hashring node --ring ring add '' weight=2
+	run -64 hashring node --ring ring add d=2
+	run -64 hashring node --ring ring add d,e
+	run -64 hashring node --ring ring add d '#weight=2'
+	run -64 hashring node --ring ring add d zone=
+	cmp ring old
+}
+
+@test "hashring node: if the plan cannot be written, the file stays as it is" {
+	run -74 bash -c 'hashring node --ring ring add d >/dev/full'
+	cmp ring old
+}
+
+@test "hashring node: a byte order mark or a first empty line of Windows makes no bare list" {
+	for start in $'\xef\xbb\xbf' $'\r\n'; do
+		cat <(printf %s "$start") old >ring
+		hashring node --ring ring add d
+		cat <(printf %s "$start") new | cmp - ring
+	done
+}
+
+@test "hashring node: slots and tokens are not shared out anew" {
+	printf 'hashring 1\nlayout redis\nnode a # first\nnode b\n' >ring
+	run -65 hashring node --ring ring rm b
+	hashring node --ring ring add c --max-move 0
+	[ "$(tail -n 3 ring)" = $'node a slots=0-8191 # first\nnode b slots=8192-16383\nnode c' ]
+	printf 'hashring 1\nlayout cassandra\nnode a\nnode b\n' >ring
+	run -65 hashring node --ring ring add c
+	run_tool hashring node --ring ring add c tokens=4611686018427387904
+	assert_output_is $'a\tc\t25.000'
+}
+
+@test "hashring plan and node: --max-move takes decimals" {
+	cat <(echo hashring 1) <(seq -f 'node n%g' 300) | tee ring >old
+	sed '$d' old >new
+	run -0 hashring plan --max-move 0.5 old new
+	run -1 hashring node --ring ring rm n300 --max-move 0.125%
+	assert_output_has 'that is more than --max-move 0.125'
+}
+
+@test "hashring plan --moves: no key is printed when --max-move refuses, and all when not" {
+	seq -f $'%g\t7' 5000 >keys
+	run_tool hashring plan --moves --max-move 1 old new <keys
+	assert_status 1
+	assert_output_is ''
+	hashring plan --moves old new <keys >wanted
+	hashring plan --moves --max-move 50 old new <keys | cmp - wanted
+	[ -s wanted ]
+}
+
+@test "hashring plan: a node with another token, zone, name, id or slot does not stay as it is" {
+	while read -r layout a b other_a other_b; do
+		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$a" "$b" >old
+		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$other_a" \
+			"$other_b" >new
+		run -1 hashring plan --max-move 1 old new </dev/null
+		assert_output_has '; 0.00 % move between nodes that stay as they are'
+	done <<-END
+		cassandra tokens=0 tokens=5 tokens=0 tokens=4611686018427387904
+		tree zone=x zone=y zone=x zone=z
+		ring name=x name=y name=x name=z
+		haproxy id=1 id=2 id=1 id=3
+		redis slots=0-8191 slots=8192-16383 slots=8192-16383 slots=0-8191
+	END
+}
+
+@test "hashring plan: what it says of modulo is what that layout moves" {
+	for change in a:1,b:1/a:1,b:1,c:1,d:1 a:3,b:5,c:4/c:2,a:7,b:9 a:5,b:2,c:7/b:4,c:3 \
+		a:1,b:8,c:1/b:9,a:1 a:2,b:3/a:2,b:3; do
+		tr ',:' '\n ' <<<"${change%/*}" >old
+		tr ',:' '\n ' <<<"${change#*/}" >new
+		said=$(hashring plan old new 2>&1 | awk '/modulo would/ { print $5 }')
+		hashring plan -l modulo old new 2>&1 | awk -v said="${said:?}" '
+			/ideal/ { is_near = ($2 - said) ^ 2 < 0.1 } END { exit !is_near }'
+	done
+}
+
+@test "hashring plan: keys without --keys get a warning, and are left to the next reader" {
+	seq 3 >keys
+	{ hashring plan old new >/dev/null 2>err && cmp - <(seq 3); } <keys
+	grep -q 'standard input is not read: give --keys' err
+	mkfifo idle
+	run -0 hashring plan old new <>idle
+	assert_output_has 'standard input is not read'
+	run -0 hashring plan old - < <(cat new)
+	[[ $output != *warning* ]]
+}

@@ -1,0 +1,161 @@
+# hashring import and export: what a peer would do otherwise is refused or said.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# ring_of LAYOUT NODE...: writes the file `ring`.
+ring_of() {
+	printf 'hashring 1\nlayout %s\n' "$1" >ring
+	printf 'node %s\n' "${@:2}" >>ring
+}
+
+@test "hashring import: it says which section it took, if it skipped others" {
+	echo 'upstream a { server x; } upstream b { hash k; server y; }' >conf
+	run_tool hashring import --from nginx conf
+	assert_status 0
+	assert_stderr_has 'conf: took section b, and skipped 1 other '
+	run_tool hashring import --from nginx --section b conf
+	[[ $stderr != *skipped* ]]
+	run_tool hashring import --from nginx <<<'upstream b { hash k; server y; }'
+	[[ $stderr != *skipped* ]]
+}
+
+@test "hashring import: the list of libketama becomes a ring file with its layout" {
+	printf '# Server Mem\n10.0.1.1:11211\t600\n10.0.1.2:11211 300\n' >servers
+	ring_of ketama '10.0.1.1:11211 weight=600' '10.0.1.2:11211 weight=300'
+	hashring import --from ketama servers | cmp - ring
+	run -65 hashring import --from ketama <<<$'a 1\nb many'
+	assert_output_has 'line 2: weight many'
+}
+
+@test "hashring export: a backup server of haproxy stays one" {
+	printf 'backend b\nbalance uri\nhash-type consistent\nserver a a:1\n' >conf
+	echo 'server b b:1 backup' >>conf
+	hashring import --from haproxy conf >ring
+	hashring export ring | grep -qx '	server s2 b:1 id 2 backup'
+	[ "$(seq 99 | hashring map -n --ring ring | sort -u)" = a:1 ]
+	ring_of nginx a 'b state=backup'
+	run -65 hashring export ring
+}
+
+@test "hashring export: what the peer would not read is refused, and nothing is printed" {
+	while read -r layout node; do
+		ring_of "$layout" a:1 "$node"
+		run_tool hashring export ring
+		assert_status 64
+		assert_output_is ''
+		assert_stderr_has "ring: node ${node%% *}: the peer "
+	done <<-END
+		nginx b:1 weight=0
+		nginx-consistent b:1 weight=0
+		nginx b;c
+		twemproxy b:1 weight=0
+		twemproxy b
+		ketama b:1 weight=0
+	END
+	ring_of nginx a:1
+	run -64 hashring export --name 'a b' ring
+	run -64 hashring export -l jump <(echo a)
+	[[ $output != *'-l'* ]]
+}
+
+@test "hashring export: --hash-key is written or refused" {
+	ring_of haproxy a:1
+	hashring export --hash-key 'url_param id' ring | grep -qx '	balance url_param id'
+	hashring export ring | grep -qx '	mode http'
+	run -64 hashring export --hash-key roundrobin ring
+	ring_of nginx a:1
+	hashring export --hash-key 'a b' ring | grep -qx '	hash "a b";'
+	ring_of twemproxy a:1
+	run -64 hashring export --hash-key a ring
+}
+
+@test "hashring export: a server of twemproxy that is down does not vanish in silence" {
+	ring_of twemproxy a:1 'b:1 state=down'
+	run_tool hashring export ring
+	assert_status 0
+	assert_output_has '#  - b:1:1'
+	assert_stderr_has 'node b:1 is written as a comment'
+}
+
+@test "hashring export: import reads the slots of redis and the tokens of Cassandra again" {
+	ring_of redis 'a:1 slots=0-99,200' 'b:2 slots=100-199,201-16383' c:3
+	hashring export ring | hashring import --from redis | cmp - ring
+	ring_of cassandra 'a zone=a-very-long-rack tokens=-9223372036854775808,5' \
+		'b zone=Up tokens=-1,0,9223372036854775807'
+	hashring export --name east ring | hashring import --from cassandra --section east |
+		cmp - ring
+	printf '%s\n' a:1 b:1 c:1 >list
+	for peer in redis cassandra; do
+		hashring export -l "$peer" list | hashring import --from "$peer" >ring
+		hashring dump --ring ring | cmp - <(hashring dump -l "$peer" --ring list)
+	done
+	ring_of cassandra a 'b state=down'
+	run -64 hashring export ring
+}
+
+@test "hashring export: each memcached client has its list" {
+	printf '%s\n' a:1 b:2 >list
+	for layout in libmemcached-unweighted libmemcached-spy hash_ring; do
+		[ "$(hashring export -l "$layout" list)" = $'a:1\t1\nb:2\t1' ]
+	done
+	ring_of dalli 'a:1 weight=3' b:2
+	[ "$(hashring export ring)" = a:1:3,b:2:1 ]
+}
+
+@test "hashring import: what the peer hashes is applied, reported or refused" {
+	backend() {
+		printf 'backend b\nbalance %s\nhash-type consistent\nserver a a:1\n' "$1" >conf
+	}
+	backend 'uri depth 2 # comment'
+	hashring import --from haproxy conf >ring
+	hashring export ring | grep -qx '	balance uri depth 2'
+	run -64 hashring export --hash-key uri ring
+	backend source
+	hashring import --from haproxy conf >ring
+	for verb in map 'stats --keys' 'grep a:1'; do
+		# shellcheck disable=SC2086 # words
+		run -65 hashring $verb --ring ring <<<$'10.0.0.1\nweb1'
+		assert_output_has 'input line 2: the key is not an IP address'
+	done
+	run -65 hashring plan --keys ring ring <<<web1
+	run -65 hashring explain --ring ring web1
+	backend 'url_param id'
+	run -0 hashring import --from haproxy conf
+	assert_output_has 'the peer hashes only "url_param id"'
+	for method in 'hdr(host) use_domain_only' 'hash src' 'uri len x'; do
+		backend "$method"
+		run -65 hashring import --from haproxy conf
+	done
+	# shellcheck disable=SC2016 # a variable of nginx
+	run -65 hashring import --from nginx <<<'upstream u { hash $binary_remote_addr; server a; }'
+}
+
+@test "hashring import: haproxy lines that change the key or override the hash are reported" {
+	# import FRONTEND_LINE BALANCE [BACKEND_LINE]
+	import() {
+		printf '%s\n' 'backend b' "balance $2" 'hash-type consistent' 'server a a:1' \
+			"${3-}" 'frontend f' "$1" | hashring import --from haproxy >ring
+	}
+	for bind in ':::80 v4v6' '[::]:80' ':81,:::80'; do
+		run -0 import "bind $bind" source
+		assert_output_has '::ffff:A.B.C.D'
+	done
+	run -0 import 'http-request set-path /v2%[path]' uri
+	assert_output_has 'the rewritten URI'
+	run -65 import '' uri 'use-server a if { path_beg /a }'
+	assert_output_has 'overrides the hash'
+	run -0 import 'bind :::80 v6only' source 'http-request set-path /'
+	[ -z "$output" ]
+	run -0 import 'bind :::80' uri 'http-request set-header a b'
+	[ -z "$output" ]
+}
+
+@test "hashring: a carbon_ch node that has lost all its points is not counted as a replica" {
+	nodes=127.0.0.1:2003:1,127.0.0.1:2103:1
+	run -64 hashring map -l carbon_ch -N "$nodes" -R 2 <<<key
+	assert_output_has 'only 1 node takes keys'
+	run -0 hashring map -l carbon_ch -N "$nodes" --cap 1.2 <<<key
+	run -0 hashring map -l carbon_ch -N "$nodes,127.0.0.2:2003:1" -R 2 <<<key
+}

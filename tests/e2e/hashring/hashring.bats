@@ -1,0 +1,496 @@
+# hashring as its user meets it: answers, errors, pipes, odd records.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+golden_ring() {
+	cat <<-'RING'
+		hashring 1
+		layout ketama
+		node 10.0.0.1:11211
+		node 10.0.0.2:11212 weight=2
+		node 10.0.0.3:11211 weight=1
+		node 10.0.0.4:11213 weight=3
+		node 10.0.0.5:11211
+	RING
+}
+
+@test "hashring: ketama gives the golden digest, from a ring file and a bare list" {
+	golden_ring >ring
+	sed -n 's/^node //p' ring | sed 's/weight=//' >bare
+	[ "$(seq 0 99999 | hashring map --ring ring | md5sum)" = \
+		"177553e8f93af2da32e64cc2803d04ed  -" ]
+	[ "$(seq 0 99999 | hashring map -l ketama --ring bare | md5sum)" = \
+		"177553e8f93af2da32e64cc2803d04ed  -" ]
+}
+
+@test "hashring: peers have the layout that their own configuration names" {
+	golden_ring | sed 's/ketama/nginx-consistent/' >ring
+	[ "$(seq 0 99999 | hashring map --ring ring | md5sum)" = \
+		"b9ae0acd1798c9649017280b2e8416f5  -" ]
+	run -0 hashring map -n -l redis -N a,b,c <<<"foo{bar}"
+	[ "$output" = a ]
+	run -64 hashring map -l redis -N a,b,c -R 2 </dev/null
+	[ "$output" = "hashring: -N: layout redis gives a key one master, not 2 nodes" ]
+}
+
+@test "hashring: jump over xxh64 gives the golden digest" {
+	[ "$(seq 0 99999 | hashring map -l jump -N "$(seq -s, 0 99)" | md5sum)" = \
+		"6ff722e6006b93a31bf7137f40d0e341  -" ]
+}
+
+@test "hashring: taking a node out moves only its keys" {
+	seq 1 20000 | hashring map -N a,b:3,c,d >with
+	seq 1 20000 | hashring map -N a,b:3,d >without
+	paste with without | awk '
+		$2 != $4 && $2 != "c" { wrong++ }
+		$2 == "c" { share++ }
+		END { exit wrong > 0 || share == 0 }'
+}
+
+@test "hashring: the order of the nodes does not matter to layout ring" {
+	[ "$(seq 1 5000 | hashring map -N a,b:3,c,d | md5sum)" = \
+		"$(seq 1 5000 | hashring map -N d,c,b:3,a | md5sum)" ]
+}
+
+@test "hashring: shares follow weights" {
+	seq 1 100000 | hashring map -n -N light,heavy:3 >nodes
+	awk '{ n[$1]++ } END { r = n["heavy"] / n["light"]; exit !(r > 2.2 && r < 4) }' nodes
+}
+
+@test "hashring: replicas are different nodes and the first is the owner" {
+	seq 1 1000 | hashring map -N a,b,c,d -R 3 >three
+	[ "$(cut -f 1,2 three | md5sum)" = "$(seq 1 1000 | hashring map -N a,b,c,d | md5sum)" ]
+	awk -F '\t' 'NF != 4 || $2 == $3 || $2 == $4 || $3 == $4 { exit 1 }' three
+}
+
+@test "hashring: a node that is down passes its keys to the next replica, and no other key moves" {
+	printf 'hashring 1\nnode a\nnode b\nnode c\nnode d\n' >up
+	sed 's/node b/node b state=down/' up >down
+	seq 1 5000 | hashring map -R 2 --ring up >before
+	seq 1 5000 | hashring map --ring down >after
+	paste before after | awk -F '\t' '{ want = $2 == "b" ? $3 : $2 } $5 != want { exit 1 }'
+}
+
+@test "hashring: name= keeps the keys when the address changes" {
+	printf 'hashring 1\nnode 10.0.0.1 name=one\nnode 10.0.0.2 name=two\n' >old
+	printf 'hashring 1\nnode 10.9.9.9 name=one\nnode 10.0.0.2 name=two\n' >new
+	[ "$(seq 1 999 | hashring map --ring old | sed 's/10.0.0.1$/10.9.9.9/' | md5sum)" = \
+		"$(seq 1 999 | hashring map --ring new | md5sum)" ]
+}
+
+@test "hashring: tag keeps keys with the same tag together" {
+	printf 'hashring 1\ntag {}\nnode a\nnode b\nnode c\n' >ring
+	[ "$(seq -f '{user7}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" = 1 ]
+	[ "$(seq -f '{}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" = 3 ]
+}
+
+@test "hashring: -k takes the key from a field and prints the whole record" {
+	run -0 hashring map -k 2 -t : -N a,b,c <<<"x:k1:y"
+	[ "$output" = "x:k1:y"$'\t'"$(echo k1 | hashring map -n -N a,b,c)" ]
+	printf '1\tk1\n' | hashring map -k 2 -N a,b,c >tab
+	[ "$(cut -f 3 tab)" = "$(echo k1 | hashring map -n -N a,b,c)" ]
+}
+
+@test "hashring: a record without the field is 65, and those before it are answered" {
+	run -65 --separate-stderr hashring map -k 2 -t , -N a <<<$'k,1\nshort\nk,2'
+	[ "$output" = $'k,1\ta' ]
+	[ "$stderr" = "hashring: input line 2: has no field 2" ]
+}
+
+@test "hashring: -0 carries newlines and empty keys" {
+	printf 'a\nb\0\0c' | hashring map -0 -N only >out
+	printf 'a\nb\0\0c' | hashring map -z -N only | cmp - out
+	printf 'a\nb\tonly\0\tonly\0c\tonly\0' | cmp - out
+}
+
+@test "hashring: empty input gives empty output, a last line without newline counts" {
+	run -0 hashring map -N a </dev/null
+	[ "$output" = "" ]
+	printf 'x' | hashring map -N a >out
+	printf 'x\ta\n' | cmp - out
+}
+
+@test "hashring: records longer than a block pass whole" {
+	head -c 3000000 /dev/zero | tr '\0' 'x' >long
+	echo >>long
+	echo short >>long
+	hashring map -N a <long >out
+	{ head -n 1 long | tr -d '\n'; printf '\ta\nshort\ta\n'; } | cmp - out
+	hashring map -n -R 2 -N a,b <long | grep -c '^[ab]	[ab]$' | grep -qx 2
+}
+
+@test "hashring: a record above the cap is 65 with its number" {
+	{ echo ok; head -c 17000000 /dev/zero | tr '\0' x; } >long
+	run -65 --separate-stderr hashring map -N a <long
+	[ "$output" = $'ok\ta' ]
+	[ "$stderr" = "hashring: input line 2: longer than 16777216 bytes" ]
+}
+
+@test "hashring: into head it ends quietly" {
+	yes key | hashring map -N a,b 2>err | head -n 1 >out
+	[ "$(wc -l <out)" = 1 ]
+	[ ! -s err ]
+}
+
+@test "hashring: as a coprocess it answers each key as it comes" {
+	coproc hashring map -N a,b,c
+	for key in one two three; do
+		echo "$key" >&"${COPROC[1]}"
+		read -r -t 10 answer <&"${COPROC[0]}"
+		[ "${answer%%$'\t'*}" = "$key" ]
+	done
+}
+
+@test "hashring: a full disk is 74" {
+	run -74 bash -c 'echo x | hashring map -N a >/dev/full'
+	[ "$output" = "hashring: cannot write output: no space left on device" ]
+}
+
+@test "hashring: usage errors are 64 with one line on stderr" {
+	for args in "--nope -N a" "-N" "--replicas 0 -N a" "--replicas x -N a" "-l moon -N a" \
+		"-t ab -N a" "" "-N a -r b" "-N 10.0.0.1:11211" "-N localhost:11211" "-N a,a" \
+		"-N a,," "-N a operand" "--node-only=1 -N a"; do
+		# shellcheck disable=SC2086
+		run -64 --separate-stderr hashring map $args </dev/null
+		[ "$output" = "" ]
+		[ "$(wc -l <<<"$stderr")" = 1 ]
+		[[ "$stderr" == hashring:* ]]
+	done
+	run -64 hashring
+	run -64 hashring mpa
+	run -64 hashring --nope
+}
+
+@test "hashring: a typo is met with the option that was meant" {
+	run -64 hashring map --replcas 2
+	[[ "$output" == *"did you mean --replicas"* ]]
+	run -64 hashring map ring key
+	[[ "$output" == *"keys come from standard input, the ring from --ring or -N"* ]]
+}
+
+@test "hashring: a bad ring is 65 with its line, a missing one 66, a folder 74" {
+	printf 'hashring 1\nnode a\nnode b weight=x\n' >bad
+	run -65 hashring map --ring bad </dev/null
+	[ "$output" = "hashring: bad: line 3: weight x: not a whole number from 0 to 1000000" ]
+	run -66 hashring map --ring gone </dev/null
+	[ "$output" = "hashring: gone: no such file or directory" ]
+	mkdir folder
+	run -74 hashring map --ring folder </dev/null
+	printf 'hashring 2\nnode a\n' >future
+	run -65 hashring map --ring future </dev/null
+	printf 'hashring 1\ncolour red\nnode a\n' >unknown
+	run -65 hashring map --ring unknown </dev/null
+	[ "$output" = "hashring: unknown: line 2: unknown setting colour" ]
+	: >empty
+	run -65 hashring map --ring empty </dev/null
+}
+
+@test "hashring: more replicas than nodes is refused" {
+	run -64 hashring map -N a,b -R 3 </dev/null
+	[ "$output" = "hashring: -N: 3 replicas wanted, but only 2 nodes take keys" ]
+}
+
+@test "hashring: a node too light for a point is told" {
+	printf 'a 1\nb 100000\n' >servers
+	run -0 --separate-stderr hashring map -l ketama --ring servers <<<x
+	[ "$output" = $'x\tb' ]
+	[[ "$stderr" == *"node a is too light to get a point in layout ketama" ]]
+}
+
+@test "hashring: standard input is for the keys" {
+	run -64 hashring map --ring - </dev/null
+}
+
+@test "hashring: what would be ignored is refused" {
+	printf 'hashring 1\nnode a\n' >ring
+	run -65 hashring map -l ketama --ring ring </dev/null
+	printf 'hashring 1\nvnodes 10\nvnodes 20\nnode a\n' >ring
+	run -65 hashring map --ring ring </dev/null
+	printf 'hashring 1\nnode a weight=1 weight=2\n' >ring
+	run -65 hashring map --ring ring </dev/null
+	[ "$output" = "hashring: ring: line 2: given twice: weight" ]
+}
+
+@test "hashring: every option in the table is accepted and in --help" {
+	every_option_works hashring map
+}
+
+@test "hashring: non-blocking pipes on both sides lose nothing" {
+	seq 1 200000 | {
+		"$HOLDFAST_BUILD/tests/lib/non_blocking"
+		hashring map -N a
+	} | sort -n | cut -f 1 | cmp - <(seq 1 200000)
+}
+
+@test "hashring plan: the shares of pairs are exact, and keys agree with map" {
+	printf 'a\nb\nc\n' >old
+	printf 'a\nb\nc\nd\n' >new
+	run -0 --separate-stderr hashring plan old new
+	[ "$output" = $'a\td\t5.833\nb\td\t10.151\nc\td\t9.507' ]
+	[ "$stderr" = "hashring: 25.49 % of the keys move, 25.00 % would be ideal;\
+ 0.00 % move between nodes that stay as they are
+hashring: modulo would move 75.00 %" ]
+	seq 1 5000 | hashring map --ring old >before
+	seq 1 5000 | hashring map -n --ring new | paste before - | awk -F '\t' '$2 != $3' >wanted
+	seq 1 5000 | hashring plan --moves old new 2>/dev/null | cmp - wanted
+	[ -s wanted ]
+	printf '7\t30\n' | hashring plan --moves --json old new 2>/dev/null >json
+	[ "$(cat json)" = '{"key":"7","from":"c","to":"d","bytes":30}' ]
+}
+
+@test "hashring plan: bytes and time are summed up, and --max-move is 1" {
+	printf 'a\n' >old
+	printf 'b\n' >new
+	printf 'k1\t1048576\nk2\t1048576\nk3\n' >keys
+	run -0 --separate-stderr hashring plan --keys --rate 1M old new <keys
+	[ "$output" = $'a\tb\t100.000\t3\t2097152' ]
+	[ "${stderr##*$'\n'}" = "hashring: 2.0 MiB move, which takes 0:02" ]
+	run -1 --separate-stderr hashring plan --json --max-move 99 old new
+	[ "$output" = '{"from":"a","to":"b","percent":100.000}' ]
+	[ "${stderr##*$'\n'}" = "hashring: that is more than --max-move 99" ]
+	run -0 hashring plan --max-move 0 old old
+}
+
+@test "hashring plan: modulo moves keys between nodes that stay, and says that it estimates" {
+	printf 'a\nb\nc\n' >old
+	printf 'a\nb\nc\nd\n' >new
+	run -0 hashring plan -l modulo old new
+	[[ "$output" == *" % of the keys move (by random keys), 25.00 % would be ideal; "* ]]
+	# Three of four keys move, one of them for the new node: within half a per cent.
+	awk '/ideal/ { exit !($2 > 74.5 && $2 < 75.5 && $16 > 49.5 && $16 < 50.5) }' <<<"$output"
+}
+
+@test "hashring plan: bad input is told by its line" {
+	printf 'a\n' >old
+	run -65 hashring plan --keys old old <<<$'k\t1\nk\tmany'
+	[ "$output" = "hashring: input line 2: what follows the tab is no number of bytes" ]
+	run -66 hashring plan old gone
+	run -64 hashring plan old
+	run -64 hashring plan --keys old - </dev/null
+	every_option_works hashring plan old old
+}
+
+@test "hashring: carriage returns are told once, and left out with --crlf" {
+	printf 'k1\r\nk2\r\n' >keys
+	run -0 --separate-stderr hashring map -n -N a,b <keys
+	[[ "$stderr" == "hashring: warning: lines end with a carriage return, "*" --crlf" ]]
+	hashring map --crlf -N a,b <keys 2>err | cmp - <(printf 'k1\nk2\n' | hashring map -N a,b)
+	[ ! -s err ]
+}
+
+@test "hashring grep: the records of a node and those of the others are all, in order" {
+	seq 1 2000 | sed 's/^/x,/' >keys
+	hashring grep -k 2 -t , b -N a,b,c <keys >mine
+	hashring grep -v -k 2 -t , b -N a,b,c <keys >others
+	sort -t , -k 2n mine others | cmp - keys
+	[ "$(hashring map -n -k 2 -t , -N a,b,c <mine | sort -u)" = b ]
+	run -1 hashring grep b -N a,b,c </dev/null
+	run -64 hashring grep d -N a,b,c </dev/null
+	[ "$output" = "hashring: d: the ring has no such node" ]
+	every_option_works hashring grep a -N a
+}
+
+@test "hashring split: each node has its file, and bad input leaves the old ones" {
+	seq 1 2000 >keys
+	hashring split -o 'keys-%n.txt' -N a,b,10.0.0.1:80:1 <keys
+	for node in a b 10.0.0.1:80; do
+		hashring grep "$node" -N a,b,10.0.0.1:80:1 <keys | cmp - "keys-$node.txt"
+	done
+	run -65 hashring split -k 2 -t , -o 'keys-%n.txt' -N a,b <<<$'1,2\n3'
+	hashring grep a -N a,b,10.0.0.1:80:1 <keys | cmp - keys-a.txt
+	run -64 hashring split -o keys -N a </dev/null
+	run -64 hashring split -N a </dev/null
+	[ "$output" = "hashring: no files: give -o PATTERN, such as -o 'keys-%n.txt'" ]
+	run -64 hashring split -o '%n' -N /tmp/socket </dev/null
+}
+
+@test "hashring explain: hash, point, node, and who has the key when it is down" {
+	printf '10.0.0.1:11211 1\n10.0.0.3:11211\n' >servers
+	run -0 hashring explain -l ketama --ring servers test
+	[ "${lines[3]}" = $'hash\t3446378249' ]
+	node=$(hashring map -n -l ketama --ring servers <<<test)
+	[ "${lines[5]}" = $'node\t'"$node" ]
+	[ "${lines[6]}" = $'next\t'"$(grep -v "^$node" servers | cut -d ' ' -f 1)" ]
+	run -0 hashring explain --json -l redis -N a,b '{foo}1'
+	[ "$output" = '{"key":"{foo}1","hashed":"foo","layout":"redis","hash":"12182",'\
+'"point":"12182","node":"b"}' ]
+	run -64 hashring explain -N a
+	every_option_works hashring explain x -N a
+}
+
+@test "hashring stats: parts are exact, keys are counted, and losses name zones" {
+	printf 'hashring 1\nnode a zone=x\nnode b zone=x\nnode c zone=y\n' >ring
+	run -0 --separate-stderr hashring stats --loss --bars --ring ring
+	[ "${lines[0]}" = $'a\t26.917\t0.807\t1.607\t########' ]
+	[ "${stderr_lines[0]}" = "hashring: the busiest node, c, has 1.12 times what it should\
+ have; standard deviation 13.7 %" ]
+	[ "${stderr_lines[1]}" = "hashring: without zone x the busiest node has 3.00 times that" ]
+	seq 1 1000 | sed 's/$/\t10/' | hashring stats --keys --ring ring 2>err >counted
+	[ "$(awk '{ keys += $4; bytes += $5 } END { print keys, bytes }' counted)" = "1000 10000" ]
+	run -65 hashring stats --keys --ring ring </dev/null
+	run -64 hashring stats --loss -l redis -N a,b
+	every_option_works hashring stats -N a
+}
+
+@test "hashring node: the file changes by one node, and the rest of it stays" {
+	printf 'hashring 1\n# ours\nnode a # first\nnode b\n' >ring
+	cp ring before
+	run -0 --separate-stderr hashring node add c weight=2 zone=x --ring ring
+	[ "$output" = "$(hashring plan before ring 2>/dev/null)" ]
+	[ "$(tail -n 1 ring)" = "node c weight=2 zone=x" ]
+	hashring node weight a 3 --ring ring
+	hashring node drain b --ring ring
+	[ "$(sed -n 3,4p ring)" = $'node a weight=3 # first\nnode b state=drain' ]
+	hashring node up b --ring ring
+	hashring node rm c --ring ring
+	[ "$(cat ring)" = $'hashring 1\n# ours\nnode a weight=3 # first\nnode b' ]
+}
+
+@test "hashring node: what is refused, or was only tried, changes nothing" {
+	printf 'hashring 1\nnode a\nnode b\n' >ring
+	cp ring before
+	hashring node rm a --dry-run --ring ring
+	run -1 hashring node rm a --max-move 10 --ring ring
+	[ "${lines[-1]}" = "hashring: ring: stays as it is" ]
+	run -65 hashring node weight a many --ring ring
+	run -65 hashring node add a --ring ring
+	run -64 hashring node rm c --ring ring
+	[ "${lines[0]}" = "hashring: ring: has no node c" ]
+	run -64 hashring node move a --ring ring
+	run -64 hashring node weight a --ring ring
+	run -64 hashring node up a 3 --ring ring
+	run -64 hashring node up a
+	run -66 hashring node up a --ring gone
+	cmp ring before
+	printf 'a\nb\n' >bare
+	run -65 hashring node rm a --ring bare
+	[[ "$output" == *"is a bare list: make it a ring file"* ]]
+}
+
+@test "hashring node: changes at the same time are all kept" {
+	printf 'hashring 1\nnode a\n' >ring
+	for i in 1 2 3 4 5 6 7 8; do
+		hashring node add "n$i" --ring ring >/dev/null 2>&1 &
+	done
+	wait
+	[ "$(grep -c '^node n' ring)" = 8 ]
+}
+
+@test "hashring lint: each trap has a line, and a good ring has none" {
+	run -0 hashring lint -N a,b,c
+	[ "$output" = "" ]
+	printf '10.0.0.1:11211 2\n10.0.0.2:11212\n' >servers
+	run -1 hashring lint -l ketama --ring servers
+	[ "$(cut -f 1,2 <<<"$output")" = $'weights\t-\nport\t10.0.0.1:11211' ]
+	printf 'hashring 1\nlayout twemproxy\nhash crc32\nnode a\nnode b\n' >ring
+	run -1 hashring lint --ring ring
+	[[ "$output" == $'crc32\t'*$'busy\t'* ]]
+	printf 'hashring 1\nlayout haproxy\nhash djb2\nnode a id=1\nnode b zone=x\n' >ring
+	run -1 hashring lint --ring ring
+	[[ "$output" == $'suffixes\t-\t'*$'id\tb\t'*$'zone\ta\t'* ]]
+	run -1 hashring lint --json -l nginx -N a,b
+	[[ "$output" == '{"trap":"remainder","node":null,"text":"'* ]]
+	every_option_works hashring lint -N a
+}
+
+@test "hashring import: a configuration becomes a ring that other verbs read" {
+	# shellcheck disable=SC2016 # a variable of nginx
+	printf 'upstream u { hash $uri consistent; server a:80 weight=2; server b:80; }\n' >conf
+	hashring import --from nginx conf >ring
+	[ "$(seq 99 | hashring map --ring ring | md5sum)" = \
+		"$(seq 99 | hashring map -l nginx-consistent -N a:80:2,b:80:1 | md5sum)" ]
+	hashring import --from nginx <conf | cmp - ring
+	printf 'Datacenter: a\n%s r1 Up Normal 1 KiB ? -1\n%s r1 Up Normal ? ? 9\n' \
+		10.0.0.1 10.0.0.2 >conf
+	hashring import --from cassandra conf >ring
+	[ "$(hashring explain --ring ring 123 | cut -f 2 | tail -n 4 | paste -s -d ' ')" = \
+		"-7468325962851647638 -1 10.0.0.1 10.0.0.2" ]
+	run -65 hashring import --from haproxy conf
+	assert_output_has 'conf: no backend with hash-type consistent and a balance that hashes'
+	run -64 hashring import conf
+	run -66 hashring import --from redis gone
+	every_option_works hashring import conf
+}
+
+@test "hashring export: import reads the same ring again" {
+	nodes=$'node a:80 weight=3\nnode b:81\nnode c:82 state=down\n'
+	for layout in nginx nginx-consistent haproxy twemproxy; do
+		printf 'hashring 1\nlayout %s\n%s' "$layout" "${nodes/ state=down/}" >ring
+		hashring export --name x ring >conf
+		hashring import --from "${layout%-consistent}" conf >again
+		seq 999 | hashring map --ring ring >wanted
+		seq 999 | hashring map --ring again | cmp - wanted
+	done
+	printf 'hashring 1\nlayout haproxy\nhash djb2\n%s' "$nodes" >ring
+	hashring export ring | grep -qx '	hash-type consistent djb2'
+	hashring export ring | grep -qx '	server s3 c:82 id 3 disabled'
+	printf 'hashring 1\nlayout twemproxy\nhash md5\ntag {}\nnode a:1 weight=2 name=x\n' >ring
+	hashring export ring | grep -qx '  hash_tag: "{}"'
+	hashring export ring | grep -qx '   - a:1:2 x'
+	printf 'a:1 2\nb:1\n' >list
+	[ "$(hashring export -l ketama list)" = $'a:1\t2\nb:1\t1' ]
+	# twemproxy counts only the servers that are there: one that is out is left out.
+	printf 'hashring 1\nlayout twemproxy\n%s' "$nodes" >ring
+	hashring export ring | hashring import --from twemproxy >again
+	seq 999 | hashring map --ring ring >wanted
+	seq 999 | hashring map --ring again | cmp - wanted
+	printf 'hashring 1\nlayout ketama\nnode a\nnode b state=down\n' >ring
+	run -64 hashring export ring
+	[ "$output" = "hashring: ring: node b: the peer has no state=" ]
+	printf 'hashring 1\nlayout nginx\ntag {}\nnode a\n' >ring
+	run -64 hashring export ring
+	[ "$output" = "hashring: ring: the peer of layout nginx cannot have the tag {}" ]
+	run_tool hashring export list
+	assert_status 64
+	[[ $stderr == *'layout ring has no configuration'*' with -l' ]]
+}
+
+@test "hashring tune: finds a number of virtual nodes that is enough" {
+	nodes=$(seq -s, -f n%g 100)
+	hashring tune -N "$nodes" --above 20 >rows
+	vnodes=$(tail -n 1 rows | cut -f 1)
+	run_tool hashring stats -N "$nodes" --vnodes "$vnodes"
+	[ "$(cut -f 3 <<<"$output" | sort -g | tail -n 1)" = "$(tail -n 1 rows | cut -f 2)" ]
+	[ "$(awk '$2 <= 1.2' rows)" = "$(tail -n 1 rows)" ]
+	run_tool hashring tune -l ketama -N a,b
+	assert_status 64
+	# haproxy gives a server 16 points for each unit of its weight.
+	hashring tune -l haproxy -N "$nodes" --above 25 >rows
+	[ "$(head -n 1 rows | cut -f 1,3)" = $'1\t1600' ]
+	factor=$(tail -n 1 rows | cut -f 1)
+	run_tool hashring stats -l haproxy -N "${nodes//,/:$factor,}:$factor"
+	[ "$(cut -f 3 <<<"$output" | sort -g | tail -n 1)" = "$(tail -n 1 rows | cut -f 2)" ]
+	run_tool hashring tune -l haproxy -N "$nodes" --above 1
+	assert_status 1
+}
+
+@test "hashring: --vnodes is what the ring file would say" {
+	printf 'hashring 1\nvnodes 1000\nnode a\nnode b\n' >ring
+	[ "$(seq 999 | hashring map --ring ring | md5sum)" = \
+		"$(seq 999 | hashring map --vnodes 1000 -N a,b | md5sum)" ]
+	run -64 hashring map --vnodes 10 -l ketama -N a </dev/null
+	[ "$output" = "hashring: --vnodes: layout ketama has none" ]
+}
+
+@test "hashring: HOLDFAST_CPU forces a kernel, and the answers stay the same" {
+	# Every length from 0 to 300, with bytes from 0x80 on.
+	awk 'BEGIN {
+		for (i = 0; i <= 300; i++) {
+			print k
+			k = k sprintf("%c", i % 2 ? 65 + i % 26 : 195)
+		}
+	}' >keys
+	for layout in ring ketama nginx-consistent dalli; do
+		set -- map -l "$layout" -N a,b,c
+		HOLDFAST_CPU=generic hashring "$@" <keys >want
+		hashring "$@" <keys | cmp - want
+		for extensions in avx2 avx512; do
+			HOLDFAST_CPU=$extensions hashring "$@" <keys >got 2>err ||
+				grep -q 'this processor has no' err
+			[ -s err ] || cmp got want
+		done
+	done
+	HOLDFAST_CPU=mmx run -64 hashring map -N a </dev/null
+}

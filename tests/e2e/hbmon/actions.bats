@@ -1,0 +1,285 @@
+#!/usr/bin/env bats
+# What a monitor does when a sender fails, and what it still knows after a restart.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2016 # variables of hooks are for the hooks
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+has_no_zombie()
+{
+	[[ $(ps -o stat= --ppid "$1") != *Z* ]]
+}
+
+@test "hbmon: hooks of a sender run in order, and end in time" {
+	watch --hook-timeout 200ms --hook '
+		echo "$HBMON_NAME $HBMON_STATE $HBMON_CAUSE" >>hooks
+		[ "$HBMON_STATE" != up ] || tail -f /dev/null'
+	hbmon send -n job "$monitor" -- true
+	hbmon send -n job "$monitor" -- false || :
+	wait_until 20 has_lines 4 hooks
+	assert_file_is hooks $'job up heard\njob left exit:0\njob up heard\njob down exit:1'
+	grep -q 'job, up: ended after 200ms, its time-out' log
+	wait_until 20 has_no_zombie "$watcher"
+}
+
+@test "hbmon: what a hook writes is told, and it may ask to be run again" {
+	watch --hook 'echo "$(jq -r .state) $HBMON_ATTEMPT"; [ "$HBMON_ATTEMPT" != 1 ] || exit 75'
+	hbmon run -n job --to "$monitor" --every 1h -- true
+	wait_until 60 has_lines 3 events
+	[ "$(grep -w hook events | cut -f 2,4,5,9 | paste -s -d ' ')" = \
+		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n' ]
+}
+
+@test "hbmon: a webhook is signed, and comes again with the same id until it is taken" {
+	local port secret
+
+	port=$(free_port)
+	secret=0123456789abcdef0123456789abcdef
+	(umask 077 && echo "$secret" >key)
+	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" 503 204 >requests 3>&- 4>&- &
+	pids+=("$!")
+	watch --webhook "http://127.0.0.1:$port/in" --webhook-key key
+	hbmon run -n job --to "$monitor" --every 1h -- true
+	wait_until 60 has job webhook status:204
+	has job webhook status:503
+	[ "$(grep -a '^webhook-id: job/1/' requests | sort -u | wc -l)" = 1 ]
+	[ "$(grep -ac '^POST /in HTTP/1.1' requests)" = 2 ]
+	[ "$(tail -n 1 requests | jq -r '.name, .state' | paste -s -d ' ')" = 'job up' ]
+	header() { tr -d '\r' <requests | sed -n "s/^$1: //p" | tail -n 1; }
+	{
+		printf '%s.%s.' "$(header webhook-id)" "$(header webhook-timestamp)"
+		tail -n 1 requests
+	} | openssl dgst -sha256 -hmac "$secret" -binary | base64 >expected
+	[ "$(header webhook-signature)" = "v1,$(cat expected)" ]
+	# A server with a name is another way, through libcurl.
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --webhook "http://localhost:$port/named" --webhook-key key
+	hbmon run -n job --to "$monitor" --every 1h -- true
+	wait_until 60 has job webhook status:204
+	grep -qa '^POST /named HTTP/1.1' requests
+	[ "$(grep -ac '^webhook-signature: v1,' requests)" = 3 ]
+}
+
+@test "hbmon: a failure that lasts is announced again, escalated, and ended by a restart" {
+	export monitor
+	watch --repeat 1s --escalate '0s:echo first, here,1s:echo second' --restart '
+		hbmon send -n "$HBMON_NAME" "$monitor" -- tail -f /dev/null &
+		echo $! >restarted'
+	send web1
+	wait_until 60 has web1 up heard
+	kill -KILL "$sender"
+	wait_until 60 grep -q $'up\tdown\theard' events
+	pids+=("$(cat restarted)")
+	has web1 escalate:1 exit:0
+	grep -q 'first, here' events
+	job false || :
+	wait_until 60 has backup escalate:2 exit:0
+	wait_until 60 grep -q $'backup\tdown\tdown' events
+}
+
+@test "hbmon: escalation goes on when the clock is set back" {
+	compile_preload old_clock
+	LD_PRELOAD=$PWD/old_clock.so OLD_CLOCK=$PWD/back watch --escalate '0s:true,2s:true'
+	job false || :
+	wait_until 60 has backup escalate:1 exit:0
+	touch back
+	wait_until 60 has backup escalate:2 exit:0
+}
+
+@test "hbmon: in maintenance no hook runs, also after a restart, and then for what is new" {
+	mkdir state
+	set -- --state state --repeat 1s --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
+	watch "$@"
+	send a
+	wait_until 60 has_lines 1 hooks
+	[ "$(hbmon set --listen "$monitor" 'a*' maintenance=on until=+1h)" = a ]
+	kill -KILL "$sender"
+	wait_until 60 has a down gone
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch "$@"
+	[ "$(hbmon status --listen "$monitor" | cut -f 2,8)" = $'down\tmaintenance' ]
+	has_lines 1 hooks
+	hbmon set --listen "$monitor" a maintenance=off
+	wait_until 60 has_lines 3 hooks # with a reminder
+	hbmon ack --listen "$monitor" a
+	wait_until 60 has a down acknowledged
+	grep -qx 'a down' hooks
+	hbmon forget --listen "$monitor" a
+	run_tool hbmon status --listen "$monitor"
+	assert_output_is ''
+	run_tool hbmon ack --listen "$monitor" b
+	assert_status 66
+	run_tool hbmon set --listen "$monitor" a maintenance=maybe
+	assert_status 64
+}
+
+@test "hbmon: a monitor that was killed goes on where it was" {
+	mkdir state
+	watch --state state --detect 500ms
+	send a --interval 100ms
+	send b --interval 100ms
+	wait_until 60 has_lines 2 events
+	wait_until 60 grep -q 'b.*up' state/events
+	kill -KILL "$watcher" "$sender"
+	wait "$watcher" || :
+	rm ready
+	watch --state state --detect 500ms
+	wait_until 60 has b down silent
+	[ "$(cut -f 2,3,7 events | paste -s -d ' ')" = $'b\tsuspect\t1001 b\tdown\t1002' ]
+	[[ $(hbmon status --listen "$monitor" a | cut -f 2,6) = up$'\t'[12] ]]
+	run_tool hbmon watch --listen 127.0.0.1:0 --state state
+	assert_status 74
+	assert_stderr_has 'another monitor uses this folder'
+}
+
+# transitions COUNT: senders that come and leave, ten at a time
+transitions()
+{
+	local i senders=()
+
+	for ((i = 0; i < $1; i++)); do
+		hbmon send -n "s$((i % 10))" "$monitor" -- true 3>&- 4>&- &
+		senders+=("$!")
+		((i % 10 < 9)) || { wait "${senders[@]}" && senders=(); }
+	done
+}
+
+@test "hbmon: no hook is lost when the monitor is killed, and repeated ones say so" {
+	local count=${HBMON_SENDERS:-40}
+
+	mkdir state
+	set -- --state state --flap-half-life 0 --hook \
+		'echo "$HBMON_NAME $HBMON_NUMBER $HBMON_ATTEMPT" >>hooks'
+	watch "$@"
+	transitions "$count"
+	kill -KILL "$watcher"
+	wait "$watcher" || :
+	mv events before
+	rm ready
+	watch "$@"
+	transitions "$count"
+	kill "$watcher"
+	wait "$watcher"
+	# All that was kept has had its hook, and nothing else.
+	grep -hao 'E.*' state/events | awk -F '\t' '$3 != "hook" && $3 != "suspect" { print $7 }' |
+		sort -u >expected
+	cut -d ' ' -f 2 hooks | sort -u | diff expected -
+	[ "$(wc -l <expected)" -gt "$((2 * count))" ]
+	awk '$2 <= last[$1] && $3 == 1 { bad++ } { last[$1] = $2 } END { exit bad > 0 }' hooks
+}
+
+@test "hbmon: who does not read its output holds nothing up" {
+	mkfifo full
+	exec 8<>full
+	head -c 65536 /dev/zero >&8
+	mkfifo ready
+	hbmon watch --listen "$monitor" --ready-fd 9 --hook 'echo "$HBMON_STATE" >>hooks' \
+		9>ready >&8 2>log 3>&- 4>&- 8>&- &
+	watcher=$!
+	read -r _ <ready
+	hbmon send -n job "$monitor" -- true
+	wait_until 20 has_lines 2 hooks
+	[ "$(hbmon status --listen "$monitor" | cut -f 2)" = left ]
+	kill "$watcher"
+	wait "$watcher" || result=$?
+	[ "$result" = 74 ]
+	grep -q 'the last events are lost' log
+	exec 8>&-
+}
+
+@test "hbmon: the status page shows all senders in a browser, and is harmless" {
+	local page name="<script>alert('1')</script>&amp;"
+
+	page=127.0.0.1:$(free_port)
+	watch --metrics "$page"
+	send "$name"
+	wait_until 60 has_lines 1 events
+	wait_until 60 curl -sf -o metrics "http://$page/metrics"
+	grep -qF "hbmon_up{sender=\"$name\"} 1" metrics
+	grep -qx 'hbmon_actions_left 0' metrics
+	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" = 404 ]
+	command -v chromium >/dev/null || skip 'chromium is not installed'
+	timeout 60 chromium --headless=new --no-sandbox --disable-gpu --window-size=390,800 \
+		--user-data-dir="$PWD/profile" --dump-dom "http://$page/" >dom 2>browser.log
+	grep -qF '>All is well</h1>' dom
+	grep -qF "&lt;script&gt;alert('1')&lt;/script&gt;&amp;amp;</b>" dom
+	run -1 grep -qiE '<script|src=|url\(|@import' dom
+	grep -q '<rect class="up"' dom
+}
+
+@test "hbmon: report counts failures, and top shows them" {
+	mkdir state
+	watch --state state
+	send web1
+	send web2
+	wait_until 60 has_lines 2 events
+	kill -KILL "$sender"
+	wait_until 60 has web2 down gone
+	pass 0.3
+	send web2
+	wait_until 60 grep -q 'web2.up.down' events
+	run_tool hbmon report --state state --group 'web*' 'web*'
+	assert_status 0
+	[ "$(cut -f 1,3 <<<"$output" | sort | paste -s -d ' ')" = $'web*\t0 web1\t0 web2\t1' ]
+	[ "$(hbmon report --state state --json web2 | jq '.available_percent < 100')" = true ]
+	run_tool hbmon report --state state none
+	assert_status 66
+	run_tool hbmon report --state none
+	assert_status 66
+	run_tool hbmon top
+	assert_status 64
+	mkfifo keys
+	script -qfec "hbmon top --listen $monitor" screen <keys >/dev/null 3>&- 4>&- &
+	pids+=("$!")
+	exec 8>keys
+	wait_until 10 grep -q web2 screen
+	printf q >&8
+	wait "${pids[-1]}"
+	exec 8>&-
+	grep -q '2 up' screen
+}
+
+# ended_with STATE FILE...: whether the last hook of each monitor was for this state
+ended_with()
+{
+	local file
+
+	for file in "${@:2}"; do
+		[ "$(tail -n 1 "$file" | cut -f 3,4)" = "hook	$1" ] || return 1
+	done
+}
+
+@test "hbmon: two monitors run one recovery, and another one for the next incident" {
+	local other
+
+	other=127.0.0.1:$(free_port)
+	export HOLDFAST_STORE=local:$PWD/store
+	set -- --hook '[ "$HBMON_STATE" != down ] || hbmon guard "$HBMON_NAME" -- \
+		sh -c "echo \$DLOCK_TOKEN >>recovered"'
+	watch "$@"
+	hbmon watch --listen "$other" "$@" >others 2>log2 3>&- 4>&- &
+	pids+=("$!")
+	for _ in 1 2; do
+		hbmon send -n db "$monitor,$other" 3>&- 4>&- &
+		sender=$!
+		pids+=("$sender")
+		wait_until 20 ended_with up events others
+		kill -KILL "$sender"
+		wait_until 20 ended_with down events others
+	done
+	has_lines 2 recovered
+	grep -hq 'has dealt with this incident already' events others
+}
+
+@test "hbmon: a command under send or run has the descriptors that it was given" {
+	watch
+	echo given >file
+	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]
+	[ "$(hbmon run -n b --to "$monitor" --every 1h -- sh -c 'cat <&7' 7<file)" = given ]
+}

@@ -1,0 +1,222 @@
+#!/usr/bin/env bats
+# Alerts name the process that failed, are neither lost nor held up, and never call a dead service
+# healthy.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+@test "hbmon: an event has the token of the process that failed, also after a monitor restart" {
+	mkdir state
+	set -- --state state --detect 500ms --flap-half-life 0 \
+		--hook 'echo "$HBMON_STATE $HBMON_TOKEN" >>hooks'
+	watch "$@"
+	DLOCK_TOKEN=7 hbmon send -n db "$monitor" -- false || :
+	hbmon send -n db "$monitor" -- true
+	DLOCK_TOKEN=9 send db --interval 100ms
+	wait_until 60 grep -q 'up 9' hooks
+	kill "$watcher"
+	wait "$watcher"
+	kill -KILL "$sender"
+	rm ready
+	watch "$@"
+	wait_until 60 grep -q 'down 9' hooks
+	[ "$(head -n 5 hooks | paste -s -d ,)" = 'up 7,down 7,up 0,left 0,up 9' ]
+}
+
+@test "hbmon: orderly restarts do not suppress the alert for a crash" {
+	watch --hook 'echo "$HBMON_STATE $HBMON_CONDITION" >>hooks'
+	for lines in 1 3 5; do
+		send web
+		wait_until 60 has_lines "$lines" hooks
+		kill "-$((lines < 5 ? 15 : 9))" "$sender"
+		wait "$sender" || :
+		wait_until 20 has_lines "$((lines + 1))" hooks
+	done
+	[ "$(paste -s -d , hooks)" = 'up -,left -,up -,left -,up -,down -' ]
+}
+
+@test "hbmon: a failure that lasts is announced and repeated while the job is flapping" {
+	watch --flap-half-life 1m --repeat 1s \
+		--hook 'echo "$HBMON_STATE $HBMON_CONDITION $HBMON_OUTPUT" >>hooks'
+	for command in true false true false true false true 'printf full; false'; do
+		hbmon run -n job --to "$monitor" --every 1h --spool . -- sh -c "$command" || :
+	done
+	wait_until 30 grep -qx 'down flapping full' hooks
+	wait_until 30 eval 'grep -A 1 full hooks | grep -qx "down flapping "'
+}
+
+@test "hbmon: stopping send with a command is not a failure, but killing the command is" {
+	watch
+	for name in TERM INT command failing; do
+		script='echo $$ >pid; exec tail -f /dev/null'
+		[ "$name" != failing ] ||
+			script='trap "exit 3" TERM; echo $$ >pid
+				tail -f --pid $$ /dev/null & wait'
+		rm -f pid
+		env --default-signal=INT hbmon send -n "$name" "$monitor" -- sh -c "$script" \
+			3>&- 4>&- &
+		sender=$!
+		wait_until 60 has "$name" up heard
+		wait_until 60 test -s pid
+		case $name in
+		command) kill "$(cat pid)" ;;
+		failing) kill "$sender" ;;
+		*) kill "-$name" "$sender" ;;
+		esac
+		wait "$sender" || echo "$?" >>statuses
+	done
+	wait_until 20 has failing down exit:3
+	has TERM left leave
+	has INT left leave
+	has command down exit:143
+	assert_file_is statuses $'143\n130\n143\n3'
+}
+
+# start_receiver STATUS...: a webhook receiver at $url that answers with these statuses in turn
+start_receiver()
+{
+	local port
+
+	port=$(free_port)
+	url=http://127.0.0.1:$port/
+	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" 204 "$@" >requests 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 curl -sf -d ready "$url"
+}
+
+# deliveries: the state and the result of each webhook request that was answered
+deliveries()
+{
+	awk -F '\t' '$3 == "webhook" && $5 != "unreachable" { print $4, $5 }' events | paste -s -d ,
+}
+
+@test "hbmon: a rejected webhook does not block newer ones, and an outage loses none" {
+	start_receiver 503 '400 no such channel' '400 no such channel' 204
+	kill -STOP "${pids[0]}" # until both events are queued
+	watch --webhook "$url"
+	hbmon send -n web "$monitor" -- false || :
+	wait_until 60 has web down exit:1
+	kill -CONT "${pids[0]}"
+	wait_until 60 has web webhook status:204
+	[ "$(deliveries)" = 'up status:503,up status:400,down status:400,down status:204' ]
+	grep -q 'dropped an event that blocks newer ones: name=web state=up' log
+	grep -q 'no such channel' log
+}
+
+@test "hbmon: a hook that keeps asking for a retry blocks newer events only for a while" {
+	watch --hook-timeout 200ms --hook '[ "$HBMON_STATE" != up ] || exit 75'
+	hbmon send -n web "$monitor" -- false || :
+	wait_until 30 grep -q $'web\thook\tdown' events
+}
+
+@test "hbmon: a pending restart does not hit a sender that has recovered" {
+	watch --restart 'exit 75'
+	hbmon send -n web "$monitor" -- false || :
+	wait_until 60 has web restart exit:75
+	send web
+	wait_until 20 has web restart cancelled
+}
+
+# start_probe TARGET: probe it until the test ends, and write the changes to `changes`
+start_probe()
+{
+	hbmon probe --interval 20ms --timeout 30s --rise 1 --fall 2 "$1" >changes 2>log 3>&- 4>&- &
+	pids+=("$!")
+}
+
+@test "hbmon: probe notices a closed listener although old connections still work" {
+	for host in 127.0.0.1 localhost; do # the second is reached through libcurl
+		port=$(free_port)
+		rm -f closed
+		perl "$HOLDFAST_SOURCE/tests/lib/keep_alive.pl" "$port" 3>&- 4>&- &
+		pids+=("$!")
+		start_probe "http://$host:$port/"
+		wait_until 60 grep -q $'\tup\t.*\tstatus 200' changes
+		touch closed
+		wait_until 20 grep -q $'\tdown\tup\t' changes
+		kill "${pids[@]: -2}"
+		wait "${pids[@]: -2}" || :
+	done
+}
+
+@test "hbmon: probe counts exit status 3 as a failure" {
+	start_probe 'exec:test ! -e stopped || exit 3'
+	wait_until 60 grep -q $'\tup\tunknown' changes
+	touch stopped
+	wait_until 20 grep -q $'\tdown\tup\texit status 3' changes
+	run -2 hbmon probe --once 'exec:exit 3'
+}
+
+@test "hbmon: an interrupted probe --once does not report success" {
+	run -3 hbmon probe --once --timeout 60s 'exec:kill $PPID; exec tail -f /dev/null'
+	assert_output_has 'PROBE UNKNOWN'
+}
+
+@test "hbmon: status --exit-code is UNKNOWN while the monitor knows no senders" {
+	watch
+	run -3 hbmon status --listen "$monitor" --exit-code
+	assert_output_has 'HBMON UNKNOWN - 0 up'
+}
+
+@test "hbmon: a command that fails to start is down, once, and is never up" {
+	watch --record record
+	hbmon send -n web "$monitor" -- true
+	wait_until 60 has web left exit:0
+	# A sender waits only briefly for the monitor, so a busy host may need several attempts.
+	fail_to_start()
+	{
+		hbmon send -n "$1" "$monitor" "${@:3}" || :
+		has "$1" down "$2"
+	}
+	wait_until 60 fail_to_start web exit:3 --sd-notify -- sh -c 'exit 3'
+	fail_to_start web exit:3 --sd-notify -- sh -c 'exit 3'
+	wait_until 60 fail_to_start typo exit:127 -- ./missing
+	send db
+	wait_until 60 has db up heard
+	run ! fail_to_start db exit:127 -- ./missing
+	kill "$watcher"
+	wait "$watcher"
+	[ "$(cut -f 2,3 events | grep -v suspect | paste -s -d , | tr '\t' ' ')" = \
+		'web up,web left,web down,typo down,db up' ]
+	diff <(cut -f 2-5 events) <(hbmon replay record | cut -f 2-5)
+}
+
+@test "hbmon: a monitor that starts after a service has hung announces the hang" {
+	DLOCK_TOKEN=7 WATCHDOG_USEC=400000 hbmon send -n web --sd-notify "$monitor" -- \
+		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+	pids+=("$!")
+	touch alive
+	watch
+	wait_until 60 has web up heard
+	rm alive
+	wait_until 60 has web down hung
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --hook 'echo "$HBMON_STATE $HBMON_CAUSE $HBMON_TOKEN" >>hooks'
+	wait_until 60 test -s hooks
+	[ "$(cat hooks)" = 'down hung 7' ]
+	touch alive
+	wait_until 60 is_back web
+}
+
+@test "hbmon: a job whose output cannot be written is down" {
+	watch
+	run_tool sh -c "hbmon run -n dump --to $monitor --every 1h --spool . -- echo hi >/dev/full"
+	assert_status 74
+	wait_until 60 has dump down exit:74
+}
+
+@test "hbmon: a service that hangs while it shuts down is down" {
+	watch
+	touch alive
+	NOTIFY_EXTRA=STOPPING=1 WATCHDOG_USEC=100000 hbmon send -n web --sd-notify "$monitor" -- \
+		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -s events
+	rm alive
+	wait_until 60 has web down hung
+}

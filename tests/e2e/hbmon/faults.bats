@@ -1,0 +1,259 @@
+#!/usr/bin/env bats
+# Faults of processes, hosts, links and monitors, as three observers see them: each must name what
+# has failed, and nothing else.
+# Takes long: starts first.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2094 # name is no file that is read
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hosts
+
+setup()
+{
+	setup_folder
+	pids=()
+	make_key master
+	monitors=10.0.0.1:7788,10.0.0.2:7788,10.0.0.3:7788
+}
+
+teardown()
+{
+	((${#pids[@]} == 0)) || kill -KILL "${pids[@]}" 2>/dev/null || :
+	stop_hosts
+	end_jobs
+}
+
+# observe [OPTION...]: a monitor on mon1, mon2 and mon3 each
+observe()
+{
+	local name
+
+	for name in mon1 mon2 mon3; do
+		mkfifo "ready.$name"
+		exec_on "$name" hbmon watch -n "$name" -l '*:7788' -k master --detect 1s \
+			--observers "$monitors" --ready-fd 9 "$@" \
+			9>"ready.$name" >"$name" 2>"$name.log" 3>&- 4>&- &
+		pids+=("$!")
+		read -r _ <"ready.$name"
+	done
+}
+
+# send NAME [-- COMMAND...]: from the host of that name; $option comes before the monitors
+send()
+{
+	hbmon key -k master "$1" >"$1.key"
+	exec_on "$1" hbmon send -i 100ms -k "$1.key" ${option:+"$option"} "$monitors" "${@:2}" \
+		>"$1.log" 2>&1 3>&- 4>&- &
+	pids+=("$!")
+	sender=$!
+}
+
+# send_from NAME...: all of them, until all monitors hear them
+send_from()
+{
+	local name
+
+	for name in "$@"; do
+		send "$name"
+		declare -g "$name=$sender"
+	done
+	for name in "$@"; do
+		wait_until 30 all_see "$name" up heard -
+	done
+}
+
+# ends_with_up MONITOR NAME...: whether the last that it says of each of them is that it is up
+ends_with_up()
+{
+	local name
+
+	for name in "${@:2}"; do
+		[ "$(cut -f 2,3 "$1" | grep -w "^$name" | tail -n 1)" = "$name	up" ] || return 1
+	done
+}
+
+# has_ups COUNT FILE
+has_ups()
+{
+	[ "$(grep -cw up "$2")" -ge "$1" ]
+}
+
+is_later()
+{
+	((SECONDS >= $1))
+}
+
+# sees MONITOR NAME STATE CAUSE BLAME: whether it has written that
+sees()
+{
+	cut -f 2,3,5,10 "$1" | grep -qxF "$2	$3	$4	$5"
+}
+
+# all_see NAME STATE CAUSE BLAME
+all_see()
+{
+	sees mon1 "$@" && sees mon2 "$@" && sees mon3 "$@"
+}
+
+@test "hbmon: processes, hosts and links that fail" {
+	start_hosts mon1 mon2 mon3 killed stopped cut deaf apart fine good well mute walled lone
+	on walled nft add rule inet t out meta l4proto udp counter drop
+	observe
+	touch alive
+	option=--sd-notify WATCHDOG_USEC=1000000 send mute -- \
+		perl "$HOLDFAST_SOURCE/tests/lib/service.pl"
+	wait_until 30 all_see mute up heard -
+	monitors=10.0.0.1:7788 send lone
+	lone=$sender
+	wait_until 30 sees mon1 lone up heard -
+	send_from killed stopped cut deaf apart fine good well walled
+	kill -KILL "$killed"
+	kill -STOP "$stopped" "$lone"
+	rm alive
+	block cut
+	block deaf mon1
+	block apart mon1
+	block mon1 apart
+	wait_until 10 all_see killed down gone process
+	wait_until 10 all_see stopped down hung process
+	wait_until 10 all_see mute down hung process
+	wait_until 10 grep -q 'lone is silent, but stays suspect: .* never heard it' mon1.log
+	# By its own word, not by silence.
+	cut -f 2-5 mon1 mon2 mon3 | grep -qx $'mute\tdown\tup\thung'
+	wait_until 10 all_see cut down silent host
+	wait_until 10 sees mon1 deaf suspect unreachable 'link:deaf>mon1'
+	wait_until 10 sees mon1 apart suspect unreachable link:apart-mon1
+	send good # another process, before the first one has ended
+	wait_until 10 all_see good up restarted process
+	run -1 grep -hE $'\t(fine|good|well|deaf|apart|walled)\tdown\t' mon1 mon2 mon3
+	wait_until 10 grep -q 'walled: it answers over TCP, but its heartbeats do not' mon1.log
+}
+
+@test "hbmon: a zone or a monitor that is cut off" {
+	printf '%s\n' 'mon1 zone=west' 'mon2 zone=west' 'mon3 zone=east' 'w1 zone=west' \
+		'w2 zone=west' 'e1 zone=east' 'e2 zone=east' >peers
+	start_hosts mon1 mon2 mon3 w1 w2 e1 e2
+	observe --peers peers
+	send_from w1 w2 e1 e2
+	part 'mon3 e1 e2' 'mon1 mon2 w1 w2'
+	for name in e1 e2; do
+		wait_until 10 sees mon1 "$name" down silent zone:east
+		wait_until 10 sees mon2 "$name" down silent zone:east
+	done
+	for name in w1 w2; do
+		wait_until 10 sees mon3 "$name" suspect isolated zone:east
+	done
+	run -1 grep -E $'\tw[12]\tdown\t' mon1 mon2
+	run -1 grep -w down mon3
+	for name in mon1 mon2 mon3 w1 w2 e1 e2; do
+		heal "$name"
+	done
+	wait_until 20 ends_with_up mon1 e1 e2
+	wait_until 20 ends_with_up mon2 e1 e2
+	wait_until 20 ends_with_up mon3 w1 w2
+	: >mon2
+	: >mon3
+	cut_off mon1
+	for name in w1 w2 e1 e2; do
+		wait_until 10 sees mon1 "$name" suspect isolated observer:mon1
+	done
+	run -1 grep -aw down mon2 mon3
+	run -1 grep -E $'\tw[12]\tdown\t' mon1
+}
+
+@test "hbmon: pauses, losses and clocks that are no failures" {
+	preload=
+	if [ "$HOLDFAST_MODE" = release ]; then # sanitizers want to be loaded first
+		compile_preload old_clock
+		preload=$PWD/old_clock.so
+	fi
+	start_hosts mon1 mon2 mon3 paused again lossy far
+	LD_PRELOAD=$preload OLD_CLOCK=$PWD/back observe
+	for name in 1 2 3; do
+		exec_on far "$HOLDFAST_BUILD/tests/lib/relay" "127.0.0.$name:7788" \
+			"10.0.0.$name:7788" 20 100 30 >"relay$name" 3>&- 4>&- &
+		pids+=("$!")
+		wait_until 10 test -s "relay$name"
+	done
+	monitors=127.0.0.1:7788,127.0.0.2:7788,127.0.0.3:7788 send far
+	LD_PRELOAD=$preload OLD_CLOCK=$PWD/back send_from again
+	again=$sender
+	send_from lossy paused
+	wait_until 20 all_see far up heard -
+	lose 30 lossy
+	kill -STOP "$sender" "${pids[2]}"
+	touch back
+	wait_until 10 sees mon1 paused down hung process
+	wait_until 10 sees mon2 paused down hung process
+	kill -CONT "$sender" "${pids[2]}"
+	kill -KILL "$again"
+	LD_PRELOAD=$preload OLD_CLOCK=$PWD/back send again
+	wait_until 10 ends_with_up mon1 paused again
+	wait_until 10 ends_with_up mon2 paused again
+	wait_until 10 ends_with_up mon3 paused again
+	[ "$(cut -f 2,3 mon1 mon2 | grep -cx $'paused\tdown')" = 2 ]
+	run -1 grep -hE $'\t(lossy|far)\tdown\t' mon1 mon2 mon3
+	run -1 grep -E $'\tpaused\tdown\t' mon3
+}
+
+@test "hbmon: a monitor that stood still misses nobody among many, and then still finds who fails" {
+	start_hosts mon1
+	mkfifo ready
+	# shellcheck disable=SC2016 # for the hook
+	exec_on mon1 hbmon watch --detect 900ms --ready-fd 9 --hook 'echo "$HBMON_STATE" >>hooks' \
+		9>ready >events 2>log 3>&- 4>&- &
+	watcher=$!
+	pids+=("$!")
+	read -r _ <ready
+	exec_on mon1 "$HOLDFAST_BUILD/tests/lib/senders" 300 300 127.0.0.1:7788 >quiet 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 30 has_ups 300 events
+	wait_until 30 has_ups 300 hooks
+	kill -STOP "$watcher"
+	wait_until 10 is_later "$((SECONDS + 3))"
+	kill -CONT "$watcher"
+	kill -USR1 "${pids[1]}"
+	wait_until 10 grep -q $'\ts1\tdown\t' events
+	[ "$(cut -f 3 events | grep -c down)" = 1 ]
+	[ "$(grep -c down hooks)" -le 1 ]
+}
+
+@test "hbmon: a quorum that cannot be reached is told" {
+	run_tool hbmon watch --quorum 2
+	assert_status 64
+	run_tool hbmon watch --observers 127.0.0.1:7788 --quorum 3
+	assert_status 64
+	mkfifo ready
+	port=$(free_port)
+	hbmon watch -l "127.0.0.1:$port" --detect 300ms --observers 127.0.0.2:9 --ready-fd 9 \
+		9>ready >events 2>log 3>&- 4>&- &
+	pids+=("$!")
+	read -r _ <ready
+	"$HOLDFAST_BUILD/tests/lib/senders" 2 50 "127.0.0.1:$port" >/dev/null 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 30 has_ups 2 events
+	kill -USR1 "$!"
+	wait_until 10 grep -q 's1 is silent, but stays suspect: 2 observers must agree' log
+	run -1 grep -w down events
+}
+
+@test "hbmon: when all are silent at once, a canary tells whether the monitor is cut off" {
+	for name in alone sure; do
+		mkfifo "$name.ready"
+		port=$(free_port)
+		[ "$name" = alone ] || canary='exec:true'
+		hbmon watch -l "127.0.0.1:$port" --detect 500ms ${canary:+--canary "$canary"} \
+			--ready-fd 9 9>"$name.ready" >"$name" 2>"$name.log" 3>&- 4>&- &
+		pids+=("$!")
+		read -r _ <"$name.ready"
+		"$HOLDFAST_BUILD/tests/lib/senders" 5 100 "127.0.0.1:$port" >/dev/null 3>&- 4>&- &
+		pids+=("$!")
+		wait_until 30 has_ups 5 "$name"
+		kill -USR2 "$!"
+	done
+	wait_until 10 sees alone s5 suspect isolated "observer:$(uname -n)"
+	wait_until 10 sees sure s5 down silent unknown
+	run -1 grep -w down alone
+	grep -q 'this monitor may be cut off' alone.log
+}

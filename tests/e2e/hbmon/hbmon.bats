@@ -1,0 +1,406 @@
+#!/usr/bin/env bats
+# Heartbeats between processes of this host.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/hbmon
+
+@test "hbmon: the end of a process is seen at once, however long a silence may last" {
+	watch --detect 10m
+	send web1
+	wait_until 60 has web1 up heard
+	kill -KILL "$sender"
+	wait_until 60 has web1 down gone
+	send web1
+	wait_until 60 is_back web1
+	kill "$sender"
+	wait_until 60 has web1 left leave
+	[ "$(cut -f 7 events | paste -s -d ' ')" = '1 2 3 4 5' ]
+}
+
+@test "hbmon: a sender ends with its command, and says how" {
+	watch
+	run -3 hbmon send -n bad "$monitor" -- sh -c 'exit 3'
+	run -0 hbmon send -n good "$monitor" -- echo 'it ran'
+	assert_output_is 'it ran'
+	run -127 hbmon send -n none "$monitor" -- ./none
+	run_tool hbmon send nowhere.invalid:7788 -- true # over before the name was looked up
+	assert_status 0
+	assert_stderr_has 'nowhere.invalid:7788: '
+	wait_until 60 has good left exit:0
+	wait_until 60 has bad down exit:3
+}
+
+@test "hbmon: a host without a network sends later, and blames nobody" {
+	unshare -n true 2>/dev/null || skip 'no network namespaces here'
+	run_tool unshare -n "$(command -v hbmon)" send -n early "$monitor" -- echo 'it ran'
+	assert_status 0
+	assert_output_is 'it ran'
+	assert_stderr_has "$monitor: network is unreachable; trying again every second"
+	for target in "tcp://$monitor" "http://$monitor/" icmp://127.0.0.1; do
+		run_tool unshare -n "$(command -v hbmon)" probe --once "$target"
+		assert_status 3 # it says nothing of the service
+	done
+}
+
+@test "hbmon: a process that is watched by its number fails with it" {
+	watch --detect 10m
+	tail -f /dev/null 3>&- 4>&- &
+	pids+=("$!")
+	send db --pid "$!"
+	wait_until 60 has db up heard
+	kill "${pids[1]}"
+	wait_until 60 has db down gone
+	run_tool hbmon send --pid "${pids[1]}" "$monitor"
+	assert_status 66
+}
+
+@test "hbmon: who is silent is suspected, then down, and comes back" {
+	watch --detect 500ms
+	send web1 --interval 100ms
+	wait_until 60 has web1 up heard
+	kill -STOP "$sender"
+	wait_until 60 has web1 down hung
+	has web1 suspect silent
+	kill -CONT "$sender"
+	wait_until 60 is_back web1
+}
+
+@test "hbmon: a monitor that stood still blames nobody" {
+	watch --detect 500ms
+	for name in a b c; do
+		send "$name" --interval 50ms
+	done
+	wait_until 60 has_lines 3 events
+	kill -STOP "$watcher"
+	pass 1
+	kill -CONT "$watcher"
+	pass 0.7
+	run -1 grep -w down events
+}
+
+@test "hbmon: with a key nobody speaks for another" {
+	make_key master
+	hbmon key -k master web1 >web1.key
+	hbmon key -k master web2 >web2.key
+	watch -k master
+	send web1
+	(umask 077 && sed 's/^web2/web1/' web2.key >forged.key)
+	hbmon send -k forged.key "$monitor" 2>sent 3>&- 4>&- &
+	pids+=("$!")
+	hbmon send -k web2.key "$monitor" 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has web2 up heard
+	pass 0.6
+	[ "$(wc -l <events)" = 1 ]
+	wait_until 60 grep -q 'web1 was refused: its key' log
+	wait_until 60 grep -q 'perhaps because the keys do not fit' sent
+	run_tool hbmon send -k web2.key -n web1 "$monitor"
+	assert_status 64
+	run_tool hbmon send -k master "$monitor"
+	assert_status 65
+	run_tool hbmon watch -k web1.key
+	assert_status 65
+}
+
+@test "hbmon: two keys are good while one replaces the other" {
+	make_key old
+	make_key new
+	hbmon key -k old web1 >web1.key
+	hbmon key -k new web2 >web2.key
+	watch -k new --old-key-file old
+	for name in web1 web2; do
+		hbmon send -k "$name.key" "$monitor" 3>&- 4>&- &
+		pids+=("$!")
+		wait_until 60 has "$name" up heard
+	done
+	run_tool hbmon watch --old-key-file old
+	assert_status 64
+}
+
+@test "hbmon: other hosts need a key, and a busy port is told" {
+	run_tool hbmon watch --listen 0.0.0.0:0
+	assert_status 64
+	assert_stderr_has 'senders need keys'
+	run_tool hbmon send 10.255.255.1:7788
+	assert_status 64
+	watch --json
+	run_tool hbmon watch --listen "$monitor"
+	assert_status 74
+	assert_stderr_has 'address already in use'
+	send web1
+	wait_until 60 test -s events
+	[ "$(jq -r '[.name, .state, .cause] | join(" ")' events)" = 'web1 up heard' ]
+}
+
+@test "hbmon: status says how all senders are, also to Nagios" {
+	run_tool hbmon status --listen "$monitor"
+	assert_status 69
+	run_tool hbmon status --listen "$monitor" --exit-code
+	assert_status 3
+	watch
+	send 'lan\a'
+	send b
+	wait_until 60 has_lines 2 events
+	run_tool hbmon status --listen "$monitor" --exit-code
+	assert_status 0
+	assert_output_is 'HBMON OK - 2 up, 0 suspect, 0 down, 0 left | up=2 suspect=0 down=0 left=0'
+	kill -KILL "$sender"
+	wait_until 60 has b down gone
+	run_tool hbmon status --listen "$monitor" --exit-code
+	assert_status 2
+	assert_output_has '1 down, 0 left: b |'
+	run_tool hbmon status --listen "$monitor" b c
+	assert_status 66
+	[ "$(cut -f 1-3 <<<"$output")" = $'b\tdown\tgone' ]
+	[ "$(hbmon status --listen "$monitor" -j 'lan\a' | jq -r '.name + .state')" = 'lan\aup' ]
+	[ "$(hbmon set --listen "$monitor" 'lan\a' degraded=on)" = 'lan\a' ]
+}
+
+@test "hbmon: what cannot work is refused at the start, not at the first failure" {
+	for option in --hook= --restart= --webhook=web1 --webhook= --escalate=now --canary=web1; do
+		run_tool hbmon watch --listen "$monitor" "$option"
+		assert_status 64
+	done
+	run_tool hbmon gossip --join web1
+	assert_status 64
+}
+
+@test "hbmon: every option works" {
+	every_option_works hbmon status
+	every_option_works hbmon report
+	every_option_works hbmon guard web1 true
+	every_option_works hbmon top
+	every_option_works hbmon set web1 maintenance=on
+	every_option_works hbmon ack web1
+	every_option_works hbmon forget web1
+	every_option_works hbmon run true
+	every_option_works hbmon probe --once exec:true
+	every_option_works hbmon plan
+	printf 'hbmon-record\t1\t3000000\t0\n' >beats
+	every_option_works hbmon replay beats
+	every_option_works hbmon simulate --beats 1000
+	every_option_works hbmon key web1
+	every_option_works hbmon send '?' true
+	every_option_works hbmon watch --listen '?'
+	every_option_works hbmon gossip --listen '?'
+}
+
+@test "hbmon: a job that fails or stays away is noticed, also by a monitor that was away" {
+	run_tool sh -c "hbmon run -n full --to $monitor --every 1h --spool . -- echo hi >/dev/full"
+	assert_status 74
+	assert_stderr_has 'cannot write output: no space left on device'
+	run_tool hbmon run -n lost --to "$monitor" --every 1h --spool no-such -- true
+	assert_status 0
+	assert_stderr_has "$monitor: connection refused; the report is lost"
+	run_tool job sh -c 'echo some; echo more >&2; exit 4'
+	assert_status 4
+	assert_output_is some
+	assert_stderr_has 'more'
+	assert_stderr_has 'the report is kept in ./backup'
+	mkdir state
+	watch --state state
+	run_tool job true
+	assert_status 0
+	assert_stderr_is ''
+	[ "$(cut -f 2,3,5 events | paste -s -d ' ')" = $'backup\tdown\texit:4 backup\tup\theard' ]
+	[ ! -s backup ]
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --state state
+	wait_until 60 has backup down missed
+	[ "$(hbmon status --listen "$monitor" backup | cut -f 3)" = missed ]
+}
+
+@test "hbmon: probe looks once for Nagios, and again and again for itself" {
+	watch
+	run_tool hbmon probe --once "tcp://$monitor"
+	assert_status 0
+	[[ $output =~ ^"PROBE OK - tcp://$monitor: connected | time=0."[0-9]{6}s\;\;\;0$ ]]
+	start_store paxosd
+	run_tool hbmon probe --once "$store_url/health"
+	stop_store "$store_pid"
+	assert_status 0
+	assert_output_has 'status 200 |'
+	run_tool hbmon probe --once "http://127.0.0.1:$(free_port)/"
+	assert_status 2
+	run_tool hbmon probe --once 'exec:echo "half full | disk=50%"; exit 1'
+	assert_status 1
+	assert_output_has 'PROBE WARNING - exec:'
+	assert_output_has ': half full | time='
+	run_tool hbmon probe --once --timeout 100ms 'exec:tail -f /dev/null'
+	assert_status 2
+	assert_output_has 'no answer within 100ms'
+	run_tool hbmon probe --once tcp://nowhere.invalid:80
+	assert_status 3
+	run_tool hbmon probe --once http://nowhere.invalid/
+	assert_status 3
+	# However long the name: half a line, or none, would be taken for an answer.
+	run_tool hbmon probe --once "exec:true '$(printf '%5000s' '|')'"
+	assert_status 0
+	assert_output_has ': exit status 0 | time='
+	hbmon probe --interval 10ms --timeout 100ms --fall 1 tcp://nowhere.invalid:80 \
+		>unknown 2>log 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 grep -q 'cannot tell' log
+
+	hbmon probe --interval 20ms --rise 2 --fall 3 'exec:test ! -e broken' >looks 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has_lines 1 looks
+	touch broken
+	wait_until 60 has_lines 2 looks
+	rm broken
+	wait_until 60 has_lines 3 looks
+	[ "$(cut -f 3,4 looks | paste -s -d ' ')" = $'up\tunknown down\tup up\tdown' ]
+	wait_until 60 grep -q $'down\tunknown' unknown
+}
+
+@test "hbmon: a sender sends as often as the monitor needs" {
+	watch --detect 1s --mistake-every 30d --record beats
+	send web1 --interval 500ms
+	# The last field is the interval in microseconds.
+	wait_until 60 grep -Eq 'web1	beat	[0-9]+	[0-9]+	[23][0-9]{5}$' beats
+	grep -q '	500000$' beats
+	[ "$(cut -f 4 < <(grep '	beat	' beats) | sort -n | uniq -d)" = '' ]
+	[ "$(wc -l <events)" = 1 ]
+	[ ! -s log ]
+}
+
+@test "hbmon: replay gives the events of a recording again" {
+	run_tool hbmon replay none
+	assert_status 66
+	echo 'hello' >bad
+	run_tool hbmon replay bad
+	assert_status 65
+	assert_stderr_has 'bad: line 1: not a recording'
+	watch --detect 500ms --record beats
+	send web1 --interval 50ms
+	wait_until 60 has web1 up heard
+	kill -STOP "$sender"
+	wait_until 60 has web1 down hung
+	kill -CONT "$sender"
+	wait_until 60 is_back web1
+	hbmon send -n job "$monitor" -- sh -c 'exit 3' || :
+	wait_until 60 has job down exit:3
+	kill "$watcher"
+	wait "$watcher"
+	hbmon replay beats >again
+	diff <(cut -f 2-7,10 events) <(cut -f 2-7,10 again)
+}
+
+@test "hbmon: replay and simulate judge a recording by another detector" {
+	# A heartbeat each 50 ms, but for those of half a second.
+	awk 'BEGIN {
+		print "hbmon-record\t1\t3000000\t0"
+		print "1000000\tweb1\tstart\t50000\t0\t0"
+		for (i = 1; i <= 60; i++)
+			if (i <= 20 || i > 30)
+				printf "%d\tweb1\tbeat\t%d\t%d\t50000\n",
+					1000000 + i * 50000, i, i * 50000
+	}' >beats
+	hbmon replay beats >usual
+	has_lines 1 usual
+	hbmon replay --detector fixed:200ms --json beats >fixed
+	[ "$(jq -r .state fixed | paste -s -d ' ')" = 'up suspect up' ]
+	hbmon simulate --detector fixed:200ms --json beats >quality
+	[ "$(jq '.mistakes == 1 and .detect_max_s < 0.3' quality)" = true ]
+}
+
+@test "hbmon: a recording that has no more room stays whole" {
+	(ulimit -f 2 && exec hbmon watch --listen "$monitor" --record beats >events 2>log) &
+	pids+=("$!")
+	wait_until 60 test -s beats
+	send web1 --interval 10ms
+	wait_until 60 grep -q 'beats: nothing more is recorded: file too large' log
+	hbmon replay beats >again
+	[ "$(wc -l <beats)" -gt 0 ]
+	kill -KILL "$sender"
+	wait_until 60 has web1 down gone
+}
+
+@test "hbmon: simulate compares detectors, and draws them" {
+	hbmon simulate --interval 100ms --outage-every 6m --beats 200000 --detect 1s >table
+	[ "$(cut -d : -f 1 table | paste -s -d ' ')" = 'nfde fixed phi akka cassandra bertier' ]
+	awk '$3 < 0.98 || $3 > 1 { exit 1 }' table
+	hbmon simulate --beats 1000 --detector phi --detector nfde --svg drawing >table
+	has_lines 24 table
+	grep -c '<circle' drawing | grep -qx 24
+	run -1 grep -E 'nan|inf"' drawing
+	run_tool hbmon simulate --detector psi
+	assert_status 64
+	assert_stderr_has 'not nfde:TIME'
+}
+
+@test "hbmon: a service says when it is ready, and hangs when it no longer says that it is alive" {
+	watch
+	WATCHDOG_USEC=400000 hbmon send -n web -i 50ms --sd-notify "$monitor" -- \
+		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
+	pids+=("$!")
+	pass 0.2
+	[ ! -s events ]
+	touch alive
+	wait_until 60 has web up heard
+	rm alive
+	wait_until 60 has web down hung
+	touch alive
+	wait_until 60 is_back web
+	run_tool hbmon send --sd-notify "$monitor"
+	assert_status 64
+}
+
+@test "hbmon: a monitor tells systemd when senders can connect" {
+	watch
+	hbmon send -n inner -i 50ms --sd-notify "$monitor" -- \
+		hbmon watch -l 127.0.0.1:0 >/dev/null 2>&1 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has inner up heard
+}
+
+# member NAME PORT [OPTION...]: one of a group, that writes to NAME.events
+member()
+{
+	hbmon gossip --name "$1" --listen "127.0.0.1:$2" --interval 100ms "${@:3}" \
+		>"$1.events" 2>>log 3>&- 4>&- &
+	pids+=("$!")
+}
+
+# knows NAME EVENT: whether that member has written such an event
+knows()
+{
+	cut -f 2,3 "$1.events" | grep -qx "$2"
+}
+
+@test "hbmon: members of a group find each other, and notice who fails and who leaves" {
+	a=$(free_port) b=$(free_port) c=$(free_port)
+	make_key key
+	make_key other
+	member b "$b" -k key --join "127.0.0.1:$a"
+	member c "$c" -k key --join "127.0.0.1:$b"
+	wait_until 60 knows b 'c	up'
+	# Whom b was told to ask comes only now.
+	# shellcheck disable=SC2016 # for the hook
+	member a "$a" -k key --join "127.0.0.1:$a" --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
+	member stranger "$(free_port)" -k other --join "127.0.0.1:$a"
+	for name in a b c; do
+		for other in a b c; do
+			[ "$name" = "$other" ] || wait_until 60 knows "$name" "$other	up"
+		done
+	done
+	kill "${pids[0]}"
+	wait_until 60 knows a 'b	left'
+	kill -KILL "${pids[1]}"
+	wait_until 60 knows a 'c	down'
+	[ "$(hbmon status --listen "127.0.0.1:$a" | cut -f 1,2 | sort | paste -s -d ' ')" = \
+		$'b\tleft c\tdown' ]
+	wait_until 60 grep -qx 'c down' hooks
+	run -1 grep suspect hooks
+	hbmon set --listen "127.0.0.1:$a" c maintenance=on
+	[ ! -s stranger.events ]
+	[ ! -s log ]
+	run_tool hbmon gossip --listen 0.0.0.0:0
+	assert_status 64
+	assert_stderr_has 'the group needs a key'
+}

@@ -1,0 +1,349 @@
+#!/usr/bin/env bats
+# once as its user meets it, on a file of this host and on a server of the API if there is one.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/both_stores
+
+setup()
+{
+	setup_folder
+	k=key$BATS_TEST_NUMBER
+}
+
+teardown()
+{
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid" # the test's own
+}
+
+# A command that counts its runs, writes on both streams, and ends with a status.
+command_of()
+{
+	printf "echo >>runs; printf 'out\\\\0'; echo err >&2; exit %s" "$1"
+}
+
+# runs_are N
+runs_are()
+{
+	[ "$(wc -l <runs)" = "$1" ] || fail "ran $(wc -l <runs) times instead of $1"
+}
+
+replays()
+{
+	for _ in 1 2 3; do
+		once -q "$k" -- sh -c "$(command_of 0)" >out 2>err
+		printf 'out\0' | cmp - out
+		[ "$(cat err)" = err ]
+	done
+	runs_are 1
+	once "$k" -- sh -c "$(command_of 0)" 2>&1 >out |
+		grep "$k: replayed: ran .*s ago (.*), kept until 2"
+	once show "$k" 2>err | cmp - out
+	run -122 once "$k" -- true
+	once forget "$k"
+	run -1 once forget "$k"
+	once "$k" -- sh -c "$(command_of 0)" >out 2>err
+	runs_are 2
+}
+
+@test "once: the second call gives the answer of the first, byte by byte, and runs nothing" {
+	on_each_store replays
+}
+
+failures()
+{
+	run -7 once "$k" -- sh -c "$(command_of 7)"
+	run -7 once "$k" -- sh -c "$(command_of 7)"
+	runs_are 2
+	run -7 once --keep always "$k" -- sh -c "$(command_of 7)"
+	run -7 once "$k" -- sh -c "$(command_of 7)"
+	runs_are 3
+	[ "$(once status "$k" | cut -f 1,2,3)" = "$k"$'\tdone\t7' ]
+	run -7 once "$k-other" -- sh -c "$(command_of 7)"
+	[[ $(once list "$k-other") == "$k-other"$'\tfailed\t7\t'*$'\t'"$(hostname):"* ]]
+	once show "$k-other" 2>err | cmp - <(printf 'out\0')
+	once "$k-other" -- true # it binds nobody
+	[ "$(once list "$k-other" | cut -f 2,3)" = $'done\t0' ]
+	# shellcheck disable=SC2016
+	run -143 once "$k-signal" -- sh -c 'kill $$'
+	run -127 once "$k-none" -- no-such-command
+	run -126 once "$k-none" -- /
+	[ "$(once status "$k-none" | cut -f 2,3)" = $'failed\t126' ]
+}
+
+@test "once: what fails may run again, unless all results are kept" {
+	on_each_store failures
+}
+
+# dies_at STEP [NAME]: the one who runs the command is killed with -9 there.
+dies_at()
+{
+	rm -f runs
+	run -137 once --crash-at "$1" --lost-after 1s "$k$1${2:-}" -- sh -c "$(command_of 0)"
+}
+
+crashes()
+{
+	local step
+
+	dies_at leased # it has claimed nothing
+	run -0 once --wait 60s "${k}leased" -- sh -c "$(command_of 0)"
+	runs_are 1
+	for step in claimed running ran; do
+		dies_at "$step"
+		[ "$step" = claimed ] || wait_until 60 test -s runs # the command is not killed
+		run -120 once --wait 60s "$k$step" -- sh -c "$(command_of 0)"
+		[ "$(once list "$k$step" | cut -f 2,3)" = $'crashed\t-' ]
+		run -120 once --on-crash 'ask:exit 2' "$k$step" -- sh -c "$(command_of 0)"
+		# shellcheck disable=SC2016
+		run -0 once --on-crash 'ask:exit 1' "$k$step" -- sh -c "$(command_of 0)"
+		[ "$step" = claimed ] && runs_are 1
+		[ "$step" = claimed ] || runs_are 2
+	done
+	dies_at kept
+	run -0 once "${k}kept" -- sh -c "$(command_of 0)"
+	runs_are 1
+	dies_at claimed again
+	run -0 once -w 60s --on-crash 'ask:exit 0' "${k}claimedagain" -- sh -c "$(command_of 0)"
+	run -0 once "${k}claimedagain" -- sh -c "$(command_of 0)"
+	[ ! -e runs ]
+}
+
+@test "once: killed at any step it is known afterwards what is known, and the policy decides" {
+	[ "$HOLDFAST_MODE" = release ] || STORE= # each call is slow there
+	on_each_store crashes
+}
+
+attempts()
+{
+	local command
+	# shellcheck disable=SC2016
+	command='echo "$ONCE_ATTEMPT"'
+
+	run -137 once --crash-at claimed --lost-after 1s "$k" -- sh -c "$command"
+	run -0 --separate-stderr once -w 60s --on-crash rerun "$k" -- sh -c "$command"
+	assert_output_is 2
+	run -122 once --match other "$k" -- sh -c "$command"
+}
+
+@test "once: a command knows how often it was tried" {
+	[ "$HOLDFAST_MODE" = release ] || STORE= # each call is slow there
+	on_each_store attempts
+}
+
+old_ones()
+{
+	once --keep-for 0 "$k-1" -- true
+	once --keep-for 0 "$k-2" -- true
+	run -137 once --crash-at claimed --lost-after 1s "$k-3" -- true
+	run -0 once gc "$k-"
+	assert_output_is ''
+	run -0 once gc --older 0 "$k-1"
+	assert_output_is "$k-1"
+	wait_until 60 is_crashed "$k-3"
+	run -0 once gc --older 0 "$k-"
+	assert_output_is "$k-2"
+	run -0 once gc --older 0 --crashed "$k-"
+	assert_output_is "$k-3"
+	run -0 once list "$k-"
+	assert_output_is ''
+}
+
+@test "once: forget --if-where spares the result of a later run" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -137 once --crash-at claimed --lost-after 1s "$k" -- true
+	wait_until 60 is_crashed "$k"
+	crashed=$(once status "$k" | cut -f 5)
+	once --on-crash rerun "$k" -- true
+	run -1 --separate-stderr once forget --if-where "$crashed" "$k"
+	assert_stderr_has "not $crashed"
+	once forget --if-where "$(once status "$k" | cut -f 5)" "$k"
+	run -1 once status "$k"
+}
+
+is_crashed()
+{
+	[ "$(once list "$1" | cut -f 2)" = crashed ]
+}
+
+@test "once: gc forgets what is old, and crashed runs only when told" {
+	# shellcheck disable=SC2034 # it is read by on_each_store
+	[ "$HOLDFAST_MODE" = release ] || STORE= # each call is slow there
+	on_each_store old_ones
+}
+
+crowd()
+{
+	local i
+
+	for i in 1 2 3 4 5 6; do
+		once --wait 60s "$k" -- sh -c "$(command_of 0)" >"out$i" 2>/dev/null &
+	done
+	wait
+	runs_are 1
+	for i in 1 2 3 4 5 6; do
+		printf 'out\0' | cmp - "out$i"
+	done
+}
+
+@test "once: of many who start at once one runs, and all have its answer" {
+	on_each_store crowd
+}
+
+busy()
+{
+	rm -f go started
+	mkfifo go
+	work='echo >started; read -r _ <go; echo ended'
+	once "$k" -- sh -c "$work" >out &
+	runner=$!
+	wait_until 60 test -e started
+	run -75 once -n -w 60s "$k" -- sh -c "$work"
+	paxosctl put other 1
+	paxosctl compact "$(paxosctl put other 2)" # a long run has begun before what is kept
+	run -75 once -w 100ms "$k" -- sh -c "$work"
+	run -75 --separate-stderr once --status-fd 3 "$k" -- sh -c "$work" 3>status
+	[ "$(jq -r .result status)" = busy ]
+	[ "$(once status "$k" | cut -f 2,3)" = $'running\t-' ]
+	[ "$(once status -j "$k" | jq -c '[.state, .code]')" = '["running",null]' ]
+	run -75 once forget "$k" # or the next call would run it a second time now
+	echo >go
+	wait "$runner"
+	[ "$(cat out)" = ended ]
+}
+
+@test "once: who does not wait hears that the command runs" {
+	on_each_store busy
+}
+
+@test "once: a signal goes to the command, whose end is what counts" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	# shellcheck disable=SC2016
+	once --keep always "$k" -- sh -c 'tail -f /dev/null &
+		trap "kill $!; echo caught; exit 5" TERM
+		echo >ready; wait' >out &
+	runner=$!
+	wait_until 60 test -e ready
+	kill "$runner"
+	status=0
+	wait "$runner" || status=$?
+	assert_status 5
+	[ "$(cat out)" = caught ]
+	[ "$(once status "$k" | cut -f 2,3)" = $'done\t5' ]
+}
+
+# shellcheck disable=SC2016
+@test "once: it dies of Ctrl-C where the command did, or a shell would go on with its loop" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run perl -e '$SIG{INT} = "DEFAULT"; system(@ARGV); print $? & 127' \
+		once "$k" -- sh -c 'kill -INT $$'
+	assert_output_is 2
+}
+
+@test "once: the command has stdin, its key, and output that is cut only in what is kept" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	# shellcheck disable=SC2016
+	echo in | once --max-out 3 "$k" -- sh -c 'cat; echo "$ONCE_KEY"' >out
+	assert_file_is out "in"$'\n'"$k"
+	# shellcheck disable=SC2016
+	run -0 --separate-stderr once "$k" -- sh -c 'cat; echo "$ONCE_KEY"'
+	assert_output_is in
+	assert_stderr_has 'more was written than is kept'
+}
+
+open_files()
+{
+	once "$k" -- ls -l /proc/self/fd >out 5</dev/zero
+	grep -q /dev/zero out
+	! grep socket: out
+}
+
+@test "once: the command has the files of the caller, and none of ours" {
+	on_each_store open_files
+}
+
+slow_reader()
+{
+	local runner command='head -c 200000 /dev/zero; echo >>runs'
+
+	mkfifo pipe
+	once --lost-after 1s "$k" -- sh -c "$command" >pipe &
+	runner=$!
+	exec 5<pipe
+	head -c 1 <&5 >out
+	for _ in 1 2 3; do # as long as it takes to be given up
+		run -75 once --wait 1s --on-crash rerun "$k" -- sh -c "$command"
+	done
+	cat <&5 >>out
+	exec 5<&-
+	wait "$runner"
+	runs_are 1
+	[ "$(wc -c <out)" = 200000 ]
+}
+
+@test "once: a run whose output nobody reads is no dead one" {
+	on_each_store slow_reader
+}
+
+@test "once: output that cannot be written is an error, and the result is kept" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	status=0
+	once "$k" -- echo did >/dev/full 2>said || status=$?
+	assert_status 74
+	grep -q 'cannot write output' said
+	[ "$(once "$k" -- echo did)" = did ]
+	once "$k-head" -- seq 1 100000 | head -n 1 >first # a reader may go
+	[ "${PIPESTATUS[*]}$(cat first)" = '0 01' ]
+}
+
+# shellcheck disable=SC2016
+@test "once: a command that fails is run again, as often as --retries says" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -0 --separate-stderr once --retries 5 "$k" -- \
+		sh -c 'echo "$ONCE_ATTEMPT"; [ "$ONCE_ATTEMPT" = 2 ]'
+	assert_output_is $'1\n2'
+	[ "$(once show "$k")" = 2 ]
+	run -3 once --retries 0 "$k-never" -- sh -c 'exit 3'
+	run once --retries 5 "$k-signal" -- sh -c 'kill -TERM "$PPID"; exit 3'
+	[ "$(once status -j "$k-signal" | jq -c '[.state, .attempt]')" = '["failed",1]' ]
+}
+
+@test "once: a slot is a key of its own, and its result is kept as long" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
+	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
+	runs_are 1
+	[ "$(once list -j "$k" | jq '.until - .time')" = 3600000 ]
+	once --slot month "$k-day" -- true
+	[[ $(once list "$k-day") == "$k-day.$(date +%Y-%m)"$'\t'* ]]
+	run -64 once --slot today "$k" -- true
+}
+
+@test "once: without a store nothing runs, and usage is checked first" {
+	run -69 --separate-stderr once -s http://127.0.0.1:1 "$k" -- touch ran
+	[ ! -e ran ]
+	for words in '' 'key' 'key --' '--on-crash maybe key -- true' 'status' \
+		'-w x key -- true'; do
+		# shellcheck disable=SC2086
+		run -64 once $words
+	done
+	run -64 once '' -- true
+}
+
+@test "once: every option of the table is accepted" {
+	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	every_option_works once run # without operands, so that all is read and nothing runs
+	every_option_works once status
+	every_option_works once list
+	every_option_works once gc
+}
+
+@test "once: a failure that a full store cannot keep is forgotten, and the command may run again" {
+	start_store paxosd --quota 1M
+	export HOLDFAST_STORE=$store_url
+	head -c 600000 /dev/zero >large
+	run -3 once "$k" -- sh -c 'while paxosctl put large - <large; do :; done; exit 3'
+	run -1 once status "$k"
+}

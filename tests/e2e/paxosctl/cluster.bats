@@ -1,0 +1,223 @@
+#!/usr/bin/env bats
+# What paxosctl does with a cluster of three that changes its leader.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+load ../../lib/store
+
+teardown()
+{
+	touch stop
+	stop_cluster
+}
+
+# The names of the members whose servers say that they lead.
+leaders()
+{
+	paxosctl status | awk '$2 == "leader" { print $1 }' | grep -f - members | cut -f 1
+}
+
+has_leader()
+{
+	[ -n "$(leaders)" ]
+}
+
+leads()
+{
+	[ "$(leaders)" = "$1" ]
+}
+
+@test "paxosctl: the lead is moved to the member that is named, or to another one" {
+	local first protocol
+
+	for protocol in $(protocols); do
+		start_cluster --protocol "$protocol"
+		paxosctl put -t 1m a 1
+		for member in n1 n2 n3 n3; do
+			run_tool paxosctl move-leader -t 1m "$member"
+			assert_status 0
+			[ "$(cut -f 2 <<<"$output")" = "$member" ]
+			wait_until 60 leads "$member"
+		done
+		# One URL is enough: the others are found through it.
+		first=$(head -n 1 members | cut -f 2)
+		run_tool paxosctl move-leader -t 1m -s "$first"
+		assert_status 0
+		[[ $(cut -f 2 <<<"$output") == n[12] ]]
+		paxosctl put -t 1m a 2
+		stop_cluster
+		assert_sound
+	done
+}
+
+# Proposals, each with its number, until told to end.
+propose_on()
+{
+	local i=0
+
+	until [ -e stop ]; do
+		i=$((i + 1))
+		[ "$(paxosctl decide -t 1m "$i" "$i")" = "$i" ] || echo "$i" >>wrong
+		echo "$i" >>proposed
+	done
+}
+
+# has_proposed COUNT: so many since the last call with success.
+has_proposed()
+{
+	local count
+
+	count=$(grep -c '' proposed)
+	[ "$count" -ge "$((${seen:-0} + $1))" ] && seen=$count
+}
+
+@test "paxosctl: who proposes first is told so, though the leader dies on the way" {
+	start_cluster
+	paxosctl put -t 1m a 1
+	propose_on 3>&- 4>&- &
+	for _ in 1 2 3; do
+		wait_until 120 has_proposed 5
+		wait_until 60 has_leader
+		signal_member KILL "$(leaders | head -n 1)"
+	done
+	wait_until 120 has_proposed 5
+	touch stop
+	wait "$!"
+	[ ! -e wrong ] || fail "$(cat wrong)"
+	assert_sound
+}
+
+# post PATH BODY
+post()
+{
+	curl -sS -m 30 "$store_url/v3/auth/$1" -d "$2" | grep -q header
+}
+
+@test "paxosctl: servers that keep their users apart hear who asks" {
+	local kind
+
+	for kind in $(stores); do
+		start_store "$kind"
+		export HOLDFAST_STORE=$store_url
+		post user/add '{"name":"root","password":"a:\"b\\\\c"}'
+		post role/add '{"name":"root"}'
+		post user/grant '{"user":"root","role":"root"}'
+		post enable '{}'
+		run_tool paxosctl put --if-absent a 1
+		assert_status 77
+		export HOLDFAST_USER='root:wrong'
+		run_tool paxosctl put --if-absent a 1
+		assert_status 77
+		export HOLDFAST_USER='root:a:"b\\c'
+		run_tool paxosctl put --if-absent a 1
+		assert_status 0
+		run_tool paxosctl watch --from 1 --count 1 a
+		assert_status 0
+		run_tool paxosctl get -s "${store_url/127.0.0.1/localhost}" a
+		assert_status 0
+		run_tool paxosctl snapshot saved
+		assert_status 0
+		unset HOLDFAST_USER
+		run_tool paxosctl watch a
+		assert_status 77
+		stop_store "$store_pid"
+	done
+}
+
+@test "paxosctl: libcurl is needed for names and TLS alone" {
+	local flavour url
+
+	start_store paxosd
+	mkdir none
+	for flavour in '' -gnutls -nss; do
+		: >"none/libcurl$flavour.so.4"
+	done
+	LD_LIBRARY_PATH=$PWD/none run_tool paxosctl put -s "$store_url" a 1
+	assert_status 0
+	for url in "${store_url/127.0.0.1/localhost}" "${store_url/http/https}"; do
+		LD_LIBRARY_PATH=$PWD/none run_tool paxosctl put -s "$url" a 1
+		assert_status 69
+		assert_stderr_is "paxosctl: $url: libcurl is not installed"
+	done
+	stop_store "$store_pid"
+}
+
+is_not_believed()
+{
+	run_tool paxosctl get -s "$1" a
+	[ "$status" = 69 ] && grep -q certificate <<<"$stderr"
+}
+
+@test "paxosctl: over TLS a server is believed whose certificate somebody vouches for" {
+	local all=/etc/ssl/certs/ca-certificates.crt pid url
+	local body='{"header":{"revision":"1"},"kvs":[{"key":"YQ==","value":"aGk="}],"count":"1"}'
+
+	openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=localhost \
+		-addext subjectAltName=DNS:localhost -keyout key -out certificate 2>log
+	mkfifo answers
+	exec 5<>answers
+	url=$(free_port)
+	openssl s_server -accept "127.0.0.1:$url" -key key -cert certificate -quiet \
+		<answers >>log 2>&1 3>&- 4>&- &
+	pid=$!
+	url=https://localhost:$url
+	wait_until 60 is_not_believed "$url"
+	printf 'HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s' ${#body} "$body" >&5
+	if [ -e "$all" ] && unshare -m mount --bind certificate "$all" 2>/dev/null; then
+		run -0 unshare -m sh -c \
+			"mount --bind certificate $all && exec paxosctl get -s $url a"
+		assert_output_is hi
+	fi
+	exec 5>&-
+	kill "$pid"
+}
+
+@test "paxosd: the log does not wait for those who log in" {
+	local token pids='' i
+
+	start_store paxosd
+	post user/add '{"name":"root","password":"a"}'
+	post role/add '{"name":"root"}'
+	post user/grant '{"user":"root","role":"root"}'
+	post enable '{}'
+	token=$(curl -sS "$store_url/v3/auth/authenticate" -d '{"name":"root","password":"a"}' |
+		jq -r .token)
+	: >answers
+	# Each guess has its own address and password, so each needs its own hash.
+	for i in {1..150}; do
+		curl -sS -w '\n' -o /dev/null "$store_url/v3/auth/authenticate" \
+			--interface "127.0.1.$i" -d '{"name":"root","password":"'"$i"'"}' >>answers &
+		pids="$pids $!"
+	done
+	wait_until 60 test -s answers
+	curl -sS -H "Authorization: $token" "$store_url/v3/kv/put" -d '{"key":"YQ=="}' |
+		grep -q header
+	[ "$(wc -l <answers)" -lt 150 ]
+	# shellcheck disable=SC2086 # a list
+	kill $pids 2>/dev/null || true
+	stop_store "$store_pid"
+}
+
+@test "paxosctl: its time is over though a name server is silent" {
+	compile_preload silent_names
+	run -69 env LD_PRELOAD="$PWD/silent_names.so" \
+		timeout 30 paxosctl get -t 100ms -s http://a.test:1 key
+	[ -e asked ]
+}
+
+# etcd ends all logins with each change to its users, and so also one that is a moment old.
+@test "paxosctl: a login that ends at once is made again" {
+	local old='401 {"code":16,"message":"etcdserver: revision of auth store is old"}' port
+	local login='200 {"header":{"revision":"1"},"token":"t"}'
+
+	port=$(free_port)
+	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" \
+		'400 {"code":3,"message":"etcdserver: user name is empty"}' "$login" "$old" \
+		"$login" "$old" "$login" '200 {"header":{"revision":"7"}}' >requests 3>&- 4>&- &
+	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp
+	run -0 env HOLDFAST_USER=root:a paxosctl put -s "http://127.0.0.1:$port" a b
+	kill "$!"
+	assert_output_is 7
+}

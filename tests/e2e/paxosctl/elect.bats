@@ -1,0 +1,178 @@
+#!/usr/bin/env bats
+# paxosctl elect: who leads runs its command, and nobody else does. The cases run on a file of this
+# host and on a server of the API if there is one.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/both_stores
+load ../../lib/lock
+
+teardown()
+{
+	[ -z "${etcd:-}" ] || stop_store "$etcd"
+}
+
+candidates_are()
+{
+	[ "$(paxosctl get --count --prefix "$k/")" = "$1" ]
+}
+
+# lead VALUE [OPTION...]: a candidate whose command runs until let_go.
+lead()
+{
+	local value=$1
+
+	shift
+	mkfifo wake
+	paxosctl elect "$@" "$k" "$value" -- sh -c 'echo "$ELECT_TOKEN" >held; read -r x <wake' &
+	holder=$!
+	wait_until 60 test -s held
+}
+
+in_turn()
+{
+	run -1 paxosctl elect "$k"
+	lead 'one	a'
+	paxosctl elect "$k" two -- sh -c 'echo "$ELECT_NAME $ELECT_TOKEN"; paxosctl elect "$1"' \
+		- "$k" >second &
+	waiter=$!
+	wait_until 60 candidates_are 2
+	run -0 paxosctl elect "$k"
+	assert_output_is $'one\ta'
+	[ "$(paxosctl elect --json "$k" | jq -r '.name, .value, .token')" = \
+		"$k"$'\none\ta\n'"$(cat held)" ]
+	run -75 paxosctl elect -w 0 "$k" three -- touch ran
+	run -75 paxosctl elect -w 100ms "$k" three -- touch ran
+	[ ! -e ran ]
+	[ ! -s second ]
+	let_go
+	wait "$waiter"
+	read -r name token <second
+	[ "$name" = "$k" ]
+	[ "$token" -gt "$(cat held)" ]
+	[ "$(sed -n 2p second)" = two ]
+	run -1 paxosctl elect "$k"
+}
+
+@test "elect: the second one leads when the first has ended, and all see who leads" {
+	on_each_store in_turn
+}
+
+endings()
+{
+	run -3 paxosctl elect "$k" me -- sh -c 'exit 3'
+	run -137 paxosctl elect "$k" me -- sh -c 'kill -KILL $$'
+	run -127 --separate-stderr paxosctl elect "$k" me -- no-such-command
+	assert_stderr_is "paxosctl: $k: cannot run no-such-command: no such file or directory"
+	paxosctl elect "$k" me -- sh -c 'trap "exit 9" TERM
+		tail -f /dev/null & echo >ready; wait' &
+	holder=$!
+	wait_until 60 test -s ready
+	kill -TERM "$holder"
+	status=0
+	wait "$holder" || status=$?
+	assert_status 9
+	run -1 paxosctl elect "$k"
+}
+
+@test "elect: exit status and signals pass, and nobody leads afterwards" {
+	on_each_store endings
+}
+
+# The processes of both ignore every request to end. Their tokens must not mix.
+@test "elect: where the leader is killed another one leads, after all of its command has ended" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
+	export HOLDFAST_STORE=${STORE:-local:$PWD/store.db}
+	paxosctl elect -T 8s "$k" one -- sh -c 'DLOCK_TOKEN=$ELECT_TOKEN exec stubborn log 60000' &
+	holder=$!
+	wait_until 60 test -s log
+	paxosctl elect --leftovers wait "$k" two -- \
+		sh -c 'DLOCK_TOKEN=$ELECT_TOKEN exec stubborn log 100' &
+	waiter=$!
+	wait_until 60 candidates_are 2
+	kill -KILL "$holder"
+	wait "$waiter"
+	sort -n -c log
+	[ "$(sort -u log | wc -l)" = 2 ]
+}
+
+deposed()
+{
+	lead one
+	paxosctl del --prefix "$k/"
+	status=0
+	wait "$holder" || status=$?
+	assert_status 121
+}
+
+@test "elect: who deletes the key of the leader ends its command" {
+	on_each_store deposed
+}
+
+# post REQUEST JSON
+post()
+{
+	curl -s --max-time 120 "$STORE/v3/election/$1" -d "$2"
+}
+
+@test "elect: the election requests of the API are of the same election" {
+	[ -n "$STORE" ] || skip 'there is no server of the API'
+	export HOLDFAST_STORE=$STORE
+	name=$(printf %s "$k" | base64)
+	lead one
+	[ "$(post leader "{\"name\":\"$name\"}" | jq -r .kv.value | base64 -d)" = one ]
+	post campaign "{\"name\":\"$name\",\"value\":\"dHdv\"}" >answer &
+	waiter=$!
+	wait_until 60 candidates_are 2
+	let_go
+	wait "$waiter"
+	run -0 paxosctl elect "$k"
+	assert_output_is two
+	paxosctl elect "$k" three -- touch ran &
+	waiter=$!
+	wait_until 60 candidates_are 2
+	[ ! -e ran ]
+	post resign "$(jq -c '{leader}' answer)"
+	wait "$waiter"
+	[ -e ran ]
+}
+
+@test "elect: etcdctl stands in the same election" {
+	[[ $(stores) == *etcd* ]] || skip 'there is no etcd, or it sees nothing new'
+	command -v etcdctl || skip 'etcdctl is not installed'
+	start_store etcd
+	etcd=$store_pid
+	export HOLDFAST_STORE=$store_url ETCDCTL_API=3 ETCDCTL_ENDPOINTS=$store_url
+	lead one
+	etcdctl elect "$k" two >theirs 3>&- 4>&- &
+	candidate=$!
+	wait_until 60 candidates_are 2
+	[ ! -s theirs ]
+	let_go
+	wait_until 60 test -s theirs
+	run -0 paxosctl elect "$k"
+	assert_output_is two
+	paxosctl elect "$k" three -- touch ran &
+	waiter=$!
+	wait_until 60 candidates_are 2
+	[ ! -e ran ]
+	kill -TERM "$candidate"
+	wait "$waiter"
+	[ -e ran ]
+}
+
+@test "elect: what is no election is refused" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -64 paxosctl elect "$k" value
+	run -64 --separate-stderr paxosctl elect "$k" -- touch touch ran
+	assert_stderr_has 'needs an operand before --: NAME [VALUE -- COMMAND [ARG...]]'
+	[ ! -e ran ]
+	run -64 paxosctl elect '' value -- true
+	run -64 paxosctl elect $'a\tb'
+	run -64 paxosctl elect -x 610062
+	run -0 paxosctl elect -x 61 00ff -- paxosctl elect -x 61
+	assert_output_is 00ff
+	every_option_works paxosctl elect # without operands, so that nothing runs
+}

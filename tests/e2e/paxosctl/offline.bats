@@ -1,0 +1,259 @@
+#!/usr/bin/env bats
+# The verbs of paxosctl that work on the folders of members which do not run.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/member
+
+teardown()
+{
+	kill_all
+}
+
+# save: a store with a few keys in the file `saved`; its last revision is in `revision`.
+save()
+{
+	start --data old
+	paxosctl put a 1
+	paxosctl put --ttl 1h leased 1
+	revision=$(paxosctl put a 2)
+	paxosctl snapshot saved
+	finish
+}
+
+@test "paxosctl restore: a new cluster has the keys, higher revisions, and the leases" {
+	save
+	run -0 --separate-stderr paxosctl restore saved new/
+	IFS=$'\t' read -r name folder start_revision time <<<"$output"
+	[ "$name $folder" = 'default new' ]
+	[ "$((EPOCHSECONDS - time))" -lt 600 ]
+	assert_stderr_has "the store is that of $(date -u -d "@$time" +%FT%T)"
+	[ "$start_revision" -gt $((revision + 1000000000)) ]
+	start --data new
+	[ "$(paxosctl get --prefix '')" = $'a\t2\nleased\t1' ]
+	run -1 paxosctl get --revision "$revision" a
+	[ "$(paxosctl put a 3)" -gt "$start_revision" ]
+	# It can be saved and restored as well, and each restore starts higher.
+	paxosctl snapshot again
+	finish
+	first=$(paxosctl restore again x | cut -f 3)
+	# A host without ISA-L packs by zlib.
+	mkdir none
+	: >none/libisal.so.2
+	second=$(LD_LIBRARY_PATH=$PWD/none paxosctl restore again y | cut -f 3)
+	[ "$second" -gt "$first" ]
+	start --data y
+	[ "$(paxosctl get a)" = 3 ]
+}
+
+# post PATH BODY [OPTION OF CURL...]
+post()
+{
+	curl -sS -m 30 "$HOLDFAST_STORE/v3/$1" -d "$2" "${@:3}"
+}
+
+start_with_users()
+{
+	start "$@"
+	post auth/user/add '{"name":"root","password":"a"}'
+	post auth/user/grant '{"user":"root","role":"root"}'
+	post auth/enable '{}' | grep -q header
+	export HOLDFAST_USER=root:a
+}
+
+@test "paxosctl restore: users, leases and results of once come through" {
+	start_with_users --data old
+	paxosctl put --ttl 1h leased 1
+	kept=$(once nightly -- mktemp -u)
+	HOLDFAST_USER='' run -77 paxosctl compact 2
+	paxosctl compact 2
+	token=$(post auth/authenticate '{"name":"root","password":"a"}' | jq -r .token)
+	member=$(paxosctl member | cut -f 1)
+	post maintenance/alarm \
+		"{\"action\":\"ACTIVATE\",\"memberID\":\"$member\",\"alarm\":\"NOSPACE\"}" \
+		-H "Authorization: $token"
+	run -1 paxosctl alarm
+	paxosctl snapshot saved
+	finish
+	paxosctl restore saved new
+	paxosctl restore old other
+	for folder in new other; do
+		start --data "$folder"
+		paxosctl alarm
+		paxosctl put b 1
+		[ "$(paxosctl get leased)" = 1 ]
+		[ "$(once nightly -- mktemp -u)" = "$kept" ]
+		HOLDFAST_USER='' run -77 paxosctl get leased
+		finish
+	done
+}
+
+@test "paxosctl restore: numbers of dcount next are lifted above those given out later" {
+	start_with_users --data old
+	dcount next invoice
+	dcount next --id order orders
+	dcount incr visits
+	paxosctl snapshot saved
+	finish
+	run -0 --separate-stderr paxosctl restore saved again
+	# shellcheck disable=SC2016 # words of a message
+	assert_stderr_has '2 sequences of `dcount next` may give out numbers again: --raise N'
+	run -0 --separate-stderr paxosctl restore --raise 1000 saved new
+	[[ $stderr != *'--raise'* ]]
+	run -74 --separate-stderr paxosctl restore --raise 9223372036854775807 saved far
+	assert_stderr_has 'cannot be raised so far'
+	start --data new
+	[ "$(dcount next invoice)" = 1002 ]
+	[ "$(dcount next orders)" = 1002 ]
+	[ "$(dcount get visits)" = 1 ]
+}
+
+# What a resource has seen since the snapshot must not hold off who comes after the restore.
+@test "paxosctl restore: tokens of locks rise, also above what the snapshot has not seen" {
+	start --data old
+	paxosctl snapshot saved
+	# shellcheck disable=SC2016 # expanded by the shell that the lock guards
+	set -- job -- sh -c 'dlock guard seen "$DLOCK_TOKEN" -- echo "$DLOCK_TOKEN"'
+	before=$(dlock "$@")
+	finish
+	paxosctl restore saved new
+	start --data new
+	[ "$(dlock "$@")" -gt "$before" ]
+}
+
+@test "paxosctl restore: three members start from their folders" {
+	save
+	# An address of this host that nobody else uses.
+	host=127.$((RANDOM % 250 + 2)).$((RANDOM % 250 + 2))
+	list=a=$host.1:2380,b=$host.2:2380,c=$host.3:2380
+	paxosctl restore --protocol raft --cluster "$list" saved new >made
+	[ "$(cut -f 1,2 made | sort)" = $'a\tnew/a\nb\tnew/b\nc\tnew/c' ]
+	all=
+	# The list of the old cluster may stay where it is, another one may not.
+	for name in a b c; do
+		start --name "$name" --data "new/$name" --cluster "$list"
+		all+=,$HOLDFAST_STORE
+	done
+	wait_until 60 paxosctl put -s "${all#,}" b 1
+	for HOLDFAST_STORE in ${all//,/ }; do
+		[ "$(paxosctl get -t 60s --prefix '')" = $'a\t2\nb\t1\nleased\t1' ]
+	done
+	[ "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" = 'a b c' ]
+	finish
+	run -64 --separate-stderr paxosd --name c --data new/c --cluster "$list,d=$host.4:2380"
+	assert_stderr_has 'began with another list'
+}
+
+@test "paxosctl restore: what is no snapshot, and a folder that is there, are refused" {
+	echo nothing >file
+	run -65 --separate-stderr paxosctl restore file new
+	assert_stderr_has 'file: not a snapshot'
+	run -66 paxosctl restore gone new
+	mkdir there
+	run -74 --separate-stderr paxosctl restore file there
+	assert_stderr_has 'there is there already'
+	run -66 --separate-stderr paxosctl verify there
+	assert_stderr_has 'the folder there: it is not of a member'
+	run -64 paxosctl restore --cluster a file new
+	run -64 paxosctl restore --cluster ../a=127.0.0.1:1 file new
+	run -64 paxosctl restore --cluster '' file new
+	[ "$(compgen -G 'new*')" = "" ]
+}
+
+@test "paxosctl restore: a disk without room gets no part of a cluster" {
+	local left
+
+	save
+	mkdir small
+	mount -t tmpfs -o size=200k none small 2>/dev/null || skip 'nothing can be mounted here'
+	status=0
+	paxosctl restore saved small/new 2>said || status=$?
+	left=$(ls small)
+	umount small
+	assert_status 74
+	grep -q 'cannot make small/new: .*no space' said
+	[ "$left" = '' ]
+}
+
+# flip FILE OFFSET: changes one byte.
+flip()
+{
+	local byte
+
+	byte=$(od -An -tu1 -j "$2" -N 1 "$1")
+	byte=$(printf %x $((byte ^ 255)))
+	printf %b "\\x$byte" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+@test "paxosctl verify: a folder that was killed is whole, and damage is named" {
+	start --data d
+	run -75 paxosctl verify d
+	run -75 paxosctl restore d restored
+	paxosctl put a a-value-that-is-easy-to-find
+	paxosctl put b 1
+	paxosctl put b 2
+	kill -KILL "$pid"
+	run -0 paxosctl verify d # at once
+	wait "$pid" || true
+	find d -type f -exec cksum {} + | sort >before
+	run -0 paxosctl verify d
+	assert_output_is ''
+	find d -type f -exec cksum {} + | sort | cmp before -
+	cp -r d e
+	log=$(echo e/log/*1.wal)
+	place=$(grep -abo a-value-that-is "$log" | head -n 1)
+	flip "$log" "${place%%:*}"
+	run -1 paxosctl verify e
+	[[ $output == $'log\tentry\t'*$'\tdamaged' ]]
+	rm -r e
+	cp -r d e
+	flip e/meta 100
+	run -1 paxosctl verify e
+	assert_output_is $'meta\tcopies\t1\tdamaged, the other copy is whole'
+	flip e/meta 5000
+	run -1 paxosctl verify e
+	assert_output_is $'meta\tcopies\t2\tdamaged or missing'
+	cp d/meta e/meta
+	flip e/members 100
+	run -1 paxosctl verify e
+	assert_output_is $'members\tcopies\t1\tdamaged, the other copy is whole'
+	flip e/members 5000
+	run -1 paxosctl verify e
+	assert_output_is $'members\tcopies\t2\tdamaged'
+	run -66 paxosctl verify gone
+}
+
+@test "paxosctl verify: every byte of a snapshot counts" {
+	save
+	paxosctl restore saved new
+	run -0 paxosctl verify new
+	file=$(echo new/snapshot.*)
+	for at in 0 30 $(($(stat -c %s "$file") - 1)); do
+		cp "$file" kept
+		flip "$file" "$at"
+		run -1 paxosctl verify new
+		assert_output_has $'\tsnapshot\t1\tdamaged'
+		cp kept "$file"
+	done
+	run -0 paxosctl verify new
+}
+
+@test "paxosctl dump: every operation of the log has a line" {
+	start --data d
+	paxosctl put a 'one	two'
+	paxosctl del a
+	printf 'if absent b\nput b 2\nelse\nget b\n' | paxosctl txn
+	paxosctl compact 2
+	run -75 paxosctl dump d
+	finish
+	paxosctl dump d | cut -f 3- >lines
+	grep -qx $'put\ta\tone\\\\ttwo\t0' lines
+	grep -q $'^del\ta\t' lines
+	grep -q $'^if\tb\t' lines
+	grep -qx $'put\tb\t2\t0' lines
+	grep -qx $'compact\t\t\t2' lines
+	run -0 paxosctl dump --json d
+	assert_output_has '"operation":"put","key":"b","value":"2"'
+	run -66 paxosctl dump gone
+}

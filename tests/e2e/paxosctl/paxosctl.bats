@@ -1,0 +1,405 @@
+#!/usr/bin/env bats
+# paxosctl as its user meets it, against every server of the API that is there: the same cases for
+# each. Keys begin with the number of the test, so that tests share a server and not their keys.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/each_server
+
+put_get_del()
+{
+	ctl put "$k/a" 'one	two'
+	assert_status 0
+	revision=$output
+	ctl get "$k/a"
+	assert_output_is $'one\ttwo'
+	printf 'a\\n\tb\r\n\nc\n' >file
+	paxosctl put "$k/b" <file
+	paxosctl get "$k/b" | cmp - file # a file comes back as it was
+	paxosctl put --raw "$k/b" <file
+	paxosctl get --raw "$k/b" | cmp - file
+	printf '\0\377 raw' | paxosctl put "$k/b"
+	paxosctl get --raw "$k/b" >raw
+	printf '\0\377 raw' | cmp - raw
+	ctl get -p "$k/"
+	[ "${lines[0]}" = "$k/a"$'\tone\\ttwo' ]
+	ctl get --json "$k/a"
+	[ "$(jq -r '.value + (.mod_revision | tostring)' <<<"$output")" = "one	two$revision" ]
+	ctl get -R "$((revision - 1))" "$k/a"
+	assert_status 1
+	ctl get --count -p "$k/"
+	assert_output_is 2
+	ctl get --stale "$k/a"
+	assert_output_is $'one\ttwo'
+	ctl del -p "$k/"
+	assert_output_is 2
+	for verb in get del; do
+		ctl "$verb" "$k/a"
+		assert_status 1
+		assert_stderr_is ''
+	done
+}
+
+@test "paxosctl: what was put is read, listed and deleted" {
+	on_each_store put_get_del
+}
+
+conditions()
+{
+	ctl put --if-absent "$k" 1
+	assert_status 0
+	first=$output
+	ctl put --if-absent "$k" 2
+	assert_status 1
+	assert_output_is ''
+	assert_stderr_is ''
+	ctl put --if-rev 0 "$k" 2
+	assert_status 1
+	ctl put --if-rev "$first" "$k" 2
+	assert_status 0
+	ctl put --if-rev "$first" "$k" 3
+	assert_status 1
+	ctl put --if-value 3 "$k" 4
+	assert_status 1
+	ctl put --if-value 2 "$k" 5
+	assert_status 0
+	ctl del --if-value 2 "$k"
+	assert_status 1
+	ctl del --if-rev "$first" "$k"
+	assert_status 1
+	ctl get "$k"
+	assert_output_is 5
+	ctl del --if-value 5 "$k"
+	assert_status 0
+	assert_output_is 1
+}
+
+@test "paxosctl: a change whose condition does not hold is none, and ends with 1" {
+	on_each_store conditions
+}
+
+decisions()
+{
+	ctl decide "$k"
+	assert_status 1
+	assert_output_is ''
+	ctl decide -w 50ms "$k"
+	assert_status 124
+	paxosctl decide -w 1m "$k" >waited &
+	waiter=$!
+	ctl decide "$k" first
+	assert_status 0
+	assert_output_is first
+	ctl decide "$k" second
+	assert_status 0
+	assert_output_is first
+	ctl decide -e "$k" second
+	assert_status 1
+	assert_output_is first
+	ctl decide -e "$k" first
+	assert_status 0
+	wait "$waiter"
+	assert_file_is waited first
+	ctl decide "$k"
+	assert_output_is first
+	printf 'a\tb\n\n' | paxosctl decide --input "$k"$'\n' | cmp - <(printf 'a\tb\n\n')
+	paxosctl decide -r "$k"$'\n' | cmp - <(printf 'a\tb\n')
+	[ "$(paxosctl decide -j "$k"$'\n' | jq -r .name)" = "$k" ]
+	paxosctl del -p holdfast/decide/
+	echo ab | paxosctl decide -x --input "${k}ff"
+	ctl decide -j -x "${k}ff" 00
+	[ "$(jq -r .value_hex <<<"$output")" = ab ]
+	paxosctl del -p holdfast/decide/
+}
+
+@test "paxosctl: the first value proposed is the one decided, for everybody" {
+	k=1$((k % 10))
+	on_each_store decisions
+}
+
+hex_values()
+{
+	ctl put -x "${k}ff" 00ff
+	assert_status 0
+	ctl get -x -p "$k"
+	assert_output_is "${k}ff"$'\t00ff'
+	ctl get --json -p ''
+	[ "$(jq -r 'select(.value_hex == "00ff").key_hex' <<<"$output")" = "${k}ff" ]
+	ctl del -x "${k}ff"
+	assert_output_is 1
+	ctl get -x abc
+	assert_status 64
+}
+
+@test "paxosctl: keys and values of any bytes go in and out in hexadecimal" {
+	k=1$((k % 10))
+	on_each_store hex_values
+}
+
+transactions()
+{
+	printf 'if absent %s\nput %s a  b\nput %s/x 1\nget-prefix %s\nelse\nget %s\n' \
+		"$k" "$k" "$k" "$k" "$k" >transfer
+	ctl txn transfer
+	assert_status 0
+	[ "${lines[0]%$'\t'*}" = 'then' ]
+	assert_output_has $'get\t'"$k"$'\ta  b\nget\t'"$k/x"$'\t1'
+	ctl txn transfer
+	assert_status 1
+	[ "${lines[0]%$'\t'*}" = 'else' ]
+	[ "${lines[1]}" = $'get\t'"$k"$'\ta  b' ]
+	printf 'if\tvalue\t%s\t=\ta  b\nif exists %s/x\nif version %s < 2\ndel-prefix %s\n' \
+		"$k" "$k" "$k" "$k" >clean
+	ctl txn <clean
+	assert_status 0
+	[ "${lines[1]}" = $'del\t2' ]
+
+	# A key at the end is all that is left of its line.
+	paxosctl put "$k" 1
+	paxosctl put "$k b" 2
+	ctl txn <<<"if exists $k b"$'\n'"get $k b"$'\n'"del $k b"
+	assert_status 0
+	[ "${lines[1]}" = $'get\t'"$k b"$'\t2' ]
+	[ "$(paxosctl del "$k")" = 1 ]
+}
+
+@test "paxosctl: a transaction does all of one branch in one step" {
+	on_each_store transactions
+}
+
+@test "paxosctl: a malformed transaction is refused with its line, before any server is asked" {
+	while IFS='|' read -r text why; do
+		run -65 --separate-stderr paxosctl txn <<<"${text//;/$'\n'}"
+		assert_stderr_has "paxosctl: standard input: $why"
+	done <<-'END'
+		puts a 1|line 1: no such operation: puts (there are put,
+		# note;if a b|line 2: no such condition: a (there are absent,
+		if value a 1;get a|line 1: behind the key stands one of = != < >
+		if rev a = x;get a|line 1: not a number:  x
+		get a;if absent b|line 2: conditions stand before the operations
+		get a;else;else|line 3: a second else
+		put a \q|line 1: a wrong escape
+		get|line 1: a key is missing
+		# nothing|there is no operation
+	END
+	run -66 paxosctl txn missing
+}
+
+watches()
+{
+	first=$(paxosctl put "$k" 1)
+	paxosctl put "$k" 2
+	paxosctl del "$k"
+	ctl watch -f "$first" --count 3 --prev "$k"
+	assert_status 0
+	assert_output_is "$(printf '%s\t%s\t%s\t%s\t%s\n' "$first" put "$k" 1 '' \
+		"$((first + 1))" put "$k" 2 1 "$((first + 2))" del "$k" '' 2)"
+	ctl watch --idle 50ms "$k"
+	assert_status 124
+	assert_output_is ''
+
+	# A line is there before the next change happens; those of the store before are not meant.
+	rm -f lines
+	paxosctl watch -p "$k/" --count 2 >lines &
+	watcher=$!
+	wait_until 60 put_until_seen
+	paxosctl put "$k/end" 1 >/dev/null
+	wait "$watcher"
+	paxosctl del -p "$k/"
+}
+
+# `head` has what it wants, and there is no further change that would tell the watch.
+watches_for_head()
+{
+	timeout 60 bash -c "set -o pipefail; paxosctl watch --from $(paxosctl put "$k" 1) $k |
+		head -n 1" >lines || [ $? = 141 ]
+	[ "$(cut -f 3 lines)" = "$k" ]
+}
+
+@test "paxosctl: a watch ends when its reader does" {
+	on_each_store watches_for_head
+}
+
+# Nobody knows from outside when the watch has begun.
+put_until_seen()
+{
+	paxosctl put "$k/start" 1
+	[ -s lines ]
+}
+
+@test "paxosctl: a watch writes what has happened, and what happens as it happens" {
+	on_each_store watches
+}
+
+configured()
+{
+	local watcher
+
+	printf 'a = 1\nb = 2\n' >file
+	paxosctl put "$k" - <file
+	paxosctl get "$k" | cmp - file
+	ctl watch --now --count 1 "$k"
+	[[ $output == *$'\tput\t'"$k"$'\ta = 1\\nb = 2' ]]
+	# The second command begins when the first has ended, and the end of one ends no watch.
+	mkfifo go
+	# shellcheck disable=SC2016
+	paxosctl watch --now --count 3 --exec 'echo "$PAXOSCTL_TYPE" >>types; cat >got
+		[ ! -p go ] || { read -r _ <go; rm go; }; exit 3' "$k" 2>said 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 cmp file got
+	paxosctl put "$k" 2
+	paxosctl del "$k"
+	assert_file_is types put
+	echo >go
+	status=0
+	wait "$watcher" || status=$?
+	assert_status 3
+	[ "$(paste -s types)" = $'put\tput\tdel' ]
+	[ ! -s got ]
+	[ "$(grep -c "of $k: the command ended with status 3" said)" = 3 ]
+	rm types got
+}
+
+@test "paxosctl: a configuration comes from a file, and a command for each change has it" {
+	on_each_store configured
+}
+
+compacted()
+{
+	first=$(paxosctl put "$k" 1)
+	last=$(paxosctl put "$k" 2)
+	ctl compact "$last"
+	assert_status 0
+	ctl compact "$last"
+	assert_status 1
+	assert_stderr_has 'required revision has been compacted'
+	ctl get -R "$first" "$k"
+	assert_status 1
+	assert_stderr_has 'required revision has been compacted'
+	ctl watch -f "$first" "$k"
+	assert_status 1
+	assert_stderr_has 'read the keys anew, and watch from then on; --now does that'
+	ctl get -R "$last" "$k"
+	assert_output_is 2
+}
+
+@test "paxosctl: what is compacted is refused, not left out" {
+	on_each_store compacted
+}
+
+leases()
+{
+	lease=$(paxosctl lease grant --json 10m | jq -r .lease)
+	paxosctl put --lease "$lease" "$k" 1
+	ctl lease renew "$lease"
+	assert_output_is "$lease"$'\t600'
+	[ "$(paxosctl get --json "$k" | jq -r .lease)" = "$lease" ]
+	paxosctl lease keep "$lease" 2>lost &
+	keeper=$!
+	ctl lease revoke "$lease"
+	assert_status 0
+	ctl get "$k"
+	assert_status 1
+	ctl lease renew "$lease"
+	assert_status 1
+	ctl lease revoke "$lease"
+	assert_status 1
+	assert_stderr_has 'requested lease not found'
+	kill "$keeper" 2>/dev/null || true
+	ctl lease keep "$lease"
+	assert_status 1
+	paxosctl put --ttl 1s "$k" 1
+	wait_until 60 is_gone "$k"
+}
+
+is_gone()
+{
+	! paxosctl get "$1"
+}
+
+@test "paxosctl: keys go with their lease" {
+	on_each_store leases
+}
+
+upkeep()
+{
+	ctl status
+	assert_status 0
+	[ "$(cut -f 1,2 <<<"$output")" = "$HOLDFAST_STORE"$'\tleader' ]
+	ctl health --json
+	[ "$(jq -r '.url + .health' <<<"$output")" = "${HOLDFAST_STORE}ok" ]
+	ctl member
+	assert_status 0
+	assert_output_has "$HOLDFAST_STORE"
+	ctl move-leader
+	assert_status 1
+	assert_stderr_is 'paxosctl: move-leader: no other member that could lead answers'
+	ctl move-leader nobody
+	assert_status 1
+	ctl move-leader "$(paxosctl member | cut -f 2)"
+	assert_output_has "$HOLDFAST_STORE"
+	ctl alarm
+	assert_status 0
+	assert_output_is ''
+	ctl alarm disarm
+	assert_status 0
+	ctl snapshot copy
+	assert_status 0
+	assert_output_is $'copy\t'"$(stat -c %s copy)"
+	[ -s copy ]
+	[ "$(stat -c %a copy)" = 600 ]
+	run -74 paxosctl snapshot - # would be packed by a script that means standard output
+	[ ! -e ./- ]
+}
+
+@test "paxosctl: the servers tell their state and give a snapshot" {
+	on_each_server upkeep
+}
+
+one_is_down()
+{
+	ctl health -s "http://127.0.0.1:1,$HOLDFAST_STORE"
+	assert_status 1
+	[ "$(cut -f 2 <<<"$output" | paste -sd ' ')" = 'down ok' ]
+	ctl put -s "127.0.0.1:1,$HOLDFAST_STORE" "$k" 1
+	assert_status 64
+	ctl put -s "http://127.0.0.1:1,$HOLDFAST_STORE" "$k" 1
+	assert_status 0
+	ctl snapshot -s "http://127.0.0.1:1,$HOLDFAST_STORE" saved
+	assert_status 0
+}
+
+@test "paxosctl: another server is asked where one is down" {
+	on_each_server one_is_down
+}
+
+@test "paxosctl: without a server it ends soon with 69 and says where it looked" {
+	for words in 'get a' 'put a 1' 'del a' 'watch a' 'lease renew 1' 'member' 'status'; do
+		# shellcheck disable=SC2086
+		ctl $words -s http://127.0.0.1:1
+		assert_status 69
+		assert_stderr_has '127.0.0.1'
+	done
+}
+
+@test "paxosctl: usage is checked before anybody is asked" {
+	for words in 'get' 'get a b' 'put --ttl 1s --lease 1 a b' 'del -p -v 1 a' 'lease grant x' \
+		'lease renew x' 'lease lose 1' 'compact x' 'alarm on' 'get -s ftp://a b' 'replay' \
+		'decide' 'decide -w 1s a b' 'decide --input a b' 'decide -e a' 'bench all' \
+		'bench put --history x' 'bench put -F --rate 1' "get ''" "put '' a" "del ''" \
+		"watch ''" "decide '' a"; do
+		eval "ctl $words"
+		assert_status 64
+		[ "$(wc -l <<<"$stderr")" = 1 ]
+	done
+}
+
+@test "paxosctl: every option of the table is accepted" {
+	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	for verb in get put del watch decide; do
+		every_option_works paxosctl "$verb" a
+	done
+	every_option_works paxosctl bench put --count 1
+}

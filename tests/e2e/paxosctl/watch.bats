@@ -1,0 +1,216 @@
+#!/usr/bin/env bats
+# Watches that last: through restarts, compactions and logins.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by choose_net, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+load ../../lib/members
+load ../../lib/store
+
+teardown()
+{
+	stop_members
+}
+
+start_one()
+{
+	choose_net
+	launch one 1 --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	paxosctl put -t 1m other 0
+}
+
+# watches URL COUNT
+watches()
+{
+	curl -sS "$1/metrics" | grep -qx "paxosd_watches $2"
+}
+
+@test "watch: one that missed nothing does not mind a restart behind a compaction" {
+	local watcher last
+
+	start_one
+	# The newest watch is served first: what this one was told, the next one was.
+	curl -sSN -d '{"create_request":{"key":"eA==","progress_notify":true}}' \
+		"$HOLDFAST_STORE/v3/watch" >told 2>/dev/null 3>&- 4>&- &
+	echo "$!" >>pids
+	wait_until 60 watches "$HOLDFAST_STORE" 1
+	paxosctl watch --count 2 color >seen 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 watches "$HOLDFAST_STORE" 2
+	paxosctl put color red
+	wait_until 60 grep -q red seen
+	paxosctl put other 1
+	last=$(paxosctl put other 2)
+	paxosctl compact "$last"
+	wait_until 60 grep -q "\"revision\":\"$last\"" told
+	stop_member one
+	launch one 1
+	paxosctl put -t 1m color blue
+	wait "$watcher"
+	[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ]
+}
+
+# shellcheck disable=SC2016
+@test "watch: with --now it begins with what is there, and goes on after a restore" {
+	start_one
+	paxosctl put color red
+	paxosctl put same 1
+	paxosctl snapshot saved
+	paxosctl put color blue
+	paxosctl put young 1
+	paxosctl watch --now -p '' --exec 'echo "$PAXOSCTL_TYPE $PAXOSCTL_KEY $(cat)"' \
+		>seen 2>said 3>&- 4>&- &
+	echo "$!" >>pids
+	wait_until 60 grep -q young seen
+	stop_member one
+	rm -r one.paxosd
+	paxosctl restore -c "$(list_of one)" saved restored
+	mv restored/one one.paxosd
+	launch one 1
+	wait_until 60 grep -q 'del young' seen
+	paxosctl put -t 1m color green
+	wait_until 60 grep -q green seen
+	sed -i 's/ $//' seen
+	assert_file_is seen "$(printf '%s\n' 'put color blue' 'put other 0' 'put same 1' \
+		'put young 1' 'put color red' 'del young' 'put color green')"
+}
+
+# shellcheck disable=SC2016
+@test "watch: an end is for the command of --exec first" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	paxosctl put color red
+	paxosctl watch --now --exec 'tail -f /dev/null & trap "kill $!; echo ended; exit" TERM
+		echo begun; wait' color >seen 3>&- 4>&- &
+	echo "$!" >>pids
+	wait_until 60 test -s seen
+	kill "$!"
+	status=0
+	wait "$!" || status=$?
+	assert_status 143
+	assert_file_is seen $'begun\nended'
+}
+
+has_compacted()
+{
+	paxosctl get -s "$1" --revision "$(($2 - 1))" other 2>&1 | grep -q compacted
+}
+
+# A member that stood still is told of many changes and their compaction at once.
+@test "watch: one on a member that stood still hears what was compacted meanwhile" {
+	local host last watcher
+
+	launch_three
+	for host in 1 2 3; do # each has met the others
+		paxosctl put -t 1m -s "http://$net.$host:2379" other 0
+	done
+	paxosctl watch -s "http://$net.3:2379" --count 2 color >seen 3>&- 4>&- &
+	watcher=$!
+	wait_until 60 watches "http://$net.3:2379" 1
+	kill -STOP "$watcher" "$pid_c" # who watches is not to lose patience
+	paxosctl put -t 1m color red
+	paxosctl put -t 1m color blue
+	last=$(paxosctl put -t 1m other 1)
+	paxosctl compact -t 1m "$last"
+	kill -CONT "$pid_c"
+	wait_until 60 has_compacted "http://$net.3:2379" "$last"
+	kill -CONT "$watcher"
+	wait "$watcher"
+	[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ]
+}
+
+# A member that starts has not read its log yet: nobody is a user there, all changes are to come.
+@test "watch: one that comes to a member that just started sees what happens from then on" {
+	start_store paxosd
+	echo "$store_pid" >>pids
+	export HOLDFAST_STORE=$store_url
+	paxosctl put color red
+	mapfile -d '' -t command <"/proc/$store_pid/cmdline"
+	stop_store "$store_pid"
+	"${command[@]}" 2>log 3>&- 4>&- &
+	echo "$!" >>pids
+	wait_until 60 grep -q ' ready ' log
+	paxosctl watch -t 1m --count 1 color >seen 3>&- 4>&- &
+	wait_until 60 watches "$store_url" 1
+	paxosctl put -t 1m color blue
+	wait "$!"
+	[ "$(cut -f 4 seen)" = blue ]
+}
+
+# post PATH BODY
+post()
+{
+	curl -sS -m 30 "$store_url/v3/auth/$1" -H "Authorization: ${token:-}" -d "$2"
+}
+
+# start_with_users KIND
+start_with_users()
+{
+	start_store "$1"
+	echo "$store_pid" >>pids
+	export HOLDFAST_STORE=$store_url HOLDFAST_USER=root:secret
+	token=
+	post user/add '{"name":"root","password":"secret"}'
+	post role/add '{"name":"root"}'
+	post user/grant '{"user":"root","role":"root"}'
+	post enable '{}'
+}
+
+# With another password, if only by name, a token ends in paxosd, and with the server in etcd.
+end_tokens()
+{
+	token=$(post authenticate '{"name":"root","password":"secret"}' | jq -r .token)
+	post user/changepw '{"name":"root","password":"secret"}'
+	restart_store
+	echo "$store_pid" >>pids
+}
+
+@test "watch: one whose token has ended logs in again, and nothing is missing or comes twice" {
+	local kind watcher
+
+	for kind in $(stores); do
+		start_with_users "$kind"
+		rm -f seen
+		paxosctl watch --from "$(paxosctl put -t 1m color red)" --count 2 color \
+			>seen 2>errors 3>&- 4>&- &
+		watcher=$!
+		wait_until 60 test -s seen
+		end_tokens
+		paxosctl put -t 1m color blue
+		wait "$watcher" || fail "$kind: $(cat errors)"
+		[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ] || fail "$kind: $(cat seen)"
+		stop_store "$store_pid"
+	done
+}
+
+@test "watch: a lock whose holder has to log in again is not lost" {
+	local holder
+
+	start_with_users paxosd
+	mkfifo stop
+	dlock --ttl 5m lock -- sh -c 'echo >held; read -r _ <stop' 3>&- 4>&- &
+	holder=$!
+	wait_until 60 watches "$store_url" 1
+	end_tokens
+	wait_until 60 watches "$store_url" 1
+	echo >stop
+	wait "$holder"
+}
+
+@test "watch: a stream with hasleader ends when the majority is lost" {
+	local watcher
+
+	launch_three
+	paxosctl put -t 1m other 0
+	wait_until 60 paxosctl get -s "http://$net.3:2379" other
+	curl -sSN -m 120 -H 'Grpc-Metadata-Hasleader: true' -d '{"create_request":{"key":"eA=="}}' \
+		"http://$net.3:2379/v3/watch" >c.stream 3>&- 4>&- &
+	watcher=$!
+	echo "$watcher" >>pids
+	wait_until 60 grep -q created c.stream
+	stop_member a
+	stop_member b
+	wait "$watcher"
+	grep -q '"grpc_code":14.*etcdserver: no leader' c.stream
+}

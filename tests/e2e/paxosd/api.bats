@@ -1,0 +1,133 @@
+#!/usr/bin/env bats
+# The JSON API byte by byte: paxosd and Debian's etcd are asked the same, in the order of the tables
+# beside this file, and what is meant to differ stands there.
+# shellcheck disable=SC2154 # store_url and store_pid are set by start_store
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/api_table
+
+teardown()
+{
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
+}
+
+# compare SERVER TABLE
+compare()
+{
+	local table=$HOLDFAST_SOURCE/tests/e2e/paxosd/${2#paxosd-}.table
+
+	command -v "$1" >/dev/null || skip "$1 is not installed"
+	start_store "$1"
+	api_expected "$1" <"$table" >wanted
+	api_ask "$1" "$store_url" <"$table" | api_shorten >said
+	# It waits for a leader when its only member has lost its place for a moment.
+	! grep -qx '< 000' said || [ "$1" = paxosd ] || skip 'etcd has left a question unanswered'
+	diff -u wanted said || fail "$1 says something else (-: the table, +: $1)"
+}
+
+@test "paxosd-api: paxosd answers as the table says" {
+	compare paxosd paxosd-api
+}
+
+@test "paxosd-api: etcd answers as the table says" {
+	compare etcd paxosd-api
+}
+
+@test "paxosd-api: paxosd keeps users apart as the table says" {
+	compare paxosd paxosd-auth
+}
+
+@test "paxosd-api: etcd keeps users apart as the table says" {
+	compare etcd paxosd-auth
+}
+
+# Routes that nobody asks for here would be out of step with etcd one day.
+@test "paxosd-api: each route has a case, for both servers" {
+	local server route tables=("$HOLDFAST_SOURCE"/tests/e2e/paxosd/*.table)
+
+	sed -n 's,^	{ "\(/[a-z/-]*\)"\, &api__.*,\1,p' "$HOLDFAST_SOURCE/lib/api/api.c" >routes
+	[ "$(wc -l <routes)" -gt 40 ]
+	sed -i 's,^/watch$,WATCH,; s,^/,/v3/,' routes
+	printf '%s\n' /version /health /metrics >>routes
+	for server in paxosd etcd; do
+		while read -r route; do
+			grep -qE "^>($server)? (.* )?$route( |\$)" "${tables[@]}" ||
+				fail "$server: $route"
+		done <routes
+	done
+}
+
+# post PATH BODY
+post()
+{
+	curl -sS -m 30 "$store_url$1" -d "$2"
+}
+
+@test "paxosd-api: what gRPC would not take has status 429 and code 8" {
+	local kind size
+
+	for kind in $(stores); do
+		start_store "$kind"
+		for size in 2100000 4000000; do
+			{
+				printf '{"key":"YQ==","value":"'
+				head -c "$size" /dev/zero | base64 -w 0
+				printf '"}'
+			} >body
+			run -0 curl -sS -m 30 -w ' %{http_code}' "$store_url/v3/kv/put" -d @body
+			[[ $output == *'received message larger than max'*'"code":8} 429' ]]
+		done
+		stop_store "$store_pid"
+	done
+}
+
+@test "paxosd-api: a stream has one message with its newline in each chunk" {
+	command -v paxosd >/dev/null || skip "paxosd is not built"
+	start_store paxosd
+	post /v3/kv/put '{"key":"YQ=="}'
+	# Two chunks: their sizes are those of the lines that follow.
+	exec {raw}< <(exec curl -sN --raw "$store_url/v3/watch" \
+		-d '{"create_request":{"key":"YQ==","start_revision":"2"}}')
+	curl_pid=$!
+	for _ in 1 2; do
+		IFS= read -r -t 30 size <&"$raw"
+		IFS= read -r -t 30 message <&"$raw"
+		IFS= read -r -t 30 end <&"$raw"
+		[ $((16#${size%$'\r'})) -eq $((${#message} + 1)) ]
+		[ "$end" = $'\r' ]
+	done
+	kill "$curl_pid"
+}
+
+@test "paxosd-api: a snapshot arrives whole, one at a time" {
+	command -v paxosd >/dev/null || skip "paxosd is not built"
+	start_store paxosd
+	post /v3/kv/put '{"key":"YQ=="}'
+	paxosctl snapshot -s "$store_url" first
+	post /v3/kv/put '{"key":"Yg=="}'
+	paxosctl snapshot -s "$store_url" second
+	[ "$(wc -c <first)" -gt 50 ]
+	[ "$(wc -c <second)" -gt "$(wc -c <first)" ]
+}
+
+# count_keys PREFIX-BASE64 END-BASE64 COUNT
+count_keys()
+{
+	post /v3/kv/range "{\"key\":\"$1\",\"range_end\":\"$2\",\"count_only\":true}" |
+		grep -q "\"count\":\"$3\""
+}
+
+@test "paxosd-api: who waits for a lock and hangs up leaves no key" {
+	command -v paxosd >/dev/null || skip "paxosd is not built"
+	start_store paxosd
+	post /v3/lease/grant '{"ID":"7","TTL":"9999"}'
+	post /v3/lease/grant '{"ID":"8","TTL":"9999"}'
+	post /v3/lock/lock '{"name":"bA==","lease":"7"}'
+	curl -sS "$store_url/v3/lock/lock" -d '{"name":"bA==","lease":"8"}' &
+	waiting=$!
+	wait_until 30 count_keys bC8= bDA= 2
+	kill "$waiting"
+	wait_until 30 count_keys bC8= bDA= 1
+}

@@ -1,0 +1,48 @@
+#!/usr/bin/env bats
+# paxosd --dev: a cluster for trying out.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+
+teardown()
+{
+	stop_cluster
+}
+
+@test "paxosd: a cluster for trying out goes on after it was stopped for a while" {
+	start_cluster
+	kill -STOP "$cluster_pid"
+	wait_until 60 grep -q '^State:.*stopped' "/proc/$cluster_pid/status"
+	kill -CONT "$cluster_pid"
+	signal_member KILL n1
+	wait_until 60 grep -q 'member died member=n1' log
+	paxosctl put -t 1m a 1
+}
+
+@test "paxosd: a cluster for trying out leaves nothing behind when its terminal is closed" {
+	start_cluster
+	kill -HUP "$cluster_pid"
+	wait "$cluster_pid"
+	cluster_pid=
+	[ "$(ls temp)" = "" ]
+	run_tool paxosd --dev 1 --data gone/data
+	assert_status 66
+	assert_stderr_has 'gone/data'
+}
+
+@test "paxosd: a cluster for trying out whose data was kept goes on with it" {
+	local before
+
+	start_cluster --data kept
+	paxosctl put -t 60s greeting hello
+	before=$HOLDFAST_STORE
+	stop_cluster
+	run_tool paxosd --dev 2 --data kept
+	assert_status 64
+	assert_stderr_has 'kept has a cluster of 3 members: --dev 3'
+	start_cluster --data kept
+	[ "$HOLDFAST_STORE" = "$before" ]
+	[ "$(paxosctl get -t 60s greeting)" = hello ]
+}

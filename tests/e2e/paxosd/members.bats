@@ -1,0 +1,390 @@
+#!/usr/bin/env bats
+# A cluster that is operated: members come, go, start again and turn out to be wrong while it
+# serves.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+load ../../lib/members
+
+teardown()
+{
+	stop_members
+}
+
+# A member whose snapshot says something else than those of the others, under a sum that fits.
+seed_cluster()
+{
+	local file
+
+	launch seed 9 --data first --new
+	export HOLDFAST_STORE=http://$net.9:2379
+	paxosctl put -t 1m color red
+	paxosctl snapshot -t 1m right
+	paxosctl put -t 1m color blue
+	paxosctl snapshot -t 1m wrong
+	stop_member seed
+	paxosctl restore -c "$(list_of a b c)" --protocol "$1" right data
+	paxosctl restore -c "$(list_of a b c)" --protocol "$1" wrong other
+	for file in other/c/snapshot*; do
+		[ -e "data/c/${file##*/}" ] || return 1
+		cp "$file" data/c/
+	done
+}
+
+has_alarm()
+{
+	paxosctl alarm -t 1m 2>&1 | grep -q CORRUPT
+}
+
+has_no_alarm()
+{
+	[ "$(paxosctl alarm -t 1m)" = "" ]
+}
+
+@test "members: one whose store differs ends for good, and the others go on, for every protocol" {
+	local protocol replacing
+
+	for protocol in $(protocols_here); do
+		choose_net
+		rm -rf first data other right wrong
+		seed_cluster "$protocol"
+		export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+		launch a 1 --data data/a
+		launch b 2 --data data/b
+		launch c 3 --data data/c
+		wait_until 120 paxosctl put -t 5s new "$protocol"
+		ended c
+		assert_status 65
+		grep -q 'differs from that of the others, and it ends' c.log
+		wait_until 120 has_alarm
+		run_tool paxosd -n c -l "$net.3:2379" --data data/c
+		assert_status 65
+		assert_stderr_has 'paxosctl member replace'
+
+		rm -r data/c
+		paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+		replacing=$!
+		wait_until 120 test -s row
+		launch c 3 --data data/c --join "$HOLDFAST_STORE" --protocol "$protocol"
+		wait "$replacing"
+		wait_until 120 reads "http://$net.3:2379" color red
+		has_no_alarm
+		stop_members
+	done
+}
+
+# Of three members two would do, if one of those could not come back without a memory.
+@test "members: nothing is acknowledged that a lost folder could take back" {
+	local protocol
+
+	for protocol in $(protocols_here); do
+		choose_net
+		rm -rf ./*.paxosd
+		launch a 1 --cluster "$(list_of a b c)" --protocol "$protocol"
+		launch c 3 --cluster "$(list_of a b c)" --protocol "$protocol"
+		export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+		wait_until 120 grep -q 'confirm that it is new missing=b needed=1' a.log
+		wait_until 120 grep -q "no link member=b why=.$net.2:2380: connection refused" a.log
+		run_tool paxosctl put -t 1s color red
+		assert_status 69
+		launch b 2 --cluster "$(list_of a b c)" --protocol "$protocol"
+		wait_until 120 paxosctl put -t 5s color "$protocol"
+
+		# Those who remember need no third one, and nobody else will do.
+		stop_members
+		rm -r c.paxosd
+		launch b 2
+		launch c 3 --cluster "$(list_of a b c)" --protocol "$protocol"
+		ended c
+		assert_status 77
+		launch a 1
+		wait_until 120 reads "$HOLDFAST_STORE" color "$protocol"
+		stop_members
+	done
+}
+
+@test "members: what cannot be is refused before anything is changed" {
+	choose_net
+	launch a 1 --cluster "$(list_of a)" --protocol raft --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 paxosctl put -t 5s color red
+	run_tool paxosctl member add -t 1m '' "$net.4:2380"
+	assert_status 64
+	paxosctl member add -t 1m d "$net.4:2380"
+
+	# A member that would find nobody to talk to ends, and leaves no folder.
+	run_tool paxosd -n d -l "$net.4:2379" --join "$HOLDFAST_STORE" --protocol zab
+	assert_status 64
+	assert_stderr_has 'the cluster runs raft, not zab'
+	[ ! -e d.paxosd ]
+
+	# The old one would have to go first, and nobody could come.
+	run_tool paxosctl member replace d d "http://$net.4"
+	assert_status 64
+	paxosctl member -t 1m | grep -q "http://$net.4:2380\$"
+	paxosctl member remove -t 1m "http://$net.4:2380"
+	[ "$(roles)" = $'a\tvoter' ]
+}
+
+# Who lost the first answer, or a terminal, asks again: that must not cost a good member.
+@test "members: a replacement that is done already takes nobody out" {
+	local before
+
+	launch_three
+	wait_until 120 paxosctl put -t 5s color red
+	stop_member c
+	rm -r c.paxosd
+	paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+	wait_until 120 test -s row
+	launch c 3 --join "$HOLDFAST_STORE"
+	wait_until 120 is_voter c
+	before=$(paxosctl member -t 1m)
+
+	run_tool paxosctl member replace -t 1m c c "http://$net.3:2380"
+	assert_status 0
+	assert_output_has $'\tc\tvoter\t'
+	assert_stderr_has 'stop it first'
+	[ "$(paxosctl member -t 1m)" = "$before" ]
+	kill -0 "$pid_c"
+}
+
+# launch_by_log NAME HOST: it listens to the others where the log says.
+launch_by_log()
+{
+	paxosd -n "$1" -l "$net.$2:2379" 2>"$1.log" 3>&- 4>&- &
+	declare -g "pid_$1=$!"
+	echo "$!" >>pids
+	wait_until 120 has_launched "$1" "$!"
+}
+
+# clients_find HOST...: the members say so, in the order of their names.
+clients_find()
+{
+	[ "$(paxosctl member -t 5s | sort -k 2 | cut -f 4)" = "$(printf 'http://%s:2379\n' "$@")" ]
+}
+
+# Each was told where the others are now, but may not know yet that this is decided.
+@test "members: who moves is found, and finds those who have moved before" {
+	local protocol move name host
+
+	for protocol in $(protocols_here); do
+		launch_three --protocol "$protocol"
+		wait_until 120 paxosctl put -t 5s color "$protocol"
+		wait_until 60 clients_find "$net.1" "$net.2" "$net.3"
+		for move in 'c 4' 'a 5' 'b 6'; do
+			read -r name host <<<"$move"
+			wait_until 120 paxosctl member update -t 5s "$name" "$net.$host:2380"
+			stop_member "$name"
+			launch_by_log "$name" "$host"
+			HOLDFAST_STORE+=,http://$net.$host:2379
+		done
+		HOLDFAST_STORE=http://$net.4:2379,http://$net.5:2379,http://$net.6:2379
+		wait_until 60 paxosctl health -t 2s
+		wait_until 60 clients_find "$net.5" "$net.6" "$net.4"
+		stop_members
+	done
+}
+
+@test "members: three become five and three again under load, the leader among those who go" {
+	local protocol first others name
+
+	for protocol in $(protocols_here); do
+		launch_three --protocol "$protocol"
+		HOLDFAST_STORE+=,http://$net.4:2379,http://$net.5:2379
+		start_load
+		let_work 100
+		join d 4 "$protocol"
+		join e 5 "$protocol"
+		[ "$(roles)" = $'a\tvoter\nb\tvoter\nc\tvoter\nd\tvoter\ne\tvoter' ]
+		let_work 100
+
+		wait_until 120 find_leader
+		first=$leading
+		others=$(paxosctl member -t 1m | cut -f 2 | grep -vx "$first")
+		for name in "$first" "${others%%$'\n'*}"; do
+			paxosctl member remove -t 2m "$name"
+			ended "$name"
+			assert_status 77
+			grep -q 'removed from the cluster' "$name.log"
+			let_work 100
+		done
+		[ "$(roles | cut -f 2 | uniq -c | tr -s ' ')" = $' 3 voter' ]
+		end_load
+		stop_members
+	done
+}
+
+@test "members: all of them start again one by one, and no request fails twice" {
+	local protocol name
+
+	for protocol in $(protocols_here); do
+		launch_three --protocol "$protocol"
+		start_load
+		# A client that misses one asks the next, which was started again the longest ago.
+		for name in 'c 3' 'b 2' 'a 1' 'c 3' 'b 2' 'a 1'; do
+			let_work 100
+			wait_until 120 paxosctl health -t 5s
+			end_member "${name% *}"
+			assert_status 0
+			cat "${name% *}.log" >>all.log
+			# shellcheck disable=SC2086 # a name and a host
+			launch $name
+		done
+		let_work 100
+		end_load
+		grep -q '^failed_twice	0$' result || fail "$(cat result bench.log)"
+		grep -q 'handed over' all.log
+		stop_members
+		rm all.log
+	done
+}
+
+is_watched()
+{
+	curl -sS "$HOLDFAST_STORE/metrics" | grep -qx 'paxosd_watches 1'
+}
+
+@test "members: who waits for a decision does not mind a restart behind a compaction" {
+	local waiter
+
+	choose_net
+	launch one 1 --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 60 paxosctl put other 1
+	paxosctl decide --wait 2m color >seen 3>&- 4>&- &
+	waiter=$!
+	wait_until 60 is_watched
+	paxosctl put other 2
+	paxosctl compact "$(paxosctl put other 3)"
+	stop_member one
+	launch one 1
+	wait_until 60 paxosctl decide color red
+	wait "$waiter"
+	assert_file_is seen red
+}
+
+@test "members: one that stood still knows the alarms of others when it is asked" {
+	local asked host id
+
+	launch_three
+	for host in 1 2 3; do # each has met the others
+		paxosctl put -t 1m -s "http://$net.$host:2379" other 0
+	done
+	id=$(paxosctl status -t 1m | awk -F '\t' 'NR == 1 { print $3 }')
+	kill -STOP "$pid_c"
+	paxosctl alarm -t 1m -s "http://$net.3:2379" >alarms 3>&- 4>&- &
+	asked=$!
+	paxosctl put -t 1m other 1 # there is a leader
+	curl -sS -m 60 "http://$net.1:2379/v3/maintenance/alarm" \
+		-d "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\",\"memberID\":\"$id\"}" |
+		grep -q NOSPACE
+	kill -CONT "$pid_c"
+	wait "$asked" || [ $? = 1 ]
+	assert_file_is alarms "$id"$'\tNOSPACE'
+}
+
+@test "members: a new key reaches one after the other, under load, and nothing is lost" {
+	local member
+
+	make_key old
+	make_key new
+	launch_three --protocol raft --key-file old
+	start_load
+	let_work 100
+	for member in 'c 3' 'b 2' 'a 1'; do
+		end_member "${member% *}"
+		assert_status 0
+		# shellcheck disable=SC2086 # name and host
+		launch $member --key-file new
+	done
+	let_work 100
+	end_load
+}
+
+# Its number is another one then, and the options of a service stay as they are.
+@test "members: one that was replaced after a restore starts with the list of before" {
+	local list replacing
+
+	choose_net
+	list=$(list_of a b c)
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	launch old 1 --new
+	wait_until 120 paxosctl put -t 5s color red
+	paxosctl snapshot saved
+	stop_member old
+	paxosctl restore --cluster "$list" saved new
+	for name in a b c; do
+		mv "new/$name" "$name.paxosd"
+	done
+	launch a 1 --cluster "$list"
+	launch b 2 --cluster "$list"
+	for _ in 1 2 3; do
+		rm -r c.paxosd
+		paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+		replacing=$!
+		wait_until 120 test -s row
+		launch c 3 --join "$HOLDFAST_STORE"
+		wait "$replacing"
+		stop_member c
+		launch c 3 --cluster "$list"
+		wait_until 120 reads "http://$net.3:2379" color red
+		stop_member c
+		rm row
+	done
+}
+
+@test "members: clients may come by several addresses, and find what is advertised" {
+	choose_net
+	launch a 1 --new -l "$net.9:2379" --advertise db1:2379
+	paxosctl put -t 1m -s "http://$net.1:2379" color red
+	export HOLDFAST_STORE=http://$net.9:2379
+	[ "$(paxosctl get color)" = red ]
+	clients_find db1
+	stop_member a
+	launch a 1
+	HOLDFAST_STORE=http://$net.1:2379
+	wait_until 60 clients_find "$net.1"
+	run_tool paxosd --advertise db1
+	assert_status 64
+	assert_stderr_has '--advertise: db1: not an address'
+}
+
+# ask_as ORIGIN: the status of a request by one of its pages.
+ask_as()
+{
+	curl -sS -m 60 -o answer -w '%{http_code}' -H "Origin: $1" \
+		"http://$net.1:2379/v3/kv/put" -d '{"key":"YQ=="}'
+}
+
+@test "members: pages in a browser use a store only where their website is named" {
+	choose_net
+	launch a 1 --new --allow-origin http://localhost:3000
+	[ "$(ask_as http://localhost:3000)" = 200 ]
+	[ "$(ask_as "http://$net.1:2379")" = 403 ] # as where a name was pointed here
+	grep -q 'see --allow-origin' answer
+	run_tool paxosd --allow-origin http://localhost:3000/
+	assert_status 64
+	assert_stderr_has 'not an origin'
+}
+
+@test "members: who connects and says nothing keeps nobody apart after a restart" {
+	local member host
+
+	make_key key
+	launch_three --key-file key
+	wait_until 120 paxosctl put -t 5s color red
+	for host in 1 2 3; do
+		"$HOLDFAST_BUILD/tests/lib/stranger" "$net.$host:2380" 200 0 </dev/null \
+			>>strangers 3>&- 4>&- &
+		echo "$!" >>pids
+	done
+	for member in 'c 3' 'b 2' 'a 1'; do
+		end_member "${member% *}"
+		# shellcheck disable=SC2086 # name and host
+		launch $member --key-file key
+		wait_until 60 paxosctl health -t 5s
+	done
+	grep -q 'too many connect and do not prove who they are' ./*.log
+}

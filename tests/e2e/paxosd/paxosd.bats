@@ -1,0 +1,457 @@
+#!/usr/bin/env bats
+# paxosd as its operator meets it: start, refusals, restart, a cluster that loses its leader.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/cluster
+load ../../lib/member
+
+teardown()
+{
+	stop_cluster
+	kill_all
+}
+
+# try_put KEY VALUE: a write whose outcome is known.
+try_put()
+{
+	paxosctl put -t 5s "$1" "$2"
+}
+
+@test "paxosd: every option of the table is accepted" {
+	run_tool paxosd --help
+	assert_status 0
+	run_tool paxosd --name ''
+	assert_status 64
+}
+
+@test "paxosd: what a member acknowledged is there after kill -9, and after a restart" {
+	start --data d
+	paxosctl put -t 1m a 1
+	kill -KILL "$pid"
+	wait "$pid" || true
+	start --data d
+	[ "$(paxosctl get -t 1m a)" = 1 ]
+	paxosctl put -t 1m a 2
+	finish
+	start --data d
+	[ "$(paxosctl get -t 1m a)" = 2 ]
+	finish
+}
+
+is_compacted()
+{
+	paxosctl get --revision "$1" first 2>&1 | grep -q compacted
+}
+
+@test "paxosd: old history goes by itself, and at the quota before writes are refused" {
+	local number=0
+
+	start --data d --keep-revisions 20
+	for number in $(seq 30); do
+		paxosctl put -t 1m first "$number" >revision
+	done
+	wait_until 60 is_compacted 2
+	[ "$(paxosctl get --revision $(($(cat revision) - 19)) first)" = 11 ]
+	finish
+
+	# Five keys, whose old values alone are too much.
+	start --data e --quota 8M
+	paxosctl put -t 1m first 1
+	paxosctl bench put -t 1m --keys 5 --value-size 20000 --count 600 --rate 100 --no-progress |
+		tee result
+	grep -qx $'refused\t0' result
+	run_tool paxosctl alarm
+	assert_status 0
+	is_compacted 2
+
+	# And then what is there.
+	head -c 500000 /dev/zero | tr '\0' x >large
+	while paxosctl put -t 1m "large$number" <large 2>said; do
+		((++number < 200)) || fail 'it is never full' || return 1
+	done
+	grep -q 'space exceeded: delete keys, then run' said
+	run -1 paxosctl alarm
+	assert_output_has NOSPACE
+	wait_until 60 grep -q 'run="paxosctl alarm disarm"' log
+	[ "$(paxosctl get first)" = 1 ]
+	paxosctl del --prefix large
+	paxosctl alarm disarm
+	paxosctl put -t 1m first 2
+	wait_until 60 grep -q 'accepts writes again' log
+	finish
+}
+
+@test "paxosd: options that cannot be kept are refused, and --election alone is enough" {
+	run_tool paxosd -l 127.0.0.1:0 --heartbeat 400ms
+	assert_status 64
+	assert_stderr_has 'must be shorter than --election'
+	run_tool paxosd --dev 1 -l 127.0.0.1:0
+	assert_status 64
+	assert_stderr_has 'not with --listen-client'
+	run_tool paxosd -l 127.0.0.1:0 --ready-fd 77
+	assert_status 64
+	assert_stderr_has '--ready-fd 77: not an open descriptor'
+	start --data d --election 60ms
+	paxosctl put -t 1m a 1
+	finish
+}
+
+# lease_has ID -lt|-gt SECONDS
+lease_has()
+{
+	local left
+
+	left=$(curl -sS -m 60 "$HOLDFAST_STORE/v3/lease/timetolive" -d '{"ID":"'"$1"'"}' |
+		jq -r .TTL)
+	test "$left" "$2" "$3"
+}
+
+@test "paxosd: who keeps a lease is told that it is over, though the server says nothing" {
+	local lease keeper
+
+	start --data d
+	lease=$(paxosctl lease grant -t 1m 9s | cut -f 1)
+	wait_until 60 lease_has "$lease" -lt 8
+	timeout 60 paxosctl lease keep -t 1h "$lease" 2>said 3>&- 4>&- &
+	keeper=$!
+	wait_until 60 lease_has "$lease" -gt 7
+	kill -STOP "$pid"
+	status=0
+	wait "$keeper" || status=$?
+	kill -CONT "$pid"
+	assert_status 121
+	grep -q 'is lost' said
+}
+
+@test "paxosd: a snapshot is given up where the server says nothing more" {
+	start --data d
+	paxosctl put -t 1m a 1
+	kill -STOP "$pid"
+	status=0
+	timeout 60 paxosctl snapshot -t 500ms copy 2>said 3>&- 4>&- || status=$?
+	kill -CONT "$pid"
+	assert_status 69
+	grep -q 'silent for too long' said
+	[ ! -e copy ]
+}
+
+@test "paxosd: a snapshot waits until the one before it is over" {
+	local other
+
+	start --data d
+	for key in $(seq 30); do
+		head -c 1000000 /dev/zero | paxosctl put -t 1m "key$key" >revision
+	done
+	mkfifo unread
+	exec 8<>unread
+	curl -sSN "$HOLDFAST_STORE/v3/maintenance/snapshot" -d '{}' >unread 8>&- 3>&- 4>&- &
+	other=$!
+	head -c 1000 <&8 >begun # so that it is the first
+	wait_until 60 is_refused_a_snapshot
+	paxosctl snapshot -t 1m copy 2>said 3>&- 4>&- &
+	wait_until 60 grep -q 'this waits: holdfast: another snapshot' said
+	kill "$other"
+	wait $!
+	[ "$(stat -c %s copy)" -gt 30000000 ]
+}
+
+is_refused_a_snapshot()
+{
+	curl -sS -m 5 "$HOLDFAST_STORE/v3/maintenance/snapshot" -d '{}' | head -c 200 |
+		grep -qa 'another snapshot'
+}
+
+@test "paxosd: it starts though nobody reads any more that it is ready" {
+	mkfifo unread
+	exec 8<>unread
+	exec 9>unread
+	exec 8>&-
+	paxosd --new -l 127.0.0.1:0 --ready-fd 9 --data d 2>log 3>&- 4>&- &
+	pid=$!
+	echo "$pid" >>pids
+	exec 9>&-
+	wait_until 60 grep -q ' ready .*clients=' log
+	HOLDFAST_STORE=http://$(sed -n 's/.* ready .*clients=\([^ ]*\).*/\1/p' log)
+	export HOLDFAST_STORE
+	paxosctl put -t 1m a 1
+	finish
+}
+
+# member_has FIELD PATTERN: a member writes down where it listens once it has started.
+member_has()
+{
+	[[ $(paxosctl member -t 1m | cut -f "$1") =~ ^$2$ ]]
+}
+
+@test "paxosd: it tells clients where it listens" {
+	start --data d
+	wait_until 60 member_has 4 "$HOLDFAST_STORE"
+	finish
+	start --data e -l '*:0' --insecure -c default=127.0.0.1:1/db1:2379 -p 127.0.0.1:0
+	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
+	wait_until 60 member_has 4 http://db1:2379
+	finish
+	start --data f -p 127.0.0.1:0
+	wait_until 60 member_has 5 'http://127.0.0.1:[1-9][0-9]*'
+	finish
+}
+
+watches()
+{
+	curl -s "$HOLDFAST_STORE/metrics" | grep -qx "paxosd_watches $1"
+}
+
+@test "paxosd: a client that hangs up while it waits is noticed" {
+	start --data d
+	paxosctl watch a 3>&- 4>&- &
+	wait_until 60 watches 1
+	kill -KILL $!
+	# Nothing is ever sent to it, so there is no other way to find out.
+	wait_until 60 watches 0
+	finish
+}
+
+@test "paxosd: the second signal ends it at once, though its disk stands still" {
+	compile_preload bad_disk
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start -d data
+	paxosctl put a 1
+	mkfifo bad
+	run -120 paxosctl put -t 1s a 2
+	kill "$pid"
+	wait_until 60 grep -q 'daemon: ending' log
+	kill "$pid"
+	wait_until 60 has_ended "$pid"
+	wait "$pid"
+}
+
+@test "paxosd: it ends though a name server is silent" {
+	compile_preload silent_names
+	LD_PRELOAD=$PWD/silent_names.so start -n a -d data --insecure -p 127.0.0.1:0 \
+		--cluster a=a.test:1,b=b.test:1,c=c.test:1
+	wait_until 60 test -e asked
+	wait_until 60 grep -q 'no link member=b .*no name server answers' log
+	kill "$pid"
+	wait_until 60 has_ended "$pid"
+	wait "$pid"
+}
+
+has_ended()
+{
+	! kill -0 "$1" 2>/dev/null
+}
+
+@test "paxosd: it serves on a kernel that has no sync_file_range" {
+	local without='inject=sync_file_range:error=ENOSYS'
+
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace -e "$without" true 2>/dev/null || skip 'nothing can be traced here'
+	paxosd() # -D: as a child of this shell
+	{
+		# shellcheck disable=SC2317 # start calls it
+		exec strace -D -f -o trace -e "$without" "$(type -P paxosd)" "$@"
+	}
+	start -d data
+	paxosctl put a 1
+	finish
+	grep -q INJECTED trace
+}
+
+@test "paxosd: clients cannot take the descriptors that the log needs" {
+	local load _
+
+	paxosd() # in the background, so that the limit is its own
+	{
+		ulimit -n 64
+		exec "$(type -P paxosd)" "$@"
+	}
+	start -d data
+	paxosctl bench put --clients 1 --rate 20 --count 60 --value-size 300K >told &
+	load=$!
+	wait_until 60 paxosctl get --prefix '' --count # it has its connection
+	for _ in {1..80}; do
+		paxosctl watch key >/dev/null 2>&1 &
+		echo "$!" >>pids
+		disown
+	done
+	wait "$load"
+	kill -0 "$pid"
+	[ "$(awk '$1 == "answered" { print $2 }' told)" = 60 ]
+}
+
+@test "paxosd: log lines are JSON where asked for" {
+	start --data d --log json
+	finish
+	jq -e -s 'all(.[]; .time and .level and .area and .text)' log
+}
+
+@test "paxosd: a cluster goes on without its leader, for every protocol" {
+	local protocol
+
+	make_key key
+	[ -n "$(protocols)" ]
+	for protocol in $(protocols); do
+		rm -f log
+		start_cluster --protocol "$protocol" --key-file key --trace "$protocol"
+		wait_until 120 try_put before "$protocol"
+		wait_until 120 grep -q ' leader member=n' log
+		signal_member KILL "$(cluster_leader)"
+		wait_until 120 try_put after "$protocol"
+		[ "$(paxosctl get -t 1m before)" = "$protocol" ]
+		stop_cluster
+		assert_sound
+		[ "$(ls temp)" = "" ]
+		# A start more than members: the one that was killed.
+		paxosctl replay "$protocol".* >verdicts
+		[ "$(cut -f 2 verdicts | uniq -c | xargs)" = '4 same' ]
+	done
+}
+
+# launch NAME ARG...: a member of a cluster, ready for clients; sets pid. Its lines are in NAME.log.
+# Each has a host of its own (net.N is on the loopback, whatever net is), so that no port is taken.
+launch()
+{
+	local name=$1
+
+	shift
+	paxosd -n "$name" "$@" 2>>"$name.log" 3>&- 4>&- &
+	pid=$!
+	echo "$pid" >>pids
+	wait_until 120 launched "$name" "$pid"
+	grep -q ' ready ' "$name.log" || fail "$(cat "$name.log")"
+}
+
+launched()
+{
+	grep -q ' ready ' "$1.log" || ! kill -0 "$2"
+}
+
+is_voter()
+{
+	paxosctl member | cut -f 2,3 | grep -qx "$1"$'\tvoter'
+}
+
+# Changes whose outcome may be unknown, until the members say so.
+removed()
+{
+	paxosctl member remove "$1" || true
+	! paxosctl member | cut -f 2 | grep -qx "$1"
+}
+
+added()
+{
+	paxosctl member add "$1" "$2" || true
+	paxosctl member | cut -f 5 | grep -qx "$2"
+}
+
+# refused TEXT ARG...: paxosctl member ARG... says that text.
+refused()
+{
+	paxosctl member "${@:2}" 2>&1 | grep -q "$1"
+}
+
+# reads URL KEY VALUE
+reads()
+{
+	[ "$(paxosctl get -s "$1" "$2")" = "$3" ]
+}
+
+@test "paxosd: a lost member is replaced, and the old one ends, for every protocol" {
+	local protocol net list name status
+
+	for protocol in $(protocols); do
+		net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
+		list=a=$net.1:2380,b=$net.2:2380,c=$net.3:2380
+		rm -rf ./*.log ./*.paxosd
+		launch c -l "$net.3:2379" -c "$list" --protocol "$protocol"
+		lost=$pid
+		launch b -l "$net.2:2379" -c "$list" --protocol "$protocol"
+		launch a -l "$net.1:2379" -c "$list" --protocol "$protocol"
+		export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+		wait_until 120 try_put old "$protocol"
+		kill -KILL "$lost"
+		wait "$lost" || true
+
+		wait_until 120 removed c
+		wait_until 120 refused 'there is none' remove c
+		wait_until 120 refused 'remove it first' add a "http://$net.4:2380"
+		wait_until 120 added d "http://$net.4:2380"
+		wait_until 120 refused 'too many learner members' add e "http://$net.5:2380"
+		launch d -l "$net.4:2379" --join "$HOLDFAST_STORE" --protocol "$protocol"
+		wait_until 120 paxosctl member promote d
+		wait_until 120 is_voter d
+		wait_until 120 reads "http://$net.4:2379" old "$protocol"
+
+		# The new one is as good as the others: it starts again, and makes a majority.
+		kill -KILL "$pid"
+		wait "$pid" || true
+		mv d.log d.old
+		launch d -l "$net.4:2379"
+		kill -KILL "$(sed -n 3p pids)"
+		wait_until 120 try_put new "$protocol"
+		wait_until 120 reads "http://$net.4:2379" new "$protocol"
+
+		mv c.log c.old
+		status=0
+		timeout 120 paxosd -n c -l "$net.3:2379" 2>c.log 3>&- 4>&- || status=$?
+		[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
+		grep -q 'removed from the cluster' c.log
+		xargs kill -KILL <pids 2>/dev/null || true
+		wait
+		rm pids
+	done
+}
+
+@test "paxosd: a member that lost its data folder is refused, ends, and is added again" {
+	local net list status=0
+
+	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
+	list=a=$net.1:2380,b=$net.2:2380,c=$net.3:2380
+	launch a -l "$net.1:2379" -c "$list"
+	launch b -l "$net.2:2379" -c "$list"
+	launch c -l "$net.3:2379" -c "$list"
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	wait_until 120 try_put old 1
+	wait_until 120 reads "http://$net.3:2379" old 1
+	kill -KILL "$pid"
+	wait "$pid" || true
+
+	rm -r c.paxosd
+	timeout 120 paxosd -n c -l "$net.3:2379" -c "$list" 2>c.log 3>&- 4>&- || status=$?
+	[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
+	grep -q 'this member lost its data folder' c.log
+	grep -q "run=\"paxosctl member replace c c http://$net.3:2380 " c.log
+	grep -q 'member=c .*lost its data folder: remove it and add it again' a.log b.log
+	wait_until 120 try_put new 2
+
+	wait_until 120 removed c
+	wait_until 120 added c "http://$net.3:2380"
+	rm -r c.paxosd c.log
+	launch c -l "$net.3:2379" --join "$HOLDFAST_STORE"
+	wait_until 120 is_voter c
+	wait_until 120 reads "http://$net.3:2379" old 1
+	wait_until 120 reads "http://$net.3:2379" new 2
+}
+
+@test "paxosd: a trace is shown in words, and keeps to its room" {
+	start --data d --trace t
+	paxosctl put -t 1m a 1
+	finish
+	run_tool paxosctl replay --show t
+	assert_status 0
+	assert_output_has $'\tboot\t'
+	assert_output_has $'\tout\tdefault leads in epoch'
+	assert_output_has 'data of'
+	run_tool paxosctl replay key
+	assert_status 66
+	echo nonsense >key
+	run_tool paxosctl replay key t
+	assert_status 65
+	assert_output_has $'t\tsame\t'
+	# A member is worth more than its trace.
+	truncate -s 64K t
+	start --data d --trace t --trace-max 64K
+	grep -q 'there is none .*earlier starts have all the room' log
+	finish
+}

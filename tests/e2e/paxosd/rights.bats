@@ -1,0 +1,190 @@
+#!/usr/bin/env bats
+# Whom a member serves, from which host.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/member
+
+teardown()
+{
+	kill_all
+}
+
+@test "clients: a command inherits the store password only with --pass-credentials" {
+	# shellcheck disable=SC2016,SC2034 # expanded by eval and by the command's shell
+	local show='echo "${HOLDFAST_USER:-none}"' call
+
+	start --data d
+	paxosctl put k v
+	export HOLDFAST_USER=backup:secret
+	while read -r call; do
+		eval "${call/OPTION/}" >seen </dev/null
+		assert_file_is seen none
+		eval "${call/OPTION/--pass-credentials}" >seen </dev/null
+		assert_file_is seen backup:secret
+	done <<-'END'
+		dlock OPTION a -- sh -c "$show"
+		dlock --pass-credentials a -- dlock -r OPTION a -- sh -c "$show"
+		once OPTION "k$SRANDOM" -- sh -c "$show"
+		paxosctl elect OPTION e me sh -c "$show"
+		paxosctl watch OPTION --now --count 1 --exec "$show" k
+		hbmon guard OPTION --epoch 1 "g$SRANDOM" -- sh -c "$show"
+	END
+}
+
+@test "paxosd: a key proves members, and lets no client of another host in" {
+	local elsewhere
+
+	# From one address of this host to another of them looks as from elsewhere.
+	elsewhere=$(hostname -I | tr ' ' '\n' | grep -v : | grep -m 1 .) ||
+		skip 'there is only loopback'
+	make_key key
+	start --data d -l '*:0' --key-file key
+	grep -q 'clients of other hosts need a password' log
+	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
+	paxosctl put a 1
+	run -0 curl -sS --interface "$elsewhere" "$HOLDFAST_STORE/v3/kv/range" -d '{"key":"YQ=="}'
+	[[ $output == *'other hosts are let in once authentication is on'* ]]
+	finish
+	start --data d -l '*:0' --insecure
+	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
+	run -0 curl -sS --interface "$elsewhere" "$HOLDFAST_STORE/v3/kv/range" -d '{"key":"YQ=="}'
+	[[ $output == *'"count":"1"'* ]]
+	finish
+}
+
+@test "paxosctl user, role, auth: who may do what is said by names" {
+	start --data d
+	[ "$(paxosctl auth status)" = disabled ]
+	paxosctl user add root <<<secret
+	paxosctl user grant-role root root
+	paxosctl user add jobs <<<'a b'
+	paxosctl user add nobody --no-password
+	paxosctl role add jobs
+	paxosctl role grant-permission -p jobs readwrite holdfast/
+	paxosctl role grant-permission jobs read a c
+	run -0 paxosctl role get jobs
+	assert_output_is $'read\ta\tc\nreadwrite\tholdfast/\tholdfast0'
+	paxosctl user grant-role jobs jobs
+	paxosctl auth enable
+	run -77 paxosctl put b 1
+	export HOLDFAST_USER='jobs:a b'
+	dcount next invoice
+	run -1 paxosctl get b
+	run -77 paxosctl put b 1
+	run -77 paxosctl user list
+	HOLDFAST_USER=root:secret
+	[ "$(paxosctl user list)" = $'jobs\nnobody\nroot' ]
+	[ "$(paxosctl user get jobs)" = jobs ]
+	paxosctl role revoke-permission jobs a c
+	paxosctl user passwd jobs <<<new
+	run -77 env HOLDFAST_USER=jobs:new paxosctl get b
+	HOLDFAST_USER=jobs:new dcount next invoice
+	paxosctl user revoke-role jobs jobs
+	run -77 env HOLDFAST_USER=jobs:new dcount next invoice
+	paxosctl user delete jobs
+	paxosctl role delete jobs
+	[ -z "$(paxosctl role list)" ]
+	run -64 paxosctl user add jobs </dev/null
+	run -64 paxosctl user grant-role jobs
+	run -1 paxosctl user get jobs
+	paxosctl auth disable
+	unset HOLDFAST_USER
+	[ "$(paxosctl auth status)" = disabled ]
+	finish
+}
+
+# Start a member that accepts 64 connections, with authentication enabled for root:secret.
+start_small()
+{
+	mkdir bin
+	printf '#!/bin/sh\nexec prlimit --nofile=128 "%s" "$@"\n' "$(command -v paxosd)" >bin/paxosd
+	chmod +x bin/paxosd
+	PATH=$PWD/bin:$PATH start --data d
+	paxosctl user add root <<<secret
+	paxosctl role add root
+	paxosctl user grant-role root root
+	paxosctl auth enable
+}
+
+# Open a watch on a new connection, whose descriptor is left in fd. $1 is the token.
+open_watch()
+{
+	local body='{"create_request":{"key":"YQ=="}}' address=${HOLDFAST_STORE#http://}
+
+	exec {fd}<>"/dev/tcp/${address%:*}/${address#*:}"
+	printf 'POST /v3/watch HTTP/1.1\r\nAuthorization: %s\r\nContent-Length: %s\r\n\r\n%s' \
+		"$1" "${#body}" "$body" >&"$fd"
+	read -r -t 60 -u "$fd" _ code _
+}
+
+@test "paxosd: refused watches cannot fill the connection table" {
+	start_small
+	for _ in $(seq 64); do
+		open_watch ''
+	done
+	wait_until 30 curl -fsS "$HOLDFAST_STORE/health"
+	grep -q 'warning client: too many connections: closed an idle one address=127.0.0.1:' log
+	finish
+}
+
+@test "paxosd: active anonymous connections from loopback do not lock out other clients" {
+	local address header fds=()
+
+	start_small
+	address=${HOLDFAST_STORE#http://}
+	for header in 'Accept: */*' 'Authorization: forged' 'Origin: http://a.example'; do
+		for _ in $(seq 64); do
+			exec {fd}<>"/dev/tcp/${address%:*}/${address#*:}"
+			fds+=("$fd")
+			printf 'POST /v3/kv/range HTTP/1.1\r\n%s\r\n\r\n' "$header" >&"$fd"
+			read -r -t 60 -u "$fd" _
+		done
+		curl -fsS "$HOLDFAST_STORE/health"
+		for fd in "${fds[@]}"; do
+			exec {fd}>&-
+		done
+		fds=()
+	done
+	finish
+}
+
+@test "paxosd: the streams of a user are limited, and refusals are logged" {
+	start_small
+	token=$(curl -sS "$HOLDFAST_STORE/v3/auth/authenticate" \
+		-d '{"name":"root","password":"secret"}' | jq -r .token)
+	for _ in $(seq 52); do
+		open_watch "$token"
+		echo "$code"
+	done >codes
+	[ "$(uniq -c codes | xargs)" = '32 200 20 429' ]
+	[ "$(grep -c 'too many streams for one user .*user=root' log)" -lt 20 ]
+	grep -q 'too many streams for one user .*user=root' log
+	HOLDFAST_USER=root:secret paxosctl put -t 60s b 1
+	finish
+}
+
+# Print the CPU time that the member has used, in clock ticks.
+cpu_ticks()
+{
+	awk '{ print $14 + $15 }' "/proc/$pid/stat"
+}
+
+@test "paxosd: 500 simultaneous logins cost less than 100 password checks" {
+	start --data d
+	paxosctl user add root <<<secret
+	paxosctl role add root
+	paxosctl user grant-role root root
+	paxosctl auth enable
+	before=$(cpu_ticks)
+	HOLDFAST_USER=root:wrong run -77 paxosctl put -t 60s a 1
+	one=$(($(cpu_ticks) - before + 1))
+	grep -q 'warning client: login failed address=127.0.0.1:.* user=root' log
+	seq 500 | sed "s,.*,url = $HOLDFAST_STORE/v3/auth/authenticate," >urls
+	curl -sS -m 120 --parallel --parallel-immediate --parallel-max 250 --retry 9 -K urls \
+		-d '{"name":"root","password":"secret"}' >responses
+	[ "$(grep -o '"token"' responses | wc -l)" -eq 500 ]
+	(($(cpu_ticks) - before < 100 * one))
+	finish
+}

@@ -1,0 +1,176 @@
+#!/usr/bin/env bats
+# What paxosd starts with, and what it refuses: data folders, members, addresses, keys.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/member
+
+teardown()
+{
+	kill_all
+}
+
+has_ended()
+{
+	! kill -0 "$1" 2>/dev/null
+}
+
+@test "paxosd: a folder in use, of another member or another protocol is refused in a line" {
+	start --data d --protocol raft
+	run_tool paxosd -l 127.0.0.1:0 --data d
+	assert_status 75
+	assert_stderr_has 'cannot start'
+	finish
+	run_tool paxosd -l 127.0.0.1:0 --data d --name other
+	assert_status 64
+	run_tool paxosd -l 127.0.0.1:0 --data d --protocol none
+	assert_status 64
+	run_tool paxosd --dev 3 --protocol none
+	assert_status 64
+	assert_stderr_is 'paxosd: --protocol: there is no none'
+}
+
+# begins ARG...: whether it is ready for clients, on a free port.
+begins()
+{
+	paxosd -l 127.0.0.1:0 "$@" 2>log 3>&- 4>&- &
+	pid=$!
+	echo "$pid" >>pids
+	wait_until 60 has_begun_or_ended
+	status=0
+	grep -q ' ready ' log || wait "$pid" || status=$?
+}
+
+has_begun_or_ended()
+{
+	grep -q ' ready ' log || has_ended "$pid"
+}
+
+# It may be the place where a disk was not mounted: then it would be a second cluster.
+@test "paxosd: an empty folder begins a store only for who says so" {
+	local options
+
+	for options in '-d d' '-n a' '-p 127.0.0.1:0' '-n a -c a=127.0.0.1:1'; do
+		# shellcheck disable=SC2086 # options
+		begins $options
+		assert_status 66
+		grep -q 'is its disk mounted' log
+		grep -q 'run="paxosd --new -n ' log
+		grep -q 'run="paxosctl member replace ' log
+	done
+	[ "$(ls)" = $'log\npids' ]
+	begins
+	assert_status 0
+	finish
+	begins --new -d d
+	assert_status 0
+	finish
+	begins -d d
+	assert_status 0
+	finish
+	begins --new -d d
+	assert_status 0
+	grep -q 'has a store already: leave --new out' log
+	finish
+	run_tool paxosd --new --join http://127.0.0.1:1
+	assert_status 64
+}
+
+@test "paxosd: a folder that a process gives back late is waited for" {
+	local old
+
+	start --data d
+	old=$pid
+	paxosctl put -t 1m a 1
+	kill -STOP "$old"
+	paxosd -l 127.0.0.1:0 --data d 2>log 3>&- 4>&- &
+	pid=$!
+	echo "$pid" >>pids
+	wait_until 60 grep -q 'waiting for its end' log
+	kill -KILL "$old"
+	wait_until 60 grep -q ' ready ' log
+	finish
+}
+
+@test "paxosd: members that others can reach need a key" {
+	(umask 077 && echo short >key)
+	run_tool paxosd --key-file key
+	assert_status 65
+	run_tool paxosd --key-file gone
+	assert_status 66
+	run_tool paxosd -l 'nonsense'
+	assert_status 64
+	run_tool paxosd --insecure -p '*:0'
+	assert_status 64
+	assert_stderr_has 'head -c 32 /dev/urandom'
+	run_tool paxosd --cluster 'a=127.0.0.1:1'
+	assert_status 64
+	assert_stderr_has 'not in the list'
+}
+
+cluster_of()
+{
+	paxosctl health -t 1m -s "$1" | cut -f 4
+}
+
+@test "paxosd: servers of two clusters are no store, and health names them" {
+	local first second verb cluster
+
+	start --data d
+	first=$HOLDFAST_STORE
+	paxosctl put -t 1m color red
+	start --data e
+	second=$HOLDFAST_STORE
+	paxosctl put -t 1m color green
+	for verb in 'put color blue' 'get color' 'watch color' 'snapshot copy'; do
+		# shellcheck disable=SC2086 # words
+		run_tool paxosctl $verb -s "$first,$second"
+		assert_status 69
+		assert_stderr_has 'they are no one store'
+	done
+	run_tool dlock --store "$second,$first" color true
+	assert_status 69
+	run_tool paxosctl health -s "$first,$second"
+	assert_status 1
+	[ "$(cut -f 2 <<<"$output" | uniq)" = ok ]
+	[ "$(cut -f 4 <<<"$output" | sort -u | wc -l)" = 2 ]
+	assert_stderr_has 'not all of one cluster'
+
+	# A configuration may say which one is meant.
+	export XDG_CONFIG_HOME=$PWD
+	unset HOLDFAST_STORE
+	cluster=$(cluster_of "$second")
+	printf 'store = %s\ncluster = %s\n' "$first,$second" "$cluster" >holdfast.conf
+	[ "$(paxosctl get color)" = green ]
+	printf 'store = %s\ncluster = %s\n' "$first" "$cluster" >holdfast.conf
+	run_tool paxosctl put color blue
+	assert_status 69
+	assert_stderr_has 'is wanted'
+	run_tool paxosctl health
+	assert_status 1
+	[ "$(paxosctl get -s "$first" color)" = red ]
+}
+
+@test "paxosd: who has no rights is not told that a member is down" {
+	start --data d
+	paxosctl put -t 1m color red
+	auth user/add '{"name":"root","password":"p"}'
+	auth role/add '{"name":"root"}'
+	auth user/grant '{"user":"root","role":"root"}'
+	auth user/add '{"name":"ann","password":"p"}'
+	auth enable '{}'
+	run_tool paxosctl get color
+	assert_status 77
+	for HOLDFAST_USER in '' ann:p root:p; do
+		export HOLDFAST_USER
+		run_tool paxosctl health
+		assert_status 0
+		[[ $output =~ $'\tok\t'[0-9]+$'\t'[0-9a-f]{16}$ ]]
+	done
+}
+
+auth()
+{
+	curl -sS -m 60 --fail "$HOLDFAST_STORE/v3/auth/$1" -d "$2"
+}

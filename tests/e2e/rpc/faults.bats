@@ -1,0 +1,185 @@
+#!/usr/bin/env bats
+# Calls while a program dies, the server lacks something, or somebody asks for too much.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2016,SC2094,SC2317 # eval expands; files are only read; serve calls rpc
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# From then on DIE_AT=N DIE_OF=PROGRAM COMMAND... dies before its Nth message, write or sync.
+need_die_at()
+{
+	compile_preload die_at
+	export LD_PRELOAD=$PWD/die_at.so
+	echo 'cat >/dev/null; echo "$1" >>runs; echo "done $1"' >job
+}
+
+kill_server()
+{
+	kill -9 "$served" 2>/dev/null || : # it may have died by itself
+	wait "$served" || :
+}
+
+# has_run NAME COUNT
+has_run()
+{
+	touch runs
+	[ "$(grep -cx "$1" runs)" = "$2" ] || fail "expected $2 runs of $1" "$(show_run)"
+}
+
+@test "rpc: a server that is killed at any step has run a command once, or says that it may have" {
+	need_die_at
+	for ((at = 1; at < 50; at++)); do
+		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
+		run_tool env XDG_RUNTIME_DIR=/dev/null rpc call -r 0 "$server" job "plain-$at" <job
+		case $status in
+		0) has_run "plain-$at" 1 ;;
+		69) has_run "plain-$at" 0 ;;
+		120) ;;
+		*) fail "$(show_run)" ;;
+		esac
+		kill_server
+		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
+		run_tool rpc call -r 0 -i "key-$at" "$server" job "key-$at" <job
+		first=$status
+		kill_server
+		serve -m job,args=1='sh job'
+		# Its input may have been cut off: then the watchdog has terminated it.
+		run_tool rpc call --quiet -i "key-$at" "$server" job "key-$at" <job
+		if [ "$status" = 0 ]; then
+			assert_output_is "done key-$at"
+			has_run "key-$at" 1
+		else
+			assert_status 143
+			has_run "key-$at" 0
+			[ "$first" = 120 ]
+		fi
+		stop_server
+		[ "$first" != 0 ] || break
+	done
+	((at > 2 && at < 50))
+	[ "$(sort runs | uniq -d)" = '' ]
+}
+
+@test "rpc: a caller that is killed at any step leaves nothing behind, and can ask again" {
+	need_die_at
+	serve -m job,args=1='sh job'
+	for ((at = 1; at < 50; at++)); do
+		code=0
+		DIE_AT=$at rpc call "$server" job "plain-$at" <job >/dev/null || code=$?
+		DIE_AT=$at rpc call -n -i "key-$at" "$server" job "key-$at" >/dev/null || :
+		run_tool rpc call -n --quiet -i "key-$at" "$server" job "key-$at"
+		assert_status 0
+		assert_output_is "done key-$at"
+		has_run "key-$at" 1
+		wait_until 30 has_count running 0
+		[ "$code" != 0 ] || break
+		[ "$code" = 137 ]
+	done
+	((at > 1 && at < 50))
+	[ "$(sort runs | uniq -d)" = '' ]
+}
+
+@test "rpc: a server without a free descriptor refuses for now, not for good" {
+	serve -m hello='echo hello'
+	prlimit --nofile=40:40 --pid "$served" || skip 'the limit cannot be set'
+	for ((held = 0; held < 40; held++)); do
+		run_tool rpc call -n -r 0 "$server" hello
+		[ "$status" = 0 ] || break
+		exec {fd}<>"/dev/tcp/${server/:/\/}"
+		printf '\0rpc\1\r\n\n' >&"$fd"
+	done
+	assert_status 75
+	assert_stderr_has 'its server is short of files, memory or processes'
+	grep -q 'cannot start commands for now: too many open files.*ulimit' log
+}
+
+@test "rpc: what no server would take is refused before it is sent" {
+	serve -m hello='echo hello' --max-in 100K -m cat=cat
+	run_tool rpc call -n "$server" "$(printf 'x%.0s' {1..200})"
+	assert_status 65
+	run_tool rpc call -n "$server" hello {1..70000}
+	assert_stderr_is 'rpc: hello: more than 65536 arguments: pass them by standard input'
+	printf 'hello\ta\0b\tc\n' >lines
+	run_tool rpc map --via "$server" <lines
+	[[ $output == *$'\t65\t\t'* ]] || fail "$(show_run)"
+	head -c 100K /dev/zero | rpc call "$server" cat | cmp - <(head -c 100K /dev/zero)
+	run_tool sh -c "head -c 200K /dev/zero | rpc call $server cat | wc -c"
+	assert_stderr_is 'rpc: cat: ended, since it got more input than its server allows'
+	run_tool rpc serve -m x=no-such-program
+	assert_status 66
+	assert_stderr_is 'rpc: --method x=no-such-program: there is no program no-such-program'
+	run_tool rpc serve -m x=true -m x,idem=false
+	assert_stderr_is 'rpc: --method x,idem=false: there is another method of this name'
+}
+
+@test "rpc: each host has its share of the places, and who waits too long never runs" {
+	echo 'echo run >>runs; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >job
+	serve -c 1 -q 5 --per-peer 2 -m job='sh job'
+	rpc call -n "$server" job &
+	wait_until 30 test -s runs
+	run_tool rpc call -n -t 1 "$server" job
+	assert_status 124
+	assert_stderr_is 'rpc: job: its time was over before it could start'
+	rpc call -n "$server" job &
+	wait_until 30 has_count waiting 1
+	run_tool rpc call -n -r 0 "$server" job
+	assert_status 75
+	touch go
+	wait_until 30 has_count running 0
+	[ "$(wc -l <runs)" = 2 ]
+	# A client of HTTP that leaves ends its command too.
+	rm go
+	curl -s -d '{"jsonrpc":"2.0","method":"job","id":1}' "http://$server" &
+	wait_until 30 has_count running 1
+	kill "$!"
+	wait_until 30 has_count running 0
+}
+
+# memory_kib: of the server
+memory_kib()
+{
+	sed -n "s/$1:[^0-9]*\([0-9]*\).*/\1/p" "/proc/$served/status"
+}
+
+@test "rpc: 1,000 silent connections and a reader that has stopped cost little" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need memory of their own'
+	ulimit -n 1200 || skip 'there are not enough descriptors'
+	serve -m hello='echo hello' -m yes=yes
+	[ "$(rpc call -n "$server" hello)" = hello ]
+	before=$(memory_kib VmRSS)
+	for _ in {1..1000}; do
+		exec {fd}<>"/dev/tcp/${server/:/\/}"
+		printf '\0rpc\1\r\n\n' >&"$fd"
+	done
+	wait_until 60 has_count connections 1001
+	((after = $(memory_kib VmRSS)))
+	((after - before < 4000)) || fail "$before KiB before, $after KiB after"
+	rpc call -n "$server" yes | tail -f /dev/null &
+	pids+=("$!")
+	wait_until 30 has_count running 1
+	for _ in {1..10}; do
+		[ "$(rpc call -n "$server" hello)" = hello ]
+	done
+	((after = $(memory_kib VmHWM)))
+	((after - before < 12000)) || fail "$before KiB before, $after KiB after"
+}
+
+@test "rpc: what a server has inherited stays with it, and what its commands leave is cleared up" {
+	serve -m files='ls /proc/self/fd' 7</dev/null 8>lock
+	# The fourth is the folder that ls reads.
+	[ "$(rpc call -n "$server" files | wc -l)" = 4 ]
+	unshare -fp true 2>/dev/null || skip 'only root has a name space of processes'
+	echo 'timeout 0.05 tail -f /dev/null & :' >leave
+	server=127.0.0.1:$(free_port)
+	rpc() { exec unshare -fp --kill-child rpc "$@"; }
+	serve -m leave='sh leave'
+	unset -f rpc
+	first=$(pgrep -P "$served") # unshare does not end before it
+	pids+=("$first")
+	for _ in 1 2 3; do
+		rpc call -n "$server" leave
+	done
+	wait_until 30 eval '! pgrep -P "$first"'
+}

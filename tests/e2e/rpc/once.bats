@@ -1,0 +1,153 @@
+#!/usr/bin/env bats
+# An idempotency key belongs to one caller, on one server or group of servers.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run; pids are per test; eval expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# start NAME [OPTION...]: serve at unix:NAME. The method `pay` appends NAME to the file `runs`,
+# and then kills its server if the file `crash` exists.
+start()
+{
+	cat >pay <<-'END'
+		echo "$1" >>runs
+		! rm crash 2>/dev/null || kill -9 "$(cat "$1.pid")"
+		echo "paid on $1"
+	END
+	server=unix:$1 serve -m "pay=sh pay $1" "${@:2}"
+	echo "$served" >"$1.pid"
+}
+
+assert_runs()
+{
+	[ "$(xargs <runs)" = "$1" ] || fail "expected runs: $1" "$(cat runs)" "$(show_run)"
+}
+
+@test "rpc: servers that share a store but no group each run a call with the same key" {
+	start A -m 'deploy,args=1=sh pay A'
+	start B -m 'deploy,args=1=sh pay B'
+	for host in A B A B; do
+		run_tool "$HOLDFAST_SOURCE/examples/deploy-once.sh" "unix:$host" v17
+		assert_status 0
+		assert_output_is "paid on $host"
+	done
+	assert_stderr_has 'it has run before'
+	assert_runs 'A B'
+}
+
+@test "rpc: hosts with the same listening address do not share keys" {
+	unshare -u true 2>/dev/null || skip 'changing the host name requires root'
+	for host in web1 web2 web1; do
+		# shellcheck disable=SC2317 # serve calls it
+		rpc() { exec unshare -u sh -c 'hostname "$0" && exec rpc "$@"' "$host" "$@"; }
+		start A
+		unset -f rpc
+		rpc call -n -i k unix:A pay
+		stop_server
+	done
+	assert_runs 'A A'
+}
+
+@test "rpc: two callers do not share keys, over either protocol" {
+	serve -l unix:socket -m who='printenv RPC_CALLER'
+	post()
+	{
+		curl -s -H 'Idempotency-Key: k' -d '{"jsonrpc":"2.0","method":"who","id":1}' "$@" |
+			jq -r .result
+	}
+	[ "$(rpc call -n -i k unix:socket who)" = "user:$(id -un)" ]
+	[ "$(post "http://$server")" = anonymous ]
+	[ "$(rpc call -n -i k "$server" who)" = anonymous ]
+	[ "$(post --unix-socket socket http://localhost)" = "user:$(id -un)" ]
+	has_count replayed 2
+}
+
+@test "rpc: a started call with a key is not retried on a server outside its group" {
+	start B -s local:other
+	start C
+	start D --group other
+	start A
+	touch crash
+	run_tool rpc call -n -i k --via unix:A,unix:B,unix:C,unix:D pay
+	assert_status 120
+	assert_stderr_has 'unix:D: the server is not in the same group'
+	assert_runs A
+	start A
+	touch crash
+	run_tool rpc map -i k --via unix:A,unix:B <<<pay
+	assert_status 1
+	assert_output_has $'pay\t120\t'
+	assert_runs 'A A'
+}
+
+@test "rpc: a started call is retried only on a server with the same group, store and caller" {
+	start B --group payments -s local:other
+	serve --group payments -m 'pay=sh pay TCP'
+	server=unix:C serve --group payments -m 'pay=sh pay A'
+	start A --group payments
+	touch crash
+	run_tool rpc call -n -i k --via "unix:A,unix:B,$server,unix:C" pay
+	assert_status 0
+	assert_output_is 'paid on A'
+	assert_runs A
+}
+
+@test "rpc: a hedged call with a key does not run on a second server outside its group" {
+	start B -s local:other
+	echo 'echo A >>runs; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done; :' >slow
+	server=unix:A serve -m pay='sh slow'
+	server=unix:B
+	rpc call -n -i k --hedge 1s --via unix:A,unix:B pay &
+	wait_until 30 has_count connections 2
+	wait_until 30 test -s runs
+	touch go
+	wait "$!"
+	assert_runs A
+}
+
+@test "rpc: a call with a key that was never sent moves to any server" {
+	start B
+	[ "$(rpc call -n -i k --via unix:A,unix:B pay)" = 'paid on B' ]
+}
+
+@test "rpc: a server cannot join a group without a usable store" {
+	run_tool rpc serve -l unix:A -m true=true --group g -s "http://$server"
+	assert_status 69
+	assert_stderr_has 'cannot join group g'
+	run_tool rpc serve -l unix:A -m true=true --group ''
+	assert_status 64
+	[ ! -e /etc/holdfast.conf ] || return 0
+	run_tool env -u HOLDFAST_STORE rpc serve -l unix:A -m true=true --group g
+	assert_status 64
+	assert_stderr_has '--group requires a store'
+}
+
+@test "rpc: map tells long keys apart, and --id auto never replays" {
+	start A
+	long=$(printf 'k%.0s' {1..110})
+	for key in "$long-1" "$long-2" "$long-1" auto auto; do
+		rpc map -i "$key" pay <<<unix:A
+	done
+	assert_runs 'A A A A'
+}
+
+@test "rpc: a keyed call is refused promptly while the store is down" {
+	serve --store http://127.0.0.1:1 -m mark='touch ran'
+	run timeout 120 rpc call -n -i k "$server" mark
+	assert_status 69
+	[ ! -e ran ]
+}
+
+@test "rpc: a repeated call that times out does not report the running command as terminated" {
+	echo 'touch started; until [ -e finish ]; do sleep 0.05; done; echo deployed' >deploy
+	serve -m 'deploy,timeout=120s=sh deploy'
+	rpc call -n -i k "$server" deploy >first 3>&- &
+	first=$!
+	wait_until 60 test -e started
+	run rpc call -n -t 2s -i k "$server" deploy
+	touch finish
+	wait "$first"
+	assert_status 120
+	[ "$(cat first)" = deployed ]
+}

@@ -1,0 +1,485 @@
+#!/usr/bin/env bats
+# Commands of another host, called through real sockets.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2016,SC2094 # eval expands; files are only read
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+@test "rpc: arguments, streams and exit status are those of the command" {
+	cat >all <<-'END'
+		printf '%s|' "$@"
+		cat
+		echo errors >&2
+		exit 7
+	END
+	serve -m all,args=any='sh all' -m hello,args=1='echo hello' -l "unix:$PWD/socket"
+	odd=$'a  b\n"$(x)"\xff'
+	printf 'in\0put' >input
+	run_tool rpc call "$server" all '' "$odd" -- -t <input
+	assert_status 7
+	assert_stderr_is errors
+	rpc call "$server" all '' "$odd" -- -t <input >output 2>/dev/null || :
+	printf '|%s|--|-t|in\0put' "$odd" | cmp - output
+	[ "$(rpc call -n "unix:$PWD/socket" hello you)" = 'hello you' ]
+	run -127 --separate-stderr rpc call -n "$server" nothing
+	assert_stderr_is 'rpc: nothing: no such method'
+	for tool in call 'map --via'; do
+		run_tool sh -c "echo | rpc $tool $server -t 9 hello >/dev/full"
+		assert_status 74
+		[[ $stderr == *': no space left on device' ]]
+	done
+	# Input may come when the command has ended.
+	for _ in {1..20}; do
+		head -c 2000000 /dev/zero | rpc call "$server" hello || [ "$?" = 141 ]
+	done | uniq -c >answers
+	[ "$(cat answers)" = '     20 hello' ]
+	# A command that is killed there looks as if it was killed here.
+	echo 'kill -9 $$' >die
+	stop_server
+	serve -m die='sh die'
+	run_tool rpc call -n "$server" die
+	assert_status 137
+}
+
+@test "rpc: large streams pass unharmed in both directions, and end where their reader does" {
+	echo 'IFS=" "; echo "$*" | wc -c' >count
+	serve -m cat=cat -m yes=yes -m sum='sha256sum' -m count,args=any='sh count'
+	head -c 20000000 /dev/urandom >data
+	rpc call "$server" cat <data | cmp - data
+	# Nothing was piled up on the way.
+	[ "$HOLDFAST_MODE" != release ] || [ "$(sed -n 's/VmHWM:[^0-9]*\([0-9]*\).*/\1/p' \
+		"/proc/$served/status")" -lt 15000 ]
+	[ "$(rpc call "$server" sum <data)" = "$(sha256sum <data)" ]
+	[ "$(rpc call -n "$server" yes | head -n 2)" = $'y\ny' ]
+	wait_until 30 eval '! pgrep -P "$served" >/dev/null'
+	: >empty
+	[ "$(rpc call "$server" cat <empty | wc -c)" = 0 ]
+	# A megabyte of arguments.
+	word=$(head -c 100000 /dev/zero | tr '\0' x)
+	words=("$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word")
+	[ "$(rpc call -n "$server" count "${words[@]}")" = 1000010 ]
+}
+
+@test "rpc: a folder offers its executables, and methods run as the user that they name" {
+	mkdir methods
+	printf '#!/bin/sh\necho "$RPC_METHOD $RPC_CALLER"\n' >methods/one
+	chmod +x methods/one
+	echo text >methods/two
+	serve -d methods
+	[ "$(rpc call -n "$server" one)" = "one anonymous" ]
+	run -127 rpc call -n "$server" two
+	run -127 rpc call -n "$server" ../methods/one
+	[ "$(rpc list "$server")" = $'one\tonce\t0' ]
+	cp methods/one methods/new
+	[ "$(rpc call -n "$server" new)" = "new anonymous" ]
+	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
+	stop_server
+	serve -m id,user=nobody='id -un'
+	[ "$(rpc call -n "$server" id)" = nobody ]
+}
+
+@test "rpc: in a loop that reads standard input, -n leaves it alone" {
+	serve -m hello,args=1='echo hello'
+	printf 'a\nb\n' | while read -r name; do
+		rpc call -n "$server" hello "$name"
+	done >names
+	[ "$(cat names)" = $'hello a\nhello b' ]
+}
+
+@test "rpc: a command ends with all that it started: by deadline, by signal, with its caller" {
+	echo 'tail -f /dev/null & echo $! >child; wait' >tree
+	serve -m tree='sh tree' -m late,timeout=300ms='sh tree' -m stubborn='sh stubborn' \
+		-m outer="rpc call -n $server inner" -m inner='printenv RPC_DEADLINE'
+	# It holds for what the command calls itself, too.
+	[ "$(rpc call -n "$server" outer)" = '' ]
+	[ "$(rpc call -n -t 60 "$server" outer)" -gt 0 ]
+	# A zombie has ended: it only waits for init.
+	gone()
+	{
+		wait_until 30 eval \
+			'! grep -q "^State:.[^Z]" "/proc/$(cat child)/status" 2>/dev/null'
+		rm child
+	}
+	run_tool rpc call -n -t 1 "$server" tree
+	assert_status 124
+	assert_stderr_is 'rpc: tree: ended by its deadline'
+	gone
+	run_tool rpc call -n "$server" late
+	assert_status 124
+	gone
+	rpc call -n "$server" tree &
+	wait_until 30 test -s child
+	kill "$!"
+	wait "$!" || [ "$?" = 143 ]
+	gone
+	rpc call -n "$server" tree &
+	wait_until 30 test -s child
+	kill -9 "$!"
+	gone
+	# A second signal does not wait for the command.
+	echo 'trap "" TERM; : >child; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' \
+		>stubborn
+	rpc call -n "$server" stubborn &
+	wait_until 30 test -e child
+	kill "$!"
+	while kill "$!" 2>/dev/null; do timeout 0.05 tail -f /dev/null || :; done
+	: >go
+	wait "$!" || [ "$?" = 143 ]
+}
+
+@test "rpc: with a key a command runs once, whatever happens to its caller" {
+	cat >job <<-'END'
+		echo run >>runs
+		cat
+		echo "$1"
+		test ! -e slow || timeout 1 tail -f /dev/null
+		exit 3
+	END
+	serve -m job,args=1='sh job'
+	for _ in 1 2; do
+		run_tool rpc call -i a "$server" job one <<<in
+		assert_status 3
+		assert_output_is $'in\none'
+	done
+	[[ $stderr == *'a: it has run before'* ]]
+	run_tool rpc call -i a "$server" job two <<<in
+	assert_status 122
+	[ "$(wc -l <runs)" = 1 ]
+	run -64 rpc call -i '' "$server" job one
+	: >slow
+	rpc call -n -i b "$server" job one >/dev/null &
+	wait_until 30 eval '[ "$(wc -l <runs)" = 2 ]'
+	kill -9 "$!"
+	run_tool rpc call -n -i b "$server" job one
+	assert_status 3
+	assert_output_is one
+	[ "$(wc -l <runs)" = 2 ]
+}
+
+@test "rpc: with a key a command survives the death of the server too" {
+	echo 'echo run >>runs; timeout 1 tail -f /dev/null; echo done' >job
+	serve -m job='sh job'
+	rpc call -n -r 1 -i a "$server" job 2>lost &
+	call=$!
+	wait_until 30 test -s runs
+	kill -9 "$served"
+	wait "$call" || [ "$?" = 120 ]
+	[[ $(cat lost) == 'rpc: job: it may have run; asked again: '*'connection refused' ]]
+	serve -m job='sh job'
+	[ "$(rpc call -n --quiet -i a "$server" job)" = 'done' ]
+	[ "$(wc -l <runs)" = 1 ]
+}
+
+@test "rpc: what may have run is run again only where that is allowed" {
+	echo 'echo run >>runs; test -e second || { : >second; kill -9 $PPID; }; echo done' >job
+	all=
+	for _ in 1 2 3; do
+		server=127.0.0.1:$(free_port)
+		serve -m job='sh job' -m safe,idem='sh job'
+		all+=${all:+,}$server
+	done
+	run_tool rpc call -n --via "$all" job
+	assert_status 120
+	assert_stderr_is 'rpc: job: it may have run, and must not run twice'
+	[ "$(wc -l <runs)" = 1 ]
+	rm second
+	run_tool rpc call -n --via "$all" safe
+	assert_status 0
+	assert_output_is 'done'
+	[ "$(wc -l <runs)" = 3 ]
+}
+
+@test "rpc: a server with a key refuses callers without that key" {
+	make_key key
+	make_key other
+	run_tool rpc serve -l '*:0' -m id=id
+	assert_status 64
+	[[ $stderr == *'requires --key-file, --certificate or --insecure' ]]
+	serve -k key -m hello='echo hello' -m touch,args=1=touch
+	[ "$(rpc call -n -k key "$server" hello)" = hello ]
+	run_tool rpc call -n "$server" touch started
+	assert_status 77
+	run_tool rpc call -n -k other "$server" touch started
+	assert_status 77
+	assert_stderr_is "rpc: touch: $server: no secure connection: the keys differ,"\
+' or the other side has none'
+	run_tool rpc call -n --tls "$server" touch started
+	assert_status 77
+	assert_stderr_has 'the other side has no certificate, but perhaps a key'
+	run_tool rpc call -n --tls -k key "$server" touch started
+	assert_status 64
+	[ ! -e started ]
+	[[ $(curl -s -d '{}' "http://$server") == 'the server requires authentication'* ]]
+	head -c 3000000 /dev/urandom >data
+	stop_server
+	serve -k key -m cat=cat
+	rpc call -k key "$server" cat <data | cmp - data
+}
+
+@test "rpc: a server that is full says so, and one that leaves lets its commands end" {
+	cat >job <<-'END'
+		echo $$ >>started
+		until [ -e go ]; do timeout 0.05 tail -f /dev/null; done
+		echo went
+	END
+	serve -c 1 -q 1 -m job='sh job' -l "unix:$PWD/a" -l "unix:$PWD/b"
+	kill -STOP "$served"
+	run_tool timeout 5 rpc ping -t 0.2 "$server"
+	kill -CONT "$served"
+	assert_status 124
+	assert_stderr_is 'rpc: the server does not answer'
+	rpc call -n "$server" job >first &
+	first=$!
+	wait_until 30 test -s started
+	rpc call -n "$server" job >second &
+	second=$!
+	wait_until 30 has_count waiting 1
+	run_tool rpc call -n -r 0 "$server" job
+	assert_status 75
+	assert_stderr_is 'rpc: job: busy; again in 400 ms'
+	rpc drain "unix:$PWD/a"
+	run_tool rpc call -n -r 0 "$server" job
+	[ "$status" = 69 ] || assert_status 75
+	: >go
+	wait "$first"
+	wait "$second"
+	[ "$(cat first second)" = $'went\nwent' ]
+	wait "$served"
+	[ "$(wc -l <started)" = 2 ]
+	[ ! -e a ]
+	[ ! -e b ]
+}
+
+@test "rpc: of several servers the next is asked where one is gone, or slow" {
+	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
+	serve -m who,args=1='echo first' -m slow,idem='tail -f /dev/null' -m large='sh large' \
+		--group g
+	echo "$served" >first
+	gone=127.0.0.1:$(free_port)
+	[ "$(rpc call -n --via "$gone,$server" who -x)" = 'first -x' ]
+	one=$server
+	server=127.0.0.1:$(free_port)
+	serve -m slow,idem='echo second' -m large='sh large' --group g
+	[ "$(rpc call -n --via "$one,$server" --hedge 0.2 slow)" = second ]
+	wait_until 30 eval 'rpc stat "$one" | grep -qx "running	0"'
+	# Of a large output only a part is kept for another try: that is no success.
+	run -74 --separate-stderr rpc call -n -i a --via "$one,$server" large
+	[[ $stderr == *'only the first part of its output was kept' ]]
+	ask=(-d '{"jsonrpc":"2.0","method":"large","id":1}' -H 'Idempotency-Key: a')
+	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'first part of its output'* ]]
+}
+
+@test "rpc: map makes a call for each line, and answers in their order" {
+	cat >work <<-'END'
+		[ "$1" != bad ] || exit 3
+		timeout "0.$((RANDOM % 3))1" tail -f /dev/null
+		printf '%s\t%s\n' "$@"
+	END
+	serve -q 1000 --per-peer 1000 -m work,args=2='bash work'
+	seq 50 | rpc map --via "$server" --jobs 20 work x >out
+	[ "$(cut -f 1 out)" = "$(seq 50)" ]
+	[ "$(sed -n 7p out)" = $'7\t0\tx\\t7\t' ]
+	run_tool rpc map work <<<$"$server"$'\tbad\n'"$server"$'\ta\nnowhere'
+	assert_status 123
+	assert_output_is "$(printf '%s\t%s\t%s\t%s\n' "$server\\tbad" 3 '' '' \
+		"$server\\ta" 0 'a\t' '' nowhere 65 '' \
+		'its first field must be HOST:PORT or unix:PATH')"
+	assert_stderr_is "rpc: 2 of 3 calls failed: $server\tbad (3), nowhere (65)"
+	run_tool rpc map work </dev/null
+	assert_status 0
+}
+
+@test "rpc: map takes no output of which the end is missing for all of it" {
+	serve -m large='head -c 70000000 /dev/zero'
+	code=0
+	rpc map large <<<"$server" >out 2>err || code=$?
+	[ "$code" = 1 ]
+	[[ $(tail -c 60 out | tr -d '\0') == *'rpc call has no limit' ]]
+	[ "$(cat err)" = "rpc: 1 of 1 calls failed: $server (74)" ]
+}
+
+@test "rpc: JSON-RPC 2.0 by HTTP, on the same port" {
+	cat >subtract <<-'END'
+		for word; do
+			case $word in
+			minuend=*) minuend=${word#*=} ;;
+			subtrahend=*) subtrahend=${word#*=} ;;
+			esac
+		done
+		echo $((${minuend:-$1} - ${subtrahend:-$2}))
+	END
+	echo 'echo $(($1 + $2 + $3))' >sum
+	echo "echo '[\"hello\", 5]'" >get_data
+	printf 'printf "a\\377"; echo no >&2; exit 9' >fail
+	echo 'touch begun; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >slow
+	serve -m subtract,args=2='sh subtract' -m sum,args=3='sh sum' -m get_data='sh get_data' \
+		-m fail='sh fail' -m slow='sh slow' -m update,args=any=true \
+		-m notify_hello,args=1='touch hello'
+	ask()
+	{
+		curl -s -d "$1" "${@:2}" "http://$server"
+	}
+	count=0
+	while read -r kind text; do
+		case $kind in
+		'>') asked=$text ;;
+		'<')
+			answer=$(ask "$asked")
+			[ "$answer" = "$text" ] || fail "$asked" "$answer" "$text" || return 1
+			count=$((count + 1))
+			;;
+		esac
+	done <"$HOLDFAST_SOURCE/tests/e2e/rpc/json.table"
+	[ "$count" -ge 12 ]
+	[ "$(ask '{"jsonrpc":"2.0","method":"update"}' -w '%{http_code}')" = 204 ]
+	wait_until 30 test -e hello
+	# Many parameters do not hold up everybody else.
+	jq -nc '[range(60000) | {key: "a\(.)", value: 0}] | from_entries |
+		{jsonrpc: "2.0", method: "update", params: ., id: 1}' >many
+	[ "$(ask @many -m 5)" = '{"jsonrpc": "2.0", "result": "", "id": 1}' ]
+	ask '{"jsonrpc":"2.0","method":"fail","id":7}' | jq -c .error.code,.error.data >failure
+	[ "$(cat failure)" = '9'$'\n''{"output_base64":"Yf8=","errors":"no\n"}' ]
+
+	# A key: the first result again, and nothing else for it.
+	key=(-H 'Idempotency-Key: "8e03978e"' -w ' %{http_code}')
+	first='{"jsonrpc": "2.0", "result": 1, "id": 1} 200'
+	subtract()
+	{
+		ask '{"jsonrpc":"2.0","method":"subtract","params":'"$1"',"id":1}' "${key[@]}"
+	}
+	[ "$(subtract '[3,2]')" = "$first" ]
+	[ "$(subtract '[3,2]')" = "$first" ]
+	[[ $(subtract '[3,1]') == *' 422' ]]
+	key=(-H 'Idempotency-Key: slow' -w ' %{http_code}')
+	ask '{"jsonrpc":"2.0","method":"slow","id":1}' "${key[@]}" >first &
+	wait_until 30 test -e begun
+	ask '{"jsonrpc":"2.0","method":"slow","id":2}' -m 30 "${key[@]}" >second || :
+	touch go
+	wait "$!"
+	[[ $(cat first) == *' 200' ]]
+	[[ $(cat second) == *' 409' ]]
+	[ "$(ask '{}' -H 'Origin: http://evil' -o /dev/null -w '%{http_code}')" = 403 ]
+	[ "$(curl -s "http://$server/healthz")" = ok ]
+	curl -s "http://$server/metrics" | grep -qx 'holdfast_rpc_running 0'
+}
+
+@test "rpc: certificates prove both sides, and say who calls" {
+	curve=(-newkey ec -pkeyopt ec_paramgen_curve:P-256)
+	new()
+	{
+		openssl req "${curve[@]}" -nodes -subj "/CN=$1" -keyout "$1.key" -out "$1.csr"
+		openssl x509 -req -in "$1.csr" -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 \
+			-out "$1.pem" -extfile <(echo 'subjectAltName=IP:127.0.0.1')
+	}
+	{
+		openssl req -x509 "${curve[@]}" -nodes -subj /CN=ca -days 2 \
+			-keyout ca.key -out ca.pem
+		new server
+		new alice
+		new bob
+	} 2>openssl
+	serve --certificate server.pem --certificate-key server.key --authority ca.pem \
+		-m who='printenv RPC_CALLER' -m hers,allow=cert:alice='echo hers'
+	as()
+	{
+		rpc call -n --authority ca.pem --certificate "$1.pem" --certificate-key "$1.key" \
+			"$server" "$2"
+	}
+	[ "$(as alice who)" = cert:alice ]
+	[ "$(as alice hers)" = hers ]
+	run_tool as bob hers
+	assert_status 77
+	run_tool rpc call -n --authority ca.pem "$server" who
+	assert_status 77
+	assert_stderr_has 'no secure connection: the other side wants a certificate'
+	run_tool rpc call -n --tls "$server" who
+	assert_status 77
+	[[ $stderr == *certificate* ]]
+	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/healthz" >health
+	[ "$(cat health)" = ok ]
+	# A certificate proves nothing to who has a key.
+	make_key key
+	server=127.0.0.1:$(free_port)
+	openssl s_server -accept "$server" -cert server.pem -key server.key -quiet \
+		</dev/null >heard 2>openssl 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 30 bash -c "exec 5<>'/dev/tcp/${server/:/\/}'"
+	run_tool rpc call -n -t 20s -k key "$server" who secret
+	assert_status 77
+	assert_stderr_has 'no secure connection: the keys differ, or the other side has none'
+	[ ! -s heard ]
+}
+
+@test "rpc: --hash asks the server that hashring gives the key to" {
+	serve -m who="echo $server"
+	one=$server
+	server=127.0.0.1:$(free_port)
+	serve -m who="echo $server"
+	printf 'hashring 1\nnode %s\nnode %s\n' "$one" "$server" >ring
+	for key in a b c d e f; do
+		rpc call -n --via "$one,$server" --hash "$key" who
+		rpc call -n --via "$server,$one" --hash "$key" who
+	done >answers
+	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
+}
+
+@test "rpc: a server that hbmon calls down is asked last" {
+	monitor=127.0.0.1:$(free_port)
+	rm -f ready
+	mkfifo ready
+	hbmon watch --listen "$monitor" --ready-fd 9 9>ready >events 3>&- 4>&- &
+	pids+=("$!")
+	read -r _ <ready
+	serve -m who='echo first'
+	one=$server
+	server=127.0.0.1:$(free_port)
+	serve -l "unix:$PWD/other" -m who='echo second'
+	hbmon send --name 127.0.0.1 "$monitor" 3>&- 4>&- &
+	sender=$!
+	wait_until 30 grep -q 'up	' events
+	[ "$(rpc call -n --via "$one,unix:$PWD/other" --monitor "$monitor" who)" = first ]
+	kill -9 "$sender"
+	wait_until 30 grep -q 'down	' events
+	[ "$(rpc call -n --via "$one,unix:$PWD/other" --monitor "$monitor" who)" = second ]
+}
+
+@test "rpc: all processes of a user share a budget of retries" {
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	tries()
+	{
+		strace -f -e trace=connect -o trace rpc call -n -r 3 "$server" who 2>/dev/null || :
+		grep -c "connect(.*${server#*:}" trace
+	}
+	[ "$(tries)" = 4 ]
+	tries
+	[ "$(tries)" = 1 ]
+	run_tool rpc call -n -r 3 "$server" who
+	assert_status 69
+	assert_stderr_has 'not tried again, since too many calls of this server have failed lately'
+}
+
+@test "rpc: a method takes part in a transaction of tpc-coord" {
+	mkdir prepared committed
+	cat >hook <<-'END'
+		case $1 in
+		prepare) cat >"prepared/$2" ;;
+		commit) [ ! -e "prepared/$2" ] || mv "prepared/$2" committed ;;
+		rollback) rm -f "prepared/$2" ;;
+		list) ls prepared ;;
+		*) exit 64 ;;
+		esac
+	END
+	serve -m "hook,args=2=sh $PWD/hook"
+	printf 'far rpc:%s/hook\n\thello\nnear exec:%s/no\n\tx\n' "$server" "$PWD" >plan
+	printf '#!/bin/sh\n[ "$1" != prepare ] || exit 2\n' >no
+	chmod +x no
+	run_tool tpc-coord run --log decisions plan
+	assert_status 1
+	[ "$(find prepared committed -type f)" = "" ]
+	printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' >no
+	run_tool tpc-coord run --log decisions plan
+	assert_status 0
+	[ "$(cat committed/*)" = hello ]
+}

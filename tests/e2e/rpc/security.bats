@@ -1,0 +1,367 @@
+#!/usr/bin/env bats
+# Authentication and authorization in rpc serve, and what its commands inherit.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2016 # expanded by eval or by the method's shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# Skip unless commands can run as other users. Sets `public` to a directory that they can reach,
+# with a copy of rpc, and changes to it.
+need_other_users()
+{
+	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
+	public=$(mktemp -d /tmp/rpc-security.XXXXXX)
+	chmod 755 "$public"
+	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"
+	PATH=$public:$PATH
+	cd "$public" || return 1
+}
+
+teardown()
+{
+	end_jobs "${pids[@]}"
+	[ -z "${public:-}" ] || rm -rf "$public"
+}
+
+# as USER COMMAND...
+as()
+{
+	setpriv --reuid="$1" --regid=65534 --clear-groups "${@:2}"
+}
+
+# issue FILE SUBJECT: write FILE.key, and FILE.pem signed by the CA.
+issue()
+{
+	openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "$2" \
+		-keyout "$1.key" -out "$1.csr" 2>>openssl.log
+	openssl x509 -req -in "$1.csr" -CA ca.pem -CAkey ca.key -days 2 -out "$1.pem" \
+		-extfile <(echo 'subjectAltName=IP:127.0.0.1') 2>>openssl.log
+}
+
+# serve_with_certificates [OPTION...]
+serve_with_certificates()
+{
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca \
+		-days 2 -keyout ca.key -out ca.pem 2>>openssl.log
+	issue server /CN=server
+	serve --certificate server.pem --certificate-key server.key --authority ca.pem "$@"
+}
+
+# with_certificate FILE VERB [ARG...]
+with_certificate()
+{
+	rpc "$2" --authority ca.pem --certificate "$1.pem" --certificate-key "$1.key" \
+		"$server" "${@:3}" </dev/null
+}
+
+# refuses_to_start MESSAGE OPTION...
+refuses_to_start()
+{
+	run_tool timeout 10 rpc serve "${@:2}"
+	assert_status 64
+	assert_stderr_has "$1"
+}
+
+@test "rpc: TCP requires authentication on loopback too, and contradictory options are errors" {
+	make_key key
+	refuses_to_start 'requires --key-file, --certificate or --insecure' -l "$server" -m a=true
+	refuses_to_start 'cannot be combined' -l "$server" -k key --insecure -m a=true
+	refuses_to_start 'require --listen HOST:PORT' -k key -m a=true
+	refuses_to_start 'require --certificate' -l "$server" -k key --authority key -m a=true
+	refuses_to_start 'requires --certificate' -l unix:socket -m a,allow=cert:alice=true
+	refuses_to_start 'no local user no-such-user' -l unix:socket -m a,allow=no-such-user=true
+}
+
+@test "rpc: a TCP client is never identified as a local user" {
+	serve -m who='printenv RPC_CALLER' -m "mark,allow=$(id -un)=touch marked"
+	[ "$(rpc call -n "$server" who)" = anonymous ]
+	run -77 rpc call -n "$server" mark
+	# The client has closed each socket by the time that the server accepts it.
+	body='{"jsonrpc":"2.0","method":"mark"}'
+	kill -STOP "$served"
+	for _ in {1..20}; do
+		printf 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s' \
+			"${#body}" "$body" >"/dev/tcp/${server/:/\/}"
+	done
+	kill -CONT "$served"
+	rpc ping "$server"
+	has_count started 1
+	[ ! -e marked ]
+}
+
+@test "rpc: the default listener is a private Unix socket" {
+	command=(env)
+	if [ "$(id -u)" = 0 ]; then
+		need_other_users
+		chown nobody .
+		command=(setpriv --reuid=nobody --regid=65534 --clear-groups env)
+	fi
+	run_tool timeout 10 "${command[@]}" -u XDG_RUNTIME_DIR rpc serve -m a=true
+	assert_status 64
+	"${command[@]}" XDG_RUNTIME_DIR="$PWD" rpc serve -m who='printenv RPC_CALLER' 3>&- 4>&- &
+	wait_until 30 rpc ping unix:holdfast-rpc.sock
+	[ "$(stat -c %a holdfast-rpc.sock)" = 600 ]
+	[ "$(rpc call -n unix:holdfast-rpc.sock who)" = "user:$(id -un)" ]
+}
+
+@test "rpc: a local user can use only the methods that allow that user" {
+	need_other_users
+	server=unix:socket
+	serve -m id=id -m who,allow=nobody,allow=uid:54321='printenv RPC_CALLER'
+	[ "$(as nobody rpc call -n "$server" who)" = user:nobody ]
+	[ "$(as 54321 rpc call -n "$server" who)" = uid:54321 ]
+	run_tool as nobody rpc call -n "$server" id
+	assert_status 77
+	assert_stderr_is 'rpc: id: not allowed: the method does not allow user:nobody'
+	[ "$(as nobody rpc list "$server" | cut -f 1)" = who ]
+	run -77 as nobody rpc stat "$server"
+	run -77 as nobody rpc drain "$server"
+	run -22 as nobody curl -sf --unix-socket socket http://localhost/metrics
+	run_tool as daemon rpc call -n "$server" who
+	assert_status 77
+	assert_stderr_has 'no method of this server allows this user'
+}
+
+@test "rpc: the server buffers nothing for a local user that no method allows" {
+	need_other_users
+	server=unix:socket
+	serve -m a,allow=daemon=true
+	# The beginning of a 3 MB request.
+	printf '\0rpc\1\r\n\n\1\0\0\0\1\0\57\0\0' >request
+	head -c 2000000 /dev/zero >>request
+	as nobody timeout 30 socat -t 0 -,ignoreeof UNIX:socket <request >response
+	grep -aq 'no method of this server allows this user' response
+}
+
+@test "rpc: only an administrator on a Unix socket can drain the server" {
+	make_key key
+	serve -k key -l unix:socket -m a=true
+	run_tool rpc drain -k key "$server"
+	assert_status 77
+	rpc call -n -k key "$server" a
+	rpc drain unix:socket
+	wait "$served"
+}
+
+@test "rpc: certificate names and local user names are separate" {
+	me=$(id -un)
+	serve_with_certificates -m "local,allow=$me=true" -m "remote,allow=cert:$me=true" \
+		-m who='printenv RPC_CALLER'
+	issue me "/CN=$me"
+	[ "$(with_certificate me call who)" = "cert:$me" ]
+	with_certificate me call remote
+	run -77 with_certificate me call local
+	run -77 with_certificate me drain
+	issue prefixed "/CN=user:$me"
+	run -77 with_certificate prefixed call local
+}
+
+@test "rpc: a certificate needs exactly one common name, without control characters" {
+	serve_with_certificates -m a=true
+	issue alice /CN=alice
+	with_certificate alice call a
+	issue two /CN=alice/CN=mallory
+	issue none /O=alice
+	issue newline $'/CN=alice\nmallory'
+	# Patch a NUL into the subject, then sign the certificate again.
+	issue nul /CN=alice@.mallory
+	openssl x509 -in nul.pem -outform DER | LC_ALL=C sed 's/alice@/alice\x00/' >nul.der
+	openssl x509 -inform DER -in nul.der -signkey nul.key -clrext |
+		openssl x509 -CA ca.pem -CAkey ca.key -days 2 -out nul.pem
+	for name in nul two none newline; do
+		run_tool with_certificate "$name" call a
+		assert_status 77
+		assert_stderr_has 'exactly one valid common name'
+	done
+}
+
+@test "rpc: a client that caches TLS sessions can connect repeatedly" {
+	serve_with_certificates -m a=true
+	issue alice /CN=alice
+	run_tool curl -sS --cacert ca.pem --cert alice.pem --key alice.key -H 'Connection: close' \
+		"https://$server/healthz?[1-4]"
+	assert_output_is $'ok\nok\nok\nok'
+}
+
+@test "rpc: stalled, refused and silent connections do not lock out callers" {
+	make_key key
+	real=$(command -v rpc)
+	# shellcheck disable=SC2317 # called by serve
+	rpc() { exec prlimit --nofile=128:128 "$real" "$@"; }
+	serve -k key -m a=true
+	unset -f rpc
+	for bytes in '\26' '\26not a handshake' 'GET' ''; do
+		for _ in {1..150}; do
+			exec {fd}<>"/dev/tcp/${server/:/\/}"
+			printf '%b' "${bytes/\\/\\0}" >&"$fd"
+		done
+		rpc call -n -r 0 -k key "$server" a
+	done
+	run -1 grep 'too many open files' log
+}
+
+@test "rpc: a method accepts only as many arguments as it declares" {
+	echo 'top secret' >secret
+	serve -m when=date -m two,args=2=echo
+	run_tool rpc call -n "$server" when -f secret
+	assert_status 77
+	assert_stderr_is 'rpc: when: not allowed: the method accepts no arguments (see args=)'
+	run -77 rpc call -n -i key "$server" when -f secret
+	run_tool curl -s -d '{"jsonrpc":"2.0","method":"when","params":["-fsecret"],"id":1}' \
+		"http://$server"
+	assert_output_has 'accepts no arguments'
+	[ "$(rpc call -n "$server" two a b)" = 'a b' ]
+	run -77 rpc call -n "$server" two a b c
+	refuses_to_start 'must be args=N or args=any' -l unix:socket -m a,args=many=true
+}
+
+@test "rpc: --dir offers no backup files, and no file that --method restricts" {
+	mkdir -p methods/directory
+	for name in open open.sh open.{bak,orig,dpkg-old,sh.1,old.sh} open~ direct script found; do
+		printf '#!/bin/sh\necho "$@"\n' >"methods/$name"
+		chmod +x "methods/$name"
+	done
+	ln -s direct methods/link
+	PATH=$PATH:$PWD/methods serve -d methods -m "a,allow=$(id -un)=./methods/direct" \
+		-m "b,allow=$(id -un)=sh methods/script" -m "c,allow=$(id -un)=found"
+	for name in open.bak directory direct link script found; do
+		run -127 rpc call -n "$server" "$name"
+	done
+	[ "$(rpc list "$server" | cut -f 1 | sort)" = $'open\nopen.sh' ]
+	grep -q 'not offering methods/open.bak' log
+	run -77 rpc call -n "$server" open x
+	ln -f methods/direct methods/open
+	run -127 rpc call -n "$server" open
+}
+
+@test "rpc: the attributes of --dir apply to each of its methods" {
+	mkdir methods
+	ln -s "$(command -v basename)" methods/base
+	serve -l unix:socket -d "methods,args=1,allow=$(id -un)"
+	[ "$(rpc call -n unix:socket base a/b)" = b ]
+	run -77 rpc call -n "$server" base a/b
+}
+
+@test "rpc: a command inherits only standard variables and those that env= names" {
+	export SECRET=hidden WANTED=shown LC_PAPER=C HOLDFAST_USER=name:password RPC_KEY_FILE=key
+	serve -m plain=env -m more,env=WANTED,env=HOLDFAST_USER=env
+	unset RPC_KEY_FILE
+	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*|HOLDFAST_STORE'
+	for key in '' first; do
+		rpc call -n ${key:+-i "$key"} "$server" plain >seen
+		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" seen
+		grep -qx LC_PAPER=C seen
+		grep -qxF "HOLDFAST_STORE=$HOLDFAST_STORE" seen
+		grep -qx "RPC_KEY=$key" seen
+		rpc call -n ${key:+-i "$key"} "$server" more >seen
+		grep -qx WANTED=shown seen
+		grep -qx HOLDFAST_USER=name:password seen
+		run -1 grep SECRET seen
+	done
+	# The store was still available to once.
+	run_tool rpc call -n -i first "$server" plain
+	assert_stderr_has 'has run before'
+	[ -e store ]
+}
+
+@test "rpc: a user= method gets the identity, home and working directory of that user" {
+	need_other_users
+	printf '#!/bin/sh\necho "$(id -un) $(id -G) $USER $HOME $(pwd -P) ${SECRET-}"\n' >show
+	chmod 755 show
+	SECRET=hidden serve -m daemon,user=daemon=./show -m nobody,user=nobody=./show
+	for user in daemon nobody; do
+		home=$(getent passwd "$user" | cut -d : -f 6)
+		expected="$user $(id -G "$user") $user $home $(cd "$home" || cd / && pwd -P) "
+		[ "$(rpc call -n "$server" "$user")" = "$expected" ]
+		[ "$(rpc call -n -i key "$server" "$user")" = "$expected" ]
+	done
+	run_tool as nobody timeout 10 rpc serve -l unix:socket -m a,user=root=true
+	assert_status 64
+}
+
+@test "rpc: a command cannot open the terminal of the server" {
+	command -v script >/dev/null || skip 'script is not installed'
+	echo ': </dev/tty' >open-terminal
+	server=unix:socket
+	script -qc "sh open-terminal && exec rpc serve -l $server -m 'tty=sh open-terminal'" \
+		/dev/null </dev/null >log 3>&- 4>&- &
+	wait_until 30 rpc ping "$server"
+	for key in '' first; do
+		run_tool rpc call -n ${key:+-i "$key"} "$server" tty
+		assert_stderr_has '/dev/tty: No such device or address'
+	done
+	rpc drain "$server"
+}
+
+@test "rpc: a missing program does not use up a key" {
+	cp "$(type -P true)" program
+	serve -m a=./program
+	mv program away
+	run -126 rpc call -n -i key "$server" a
+	mv away program
+	rpc call -n -i key "$server" a
+}
+
+# has_exited PID_FILE: a zombie counts as exited.
+has_exited()
+{
+	! grep -q '^State:.[^Z]' "/proc/$(cat "$1")/status"
+}
+
+@test "rpc: after SIGKILL of the server, only keyed commands go on, until their deadline" {
+	# timeout(1) moves to a process group of its own.
+	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
+	echo 'trap "" TERM; echo $$ >stubborn; exec sleep 100' >ignore
+	serve -m job,args=1='sh job' -m limited,timeout=5s='sh job limited' -m ignore='sh ignore'
+	rpc call -n -r 0 "$server" job plain &
+	rpc call -n -r 0 "$server" ignore &
+	rpc call -n -r 0 -i key "$server" job keyed &
+	for file in plain stubborn keyed; do
+		wait_until 30 test -s "$file"
+	done
+	pids+=("$(cat keyed)")
+	rpc call -n -r 0 -i key "$server" limited &
+	wait_until 30 test -s limited
+	kill -9 "$served"
+	for file in plain stubborn limited; do
+		wait_until 30 has_exited "$file"
+	done
+	run -1 has_exited keyed
+}
+
+@test "rpc: a command is terminated even if the watchdog is killed with the server" {
+	user=
+	if [ "$(id -u)" = 0 ]; then
+		user=,user=nobody
+	fi
+	serve -m "wait$user=sleep 100"
+	rpc call -n -r 0 "$server" wait &
+	wait_until 30 pgrep -x -P "$served" sleep
+	pgrep -P "$served" >pid
+	pids+=("$(cat pid)")
+	# The watchdog has the command line of the server, which includes its port.
+	mapfile -t both < <(pgrep -f "^rpc serve --listen $server ")
+	kill -STOP "${both[@]}"
+	kill -9 "${both[@]}"
+	wait_until 30 has_exited pid
+}
+
+@test "rpc: a flood from one address does not evict a slow client at another" {
+	make_key key
+	serve -k key -m a=true
+	mkfifo request
+	exec {slow}<>request
+	socat -d -d - "TCP:$server,bind=127.0.0.2" <request >response 2>socat.log 3>&- 4>&- &
+	wait_until 30 grep -q 'starting data transfer' socat.log
+	began=$SECONDS
+	for _ in {1..300}; do
+		exec {fd}<>"/dev/tcp/${server/:/\/}"
+	done
+	rpc ping -t 30 -k key "$server"
+	echo 'GET / HTTP/1.1' >&"$slow"
+	wait "$!"
+	((SECONDS - began < 8)) || skip 'the silent connection may have timed out'
+	grep -q '403 Forbidden' response
+}

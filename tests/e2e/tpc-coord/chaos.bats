@@ -1,0 +1,95 @@
+#!/usr/bin/env bats
+# Random kill -9 of coordinators and databases while they move money, four transactions at a time.
+# `make tpc-chaos TRANSACTIONS=500` does more of it; TPC_SEED repeats the choices.
+# shellcheck disable=SC2154 # set by run and by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+	pg 'create table account(id int primary key, balance int);
+		insert into account select i, 1000 from generate_series(0, 7) i;
+		create table moved(gid text primary key)'
+	my 'create database books; use books; create table account(id int primary key, balance int);
+		insert into account select seq, 1000 from seq_0_to_7;
+		create table moved(gid varchar(64) primary key)'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+# write_plan N: each transaction also leaves its name in both databases.
+write_plan()
+{
+	printf '%s\n\tupdate %s set balance = balance %s 1 where id = %d;\n\t%s\n' \
+		"ledger $pg_address" account - "$(($1 % 8))" "insert into moved values ('t$1')" \
+		"shop $my_address" books.account + "$(($1 % 8))" \
+		"insert into books.moved values ('t$1')" >"plan-$1"
+}
+
+# transact N: its status goes into a file.
+transact()
+{
+	local code=0
+
+	(echo "$BASHPID" >"pid-$1" &&
+		exec tpc-coord run -t 10s --log log --gid "t$1" "plan-$1" >>out 2>>err) || code=$?
+	rm "pid-$1"
+	echo "$code" >"status-$1"
+}
+
+kill_something()
+{
+	local victim
+
+	case $((RANDOM % 10)) in
+	0) crash pg && wait_for pg ;;
+	1) crash my && wait_for my ;;
+	*)
+		victim=$(cat pid-* 2>/dev/null | shuf -n 1 --random-source=<(yes "$RANDOM"))
+		kill -KILL "${victim:-none}" 2>/dev/null || true
+		;;
+	esac
+}
+
+is_recovered()
+{
+	tpc-coord recover -t 5s --log log
+}
+
+@test "tpc-coord: whatever is killed, money moves once or not at all" {
+	local i code count=${TPC_TRANSACTIONS:-50}
+
+	RANDOM=${TPC_SEED:-$$}
+	echo "seed: ${TPC_SEED:-$$}"
+	for ((i = 1; i <= count; i++)); do
+		write_plan "$i"
+		transact "$i" 3>&- 4>&- &
+		((i % 4 == 0)) || continue
+		kill_something
+		while (($(jobs -r | wc -l) > 3)); do wait -n || true; done
+	done
+	wait
+	wait_for pg my
+	wait_until 60 is_recovered
+	for ((i = 1; i <= count; i++)); do
+		code=$(cat "status-$i")
+		# Of one that was killed the next process tells the outcome, or runs it.
+		[[ $code == [01] || $code == 124 ]] || transact "$i"
+		[ "$(cat "status-$i")" != 0 ] || echo "t$i"
+	done | sort >committed
+	pg 'select gid from moved' | sort >in_ledger
+	my 'select gid from books.moved' | sort >in_shop
+	diff committed in_ledger
+	diff committed in_shop
+	[ "$(pg 'select sum(balance) from account')" = "$((8000 - $(wc -l <committed)))" ]
+	[ "$(my 'select sum(balance) from books.account')" = "$((8000 + $(wc -l <committed)))" ]
+	[ -z "$(pg 'select gid from pg_prepared_xacts')$(my 'xa recover')" ]
+	(($(wc -l <committed) > count / 4)) || fail "$(sort err | uniq -c | sort -rn | head -n 20)"
+	echo "$(wc -l <committed) of $count committed, $(cat status-* | sort | uniq -c | xargs)"
+}

@@ -1,0 +1,751 @@
+#!/usr/bin/env bats
+# Transactions over PostgreSQL and MariaDB. Both have an account; whatever happens, the sum of the
+# money stays, nothing prepared is left, and the exit status says what has happened.
+# shellcheck disable=SC2154 # set by run and by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/databases
+load ../../lib/dies
+
+setup_file()
+{
+	start_databases
+	pg 'create table account(id int primary key, balance int not null check (balance >= 0))'
+	my 'create database books; create table books.account(id int primary key,
+		balance int not null check (balance >= 0))'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_folder
+	if compgen -G "$db_dir/*.hold" >/dev/null; then # of a test that failed
+		resume pg my
+		wait_for pg my
+	fi
+	pg 'delete from account; insert into account values (1, 1000)'
+	my 'delete from books.account; insert into books.account values (1, 1000)'
+}
+
+# plan [NAME ADDRESS WORK]...
+plan()
+{
+	while [ $# -gt 0 ]; do
+		printf '%s %s\n\t%s\n' "$1" "$2" "$3"
+		shift 3
+	done >plan
+}
+
+# transfer [AMOUNT]: from PostgreSQL to MariaDB
+transfer()
+{
+	plan ledger "$pg_address" "update account set balance = balance - ${1:-10} where id = 1" \
+		shop "$my_address" "update books.account set balance = balance + ${1:-10}"
+}
+
+# has LEDGER SHOP: so much money, and nothing in doubt.
+has()
+{
+	local money
+
+	money=$(pg 'select balance from account; select gid from pg_prepared_xacts')/$(
+		my 'select balance from books.account; xa recover')
+	[ "$money" = "$1/$2" ] || fail "expected $1/$2, but there is: $money" "$(show_run)"
+}
+
+run_plan()
+{
+	run_tool tpc-coord run --log log "$@" plan
+}
+
+@test "tpc-coord: money moves from PostgreSQL to MariaDB" {
+	transfer
+	run_plan --gid move
+	assert_status 0
+	assert_output_is $'move\tcommitted\t-'
+	has 990 1010
+}
+
+@test "tpc-coord: what one database refuses the other does not keep" {
+	transfer 1001
+	run_plan
+	assert_status 1
+	assert_stderr_has 'ledger: new row for relation "account" violates check constraint'
+	plan ledger "$pg_address" \
+		"do \$\$ begin raise exception '%', repeat('no ', 300); end \$\$"
+	run_plan
+	assert_stderr_has 'aborted: ledger: no no no'
+	transfer -1001
+	run_plan
+	assert_status 1
+	# shellcheck disable=SC2016
+	assert_stderr_has 'shop: CONSTRAINT `account.balance` failed'
+	has 1000 1000
+}
+
+@test "tpc-coord: a constraint that PostgreSQL checks at the end is a no" {
+	pg 'create table reserve(id int references account deferrable initially deferred)'
+	plan ledger "$pg_address" 'insert into reserve values (2)' \
+		shop "$my_address" 'update books.account set balance = balance + 1'
+	run_plan
+	pg 'drop table reserve'
+	assert_status 1
+	assert_stderr_has 'ledger: insert or update on table "reserve" violates foreign key'
+	has 1000 1000
+}
+
+@test "tpc-coord: the work cannot end the transaction" {
+	plan ledger "$pg_address" 'update account set balance = 0; commit; select 1' \
+		shop "$my_address" 'update books.account set balance = 0'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
+	plan ledger "$pg_address" $'update account set balance = 0; -- x\rcommit\n\t; select 1' \
+		shop "$my_address" 'select nothing'
+	run_plan
+	assert_stderr_has 'the coordinator begins and ends the transaction'
+	plan ledger "$pg_address" 'update account set balance = 0' \
+		shop "$my_address" 'update books.account set balance = 0; commit'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'shop: XAER_RMFAIL'
+	plan ledger "$pg_address" 'copy account from stdin' \
+		shop "$my_address" 'create table books.x(a int)'
+	run_plan
+	assert_status 1
+	has 1000 1000
+}
+
+@test "tpc-coord: who only reads votes, and is left alone then" {
+	plan ledger "$pg_address" 'select * from account -- all' \
+		shop "$my_address" 'update books.account set balance = balance; /* the same */'
+	run_plan
+	assert_status 0
+	has 1000 1000
+}
+
+# The question for its changes is the last thing in the text that goes to the server. Without it the
+# work would pass for one that only reads.
+@test "tpc-coord: work that leaves no room for the last question is refused" {
+	local gid work='update account set balance = 0 /*' size=$(((16 << 20) - 110))
+
+	gid=$(printf 'g%.0s' {1..64})
+	{
+		printf 'l %s\n\t%s' "$pg_address" "$work"
+		head -c "$((size - ${#work} - 2))" /dev/zero | tr '\0' x
+		printf '*/\n'
+	} >plan
+	run_plan --gid "$gid"
+	assert_status 1
+	assert_stderr_has 'l: the work is too long'
+	has 1000 1000
+}
+
+@test "tpc-coord: a server that is not there is a no, and says why" {
+	plan ledger "pg:host=$PWD" 'select 1' \
+		shop "$my_address" 'update books.account set balance = 0'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'ledger: connection to server on socket'
+	plan ledger "pg:hosst=$PWD" 'select 1'
+	run_plan
+	assert_stderr_has 'invalid connection option "hosst"'
+	plan shop "mysql:$PWD/gone.cnf" 'select 1'
+	run_plan
+	assert_stderr_has 'gone.cnf: no such file or directory'
+	has 1000 1000
+}
+
+@test "tpc-coord: a wrong database, and a user without rights, are a no" {
+	local id=tpc.0123456789abcdef.1.1.0.x other=${pg_address/dbname=postgres/dbname=template1}
+	local work='update account set balance = 0'
+
+	pg 'create role guest login'
+	plan shop "$my_address" 'update books.account set balance = 0' ledger "$other" "$work"
+	run_plan
+	assert_status 1
+	assert_stderr_has 'ledger: relation "account" does not exist'
+	plan shop "$my_address" "update gone.account set balance = 0"
+	run_plan
+	assert_status 1
+	assert_stderr_has "shop: Table 'gone.account' doesn't exist"
+	plan ledger "${pg_address/user=test/user=guest}" "$work"
+	run_plan
+	assert_status 1
+	assert_stderr_has 'ledger: permission denied for table account'
+	# What is prepared stays, and its operator hears why.
+	pg "begin; $work; prepare transaction '$id'"
+	run_tool tpc-coord resolve "$id" abort --reason test --at "$other"
+	assert_status 120
+	assert_stderr_has 'belongs to another database'
+	run_tool tpc-coord resolve "$id" abort --reason test --at "${pg_address/test/guest}"
+	assert_status 120
+	assert_stderr_has 'permission denied'
+	tpc-coord resolve "$id" abort --reason test --at "$pg_address"
+	pg 'drop role guest'
+	has 1000 1000
+}
+
+@test "tpc-coord: PostgreSQL without prepared transactions, or without room for one more" {
+	transfer
+	pg 'alter system set max_prepared_transactions = 0'
+	restart pg
+	wait_for pg
+	run_plan
+	pg 'alter system set max_prepared_transactions = 1'
+	restart pg
+	wait_for pg
+	assert_status 1
+	assert_stderr_has 'prepared transactions are disabled (Set max_prepared_transactions to'
+	pg "begin; insert into account values (2, 0); prepare transaction 'of somebody else'"
+	run_plan
+	pg "rollback prepared 'of somebody else'"
+	pg 'alter system reset max_prepared_transactions'
+	restart pg
+	wait_for pg
+	assert_status 1
+	assert_stderr_has 'maximum number of prepared transactions reached'
+	has 1000 1000
+}
+
+has_moved()
+{
+	has "$((1000 - $1))" "$((1000 + $1))"
+}
+
+@test "tpc-coord: killed at any moment, it has moved the money or not" {
+	local name
+
+	name=$(printf 'n%.0s' {1..61}) # MariaDB has such a one in two parts
+	transfer 1
+	dies_everywhere 1 "$name" has_moved
+}
+
+has_hook_moved()
+{
+	has "$((1000 - $1))" 1000
+	[ "$(find state -name 'two.*' | wc -l)" = "$1" ] || fail "$(ls state)"
+	[ -z "$(find state -name 'tpc.*')" ]
+}
+
+@test "tpc-coord: killed at any moment, PostgreSQL and a hook agree, also when answers are lost" {
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	plan ledger "$pg_address" 'update account set balance = balance - 1' two exec:./hook x
+	HOOK_LOSE=prepare:two run_plan
+	assert_status 1
+	has_hook_moved 0
+	rm lost
+	HOOK_LOSE=commit:two run_plan
+	assert_status 0
+	has_hook_moved 1
+	rm state/*
+	pg 'update account set balance = 1000'
+	dies_everywhere 3 x has_hook_moved
+}
+
+# start_lite [CHANGE]
+start_lite()
+{
+	[ -e lite.db ] || sqlite3 lite.db 'create table account(balance int check (balance >= 0));
+		insert into account values (1000)'
+	plan ledger "$pg_address" 'update account set balance = balance - 1' \
+		lite "sqlite:$PWD/lite.db" "update account set balance = balance + ${1:-1}"
+}
+
+lite_has()
+{
+	[ "$(pg 'select balance from account; select gid from pg_prepared_xacts') $(
+		sqlite3 lite.db 'select balance from account')" = "$1 $2" ] ||
+		fail "expected $1 $2" "$(show_run)"
+}
+
+@test "tpc-coord: a file of SQLite commits last" {
+	start_lite
+	run_plan
+	assert_status 0
+	lite_has 999 1001
+	start_lite -2000
+	run_plan
+	assert_status 1
+	assert_stderr_has 'lite: CHECK constraint failed'
+	start_lite '1; commit'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'lite: not authorized'
+	lite_has 999 1001
+	plan lite sqlite:gone.db 'select 1'
+	run_plan
+	assert_stderr_has 'gone.db: no such file'
+}
+
+has_lite_moved()
+{
+	lite_has "$((1000 - $1))" "$((1000 + $1))"
+}
+
+@test "tpc-coord: killed at any moment, SQLite and PostgreSQL agree" {
+	start_lite
+	dies_everywhere 3 x has_lite_moved
+}
+
+@test "tpc-coord: whatever an operator decides after a crash, SQLite and PostgreSQL agree" {
+	compile_preload die_at
+	start_lite
+	moved=0 refused=
+	for decision in abort commit; do
+		for ((step = 1, code = 137; code == 137; step++)); do
+			code=0 gid=$decision$step
+			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+				tpc-coord run --log log --gid "$gid" plan || code=$?
+			run_tool tpc-coord resolve "$gid" $decision --reason x --log log
+			[[ $output == '' || $status != 1 ]] || refused+=" $decision"
+			tpc-coord recover --log log
+			! tpc-coord run --log log --gid "$gid" plan || moved=$((moved + 1))
+			has_lite_moved $moved
+		done
+	done
+	[[ $refused == *abort*commit* ]]
+}
+
+has_ledger_moved()
+{
+	has "$((1000 - $1))" 1000
+}
+
+# The only one with changes commits without a prepare.
+@test "tpc-coord: killed at any moment, PostgreSQL alone has committed or not" {
+	plan reader "$pg_address connect_timeout=9" 'select 1' \
+		ledger "$pg_address" 'update account set balance = balance - 1'
+	dies_everywhere 3 x has_ledger_moved
+	tpc-coord dump --log log | cut -f 3,4 | grep $'^agent\tx'
+}
+
+# end_session CONDITION: that of the transaction in `plan`, once pg_stat_activity shows it so
+end_session()
+{
+	tpc-coord run --log log plan 3>&- 4>&- &
+	wait_until 20 has_ended "$1"
+	wait "$!"
+}
+
+has_ended()
+{
+	[ -n "$(pg "select pg_terminate_backend(pid) from pg_stat_activity where $1")" ]
+}
+
+@test "tpc-coord: PostgreSQL says what became of a commit that nobody has heard of" {
+	plan ledger "$pg_address" 'update account set balance = balance - 1'
+	# It has committed, and waits for a standby that there is not.
+	pg "alter system set synchronous_standby_names = 'nobody'"
+	pg 'select pg_reload_conf()'
+	status=0
+	end_session "wait_event = 'SyncRep'" || status=$?
+	pg 'alter system reset synchronous_standby_names'
+	pg 'select pg_reload_conf()'
+	assert_status 0
+	has 999 1000
+	hold_prepare # and now it has not
+	end_session "wait_event = 'advisory'" || status=$?
+	let_go
+	assert_status 1
+	has 999 1000
+}
+
+# After a crash the server gives the number of a transaction that was lost to the next one.
+@test "tpc-coord: PostgreSQL that has crashed does not take another commit for ours" {
+	plan ledger "$pg_address" 'update account set balance = balance - 1'
+	hold_prepare
+	tpc-coord run --log log --gid move plan 3>&- 4>&- &
+	wait_until 20 is_preparing
+	kill -KILL "$!"
+	crash pg
+	wait_for pg
+	let_go # this commits
+	run_tool tpc-coord recover --log log
+	assert_status 120
+	assert_output_is $'move\topen\tpending:ledger'
+	cp -a log copy
+	run -0 tpc-coord resolve move abort --reason 'the money is there' --log log
+	assert_output_is $'move\taborted\t-'
+	run -0 tpc-coord resolve move commit --reason 'as if it were not' --log copy
+	assert_output_is $'move\tcommitted\t-'
+	has 1000 1000
+}
+
+# begin [OPTION...]: the transfer runs until all databases have prepared it, and goes on when
+# somebody writes to the pipe go. Its line will be in the file out, and its status in code.
+begin()
+{
+	cat >hook <<-'END'
+		#!/bin/sh
+		case $1 in
+		prepare) timeout 60 head -n 1 go >/dev/null ;;
+		list) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x hook
+	[ -p go ] || mkfifo go
+	transfer
+	printf 'pause exec:./hook\n\tx\n' >>plan
+	{
+		(echo "$BASHPID" >pid && exec tpc-coord run --log log "$@" plan >out 2>err) &&
+			echo 0 >code || echo "$?" >code
+	} 3>&- 4>&- &
+	wait_until 20 is_prepared
+}
+
+is_prepared()
+{
+	in_ledger=$(pg 'select gid from pg_prepared_xacts')
+	in_shop=$(my 'xa recover' | cut -f 4)
+	[ -n "$in_ledger" ] && [ -n "$in_shop" ]
+}
+
+# finish STATUS: of what has begun
+finish()
+{
+	[ -n "${is_told:-}" ] || echo >go
+	wait_until 30 test -s code
+	[ "$(cat code)" = "$1" ] || fail "status $(cat code): $(cat out err)"
+}
+
+@test "tpc-coord: who ends a prepared transaction by hand is found out" {
+	begin --gid move
+	pg "rollback prepared '$in_ledger'"
+	finish 123
+	has 1000 1010
+	[ "$(cat out)" = $'move\tmixed\t-' ]
+	grep 'ledger' err
+	rm code
+
+	begin # and the same as was decided
+	pg "commit prepared '$in_ledger'"
+	finish 0
+	has 990 1020
+	rm code
+
+	begin # MariaDB lets nobody do it before the session has ended
+	crash my
+	wait_for my
+	my "xa rollback '$in_shop'"
+	finish 123
+	has 980 1020
+	grep 'shop' err
+}
+
+# next_id BRANCH GID: the name that this branch will have in the next run_frozen
+next_id()
+{
+	local -a part
+
+	IFS=. read -ra part <<<"$in_ledger"
+	echo "tpc.${part[1]}.$((part[2] + 1)).$((2000000000 + 30 * 86400)).$1.$2"
+}
+
+# The name of a branch contains a time, so it is predictable only while the clock stands still.
+run_frozen()
+{
+	FIXED_CLOCK=2000000000 LD_PRELOAD=$PWD/fixed_clock.so run_plan "$@"
+}
+
+is_asleep()
+{
+	[ -n "$(my "select id from information_schema.processlist where state = 'User sleep'")" ]
+}
+
+@test "tpc-coord: a branch whose name is taken already is a no, and the other one stays" {
+	compile_preload fixed_clock
+	begin --gid move
+	finish 0
+	transfer
+	in_ledger=$(next_id 0 next)
+	pg "begin; insert into account values (2, 0); prepare transaction '$in_ledger'"
+	run_frozen --gid next
+	assert_status 1
+	assert_stderr_has "ledger: transaction identifier \"$in_ledger\" is already in use"
+	pg "rollback prepared '$in_ledger'"
+	in_shop=$(next_id 1 last)
+	my "xa start '$in_shop'; insert into books.account values (2, 0); xa end '$in_shop';
+		xa prepare '$in_shop'"
+	run_frozen --gid last
+	assert_status 1
+	assert_stderr_has 'shop: XAER_DUPID'
+	my "xa rollback '$in_shop'"
+	in_ledger=$in_shop
+	in_shop=$(next_id 1 late)
+	my "do get_lock('$in_shop', 0); select sleep(60)" 3>&- 4>&- &
+	wait_until 20 is_asleep
+	run_frozen --gid late
+	my "kill is_used_lock('$in_shop')"
+	assert_status 1
+	assert_stderr_has 'another session has the lock'
+	has 990 1010
+}
+
+# The session of a coordinator that stands still has the branch: MariaDB tells others that there is
+# none.
+@test "tpc-coord: a branch that is attached to a session is not taken for one that is gone" {
+	begin --gid move
+	kill -STOP "$(cat pid)"
+	tpc-coord resolve "$in_shop" commit --reason test --at "$my_address"
+	tpc-coord resolve "$in_ledger" commit --reason test --at "$pg_address"
+	has 990 1010
+	kill -KILL "$(cat pid)"
+}
+
+start_serve()
+{
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
+	read -r _ <ready
+}
+
+@test "tpc-coord: what is prepared but cannot be listed is no vote, and does not stay" {
+	start_serve
+	pg 'create role guest login; grant all on account to guest'
+	transfer
+	sed -i s/user=test/user=guest/ plan
+	tpc-coord begin --log log --gid move plan
+	pg 'revoke execute on function pg_prepared_xact from public'
+	run_tool tpc-coord commit --log log move
+	pg 'grant execute on function pg_prepared_xact to public; drop owned by guest;
+		drop role guest'
+	kill "$!"
+	wait "$!"
+	assert_status 1
+	assert_output_is $'move\taborted\t-'
+	has 1000 1000
+}
+
+@test "tpc-coord: a server that dies between the work and the vote is a no" {
+	start_serve
+	transfer
+	tpc-coord begin --log log --gid move plan
+	crash pg
+	wait_for pg
+	run_tool tpc-coord commit --log log move
+	kill "$!"
+	wait "$!"
+	assert_status 1
+	assert_output_is $'move\taborted\t-'
+	has 1000 1000
+}
+
+@test "tpc-coord: databases that die after their vote commit when they are back" {
+	begin --gid move
+	crash_and_hold pg my
+	echo >go
+	is_told=yes
+	wait_until 20 is_committed
+	kill "$(cat pid)" # it would wait for them
+	finish 0
+	[ "$(cat out)" = $'move\tcommitted\tpending:ledger,shop' ]
+	run_tool tpc-coord recover --log log -t 1s
+	assert_status 75
+	resume pg my
+	wait_for pg my
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_output_is $'move\tcommitted\t-'
+	has 990 1010
+}
+
+@test "tpc-coord: PostgreSQL tells a later process what somebody did by hand" {
+	begin --gid move
+	crash_and_hold pg my
+	echo >go
+	wait_until 20 is_committed
+	kill -KILL "$(cat pid)"
+	resume pg my
+	wait_for pg my
+	pg "rollback prepared '$in_ledger'"
+	run_tool tpc-coord recover --log log
+	assert_status 123
+	assert_output_is $'move\tmixed\t-'
+	assert_stderr_has 'ledger'
+	has 1000 1010
+}
+
+is_committed()
+{
+	tpc-coord dump --log log | cut -f 3 | grep commit
+}
+
+# Constraints are checked at the end. From now on that takes until let_go.
+hold_prepare()
+{
+	pg 'create function wait() returns trigger language plpgsql as
+		$$ begin perform pg_advisory_xact_lock(7); return new; end $$;
+		create constraint trigger wait after update on account
+		deferrable initially deferred for each row execute function wait()'
+	hold_lock 'select pg_advisory_lock(7)'
+}
+
+# hold_lock STATEMENT: until let_go
+hold_lock()
+{
+	pg "begin; $1; select pg_sleep(60)" 3>&- 4>&- &
+	wait_until 20 is_held
+}
+
+is_held()
+{
+	[ "$(pg "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]
+}
+
+let_go()
+{
+	pg "select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'"
+	pg 'drop function if exists wait cascade'
+}
+
+is_preparing()
+{
+	[ "$(pg "select count(*) from pg_locks where locktype = 'advisory' and not granted")" = 1 ]
+}
+
+@test "tpc-coord: a prepare that hangs in a server does not appear after the abort" {
+	hold_prepare
+	transfer
+	tpc-coord run --log log --gid move plan 3>&- 4>&- &
+	wait_until 20 is_preparing
+	kill -KILL "$!"
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_output_is $'move\taborted\t-'
+	run -1 is_preparing
+	let_go
+	has 1000 1000
+}
+
+@test "tpc-coord: a server that dies while it prepares is no vote" {
+	hold_prepare
+	transfer
+	tpc-coord run --log log --gid move plan 3>&- 4>&- &
+	wait_until 20 is_preparing
+	crash pg
+	wait "$!" || status=$?
+	assert_status 1
+	wait_for pg
+	let_go
+	has 1000 1000
+}
+
+@test "tpc-coord: work that waits for a lock ends with the deadline" {
+	hold_lock 'select 1 from account for update'
+	transfer
+	run_plan -t 1s
+	let_go
+	assert_status 124
+	has 1000 1000
+}
+
+@test "tpc-coord: transactions over the same rows wait for each other, and not in a circle" {
+	local i
+
+	transfer 1
+	for i in 1 2 3 4 5 6 7 8; do
+		tpc-coord run --log log -t 20s plan >"out-$i" 3>&- 4>&- &
+	done
+	wait
+	[ "$(cut -f 2 out-* | sort | uniq -c | xargs)" = '8 committed' ]
+	has 992 1008
+}
+
+# Whoever finds a setting of another transaction moves nothing.
+@test "tpc-coord: a session is as a new one for each transaction, also when it was ended" {
+	start_serve
+	plan ledger "$pg_address" "update account set balance = balance - 1
+		where coalesce(current_setting('tpc.was_here', true), '') = '';
+		select set_config('tpc.was_here', 'yes', false)" \
+		shop "$my_address" 'update books.account set balance = balance + 1
+		where @was_here is null; set @was_here = 1'
+	for _ in 1 2 3 4; do
+		tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
+	done
+	pg "select pg_terminate_backend(pid, 5000) from pg_stat_activity
+		where application_name like 'tpc%'" >terminated
+	[ -s terminated ]
+	tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
+	kill "$!"
+	wait "$!"
+	has 995 1005
+}
+
+# PostgreSQL is down, and the coordinator has decided and died.
+lose_both()
+{
+	begin --gid move
+	crash_and_hold pg
+	echo >go
+	wait_until 20 is_committed
+	kill -KILL "$(cat pid)"
+}
+
+@test "tpc-coord: a database that was restored from a backup has not committed" {
+	crash_and_hold pg
+	cp -a "$db_dir/pg" "$db_dir/pg.backup"
+	resume pg
+	wait_for pg
+	lose_both
+	mv "$db_dir/pg" "$db_dir/pg.lost"
+	mv "$db_dir/pg.backup" "$db_dir/pg"
+	resume pg
+	wait_for pg
+	run_tool tpc-coord recover --log log
+	assert_status 123
+	assert_stderr_has 'ledger'
+	has 1000 1010
+}
+
+@test "tpc-coord: another server at the same address is not believed" {
+	lose_both
+	mv "$db_dir/pg" "$db_dir/pg.old"
+	make_pg
+	resume pg
+	wait_for pg
+	run_tool tpc-coord recover --log log
+	crash_and_hold pg
+	mv "$db_dir/pg" "$db_dir/pg.new"
+	mv "$db_dir/pg.old" "$db_dir/pg"
+	resume pg
+	wait_for pg
+	assert_status 75
+	assert_output_is $'move\tcommitted\tpending:ledger'
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	has 990 1010
+}
+
+# PostgreSQL takes 100 sessions, and each of these logs has work for more than a third of them.
+@test "tpc-coord: recovery of many logs does not use up the sessions of a server" {
+	local i j id
+
+	mkdir logs
+	# shellcheck disable=SC2016
+	printf '#!/bin/sh\n[ "$1" != prepare ] || echo "$2" >id\n[ "$1" != list ] || cat id || :\n' \
+		>hook
+	chmod +x hook
+	plan ledger "$pg_address" 'select 1' hook exec:./hook x
+	for i in 0 1 2; do
+		tpc-coord run --log "log$i" --gid first plan
+		mv "log$i/0" "logs/$i"
+		id=$(cat id)
+		for j in $(seq 40); do
+			printf "begin; insert into account values (1%d%02d, 0); %s '%s';\n" \
+				"$i" "$j" 'prepare transaction' "${id%.1.first}.0.x$j"
+		done
+	done | grep -v committed >left.sql
+	"$pg_bin/psql" -Xq -v ON_ERROR_STOP=1 "${pg_address#pg:}" <left.sql
+	rm id
+	run_tool tpc-coord recover --log logs
+	assert_status 0
+	has 1000 1000
+}

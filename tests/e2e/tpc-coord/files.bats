@@ -1,0 +1,247 @@
+#!/usr/bin/env bats
+# Files as participants of transactions: file:DIR.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_folder
+	mkdir papers
+	echo old >papers/invoice
+	echo draft >papers/draft
+	chmod 640 papers/invoice
+	echo new >source
+	chmod 755 source
+	# It refuses, or kills the coordinator in the phase that CRASH names.
+	cat >hook <<-'END'
+		#!/bin/sh
+		if [ "$1" = "$CRASH" ]; then kill -KILL $PPID; fi
+		case $1 in
+		prepare) touch "$2"; [ "$CRASH" != no ] || exit 2 ;;
+		commit | rollback) rm -f "$2" ;;
+		list) find tpc.* 2>/dev/null; exit 0 ;;
+		esac
+	END
+	chmod +x hook
+}
+
+teardown()
+{
+	if mountpoint -q small; then
+		umount small
+	fi
+}
+
+# plan LINE...: changes in papers, and a hook
+plan()
+{
+	{
+		echo "papers file:papers"
+		printf '\t%s\n' "$@"
+		printf 'hook exec:./hook\n\tx\n'
+	} >plan
+}
+
+# decide_and_die LINE...: the transaction x is decided, and papers has not heard of it.
+decide_and_die()
+{
+	local step
+
+	compile_preload die_at
+	{
+		echo "papers file:papers"
+		printf '\t%s\n' "$@"
+	} >plan
+	cp -a papers before
+	for ((step = 1; step < 200; step++)); do
+		rm -rf log papers
+		cp -a before papers
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so tpc-coord run --log log --gid x plan || :
+		if tpc-coord list --log log -t 0 | grep -q committing; then
+			assert_file_is papers/invoice old
+			return
+		fi
+	done
+	fail 'it was never left decided'
+}
+
+# The folder, as text.
+shown()
+{
+	(cd papers && find . -mindepth 1 -name .tpc -prune -o -printf '%P %m %l\n' | LC_ALL=C sort)
+	cat papers/invoice
+}
+
+@test "tpc-coord: files are put, linked and deleted together" {
+	plan 'put invoice source' 'put a\ b\nc source' 'delete draft' 'link current invoice'
+	run_tool tpc-coord run --log log plan
+	assert_status 0
+	[ "$(cat papers/invoice)" = new ]
+	[ "$(stat -c %a papers/invoice)" = 640 ]
+	[ "$(stat -c %a papers/$'a b\nc')" = 755 ]
+	[ "$(readlink papers/current)" = invoice ]
+	[ ! -e papers/draft ]
+	[ "$(find papers -name '.tpc?*')" = "" ]
+}
+
+@test "tpc-coord: files stay as they are after a refusal, and a crash before the decision" {
+	plan 'put invoice source' 'delete draft' 'link current invoice'
+	before=$(shown)
+	for crash in no prepare; do
+		CRASH=$crash run_tool tpc-coord run --log log plan
+		[ "$status" -ne 0 ]
+		run_tool tpc-coord recover --log log
+		assert_status 0
+		[ "$(shown)" = "$before" ] || fail "$(shown)"
+		[ "$(find papers/.tpc -type f)" = "" ]
+	done
+	CRASH=commit run_tool tpc-coord run --log log plan
+	(cd / && tpc-coord recover --log "$OLDPWD/log")
+	[ "$(cat papers/invoice)" = new ]
+	[ ! -e papers/draft ]
+}
+
+@test "tpc-coord: changes that cannot be made are refused before anything happens" {
+	before=$(shown)
+	for change in 'put x missing' 'delete missing' 'put ../x source' 'put .tpc source'; do
+		plan 'put invoice source' "$change"
+		run_tool tpc-coord run --log log plan
+		assert_status 1
+		[ "$(shown)" = "$before" ] || fail "$change" "$(shown)"
+	done
+	plan 'put invoice source' 'put invoice source'
+	run_tool tpc-coord run --log log plan
+	assert_status 1
+	[[ $stderr == *'papers: invoice: it is named twice' ]] || fail "$stderr"
+}
+
+@test "tpc-coord: a full disk refuses, and leaves nothing behind" {
+	mkdir small
+	mount -t tmpfs -o size=64k none small 2>/dev/null || skip 'nothing can be mounted here'
+	head -c 100000 /dev/zero >large
+	printf '%s\n' 'papers file:papers' ' put invoice source' \
+		'small file:small' ' put x source' ' put y large' >plan
+	run_tool tpc-coord run --log log plan
+	assert_status 1
+	[[ $stderr == *'no space left on device' ]] || fail "$stderr"
+	[ "$(cat papers/invoice)" = old ]
+	[ "$(find small -type f -o -type l)" = "" ]
+}
+
+@test "tpc-coord: a folder whose disk is not mounted has not committed" {
+	compile_preload die_at
+	printf 'papers file:papers\n\tput invoice source\n' >plan
+	waited=0
+	for ((step = 1, code = 137; code == 137; step++)); do
+		echo old >papers/invoice
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
+			tpc-coord run --log log --gid "x$step" plan || code=$?
+		mv papers disk
+		mkdir papers
+		run tpc-coord recover --log log
+		[[ $output != *$'committed\tpending:papers'* ]] || waited=$((waited + 1))
+		rm -r papers
+		mv disk papers
+		tpc-coord recover --log log
+		if tpc-coord run --log log --gid "x$step" plan; then
+			assert_file_is papers/invoice new
+		else
+			assert_file_is papers/invoice old
+		fi
+	done
+	((waited > 0))
+}
+
+@test "tpc-coord: a source that is a pipe is read, but not waited for behind the deadline" {
+	mkfifo pipe
+	plan 'put invoice pipe'
+	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.2 plan
+	assert_file_is papers/invoice old
+	echo piped >pipe &
+	tpc-coord run --log log plan
+	assert_file_is papers/invoice piped
+}
+
+@test "tpc-coord: a transaction over files may have any name" {
+	plan 'put invoice source'
+	run_tool tpc-coord run --log log --gid conf.new plan
+	assert_output_is $'conf.new\tcommitted\t-'
+	assert_file_is papers/invoice new
+	[ "$(find papers -name '.tpc?*')" = "" ]
+}
+
+@test "tpc-coord: a folder that was moved keeps its locks, and commits" {
+	decide_and_die 'put invoice source'
+	mv papers moved
+	printf 'papers file:moved\n\tdelete invoice\n' >other
+	run ! tpc-coord run --log other.log -t 0.3 other
+	ln -s moved papers
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is moved/invoice new
+	[ "$(find moved -name '.tpc?*')" = "" ]
+}
+
+@test "tpc-coord: a commit waits for a folder below that is not there" {
+	mkdir papers/sub
+	decide_and_die 'put invoice source' 'put sub/page source'
+	mv papers/sub disk
+	mkdir papers/sub
+	run_tool tpc-coord recover --log log
+	assert_status 75
+	assert_output_is $'x\tcommitted\tpending:papers'
+	assert_file_is papers/invoice old
+	rmdir papers/sub
+	mv disk papers/sub
+	run_tool tpc-coord recover --log log
+	assert_output_is $'x\tcommitted\t-'
+	assert_file_is papers/invoice new
+	assert_file_is papers/sub/page new
+	[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ]
+}
+
+@test "tpc-coord: a commit of several files ends, wherever its coordinator dies" {
+	compile_preload die_at
+	mkdir papers/sub
+	printf 'papers file:papers\n\tput invoice source\n\tput sub/page source\n' >plan
+	for ((step = 1, code = 137; code == 137; step++)); do
+		echo old | tee papers/invoice >papers/sub/page
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so tpc-coord run --log log plan || code=$?
+		[ ! -e log/0 ] || tpc-coord recover --log log
+		cmp papers/invoice papers/sub/page
+		[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ] || fail "$(find papers)"
+	done
+	assert_file_is papers/invoice new
+}
+
+@test "tpc-coord: the files of the coordinator cannot be changed" {
+	mkdir papers/sub
+	plan 'put invoice source'
+	tpc-coord run --log log plan
+	for change in 'delete .tpc/.name' 'put ./.tpc/x source' 'link sub/.tpc-0 x'; do
+		plan "$change"
+		run_tool tpc-coord run --log log plan
+		assert_status 1
+		assert_stderr_has 'names that begin with .tpc are reserved'
+	done
+	[ -L papers/.tpc/.name ]
+}
+
+@test "tpc-coord: a name does not lead through a symbolic link" {
+	mkdir outside papers/v1 papers/v2
+	ln -s ../../outside papers/v1/out
+	ln -s v1 papers/current
+	before=$(shown)
+	for change in 'put v1/out/page source' 'put current/page source'; do
+		plan 'link current v2' "$change"
+		run_tool tpc-coord run --log log plan
+		assert_status 1
+		assert_stderr_has 'is a symbolic link'
+		[ "$(shown)" = "$before" ] || fail "$change" "$(shown)"
+	done
+	[ "$(ls -A outside)" = "" ]
+}

@@ -1,0 +1,152 @@
+#!/usr/bin/env bats
+# How tpc-coord interprets the exit status and the output of a hook.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# The hook "subject" records each call in ./calls, and runs the script ./on-VERB if it exists.
+# The plan also replaces files/data, which shows whether the transaction committed.
+setup()
+{
+	setup_folder
+	mkdir files prepared
+	echo old >files/data
+	echo new >source
+	cat >hook <<-'END'
+		#!/bin/sh
+		echo "$1" >>calls
+		[ ! -e "on-$1" ] || exec sh "on-$1" "$2"
+		case $1 in
+		prepare) touch "prepared/$2" ;;
+		commit | rollback) rm -f "prepared/$2" ;;
+		list) ls prepared ;;
+		esac
+	END
+	chmod +x hook
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# run_with exec|saga [OPTION...]
+run_with()
+{
+	rm -f calls
+	printf 'files file:files\n\tput data source\nsubject %s:./hook\n\twork\n' "$1" >plan
+	run_tool tpc-coord run --log log "${@:2}" plan
+}
+
+assert_calls()
+{
+	[ "$(grep -vx -e list -e status calls | xargs)" = "$1" ] || fail "calls: $(xargs <calls)"
+}
+
+@test "tpc-coord: any non-zero status of prepare or run aborts and is undone" {
+	for code in 2 3 4 7 64; do
+		echo "exit $code" | tee on-prepare >on-run
+		run_with exec
+		assert_status 1
+		assert_stderr_has "subject: exit status $code"
+		assert_calls 'prepare rollback'
+		run_with saga
+		assert_status 1
+		assert_calls 'run undo'
+		assert_file_is files/data old
+	done
+}
+
+@test "tpc-coord: commit and undo are retried after any non-zero status" {
+	echo 'exit 1' >on-run
+	for code in 4 5 6 7; do
+		echo "rm \"\$0\"; exit $code" | tee on-commit >on-undo
+		run_with exec
+		assert_status 0
+		assert_calls 'prepare commit commit'
+		run_with saga
+		assert_status 1
+		assert_calls 'run undo undo'
+	done
+}
+
+@test "tpc-coord: a failed list is an outage, not a hook that cannot list" {
+	run_with exec
+	for code in 1 2 64; do
+		echo "exit $code" >on-list
+		run_tool tpc-coord recover --log log
+		assert_status 75
+		run_with exec
+		assert_status 1
+		assert_stderr_has "subject: list failed: exit status $code"
+	done
+	echo 'echo tpc-answer: unsupported' >on-list
+	run_with exec
+	assert_status 0
+}
+
+@test "tpc-coord: the last line of a hook's output gives a special answer" {
+	echo 'echo checked; echo tpc-answer: refused' >on-prepare
+	run_with exec
+	assert_status 1
+	assert_calls prepare
+	assert_file_is files/data old
+	printf '%s\n' 'echo checked; printf "tpc-answer: read-only\r\n\n"' >on-prepare
+	run_with exec --gid reader
+	assert_status 0
+	assert_output_is $'reader\tcommitted\t-'
+	assert_stderr_is checked
+	assert_calls prepare
+	rm on-prepare
+	for word in rollback mixed hazard; do
+		echo "echo tpc-answer: heuristic-$word" >on-commit
+		run_with exec
+		assert_status 123
+	done
+}
+
+@test "tpc-coord: an invalid answer counts as a failure" {
+	while read -r script; do
+		echo "$script" >on-run
+		run_with saga </dev/null
+		assert_status 1
+		assert_calls 'run undo'
+	done <<-'END'
+		echo tpc-answer: read-only; exit 3
+		echo tpc-answer: readonly
+		echo tpc-answer: unsupported
+		echo tpc-answer:
+		echo tpc-answer: refused; echo cleaning up
+		printf '{"ok":false}'; echo tpc-answer: refused
+	END
+	assert_file_is files/data old
+}
+
+@test "tpc-coord: run, recover and list say why a participant is pending" {
+	echo 'exit 7' >on-commit
+	run_with exec --gid stuck -t 3s
+	assert_output_is $'stuck\tcommitted\tpending:subject'
+	assert_stderr_has 'stuck: subject: commit failed: exit status 7'
+	echo 'exit 6' >on-commit
+	run_tool tpc-coord recover --log log
+	assert_status 75
+	assert_stderr_has 'stuck: subject: commit failed: exit status 6'
+	[ "$(tpc-coord list --log log --json | jq -r .reason)" = \
+		'subject: commit failed: exit status 6' ]
+	rm on-commit
+	tpc-coord recover --log log
+	[ -z "$(ls log/pending)" ]
+}
+
+@test "tpc-coord: serve and commit say why a participant is pending" {
+	echo 'exit 7' >on-commit
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 2>serve.log 3>&- 4>&- &
+	read -r _ <ready
+	printf 'subject exec:./hook\n\twork\n' | tpc-coord begin --log log --gid stuck -
+	wait_until 60 sh -c 'tpc-coord commit --log log stuck 2>&1 | grep "failed: exit status 7"'
+	[ "$(grep -c 'stuck: subject: commit failed: exit status 7' serve.log)" = 1 ]
+	rm on-commit
+	kill -KILL "$!"
+}

@@ -1,0 +1,389 @@
+#!/usr/bin/env bats
+# The decision log of tpc-coord: damage, full disks, and several processes at once.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_folder
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	printf 'one exec:./hook\n\thello\ntwo exec:./hook\n\tworld\n' >plan
+}
+
+teardown()
+{
+	[ -z "${server:-}" ] || kill "$server" 2>/dev/null || :
+	if mountpoint -q small; then
+		umount small
+	fi
+}
+
+# flip TEXT N: changes a byte of the Nth place where the log has this text.
+flip()
+{
+	local at
+
+	at=$(grep -obUa "$1" log/0/log/*.wal | sed -n "$2s/:.*//p")
+	printf '#' | dd of="$(echo log/0/log/*.wal)" bs=1 seek="$at" conv=notrunc status=none
+}
+
+@test "tpc-coord: a damaged record loses no decision, and damage to all of them undoes none" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid flipped plan
+	flip flipped 1
+	run_tool tpc-coord check --log log
+	assert_status 65
+	[[ $output == 0$'\tdamaged\t'* ]] || fail "$output"
+	cp -r log copy
+	flip flipped 1 # the first one does not match any more
+	run_tool tpc-coord recover --log log
+	assert_status 65
+	[ "$(find state -name 'tpc.*')" != '' ] || fail "$(ls state)" "$(show_run)"
+	rm -r log
+	mv copy log
+	run_tool tpc-coord recover --log log
+	assert_output_is $'flipped\tcommitted\t-'
+	[ "$(ls state)" = $'one.flipped\ntwo.flipped' ]
+}
+
+# shellcheck disable=SC2016 # a script as text
+@test "tpc-coord: a forgotten name is still used when the log was written again" {
+	local i hook
+
+	HOOK_KILL=prepare:two run_tool tpc-coord run --log log --gid payment plan
+	tpc-coord forget --unfinished --log log payment
+	printf '%s\n' '#!/bin/sh' '[ "$1" = list ] && a=unsupported' \
+		'echo "tpc-answer: ${a:-read-only}"' >reader
+	chmod +x reader
+	hook=$(printf './%.0s' {1..1900})reader
+	printf "p%s exec:$hook\n\tx\n" {1..64} >large # half a megabyte in the log
+	for i in {1..10}; do
+		tpc-coord run --log log large >/dev/null
+	done
+	[ ! -e log/0/log/0000000000000001.wal ] # it was written again
+	rm -f state/*
+	run_tool tpc-coord run --log log --gid payment plan
+	[ "$(ls state)" = '' ] || fail "it has run again" "$(show_run)"
+}
+
+@test "tpc-coord: transactions run side by side in one log folder" {
+	local pids=()
+
+	for i in 1 2 3; do
+		HOOK_MEET=6 tpc-coord run --log log --gid "g$i" plan &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		wait "$pid"
+	done
+	[ "$(find state -name '*.g?' | wc -l)" = 6 ]
+	run_tool tpc-coord list --log log
+	assert_output_is ''
+}
+
+@test "tpc-coord: a log that cannot be written changes nothing" {
+	mkdir small
+	mount -t tmpfs -o size=2m none small 2>/dev/null || skip 'nothing can be mounted here'
+	run_tool tpc-coord run --log small/log plan
+	assert_status 0
+	rm state/*
+	cat /dev/zero >small/rest 2>/dev/null || :
+	run_tool tpc-coord run --log small/new plan
+	assert_status 74
+	[[ $stderr == *'no space left on device'* ]] || fail "$stderr"
+	[ "$(ls state)" = '' ]
+	run_tool tpc-coord run --log small/log plan # a log has its room before it needs it
+	assert_status 0
+	rm state/*
+	mount -o remount,ro small
+	run_tool tpc-coord run --log small/log plan
+	assert_status 77
+	tpc-coord check --log small/log
+	mount -o remount,rw small
+	rm small/rest
+	run_tool tpc-coord run --log small/log plan
+	assert_status 0
+}
+
+@test "tpc-coord: a transaction syncs its decision, and nothing to open the log" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	tpc-coord run --log log plan
+	strace -f -o trace -e trace=fsync,fdatasync tpc-coord run --log log plan
+	[ "$(grep -c 'sync(' trace)" = 1 ] || fail "$(grep 'sync(' trace)"
+}
+
+# The sync of the decision fails: nobody knows, until the next process has read the log.
+@test "tpc-coord: a sync that fails leaves an unknown outcome, which recovery finds" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	tpc-coord run --log log plan
+	rm state/*
+	HOOK_TRACE='prepare:two error=EIO' run_tool tpc-coord run --log log --gid lost plan
+	assert_status 120
+	assert_output_is $'lost\tunknown\tpending:one,two'
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	case $output in
+	lost$'\tcommitted\t-') [ "$(ls state)" = $'one.lost\ntwo.lost' ] ;;
+	lost$'\taborted\t-') [ "$(ls state)" = '' ] ;;
+	*) fail "$output" ;;
+	esac
+}
+
+# write_large: a plan that needs half a megabyte of log.
+write_large()
+{
+	local dots i
+
+	dots=$(printf '/.%.0s' $(seq 1900))
+	for i in $(seq 62); do
+		echo "p$i file:$PWD$dots"
+	done >large
+}
+
+@test "tpc-coord: old files of the log are given up, but no name that is kept" {
+	write_large
+	for i in $(seq 11); do
+		tpc-coord run --log log --gid "g$i" large >/dev/null
+	done
+	[ ! -e log/0/log/0000000000000001.wal ]
+	run_tool tpc-coord run --log log --gid g1 large
+	assert_status 0
+	[[ $stderr == *'it ran before'* ]]
+	[ "$(tpc-coord list --all --log log | wc -l)" = 11 ]
+}
+
+@test "tpc-coord: a crash while the log is written anew loses nothing" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	write_large
+	for i in $(seq 6); do
+		tpc-coord run --log log --gid "g$i" large >/dev/null
+	done
+	cat plan >>large
+	for i in $(seq 7 11); do
+		HOOK_TRACE='prepare:two signal=KILL' \
+			run_tool tpc-coord run --log log --gid "g$i" large
+		assert_status 137
+	done
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	run_tool tpc-coord check --log log
+	assert_status 0
+	# Those that were killed may have met it before their decision.
+	tpc-coord list --all --log log | grep '^g[0-9]*.committed' >committed
+	[ "$(grep -c '^g[1-6]	' committed)" = 6 ]
+	[ "$(find state -name '*.g*' | wc -l)" = $((2 * $(wc -l <committed) - 12)) ]
+}
+
+@test "tpc-coord: a log that was moved still knows its branches" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	mv log moved
+	run_tool tpc-coord recover --log moved
+	assert_output_is $'x\tcommitted\t-'
+	[ "$(ls state)" = $'one.x\ntwo.x' ] || fail "$(ls state)"
+}
+
+is_running()
+{
+	tpc-coord list --log log -t 0 | grep -q '^long.running'
+}
+
+@test "tpc-coord: a first outcome can be heard while its log is in use" {
+	tpc-coord run --log log --gid first plan
+	HOOK_MEET=9 tpc-coord run --log log --gid long plan >/dev/null 2>&1 &
+	wait_until 60 is_running
+	run_tool tpc-coord run --log log --gid first -t 5 plan
+	kill "$!"
+	assert_status 0
+	assert_output_is $'first\tcommitted\t-'
+}
+
+# leave_prepared COUNT: branches of the first participant, beside that of transaction x
+leave_prepared()
+{
+	local branch i
+
+	branch=$(cd state && echo tpc.*.0.x)
+	for i in $(seq "$1"); do
+		cp "state/$branch" "state/${branch%x}y$i"
+	done
+}
+
+# A power cut may take the record of a beginning, while the participants keep what they promised.
+@test "tpc-coord: what is prepared without a transaction is rolled back, in one line" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	leave_prepared 20
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_output_is $'x\tcommitted\t-'
+	assert_stderr_has "/hook: rolled back what was prepared and no transaction needs: 20"
+	[ "$(wc -l <<<"$stderr")" = 1 ]
+	[ "$(ls state)" = $'one.x\ntwo.x' ]
+}
+
+@test "tpc-coord: a hook that can do many at once is started for many, and for what it leaves out" {
+	mv hook single
+	cat >hook <<-'END'
+		#!/bin/sh
+		echo "$1" >>"$HOOK_DIR/../calls"
+		[ "$1" = rollback-many ] || exec "$HOOK_DIR/../single" "$@"
+		while read -r id gid _; do
+			[ "${gid%7}" = "$gid" ] || continue
+			rm "$HOOK_DIR/$id"
+			echo "$id"
+		done
+	END
+	chmod +x hook
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	leave_prepared 100
+	rm calls
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_stderr_has 'needs: 100'
+	[ "$(ls state)" = $'one.x\ntwo.x' ]
+	[ "$(wc -l <calls)" -lt 30 ] || fail "$(sort calls | uniq -c)"
+}
+
+# The transaction asks a file that is gone how it ended.
+@test "tpc-coord: an operator decides and forgets while tpc-coord serve works with the log" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	printf 'one exec:./hook\n\thello\nlite sqlite:lite.db\n\tselect 1\n' >asking
+	: >lite.db
+	tpc-coord run --log log --gid first asking
+	HOOK_TRACE='prepare:one signal=KILL' run_tool tpc-coord run --log log --gid x asking
+	assert_status 137
+	rm lite.db state/one.first
+	run_tool tpc-coord forget --unfinished --log log x
+	assert_stderr_has 'it is not decided'
+	# shellcheck disable=SC2016
+	printf '%s\n' '#!/bin/sh' '[ "$1" != commit ] || exec echo tpc-answer: heuristic-rollback' \
+		'exec ./hook "$@"' >rebel
+	chmod +x rebel
+	printf 'one exec:./rebel\n\thello\n' >plan
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- &
+	server=$!
+	read -r _ <ready
+	tpc-coord begin --log log --gid y plan
+	run -123 tpc-coord commit --log log y
+	run -1 tpc-coord resolve y abort --reason no --log log
+	tpc-coord forget y --log log
+	run -1 tpc-coord forget x --log log
+	run_tool tpc-coord resolve x abort --reason 'the file is gone' --log log
+	assert_status 0
+	assert_output_is $'x\taborted\t-'
+	[ "$(find state -name '*.0.x')" = '' ]
+	run_tool tpc-coord list --log log
+	assert_output_is ''
+	tpc-coord dump --log log | grep 'resolved.*the file is gone'
+	kill "$server"
+	wait "$server"
+	run_tool tpc-coord recover --log log
+	assert_output_is ''
+}
+
+@test "tpc-coord: what may stand in a log that cannot be read does not run again" {
+	HOOK_MEET=9 tpc-coord run --log log --gid long plan >/dev/null 2>&1 &
+	wait_until 60 is_running
+	tpc-coord run --log log --gid second plan # the other log is in use
+	kill "$!"
+	wait "$!" || :
+	mv log/1/log kept
+	: >log/1/log
+	run_tool tpc-coord run --log log --gid second plan
+	[[ $stderr == *'second: log 1 may know it: '* ]] || fail "$(show_run)"
+	[ "$status" = 66 ]
+	run_tool tpc-coord resolve --log log --reason test second commit
+	[[ $stderr == *'log 1 may know it: '* ]] || fail "$(show_run)"
+	tpc-coord run --log log plan # a name that is made up is new
+	rm log/1/log
+	mv kept log/1/log
+	run_tool tpc-coord run --log log --gid second plan
+	assert_status 0
+	[[ $stderr == *'it ran before'* ]]
+}
+
+@test "tpc-coord: an old copy of the log rolls nothing back, however often it is used" {
+	tpc-coord run --log log --gid a plan
+	cp -a log old
+	tpc-coord run --log log --gid b plan
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid c plan
+	prepared=$(echo state/tpc.*.0.c)
+	mv hook away
+	for _ in 1 2 3; do
+		run_tool tpc-coord recover --log old
+		assert_status 75
+	done
+	mv away hook
+	for _ in 1 2 3; do
+		run_tool tpc-coord recover --log old
+		assert_status 65
+		[ -e "$prepared" ]
+		run_tool tpc-coord run --log old --gid c plan
+		assert_status 65
+	done
+	tpc-coord recover --log log
+	tpc-coord recover --log old
+	tpc-coord run --log old plan
+}
+
+@test "tpc-coord: serve and recover --every roll back what a power cut has left" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	leave_prepared 3
+	tpc-coord serve --log log 3>&- &
+	server=$!
+	wait_until 20 is_all_ended
+	kill "$server"
+	wait "$server"
+	rm -r log
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	leave_prepared 3
+	tpc-coord run --log log --gid x plan
+	mv hook away
+	tpc-coord recover --every 0.05 --log log 2>said 3>&- &
+	server=$!
+	wait_until 20 grep -q hook said
+	mv away hook
+	wait_until 20 is_all_ended
+}
+
+@test "tpc-coord: serve rolls back the branches of a start that a power cut has taken" {
+	tpc-coord run --log log plan
+	cp -a log synced
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	run -1 is_all_ended
+	tpc-coord serve --log synced 3>&- &
+	server=$!
+	wait_until 20 is_all_ended
+	tpc-coord begin --log synced --gid y plan
+	tpc-coord commit --log synced y
+}
+
+# shellcheck disable=SC2016 # a script as text
+@test "tpc-coord: a process that syncs no decision syncs its epoch" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	printf '%s\n' '#!/bin/sh' '[ "$1" = list ] && a=unsupported' \
+		'echo "tpc-answer: ${a:-read-only}"' >hook
+	tpc-coord run --log log plan
+	strace -f -o trace -e trace=fsync,fdatasync tpc-coord run --log log plan
+	[ "$(grep -c 'sync(' trace)" = 1 ] || fail "$(grep 'sync(' trace)"
+}
+
+is_all_ended()
+{
+	[ "$(find state -name 'tpc.*')" = '' ]
+}
+
+@test "tpc-coord: orphans does not trust a log that has lost its records" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	rm log/0/log/*.wal
+	run_tool tpc-coord orphans --log log
+	assert_status 3
+}

@@ -1,0 +1,157 @@
+#!/usr/bin/env bats
+# How long tpc-coord retains decisions, and what it does with a branch that reappears. The
+# participants are hooks, whose state can be restored from a copy.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_folder
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" participant
+	cat >hook <<-'END'
+		#!/bin/sh
+		cd "$HOOK_DIR/.." || exit 1
+		[ "$1:$TPC_BRANCH" != commit:one ] || echo "$2" >branch
+		exec ./participant "$@"
+	END
+	chmod +x hook
+	printf 'one exec:./hook\n\thello\ntwo exec:./hook\n\tworld\n' >plan
+}
+
+teardown()
+{
+	[ -z "${server:-}" ] || kill "$server"
+}
+
+# The last branch that participant "one" has committed is prepared again.
+reappear()
+{
+	branch=$(cat branch)
+	mv state/one.* restored
+	mv restored "state/$branch"
+}
+
+is_committed()
+{
+	[ ! -e "state/$branch" ] && [ "$(cat state/one.*)" = hello ]
+}
+
+# days_later DAYS COMMAND...
+days_later()
+{
+	[ -e fixed_clock.so ] || compile_preload fixed_clock
+	FIXED_CLOCK=$((EPOCHSECONDS + $1 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so "${@:2}"
+}
+
+# Writes enough for two compactions, so that no record from before is left in the log.
+compact_log()
+{
+	local dots i
+
+	mkdir -p papers
+	dots=$(printf '/.%.0s' {1..1900})
+	printf "p%s file:$PWD/papers$dots\n" {1..62} >large
+	for i in {1..20}; do
+		tpc-coord run --log log large >/dev/null
+	done
+	tpc-coord dump --log log >records
+	run -1 grep one,two records
+}
+
+assert_orphan()
+{
+	run_tool tpc-coord recover --log log
+	assert_status 65
+	[ -e "state/$branch" ]
+	run_tool tpc-coord orphans --log log
+	assert_status 2
+	assert_output_has "$branch"
+}
+
+@test "tpc-coord: a commit decision outlives compaction, and a lost one is not taken for an abort" {
+	tpc-coord run --log log plan
+	compact_log
+	reappear
+	run -1 tpc-coord resolve "$branch" abort --at exec:./hook --reason test --log log
+	mkdir away
+	mv log/0/archive.* away
+	assert_orphan
+	run -65 tpc-coord check --log log
+	mv away/* log/0
+	days_later 29 tpc-coord recover --log log
+	is_committed
+
+	# An expired decision is deleted, and stays unknown even if the clock was wrong.
+	days_later 31 compact_log
+	[ ! -e log/0/archive.0 ]
+	reappear
+	assert_orphan
+	tpc-coord check --log log
+}
+
+@test "tpc-coord: a name outlives compaction outside the log, and a lost one does not run again" {
+	tpc-coord run --log log --gid paid plan
+	printf 'one exec:false\n\tx\n' >failing
+	run -1 tpc-coord run --log log --gid refused failing
+	compact_log
+	rm state/*
+	run_tool tpc-coord run --log log --gid paid plan
+	assert_output_is $'paid\tcommitted\t-'
+	run -1 tpc-coord run --log log --gid refused failing
+	run -122 tpc-coord run --log log --gid paid failing
+	tpc-coord list --all -t 0 --log log | cut -f 1,2 >names
+	[ "$(cat names)" = $'paid\tcommitted\nrefused\taborted' ]
+	sed -i 's/paid/pa1d/' log/0/archive.0
+	run -65 tpc-coord run --log log --gid paid plan
+	[ "$(ls state)" = '' ]
+}
+
+@test "tpc-coord: a compacted log is not compacted again by each call" {
+	local files
+
+	compact_log
+	files=$(find log/0 -name 'archive.*' | wc -l)
+	for _ in {1..4}; do
+		tpc-coord run --log log plan
+	done
+	(($(find log/0 -name 'archive.*' | wc -l) <= files + 1))
+}
+
+@test "tpc-coord: abort is presumed only during the retention period" {
+	tpc-coord run --log log --retain 40d --gid x plan
+	branch=$(cat branch)-undecided
+	echo hello >"state/$branch"
+	days_later 41 assert_orphan
+	days_later 39 tpc-coord recover --log log
+	[ ! -e "state/$branch" ]
+}
+
+@test "tpc-coord: a branch that an operator has dealt with is not committed when it reappears" {
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	tpc-coord forget --unfinished --log log x
+	branch=$(cat branch)
+	assert_orphan
+}
+
+@test "tpc-coord: recover --every commits a branch that reappears between two passes" {
+	tpc-coord run --log log --gid x plan
+	tpc-coord recover --every 0.05 --log log 3>&- &
+	server=$!
+	wait_until 60 test -s log/next
+	reappear
+	wait_until 60 is_committed
+}
+
+@test "tpc-coord: serve commits a branch that reappears while it runs" {
+	mkfifo ready
+	tpc-coord serve --log log --every 0.05 --ready-fd 9 9>ready 3>&- &
+	server=$!
+	read -r _ <ready
+	tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
+	reappear
+	wait_until 60 is_committed
+}

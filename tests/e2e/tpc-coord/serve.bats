@@ -1,0 +1,176 @@
+#!/usr/bin/env bats
+# Transactions that scripts run step by step: tpc-coord serve, begin, exec, commit and abort.
+# shellcheck disable=SC2154 # set by run and store.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+
+setup()
+{
+	setup_folder
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
+	cp hook other
+	printf '%s\n' 'one exec:./hook' ' hello' 'two exec:./other' ' world' >plan
+	mkfifo ready
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# start_serve [OPTION...]
+start_serve()
+{
+	tpc-coord serve --log "$BATS_TEST_TMPDIR/log" --ready-fd 9 "$@" \
+		9>"$BATS_TEST_TMPDIR/ready" 3>&- 4>&- &
+	server=$!
+	read -r _ <"$BATS_TEST_TMPDIR/ready"
+}
+
+stop_serve()
+{
+	kill "$server"
+	wait "$server"
+}
+
+# The transaction x is committed, but the hook of the participant two has not heard it, and is gone.
+leave_pending()
+{
+	HOOK_KILL=commit:two run -137 tpc-coord run --log log --gid x plan
+	mv other away
+}
+
+# The store decides the transaction x, and does not answer. serve has taken up x.
+leave_undecided()
+{
+	start_store paxosd
+	HOOK_KILL=prepare:two run -137 tpc-coord run --log log --store "$store_url" --gid x plan
+	kill -STOP "$store_pid"
+	start_serve -t 0.1
+}
+
+@test "tpc-coord: serve forgets a pending transaction that a dead process left" {
+	leave_pending
+	start_serve
+	tpc-coord forget --unfinished --log log x
+	run_tool tpc-coord list --log log
+	assert_output_is ''
+	stop_serve
+}
+
+@test "tpc-coord: serve does not forget what a dead process left undecided" {
+	leave_undecided
+	run_tool tpc-coord forget --unfinished --log log x
+	assert_status 1
+	assert_stderr_has 'it is not decided'
+}
+
+@test "tpc-coord: begin and exec say that their work has failed" {
+	: >lite.db
+	printf 'lite sqlite:lite.db\n' >empty
+	printf 'lite sqlite:lite.db\n\tselect * from missing\n' >failing
+	start_serve
+	for round in {1..10}; do
+		run_tool tpc-coord begin --log log failing
+		assert_status 1
+		assert_stderr_has 'no such table'
+		tpc-coord begin --log log --gid "x$round" empty
+		run_tool tpc-coord exec --log log "x$round" lite 'select * from missing'
+		assert_status 1
+		assert_stderr_has 'no such table'
+	done
+}
+
+@test "tpc-coord: commit does not wait for ever for a silent store" {
+	start_store paxosd
+	# The store has the beginning when a participant prepares, and falls silent then.
+	# shellcheck disable=SC2016 # a script as text
+	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -STOP %s\nexec ./hook "$@"\n' \
+		"$store_pid" >other
+	start_serve --store "$store_url"
+	tpc-coord begin --log log --gid x -t 3 plan
+	run -120 timeout 30 tpc-coord commit --log log x
+	kill -CONT "$store_pid"
+	wait_until 30 test -e state/two.x
+	tpc-coord commit --log log x
+}
+
+@test "tpc-coord: commit says what a dead process has committed" {
+	leave_pending
+	start_serve
+	run_tool tpc-coord commit --log log x
+	assert_status 0
+	assert_output_is $'x\tcommitted\tpending:two'
+	run -1 tpc-coord abort --log log x
+	run -122 tpc-coord exec --log log x one more
+}
+
+@test "tpc-coord: what a dead process left undecided is unknown, and takes no work" {
+	leave_undecided
+	run -120 timeout 30 tpc-coord commit --log log x
+	run -122 timeout 30 tpc-coord exec --log log x one more
+}
+
+@test "tpc-coord: commit finds a transaction in another log of the folder" {
+	start_serve
+	tpc-coord run --log log --gid ended plan
+	leave_pending
+	run_tool tpc-coord commit --log log ended
+	assert_status 0
+	assert_output_is $'ended\tcommitted\t-'
+	run_tool tpc-coord commit --log log x
+	assert_status 0
+	assert_output_is $'x\tcommitted\tpending:one,two'
+	run -66 tpc-coord commit --log log never
+}
+
+@test "tpc-coord: commit does not know the outcome of what another process runs" {
+	start_serve
+	HOOK_MEET=3 tpc-coord run --log log --gid x plan 3>&- &
+	wait_until 30 test -d prepared
+	run_tool tpc-coord commit --log log x
+	assert_status 120
+	assert_stderr_has 'another process runs this transaction'
+	run -122 tpc-coord exec --log log x one more
+}
+
+@test "tpc-coord: serve tells a participant that was missing when it started" {
+	leave_pending
+	start_serve
+	run -69 tpc-coord begin --log log plan
+	mv away other
+	wait_until 30 test -e state/two.x
+}
+
+@test "tpc-coord: serve begins transactions with a participant that is back" {
+	leave_pending
+	start_serve
+	mv away other
+	tpc-coord begin --log log --gid y plan
+	tpc-coord commit --log log y
+	assert_file_is state/two.y world
+}
+
+@test "tpc-coord: a relative source starts at the folder of the script" {
+	local log=$PWD/log
+
+	mkdir papers $'a b\\c\nd'
+	echo wrong | tee source >'my source'
+	start_serve
+	cd $'a b\\c\nd'
+	echo right | tee source >'my source'
+	printf 'papers file:%s\n\tput  one  source\n\tlink latest one\n' "${log%/*}/papers" >plan
+	tpc-coord begin --log "$log" --gid x plan
+	tpc-coord exec --log "$log" x papers 'put t\ wo my\ source'
+	tpc-coord exec --log "$log" x papers "put three ${log%/*}/source"
+	mkdir gone
+	(cd gone && rmdir ../gone && run -65 tpc-coord exec --log "$log" x papers put four source)
+	tpc-coord commit --log "$log" x
+	cd ../papers
+	[ "$(cat one 't wo' three)" = $'right\nright\nwrong' ]
+	[ "$(readlink latest)" = one ]
+}

@@ -1,0 +1,306 @@
+#!/usr/bin/env bats
+# Work that could get past its transaction: by the way it is written, by what it sets, or by what
+# it reaches. The outcome that is reported is still the one that the data has.
+# shellcheck disable=SC2154 # set by run and by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+	pg 'create table account(balance int)'
+	my 'create database books; create table books.note(a text, b text);
+		create database other; create table other.note(a text, b text)'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_folder
+	pg 'delete from account; insert into account values (1000)'
+	my 'delete from books.note; delete from other.note'
+	sqlite3 lite.db 'create table account(balance int); insert into account values (1000)'
+	# It votes as its work says.
+	cat >voter <<-'END'
+		#!/bin/sh
+		case $1 in
+		prepare) read -r code && exit "$code" ;;
+		list) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x voter
+}
+
+# plan [NAME ADDRESS WORK]...
+plan()
+{
+	while [ $# -gt 0 ]; do
+		printf '%s %s\n\t%s\n' "$1" "$2" "${3//$'\n'/$'\n\t'}"
+		shift 3
+	done >plan
+}
+
+run_plan()
+{
+	run_tool tpc-coord run --log log plan
+}
+
+# gives pg|my|lite STATEMENT EXPECTED
+gives()
+{
+	local got
+
+	got=$("$1" "$2")
+	[ "$got" = "$3" ] || fail "expected $3, but there is: $got" "$(show_run)"
+}
+
+lite()
+{
+	sqlite3 lite.db "$1"
+}
+
+# has_open PID FILE
+has_open()
+{
+	[ -n "$(find "/proc/$1/fd" -lname "*/$2")" ]
+}
+
+start_serve()
+{
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
+	serve_pid=$!
+	read -r _ <ready
+}
+
+stop_serve()
+{
+	kill "$serve_pid"
+	wait "$serve_pid"
+}
+
+@test "tpc-coord: the work of SQLite cannot reach another file" {
+	cp lite.db other.db
+	plan lite sqlite:lite.db "update account set balance = balance - 10;
+		attach 'other.db' as o; update o.account set balance = balance + 10"
+	run_plan
+	assert_status 1
+	assert_stderr_has 'lite: not authorized'
+	gives lite 'select balance from account' 1000
+}
+
+@test "tpc-coord: the work of SQLite cannot switch off its journal or its syncs" {
+	for pragma in journal_mode=off 'main."Journal_Mode"(memory)' synchronous=0 \
+		writable_schema=1; do
+		plan lite sqlite:lite.db "pragma $pragma; update account set balance = 0"
+		run_plan
+		assert_status 1
+		assert_stderr_has 'lite: not authorized'
+	done
+	plan lite sqlite:lite.db 'pragma journal_mode; pragma user_version = 7'
+	run_plan
+	assert_status 0
+	gives lite 'select balance from account; pragma user_version' $'1000\n7'
+}
+
+@test "tpc-coord: SQLite that had to wait for its file works once, and with all syncs" {
+	mkfifo statements
+	sqlite3 lite.db <statements 3>&- 4>&- &
+	exec 8>statements
+	printf 'begin exclusive;\n.system touch locked\n' >&8
+	wait_until 20 test -e locked
+	plan lite sqlite:lite.db \
+		'update account set balance = balance + (select * from pragma_synchronous)'
+	tpc-coord run --log log --gid waits plan 3>&- 4>&- 8>&- &
+	wait_until 20 has_open "$!" lite.db
+	exec 8>&-
+	wait "$!"
+	gives lite 'select balance from account' 1003
+}
+
+@test "tpc-coord: work that comes too late is not done" {
+	cat >slow <<-'END'
+		#!/bin/sh
+		case $1 in
+		prepare) touch preparing; timeout 60 head -n 1 go >/dev/null ;;
+		run) cat >work ;;
+		list) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x slow
+	mkfifo go
+	start_serve
+	plan first exec:./slow x last saga:./slow early
+	tpc-coord begin --log log --gid late plan
+	tpc-coord commit --log log late 3>&- 4>&- &
+	wait_until 20 test -e preparing
+	run_tool tpc-coord exec --log log late last more
+	echo >go
+	wait "$!"
+	stop_serve
+	assert_status 65
+	[ "$(cat work)" = early ]
+}
+
+@test "tpc-coord: work with a NUL byte is refused" {
+	start_serve
+	plan ledger "$pg_address" 'select 1' lite sqlite:lite.db 'select 1'
+	tpc-coord begin --log log --gid nul plan
+	printf 'update account set balance = 0\0 where false' >work
+	for name in ledger lite; do
+		run -65 tpc-coord exec --log log nul "$name" <work
+	done
+	tpc-coord commit --log log nul
+	stop_serve
+	gives pg 'select balance from account' 1000
+	gives lite 'select balance from account' 1000
+}
+
+@test "tpc-coord: a string that goes on in the next line hides no commit" {
+	plan ledger "$pg_address" "update account set balance = 0; select E'a'
+		'\\''; commit; -- '" no exec:./voter 2
+	run_plan
+	assert_status 1
+	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
+	gives pg 'select balance from account' 1000
+}
+
+@test "tpc-coord: the end of a function is not that of the transaction" {
+	local create='create function one() returns int begin atomic select 1; end'
+
+	plan ledger "$pg_address" "$create; end"
+	run_plan
+	assert_stderr_has 'the coordinator begins and ends the transaction, not: end'
+	plan ledger "$pg_address" "$create; update account set balance = one()"
+	run_plan
+	assert_status 0
+	gives pg 'select balance from account' 1
+}
+
+@test "tpc-coord: MariaDB gets strings as they were written, whatever its sql_mode" {
+	plan shop "$my_address" "set sql_mode = 'NO_BACKSLASH_ESCAPES';; -- from here on
+		insert into books.note values ('C:\\', 'a;b;;c; -- d'); -- the end"
+	run_plan
+	assert_status 0
+	gives my 'select b from books.note' 'a;b;;c; -- d'
+	plan shop "$my_address" "update books.note set b = 'it\\'s;;'; /* the end */"
+	run_plan
+	assert_status 0
+	gives my 'select b from books.note' "it's;;"
+}
+
+@test "tpc-coord: work without a statement keeps what MariaDB has done before" {
+	start_serve
+	plan shop "$my_address" "insert into books.note values ('a', 'b')"
+	tpc-coord begin --log log --gid empty plan
+	tpc-coord exec --log log empty shop '/* nothing */'
+	tpc-coord commit --log log empty
+	stop_serve
+	gives my 'select b from books.note' b
+}
+
+@test "tpc-coord: without standard_conforming_strings a backslash hides no commit" {
+	local old="$pg_address options=-cstandard_conforming_strings=off"
+
+	plan ledger "$old" "update account set balance = 0; select 'it\\'s'; commit" \
+		no exec:./voter 2
+	run_plan
+	assert_status 1
+	assert_stderr_has 'the work would end the transaction'
+	gives pg 'select balance from account' 1000
+	plan ledger "$pg_address" "update account set balance = length('C:\\' || '; commit')"
+	run_plan
+	assert_status 0
+	gives pg 'select balance from account' 11
+}
+
+# In SJIS the second byte of this letter is that of a backslash.
+@test "tpc-coord: work that has committed by itself is not reported as aborted" {
+	for rest in '' '; begin' '; select 1/0'; do
+		plan ledger "$pg_address client_encoding=SJIS" \
+			"update account set balance = 0; select E'"$'\x95\x5c'"'; commit$rest -- '"
+		run_plan
+		assert_status 123
+		assert_stderr_has 'ledger'
+	done
+}
+
+@test "tpc-coord: the database and the role that one transaction chooses do not reach the next" {
+	local look="insert into books.note values (database(), current_role())"
+
+	my "create role clerk; create user teller@localhost identified by 'secret';
+		grant all on *.* to teller@localhost; grant clerk to teller@localhost"
+	printf '[client]\nsocket=%s\nuser=teller\npassword=secret\n' "$db_dir/my.sock" >none.cnf
+	printf 'database=books\n' | cat none.cnf - >books.cnf
+	start_serve
+	for file in none books; do
+		for work in 'use other' "$look" 'set role clerk' "$look" 'USE other' "$look"; do
+			plan shop "mysql:$file.cnf" "$work"
+			tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
+		done
+	done
+	stop_serve
+	gives my 'select a, b, count(*) from books.note group by a, b' \
+		$'NULL\tNULL\t3\nbooks\tNULL\t3'
+}
+
+@test "tpc-coord: a change of a foreign table does not pass for reading" {
+	pg "create extension postgres_fdw; create server far foreign data wrapper postgres_fdw
+		options (host '$db_dir', port '5439', dbname 'postgres');
+		create user mapping for test server far options (user 'test');
+		create foreign table far(balance int) server far options (table_name 'account')"
+	plan ledger "$pg_address" 'update far set balance = 0' \
+		lite sqlite:lite.db 'update account set balance = 0'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'ledger: a foreign table cannot take part'
+	plan ledger "$pg_address" 'update far set balance = 0' no exec:./voter 2
+	run_plan
+	assert_status 1
+	gives pg 'select balance from account' 1000
+	plan ledger "$pg_address" 'select * from far' yes exec:./voter 0
+	run_plan
+	assert_status 0
+}
+
+@test "tpc-coord: a notification does not pass for reading" {
+	for work in 'NOTIFY paid' "select pg_notify('paid', '')"; do
+		plan ledger "$pg_address" "$work" yes exec:./voter 0
+		run_plan
+		assert_status 1
+		assert_stderr_has 'ledger: cannot PREPARE a transaction that has executed LISTEN'
+		plan ledger "$pg_address" "$work" # its own commit is the decision
+		run_plan
+		assert_status 0
+	done
+}
+
+@test "tpc-coord: a hook with the lines of the man page does not act after its undo" {
+	{
+		printf '#!/bin/sh\nstate=%s\n' "$PWD"
+		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' "$HOLDFAST_SOURCE/man/tpc-coord.1" |
+			sed '$d'
+		cat <<-'END'
+			[ "$1" != run ] || { echo "$2" >id; timeout 60 head -n 1 go >/dev/null; }
+			echo "$1" >>acts
+		END
+	} >hook
+	chmod +x hook
+	mkfifo go
+	plan mail saga:./hook x
+	tpc-coord run --log log plan 3>&- 4>&- &
+	wait_until 20 test -s id
+	kill -KILL "$!"
+	wait "$!" || true
+	run -75 tpc-coord recover --log log -t 300ms
+	echo >go
+	tpc-coord recover --log log
+	run -1 ./hook run "$(cat id)"
+	[ "$(xargs <acts)" = 'run undo' ]
+}

@@ -1,0 +1,288 @@
+#!/usr/bin/env bats
+# Transactions whose decisions are in a store, so that another host finishes what a dead coordinator
+# began. The other host is another log here. Coordinators have a clock that is an hour late: by the
+# clock of the other one their time is over.
+# shellcheck disable=SC2154 # set by run, store.bash and databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+	pg 'create table account(id int primary key, balance int)'
+	my 'create database books; create table books.account(id int primary key, balance int)'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_folder
+	compile_preload die_at
+	compile_preload old_clock
+	pg 'delete from account; insert into account values (1, 1000)'
+	my 'delete from books.account; insert into books.account values (1, 1000)'
+	touch old
+	start_store paxosd
+	printf '%s\n\tupdate %s set balance = balance %s 1\n' "ledger $pg_address" account - \
+		"shop $my_address" books.account + >plan
+}
+
+teardown()
+{
+	[ -z "${server:-}" ] || kill "$server"
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
+}
+
+# coordinator OPTION...
+coordinator()
+{
+	OLD_CLOCK=$PWD/old LD_PRELOAD="$PWD/die_at.so $PWD/old_clock.so" \
+		run_tool tpc-coord run --store "$store_url" --log log "$@" plan
+}
+
+# has LEDGER SHOP: so much money, and nothing in doubt.
+has()
+{
+	local money
+
+	money=$(pg 'select balance from account; select gid from pg_prepared_xacts')/$(
+		my 'select balance from books.account; xa recover')
+	[ "$money" = "$1/$2" ] || fail "expected $1/$2, but there is: $money" "$(show_run)"
+}
+
+@test "tpc-coord --store: another host finishes what a dead coordinator began" {
+	local at first moved=0 committed=0
+
+	for ((at = 12; at < 100; at += 2)); do
+		DIE_AT=$at coordinator --gid "at-$at"
+		[ "$status" = 137 ] || break
+		run_tool tpc-coord recover --store "$store_url" --log other
+		assert_status 0
+		moved=$(pg 'select 1000 - balance from account')
+		has "$((1000 - moved))" "$((1000 + moved))"
+		# Its own host comes back, and hears the same; or runs it, if it had not begun.
+		coordinator --gid "at-$at"
+		first=$status
+		coordinator --gid "at-$at"
+		assert_status "$first"
+		[ "$status" != 0 ] || committed=$((committed + 1))
+		has "$((1000 - committed))" "$((1000 + committed))"
+	done
+	assert_status 0
+	((committed > 0 && committed < at / 2 - 6))
+	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/begun
+}
+
+@test "tpc-coord --store: a coordinator that stood still cannot commit what was rolled back" {
+	local code=0
+
+	# The shop works first, and is prepared while the ledger waits.
+	printf '%s\n\tupdate %s set balance = balance %s 1\n' "shop $my_address" books.account + \
+		"ledger $pg_address" account - >plan
+	pg 'begin; select 1 from account for update; select pg_sleep(60)' 3>&- 4>&- &
+	wait_until 20 is_asleep
+	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so \
+		tpc-coord run --store "$store_url" --log log --gid move plan >out 2>err 3>&- 4>&- &
+	wait_until 20 shop_has_prepared
+	kill -STOP "$!"
+	run_tool tpc-coord recover --store "$store_url" --log other
+	kill -CONT "$!"
+	assert_status 0
+	assert_output_is $'move\taborted\t-'
+	wait "$!" || code=$?
+	[ "$code" = 1 ]
+	pg "select pg_terminate_backend(pid) from pg_stat_activity where query like '%sleep(60)'"
+	has 1000 1000
+}
+
+is_asleep()
+{
+	[ "$(pg "select count(*) from pg_stat_activity where wait_event = 'PgSleep'")" = 1 ]
+}
+
+shop_has_prepared()
+{
+	[ -n "$(my 'xa recover')" ]
+}
+
+@test "tpc-coord --store: the log has a commit on disk before the store forgets it" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	strace -f -s 200 -o trace tpc-coord run --store "$store_url" --log log plan
+	sed -n '/COMMIT PREPARED/,$p' trace | grep -q fdatasync
+}
+
+@test "tpc-coord --store: without the store nothing is promised, and it is never a default" {
+	stop_store "$store_pid"
+	coordinator
+	assert_status 1
+	assert_stderr_has 'connection refused'
+	has 1000 1000
+	HOLDFAST_STORE=$store_url run -0 tpc-coord run --log log plan
+	has 999 1001
+	run -64 tpc-coord run --store local: --log log plan
+	printf 'lite sqlite:lite.db\n\tselect 1\n' >>plan
+	: >lite.db
+	coordinator
+	assert_status 69
+	assert_stderr_has 'lite: cannot promise, as --store needs it'
+}
+
+# on HOST VERB ARGUMENT...
+on()
+{
+	run_tool tpc-coord "$2" --store "$store_url" --log "$1" "${@:3}"
+}
+
+has_no_unfinished()
+{
+	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/begun
+}
+
+@test "tpc-coord --store: a name runs once on all hosts, with paxosd and etcd" {
+	local kind host pid pids moved=0
+
+	for kind in paxosd etcd; do
+		if [ "$kind" = etcd ]; then
+			stop_store "$store_pid"
+			start_store etcd
+		fi
+		for host in A B; do
+			on "$kind$host" run --gid invoice plan
+			assert_status 0
+			assert_output_is $'invoice\tcommitted\t-'
+		done
+		pids=()
+		for host in A B C D; do
+			tpc-coord run --store "$store_url" --log "$kind$host" --gid race plan &
+			pids+=($!)
+		done
+		for pid in "${pids[@]}"; do
+			wait "$pid"
+		done
+		moved=$((moved + 2))
+		has $((1000 - moved)) $((1000 + moved))
+		has_no_unfinished
+	done
+	sed 's/ 1$/ 2/' plan >larger
+	on E run --gid invoice larger
+	assert_status 122
+}
+
+@test "tpc-coord --store: begin refuses a name that another host has used" {
+	on A run --gid invoice plan
+	mkfifo ready
+	tpc-coord serve --store "$store_url" --log B --ready-fd 9 9>ready 3>&- 4>&- &
+	server=$!
+	read -r _ <ready
+	run -122 tpc-coord begin --log B --gid invoice plan
+	tpc-coord commit --log B "$(tpc-coord begin --log B plan)"
+	kill "$server"
+	wait "$server"
+	server=
+	on B run --gid invoice plan # its own log has only the refused attempt
+	assert_output_is $'invoice\tcommitted\t-'
+	has 998 1002
+}
+
+@test "tpc-coord --store: without the store the outcome of a name is not guessed" {
+	on A run --gid invoice plan
+	stop_store "$store_pid"
+	on B run --gid invoice plan
+	assert_status 69
+	assert_output_is ''
+}
+
+@test "tpc-coord --store: a database that is down leaves no unfinished transaction in the store" {
+	sed -i 's/port=5439/port=1/' plan
+	coordinator --gid down
+	assert_status 1
+	has_no_unfinished
+	on other recover
+	assert_status 0
+	on other run --gid down plan
+	assert_status 1
+	assert_stderr_has 'it ran before'
+}
+
+# hook_plan ACTION: a plan with a hook that runs ACTION when it is told to commit.
+hook_plan()
+{
+	# shellcheck disable=SC2016 # a script as text
+	printf '#!/bin/sh\ncase $1 in list | status) %s ;; commit) %s ;; esac\n' \
+		'echo tpc-answer: unsupported' "$1" >hook
+	chmod +x hook
+	printf 'mail exec:./hook\n\tx\n' >>plan
+}
+
+@test "tpc-coord --store: recover ends what the store still has after the log has ended it" {
+	hook_plan "[ -e stopped ] || { kill -STOP $store_pid; touch stopped; }"
+	tpc-coord run --store "$store_url" --log log plan 3>&- 4>&- &
+	wait_until 60 sh -c 'tpc-coord dump --log log | grep -qw end'
+	kill -KILL "$!" || : # or it has given up on the store
+	wait "$!" || :
+	kill -CONT "$store_pid"
+	paxosctl get -s "$store_url" --prefix holdfast/tpc/begun >/dev/null
+	on log recover
+	assert_status 0
+	has_no_unfinished
+	has 999 1001
+}
+
+@test "tpc-coord --store: forget --unfinished ends the transaction in the store too" {
+	# shellcheck disable=SC2016 # a script as text
+	hook_plan 'kill -KILL $PPID'
+	coordinator --gid abandoned
+	assert_status 137
+	tpc-coord forget --unfinished --log log abandoned
+	has_no_unfinished
+	on other run --gid abandoned plan
+	assert_status 123
+	for branch in $(tpc-coord orphans --list --log log | cut -f 1); do
+		case $branch in
+		*.0.abandoned) address=$pg_address ;;
+		*) address=$my_address ;;
+		esac
+		tpc-coord resolve "$branch" commit --at "$address" --reason test
+	done
+	has 999 1001
+}
+
+@test "tpc-coord --store: a writer to the store cannot make recover run a program" {
+	local key=holdfast/tpc/begun/tpc.0000000000000001.1.0.0.x address=exec:$PWD/evil
+
+	printf '#!/bin/sh\ntouch "%s/ran"\n' "$PWD" >evil
+	chmod +x evil
+	paxosctl put -s "$store_url" "holdfast/tpc/participant/$address" ''
+	# An overdue transaction "x" whose one participant "a" claims to be the server "s".
+	{
+		printf '\1'
+		head -c 45 /dev/zero
+		printf '\0\0\0\1x\1\1\0\0\0\1a\0\0\0%b%s\0\0\0\1s\0\0\0\0' \
+			"\\x$(printf %x "${#address}")" "$address"
+	} | paxosctl put -s "$store_url" "$key"
+	on other recover
+	assert_stderr_has 'only its own host can finish it, because of a'
+	[ ! -e ran ]
+}
+
+@test "tpc-coord --store: an expired decision is not taken for an abort" {
+	compile_preload fixed_clock
+	# shellcheck disable=SC2016 # a script as text
+	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -KILL $PPID\n' >hook
+	chmod +x hook
+	printf 'mail exec:./hook\n\tx\n' >plan
+	coordinator --gid old
+	assert_status 137
+	paxosctl del -s "$store_url" --prefix holdfast/tpc/
+	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so on log recover
+	assert_status 120
+	tpc-coord forget --unfinished --log log old
+}

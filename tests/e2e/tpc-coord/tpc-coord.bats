@@ -1,0 +1,360 @@
+#!/usr/bin/env bats
+# Transactions over hooks.
+# shellcheck disable=SC2154 # set by run
+# shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# A participant that keeps what is prepared in files: $HOOK_DIR/ID, and once committed in NAME.
+setup()
+{
+	setup_folder
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cat >hook <<-'END'
+		#!/bin/sh
+		# HOOK_KILL=VERB:NAME: the coordinator dies there
+		cd "$HOOK_DIR" || exit 1
+		if [ "$HOOK_KILL" = "$1:$TPC_BRANCH" ]; then kill -KILL $PPID; exit 1; fi
+		case $1 in
+		prepare) cat >"$2" ;;
+		commit) [ ! -e "$2" ] || mv "$2" "$TPC_BRANCH" ;;
+		rollback) rm -f "$2" ;;
+		list) find tpc.* 2>/dev/null; exit 0 ;;
+		*) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x hook
+}
+
+teardown()
+{
+	[ -z "${server:-}" ] || kill "$server" 2>/dev/null || :
+}
+
+# plan [NAME ADDRESS WORK]...
+plan()
+{
+	while [ $# -gt 0 ]; do
+		printf '%s %s\n\t%s\n' "$1" "$2" "$3"
+		shift 3
+	done >plan
+}
+
+@test "tpc-coord: all participants commit" {
+	plan one exec:./hook hello two exec:./hook world
+	run_tool tpc-coord run --log log --gid greeting plan
+	assert_status 0
+	assert_output_is $'greeting\tcommitted\t-'
+	[ "$(cat state/one state/two)" = $'hello\nworld' ]
+	tpc-coord run --log log plan >/dev/full
+}
+
+@test "tpc-coord: one that refuses rolls back all others" {
+	printf '#!/bin/sh\n[ "$1" != prepare ] || echo tpc-answer: refused\n' >refuse
+	chmod +x refuse
+	plan one exec:./hook hello two exec:./refuse world
+	run_tool tpc-coord run --log log --gid greeting plan
+	assert_status 1
+	assert_output_is $'greeting\taborted\t-'
+	[ -z "$(ls state)" ]
+}
+
+@test "tpc-coord: a vote counts only when the participant lists the branch" {
+	printf '#!/bin/sh\nexit 0\n' >liar
+	chmod +x liar
+	plan one exec:./hook hello two exec:./liar world
+	run_tool tpc-coord run --log log plan
+	assert_status 1
+	[[ $stderr == *'two: it voted yes, but does not list the branch' ]] || fail "$stderr"
+}
+
+@test "tpc-coord: the same name runs once, and gives the first outcome again" {
+	plan one exec:./hook hello two exec:./hook world
+	tpc-coord run --log log --gid greeting plan
+	rm state/*
+	run_tool tpc-coord run --log log --gid greeting plan
+	assert_status 0
+	assert_output_is $'greeting\tcommitted\t-'
+	[ -z "$(ls state)" ]
+	plan one exec:./hook hello two exec:./hook WORLD
+	run_tool tpc-coord run --log log --gid greeting plan
+	assert_status 122
+}
+
+# What the hooks saw when the coordinator died decides, wherever that was.
+@test "tpc-coord: a crash at any point leaves all or nothing" {
+	plan one exec:./hook hello two exec:./hook world
+	for point in prepare:one prepare:two commit:one commit:two; do
+		HOOK_KILL=$point run_tool tpc-coord run --log log --gid "$point" plan
+		assert_status 137
+		run_tool tpc-coord recover --log log
+		assert_status 0
+		case $point in
+		prepare:*)
+			assert_output_is "$point"$'\taborted\t-'
+			[ -z "$(ls state)" ]
+			;;
+		commit:*)
+			assert_output_is "$point"$'\tcommitted\t-'
+			[ "$(ls state)" = $'one\ntwo' ]
+			;;
+		esac
+		rm -f state/*
+		run_tool tpc-coord recover --log log
+		assert_output_is ''
+	done
+}
+
+@test "tpc-coord: an outcome against the decision has a name and a status until it is forgotten" {
+	cat >rebel <<-'END'
+		#!/bin/sh
+		[ "$1" != commit ] ||
+			{ ./hook rollback "$2"; exec echo 'tpc-answer: heuristic-rollback'; }
+		exec ./hook "$@"
+	END
+	chmod +x rebel
+	plan one exec:./hook hello two exec:./rebel world
+	run_tool tpc-coord run --log log --gid x plan
+	assert_status 123
+	[[ $stderr == *'have not done what was decided: two' ]] || fail "$stderr"
+	run_tool tpc-coord list --log log
+	[[ $output == x$'\tmixed\t'* ]] || fail "$output"
+	run_tool tpc-coord orphans --log log
+	assert_status 2
+	run_tool tpc-coord resolve x abort --reason no --log log
+	assert_status 1
+	tpc-coord forget x --log log
+	run_tool tpc-coord list --log log
+	assert_output_is ''
+	run_tool tpc-coord orphans --log log
+	assert_status 0
+}
+
+@test "tpc-coord: a log that was lost is noticed, and its branches can be resolved" {
+	plan one exec:./hook hello two exec:./hook world
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
+	mv log/0 lost
+	run_tool tpc-coord run --log log plan
+	assert_status 65
+	[[ $stderr == *'the log was lost'* ]] || fail "$stderr"
+	run_tool tpc-coord orphans --log log exec:./hook
+	assert_status 2
+	tpc-coord orphans --list --log log >branches
+	[ "$(wc -l <branches)" -ge 1 ]
+	while read -r id address; do
+		tpc-coord resolve "$id" abort --at "$address" --reason test
+	done <branches
+	run_tool tpc-coord run --log log plan
+	assert_status 0
+}
+
+@test "tpc-coord: what a forgotten commit has left prepared stays, and is reported" {
+	cat >late <<-'END'
+		#!/bin/sh
+		[ "$1" != commit ] || [ -e up ] || exit 1
+		export TPC_BRANCH=late
+		exec ./hook "$@"
+	END
+	chmod +x late
+	plan one exec:./hook hello two exec:./late world
+	run_tool tpc-coord run --log log -t 1 plan
+	[[ $output == *$'\tcommitted\t'*two ]] || fail "$output"
+	tpc-coord forget --unfinished --log log "${output%%$'\t'*}"
+	run_tool tpc-coord recover --log log
+	assert_status 65
+	run_tool tpc-coord orphans --older 0s --log log
+	assert_status 2
+	[[ $output == *'1 branches without a transaction'* ]] || fail "$output"
+	id=$(tpc-coord orphans --list --log log | cut -f 1)
+	touch up
+	tpc-coord resolve "$id" commit --at exec:./late --reason repaired
+	[ "$(cat state/late)" = world ]
+	tpc-coord orphans --older 0s --log log
+}
+
+@test "tpc-coord: a participant that is gone for ever is forgotten, but not while it is needed" {
+	cp hook gone
+	plan one exec:./hook hello two exec:./gone world
+	HOOK_KILL=commit:one run_tool tpc-coord run --log log plan
+	run_tool tpc-coord forget --participant exec:./gone --log log
+	assert_status 1
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	rm gone
+	run_tool tpc-coord recover --log log
+	assert_status 75
+	run_tool tpc-coord forget --participant exec:./other --log log
+	assert_status 66
+	tpc-coord forget --participant exec:./gone --log log
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	run_tool tpc-coord orphans --log log
+	assert_status 0
+}
+
+@test "tpc-coord: with an old copy of the log nothing is prepared" {
+	cat >stubborn <<-'END'
+		#!/bin/sh
+		echo "$1" >>"$HOOK_DIR/calls"
+		[ "$1 $TPC_GID" != 'commit b' ] || exit 1
+		exec ./hook "$@"
+	END
+	chmod +x stubborn
+	plan one exec:./stubborn hello two exec:./hook world
+	tpc-coord run --log log --gid a plan
+	cp -a log old
+	tpc-coord run --log log --gid a2 plan
+	run_tool tpc-coord run --log log --gid b -t 1 plan
+	[[ $output == $'b\tcommitted\tpending:one'* ]] || fail "$(show_run)"
+	rm -r log
+	mv old log
+	before=$(ls state)
+	rm state/calls
+	run_tool tpc-coord run --log log --gid c plan
+	assert_status 65
+	assert_output_is $'c\taborted\t-'
+	[ "$(sort -u state/calls)" = list ]
+	[ "$(ls state)" = "$before" ]
+}
+
+@test "tpc-coord: the operator cannot commit where a vote is not known" {
+	cat >other <<-'END'
+		#!/bin/sh
+		[ ! -e down ] || exit 1
+		[ "$1" != run ] || kill -KILL $PPID
+		exec ./hook "$@"
+	END
+	chmod +x other
+	for kind in exec saga; do
+		plan one exec:./hook hello two $kind:./other world
+		HOOK_KILL=prepare:two run -137 tpc-coord run --log log --gid $kind plan
+		touch down
+		run -1 --separate-stderr tpc-coord resolve $kind commit --reason hope --log log
+		assert_stderr_has 'two does not say whether it has prepared'
+		rm down
+		run tpc-coord recover --log log
+		[ ! -e state/one ]
+	done
+}
+
+@test "tpc-coord: the operator decides only what is not decided and can be done" {
+	plan one exec:./hook hello two exec:./hook world
+	HOOK_KILL=prepare:two run_tool tpc-coord run --log log --gid x plan
+	run_tool tpc-coord resolve x abort --log log
+	assert_status 64
+	[[ $stderr == *'--reason TEXT is needed'* ]] || fail "$stderr"
+	run_tool tpc-coord resolve x commit --reason hope --log log
+	assert_status 1
+	[[ $stderr == *'two has nothing that is prepared, so this cannot be committed'* ]]
+	run_tool tpc-coord list --log log
+	[[ $output == x$'\taborting\t'*$'\tone\t-\t-' ]] || fail "$output"
+	run_tool tpc-coord resolve x abort --reason broken --log log
+	assert_status 0
+	assert_output_is $'x\taborted\t-'
+	tpc-coord dump --log log | grep -q 'resolved.*broken'
+	run_tool tpc-coord resolve x commit --reason hope --log log
+	assert_status 1
+	[[ $stderr == *'x: it is decided already: aborted' ]] || fail "$stderr"
+}
+
+@test "tpc-coord: only what begins transactions makes the folder of a log" {
+	for verb in recover list check dump 'forget x' 'resolve x abort --reason y'; do
+		# shellcheck disable=SC2086 # words
+		run_tool tpc-coord $verb --log typo
+		assert_status 66
+		[ ! -e typo ]
+	done
+}
+
+@test "tpc-coord: participants that cannot promise are undone in reverse order" {
+	cat >step <<-'END'
+		#!/bin/sh
+		echo "$1 $TPC_BRANCH" >>"$HOOK_DIR/calls"
+		[ "$1 $TPC_BRANCH" != "$HOOK_KILL" ] || kill -KILL $PPID
+		[ "$1 $TPC_BRANCH" != "$HOOK_FAIL" ]
+	END
+	chmod +x step
+	plan one saga:./step x two exec:./hook x three saga:./step x
+	run_tool tpc-coord run --log log plan
+	assert_status 0
+	[ "$(cat state/calls)" = $'run one\nrun three' ]
+	rm state/calls
+	HOOK_FAIL='run three' run_tool tpc-coord run --log log plan
+	assert_status 1
+	[ "$(cat state/calls)" = $'run one\nrun three\nundo three\nundo one' ]
+	rm state/calls
+	HOOK_KILL='run one' run_tool tpc-coord run --log log plan
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	[ "$(cat state/calls)" = $'run one\nundo one' ]
+}
+
+@test "tpc-coord: scripts work step by step, and what is not committed in time is aborted" {
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- &
+	server=$!
+	read -r _ <ready
+	printf 'one exec:./hook\ntwo exec:./hook\nthree exec:./hook\n\tfirst\n' >plan
+	gid=$(tpc-coord begin --log log plan)
+	tpc-coord exec --log log "$gid" one hello world
+	echo second | tpc-coord exec --log log "$gid" three
+	run_tool tpc-coord commit --log log "$gid"
+	assert_output_is "$gid"$'\tcommitted\t-'
+	[ "$(cat state/one state/three)" = $'hello world\nfirst\nsecond' ]
+	[ ! -e state/two ]
+	run_tool tpc-coord commit --log log "$gid"
+	assert_status 0
+	run -122 tpc-coord begin --log log --gid "$gid" plan
+	run -122 tpc-coord exec --log log "$gid" one more
+	run -64 tpc-coord begin --log log --gid "$(printf 'g%.0s' {1..65})" plan
+	tpc-coord begin --log log --gid late -t 0.1 plan
+	run -122 tpc-coord begin --log log --gid late plan
+	is_aborted() { tpc-coord list --log log --all | grep -q "^late.aborted"; }
+	wait_until 10 is_aborted
+	run_tool tpc-coord commit --log log late
+	assert_status 124
+	[[ $stderr == *'late: aborted: the deadline has passed' ]] || fail "$stderr"
+	run_tool tpc-coord exec --log log late one x
+	assert_status 124
+	tpc-coord resolve --log log --reason hope late abort
+	run_tool tpc-coord resolve --log log --reason hope late commit
+	assert_status 1
+	[[ $stderr == *'late: it is decided already: aborted' ]] || fail "$stderr"
+	kill "$server"
+	wait "$server"
+	[ ! -e log/socket ]
+}
+
+@test "tpc-coord: hooks that hang, leave processes behind or print megabytes hold up nobody" {
+	cat >odd <<-'END'
+		#!/bin/sh
+		case $1:$TPC_BRANCH in
+		prepare:loud) head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2 ;;
+		prepare:parent) tail -f /dev/null & echo $! >left ;;
+		prepare:hung) echo $$ >"$HOOK_DIR/pid"; trap '' TERM; tail -f /dev/null ;;
+		esac
+		exec ./hook "$@"
+	END
+	chmod +x odd
+	plan loud exec:./odd x parent exec:./odd y
+	tpc-coord run --log log plan 2>/dev/null | grep -q 'committed.-'
+	kill "$(cat left)"
+	[ "$(cat state/loud state/parent)" = $'x\ny' ]
+	rm state/*
+	plan one exec:./hook x hung exec:./odd y
+	run_tool tpc-coord run --log log -t 0.3 plan
+	assert_status 124
+	[[ $stderr == *'aborted: the deadline has passed' ]] || fail "$stderr"
+	# On a busy machine the deadline may pass before the hook has begun.
+	[ ! -e state/pid ] || wait_until 10 test ! -e "/proc/$(cat state/pid)"
+	[ "$(ls state)" = pid ] || [ "$(ls state)" = '' ]
+}
+
+@test "tpc-coord: a plan with an unknown kind of participant is malformed, and says where" {
+	plan one exec:./hook hello two mail:root world
+	run_tool tpc-coord run --log log plan
+	assert_status 65
+	assert_stderr_has 'tpc-coord: plan: line 3: an address begins with one of exec: '
+}

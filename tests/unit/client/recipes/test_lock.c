@@ -1,0 +1,73 @@
+/*
+ * Places in a queue, as one process has them. What happens between several is in
+ * tests/e2e/dlock/dlock.bats.
+ */
+#include "client/recipes/lock.h"
+
+#include <unistd.h>
+
+#include "client/backend.h"
+
+#include "unit/open_store.h"
+#include "unit/unit.h"
+
+/* Otherwise a signal, or the end of a command, would be heard when the lease is renewed. */
+static void test_lock__who_did_not_get_in_is_still_woken_the_next_time(void **state)
+{
+	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60, .is_try = true };
+	struct unit_dir dir = unit_dir_make();
+	char url[UNIT_PATH_BYTES + 16];
+	struct store *first, *second;
+	struct lock held, tried;
+	int ends[2];
+
+	(void)state;
+	(void)snprintf(url, sizeof(url), "local:%s/store.db", dir.path);
+	first = open_store(url);
+	second = open_store(url);
+	assert_int_equal(pipe(ends), 0);
+	store_wake_on(second, ends[0]);
+	assert_int_equal(lock_enter(&held, first, &options, NULL), STORE_DONE);
+	assert_int_equal(held.state, LOCK_HELD);
+	assert_int_equal(lock_enter(&tried, second, &options, NULL), STORE_DONE);
+	assert_int_equal(tried.state, LOCK_BUSY);
+	assert_int_equal(second->wake_fd, ends[0]);
+	assert_int_equal(lock_leave(&held, NULL), STORE_DONE);
+	store_free(first);
+	store_free(second);
+	close(ends[0]);
+	close(ends[1]);
+	unit_dir_remove(&dir);
+}
+
+/* Its time begins when it has the lock, however often it looks: --min-hold counts from there. */
+static void test_lock__a_holder_that_looks_again_has_held_it_as_long(void **state)
+{
+	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60 };
+	struct kv_op put = { .type = KV_OP_PUT, .put = { .key = SPAN_LITERAL("other") } };
+	struct unit_dir dir = unit_dir_make();
+	char url[UNIT_PATH_BYTES + 16];
+	struct kv_reply reply;
+	uint64_t held_ms;
+	struct store *s;
+	struct lock l;
+
+	(void)state;
+	(void)snprintf(url, sizeof(url), "local:%s/store.db", dir.path);
+	s = open_store(url);
+	kv_reply_init(&reply);
+	assert_int_equal(lock_enter(&l, s, &options, NULL), STORE_DONE);
+	held_ms = l.held_ms -= 5000;
+	/* The changes behind its last look are forgotten, so it has to look. */
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(store_run_op(s, put, &reply, NULL), STORE_DONE);
+	assert_int_equal(store_compact(s, reply.revision, NULL), STORE_DONE);
+	lock_wait(&l, 0, NULL);
+	assert_int_equal(l.state, LOCK_HELD);
+	assert_int_equal(l.revision, reply.revision);
+	assert_int_equal(l.held_ms, held_ms);
+	assert_int_equal(lock_leave(&l, NULL), STORE_DONE);
+	kv_reply_release(&reply);
+	store_free(s);
+	unit_dir_remove(&dir);
+}

@@ -1,0 +1,67 @@
+/*
+ * Lines of daemons: a pair is a pair, whatever is in it.
+ */
+#include "daemon/log.h"
+
+#include "base/limit.h"
+#include "unit/unit.h"
+
+static void say_text(void *arg)
+{
+	struct journal j = { .is_json = false };
+
+	JOURNAL(&j, WARNING, "disk", "slow", "file", arg, "ms", "12");
+}
+
+static void say_json(void *arg)
+{
+	struct journal j = { .is_json = true };
+
+	JOURNAL(&j, INFO, "disk", "slow", "file", arg);
+}
+
+/* What was said behind the time; the line starts with one. */
+static void expect_line(void (*body)(void *arg), const char *value, size_t time_end,
+			const char *wanted)
+{
+	struct unit_child child;
+	char copy[2 * LIMIT_LOG_LINE_BYTES];
+
+	(void)snprintf(copy, sizeof(copy), "%s", value);
+	unit_fork(&child, body, copy);
+	assert_true(child.size > time_end);
+	assert_int_equal(child.said[time_end - 1], 'Z');
+	assert_span(span_from(span_of(child.said, child.size), time_end), wanted);
+}
+
+static void test_daemon_log__a_line_has_time_level_area_text_and_pairs(void **state)
+{
+	(void)state;
+	expect_line(say_text, "a/b", 24, " warning disk: slow file=a/b ms=12\n");
+}
+
+static void test_daemon_log__a_value_cannot_forge_a_pair_or_a_line(void **state)
+{
+	(void)state;
+	expect_line(say_text, "a b=\"1\"\n", 24,
+		    " warning disk: slow file=\"a b=\\\"1\\\"\\u000a\" ms=12\n");
+	expect_line(say_text, "", 24, " warning disk: slow file=\"\" ms=12\n");
+}
+
+static void test_daemon_log__json_has_the_same_in_one_object(void **state)
+{
+	(void)state;
+	expect_line(say_json, "a\\b", 33,
+		    "\",\"level\":\"info\",\"area\":\"disk\",\"text\":\"slow\","
+		    "\"file\":\"a\\\\b\"}\n");
+}
+
+static void test_daemon_log__a_value_too_long_is_left_out(void **state)
+{
+	char text[LIMIT_LOG_LINE_BYTES];
+
+	(void)state;
+	memset(text, 'x', sizeof(text) - 1);
+	text[sizeof(text) - 1] = '\0';
+	expect_line(say_text, text, 24, " warning disk: slow ms=12\n");
+}

@@ -1,0 +1,165 @@
+/*
+ * What is done for events: one after the other for each sender, again where it could not be done,
+ * and never more of them than there is room for.
+ */
+#include <stdio.h>
+
+#include "monitor/action/action_queue.h"
+#include "unit/unit.h"
+
+struct world {
+	struct loop *loop;
+	struct events *events;
+	struct actions *actions;
+	struct action *running[ACTIONS_RUNNING_MAX + 1];
+	size_t running_count;
+	uint64_t ends; /* events that tell of one */
+};
+
+static int start_action(void *arg, struct action *a)
+{
+	struct world *w = arg;
+
+	assert_true(w->running_count < ACTIONS_RUNNING_MAX);
+	w->running[w->running_count++] = a;
+	loop_stop(w->loop);
+	return 0;
+}
+
+static void on_idle(void *arg)
+{
+	struct world *w = arg;
+
+	loop_stop(w->loop);
+}
+
+static void on_event(void *arg, struct event *e)
+{
+	struct world *w = arg;
+
+	w->ends += e->is_done;
+	actions_hear(w->actions, e);
+	if (e->is_announced)
+		actions_add(w->actions, e);
+}
+
+static void begin(struct world *w, bool is_newest_only)
+{
+	*w = (struct world){ .loop = loop_new() };
+	w->events = events_new(w->loop);
+	w->actions = actions_new(&(struct actions_config){ .loop = w->loop,
+							   .events = w->events,
+							   .word = "hook",
+							   .start = start_action,
+							   .start_arg = w,
+							   .is_newest_only = is_newest_only,
+							   .on_idle = on_idle,
+							   .idle_arg = w });
+	events_subscribe(w->events, on_event, w);
+}
+
+static void end(struct world *w)
+{
+	events_free(w->events);
+	actions_free(w->actions);
+	loop_free(w->loop);
+}
+
+static void announce(struct world *w, const char *name, uint64_t number)
+{
+	(void)events_add(w->events, &(struct event){ .name = name,
+						     .state = "down",
+						     .number = number,
+						     .is_announced = true });
+}
+
+/* Ends the first one that runs, and returns the number of its event. */
+static uint64_t end_first(struct world *w, bool is_again)
+{
+	struct action *a = w->running[0];
+	uint64_t number = a->event->number;
+
+	memmove(w->running, w->running + 1, --w->running_count * sizeof(w->running[0]));
+	action_end(a, "exit:0", span_of(NULL, 0), is_again);
+	return number;
+}
+
+static void test_action_queue__one_sender_waits_for_itself_and_not_for_others(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, false);
+	announce(&w, "a", 1);
+	announce(&w, "b", 2);
+	announce(&w, "a", 3);
+	(void)loop_run(w.loop);
+	assert_int_equal(w.running_count, 2);
+	assert_int_equal(end_first(&w, false), 1);
+	(void)loop_run(w.loop);
+	assert_int_equal(end_first(&w, false), 2);
+	while (w.running_count == 0)
+		(void)loop_run(w.loop);
+	assert_int_equal(end_first(&w, false), 3);
+	events_hand_on(w.events);
+	assert_true(actions_are_idle(w.actions));
+	assert_int_equal(w.ends, 3);
+	end(&w);
+}
+
+static void test_action_queue__what_is_outdated_is_not_tried_again(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, true);
+	announce(&w, "a", 1);
+	(void)loop_run(w.loop);
+	(void)end_first(&w, true); /* in a second */
+	announce(&w, "a", 2);
+	announce(&w, "a", 3);
+	while (w.running_count == 0)
+		(void)loop_run(w.loop);
+	assert_int_equal(w.running[0]->attempt, 1);
+	assert_int_equal(end_first(&w, false), 3);
+	end(&w);
+}
+
+struct pending {
+	uint64_t count, first, last; /* of one sender */
+	uint64_t all;
+};
+
+static void count_pending(void *arg, struct event *e)
+{
+	struct pending *p = arg;
+
+	p->all++;
+	if (strcmp(e->name, "s7") != 0)
+		return;
+	p->count++;
+	p->first = p->first == 0 ? e->number : p->first;
+	p->last = e->number;
+}
+
+static void test_action_queue__when_too_many_wait_the_newest_of_a_sender_is_kept(void **state)
+{
+	struct world w;
+	struct pending pending = { .count = 0 };
+	char name[16];
+
+	(void)state;
+	begin(&w, false);
+	for (uint64_t number = 1; number <= LIMIT_HOOKS; number++) {
+		(void)snprintf(name, sizeof(name), "s%u", (unsigned)(number % 100));
+		announce(&w, name, number);
+	}
+	announce(&w, "s7", LIMIT_HOOKS + 1);
+	events_hand_on(w.events);
+	actions_each(w.actions, count_pending, &pending);
+	assert_int_equal(pending.first, 7);
+	assert_int_equal(pending.last, LIMIT_HOOKS + 1);
+	assert_int_equal(pending.count, 2);
+	assert_int_equal(pending.all, LIMIT_HOOKS - LIMIT_HOOKS / 100 + 2);
+	end(&w);
+}

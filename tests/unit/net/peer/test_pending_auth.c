@@ -1,0 +1,181 @@
+/*
+ * Connections of those who do not prove who they are, beside members that want to meet.
+ */
+#include "net/peer/pending_auth.h"
+
+#include <unistd.h>
+
+#include "net/socket.h"
+#include "unit/unit.h"
+
+enum {
+	NOTICE_MS = 60000,
+	FLOOD = 3 * UNPROVEN_MAX,
+	STEP_MS = 20
+};
+
+static struct address address_of(const char *text)
+{
+	struct address address;
+
+	assert_true(address_parse(span_str(text), &address));
+	return address;
+}
+
+static void test_pending_auth__the_oldest_goes_and_hosts_of_members_have_their_own_places(
+	void **state)
+{
+	struct link links[UNPROVEN_MAX + 2] = { { .state = LINK_GREETING } };
+	struct link member = { .state = LINK_GREETING,
+			       .next = links,
+			       .is_expected = true,
+			       .from = address_of("10.0.0.1:1") };
+
+	(void)state;
+	for (size_t i = 0; i < UNPROVEN_MAX + 1; i++)
+		links[i] = (struct link){ .state = LINK_GREETING,
+					  .next = &links[i + 1],
+					  .from = address_of("10.0.0.9:1") };
+	links[UNPROVEN_MAX + 1] = (struct link){ .state = LINK_UP };
+	assert_ptr_equal(unproven_above_limit(links, &links[0]), &links[UNPROVEN_MAX]);
+	assert_null(unproven_above_limit(&links[1], &links[1]));
+	assert_null(unproven_above_limit(&member, &member));
+
+	/* Nor can one member take those of another. */
+	for (size_t i = 0; i < UNPROVEN_MAX + 1; i++)
+		links[i].is_expected = true;
+	assert_null(unproven_above_limit(&member, &member));
+	assert_ptr_equal(unproven_above_limit(links, &links[0]), &links[UNPROVEN_MAX]);
+}
+
+struct world {
+	struct loop *loop;
+	struct peer_net *nets[3]; /* 1 and 2 */
+	struct address address; /* of 1 */
+	struct loop_timer *step, *patience;
+	bool links[3];
+	int stranger;
+	unsigned said; /* bytes */
+	char trouble[128];
+};
+
+static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
+{
+	struct world *w = arg;
+
+	(void)session;
+	w->links[peer] = is_up;
+	if (w->links[1] && w->links[2])
+		loop_stop(w->loop);
+}
+
+static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, struct span payload)
+{
+	(void)arg;
+	(void)peer;
+	(void)session;
+	(void)type;
+	(void)payload;
+}
+
+static void on_trouble(void *arg, uint64_t peer, const char *what)
+{
+	struct world *w = arg;
+
+	if (peer == 0) /* on a slow machine a member is missed as well */
+		(void)snprintf(w->trouble, sizeof(w->trouble), "%s", what);
+}
+
+static void give_up(void *arg)
+{
+	(void)arg;
+	fail_msg("it took too long");
+}
+
+static void open_net(struct world *w, uint64_t id, uint64_t silence_ms)
+{
+	struct peer_config config = { .loop = w->loop,
+				      .cluster = 7,
+				      .self = id,
+				      .boot = 1,
+				      .protocol = "paxos",
+				      .key = SPAN_LITERAL("secret"),
+				      .on_link = on_link,
+				      .on_frame = on_frame,
+				      .on_trouble = on_trouble,
+				      .silence_ms = silence_ms,
+				      .arg = w };
+
+	w->nets[id] = peer_net_new(&config);
+}
+
+static void world_open(struct world *w, uint64_t silence_ms)
+{
+	struct address_list any = { .count = 1, .all = { address_of("127.0.0.1:0") } }, bound;
+
+	*w = (struct world){ .loop = loop_new() };
+	w->patience = loop_timer_new(w->loop, give_up, w);
+	loop_timer_set(w->patience, loop_now_ms(w->loop) + NOTICE_MS);
+	open_net(w, 1, silence_ms);
+	assert_int_equal(peer_net_listen(w->nets[1], &any, &bound, NULL), 0);
+	w->address = bound.all[0];
+}
+
+static void world_close(struct world *w)
+{
+	peer_net_free(w->nets[1]);
+	peer_net_free(w->nets[2]);
+	loop_timer_free(w->patience);
+	loop_timer_free(w->step);
+	loop_free(w->loop);
+}
+
+static void test_pending_auth__who_says_nothing_keeps_no_members_apart(void **state)
+{
+	char text[ADDRESS_TEXT_BYTES];
+	int strangers[FLOOD];
+	struct world w;
+
+	(void)state;
+	world_open(&w, 2 * NOTICE_MS);
+	for (size_t i = 0; i < FLOOD; i++) {
+		strangers[i] = socket_connect(&w.address);
+		assert_true(strangers[i] >= 0);
+	}
+	open_net(&w, 2, 2 * NOTICE_MS);
+	peer_net_put(w.nets[2], 1, span_str(address_text(&w.address, text)));
+	loop_run(w.loop);
+	assert_non_null(strstr(w.trouble, "too many connect"));
+	for (size_t i = 0; i < FLOOD; i++)
+		close(strangers[i]);
+	world_close(&w);
+}
+
+/* A frame that never ends, byte by byte: it is never silent. */
+static void speak(void *arg)
+{
+	struct world *w = arg;
+	char byte;
+
+	if (socket_read(w->stranger, &byte, 1) == 0 || socket_error(w->stranger) < 0) {
+		loop_stop(w->loop);
+		return;
+	}
+	(void)!write(w->stranger, w->said++ == 2 ? "\3" : "", 1); /* its size is 768 */
+	loop_timer_set(w->step, loop_now_ms(w->loop) + STEP_MS);
+}
+
+static void test_pending_auth__who_speaks_slowly_has_no_more_time(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w, 400);
+	w.step = loop_timer_new(w.loop, speak, &w);
+	w.stranger = socket_connect(&w.address);
+	loop_timer_set(w.step, loop_now_ms(w.loop) + STEP_MS);
+	loop_run(w.loop);
+	assert_string_equal(w.trouble, "did not prove in time who it is");
+	close(w.stranger);
+	world_close(&w);
+}

@@ -1,0 +1,232 @@
+/*
+ * Commands on a supervisor. What happens when its processes are killed is in
+ * tests/e2e/dlock/dlock.bats.
+ */
+#include "process/supervisor.h"
+
+#include <poll.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "unit/unit.h"
+
+#include "base/num.h"
+#include "os/clock.h"
+
+enum {
+	LONG_MS = 60000
+};
+
+static struct supervisor *open_with(const char *script, uint64_t grace_ms,
+				    enum supervisor_leftovers leftovers)
+{
+	static char shell[] = "/bin/sh", flag[] = "-c", text[256];
+	static char *argv[] = { shell, flag, text, NULL };
+	struct supervisor *l;
+	struct supervisor_config config = {
+		.argv = argv, .grace_ms = grace_ms, .leftovers = leftovers, .liveness_fd = -1
+	};
+
+	sigemptyset(&config.mask);
+	(void)snprintf(text, sizeof(text), "%s", script);
+	assert_int_equal(supervisor_open(&l, &config, NULL), 0);
+	return l;
+}
+
+static struct supervisor *open_supervisor(const char *script, uint64_t grace_ms)
+{
+	return open_with(script, grace_ms, SUPERVISOR_LEAVE_DAEMONS);
+}
+
+static struct supervisor_result wait_for_end(struct supervisor *l)
+{
+	struct pollfd news = { .fd = supervisor_fd(l), .events = POLLIN };
+	struct supervisor_result result;
+
+	while (!supervisor_has_ended(l, &result))
+		(void)poll(&news, 1, (int)supervisor_left_ms(l));
+	supervisor_free(l);
+	return result;
+}
+
+static struct supervisor_result run(const char *script, uint64_t time_ms, uint64_t grace_ms)
+{
+	struct supervisor *l = open_supervisor(script, grace_ms);
+	uint64_t now_ms = clock_now_ms();
+
+	supervisor_extend(l, now_ms + time_ms, now_ms + time_ms + grace_ms);
+	supervisor_run(l, (const char *const[]){ "A=1", "B=2", NULL });
+	return wait_for_end(l);
+}
+
+static void test_supervisor__a_command_that_ends_in_time_has_its_status(void **state)
+{
+	struct supervisor_result result = run("exit $((A + B))", LONG_MS, LONG_MS);
+
+	(void)state;
+	assert_int_equal(result.end, SUPERVISOR_DONE);
+	assert_int_equal(result.code, 3);
+	assert_int_equal(result.left, 0);
+}
+
+static void test_supervisor__when_the_time_is_over_all_of_it_ends(void **state)
+{
+	uint64_t now_ms = clock_now_ms();
+	struct supervisor *l;
+	int ends[2];
+	char byte;
+
+	(void)state;
+	assert_int_equal(pipe(ends), 0);
+	assert_int_equal(dup2(ends[1], 9), 9);
+	/* Both ignore SIGTERM, and one is an orphan. */
+	l = open_supervisor("trap '' TERM; (tail -f /dev/null &); echo >&9; exec tail -f /dev/null",
+			    100);
+	supervisor_extend(l, now_ms + LONG_MS, now_ms + LONG_MS);
+	supervisor_run(l, (const char *const[]){ NULL });
+	assert_int_equal(read(ends[0], &byte, 1), 1);
+	now_ms = clock_now_ms();
+	supervisor_extend(l, now_ms, now_ms + 100);
+	assert_int_equal(wait_for_end(l).end, SUPERVISOR_CUT);
+	/* Nobody has the pipe any more. */
+	(void)close(ends[1]);
+	(void)close(9);
+	assert_int_equal(read(ends[0], &byte, 1), 0);
+	(void)close(ends[0]);
+}
+
+/* What a command that ended with 3 has left behind: it holds one end of a pipe, we the other. */
+struct leftover {
+	struct supervisor *supervisor;
+	int pipe;
+	char name[32]; /* as a supervisor calls it */
+	pid_t pid;
+};
+
+static struct leftover leave_behind(const char *prefix, enum supervisor_leftovers leftovers)
+{
+	uint64_t now_ms = clock_now_ms(), pid = 0;
+	struct leftover left;
+	char script[256], line[32] = "";
+	int ends[2];
+
+	assert_int_equal(pipe(ends), 0);
+	assert_int_equal(dup2(ends[1], 9), 9);
+	(void)close(ends[1]);
+	(void)snprintf(script, sizeof(script),
+		       "%s sh -c 'echo $$ >&9; exec tail -f /dev/null' & exit 3", prefix);
+	left.supervisor = open_with(script, 100, leftovers);
+	(void)close(9);
+	supervisor_extend(left.supervisor, now_ms + LONG_MS, now_ms + LONG_MS);
+	supervisor_run(left.supervisor, (const char *const[]){ NULL });
+	left.pipe = ends[0];
+	assert_true(read(left.pipe, line, sizeof(line) - 1) > 1);
+	assert_int_equal(num_parse(span_of(line, strcspn(line, "\n")), 2, INT32_MAX, &pid), 0);
+	left.pid = (pid_t)pid;
+	(void)snprintf(left.name, sizeof(left.name), " (%d)", left.pid);
+	return left;
+}
+
+static bool is_alive(const struct leftover *left)
+{
+	struct pollfd end = { .fd = left->pipe };
+
+	return poll(&end, 1, 0) == 0;
+}
+
+static void wait_until_dead(const struct leftover *left)
+{
+	struct pollfd end = { .fd = left->pipe };
+
+	assert_int_equal(poll(&end, 1, LONG_MS), 1);
+	(void)close(left->pipe);
+}
+
+static void test_supervisor__what_a_command_leaves_is_waited_for_and_named(void **state)
+{
+	const enum supervisor_leftovers modes[] = { SUPERVISOR_LEAVE_DAEMONS, SUPERVISOR_WAIT };
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		struct leftover left = leave_behind(i == 0 ? "" : "setsid", modes[i]);
+		struct pollfd news = { .fd = supervisor_fd(left.supervisor), .events = POLLIN };
+		struct supervisor_result result;
+		const char *names;
+
+		do {
+			(void)poll(&news, 1, LONG_MS);
+			assert_false(supervisor_has_ended(left.supervisor, &result));
+			names = supervisor_waits_for(left.supervisor);
+		} while (names == NULL);
+		assert_non_null(strstr(names, left.name));
+		assert_null(supervisor_waits_for(left.supervisor));
+		assert_true(is_alive(&left));
+		supervisor_signal(left.supervisor, SIGINT,
+				  true); /* which it ignores, in the background */
+		result = wait_for_end(left.supervisor);
+		assert_int_equal(result.end, SUPERVISOR_DONE);
+		assert_int_equal(result.code, 3);
+		assert_int_equal(result.left, 0);
+		wait_until_dead(&left);
+	}
+}
+
+static void test_supervisor__a_daemon_is_left_alone_and_named(void **state)
+{
+	struct leftover left = leave_behind("setsid", SUPERVISOR_LEAVE_DAEMONS);
+	struct supervisor_result result = wait_for_end(left.supervisor);
+
+	(void)state;
+	assert_int_equal(result.end, SUPERVISOR_DONE);
+	assert_int_equal(result.code, 3);
+	assert_int_equal(result.left, 1);
+	assert_non_null(strstr(result.names, left.name));
+	assert_true(is_alive(&left));
+	assert_int_equal(kill(left.pid, SIGKILL), 0);
+	wait_until_dead(&left);
+}
+
+static void test_supervisor__all_that_a_command_leaves_may_stay_or_end(void **state)
+{
+	struct leftover left = leave_behind("", SUPERVISOR_LEAVE);
+	struct supervisor_result result = wait_for_end(left.supervisor);
+
+	(void)state;
+	assert_int_equal(result.code, 3);
+	assert_true(is_alive(&left));
+	assert_int_equal(kill(left.pid, SIGKILL), 0);
+	wait_until_dead(&left);
+	left = leave_behind("setsid", SUPERVISOR_KILL);
+	result = wait_for_end(left.supervisor);
+	assert_int_equal(result.end, SUPERVISOR_DONE);
+	assert_int_equal(result.code, 3);
+	assert_int_equal(result.left, 1);
+	wait_until_dead(&left);
+}
+
+static void test_supervisor__who_waits_for_leftovers_ends_them_with_the_time(void **state)
+{
+	struct leftover left = leave_behind("trap '' TERM; setsid", SUPERVISOR_WAIT);
+	uint64_t now_ms = clock_now_ms();
+
+	(void)state;
+	supervisor_extend(left.supervisor, now_ms, now_ms + 100);
+	assert_int_equal(wait_for_end(left.supervisor).end, SUPERVISOR_CUT);
+	wait_until_dead(&left);
+}
+
+static void test_supervisor__who_comes_too_late_does_not_run(void **state)
+{
+	struct supervisor_result result = run("exit 3", 0, 0);
+
+	(void)state;
+	assert_int_equal(result.end, SUPERVISOR_CUT);
+}
+
+static void test_supervisor__a_command_may_never_be_run(void **state)
+{
+	(void)state;
+	supervisor_free(open_supervisor("exit 3", LONG_MS));
+	supervisor_free(NULL);
+}
