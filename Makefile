@@ -17,8 +17,9 @@ CC          := gcc
 endif
 CFLAGS      ?= -O2 -g1
 
-# Use all cores. A -j on the command line takes precedence, and a sub-make shares its parent's jobs.
-ifeq ($(MAKELEVEL),0)
+# Use all cores. A -j on the command line takes precedence, a sub-make shares its parent's jobs, and
+# several goals, as in `make clean all`, run in order.
+ifeq ($(MAKELEVEL)$(word 2,$(MAKECMDGOALS)),0)
 MAKEFLAGS   += -j$(shell nproc)
 endif
 
@@ -296,16 +297,23 @@ check-headers: $(PROTO:%=%.h)
 check-quickstart: all
 	@examples/quickstart.sh >/dev/null
 
-CHECKS := check-unit check-e2e check-fuzz check-layers check-pure check-docs check-headers check-quickstart check-sim check-scenario
-.PHONY: check ci test valgrind
+TOOL_CHECKS := check-unit $(if $(FUZZERS),check-fuzz) check-e2e
+CHECKS      := $(TOOL_CHECKS) check-layers check-pure check-docs check-headers check-quickstart check-sim check-scenario
+LONG_CHECKS := MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads MODE=asan:check-sim \
+               valgrind sim-ci sim-break scenario-break bench-smoke
+.PHONY: check test test-full test-system valgrind
 check:
-	@dev/stages $(CHECKS)
-ci:
-	@dev/stages $(CHECKS) lint MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads \
-		MODE=asan:check-sim valgrind sim-ci sim-break scenario-break bench-smoke
+	@dev/stages $(if $(TOOL),$(TOOL_CHECKS),$(CHECKS))
 test:
 	@dev/packages --install build test
-	+@$(MAKE) ci
+	@dev/stages $(CHECKS) lint
+test-full:
+	@rm -f build/log/totals
+	-+@$(MAKE) test
+	@dev/stages --continue $(LONG_CHECKS)
+test-system:
+	@dev/packages --install build test
+	@dev/stages chaos tpc-chaos damage soak hostile
 VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_detect_quality,$(UNITS))
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
@@ -346,7 +354,7 @@ bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%)
 
 # --- Install. Folders may have blanks in their names; uninstall takes away what install has put there, and no more.
 # The documents lie in DOCDIR as they do here, so that their links to each other, to pages and examples hold.
-DOCS := README.md INSTALL CHANGELOG.md $(MAN_PAGES) $(wildcard docs/*.md examples/*.sh)
+DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) $(wildcard docs/*.md examples/*.sh)
 .PHONY: install uninstall dist clean help
 install: all
 	$(INSTALL) -d "$(DESTDIR)$(BINDIR)" "$(DESTDIR)$(BASHCOMPDIR)" "$(DESTDIR)$(ZSHCOMPDIR)" "$(DESTDIR)$(FISHCOMPDIR)"

@@ -32,6 +32,7 @@ stages_make()
 	assert_output_has '    not ok 3 - c'
 	assert_output_has '    # why'
 	assert_output_has $'\nlint: 1 passed, 0 failed, '
+	assert_output_has $'skipped in check-unit: d\n'
 	[ "${lines[-1]}" = '4 passed, 1 failed' ]
 	grep -q 'not ok 3' build/log/check-unit.log
 }
@@ -41,6 +42,14 @@ stages_make()
 	run "$dev/stages" check-pure
 	assert_status 0
 	[ "${lines[-1]}" = '2 passed, 0 failed' ]
+}
+
+@test "stages: --continue adds to the totals of the previous run, which must exist" {
+	stages_make 'good:' '	@echo ok - a' 'bad:' '	@echo not ok - b'
+	run -1 "$dev/stages" --continue good
+	run -1 "$dev/stages" bad
+	run -1 "$dev/stages" --continue good
+	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 }
 
 @test "stages: a suite that runs nothing fails" {
@@ -363,7 +372,7 @@ into_root()
 
 # --- .ci/run, dev/help
 
-@test "ci: installs make when it is missing, and runs make test" {
+@test "ci: installs make when it is missing, and runs make test-full" {
 	mkdir path checkout checkout/.ci
 	cp "$HOLDFAST_SOURCE/.ci/run" checkout/.ci/run
 	for tool in env bash dirname; do
@@ -376,7 +385,7 @@ into_root()
 	mv path/make make
 	run env PATH="$PWD/path" checkout/.ci/run
 	assert_status 0
-	[ "${lines[-1]}" = 'ran make test in checkout' ]
+	[ "${lines[-1]}" = 'ran make test-full in checkout' ]
 	assert_file_is log 'apt-get update
 apt-get install -y --no-install-recommends --no-remove make'
 }
