@@ -174,7 +174,7 @@ static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
 }
 
 static int write_parity(void *context, uint64_t at, char *const *sums, size_t size,
-			struct pool *pool)
+			struct thread_pool *pool)
 {
 	struct making *m = context;
 	int r = 0;

@@ -219,7 +219,7 @@ static enum check_wish read_file(struct scrub *s, const struct manifest_entry *e
 	s->waiting_bytes += (uint64_t)st.st_size;
 	s->waiting_files++;
 	if (s->unit != UNIT_MS || s->waiting_bytes < WAIT_BYTES ||
-	    s->waiting_files < pool_threads(s->config->check.jobs))
+	    s->waiting_files < thread_pool_threads(s->config->check.jobs))
 		return CHECK_READ;
 	s->waiting_bytes = s->waiting_files = 0;
 	return CHECK_READ_AND_WAIT;

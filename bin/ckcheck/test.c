@@ -60,7 +60,7 @@ struct worker {
 struct test {
 	const struct test_config *config;
 	struct out *out;
-	struct pool *pool;
+	struct thread_pool *pool;
 	struct progress progress;
 	struct worker workers[LIMIT_JOBS]; /* each used by its own thread alone */
 	uint64_t counts[VERDICTS];
@@ -232,11 +232,11 @@ static void flush(void *context)
 
 static void submit(struct test *t, const char *path, bool is_walked)
 {
-	struct job *job = pool_job(t->pool);
+	struct job *job = thread_pool_job(t->pool);
 
 	job->path = mem_copy(path, strlen(path));
 	job->is_walked = is_walked;
-	pool_submit(t->pool);
+	thread_pool_submit(t->pool);
 }
 
 static bool submit_walked(void *context, const char *path, const struct stat *st)
@@ -308,13 +308,13 @@ enum exit_code test_run(const void *config, struct opt_operands operands, struct
 	char *const standard[] = { (char[]){ "-" }, (char[]){ "." } };
 	struct test t = { .config = config, .out = out, .code = EXIT_YES };
 	struct walk_sizes sizes = { .limits = &t.config->limits };
-	const struct pool_config pool = { .threads = pool_threads(t.config->jobs),
-					  .window = WINDOW,
-					  .job_size = sizeof(struct job),
-					  .work = work,
-					  .done = done,
-					  .idle = flush,
-					  .context = &t };
+	const struct thread_pool_config pool = { .threads = thread_pool_threads(t.config->jobs),
+						 .window = WINDOW,
+						 .job_size = sizeof(struct job),
+						 .work = work,
+						 .done = done,
+						 .idle = flush,
+						 .context = &t };
 
 	if (operands.count == 0)
 		operands = (struct opt_operands){ .items = &standard[t.config->is_recursive != 0],
@@ -322,12 +322,12 @@ enum exit_code test_run(const void *config, struct opt_operands operands, struct
 	sizes.paths = operands;
 	t.progress.count = walk_count;
 	t.progress.context = &sizes;
-	t.pool = pool_open(&pool);
+	t.pool = thread_pool_open(&pool);
 	progress_start(&t.progress, (enum progress_mode)t.config->progress);
 	for (size_t i = 0; i < operands.count && out->error == 0; i++)
 		test_operand(&t, operands.items[i]);
-	pool_drain(t.pool);
-	pool_free(t.pool);
+	thread_pool_drain(t.pool);
+	thread_pool_free(t.pool);
 	progress_end(&t.progress);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++) {
 		inflater_free(t.workers[i].inflater);

@@ -115,7 +115,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 		return refuse(path, fd);
 	r = read_token(fd, &highest);
 	if (r == 0 && highest == 0)
-		names_warn(path);
+		unlink_check_warn(path);
 	if (r == 0 && token < highest) {
 		log_error("%s: token %" PRIu64 " is too old: %" PRIu64 " was here", path, token,
 			  highest);

@@ -61,7 +61,7 @@ static const struct opt options[] = {
 	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct run_config, grace_ms),
 	  .help = "the time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
-	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT", .choices = hold_leftovers,
+	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT", .choices = locked_run_leftovers,
 	  .offset = offsetof(struct run_config, leftovers),
 	  .help = "for processes that outlive the command: wait, leave them, or kill them "
 		  "(default: leave daemons, wait for others)" },
@@ -87,13 +87,14 @@ static const struct opt options[] = {
 /* clang-format on */
 
 static const char *const end_names[] = {
-	[HOLD_RAN] = "ran",       [HOLD_BUSY] = "busy",       [HOLD_STOPPED] = "stopped",
-	[HOLD_FAILED] = "failed", [HOLD_NOT_RUN] = "not run", [HOLD_LOST] = "lost",
+	[LOCKED_RUN_RAN] = "ran",         [LOCKED_RUN_BUSY] = "busy",
+	[LOCKED_RUN_STOPPED] = "stopped", [LOCKED_RUN_FAILED] = "failed",
+	[LOCKED_RUN_NOT_RUN] = "not run", [LOCKED_RUN_LOST] = "lost",
 };
 
 /* {"name":"deploy","result":"ran","code":0,"token":17} */
 static void write_status(const struct run_config *c, const char *name, const char *what,
-			 const struct hold_result *result, enum exit_code code)
+			 const struct locked_run_result *result, enum exit_code code)
 {
 	struct json_write j;
 	struct out out;
@@ -173,10 +174,10 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 	}
 }
 
-static enum exit_code run_locked(const struct run_config *c, const struct hold_options *hold)
+static enum exit_code run_locked(const struct run_config *c, const struct locked_run_options *hold)
 {
 	const char *name = hold->lock.name;
-	struct hold_result result = { .end = HOLD_NOT_RUN, .is_released = true };
+	struct locked_run_result result = { .end = LOCKED_RUN_NOT_RUN, .is_released = true };
 	enum exit_code code;
 
 	if (c->is_reentrant && has_already(c, name, &result.token)) {
@@ -184,15 +185,15 @@ static enum exit_code run_locked(const struct run_config *c, const struct hold_o
 		store_options_hide_credentials(&c->store);
 		(void)execvp(hold->argv[0], hold->argv);
 		result.error = -errno;
-		return hold_report(hold, &result);
+		return locked_run_report(hold, &result);
 	}
-	hold_run(hold, &result);
+	locked_run(hold, &result);
 	store_options_hide_credentials(&c->store);
-	code = hold_report(hold, &result);
-	if (result.end == HOLD_BUSY)
+	code = locked_run_report(hold, &result);
+	if (result.end == LOCKED_RUN_BUSY)
 		code = (enum exit_code)c->busy_code;
 	write_status(c, name, end_names[result.end], &result, code);
-	if (result.end == HOLD_LOST && result.token != 0 && c->on_lost != NULL)
+	if (result.end == LOCKED_RUN_LOST && result.token != 0 && c->on_lost != NULL)
 		run_on_lost(c->on_lost, name, result.token);
 	return code;
 }
@@ -224,7 +225,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (!common_name_is_good(operands.items[0]) || !has_command(c, operands))
 		return EXIT_USAGE;
 	code = run_locked(
-		c, &(struct hold_options){
+		c, &(struct locked_run_options){
 			   .store = &c->store,
 			   .standard = STORE_HERE,
 			   .lock = { .name = operands.items[0],

@@ -183,15 +183,15 @@ static enum exit_code run_locked(const struct guard_config *c, struct opt_operan
 	char *tool = tool_path("hbmon");
 	char **argv = mem_zalloc(operands.count + OWN_ARGUMENTS + 2, sizeof(*argv));
 	size_t count = 0;
-	struct hold_result result;
+	struct locked_run_result result;
 	struct store_options outer = c->store;
-	struct hold_options hold = { .store = &outer,
-				     .standard = STORE_HERE,
-				     .lock = { .name = lock, .ttl_s = TTL_S },
-				     .wait_ms = UINT64_MAX,
-				     .grace_ms = GRACE_MS,
-				     .leftovers = -1,
-				     .argv = argv };
+	struct locked_run_options hold = { .store = &outer,
+					   .standard = STORE_HERE,
+					   .lock = { .name = lock, .ttl_s = TTL_S },
+					   .wait_ms = UINT64_MAX,
+					   .grace_ms = GRACE_MS,
+					   .leftovers = -1,
+					   .argv = argv };
 
 	outer.passes_credentials = true; /* the inner process decides for the command */
 	(void)snprintf(lock, sizeof(lock), "hbmon/%s", operands.items[0]);
@@ -212,11 +212,11 @@ static enum exit_code run_locked(const struct guard_config *c, struct opt_operan
 	argv[count++] = end;
 	for (size_t i = 1; i < operands.count; i++)
 		argv[count++] = operands.items[i];
-	hold_run(&hold, &result);
+	locked_run(&hold, &result);
 	mem_free(argv);
 	mem_free(tool);
 	hold.argv = operands.items + 1;
-	return hold_report(&hold, &result);
+	return locked_run_report(&hold, &result);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)

@@ -118,15 +118,15 @@ static void done(void *context, void *item)
 static enum exit_code check_keys(struct check *c)
 {
 	size_t count = history_part_count(c->history);
-	uint64_t threads = pool_threads(c->config->jobs);
-	struct pool_config config = {
+	uint64_t threads = thread_pool_threads(c->config->jobs);
+	struct thread_pool_config config = {
 		.window = WINDOW,
 		.job_size = sizeof(struct check_job),
 		.work = work,
 		.done = done,
 		.context = c,
 	};
-	struct pool *pool;
+	struct thread_pool *pool;
 
 	config.threads = (unsigned)(count < threads ? count : threads);
 	c->limits = (struct history_limits){
@@ -134,15 +134,15 @@ static enum exit_code check_keys(struct check *c)
 		.context = c,
 		.memory_max = c->config->memory_max / config.threads,
 	};
-	pool = pool_open(&config);
+	pool = thread_pool_open(&config);
 	for (size_t i = 0; i < count && c->report.out->error == 0; i++) {
-		struct check_job *job = pool_job(pool);
+		struct check_job *job = thread_pool_job(pool);
 
 		*job = (struct check_job){ .part = history_part(c->history, i), .index = i };
-		pool_submit(pool);
+		thread_pool_submit(pool);
 	}
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 	if (c->has_broken)
 		return EXIT_NO;
 	if (c->has_undecided)

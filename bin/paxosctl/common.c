@@ -33,7 +33,7 @@ enum exit_code common_open(const struct paxosctl_options *c, struct store **out)
 	return store_open_or_log(out, &c->store, STORE_SERVER_HERE);
 }
 
-enum exit_code common_open_cluster(const struct paxosctl_options *c, struct cluster **out)
+enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out)
 {
 	struct store_choice choice;
 	struct err err;
@@ -47,7 +47,7 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct clus
 	if (r < 0)
 		log_error("%s", err.text);
 	else if (choice.cluster != 0)
-		cluster_require(*out, choice.cluster);
+		endpoints_require(*out, choice.cluster);
 	store_choice_release(&choice);
 	return r < 0 ? store_open_exit(r) : EXIT_YES;
 }
@@ -111,12 +111,12 @@ void common_row(struct row *row, const struct paxosctl_options *c, struct out *o
 	row_open(row, out, (c->is_json ? ROW_JSON : 0) | (c->is_hex ? ROW_HEX : 0));
 }
 
-int common_look(struct folder *folder, const char *dir, struct err *err)
+int common_look(struct data_directory *folder, const char *dir, struct err *err)
 {
 	uint64_t until_ms = clock_now_ms() + BUSY_MS;
-	int r = folder_look(folder, dir, err);
+	int r = data_directory_look(folder, dir, err);
 
-	for (; r == -EBUSY && clock_now_ms() < until_ms; r = folder_look(folder, dir, err))
+	for (; r == -EBUSY && clock_now_ms() < until_ms; r = data_directory_look(folder, dir, err))
 		clock_pause(BUSY_STEP_MS);
 	return r;
 }

@@ -50,7 +50,7 @@ extern struct paxosctl_options common_config;
 
 /* Says on stderr what went wrong; EXIT_YES when the store is open. */
 enum exit_code common_open(const struct paxosctl_options *c, struct store **out);
-enum exit_code common_open_cluster(const struct paxosctl_options *c, struct cluster **out);
+enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out);
 
 /*
  * A key or a value as the user gave it: its bytes, or those that its hexadecimal digits say, which
@@ -72,7 +72,7 @@ enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b
 /* A record in the form of --json and --hex. */
 void common_row(struct row *row, const struct paxosctl_options *c, struct out *out);
 
-/* As folder_look; a member that was just killed still has its folder for a moment. */
-int common_look(struct folder *folder, const char *dir, struct err *err);
+/* As data_directory_look; a member that was just killed still has its folder for a moment. */
+int common_look(struct data_directory *folder, const char *dir, struct err *err);
 
 #endif

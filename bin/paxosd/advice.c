@@ -35,31 +35,32 @@ static void write_replace(char command[static COMMAND_BYTES], const struct clust
 }
 
 void advice_replace(const struct cluster_members *members, const struct plan *plan,
-		    const struct journal *journal)
+		    const struct daemon_log *journal)
 {
 	char command[COMMAND_BYTES];
 
 	write_replace(command, members, plan);
-	JOURNAL(journal, ERROR, "cluster",
+	DAEMON_LOG(
+		journal, ERROR, "cluster",
 		"replace this member by a new one: delete the folder, run this command, and while "
 		"it waits start the member with --join",
 		"folder", plan->data, "run", command);
 }
 
 /* An empty folder is that of a new store, or the data was there and is lost. */
-static void advise_begin(const struct plan *plan, const struct journal *journal)
+static void advise_begin(const struct plan *plan, const struct daemon_log *journal)
 {
 	char command[COMMAND_BYTES];
 
 	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", plan->config->name,
 		       plan->data);
-	JOURNAL(journal, ERROR, "daemon", "for a new store, add --new to the options this one time",
-		"run", command);
+	DAEMON_LOG(journal, ERROR, "daemon",
+		   "for a new store, add --new to the options this one time", "run", command);
 	write_replace(command, &plan->members, plan);
-	JOURNAL(journal, ERROR, "daemon",
-		"if the data is lost, replace the member: run this command, and while it waits "
-		"start the member with --join",
-		"run", command);
+	DAEMON_LOG(journal, ERROR, "daemon",
+		   "if the data is lost, replace the member: run this command, and while it waits "
+		   "start the member with --join",
+		   "run", command);
 }
 
 static enum exit_code exit_of(int error)
@@ -80,71 +81,74 @@ static enum exit_code exit_of(int error)
 }
 
 enum exit_code advice_give(int error, const struct data_folder *home, const struct plan *plan,
-			   const struct journal *journal)
+			   const struct daemon_log *journal)
 {
 	bool is_alone = home->first.count == 1 && home->incarnations.count == 0;
 
 	if (error == -ENOMEDIUM)
 		advise_begin(plan, journal);
 	if (error == -ENOSPC)
-		JOURNAL(journal, ERROR, "disk",
+		DAEMON_LOG(
+			journal, ERROR, "disk",
 			"free some space, or move the folder to a larger disk, and start it again",
 			"folder", plan->data);
 	if (error == -EBADMSG && is_alone)
-		JOURNAL(journal, ERROR, "disk",
-			"move the folder away and restore what was last saved", "folder",
-			plan->data, "run", "paxosctl restore FILE DIR");
+		DAEMON_LOG(journal, ERROR, "disk",
+			   "move the folder away and restore what was last saved", "folder",
+			   plan->data, "run", "paxosctl restore FILE DIR");
 	else if (error == -EBADMSG)
 		advice_replace(&home->first, plan, journal);
 	return exit_of(error);
 }
 
-void advice_damage(uint64_t records, const struct journal *journal)
+void advice_damage(uint64_t records, const struct daemon_log *journal)
 {
 	char count[NUM_TEXT_BYTES];
 
 	if (records == 0)
 		return;
 	count[num_put(records, count)] = '\0';
-	JOURNAL(journal, WARNING, "disk",
-		"records of the log are damaged and are fetched from the other members; if none "
-		"has them, there will be no leader",
-		"count", count);
+	DAEMON_LOG(journal, WARNING, "disk",
+		   "records of the log are damaged and are fetched from the other members; if none "
+		   "has them, there will be no leader",
+		   "count", count);
 }
 
-void advice_room(bool *was_full, bool is_full, const struct journal *journal)
+void advice_room(bool *was_full, bool is_full, const struct daemon_log *journal)
 {
 	if (is_full == *was_full)
 		return;
 	*was_full = is_full;
 	if (is_full)
-		JOURNAL(journal, WARNING, "store",
+		DAEMON_LOG(
+			journal, WARNING, "store",
 			"the store has reached its --quota and refuses writes: delete keys, then "
 			"end the alarm",
 			"run", "paxosctl alarm disarm");
 	else
-		JOURNAL(journal, INFO, "store", "the store accepts writes again");
+		DAEMON_LOG(journal, INFO, "store", "the store accepts writes again");
 }
 
 void advice_shortage(void *arg, int error)
 {
-	const struct journal **journal = arg;
+	const struct daemon_log **journal = arg;
 	struct err err;
 
 	(void)err_set_errno(&err, error);
-	JOURNAL(*journal, WARNING, "daemon",
-		"new clients must wait until others disconnect: raise ulimit -n", "why", err.text);
+	DAEMON_LOG(*journal, WARNING, "daemon",
+		   "new clients must wait until others disconnect: raise ulimit -n", "why",
+		   err.text);
 }
 
-void advice_newcomer(const struct newcomer *newcomer, const struct journal *journal)
+void advice_newcomer(const struct newcomer *newcomer, const struct daemon_log *journal)
 {
 	char names[NEWCOMER_TEXT_BYTES], count[NUM_TEXT_BYTES];
 
 	if (newcomer->first == NULL)
 		return;
 	count[num_put(newcomer_missing(newcomer, names), count)] = '\0';
-	JOURNAL(journal, WARNING, "cluster",
-		"this member is new, or lost its folder: it takes part once enough "
-		"others confirm that it is new",
-		"missing", names, "needed", count);
+	DAEMON_LOG(journal, WARNING, "cluster",
+		   "this member is new, or lost its folder: it takes part once enough "
+		   "others confirm that it is new",
+		   "missing", names, "needed", count);
 }

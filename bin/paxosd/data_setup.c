@@ -45,8 +45,8 @@ static bool may_begin(const struct plan *plan)
 }
 
 /* Who a new folder belongs to: the cluster that runs, that of the list, or one of its own. */
-static int choose(struct data_folder *h, const struct plan *plan, struct folder_identity *identity,
-		  struct err *err)
+static int choose(struct data_folder *h, const struct plan *plan,
+		  struct data_directory_identity *identity, struct err *err)
 {
 	struct join join = { .cluster = 0 };
 	int r;
@@ -73,7 +73,7 @@ static int choose(struct data_folder *h, const struct plan *plan, struct folder_
 
 /* The folder of a member that was here before: it knows more than the options. */
 static int recognise(struct data_folder *h, const struct plan *plan,
-		     struct folder_identity *identity, struct err *err)
+		     struct data_directory_identity *identity, struct err *err)
 {
 	const struct cluster_member *self = cluster_members_find(&h->first, h->folder.member);
 
@@ -157,10 +157,10 @@ static int keep_roster(struct data_folder *h, const struct plan *plan, struct er
 
 static int open_folder(struct data_folder *h, const struct plan *plan, struct err *err)
 {
-	struct folder_identity identity = { .cluster = plan->cluster,
-					    .member = plan->self,
-					    .protocol = plan->config->protocol };
-	int r = folder_look(&h->folder, plan->data, err);
+	struct data_directory_identity identity = { .cluster = plan->cluster,
+						    .member = plan->self,
+						    .protocol = plan->config->protocol };
+	int r = data_directory_look(&h->folder, plan->data, err);
 
 	if (r == 0 && !is_of_list(h, plan)) {
 		r = refuse_list(plan, err);
@@ -176,27 +176,27 @@ static int open_folder(struct data_folder *h, const struct plan *plan, struct er
 		if (r == 0)
 			r = keep_roster(h, plan, err);
 	}
-	folder_release(&h->folder);
-	return r < 0 ? r : folder_open(&h->folder, plan->data, &identity, err);
+	data_directory_release(&h->folder);
+	return r < 0 ? r : data_directory_open(&h->folder, plan->data, &identity, err);
 }
 
-int data_folder_open(struct data_folder *h, const struct plan *plan, const struct journal *journal,
-		     struct err *err)
+int data_folder_open(struct data_folder *h, const struct plan *plan,
+		     const struct daemon_log *journal, struct err *err)
 {
 	uint64_t until_ms = clock_now_ms() + BUSY_MS;
 	int r = open_folder(h, plan, err);
 
 	if (r == -EBUSY)
-		JOURNAL(journal, WARNING, "daemon",
-			"another process has the data folder: waiting for its end", "folder",
-			plan->data);
+		DAEMON_LOG(journal, WARNING, "daemon",
+			   "another process has the data folder: waiting for its end", "folder",
+			   plan->data);
 	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_folder(h, plan, err))
 		clock_pause(BUSY_STEP_MS);
 	if (r == 0 && plan->config->is_new && !h->folder.is_new)
-		JOURNAL(journal, WARNING, "daemon",
-			"the folder has a store already: leave --new out, which would begin "
-			"another one if the disk were missing",
-			"folder", plan->data);
+		DAEMON_LOG(journal, WARNING, "daemon",
+			   "the folder has a store already: leave --new out, which would begin "
+			   "another one if the disk were missing",
+			   "folder", plan->data);
 	return r < 0 ? r : incarnations_load(&h->incarnations, plan->data, err);
 }
 
@@ -211,5 +211,5 @@ bool data_folder_is_known(struct data_folder *h, uint64_t commit)
 
 void data_folder_close(struct data_folder *h)
 {
-	folder_release(&h->folder);
+	data_directory_release(&h->folder);
 }

@@ -12,7 +12,7 @@
 #include "plan.h"
 
 struct data_folder {
-	struct folder folder; /* lock_fd is -1 before it is opened */
+	struct data_directory folder; /* lock_fd is -1 before it is opened */
 	struct cluster_members first; /* when it was made */
 	struct incarnations incarnations;
 	struct newcomer newcomer; /* before it the member says nothing to others */
@@ -23,8 +23,9 @@ struct data_folder {
  * where it is empty and nothing says that it should be. One that is in use is waited for, for some
  * seconds: a process that was killed has it until its memory is given back.
  */
-int data_folder_open(struct data_folder *h, const struct plan *plan, const struct journal *journal,
-		     struct err *err) __attribute__((warn_unused_result));
+int data_folder_open(struct data_folder *h, const struct plan *plan,
+		     const struct daemon_log *journal, struct err *err)
+	__attribute__((warn_unused_result));
 void data_folder_close(struct data_folder *h);
 
 /*

@@ -39,7 +39,7 @@ struct dev_member {
 
 struct dev {
 	const struct run_config *config;
-	const struct journal *journal;
+	const struct daemon_log *journal;
 	struct dev_member members[MEMBERS_MAX];
 	size_t count;
 	char dir[PATH_BYTES];
@@ -224,8 +224,8 @@ static void watch_over(struct dev *d, const sigset_t *signals)
 
 				if (m->pid != pid)
 					continue;
-				JOURNAL(d->journal, WARNING, "dev", "member died", "member",
-					m->name);
+				DAEMON_LOG(d->journal, WARNING, "dev", "member died", "member",
+					   m->name);
 				(void)nanosleep(&rest, NULL);
 				(void)start(d, m); /* its death is a signal again */
 			}
@@ -260,7 +260,7 @@ static void end(struct dev *d)
 	buf_release(&d->cluster);
 }
 
-enum exit_code dev_run(const struct run_config *config, const struct journal *journal,
+enum exit_code dev_run(const struct run_config *config, const struct daemon_log *journal,
 		       struct out *out)
 {
 	struct dev *d = mem_zalloc(1, sizeof(*d));

@@ -118,7 +118,8 @@ static int read_answer(struct join *out, const struct plan *plan,
 	return 1;
 }
 
-static int ask(struct join *out, const struct plan *plan, struct cluster *cluster, struct err *err)
+static int ask(struct join *out, const struct plan *plan, struct endpoints *cluster,
+	       struct err *err)
 {
 	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
 
@@ -130,10 +131,10 @@ static int ask(struct join *out, const struct plan *plan, struct cluster *cluste
 					  .answer = &api__member_list_response__descriptor,
 					  .kind = ETCD_READ,
 					  .arena = &arena };
-		struct cluster_answer answer;
+		struct endpoints_answer answer;
 		int r = -EHOSTUNREACH;
 
-		if (cluster_ask(cluster, &call, &answer, err) == STORE_DONE)
+		if (endpoints_ask(cluster, &call, &answer, err) == STORE_DONE)
 			r = read_answer(out, plan, (const Api__MemberListResponse *)answer.message,
 					err);
 		else
@@ -141,8 +142,8 @@ static int ask(struct join *out, const struct plan *plan, struct cluster *cluste
 		arena_release(&arena);
 		if (r != 0)
 			return r < 0 ? r : 0;
-		cluster_skip(cluster);
-		cluster_wait(cluster, ROUND_MS);
+		endpoints_skip(cluster);
+		endpoints_wait(cluster, ROUND_MS);
 	}
 	return err_set(err, -EHOSTUNREACH,
 		       "--join: the cluster waits for no such member: paxosctl member add %s URL",
@@ -151,10 +152,10 @@ static int ask(struct join *out, const struct plan *plan, struct cluster *cluste
 
 int join_ask(struct join *out, const struct plan *plan, struct err *err)
 {
-	struct cluster *cluster = NULL;
+	struct endpoints *cluster = NULL;
 	int r = store_open_servers(&cluster, plan->config->join, ANSWER_MS, err);
 
 	r = r < 0 ? err_wrap(err, r, "--join") : ask(out, plan, cluster, err);
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	return r;
 }

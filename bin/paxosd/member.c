@@ -39,7 +39,7 @@ enum {
 
 struct member {
 	const struct plan *plan;
-	const struct journal *journal;
+	const struct daemon_log *journal;
 	struct loop *loop;
 	struct data_folder data;
 	struct replica *replica;
@@ -75,8 +75,8 @@ static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
 {
 	struct member *m = arg;
 
-	JOURNAL(m->journal, INFO, "peer", is_up ? "linked" : "link lost", "member",
-		name_of(m, peer));
+	DAEMON_LOG(m->journal, INFO, "peer", is_up ? "linked" : "link lost", "member",
+		   name_of(m, peer));
 	replica_on_link(m->replica, peer, session, is_up);
 }
 
@@ -112,7 +112,7 @@ static void on_trouble(void *arg, uint64_t peer, const char *what)
 {
 	struct member *m = arg;
 
-	JOURNAL(m->journal, WARNING, "peer", "no link", "member", name_of(m, peer), "why", what);
+	DAEMON_LOG(m->journal, WARNING, "peer", "no link", "member", name_of(m, peer), "why", what);
 }
 
 static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
@@ -128,8 +128,8 @@ static void on_failure(void *arg, const char *why)
 {
 	struct member *m = arg;
 
-	JOURNAL(m->journal, ERROR, "disk", "the member ends: see to its disk and start it again",
-		"why", why);
+	DAEMON_LOG(m->journal, ERROR, "disk", "the member ends: see to its disk and start it again",
+		   "why", why);
 	trace_save(m->trace);
 	_exit(EXIT_IO);
 }
@@ -142,8 +142,8 @@ static void on_differs(void *arg)
 
 	if (quarantine_put(m->plan->data, &err) < 0)
 		on_failure(m, err.text);
-	JOURNAL(m->journal, ERROR, "cluster",
-		"the store of this member differs from that of the others, and it ends");
+	DAEMON_LOG(m->journal, ERROR, "cluster",
+		   "the store of this member differs from that of the others, and it ends");
 	advice_replace(&m->members, m->plan, m->journal);
 	_exit(EXIT_MALFORMED);
 }
@@ -165,8 +165,8 @@ static void on_lost(void *arg, uint64_t peer)
 {
 	struct member *m = arg;
 
-	JOURNAL(m->journal, ERROR, "cluster", "this member lost its data folder, and ends", "says",
-		name_of(m, peer));
+	DAEMON_LOG(m->journal, ERROR, "cluster", "this member lost its data folder, and ends",
+		   "says", name_of(m, peer));
 	advice_replace(&m->members, m->plan, m->journal);
 	_exit(EXIT_DENIED);
 }
@@ -215,8 +215,8 @@ static bool must_lead(struct member *m, const struct replica_status *status)
 	if (m->hand_over_ms == 0)
 		return false;
 	if (!status->is_leader) {
-		JOURNAL(m->journal, INFO, "cluster", "handed over", "leader",
-			name_of(m, status->leader));
+		DAEMON_LOG(m->journal, INFO, "cluster", "handed over", "leader",
+			   name_of(m, status->leader));
 		m->hand_over_ms = 0;
 	} else if (loop_now_ms(m->loop) >= m->hand_over_ms) {
 		hand_over(m);
@@ -257,7 +257,7 @@ static void on_signal(void *arg)
 		trace_save(m->trace);
 		_exit((int)m->code);
 	}
-	JOURNAL(m->journal, INFO, "daemon", "ending");
+	DAEMON_LOG(m->journal, INFO, "daemon", "ending");
 	hand_over(m);
 	end(m);
 }
@@ -286,14 +286,14 @@ static void check_members(void *arg)
 	struct replica_status status;
 	char epoch[NUM_TEXT_BYTES];
 
-	if (!folder_is_there(&m->data.folder, m->plan->data))
+	if (!data_directory_is_there(&m->data.folder, m->plan->data))
 		on_failure(m, "its data folder was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	if (status.is_removed && m->drain_until_ms == 0) {
-		JOURNAL(m->journal, ERROR, "cluster",
-			"this member was removed from the cluster, and ends", "name",
-			m->plan->config->name);
+		DAEMON_LOG(m->journal, ERROR, "cluster",
+			   "this member was removed from the cluster, and ends", "name",
+			   m->plan->config->name);
 		m->code = EXIT_DENIED;
 		end(m);
 	}
@@ -302,10 +302,10 @@ static void check_members(void *arg)
 		m->epoch = status.epoch;
 		epoch[num_put(status.epoch, epoch)] = '\0';
 		if (status.leader == 0)
-			JOURNAL(m->journal, WARNING, "cluster", "no leader", "epoch", epoch);
+			DAEMON_LOG(m->journal, WARNING, "cluster", "no leader", "epoch", epoch);
 		else
-			JOURNAL(m->journal, INFO, "cluster", "leader", "member",
-				name_of(m, status.leader), "epoch", epoch);
+			DAEMON_LOG(m->journal, INFO, "cluster", "leader", "member",
+				   name_of(m, status.leader), "epoch", epoch);
 	}
 	advice_room(&m->is_full, status.no_space[0] != 0, m->journal);
 	if (m->looks++ == LOOKS_ALONE)
@@ -370,7 +370,7 @@ static int open_replica(struct member *m, struct err *err)
 		advertise_urls(m->plan, self, urls);
 	r = replica_open(&m->replica, &config, err);
 	if (r == 0 && !m->data.folder.has_log)
-		r = folder_note_log(&m->data.folder, m->plan->data, err);
+		r = data_directory_note_log(&m->data.folder, m->plan->data, err);
 	return r;
 }
 
@@ -449,10 +449,10 @@ static int listen_to_clients(struct member *m, struct err *err)
 	if (r < 0)
 		return err_wrap(err, r, "clients");
 	if (config.needs_passwords)
-		JOURNAL(m->journal, INFO, "daemon", "clients of other hosts need a password");
-	JOURNAL(m->journal, INFO, "daemon", "ready", "name", m->plan->config->name, "clients",
-		address_list_text(&bound, text), "protocol", m->data.folder.protocol, "data",
-		m->plan->data, "version", HOLDFAST_VERSION);
+		DAEMON_LOG(m->journal, INFO, "daemon", "clients of other hosts need a password");
+	DAEMON_LOG(m->journal, INFO, "daemon", "ready", "name", m->plan->config->name, "clients",
+		   address_list_text(&bound, text), "protocol", m->data.folder.protocol, "data",
+		   m->plan->data, "version", HOLDFAST_VERSION);
 	return 0;
 }
 
@@ -470,7 +470,7 @@ static int open_all(struct member *m, struct err *err)
 	r = open_replica(m, err);
 	if (r < 0)
 		return r;
-	if (!folder_is_there(&m->data.folder, m->plan->data))
+	if (!data_directory_is_there(&m->data.folder, m->plan->data))
 		on_failure(m, "its data folder was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
@@ -481,7 +481,7 @@ static int open_all(struct member *m, struct err *err)
 	return r < 0 ? r : listen_to_clients(m, err);
 }
 
-enum exit_code member_run(const struct plan *plan, const struct journal *journal)
+enum exit_code member_run(const struct plan *plan, const struct daemon_log *journal)
 {
 	struct member m = { .plan = plan, .journal = journal, .data.folder.lock_fd = -1 };
 	struct err err;
@@ -494,7 +494,7 @@ enum exit_code member_run(const struct plan *plan, const struct journal *journal
 	m.drain = loop_timer_new(m.loop, on_drain, &m);
 	r = open_all(&m, &err);
 	if (r < 0) {
-		JOURNAL(m.journal, ERROR, "daemon", "cannot start", "why", err.text);
+		DAEMON_LOG(m.journal, ERROR, "daemon", "cannot start", "why", err.text);
 		m.code = advice_give(r, &m.data, plan, journal);
 	} else {
 		loop_signal(m.loop, SIGTERM, on_signal, &m);

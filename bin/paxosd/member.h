@@ -8,6 +8,6 @@
 #include "plan.h"
 
 /* Runs until SIGTERM or SIGINT; says what goes wrong. */
-enum exit_code member_run(const struct plan *plan, const struct journal *journal);
+enum exit_code member_run(const struct plan *plan, const struct daemon_log *journal);
 
 #endif

@@ -76,7 +76,7 @@ static bool are_origins(const struct opt_texts *texts)
 enum exit_code run(const void *arg, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *config = arg;
-	struct journal journal = { .is_json = config->log_format == 1 };
+	struct daemon_log journal = { .is_json = config->log_format == 1 };
 	enum exit_code code;
 	struct plan plan;
 	struct err err;

@@ -12,7 +12,7 @@ enum {
 };
 
 struct trace *tracing_start(const struct run_config *config, struct loop *loop,
-			    const struct journal *journal)
+			    const struct daemon_log *journal)
 {
 	uint64_t bytes = config->trace_bytes == 0 ? TRACE_BYTES : config->trace_bytes;
 	struct trace *trace;
@@ -21,19 +21,19 @@ struct trace *tracing_start(const struct run_config *config, struct loop *loop,
 	if (config->trace == NULL)
 		return NULL;
 	if (trace_open(&trace, loop, config->trace, bytes, &err) < 0) {
-		JOURNAL(journal, WARNING, "trace", "there is none", "why", err.text);
+		DAEMON_LOG(journal, WARNING, "trace", "there is none", "why", err.text);
 		return NULL;
 	}
 	abort_hook_set(trace_save, trace);
-	JOURNAL(journal, INFO, "trace", "begins", "file", trace_path(trace));
+	DAEMON_LOG(journal, INFO, "trace", "begins", "file", trace_path(trace));
 	return trace;
 }
 
-void tracing_look(const struct trace *trace, bool *was_reported, const struct journal *journal)
+void tracing_look(const struct trace *trace, bool *was_reported, const struct daemon_log *journal)
 {
 	if (trace == NULL || *was_reported || trace_ended(trace) == NULL)
 		return;
 	*was_reported = true;
-	JOURNAL(journal, WARNING, "trace", "ends", "file", trace_path(trace), "why",
-		trace_ended(trace));
+	DAEMON_LOG(journal, WARNING, "trace", "ends", "file", trace_path(trace), "why",
+		   trace_ended(trace));
 }

@@ -12,9 +12,9 @@
 
 /* NULL: there is none. */
 struct trace *tracing_start(const struct run_config *config, struct loop *loop,
-			    const struct journal *journal);
+			    const struct daemon_log *journal);
 
 /* Tells once that the trace has ended before its member. */
-void tracing_look(const struct trace *trace, bool *was_reported, const struct journal *journal);
+void tracing_look(const struct trace *trace, bool *was_reported, const struct daemon_log *journal);
 
 #endif

@@ -8,13 +8,13 @@
 
 #include "base/banned.h"
 
-static void put(struct deadlines *all, size_t place, struct deadline *d)
+static void put(struct timer_heap *all, size_t place, struct deadline *d)
 {
 	all->heap[place - 1] = d;
 	d->place = (uint32_t)place;
 }
 
-static void move_up(struct deadlines *all, struct deadline *d)
+static void move_up(struct timer_heap *all, struct deadline *d)
 {
 	size_t place = d->place;
 
@@ -25,7 +25,7 @@ static void move_up(struct deadlines *all, struct deadline *d)
 	put(all, place, d);
 }
 
-static void move_down(struct deadlines *all, struct deadline *d)
+static void move_down(struct timer_heap *all, struct deadline *d)
 {
 	size_t place = d->place, child;
 
@@ -40,7 +40,7 @@ static void move_down(struct deadlines *all, struct deadline *d)
 	put(all, place, d);
 }
 
-static void remove_from(struct deadlines *all, struct deadline *d)
+static void remove_from(struct timer_heap *all, struct deadline *d)
 {
 	struct deadline *last = all->heap[--all->count];
 	size_t place = d->place;
@@ -53,7 +53,7 @@ static void remove_from(struct deadlines *all, struct deadline *d)
 	move_down(all, last);
 }
 
-void deadlines_set(struct deadlines *all, struct deadline *d, uint64_t at)
+void timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at)
 {
 	if (at == UINT64_MAX) {
 		if (d->place != 0)
@@ -70,8 +70,8 @@ void deadlines_set(struct deadlines *all, struct deadline *d, uint64_t at)
 	move_down(all, d);
 }
 
-void deadlines_release(struct deadlines *all)
+void timer_heap_release(struct timer_heap *all)
 {
 	mem_free(all->heap);
-	*all = (struct deadlines){ .count = 0 };
+	*all = (struct timer_heap){ .count = 0 };
 }

@@ -2,13 +2,13 @@
  * Which of many deadlines comes first: a binary heap of deadlines that are part of the caller's
  * things.
  *
- *	deadlines_set(&all, &thing->due, at);
- *	while (deadlines_first_at(&all) <= now) {
- *		first = deadlines_first(&all);
- *		deadlines_set(&all, first, UINT64_MAX);
+ *	timer_heap_set(&all, &thing->due, at);
+ *	while (timer_heap_first_at(&all) <= now) {
+ *		first = timer_heap_first(&all);
+ *		timer_heap_set(&all, first, UINT64_MAX);
  *		...
  *	}
- *	deadlines_release(&all);
+ *	timer_heap_release(&all);
  */
 #ifndef COLLECTIONS_TIMER_HEAP_H
 #define COLLECTIONS_TIMER_HEAP_H
@@ -23,7 +23,7 @@ struct deadline {
 };
 
 /* All zero: none is on. */
-struct deadlines {
+struct timer_heap {
 	struct deadline **heap; /* private: those that are on, the earliest first */
 	size_t count;
 	size_t cap; /* private */
@@ -36,21 +36,21 @@ static inline uint64_t deadline_at(const struct deadline *d)
 }
 
 /* Moves it; UINT64_MAX switches it off. */
-void deadlines_set(struct deadlines *all, struct deadline *d, uint64_t at);
+void timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at);
 
 /* UINT64_MAX: none is on. */
-static inline uint64_t deadlines_first_at(const struct deadlines *all)
+static inline uint64_t timer_heap_first_at(const struct timer_heap *all)
 {
 	return all->count == 0 ? UINT64_MAX : all->heap[0]->at;
 }
 
 /* One must be on. */
-static inline struct deadline *deadlines_first(const struct deadlines *all)
+static inline struct deadline *timer_heap_first(const struct timer_heap *all)
 {
 	return all->heap[0];
 }
 
 /* The deadlines stay the caller's. */
-void deadlines_release(struct deadlines *all);
+void timer_heap_release(struct timer_heap *all);
 
 #endif

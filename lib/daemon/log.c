@@ -73,7 +73,8 @@ static void add_head(struct buf *b, bool is_json, const char *level, const char 
 	add_pair(b, is_json, "text", text);
 }
 
-void journal_line(const struct journal *j, enum journal_level level, const char *const *words)
+void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
+		     const char *const *words)
 {
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES), pair = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 	int r;

@@ -1,7 +1,7 @@
 /*
  * What a daemon tells its operator, on stderr: one event a line.
  *
- *	JOURNAL(&journal, INFO, "peer", "linked", "member", name);
+ *	DAEMON_LOG(&journal, INFO, "peer", "linked", "member", name);
  *
  *	2026-11-21T09:30:00.123Z info peer: linked member=b
  *	{"time":"2026-11-21T09:30:00.123Z","level":"info","area":"peer",...,"member":"b"}
@@ -15,13 +15,13 @@
 
 #include <stdbool.h>
 
-enum journal_level {
-	JOURNAL_INFO,
-	JOURNAL_WARNING,
-	JOURNAL_ERROR
+enum daemon_log_level {
+	DAEMON_LOG_INFO,
+	DAEMON_LOG_WARNING,
+	DAEMON_LOG_ERROR
 };
 
-struct journal {
+struct daemon_log {
 	bool is_json;
 };
 
@@ -29,10 +29,11 @@ struct journal {
  * The words are area and text, then keys and values in turn, then NULL. A pair that would make the
  * line too long is left out.
  */
-void journal_line(const struct journal *j, enum journal_level level, const char *const *words);
+void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
+		     const char *const *words);
 
 /* A macro, so that a call reads as the line that it makes. */
-#define JOURNAL(j, level, ...) \
-	journal_line((j), JOURNAL_##level, (const char *const[]){ __VA_ARGS__, NULL })
+#define DAEMON_LOG(j, level, ...) \
+	daemon_log_line((j), DAEMON_LOG_##level, (const char *const[]){ __VA_ARGS__, NULL })
 
 #endif

@@ -45,7 +45,7 @@ struct loop {
 	struct signal_watch signals[LOOP_SIGNALS_MAX];
 	size_t signal_count;
 	size_t work_count, background_count; /* under way */
-	struct deadlines timers;
+	struct timer_heap timers;
 	int alarm_fd; /* timerfd */
 	uint64_t alarm_ms; /* what it is set to; UINT64_MAX: nothing */
 	struct loop_poll *alarm;
@@ -110,7 +110,7 @@ void loop_timer_set(struct loop_timer *timer, uint64_t at_ms)
 	/* Timers that set each other to the past must not hold up the turn. */
 	if (loop->is_in_timers && at_ms <= loop->now_ms)
 		at_ms = loop->now_ms + 1;
-	deadlines_set(&loop->timers, &timer->due, at_ms);
+	timer_heap_set(&loop->timers, &timer->due, at_ms);
 }
 
 void loop_timer_free(struct loop_timer *timer)
@@ -124,7 +124,7 @@ void loop_timer_free(struct loop_timer *timer)
 /* Makes the descriptor ripe at the earliest deadline, or earlier. */
 static void arm_alarm(struct loop *loop)
 {
-	uint64_t at_ms = deadlines_first_at(&loop->timers);
+	uint64_t at_ms = timer_heap_first_at(&loop->timers);
 	struct itimerspec spec = { .it_value = { .tv_sec = (time_t)(at_ms / 1000),
 						 .tv_nsec = (long)(at_ms % 1000) * 1000000 } };
 
@@ -153,9 +153,9 @@ static void run_timers(struct loop *loop)
 	struct loop_timer *timer;
 
 	loop->is_in_timers = true;
-	while (deadlines_first_at(&loop->timers) <= loop->now_ms) {
-		timer = (struct loop_timer *)(void *)deadlines_first(&loop->timers);
-		deadlines_set(&loop->timers, &timer->due, UINT64_MAX);
+	while (timer_heap_first_at(&loop->timers) <= loop->now_ms) {
+		timer = (struct loop_timer *)(void *)timer_heap_first(&loop->timers);
+		timer_heap_set(&loop->timers, &timer->due, UINT64_MAX);
 		timer->hook.call(timer->hook.arg);
 	}
 	loop->is_in_timers = false;
@@ -237,7 +237,7 @@ void loop_free(struct loop *loop)
 	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* closed handles die at the end of a turn */
 	assert_done(uv_loop_close(&loop->uv));
 	(void)fd_close(loop->alarm_fd); /* it holds no data */
-	deadlines_release(&loop->timers);
+	timer_heap_release(&loop->timers);
 	mem_free(loop);
 }
 

@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-static bool load(struct library *l)
+static bool load(struct dynlib *l)
 {
 	char *place = l->functions;
 	void *handle = NULL;
@@ -28,7 +28,7 @@ static bool load(struct library *l)
 	return handle != NULL;
 }
 
-int library_load_once(struct library *l, struct err *err)
+int dynlib_load_once(struct dynlib *l, struct err *err)
 {
 	(void)pthread_mutex_lock(&l->mutex); /* it fails only if it is held by this thread */
 	if (l->state == 0)

@@ -3,11 +3,11 @@
  * most calls do otherwise, and not every host has all of them. They stay until the process ends.
  *
  *	#define Z_FUNCTIONS(X) X(deflate) X(inflate)            // so that none can be forgotten
- *	static struct { Z_FUNCTIONS(LIBRARY_MEMBER) } z;
- *	static const char *const z_names[] = { Z_FUNCTIONS(LIBRARY_NAME) NULL };
- *	static struct library library = LIBRARY_INIT(z_names, &z, "zlib1g", "libz.so.1");
+ *	static struct { Z_FUNCTIONS(DYNLIB_MEMBER) } z;
+ *	static const char *const z_names[] = { Z_FUNCTIONS(DYNLIB_NAME) NULL };
+ *	static struct dynlib library = DYNLIB_INIT(z_names, &z, "zlib1g", "libz.so.1");
  *
- *	if (library_load(&library, &err) == 0)
+ *	if (dynlib_load(&library, &err) == 0)
  *		z.inflate(...);
  */
 #ifndef OS_DYNLIB_H
@@ -18,7 +18,7 @@
 
 #include "base/err.h"
 
-struct library {
+struct dynlib {
 	const char *const *names; /* of its functions, NULL at the end */
 	void *functions; /* a struct of pointers to them in that order */
 	const char *package; /* of Debian, which brings it */
@@ -28,23 +28,22 @@ struct library {
 	atomic_int state; /* 0: nobody has asked for it; 1: it is there; -1: it is not */
 };
 
-#define LIBRARY_MEMBER(name) __typeof__(&(name)) name;
-#define LIBRARY_NAME(name) #name,
-#define LIBRARY_INIT(function_names, table, debian, ...) \
+#define DYNLIB_MEMBER(name) __typeof__(&(name)) name;
+#define DYNLIB_NAME(name) #name,
+#define DYNLIB_INIT(function_names, table, debian, ...) \
 	{ \
 		.names = (function_names), .functions = (table), .package = (debian), \
 		.files = (const char *const[]){ __VA_ARGS__, NULL }, \
 		.mutex = PTHREAD_MUTEX_INITIALIZER \
 	}
 
-int library_load_once(struct library *l, struct err *err); /* private */
+int dynlib_load_once(struct dynlib *l, struct err *err); /* private */
 
 /* On any thread. -ELIBACC, with a reason, where it is not installed or lacks a function. */
-static inline int library_load(struct library *l, struct err *err)
+static inline int dynlib_load(struct dynlib *l, struct err *err)
 {
-	return atomic_load_explicit(&l->state, memory_order_acquire) > 0
-		       ? 0
-		       : library_load_once(l, err);
+	return atomic_load_explicit(&l->state, memory_order_acquire) > 0 ? 0
+									 : dynlib_load_once(l, err);
 }
 
 #endif

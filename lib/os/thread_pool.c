@@ -25,18 +25,18 @@ enum {
 };
 
 struct worker {
-	struct pool *pool;
+	struct thread_pool *pool;
 	pthread_t thread;
 	unsigned number;
 };
 
-struct pool {
-	struct pool_config config;
+struct thread_pool {
+	struct thread_pool_config config;
 	char *jobs;
 	bool *finished;
 	uint64_t submitted, taken, delivered;
 	uint64_t awaited; /* the job whose end wakes the caller */
-	uint64_t ahead; /* the next one for pool_ahead */
+	uint64_t ahead; /* the next one for thread_pool_ahead */
 	pthread_mutex_t lock;
 	pthread_cond_t work_there, awaited_finished;
 	struct worker *workers;
@@ -45,7 +45,7 @@ struct pool {
 	bool is_inline; /* no threads: one was asked for, or none could be had */
 };
 
-unsigned pool_threads(uint64_t wanted)
+unsigned thread_pool_threads(uint64_t wanted)
 {
 	cpu_set_t set;
 	int count = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : 1;
@@ -55,7 +55,7 @@ unsigned pool_threads(uint64_t wanted)
 	return wanted > LIMIT_JOBS ? LIMIT_JOBS : (unsigned)wanted;
 }
 
-static void *job_at(struct pool *p, uint64_t position)
+static void *job_at(struct thread_pool *p, uint64_t position)
 {
 	return p->jobs + (position % p->config.window) * p->config.job_size;
 }
@@ -64,7 +64,7 @@ static void *job_at(struct pool *p, uint64_t position)
  * The start of a job was last written long ago, or by another processor. Inline, because GCC drops
  * the call of a function that has no other effect.
  */
-__attribute__((always_inline)) static inline void prefetch(struct pool *p, uint64_t position)
+__attribute__((always_inline)) static inline void prefetch(struct thread_pool *p, uint64_t position)
 {
 	const char *job = job_at(p, position);
 
@@ -72,9 +72,9 @@ __attribute__((always_inline)) static inline void prefetch(struct pool *p, uint6
 		__builtin_prefetch(job + at);
 }
 
-struct pool *pool_open(const struct pool_config *config)
+struct thread_pool *thread_pool_open(const struct thread_pool_config *config)
 {
-	struct pool *p = mem_zalloc(1, sizeof(*p));
+	struct thread_pool *p = mem_zalloc(1, sizeof(*p));
 	pthread_condattr_t by_monotonic;
 	size_t first;
 
@@ -100,20 +100,20 @@ struct pool *pool_open(const struct pool_config *config)
 	return p;
 }
 
-unsigned pool_size(const struct pool *p)
+unsigned thread_pool_size(const struct thread_pool *p)
 {
 	return p->config.threads;
 }
 
 /* Holds the lock. */
-static void finish(struct pool *p, uint64_t position)
+static void finish(struct thread_pool *p, uint64_t position)
 {
 	p->finished[position % p->config.window] = true;
 	if (position % p->config.window == p->awaited % p->config.window)
 		pthread_cond_signal(&p->awaited_finished);
 }
 
-void *pool_another(struct pool *p)
+void *thread_pool_another(struct thread_pool *p)
 {
 	void *job = NULL;
 
@@ -127,7 +127,7 @@ void *pool_another(struct pool *p)
 	return job;
 }
 
-const void *pool_ahead(struct pool *p, size_t distance)
+const void *thread_pool_ahead(struct thread_pool *p, size_t distance)
 {
 	const void *job = NULL;
 
@@ -142,7 +142,7 @@ const void *pool_ahead(struct pool *p, size_t distance)
 	return job;
 }
 
-void pool_finish(struct pool *p, void *job)
+void thread_pool_finish(struct thread_pool *p, void *job)
 {
 	if (p->is_inline)
 		return;
@@ -154,7 +154,7 @@ void pool_finish(struct pool *p, void *job)
 static void *run_worker(void *arg)
 {
 	struct worker *w = arg;
-	struct pool *p = w->pool;
+	struct thread_pool *p = w->pool;
 
 	pthread_mutex_lock(&p->lock);
 	while (!p->is_ending) {
@@ -181,7 +181,7 @@ static void *run_worker(void *arg)
  * Waits for the oldest job, or for a later one: to be woken for each short job takes as long as the
  * job. Once that takes a while it lets the caller use the time. Holds the lock.
  */
-static void wait_for_head(struct pool *p)
+static void wait_for_head(struct thread_pool *p)
 {
 	struct timespec due = clock_deadline(IDLE_AFTER_MS);
 	uint64_t later = p->delivered + p->config.window / PARTS;
@@ -200,7 +200,7 @@ static void wait_for_head(struct pool *p)
  * Delivers finished jobs from the oldest on until at most `left` are in flight. Called without the
  * lock.
  */
-static void deliver(struct pool *p, uint64_t left)
+static void deliver(struct thread_pool *p, uint64_t left)
 {
 	pthread_mutex_lock(&p->lock);
 	while (p->delivered < p->submitted) {
@@ -225,14 +225,14 @@ static void deliver(struct pool *p, uint64_t left)
 	pthread_mutex_unlock(&p->lock);
 }
 
-void *pool_job(struct pool *p)
+void *thread_pool_job(struct thread_pool *p)
 {
 	if (!p->is_inline)
 		deliver(p, p->config.window - 1);
 	return job_at(p, p->submitted);
 }
 
-static bool start_worker(struct pool *p)
+static bool start_worker(struct thread_pool *p)
 {
 	struct worker *w = &p->workers[p->worker_count];
 
@@ -244,7 +244,7 @@ static bool start_worker(struct pool *p)
 	return true;
 }
 
-static void run_inline(struct pool *p)
+static void run_inline(struct thread_pool *p)
 {
 	void *job = job_at(p, p->submitted);
 
@@ -253,7 +253,7 @@ static void run_inline(struct pool *p)
 	p->delivered = p->taken = ++p->submitted;
 }
 
-void pool_submit(struct pool *p)
+void thread_pool_submit(struct thread_pool *p)
 {
 	if (p->is_inline) {
 		run_inline(p);
@@ -274,12 +274,12 @@ void pool_submit(struct pool *p)
 		run_inline(p);
 }
 
-void pool_drain(struct pool *p)
+void thread_pool_drain(struct thread_pool *p)
 {
 	deliver(p, 0);
 }
 
-void pool_free(struct pool *p)
+void thread_pool_free(struct thread_pool *p)
 {
 	if (p == NULL)
 		return;

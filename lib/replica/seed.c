@@ -105,11 +105,11 @@ static int write_snapshot(const struct seed *seed, const char *dir, struct err *
 
 int seed_write(const struct seed *seed, uint64_t member, const char *dir, struct err *err)
 {
-	struct folder_identity identity = { .cluster = seed->cluster,
-					    .member = member,
-					    .protocol = seed->protocol };
-	struct folder folder;
-	int r = folder_open(&folder, dir, &identity, err);
+	struct data_directory_identity identity = { .cluster = seed->cluster,
+						    .member = member,
+						    .protocol = seed->protocol };
+	struct data_directory folder;
+	int r = data_directory_open(&folder, dir, &identity, err);
 
 	if (r < 0)
 		return r;
@@ -121,6 +121,6 @@ int seed_write(const struct seed *seed, uint64_t member, const char *dir, struct
 		r = write_log(dir, folder.secret, err);
 	if (r == 0)
 		r = write_snapshot(seed, dir, err);
-	folder_release(&folder);
+	data_directory_release(&folder);
 	return r;
 }

@@ -26,7 +26,7 @@ enum {
 	META_BYTES_MAX = 4088 /* as earlier versions wrote it, with zeros behind */
 };
 
-static int write_meta(const struct folder *f, const char *dir, struct err *err)
+static int write_meta(const struct data_directory *f, const char *dir, struct err *err)
 {
 	uint8_t bytes[META_BYTES_MAX];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
@@ -41,7 +41,7 @@ static int write_meta(const struct folder *f, const char *dir, struct err *err)
 	return mirrored_file_save(dir, "meta", span_of(bytes, w.used), err);
 }
 
-static int decode(struct folder *f, struct span bytes, struct err *err)
+static int decode(struct data_directory *f, struct span bytes, struct err *err)
 {
 	struct wire w = wire_reader(bytes);
 	uint32_t format = wire_u32(&w);
@@ -64,7 +64,7 @@ static int decode(struct folder *f, struct span bytes, struct err *err)
 }
 
 /* -ENOENT where there is no meta file. */
-static int read_meta(struct folder *f, const char *dir, struct err *err)
+static int read_meta(struct data_directory *f, const char *dir, struct err *err)
 {
 	struct buf b = BUF_INIT(META_BYTES_MAX);
 	int r = mirrored_file_load(dir, "meta", &b, err);
@@ -76,7 +76,7 @@ static int read_meta(struct folder *f, const char *dir, struct err *err)
 	return r;
 }
 
-static int lock(struct folder *f, const char *dir, int flags, struct err *err)
+static int lock(struct data_directory *f, const char *dir, int flags, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
 	int fd = fd_open(path, O_RDONLY | flags, 0600);
@@ -113,7 +113,8 @@ static int judge_new(const char *dir, struct err *err)
 }
 
 /* Fills in what a new folder has. */
-static int make_new(struct folder *f, const struct folder_identity *identity, struct err *err)
+static int make_new(struct data_directory *f, const struct data_directory_identity *identity,
+		    struct err *err)
 {
 	assert(identity->cluster != 0);
 	assert(identity->member != 0);
@@ -127,7 +128,8 @@ static int make_new(struct folder *f, const struct folder_identity *identity, st
 	return 0;
 }
 
-static int compare(const struct folder *f, const struct folder_identity *identity, struct err *err)
+static int compare(const struct data_directory *f, const struct data_directory_identity *identity,
+		   struct err *err)
 {
 	if (identity->protocol != NULL && strcmp(f->protocol, identity->protocol) != 0)
 		return err_set(err, -EINVAL, "it is of protocol %s, not %s", f->protocol,
@@ -143,17 +145,17 @@ static int compare(const struct folder *f, const struct folder_identity *identit
 }
 
 /* Openings count from 1: number 0 names the folder itself. */
-static uint64_t name_opening(const struct folder *f, uint64_t number)
+static uint64_t name_opening(const struct data_directory *f, uint64_t number)
 {
 	return xxh64(span_of(&number, sizeof(number)), f->secret) | 1;
 }
 
-int folder_open(struct folder *f, const char *dir, const struct folder_identity *identity,
-		struct err *err)
+int data_directory_open(struct data_directory *f, const char *dir,
+			const struct data_directory_identity *identity, struct err *err)
 {
 	int r = 0;
 
-	*f = (struct folder){ .lock_fd = -1 };
+	*f = (struct data_directory){ .lock_fd = -1 };
 	if (mkdir(dir, 0700) < 0 && errno != EEXIST)
 		r = err_set_errno(err, -errno);
 	if (r == 0)
@@ -174,13 +176,13 @@ int folder_open(struct folder *f, const char *dir, const struct folder_identity 
 		}
 	}
 	if (r < 0) {
-		folder_release(f);
+		data_directory_release(f);
 		return err_wrap(err, r, "cannot use the folder %s", dir);
 	}
 	return 0;
 }
 
-int folder_note_log(struct folder *f, const char *dir, struct err *err)
+int data_directory_note_log(struct data_directory *f, const char *dir, struct err *err)
 {
 	int r;
 
@@ -191,7 +193,7 @@ int folder_note_log(struct folder *f, const char *dir, struct err *err)
 }
 
 /* What there is, or why it cannot be read. */
-static int look(struct folder *f, const char *dir, int r, struct err *err)
+static int look(struct data_directory *f, const char *dir, int r, struct err *err)
 {
 	if (r == 0) {
 		r = read_meta(f, dir, err);
@@ -200,28 +202,28 @@ static int look(struct folder *f, const char *dir, int r, struct err *err)
 	if (r == -ENOENT && access(dir, F_OK) == 0)
 		err_set(err, r, "it is not of a member of paxosd");
 	if (r < 0) {
-		folder_release(f);
+		data_directory_release(f);
 		return err_wrap(err, r, "cannot read the folder %s", dir);
 	}
 	f->incarnation = name_opening(f, 0);
 	return 0;
 }
 
-int folder_look(struct folder *f, const char *dir, struct err *err)
+int data_directory_look(struct data_directory *f, const char *dir, struct err *err)
 {
-	*f = (struct folder){ .lock_fd = -1 };
+	*f = (struct data_directory){ .lock_fd = -1 };
 	/* Somebody may have taken the lock file for one that was left behind. */
 	return look(f, dir, lock(f, dir, has(dir, "meta") || has(dir, "log") ? O_CREAT : 0, err),
 		    err);
 }
 
-int folder_peek(struct folder *f, const char *dir, struct err *err)
+int data_directory_peek(struct data_directory *f, const char *dir, struct err *err)
 {
-	*f = (struct folder){ .lock_fd = -1 };
+	*f = (struct data_directory){ .lock_fd = -1 };
 	return look(f, dir, 0, err);
 }
 
-bool folder_is_there(const struct folder *f, const char *dir)
+bool data_directory_is_there(const struct data_directory *f, const char *dir)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
 	bool is_there = fd_is_at(f->lock_fd, path);
@@ -230,7 +232,7 @@ bool folder_is_there(const struct folder *f, const char *dir)
 	return is_there;
 }
 
-void folder_release(struct folder *f)
+void data_directory_release(struct data_directory *f)
 {
 	(void)fd_close(f->lock_fd); /* gives the lock free */
 	f->lock_fd = -1;

@@ -1,7 +1,7 @@
 /*
  * The data folder of a member. It is locked, so that one process uses it at a time.
  *
- *	DIR/meta        two copies of what struct folder says, each with a sum
+ *	DIR/meta        two copies of what struct data_directory says, each with a sum
  *	DIR/lock        locked while a process uses the folder
  *	DIR/log/        storage/wal
  *	DIR/snapshot.*  storage/snapshot_file
@@ -18,12 +18,12 @@
 #include "base/err.h"
 
 enum {
-	FOLDER_PROTOCOL_BYTES = 16
+	DATA_DIRECTORY_PROTOCOL_BYTES = 16
 };
 
-struct folder {
+struct data_directory {
 	uint64_t cluster, member;
-	char protocol[FOLDER_PROTOCOL_BYTES];
+	char protocol[DATA_DIRECTORY_PROTOCOL_BYTES];
 	uint64_t secret; /* random, drawn when the folder was made */
 	uint64_t incarnation; /* names the folder: another one when it was made anew */
 	uint64_t boots; /* how often it was opened, this time included */
@@ -34,7 +34,7 @@ struct folder {
 	int lock_fd; /* private */
 };
 
-struct folder_identity {
+struct data_directory_identity {
 	uint64_t cluster, member; /* 0: whatever is there; a new folder needs them */
 	const char *protocol; /* NULL: the same */
 	bool has_own_count; /* the owner counts its starts: then only a new folder is written */
@@ -44,31 +44,32 @@ struct folder_identity {
  * Makes the folder if it is missing, locks it and counts the start. -EBUSY: in use; -EINVAL: of
  * another cluster, member, protocol or format; -EBADMSG: damaged.
  */
-int folder_open(struct folder *f, const char *dir, const struct folder_identity *identity,
-		struct err *err) __attribute__((warn_unused_result));
+int data_directory_open(struct data_directory *f, const char *dir,
+			const struct data_directory_identity *identity, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Notes that there is a log, before anything is promised. */
-int folder_note_log(struct folder *f, const char *dir, struct err *err)
+int data_directory_note_log(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Opens a folder for looking: locks it, so that no member runs, and changes nothing but to make a
  * lock file that is missing. -ENOENT where there is no folder.
  */
-int folder_look(struct folder *f, const char *dir, struct err *err)
+int data_directory_look(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* The same without the lock, also while another process uses the folder. */
-int folder_peek(struct folder *f, const char *dir, struct err *err)
+int data_directory_peek(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Whether the folder is still there and the same. Otherwise it was removed or replaced, and another
  * process may begin in its place.
  */
-bool folder_is_there(const struct folder *f, const char *dir);
+bool data_directory_is_there(const struct data_directory *f, const char *dir);
 
 /* Gives the folder free. One that was never opened is fine if lock_fd is -1. */
-void folder_release(struct folder *f);
+void data_directory_release(struct data_directory *f);
 
 #endif

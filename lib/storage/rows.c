@@ -175,7 +175,7 @@ static int check_names(struct rows *rows, struct err *err)
 	int r = 0;
 
 	if (now_ms >= rows->checked_ms + NAMES_MS)
-		r = names_check(&rows->names, err);
+		r = unlink_check_check(&rows->names, err);
 	if (r < 0)
 		rows->checked_ms = 0; /* from now on nothing else comes of it */
 	else if (now_ms >= rows->checked_ms + NAMES_MS)
@@ -242,7 +242,7 @@ int rows_note_fd(const struct rows *rows)
 
 int rows_have_space(struct rows *rows, uint64_t bytes, struct err *err)
 {
-	return spare_keep(rows->wal_path, bytes, err);
+	return prealloc_keep(rows->wal_path, bytes, err);
 }
 
 /* --- Rows. SQLite has sums for its log, but looks at them only when it recovers it. */
@@ -327,7 +327,7 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 	if (!rows->is_watched) {
 		/* What was written before the watch began is seen by looking once more. */
 		rows->is_watched = true;
-		names_watch(&rows->names, rows->inotify_fd);
+		unlink_check_watch(&rows->names, rows->inotify_fd);
 		return false;
 	}
 	fds[0].fd = rows->inotify_fd;

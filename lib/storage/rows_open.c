@@ -134,17 +134,17 @@ static void remember_names(struct rows *rows)
 {
 	static const char *const suffixes[] = { "", "-wal", "-shm", "-made" };
 	struct span file = span_str(rows->wal_path);
-	char *paths[NAMES_MAX + 1] = { NULL };
+	char *paths[UNLINK_CHECK_MAX + 1] = { NULL };
 
 	file.len -= strlen("-wal");
-	for (size_t i = 0; i < NAMES_MAX - (rows->turn.fd < 0); i++) {
+	for (size_t i = 0; i < UNLINK_CHECK_MAX - (rows->turn.fd < 0); i++) {
 		struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 		buf_add(&path, file);
 		buf_add_str(&path, suffixes[i]);
 		paths[i] = buf_detach(&path, NULL);
 	}
-	names_set(&rows->names, paths);
+	unlink_check_set(&rows->names, paths);
 	rows->checked_ms = clock_now_ms();
 }
 
@@ -181,7 +181,7 @@ void rows_free(struct rows *rows)
 	sqlite3_close_v2(rows->db);
 	(void)fd_close(rows->inotify_fd); /* it holds no data */
 	liveness_lock_release(&rows->turn);
-	names_release(&rows->names);
+	unlink_check_release(&rows->names);
 	mem_free(rows->wal_path);
 	mem_free(rows);
 }

@@ -26,7 +26,7 @@ struct rows {
 	sqlite3 *db;
 	sqlite3_stmt *statements[ROWS_SQL_COUNT];
 	char *wal_path;
-	struct names names; /* of all files: a new one is another store */
+	struct unlink_check names; /* of all files: a new one is another store */
 	uint64_t checked_ms; /* when they were looked at; 0: the next transaction does */
 	struct liveness_lock turn; /* held by the writer: its byte 0 */
 	uint64_t timeout_ms;

@@ -173,7 +173,7 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	if (r == 1) {
 		r = make_file(&at, err);
 		if (r == 0)
-			names_warn(path);
+			unlink_check_warn(path);
 	}
 	if (r == 0)
 		r = check_file_system(path, err);

@@ -26,23 +26,23 @@ static uint64_t file_at(const char *path)
 	return stat(path, &info) < 0 ? 0 : (uint64_t)info.st_ino;
 }
 
-void names_set(struct names *n, char *const *paths)
+void unlink_check_set(struct unlink_check *n, char *const *paths)
 {
 	for (n->count = 0; paths[n->count] != NULL; n->count++) {
-		assert(n->count < NAMES_MAX);
+		assert(n->count < UNLINK_CHECK_MAX);
 		n->paths[n->count] = paths[n->count];
 		n->files[n->count] = file_at(paths[n->count]);
 	}
 }
 
-void names_release(struct names *n)
+void unlink_check_release(struct unlink_check *n)
 {
 	for (size_t i = 0; i < n->count; i++)
 		mem_free(n->paths[i]);
 	n->count = 0;
 }
 
-int names_check(const struct names *n, struct err *err)
+int unlink_check_check(const struct unlink_check *n, struct err *err)
 {
 	for (size_t i = 0; i < n->count; i++) {
 		uint64_t file = file_at(n->paths[i]);
@@ -55,7 +55,7 @@ int names_check(const struct names *n, struct err *err)
 	return 0;
 }
 
-void names_watch(const struct names *n, int inotify_fd)
+void unlink_check_watch(const struct unlink_check *n, int inotify_fd)
 {
 	/* An open file that is removed loses a link, which is an attribute. Who misses it looks. */
 	for (size_t i = 0; i < n->count; i++)
@@ -74,7 +74,7 @@ static bool is_private(char *path, size_t above)
 	return stat(path, &info) == 0 && (info.st_mode & 066) == 0;
 }
 
-const char *names_cleaned(const char *path)
+const char *unlink_check_cleaned(const char *path)
 {
 	static const char *const cleaned[] = { "/tmp", "/var/tmp" };
 	char *dir = path_dir(path), real[PATH_MAX];
@@ -93,9 +93,9 @@ const char *names_cleaned(const char *path)
 	return found;
 }
 
-void names_warn(const char *path)
+void unlink_check_warn(const char *path)
 {
-	const char *cleaned = names_cleaned(path);
+	const char *cleaned = unlink_check_cleaned(path);
 
 	if (cleaned != NULL)
 		log_warning("%s: the system empties %s now and then, and what this new file knows "

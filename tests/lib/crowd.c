@@ -51,7 +51,7 @@ struct lease {
 	uint64_t sent_ms, good_ms, next_ms; /* good: when the last renewal that was answered left */
 };
 
-static struct cluster *cluster;
+static struct endpoints *cluster;
 static struct http_client *http;
 static struct watch *watches;
 static struct lease *leases;
@@ -78,8 +78,8 @@ static struct http_exchange *post(const char *path, size_t server, struct http_c
 {
 	char url[512];
 
-	snprintf(url, sizeof(url), "%s%s", cluster_url(cluster, server % cluster_count(cluster)),
-		 path);
+	snprintf(url, sizeof(url), "%s%s",
+		 endpoints_url(cluster, server % endpoints_count(cluster)), path);
 	call.url = url;
 	return http_client_start(http, &call);
 }
@@ -255,10 +255,10 @@ static const struct kv_reply *ask(struct kv_op op)
 	struct arena own = ARENA_INIT; /* watches are served meanwhile */
 	struct etcd_call call = etcd_call_of(&program, false, &own);
 	uint64_t end_ms = clock_now_ms() + NOTICE_MS;
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 
 	call.kind = ETCD_REPEATABLE;
-	while (cluster_ask(cluster, &call, &answer, NULL) != STORE_DONE)
+	while (endpoints_ask(cluster, &call, &answer, NULL) != STORE_DONE)
 		if (clock_now_ms() > end_ms) {
 			fprintf(stderr, "crowd: nobody answers\n");
 			exit(1);
@@ -365,7 +365,7 @@ int main(int argc, char **argv)
 	files.rlim_cur = files.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &files);
 	signal(SIGTERM, on_signal);
-	http = cluster_http(cluster);
+	http = endpoints_http(cluster);
 	watch_count = strtoul(argv[2], NULL, 10);
 	lease_count = strtoul(argv[3], NULL, 10);
 	ttl_ms = strtoul(argv[4], NULL, 10) * 1000;

@@ -28,17 +28,17 @@ enum exit_code account_run(const struct account_action *actions, const struct op
 
 enum exit_code account_ask(struct account *a, struct etcd_call call, const ProtobufCMessage **out)
 {
-	struct cluster_answer answer;
-	struct cluster *cluster = NULL;
+	struct endpoints_answer answer;
+	struct endpoints *cluster = NULL;
 	enum exit_code code = common_open_cluster(a->common, &cluster);
 	struct err err;
 
 	call.arena = &a->arena;
 	if (code == EXIT_YES)
-		code = store_report_answer(cluster_ask(cluster, &call, &answer, &err), &err);
+		code = store_report_answer(endpoints_ask(cluster, &call, &answer, &err), &err);
 	if (code == EXIT_YES)
 		*out = answer.message;
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	return code;
 }
 

@@ -142,7 +142,7 @@ static void print(const struct bench_config *c, const struct load_result *r, uin
 }
 
 /* Deletes all keys of the load. */
-static enum store_result clean(struct cluster *cluster, const char *prefix, struct err *err)
+static enum store_result clean(struct endpoints *cluster, const char *prefix, struct err *err)
 {
 	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct kv_op op = { .type = KV_OP_DELETE,
@@ -150,18 +150,18 @@ static enum store_result clean(struct cluster *cluster, const char *prefix, stru
 	struct kv_program p = { .ops = &op, .op_count = 1 };
 	struct arena arena = ARENA_INIT;
 	struct etcd_call call = etcd_call_of(&p, false, &arena);
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 	enum store_result result;
 
 	call.kind = ETCD_REPEATABLE;
-	result = cluster_ask(cluster, &call, &answer, err);
+	result = endpoints_ask(cluster, &call, &answer, err);
 	buf_release(&end);
 	arena_release(&arena);
 	return result;
 }
 
 /* Halves the distance between a rate that holds and one that does not. */
-static int search(const struct bench_config *c, struct cluster *cluster, struct load_config *load,
+static int search(const struct bench_config *c, struct endpoints *cluster, struct load_config *load,
 		  struct load_result *result, uint64_t *capacity_out, struct err *err)
 {
 	uint64_t low = 0, high, bound_us = (c->p99_ms == 0 ? 20 : c->p99_ms) * 1000;
@@ -189,7 +189,7 @@ static int search(const struct bench_config *c, struct cluster *cluster, struct 
 	return r;
 }
 
-static enum exit_code measure(const struct bench_config *c, struct cluster *cluster,
+static enum exit_code measure(const struct bench_config *c, struct endpoints *cluster,
 			      struct load_config *load, struct out *out)
 {
 	struct load_result *result = mem_zalloc(1, sizeof(*result));
@@ -232,7 +232,7 @@ static enum exit_code run_load(const struct bench_config *c, struct load_config 
 			       struct out *out)
 {
 	struct out history = { 0 };
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	enum exit_code code;
 	int fd = -1, r = 0;
 	struct err err;
@@ -259,7 +259,7 @@ static enum exit_code run_load(const struct bench_config *c, struct load_config 
 		log_error("%s: %s", c->history, err.text);
 		code = EXIT_IO;
 	}
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	return code;
 }
 

@@ -49,7 +49,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 
 	l->running--;
 	if (!may_go_on)
-		c->due_us = now_us + 1000 * cluster_pause_ms(l->cluster, c->failures);
+		c->due_us = now_us + 1000 * endpoints_pause_ms(l->cluster, c->failures);
 	if (may_go_on && l->config->rate == 0 && !is_over(l, now_us))
 		start(c, now_us);
 	else
@@ -64,7 +64,7 @@ static void start(struct load_client *c, uint64_t due_us)
 	l->started++;
 	l->running++;
 	load_client_ask(c);
-	http_client_start(cluster_http(l->cluster),
+	http_client_start(endpoints_http(l->cluster),
 			  &(struct http_call){ .url = c->url.data,
 					       .body = buf_span(&c->body),
 					       .authorization = l->authorization,
@@ -144,7 +144,7 @@ static int run(struct load *l, struct err *err)
 		int r;
 
 		start_due(l, now_us);
-		r = http_client_run(cluster_http(l->cluster),
+		r = http_client_run(endpoints_http(l->cluster),
 				    is_over(l, now_us) ? UINT64_MAX : wait_ms(l, now_us));
 		if (r < 0)
 			return err_set_errno(err, r);
@@ -174,7 +174,7 @@ static void open_clients(struct load *l)
 
 		c->load = l;
 		c->process = i;
-		c->server = (size_t)(i % cluster_count(l->cluster));
+		c->server = (size_t)(i % endpoints_count(l->cluster));
 		buf_init(&c->url, 2 * LIMIT_URL_BYTES);
 		buf_init(&c->body, LIMIT_REPLY_BYTES);
 		wait_for_work(c);
@@ -214,11 +214,11 @@ static void catch_signal(int number)
 	(void)sigaction(number, &action, NULL); /* fails for no signal that is used here */
 }
 
-int load_run(struct cluster *c, const struct load_config *config, struct load_result *out,
+int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
 	     struct err *err)
 {
 	struct load l = { .cluster = c,
-			  .authorization = cluster_authorization(c),
+			  .authorization = endpoints_authorization(c),
 			  .config = config,
 			  .result = out };
 	struct load_watch *watch = NULL;

@@ -45,7 +45,7 @@ struct load_result {
 };
 
 /* 0, or a negative errno with a reason where it could not run. */
-int load_run(struct cluster *c, const struct load_config *config, struct load_result *out,
+int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
 	     struct err *err);
 
 #endif

@@ -187,7 +187,7 @@ void load_client_ask(struct load_client *c)
 	buf_reset(&c->body);
 	message_write(&c->body, call.request);
 	buf_reset(&c->url);
-	buf_addf(&c->url, "%s%s", cluster_url(c->load->cluster, c->server), call.path);
+	buf_addf(&c->url, "%s%s", endpoints_url(c->load->cluster, c->server), call.path);
 	record(c, "invoke", 0, 0);
 }
 
@@ -258,7 +258,7 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 	/* A process whose operation may still happen is never heard of again. */
 	if (is_unknown)
 		c->process += c->load->config->clients;
-	c->server = (c->server + 1) % cluster_count(c->load->cluster);
+	c->server = (c->server + 1) % endpoints_count(c->load->cluster);
 	c->lease = 0;
 	result->failed_twice += c->failures > 0;
 	c->failures++;

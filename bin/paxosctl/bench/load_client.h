@@ -44,7 +44,7 @@ struct load_client {
 
 /* What all share; load.c runs it. */
 struct load {
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	const char *authorization; /* the cluster's */
 	const struct load_config *config;
 	struct load_result *result;

@@ -105,9 +105,9 @@ int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
 		buf_init(&s->input, LIMIT_REPLY_BYTES);
 		buf_reset(&w->url);
 		buf_addf(&w->url, "%s/v3/watch",
-			 cluster_url(l->cluster, (size_t)i % cluster_count(l->cluster)));
+			 endpoints_url(l->cluster, (size_t)i % endpoints_count(l->cluster)));
 		s->exchange =
-			http_client_start(cluster_http(l->cluster),
+			http_client_start(endpoints_http(l->cluster),
 					  &(struct http_call){ .url = w->url.data,
 							       .body = buf_span(&w->body),
 							       .authorization = l->authorization,
@@ -116,7 +116,7 @@ int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
 							       .arg = s });
 	}
 	while (w->begun < count && w->ended == 0 && clock_now_ms() < end_ms)
-		if (http_client_run(cluster_http(l->cluster), end_ms - clock_now_ms()) < 0)
+		if (http_client_run(endpoints_http(l->cluster), end_ms - clock_now_ms()) < 0)
 			break;
 	if (w->begun < count)
 		return err_set(err, -ETIMEDOUT, "%llu of %llu watches have begun%s%s",
@@ -131,7 +131,8 @@ void load_watch_free(struct load_watch *w)
 		return;
 	for (uint64_t i = 0; i < w->load->config->clients; i++) {
 		if (w->streams[i].exchange != NULL)
-			http_client_cancel(cluster_http(w->load->cluster), w->streams[i].exchange);
+			http_client_cancel(endpoints_http(w->load->cluster),
+					   w->streams[i].exchange);
 		buf_release(&w->streams[i].input);
 	}
 	mem_free(w->streams);

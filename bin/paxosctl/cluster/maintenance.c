@@ -11,16 +11,16 @@
 #include "base/banned.h"
 
 /* The alarms that are left where the request asks for a change. */
-static enum exit_code ask(struct cluster *cluster, const Api__AlarmRequest *request,
+static enum exit_code ask(struct endpoints *cluster, const Api__AlarmRequest *request,
 			  struct arena *arena, const Api__AlarmResponse **out)
 {
 	struct etcd_call call = ETCD_CALL("/v3/maintenance/alarm", alarm, *request);
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 	enum store_result result;
 	struct err err;
 
 	call.arena = arena;
-	result = cluster_ask(cluster, &call, &answer, &err);
+	result = endpoints_ask(cluster, &call, &answer, &err);
 	*out = (const Api__AlarmResponse *)answer.message;
 	return store_report_answer(result, &err);
 }
@@ -42,7 +42,7 @@ static void print(const struct paxosctl_options *c, const Api__AlarmResponse *li
 }
 
 /* Every alarm is named with its member: a server may take another request for a new alarm. */
-static enum exit_code disarm(struct cluster *cluster, const Api__AlarmResponse *list,
+static enum exit_code disarm(struct endpoints *cluster, const Api__AlarmResponse *list,
 			     struct arena *arena)
 {
 	Api__AlarmRequest request = API__ALARM_REQUEST__INIT;
@@ -65,7 +65,7 @@ static enum exit_code run_alarm(const void *given, struct opt_operands operands,
 	Api__AlarmRequest request = API__ALARM_REQUEST__INIT;
 	const Api__AlarmResponse *list;
 	struct arena arena = ARENA_INIT;
-	struct cluster *cluster = NULL;
+	struct endpoints *cluster = NULL;
 	enum exit_code code;
 
 	if (is_disarm && !span_equal(span_str(operands.items[0]), SPAN_LITERAL("disarm"))) {
@@ -82,7 +82,7 @@ static enum exit_code run_alarm(const void *given, struct opt_operands operands,
 		code = list->n_alarms > 0 ? EXIT_NO : EXIT_YES;
 	}
 	arena_release(&arena);
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	return code;
 }
 

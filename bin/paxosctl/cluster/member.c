@@ -33,7 +33,7 @@ static const struct {
 };
 
 /* Without a majority there is no change, and somebody may need to know whom to start. */
-static enum exit_code print_all(const struct paxosctl_options *c, struct cluster *cluster,
+static enum exit_code print_all(const struct paxosctl_options *c, struct endpoints *cluster,
 				struct out *out)
 {
 	struct member_list list = { .count = 0 };
@@ -50,7 +50,7 @@ static enum exit_code print_all(const struct paxosctl_options *c, struct cluster
 	return code;
 }
 
-static enum exit_code change(const struct paxosctl_options *c, struct cluster *cluster,
+static enum exit_code change(const struct paxosctl_options *c, struct endpoints *cluster,
 			     enum what what, char *const *words, struct out *out)
 {
 	switch (what) {
@@ -97,7 +97,7 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct paxosctl_options *c = given;
-	struct cluster *cluster = NULL;
+	struct endpoints *cluster = NULL;
 	enum what what = LIST;
 	char url[LIMIT_URL_BYTES], *words[4] = { NULL };
 	enum exit_code code;
@@ -127,7 +127,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code != EXIT_YES)
 		return code;
 	code = change(c, cluster, what, words, out);
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	return code;
 }
 

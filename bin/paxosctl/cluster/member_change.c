@@ -26,20 +26,20 @@ static enum exit_code report_none(const char *who)
 }
 
 /* All of them can be asked for twice: the second time finds it done. */
-static enum store_result post(struct cluster *cluster, struct etcd_call call, struct err *err)
+static enum store_result post(struct endpoints *cluster, struct etcd_call call, struct err *err)
 {
 	struct arena arena = ARENA_INIT;
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 	enum store_result result;
 
 	call.arena = &arena;
-	result = cluster_ask(cluster, &call, &answer, err);
+	result = endpoints_ask(cluster, &call, &answer, err);
 	arena_release(&arena);
 	return result;
 }
 
 /* The number of a member; 0 and a line on stderr where it cannot be told. */
-static uint64_t look_up(struct cluster *cluster, const char *who, enum exit_code *code_out)
+static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_code *code_out)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
@@ -57,7 +57,7 @@ static uint64_t look_up(struct cluster *cluster, const char *who, enum exit_code
 /* --- one more */
 
 /* Two of a name could not be told apart: the old one goes first. */
-static enum exit_code check_new(struct cluster *cluster, const char *name, const char *url)
+static enum exit_code check_new(struct endpoints *cluster, const char *name, const char *url)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
@@ -75,7 +75,7 @@ static enum exit_code check_new(struct cluster *cluster, const char *name, const
 }
 
 /* Where the answer was lost, the list has the new one. */
-static enum exit_code add(const struct paxosctl_options *c, struct cluster *cluster,
+static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const struct member_replacement *r, struct out *out, uint64_t *id_out)
 {
 	Api__MemberAddRequest request = API__MEMBER_ADD_REQUEST__INIT;
@@ -107,7 +107,7 @@ static enum exit_code add(const struct paxosctl_options *c, struct cluster *clus
 	return store_report_answer(result, &err);
 }
 
-enum exit_code member_add(const struct paxosctl_options *c, struct cluster *cluster,
+enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const char *name, const char *url, struct out *out)
 {
 	struct member_replacement r = { .name = name, .url = url };
@@ -119,7 +119,7 @@ enum exit_code member_add(const struct paxosctl_options *c, struct cluster *clus
 
 /* --- one less */
 
-static enum exit_code remove_id(struct cluster *cluster, uint64_t id)
+static enum exit_code remove_id(struct endpoints *cluster, uint64_t id)
 {
 	Api__MemberRemoveRequest request = API__MEMBER_REMOVE_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/remove", member_remove, request);
@@ -136,7 +136,7 @@ static enum exit_code remove_id(struct cluster *cluster, uint64_t id)
 	return store_report_answer(result, &err);
 }
 
-enum exit_code member_remove(struct cluster *cluster, const char *who)
+enum exit_code member_remove(struct endpoints *cluster, const char *who)
 {
 	enum exit_code code;
 	uint64_t id = look_up(cluster, who, &code);
@@ -146,7 +146,7 @@ enum exit_code member_remove(struct cluster *cluster, const char *who)
 
 /* --- other changes */
 
-enum exit_code member_update(struct cluster *cluster, const char *who, const char *url)
+enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url)
 {
 	Api__MemberUpdateRequest request = API__MEMBER_UPDATE_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/update", member_update, request);
@@ -169,7 +169,7 @@ static enum exit_code report_behind(const struct err *err)
 	return EXIT_NO;
 }
 
-static enum store_result promote_id(struct cluster *cluster, uint64_t id, struct err *err)
+static enum store_result promote_id(struct endpoints *cluster, uint64_t id, struct err *err)
 {
 	Api__MemberPromoteRequest request = API__MEMBER_PROMOTE_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/promote", member_promote, request);
@@ -179,9 +179,9 @@ static enum store_result promote_id(struct cluster *cluster, uint64_t id, struct
 }
 
 /* One that has not joined yet has no name, one that lags behind is refused. */
-enum exit_code member_promote(struct cluster *cluster, const char *who)
+enum exit_code member_promote(struct endpoints *cluster, const char *who)
 {
-	uint64_t end_ms = clock_now_ms() + cluster_timeout_ms(cluster);
+	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
 	enum store_result result = STORE_REFUSED;
 	struct err err;
 
@@ -202,7 +202,7 @@ enum exit_code member_promote(struct cluster *cluster, const char *who)
 		if (clock_now_ms() >= end_ms && result == STORE_REFUSED)
 			return report_behind(&err);
 		if (result == STORE_REFUSED)
-			cluster_wait(cluster, PROMOTE_STEP_MS);
+			endpoints_wait(cluster, PROMOTE_STEP_MS);
 	}
 	return store_report_answer(result, &err);
 }
@@ -255,7 +255,7 @@ static void sort_places(const struct member_list *list, const struct member_repl
 		out->new = at_url->id;
 }
 
-static enum exit_code find_places(const struct paxosctl_options *c, struct cluster *cluster,
+static enum exit_code find_places(const struct paxosctl_options *c, struct endpoints *cluster,
 				  const struct member_replacement *r, struct places *at,
 				  struct out *out)
 {
@@ -283,7 +283,7 @@ static enum exit_code find_places(const struct paxosctl_options *c, struct clust
 	return code;
 }
 
-enum exit_code member_replace(const struct paxosctl_options *c, struct cluster *cluster,
+enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const struct member_replacement *r, struct out *out)
 {
 	struct places at;

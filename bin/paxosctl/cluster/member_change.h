@@ -8,13 +8,13 @@
 #include "bin/paxosctl/common.h"
 
 /* A member is named by its name or its number. Each says what went wrong. */
-enum exit_code member_add(const struct paxosctl_options *c, struct cluster *cluster,
+enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const char *name, const char *url, struct out *out);
-enum exit_code member_remove(struct cluster *cluster, const char *who);
-enum exit_code member_update(struct cluster *cluster, const char *who, const char *url);
+enum exit_code member_remove(struct endpoints *cluster, const char *who);
+enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url);
 
 /* Waits until it is a voter. */
-enum exit_code member_promote(struct cluster *cluster, const char *who);
+enum exit_code member_promote(struct endpoints *cluster, const char *who);
 
 /* What takes the place of another one. */
 struct member_replacement {
@@ -26,7 +26,7 @@ struct member_replacement {
  * one that answers stays until then, so that the cluster can spare as many as before; one that does
  * not goes first, because it counts for the majority and gives nothing to it.
  */
-enum exit_code member_replace(const struct paxosctl_options *c, struct cluster *cluster,
+enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const struct member_replacement *r, struct out *out);
 
 #endif

@@ -35,7 +35,7 @@ void member_print(const struct paxosctl_options *c, const Api__Member *member, c
 	row_close(&row);
 }
 
-static enum store_result ask(struct member_list *list, struct cluster *c, bool is_of_now,
+static enum store_result ask(struct member_list *list, struct endpoints *c, bool is_of_now,
 			     struct err *err)
 {
 	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
@@ -44,12 +44,12 @@ static enum store_result ask(struct member_list *list, struct cluster *c, bool i
 				  .answer = &api__member_list_response__descriptor,
 				  .kind = ETCD_READ,
 				  .arena = &list->arena };
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 	enum store_result result;
 
 	request.linearizable = is_of_now;
 	arena_reset(&list->arena);
-	result = cluster_ask(c, &call, &answer, err);
+	result = endpoints_ask(c, &call, &answer, err);
 	list->count = 0;
 	if (result == STORE_DONE) {
 		list->count = ((const Api__MemberListResponse *)answer.message)->n_members;
@@ -58,12 +58,12 @@ static enum store_result ask(struct member_list *list, struct cluster *c, bool i
 	return result;
 }
 
-enum store_result member_list_read(struct member_list *list, struct cluster *c, struct err *err)
+enum store_result member_list_read(struct member_list *list, struct endpoints *c, struct err *err)
 {
 	return ask(list, c, true, err);
 }
 
-enum store_result member_list_read_known(struct member_list *list, struct cluster *c,
+enum store_result member_list_read_known(struct member_list *list, struct endpoints *c,
 					 struct err *err)
 {
 	return ask(list, c, false, err);

@@ -21,10 +21,10 @@ struct member_list {
 };
 
 /* The members of now, which only a majority knows. */
-enum store_result member_list_read(struct member_list *list, struct cluster *c, struct err *err);
+enum store_result member_list_read(struct member_list *list, struct endpoints *c, struct err *err);
 
 /* Those that one member knows, which may have missed the latest change. */
-enum store_result member_list_read_known(struct member_list *list, struct cluster *c,
+enum store_result member_list_read_known(struct member_list *list, struct endpoints *c,
 					 struct err *err);
 void member_list_release(struct member_list *list);
 

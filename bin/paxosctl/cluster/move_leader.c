@@ -55,9 +55,9 @@ static void read_status(void *arg, const struct asked *asked)
 }
 
 /* Opens the servers of a list of URLs; NULL where there is none, or none that can be asked. */
-static struct cluster *open_urls(const struct paxosctl_options *c, const struct buf *urls)
+static struct endpoints *open_urls(const struct paxosctl_options *c, const struct buf *urls)
 {
-	struct cluster *cluster = NULL;
+	struct endpoints *cluster = NULL;
 	struct err err;
 
 	if (urls->size == 0 ||
@@ -77,7 +77,7 @@ static void add_url(struct buf *urls, const char *url)
 static void ask_other_members(const struct paxosctl_options *c, struct statuses *s)
 {
 	struct buf urls = BUF_INIT(LIMIT_ENDPOINTS * (size_t)LIMIT_URL_BYTES);
-	struct cluster *cluster;
+	struct endpoints *cluster;
 
 	for (size_t i = 0; i < s->list->count; i++)
 		if (!has_seen(s, s->list->all[i]->id) && s->list->all[i]->n_clienturls > 0)
@@ -85,7 +85,7 @@ static void ask_other_members(const struct paxosctl_options *c, struct statuses 
 	cluster = open_urls(c, &urls);
 	if (cluster != NULL)
 		(void)ask_each(cluster, ask_status, read_status, s); /* who is down is left out */
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	buf_release(&urls);
 }
 
@@ -134,8 +134,8 @@ static enum exit_code hand_over(const struct paxosctl_options *c, const struct s
 	struct etcd_call call =
 		ETCD_CALL("/v3/maintenance/transfer-leadership", move_leader, request);
 	enum store_result result = STORE_UNAVAILABLE;
-	struct cluster_answer answer;
-	struct cluster *cluster;
+	struct endpoints_answer answer;
+	struct endpoints *cluster;
 	struct err err;
 
 	err_set(&err, 0, "no server that leads answers");
@@ -147,9 +147,9 @@ static enum exit_code hand_over(const struct paxosctl_options *c, const struct s
 	call.arena = &arena;
 	cluster = open_urls(c, &urls);
 	if (cluster != NULL)
-		result = cluster_ask(cluster, &call, &answer, &err);
+		result = endpoints_ask(cluster, &call, &answer, &err);
 	arena_release(&arena);
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	buf_release(&urls);
 	return store_report_answer(result, &err);
 }
@@ -159,7 +159,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const char *wanted = operands.count == 0 ? NULL : operands.items[0];
 	const struct paxosctl_options *c = given;
 	struct member_list list = { .count = 0 };
-	struct cluster *cluster = NULL;
+	struct endpoints *cluster = NULL;
 	struct statuses s = { .count = 0 };
 	uint64_t target = 0;
 	struct err err;
@@ -178,7 +178,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES)
 		member_print(c, member_of_id(&list, target), "", out);
 	member_list_release(&list);
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	return code;
 }
 

@@ -15,15 +15,15 @@ const struct etcd_call ask_status = { .path = "/v3/maintenance/status",
 bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each, void *arg)
 {
 	struct arena arena = ARENA_INIT;
-	struct cluster_answer answer = { .message = NULL };
-	struct cluster *one = NULL;
+	struct endpoints_answer answer = { .message = NULL };
+	struct endpoints *one = NULL;
 	enum store_result result = STORE_UNAVAILABLE;
 	uint64_t start = clock_now_ms();
 	struct err err;
 
 	call.arena = &arena;
 	if (store_open_servers(&one, url, timeout_ms, &err) == 0)
-		result = cluster_ask(one, &call, &answer, &err);
+		result = endpoints_ask(one, &call, &answer, &err);
 	if (result == STORE_DONE && etcd_header(answer.message) == NULL) {
 		err_set(&err, 0, "%s: not an answer of the etcd v3 API", url);
 		result = STORE_UNAVAILABLE;
@@ -34,15 +34,15 @@ bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn
 				   .took_ms = clock_now_ms() - start,
 				   .err = &err });
 	arena_release(&arena);
-	cluster_free(one);
+	endpoints_free(one);
 	return result == STORE_DONE;
 }
 
-size_t ask_each(struct cluster *c, struct etcd_call call, ask_fn *each, void *arg)
+size_t ask_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg)
 {
 	size_t answered = 0;
 
-	for (size_t i = 0; i < cluster_count(c); i++)
-		answered += ask_one(cluster_url(c, i), cluster_timeout_ms(c), call, each, arg);
+	for (size_t i = 0; i < endpoints_count(c); i++)
+		answered += ask_one(endpoints_url(c, i), endpoints_timeout_ms(c), call, each, arg);
 	return answered;
 }

@@ -22,6 +22,6 @@ struct asked {
 /* Asks each server of a cluster apart, in the order of its URL. Returns how many answered. */
 typedef void ask_fn(void *arg, const struct asked *asked);
 bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each, void *arg);
-size_t ask_each(struct cluster *c, struct etcd_call call, ask_fn *each, void *arg);
+size_t ask_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);
 
 #endif

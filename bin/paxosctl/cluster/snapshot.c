@@ -92,13 +92,13 @@ static void on_done(void *arg, const struct http_answer *answer)
 }
 
 /* Until the end, or until nothing has come for the time that a request may take. */
-static void wait_for_pieces(struct cluster *c, struct http_exchange *exchange, struct snapshot *s)
+static void wait_for_pieces(struct endpoints *c, struct http_exchange *exchange, struct snapshot *s)
 {
-	uint64_t most_ms = cluster_timeout_ms(c), now = clock_now_ms(), heard = now;
+	uint64_t most_ms = endpoints_timeout_ms(c), now = clock_now_ms(), heard = now;
 
 	while (!s->is_done && now - heard < most_ms) {
 		s->is_heard = false;
-		if (http_client_run(cluster_http(c), most_ms - (now - heard)) < 0)
+		if (http_client_run(endpoints_http(c), most_ms - (now - heard)) < 0)
 			break;
 		now = clock_now_ms();
 		if (s->is_heard)
@@ -106,43 +106,44 @@ static void wait_for_pieces(struct cluster *c, struct http_exchange *exchange, s
 	}
 	if (s->is_done)
 		return;
-	http_client_cancel(cluster_http(c), exchange);
-	err_set(&s->err, 0, "%s: silent for too long", cluster_url(c, cluster_current(c)));
+	http_client_cancel(endpoints_http(c), exchange);
+	err_set(&s->err, 0, "%s: silent for too long", endpoints_url(c, endpoints_current(c)));
 	s->result = STORE_UNAVAILABLE;
 }
 
 /* No time limit for the whole: it takes as long as the store is large. */
-static void fetch_here(struct cluster *c, struct snapshot *s)
+static void fetch_here(struct endpoints *c, struct snapshot *s)
 {
 	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
 	struct http_exchange *exchange;
 
-	if (cluster_authorization(c) == NULL)
-		(void)cluster_log_in(c, &s->err); /* a server that wants it says so */
+	if (endpoints_authorization(c) == NULL)
+		(void)endpoints_log_in(c, &s->err); /* a server that wants it says so */
 	s->is_done = false;
 	s->err.text[0] = '\0';
 	buf_reset(&s->input);
-	buf_addf(&url, "%s/v3/maintenance/snapshot", cluster_url(c, cluster_current(c)));
+	buf_addf(&url, "%s/v3/maintenance/snapshot", endpoints_url(c, endpoints_current(c)));
 	exchange = http_client_start(
-		cluster_http(c), &(struct http_call){ .url = url.data,
-						      .body = SPAN_LITERAL("{}"),
-						      .authorization = cluster_authorization(c),
-						      .connect_timeout_ms = cluster_timeout_ms(c),
-						      .on_body = on_piece,
-						      .on_done = on_done,
-						      .arg = s });
+		endpoints_http(c),
+		&(struct http_call){ .url = url.data,
+				     .body = SPAN_LITERAL("{}"),
+				     .authorization = endpoints_authorization(c),
+				     .connect_timeout_ms = endpoints_timeout_ms(c),
+				     .on_body = on_piece,
+				     .on_done = on_done,
+				     .arg = s });
 	wait_for_pieces(c, exchange, s);
 	buf_release(&url);
 }
 
 /* Asks one server after the other, until one has sent something. */
-static void fetch_somewhere(struct cluster *c, struct snapshot *s)
+static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 {
 	s->result = STORE_UNAVAILABLE;
 	s->is_busy = false;
-	for (size_t i = 0; i < cluster_count(c) && s->result == STORE_UNAVAILABLE; i++) {
+	for (size_t i = 0; i < endpoints_count(c) && s->result == STORE_UNAVAILABLE; i++) {
 		if (i > 0)
-			cluster_skip(c);
+			endpoints_skip(c);
 		fetch_here(c, s);
 		if (s->bytes > 0 || s->error < 0)
 			break;
@@ -153,14 +154,14 @@ static void fetch_somewhere(struct cluster *c, struct snapshot *s)
  * From a server that has all that was acknowledged before: one that answers for the majority.
  * Where there is none the copy may be all that is left to save.
  */
-static enum exit_code fetch(struct cluster *c, struct snapshot *s)
+static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 {
 	uint64_t end_ms = clock_now_ms() + BUSY_MS_MAX;
 	struct member_list list = { .count = 0 };
 	bool has_majority = member_list_read(&list, c, &s->err) == STORE_DONE;
 
 	member_list_release(&list);
-	if (!has_majority && cluster_is_split(c))
+	if (!has_majority && endpoints_is_split(c))
 		return store_report_answer(STORE_UNAVAILABLE, &s->err);
 	if (!has_majority)
 		log_warning("snapshot: it has only what one server knows to be decided; `restore` "
@@ -172,7 +173,7 @@ static enum exit_code fetch(struct cluster *c, struct snapshot *s)
 	     rounds++) {
 		if (rounds == 0)
 			log_warning("snapshot: this waits: %s", s->err.text);
-		cluster_wait(c, cluster_pause_ms(c, rounds));
+		endpoints_wait(c, endpoints_pause_ms(c, rounds));
 		fetch_somewhere(c, s);
 	}
 	if (s->error < 0) {
@@ -200,7 +201,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct file_replace file = FILE_REPLACE_INIT;
 	const char *path = operands.items[0];
 	const struct paxosctl_options *c = given;
-	struct cluster *cluster = NULL;
+	struct endpoints *cluster = NULL;
 	enum exit_code code = common_open_cluster(c, &cluster);
 	struct err err;
 	int r = 0;
@@ -220,7 +221,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES)
 		print(c, path, s.bytes, out);
 	file_replace_release(&file);
-	cluster_free(cluster);
+	endpoints_free(cluster);
 	buf_release(&s.input);
 	arena_release(&s.arena);
 	return code;

@@ -102,14 +102,14 @@ static enum exit_code exit_of(size_t answered, size_t count)
 static enum exit_code run_status(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct status_output t = { .common = given, .out = out };
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	enum exit_code code = common_open_cluster(t.common, &cluster);
 
 	(void)operands; /* there are none */
 	if (code != EXIT_YES)
 		return code;
-	code = exit_of(ask_each(cluster, ask_status, print_status, &t), cluster_count(cluster));
-	cluster_free(cluster);
+	code = exit_of(ask_each(cluster, ask_status, print_status, &t), endpoints_count(cluster));
+	endpoints_free(cluster);
 	return code;
 }
 
@@ -121,17 +121,17 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	struct kv_program question = { .ops = &op, .op_count = 1 };
 	struct arena arena = ARENA_INIT;
 	struct status_output t = { .common = given, .out = out };
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	enum exit_code code = common_open_cluster(t.common, &cluster);
 
 	(void)operands; /* there are none */
 	if (code != EXIT_YES)
 		return code;
-	t.cluster = cluster_id(cluster);
+	t.cluster = endpoints_id(cluster);
 	(void)ask_each(cluster, etcd_call_of(&question, false, &arena), print_health, &t);
 	arena_release(&arena);
-	code = exit_of(t.healthy, cluster_count(cluster));
-	cluster_free(cluster);
+	code = exit_of(t.healthy, endpoints_count(cluster));
+	endpoints_free(cluster);
 	if (!t.is_split)
 		return code;
 	log_error("health: these servers are not all of one cluster, so they are no one store: one "

@@ -39,7 +39,7 @@ static const struct opt options[] = {
 	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct elect_config, grace_ms),
 	  .help = "the time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
-	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT", .choices = hold_leftovers,
+	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT", .choices = locked_run_leftovers,
 	  .offset = offsetof(struct elect_config, leftovers),
 	  .help = "for processes that outlive the command: wait, leave them, or kill them "
 		  "(default: leave daemons, wait for others)" },
@@ -117,21 +117,21 @@ static enum exit_code look(const struct paxosctl_options *c, const char *name, s
 static enum exit_code lead(const struct elect_config *c, const char *name, struct span value,
 			   struct opt_operands operands)
 {
-	const struct hold_options hold = { .store = &c->common.store,
-					   .standard = STORE_SERVER_HERE,
-					   .lock = { .name = name,
-						     .is_election = true,
-						     .value = value,
-						     .ttl_s = (c->ttl_ms + 999) / 1000,
-						     .is_try = c->wait_ms == 0 },
-					   .wait_ms = c->wait_ms,
-					   .grace_ms = c->grace_ms,
-					   .leftovers = c->leftovers,
-					   .argv = operands.items + 2 };
-	struct hold_result result;
+	const struct locked_run_options hold = { .store = &c->common.store,
+						 .standard = STORE_SERVER_HERE,
+						 .lock = { .name = name,
+							   .is_election = true,
+							   .value = value,
+							   .ttl_s = (c->ttl_ms + 999) / 1000,
+							   .is_try = c->wait_ms == 0 },
+						 .wait_ms = c->wait_ms,
+						 .grace_ms = c->grace_ms,
+						 .leftovers = c->leftovers,
+						 .argv = operands.items + 2 };
+	struct locked_run_result result;
 
-	hold_run(&hold, &result);
-	return exit_as_command(hold_report(&hold, &result));
+	locked_run(&hold, &result);
+	return exit_as_command(locked_run_report(&hold, &result));
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)

@@ -148,7 +148,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		.dir = path, .is_read_only = true, .replay = on_record, .arg = &d
 	};
 	struct wal_report report;
-	struct folder folder;
+	struct data_directory folder;
 	struct wal *wal;
 	struct err err;
 	int r = common_look(&folder, dir, &err);
@@ -158,7 +158,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		r = wal_open(&wal, &how, &report, &err);
 		if (r == 0)
 			wal_close(wal);
-		folder_release(&folder);
+		data_directory_release(&folder);
 	}
 	kv_entry_release(&d.entry);
 	mem_free(path);

@@ -101,7 +101,7 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 	struct cluster_state state = { 0 };
 	struct wal_report report;
 	struct wal *wal = NULL;
-	struct folder folder;
+	struct data_directory folder;
 	uint64_t last = 0;
 	int r = common_look(&folder, dir, err);
 
@@ -125,7 +125,7 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 		r = hand_over(state.kv, to, err);
 	}
 	wal_close(wal);
-	folder_release(&folder);
+	data_directory_release(&folder);
 	cluster_state_release(&state);
 	mem_free(path);
 	return r;

@@ -95,7 +95,7 @@ static void on_record(void *arg, const struct wal_record *record)
 			    "damaged");
 }
 
-static int look_at_log(struct look *l, const char *dir, const struct folder *folder,
+static int look_at_log(struct look *l, const char *dir, const struct data_directory *folder,
 		       struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
@@ -138,7 +138,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	struct look l = { .config = given, .out = out };
 	const char *dir = operands.items[0];
-	struct folder folder;
+	struct data_directory folder;
 	struct err err;
 	int r = common_look(&folder, dir, &err);
 
@@ -155,7 +155,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		look_at_snapshots(&l, dir);
 		r = look_at_log(&l, dir, &folder, &err);
 	}
-	folder_release(&folder);
+	data_directory_release(&folder);
 	if (r < 0) {
 		log_error("%s", err.text);
 		return r == -EBUSY ? EXIT_RETRY : exit_from_errno(r);

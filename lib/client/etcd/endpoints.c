@@ -33,7 +33,7 @@ enum {
 	LOGINS = 3 /* for one request */
 };
 
-struct cluster {
+struct endpoints {
 	struct http_client *http;
 	struct server_urls urls;
 	size_t current;
@@ -41,7 +41,7 @@ struct cluster {
 	bool is_identified; /* the servers have said whose they are */
 	bool is_split; /* and it was not one cluster, or not that which is wanted */
 	bool is_required; /* the id below: it never changes */
-	bool is_standard; /* see is_default in cluster_config */
+	bool is_standard; /* see is_default in endpoints_config */
 	uint64_t id; /* of the cluster; 0: any, or they do not say */
 	uint64_t timeout_ms;
 	uint64_t draws; /* of pauses */
@@ -51,7 +51,7 @@ struct cluster {
 
 /* One attempt at one server. */
 struct attempt {
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	const struct etcd_call *call;
 	const ProtobufCMessage *answer; /* of STORE_DONE */
 	bool is_done, is_connected;
@@ -64,14 +64,14 @@ struct attempt {
 	char reason[LIMIT_ERR_BYTES];
 };
 
-const char *cluster_advice(const struct cluster *c)
+const char *endpoints_advice(const struct endpoints *c)
 {
 	return c->is_standard ? "; this is the standard store, a paxosd on this host: start it, or "
 				"name another with --store or HOLDFAST_STORE"
 			      : "";
 }
 
-uint64_t cluster_pause_ms(struct cluster *c, unsigned rounds)
+uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds)
 {
 	uint64_t most = (uint64_t)PAUSE_FIRST_MS << (rounds < 6 ? rounds : 6);
 
@@ -80,7 +80,7 @@ uint64_t cluster_pause_ms(struct cluster *c, unsigned rounds)
 	return most / 2 + splitmix_below(&c->draws, most / 2 + 1);
 }
 
-void cluster_wait(struct cluster *c, uint64_t ms)
+void endpoints_wait(struct endpoints *c, uint64_t ms)
 {
 	uint64_t now = clock_now_ms(), end = now + ms;
 
@@ -89,7 +89,7 @@ void cluster_wait(struct cluster *c, uint64_t ms)
 			return; /* the next call finds out why */
 }
 
-bool cluster_has(const struct cluster *c, const Api__ResponseHeader *header)
+bool endpoints_has(const struct endpoints *c, const Api__ResponseHeader *header)
 {
 	return c->id == 0 || header == NULL || header->cluster_id == 0 ||
 	       header->cluster_id == c->id;
@@ -114,7 +114,7 @@ static void read_answer(struct attempt *a, struct span body)
 		a->is_mute = true;
 		err_wrap(&err, 0, "cannot read the answer");
 		(void)snprintf(a->reason, sizeof(a->reason), "%s", err.text);
-	} else if (!cluster_has(a->cluster, etcd_header(a->answer))) {
+	} else if (!endpoints_has(a->cluster, etcd_header(a->answer))) {
 		refuse_foreign(a); /* what it did there is nothing here */
 	} else {
 		a->result = STORE_DONE;
@@ -145,7 +145,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 }
 
 /* Serves the attempt until it has an answer, or somebody wants the caller's attention. */
-static void await(struct cluster *c, struct http_exchange *exchange, struct attempt *a)
+static void await(struct endpoints *c, struct http_exchange *exchange, struct attempt *a)
 {
 	int r = 0;
 
@@ -161,7 +161,7 @@ static void await(struct cluster *c, struct http_exchange *exchange, struct atte
 	(void)snprintf(a->reason, sizeof(a->reason), "interrupted");
 }
 
-static void try_one(struct cluster *c, const struct etcd_call *call, uint64_t timeout_ms,
+static void try_one(struct endpoints *c, const struct etcd_call *call, uint64_t timeout_ms,
 		    struct attempt *a)
 {
 	bool is_repeatable = call->kind != ETCD_WRITE;
@@ -210,7 +210,7 @@ static uint64_t timeout_until(uint64_t deadline)
  * Log in, and return whether that succeeded; otherwise a holds the reason. A login changes nothing,
  * so one without an answer is STORE_UNAVAILABLE and not STORE_UNKNOWN.
  */
-static bool log_in(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
+static bool log_in(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 {
 	struct arena arena = ARENA_INIT;
 	struct etcd_call call = user_call(&c->user, &arena);
@@ -231,7 +231,7 @@ static bool log_in(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
  * costs no extra request. In etcd every change to the users invalidates all tokens, even one that
  * was just issued, so the login may have to be repeated.
  */
-static void try_as_user(struct cluster *c, const struct etcd_call *call, uint64_t deadline,
+static void try_as_user(struct endpoints *c, const struct etcd_call *call, uint64_t deadline,
 			struct attempt *a)
 {
 	try_one(c, call, timeout_until(deadline), a);
@@ -242,14 +242,14 @@ static void try_as_user(struct cluster *c, const struct etcd_call *call, uint64_
 }
 
 /* Pause after this many failed rounds, but not beyond the deadline. */
-static void back_off(struct cluster *c, unsigned rounds, uint64_t deadline)
+static void back_off(struct endpoints *c, unsigned rounds, uint64_t deadline)
 {
-	uint64_t pause_ms = cluster_pause_ms(c, rounds), left_ms = timeout_until(deadline);
+	uint64_t pause_ms = endpoints_pause_ms(c, rounds), left_ms = timeout_until(deadline);
 
-	cluster_wait(c, pause_ms < left_ms ? pause_ms : left_ms);
+	endpoints_wait(c, pause_ms < left_ms ? pause_ms : left_ms);
 }
 
-enum store_result cluster_log_in(struct cluster *c, struct err *err)
+enum store_result endpoints_log_in(struct endpoints *c, struct err *err)
 {
 	struct attempt a;
 
@@ -262,18 +262,18 @@ enum store_result cluster_log_in(struct cluster *c, struct err *err)
 	return a.result;
 }
 
-struct user *cluster_user(struct cluster *c)
+struct user *endpoints_user(struct endpoints *c)
 {
 	return c->user.login == NULL ? NULL : &c->user;
 }
 
-const char *cluster_authorization(const struct cluster *c)
+const char *endpoints_authorization(const struct endpoints *c)
 {
 	return c->user.token;
 }
 
 /* Asks servers whose they are: those that are given, from the current one on. */
-static enum identity_result identify(struct cluster *c, size_t first, size_t count,
+static enum identity_result identify(struct endpoints *c, size_t first, size_t count,
 				     uint64_t most_ms, struct identity *out)
 {
 	uint64_t share_ms = c->timeout_ms / c->urls.count + 1;
@@ -288,7 +288,7 @@ static enum identity_result identify(struct cluster *c, size_t first, size_t cou
 			    out);
 }
 
-static enum store_result identify_until(struct cluster *c, uint64_t deadline, struct err *err)
+static enum store_result identify_until(struct endpoints *c, uint64_t deadline, struct err *err)
 {
 	enum identity_result result = IDENTITY_SILENT;
 	struct identity who = { .cluster = 0 };
@@ -296,7 +296,7 @@ static enum store_result identify_until(struct cluster *c, uint64_t deadline, st
 
 	if (c->is_identified || (c->urls.count == 1 && c->id == 0))
 		return STORE_DONE; /* there is nothing to compare */
-	for (unsigned rounds = 0; alone < CLUSTER_ROUNDS_ALONE; rounds++) {
+	for (unsigned rounds = 0; alone < ENDPOINTS_ROUNDS_ALONE; rounds++) {
 		uint64_t now = clock_now_ms();
 
 		if (now >= deadline)
@@ -319,7 +319,7 @@ static enum store_result identify_until(struct cluster *c, uint64_t deadline, st
 	return STORE_DONE;
 }
 
-void cluster_identify_again(struct cluster *c)
+void endpoints_identify_again(struct endpoints *c)
 {
 	uint64_t id = c->id;
 	struct identity who;
@@ -335,22 +335,22 @@ void cluster_identify_again(struct cluster *c)
 	c->id = id;
 }
 
-enum store_result cluster_identify(struct cluster *c, struct err *err)
+enum store_result endpoints_identify(struct endpoints *c, struct err *err)
 {
 	return identify_until(c, clock_now_ms() + c->timeout_ms, err);
 }
 
-bool cluster_is_split(const struct cluster *c)
+bool endpoints_is_split(const struct endpoints *c)
 {
 	return c->is_split;
 }
 
-uint64_t cluster_id(const struct cluster *c)
+uint64_t endpoints_id(const struct endpoints *c)
 {
 	return c->id;
 }
 
-void cluster_require(struct cluster *c, uint64_t id)
+void endpoints_require(struct endpoints *c, uint64_t id)
 {
 	c->id = id;
 	c->is_required = true;
@@ -358,7 +358,7 @@ void cluster_require(struct cluster *c, uint64_t id)
 }
 
 /* Refusals do not name the cluster; that of a server not heard before may be a stranger's. */
-static void check_refusal(struct cluster *c, uint64_t timeout_ms, struct attempt *a)
+static void check_refusal(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 {
 	struct identity who;
 
@@ -368,15 +368,15 @@ static void check_refusal(struct cluster *c, uint64_t timeout_ms, struct attempt
 }
 
 /* One server after the other until the time is over, if there is any left. */
-static enum store_result ask_until(struct cluster *c, const struct etcd_call *call,
-				   uint64_t deadline, struct cluster_answer *out, struct err *err)
+static enum store_result ask_until(struct endpoints *c, const struct etcd_call *call,
+				   uint64_t deadline, struct endpoints_answer *out, struct err *err)
 {
 	unsigned tries = 0, alone = 0;
 	bool is_unknown = false, was_heard = false;
 	struct attempt a;
 
 	for (;;) {
-		if (clock_now_ms() >= deadline || alone >= CLUSTER_ROUNDS_ALONE * c->urls.count)
+		if (clock_now_ms() >= deadline || alone >= ENDPOINTS_ROUNDS_ALONE * c->urls.count)
 			return is_unknown && call->kind != ETCD_READ ? STORE_UNKNOWN
 								     : STORE_UNAVAILABLE;
 		try_as_user(c, call, deadline, &a);
@@ -388,11 +388,11 @@ static enum store_result ask_until(struct cluster *c, const struct etcd_call *ca
 		/* Who answers that there is no leader says more than who is not there. */
 		if (a.is_connected || !was_heard)
 			err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a.reason,
-				a.is_connected ? "" : cluster_advice(c));
+				a.is_connected ? "" : endpoints_advice(c));
 		was_heard = was_heard || a.is_connected;
-		cluster_skip(c);
+		endpoints_skip(c);
 		if (a.is_foreign)
-			cluster_identify_again(c);
+			endpoints_identify_again(c);
 		if (++tries % c->urls.count == 0)
 			back_off(c, tries / (unsigned)c->urls.count - 1, deadline);
 	}
@@ -403,12 +403,12 @@ static enum store_result ask_until(struct cluster *c, const struct etcd_call *ca
 	if (a.result != STORE_UNKNOWN)
 		c->has_answered = true;
 	else if (!a.is_woken)
-		cluster_skip(c);
+		endpoints_skip(c);
 	return a.result == STORE_UNKNOWN && call->kind == ETCD_READ ? STORE_UNAVAILABLE : a.result;
 }
 
-enum store_result cluster_ask(struct cluster *c, const struct etcd_call *call,
-			      struct cluster_answer *out, struct err *err)
+enum store_result endpoints_ask(struct endpoints *c, const struct etcd_call *call,
+				struct endpoints_answer *out, struct err *err)
 {
 	/* Whatever the answer is, and to whom. */
 	struct kv_op any = { .type = KV_OP_RANGE,
@@ -416,7 +416,7 @@ enum store_result cluster_ask(struct cluster *c, const struct etcd_call *call,
 	struct kv_program question = { .ops = &any, .op_count = 1 };
 	uint64_t deadline = clock_now_ms() + c->timeout_ms;
 
-	*out = (struct cluster_answer){ .message = NULL };
+	*out = (struct endpoints_answer){ .message = NULL };
 	if (identify_until(c, deadline, err) != STORE_DONE)
 		return STORE_UNAVAILABLE;
 	err_set(err, 0, "no time is left");
@@ -431,9 +431,9 @@ enum store_result cluster_ask(struct cluster *c, const struct etcd_call *call,
 
 /* --- Opening. */
 
-int cluster_open(struct cluster **out, const struct cluster_config *config, struct err *err)
+int endpoints_open(struct endpoints **out, const struct endpoints_config *config, struct err *err)
 {
-	struct cluster *c = mem_zalloc(1, sizeof(*c));
+	struct endpoints *c = mem_zalloc(1, sizeof(*c));
 	int r;
 
 	c->timeout_ms = config->timeout_ms;
@@ -449,14 +449,14 @@ int cluster_open(struct cluster **out, const struct cluster_config *config, stru
 	if (r == 0)
 		r = http_client_open(&c->http, err);
 	if (r < 0) {
-		cluster_free(c);
+		endpoints_free(c);
 		return r;
 	}
 	*out = c;
 	return 0;
 }
 
-void cluster_free(struct cluster *c)
+void endpoints_free(struct endpoints *c)
 {
 	if (c == NULL)
 		return;
@@ -469,33 +469,33 @@ void cluster_free(struct cluster *c)
 	mem_free(c);
 }
 
-struct http_client *cluster_http(struct cluster *c)
+struct http_client *endpoints_http(struct endpoints *c)
 {
 	return c->http;
 }
 
-uint64_t cluster_timeout_ms(const struct cluster *c)
+uint64_t endpoints_timeout_ms(const struct endpoints *c)
 {
 	return c->timeout_ms;
 }
 
-size_t cluster_count(const struct cluster *c)
+size_t endpoints_count(const struct endpoints *c)
 {
 	return c->urls.count;
 }
 
-const char *cluster_url(const struct cluster *c, size_t index)
+const char *endpoints_url(const struct endpoints *c, size_t index)
 {
 	assert(index < c->urls.count);
 	return c->urls.all[index];
 }
 
-size_t cluster_current(const struct cluster *c)
+size_t endpoints_current(const struct endpoints *c)
 {
 	return c->current;
 }
 
-void cluster_skip(struct cluster *c)
+void endpoints_skip(struct endpoints *c)
 {
 	c->current = (c->current + 1) % c->urls.count;
 	c->has_answered = false;

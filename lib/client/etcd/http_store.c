@@ -16,13 +16,13 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 			     struct kv_reply *reply, struct err *err)
 {
 	struct http_store *h = of(s);
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 	struct etcd_call call;
 	enum store_result result;
 
 	arena_reset(&h->arena);
 	call = etcd_call_of(program, s->may_be_stale, &h->arena);
-	result = cluster_ask(h->cluster, &call, &answer, err);
+	result = endpoints_ask(h->cluster, &call, &answer, err);
 	if (result == STORE_REFUSED)
 		reply->error = answer.error;
 	if (result == STORE_DONE && etcd_reply(reply, answer.message, err) < 0)
@@ -35,12 +35,12 @@ static enum store_result ask(struct store *s, struct etcd_call call,
 			     const ProtobufCMessage **answer_out, struct err *err)
 {
 	struct http_store *h = of(s);
-	struct cluster_answer answer;
+	struct endpoints_answer answer;
 	enum store_result result;
 
 	arena_reset(&h->arena);
 	call.arena = &h->arena;
-	result = cluster_ask(h->cluster, &call, &answer, err);
+	result = endpoints_ask(h->cluster, &call, &answer, err);
 	*answer_out = answer.message;
 	return result;
 }
@@ -104,19 +104,19 @@ static enum store_result compact(struct store *s, uint64_t revision, struct err 
 
 static void wake_on(struct store *s, int fd)
 {
-	http_client_wake_on(cluster_http(of(s)->cluster), fd);
+	http_client_wake_on(endpoints_http(of(s)->cluster), fd);
 }
 
 static void require_cluster(struct store *s, uint64_t cluster)
 {
-	cluster_require(of(s)->cluster, cluster);
+	endpoints_require(of(s)->cluster, cluster);
 }
 
 static void http_store_free(struct store *s)
 {
 	struct http_store *h = of(s);
 
-	cluster_free(h->cluster);
+	endpoints_free(h->cluster);
 	arena_release(&h->arena);
 	mem_free(h);
 }
@@ -135,7 +135,7 @@ static const struct store_backend backend = {
 	.require = require_cluster,
 };
 
-struct store *http_store_new(struct cluster *cluster)
+struct store *http_store_new(struct endpoints *cluster)
 {
 	struct http_store *h = mem_zalloc(1, sizeof(*h));
 

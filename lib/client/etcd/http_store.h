@@ -10,13 +10,13 @@
 
 struct http_store {
 	struct store store;
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	struct arena
 		arena; /* of the latest request and its answer, which the items of the reply view */
 };
 
 /* Return a store that uses these servers. It takes ownership of cluster. */
-struct store *http_store_new(struct cluster *cluster);
+struct store *http_store_new(struct endpoints *cluster);
 
 enum store_result http_watch_open(struct store *s, const struct store_watch_options *options,
 				  struct store_watch **out, struct err *err);

@@ -56,7 +56,7 @@ struct http_watch {
 
 static struct http_client *client_of(const struct http_watch *w)
 {
-	return cluster_http(w->store->cluster);
+	return endpoints_http(w->store->cluster);
 }
 
 static void say(struct http_watch *w, const char *reason)
@@ -67,11 +67,11 @@ static void say(struct http_watch *w, const char *reason)
 /* The stream is over; the next one goes to the next server, after a pause. */
 static void plan_next(struct http_watch *w)
 {
-	struct cluster *c = w->store->cluster;
+	struct endpoints *c = w->store->cluster;
 
-	w->start_ms = clock_now_ms() + cluster_pause_ms(c, w->failures++);
-	if (cluster_current(c) == w->server)
-		cluster_skip(c);
+	w->start_ms = clock_now_ms() + endpoints_pause_ms(c, w->failures++);
+	if (endpoints_current(c) == w->server)
+		endpoints_skip(c);
 }
 
 static void drop(struct http_watch *w)
@@ -116,7 +116,7 @@ static void on_end(void *arg, const struct http_answer *answer)
 		w->taken = w->input.size;
 	} else if (answer->outcome == HTTP_NOT_SENT) {
 		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
-			       cluster_advice(w->store->cluster));
+			       endpoints_advice(w->store->cluster));
 	} else {
 		say(w, answer->reason == NULL ? "the server ended it" : answer->reason);
 	}
@@ -138,12 +138,12 @@ static void on_probe(void *arg, const struct http_answer *answer)
 static void start_probe(struct http_watch *w)
 {
 	buf_reset(&w->probe_url);
-	buf_addf(&w->probe_url, "%s/v3/kv/range", cluster_url(w->store->cluster, w->server));
+	buf_addf(&w->probe_url, "%s/v3/kv/range", endpoints_url(w->store->cluster, w->server));
 	w->probe = http_client_start(
 		client_of(w),
 		&(struct http_call){ .url = w->probe_url.data,
 				     .body = buf_span(&w->probe_request),
-				     .authorization = cluster_authorization(w->store->cluster),
+				     .authorization = endpoints_authorization(w->store->cluster),
 				     .timeout_ms = PROBE_MS,
 				     .is_repeatable = true,
 				     .on_done = on_probe,
@@ -161,7 +161,7 @@ static void on_login(void *arg, const struct http_answer *answer)
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
 		message = message_read_answer(&api__authenticate_response__descriptor, answer->body,
 					      &w->arena, NULL);
-	if (message != NULL && user_keep_token(cluster_user(w->store->cluster), message)) {
+	if (message != NULL && user_keep_token(endpoints_user(w->store->cluster), message)) {
 		w->wants_login = false;
 		return;
 	}
@@ -176,21 +176,21 @@ static void on_login(void *arg, const struct http_answer *answer)
 
 static void start_login(struct http_watch *w)
 {
-	struct cluster *c = w->store->cluster;
+	struct endpoints *c = w->store->cluster;
 	struct etcd_call call;
 
-	if (cluster_user(c) == NULL) {
+	if (endpoints_user(c) == NULL) {
 		w->ended = STORE_DENIED;
 		return;
 	}
 	w->logins++;
 	arena_reset(&w->arena);
-	call = user_call(cluster_user(c), &w->arena);
+	call = user_call(endpoints_user(c), &w->arena);
 	buf_reset(&w->request);
 	message_write(&w->request, call.request);
-	w->server = cluster_current(c);
+	w->server = endpoints_current(c);
 	buf_reset(&w->probe_url);
-	buf_addf(&w->probe_url, "%s%s", cluster_url(c, w->server), call.path);
+	buf_addf(&w->probe_url, "%s%s", endpoints_url(c, w->server), call.path);
 	w->probe =
 		http_client_start(client_of(w), &(struct http_call){ .url = w->probe_url.data,
 								     .body = buf_span(&w->request),
@@ -204,7 +204,7 @@ static void start_stream(struct http_watch *w)
 {
 	Api__WatchCreateRequest create = API__WATCH_CREATE_REQUEST__INIT;
 	Api__WatchRequest request = API__WATCH_REQUEST__INIT;
-	struct cluster *c = w->store->cluster;
+	struct endpoints *c = w->store->cluster;
 
 	request.request_union_case = API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
 	request.create_request = &create;
@@ -220,13 +220,13 @@ static void start_stream(struct http_watch *w)
 	w->taken = w->fragment_events = w->fragment_bytes = 0;
 	w->is_created = false;
 	w->heard_ms = clock_now_ms();
-	w->server = cluster_current(c);
+	w->server = endpoints_current(c);
 	buf_reset(&w->url);
-	buf_addf(&w->url, "%s/v3/watch", cluster_url(c, w->server));
+	buf_addf(&w->url, "%s/v3/watch", endpoints_url(c, w->server));
 	w->stream = http_client_start(
 		client_of(w), &(struct http_call){ .url = w->url.data,
 						   .body = buf_span(&w->request),
-						   .authorization = cluster_authorization(c),
+						   .authorization = endpoints_authorization(c),
 						   .connect_timeout_ms = PROBE_MS,
 						   .is_repeatable = true,
 						   .on_body = on_piece,
@@ -316,9 +316,9 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 		leave(w);
 		return;
 	}
-	if (!cluster_has(w->store->cluster, message->header)) {
+	if (!endpoints_has(w->store->cluster, message->header)) {
 		say(w, "is of another cluster than the others");
-		cluster_identify_again(w->store->cluster);
+		endpoints_identify_again(w->store->cluster);
 		leave(w);
 		return;
 	}
@@ -357,7 +357,7 @@ static bool read_line(struct http_watch *w, struct store_events *out)
 static uint64_t silence_max_ms(const struct http_watch *w)
 {
 	uint64_t share_ms =
-		cluster_timeout_ms(w->store->cluster) / cluster_count(w->store->cluster);
+		endpoints_timeout_ms(w->store->cluster) / endpoints_count(w->store->cluster);
 
 	return w->is_created || share_ms > SILENCE_MS ? SILENCE_MS : share_ms + 1;
 }
@@ -380,7 +380,7 @@ static uint64_t run_due(struct http_watch *w, uint64_t now)
 	}
 	if (silent_ms < silence_max_ms(w))
 		return silence_max_ms(w) - silent_ms;
-	if (!w->is_created && cluster_count(w->store->cluster) > 1) {
+	if (!w->is_created && endpoints_count(w->store->cluster) > 1) {
 		say(w, "the server does not answer");
 		drop(w);
 		return 0;
@@ -395,7 +395,7 @@ static enum store_result wait_for(struct http_watch *w, uint64_t timeout_ms, boo
 				  struct store_events *out, struct err *err)
 {
 	unsigned unconnected_max =
-		CLUSTER_ROUNDS_ALONE * (unsigned)cluster_count(w->store->cluster);
+		ENDPOINTS_ROUNDS_ALONE * (unsigned)endpoints_count(w->store->cluster);
 	uint64_t start = clock_now_ms(), passed = 0, left;
 	int r;
 
@@ -450,9 +450,9 @@ enum store_result http_watch_open(struct store *s, const struct store_watch_opti
 	probe.key = message_bytes(options->keys.key);
 	probe.keys_only = true;
 	message_write(&w->probe_request, &probe.base);
-	result = cluster_identify(w->store->cluster, err);
+	result = endpoints_identify(w->store->cluster, err);
 	if (result == STORE_DONE)
-		result = wait_for(w, cluster_timeout_ms(w->store->cluster), true, &events, err);
+		result = wait_for(w, endpoints_timeout_ms(w->store->cluster), true, &events, err);
 	if (result == STORE_DONE && !w->is_created) {
 		err_set(err, 0, "%s", w->reason[0] == '\0' ? "no answer in time" : w->reason);
 		result = STORE_UNAVAILABLE;

@@ -48,15 +48,16 @@ const char *store_url_fault(const char *url)
 	return "not a store such as http://HOST:2379 or local:PATH";
 }
 
-int store_open_servers(struct cluster **out, const char *urls, uint64_t timeout_ms, struct err *err)
+int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
+		       struct err *err)
 {
 	char *login = store_options_user();
-	int r = cluster_open(
+	int r = endpoints_open(
 		out,
-		&(struct cluster_config){ .urls = urls,
-					  .login = login,
-					  .timeout_ms = timeout_ms,
-					  .is_default = strcmp(urls, STORE_SERVER_HERE) == 0 },
+		&(struct endpoints_config){ .urls = urls,
+					    .login = login,
+					    .timeout_ms = timeout_ms,
+					    .is_default = strcmp(urls, STORE_SERVER_HERE) == 0 },
 		err);
 
 	mem_free(login);
@@ -65,7 +66,7 @@ int store_open_servers(struct cluster **out, const char *urls, uint64_t timeout_
 
 static int open_http(struct store **out, const char *urls, uint64_t timeout_ms, struct err *err)
 {
-	struct cluster *cluster;
+	struct endpoints *cluster;
 	int r = store_open_servers(&cluster, urls, timeout_ms, err);
 
 	if (r == 0)

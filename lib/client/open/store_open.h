@@ -14,7 +14,7 @@
 /* The address on which paxosd listens by default. */
 #define STORE_SERVER_HERE "http://127.0.0.1:2379"
 
-struct cluster;
+struct endpoints;
 
 /* Return why url cannot name a store, or NULL if it can. For use in option tables. */
 const char *store_url_fault(const char *url);
@@ -36,10 +36,10 @@ int store_open_anew(struct store **out, const char *url, uint64_t timeout_ms, st
 
 /*
  * Open the servers of an http:// store with the configured user, for requests that client/store.h
- * does not offer. The caller frees the result with cluster_free.
+ * does not offer. The caller frees the result with endpoints_free.
  */
-int store_open_servers(struct cluster **out, const char *urls, uint64_t timeout_ms, struct err *err)
-	__attribute__((warn_unused_result));
+int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
+		       struct err *err) __attribute__((warn_unused_result));
 
 /* Return the exit status for an error of the functions above. */
 enum exit_code store_open_exit(int error);

@@ -35,13 +35,13 @@ enum {
 	COMMAND_BYTES = 200 /* of it are shown to others */
 };
 
-const char *const hold_leftovers[] = { "wait", "leave", "kill", NULL };
+const char *const locked_run_leftovers[] = { "wait", "leave", "kill", NULL };
 
 static const int passed_on[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
 
 struct holding {
-	const struct hold_options *options;
-	struct hold_result *result;
+	const struct locked_run_options *options;
+	struct locked_run_result *result;
 	struct store *store;
 	struct supervisor *supervisor;
 	struct lock lock;
@@ -158,7 +158,7 @@ static void close_all(struct holding *h)
 
 /* --- Waiting for the lock. */
 
-static bool stop(struct holding *h, enum hold_end end, unsigned code)
+static bool stop(struct holding *h, enum locked_run_end end, unsigned code)
 {
 	h->result->end = end;
 	h->result->code = code;
@@ -191,7 +191,7 @@ static bool acquire(struct holding *h)
 {
 	uint64_t start_ms = clock_now_ms(), wait_ms = h->options->wait_ms, passed_ms = 0;
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
-	struct hold_result *result = h->result;
+	struct locked_run_result *result = h->result;
 	struct lock_notice notice = { 0 };
 	struct lock *l = &h->lock;
 	struct supervisor_result ended;
@@ -207,16 +207,17 @@ static bool acquire(struct holding *h)
 		}
 		number = next_signal(h, &is_typed);
 		if (number != 0)
-			return stop(h, HOLD_STOPPED, 128U + (unsigned)number);
+			return stop(h, LOCKED_RUN_STOPPED, 128U + (unsigned)number);
 		if (supervisor_has_ended(h->supervisor, &ended)) {
 			result->error = ended.error;
 			return stop(h,
-				    ended.end == SUPERVISOR_NOT_RUN ? HOLD_NOT_RUN : HOLD_STOPPED,
+				    ended.end == SUPERVISOR_NOT_RUN ? LOCKED_RUN_NOT_RUN
+								    : LOCKED_RUN_STOPPED,
 				    ended.code);
 		}
 		if (result->store != STORE_DONE) {
 			if (!may_retry(h, was_there, clock_now_ms() - start_ms))
-				return stop(h, HOLD_FAILED, 0);
+				return stop(h, LOCKED_RUN_FAILED, 0);
 			if (!is_wait_reported && isatty(STDERR_FILENO))
 				log_warning("waiting for the store: %s", result->err.text);
 			is_wait_reported = true;
@@ -229,9 +230,9 @@ static bool acquire(struct holding *h)
 		if (l->state == LOCK_HELD)
 			continue;
 		if (l->state == LOCK_TOLD) /* broken before this process knew that it has it */
-			return stop(h, HOLD_LOST, 0);
+			return stop(h, LOCKED_RUN_LOST, 0);
 		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITS && passed_ms >= wait_ms))
-			return stop(h, HOLD_BUSY, 0);
+			return stop(h, LOCKED_RUN_BUSY, 0);
 		lock_notice_wait(&notice, l, passed_ms, wait_ms - passed_ms, &result->err);
 	}
 }
@@ -336,7 +337,7 @@ static void follow_command(struct holding *h, struct supervisor_result *ended)
 
 static void run(struct holding *h)
 {
-	struct hold_result *result = h->result;
+	struct locked_run_result *result = h->result;
 	struct supervisor_result ended;
 
 	result->token = h->lock.token;
@@ -346,21 +347,21 @@ static void run(struct holding *h)
 	result->left = ended.left;
 	memcpy(result->names, ended.names, sizeof(result->names));
 	result->error = ended.error;
-	result->end = ended.end == SUPERVISOR_DONE      ? HOLD_RAN
-		      : ended.end == SUPERVISOR_NOT_RUN ? HOLD_NOT_RUN
-							: HOLD_LOST;
+	result->end = ended.end == SUPERVISOR_DONE      ? LOCKED_RUN_RAN
+		      : ended.end == SUPERVISOR_NOT_RUN ? LOCKED_RUN_NOT_RUN
+							: LOCKED_RUN_LOST;
 }
 
 static void release_lock(struct holding *h)
 {
 	uint64_t held_ms = clock_now_ms() - h->lock.held_ms, least_ms = h->options->least_ms;
 	uint64_t deadline_ms = h->lock.lease.deadline_ms, now_ms;
-	struct hold_result *result = h->result;
+	struct locked_run_result *result = h->result;
 
 	/* What a command that was killed has set going may go on: the delay is for it. */
-	if (result->end == HOLD_LOST && result->token != 0 && h->options->lock.delay_s > 0)
+	if (result->end == LOCKED_RUN_LOST && result->token != 0 && h->options->lock.delay_s > 0)
 		lock_release(&h->lock);
-	else if (result->end == HOLD_RAN && held_ms < least_ms)
+	else if (result->end == LOCKED_RUN_RAN && held_ms < least_ms)
 		result->is_released = lock_keep(&h->lock, (least_ms - held_ms + 999) / 1000,
 						&result->kept_err) == STORE_DONE;
 	else
@@ -380,22 +381,22 @@ static void name_command(char *const *argv, struct buf *out)
 	}
 }
 
-void hold_run(const struct hold_options *options, struct hold_result *out)
+void locked_run(const struct locked_run_options *options, struct locked_run_result *out)
 {
 	struct buf command = BUF_INIT(COMMAND_BYTES);
-	struct hold_options all = *options;
+	struct locked_run_options all = *options;
 	struct holding h = {
 		.options = &all, .result = out, .signals = -1, .wake = -1, .liveness_fd = -1
 	};
 
-	*out = (struct hold_result){ .is_released = true };
+	*out = (struct locked_run_result){ .is_released = true };
 	name_command(options->argv, &command);
 	all.lock.command = command.data == NULL ? "" : command.data;
 	h.lock.state = LOCK_ENDED;
 	out->error = open_all(&h);
 	all.lock.outlives_process = h.liveness_fd < 0;
 	if (out->error < 0) {
-		(void)stop(&h, HOLD_FAILED, 0);
+		(void)stop(&h, LOCKED_RUN_FAILED, 0);
 		out->store = STORE_UNAVAILABLE;
 	} else if (acquire(&h)) {
 		run(&h);
@@ -406,7 +407,8 @@ void hold_run(const struct hold_options *options, struct hold_result *out)
 	close_all(&h);
 }
 
-enum exit_code hold_report(const struct hold_options *options, const struct hold_result *result)
+enum exit_code locked_run_report(const struct locked_run_options *options,
+				 const struct locked_run_result *result)
 {
 	const char *name = options->lock.name;
 	struct err err;
@@ -415,28 +417,28 @@ enum exit_code hold_report(const struct hold_options *options, const struct hold
 		log_warning("cannot release %s: %s; it expires in %" PRIu64 " s", name,
 			    result->kept_err.text, (result->expires_ms + 999) / 1000);
 	switch (result->end) {
-	case HOLD_RAN:
+	case LOCKED_RUN_RAN:
 		if (result->left > 0 && result->names[0] != '\0')
 			log_warning("%s: the command left running: %s", name, result->names);
 		else if (result->left > 0)
 			log_warning("%s: the command left %u processes behind, which were ended",
 				    name, result->left);
 		return (enum exit_code)result->code;
-	case HOLD_STOPPED:
+	case LOCKED_RUN_STOPPED:
 		return (enum exit_code)result->code;
-	case HOLD_BUSY:
+	case LOCKED_RUN_BUSY:
 		return EXIT_RETRY;
-	case HOLD_FAILED:
+	case LOCKED_RUN_FAILED:
 		log_error("%s: the command was not run: %s", name, result->err.text);
 		return result->error < 0 ? store_open_exit(result->error)
 		       : result->store == STORE_REFUSED || result->store == STORE_UNKNOWN
 			       ? EXIT_UNAVAILABLE
 			       : store_exit(result->store);
-	case HOLD_NOT_RUN:
+	case LOCKED_RUN_NOT_RUN:
 		err_set_errno(&err, result->error);
 		log_error("%s: cannot run %s: %s", options->lock.name, options->argv[0], err.text);
 		return exit_not_run(result->error);
-	case HOLD_LOST:
+	case LOCKED_RUN_LOST:
 		log_error("%s: the %s was lost, and the command %s%s%s", name,
 			  options->lock.is_election ? "lead" : "lock",
 			  result->token == 0 ? "was not run" : "ended",

@@ -30,36 +30,36 @@
  * What happens to processes that outlive the command: wait, leave or kill. Without one of these,
  * daemons are left alone, and others are waited for.
  */
-extern const char *const hold_leftovers[];
+extern const char *const locked_run_leftovers[];
 
-struct hold_options {
+struct locked_run_options {
 	const struct store_options *store;
 	const char *standard; /* the store where none is named */
 	struct lock_options lock; /* command: filled here */
 	uint64_t wait_ms; /* for the lock and for the store; UINT64_MAX: forever for the lock */
 	uint64_t grace_ms; /* between SIGTERM and SIGKILL */
 	uint64_t least_ms; /* so long it stays locked, also where the command is faster */
-	int leftovers; /* index into hold_leftovers, or -1 */
+	int leftovers; /* index into locked_run_leftovers, or -1 */
 	char *const *argv;
 };
 
-enum hold_end {
-	HOLD_RAN, /* code is the command's */
-	HOLD_BUSY, /* not run: others held it all the time */
-	HOLD_STOPPED, /* not run: a signal came first; code is 128 and its number */
-	HOLD_FAILED, /* not run: the store did not do its part */
-	HOLD_NOT_RUN, /* error says why */
-	HOLD_LOST /* everything was ended before the lock expired; token 0: nothing ran */
+enum locked_run_end {
+	LOCKED_RUN_RAN, /* code is the command's */
+	LOCKED_RUN_BUSY, /* not run: others held it all the time */
+	LOCKED_RUN_STOPPED, /* not run: a signal came first; code is 128 and its number */
+	LOCKED_RUN_FAILED, /* not run: the store did not do its part */
+	LOCKED_RUN_NOT_RUN, /* error says why */
+	LOCKED_RUN_LOST /* everything was ended before the lock expired; token 0: nothing ran */
 };
 
-struct hold_result {
-	enum hold_end end;
+struct locked_run_result {
+	enum locked_run_end end;
 	unsigned code;
 	uint64_t token; /* 0: never held */
 	unsigned left; /* as in supervisor_result */
 	char names[SUPERVISOR_NAMES_BYTES];
-	int error; /* a negative errno, of HOLD_NOT_RUN and HOLD_FAILED */
-	enum store_result store; /* of HOLD_FAILED */
+	int error; /* a negative errno, of LOCKED_RUN_NOT_RUN and LOCKED_RUN_FAILED */
+	enum store_result store; /* of LOCKED_RUN_FAILED */
 	bool is_released; /* otherwise the lock is held until it expires, and kept_err says why */
 	struct err kept_err;
 	uint64_t expires_ms; /* in so much time */
@@ -70,12 +70,13 @@ struct hold_result {
  * The caller has no children. Its standard input and output are the command's, and /dev/null for
  * itself afterwards.
  */
-void hold_run(const struct hold_options *options, struct hold_result *out);
+void locked_run(const struct locked_run_options *options, struct locked_run_result *out);
 
 /*
  * Says on standard error how it ended, where that needs a word, and returns the exit status: that
  * of the command, or one of ours.
  */
-enum exit_code hold_report(const struct hold_options *options, const struct hold_result *result);
+enum exit_code locked_run_report(const struct locked_run_options *options,
+				 const struct locked_run_result *result);
 
 #endif

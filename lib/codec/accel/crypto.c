@@ -5,11 +5,11 @@
 
 #include "base/banned.h"
 
-static const char *const functions[] = { CRYPTO_FUNCTIONS(LIBRARY_NAME) NULL };
+static const char *const functions[] = { CRYPTO_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct crypto crypto;
-static struct library library = LIBRARY_INIT(functions, &crypto, "libssl3", "libcrypto.so.3");
+static struct dynlib library = DYNLIB_INIT(functions, &crypto, "libssl3", "libcrypto.so.3");
 
 const struct crypto *crypto_load(struct err *err)
 {
-	return library_load(&library, err) < 0 ? NULL : &crypto;
+	return dynlib_load(&library, err) < 0 ? NULL : &crypto;
 }

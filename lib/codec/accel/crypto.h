@@ -27,7 +27,7 @@
 	X(OPENSSL_thread_stop)
 
 struct crypto {
-	CRYPTO_FUNCTIONS(LIBRARY_MEMBER)
+	CRYPTO_FUNCTIONS(DYNLIB_MEMBER)
 };
 
 /* On any thread. NULL, with a reason, where libcrypto is not installed. */

@@ -5,11 +5,11 @@
 
 #include "base/banned.h"
 
-static const char *const functions[] = { ISAL_FUNCTIONS(LIBRARY_NAME) NULL };
+static const char *const functions[] = { ISAL_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct isal isal;
-static struct library library = LIBRARY_INIT(functions, &isal, "libisal2", "libisal.so.2");
+static struct dynlib library = DYNLIB_INIT(functions, &isal, "libisal2", "libisal.so.2");
 
 const struct isal *isal_load(void)
 {
-	return library_load(&library, NULL) < 0 ? NULL : &isal;
+	return dynlib_load(&library, NULL) < 0 ? NULL : &isal;
 }

@@ -29,7 +29,7 @@
 	X(isal_inflate_init)
 
 struct isal {
-	ISAL_FUNCTIONS(LIBRARY_MEMBER)
+	ISAL_FUNCTIONS(DYNLIB_MEMBER)
 };
 
 /* On any thread; NULL where it is not installed. */

@@ -41,7 +41,7 @@ enum {
 
 struct decision_log {
 	struct loop *loop;
-	struct folder folder;
+	struct data_directory folder;
 	struct wal *wal;
 	struct journal journal;
 	struct archive archive;
@@ -367,7 +367,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 			       "among them; see tpc-coord(1), Damage",
 			       dir, report.lost_records);
 	if (r == 0 && !l->folder.has_log && !is_read_only)
-		r = folder_note_log(&l->folder, dir, err);
+		r = data_directory_note_log(&l->folder, dir, err);
 	return r;
 }
 
@@ -419,15 +419,15 @@ static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
 int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir, uint32_t place,
 		      struct err *err)
 {
-	struct folder_identity identity = {
+	struct data_directory_identity identity = {
 		.cluster = place, .member = 1, .protocol = "tpc", .has_own_count = true
 	};
 	struct decision_log *l = make(loop, dir);
 	int r;
 
-	if (folder_peek(&l->folder, dir, NULL) == 0)
+	if (data_directory_peek(&l->folder, dir, NULL) == 0)
 		identity.cluster = 0; /* it keeps the place where it was made */
-	r = folder_open(&l->folder, dir, &identity, err);
+	r = data_directory_open(&l->folder, dir, &identity, err);
 	if (r == 0)
 		r = open_wal(l, dir, false, err);
 	if (r == 0)
@@ -445,7 +445,7 @@ int decision_log_peek(struct decision_log **out, const char *dir, decision_log_r
 		      void *arg, struct err *err)
 {
 	struct decision_log *l = make(NULL, dir);
-	int r = folder_peek(&l->folder, dir, err);
+	int r = data_directory_peek(&l->folder, dir, err);
 
 	l->on_record = on_record;
 	l->record_arg = arg;
@@ -478,7 +478,7 @@ void decision_log_close(struct decision_log *l)
 	journal_release(&l->journal);
 	journal_release(&l->found);
 	archive_release(&l->archive);
-	folder_release(&l->folder);
+	data_directory_release(&l->folder);
 	loop_timer_free(l->timer);
 	mem_free(l);
 }

@@ -210,11 +210,11 @@ uint32_t log_folder_place(const struct log_folder *f, unsigned number)
 bool log_folder_is_used(const struct log_folder *f, unsigned number)
 {
 	char *path = log_folder_path(f, number);
-	struct folder folder;
-	int r = folder_look(&folder, path, NULL);
+	struct data_directory folder;
+	int r = data_directory_look(&folder, path, NULL);
 
 	mem_free(path);
-	folder_release(&folder);
+	data_directory_release(&folder);
 	return r == -EBUSY;
 }
 

@@ -128,13 +128,13 @@ static void read_files(struct blocks *b, uint64_t jobs)
 {
 	struct reading reading = { .blocks = b };
 	const struct par2_set *set = b->volumes->set;
-	struct pool_config config = { .threads = pool_threads(jobs),
-				      .window = WINDOW,
-				      .job_size = sizeof(struct run_job),
-				      .work = hash_run,
-				      .done = compare_run,
-				      .context = &reading };
-	struct pool *pool = pool_open(&config);
+	struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
+					     .window = WINDOW,
+					     .job_size = sizeof(struct run_job),
+					     .work = hash_run,
+					     .done = compare_run,
+					     .context = &reading };
+	struct thread_pool *pool = thread_pool_open(&config);
 
 	for (size_t f = 0; f < set->file_count; f++) {
 		const struct par2_file *file = &set->files[f];
@@ -145,7 +145,7 @@ static void read_files(struct blocks *b, uint64_t jobs)
 		progress_expect(b->volumes->progress, file->size);
 		for (size_t i = 0; i < file->slice_count; i += SLICES_AT_ONCE) {
 			size_t left = file->slice_count - i;
-			struct run_job *job = pool_job(pool);
+			struct run_job *job = thread_pool_job(pool);
 
 			job->file = f;
 			job->run = (struct slice_run){
@@ -156,11 +156,11 @@ static void read_files(struct blocks *b, uint64_t jobs)
 				.count = left < SLICES_AT_ONCE ? left : SLICES_AT_ONCE,
 				.progress = b->volumes->progress,
 			};
-			pool_submit(pool);
+			thread_pool_submit(pool);
 		}
 	}
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 	for (size_t i = 0; i < LIMIT_JOBS; i++)
 		mem_free(reading.rooms[i]);
 }

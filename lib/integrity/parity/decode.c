@@ -100,7 +100,7 @@ static int add_recovery(struct solving *s, uint64_t at, char *const *sums, size_
 }
 
 static int solve_column(void *context, uint64_t at, char *const *sums, size_t size,
-			struct pool *pool)
+			struct thread_pool *pool)
 {
 	struct solving *s = context;
 	const uint64_t slice_size = s->blocks->volumes->set->slice_size;

@@ -90,22 +90,22 @@ static void done(void *context, void *arg)
 static void *hash_files(void *arg)
 {
 	struct protect_hash *h = arg;
-	struct pool_config config = { .threads = pool_threads(h->jobs),
-				      .window = WINDOW,
-				      .job_size = sizeof(struct hash_job),
-				      .work = work,
-				      .done = done,
-				      .context = h };
-	struct pool *pool = pool_open(&config);
+	struct thread_pool_config config = { .threads = thread_pool_threads(h->jobs),
+					     .window = WINDOW,
+					     .job_size = sizeof(struct hash_job),
+					     .work = work,
+					     .done = done,
+					     .context = h };
+	struct thread_pool *pool = thread_pool_open(&config);
 
 	for (size_t f = 0; f < h->set->file_count && !h->has_failed && !h->is_stopped; f++) {
-		struct hash_job *job = pool_job(pool);
+		struct hash_job *job = thread_pool_job(pool);
 
 		*job = (struct hash_job){ .file = f };
-		pool_submit(pool);
+		thread_pool_submit(pool);
 	}
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 	for (size_t i = 0; i < LIMIT_JOBS; i++)
 		mem_free(h->rooms[i]);
 	return NULL;
@@ -139,8 +139,8 @@ struct protect_hash *protect_hash_begin(struct par2_set *set, char *const *paths
 {
 	struct protect_hash *h = open_hash(set, paths, jobs, progress);
 
-	h->has_thread =
-		pool_threads(jobs) > 1 && pthread_create(&h->thread, NULL, hash_files, h) == 0;
+	h->has_thread = thread_pool_threads(jobs) > 1 &&
+			pthread_create(&h->thread, NULL, hash_files, h) == 0;
 	if (!h->has_thread)
 		(void)hash_files(h);
 	return h;

@@ -142,7 +142,8 @@ static void hash(void *context, size_t first, const char *const *rows, size_t co
 	}
 }
 
-static int write_sums(void *context, uint64_t at, char *const *sums, size_t size, struct pool *pool)
+static int write_sums(void *context, uint64_t at, char *const *sums, size_t size,
+		      struct thread_pool *pool)
 {
 	struct writing *w = context;
 	int r = 0;

@@ -262,24 +262,24 @@ int members_open(struct members *m, const char *path, struct progress *progress,
 
 void members_check(struct members *m, uint64_t jobs)
 {
-	const struct pool_config config = { .threads = pool_threads(jobs),
-					    .window = PARITY_DATA_MAX,
-					    .job_size = sizeof(struct job),
-					    .work = check_file,
-					    .done = log_reason,
-					    .context = m };
-	struct pool *pool = pool_open(&config);
+	const struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
+						   .window = PARITY_DATA_MAX,
+						   .job_size = sizeof(struct job),
+						   .work = check_file,
+						   .done = log_reason,
+						   .context = m };
+	struct thread_pool *pool = thread_pool_open(&config);
 
 	for (size_t f = 0; f < m->count; f++) {
-		struct job *job = pool_job(pool);
+		struct job *job = thread_pool_job(pool);
 
 		m->all[f].is_bad = mem_zalloc(m->set->files[f].block_count, 1);
 		*job = (struct job){ .file = f };
 		progress_expect(m->progress, m->set->files[f].size);
-		pool_submit(pool);
+		thread_pool_submit(pool);
 	}
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 	for (size_t f = m->set->data_count; f < m->count; f++)
 		if (m->all[f].state == FILE_WHOLE &&
 		    repair_is_later(m->mtime, m->all[f].seen.st_mtim))

@@ -59,31 +59,31 @@ static void ignore(void *context, void *job)
 	(void)job;
 }
 
-static void submit(struct pool *pool, const struct gf16_sums *sums, size_t count)
+static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
-	size_t shares = SHARES * (size_t)pool_size(pool);
+	size_t shares = SHARES * (size_t)thread_pool_size(pool);
 
 	shares = count < shares ? count : shares;
 	for (size_t i = 0; i < shares; i++) {
-		struct share *s = pool_job(pool);
+		struct share *s = thread_pool_job(pool);
 
 		*s = (struct share){ .sums = sums,
 				     .first = count * i / shares,
 				     .end = count * (i + 1) / shares };
-		pool_submit(pool);
+		thread_pool_submit(pool);
 	}
 }
 
-void recode_add(struct pool *pool, const struct gf16_sums *sums, size_t count)
+void recode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
 	submit(pool, sums, count);
-	pool_drain(pool);
+	thread_pool_drain(pool);
 }
 
 /* What one run works with. */
 struct columns {
 	const struct recode *r;
-	struct pool *pool;
+	struct thread_pool *pool;
 	uint16_t *constants;
 	char **sums, *sum_room;
 	struct batch batches[2]; /* one is loaded while the other is worked on */
@@ -93,12 +93,12 @@ struct columns {
 /* Adds a batch to the sums once the one before it is added. */
 static void submit_batch(struct columns *c, struct batch *b)
 {
-	pool_drain(c->pool);
+	thread_pool_drain(c->pool);
 	if (c->r->loaded != NULL) {
-		struct share *s = pool_job(c->pool);
+		struct share *s = thread_pool_job(c->pool);
 
 		*s = (struct share){ .r = c->r, .batch = b };
-		pool_submit(c->pool);
+		thread_pool_submit(c->pool);
 	}
 	submit(c->pool, &b->sums, c->r->sum_count);
 }
@@ -138,7 +138,7 @@ static int add_column(struct columns *c, uint64_t at, size_t size)
 		if (result == 0)
 			submit_batch(c, &c->batches[i]);
 	}
-	pool_drain(c->pool);
+	thread_pool_drain(c->pool);
 	return result < 0 ? result : r->done(r->context, at, c->sums, size, c->pool);
 }
 
@@ -189,22 +189,22 @@ static void release_columns(struct columns *c)
 
 int recode_run(const struct recode *r)
 {
-	struct pool_config config = { .threads = pool_threads(r->jobs),
-				      .window = WINDOW,
-				      .job_size = sizeof(struct share),
-				      .work = work,
-				      .done = ignore };
+	struct thread_pool_config config = { .threads = thread_pool_threads(r->jobs),
+					     .window = WINDOW,
+					     .job_size = sizeof(struct share),
+					     .work = work,
+					     .done = ignore };
 	struct columns c = { .r = r, .size = column_size(r) };
 	int result = 0;
 
-	c.pool = pool_open(&config);
+	c.pool = thread_pool_open(&config);
 	open_columns(&c);
 	for (uint64_t at = 0; at < r->slice_size && result == 0; at += c.size) {
 		uint64_t left = r->slice_size - at;
 
 		result = add_column(&c, at, left < c.size ? (size_t)left : c.size);
 	}
-	pool_free(c.pool);
+	thread_pool_free(c.pool);
 	release_columns(&c);
 	return result;
 }

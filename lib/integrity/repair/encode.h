@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct pool;
+struct thread_pool;
 
 enum {
 	RECODE_BATCH = 32 /* slices that are loaded before their products are added */
@@ -34,7 +34,8 @@ struct recode {
 	void (*loaded)(void *context, size_t first, const char *const *rows, size_t count,
 		       uint64_t at, size_t size);
 	/* The sums from `at` on are ready. 0 or a negative errno. */
-	int (*done)(void *context, uint64_t at, char *const *sums, size_t size, struct pool *pool);
+	int (*done)(void *context, uint64_t at, char *const *sums, size_t size,
+		    struct thread_pool *pool);
 };
 
 /* 0, or the first error of a callback. */
@@ -43,6 +44,6 @@ int recode_run(const struct recode *r) __attribute__((warn_unused_result));
 struct gf16_sums;
 
 /* gf16_add for `count` outputs, on all threads of the pool. */
-void recode_add(struct pool *pool, const struct gf16_sums *sums, size_t count);
+void recode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count);
 
 #endif

@@ -26,7 +26,7 @@ enum {
 
 struct hash_pool {
 	struct hash_pool_config config;
-	struct pool *pool;
+	struct thread_pool *pool;
 	struct hasher *hashers[LIMIT_JOBS]; /* each used by its own thread alone */
 	struct hasher_config hashing;
 	atomic_int idle; /* processors that could be busy and are not */
@@ -56,7 +56,7 @@ static void finish(void *context, struct hash_job *job)
 {
 	struct hash_pool *c = context;
 
-	pool_finish(c->pool, job);
+	thread_pool_finish(c->pool, job);
 }
 
 /* A disk that has many requests at a time reads several times as much as with one. */
@@ -64,7 +64,7 @@ static void look_ahead(struct hash_pool *c)
 {
 	const struct hash_job *job;
 
-	while ((job = pool_ahead(c->pool, LOOK_AHEAD)) != NULL)
+	while ((job = thread_pool_ahead(c->pool, LOOK_AHEAD)) != NULL)
 		hash_source_expect(job);
 }
 
@@ -98,7 +98,7 @@ static void work(void *context, void *job, unsigned thread)
 			before = fetched;
 			fetched = hash_source_disk_bytes();
 		}
-		job = hasher_count_kept(h) < MANY_FILES_MAX ? pool_another(c->pool) : NULL;
+		job = hasher_count_kept(h) < MANY_FILES_MAX ? thread_pool_another(c->pool) : NULL;
 	}
 	atomic_fetch_add(&c->idle, 1);
 }
@@ -128,7 +128,7 @@ static void done(void *context, void *job)
 /* As many as files may be open at once. */
 static unsigned choose_threads(const struct hash_pool_config *config, uint64_t descriptors)
 {
-	unsigned threads = pool_threads(config->jobs);
+	unsigned threads = thread_pool_threads(config->jobs);
 
 	if (config->jobs == 0 && config->reading != HASH_USUAL && threads < READERS)
 		threads = READERS;
@@ -140,7 +140,7 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 	struct hash_pool *c = mem_zalloc(1, sizeof(*c));
 	uint64_t descriptors = config->has_one_file ? 1 : count_free_descriptors();
 	unsigned threads = choose_threads(config, descriptors);
-	struct pool_config pool = {
+	struct thread_pool_config pool = {
 		.threads = threads,
 		.window = WINDOW,
 		.job_size = config->job_size,
@@ -152,7 +152,7 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 	};
 
 	c->config = *config;
-	c->idle = (int)pool_threads(config->jobs);
+	c->idle = (int)thread_pool_threads(config->jobs);
 	c->hashing = (struct hasher_config){
 		.reading = config->reading,
 		.progress = &c->progress,
@@ -160,7 +160,7 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 		.disks = config->jobs == 0 ? disks_new(DISKS_FOLDER) : NULL,
 		.keeps_open = threads > 1 && descriptors / threads > 2 * MANY_FILES_MAX,
 	};
-	c->pool = pool_open(&pool);
+	c->pool = thread_pool_open(&pool);
 	c->progress.bytes_total = config->bytes_total;
 	c->progress.count = config->count;
 	c->progress.context = config->count_context;
@@ -174,11 +174,11 @@ void *hash_pool_job(struct hash_pool *c, struct span path)
 	struct hash_job *job;
 
 	if (is_stdin && c->has_stdin)
-		pool_drain(c->pool);
+		thread_pool_drain(c->pool);
 	else if (is_stdin)
 		log_typed_input();
 	c->has_stdin |= is_stdin;
-	job = pool_job(c->pool);
+	job = thread_pool_job(c->pool);
 	job->path = path.len < sizeof(job->short_path)
 			    ? memcpy(job->short_path, path.data, path.len)
 			    : mem_copy(path.data, path.len);
@@ -187,7 +187,7 @@ void *hash_pool_job(struct hash_pool *c, struct span path)
 
 void hash_pool_submit(struct hash_pool *c)
 {
-	pool_submit(c->pool);
+	thread_pool_submit(c->pool);
 }
 
 struct progress *hash_pool_progress(struct hash_pool *c)
@@ -197,19 +197,19 @@ struct progress *hash_pool_progress(struct hash_pool *c)
 
 void hash_pool_pause(struct hash_pool *c)
 {
-	pool_drain(c->pool);
+	thread_pool_drain(c->pool);
 	flush(c);
 }
 
 void hash_pool_drain(struct hash_pool *c)
 {
-	pool_drain(c->pool);
+	thread_pool_drain(c->pool);
 }
 
 void hash_pool_close(struct hash_pool *c)
 {
-	pool_drain(c->pool);
-	pool_free(c->pool);
+	thread_pool_drain(c->pool);
+	thread_pool_free(c->pool);
 	progress_end(&c->progress);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++)
 		hasher_free(c->hashers[i]);

@@ -18,7 +18,7 @@ struct hash_pool_config {
 	uint64_t jobs;
 	bool has_one_file; /* to start a thread for it takes longer than to read a small one */
 	size_t job_size; /* of the caller's job, whose first member is a struct hash_job */
-	pool_done *done; /* called in order; job->path is freed behind it */
+	thread_pool_done *done; /* called in order; job->path is freed behind it */
 	struct out *out; /* flushed while the pool waits */
 	void *context;
 	enum progress_mode progress;

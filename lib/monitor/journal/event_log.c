@@ -349,7 +349,7 @@ static int open_file(struct event_log *l, struct err *err)
 		r = faccessat(l->folder_fd, ".", W_OK, 0) < 0 ? -errno : 0;
 		/* Otherwise a disk that is not mounted would go unnoticed. */
 		log_warning("--state %s: is empty: nothing is known from before", l->config.folder);
-		names_warn(path);
+		unlink_check_warn(path);
 	}
 	mem_free(path);
 	return r;

@@ -41,7 +41,7 @@ struct monitor {
 	struct key_table names; /* of members */
 	struct member **members;
 	size_t cap;
-	struct deadlines dues;
+	struct timer_heap dues;
 	struct loop_timer *timer; /* for the first of them */
 	uint64_t awake_us; /* when the last stall was over */
 	bool is_full; /* as was told */
@@ -137,8 +137,8 @@ static void arm(struct member *m)
 	if (at_ms >= deadline_at(&m->due))
 		return;
 	at_ms = at_ms > now_ms ? round_up(at_ms, now_ms) : now_ms + 1;
-	deadlines_set(&mon->dues, &m->due, at_ms);
-	loop_timer_set(mon->timer, deadlines_first_at(&mon->dues));
+	timer_heap_set(&mon->dues, &m->due, at_ms);
+	loop_timer_set(mon->timer, timer_heap_first_at(&mon->dues));
 }
 
 static void apply_step(struct member *m, enum peer_step step)
@@ -310,7 +310,7 @@ static void look_at(struct member *m)
 	struct monitor *mon = m->monitor;
 	uint64_t now_us = clock_now_us(), due_us = deadline_at(&m->due) * 1000;
 
-	deadlines_set(&mon->dues, &m->due, UINT64_MAX);
+	timer_heap_set(&mon->dues, &m->due, UINT64_MAX);
 	look_for_stall(mon, due_us, now_us);
 	if (mon->config.judge != NULL && peer_is_over(&m->peer, &mon->rules, now_us))
 		judge(m, now_us);
@@ -321,9 +321,9 @@ static void on_time(void *arg)
 {
 	struct monitor *mon = arg;
 
-	while (deadlines_first_at(&mon->dues) <= loop_now_ms(mon->config.loop))
-		look_at((struct member *)(void *)deadlines_first(&mon->dues));
-	loop_timer_set(mon->timer, deadlines_first_at(&mon->dues));
+	while (timer_heap_first_at(&mon->dues) <= loop_now_ms(mon->config.loop))
+		look_at((struct member *)(void *)timer_heap_first(&mon->dues));
+	loop_timer_set(mon->timer, timer_heap_first_at(&mon->dues));
 }
 
 /* --- Frames. */
@@ -522,7 +522,7 @@ void monitor_free(struct monitor *m)
 	arena_release(&m->memory);
 	key_table_release(&m->names);
 	loop_timer_free(m->timer);
-	deadlines_release(&m->dues);
+	timer_heap_release(&m->dues);
 	hmac_free(m->nonces);
 	mem_free(m);
 }

@@ -8,10 +8,10 @@
 
 #include "base/banned.h"
 
-static const char *const functions[] = { CURL_FUNCTIONS(LIBRARY_NAME) NULL };
+static const char *const functions[] = { CURL_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct curl_library curl;
-static struct library library = LIBRARY_INIT(functions, &curl, "libcurl4", "libcurl.so.4",
-					     "libcurl-gnutls.so.4", "libcurl-nss.so.4");
+static struct dynlib library = DYNLIB_INIT(functions, &curl, "libcurl4", "libcurl.so.4",
+					   "libcurl-gnutls.so.4", "libcurl-nss.so.4");
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static CURLcode started;
 
@@ -22,7 +22,7 @@ static void start(void)
 
 const struct curl_library *curl_library_load(struct err *err)
 {
-	if (library_load(&library, err) < 0)
+	if (dynlib_load(&library, err) < 0)
 		return NULL;
 	(void)pthread_once(&once, start); /* it cannot fail */
 	if (started == CURLE_OK)

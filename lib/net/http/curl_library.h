@@ -31,7 +31,7 @@
 	X(curl_multi_info_read)
 
 struct curl_library {
-	CURL_FUNCTIONS(LIBRARY_MEMBER)
+	CURL_FUNCTIONS(DYNLIB_MEMBER)
 };
 
 /* On any thread; NULL, with a reason, where it is not installed or cannot start. */

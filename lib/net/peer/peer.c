@@ -427,7 +427,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	}
 	l->from = *from;
 	l->is_expected = has_member_at(net, from);
-	last = unproven_above_limit(net->links, l);
+	last = pending_auth_above_limit(net->links, l);
 	if (last != NULL)
 		link_broke(last,
 			   "has to make room: too many connect and do not prove who they are");

@@ -13,9 +13,10 @@ static bool shares_places(const struct link *l, const struct link *newcomer)
 	return !l->is_expected || address_is_same_host(&l->from, &newcomer->from);
 }
 
-struct link *unproven_above_limit(struct link *links, const struct link *newcomer)
+struct link *pending_auth_above_limit(struct link *links, const struct link *newcomer)
 {
-	size_t most = newcomer->is_expected ? UNPROVEN_OF_HOST_MAX : UNPROVEN_MAX, count = 0;
+	size_t most = newcomer->is_expected ? PENDING_AUTH_OF_HOST_MAX : PENDING_AUTH_MAX,
+	       count = 0;
 	struct link *oldest = NULL;
 
 	for (struct link *l = links; l != NULL; l = l->next)

@@ -9,11 +9,11 @@
 #include "net/peer/link.h"
 
 enum {
-	UNPROVEN_MAX = 64, /* of all other hosts */
-	UNPROVEN_OF_HOST_MAX = 16 /* of each host where a member listens */
+	PENDING_AUTH_MAX = 64, /* of all other hosts */
+	PENDING_AUTH_OF_HOST_MAX = 16 /* of each host where a member listens */
 };
 
 /* Which link must go now that the newcomer is among them, the newest first; NULL: none. */
-struct link *unproven_above_limit(struct link *links, const struct link *newcomer);
+struct link *pending_auth_above_limit(struct link *links, const struct link *newcomer);
 
 #endif

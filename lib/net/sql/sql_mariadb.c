@@ -45,10 +45,10 @@
 	X(mysql_close)
 
 static struct {
-	MYSQL_FUNCTIONS(LIBRARY_MEMBER)
+	MYSQL_FUNCTIONS(DYNLIB_MEMBER)
 } my;
-static const char *const functions[] = { MYSQL_FUNCTIONS(LIBRARY_NAME) NULL };
-static struct library library = LIBRARY_INIT(functions, &my, "libmariadb3", "libmariadb.so.3");
+static const char *const functions[] = { MYSQL_FUNCTIONS(DYNLIB_NAME) NULL };
+static struct dynlib library = DYNLIB_INIT(functions, &my, "libmariadb3", "libmariadb.so.3");
 
 enum {
 	COLUMNS_MAX = 16, /* that on_row is given */
@@ -87,7 +87,7 @@ static int check(const char *address, struct err *err)
 	int64_t r;
 	int fd;
 
-	if (library_load(&library, err) < 0)
+	if (dynlib_load(&library, err) < 0)
 		return -ELIBACC;
 	fd = fd_open(address, O_RDONLY, 0);
 	r = fd < 0 ? fd : fd_read(fd, &first, sizeof(first)); /* a folder is none either */

@@ -44,10 +44,10 @@
 	X(PQfinish)
 
 static struct {
-	PQ_FUNCTIONS(LIBRARY_MEMBER)
+	PQ_FUNCTIONS(DYNLIB_MEMBER)
 } pq;
-static const char *const functions[] = { PQ_FUNCTIONS(LIBRARY_NAME) NULL };
-static struct library library = LIBRARY_INIT(functions, &pq, "libpq5", "libpq.so.5");
+static const char *const functions[] = { PQ_FUNCTIONS(DYNLIB_NAME) NULL };
+static struct dynlib library = DYNLIB_INIT(functions, &pq, "libpq5", "libpq.so.5");
 
 enum {
 	COLUMNS_MAX = 16 /* that on_row is given */
@@ -79,7 +79,7 @@ static int check(const char *address, struct err *err)
 	char *why = NULL;
 	int r;
 
-	if (library_load(&library, err) < 0)
+	if (dynlib_load(&library, err) < 0)
 		return -ELIBACC;
 	if (has_ambiguous_password(address))
 		return err_set(

@@ -5,11 +5,11 @@
 
 #include "base/banned.h"
 
-static const char *const functions[] = { TLS_FUNCTIONS(LIBRARY_NAME) NULL };
+static const char *const functions[] = { TLS_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct tls_library tls;
-static struct library library = LIBRARY_INIT(functions, &tls, "libssl3", "libssl.so.3");
+static struct dynlib library = DYNLIB_INIT(functions, &tls, "libssl3", "libssl.so.3");
 
 const struct tls_library *tls_library_load(struct err *err)
 {
-	return library_load(&library, err) < 0 ? NULL : &tls;
+	return dynlib_load(&library, err) < 0 ? NULL : &tls;
 }

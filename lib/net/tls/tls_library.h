@@ -71,7 +71,7 @@
 	X(X509_verify_cert_error_string)
 
 struct tls_library {
-	TLS_FUNCTIONS(LIBRARY_MEMBER)
+	TLS_FUNCTIONS(DYNLIB_MEMBER)
 };
 
 /* NULL, with a reason, where libssl is not installed. */

@@ -22,20 +22,21 @@ static uint64_t earliest(const struct deadline *all)
 static void test_timer_heap__the_first_one_is_the_earliest_of_all(void **state)
 {
 	struct deadline all[DEADLINES] = { { .at = 0 } };
-	struct deadlines d = { .count = 0 };
+	struct timer_heap d = { .count = 0 };
 	uint64_t random = unit_seed(17);
 
 	(void)state;
-	assert_int_equal(deadlines_first_at(&d), UINT64_MAX);
+	assert_int_equal(timer_heap_first_at(&d), UINT64_MAX);
 	for (int i = 0; i < STEPS; i++) {
 		struct deadline *one = &all[unit_below(&random, DEADLINES)];
 
-		deadlines_set(&d, one,
-			      unit_below(&random, 3) == 0 ? UINT64_MAX : unit_below(&random, 1000));
-		assert_int_equal(deadlines_first_at(&d), earliest(all));
+		timer_heap_set(&d, one,
+			       unit_below(&random, 3) == 0 ? UINT64_MAX
+							   : unit_below(&random, 1000));
+		assert_int_equal(timer_heap_first_at(&d), earliest(all));
 	}
 	for (int i = 0; i < DEADLINES; i++)
-		deadlines_set(&d, &all[i], UINT64_MAX);
-	assert_int_equal(deadlines_first_at(&d), UINT64_MAX);
-	deadlines_release(&d);
+		timer_heap_set(&d, &all[i], UINT64_MAX);
+	assert_int_equal(timer_heap_first_at(&d), UINT64_MAX);
+	timer_heap_release(&d);
 }

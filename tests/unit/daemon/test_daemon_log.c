@@ -8,16 +8,16 @@
 
 static void say_text(void *arg)
 {
-	struct journal j = { .is_json = false };
+	struct daemon_log j = { .is_json = false };
 
-	JOURNAL(&j, WARNING, "disk", "slow", "file", arg, "ms", "12");
+	DAEMON_LOG(&j, WARNING, "disk", "slow", "file", arg, "ms", "12");
 }
 
 static void say_json(void *arg)
 {
-	struct journal j = { .is_json = true };
+	struct daemon_log j = { .is_json = true };
 
-	JOURNAL(&j, INFO, "disk", "slow", "file", arg);
+	DAEMON_LOG(&j, INFO, "disk", "slow", "file", arg);
 }
 
 /* What was said behind the time; the line starts with one. */

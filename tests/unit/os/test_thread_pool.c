@@ -59,47 +59,47 @@ static void note_result(void *context, void *item)
 	*job = (struct job){ .number = 0 };
 }
 
-static struct pool *open_pool(struct seen *seen, unsigned threads, size_t window)
+static struct thread_pool *open_pool(struct seen *seen, unsigned threads, size_t window)
 {
 	*seen = (struct seen){ .caller = pthread_self(),
 			       .is_ordered = true,
 			       .is_right = true,
 			       .is_on_caller = true,
 			       .threads = threads };
-	return pool_open(&(struct pool_config){ .threads = threads,
-						.window = window,
-						.job_size = sizeof(struct job),
-						.work = square_number,
-						.done = note_result,
-						.context = seen });
+	return thread_pool_open(&(struct thread_pool_config){ .threads = threads,
+							      .window = window,
+							      .job_size = sizeof(struct job),
+							      .work = square_number,
+							      .done = note_result,
+							      .context = seen });
 }
 
-static void submit(struct pool *pool, uint64_t number, unsigned spins)
+static void submit(struct thread_pool *pool, uint64_t number, unsigned spins)
 {
-	struct job *job = pool_job(pool);
+	struct job *job = thread_pool_job(pool);
 
 	job->number = number;
 	job->spins = spins;
-	pool_submit(pool);
+	thread_pool_submit(pool);
 }
 
 static void run_jobs(struct seen *seen, unsigned threads, size_t window, uint64_t count,
 		     uint64_t *random)
 {
-	struct pool *pool = open_pool(seen, threads, window);
+	struct thread_pool *pool = open_pool(seen, threads, window);
 
 	for (uint64_t i = 0; i < count; i++)
 		submit(pool, i, (unsigned)unit_below(random, 2000));
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 }
 
 static void test_thread_pool__threads_are_those_asked_for_or_one_a_processor(void **state)
 {
 	(void)state;
-	assert_int_equal(pool_threads(3), 3);
-	assert_int_equal(pool_threads(UINT64_MAX), LIMIT_JOBS);
-	assert_in_range(pool_threads(0), 1, LIMIT_JOBS);
+	assert_int_equal(thread_pool_threads(3), 3);
+	assert_int_equal(thread_pool_threads(UINT64_MAX), LIMIT_JOBS);
+	assert_in_range(thread_pool_threads(0), 1, LIMIT_JOBS);
 }
 
 static void test_thread_pool__results_come_in_the_order_of_submission(void **state)
@@ -164,13 +164,13 @@ static void test_thread_pool__a_window_of_one_lets_one_job_run_at_a_time(void **
 static void test_thread_pool__many_small_jobs_all_arrive(void **state)
 {
 	struct seen seen;
-	struct pool *pool = open_pool(&seen, 4, 64);
+	struct thread_pool *pool = open_pool(&seen, 4, 64);
 
 	(void)state;
 	for (uint64_t i = 0; i < 100000; i++)
 		submit(pool, i, 0);
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 	assert_int_equal(seen.delivered, 100000);
 	assert_true(seen.is_ordered);
 	assert_true(seen.is_right);
@@ -179,46 +179,46 @@ static void test_thread_pool__many_small_jobs_all_arrive(void **state)
 static void test_thread_pool__one_thread_is_the_callers_own(void **state)
 {
 	struct seen seen;
-	struct pool *pool = open_pool(&seen, 1, 64);
+	struct thread_pool *pool = open_pool(&seen, 1, 64);
 
 	(void)state;
 	submit(pool, 0, 0);
 	assert_int_equal(seen.delivered, 1);
-	pool_free(pool);
+	thread_pool_free(pool);
 }
 
 static void test_thread_pool__drain_delivers_all_and_work_may_go_on(void **state)
 {
 	struct seen seen;
-	struct pool *pool = open_pool(&seen, 3, 64);
+	struct thread_pool *pool = open_pool(&seen, 3, 64);
 
 	(void)state;
 	for (uint64_t i = 0; i < 30; i++) {
 		submit(pool, i, 100);
 		if (i % 10 == 9) {
-			pool_drain(pool);
+			thread_pool_drain(pool);
 			assert_int_equal(seen.delivered, i + 1);
 		}
 	}
-	pool_free(pool);
+	thread_pool_free(pool);
 }
 
 static void test_thread_pool__jobs_are_zero_at_first_and_then_as_done_left_them(void **state)
 {
 	struct seen seen;
-	struct pool *pool = open_pool(&seen, 2, 4);
+	struct thread_pool *pool = open_pool(&seen, 2, 4);
 
 	(void)state;
 	for (uint64_t i = 0; i < 40; i++) {
-		struct job *job = pool_job(pool);
+		struct job *job = thread_pool_job(pool);
 
 		assert_int_equal(job->number, 0);
 		assert_int_equal(job->square, 0);
 		job->number = i;
-		pool_submit(pool);
+		thread_pool_submit(pool);
 	}
-	pool_drain(pool);
-	pool_free(pool);
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
 }
 
 static void test_thread_pool__an_unused_pool_can_be_drained_and_freed(void **state)
@@ -227,26 +227,26 @@ static void test_thread_pool__an_unused_pool_can_be_drained_and_freed(void **sta
 
 	(void)state;
 	for (unsigned threads = 1; threads <= 2; threads++) {
-		struct pool *pool = open_pool(&seen, threads, 4);
+		struct thread_pool *pool = open_pool(&seen, threads, 4);
 
-		pool_drain(pool);
-		pool_free(pool);
+		thread_pool_drain(pool);
+		thread_pool_free(pool);
 		assert_int_equal(seen.delivered, 0);
 	}
-	pool_free(NULL);
+	thread_pool_free(NULL);
 }
 
 static void test_thread_pool__freeing_without_drain_delivers_nothing_more(void **state)
 {
 	struct seen seen;
-	struct pool *pool = open_pool(&seen, 2, 64);
+	struct thread_pool *pool = open_pool(&seen, 2, 64);
 	uint64_t delivered;
 
 	(void)state;
 	for (uint64_t i = 0; i < 32; i++)
 		submit(pool, i, 1000);
 	delivered = seen.delivered;
-	pool_free(pool);
+	thread_pool_free(pool);
 	assert_int_equal(seen.delivered, delivered);
 	assert_int_equal(seen.running, 0);
 }
@@ -257,7 +257,7 @@ enum {
 };
 
 struct several {
-	struct pool *pool;
+	struct thread_pool *pool;
 	struct seen seen;
 	atomic_uint seen_ahead;
 	atomic_bool has_wrong_ahead;
@@ -268,7 +268,7 @@ static void see_ahead(struct several *several, uint64_t number)
 {
 	const struct job *job;
 
-	while ((job = pool_ahead(several->pool, AHEAD)) != NULL) {
+	while ((job = thread_pool_ahead(several->pool, AHEAD)) != NULL) {
 		several->seen_ahead++;
 		if (job->number <= number) /* 0 once it was delivered */
 			several->has_wrong_ahead = true;
@@ -282,13 +282,13 @@ static void square_several(void *context, void *item, unsigned thread)
 	struct job *jobs[TOGETHER];
 	unsigned count = 0;
 
-	for (; item != NULL; item = count < TOGETHER ? pool_another(several->pool) : NULL) {
+	for (; item != NULL; item = count < TOGETHER ? thread_pool_another(several->pool) : NULL) {
 		jobs[count++] = item;
 		see_ahead(several, ((struct job *)item)->number);
 	}
 	while (count-- > 0) {
 		square_number(&several->seen, jobs[count], thread);
-		pool_finish(several->pool, jobs[count]);
+		thread_pool_finish(several->pool, jobs[count]);
 	}
 }
 
@@ -310,18 +310,18 @@ static void test_thread_pool__work_may_do_several_jobs_together(void **state)
 						     .is_right = true,
 						     .threads = threads } };
 
-		several.pool =
-			pool_open(&(struct pool_config){ .threads = threads,
-							 .window = 1 + unit_below(&random, 20),
-							 .job_size = sizeof(struct job),
-							 .finishes_itself = true,
-							 .work = square_several,
-							 .done = note_several,
-							 .context = &several });
+		several.pool = thread_pool_open(
+			&(struct thread_pool_config){ .threads = threads,
+						      .window = 1 + unit_below(&random, 20),
+						      .job_size = sizeof(struct job),
+						      .finishes_itself = true,
+						      .work = square_several,
+						      .done = note_several,
+						      .context = &several });
 		for (uint64_t i = 0; i < 1000; i++)
 			submit(several.pool, i, (unsigned)unit_below(&random, 2000));
-		pool_drain(several.pool);
-		pool_free(several.pool);
+		thread_pool_drain(several.pool);
+		thread_pool_free(several.pool);
 		assert_true(several.seen.is_ordered);
 		assert_true(several.seen.is_right);
 		assert_int_equal(several.seen.delivered, 1000);

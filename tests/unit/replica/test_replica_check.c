@@ -20,15 +20,15 @@ static void seed(struct replicas *c, uint32_t at, const char *value)
 			     .members = &c->config.members,
 			     .has_addresses = true,
 			     .kv = s.kv };
-	struct folder folder;
+	struct data_directory folder;
 
 	(void)kvs_put(&s, "key", value);
 	replicas_stop(c, at);
 	replicas_wipe(&m->dir);
 	assert_int_equal(seed_write(&seed, at + 1, m->dir.path, NULL), 0);
-	assert_int_equal(folder_look(&folder, m->dir.path, NULL), 0);
+	assert_int_equal(data_directory_look(&folder, m->dir.path, NULL), 0);
 	m->secret = folder.secret;
-	folder_release(&folder);
+	data_directory_release(&folder);
 	kvs_release(&s);
 }
 

@@ -35,15 +35,15 @@ static void seed_all(struct replicas *c, struct kv *kv)
 
 	for (uint32_t i = 0; i < c->count; i++) {
 		struct replicas_member *m = &c->members[i];
-		struct folder folder;
+		struct data_directory folder;
 
 		replicas_stop(c, i);
 		replicas_wipe(&m->dir);
 		assert_int_equal(seed_write(&seed, i + 1, m->dir.path, NULL), 0);
 		assert_int_equal(seed_write(&seed, i + 1, m->dir.path, NULL), -EEXIST);
-		assert_int_equal(folder_look(&folder, m->dir.path, NULL), 0);
+		assert_int_equal(data_directory_look(&folder, m->dir.path, NULL), 0);
 		m->secret = folder.secret;
-		folder_release(&folder);
+		data_directory_release(&folder);
 	}
 }
 

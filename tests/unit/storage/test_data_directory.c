@@ -13,19 +13,21 @@
 
 #include "unit/unit.h"
 
-static const struct folder_identity identity = { .cluster = 1, .member = 2, .protocol = "raft" };
+static const struct data_directory_identity identity = { .cluster = 1,
+							 .member = 2,
+							 .protocol = "raft" };
 
 static int open_as(const struct unit_dir *dir, uint64_t cluster, uint64_t member,
 		   const char *protocol, struct err *err)
 {
-	struct folder_identity other = { .cluster = cluster,
-					 .member = member,
-					 .protocol = protocol };
-	struct folder f;
-	int r = folder_open(&f, dir->path, &other, err);
+	struct data_directory_identity other = { .cluster = cluster,
+						 .member = member,
+						 .protocol = protocol };
+	struct data_directory f;
+	int r = data_directory_open(&f, dir->path, &other, err);
 
 	if (r == 0)
-		folder_release(&f);
+		data_directory_release(&f);
 	return r;
 }
 
@@ -33,40 +35,40 @@ static void test_data_directory__it_counts_its_starts_and_never_repeats_a_name(v
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	uint64_t boots[3], secret = 0;
-	struct folder f;
+	struct data_directory f;
 
 	(void)state;
 	for (int i = 0; i < 3; i++) {
-		assert_int_equal(folder_open(&f, dir.path, &identity, NULL), 0);
+		assert_int_equal(data_directory_open(&f, dir.path, &identity, NULL), 0);
 		assert_int_equal(f.boots, i + 1);
 		assert_int_equal(f.is_new, i == 0);
 		assert_true(i == 0 || f.secret == secret);
 		secret = f.secret;
 		boots[i] = f.boot;
-		folder_release(&f);
+		data_directory_release(&f);
 	}
 	assert_true(boots[0] != boots[1] && boots[1] != boots[2] && boots[0] != boots[2]);
 	/* Made anew it is another one. */
 	(void)unit_dir_entries(&dir, true);
-	assert_int_equal(folder_open(&f, dir.path, &identity, NULL), 0);
+	assert_int_equal(data_directory_open(&f, dir.path, &identity, NULL), 0);
 	assert_true(f.boot != boots[0] && f.secret != secret);
-	folder_release(&f);
+	data_directory_release(&f);
 	unit_dir_remove(&dir);
 }
 
 static void test_data_directory__an_owner_that_counts_has_nothing_written(void **state)
 {
-	const struct folder_identity own = {
+	const struct data_directory_identity own = {
 		.cluster = 1, .member = 2, .protocol = "tpc", .has_own_count = true
 	};
 	struct unit_dir dir = unit_dir_make_fast();
-	struct folder f;
+	struct data_directory f;
 
 	(void)state;
 	for (int i = 0; i < 3; i++) {
-		assert_int_equal(folder_open(&f, dir.path, &own, NULL), 0);
+		assert_int_equal(data_directory_open(&f, dir.path, &own, NULL), 0);
 		assert_int_equal(f.boots, 1);
-		folder_release(&f);
+		data_directory_release(&f);
 	}
 	unit_dir_remove(&dir);
 }
@@ -74,25 +76,25 @@ static void test_data_directory__an_owner_that_counts_has_nothing_written(void *
 static void test_data_directory__it_is_refused_to_all_others(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
-	struct folder f, second;
+	struct data_directory f, second;
 	struct err err;
 
 	(void)state;
-	assert_int_equal(folder_look(&f, dir.path, &err), -ENOENT);
-	assert_int_equal(folder_open(&f, dir.path, &identity, NULL), 0);
-	assert_int_equal(folder_open(&second, dir.path, &identity, &err), -EBUSY);
+	assert_int_equal(data_directory_look(&f, dir.path, &err), -ENOENT);
+	assert_int_equal(data_directory_open(&f, dir.path, &identity, NULL), 0);
+	assert_int_equal(data_directory_open(&second, dir.path, &identity, &err), -EBUSY);
 	assert_non_null(strstr(err.text, "another process uses it"));
-	assert_int_equal(folder_look(&second, dir.path, &err), -EBUSY);
-	folder_release(&f);
+	assert_int_equal(data_directory_look(&second, dir.path, &err), -EBUSY);
+	data_directory_release(&f);
 	assert_int_equal(open_as(&dir, 3, 2, "raft", &err), -EINVAL);
 	assert_non_null(strstr(err.text, "of cluster 0000000000000001, not 0000000000000003"));
 	assert_int_equal(open_as(&dir, 1, 4, "raft", &err), -EINVAL);
 	assert_non_null(strstr(err.text, "of member 0000000000000002, not 0000000000000004"));
 	assert_int_equal(open_as(&dir, 1, 2, "paxos", &err), -EINVAL);
 	assert_non_null(strstr(err.text, "it is of protocol raft, not paxos"));
-	assert_int_equal(folder_look(&f, dir.path, NULL), 0);
+	assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
 	assert_string_equal(f.protocol, "raft");
-	folder_release(&f);
+	data_directory_release(&f);
 	unit_dir_remove(&dir);
 }
 
@@ -108,13 +110,13 @@ static void test_data_directory__one_bad_byte_changes_nothing(void **state)
 	fd = fd_open(path, O_RDWR, 0);
 	size = fd_read_full(fd, bytes, sizeof(bytes));
 	for (int64_t at = 0; at < size; at++) {
-		struct folder f;
+		struct data_directory f;
 		char bad = (char)(bytes[at] ^ 0x55);
 
 		assert_int_equal(fd_write_at(fd, span_of(&bad, 1), (uint64_t)at), 0);
-		assert_int_equal(folder_look(&f, dir.path, NULL), 0);
+		assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
 		assert_true(f.cluster == 1 && f.member == 2 && f.boots == 1);
-		folder_release(&f);
+		data_directory_release(&f);
 		assert_int_equal(fd_write_at(fd, span_of(&bytes[at], 1), (uint64_t)at), 0);
 	}
 	fd_close(fd);
@@ -126,14 +128,14 @@ static void test_data_directory__a_lock_file_that_was_deleted_changes_nothing(vo
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *lock = unit_path(&dir, "lock");
-	struct folder f;
+	struct data_directory f;
 
 	(void)state;
 	assert_int_equal(open_as(&dir, 1, 2, "raft", NULL), 0);
 	assert_int_equal(unlink(lock), 0);
-	assert_int_equal(folder_look(&f, dir.path, NULL), 0);
+	assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
 	assert_int_equal(f.cluster, 1);
-	folder_release(&f);
+	data_directory_release(&f);
 	assert_int_equal(open_as(&dir, 1, 2, "raft", NULL), 0);
 	free(lock);
 	unit_dir_remove(&dir);
@@ -143,16 +145,16 @@ static void test_data_directory__a_log_without_its_meta_file_is_not_taken_for_ne
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *log = unit_path(&dir, "log");
-	struct folder f;
+	struct data_directory f;
 	struct err err;
 
 	(void)state;
 	assert_int_equal(mkdir(log, 0700), 0);
 	assert_int_equal(open_as(&dir, 1, 2, "raft", &err), -EBADMSG);
 	assert_non_null(strstr(err.text, "its meta file is gone"));
-	assert_int_equal(folder_look(&f, dir.path, NULL), -EBADMSG);
+	assert_int_equal(data_directory_look(&f, dir.path, NULL), -EBADMSG);
 	assert_int_equal(rmdir(log), 0);
-	assert_int_equal(folder_look(&f, dir.path, NULL), -ENOENT);
+	assert_int_equal(data_directory_look(&f, dir.path, NULL), -ENOENT);
 	free(log);
 	unit_dir_remove(&dir);
 }
@@ -162,7 +164,7 @@ static void test_data_directory__one_of_an_earlier_version_is_read(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "meta"), sector[4096] = "....HFM1";
-	struct folder f;
+	struct data_directory f;
 	uint32_t sum;
 	int fd;
 
@@ -178,10 +180,10 @@ static void test_data_directory__one_of_an_earlier_version_is_read(void **state)
 	for (int i = 0; i < 2; i++)
 		assert_int_equal(fd_write(fd, span_of(sector, sizeof(sector))), 0);
 	fd_close(fd);
-	assert_int_equal(folder_look(&f, dir.path, NULL), 0);
+	assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
 	assert_true(f.cluster == 5 && f.member == 6 && f.boots == 7 && !f.has_bad_copy);
 	assert_string_equal(f.protocol, "raft");
-	folder_release(&f);
+	data_directory_release(&f);
 	free(path);
 	unit_dir_remove(&dir);
 }

@@ -22,21 +22,21 @@ static void test_unlink_check__a_file_that_was_removed_or_replaced_is_seen(void 
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "a"), *other = unit_path(&dir, "b");
-	struct names names;
+	struct unlink_check names;
 	struct err err;
 
 	(void)state;
 	touch(path);
 	touch(other);
-	names_set(&names, (char *const[]){ mem_copy(path, strlen(path)), NULL });
-	assert_int_equal(names_check(&names, &err), 0);
+	unlink_check_set(&names, (char *const[]){ mem_copy(path, strlen(path)), NULL });
+	assert_int_equal(unlink_check_check(&names, &err), 0);
 	assert_int_equal(rename(other, path), 0);
-	assert_int_equal(names_check(&names, &err), -ESTALE);
+	assert_int_equal(unlink_check_check(&names, &err), -ESTALE);
 	assert_non_null(strstr(err.text, "replaced"));
 	assert_int_equal(remove(path), 0);
-	assert_int_equal(names_check(&names, &err), -ESTALE);
+	assert_int_equal(unlink_check_check(&names, &err), -ESTALE);
 	assert_non_null(strstr(err.text, "removed"));
-	names_release(&names);
+	unlink_check_release(&names);
 	mem_free(path);
 	mem_free(other);
 	unit_dir_remove(&dir);
@@ -47,13 +47,13 @@ static void test_unlink_check__a_private_folder_below_tmp_is_not_expected_to_las
 	char private[] = "/tmp/holdfast-unit-XXXXXX", path[64];
 
 	(void)state;
-	assert_string_equal(names_cleaned("/tmp/x"), "/tmp");
-	assert_string_equal(names_cleaned("/var/tmp/x"), "/var/tmp");
-	assert_null(names_cleaned("/tmpx"));
+	assert_string_equal(unlink_check_cleaned("/tmp/x"), "/tmp");
+	assert_string_equal(unlink_check_cleaned("/var/tmp/x"), "/var/tmp");
+	assert_null(unlink_check_cleaned("/tmpx"));
 	assert_non_null(mkdtemp(private));
 	(void)snprintf(path, sizeof(path), "%s/x", private);
-	assert_null(names_cleaned(path));
+	assert_null(unlink_check_cleaned(path));
 	assert_int_equal(chmod(private, 0755), 0);
-	assert_string_equal(names_cleaned(path), "/tmp");
+	assert_string_equal(unlink_check_cleaned(path), "/tmp");
 	assert_int_equal(rmdir(private), 0);
 }

@@ -10,7 +10,7 @@
 
 enum {
 	NOTICE_MS = 60000,
-	FLOOD = 3 * UNPROVEN_MAX,
+	FLOOD = 3 * PENDING_AUTH_MAX,
 	STEP_MS = 20
 };
 
@@ -25,27 +25,27 @@ static struct address address_of(const char *text)
 static void test_pending_auth__the_oldest_goes_and_hosts_of_members_have_their_own_places(
 	void **state)
 {
-	struct link links[UNPROVEN_MAX + 2] = { { .state = LINK_GREETING } };
+	struct link links[PENDING_AUTH_MAX + 2] = { { .state = LINK_GREETING } };
 	struct link member = { .state = LINK_GREETING,
 			       .next = links,
 			       .is_expected = true,
 			       .from = address_of("10.0.0.1:1") };
 
 	(void)state;
-	for (size_t i = 0; i < UNPROVEN_MAX + 1; i++)
+	for (size_t i = 0; i < PENDING_AUTH_MAX + 1; i++)
 		links[i] = (struct link){ .state = LINK_GREETING,
 					  .next = &links[i + 1],
 					  .from = address_of("10.0.0.9:1") };
-	links[UNPROVEN_MAX + 1] = (struct link){ .state = LINK_UP };
-	assert_ptr_equal(unproven_above_limit(links, &links[0]), &links[UNPROVEN_MAX]);
-	assert_null(unproven_above_limit(&links[1], &links[1]));
-	assert_null(unproven_above_limit(&member, &member));
+	links[PENDING_AUTH_MAX + 1] = (struct link){ .state = LINK_UP };
+	assert_ptr_equal(pending_auth_above_limit(links, &links[0]), &links[PENDING_AUTH_MAX]);
+	assert_null(pending_auth_above_limit(&links[1], &links[1]));
+	assert_null(pending_auth_above_limit(&member, &member));
 
 	/* Nor can one member take those of another. */
-	for (size_t i = 0; i < UNPROVEN_MAX + 1; i++)
+	for (size_t i = 0; i < PENDING_AUTH_MAX + 1; i++)
 		links[i].is_expected = true;
-	assert_null(unproven_above_limit(&member, &member));
-	assert_ptr_equal(unproven_above_limit(links, &links[0]), &links[UNPROVEN_MAX]);
+	assert_null(pending_auth_above_limit(&member, &member));
+	assert_ptr_equal(pending_auth_above_limit(links, &links[0]), &links[PENDING_AUTH_MAX]);
 }
 
 struct world {
