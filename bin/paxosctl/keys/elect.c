@@ -39,7 +39,8 @@ static const struct opt options[] = {
 	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct elect_config, grace_ms),
 	  .help = "the time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
-	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT", .choices = locked_run_leftovers,
+	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT",
+	  .choices = locked_run_leftovers,
 	  .offset = offsetof(struct elect_config, leftovers),
 	  .help = "for processes that outlive the command: wait, leave them, or kill them "
 		  "(default: leave daemons, wait for others)" },

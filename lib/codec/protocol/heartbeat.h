@@ -48,7 +48,7 @@ enum heartbeat_type {
 	HEARTBEAT_QUESTION, /* about the senders in `views` */
 	HEARTBEAT_VIEWS, /* the answer */
 	HEARTBEAT_RELAY, /* a pong in `output` that came here, but answers another monitor */
-	HEARTBEAT_GOSSIP /* between members of a group; `output` is a message of codec/protocol/gossip */
+	HEARTBEAT_GOSSIP /* between group members; `output` holds a gossip message */
 };
 
 enum heartbeat_flag {

@@ -40,8 +40,7 @@ static inline bool subject_is_job(const struct subject *s)
 struct subjects_config {
 	struct loop *loop;
 	struct events *events;
-	uint64_t
-		half_life_ms; /* of the penalty for changes (core/detect/suppression); 0: none flaps */
+	uint64_t half_life_ms; /* of the flap penalty; 0 disables flap suppression */
 	uint64_t repeat_ms; /* a failure is announced again as long as it lasts; 0: it is not */
 };
 

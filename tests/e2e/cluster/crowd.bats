@@ -2,7 +2,7 @@
 # Many watches and leases while the leader dies three times: see tests/lib/crowd.c for what must
 # hold.
 #
-#	CROWD="1000 5000 20" bats tests/e2e/cluster/crowd.bats     watches, leases, and their seconds
+#	CROWD="1000 5000 20" bats tests/e2e/cluster/crowd.bats    watches, leases, seconds
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 

@@ -82,7 +82,8 @@ layers_tree()
 	prepend lib/collections/map.c '#include <errno.h>'
 	refuses 'the last include is not "base/banned.h"' dev/check-layers
 	grep -F 'lib/base/num.c' <<<"$output"
-	grep -F 'lib/collections/map.c:1: the first include is not its own "collections/map.h"' <<<"$output"
+	grep -F 'lib/collections/map.c:1: the first include is not its own "collections/map.h"' \
+		<<<"$output"
 }
 
 @test "layers: directories may not form a cycle" {

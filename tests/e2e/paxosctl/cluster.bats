@@ -188,7 +188,8 @@ is_not_believed()
 	# Each guess has its own address and password, so each needs its own hash.
 	for i in {1..150}; do
 		curl -sS -w '\n' -o /dev/null "$store_url/v3/auth/authenticate" \
-			--interface "127.0.1.$i" -d '{"name":"root","password":"'"$i"'"}' >>answers &
+			--interface "127.0.1.$i" \
+			-d '{"name":"root","password":"'"$i"'"}' >>answers &
 		pids="$pids $!"
 	done
 	wait_until 60 test -s answers

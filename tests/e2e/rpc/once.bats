@@ -140,13 +140,14 @@ assert_runs()
 }
 
 @test "rpc: a repeated call that times out does not report the running command as terminated" {
-	echo 'touch started; until [ -e finish ]; do sleep 0.05; done; echo deployed' >deploy
+	mkfifo finish
+	echo 'touch started; read -r _ <finish; echo deployed' >deploy
 	serve -m 'deploy,timeout=120s=sh deploy'
 	rpc call -n -i k "$server" deploy >first 3>&- &
 	first=$!
 	wait_until 60 test -e started
 	run rpc call -n -t 2s -i k "$server" deploy
-	touch finish
+	echo >finish
 	wait "$first"
 	assert_status 120
 	[ "$(cat first)" = deployed ]

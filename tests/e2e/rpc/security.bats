@@ -313,7 +313,7 @@ has_exited()
 @test "rpc: after SIGKILL of the server, only keyed commands go on, until their deadline" {
 	# timeout(1) moves to a process group of its own.
 	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
-	echo 'trap "" TERM; echo $$ >stubborn; exec sleep 100' >ignore
+	echo 'trap "" TERM; echo $$ >stubborn; exec tail -f /dev/null' >ignore
 	serve -m job,args=1='sh job' -m limited,timeout=5s='sh job limited' -m ignore='sh ignore'
 	rpc call -n -r 0 "$server" job plain &
 	rpc call -n -r 0 "$server" ignore &
@@ -336,9 +336,9 @@ has_exited()
 	if [ "$(id -u)" = 0 ]; then
 		user=,user=nobody
 	fi
-	serve -m "wait$user=sleep 100"
+	serve -m "wait$user=tail -f /dev/null"
 	rpc call -n -r 0 "$server" wait &
-	wait_until 30 pgrep -x -P "$served" sleep
+	wait_until 30 pgrep -x -P "$served" tail
 	pgrep -P "$served" >pid
 	pids+=("$(cat pid)")
 	# The watchdog has the command line of the server, which includes its port.

@@ -730,7 +730,8 @@ lose_both()
 
 	mkdir logs
 	# shellcheck disable=SC2016
-	printf '#!/bin/sh\n[ "$1" != prepare ] || echo "$2" >id\n[ "$1" != list ] || cat id || :\n' \
+	printf '%s\n' '#!/bin/sh' '[ "$1" != prepare ] || echo "$2" >id' \
+		'[ "$1" != list ] || cat id || :' \
 		>hook
 	chmod +x hook
 	plan ledger "$pg_address" 'select 1' hook exec:./hook x
