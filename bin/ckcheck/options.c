@@ -103,7 +103,7 @@ const struct opt sum_options[] = {
 	  .kind = OPT_TEXT,
 	  .argument = "ALG,...",
 	  .choices = digest_names,
-	  .fault = sum_algorithm_fault,
+	  .validate = sum_algorithm_fault,
 	  .offset = offsetof(struct sum_config, algorithm),
 	  .help = "sha256 (default), sha512, sha384, sha224, sha1, md5, blake2b, blake3, crc32, "
 		  "crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the "
@@ -189,7 +189,7 @@ const struct opt scrub_options[] = {
 	  .letter = 'b',
 	  .kind = OPT_TEXT,
 	  .argument = "BUDGET",
-	  .fault = scrub_budget_fault,
+	  .validate = scrub_budget_fault,
 	  .offset = offsetof(struct scrub_config, budget),
 	  .help = "read so much this time: 5%, 20G or 2h (default: all files)" },
 	QUIET(check_config),

@@ -8,26 +8,18 @@
 
 #include "base/banned.h"
 
-static const struct opt_verb *const all[] = {
+static const struct opt_verb *const verbs[] = {
 	&incr_verb,  &decr_verb,  &get_verb,   &set_verb,  &cas_verb, &next_verb,
-	&limit_verb, &watch_verb, &reset_verb, &list_verb, &del_verb,
+	&limit_verb, &watch_verb, &reset_verb, &list_verb, &del_verb, NULL,
 };
 
-enum {
-	VERBS = sizeof(all) / sizeof(all[0])
+static const struct opt_tool tool = {
+	.name = "dcount",
+	.summary = "Counts, hands out numbers and waits for them, across processes and hosts.",
+	.verbs = verbs,
 };
 
 int main(int argc, char **argv)
 {
-	struct opt_verb verbs[VERBS + 1] = { { .name = NULL } };
-	const struct opt_tool tool = {
-		.name = "dcount",
-		.summary =
-			"Counts, hands out numbers and waits for them, across processes and hosts.",
-		.verbs = verbs,
-	};
-
-	for (size_t i = 0; i < VERBS; i++)
-		verbs[i] = *all[i];
 	return opt_main(&tool, argc, argv);
 }

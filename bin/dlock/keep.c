@@ -36,7 +36,7 @@ static const struct opt acquire_options[] = {
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct keep_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },
-	{ .name = "ttl", .letter = 'T', .old_letter = 't', .kind = OPT_SECONDS,
+	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .offset = offsetof(struct keep_config, ttl_ms),
 	  .help = "the lock is free after this time, unless it is renewed (default: 60s)" },

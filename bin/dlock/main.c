@@ -8,26 +8,19 @@
 
 #include "base/banned.h"
 
-static const struct opt_verb *const all[] = {
+static const struct opt_verb *const verbs[] = {
 	&run_verb,   &guard_verb,   &who_verb,   &list_verb,    &check_verb,
-	&break_verb, &acquire_verb, &renew_verb, &release_verb,
+	&break_verb, &acquire_verb, &renew_verb, &release_verb, NULL,
 };
 
-enum {
-	VERBS = sizeof(all) / sizeof(all[0])
+static const struct opt_tool tool = {
+	.name = "dlock",
+	.summary = "Runs a command under a lock, on one host or many.",
+	.verbs = verbs,
+	.default_verb = "run",
 };
 
 int main(int argc, char **argv)
 {
-	struct opt_verb verbs[VERBS + 1] = { { .name = NULL } };
-	const struct opt_tool tool = {
-		.name = "dlock",
-		.summary = "Runs a command under a lock, on one host or many.",
-		.verbs = verbs,
-		.default_verb = "run",
-	};
-
-	for (size_t i = 0; i < VERBS; i++)
-		verbs[i] = *all[i];
 	return opt_main(&tool, argc, argv);
 }

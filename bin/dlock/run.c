@@ -37,7 +37,7 @@ static struct run_config config = { .store = STORE_OPTIONS_DEFAULTS,
 /* clang-format off */
 static const struct opt options[] = {
 	NO_WAIT_OPTIONS(run_config),
-	{ .name = "shared", .old_letter = 's', .kind = OPT_FLAG, .value = LOCK_SHARED,
+	{ .name = "shared", .kind = OPT_FLAG, .value = LOCK_SHARED,
 	  .offset = offsetof(struct run_config, mode),
 	  .help = "hold the lock beside others who want it shared" },
 	{ .name = "exclusive", .letter = 'x', .kind = OPT_FLAG, .value = LOCK_EXCLUSIVE,
@@ -51,7 +51,7 @@ static const struct opt options[] = {
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },
-	{ .name = "ttl", .letter = 'T', .old_letter = 't', .kind = OPT_SECONDS,
+	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .offset = offsetof(struct run_config, ttl_ms),
 	  .help = "without a word from this host the lock is free after this time (default: 15s)" },

@@ -29,7 +29,6 @@ struct record_choice {
 /* Macros, because the tables need the offsets of constants. `config` has a ring_choice `ring`. */
 #define RING_OPTIONS(config) \
 	{ .name = "ring", \
-	  .old_letter = 'r', \
 	  .kind = OPT_TEXT, \
 	  .argument = "RING", \
 	  .hint = OPT_HINT_FILE, \

@@ -30,7 +30,7 @@ static const char *detector_fault(const char *text)
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "detector", .kind = OPT_TEXT, .argument = "DETECTOR",
-	  .offset = offsetof(struct replay_config, detector), .fault = detector_fault,
+	  .offset = offsetof(struct replay_config, detector), .validate = detector_fault,
 	  .help = "judge by nfde, fixed, phi, akka, cassandra or bertier (default: as the monitor "
 		  "did)" },
 	OPT_JSON(replay_config),

@@ -24,7 +24,7 @@ static const struct opt options[] = {
 	{ .name = "format", .letter = 'f', .kind = OPT_CHOICE, .argument = "FORMAT",
 	  .choices = event_format_names, .offset = offsetof(struct check_config, format),
 	  .help = "format of the history: auto (default), tsv, json or jepsen" },
-	{ .name = "timeout", .old_letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
+	{ .name = "timeout", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = UINT32_MAX, .offset = offsetof(struct check_config, timeout_ms),
 	  .help = "give up when this much time has passed (default: never)" },
 	{ .name = "mem", .letter = 'M', .kind = OPT_SIZE, .argument = "SIZE", .min = 1 << 20,
@@ -43,17 +43,18 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-static const struct opt_verb verbs[] = {
-	{ .name = "check",
-	  .summary = "Reads a history of operations and says whether it is linearizable.",
-	  .operands = "[FILE]",
-	  .hint = OPT_HINT_FILE,
-	  .operands_max = 1,
-	  .options = options,
-	  .config = &config,
-	  .run = check_run },
-	{ .name = NULL },
+static const struct opt_verb check_verb = {
+	.name = "check",
+	.summary = "Reads a history of operations and says whether it is linearizable.",
+	.operands = "[FILE]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = check_run,
 };
+
+static const struct opt_verb *const verbs[] = { &check_verb, NULL };
 
 static const struct opt_tool tool = {
 	.name = "lincheck",

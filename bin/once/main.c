@@ -30,7 +30,7 @@ static struct gc_config clean_config = { .common = COMMON_DEFAULTS, .older_ms = 
 	  .help = text }
 
 static const struct opt run_options[] = {
-	{ .name = "keep-for", .old_letter = 'T', .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct run_config, kept_ms),
 	  .help = "keep the result for this time (default: 24h; 0: for ever)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
@@ -108,28 +108,46 @@ static const struct opt plain_options[] = {
 	{ .name = NULL },
 };
 
-static const struct opt_verb verbs[] = {
-	{ .name = "run", .summary = "Runs a command once for a key, or gives its result again.",
-	  .hint = OPT_HINT_NAME, .operands = "KEY -- COMMAND [ARG...]", .operands_min = 2,
-	  .operands_max = SIZE_MAX,
-	  .command_at = 2,
-	  .options = run_options, .config = &config, .run = run_run },
-	{ .name = "status", .summary = "Writes a key, its state, exit status and time.",
-	  .hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	  .options = look_options, .config = &look_config, .run = status_run },
-	{ .name = "show", .summary = "Writes what the command of a key wrote.",
-	  .hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	  .options = plain_options, .config = &look_config, .run = show_run },
-	{ .name = "list", .summary = "Writes all keys, or those that start with PREFIX.",
-	  .hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
-	  .options = look_options, .config = &look_config, .run = list_run },
-	{ .name = "gc", .summary = "Forgets old results, and writes their keys.",
-	  .hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
-	  .options = gc_options, .config = &clean_config, .run = gc_run },
-	{ .name = "forget", .summary = "Forgets a key, so that its command runs again.",
-	  .hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	  .options = forget_options, .config = &forget_config, .run = forget_run },
-	{ .name = NULL },
+static const struct opt_verb run_verb = {
+	.name = "run", .summary = "Runs a command once for a key, or gives its result again.",
+	.hint = OPT_HINT_NAME, .operands = "KEY -- COMMAND [ARG...]", .operands_min = 2,
+	.operands_max = SIZE_MAX,
+	.command_at = 2,
+	.options = run_options, .config = &config, .run = run_run,
+};
+
+static const struct opt_verb status_verb = {
+	.name = "status", .summary = "Writes a key, its state, exit status and time.",
+	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
+	.options = look_options, .config = &look_config, .run = status_run,
+};
+
+static const struct opt_verb show_verb = {
+	.name = "show", .summary = "Writes what the command of a key wrote.",
+	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
+	.options = plain_options, .config = &look_config, .run = show_run,
+};
+
+static const struct opt_verb list_verb = {
+	.name = "list", .summary = "Writes all keys, or those that start with PREFIX.",
+	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
+	.options = look_options, .config = &look_config, .run = list_run,
+};
+
+static const struct opt_verb gc_verb = {
+	.name = "gc", .summary = "Forgets old results, and writes their keys.",
+	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
+	.options = gc_options, .config = &clean_config, .run = gc_run,
+};
+
+static const struct opt_verb forget_verb = {
+	.name = "forget", .summary = "Forgets a key, so that its command runs again.",
+	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
+	.options = forget_options, .config = &forget_config, .run = forget_run,
+};
+
+static const struct opt_verb *const verbs[] = {
+	&run_verb, &status_verb, &show_verb, &list_verb, &gc_verb, &forget_verb, NULL,
 };
 /* clang-format on */
 

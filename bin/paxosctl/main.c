@@ -8,28 +8,21 @@
 
 #include "base/banned.h"
 
-static const struct opt_verb *const all[] = {
+static const struct opt_verb *const verbs[] = {
 	&get_verb,    &put_verb,      &del_verb,    &txn_verb,           &watch_verb,
 	&lease_verb,  &compact_verb,  &member_verb, &status_verb,        &health_verb,
 	&alarm_verb,  &snapshot_verb, &bench_verb,  &check_history_verb, &restore_verb,
 	&verify_verb, &dump_verb,     &decide_verb, &move_leader_verb,   &replay_verb,
-	&elect_verb,  &user_verb,     &role_verb,   &auth_verb,
+	&elect_verb,  &user_verb,     &role_verb,   &auth_verb,          NULL,
 };
 
-enum {
-	VERBS = sizeof(all) / sizeof(all[0])
+static const struct opt_tool tool = {
+	.name = "paxosctl",
+	.summary = "Reads, changes and watches the keys of a replicated store.",
+	.verbs = verbs,
 };
 
 int main(int argc, char **argv)
 {
-	struct opt_verb verbs[VERBS + 1] = { { .name = NULL } };
-	const struct opt_tool tool = {
-		.name = "paxosctl",
-		.summary = "Reads, changes and watches the keys of a replicated store.",
-		.verbs = verbs,
-	};
-
-	for (size_t i = 0; i < VERBS; i++)
-		verbs[i] = *all[i];
 	return opt_main(&tool, argc, argv);
 }

@@ -47,14 +47,14 @@ static const struct opt options[] = {
 	  TEXT(listen_peer) },
 	{ .name = "cluster", .letter = 'c', .argument = "NAME=ADDRESS,...",
 	  .help = "members of a new cluster and where they listen for each other", TEXT(cluster) },
-	{ .name = "join", .old_letter = 'j', .argument = "URL,...",
+	{ .name = "join", .argument = "URL,...",
 	  .help = "members of a running cluster to which this one was added", TEXT(join) },
 	{ .name = "protocol", .argument = "PROTOCOL",
 	  .help = "how the members agree: paxos, raft or zab", TEXT(protocol) },
 	{ .name = "key-file", .letter = 'k', .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .help = "file with the key that all members share", TEXT(key_file) },
 	{ .name = "insecure", .help = "serve other hosts without a password", FLAG(is_insecure) },
-	{ .name = "quota", .old_letter = 'q',
+	{ .name = "quota",
 	  .help = "size of the store at which it takes no more (default: 2G)",
 	  SIZE(quota_bytes, 1 << 20) },
 	{ .name = "keep-revisions", .argument = "N",
@@ -87,15 +87,16 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-static const struct opt_verb verbs[] = {
-	{ .name = "run",
-	  .summary = "Runs a member of a replicated key-value store.",
-	  .operands = "",
-	  .options = options,
-	  .config = &config,
-	  .run = run },
-	{ .name = NULL },
+static const struct opt_verb run_verb = {
+	.name = "run",
+	.summary = "Runs a member of a replicated key-value store.",
+	.operands = "",
+	.options = options,
+	.config = &config,
+	.run = run,
 };
+
+static const struct opt_verb *const verbs[] = { &run_verb, NULL };
 
 static const struct opt_tool tool = {
 	.name = "paxosd",

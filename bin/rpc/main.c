@@ -8,16 +8,18 @@
 
 #include "base/banned.h"
 
+static const struct opt_verb *const verbs[] = {
+	&serve_verb, &call_verb, &map_verb, &list_verb, &ping_verb, &stat_verb, &drain_verb, NULL,
+};
+
+static const struct opt_tool tool = {
+	.name = "rpc",
+	.summary = "Calls commands on other hosts, and lets others call commands here.",
+	.verbs = verbs,
+};
+
 int main(int argc, char **argv)
 {
-	const struct opt_verb verbs[] = { serve_verb, call_verb, map_verb,   list_verb,
-					  ping_verb,  stat_verb, drain_verb, { .name = NULL } };
-	const struct opt_tool tool = {
-		.name = "rpc",
-		.summary = "Calls commands on other hosts, and lets others call commands here.",
-		.verbs = verbs,
-	};
-
 	if (argc > 1 && strcmp(argv[1], LAUNCH_OPTION) == 0)
 		return launch_main(argc - 2, argv + 2);
 	return opt_main(&tool, argc, argv);

@@ -51,7 +51,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct map_config, jobs),
 	  .help = "how many calls run at once (default: 8)" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
-	  .fault = targets_key_fault,
+	  .validate = targets_key_fault,
 	  .offset = offsetof(struct map_config, key),
 	  .help = "idempotency key: run each line once per caller and server, or group" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,

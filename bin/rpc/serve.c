@@ -82,7 +82,7 @@ static const struct opt options[] = {
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
 	  .offset = offsetof(struct serve_config, store),
 	  .help = "where results of calls with a key are kept (default: see once(1))" },
-	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .fault = group_fault,
+	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_fault,
 	  .offset = offsetof(struct serve_config, group),
 	  .help = "share idempotency keys with the servers of this group in the same store" },
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",

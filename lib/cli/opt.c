@@ -39,15 +39,6 @@ const struct opt *opt_find_letter(const struct opt_verb *verb, char letter)
 	return NULL;
 }
 
-/* The option that had this letter in the last release. */
-static const struct opt *find_old(const struct opt_verb *verb, char letter)
-{
-	for (const struct opt *o = verb->options; o->name != NULL; o++)
-		if (o->old_letter == letter)
-			return o;
-	return NULL;
-}
-
 static int parse_char(const char *text, char *out)
 {
 	static const struct {
@@ -116,7 +107,7 @@ static int store(const struct opt *o, void *config, const char *text)
 		*(int *)target = o->value;
 		return 0;
 	case OPT_TEXT:
-		if (o->fault != NULL && o->fault(text) != NULL)
+		if (o->validate != NULL && o->validate(text) != NULL)
 			return -EINVAL;
 		*(const char **)target = text;
 		return 0;
@@ -184,9 +175,9 @@ static enum exit_code refuse_value(const struct opt *o, int error, const char *t
 			used += (size_t)snprintf(names + used, sizeof(names) - used, "%s%s",
 						 i == 0 ? "" : ", ", o->choices[i]);
 		err_set(err, error, "--%s %s: must be one of %s", o->name, text, names);
-	} else if (o->fault != NULL)
+	} else if (o->validate != NULL)
 		err_set(err, error, "--%s %s: %s", o->name, redact_address(span_str(text)).text,
-			o->fault(text));
+			o->validate(text));
 	else
 		err_set(err, error, "--%s %s: not %s", o->name, text, wanted[o->kind]);
 	return EXIT_USAGE;
@@ -249,18 +240,6 @@ static enum exit_code parse_long(const struct opt_verb *verb, const char *word, 
 	return parse_argument(verb, o, attached, c, err);
 }
 
-/* A letter that no option has, or another one than in the last release. */
-static enum exit_code refuse_letter(const struct opt *old, const struct opt *now, char letter,
-				    struct err *err)
-{
-	if (old == NULL)
-		err_set(err, -EINVAL, "unknown option -%c", letter);
-	else
-		err_set(err, -EINVAL, "-%c has changed: write --%s%s%s", letter, old->name,
-			now == NULL ? "" : ", or --", now == NULL ? "" : now->name);
-	return EXIT_USAGE;
-}
-
 static enum exit_code parse_letters(const struct opt_verb *verb, const char *word, struct cursor *c,
 				    struct err *err)
 {
@@ -268,14 +247,13 @@ static enum exit_code parse_letters(const struct opt_verb *verb, const char *wor
 
 	while (*word != '\0' && code == EXIT_YES) {
 		char letter = *word++;
-		const struct opt *o = opt_find_letter(verb, letter), *old = find_old(verb, letter);
+		const struct opt *o = opt_find_letter(verb, letter);
 
-		if (o == NULL || (old != NULL && o->fault == NULL))
-			return refuse_letter(old, o, letter, err);
+		if (o == NULL) {
+			err_set(err, -EINVAL, "unknown option -%c", letter);
+			return EXIT_USAGE;
+		}
 		code = parse_argument(verb, o, *word == '\0' ? NULL : word, c, err);
-		if (code != EXIT_YES && old != NULL)
-			(void)err_wrap(err, -EINVAL, "-%c is --%s now, no longer --%s", letter,
-				       o->name, old->name);
 		if (o->kind != OPT_FLAG)
 			return code;
 	}
@@ -321,16 +299,17 @@ static enum exit_code check_conflicts(const struct opt_verb *verb, const struct 
 				      struct err *err)
 {
 	for (const struct opt *o = verb->options; o->name != NULL; o++) {
-		const struct opt *other;
+		struct span rest = span_str(o->conflicts == NULL ? "" : o->conflicts), name;
 
-		if (o->conflicts == NULL)
-			continue;
-		other = opt_find(verb, span_str(o->conflicts));
-		assert(other != NULL);
-		if (c->is_given[o - verb->options] && c->is_given[other - verb->options]) {
-			err_set(err, -EINVAL, "--%s cannot be used with --%s", o->name,
-				other->name);
-			return EXIT_USAGE;
+		while (span_word(&rest, &name)) {
+			const struct opt *other = opt_find(verb, name);
+
+			assert(other != NULL);
+			if (c->is_given[o - verb->options] && c->is_given[other - verb->options]) {
+				err_set(err, -EINVAL, "--%s cannot be used with --%s", o->name,
+					other->name);
+				return EXIT_USAGE;
+			}
 		}
 	}
 	return EXIT_YES;

@@ -67,7 +67,6 @@ typedef enum exit_code opt_run(const void *config, struct opt_operands operands,
 struct opt {
 	const char *name; /* long name without dashes; NULL ends a table */
 	char letter; /* 0: none */
-	char old_letter; /* of the last release: refused, unless .fault sees what is meant now */
 	enum opt_kind kind;
 	const char *argument; /* as in help: FILE, N; a number of PERCENT may end with % */
 	const char *help; /* one sentence, lower case, no full stop */
@@ -75,8 +74,10 @@ struct opt {
 	int value; /* OPT_FLAG */
 	uint64_t min, max; /* numbers, sizes, durations */
 	const char *const *choices; /* OPT_CHOICE, ends with NULL */
-	const char *(*fault)(const char *text); /* OPT_TEXT: why it is wrong; NULL: it is not */
-	const char *conflicts; /* long name of an option that must not be given with this one */
+	/* OPT_TEXT: return the reason why text is invalid, or NULL if it is valid. */
+	const char *(*validate)(const char *text);
+	/* Long names, separated by spaces, of the options that cannot be combined with this one. */
+	const char *conflicts;
 	enum opt_hint hint;
 	bool is_operand; /* stands for the first operand, so that a command begins one earlier */
 	bool is_hidden; /* test hooks, names known from other tools: not in help and completions */
@@ -95,7 +96,7 @@ struct opt {
 /* clang-format on */
 
 struct opt_verb {
-	const char *name; /* NULL ends a table */
+	const char *name;
 	const char *summary;
 	const char *operands; /* as in help: "FILE..."; "" for none */
 	const char *instead; /* where there are none: what to give for one; may be NULL */
@@ -114,7 +115,7 @@ struct opt_verb {
 struct opt_tool {
 	const char *name;
 	const char *summary;
-	const struct opt_verb *verbs;
+	const struct opt_verb *const *verbs; /* terminated by NULL */
 	/*
 	 * The verb that is meant where the first word is none, or NULL: one must be named. An
 	 * operand that is spelt like a verb is then written with its folder: ./check.

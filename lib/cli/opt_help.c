@@ -104,22 +104,22 @@ static void usage(const struct opt_tool *tool, const struct opt_verb *verb, stru
 
 void opt_help_tool(const struct opt_tool *tool, struct out *out)
 {
-	if (is_default(tool, &tool->verbs[0]) && tool->verbs[1].name == NULL) {
-		opt_help_verb(tool, &tool->verbs[0], out); /* there is nothing to choose */
+	if (is_default(tool, tool->verbs[0]) && tool->verbs[1] == NULL) {
+		opt_help_verb(tool, tool->verbs[0], out); /* there is nothing to choose */
 		return;
 	}
 	add(out, "Usage: ");
-	for (const struct opt_verb *v = tool->verbs; v->name != NULL; v++)
-		if (is_default(tool, v)) {
-			usage(tool, v, out);
+	for (size_t i = 0; tool->verbs[i] != NULL; i++)
+		if (is_default(tool, tool->verbs[i])) {
+			usage(tool, tool->verbs[i], out);
 			add(out, "\n       ");
 		}
 	add(out, tool->name);
 	add(out, " VERB [OPTION...] [OPERAND...]\n\n");
 	add(out, tool->summary);
 	add(out, "\n\nVerbs:\n");
-	for (const struct opt_verb *v = tool->verbs; v->name != NULL; v++)
-		row(out, v->name, v->summary);
+	for (size_t i = 0; tool->verbs[i] != NULL; i++)
+		row(out, tool->verbs[i]->name, tool->verbs[i]->summary);
 	add(out, "\nOptions:\n");
 	row(out, "-h, --help", "show this, or the options of a verb: VERB --help");
 	row(out, "    --version", "show the version");
@@ -200,7 +200,9 @@ void opt_dump(const struct opt_tool *tool, struct out *out)
 	if (tool->default_verb != NULL)
 		buf_addf(&line, "default\t%s\n", tool->default_verb);
 	out_add(out, buf_span(&line));
-	for (const struct opt_verb *v = tool->verbs; v->name != NULL; v++) {
+	for (size_t i = 0; tool->verbs[i] != NULL; i++) {
+		const struct opt_verb *v = tool->verbs[i];
+
 		buf_reset(&line);
 		buf_addf(&line, "verb\t%s\t%s\t%s\t%s\n", v->name,
 			 v->operands[0] == '\0' ? "-" : v->operands, hint_name(v->hint),
@@ -275,7 +277,7 @@ const char *opt_nearest_verb(const struct opt_tool *tool, struct span name)
 {
 	struct nearest n = nearest_to(name);
 
-	for (const struct opt_verb *v = tool->verbs; v->name != NULL; v++)
-		look_at(&n, v->name);
+	for (size_t i = 0; tool->verbs[i] != NULL; i++)
+		look_at(&n, tool->verbs[i]->name);
 	return n.name;
 }

@@ -39,9 +39,9 @@ static bool asks_for_help(const struct opt_verb *verb, int argc, char **argv)
 
 static const struct opt_verb *find_verb(const struct opt_tool *tool, const char *name)
 {
-	for (const struct opt_verb *v = tool->verbs; v->name != NULL; v++)
-		if (strcmp(v->name, name) == 0)
-			return v;
+	for (size_t i = 0; tool->verbs[i] != NULL; i++)
+		if (strcmp(tool->verbs[i]->name, name) == 0)
+			return tool->verbs[i];
 	return NULL;
 }
 
@@ -104,7 +104,7 @@ static bool print_help(const struct opt_tool *tool, int argc, char **argv, struc
 
 	if (is_word && verb != NULL)
 		opt_help_verb(tool, verb, out);
-	else if (is_word || asks_for_help(&tool->verbs[0], 1, argv + 1))
+	else if (is_word || asks_for_help(tool->verbs[0], 1, argv + 1))
 		opt_help_tool(tool, out);
 	else
 		return false;
@@ -118,9 +118,12 @@ static const struct opt_verb *verb_with(const struct opt_tool *tool, const char 
 	struct span name = span_str(word + (is_long ? 2 : 1));
 
 	name.len = span_find(name, '=');
-	for (const struct opt_verb *verb = tool->verbs; verb->name != NULL && name.len > 0; verb++)
+	for (size_t i = 0; tool->verbs[i] != NULL && name.len > 0; i++) {
+		const struct opt_verb *verb = tool->verbs[i];
+
 		if ((is_long ? opt_find(verb, name) : opt_find_letter(verb, name.data[0])) != NULL)
 			return verb;
+	}
 	return NULL;
 }
 
@@ -175,8 +178,8 @@ static enum exit_code run_tool(const struct opt_tool *tool, int argc, char **arg
 		opt_dump(tool, out);
 		return EXIT_YES;
 	}
-	if (verb == NULL && is_question(&tool->verbs[0], argv[1]))
-		verb = &tool->verbs[0];
+	if (verb == NULL && is_question(tool->verbs[0], argv[1]))
+		verb = tool->verbs[0];
 	if (verb == NULL)
 		return refuse_verb(tool, argc - 1, argv + 1);
 	return run_verb(tool, verb, skipped == 2, argc - skipped, argv + skipped, out);

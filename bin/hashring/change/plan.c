@@ -96,7 +96,7 @@ static const struct opt plan_options[] = {
 	  .offset = offsetof(struct plan_config, steps),
 	  .help = "go there in this many steps, and print the weights of each" },
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
-	  .hint = OPT_HINT_FILE, .fault = output_fault,
+	  .hint = OPT_HINT_FILE, .validate = output_fault,
 	  .offset = offsetof(struct plan_config, output),
 	  .help = "write the ring file of each step; %n stands for its number" },
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,

@@ -160,7 +160,7 @@ static struct split_config split_config = { .ring = { .layout = -1 },
 static const struct opt split_options[] = {
 	RING_OPTIONS(split_config),
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
-	  .hint = OPT_HINT_FILE, .fault = output_fault,
+	  .hint = OPT_HINT_FILE, .validate = output_fault,
 	  .offset = offsetof(struct split_config, output),
 	  .help = "write to these files; %n stands for the node" },
 	KEY_OPTIONS(split_config),

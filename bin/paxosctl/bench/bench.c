@@ -44,11 +44,10 @@ static struct bench_config config = { .common = COMMON_DEFAULTS,
 				      .clients = 64,
 				      .value_bytes = 256 };
 
-#define BENCH_NUMBER(field, long_name, short_name, low, high, text) \
+#define BENCH_NUMBER(field, long_name, low, high, text) \
 	{ \
-		.name = long_name, .old_letter = short_name, .kind = OPT_NUMBER, .argument = "N", \
-		.min = low, .max = high, .offset = offsetof(struct bench_config, field), \
-		.help = text \
+		.name = long_name, .kind = OPT_NUMBER, .argument = "N", .min = low, .max = high, \
+		.offset = offsetof(struct bench_config, field), .help = text \
 	}
 #define BENCH_FLAG(field, long_name, short_name, number, text) \
 	{ \
@@ -58,18 +57,18 @@ static struct bench_config config = { .common = COMMON_DEFAULTS,
 
 /* clang-format off */
 static const struct opt options[] = {
-	BENCH_NUMBER(clients, "clients", 'c', 1, LIMIT_BENCH_CLIENTS,
+	BENCH_NUMBER(clients, "clients", 1, LIMIT_BENCH_CLIENTS,
 		"requests under way at once (default: 64)"),
 	{ .name = "duration", .letter = 'd', .kind = OPT_DURATION, .argument = "TIME", .min = 1,
 	  .max = 86400000, .offset = offsetof(struct bench_config, time_ms),
 	  .help = "run for this time (default: 10s, or until --count)" },
-	BENCH_NUMBER(count, "count", 'n', 1, INT64_MAX, "end after N requests"),
-	BENCH_NUMBER(keys, "keys", 'k', 1, LIMIT_BENCH_KEYS,
+	BENCH_NUMBER(count, "count", 1, INT64_MAX, "end after N requests"),
+	BENCH_NUMBER(keys, "keys", 1, LIMIT_BENCH_KEYS,
 		"use N keys (default: 1000; of mix 5)"),
 	{ .name = "value-size", .letter = 'b', .kind = OPT_SIZE, .argument = "SIZE",
 	  .max = LIMIT_REQUEST_BYTES, .offset = offsetof(struct bench_config, value_bytes),
 	  .help = "put values of this size (default: 256)" },
-	BENCH_NUMBER(rate, "rate", 'r', 1, 10000000,
+	BENCH_NUMBER(rate, "rate", 1, 10000000,
 		"start N requests a second, whatever the answers do"),
 	BENCH_FLAG(finds_capacity, "find-capacity", 'F', 1,
 		"search the highest rate that is answered in time"),

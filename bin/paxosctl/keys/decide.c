@@ -33,7 +33,7 @@ static const struct opt options[] = {
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct decide_config, wait_ms),
 	  .help = "without a value: wait so long until there is a decision" },
-	{ .name = "input", .old_letter = 'i', .kind = OPT_FLAG, .value = 1,
+	{ .name = "input", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct decide_config, is_input),
 	  .help = "propose standard input without the newline at its end" },
 	{ .name = "exit-code", .letter = 'e', .kind = OPT_FLAG, .value = 1,

@@ -25,7 +25,7 @@ static const struct opt options[] = {
 	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct del_config, has_prefix),
 	  .help = "all keys that start with KEY; '' is all keys" },
-	{ .name = "if-rev", .old_letter = 'r', .kind = OPT_NUMBER, .argument = "REV", .min = 1,
+	{ .name = "if-rev", .kind = OPT_NUMBER, .argument = "REV", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct del_config, revision),
 	  .help = "only if the key was last changed at this revision" },
 	{ .name = "if-value", .letter = 'v', .kind = OPT_TEXT, .argument = "VALUE",

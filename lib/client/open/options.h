@@ -32,7 +32,7 @@ struct store_options {
 /* clang-format off */
 #define STORE_OPTIONS \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
-	  .fault = store_url_fault, .offset = offsetof(struct store_options, url), \
+	  .validate = store_url_fault, .offset = offsetof(struct store_options, url), \
 	  .help = "http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)" }, \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
 	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \

@@ -86,15 +86,9 @@ static const struct opt options[] = {
 	  .help = "one more" },
 	/* clang-format off */
 	{ .name = "folder", .letter = 'd', .kind = OPT_TEXT, .argument = "DIR",
-	  .fault = folder_fault, .offset = offsetof(struct config, text), .help = "is checked" },
-	{ .name = "dereference", .old_letter = 'd', .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct config, flag), .help = "had the letter of another option" },
-	{ .name = "time", .letter = 'T', .old_letter = 'y', .kind = OPT_SECONDS, .argument = "TIME",
+	  .validate = folder_fault, .offset = offsetof(struct config, text), .help = "is checked" },
+	{ .name = "time", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = 86400000, .offset = offsetof(struct config, duration), .help = "seconds" },
-	{ .name = "year", .letter = 'y', .kind = OPT_NUMBER, .argument = "N", .max = 9999,
-	  .offset = offsetof(struct config, number), .help = "has the old letter of a time" },
-	{ .name = "once", .old_letter = 'o', .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct config, flag), .help = "has lost its letter" },
 	/* clang-format on */
 	{ .name = "secret-hook",
 	  .kind = OPT_FLAG,
@@ -436,20 +430,12 @@ static void test_opt__test_hooks_work_and_are_never_suggested(void **state)
 	refuse("unknown option --secret-hok", "--secret-hok");
 }
 
-static void test_opt__a_letter_that_changed_its_meaning_is_refused(void **state)
-{
-	(void)state;
-	refuse("-y has changed: write --time, or --year", "-y", "5s");
-	refuse("-o has changed: write --once", "-qo");
-	assert_int_equal(config.flag, 5);
-}
-
-static void test_opt__a_value_can_show_that_the_new_meaning_is_meant(void **state)
+static void test_opt__a_text_is_validated(void **state)
 {
 	(void)state;
 	accept("-d", "/x");
 	assert_string_equal(config.text, "/x");
-	refuse("-d is --folder now, no longer --dereference: --folder x: not a folder", "-d", "x");
+	refuse("--folder x: not a folder", "-d", "x");
 	refuse("--folder x: not a folder", "--folder=x");
 	assert_string_equal(config.text, "default");
 }

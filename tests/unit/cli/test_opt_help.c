@@ -50,22 +50,33 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-static const struct opt_verb verbs[] = {
-	{ .name = "count",
-	  .summary = "Counts its operands.",
-	  .operands = "WORD...",
-	  .operands_max = 3,
-	  .options = options,
-	  .config = &config,
-	  .run = print_count },
-	{ .name = NULL },
+static const struct opt_verb count_verb = {
+	.name = "count",
+	.summary = "Counts its operands.",
+	.operands = "WORD...",
+	.operands_max = 3,
+	.options = options,
+	.config = &config,
+	.run = print_count,
 };
 
-static const struct opt_verb more_verbs[] = {
-	{ .name = "other", .summary = "Does nothing.", .operands = "", .options = options },
-	{ .name = "count", .summary = "Counts.", .operands = "WORD...", .options = options },
-	{ .name = NULL },
+static const struct opt_verb *const verbs[] = { &count_verb, NULL };
+
+static const struct opt_verb wide_other_verb = {
+	.name = "other",
+	.summary = "Does nothing.",
+	.operands = "",
+	.options = options,
 };
+
+static const struct opt_verb wide_count_verb = {
+	.name = "count",
+	.summary = "Counts.",
+	.operands = "WORD...",
+	.options = options,
+};
+
+static const struct opt_verb *const more_verbs[] = { &wide_other_verb, &wide_count_verb, NULL };
 
 static const struct opt_tool tool = { .name = "demo", .summary = "Shows itself.", .verbs = verbs };
 
@@ -318,11 +329,11 @@ static void test_opt_help__the_version_is_said_before_and_behind_a_verb(void **s
 static void test_opt_help__two_slips_are_near_and_three_are_not(void **state)
 {
 	(void)state;
-	assert_string_equal(opt_nearest(&verbs[0], SPAN_LITERAL("text")), "text");
-	assert_string_equal(opt_nearest(&verbs[0], SPAN_LITERAL("tex")), "text");
-	assert_string_equal(opt_nearest(&verbs[0], SPAN_LITERAL("txtt")), "text");
-	assert_null(opt_nearest(&verbs[0], SPAN_LITERAL("tabcd")));
-	assert_null(opt_nearest(&verbs[0], SPAN_LITERAL("")));
+	assert_string_equal(opt_nearest(verbs[0], SPAN_LITERAL("text")), "text");
+	assert_string_equal(opt_nearest(verbs[0], SPAN_LITERAL("tex")), "text");
+	assert_string_equal(opt_nearest(verbs[0], SPAN_LITERAL("txtt")), "text");
+	assert_null(opt_nearest(verbs[0], SPAN_LITERAL("tabcd")));
+	assert_null(opt_nearest(verbs[0], SPAN_LITERAL("")));
 }
 
 static void test_opt_help__a_name_beyond_all_lengths_is_near_to_none(void **state)
@@ -332,7 +343,7 @@ static void test_opt_help__a_name_beyond_all_lengths_is_near_to_none(void **stat
 	(void)state;
 	memset(name, 't', sizeof(name));
 	for (size_t len = 10; len <= sizeof(name); len++)
-		assert_null(opt_nearest(&verbs[0], span_of(name, len)));
+		assert_null(opt_nearest(verbs[0], span_of(name, len)));
 }
 
 static void test_opt_help__the_help_of_a_tool_shows_how_its_main_verb_is_called(void **state)
