@@ -7,7 +7,7 @@
 
 #include "cli/opt.h"
 #include "codec/accel/cpu.h"
-#include "check_verb.h"
+#include "check.h"
 #include "options.h"
 
 #include "base/banned.h"

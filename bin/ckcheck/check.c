@@ -1,7 +1,7 @@
 /*
  * Chooses the verifier for each operand of ckcheck check.
  */
-#include "check_verb.h"
+#include "check.h"
 
 #include "integrity/manifest/verify.h"
 #include "integrity/parity/volumes.h"
