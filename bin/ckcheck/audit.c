@@ -18,6 +18,7 @@
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
 #include "os/log.h"
+#include "common_options.h"
 
 #include "base/banned.h"
 
@@ -191,7 +192,7 @@ static void release(struct audit *a)
 	absent_release(&a->absent);
 }
 
-enum exit_code audit_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code audit_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct audit a = { .config = config, .out = out };
 	const struct check_listener listener = { .entry = see_entry, .context = &a };
@@ -216,3 +217,27 @@ enum exit_code audit_run(const void *config, struct opt_operands operands, struc
 	release(&a);
 	return a.code;
 }
+
+static struct check_config audit_config = { .alg = -1 };
+
+static const struct opt audit_options[] = {
+	WALKING,
+	QUIET(check_config),
+	STATUS(check_config),
+	ZERO(check_config, "end verdicts with NUL and escape nothing"),
+	VERIFYING,
+	HASHING(check_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb audit_verb = {
+	.name = "audit",
+	.summary = "Checks a manifest, and finds files that are new or have moved.",
+	.operands = "MANIFEST [FOLDER...]",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = audit_options,
+	.config = &audit_config,
+	.run = audit_run,
+};

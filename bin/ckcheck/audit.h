@@ -1,12 +1,11 @@
 /*
- * `audit`: a manifest against whole folders, with what is new and what has moved.
+ * ckcheck audit: verifies a manifest and reports new and moved files.
  */
 #ifndef CKCHECK_AUDIT_H
 #define CKCHECK_AUDIT_H
 
 #include "cli/opt.h"
 
-/* Its config is a struct check_config. */
-opt_run audit_run;
+extern const struct opt_verb audit_verb;
 
 #endif

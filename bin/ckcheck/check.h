@@ -1,11 +1,11 @@
 /*
  * ckcheck check: verifies the files of manifests, PAR2 sets and parity sets.
  */
-#ifndef CKCHECK_CHECK_VERB_H
-#define CKCHECK_CHECK_VERB_H
+#ifndef CKCHECK_CHECK_H
+#define CKCHECK_CHECK_H
 
 #include "cli/opt.h"
 
-opt_run check_run;
+extern const struct opt_verb check_verb;
 
 #endif

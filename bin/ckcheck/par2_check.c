@@ -5,7 +5,6 @@
 
 #include <errno.h>
 
-#include "codec/manifest/manifest.h"
 #include "integrity/repair/repair_rules.h"
 #include "integrity/scan/failure_sample.h"
 #include "os/log.h"
@@ -118,35 +117,5 @@ enum exit_code par2_check(const struct check_config *config, const char *path,
 	first_names_release(&bad);
 	blocks_release(&b);
 	volumes_release(&v);
-	return code;
-}
-
-enum exit_code list_run(const void *config, struct opt_operands operands, struct out *out)
-{
-	const struct list_config *c = config;
-	enum exit_code code = EXIT_YES;
-
-	for (size_t i = 0; i < operands.count; i++) {
-		struct volumes v;
-		enum exit_code opened = par2_open(&v, operands.items[i], NULL, NULL);
-
-		code = exit_worse(code, opened);
-		if (opened != EXIT_YES)
-			continue;
-		for (size_t f = 0; f < v.set->file_count; f++) {
-			const struct par2_file *file = &v.set->files[f];
-			const struct manifest_line line = {
-				.name = span_str(file->name),
-				.digest = span_of(file->md5.words, digest_alg(DIGEST_MD5)->size),
-				.size = file->size
-			};
-
-			if (c->is_json)
-				manifest_write_json(out, "md5", &line);
-			else
-				manifest_write_line(out, MANIFEST_UNTAGGED, c->is_zero != 0, &line);
-		}
-		volumes_release(&v);
-	}
 	return code;
 }

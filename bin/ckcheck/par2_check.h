@@ -26,11 +26,4 @@ void par2_log_no_recovery(const char *path);
 void par2_write_verdict(const struct check_config *config, struct out *out, enum file_state state,
 			const char *path);
 
-struct list_config {
-	int is_zero;
-	int is_json;
-};
-
-enum exit_code list_run(const void *config, struct opt_operands operands, struct out *out);
-
 #endif

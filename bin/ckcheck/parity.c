@@ -24,8 +24,17 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "common_options.h"
 
 #include "base/banned.h"
+
+struct parity_config {
+	struct opt_texts outputs; /* one or two */
+	const char *directory; /* where names start; NULL: the current folder */
+	int is_replacing, is_json;
+	uint64_t jobs; /* 0: as many as processors */
+	int progress; /* enum progress_mode */
+};
 
 struct making {
 	const struct parity_config *config;
@@ -272,7 +281,7 @@ static void write_rows(const struct making *m, struct out *out)
 				  m->set->block_size);
 }
 
-enum exit_code parity_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code parity_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct making m = { .config = config, .reader = SLICE_READER_INIT(&m.progress) };
 	struct folder_visit visit;
@@ -293,3 +302,40 @@ enum exit_code parity_run(const void *config, struct opt_operands operands, stru
 	parity_free(m.set);
 	return code;
 }
+
+static struct parity_config parity_config;
+
+static const struct opt parity_options[] = {
+	{ .name = "output",
+	  .letter = 'o',
+	  .kind = OPT_TEXTS,
+	  .argument = "FILE",
+	  .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct parity_config, outputs),
+	  .help = "write the parity to FILE; a second -o lets two lost files be restored" },
+	FLAG(parity_config, is_replacing, 1, "replace", 0,
+	     "replace parity files that are there already"),
+	{ .name = "directory",
+	  .letter = 'C',
+	  .kind = OPT_TEXT,
+	  .argument = "DIR",
+	  .hint = OPT_HINT_DIR,
+	  .offset = offsetof(struct parity_config, directory),
+	  .help = "all names start at DIR, those of the output too" },
+	JOBS(parity_config),
+	WRITTEN(parity_config),
+	PROGRESS(parity_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb parity_verb = {
+	.name = "parity",
+	.summary = "Writes parity over files on different disks, as RAID 5 and 6 do.",
+	.operands = "FILE FILE...",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 2,
+	.operands_max = SIZE_MAX,
+	.options = parity_options,
+	.config = &parity_config,
+	.run = parity_run,
+};

@@ -21,8 +21,16 @@
 #include "integrity/manifest/manifest_file.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "common_options.h"
 
 #include "base/banned.h"
+
+struct pipe_config {
+	const char *manifest;
+	const char *hmac; /* file with the key of the manifest, or NULL */
+	int alg; /* -1: as the digest looks */
+	int progress; /* enum progress_mode */
+};
 
 enum {
 	PIECE_BYTES = 1 << 18,
@@ -303,7 +311,7 @@ static enum exit_code pass_if_wanted(const struct pipe_config *c, const struct w
 	return code;
 }
 
-enum exit_code pipe_run(const void *given, struct opt_operands operands, struct out *out)
+static enum exit_code pipe_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct pipe_config *c = given;
 	struct wanted wanted = { .count = 1 };
@@ -320,3 +328,29 @@ enum exit_code pipe_run(const void *given, struct opt_operands operands, struct 
 	log_typed_input();
 	return pass_if_wanted(c, &wanted, out);
 }
+
+static struct pipe_config pipe_config = { .alg = -1 };
+
+static const struct opt pipe_options[] = {
+	DIGEST(pipe_config, "what the digest is (default: what has its length)"),
+	{ .name = "manifest",
+	  .kind = OPT_TEXT,
+	  .argument = "FILE",
+	  .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct pipe_config, manifest),
+	  .help = "the operand is a name, whose digest stands in this manifest" },
+	MAC_OPTION(pipe_config, hmac, "use no manifest but one with an HMAC by this key"),
+	PROGRESS(pipe_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb pipe_verb = {
+	.name = "pipe",
+	.summary = "Passes its input on if it has this checksum, else nothing of it.",
+	.operands = "DIGEST",
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = pipe_options,
+	.config = &pipe_config,
+	.run = pipe_run,
+};

@@ -23,8 +23,20 @@
 #include "integrity/scan/hash_source.h"
 #include "integrity/scan/walk.h"
 #include "os/log.h"
+#include "common_options.h"
 
 #include "base/banned.h"
+
+struct protect_config {
+	const char *output; /* NULL: the operand with .par2 behind it */
+	const char *directory; /* where names start; NULL: the folder of the output */
+	int is_recursive, is_json;
+	uint64_t redundancy; /* per cent */
+	uint64_t block_size; /* 0: chosen by the size of the data */
+	uint64_t jobs; /* 0: as many as processors */
+	int progress; /* enum progress_mode */
+	struct walk_limits limits;
+};
 
 enum {
 	BLOCK_BYTES_MIN = 4096,
@@ -323,7 +335,7 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 	return stem;
 }
 
-enum exit_code protect_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code protect_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
 	char *stem = choose_stem(p.config, operands);
@@ -355,3 +367,44 @@ enum exit_code protect_run(const void *config, struct opt_operands operands, str
 	mem_free(stem);
 	return code;
 }
+
+static struct protect_config protect_config = { .redundancy = 5 };
+
+static const struct opt protect_options[] = {
+	OUTPUT(protect_config,
+	       "write FILE and its volumes (default: the operand with .par2 behind it)"),
+	{ .name = "redundancy",
+	  .kind = OPT_NUMBER,
+	  .argument = "PERCENT",
+	  .min = 1,
+	  .max = 100,
+	  .offset = offsetof(struct protect_config, redundancy),
+	  .help = "of all blocks, how many may be lost and restored (default: 5)" },
+	{ .name = "block-size",
+	  .kind = OPT_SIZE,
+	  .argument = "SIZE",
+	  .min = 4,
+	  .max = LIMIT_PAR2_SLICE_BYTES,
+	  .offset = offsetof(struct protect_config, block_size),
+	  .help = "a multiple of 4 (default: what gives about 2000 blocks)" },
+	FLAG(protect_config, is_recursive, 1, "recursive", 'r',
+	     "protect the regular files in folders too"),
+	WALK_LIMITS(protect_config, limits),
+	FOLDER_OPTION(protect_config, directory),
+	JOBS(protect_config),
+	WRITTEN(protect_config),
+	PROGRESS(protect_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb protect_verb = {
+	.name = "protect",
+	.summary = "Writes PAR2 files, from which damaged and lost files can be restored.",
+	.operands = "FILE...",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = protect_options,
+	.config = &protect_config,
+	.run = protect_run,
+};

@@ -11,7 +11,9 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "collections/map.h"
+#include "integrity/repair/repair_rules.h"
 #include "os/log.h"
+#include "common_options.h"
 #include "par2_check.h"
 #include "par2_repair.h"
 #include "parity_repair.h"
@@ -285,7 +287,7 @@ static void repair_sets(struct job *j, struct out *out)
 	}
 }
 
-enum exit_code repair_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code repair_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct job j = { .config = config,
 			 .sets = mem_zalloc(operands.count, sizeof(struct set)),
@@ -310,3 +312,32 @@ enum exit_code repair_run(const void *config, struct opt_operands operands, stru
 	mem_free(j.is_used);
 	return j.code;
 }
+
+static struct repair_config repair_config;
+
+static const struct opt repair_options[] = {
+	FLAG(repair_config, is_purging, 1, "purge", 0,
+	     "keep no damaged files once all are repaired"),
+	FLAG(repair_config, is_dry_run, 1, "dry-run", 0,
+	     "show what would be repaired, and change nothing"),
+	FLAG(repair_config, overwrites_newer, 1, "overwrite-newer", 0,
+	     "also restore files that are newer than the set, undoing their edits"),
+	QUIET(repair_config),
+	FOLDER_OPTION(repair_config, directory),
+	JOBS(repair_config),
+	JSON(repair_config),
+	PROGRESS(repair_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb repair_verb = {
+	.name = "repair",
+	.summary = "Restores damaged and lost files from PAR2 or parity files.",
+	.operands = "SET... [FILE...]",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = repair_options,
+	.config = &repair_config,
+	.run = repair_run,
+};

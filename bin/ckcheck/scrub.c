@@ -18,14 +18,22 @@
 #include "base/num.h"
 #include "codec/tsv.h"
 #include "collections/map.h"
+#include "integrity/manifest/verify.h"
 #include "integrity/scan/sidecars.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
+#include "common_options.h"
 
 #include "base/banned.h"
+
+struct scrub_config {
+	struct check_config check; /* first: its options are rows of the same form */
+	const char *budget; /* 5%, 20G or 2h; NULL: all files */
+	const char *state; /* NULL: beside the manifest */
+};
 
 enum {
 	SAVE_EVERY_MS = 5000,
@@ -91,7 +99,7 @@ static enum unit parse_budget(const char *text, uint64_t *out)
 	return has_unit && num_parse_size(s, 1, UINT64_MAX / 2, out) == 0 ? UNIT_BYTES : UNIT_NONE;
 }
 
-const char *scrub_budget_fault(const char *text)
+static const char *validate_budget(const char *text)
 {
 	uint64_t ignored;
 
@@ -385,7 +393,7 @@ static void report_unread(struct scrub *s)
 	s->code = exit_worse(s->code, EXIT_NO);
 }
 
-enum exit_code scrub_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code scrub_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct scrub_config *c = config;
 	struct scrub s = { .config = c,
@@ -424,3 +432,33 @@ enum exit_code scrub_run(const void *config, struct opt_operands operands, struc
 	buf_release(&s.last);
 	return exit_worse(code, s.code);
 }
+
+static struct scrub_config scrub_config = { .check.alg = -1 };
+
+static const struct opt scrub_options[] = {
+	{ .name = "budget",
+	  .letter = 'b',
+	  .kind = OPT_TEXT,
+	  .argument = "BUDGET",
+	  .validate = validate_budget,
+	  .offset = offsetof(struct scrub_config, budget),
+	  .help = "read so much this time: 5%, 20G or 2h (default: all files)" },
+	QUIET(check_config),
+	ZERO(check_config, "end verdicts with NUL and escape nothing"),
+	STATE(scrub_config, OWN_SCRUB_STATE),
+	VERIFYING,
+	HASHING(check_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb scrub_verb = {
+	.name = "scrub",
+	.summary = "Checks a part of a manifest each time, so that all files get their turn.",
+	.operands = "MANIFEST",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = scrub_options,
+	.config = &scrub_config,
+	.run = scrub_run,
+};

@@ -23,11 +23,33 @@
 #include "net/http/download.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "common_options.h"
 
 #include "base/banned.h"
 
-const char *const sum_formats[] = { "gnu",   "tag",      "openssl", "reversed", "sfv",
-				    "bagit", "hashdeep", "cksum",   NULL };
+struct sum_config {
+	const char *algorithm; /* of digest_names, or what checksum_parse takes; NULL: the usual */
+	int is_recursive;
+	int follows_links;
+	int format; /* index of sum_formats */
+	int is_zero;
+	int is_json;
+	const char *directory; /* where names start; NULL: the current folder */
+	const char *output; /* file, or NULL for stdout */
+	uint64_t jobs; /* 0: as many as processors */
+	int progress; /* enum progress_mode */
+	int reading; /* enum hash_reading */
+	struct walk_limits limits;
+	const char *hmac; /* file with a key, or NULL */
+	uint64_t size_max; /* of a file on a web server */
+};
+
+enum {
+	SUM_FORMAT_TAG = 1 /* index of "tag" */
+};
+
+static const char *const sum_formats[] = { "gnu",   "tag",      "openssl", "reversed", "sfv",
+					   "bagit", "hashdeep", "cksum",   NULL };
 
 /* What they are, and which algorithms others read in them. */
 static const struct format {
@@ -323,7 +345,7 @@ static enum exit_code choose_format(struct sum *s)
 	return EXIT_USAGE;
 }
 
-const char *sum_algorithm_fault(const char *text)
+static const char *validate_algorithm(const char *text)
 {
 	struct algorithms ignored;
 	const char *why = NULL;
@@ -348,7 +370,7 @@ static enum exit_code read_key(struct sum *s)
 	return mac_read_key(s->config->hmac, &s->key);
 }
 
-enum exit_code sum_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code sum_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct sum_config *c = config;
 	struct sum s = {
@@ -374,3 +396,49 @@ enum exit_code sum_run(const void *config, struct opt_operands operands, struct 
 	own_files_add_open(&s.outputs, STDOUT_FILENO);
 	return sum_operands(&s, operands);
 }
+
+static struct sum_config sum_config = { .size_max = LIMIT_DOWNLOAD_BYTES };
+
+static const struct opt sum_options[] = {
+	{ .name = "algorithm",
+	  .letter = 'a',
+	  .kind = OPT_TEXT,
+	  .argument = "ALG,...",
+	  .choices = digest_names,
+	  .validate = validate_algorithm,
+	  .offset = offsetof(struct sum_config, algorithm),
+	  .help = "sha256 (default), sha512, sha384, sha224, sha1, md5, blake2b, blake3, crc32, "
+		  "crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the "
+		  "manual)" },
+	FLAG(sum_config, is_recursive, 1, "recursive", 'r', "sum the regular files in folders too"),
+	FLAG(sum_config, follows_links, 1, "dereference", 'L',
+	     "with -r: follow symbolic links, which are left out and counted otherwise"),
+	WALK_LIMITS(sum_config, limits),
+	{ .name = "format",
+	  .kind = OPT_CHOICE,
+	  .argument = "FORMAT",
+	  .choices = sum_formats,
+	  .offset = offsetof(struct sum_config, format),
+	  .help = "write the lines of gnu (default), tag, openssl, reversed, sfv, bagit, hashdeep "
+		  "or cksum" },
+	FLAG(sum_config, format, SUM_FORMAT_TAG, "tag", 0, "write BSD lines: SHA256 (NAME) = HEX"),
+	ZERO(sum_config, "end records with NUL and escape nothing"),
+	OUTPUT(sum_config, "replace FILE by the manifest, in one step at the end"),
+	FOLDER_OPTION(sum_config, directory),
+	MAC_OPTION(sum_config, hmac,
+		   "with -o: put an HMAC behind the manifest, so that nobody can forge it"),
+	MAX_SIZE(sum_config),
+	HASHING(sum_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb sum_verb = {
+	.name = "sum",
+	.summary = "Prints the checksums of files, in the format of sha256sum.",
+	.operands = "[FILE...]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = SIZE_MAX,
+	.options = sum_options,
+	.config = &sum_config,
+	.run = sum_run,
+};

@@ -23,8 +23,20 @@
 #include "os/file.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
+#include "common_options.h"
 
 #include "base/banned.h"
+
+struct test_config {
+	int is_recursive;
+	struct walk_limits limits;
+	int is_quiet; /* no OK lines */
+	int is_status; /* no lines at all */
+	int is_zero;
+	int is_json;
+	uint64_t jobs; /* 0: as many as processors */
+	int progress; /* enum progress_mode */
+};
 
 enum {
 	WINDOW = 1024
@@ -303,7 +315,7 @@ static void log_summary(const struct test *t)
 	buf_release(&text);
 }
 
-enum exit_code test_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code test_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	char *const standard[] = { (char[]){ "-" }, (char[]){ "." } };
 	struct test t = { .config = config, .out = out, .code = EXIT_YES };
@@ -341,3 +353,29 @@ enum exit_code test_run(const void *config, struct opt_operands operands, struct
 		return EXIT_NO_INPUT;
 	return t.code;
 }
+
+static struct test_config test_config;
+
+static const struct opt test_options[] = {
+	FLAG(test_config, is_recursive, 1, "recursive", 'r',
+	     "test the files in folders too that can be tested"),
+	WALK_LIMITS(test_config, limits),
+	QUIET(test_config),
+	STATUS(test_config),
+	ZERO(test_config, "end records with NUL and escape nothing"),
+	JOBS(test_config),
+	JSON(test_config),
+	PROGRESS(test_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb test_verb = {
+	.name = "test",
+	.summary = "Tests gzip, zlib, zip and PNG files by the checksums inside of them.",
+	.operands = "[FILE...]",
+	.hint = OPT_HINT_FILE,
+	.operands_max = SIZE_MAX,
+	.options = test_options,
+	.config = &test_config,
+	.run = test_run,
+};

@@ -23,6 +23,7 @@
 #include "integrity/manifest/move_detect.h"
 #include "integrity/manifest/origins.h"
 #include "integrity/manifest/path_aliases.h"
+#include "integrity/manifest/verify.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/failure_sample.h"
 #include "integrity/scan/hash_pool.h"
@@ -30,8 +31,16 @@
 #include "integrity/scan/walk.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "common_options.h"
 
 #include "base/banned.h"
+
+struct update_config {
+	struct check_config check; /* first: its options are rows of the same form */
+	int is_deleting; /* lines of files that are gone */
+	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
+	const char *state; /* NULL: beside the manifest */
+};
 
 enum {
 	SAVE_EVERY_MS = 60000
@@ -754,7 +763,7 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands folde
 	return EXIT_YES;
 }
 
-enum exit_code update_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code update_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct update_config *c = config;
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
@@ -795,3 +804,38 @@ enum exit_code update_run(const void *config, struct opt_operands operands, stru
 		first_names_release(&u.names_failed[doubt]);
 	return u.code;
 }
+
+static struct update_config update_config = { .check.alg = -1 };
+
+static const struct opt update_options[] = {
+	DIGEST(check_config,
+	       "of a manifest that is new (default: sha256); others say it themselves"),
+	WALKING,
+	FLAG(update_config, is_deleting, 1, "delete", 0, "remove the lines of files that are gone"),
+	{ .name = "accept",
+	  .kind = OPT_TEXTS,
+	  .argument = "PATH",
+	  .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct update_config, accepted),
+	  .help = "record the current contents of FAILED files at or below PATH (up to 16 times)" },
+	FLAG(check_config, is_quiet, 1, "quiet", 'q', "print only what is wrong"),
+	ZERO(check_config, "end records with NUL, in the output and in a new manifest"),
+	STATE(update_config, OWN_UPDATE_STATE),
+	FOLDER_OPTION(check_config, directory),
+	MAC_OPTION(check_config, hmac,
+		   "check the HMAC of the manifest by this key, and write a new one"),
+	HASHING(check_config),
+	{ .name = NULL },
+};
+
+const struct opt_verb update_verb = {
+	.name = "update",
+	.summary = "Brings a manifest up to date; only files that were written since are read.",
+	.operands = "MANIFEST [FOLDER...]",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = SIZE_MAX,
+	.options = update_options,
+	.config = &update_config,
+	.run = update_run,
+};

@@ -1,0 +1,87 @@
+/*
+ * Option table rows that several verbs share. Most macros take the name of a config struct.
+ */
+#ifndef CKCHECK_COMMON_OPTIONS_H
+#define CKCHECK_COMMON_OPTIONS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/opt.h"
+#include "cli/progress.h"
+#include "codec/digest/digest.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/manifest/verify.h"
+#include "integrity/scan/chdir.h"
+#include "os/thread_pool.h"
+
+#define FLAG(config, member, number, long_name, short_name, text) \
+	{ \
+		.name = (long_name), .letter = (short_name), .kind = OPT_FLAG, .value = (number), \
+		.offset = offsetof(struct config, member), .help = (text) \
+	}
+/* The digest of a file, by one algorithm. */
+#define DIGEST(config, text) \
+	{ \
+		.name = "algorithm", .letter = 'a', .kind = OPT_CHOICE, .argument = "ALG", \
+		.choices = digest_names, .offset = offsetof(struct config, alg), .help = (text) \
+	}
+#define OUTPUT(config, text) \
+	{ \
+		.name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "FILE", \
+		.hint = OPT_HINT_FILE, .offset = offsetof(struct config, output), .help = (text) \
+	}
+#define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "print no line for a file that is OK")
+#define STATUS(config) \
+	FLAG(config, is_status, 1, "status", 's', "print no verdicts; the exit code tells")
+/* -0 is what other tools call -z. */
+#define ZERO(config, text) \
+	FLAG(config, is_zero, 1, "zero", 'z', text), \
+	{ \
+		.name = "null", .letter = '0', .kind = OPT_FLAG, .value = 1, .is_hidden = true, \
+		.offset = offsetof(struct config, is_zero), .help = "as --zero" \
+	}
+#define JOBS(config) \
+	{ \
+		.name = "jobs", .letter = 'j', .kind = OPT_NUMBER, .argument = "N", .min = 1, \
+		.max = LIMIT_JOBS, .offset = offsetof(struct config, jobs), \
+		.help = "hash this many files at once (default: one for each processor)" \
+	}
+#define JSON(config) FLAG(config, is_json, 1, "json", 0, "write one JSON object a line")
+#define WRITTEN(config) \
+	FLAG(config, is_json, 1, "json", 0, "print a JSON object for each file that was written")
+#define STATE(config, end) \
+	{ \
+		.name = "state", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
+		.offset = offsetof(struct config, state), \
+		.help = "remember in FILE what was read (default: MANIFEST" end ")" \
+	}
+#define PROGRESS(config) \
+	FLAG(config, progress, PROGRESS_ON, "progress", 0, "show progress on standard error"), \
+		FLAG(config, progress, PROGRESS_OFF, "no-progress", 0, "show no progress")
+/* How files are read and hashed. */
+#define HASHING(config) \
+	JOBS(config), JSON(config), \
+		FLAG(config, reading, HASH_FROM_DISK, "from-disk", 0, \
+		     "read from the disk, not from the page cache"), \
+		FLAG(config, reading, HASH_NO_CACHE, "nocache", 0, \
+		     "leave nothing in the page cache that was not there"), \
+		PROGRESS(config)
+/* Where the files of a manifest are, and who may have written it. */
+#define VERIFYING \
+	FOLDER_OPTION(check_config, directory), \
+		MAC_OPTION(check_config, hmac, \
+			   "use no manifest but those with an HMAC by this key")
+/* Which files a manifest is compared with. */
+#define WALKING \
+	FLAG(check_config, follows_links, 1, "dereference", 'L', \
+	     "follow symbolic links in folders"), \
+		WALK_LIMITS(check_config, limits)
+#define MAX_SIZE(config) \
+	{ \
+		.name = "max-size", .kind = OPT_SIZE, .argument = "SIZE", .min = 1, \
+		.max = INT64_MAX, .offset = offsetof(struct config, size_max), \
+		.help = "read no larger file from a web server (default: 1T)" \
+	}
+
+#endif
