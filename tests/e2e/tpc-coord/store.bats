@@ -202,6 +202,9 @@ has_no_unfinished()
 
 @test "tpc-coord --store: a database that is down leaves no unfinished transaction in the store" {
 	sed -i 's/port=5439/port=1/' plan
+	coordinator
+	assert_status 1
+	has_no_unfinished
 	coordinator --gid down
 	assert_status 1
 	has_no_unfinished
