@@ -46,7 +46,7 @@ LIB_OF_ckcheck   := integrity core/erasure codec/archive codec/crc/crc codec/dig
 LIB_OF_dcount    := client
 LIB_OF_dlock     := client process
 LIB_OF_hashring  := core/ring
-LIB_OF_hbmon     := monitor core/detect
+LIB_OF_hbmon     := monitor core/detect bench/detectors
 LIB_OF_lincheck  := core/history
 LIB_OF_once      := client
 LIB_OF_paxosctl  := client trace
@@ -209,6 +209,11 @@ $(B)/tests/figures/figures: $(FIGURES_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
 $(B)/tests/figures/%.o: ALL_CFLAGS += -Itests
+DETECTORS_OBJ := $(patsubst %.c,$(B)/%.o,$(wildcard tests/bench/detectors/*.c))
+$(B)/tests/bench/detectors/detectors: $(DETECTORS_OBJ) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(filter $(B)/tests/unit/bench/detectors/%,$(UNITS:%=$(B)/tests/unit/%)): $(filter-out %/main.o,$(DETECTORS_OBJ))
 .SECONDARY:
 
 export HOLDFAST_BIN   := $(CURDIR)/$(BIN)
@@ -314,7 +319,7 @@ test-full:
 test-system:
 	@dev/packages --install build test
 	@dev/stages chaos tpc-chaos damage soak hostile
-VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_detect_quality,$(UNITS))
+VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_quality,$(UNITS))
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 
@@ -346,10 +351,10 @@ fuzz:
 
 # --- Benchmarks against peers
 .PHONY: bench bench-smoke
-bench: all $(HELPERS:%=$(B)/tests/lib/%)
+bench: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
 	@dev/packages --install build bench
 	@dev/bench --write $(SUITE)
-bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%)
+bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
 	@dev/bench --smoke
 
 # --- Install. Folders may have blanks in their names; uninstall takes away what install has put there, and no more.

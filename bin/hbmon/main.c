@@ -6,9 +6,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&send_verb,     &run_verb,    &watch_verb,  &status_verb, &top_verb, &report_verb,
-	&set_verb,      &ack_verb,    &probe_verb,  &plan_verb,   &key_verb, &replay_verb,
-	&simulate_verb, &gossip_verb, &forget_verb, &guard_verb,  NULL,
+	&send_verb,   &run_verb,    &watch_verb,  &status_verb, &top_verb,
+	&report_verb, &set_verb,    &ack_verb,    &probe_verb,  &plan_verb,
+	&key_verb,    &gossip_verb, &forget_verb, &guard_verb,  NULL,
 };
 
 static const struct opt_tool tool = {

@@ -19,7 +19,6 @@
 #include "monitor/status/web.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "recording.h"
 #include "verbs.h"
 #include "watch_options.h"
 
@@ -40,7 +39,6 @@ struct watching {
 	const struct watch_config *config;
 	struct loop *loop;
 	/* What comes in. */
-	struct recording *recording; /* NULL: none */
 	struct receiver *receiver; /* NULL until it begins */
 	struct jobs *jobs;
 	/* What goes out. */
@@ -74,13 +72,6 @@ static void on_job(void *arg, const struct job_entry *e)
 	struct description d;
 
 	subjects_change(w->subjects, describe_job(&d, e), e->job.state, e->job.cause);
-}
-
-static void on_input(void *arg, const struct member *m, const struct input *in)
-{
-	const struct watching *w = arg;
-
-	recording_add(w->recording, m->name, in);
 }
 
 static void on_kept_event(void *arg, struct event *e)
@@ -133,8 +124,7 @@ static void on_idle(void *arg)
 
 static bool is_disk_busy(const struct watching *w)
 {
-	return (w->state != NULL && !state_is_idle(w->state)) ||
-	       (w->recording != NULL && !recording_is_idle(w->recording));
+	return w->state != NULL && !state_is_idle(w->state);
 }
 
 /* Hooks and the disk are awaited without a limit, the reader of standard output is not. */
@@ -176,8 +166,6 @@ static void begin_shutdown(struct watching *w)
 	receiver_end(w->receiver);
 	control_free(w->control); /* a successor needs its name as soon as it has the port */
 	w->control = NULL;
-	if (w->recording != NULL)
-		recording_flush(w->recording);
 	w->patience_ms = loop_now_ms(w->loop) + PATIENCE_MS;
 	on_idle(w);
 }
@@ -208,10 +196,6 @@ static void check_written(struct watching *w)
 	events_hand_on(w->events);
 	if (w->state != NULL && !state_is_saved(w->state)) {
 		log_error("cannot write to %s: the latest events are lost", w->config->state);
-		w->code = EXIT_IO;
-	}
-	if (w->recording != NULL && !recording_is_complete(w->recording)) {
-		log_error("cannot write to %s: the recording is incomplete", w->config->record);
 		w->code = EXIT_IO;
 	}
 	if (!lines_check_written(w->lines))
@@ -325,20 +309,14 @@ static int begin_input(struct watching *w, struct err *err)
 	const struct watch_config *c = w->config;
 	struct receiver_calls calls = { .on_change = on_change, .arg = w };
 	struct rlimit files;
-	int r = 0;
+	int r;
 
 	/* Each sender is a descriptor. */
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
 	}
-	if (c->record != NULL)
-		r = recording_open(&w->recording, c->record, c->receiver.detect_ms * 1000, w->loop,
-				   err);
-	if (w->recording != NULL)
-		calls.on_input = on_input;
-	if (r == 0)
-		r = receiver_open(&w->receiver, &c->receiver, &calls, w->loop, w->jobs, err);
+	r = receiver_open(&w->receiver, &c->receiver, &calls, w->loop, w->jobs, err);
 	if (r < 0)
 		return r;
 	subjects_each(w->subjects, restore_member, w);
@@ -395,7 +373,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	subjects_free(w.subjects);
 	if (loop_has_background(w.loop))
 		_exit((int)w.code); /* a thread is blocked on the disk, a pipe or a name server */
-	recording_free(w.recording);
 	state_free(w.state);
 	lines_free(w.lines);
 	loop_timer_free(w.timer);

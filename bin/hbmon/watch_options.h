@@ -10,7 +10,7 @@
 
 struct watch_config {
 	struct receiver_config receiver;
-	const char *state, *record, *metrics;
+	const char *state, *metrics;
 	uint64_t half_life_ms, repeat_ms;
 	const char *control;
 	struct reactions_config reactions;

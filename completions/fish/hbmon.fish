@@ -5,7 +5,7 @@ function __hbmon_types
 	set -l verb none
 	set -l count 0
 	set -e words[1]
-	if contains -- "$words[1]" send run watch status top report set ack probe plan key replay simulate gossip forget guard
+	if contains -- "$words[1]" send run watch status top report set ack probe plan key gossip forget guard
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -30,8 +30,6 @@ complete -c hbmon -n __fish_use_subcommand -a ack -d 'Says that somebody takes c
 complete -c hbmon -n __fish_use_subcommand -a probe -d 'Looks whether a service answers, and writes a line when that changes.'
 complete -c hbmon -n __fish_use_subcommand -a plan -d 'Writes how often to send, for failures found in time and few mistakes.'
 complete -c hbmon -n __fish_use_subcommand -a key -d 'Writes the key of a sender, made of the monitor\'s.'
-complete -c hbmon -n __fish_use_subcommand -a replay -d 'Writes the events of a recording again, or those of another detector.'
-complete -c hbmon -n __fish_use_subcommand -a simulate -d 'Measures how soon failure detectors see a failure, and how often they are wrong.'
 complete -c hbmon -n __fish_use_subcommand -a gossip -d 'Joins a group without a server, and writes a line when a member comes or fails.'
 complete -c hbmon -n __fish_use_subcommand -a forget -d 'Says that a sender that is down or has left will not come back.'
 complete -c hbmon -n __fish_use_subcommand -a guard -d 'Runs a recovery under a lock, and once, however many monitors want it.'
@@ -80,7 +78,6 @@ complete -c hbmon -n '__fish_seen_subcommand_from watch' -l restart -x -d 'run t
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l flap-half-life -x -d 'how fast a sender that changes too often is trusted again; 0: all is announced (default: 15m)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l state -x -a '(__fish_complete_directories)' -d 'folder that keeps all events, and what is known (default: nothing is kept)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l metrics -x -d 'serve a status page, and /metrics for Prometheus, at this address'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l record -r -F -d 'add what is heard of each sender to this file, for hbmon replay'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -s j -l json -d 'write one JSON object a line'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l ready-fd -x -d 'write a newline to this descriptor when senders can connect, and close it'
@@ -131,27 +128,6 @@ complete -c hbmon -n '__fish_seen_subcommand_from plan' -l version -d 'show the 
 complete -c hbmon -n '__fish_seen_subcommand_from key' -s k -l key-file -r -F -d 'the monitor\'s key, which stays there'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l help -d 'show this'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types replay -ge 0 --detector' -F
-complete -c hbmon -n '__fish_seen_subcommand_from replay' -l detector -x -d 'judge by nfde, fixed, phi, akka, cassandra or bertier (default: as the monitor did)'
-complete -c hbmon -n '__fish_seen_subcommand_from replay' -s j -l json -d 'write one JSON object a line'
-complete -c hbmon -n '__fish_seen_subcommand_from replay' -l help -d 'show this'
-complete -c hbmon -n '__fish_seen_subcommand_from replay' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types simulate -ge 0 --detector --detect --interval -i --delay --loss --outage-every --outage --pause-every --pause --beats --seed --svg' -F
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l detector -x -d 'measure this one, as in hbmon replay; may be given again (default: all)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l detect -x -d 'choose settings for which no failure takes longer than this to be seen'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -s i -l interval -x -d 'time between heartbeats (default: 1s)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l delay -x -d 'mean time that one is under way (default: 20ms)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l loss -x -d 'heartbeats of a hundred that are lost (default: 1)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l outage-every -x -d 'mean time between outages of the network (default: 0, none)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l outage -x -d 'how long half of them last at most (default: 100ms)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l pause-every -x -d 'mean time between pauses of the sender (default: 0, none)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l pause -x -d 'how long half of them last at most (default: 200ms)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l beats -x -d 'heartbeats of the model (default: 1000000)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l seed -x -d 'another one gives other heartbeats of the same model (default: 1)'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l svg -r -F -d 'draw mistakes against detection time, for many settings of each detector'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -s j -l json -d 'write one JSON object a line'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l help -d 'show this'
-complete -c hbmon -n '__fish_seen_subcommand_from simulate' -l version -d 'show the version'
 complete -c hbmon -n '__fish_seen_subcommand_from gossip' -s n -l name -x -d 'what this member is called (default: this host\'s name)'
 complete -c hbmon -n '__fish_seen_subcommand_from gossip' -s l -l listen -x -d 'where other members reach this one, by UDP (default: 127.0.0.1:7789)'
 complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l join -x -d 'members to ask for all others (default: wait until one comes)'

@@ -3,6 +3,7 @@
 # shellcheck shell=sh disable=SC2154,SC2016
 
 hbmon_helpers=${HOLDFAST_BUILD:-build/release}/tests/lib
+hbmon_detectors=${HOLDFAST_BUILD:-build/release}/tests/bench/detectors/detectors
 hbmon_dir=$bench_dir/hbmon
 mkdir "$hbmon_dir"
 
@@ -212,8 +213,8 @@ mistakes() {
 	hbmon_detector=$1
 	hbmon_side=$2
 	shift 2
-	hbmon simulate --beats 3000000 --loss 0.35 --delay 10ms --detector "$hbmon_detector" "$@" \
-		>"$hbmon_dir/quality"
+	"$hbmon_detectors" --beats 3000000 --loss 0.35 --delay 10ms --detector "$hbmon_detector" \
+		"$@" >"$hbmon_dir/quality"
 	awk '{ print 86400 / $5 }' "$hbmon_dir/quality" >>"$hbmon_dir/$hbmon_side"
 	awk '{ printf("%d\n", $3 * 1000) }' "$hbmon_dir/quality"
 }

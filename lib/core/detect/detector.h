@@ -9,7 +9,7 @@
  * This is NFD-E (Chen, Toueg and Aguilera, IEEE Transactions on Computers 51(5), 2002, section 6):
  * it expects the next beat by the mean delay of the last ones. So a beat that came early or late
  * does not move the deadline of the next, and a failure is seen within a time that does not depend
- * on the past. core/detect/candidate has the detectors of others, to compare.
+ * on the past. tests/bench/detectors compares it with other detectors.
  */
 #ifndef CORE_DETECT_DETECTOR_H
 #define CORE_DETECT_DETECTOR_H

@@ -1,16 +1,10 @@
 /*
- * All that a monitor learns of one sender, in the order in which it learns it. The state of a
- * sender (core/detect/peer) depends on nothing else, so whoever keeps the inputs can find every
- * verdict again.
- *
- * As a line of text, six fields between tabs:
- *
- *	at_us  name  kind  a  b  c
+ * An observation that a monitor makes about one sender. The state of the sender (core/detect/peer)
+ * depends only on the sequence of these inputs.
  */
 #ifndef CORE_DETECT_INPUT_H
 #define CORE_DETECT_INPUT_H
 
-#include "base/buf.h"
 #include "core/detect/locate.h"
 #include "core/detect/peer.h"
 
@@ -40,11 +34,5 @@ enum peer_step input_apply(struct peer *p, const struct peer_rules *rules, const
 
 /* What has failed, where the input has changed the sender. */
 enum locate_blame input_blame(const struct input *in, const struct peer *p);
-
-/* Without the newline. */
-void input_write(const struct input *in, struct span name, struct buf *out);
-
-/* The name is a view of the line. False where it is no such line. */
-bool input_read(struct input *in, struct span *name, struct span line);
 
 #endif

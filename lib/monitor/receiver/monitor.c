@@ -159,7 +159,7 @@ static void apply_step(struct member *m, enum peer_step step)
 	arm(m);
 }
 
-/* All that is learned of a sender comes by here, so that it is recorded. */
+/* Apply one input to the state machine of a sender, and act on the result. */
 static void learn(struct member *m, const struct input *in)
 {
 	const struct monitor *mon = m->monitor;
@@ -167,9 +167,6 @@ static void learn(struct member *m, const struct input *in)
 
 	if (step == PEER_CHANGED)
 		m->blame = input_blame(in, &m->peer);
-	/* A look that finds nothing changes nothing either. */
-	if (mon->config.on_input != NULL && (in->kind != INPUT_LOOK || step != PEER_QUIET))
-		mon->config.on_input(mon->config.arg, m, in);
 	m->learned_us = in->at_us;
 	apply_step(m, step);
 }

@@ -56,7 +56,6 @@ struct member {
 typedef void monitor_fn(void *arg, const struct member *m);
 typedef void monitor_doubt_fn(void *arg, struct member *m);
 typedef struct locate_verdict monitor_judge_fn(void *arg, const struct member *m, uint64_t now_us);
-typedef void monitor_input_fn(void *arg, const struct member *m, const struct input *in);
 
 struct monitor_config {
 	struct loop *loop;
@@ -69,7 +68,6 @@ struct monitor_config {
 	monitor_fn *on_change;
 	monitor_doubt_fn *on_doubt; /* again and again while a sender is suspect; may be NULL */
 	monitor_judge_fn *judge; /* a sender is silent for too long; NULL: then it is down */
-	monitor_input_fn *on_input; /* all that is learned of a sender; NULL: nobody keeps it */
 	void *arg;
 };
 

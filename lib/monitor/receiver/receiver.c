@@ -40,13 +40,6 @@ static void on_change(void *arg, const struct member *m)
 	r->calls.on_change(r->calls.arg, m);
 }
 
-static void on_input(void *arg, const struct member *m, const struct input *in)
-{
-	const struct receiver *r = arg;
-
-	r->calls.on_input(r->calls.arg, m, in);
-}
-
 static void on_doubt(void *arg, struct member *m)
 {
 	const struct receiver *r = arg;
@@ -119,7 +112,6 @@ static int open_monitor(struct receiver *r, const struct receiver_config *c, str
 					 .places = r->places,
 					 .has_observers = c->observers != NULL,
 					 .on_change = on_change,
-					 .on_input = r->calls.on_input == NULL ? NULL : on_input,
 					 .on_doubt = on_doubt,
 					 .judge = judge,
 					 .arg = r };

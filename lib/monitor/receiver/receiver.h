@@ -22,7 +22,6 @@ struct receiver_config {
 /* What it tells: see monitor.h. */
 struct receiver_calls {
 	monitor_fn *on_change;
-	monitor_input_fn *on_input;
 	void *arg;
 };
 

@@ -106,8 +106,6 @@ load ../../lib/rpc
 		ckcheck test
 		ckcheck pipe $(sha256sum </dev/null | cut -c 1-64)
 		tpc-coord run --log decisions -
-		hbmon replay -
-		hbmon simulate -
 	END
 }
 

@@ -162,7 +162,7 @@ start_probe()
 }
 
 @test "hbmon: a command that fails to start is down, once, and is never up" {
-	watch --record record
+	watch
 	hbmon send -n web "$monitor" -- true
 	wait_until 60 has web left exit:0
 	# A sender waits only briefly for the monitor, so a busy host may need several attempts.
@@ -181,7 +181,6 @@ start_probe()
 	wait "$watcher"
 	[ "$(cut -f 2,3 events | grep -v suspect | paste -s -d , | tr '\t' ' ')" = \
 		'web up,web left,web down,typo down,db up' ]
-	diff <(cut -f 2-5 events) <(hbmon replay record | cut -f 2-5)
 }
 
 @test "hbmon: a monitor that starts after a service has hung announces the hang" {

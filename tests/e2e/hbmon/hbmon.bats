@@ -179,9 +179,6 @@ load ../../lib/hbmon
 	every_option_works hbmon run true
 	every_option_works hbmon probe --once exec:true
 	every_option_works hbmon plan
-	printf 'hbmon-record\t1\t3000000\t0\n' >beats
-	every_option_works hbmon replay beats
-	every_option_works hbmon simulate --beats 1000
 	every_option_works hbmon key web1
 	every_option_works hbmon send '?' true
 	every_option_works hbmon watch --listen '?'
@@ -259,79 +256,18 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a sender sends as often as the monitor needs" {
-	watch --detect 1s --mistake-every 30d --record beats
-	send web1 --interval 500ms
-	# The last field is the interval in microseconds.
-	wait_until 60 grep -Eq 'web1	beat	[0-9]+	[0-9]+	[23][0-9]{5}$' beats
-	grep -q '	500000$' beats
-	[ "$(cut -f 4 < <(grep '	beat	' beats) | sort -n | uniq -d)" = '' ]
-	[ "$(wc -l <events)" = 1 ]
+	watch --detect 1s --mistake-every 30d --state state
+	# The event log has the interval, in microseconds, at which a sender was last heard.
+	has_sped_up()
+	{
+		send "web${#pids[@]}" --interval 500ms
+		pass 2
+		kill "$sender"
+		grep -Eqr '	left	.*	[23][0-9]{5}(	|$)' state
+	}
+	wait_until 60 has_sped_up
+	run ! grep -q suspect events
 	[ ! -s log ]
-}
-
-@test "hbmon: replay gives the events of a recording again" {
-	run_tool hbmon replay none
-	assert_status 66
-	echo 'hello' >bad
-	run_tool hbmon replay bad
-	assert_status 65
-	assert_stderr_has 'bad: line 1: not a recording'
-	watch --detect 500ms --record beats
-	send web1 --interval 50ms
-	wait_until 60 has web1 up heard
-	kill -STOP "$sender"
-	wait_until 60 has web1 down hung
-	kill -CONT "$sender"
-	wait_until 60 is_back web1
-	hbmon send -n job "$monitor" -- sh -c 'exit 3' || :
-	wait_until 60 has job down exit:3
-	kill "$watcher"
-	wait "$watcher"
-	hbmon replay beats >again
-	diff <(cut -f 2-7,10 events) <(cut -f 2-7,10 again)
-}
-
-@test "hbmon: replay and simulate judge a recording by another detector" {
-	# A heartbeat each 50 ms, but for those of half a second.
-	awk 'BEGIN {
-		print "hbmon-record\t1\t3000000\t0"
-		print "1000000\tweb1\tstart\t50000\t0\t0"
-		for (i = 1; i <= 60; i++)
-			if (i <= 20 || i > 30)
-				printf "%d\tweb1\tbeat\t%d\t%d\t50000\n",
-					1000000 + i * 50000, i, i * 50000
-	}' >beats
-	hbmon replay beats >usual
-	has_lines 1 usual
-	hbmon replay --detector fixed:200ms --json beats >fixed
-	[ "$(jq -r .state fixed | paste -s -d ' ')" = 'up suspect up' ]
-	hbmon simulate --detector fixed:200ms --json beats >quality
-	[ "$(jq '.mistakes == 1 and .detect_max_s < 0.3' quality)" = true ]
-}
-
-@test "hbmon: a recording that has no more room stays whole" {
-	(ulimit -f 2 && exec hbmon watch --listen "$monitor" --record beats >events 2>log) &
-	pids+=("$!")
-	wait_until 60 test -s beats
-	send web1 --interval 10ms
-	wait_until 60 grep -q 'beats: nothing more is recorded: file too large' log
-	hbmon replay beats >again
-	[ "$(wc -l <beats)" -gt 0 ]
-	kill -KILL "$sender"
-	wait_until 60 has web1 down gone
-}
-
-@test "hbmon: simulate compares detectors, and draws them" {
-	hbmon simulate --interval 100ms --outage-every 6m --beats 200000 --detect 1s >table
-	[ "$(cut -d : -f 1 table | paste -s -d ' ')" = 'nfde fixed phi akka cassandra bertier' ]
-	awk '$3 < 0.98 || $3 > 1 { exit 1 }' table
-	hbmon simulate --beats 1000 --detector phi --detector nfde --svg drawing >table
-	has_lines 24 table
-	grep -c '<circle' drawing | grep -qx 24
-	run -1 grep -E 'nan|inf"' drawing
-	run_tool hbmon simulate --detector psi
-	assert_status 64
-	assert_stderr_has 'not nfde:TIME'
 }
 
 @test "hbmon: a service says when it is ready, and hangs when it no longer says that it is alive" {

@@ -158,7 +158,7 @@ stop_with_stalled_disk()
 	mkfifo events
 	exec {reader}<>events
 	dd if=/dev/zero of=events bs=4096 count=1024 oflag=nonblock 2>/dev/null || :
-	watch --record beats
+	watch
 	run_job true
 	send web
 	wait_until 60 hbmon status -l "$monitor" web
@@ -166,5 +166,4 @@ stop_with_stalled_disk()
 	wait "$watcher" || result=$?
 	exec {reader}<&-
 	[ "$result" = 74 ]
-	grep -q $'\tweb\tstart\t' beats
 }

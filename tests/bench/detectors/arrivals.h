@@ -7,8 +7,8 @@
  * pause, and leaves out the others. Most outages and pauses are short, a few very long: their
  * logarithm is normally distributed.
  */
-#ifndef CORE_DETECT_ARRIVALS_H
-#define CORE_DETECT_ARRIVALS_H
+#ifndef BENCH_DETECTORS_ARRIVALS_H
+#define BENCH_DETECTORS_ARRIVALS_H
 
 #include <stddef.h>
 

@@ -1,7 +1,7 @@
 /*
  * The deadline of each detector where its formula can be worked out by hand.
  */
-#include "core/detect/candidate.h"
+#include "bench/detectors/candidate.h"
 
 #include <math.h>
 
@@ -44,7 +44,7 @@ static double silence_after(const char *text, uint64_t beats, uint64_t late_us)
 
 #define assert_near(actual, expected) assert_true(fabs((actual) - (expected)) < 1e-4)
 
-static void test_detect_candidate__punctual_beats_give_the_plain_numbers(void **state)
+static void test_candidate__punctual_beats_give_the_plain_numbers(void **state)
 {
 	(void)state;
 	assert_near(silence_after("nfde:1500ms", 2000, 0), 1.5);
@@ -57,7 +57,7 @@ static void test_detect_candidate__punctual_beats_give_the_plain_numbers(void **
 }
 
 /* Every second gap is 0.9 s, the others 1.1 s: the deviation is 0.1 s. */
-static void test_detect_candidate__phi_has_the_exact_tail(void **state)
+static void test_candidate__phi_has_the_exact_tail(void **state)
 {
 	(void)state;
 	assert_near(silence_after("phi:8", 2000, SECOND / 10), 1 + 0.5612);
@@ -65,7 +65,7 @@ static void test_detect_candidate__phi_has_the_exact_tail(void **state)
 }
 
 /* Akka approximates the tail: at 5.22599 deviations its formula gives 8. */
-static void test_detect_candidate__akka_has_its_own_tail(void **state)
+static void test_candidate__akka_has_its_own_tail(void **state)
 {
 	double y = 5.22599, e = exp(-y * (1.5976 + 0.070566 * y * y));
 
@@ -74,7 +74,7 @@ static void test_detect_candidate__akka_has_its_own_tail(void **state)
 	assert_near(silence_after("akka:1s", 2000, SECOND / 5), 1 + 1 + 0.2 * y);
 }
 
-static void test_detect_candidate__bertier_learns_from_an_error(void **state)
+static void test_candidate__bertier_learns_from_an_error(void **state)
 {
 	struct candidate *c = candidate("bertier");
 	struct detector_beat beat = { .number = 1, .sent_us = SECOND, .interval_us = SECOND };
@@ -89,7 +89,7 @@ static void test_detect_candidate__bertier_learns_from_an_error(void **state)
 	candidate_free(c);
 }
 
-static void test_detect_candidate__a_beat_that_was_overtaken_proves_nothing(void **state)
+static void test_candidate__a_beat_that_was_overtaken_proves_nothing(void **state)
 {
 	(void)state;
 	for (int i = 0; i < CANDIDATE_KINDS; i++) {
@@ -108,7 +108,7 @@ static void test_detect_candidate__a_beat_that_was_overtaken_proves_nothing(void
 	}
 }
 
-static void test_detect_candidate__what_names_none_is_refused(void **state)
+static void test_candidate__what_names_none_is_refused(void **state)
 {
 	static const char *const wrong[] = { "",       "nfd",    "phi:",    "phi:0", "phi:3s",
 					     "nfde:3", "fixed:", "phi:8:8", "Phi" };

@@ -3,7 +3,7 @@
  * that grows with the silence; here their formulas are solved for the time at which it reaches the
  * threshold, which is the same for the outcome.
  */
-#include "core/detect/candidate.h"
+#include "candidate.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /*
  * Measured quality of service, against what the theory says of the same model.
  */
-#include "core/detect/quality.h"
+#include "bench/detectors/quality.h"
 
 #include <math.h>
 
@@ -74,7 +74,7 @@ static bool agrees(struct quality_mean actual, double expected)
 	return false;
 }
 
-static void test_detect_quality__it_is_that_of_the_theory(void **state)
+static void test_quality__it_is_that_of_the_theory(void **state)
 {
 	static const struct {
 		const char *detector;
@@ -105,7 +105,7 @@ static void test_detect_quality__it_is_that_of_the_theory(void **state)
 }
 
 /* The published point of the paper: a mean of 1.01e4 s at 2.25 s. */
-static void test_detect_quality__the_theory_is_that_of_the_paper(void **state)
+static void test_quality__the_theory_is_that_of_the_paper(void **state)
 {
 	struct theory t = { .loss = 0.01, .delay = 0.02, .margin = 1.25 };
 
@@ -119,7 +119,7 @@ static void test_detect_quality__the_theory_is_that_of_the_paper(void **state)
  * monitor makes a mistake fifty times as rarely: phi takes a lost beat for a failure, and each long
  * silence makes it wait longer for the next thousand beats.
  */
-static void test_detect_quality__it_is_fifty_times_as_good_as_phi(void **state)
+static void test_quality__it_is_fifty_times_as_good_as_phi(void **state)
 {
 	static const struct arrivals_model bursts = { .interval = 0.1,
 						      .delay = 0.01,
@@ -147,7 +147,7 @@ static void test_detect_quality__it_is_fifty_times_as_good_as_phi(void **state)
 	}
 }
 
-static void test_detect_quality__what_lies_between_two_processes_does_not_count(void **state)
+static void test_quality__what_lies_between_two_processes_does_not_count(void **state)
 {
 	struct candidate_rule rule = { .kind = CANDIDATE_FIXED, .setting = 1.5 };
 	struct quality *q = quality_new(&rule);

@@ -13,8 +13,8 @@
  *
  * Pure: times are the caller's, in microseconds, and never go back.
  */
-#ifndef CORE_DETECT_CANDIDATE_H
-#define CORE_DETECT_CANDIDATE_H
+#ifndef BENCH_DETECTORS_CANDIDATE_H
+#define BENCH_DETECTORS_CANDIDATE_H
 
 #include "base/span.h"
 #include "core/detect/detector.h"

@@ -7,13 +7,13 @@
  *	quality_result(q, &result);
  *
  * A mistake is a time in which the sender is suspected. The detection time is that of a failure at
- * any moment of the recording: from then on nothing is sent.
+ * any moment of the simulation: from then on nothing is sent.
  */
-#ifndef CORE_DETECT_QUALITY_H
-#define CORE_DETECT_QUALITY_H
+#ifndef BENCH_DETECTORS_QUALITY_H
+#define BENCH_DETECTORS_QUALITY_H
 
-#include "core/detect/arrivals.h"
-#include "core/detect/candidate.h"
+#include "arrivals.h"
+#include "candidate.h"
 
 struct quality;
 
@@ -25,7 +25,7 @@ struct quality_mean {
 /* Times in seconds. */
 struct quality_result {
 	uint64_t mistakes;
-	double time; /* of the whole recording */
+	double time; /* of the whole simulation */
 	double detect, detect_max; /* T_D: mean, and the longest one */
 	struct quality_mean every; /* T_MR, from one mistake to the next; 0 without a mistake */
 	struct quality_mean duration; /* T_M, of a mistake; 0 without a mistake */

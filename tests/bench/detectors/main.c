@@ -1,5 +1,20 @@
 /*
- * hbmon simulate: how good failure detectors are, on a model of a network or on a recording.
+ * Compares failure detectors on heartbeats generated from a network model. tests/bench/hbmon.sh
+ * runs this program; it is not installed.
+ *
+ *	make build/release/tests/bench/detectors/detectors
+ *	build/release/tests/bench/detectors/detectors -i 100ms --outage-every 6m --detect 1s
+ *
+ * It prints one line per detector (see candidate.h), with these fields:
+ *
+ *	detector                  name and setting
+ *	detect_s, detect_max_s    mean and maximum detection time
+ *	mistakes                  number of false suspicions
+ *	every_s                   mean time between false suspicions
+ *	for_s                     mean duration of a false suspicion
+ *	suspected_ppm             share of the time during which the sender was suspected
+ *
+ * Each of the last three is followed by its margin of error at 95 % confidence.
  */
 #include <math.h>
 #include <stddef.h>
@@ -8,13 +23,13 @@
 #include "base/num.h"
 #include "cli/row.h"
 #include "os/log.h"
-#include "bin/hbmon/verbs.h"
-#include "beats.h"
+#include "cli/opt.h"
 #include "curves.h"
 
 #include "base/banned.h"
 
 enum {
+	BLOCK = 4096, /* heartbeats generated at a time */
 	SETTINGS = 12, /* of a detector in a drawing */
 	FITS_MAX = 15 /* tries to find the setting for a detection time */
 };
@@ -46,7 +61,7 @@ static struct simulate_config config = { .beats = 1000000,
 static const struct opt options[] = {
 	{ .name = "detector", .kind = OPT_TEXTS, .argument = "DETECTOR",
 	  .offset = offsetof(struct simulate_config, detectors),
-	  .help = "measure this one, as in hbmon replay; may be given again (default: all)" },
+	  .help = "detector to measure, as NAME or NAME:SETTING; repeatable (default: all)" },
 	{ .name = "detect", TIME(1, detect_ms),
 	  .help = "choose settings for which no failure takes longer than this to be seen" },
 	{ .name = "interval", .letter = 'i', TIME(1, interval_ms),
@@ -80,13 +95,40 @@ static const struct opt options[] = {
 
 /* --- Measuring. */
 
-static void measure(const struct beats *beats, struct trial *trials, size_t count)
+/* Feed the heartbeats of the model to each detector. Every call generates the same ones. */
+static void feed_heartbeats(const struct simulate_config *c, struct quality *const *all,
+			    size_t count)
+{
+	struct arrivals_model model = {
+		.interval = (double)c->interval_ms / 1000,
+		.delay = (double)c->delay_ms / 1000,
+		.loss = (double)c->loss / 100000,
+		.outage = { (double)c->outage_ms / 1000, (double)c->outage_every_ms / 1000 },
+		.pause = { (double)c->pause_ms / 1000, (double)c->pause_every_ms / 1000 },
+	};
+	struct arrival *block = mem_alloc(BLOCK * sizeof(block[0]));
+	struct arrivals arrivals;
+
+	arrivals_init(&arrivals, &model, c->seed);
+	arrivals_next(&arrivals, block, CANDIDATE_GAPS);
+	for (size_t i = 0; i < count; i++)
+		quality_learn(all[i], block, CANDIDATE_GAPS);
+	for (uint64_t left = c->beats, size; left > 0; left -= size) {
+		size = left < BLOCK ? left : BLOCK;
+		arrivals_next(&arrivals, block, size);
+		for (size_t i = 0; i < count; i++)
+			quality_add(all[i], block, size);
+	}
+	mem_free(block);
+}
+
+static void measure(const struct simulate_config *c, struct trial *trials, size_t count)
 {
 	struct quality **all = mem_zalloc(count, sizeof(all[0]));
 
 	for (size_t i = 0; i < count; i++)
 		all[i] = quality_new(&trials[i].rule);
-	beats_measure(beats, all, count);
+	feed_heartbeats(c, all, count);
 	for (size_t i = 0; i < count; i++) {
 		quality_result(all[i], &trials[i].result);
 		quality_free(all[i]);
@@ -99,15 +141,15 @@ static void measure(const struct beats *beats, struct trial *trials, size_t coun
  * proportion, so the line between a setting that is too small and one that is too large leads there
  * in a few steps. False where the smallest setting is too large.
  */
-static bool fit(const struct beats *beats, struct trial *t, double detect)
+static bool fit(const struct simulate_config *c, struct trial *t, double detect)
 {
 	struct trial low = *t, high = { .rule.setting = 0 };
 	double part;
 
 	low.rule.setting = setting_step;
-	measure(beats, &low, 1);
+	measure(c, &low, 1);
 	for (int i = 0; i < FITS_MAX && low.result.detect_max < 0.99 * detect; i++) {
-		measure(beats, t, 1);
+		measure(c, t, 1);
 		if (t->result.detect_max <= detect)
 			low = *t;
 		else
@@ -192,16 +234,16 @@ static struct candidate_rule nth_setting(struct candidate_rule rule, int n, doub
 	return rule;
 }
 
-static enum exit_code draw(const struct simulate_config *c, const struct beats *beats,
-			   const struct candidate_rule *rules, size_t count, struct out *out)
+static enum exit_code draw(const struct simulate_config *c, const struct candidate_rule *rules,
+			   size_t count, struct out *out)
 {
 	struct trial *trials = mem_zalloc(count * SETTINGS, sizeof(trials[0]));
 	enum exit_code code;
 
 	for (size_t i = 0; i < count * SETTINGS; i++)
 		trials[i].rule = nth_setting(rules[i / SETTINGS], (int)(i % SETTINGS),
-					     beats_interval(beats));
-	measure(beats, trials, count * SETTINGS);
+					     (double)c->interval_ms / 1000);
+	measure(c, trials, count * SETTINGS);
 	for (size_t i = 0; i < count * SETTINGS; i++)
 		write_trial(&trials[i], out, c->is_json != 0);
 	code = curves_draw(c->svg, trials, count, SETTINGS);
@@ -209,8 +251,8 @@ static enum exit_code draw(const struct simulate_config *c, const struct beats *
 	return code;
 }
 
-static void compare(const struct simulate_config *c, const struct beats *beats,
-		    const struct candidate_rule *rules, size_t count, struct out *out)
+static void compare(const struct simulate_config *c, const struct candidate_rule *rules,
+		    size_t count, struct out *out)
 {
 	struct trial trials[OPT_TEXTS_MAX] = { { .rule = rules[0] } };
 	char text[NUM_TEXT_BYTES];
@@ -218,9 +260,9 @@ static void compare(const struct simulate_config *c, const struct beats *beats,
 	for (size_t i = 0; i < count; i++)
 		trials[i].rule = rules[i];
 	if (c->detect_ms == 0)
-		measure(beats, trials, count);
+		measure(c, trials, count);
 	for (size_t i = 0; i < count; i++)
-		if (c->detect_ms == 0 || fit(beats, &trials[i], (double)c->detect_ms / 1000))
+		if (c->detect_ms == 0 || fit(c, &trials[i], (double)c->detect_ms / 1000))
 			write_trial(&trials[i], out, c->is_json != 0);
 		else
 			log_warning("%s: takes longer than %s with every setting",
@@ -228,49 +270,40 @@ static void compare(const struct simulate_config *c, const struct beats *beats,
 				    num_duration_text(c->detect_ms, text));
 }
 
-static enum exit_code open_beats(const struct simulate_config *c, struct opt_operands operands,
-				 struct beats **out)
-{
-	struct arrivals_model model = {
-		.interval = (double)c->interval_ms / 1000,
-		.delay = (double)c->delay_ms / 1000,
-		.loss = (double)c->loss / 100000,
-		.outage = { (double)c->outage_ms / 1000, (double)c->outage_every_ms / 1000 },
-		.pause = { (double)c->pause_ms / 1000, (double)c->pause_every_ms / 1000 },
-	};
-
-	if (operands.count > 0)
-		return beats_load(out, operands.items[0]);
-	*out = beats_of_model(&model, c->seed, c->beats);
-	return EXIT_YES;
-}
-
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct simulate_config *c = given;
 	struct candidate_rule rules[OPT_TEXTS_MAX];
-	struct beats *beats = NULL;
 	size_t count;
 	enum exit_code code = choose(c, rules, &count);
 
-	if (code == EXIT_YES)
-		code = open_beats(c, operands, &beats);
+	(void)operands; /* there are none */
 	if (code == EXIT_YES && c->svg != NULL)
-		code = draw(c, beats, rules, count, out);
+		code = draw(c, rules, count, out);
 	else if (code == EXIT_YES)
-		compare(c, beats, rules, count, out);
-	beats_free(beats);
+		compare(c, rules, count, out);
 	return code;
 }
 
-const struct opt_verb simulate_verb = {
-	.name = "simulate",
-	.summary =
-		"Measures how soon failure detectors see a failure, and how often they are wrong.",
-	.operands = "[FILE]",
-	.hint = OPT_HINT_FILE,
-	.operands_max = 1,
+static const struct opt_verb compare_verb = {
+	.name = "compare",
+	.summary = "Measure the detection time and false suspicions of each detector.",
+	.operands = "",
 	.options = options,
 	.config = &config,
 	.run = run,
 };
+
+static const struct opt_verb *const verbs[] = { &compare_verb, NULL };
+
+static const struct opt_tool tool = {
+	.name = "detectors",
+	.summary = "Compare failure detectors on a simulated network.",
+	.verbs = verbs,
+	.default_verb = "compare",
+};
+
+int main(int argc, char **argv)
+{
+	return opt_main(&tool, argc, argv);
+}

@@ -2,11 +2,11 @@
  * A drawing of failure detectors as SVG: the time between their mistakes against that in which they
  * see a failure. The file appears whole or not at all.
  */
-#ifndef HBMON_SIMULATE_CURVES_H
-#define HBMON_SIMULATE_CURVES_H
+#ifndef BENCH_DETECTORS_CURVES_H
+#define BENCH_DETECTORS_CURVES_H
 
 #include "base/exit.h"
-#include "core/detect/quality.h"
+#include "quality.h"
 
 /* A detector with a setting, and what was measured. */
 struct trial {

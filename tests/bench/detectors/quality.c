@@ -6,7 +6,7 @@
  * The clocks of two hosts drift apart. So when a beat was sent, on our clock, is found anew for
  * each block: the shortest delay in it counts as none.
  */
-#include "core/detect/quality.h"
+#include "quality.h"
 
 #include <math.h>
 
@@ -125,7 +125,7 @@ static uint64_t shift_of(const struct arrival *arrivals, size_t count)
 	return least_us;
 }
 
-static void add_block(struct quality *q, const struct arrival *arrivals, size_t count)
+static void measure_block(struct quality *q, const struct arrival *arrivals, size_t count)
 {
 	uint64_t shift_us = shift_of(arrivals, count);
 
@@ -156,7 +156,7 @@ void quality_learn(struct quality *q, const struct arrival *arrivals, size_t cou
 void quality_add(struct quality *q, const struct arrival *arrivals, size_t count)
 {
 	for (size_t i = 0; i < count; i += BLOCK)
-		add_block(q, arrivals + i, count - i < BLOCK ? count - i : BLOCK);
+		measure_block(q, arrivals + i, count - i < BLOCK ? count - i : BLOCK);
 }
 
 void quality_restart(struct quality *q)

@@ -2,7 +2,7 @@
  * A beat can be handed out once no later one can overtake it: when it arrives before the next one
  * is sent.
  */
-#include "core/detect/arrivals.h"
+#include "arrivals.h"
 
 #include <math.h>
 #include <string.h>

@@ -34,14 +34,14 @@ struct range {
 	double low, high;
 };
 
-struct place {
+struct point {
 	double x, y;
 };
 
 struct drawing {
 	struct buf *svg;
 	struct range detect, every; /* in seconds */
-	struct place names[CURVES_MAX];
+	struct point names[CURVES_MAX];
 	size_t name_count;
 };
 
@@ -116,15 +116,15 @@ static void draw_axes(const struct drawing *d)
 }
 
 /* At the end of its curve, or below the name that is there. */
-static struct place find_room(struct drawing *d, double x, double y)
+static struct point find_room(struct drawing *d, double x, double y)
 {
 	for (size_t i = 0; i < d->name_count; i++)
 		if (fabs(d->names[i].x - x) < NAME_WIDTH && fabs(d->names[i].y - y) < LINE) {
 			y = d->names[i].y + LINE;
 			i = (size_t)-1; /* it may cover another one now */
 		}
-	d->names[d->name_count++] = (struct place){ x, y };
-	return (struct place){ x, y };
+	d->names[d->name_count++] = (struct point){ x, y };
+	return (struct point){ x, y };
 }
 
 static void draw_curve(struct drawing *d, const struct trial *trials, size_t size)
@@ -137,7 +137,7 @@ static void draw_curve(struct drawing *d, const struct trial *trials, size_t siz
 	enum candidate_kind kind = trials[0].rule.kind;
 	const char *colour = colours[kind];
 	const struct quality_result *last = &trials[size - 1].result;
-	struct place name =
+	struct point name =
 		find_room(d, x_of(d, last->detect_max) + 10, y_of(d, every_of(last)) + 4);
 
 	buf_addf(d->svg, "<path fill=\"none\" stroke=\"%s\" stroke-width=\"2\" d=\"", colour);
