@@ -87,7 +87,6 @@ static enum exit_code ask(const struct ask_config *c, const char *address, const
 	attempts = attempts_start(&(struct attempts_config){ .loop = a.loop,
 							     .targets = targets.all,
 							     .count = targets.count,
-							     .budget = targets.budget,
 							     .due_ms = targets.due_ms,
 							     .is_query = is_query,
 							     .method = span_str(method) },

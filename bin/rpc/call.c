@@ -3,14 +3,11 @@
  */
 #include <signal.h>
 #include <stddef.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "base/num.h"
 #include "os/log.h"
 #include "os/terminal.h"
 #include "rpc/client/retry.h"
-#include "health.h"
 #include "input.h"
 #include "targets.h"
 #include "verbs.h"
@@ -19,27 +16,12 @@
 
 struct call_config {
 	struct target_options target;
-	const char *via, *hash, *monitor, *key;
-	const char *hedge;
+	const char *via, *hash, *key;
 	uint64_t retries;
 	int has_no_input, is_quiet;
 };
 
 static struct call_config config = { .retries = 2 };
-
-static bool read_hedge(const char *text, uint64_t *ms_out)
-{
-	*ms_out = ATTEMPTS_HEDGE_SLOW;
-	return strcmp(text, "p95") == 0 ||
-	       num_parse_seconds(span_str(text), 1, (uint64_t)1 << 40, ms_out) == 0;
-}
-
-static const char *hedge_fault(const char *text)
-{
-	uint64_t ms;
-
-	return read_hedge(text, &ms) ? NULL : "must be a duration such as 500ms, or p95";
-}
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -50,9 +32,6 @@ static const struct opt options[] = {
 	{ .name = "hash", .kind = OPT_TEXT, .argument = "KEY",
 	  .offset = offsetof(struct call_config, hash),
 	  .help = "of those of --via, begin with the one that hashring gives this key to" },
-	{ .name = "monitor", .kind = OPT_TEXT, .argument = "ADDRESS",
-	  .offset = offsetof(struct call_config, monitor),
-	  .help = "ask those last that this hbmon watch calls down" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .validate = targets_key_fault,
 	  .offset = offsetof(struct call_config, key),
@@ -60,9 +39,6 @@ static const struct opt options[] = {
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct call_config, retries),
 	  .help = "try again where it cannot have run, or may run twice (default: 2)" },
-	{ .name = "hedge", .kind = OPT_TEXT, .argument = "TIME", .validate = hedge_fault,
-	  .offset = offsetof(struct call_config, hedge),
-	  .help = "ask a second server too, if the first says nothing for this time, or p95" },
 	{ .name = "no-input", .letter = 'n', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct call_config, has_no_input),
 	  .help = "leave standard input alone, as in a loop that reads it" },
@@ -172,7 +148,6 @@ static enum exit_code call(struct calling *c, struct opt_operands words)
 		.loop = loop,
 		.targets = c->targets.all,
 		.count = c->targets.count,
-		.budget = c->targets.budget,
 		.retries = c->config->retries,
 		.due_ms = c->targets.due_ms,
 		.method = span_str(words.items[0]),
@@ -185,8 +160,6 @@ static enum exit_code call(struct calling *c, struct opt_operands words)
 	};
 
 	c->method = words.items[0];
-	if (c->config->hedge != NULL)
-		(void)read_hedge(c->config->hedge, &attempts.hedge_ms); /* it was checked */
 	c->attempts = attempts_start(&attempts, &events);
 	if (c->config->has_no_input) {
 		attempts_end_input(c->attempts);
@@ -222,8 +195,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = targets_add(&c.targets, addresses);
 	if (code == EXIT_YES && c.config->hash != NULL)
 		code = targets_sort(&c.targets, c.config->hash);
-	if (code == EXIT_YES && c.config->monitor != NULL)
-		health_sort(&c.targets, c.config->monitor);
 	if (code == EXIT_YES)
 		code = call(&c, operands);
 	code = exit_as_command(code);

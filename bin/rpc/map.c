@@ -246,7 +246,6 @@ static void start_item(struct item *i)
 	struct attempts_config attempts = { .loop = m->targets.loop,
 					    .targets = m->targets.all,
 					    .count = m->targets.count,
-					    .budget = m->targets.budget,
 					    .retries = m->config->retries,
 					    .due_ms = m->targets.due_ms,
 					    .key = make_key(i) };

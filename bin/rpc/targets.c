@@ -81,7 +81,7 @@ enum exit_code targets_open(struct targets *t, const struct target_options *opti
 	struct err err;
 	int r;
 
-	*t = (struct targets){ .loop = loop_new(), .budget = budget_open() };
+	*t = (struct targets){ .loop = loop_new() };
 	map_init(&t->addresses, 0); /* they are the user's own */
 	find_deadline(t, options);
 	r = open_tls(t, options, &err);
@@ -91,7 +91,8 @@ enum exit_code targets_open(struct targets *t, const struct target_options *opti
 	return r == -EINVAL ? EXIT_USAGE : r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
 }
 
-uint64_t targets_time_slice(const struct targets *t, uint64_t max_ms)
+/* Return max_ms, or a quarter of the time until the deadline if that is less. */
+static uint64_t time_slice(const struct targets *t, uint64_t max_ms)
 {
 	uint64_t now_ms = loop_now_ms(t->loop);
 	uint64_t slice_ms = t->due_ms > now_ms ? (t->due_ms - now_ms) / 4 + 1 : 1;
@@ -114,7 +115,7 @@ struct call_client *targets_find(struct targets *t, struct span address)
 					      .address = address,
 					      .tls = t->tls,
 					      .connect_ms = CONNECT_MS,
-					      .address_ms = targets_time_slice(t, ADDRESS_MS) });
+					      .address_ms = time_slice(t, ADDRESS_MS) });
 	return t->all[t->count++];
 }
 
@@ -175,6 +176,5 @@ void targets_close(struct targets *t, enum exit_code code, struct out *out)
 		call_client_free(t->all[i]);
 	mem_free(t->all);
 	map_release(&t->addresses);
-	budget_close(t->budget);
 	loop_free(t->loop);
 }

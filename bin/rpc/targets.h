@@ -9,7 +9,6 @@
 #include "cli/opt.h"
 #include "collections/map.h"
 #include "net/tls/tls.h"
-#include "rpc/client/budget.h"
 #include "rpc/client/call_client.h"
 
 enum {
@@ -51,7 +50,6 @@ const char *targets_choose_key(const char *option, char generated[static TARGETS
 struct targets {
 	struct loop *loop;
 	struct tls *tls; /* NULL: none */
-	struct budget *budget;
 	uint64_t due_ms; /* 0: no deadline */
 	struct map addresses; /* to their places */
 	struct call_client **all;
@@ -72,9 +70,6 @@ struct call_client *targets_find(struct targets *t, struct span address);
  * `hashring map --replicas`. No new one may come afterwards.
  */
 enum exit_code targets_sort(struct targets *t, const char *key);
-
-/* Return the time for one preparatory step: max_ms, or a quarter of what the deadline leaves. */
-uint64_t targets_time_slice(const struct targets *t, uint64_t max_ms);
 
 /*
  * Release everything. If a name lookup is still blocked, flush out and exit the process with code

@@ -1,6 +1,6 @@
 /*
- * Up to two tries run at a time. The first that writes something, or ends, is the one that counts;
- * the other is cancelled. Input is kept as long as it is small, for those that come later.
+ * One attempt runs at a time. Up to 1 MiB of input is retained, so that a later attempt can send it
+ * again; a call that has read more is not retried.
  */
 #include "rpc/client/retry.h"
 
@@ -17,7 +17,6 @@
 #include "base/banned.h"
 
 enum {
-	TRIES = 2,
 	INPUT_KEPT = 1 << 20,
 	PAUSE_MS = 50, /* before the first retry; twice as long before each further one */
 	PAUSE_MS_MAX = 5000,
@@ -33,21 +32,19 @@ try {
 	struct call_request *request; /* NULL: none */
 	struct loop_timer *failover; /* gives up on a server that has not greeted the client */
 	size_t target;
-	uint64_t begin_ms;
 	size_t sent; /* bytes of the kept input */
 	uint64_t written[3]; /* by its command, on 1 and 2 */
-	bool is_repeated; /* when it was sent, another try may have started the command */
 	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
 };
 
 struct attempts {
 	struct attempts_config config;
 	struct attempts_events events;
-	struct try tries[TRIES];
-	struct try *chosen; /* whose output was passed on; NULL: none yet */
-	struct loop_timer *retry, *hedge, *due;
+	struct try current;
+	struct loop_timer *retry, *due;
 	struct buf input;
 	bool is_input_cut, is_input_whole;
+	bool has_output; /* some output has been passed on */
 	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
 	uint64_t lost; /* tries that may have started the command, and whose outcome is unknown */
 	char scope[CALL_SCOPE_BYTES]; /* of the key, on the server that got the call last */
@@ -62,11 +59,6 @@ static bool is_sent(const struct try *t)
 	return t->request != NULL && call_client_is_sent(t->request);
 }
 
-static bool is_any_sent(const struct attempts *a)
-{
-	return is_sent(&a->tries[0]) || is_sent(&a->tries[1]);
-}
-
 static void drop(struct try *t)
 {
 	if (t->request != NULL)
@@ -79,12 +71,9 @@ void attempts_free(struct attempts *a)
 {
 	if (a == NULL)
 		return;
-	for (size_t i = 0; i < TRIES; i++) {
-		drop(&a->tries[i]);
-		loop_timer_free(a->tries[i].failover);
-	}
+	drop(&a->current);
+	loop_timer_free(a->current.failover);
 	loop_timer_free(a->retry);
-	loop_timer_free(a->hedge);
 	loop_timer_free(a->due);
 	buf_release(&a->input);
 	mem_free(a);
@@ -117,26 +106,7 @@ static void give_up(struct attempts *a)
 	finish(a);
 }
 
-static struct span server_at(const struct attempts *a, size_t target)
-{
-	return span_str(call_client_address(a->config.targets[target]));
-}
-
-/* --- Output: that of the chosen try, and only what was not passed on before. */
-
-static void choose(struct attempts *a, struct try *t)
-{
-	if (a->chosen == t)
-		return;
-	a->chosen = t;
-	if (a->config.budget != NULL)
-		budget_note_time(a->config.budget, server_at(a, t->target), a->config.method,
-				 loop_now_ms(a->config.loop) - t->begin_ms);
-	loop_timer_set(a->hedge, UINT64_MAX);
-	for (size_t i = 0; i < TRIES; i++)
-		if (&a->tries[i] != t)
-			drop(&a->tries[i]);
-}
+/* --- Output: only what no earlier attempt has passed on. */
 
 static void on_output(void *arg, int stream, struct span piece)
 {
@@ -145,7 +115,7 @@ static void on_output(void *arg, int stream, struct span piece)
 	uint64_t begin = t->written[stream];
 
 	t->written[stream] += piece.len;
-	choose(a, t);
+	a->has_output = true;
 	if (t->written[stream] <= a->passed[stream])
 		return;
 	piece = span_from(piece, (size_t)(a->passed[stream] - begin));
@@ -186,81 +156,43 @@ static void on_room(void *arg)
 		a->events.on_room(a->events.arg);
 }
 
-static const struct try *only_one(const struct attempts *a)
+/* Return whether input can go directly to the server, because no retained byte precedes it. */
+static bool can_write_directly(const struct attempts *a)
 {
-	const struct try *only = NULL;
-
-	for (size_t i = 0; i < TRIES; i++) {
-		if (a->tries[i].request == NULL)
-			continue;
-		if (only != NULL)
-			return NULL;
-		only = &a->tries[i];
-	}
-	return only;
+	return a->current.request != NULL && (a->is_input_cut || a->current.sent == a->input.size);
 }
 
-/* Return the try that input can go to directly, because no other try and no kept byte needs it. */
-static const struct try *direct_try(const struct attempts *a)
-{
-	const struct try *only = only_one(a);
-
-	return only != NULL && (a->is_input_cut || only->sent == a->input.size) ? only : NULL;
-}
-
-/* As long as it is kept there is room. Then it goes straight to the only try. */
 size_t attempts_room(const struct attempts *a)
 {
 	if (a->is_input_whole)
 		return 0;
 	if (!a->is_input_cut && a->input.size < INPUT_KEPT)
 		return INPUT_KEPT - a->input.size;
-	return direct_try(a) == NULL ? 0 : call_client_room(direct_try(a)->request);
-}
-
-/* Input beyond what is kept can go to only one try: keep the one that was sent first. */
-static void stop_hedging(struct attempts *a)
-{
-	struct try *second = &a->tries[!is_sent(&a->tries[0]) || a->tries[0].is_repeated ? 0 : 1];
-
-	loop_timer_set(a->hedge, UINT64_MAX);
-	if (a->tries[0].request == NULL || a->tries[1].request == NULL)
-		return;
-	a->lost += is_sent(second);
-	drop(second);
+	return can_write_directly(a) ? call_client_room(a->current.request) : 0;
 }
 
 void attempts_write(struct attempts *a, struct span bytes)
 {
-	const struct try *direct = direct_try(a);
-
 	/* A retry may have begun since attempts_room offered the room. */
-	if (!a->is_input_cut && (a->input.size < INPUT_KEPT || direct == NULL)) {
+	if (!a->is_input_cut && (a->input.size < INPUT_KEPT || !can_write_directly(a))) {
 		buf_add(&a->input, bytes);
-		for (size_t i = 0; i < TRIES; i++)
-			send_input(&a->tries[i]);
-		if (a->input.size >= INPUT_KEPT)
-			stop_hedging(a);
+		send_input(&a->current);
 		return;
 	}
-	/* More than is kept: nobody else can have it from the start any more. */
+	/* The input is too large to retain, so the call ends when this attempt does. */
 	a->is_input_cut = true;
 	buf_release(&a->input);
-	assert(direct != NULL); /* once input is cut, the end of its try is the end of the call */
-	call_client_write(direct->request, bytes);
+	assert(a->current.request != NULL);
+	call_client_write(a->current.request, bytes);
 }
 
 void attempts_end_input(struct attempts *a)
 {
 	a->is_input_whole = true;
-	for (size_t i = 0; i < TRIES; i++) {
-		if (a->tries[i].request == NULL)
-			continue;
-		if (a->is_input_cut)
-			call_client_end_input(a->tries[i].request);
-		else
-			send_input(&a->tries[i]);
-	}
+	if (a->is_input_cut && a->current.request != NULL)
+		call_client_end_input(a->current.request);
+	else
+		send_input(&a->current);
 }
 
 /* --- How a try ends. */
@@ -304,13 +236,12 @@ static bool judge_refusal(struct attempts *a, const struct call_refused *refused
 }
 
 /* Whether it has said all there is to say, and no other try can change it. */
-static bool judge(struct attempts *a, struct try *t, const struct call_result *result)
+static bool judge(struct attempts *a, const struct call_result *result)
 {
-	bool can_repeat = !a->is_input_cut && (a->chosen == NULL || a->config.key.len > 0);
+	bool can_repeat = !a->is_input_cut && (!a->has_output || a->config.key.len > 0);
 
 	switch (result->outcome) {
 	case CALL_HAS_ENDED:
-		choose(a, t);
 		a->result = (struct attempts_result){ .code = result->end.code,
 						      .is_replayed = result->end.is_replayed };
 		if (result->end.is_late)
@@ -336,45 +267,11 @@ static bool judge(struct attempts *a, struct try *t, const struct call_result *r
 	return true;
 }
 
-/* What a server refuses for good says nothing about the server. */
-static void note(const struct attempts *a, size_t target, const struct call_result *result)
+/* The first attempt on each server is allowed even if no retries are left. */
+static bool may_retry(const struct attempts *a)
 {
-	bool is_busy = result->outcome == CALL_WAS_REFUSED && result->refused.why == CALL_BUSY;
-
-	if (a->config.budget != NULL)
-		budget_note(a->config.budget, server_at(a, target),
-			    is_busy || result->outcome == CALL_UNREACHED ||
-				    result->outcome == CALL_LOST);
-}
-
-/* The first time that a server is asked is no retry. Says so where the budget forbids one. */
-static bool may_retry(struct attempts *a)
-{
-	size_t size = strlen(a->result.why);
-
-	if (a->lost > a->config.retries)
-		return false;
-	if (a->used < a->config.count)
-		return true;
-	if (a->used > a->config.retries)
-		return false;
-	if (a->config.budget == NULL || budget_allows(a->config.budget, server_at(a, a->next)))
-		return true;
-	(void)snprintf(a->result.why + size, sizeof(a->result.why) - size,
-		       "; not tried again, since too many calls of this server have failed lately");
-	return false;
-}
-
-/* The next one, but for those that have failed again and again, where there are others. */
-static size_t choose_target(const struct attempts *a)
-{
-	for (size_t i = 0; a->config.budget != NULL && i < a->config.count; i++) {
-		size_t target = (a->next + i) % a->config.count;
-
-		if (!budget_is_broken(a->config.budget, server_at(a, target)))
-			return target;
-	}
-	return a->next;
+	return a->lost <= a->config.retries &&
+	       (a->used < a->config.count || a->used <= a->config.retries);
 }
 
 static void on_end(void *arg, const struct call_result *result)
@@ -386,15 +283,11 @@ static void on_end(void *arg, const struct call_result *result)
 
 	t->request = NULL;
 	loop_timer_set(t->failover, UINT64_MAX);
-	if (!t->is_out_of_scope)
-		note(a, t->target, result);
-	is_last = judge(a, t, result) || a->is_stopping || !may_retry(a);
+	is_last = judge(a, result) || a->is_stopping || !may_retry(a);
 	if (result->outcome == CALL_HAS_ENDED) {
 		finish(a);
 		return;
 	}
-	if (only_one(a) != NULL)
-		return; /* the other one goes on */
 	pause_ms = a->used < a->config.count ? 0 : a->pause_ms;
 	if (is_last || (a->config.due_ms > 0 && now_ms + pause_ms >= a->config.due_ms)) {
 		give_up(a);
@@ -409,19 +302,6 @@ static void on_end(void *arg, const struct call_result *result)
 
 /* --- How one begins. */
 
-static void set_hedge(const struct attempts *a, size_t target)
-{
-	const struct attempts_config *c = &a->config;
-	uint64_t after_ms = c->hedge_ms;
-
-	if (after_ms == ATTEMPTS_HEDGE_SLOW)
-		after_ms = c->budget == NULL
-				   ? 0
-				   : budget_slow_ms(c->budget, server_at(a, target), c->method);
-	if (after_ms > 0)
-		loop_timer_set(a->hedge, loop_now_ms(c->loop) + after_ms);
-}
-
 static bool is_overdue(const struct attempts *a)
 {
 	return a->config.due_ms > 0 && a->config.due_ms <= loop_now_ms(a->config.loop);
@@ -435,7 +315,7 @@ static struct call_start start_of(const struct attempts *a)
 				    .key = c->key,
 				    .timeout_ms =
 					    c->due_ms == 0 ? 0 : c->due_ms - loop_now_ms(c->loop),
-				    .is_repeated = a->lost > 0 || is_any_sent(a),
+				    .is_repeated = a->lost > 0,
 				    .count = c->argument_count };
 }
 
@@ -459,7 +339,6 @@ static void send_call(struct try *t)
 	}
 	memcpy(a->scope, scope.data, sizeof(a->scope));
 	loop_timer_set(t->failover, UINT64_MAX);
-	t->is_repeated = start.is_repeated;
 	call_client_send(t->request, &start, a->config.arguments);
 	send_input(t);
 }
@@ -505,22 +384,17 @@ static void set_failover(const struct try *t)
 static void begin_try(struct attempts *a)
 {
 	const struct attempts_config *c = &a->config;
-	struct try *t = a->tries[0].request == NULL ? &a->tries[0] : &a->tries[1];
+	struct try *t = &a->current;
 	const struct call_events events = { .on_ready = on_ready,
 					    .on_output = on_output,
 					    .on_room = on_room,
 					    .on_end = on_end,
 					    .arg = t };
 
-	*t = (struct try){ .owner = a,
-			   .failover = t->failover,
-			   .target = choose_target(a),
-			   .begin_ms = loop_now_ms(c->loop) };
+	*t = (struct try){ .owner = a, .failover = t->failover, .target = a->next };
 	t->request = call_client_request(c->targets[t->target], &events);
 	a->next = (t->target + 1) % c->count;
 	a->used++;
-	if (a->used == 1)
-		set_hedge(a, t->target);
 	if (call_client_is_ready(c->targets[t->target]))
 		send_call(t);
 	else
@@ -537,14 +411,6 @@ static void try_next(void *arg)
 		begin_try(a);
 }
 
-static void start_hedge(void *arg)
-{
-	struct attempts *a = arg;
-
-	if (only_one(a) != NULL && !is_overdue(a))
-		begin_try(a);
-}
-
 /* --- Deadline and cancellation. */
 
 /*
@@ -556,32 +422,29 @@ static void stop(struct attempts *a)
 	uint64_t now_ms = loop_now_ms(a->config.loop);
 
 	a->is_stopping = true;
-	loop_timer_set(a->hedge, UINT64_MAX);
 	loop_timer_set(a->due, now_ms + TERMINATE_MS);
-	for (size_t i = 0; i < TRIES; i++) {
-		if (is_sent(&a->tries[i]))
-			call_client_probe(a->config.targets[a->tries[i].target], PROBE_MS);
-		else
-			drop(&a->tries[i]);
+	if (is_sent(&a->current)) {
+		call_client_probe(a->config.targets[a->current.target], PROBE_MS);
+		return;
 	}
-	if (!is_any_sent(a))
-		loop_timer_set(a->retry, now_ms);
+	drop(&a->current);
+	loop_timer_set(a->retry, now_ms);
 }
 
 static void on_due(void *arg)
 {
 	struct attempts *a = arg;
-	const struct try *t = a->tries[0].request != NULL ? &a->tries[0] : &a->tries[1];
+	const struct try *t = &a->current;
 	struct err why;
 
 	if (a->config.is_query) {
 		fail(a, EXIT_DEADLINE, "the server does not answer");
 		finish(a);
-	} else if (a->is_stopping && is_any_sent(a)) {
+	} else if (a->is_stopping && is_sent(t)) {
 		fail(a, EXIT_UNKNOWN, "the server has not confirmed that the command terminated");
 		finish(a);
 	} else {
-		if (t->request != NULL && !is_any_sent(a)) {
+		if (t->request != NULL && !is_sent(t)) {
 			(void)err_set(&why, 0, "cannot reach %s before the deadline",
 				      call_client_address(a->config.targets[t->target]));
 			fail(a, EXIT_UNAVAILABLE, why.text);
@@ -605,12 +468,9 @@ struct attempts *attempts_start(const struct attempts_config *config,
 		a->seed = loop_now_ms(config->loop);
 	buf_init(&a->input, 2 * INPUT_KEPT);
 	a->retry = loop_timer_new(config->loop, try_next, a);
-	a->hedge = loop_timer_new(config->loop, start_hedge, a);
 	a->due = loop_timer_new(config->loop, on_due, a);
-	for (size_t i = 0; i < TRIES; i++) {
-		a->tries[i].owner = a;
-		a->tries[i].failover = loop_timer_new(config->loop, on_failover, &a->tries[i]);
-	}
+	a->current.owner = a;
+	a->current.failover = loop_timer_new(config->loop, on_failover, &a->current);
 	start = start_of(a);
 	fault = call_start_fault(&start, config->arguments);
 	if (fault != NULL)
@@ -631,9 +491,8 @@ void attempts_cancel(struct attempts *a)
 {
 	if (a->result.code == EXIT_YES)
 		fail(a, EXIT_UNAVAILABLE, ""); /* the caller knows why nothing was sent */
-	for (size_t i = 0; i < TRIES; i++)
-		if (is_sent(&a->tries[i]))
-			call_client_cancel(a->tries[i].request);
+	if (is_sent(&a->current))
+		call_client_cancel(a->current.request);
 	if (!a->is_stopping)
 		stop(a);
 }

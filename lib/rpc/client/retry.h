@@ -1,17 +1,15 @@
 /*
- * One call from start to end, whatever happens on its way: to the next server where one is gone or
- * has no place, again after a pause, to a second one where the first is slow. It is sent again only
- * where that cannot run a command twice: it never started, or the server says that it may run
- * again, or it has a key and the server has the same key scope (see key_scope.h).
+ * Runs one call to completion: fails over to the next server if one is unreachable or busy, and
+ * retries with exponential backoff.
+ *
+ * A call is sent again only if that cannot run a command twice: the command never started, or the
+ * method is idempotent, or the call has a key and the server has the same key scope (key_scope.h).
  */
 #ifndef RPC_CLIENT_RETRY_H
 #define RPC_CLIENT_RETRY_H
 
 #include "base/exit.h"
-#include "rpc/client/budget.h"
 #include "rpc/client/call_client.h"
-
-#define ATTEMPTS_HEDGE_SLOW UINT64_MAX
 
 struct attempts;
 
@@ -20,13 +18,7 @@ struct attempts_config {
 	struct call_client *const *targets; /* in the order in which they are asked; the caller's */
 	size_t count;
 	size_t first; /* the place of the one to begin with */
-	struct budget *budget; /* the caller's; NULL: no limit but that of retries */
 	uint64_t retries; /* besides the first attempt */
-	/*
-	 * A second server is asked after this; 0: never. ATTEMPTS_HEDGE_SLOW: when this call takes
-	 * longer than 19 of 20 did.
-	 */
-	uint64_t hedge_ms;
 	uint64_t due_ms; /* 0: no deadline */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
 	struct span method, key;

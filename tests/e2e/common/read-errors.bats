@@ -47,18 +47,6 @@ load ../../lib/rpc
 	has_count started 1
 }
 
-@test "rpc: a hedged call delivers all of its input" {
-	first=unix:$PWD/first
-	server=$first serve -m count,idem='wc -c'
-	serve -m count,idem='wc -c'
-	slow_input()
-	{
-		wait_until 30 has_count started 1
-		head -c 3M /dev/zero
-	}
-	[ "$(slow_input | timeout 30 rpc call --via "$first,$server" --hedge 1ms count)" = 3145728 ]
-}
-
 @test "rpc: a command whose server is killed does not take partial input for all of it" {
 	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save
 	mkfifo input

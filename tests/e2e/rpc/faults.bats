@@ -32,7 +32,7 @@ has_run()
 	need_die_at
 	for ((at = 1; at < 50; at++)); do
 		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
-		run_tool env XDG_RUNTIME_DIR=/dev/null rpc call -r 0 "$server" job "plain-$at" <job
+		run_tool rpc call -r 0 "$server" job "plain-$at" <job
 		case $status in
 		0) has_run "plain-$at" 1 ;;
 		69) has_run "plain-$at" 0 ;;

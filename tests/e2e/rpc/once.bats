@@ -93,19 +93,6 @@ assert_runs()
 	assert_runs A
 }
 
-@test "rpc: a hedged call with a key does not run on a second server outside its group" {
-	start B -s local:other
-	echo 'echo A >>runs; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done; :' >slow
-	server=unix:A serve -m pay='sh slow'
-	server=unix:B
-	rpc call -n -i k --hedge 1s --via unix:A,unix:B pay &
-	wait_until 30 has_count connections 2
-	wait_until 30 test -s runs
-	touch go
-	wait "$!"
-	assert_runs A
-}
-
 @test "rpc: a call with a key that was never sent moves to any server" {
 	start B
 	[ "$(rpc call -n -i k --via unix:A,unix:B pay)" = 'paid on B' ]

@@ -252,18 +252,15 @@ load ../../lib/rpc
 	[ ! -e b ]
 }
 
-@test "rpc: of several servers the next is asked where one is gone, or slow" {
+@test "rpc: a call fails over to the next server if one is down" {
 	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
-	serve -m who,args=1='echo first' -m slow,idem='tail -f /dev/null' -m large='sh large' \
-		--group g
+	serve -m who,args=1='echo first' -m large='sh large' --group g
 	echo "$served" >first
 	gone=127.0.0.1:$(free_port)
 	[ "$(rpc call -n --via "$gone,$server" who -x)" = 'first -x' ]
 	one=$server
 	server=127.0.0.1:$(free_port)
-	serve -m slow,idem='echo second' -m large='sh large' --group g
-	[ "$(rpc call -n --via "$one,$server" --hedge 0.2 slow)" = second ]
-	wait_until 30 eval 'rpc stat "$one" | grep -qx "running	0"'
+	serve -m large='sh large' --group g
 	# Of a large output only a part is kept for another try: that is no success.
 	run -74 --separate-stderr rpc call -n -i a --via "$one,$server" large
 	[[ $stderr == *'only the first part of its output was kept' ]]
@@ -423,41 +420,6 @@ load ../../lib/rpc
 		rpc call -n --via "$server,$one" --hash "$key" who
 	done >answers
 	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
-}
-
-@test "rpc: a server that hbmon calls down is asked last" {
-	monitor=127.0.0.1:$(free_port)
-	rm -f ready
-	mkfifo ready
-	hbmon watch --listen "$monitor" --ready-fd 9 9>ready >events 3>&- 4>&- &
-	pids+=("$!")
-	read -r _ <ready
-	serve -m who='echo first'
-	one=$server
-	server=127.0.0.1:$(free_port)
-	serve -l "unix:$PWD/other" -m who='echo second'
-	hbmon send --name 127.0.0.1 "$monitor" 3>&- 4>&- &
-	sender=$!
-	wait_until 30 grep -q 'up	' events
-	[ "$(rpc call -n --via "$one,unix:$PWD/other" --monitor "$monitor" who)" = first ]
-	kill -9 "$sender"
-	wait_until 30 grep -q 'down	' events
-	[ "$(rpc call -n --via "$one,unix:$PWD/other" --monitor "$monitor" who)" = second ]
-}
-
-@test "rpc: all processes of a user share a budget of retries" {
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
-	tries()
-	{
-		strace -f -e trace=connect -o trace rpc call -n -r 3 "$server" who 2>/dev/null || :
-		grep -c "connect(.*${server#*:}" trace
-	}
-	[ "$(tries)" = 4 ]
-	tries
-	[ "$(tries)" = 1 ]
-	run_tool rpc call -n -r 3 "$server" who
-	assert_status 69
-	assert_stderr_has 'not tried again, since too many calls of this server have failed lately'
 }
 
 @test "rpc: a method takes part in a transaction of tpc-coord" {
