@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "collections/map.h"
 #include "core/detect/availability.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 #include "monitor/journal/event_log.h"
 #include "os/clock.h"
 #include "os/log.h"

@@ -4,7 +4,7 @@
 #include "watch_options.h"
 
 #include "monitor/action/escalation.h"
-#include "monitor/action/hooks.h"
+#include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
 #include "monitor/control.h"
 

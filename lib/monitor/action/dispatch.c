@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "monitor/action/escalation.h"
-#include "monitor/action/hooks.h"
+#include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
 #include "monitor/key_files.h"
 

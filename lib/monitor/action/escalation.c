@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "collections/map.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 #include "os/clock.h"
 
 #include "base/banned.h"

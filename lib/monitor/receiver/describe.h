@@ -5,7 +5,7 @@
 #define MONITOR_RECEIVER_DESCRIBE_H
 
 #include "monitor/event/event.h"
-#include "monitor/event/jobs.h"
+#include "monitor/event/job_tracker.h"
 #include "monitor/receiver/monitor.h"
 
 enum {

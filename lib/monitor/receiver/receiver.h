@@ -9,7 +9,7 @@
 #ifndef MONITOR_RECEIVER_RECEIVER_H
 #define MONITOR_RECEIVER_RECEIVER_H
 
-#include "monitor/event/jobs.h"
+#include "monitor/event/job_tracker.h"
 #include "monitor/receiver/monitor.h"
 
 /* As the options of hbmon watch give it. */

@@ -5,7 +5,7 @@
 #ifndef MONITOR_RECEIVER_TCP_LISTENER_H
 #define MONITOR_RECEIVER_TCP_LISTENER_H
 
-#include "monitor/event/jobs.h"
+#include "monitor/event/job_tracker.h"
 #include "monitor/receiver/monitor.h"
 
 struct links;

@@ -4,7 +4,7 @@
 #ifndef MONITOR_STATUS_STATUS_TABLE_H
 #define MONITOR_STATUS_STATUS_TABLE_H
 
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 #include "monitor/receiver/monitor.h"
 #include "os/out.h"
 

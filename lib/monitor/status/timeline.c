@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "collections/key_table.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 
 #include "base/banned.h"
 

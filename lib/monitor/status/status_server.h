@@ -1,13 +1,13 @@
 /*
  * The server behind --metrics: a status page at /, and metrics at /metrics.
  */
-#ifndef MONITOR_STATUS_WEB_H
-#define MONITOR_STATUS_WEB_H
+#ifndef MONITOR_STATUS_STATUS_SERVER_H
+#define MONITOR_STATUS_STATUS_SERVER_H
 
 #include "base/err.h"
 #include "monitor/action/dispatch.h"
 #include "monitor/event/event_queue.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 
 struct web;
 

@@ -1,7 +1,7 @@
 /*
  * Each report changes what is known of a job, and with it the line that is kept.
  */
-#include "monitor/event/jobs.h"
+#include "monitor/event/job_tracker.h"
 
 #include "base/assert.h"
 #include "base/mem.h"

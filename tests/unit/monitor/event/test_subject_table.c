@@ -2,7 +2,7 @@
  * What a monitor knows of a sender beyond its state: since when, whether it is announced, and what
  * people say of it.
  */
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 #include "unit/unit.h"
 
 struct world {
@@ -46,7 +46,7 @@ static struct subject *change(struct world *w, enum peer_state state, enum peer_
 	return subjects_find(w->subjects, SPAN_LITERAL("a"), false);
 }
 
-static void test_hbmon_subjects__a_wrong_suspicion_changes_nothing_that_lasts(void **state)
+static void test_subject_table__a_wrong_suspicion_changes_nothing_that_lasts(void **state)
 {
 	struct world w;
 	struct subject *s;
@@ -68,7 +68,7 @@ static void test_hbmon_subjects__a_wrong_suspicion_changes_nothing_that_lasts(vo
 	end(&w);
 }
 
-static void test_hbmon_subjects__a_failure_keeps_its_number_until_it_is_over(void **state)
+static void test_subject_table__a_failure_keeps_its_number_until_it_is_over(void **state)
 {
 	struct world w;
 	struct subject *s;

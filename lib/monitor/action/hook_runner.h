@@ -2,8 +2,8 @@
  * A shell command for each announced event (actions.h). It finds the fields of the event in its
  * environment, and as a JSON object on standard input: see hbmon(1).
  */
-#ifndef MONITOR_ACTION_HOOKS_H
-#define MONITOR_ACTION_HOOKS_H
+#ifndef MONITOR_ACTION_HOOK_RUNNER_H
+#define MONITOR_ACTION_HOOK_RUNNER_H
 
 #include "monitor/action/action_queue.h"
 #include "process/child_loop.h"

@@ -99,7 +99,7 @@ static uint64_t count_events(struct span text, uint64_t *dropped_out)
 	return count;
 }
 
-static void test_hbmon_lines__who_does_not_read_is_told_how_many_are_missing(void **state)
+static void test_event_output__who_does_not_read_is_told_how_many_are_missing(void **state)
 {
 	struct world w;
 	struct loop_poll *poll;
@@ -121,7 +121,7 @@ static void test_hbmon_lines__who_does_not_read_is_told_how_many_are_missing(voi
 	end_lines(&w);
 }
 
-static void test_hbmon_lines__a_reader_that_is_gone_is_an_error(void **state)
+static void test_event_output__a_reader_that_is_gone_is_an_error(void **state)
 {
 	struct world w;
 

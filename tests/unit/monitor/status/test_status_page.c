@@ -3,7 +3,7 @@
  */
 #include <stdio.h>
 
-#include "monitor/status/page.h"
+#include "monitor/status/status_page.h"
 #include "unit/unit.h"
 
 struct world {
@@ -74,7 +74,7 @@ static void make_page(struct world *w)
 	assert_int_equal(buf_error(&w->page), 0);
 }
 
-static void test_hbmon_page__texts_are_escaped_and_failures_come_first(void **state)
+static void test_status_page__texts_are_escaped_and_failures_come_first(void **state)
 {
 	struct world w;
 	const char *bad, *good;
@@ -97,7 +97,7 @@ static void test_hbmon_page__texts_are_escaped_and_failures_come_first(void **st
 	end(&w);
 }
 
-static void test_hbmon_page__more_than_fit_are_counted(void **state)
+static void test_status_page__more_than_fit_are_counted(void **state)
 {
 	struct world w;
 	char name[16];

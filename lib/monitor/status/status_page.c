@@ -3,7 +3,7 @@
  *
  * A time line is an SVG of 3600 units, one a second, that is stretched to the width of its row.
  */
-#include "monitor/status/page.h"
+#include "monitor/status/status_page.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /*
  * The request is read first, and applied when all of it is good.
  */
-#include "monitor/status/requests.h"
+#include "monitor/status/operator_request.h"
 
 #include <fnmatch.h>
 #include <string.h>

@@ -2,12 +2,12 @@
  * What --state keeps: all events, what was done for them, and the jobs (event_log.h). After a
  * restart, or kill -9, the monitor goes on with it.
  */
-#ifndef MONITOR_JOURNAL_CHECKPOINT_H
-#define MONITOR_JOURNAL_CHECKPOINT_H
+#ifndef MONITOR_JOURNAL_JOURNAL_H
+#define MONITOR_JOURNAL_JOURNAL_H
 
 #include "monitor/action/action_queue.h"
-#include "monitor/event/jobs.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/job_tracker.h"
+#include "monitor/event/subject_table.h"
 
 struct state;
 

@@ -2,11 +2,11 @@
  * The status page: plain HTML that needs nothing else, with the last hour of each sender and job.
  * Those that have failed come first. All texts are escaped.
  */
-#ifndef MONITOR_STATUS_PAGE_H
-#define MONITOR_STATUS_PAGE_H
+#ifndef MONITOR_STATUS_STATUS_PAGE_H
+#define MONITOR_STATUS_STATUS_PAGE_H
 
 #include "base/buf.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 #include "monitor/status/timeline.h"
 
 enum {

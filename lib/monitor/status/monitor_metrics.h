@@ -1,11 +1,11 @@
 /*
  * What a monitor has seen and done, in the text format of Prometheus.
  */
-#ifndef MONITOR_STATUS_METRICS_H
-#define MONITOR_STATUS_METRICS_H
+#ifndef MONITOR_STATUS_MONITOR_METRICS_H
+#define MONITOR_STATUS_MONITOR_METRICS_H
 
 #include "base/buf.h"
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 
 enum {
 	METRICS_BUCKETS = 8,

@@ -2,7 +2,7 @@
  * Standard output of the monitor is for events: what a command writes becomes a part of the one
  * that tells how it ended.
  */
-#include "monitor/action/hooks.h"
+#include "monitor/action/hook_runner.h"
 
 #include <stdio.h>
 #include <unistd.h>

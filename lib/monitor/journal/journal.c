@@ -5,7 +5,7 @@
  * Hooks begin when their event is on the disk: otherwise a restart could forget it and give its
  * number to another one. A disk that fails or hangs does not hold them up.
  */
-#include "monitor/journal/checkpoint.h"
+#include "monitor/journal/journal.h"
 
 #include <stdlib.h>
 

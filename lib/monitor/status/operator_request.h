@@ -7,10 +7,10 @@
  *	acknowledge             NAME
  *	forget                  NAME
  */
-#ifndef MONITOR_STATUS_REQUESTS_H
-#define MONITOR_STATUS_REQUESTS_H
+#ifndef MONITOR_STATUS_OPERATOR_REQUEST_H
+#define MONITOR_STATUS_OPERATOR_REQUEST_H
 
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 
 /* Writes the names of those that it concerns. False: there is none, or it is no request. */
 bool requests_apply(struct subjects *s, struct span request, struct out *out);

@@ -1,13 +1,13 @@
 /*
  * Pages are made when they are asked for: that is seldom, and each shows the present.
  */
-#include "monitor/status/web.h"
+#include "monitor/status/status_server.h"
 
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "monitor/status/metrics.h"
-#include "monitor/status/page.h"
+#include "monitor/status/monitor_metrics.h"
+#include "monitor/status/status_page.h"
 #include "net/http/http_server.h"
 #include "os/clock.h"
 

@@ -92,7 +92,7 @@ static void add_all(struct world *w, uint64_t count)
 	}
 }
 
-static void test_hbmon_event_log__half_a_line_was_never_written(void **state)
+static void test_event_log__half_a_line_was_never_written(void **state)
 {
 	struct world w;
 	uint64_t position;
@@ -124,7 +124,7 @@ static void test_hbmon_event_log__half_a_line_was_never_written(void **state)
 	end(&w);
 }
 
-static void test_hbmon_event_log__a_new_file_begins_with_a_summary_and_the_oldest_goes(void **state)
+static void test_event_log__a_new_file_begins_with_a_summary_and_the_oldest_goes(void **state)
 {
 	struct world w;
 	uint64_t total;
@@ -147,7 +147,7 @@ static void test_hbmon_event_log__a_new_file_begins_with_a_summary_and_the_oldes
 	end(&w);
 }
 
-static void test_hbmon_event_log__after_a_full_disk_a_summary_has_what_was_lost(void **state)
+static void test_event_log__after_a_full_disk_a_summary_has_what_was_lost(void **state)
 {
 	struct world w;
 	uint64_t position;
@@ -172,7 +172,7 @@ static void test_hbmon_event_log__after_a_full_disk_a_summary_has_what_was_lost(
 }
 
 /* A cleaner of /tmp, or somebody in the wrong folder. */
-static void test_hbmon_event_log__a_file_that_is_removed_comes_back_whole(void **state)
+static void test_event_log__a_file_that_is_removed_comes_back_whole(void **state)
 {
 	struct world w;
 	uint64_t position;
@@ -192,7 +192,7 @@ static void test_hbmon_event_log__a_file_that_is_removed_comes_back_whole(void *
 }
 
 /* Of a digit it would make another one. */
-static void test_hbmon_event_log__a_line_with_a_flipped_bit_is_left_out(void **state)
+static void test_event_log__a_line_with_a_flipped_bit_is_left_out(void **state)
 {
 	struct world w;
 	char bytes[64];

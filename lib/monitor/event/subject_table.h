@@ -3,8 +3,8 @@
  * its state (core/detect/suppression). From here all their events go out, with a word on whether
  * they are to be announced.
  */
-#ifndef MONITOR_EVENT_SUBJECTS_H
-#define MONITOR_EVENT_SUBJECTS_H
+#ifndef MONITOR_EVENT_SUBJECT_TABLE_H
+#define MONITOR_EVENT_SUBJECT_TABLE_H
 
 #include "codec/protocol/heartbeat.h"
 #include "core/detect/suppression.h"

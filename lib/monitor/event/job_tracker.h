@@ -2,8 +2,8 @@
  * The jobs that a monitor knows, and whether they run in time. Whoever keeps their lines
  * (jobs_config) can give them back after a restart.
  */
-#ifndef MONITOR_EVENT_JOBS_H
-#define MONITOR_EVENT_JOBS_H
+#ifndef MONITOR_EVENT_JOB_TRACKER_H
+#define MONITOR_EVENT_JOB_TRACKER_H
 
 #include "base/err.h"
 #include "codec/protocol/heartbeat.h"

@@ -1,7 +1,7 @@
 /*
  * An event of the subject has its whole state, so that the last one is enough to restore it.
  */
-#include "monitor/event/subjects.h"
+#include "monitor/event/subject_table.h"
 
 #include "base/arena.h"
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /*
  * Names follow prometheus.io/docs/practices/naming: base units, and _total for what only grows.
  */
-#include "monitor/status/metrics.h"
+#include "monitor/status/monitor_metrics.h"
 
 #include <inttypes.h>
 
