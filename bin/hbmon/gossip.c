@@ -31,13 +31,13 @@ enum {
 struct gossip_config {
 	const char *name, *listen, *join, *key_file, *control;
 	uint64_t interval_ms;
-	struct reactions_config reactions;
+	struct dispatch_config dispatch;
 	int is_insecure, is_json, ready_fd;
 };
 
 static struct gossip_config config = { .listen = "127.0.0.1:7789",
 				       .interval_ms = 1000,
-				       .reactions = { .hook_timeout_ms = 30000 } };
+				       .dispatch = { .hook_timeout_ms = 30000 } };
 
 static const char *join_fault(const char *text)
 {
@@ -68,11 +68,12 @@ static const struct opt options[] = {
 	  .min = 20, .max = 600000, .offset = offsetof(struct gossip_config, interval_ms),
 	  .help = "time between two probes (default: 1s)" },
 	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND",
-	  .offset = offsetof(struct gossip_config, reactions.hook), .validate = hooks_command_fault,
+	  .offset = offsetof(struct gossip_config, dispatch.hook),
+	  .validate = hook_runner_validate_command,
 	  .help = "run this shell command when a member is up, down or left" },
 	{ .name = "hook-timeout", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1, .max = 86400000,
-	  .offset = offsetof(struct gossip_config, reactions.hook_timeout_ms),
+	  .offset = offsetof(struct gossip_config, dispatch.hook_timeout_ms),
 	  .help = "end a hook with all that it started after this (default: 30s)" },
 	CONTROL_PATH_OPTION(struct gossip_config, control),
 	OPT_JSON(gossip_config),
@@ -87,10 +88,10 @@ struct gossiping {
 	struct loop *loop;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct keyring keys;
-	struct events *events;
-	struct subjects *subjects;
-	struct lines *lines;
-	struct reactions *reactions;
+	struct event_queue *events;
+	struct subject_table *subjects;
+	struct event_output *lines;
+	struct dispatch *dispatch;
 	struct group *group;
 	struct control *control; /* NULL: none */
 	struct loop_timer *timer; /* to see whether all is done */
@@ -120,14 +121,14 @@ static void on_change(void *arg, const struct membership_entry *e)
 		.incarnation = e->incarnation,
 	};
 
-	subjects_change(g->subjects, &event, states[e->state], causes[e->state]);
+	subject_table_update(g->subjects, &event, states[e->state], causes[e->state]);
 }
 
 static void on_event(void *arg, struct event *e)
 {
 	struct gossiping *g = arg;
 
-	reactions_hear(g->reactions, e);
+	dispatch_on_event(g->dispatch, e);
 }
 
 /* --- Its end: hooks run to theirs, unless asked twice. */
@@ -145,10 +146,10 @@ static void look_for_end(void *arg)
 {
 	struct gossiping *g = arg;
 
-	events_hand_on(g->events);
-	if (!reactions_are_idle(g->reactions))
+	event_queue_flush(g->events);
+	if (!dispatch_is_idle(g->dispatch))
 		return; /* on_idle comes */
-	if (lines_are_idle(g->lines) || loop_now_ms(g->loop) >= g->end_ms)
+	if (event_output_is_idle(g->lines) || loop_now_ms(g->loop) >= g->end_ms)
 		loop_stop(g->loop);
 	else
 		loop_timer_set(g->timer, g->end_ms);
@@ -173,7 +174,7 @@ static void on_signal(void *arg)
 	group_leave(g->group);
 	g->end_ms = loop_now_ms(g->loop) + READER_MS;
 	look_for_end(g);
-	if (!reactions_are_idle(g->reactions))
+	if (!dispatch_is_idle(g->dispatch))
 		log_warning("waiting for hooks to end; a second signal ends them");
 }
 
@@ -183,14 +184,14 @@ static void write_states(void *arg, struct out *out)
 {
 	const struct gossiping *g = arg;
 
-	states_write(&(struct states){ .subjects = g->subjects }, out);
+	status_table_write(&(struct status_table){ .subjects = g->subjects }, out);
 }
 
 static bool change(void *arg, struct span request, struct out *out)
 {
 	const struct gossiping *g = arg;
 
-	return requests_apply(g->subjects, request, out);
+	return operator_request_apply(g->subjects, request, out);
 }
 
 static int open_group(struct gossiping *g, const struct gossip_config *c, struct err *err)
@@ -233,17 +234,17 @@ static int open_group(struct gossiping *g, const struct gossip_config *c, struct
 
 static void begin_output(struct gossiping *g, const struct gossip_config *c, int fd)
 {
-	struct lines_config lines = { .loop = g->loop,
-				      .fd = fd,
-				      .form = c->is_json ? ROW_JSON : ROW_TSV,
-				      .on_error = on_output_error,
-				      .on_idle = on_idle,
-				      .arg = g };
+	struct event_output_config lines = { .loop = g->loop,
+					     .fd = fd,
+					     .form = c->is_json ? ROW_JSON : ROW_TSV,
+					     .on_error = on_output_error,
+					     .on_idle = on_idle,
+					     .arg = g };
 
-	g->events = lines.events = events_new(g->loop);
-	g->subjects = subjects_new(&(struct subjects_config){
+	g->events = lines.events = event_queue_new(g->loop);
+	g->subjects = subject_table_new(&(struct subject_table_config){
 		.loop = g->loop, .events = g->events, .half_life_ms = OVERLAY_HALF_LIFE_MS });
-	g->lines = lines_new(&lines);
+	g->lines = event_output_new(&lines);
 	g->timer = loop_timer_new(g->loop, look_for_end, g);
 }
 
@@ -256,8 +257,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)operands; /* there are none */
 	begin_output(&g, c, out->fd);
-	events_subscribe(g.events, on_event, &g);
-	r = reactions_open(&g.reactions, g.loop, g.events, &c->reactions, on_idle, &g, &err);
+	event_queue_subscribe(g.events, on_event, &g);
+	r = dispatch_open(&g.dispatch, g.loop, g.events, &c->dispatch, on_idle, &g, &err);
 	if (r == 0)
 		r = open_group(&g, c, &err);
 	if (r < 0) {
@@ -268,17 +269,17 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		loop_signal(g.loop, SIGINT, on_signal, &g);
 		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
 		(void)loop_run(g.loop);
-		if (!lines_check_written(g.lines))
+		if (!event_output_check_written(g.lines))
 			g.code = EXIT_IO;
 	}
 	group_free(g.group);
 	control_free(g.control);
-	events_free(g.events);
-	reactions_free(g.reactions);
-	subjects_free(g.subjects);
+	event_queue_free(g.events);
+	dispatch_free(g.dispatch);
+	subject_table_free(g.subjects);
 	if (loop_has_background(g.loop))
 		_exit((int)g.code); /* a name server is silent, or nobody reads the output */
-	lines_free(g.lines);
+	event_output_free(g.lines);
 	loop_timer_free(g.timer);
 	keyring_release(&g.keys);
 	loop_free(g.loop);

@@ -119,7 +119,7 @@ static void add_event(struct report *r, const struct event *e)
 	struct member *m;
 	enum availability_state before, after = state_of(e);
 
-	if (!subject_is_event(e) || e->number <= r->last_number)
+	if (!event_is_state_change(e) || e->number <= r->last_number)
 		return;
 	r->last_number = e->number;
 	m = member_of(r, e);

@@ -26,32 +26,32 @@
 
 enum {
 	POLL_MS = 20, /* at the end, between checks whether the disk has caught up */
-	PATIENCE_MS = 1000 /* at the end, for a reader of output, and before a word on hooks */
+	GRACE_MS = 1000 /* at the end, for a reader of output, and before a word on hooks */
 };
 
 static struct watch_config config = {
 	.receiver = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
 	.half_life_ms = OVERLAY_HALF_LIFE_MS,
-	.reactions = { .hook_timeout_ms = 30000 },
+	.dispatch = { .hook_timeout_ms = 30000 },
 };
 
-struct watching {
+struct watch_context {
 	const struct watch_config *config;
 	struct loop *loop;
 	/* What comes in. */
 	struct receiver *receiver; /* NULL until it begins */
-	struct jobs *jobs;
+	struct job_tracker *jobs;
 	/* What goes out. */
-	struct events *events;
-	struct subjects *subjects;
-	struct lines *lines;
-	struct reactions *reactions;
-	struct state *state; /* NULL: nothing is kept */
+	struct event_queue *events;
+	struct subject_table *subjects;
+	struct event_output *output;
+	struct dispatch *dispatch;
+	struct journal *state; /* NULL: nothing is kept */
 	struct control *control; /* NULL: none */
-	struct web *web; /* NULL: none */
-	bool is_ending;
+	struct status_server *status_server; /* NULL: none */
+	bool is_shutting_down;
 	struct loop_timer *timer; /* to see whether all is done */
-	uint64_t patience_ms; /* until then output may wait for its reader */
+	uint64_t grace_end_ms; /* until then output may wait for its reader */
 	enum exit_code code;
 };
 
@@ -59,48 +59,48 @@ struct watching {
 
 static void on_change(void *arg, const struct member *m)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 	struct description d;
 
-	subjects_change(w->subjects, describe_member(&d, m, m->learned_us), m->peer.state,
-			m->peer.cause);
+	subject_table_update(w->subjects, describe_member(&d, m, m->learned_us), m->peer.state,
+			     m->peer.cause);
 }
 
 static void on_job(void *arg, const struct job_entry *e)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 	struct description d;
 
-	subjects_change(w->subjects, describe_job(&d, e), e->job.state, e->job.cause);
+	subject_table_update(w->subjects, describe_job(&d, e), e->job.state, e->job.cause);
 }
 
 static void on_kept_event(void *arg, struct event *e)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
-	reactions_hear(w->reactions, e);
+	dispatch_on_event(w->dispatch, e);
 }
 
 /* --- What is kept. */
 
 static uint64_t keep_job(void *arg, struct span line)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
-	return state_keep_job(w->state, line);
+	return journal_save_job(w->state, line);
 }
 
 static bool is_kept(void *arg, uint64_t position)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
-	return state_is_kept(w->state, position);
+	return journal_is_durable(w->state, position);
 }
 
 static void restore_member(void *arg, struct subject *s)
 {
-	struct watching *w = arg;
-	struct event last = subject_last(s);
+	struct watch_context *w = arg;
+	struct event last = subject_last_event(s);
 
 	if (!last.is_job)
 		receiver_restore(w->receiver,
@@ -116,115 +116,115 @@ static void restore_member(void *arg, struct subject *s)
 /* Called whenever something is done: perhaps all is. */
 static void on_idle(void *arg)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
-	if (w->is_ending)
+	if (w->is_shutting_down)
 		loop_timer_set(w->timer, loop_now_ms(w->loop));
 }
 
-static bool is_disk_busy(const struct watching *w)
+static bool is_disk_busy(const struct watch_context *w)
 {
-	return w->state != NULL && !state_is_idle(w->state);
+	return w->state != NULL && !journal_is_idle(w->state);
 }
 
 /* Hooks and the disk are awaited without a limit, the reader of standard output is not. */
-static void look_for_end(void *arg)
+static void check_shutdown(void *arg)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 	uint64_t now_ms = loop_now_ms(w->loop);
 	bool has_hooks, is_busy;
 
-	events_hand_on(w->events);
-	has_hooks = !reactions_are_idle(w->reactions);
+	event_queue_flush(w->events);
+	has_hooks = !dispatch_is_idle(w->dispatch);
 	is_busy = has_hooks || is_disk_busy(w);
-	if (is_busy && now_ms >= w->patience_ms) {
+	if (is_busy && now_ms >= w->grace_end_ms) {
 		log_warning("%s", has_hooks
 					  ? "waiting for hooks to end; a second signal ends them"
 					  : "waiting for the disk; a second signal ends the wait");
-		w->patience_ms = UINT64_MAX;
-	} else if (!is_busy && w->patience_ms == UINT64_MAX) {
-		w->patience_ms = now_ms + PATIENCE_MS;
+		w->grace_end_ms = UINT64_MAX;
+	} else if (!is_busy && w->grace_end_ms == UINT64_MAX) {
+		w->grace_end_ms = now_ms + GRACE_MS;
 	}
-	if (!is_busy && (now_ms >= w->patience_ms || lines_are_idle(w->lines)))
+	if (!is_busy && (now_ms >= w->grace_end_ms || event_output_is_idle(w->output)))
 		loop_stop(w->loop);
 	else
-		loop_timer_set(w->timer, is_disk_busy(w) ? now_ms + POLL_MS : w->patience_ms);
+		loop_timer_set(w->timer, is_disk_busy(w) ? now_ms + POLL_MS : w->grace_end_ms);
 }
 
-static void on_kept(void *arg)
+static void on_progress(void *arg)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
 	if (w->receiver != NULL)
 		receiver_acknowledge(w->receiver);
 	on_idle(w);
 }
 
-static void begin_shutdown(struct watching *w)
+static void begin_shutdown(struct watch_context *w)
 {
-	w->is_ending = true;
+	w->is_shutting_down = true;
 	receiver_end(w->receiver);
 	control_free(w->control); /* a successor needs its name as soon as it has the port */
 	w->control = NULL;
-	w->patience_ms = loop_now_ms(w->loop) + PATIENCE_MS;
+	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
 	on_idle(w);
 }
 
 /* Further failures could not be reported, so the monitor saves what it has and exits. */
 static void on_output_error(void *arg)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
 	w->code = EXIT_IO;
-	if (!w->is_ending)
+	if (!w->is_shutting_down)
 		begin_shutdown(w);
 }
 
 static void on_signal(void *arg)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
-	if (w->is_ending)
+	if (w->is_shutting_down)
 		loop_stop(w->loop);
 	else
 		begin_shutdown(w);
 }
 
 /* Log each destination that did not get all events, and make the exit status say so. */
-static void check_written(struct watching *w)
+static void check_written(struct watch_context *w)
 {
-	events_hand_on(w->events);
-	if (w->state != NULL && !state_is_saved(w->state)) {
+	event_queue_flush(w->events);
+	if (w->state != NULL && !journal_is_saved(w->state)) {
 		log_error("cannot write to %s: the latest events are lost", w->config->state);
 		w->code = EXIT_IO;
 	}
-	if (!lines_check_written(w->lines))
+	if (!event_output_check_written(w->output))
 		w->code = EXIT_IO;
 }
 
 /* --- Its beginning. */
 
-static void write_states(void *arg, struct out *out)
+static void write_status(void *arg, struct out *out)
 {
-	const struct watching *w = arg;
+	const struct watch_context *w = arg;
 
-	states_write(&(struct states){ .monitor = receiver_monitor(w->receiver),
-				       .subjects = w->subjects },
-		     out);
+	status_table_write(&(struct status_table){ .monitor = receiver_monitor(w->receiver),
+						   .subjects = w->subjects },
+			   out);
 }
 
 static bool change(void *arg, struct span request, struct out *out)
 {
-	const struct watching *w = arg;
+	const struct watch_context *w = arg;
 
-	return requests_apply(w->subjects, request, out);
+	return operator_request_apply(w->subjects, request, out);
 }
 
-static int open_control(struct watching *w, struct err *err)
+static int open_control(struct watch_context *w, struct err *err)
 {
 	struct control_config control = { .loop = w->loop,
 					  .path = w->config->control,
-					  .report = write_states,
+					  .report = write_status,
 					  .change = change,
 					  .arg = w };
 	char text[ADDRESS_TEXT_BYTES];
@@ -234,77 +234,80 @@ static int open_control(struct watching *w, struct err *err)
 	return control_open(&w->control, &control, err);
 }
 
-static void begin_output(struct watching *w, int fd)
+static void open_outputs(struct watch_context *w, int fd)
 {
 	const struct watch_config *c = w->config;
-	struct lines_config lines = { .loop = w->loop,
-				      .fd = fd,
-				      .form = c->is_json ? ROW_JSON : ROW_TSV,
-				      .on_error = on_output_error,
-				      .on_idle = on_idle,
-				      .arg = w };
+	struct event_output_config output = { .loop = w->loop,
+					      .fd = fd,
+					      .form = c->is_json ? ROW_JSON : ROW_TSV,
+					      .on_error = on_output_error,
+					      .on_idle = on_idle,
+					      .arg = w };
 
-	w->events = lines.events = events_new(w->loop);
-	w->subjects = subjects_new(&(struct subjects_config){ .loop = w->loop,
-							      .events = w->events,
-							      .half_life_ms = c->half_life_ms,
-							      .repeat_ms = c->repeat_ms });
-	w->lines = lines_new(&lines);
+	w->events = output.events = event_queue_new(w->loop);
+	w->subjects =
+		subject_table_new(&(struct subject_table_config){ .loop = w->loop,
+								  .events = w->events,
+								  .half_life_ms = c->half_life_ms,
+								  .repeat_ms = c->repeat_ms });
+	w->output = event_output_new(&output);
 	if (c->metrics != NULL)
-		w->web = web_new(&(struct web_config){ .loop = w->loop,
-						       .events = w->events,
-						       .subjects = w->subjects,
-						       .reactions = &w->reactions });
-	w->jobs = jobs_new(&(struct jobs_config){ .loop = w->loop,
-						  .on_change = on_job,
-						  .keep = c->state == NULL ? NULL : keep_job,
-						  .is_kept = c->state == NULL ? NULL : is_kept,
-						  .arg = w });
-	w->timer = loop_timer_new(w->loop, look_for_end, w);
+		w->status_server = status_server_new(
+			&(struct status_server_config){ .loop = w->loop,
+							.events = w->events,
+							.subjects = w->subjects,
+							.dispatch = &w->dispatch });
+	w->jobs = job_tracker_new(
+		&(struct job_tracker_config){ .loop = w->loop,
+					      .on_change = on_job,
+					      .keep = c->state == NULL ? NULL : keep_job,
+					      .is_kept = c->state == NULL ? NULL : is_kept,
+					      .arg = w });
+	w->timer = loop_timer_new(w->loop, check_shutdown, w);
 }
 
 static void restore_event(void *arg, struct event *e)
 {
-	struct watching *w = arg;
+	struct watch_context *w = arg;
 
-	if (w->web != NULL)
-		web_restore(w->web, e);
+	if (w->status_server != NULL)
+		status_server_restore(w->status_server, e);
 }
 
 static void restore_reaction(void *arg, struct subject *s)
 {
-	struct watching *w = arg;
-	struct event last = subject_last(s), *copy = event_copy(&last);
+	struct watch_context *w = arg;
+	struct event last = subject_last_event(s), *copy = event_copy(&last);
 
-	reactions_restore(w->reactions, copy);
+	dispatch_restore(w->dispatch, copy);
 	event_release(copy);
 }
 
-static int open_state(struct watching *w, struct err *err)
+static int open_state(struct watch_context *w, struct err *err)
 {
-	struct state_config state = { .loop = w->loop,
-				      .folder = w->config->state,
-				      .events = w->events,
-				      .subjects = w->subjects,
-				      .jobs = w->jobs,
-				      .actions = reactions_queues(w->reactions),
-				      .restored = restore_event,
-				      .use = on_kept_event,
-				      .on_kept = on_kept,
-				      .arg = w };
+	struct journal_config state = { .loop = w->loop,
+					.directory = w->config->state,
+					.events = w->events,
+					.subjects = w->subjects,
+					.jobs = w->jobs,
+					.actions = dispatch_queues(w->dispatch),
+					.restored = restore_event,
+					.use = on_kept_event,
+					.on_progress = on_progress,
+					.arg = w };
 	int r;
 
 	if (w->config->state == NULL) {
-		events_subscribe(w->events, on_kept_event, w);
+		event_queue_subscribe(w->events, on_kept_event, w);
 		return 0;
 	}
-	r = state_open(&w->state, &state, err);
+	r = journal_open(&w->state, &state, err);
 	if (r == 0)
-		subjects_each(w->subjects, restore_reaction, w);
+		subject_table_each(w->subjects, restore_reaction, w);
 	return r;
 }
 
-static int begin_input(struct watching *w, struct err *err)
+static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
 	struct receiver_calls calls = { .on_change = on_change, .arg = w };
@@ -319,20 +322,20 @@ static int begin_input(struct watching *w, struct err *err)
 	r = receiver_open(&w->receiver, &c->receiver, &calls, w->loop, w->jobs, err);
 	if (r < 0)
 		return r;
-	subjects_each(w->subjects, restore_member, w);
+	subject_table_each(w->subjects, restore_member, w);
 	r = receiver_listen(w->receiver, err);
 	if (r == 0)
 		r = open_control(w, err);
-	if (r == 0 && w->web != NULL)
-		r = web_listen(w->web, c->metrics, monitor_name(receiver_monitor(w->receiver)),
-			       err);
+	if (r == 0 && w->status_server != NULL)
+		r = status_server_listen(w->status_server, c->metrics,
+					 monitor_name(receiver_monitor(w->receiver)), err);
 	return r;
 }
 
 /* Hooks and requests that were ended, or wait for another attempt. */
-static void warn_left(const struct watching *w)
+static void warn_pending_actions(const struct watch_context *w)
 {
-	size_t left = w->reactions == NULL ? 0 : reactions_left(w->reactions);
+	size_t left = w->dispatch == NULL ? 0 : dispatch_pending_count(w->dispatch);
 
 	if (left > 0)
 		log_warning("%zu hooks or requests are %s", left,
@@ -342,17 +345,17 @@ static void warn_left(const struct watching *w)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct watching w = { .config = given, .loop = loop_new() };
+	struct watch_context w = { .config = given, .loop = loop_new() };
 	struct err err;
 	int r;
 
 	(void)operands; /* there are none */
-	begin_output(&w, out->fd);
-	r = reactions_open(&w.reactions, w.loop, w.events, &w.config->reactions, on_idle, &w, &err);
+	open_outputs(&w, out->fd);
+	r = dispatch_open(&w.dispatch, w.loop, w.events, &w.config->dispatch, on_idle, &w, &err);
 	if (r == 0)
 		r = open_state(&w, &err);
 	if (r == 0)
-		r = begin_input(&w, &err);
+		r = open_inputs(&w, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
 		w.code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
@@ -362,19 +365,19 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		readiness_announce(w.config->ready_fd, getenv("NOTIFY_SOCKET"));
 		(void)loop_run(w.loop);
 		check_written(&w);
-		warn_left(&w);
+		warn_pending_actions(&w);
 	}
 	control_free(w.control);
 	receiver_end(w.receiver);
-	jobs_free(w.jobs);
-	events_free(w.events);
-	web_free(w.web);
-	reactions_free(w.reactions);
-	subjects_free(w.subjects);
+	job_tracker_free(w.jobs);
+	event_queue_free(w.events);
+	status_server_free(w.status_server);
+	dispatch_free(w.dispatch);
+	subject_table_free(w.subjects);
 	if (loop_has_background(w.loop))
 		_exit((int)w.code); /* a thread is blocked on the disk, a pipe or a name server */
-	state_free(w.state);
-	lines_free(w.lines);
+	journal_free(w.state);
+	event_output_free(w.output);
 	loop_timer_free(w.timer);
 	receiver_free(w.receiver);
 	loop_free(w.loop);

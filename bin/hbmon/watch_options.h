@@ -13,7 +13,7 @@ struct watch_config {
 	const char *state, *metrics;
 	uint64_t half_life_ms, repeat_ms;
 	const char *control;
-	struct reactions_config reactions;
+	struct dispatch_config dispatch;
 	int is_json, ready_fd;
 };
 

@@ -10,25 +10,25 @@
 
 #include "base/banned.h"
 
-struct waiting {
-	struct waiting *next;
+struct action_entry {
+	struct action_entry *next;
 	struct event *event;
 };
 
-struct actions {
-	struct actions_config config;
+struct action_queue {
+	struct action_queue_config config;
 	struct loop_timer *timer; /* to start the next ones */
 	struct map names; /* to the place in all */
-	struct action **all;
+	struct action_slot **all;
 	size_t cap;
-	struct action *ready, **last_ready;
-	size_t count, running, ending;
+	struct action_slot *ready, **last_ready;
+	size_t count, running, completing;
 	bool is_full; /* as was told */
 };
 
-static void push_ready(struct action *a)
+static void push_ready(struct action_slot *a)
 {
-	struct actions *s = a->owner;
+	struct action_queue *s = a->owner;
 
 	a->event = a->first->event;
 	a->next_ready = NULL;
@@ -37,9 +37,9 @@ static void push_ready(struct action *a)
 	loop_timer_set(s->timer, loop_now_ms(s->config.loop));
 }
 
-static void drop_first(struct action *a)
+static void drop_first(struct action_slot *a)
 {
-	struct waiting *w = a->first;
+	struct action_entry *w = a->first;
 
 	a->first = w->next;
 	if (a->first == NULL)
@@ -51,11 +51,11 @@ static void drop_first(struct action *a)
 	mem_free(w);
 }
 
-static void append(struct action *a, struct event *e)
+static void append(struct action_slot *a, struct event *e)
 {
-	struct waiting *w = mem_zalloc(1, sizeof(*w));
+	struct action_entry *w = mem_zalloc(1, sizeof(*w));
 
-	w->event = event_keep(e);
+	w->event = event_retain(e);
 	*a->last = w;
 	a->last = &w->next;
 	a->owner->count++;
@@ -63,7 +63,8 @@ static void append(struct action *a, struct event *e)
 
 /* --- One action. */
 
-static void report_end(const struct action *a, const char *cause, struct span output, bool is_done)
+static void post_result(const struct action_slot *a, const char *cause, struct span output,
+			bool is_done)
 {
 	struct event end = { .name = a->name,
 			     .state = a->owner->config.word,
@@ -74,39 +75,39 @@ static void report_end(const struct action *a, const char *cause, struct span ou
 			     .is_job = a->event->is_job,
 			     .is_done = is_done };
 
-	(void)events_add(a->owner->config.events, &end);
+	(void)event_queue_post(a->owner->config.events, &end);
 }
 
 static void on_pause_end(void *arg)
 {
-	struct action *a = arg;
+	struct action_slot *a = arg;
 
 	loop_timer_free(a->timer);
 	a->timer = NULL;
 	push_ready(a);
 }
 
-static void try_later(struct action *a)
+static void try_later(struct action_slot *a)
 {
-	uint64_t pause_ms = ACTIONS_PAUSE_MS;
+	uint64_t pause_ms = ACTION_BACKOFF_MS;
 
-	for (uint64_t i = 1; i < a->attempt && pause_ms < ACTIONS_PAUSE_MS_MAX; i++)
+	for (uint64_t i = 1; i < a->attempt && pause_ms < ACTION_BACKOFF_MS_MAX; i++)
 		pause_ms *= 2;
-	if (pause_ms > ACTIONS_PAUSE_MS_MAX)
-		pause_ms = ACTIONS_PAUSE_MS_MAX;
+	if (pause_ms > ACTION_BACKOFF_MS_MAX)
+		pause_ms = ACTION_BACKOFF_MS_MAX;
 	a->attempt++;
 	a->timer = loop_timer_new(a->owner->config.loop, on_pause_end, a);
 	loop_timer_set(a->timer, loop_now_ms(a->owner->config.loop) + pause_ms);
 }
 
 /* Where a later event waits already, this one is outdated. */
-static bool is_outdated(const struct action *a)
+static bool is_outdated(const struct action_slot *a)
 {
 	return a->owner->config.is_newest_only && a->first->next != NULL;
 }
 
 /* Return whether a failed event must make way for the newer events of its sender. */
-static bool must_yield(const struct action *a, enum action_result result, uint64_t now_ms)
+static bool must_yield(const struct action_slot *a, enum action_result result, uint64_t now_ms)
 {
 	if (a->first->next == NULL)
 		return false;
@@ -115,9 +116,10 @@ static bool must_yield(const struct action *a, enum action_result result, uint64
 		now_ms - a->failing_since_ms >= a->owner->config.block_ms);
 }
 
-void action_end(struct action *a, const char *cause, struct span output, enum action_result result)
+void action_finish(struct action_slot *a, const char *cause, struct span output,
+		   enum action_result result)
 {
-	struct actions *s = a->owner;
+	struct action_queue *s = a->owner;
 	uint64_t now_ms = loop_now_ms(s->config.loop);
 	bool is_again = result != ACTION_DONE && !is_outdated(a);
 
@@ -131,42 +133,42 @@ void action_end(struct action *a, const char *cause, struct span output, enum ac
 			s->config.word, a->name, a->event->state, cause);
 		is_again = false;
 	}
-	report_end(a, cause, output, !is_again);
+	post_result(a, cause, output, !is_again);
 	a->is_running = false;
 	s->running--;
 	loop_timer_set(s->timer, now_ms); /* there is room for another one */
 	if (is_again) {
 		try_later(a);
 	} else {
-		a->is_ending = true;
-		s->ending++;
+		a->is_completing = true;
+		s->completing++;
 	}
-	if (actions_are_idle(s))
+	if (action_queue_is_idle(s))
 		s->config.on_idle(s->config.idle_arg);
 }
 
 /* That it has ended is kept. */
-static void finish(struct action *a)
+static void complete(struct action_slot *a)
 {
-	struct actions *s = a->owner;
+	struct action_queue *s = a->owner;
 
-	a->is_ending = false;
-	s->ending--;
-	a->done = a->first->event->number;
+	a->is_completing = false;
+	s->completing--;
+	a->last_completed = a->first->event->number;
 	drop_first(a);
 	if (a->first != NULL)
 		push_ready(a);
-	else if (actions_are_idle(s))
+	else if (action_queue_is_idle(s))
 		s->config.on_idle(s->config.idle_arg);
 }
 
 static void start_next(void *arg)
 {
-	struct actions *s = arg;
+	struct action_queue *s = arg;
 	struct err err;
 
-	while (s->ready != NULL && s->running < ACTIONS_RUNNING_MAX) {
-		struct action *a = s->ready;
+	while (s->ready != NULL && s->running < ACTION_QUEUE_RUNNING_MAX) {
+		struct action_slot *a = s->ready;
 		int r;
 
 		s->ready = a->next_ready;
@@ -178,33 +180,33 @@ static void start_next(void *arg)
 		a->is_running = true;
 		s->running++;
 		if (a->is_cancelled) {
-			action_end(a, "cancelled", span_of(NULL, 0), ACTION_DONE);
+			action_finish(a, "cancelled", span_of(NULL, 0), ACTION_DONE);
 			continue;
 		}
 		r = s->config.start(s->config.start_arg, a);
 		if (r < 0)
-			action_end(a, "failed", span_str((err_set_errno(&err, r), err.text)),
-				   ACTION_DONE);
+			action_finish(a, "failed", span_str((err_set_errno(&err, r), err.text)),
+				      ACTION_DONE);
 	}
 }
 
 /* --- All of them. */
 
-static struct action *find(const struct actions *s, struct span name)
+static struct action_slot *find(const struct action_queue *s, struct span name)
 {
-	const uint64_t *place = map_find(&s->names, name);
+	const uint64_t *index = map_find(&s->names, name);
 
-	return place == NULL ? NULL : s->all[*place];
+	return index == NULL ? NULL : s->all[*index];
 }
 
-static struct action *action_of(struct actions *s, struct span name)
+static struct action_slot *find_or_add_slot(struct action_queue *s, struct span name)
 {
 	size_t count = s->names.count;
-	struct action *a = find(s, name);
+	struct action_slot *a = find(s, name);
 
 	if (a != NULL)
 		return a;
-	s->all = mem_room(s->all, count, &s->cap, sizeof(struct action *));
+	s->all = mem_room(s->all, count, &s->cap, sizeof(struct action_slot *));
 	a = mem_zalloc(1, sizeof(*a));
 	a->owner = s;
 	a->attempt = 1;
@@ -216,12 +218,12 @@ static struct action *action_of(struct actions *s, struct span name)
 }
 
 /* All but the first, which is under way or about to be. */
-static void drop_waiting(struct action *a)
+static void drop_queued(struct action_slot *a)
 {
-	struct waiting *first = a->first;
+	struct action_entry *first = a->first;
 
 	while (first != NULL && first->next != NULL) {
-		struct waiting *next = first->next;
+		struct action_entry *next = first->next;
 
 		first->next = next->next;
 		a->owner->count--;
@@ -232,16 +234,16 @@ static void drop_waiting(struct action *a)
 		a->last = &first->next;
 }
 
-void actions_add(struct actions *s, struct event *e)
+void action_queue_add(struct action_queue *s, struct event *e)
 {
-	struct action *a = action_of(s, span_str(e->name));
+	struct action_slot *a = find_or_add_slot(s, span_str(e->name));
 
 	if (s->count >= LIMIT_HOOKS) {
 		if (!s->is_full)
 			log_error("--%s: %zu events wait already: of each sender only the newest "
 				  "does from now on",
 				  s->config.word, s->count);
-		drop_waiting(a);
+		drop_queued(a);
 	}
 	s->is_full = s->count >= LIMIT_HOOKS;
 	append(a, e);
@@ -251,20 +253,20 @@ void actions_add(struct actions *s, struct event *e)
 		push_ready(a);
 }
 
-void actions_hear(struct actions *s, const struct event *e)
+void action_queue_on_event(struct action_queue *s, const struct event *e)
 {
-	struct action *a;
+	struct action_slot *a;
 
 	if (!e->is_done || strcmp(e->state, s->config.word) != 0)
 		return;
 	a = find(s, span_str(e->name));
-	if (a != NULL && a->is_ending)
-		finish(a);
+	if (a != NULL && a->is_completing)
+		complete(a);
 }
 
-void actions_cancel(struct actions *s, struct span name)
+void action_queue_cancel(struct action_queue *s, struct span name)
 {
-	struct action *a = find(s, name);
+	struct action_slot *a = find(s, name);
 
 	if (a == NULL || a->first == NULL)
 		return;
@@ -273,49 +275,49 @@ void actions_cancel(struct actions *s, struct span name)
 		on_pause_end(a);
 }
 
-bool actions_has(const struct actions *s, struct span name)
+bool action_queue_has_pending(const struct action_queue *s, struct span name)
 {
-	const struct action *a = find(s, name);
+	const struct action_slot *a = find(s, name);
 
 	return a != NULL && a->first != NULL;
 }
 
-uint64_t actions_done(const struct actions *s, struct span name)
+uint64_t action_queue_last_completed(const struct action_queue *s, struct span name)
 {
-	const struct action *a = find(s, name);
+	const struct action_slot *a = find(s, name);
 
-	return a == NULL ? 0 : a->done;
+	return a == NULL ? 0 : a->last_completed;
 }
 
-bool actions_are_idle(const struct actions *s)
+bool action_queue_is_idle(const struct action_queue *s)
 {
-	return s->running == 0 && s->ending == 0 && s->ready == NULL;
+	return s->running == 0 && s->completing == 0 && s->ready == NULL;
 }
 
-size_t actions_left(const struct actions *s)
+size_t action_queue_pending_count(const struct action_queue *s)
 {
 	return s->count;
 }
 
 /* --- After a restart. */
 
-void actions_restore(struct actions *s, struct event *e)
+void action_queue_restore(struct action_queue *s, struct event *e)
 {
-	struct action *a;
+	struct action_slot *a;
 
 	if (strcmp(e->state, s->config.word) == 0 && e->is_done) {
-		a = action_of(s, span_str(e->name));
+		a = find_or_add_slot(s, span_str(e->name));
 		while (a->first != NULL && a->first->event->number <= e->number)
 			drop_first(a);
-		a->done = e->number;
-	} else if (e->is_announced && !s->config.is_chosen) {
-		a = action_of(s, span_str(e->name));
-		if (e->number > a->done)
+		a->last_completed = e->number;
+	} else if (e->is_announced && !s->config.is_manual) {
+		a = find_or_add_slot(s, span_str(e->name));
+		if (e->number > a->last_completed)
 			append(a, e);
 	}
 }
 
-void actions_start(struct actions *s)
+void action_queue_start(struct action_queue *s)
 {
 	for (size_t i = 0; i < s->names.count; i++)
 		if (s->all[i]->first != NULL) {
@@ -324,19 +326,19 @@ void actions_start(struct actions *s)
 		}
 }
 
-void actions_each(const struct actions *s, actions_fn *each, void *arg)
+void action_queue_each_pending(const struct action_queue *s, event_fn *each, void *arg)
 {
 	for (size_t i = 0; i < s->names.count; i++)
-		for (struct waiting *w = s->all[i]->first; w != NULL; w = w->next)
+		for (struct action_entry *w = s->all[i]->first; w != NULL; w = w->next)
 			each(arg, w->event);
 }
 
-void actions_each_end(const struct actions *s, actions_fn *each, void *arg)
+void action_queue_each_completed(const struct action_queue *s, event_fn *each, void *arg)
 {
 	for (size_t i = 0; i < s->names.count; i++) {
 		struct event end = { .name = s->all[i]->name,
 				     .state = s->config.word,
-				     .number = s->all[i]->done,
+				     .number = s->all[i]->last_completed,
 				     .is_done = true };
 
 		if (end.number > 0)
@@ -346,9 +348,9 @@ void actions_each_end(const struct actions *s, actions_fn *each, void *arg)
 
 /* --- Their life. */
 
-struct actions *actions_new(const struct actions_config *config)
+struct action_queue *action_queue_new(const struct action_queue_config *config)
 {
-	struct actions *s = mem_zalloc(1, sizeof(*s));
+	struct action_queue *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
 	s->last_ready = &s->ready;
@@ -357,7 +359,7 @@ struct actions *actions_new(const struct actions_config *config)
 	return s;
 }
 
-void actions_free(struct actions *s)
+void action_queue_free(struct action_queue *s)
 {
 	if (s == NULL)
 		return;

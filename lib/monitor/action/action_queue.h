@@ -1,7 +1,7 @@
 /*
  * What is done for announced events: commands, or requests to other servers. Those of one sender
- * come one after the other and in order, those of different ones side by side, ACTIONS_RUNNING_MAX
- * at a time.
+ * come one after the other and in order, those of different ones concurrently, at most
+ * ACTION_QUEUE_RUNNING_MAX at a time.
  *
  * An event tells how each ended. Where events are kept (state.h), the next one of the sender begins
  * when that one is on the disk. So after a restart all that was left is done, and only the first
@@ -12,14 +12,15 @@
 
 #include "monitor/event/event_queue.h"
 
-struct actions;
+struct action_queue;
 
 enum {
 	LIMIT_HOOKS = 100000, /* changes of state that wait for their command */
-	ACTIONS_RUNNING_MAX = 8,
-	ACTIONS_PAUSE_MS = 1000, /* before the second attempt; each time twice as long */
-	ACTIONS_PAUSE_MS_MAX = 300000,
-	ACTIONS_BLOCK_TIMEOUTS = 10 /* actions_config.block_ms, in multiples of --hook-timeout */
+	ACTION_QUEUE_RUNNING_MAX = 8,
+	ACTION_BACKOFF_MS = 1000, /* before the second attempt; each time twice as long */
+	ACTION_BACKOFF_MS_MAX = 300000,
+	ACTION_BLOCK_TIMEOUTS =
+		10 /* action_queue_config.block_ms, in multiples of --hook-timeout */
 };
 
 /* The outcome of one attempt. A sender's newest event is retried until it is done. */
@@ -31,83 +32,82 @@ enum action_result {
 };
 
 /* The one that is under way, or next, for one sender. */
-struct action {
+struct action_slot {
 	const struct event *event;
 	uint64_t attempt; /* above 1: it may have been done already */
 	/* private */
-	struct actions *owner;
-	struct action *next_ready;
+	struct action_queue *owner;
+	struct action_slot *next_ready;
 	char *name;
-	struct waiting *first, **last;
-	uint64_t done; /* the number of the last event that is */
+	struct action_entry *first, **last;
+	uint64_t last_completed; /* the number of the last event that is */
 	uint64_t failing_since_ms; /* first ACTION_FAILED since the last ACTION_DONE, or 0 */
 	bool is_cancelled; /* the first event must not be attempted again */
-	bool is_running, is_ending; /* ending: that is not kept yet */
+	bool is_running, is_completing; /* ending: that is not kept yet */
 	struct loop_timer *timer; /* NULL: it does not wait for another attempt */
 };
 
-/* Begins it; action_end follows, not in this call. 0 or a negative errno: it cannot be done. */
-typedef int action_fn(void *arg, struct action *a);
+/* Begins it; action_finish follows, not in this call. 0 or a negative errno: it cannot be done. */
+typedef int action_start_fn(void *arg, struct action_slot *a);
 
-struct actions_config {
+struct action_queue_config {
 	struct loop *loop;
-	struct events *events;
+	struct event_queue *events;
 	const char *word; /* "hook": the state of the event that tells of an end */
-	action_fn *start;
+	action_start_fn *start;
 	void *start_arg;
 	uint64_t block_ms; /* see ACTION_FAILED */
 	bool is_newest_only; /* leave out what is outdated when its turn comes */
-	bool is_chosen; /* by the caller: not each announced event is for it */
+	bool is_manual; /* by the caller: not each announced event is for it */
 	loop_fn *on_idle;
 	void *idle_arg;
 };
 
-struct actions *actions_new(const struct actions_config *config);
+struct action_queue *action_queue_new(const struct action_queue_config *config);
 
 /* NULL is fine. */
-void actions_free(struct actions *s);
+void action_queue_free(struct action_queue *s);
 
 /*
  * One more to do. At most LIMIT_HOOKS wait; then a sender's next event takes the place of those of
  * it that wait.
  */
-void actions_add(struct actions *s, struct event *e);
+void action_queue_add(struct action_queue *s, struct event *e);
 
 /* For each event, once it is kept: one that tells of an end lets the next one begin. */
-void actions_hear(struct actions *s, const struct event *e);
+void action_queue_on_event(struct action_queue *s, const struct event *e);
 
 /* Skip any further attempts at this sender's first event. A running attempt is not interrupted. */
-void actions_cancel(struct actions *s, struct span name);
+void action_queue_cancel(struct action_queue *s, struct span name);
 
 /* Whether something runs or waits for this sender. */
-bool actions_has(const struct actions *s, struct span name);
+bool action_queue_has_pending(const struct action_queue *s, struct span name);
 
 /* The number of the last event for which it was done, or 0. */
-uint64_t actions_done(const struct actions *s, struct span name);
+uint64_t action_queue_last_completed(const struct action_queue *s, struct span name);
 
 /* Finish the current attempt. cause and output are copied into the event that reports it. */
-void action_end(struct action *a, const char *cause, struct span output, enum action_result result);
+void action_finish(struct action_slot *a, const char *cause, struct span output,
+		   enum action_result result);
 
 /* Whether nothing runs or could begin. */
-bool actions_are_idle(const struct actions *s);
+bool action_queue_is_idle(const struct action_queue *s);
 
 /* How many events are left, also those that wait for another attempt. */
-size_t actions_left(const struct actions *s);
+size_t action_queue_pending_count(const struct action_queue *s);
 
 /* --- For state.h. */
 
 /* An event from before a restart: one that was announced, or that tells of an end. */
-void actions_restore(struct actions *s, struct event *e);
+void action_queue_restore(struct action_queue *s, struct event *e);
 
 /* Begins with what was left to do. */
-void actions_start(struct actions *s);
-
-typedef void actions_fn(void *arg, struct event *e);
+void action_queue_start(struct action_queue *s);
 
 /* The events for which something is left to do. */
-void actions_each(const struct actions *s, actions_fn *each, void *arg);
+void action_queue_each_pending(const struct action_queue *s, event_fn *each, void *arg);
 
 /* An event for each sender, which tells what is done; valid during the call. */
-void actions_each_end(const struct actions *s, actions_fn *each, void *arg);
+void action_queue_each_completed(const struct action_queue *s, event_fn *each, void *arg);
 
 #endif

@@ -18,85 +18,85 @@ enum {
 	WORD_BYTES = 32
 };
 
-struct reactions {
-	const struct reactions_config *config;
-	struct actions_config standard; /* what the queues have in common */
+struct dispatch {
+	const struct dispatch_config *config;
+	struct action_queue_config queue_defaults; /* what the queues have in common */
 	struct child_loop *children;
 	struct http_loop *http;
 	struct hmac *key;
 	struct webhook *webhook;
-	struct hooks *hooks[QUEUES_MAX];
+	struct hook_runner *hooks[QUEUES_MAX];
 	size_t hook_count;
-	struct actions *queues[QUEUES_MAX + 1];
+	struct action_queue *queues[QUEUES_MAX + 1];
 	size_t count;
 	struct escalation *escalation;
 	char *commands[ESCALATION_STEPS_MAX];
 	char words[ESCALATION_STEPS_MAX][WORD_BYTES];
 };
 
-void reactions_hear(struct reactions *r, struct event *e)
+void dispatch_on_event(struct dispatch *r, struct event *e)
 {
 	for (size_t i = 0; i < r->count; i++)
-		actions_hear(r->queues[i], e);
+		action_queue_on_event(r->queues[i], e);
 	if (e->is_announced && r->config->hook != NULL)
-		actions_add(hooks_actions(r->hooks[0]), e);
+		action_queue_add(hook_runner_queue(r->hooks[0]), e);
 	if (e->is_announced && r->webhook != NULL)
-		actions_add(webhook_actions(r->webhook), e);
-	escalation_hear(r->escalation, e);
+		action_queue_add(webhook_queue(r->webhook), e);
+	escalation_on_event(r->escalation, e);
 }
 
-void reactions_restore(struct reactions *r, struct event *e)
+void dispatch_restore(struct dispatch *r, struct event *e)
 {
-	escalation_hear(r->escalation, e);
+	escalation_on_event(r->escalation, e);
 }
 
-struct actions *const *reactions_queues(const struct reactions *r)
+struct action_queue *const *dispatch_queues(const struct dispatch *r)
 {
 	return r->queues;
 }
 
-bool reactions_are_idle(const struct reactions *r)
+bool dispatch_is_idle(const struct dispatch *r)
 {
 	for (size_t i = 0; i < r->count; i++)
-		if (!actions_are_idle(r->queues[i]))
+		if (!action_queue_is_idle(r->queues[i]))
 			return false;
 	return true;
 }
 
-size_t reactions_left(const struct reactions *r)
+size_t dispatch_pending_count(const struct dispatch *r)
 {
 	size_t left = 0;
 
 	for (size_t i = 0; i < r->count; i++)
-		left += actions_left(r->queues[i]);
+		left += action_queue_pending_count(r->queues[i]);
 	return left;
 }
 
 /* --- Their beginning. */
 
-static struct actions *add_hook(struct reactions *r, const struct hooks_config *config)
+static struct action_queue *add_hook(struct dispatch *r, const struct hook_runner_config *config)
 {
-	struct hooks *h = hooks_new(config);
+	struct hook_runner *h = hook_runner_new(config);
 
 	r->hooks[r->hook_count++] = h;
-	r->queues[r->count++] = hooks_actions(h);
-	return hooks_actions(h);
+	r->queues[r->count++] = hook_runner_queue(h);
+	return hook_runner_queue(h);
 }
 
-static void add_hooks(struct reactions *r)
+static void add_hooks(struct dispatch *r)
 {
-	const struct reactions_config *c = r->config;
-	struct escalation_config escalation = { .loop = r->standard.loop };
+	const struct dispatch_config *c = r->config;
+	struct escalation_config escalation = { .loop = r->queue_defaults.loop };
 	struct escalation_step steps[ESCALATION_STEPS_MAX];
-	struct hooks_config hook = { .actions = r->standard,
-				     .children = r->children,
-				     .command = c->hook,
-				     .timeout_ms = c->hook_timeout_ms };
+	struct hook_runner_config hook = { .actions = r->queue_defaults,
+					   .children = r->children,
+					   .command = c->hook,
+					   .timeout_ms = c->hook_timeout_ms };
 
 	hook.actions.word = "hook";
 	if (c->hook != NULL)
 		(void)add_hook(r, &hook); /* the first one */
-	hook.actions.is_chosen = true;
+	hook.actions.is_manual = true;
 	if (c->escalate != NULL)
 		escalation.step_count = escalation_parse(span_str(c->escalate), steps);
 	for (size_t i = 0; i < escalation.step_count; i++) {
@@ -109,15 +109,15 @@ static void add_hooks(struct reactions *r)
 	}
 	hook.actions.word = "restart";
 	hook.command = c->restart;
-	hook.is_starter = true;
+	hook.starts_daemon = true;
 	if (c->restart != NULL)
 		escalation.restart = add_hook(r, &hook);
 	r->escalation = escalation_new(&escalation);
 }
 
-static int add_webhook(struct reactions *r, struct err *err)
+static int add_webhook(struct dispatch *r, struct err *err)
 {
-	struct webhook_config config = { .actions = r->standard,
+	struct webhook_config config = { .actions = r->queue_defaults,
 					 .url = r->config->webhook,
 					 .timeout_ms = r->config->hook_timeout_ms };
 	int x = 0;
@@ -125,32 +125,33 @@ static int add_webhook(struct reactions *r, struct err *err)
 	if (r->config->webhook_key != NULL)
 		x = keys_open_monitor(r->config->webhook_key, &r->key, err);
 	if (x == 0)
-		x = http_loop_open(&r->http, r->standard.loop, err);
+		x = http_loop_open(&r->http, r->queue_defaults.loop, err);
 	if (x < 0)
 		return err_wrap(err, x, "--webhook");
 	config.actions.word = "webhook";
 	config.key = r->key;
 	config.http = r->http;
 	r->webhook = webhook_new(&config);
-	r->queues[r->count++] = webhook_actions(r->webhook);
+	r->queues[r->count++] = webhook_queue(r->webhook);
 	return 0;
 }
 
-int reactions_open(struct reactions **out, struct loop *loop, struct events *events,
-		   const struct reactions_config *config, loop_fn *on_idle, void *arg,
-		   struct err *err)
+int dispatch_open(struct dispatch **out, struct loop *loop, struct event_queue *events,
+		  const struct dispatch_config *config, loop_fn *on_idle, void *arg,
+		  struct err *err)
 {
-	struct reactions *r = mem_zalloc(1, sizeof(*r));
+	struct dispatch *r = mem_zalloc(1, sizeof(*r));
 	int x = 0;
 
 	r->config = config;
-	r->standard = (struct actions_config){ .loop = loop,
-					       .events = events,
-					       .is_newest_only = config->is_newest_only != 0,
-					       .block_ms = ACTIONS_BLOCK_TIMEOUTS *
-							   config->hook_timeout_ms,
-					       .on_idle = on_idle,
-					       .idle_arg = arg };
+	r->queue_defaults =
+		(struct action_queue_config){ .loop = loop,
+					      .events = events,
+					      .is_newest_only = config->is_newest_only != 0,
+					      .block_ms = ACTION_BLOCK_TIMEOUTS *
+							  config->hook_timeout_ms,
+					      .on_idle = on_idle,
+					      .idle_arg = arg };
 	if (config->hook != NULL || config->escalate != NULL || config->restart != NULL) {
 		r->children = child_loop_new(loop);
 		child_loop_keep_files();
@@ -161,11 +162,11 @@ int reactions_open(struct reactions **out, struct loop *loop, struct events *eve
 	if (x == 0)
 		*out = r;
 	else
-		reactions_free(r);
+		dispatch_free(r);
 	return x;
 }
 
-void reactions_free(struct reactions *r)
+void dispatch_free(struct dispatch *r)
 {
 	if (r == NULL)
 		return;
@@ -173,7 +174,7 @@ void reactions_free(struct reactions *r)
 	http_loop_free(r->http);
 	escalation_free(r->escalation);
 	for (size_t i = 0; i < r->hook_count; i++)
-		hooks_free(r->hooks[i]);
+		hook_runner_free(r->hooks[i]);
 	webhook_free(r->webhook);
 	for (size_t i = 0; i < ESCALATION_STEPS_MAX; i++)
 		mem_free(r->commands[i]);

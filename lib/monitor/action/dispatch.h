@@ -7,10 +7,10 @@
 #include "base/err.h"
 #include "monitor/action/action_queue.h"
 
-struct reactions;
+struct dispatch;
 
 /* Commands are for the shell; NULL: none. */
-struct reactions_config {
+struct dispatch_config {
 	const char *hook, *escalate, *restart;
 	uint64_t hook_timeout_ms; /* of each command and request */
 	int is_newest_only; /* see actions.h */
@@ -18,26 +18,26 @@ struct reactions_config {
 };
 
 /* The config stays the caller's. 0 or a negative errno. */
-int reactions_open(struct reactions **out, struct loop *loop, struct events *events,
-		   const struct reactions_config *config, loop_fn *on_idle, void *arg,
-		   struct err *err) __attribute__((warn_unused_result));
+int dispatch_open(struct dispatch **out, struct loop *loop, struct event_queue *events,
+		  const struct dispatch_config *config, loop_fn *on_idle, void *arg,
+		  struct err *err) __attribute__((warn_unused_result));
 
 /* Kills what runs. NULL is fine. */
-void reactions_free(struct reactions *r);
+void dispatch_free(struct dispatch *r);
 
 /* For each event, once it is kept. */
-void reactions_hear(struct reactions *r, struct event *e);
+void dispatch_on_event(struct dispatch *r, struct event *e);
 
 /* For the last event of each sender, after a restart. */
-void reactions_restore(struct reactions *r, struct event *e);
+void dispatch_restore(struct dispatch *r, struct event *e);
 
 /* Their queues, which NULL ends: for state.h. */
-struct actions *const *reactions_queues(const struct reactions *r);
+struct action_queue *const *dispatch_queues(const struct dispatch *r);
 
 /* How much is left to do. */
-size_t reactions_left(const struct reactions *r);
+size_t dispatch_pending_count(const struct dispatch *r);
 
 /* Whether nothing runs or could begin. */
-bool reactions_are_idle(const struct reactions *r);
+bool dispatch_is_idle(const struct dispatch *r);
 
 #endif

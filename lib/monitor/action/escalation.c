@@ -16,29 +16,29 @@
 #include "base/banned.h"
 
 enum {
-	MAINTENANCE_LOOK_MS = 10000
+	MAINTENANCE_POLL_MS = 10000
 };
 
-struct failure {
+struct incident {
 	struct escalation *owner;
 	struct event *event; /* the last one of its sender */
 	size_t step; /* the first that is not added yet */
 	struct loop_timer *timer;
-	int64_t began_ms; /* on the loop's clock, as the next one; perhaps before that began */
+	int64_t started_ms; /* on the loop's clock, as the next one; perhaps before that began */
 	uint64_t restart_ms; /* not before this */
-	uint64_t pause_ms; /* until the one after that */
+	uint64_t backoff_ms; /* until the one after that */
 };
 
 struct escalation {
 	struct escalation_config config;
 	struct map names; /* to the place in all */
-	struct failure **all;
+	struct incident **all;
 	size_t cap;
 };
 
 /* --- Steps as text. */
 
-static bool read_after(struct span text, uint64_t *after_ms, size_t *size)
+static bool parse_delay(struct span text, uint64_t *after_ms, size_t *size)
 {
 	*size = span_find(text, ':');
 	return *size < text.len &&
@@ -52,7 +52,7 @@ static size_t command_size(struct span text)
 	size_t skipped;
 
 	for (size_t i = 0; i < text.len; i++)
-		if (text.data[i] == ',' && read_after(span_from(text, i + 1), &after_ms, &skipped))
+		if (text.data[i] == ',' && parse_delay(span_from(text, i + 1), &after_ms, &skipped))
 			return i;
 	return text.len;
 }
@@ -64,7 +64,7 @@ size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATIO
 	while (text.len > 0) {
 		struct escalation_step *s = &steps[count];
 
-		if (count == ESCALATION_STEPS_MAX || !read_after(text, &s->after_ms, &size) ||
+		if (count == ESCALATION_STEPS_MAX || !parse_delay(text, &s->after_ms, &size) ||
 		    (count > 0 && s->after_ms < s[-1].after_ms))
 			return 0;
 		text = span_from(text, size + 1);
@@ -86,49 +86,49 @@ static bool is_down(const struct event *e)
 }
 
 /* Adds those whose time has come. When the next one is due, from now. */
-static uint64_t add_steps(struct failure *f, uint64_t now_ms)
+static uint64_t add_steps(struct incident *f, uint64_t now_ms)
 {
 	const struct escalation_config *c = &f->owner->config;
 	const struct event *e = f->event;
-	uint64_t for_ms = (uint64_t)((int64_t)now_ms - f->began_ms);
+	uint64_t for_ms = (uint64_t)((int64_t)now_ms - f->started_ms);
 
 	if (strcmp(e->announced, e->state) != 0)
 		return UINT64_MAX; /* it flaps */
 	for (; f->step < c->step_count; f->step++) {
 		if (for_ms < c->after_ms[f->step])
 			return c->after_ms[f->step] - for_ms;
-		if (actions_done(c->steps[f->step], span_str(e->name)) < e->incident)
-			actions_add(c->steps[f->step], f->event);
+		if (action_queue_last_completed(c->steps[f->step], span_str(e->name)) < e->incident)
+			action_queue_add(c->steps[f->step], f->event);
 	}
 	return UINT64_MAX;
 }
 
-static uint64_t restart(struct failure *f, uint64_t now_ms)
+static uint64_t restart(struct incident *f, uint64_t now_ms)
 {
-	struct actions *queue = f->owner->config.restart;
+	struct action_queue *queue = f->owner->config.restart;
 
 	if (queue == NULL || f->event->is_job)
 		return UINT64_MAX;
 	if (now_ms >= f->restart_ms) {
-		if (!actions_has(queue, span_str(f->event->name)))
-			actions_add(queue, f->event);
-		f->restart_ms = now_ms + f->pause_ms;
-		f->pause_ms *= 2;
-		if (f->pause_ms > ESCALATION_RESTART_MS_MAX)
-			f->pause_ms = ESCALATION_RESTART_MS_MAX;
+		if (!action_queue_has_pending(queue, span_str(f->event->name)))
+			action_queue_add(queue, f->event);
+		f->restart_ms = now_ms + f->backoff_ms;
+		f->backoff_ms *= 2;
+		if (f->backoff_ms > ESCALATION_RESTART_MS_MAX)
+			f->backoff_ms = ESCALATION_RESTART_MS_MAX;
 	}
 	return f->restart_ms - now_ms;
 }
 
-static void look(void *arg)
+static void run_due_actions(void *arg)
 {
-	struct failure *f = arg;
+	struct incident *f = arg;
 	uint64_t now_ms = loop_now_ms(f->owner->config.loop), step_ms, restart_ms;
 
 	if (!is_down(f->event))
 		return;
 	if (f->event->maintenance_until_ms != 0) { /* an event comes when it ends */
-		step_ms = restart_ms = MAINTENANCE_LOOK_MS;
+		step_ms = restart_ms = MAINTENANCE_POLL_MS;
 	} else {
 		step_ms = add_steps(f, now_ms);
 		restart_ms = restart(f, now_ms);
@@ -141,50 +141,50 @@ static void look(void *arg)
 
 /* --- All of them. */
 
-static struct failure *failure_of(struct escalation *s, const struct event *e)
+static struct incident *find_or_add_incident(struct escalation *s, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
 	struct span name = subject_key(span_str(e->name), e->is_job, key);
-	const uint64_t *place = map_find(&s->names, name);
+	const uint64_t *index = map_find(&s->names, name);
 	size_t count = s->names.count;
-	struct failure *f;
+	struct incident *f;
 
-	if (place != NULL)
-		return s->all[*place];
+	if (index != NULL)
+		return s->all[*index];
 	if (strcmp(e->state, "down") != 0)
 		return NULL;
-	s->all = mem_room(s->all, count, &s->cap, sizeof(struct failure *));
+	s->all = mem_room(s->all, count, &s->cap, sizeof(struct incident *));
 	f = mem_zalloc(1, sizeof(*f));
 	f->owner = s;
-	f->pause_ms = ESCALATION_RESTART_MS;
-	f->timer = loop_timer_new(s->config.loop, look, f);
+	f->backoff_ms = ESCALATION_RESTART_MS;
+	f->timer = loop_timer_new(s->config.loop, run_due_actions, f);
 	s->all[count] = f;
 	(void)map_add(&s->names, name, count); /* it was not there */
 	return f;
 }
 
-void escalation_hear(struct escalation *s, struct event *e)
+void escalation_on_event(struct escalation *s, struct event *e)
 {
-	struct failure *f = subject_is_event(e) ? failure_of(s, e) : NULL;
+	struct incident *f = event_is_state_change(e) ? find_or_add_incident(s, e) : NULL;
 	uint64_t now_ms = loop_now_ms(s->config.loop), wall_ms = clock_wall_ms();
 
 	if (f == NULL)
 		return;
 	/* A pending restart would hit the process that has replaced the failed one. */
 	if (s->config.restart != NULL && !e->is_job && !is_down(e))
-		actions_cancel(s->config.restart, span_str(e->name));
+		action_queue_cancel(s->config.restart, span_str(e->name));
 	/* From here on the clock on the wall may be set: it says nothing of a time that passes. */
 	if (f->event == NULL || f->event->incident != e->incident) {
 		f->step = 0;
-		f->began_ms = (int64_t)now_ms;
-		f->began_ms -= wall_ms > e->since_ms ? (int64_t)(wall_ms - e->since_ms) : 0;
+		f->started_ms = (int64_t)now_ms;
+		f->started_ms -= wall_ms > e->since_ms ? (int64_t)(wall_ms - e->since_ms) : 0;
 	}
-	if (now_ms > f->restart_ms + f->pause_ms) /* it has lived for long enough */
-		f->pause_ms = ESCALATION_RESTART_MS;
+	if (now_ms > f->restart_ms + f->backoff_ms) /* it has lived for long enough */
+		f->backoff_ms = ESCALATION_RESTART_MS;
 	if (f->event != NULL)
 		event_release(f->event);
-	f->event = event_keep(e);
-	look(f);
+	f->event = event_retain(e);
+	run_due_actions(f);
 }
 
 struct escalation *escalation_new(const struct escalation_config *config)

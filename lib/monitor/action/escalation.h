@@ -28,9 +28,9 @@ size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATIO
 struct escalation_config {
 	struct loop *loop;
 	uint64_t after_ms[ESCALATION_STEPS_MAX];
-	struct actions *steps[ESCALATION_STEPS_MAX];
+	struct action_queue *steps[ESCALATION_STEPS_MAX];
 	size_t step_count;
-	struct actions *restart; /* NULL: none */
+	struct action_queue *restart; /* NULL: none */
 };
 
 struct escalation *escalation_new(const struct escalation_config *config);
@@ -39,6 +39,6 @@ struct escalation *escalation_new(const struct escalation_config *config);
 void escalation_free(struct escalation *s);
 
 /* For each event, once it is kept; also for the last one of each sender after a restart. */
-void escalation_hear(struct escalation *s, struct event *e);
+void escalation_on_event(struct escalation *s, struct event *e);
 
 #endif

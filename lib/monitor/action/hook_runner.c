@@ -17,28 +17,28 @@
 
 enum {
 	GRACE_MS = 5000,
-	AGAIN = 75, /* exit status: try it later */
+	EXIT_STATUS_RETRY = 75, /* exit status: try it later */
 	NAME_BYTES = 32,
 	CAUSE_BYTES = 16
 };
 
 /* A command that runs. */
-struct run {
-	struct hooks *owner;
-	struct action *action; /* NULL: free */
+struct hook_process {
+	struct hook_runner *owner;
+	struct action_slot *action; /* NULL: free */
 	struct buf output;
 };
 
-struct hooks {
-	struct hooks_config config;
-	struct actions *actions;
-	struct run runs[ACTIONS_RUNNING_MAX];
+struct hook_runner {
+	struct hook_runner_config config;
+	struct action_queue *actions;
+	struct hook_process runs[ACTION_QUEUE_RUNNING_MAX];
 	struct out json; /* for its standard input */
 };
 
 /* --- Its environment. */
 
-struct environment {
+struct hook_environment {
 	struct child_variable variables[EVENT_FIELDS_MAX + 2];
 	char names[EVENT_FIELDS_MAX][NAME_BYTES];
 	char numbers[EVENT_FIELDS_MAX][CLOCK_TEXT_BYTES];
@@ -47,15 +47,15 @@ struct environment {
 
 static const char *value_of(const struct event *e, const struct event_field *f, char *number)
 {
-	if (f->kind == EVENT_TIME)
-		return clock_text(event_number(e, f), number);
-	if (f->kind != EVENT_NUMBER)
+	if (f->kind == EVENT_FIELD_TIME)
+		return clock_text(event_field_number(e, f), number);
+	if (f->kind != EVENT_FIELD_NUMBER)
 		return event_bytes(e, f).data; /* of a copy: with a NUL behind it */
-	number[num_put(event_number(e, f), number)] = '\0';
+	number[num_put(event_field_number(e, f), number)] = '\0';
 	return number;
 }
 
-static void fill(struct environment *env, const struct action *a)
+static void build_environment(struct hook_environment *env, const struct action_slot *a)
 {
 	const struct event_field *f = event_fields;
 	size_t count = 0;
@@ -76,30 +76,30 @@ static void fill(struct environment *env, const struct action *a)
 
 /* --- Its run. */
 
-static bool on_output(void *arg, int stream, struct span piece)
+static bool on_output(void *arg, int stream, struct span chunk)
 {
-	struct run *run = arg;
+	struct hook_process *run = arg;
 	struct buf *b = &run->output;
 
 	(void)stream;
-	if (piece.len > HOOKS_OUTPUT_BYTES_MAX)
-		piece = span_from(piece, piece.len - HOOKS_OUTPUT_BYTES_MAX);
-	if (piece.len > buf_left(b)) {
-		struct span kept = span_from(buf_span(b), piece.len);
-		struct buf rest = BUF_INIT(HOOKS_OUTPUT_BYTES_MAX);
+	if (chunk.len > HOOK_RUNNER_OUTPUT_BYTES_MAX)
+		chunk = span_from(chunk, chunk.len - HOOK_RUNNER_OUTPUT_BYTES_MAX);
+	if (chunk.len > buf_left(b)) {
+		struct span kept = span_from(buf_span(b), chunk.len);
+		struct buf rest = BUF_INIT(HOOK_RUNNER_OUTPUT_BYTES_MAX);
 
 		buf_add(&rest, kept);
 		buf_move(b, &rest);
 	}
-	buf_add(b, piece);
+	buf_add(b, chunk);
 	return true;
 }
 
 static void on_end(void *arg, const struct child_result *result)
 {
-	struct run *run = arg;
-	struct action *a = run->action;
-	const struct hooks_config *c = &run->owner->config;
+	struct hook_process *run = arg;
+	struct action_slot *a = run->action;
+	const struct hook_runner_config *c = &run->owner->config;
 	char cause[CAUSE_BYTES] = "late", time[NUM_TEXT_BYTES];
 
 	if (result->is_late) {
@@ -113,15 +113,16 @@ static void on_end(void *arg, const struct child_result *result)
 				    a->event->state, result->code);
 	}
 	run->action = NULL;
-	action_end(a, cause, buf_span(&run->output),
-		   !result->is_late && result->code == AGAIN ? ACTION_FAILED : ACTION_DONE);
+	action_finish(a, cause, buf_span(&run->output),
+		      !result->is_late && result->code == EXIT_STATUS_RETRY ? ACTION_FAILED
+									    : ACTION_DONE);
 }
 
-static int start(void *arg, struct action *a)
+static int start(void *arg, struct action_slot *a)
 {
-	struct hooks *h = arg;
-	struct run *run = h->runs;
-	struct environment env;
+	struct hook_runner *h = arg;
+	struct hook_process *run = h->runs;
+	struct hook_environment env;
 	struct child_config config = { .shell = h->config.command,
 				       .variables = env.variables,
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
@@ -134,11 +135,11 @@ static int start(void *arg, struct action *a)
 
 	while (run->action != NULL)
 		run++; /* no more run at a time than there are */
-	if (h->config.is_starter)
+	if (h->config.starts_daemon)
 		config.streams[1] = config.streams[2] = STDERR_FILENO;
 	buf_reset(&run->output);
 	calls.arg = run;
-	fill(&env, a);
+	build_environment(&env, a);
 	r = child_loop_start(h->config.children, &config, &calls, &task);
 	if (r < 0) {
 		log_error("--%s: %s, %s: cannot be started", h->config.actions.word, a->event->name,
@@ -152,38 +153,40 @@ static int start(void *arg, struct action *a)
 	return 0;
 }
 
-const char *hooks_command_fault(const char *command)
+const char *hook_runner_validate_command(const char *command)
 {
 	return command[0] == '\0' ? "it is empty: is a variable not set?" : NULL;
 }
 
-struct hooks *hooks_new(const struct hooks_config *config)
+struct hook_runner *hook_runner_new(const struct hook_runner_config *config)
 {
-	struct hooks *h = mem_zalloc(1, sizeof(*h));
-	struct actions_config actions = config->actions;
+	struct hook_runner *h = mem_zalloc(1, sizeof(*h));
+	struct action_queue_config actions = config->actions;
 
 	h->config = *config;
 	out_open(&h->json, -1);
-	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
-		h->runs[i] = (struct run){ .owner = h, .output = BUF_INIT(HOOKS_OUTPUT_BYTES_MAX) };
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
+		h->runs[i] =
+			(struct hook_process){ .owner = h,
+					       .output = BUF_INIT(HOOK_RUNNER_OUTPUT_BYTES_MAX) };
 	actions.start = start;
 	actions.start_arg = h;
-	h->actions = actions_new(&actions);
+	h->actions = action_queue_new(&actions);
 	return h;
 }
 
-void hooks_free(struct hooks *h)
+void hook_runner_free(struct hook_runner *h)
 {
 	if (h == NULL)
 		return;
-	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
 		buf_release(&h->runs[i].output);
 	out_release(&h->json);
-	actions_free(h->actions);
+	action_queue_free(h->actions);
 	mem_free(h);
 }
 
-struct actions *hooks_actions(const struct hooks *h)
+struct action_queue *hook_runner_queue(const struct hook_runner *h)
 {
 	return h->actions;
 }

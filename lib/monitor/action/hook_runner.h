@@ -8,29 +8,29 @@
 #include "monitor/action/action_queue.h"
 #include "process/child_loop.h"
 
-struct hooks;
+struct hook_runner;
 
 enum {
-	HOOKS_OUTPUT_BYTES_MAX = 8192 /* the last ones are kept */
+	HOOK_RUNNER_OUTPUT_BYTES_MAX = 8192 /* the last ones are kept */
 };
 
-struct hooks_config {
-	struct actions_config actions; /* start is filled here */
+struct hook_runner_config {
+	struct action_queue_config actions; /* start is filled here */
 	struct child_loop *children;
 	const char *command;
 	uint64_t timeout_ms; /* for all that it starts */
-	bool is_starter; /* of something that stays: its output is not kept, but goes to our log */
+	bool starts_daemon; /* output is not captured, but goes to the monitor's standard error */
 };
 
 /* Why this is no command: see struct opt. */
-const char *hooks_command_fault(const char *command);
+const char *hook_runner_validate_command(const char *command);
 
 /* What the config points to stays the caller's. */
-struct hooks *hooks_new(const struct hooks_config *config);
+struct hook_runner *hook_runner_new(const struct hook_runner_config *config);
 
 /* After its children. NULL is fine. */
-void hooks_free(struct hooks *h);
+void hook_runner_free(struct hook_runner *h);
 
-struct actions *hooks_actions(const struct hooks *h);
+struct action_queue *hook_runner_queue(const struct hook_runner *h);
 
 #endif

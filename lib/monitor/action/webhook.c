@@ -25,16 +25,16 @@ enum {
 };
 
 /* A request under way. */
-struct post {
+struct webhook_request {
 	struct webhook *owner;
-	struct action *action; /* NULL: free */
+	struct action_slot *action; /* NULL: free */
 	struct out body;
 };
 
 struct webhook {
 	struct webhook_config config;
-	struct actions *actions;
-	struct post posts[ACTIONS_RUNNING_MAX];
+	struct action_queue *actions;
+	struct webhook_request requests[ACTION_QUEUE_RUNNING_MAX];
 };
 
 static void sign(struct hmac *key, const char *id, const char *time, struct span body,
@@ -85,55 +85,55 @@ static enum action_result classify(const struct http_answer *answer)
 
 static void on_done(void *arg, const struct http_answer *answer)
 {
-	struct post *post = arg;
-	struct action *a = post->action;
-	const struct webhook_config *c = &post->owner->config;
+	struct webhook_request *request = arg;
+	struct action_slot *a = request->action;
+	const struct webhook_config *c = &request->owner->config;
 	enum action_result result = classify(answer);
 	char status[STATUS_BYTES] = "unreachable";
-	struct span why = SPAN_LITERAL("");
+	struct span detail = SPAN_LITERAL("");
 
-	out_release(&post->body);
+	out_release(&request->body);
 	if (answer->outcome == HTTP_ANSWERED)
 		(void)snprintf(status, sizeof(status), "status:%u", answer->status);
 	else
-		why = span_str(answer->reason);
+		detail = span_str(answer->reason);
 	if (answer->outcome == HTTP_ANSWERED && result != ACTION_DONE && answer->body.len > 0)
-		why = span_of(answer->body.data,
-			      answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
+		detail = span_of(answer->body.data,
+				 answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
 	if (result != ACTION_DONE && a->attempt == 1)
 		log_warning("--%s: %s, %s: %s%s%.*s", c->actions.word, a->event->name,
-			    a->event->state, status, why.len > 0 ? ": " : "", (int)why.len,
-			    why.data);
-	post->action = NULL;
-	action_end(a, status, why, result);
+			    a->event->state, status, detail.len > 0 ? ": " : "", (int)detail.len,
+			    detail.data);
+	request->action = NULL;
+	action_finish(a, status, detail, result);
 }
 
-static int start(void *arg, struct action *a)
+static int start(void *arg, struct action_slot *a)
 {
 	struct webhook *w = arg;
-	struct post *post = w->posts;
+	struct webhook_request *request = w->requests;
 	struct buf headers = BUF_INIT(HEADERS_BYTES_MAX);
 	struct http_call call = { .url = w->config.url,
 				  .timeout_ms = w->config.timeout_ms,
 				  .is_repeatable = true,
 				  .on_done = on_done };
 
-	while (post->action != NULL)
-		post++; /* no more are under way than there are */
-	post->action = a;
-	out_open(&post->body, -1);
-	event_write(a->event, &post->body, ROW_JSON);
-	call.body = out_drain(&post->body);
+	while (request->action != NULL)
+		request++; /* no more are under way than there are */
+	request->action = a;
+	out_open(&request->body, -1);
+	event_write(a->event, &request->body, ROW_JSON);
+	call.body = out_drain(&request->body);
 	add_headers(w, a->event, call.body, &headers);
 	assert(buf_error(&headers) == 0); /* names are short */
 	call.headers = headers.data;
-	call.arg = post;
+	call.arg = request;
 	(void)http_client_start(http_loop_client(w->config.http), &call); /* nobody cancels it */
 	buf_release(&headers);
 	return 0;
 }
 
-const char *webhook_url_fault(const char *url)
+const char *webhook_validate_url(const char *url)
 {
 	struct span text = span_str(url);
 
@@ -146,14 +146,14 @@ const char *webhook_url_fault(const char *url)
 struct webhook *webhook_new(const struct webhook_config *config)
 {
 	struct webhook *w = mem_zalloc(1, sizeof(*w));
-	struct actions_config actions = config->actions;
+	struct action_queue_config actions = config->actions;
 
 	w->config = *config;
-	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
-		w->posts[i].owner = w;
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
+		w->requests[i].owner = w;
 	actions.start = start;
 	actions.start_arg = w;
-	w->actions = actions_new(&actions);
+	w->actions = action_queue_new(&actions);
 	return w;
 }
 
@@ -161,13 +161,13 @@ void webhook_free(struct webhook *w)
 {
 	if (w == NULL)
 		return;
-	for (size_t i = 0; i < ACTIONS_RUNNING_MAX; i++)
-		out_release(&w->posts[i].body);
-	actions_free(w->actions);
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
+		out_release(&w->requests[i].body);
+	action_queue_free(w->actions);
 	mem_free(w);
 }
 
-struct actions *webhook_actions(const struct webhook *w)
+struct action_queue *webhook_queue(const struct webhook *w)
 {
 	return w->actions;
 }

@@ -16,7 +16,7 @@
 struct webhook;
 
 struct webhook_config {
-	struct actions_config actions; /* start is filled here */
+	struct action_queue_config actions; /* start is filled here */
 	struct http_loop *http;
 	const char *url;
 	struct hmac *key; /* NULL: requests are not signed */
@@ -24,7 +24,7 @@ struct webhook_config {
 };
 
 /* Why this is no URL: see struct opt. */
-const char *webhook_url_fault(const char *url);
+const char *webhook_validate_url(const char *url);
 
 /* What the config points to stays the caller's. */
 struct webhook *webhook_new(const struct webhook_config *config);
@@ -32,6 +32,6 @@ struct webhook *webhook_new(const struct webhook_config *config);
 /* After its http. NULL is fine. */
 void webhook_free(struct webhook *w);
 
-struct actions *webhook_actions(const struct webhook *w);
+struct action_queue *webhook_queue(const struct webhook *w);
 
 #endif

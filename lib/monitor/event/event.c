@@ -24,55 +24,55 @@
 	}
 
 const struct event_field event_fields[] = {
-	{ .name = "time", .kind = EVENT_TIME, .offset = offsetof(struct event, time_ms) },
-	FIELD(name, EVENT_TEXT),
-	FIELD(state, EVENT_TEXT),
-	FIELD(previous, EVENT_TEXT),
-	FIELD(cause, EVENT_TEXT),
-	FIELD(silent_ms, EVENT_NUMBER),
-	FIELD(number, EVENT_NUMBER),
-	FIELD(address, EVENT_TEXT),
-	FIELD(output, EVENT_BYTES),
-	FIELD(blame, EVENT_TEXT),
-	FIELD(condition, EVENT_TEXT),
-	FIELD(incarnation, EVENT_NUMBER),
-	FIELD(token, EVENT_NUMBER),
-	HIDDEN(is_job, EVENT_FLAG),
-	HIDDEN(is_announced, EVENT_FLAG),
-	HIDDEN(announced, EVENT_TEXT),
-	HIDDEN(announced_degraded, EVENT_FLAG),
-	HIDDEN(has_hidden_failure, EVENT_FLAG),
-	HIDDEN(maintenance_until_ms, EVENT_NUMBER),
-	HIDDEN(is_acknowledged, EVENT_FLAG),
-	HIDDEN(since_ms, EVENT_TIME),
-	HIDDEN(up_since_ms, EVENT_NUMBER),
-	HIDDEN(reason, EVENT_TEXT),
-	HIDDEN(incident, EVENT_NUMBER),
-	HIDDEN(interval_us, EVENT_NUMBER),
-	HIDDEN(is_done, EVENT_FLAG),
+	{ .name = "time", .kind = EVENT_FIELD_TIME, .offset = offsetof(struct event, time_ms) },
+	FIELD(name, EVENT_FIELD_TEXT),
+	FIELD(state, EVENT_FIELD_TEXT),
+	FIELD(previous, EVENT_FIELD_TEXT),
+	FIELD(cause, EVENT_FIELD_TEXT),
+	FIELD(silent_ms, EVENT_FIELD_NUMBER),
+	FIELD(number, EVENT_FIELD_NUMBER),
+	FIELD(address, EVENT_FIELD_TEXT),
+	FIELD(output, EVENT_FIELD_BYTES),
+	FIELD(blame, EVENT_FIELD_TEXT),
+	FIELD(condition, EVENT_FIELD_TEXT),
+	FIELD(incarnation, EVENT_FIELD_NUMBER),
+	FIELD(token, EVENT_FIELD_NUMBER),
+	HIDDEN(is_job, EVENT_FIELD_FLAG),
+	HIDDEN(is_announced, EVENT_FIELD_FLAG),
+	HIDDEN(announced, EVENT_FIELD_TEXT),
+	HIDDEN(announced_degraded, EVENT_FIELD_FLAG),
+	HIDDEN(has_hidden_failure, EVENT_FIELD_FLAG),
+	HIDDEN(maintenance_until_ms, EVENT_FIELD_NUMBER),
+	HIDDEN(is_acknowledged, EVENT_FIELD_FLAG),
+	HIDDEN(since_ms, EVENT_FIELD_TIME),
+	HIDDEN(up_since_ms, EVENT_FIELD_NUMBER),
+	HIDDEN(reason, EVENT_FIELD_TEXT),
+	HIDDEN(incident, EVENT_FIELD_NUMBER),
+	HIDDEN(interval_us, EVENT_FIELD_NUMBER),
+	HIDDEN(is_done, EVENT_FIELD_FLAG),
 	{ .name = NULL },
 };
 
-uint64_t event_number(const struct event *e, const struct event_field *f)
+uint64_t event_field_number(const struct event *e, const struct event_field *f)
 {
 	const void *member = (const char *)e + f->offset;
 
-	return f->kind == EVENT_FLAG ? *(const bool *)member : *(const uint64_t *)member;
+	return f->kind == EVENT_FIELD_FLAG ? *(const bool *)member : *(const uint64_t *)member;
 }
 
 struct span event_bytes(const struct event *e, const struct event_field *f)
 {
 	const void *member = (const char *)e + f->offset;
-	const char *text = f->kind == EVENT_BYTES ? NULL : *(const char *const *)member;
+	const char *text = f->kind == EVENT_FIELD_BYTES ? NULL : *(const char *const *)member;
 
-	if (f->kind == EVENT_BYTES)
+	if (f->kind == EVENT_FIELD_BYTES)
 		return *(const struct span *)member;
 	return span_str(text == NULL ? "-" : text);
 }
 
 static bool is_bytes(const struct event_field *f)
 {
-	return f->kind == EVENT_TEXT || f->kind == EVENT_BYTES;
+	return f->kind == EVENT_FIELD_TEXT || f->kind == EVENT_FIELD_BYTES;
 }
 
 struct event *event_copy(const struct event *e)
@@ -85,7 +85,7 @@ struct event *event_copy(const struct event *e)
 		size += is_bytes(f) ? event_bytes(e, f).len + 1 : 0;
 	copy = mem_alloc(size);
 	*copy = *e;
-	copy->users = 1;
+	copy->references = 1;
 	end = (char *)(copy + 1);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
 		struct span bytes = is_bytes(f) ? event_bytes(e, f) : span_of(NULL, 0);
@@ -96,7 +96,7 @@ struct event *event_copy(const struct event *e)
 		if (bytes.len > 0)
 			memcpy(end, bytes.data, bytes.len);
 		end[bytes.len] = '\0';
-		if (f->kind == EVENT_BYTES)
+		if (f->kind == EVENT_FIELD_BYTES)
 			*(struct span *)(void *)member = span_of(end, bytes.len);
 		else
 			*(const char **)(void *)member = end;
@@ -105,15 +105,15 @@ struct event *event_copy(const struct event *e)
 	return copy;
 }
 
-struct event *event_keep(struct event *e)
+struct event *event_retain(struct event *e)
 {
-	e->users++;
+	e->references++;
 	return e;
 }
 
 void event_release(struct event *e)
 {
-	if (--e->users == 0)
+	if (--e->references == 0)
 		mem_free(e);
 }
 
@@ -133,19 +133,19 @@ enum {
 };
 
 /* What is written moves behind itself; where `at` is NULL it is only counted. */
-struct packing {
+struct pack_buffer {
 	char *at;
 	size_t size;
 };
 
-static void pack_bytes(struct packing *p, struct span bytes)
+static void pack_bytes(struct pack_buffer *p, struct span bytes)
 {
 	if (p->at != NULL && bytes.len > 0)
 		memcpy(p->at + p->size, bytes.data, bytes.len);
 	p->size += bytes.len;
 }
 
-static void pack_number(struct packing *p, uint64_t number)
+static void pack_number(struct pack_buffer *p, uint64_t number)
 {
 	char byte = (char)(number & 0x7f);
 
@@ -158,7 +158,7 @@ static void pack_number(struct packing *p, uint64_t number)
 	pack_bytes(p, span_of(&byte, 1));
 }
 
-static void pack_text(struct packing *p, struct span text)
+static void pack_text(struct pack_buffer *p, struct span text)
 {
 	for (size_t i = 0; i < WORDS; i++)
 		if (span_equal(text, span_str(words[i]))) {
@@ -172,17 +172,17 @@ static void pack_text(struct packing *p, struct span text)
 
 static bool is_packed(const struct event_field *f)
 {
-	return f->kind != EVENT_FLAG && f->offset != offsetof(struct event, name);
+	return f->kind != EVENT_FIELD_FLAG && f->offset != offsetof(struct event, name);
 }
 
-static void pack(struct packing *p, const struct event *e)
+static void pack(struct pack_buffer *p, const struct event *e)
 {
 	uint64_t flags = 0, first_ms = 0;
 	unsigned bit = 0;
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		if (f->kind == EVENT_FLAG)
-			flags |= event_number(e, f) << bit++;
+		if (f->kind == EVENT_FIELD_FLAG)
+			flags |= event_field_number(e, f) << bit++;
 	pack_number(p, flags);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
 		if (!is_packed(f)) {
@@ -190,14 +190,15 @@ static void pack(struct packing *p, const struct event *e)
 		} else if (is_bytes(f)) {
 			pack_text(p, event_bytes(e, f));
 		} else {
-			pack_number(p, event_number(e, f) ^ (f->kind == EVENT_TIME ? first_ms : 0));
+			pack_number(p, event_field_number(e, f) ^
+					       (f->kind == EVENT_FIELD_TIME ? first_ms : 0));
 			first_ms = e->time_ms; /* the first field */
 		}
 }
 
 char *event_pack(const struct event *e)
 {
-	struct packing p = { .at = NULL };
+	struct pack_buffer p = { .at = NULL };
 
 	pack(&p, e);
 	p.at = mem_alloc(p.size);
@@ -238,18 +239,18 @@ struct event event_unpack(const char *packed, const char *name)
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
 		void *member = (char *)&e + f->offset;
 
-		if (f->kind == EVENT_FLAG) {
+		if (f->kind == EVENT_FIELD_FLAG) {
 			*(bool *)member = flags % 2 == 1;
 			flags /= 2;
 		} else if (!is_packed(f)) {
 			continue;
-		} else if (f->kind == EVENT_BYTES) {
+		} else if (f->kind == EVENT_FIELD_BYTES) {
 			*(struct span *)member = unpack_text(&packed);
 		} else if (is_bytes(f)) {
 			*(const char **)member = unpack_text(&packed).data;
 		} else {
-			*(uint64_t *)member =
-				unpack_number(&packed) ^ (f->kind == EVENT_TIME ? e.time_ms : 0);
+			*(uint64_t *)member = unpack_number(&packed) ^
+					      (f->kind == EVENT_FIELD_TIME ? e.time_ms : 0);
 		}
 	}
 	return e;
@@ -262,11 +263,12 @@ void event_write(const struct event *e, struct out *out, enum row_form form)
 
 	row_open(&row, out, form);
 	for (const struct event_field *f = event_fields; f->name != NULL && !f->is_hidden; f++)
-		if (f->kind == EVENT_TIME)
-			row_text(&row, f->name, span_str(clock_text(event_number(e, f), time)));
-		else if (f->kind == EVENT_NUMBER)
-			row_number(&row, f->name, event_number(e, f));
-		else if (f->kind == EVENT_BYTES && event_bytes(e, f).len == 0)
+		if (f->kind == EVENT_FIELD_TIME)
+			row_text(&row, f->name,
+				 span_str(clock_text(event_field_number(e, f), time)));
+		else if (f->kind == EVENT_FIELD_NUMBER)
+			row_number(&row, f->name, event_field_number(e, f));
+		else if (f->kind == EVENT_FIELD_BYTES && event_bytes(e, f).len == 0)
 			row_nothing(&row, f->name);
 		else
 			row_text(&row, f->name, event_bytes(e, f));
@@ -309,7 +311,7 @@ void event_save(const struct event *e, struct out *out)
 		if (is_bytes(f))
 			tsv_field(out, event_bytes(e, f));
 		else
-			out_add(out, span_of(digits, num_put(event_number(e, f), digits)));
+			out_add(out, span_of(digits, num_put(event_field_number(e, f), digits)));
 	}
 }
 
@@ -321,7 +323,7 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 	size_t from = texts->size;
 	uint64_t flag;
 
-	if (f->kind == EVENT_FLAG) {
+	if (f->kind == EVENT_FIELD_FLAG) {
 		if (num_parse(field, 0, 1, &flag) < 0)
 			return false;
 		*(bool *)(void *)member = flag != 0;
@@ -334,7 +336,7 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 	buf_add_char(texts, '\0');
 	if (buf_error(texts) < 0)
 		return false;
-	if (f->kind == EVENT_BYTES)
+	if (f->kind == EVENT_FIELD_BYTES)
 		*(struct span *)(void *)member =
 			span_of(texts->data + from, texts->size - from - 1);
 	else

@@ -38,15 +38,15 @@ struct event {
 	bool has_hidden_failure; /* see struct overlay */
 	bool is_acknowledged; /* somebody takes care of its failure */
 	bool is_done; /* of a hook: it is not to be repeated */
-	uint32_t users; /* private */
+	uint32_t references; /* private */
 };
 
-enum event_kind {
-	EVENT_TIME,
-	EVENT_TEXT, /* NULL: "-" */
-	EVENT_NUMBER,
-	EVENT_FLAG, /* 0 or 1 */
-	EVENT_BYTES
+enum event_field_type {
+	EVENT_FIELD_TIME,
+	EVENT_FIELD_TEXT, /* NULL: "-" */
+	EVENT_FIELD_NUMBER,
+	EVENT_FIELD_FLAG, /* 0 or 1 */
+	EVENT_FIELD_BYTES
 };
 
 enum {
@@ -55,7 +55,7 @@ enum {
 
 struct event_field {
 	const char *name;
-	enum event_kind kind;
+	enum event_field_type kind;
 	size_t offset;
 	bool is_hidden; /* from output */
 };
@@ -64,14 +64,14 @@ struct event_field {
 extern const struct event_field event_fields[];
 
 /* The value of one field: of a number, time or flag, or of a text or bytes. */
-uint64_t event_number(const struct event *e, const struct event_field *f);
+uint64_t event_field_number(const struct event *e, const struct event_field *f);
 struct span event_bytes(const struct event *e, const struct event_field *f);
 
 /* A copy with all its texts, for one user. */
 struct event *event_copy(const struct event *e);
 
 /* One more user, or one less: the last one frees it. */
-struct event *event_keep(struct event *e);
+struct event *event_retain(struct event *e);
 void event_release(struct event *e);
 
 /*

@@ -10,79 +10,80 @@
 
 #include "base/banned.h"
 
-struct user {
-	events_fn *use;
+struct event_subscriber {
+	event_fn *on_event;
 	void *arg;
 };
 
-struct events {
+struct event_queue {
 	struct loop *loop;
-	struct user users[EVENTS_USERS_MAX];
-	size_t user_count;
+	struct event_subscriber subscribers[EVENT_QUEUE_SUBSCRIBERS_MAX];
+	size_t subscriber_count;
 	uint64_t next_number;
-	bool is_handing_on;
+	bool is_flushing;
 	size_t count;
-	struct event *waiting[EVENTS_MAX];
+	struct event *pending[EVENT_QUEUE_CAPACITY];
 };
 
-void events_hand_on(struct events *q)
+void event_queue_flush(struct event_queue *q)
 {
-	assert(!q->is_handing_on);
-	q->is_handing_on = true;
+	assert(!q->is_flushing);
+	q->is_flushing = true;
 	for (size_t i = 0; i < q->count; i++) {
-		for (size_t j = 0; j < q->user_count; j++)
-			q->users[j].use(q->users[j].arg, q->waiting[i]);
-		event_release(q->waiting[i]);
+		for (size_t j = 0; j < q->subscriber_count; j++)
+			q->subscribers[j].on_event(q->subscribers[j].arg, q->pending[i]);
+		event_release(q->pending[i]);
 	}
 	q->count = 0;
-	q->is_handing_on = false;
+	q->is_flushing = false;
 }
 
-static void hand_on(void *arg)
+static void flush_before_sleep(void *arg)
 {
-	events_hand_on(arg);
+	event_queue_flush(arg);
 }
 
-struct event *events_add(struct events *q, const struct event *e)
+struct event *event_queue_post(struct event_queue *q, const struct event *e)
 {
 	struct event *copy = event_copy(e);
 
-	assert(!q->is_handing_on);
-	if (q->count == EVENTS_MAX)
-		events_hand_on(q);
+	assert(!q->is_flushing);
+	if (q->count == EVENT_QUEUE_CAPACITY)
+		event_queue_flush(q);
 	copy->time_ms = clock_wall_ms();
 	if (copy->number == 0)
 		copy->number = q->next_number++;
-	q->waiting[q->count++] = copy;
+	q->pending[q->count++] = copy;
 	return copy;
 }
 
-void events_number_from(struct events *q, uint64_t number)
+void event_queue_set_next_number(struct event_queue *q, uint64_t number)
 {
 	q->next_number = number;
 }
 
-void events_subscribe(struct events *q, events_fn *use, void *arg)
+void event_queue_subscribe(struct event_queue *q, event_fn *on_event, void *arg)
 {
-	assert(q->user_count < EVENTS_USERS_MAX);
-	q->users[q->user_count++] = (struct user){ .use = use, .arg = arg };
+	assert(q->subscriber_count < EVENT_QUEUE_SUBSCRIBERS_MAX);
+	q->subscribers[q->subscriber_count++] =
+		(struct event_subscriber){ .on_event = on_event, .arg = arg };
 }
 
-struct events *events_new(struct loop *loop)
+struct event_queue *event_queue_new(struct loop *loop)
 {
-	struct events *q = mem_zalloc(1, sizeof(*q));
+	struct event_queue *q = mem_zalloc(1, sizeof(*q));
 
 	q->loop = loop;
 	q->next_number = 1;
-	loop_before_sleep(loop, hand_on, q);
+	loop_before_sleep(loop, flush_before_sleep, q);
 	return q;
 }
 
-void events_free(struct events *q)
+void event_queue_free(struct event_queue *q)
 {
 	if (q == NULL)
 		return;
-	events_hand_on(q);
-	loop_forget_hook(q->loop, hand_on, q);
+	event_queue_flush(q);
+	loop_forget_hook(q->loop, flush_before_sleep, q);
 	mem_free(q);
 }

@@ -17,26 +17,26 @@ enum {
 	ESCAPED_BYTES = 4 * HEARTBEAT_OUTPUT_BYTES /* each byte may become \xNN */
 };
 
-struct jobs {
-	struct jobs_config config;
+struct job_tracker {
+	struct job_tracker_config config;
 	struct map names; /* to the place in entries */
 	struct job_entry **entries;
 	size_t cap;
 };
 
 /* How far the clock of the file, that of the world, is ahead of the loop's. */
-static uint64_t ahead_ms(void)
+static uint64_t wall_offset_ms(void)
 {
 	return clock_wall_ms() - clock_now_ms();
 }
 
 static uint64_t keep(const struct job_entry *e)
 {
-	const struct jobs_config *c = &e->owner->config;
+	const struct job_tracker_config *c = &e->owner->config;
 	struct buf line = BUF_INIT(LINE_BYTES);
 	uint64_t position = 0;
 
-	job_write(&e->job, span_str(e->name), ahead_ms(), &line);
+	job_write(&e->job, span_str(e->name), wall_offset_ms(), &line);
 	assert(buf_error(&line) == 0); /* names are short */
 	if (c->keep != NULL)
 		position = c->keep(c->arg, buf_span(&line));
@@ -68,14 +68,14 @@ static void on_due(void *arg)
 }
 
 /* NULL: there are too many. */
-static struct job_entry *find(struct jobs *j, struct span name)
+static struct job_entry *find(struct job_tracker *j, struct span name)
 {
 	size_t count = j->names.count;
-	uint64_t *place = map_find(&j->names, name);
+	uint64_t *index = map_find(&j->names, name);
 	struct job_entry *e;
 
-	if (place != NULL)
-		return j->entries[*place];
+	if (index != NULL)
+		return j->entries[*index];
 	if (count == LIMIT_HEARTBEAT_JOBS)
 		return NULL;
 	if (count == j->cap) {
@@ -92,7 +92,8 @@ static struct job_entry *find(struct jobs *j, struct span name)
 	return e;
 }
 
-bool jobs_add_report(struct jobs *j, const struct heartbeat *h, uint64_t *position_out)
+bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *h,
+			    uint64_t *position_out)
 {
 	struct job_entry *e = find(j, h->name);
 	uint64_t now_ms = clock_now_ms(), ago_ms = h->sent_us / 1000;
@@ -117,18 +118,18 @@ bool jobs_add_report(struct jobs *j, const struct heartbeat *h, uint64_t *positi
 	return true;
 }
 
-bool jobs_is_kept(const struct jobs *j, uint64_t position)
+bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position)
 {
 	return j->config.is_kept == NULL || j->config.is_kept(j->config.arg, position);
 }
 
-bool jobs_restore(struct jobs *j, struct span line)
+bool job_tracker_restore(struct job_tracker *j, struct span line)
 {
 	struct span name;
 	struct job_entry *e = NULL;
 	struct job job;
 
-	if (job_read(&job, &name, ahead_ms(), line) && heartbeat_name_is_good(name))
+	if (job_read(&job, &name, wall_offset_ms(), line) && heartbeat_name_is_good(name))
 		e = find(j, name);
 	if (e == NULL)
 		return false;
@@ -138,22 +139,22 @@ bool jobs_restore(struct jobs *j, struct span line)
 	return true;
 }
 
-void jobs_keep_all(const struct jobs *j)
+void job_tracker_save_all(const struct job_tracker *j)
 {
 	for (size_t i = 0; i < j->names.count; i++)
 		(void)keep(j->entries[i]); /* nobody waits for it */
 }
 
-struct jobs *jobs_new(const struct jobs_config *config)
+struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
 {
-	struct jobs *j = mem_zalloc(1, sizeof(*j));
+	struct job_tracker *j = mem_zalloc(1, sizeof(*j));
 
 	j->config = *config;
 	map_init(&j->names, 0); /* names are those of known senders */
 	return j;
 }
 
-void jobs_free(struct jobs *j)
+void job_tracker_free(struct job_tracker *j)
 {
 	if (j == NULL)
 		return;

@@ -14,8 +14,8 @@ enum {
 	KEY_BYTES = HEARTBEAT_NAME_BYTES + 1
 };
 
-struct subjects {
-	struct subjects_config config;
+struct subject_table {
+	struct subject_table_config config;
 	struct arena memory; /* of subjects, who stay as long as this */
 	struct key_table keys;
 	struct subject **all;
@@ -29,23 +29,23 @@ struct span subject_key(struct span name, bool is_job, char key[static KEY_BYTES
 	return span_of(key, name.len + 1);
 }
 
-static struct span key_of(const void *all, size_t place)
+static struct span key_of(const void *all, size_t index)
 {
-	return span_str(((struct subject *const *)all)[place]->key);
+	return span_str(((struct subject *const *)all)[index]->key);
 }
 
-struct subject *subjects_find(const struct subjects *s, struct span name, bool is_job)
+struct subject *subject_table_find(const struct subject_table *s, struct span name, bool is_job)
 {
 	char key[KEY_BYTES];
-	size_t place =
+	size_t index =
 		name.len > HEARTBEAT_NAME_BYTES
 			? KEY_TABLE_NONE
 			: key_table_find(&s->keys, key_of, s->all, subject_key(name, is_job, key));
 
-	return place == KEY_TABLE_NONE ? NULL : s->all[place];
+	return index == KEY_TABLE_NONE ? NULL : s->all[index];
 }
 
-static struct subject *add_subject(struct subjects *s, const struct event *e)
+static struct subject *add_subject(struct subject_table *s, const struct event *e)
 {
 	char text[KEY_BYTES];
 	struct span key = subject_key(span_str(e->name), e->is_job, text);
@@ -62,7 +62,7 @@ static struct subject *add_subject(struct subjects *s, const struct event *e)
 	return subject;
 }
 
-struct event subject_last(const struct subject *s)
+struct event subject_last_event(const struct subject *s)
 {
 	return event_unpack(s->last, subject_name(s));
 }
@@ -77,7 +77,7 @@ static void set_last(struct subject *s, const struct event *e)
 
 /* --- Time: that of the overlay is the loop's, that of an event is the world's. */
 
-static uint64_t ahead_ms(void)
+static uint64_t wall_offset_ms(void)
 {
 	return clock_wall_ms() - clock_now_ms();
 }
@@ -86,16 +86,16 @@ static uint64_t until_wall_ms(const struct overlay *o)
 {
 	return o->maintenance_until_ms == 0 || o->maintenance_until_ms == UINT64_MAX
 		       ? o->maintenance_until_ms
-		       : o->maintenance_until_ms + ahead_ms();
+		       : o->maintenance_until_ms + wall_offset_ms();
 }
 
 static uint64_t until_loop_ms(uint64_t until_ms)
 {
-	uint64_t ahead = ahead_ms();
+	uint64_t offset_ms = wall_offset_ms();
 
 	if (until_ms == 0 || until_ms == UINT64_MAX)
 		return until_ms;
-	return until_ms > ahead + 1 ? until_ms - ahead : 1;
+	return until_ms > offset_ms + 1 ? until_ms - offset_ms : 1;
 }
 
 static void on_due(void *arg);
@@ -105,16 +105,16 @@ static bool is_repeated(const struct subject *s)
 {
 	return s->owner->config.repeat_ms > 0 && s->state == PEER_DOWN &&
 	       s->overlay.announced_state == PEER_DOWN && !s->overlay.has_hidden_failure &&
-	       s->overlay.maintenance_until_ms == 0 && !subject_last(s).is_acknowledged;
+	       s->overlay.maintenance_until_ms == 0 && !subject_last_event(s).is_acknowledged;
 }
 
-static void arm(struct subject *s)
+static void schedule_timer(struct subject *s)
 {
 	uint64_t due_ms = overlay_due_ms(&s->overlay);
-	uint64_t again_ms = loop_now_ms(s->owner->config.loop) + s->owner->config.repeat_ms;
+	uint64_t repeat_ms = loop_now_ms(s->owner->config.loop) + s->owner->config.repeat_ms;
 
-	if (is_repeated(s) && again_ms < due_ms)
-		due_ms = again_ms;
+	if (is_repeated(s) && repeat_ms < due_ms)
+		due_ms = repeat_ms;
 	if (due_ms != UINT64_MAX && s->timer == NULL)
 		s->timer = loop_timer_new(s->owner->config.loop, on_due, s);
 	if (s->timer != NULL)
@@ -123,7 +123,7 @@ static void arm(struct subject *s)
 
 /* --- Events. */
 
-static void add_event(struct subject *s, const struct event *change, enum overlay_news news)
+static void post_event(struct subject *s, const struct event *change, enum overlay_news news)
 {
 	const struct overlay *o = &s->overlay;
 	struct event e = *change, *added;
@@ -134,20 +134,20 @@ static void add_event(struct subject *s, const struct event *change, enum overla
 	e.announced_degraded = o->announced_degraded;
 	e.has_hidden_failure = o->has_hidden_failure;
 	e.maintenance_until_ms = until_wall_ms(o);
-	added = events_add(s->owner->config.events, &e);
+	added = event_queue_post(s->owner->config.events, &e);
 	if (s->state != PEER_DOWN)
 		added->incident = 0;
 	else if (added->incident == 0)
 		added->incident = added->number;
 	set_last(s, added);
-	arm(s);
+	schedule_timer(s);
 }
 
 /* Its state is the same, but there is something to say of it. */
-static void add_again(struct subject *s, const char *previous, const char *cause,
-		      enum overlay_news news)
+static void post_same_state(struct subject *s, const char *previous, const char *cause,
+			    enum overlay_news news)
 {
-	struct event e = subject_last(s);
+	struct event e = subject_last_event(s);
 	uint64_t now_ms = clock_wall_ms();
 
 	if (s->state != PEER_UP && now_ms > e.time_ms)
@@ -157,17 +157,17 @@ static void add_again(struct subject *s, const char *previous, const char *cause
 	e.number = 0;
 	if (e.is_announced || news == OVERLAY_QUIET) /* a delayed alert keeps the job's output */
 		e.output = span_of(NULL, 0);
-	add_event(s, &e, news);
+	post_event(s, &e, news);
 }
 
 /* What goes on from the last event, and what begins now. */
-static void continue_from(struct subject *s, enum peer_state state, enum peer_cause cause,
-			  struct event *e)
+static void carry_over(struct subject *s, enum peer_state state, enum peer_cause cause,
+		       struct event *e)
 {
 	struct event last = { .since_ms = 0 };
 
 	if (s->last != NULL)
-		last = subject_last(s);
+		last = subject_last_event(s);
 	e->reason = e->cause;
 	e->since_ms = clock_wall_ms();
 	if (s->last != NULL && s->state == state && cause != PEER_RESTARTED) {
@@ -185,17 +185,17 @@ static void continue_from(struct subject *s, enum peer_state state, enum peer_ca
 	s->state = state;
 }
 
-void subjects_change(struct subjects *s, const struct event *change, enum peer_state state,
-		     enum peer_cause cause)
+void subject_table_update(struct subject_table *s, const struct event *change,
+			  enum peer_state state, enum peer_cause cause)
 {
-	struct subject *subject = subjects_find(s, span_str(change->name), change->is_job);
+	struct subject *subject = subject_table_find(s, span_str(change->name), change->is_job);
 	struct event e = *change;
 
 	if (subject == NULL)
 		subject = add_subject(s, change);
-	continue_from(subject, state, cause, &e);
-	add_event(subject, &e,
-		  overlay_change(&subject->overlay, state, cause, loop_now_ms(s->config.loop)));
+	carry_over(subject, state, cause, &e);
+	post_event(subject, &e,
+		   overlay_change(&subject->overlay, state, cause, loop_now_ms(s->config.loop)));
 }
 
 static void on_due(void *arg)
@@ -204,58 +204,59 @@ static void on_due(void *arg)
 	const char *before = peer_state_names[s->overlay.announced_state];
 	bool was_maintained = s->overlay.maintenance_until_ms != 0;
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
-	bool is_again = now_ms < overlay_due_ms(&s->overlay) && is_repeated(s);
+	bool is_repeat = now_ms < overlay_due_ms(&s->overlay) && is_repeated(s);
 	enum overlay_news news = overlay_look(&s->overlay, now_ms);
-	struct event last = subject_last(s);
+	struct event last = subject_last_event(s);
 
 	if (news == OVERLAY_STABLE)
-		add_again(s, before, "stable", news);
+		post_same_state(s, before, "stable", news);
 	else if (news != OVERLAY_QUIET)
-		add_again(s, before, last.cause, news);
+		post_same_state(s, before, last.cause, news);
 	else if (was_maintained && s->overlay.maintenance_until_ms == 0)
-		add_again(s, last.state, "maintenance", news);
-	else if (is_again)
-		add_again(s, last.state, last.cause, OVERLAY_CHANGED);
+		post_same_state(s, last.state, "maintenance", news);
+	else if (is_repeat)
+		post_same_state(s, last.state, last.cause, OVERLAY_CHANGED);
 	else
-		arm(s);
+		schedule_timer(s);
 }
 
-void subject_maintain(struct subject *s, uint64_t for_ms)
+void subject_set_maintenance(struct subject *s, uint64_t for_ms)
 {
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
 
 	if (for_ms == 0) {
 		overlay_maintain(&s->overlay, now_ms);
-		arm(s); /* it ends as if its time were over */
+		schedule_timer(s); /* it ends as if its time were over */
 		return;
 	}
 	overlay_maintain(&s->overlay, for_ms < UINT64_MAX - now_ms ? now_ms + for_ms : UINT64_MAX);
-	add_again(s, subject_last(s).state, "maintenance", OVERLAY_QUIET);
+	post_same_state(s, subject_last_event(s).state, "maintenance", OVERLAY_QUIET);
 }
 
-void subject_degrade(struct subject *s, bool is_degraded)
+void subject_set_degraded(struct subject *s, bool is_degraded)
 {
 	enum overlay_news news =
 		overlay_degrade(&s->overlay, is_degraded, loop_now_ms(s->owner->config.loop));
 
-	add_again(s, subject_last(s).state, is_degraded ? "degraded" : "recovered", news);
+	post_same_state(s, subject_last_event(s).state, is_degraded ? "degraded" : "recovered",
+			news);
 }
 
 bool subject_acknowledge(struct subject *s)
 {
-	struct event last = subject_last(s);
+	struct event last = subject_last_event(s);
 
 	if (s->overlay.state != PEER_DOWN)
 		return false;
 	last.is_acknowledged = true;
 	set_last(s, &last);
-	add_again(s, subject_last(s).state, "acknowledged", OVERLAY_QUIET);
+	post_same_state(s, subject_last_event(s).state, "acknowledged", OVERLAY_QUIET);
 	return true;
 }
 
 bool subject_forget(struct subject *s)
 {
-	struct event e = subject_last(s);
+	struct event e = subject_last_event(s);
 
 	if (s->state != PEER_DOWN && s->state != PEER_LEFT)
 		return false;
@@ -266,7 +267,7 @@ bool subject_forget(struct subject *s)
 	e.output = span_of(NULL, 0);
 	s->state = PEER_UNKNOWN;
 	s->overlay = (struct overlay){ .half_life_ms = s->overlay.half_life_ms };
-	add_event(s, &e, OVERLAY_QUIET);
+	post_event(s, &e, OVERLAY_QUIET);
 	return true;
 }
 
@@ -285,15 +286,15 @@ enum peer_state subject_event_state(const struct event *e)
 	return state_of(e->state);
 }
 
-bool subject_is_event(const struct event *e)
+bool event_is_state_change(const struct event *e)
 {
 	return state_of(e->state) != PEER_UNKNOWN ||
 	       strcmp(e->state, peer_state_names[PEER_UNKNOWN]) == 0;
 }
 
-void subjects_restore(struct subjects *s, const struct event *e)
+void subject_table_restore(struct subject_table *s, const struct event *e)
 {
-	struct subject *subject = subjects_find(s, span_str(e->name), e->is_job);
+	struct subject *subject = subject_table_find(s, span_str(e->name), e->is_job);
 	enum peer_state state = state_of(e->state);
 	struct overlay *o;
 
@@ -311,13 +312,13 @@ void subjects_restore(struct subjects *s, const struct event *e)
 	set_last(subject, e);
 }
 
-void subjects_start(struct subjects *s)
+void subject_table_start(struct subject_table *s)
 {
 	for (size_t i = 0; i < s->keys.count; i++)
-		arm(s->all[i]);
+		schedule_timer(s->all[i]);
 }
 
-void subjects_each(const struct subjects *s, subjects_fn *each, void *arg)
+void subject_table_each(const struct subject_table *s, subject_fn *each, void *arg)
 {
 	for (size_t i = 0; i < s->keys.count; i++)
 		if (s->all[i]->state != PEER_UNKNOWN)
@@ -326,15 +327,15 @@ void subjects_each(const struct subjects *s, subjects_fn *each, void *arg)
 
 /* --- Its life. */
 
-struct subjects *subjects_new(const struct subjects_config *config)
+struct subject_table *subject_table_new(const struct subject_table_config *config)
 {
-	struct subjects *s = mem_zalloc(1, sizeof(*s));
+	struct subject_table *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
 	return s;
 }
 
-void subjects_free(struct subjects *s)
+void subject_table_free(struct subject_table *s)
 {
 	if (s == NULL)
 		return;

@@ -10,14 +10,14 @@
 #include "core/detect/suppression.h"
 #include "monitor/event/event_queue.h"
 
-struct subjects;
+struct subject_table;
 
-/* There are many: see subject_last and subject_name. */
+/* There are many: see subject_last_event and subject_name. */
 struct subject {
 	struct overlay overlay;
 	/* private */
 	char *last; /* see event_pack */
-	struct subjects *owner;
+	struct subject_table *owner;
 	struct loop_timer *timer; /* NULL: its condition never ended by itself */
 	/* not private */
 	enum peer_state state; /* as in the last event */
@@ -25,7 +25,7 @@ struct subject {
 };
 
 /* Its last event, whose texts are valid until the next one. */
-struct event subject_last(const struct subject *s);
+struct event subject_last_event(const struct subject *s);
 
 static inline const char *subject_name(const struct subject *s)
 {
@@ -37,50 +37,50 @@ static inline bool subject_is_job(const struct subject *s)
 	return s->key[0] == 'j';
 }
 
-struct subjects_config {
+struct subject_table_config {
 	struct loop *loop;
-	struct events *events;
+	struct event_queue *events;
 	uint64_t half_life_ms; /* of the flap penalty; 0 disables flap suppression */
 	uint64_t repeat_ms; /* a failure is announced again as long as it lasts; 0: it is not */
 };
 
-struct subjects *subjects_new(const struct subjects_config *config);
+struct subject_table *subject_table_new(const struct subject_table_config *config);
 
 /* NULL is fine. */
-void subjects_free(struct subjects *s);
+void subject_table_free(struct subject_table *s);
 
 /* It has changed: e says how. */
-void subjects_change(struct subjects *s, const struct event *e, enum peer_state state,
-		     enum peer_cause cause);
+void subject_table_update(struct subject_table *s, const struct event *e, enum peer_state state,
+			  enum peer_cause cause);
 
 /* Whether it tells of a state; others tell what was done. */
-bool subject_is_event(const struct event *e);
+bool event_is_state_change(const struct event *e);
 enum peer_state subject_event_state(const struct event *e);
 
 /* Such an event from before a restart of the monitor. */
-void subjects_restore(struct subjects *s, const struct event *e);
+void subject_table_restore(struct subject_table *s, const struct event *e);
 
 /* Sets the timers of all that were restored. */
-void subjects_start(struct subjects *s);
+void subject_table_start(struct subject_table *s);
 
 /* A job and a sender may have the same name, but not the same key. */
 struct span subject_key(struct span name, bool is_job, char key[static HEARTBEAT_NAME_BYTES + 1]);
 
 /* NULL: not heard of. */
-struct subject *subjects_find(const struct subjects *s, struct span name, bool is_job);
+struct subject *subject_table_find(const struct subject_table *s, struct span name, bool is_job);
 
-typedef void subjects_fn(void *arg, struct subject *subject);
+typedef void subject_fn(void *arg, struct subject *subject);
 
 /* In the order of their first event, without those that were forgotten. */
-void subjects_each(const struct subjects *s, subjects_fn *each, void *arg);
+void subject_table_each(const struct subject_table *s, subject_fn *each, void *arg);
 
 /* --- What people say of it. Each makes an event. */
 
 /* Nothing is announced for so long; 0: from now on it is, UINT64_MAX: until that is said. */
-void subject_maintain(struct subject *s, uint64_t for_ms);
+void subject_set_maintenance(struct subject *s, uint64_t for_ms);
 
 /* It is up, but something is wrong; or not any more. */
-void subject_degrade(struct subject *s, bool is_degraded);
+void subject_set_degraded(struct subject *s, bool is_degraded);
 
 /* Somebody takes care of its failure: false where there is none. */
 bool subject_acknowledge(struct subject *s);

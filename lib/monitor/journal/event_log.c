@@ -31,19 +31,19 @@
 #include "base/banned.h"
 
 enum {
-	SUM_DIGITS = 8,
+	CRC_DIGITS = 8,
 	NAME_BYTES = 32
 };
 
 struct event_log {
 	struct event_log_config config;
-	int folder_fd; /* locked */
+	int directory_fd; /* locked */
 	struct writer *writer;
 	struct loop_timer *timer; /* for a disk that is slow, or has failed */
-	uint64_t before; /* bytes that were given to earlier writers */
-	uint64_t summary_bytes;
-	struct buf *summary; /* takes what is added while one is made */
-	bool is_late;
+	uint64_t writer_base; /* bytes that were given to earlier writers */
+	uint64_t checkpoint_bytes;
+	struct buf *checkpoint; /* takes what is added while one is made */
+	bool is_stalled;
 	bool has_failed; /* nothing is written until a new file begins */
 	bool is_recovering; /* it has begun, but is not on the disk yet */
 	/* Of the writer's thread while it is busy. */
@@ -54,13 +54,13 @@ struct event_log {
 
 /* --- Files. */
 
-static char *path_of(const char *folder, const char *name)
+static char *path_of(const char *directory, const char *name)
 {
-	return path_join(span_str(folder), span_str(name));
+	return path_join(span_str(directory), span_str(name));
 }
 
 /* The number of an older file, or 0. */
-static uint64_t number_in(const char *name)
+static uint64_t rotated_file_number(const char *name)
 {
 	struct span rest = span_str(name);
 	uint64_t number;
@@ -72,9 +72,9 @@ static uint64_t number_in(const char *name)
 }
 
 /* The numbers of the older files: from first to last, without those that are gone. */
-static int find_files(const char *folder, uint64_t *first, uint64_t *last)
+static int find_files(const char *directory, uint64_t *first, uint64_t *last)
 {
-	DIR *dir = opendir(folder);
+	DIR *dir = opendir(directory);
 	struct dirent *entry;
 	int r;
 
@@ -83,7 +83,7 @@ static int find_files(const char *folder, uint64_t *first, uint64_t *last)
 	if (dir == NULL)
 		return -errno;
 	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
-		uint64_t number = number_in(entry->d_name);
+		uint64_t number = rotated_file_number(entry->d_name);
 
 		if (number == 0)
 			continue;
@@ -107,12 +107,12 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 	*size_out = 0;
 	while (r == 0 && (end = span_find(rest, '\n')) < rest.len) {
 		struct span line = span_of(rest.data, end);
-		uint32_t sum = end <= SUM_DIGITS ? 0 : crc32c(0, span_from(line, SUM_DIGITS));
-		char digits[SUM_DIGITS + 1];
+		uint32_t crc = end <= CRC_DIGITS ? 0 : crc32c(0, span_from(line, CRC_DIGITS));
+		char digits[CRC_DIGITS + 1];
 
-		(void)snprintf(digits, sizeof(digits), "%08x", sum);
-		if (end > SUM_DIGITS && span_starts(line, span_str(digits)))
-			each(arg, span_from(line, SUM_DIGITS));
+		(void)snprintf(digits, sizeof(digits), "%08x", crc);
+		if (end > CRC_DIGITS && span_starts(line, span_str(digits)))
+			each(arg, span_from(line, CRC_DIGITS));
 		else
 			bad++;
 		rest = span_from(rest, end + 1);
@@ -124,20 +124,20 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 	return r;
 }
 
-int event_log_read(const char *folder, event_log_fn *each, void *arg, struct err *err)
+int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
 {
 	uint64_t first, last, size;
-	int r = find_files(folder, &first, &last);
-	char *path = path_of(folder, "events");
+	int r = find_files(directory, &first, &last);
+	char *path = path_of(directory, "events");
 
 	if (r < 0)
-		r = err_wrap(err, err_set_errno(err, r), "%s", folder);
+		r = err_wrap(err, err_set_errno(err, r), "%s", directory);
 	for (uint64_t i = first; r == 0 && i <= last; i++) {
 		char name[NAME_BYTES];
 		char *older;
 
 		(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)i);
-		older = path_of(folder, name);
+		older = path_of(directory, name);
 		r = read_lines(older, each, arg, &size, err);
 		if (r < 0 && r != -ENOENT)
 			(void)err_wrap(err, r, "%s", older);
@@ -158,13 +158,13 @@ int event_log_read(const char *folder, event_log_fn *each, void *arg, struct err
 static int remove_oldest(struct event_log *l)
 {
 	uint64_t first, last;
-	int r = find_files(l->config.folder, &first, &last);
+	int r = find_files(l->config.directory, &first, &last);
 	char name[NAME_BYTES];
 
 	if (r < 0 || first + EVENT_LOG_FILES_MAX > l->last_number)
 		return r;
 	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)first);
-	return unlinkat(l->folder_fd, name, 0) < 0 ? -errno : 0;
+	return unlinkat(l->directory_fd, name, 0) < 0 ? -errno : 0;
 }
 
 /* The file that was there keeps a name of its own, so that there is one at any time. */
@@ -173,11 +173,11 @@ static int replace_file(struct event_log *l)
 	char name[NAME_BYTES];
 
 	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)l->last_number + 1);
-	if (linkat(l->folder_fd, "events", l->folder_fd, name, 0) == 0)
+	if (linkat(l->directory_fd, "events", l->directory_fd, name, 0) == 0)
 		l->last_number++;
 	else if (errno != ENOENT)
 		return -errno;
-	if (renameat(l->folder_fd, "events.new", l->folder_fd, "events") < 0)
+	if (renameat(l->directory_fd, "events.new", l->directory_fd, "events") < 0)
 		return -errno;
 	return remove_oldest(l);
 }
@@ -189,7 +189,7 @@ static int write_lines(void *arg, struct span lines)
 	int r;
 
 	if (is_new) {
-		char *path = path_of(l->config.folder, "events.new");
+		char *path = path_of(l->config.directory, "events.new");
 
 		l->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
 		l->file_bytes = 0;
@@ -201,7 +201,7 @@ static int write_lines(void *arg, struct span lines)
 	if (r == 0)
 		r = is_new ? replace_file(l) : fd_check_name(l->fd);
 	if (r == 0 && is_new)
-		r = fd_sync(l->folder_fd);
+		r = fd_sync(l->directory_fd);
 	l->file_bytes += lines.len;
 	return r;
 }
@@ -212,7 +212,7 @@ static void on_written(void *arg);
 
 static void start_writer(struct event_log *l)
 {
-	l->before += l->writer == NULL ? 0 : writer_added(l->writer);
+	l->writer_base += l->writer == NULL ? 0 : writer_added(l->writer);
 	writer_free(l->writer);
 	l->writer = writer_new(&(struct writer_config){ .loop = l->config.loop,
 							.write_out = write_lines,
@@ -222,19 +222,19 @@ static void start_writer(struct event_log *l)
 }
 
 /* While the writer is at rest. */
-static void begin_file(struct event_log *l)
+static void rotate(struct event_log *l)
 {
-	struct buf summary = BUF_INIT(LIMIT_CONFIG_BYTES);
+	struct buf checkpoint = BUF_INIT(LIMIT_CONFIG_BYTES);
 
 	(void)fd_close(l->fd); /* each write was synced, or has failed */
 	l->fd = -1;
-	l->summary = &summary;
-	l->config.summarise(l->config.arg);
-	l->summary = NULL;
-	l->summary_bytes = summary.size;
-	if (buf_error(&summary) < 0 || !writer_add(l->writer, buf_span(&summary)))
+	l->checkpoint = &checkpoint;
+	l->config.write_checkpoint(l->config.arg);
+	l->checkpoint = NULL;
+	l->checkpoint_bytes = checkpoint.size;
+	if (buf_error(&checkpoint) < 0 || !writer_add(l->writer, buf_span(&checkpoint)))
 		l->has_failed = true;
-	buf_release(&summary);
+	buf_release(&checkpoint);
 }
 
 static void on_written(void *arg)
@@ -248,24 +248,24 @@ static void on_written(void *arg)
 	if (error < 0) {
 		err_set_errno(&err, error);
 		log_error("--state %s: %s: until that is over, a restart forgets what happens now",
-			  l->config.folder, err.text);
+			  l->config.directory, err.text);
 		l->has_failed = true;
 	}
 	if (!is_done) {
-		loop_timer_set(l->timer, now_ms + EVENT_LOG_LATE_MS);
+		loop_timer_set(l->timer, now_ms + EVENT_LOG_STALL_MS);
 	} else if (l->has_failed) {
 		loop_timer_set(l->timer, now_ms + l->config.retry_ms);
 	} else {
-		l->is_late = l->is_recovering = false;
+		l->is_stalled = l->is_recovering = false;
 		loop_timer_set(l->timer, UINT64_MAX);
 		if (l->file_bytes > l->config.file_bytes &&
-		    l->file_bytes > l->summary_bytes + l->config.file_bytes / 2)
-			begin_file(l);
+		    l->file_bytes > l->checkpoint_bytes + l->config.file_bytes / 2)
+			rotate(l);
 	}
-	l->config.on_kept(l->config.arg);
+	l->config.on_progress(l->config.arg);
 }
 
-static void on_time(void *arg)
+static void on_timer(void *arg)
 {
 	struct event_log *l = arg;
 
@@ -273,14 +273,14 @@ static void on_time(void *arg)
 		l->has_failed = false;
 		l->is_recovering = true;
 		start_writer(l);
-		begin_file(l);
+		rotate(l);
 		return;
 	}
-	if (!l->is_late)
+	if (!l->is_stalled)
 		log_warning("--state %s: the disk is slow, and hooks do not wait for it",
-			    l->config.folder);
-	l->is_late = true;
-	l->config.on_kept(l->config.arg);
+			    l->config.directory);
+	l->is_stalled = true;
+	l->config.on_progress(l->config.arg);
 }
 
 bool event_log_is_idle(const struct event_log *l)
@@ -288,44 +288,44 @@ bool event_log_is_idle(const struct event_log *l)
 	return writer_error(l->writer) < 0 || writer_written(l->writer) == writer_added(l->writer);
 }
 
-uint64_t event_log_add(struct event_log *l, struct span line)
+uint64_t event_log_append(struct event_log *l, struct span line)
 {
-	struct buf text = BUF_INIT(line.len + SUM_DIGITS + 1);
+	struct buf text = BUF_INIT(line.len + CRC_DIGITS + 1);
 
 	buf_addf(&text, "%08x", crc32c(0, line));
 	buf_add(&text, line);
 	buf_add_char(&text, '\n');
-	if (l->summary != NULL) {
-		buf_add(l->summary, buf_span(&text));
+	if (l->checkpoint != NULL) {
+		buf_add(l->checkpoint, buf_span(&text));
 	} else if (!l->has_failed) {
 		if (event_log_is_idle(l))
-			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_LATE_MS);
+			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_STALL_MS);
 		l->has_failed = !writer_add(l->writer, buf_span(&text)); /* it was full */
 	}
 	buf_release(&text);
-	return l->before + writer_added(l->writer);
+	return l->writer_base + writer_added(l->writer);
 }
 
-bool event_log_is_kept(const struct event_log *l, uint64_t position)
+bool event_log_is_durable(const struct event_log *l, uint64_t position)
 {
 	return !l->has_failed && !l->is_recovering &&
-	       l->before + writer_written(l->writer) >= position;
+	       l->writer_base + writer_written(l->writer) >= position;
 }
 
-bool event_log_is_late(const struct event_log *l)
+bool event_log_is_stalled(const struct event_log *l)
 {
-	return l->is_late || l->has_failed || l->is_recovering;
+	return l->is_stalled || l->has_failed || l->is_recovering;
 }
 
 /* A monitor that was killed may need a moment to be gone. */
-static int lock_folder(const struct event_log *l)
+static int lock_directory(const struct event_log *l)
 {
-	uint64_t late_ms = clock_now_ms() + EVENT_LOG_LATE_MS;
+	uint64_t deadline_ms = clock_now_ms() + EVENT_LOG_STALL_MS;
 
-	while (flock(l->folder_fd, LOCK_EX | LOCK_NB) < 0) {
+	while (flock(l->directory_fd, LOCK_EX | LOCK_NB) < 0) {
 		if (errno != EWOULDBLOCK)
 			return -errno;
-		if (clock_now_ms() >= late_ms)
+		if (clock_now_ms() >= deadline_ms)
 			return -EBUSY;
 		clock_pause(10);
 	}
@@ -334,9 +334,9 @@ static int lock_folder(const struct event_log *l)
 
 static int open_file(struct event_log *l, struct err *err)
 {
-	char *path = path_of(l->config.folder, "events");
+	char *path = path_of(l->config.directory, "events");
 	uint64_t first;
-	int r = find_files(l->config.folder, &first, &l->last_number);
+	int r = find_files(l->config.directory, &first, &l->last_number);
 
 	if (r == 0)
 		r = read_lines(path, l->config.load, l->config.arg, &l->file_bytes, err);
@@ -346,9 +346,10 @@ static int open_file(struct event_log *l, struct err *err)
 		if (r == 0 && ftruncate(l->fd, (off_t)l->file_bytes) < 0)
 			r = -errno;
 	} else if (r == -ENOENT) {
-		r = faccessat(l->folder_fd, ".", W_OK, 0) < 0 ? -errno : 0;
+		r = faccessat(l->directory_fd, ".", W_OK, 0) < 0 ? -errno : 0;
 		/* Otherwise a disk that is not mounted would go unnoticed. */
-		log_warning("--state %s: is empty: nothing is known from before", l->config.folder);
+		log_warning("--state %s: is empty: nothing is known from before",
+			    l->config.directory);
 		unlink_check_warn(path);
 	}
 	mem_free(path);
@@ -366,11 +367,11 @@ int event_log_open(struct event_log **out, const struct event_log_config *config
 	if (config->retry_ms == 0)
 		l->config.retry_ms = EVENT_LOG_RETRY_MS;
 	l->fd = -1;
-	l->timer = loop_timer_new(config->loop, on_time, l);
-	l->folder_fd = fd_open(config->folder, O_RDONLY | O_DIRECTORY, 0);
-	r = l->folder_fd < 0 ? l->folder_fd : 0;
+	l->timer = loop_timer_new(config->loop, on_timer, l);
+	l->directory_fd = fd_open(config->directory, O_RDONLY | O_DIRECTORY, 0);
+	r = l->directory_fd < 0 ? l->directory_fd : 0;
 	if (r == 0)
-		r = lock_folder(l);
+		r = lock_directory(l);
 	if (r == 0)
 		r = open_file(l, err);
 	start_writer(l);
@@ -383,7 +384,7 @@ int event_log_open(struct event_log **out, const struct event_log_config *config
 	else
 		(void)err_set_errno(err, r);
 	event_log_free(l);
-	return err_wrap(err, r, "--state %s", config->folder);
+	return err_wrap(err, r, "--state %s", config->directory);
 }
 
 void event_log_free(struct event_log *l)
@@ -393,6 +394,6 @@ void event_log_free(struct event_log *l)
 	loop_timer_free(l->timer);
 	writer_free(l->writer);
 	(void)fd_close(l->fd); /* each write was synced */
-	(void)fd_close(l->folder_fd); /* it holds no data */
+	(void)fd_close(l->directory_fd); /* it holds no data */
 	mem_free(l);
 }

@@ -25,8 +25,8 @@ struct held {
 	uint64_t position;
 };
 
-struct state {
-	struct state_config config;
+struct journal {
+	struct journal_config config;
 	struct event_log *log;
 	struct held *first, **last; /* events that are not on the disk yet */
 	uint64_t last_number;
@@ -35,40 +35,40 @@ struct state {
 	struct out line;
 };
 
-static uint64_t add_event(struct state *s, const struct event *e)
+static uint64_t add_event(struct journal *s, const struct event *e)
 {
 	out_char(&s->line, 'E');
 	event_save(e, &s->line);
-	return event_log_add(s->log, out_drain(&s->line));
+	return event_log_append(s->log, out_drain(&s->line));
 }
 
-static void add_columns(struct state *s)
+static void add_columns(struct journal *s)
 {
 	out_char(&s->line, 'F');
 	event_save_columns(&s->line);
-	(void)event_log_add(s->log, out_drain(&s->line)); /* nobody waits for it */
+	(void)event_log_append(s->log, out_drain(&s->line)); /* nobody waits for it */
 }
 
-uint64_t state_keep_job(struct state *s, struct span line)
+uint64_t journal_save_job(struct journal *s, struct span line)
 {
 	out_char(&s->line, 'J');
 	out_add(&s->line, line);
-	return event_log_add(s->log, out_drain(&s->line));
+	return event_log_append(s->log, out_drain(&s->line));
 }
 
-bool state_is_kept(const struct state *s, uint64_t position)
+bool journal_is_durable(const struct journal *s, uint64_t position)
 {
-	return event_log_is_kept(s->log, position);
+	return event_log_is_durable(s->log, position);
 }
 
 /* --- Events that go on when they are kept. */
 
 static void hand_on(void *arg)
 {
-	struct state *s = arg;
+	struct journal *s = arg;
 
 	while (s->first != NULL &&
-	       (event_log_is_late(s->log) || event_log_is_kept(s->log, s->first->position))) {
+	       (event_log_is_stalled(s->log) || event_log_is_durable(s->log, s->first->position))) {
 		struct held *h = s->first;
 
 		s->first = h->next;
@@ -78,20 +78,20 @@ static void hand_on(void *arg)
 		event_release(h->event);
 		mem_free(h);
 	}
-	s->config.on_kept(s->config.arg);
+	s->config.on_progress(s->config.arg);
 }
 
 static void keep(void *arg, struct event *e)
 {
-	struct state *s = arg;
+	struct journal *s = arg;
 	uint64_t position = add_event(s, e);
 	struct held *h;
 
 	h = mem_zalloc(1, sizeof(*h));
-	*h = (struct held){ .event = event_keep(e), .position = position };
+	*h = (struct held){ .event = event_retain(e), .position = position };
 	*s->last = h;
 	s->last = &h->next;
-	if (event_log_is_late(s->log))
+	if (event_log_is_stalled(s->log))
 		hand_on(s);
 }
 
@@ -121,7 +121,8 @@ static void select_event(void *arg, struct event *e)
 
 static void select_last(void *arg, struct subject *s)
 {
-	add_selected(arg, (struct selected){ .number = subject_last(s).number, .subject = s });
+	add_selected(arg,
+		     (struct selected){ .number = subject_last_event(s).number, .subject = s });
 }
 
 static int compare(const void *a, const void *b)
@@ -131,12 +132,12 @@ static int compare(const void *a, const void *b)
 	return left->number < right->number ? -1 : left->number > right->number;
 }
 
-static void keep_selected(struct state *s, const struct selected *selected)
+static void keep_selected(struct journal *s, const struct selected *selected)
 {
 	struct event last;
 
 	if (selected->event == NULL)
-		last = subject_last(selected->subject);
+		last = subject_last_event(selected->subject);
 	(void)add_event(s, selected->event == NULL ? &last : selected->event); /* nobody waits */
 }
 
@@ -145,15 +146,15 @@ static void keep_end(void *arg, struct event *e)
 	(void)add_event(arg, e); /* nobody waits for it */
 }
 
-static void summarise(void *arg)
+static void write_checkpoint(void *arg)
 {
-	struct state *s = arg;
+	struct journal *s = arg;
 	struct selection selection = { .count = 0 };
 
 	add_columns(s);
-	subjects_each(s->config.subjects, select_last, &selection);
-	for (struct actions *const *a = s->config.actions; *a != NULL; a++)
-		actions_each(*a, select_event, &selection);
+	subject_table_each(s->config.subjects, select_last, &selection);
+	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
+		action_queue_each_pending(*a, select_event, &selection);
 	for (const struct held *h = s->first; h != NULL; h = h->next)
 		select_event(&selection, h->event);
 	if (selection.count > 0)
@@ -162,27 +163,27 @@ static void summarise(void *arg)
 		if (i == 0 || selection.all[i].number != selection.all[i - 1].number)
 			keep_selected(s, &selection.all[i]);
 	mem_free(selection.all);
-	for (struct actions *const *a = s->config.actions; *a != NULL; a++)
-		actions_each_end(*a, keep_end, s);
-	jobs_keep_all(s->config.jobs);
+	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
+		action_queue_each_completed(*a, keep_end, s);
+	job_tracker_save_all(s->config.jobs);
 }
 
 /* --- After a restart. */
 
-static void load_event(struct state *s, struct event *e)
+static void load_event(struct journal *s, struct event *e)
 {
 	if (e->number > s->last_number)
 		s->last_number = e->number;
-	if (subject_is_event(e))
-		subjects_restore(s->config.subjects, e);
-	for (struct actions *const *a = s->config.actions; *a != NULL; a++)
-		actions_restore(*a, e);
+	if (event_is_state_change(e))
+		subject_table_restore(s->config.subjects, e);
+	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
+		action_queue_restore(*a, e);
 	s->config.restored(s->config.arg, e);
 }
 
 static void load(void *arg, struct span line)
 {
-	struct state *s = arg;
+	struct journal *s = arg;
 	struct event *e = NULL;
 
 	if (span_starts(line, SPAN_LITERAL("F")) &&
@@ -194,19 +195,19 @@ static void load(void *arg, struct span line)
 		load_event(s, e);
 		event_release(e);
 	} else if (!span_starts(line, SPAN_LITERAL("J")) ||
-		   !jobs_restore(s->config.jobs, span_from(line, 1))) {
+		   !job_tracker_restore(s->config.jobs, span_from(line, 1))) {
 		s->bad++;
 	}
 }
 
-int state_open(struct state **out, const struct state_config *config, struct err *err)
+int journal_open(struct journal **out, const struct journal_config *config, struct err *err)
 {
-	struct state *s = mem_zalloc(1, sizeof(*s));
+	struct journal *s = mem_zalloc(1, sizeof(*s));
 	struct event_log_config log = { .loop = config->loop,
-					.folder = config->folder,
+					.directory = config->directory,
 					.load = load,
-					.summarise = summarise,
-					.on_kept = hand_on,
+					.write_checkpoint = write_checkpoint,
+					.on_progress = hand_on,
 					.arg = s };
 	int r;
 
@@ -217,34 +218,34 @@ int state_open(struct state **out, const struct state_config *config, struct err
 	r = event_log_open(&s->log, &log, err);
 	if (r < 0) {
 		*out = NULL;
-		state_free(s);
+		journal_free(s);
 		return r;
 	}
 	add_columns(s); /* what was there may be of another version */
 	if (s->bad > 0)
 		log_warning("--state %s: %zu lines are not understood, and left out",
-			    config->folder, s->bad);
+			    config->directory, s->bad);
 	if (s->last_number > 0)
-		events_number_from(config->events,
-				   (s->last_number / NUMBERS_LOST + 1) * NUMBERS_LOST + 1);
-	events_subscribe(config->events, keep, s);
-	subjects_start(config->subjects);
-	for (struct actions *const *a = config->actions; *a != NULL; a++)
-		actions_start(*a);
+		event_queue_set_next_number(config->events,
+					    (s->last_number / NUMBERS_LOST + 1) * NUMBERS_LOST + 1);
+	event_queue_subscribe(config->events, keep, s);
+	subject_table_start(config->subjects);
+	for (struct action_queue *const *a = config->actions; *a != NULL; a++)
+		action_queue_start(*a);
 	return 0;
 }
 
-bool state_is_idle(const struct state *s)
+bool journal_is_idle(const struct journal *s)
 {
 	return event_log_is_idle(s->log);
 }
 
-bool state_is_saved(const struct state *s)
+bool journal_is_saved(const struct journal *s)
 {
-	return event_log_is_idle(s->log) && event_log_is_kept(s->log, 0);
+	return event_log_is_idle(s->log) && event_log_is_durable(s->log, 0);
 }
 
-void state_free(struct state *s)
+void journal_free(struct journal *s)
 {
 	if (s == NULL)
 		return;

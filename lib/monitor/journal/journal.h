@@ -9,36 +9,36 @@
 #include "monitor/event/job_tracker.h"
 #include "monitor/event/subject_table.h"
 
-struct state;
+struct journal;
 
-struct state_config {
+struct journal_config {
 	struct loop *loop;
-	const char *folder;
-	struct events *events;
-	struct subjects *subjects;
-	struct jobs *jobs;
-	struct actions *const *actions; /* NULL ends them */
-	events_fn *restored; /* each event from before a restart */
-	events_fn *use; /* each event, once it is kept */
-	loop_fn *on_kept; /* state_is_kept may have changed */
+	const char *directory;
+	struct event_queue *events;
+	struct subject_table *subjects;
+	struct job_tracker *jobs;
+	struct action_queue *const *actions; /* NULL ends them */
+	event_fn *restored; /* each event from before a restart */
+	event_fn *use; /* each event, once it is kept */
+	loop_fn *on_progress; /* journal_is_durable may have changed */
 	void *arg; /* of all */
 };
 
 /* Restores what was known. 0 or a negative errno. */
-int state_open(struct state **out, const struct state_config *config, struct err *err)
+int journal_open(struct journal **out, const struct journal_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Not while the loop has background work. NULL is fine. */
-void state_free(struct state *s);
+void journal_free(struct journal *s);
 
 /* For jobs.h. */
-uint64_t state_keep_job(struct state *s, struct span line);
-bool state_is_kept(const struct state *s, uint64_t position);
+uint64_t journal_save_job(struct journal *s, struct span line);
+bool journal_is_durable(const struct journal *s, uint64_t position);
 
 /* Whether nothing waits to be written. */
-bool state_is_idle(const struct state *s);
+bool journal_is_idle(const struct journal *s);
 
 /* Return whether the current state is durable: no write is pending, and the last one succeeded. */
-bool state_is_saved(const struct state *s);
+bool journal_is_saved(const struct journal *s);
 
 #endif

@@ -149,7 +149,7 @@ static int open_judge(struct receiver *r, const struct receiver_config *c, struc
 }
 
 int receiver_open(struct receiver **out, const struct receiver_config *config,
-		  const struct receiver_calls *calls, struct loop *loop, struct jobs *jobs,
+		  const struct receiver_calls *calls, struct loop *loop, struct job_tracker *jobs,
 		  struct err *err)
 {
 	struct receiver *r = mem_zalloc(1, sizeof(*r));

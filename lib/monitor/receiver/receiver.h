@@ -29,7 +29,7 @@ struct receiver;
 
 /* The config, its texts and the jobs stay the caller's. -EINVAL for options that do not fit. */
 int receiver_open(struct receiver **out, const struct receiver_config *config,
-		  const struct receiver_calls *calls, struct loop *loop, struct jobs *jobs,
+		  const struct receiver_calls *calls, struct loop *loop, struct job_tracker *jobs,
 		  struct err *err) __attribute__((warn_unused_result));
 
 /* Begins to listen. What was kept of senders is restored before. 0 or a negative errno. */

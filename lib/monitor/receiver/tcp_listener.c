@@ -59,7 +59,7 @@ struct waiting {
 struct links {
 	struct loop *loop;
 	struct monitor *monitor;
-	struct jobs *jobs;
+	struct job_tracker *jobs;
 	struct listener *listener;
 	struct connection *first; /* the newest */
 	uint64_t last_context;
@@ -207,7 +207,7 @@ static bool send_receipt(struct connection *c)
 	struct receipt *r = c->receipt;
 	bool is_sent;
 
-	if (r == NULL || !jobs_is_kept(c->owner->jobs, r->position))
+	if (r == NULL || !job_tracker_is_durable(c->owner->jobs, r->position))
 		return true;
 	is_sent = stream_write(&c->stream, span_of(r->frame, r->size));
 	c->receipt = NULL;
@@ -226,7 +226,7 @@ static bool accept_report(struct connection *c, const struct heartbeat *h)
 
 	/* The next one comes when this one is acknowledged. */
 	if ((h->type != HEARTBEAT_JOB_BEGIN && h->type != HEARTBEAT_JOB_END) ||
-	    c->receipt != NULL || !jobs_add_report(c->owner->jobs, h, &position))
+	    c->receipt != NULL || !job_tracker_add_report(c->owner->jobs, h, &position))
 		return false;
 	c->receipt = mem_alloc(sizeof(*c->receipt));
 	c->receipt->position = position;
@@ -359,7 +359,7 @@ static void close_waiting(const struct waiting *w)
 	(void)fd_close(w->epoll); /* it holds no data */
 }
 
-struct links *links_new(struct loop *loop, struct monitor *monitor, struct jobs *jobs)
+struct links *links_new(struct loop *loop, struct monitor *monitor, struct job_tracker *jobs)
 {
 	struct links *l = mem_zalloc(1, sizeof(*l));
 

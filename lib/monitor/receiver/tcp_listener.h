@@ -10,13 +10,13 @@
 
 struct links;
 
-struct links *links_new(struct loop *loop, struct monitor *monitor, struct jobs *jobs);
+struct links *links_new(struct loop *loop, struct monitor *monitor, struct job_tracker *jobs);
 
 /* Listens at *list; *bound_out has the addresses that this host has. 0 or a negative errno. */
 int links_listen(struct links *l, const struct address_list *list, struct address_list *bound_out,
 		 struct err *err) __attribute__((warn_unused_result));
 
-/* jobs_is_kept may have changed: reports are acknowledged then. */
+/* job_tracker_is_durable may have changed: reports are acknowledged then. */
 void links_acknowledge(struct links *l);
 
 /* Hears nothing more; monitor_free ends the connections of senders. NULL is fine. */

@@ -12,20 +12,20 @@
 
 #include "base/banned.h"
 
-struct lines {
-	struct lines_config config;
+struct event_output {
+	struct event_output_config config;
 	struct writer *writer;
 	struct out line; /* on its way to the writer */
 	uint64_t dropped;
 };
 
-static bool add(struct lines *l, const struct event *e)
+static bool add(struct event_output *l, const struct event *e)
 {
 	event_write(e, &l->line, l->config.form);
 	return writer_add(l->writer, out_drain(&l->line));
 }
 
-static void write_dropped(struct lines *l)
+static void write_dropped(struct event_output *l)
 {
 	struct event e = { .time_ms = clock_wall_ms(),
 			   .name = "-",
@@ -41,7 +41,7 @@ static void write_dropped(struct lines *l)
 
 static void print(void *arg, struct event *e)
 {
-	struct lines *l = arg;
+	struct event_output *l = arg;
 
 	write_dropped(l);
 	if (l->dropped > 0 || !add(l, e))
@@ -50,7 +50,7 @@ static void print(void *arg, struct event *e)
 
 static void on_written(void *arg)
 {
-	struct lines *l = arg;
+	struct event_output *l = arg;
 	struct err err;
 
 	if (writer_error(l->writer) < 0) {
@@ -60,40 +60,40 @@ static void on_written(void *arg)
 		return;
 	}
 	write_dropped(l);
-	if (lines_are_idle(l))
+	if (event_output_is_idle(l))
 		l->config.on_idle(l->config.arg);
 }
 
-bool lines_are_idle(const struct lines *l)
+bool event_output_is_idle(const struct event_output *l)
 {
 	return writer_error(l->writer) < 0 || writer_written(l->writer) == writer_added(l->writer);
 }
 
-bool lines_check_written(const struct lines *l)
+bool event_output_check_written(const struct event_output *l)
 {
-	if (!lines_are_idle(l))
+	if (!event_output_is_idle(l))
 		log_error(
 			"cannot write output: it is not being read, and the last events are lost");
-	return lines_are_idle(l);
+	return event_output_is_idle(l);
 }
 
-struct lines *lines_new(const struct lines_config *config)
+struct event_output *event_output_new(const struct event_output_config *config)
 {
-	struct lines *l = mem_zalloc(1, sizeof(*l));
+	struct event_output *l = mem_zalloc(1, sizeof(*l));
 	struct writer_config writer = { .loop = config->loop,
 					.fd = config->fd,
-					.bytes_max = LINES_BYTES_MAX,
+					.bytes_max = EVENT_OUTPUT_BYTES_MAX,
 					.on_done = on_written,
 					.arg = l };
 
 	l->config = *config;
 	l->writer = writer_new(&writer);
 	out_open(&l->line, -1);
-	events_subscribe(config->events, print, l);
+	event_queue_subscribe(config->events, print, l);
 	return l;
 }
 
-void lines_free(struct lines *l)
+void event_output_free(struct event_output *l)
 {
 	if (l == NULL)
 		return;

@@ -8,14 +8,14 @@
 #include "monitor/event/event_queue.h"
 
 enum {
-	LINES_BYTES_MAX = 1 << 20 /* that wait for a reader: some 8000 events */
+	EVENT_OUTPUT_BYTES_MAX = 1 << 20 /* that wait for a reader: some 8000 events */
 };
 
-struct lines;
+struct event_output;
 
-struct lines_config {
+struct event_output_config {
 	struct loop *loop;
-	struct events *events;
+	struct event_queue *events;
 	int fd;
 	enum row_form form;
 	loop_fn *on_error; /* nobody would hear of a failure any more: it was told why */
@@ -23,15 +23,15 @@ struct lines_config {
 	void *arg;
 };
 
-struct lines *lines_new(const struct lines_config *config);
+struct event_output *event_output_new(const struct event_output_config *config);
 
 /* Not while the loop has background work. NULL is fine. */
-void lines_free(struct lines *l);
+void event_output_free(struct event_output *l);
 
 /* Whether all is written, or nothing more can be. */
-bool lines_are_idle(const struct lines *l);
+bool event_output_is_idle(const struct event_output *l);
 
 /* Call before exiting. If lines are still queued, log an error and return false. */
-bool lines_check_written(const struct lines *l);
+bool event_output_check_written(const struct event_output *l);
 
 #endif

@@ -7,10 +7,12 @@
 
 #include "base/banned.h"
 
-static const uint64_t bucket_ms[METRICS_BUCKETS] = { 50, 100, 250, 500, 1000, 2500, 5000, 10000 };
-static const char *const actions[METRICS_ACTIONS] = { "hook", "webhook", "escalate", "restart" };
+static const uint64_t bucket_ms[MONITOR_METRICS_BUCKETS] = { 50,   100,  250,  500,
+							     1000, 2500, 5000, 10000 };
+static const char *const actions[MONITOR_METRICS_ACTIONS] = { "hook", "webhook", "escalate",
+							      "restart" };
 
-static void add_change(struct metrics *m, const struct event *e)
+static void add_change(struct monitor_metrics *m, const struct event *e)
 {
 	size_t i = 0;
 
@@ -18,23 +20,23 @@ static void add_change(struct metrics *m, const struct event *e)
 	m->mistakes += strcmp(e->previous, "suspect") == 0 && strcmp(e->state, "up") == 0;
 	if (strcmp(e->state, "down") != 0 || strcmp(e->previous, "suspect") != 0)
 		return;
-	while (i < METRICS_BUCKETS && e->silent_ms > bucket_ms[i])
+	while (i < MONITOR_METRICS_BUCKETS && e->silent_ms > bucket_ms[i])
 		i++;
 	m->detections[i]++;
 	m->detection_ms += e->silent_ms;
 }
 
-void metrics_add(struct metrics *m, const struct event *e)
+void monitor_metrics_count(struct monitor_metrics *m, const struct event *e)
 {
 	bool is_good = strcmp(e->cause, "exit:0") == 0 ||
 		       span_starts(span_str(e->cause), SPAN_LITERAL("status:2"));
 
-	if (subject_is_event(e)) {
+	if (event_is_state_change(e)) {
 		if (strcmp(e->state, e->previous) != 0)
 			add_change(m, e);
 		return;
 	}
-	for (size_t i = 0; i < METRICS_ACTIONS; i++)
+	for (size_t i = 0; i < MONITOR_METRICS_ACTIONS; i++)
 		if (span_starts(span_str(e->state), span_str(actions[i]))) {
 			m->done[i] += is_good;
 			m->failed[i] += !is_good;
@@ -46,14 +48,14 @@ static void add_help(struct buf *out, const char *name, const char *type, const 
 	buf_addf(out, "# HELP hbmon_%s %s\n# TYPE hbmon_%s %s\n", name, help, name, type);
 }
 
-struct writing {
+struct metrics_output {
 	struct buf *out;
 	size_t states[PEER_LEFT + 1];
 };
 
 static void add_subject(void *arg, struct subject *s)
 {
-	struct writing *w = arg;
+	struct metrics_output *w = arg;
 
 	w->states[s->state]++;
 	buf_addf(w->out, "hbmon_up{%s=\"", subject_is_job(s) ? "job_name" : "sender");
@@ -65,30 +67,30 @@ static void add_subject(void *arg, struct subject *s)
 	buf_addf(w->out, "\"} %d\n", s->state == PEER_UP || s->state == PEER_SUSPECT);
 }
 
-static void add_detections(const struct metrics *m, struct buf *out)
+static void add_detections(const struct monitor_metrics *m, struct buf *out)
 {
 	uint64_t sum = 0;
 
 	add_help(out, "detection_seconds", "histogram",
 		 "From the last word of a sender until it was known to be down.");
-	for (size_t i = 0; i < METRICS_BUCKETS; i++) {
+	for (size_t i = 0; i < MONITOR_METRICS_BUCKETS; i++) {
 		sum += m->detections[i];
 		buf_addf(out, "hbmon_detection_seconds_bucket{le=\"%g\"} %" PRIu64 "\n",
 			 (double)bucket_ms[i] / 1000, sum);
 	}
-	sum += m->detections[METRICS_BUCKETS];
+	sum += m->detections[MONITOR_METRICS_BUCKETS];
 	buf_addf(out, "hbmon_detection_seconds_bucket{le=\"+Inf\"} %" PRIu64 "\n", sum);
 	buf_addf(out, "hbmon_detection_seconds_sum %g\n", (double)m->detection_ms / 1000);
 	buf_addf(out, "hbmon_detection_seconds_count %" PRIu64 "\n", sum);
 }
 
-void metrics_write(const struct metrics *m, const struct subjects *subjects, size_t left,
-		   struct buf *out)
+void monitor_metrics_write(const struct monitor_metrics *m, const struct subject_table *subjects,
+			   size_t left, struct buf *out)
 {
-	struct writing w = { .out = out };
+	struct metrics_output w = { .out = out };
 
 	add_help(out, "up", "gauge", "Whether a sender or job is up.");
-	subjects_each(subjects, add_subject, &w);
+	subject_table_each(subjects, add_subject, &w);
 	add_help(out, "states", "gauge", "Senders and jobs in each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
 		buf_addf(out, "hbmon_states{state=\"%s\"} %zu\n", peer_state_names[i], w.states[i]);
@@ -99,10 +101,11 @@ void metrics_write(const struct metrics *m, const struct subjects *subjects, siz
 	add_help(out, "mistakes_total", "counter", "Suspicions of senders that were up.");
 	buf_addf(out, "hbmon_mistakes_total %" PRIu64 "\n", m->mistakes);
 	add_detections(m, out);
-	add_help(out, "actions_left", "gauge", "Hooks and requests that run or wait.");
+	add_help(out, "action_queue_pending_count", "gauge",
+		 "Hooks and requests that run or wait.");
 	buf_addf(out, "hbmon_actions_left %zu\n", left);
 	add_help(out, "actions_total", "counter", "Hooks and requests that have ended.");
-	for (size_t i = 0; i < METRICS_ACTIONS; i++)
+	for (size_t i = 0; i < MONITOR_METRICS_ACTIONS; i++)
 		buf_addf(out,
 			 "hbmon_actions_total{action=\"%s\",result=\"done\"} %" PRIu64 "\n"
 			 "hbmon_actions_total{action=\"%s\",result=\"failed\"} %" PRIu64 "\n",

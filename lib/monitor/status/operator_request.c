@@ -10,15 +10,15 @@
 
 #include "base/banned.h"
 
-enum request_kind {
+enum operator_request_kind {
 	MAINTAIN,
 	DEGRADE,
 	ACKNOWLEDGE,
 	FORGET
 };
 
-struct request {
-	enum request_kind kind;
+struct operator_request {
+	enum operator_request_kind kind;
 	uint64_t for_ms;
 	bool is_on;
 	char pattern[256];
@@ -26,7 +26,7 @@ struct request {
 	size_t count; /* of those that it concerns */
 };
 
-static bool read_request(struct request *r, struct span text)
+static bool parse_request(struct operator_request *r, struct span text)
 {
 	struct span word, value = SPAN_LITERAL("");
 
@@ -58,31 +58,31 @@ static bool read_request(struct request *r, struct span text)
 
 static void apply(void *arg, struct subject *s)
 {
-	struct request *r = arg;
+	struct operator_request *r = arg;
 	const char *name = subject_name(s);
-	bool is_done = strcmp(r->pattern, name) == 0 || fnmatch(r->pattern, name, 0) == 0;
+	bool is_applied = strcmp(r->pattern, name) == 0 || fnmatch(r->pattern, name, 0) == 0;
 
-	if (is_done && r->kind == ACKNOWLEDGE)
-		is_done = subject_acknowledge(s);
-	else if (is_done && r->kind == FORGET)
-		is_done = subject_forget(s);
-	else if (is_done && r->kind == DEGRADE)
-		subject_degrade(s, r->is_on);
-	else if (is_done)
-		subject_maintain(s, r->for_ms);
-	if (!is_done)
+	if (is_applied && r->kind == ACKNOWLEDGE)
+		is_applied = subject_acknowledge(s);
+	else if (is_applied && r->kind == FORGET)
+		is_applied = subject_forget(s);
+	else if (is_applied && r->kind == DEGRADE)
+		subject_set_degraded(s, r->is_on);
+	else if (is_applied)
+		subject_set_maintenance(s, r->for_ms);
+	if (!is_applied)
 		return;
 	out_add(r->out, span_str(name));
 	out_char(r->out, '\n');
 	r->count++;
 }
 
-bool requests_apply(struct subjects *s, struct span request, struct out *out)
+bool operator_request_apply(struct subject_table *s, struct span request, struct out *out)
 {
-	struct request r = { .out = out };
+	struct operator_request r = { .out = out };
 
-	if (!read_request(&r, request))
+	if (!parse_request(&r, request))
 		return false;
-	subjects_each(s, apply, &r);
+	subject_table_each(s, apply, &r);
 	return r.count > 0;
 }

@@ -13,6 +13,6 @@
 #include "monitor/event/subject_table.h"
 
 /* Writes the names of those that it concerns. False: there is none, or it is no request. */
-bool requests_apply(struct subjects *s, struct span request, struct out *out);
+bool operator_request_apply(struct subject_table *s, struct span request, struct out *out);
 
 #endif

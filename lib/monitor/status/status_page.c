@@ -59,7 +59,7 @@ static const char style[] =
 	".axis{display:block;padding:.4rem .95rem}}";
 
 /* One mark a state, 16 units wide. */
-static const char *const marks[] = {
+static const char *const icons[] = {
 	[PEER_UNKNOWN] = "<circle cx=8 cy=8 r=6 />",  [PEER_UP] = "<circle cx=8 cy=8 r=7 />",
 	[PEER_SUSPECT] = "<path d='M8 0 16 15H0z'/>", [PEER_DOWN] = "<path d='M1 1H15V15H1z'/>",
 	[PEER_LEFT] = "<path d='M1 6H15V10H1z'/>",
@@ -87,19 +87,19 @@ static void add_duration(struct buf *out, uint64_t ms)
 		buf_addf(out, "%" PRIu64 " days", s / 86400);
 }
 
-static void add_mark(struct buf *out, enum peer_state state)
+static void add_icon(struct buf *out, enum peer_state state)
 {
 	buf_addf(out, "<svg class='dot %s' viewBox='0 0 16 16' aria-hidden=true>%s</svg>",
-		 peer_state_names[state], marks[state]);
+		 peer_state_names[state], icons[state]);
 }
 
 /* --- A time line. */
 
-static void add_bar(struct buf *out, const struct page *p, const struct event *e)
+static void add_bar(struct buf *out, const struct status_page *p, const struct event *e)
 {
 	size_t count;
 	const struct timeline_change *c =
-		timeline_of(p->timeline, span_str(e->name), e->is_job, &count);
+		timeline_changes(p->timeline, span_str(e->name), e->is_job, &count);
 	uint64_t start_ms = p->now_ms - TIMELINE_MS, up_ms = 0, known_ms = 0;
 
 	buf_add_str(out, "<svg class=bar viewBox='0 0 3600 10' preserveAspectRatio=none role=img>"
@@ -130,7 +130,7 @@ static bool is_maintained(const struct subject *s)
 	return s->overlay.maintenance_until_ms != 0;
 }
 
-static void add_state(struct buf *out, const struct page *p, const struct subject *s,
+static void add_state(struct buf *out, const struct status_page *p, const struct subject *s,
 		      const struct event *e)
 {
 	buf_addf(out, "%s for ", peer_state_names[s->state]);
@@ -150,12 +150,12 @@ static void add_state(struct buf *out, const struct page *p, const struct subjec
 		buf_add_str(out, " \xc2\xb7 acknowledged");
 }
 
-static void add_row(struct buf *out, const struct page *p, const struct subject *s)
+static void add_row(struct buf *out, const struct status_page *p, const struct subject *s)
 {
-	struct event last = subject_last(s);
+	struct event last = subject_last_event(s);
 
 	buf_add_str(out, s->state == PEER_DOWN && !is_maintained(s) ? "<li class=bad>" : "<li>");
-	add_mark(out, s->state);
+	add_icon(out, s->state);
 	buf_add_str(out, "<div class=who><b>");
 	add_text(out, last.name);
 	buf_add_str(out, "</b><span>");
@@ -223,7 +223,7 @@ static void add_headline(struct buf *out, const struct overview *o)
 		buf_add_str(out, "All is well");
 }
 
-static void add_head(struct buf *out, const struct page *p, const struct overview *o)
+static void add_head(struct buf *out, const struct status_page *p, const struct overview *o)
 {
 	char time[CLOCK_TEXT_BYTES];
 	enum peer_state worst = o->states[PEER_DOWN] > 0      ? PEER_DOWN
@@ -242,7 +242,7 @@ static void add_head(struct buf *out, const struct page *p, const struct overvie
 	buf_addf(out,
 		 "</title><link rel=icon href=\"data:image/svg+xml,<svg xmlns='http://www.w3.org/"
 		 "2000/svg' viewBox='0 0 16 16' fill='%s'>%s</svg>\"><style>%s</style>",
-		 colours[worst], marks[worst], style);
+		 colours[worst], icons[worst], style);
 	buf_add_str(out, "<main><header><h1>");
 	add_headline(out, o);
 	buf_add_str(out, "</h1><p>");
@@ -253,7 +253,7 @@ static void add_head(struct buf *out, const struct page *p, const struct overvie
 		if (o->states[state] == 0 && state != PEER_UP)
 			continue;
 		buf_add_str(out, "<li>");
-		add_mark(out, (enum peer_state)state);
+		add_icon(out, (enum peer_state)state);
 		buf_addf(out, "<span><b>%zu</b> %s</span></li>", o->states[state],
 			 peer_state_names[state]);
 	}
@@ -262,15 +262,15 @@ static void add_head(struct buf *out, const struct page *p, const struct overvie
 	buf_add_str(out, "</ul>\n");
 }
 
-void page_write(const struct page *p, struct buf *out)
+void status_page_write(const struct status_page *p, struct buf *out)
 {
 	struct overview o = { .count = 0 };
 	size_t rows;
 
-	subjects_each(p->subjects, add_subject, &o);
+	subject_table_each(p->subjects, add_subject, &o);
 	if (o.count > 0)
 		qsort(o.all, o.count, sizeof(o.all[0]), compare);
-	rows = o.count < PAGE_ROWS_MAX ? o.count : PAGE_ROWS_MAX;
+	rows = o.count < STATUS_PAGE_ROWS_MAX ? o.count : STATUS_PAGE_ROWS_MAX;
 	add_head(out, p, &o);
 	if (rows > 0)
 		buf_add_str(out, "<ol class=all>\n");

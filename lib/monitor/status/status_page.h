@@ -10,18 +10,18 @@
 #include "monitor/status/timeline.h"
 
 enum {
-	PAGE_ROWS_MAX = 500,
-	PAGE_BYTES_MAX = 16 << 20
+	STATUS_PAGE_ROWS_MAX = 500,
+	STATUS_PAGE_BYTES_MAX = 16 << 20
 };
 
-struct page {
+struct status_page {
 	const char *name; /* of the monitor */
-	const struct subjects *subjects;
+	const struct subject_table *subjects;
 	const struct timeline *timeline;
 	uint64_t now_ms; /* since 1970 */
 };
 
 /* Appends it. */
-void page_write(const struct page *p, struct buf *out);
+void status_page_write(const struct status_page *p, struct buf *out);
 
 #endif

@@ -19,12 +19,12 @@ static const char page_headers[] =
 	"frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n"
 	"Referrer-Policy: no-referrer\r\n";
 
-struct web {
-	struct web_config config;
+struct status_server {
+	struct status_server_config config;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct http_server *server;
 	struct timeline *timeline;
-	struct metrics metrics;
+	struct monitor_metrics metrics;
 };
 
 /* Half of an answer would be taken for all of it. */
@@ -37,30 +37,31 @@ static void reply(struct http_request *request, const char *type, struct buf *bo
 	buf_release(body);
 }
 
-static void reply_page(const struct web *w, struct http_request *request)
+static void reply_page(const struct status_server *w, struct http_request *request)
 {
-	struct page page = { .name = w->name,
-			     .subjects = w->config.subjects,
-			     .timeline = w->timeline,
-			     .now_ms = clock_wall_ms() };
-	struct buf body = BUF_INIT(PAGE_BYTES_MAX);
+	struct status_page page = { .name = w->name,
+				    .subjects = w->config.subjects,
+				    .timeline = w->timeline,
+				    .now_ms = clock_wall_ms() };
+	struct buf body = BUF_INIT(STATUS_PAGE_BYTES_MAX);
 
-	page_write(&page, &body);
+	status_page_write(&page, &body);
 	request->headers = page_headers;
 	reply(request, "text/html; charset=utf-8", &body);
 }
 
-static void reply_metrics(const struct web *w, struct http_request *request)
+static void reply_metrics(const struct status_server *w, struct http_request *request)
 {
-	struct buf body = BUF_INIT(PAGE_BYTES_MAX);
+	struct buf body = BUF_INIT(STATUS_PAGE_BYTES_MAX);
 
-	metrics_write(&w->metrics, w->config.subjects, reactions_left(*w->config.reactions), &body);
+	monitor_metrics_write(&w->metrics, w->config.subjects,
+			      dispatch_pending_count(*w->config.dispatch), &body);
 	reply(request, "text/plain; version=0.0.4; charset=utf-8", &body);
 }
 
 static void on_request(void *arg, struct http_request *request)
 {
-	const struct web *w = arg;
+	const struct status_server *w = arg;
 
 	if (!span_equal(request->method, SPAN_LITERAL("GET")))
 		http_reply(request, 405, "text/plain", SPAN_LITERAL("only GET\n"));
@@ -74,19 +75,20 @@ static void on_request(void *arg, struct http_request *request)
 
 static void on_event(void *arg, struct event *e)
 {
-	struct web *w = arg;
+	struct status_server *w = arg;
 
-	metrics_add(&w->metrics, e);
-	web_restore(w, e);
+	monitor_metrics_count(&w->metrics, e);
+	status_server_restore(w, e);
 }
 
-void web_restore(struct web *w, const struct event *e)
+void status_server_restore(struct status_server *w, const struct event *e)
 {
-	if (subject_is_event(e))
+	if (event_is_state_change(e))
 		timeline_add(w->timeline, e);
 }
 
-int web_listen(struct web *w, const char *address, const char *name, struct err *err)
+int status_server_listen(struct status_server *w, const char *address, const char *name,
+			 struct err *err)
 {
 	struct address_list list = { .count = 0 }, bound;
 	int r = address_resolve(span_str(address), &list, err);
@@ -98,19 +100,19 @@ int web_listen(struct web *w, const char *address, const char *name, struct err 
 	return r < 0 ? err_wrap(err, r, "--metrics %s", address) : 0;
 }
 
-struct web *web_new(const struct web_config *config)
+struct status_server *status_server_new(const struct status_server_config *config)
 {
-	struct web *w = mem_zalloc(1, sizeof(*w));
+	struct status_server *w = mem_zalloc(1, sizeof(*w));
 
 	w->config = *config;
 	w->timeline = timeline_new();
 	w->server = http_server_new(&(struct http_server_config){
 		.loop = config->loop, .handler = on_request, .arg = w, .connections_max = 64 });
-	events_subscribe(config->events, on_event, w);
+	event_queue_subscribe(config->events, on_event, w);
 	return w;
 }
 
-void web_free(struct web *w)
+void status_server_free(struct status_server *w)
 {
 	if (w == NULL)
 		return;

@@ -9,25 +9,25 @@
 #include "monitor/event/event_queue.h"
 #include "monitor/event/subject_table.h"
 
-struct web;
+struct status_server;
 
-struct web_config {
+struct status_server_config {
 	struct loop *loop;
-	struct events *events;
-	const struct subjects *subjects;
-	struct reactions *const *reactions; /* where they will be */
+	struct event_queue *events;
+	const struct subject_table *subjects;
+	struct dispatch *const *dispatch; /* where they will be */
 };
 
-struct web *web_new(const struct web_config *config);
+struct status_server *status_server_new(const struct status_server_config *config);
 
 /* An event from before a restart, for the time lines. */
-void web_restore(struct web *w, const struct event *e);
+void status_server_restore(struct status_server *w, const struct event *e);
 
 /* The name is that of the monitor. 0 or a negative errno. */
-int web_listen(struct web *w, const char *address, const char *name, struct err *err)
-	__attribute__((warn_unused_result));
+int status_server_listen(struct status_server *w, const char *address, const char *name,
+			 struct err *err) __attribute__((warn_unused_result));
 
 /* After its events. NULL is fine. */
-void web_free(struct web *w);
+void status_server_free(struct status_server *w);
 
 #endif

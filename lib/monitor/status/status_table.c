@@ -9,18 +9,18 @@
 
 #include "base/banned.h"
 
-struct writing {
-	const struct states *states;
+struct table_output {
+	const struct status_table *table;
 	struct out *out;
 	uint64_t now_us;
 };
 
 /* Since it was last heard; of those that are not heard now, as it was at their last event. */
-static uint64_t silent_ms(const struct writing *w, const struct event *e)
+static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 {
-	const struct member *m = w->states->monitor == NULL || e->is_job
+	const struct member *m = w->table->monitor == NULL || e->is_job
 					 ? NULL
-					 : monitor_find(w->states->monitor, span_str(e->name));
+					 : monitor_find(w->table->monitor, span_str(e->name));
 
 	return m == NULL || m->heard_us == 0 ? e->silent_ms : (w->now_us - m->heard_us) / 1000;
 }
@@ -28,8 +28,8 @@ static uint64_t silent_ms(const struct writing *w, const struct event *e)
 /* As it is: whoever reads the table escapes it for its own readers. */
 static void write_state(void *arg, struct subject *s)
 {
-	const struct writing *w = arg;
-	struct event e = subject_last(s);
+	const struct table_output *w = arg;
+	struct event e = subject_last_event(s);
 	char since[CLOCK_TEXT_BYTES], silent[NUM_TEXT_BYTES], number[NUM_TEXT_BYTES];
 	const char *const fields[STATUS_FIELDS] = {
 		[STATUS_NAME] = e.name,       [STATUS_STATE] = e.state,
@@ -47,9 +47,9 @@ static void write_state(void *arg, struct subject *s)
 	}
 }
 
-void states_write(const struct states *s, struct out *out)
+void status_table_write(const struct status_table *s, struct out *out)
 {
-	struct writing w = { .states = s, .out = out, .now_us = clock_now_us() };
+	struct table_output w = { .table = s, .out = out, .now_us = clock_now_us() };
 
-	subjects_each(s->subjects, write_state, &w);
+	subject_table_each(s->subjects, write_state, &w);
 }

@@ -8,12 +8,12 @@
 #include "monitor/receiver/monitor.h"
 #include "os/out.h"
 
-struct states {
+struct status_table {
 	const struct monitor *monitor; /* NULL: it has ended */
-	const struct subjects *subjects;
+	const struct subject_table *subjects;
 };
 
 /* A line for each of them. */
-void states_write(const struct states *s, struct out *out);
+void status_table_write(const struct status_table *s, struct out *out);
 
 #endif

@@ -10,7 +10,7 @@
 
 #include "base/banned.h"
 
-struct row_of_changes {
+struct timeline_row {
 	struct timeline_change *all;
 	uint8_t count, cap;
 	char key[]; /* see subject_key */
@@ -19,28 +19,28 @@ struct row_of_changes {
 struct timeline {
 	struct arena memory; /* of rows */
 	struct key_table keys;
-	struct row_of_changes **rows;
+	struct timeline_row **rows;
 	size_t cap;
 };
 
-static struct span key_of(const void *rows, size_t place)
+static struct span key_of(const void *rows, size_t index)
 {
-	return span_str(((struct row_of_changes *const *)rows)[place]->key);
+	return span_str(((struct timeline_row *const *)rows)[index]->key);
 }
 
 /* NULL: there is none. */
-static struct row_of_changes *find(const struct timeline *t, struct span key)
+static struct timeline_row *find(const struct timeline *t, struct span key)
 {
-	size_t place = key_table_find(&t->keys, key_of, t->rows, key);
+	size_t index = key_table_find(&t->keys, key_of, t->rows, key);
 
-	return place == KEY_TABLE_NONE ? NULL : t->rows[place];
+	return index == KEY_TABLE_NONE ? NULL : t->rows[index];
 }
 
-static struct row_of_changes *row_for(struct timeline *t, const struct event *e)
+static struct timeline_row *find_or_add_row(struct timeline *t, const struct event *e)
 {
 	char text[HEARTBEAT_NAME_BYTES + 1];
 	struct span key = subject_key(span_str(e->name), e->is_job, text);
-	struct row_of_changes *row = find(t, key);
+	struct timeline_row *row = find(t, key);
 	size_t count = t->keys.count;
 
 	if (row != NULL)
@@ -54,7 +54,7 @@ static struct row_of_changes *row_for(struct timeline *t, const struct event *e)
 }
 
 /* The last one before the hour says how it began. */
-static void forget_old(struct row_of_changes *r, uint64_t now_ms)
+static void drop_expired(struct timeline_row *r, uint64_t now_ms)
 {
 	size_t old = 0;
 
@@ -69,7 +69,7 @@ static void forget_old(struct row_of_changes *r, uint64_t now_ms)
 
 void timeline_add(struct timeline *t, const struct event *e)
 {
-	struct row_of_changes *r = row_for(t, e);
+	struct timeline_row *r = find_or_add_row(t, e);
 	struct timeline_change change = { .time_ms = e->time_ms,
 					  .state = (uint8_t)subject_event_state(e),
 					  .is_maintained = e->maintenance_until_ms > e->time_ms };
@@ -77,7 +77,7 @@ void timeline_add(struct timeline *t, const struct event *e)
 	if (r->count > 0 && r->all[r->count - 1].state == change.state &&
 	    r->all[r->count - 1].is_maintained == change.is_maintained)
 		return;
-	forget_old(r, e->time_ms);
+	drop_expired(r, e->time_ms);
 	if (r->count == r->cap) {
 		r->cap = r->cap == 0 ? 1 : (uint8_t)(2 * r->cap);
 		r->all = mem_resize(r->all, r->cap, sizeof(r->all[0]));
@@ -85,11 +85,11 @@ void timeline_add(struct timeline *t, const struct event *e)
 	r->all[r->count++] = change;
 }
 
-const struct timeline_change *timeline_of(const struct timeline *t, struct span name, bool is_job,
-					  size_t *count_out)
+const struct timeline_change *timeline_changes(const struct timeline *t, struct span name,
+					       bool is_job, size_t *count_out)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	const struct row_of_changes *row = find(t, subject_key(name, is_job, key));
+	const struct timeline_row *row = find(t, subject_key(name, is_job, key));
 
 	*count_out = row == NULL ? 0 : row->count;
 	return row == NULL ? NULL : row->all;

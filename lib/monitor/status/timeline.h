@@ -30,7 +30,7 @@ void timeline_free(struct timeline *t);
 void timeline_add(struct timeline *t, const struct event *e);
 
 /* The changes of one, oldest first; the first may be older than an hour. */
-const struct timeline_change *timeline_of(const struct timeline *t, struct span name, bool is_job,
-					  size_t *count_out);
+const struct timeline_change *timeline_changes(const struct timeline *t, struct span name,
+					       bool is_job, size_t *count_out);
 
 #endif

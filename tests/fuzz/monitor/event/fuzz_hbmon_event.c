@@ -27,8 +27,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	again = event_load(out_drain(&out), &all);
 	fuzz_require(again != NULL);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		fuzz_require(is_bytes(f) ? span_equal(event_bytes(e, f), event_bytes(again, f))
-					 : event_number(e, f) == event_number(again, f));
+		fuzz_require(is_bytes(f)
+				     ? span_equal(event_bytes(e, f), event_bytes(again, f))
+				     : event_field_number(e, f) == event_field_number(again, f));
 	event_release(again);
 	event_release(e);
 	out_release(&out);

@@ -9,18 +9,18 @@
 
 struct world {
 	struct loop *loop;
-	struct events *events;
-	struct actions *actions;
-	struct action *running[ACTIONS_RUNNING_MAX + 1];
+	struct event_queue *events;
+	struct action_queue *actions;
+	struct action_slot *running[ACTION_QUEUE_RUNNING_MAX + 1];
 	size_t running_count;
 	uint64_t ends; /* events that tell of one */
 };
 
-static int start_action(void *arg, struct action *a)
+static int start_action(void *arg, struct action_slot *a)
 {
 	struct world *w = arg;
 
-	assert_true(w->running_count < ACTIONS_RUNNING_MAX);
+	assert_true(w->running_count < ACTION_QUEUE_RUNNING_MAX);
 	w->running[w->running_count++] = a;
 	loop_stop(w->loop);
 	return 0;
@@ -38,49 +38,50 @@ static void on_event(void *arg, struct event *e)
 	struct world *w = arg;
 
 	w->ends += e->is_done;
-	actions_hear(w->actions, e);
+	action_queue_on_event(w->actions, e);
 	if (e->is_announced)
-		actions_add(w->actions, e);
+		action_queue_add(w->actions, e);
 }
 
 static void begin(struct world *w, bool is_newest_only)
 {
 	*w = (struct world){ .loop = loop_new() };
-	w->events = events_new(w->loop);
-	w->actions = actions_new(&(struct actions_config){ .loop = w->loop,
-							   .events = w->events,
-							   .word = "hook",
-							   .start = start_action,
-							   .start_arg = w,
-							   .is_newest_only = is_newest_only,
-							   .on_idle = on_idle,
-							   .idle_arg = w });
-	events_subscribe(w->events, on_event, w);
+	w->events = event_queue_new(w->loop);
+	w->actions =
+		action_queue_new(&(struct action_queue_config){ .loop = w->loop,
+								.events = w->events,
+								.word = "hook",
+								.start = start_action,
+								.start_arg = w,
+								.is_newest_only = is_newest_only,
+								.on_idle = on_idle,
+								.idle_arg = w });
+	event_queue_subscribe(w->events, on_event, w);
 }
 
 static void end(struct world *w)
 {
-	events_free(w->events);
-	actions_free(w->actions);
+	event_queue_free(w->events);
+	action_queue_free(w->actions);
 	loop_free(w->loop);
 }
 
 static void announce(struct world *w, const char *name, uint64_t number)
 {
-	(void)events_add(w->events, &(struct event){ .name = name,
-						     .state = "down",
-						     .number = number,
-						     .is_announced = true });
+	(void)event_queue_post(w->events, &(struct event){ .name = name,
+							   .state = "down",
+							   .number = number,
+							   .is_announced = true });
 }
 
 /* Ends the first one that runs, and returns the number of its event. */
 static uint64_t end_first(struct world *w, bool is_again)
 {
-	struct action *a = w->running[0];
+	struct action_slot *a = w->running[0];
 	uint64_t number = a->event->number;
 
 	memmove(w->running, w->running + 1, --w->running_count * sizeof(w->running[0]));
-	action_end(a, "exit:0", span_of(NULL, 0), is_again);
+	action_finish(a, "exit:0", span_of(NULL, 0), is_again);
 	return number;
 }
 
@@ -101,8 +102,8 @@ static void test_action_queue__one_sender_waits_for_itself_and_not_for_others(vo
 	while (w.running_count == 0)
 		(void)loop_run(w.loop);
 	assert_int_equal(end_first(&w, false), 3);
-	events_hand_on(w.events);
-	assert_true(actions_are_idle(w.actions));
+	event_queue_flush(w.events);
+	assert_true(action_queue_is_idle(w.actions));
 	assert_int_equal(w.ends, 3);
 	end(&w);
 }
@@ -155,8 +156,8 @@ static void test_action_queue__when_too_many_wait_the_newest_of_a_sender_is_kept
 		announce(&w, name, number);
 	}
 	announce(&w, "s7", LIMIT_HOOKS + 1);
-	events_hand_on(w.events);
-	actions_each(w.actions, count_pending, &pending);
+	event_queue_flush(w.events);
+	action_queue_each_pending(w.actions, count_pending, &pending);
 	assert_int_equal(pending.first, 7);
 	assert_int_equal(pending.last, LIMIT_HOOKS + 1);
 	assert_int_equal(pending.count, 2);

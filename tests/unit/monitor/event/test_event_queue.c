@@ -17,31 +17,31 @@ static void read_event(void *arg, struct event *e)
 	r->is_in_order = r->is_in_order && e->number == ++r->count;
 	if (r->last != NULL)
 		event_release(r->last);
-	r->last = event_keep(e);
+	r->last = event_retain(e);
 }
 
 static void test_event_queue__each_user_has_all_in_order_and_may_keep_them(void **state)
 {
 	struct loop *loop = loop_new();
-	struct events *q = events_new(loop);
+	struct event_queue *q = event_queue_new(loop);
 	struct reader a = { .is_in_order = true }, b = { .is_in_order = true };
 	char name[] = "web1", output[] = "a\0b";
 
 	(void)state;
-	events_subscribe(q, read_event, &a);
-	events_subscribe(q, read_event, &b);
-	for (uint64_t i = 1; i <= EVENTS_MAX + 1; i++)
-		events_add(q, &(struct event){ .name = name,
-					       .state = "down",
-					       .previous = "up",
-					       .cause = "gone",
-					       .address = "-",
-					       .number = i,
-					       .output = span_of(output, 3) });
-	assert_int_equal(a.count, EVENTS_MAX); /* the queue was full */
+	event_queue_subscribe(q, read_event, &a);
+	event_queue_subscribe(q, read_event, &b);
+	for (uint64_t i = 1; i <= EVENT_QUEUE_CAPACITY + 1; i++)
+		event_queue_post(q, &(struct event){ .name = name,
+						     .state = "down",
+						     .previous = "up",
+						     .cause = "gone",
+						     .address = "-",
+						     .number = i,
+						     .output = span_of(output, 3) });
+	assert_int_equal(a.count, EVENT_QUEUE_CAPACITY); /* the queue was full */
 	name[0] = output[0] = 'x';
-	events_free(q);
-	assert_int_equal(a.count, EVENTS_MAX + 1);
+	event_queue_free(q);
+	assert_int_equal(a.count, EVENT_QUEUE_CAPACITY + 1);
 	assert_true(a.is_in_order);
 	assert_true(b.is_in_order);
 	assert_ptr_equal(a.last, b.last);

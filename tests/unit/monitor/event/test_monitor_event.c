@@ -76,9 +76,9 @@ static void test_monitor_event__what_is_packed_is_the_same_again(void **state)
 
 	(void)state;
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		if (f->kind == EVENT_TEXT || f->kind == EVENT_BYTES)
+		if (f->kind == EVENT_FIELD_TEXT || f->kind == EVENT_FIELD_BYTES)
 			assert_true(span_equal(event_bytes(&again, f), event_bytes(&e, f)));
 		else
-			assert_true(event_number(&again, f) == event_number(&e, f));
+			assert_true(event_field_number(&again, f) == event_field_number(&e, f));
 	mem_free(packed);
 }

@@ -7,8 +7,8 @@
 
 struct world {
 	struct loop *loop;
-	struct events *events;
-	struct subjects *subjects;
+	struct event_queue *events;
+	struct subject_table *subjects;
 	uint64_t announced;
 };
 
@@ -22,28 +22,28 @@ static void on_event(void *arg, struct event *e)
 static void begin(struct world *w)
 {
 	*w = (struct world){ .loop = loop_new() };
-	w->events = events_new(w->loop);
-	w->subjects =
-		subjects_new(&(struct subjects_config){ .loop = w->loop, .events = w->events });
-	events_subscribe(w->events, on_event, w);
+	w->events = event_queue_new(w->loop);
+	w->subjects = subject_table_new(
+		&(struct subject_table_config){ .loop = w->loop, .events = w->events });
+	event_queue_subscribe(w->events, on_event, w);
 }
 
 static void end(struct world *w)
 {
-	events_free(w->events);
-	subjects_free(w->subjects);
+	event_queue_free(w->events);
+	subject_table_free(w->subjects);
 	loop_free(w->loop);
 }
 
 static struct subject *change(struct world *w, enum peer_state state, enum peer_cause cause)
 {
-	subjects_change(w->subjects,
-			&(struct event){ .name = "a",
-					 .state = peer_state_names[state],
-					 .cause = peer_cause_names[cause] },
-			state, cause);
-	events_hand_on(w->events);
-	return subjects_find(w->subjects, SPAN_LITERAL("a"), false);
+	subject_table_update(w->subjects,
+			     &(struct event){ .name = "a",
+					      .state = peer_state_names[state],
+					      .cause = peer_cause_names[cause] },
+			     state, cause);
+	event_queue_flush(w->events);
+	return subject_table_find(w->subjects, SPAN_LITERAL("a"), false);
 }
 
 static void test_subject_table__a_wrong_suspicion_changes_nothing_that_lasts(void **state)
@@ -55,15 +55,15 @@ static void test_subject_table__a_wrong_suspicion_changes_nothing_that_lasts(voi
 	(void)state;
 	begin(&w);
 	s = change(&w, PEER_UP, PEER_HEARD);
-	e = subject_last(s);
+	e = subject_last_event(s);
 	e.since_ms = 5;
-	subjects_restore(w.subjects, &e);
+	subject_table_restore(w.subjects, &e);
 	s = change(&w, PEER_SUSPECT, PEER_SILENT);
 	s = change(&w, PEER_UP, PEER_HEARD);
-	assert_int_equal(subject_last(s).since_ms, 5);
+	assert_int_equal(subject_last_event(s).since_ms, 5);
 	assert_int_equal(w.announced, 1);
 	s = change(&w, PEER_UP, PEER_RESTARTED);
-	assert_true(subject_last(s).since_ms > 5);
+	assert_true(subject_last_event(s).since_ms > 5);
 	assert_int_equal(w.announced, 2);
 	end(&w);
 }
@@ -78,17 +78,17 @@ static void test_subject_table__a_failure_keeps_its_number_until_it_is_over(void
 	begin(&w);
 	(void)change(&w, PEER_UP, PEER_HEARD);
 	s = change(&w, PEER_DOWN, PEER_GONE);
-	incident = subject_last(s).incident;
-	assert_int_equal(incident, subject_last(s).number);
+	incident = subject_last_event(s).incident;
+	assert_int_equal(incident, subject_last_event(s).number);
 	assert_true(subject_acknowledge(s));
-	subject_maintain(s, 1000);
-	assert_int_equal(subject_last(s).incident, incident);
-	assert_string_equal(subject_last(s).condition, "maintenance");
-	assert_string_equal(subject_last(s).reason, "gone");
-	assert_int_equal(subject_last(s).is_acknowledged, 1);
+	subject_set_maintenance(s, 1000);
+	assert_int_equal(subject_last_event(s).incident, incident);
+	assert_string_equal(subject_last_event(s).condition, "maintenance");
+	assert_string_equal(subject_last_event(s).reason, "gone");
+	assert_int_equal(subject_last_event(s).is_acknowledged, 1);
 	s = change(&w, PEER_UP, PEER_HEARD);
-	assert_int_equal(subject_last(s).incident, 0);
-	assert_int_equal(subject_last(s).is_acknowledged, 0);
+	assert_int_equal(subject_last_event(s).incident, 0);
+	assert_int_equal(subject_last_event(s).is_acknowledged, 0);
 	assert_false(subject_acknowledge(s));
 	assert_false(subject_forget(s));
 	end(&w);

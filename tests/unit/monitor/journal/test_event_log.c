@@ -11,7 +11,7 @@
 #include "unit/unit.h"
 
 struct world {
-	struct unit_dir folder;
+	struct unit_dir directory;
 	char *file; /* the latest in it */
 	struct loop *loop;
 	struct event_log *log;
@@ -33,17 +33,17 @@ static void add_number(struct world *w, uint64_t number)
 {
 	char digits[NUM_TEXT_BYTES];
 
-	(void)event_log_add(w->log, span_of(digits, num_put(number, digits)));
+	(void)event_log_append(w->log, span_of(digits, num_put(number, digits)));
 }
 
-static void summarise(void *arg)
+static void write_checkpoint(void *arg)
 {
 	struct world *w = arg;
 
 	add_number(w, w->total);
 }
 
-static void on_kept(void *arg)
+static void on_progress(void *arg)
 {
 	struct world *w = arg;
 
@@ -54,12 +54,12 @@ static void on_kept(void *arg)
 static int open_log(struct world *w)
 {
 	struct event_log_config config = { .loop = w->loop,
-					   .folder = w->folder.path,
+					   .directory = w->directory.path,
 					   .file_bytes = w->file_bytes,
 					   .retry_ms = 10,
 					   .load = read_line,
-					   .summarise = summarise,
-					   .on_kept = on_kept,
+					   .write_checkpoint = write_checkpoint,
+					   .on_progress = on_progress,
 					   .arg = w };
 
 	w->sum = w->count = 0;
@@ -69,8 +69,8 @@ static int open_log(struct world *w)
 static void begin(struct world *w, uint64_t file_bytes)
 {
 	*w = (struct world){ .loop = loop_new(), .file_bytes = file_bytes };
-	w->folder = unit_dir_make_fast();
-	w->file = unit_path(&w->folder, "events");
+	w->directory = unit_dir_make_fast();
+	w->file = unit_path(&w->directory, "events");
 	assert_int_equal(open_log(w), 0);
 }
 
@@ -79,7 +79,7 @@ static void end(struct world *w)
 	event_log_free(w->log);
 	loop_free(w->loop);
 	mem_free(w->file);
-	unit_dir_remove(&w->folder);
+	unit_dir_remove(&w->directory);
 }
 
 /* Adds 1 to count, each line in a write of its own. */
@@ -100,10 +100,10 @@ static void test_event_log__half_a_line_was_never_written(void **state)
 
 	(void)state;
 	begin(&w, 0);
-	position = event_log_add(w.log, SPAN_LITERAL("1"));
-	assert_false(event_log_is_kept(w.log, position));
+	position = event_log_append(w.log, SPAN_LITERAL("1"));
+	assert_false(event_log_is_durable(w.log, position));
 	(void)loop_run(w.loop);
-	assert_true(event_log_is_kept(w.log, position));
+	assert_true(event_log_is_durable(w.log, position));
 	add_number(&w, 2);
 	(void)loop_run(w.loop);
 	event_log_free(w.log);
@@ -134,11 +134,11 @@ static void test_event_log__a_new_file_begins_with_a_summary_and_the_oldest_goes
 	add_all(&w, 20);
 	total = w.total;
 	w.sum = w.count = 0;
-	assert_int_equal(event_log_read(w.folder.path, read_line, &w, NULL), 0);
+	assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
 	assert_true(w.count > 20); /* with the summaries */
 	add_all(&w, 20 * EVENT_LOG_FILES_MAX);
 	w.sum = w.count = 0;
-	assert_int_equal(event_log_read(w.folder.path, read_line, &w, NULL), 0);
+	assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
 	assert_true(w.count < 20 * EVENT_LOG_FILES_MAX);
 	event_log_free(w.log);
 	assert_int_equal(open_log(&w), 0);
@@ -157,14 +157,14 @@ static void test_event_log__after_a_full_disk_a_summary_has_what_was_lost(void *
 	add_all(&w, 3);
 	fd_test_fail_after(1);
 	w.total += 10;
-	position = event_log_add(w.log, SPAN_LITERAL("10"));
+	position = event_log_append(w.log, SPAN_LITERAL("10"));
 	(void)loop_run(w.loop);
-	assert_true(event_log_is_late(w.log));
-	assert_false(event_log_is_kept(w.log, position));
+	assert_true(event_log_is_stalled(w.log));
+	assert_false(event_log_is_durable(w.log, position));
 	fd_test_fail_after(0);
-	while (!event_log_is_kept(w.log, position))
+	while (!event_log_is_durable(w.log, position))
 		(void)loop_run(w.loop);
-	assert_false(event_log_is_late(w.log));
+	assert_false(event_log_is_stalled(w.log));
 	event_log_free(w.log);
 	assert_int_equal(open_log(&w), 0);
 	assert_int_equal(w.sum, 16);
@@ -182,8 +182,8 @@ static void test_event_log__a_file_that_is_removed_comes_back_whole(void **state
 	add_all(&w, 3);
 	assert_int_equal(unlink(w.file), 0);
 	w.total += 10;
-	position = event_log_add(w.log, SPAN_LITERAL("10"));
-	while (!event_log_is_kept(w.log, position))
+	position = event_log_append(w.log, SPAN_LITERAL("10"));
+	while (!event_log_is_durable(w.log, position))
 		(void)loop_run(w.loop);
 	event_log_free(w.log);
 	assert_int_equal(open_log(&w), 0);
@@ -210,7 +210,7 @@ static void test_event_log__a_line_with_a_flipped_bit_is_left_out(void **state)
 
 		assert_int_equal(fd_write_at(fd, span_of(&bad, 1), at), 0);
 		w.sum = w.count = 0;
-		assert_int_equal(event_log_read(w.folder.path, read_line, &w, NULL), 0);
+		assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
 		/* Without its newline a line spoils the next one too. */
 		assert_in_range(w.count, 1, 2);
 		assert_true(w.sum < w.total && w.last <= 3);

@@ -12,8 +12,8 @@
 
 struct world {
 	struct loop *loop;
-	struct events *events;
-	struct lines *lines;
+	struct event_queue *events;
+	struct event_output *lines;
 	int pipe[2];
 	struct buf text;
 	bool is_broken;
@@ -36,21 +36,21 @@ static void on_error(void *arg)
 
 static void start_lines(struct world *w)
 {
-	*w = (struct world){ .loop = loop_new(), .text = BUF_INIT(4 * LINES_BYTES_MAX) };
+	*w = (struct world){ .loop = loop_new(), .text = BUF_INIT(4 * EVENT_OUTPUT_BYTES_MAX) };
 	assert_int_equal(pipe(w->pipe), 0);
-	w->events = events_new(w->loop);
-	w->lines = lines_new(&(struct lines_config){ .loop = w->loop,
-						     .events = w->events,
-						     .fd = w->pipe[1],
-						     .on_error = on_error,
-						     .on_idle = on_idle,
-						     .arg = w });
+	w->events = event_queue_new(w->loop);
+	w->lines = event_output_new(&(struct event_output_config){ .loop = w->loop,
+								   .events = w->events,
+								   .fd = w->pipe[1],
+								   .on_error = on_error,
+								   .on_idle = on_idle,
+								   .arg = w });
 }
 
 static void end_lines(struct world *w)
 {
-	events_free(w->events);
-	lines_free(w->lines);
+	event_queue_free(w->events);
+	event_output_free(w->lines);
 	loop_free(w->loop);
 	(void)fd_close(w->pipe[0]);
 	(void)fd_close(w->pipe[1]);
@@ -59,13 +59,13 @@ static void end_lines(struct world *w)
 
 static void add_numbered(struct world *w, uint64_t number)
 {
-	events_add(w->events, &(struct event){ .name = "a",
-					       .state = "up",
-					       .previous = "down",
-					       .cause = "heard",
-					       .address = "-",
-					       .number = number });
-	events_hand_on(w->events);
+	event_queue_post(w->events, &(struct event){ .name = "a",
+						     .state = "up",
+						     .previous = "down",
+						     .cause = "heard",
+						     .address = "-",
+						     .number = number });
+	event_queue_flush(w->events);
 }
 
 /* What came out of the pipe. */

@@ -8,8 +8,8 @@
 
 struct world {
 	struct loop *loop;
-	struct events *events;
-	struct subjects *subjects;
+	struct event_queue *events;
+	struct subject_table *subjects;
 	struct timeline *timeline;
 	struct buf page;
 };
@@ -23,18 +23,18 @@ static void on_event(void *arg, struct event *e)
 
 static void begin(struct world *w)
 {
-	*w = (struct world){ .loop = loop_new(), .page = BUF_INIT(PAGE_BYTES_MAX) };
-	w->events = events_new(w->loop);
-	w->subjects =
-		subjects_new(&(struct subjects_config){ .loop = w->loop, .events = w->events });
+	*w = (struct world){ .loop = loop_new(), .page = BUF_INIT(STATUS_PAGE_BYTES_MAX) };
+	w->events = event_queue_new(w->loop);
+	w->subjects = subject_table_new(
+		&(struct subject_table_config){ .loop = w->loop, .events = w->events });
 	w->timeline = timeline_new();
-	events_subscribe(w->events, on_event, w);
+	event_queue_subscribe(w->events, on_event, w);
 }
 
 static void end(struct world *w)
 {
-	events_free(w->events);
-	subjects_free(w->subjects);
+	event_queue_free(w->events);
+	subject_table_free(w->subjects);
 	timeline_free(w->timeline);
 	loop_free(w->loop);
 	buf_release(&w->page);
@@ -42,14 +42,14 @@ static void end(struct world *w)
 
 static void change(struct world *w, const char *name, enum peer_state state)
 {
-	subjects_change(w->subjects,
-			&(struct event){ .name = name,
-					 .state = peer_state_names[state],
-					 .previous = "unknown",
-					 .cause = "<i>",
-					 .blame = "\"&",
-					 .address = "-" },
-			state, PEER_HEARD);
+	subject_table_update(w->subjects,
+			     &(struct event){ .name = name,
+					      .state = peer_state_names[state],
+					      .previous = "unknown",
+					      .cause = "<i>",
+					      .blame = "\"&",
+					      .address = "-" },
+			     state, PEER_HEARD);
 }
 
 static size_t count(const struct world *w, const char *text)
@@ -63,14 +63,14 @@ static size_t count(const struct world *w, const char *text)
 
 static void make_page(struct world *w)
 {
-	struct page page = { .name = "<b>",
-			     .subjects = w->subjects,
-			     .timeline = w->timeline,
-			     .now_ms = 1798096549000 };
+	struct status_page page = { .name = "<b>",
+				    .subjects = w->subjects,
+				    .timeline = w->timeline,
+				    .now_ms = 1798096549000 };
 
-	events_hand_on(w->events);
+	event_queue_flush(w->events);
 	buf_reset(&w->page);
-	page_write(&page, &w->page);
+	status_page_write(&page, &w->page);
 	assert_int_equal(buf_error(&w->page), 0);
 }
 
@@ -105,7 +105,7 @@ static void test_status_page__more_than_fit_are_counted(void **state)
 
 	(void)state;
 	begin(&w);
-	for (int i = 0; i < PAGE_ROWS_MAX + 7; i++) {
+	for (int i = 0; i < STATUS_PAGE_ROWS_MAX + 7; i++) {
 		(void)snprintf(name, sizeof(name), "s%d", i);
 		change(&w, name, PEER_UP);
 	}
@@ -114,9 +114,9 @@ static void test_status_page__more_than_fit_are_counted(void **state)
 	make_page(&w);
 	assert_int_equal(count(&w, "<li><svg class='dot up' viewBox='0 0 16 16' aria-hidden=true>"
 				   "<circle cx=8 cy=8 r=7 /></svg><div"),
-			 PAGE_ROWS_MAX);
+			 STATUS_PAGE_ROWS_MAX);
 	assert_int_equal(count(&w, "and 7 more"), 1);
-	(void)timeline_of(w.timeline, SPAN_LITERAL("s0"), false, &changes);
+	(void)timeline_changes(w.timeline, SPAN_LITERAL("s0"), false, &changes);
 	assert_int_equal(changes, TIMELINE_MAX);
 	end(&w);
 }
