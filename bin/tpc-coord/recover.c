@@ -8,8 +8,8 @@
 
 #include "coordinator/log/log_directory.h"
 #include "coordinator/recovery/inspect.h"
-#include "coordinator/recovery/sweep.h"
-#include "coordinator/recovery/takeover.h"
+#include "coordinator/recovery/orphan_sweep.h"
+#include "coordinator/recovery/host_takeover.h"
 #include "coordinator/transaction/session.h"
 #include "os/clock.h"
 #include "os/log.h"

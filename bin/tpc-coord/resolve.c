@@ -11,9 +11,9 @@
 
 #include "base/mem.h"
 #include "coordinator/log/log_directory.h"
-#include "coordinator/recovery/branch_end.h"
+#include "coordinator/recovery/manual_resolve.h"
 #include "coordinator/recovery/inspect.h"
-#include "coordinator/recovery/retire.h"
+#include "coordinator/recovery/retire_participant.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
 #include "os/clock.h"

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "coordinator/log/log_directory.h"
-#include "coordinator/recovery/sweep.h"
+#include "coordinator/recovery/orphan_sweep.h"
 #include "daemon/readiness.h"
 #include "os/log.h"
 #include "process/child_loop.h"

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "client/open/store_open.h"
 #include "coordinator/participant/participant.h"
-#include "coordinator/recovery/branch_end.h"
+#include "coordinator/recovery/manual_resolve.h"
 #include "coordinator/recovery/inspect.h"
 #include "os/clock.h"
 #include "os/log.h"

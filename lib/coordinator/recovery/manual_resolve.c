@@ -1,7 +1,7 @@
 /*
  * The participant is created for this one call, on a loop of its own.
  */
-#include "coordinator/recovery/branch_end.h"
+#include "coordinator/recovery/manual_resolve.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * Each transaction has participants of its own, since these serve one coordinator. It has no log
  * here: the store says how it was decided, and records its end.
  */
-#include "coordinator/recovery/takeover.h"
+#include "coordinator/recovery/host_takeover.h"
 
 #include "base/mem.h"
 #include "base/redact.h"

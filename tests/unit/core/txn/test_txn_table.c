@@ -71,7 +71,7 @@ static void expect_same(const struct journal_txn *a, const struct journal_txn *b
 			    b->reason == NULL ? "-" : b->reason);
 }
 
-static void test_txn_journal__a_copy_says_the_same(void **state)
+static void test_txn_table__a_copy_says_the_same(void **state)
 {
 	uint8_t room[JOURNAL_TIME_BYTES];
 	struct journal j, again;

@@ -1,7 +1,7 @@
 /*
  * One list for each participant, one commit or rollback for each branch that is left over.
  */
-#include "coordinator/recovery/sweep.h"
+#include "coordinator/recovery/orphan_sweep.h"
 
 #include <string.h>
 

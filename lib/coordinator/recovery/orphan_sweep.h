@@ -4,8 +4,8 @@
  * and brought back a branch that had been finished. decision_log_verdict decides whether a branch
  * is committed, rolled back or left for an operator. Branches of other logs are never touched.
  */
-#ifndef COORDINATOR_RECOVERY_SWEEP_H
-#define COORDINATOR_RECOVERY_SWEEP_H
+#ifndef COORDINATOR_RECOVERY_ORPHAN_SWEEP_H
+#define COORDINATOR_RECOVERY_ORPHAN_SWEEP_H
 
 #include "coordinator/transaction/transaction.h"
 

@@ -2,7 +2,7 @@
  * A log that is free is looked at first, and then opened: a transaction that begins in between
  * keeps the participant.
  */
-#include "coordinator/recovery/retire.h"
+#include "coordinator/recovery/retire_participant.h"
 
 #include <string.h>
 

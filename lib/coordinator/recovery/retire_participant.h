@@ -2,8 +2,8 @@
  * Participants that are gone for ever: recovery asks all that were ever used, since they may have
  * something prepared that no log knows, until the operator says that one is not there any more.
  */
-#ifndef COORDINATOR_RECOVERY_RETIRE_H
-#define COORDINATOR_RECOVERY_RETIRE_H
+#ifndef COORDINATOR_RECOVERY_RETIRE_PARTICIPANT_H
+#define COORDINATOR_RECOVERY_RETIRE_PARTICIPANT_H
 
 #include <stdint.h>
 

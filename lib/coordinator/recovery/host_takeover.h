@@ -3,8 +3,8 @@
  * their time-out, since their coordinators would have decided by then. Also finishes
  * those of this host's logs that the store still has although the log has ended or lost them.
  */
-#ifndef COORDINATOR_RECOVERY_TAKEOVER_H
-#define COORDINATOR_RECOVERY_TAKEOVER_H
+#ifndef COORDINATOR_RECOVERY_HOST_TAKEOVER_H
+#define COORDINATOR_RECOVERY_HOST_TAKEOVER_H
 
 #include "coordinator/participant/participant.h"
 #include "coordinator/transaction/transaction.h"

@@ -1,8 +1,8 @@
 /*
  * One branch ended at its participant, without a transaction: for an operator.
  */
-#ifndef COORDINATOR_RECOVERY_BRANCH_END_H
-#define COORDINATOR_RECOVERY_BRANCH_END_H
+#ifndef COORDINATOR_RECOVERY_MANUAL_RESOLVE_H
+#define COORDINATOR_RECOVERY_MANUAL_RESOLVE_H
 
 #include <stdint.h>
 
