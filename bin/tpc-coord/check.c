@@ -14,21 +14,21 @@
 
 #include "base/banned.h"
 
-struct check_config {
+struct log_check_config {
 	const char *log;
 	int is_json;
 };
 
-static struct check_config config;
+static struct log_check_config config;
 
 static const struct opt options[] = {
-	LOG_OPTION(check_config),
-	OPT_JSON(check_config),
+	LOG_OPTION(log_check_config),
+	OPT_JSON(log_check_config),
 	{ .name = NULL },
 };
 
-struct reading {
-	const struct check_config *config;
+struct check_context {
+	const struct log_check_config *config;
 	struct out *out;
 	unsigned number; /* of the log */
 	decision_log_record_fn *on_record; /* or NULL */
@@ -39,28 +39,28 @@ static const char *kind_name(uint8_t kind)
 	static const char *const records[TXN_RECORDS] = { "begin", "step",  "agent", "commit",
 							  "abort", "mixed", "end" };
 
-	if (kind >= JOURNAL_AGENT)
+	if (kind >= TXN_LOG_AGENT)
 		return "agent";
-	if (kind >= JOURNAL_STEP)
+	if (kind >= TXN_LOG_STEP)
 		return "step";
 	if (kind < TXN_RECORDS)
 		return records[kind];
-	return kind == JOURNAL_RESOURCE    ? "participant"
-	       : kind == JOURNAL_FORGOTTEN ? "forgotten"
-	       : kind == JOURNAL_RESOLVED  ? "resolved"
+	return kind == TXN_LOG_PARTICIPANT ? "participant"
+	       : kind == TXN_LOG_FORGOTTEN ? "forgotten"
+	       : kind == TXN_LOG_RESOLVED  ? "resolved"
 					   : "?";
 }
 
 /* The participants of a transaction, or the text of a record that is one. */
-static void add_detail(const struct journal_record *r, struct row *row)
+static void add_detail(const struct txn_log_record *r, struct row *row)
 {
 	struct buf detail = BUF_INIT(TXN_DESCRIPTION_BYTES);
 	struct txn_description d;
 
-	if (r->kind == JOURNAL_RESOLVED)
+	if (r->kind == TXN_LOG_RESOLVED)
 		buf_add(&detail, r->body);
-	else if (r->kind == JOURNAL_RESOURCE)
-		plan_show_address(span_from(r->body, 1), &detail);
+	else if (r->kind == TXN_LOG_PARTICIPANT)
+		txn_plan_redact_address(span_from(r->body, 1), &detail);
 	else if (txn_description_read(r->body, &d) == 0)
 		for (uint32_t i = 0; i < d.count; i++) {
 			buf_add_str(&detail, i == 0 ? "" : ",");
@@ -73,9 +73,9 @@ static void add_detail(const struct journal_record *r, struct row *row)
 	buf_release(&detail);
 }
 
-static void write_record(void *arg, const struct journal_record *r, bool is_good)
+static void write_record(void *arg, const struct txn_log_record *r, bool is_good)
 {
-	const struct reading *reading = arg;
+	const struct check_context *reading = arg;
 	struct txn_description d;
 	struct row row;
 
@@ -94,7 +94,7 @@ static void write_record(void *arg, const struct journal_record *r, bool is_good
 	row_close(&row);
 }
 
-static enum exit_code summarise(struct reading *r, const struct decision_log *log)
+static enum exit_code summarize(struct check_context *r, const struct decision_log *log)
 {
 	struct decision_log_health health;
 	struct row row;
@@ -114,41 +114,41 @@ static enum exit_code summarise(struct reading *r, const struct decision_log *lo
 	return health.lost + health.damaged > 0 ? EXIT_MALFORMED : EXIT_YES;
 }
 
-static enum exit_code read_logs(struct reading *r)
+static enum exit_code read_logs(struct check_context *r)
 {
 	enum exit_code code = EXIT_YES;
-	struct log_folder folder;
+	struct log_directory directory;
 	struct err err;
-	int error = log_folder_look(&folder, r->config->log, &err);
+	int error = log_directory_init_existing(&directory, r->config->log, &err);
 
 	if (error < 0) {
 		log_error("%s", err.text);
-		log_folder_release(&folder);
-		return log_folder_status(error);
+		log_directory_release(&directory);
+		return log_directory_exit_code(error);
 	}
-	for (r->number = 0; r->number < LOG_FOLDER_LOGS; r->number++) {
-		char *path = log_folder_path(&folder, r->number);
+	for (r->number = 0; r->number < LOG_DIRECTORY_LOGS_MAX; r->number++) {
+		char *path = log_directory_path(&directory, r->number);
 		struct decision_log *log;
 
-		if (log_folder_has(&folder, r->number)) {
+		if (log_directory_has_log(&directory, r->number)) {
 			error = decision_log_peek(&log, path, r->on_record, r, &err);
 			if (error < 0)
 				log_error("%s", err.text);
-			code = exit_worse(code, error < 0              ? log_folder_status(error)
-						: r->on_record == NULL ? summarise(r, log)
+			code = exit_worse(code, error < 0 ? log_directory_exit_code(error)
+						: r->on_record == NULL ? summarize(r, log)
 								       : EXIT_YES);
 			if (error == 0)
 				decision_log_close(log);
 		}
 		mem_free(path);
 	}
-	log_folder_release(&folder);
+	log_directory_release(&directory);
 	return code;
 }
 
 static enum exit_code check(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct reading r = { .config = given, .out = out };
+	struct check_context r = { .config = given, .out = out };
 
 	(void)operands; /* there are none */
 	return read_logs(&r);
@@ -156,7 +156,7 @@ static enum exit_code check(const void *given, struct opt_operands operands, str
 
 static enum exit_code dump(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct reading r = { .config = given, .out = out, .on_record = write_record };
+	struct check_context r = { .config = given, .out = out, .on_record = write_record };
 
 	(void)operands; /* there are none */
 	return read_logs(&r);

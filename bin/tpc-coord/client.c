@@ -78,10 +78,10 @@ static int exchange(int fd, const struct txn_request *request, struct buf *bytes
 	return r == 0 ? txn_reply_read(buf_span(bytes), reply) : r;
 }
 
-enum exit_code client_ask(const char *log, const struct txn_request *request, struct buf *bytes,
-			  struct txn_reply *reply)
+enum exit_code client_request(const char *log, const struct txn_request *request, struct buf *bytes,
+			      struct txn_reply *reply)
 {
-	char *path = log_folder_socket(log);
+	char *path = log_directory_socket_path(log);
 	struct err err;
 	int fd = unix_socket_connect(path, &err), r;
 
@@ -105,10 +105,10 @@ enum exit_code client_ask(const char *log, const struct txn_request *request, st
 }
 
 /* The same, and says why not. */
-static enum exit_code ask(const struct client_config *c, const struct txn_request *request,
-			  struct buf *bytes, struct txn_reply *reply)
+static enum exit_code send_request(const struct client_config *c, const struct txn_request *request,
+				   struct buf *bytes, struct txn_reply *reply)
 {
-	enum exit_code code = client_ask(c->log, request, bytes, reply);
+	enum exit_code code = client_request(c->log, request, bytes, reply);
 
 	if (code != EXIT_YES && reply->why.len > 0)
 		log_error("%.*s: %.*s", (int)request->gid.len, request->gid.data,
@@ -121,12 +121,12 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 {
 	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
 	struct txn_request step = *request;
-	char folder[TXN_FOLDER_BYTES];
+	char directory[TXN_DIRECTORY_BYTES];
 	struct txn_reply reply;
 	enum exit_code code;
 
-	step.folder = span_str(getcwd(folder, sizeof(folder)) == NULL ? "" : folder);
-	code = ask(c, &step, &bytes, &reply);
+	step.directory = span_str(getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
+	code = send_request(c, &step, &bytes, &reply);
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
 		log_error("%.*s: %s%s%.*s", (int)request->gid.len, request->gid.data,
 			  transaction_outcome_names[reply.outcome % (TRANSACTION_UNKNOWN + 1)],
@@ -140,11 +140,11 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 }
 
 /* The same plan with absolute paths: the coordinator works in another folder. */
-static int write_plan(const struct plan *plan, struct buf *out)
+static int write_plan(const struct txn_plan *plan, struct buf *out)
 {
 	for (uint32_t i = 0; i < plan->count; i++) {
 		struct span rest = plan->parts[i].work, line;
-		char *address = participant_address(plan->parts[i].address);
+		char *address = participant_normalize_address(plan->parts[i].address);
 
 		buf_addf(out, "%s %s\n", plan->parts[i].name, address);
 		mem_free(address);
@@ -159,9 +159,9 @@ static int write_plan(const struct plan *plan, struct buf *out)
 
 static enum exit_code read_plan(const char *path, struct buf *out)
 {
-	struct buf text = BUF_INIT(PLAN_BYTES);
+	struct buf text = BUF_INIT(TXN_PLAN_BYTES);
 	struct arena arena = ARENA_INIT;
-	struct plan plan = { .count = 0 };
+	struct txn_plan plan = { .count = 0 };
 	struct err err;
 	int r;
 
@@ -169,9 +169,9 @@ static enum exit_code read_plan(const char *path, struct buf *out)
 		log_typed_input();
 	r = file_read(path, &text, &err);
 	if (r == 0)
-		r = plan_read(&plan, buf_span(&text), &arena, &err);
+		r = txn_plan_read(&plan, buf_span(&text), &arena, &err);
 	if (r == 0)
-		r = participant_check(&plan, &err);
+		r = participant_validate_plan(&plan, &err);
 	if (r == 0 && write_plan(&plan, out) < 0)
 		r = err_set(&err, -EMSGSIZE, "too large");
 	if (r < 0)
@@ -184,7 +184,7 @@ static enum exit_code read_plan(const char *path, struct buf *out)
 static enum exit_code begin(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct client_config *c = given;
-	struct buf plan = BUF_INIT(PLAN_BYTES);
+	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
 	struct txn_request request = { .kind = TXN_REQUEST_BEGIN,
 				       .is_named = c->gid != NULL,
 				       .timeout_ms = c->timeout_ms };
@@ -208,7 +208,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 /* The words behind the name are a line of work; without any it is standard input. */
 static enum exit_code exec(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct buf work = BUF_INIT(PLAN_BYTES);
+	struct buf work = BUF_INIT(TXN_PLAN_BYTES);
 	struct txn_request request = { .kind = TXN_REQUEST_EXEC,
 				       .gid = span_str(operands.items[0]),
 				       .name = span_str(operands.items[1]) };
@@ -216,7 +216,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 	struct err err;
 
 	(void)out; /* there is no answer but the status */
-	if (!gid_is_good(operands.items[0]) || !gid_is_good(operands.items[1]))
+	if (!gid_validate(operands.items[0]) || !gid_validate(operands.items[1]))
 		return EXIT_USAGE;
 	for (size_t i = 2; i < operands.count; i++)
 		buf_addf(&work, "%s%s", operands.items[i], i + 1 < operands.count ? " " : "\n");
@@ -245,9 +245,9 @@ static enum exit_code end(const struct client_config *c, const char *gid,
 	struct txn_reply reply;
 	enum exit_code code;
 
-	if (!gid_is_good(gid))
+	if (!gid_validate(gid))
 		return EXIT_USAGE;
-	code = ask(c, &request, &bytes, &reply);
+	code = send_request(c, &request, &bytes, &reply);
 	if (code == EXIT_YES)
 		code = report_reply(request.gid, &reply, c->is_json, out);
 	buf_release(&bytes);

@@ -13,7 +13,7 @@
  * coordinator; EXIT_NO_INPUT: it does not know the transaction; EXIT_UNKNOWN: it ended before it
  * answered, which was logged.
  */
-enum exit_code client_ask(const char *log, const struct txn_request *request, struct buf *bytes,
-			  struct txn_reply *reply);
+enum exit_code client_request(const char *log, const struct txn_request *request, struct buf *bytes,
+			      struct txn_reply *reply);
 
 #endif

@@ -35,7 +35,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-static const char *state_of(const struct journal_txn *t, bool is_used)
+static const char *state_of(const struct txn_entry *t, bool is_used)
 {
 	if (t->is_mixed)
 		return "mixed";
@@ -51,16 +51,16 @@ static const char *state_of(const struct journal_txn *t, bool is_used)
 }
 
 /* The participants that hold locks for it; a question mark where one does not say. */
-static void add_locks(const struct survey *s, const struct survey_log *log,
-		      const struct journal_txn *t, struct row *row)
+static void add_locks(const struct inspection *s, const struct inspected_log *log,
+		      const struct txn_entry *t, struct row *row)
 {
 	struct buf names = BUF_INIT(TXN_DESCRIPTION_BYTES);
 
 	for (uint32_t i = 0; i < t->description.count; i++) {
-		const struct txn_part *part = &t->description.parts[i];
-		bool is_silent = survey_is_silent(s, part->address);
+		const struct txn_participant *part = &t->description.parts[i];
+		bool is_silent = inspection_is_unreachable(s, part->address);
 
-		if (t->is_ended || (!is_silent && !survey_is_prepared(s, log, t, i)))
+		if (t->is_ended || (!is_silent && !inspection_is_prepared(s, log, t, i)))
 			continue;
 		if (names.size > 0)
 			buf_add_char(&names, ',');
@@ -75,8 +75,8 @@ static void add_locks(const struct survey *s, const struct survey_log *log,
 	buf_release(&names);
 }
 
-static void write_txn(const struct survey *s, const struct survey_log *log,
-		      const struct journal_txn *t, bool is_json, struct out *out)
+static void write_txn(const struct inspection *s, const struct inspected_log *log,
+		      const struct txn_entry *t, bool is_json, struct out *out)
 {
 	uint64_t now_ms = clock_wall_ms(), begun_ms = t->description.begun_ms;
 	struct buf reason = BUF_INIT(PENDING_NOTE_BYTES);
@@ -94,7 +94,7 @@ static void write_txn(const struct survey *s, const struct survey_log *log,
 		row_nothing(&row, "next_s");
 	else
 		row_number(&row, "next_s", s->next_ms > now_ms ? (s->next_ms - now_ms) / 1000 : 0);
-	survey_reason(s, log, t, &reason);
+	inspection_reason(s, log, t, &reason);
 	if (reason.size > 0)
 		row_text(&row, "reason", buf_span(&reason));
 	else
@@ -103,38 +103,38 @@ static void write_txn(const struct survey *s, const struct survey_log *log,
 	buf_release(&reason);
 }
 
-struct listing {
-	const struct survey *survey;
-	const struct survey_log *log;
+struct list_context {
+	const struct inspection *inspection;
+	const struct inspected_log *log;
 	bool is_json;
 	struct out *out;
 };
 
-static void write_archived(void *arg, const struct journal_txn *t)
+static void write_archived(void *arg, const struct txn_entry *t)
 {
-	const struct listing *l = arg;
+	const struct list_context *l = arg;
 
-	write_txn(l->survey, l->log, t, l->is_json, l->out);
+	write_txn(l->inspection, l->log, t, l->is_json, l->out);
 }
 
 static enum exit_code list(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct list_config *c = given;
 	size_t waiting = 0;
-	struct survey s;
+	struct inspection s;
 	struct err err;
-	int r = survey_make(&s, c->log, NULL, c->timeout_ms, &err);
+	int r = inspect_logs(&s, c->log, NULL, c->timeout_ms, &err);
 	enum exit_code code;
 
 	(void)operands; /* there are none */
 	if (r < 0) {
 		log_error("%s", err.text);
-		return log_folder_status(r);
+		return log_directory_exit_code(r);
 	}
 	for (size_t i = 0; i < s.count; i++) {
-		const struct survey_log *log = &s.logs[i];
-		const struct journal_txn *t = journal_first(decision_log_journal(log->log));
-		struct listing listing = { &s, log, c->is_json, out };
+		const struct inspected_log *log = &s.logs[i];
+		const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
+		struct list_context listing = { &s, log, c->is_json, out };
 
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
@@ -142,7 +142,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 				  log->number);
 			s.unreadable++;
 		}
-		for (; t != NULL; t = journal_next(t)) {
+		for (; t != NULL; t = txn_table_next(t)) {
 			if (t->is_ended && !t->is_mixed && !c->has_all)
 				continue;
 			waiting += !t->is_ended && !log->is_used;
@@ -153,7 +153,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 		log_warning("nobody finishes these: run tpc-coord recover, best as a service with "
 			    "--every 10s");
 	code = s.unreadable > 0 ? EXIT_MALFORMED : EXIT_YES;
-	survey_release(&s);
+	inspection_release(&s);
 	return code;
 }
 

@@ -44,7 +44,7 @@ static const struct opt options[] = {
 /* clang-format on */
 
 struct counts {
-	size_t late, mixed, unknown, foreign, silent;
+	size_t late, mixed, unknown, foreign, unreachable;
 	size_t named;
 	struct buf names;
 };
@@ -59,14 +59,14 @@ static void add_name(struct counts *c, struct span name)
 	}
 }
 
-static void count_transactions(const struct survey *s, uint64_t older_ms, struct counts *c)
+static void count_transactions(const struct inspection *s, uint64_t older_ms, struct counts *c)
 {
 	uint64_t now_ms = clock_wall_ms();
 
 	for (size_t i = 0; i < s->count; i++) {
-		const struct journal_txn *t = journal_first(decision_log_journal(s->logs[i].log));
+		const struct txn_entry *t = txn_table_first(decision_log_table(s->logs[i].log));
 
-		for (; t != NULL; t = journal_next(t)) {
+		for (; t != NULL; t = txn_table_next(t)) {
 			bool is_late = !t->is_ended && t->description.begun_ms + older_ms < now_ms;
 
 			c->mixed += t->is_mixed;
@@ -84,18 +84,18 @@ enum owner {
 	OWNER_OTHER /* another coordinator, which is none of our business */
 };
 
-static enum owner owner_of(const struct survey *s, struct span id)
+static enum owner owner_of(const struct inspection *s, struct span id)
 {
-	const struct survey_log *log;
+	const struct inspected_log *log;
 	struct branch_origin origin;
 	enum branch_verdict verdict;
 	struct branch_id branch;
 
 	if (!branch_id_read(id, &branch))
 		return OWNER_OTHER;
-	log = survey_log_of(s, &branch);
+	log = inspection_find_log(s, &branch);
 	if (log == NULL)
-		return survey_is_of_folder(s, &branch) ? OWNER_LOST : OWNER_OTHER;
+		return inspection_owns_branch(s, &branch) ? OWNER_LOST : OWNER_OTHER;
 	verdict = decision_log_verdict(log->log, &branch, &origin);
 	if (verdict == VERDICT_UNFINISHED)
 		return OWNER_KNOWN;
@@ -111,9 +111,9 @@ static enum owner owner_of(const struct survey *s, struct span id)
 
 static void write_branch(struct span id, struct span address, struct out *out)
 {
-	struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
-	plan_show_address(address, &shown);
+	txn_plan_redact_address(address, &shown);
 	out_add(out, id);
 	out_char(out, '\t');
 	out_add(out, buf_span(&shown));
@@ -121,7 +121,7 @@ static void write_branch(struct span id, struct span address, struct out *out)
 	buf_release(&shown);
 }
 
-static void count_branches(const struct survey *s, struct counts *c, struct out *list)
+static void count_branches(const struct inspection *s, struct counts *c, struct out *list)
 {
 	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n)) {
 		enum owner owner = owner_of(s, tree_key(n));
@@ -138,33 +138,33 @@ static void count_branches(const struct survey *s, struct counts *c, struct out 
 		if (list != NULL)
 			write_branch(tree_key(n), span_str(n->value), list);
 	}
-	c->silent = s->silent.count + s->unreadable;
+	c->unreachable = s->unreachable.count + s->unreadable;
 	for (size_t i = 0; i < s->count; i++) {
 		struct decision_log_health health;
 
 		decision_log_health(s->logs[i].log, &health);
-		if (!health.is_forgetful)
+		if (!health.may_have_lost_decisions)
 			continue;
 		log_error("log %u has lost records; see tpc-coord(1), Damage", s->logs[i].number);
-		c->silent++;
+		c->unreachable++;
 	}
 }
 
-static enum exit_code summarise(const struct counts *c, struct out *out)
+static enum exit_code summarize(const struct counts *c, struct out *out)
 {
 	enum nagios state = c->mixed + c->unknown > 0 ? NAGIOS_CRITICAL
 			    : c->late > 0             ? NAGIOS_WARNING
-			    : c->silent > 0           ? NAGIOS_UNKNOWN
+			    : c->unreachable > 0      ? NAGIOS_UNKNOWN
 						      : NAGIOS_OK;
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	buf_addf(&line,
 		 "TPC %s - %zu late, %zu mixed, %zu branches without a transaction, %zu "
 		 "participants silent",
-		 nagios_name(state), c->late, c->mixed, c->unknown, c->silent);
+		 nagios_name(state), c->late, c->mixed, c->unknown, c->unreachable);
 	buf_add(&line, buf_span(&c->names));
 	buf_addf(&line, " | late=%zu mixed=%zu orphans=%zu foreign=%zu silent=%zu\n", c->late,
-		 c->mixed, c->unknown, c->foreign, c->silent);
+		 c->mixed, c->unknown, c->foreign, c->unreachable);
 	out_add(out, buf_span(&line));
 	buf_release(&line);
 	return (enum exit_code)state;
@@ -175,9 +175,9 @@ static enum exit_code orphans(const void *given, struct opt_operands addresses, 
 	const struct orphans_config *c = given;
 	struct counts counts = { .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
 	enum exit_code code;
-	struct survey s;
+	struct inspection s;
 	struct err err;
-	int r = survey_make(&s, c->log, addresses.items, c->timeout_ms, &err);
+	int r = inspect_logs(&s, c->log, addresses.items, c->timeout_ms, &err);
 
 	if (r < 0) {
 		out_add(out, SPAN_LITERAL("TPC UNKNOWN - "));
@@ -187,10 +187,10 @@ static enum exit_code orphans(const void *given, struct opt_operands addresses, 
 	}
 	count_transactions(&s, c->older_ms, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
-	code = c->is_plain ? EXIT_YES : summarise(&counts, out);
-	survey_warn_of_silence(&s);
+	code = c->is_plain ? EXIT_YES : summarize(&counts, out);
+	inspection_warn_unreachable(&s);
 	buf_release(&counts.names);
-	survey_release(&s);
+	inspection_release(&s);
 	return code;
 }
 

@@ -20,7 +20,8 @@
 #include "base/banned.h"
 
 enum {
-	SURVEY_MS = 5000 /* the longest that a silent participant delays the start of a pass */
+	INSPECT_TIMEOUT_MS =
+		5000 /* the longest that a silent participant delays the start of a pass */
 };
 
 struct recover_config {
@@ -52,10 +53,10 @@ struct pass {
 	struct participant_host host;
 	struct tree sql_pools;
 	struct loop_timer *look;
-	struct log_folder folder;
-	struct session *sessions[LOG_FOLDER_LOGS];
-	struct sweep *sweeps[LOG_FOLDER_LOGS];
-	struct takeover *others; /* transactions of other hosts, or NULL */
+	struct log_directory directory;
+	struct session *sessions[LOG_DIRECTORY_LOGS_MAX];
+	struct orphan_sweep *sweeps[LOG_DIRECTORY_LOGS_MAX];
+	struct host_takeover *takeover; /* transactions of other hosts, or NULL */
 	size_t count, sweeping;
 	bool is_swept; /* an earlier pass has heard from all participants of all logs */
 	bool is_interrupted;
@@ -71,7 +72,7 @@ static void look(void *arg)
 	for (size_t i = 0; i < p->count; i++)
 		if (session_is_busy(p->sessions[i]))
 			return;
-	if (p->sweeping == 0 && takeover_left(p->others, &waiting) == waiting)
+	if (p->sweeping == 0 && host_takeover_unfinished_count(p->takeover, &waiting) == waiting)
 		loop_stop(p->host.loop);
 }
 
@@ -103,18 +104,19 @@ static void on_signal(void *arg)
 	loop_stop(p->host.loop);
 }
 
-static uint64_t survey_ms(const struct pass *p)
+static uint64_t inspect_timeout_ms(const struct pass *p)
 {
-	return p->config->timeout_ms < SURVEY_MS ? p->config->timeout_ms : SURVEY_MS;
+	return p->config->timeout_ms < INSPECT_TIMEOUT_MS ? p->config->timeout_ms
+							  : INSPECT_TIMEOUT_MS;
 }
 
-static bool has_work(const struct survey *s, const struct survey_log *log)
+static bool has_work(const struct inspection *s, const struct inspected_log *log)
 {
-	const struct journal_txn *t = journal_first(decision_log_journal(log->log));
+	const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
 	char prefix[BRANCH_PREFIX_BYTES + 1];
 	const struct tree_node *branch;
 
-	for (; t != NULL; t = journal_next(t))
+	for (; t != NULL; t = txn_table_next(t))
 		if (!t->is_ended)
 			return true;
 	branch_id_prefix(log->coordinator, prefix);
@@ -126,30 +128,31 @@ static bool has_work(const struct survey *s, const struct survey_log *log)
  * Mark the logs that have neither an unfinished transaction nor a prepared branch. They are not
  * opened, because a process that finds all logs locked creates another one.
  */
-static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_FOLDER_LOGS])
+static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
 {
-	struct survey s;
+	struct inspection s;
 
-	if (survey_make(&s, p->config->log, NULL, survey_ms(p), NULL) < 0)
+	if (inspect_logs(&s, p->config->log, NULL, inspect_timeout_ms(p), NULL) < 0)
 		return;
 	for (size_t i = 0; i < s.count; i++)
 		is_idle[s.logs[i].number] = !has_work(&s, &s.logs[i]);
-	survey_warn_of_silence(&s);
-	survey_release(&s);
+	inspection_warn_unreachable(&s);
+	inspection_release(&s);
 }
 
-static void open_logs(struct pass *p, const bool is_idle[static LOG_FOLDER_LOGS])
+static void open_logs(struct pass *p, const bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
 {
 	const struct session_options session = { .timeout_ms = p->config->timeout_ms,
 						 .on_change = on_change,
 						 .arg = p };
 
-	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++) {
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
 		enum exit_code code;
 
-		if (is_idle[i] || !log_folder_has(&p->folder, i))
+		if (is_idle[i] || !log_directory_has_log(&p->directory, i))
 			continue;
-		code = session_open_log(&p->sessions[p->count], &session, &p->host, &p->folder, i);
+		code = session_open_log(&p->sessions[p->count], &session, &p->host, &p->directory,
+					i);
 		if (code == EXIT_YES)
 			p->count++;
 		else if (code != EXIT_RETRY) /* a process that lives works on that one */
@@ -159,31 +162,31 @@ static void open_logs(struct pass *p, const bool is_idle[static LOG_FOLDER_LOGS]
 
 static void start_sweeps(struct pass *p)
 {
-	const struct sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
-					     .spared = takeover_ids(p->others),
-					     .on_end = on_swept,
-					     .arg = p };
+	const struct orphan_sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
+						    .excluded = host_takeover_ids(p->takeover),
+						    .on_end = on_swept,
+						    .arg = p };
 
 	p->sweeping = p->count;
 	for (size_t i = 0; i < p->count; i++)
-		p->sweeps[i] = sweep_start(session_coordinator(p->sessions[i]), &sweep);
+		p->sweeps[i] = orphan_sweep_start(session_coordinator(p->sessions[i]), &sweep);
 }
 
 static void start_takeover(struct pass *p)
 {
-	struct decision_log *own[LOG_FOLDER_LOGS];
-	const struct takeover_options takeover = { .host = p->host,
-						   .store = p->config->store,
-						   .own = own,
-						   .own_count = p->count,
-						   .timeout_ms = p->config->timeout_ms,
-						   .on_change = on_change,
-						   .arg = p };
+	struct decision_log *own[LOG_DIRECTORY_LOGS_MAX];
+	const struct host_takeover_options takeover = { .host = p->host,
+							.store = p->config->store,
+							.own = own,
+							.own_count = p->count,
+							.timeout_ms = p->config->timeout_ms,
+							.on_change = on_change,
+							.arg = p };
 
 	for (size_t i = 0; i < p->count; i++)
 		own[i] = session_coordinator(p->sessions[i])->log;
 	if (p->config->store != NULL)
-		p->others = takeover_start(&takeover);
+		p->takeover = host_takeover_start(&takeover);
 }
 
 static void report(void *arg, const struct transaction *t)
@@ -199,26 +202,27 @@ static void close_logs(struct pass *p)
 {
 	const struct transaction *t;
 	size_t waiting;
-	bool is_done = takeover_left(p->others, &waiting) == 0;
+	bool is_done = host_takeover_unfinished_count(p->takeover, &waiting) == 0;
 
-	takeover_each(p->others, report, p);
+	host_takeover_each(p->takeover, report, p);
 	p->is_swept = true;
 	for (size_t i = 0; i < p->count; i++) {
-		sweep_report(p->sweeps[i]);
-		p->is_swept = p->is_swept && sweep_failures(p->sweeps[i]) == 0;
-		if (sweep_kept(p->sweeps[i]) > 0 ||
-		    resources_log_is_old(session_coordinator(p->sessions[i])->resources))
+		orphan_sweep_report(p->sweeps[i]);
+		p->is_swept = p->is_swept && orphan_sweep_failure_count(p->sweeps[i]) == 0;
+		if (orphan_sweep_undecided_count(p->sweeps[i]) > 0 ||
+		    participant_pool_log_is_stale(
+			    session_coordinator(p->sessions[i])->participants))
 			p->code = exit_worse(p->code, EXIT_MALFORMED);
-		is_done = is_done && sweep_failures(p->sweeps[i]) == 0 &&
-			  session_left(p->sessions[i]) == 0;
-		for (size_t j = 0; (t = session_left_at(p->sessions[i], j)) != NULL; j++)
+		is_done = is_done && orphan_sweep_failure_count(p->sweeps[i]) == 0 &&
+			  session_unfinished_count(p->sessions[i]) == 0;
+		for (size_t j = 0; (t = session_restored_at(p->sessions[i], j)) != NULL; j++)
 			report(p, t);
 	}
 	child_loop_free(p->host.children);
-	takeover_free(p->others);
+	host_takeover_free(p->takeover);
 	for (size_t i = 0; i < p->count; i++) {
 		session_stop(p->sessions[i]);
-		sweep_free(p->sweeps[i]);
+		orphan_sweep_free(p->sweeps[i]);
 		session_close(p->sessions[i]);
 	}
 	if (!is_done && p->code != EXIT_MALFORMED) /* to call again does not help then */
@@ -228,10 +232,10 @@ static void close_logs(struct pass *p)
 /* EXIT_RETRY: something is left for the next one. */
 static enum exit_code run_pass(struct pass *p)
 {
-	bool is_idle[LOG_FOLDER_LOGS] = { false };
+	bool is_idle[LOG_DIRECTORY_LOGS_MAX] = { false };
 
 	if (p->config->store != NULL)
-		p->code = store_query_sweep(p->config->store, survey_ms(p));
+		p->code = store_query_sweep(p->config->store, inspect_timeout_ms(p));
 	else if (p->is_swept)
 		find_idle_logs(p, is_idle);
 	p->host.loop = loop_new();
@@ -255,7 +259,7 @@ static enum exit_code run_pass(struct pass *p)
 static enum exit_code recover(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct recover_config *c = given;
-	struct log_folder folder;
+	struct log_directory directory;
 	enum exit_code code;
 	struct err err;
 	int r;
@@ -263,25 +267,27 @@ static enum exit_code recover(const void *given, struct opt_operands operands, s
 	(void)operands; /* there are none */
 	/* A host without a log of its own can still finish what a store knows. */
 	if (c->log != NULL && c->store == NULL && access(c->log, F_OK) < 0)
-		r = log_folder_look(&folder, c->log, &err); /* it says why not */
+		r = log_directory_init_existing(&directory, c->log, &err); /* it says why not */
 	else
-		r = log_folder_init(&folder, c->log, &err);
+		r = log_directory_init(&directory, c->log, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
-		log_folder_release(&folder);
-		return log_folder_status(r);
+		log_directory_release(&directory);
+		return log_directory_exit_code(r);
 	}
 	for (bool is_swept = false;;) {
-		struct pass p = { .config = c, .out = out, .folder = folder, .is_swept = is_swept };
+		struct pass p = {
+			.config = c, .out = out, .directory = directory, .is_swept = is_swept
+		};
 
 		code = run_pass(&p);
 		is_swept = p.is_swept;
 		if (c->every_ms == 0 || p.is_interrupted || out_flush(out) < 0)
 			break;
-		log_folder_note_next(&folder, clock_wall_ms() + c->every_ms);
+		log_directory_set_next_recovery(&directory, clock_wall_ms() + c->every_ms);
 		clock_pause(c->every_ms);
 	}
-	log_folder_release(&folder);
+	log_directory_release(&directory);
 	return code;
 }
 

@@ -98,14 +98,14 @@ void report_collect(const struct transaction *t, struct txn_reply *reply, struct
 {
 	*reply =
 		(struct txn_reply){ .outcome = (uint8_t)transaction_outcome(t),
-				    .is_late = transaction_is_late(t),
+				    .is_late = transaction_timed_out(t),
 				    .pending = collect_text(t, texts, transaction_list_pending),
 				    .mixed = collect_text(t, texts, transaction_list_mixed),
-				    .why = span_str(transaction_why(t)),
+				    .why = span_str(transaction_abort_reason(t)),
 				    .failures = collect_text(t, texts, transaction_list_failures) };
 }
 
-static enum transaction_outcome outcome_of(const struct journal_txn *t)
+static enum transaction_outcome outcome_of(const struct txn_entry *t)
 {
 	if (t->is_mixed)
 		return TRANSACTION_MIXED;
@@ -115,13 +115,14 @@ static enum transaction_outcome outcome_of(const struct journal_txn *t)
 }
 
 /* The log does not say who was told: until the end that may be each one that has something. */
-static bool may_be_pending(const struct journal_txn *t, uint32_t branch)
+static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 {
-	return !t->is_ended && ((t->description.parts[branch].can & TXN_CAN_PREPARE) != 0 ||
-				(t->last != TXN_RECORD_COMMIT && (t->steps >> branch & 1) != 0));
+	return !t->is_ended &&
+	       ((t->description.parts[branch].capabilities & TXN_CAN_PREPARE) != 0 ||
+		(t->last != TXN_RECORD_COMMIT && (t->steps >> branch & 1) != 0));
 }
 
-void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *names)
+void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names)
 {
 	for (uint32_t i = 0; i < t->description.count; i++) {
 		if (t->is_mixed ? t->answers[i] < TXN_HEURISTIC_COMMIT : !may_be_pending(t, i))
@@ -149,13 +150,13 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 	return code;
 }
 
-enum exit_code report_known(const struct journal_txn *t, bool is_json, struct out *out)
+enum exit_code report_logged(const struct txn_entry *t, bool is_json, struct out *out)
 {
 	struct buf names = BUF_INIT(TXN_REPLY_BYTES);
 	struct txn_reply reply;
 	enum exit_code code;
 
-	report_collect_known(t, &reply, &names);
+	report_collect_logged(t, &reply, &names);
 	code = report_reply(t->description.gid, &reply, is_json, out);
 	buf_release(&names);
 	return code;

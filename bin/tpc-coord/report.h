@@ -20,11 +20,11 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 enum exit_code report_end(enum exit_code code, struct out *out);
 
 /* From the log. If it has not ended, all that may not have been told are pending. */
-enum exit_code report_known(const struct journal_txn *t, bool is_json, struct out *out);
+enum exit_code report_logged(const struct txn_entry *t, bool is_json, struct out *out);
 
 /* The same in two steps, where the transaction is in another process. */
 void report_collect(const struct transaction *t, struct txn_reply *reply, struct arena *texts);
-void report_collect_known(const struct journal_txn *t, struct txn_reply *reply, struct buf *names);
+void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names);
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,
 			    struct out *out);
 

@@ -80,12 +80,12 @@ static enum exit_code status_of(enum exit_code reported, const char *decision)
 /* --- The log. */
 
 /* False: no tpc-coord serve has this transaction. Otherwise code_out is the status. */
-static bool ask_server(const struct resolve_config *c, const struct txn_request *request,
-		       struct out *out, enum exit_code *code_out)
+static bool forward_to_server(const struct resolve_config *c, const struct txn_request *request,
+			      struct out *out, enum exit_code *code_out)
 {
 	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
 	struct txn_reply reply;
-	enum exit_code code = client_ask(c->log, request, &bytes, &reply);
+	enum exit_code code = client_request(c->log, request, &bytes, &reply);
 
 	if (code == EXIT_YES && request->kind == TXN_REQUEST_RESOLVE)
 		code = status_of(report_reply(request->gid, &reply, c->is_json, out),
@@ -100,32 +100,32 @@ static bool ask_server(const struct resolve_config *c, const struct txn_request 
 }
 
 /* What is written into a log, where the transaction allows it. */
-struct change {
+struct log_change {
 	struct decision_log *log;
 	uint64_t coordinator;
-	const struct journal_txn *txn;
+	const struct txn_entry *txn;
 	struct loop *loop;
 };
-typedef enum exit_code change_fn(void *arg, const struct change *change);
+typedef enum exit_code change_fn(void *arg, const struct log_change *change);
 
 /* One record of a log that is open for nothing else. */
-struct writing {
+struct write_context {
 	struct loop *loop;
 	enum decision_log_result result;
 };
 
 static void on_written(void *arg, enum decision_log_result result)
 {
-	struct writing *w = arg;
+	struct write_context *w = arg;
 
 	w->result = result;
 	loop_stop(w->loop);
 }
 
-static int write_records(const struct change *change, const struct journal_record *records,
+static int write_records(const struct log_change *change, const struct txn_log_record *records,
 			 size_t count)
 {
-	struct writing w = { .loop = change->loop };
+	struct write_context w = { .loop = change->loop };
 
 	for (size_t i = 0; i < count; i++)
 		decision_log_write(change->log, &records[i], i + 1 < count ? NULL : on_written, &w);
@@ -138,19 +138,19 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 				 void *arg)
 {
 	struct log_choice choice = { .timeout_ms = c->timeout_ms, .loop = loop_new() };
-	struct change change = { .loop = choice.loop };
-	struct log_folder folder;
+	struct log_change change = { .loop = choice.loop };
+	struct log_directory directory;
 	enum exit_code code;
 	struct err err;
-	int r = log_folder_look(&folder, c->log, &err);
+	int r = log_directory_init_existing(&directory, c->log, &err);
 
 	if (r == 0) {
-		r = log_folder_find(&folder, gid, LOG_FOLDER_ANY, &choice.number, &err);
-		if (r == 0 && choice.number == LOG_FOLDER_ANY)
-			r = err_set(&err, -ENOENT, "%s: no log in %s knows it", gid, folder.dir);
+		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &choice.number, &err);
+		if (r == 0 && choice.number == LOG_DIRECTORY_ANY)
+			r = err_set(&err, -ENOENT, "%s: no log in %s knows it", gid, directory.dir);
 	}
 	if (r == 0)
-		r = log_folder_open(&folder, &choice, &change.log, &change.coordinator, &err);
+		r = log_directory_open(&directory, &choice, &change.log, &change.coordinator, &err);
 	if (r == -EBUSY)
 		err_set(&err, r,
 			"%s: another process works with its log, and has not ended in time; call "
@@ -164,19 +164,19 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 		code = fn(arg, &change);
 	} else {
 		log_error("%s", err.text);
-		code = log_folder_status(r);
+		code = log_directory_exit_code(r);
 	}
 	decision_log_close(change.log);
-	log_folder_release(&folder);
+	log_directory_release(&directory);
 	loop_free(choice.loop);
 	return code;
 }
 
-struct decision {
+struct manual_decision {
 	const struct resolve_config *config;
 	bool is_commit;
 	bool is_asking; /* the loop runs until the last agent has answered */
-	struct follow follow;
+	struct wait_context wait;
 };
 
 static enum exit_code refuse_decided(struct span gid, bool is_committed)
@@ -186,15 +186,15 @@ static enum exit_code refuse_decided(struct span gid, bool is_committed)
 	return EXIT_NO;
 }
 
-static enum exit_code decide(void *arg, const struct change *change)
+static enum exit_code decide(void *arg, const struct log_change *change)
 {
-	const struct decision *d = arg;
-	const struct journal_txn *t = change->txn;
+	const struct manual_decision *d = arg;
+	const struct txn_entry *t = change->txn;
 	enum txn_record wanted = d->is_commit ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
 	const char *gid = t->description.gid.data;
 	int length = (int)t->description.gid.len;
-	struct journal_record records[] = {
-		{ .kind = JOURNAL_RESOLVED,
+	struct txn_log_record records[] = {
+		{ .kind = TXN_LOG_RESOLVED,
 		  .number = t->number,
 		  .body = span_str(d->config->reason) },
 		{ .kind = (uint8_t)wanted, .number = t->number, .body = t->bytes },
@@ -212,8 +212,8 @@ static enum exit_code decide(void *arg, const struct change *change)
 			  gid, (int)t->description.store.len, t->description.store.data);
 		return EXIT_NO;
 	}
-	if (journal_restore(t, &restored) && restored.state == TXN_DECIDING)
-		return EXIT_YES; /* see ask_agent */
+	if (txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING)
+		return EXIT_YES; /* see query_last_agent */
 	r = write_records(change, records, 2);
 	if (r < 0) {
 		err_set_errno(&err, r);
@@ -225,26 +225,26 @@ static enum exit_code decide(void *arg, const struct change *change)
 
 static void on_change(void *arg, struct transaction *t)
 {
-	struct decision *d = arg;
+	struct manual_decision *d = arg;
 
-	follow_change(&d->follow);
-	if (d->is_asking && t == d->follow.transaction &&
+	wait_notify(&d->wait);
+	if (d->is_asking && t == d->wait.transaction &&
 	    (transaction_outcome(t) != TRANSACTION_OPEN || transaction_is_waiting(t)))
-		loop_stop(d->follow.loop);
+		loop_stop(d->wait.loop);
 }
 
 /* The operator decides only where the last agent cannot say what it has done. */
-static void ask_agent(struct decision *d)
+static void query_last_agent(struct manual_decision *d)
 {
 	d->is_asking = true;
-	loop_run(d->follow.loop);
+	loop_run(d->wait.loop);
 	d->is_asking = false;
 	/* It does nothing where the agent has answered. */
-	(void)transaction_resolve(d->follow.transaction, d->is_commit, span_str(d->config->reason));
+	(void)transaction_resolve(d->wait.transaction, d->is_commit, span_str(d->config->reason));
 }
 
 /* Tells the participants. */
-static enum exit_code finish(struct decision *d, const char *gid, struct out *out)
+static enum exit_code finish(struct manual_decision *d, const char *gid, struct out *out)
 {
 	const struct resolve_config *c = d->config;
 	const struct session_options options = { .log = c->log,
@@ -252,23 +252,23 @@ static enum exit_code finish(struct decision *d, const char *gid, struct out *ou
 						 .timeout_ms = c->timeout_ms,
 						 .on_change = on_change,
 						 .arg = d };
-	struct follow *f = &d->follow;
+	struct wait_context *f = &d->wait;
 	enum exit_code code = session_open(&f->session, &options);
-	const struct journal_txn *known;
+	const struct txn_entry *known;
 
 	if (code != EXIT_YES)
 		return code;
-	known = session_known(f->session);
+	known = session_logged_entry(f->session);
 	f->timeout_ms = c->timeout_ms;
 	f->is_json = c->is_json;
 	f->loop = session_coordinator(f->session)->loop;
-	f->transaction = session_find(f->session, gid);
+	f->transaction = session_find_restored(f->session, gid);
 	if (f->transaction != NULL && transaction_outcome(f->transaction) == TRANSACTION_OPEN)
-		ask_agent(d);
+		query_last_agent(d);
 	if (f->transaction != NULL)
-		code = follow_run(f, out);
+		code = wait_and_report(f, out);
 	else if (known != NULL)
-		code = report_known(known, c->is_json, out);
+		code = report_logged(known, c->is_json, out);
 	session_close(f->session);
 	if (d->is_commit ? code == EXIT_NO || code == EXIT_DEADLINE : code == EXIT_YES)
 		return refuse_decided(span_str(gid), code == EXIT_YES);
@@ -276,16 +276,16 @@ static enum exit_code finish(struct decision *d, const char *gid, struct out *ou
 }
 
 /* Why nobody knows that this participant has promised to commit; NULL: it has, or never does. */
-static const char *why_not_promised(const struct survey *s, const struct survey_log *log,
-				    const struct journal_txn *t, uint32_t branch)
+static const char *why_not_prepared(const struct inspection *s, const struct inspected_log *log,
+				    const struct txn_entry *t, uint32_t branch)
 {
-	const struct txn_part *part = &t->description.parts[branch];
+	const struct txn_participant *part = &t->description.parts[branch];
 
 	/* The log names the agent once all others have voted. */
-	if (t->last >= TXN_RECORD_AGENT || part->can == TXN_CAN_COMMIT_ALONE ||
-	    survey_is_prepared(s, log, t, branch))
+	if (t->last >= TXN_RECORD_AGENT || part->capabilities == TXN_CAN_COMMIT_ALONE ||
+	    inspection_is_prepared(s, log, t, branch))
 		return NULL;
-	if ((part->can & TXN_CAN_LIST) == 0 || survey_is_silent(s, part->address))
+	if ((part->capabilities & TXN_CAN_LIST) == 0 || inspection_is_unreachable(s, part->address))
 		return "does not say whether it has prepared";
 	return "has nothing that is prepared";
 }
@@ -293,16 +293,16 @@ static const char *why_not_promised(const struct survey *s, const struct survey_
 /* Who did not promise to commit would be left out: that is not what was asked for. */
 static bool can_commit(const struct resolve_config *c, const char *gid)
 {
-	const struct journal_txn *t = NULL;
+	const struct txn_entry *t = NULL;
 	bool is_possible = true;
-	struct survey s;
+	struct inspection s;
 
-	if (survey_make(&s, c->log, NULL, c->timeout_ms, NULL) < 0)
+	if (inspect_logs(&s, c->log, NULL, c->timeout_ms, NULL) < 0)
 		return true; /* the next one to read the log says why it cannot */
 	for (size_t i = 0; i < s.count && t == NULL; i++) {
-		t = journal_find_gid(decision_log_journal(s.logs[i].log), span_str(gid));
+		t = txn_table_find_gid(decision_log_table(s.logs[i].log), span_str(gid));
 		for (uint32_t j = 0; t != NULL && j < t->description.count; j++) {
-			const char *why = why_not_promised(&s, &s.logs[i], t, j);
+			const char *why = why_not_prepared(&s, &s.logs[i], t, j);
 			struct span name = t->description.parts[j].name;
 
 			if (why != NULL)
@@ -311,7 +311,7 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 			is_possible = is_possible && why == NULL;
 		}
 	}
-	survey_release(&s);
+	inspection_release(&s);
 	return is_possible;
 }
 
@@ -319,29 +319,29 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 static bool is_committed_branch(const struct resolve_config *c, const char *id)
 {
 	struct branch_origin origin;
-	const struct survey_log *log;
+	const struct inspected_log *log;
 	struct branch_id branch;
 	enum branch_verdict verdict;
 	bool is_committed;
-	struct survey s;
+	struct inspection s;
 
-	if (!branch_id_read(span_str(id), &branch) || survey_make(&s, c->log, NULL, 0, NULL) < 0)
+	if (!branch_id_read(span_str(id), &branch) || inspect_logs(&s, c->log, NULL, 0, NULL) < 0)
 		return false;
-	log = survey_log_of(&s, &branch);
+	log = inspection_find_log(&s, &branch);
 	verdict = log == NULL ? VERDICT_UNKNOWN : decision_log_verdict(log->log, &branch, &origin);
 	is_committed = verdict == VERDICT_COMMITTED ||
 		       (verdict == VERDICT_UNFINISHED &&
-			journal_find_branch(decision_log_journal(log->log), &branch)->last ==
+			txn_table_find_branch(decision_log_table(log->log), &branch)->last ==
 				TXN_RECORD_COMMIT);
-	survey_release(&s);
+	inspection_release(&s);
 	return is_committed;
 }
 
 static enum exit_code resolve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct resolve_config *c = given;
-	struct decision decision = { .config = c,
-				     .is_commit = strcmp(operands.items[1], "commit") == 0 };
+	struct manual_decision decision = { .config = c,
+					    .is_commit = strcmp(operands.items[1], "commit") == 0 };
 	const char *gid = operands.items[0];
 	struct txn_request request = { .kind = TXN_REQUEST_RESOLVE,
 				       .gid = span_str(gid),
@@ -360,13 +360,14 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	if (c->address != NULL && !decision.is_commit && is_committed_branch(c, gid))
 		return refuse_decided(span_str(gid), true);
 	if (c->address != NULL)
-		return branch_end(c->address, gid, decision.is_commit ? TXN_COMMIT : TXN_ROLLBACK,
-				  c->timeout_ms);
-	if (!gid_is_good(gid))
+		return manual_resolve_branch(c->address, gid,
+					     decision.is_commit ? TXN_COMMIT : TXN_ROLLBACK,
+					     c->timeout_ms);
+	if (!gid_validate(gid))
 		return EXIT_USAGE;
 	if (decision.is_commit && !can_commit(c, gid))
 		return EXIT_NO;
-	if (ask_server(c, &request, out, &code))
+	if (forward_to_server(c, &request, out, &code))
 		return code;
 	code = change_log(c, gid, decide, &decision);
 	return code == EXIT_YES ? finish(&decision, gid, out) : code;
@@ -374,7 +375,7 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 
 /* Whoever has decided on its own may forget that too. */
 static void send_forget(const struct resolve_config *c, uint64_t coordinator,
-			const struct journal_txn *t)
+			const struct txn_entry *t)
 {
 	const struct txn_description *d = &t->description;
 
@@ -386,18 +387,19 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 			continue;
 		address = mem_copy(d->parts[i].address.data, d->parts[i].address.len);
 		branch_id_write(&branch, id);
-		(void)branch_end(address, id, TXN_FORGET, c->timeout_ms); /* it has said why not */
+		(void)manual_resolve_branch(address, id, TXN_FORGET,
+					    c->timeout_ms); /* it has said why not */
 		mem_free(address);
 	}
 }
 
 /* The store may have a commit that the log lacks, and other hosts must stop retrying. */
-static enum exit_code write_forgotten(void *arg, const struct change *change)
+static enum exit_code write_forgotten(void *arg, const struct log_change *change)
 {
-	const struct journal_txn *t = change->txn;
+	const struct txn_entry *t = change->txn;
 	enum txn_record decision = t->last;
-	uint8_t room[JOURNAL_TIME_BYTES];
-	struct journal_record records[2];
+	uint8_t room[TXN_LOG_TIME_BYTES];
+	struct txn_log_record records[2];
 	size_t count = 0;
 
 	(void)arg;
@@ -408,10 +410,10 @@ static enum exit_code write_forgotten(void *arg, const struct change *change)
 			return code;
 	}
 	if (t->last < TXN_RECORD_COMMIT && decision != t->last)
-		records[count++] = (struct journal_record){ .kind = (uint8_t)decision,
+		records[count++] = (struct txn_log_record){ .kind = (uint8_t)decision,
 							    .number = t->number,
 							    .body = t->bytes };
-	records[count++] = journal_forgotten(t->number, clock_wall_ms(), room);
+	records[count++] = txn_log_forgotten(t->number, clock_wall_ms(), room);
 	return write_records(change, records, count) == 0 ? EXIT_YES : EXIT_IO;
 }
 
@@ -419,12 +421,12 @@ static enum exit_code write_forgotten(void *arg, const struct change *change)
 static enum exit_code prepare_to_forget(const struct resolve_config *c, struct decision_log *log,
 					const char *gid)
 {
-	const struct journal_txn *t;
+	const struct txn_entry *t;
 	struct txn restored;
 
 	if (decision_log_find(log, span_str(gid), &t, NULL) < 0 || t == NULL)
 		return EXIT_YES; /* change_log reports it */
-	if (!t->is_ended && journal_restore(t, &restored) && restored.state == TXN_DECIDING) {
+	if (!t->is_ended && txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING) {
 		log_error("%s: it is not decided; run tpc-coord recover, or resolve it", gid);
 		return EXIT_NO;
 	}
@@ -446,21 +448,21 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 	const struct txn_request request = { .kind = TXN_REQUEST_FORGET, .gid = span_str(gid) };
 	struct decision_log *log = NULL;
 	enum exit_code code = EXIT_YES;
-	struct log_folder folder;
+	struct log_directory directory;
 	unsigned number;
 
 	if (c->is_participant)
 		return retire_participant(c->log, gid, c->timeout_ms);
-	if (!gid_is_good(gid))
+	if (!gid_validate(gid))
 		return EXIT_USAGE;
 	/* What cannot be read here, change_log tells. */
-	if (log_folder_look(&folder, c->log, NULL) == 0 &&
-	    log_folder_find(&folder, gid, LOG_FOLDER_ANY, &number, NULL) == 0 &&
-	    log_folder_peek(&folder, number, &log, NULL) == 0)
+	if (log_directory_init_existing(&directory, c->log, NULL) == 0 &&
+	    log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &number, NULL) == 0 &&
+	    log_directory_peek(&directory, number, &log, NULL) == 0)
 		code = prepare_to_forget(c, log, gid);
 	decision_log_close(log);
-	log_folder_release(&folder);
-	if (code == EXIT_YES && !ask_server(c, &request, out, &code))
+	log_directory_release(&directory);
+	if (code == EXIT_YES && !forward_to_server(c, &request, out, &code))
 		code = change_log(c, gid, write_forgotten, NULL);
 	return code;
 }

@@ -44,34 +44,34 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct running {
+struct run_context {
 	const struct run_config *config;
-	struct plan plan;
+	struct txn_plan plan;
 	struct arena arena;
 	struct buf text;
-	uint64_t plan_sum;
+	uint64_t plan_hash;
 	char gid[BRANCH_GID_BYTES + 1];
 	struct session *session;
 	struct transaction *own; /* NULL: it was begun by another process */
-	struct follow follow;
+	struct wait_context wait;
 };
 
 static void on_change(void *arg, struct transaction *t)
 {
-	struct running *r = arg;
+	struct run_context *ctx = arg;
 
 	(void)t; /* any of them */
-	follow_change(&r->follow);
+	wait_notify(&ctx->wait);
 }
 
 /* Names, addresses and work, whatever the comments say. */
-static uint64_t sum_plan(const struct plan *p)
+static uint64_t hash_plan(const struct txn_plan *p)
 {
 	struct xxh *x = xxh_new(XXH_3);
 	uint64_t sum;
 
 	for (uint32_t i = 0; i < p->count; i++) {
-		const struct plan_part *part = &p->parts[i];
+		const struct txn_plan_participant *part = &p->parts[i];
 
 		xxh_add(x, span_of(part->name, strlen(part->name) + 1));
 		xxh_add(x, span_of(part->address, strlen(part->address) + 1));
@@ -83,56 +83,58 @@ static uint64_t sum_plan(const struct plan *p)
 	return sum;
 }
 
-static enum exit_code load_plan(struct running *r, const char *path)
+static enum exit_code load_plan(struct run_context *ctx, const char *path)
 {
 	struct err err;
-	int error;
+	int r;
 
-	buf_init(&r->text, PLAN_BYTES);
+	buf_init(&ctx->text, TXN_PLAN_BYTES);
 	if (strcmp(path, "-") == 0)
 		log_typed_input();
-	error = file_read(path, &r->text, &err);
-	if (error == 0)
-		error = plan_read(&r->plan, buf_span(&r->text), &r->arena, &err);
-	if (error == 0)
-		error = participant_check(&r->plan, &err);
-	if (error < 0) {
+	r = file_read(path, &ctx->text, &err);
+	if (r == 0)
+		r = txn_plan_read(&ctx->plan, buf_span(&ctx->text), &ctx->arena, &err);
+	if (r == 0)
+		r = participant_validate_plan(&ctx->plan, &err);
+	if (r < 0) {
 		log_error("%s: %s", path, err.text);
-		return exit_from_errno(error);
+		return exit_from_errno(r);
 	}
-	r->plan_sum = sum_plan(&r->plan);
+	ctx->plan_hash = hash_plan(&ctx->plan);
 	return EXIT_YES;
 }
 
-static enum exit_code start(struct running *r)
+static enum exit_code start(struct run_context *ctx)
 {
-	const struct transaction_options transaction = { .gid = r->gid,
-							 .is_named = r->config->gid != NULL,
-							 .plan_sum = r->plan_sum,
-							 .timeout_ms = r->config->timeout_ms,
+	const struct transaction_options transaction = { .gid = ctx->gid,
+							 .is_named = ctx->config->gid != NULL,
+							 .plan_hash = ctx->plan_hash,
+							 .timeout_ms = ctx->config->timeout_ms,
 							 .on_change = on_change,
-							 .arg = r };
+							 .arg = ctx };
 	struct err err;
 
-	r->own = transaction_new(session_coordinator(r->session), &r->plan, &transaction, &err);
-	r->follow.transaction = r->own;
-	if (r->own == NULL) {
+	ctx->own =
+		transaction_new(session_coordinator(ctx->session), &ctx->plan, &transaction, &err);
+	ctx->wait.transaction = ctx->own;
+	if (ctx->own == NULL) {
 		log_error("%s", err.text);
-		return decision_log_is_old(session_coordinator(r->session)->log) ? EXIT_MALFORMED
-										 : EXIT_UNAVAILABLE;
+		return decision_log_is_stale(session_coordinator(ctx->session)->log)
+			       ? EXIT_MALFORMED
+			       : EXIT_UNAVAILABLE;
 	}
-	transaction_commit(r->own);
+	transaction_commit(ctx->own);
 	return EXIT_YES;
 }
 
 /* What a dead process had left in the same log was taken up beside our own work. */
-static void report_others(const struct running *r)
+static void report_others(const struct run_context *ctx)
 {
 	const struct transaction *t;
 	size_t count = 0;
 
-	for (size_t i = 0; (t = session_left_at(r->session, i)) != NULL; i++)
-		if (t != r->follow.transaction && transaction_is_ended(t) &&
+	for (size_t i = 0; (t = session_restored_at(ctx->session, i)) != NULL; i++)
+		if (t != ctx->wait.transaction && transaction_is_ended(t) &&
 		    ++count <= OTHERS_SHOWN)
 			log_warning("%s: a dead process had left it unfinished; now it is %s",
 				    transaction_gid(t),
@@ -143,91 +145,92 @@ static void report_others(const struct running *r)
 }
 
 /* With a store, a name belongs to one transaction on all hosts. See store_query_report_name. */
-static bool report_other_host(const struct running *r, const char *own_id, struct out *out,
+static bool report_other_host(const struct run_context *ctx, const char *own_id, struct out *out,
 			      enum exit_code *code_out)
 {
-	const struct store_query_name query = { .url = r->config->store,
-						.gid = r->config->gid,
+	const struct store_query_name query = { .url = ctx->config->store,
+						.gid = ctx->config->gid,
 						.own_id = own_id,
-						.plan_sum = r->plan_sum,
-						.timeout_ms = r->config->timeout_ms,
-						.is_json = r->config->is_json };
+						.plan_hash = ctx->plan_hash,
+						.timeout_ms = ctx->config->timeout_ms,
+						.is_json = ctx->config->is_json };
 
 	return query.url != NULL && query.gid != NULL &&
 	       store_query_report_name(&query, out, code_out);
 }
 
-static enum exit_code follow(struct running *r, struct out *out)
+static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 {
-	const struct transaction *t = r->follow.transaction;
+	const struct transaction *t = ctx->wait.transaction;
 	enum exit_code code;
 
-	r->follow.loop = session_coordinator(r->session)->loop;
-	r->follow.session = r->session;
-	r->follow.timeout_ms = r->config->timeout_ms;
-	r->follow.is_json = r->config->is_json;
-	r->follow.may_abort = r->own != NULL;
-	follow_wait(&r->follow);
+	ctx->wait.loop = session_coordinator(ctx->session)->loop;
+	ctx->wait.session = ctx->session;
+	ctx->wait.timeout_ms = ctx->config->timeout_ms;
+	ctx->wait.is_json = ctx->config->is_json;
+	ctx->wait.may_abort = ctx->own != NULL;
+	wait_for_transaction(&ctx->wait);
 	/* An attempt that did not get the name says nothing about the outcome of the name. */
-	if (transaction_outcome(t) != TRANSACTION_ABORTED || transaction_has_name(t) ||
-	    !report_other_host(r, transaction_id(t), out, &code))
-		code = report_transaction(t, r->config->is_json, out);
-	report_others(r);
-	if (!resources_log_is_old(session_coordinator(r->session)->resources))
+	if (transaction_outcome(t) != TRANSACTION_ABORTED || transaction_owns_name(t) ||
+	    !report_other_host(ctx, transaction_id(t), out, &code))
+		code = report_transaction(t, ctx->config->is_json, out);
+	report_others(ctx);
+	if (!participant_pool_log_is_stale(session_coordinator(ctx->session)->participants))
 		return code;
 	log_error("the log was lost, or replaced by an older one; see tpc-coord(1), Damage");
 	return EXIT_MALFORMED;
 }
 
-static enum exit_code run_session(struct running *r, struct out *out)
+static enum exit_code run_session(struct run_context *ctx, struct out *out)
 {
-	const struct journal_txn *known = session_known(r->session);
+	const struct txn_entry *known = session_logged_entry(ctx->session);
 	char known_id[BRANCH_ID_BYTES + 1];
 	enum exit_code code;
 
 	/* A logged commit is final. An unfinished transaction is checked when it has ended. */
-	session_known_id(r->session, known_id);
+	session_logged_id(ctx->session, known_id);
 	if ((known == NULL || (known->is_ended && known->last != TXN_RECORD_COMMIT)) &&
-	    report_other_host(r, known_id, out, &code))
+	    report_other_host(ctx, known_id, out, &code))
 		return code;
-	if (known != NULL && known->description.plan_sum != r->plan_sum) {
-		log_error("%s: this name belongs to a transaction with another plan", r->gid);
+	if (known != NULL && known->description.plan_hash != ctx->plan_hash) {
+		log_error("%s: this name belongs to a transaction with another plan", ctx->gid);
 		return EXIT_KEY_REUSED;
 	}
 	if (known != NULL) {
-		log_warning("%s: it ran before, and this is its outcome", r->gid);
-		r->follow.transaction = session_find(r->session, r->gid);
-		return r->follow.transaction == NULL ? report_known(known, r->config->is_json, out)
-						     : follow(r, out);
+		log_warning("%s: it ran before, and this is its outcome", ctx->gid);
+		ctx->wait.transaction = session_find_restored(ctx->session, ctx->gid);
+		return ctx->wait.transaction == NULL
+			       ? report_logged(known, ctx->config->is_json, out)
+			       : await_outcome(ctx, out);
 	}
-	code = start(r);
-	return code == EXIT_YES ? follow(r, out) : code;
+	code = start(ctx);
+	return code == EXIT_YES ? await_outcome(ctx, out) : code;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct running r = { .config = given };
-	struct session_options session = { .log = r.config->log,
-					   .store = r.config->store,
-					   .retain_ms = r.config->retain_ms,
-					   .gid = r.config->gid,
-					   .timeout_ms = r.config->timeout_ms,
+	struct run_context ctx = { .config = given };
+	struct session_options session = { .log = ctx.config->log,
+					   .store = ctx.config->store,
+					   .retain_ms = ctx.config->retain_ms,
+					   .gid = ctx.config->gid,
+					   .timeout_ms = ctx.config->timeout_ms,
 					   .on_change = on_change,
-					   .arg = &r };
-	enum exit_code code = gid_choose(r.config->gid, r.gid);
+					   .arg = &ctx };
+	enum exit_code code = gid_choose(ctx.config->gid, ctx.gid);
 
 	if (code == EXIT_YES)
-		code = load_plan(&r, operands.items[0]);
+		code = load_plan(&ctx, operands.items[0]);
 	if (code == EXIT_YES)
-		code = session_open(&r.session, &session);
+		code = session_open(&ctx.session, &session);
 	if (code == EXIT_YES) {
-		code = report_end(run_session(&r, out), out);
-		session_stop(r.session);
-		transaction_free(r.own);
-		session_close(r.session);
+		code = report_end(run_session(&ctx, out), out);
+		session_stop(ctx.session);
+		transaction_free(ctx.own);
+		session_close(ctx.session);
 	}
-	arena_release(&r.arena);
-	buf_release(&r.text);
+	arena_release(&ctx.arena);
+	buf_release(&ctx.text);
 	return code;
 }
 

@@ -44,12 +44,12 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct serving {
+struct serve_context {
 	struct loop *loop;
 	struct service *service;
 	const struct coordinator *coordinator;
-	struct sweep_options sweep_options;
-	struct sweep *sweep;
+	struct orphan_sweep_options sweep_options;
+	struct orphan_sweep *sweep;
 	struct loop_timer *next_sweep;
 	uint64_t every_ms;
 };
@@ -57,17 +57,17 @@ struct serving {
 /* recover cannot open the log while it is in use here, and a failover can happen at any time. */
 static void start_sweep(void *arg)
 {
-	struct serving *s = arg;
+	struct serve_context *s = arg;
 
-	sweep_free(s->sweep);
-	s->sweep = sweep_start(s->coordinator, &s->sweep_options);
+	orphan_sweep_free(s->sweep);
+	s->sweep = orphan_sweep_start(s->coordinator, &s->sweep_options);
 }
 
 static void on_swept(void *arg)
 {
-	struct serving *s = arg;
+	struct serve_context *s = arg;
 
-	sweep_report(s->sweep);
+	orphan_sweep_report(s->sweep);
 	loop_timer_set(s->next_sweep, loop_now_ms(s->loop) + s->every_ms);
 }
 
@@ -78,43 +78,44 @@ static void stop(void *arg)
 
 static void on_signal(void *arg)
 {
-	const struct serving *s = arg;
+	const struct serve_context *s = arg;
 
 	service_stop(s->service, stop, s->loop);
 }
 
 static void on_change(void *arg, struct transaction *t)
 {
-	const struct serving *s = arg;
+	const struct serve_context *s = arg;
 
 	if (s->service != NULL)
-		service_look(s->service, t);
+		service_notify(s->service, t);
 }
 
 static enum exit_code serve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct serve_config *c = given;
-	struct serving s = { .every_ms = c->every_ms,
-			     .sweep_options = {
-				     .timeout_ms = c->timeout_ms, .on_end = on_swept, .arg = &s } };
-	const struct session_options options_of_session = { .log = c->log,
-							    .store = c->store,
-							    .retain_ms = c->retain_ms,
-							    .timeout_ms = c->timeout_ms,
-							    .logs_failures = true,
-							    .on_change = on_change,
-							    .arg = &s };
+	struct serve_context s = {
+		.every_ms = c->every_ms,
+		.sweep_options = { .timeout_ms = c->timeout_ms, .on_end = on_swept, .arg = &s }
+	};
+	const struct session_options session_config = { .log = c->log,
+							.store = c->store,
+							.retain_ms = c->retain_ms,
+							.timeout_ms = c->timeout_ms,
+							.logs_failures = true,
+							.on_change = on_change,
+							.arg = &s };
 	struct session *session;
 	char *path;
 	struct err err;
-	enum exit_code code = session_open(&session, &options_of_session);
+	enum exit_code code = session_open(&session, &session_config);
 
 	(void)operands; /* there are none */
 	(void)out; /* answers go to scripts */
 	if (code != EXIT_YES)
 		return code;
 	child_loop_keep_files();
-	path = log_folder_socket(c->log);
+	path = log_directory_socket_path(c->log);
 	s.coordinator = session_coordinator(session);
 	s.loop = s.coordinator->loop;
 	s.service = service_new(session, path, &err);
@@ -131,7 +132,7 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	}
 	mem_free(path);
 	session_stop(session);
-	sweep_free(s.sweep);
+	orphan_sweep_free(s.sweep);
 	loop_timer_free(s.next_sweep);
 	service_free(s.service);
 	session_close(session);

@@ -22,7 +22,7 @@ enum {
 	FINISH_MS = 2000 /* behind a decision or the deadline, for participants to be told */
 };
 
-struct served {
+struct served_transaction {
 	struct service *owner;
 	char *gid;
 	struct transaction *transaction;
@@ -33,12 +33,12 @@ struct request {
 	struct service *owner;
 	struct request *next;
 	struct connection *connection;
-	struct txn_request ask; /* its texts belong to the connection, or to the arena */
+	struct txn_request message; /* its texts belong to the connection, or to the arena */
 	struct arena arena;
 	struct loop_timer *timer;
 	uint64_t end_ms; /* of the timer */
-	struct served *served; /* that it waits for; or */
-	struct transaction *left; /* by a dead process; or both are NULL */
+	struct served_transaction *served; /* that it waits for; or */
+	struct transaction *restored; /* by a dead process; or both are NULL */
 	bool has_worked, is_late;
 };
 
@@ -47,52 +47,52 @@ struct service {
 	struct loop *loop;
 	struct connections *connections;
 	struct request *requests;
-	struct tree transactions; /* by gid: struct served */
+	struct tree transactions; /* by gid: struct served_transaction */
 	struct loop_timer *end;
 	bool is_stopping;
 };
 
 /* --- Replies. */
 
-static void free_request(struct request *r)
+static void free_request(struct request *req)
 {
-	struct request **at = &r->owner->requests;
+	struct request **at = &req->owner->requests;
 
-	while (*at != r)
+	while (*at != req)
 		at = &(*at)->next;
-	*at = r->next;
-	if (r->served != NULL)
-		r->served->waiters--;
-	loop_timer_free(r->timer);
-	arena_release(&r->arena);
-	mem_free(r);
+	*at = req->next;
+	if (req->served != NULL)
+		req->served->waiters--;
+	loop_timer_free(req->timer);
+	arena_release(&req->arena);
+	mem_free(req);
 }
 
-static void send_reply(struct request *r, const struct txn_reply *reply)
+static void send_reply(struct request *req, const struct txn_reply *reply)
 {
-	connection_reply(r->connection, reply);
-	free_request(r);
+	connection_reply(req->connection, reply);
+	free_request(req);
 }
 
-static void refuse(struct request *r, enum exit_code status, const char *why)
+static void refuse(struct request *req, enum exit_code status, const char *why)
 {
 	const struct txn_reply reply = { .status = (uint8_t)status, .why = span_str(why) };
 
-	send_reply(r, &reply);
+	send_reply(req, &reply);
 }
 
-static struct transaction *transaction_of(const struct request *r)
+static struct transaction *transaction_of(const struct request *req)
 {
-	return r->served != NULL ? r->served->transaction : r->left;
+	return req->served != NULL ? req->served->transaction : req->restored;
 }
 
-static void report(struct request *r)
+static void report(struct request *req)
 {
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 
-	report_collect(transaction_of(r), &reply, &texts);
-	send_reply(r, &reply);
+	report_collect(transaction_of(req), &reply, &texts);
+	send_reply(req, &reply);
 	arena_release(&texts);
 }
 
@@ -104,12 +104,12 @@ static void end_if_empty(struct service *s)
 		loop_timer_set(s->end, loop_now_ms(s->loop));
 }
 
-static void drop(struct served *t)
+static void drop(struct served_transaction *t)
 {
 	struct service *s = t->owner;
 
 	tree_remove(&s->transactions, tree_find(&s->transactions, span_str(t->gid)));
-	session_drop(s->session, t->gid);
+	session_unlock_gid(s->session, t->gid);
 	transaction_free(t->transaction);
 	mem_free(t->gid);
 	mem_free(t);
@@ -117,229 +117,230 @@ static void drop(struct served *t)
 }
 
 /* A store or a last agent may never answer. Later changes do not prolong the wait. */
-static void limit_wait(struct request *r, const struct transaction *t)
+static void limit_wait(struct request *req, const struct transaction *t)
 {
-	uint64_t from_ms = loop_now_ms(r->owner->loop);
+	uint64_t from_ms = loop_now_ms(req->owner->loop);
 
 	if (transaction_outcome(t) == TRANSACTION_OPEN && transaction_deadline_ms(t) > from_ms)
 		from_ms = transaction_deadline_ms(t);
-	if (from_ms + FINISH_MS < r->end_ms) {
-		r->end_ms = from_ms + FINISH_MS;
-		loop_timer_set(r->timer, r->end_ms);
+	if (from_ms + FINISH_MS < req->end_ms) {
+		req->end_ms = from_ms + FINISH_MS;
+		loop_timer_set(req->timer, req->end_ms);
 	}
 }
 
 /* Answers a request whose transaction has come so far. */
-static void look(struct request *r)
+static void advance_request(struct request *req)
 {
-	struct transaction *t = transaction_of(r);
+	struct transaction *t = transaction_of(req);
 	bool is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
-	bool is_over = transaction_is_ended(t) || r->is_late;
+	bool is_finished = transaction_is_ended(t) || req->is_late;
 
-	if (r->ask.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
-		refuse(r, EXIT_KEY_REUSED, transaction_why(t));
+	if (req->message.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
+		refuse(req, EXIT_KEY_REUSED, transaction_abort_reason(t));
 		return;
 	}
-	if (r->ask.kind == TXN_REQUEST_EXEC && !r->has_worked && !is_decided &&
+	if (req->message.kind == TXN_REQUEST_EXEC && !req->has_worked && !is_decided &&
 	    !transaction_is_aborting(t)) {
-		int error = transaction_work(t, r->ask.name, r->ask.text);
+		int r = transaction_work(t, req->message.name, req->message.text);
 
-		if (error == -EBUSY)
+		if (r == -EBUSY)
 			return; /* with earlier work */
-		if (error < 0) {
-			refuse(r, error == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED,
-			       error == -ENOENT ? "the transaction has no such participant"
-						: "it is too late, or too much work");
+		if (r < 0) {
+			refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED,
+			       r == -ENOENT ? "the transaction has no such participant"
+					    : "it is too late, or too much work");
 			return;
 		}
-		r->has_worked = true;
+		req->has_worked = true;
 	}
-	if (r->ask.kind <= TXN_REQUEST_EXEC ? is_decided || transaction_has_worked(t) : is_over)
-		report(r);
-	else if (r->ask.kind > TXN_REQUEST_EXEC)
-		limit_wait(r, t);
+	if (req->message.kind <= TXN_REQUEST_EXEC ? is_decided || transaction_work_is_done(t)
+						  : is_finished)
+		report(req);
+	else if (req->message.kind > TXN_REQUEST_EXEC)
+		limit_wait(req, t);
 }
 
-static void drop_if_over(struct served *t)
+static void drop_if_finished(struct served_transaction *t)
 {
 	if (transaction_is_ended(t->transaction) && t->waiters == 0)
 		drop(t);
 }
 
-void service_look(struct service *s, const struct transaction *t)
+void service_notify(struct service *s, const struct transaction *t)
 {
 	struct request *next;
 
-	for (struct request *r = s->requests; r != NULL; r = next) {
-		next = r->next;
-		if (transaction_of(r) == t)
-			look(r);
+	for (struct request *req = s->requests; req != NULL; req = next) {
+		next = req->next;
+		if (transaction_of(req) == t)
+			advance_request(req);
 	}
 }
 
 static void on_change(void *arg, struct transaction *t)
 {
-	struct served *served = arg;
+	struct served_transaction *served = arg;
 
-	service_look(served->owner, t);
-	drop_if_over(served);
+	service_notify(served->owner, t);
+	drop_if_finished(served);
 }
 
-static void on_time(void *arg)
+static void on_timeout(void *arg)
 {
-	struct request *r = arg;
-	struct served *t = r->served;
+	struct request *req = arg;
+	struct served_transaction *t = req->served;
 
-	r->is_late = true;
-	look(r);
+	req->is_late = true;
+	advance_request(req);
 	if (t != NULL)
-		drop_if_over(t);
+		drop_if_finished(t);
 }
 
 /* --- Requests. */
 
-static void begin(struct request *r)
+static void begin(struct request *req)
 {
-	struct service *s = r->owner;
-	struct served *t = mem_zalloc(1, sizeof(*t));
+	struct service *s = req->owner;
+	struct served_transaction *t = mem_zalloc(1, sizeof(*t));
 	struct arena arena = ARENA_INIT;
 	struct transaction_options options = { .is_named = true,
 					       .is_interactive = true,
-					       .plan_sum = xxh64(r->ask.text, 0) | 1,
-					       .timeout_ms = r->ask.timeout_ms,
+					       .plan_hash = xxh64(req->message.text, 0) | 1,
+					       .timeout_ms = req->message.timeout_ms,
 					       .on_change = on_change,
 					       .arg = t };
-	struct plan plan;
+	struct txn_plan plan;
 	struct err err;
-	int error = plan_read(&plan, r->ask.text, &arena, &err);
+	int r = txn_plan_read(&plan, req->message.text, &arena, &err);
 
-	for (uint32_t i = 0; error == 0 && i < plan.count; i++)
-		error = participant_make_absolute(plan.parts[i].address, r->ask.folder,
-						  &plan.parts[i].work, &arena, &err);
+	for (uint32_t i = 0; r == 0 && i < plan.count; i++)
+		r = participant_make_absolute(plan.parts[i].address, req->message.directory,
+					      &plan.parts[i].work, &arena, &err);
 	t->owner = s;
-	t->gid = mem_copy(r->ask.gid.data, r->ask.gid.len);
+	t->gid = mem_copy(req->message.gid.data, req->message.gid.len);
 	options.gid = t->gid;
-	if (error == 0)
+	if (r == 0)
 		t->transaction =
 			transaction_new(session_coordinator(s->session), &plan, &options, &err);
 	arena_release(&arena);
 	if (t->transaction == NULL) {
-		session_drop(s->session, t->gid);
+		session_unlock_gid(s->session, t->gid);
 		mem_free(t->gid);
 		mem_free(t);
-		refuse(r, error < 0 ? EXIT_MALFORMED : EXIT_UNAVAILABLE, err.text);
+		refuse(req, r < 0 ? EXIT_MALFORMED : EXIT_UNAVAILABLE, err.text);
 		return;
 	}
 	tree_add(&s->transactions, span_str(t->gid))->value = t;
-	r->served = t;
+	req->served = t;
 	t->waiters++;
-	look(r);
+	advance_request(req);
 }
 
 /* Of TXN_REQUEST_RESOLVE. */
-static enum txn_record wanted_record(const struct request *r)
+static enum txn_record wanted_record(const struct request *req)
 {
-	return span_equal(r->ask.name, SPAN_LITERAL("commit")) ? TXN_RECORD_COMMIT
-							       : TXN_RECORD_ABORT;
+	return span_equal(req->message.name, SPAN_LITERAL("commit")) ? TXN_RECORD_COMMIT
+								     : TXN_RECORD_ABORT;
 }
 
-static void refuse_decided(struct request *r, enum transaction_outcome outcome)
+static void refuse_decided(struct request *req, enum transaction_outcome outcome)
 {
 	struct err err;
 
 	(void)err_set(&err, 0, "it is decided already: %s", transaction_outcome_names[outcome]);
-	refuse(r, EXIT_NO, err.text);
+	refuse(req, EXIT_NO, err.text);
 }
 
-static void refuse_work(struct request *r)
+static void refuse_work(struct request *req)
 {
-	refuse(r, EXIT_KEY_REUSED, "another process has begun it; it takes no more work");
+	refuse(req, EXIT_KEY_REUSED, "another process has begun it; it takes no more work");
 }
 
 /* Of a transaction that is not open here: what a log knows. */
-static void answer_known(struct request *r, const struct journal_txn *known)
+static void reply_from_log(struct request *req, const struct txn_entry *known)
 {
 	struct buf names = BUF_INIT(TXN_REPLY_BYTES);
 	struct txn_reply reply;
 
-	if (r->ask.kind == TXN_REQUEST_RESOLVE && !known->is_ended) {
-		refuse(r, EXIT_RETRY, "a process that died has left it; it is being finished");
+	if (req->message.kind == TXN_REQUEST_RESOLVE && !known->is_ended) {
+		refuse(req, EXIT_RETRY, "a process that died has left it; it is being finished");
 		return;
 	}
-	if (r->ask.kind == TXN_REQUEST_RESOLVE && known->last != wanted_record(r)) {
-		refuse_decided(r, known->last == TXN_RECORD_COMMIT ? TRANSACTION_COMMITTED
-								   : TRANSACTION_ABORTED);
+	if (req->message.kind == TXN_REQUEST_RESOLVE && known->last != wanted_record(req)) {
+		refuse_decided(req, known->last == TXN_RECORD_COMMIT ? TRANSACTION_COMMITTED
+								     : TRANSACTION_ABORTED);
 		return;
 	}
-	report_collect_known(known, &reply, &names);
-	if (r->ask.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
-		refuse_work(r);
+	report_collect_logged(known, &reply, &names);
+	if (req->message.kind == TXN_REQUEST_EXEC && reply.outcome == TRANSACTION_OPEN)
+		refuse_work(req);
 	else
-		send_reply(r, &reply);
+		send_reply(req, &reply);
 	buf_release(&names);
 }
 
 /* An earlier serve may have had another log. resolve and forget open that one themselves. */
-static void answer_from_other_log(struct request *r, const char *gid)
+static void answer_from_other_log(struct request *req, const char *gid)
 {
-	const struct journal_txn *known = NULL;
+	const struct txn_entry *known = NULL;
 	struct decision_log *log = NULL;
 	struct err err;
-	int error = r->ask.kind >= TXN_REQUEST_RESOLVE
-			    ? -ENOENT
-			    : session_peek_other(r->owner->session, gid, &log, &err);
+	int r = req->message.kind >= TXN_REQUEST_RESOLVE
+			? -ENOENT
+			: session_peek_other(req->owner->session, gid, &log, &err);
 
-	if (error == 0)
-		error = decision_log_find(log, r->ask.gid, &known, &err);
+	if (r == 0)
+		r = decision_log_find(log, req->message.gid, &known, &err);
 	if (known != NULL)
-		answer_known(r, known);
-	else if (error == 0 || error == -ENOENT)
-		refuse(r, EXIT_NO_INPUT, "there is no such transaction");
-	else if (error == -EBUSY && r->ask.kind == TXN_REQUEST_EXEC)
-		refuse_work(r);
+		reply_from_log(req, known);
+	else if (r == 0 || r == -ENOENT)
+		refuse(req, EXIT_NO_INPUT, "there is no such transaction");
+	else if (r == -EBUSY && req->message.kind == TXN_REQUEST_EXEC)
+		refuse_work(req);
 	else
-		refuse(r, EXIT_UNKNOWN, err.text); /* it may be committed */
+		refuse(req, EXIT_UNKNOWN, err.text); /* it may be committed */
 	decision_log_close(log);
 }
 
-static void begin_new(struct request *r, const char *gid, bool is_used)
+static void begin_new(struct request *req, const char *gid, bool is_used)
 {
-	struct service *s = r->owner;
+	struct service *s = req->owner;
 	struct err err;
 	int claim = 0;
 
 	if (s->is_stopping || s->transactions.count == TRANSACTIONS_MAX) {
-		refuse(r, EXIT_RETRY,
+		refuse(req, EXIT_RETRY,
 		       s->is_stopping ? "tpc-coord serve is ending"
 				      : "too many transactions are open");
 		return;
 	}
-	if (!is_used && r->ask.is_named)
-		claim = session_claim(s->session, gid, &err);
+	if (!is_used && req->message.is_named)
+		claim = session_lock_gid(s->session, gid, &err);
 	if (is_used || claim == -EEXIST)
-		refuse(r, EXIT_KEY_REUSED, "the name was used before; see tpc-coord list --all");
+		refuse(req, EXIT_KEY_REUSED, "the name was used before; see tpc-coord list --all");
 	else if (claim < 0)
-		refuse(r, log_folder_status(claim), err.text);
+		refuse(req, log_directory_exit_code(claim), err.text);
 	else
-		begin(r);
+		begin(req);
 }
 
 /* --- What an operator decides. */
 
 /* False: it was refused. */
-static bool resolve(struct request *r, struct transaction *t)
+static bool resolve(struct request *req, struct transaction *t)
 {
-	bool is_commit = wanted_record(r) == TXN_RECORD_COMMIT;
+	bool is_commit = wanted_record(req) == TXN_RECORD_COMMIT;
 	enum transaction_outcome outcome = transaction_outcome(t);
 
 	if (outcome == (is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED) ||
-	    transaction_resolve(t, is_commit, r->ask.text))
+	    transaction_resolve(t, is_commit, req->message.text))
 		return true;
 	if (outcome == TRANSACTION_OPEN)
-		refuse(r, EXIT_NO,
+		refuse(req, EXIT_NO,
 		       "it can still be decided without you: call tpc-coord commit or abort");
 	else
-		refuse_decided(r, outcome);
+		refuse_decided(req, outcome);
 	return false;
 }
 
@@ -349,105 +350,107 @@ static void on_forgotten(void *arg, enum decision_log_result result)
 }
 
 /* The request waits for the log alone: a change of the transaction must not answer it. */
-static void forget(struct request *r, const struct journal_txn *known, struct transaction *t)
+static void forget(struct request *req, const struct txn_entry *known, struct transaction *t)
 {
-	struct decision_log *log = session_coordinator(r->owner->session)->log;
+	struct decision_log *log = session_coordinator(req->owner->session)->log;
 	bool is_open = t != NULL ? transaction_outcome(t) == TRANSACTION_OPEN
 				 : !known->is_ended && known->last < TXN_RECORD_COMMIT;
 
 	if (is_open) {
-		refuse(r, EXIT_NO, "it is not decided: abort or resolve it first");
+		refuse(req, EXIT_NO, "it is not decided: abort or resolve it first");
 		return;
 	}
-	decision_log_forget(log, known->number, on_forgotten, r);
+	decision_log_forget(log, known->number, on_forgotten, req);
 	if (t != NULL)
-		transaction_give_up(t);
+		transaction_abandon(t);
 }
 
 /* --- The beginning of a request. */
 
-static void join_served(struct request *r, struct served *t)
+static void join_served(struct request *req, struct served_transaction *t)
 {
 	struct err err;
 
-	if (r->ask.kind == TXN_REQUEST_EXEC &&
-	    participant_make_absolute(transaction_address(t->transaction, r->ask.name),
-				      r->ask.folder, &r->ask.text, &r->arena, &err) < 0) {
-		refuse(r, EXIT_MALFORMED, err.text);
+	if (req->message.kind == TXN_REQUEST_EXEC &&
+	    participant_make_absolute(transaction_address(t->transaction, req->message.name),
+				      req->message.directory, &req->message.text, &req->arena,
+				      &err) < 0) {
+		refuse(req, EXIT_MALFORMED, err.text);
 		return;
 	}
-	if (r->ask.kind == TXN_REQUEST_RESOLVE && !resolve(r, t->transaction))
+	if (req->message.kind == TXN_REQUEST_RESOLVE && !resolve(req, t->transaction))
 		return;
-	r->served = t;
+	req->served = t;
 	t->waiters++;
-	if (r->ask.kind == TXN_REQUEST_COMMIT)
+	if (req->message.kind == TXN_REQUEST_COMMIT)
 		transaction_commit(t->transaction);
-	else if (r->ask.kind == TXN_REQUEST_ABORT)
+	else if (req->message.kind == TXN_REQUEST_ABORT)
 		(void)transaction_abort(t->transaction, "as it was asked for");
-	look(r);
-	drop_if_over(t);
+	advance_request(req);
+	drop_if_finished(t);
 }
 
 /* A script cannot change what a dead process left. It hears the outcome. */
-static void join_left(struct request *r, struct transaction *t)
+static void join_restored(struct request *req, struct transaction *t)
 {
-	r->left = t;
-	if (r->ask.kind == TXN_REQUEST_EXEC && transaction_outcome(t) == TRANSACTION_OPEN)
-		refuse_work(r);
-	else if (r->ask.kind != TXN_REQUEST_RESOLVE || resolve(r, t))
-		look(r);
+	req->restored = t;
+	if (req->message.kind == TXN_REQUEST_EXEC && transaction_outcome(t) == TRANSACTION_OPEN)
+		refuse_work(req);
+	else if (req->message.kind != TXN_REQUEST_RESOLVE || resolve(req, t))
+		advance_request(req);
 }
 
-static void start(struct request *r)
+static void start(struct request *req)
 {
-	struct service *s = r->owner;
-	struct tree_node *node = tree_find(&s->transactions, r->ask.gid);
-	bool is_random = r->ask.kind == TXN_REQUEST_BEGIN && !r->ask.is_named;
-	const struct journal_txn *known = NULL;
+	struct service *s = req->owner;
+	struct tree_node *node = tree_find(&s->transactions, req->message.gid);
+	bool is_random = req->message.kind == TXN_REQUEST_BEGIN && !req->message.is_named;
+	const struct txn_entry *known = NULL;
 	char gid[BRANCH_GID_BYTES + 1] = "";
-	struct served *t = node == NULL ? NULL : node->value;
-	struct transaction *left;
+	struct served_transaction *t = node == NULL ? NULL : node->value;
+	struct transaction *restored;
 	struct err err;
 
-	if (!is_random && (t == NULL || r->ask.kind == TXN_REQUEST_FORGET) &&
-	    decision_log_find(session_coordinator(s->session)->log, r->ask.gid, &known, &err) < 0) {
+	if (!is_random && (t == NULL || req->message.kind == TXN_REQUEST_FORGET) &&
+	    decision_log_find(session_coordinator(s->session)->log, req->message.gid, &known,
+			      &err) < 0) {
 		err_wrap(&err, 0, "the log may know it");
-		refuse(r, r->ask.kind == TXN_REQUEST_BEGIN ? EXIT_MALFORMED : EXIT_UNKNOWN,
+		refuse(req, req->message.kind == TXN_REQUEST_BEGIN ? EXIT_MALFORMED : EXIT_UNKNOWN,
 		       err.text);
 		return;
 	}
-	memcpy(gid, r->ask.gid.data, r->ask.gid.len);
-	if (r->ask.kind == TXN_REQUEST_BEGIN) {
-		begin_new(r, gid, t != NULL || known != NULL);
+	memcpy(gid, req->message.gid.data, req->message.gid.len);
+	if (req->message.kind == TXN_REQUEST_BEGIN) {
+		begin_new(req, gid, t != NULL || known != NULL);
 		return;
 	}
-	left = session_find(s->session, gid);
-	if (r->ask.kind == TXN_REQUEST_FORGET && known != NULL)
-		forget(r, known, t != NULL ? t->transaction : left);
+	restored = session_find_restored(s->session, gid);
+	if (req->message.kind == TXN_REQUEST_FORGET && known != NULL)
+		forget(req, known, t != NULL ? t->transaction : restored);
 	else if (t != NULL)
-		join_served(r, t);
-	else if (known != NULL && (known->is_ended || left == NULL))
-		answer_known(r, known);
-	else if (left != NULL && r->ask.kind != TXN_REQUEST_FORGET)
-		join_left(r, left);
+		join_served(req, t);
+	else if (known != NULL && (known->is_ended || restored == NULL))
+		reply_from_log(req, known);
+	else if (restored != NULL && req->message.kind != TXN_REQUEST_FORGET)
+		join_restored(req, restored);
 	else
-		answer_from_other_log(r, gid);
+		answer_from_other_log(req, gid);
 }
 
-static void on_request(void *arg, struct connection *c, const struct txn_request *ask)
+static void on_request(void *arg, struct connection *c, const struct txn_request *message)
 {
 	struct service *s = arg;
-	struct request *r = mem_alloc(sizeof(*r));
+	struct request *req = mem_alloc(sizeof(*req));
 
-	*r = (struct request){ .owner = s,
-			       .next = s->requests,
-			       .connection = c,
-			       .ask = *ask,
-			       .arena = ARENA_INIT,
-			       .end_ms = UINT64_MAX };
-	s->requests = r;
-	r->timer = loop_timer_new(s->loop, on_time, r);
-	start(r);
+	*req = (struct request){ .owner = s,
+				 .next = s->requests,
+				 .connection = c,
+				 .message = *message,
+				 .arena = ARENA_INIT,
+				 .end_ms = UINT64_MAX };
+	s->requests = req;
+	req->timer = loop_timer_new(s->loop, on_timeout, req);
+	start(req);
 }
 
 struct service *service_new(struct session *session, const char *path, struct err *err)
@@ -476,7 +479,7 @@ void service_stop(struct service *s, loop_fn *on_end, void *arg)
 	s->end = loop_timer_new(s->loop, on_end, arg);
 	loop_timer_set(s->end, loop_now_ms(s->loop) + 2 * FINISH_MS);
 	for (struct tree_node *n = tree_first(&s->transactions); n != NULL; n = next) {
-		struct served *t = n->value;
+		struct served_transaction *t = n->value;
 
 		next = tree_next(n);
 		(void)transaction_abort(t->transaction, "the coordinator was ended");

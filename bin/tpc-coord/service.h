@@ -17,7 +17,7 @@ struct service;
 struct service *service_new(struct session *session, const char *path, struct err *err);
 
 /* A transaction that a dead process left behind has changed. */
-void service_look(struct service *s, const struct transaction *t);
+void service_notify(struct service *s, const struct transaction *t);
 
 /* Takes no requests any more; on_end is called when nothing is left, or nobody answers. */
 void service_stop(struct service *s, loop_fn *on_end, void *arg);

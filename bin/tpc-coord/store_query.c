@@ -49,7 +49,7 @@ static enum store_result await_end(struct store *store, const struct branch_id *
 		if (result != STORE_DONE || !record->is_unfinished ||
 		    txn_description_read(buf_span(&record->description), &d) < 0)
 			return result;
-		if (d.others_ms <= clock_wall_ms()) {
+		if (d.takeover_ms <= clock_wall_ms()) {
 			struct buf copy = BUF_INIT(TXN_DESCRIPTION_BYTES);
 			struct decision_txn txn = { .coordinator = id->coordinator };
 
@@ -122,12 +122,12 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		store_free(store);
 		return false;
 	}
-	if (result == STORE_DONE && name.plan_sum == q->plan_sum)
+	if (result == STORE_DONE && name.plan_hash == q->plan_hash)
 		result = await_end(store, &name.id, q->timeout_ms, &record, &err);
 	if (result != STORE_DONE) {
 		log_error("%s: cannot look up the name in the store: %s", q->gid, err.text);
 		*code_out = status_of(result);
-	} else if (name.plan_sum != q->plan_sum) {
+	} else if (name.plan_hash != q->plan_hash) {
 		log_error("%s: this name belongs to a transaction with another plan", q->gid);
 		*code_out = EXIT_KEY_REUSED;
 	} else {
@@ -148,8 +148,8 @@ static void add_address(void *arg, struct span address, struct span value)
 }
 
 /* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
-static enum store_result find_ended(struct store *store, const struct survey *s, struct tree *ended,
-				    struct err *err)
+static enum store_result find_ended(struct store *store, const struct inspection *s,
+				    struct tree *ended, struct err *err)
 {
 	struct decision_record record = DECISION_RECORD_INIT;
 	enum store_result result = STORE_DONE;
@@ -181,7 +181,7 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 			  "abandoned; see tpc-coord resolve --at",
 			  text);
 		code = EXIT_MALFORMED;
-	} else if (branch_end(address, text, verb, timeout_ms) != EXIT_YES) {
+	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {
 		code = EXIT_RETRY;
 	} else {
 		log_warning("%s: the branch reappeared after its transaction ended, and is now %s",
@@ -196,10 +196,10 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 				    uint64_t timeout_ms)
 {
 	enum exit_code code = EXIT_YES;
-	struct survey s;
+	struct inspection s;
 
-	survey_ask(&s, addresses, timeout_ms);
-	survey_warn_of_silence(&s);
+	inspect_participants(&s, addresses, timeout_ms);
+	inspection_warn_unreachable(&s);
 	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
 		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
 
@@ -207,7 +207,7 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 			code = exit_worse(code, resolve_branch(tree_key(n), branch->value, n->value,
 							       timeout_ms));
 	}
-	survey_release(&s);
+	inspection_release(&s);
 	return code;
 }
 
@@ -223,13 +223,13 @@ enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms)
 	if (store != NULL)
 		result = decision_list_participants(store, add_address, &addresses, &err);
 	if (result == STORE_DONE) {
-		struct survey s;
+		struct inspection s;
 
-		survey_ask(&s, &addresses, timeout_ms);
+		inspect_participants(&s, &addresses, timeout_ms);
 		result = find_ended(store, &s, &ended, &err);
 		if (ended.count == 0)
-			survey_warn_of_silence(&s);
-		survey_release(&s);
+			inspection_warn_unreachable(&s);
+		inspection_release(&s);
 	}
 	if (ended.count > 0)
 		code = resolve_ended(&addresses, &ended, timeout_ms);
@@ -247,7 +247,7 @@ enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms)
 
 /* --- Abandoned transactions. */
 
-enum exit_code store_query_abandon(const struct journal_txn *t, uint64_t coordinator,
+enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
 				   enum txn_record *decision_out)
 {
 	const struct txn_description *d = &t->description;

@@ -13,7 +13,7 @@
 struct store_query_name {
 	const char *url, *gid;
 	const char *own_id; /* of the local transaction with this name, or "" */
-	uint64_t plan_sum;
+	uint64_t plan_hash;
 	uint64_t timeout_ms; /* how long to wait for a transaction that is still running */
 	bool is_json;
 };
@@ -38,7 +38,7 @@ enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms);
  * becomes TXN_RECORD_COMMIT or TXN_RECORD_ABORT, or stays as it is if the store has no decision.
  * Returns EXIT_YES, or another status after logging the reason.
  */
-enum exit_code store_query_abandon(const struct journal_txn *t, uint64_t coordinator,
+enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
 				   enum txn_record *decision_out);
 
 #endif

@@ -15,7 +15,7 @@
 /* HOLDFAST_STORE and the configuration do not name it: who uses it wants what it costs. */
 #define STORE_OPTION(config) \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
-	  .validate = decision_store_fault, .offset = offsetof(struct config, store), \
+	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
 	  .help = "keep decisions in paxosd or etcd, so that any host can finish" }
 
 #define RETAIN_OPTION(config) \

@@ -19,74 +19,74 @@ enum {
 /* What is not decided is being aborted now, and an abort gets some time. */
 static void on_end(void *arg)
 {
-	struct follow *f = arg;
-	enum transaction_outcome outcome = transaction_outcome(f->transaction);
+	struct wait_context *w = arg;
+	enum transaction_outcome outcome = transaction_outcome(w->transaction);
 
-	if (f->is_finishing || (outcome != TRANSACTION_OPEN && outcome != TRANSACTION_ABORTED)) {
-		loop_stop(f->loop);
+	if (w->is_finishing || (outcome != TRANSACTION_OPEN && outcome != TRANSACTION_ABORTED)) {
+		loop_stop(w->loop);
 		return;
 	}
-	f->is_finishing = true;
-	loop_timer_set(f->end, loop_now_ms(f->loop) + FINISH_MS);
+	w->is_finishing = true;
+	loop_timer_set(w->end, loop_now_ms(w->loop) + FINISH_MS);
 }
 
-void follow_change(struct follow *f)
+void wait_notify(struct wait_context *w)
 {
-	const struct transaction *t = f->transaction;
+	const struct transaction *t = w->transaction;
 
-	if (f->end == NULL)
+	if (w->end == NULL)
 		return;
-	if (transaction_is_ended(t) && !session_is_busy(f->session)) {
-		loop_stop(f->loop);
-	} else if (!f->is_finishing &&
+	if (transaction_is_ended(t) && !session_is_busy(w->session)) {
+		loop_stop(w->loop);
+	} else if (!w->is_finishing &&
 		   (transaction_is_ended(t) || transaction_outcome(t) == TRANSACTION_ABORTED)) {
-		f->is_finishing = true;
-		loop_timer_set(f->end, loop_now_ms(f->loop) + FINISH_MS);
+		w->is_finishing = true;
+		loop_timer_set(w->end, loop_now_ms(w->loop) + FINISH_MS);
 	}
 }
 
 static void on_signal(void *arg)
 {
-	struct follow *f = arg;
+	struct wait_context *w = arg;
 
-	if (!f->may_abort || !transaction_abort(f->transaction, "interrupted"))
-		loop_timer_set(f->end, loop_now_ms(f->loop)); /* recovery goes on with it */
+	if (!w->may_abort || !transaction_abort(w->transaction, "interrupted"))
+		loop_timer_set(w->end, loop_now_ms(w->loop)); /* recovery goes on with it */
 }
 
 static void show_progress(void *arg)
 {
-	const struct follow *f = arg;
+	const struct wait_context *w = arg;
 	struct buf busy = BUF_INIT(LIMIT_ERR_BYTES);
 
-	transaction_list_busy(f->transaction, &busy);
+	transaction_list_busy(w->transaction, &busy);
 	if (busy.size > 0)
-		log_progress("%s: waiting for %s", transaction_gid(f->transaction), busy.data);
+		log_progress("%s: waiting for %s", transaction_gid(w->transaction), busy.data);
 	buf_release(&busy);
-	loop_timer_set(f->progress, loop_now_ms(f->loop) + PROGRESS_MS);
+	loop_timer_set(w->progress, loop_now_ms(w->loop) + PROGRESS_MS);
 }
 
-void follow_wait(struct follow *f)
+void wait_for_transaction(struct wait_context *w)
 {
-	uint64_t now_ms = loop_now_ms(f->loop);
+	uint64_t now_ms = loop_now_ms(w->loop);
 
-	f->end = loop_timer_new(f->loop, on_end, f);
-	f->progress = loop_timer_new(f->loop, show_progress, f);
-	loop_timer_set(f->end, now_ms + f->timeout_ms);
+	w->end = loop_timer_new(w->loop, on_end, w);
+	w->progress = loop_timer_new(w->loop, show_progress, w);
+	loop_timer_set(w->end, now_ms + w->timeout_ms);
 	if (isatty(STDERR_FILENO))
-		loop_timer_set(f->progress, now_ms + PROGRESS_MS);
-	loop_signal(f->loop, SIGINT, on_signal, f);
-	loop_signal(f->loop, SIGTERM, on_signal, f);
-	loop_signal(f->loop, SIGHUP, on_signal, f);
-	follow_change(f);
-	loop_run(f->loop);
+		loop_timer_set(w->progress, now_ms + PROGRESS_MS);
+	loop_signal(w->loop, SIGINT, on_signal, w);
+	loop_signal(w->loop, SIGTERM, on_signal, w);
+	loop_signal(w->loop, SIGHUP, on_signal, w);
+	wait_notify(w);
+	loop_run(w->loop);
 	log_progress_end();
-	loop_timer_free(f->end);
-	loop_timer_free(f->progress);
-	f->end = NULL;
+	loop_timer_free(w->end);
+	loop_timer_free(w->progress);
+	w->end = NULL;
 }
 
-enum exit_code follow_run(struct follow *f, struct out *out)
+enum exit_code wait_and_report(struct wait_context *w, struct out *out)
 {
-	follow_wait(f);
-	return report_transaction(f->transaction, f->is_json, out);
+	wait_for_transaction(w);
+	return report_transaction(w->transaction, w->is_json, out);
 }

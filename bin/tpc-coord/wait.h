@@ -8,7 +8,7 @@
 #include "coordinator/transaction/session.h"
 #include "os/out.h"
 
-struct follow {
+struct wait_context {
 	struct loop *loop;
 	struct session *session; /* whose other transactions may finish what they are at */
 	struct transaction *transaction;
@@ -20,13 +20,13 @@ struct follow {
 	struct loop_timer *end, *progress;
 };
 
-/* To be called by the on_change of all transactions; before follow_run it does nothing. */
-void follow_change(struct follow *f);
+/* To be called by the on_change of all transactions; before wait_and_report it does nothing. */
+void wait_notify(struct wait_context *w);
 
 /* Run the loop until the transaction has ended or the time is up, without reporting it. */
-void follow_wait(struct follow *f);
+void wait_for_transaction(struct wait_context *w);
 
 /* The status says how it ended. */
-enum exit_code follow_run(struct follow *f, struct out *out);
+enum exit_code wait_and_report(struct wait_context *w, struct out *out);
 
 #endif

@@ -82,7 +82,7 @@ static void write_plan(struct span plan, struct span gid, struct buf *out)
 static void *run_client(void *arg)
 {
 	const struct client *c = arg;
-	struct buf plan = BUF_INIT(PLAN_BYTES);
+	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
 	char gid[64];
 
 	for (unsigned i = 0; i < c->count; i++) {
@@ -106,7 +106,7 @@ static void *run_client(void *arg)
 static void serve(const char *socket, const char *path, unsigned count, unsigned clients)
 {
 	struct client all[CLIENTS_MAX];
-	struct buf plan = BUF_INIT(PLAN_BYTES);
+	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
 	struct err err;
 
 	if (clients == 0 || clients > CLIENTS_MAX)

@@ -54,7 +54,7 @@ static void request_set_keys(struct request *r, const struct branch_id *branch)
 	r->mixed = key_of(PREFIX "mixed/", span_str(id));
 	r->name = key_of(NAME, branch->gid);
 	buf_init(&r->claim, LIMIT_KV_KEY_BYTES);
-	buf_addf(&r->claim, "%s %016" PRIx64, id, r->description.plan_sum);
+	buf_addf(&r->claim, "%s %016" PRIx64, id, r->description.plan_hash);
 }
 
 /* r must be zeroed. It needs no release if this fails. */
@@ -314,7 +314,7 @@ static bool parse_claim(struct span value, struct span gid, struct decision_name
 	    !span_equal(out->id.gid, gid))
 		return false;
 	out->id.gid = gid;
-	return hex_number(value, &out->plan_sum) == 0;
+	return hex_number(value, &out->plan_hash) == 0;
 }
 
 enum store_result decision_read_name(struct store *s, struct span gid, struct decision_name *out,

@@ -78,7 +78,7 @@ enum store_result decision_read(struct store *s, const struct branch_id *branch,
 struct decision_name {
 	bool is_claimed;
 	struct branch_id id; /* its gid is a view of the argument */
-	uint64_t plan_sum;
+	uint64_t plan_hash;
 };
 
 /* Read which transaction has claimed a name. Returns STORE_REFUSED if the key is malformed. */

@@ -74,7 +74,7 @@ static uint64_t bucket_checksum(struct span bucket, uint64_t file, uint64_t inde
 
 /* --- Writing. */
 
-static void write_body(struct wire_writer *w, const struct journal_txn *t)
+static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
 	struct txn_description d = t->description;
 	uint8_t description[BODY_BYTES], end[END_BYTES];
@@ -85,7 +85,7 @@ static void write_body(struct wire_writer *w, const struct journal_txn *t)
 	for (uint32_t i = 0; i < d.count; i++)
 		d.parts[i].address = d.parts[i].server = d.parts[i].evidence = span_str("");
 	txn_description_write(&description_writer, &d);
-	journal_copy_end(t, &end_writer);
+	txn_entry_copy_end(t, &end_writer);
 	wire_put_u64(w, t->number);
 	wire_put_bool(w, t->last == TXN_RECORD_COMMIT);
 	wire_put_bytes(w, span_of(description, description_writer.used));
@@ -109,7 +109,7 @@ static bool next_entry(struct wire *entries, uint64_t *hash_out, struct span *bo
 	return wire_error(entries) == 0;
 }
 
-void archive_add(struct archive *a, const struct journal_txn *t)
+void archive_add(struct archive *a, const struct txn_entry *t)
 {
 	const struct txn_description *d = &t->description;
 	uint64_t expires_s = txn_description_branch(d, 0, 0).expires_s;
@@ -227,10 +227,10 @@ static bool open_file(const struct archive *a, uint64_t number, struct archive_f
 }
 
 /* Add the transaction of an entry to the journal if it matches the query. */
-static void load_entry(struct span body, const struct query *q, struct journal *out)
+static void load_entry(struct span body, const struct query *q, struct txn_table *out)
 {
 	struct wire w = wire_reader(body);
-	struct journal_record r = { .number = wire_u64(&w) };
+	struct txn_log_record r = { .number = wire_u64(&w) };
 	struct txn_description d;
 
 	r.kind = wire_bool(&w) ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
@@ -239,13 +239,13 @@ static void load_entry(struct span body, const struct query *q, struct journal *
 		return;
 	if (q->branch != NULL ? !txn_description_has_branch(&d, q->branch) : !d.is_named)
 		return;
-	(void)journal_apply(out, &r); /* the checksum has been verified */
+	(void)txn_table_apply(out, &r); /* the checksum has been verified */
 	r.kind = TXN_RECORD_END;
 	r.body = wire_bytes(&w, END_BYTES);
-	(void)journal_apply(out, &r);
+	(void)txn_table_apply(out, &r);
 }
 
-static void load_entries(struct span entries, const struct query *q, struct journal *out)
+static void load_entries(struct span entries, const struct query *q, struct txn_table *out)
 {
 	struct wire w = wire_reader(entries);
 	struct span body;
@@ -258,7 +258,7 @@ static void load_entries(struct span entries, const struct query *q, struct jour
 
 /* Return false if the bucket is corrupt. */
 static bool load_bucket(const struct archive_file *f, uint64_t index, const struct query *q,
-			struct journal *out)
+			struct txn_table *out)
 {
 	uint8_t slot[SLOT_BYTES];
 	uint32_t offset, size;
@@ -288,12 +288,12 @@ static bool may_contain(const struct archive_file *f, const struct query *q)
 	       (q->branch->expires_s >= f->earliest_s && q->branch->expires_s <= f->latest_s);
 }
 
-static int load(const struct archive *a, const struct query *q, struct journal *out)
+static int load(const struct archive *a, const struct query *q, struct txn_table *out)
 {
 	int r = -ENOENT;
 
 	load_entries(buf_span(&a->pending), q, out);
-	for (uint64_t number = a->next; journal_first(out) == NULL && number-- > a->first;) {
+	for (uint64_t number = a->next; txn_table_first(out) == NULL && number-- > a->first;) {
 		struct archive_file f;
 
 		if (!open_file(a, number, &f) ||
@@ -301,17 +301,17 @@ static int load(const struct archive *a, const struct query *q, struct journal *
 			r = -EBADMSG;
 		close_file(&f);
 	}
-	return journal_first(out) != NULL ? 0 : r;
+	return txn_table_first(out) != NULL ? 0 : r;
 }
 
-int archive_load_name(const struct archive *a, struct span gid, struct journal *out)
+int archive_load_name(const struct archive *a, struct span gid, struct txn_table *out)
 {
 	const struct query q = { .gid = gid, .hash = xxh3(gid, 0) };
 
 	return gid.len == 0 ? -ENOENT : load(a, &q, out);
 }
 
-int archive_load_branch(const struct archive *a, const struct branch_id *id, struct journal *out)
+int archive_load_branch(const struct archive *a, const struct branch_id *id, struct txn_table *out)
 {
 	const struct query q = { .gid = id->gid, .hash = xxh3(id->gid, 0), .branch = id };
 
@@ -320,7 +320,7 @@ int archive_load_branch(const struct archive *a, const struct branch_id *id, str
 
 /* Return false if the file is missing or corrupt. */
 static bool load_file(const struct archive *a, uint64_t number, const struct query *q,
-		      struct journal *out)
+		      struct txn_table *out)
 {
 	struct archive_file f;
 	bool has_header = open_file(a, number, &f), is_intact = has_header;
@@ -337,17 +337,17 @@ uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg)
 	uint64_t damaged = 0;
 
 	for (uint64_t number = a->first; number <= a->next; number++) {
-		struct journal j;
+		struct txn_table j;
 
-		journal_init(&j);
+		txn_table_init(&j);
 		if (number == a->next)
 			load_entries(buf_span(&a->pending), &all, &j);
 		else
 			damaged += !load_file(a, number, &all, &j);
-		for (struct journal_txn *t = journal_first(&j); t != NULL && each != NULL;
-		     t = journal_next(t))
+		for (struct txn_entry *t = txn_table_first(&j); t != NULL && each != NULL;
+		     t = txn_table_next(t))
 			each(arg, t);
-		journal_release(&j);
+		txn_table_release(&j);
 	}
 	return damaged;
 }

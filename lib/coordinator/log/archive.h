@@ -31,7 +31,7 @@ void archive_release(struct archive *a);
  * Add a transaction that has ended as it was decided. It stays in memory until archive_flush.
  * Of its participants only the names are kept.
  */
-void archive_add(struct archive *a, const struct journal_txn *t);
+void archive_add(struct archive *a, const struct txn_entry *t);
 
 /* Discard the transactions in memory, because a file already has them. */
 void archive_discard_pending(struct archive *a);
@@ -56,13 +56,13 @@ void archive_delete_before(const struct archive *a, uint64_t end);
  * of this branch. Returns 0, -ENOENT if there is none, or -EBADMSG if none was found but the part
  * of the archive that may contain it is missing or corrupt.
  */
-int archive_load_name(const struct archive *a, struct span gid, struct journal *out)
+int archive_load_name(const struct archive *a, struct span gid, struct txn_table *out)
 	__attribute__((warn_unused_result));
-int archive_load_branch(const struct archive *a, const struct branch_id *id, struct journal *out)
+int archive_load_branch(const struct archive *a, const struct branch_id *id, struct txn_table *out)
 	__attribute__((warn_unused_result));
 
 /* t is valid during the call. */
-typedef void archive_fn(void *arg, const struct journal_txn *t);
+typedef void archive_fn(void *arg, const struct txn_entry *t);
 
 /*
  * Read the whole archive, oldest file first, and call `each`, unless it is NULL, for every named

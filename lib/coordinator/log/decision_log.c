@@ -41,17 +41,17 @@ enum {
 
 struct decision_log {
 	struct loop *loop;
-	struct data_directory folder;
+	struct data_directory directory;
 	struct wal *wal;
-	struct journal journal;
+	struct txn_table table;
 	struct archive archive;
-	struct journal
+	struct txn_table
 		found; /* the last result of decision_log_find, if it came from the archive */
 	uint64_t archived_index; /* of the entry that last added to the archive */
 	uint64_t deletable; /* archive files below this number expired before the last compaction */
 	uint64_t damaged_epoch; /* the latest in which a transaction was discarded as damaged */
 	uint64_t epoch; /* the last one with a transaction */
-	bool is_old; /* a participant has shown that it lacks transactions */
+	bool is_stale; /* a participant has shown that it lacks transactions */
 	bool has_new_epoch; /* which no sync has begun to write */
 	uint64_t index; /* of the last entry */
 	uint64_t base; /* entries up to here may be gone: they were copied, or are not needed */
@@ -70,7 +70,7 @@ struct decision_log {
 };
 
 /* Whether there is more to know about this finished transaction than the archive would retain. */
-static bool is_irregular(const struct journal_txn *t)
+static bool is_irregular(const struct txn_entry *t)
 {
 	for (uint32_t i = 0; i < t->description.count; i++)
 		if (t->answers[i] >= TXN_HEURISTIC_COMMIT)
@@ -79,26 +79,26 @@ static bool is_irregular(const struct journal_txn *t)
 }
 
 /* Remove a finished transaction from the journal, and retain its name and its commit. */
-static void archive_transaction(struct decision_log *l, struct journal_txn *t)
+static void archive_transaction(struct decision_log *l, struct txn_entry *t)
 {
 	if (t->is_damaged && t->number >> 32 > l->damaged_epoch)
 		l->damaged_epoch = t->number >> 32;
 	if (!t->is_damaged && (t->last == TXN_RECORD_COMMIT || t->description.is_named))
 		archive_add(&l->archive, t);
 	l->archived_index = l->index;
-	journal_remove(&l->journal, t);
+	txn_table_remove(&l->table, t);
 }
 
-static void apply(struct decision_log *l, const struct journal_record *r)
+static void apply(struct decision_log *l, const struct txn_log_record *r)
 {
-	bool is_good = journal_apply(&l->journal, r);
-	struct journal_txn *t;
+	bool is_good = txn_table_apply(&l->table, r);
+	struct txn_entry *t;
 
 	l->health.damaged += !is_good;
 	if (l->on_record != NULL)
 		l->on_record(l->record_arg, r, is_good);
-	t = journal_find(&l->journal, r->number);
-	if (t != NULL && journal_is_over(t) && !is_irregular(t))
+	t = txn_table_find(&l->table, r->number);
+	if (t != NULL && txn_entry_is_complete(t) && !is_irregular(t))
 		archive_transaction(l, t);
 }
 
@@ -114,7 +114,7 @@ static void replay_state(struct decision_log *l, struct span body)
 		archive_discard_pending(&l->archive);
 	l->base = base;
 	l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
-	l->is_old = wire_u8(&w) != 0;
+	l->is_stale = wire_u8(&w) != 0;
 	l->archive.first = wire_u64(&w);
 	l->archive.next = wire_u64(&w);
 	archive_raise_horizon(&l->archive, wire_u64(&w));
@@ -127,7 +127,7 @@ static void replay_state(struct decision_log *l, struct span body)
 static void replay(void *arg, const struct wal_record *record)
 {
 	struct decision_log *l = arg;
-	struct journal_record r = { .kind = record->kind,
+	struct txn_log_record r = { .kind = record->kind,
 				    .number = record->epoch,
 				    .is_lost = record->is_lost,
 				    .body = record->body };
@@ -207,7 +207,7 @@ static void end_maintenance(void *arg)
 	wal_maintenance_end(l->wal, &l->maintenance);
 }
 
-static bool append(struct decision_log *l, const struct journal_record *record)
+static bool append(struct decision_log *l, const struct txn_log_record *record)
 {
 	struct wal_record r = { .type = WAL_ENTRY,
 				.kind = record->kind,
@@ -242,7 +242,7 @@ static void add_waiter(struct decision_log *l, bool is_written, decision_log_fn 
 
 /* --- Compaction: what is still wanted is written again, and then the old files may go. */
 
-static void copy(void *arg, const struct journal_record *record)
+static void copy_record(void *arg, const struct txn_log_record *record)
 {
 	(void)append(arg, record); /* an error stays */
 }
@@ -262,7 +262,7 @@ static void trim(void *arg, enum decision_log_result result)
 /* A damaged transaction stays where it is, for somebody to look at: then nothing is removed. */
 static bool has_damage(const struct decision_log *l)
 {
-	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+	for (struct txn_entry *t = txn_table_first(&l->table); t != NULL; t = txn_table_next(t))
 		if (t->is_damaged)
 			return true;
 	return false;
@@ -277,7 +277,7 @@ static void write_state(struct decision_log *l)
 
 	wire_put_u64(&w, l->base);
 	wire_put_u64(&w, l->epoch);
-	wire_put_u8(&w, l->is_old);
+	wire_put_u8(&w, l->is_stale);
 	wire_put_u64(&w, l->archive.first);
 	wire_put_u64(&w, l->archive.next);
 	wire_put_u64(&w, l->archive.horizon_s);
@@ -290,24 +290,24 @@ static void write_state(struct decision_log *l)
 static void compact(struct decision_log *l)
 {
 	uint64_t now_ms = clock_wall_ms(), base = l->index;
-	struct journal_txn *next;
+	struct txn_entry *next;
 
 	l->written = 0;
 	if (archive_flush(&l->archive) < 0)
 		return; /* the log keeps the decisions until the next attempt */
 	l->deletable = l->archive.first; /* a reader may still expect the files that expire now */
 	archive_expire(&l->archive, now_ms / 1000);
-	journal_copy_resources(&l->journal, copy, l);
-	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = next) {
+	txn_table_copy_participants(&l->table, copy_record, l);
+	for (struct txn_entry *t = txn_table_first(&l->table); t != NULL; t = next) {
 		const struct txn_description *d = &t->description;
 
-		next = journal_next(t);
-		if (journal_is_over(t) && t->ended_ms + d->retain_ms < now_ms) {
+		next = txn_table_next(t);
+		if (txn_entry_is_complete(t) && t->ended_ms + d->retain_ms < now_ms) {
 			archive_raise_horizon(&l->archive,
 					      txn_description_branch(d, 0, 0).expires_s);
-			journal_remove(&l->journal, t);
+			txn_table_remove(&l->table, t);
 		} else {
-			journal_copy_txn(t, copy, l);
+			txn_entry_copy(t, copy_record, l);
 		}
 	}
 	l->compact_at = COMPACT_BYTES + 2 * l->written;
@@ -318,7 +318,7 @@ static void compact(struct decision_log *l)
 	add_waiter(l, true, trim, l);
 }
 
-void decision_log_write(struct decision_log *l, const struct journal_record *record,
+void decision_log_write(struct decision_log *l, const struct txn_log_record *record,
 			decision_log_fn *on_durable, void *arg)
 {
 	bool is_written = l->error == 0;
@@ -344,9 +344,9 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
 	struct wal_config config = { .dir = path,
-				     .seed = l->folder.secret,
-				     .was_begun = l->folder.has_log,
-				     .snapshot_index = l->folder.has_log ? UINT64_MAX : 0,
+				     .seed = l->directory.secret,
+				     .was_begun = l->directory.has_log,
+				     .snapshot_index = l->directory.has_log ? UINT64_MAX : 0,
 				     .is_read_only = is_read_only,
 				     .is_resumed = true,
 				     .replay = replay,
@@ -360,34 +360,34 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	/* The first files are gone, and nobody has copied what was in them. */
 	if (r == 0 && report.gone_index > l->base)
 		report.is_forgetful = true;
-	l->health.is_forgetful = r == 0 && report.is_forgetful;
+	l->health.may_have_lost_decisions = r == 0 && report.is_forgetful;
 	if (r == 0 && report.is_forgetful && !is_read_only)
 		return err_set(err, -EBADMSG,
 			       "%s: %" PRIu64 " records of the log are lost, and decisions may be "
 			       "among them; see tpc-coord(1), Damage",
 			       dir, report.lost_records);
-	if (r == 0 && !l->folder.has_log && !is_read_only)
-		r = data_directory_note_log(&l->folder, dir, err);
+	if (r == 0 && !l->directory.has_log && !is_read_only)
+		r = data_directory_note_log(&l->directory, dir, err);
 	return r;
 }
 
-static struct decision_log *make(struct loop *loop, const char *dir)
+static struct decision_log *new_log(struct loop *loop, const char *dir)
 {
 	struct decision_log *l = mem_zalloc(1, sizeof(*l));
 
 	l->loop = loop;
 	l->last = &l->first;
-	l->folder.lock_fd = -1;
+	l->directory.lock_fd = -1;
 	l->compact_at = COMPACT_BYTES;
-	journal_init(&l->journal);
-	journal_init(&l->found);
+	txn_table_init(&l->table);
+	txn_table_init(&l->found);
 	archive_init(&l->archive, dir);
 	return l;
 }
 
 static bool has_unfinished(const struct decision_log *l)
 {
-	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+	for (struct txn_entry *t = txn_table_first(&l->table); t != NULL; t = txn_table_next(t))
 		if (!t->is_ended)
 			return true;
 	return false;
@@ -404,8 +404,8 @@ static void sync_now(struct decision_log *l)
 /* What is unfinished may depend on records that are not on disk yet. */
 static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
 {
-	if (l->epoch < l->folder.boots && !l->folder.is_new)
-		l->epoch = l->folder.boots;
+	if (l->epoch < l->directory.boots && !l->directory.is_new)
+		l->epoch = l->directory.boots;
 	write_state(l);
 	if (has_unfinished(l))
 		sync_now(l);
@@ -416,18 +416,18 @@ static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
 	return 0;
 }
 
-int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir, uint32_t place,
-		      struct err *err)
+int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir,
+		      uint32_t location_id, struct err *err)
 {
 	struct data_directory_identity identity = {
-		.cluster = place, .member = 1, .protocol = "tpc", .has_own_count = true
+		.cluster = location_id, .member = 1, .protocol = "tpc", .has_own_count = true
 	};
-	struct decision_log *l = make(loop, dir);
+	struct decision_log *l = new_log(loop, dir);
 	int r;
 
-	if (data_directory_peek(&l->folder, dir, NULL) == 0)
+	if (data_directory_peek(&l->directory, dir, NULL) == 0)
 		identity.cluster = 0; /* it keeps the place where it was made */
-	r = data_directory_open(&l->folder, dir, &identity, err);
+	r = data_directory_open(&l->directory, dir, &identity, err);
 	if (r == 0)
 		r = open_wal(l, dir, false, err);
 	if (r == 0)
@@ -444,8 +444,8 @@ int decision_log_open(struct decision_log **out, struct loop *loop, const char *
 int decision_log_peek(struct decision_log **out, const char *dir, decision_log_record_fn *on_record,
 		      void *arg, struct err *err)
 {
-	struct decision_log *l = make(NULL, dir);
-	int r = data_directory_peek(&l->folder, dir, err);
+	struct decision_log *l = new_log(NULL, dir);
+	int r = data_directory_peek(&l->directory, dir, err);
 
 	l->on_record = on_record;
 	l->record_arg = arg;
@@ -475,17 +475,17 @@ void decision_log_close(struct decision_log *l)
 		sync_now(l);
 	if (l->wal != NULL)
 		wal_close(l->wal);
-	journal_release(&l->journal);
-	journal_release(&l->found);
+	txn_table_release(&l->table);
+	txn_table_release(&l->found);
 	archive_release(&l->archive);
-	data_directory_release(&l->folder);
+	data_directory_release(&l->directory);
 	loop_timer_free(l->timer);
 	mem_free(l);
 }
 
-struct journal *decision_log_journal(struct decision_log *l)
+struct txn_table *decision_log_table(struct decision_log *l)
 {
-	return &l->journal;
+	return &l->table;
 }
 
 int decision_log_error(const struct decision_log *l)
@@ -500,7 +500,7 @@ uint64_t decision_log_epoch(const struct decision_log *l)
 
 uint64_t decision_log_coordinator(const struct decision_log *l)
 {
-	return l->folder.cluster << 32 | (l->folder.incarnation & UINT32_MAX);
+	return l->directory.cluster << 32 | (l->directory.incarnation & UINT32_MAX);
 }
 
 uint64_t decision_log_number(struct decision_log *l)
@@ -516,16 +516,16 @@ uint64_t decision_log_number(struct decision_log *l)
 /* Whether a commit decision for this branch could be missing from the log. */
 static bool may_lack_decision(const struct decision_log *l, const struct branch_id *id)
 {
-	if (l->is_old || l->health.is_forgetful || id->epoch <= l->damaged_epoch ||
+	if (l->is_stale || l->health.may_have_lost_decisions || id->epoch <= l->damaged_epoch ||
 	    id->expires_s <= l->archive.horizon_s || id->expires_s < clock_wall_ms() / 1000)
 		return true;
-	for (struct journal_txn *t = journal_first(&l->journal); t != NULL; t = journal_next(t))
+	for (struct txn_entry *t = txn_table_first(&l->table); t != NULL; t = txn_table_next(t))
 		if (t->is_damaged && t->number >> 32 == id->epoch)
 			return true;
 	return false;
 }
 
-static enum branch_verdict verdict_of(const struct journal_txn *t, uint32_t branch,
+static enum branch_verdict verdict_of(const struct txn_entry *t, uint32_t branch,
 				      struct branch_origin *origin_out)
 {
 	struct span name = t->description.parts[branch].name;
@@ -535,7 +535,7 @@ static enum branch_verdict verdict_of(const struct journal_txn *t, uint32_t bran
 	if (!t->is_ended)
 		return VERDICT_UNFINISHED;
 	/* The operator may have repaired the data by hand. */
-	if (t->is_given_up || t->answers[branch] >= TXN_HEURISTIC_COMMIT)
+	if (t->is_abandoned || t->answers[branch] >= TXN_HEURISTIC_COMMIT)
 		return VERDICT_UNKNOWN;
 	if (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0)
 		return VERDICT_UNKNOWN; /* it was forgotten when its store had no decision */
@@ -545,37 +545,37 @@ static enum branch_verdict verdict_of(const struct journal_txn *t, uint32_t bran
 enum branch_verdict decision_log_verdict(const struct decision_log *l, const struct branch_id *id,
 					 struct branch_origin *origin_out)
 {
-	const struct journal_txn *t = journal_find_branch(&l->journal, id);
+	const struct txn_entry *t = txn_table_find_branch(&l->table, id);
 	enum branch_verdict verdict = VERDICT_UNKNOWN;
-	struct journal archived;
+	struct txn_table archived;
 	int r;
 
 	*origin_out = (struct branch_origin){ .number = 0 };
 	if (t != NULL)
 		return verdict_of(t, id->number, origin_out);
-	journal_init(&archived);
+	txn_table_init(&archived);
 	r = archive_load_branch(&l->archive, id, &archived);
 	if (r == 0)
-		verdict = verdict_of(journal_first(&archived), id->number, origin_out);
+		verdict = verdict_of(txn_table_first(&archived), id->number, origin_out);
 	else if (r == -ENOENT && !may_lack_decision(l, id))
 		verdict = VERDICT_PRESUMED_ABORT;
-	journal_release(&archived);
+	txn_table_release(&archived);
 	return verdict;
 }
 
-int decision_log_find(struct decision_log *l, struct span gid, const struct journal_txn **out,
+int decision_log_find(struct decision_log *l, struct span gid, const struct txn_entry **out,
 		      struct err *err)
 {
-	*out = journal_find_gid(&l->journal, gid);
+	*out = txn_table_find_gid(&l->table, gid);
 	if (*out == NULL)
-		*out = journal_find_gid(&l->found, gid);
+		*out = txn_table_find_gid(&l->found, gid);
 	if (*out != NULL)
 		return 0;
-	journal_release(&l->found);
-	journal_init(&l->found);
+	txn_table_release(&l->found);
+	txn_table_init(&l->found);
 	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG)
 		return err_set(err, -EBADMSG, "its archive is damaged; see tpc-coord(1), Damage");
-	*out = journal_find_gid(&l->found, gid);
+	*out = txn_table_find_gid(&l->found, gid);
 	return 0;
 }
 
@@ -597,23 +597,23 @@ void decision_log_health(const struct decision_log *l, struct decision_log_healt
 void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,
 			 void *arg)
 {
-	uint8_t room[JOURNAL_TIME_BYTES];
-	struct journal_record record = journal_forgotten(number, clock_wall_ms(), room);
+	uint8_t room[TXN_LOG_TIME_BYTES];
+	struct txn_log_record record = txn_log_forgotten(number, clock_wall_ms(), room);
 
 	decision_log_write(l, &record, on_durable, arg);
 }
 
-void decision_log_note_old(struct decision_log *l, bool is_old)
+void decision_log_set_stale(struct decision_log *l, bool is_stale)
 {
-	if (l->is_old == is_old)
+	if (l->is_stale == is_stale)
 		return;
-	l->is_old = is_old;
+	l->is_stale = is_stale;
 	/* The decisions that this copy lacks stay unknown, even after it is back in use. */
 	archive_raise_horizon(&l->archive, (clock_wall_ms() + TXN_RETAIN_MS) / 1000);
 	write_state(l);
 }
 
-bool decision_log_is_old(const struct decision_log *l)
+bool decision_log_is_stale(const struct decision_log *l)
 {
-	return l->is_old;
+	return l->is_stale;
 }

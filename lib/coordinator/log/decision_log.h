@@ -32,11 +32,11 @@ typedef void decision_log_fn(void *arg, enum decision_log_result result);
  * 0. -EBUSY: another process uses it;
  * -EBADMSG: it is damaged and may have lost decisions.
  */
-int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir, uint32_t place,
-		      struct err *err) __attribute__((warn_unused_result));
+int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir,
+		      uint32_t location_id, struct err *err) __attribute__((warn_unused_result));
 
 /* Is given each record that was read, and whether the log could make sense of it. */
-typedef void decision_log_record_fn(void *arg, const struct journal_record *record, bool is_good);
+typedef void decision_log_record_fn(void *arg, const struct txn_log_record *record, bool is_good);
 
 /*
  * Only for reading, also while another process writes: its latest records may be missing. -ENOENT:
@@ -50,7 +50,7 @@ struct decision_log_health {
 	uint64_t records;
 	uint64_t damaged; /* of them: their bodies, or nobody knows what they mean */
 	uint64_t lost; /* acknowledged, and gone */
-	bool is_forgetful; /* decisions may be among what is gone */
+	bool may_have_lost_decisions; /* decisions may be among what is gone */
 };
 void decision_log_health(const struct decision_log *l, struct decision_log_health *out);
 
@@ -58,7 +58,7 @@ void decision_log_health(const struct decision_log *l, struct decision_log_healt
 void decision_log_close(struct decision_log *l);
 
 /* What is in it. Transactions that have ended stay only if an operator had to deal with them. */
-struct journal *decision_log_journal(struct decision_log *l);
+struct txn_table *decision_log_table(struct decision_log *l);
 
 /* Why it fails: a negative errno, or 0. */
 int decision_log_error(const struct decision_log *l);
@@ -73,8 +73,8 @@ uint64_t decision_log_epoch(const struct decision_log *l);
 uint64_t decision_log_coordinator(const struct decision_log *l);
 
 /* A participant has a branch that is newer than the log; or none has one any more. It is kept. */
-void decision_log_note_old(struct decision_log *l, bool is_old);
-bool decision_log_is_old(const struct decision_log *l);
+void decision_log_set_stale(struct decision_log *l, bool is_stale);
+bool decision_log_is_stale(const struct decision_log *l);
 
 /* What must happen to a prepared branch, according to the log that created it. */
 enum branch_verdict {
@@ -99,7 +99,7 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
  * *out is NULL if there is none, and is valid until the next write or the next search for another
  * gid. Returns 0, or -EBADMSG if the archive is damaged and may contain the name.
  */
-int decision_log_find(struct decision_log *l, struct span gid, const struct journal_txn **out,
+int decision_log_find(struct decision_log *l, struct span gid, const struct txn_entry **out,
 		      struct err *err) __attribute__((warn_unused_result));
 
 /* See archive_scan. */
@@ -115,10 +115,10 @@ uint64_t decision_log_number(struct decision_log *l);
  * Writes a record behind the others. on_durable is called later, from the loop, when it is on disk
  * or has failed; NULL: it need not be, and the next one that must be fails too.
  */
-void decision_log_write(struct decision_log *l, const struct journal_record *record,
+void decision_log_write(struct decision_log *l, const struct txn_log_record *record,
 			decision_log_fn *on_durable, void *arg);
 
-/* The same with JOURNAL_FORGOTTEN, now. */
+/* The same with TXN_LOG_FORGOTTEN, now. */
 void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,
 			 void *arg);
 

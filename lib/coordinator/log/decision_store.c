@@ -13,8 +13,8 @@
 
 #include "base/banned.h"
 
-struct waiting {
-	struct waiting *next;
+struct queued_request {
+	struct queued_request *next;
 	struct decision_request request;
 	struct decision_record record;
 	char *description;
@@ -27,7 +27,7 @@ struct decision_store {
 	struct loop *loop;
 	char *url;
 	struct store *store;
-	struct waiting *first;
+	struct queued_request *first;
 };
 
 struct decision_stores {
@@ -43,7 +43,7 @@ struct decision_stores *decision_stores_new(struct loop *loop)
 	return all;
 }
 
-static void free_waiting(struct waiting *w)
+static void free_request(struct queued_request *w)
 {
 	buf_release(&w->record.description);
 	mem_free(w->description);
@@ -57,9 +57,9 @@ void decision_stores_free(struct decision_stores *all)
 	while (all != NULL && (s = all->first) != NULL) {
 		all->first = s->next;
 		while (s->first != NULL) {
-			struct waiting *next = s->first->next;
+			struct queued_request *next = s->first->next;
 
-			free_waiting(s->first);
+			free_request(s->first);
 			s->first = next;
 		}
 		store_free(s->store);
@@ -69,7 +69,7 @@ void decision_stores_free(struct decision_stores *all)
 	mem_free(all);
 }
 
-const char *decision_store_fault(const char *url)
+const char *decision_store_url_validate(const char *url)
 {
 	if (strncmp(url, "local:", strlen("local:")) == 0)
 		return "it is on this host alone, as the log is";
@@ -101,7 +101,7 @@ const char *decision_store_url(const struct decision_store *s)
 	return s->url;
 }
 
-static enum decision_answer decide(struct store *store, struct waiting *w)
+static enum decision_answer decide(struct store *store, struct queued_request *w)
 {
 	const struct decision_request *q = &w->request;
 
@@ -117,10 +117,10 @@ static enum decision_answer decide(struct store *store, struct waiting *w)
 }
 
 /* In the thread. */
-static void ask(void *arg)
+static void run_request(void *arg)
 {
 	struct decision_store *s = arg;
-	struct waiting *w = s->first;
+	struct queued_request *w = s->first;
 	const struct decision_request *q = &w->request;
 	bool is_begun;
 
@@ -144,22 +144,22 @@ static void ask(void *arg)
 static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
-	struct waiting *w = s->first;
+	struct queued_request *w = s->first;
 	const struct decision_reply reply = { .answer = w->answer,
 					      .why = w->why.text,
 					      .description = buf_span(&w->record.description) };
 
 	s->first = w->next;
 	if (s->first != NULL)
-		loop_work(s->loop, ask, on_done, s);
+		loop_work(s->loop, run_request, on_done, s);
 	if (w->request.on_answer != NULL)
 		w->request.on_answer(w->request.arg, &reply);
-	free_waiting(w);
+	free_request(w);
 }
 
-void decision_store_ask(struct decision_store *s, const struct decision_request *request)
+void decision_store_submit(struct decision_store *s, const struct decision_request *request)
 {
-	struct waiting *w = mem_zalloc(1, sizeof(*w)), **at = &s->first;
+	struct queued_request *w = mem_zalloc(1, sizeof(*w)), **at = &s->first;
 
 	w->request = *request;
 	w->description = mem_copy(request->txn.description.data, request->txn.description.len);
@@ -169,7 +169,7 @@ void decision_store_ask(struct decision_store *s, const struct decision_request 
 		at = &(*at)->next;
 	*at = w;
 	if (s->first == w)
-		loop_work(s->loop, ask, on_done, s);
+		loop_work(s->loop, run_request, on_done, s);
 }
 
 int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
@@ -177,9 +177,9 @@ int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, 
 	return decision_list(s->store, each, arg, err) == STORE_DONE ? 0 : -EIO;
 }
 
-void decision_store_forget(struct decision_store *s, const void *arg)
+void decision_store_cancel_callbacks(struct decision_store *s, const void *arg)
 {
-	for (struct waiting *w = s->first; w != NULL; w = w->next)
+	for (struct queued_request *w = s->first; w != NULL; w = w->next)
 		if (w->request.arg == arg)
 			w->request.on_answer = NULL;
 }

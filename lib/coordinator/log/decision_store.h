@@ -29,7 +29,7 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 const char *decision_store_url(const struct decision_store *s);
 
 /* Why a URL cannot be used for decisions, for the option; NULL: it can. */
-const char *decision_store_fault(const char *url);
+const char *decision_store_url_validate(const char *url);
 
 enum decision_verb {
 	DECISION_BEGIN,
@@ -63,7 +63,7 @@ struct decision_request {
 	void *arg;
 };
 
-void decision_store_ask(struct decision_store *s, const struct decision_request *request);
+void decision_store_submit(struct decision_store *s, const struct decision_request *request);
 
 /*
  * Those that have begun and not ended. Blocks, and may not be called while the loop runs. -EIO: err
@@ -73,6 +73,6 @@ int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, 
 	__attribute__((warn_unused_result));
 
 /* Nobody waits any more for answers with this arg. */
-void decision_store_forget(struct decision_store *s, const void *arg);
+void decision_store_cancel_callbacks(struct decision_store *s, const void *arg);
 
 #endif

@@ -28,56 +28,57 @@
 
 enum {
 	MACHINE_BYTES = 4096,
-	LOOK_MS = 20, /* between looks for a log that is free */
+	POLL_MS = 20, /* between looks for a log that is free */
 	NEXT_BYTE = 0 /* of DIR/names */
 };
 
-static int choose(struct log_folder *f, const char *dir, bool is_made, struct err *err)
+static int choose_path(struct log_directory *d, const char *dir, bool should_create,
+		       struct err *err)
 {
 	int r = 0;
 
-	*f = (struct log_folder){ .names.fd = -1 };
-	f->dir = dir == NULL ? store_options_own_path("tpc") : mem_copy(dir, strlen(dir));
-	if (is_made && dir == NULL)
-		r = shared_file_make_folder(f->dir, err);
+	*d = (struct log_directory){ .names.fd = -1 };
+	d->dir = dir == NULL ? store_options_own_path("tpc") : mem_copy(dir, strlen(dir));
+	if (should_create && dir == NULL)
+		r = shared_file_make_folder(d->dir, err);
 	if (r < 0)
 		return err_wrap(err, r, "no log of this user; --log DIR names one");
-	if (is_made && mkdir(f->dir, 0700) < 0 && errno != EEXIST)
+	if (should_create && mkdir(d->dir, 0700) < 0 && errno != EEXIST)
 		return err_set_errno(err, -errno);
 	return 0;
 }
 
-static int open_names(struct log_folder *f, int flags, struct err *err)
+static int open_names(struct log_directory *d, int flags, struct err *err)
 {
-	char *path = path_join(span_str(f->dir), SPAN_LITERAL("names"));
+	char *path = path_join(span_str(d->dir), SPAN_LITERAL("names"));
 	int fd = fd_open(path, flags, 0600);
 
 	mem_free(path);
 	if (fd < 0)
 		return err_set_errno(err, fd);
-	liveness_lock_init(&f->names, fd);
+	liveness_lock_init(&d->names, fd);
 	return 0;
 }
 
-int log_folder_init(struct log_folder *f, const char *dir, struct err *err)
+int log_directory_init(struct log_directory *d, const char *dir, struct err *err)
 {
-	int r = choose(f, dir, true, err);
+	int r = choose_path(d, dir, true, err);
 
 	if (r == 0)
-		r = open_names(f, O_RDWR | O_CREAT, err);
-	return r < 0 ? err_wrap(err, r, "cannot use the folder %s", f->dir) : 0;
+		r = open_names(d, O_RDWR | O_CREAT, err);
+	return r < 0 ? err_wrap(err, r, "cannot use the folder %s", d->dir) : 0;
 }
 
-int log_folder_look(struct log_folder *f, const char *dir, struct err *err)
+int log_directory_init_existing(struct log_directory *d, const char *dir, struct err *err)
 {
-	int r = choose(f, dir, false, err);
+	int r = choose_path(d, dir, false, err);
 
 	if (r == 0)
-		r = open_names(f, O_RDONLY, err);
-	return r < 0 ? err_wrap(err, r, "cannot read the log in %s", f->dir) : 0;
+		r = open_names(d, O_RDONLY, err);
+	return r < 0 ? err_wrap(err, r, "cannot read the log in %s", d->dir) : 0;
 }
 
-char *log_folder_socket(const char *dir)
+char *log_directory_socket_path(const char *dir)
 {
 	char *own = dir == NULL ? store_options_own_path("tpc") : NULL;
 	char *path = path_join(span_str(dir == NULL ? own : dir), SPAN_LITERAL("socket"));
@@ -86,56 +87,56 @@ char *log_folder_socket(const char *dir)
 	return path;
 }
 
-enum exit_code log_folder_status(int error)
+enum exit_code log_directory_exit_code(int error)
 {
 	return error == -EBUSY ? EXIT_RETRY : exit_from_errno(error);
 }
 
-void log_folder_release(struct log_folder *f)
+void log_directory_release(struct log_directory *d)
 {
-	if (f->dir == NULL)
+	if (d->dir == NULL)
 		return;
-	liveness_lock_release(&f->names);
-	mem_free(f->dir);
-	f->dir = NULL;
+	liveness_lock_release(&d->names);
+	mem_free(d->dir);
+	d->dir = NULL;
 }
 
-static uint64_t byte_of(const char *gid)
+static uint64_t lock_offset(const char *gid)
 {
 	return xxh64(span_str(gid), 0) >> 1;
 }
 
-int log_folder_claim(const struct log_folder *f, const char *gid, uint64_t timeout_ms)
+int log_directory_lock_gid(const struct log_directory *d, const char *gid, uint64_t timeout_ms)
 {
-	return liveness_lock_hold_within(&f->names, byte_of(gid), timeout_ms);
+	return liveness_lock_hold_within(&d->names, lock_offset(gid), timeout_ms);
 }
 
-void log_folder_drop(const struct log_folder *f, const char *gid)
+void log_directory_unlock_gid(const struct log_directory *d, const char *gid)
 {
-	liveness_lock_drop(&f->names, byte_of(gid));
+	liveness_lock_drop(&d->names, lock_offset(gid));
 }
 
-char *log_folder_path(const struct log_folder *f, unsigned number)
+char *log_directory_path(const struct log_directory *d, unsigned number)
 {
 	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
-	buf_addf(&path, "%s/%u", f->dir, number);
+	buf_addf(&path, "%s/%u", d->dir, number);
 	return buf_detach(&path, NULL);
 }
 
-int log_folder_peek(const struct log_folder *f, unsigned number, struct decision_log **out,
-		    struct err *err)
+int log_directory_peek(const struct log_directory *d, unsigned number, struct decision_log **out,
+		       struct err *err)
 {
-	char *path = log_folder_path(f, number);
+	char *path = log_directory_path(d, number);
 	int r = access(path, F_OK) < 0 ? -errno : decision_log_peek(out, path, NULL, NULL, err);
 
 	mem_free(path);
 	return r;
 }
 
-bool log_folder_has(const struct log_folder *f, unsigned number)
+bool log_directory_has_log(const struct log_directory *d, unsigned number)
 {
-	char *path = log_folder_path(f, number);
+	char *path = log_directory_path(d, number);
 	bool is_there = access(path, F_OK) == 0;
 
 	mem_free(path);
@@ -143,24 +144,24 @@ bool log_folder_has(const struct log_folder *f, unsigned number)
 }
 
 /* The file has digits; the lock shows that its writer lives. All of it is only for people. */
-void log_folder_note_next(const struct log_folder *f, uint64_t at_ms)
+void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_ms)
 {
-	char *path = path_join(span_str(f->dir), SPAN_LITERAL("next")), digits[NUM_TEXT_BYTES];
+	char *path = path_join(span_str(d->dir), SPAN_LITERAL("next")), digits[NUM_TEXT_BYTES];
 	int fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
 
 	mem_free(path);
-	if (fd >= 0 && liveness_lock_hold(&f->names, NEXT_BYTE) == 0)
+	if (fd >= 0 && liveness_lock_hold(&d->names, NEXT_BYTE) == 0)
 		(void)!fd_write(fd, span_of(digits, num_put(at_ms, digits)));
 	(void)fd_close(fd);
 }
 
-uint64_t log_folder_next(const struct log_folder *f)
+uint64_t log_directory_next_recovery(const struct log_directory *d)
 {
-	char *path = path_join(span_str(f->dir), SPAN_LITERAL("next"));
+	char *path = path_join(span_str(d->dir), SPAN_LITERAL("next"));
 	struct buf b = BUF_INIT(NUM_TEXT_BYTES);
 	uint64_t at_ms = 0;
 
-	if (liveness_lock_is_over(&f->names, f->names.file, NEXT_BYTE) ||
+	if (liveness_lock_is_over(&d->names, d->names.file, NEXT_BYTE) ||
 	    file_read(path, &b, NULL) < 0 || num_parse(buf_span(&b), 0, UINT64_MAX, &at_ms) < 0)
 		at_ms = 0;
 	mem_free(path);
@@ -168,16 +169,17 @@ uint64_t log_folder_next(const struct log_folder *f)
 	return at_ms;
 }
 
-int log_folder_find(const struct log_folder *f, const char *gid, unsigned but, unsigned *number_out,
-		    struct err *err)
+int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
+		       unsigned *number_out, struct err *err)
 {
 	int failure = 0;
 
-	*number_out = LOG_FOLDER_ANY;
-	for (unsigned i = 0; i < LOG_FOLDER_LOGS && *number_out == LOG_FOLDER_ANY; i++) {
+	*number_out = LOG_DIRECTORY_ANY;
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX && *number_out == LOG_DIRECTORY_ANY; i++) {
 		struct decision_log *l = NULL;
-		int r = i == but ? -ENOENT : log_folder_peek(f, i, &l, failure < 0 ? NULL : err);
-		const struct journal_txn *t = NULL;
+		int r = i == excluded ? -ENOENT
+				      : log_directory_peek(d, i, &l, failure < 0 ? NULL : err);
+		const struct txn_entry *t = NULL;
 
 		if (r == 0)
 			r = decision_log_find(l, span_str(gid), &t, failure < 0 ? NULL : err);
@@ -187,42 +189,45 @@ int log_folder_find(const struct log_folder *f, const char *gid, unsigned but, u
 			failure = err_wrap(err, r, "%s: log %u may know it", gid, i);
 		decision_log_close(l);
 	}
-	return *number_out == LOG_FOLDER_ANY ? failure : 0;
+	return *number_out == LOG_DIRECTORY_ANY ? failure : 0;
 }
 
 /* Of this host and path. Logs need not be there for that, but their folder. */
-uint32_t log_folder_place(const struct log_folder *f, unsigned number)
+uint32_t log_directory_location_id(const struct log_directory *d, unsigned number)
 {
-	struct buf place = BUF_INIT(MACHINE_BYTES + LIMIT_NAME_BYTES + PATH_MAX + NUM_TEXT_BYTES);
+	struct buf location_id =
+		BUF_INIT(MACHINE_BYTES + LIMIT_NAME_BYTES + PATH_MAX + NUM_TEXT_BYTES);
 	char name[LIMIT_NAME_BYTES + 1] = "", path[PATH_MAX];
 	uint32_t id;
 
 	/* Images of containers and of virtual machines may bring the same id to many hosts. */
-	if (file_read("/etc/machine-id", &place, NULL) < 0)
-		buf_reset(&place);
+	if (file_read("/etc/machine-id", &location_id, NULL) < 0)
+		buf_reset(&location_id);
 	(void)gethostname(name, sizeof(name) - 1); /* or it has none */
-	buf_addf(&place, "%s%s/%u", name, realpath(f->dir, path) == NULL ? f->dir : path, number);
-	id = (uint32_t)xxh64(buf_span(&place), 0) | 1;
-	buf_release(&place);
+	buf_addf(&location_id, "%s%s/%u", name, realpath(d->dir, path) == NULL ? d->dir : path,
+		 number);
+	id = (uint32_t)xxh64(buf_span(&location_id), 0) | 1;
+	buf_release(&location_id);
 	return id;
 }
 
-bool log_folder_is_used(const struct log_folder *f, unsigned number)
+bool log_directory_is_used(const struct log_directory *d, unsigned number)
 {
-	char *path = log_folder_path(f, number);
-	struct data_directory folder;
-	int r = data_directory_look(&folder, path, NULL);
+	char *path = log_directory_path(d, number);
+	struct data_directory directory;
+	int r = data_directory_look(&directory, path, NULL);
 
 	mem_free(path);
-	data_directory_release(&folder);
+	data_directory_release(&directory);
 	return r == -EBUSY;
 }
 
-static int open_one(const struct log_folder *f, unsigned number, const struct log_choice *choice,
+static int open_one(const struct log_directory *d, unsigned number, const struct log_choice *choice,
 		    struct decision_log **out, uint64_t *id_out, struct err *err)
 {
-	char *path = log_folder_path(f, number);
-	int r = decision_log_open(out, choice->loop, path, log_folder_place(f, number), err);
+	char *path = log_directory_path(d, number);
+	int r = decision_log_open(out, choice->loop, path, log_directory_location_id(d, number),
+				  err);
 
 	mem_free(path);
 	if (r == 0)
@@ -230,16 +235,17 @@ static int open_one(const struct log_folder *f, unsigned number, const struct lo
 	return r;
 }
 
-int log_folder_open(const struct log_folder *f, struct log_choice *choice,
-		    struct decision_log **out, uint64_t *id_out, struct err *err)
+int log_directory_open(const struct log_directory *d, struct log_choice *choice,
+		       struct decision_log **out, uint64_t *id_out, struct err *err)
 {
-	bool is_any = choice->number == LOG_FOLDER_ANY;
-	unsigned from = is_any ? 0 : choice->number, to = is_any ? LOG_FOLDER_LOGS : from + 1;
+	bool is_any = choice->number == LOG_DIRECTORY_ANY;
+	unsigned from = is_any ? 0 : choice->number,
+		 to = is_any ? LOG_DIRECTORY_LOGS_MAX : from + 1;
 	uint64_t end_ms = clock_now_ms() + choice->timeout_ms;
 
 	while (true) {
 		for (unsigned i = from; i < to; i++) {
-			int r = open_one(f, i, choice, out, id_out, err);
+			int r = open_one(d, i, choice, out, id_out, err);
 
 			if (r == 0)
 				choice->number = i;
@@ -248,6 +254,6 @@ int log_folder_open(const struct log_folder *f, struct log_choice *choice,
 		}
 		if (clock_now_ms() >= end_ms)
 			return -EBUSY;
-		clock_pause(LOOK_MS);
+		clock_pause(POLL_MS);
 	}
 }

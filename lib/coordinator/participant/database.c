@@ -128,19 +128,19 @@ void database_finish(struct database_task *t, enum txn_answer answer)
 	struct database *db = t->db;
 	struct err why = t->why;
 	struct sql_pooled *s;
-	bool is_over = call != NULL && is_last(call, answer);
+	bool is_finished = call != NULL && is_last(call, answer);
 
 	if (call != NULL) {
 		t->branch->task = NULL;
 		if (t->session != NULL)
 			leave_session(t, answer);
-		if (is_over)
+		if (is_finished)
 			drop_branch(db, t->branch);
 	}
 	s = t->session;
 	free_task(t);
 	/* Another transaction is to be expected, and need not wait for the reset then. */
-	if (s != NULL && is_over && db->has_reset && s->is_used)
+	if (s != NULL && is_finished && db->has_reset && s->is_used)
 		reset(db, s);
 	if (s != NULL)
 		sql_pool_put(db->pool, s);
@@ -374,7 +374,7 @@ void database_list(void *participant, const struct participant_list *list)
 	database_send_anywhere(t, STEP_LIST);
 }
 
-bool database_is_named(const void *participant, const char *id)
+bool database_is_on_listed_server(const void *participant, const char *id)
 {
 	const struct database *db = participant;
 	const struct tree_node *node = tree_find(&db->branches, span_str(id));

@@ -13,7 +13,7 @@ void *database_create(const struct participant_host *host, const struct dialect 
 		      const char *address, struct err *err);
 void database_call(void *participant, const struct participant_call *call);
 void database_list(void *participant, const struct participant_list *list);
-bool database_is_named(const void *participant, const char *id);
+bool database_is_on_listed_server(const void *participant, const char *id);
 void database_release(void *participant);
 
 #endif

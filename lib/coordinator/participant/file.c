@@ -18,28 +18,28 @@ enum {
 };
 
 /* Commits that share their syncs. One batch at a time: what comes meanwhile is the next one. */
-struct batch {
-	struct job *jobs[COMMITS_MAX];
+struct commit_batch {
+	struct file_job *jobs[COMMITS_MAX];
 	struct file_commit commits[COMMITS_MAX];
 	size_t count;
 };
 
-struct folder {
+struct file_participant {
 	const struct participant_host *host;
 	char dir[PATH_MAX]; /* absolute: locks name it */
-	struct batch *batch; /* under way, or NULL */
-	struct job *commits, **last_commit; /* that wait for the next one */
-	struct job *jobs; /* under way */
+	struct commit_batch *batch; /* under way, or NULL */
+	struct file_job *commits, **last_commit; /* that wait for the next one */
+	struct file_job *jobs; /* under way */
 	size_t prepares; /* of them */
 };
 
-struct job {
-	struct folder *owner;
-	struct job *next, **at; /* at is what points here */
+struct file_job {
+	struct file_participant *owner;
+	struct file_job *next, **at; /* at is what points here */
 	const struct participant_call *call; /* or */
 	const struct participant_list *list;
 	const struct participant_call *after; /* the rollback that has overtaken this one */
-	struct job *next_commit;
+	struct file_job *next_commit;
 	atomic_bool is_stopped;
 	struct loop_timer *retry; /* or NULL */
 	enum txn_answer answer;
@@ -49,7 +49,7 @@ struct job {
 
 static void *create(const struct participant_host *host, const char *address, struct err *err)
 {
-	struct folder *f = mem_zalloc(1, sizeof(*f));
+	struct file_participant *f = mem_zalloc(1, sizeof(*f));
 
 	if (file_stage_init(address, f->dir, err) < 0) {
 		err_wrap(err, 0, "%s", address);
@@ -68,7 +68,7 @@ static void add_id(void *arg, struct span id)
 
 static void work(void *arg)
 {
-	struct job *j = arg;
+	struct file_job *j = arg;
 	struct file_stage stage = { .dir = j->owner->dir, .is_stopped = &j->is_stopped };
 
 	if (j->list != NULL) {
@@ -94,17 +94,17 @@ static void work(void *arg)
 	}
 }
 
-static void start(struct folder *f, const struct participant_call *call,
+static void start(struct file_participant *f, const struct participant_call *call,
 		  const struct participant_list *list);
 
-static void free_job(struct job *j)
+static void free_job(struct file_job *j)
 {
 	loop_timer_free(j->retry);
 	tree_release(&j->ids);
 	mem_free(j);
 }
 
-static void finish(struct job *j)
+static void finish(struct file_job *j)
 {
 	if (j->next != NULL)
 		j->next->at = j->at;
@@ -125,9 +125,9 @@ static void finish(struct job *j)
 
 static void end(void *arg);
 
-static void try_again(void *arg)
+static void on_retry(void *arg)
 {
-	struct job *j = arg;
+	struct file_job *j = arg;
 
 	if (atomic_load(&j->is_stopped))
 		finish(j);
@@ -138,7 +138,7 @@ static void try_again(void *arg)
 /* A file that another transaction changes is waited for, as a row in a database is. */
 static void end(void *arg)
 {
-	struct job *j = arg;
+	struct file_job *j = arg;
 	struct loop *loop = j->owner->host->loop;
 	uint64_t again_ms = loop_now_ms(loop) + RETRY_MS;
 
@@ -152,7 +152,7 @@ static void end(void *arg)
 		return;
 	}
 	if (j->retry == NULL)
-		j->retry = loop_timer_new(loop, try_again, j);
+		j->retry = loop_timer_new(loop, on_retry, j);
 	loop_timer_set(j->retry, again_ms);
 }
 
@@ -160,17 +160,17 @@ static void end(void *arg)
 
 static void commit_batch(void *arg)
 {
-	struct folder *f = arg;
+	struct file_participant *f = arg;
 
 	file_stage_commit(f->dir, f->batch->commits, f->batch->count);
 }
 
-static void start_batch(struct folder *f);
+static void start_batch(struct file_participant *f);
 
 static void end_batch(void *arg)
 {
-	struct folder *f = arg;
-	struct batch *b = f->batch;
+	struct file_participant *f = arg;
+	struct commit_batch *b = f->batch;
 
 	f->batch = NULL;
 	start_batch(f);
@@ -182,20 +182,20 @@ static void end_batch(void *arg)
 	mem_free(b);
 }
 
-static void start_batch(struct folder *f)
+static void start_batch(struct file_participant *f)
 {
-	struct batch *b;
+	struct commit_batch *b;
 
 	if (f->batch != NULL || f->commits == NULL)
 		return;
 	b = f->batch = mem_zalloc(1, sizeof(*b));
 	while (f->commits != NULL && b->count < COMMITS_MAX) {
-		struct job *j = f->commits;
+		struct file_job *j = f->commits;
 
 		f->commits = j->next_commit;
 		b->jobs[b->count] = j;
 		b->commits[b->count++] = (struct file_commit){ .id = j->call->id,
-							       .folder = j->call->evidence,
+							       .directory = j->call->evidence,
 							       .is_first = j->call->attempt == 1 };
 	}
 	if (f->commits == NULL)
@@ -203,10 +203,10 @@ static void start_batch(struct folder *f)
 	loop_work(f->host->loop, commit_batch, end_batch, f);
 }
 
-static void start(struct folder *f, const struct participant_call *call,
+static void start(struct file_participant *f, const struct participant_call *call,
 		  const struct participant_list *list)
 {
-	struct job *j = mem_zalloc(1, sizeof(*j));
+	struct file_job *j = mem_zalloc(1, sizeof(*j));
 
 	j->owner = f;
 	j->next = f->jobs;
@@ -227,16 +227,16 @@ static void start(struct folder *f, const struct participant_call *call,
 	start_batch(f);
 }
 
-static void call_folder(void *participant, const struct participant_call *call)
+static void handle_call(void *participant, const struct participant_call *call)
 {
-	struct folder *f = participant;
+	struct file_participant *f = participant;
 
 	if (call->verb == TXN_WORK) { /* prepare gets all of it */
 		call->on_answer(call->arg, TXN_DONE, "");
 		return;
 	}
-	for (struct job *j = f->jobs; j != NULL && call->verb == TXN_ROLLBACK && f->prepares > 0;
-	     j = j->next)
+	for (struct file_job *j = f->jobs;
+	     j != NULL && call->verb == TXN_ROLLBACK && f->prepares > 0; j = j->next)
 		if (j->call != NULL && strcmp(j->call->id, call->id) == 0) {
 			j->after = call;
 			atomic_store(&j->is_stopped, true);
@@ -245,7 +245,7 @@ static void call_folder(void *participant, const struct participant_call *call)
 	start(f, call, NULL);
 }
 
-static void list_folder(void *participant, const struct participant_list *list)
+static void handle_list(void *participant, const struct participant_list *list)
 {
 	start(participant, NULL, list);
 }
@@ -253,10 +253,10 @@ static void list_folder(void *participant, const struct participant_list *list)
 /* The loop waits for its threads before it ends: what is left waits for other transactions. */
 static void release(void *participant)
 {
-	struct folder *f = participant;
+	struct file_participant *f = participant;
 
 	while (f->jobs != NULL) {
-		struct job *next = f->jobs->next;
+		struct file_job *next = f->jobs->next;
 
 		free_job(f->jobs);
 		f->jobs = next;
@@ -264,12 +264,12 @@ static void release(void *participant)
 	mem_free(f);
 }
 
-const struct participant_type file_type = {
+const struct participant_type participant_file = {
 	.scheme = "file",
 	.has_path = true,
-	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
 	.create = create,
-	.call = call_folder,
-	.list = list_folder,
+	.call = handle_call,
+	.list = handle_list,
 	.release = release,
 };

@@ -56,7 +56,7 @@ struct root {
 };
 
 /* The files of one change. All are valid until the next directory is opened. */
-struct place {
+struct change_paths {
 	int dir_fd;
 	const char *target, *lock, *staged; /* names in dir_fd */
 };
@@ -168,7 +168,7 @@ static int open_parent(struct root *root, struct span parent, struct err *err)
 	return root->parent_fd;
 }
 
-static int open_place(struct root *root, const char *name, struct place *p, struct err *err)
+static int open_change(struct root *root, const char *name, struct change_paths *p, struct err *err)
 {
 	char hash[24];
 
@@ -188,7 +188,7 @@ static const char *list_name(struct root *root, const char *id, const char *suff
 }
 
 /* Compare only the id, because the directory may have had another path when it was locked. */
-static bool is_ours(const char *id, const struct place *p)
+static bool is_ours(const char *id, const struct change_paths *p)
 {
 	char owner[PATH_MAX] = "";
 	struct stat st;
@@ -200,10 +200,10 @@ static bool is_ours(const char *id, const struct place *p)
 }
 
 /* Open the place of a change. Return 1 if `id` holds its lock, 0 if not, or a negative errno. */
-static int open_locked_place(struct root *root, const char *id, const char *name, struct place *p,
-			     struct err *err)
+static int open_locked_change(struct root *root, const char *id, const char *name,
+			      struct change_paths *p, struct err *err)
 {
-	int r = open_place(root, name, p, err);
+	int r = open_change(root, name, p, err);
 
 	if (r == -ENOENT || r == -ENOTDIR)
 		return 0;
@@ -224,7 +224,7 @@ static bool is_gone(struct root *root, const char *list)
  * The transaction of this lock does not exist any more, or never was prepared. If the folder was
  * moved, its list is here and not where the lock leads.
  */
-static bool is_dead(struct root *root, const struct place *p)
+static bool is_stale_lock(struct root *root, const struct change_paths *p)
 {
 	char owner[PATH_MAX] = "";
 	ssize_t size = readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1);
@@ -234,12 +234,13 @@ static bool is_dead(struct root *root, const struct place *p)
 	return is_gone(root, owner) && is_gone(root, path_name(owner));
 }
 
-static int lock_place(struct root *root, const char *id, const struct place *p, struct err *err)
+static int lock_change(struct root *root, const char *id, const struct change_paths *p,
+		       struct err *err)
 {
 	const char *list = join(&root->arena, root->path, "/" LISTS "/", id);
 	int r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 
-	if (r == -EEXIST && is_dead(root, p)) {
+	if (r == -EEXIST && is_stale_lock(root, p)) {
 		(void)unlinkat(p->dir_fd, p->lock, 0); /* or somebody else was faster */
 		r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 	}
@@ -253,7 +254,7 @@ static int lock_place(struct root *root, const char *id, const struct place *p, 
 /* --- Prepare. */
 
 /* Everything that could fail on commit is tried here. */
-static int stage_change(const struct file_stage *s, const struct place *p,
+static int stage_change(const struct file_stage *s, const struct change_paths *p,
 			const struct file_change *c, struct err *err)
 {
 	const struct file_copy copy = { .source = c->source,
@@ -277,15 +278,15 @@ static int stage_change(const struct file_stage *s, const struct place *p,
 }
 
 /* Entries of folders that have changed. */
-static void add_folders(const struct file_changes *changes, struct tree *folders)
+static void add_directories(const struct file_changes *changes, struct tree *directories)
 {
 	for (size_t i = 0; i < changes->count; i++)
-		(void)tree_add(folders, parent_of(changes->items[i].name));
+		(void)tree_add(directories, parent_of(changes->items[i].name));
 }
 
-static int sync_folders(struct root *root, const struct tree *folders, struct err *err)
+static int sync_directories(struct root *root, const struct tree *directories, struct err *err)
 {
-	for (struct tree_node *n = tree_first(folders); n != NULL; n = tree_next(n)) {
+	for (struct tree_node *n = tree_first(directories); n != NULL; n = tree_next(n)) {
 		struct span name = tree_key(n);
 		int parent = open_parent(root, name, NULL);
 		int fd = parent < 0 ? parent : fd_open_at(parent, ".", O_RDONLY | O_DIRECTORY, 0);
@@ -302,24 +303,24 @@ static int sync_folders(struct root *root, const struct tree *folders, struct er
 static int stage_all(struct root *root, const struct file_stage *s,
 		     const struct file_changes *changes, struct err *err)
 {
-	struct tree folders = TREE_INIT;
+	struct tree directories = TREE_INIT;
 	int r;
 
 	for (size_t i = 0; i < changes->count; i++) {
 		const struct file_change *c = &changes->items[i];
-		struct place p;
+		struct change_paths p;
 
-		r = open_place(root, c->name, &p, err);
+		r = open_change(root, c->name, &p, err);
 		if (r == 0)
-			r = lock_place(root, s->id, &p, err);
+			r = lock_change(root, s->id, &p, err);
 		if (r == 0)
 			r = stage_change(s, &p, c, err);
 		if (r < 0)
 			return err_wrap(err, r, "%s", c->name);
 	}
-	add_folders(changes, &folders);
-	r = sync_folders(root, &folders, err);
-	tree_release(&folders);
+	add_directories(changes, &directories);
+	r = sync_directories(root, &directories, err);
+	tree_release(&directories);
 	return r;
 }
 
@@ -333,7 +334,7 @@ static int read_name(const struct root *root, struct err *name)
 }
 
 /* A folder is named after the first branch that is prepared in it. */
-static int give_name(const struct root *root, const char *id, struct err *name)
+static int assign_name(const struct root *root, const char *id, struct err *name)
 {
 	if (symlinkat(id, root->lists_fd, NAME_LINK) < 0 && errno != EEXIST)
 		return -errno;
@@ -386,7 +387,7 @@ static int prepare(struct root *root, const struct file_stage *s,
 		if (r == 0 && renameat(root->lists_fd, draft, root->lists_fd, s->id) < 0)
 			r = -errno;
 		if (r == 0)
-			r = give_name(root, s->id, err);
+			r = assign_name(root, s->id, err);
 		if (r == 0)
 			r = fd_sync(root->lists_fd);
 		if (r < 0)
@@ -423,8 +424,8 @@ static int check_locks(struct root *root, struct file_commit *c)
 {
 	for (size_t i = 0; i < c->changes.count; i++) {
 		const char *name = c->changes.items[i].name;
-		struct place p;
-		int r = open_locked_place(root, c->id, name, &p, &c->err);
+		struct change_paths p;
+		int r = open_locked_change(root, c->id, name, &p, &c->err);
 
 		if (r < 0)
 			return r;
@@ -442,7 +443,7 @@ static int check_locks(struct root *root, struct file_commit *c)
  * another user cannot replace the target, but can take the staging name once an interrupted commit
  * has freed it. A genuine staged file belongs to the coordinator or to the owner of the target.
  */
-static int install(const struct place *p)
+static int install(const struct change_paths *p)
 {
 	struct stat staged, target;
 
@@ -462,8 +463,8 @@ static int rename_all(struct root *root, struct file_commit *commit)
 
 	for (size_t i = 0; i < commit->changes.count; i++) {
 		const struct file_change *c = &commit->changes.items[i];
-		struct place p;
-		int r = open_locked_place(root, commit->id, c->name, &p, &commit->err);
+		struct change_paths p;
+		int r = open_locked_change(root, commit->id, c->name, &p, &commit->err);
 
 		if (r < 0)
 			return r;
@@ -485,9 +486,9 @@ static int rename_all(struct root *root, struct file_commit *commit)
 static void drop_locks(struct root *root, const char *id, const struct file_changes *changes)
 {
 	for (size_t i = 0; i < changes->count; i++) {
-		struct place p;
+		struct change_paths p;
 
-		if (open_locked_place(root, id, changes->items[i].name, &p, NULL) <= 0)
+		if (open_locked_change(root, id, changes->items[i].name, &p, NULL) <= 0)
 			continue;
 		(void)unlinkat(p.dir_fd, p.staged, 0); /* of a rollback */
 		(void)unlinkat(p.dir_fd, p.lock, 0);
@@ -537,18 +538,18 @@ static int end_commit(struct root *root, struct file_commit *c)
 }
 
 /* What is not there was committed earlier, if this is the folder where it was prepared. */
-static enum txn_answer judge_missing(const struct root *root, struct file_commit *c)
+static enum txn_answer classify_missing(const struct root *root, struct file_commit *c)
 {
 	struct err name;
 
-	if (c->folder[0] == '\0' ||
-	    (read_name(root, &name) == 0 && strcmp(name.text, c->folder) == 0))
+	if (c->directory[0] == '\0' ||
+	    (read_name(root, &name) == 0 && strcmp(name.text, c->directory) == 0))
 		return TXN_DONE;
 	err_set(&c->err, 0, "another folder is at this place now: is its disk not mounted?");
 	return TXN_UNKNOWN;
 }
 
-static enum txn_answer judge_commit(struct file_commit *c, int r)
+static enum txn_answer classify_commit(struct file_commit *c, int r)
 {
 	if (r < 0)
 		return r == -ENOENT ? TXN_HEURISTIC_HAZARD : TXN_UNKNOWN;
@@ -560,7 +561,7 @@ static enum txn_answer judge_commit(struct file_commit *c, int r)
 
 void file_stage_commit(const char *dir, struct file_commit *commits, size_t count)
 {
-	struct tree folders = TREE_INIT;
+	struct tree directories = TREE_INIT;
 	struct root root;
 	struct err err;
 	int opened = open_trusted_root(&root, dir, &err), synced;
@@ -571,9 +572,9 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 		c->gone = opened < 0 ? err_set(&c->err, opened, "%s", err.text)
 				     : begin_commit(&root, c);
 		if (c->gone >= 0 && !c->is_marked)
-			add_folders(&c->changes, &folders);
+			add_directories(&c->changes, &directories);
 	}
-	synced = sync_folders(&root, &folders, &err);
+	synced = sync_directories(&root, &directories, &err);
 	if (synced == 0) {
 		synced = mark_lists(&root, commits, count);
 		if (synced < 0)
@@ -587,10 +588,10 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 			r = err_set(&c->err, -EIO, "%s", err.text);
 		if (r == 0)
 			r = end_commit(&root, c);
-		c->answer =
-			r == -ENOENT && !c->is_first ? judge_missing(&root, c) : judge_commit(c, r);
+		c->answer = r == -ENOENT && !c->is_first ? classify_missing(&root, c)
+							 : classify_commit(c, r);
 	}
-	tree_release(&folders);
+	tree_release(&directories);
 	close_root(&root);
 }
 
@@ -628,7 +629,7 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 }
 
 /* What a dead process was preparing: nobody got its vote. */
-static void sweep(struct root *root, const char *draft)
+static void remove_stale_draft(struct root *root, const char *draft)
 {
 	const char *id = arena_copy(&root->arena, span_of(draft, strlen(draft) - strlen(DRAFT)));
 	int fd;
@@ -657,7 +658,7 @@ static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
 		struct span id = span_str(entry->d_name);
 
 		if (span_ends(id, span_str(DRAFT)))
-			sweep(root, entry->d_name);
+			remove_stale_draft(root, entry->d_name);
 		else if (span_ends(id, span_str(RENAMED)))
 			fn(arg, span_of(id.data, id.len - strlen(RENAMED)));
 		else if (id.data[0] != '.')

@@ -44,7 +44,7 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work,
 
 struct file_commit {
 	const char *id;
-	const char *folder; /* its name when this was prepared; "": not known */
+	const char *directory; /* its name when this was prepared; "": not known */
 	bool is_first; /* what is missing was not committed earlier, but taken away by somebody */
 	enum txn_answer answer;
 	struct err err;

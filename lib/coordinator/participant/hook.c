@@ -414,29 +414,29 @@ static void release_hook(void *participant)
 	mem_free(h);
 }
 
-const struct participant_type exec_type = {
+const struct participant_type participant_exec = {
 	.scheme = "exec",
 	.has_path = true,
-	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
 	.create = create_hook,
 	.call = call_hook,
 	.list = list_hook,
 	.release = release_hook,
 };
 
-const struct participant_type rpc_type = {
+const struct participant_type participant_rpc = {
 	.scheme = "rpc",
-	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
 	.create = create_rpc,
 	.call = call_hook,
 	.list = list_hook,
 	.release = release_hook,
 };
 
-const struct participant_type saga_type = {
+const struct participant_type participant_saga = {
 	.scheme = "saga",
 	.has_path = true,
-	.can = TXN_CAN_COMPENSATE,
+	.capabilities = TXN_CAN_COMPENSATE,
 	.create = create_saga,
 	.call = call_hook,
 	.release = release_hook,

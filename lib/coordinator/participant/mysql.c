@@ -47,14 +47,14 @@ static void *create(const struct participant_host *host, const char *address, st
 	return database_create(host, &mariadb, address, err);
 }
 
-const struct participant_type mysql_type = {
+const struct participant_type participant_mysql = {
 	.scheme = "mysql",
 	.is_shared = true,
 	.has_path = true,
-	.can = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
 	.create = create,
 	.call = database_call,
 	.list = database_list,
-	.is_named = database_is_named,
+	.is_on_listed_server = database_is_on_listed_server,
 	.release = database_release,
 };

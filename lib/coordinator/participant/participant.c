@@ -16,11 +16,12 @@
 
 #include "base/banned.h"
 
-const struct participant_type *const participant_types[] = { &exec_type,   &rpc_type, &saga_type,
-							     &file_type,   &pg_type,  &mysql_type,
-							     &sqlite_type, NULL };
+const struct participant_type *const participant_types[] = {
+	&participant_exec, &participant_rpc,   &participant_saga,   &participant_file,
+	&participant_pg,   &participant_mysql, &participant_sqlite, NULL
+};
 
-const struct participant_type *participant_find(const char *text, const char **address_out)
+const struct participant_type *participant_type_find(const char *text, const char **address_out)
 {
 	for (size_t i = 0; participant_types[i] != NULL; i++) {
 		size_t size = strlen(participant_types[i]->scheme);
@@ -33,31 +34,32 @@ const struct participant_type *participant_find(const char *text, const char **a
 	return NULL;
 }
 
-char *participant_address(const char *text)
+char *participant_normalize_address(const char *text)
 {
 	const char *path;
-	const struct participant_type *type = participant_find(text, &path);
-	struct buf address = BUF_INIT(PLAN_ADDRESS_BYTES + PATH_MAX);
-	char folder[PATH_MAX];
+	const struct participant_type *type = participant_type_find(text, &path);
+	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + PATH_MAX);
+	char directory[PATH_MAX];
 
 	if (type == NULL || !type->has_path || path[0] == '/' ||
-	    ((type == &exec_type || type == &saga_type) && strchr(path, '/') == NULL) ||
-	    getcwd(folder, sizeof(folder)) == NULL)
+	    ((type == &participant_exec || type == &participant_saga) &&
+	     strchr(path, '/') == NULL) ||
+	    getcwd(directory, sizeof(directory)) == NULL)
 		return mem_copy(text, strlen(text));
-	buf_addf(&address, "%s:%s/%s", type->scheme, folder, path);
+	buf_addf(&address, "%s:%s/%s", type->scheme, directory, path);
 	return buf_detach(&address, NULL);
 }
 
-int participant_make_absolute(const char *address, struct span folder, struct span *work,
+int participant_make_absolute(const char *address, struct span directory, struct span *work,
 			      struct arena *arena, struct err *err)
 {
-	struct buf text = BUF_INIT(PLAN_BYTES);
+	struct buf text = BUF_INIT(TXN_PLAN_BYTES);
 	const char *rest;
 	int r;
 
-	if (participant_find(address, &rest) != &file_type)
+	if (participant_type_find(address, &rest) != &participant_file)
 		return 0;
-	r = file_changes_make_absolute(*work, folder, &text);
+	r = file_changes_make_absolute(*work, directory, &text);
 	if (r == 0)
 		*work = span_of(arena_copy(arena, buf_span(&text)), text.size);
 	buf_release(&text);
@@ -66,7 +68,7 @@ int participant_make_absolute(const char *address, struct span folder, struct sp
 	return r < 0 ? err_set(err, r, "this is too much work") : 0;
 }
 
-int participant_check(const struct plan *plan, struct err *err)
+int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 {
 	struct buf kinds = BUF_INIT(LIMIT_NAME_BYTES);
 	int r = 0;
@@ -74,10 +76,10 @@ int participant_check(const struct plan *plan, struct err *err)
 	for (size_t i = 0; participant_types[i] != NULL; i++)
 		buf_addf(&kinds, " %s:", participant_types[i]->scheme);
 	for (uint32_t i = 0; i < plan->count && r == 0; i++) {
-		const struct plan_part *part = &plan->parts[i];
+		const struct txn_plan_participant *part = &plan->parts[i];
 		const char *rest;
 
-		if (participant_find(part->address, &rest) == NULL)
+		if (participant_type_find(part->address, &rest) == NULL)
 			r = err_set(err, -EBADMSG,
 				    "line %" PRIu64 ": an address begins with one of%s", part->line,
 				    kinds.data);
@@ -101,7 +103,7 @@ static void release_missing(void *participant)
 	(void)participant; /* the text is the caller's */
 }
 
-const struct participant_type missing_type = {
+const struct participant_type participant_missing = {
 	.call = call_missing,
 	.list = list_missing,
 	.release = release_missing,
@@ -111,7 +113,7 @@ bool participant_is_shared(struct span address)
 {
 	char *text = mem_copy(address.data, address.len);
 	const char *rest;
-	const struct participant_type *type = participant_find(text, &rest);
+	const struct participant_type *type = participant_type_find(text, &rest);
 
 	mem_free(text);
 	return type != NULL && type->is_shared;

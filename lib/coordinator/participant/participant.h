@@ -80,7 +80,7 @@ struct participant_list {
 
 struct participant_type {
 	const char *scheme; /* "pg" of pg:CONNINFO */
-	unsigned can; /* a sum of txn_can */
+	unsigned capabilities; /* a sum of txn_capability */
 	bool is_shared; /* a server that every host reaches at the same address */
 	bool has_path; /* the address is one: it is made absolute, since others use it later */
 	/*
@@ -96,7 +96,7 @@ struct participant_type {
 	 * Of one that lists a branch itself before it answers TXN_PREPARE with TXN_DONE: whether
 	 * the branch is with the server that `list` has named last. NULL: it does not.
 	 */
-	bool (*is_named)(const void *participant, const char *id);
+	bool (*is_on_listed_server)(const void *participant, const char *id);
 	/* Answers nothing any more. */
 	void (*release)(void *participant);
 };
@@ -104,30 +104,31 @@ struct participant_type {
 /* Ends with NULL. */
 extern const struct participant_type *const participant_types[];
 
-extern const struct participant_type exec_type, rpc_type, saga_type, file_type, pg_type, mysql_type,
-	sqlite_type;
+extern const struct participant_type participant_exec, participant_rpc, participant_saga,
+	participant_file, participant_pg, participant_mysql, participant_sqlite;
 
 /*
  * In place of one that cannot be created any more, such as a file that is gone: it answers
  * TXN_UNKNOWN, so that the other participants are told without it. The participant is the reason, a
  * text that the caller keeps and frees.
  */
-extern const struct participant_type missing_type;
+extern const struct participant_type participant_missing;
 
 /* -EBADMSG: a participant of the plan is of no kind that there is; err names its line. */
-int participant_check(const struct plan *plan, struct err *err) __attribute__((warn_unused_result));
+int participant_validate_plan(const struct txn_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * The address as the log keeps it: to be freed. A relative path becomes an absolute one, but for
  * the name of a program without a slash.
  */
-char *participant_address(const char *text);
+char *participant_normalize_address(const char *text);
 
 /*
  * Work for the participant at this address, from a script in `folder`: relative paths in it become
  * absolute ones. The result is the same text, or in the arena. err says why not.
  */
-int participant_make_absolute(const char *address, struct span folder, struct span *work,
+int participant_make_absolute(const char *address, struct span directory, struct span *work,
 			      struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -135,6 +136,6 @@ int participant_make_absolute(const char *address, struct span folder, struct sp
 bool participant_is_shared(struct span address);
 
 /* The type and the address of "pg:host=/run/postgresql"; NULL: there is no such type. */
-const struct participant_type *participant_find(const char *text, const char **address_out);
+const struct participant_type *participant_type_find(const char *text, const char **address_out);
 
 #endif

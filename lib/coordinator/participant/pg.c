@@ -92,13 +92,13 @@ static void *create(const struct participant_host *host, const char *address, st
 	return database_create(host, &postgres, address, err);
 }
 
-const struct participant_type pg_type = {
+const struct participant_type participant_pg = {
 	.scheme = "pg",
 	.is_shared = true,
-	.can = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST,
+	.capabilities = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST,
 	.create = create,
 	.call = database_call,
 	.list = database_list,
-	.is_named = database_is_named,
+	.is_on_listed_server = database_is_on_listed_server,
 	.release = database_release,
 };

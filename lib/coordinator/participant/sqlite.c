@@ -31,8 +31,8 @@ enum {
 	TEXT_BYTES = 1000
 };
 
-struct branch {
-	struct file *file;
+struct sqlite_branch {
+	struct sqlite_participant *file;
 	struct tree_node *node; /* by its id */
 	sqlite3 *db; /* while it is open */
 	bool has_row; /* in the transaction */
@@ -46,7 +46,7 @@ struct branch {
 	bool is_committed; /* what the row says */
 };
 
-struct file {
+struct sqlite_participant {
 	struct loop *loop;
 	char *path;
 	struct tree branches;
@@ -54,7 +54,7 @@ struct file {
 
 /* --- In a thread. */
 
-static int execute(struct branch *b, const char *text, sqlite3_callback on_row)
+static int execute(struct sqlite_branch *b, const char *text, sqlite3_callback on_row)
 {
 	char *why = NULL;
 
@@ -66,15 +66,15 @@ static int execute(struct branch *b, const char *text, sqlite3_callback on_row)
 	return b->code;
 }
 
-static int is_unwanted(void *arg)
+static int should_interrupt(void *arg)
 {
-	struct branch *b = arg;
+	struct sqlite_branch *b = arg;
 
 	return atomic_load(&b->is_overtaken);
 }
 
 /* Where this was done before it does nothing. */
-static int begin(struct branch *b)
+static int begin(struct sqlite_branch *b)
 {
 	if (b->db == NULL) {
 		b->code = sqlite3_open_v2(b->file->path, &b->db,
@@ -83,7 +83,7 @@ static int begin(struct branch *b)
 			(void)snprintf(b->why, sizeof(b->why), "%s", sqlite3_errmsg(b->db));
 			return b->code;
 		}
-		sqlite3_progress_handler(b->db, WORK_STEPS, is_unwanted, b);
+		sqlite3_progress_handler(b->db, WORK_STEPS, should_interrupt, b);
 		(void)sqlite3_extended_result_codes(b->db, 0);
 	}
 	if (!sqlite3_get_autocommit(b->db))
@@ -93,7 +93,7 @@ static int begin(struct branch *b)
 }
 
 /* Rolls back what is not committed. */
-static void end(struct branch *b)
+static void end(struct sqlite_branch *b)
 {
 	(void)sqlite3_close(b->db);
 	b->db = NULL;
@@ -125,7 +125,7 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
 
-static void work(struct branch *b)
+static void work(struct sqlite_branch *b)
 {
 	char *text;
 
@@ -144,7 +144,7 @@ static void work(struct branch *b)
  * The row of this branch. Another one in its place is an error when it commits, and the answer when
  * it asks.
  */
-static int write_row(struct branch *b, bool is_commit)
+static int write_row(struct sqlite_branch *b, bool is_commit)
 {
 	struct buf text = BUF_INIT(TEXT_BYTES);
 
@@ -161,7 +161,7 @@ static int write_row(struct branch *b, bool is_commit)
 	return b->code;
 }
 
-static void commit(struct branch *b)
+static void commit(struct sqlite_branch *b)
 {
 	if (b->has_row || write_row(b, true) == SQLITE_OK)
 		execute(b, "COMMIT", NULL);
@@ -169,7 +169,7 @@ static void commit(struct branch *b)
 
 static int read_row(void *arg, int count, char **values, char **names)
 {
-	struct branch *b = arg;
+	struct sqlite_branch *b = arg;
 
 	(void)names;
 	assert(count == 1);
@@ -177,7 +177,7 @@ static int read_row(void *arg, int count, char **values, char **names)
 	return 0;
 }
 
-static void inquire(struct branch *b)
+static void inquire(struct sqlite_branch *b)
 {
 	struct buf text = BUF_INIT(TEXT_BYTES);
 
@@ -190,9 +190,9 @@ static void inquire(struct branch *b)
 	buf_release(&text);
 }
 
-static void act(void *arg)
+static void run_call(void *arg)
 {
-	struct branch *b = arg;
+	struct sqlite_branch *b = arg;
 
 	b->code = SQLITE_OK;
 	switch (b->call->verb) {
@@ -217,16 +217,16 @@ static void act(void *arg)
 
 /* --- On the loop. */
 
-static void start(struct branch *b, const struct participant_call *call);
+static void start(struct sqlite_branch *b, const struct participant_call *call);
 
-static void drop(struct branch *b)
+static void drop(struct sqlite_branch *b)
 {
 	loop_timer_free(b->pause);
 	tree_remove(&b->file->branches, b->node);
 	mem_free(b);
 }
 
-static void finish(struct branch *b, enum txn_answer answer)
+static void finish(struct sqlite_branch *b, enum txn_answer answer)
 {
 	const struct participant_call *call = b->call, *after = b->after;
 	char why[WHY_BYTES];
@@ -240,7 +240,7 @@ static void finish(struct branch *b, enum txn_answer answer)
 		start(b, after);
 }
 
-static enum txn_answer answer_of(const struct branch *b)
+static enum txn_answer answer_of(const struct sqlite_branch *b)
 {
 	if (b->code == SQLITE_OK)
 		return b->call->verb == TXN_INQUIRE && !b->is_committed ? TXN_REFUSED : TXN_DONE;
@@ -251,7 +251,7 @@ static enum txn_answer answer_of(const struct branch *b)
 
 static void on_done(void *arg)
 {
-	struct branch *b = arg;
+	struct sqlite_branch *b = arg;
 	uint64_t now_ms = loop_now_ms(b->file->loop);
 
 	if (b->code != SQLITE_BUSY) {
@@ -267,13 +267,13 @@ static void on_done(void *arg)
 
 static void on_pause(void *arg)
 {
-	struct branch *b = arg;
+	struct sqlite_branch *b = arg;
 
 	b->is_pausing = false;
-	loop_work(b->file->loop, act, on_done, b);
+	loop_work(b->file->loop, run_call, on_done, b);
 }
 
-static void start(struct branch *b, const struct participant_call *call)
+static void start(struct sqlite_branch *b, const struct participant_call *call)
 {
 	b->call = call;
 	b->why[0] = '\0';
@@ -285,15 +285,15 @@ static void start(struct branch *b, const struct participant_call *call)
 		(void)snprintf(b->why, sizeof(b->why), "its transaction has ended");
 		finish(b, TXN_REFUSED);
 	} else {
-		loop_work(b->file->loop, act, on_done, b);
+		loop_work(b->file->loop, run_call, on_done, b);
 	}
 }
 
-static void call_file(void *participant, const struct participant_call *call)
+static void handle_call(void *participant, const struct participant_call *call)
 {
-	struct file *f = participant;
+	struct sqlite_participant *f = participant;
 	struct tree_node *node = tree_add(&f->branches, span_str(call->id));
-	struct branch *b = node->value;
+	struct sqlite_branch *b = node->value;
 
 	if (b == NULL) {
 		node->value = b = mem_zalloc(1, sizeof(*b));
@@ -313,9 +313,10 @@ static void call_file(void *participant, const struct participant_call *call)
 }
 
 /* A file that is missing is not created: a mistyped path would be an empty database. */
-static void *create_file(const struct participant_host *host, const char *address, struct err *err)
+static void *create_participant(const struct participant_host *host, const char *address,
+				struct err *err)
 {
-	struct file *f;
+	struct sqlite_participant *f;
 
 	/* To open and close it would end the locks that this process has on it. */
 	if (access(address, R_OK | W_OK) < 0) {
@@ -329,9 +330,9 @@ static void *create_file(const struct participant_host *host, const char *addres
 	return f;
 }
 
-static void release_file(void *participant)
+static void release_participant(void *participant)
 {
-	struct file *f = participant;
+	struct sqlite_participant *f = participant;
 	struct tree_node *node;
 
 	while ((node = tree_first(&f->branches)) != NULL) {
@@ -343,11 +344,11 @@ static void release_file(void *participant)
 	mem_free(f);
 }
 
-const struct participant_type sqlite_type = {
+const struct participant_type participant_sqlite = {
 	.scheme = "sqlite",
 	.has_path = true,
-	.can = TXN_CAN_COMMIT_ALONE,
-	.create = create_file,
-	.call = call_file,
-	.release = release_file,
+	.capabilities = TXN_CAN_COMMIT_ALONE,
+	.create = create_participant,
+	.call = handle_call,
+	.release = release_participant,
 };

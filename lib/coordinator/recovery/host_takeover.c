@@ -11,25 +11,25 @@
 
 #include "base/banned.h"
 
-struct taken {
-	struct taken *next;
+struct adopted_transaction {
+	struct adopted_transaction *next;
 	const struct tree_node *id; /* in takeover.ids */
 	uint64_t coordinator;
 	struct buf description;
-	struct resources *resources;
+	struct participant_pool *participants;
 	struct transaction *transaction; /* NULL: it is not to be finished, or cannot be */
 };
 
-struct takeover {
-	struct takeover_options options;
+struct host_takeover {
+	struct host_takeover_options options;
 	struct decision_stores *stores;
-	struct taken *first;
+	struct adopted_transaction *first;
 	struct tree ids;
 	size_t failures;
 };
 
 /* Return the log of this coordinator if it is open in this process, or NULL. */
-static struct decision_log *find_own_log(const struct takeover *t, uint64_t coordinator)
+static struct decision_log *find_own_log(const struct host_takeover *t, uint64_t coordinator)
 {
 	for (size_t i = 0; i < t->options.own_count; i++)
 		if (decision_log_coordinator(t->options.own[i]) == coordinator)
@@ -44,11 +44,11 @@ static struct decision_log *find_own_log(const struct takeover *t, uint64_t coor
 static bool can_finish(const struct txn_description *d, struct decision_log *own)
 {
 	for (uint32_t i = 0; i < d->count; i++) {
-		const struct txn_part *part = &d->parts[i];
+		const struct txn_participant *part = &d->parts[i];
 
 		if (participant_is_shared(part->address) ||
 		    (own != NULL &&
-		     journal_resource_can(decision_log_journal(own), part->address) != 0))
+		     txn_table_capabilities(decision_log_table(own), part->address) != 0))
 			continue;
 		log_warning("%.*s: only its own host can finish it, because of %.*s",
 			    (int)d->gid.len, d->gid.data, (int)part->name.len, part->name.data);
@@ -57,19 +57,19 @@ static bool can_finish(const struct txn_description *d, struct decision_log *own
 	return true;
 }
 
-static void note(void *arg, struct span id, struct span description)
+static void collect_transaction(void *arg, struct span id, struct span description)
 {
-	struct takeover *t = arg;
-	const struct journal_txn *known = NULL;
+	struct host_takeover *t = arg;
+	const struct txn_entry *known = NULL;
 	struct decision_log *own;
 	struct branch_id branch;
-	struct taken *one;
+	struct adopted_transaction *one;
 
 	if (!branch_id_read(id, &branch))
 		return;
 	own = find_own_log(t, branch.coordinator);
 	if (own != NULL)
-		known = journal_find_branch(decision_log_journal(own), &branch);
+		known = txn_table_find_branch(decision_log_table(own), &branch);
 	if (known != NULL && !known->is_ended)
 		return; /* the session of that log finishes it */
 	one = mem_zalloc(1, sizeof(*one));
@@ -82,12 +82,12 @@ static void note(void *arg, struct span id, struct span description)
 }
 
 /* False: it should be finished, but cannot be. */
-static bool finish_one(struct takeover *t, struct taken *one)
+static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 {
 	struct decision_log *own = find_own_log(t, one->coordinator);
-	struct journal_txn known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
-	const struct resources_config resources = { .host = t->options.host,
-						    .coordinator = one->coordinator };
+	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
+	const struct participant_pool_config participants = { .host = t->options.host,
+							      .coordinator = one->coordinator };
 	struct coordinator c = { .loop = t->options.host.loop,
 				 .stores = t->stores,
 				 .id = one->coordinator };
@@ -101,11 +101,11 @@ static bool finish_one(struct takeover *t, struct taken *one)
 			    (int)tree_key(one->id).len, tree_key(one->id).data);
 		return false;
 	}
-	if (own == NULL && known.description.others_ms > clock_wall_ms())
+	if (own == NULL && known.description.takeover_ms > clock_wall_ms())
 		return true;
 	if (!can_finish(&known.description, own))
 		return false;
-	one->resources = c.resources = resources_new(&resources);
+	one->participants = c.participants = participant_pool_new(&participants);
 	one->transaction = transaction_restore(&c, &known, &options, &err);
 	if (one->transaction == NULL)
 		log_warning("%.*s: not finished: %s", (int)known.description.gid.len,
@@ -113,9 +113,9 @@ static bool finish_one(struct takeover *t, struct taken *one)
 	return one->transaction != NULL;
 }
 
-struct takeover *takeover_start(const struct takeover_options *options)
+struct host_takeover *host_takeover_start(const struct host_takeover_options *options)
 {
-	struct takeover *t = mem_zalloc(1, sizeof(*t));
+	struct host_takeover *t = mem_zalloc(1, sizeof(*t));
 	struct decision_store *store;
 	struct err err;
 
@@ -123,30 +123,31 @@ struct takeover *takeover_start(const struct takeover_options *options)
 	tree_init(&t->ids);
 	t->stores = decision_stores_new(options->host.loop);
 	store = decision_stores_open(t->stores, options->store, &err);
-	if (store == NULL || decision_store_list(store, note, t, &err) < 0) {
+	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0) {
 		log_error("%s: %s", redact_address(span_str(options->store)).text, err.text);
 		t->failures++;
 	}
-	for (struct taken *one = t->first; one != NULL; one = one->next)
+	for (struct adopted_transaction *one = t->first; one != NULL; one = one->next)
 		t->failures += !finish_one(t, one);
 	return t;
 }
 
-void takeover_stop(struct takeover *t)
+void host_takeover_stop(struct host_takeover *t)
 {
-	for (struct taken *one = t == NULL ? NULL : t->first; one != NULL; one = one->next) {
-		resources_free(one->resources);
-		one->resources = NULL;
+	for (struct adopted_transaction *one = t == NULL ? NULL : t->first; one != NULL;
+	     one = one->next) {
+		participant_pool_free(one->participants);
+		one->participants = NULL;
 	}
 }
 
-void takeover_free(struct takeover *t)
+void host_takeover_free(struct host_takeover *t)
 {
-	struct taken *one;
+	struct adopted_transaction *one;
 
 	if (t == NULL)
 		return;
-	takeover_stop(t);
+	host_takeover_stop(t);
 	while ((one = t->first) != NULL) {
 		t->first = one->next;
 		transaction_free(one->transaction);
@@ -158,24 +159,26 @@ void takeover_free(struct takeover *t)
 	mem_free(t);
 }
 
-const struct tree *takeover_ids(const struct takeover *t)
+const struct tree *host_takeover_ids(const struct host_takeover *t)
 {
 	return t == NULL ? NULL : &t->ids;
 }
 
-void takeover_each(const struct takeover *t, takeover_fn *each, void *arg)
+void host_takeover_each(const struct host_takeover *t, host_takeover_fn *each, void *arg)
 {
-	for (const struct taken *one = t == NULL ? NULL : t->first; one != NULL; one = one->next)
+	for (const struct adopted_transaction *one = t == NULL ? NULL : t->first; one != NULL;
+	     one = one->next)
 		if (one->transaction != NULL)
 			each(arg, one->transaction);
 }
 
-size_t takeover_left(const struct takeover *t, size_t *waiting_out)
+size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *waiting_out)
 {
 	size_t count = t == NULL ? 0 : t->failures;
 
 	*waiting_out = count;
-	for (const struct taken *one = t == NULL ? NULL : t->first; one != NULL; one = one->next) {
+	for (const struct adopted_transaction *one = t == NULL ? NULL : t->first; one != NULL;
+	     one = one->next) {
 		if (one->transaction == NULL || transaction_is_ended(one->transaction))
 			continue;
 		count++;

@@ -9,9 +9,9 @@
 #include "coordinator/participant/participant.h"
 #include "coordinator/transaction/transaction.h"
 
-struct takeover;
+struct host_takeover;
 
-struct takeover_options {
+struct host_takeover_options {
 	struct participant_host host;
 	const char *store; /* its URL */
 	struct decision_log *const *own; /* the logs that are open in this process */
@@ -22,19 +22,19 @@ struct takeover_options {
 };
 
 /* Reads the store before the loop runs. What it cannot do is logged, and counted as left. */
-struct takeover *takeover_start(const struct takeover_options *options);
+struct host_takeover *host_takeover_start(const struct host_takeover_options *options);
 
 /* Once the loop does not run any more; in this order. NULL is fine. */
-void takeover_stop(struct takeover *t);
-void takeover_free(struct takeover *t);
+void host_takeover_stop(struct host_takeover *t);
+void host_takeover_free(struct host_takeover *t);
 
 /* Return the IDs of the transactions that it has found, as keys; NULL if t is NULL. */
-const struct tree *takeover_ids(const struct takeover *t);
+const struct tree *host_takeover_ids(const struct host_takeover *t);
 
-typedef void takeover_fn(void *arg, const struct transaction *t);
-void takeover_each(const struct takeover *t, takeover_fn *each, void *arg);
+typedef void host_takeover_fn(void *arg, const struct transaction *t);
+void host_takeover_each(const struct host_takeover *t, host_takeover_fn *each, void *arg);
 
 /* How many have not ended; and of them, how many wait for a participant or the store. */
-size_t takeover_left(const struct takeover *t, size_t *waiting_out);
+size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *waiting_out);
 
 #endif

@@ -19,8 +19,8 @@ enum {
 };
 
 /* One participant that is asked. */
-struct question {
-	struct survey *survey;
+struct list_query {
+	struct inspection *inspection;
 	const struct participant_type *type;
 	void *participant;
 	const struct tree_node *address;
@@ -29,9 +29,9 @@ struct question {
 	size_t *pending; /* of all */
 };
 
-static void note_silence(struct survey *s, struct span address, const char *why)
+static void mark_unreachable(struct inspection *s, struct span address, const char *why)
 {
-	struct tree_node *node = tree_add(&s->silent, address);
+	struct tree_node *node = tree_add(&s->unreachable, address);
 
 	if (node->value == NULL)
 		node->value = mem_copy(why, strlen(why));
@@ -39,38 +39,40 @@ static void note_silence(struct survey *s, struct span address, const char *why)
 
 static void on_branch(void *arg, struct span id)
 {
-	struct question *q = arg;
+	struct list_query *q = arg;
 
-	if (q->survey->branches.count < BRANCHES_MAX)
-		tree_add(&q->survey->branches, id)->value = q->address->value;
+	if (q->inspection->branches.count < BRANCHES_MAX)
+		tree_add(&q->inspection->branches, id)->value = q->address->value;
 }
 
 static void on_end(void *arg, enum txn_answer answer, const char *why)
 {
-	struct question *q = arg;
+	struct list_query *q = arg;
 
 	if (answer != TXN_DONE)
-		note_silence(q->survey, tree_key(q->address),
-			     answer == TXN_REFUSED ? "it cannot list what is prepared" : why);
+		mark_unreachable(q->inspection, tree_key(q->address),
+				 answer == TXN_REFUSED ? "it cannot list what is prepared" : why);
 	if (--*q->pending == 0)
 		loop_stop(q->loop);
 }
 
-static void ask(struct question *q, const struct participant_host *host, uint64_t timeout_ms)
+static void query_participant(struct list_query *q, const struct participant_host *host,
+			      uint64_t timeout_ms)
 {
 	const char *address = q->address->value, *rest;
 	struct err err;
 
-	q->type = participant_find(address, &rest);
+	q->type = participant_type_find(address, &rest);
 	if (q->type == NULL) {
-		note_silence(q->survey, tree_key(q->address), "no such kind of participant");
+		mark_unreachable(q->inspection, tree_key(q->address),
+				 "no such kind of participant");
 		return;
 	}
 	if (q->type->list == NULL)
 		return; /* it never has anything that is prepared */
 	q->participant = q->type->create(host, rest, &err);
 	if (q->participant == NULL) {
-		note_silence(q->survey, tree_key(q->address), err.text);
+		mark_unreachable(q->inspection, tree_key(q->address), err.text);
 		return;
 	}
 	q->list = (struct participant_list){ .prefix = SPAN_LITERAL("tpc."),
@@ -82,19 +84,19 @@ static void ask(struct question *q, const struct participant_host *host, uint64_
 	q->type->list(q->participant, &q->list);
 }
 
-static void ask_all(struct survey *s, uint64_t timeout_ms)
+static void query_all(struct inspection *s, uint64_t timeout_ms)
 {
-	struct question *questions = mem_zalloc(s->addresses.count, sizeof(questions[0])), *q;
+	struct list_query *questions = mem_zalloc(s->addresses.count, sizeof(questions[0])), *q;
 	struct participant_host host = { .loop = loop_new() };
 	size_t pending = 1;
 
 	host.children = child_loop_new(host.loop);
 	q = questions;
 	for (struct tree_node *n = tree_first(&s->addresses); n != NULL; n = tree_next(n)) {
-		*q = (struct question){
-			.survey = s, .address = n, .loop = host.loop, .pending = &pending
+		*q = (struct list_query){
+			.inspection = s, .address = n, .loop = host.loop, .pending = &pending
 		};
-		ask(q++, &host, timeout_ms);
+		query_participant(q++, &host, timeout_ms);
 	}
 	if (--pending > 0)
 		loop_run(host.loop);
@@ -106,7 +108,7 @@ static void ask_all(struct survey *s, uint64_t timeout_ms)
 	mem_free(questions);
 }
 
-static void add_address(struct survey *s, struct span address)
+static void add_address(struct inspection *s, struct span address)
 {
 	struct tree_node *node = tree_add(&s->addresses, address);
 
@@ -114,17 +116,17 @@ static void add_address(struct survey *s, struct span address)
 		node->value = mem_copy(address.data, address.len);
 }
 
-static void read_logs(struct survey *s, const struct log_folder *folder)
+static void read_logs(struct inspection *s, const struct log_directory *directory)
 {
-	s->dir = mem_copy(folder->dir, strlen(folder->dir));
-	s->next_ms = log_folder_next(folder);
-	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++) {
-		struct survey_log *log = &s->logs[s->count];
-		const struct journal *journal;
+	s->dir = mem_copy(directory->dir, strlen(directory->dir));
+	s->next_ms = log_directory_next_recovery(directory);
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
+		struct inspected_log *log = &s->logs[s->count];
+		const struct txn_table *table;
 		struct err err;
-		int r = log_folder_peek(folder, i, &log->log, &err);
+		int r = log_directory_peek(directory, i, &log->log, &err);
 
-		s->places[i] = log_folder_place(folder, i);
+		s->location_ids[i] = log_directory_location_id(directory, i);
 		if (r < 0 && r != -ENOENT) {
 			s->unreadable++;
 			log_error("%s", err.text);
@@ -132,45 +134,49 @@ static void read_logs(struct survey *s, const struct log_folder *folder)
 		if (r < 0)
 			continue;
 		log->number = i;
-		log->is_used = log_folder_is_used(folder, i);
+		log->is_used = log_directory_is_used(directory, i);
 		log->coordinator = decision_log_coordinator(log->log);
 		s->count++;
-		journal = decision_log_journal(log->log);
-		for (struct tree_node *n = tree_first(&journal->resources); n != NULL;
+		table = decision_log_table(log->log);
+		for (struct tree_node *n = tree_first(&table->participants); n != NULL;
 		     n = tree_next(n))
 			add_address(s, tree_key(n));
 	}
 }
 
-int survey_make(struct survey *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
-		struct err *err)
+int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
+		 struct err *err)
 {
-	struct log_folder folder;
-	int r = log_folder_look(&folder, dir, err);
+	struct log_directory directory;
+	int r = log_directory_init_existing(&directory, dir, err);
 
-	*s = (struct survey){ .branches = TREE_INIT, .silent = TREE_INIT, .addresses = TREE_INIT };
+	*s = (struct inspection){ .branches = TREE_INIT,
+				  .unreachable = TREE_INIT,
+				  .addresses = TREE_INIT };
 	if (r == 0)
-		read_logs(s, &folder);
-	log_folder_release(&folder);
+		read_logs(s, &directory);
+	log_directory_release(&directory);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; addresses != NULL && addresses[i] != NULL; i++) {
-		char *address = participant_address(addresses[i]);
+		char *address = participant_normalize_address(addresses[i]);
 
 		add_address(s, span_str(address));
 		mem_free(address);
 	}
 	if (timeout_ms > 0)
-		ask_all(s, timeout_ms);
+		query_all(s, timeout_ms);
 	return 0;
 }
 
-void survey_ask(struct survey *s, const struct tree *addresses, uint64_t timeout_ms)
+void inspect_participants(struct inspection *s, const struct tree *addresses, uint64_t timeout_ms)
 {
-	*s = (struct survey){ .branches = TREE_INIT, .silent = TREE_INIT, .addresses = TREE_INIT };
+	*s = (struct inspection){ .branches = TREE_INIT,
+				  .unreachable = TREE_INIT,
+				  .addresses = TREE_INIT };
 	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n))
 		add_address(s, tree_key(n));
-	ask_all(s, timeout_ms);
+	query_all(s, timeout_ms);
 }
 
 static void release_texts(struct tree *t)
@@ -180,18 +186,18 @@ static void release_texts(struct tree *t)
 	tree_release(t);
 }
 
-void survey_release(struct survey *s)
+void inspection_release(struct inspection *s)
 {
 	tree_release(&s->branches); /* its values are the addresses */
-	release_texts(&s->silent);
+	release_texts(&s->unreachable);
 	release_texts(&s->addresses);
 	mem_free(s->dir);
 	for (size_t i = 0; i < s->count; i++)
 		decision_log_close(s->logs[i].log);
 }
 
-bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
-			const struct journal_txn *t, uint32_t branch)
+bool inspection_is_prepared(const struct inspection *s, const struct inspected_log *log,
+			    const struct txn_entry *t, uint32_t branch)
 {
 	const struct branch_id id =
 		txn_description_branch(&t->description, log->coordinator, branch);
@@ -201,8 +207,8 @@ bool survey_is_prepared(const struct survey *s, const struct survey_log *log,
 	return tree_find(&s->branches, span_str(text)) != NULL;
 }
 
-void survey_reason(const struct survey *s, const struct survey_log *log,
-		   const struct journal_txn *t, struct buf *out)
+void inspection_reason(const struct inspection *s, const struct inspected_log *log,
+		       const struct txn_entry *t, struct buf *out)
 {
 	const struct pending_note note = { .dir = s->dir,
 					   .coordinator = log->coordinator,
@@ -212,23 +218,24 @@ void survey_reason(const struct survey *s, const struct survey_log *log,
 		pending_note_read(&note, out);
 }
 
-bool survey_is_silent(const struct survey *s, struct span address)
+bool inspection_is_unreachable(const struct inspection *s, struct span address)
 {
-	return tree_find(&s->silent, address) != NULL;
+	return tree_find(&s->unreachable, address) != NULL;
 }
 
-void survey_warn_of_silence(const struct survey *s)
+void inspection_warn_unreachable(const struct inspection *s)
 {
-	for (struct tree_node *n = tree_first(&s->silent); n != NULL; n = tree_next(n)) {
-		struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+	for (struct tree_node *n = tree_first(&s->unreachable); n != NULL; n = tree_next(n)) {
+		struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
-		plan_show_address(tree_key(n), &shown);
+		txn_plan_redact_address(tree_key(n), &shown);
 		log_warning("%s: %s", shown.data, (const char *)n->value);
 		buf_release(&shown);
 	}
 }
 
-const struct survey_log *survey_log_of(const struct survey *s, const struct branch_id *id)
+const struct inspected_log *inspection_find_log(const struct inspection *s,
+						const struct branch_id *id)
 {
 	for (size_t i = 0; i < s->count; i++)
 		if (s->logs[i].coordinator == id->coordinator)
@@ -236,10 +243,10 @@ const struct survey_log *survey_log_of(const struct survey *s, const struct bran
 	return NULL;
 }
 
-bool survey_is_of_folder(const struct survey *s, const struct branch_id *id)
+bool inspection_owns_branch(const struct inspection *s, const struct branch_id *id)
 {
-	for (unsigned i = 0; i < LOG_FOLDER_LOGS; i++)
-		if (id->coordinator >> 32 == s->places[i])
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++)
+		if (id->coordinator >> 32 == s->location_ids[i])
 			return true;
 	return false;
 }

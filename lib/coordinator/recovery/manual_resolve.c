@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-struct branch_end {
+struct manual_resolution {
 	struct loop *loop;
 	enum txn_answer answer;
 	char why[LIMIT_ERR_BYTES];
@@ -19,7 +19,7 @@ struct branch_end {
 
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
 {
-	struct branch_end *e = arg;
+	struct manual_resolution *e = arg;
 	size_t size = strnlen(why, sizeof(e->why) - 1);
 
 	e->answer = answer;
@@ -29,10 +29,10 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 }
 
 static void call_branch(const struct participant_host *host, const char *address,
-			struct participant_call *call, struct branch_end *end)
+			struct participant_call *call, struct manual_resolution *end)
 {
 	const char *rest;
-	const struct participant_type *type = participant_find(address, &rest);
+	const struct participant_type *type = participant_type_find(address, &rest);
 	struct err err = { "no such kind of participant" };
 	void *participant = type == NULL ? NULL : type->create(host, rest, &err);
 
@@ -47,11 +47,11 @@ static void call_branch(const struct participant_host *host, const char *address
 	type->release(participant);
 }
 
-enum exit_code branch_end(const char *address, const char *id, enum txn_verb verb,
-			  uint64_t timeout_ms)
+enum exit_code manual_resolve_branch(const char *address, const char *id, enum txn_verb verb,
+				     uint64_t timeout_ms)
 {
 	struct participant_host host = { .loop = loop_new() };
-	struct branch_end end = { .loop = host.loop };
+	struct manual_resolution end = { .loop = host.loop };
 	char gid[BRANCH_GID_BYTES + 1] = "";
 	struct participant_call call = { .verb = verb,
 					 .id = id,
@@ -63,7 +63,7 @@ enum exit_code branch_end(const char *address, const char *id, enum txn_verb ver
 					 .attempt = 1,
 					 .on_answer = on_answer,
 					 .arg = &end };
-	struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 	struct branch_id branch;
 
 	if (!branch_id_read(span_str(id), &branch)) {
@@ -77,7 +77,7 @@ enum exit_code branch_end(const char *address, const char *id, enum txn_verb ver
 	loop_free(host.loop);
 	if (end.answer == TXN_DONE)
 		return EXIT_YES;
-	plan_show_address(span_str(address), &shown);
+	txn_plan_redact_address(span_str(address), &shown);
 	log_error("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "", txn_verb_names[verb], id,
 		  txn_answer_names[end.answer], end.why);
 	buf_release(&shown);

@@ -10,7 +10,7 @@
 #include "core/txn/txn.h"
 
 /* verb is TXN_COMMIT, TXN_ROLLBACK or TXN_FORGET. EXIT_YES, or another code and a message. */
-enum exit_code branch_end(const char *address, const char *id, enum txn_verb verb,
-			  uint64_t timeout_ms);
+enum exit_code manual_resolve_branch(const char *address, const char *id, enum txn_verb verb,
+				     uint64_t timeout_ms);
 
 #endif

@@ -19,16 +19,16 @@ struct sweep_branch {
 };
 
 struct sweep_list {
-	struct sweep *owner;
-	struct resource *resource;
+	struct orphan_sweep *owner;
+	struct pooled_participant *participant;
 	size_t committed, rolled_back, failed;
-	size_t kept; /* nobody knows what was decided */
+	size_t undecided; /* nobody knows what was decided */
 	struct err why; /* the first one failed */
 };
 
-struct sweep {
+struct orphan_sweep {
 	struct coordinator coordinator;
-	struct sweep_options options;
+	struct orphan_sweep_options options;
 	struct sweep_list *lists; /* one for each participant */
 	struct sweep_branch *branches;
 	/* These transactions may end while a list that still has their branch is under way. */
@@ -43,24 +43,23 @@ struct sweep {
 /* No participant has anything that a damaged or lost transaction could need. */
 static void forget_damage(struct decision_log *log)
 {
-	struct journal_txn *next;
+	struct txn_entry *next;
 
-	decision_log_note_old(log, false);
-	for (struct journal_txn *t = journal_first(decision_log_journal(log)); t != NULL;
-	     t = next) {
-		struct journal_record r = { .kind = JOURNAL_FORGOTTEN, .number = t->number };
+	decision_log_set_stale(log, false);
+	for (struct txn_entry *t = txn_table_first(decision_log_table(log)); t != NULL; t = next) {
+		struct txn_log_record r = { .kind = TXN_LOG_FORGOTTEN, .number = t->number };
 
-		next = journal_next(t);
+		next = txn_table_next(t);
 		if (t->is_damaged)
 			decision_log_write(log, &r, NULL, NULL);
 	}
 }
 
-static void end_one(struct sweep *s)
+static void end_one(struct orphan_sweep *s)
 {
 	if (--s->pending > 0)
 		return;
-	if (sweep_kept(s) + sweep_failures(s) == 0)
+	if (orphan_sweep_undecided_count(s) + orphan_sweep_failure_count(s) == 0)
 		forget_damage(s->coordinator.log);
 	loop_timer_set(s->end, loop_now_ms(s->coordinator.loop));
 }
@@ -80,30 +79,31 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	end_one(list->owner);
 }
 
-static bool is_spared(const struct sweep *s, const struct branch_id *branch)
+static bool is_excluded(const struct orphan_sweep *s, const struct branch_id *branch)
 {
 	char id[BRANCH_ID_BYTES + 1];
 
 	branch_id_write_transaction(branch, id);
 	return tree_find(&s->unfinished, span_str(id)) != NULL ||
-	       (s->options.spared != NULL && tree_find(s->options.spared, span_str(id)) != NULL);
+	       (s->options.excluded != NULL &&
+		tree_find(s->options.excluded, span_str(id)) != NULL);
 }
 
 static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 {
 	struct sweep_list *list = arg;
-	struct sweep *s = list->owner;
+	struct orphan_sweep *s = list->owner;
 	struct branch_origin origin;
 	enum branch_verdict verdict;
 	struct sweep_branch *b;
 
-	if (is_spared(s, branch))
+	if (is_excluded(s, branch))
 		return;
 	verdict = decision_log_verdict(s->coordinator.log, branch, &origin);
 	if (verdict == VERDICT_UNFINISHED || origin.number > s->last_number)
 		return;
 	if (verdict == VERDICT_UNKNOWN) {
-		list->kept++;
+		list->undecided++;
 		return;
 	}
 	b = mem_zalloc(1, sizeof(*b));
@@ -120,7 +120,7 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 static void on_listed(void *arg, enum txn_answer answer, const char *why)
 {
 	struct sweep_list *list = arg;
-	struct sweep *s = list->owner;
+	struct orphan_sweep *s = list->owner;
 
 	for (struct sweep_branch *b = s->branches; b != NULL && answer == TXN_DONE; b = b->next) {
 		if (b->list != list)
@@ -138,50 +138,53 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 						   .on_answer = on_answer,
 						   .arg = b };
 		s->pending++;
-		resource_call(list->resource, &b->call);
+		pooled_participant_call(list->participant, &b->call);
 	}
 	if (answer != TXN_DONE) {
 		s->failures++;
-		log_warning("%s: cannot list what is prepared: %s", resource_shown(list->resource),
-			    why);
+		log_warning("%s: cannot list what is prepared: %s",
+			    pooled_participant_redacted(list->participant), why);
 	}
 	end_one(s);
 }
 
-static void ask_all(struct sweep *s)
+static void list_all(struct orphan_sweep *s)
 {
-	const struct journal *journal = decision_log_journal(s->coordinator.log);
+	const struct txn_table *table = decision_log_table(s->coordinator.log);
 	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) + s->options.timeout_ms;
 
-	s->lists = mem_zalloc(journal->resources.count, sizeof(s->lists[0]));
-	for (struct tree_node *n = tree_first(&journal->resources); n != NULL; n = tree_next(n)) {
+	s->lists = mem_zalloc(table->participants.count, sizeof(s->lists[0]));
+	for (struct tree_node *n = tree_first(&table->participants); n != NULL; n = tree_next(n)) {
 		struct sweep_list *list = &s->lists[s->list_count];
 		struct span key = tree_key(n);
 		char *address = mem_copy(key.data, key.len);
 		struct err err;
 
 		list->owner = s;
-		list->resource = resources_open(s->coordinator.resources, address, &err);
-		if (list->resource == NULL) {
+		list->participant =
+			participant_pool_open(s->coordinator.participants, address, &err);
+		if (list->participant == NULL) {
 			s->failures++;
-			struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
+			struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
-			plan_show_address(key, &shown);
+			txn_plan_redact_address(key, &shown);
 			log_warning("%s: %s", shown.data, err.text);
 			buf_release(&shown);
 		} else {
 			s->pending++;
 			s->list_count++;
-			resource_list(list->resource, deadline_ms, on_branch, on_listed, list);
+			pooled_participant_list(list->participant, deadline_ms, on_branch,
+						on_listed, list);
 		}
 		mem_free(address);
 	}
 }
 
-struct sweep *sweep_start(const struct coordinator *c, const struct sweep_options *options)
+struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
+					const struct orphan_sweep_options *options)
 {
-	struct journal_txn *t = journal_first(decision_log_journal(c->log));
-	struct sweep *s = mem_zalloc(1, sizeof(*s));
+	struct txn_entry *t = txn_table_first(decision_log_table(c->log));
+	struct orphan_sweep *s = mem_zalloc(1, sizeof(*s));
 
 	s->coordinator = *c;
 	s->options = *options;
@@ -189,7 +192,7 @@ struct sweep *sweep_start(const struct coordinator *c, const struct sweep_option
 	s->pending = 1;
 	s->last_number = decision_log_last_number(c->log);
 	tree_init(&s->unfinished);
-	for (; t != NULL; t = journal_next(t)) {
+	for (; t != NULL; t = txn_table_next(t)) {
 		if (!t->is_ended && !t->is_damaged) {
 			const struct branch_id first =
 				txn_description_branch(&t->description, c->id, 0);
@@ -199,12 +202,12 @@ struct sweep *sweep_start(const struct coordinator *c, const struct sweep_option
 			(void)tree_add(&s->unfinished, span_str(id));
 		}
 	}
-	ask_all(s);
+	list_all(s);
 	end_one(s);
 	return s;
 }
 
-void sweep_free(struct sweep *s)
+void orphan_sweep_free(struct orphan_sweep *s)
 {
 	if (s == NULL)
 		return;
@@ -220,11 +223,11 @@ void sweep_free(struct sweep *s)
 	mem_free(s);
 }
 
-void sweep_report(const struct sweep *s)
+void orphan_sweep_report(const struct orphan_sweep *s)
 {
 	for (size_t i = 0; i < s->list_count; i++) {
 		const struct sweep_list *list = &s->lists[i];
-		const char *shown = resource_shown(list->resource);
+		const char *shown = pooled_participant_redacted(list->participant);
 
 		if (list->committed > 0)
 			log_warning(
@@ -237,24 +240,24 @@ void sweep_report(const struct sweep *s)
 		if (list->failed > 0)
 			log_warning("%s: cannot resolve leftover branches: %zu: %s", shown,
 				    list->failed, list->why.text);
-		if (list->kept > 0)
+		if (list->undecided > 0)
 			log_error("%s: branches stay prepared because their decisions are "
 				  "unknown: %zu; "
 				  "see tpc-coord orphans --list and tpc-coord(1), Damage",
-				  shown, list->kept);
+				  shown, list->undecided);
 	}
 }
 
-size_t sweep_kept(const struct sweep *s)
+size_t orphan_sweep_undecided_count(const struct orphan_sweep *s)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->list_count; i++)
-		count += s->lists[i].kept;
+		count += s->lists[i].undecided;
 	return count;
 }
 
-size_t sweep_failures(const struct sweep *s)
+size_t orphan_sweep_failure_count(const struct orphan_sweep *s)
 {
 	size_t count = s->failures;
 

@@ -9,11 +9,11 @@
 
 #include "coordinator/transaction/transaction.h"
 
-struct sweep;
+struct orphan_sweep;
 
-struct sweep_options {
+struct orphan_sweep_options {
 	uint64_t timeout_ms; /* of each call */
-	const struct tree *spared; /* IDs of transactions that a store decides; or NULL */
+	const struct tree *excluded; /* IDs of transactions that a store decides; or NULL */
 	loop_fn *on_end; /* is called once, later, from the loop */
 	void *arg;
 };
@@ -22,18 +22,19 @@ struct sweep_options {
  * Ask all participants that the log knows. Transactions may begin and end during the sweep if they
  * are named, so that the log retains them.
  */
-struct sweep *sweep_start(const struct coordinator *c, const struct sweep_options *options);
+struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
+					const struct orphan_sweep_options *options);
 
 /* Free a sweep that has ended, or whose resources are gone. NULL is accepted. */
-void sweep_free(struct sweep *s);
+void orphan_sweep_free(struct orphan_sweep *s);
 
 /* Log a line for each participant at which there was something to do. */
-void sweep_report(const struct sweep *s);
+void orphan_sweep_report(const struct orphan_sweep *s);
 
 /* Return the number of branches that stay prepared because their decision is unknown. */
-size_t sweep_kept(const struct sweep *s);
+size_t orphan_sweep_undecided_count(const struct orphan_sweep *s);
 
 /* Return the number of branches that could not be resolved plus that of silent participants. */
-size_t sweep_failures(const struct sweep *s);
+size_t orphan_sweep_failure_count(const struct orphan_sweep *s);
 
 #endif

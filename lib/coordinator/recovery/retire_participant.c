@@ -17,9 +17,9 @@
 /* Of a transaction that is damaged nobody knows who took part. */
 static bool is_needed(struct decision_log *log, struct span address)
 {
-	const struct journal_txn *t = journal_first(decision_log_journal(log));
+	const struct txn_entry *t = txn_table_first(decision_log_table(log));
 
-	for (; t != NULL; t = journal_next(t)) {
+	for (; t != NULL; t = txn_table_next(t)) {
 		if (!t->is_ended && t->is_damaged)
 			return true;
 		for (uint32_t i = 0; !t->is_ended && i < t->description.count; i++)
@@ -29,13 +29,13 @@ static bool is_needed(struct decision_log *log, struct span address)
 	return false;
 }
 
-static bool has_prepared(const struct survey *s, struct span address)
+static bool has_prepared(const struct inspection *s, struct span address)
 {
 	struct branch_id id;
 
 	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n))
 		if (span_equal(span_str(n->value), address) && branch_id_read(tree_key(n), &id) &&
-		    (survey_log_of(s, &id) != NULL || survey_is_of_folder(s, &id)))
+		    (inspection_find_log(s, &id) != NULL || inspection_owns_branch(s, &id)))
 			return true;
 	return false;
 }
@@ -56,8 +56,8 @@ static void on_written(void *arg, enum decision_log_result result)
 static enum exit_code write_removal(struct decision_log *log, struct loop *loop,
 				    struct span address)
 {
-	struct buf body = BUF_INIT(PLAN_ADDRESS_BYTES + 1);
-	struct journal_record record = { .kind = JOURNAL_RESOURCE };
+	struct buf body = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 1);
+	struct txn_log_record record = { .kind = TXN_LOG_PARTICIPANT };
 	struct removal removal = { .loop = loop };
 
 	if (is_needed(log, address)) {
@@ -80,27 +80,28 @@ static enum exit_code remove_from(const char *dir, unsigned number, struct span 
 {
 	struct log_choice choice = { .number = number, .loop = loop_new() };
 	struct decision_log *log = NULL;
-	struct log_folder folder;
+	struct log_directory directory;
 	enum exit_code code;
 	uint64_t coordinator;
 	struct err err;
-	int r = log_folder_look(&folder, dir, &err);
+	int r = log_directory_init_existing(&directory, dir, &err);
 
 	if (r == 0)
-		r = log_folder_open(&folder, &choice, &log, &coordinator, &err);
+		r = log_directory_open(&directory, &choice, &log, &coordinator, &err);
 	if (r == 0) {
 		code = write_removal(log, choice.loop, address);
 	} else {
 		log_error("%s", err.text);
-		code = log_folder_status(r);
+		code = log_directory_exit_code(r);
 	}
 	decision_log_close(log);
-	log_folder_release(&folder);
+	log_directory_release(&directory);
 	loop_free(choice.loop);
 	return code;
 }
 
-static enum exit_code remove_from_all(const struct survey *s, const char *dir, struct span address)
+static enum exit_code remove_from_all(const struct inspection *s, const char *dir,
+				      struct span address)
 {
 	enum exit_code code = EXIT_NO_INPUT;
 
@@ -109,9 +110,9 @@ static enum exit_code remove_from_all(const struct survey *s, const char *dir, s
 		return EXIT_NO;
 	}
 	for (size_t i = 0; i < s->count && (code == EXIT_YES || code == EXIT_NO_INPUT); i++) {
-		const struct survey_log *log = &s->logs[i];
+		const struct inspected_log *log = &s->logs[i];
 
-		if (journal_resource_can(decision_log_journal(log->log), address) == 0)
+		if (txn_table_capabilities(decision_log_table(log->log), address) == 0)
 			continue;
 		if (log->is_used) {
 			log_error("a process works with log %u, such as tpc-coord serve; call "
@@ -128,18 +129,18 @@ static enum exit_code remove_from_all(const struct survey *s, const char *dir, s
 
 enum exit_code retire_participant(const char *dir, const char *address, uint64_t timeout_ms)
 {
-	char *whole = participant_address(address);
+	char *whole = participant_normalize_address(address);
 	enum exit_code code;
-	struct survey s;
+	struct inspection s;
 	struct err err;
-	int r = survey_make(&s, dir, NULL, timeout_ms, &err);
+	int r = inspect_logs(&s, dir, NULL, timeout_ms, &err);
 
 	if (r == 0) {
 		code = remove_from_all(&s, dir, span_str(whole));
-		survey_release(&s);
+		inspection_release(&s);
 	} else {
 		log_error("%s", err.text);
-		code = log_folder_status(r);
+		code = log_directory_exit_code(r);
 	}
 	mem_free(whole);
 	return code;

@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-bool gid_is_good(const char *gid)
+bool gid_validate(const char *gid)
 {
 	if (branch_gid_is_valid(span_str(gid)))
 		return true;
@@ -25,7 +25,7 @@ enum exit_code gid_choose(const char *given, char gid[static BRANCH_GID_BYTES + 
 
 	memset(gid, 0, BRANCH_GID_BYTES + 1);
 	if (given != NULL) {
-		if (!gid_is_good(given))
+		if (!gid_validate(given))
 			return EXIT_USAGE;
 		memcpy(gid, given, strlen(given));
 		return EXIT_YES;

@@ -10,7 +10,7 @@
 #include "core/txn/branch_id.h"
 
 /* Whether a transaction can have this name; says so where not. */
-bool gid_is_good(const char *gid);
+bool gid_validate(const char *gid);
 
 /* The name that the user has given, or a random one where that is NULL. */
 enum exit_code gid_choose(const char *given, char gid[static BRANCH_GID_BYTES + 1]);

@@ -14,225 +14,233 @@
 
 #include "base/banned.h"
 
-struct question {
-	struct question *next;
+struct list_query {
+	struct list_query *next;
 	const char *id; /* or NULL */
 	uint64_t deadline_ms;
-	resource_fn *answer;
-	resource_branch_fn *on_branch; /* or NULL */
+	pooled_participant_fn *answer;
+	pooled_participant_branch_fn *on_branch; /* or NULL */
 	void *arg;
 	bool is_listed;
 };
 
-struct resource {
-	struct resources *owner;
+struct pooled_participant {
+	struct participant_pool *owner;
 	const struct participant_type *type;
-	char *address, *shown;
-	void *participant;
-	char *why_missing; /* the participant of missing_type; answers under way point to it */
-	unsigned can;
-	struct question *asked, *waiting; /* by the list that is under way; by the next one */
+	char *address, *redacted;
+	void *instance;
+	/* the participant of participant_missing; answers under way point to it */
+	char *missing_reason;
+	unsigned capabilities;
+	struct list_query *active, *waiting; /* by the list that is under way; by the next one */
 	struct participant_list list;
 	char *server;
 };
 
-struct resources {
-	struct resources_config config;
+struct participant_pool {
+	struct participant_pool_config config;
 	char prefix[BRANCH_PREFIX_BYTES + 1];
 	struct tree addresses;
-	bool log_is_old;
+	bool log_is_stale;
 };
 
-struct resources *resources_new(const struct resources_config *config)
+struct participant_pool *participant_pool_new(const struct participant_pool_config *config)
 {
-	struct resources *r = mem_zalloc(1, sizeof(*r));
+	struct participant_pool *p = mem_zalloc(1, sizeof(*p));
 
-	r->config = *config;
-	branch_id_prefix(config->coordinator, r->prefix);
-	tree_init(&r->addresses);
-	return r;
+	p->config = *config;
+	branch_id_prefix(config->coordinator, p->prefix);
+	tree_init(&p->addresses);
+	return p;
 }
 
-static void free_questions(struct question *q)
+static void free_queries(struct list_query *q)
 {
 	while (q != NULL) {
-		struct question *next = q->next;
+		struct list_query *next = q->next;
 
 		mem_free(q);
 		q = next;
 	}
 }
 
-void resources_free(struct resources *r)
+void participant_pool_free(struct participant_pool *p)
 {
-	if (r == NULL)
+	if (p == NULL)
 		return;
-	for (struct tree_node *n = tree_first(&r->addresses); n != NULL; n = tree_next(n)) {
-		struct resource *one = n->value;
+	for (struct tree_node *n = tree_first(&p->addresses); n != NULL; n = tree_next(n)) {
+		struct pooled_participant *entry = n->value;
 
-		one->type->release(one->participant);
-		mem_free(one->why_missing);
-		free_questions(one->asked);
-		free_questions(one->waiting);
-		mem_free(one->address);
-		mem_free(one->shown);
-		mem_free(one->server);
-		mem_free(one);
+		entry->type->release(entry->instance);
+		mem_free(entry->missing_reason);
+		free_queries(entry->active);
+		free_queries(entry->waiting);
+		mem_free(entry->address);
+		mem_free(entry->redacted);
+		mem_free(entry->server);
+		mem_free(entry);
 	}
-	tree_release(&r->addresses);
-	mem_free(r);
+	tree_release(&p->addresses);
+	mem_free(p);
 }
 
-static struct resource *add(struct resources *r, const char *address,
-			    const struct participant_type *type, void *participant)
+static struct pooled_participant *add_participant(struct participant_pool *p, const char *address,
+						  const struct participant_type *type,
+						  void *instance)
 {
-	struct buf shown = BUF_INIT(2 * PLAN_ADDRESS_BYTES);
-	struct resource *one = mem_zalloc(1, sizeof(*one));
+	struct buf redacted = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
+	struct pooled_participant *entry = mem_zalloc(1, sizeof(*entry));
 
-	one->owner = r;
-	one->type = type;
-	one->can = type->can;
-	one->address = mem_copy(address, strlen(address));
-	one->participant = participant;
-	plan_show_address(span_str(address), &shown);
-	one->shown = buf_detach(&shown, NULL);
-	tree_add(&r->addresses, span_str(address))->value = one;
-	return one;
+	entry->owner = p;
+	entry->type = type;
+	entry->capabilities = type->capabilities;
+	entry->address = mem_copy(address, strlen(address));
+	entry->instance = instance;
+	txn_plan_redact_address(span_str(address), &redacted);
+	entry->redacted = buf_detach(&redacted, NULL);
+	tree_add(&p->addresses, span_str(address))->value = entry;
+	return entry;
 }
 
 /* NULL: err says why. */
-static void *create(struct resources *r, const char *address,
-		    const struct participant_type **type_out, struct err *err)
+static void *create_instance(struct participant_pool *p, const char *address,
+			     const struct participant_type **type_out, struct err *err)
 {
 	const char *rest;
 
-	*type_out = participant_find(address, &rest);
+	*type_out = participant_type_find(address, &rest);
 	if (*type_out == NULL) {
 		err_set(err, 0, "%.*s: no such kind of participant", (int)strcspn(address, ":= "),
 			address);
 		return NULL;
 	}
-	return (*type_out)->create(&r->config.host, rest, err);
+	return (*type_out)->create(&p->config.host, rest, err);
 }
 
-static struct resource *make(struct resources *r, const char *address, struct err *err)
+static struct pooled_participant *open_participant(struct participant_pool *p, const char *address,
+						   struct err *err)
 {
 	const struct participant_type *type;
-	void *participant = create(r, address, &type, err);
+	void *instance = create_instance(p, address, &type, err);
 
-	return participant == NULL ? NULL : add(r, address, type, participant);
+	return instance == NULL ? NULL : add_participant(p, address, type, instance);
 }
 
 /* A participant that was missing may be back. False: it is not, and err says why. */
-static bool create_if_missing(struct resource *r, struct err *err)
+static bool create_if_missing(struct pooled_participant *p, struct err *err)
 {
 	const struct participant_type *type;
-	void *participant;
+	void *instance;
 
-	if (r->type != &missing_type)
+	if (p->type != &participant_missing)
 		return true;
-	participant = create(r->owner, r->address, &type, err);
-	if (participant == NULL)
+	instance = create_instance(p->owner, p->address, &type, err);
+	if (instance == NULL)
 		return false;
-	r->type = type;
-	r->participant = participant;
+	p->type = type;
+	p->instance = instance;
 	return true;
 }
 
-struct resource *resources_open(struct resources *r, const char *text, struct err *err)
+struct pooled_participant *participant_pool_open(struct participant_pool *p, const char *text,
+						 struct err *err)
 {
-	char *address = participant_address(text);
-	struct tree_node *node = tree_find(&r->addresses, span_str(address));
-	struct resource *one = node != NULL ? node->value : make(r, address, err);
+	char *address = participant_normalize_address(text);
+	struct tree_node *node = tree_find(&p->addresses, span_str(address));
+	struct pooled_participant *entry =
+		node != NULL ? node->value : open_participant(p, address, err);
 
 	mem_free(address);
-	return one != NULL && create_if_missing(one, err) ? one : NULL;
+	return entry != NULL && create_if_missing(entry, err) ? entry : NULL;
 }
 
-struct resource *resources_reopen(struct resources *r, const char *address)
+struct pooled_participant *participant_pool_reopen(struct participant_pool *p, const char *address)
 {
-	struct tree_node *node = tree_find(&r->addresses, span_str(address));
+	struct tree_node *node = tree_find(&p->addresses, span_str(address));
 	struct err err;
-	struct resource *one = node != NULL ? node->value : resources_open(r, address, &err);
+	struct pooled_participant *entry =
+		node != NULL ? node->value : participant_pool_open(p, address, &err);
 	const struct participant_type *type;
 	const char *rest;
 
-	if (one != NULL)
-		return one;
+	if (entry != NULL)
+		return entry;
 	log_warning("%s", err.text);
-	one = add(r, address, &missing_type, mem_copy(err.text, strlen(err.text)));
-	one->why_missing = one->participant;
-	type = participant_find(address, &rest);
-	one->can = type == NULL ? TXN_CAN_PREPARE : type->can; /* for the log */
-	return one;
+	entry = add_participant(p, address, &participant_missing,
+				mem_copy(err.text, strlen(err.text)));
+	entry->missing_reason = entry->instance;
+	type = participant_type_find(address, &rest);
+	entry->capabilities = type == NULL ? TXN_CAN_PREPARE : type->capabilities; /* for the log */
+	return entry;
 }
 
-bool resources_log_is_old(const struct resources *r)
+bool participant_pool_log_is_stale(const struct participant_pool *p)
 {
-	return r->log_is_old;
+	return p->log_is_stale;
 }
 
-const char *resource_address(const struct resource *r)
+const char *pooled_participant_address(const struct pooled_participant *p)
 {
-	return r->address;
+	return p->address;
 }
 
-const char *resource_shown(const struct resource *r)
+const char *pooled_participant_redacted(const struct pooled_participant *p)
 {
-	return r->shown;
+	return p->redacted;
 }
 
-unsigned resource_can(const struct resource *r)
+unsigned pooled_participant_capabilities(const struct pooled_participant *p)
 {
-	return r->can;
+	return p->capabilities;
 }
 
-const char *resource_server(const struct resource *r)
+const char *pooled_participant_server(const struct pooled_participant *p)
 {
-	return r->server == NULL ? "" : r->server;
+	return p->server == NULL ? "" : p->server;
 }
 
-bool resource_is_noted(struct resource *r, struct decision_log *log)
+bool pooled_participant_is_logged(struct pooled_participant *p, struct decision_log *log)
 {
-	unsigned can = journal_resource_can(decision_log_journal(log), span_str(r->address));
+	unsigned capabilities =
+		txn_table_capabilities(decision_log_table(log), span_str(p->address));
 
-	if (can != 0)
-		r->can = can;
-	return can != 0;
+	if (capabilities != 0)
+		p->capabilities = capabilities;
+	return capabilities != 0;
 }
 
-bool resource_is_checked(const struct resource *r)
+bool pooled_participant_is_checked(const struct pooled_participant *p)
 {
-	return r->server != NULL && !r->owner->log_is_old;
+	return p->server != NULL && !p->owner->log_is_stale;
 }
 
 /* The record that begins the transaction comes behind it, and is durable with it. */
-void resource_note(const struct resource *r, struct decision_log *log)
+void pooled_participant_log(const struct pooled_participant *p, struct decision_log *log)
 {
-	struct buf body = BUF_INIT(PLAN_ADDRESS_BYTES + 1);
-	struct journal_record record = { .kind = JOURNAL_RESOURCE };
+	struct buf body = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 1);
+	struct txn_log_record record = { .kind = TXN_LOG_PARTICIPANT };
 
-	buf_add_char(&body, (char)r->can);
-	buf_add_str(&body, r->address);
+	buf_add_char(&body, (char)p->capabilities);
+	buf_add_str(&body, p->address);
 	record.body = buf_span(&body);
 	decision_log_write(log, &record, NULL, NULL);
 	buf_release(&body);
 }
 
-void resource_call(struct resource *r, const struct participant_call *call)
+void pooled_participant_call(struct pooled_participant *p, const struct participant_call *call)
 {
 	struct err err;
 
-	(void)create_if_missing(r, &err); /* or the answer says why not */
-	r->type->call(r->participant, call);
+	(void)create_if_missing(p, &err); /* or the answer says why not */
+	p->type->call(p->instance, call);
 }
 
 /* --- Lists. */
 
 static void on_id(void *arg, struct span id)
 {
-	struct resource *r = arg;
-	const struct resources_config *ours = &r->owner->config;
+	struct pooled_participant *p = arg;
+	const struct participant_pool_config *ours = &p->owner->config;
 	uint64_t epoch = ours->log != NULL ? decision_log_epoch(ours->log) : UINT64_MAX;
 	char text[BRANCH_ID_BYTES + 1] = "";
 	struct branch_id branch;
@@ -240,13 +248,13 @@ static void on_id(void *arg, struct span id)
 	if (!branch_id_read(id, &branch))
 		return;
 	if (branch.coordinator != ours->coordinator || branch.epoch > epoch) {
-		r->owner->log_is_old = true;
+		p->owner->log_is_stale = true;
 		if (ours->log != NULL && branch.coordinator == ours->coordinator)
-			decision_log_note_old(ours->log, true);
+			decision_log_set_stale(ours->log, true);
 		return;
 	}
 	memcpy(text, id.data, id.len);
-	for (struct question *q = r->asked; q != NULL; q = q->next) {
+	for (struct list_query *q = p->active; q != NULL; q = q->next) {
 		if (q->id != NULL && strcmp(q->id, text) == 0)
 			q->is_listed = true;
 		if (q->on_branch != NULL)
@@ -254,22 +262,22 @@ static void on_id(void *arg, struct span id)
 	}
 }
 
-static void start_list(struct resource *r);
+static void start_list(struct pooled_participant *p);
 
 static void on_list_end(void *arg, enum txn_answer answer, const char *why)
 {
-	struct resource *r = arg;
-	struct question *asked = r->asked;
+	struct pooled_participant *p = arg;
+	struct list_query *active = p->active;
 
 	if (answer == TXN_REFUSED)
-		r->can &= ~(unsigned)TXN_CAN_LIST;
+		p->capabilities &= ~(unsigned)TXN_CAN_LIST;
 	if (answer == TXN_DONE) {
-		mem_free(r->server);
-		r->server = mem_copy(why, strlen(why));
+		mem_free(p->server);
+		p->server = mem_copy(why, strlen(why));
 	}
-	r->asked = NULL;
-	for (struct question *q = asked; q != NULL; q = q->next) {
-		if (r->owner->log_is_old) /* what is listed has to be rolled back */
+	p->active = NULL;
+	for (struct list_query *q = active; q != NULL; q = q->next) {
+		if (p->owner->log_is_stale) /* what is listed has to be rolled back */
 			q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
 				  "it knows decisions that are not in the log");
 		else if (answer != TXN_DONE || q->id == NULL || q->is_listed)
@@ -278,75 +286,77 @@ static void on_list_end(void *arg, enum txn_answer answer, const char *why)
 			q->answer(q->arg, TXN_REFUSED,
 				  "it voted yes, but does not list the branch");
 	}
-	free_questions(asked);
-	start_list(r);
+	free_queries(active);
+	start_list(p);
 }
 
-static void start_list(struct resource *r)
+static void start_list(struct pooled_participant *p)
 {
 	uint64_t deadline_ms = 0;
 
-	if (r->asked != NULL || r->waiting == NULL)
+	if (p->active != NULL || p->waiting == NULL)
 		return;
-	r->asked = r->waiting;
-	r->waiting = NULL;
-	for (const struct question *q = r->asked; q != NULL; q = q->next)
+	p->active = p->waiting;
+	p->waiting = NULL;
+	for (const struct list_query *q = p->active; q != NULL; q = q->next)
 		if (q->deadline_ms > deadline_ms)
 			deadline_ms = q->deadline_ms;
-	r->list = (struct participant_list){ .prefix = span_of(r->owner->prefix,
-							       RESOURCE_FAMILY_BYTES),
+	p->list = (struct participant_list){ .prefix = span_of(p->owner->prefix,
+							       PARTICIPANT_POOL_PREFIX_BYTES),
 					     .deadline_ms = deadline_ms,
 					     .on_branch = on_id,
 					     .on_end = on_list_end,
-					     .arg = r };
-	r->type->list(r->participant, &r->list);
+					     .arg = p };
+	p->type->list(p->instance, &p->list);
 }
 
-static void ask(struct resource *r, const struct question *question)
+static void submit_query(struct pooled_participant *p, const struct list_query *query)
 {
-	struct question *q;
+	struct list_query *q;
 
-	if ((r->can & TXN_CAN_LIST) == 0) {
-		question->answer(question->arg, TXN_DONE, "");
+	if ((p->capabilities & TXN_CAN_LIST) == 0) {
+		query->answer(query->arg, TXN_DONE, "");
 		return;
 	}
 	q = mem_alloc(sizeof(*q));
-	*q = *question;
-	q->next = r->waiting;
-	r->waiting = q;
-	start_list(r);
+	*q = *query;
+	q->next = p->waiting;
+	p->waiting = q;
+	start_list(p);
 }
 
-void resource_verify(struct resource *r, const char *id, uint64_t deadline_ms, resource_fn *answer,
-		     void *arg)
+void pooled_participant_verify(struct pooled_participant *p, const char *id, uint64_t deadline_ms,
+			       pooled_participant_fn *answer, void *arg)
 {
-	const struct question q = {
+	const struct list_query q = {
 		.id = id, .deadline_ms = deadline_ms, .answer = answer, .arg = arg
 	};
 
-	ask(r, &q);
+	submit_query(p, &q);
 }
 
 /* A new session may be with another server than those before, whose name the log has to know. */
-void resource_confirm(struct resource *r, const struct participant_call *call, resource_fn *answer,
-		      void *arg)
+void pooled_participant_confirm(struct pooled_participant *p, const struct participant_call *call,
+				pooled_participant_fn *answer, void *arg)
 {
-	bool lists_itself = r->type->is_named != NULL;
+	bool lists_itself = p->type->is_on_listed_server != NULL;
 	bool is_prepared = call->verb == TXN_PREPARE;
 
-	if (is_prepared ? !lists_itself || r->owner->log_is_old
-			: lists_itself && !r->type->is_named(r->participant, call->id))
-		resource_verify(r, is_prepared ? call->id : NULL, call->deadline_ms, answer, arg);
+	if (is_prepared ? !lists_itself || p->owner->log_is_stale
+			: lists_itself && !p->type->is_on_listed_server(p->instance, call->id))
+		pooled_participant_verify(p, is_prepared ? call->id : NULL, call->deadline_ms,
+					  answer, arg);
 	else
 		answer(arg, TXN_DONE, "");
 }
 
-void resource_list(struct resource *r, uint64_t deadline_ms, resource_branch_fn *on_branch,
-		   resource_fn *answer, void *arg)
+void pooled_participant_list(struct pooled_participant *p, uint64_t deadline_ms,
+			     pooled_participant_branch_fn *on_branch, pooled_participant_fn *answer,
+			     void *arg)
 {
-	const struct question q = {
+	const struct list_query q = {
 		.deadline_ms = deadline_ms, .answer = answer, .on_branch = on_branch, .arg = arg
 	};
 
-	ask(r, &q);
+	submit_query(p, &q);
 }

@@ -16,19 +16,19 @@
 struct session {
 	struct session_options options;
 	struct coordinator coordinator;
-	bool is_alone; /* with a host and a folder of its own */
+	bool owns_host; /* with a host and a folder of its own */
 	struct participant_host host;
-	struct log_folder folder;
+	struct log_directory directory;
 	unsigned number; /* of the log in it */
-	struct decision_log *past; /* what the log said that knows the name; or NULL */
-	struct transaction **left; /* that a dead process left behind */
-	size_t left_count, busy; /* the latter: see session_is_busy */
+	struct decision_log *previous_log; /* what the log said that knows the name; or NULL */
+	struct transaction **restored; /* that a dead process left behind */
+	size_t restored_count, busy; /* the latter: see session_is_busy */
 };
 
-static enum exit_code say(int error, const struct err *err)
+static enum exit_code report_error(int error, const struct err *err)
 {
 	log_error("%s", err->text);
-	return log_folder_status(error);
+	return log_directory_exit_code(error);
 }
 
 static void on_change(void *arg, struct transaction *t)
@@ -39,28 +39,28 @@ static void on_change(void *arg, struct transaction *t)
 		s->options.on_change(s->options.arg, t);
 }
 
-static void restore(struct session *s)
+static void restore_unfinished(struct session *s)
 {
 	const struct transaction_options options = { .timeout_ms = s->options.timeout_ms,
 						     .on_change = on_change,
 						     .arg = s };
-	struct journal *journal = decision_log_journal(s->coordinator.log);
-	struct journal_txn *next;
+	struct txn_table *table = decision_log_table(s->coordinator.log);
+	struct txn_entry *next;
 	size_t count = 0;
 
-	for (struct journal_txn *t = journal_first(journal); t != NULL; t = journal_next(t))
+	for (struct txn_entry *t = txn_table_first(table); t != NULL; t = txn_table_next(t))
 		count++;
-	s->left = mem_zalloc(count, sizeof(s->left[0]));
-	for (struct journal_txn *t = journal_first(journal); t != NULL; t = next) {
+	s->restored = mem_zalloc(count, sizeof(s->restored[0]));
+	for (struct txn_entry *t = txn_table_first(table); t != NULL; t = next) {
 		struct transaction *one;
 		struct err err;
 
-		next = journal_next(t); /* this one may end now, and be forgotten */
+		next = txn_table_next(t); /* this one may end now, and be forgotten */
 		if (t->is_ended || t->is_damaged) /* recover looks for what the latter may need */
 			continue;
 		one = transaction_restore(&s->coordinator, t, &options, &err);
 		if (one != NULL)
-			s->left[s->left_count++] = one;
+			s->restored[s->restored_count++] = one;
 		else
 			log_warning("%.*s: not finished: %s", (int)t->description.gid.len,
 				    t->description.gid.data, err.text);
@@ -70,55 +70,55 @@ static void restore(struct session *s)
 /* The log to open for a name: the one that has to finish its transaction, or any. */
 static int find_log(struct session *s, const char *gid, unsigned *number_out, struct err *err)
 {
-	int r = log_folder_find(&s->folder, gid, LOG_FOLDER_ANY, number_out, err);
-	const struct journal_txn *t;
+	int r = log_directory_find(&s->directory, gid, LOG_DIRECTORY_ANY, number_out, err);
+	const struct txn_entry *t;
 
-	if (r == 0 && *number_out != LOG_FOLDER_ANY)
-		r = log_folder_peek(&s->folder, *number_out, &s->past, err);
-	if (r < 0 || s->past == NULL)
+	if (r == 0 && *number_out != LOG_DIRECTORY_ANY)
+		r = log_directory_peek(&s->directory, *number_out, &s->previous_log, err);
+	if (r < 0 || s->previous_log == NULL)
 		return r;
-	r = decision_log_find(s->past, span_str(gid), &t, err);
+	r = decision_log_find(s->previous_log, span_str(gid), &t, err);
 	if (t != NULL && t->is_ended)
-		*number_out = LOG_FOLDER_ANY;
+		*number_out = LOG_DIRECTORY_ANY;
 	return r;
 }
 
 static enum exit_code open_log(struct session *s)
 {
 	const struct session_options *o = &s->options;
-	struct log_choice choice = { .number = LOG_FOLDER_ANY,
+	struct log_choice choice = { .number = LOG_DIRECTORY_ANY,
 				     .timeout_ms = o->timeout_ms,
 				     .loop = s->coordinator.loop };
 	struct err err;
-	int r = log_folder_init(&s->folder, o->log, &err);
+	int r = log_directory_init(&s->directory, o->log, &err);
 
 	if (r == 0 && o->gid != NULL) {
-		r = log_folder_claim(&s->folder, o->gid, o->timeout_ms);
+		r = log_directory_lock_gid(&s->directory, o->gid, o->timeout_ms);
 		if (r < 0)
 			err_set(&err, r, "%s: another process runs this transaction", o->gid);
 		else
 			r = find_log(s, o->gid, &choice.number, &err);
 	}
 	if (r == 0)
-		r = log_folder_open(&s->folder, &choice, &s->coordinator.log, &s->coordinator.id,
-				    &err);
+		r = log_directory_open(&s->directory, &choice, &s->coordinator.log,
+				       &s->coordinator.id, &err);
 	s->number = choice.number;
-	s->coordinator.log_dir = s->folder.dir;
-	return r < 0 ? say(r, &err) : EXIT_YES;
+	s->coordinator.log_dir = s->directory.dir;
+	return r < 0 ? report_error(r, &err) : EXIT_YES;
 }
 
 static void start(struct session *s)
 {
-	const struct resources_config resources = { .host = s->host,
-						    .log = s->coordinator.log,
-						    .coordinator = s->coordinator.id };
+	const struct participant_pool_config participants = { .host = s->host,
+							      .log = s->coordinator.log,
+							      .coordinator = s->coordinator.id };
 
-	s->coordinator.resources = resources_new(&resources);
+	s->coordinator.participants = participant_pool_new(&participants);
 	s->coordinator.store = s->options.store;
 	s->coordinator.logs_failures = s->options.logs_failures;
 	s->coordinator.retain_ms = s->options.retain_ms;
 	s->coordinator.stores = decision_stores_new(s->coordinator.loop);
-	restore(s);
+	restore_unfinished(s);
 }
 
 enum exit_code session_open(struct session **out, const struct session_options *options)
@@ -127,7 +127,7 @@ enum exit_code session_open(struct session **out, const struct session_options *
 	enum exit_code code;
 
 	s->options = *options;
-	s->is_alone = true;
+	s->owns_host = true;
 	s->coordinator.loop = loop_new();
 	code = open_log(s);
 	if (code != EXIT_YES) {
@@ -143,7 +143,7 @@ enum exit_code session_open(struct session **out, const struct session_options *
 
 enum exit_code session_open_log(struct session **out, const struct session_options *options,
 				const struct participant_host *host,
-				const struct log_folder *folder, unsigned number)
+				const struct log_directory *directory, unsigned number)
 {
 	struct log_choice choice = { .number = number, .loop = host->loop };
 	struct session *s = mem_zalloc(1, sizeof(*s));
@@ -153,11 +153,11 @@ enum exit_code session_open_log(struct session **out, const struct session_optio
 	s->options = *options;
 	s->host = *host;
 	s->coordinator.loop = host->loop;
-	s->coordinator.log_dir = folder->dir;
-	r = log_folder_open(folder, &choice, &s->coordinator.log, &s->coordinator.id, &err);
+	s->coordinator.log_dir = directory->dir;
+	r = log_directory_open(directory, &choice, &s->coordinator.log, &s->coordinator.id, &err);
 	if (r < 0) {
 		session_close(s);
-		return r == -EBUSY ? EXIT_RETRY : say(r, &err);
+		return r == -EBUSY ? EXIT_RETRY : report_error(r, &err);
 	}
 	start(s);
 	*out = s;
@@ -166,12 +166,12 @@ enum exit_code session_open_log(struct session **out, const struct session_optio
 
 void session_stop(struct session *s)
 {
-	if (s->is_alone) {
+	if (s->owns_host) {
 		child_loop_free(s->host.children);
 		s->host.children = NULL;
 	}
-	resources_free(s->coordinator.resources);
-	s->coordinator.resources = NULL;
+	participant_pool_free(s->coordinator.participants);
+	s->coordinator.participants = NULL;
 }
 
 void session_close(struct session *s)
@@ -179,51 +179,52 @@ void session_close(struct session *s)
 	if (s == NULL)
 		return;
 	session_stop(s);
-	for (size_t i = 0; i < s->left_count; i++)
-		transaction_free(s->left[i]);
-	mem_free(s->left);
+	for (size_t i = 0; i < s->restored_count; i++)
+		transaction_free(s->restored[i]);
+	mem_free(s->restored);
 	decision_stores_free(s->coordinator.stores);
 	decision_log_close(s->coordinator.log);
-	decision_log_close(s->past);
-	log_folder_release(&s->folder);
-	if (s->is_alone)
+	decision_log_close(s->previous_log);
+	log_directory_release(&s->directory);
+	if (s->owns_host)
 		loop_free(s->coordinator.loop);
 	mem_free(s);
 }
 
-int session_claim(const struct session *s, const char *gid, struct err *err)
+int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 {
 	unsigned number;
-	int r = log_folder_claim(&s->folder, gid, 0);
+	int r = log_directory_lock_gid(&s->directory, gid, 0);
 
 	if (r < 0)
 		return -EEXIST;
-	r = log_folder_find(&s->folder, gid, s->number, &number, err);
-	if (r == 0 && number != LOG_FOLDER_ANY)
+	r = log_directory_find(&s->directory, gid, s->number, &number, err);
+	if (r == 0 && number != LOG_DIRECTORY_ANY)
 		r = -EEXIST;
 	if (r < 0)
-		log_folder_drop(&s->folder, gid);
+		log_directory_unlock_gid(&s->directory, gid);
 	return r;
 }
 
-void session_drop(const struct session *s, const char *gid)
+void session_unlock_gid(const struct session *s, const char *gid)
 {
-	log_folder_drop(&s->folder, gid);
+	log_directory_unlock_gid(&s->directory, gid);
 }
 
 int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
 		       struct err *err)
 {
 	unsigned number;
-	int r = log_folder_claim(&s->folder, gid, 0);
+	int r = log_directory_lock_gid(&s->directory, gid, 0);
 
 	if (r < 0)
 		return err_set(err, -EBUSY, "another process runs this transaction");
-	r = log_folder_find(&s->folder, gid, s->number, &number, err);
+	r = log_directory_find(&s->directory, gid, s->number, &number, err);
 	if (r == 0)
-		r = number == LOG_FOLDER_ANY ? -ENOENT
-					     : log_folder_peek(&s->folder, number, out, err);
-	log_folder_drop(&s->folder, gid);
+		r = number == LOG_DIRECTORY_ANY
+			    ? -ENOENT
+			    : log_directory_peek(&s->directory, number, out, err);
+	log_directory_unlock_gid(&s->directory, gid);
 	return r;
 }
 
@@ -233,28 +234,29 @@ const struct coordinator *session_coordinator(const struct session *s)
 }
 
 /* find_log has searched all logs, so `past` has the name if any of them does. */
-static const struct journal_txn *find_known(const struct session *s, struct decision_log **log_out)
+static const struct txn_entry *find_logged_entry(const struct session *s,
+						 struct decision_log **log_out)
 {
-	struct decision_log *const logs[] = { s->coordinator.log, s->past };
-	const struct journal_txn *t = NULL;
+	struct decision_log *const logs[] = { s->coordinator.log, s->previous_log };
+	const struct txn_entry *t = NULL;
 
-	for (size_t i = 0; s->past != NULL && i < 2 && t == NULL; i++)
+	for (size_t i = 0; s->previous_log != NULL && i < 2 && t == NULL; i++)
 		if (decision_log_find(logs[i], span_str(s->options.gid), &t, NULL) == 0)
 			*log_out = logs[i];
 	return t;
 }
 
-const struct journal_txn *session_known(const struct session *s)
+const struct txn_entry *session_logged_entry(const struct session *s)
 {
 	struct decision_log *log;
 
-	return find_known(s, &log);
+	return find_logged_entry(s, &log);
 }
 
-void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1])
+void session_logged_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1])
 {
 	struct decision_log *log = NULL;
-	const struct journal_txn *t = find_known(s, &log);
+	const struct txn_entry *t = find_logged_entry(s, &log);
 	struct branch_id first;
 
 	id[0] = '\0';
@@ -264,37 +266,37 @@ void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 
 	branch_id_write(&first, id);
 }
 
-struct transaction *session_find(const struct session *s, const char *gid)
+struct transaction *session_find_restored(const struct session *s, const char *gid)
 {
-	for (size_t i = 0; i < s->left_count; i++)
-		if (strcmp(transaction_gid(s->left[i]), gid) == 0)
-			return s->left[i];
+	for (size_t i = 0; i < s->restored_count; i++)
+		if (strcmp(transaction_gid(s->restored[i]), gid) == 0)
+			return s->restored[i];
 	return NULL;
 }
 
-struct transaction *session_left_at(const struct session *s, size_t index)
+struct transaction *session_restored_at(const struct session *s, size_t index)
 {
-	return index < s->left_count ? s->left[index] : NULL;
+	return index < s->restored_count ? s->restored[index] : NULL;
 }
 
 /* Asked after each change: there may be thousands, and the one that was busy mostly still is. */
 bool session_is_busy(struct session *s)
 {
-	for (size_t i = 0; i < s->left_count; i++) {
-		const struct transaction *t = s->left[s->busy];
+	for (size_t i = 0; i < s->restored_count; i++) {
+		const struct transaction *t = s->restored[s->busy];
 
 		if (!transaction_is_ended(t) && !transaction_is_waiting(t))
 			return true;
-		s->busy = (s->busy + 1) % s->left_count;
+		s->busy = (s->busy + 1) % s->restored_count;
 	}
 	return false;
 }
 
-size_t session_left(const struct session *s)
+size_t session_unfinished_count(const struct session *s)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < s->left_count; i++)
-		count += !transaction_is_ended(s->left[i]);
+	for (size_t i = 0; i < s->restored_count; i++)
+		count += !transaction_is_ended(s->restored[i]);
 	return count;
 }

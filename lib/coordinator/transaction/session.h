@@ -8,7 +8,7 @@
 #include "base/exit.h"
 #include "coordinator/transaction/transaction.h"
 
-struct log_folder;
+struct log_directory;
 struct session;
 
 struct session_options {
@@ -28,7 +28,7 @@ enum exit_code session_open(struct session **out, const struct session_options *
 /* The same for one log of a folder, at once or not at all, for one of many sessions on a loop. */
 enum exit_code session_open_log(struct session **out, const struct session_options *options,
 				const struct participant_host *host,
-				const struct log_folder *folder, unsigned number);
+				const struct log_directory *directory, unsigned number);
 
 /* Once all transactions were freed but those that were left behind. NULL is fine. */
 void session_close(struct session *s);
@@ -40,9 +40,9 @@ void session_stop(struct session *s);
  * Takes one more name, until it is dropped; of a session that session_open has made. -EEXIST:
  * another process has it, or has used it; any other error: a log that may know it cannot be read.
  */
-int session_claim(const struct session *s, const char *gid, struct err *err)
+int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 	__attribute__((warn_unused_result));
-void session_drop(const struct session *s, const char *gid);
+void session_unlock_gid(const struct session *s, const char *gid);
 
 /*
  * Reads the other log of the folder that knows this name; the caller closes it. -ENOENT: there is
@@ -54,18 +54,18 @@ int session_peek_other(const struct session *s, const char *gid, struct decision
 const struct coordinator *session_coordinator(const struct session *s);
 
 /* What the logs know of the transaction with the gid of the options; or NULL. */
-const struct journal_txn *session_known(const struct session *s);
+const struct txn_entry *session_logged_entry(const struct session *s);
 
-/* Write the ID of the transaction that session_known returns, or "" if there is none. */
-void session_known_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1]);
+/* Write the ID of the transaction that session_logged_entry returns, or "" if there is none. */
+void session_logged_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1]);
 
 /* One that was left behind and is not ended, by its name; or NULL. */
-struct transaction *session_find(const struct session *s, const char *gid);
+struct transaction *session_find_restored(const struct session *s, const char *gid);
 
-struct transaction *session_left_at(const struct session *s, size_t index); /* or NULL */
+struct transaction *session_restored_at(const struct session *s, size_t index); /* or NULL */
 
 /* Whether something is under way for one of those; and how many have not ended. */
 bool session_is_busy(struct session *s);
-size_t session_left(const struct session *s);
+size_t session_unfinished_count(const struct session *s);
 
 #endif

@@ -84,8 +84,8 @@ static void end_call(void *arg, enum txn_answer answer, const char *why)
 
 	free_call(c);
 	if (verb == TXN_WORK && b->server == NULL)
-		b->server = mem_copy(resource_server(b->resource),
-				     strlen(resource_server(b->resource)));
+		b->server = mem_copy(pooled_participant_server(b->participant),
+				     strlen(pooled_participant_server(b->participant)));
 	txn_answer(&t->txn, b->number, verb, answer);
 	if (was_open && t->txn.state == TXN_ABORTING) {
 		transaction_explain(t, b->name, why[0] == '\0' ? txn_answer_names[answer] : why);
@@ -111,7 +111,7 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	}
 	mem_free(b->evidence);
 	b->evidence = mem_copy(why, strlen(why));
-	resource_confirm(b->resource, &c->call, end_call, c);
+	pooled_participant_confirm(b->participant, &c->call, end_call, c);
 }
 
 static void call_participant(struct transaction *t, const struct txn_effect *e)
@@ -137,7 +137,8 @@ static void call_participant(struct transaction *t, const struct txn_effect *e)
 			  .work = work,
 			  .deadline_ms = deadline_ms,
 			  .attempt = b->attempts + t->is_restored,
-			  .server = b->server != NULL ? b->server : resource_server(b->resource),
+			  .server = b->server != NULL ? b->server
+						      : pooled_participant_server(b->participant),
 			  .evidence = b->evidence == NULL ? "" : b->evidence,
 			  .on_answer = on_answer,
 			  .arg = c },
@@ -145,7 +146,7 @@ static void call_participant(struct transaction *t, const struct txn_effect *e)
 		.next = t->calls
 	};
 	t->calls = c;
-	resource_call(b->resource, &c->call);
+	pooled_participant_call(b->participant, &c->call);
 }
 
 /* Answers may come within a call: then the turn that made it goes on with them. */
@@ -176,11 +177,11 @@ void transaction_free(struct transaction *t)
 		free_call(t->calls);
 	while (t->records != NULL) {
 		if (t->store != NULL)
-			decision_store_forget(t->store, t->records);
+			decision_store_cancel_callbacks(t->store, t->records);
 		transaction_free_wait(t->records);
 	}
 	if (t->store != NULL)
-		decision_store_forget(t->store, t);
+		decision_store_cancel_callbacks(t->store, t);
 	loop_timer_free(t->store_retry);
 	for (uint32_t i = 0; i < t->count; i++) {
 		mem_free(t->branches[i].name);
@@ -245,7 +246,7 @@ bool transaction_abort(struct transaction *t, const char *why)
 
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason)
 {
-	const struct journal_record record = { .kind = JOURNAL_RESOLVED,
+	const struct txn_log_record record = { .kind = TXN_LOG_RESOLVED,
 					       .number = t->number,
 					       .body = reason };
 
@@ -256,12 +257,12 @@ bool transaction_resolve(struct transaction *t, bool is_commit, struct span reas
 	return true;
 }
 
-void transaction_give_up(struct transaction *t)
+void transaction_abandon(struct transaction *t)
 {
 	bool is_in_store = t->store != NULL && t->txn.state != TXN_ENDED;
 
 	t->has_begun = true;
-	txn_give_up(&t->txn);
+	txn_abandon(&t->txn);
 	if (is_in_store)
 		transaction_leave_store(t);
 	transaction_turn(t);
@@ -281,7 +282,7 @@ const char *transaction_address(const struct transaction *t, struct span name)
 {
 	for (uint32_t i = 0; i < t->count; i++)
 		if (span_equal(span_str(t->branches[i].name), name))
-			return resource_address(t->branches[i].resource);
+			return pooled_participant_address(t->branches[i].participant);
 	return "";
 }
 
@@ -302,13 +303,13 @@ bool transaction_is_ended(const struct transaction *t)
 				 (t->store == NULL || t->records == NULL));
 }
 
-bool transaction_has_worked(const struct transaction *t)
+bool transaction_work_is_done(const struct transaction *t)
 {
 	return t->has_begun && t->calls == NULL && !transaction_is_aborting(t) &&
 	       (t->store == NULL || t->records == NULL);
 }
 
-bool transaction_has_name(const struct transaction *t)
+bool transaction_owns_name(const struct transaction *t)
 {
 	return t->has_name;
 }
@@ -325,7 +326,7 @@ bool transaction_is_aborting(const struct transaction *t)
 
 bool transaction_is_waiting(const struct transaction *t)
 {
-	return t->calls == NULL && t->records == NULL && t->learning == 0;
+	return t->calls == NULL && t->records == NULL && t->probing_count == 0;
 }
 
 uint64_t transaction_deadline_ms(const struct transaction *t)
@@ -333,12 +334,12 @@ uint64_t transaction_deadline_ms(const struct transaction *t)
 	return t->deadline_ms;
 }
 
-bool transaction_is_late(const struct transaction *t)
+bool transaction_timed_out(const struct transaction *t)
 {
 	return t->is_late;
 }
 
-const char *transaction_why(const struct transaction *t)
+const char *transaction_abort_reason(const struct transaction *t)
 {
 	return t->why == NULL || t->txn.is_committed ? "" : t->why;
 }

@@ -22,7 +22,7 @@ struct coordinator {
 	struct decision_log *log; /* NULL: that of the transaction is on another host */
 	const char *log_dir; /* for pending_note.h; NULL if log is */
 	bool logs_failures; /* log each new reason why a participant is pending */
-	struct resources *resources;
+	struct participant_pool *participants;
 	struct decision_stores *stores;
 	const char *store; /* URL of the one that decides about new ones; NULL: the log does */
 	uint64_t id; /* as in branch ids */
@@ -38,22 +38,21 @@ struct transaction_options {
 	const char *gid;
 	bool is_named; /* by the user */
 	bool is_interactive; /* participants without work in the plan may get some later, or none */
-	uint64_t plan_sum; /* see core/txn/description.h */
+	uint64_t plan_hash; /* see core/txn/description.h */
 	uint64_t timeout_ms; /* to the decision: aborts then; and of each call behind it */
 	transaction_fn *on_change; /* something was decided, or ended */
 	void *arg;
 };
 
 /* All parts of the plan get their work. NULL: a participant cannot be opened; err says why. */
-struct transaction *transaction_new(const struct coordinator *c, const struct plan *plan,
+struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
 				    const struct transaction_options *options, struct err *err);
 
 /*
  * One that the log knows and that has not ended: it is brought to its end. Only the time-out and
  * on_change of the options are used. NULL: its records are damaged, or its store cannot be opened.
  */
-struct transaction *transaction_restore(const struct coordinator *c,
-					const struct journal_txn *known,
+struct transaction *transaction_restore(const struct coordinator *c, const struct txn_entry *known,
 					const struct transaction_options *options, struct err *err);
 
 /* Also while calls are under way, once the loop and the resources are not used any more. */
@@ -69,14 +68,14 @@ void transaction_commit(struct transaction *t);
 int transaction_work(struct transaction *t, struct span name, struct span work)
 	__attribute__((warn_unused_result));
 
-/* False when it may be committed already. `why` is for transaction_why. */
+/* False when it may be committed already. `why` is for transaction_abort_reason. */
 bool transaction_abort(struct transaction *t, const char *why);
 
 /* The operator decides in place of the last agent. False: nobody waits for one. */
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason);
 
 /* The operator wants nothing more to be done for it. */
-void transaction_give_up(struct transaction *t);
+void transaction_abandon(struct transaction *t);
 
 enum transaction_outcome {
 	TRANSACTION_OPEN,
@@ -101,10 +100,10 @@ enum transaction_outcome transaction_outcome(const struct transaction *t);
 bool transaction_is_ended(const struct transaction *t);
 
 /* All work that was given is done, and none has failed. */
-bool transaction_has_worked(const struct transaction *t);
+bool transaction_work_is_done(const struct transaction *t);
 
 /* Whether the store has confirmed to this process that the name belongs to this transaction. */
-bool transaction_has_name(const struct transaction *t);
+bool transaction_owns_name(const struct transaction *t);
 
 /* Whether it was aborted because another transaction in the store has its name. */
 bool transaction_is_name_taken(const struct transaction *t);
@@ -119,10 +118,10 @@ bool transaction_is_waiting(const struct transaction *t);
 uint64_t transaction_deadline_ms(const struct transaction *t);
 
 /* The deadline was the reason to abort. */
-bool transaction_is_late(const struct transaction *t);
+bool transaction_timed_out(const struct transaction *t);
 
 /* Why it was aborted, for people; "" where it was not. */
-const char *transaction_why(const struct transaction *t);
+const char *transaction_abort_reason(const struct transaction *t);
 
 /* The participants that are at work now, and what they do: "ledger prepare, shop work". */
 void transaction_list_busy(const struct transaction *t, struct buf *text);

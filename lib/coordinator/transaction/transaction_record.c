@@ -15,7 +15,7 @@ static struct span cut(const char *text)
 {
 	struct span s = span_str(text != NULL ? text : "");
 
-	s.len = s.len < TXN_PART_TEXT_BYTES ? s.len : TXN_PART_TEXT_BYTES;
+	s.len = s.len < TXN_EVIDENCE_BYTES ? s.len : TXN_EVIDENCE_BYTES;
 	return s;
 }
 
@@ -28,19 +28,22 @@ static void describe(const struct transaction *t, struct wire_writer *w)
 				     .retain_ms = t->retain_ms,
 				     .store = span_str(
 					     t->store == NULL ? "" : decision_store_url(t->store)),
-				     .others_ms = t->others_ms,
-				     .plan_sum = t->options.plan_sum,
+				     .takeover_ms = t->takeover_ms,
+				     .plan_hash = t->options.plan_hash,
 				     .count = t->count };
 
 	for (uint32_t i = 0; i < t->count; i++) {
 		const struct branch *b = &t->branches[i];
-		const char *server = b->server != NULL ? b->server : resource_server(b->resource);
+		const char *server =
+			b->server != NULL ? b->server : pooled_participant_server(b->participant);
 
-		d.parts[i] = (struct txn_part){ .name = span_str(b->name),
-						.address = span_str(resource_address(b->resource)),
-						.can = resource_can(b->resource),
-						.server = cut(server),
-						.evidence = cut(b->evidence) };
+		d.parts[i] = (struct txn_participant){
+			.name = span_str(b->name),
+			.address = span_str(pooled_participant_address(b->participant)),
+			.capabilities = pooled_participant_capabilities(b->participant),
+			.server = cut(server),
+			.evidence = cut(b->evidence)
+		};
 	}
 	txn_description_write(w, &d);
 }
@@ -101,9 +104,9 @@ static void on_durable(void *arg, enum decision_log_result result)
 static uint8_t kind_of(const struct txn_effect *e)
 {
 	if (e->record == TXN_RECORD_STEP)
-		return (uint8_t)(JOURNAL_STEP + e->branch);
+		return (uint8_t)(TXN_LOG_STEP + e->branch);
 	if (e->record == TXN_RECORD_AGENT)
-		return (uint8_t)(JOURNAL_AGENT + e->branch);
+		return (uint8_t)(TXN_LOG_AGENT + e->branch);
 	return (uint8_t)e->record;
 }
 
@@ -146,13 +149,13 @@ void transaction_leave_store(struct transaction *t)
 void transaction_write(struct transaction *t, const struct txn_effect *e)
 {
 	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
-	struct journal_record record = { .kind = kind_of(e), .number = t->number };
+	struct txn_log_record record = { .kind = kind_of(e), .number = t->number };
 	struct record_wait *wait = NULL;
 	struct wire_writer w = wire_buf(&body);
 	int r;
 
 	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
-		journal_write_end(&w, clock_wall_ms(), &t->txn, t->is_late);
+		txn_log_write_end(&w, clock_wall_ms(), &t->txn, t->is_late);
 	else if (e->record != TXN_RECORD_STEP)
 		describe(t, &w);
 	r = wire_end(&w);

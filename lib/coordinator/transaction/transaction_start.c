@@ -16,7 +16,7 @@
 enum {
 	RETRY_MS = 100, /* the first pause; then twice as long */
 	RETRY_MS_MAX = 10000,
-	OTHERS_MS = 10000 /* behind the time-out, for clocks that differ */
+	CLOCK_SKEW_MS = 10000 /* behind the time-out, for clocks that differ */
 };
 
 static void on_deadline(void *arg)
@@ -44,7 +44,8 @@ static void on_retry(void *arg)
 	transaction_turn(b->owner);
 }
 
-static struct branch *add_branch(struct transaction *t, const char *name, struct resource *resource)
+static struct branch *add_branch(struct transaction *t, const char *name,
+				 struct pooled_participant *participant)
 {
 	struct branch *b = &t->branches[t->count];
 	const struct txn_description d = { .gid = span_str(t->gid),
@@ -56,8 +57,8 @@ static struct branch *add_branch(struct transaction *t, const char *name, struct
 	*b = (struct branch){ .owner = t,
 			      .number = t->count++,
 			      .name = mem_copy(name, strlen(name)),
-			      .resource = resource,
-			      .work = BUF_INIT(PLAN_BYTES),
+			      .participant = participant,
+			      .work = BUF_INIT(TXN_PLAN_BYTES),
 			      .retry = loop_timer_new(t->coordinator.loop, on_retry, b) };
 	branch_id_write(&id, b->id);
 	return b;
@@ -82,21 +83,21 @@ static struct transaction *make(const struct coordinator *c,
 /* Once all participants are known. */
 static void begin(struct transaction *t)
 {
-	unsigned can[TXN_BRANCHES_MAX];
+	unsigned capabilities[TXN_BRANCHES_MAX];
 
 	for (uint32_t i = 0; i < t->count; i++) {
 		struct branch *b = &t->branches[i];
 
-		can[i] = resource_can(b->resource);
+		capabilities[i] = pooled_participant_capabilities(b->participant);
 		if (b->is_new)
-			resource_note(b->resource, t->coordinator.log);
+			pooled_participant_log(b->participant, t->coordinator.log);
 		/* The beginning has to be durable, as for one that cannot list. */
 		if (b->is_new || t->store != NULL)
-			can[i] &= ~(unsigned)TXN_CAN_LIST;
+			capabilities[i] &= ~(unsigned)TXN_CAN_LIST;
 		if (t->store != NULL)
-			can[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
+			capabilities[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
 	}
-	txn_init(&t->txn, can, t->count, t->options.is_named);
+	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
 	t->has_begun = true;
 	for (uint32_t i = 0; i < t->count; i++)
 		if (t->branches[i].work.size > 0 || !t->options.is_interactive)
@@ -117,16 +118,16 @@ static void on_learned(void *arg, enum txn_answer answer, const char *why)
 		transaction_explain(t, b->name, why);
 		t->wants_abort = true;
 	}
-	if (--t->learning == 0)
+	if (--t->probing_count == 0)
 		begin(t);
 }
 
 /* Others can finish only what waits for a decision. False: err says why. */
-static bool open_store(const struct coordinator *c, const struct plan *plan, const unsigned *can,
-		       struct decision_store **out, struct err *err)
+static bool open_store(const struct coordinator *c, const struct txn_plan *plan,
+		       const unsigned *capabilities, struct decision_store **out, struct err *err)
 {
 	for (uint32_t i = 0; i < plan->count; i++)
-		if ((can[i] & TXN_CAN_PREPARE) == 0) {
+		if ((capabilities[i] & TXN_CAN_PREPARE) == 0) {
 			err_set(err, 0, "%s: cannot promise, as --store needs it",
 				plan->parts[i].name);
 			return false;
@@ -135,31 +136,32 @@ static bool open_store(const struct coordinator *c, const struct plan *plan, con
 	return *out != NULL;
 }
 
-struct transaction *transaction_new(const struct coordinator *c, const struct plan *plan,
+struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
 				    const struct transaction_options *options, struct err *err)
 {
-	struct resource *resources[TXN_BRANCHES_MAX];
-	unsigned can[TXN_BRANCHES_MAX];
+	struct pooled_participant *participants[TXN_BRANCHES_MAX];
+	unsigned capabilities[TXN_BRANCHES_MAX];
 	struct decision_store *store = NULL;
 	struct transaction *t;
 
-	if (decision_log_is_old(c->log)) {
+	if (decision_log_is_stale(c->log)) {
 		err_set(err, 0, "the log was found to be an old copy; see tpc-coord(1), Damage");
 		return NULL;
 	}
 	for (uint32_t i = 0; i < plan->count; i++) {
-		resources[i] = resources_open(c->resources, plan->parts[i].address, err);
-		if (resources[i] == NULL) {
+		participants[i] =
+			participant_pool_open(c->participants, plan->parts[i].address, err);
+		if (participants[i] == NULL) {
 			err_wrap(err, 0, "%s", plan->parts[i].name);
 			return NULL;
 		}
-		can[i] = resource_can(resources[i]);
+		capabilities[i] = pooled_participant_capabilities(participants[i]);
 	}
-	if (!txn_is_possible(can, plan->count)) {
+	if (!txn_can_combine(capabilities, plan->count)) {
 		err_set(err, 0, "only one participant may be without prepare");
 		return NULL;
 	}
-	if (c->store != NULL && !open_store(c, plan, can, &store, err))
+	if (c->store != NULL && !open_store(c, plan, capabilities, &store, err))
 		return NULL;
 	t = make(c, options, plan->count);
 	t->store = store;
@@ -167,23 +169,24 @@ struct transaction *transaction_new(const struct coordinator *c, const struct pl
 	t->number = decision_log_number(c->log);
 	t->begun_ms = clock_wall_ms();
 	t->retain_ms = c->retain_ms;
-	t->others_ms = t->begun_ms + options->timeout_ms + OTHERS_MS;
+	t->takeover_ms = t->begun_ms + options->timeout_ms + CLOCK_SKEW_MS;
 	loop_timer_set(t->deadline, t->deadline_ms);
 	for (uint32_t i = 0; i < plan->count; i++) {
-		(void)add_branch(t, plan->parts[i].name, resources[i]);
+		(void)add_branch(t, plan->parts[i].name, participants[i]);
 		buf_add(&t->branches[i].work, plan->parts[i].work);
 	}
-	t->learning = 1;
+	t->probing_count = 1;
 	for (uint32_t i = 0; i < t->count; i++) {
 		struct branch *b = &t->branches[i];
 
-		b->is_new = !resource_is_noted(b->resource, c->log);
-		if (t->store != NULL || !resource_is_checked(b->resource)) {
-			t->learning++;
-			resource_verify(b->resource, NULL, t->deadline_ms, on_learned, b);
+		b->is_new = !pooled_participant_is_logged(b->participant, c->log);
+		if (t->store != NULL || !pooled_participant_is_checked(b->participant)) {
+			t->probing_count++;
+			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_learned,
+						  b);
 		}
 	}
-	if (--t->learning == 0)
+	if (--t->probing_count == 0)
 		begin(t);
 	return t;
 }
@@ -197,11 +200,12 @@ static bool restore_store(struct transaction *t, struct span url, struct err *er
 	return t->store != NULL;
 }
 
-static void restore_branch(struct transaction *t, const struct txn_part *part)
+static void restore_branch(struct transaction *t, const struct txn_participant *part)
 {
 	char *address = mem_copy(part->address.data, part->address.len);
 	char *name = mem_copy(part->name.data, part->name.len);
-	struct branch *b = add_branch(t, name, resources_reopen(t->coordinator.resources, address));
+	struct branch *b =
+		add_branch(t, name, participant_pool_reopen(t->coordinator.participants, address));
 
 	b->server = mem_copy(part->server.data, part->server.len);
 	b->evidence = mem_copy(part->evidence.data, part->evidence.len);
@@ -209,8 +213,7 @@ static void restore_branch(struct transaction *t, const struct txn_part *part)
 	mem_free(address);
 }
 
-struct transaction *transaction_restore(const struct coordinator *c,
-					const struct journal_txn *known,
+struct transaction *transaction_restore(const struct coordinator *c, const struct txn_entry *known,
 					const struct transaction_options *options, struct err *err)
 {
 	const struct txn_description *d = &known->description;
@@ -221,13 +224,13 @@ struct transaction *transaction_restore(const struct coordinator *c,
 	memcpy(gid, d->gid.data, d->gid.len);
 	restored.gid = gid;
 	restored.is_named = d->is_named;
-	restored.plan_sum = d->plan_sum;
+	restored.plan_hash = d->plan_hash;
 	t = make(c, &restored, d->count);
 	t->epoch = d->epoch;
 	t->number = known->number;
 	t->begun_ms = d->begun_ms;
 	t->retain_ms = d->retain_ms;
-	t->others_ms = d->others_ms;
+	t->takeover_ms = d->takeover_ms;
 	t->is_restored = true;
 	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
 		transaction_free(t);
@@ -235,7 +238,7 @@ struct transaction *transaction_restore(const struct coordinator *c,
 	}
 	for (uint32_t i = 0; i < d->count; i++)
 		restore_branch(t, &d->parts[i]);
-	if (!journal_restore(known, &t->txn)) {
+	if (!txn_entry_restore(known, &t->txn)) {
 		err_set(err, 0, "its records are damaged");
 		transaction_free(t);
 		return NULL;

@@ -10,7 +10,7 @@ struct branch {
 	struct transaction *owner;
 	uint32_t number;
 	char *name;
-	struct resource *resource;
+	struct pooled_participant *participant;
 	bool is_new; /* the log does not know the participant yet */
 	char id[BRANCH_ID_BYTES + 1];
 	char *server, *evidence; /* as in participant.h; NULL: not known */
@@ -41,7 +41,7 @@ struct transaction {
 	struct txn txn; /* once it has begun */
 	uint32_t count;
 	char *gid;
-	uint64_t number, epoch, begun_ms, retain_ms, others_ms; /* as in the log */
+	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* as in the log */
 	uint64_t deadline_ms;
 	struct branch *branches;
 	struct branch_call *calls; /* that are not answered */
@@ -49,7 +49,7 @@ struct transaction {
 	struct decision_store *store; /* that decides, or NULL */
 	struct loop_timer *store_retry;
 	struct loop_timer *deadline, *change;
-	unsigned learning; /* new participants that have not said yet what they can do */
+	unsigned probing_count; /* new participants that have not said yet what they can do */
 	bool has_begun, wants_commit, wants_abort, is_restored;
 	bool has_name, is_name_taken; /* the store has given the name to it, or to another one */
 	bool is_turning, is_late, is_unknown;

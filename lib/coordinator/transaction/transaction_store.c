@@ -40,7 +40,7 @@ static void ask(struct transaction *t, enum decision_verb verb, decision_store_f
 
 	transaction_describe(t, &description);
 	request.txn.description = buf_span(&description);
-	decision_store_ask(t->store, &request);
+	decision_store_submit(t->store, &request);
 	buf_release(&description);
 }
 
@@ -81,7 +81,7 @@ static void on_decided(void *arg, const struct decision_reply *reply)
 {
 	struct record_wait *wait = arg;
 	struct transaction *t = wait->owner;
-	const struct journal_record record = { .kind = TXN_RECORD_COMMIT,
+	const struct txn_log_record record = { .kind = TXN_RECORD_COMMIT,
 					       .number = t->number,
 					       .body = buf_span(&wait->body) };
 
@@ -143,7 +143,7 @@ static void on_learned(void *arg, const struct decision_reply *reply)
 	const struct txn_effect commit = { .is_record = true, .record = TXN_RECORD_COMMIT };
 	struct transaction *t = arg;
 
-	t->learning = 0;
+	t->probing_count = 0;
 	if (reply->answer == DECISION_IS_UNKNOWN) {
 		retry(t, reply->why);
 		loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
@@ -160,6 +160,6 @@ static void on_learned(void *arg, const struct decision_reply *reply)
 
 void transaction_learn_decision(struct transaction *t)
 {
-	t->learning = 1;
+	t->probing_count = 1;
 	ask(t, DECISION_ABORT, on_learned, t);
 }

@@ -40,13 +40,13 @@ void txn_description_write(struct wire_writer *w, const struct txn_description *
 	wire_put_u64(w, d->epoch);
 	wire_put_u64(w, d->begun_ms);
 	wire_put_u64(w, d->retain_ms);
-	wire_put_u64(w, d->plan_sum);
+	wire_put_u64(w, d->plan_hash);
 	wire_put_bytes(w, d->store);
-	wire_put_u64(w, d->others_ms);
+	wire_put_u64(w, d->takeover_ms);
 	wire_put_bytes(w, d->gid);
 	wire_put_u8(w, (uint8_t)d->count);
 	for (uint32_t i = 0; i < d->count; i++) {
-		wire_put_u8(w, (uint8_t)d->parts[i].can);
+		wire_put_u8(w, (uint8_t)d->parts[i].capabilities);
 		wire_put_bytes(w, d->parts[i].name);
 		wire_put_bytes(w, d->parts[i].address);
 		wire_put_bytes(w, d->parts[i].server);
@@ -58,7 +58,7 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 {
 	struct wire w = wire_reader(bytes);
 	struct txn_description d = { 0 };
-	unsigned can[TXN_BRANCHES_MAX];
+	unsigned capabilities[TXN_BRANCHES_MAX];
 
 	if (wire_u8(&w) != FORMAT)
 		return -EBADMSG;
@@ -66,25 +66,26 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 	d.epoch = wire_u64(&w);
 	d.begun_ms = wire_u64(&w);
 	d.retain_ms = wire_u64(&w);
-	d.plan_sum = wire_u64(&w);
+	d.plan_hash = wire_u64(&w);
 	d.store = wire_bytes(&w, TXN_STORE_BYTES);
-	d.others_ms = wire_u64(&w);
+	d.takeover_ms = wire_u64(&w);
 	d.gid = wire_bytes(&w, BRANCH_GID_BYTES);
 	d.count = wire_u8(&w);
 	if (d.count > TXN_BRANCHES_MAX || d.epoch > UINT32_MAX || d.retain_ms > TXN_RETAIN_MS_MAX)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < d.count; i++) {
-		struct txn_part *part = &d.parts[i];
+		struct txn_participant *part = &d.parts[i];
 
-		part->can = can[i] = wire_u8(&w);
+		part->capabilities = capabilities[i] = wire_u8(&w);
 		part->name = wire_bytes(&w, BRANCH_GID_BYTES);
-		part->address = wire_bytes(&w, PLAN_ADDRESS_BYTES);
-		part->server = wire_bytes(&w, TXN_PART_TEXT_BYTES);
-		part->evidence = wire_bytes(&w, TXN_PART_TEXT_BYTES);
-		if (part->can > CAN_ALL || !branch_gid_is_valid(part->name))
+		part->address = wire_bytes(&w, TXN_PLAN_ADDRESS_BYTES);
+		part->server = wire_bytes(&w, TXN_EVIDENCE_BYTES);
+		part->evidence = wire_bytes(&w, TXN_EVIDENCE_BYTES);
+		if (part->capabilities > CAN_ALL || !branch_gid_is_valid(part->name))
 			return -EBADMSG;
 	}
-	if (wire_done(&w) < 0 || !branch_gid_is_valid(d.gid) || !txn_is_possible(can, d.count))
+	if (wire_done(&w) < 0 || !branch_gid_is_valid(d.gid) ||
+	    !txn_can_combine(capabilities, d.count))
 		return -EBADMSG;
 	*out = d;
 	return 0;

@@ -15,16 +15,16 @@ enum {
 
 enum {
 	TXN_STORE_BYTES = 32 << 10, /* of its URL */
-	TXN_PART_TEXT_BYTES = 255 /* of server and evidence */
+	TXN_EVIDENCE_BYTES = 255 /* of server and evidence */
 };
 
 /* The default and the longest retention period of a decision. */
 #define TXN_RETAIN_MS (30 * 86400000ULL)
 #define TXN_RETAIN_MS_MAX (365 * 86400000ULL)
 
-struct txn_part {
+struct txn_participant {
 	struct span name, address; /* as in the plan */
-	unsigned can;
+	unsigned capabilities;
 	/* What the participant has said of itself, and when it prepared; empty: not known. */
 	struct span server, evidence;
 };
@@ -40,10 +40,10 @@ struct txn_description {
 	 * 1970).
 	 */
 	struct span store;
-	uint64_t others_ms;
-	uint64_t plan_sum; /* tells another plan of the same name; 0: it was not known yet */
+	uint64_t takeover_ms;
+	uint64_t plan_hash; /* tells another plan of the same name; 0: it was not known yet */
 	uint32_t count;
-	struct txn_part parts[TXN_BRANCHES_MAX];
+	struct txn_participant parts[TXN_BRANCHES_MAX];
 };
 
 /* Return the ID of a branch of this transaction. Its gid is a view of the description's. */

@@ -153,7 +153,7 @@ static void add_escaped(struct buf *out, struct span word)
 	}
 }
 
-int file_changes_make_absolute(struct span text, struct span folder, struct buf *out)
+int file_changes_make_absolute(struct span text, struct span directory, struct buf *out)
 {
 	struct arena arena = ARENA_INIT;
 	bool has_relative = false;
@@ -165,12 +165,12 @@ int file_changes_make_absolute(struct span text, struct span folder, struct buf 
 		buf_add(out, span_of(line.data, line.len - source.len));
 		if (source.len > 0) {
 			has_relative = true;
-			add_escaped(out, folder);
+			add_escaped(out, directory);
 			buf_add_char(out, '/');
 			buf_add(out, source);
 		}
 		buf_add_char(out, '\n');
 	}
 	arena_release(&arena);
-	return has_relative && folder.len == 0 ? -EINVAL : buf_error(out);
+	return has_relative && directory.len == 0 ? -EINVAL : buf_error(out);
 }

@@ -48,7 +48,7 @@ int file_changes_read(struct file_changes *out, struct span text, struct arena *
  * Adds the lines of the text to `out`, with `folder` before each relative SOURCE. Lines that are
  * wrong stay as they are. -EINVAL: a SOURCE is relative and the folder is empty; or as buf_error.
  */
-int file_changes_make_absolute(struct span text, struct span folder, struct buf *out)
+int file_changes_make_absolute(struct span text, struct span directory, struct buf *out)
 	__attribute__((warn_unused_result));
 
 #endif

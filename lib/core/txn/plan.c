@@ -12,8 +12,8 @@
 
 #include "base/banned.h"
 
-struct reader {
-	struct plan *plan;
+struct plan_parser {
+	struct txn_plan *plan;
 	struct arena *arena;
 	struct err *err;
 	uint64_t line;
@@ -22,12 +22,12 @@ struct reader {
 	char *filled_end; /* behind the last line that is not empty */
 };
 
-static int fault(const struct reader *r, const char *what)
+static int syntax_error(const struct plan_parser *r, const char *what)
 {
 	return err_set(r->err, -EBADMSG, "line %" PRIu64 ": %s", r->line, what);
 }
 
-static void end_work(struct reader *r)
+static void end_work(struct plan_parser *r)
 {
 	if (r->plan->count == 0)
 		return;
@@ -37,28 +37,30 @@ static void end_work(struct reader *r)
 	r->indent = 0;
 }
 
-static int add_part(struct reader *r, struct span line)
+static int add_part(struct plan_parser *r, struct span line)
 {
 	struct span rest = line, name = { 0 }, address;
-	struct plan_part *part = &r->plan->parts[r->plan->count];
+	struct txn_plan_participant *part = &r->plan->parts[r->plan->count];
 
 	end_work(r);
 	(void)span_word(&rest, &name); /* the line is not empty */
 	address = span_trim(rest);
 	if (!branch_gid_is_valid(name))
-		return fault(r, "the name of a participant has up to 64 letters, digits and .-_:");
+		return syntax_error(
+			r, "the name of a participant has up to 64 letters, digits and .-_:");
 	if (address.len == 0)
-		return fault(r, "a participant needs an address, such as exec:/path/to/hook");
-	if (address.len > PLAN_ADDRESS_BYTES)
-		return fault(r, "this address is too long");
+		return syntax_error(r,
+				    "a participant needs an address, such as exec:/path/to/hook");
+	if (address.len > TXN_PLAN_ADDRESS_BYTES)
+		return syntax_error(r, "this address is too long");
 	for (uint32_t i = 0; i < r->plan->count; i++)
 		if (span_equal(span_str(r->plan->parts[i].name), name))
-			return fault(r, "there is a participant of this name already");
+			return syntax_error(r, "there is a participant of this name already");
 	if (r->plan->count == TXN_BRANCHES_MAX)
-		return fault(r, "a transaction has at most 64 participants");
-	*part = (struct plan_part){ .name = arena_copy(r->arena, name),
-				    .address = arena_copy(r->arena, address),
-				    .line = r->line };
+		return syntax_error(r, "a transaction has at most 64 participants");
+	*part = (struct txn_plan_participant){ .name = arena_copy(r->arena, name),
+					       .address = arena_copy(r->arena, address),
+					       .line = r->line };
 	r->plan->count++;
 	return 0;
 }
@@ -72,13 +74,13 @@ static size_t indent_of(struct span line)
 	return i;
 }
 
-static int add_work(struct reader *r, struct span line)
+static int add_work(struct plan_parser *r, struct span line)
 {
 	size_t indent = indent_of(line);
 	bool is_empty = indent == line.len;
 
 	if (r->plan->count == 0)
-		return is_empty ? 0 : fault(r, "indented work, but no participant above it");
+		return is_empty ? 0 : syntax_error(r, "indented work, but no participant above it");
 	if (is_empty && r->end == r->work)
 		return 0;
 	if (r->indent == 0)
@@ -92,13 +94,13 @@ static int add_work(struct reader *r, struct span line)
 	return 0;
 }
 
-int plan_read(struct plan *p, struct span text, struct arena *arena, struct err *err)
+int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
 {
-	struct reader r = { .plan = p, .arena = arena, .err = err };
+	struct plan_parser r = { .plan = p, .arena = arena, .err = err };
 	struct span rest = text, line;
 	int error = 0;
 
-	if (text.len > PLAN_BYTES)
+	if (text.len > TXN_PLAN_BYTES)
 		return err_set(err, -EBADMSG, "a plan has at most 16 MiB");
 	if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
 		return err_set(err, -EBADMSG, "a plan is text: it has no NUL byte");
@@ -150,7 +152,7 @@ static size_t stray_size(struct span text)
 	return before.len == 0 ? 0 : before.len - 1;
 }
 
-void plan_show_address(struct span address, struct buf *out)
+void txn_plan_redact_address(struct span address, struct buf *out)
 {
 	static const char word[] = "password";
 	struct buf copy = BUF_INIT(address.len + sizeof("***"));

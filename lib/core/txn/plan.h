@@ -22,29 +22,29 @@
 #include "core/txn/txn.h"
 
 enum {
-	PLAN_BYTES = 16 << 20,
-	PLAN_ADDRESS_BYTES = 4096
+	TXN_PLAN_BYTES = 16 << 20,
+	TXN_PLAN_ADDRESS_BYTES = 4096
 };
 
-struct plan_part {
+struct txn_plan_participant {
 	const char *name, *address; /* the name is one of branch_gid_is_valid */
 	struct span work; /* lines with their ends; may be empty */
 	uint64_t line; /* of the participant, from 1 on */
 };
 
-struct plan {
-	struct plan_part parts[TXN_BRANCHES_MAX];
+struct txn_plan {
+	struct txn_plan_participant parts[TXN_BRANCHES_MAX];
 	uint32_t count; /* at least 1 */
 };
 
 /* What it needs is in the arena. -EBADMSG: err names the line. */
-int plan_read(struct plan *p, struct span text, struct arena *arena, struct err *err)
+int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * An address as people may see it: with *** for the value of a password= and for a password in a
  * URL.
  */
-void plan_show_address(struct span address, struct buf *out);
+void txn_plan_redact_address(struct span address, struct buf *out);
 
 #endif

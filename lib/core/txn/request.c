@@ -22,7 +22,7 @@ void txn_request_write(struct wire_writer *w, const struct txn_request *r)
 	wire_put_bytes(w, r->gid);
 	wire_put_bytes(w, r->name);
 	wire_put_bytes(w, r->text);
-	wire_put_bytes(w, r->folder);
+	wire_put_bytes(w, r->directory);
 }
 
 int txn_request_read(struct span bytes, struct txn_request *out)
@@ -34,8 +34,8 @@ int txn_request_read(struct span bytes, struct txn_request *out)
 	r.timeout_ms = wire_u64(&w);
 	r.gid = wire_bytes(&w, BRANCH_GID_BYTES);
 	r.name = wire_bytes(&w, BRANCH_GID_BYTES);
-	r.text = wire_bytes(&w, PLAN_BYTES);
-	r.folder = wire_bytes(&w, TXN_FOLDER_BYTES);
+	r.text = wire_bytes(&w, TXN_PLAN_BYTES);
+	r.directory = wire_bytes(&w, TXN_DIRECTORY_BYTES);
 	if (wire_done(&w) < 0 || version != VERSION || kind < TXN_REQUEST_BEGIN ||
 	    kind > TXN_REQUEST_FORGET || !branch_gid_is_valid(r.gid))
 		return -EBADMSG;

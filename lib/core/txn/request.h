@@ -18,9 +18,9 @@ enum txn_request_kind {
 };
 
 enum {
-	TXN_FOLDER_BYTES = 4096,
+	TXN_DIRECTORY_BYTES = 4096,
 	/* All of a request. */
-	TXN_REQUEST_BYTES = PLAN_BYTES + TXN_FOLDER_BYTES + 4096,
+	TXN_REQUEST_BYTES = TXN_PLAN_BYTES + TXN_DIRECTORY_BYTES + 4096,
 	/* All of a reply: names of participants, twice, and a reason. */
 	TXN_REPLY_BYTES = 16384
 };
@@ -30,7 +30,7 @@ struct txn_request {
 	bool is_named; /* TXN_REQUEST_BEGIN: by the user, so that the name may have been used */
 	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN: to the decision */
 	struct span gid, name, text;
-	struct span folder; /* of the script, for relative paths in work; empty: not known */
+	struct span directory; /* of the script, for relative paths in work; empty: not known */
 };
 
 void txn_request_write(struct wire_writer *w, const struct txn_request *r);

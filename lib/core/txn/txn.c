@@ -28,29 +28,29 @@ const char *const txn_answer_names[] = { "done",
 
 static bool compensates(const struct txn_branch *b)
 {
-	return (b->can & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) == TXN_CAN_COMPENSATE;
+	return (b->capabilities & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) == TXN_CAN_COMPENSATE;
 }
 
-static bool is_agent_alone(unsigned can)
+static bool is_agent_alone(unsigned capabilities)
 {
-	return (can & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) == 0;
+	return (capabilities & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) == 0;
 }
 
-bool txn_is_possible(const unsigned *can, uint32_t count)
+bool txn_can_combine(const unsigned *capabilities, uint32_t count)
 {
 	uint32_t agents = 0;
 
 	for (uint32_t i = 0; i < count; i++)
-		agents += is_agent_alone(can[i]);
+		agents += is_agent_alone(capabilities[i]);
 	return count > 0 && count <= TXN_BRANCHES_MAX && agents <= 1;
 }
 
-void txn_init(struct txn *t, const unsigned *can, uint32_t count, bool is_named)
+void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named)
 {
-	assert(txn_is_possible(can, count));
+	assert(txn_can_combine(capabilities, count));
 	*t = (struct txn){ .count = count, .agent = TXN_NO_BRANCH, .is_named = is_named };
 	for (uint32_t i = 0; i < count; i++)
-		t->branches[i].can = can[i];
+		t->branches[i].capabilities = capabilities[i];
 }
 
 void txn_restore_step(struct txn *t, uint32_t branch)
@@ -63,7 +63,7 @@ void txn_restore_step(struct txn *t, uint32_t branch)
 static uint32_t find_agent(const struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
-		if (t->branches[i].state != TXN_OUT && is_agent_alone(t->branches[i].can))
+		if (t->branches[i].state != TXN_OUT && is_agent_alone(t->branches[i].capabilities))
 			return i;
 	return TXN_NO_BRANCH;
 }
@@ -85,7 +85,8 @@ void txn_restore(struct txn *t, enum txn_record last, uint32_t agent)
 	t->records[t->state == TXN_DECIDING ? TXN_RECORD_AGENT : last] = TXN_WRITTEN;
 	for (uint32_t i = 0; i < t->count; i++) {
 		struct txn_branch *b = &t->branches[i];
-		bool was_agent = is_agent_alone(b->can) || (i == agent && last > TXN_RECORD_AGENT);
+		bool was_agent =
+			is_agent_alone(b->capabilities) || (i == agent && last > TXN_RECORD_AGENT);
 
 		if (compensates(b) && b->step != TXN_WRITTEN)
 			b->state = TXN_OUT;
@@ -140,7 +141,7 @@ bool txn_resolve(struct txn *t, bool is_commit)
 	return true;
 }
 
-void txn_give_up(struct txn *t)
+void txn_abandon(struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
 		t->branches[i].is_busy = false;
@@ -271,7 +272,8 @@ static bool write_record(struct txn *t, enum txn_record record, bool is_forced,
 static bool needs_begin(const struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
-		if ((t->branches[i].can & (TXN_CAN_PREPARE | TXN_CAN_LIST)) == TXN_CAN_PREPARE)
+		if ((t->branches[i].capabilities & (TXN_CAN_PREPARE | TXN_CAN_LIST)) ==
+		    TXN_CAN_PREPARE)
 			return true;
 	return false;
 }
@@ -323,7 +325,8 @@ static bool next_decision(struct txn *t, struct txn_effect *out)
 	}
 	b = &t->branches[t->agent];
 	/* One that can prepare too would be taken for one that has not voted. */
-	if ((is_forced || !is_agent_alone(b->can)) && write_record(t, TXN_RECORD_AGENT, true, out))
+	if ((is_forced || !is_agent_alone(b->capabilities)) &&
+	    write_record(t, TXN_RECORD_AGENT, true, out))
 		return true;
 	if (t->records[TXN_RECORD_AGENT] == TXN_WRITING || b->is_busy || b->is_paused)
 		return false;
@@ -356,7 +359,7 @@ static bool has_changed_alone(const struct txn *t, uint32_t branch)
 		if (b->state != TXN_OUT && has_changes != (i == branch))
 			return false;
 	}
-	return (t->branches[branch].can & TXN_CAN_COMMIT_ALONE) != 0;
+	return (t->branches[branch].capabilities & TXN_CAN_COMMIT_ALONE) != 0;
 }
 
 static bool next_vote(struct txn *t, struct txn_effect *out)

@@ -30,7 +30,7 @@ enum {
 };
 
 /* What a participant can do: a sum. At least one of the first three. */
-enum txn_can {
+enum txn_capability {
 	TXN_CAN_PREPARE = 1,
 	TXN_CAN_COMMIT_ALONE = 2, /* at once, and say later whether it did */
 	TXN_CAN_COMPENSATE = 4, /* prepare does all of the work, rollback undoes it */
@@ -91,7 +91,7 @@ enum txn_record_state {
 };
 
 struct txn_branch {
-	unsigned can;
+	unsigned capabilities;
 	enum txn_branch_state state;
 	enum txn_answer answer; /* the last one */
 	bool is_paused; /* it answered TXN_UNKNOWN: until txn_retry */
@@ -136,13 +136,13 @@ struct txn_effect {
 };
 
 /* Whether such branches can be one transaction: at most one can neither prepare nor compensate. */
-bool txn_is_possible(const unsigned *can, uint32_t count);
+bool txn_can_combine(const unsigned *capabilities, uint32_t count);
 
 /*
  * Such branches. is_named: the user gave the transaction its name and may ask for its outcome
  * later, so that this is durable too.
  */
-void txn_init(struct txn *t, const unsigned *can, uint32_t count, bool is_named);
+void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named);
 
 /*
  * After a crash, behind txn_init: the last record in the log, TXN_RECORD_BEGIN to TXN_RECORD_ABORT
@@ -169,7 +169,7 @@ bool txn_abort(struct txn *t);
 bool txn_resolve(struct txn *t, bool is_commit);
 
 /* The operator wants nothing more to be done for it: what is under way is of no interest. */
-void txn_give_up(struct txn *t);
+void txn_abandon(struct txn *t);
 
 /* A participant has answered. An answer that nobody waits for any more changes nothing. */
 void txn_answer(struct txn *t, uint32_t branch, enum txn_verb verb, enum txn_answer answer);

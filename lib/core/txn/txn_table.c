@@ -24,66 +24,66 @@ static struct span number_key(uint64_t number, uint8_t bytes[static KEY_BYTES])
 	return span_of(bytes, KEY_BYTES);
 }
 
-void journal_init(struct journal *j)
+void txn_table_init(struct txn_table *j)
 {
-	*j = (struct journal){ .txns = TREE_INIT, .gids = TREE_INIT, .resources = TREE_INIT };
+	*j = (struct txn_table){ .txns = TREE_INIT, .gids = TREE_INIT, .participants = TREE_INIT };
 }
 
-static void free_txn(struct journal_txn *t)
+static void free_txn(struct txn_entry *t)
 {
 	mem_free(t->reason);
 	mem_free((void *)(uintptr_t)t->bytes.data);
 	mem_free(t);
 }
 
-void journal_release(struct journal *j)
+void txn_table_release(struct txn_table *j)
 {
 	for (struct tree_node *n = tree_first(&j->txns); n != NULL; n = tree_next(n))
 		free_txn(n->value);
 	tree_release(&j->txns);
 	tree_release(&j->gids);
-	tree_release(&j->resources);
+	tree_release(&j->participants);
 }
 
-static struct journal_txn *value_of(const struct tree_node *node)
+static struct txn_entry *value_of(const struct tree_node *node)
 {
 	return node == NULL ? NULL : node->value;
 }
 
-struct journal_txn *journal_first(const struct journal *j)
+struct txn_entry *txn_table_first(const struct txn_table *j)
 {
 	return value_of(tree_first(&j->txns));
 }
 
-struct journal_txn *journal_next(const struct journal_txn *t)
+struct txn_entry *txn_table_next(const struct txn_entry *t)
 {
 	return value_of(tree_next(t->node));
 }
 
-struct journal_txn *journal_find(const struct journal *j, uint64_t number)
+struct txn_entry *txn_table_find(const struct txn_table *j, uint64_t number)
 {
 	uint8_t key[KEY_BYTES];
 
 	return value_of(tree_find(&j->txns, number_key(number, key)));
 }
 
-struct journal_txn *journal_find_gid(const struct journal *j, struct span gid)
+struct txn_entry *txn_table_find_gid(const struct txn_table *j, struct span gid)
 {
 	return value_of(tree_find(&j->gids, gid));
 }
 
-struct journal_txn *journal_find_branch(const struct journal *j, const struct branch_id *id)
+struct txn_entry *txn_table_find_branch(const struct txn_table *j, const struct branch_id *id)
 {
-	struct journal_txn *t = journal_find_gid(j, id->gid);
+	struct txn_entry *t = txn_table_find_gid(j, id->gid);
 
 	return t != NULL && txn_description_has_branch(&t->description, id) ? t : NULL;
 }
 
-static struct journal_txn *add(struct journal *j, uint64_t number)
+static struct txn_entry *add(struct txn_table *j, uint64_t number)
 {
 	uint8_t key[KEY_BYTES];
 	struct tree_node *node = tree_add(&j->txns, number_key(number, key));
-	struct journal_txn *t = node->value;
+	struct txn_entry *t = node->value;
 
 	if (t == NULL) {
 		t = mem_zalloc(1, sizeof(*t));
@@ -96,12 +96,12 @@ static struct journal_txn *add(struct journal *j, uint64_t number)
 	return t;
 }
 
-bool journal_is_over(const struct journal_txn *t)
+bool txn_entry_is_complete(const struct txn_entry *t)
 {
-	return t->is_ended && !t->is_mixed && !t->is_given_up;
+	return t->is_ended && !t->is_mixed && !t->is_abandoned;
 }
 
-void journal_remove(struct journal *j, struct journal_txn *t)
+void txn_table_remove(struct txn_table *j, struct txn_entry *t)
 {
 	struct tree_node *name = tree_find(&j->gids, t->description.gid);
 	uint8_t key[KEY_BYTES];
@@ -113,7 +113,7 @@ void journal_remove(struct journal *j, struct journal_txn *t)
 }
 
 /* The latest whole description counts: participants say more with time. */
-static bool describe(struct journal *j, struct journal_txn *t, struct span bytes)
+static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes)
 {
 	struct txn_description d;
 	char *body;
@@ -135,7 +135,7 @@ static bool describe(struct journal *j, struct journal_txn *t, struct span bytes
 	return true;
 }
 
-void journal_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, bool is_late)
+void txn_log_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, bool is_late)
 {
 	wire_put_u64(w, now_ms);
 	for (uint32_t i = 0; i < t->count; i++)
@@ -143,29 +143,29 @@ void journal_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn 
 	wire_put_u8(w, is_late);
 }
 
-struct journal_record journal_forgotten(uint64_t number, uint64_t now_ms,
-					uint8_t room[JOURNAL_TIME_BYTES])
+struct txn_log_record txn_log_forgotten(uint64_t number, uint64_t now_ms,
+					uint8_t room[TXN_LOG_TIME_BYTES])
 {
-	struct wire_writer w = wire_writer(room, JOURNAL_TIME_BYTES);
+	struct wire_writer w = wire_writer(room, TXN_LOG_TIME_BYTES);
 
 	wire_put_u64(&w, now_ms);
-	return (struct journal_record){ .kind = JOURNAL_FORGOTTEN,
+	return (struct txn_log_record){ .kind = TXN_LOG_FORGOTTEN,
 					.number = number,
-					.body = span_of(room, JOURNAL_TIME_BYTES) };
+					.body = span_of(room, TXN_LOG_TIME_BYTES) };
 }
 
-static void forget(struct journal_txn *t, const struct journal_record *r)
+static void forget(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
 
 	if (!t->is_ended)
 		t->ended_ms = wire_u64(&w);
-	t->is_given_up |= !t->is_ended && !t->is_damaged && t->last == TXN_RECORD_COMMIT;
+	t->is_abandoned |= !t->is_ended && !t->is_damaged && t->last == TXN_RECORD_COMMIT;
 	t->is_mixed = false;
 	t->is_ended = true;
 }
 
-static bool end(struct journal_txn *t, const struct journal_record *r)
+static bool end(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
 
@@ -183,36 +183,36 @@ static bool end(struct journal_txn *t, const struct journal_record *r)
 }
 
 /* Records about a transaction that is known. */
-static bool update(struct journal_txn *t, const struct journal_record *r)
+static bool update(struct txn_entry *t, const struct txn_log_record *r)
 {
 	switch (r->kind) {
 	case TXN_RECORD_MIXED:
 	case TXN_RECORD_END:
 		return end(t, r);
-	case JOURNAL_FORGOTTEN:
+	case TXN_LOG_FORGOTTEN:
 		forget(t, r);
 		return true;
-	case JOURNAL_RESOLVED:
+	case TXN_LOG_RESOLVED:
 		mem_free(t->reason);
 		t->reason = mem_copy(r->body.len == 0 ? "" : r->body.data, r->body.len);
 		return !r->is_lost;
 	default: /* bytes of a file */
-		if (r->kind < JOURNAL_STEP || r->kind >= JOURNAL_STEP + TXN_BRANCHES_MAX)
+		if (r->kind < TXN_LOG_STEP || r->kind >= TXN_LOG_STEP + TXN_BRANCHES_MAX)
 			return false;
-		t->steps |= (uint64_t)1 << (r->kind - JOURNAL_STEP);
+		t->steps |= (uint64_t)1 << (r->kind - TXN_LOG_STEP);
 		return true;
 	}
 }
 
 /* If another one than the agent was asked for the outcome, it could be wrong. */
-static bool is_agent_known(const struct journal_txn *t)
+static bool is_agent_known(const struct txn_entry *t)
 {
 	return t->last != TXN_RECORD_AGENT ||
 	       (t->agent < t->description.count &&
-		(t->description.parts[t->agent].can & TXN_CAN_COMMIT_ALONE) != 0);
+		(t->description.parts[t->agent].capabilities & TXN_CAN_COMMIT_ALONE) != 0);
 }
 
-static bool advance(struct journal_txn *t, enum txn_record last, uint32_t agent)
+static bool advance(struct txn_entry *t, enum txn_record last, uint32_t agent)
 {
 	/* The same records come again when a log is compacted. */
 	if (last > t->last)
@@ -223,59 +223,59 @@ static bool advance(struct journal_txn *t, enum txn_record last, uint32_t agent)
 }
 
 /* A lost one is used for the first time again. */
-static bool add_resource(struct journal *j, struct span body)
+static bool add_participant(struct txn_table *j, struct span body)
 {
 	struct tree_node *node;
 
-	if (body.len < 2 || body.len > PLAN_ADDRESS_BYTES + 1)
+	if (body.len < 2 || body.len > TXN_PLAN_ADDRESS_BYTES + 1)
 		return false;
-	node = tree_find(&j->resources, span_from(body, 1));
+	node = tree_find(&j->participants, span_from(body, 1));
 	if (body.data[0] == 0) {
 		if (node != NULL)
-			tree_remove(&j->resources, node);
+			tree_remove(&j->participants, node);
 		return true;
 	}
-	tree_add(&j->resources, span_from(body, 1))->value =
+	tree_add(&j->participants, span_from(body, 1))->value =
 		(void *)(uintptr_t)(uint8_t)body.data[0];
 	return true;
 }
 
-unsigned journal_resource_can(const struct journal *j, struct span address)
+unsigned txn_table_capabilities(const struct txn_table *j, struct span address)
 {
-	const struct tree_node *node = tree_find(&j->resources, address);
+	const struct tree_node *node = tree_find(&j->participants, address);
 
 	return node == NULL ? 0 : (unsigned)(uintptr_t)node->value;
 }
 
-bool journal_apply(struct journal *j, const struct journal_record *r)
+bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
 {
-	bool is_agent = r->kind >= JOURNAL_AGENT && r->kind < JOURNAL_AGENT + TXN_BRANCHES_MAX;
-	struct journal_txn *t;
+	bool is_agent = r->kind >= TXN_LOG_AGENT && r->kind < TXN_LOG_AGENT + TXN_BRANCHES_MAX;
+	struct txn_entry *t;
 	bool is_good;
 
-	if (r->kind == JOURNAL_RESOURCE)
-		return add_resource(j, r->body);
+	if (r->kind == TXN_LOG_PARTICIPANT)
+		return add_participant(j, r->body);
 	if (is_agent || r->kind == TXN_RECORD_BEGIN || r->kind == TXN_RECORD_COMMIT ||
 	    r->kind == TXN_RECORD_ABORT) {
 		t = add(j, r->number);
 		is_good = describe(j, t, r->body);
 		return advance(t, is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind,
-			       is_agent ? r->kind - JOURNAL_AGENT : 0) &&
+			       is_agent ? r->kind - TXN_LOG_AGENT : 0) &&
 		       is_good;
 	}
-	t = journal_find(j, r->number);
+	t = txn_table_find(j, r->number);
 	return t == NULL || update(t, r);
 }
 
-bool journal_restore(const struct journal_txn *t, struct txn *out)
+bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 {
-	unsigned can[TXN_BRANCHES_MAX];
+	unsigned capabilities[TXN_BRANCHES_MAX];
 
 	if (t->is_damaged || !is_agent_known(t))
 		return false;
 	for (uint32_t i = 0; i < t->description.count; i++)
-		can[i] = t->description.parts[i].can;
-	txn_init(out, can, t->description.count, t->description.is_named);
+		capabilities[i] = t->description.parts[i].capabilities;
+	txn_init(out, capabilities, t->description.count, t->description.is_named);
 	for (uint32_t i = 0; i < t->description.count; i++)
 		if ((t->steps >> i & 1) != 0)
 			txn_restore_step(out, i);
@@ -283,13 +283,13 @@ bool journal_restore(const struct journal_txn *t, struct txn *out)
 	return true;
 }
 
-void journal_copy_resources(const struct journal *j, journal_copy_fn *copy, void *arg)
+void txn_table_copy_participants(const struct txn_table *j, txn_table_copy_fn *copy, void *arg)
 {
-	for (struct tree_node *n = tree_first(&j->resources); n != NULL; n = tree_next(n)) {
-		struct buf body = BUF_INIT(PLAN_ADDRESS_BYTES + 1);
-		struct journal_record r = { .kind = JOURNAL_RESOURCE };
+	for (struct tree_node *n = tree_first(&j->participants); n != NULL; n = tree_next(n)) {
+		struct buf body = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 1);
+		struct txn_log_record r = { .kind = TXN_LOG_PARTICIPANT };
 
-		buf_add_char(&body, (char)journal_resource_can(j, tree_key(n)));
+		buf_add_char(&body, (char)txn_table_capabilities(j, tree_key(n)));
 		buf_add(&body, tree_key(n));
 		r.body = buf_span(&body);
 		copy(arg, &r);
@@ -297,16 +297,16 @@ void journal_copy_resources(const struct journal *j, journal_copy_fn *copy, void
 	}
 }
 
-void journal_copy_end(const struct journal_txn *t, struct wire_writer *w)
+void txn_entry_copy_end(const struct txn_entry *t, struct wire_writer *w)
 {
 	wire_put_u64(w, t->ended_ms);
 	wire_put_raw(w, span_of(t->answers, t->description.count));
 	wire_put_u8(w, t->is_late);
 }
 
-void journal_copy_txn(const struct journal_txn *t, journal_copy_fn *copy, void *arg)
+void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)
 {
-	struct journal_record r = { .kind = (uint8_t)(JOURNAL_AGENT + t->agent),
+	struct txn_log_record r = { .kind = (uint8_t)(TXN_LOG_AGENT + t->agent),
 				    .number = t->number,
 				    .body = t->bytes };
 	uint8_t room[8 + TXN_BRANCHES_MAX + 1];
@@ -319,20 +319,20 @@ void journal_copy_txn(const struct journal_txn *t, journal_copy_fn *copy, void *
 	if (t->last != TXN_RECORD_AGENT)
 		copy(arg, &r);
 	for (uint8_t i = 0; i < t->description.count; i++) {
-		r = (struct journal_record){ .kind = JOURNAL_STEP + i, .number = t->number };
+		r = (struct txn_log_record){ .kind = TXN_LOG_STEP + i, .number = t->number };
 		if ((t->steps >> i & 1) != 0)
 			copy(arg, &r);
 	}
-	r = (struct journal_record){ .kind = JOURNAL_RESOLVED, .number = t->number };
+	r = (struct txn_log_record){ .kind = TXN_LOG_RESOLVED, .number = t->number };
 	r.body = span_str(t->reason == NULL ? "" : t->reason);
 	if (t->reason != NULL)
 		copy(arg, &r);
 	if (!t->is_ended)
 		return;
-	journal_copy_end(t, &w);
-	r.kind = t->is_given_up ? JOURNAL_FORGOTTEN
-		 : t->is_mixed  ? TXN_RECORD_MIXED
-				: TXN_RECORD_END;
+	txn_entry_copy_end(t, &w);
+	r.kind = t->is_abandoned ? TXN_LOG_FORGOTTEN
+		 : t->is_mixed   ? TXN_RECORD_MIXED
+				 : TXN_RECORD_END;
 	r.body = span_of(room, w.used);
 	copy(arg, &r);
 }

@@ -105,7 +105,7 @@ static void note_lasting_settings(struct mariadb *m, struct span text)
 }
 
 /* A slower reset that also restores the database. Returns as act does. */
-static int log_in_again(struct mariadb *m, int ready)
+static int reauthenticate(struct mariadb *m, int ready)
 {
 	my_bool has_failed = 0;
 	int wanted = ready != 0 ? my.mysql_change_user_cont(&has_failed, m->db, ready)
@@ -118,7 +118,7 @@ static int log_in_again(struct mariadb *m, int ready)
 }
 
 /* Starts the step (ready is 0), or goes on with it. Returns what it waits for; 0: it is done. */
-static int act(struct mariadb *m, int ready)
+static int run_step(struct mariadb *m, int ready)
 {
 	const char *text = m->s.call.text;
 
@@ -130,7 +130,7 @@ static int act(struct mariadb *m, int ready)
 								CLIENT_MULTI_STATEMENTS);
 	case RESET:
 		if (m->needs_login)
-			return log_in_again(m, ready);
+			return reauthenticate(m, ready);
 		return ready != 0 ? my.mysql_reset_connection_cont(&m->failure, m->db, ready)
 				  : my.mysql_reset_connection_start(&m->failure, m->db);
 	case QUERY:
@@ -252,14 +252,14 @@ static void wait_for(struct mariadb *m, int wanted)
 }
 
 /* Goes on until it has to wait. */
-static void go_on(struct mariadb *m, int ready)
+static void resume(struct mariadb *m, int ready)
 {
 	int wanted;
 
 	if (m->step == CONNECT)
-		sql_session_forget(&m->s);
+		sql_session_unwatch(&m->s);
 	do {
-		wanted = act(m, ready);
+		wanted = run_step(m, ready);
 		ready = 0;
 	} while (wanted == 0 && advance(m));
 	if (wanted != 0)
@@ -279,11 +279,11 @@ static void on_event(void *arg, unsigned events)
 	if (m->is_done) {
 		m->is_done = false;
 		if (advance(m))
-			go_on(m, 0);
+			resume(m, 0);
 		return;
 	}
-	go_on(m, (events & (LOOP_READABLE | LOOP_HANGUP) ? MYSQL_WAIT_READ : 0) |
-			 (events & LOOP_WRITABLE ? MYSQL_WAIT_WRITE : 0));
+	resume(m, (events & (LOOP_READABLE | LOOP_HANGUP) ? MYSQL_WAIT_READ : 0) |
+			  (events & LOOP_WRITABLE ? MYSQL_WAIT_WRITE : 0));
 }
 
 static struct sql_session *connect_session(struct loop *loop, const char *address)
@@ -301,7 +301,7 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 	(void)my.mysql_options(m->db, MYSQL_READ_DEFAULT_FILE, address);
 	(void)my.mysql_options(m->db, MYSQL_READ_DEFAULT_GROUP, "tpc-coord");
 	m->step = CONNECT;
-	go_on(m, 0);
+	resume(m, 0);
 	return &m->s;
 }
 
@@ -323,14 +323,14 @@ static void run(struct sql_session *s, const struct sql_call *call)
 		sql_session_answer(s);
 	} else {
 		m->step = call->text != NULL ? QUERY : RESET;
-		wanted = act(m, 0);
+		wanted = run_step(m, 0);
 		m->is_done = wanted == 0 && m->failure == 0;
 		if (wanted == 0 && m->failure != 0)
 			(void)advance(m); /* there may be no socket any more */
 		else
 			wait_for(m, m->is_done ? MYSQL_WAIT_WRITE : wanted);
 	}
-	s->is_beginning = false;
+	s->is_starting = false;
 }
 
 /* To say goodbye could block where the server hangs: who does not listen hears the end. */
@@ -342,10 +342,10 @@ static void disconnect(struct sql_session *s)
 	if (s == NULL)
 		return;
 	fd = my.mysql_get_socket(m->db);
-	if (fd >= 0 && (s->call.on_answer != NULL || s->is_over || m->step == CONNECT))
+	if (fd >= 0 && (s->call.on_answer != NULL || s->is_finished || m->step == CONNECT))
 		(void)shutdown(fd, SHUT_RDWR);
 	sql_session_release(s); /* before its descriptor is closed */
-	if (m->rows != NULL && s->is_over)
+	if (m->rows != NULL && s->is_finished)
 		my.mysql_free_result(m->rows);
 	my.mysql_close(m->db);
 	mem_free(m->database);

@@ -223,7 +223,7 @@ static void on_event(void *arg, unsigned events)
 		return;
 	if (events & LOOP_WRITABLE)
 		send_rest(p);
-	while (!p->s.is_over && !pq.PQisBusy(p->db)) {
+	while (!p->s.is_finished && !pq.PQisBusy(p->db)) {
 		result = pq.PQgetResult(p->db);
 		if (result != NULL && use_result(p, result))
 			continue;
@@ -244,7 +244,7 @@ static void on_connecting(void *arg, unsigned events)
 	PostgresPollingStatusType status;
 
 	(void)events; /* it waits for one at a time */
-	sql_session_forget(&p->s);
+	sql_session_unwatch(&p->s);
 	status = pq.PQconnectPoll(p->db);
 	if (status == PGRES_POLLING_READING || status == PGRES_POLLING_WRITING) {
 		sql_session_wait(&p->s, pq.PQsocket(p->db),
@@ -292,7 +292,7 @@ static void run(struct sql_session *s, const struct sql_call *call)
 {
 	if (sql_session_begin(s, call) && s->is_connected)
 		send_call((struct postgres *)s);
-	s->is_beginning = false;
+	s->is_starting = false;
 }
 
 static void disconnect(struct sql_session *s)

@@ -27,14 +27,14 @@ void sql_session_init(struct sql_session *s, struct loop *loop)
 
 void sql_session_release(struct sql_session *s)
 {
-	sql_session_forget(s);
+	sql_session_unwatch(s);
 	loop_timer_free(s->late);
 	mem_free((void *)(uintptr_t)s->call.text);
 }
 
 bool sql_session_is_open(const struct sql_session *s)
 {
-	return !s->is_over;
+	return !s->is_finished;
 }
 
 void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event)
@@ -48,7 +48,7 @@ void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_
 		loop_poll_set(s->poll, events);
 }
 
-void sql_session_forget(struct sql_session *s)
+void sql_session_unwatch(struct sql_session *s)
 {
 	loop_poll_free(s->poll);
 	s->poll = NULL;
@@ -61,13 +61,13 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
 	s->call = *call;
 	if (call->text != NULL)
 		s->call.text = mem_copy(call->text, strlen(call->text));
-	s->is_beginning = true;
+	s->is_starting = true;
 	s->outcome = SQL_DONE;
 	s->state[0] = '\0';
 	s->number = 0;
 	s->done = 0;
 	s->has_left_transaction = false;
-	if (!s->is_over) {
+	if (!s->is_finished) {
 		s->why.text[0] = '\0';
 		return true;
 	}
@@ -101,7 +101,7 @@ void sql_session_answer(struct sql_session *s)
 				     .done = s->done,
 				     .has_left_transaction = s->has_left_transaction };
 
-	if (s->is_beginning) {
+	if (s->is_starting) {
 		loop_timer_set(s->late, loop_now_ms(s->loop));
 		return;
 	}
@@ -115,8 +115,8 @@ void sql_session_end(struct sql_session *s, const char *why)
 {
 	bool was_connected = s->is_connected;
 
-	sql_session_forget(s);
-	s->is_over = true;
+	sql_session_unwatch(s);
+	s->is_finished = true;
 	s->is_connected = false;
 	if (s->outcome == SQL_DONE)
 		sql_session_fail(s, s->state, s->number, why);

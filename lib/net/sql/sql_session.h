@@ -18,8 +18,8 @@ struct sql_session {
 	size_t done; /* statements of the call; the driver counts them */
 	bool has_left_transaction; /* in the call */
 	struct err why; /* of the call, or of the end of the session */
-	bool is_connected, is_over;
-	bool is_beginning; /* inside of run: an answer waits for the loop; run ends this */
+	bool is_connected, is_finished;
+	bool is_starting; /* inside of run: an answer waits for the loop; run ends this */
 };
 
 void sql_session_init(struct sql_session *s, struct loop *loop);
@@ -28,10 +28,10 @@ bool sql_session_is_open(const struct sql_session *s);
 
 /*
  * Waits for a sum of loop_event. While it connects, a library may open one descriptor after the
- * other, with the same number: sql_session_forget comes before each step of that.
+ * other, with the same number: sql_session_unwatch comes before each step of that.
  */
 void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event);
-void sql_session_forget(struct sql_session *s);
+void sql_session_unwatch(struct sql_session *s);
 
 /* Keeps the call. False: there is no connection any more, and the answer follows. */
 bool sql_session_begin(struct sql_session *s, const struct sql_call *call);

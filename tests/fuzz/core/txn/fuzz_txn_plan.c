@@ -12,10 +12,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct arena arena = ARENA_INIT;
 	struct file_changes changes;
-	struct plan plan;
+	struct txn_plan plan;
 	size_t work = 0;
 
-	if (plan_read(&plan, span_of(data, size), &arena, NULL) == 0) {
+	if (txn_plan_read(&plan, span_of(data, size), &arena, NULL) == 0) {
 		fuzz_require(plan.count > 0 && plan.count <= TXN_BRANCHES_MAX);
 		for (uint32_t i = 0; i < plan.count; i++) {
 			fuzz_require(branch_gid_is_valid(span_str(plan.parts[i].name)));

@@ -7,13 +7,13 @@
 
 #include "fuzz/fuzz.h"
 
-static void recover(const struct journal_txn *t)
+static void recover(const struct txn_entry *t)
 {
 	struct txn txn;
 	struct txn_effect e;
 	size_t steps = 0;
 
-	if (!journal_restore(t, &txn))
+	if (!txn_entry_restore(t, &txn))
 		return;
 	while (txn_next(&txn, &e)) {
 		fuzz_require(++steps < 4 * TXN_BRANCHES_MAX + TXN_RECORDS);
@@ -28,26 +28,26 @@ static void recover(const struct journal_txn *t)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct journal j;
+	struct txn_table j;
 	size_t at = 0;
 
-	journal_init(&j);
+	txn_table_init(&j);
 	while (size - at >= 4) {
 		size_t length = data[at + 2] | (size_t)data[at + 3] << 8;
-		struct journal_record r = { .kind = data[at], .number = data[at + 1] & 0x7f };
+		struct txn_log_record r = { .kind = data[at], .number = data[at + 1] & 0x7f };
 
 		at += 4;
 		length = length < size - at ? length : size - at;
 		r.is_lost = data[at - 3] >> 7 != 0;
 		r.body = r.is_lost ? span_of(NULL, 0) : span_of(data + at, length);
 		at += length;
-		(void)journal_apply(&j, &r);
+		(void)txn_table_apply(&j, &r);
 	}
-	for (struct journal_txn *t = journal_first(&j); t != NULL; t = journal_next(t))
+	for (struct txn_entry *t = txn_table_first(&j); t != NULL; t = txn_table_next(t))
 		if (!t->is_ended)
 			recover(t);
-	while (journal_first(&j) != NULL)
-		journal_remove(&j, journal_first(&j));
-	journal_release(&j);
+	while (txn_table_first(&j) != NULL)
+		txn_table_remove(&j, txn_table_first(&j));
+	txn_table_release(&j);
 	return 0;
 }

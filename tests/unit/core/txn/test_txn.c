@@ -42,9 +42,9 @@ static void recorded(struct txn *t, enum txn_record record, uint32_t branch)
 	txn_recorded(t, &e, false);
 }
 
-static void start(struct txn *t, const unsigned *can, uint32_t count, bool is_named)
+static void start(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named)
 {
-	txn_init(t, can, count, is_named);
+	txn_init(t, capabilities, count, is_named);
 	for (uint32_t i = 0; i < count; i++)
 		assert_true(txn_work(t, i));
 	txn_commit(t);
@@ -52,11 +52,11 @@ static void start(struct txn *t, const unsigned *can, uint32_t count, bool is_na
 
 static void test_txn__commits_after_all_votes_and_a_durable_decision(void **state)
 {
-	const unsigned can[] = { DATABASE, DATABASE };
+	const unsigned capabilities[] = { DATABASE, DATABASE };
 	struct txn t;
 
 	(void)state;
-	start(&t, can, 2, false);
+	start(&t, capabilities, 2, false);
 	assert_string_equal(wants(&t), "begin 0:work");
 	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
 	assert_string_equal(wants(&t), "1:work 0:prepare"); /* locks in the order of the plan */
@@ -82,11 +82,11 @@ static void test_txn__commits_after_all_votes_and_a_durable_decision(void **stat
 
 static void test_txn__a_refusal_rolls_back_all_others_also_those_that_still_prepare(void **state)
 {
-	const unsigned can[] = { DATABASE, DATABASE, DATABASE };
+	const unsigned capabilities[] = { DATABASE, DATABASE, DATABASE };
 	struct txn t;
 
 	(void)state;
-	start(&t, can, 3, true);
+	start(&t, capabilities, 3, true);
 	(void)wants(&t);
 	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
 	(void)wants(&t);
@@ -107,11 +107,11 @@ static void test_txn__a_refusal_rolls_back_all_others_also_those_that_still_prep
 
 static void test_txn__the_last_agent_decides(void **state)
 {
-	const unsigned can[] = { AGENT, DATABASE };
+	const unsigned capabilities[] = { AGENT, DATABASE };
 	struct txn t;
 
 	(void)state;
-	start(&t, can, 2, false);
+	start(&t, capabilities, 2, false);
 	(void)wants(&t);
 	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
 	assert_string_equal(wants(&t), "1:work");
@@ -134,11 +134,11 @@ static void test_txn__the_last_agent_decides(void **state)
 
 static void test_txn__who_changed_alone_needs_no_prepare_and_readers_no_decision(void **state)
 {
-	const unsigned can[] = { DATABASE | AGENT, DATABASE | AGENT };
+	const unsigned capabilities[] = { DATABASE | AGENT, DATABASE | AGENT };
 	struct txn t;
 
 	(void)state;
-	start(&t, can, 1, false);
+	start(&t, capabilities, 1, false);
 	assert_string_equal(wants(&t), "begin 0:work");
 	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
 	assert_string_equal(wants(&t), "agent!");
@@ -147,7 +147,7 @@ static void test_txn__who_changed_alone_needs_no_prepare_and_readers_no_decision
 	txn_answer(&t, 0, TXN_COMMIT_ALONE, TXN_DONE);
 	assert_string_equal(wants(&t), "commit end");
 
-	start(&t, can, 2, false);
+	start(&t, capabilities, 2, false);
 	(void)wants(&t);
 	txn_answer(&t, 0, TXN_WORK, TXN_READ_ONLY);
 	assert_string_equal(wants(&t), "1:work 0:prepare");
@@ -156,7 +156,7 @@ static void test_txn__who_changed_alone_needs_no_prepare_and_readers_no_decision
 	txn_answer(&t, 0, TXN_PREPARE, TXN_READ_ONLY);
 	assert_string_equal(wants(&t), "agent!");
 
-	start(&t, can, 2, false);
+	start(&t, capabilities, 2, false);
 	(void)wants(&t);
 	for (uint32_t i = 0; i < 2; i++) {
 		txn_answer(&t, i, TXN_WORK, TXN_READ_ONLY);
@@ -168,13 +168,13 @@ static void test_txn__who_changed_alone_needs_no_prepare_and_readers_no_decision
 
 static void test_txn__an_operator_decides_for_an_agent_that_is_gone(void **state)
 {
-	const unsigned can[] = { DATABASE, AGENT, DATABASE };
+	const unsigned capabilities[] = { DATABASE, AGENT, DATABASE };
 
 	(void)state;
 	for (int is_commit = 0; is_commit < 2; is_commit++) {
 		struct txn t;
 
-		txn_init(&t, can, 3, false);
+		txn_init(&t, capabilities, 3, false);
 		txn_restore(&t, TXN_RECORD_AGENT, 1);
 		assert_string_equal(wants(&t), "1:inquire");
 		assert_true(txn_resolve(&t, is_commit != 0));
@@ -186,7 +186,7 @@ static void test_txn__an_operator_decides_for_an_agent_that_is_gone(void **state
 		assert_string_equal(wants(&t),
 				    is_commit ? "0:commit 2:commit" : "2:rollback 0:rollback");
 		assert_false(txn_resolve(&t, is_commit == 0));
-		txn_give_up(&t);
+		txn_abandon(&t);
 		txn_answer(&t, 0, is_commit ? TXN_COMMIT : TXN_ROLLBACK, TXN_UNKNOWN);
 		assert_string_equal(wants(&t), "");
 		assert_int_equal(t.state, TXN_ENDED);
@@ -195,11 +195,11 @@ static void test_txn__an_operator_decides_for_an_agent_that_is_gone(void **state
 
 static void test_txn__steps_are_journaled_and_undone_in_reverse_order(void **state)
 {
-	const unsigned can[] = { SAGA, DATABASE, SAGA, SAGA };
+	const unsigned capabilities[] = { SAGA, DATABASE, SAGA, SAGA };
 	struct txn t;
 
 	(void)state;
-	start(&t, can, 4, false);
+	start(&t, capabilities, 4, false);
 	(void)wants(&t);
 	for (uint32_t i = 0; i < 4; i++) {
 		txn_answer(&t, i, TXN_WORK, TXN_DONE);
@@ -221,24 +221,24 @@ static void test_txn__steps_are_journaled_and_undone_in_reverse_order(void **sta
 
 static void test_txn__after_a_crash_the_last_record_counts(void **state)
 {
-	const unsigned can[] = { DATABASE, SAGA, AGENT };
+	const unsigned capabilities[] = { DATABASE, SAGA, AGENT };
 	struct txn t;
 
 	(void)state;
-	txn_init(&t, can, 2, false);
+	txn_init(&t, capabilities, 2, false);
 	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "abort 0:rollback");
-	txn_init(&t, can, 3, false);
+	txn_init(&t, capabilities, 3, false);
 	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "2:inquire");
-	txn_init(&t, can, 3, false);
+	txn_init(&t, capabilities, 3, false);
 	txn_restore_step(&t, 1);
 	txn_restore(&t, TXN_RECORD_ABORT, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "1:rollback 0:rollback");
-	txn_init(&t, can, 3, false);
+	txn_init(&t, capabilities, 3, false);
 	txn_restore(&t, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "0:commit");
-	txn_init(&t, can, 3, false);
+	txn_init(&t, capabilities, 3, false);
 	txn_restore(&t, TXN_RECORD_AGENT, 2);
 	assert_string_equal(wants(&t), "2:inquire");
 	txn_answer(&t, 2, TXN_INQUIRE, TXN_REFUSED);
@@ -247,11 +247,11 @@ static void test_txn__after_a_crash_the_last_record_counts(void **state)
 
 static void test_txn__a_heuristic_outcome_is_kept_where_it_is_another_one(void **state)
 {
-	const unsigned can[] = { DATABASE, DATABASE };
+	const unsigned capabilities[] = { DATABASE, DATABASE };
 	struct txn t;
 
 	(void)state;
-	txn_init(&t, can, 2, false);
+	txn_init(&t, capabilities, 2, false);
 	txn_restore(&t, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
 	(void)wants(&t);
 	txn_answer(&t, 0, TXN_COMMIT, TXN_HEURISTIC_COMMIT);

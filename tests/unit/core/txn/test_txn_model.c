@@ -160,7 +160,7 @@ static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum
 
 static void answer_prepare(const struct world *w, uint32_t i)
 {
-	bool is_saga = w->t.branches[i].can == SAGA;
+	bool is_saga = w->t.branches[i].capabilities == SAGA;
 	enum truth yes = is_saga ? DONE : PREPARED;
 
 	answer(w, i, TXN_DONE, yes);
@@ -177,9 +177,9 @@ static void answer_all(const struct world *w, uint32_t i)
 
 	switch ((enum txn_verb)w->verb[i]) {
 	case TXN_WORK:
-		answer(w, i, TXN_DONE, w->t.branches[i].can == SAGA ? NOTHING : WORK);
+		answer(w, i, TXN_DONE, w->t.branches[i].capabilities == SAGA ? NOTHING : WORK);
 		answer(w, i, TXN_REFUSED, NOTHING);
-		if (w->t.branches[i].can == BOTH)
+		if (w->t.branches[i].capabilities == BOTH)
 			answer(w, i, TXN_READ_ONLY, WORK);
 		break;
 	case TXN_PREPARE:
@@ -234,7 +234,7 @@ static void make_durable(const struct world *from, enum txn_record record, uint3
 static void crash(const struct world *from, bool keeps_all)
 {
 	struct world w = *from;
-	unsigned can[BRANCHES];
+	unsigned capabilities[BRANCHES];
 
 	w.crashes++;
 	w.is_disturbed = true;
@@ -247,7 +247,7 @@ static void crash(const struct world *from, bool keeps_all)
 	memset(w.is_writing, 0, sizeof(w.is_writing));
 	memset(w.is_stepping, 0, sizeof(w.is_stepping));
 	for (uint32_t i = 0; i < w.count; i++) {
-		can[i] = w.t.branches[i].can;
+		capabilities[i] = w.t.branches[i].capabilities;
 		w.has_call[i] = false;
 		if (w.truth[i] == WORK)
 			w.truth[i] = NOTHING;
@@ -259,7 +259,8 @@ static void crash(const struct world *from, bool keeps_all)
 		 */
 		for (uint32_t i = 0; i < w.count; i++) {
 			assert_true(w.truth[i] != DONE || w.truth[1 - i] == NOTHING);
-			assert_true(w.truth[i] != PREPARED || (can[i] & PREPARES) == PREPARES);
+			assert_true(w.truth[i] != PREPARED ||
+				    (capabilities[i] & PREPARES) == PREPARES);
 		}
 		assert_true(w.told != 1 || !w.is_named);
 		return;
@@ -271,7 +272,7 @@ static void crash(const struct world *from, bool keeps_all)
 	}
 	if (w.durable < TXN_RECORD_AGENT)
 		w.agent = TXN_NO_BRANCH;
-	txn_init(&w.t, can, w.count, w.is_named);
+	txn_init(&w.t, capabilities, w.count, w.is_named);
 	for (uint32_t i = 0; i < w.count; i++)
 		if ((w.durable_steps >> i & 1) != 0)
 			txn_restore_step(&w.t, i);
@@ -357,7 +358,7 @@ static void explore(const struct world *w)
 	visit_all(w);
 }
 
-static void start(struct world *w, const unsigned *can, uint8_t count, bool is_named)
+static void start(struct world *w, const unsigned *capabilities, uint8_t count, bool is_named)
 {
 	memset(w, 0, sizeof(*w)); /* its padding is a part of the key */
 	w->count = count;
@@ -365,13 +366,13 @@ static void start(struct world *w, const unsigned *can, uint8_t count, bool is_n
 	w->agent = TXN_NO_BRANCH;
 	w->is_named = is_named;
 	w->durable = w->written = w->key = NO_RECORD;
-	txn_init(&w->t, can, count, is_named);
+	txn_init(&w->t, capabilities, count, is_named);
 	for (uint32_t i = 0; i < count; i++)
 		(void)txn_work(&w->t, i);
 	txn_commit(&w->t);
 }
 
-static void check_all(const unsigned *can, uint8_t count, bool has_key)
+static void check_all(const unsigned *capabilities, uint8_t count, bool has_key)
 {
 	struct world w;
 
@@ -379,7 +380,7 @@ static void check_all(const unsigned *can, uint8_t count, bool has_key)
 	for (int is_named = 0; is_named < 2; is_named++) {
 		map_init(&seen, 1);
 		ends[0] = ends[1] = 0;
-		start(&w, can, count, is_named);
+		start(&w, capabilities, count, is_named);
 		w.has_key = has_key;
 		turn(&w);
 		explore(&w);
@@ -392,40 +393,40 @@ static void check_all(const unsigned *can, uint8_t count, bool has_key)
 
 static void test_txn_model__participants_that_prepare(void **state)
 {
-	const unsigned can[] = { PREPARES, HIDES };
+	const unsigned capabilities[] = { PREPARES, HIDES };
 
 	(void)state;
-	check_all(can, 2, false);
-	check_all(can, 2, true);
+	check_all(capabilities, 2, false);
+	check_all(capabilities, 2, true);
 }
 
 static void test_txn_model__a_last_agent(void **state)
 {
-	const unsigned can[] = { PREPARES, AGENT };
+	const unsigned capabilities[] = { PREPARES, AGENT };
 
 	(void)state;
-	check_all(can, 2, false);
-	check_all(can + 1, 1, false);
+	check_all(capabilities, 2, false);
+	check_all(capabilities + 1, 1, false);
 }
 
 static void test_txn_model__one_that_can_prepare_or_commit_alone(void **state)
 {
-	const unsigned can[] = { BOTH, BOTH, AGENT, BOTH, HIDES };
+	const unsigned capabilities[] = { BOTH, BOTH, AGENT, BOTH, HIDES };
 
 	(void)state;
-	check_all(can, 1, false);
-	check_all(can, 2, false);
-	check_all(can + 1, 2, false);
-	check_all(can + 3, 2, false);
+	check_all(capabilities, 1, false);
+	check_all(capabilities, 2, false);
+	check_all(capabilities + 1, 2, false);
+	check_all(capabilities + 3, 2, false);
 }
 
 static void test_txn_model__compensations(void **state)
 {
-	const unsigned can[] = { SAGA, SAGA, PREPARES };
+	const unsigned capabilities[] = { SAGA, SAGA, PREPARES };
 
 	(void)state;
-	check_all(can, 2, false);
-	check_all(can + 1, 2, false);
+	check_all(capabilities, 2, false);
+	check_all(capabilities + 1, 2, false);
 }
 
 /* More participants and crashes than all orders can be tried for. */
@@ -437,16 +438,16 @@ static void test_txn_model__random_walks(void **state)
 	(void)state;
 	for (size_t walk = 0; walk < unit_cases(5000); walk++) {
 		uint8_t count = (uint8_t)(1 + unit_below(&random, BRANCHES));
-		unsigned can[BRANCHES];
+		unsigned capabilities[BRANCHES];
 		bool has_key = walk % 3 == 0;
 		struct world w;
 
 		/* With a store all prepare, and the beginning is durable as if none could list. */
 		for (uint8_t i = 0; i < count; i++)
-			can[i] = has_key ? HIDES : kinds[unit_below(&random, 4)];
+			capabilities[i] = has_key ? HIDES : kinds[unit_below(&random, 4)];
 		if (!has_key && unit_below(&random, 4) == 0)
-			can[unit_below(&random, count)] = AGENT;
-		start(&w, can, count, unit_below(&random, 2) == 0);
+			capabilities[unit_below(&random, count)] = AGENT;
+		start(&w, capabilities, count, unit_below(&random, 2) == 0);
 		w.has_key = has_key;
 		turn(&w);
 		is_random = true;

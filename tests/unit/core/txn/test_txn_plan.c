@@ -9,21 +9,21 @@
 static void test_plan__work_is_indented_below_its_participant(void **state)
 {
 	struct arena arena = ARENA_INIT;
-	struct plan p;
+	struct txn_plan p;
 
 	(void)state;
-	assert_int_equal(plan_read(&p,
-				   SPAN_LITERAL("# all of it\n"
-						"ledger  pg:host=/run dbname=books \n"
-						"\tselect 1;\n"
-						"\n"
-						"\t  -- deeper\n"
-						"\n\n"
-						"# between\n"
-						"notify exec:/hook\r\n"
-						"  invoice 17\n"
-						" x"),
-				   &arena, NULL),
+	assert_int_equal(txn_plan_read(&p,
+				       SPAN_LITERAL("# all of it\n"
+						    "ledger  pg:host=/run dbname=books \n"
+						    "\tselect 1;\n"
+						    "\n"
+						    "\t  -- deeper\n"
+						    "\n\n"
+						    "# between\n"
+						    "notify exec:/hook\r\n"
+						    "  invoice 17\n"
+						    " x"),
+				       &arena, NULL),
 			 0);
 	assert_int_equal(p.count, 2);
 	assert_string_equal(p.parts[0].name, "ledger");
@@ -51,10 +51,10 @@ static void test_plan__names_the_line_that_is_wrong(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct plan p;
+		struct txn_plan p;
 		struct err err;
 
-		assert_int_equal(plan_read(&p, span_str(cases[i].text), &arena, &err), -74);
+		assert_int_equal(txn_plan_read(&p, span_str(cases[i].text), &arena, &err), -74);
 		assert_string_equal(err.text, cases[i].why);
 	}
 	arena_release(&arena);
@@ -118,7 +118,7 @@ static void test_plan__shows_addresses_without_passwords(void **state)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct buf shown = BUF_INIT(1000);
 
-		plan_show_address(span_str(cases[i].address), &shown);
+		txn_plan_redact_address(span_str(cases[i].address), &shown);
 		assert_span(buf_span(&shown), cases[i].shown);
 		buf_release(&shown);
 	}

@@ -5,21 +5,22 @@
 #include "core/txn/txn_table.h"
 #include "unit/unit.h"
 
-static const struct txn_description described = { .is_named = true,
-						  .epoch = 3,
-						  .begun_ms = 7,
-						  .count = 2,
-						  .parts = { { .can = TXN_CAN_PREPARE },
-							     { .can = TXN_CAN_COMMIT_ALONE } } };
+static const struct txn_description described = {
+	.is_named = true,
+	.epoch = 3,
+	.begun_ms = 7,
+	.count = 2,
+	.parts = { { .capabilities = TXN_CAN_PREPARE }, { .capabilities = TXN_CAN_COMMIT_ALONE } }
+};
 
-static void apply(struct journal *j, uint8_t kind, uint64_t number, struct span body)
+static void apply(struct txn_table *j, uint8_t kind, uint64_t number, struct span body)
 {
-	const struct journal_record r = { .kind = kind, .number = number, .body = body };
+	const struct txn_log_record r = { .kind = kind, .number = number, .body = body };
 
-	assert_true(journal_apply(j, &r));
+	assert_true(txn_table_apply(j, &r));
 }
 
-static void begin(struct journal *j, uint8_t kind, uint64_t number, const char *gid)
+static void begin(struct txn_table *j, uint8_t kind, uint64_t number, const char *gid)
 {
 	struct txn_description d = described;
 	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
@@ -36,25 +37,25 @@ static void begin(struct journal *j, uint8_t kind, uint64_t number, const char *
 	buf_release(&body);
 }
 
-static void end(struct journal *j, uint8_t kind, uint64_t number, enum txn_answer answer)
+static void end(struct txn_table *j, uint8_t kind, uint64_t number, enum txn_answer answer)
 {
-	const unsigned can[] = { TXN_CAN_PREPARE, TXN_CAN_COMMIT_ALONE };
+	const unsigned capabilities[] = { TXN_CAN_PREPARE, TXN_CAN_COMMIT_ALONE };
 	uint8_t room[100];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 	struct txn t;
 
-	txn_init(&t, can, 2, true);
+	txn_init(&t, capabilities, 2, true);
 	t.branches[1].answer = answer;
-	journal_write_end(&w, 1000 + number, &t, number % 2 == 0);
+	txn_log_write_end(&w, 1000 + number, &t, number % 2 == 0);
 	apply(j, kind, number, span_of(room, w.used));
 }
 
-static void copy(void *arg, const struct journal_record *record)
+static void copy(void *arg, const struct txn_log_record *record)
 {
-	assert_true(journal_apply(arg, record));
+	assert_true(txn_table_apply(arg, record));
 }
 
-static void expect_same(const struct journal_txn *a, const struct journal_txn *b)
+static void expect_same(const struct txn_entry *a, const struct txn_entry *b)
 {
 	assert_non_null(b);
 	assert_memory_equal(a->bytes.data, b->bytes.data, a->bytes.len);
@@ -63,7 +64,7 @@ static void expect_same(const struct journal_txn *a, const struct journal_txn *b
 	assert_int_equal(a->steps, b->steps);
 	assert_int_equal(a->is_ended, b->is_ended);
 	assert_int_equal(a->is_mixed, b->is_mixed);
-	assert_int_equal(a->is_given_up, b->is_given_up);
+	assert_int_equal(a->is_abandoned, b->is_abandoned);
 	assert_int_equal(a->is_late, b->is_late);
 	assert_int_equal(a->ended_ms, b->ended_ms);
 	assert_memory_equal(a->answers, b->answers, sizeof(a->answers));
@@ -73,38 +74,38 @@ static void expect_same(const struct journal_txn *a, const struct journal_txn *b
 
 static void test_txn_table__a_copy_says_the_same(void **state)
 {
-	uint8_t room[JOURNAL_TIME_BYTES];
-	struct journal j, again;
-	struct journal_record seen;
+	uint8_t room[TXN_LOG_TIME_BYTES];
+	struct txn_table j, again;
+	struct txn_log_record seen;
 
 	(void)state;
-	journal_init(&j);
-	journal_init(&again);
-	apply(&j, JOURNAL_RESOURCE, 0,
+	txn_table_init(&j);
+	txn_table_init(&again);
+	apply(&j, TXN_LOG_PARTICIPANT, 0,
 	      span_str("\x09"
 		       "exec:/a"));
 	begin(&j, TXN_RECORD_BEGIN, 1, "open");
-	apply(&j, JOURNAL_STEP + 1, 1, span_str(""));
-	begin(&j, JOURNAL_AGENT + 1, 2, "agent");
-	apply(&j, JOURNAL_RESOLVED, 2, span_str("the disk is gone"));
+	apply(&j, TXN_LOG_STEP + 1, 1, span_str(""));
+	begin(&j, TXN_LOG_AGENT + 1, 2, "agent");
+	apply(&j, TXN_LOG_RESOLVED, 2, span_str("the disk is gone"));
 	begin(&j, TXN_RECORD_COMMIT, 3, "mixed");
 	end(&j, TXN_RECORD_MIXED, 3, TXN_HEURISTIC_ROLLBACK);
 	begin(&j, TXN_RECORD_ABORT, 4, "late");
 	end(&j, TXN_RECORD_END, 4, TXN_DONE);
 	begin(&j, TXN_RECORD_COMMIT, 5, "given-up");
-	seen = journal_forgotten(5, 1005, room);
-	assert_true(journal_apply(&j, &seen));
-	assert_int_equal(journal_find(&j, 5)->ended_ms, 1005);
+	seen = txn_log_forgotten(5, 1005, room);
+	assert_true(txn_table_apply(&j, &seen));
+	assert_int_equal(txn_table_find(&j, 5)->ended_ms, 1005);
 	begin(&j, TXN_RECORD_COMMIT, 6, "mixed-and-seen");
 	end(&j, TXN_RECORD_MIXED, 6, TXN_HEURISTIC_ROLLBACK);
-	seen = journal_forgotten(6, 2000, room);
-	assert_true(journal_apply(&j, &seen));
-	journal_copy_resources(&j, copy, &again);
-	assert_int_equal(journal_resource_can(&again, span_str("exec:/a")), 9);
-	for (struct journal_txn *t = journal_first(&j); t != NULL; t = journal_next(t)) {
-		journal_copy_txn(t, copy, &again);
-		expect_same(t, journal_find(&again, t->number));
+	seen = txn_log_forgotten(6, 2000, room);
+	assert_true(txn_table_apply(&j, &seen));
+	txn_table_copy_participants(&j, copy, &again);
+	assert_int_equal(txn_table_capabilities(&again, span_str("exec:/a")), 9);
+	for (struct txn_entry *t = txn_table_first(&j); t != NULL; t = txn_table_next(t)) {
+		txn_entry_copy(t, copy, &again);
+		expect_same(t, txn_table_find(&again, t->number));
 	}
-	journal_release(&again);
-	journal_release(&j);
+	txn_table_release(&again);
+	txn_table_release(&j);
 }
