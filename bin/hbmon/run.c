@@ -266,8 +266,10 @@ static void on_command_end(void *arg, const struct child_result *result)
 static void start_command(struct running *r, char *const *argv)
 {
 	struct child_config command = { .argv = argv,
-					.streams = { CHILD_SAME, CHILD_PIPE, CHILD_PIPE } };
-	struct child_calls calls = { .on_output = on_output, .on_end = on_command_end, .arg = r };
+					.streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE } };
+	struct child_callbacks calls = { .on_output = on_output,
+					 .on_end = on_command_end,
+					 .arg = r };
 	struct child_result none = { .code = 0 };
 	struct err err;
 	int error = child_loop_start(r->commands, &command, &calls, &r->relay.command);

@@ -114,7 +114,7 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	(void)out; /* answers go to scripts */
 	if (code != EXIT_YES)
 		return code;
-	child_loop_keep_files();
+	child_loop_hide_inherited_fds();
 	path = log_directory_socket_path(c->log);
 	s.coordinator = session_coordinator(session);
 	s.loop = s.coordinator->loop;

@@ -305,11 +305,13 @@ static void on_command_end(void *arg, const struct child_result *result)
 static void start_command(struct check *c)
 {
 	struct child_config command = { .shell = c->rest,
-					.streams = { CHILD_NOTHING, CHILD_PIPE, CHILD_SAME },
+					.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
 					.has_group = true,
 					.timeout_ms = c->timeout_ms,
 					.grace_ms = GRACE_MS };
-	struct child_calls calls = { .on_output = on_output, .on_end = on_command_end, .arg = c };
+	struct child_callbacks calls = { .on_output = on_output,
+					 .on_end = on_command_end,
+					 .arg = c };
 	struct child_task *task;
 	struct err err;
 	int r;

@@ -80,7 +80,7 @@ static int open_pipes(struct child *c, const struct child_config *config)
 		if (pipe2(ends, O_CLOEXEC) < 0)
 			return -errno;
 		c->pipes[i] = ends[ours];
-		c->theirs[i] = ends[1 - ours];
+		c->child_fds[i] = ends[1 - ours];
 		if (fcntl(c->pipes[i], F_SETFL, O_NONBLOCK) < 0)
 			return -errno;
 	}
@@ -88,11 +88,11 @@ static int open_pipes(struct child *c, const struct child_config *config)
 }
 
 /* What a new process needs to become the command. */
-struct beginning {
+struct spawn_context {
 	const struct child_config *config;
 	char *const *argv, *const *environment;
-	const char *folders; /* where commands are */
-	const int *theirs;
+	const char *directories; /* where commands are */
+	const int *child_fds;
 	volatile int error; /* an errno: it could not */
 };
 
@@ -114,25 +114,25 @@ static void reset_signals(void)
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static int set_streams(const struct beginning *b)
+static int set_streams(const struct spawn_context *b)
 {
 	for (int i = 0; i < 3; i++) {
 		int from = b->config->streams[i];
 
 		if (from == CHILD_PIPE)
-			from = b->theirs[i];
-		else if (from == CHILD_NOTHING)
+			from = b->child_fds[i];
+		else if (from == CHILD_DEV_NULL)
 			from = fd_open("/dev/null", O_RDWR, 0);
-		if (from != CHILD_SAME && dup2(from, i) < 0)
+		if (from != CHILD_INHERIT && dup2(from, i) < 0)
 			return from < 0 ? -from : errno;
 	}
 	return 0;
 }
 
 /* As execvpe(3), which would run a file without #!, even an empty one, as a script. Gives errno. */
-static int execute(const struct beginning *b)
+static int execute(const struct spawn_context *b)
 {
-	const char *name = b->argv[0], *folder = b->folders;
+	const char *name = b->argv[0], *folder = b->directories;
 	char path[PATH_MAX];
 	int error = ENOENT;
 
@@ -164,16 +164,16 @@ static const char *search_path(void)
 int child_exec(char *const *argv, const struct child_variable *variables)
 {
 	struct arena a = ARENA_INIT;
-	int error =
-		execute(&(struct beginning){ .argv = argv,
-					     .environment = environment_with(NULL, variables, &a),
-					     .folders = search_path() });
+	int error = execute(
+		&(struct spawn_context){ .argv = argv,
+					 .environment = environment_with(NULL, variables, &a),
+					 .directories = search_path() });
 
 	arena_release(&a);
 	return -error;
 }
 
-static _Noreturn void become_command(struct beginning *b)
+static _Noreturn void become_command(struct spawn_context *b)
 {
 	const struct child_config *config = b->config;
 
@@ -200,11 +200,11 @@ static int spawn(struct child *c, const struct child_config *config)
 {
 	struct arena a = ARENA_INIT;
 	char shell[] = "/bin/sh", flag[] = "-c", *words[] = { shell, flag, NULL, NULL };
-	struct beginning b = { .config = config,
-			       .argv = config->argv,
-			       .environment = environ,
-			       .folders = search_path(),
-			       .theirs = c->theirs };
+	struct spawn_context b = { .config = config,
+				   .argv = config->argv,
+				   .environment = environ,
+				   .directories = search_path(),
+				   .child_fds = c->child_fds };
 	sigset_t all, before;
 
 	if (config->shell != NULL) {
@@ -229,7 +229,7 @@ static int spawn(struct child *c, const struct child_config *config)
 }
 
 /* Whoever started us may ignore it: then the kernel would forget how the command ended. */
-static void expect_ends(void)
+static void restore_sigchld(void)
 {
 	struct sigaction now;
 
@@ -242,21 +242,21 @@ int child_start(struct child *c, const struct child_config *config)
 	int r;
 
 	*c = (struct child){ .pipes = { -1, -1, -1 },
-			     .theirs = { -1, -1, -1 },
+			     .child_fds = { -1, -1, -1 },
 			     .timeout_at_ms = config->timeout_ms == 0
 						      ? UINT64_MAX
 						      : clock_now_ms() + config->timeout_ms,
 			     .grace_ms = config->grace_ms,
 			     .pause_ms = LOOK_MS };
-	expect_ends();
+	restore_sigchld();
 	r = open_pipes(c, config);
 	if (r == 0 && config->on_input_pipe != NULL && c->pipes[STDIN_FILENO] >= 0)
 		config->on_input_pipe(config->arg, c->pipes[STDIN_FILENO]);
 	if (r == 0)
 		r = spawn(c, config);
 	/* Those of its outputs stay open: else each would wake us when it ends, before SIGCHLD. */
-	(void)fd_close(c->theirs[STDIN_FILENO]); /* the command has it now */
-	c->theirs[STDIN_FILENO] = -1;
+	(void)fd_close(c->child_fds[STDIN_FILENO]); /* the command has it now */
+	c->child_fds[STDIN_FILENO] = -1;
 	if (r < 0) {
 		c->is_over = true;
 		child_release(c);
@@ -274,12 +274,12 @@ void child_signal(const struct child *c, int number)
 
 void child_stop(struct child *c)
 {
-	if (!c->is_asked)
+	if (!c->is_terminating)
 		c->timeout_at_ms = 0;
 }
 
 /* What others write from now on is not the command's. */
-static void see_end(struct child *c)
+static void check_exit(struct child *c)
 {
 	siginfo_t info = { .si_pid = 0 };
 	int size;
@@ -296,12 +296,12 @@ static void see_end(struct child *c)
 }
 
 /* Asks and kills when it is time, and looks whether any of them is left. */
-static bool has_left(struct child *c, uint64_t now_ms)
+static bool terminate_remaining(struct child *c, uint64_t now_ms)
 {
 	int number = 0;
 
-	if (!c->is_asked) {
-		c->is_asked = true;
+	if (!c->is_terminating) {
+		c->is_terminating = true;
 		c->kill_at_ms = now_ms + c->grace_ms;
 		number = SIGTERM;
 	}
@@ -313,7 +313,7 @@ static bool has_left(struct child *c, uint64_t now_ms)
 }
 
 /* One that hangs in the kernel stays a zombie of ours when it is through. */
-static void end(struct child *c)
+static void finish(struct child *c)
 {
 	c->is_over = true;
 	if (!c->has_ended)
@@ -321,18 +321,18 @@ static void end(struct child *c)
 	(void)waitpid(c->pid, NULL, WNOHANG); /* how it ended is known */
 }
 
-uint64_t child_look(struct child *c)
+uint64_t child_poll(struct child *c)
 {
 	uint64_t now_ms = clock_now_ms(), again_ms;
 
 	if (c->is_over)
 		return UINT64_MAX;
-	see_end(c);
-	if (!c->is_asked && !c->has_ended && now_ms < c->timeout_at_ms)
+	check_exit(c);
+	if (!c->is_terminating && !c->has_ended && now_ms < c->timeout_at_ms)
 		return c->timeout_at_ms;
-	c->result.is_late = c->is_asked || !c->has_ended;
-	if (!c->result.is_late || !has_left(c, now_ms)) {
-		end(c);
+	c->result.is_late = c->is_terminating || !c->has_ended;
+	if (!c->result.is_late || !terminate_remaining(c, now_ms)) {
+		finish(c);
 		return UINT64_MAX;
 	}
 	again_ms = now_ms + c->pause_ms;
@@ -343,10 +343,10 @@ uint64_t child_look(struct child *c)
 void child_release(struct child *c)
 {
 	if (!c->is_over) {
-		c->is_asked = true;
+		c->is_terminating = true;
 		c->kill_at_ms = clock_now_ms();
 	}
-	while (child_look(c) != UINT64_MAX)
+	while (child_poll(c) != UINT64_MAX)
 		clock_pause(1);
 	for (int i = 0; i < 3; i++)
 		child_close(c, i);
@@ -374,6 +374,6 @@ int64_t child_read(struct child *c, int stream, void *bytes, size_t size)
 void child_close(struct child *c, int stream)
 {
 	(void)fd_close(c->pipes[stream]); /* what was not read is not wanted */
-	(void)fd_close(c->theirs[stream]);
-	c->pipes[stream] = c->theirs[stream] = -1;
+	(void)fd_close(c->child_fds[stream]);
+	c->pipes[stream] = c->child_fds[stream] = -1;
 }

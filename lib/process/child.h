@@ -20,9 +20,9 @@
 
 /* In place of a descriptor of child_config. */
 enum {
-	CHILD_SAME = 0, /* what this process has there */
+	CHILD_INHERIT = 0, /* what this process has there */
 	CHILD_PIPE = -1, /* a pipe to this process */
-	CHILD_NOTHING = -2 /* /dev/null */
+	CHILD_DEV_NULL = -2 /* /dev/null */
 };
 
 struct child_variable {
@@ -64,9 +64,9 @@ struct child {
 	bool is_over;
 	struct child_result result; /* when it is over */
 	/* private */
-	int theirs[3]; /* the command's ends: of its outputs we keep them, see child_start */
+	int child_fds[3]; /* the command's ends: of its outputs we keep them, see child_start */
 	pid_t pid;
-	bool has_ended, is_asked;
+	bool has_ended, is_terminating;
 	size_t unread[3]; /* in the pipes when it ended */
 	uint64_t timeout_at_ms, kill_at_ms, grace_ms, pause_ms;
 	struct descendant_tree tree; /* once it is asked to end */
@@ -90,9 +90,9 @@ void child_release(struct child *c);
  * Sees whether it is over, and ends it when its time is. To be called after each SIGCHLD, and at
  * the point of clock_now_ms that it returns (UINT64_MAX: none).
  */
-uint64_t child_look(struct child *c);
+uint64_t child_poll(struct child *c);
 
-/* As if its time were over; child_look does the rest. */
+/* As if its time were over; child_poll does the rest. */
 void child_stop(struct child *c);
 
 /* To the command alone. */

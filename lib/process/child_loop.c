@@ -27,7 +27,7 @@ struct child_stream {
 
 struct child_task {
 	struct child child;
-	struct child_calls calls;
+	struct child_callbacks calls;
 	struct child_loop *owner;
 	struct child_task *next, **at; /* at is what points here */
 	struct loop_timer *timer;
@@ -76,7 +76,7 @@ static void free_task(struct child_task *t)
 }
 
 /* Runs when this turn has sent what it had to say: nobody waits until all is closed. */
-static void free_over(void *arg)
+static void free_finished(void *arg)
 {
 	struct child_loop *l = arg;
 
@@ -105,10 +105,10 @@ static bool read_piece(struct child_stream *s)
 }
 
 /* Ends the task where it is over and its output was taken. */
-static void look(void *arg)
+static void poll_task(void *arg)
 {
 	struct child_task *t = arg;
-	uint64_t due_ms = child_look(&t->child);
+	uint64_t due_ms = child_poll(&t->child);
 	bool is_read = true;
 
 	loop_timer_set(t->timer, due_ms);
@@ -174,7 +174,7 @@ static void on_child(void *arg)
 
 	for (struct child_task *t = l->tasks; t != NULL; t = next) {
 		next = t->next;
-		look(t);
+		poll_task(t);
 	}
 	if (getpid() == 1)
 		reap_orphans(l);
@@ -183,7 +183,7 @@ static void on_child(void *arg)
 /* --- What users call. */
 
 int child_loop_start(struct child_loop *l, const struct child_config *config,
-		     const struct child_calls *calls, struct child_task **out)
+		     const struct child_callbacks *calls, struct child_task **out)
 {
 	struct child_task *t = mem_zalloc(1, sizeof(*t));
 	int r = child_start(&t->child, config);
@@ -194,7 +194,7 @@ int child_loop_start(struct child_loop *l, const struct child_config *config,
 	}
 	t->calls = *calls;
 	t->owner = l;
-	t->timer = loop_timer_new(l->loop, look, t);
+	t->timer = loop_timer_new(l->loop, poll_task, t);
 	list_task(&l->tasks, t);
 	for (int i = 0; i < 3; i++) {
 		struct child_stream *s = &t->streams[i];
@@ -258,7 +258,7 @@ void child_task_signal(const struct child_task *t, int number)
 	child_signal(&t->child, number);
 }
 
-void child_loop_keep_files(void)
+void child_loop_hide_inherited_fds(void)
 {
 	(void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC); /* Linux before 5.11 cannot */
 }
@@ -269,7 +269,7 @@ struct child_loop *child_loop_new(struct loop *loop)
 
 	l->loop = loop;
 	loop_signal(loop, SIGCHLD, on_child, l);
-	loop_before_sleep(loop, free_over, l);
+	loop_before_sleep(loop, free_finished, l);
 	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 	return l;
 }
@@ -278,8 +278,8 @@ void child_loop_free(struct child_loop *l)
 {
 	if (l == NULL)
 		return;
-	loop_forget_hook(l->loop, free_over, l);
-	free_over(l);
+	loop_forget_hook(l->loop, free_finished, l);
+	free_finished(l);
 	while (l->tasks != NULL)
 		free_task(l->tasks);
 	mem_free(l);

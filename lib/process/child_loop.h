@@ -4,8 +4,8 @@
  *	struct child_loop *commands = child_loop_new(loop);
  *
  *	config = (struct child_config){ .shell = hook, .has_group = true, .timeout_ms = 10000,
- *					.streams = { CHILD_NOTHING, CHILD_PIPE, CHILD_SAME } };
- *	calls = (struct child_calls){ .on_output = keep, .on_end = done, .arg = me };
+ *					.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT } };
+ *	calls = (struct child_callbacks){ .on_output = keep, .on_end = done, .arg = me };
  *	r = child_loop_start(commands, &config, &calls, &task);
  *
  * Streams have back-pressure: a command waits while nobody takes what it writes, and whoever writes
@@ -21,7 +21,7 @@
 struct child_loop;
 struct child_task; /* a command that runs; valid until its on_end returns */
 
-struct child_calls {
+struct child_callbacks {
 	/*
 	 * A piece of what it wrote on 1 or 2, where that is CHILD_PIPE. False: nothing more of this
 	 * stream until child_task_resume.
@@ -43,14 +43,14 @@ struct child_loop *child_loop_new(struct loop *loop);
  * For daemons: descriptors that this process has inherited until now do not reach its commands.
  * They are for the command of a wrapper.
  */
-void child_loop_keep_files(void);
+void child_loop_hide_inherited_fds(void);
 
 /* Kills what runs, without a word. When the loop does not run any more. */
 void child_loop_free(struct child_loop *l);
 
 /* 0, or a negative errno: it could not be started, and nothing is called. */
 int child_loop_start(struct child_loop *l, const struct child_config *config,
-		     const struct child_calls *calls, struct child_task **out)
+		     const struct child_callbacks *calls, struct child_task **out)
 	__attribute__((warn_unused_result));
 
 /*

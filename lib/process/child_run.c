@@ -23,7 +23,7 @@ enum {
 };
 
 /* From a pipe of the command to one of our own descriptors. */
-struct copy {
+struct stream_copy {
 	int stream; /* of the command, and of ours */
 	struct buf *kept; /* NULL: there is no pipe */
 	bool is_cut;
@@ -32,18 +32,18 @@ struct copy {
 	struct span left; /* of the piece: it was read, and not written yet */
 };
 
-struct running {
+struct run_context {
 	const struct child_run *run;
 	struct child child;
 	int signals;
 	int end_signal;
-	struct copy copies[2];
+	struct stream_copy copies[2];
 };
 
 /* --- Streams. */
 
 /* False where there is nothing at the moment. */
-static bool read_piece(struct child *c, struct copy *copy)
+static bool read_piece(struct child *c, struct stream_copy *copy)
 {
 	int64_t n = child_read(c, copy->stream, copy->piece, PIECE_BYTES);
 	size_t size = n > 0 ? (size_t)n : 0, left;
@@ -60,7 +60,7 @@ static bool read_piece(struct child *c, struct copy *copy)
 }
 
 /* What the next step waits for. */
-static struct pollfd next_of(const struct child *c, const struct copy *copy)
+static struct pollfd next_event(const struct child *c, const struct stream_copy *copy)
 {
 	if (copy->left.len > 0)
 		return (struct pollfd){ .fd = copy->stream, .events = POLLOUT };
@@ -68,7 +68,7 @@ static struct pollfd next_of(const struct child *c, const struct copy *copy)
 }
 
 /* A pipe that can be written to takes PIPE_BUF bytes at once. */
-static void step(struct child *c, struct copy *copy)
+static void advance_copy(struct child *c, struct stream_copy *copy)
 {
 	struct pollfd to = { .fd = copy->stream, .events = POLLOUT };
 
@@ -82,7 +82,7 @@ static void step(struct child *c, struct copy *copy)
 	}
 }
 
-static bool is_empty(struct child *c, struct copy *copy)
+static bool is_empty(struct child *c, struct stream_copy *copy)
 {
 	while (copy->left.len == 0 && read_piece(c, copy))
 		; /* one that nobody wants is kept all the same */
@@ -92,7 +92,7 @@ static bool is_empty(struct child *c, struct copy *copy)
 /* --- Signals. */
 
 /* Those that ask for an end and are not ignored, as nohup(1) has it. */
-static sigset_t ends(void)
+static sigset_t termination_signals(void)
 {
 	static const int numbers[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT };
 	struct sigaction now;
@@ -107,12 +107,12 @@ static sigset_t ends(void)
 
 void child_block_signals(void)
 {
-	sigset_t set = ends();
+	sigset_t set = termination_signals();
 
 	(void)sigprocmask(SIG_BLOCK, &set, NULL); /* the set is a good one */
 }
 
-static void pass_signals(struct running *r)
+static void pass_signals(struct run_context *r)
 {
 	struct signalfd_siginfo info;
 
@@ -130,7 +130,7 @@ static void pass_signals(struct running *r)
 
 /* --- The command. */
 
-static int wait_ms(const struct running *r, uint64_t due_ms)
+static int wait_ms(const struct run_context *r, uint64_t due_ms)
 {
 	uint64_t next_ms = r->run->on_wait == NULL ? UINT64_MAX : r->run->on_wait(r->run->arg);
 	uint64_t now_ms = clock_now_ms(), left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
@@ -139,30 +139,30 @@ static int wait_ms(const struct running *r, uint64_t due_ms)
 	return left_ms > INT32_MAX ? INT32_MAX : (int)left_ms;
 }
 
-static void follow(struct running *r)
+static void wait_for_child(struct run_context *r)
 {
-	struct copy *out = &r->copies[0], *err = &r->copies[1];
+	struct stream_copy *out = &r->copies[0], *err = &r->copies[1];
 	struct child *c = &r->child;
-	uint64_t due_ms = child_look(c);
+	uint64_t due_ms = child_poll(c);
 
 	while (!c->is_over || (!c->result.is_late && (!is_empty(c, out) || !is_empty(c, err)))) {
 		struct pollfd fds[] = { { .fd = r->signals, .events = POLLIN },
-					next_of(c, out),
-					next_of(c, err) };
+					next_event(c, out),
+					next_event(c, err) };
 
 		(void)poll(fds, 3, wait_ms(r, due_ms));
 		if (fds[1].revents != 0)
-			step(c, out);
+			advance_copy(c, out);
 		if (fds[2].revents != 0)
-			step(c, err);
+			advance_copy(c, err);
 		pass_signals(r);
-		due_ms = child_look(c);
+		due_ms = child_poll(c);
 	}
-	step(c, out); /* nobody waits for a reader when the time is over */
-	step(c, err);
+	advance_copy(c, out); /* nobody waits for a reader when the time is over */
+	advance_copy(c, err);
 }
 
-static void result_of(const struct running *r, struct child_result *out)
+static void result_of(const struct run_context *r, struct child_result *out)
 {
 	*out = r->child.result;
 	out->end_signal = r->end_signal;
@@ -175,11 +175,11 @@ static void result_of(const struct running *r, struct child_result *out)
 
 int child_run(const struct child_run *run, struct child_result *out)
 {
-	struct running r = { .run = run,
-			     .copies = { { .stream = STDOUT_FILENO, .kept = run->out },
-					 { .stream = STDERR_FILENO, .kept = run->err } } };
+	struct run_context r = { .run = run,
+				 .copies = { { .stream = STDOUT_FILENO, .kept = run->out },
+					     { .stream = STDERR_FILENO, .kept = run->err } } };
 	struct child_config command = run->command;
-	sigset_t watched = ends(), before;
+	sigset_t watched = termination_signals(), before;
 	int error;
 
 	sigaddset(&watched, SIGCHLD);
@@ -193,7 +193,7 @@ int child_run(const struct child_run *run, struct child_result *out)
 	r.signals = signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
 	error = r.signals < 0 ? -errno : child_start(&r.child, &command);
 	if (error == 0) {
-		follow(&r);
+		wait_for_child(&r);
 		result_of(&r, out);
 		child_release(&r.child);
 	}
@@ -207,7 +207,7 @@ int child_run(const struct child_run *run, struct child_result *out)
 int child_pause(uint64_t pause_ms, child_wait_fn *on_wait, void *arg)
 {
 	uint64_t now_ms = clock_now_ms(), end_ms = now_ms + pause_ms;
-	sigset_t set = ends();
+	sigset_t set = termination_signals();
 
 	for (; now_ms < end_ms; now_ms = clock_now_ms()) {
 		uint64_t next_ms = on_wait(arg), left_ms = end_ms - now_ms;

@@ -112,7 +112,7 @@ static void read_processes(struct process_list *p)
 }
 
 /* Whose processes are looked for: all below this one, or those of one command. */
-struct search {
+struct process_filter {
 	uint64_t parent; /* 0: nobody's */
 	uint64_t pid; /* 0: nobody */
 	const struct descendant_tree *known;
@@ -127,7 +127,7 @@ static bool is_known(const struct descendant *process, const struct descendant_t
 	return false;
 }
 
-static bool is_wanted(const struct descendant *process, const struct search *search)
+static bool is_wanted(const struct descendant *process, const struct process_filter *search)
 {
 	if (process->parent == search->parent)
 		return true;
@@ -147,7 +147,7 @@ static bool is_child(const struct descendant *process, const struct descendant *
 }
 
 /* For what is left of a life that will not be long; not for new children. 0: our own. */
-static void go_first(pid_t pid)
+static void raise_priority(pid_t pid)
 {
 	const struct sched_param first = { .sched_priority = 1 };
 
@@ -155,17 +155,17 @@ static void go_first(pid_t pid)
 }
 
 /* It may have ended just now. One that is killed has to run once more for that. */
-static void send(pid_t pid, int number)
+static void send_signal(pid_t pid, int number)
 {
 	if (kill(pid, number) == 0 && number == SIGKILL)
-		go_first(pid);
+		raise_priority(pid);
 }
 
 /*
  * Those that are ours come to the front, so that a host may have many others. Each gets the signal
  * when it is found, for it may be gone later; 0: none does.
  */
-static struct descendant *find(const struct search *search, int number, size_t *count_out)
+static struct descendant *find(const struct process_filter *search, int number, size_t *count_out)
 {
 	struct process_list p = { 0 };
 	size_t found = 0, before;
@@ -181,7 +181,7 @@ static struct descendant *find(const struct search *search, int number, size_t *
 			p.items[i] = p.items[found];
 			p.items[found++] = process;
 			if (number != 0)
-				send((pid_t)process.pid, number);
+				send_signal((pid_t)process.pid, number);
 		}
 	} while (found > before);
 	*count_out = found;
@@ -190,15 +190,15 @@ static struct descendant *find(const struct search *search, int number, size_t *
 
 struct descendant *descendants_find(size_t *count_out)
 {
-	return find(&(struct search){ .parent = (uint64_t)getpid() }, 0, count_out);
+	return find(&(struct process_filter){ .parent = (uint64_t)getpid() }, 0, count_out);
 }
 
 size_t descendants_signal(int number)
 {
 	size_t count;
 
-	go_first(0);
-	mem_free(find(&(struct search){ .parent = (uint64_t)getpid() }, number, &count));
+	raise_priority(0);
+	mem_free(find(&(struct process_filter){ .parent = (uint64_t)getpid() }, number, &count));
 	return count;
 }
 
@@ -221,9 +221,9 @@ static size_t count_living(const struct descendant_tree *tree)
  * Finds the tree as it is now, and sends a signal to each. False where all were known before, and
  * stopped before: a child with a lower number is listed before the state of its parent is read.
  */
-static bool look_again(struct descendant_tree *tree, pid_t pid, int number)
+static bool rescan_tree(struct descendant_tree *tree, pid_t pid, int number)
 {
-	const struct search search = { .pid = (uint64_t)pid, .known = tree };
+	const struct process_filter search = { .pid = (uint64_t)pid, .known = tree };
 	struct descendant_tree now = { 0 };
 	bool may_grow = false;
 
@@ -244,16 +244,16 @@ size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int numb
 	if (living > 0)
 		return living;
 	if (number != SIGKILL) {
-		(void)look_again(tree, pid, number);
+		(void)rescan_tree(tree, pid, number);
 	} else {
 		/* Whoever is stopped starts no other, which the death of its parent would hide. */
-		for (unsigned i = 0; i < LOOKS_MAX && look_again(tree, pid, SIGSTOP); i++)
+		for (unsigned i = 0; i < LOOKS_MAX && rescan_tree(tree, pid, SIGSTOP); i++)
 			;
 		for (size_t i = 0; i < tree->count; i++)
-			send((pid_t)tree->items[i].pid, SIGKILL);
+			send_signal((pid_t)tree->items[i].pid, SIGKILL);
 	}
 	if (tree->items == NULL && number != 0 && kill(-pid, number) < 0)
-		send(pid, number); /* there is no /proc, and it leads no group */
+		send_signal(pid, number); /* there is no /proc, and it leads no group */
 	return tree->count;
 }
 
@@ -276,14 +276,14 @@ static void kill_listed(struct span list)
 
 	while (span_word(&list, &word) && list.len > 0)
 		if (num_parse(word, 1, INT32_MAX, &pid) == 0)
-			send((pid_t)pid, SIGKILL);
+			send_signal((pid_t)pid, SIGKILL);
 }
 
 /*
  * Kills our children by the kernel's list of them, again and again until it is as it was: whoever
  * had made another one before it was killed has left it to us. -1: there is no child.
  */
-static int end_children(void)
+static int kill_children(void)
 {
 	int fd = fd_open("/proc/thread-self/children", O_RDONLY, 0), reaped;
 	char lists[2][LIST_BYTES];
@@ -300,12 +300,12 @@ static int end_children(void)
 	return reaped;
 }
 
-void descendants_end(void)
+void descendants_kill_all(void)
 {
 	uint64_t pause_ms = AGAIN_MS;
 
-	go_first(0);
-	while (end_children() >= 0) {
+	raise_priority(0);
+	while (kill_children() >= 0) {
 		clock_pause(pause_ms);
 		/* One of them does not die yet, and leaves us nobody; or there is no such list. */
 		if (pause_ms >= LOOK_AT_ALL_MS)

@@ -42,6 +42,6 @@ struct descendant_tree {
 size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int number);
 
 /* Kills them all and takes their exit statuses; returns when none is left. */
-void descendants_end(void);
+void descendants_kill_all(void);
 
 #endif

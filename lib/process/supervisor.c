@@ -32,20 +32,20 @@ enum {
 };
 
 struct supervisor {
-	struct supervisor_ends ends;
+	struct supervisor_channels ends;
 	pid_t guard; /* 0: it was never started, or nobody is left */
 	int line_fd;
 	bool is_over, waits;
 	struct supervisor_result result;
 };
 
-static void shut(int *fd)
+static void close_fd(int *fd)
 {
 	(void)fd_close(*fd); /* a pipe holds no data of ours */
 	*fd = -1;
 }
 
-static int open_pipes(struct supervisor_ends *e)
+static int open_pipes(struct supervisor_channels *e)
 {
 	int low[2], r;
 
@@ -56,7 +56,7 @@ static int open_pipes(struct supervisor_ends *e)
 	r = e->line[0] >= 0 ? 0 : errno == EINVAL ? -EMFILE : -errno;
 	(void)fd_close(low[0]); /* it has another number now */
 	if (r == 0 && (fcntl(e->line[1], F_SETFL, O_NONBLOCK) < 0 ||
-		       pipe2(e->control, O_CLOEXEC) < 0 || pipe2(e->news, O_CLOEXEC) < 0))
+		       pipe2(e->control, O_CLOEXEC) < 0 || pipe2(e->status_pipe, O_CLOEXEC) < 0))
 		r = -errno;
 	return r;
 }
@@ -65,21 +65,22 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 		    struct err *err)
 {
 	struct supervisor *l = mem_zalloc(1, sizeof(*l));
-	struct supervisor_ends *e = &l->ends;
+	struct supervisor_channels *e = &l->ends;
 	void *page = mmap(NULL, sizeof(struct supervisor_page), PROT_READ | PROT_WRITE,
 			  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int r;
 
-	*e = (struct supervisor_ends){
-		.config = *config, .control = { -1, -1 }, .news = { -1, -1 }, .line = { -1, -1 }
-	};
+	*e = (struct supervisor_channels){ .config = *config,
+					   .control = { -1, -1 },
+					   .status_pipe = { -1, -1 },
+					   .line = { -1, -1 } };
 	r = page == MAP_FAILED ? -errno : 0;
 	if (r == 0) {
 		e->page = page;
 		r = open_pipes(e);
 	}
 	if (r == 0) {
-		e->page->ask_ms = e->page->kill_ms = UINT64_MAX;
+		e->page->term_ms = e->page->kill_ms = UINT64_MAX;
 		(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL); /* every Linux since 3.4 has it */
 		l->guard = fork();
 		if (l->guard == 0)
@@ -88,10 +89,10 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 		/* Some kernels leave it on our processor until we sleep; and it starts another. */
 		(void)sched_yield();
 	}
-	shut(&e->control[0]);
-	shut(&e->news[1]);
+	close_fd(&e->control[0]);
+	close_fd(&e->status_pipe[1]);
 	l->line_fd = e->line[0]; /* the command has it under this number */
-	shut(&e->line[0]);
+	close_fd(&e->line[0]);
 	if (r < 0) {
 		l->guard = 0;
 		supervisor_free(l);
@@ -107,11 +108,11 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
  */
 static void end_processes(struct supervisor *l)
 {
-	struct pollfd news = { .fd = l->ends.news[0] }; /* POLLHUP comes unasked */
+	struct pollfd status_pipe = { .fd = l->ends.status_pipe[0] }; /* POLLHUP comes unasked */
 	pid_t pid;
 
-	if (poll(&news, 1, CLOSE_MS) <= 0) {
-		descendants_end();
+	if (poll(&status_pipe, 1, CLOSE_MS) <= 0) {
+		descendants_kill_all();
 		return;
 	}
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 0UL);
@@ -125,11 +126,11 @@ void supervisor_free(struct supervisor *l)
 {
 	if (l == NULL)
 		return;
-	shut(&l->ends.control[1]);
-	shut(&l->ends.line[1]);
+	close_fd(&l->ends.control[1]);
+	close_fd(&l->ends.line[1]);
 	if (l->guard > 0)
 		end_processes(l);
-	shut(&l->ends.news[0]);
+	close_fd(&l->ends.status_pipe[0]);
 	if (l->ends.page != NULL)
 		(void)munmap(l->ends.page, sizeof(*l->ends.page)); /* it was mapped */
 	mem_free(l);
@@ -137,25 +138,25 @@ void supervisor_free(struct supervisor *l)
 
 /* --- While it runs. */
 
-static void write_order(struct supervisor *l, unsigned char what)
+static void write_control(struct supervisor *l, unsigned char what)
 {
 	if (fd_write(l->ends.control[1], span_of(&what, 1)) < 0)
 		return; /* a parent that is gone is seen by the end of the other pipe */
 }
 
-void supervisor_extend(struct supervisor *l, uint64_t ask_ms, uint64_t kill_ms)
+void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms)
 {
 	struct supervisor_page *page = l->ends.page;
-	bool is_sooner = ask_ms < page->ask_ms;
+	bool is_sooner = term_ms < page->term_ms;
 
-	assert(ask_ms <= kill_ms);
+	assert(term_ms <= kill_ms);
 	page->kill_ms = kill_ms;
-	page->ask_ms = ask_ms;
+	page->term_ms = term_ms;
 	(void)kill(l->guard,
 		   SIGCONT); /* somebody may have stopped it; it does the same for the parent */
 	/* One that has not run anything yet looks when it does. */
-	if (is_sooner && page->state == SUPERVISOR_STATE_RUNS)
-		write_order(l, SUPERVISOR_LOOK);
+	if (is_sooner && page->state == SUPERVISOR_STATE_RUNNING)
+		write_control(l, SUPERVISOR_WAKE);
 }
 
 void supervisor_run(struct supervisor *l, const char *const *variables)
@@ -163,7 +164,7 @@ void supervisor_run(struct supervisor *l, const char *const *variables)
 	struct supervisor_page *page = l->ends.page;
 	size_t used = 0;
 
-	assert(page->ask_ms != UINT64_MAX);
+	assert(page->term_ms != UINT64_MAX);
 	for (size_t i = 0; variables[i] != NULL; i++) {
 		size_t size = strlen(variables[i]) + 1;
 
@@ -171,15 +172,16 @@ void supervisor_run(struct supervisor *l, const char *const *variables)
 		memcpy(page->variables + used, variables[i], size);
 		used += size;
 	}
-	write_order(l, SUPERVISOR_RUN);
+	write_control(l, SUPERVISOR_RUN);
 }
 
-void supervisor_signal(struct supervisor *l, int number, bool is_typed)
+void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal)
 {
-	write_order(l, (unsigned char)(number | (is_typed ? SUPERVISOR_TYPED : 0)));
+	write_control(l,
+		      (unsigned char)(number | (is_from_terminal ? SUPERVISOR_FROM_TERMINAL : 0)));
 }
 
-const char *supervisor_waits_for(struct supervisor *l)
+const char *supervisor_awaited_names(struct supervisor *l)
 {
 	bool has_news = l->waits;
 
@@ -192,7 +194,7 @@ int supervisor_line_fd(const struct supervisor *l)
 	return l->line_fd;
 }
 
-void supervisor_say(struct supervisor *l, const char *line)
+void supervisor_write_line(struct supervisor *l, const char *line)
 {
 	struct pollfd end = { .fd = l->ends.line[1], .events = POLLOUT };
 
@@ -203,11 +205,11 @@ void supervisor_say(struct supervisor *l, const char *line)
 
 int supervisor_fd(const struct supervisor *l)
 {
-	return l->ends.news[0];
+	return l->ends.status_pipe[0];
 }
 
 /* The guard is late before the owner is. */
-static uint64_t last_ms(const struct supervisor *l)
+static uint64_t final_deadline_ms(const struct supervisor *l)
 {
 	uint64_t kill_ms = l->ends.page->kill_ms;
 
@@ -216,7 +218,7 @@ static uint64_t last_ms(const struct supervisor *l)
 
 uint64_t supervisor_left_ms(const struct supervisor *l)
 {
-	uint64_t now_ms = clock_now_ms(), end_ms = last_ms(l);
+	uint64_t now_ms = clock_now_ms(), end_ms = final_deadline_ms(l);
 
 	return end_ms == UINT64_MAX ? end_ms : end_ms > now_ms ? end_ms - now_ms : 0;
 }
@@ -227,9 +229,9 @@ static void set_result(struct supervisor *l)
 	int status = page->status;
 
 	l->result = (struct supervisor_result){
-		.end = page->error != 0 ? SUPERVISOR_NOT_RUN
-		       : page->is_cut   ? SUPERVISOR_CUT
-					: SUPERVISOR_DONE,
+		.end = page->error != 0    ? SUPERVISOR_NOT_RUN
+		       : page->has_expired ? SUPERVISOR_EXPIRED
+					   : SUPERVISOR_DONE,
 		.error = -page->error,
 		.left = page->left,
 		.code = WIFSIGNALED(status) ? 128U + (unsigned)WTERMSIG(status)
@@ -256,11 +258,11 @@ static void wait_for_guard(struct supervisor *l)
 /* Whether the parent has ended; takes its news. */
 static bool has_ended(struct supervisor *l)
 {
-	struct pollfd news = { .fd = l->ends.news[0], .events = POLLIN };
+	struct pollfd status_pipe = { .fd = l->ends.status_pipe[0], .events = POLLIN };
 	char byte;
 
-	while (poll(&news, 1, 0) > 0) {
-		if (fd_read(news.fd, &byte, 1) <= 0)
+	while (poll(&status_pipe, 1, 0) > 0) {
+		if (fd_read(status_pipe.fd, &byte, 1) <= 0)
 			return true;
 		l->waits = true;
 	}
@@ -276,10 +278,10 @@ bool supervisor_has_ended(struct supervisor *l, struct supervisor_result *out)
 	} else if (!l->is_over) {
 		/* The parent was killed, or all below stand still: then it is up to us. */
 		wait_for_guard(l);
-		descendants_end();
+		descendants_kill_all();
 		l->guard = 0; /* its number may be somebody else's now */
-		l->result =
-			(struct supervisor_result){ .end = SUPERVISOR_CUT, .code = 128 + SIGKILL };
+		l->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED,
+							.code = 128 + SIGKILL };
 	}
 	l->is_over = true;
 	*out = l->result;

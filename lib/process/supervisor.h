@@ -13,7 +13,7 @@
  * moment the command itself dies with them, but not what it has started.
  *
  *	supervisor_open(&l, &config, &err);			early: nothing runs yet
- *	supervisor_extend(l, ask_ms, kill_ms);
+ *	supervisor_extend(l, term_ms, kill_ms);
  *	supervisor_run(l, variables);
  *	while (!supervisor_has_ended(l, &result))
  *		...poll supervisor_fd(l), at most supervisor_left_ms(l); extend...
@@ -35,7 +35,7 @@ struct supervisor;
 
 enum supervisor_end {
 	SUPERVISOR_DONE, /* by itself */
-	SUPERVISOR_CUT, /* its time was over; nothing of it is left */
+	SUPERVISOR_EXPIRED, /* its time was over; nothing of it is left */
 	SUPERVISOR_NOT_RUN /* error says why */
 };
 
@@ -75,7 +75,7 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 void supervisor_free(struct supervisor *l);
 
 /* When the command is asked to end, and when it is killed; points of clock_now_ms. */
-void supervisor_extend(struct supervisor *l, uint64_t ask_ms, uint64_t kill_ms);
+void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms);
 
 /*
  * Run the command. variables is a NULL-terminated list of changes to its environment: "NAME=value"
@@ -84,23 +84,23 @@ void supervisor_extend(struct supervisor *l, uint64_t ask_ms, uint64_t kill_ms);
 void supervisor_run(struct supervisor *l, const char *const *variables);
 
 /*
- * To the command, unless is_typed: then the terminal has sent it already. When the command has
- * ended, one that asks for an end goes as SIGTERM to the processes that are waited for.
+ * Forward a signal to the command, unless is_from_terminal says that it has received it already.
+ * After the command has exited, a termination signal is sent as SIGTERM to the awaited processes.
  */
-void supervisor_signal(struct supervisor *l, int number, bool is_typed);
+void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal);
 
 /*
  * The names of the processes that have been waited for since the command ended, a second ago; then
  * NULL again.
  */
-const char *supervisor_waits_for(struct supervisor *l);
+const char *supervisor_awaited_names(struct supervisor *l);
 
 /*
  * A descriptor of the command from which it may read lines that the owner writes; it ends with the
  * supervisor. Lines are dropped if no process reads them.
  */
 int supervisor_line_fd(const struct supervisor *l);
-void supervisor_say(struct supervisor *l, const char *line);
+void supervisor_write_line(struct supervisor *l, const char *line);
 
 /* Can be read when the command may have ended. */
 int supervisor_fd(const struct supervisor *l);

@@ -20,7 +20,7 @@
 #include "base/banned.h"
 
 /* The kernel has put them in front of the environment, above all other memory. */
-void supervisor_hide_words(void)
+void supervisor_hide_argv(void)
 {
 	char *words = program_invocation_name, *end = environ[0];
 
@@ -38,7 +38,7 @@ static int wait_ms(uint64_t point_ms)
 }
 
 /* What the parent has to do, it has this long. */
-static uint64_t kill_ms(const struct supervisor_ends *e, uint64_t owner_died_ms)
+static uint64_t kill_ms(const struct supervisor_channels *e, uint64_t owner_died_ms)
 {
 	uint64_t own_ms = owner_died_ms == 0 ? UINT64_MAX : owner_died_ms + e->config.grace_ms;
 	uint64_t page_ms = e->page->kill_ms;
@@ -66,7 +66,7 @@ static bool has_parent(int children)
  * The end of the parent's pipe would tell of it sooner, but the owner has to do something then: we
  * would only take its processor.
  */
-static void watch(const struct supervisor_ends *e, int children)
+static void watch(const struct supervisor_channels *e, int children)
 {
 	/* Without events it tells of its end alone. */
 	struct pollfd fds[] = { { .fd = e->control[0] }, { .fd = children, .events = POLLIN } };
@@ -84,7 +84,7 @@ static void watch(const struct supervisor_ends *e, int children)
 	}
 }
 
-void supervisor_guard(const struct supervisor_ends *e)
+void supervisor_guard(const struct supervisor_channels *e)
 {
 	int null = fd_open("/dev/null", O_RDWR, 0), children;
 	sigset_t all, child;
@@ -104,7 +104,7 @@ void supervisor_guard(const struct supervisor_ends *e)
 		e->page->state = SUPERVISOR_STATE_ENDED;
 	}
 	(void)prctl(PR_SET_NAME, "lease-guard");
-	supervisor_hide_words();
+	supervisor_hide_argv();
 	(void)setsid(); /* we lead no group, so it works */
 	/* Pipes of the caller must end when the caller's own processes have. */
 	for (int fd = 0; fd <= 2; fd++)
@@ -113,6 +113,6 @@ void supervisor_guard(const struct supervisor_ends *e)
 	fd_close_others((int[]){ e->control[0], children, e->config.liveness_fd }, 3);
 	watch(e, children);
 	if (e->page->state != SUPERVISOR_STATE_ENDED)
-		descendants_end();
+		descendants_kill_all();
 	_exit(0);
 }

@@ -33,15 +33,15 @@ enum {
 };
 
 struct parent {
-	const struct supervisor_ends *ends;
+	const struct supervisor_channels *ends;
 	struct supervisor_page *page;
 	int children; /* a signalfd */
 	pid_t command; /* 0: not run yet, or it has ended */
 	bool is_running, is_alone; /* is_alone: no child is left */
-	bool is_owned, is_asked; /* is_asked: everything was asked to end */
-	bool is_command_asked; /* the command, by SIGTERM */
-	bool signals[SUPERVISOR_TYPED]; /* that it was sent, by number */
-	uint64_t ask_ms, kill_ms; /* our own; those of the page hold too */
+	bool is_owned, is_terminating; /* is_terminating: everything was asked to end */
+	bool is_command_terminating; /* the command, by SIGTERM */
+	bool signals[SUPERVISOR_FROM_TERMINAL]; /* that it was sent, by number */
+	uint64_t term_ms, kill_ms; /* our own; those of the page hold too */
 	uint64_t ended_ms; /* when the command did; 0: it has not */
 	uint64_t look_ms, pause_ms; /* when to look at what it has left behind; UINT64_MAX: never */
 	bool has_reported_wait; /* for whom we wait */
@@ -54,7 +54,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 static _Noreturn void become_command(const struct parent *p, pid_t parent)
 {
-	const struct supervisor_ends *e = p->ends;
+	const struct supervisor_channels *e = p->ends;
 
 	/* Whatever kills the parent kills the command. */
 	(void)prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL);
@@ -71,11 +71,11 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 
 static void start(struct parent *p)
 {
-	const struct supervisor_ends *e = p->ends;
+	const struct supervisor_channels *e = p->ends;
 	pid_t self = getpid();
 	int null;
 
-	p->page->state = SUPERVISOR_STATE_RUNS;
+	p->page->state = SUPERVISOR_STATE_RUNNING;
 	/* It only becomes the command; to copy our page tables would take longer than that. */
 	p->command = vfork();
 	if (p->command == 0)
@@ -84,24 +84,24 @@ static void start(struct parent *p)
 		p->page->error = errno;
 		p->command = 0;
 	}
-	supervisor_hide_words();
+	supervisor_hide_argv();
 	/* Pipes of the caller must end when the command has closed them. */
 	null = fd_open("/dev/null", O_RDWR, 0);
 	for (int fd = 0; fd <= 2; fd++)
 		(void)dup2(null, fd);
-	fd_close_others((int[]){ e->control[0], e->news[1], p->children, e->config.liveness_fd },
-			4);
+	fd_close_others(
+		(int[]){ e->control[0], e->status_pipe[1], p->children, e->config.liveness_fd }, 4);
 }
 
 /* Asks what is left to end at some time, and kills it later; an earlier plan stands. */
-static void plan_end(struct parent *p, uint64_t after_ms)
+static void schedule_termination(struct parent *p, uint64_t after_ms)
 {
-	uint64_t ask_ms = clock_now_ms() + after_ms;
+	uint64_t term_ms = clock_now_ms() + after_ms;
 
-	if (p->ask_ms != UINT64_MAX)
+	if (p->term_ms != UINT64_MAX)
 		return;
-	p->ask_ms = ask_ms;
-	p->kill_ms = ask_ms + p->ends->config.grace_ms;
+	p->term_ms = term_ms;
+	p->kill_ms = term_ms + p->ends->config.grace_ms;
 }
 
 /* --- What the command has left behind. */
@@ -112,7 +112,7 @@ static bool is_awaited(const struct parent *p, const struct descendant *process)
 	       process->session == (uint64_t)getsid(0);
 }
 
-static void ask_awaited(const struct parent *p)
+static void terminate_awaited(const struct parent *p)
 {
 	size_t count;
 	struct descendant *all = descendants_find(&count);
@@ -142,13 +142,13 @@ static void write_names(const struct descendant *all, size_t count,
  * Whether all that lives may stay. What cannot be seen, as without /proc, is waited for: it may be
  * the work for which the lock is held.
  */
-static bool may_leave(struct parent *p)
+static bool may_exit(struct parent *p)
 {
 	uint64_t now_ms = clock_now_ms();
 	struct descendant *all;
 	size_t count, awaited = 0;
 
-	if (p->ended_ms == 0 || p->is_asked || !p->is_owned || now_ms >= p->page->ask_ms)
+	if (p->ended_ms == 0 || p->is_terminating || !p->is_owned || now_ms >= p->page->term_ms)
 		return false;
 	if (p->ends->config.leftovers == SUPERVISOR_LEAVE || now_ms < p->look_ms)
 		return p->ends->config.leftovers == SUPERVISOR_LEAVE;
@@ -161,7 +161,7 @@ static bool may_leave(struct parent *p)
 		write_names(all, count, p->page->names);
 	} else if (now_ms >= p->ended_ms + NOTICE_MS && !p->has_reported_wait) {
 		write_names(all, awaited, p->page->awaited);
-		p->has_reported_wait = fd_write(p->ends->news[1], SPAN_LITERAL("w")) == 0;
+		p->has_reported_wait = fd_write(p->ends->status_pipe[1], SPAN_LITERAL("w")) == 0;
 	}
 	mem_free(all);
 	p->pause_ms = earlier(2 * p->pause_ms, LOOK_MAX_MS);
@@ -173,18 +173,19 @@ static bool may_leave(struct parent *p)
 static void end_command(struct parent *p, int status)
 {
 	bool was_ended =
-		p->is_command_asked || (WIFSIGNALED(status) && p->signals[WTERMSIG(status)]);
+		p->is_command_terminating || (WIFSIGNALED(status) && p->signals[WTERMSIG(status)]);
 
 	p->command = 0;
 	p->page->status = status;
 	p->ended_ms = clock_now_ms();
 	/* What outlives a command that was ended has no work to finish. */
 	if (p->ends->config.leftovers == SUPERVISOR_KILL)
-		plan_end(p, was_ended || WIFSIGNALED(status) ? 0 : p->ends->config.grace_ms);
+		schedule_termination(
+			p, was_ended || WIFSIGNALED(status) ? 0 : p->ends->config.grace_ms);
 	else
 		p->look_ms = p->ended_ms;
 	if (was_ended && p->ends->config.leftovers != SUPERVISOR_LEAVE)
-		ask_awaited(p);
+		terminate_awaited(p);
 }
 
 static void reap_children(struct parent *p)
@@ -204,68 +205,69 @@ static void reap_children(struct parent *p)
 }
 
 /* What runs in the background ignores some of what is typed, but not SIGTERM. */
-static void pass_on(struct parent *p, int number, bool is_typed)
+static void forward_signal(struct parent *p, int number, bool is_from_terminal)
 {
 	if (p->command > 0) {
 		p->signals[number] = true;
-		p->is_command_asked = p->is_command_asked || number == SIGTERM ||
-				      number == SIGINT || number == SIGQUIT;
-		if (!is_typed)
+		p->is_command_terminating = p->is_command_terminating || number == SIGTERM ||
+					    number == SIGINT || number == SIGQUIT;
+		if (!is_from_terminal)
 			(void)kill(p->command, number); /* not waited for: it is still this one */
 	} else if (p->ended_ms != 0 && number != SIGUSR1 && number != SIGUSR2) {
-		ask_awaited(p);
+		terminate_awaited(p);
 	}
 }
 
-static void read_orders(struct parent *p)
+static void read_control(struct parent *p)
 {
 	unsigned char order;
 	int64_t n = fd_read(p->ends->control[0], &order, 1);
 
 	if (n <= 0) {
 		p->is_owned = false;
-		plan_end(p, 0);
-		p->page->is_cut = 1;
+		schedule_termination(p, 0);
+		p->page->has_expired = 1;
 	} else if (order == SUPERVISOR_RUN) {
 		p->is_running = true;
-		if (clock_now_ms() < p->page->ask_ms)
+		if (clock_now_ms() < p->page->term_ms)
 			start(p);
 		else
-			p->page->is_cut = 1; /* before it began */
-	} else if (order != SUPERVISOR_LOOK) {
-		pass_on(p, order & ~SUPERVISOR_TYPED, (order & SUPERVISOR_TYPED) != 0);
+			p->page->has_expired = 1; /* before it began */
+	} else if (order != SUPERVISOR_WAKE) {
+		forward_signal(p, order & ~SUPERVISOR_FROM_TERMINAL,
+			       (order & SUPERVISOR_FROM_TERMINAL) != 0);
 	}
 }
 
 /* Does what the time asks for; gives back when to look again. */
 static uint64_t enforce(struct parent *p)
 {
-	uint64_t now_ms = clock_now_ms(), page_ms = p->page->ask_ms;
-	uint64_t ask_ms = earlier(p->ask_ms, page_ms);
+	uint64_t now_ms = clock_now_ms(), page_ms = p->page->term_ms;
+	uint64_t term_ms = earlier(p->term_ms, page_ms);
 	uint64_t kill_ms = earlier(p->kill_ms, p->page->kill_ms);
 
 	if (!p->is_running)
 		return UINT64_MAX;
 	if (now_ms >= page_ms) {
-		p->page->is_cut = 1;
-		plan_end(p, 0); /* it stands, even if the time is moved on now */
+		p->page->has_expired = 1;
+		schedule_termination(p, 0); /* it stands, even if the time is moved on now */
 	}
 	if (now_ms >= kill_ms) {
 		if (p->command > 0)
 			p->page->status = SIGKILL;
-		descendants_end();
+		descendants_kill_all();
 		return now_ms;
 	}
-	if (now_ms >= ask_ms && !p->is_asked) {
+	if (now_ms >= term_ms && !p->is_terminating) {
 		size_t count = descendants_signal(SIGTERM);
 
-		p->is_asked = true;
+		p->is_terminating = true;
 		p->page->left = p->command == 0 ? (unsigned)count : 0;
 		(void)descendants_signal(SIGCONT); /* who was stopped hears it now */
 	}
-	if (p->is_asked)
+	if (p->is_terminating)
 		return kill_ms;
-	return earlier(ask_ms, p->look_ms);
+	return earlier(term_ms, p->look_ms);
 }
 
 static void wait_until(struct parent *p, uint64_t point_ms)
@@ -278,15 +280,15 @@ static void wait_until(struct parent *p, uint64_t point_ms)
 
 	(void)poll(fds, 2, left_ms > INT32_MAX ? -1 : (int)left_ms);
 	if (fds[1].revents != 0)
-		read_orders(p);
+		read_control(p);
 }
 
-void supervisor_parent(const struct supervisor_ends *e)
+void supervisor_parent(const struct supervisor_channels *e)
 {
 	struct parent p = { .ends = e,
 			    .page = e->page,
 			    .is_owned = true,
-			    .ask_ms = UINT64_MAX,
+			    .term_ms = UINT64_MAX,
 			    .kill_ms = UINT64_MAX,
 			    .look_ms = UINT64_MAX,
 			    .pause_ms = LOOK_MIN_MS };
@@ -295,15 +297,15 @@ void supervisor_parent(const struct supervisor_ends *e)
 	(void)prctl(PR_SET_NAME, "lease-parent");
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	(void)fd_close(e->line[1]); /* both are the owner's */
-	(void)fd_close(e->news[0]);
+	(void)fd_close(e->status_pipe[0]);
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
 	p.children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	while (p.is_owned || p.is_running) {
 		reap_children(&p);
-		if (p.is_running && (p.is_alone || may_leave(&p))) {
+		if (p.is_running && (p.is_alone || may_exit(&p))) {
 			p.page->state = SUPERVISOR_STATE_ENDED;
-			(void)fd_close(e->news[1]); /* its end says it, sooner than ours */
+			(void)fd_close(e->status_pipe[1]); /* its end says it, sooner than ours */
 			break;
 		}
 		wait_until(&p, enforce(&p));

@@ -37,7 +37,7 @@ struct watchdog {
 };
 
 /* Control data of a message with one descriptor. */
-struct rights {
+struct fd_message {
 	_Alignas(struct cmsghdr) char bytes[CMSG_SPACE(sizeof(int))];
 };
 
@@ -105,7 +105,7 @@ static void terminate_orphans(const struct watchdog *w)
 static bool receive(int socket, int *held)
 {
 	size_t index = 0;
-	struct rights rights;
+	struct fd_message rights;
 	struct iovec part = { .iov_base = &index, .iov_len = sizeof(index) };
 	struct msghdr message = { .msg_iov = &part,
 				  .msg_iovlen = 1,
@@ -215,7 +215,7 @@ static bool send_input(const struct watchdog_entry *entry, int fd)
 	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(fd)),
 				      .cmsg_level = SOL_SOCKET,
 				      .cmsg_type = SCM_RIGHTS };
-	struct rights rights = { { 0 } };
+	struct fd_message rights = { { 0 } };
 	struct iovec part = { .iov_base = &index, .iov_len = sizeof(index) };
 	const struct msghdr message = { .msg_iov = &part,
 					.msg_iovlen = 1,

@@ -31,7 +31,7 @@ bool ask_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer)
 	char *argv[WORDS_MAX + 1] = { tool_path(words[0]) };
 	const struct child_config config = {
 		.argv = argv,
-		.streams = { CHILD_NOTHING, CHILD_PIPE, CHILD_SAME },
+		.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
 		.timeout_ms = timeout_ms,
 	};
 	struct child child;
@@ -41,7 +41,7 @@ bool ask_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer)
 		argv[i] = (char *)(uintptr_t)words[i];
 	if (child_start(&child, &config) == 0) {
 		while (read_some(&child, answer) || !child.is_over) {
-			(void)child_look(&child);
+			(void)child_poll(&child);
 			clock_pause(1);
 		}
 		has_answered = !child.result.is_late && child.result.code == 0;

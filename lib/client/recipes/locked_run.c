@@ -257,7 +257,7 @@ static void follow_lease(struct holding *h)
 	kill_ms = lease->deadline_ms - margin_ms;
 	supervisor_extend(h->supervisor, kill_ms - grace_ms, kill_ms);
 	(void)snprintf(line, sizeof(line), "%" PRIu64 "\n", kill_ms);
-	supervisor_say(h->supervisor, line);
+	supervisor_write_line(h->supervisor, line);
 	h->kill_ms = kill_ms;
 }
 
@@ -313,7 +313,7 @@ static void follow_command(struct holding *h, struct supervisor_result *ended)
 
 	while (!supervisor_has_ended(h->supervisor, ended)) {
 		uint64_t left_ms = supervisor_left_ms(h->supervisor);
-		const char *names = supervisor_waits_for(h->supervisor);
+		const char *names = supervisor_awaited_names(h->supervisor);
 
 		if (names != NULL)
 			log_warning("%s: waits for processes that the command left: %s "

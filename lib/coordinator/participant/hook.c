@@ -206,7 +206,7 @@ struct hook_call *hook_add_call(struct hook *h)
 	return c;
 }
 
-int hook_start(struct hook_call *c, const struct child_calls *calls, uint64_t deadline_ms)
+int hook_start(struct hook_call *c, const struct child_callbacks *calls, uint64_t deadline_ms)
 {
 	const struct participant_call *call = c->call;
 	const char *name = c->many != NULL  ? hook_many_name(c->many->call->verb)
@@ -232,8 +232,8 @@ int hook_start(struct hook_call *c, const struct child_calls *calls, uint64_t de
 				       .streams = { c->many != NULL || (call != NULL &&
 									call->verb == TXN_PREPARE)
 							    ? CHILD_PIPE
-							    : CHILD_NOTHING,
-						    CHILD_PIPE, CHILD_SAME },
+							    : CHILD_DEV_NULL,
+						    CHILD_PIPE, CHILD_INHERIT },
 				       .has_group = true,
 				       .timeout_ms = time_left(c->owner, deadline_ms),
 				       .grace_ms = GRACE_MS };
@@ -303,10 +303,10 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 		   bool asks_status)
 {
 	struct hook_call *c = hook_add_call(h);
-	const struct child_calls calls = { .on_end = asks_status ? on_status : on_end,
-					   .on_output = hook_keep_output,
-					   .on_room = hook_write_input,
-					   .arg = c };
+	const struct child_callbacks calls = { .on_end = asks_status ? on_status : on_end,
+					       .on_output = hook_keep_output,
+					       .on_room = hook_write_input,
+					       .arg = c };
 	struct err err;
 	int r;
 
@@ -385,9 +385,9 @@ static void on_list_end(void *arg, const struct child_result *result)
 static void list_hook(void *participant, const struct participant_list *list)
 {
 	struct hook_call *c = hook_add_call(participant);
-	const struct child_calls calls = { .on_output = hook_keep_output,
-					   .on_end = on_list_end,
-					   .arg = c };
+	const struct child_callbacks calls = { .on_output = hook_keep_output,
+					       .on_end = on_list_end,
+					       .arg = c };
 	struct err err;
 	int r;
 

@@ -154,10 +154,10 @@ static size_t count_alike(const struct hook *h)
 static void start_many(struct hook *h, size_t count)
 {
 	struct hook_call *c = hook_add_call(h), **last = &c->many;
-	const struct child_calls calls = { .on_end = on_many_end,
-					   .on_output = hook_keep_output,
-					   .on_room = hook_write_input,
-					   .arg = c };
+	const struct child_callbacks calls = { .on_end = on_many_end,
+					       .on_output = hook_keep_output,
+					       .on_room = hook_write_input,
+					       .arg = c };
 	const struct child_result failure = { .code = EXIT_RETRY };
 
 	for (; count > 0; count--) {

@@ -48,11 +48,11 @@ struct hook {
 
 /* One that runs, without its task; started, and freed when it has ended. */
 struct hook_call *hook_add_call(struct hook *h);
-int hook_start(struct hook_call *c, const struct child_calls *calls, uint64_t deadline_ms)
+int hook_start(struct hook_call *c, const struct child_callbacks *calls, uint64_t deadline_ms)
 	__attribute__((warn_unused_result));
 void hook_free_call(struct hook_call *c);
 
-/* The functions of struct child_calls: they keep what it writes, and write what it reads. */
+/* The functions of struct child_callbacks: they keep what it writes, and write what it reads. */
 bool hook_keep_output(void *arg, int stream, struct span piece);
 void hook_write_input(void *arg);
 

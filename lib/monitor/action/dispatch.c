@@ -154,7 +154,7 @@ int dispatch_open(struct dispatch **out, struct loop *loop, struct event_queue *
 					      .idle_arg = arg };
 	if (config->hook != NULL || config->escalate != NULL || config->restart != NULL) {
 		r->children = child_loop_new(loop);
-		child_loop_keep_files();
+		child_loop_hide_inherited_fds();
 	}
 	add_hooks(r);
 	if (config->webhook != NULL)

@@ -129,7 +129,7 @@ static int start(void *arg, struct action_slot *a)
 				       .has_group = true,
 				       .timeout_ms = h->config.timeout_ms,
 				       .grace_ms = GRACE_MS };
-	struct child_calls calls = { .on_output = on_output, .on_end = on_end };
+	struct child_callbacks calls = { .on_output = on_output, .on_end = on_end };
 	struct child_task *task;
 	int r;
 

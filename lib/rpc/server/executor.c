@@ -218,7 +218,7 @@ static int start(struct command *c, uint64_t now_ms)
 				       .has_session = true,
 				       .timeout_ms = left_ms,
 				       .grace_ms = COMMANDS_GRACE_MS };
-	struct child_calls calls = {
+	struct child_callbacks calls = {
 		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = c
 	};
 	uint64_t wait_ms = left_ms == 0 ? WAIT_MS_MAX : left_ms;
@@ -226,7 +226,7 @@ static int start(struct command *c, uint64_t now_ms)
 
 	due[left_ms == 0 ? 0 : num_put(now_ms + left_ms, due)] = '\0';
 	if (c->is_input_whole && c->input.size == 0)
-		config.streams[STDIN_FILENO] = CHILD_NOTHING; /* a pipe costs more */
+		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* a pipe costs more */
 	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
 	if (r < 0)
 		return r;
@@ -477,7 +477,7 @@ struct commands *commands_new(const struct commands_config *config)
 	c->config = *config;
 	c->last = &c->first;
 	c->children = child_loop_new(config->loop);
-	child_loop_keep_files();
+	child_loop_hide_inherited_fds();
 	c->timer = loop_timer_new(config->loop, start_next, c);
 	c->once = tool_path("once");
 	c->rpc = tool_path("rpc");

@@ -85,7 +85,7 @@ static void test_child__a_command_has_its_streams_variables_and_status(void **st
 	(void)setenv("B", "kept", 1);
 	run(&o, (struct child_run){ .command = { .shell = "echo $A $B $(env | grep -c ^A=); "
 							  "cat; echo no >&2; exit 3",
-						 .streams = { CHILD_NOTHING },
+						 .streams = { CHILD_DEV_NULL },
 						 .variables = variables } });
 	assert_span(buf_span(&o.out), "new kept 1\n");
 	assert_span(buf_span(&o.err), "no\n");
@@ -151,7 +151,7 @@ static struct child_result stop_begun(const char *shell, uint64_t grace_ms)
 	assert_int_equal(child_start(&child, &config), 0);
 	assert_int_equal(read(o.mark, &byte, 1), 1);
 	child_stop(&child);
-	while (child_look(&child) != UINT64_MAX)
+	while (child_poll(&child) != UINT64_MAX)
 		clock_pause(1);
 	assert_all_ended(&o);
 	assert_true(child.is_over);
@@ -271,10 +271,10 @@ static void on_end(void *arg, const struct child_result *result)
 
 static void start(struct child_loop *l, struct task *t, struct child_config config)
 {
-	static const struct child_calls calls = { .on_output = on_output,
-						  .on_room = write_more,
-						  .on_end = on_end };
-	struct child_calls mine = calls;
+	static const struct child_callbacks calls = { .on_output = on_output,
+						      .on_room = write_more,
+						      .on_end = on_end };
+	struct child_callbacks mine = calls;
 
 	mine.arg = t;
 	config.streams[0] = config.streams[1] = CHILD_PIPE;

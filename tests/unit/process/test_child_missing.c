@@ -72,7 +72,7 @@ static void test_child_missing__on_a_loop(void **state)
 	(void)state;
 	assert_int_equal(
 		child_loop_start(l, &(struct child_config){ .argv = (char *[]){ missing, NULL } },
-				 &(struct child_calls){ .on_end = NULL }, &task),
+				 &(struct child_callbacks){ .on_end = NULL }, &task),
 		-ENOENT);
 	child_loop_free(l);
 	loop_free(loop);

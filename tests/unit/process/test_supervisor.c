@@ -88,7 +88,7 @@ static void test_supervisor__when_the_time_is_over_all_of_it_ends(void **state)
 	assert_int_equal(read(ends[0], &byte, 1), 1);
 	now_ms = clock_now_ms();
 	supervisor_extend(l, now_ms, now_ms + 100);
-	assert_int_equal(wait_for_end(l).end, SUPERVISOR_CUT);
+	assert_int_equal(wait_for_end(l).end, SUPERVISOR_EXPIRED);
 	/* Nobody has the pipe any more. */
 	(void)close(ends[1]);
 	(void)close(9);
@@ -157,10 +157,10 @@ static void test_supervisor__what_a_command_leaves_is_waited_for_and_named(void 
 		do {
 			(void)poll(&news, 1, LONG_MS);
 			assert_false(supervisor_has_ended(left.supervisor, &result));
-			names = supervisor_waits_for(left.supervisor);
+			names = supervisor_awaited_names(left.supervisor);
 		} while (names == NULL);
 		assert_non_null(strstr(names, left.name));
-		assert_null(supervisor_waits_for(left.supervisor));
+		assert_null(supervisor_awaited_names(left.supervisor));
 		assert_true(is_alive(&left));
 		supervisor_signal(left.supervisor, SIGINT,
 				  true); /* which it ignores, in the background */
@@ -212,7 +212,7 @@ static void test_supervisor__who_waits_for_leftovers_ends_them_with_the_time(voi
 
 	(void)state;
 	supervisor_extend(left.supervisor, now_ms, now_ms + 100);
-	assert_int_equal(wait_for_end(left.supervisor).end, SUPERVISOR_CUT);
+	assert_int_equal(wait_for_end(left.supervisor).end, SUPERVISOR_EXPIRED);
 	wait_until_dead(&left);
 }
 
@@ -221,7 +221,7 @@ static void test_supervisor__who_comes_too_late_does_not_run(void **state)
 	struct supervisor_result result = run("exit 3", 0, 0);
 
 	(void)state;
-	assert_int_equal(result.end, SUPERVISOR_CUT);
+	assert_int_equal(result.end, SUPERVISOR_EXPIRED);
 }
 
 static void test_supervisor__a_command_may_never_be_run(void **state)
