@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/random.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -22,6 +21,7 @@
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "os/random.h"
 #include "counter.h"
 
 #include "base/banned.h"
@@ -396,10 +396,7 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct rule *
 	bool is_done = false;
 	enum exit_code code;
 
-	if (getrandom(&c.mark, sizeof(c.mark), 0) != sizeof(c.mark)) {
-		err_set_errno(&c.err, -errno);
-		return store_report(STORE_UNAVAILABLE, &c.err);
-	}
+	random_fill(&c.mark, sizeof(c.mark));
 	counter_key(&c.key, name,
 		    rule->is_passing   ? COUNTER_PASSING + c.mark / 2
 		    : rule->shards > 1 ? c.mark % rule->shards

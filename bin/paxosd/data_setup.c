@@ -6,11 +6,11 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 
 #include "core/consensus/core.h"
 #include "os/clock.h"
+#include "os/random.h"
 #include "replica/roster.h"
 #include "storage/snapshot_file.h"
 #include "join.h"
@@ -64,9 +64,8 @@ static int choose(struct data_folder *h, const struct plan *plan,
 			       plan->data);
 	h->first = plan->members;
 	identity->protocol = identity->protocol == NULL ? first_protocol() : identity->protocol;
-	if (identity->cluster == 0 && getrandom(&identity->cluster, sizeof(identity->cluster), 0) !=
-					      sizeof(identity->cluster))
-		return err_set_errno(err, -errno);
+	if (identity->cluster == 0)
+		random_fill(&identity->cluster, sizeof(identity->cluster));
 	identity->cluster = plan->cluster == 0 ? identity->cluster | 1 : plan->cluster;
 	return 0;
 }

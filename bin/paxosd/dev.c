@@ -8,7 +8,6 @@
 #include <ftw.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/random.h>
 #include <sys/wait.h>
 
 #include "base/buf.h"
@@ -17,6 +16,7 @@
 #include "net/socket.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/random.h"
 #include "replica/roster.h"
 #include "member.h"
 
@@ -97,8 +97,8 @@ static int reserve(struct dev *d, struct dev_member *m, struct err *err)
 /* Or another user of this host could speak for a member. Nobody else has to know it. */
 static void make_key(struct dev *d)
 {
-	if (getrandom(d->key, sizeof(d->key), 0) == sizeof(d->key))
-		d->key_size = sizeof(d->key);
+	random_fill(d->key, sizeof(d->key));
+	d->key_size = sizeof(d->key);
 }
 
 static int prepare(struct dev *d, struct err *err)

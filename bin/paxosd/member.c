@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "api/api.h"
 #include "base/abort_hook.h"
@@ -19,6 +18,7 @@
 #include "net/loop.h"
 #include "net/peer/peer.h"
 #include "os/fd.h"
+#include "os/random.h"
 #include "replica/replica.h"
 #include "advertise.h"
 #include "advice.h"
@@ -431,9 +431,7 @@ static int listen_to_clients(struct member *m, struct err *err)
 	struct address_list bound;
 	int r;
 
-	if (getrandom(config.random_bytes, sizeof(config.random_bytes), 0) !=
-	    sizeof(config.random_bytes))
-		return err_set_errno(err, -errno);
+	random_fill(config.random_bytes, sizeof(config.random_bytes));
 	m->refusals.journal = m->journal;
 	m->api = api_new(&config);
 	m->http = http_server_new(&(struct http_server_config){ .loop = m->loop,

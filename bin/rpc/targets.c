@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -16,6 +15,7 @@
 #include "core/ring/ring.h"
 #include "net/address.h"
 #include "os/log.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -36,8 +36,7 @@ const char *targets_choose_key(const char *option, char generated[static TARGETS
 
 	if (option == NULL || strcmp(option, "auto") != 0)
 		return option == NULL ? "" : option;
-	if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes))
-		return ""; /* without a key, a call that may have started is not retried */
+	random_fill(bytes, sizeof(bytes));
 	hex_encode(span_of(bytes, sizeof(bytes)), generated);
 	generated[2 * sizeof(bytes)] = '\0';
 	return generated;

@@ -3,11 +3,11 @@
  * is proposed; refusals are those of etcd.
  */
 #include <string.h>
-#include <sys/random.h>
 
 #include "api/auth.h"
 #include "base/assert.h"
 #include "net/http/http_server.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -247,10 +247,7 @@ void api_member_add(struct api_call *call, const ProtobufCMessage *message)
 	if (!keep_urls(call, request->peerurls, request->n_peerurls))
 		return;
 	/* Never that of a member there was: what that one had promised nobody knows any more. */
-	if (getrandom(&call->id, sizeof(call->id), 0) != sizeof(call->id)) {
-		api_fail_result(call, REPLICA_NO_LEADER);
-		return;
-	}
+	random_fill(&call->id, sizeof(call->id));
 	call->id |= 1;
 	call->change = CLUSTER_ADD;
 	propose(call);

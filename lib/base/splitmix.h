@@ -1,7 +1,7 @@
 /*
  * Numbers that look random, from a seed: splitmix64 (Steele, Lea and Flood, OOPSLA 2014). The same
  * seed gives the same numbers everywhere and for good. Who could guess them must not gain by it:
- * keys and tokens come from getrandom(2).
+ * keys and tokens come from os/random.
  *
  *	uint64_t state = seed;
  *	wait_ms = splitmix_below(&state, 100);

@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "base/mem.h"
 #include "net/lookup.h"
@@ -17,6 +16,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -226,8 +226,7 @@ int group_open(struct group **out, const struct group_config *config, const stru
 	g->fd = udp_listen(listen, BUFFER_BYTES);
 	if (g->fd < 0)
 		r = err_set_errno(err, g->fd);
-	else if (getrandom(&swim.seed, sizeof(swim.seed), 0) != sizeof(swim.seed))
-		r = err_set(err, -EIO, "no random numbers");
+	random_fill(&swim.seed, sizeof(swim.seed));
 	if (r < 0) {
 		group_free(g);
 		return r;

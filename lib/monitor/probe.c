@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 
 #include "base/buf.h"
@@ -21,6 +20,7 @@
 #include "net/udp.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/random.h"
 #include "process/child_loop.h"
 
 #include "base/banned.h"
@@ -237,8 +237,7 @@ static void start_network(struct check *c)
 
 	c->list.count = 0;
 	c->at = 0;
-	if (getrandom(&c->nonce, sizeof(c->nonce), 0) != sizeof(c->nonce))
-		c->nonce = c->start_us;
+	random_fill(&c->nonce, sizeof(c->nonce));
 	if (c->kind == HTTP)
 		write_server(c, text);
 	else

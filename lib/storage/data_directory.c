@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 
 #include "base/assert.h"
@@ -17,6 +16,7 @@
 #include "codec/hash/xxh.h"
 #include "codec/wire.h"
 #include "os/fd.h"
+#include "os/random.h"
 #include "storage/mirrored_file.h"
 
 #include "base/banned.h"
@@ -91,11 +91,6 @@ static int lock(struct data_directory *f, const char *dir, int flags, struct err
 	return 0;
 }
 
-static int draw(uint64_t *out)
-{
-	return getrandom(out, sizeof(*out), 0) == sizeof(*out) ? 0 : -EIO;
-}
-
 static bool has(const char *dir, const char *name)
 {
 	char *path = path_join(span_str(dir), span_str(name));
@@ -113,8 +108,7 @@ static int judge_new(const char *dir, struct err *err)
 }
 
 /* Fills in what a new folder has. */
-static int make_new(struct data_directory *f, const struct data_directory_identity *identity,
-		    struct err *err)
+static void make_new(struct data_directory *f, const struct data_directory_identity *identity)
 {
 	assert(identity->cluster != 0);
 	assert(identity->member != 0);
@@ -123,9 +117,7 @@ static int make_new(struct data_directory *f, const struct data_directory_identi
 	f->cluster = identity->cluster;
 	f->member = identity->member;
 	memcpy(f->protocol, identity->protocol, strlen(identity->protocol) + 1);
-	if (draw(&f->secret) < 0)
-		return err_set(err, -EIO, "the system gives no random numbers");
-	return 0;
+	random_fill(&f->secret, sizeof(f->secret));
 }
 
 static int compare(const struct data_directory *f, const struct data_directory_identity *identity,
@@ -163,7 +155,10 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	if (r == 0) {
 		r = read_meta(f, dir, err);
 		r = r == -ENOENT ? judge_new(dir, err) : r;
-		r = r == -ENOENT ? make_new(f, identity, err) : r;
+		if (r == -ENOENT) {
+			make_new(f, identity);
+			r = 0;
+		}
 	}
 	if (r == 0)
 		r = compare(f, identity, err);

@@ -9,7 +9,6 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
@@ -18,6 +17,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/random.h"
 #include "replica/seed.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
@@ -239,8 +239,7 @@ static int restore(const struct config *c, const char *snapshot, const char *dir
 		return r;
 	if (lstat(dir, &st) == 0)
 		return err_set(err, -EEXIST, "%s is there already", dir);
-	if (getrandom(&seed.cluster, sizeof(seed.cluster), 0) != sizeof(seed.cluster))
-		return err_set(err, -EIO, "the system gives no random numbers");
+	random_fill(&seed.cluster, sizeof(seed.cluster));
 	seed.cluster |= 1;
 	r = read_store(snapshot, &seed.kv, err);
 	if (r == 0)

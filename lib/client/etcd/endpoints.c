@@ -12,7 +12,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "base/assert.h"
 #include "base/buf.h"
@@ -24,6 +23,7 @@
 #include "client/etcd/server_urls.h"
 #include "client/etcd/user.h"
 #include "os/clock.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -443,9 +443,7 @@ int endpoints_open(struct endpoints **out, const struct endpoints_config *config
 	buf_init(&c->url, 2 * LIMIT_URL_BYTES);
 	buf_init(&c->request, LIMIT_REPLY_BYTES);
 	r = server_urls_read(&c->urls, config->urls, err);
-	/* Only pauses are random here; a fixed seed would still be right. */
-	if (getrandom(&c->draws, sizeof(c->draws), GRND_NONBLOCK) < 0)
-		c->draws = clock_now_ms();
+	random_fill(&c->draws, sizeof(c->draws));
 	if (r == 0)
 		r = http_client_open(&c->http, err);
 	if (r < 0) {

@@ -11,12 +11,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/random.h>
 
 #include "base/mem.h"
 #include "client/etcd/etcd.h"
 #include "core/kv/lease.h"
 #include "os/clock.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -177,10 +177,7 @@ static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t 
 	struct local_store *l = of(s);
 	enum store_result result;
 
-	if (getrandom(&entry.lease, sizeof(entry.lease), 0) != sizeof(entry.lease)) {
-		err_set_errno(err, -errno);
-		return STORE_UNAVAILABLE;
-	}
+	random_fill(&entry.lease, sizeof(entry.lease));
 	entry.lease = (entry.lease & SHARED_LOG_ID_MAX) | 1;
 	*lease_out = entry.lease;
 	if (l->store.owner == STORE_NOBODY) {

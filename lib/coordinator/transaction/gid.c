@@ -4,10 +4,10 @@
 #include "coordinator/transaction/gid.h"
 
 #include <string.h>
-#include <sys/random.h>
 
 #include "codec/hex.h"
 #include "os/log.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -30,10 +30,7 @@ enum exit_code gid_choose(const char *given, char gid[static BRANCH_GID_BYTES + 
 		memcpy(gid, given, strlen(given));
 		return EXIT_YES;
 	}
-	if (getrandom(&number, sizeof(number), 0) != sizeof(number)) {
-		log_error("the system gives no random numbers");
-		return EXIT_IO;
-	}
+	random_fill(&number, sizeof(number));
 	hex_encode(span_of(&number, sizeof(number)), gid);
 	return EXIT_YES;
 }

@@ -7,12 +7,12 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -464,8 +464,7 @@ struct attempts *attempts_start(const struct attempts_config *config,
 	a->events = *events;
 	a->next = config->first;
 	a->pause_ms = PAUSE_MS;
-	if (getrandom(&a->seed, sizeof(a->seed), 0) < 0)
-		a->seed = loop_now_ms(config->loop);
+	random_fill(&a->seed, sizeof(a->seed));
 	buf_init(&a->input, 2 * INPUT_KEPT);
 	a->retry = loop_timer_new(config->loop, try_next, a);
 	a->due = loop_timer_new(config->loop, on_due, a);

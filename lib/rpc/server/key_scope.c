@@ -7,13 +7,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include "base/limit.h"
 #include "codec/hash/sha256.h"
 #include "codec/hex.h"
 #include "os/file.h"
+#include "os/random.h"
 #include "rpc/run_tool.h"
 
 #include "base/banned.h"
@@ -61,8 +61,7 @@ int key_scope_of_group(const char *name, const char *store, struct key_scope *ou
 	struct key_scope proposal = { "" };
 	bool is_decided;
 
-	if (getrandom(bytes, sizeof(bytes), 0) < 0)
-		return err_wrap(err, err_set_errno(err, -errno), "cannot read random bytes");
+	random_fill(bytes, sizeof(bytes));
 	hex_encode(span_of(bytes, sizeof(bytes)), proposal.text);
 	buf_addf(&key, "rpc/group/%s", name);
 	is_decided =
