@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/err.h"
 #include "base/limit.h"
 #include "base/num.h"
@@ -259,14 +260,11 @@ static enum exit_code attempt(struct running *r, struct child_result *result)
 /* Whether the command runs again, after a pause. */
 static bool is_retried(struct running *r, uint64_t retry, struct child_result *result)
 {
-	uint64_t pause_ms = RETRY_MS;
+	uint64_t pause_ms = backoff_ms(RETRY_MS, RETRY_MS_MAX, retry);
 	int signal_number;
 
 	if (result->code == 0 || result->end_signal != 0 || retry >= r->config->retries)
 		return false;
-	for (uint64_t i = 0; i < retry && pause_ms < RETRY_MS_MAX; i++)
-		pause_ms *= 2;
-	pause_ms = pause_ms < RETRY_MS_MAX ? pause_ms : RETRY_MS_MAX;
 	log_warning("%s: ended with status %u; retry %" PRIu64 " of %" PRIu64 " in %" PRIu64 "s",
 		    r->key, result->code, retry + 1, r->config->retries, pause_ms / 1000);
 	signal_number = child_pause(pause_ms, renew_lease, r);

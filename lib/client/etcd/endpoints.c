@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -73,10 +74,8 @@ const char *endpoints_advice(const struct endpoints *c)
 
 uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds)
 {
-	uint64_t most = (uint64_t)PAUSE_FIRST_MS << (rounds < 6 ? rounds : 6);
+	uint64_t most = backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, rounds);
 
-	if (most > PAUSE_MAX_MS)
-		most = PAUSE_MAX_MS;
 	return most / 2 + splitmix_below(&c->draws, most / 2 + 1);
 }
 

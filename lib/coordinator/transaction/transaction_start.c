@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "coordinator/transaction/transaction_state.h"
 #include "os/clock.h"
@@ -256,10 +257,8 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 void transaction_pause(struct transaction *t, uint32_t branch)
 {
 	struct branch *b = &t->branches[branch];
-	uint64_t pause_ms = RETRY_MS;
+	uint64_t pause_ms =
+		backoff_ms(RETRY_MS, RETRY_MS_MAX, b->attempts > 0 ? b->attempts - 1 : 0);
 
-	for (unsigned i = 1; i < b->attempts && pause_ms < RETRY_MS_MAX; i++)
-		pause_ms *= 2;
-	pause_ms = pause_ms < RETRY_MS_MAX ? pause_ms : RETRY_MS_MAX;
 	loop_timer_set(b->retry, loop_now_ms(t->coordinator.loop) + pause_ms);
 }

@@ -3,6 +3,7 @@
  */
 #include "monitor/action/action_queue.h"
 
+#include "base/backoff.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "collections/map.h"
@@ -89,12 +90,9 @@ static void on_pause_end(void *arg)
 
 static void try_later(struct action_slot *a)
 {
-	uint64_t pause_ms = ACTION_BACKOFF_MS;
+	uint64_t pause_ms = backoff_ms(ACTION_BACKOFF_MS, ACTION_BACKOFF_MS_MAX,
+				       a->attempt > 0 ? a->attempt - 1 : 0);
 
-	for (uint64_t i = 1; i < a->attempt && pause_ms < ACTION_BACKOFF_MS_MAX; i++)
-		pause_ms *= 2;
-	if (pause_ms > ACTION_BACKOFF_MS_MAX)
-		pause_ms = ACTION_BACKOFF_MS_MAX;
 	a->attempt++;
 	a->timer = loop_timer_new(a->owner->config.loop, on_pause_end, a);
 	loop_timer_set(a->timer, loop_now_ms(a->owner->config.loop) + pause_ms);
