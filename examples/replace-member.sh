@@ -23,7 +23,8 @@ net=127.$(($$ / 250 % 250 + 1)).$(($$ % 250 + 1))
 member() {
 	name=$1 host=$net.$2
 	shift 2
-	paxosd -n "$name" -d "$work/$name" -l "$host:2379" -p "$host:2380" --protocol "$protocol" \
+	paxosd -n "$name" -d "$work/$name" -l "$host:2379" --listen-peer "$host:2380" \
+		--protocol "$protocol" \
 		"$@" 2>>"$work/log" &
 	members="$members $!"
 }

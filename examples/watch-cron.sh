@@ -32,7 +32,7 @@ read -r _ <"$work/ready" || { echo "there is no monitor at $monitor" >&2; exit 1
 
 job()
 {
-	hbmon run -n backup --to "$monitor" --every 1s --grace 1s --spool "$work" -- "$@"
+	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool "$work" -- "$@"
 }
 
 job true

@@ -32,7 +32,7 @@ static struct change_config del_config = CHANGE_DEFAULTS;
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY", \
 	  .offset = offsetof(struct change_config, call), \
 	  .help = "a name for this change: with the same one it is done once" }, \
-	{ .name = "keep", .kind = OPT_DURATION, .argument = "TIME", \
+	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME", \
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, \
 	  .offset = offsetof(struct change_config, kept_ms), \
 	  .help = "remember the name for this time (default: 24h; 0: for ever)" }

@@ -47,7 +47,7 @@ static const struct opt options[] = {
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .offset = offsetof(struct next_config, call),
 	  .help = "what the number is for: with the same KEY it is the same number" },
-	{ .name = "keep", .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct next_config, kept_ms),
 	  .help = "remember KEY for this time (default: 24h; 0: for ever)" },
 	COMMON_OPTIONS,

@@ -75,7 +75,7 @@ static const struct opt options[] = {
 	{ .name = "on-lost", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct run_config, on_lost),
 	  .help = "run this shell command when the lock was lost" },
-	{ .name = "reentrant", .letter = 'r', .kind = OPT_FLAG, .value = 1,
+	{ .name = "reentrant", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, is_reentrant),
 	  .help = "run the command at once where it is part of one that has the lock" },
 	{ .name = "status-fd", .kind = OPT_FD, .argument = "N",

@@ -64,7 +64,7 @@ static const struct opt options[] = {
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct gossip_config, is_insecure),
 	  .help = "talk to other hosts without a key" },
-	{ .name = "interval", .letter = 'i', .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 20, .max = 600000, .offset = offsetof(struct gossip_config, interval_ms),
 	  .help = "time between two probes (default: 1s)" },
 	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND",

@@ -34,7 +34,7 @@ static const struct opt options[] = {
 	{ .name = "once", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct probe_config, is_once),
 	  .help = "look once, and answer as a Nagios plugin does" },
-	{ .name = "interval", .letter = 'i', .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 10, .max = 86400000, .offset = offsetof(struct probe_config, interval_ms),
 	  .help = "time between two looks (default: 10s)" },
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME",

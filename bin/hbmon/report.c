@@ -33,10 +33,10 @@ static const struct opt options[] = {
 	{ .name = "since", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1, .max = 20000ULL * 86400000, .offset = offsetof(struct report_config, since_ms),
 	  .help = "how long ago the time begins that counts (default: 30d)" },
-	{ .name = "until", .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "before", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 0, .max = 20000ULL * 86400000, .offset = offsetof(struct report_config, until_ms),
 	  .help = "how long ago it ends (default: now)" },
-	{ .name = "group", .kind = OPT_TEXTS, .argument = "PATTERN",
+	{ .name = "aggregate", .kind = OPT_TEXTS, .argument = "PATTERN",
 	  .offset = offsetof(struct report_config, groups),
 	  .help = "add a line for all whose name fits: down only when all of them are" },
 	OPT_JSON(report_config),
@@ -202,7 +202,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 
 	if (c->state == NULL || c->until_ms >= c->since_ms) {
 		log_error(c->state == NULL ? "--state DIR is missing: the folder of hbmon watch"
-					   : "--until must be less than --since: both are ago");
+					   : "--before must be less than --since: both are ago");
 		return EXIT_USAGE;
 	}
 	map_init(&r.keys, 0); /* names are those of known senders */

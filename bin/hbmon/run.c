@@ -47,7 +47,7 @@ static const struct opt options[] = {
 	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, every_ms),
 	  .help = "how often it runs: the next run is due after this time" },
-	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "max-late", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, grace_ms),
 	  .help = "how late it may begin (default: 1h)" },
 	KEYS_OPTION(struct run_config, "the key of this job, from hbmon key"),

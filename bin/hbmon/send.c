@@ -42,7 +42,7 @@ static const struct opt options[] = {
 	{ .name = "name", .letter = 'n', .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct send_config, name),
 	  .help = "who sends (default: the name in the key file, or this host's)" },
-	{ .name = "interval", .letter = 'i', .kind = OPT_DURATION, .argument = "TIME",
+	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = INTERVAL_MIN_MS, .max = 3600000,
 	  .offset = offsetof(struct send_config, interval_ms),
 	  .help = "time between heartbeats (default: 500ms)" },

@@ -28,7 +28,7 @@ const struct opt watch_options[] = {
 	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct watch_config, receiver.listen),
 	  .help = "where heartbeats arrive, by UDP and TCP (default: 127.0.0.1:7788)" },
-	{ .name = "peers", .letter = 'p', .kind = OPT_TEXT, .argument = "FILE",
+	{ .name = "peers", .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, receiver.peers),
 	  .help = "the senders that there should be, with their zones and groups" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",

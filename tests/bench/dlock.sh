@@ -33,7 +33,7 @@ passed() {
 # queue_is COUNT: waits until so many have a place in the queue, or hold the lock.
 queue_is() {
 	prefix='holdfast/lock/bench	'
-	until [ "$(paxosctl get -s "$lock_url" --count --prefix "$prefix")" = "$1" ]; do
+	until [ "$(paxosctl get -s "$lock_url" --count-only --prefix "$prefix")" = "$1" ]; do
 		:
 	done
 }

@@ -66,7 +66,7 @@ if command -v socat >/dev/null 2>&1; then
 	done
 
 	rpc_loop='for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do'
-	rpc_call="rpc call -n 127.0.0.1:$rpc_port true"
+	rpc_call="rpc call --no-input 127.0.0.1:$rpc_port true"
 	rpc_socat="socat - TCP:127.0.0.1:$socat_port </dev/null"
 	row wall 2 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
 		"20 times socat to $rpc_peer" "$rpc_loop $rpc_socat; done"

@@ -58,5 +58,5 @@ pass()
 # job COMMAND...: a run of one that is due each second
 job()
 {
-	hbmon run -n backup --to "$monitor" --every 1s --grace 1s --spool . -- "$@"
+	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool . -- "$@"
 }

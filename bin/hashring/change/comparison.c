@@ -271,7 +271,7 @@ static void print_sums(const struct plan *p, double moved, double needless)
 	else if (p->has_bytes)
 		log_error("%s move", num_format_size(bytes, size));
 	else if (p->config->rate > 0)
-		log_warning("--rate: the keys have no bytes behind a tab");
+		log_warning("--bandwidth: the keys have no bytes behind a tab");
 }
 
 static enum exit_code conclude(struct plan *p)

@@ -62,7 +62,7 @@ static const struct opt options[] = {
 	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
 	  .choices = ring_layout_names, .offset = offsetof(struct export_config, layout),
 	  .help = "layout of a bare list (default: ring)" },
-	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME", .validate = name_fault,
+	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME", .validate = name_fault,
 	  .offset = offsetof(struct export_config, name),
 	  .help = "of the upstream, backend, pool or datacenter (default: cache)" },
 	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .validate = key_fault,

@@ -27,7 +27,7 @@ static const char *find_fault(const struct plan_config *c)
 	bool reads_keys = c->comparison.reads_keys || c->comparison.lists_keys;
 
 	if (c->comparison.rate > 0 && !reads_keys)
-		return "--rate: needs --keys or --moves, and the bytes of each key behind a tab";
+		return "--bandwidth: needs --keys or --moves, and a size after each key";
 	if (c->steps > 0 && reads_keys)
 		return "--steps: computes without keys; compare the files of --output by --keys";
 	if (c->steps == 0 && c->output != NULL)
@@ -102,7 +102,7 @@ static const struct opt plan_options[] = {
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct plan_config, comparison.max_move),
 	  .help = "exit with 1 when more than this moves, in one step if there are several" },
-	{ .name = "rate", .kind = OPT_SIZE, .argument = "BYTES", .min = 1, .max = UINT64_MAX,
+	{ .name = "bandwidth", .kind = OPT_SIZE, .argument = "BYTES", .min = 1, .max = UINT64_MAX,
 	  .offset = offsetof(struct plan_config, comparison.rate),
 	  .help = "say how long the move takes at this many bytes a second" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,

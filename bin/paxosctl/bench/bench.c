@@ -59,13 +59,13 @@ static struct bench_config config = { .common = COMMON_DEFAULTS,
 static const struct opt options[] = {
 	BENCH_NUMBER(clients, "clients", 1, LIMIT_BENCH_CLIENTS,
 		"requests under way at once (default: 64)"),
-	{ .name = "duration", .letter = 'd', .kind = OPT_DURATION, .argument = "TIME", .min = 1,
+	{ .name = "duration", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
 	  .max = 86400000, .offset = offsetof(struct bench_config, time_ms),
 	  .help = "run for this time (default: 10s, or until --count)" },
 	BENCH_NUMBER(count, "count", 1, INT64_MAX, "end after N requests"),
-	BENCH_NUMBER(keys, "keys", 1, LIMIT_BENCH_KEYS,
+	BENCH_NUMBER(keys, "key-count", 1, LIMIT_BENCH_KEYS,
 		"use N keys (default: 1000; of mix 5)"),
-	{ .name = "value-size", .letter = 'b', .kind = OPT_SIZE, .argument = "SIZE",
+	{ .name = "value-size", .kind = OPT_SIZE, .argument = "SIZE",
 	  .max = LIMIT_REQUEST_BYTES, .offset = offsetof(struct bench_config, value_bytes),
 	  .help = "put values of this size (default: 256)" },
 	BENCH_NUMBER(rate, "rate", 1, 10000000,
@@ -80,7 +80,7 @@ static const struct opt options[] = {
 	{ .name = "history", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct bench_config, history),
 	  .help = "of mix: write calls and answers to FILE, for check-history and lincheck" },
-	{ .name = "prefix", .kind = OPT_TEXT, .argument = "TEXT",
+	{ .name = "key-prefix", .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct bench_config, prefix),
 	  .help = "start of the keys, which are deleted before and after (default: new ones)" },
 	BENCH_FLAG(progress, "progress", 0, PROGRESS_ON, "show progress on standard error"),
@@ -297,7 +297,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)snprintf(prefix, sizeof(prefix), "bench/%llu/", (unsigned long long)clock_now_us());
 	load.prefix = c->prefix == NULL ? prefix : c->prefix;
 	if (load.prefix[0] == '\0' || strlen(load.prefix) >= LIMIT_NAME_BYTES) {
-		log_error("--prefix: 1 to %d bytes", LIMIT_NAME_BYTES - 1);
+		log_error("--key-prefix: 1 to %d bytes", LIMIT_NAME_BYTES - 1);
 		return EXIT_USAGE;
 	}
 	return run_load(c, &load, out);

@@ -39,7 +39,7 @@ static const struct opt options[] = {
 	{ .name = "exit-code", .letter = 'e', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct decide_config, has_status),
 	  .help = "end with status 1 where another value was decided" },
-	{ .name = "raw", .letter = 'r', .kind = OPT_FLAG, .value = 1,
+	{ .name = "raw", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct decide_config, is_raw),
 	  .help = "write the bytes of the value as they are, without a newline" },
 	COMMON_OPTIONS,

@@ -45,7 +45,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct watch_config, command),
 	  .help = "run this shell command for each change, one after the other" },
 	STORE_PASS_CREDENTIALS_OPTION,
-	{ .name = "from", .letter = 'f', .kind = OPT_NUMBER, .argument = "REV", .min = 1,
+	{ .name = "from-rev", .kind = OPT_NUMBER, .argument = "REV", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct watch_config, revision),
 	  .help = "start with the changes of this revision (default: what comes from now on)" },
 	{ .name = "prev", .letter = 'P', .kind = OPT_FLAG, .value = 1,
@@ -266,7 +266,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	enum exit_code code = EXIT_USAGE;
 
 	if (c->starts_now && c->revision != 0)
-		log_error("--now and --from: only one of them");
+		log_error("--now and --from-rev: only one of them");
 	else if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
 				 &w.wanted.keys.key))
 		code = common_open(&c->common, &w.store);

@@ -13,7 +13,7 @@
  *	DLOCK_LEASE_FD			a descriptor with a line for each new deadline; it ends with
  *					the lock
  *
- * In an election their names begin with ELECT instead: it is no lock that dlock -r may enter again.
+ * In an election their names begin with ELECT instead, so that dlock --reentrant ignores them.
  */
 #ifndef CLIENT_RECIPES_LOCKED_RUN_H
 #define CLIENT_RECIPES_LOCKED_RUN_H

@@ -334,7 +334,7 @@ read_all()
 		serves first
 		paxosctl put -t 1m gone yes
 		paxosctl del -t 1m gone
-		paxosctl bench put --count 300 --clients 8 --prefix many/ --no-progress
+		paxosctl bench put --count 300 --clients 8 --key-prefix many/ --no-progress
 		serves last
 		has last
 		stop_members

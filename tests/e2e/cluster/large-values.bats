@@ -23,7 +23,7 @@ peak()
 # put_large COUNT: values of a megabyte under three keys, which are deleted in the end.
 put_large()
 {
-	paxosctl bench put -t 1m --clients 1 --count "$1" --keys 3 --value-size 1000000 \
+	paxosctl bench put -t 1m --clients 1 --count "$1" --key-count 3 --value-size 1000000 \
 		--no-progress
 }
 
@@ -115,7 +115,7 @@ all_are_seen()
 		paxosctl put -t 1m "k$number" <large
 	done
 	# Who reads is told at once, and keeps nothing of what it has said.
-	paxosctl watch --from $((at + 1)) -p '' >all 3>&- 4>&- &
+	paxosctl watch --from-rev $((at + 1)) -p '' >all 3>&- 4>&- &
 	pid_reader=$!
 	echo "$!" >>pids
 	wait_until 60 all_are_seen
@@ -133,6 +133,6 @@ all_are_seen()
 	jq -r '.result.events[]?.kv.mod_revision' events.0 >seen 2>errors || true
 	last=$(tail -n 1 seen)
 	((last > at && last < at + 24))
-	paxosctl watch --from $((last + 1)) --count $((at + 24 - last)) -p '' | cut -f 1 >>seen
+	paxosctl watch --from-rev $((last + 1)) --count $((at + 24 - last)) -p '' | cut -f 1 >>seen
 	cmp seen <(seq $((at + 1)) $((at + 24)))
 }

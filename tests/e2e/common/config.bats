@@ -151,7 +151,7 @@ refuses()
 		ckcheck check --hmac named SUMS
 		hbmon key -k named web1
 		paxosd -n a -d data -k named -l 127.0.0.1:0
-		rpc call -n --key-file named 127.0.0.1:1 x
+		rpc call --no-input --key-file named 127.0.0.1:1 x
 		rpc serve --certificate key --certificate-key named --authority key --method a=true
 	END
 }
@@ -173,8 +173,9 @@ refuses()
 			hbmon send -k key 127.0.0.1:1
 			hbmon watch -k key -l 127.0.0.1:0
 			paxosd -n a -d data -k key -l 127.0.0.1:0
-			rpc call -n --key-file key 127.0.0.1:1 x
-			rpc call -n --certificate tls.pem --certificate-key tls.key 127.0.0.1:1 x
+			rpc call --no-input --key-file key 127.0.0.1:1 x
+			rpc call --no-input --certificate tls.pem --certificate-key tls.key \
+			127.0.0.1:1 x
 			rpc serve -l 127.0.0.1:0 --key-file key --method a=true
 		END
 	done
@@ -232,8 +233,8 @@ refuses()
 		lincheck secret
 		paxosctl check-history secret
 		paxosd -k secret
-		rpc call -n --key-file secret 127.0.0.1:1 x
-		rpc call -n --authority secret 127.0.0.1:1 x
+		rpc call --no-input --key-file secret 127.0.0.1:1 x
+		rpc call --no-input --authority secret 127.0.0.1:1 x
 		tpc-coord run --log log secret
 	END
 }

@@ -54,7 +54,7 @@ fill_store()
 	[ ! -e ran ]
 	rm small/rest
 	paxosctl put color green
-	paxosctl watch --from 2 --count 2 color >seen
+	paxosctl watch --from-rev 2 --count 2 color >seen
 	[ "$(cut -f 4 seen | paste -s)" = $'red\tgreen' ]
 }
 

@@ -74,7 +74,7 @@ same_call()
 numbers_of_orders()
 {
 	says 0 1 next --id a17 "$c"
-	says 0 2 next --keep 0 --id a18 "$c"
+	says 0 2 next --keep-for 0 --id a18 "$c"
 	says 0 1 next --id a17 "$c"
 	says 0 3 next "$c"
 	says 64 '' next --id a17 --file block "$c"

@@ -445,18 +445,18 @@ holds_on()
 
 @test "dlock: who has the lock need not wait for itself" {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	dlock "$k" -- sh -c 'dlock -r "$DLOCK_NAME" -- sh -c "exit 5"' || [ $? = 5 ]
+	dlock "$k" -- sh -c 'dlock --reentrant "$DLOCK_NAME" -- sh -c "exit 5"' || [ $? = 5 ]
 	run -75 dlock "$k" -- dlock -n "$k" -- true
-	run -75 dlock "$k" -- dlock -r -n "$k-other" -- dlock -n "$k" -- true
-	dlock "$k" -- dlock -r --status-fd 5 "$k" -- true 5>status
+	run -75 dlock "$k" -- dlock --reentrant -n "$k-other" -- dlock -n "$k" -- true
+	dlock "$k" -- dlock --reentrant --status-fd 5 "$k" -- true 5>status
 	[ "$(jq -r .result status)" = held ]
 	# Variables of a holder of the past, and of a lock of this name in another store, where the
 	# token is the same.
 	dlock "$k" -- sh -c 'set | grep ^DLOCK_' >stale
 	run -75 dlock "$k" -- sh -c '. ./stale; export DLOCK_TOKEN DLOCK_LEASE
-		dlock -r -n "$DLOCK_NAME" -- touch ran'
+		dlock --reentrant -n "$DLOCK_NAME" -- touch ran'
 	run -75 dlock -s local:one.db "$k" -- dlock -s local:two.db "$k" -- \
-		dlock -r -n -s local:one.db "$k" -- touch ran
+		dlock --reentrant -n -s local:one.db "$k" -- touch ran
 	[ ! -e ran ]
 }
 

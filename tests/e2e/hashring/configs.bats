@@ -55,7 +55,7 @@ ring_of() {
 		ketama b:1 weight=0
 	END
 	ring_of nginx a:1
-	run -64 hashring export --name 'a b' ring
+	run -64 hashring export --section 'a b' ring
 	run -64 hashring export -l jump <(echo a)
 	[[ $output != *'-l'* ]]
 }
@@ -84,7 +84,7 @@ ring_of() {
 	hashring export ring | hashring import --from redis | cmp - ring
 	ring_of cassandra 'a zone=a-very-long-rack tokens=-9223372036854775808,5' \
 		'b zone=Up tokens=-1,0,9223372036854775807'
-	hashring export --name east ring | hashring import --from cassandra --section east |
+	hashring export --section east ring | hashring import --from cassandra --section east |
 		cmp - ring
 	printf '%s\n' a:1 b:1 c:1 >list
 	for peer in redis cassandra; do

@@ -244,7 +244,7 @@ hashring: modulo would move 75.00 %" ]
 	printf 'a\n' >old
 	printf 'b\n' >new
 	printf 'k1\t1048576\nk2\t1048576\nk3\n' >keys
-	run -0 --separate-stderr hashring plan --keys --rate 1M old new <keys
+	run -0 --separate-stderr hashring plan --keys --bandwidth 1M old new <keys
 	[ "$output" = $'a\tb\t100.000\t3\t2097152' ]
 	[ "${stderr##*$'\n'}" = "hashring: 2.0 MiB move, which takes 0:02" ]
 	run -1 --separate-stderr hashring plan --json --max-move 99 old new
@@ -418,7 +418,7 @@ hashring: modulo would move 75.00 %" ]
 	nodes=$'node a:80 weight=3\nnode b:81\nnode c:82 state=down\n'
 	for layout in nginx nginx-consistent haproxy twemproxy; do
 		printf 'hashring 1\nlayout %s\n%s' "$layout" "${nodes/ state=down/}" >ring
-		hashring export --name x ring >conf
+		hashring export --section x ring >conf
 		hashring import --from "${layout%-consistent}" conf >again
 		seq 999 | hashring map --ring ring >wanted
 		seq 999 | hashring map --ring again | cmp - wanted

@@ -132,7 +132,7 @@ zoned_ring() {
 	[[ $output == *"no steps are needed" ]]
 	run -64 hashring plan --steps 2 --keys old new </dev/null
 	run -64 hashring plan -o 'x-%n' old new
-	run -64 hashring plan --rate 1M old new
+	run -64 hashring plan --bandwidth 1M old new
 }
 
 @test "hashring dump: points are those of the peer, in order" {

@@ -224,7 +224,7 @@ transitions()
 	pass 0.3
 	send web2
 	wait_until 60 grep -q 'web2.up.down' events
-	run_tool hbmon report --state state --group 'web*' 'web*'
+	run_tool hbmon report --state state --aggregate 'web*' 'web*'
 	assert_status 0
 	[ "$(cut -f 1,3 <<<"$output" | sort | paste -s -d ' ')" = $'web*\t0 web1\t0 web2\t1' ]
 	[ "$(hbmon report --state state --json web2 | jq '.available_percent < 100')" = true ]

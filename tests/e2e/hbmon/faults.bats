@@ -43,7 +43,8 @@ observe()
 send()
 {
 	hbmon key -k master "$1" >"$1.key"
-	exec_on "$1" hbmon send -i 100ms -k "$1.key" ${option:+"$option"} "$monitors" "${@:2}" \
+	exec_on "$1" hbmon send --interval 100ms -k "$1.key" ${option:+"$option"} \
+		"$monitors" "${@:2}" \
 		>"$1.log" 2>&1 3>&- 4>&- &
 	pids+=("$!")
 	sender=$!

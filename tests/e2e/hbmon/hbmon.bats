@@ -272,7 +272,7 @@ load ../../lib/hbmon
 
 @test "hbmon: a service says when it is ready, and hangs when it no longer says that it is alive" {
 	watch
-	WATCHDOG_USEC=400000 hbmon send -n web -i 50ms --sd-notify "$monitor" -- \
+	WATCHDOG_USEC=400000 hbmon send -n web --interval 50ms --sd-notify "$monitor" -- \
 		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
 	pids+=("$!")
 	pass 0.2
@@ -289,7 +289,7 @@ load ../../lib/hbmon
 
 @test "hbmon: a monitor tells systemd when senders can connect" {
 	watch
-	hbmon send -n inner -i 50ms --sd-notify "$monitor" -- \
+	hbmon send -n inner --interval 50ms --sd-notify "$monitor" -- \
 		hbmon watch -l 127.0.0.1:0 >/dev/null 2>&1 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 has inner up heard

@@ -45,7 +45,8 @@ start_monitor()
 # start_sender HOST MONITORS
 start_sender()
 {
-	exec_with_names "$1" hbmon send -n "$1" -i 50ms --insecure "$2" >"$1.log" 2>&1 3>&- 4>&- &
+	exec_with_names "$1" hbmon send -n "$1" --interval 50ms --insecure "$2" \
+		>"$1.log" 2>&1 3>&- 4>&- &
 	sender=$!
 	pids+=("$sender")
 }

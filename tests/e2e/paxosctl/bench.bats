@@ -10,7 +10,7 @@ load ../../lib/each_server
 benchmarks()
 {
 	for kind in put range txn lease watch mix; do
-		ctl bench "$kind" --clients 4 --count 40 --keys 3 --histogram
+		ctl bench "$kind" --clients 4 --count 40 --key-count 3 --histogram
 		assert_status 0
 		[ "$(awk '$1 == "refused" || $1 == "unknown" { n += $2 } END { print n }' \
 			<<<"$output")" = 0 ]
@@ -19,10 +19,10 @@ benchmarks()
 		[ "$(awk '$1 == "histogram" { n += $3 } END { print n }' <<<"$output")" = \
 			"$answered" ]
 	done
-	ctl bench put --clients 4 -d 300ms -F --p99 1h --json
+	ctl bench put --clients 4 --duration 300ms -F --p99 1h --json
 	assert_status 0
 	[ "$(jq .capacity_per_second <<<"$output")" -gt 0 ]
-	ctl get --count -p bench/
+	ctl get --count-only -p bench/
 	assert_status 1
 }
 
@@ -32,14 +32,14 @@ benchmarks()
 
 is_measuring()
 {
-	paxosctl get --count -p "$k/" | grep -q '^[1-9]'
+	paxosctl get --count-only -p "$k/" | grep -q '^[1-9]'
 }
 
 interrupted()
 {
 	local load
 
-	paxosctl bench put -d 1h --prefix "$k/" >result 3>&- 4>&- &
+	paxosctl bench put --duration 1h --key-prefix "$k/" >result 3>&- 4>&- &
 	load=$!
 	wait_until 60 is_measuring
 	kill -TERM "$load"

@@ -113,7 +113,7 @@ post()
 		export HOLDFAST_USER='root:a:"b\\c'
 		run_tool paxosctl put --if-absent a 1
 		assert_status 0
-		run_tool paxosctl watch --from 1 --count 1 a
+		run_tool paxosctl watch --from-rev 1 --count 1 a
 		assert_status 0
 		run_tool paxosctl get -s "${store_url/127.0.0.1/localhost}" a
 		assert_status 0

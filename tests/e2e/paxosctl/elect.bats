@@ -16,7 +16,7 @@ teardown()
 
 candidates_are()
 {
-	[ "$(paxosctl get --count --prefix "$k/")" = "$1" ]
+	[ "$(paxosctl get --count-only --prefix "$k/")" = "$1" ]
 }
 
 # lead VALUE [OPTION...]: a candidate whose command runs until let_go.

@@ -29,7 +29,7 @@ put_get_del()
 	[ "$(jq -r '.value + (.mod_revision | tostring)' <<<"$output")" = "one	two$revision" ]
 	ctl get -R "$((revision - 1))" "$k/a"
 	assert_status 1
-	ctl get --count -p "$k/"
+	ctl get --count-only -p "$k/"
 	assert_output_is 2
 	ctl get --stale "$k/a"
 	assert_output_is $'one\ttwo'
@@ -105,7 +105,7 @@ decisions()
 	ctl decide "$k"
 	assert_output_is first
 	printf 'a\tb\n\n' | paxosctl decide --input "$k"$'\n' | cmp - <(printf 'a\tb\n\n')
-	paxosctl decide -r "$k"$'\n' | cmp - <(printf 'a\tb\n')
+	paxosctl decide --raw "$k"$'\n' | cmp - <(printf 'a\tb\n')
 	[ "$(paxosctl decide -j "$k"$'\n' | jq -r .name)" = "$k" ]
 	paxosctl del -p holdfast/decide/
 	echo ab | paxosctl decide -x --input "${k}ff"
@@ -192,7 +192,7 @@ watches()
 	first=$(paxosctl put "$k" 1)
 	paxosctl put "$k" 2
 	paxosctl del "$k"
-	ctl watch -f "$first" --count 3 --prev "$k"
+	ctl watch --from-rev "$first" --count 3 --prev "$k"
 	assert_status 0
 	assert_output_is "$(printf '%s\t%s\t%s\t%s\t%s\n' "$first" put "$k" 1 '' \
 		"$((first + 1))" put "$k" 2 1 "$((first + 2))" del "$k" '' 2)"
@@ -213,7 +213,7 @@ watches()
 # `head` has what it wants, and there is no further change that would tell the watch.
 watches_for_head()
 {
-	timeout 60 bash -c "set -o pipefail; paxosctl watch --from $(paxosctl put "$k" 1) $k |
+	timeout 60 bash -c "set -o pipefail; paxosctl watch --from-rev $(paxosctl put "$k" 1) $k |
 		head -n 1" >lines || [ $? = 141 ]
 	[ "$(cut -f 3 lines)" = "$k" ]
 }
@@ -278,7 +278,7 @@ compacted()
 	ctl get -R "$first" "$k"
 	assert_status 1
 	assert_stderr_has 'required revision has been compacted'
-	ctl watch -f "$first" "$k"
+	ctl watch --from-rev "$first" "$k"
 	assert_status 1
 	assert_stderr_has 'read the keys anew, and watch from then on; --now does that'
 	ctl get -R "$last" "$k"

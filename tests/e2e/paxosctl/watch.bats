@@ -172,7 +172,7 @@ end_tokens()
 	for kind in $(stores); do
 		start_with_users "$kind"
 		rm -f seen
-		paxosctl watch --from "$(paxosctl put -t 1m color red)" --count 2 color \
+		paxosctl watch --from-rev "$(paxosctl put -t 1m color red)" --count 2 color \
 			>seen 2>errors 3>&- 4>&- &
 		watcher=$!
 		wait_until 60 test -s seen

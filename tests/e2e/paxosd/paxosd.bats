@@ -59,7 +59,8 @@ is_compacted()
 	# Five keys, whose old values alone are too much.
 	start --data e --quota 8M
 	paxosctl put -t 1m first 1
-	paxosctl bench put -t 1m --keys 5 --value-size 20000 --count 600 --rate 100 --no-progress |
+	paxosctl bench put -t 1m --key-count 5 --value-size 20000 --count 600 --rate 100 \
+		--no-progress |
 		tee result
 	grep -qx $'refused\t0' result
 	run_tool paxosctl alarm
@@ -189,11 +190,11 @@ member_has()
 	start --data d
 	wait_until 60 member_has 4 "$HOLDFAST_STORE"
 	finish
-	start --data e -l '*:0' --insecure -c default=127.0.0.1:1/db1:2379 -p 127.0.0.1:0
+	start --data e -l '*:0' --insecure -c default=127.0.0.1:1/db1:2379 --listen-peer 127.0.0.1:0
 	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
 	wait_until 60 member_has 4 http://db1:2379
 	finish
-	start --data f -p 127.0.0.1:0
+	start --data f --listen-peer 127.0.0.1:0
 	wait_until 60 member_has 5 'http://127.0.0.1:[1-9][0-9]*'
 	finish
 }
@@ -228,7 +229,7 @@ watches()
 
 @test "paxosd: it ends though a name server is silent" {
 	compile_preload silent_names
-	LD_PRELOAD=$PWD/silent_names.so start -n a -d data --insecure -p 127.0.0.1:0 \
+	LD_PRELOAD=$PWD/silent_names.so start -n a -d data --insecure --listen-peer 127.0.0.1:0 \
 		--cluster a=a.test:1,b=b.test:1,c=c.test:1
 	wait_until 60 test -e asked
 	wait_until 60 grep -q 'no link member=b .*no name server answers' log
@@ -269,7 +270,7 @@ has_ended()
 	start -d data
 	paxosctl bench put --clients 1 --rate 20 --count 60 --value-size 300K >told &
 	load=$!
-	wait_until 60 paxosctl get --prefix '' --count # it has its connection
+	wait_until 60 paxosctl get --prefix '' --count-only # it has its connection
 	for _ in {1..80}; do
 		paxosctl watch key >/dev/null 2>&1 &
 		echo "$!" >>pids
@@ -281,7 +282,7 @@ has_ended()
 }
 
 @test "paxosd: log lines are JSON where asked for" {
-	start --data d --log json
+	start --data d --log-format json
 	finish
 	jq -e -s 'all(.[]; .time and .level and .area and .text)' log
 }

@@ -25,7 +25,7 @@ teardown()
 		assert_file_is seen backup:secret
 	done <<-'END'
 		dlock OPTION a -- sh -c "$show"
-		dlock --pass-credentials a -- dlock -r OPTION a -- sh -c "$show"
+		dlock --pass-credentials a -- dlock --reentrant OPTION a -- sh -c "$show"
 		once OPTION "k$SRANDOM" -- sh -c "$show"
 		paxosctl elect OPTION e me sh -c "$show"
 		paxosctl watch OPTION --now --count 1 --exec "$show" k

@@ -101,7 +101,7 @@ has_begun_or_ended()
 	assert_status 66
 	run_tool paxosd -l 'nonsense'
 	assert_status 64
-	run_tool paxosd --insecure -p '*:0'
+	run_tool paxosd --insecure --listen-peer '*:0'
 	assert_status 64
 	assert_stderr_has 'head -c 32 /dev/urandom'
 	run_tool paxosd --cluster 'a=127.0.0.1:1'

@@ -68,7 +68,7 @@ teardown()
 		paxosctl put "k$i" <value >/dev/null
 	done
 	paxosctl del -p k >/dev/null
-	timeout 120 paxosctl watch -p k -P -f 39 --count 37 >events
+	timeout 120 paxosctl watch -p k -P --from-rev 39 --count 37 >events
 	[ "$(wc -l <events)" -eq 37 ]
 	[ "$(wc -c <events)" -gt $((37 * 1400000)) ]
 }

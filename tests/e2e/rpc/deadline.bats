@@ -64,7 +64,7 @@ assert_not_sent()
 	LD_PRELOAD=$PWD/silent_names.so run_tool timeout -s KILL 6 rpc ping -t 0.2 host.test:1
 	assert_status 124
 	LD_PRELOAD=$PWD/silent_names.so run_tool timeout -s KILL 30 \
-		rpc call -n -t 3 --via "host.test:1,localhost:${server#*:}" hello
+		rpc call --no-input -t 3 --via "host.test:1,localhost:${server#*:}" hello
 	assert_status 0
 	assert_output_is hello
 }
@@ -74,7 +74,7 @@ assert_not_sent()
 	full_listener "$silent"
 	frozen_server
 	serve -m mark='echo good'
-	run_tool rpc call -n -t 5 --via "$silent,$frozen,unix:a,unix:b,unix:c,$server" mark
+	run_tool rpc call --no-input -t 5 --via "$silent,$frozen,unix:a,unix:b,unix:c,$server" mark
 	assert_status 0
 	assert_output_is good
 	run_tool rpc map -t 3 --via "$frozen,$server" <<<$'mark\nmark'
@@ -86,7 +86,7 @@ assert_not_sent()
 	echo 'kill -STOP "$(cat pid)"' >freeze
 	serve -m freeze='sh freeze'
 	echo "$served" >pid
-	run_tool timeout -s KILL 8 rpc call -n -t 1.5 "$server" freeze
+	run_tool timeout -s KILL 8 rpc call --no-input -t 1.5 "$server" freeze
 	assert_status 120
 	assert_stderr_is "rpc: freeze: $server: the server does not respond"
 }
@@ -97,7 +97,7 @@ assert_not_sent()
 	server=$first serve -m job='sh crash'
 	echo "$served" >pid
 	serve -m other=true
-	run_tool rpc call -n --via "$first,$server" job
+	run_tool rpc call --no-input --via "$first,$server" job
 	assert_status 120
 	assert_stderr_has 'it may have run; asked again: no such method'
 }
@@ -111,11 +111,11 @@ assert_not_sent()
 	pids+=("$!")
 	wait_until 30 test -e listening
 	serve -m hello='echo hello'
-	run_tool rpc call -n -r 0 unix:closing hello
+	run_tool rpc call --no-input -r 0 unix:closing hello
 	assert_status 69
 	run_tool rpc ping unix:closing
 	assert_status 69
-	[ "$(rpc call -n --via "unix:closing,$server" hello)" = hello ]
+	[ "$(rpc call --no-input --via "unix:closing,$server" hello)" = hello ]
 }
 
 @test "rpc: a JSON-RPC call that exceeds its time limit fails even if the command exits 0" {

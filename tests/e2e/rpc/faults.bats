@@ -68,8 +68,8 @@ has_run()
 	for ((at = 1; at < 50; at++)); do
 		code=0
 		DIE_AT=$at rpc call "$server" job "plain-$at" <job >/dev/null || code=$?
-		DIE_AT=$at rpc call -n -i "key-$at" "$server" job "key-$at" >/dev/null || :
-		run_tool rpc call -n --quiet -i "key-$at" "$server" job "key-$at"
+		DIE_AT=$at rpc call --no-input -i "key-$at" "$server" job "key-$at" >/dev/null || :
+		run_tool rpc call --no-input --quiet -i "key-$at" "$server" job "key-$at"
 		assert_status 0
 		assert_output_is "done key-$at"
 		has_run "key-$at" 1
@@ -85,7 +85,7 @@ has_run()
 	serve -m hello='echo hello'
 	prlimit --nofile=40:40 --pid "$served" || skip 'the limit cannot be set'
 	for ((held = 0; held < 40; held++)); do
-		run_tool rpc call -n -r 0 "$server" hello
+		run_tool rpc call --no-input -r 0 "$server" hello
 		[ "$status" = 0 ] || break
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
 		printf '\0rpc\1\r\n\n' >&"$fd"
@@ -97,9 +97,9 @@ has_run()
 
 @test "rpc: what no server would take is refused before it is sent" {
 	serve -m hello='echo hello' --max-in 100K -m cat=cat
-	run_tool rpc call -n "$server" "$(printf 'x%.0s' {1..200})"
+	run_tool rpc call --no-input "$server" "$(printf 'x%.0s' {1..200})"
 	assert_status 65
-	run_tool rpc call -n "$server" hello {1..70000}
+	run_tool rpc call --no-input "$server" hello {1..70000}
 	assert_stderr_is 'rpc: hello: more than 65536 arguments: pass them by standard input'
 	printf 'hello\ta\0b\tc\n' >lines
 	run_tool rpc map --via "$server" <lines
@@ -116,15 +116,15 @@ has_run()
 
 @test "rpc: each host has its share of the places, and who waits too long never runs" {
 	echo 'echo run >>runs; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >job
-	serve -c 1 -q 5 --per-peer 2 -m job='sh job'
-	rpc call -n "$server" job &
+	serve -N 1 --queue 5 --per-peer 2 -m job='sh job'
+	rpc call --no-input "$server" job &
 	wait_until 30 test -s runs
-	run_tool rpc call -n -t 1 "$server" job
+	run_tool rpc call --no-input -t 1 "$server" job
 	assert_status 124
 	assert_stderr_is 'rpc: job: its time was over before it could start'
-	rpc call -n "$server" job &
+	rpc call --no-input "$server" job &
 	wait_until 30 has_count waiting 1
-	run_tool rpc call -n -r 0 "$server" job
+	run_tool rpc call --no-input -r 0 "$server" job
 	assert_status 75
 	touch go
 	wait_until 30 has_count running 0
@@ -147,7 +147,7 @@ memory_kib()
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need memory of their own'
 	ulimit -n 1200 || skip 'there are not enough descriptors'
 	serve -m hello='echo hello' -m yes=yes
-	[ "$(rpc call -n "$server" hello)" = hello ]
+	[ "$(rpc call --no-input "$server" hello)" = hello ]
 	before=$(memory_kib VmRSS)
 	for _ in {1..1000}; do
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
@@ -156,11 +156,11 @@ memory_kib()
 	wait_until 60 has_count connections 1001
 	((after = $(memory_kib VmRSS)))
 	((after - before < 4000)) || fail "$before KiB before, $after KiB after"
-	rpc call -n "$server" yes | tail -f /dev/null &
+	rpc call --no-input "$server" yes | tail -f /dev/null &
 	pids+=("$!")
 	wait_until 30 has_count running 1
 	for _ in {1..10}; do
-		[ "$(rpc call -n "$server" hello)" = hello ]
+		[ "$(rpc call --no-input "$server" hello)" = hello ]
 	done
 	((after = $(memory_kib VmHWM)))
 	((after - before < 12000)) || fail "$before KiB before, $after KiB after"
@@ -169,7 +169,7 @@ memory_kib()
 @test "rpc: what a server has inherited stays with it, and what its commands leave is cleared up" {
 	serve -m files='ls /proc/self/fd' 7</dev/null 8>lock
 	# The fourth is the folder that ls reads.
-	[ "$(rpc call -n "$server" files | wc -l)" = 4 ]
+	[ "$(rpc call --no-input "$server" files | wc -l)" = 4 ]
 	unshare -fp true 2>/dev/null || skip 'only root has a name space of processes'
 	echo 'timeout 0.05 tail -f /dev/null & :' >leave
 	server=127.0.0.1:$(free_port)
@@ -179,7 +179,7 @@ memory_kib()
 	first=$(pgrep -P "$served") # unshare does not end before it
 	pids+=("$first")
 	for _ in 1 2 3; do
-		rpc call -n "$server" leave
+		rpc call --no-input "$server" leave
 	done
 	wait_until 30 eval '! pgrep -P "$first"'
 }

@@ -43,7 +43,7 @@ assert_runs()
 		rpc() { exec unshare -u sh -c 'hostname "$0" && exec rpc "$@"' "$host" "$@"; }
 		start A
 		unset -f rpc
-		rpc call -n -i k unix:A pay
+		rpc call --no-input -i k unix:A pay
 		stop_server
 	done
 	assert_runs 'A A'
@@ -56,9 +56,9 @@ assert_runs()
 		curl -s -H 'Idempotency-Key: k' -d '{"jsonrpc":"2.0","method":"who","id":1}' "$@" |
 			jq -r .result
 	}
-	[ "$(rpc call -n -i k unix:socket who)" = "user:$(id -un)" ]
+	[ "$(rpc call --no-input -i k unix:socket who)" = "user:$(id -un)" ]
 	[ "$(post "http://$server")" = anonymous ]
-	[ "$(rpc call -n -i k "$server" who)" = anonymous ]
+	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
 	[ "$(post --unix-socket socket http://localhost)" = "user:$(id -un)" ]
 	has_count replayed 2
 }
@@ -69,7 +69,7 @@ assert_runs()
 	start D --group other
 	start A
 	touch crash
-	run_tool rpc call -n -i k --via unix:A,unix:B,unix:C,unix:D pay
+	run_tool rpc call --no-input -i k --via unix:A,unix:B,unix:C,unix:D pay
 	assert_status 120
 	assert_stderr_has 'unix:D: the server is not in the same group'
 	assert_runs A
@@ -87,7 +87,7 @@ assert_runs()
 	server=unix:C serve --group payments -m 'pay=sh pay A'
 	start A --group payments
 	touch crash
-	run_tool rpc call -n -i k --via "unix:A,unix:B,$server,unix:C" pay
+	run_tool rpc call --no-input -i k --via "unix:A,unix:B,$server,unix:C" pay
 	assert_status 0
 	assert_output_is 'paid on A'
 	assert_runs A
@@ -95,7 +95,7 @@ assert_runs()
 
 @test "rpc: a call with a key that was never sent moves to any server" {
 	start B
-	[ "$(rpc call -n -i k --via unix:A,unix:B pay)" = 'paid on B' ]
+	[ "$(rpc call --no-input -i k --via unix:A,unix:B pay)" = 'paid on B' ]
 }
 
 @test "rpc: a server cannot join a group without a usable store" {
@@ -121,7 +121,7 @@ assert_runs()
 
 @test "rpc: a keyed call is refused promptly while the store is down" {
 	serve --store http://127.0.0.1:1 -m mark='touch ran'
-	run timeout 120 rpc call -n -i k "$server" mark
+	run timeout 120 rpc call --no-input -i k "$server" mark
 	assert_status 69
 	[ ! -e ran ]
 }
@@ -130,10 +130,10 @@ assert_runs()
 	mkfifo finish
 	echo 'touch started; read -r _ <finish; echo deployed' >deploy
 	serve -m 'deploy,timeout=120s=sh deploy'
-	rpc call -n -i k "$server" deploy >first 3>&- &
+	rpc call --no-input -i k "$server" deploy >first 3>&- &
 	first=$!
 	wait_until 60 test -e started
-	run rpc call -n -t 2s -i k "$server" deploy
+	run rpc call --no-input -t 2s -i k "$server" deploy
 	echo >finish
 	wait "$first"
 	assert_status 120

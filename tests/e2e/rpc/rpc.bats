@@ -22,8 +22,8 @@ load ../../lib/rpc
 	assert_stderr_is errors
 	rpc call "$server" all '' "$odd" -- -t <input >output 2>/dev/null || :
 	printf '|%s|--|-t|in\0put' "$odd" | cmp - output
-	[ "$(rpc call -n "unix:$PWD/socket" hello you)" = 'hello you' ]
-	run -127 --separate-stderr rpc call -n "$server" nothing
+	[ "$(rpc call --no-input "unix:$PWD/socket" hello you)" = 'hello you' ]
+	run -127 --separate-stderr rpc call --no-input "$server" nothing
 	assert_stderr_is 'rpc: nothing: no such method'
 	for tool in call 'map --via'; do
 		run_tool sh -c "echo | rpc $tool $server -t 9 hello >/dev/full"
@@ -39,7 +39,7 @@ load ../../lib/rpc
 	echo 'kill -9 $$' >die
 	stop_server
 	serve -m die='sh die'
-	run_tool rpc call -n "$server" die
+	run_tool rpc call --no-input "$server" die
 	assert_status 137
 }
 
@@ -52,14 +52,14 @@ load ../../lib/rpc
 	[ "$HOLDFAST_MODE" != release ] || [ "$(sed -n 's/VmHWM:[^0-9]*\([0-9]*\).*/\1/p' \
 		"/proc/$served/status")" -lt 15000 ]
 	[ "$(rpc call "$server" sum <data)" = "$(sha256sum <data)" ]
-	[ "$(rpc call -n "$server" yes | head -n 2)" = $'y\ny' ]
+	[ "$(rpc call --no-input "$server" yes | head -n 2)" = $'y\ny' ]
 	wait_until 30 eval '! pgrep -P "$served" >/dev/null'
 	: >empty
 	[ "$(rpc call "$server" cat <empty | wc -c)" = 0 ]
 	# A megabyte of arguments.
 	word=$(head -c 100000 /dev/zero | tr '\0' x)
 	words=("$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word" "$word")
-	[ "$(rpc call -n "$server" count "${words[@]}")" = 1000010 ]
+	[ "$(rpc call --no-input "$server" count "${words[@]}")" = 1000010 ]
 }
 
 @test "rpc: a folder offers its executables, and methods run as the user that they name" {
@@ -67,23 +67,23 @@ load ../../lib/rpc
 	printf '#!/bin/sh\necho "$RPC_METHOD $RPC_CALLER"\n' >methods/one
 	chmod +x methods/one
 	echo text >methods/two
-	serve -d methods
-	[ "$(rpc call -n "$server" one)" = "one anonymous" ]
-	run -127 rpc call -n "$server" two
-	run -127 rpc call -n "$server" ../methods/one
+	serve --dir methods
+	[ "$(rpc call --no-input "$server" one)" = "one anonymous" ]
+	run -127 rpc call --no-input "$server" two
+	run -127 rpc call --no-input "$server" ../methods/one
 	[ "$(rpc list "$server")" = $'one\tonce\t0' ]
 	cp methods/one methods/new
-	[ "$(rpc call -n "$server" new)" = "new anonymous" ]
+	[ "$(rpc call --no-input "$server" new)" = "new anonymous" ]
 	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
 	stop_server
 	serve -m id,user=nobody='id -un'
-	[ "$(rpc call -n "$server" id)" = nobody ]
+	[ "$(rpc call --no-input "$server" id)" = nobody ]
 }
 
-@test "rpc: in a loop that reads standard input, -n leaves it alone" {
+@test "rpc: in a loop that reads standard input, --no-input leaves it alone" {
 	serve -m hello,args=1='echo hello'
 	printf 'a\nb\n' | while read -r name; do
-		rpc call -n "$server" hello "$name"
+		rpc call --no-input "$server" hello "$name"
 	done >names
 	[ "$(cat names)" = $'hello a\nhello b' ]
 }
@@ -91,10 +91,10 @@ load ../../lib/rpc
 @test "rpc: a command ends with all that it started: by deadline, by signal, with its caller" {
 	echo 'tail -f /dev/null & echo $! >child; wait' >tree
 	serve -m tree='sh tree' -m late,timeout=300ms='sh tree' -m stubborn='sh stubborn' \
-		-m outer="rpc call -n $server inner" -m inner='printenv RPC_DEADLINE'
+		-m outer="rpc call --no-input $server inner" -m inner='printenv RPC_DEADLINE'
 	# It holds for what the command calls itself, too.
-	[ "$(rpc call -n "$server" outer)" = '' ]
-	[ "$(rpc call -n -t 60 "$server" outer)" -gt 0 ]
+	[ "$(rpc call --no-input "$server" outer)" = '' ]
+	[ "$(rpc call --no-input -t 60 "$server" outer)" -gt 0 ]
 	# A zombie has ended: it only waits for init.
 	gone()
 	{
@@ -102,26 +102,26 @@ load ../../lib/rpc
 			'! grep -q "^State:.[^Z]" "/proc/$(cat child)/status" 2>/dev/null'
 		rm child
 	}
-	run_tool rpc call -n -t 1 "$server" tree
+	run_tool rpc call --no-input -t 1 "$server" tree
 	assert_status 124
 	assert_stderr_is 'rpc: tree: ended by its deadline'
 	gone
-	run_tool rpc call -n "$server" late
+	run_tool rpc call --no-input "$server" late
 	assert_status 124
 	gone
-	rpc call -n "$server" tree &
+	rpc call --no-input "$server" tree &
 	wait_until 30 test -s child
 	kill "$!"
 	wait "$!" || [ "$?" = 143 ]
 	gone
-	rpc call -n "$server" tree &
+	rpc call --no-input "$server" tree &
 	wait_until 30 test -s child
 	kill -9 "$!"
 	gone
 	# A second signal does not wait for the command.
 	echo 'trap "" TERM; : >child; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' \
 		>stubborn
-	rpc call -n "$server" stubborn &
+	rpc call --no-input "$server" stubborn &
 	wait_until 30 test -e child
 	kill "$!"
 	while kill "$!" 2>/dev/null; do timeout 0.05 tail -f /dev/null || :; done
@@ -149,10 +149,10 @@ load ../../lib/rpc
 	[ "$(wc -l <runs)" = 1 ]
 	run -64 rpc call -i '' "$server" job one
 	: >slow
-	rpc call -n -i b "$server" job one >/dev/null &
+	rpc call --no-input -i b "$server" job one >/dev/null &
 	wait_until 30 eval '[ "$(wc -l <runs)" = 2 ]'
 	kill -9 "$!"
-	run_tool rpc call -n -i b "$server" job one
+	run_tool rpc call --no-input -i b "$server" job one
 	assert_status 3
 	assert_output_is one
 	[ "$(wc -l <runs)" = 2 ]
@@ -161,14 +161,14 @@ load ../../lib/rpc
 @test "rpc: with a key a command survives the death of the server too" {
 	echo 'echo run >>runs; timeout 1 tail -f /dev/null; echo done' >job
 	serve -m job='sh job'
-	rpc call -n -r 1 -i a "$server" job 2>lost &
+	rpc call --no-input -r 1 -i a "$server" job 2>lost &
 	call=$!
 	wait_until 30 test -s runs
 	kill -9 "$served"
 	wait "$call" || [ "$?" = 120 ]
 	[[ $(cat lost) == 'rpc: job: it may have run; asked again: '*'connection refused' ]]
 	serve -m job='sh job'
-	[ "$(rpc call -n --quiet -i a "$server" job)" = 'done' ]
+	[ "$(rpc call --no-input --quiet -i a "$server" job)" = 'done' ]
 	[ "$(wc -l <runs)" = 1 ]
 }
 
@@ -180,12 +180,12 @@ load ../../lib/rpc
 		serve -m job='sh job' -m safe,idem='sh job'
 		all+=${all:+,}$server
 	done
-	run_tool rpc call -n --via "$all" job
+	run_tool rpc call --no-input --via "$all" job
 	assert_status 120
 	assert_stderr_is 'rpc: job: it may have run, and must not run twice'
 	[ "$(wc -l <runs)" = 1 ]
 	rm second
-	run_tool rpc call -n --via "$all" safe
+	run_tool rpc call --no-input --via "$all" safe
 	assert_status 0
 	assert_output_is 'done'
 	[ "$(wc -l <runs)" = 3 ]
@@ -198,17 +198,17 @@ load ../../lib/rpc
 	assert_status 64
 	[[ $stderr == *'requires --key-file, --certificate or --insecure' ]]
 	serve -k key -m hello='echo hello' -m touch,args=1=touch
-	[ "$(rpc call -n -k key "$server" hello)" = hello ]
-	run_tool rpc call -n "$server" touch started
+	[ "$(rpc call --no-input -k key "$server" hello)" = hello ]
+	run_tool rpc call --no-input "$server" touch started
 	assert_status 77
-	run_tool rpc call -n -k other "$server" touch started
+	run_tool rpc call --no-input -k other "$server" touch started
 	assert_status 77
 	assert_stderr_is "rpc: touch: $server: no secure connection: the keys differ,"\
 ' or the other side has none'
-	run_tool rpc call -n --tls "$server" touch started
+	run_tool rpc call --no-input --tls "$server" touch started
 	assert_status 77
 	assert_stderr_has 'the other side has no certificate, but perhaps a key'
-	run_tool rpc call -n --tls -k key "$server" touch started
+	run_tool rpc call --no-input --tls -k key "$server" touch started
 	assert_status 64
 	[ ! -e started ]
 	[[ $(curl -s -d '{}' "http://$server") == 'the server requires authentication'* ]]
@@ -224,23 +224,23 @@ load ../../lib/rpc
 		until [ -e go ]; do timeout 0.05 tail -f /dev/null; done
 		echo went
 	END
-	serve -c 1 -q 1 -m job='sh job' -l "unix:$PWD/a" -l "unix:$PWD/b"
+	serve -N 1 --queue 1 -m job='sh job' -l "unix:$PWD/a" -l "unix:$PWD/b"
 	kill -STOP "$served"
 	run_tool timeout 5 rpc ping -t 0.2 "$server"
 	kill -CONT "$served"
 	assert_status 124
 	assert_stderr_is 'rpc: the server does not answer'
-	rpc call -n "$server" job >first &
+	rpc call --no-input "$server" job >first &
 	first=$!
 	wait_until 30 test -s started
-	rpc call -n "$server" job >second &
+	rpc call --no-input "$server" job >second &
 	second=$!
 	wait_until 30 has_count waiting 1
-	run_tool rpc call -n -r 0 "$server" job
+	run_tool rpc call --no-input -r 0 "$server" job
 	assert_status 75
 	assert_stderr_is 'rpc: job: busy; again in 400 ms'
 	rpc drain "unix:$PWD/a"
-	run_tool rpc call -n -r 0 "$server" job
+	run_tool rpc call --no-input -r 0 "$server" job
 	[ "$status" = 69 ] || assert_status 75
 	: >go
 	wait "$first"
@@ -257,12 +257,12 @@ load ../../lib/rpc
 	serve -m who,args=1='echo first' -m large='sh large' --group g
 	echo "$served" >first
 	gone=127.0.0.1:$(free_port)
-	[ "$(rpc call -n --via "$gone,$server" who -x)" = 'first -x' ]
+	[ "$(rpc call --no-input --via "$gone,$server" who -x)" = 'first -x' ]
 	one=$server
 	server=127.0.0.1:$(free_port)
 	serve -m large='sh large' --group g
 	# Of a large output only a part is kept for another try: that is no success.
-	run -74 --separate-stderr rpc call -n -i a --via "$one,$server" large
+	run -74 --separate-stderr rpc call --no-input -i a --via "$one,$server" large
 	[[ $stderr == *'only the first part of its output was kept' ]]
 	ask=(-d '{"jsonrpc":"2.0","method":"large","id":1}' -H 'Idempotency-Key: a')
 	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'first part of its output'* ]]
@@ -274,7 +274,7 @@ load ../../lib/rpc
 		timeout "0.$((RANDOM % 3))1" tail -f /dev/null
 		printf '%s\t%s\n' "$@"
 	END
-	serve -q 1000 --per-peer 1000 -m work,args=2='bash work'
+	serve --queue 1000 --per-peer 1000 -m work,args=2='bash work'
 	seq 50 | rpc map --via "$server" --jobs 20 work x >out
 	[ "$(cut -f 1 out)" = "$(seq 50)" ]
 	[ "$(sed -n 7p out)" = $'7\t0\tx\\t7\t' ]
@@ -381,17 +381,17 @@ load ../../lib/rpc
 		-m who='printenv RPC_CALLER' -m hers,allow=cert:alice='echo hers'
 	as()
 	{
-		rpc call -n --authority ca.pem --certificate "$1.pem" --certificate-key "$1.key" \
-			"$server" "$2"
+		rpc call --no-input --authority ca.pem --certificate "$1.pem" \
+			--certificate-key "$1.key" "$server" "$2"
 	}
 	[ "$(as alice who)" = cert:alice ]
 	[ "$(as alice hers)" = hers ]
 	run_tool as bob hers
 	assert_status 77
-	run_tool rpc call -n --authority ca.pem "$server" who
+	run_tool rpc call --no-input --authority ca.pem "$server" who
 	assert_status 77
 	assert_stderr_has 'no secure connection: the other side wants a certificate'
-	run_tool rpc call -n --tls "$server" who
+	run_tool rpc call --no-input --tls "$server" who
 	assert_status 77
 	[[ $stderr == *certificate* ]]
 	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/healthz" >health
@@ -403,7 +403,7 @@ load ../../lib/rpc
 		</dev/null >heard 2>openssl 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 30 bash -c "exec 5<>'/dev/tcp/${server/:/\/}'"
-	run_tool rpc call -n -t 20s -k key "$server" who secret
+	run_tool rpc call --no-input -t 20s -k key "$server" who secret
 	assert_status 77
 	assert_stderr_has 'no secure connection: the keys differ, or the other side has none'
 	[ ! -s heard ]
@@ -416,8 +416,8 @@ load ../../lib/rpc
 	serve -m who="echo $server"
 	printf 'hashring 1\nnode %s\nnode %s\n' "$one" "$server" >ring
 	for key in a b c d e f; do
-		rpc call -n --via "$one,$server" --hash "$key" who
-		rpc call -n --via "$server,$one" --hash "$key" who
+		rpc call --no-input --via "$one,$server" --hash "$key" who
+		rpc call --no-input --via "$server,$one" --hash "$key" who
 	done >answers
 	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
 }

@@ -76,8 +76,8 @@ refuses_to_start()
 
 @test "rpc: a TCP client is never identified as a local user" {
 	serve -m who='printenv RPC_CALLER' -m "mark,allow=$(id -un)=touch marked"
-	[ "$(rpc call -n "$server" who)" = anonymous ]
-	run -77 rpc call -n "$server" mark
+	[ "$(rpc call --no-input "$server" who)" = anonymous ]
+	run -77 rpc call --no-input "$server" mark
 	# The client has closed each socket by the time that the server accepts it.
 	body='{"jsonrpc":"2.0","method":"mark"}'
 	kill -STOP "$served"
@@ -103,23 +103,23 @@ refuses_to_start()
 	"${command[@]}" XDG_RUNTIME_DIR="$PWD" rpc serve -m who='printenv RPC_CALLER' 3>&- 4>&- &
 	wait_until 30 rpc ping unix:holdfast-rpc.sock
 	[ "$(stat -c %a holdfast-rpc.sock)" = 600 ]
-	[ "$(rpc call -n unix:holdfast-rpc.sock who)" = "user:$(id -un)" ]
+	[ "$(rpc call --no-input unix:holdfast-rpc.sock who)" = "user:$(id -un)" ]
 }
 
 @test "rpc: a local user can use only the methods that allow that user" {
 	need_other_users
 	server=unix:socket
 	serve -m id=id -m who,allow=nobody,allow=uid:54321='printenv RPC_CALLER'
-	[ "$(as nobody rpc call -n "$server" who)" = user:nobody ]
-	[ "$(as 54321 rpc call -n "$server" who)" = uid:54321 ]
-	run_tool as nobody rpc call -n "$server" id
+	[ "$(as nobody rpc call --no-input "$server" who)" = user:nobody ]
+	[ "$(as 54321 rpc call --no-input "$server" who)" = uid:54321 ]
+	run_tool as nobody rpc call --no-input "$server" id
 	assert_status 77
 	assert_stderr_is 'rpc: id: not allowed: the method does not allow user:nobody'
 	[ "$(as nobody rpc list "$server" | cut -f 1)" = who ]
 	run -77 as nobody rpc stat "$server"
 	run -77 as nobody rpc drain "$server"
 	run -22 as nobody curl -sf --unix-socket socket http://localhost/metrics
-	run_tool as daemon rpc call -n "$server" who
+	run_tool as daemon rpc call --no-input "$server" who
 	assert_status 77
 	assert_stderr_has 'no method of this server allows this user'
 }
@@ -140,7 +140,7 @@ refuses_to_start()
 	serve -k key -l unix:socket -m a=true
 	run_tool rpc drain -k key "$server"
 	assert_status 77
-	rpc call -n -k key "$server" a
+	rpc call --no-input -k key "$server" a
 	rpc drain unix:socket
 	wait "$served"
 }
@@ -197,7 +197,7 @@ refuses_to_start()
 			exec {fd}<>"/dev/tcp/${server/:/\/}"
 			printf '%b' "${bytes/\\/\\0}" >&"$fd"
 		done
-		rpc call -n -r 0 -k key "$server" a
+		rpc call --no-input -r 0 -k key "$server" a
 	done
 	run -1 grep 'too many open files' log
 }
@@ -205,15 +205,15 @@ refuses_to_start()
 @test "rpc: a method accepts only as many arguments as it declares" {
 	echo 'top secret' >secret
 	serve -m when=date -m two,args=2=echo
-	run_tool rpc call -n "$server" when -f secret
+	run_tool rpc call --no-input "$server" when -f secret
 	assert_status 77
 	assert_stderr_is 'rpc: when: not allowed: the method accepts no arguments (see args=)'
-	run -77 rpc call -n -i key "$server" when -f secret
+	run -77 rpc call --no-input -i key "$server" when -f secret
 	run_tool curl -s -d '{"jsonrpc":"2.0","method":"when","params":["-fsecret"],"id":1}' \
 		"http://$server"
 	assert_output_has 'accepts no arguments'
-	[ "$(rpc call -n "$server" two a b)" = 'a b' ]
-	run -77 rpc call -n "$server" two a b c
+	[ "$(rpc call --no-input "$server" two a b)" = 'a b' ]
+	run -77 rpc call --no-input "$server" two a b c
 	refuses_to_start 'must be args=N or args=any' -l unix:socket -m a,args=many=true
 }
 
@@ -224,24 +224,24 @@ refuses_to_start()
 		chmod +x "methods/$name"
 	done
 	ln -s direct methods/link
-	PATH=$PATH:$PWD/methods serve -d methods -m "a,allow=$(id -un)=./methods/direct" \
+	PATH=$PATH:$PWD/methods serve --dir methods -m "a,allow=$(id -un)=./methods/direct" \
 		-m "b,allow=$(id -un)=sh methods/script" -m "c,allow=$(id -un)=found"
 	for name in open.bak directory direct link script found; do
-		run -127 rpc call -n "$server" "$name"
+		run -127 rpc call --no-input "$server" "$name"
 	done
 	[ "$(rpc list "$server" | cut -f 1 | sort)" = $'open\nopen.sh' ]
 	grep -q 'not offering methods/open.bak' log
-	run -77 rpc call -n "$server" open x
+	run -77 rpc call --no-input "$server" open x
 	ln -f methods/direct methods/open
-	run -127 rpc call -n "$server" open
+	run -127 rpc call --no-input "$server" open
 }
 
 @test "rpc: the attributes of --dir apply to each of its methods" {
 	mkdir methods
 	ln -s "$(command -v basename)" methods/base
-	serve -l unix:socket -d "methods,args=1,allow=$(id -un)"
-	[ "$(rpc call -n unix:socket base a/b)" = b ]
-	run -77 rpc call -n "$server" base a/b
+	serve -l unix:socket --dir "methods,args=1,allow=$(id -un)"
+	[ "$(rpc call --no-input unix:socket base a/b)" = b ]
+	run -77 rpc call --no-input "$server" base a/b
 }
 
 @test "rpc: a command inherits only standard variables and those that env= names" {
@@ -250,18 +250,18 @@ refuses_to_start()
 	unset RPC_KEY_FILE
 	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*|HOLDFAST_STORE'
 	for key in '' first; do
-		rpc call -n ${key:+-i "$key"} "$server" plain >seen
+		rpc call --no-input ${key:+-i "$key"} "$server" plain >seen
 		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" seen
 		grep -qx LC_PAPER=C seen
 		grep -qxF "HOLDFAST_STORE=$HOLDFAST_STORE" seen
 		grep -qx "RPC_KEY=$key" seen
-		rpc call -n ${key:+-i "$key"} "$server" more >seen
+		rpc call --no-input ${key:+-i "$key"} "$server" more >seen
 		grep -qx WANTED=shown seen
 		grep -qx HOLDFAST_USER=name:password seen
 		run -1 grep SECRET seen
 	done
 	# The store was still available to once.
-	run_tool rpc call -n -i first "$server" plain
+	run_tool rpc call --no-input -i first "$server" plain
 	assert_stderr_has 'has run before'
 	[ -e store ]
 }
@@ -274,8 +274,8 @@ refuses_to_start()
 	for user in daemon nobody; do
 		home=$(getent passwd "$user" | cut -d : -f 6)
 		expected="$user $(id -G "$user") $user $home $(cd "$home" || cd / && pwd -P) "
-		[ "$(rpc call -n "$server" "$user")" = "$expected" ]
-		[ "$(rpc call -n -i key "$server" "$user")" = "$expected" ]
+		[ "$(rpc call --no-input "$server" "$user")" = "$expected" ]
+		[ "$(rpc call --no-input -i key "$server" "$user")" = "$expected" ]
 	done
 	run_tool as nobody timeout 10 rpc serve -l unix:socket -m a,user=root=true
 	assert_status 64
@@ -289,7 +289,7 @@ refuses_to_start()
 		/dev/null </dev/null >log 3>&- 4>&- &
 	wait_until 30 rpc ping "$server"
 	for key in '' first; do
-		run_tool rpc call -n ${key:+-i "$key"} "$server" tty
+		run_tool rpc call --no-input ${key:+-i "$key"} "$server" tty
 		assert_stderr_has '/dev/tty: No such device or address'
 	done
 	rpc drain "$server"
@@ -299,9 +299,9 @@ refuses_to_start()
 	cp "$(type -P true)" program
 	serve -m a=./program
 	mv program away
-	run -126 rpc call -n -i key "$server" a
+	run -126 rpc call --no-input -i key "$server" a
 	mv away program
-	rpc call -n -i key "$server" a
+	rpc call --no-input -i key "$server" a
 }
 
 # has_exited PID_FILE: a zombie counts as exited.
@@ -315,14 +315,14 @@ has_exited()
 	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
 	echo 'trap "" TERM; echo $$ >stubborn; exec tail -f /dev/null' >ignore
 	serve -m job,args=1='sh job' -m limited,timeout=5s='sh job limited' -m ignore='sh ignore'
-	rpc call -n -r 0 "$server" job plain &
-	rpc call -n -r 0 "$server" ignore &
-	rpc call -n -r 0 -i key "$server" job keyed &
+	rpc call --no-input -r 0 "$server" job plain &
+	rpc call --no-input -r 0 "$server" ignore &
+	rpc call --no-input -r 0 -i key "$server" job keyed &
 	for file in plain stubborn keyed; do
 		wait_until 30 test -s "$file"
 	done
 	pids+=("$(cat keyed)")
-	rpc call -n -r 0 -i key "$server" limited &
+	rpc call --no-input -r 0 -i key "$server" limited &
 	wait_until 30 test -s limited
 	kill -9 "$served"
 	for file in plain stubborn limited; do
@@ -337,7 +337,7 @@ has_exited()
 		user=,user=nobody
 	fi
 	serve -m "wait$user=tail -f /dev/null"
-	rpc call -n -r 0 "$server" wait &
+	rpc call --no-input -r 0 "$server" wait &
 	wait_until 30 pgrep -x -P "$served" tail
 	pgrep -P "$served" >pid
 	pids+=("$(cat pid)")
