@@ -1,22 +1,150 @@
 /*
- * Chooses the verifier for each operand of ckcheck check.
+ * The check verb. Manifests go to integrity/manifest/verify, which writes its own verdicts. This
+ * file writes the verdicts and the repair advice for PAR2 sets and parity sets.
  */
 #include "check.h"
 
 #include "integrity/manifest/verify.h"
+#include "integrity/parity/blocks.h"
+#include "integrity/parity/raid_set.h"
 #include "integrity/parity/volumes.h"
+#include "integrity/scan/failure_sample.h"
 #include "net/http/download.h"
+#include "os/log.h"
 #include "common_options.h"
-#include "par2_check.h"
-#include "parity_repair.h"
 
 #include "base/banned.h"
+
+static const char *verdict_of(enum file_state state)
+{
+	switch (state) {
+	case FILE_WHOLE:
+		return "OK";
+	case FILE_DAMAGED:
+		return "FAILED";
+	case FILE_MISSING:
+		return "MISSING";
+	case FILE_BROKEN:
+	case FILE_UNREADABLE:
+		return "UNREADABLE";
+	}
+	return "UNREADABLE";
+}
+
+static void write_verdict(const struct check_config *config, struct out *out, enum file_state state,
+			  const char *path)
+{
+	if (!config->is_status && !(config->is_quiet && state == FILE_WHOLE))
+		check_write_row(config, out, verdict_of(state), path, NULL);
+}
+
+/* Whether a repair would do, in words. */
+static void log_repair_advice(const struct blocks *b, const char *path,
+			      const struct first_names *bad, size_t bad_files)
+{
+	const struct volumes *v = b->volumes;
+	size_t there = v->recovery_count;
+
+	if (bad_files == 0 && there == 0)
+		volumes_log_no_recovery(path);
+	if (bad_files == 0)
+		return;
+	if (b->lost <= there)
+		log_error("%s: %zu of %zu files are not OK: %zu blocks lost, %zu recovery blocks; "
+			  "'ckcheck repair' restores them%s",
+			  path, bad_files, v->set->file_count, b->lost, there,
+			  first_names_text(bad));
+	else
+		log_error("%s: %zu of %zu files are not OK: %zu blocks lost, only %zu recovery "
+			  "blocks: %zu too few for a repair%s",
+			  path, bad_files, v->set->file_count, b->lost, there, b->lost - there,
+			  first_names_text(bad));
+}
+
+static enum exit_code check_par2_set(const struct check_config *config, const char *path,
+				     struct progress *progress, struct out *out)
+{
+	struct volumes v;
+	struct blocks b;
+	struct err err;
+	struct first_names bad = { .count = 0 };
+	size_t bad_files = 0, newer = 0;
+	enum exit_code code = volumes_open(&v, path, config->directory, progress);
+
+	if (code != EXIT_YES)
+		return code;
+	if (blocks_find(&b, &v, (struct opt_operands){ .count = 0 }, config->jobs, &err) < 0) {
+		log_error("%s: %s", path, err.text);
+		code = EXIT_IO;
+	}
+	for (size_t f = 0; f < v.set->file_count; f++) {
+		write_verdict(config, out, b.states[f], b.sources[f]);
+		if (b.states[f] == FILE_WHOLE)
+			continue;
+		bad_files++;
+		newer += blocks_file_is_newer(&b, f);
+		first_names_add(&bad, b.sources[f]);
+		code = exit_worse(code, b.states[f] >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
+	}
+	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
+	if (v.recovery_count == 0)
+		code = exit_worse(code, EXIT_NO);
+	if (!config->is_status) {
+		log_repair_advice(&b, path, &bad, bad_files);
+		repair_log_newer(path, newer);
+	}
+	first_names_release(&bad);
+	blocks_release(&b);
+	volumes_release(&v);
+	return code;
+}
+
+static enum exit_code check_raid_set(const struct check_config *config, const char *path,
+				     struct progress *progress, struct out *out)
+{
+	struct folder_visit visit = { .left = -1 };
+	struct members m;
+	enum exit_code code = members_open(&m, path, progress);
+	struct first_names names = { .count = 0 };
+	size_t bad = 0, lost = 0, newer = 0;
+
+	if (code == EXIT_YES)
+		code = members_check(&m, config->directory, config->jobs, &visit);
+	for (size_t f = 0; f < m.count; f++) {
+		write_verdict(config, out, m.all[f].state, m.set->files[f].name);
+		if (m.all[f].state == FILE_WHOLE)
+			continue;
+		bad++;
+		newer += members_is_newer(&m, f);
+		first_names_add(&names, m.set->files[f].name);
+		code = exit_worse(code, m.all[f].state >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
+	}
+	for (size_t b = 0; m.count > 0 && b < m.set->files[m.count - 1].block_count; b++)
+		lost += members_have_lost(&m, b);
+	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
+	if (bad == 0 || config->is_status || members_report_mismatch(&m, path))
+		;
+	else if (lost == 0)
+		log_error("%s: %zu of %zu files are not OK; 'ckcheck repair' restores them%s", path,
+			  bad, m.count, first_names_text(&names));
+	else
+		log_error(
+			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
+			"of them and cannot be restored%s",
+			path, bad, m.count, lost, m.set->parity_count, first_names_text(&names));
+	if (!config->is_status)
+		repair_log_newer(path, newer);
+	folder_leave(&visit);
+	first_names_release(&names);
+	members_release(&m);
+	return code;
+}
 
 static enum exit_code check_set(const struct check_config *config, const char *path,
 				struct progress *progress, struct out *out)
 {
-	return volumes_are_meant(path) ? par2_check(config, path, progress, out)
-				       : parity_check(config, path, progress, out);
+	return volumes_are_meant(path) ? check_par2_set(config, path, progress, out)
+				       : check_raid_set(config, path, progress, out);
 }
 
 static enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)

@@ -4,8 +4,8 @@
 #include "list.h"
 
 #include "codec/manifest/manifest.h"
+#include "integrity/parity/volumes.h"
 #include "common_options.h"
-#include "par2_check.h"
 
 #include "base/banned.h"
 
@@ -21,7 +21,7 @@ static enum exit_code list_run(const void *config, struct opt_operands operands,
 
 	for (size_t i = 0; i < operands.count; i++) {
 		struct volumes v;
-		enum exit_code opened = par2_open(&v, operands.items[i], NULL, NULL);
+		enum exit_code opened = volumes_open(&v, operands.items[i], NULL, NULL);
 
 		code = exit_worse(code, opened);
 		if (opened != EXIT_YES)

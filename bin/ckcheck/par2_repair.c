@@ -29,7 +29,6 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "par2_check.h"
 
 #include "base/banned.h"
 
@@ -354,7 +353,7 @@ static size_t make_plans(struct repair *r, const struct par2_request *request)
 		if (request->is_named == NULL ? has_source : request->is_named[f])
 			r->plans[f] = REPAIR_RESTORE;
 		if (needs_repair(r, f) && !r->config->overwrites_newer &&
-		    par2_is_newer(&r->blocks, f)) {
+		    blocks_file_is_newer(&r->blocks, f)) {
 			r->plans[f] = REPAIR_KEEP_NEWER;
 			newer++;
 		}
@@ -508,7 +507,7 @@ enum exit_code par2_repair(const struct volumes *volumes, const char *path,
 			out); /* rows come before the summary; errors are reported at exit */
 		repair_log_newer(path, newer);
 		if (code == EXIT_YES && request->is_named == NULL && volumes->recovery_count == 0) {
-			par2_log_no_recovery(path);
+			volumes_log_no_recovery(path);
 			code = EXIT_NO;
 		}
 	}

@@ -19,11 +19,9 @@
 #include "integrity/repair/slices.h"
 #include "integrity/repair/writers.h"
 #include "integrity/scan/chdir.h"
-#include "integrity/scan/failure_sample.h"
 #include "integrity/scan/sidecars.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "par2_check.h"
 
 #include "base/banned.h"
 
@@ -31,86 +29,6 @@ enum {
 	PIECE_BYTES = 256 << 10,
 	ALIGNMENT = 64
 };
-
-enum exit_code parity_open(struct members *m, const char *path, struct progress *progress)
-{
-	struct err err;
-	int r = members_open(m, path, progress, &err);
-
-	if (r == 0)
-		return EXIT_YES;
-	log_error("%s: %s", path, err.text);
-	return exit_from_errno(r);
-}
-
-/* Names start at `folder`, which stays entered; that of the parity file does not. */
-static enum exit_code find_members(struct members *m, const char *folder, uint64_t jobs,
-				   struct folder_visit *visit)
-{
-	if (!folder_enter(visit, folder)) {
-		m->count = 0;
-		return EXIT_NO_INPUT;
-	}
-	members_check(m, jobs);
-	return EXIT_YES;
-}
-
-/* As after a crash between the two: by the older one a repair would take changes back. */
-static bool is_of_two_times(const struct members *m, const char *path)
-{
-	const char *other = members_find_other_table(m);
-
-	if (other != NULL)
-		log_error("%s: %s was not written together with it: check by each, remove the one "
-			  "that finds more files FAILED, and repair by the other",
-			  path, other);
-	return other != NULL;
-}
-
-/* --- check */
-
-enum exit_code parity_check(const struct check_config *config, const char *path,
-			    struct progress *progress, struct out *out)
-{
-	struct folder_visit visit = { .left = -1 };
-	struct members m;
-	enum exit_code code = parity_open(&m, path, progress);
-	struct first_names names = { .count = 0 };
-	size_t bad = 0, lost = 0, newer = 0;
-
-	if (code == EXIT_YES)
-		code = find_members(&m, config->directory, config->jobs, &visit);
-	for (size_t f = 0; f < m.count; f++) {
-		par2_write_verdict(config, out, m.all[f].state, m.set->files[f].name);
-		if (m.all[f].state == FILE_WHOLE)
-			continue;
-		bad++;
-		newer += members_is_newer(&m, f);
-		first_names_add(&names, m.set->files[f].name);
-		code = exit_worse(code, m.all[f].state >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
-	}
-	for (size_t b = 0; m.count > 0 && b < m.set->files[m.count - 1].block_count; b++)
-		lost += members_have_lost(&m, b);
-	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
-	if (bad == 0 || config->is_status || is_of_two_times(&m, path))
-		;
-	else if (lost == 0)
-		log_error("%s: %zu of %zu files are not OK; 'ckcheck repair' restores them%s", path,
-			  bad, m.count, first_names_text(&names));
-	else
-		log_error(
-			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
-			"of them and cannot be restored%s",
-			path, bad, m.count, lost, m.set->parity_count, first_names_text(&names));
-	if (!config->is_status)
-		repair_log_newer(path, newer);
-	folder_leave(&visit);
-	first_names_release(&names);
-	members_release(&m);
-	return code;
-}
-
-/* --- repair */
 
 struct mending {
 	struct members *m;
@@ -446,8 +364,8 @@ enum exit_code parity_repair(struct members *m, const char *path,
 	x->m = m;
 	x->config = config;
 	x->path = own_files_path(path, "");
-	code = find_members(m, config->directory, config->jobs, &visit);
-	if (code == EXIT_YES && is_of_two_times(m, path))
+	code = members_check(m, config->directory, config->jobs, &visit);
+	if (code == EXIT_YES && members_report_mismatch(m, path))
 		code = EXIT_NO;
 	if (code == EXIT_YES) {
 		size_t newer = make_plans(x, is_named);

@@ -14,7 +14,6 @@
 #include "integrity/repair/repair_rules.h"
 #include "os/log.h"
 #include "common_options.h"
-#include "par2_check.h"
 #include "par2_repair.h"
 #include "parity_repair.h"
 
@@ -136,7 +135,7 @@ static void release_set(struct set *s)
 static void open_parity_set(struct job *j, const char *path)
 {
 	struct set s = { .path = path, .members = mem_alloc(sizeof(struct members)) };
-	enum exit_code code = parity_open(s.members, path, &j->progress);
+	enum exit_code code = members_open(s.members, path, &j->progress);
 
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES || has_parity_set(j, s.members)) {
@@ -156,7 +155,7 @@ static void open_par2_set(struct job *j, const char *path)
 
 	if (find_path(&j->set_files, NULL, path) != NULL)
 		return;
-	code = par2_open(&s.volumes, path, j->config->directory, &j->progress);
+	code = volumes_open(&s.volumes, path, j->config->directory, &j->progress);
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES)
 		return;

@@ -385,3 +385,9 @@ size_t blocks_lost_of(const struct blocks *b, const struct par2_file *file)
 		lost += !b->places[file->slice_first + i].is_known;
 	return lost;
 }
+
+bool blocks_file_is_newer(const struct blocks *b, size_t file)
+{
+	return (b->states[file] == FILE_DAMAGED || b->states[file] == FILE_BROKEN) &&
+	       repair_is_newer(&b->stats[file], b->volumes->mtime);
+}

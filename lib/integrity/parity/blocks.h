@@ -12,14 +12,7 @@
 #include "base/err.h"
 #include "cli/opt.h"
 #include "integrity/parity/volumes.h"
-
-enum file_state {
-	FILE_WHOLE,
-	FILE_DAMAGED,
-	FILE_MISSING,
-	FILE_BROKEN, /* parts of it cannot be read: the disk fails */
-	FILE_UNREADABLE /* none of it can be read: no damage that a repair could mend */
-};
+#include "integrity/repair/repair_rules.h"
 
 /* Where a slice was found. */
 struct place {
@@ -59,5 +52,8 @@ bool blocks_has_own(const struct blocks *b, size_t file);
 
 /* How many slices of a file were found nowhere. */
 size_t blocks_lost_of(const struct blocks *b, const struct par2_file *file);
+
+/* Return whether a file differs from the set and may have been edited since the set was written. */
+bool blocks_file_is_newer(const struct blocks *b, size_t file);
 
 #endif

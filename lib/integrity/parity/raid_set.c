@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "codec/crc/crc.h"
-#include "integrity/repair/repair_rules.h"
+#include "integrity/repair/slices.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
@@ -94,7 +94,7 @@ bool members_are_meant(const char *path)
 	return is_it;
 }
 
-const char *members_find_other_table(const struct members *m)
+static const char *find_other_table(const struct members *m)
 {
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
 	const char *found = NULL;
@@ -238,7 +238,7 @@ static void log_reason(void *context, void *arg)
 	log_error("%s: %s", m->set->files[job->file].name, err.text);
 }
 
-int members_open(struct members *m, const char *path, struct progress *progress, struct err *err)
+static int load_set(struct members *m, const char *path, struct progress *progress, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY, 0), r;
 	struct stat st;
@@ -260,7 +260,7 @@ int members_open(struct members *m, const char *path, struct progress *progress,
 	return r;
 }
 
-void members_check(struct members *m, uint64_t jobs)
+static void check_files(struct members *m, uint64_t jobs)
 {
 	const struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
 						   .window = PARITY_DATA_MAX,
@@ -293,4 +293,37 @@ void members_release(struct members *m)
 	buf_release(&m->table);
 	parity_free(m->set);
 	*m = (struct members){ .count = 0 };
+}
+
+enum exit_code members_open(struct members *m, const char *path, struct progress *progress)
+{
+	struct err err;
+	int r = load_set(m, path, progress, &err);
+
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s: %s", path, err.text);
+	return exit_from_errno(r);
+}
+
+enum exit_code members_check(struct members *m, const char *folder, uint64_t jobs,
+			     struct folder_visit *visit)
+{
+	if (!folder_enter(visit, folder)) {
+		m->count = 0;
+		return EXIT_NO_INPUT;
+	}
+	check_files(m, jobs);
+	return EXIT_YES;
+}
+
+bool members_report_mismatch(const struct members *m, const char *path)
+{
+	const char *other = find_other_table(m);
+
+	if (other != NULL)
+		log_error("%s: %s was not written together with it: check by each, remove the one "
+			  "that finds more files FAILED, and repair by the other",
+			  path, other);
+	return other != NULL;
 }

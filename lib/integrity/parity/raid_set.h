@@ -10,8 +10,11 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/exit.h"
+#include "cli/progress.h"
 #include "codec/manifest/parity.h"
-#include "integrity/parity/blocks.h"
+#include "integrity/repair/repair_rules.h"
+#include "integrity/scan/chdir.h"
 
 struct member {
 	enum file_state state;
@@ -31,16 +34,24 @@ struct members {
 /* Whether the file is one of a parity set. */
 bool members_are_meant(const char *path);
 
-/* Reads the table of the parity file at `path`. Release it also after an error. */
-int members_open(struct members *m, const char *path, struct progress *progress, struct err *err)
+/* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
+enum exit_code members_open(struct members *m, const char *path, struct progress *progress)
 	__attribute__((warn_unused_result));
 
-/* Reads all files of the set with `jobs` threads (0: one for each processor). */
-void members_check(struct members *m, uint64_t jobs);
+/*
+ * Enter `directory` (unless it is NULL) and verify all files with `jobs` threads (0: one for each
+ * processor). The caller must pass `visit` to folder_leave. On failure, log the error and set
+ * m->count to 0.
+ */
+enum exit_code members_check(struct members *m, const char *folder, uint64_t jobs,
+			     struct folder_visit *visit) __attribute__((warn_unused_result));
 void members_release(struct members *m);
 
-/* The name of a parity file of the set that has another table, which is whole; or NULL. */
-const char *members_find_other_table(const struct members *m);
+/*
+ * Return true, after logging an error, if the parity files hold different intact tables, as after
+ * a crash between writing the two. A repair from the older table would undo changes.
+ */
+bool members_report_mismatch(const struct members *m, const char *path);
 
 /* Return whether a file differs from the set and may have been edited since the set was written. */
 bool members_is_newer(const struct members *m, size_t file);

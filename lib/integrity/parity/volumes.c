@@ -284,8 +284,8 @@ static void convert_windows_names(struct volumes *v)
 			convert_name(v, v->set->files[f].name);
 }
 
-int volumes_open(struct volumes *v, const char *path, const char *folder, struct progress *progress,
-		 struct err *err)
+static int load_set(struct volumes *v, const char *path, const char *folder,
+		    struct progress *progress, struct err *err)
 {
 	char *stem = volumes_stem(path);
 	char **others;
@@ -338,4 +338,23 @@ void volumes_release(struct volumes *v)
 	mem_free(v->recovery);
 	par2_free(v->set);
 	*v = (struct volumes){ .set = NULL };
+}
+
+enum exit_code volumes_open(struct volumes *v, const char *path, const char *folder,
+			    struct progress *progress)
+{
+	struct err err;
+	int r = load_set(v, path, folder, progress, &err);
+
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s: %s", path, err.text);
+	volumes_release(v);
+	return r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
+}
+
+void volumes_log_no_recovery(const char *path)
+{
+	log_error("%s: no recovery blocks are left, so future damage cannot be repaired", path);
+	log_error("hint: remove the set and write a new one with 'ckcheck protect'");
 }

@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/err.h"
+#include "base/exit.h"
 #include "codec/manifest/par2.h"
 #include "integrity/repair/slices.h"
 
@@ -42,9 +43,12 @@ struct volumes {
 /* Whether the file begins as a volume does. */
 bool volumes_are_meant(const char *path);
 
-/* folder may be NULL: that of path. Release it also after an error. */
-int volumes_open(struct volumes *v, const char *path, const char *folder, struct progress *progress,
-		 struct err *err) __attribute__((warn_unused_result));
+/*
+ * Open the set that the volume at `path` belongs to. File names are relative to `directory`, or to
+ * the volume's own directory if that is NULL. On failure, log the error and release `v`.
+ */
+enum exit_code volumes_open(struct volumes *v, const char *path, const char *folder,
+			    struct progress *progress) __attribute__((warn_unused_result));
 void volumes_release(struct volumes *v);
 
 /* The path of a file of the set; mem_free it. */
@@ -57,5 +61,8 @@ char *volumes_stem(const char *path);
 
 /* The paths of all volumes with this stem, sorted; mem_free each, and the list. */
 char **volumes_list(const char *stem, size_t *count);
+
+/* Report that the set at `path` has no usable recovery block. */
+void volumes_log_no_recovery(const char *path);
 
 #endif

@@ -11,6 +11,15 @@
 
 #include "os/out.h"
 
+/* The result of verifying one file of a set. The last two states are I/O errors. */
+enum file_state {
+	FILE_WHOLE,
+	FILE_DAMAGED,
+	FILE_MISSING,
+	FILE_BROKEN, /* parts of the file cannot be read */
+	FILE_UNREADABLE /* the file cannot be read at all, so it is not repaired */
+};
+
 struct repair_config {
 	const char *directory; /* where names start; NULL: the default for the kind of set */
 	int is_purging; /* damaged copies are removed at the end */
