@@ -15,33 +15,33 @@
 
 #include "base/banned.h"
 
-struct ask_config {
+struct admin_config {
 	struct target_options target;
 	int is_json;
 };
 
-static struct ask_config config = { .target.timeout_ms = 5000 };
+static struct admin_config config = { .target.timeout_ms = 5000 };
 
 static const struct opt plain_options[] = {
-	TARGET_OPTIONS(struct ask_config, target),
+	TARGET_OPTIONS(struct admin_config, target),
 	{ .name = NULL },
 };
 
 static const struct opt record_options[] = {
-	OPT_JSON(ask_config),
-	TARGET_OPTIONS(struct ask_config, target),
+	OPT_JSON(admin_config),
+	TARGET_OPTIONS(struct admin_config, target),
 	{ .name = NULL },
 };
 
-struct asking {
+struct admin_context {
 	struct loop *loop;
 	struct buf text;
-	struct attempts_result result;
+	struct retry_result result;
 };
 
 static void on_output(void *arg, int stream, struct span piece)
 {
-	struct asking *a = arg;
+	struct admin_context *a = arg;
 
 	(void)stream; /* there is only one */
 	buf_add(&a->text, piece);
@@ -52,26 +52,26 @@ static void on_room(void *arg)
 	(void)arg; /* there is no input */
 }
 
-static void on_end(void *arg, const struct attempts_result *result)
+static void on_end(void *arg, const struct retry_result *result)
 {
-	struct asking *a = arg;
+	struct admin_context *a = arg;
 
 	a->result = *result;
 	loop_stop(a->loop);
 }
 
 /* The answer of rpc.NAME; says what is wrong. */
-static enum exit_code ask(const struct ask_config *c, const char *address, const char *method,
-			  struct buf *answer, struct out *out)
+static enum exit_code call_builtin(const struct admin_config *c, const char *address,
+				   const char *method, struct buf *answer, struct out *out)
 {
 	bool is_query = strcmp(method, "rpc.drain") != 0;
 	struct targets targets;
-	struct asking a = { .text = BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct admin_context a = { .text = BUF_INIT(LIMIT_RECORD_BYTES) };
 	enum exit_code code = targets_open(&targets, &c->target);
-	const struct attempts_events events = {
+	const struct retry_events events = {
 		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = &a
 	};
-	struct attempts *attempts;
+	struct retry *retry;
 
 	if (code == EXIT_YES)
 		code = targets_add(&targets, address);
@@ -84,14 +84,14 @@ static enum exit_code ask(const struct ask_config *c, const char *address, const
 		return code;
 	}
 	a.loop = targets.loop;
-	attempts = attempts_start(&(struct attempts_config){ .loop = a.loop,
-							     .targets = targets.all,
-							     .count = targets.count,
-							     .due_ms = targets.due_ms,
-							     .is_query = is_query,
-							     .method = span_str(method) },
-				  &events);
-	attempts_end_input(attempts);
+	retry = retry_start(&(struct retry_config){ .loop = a.loop,
+						    .targets = targets.all,
+						    .count = targets.count,
+						    .due_ms = targets.due_ms,
+						    .is_query = is_query,
+						    .method = span_str(method) },
+			    &events);
+	retry_end_input(retry);
 	(void)loop_run(a.loop);
 	if (buf_error(&a.text) < 0) {
 		a.result.code = EXIT_IO;
@@ -119,11 +119,11 @@ static void write_field(struct row *row, const char *name, struct span text)
 		row_text(row, name, text);
 }
 
-static enum exit_code ask_records(const struct ask_config *c, const char *address,
-				  const char *method, const char *const *names, struct out *out)
+static enum exit_code print_records(const struct admin_config *c, const char *address,
+				    const char *method, const char *const *names, struct out *out)
 {
 	struct buf answer = BUF_INIT(LIMIT_RECORD_BYTES);
-	enum exit_code code = ask(c, address, method, &answer, out);
+	enum exit_code code = call_builtin(c, address, method, &answer, out);
 	struct span rest = buf_span(&answer), line, field;
 
 	while (code == EXIT_YES && rest.len > 0 && span_cut(&rest, '\n', &line)) {
@@ -142,14 +142,14 @@ static enum exit_code list_run(const void *given, struct opt_operands operands, 
 {
 	static const char *const names[] = { "method", "repeat", "timeout_ms", NULL };
 
-	return ask_records(given, operands.items[0], "rpc.list", names, out);
+	return print_records(given, operands.items[0], "rpc.list", names, out);
 }
 
 static enum exit_code stat_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	static const char *const names[] = { "name", "value", NULL };
 
-	return ask_records(given, operands.items[0], "rpc.stat", names, out);
+	return print_records(given, operands.items[0], "rpc.stat", names, out);
 }
 
 /* --- The others. */
@@ -157,7 +157,7 @@ static enum exit_code stat_run(const void *given, struct opt_operands operands, 
 static enum exit_code ping_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	uint64_t begin_us = clock_now_us();
-	enum exit_code code = ask(given, operands.items[0], "rpc.ping", NULL, out);
+	enum exit_code code = call_builtin(given, operands.items[0], "rpc.ping", NULL, out);
 	char time[NUM_TEXT_BYTES];
 
 	if (code != EXIT_YES)
@@ -170,7 +170,7 @@ static enum exit_code ping_run(const void *given, struct opt_operands operands, 
 
 static enum exit_code drain_run(const void *given, struct opt_operands operands, struct out *out)
 {
-	return ask(given, operands.items[0], "rpc.drain", NULL, out);
+	return call_builtin(given, operands.items[0], "rpc.drain", NULL, out);
 }
 
 #define ASK_VERB(verb, text, table) \

@@ -8,7 +8,7 @@
 #include "os/log.h"
 #include "os/terminal.h"
 #include "rpc/client/retry.h"
-#include "input.h"
+#include "stdin_reader.h"
 #include "targets.h"
 #include "verbs.h"
 
@@ -33,7 +33,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct call_config, hash),
 	  .help = "of those of --via, begin with the one that hashring gives this key to" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
-	  .validate = targets_key_fault,
+	  .validate = targets_key_validate,
 	  .offset = offsetof(struct call_config, key),
 	  .help = "idempotency key: run once per caller and server, or group of servers" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
@@ -49,20 +49,20 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct calling {
+struct call_context {
 	const struct call_config *config;
 	const char *method;
 	struct targets targets;
-	struct attempts *attempts; /* NULL: it is over */
-	struct input *input; /* NULL: none, or at its end */
-	int asked; /* the signal that asked for an end, or 0 */
+	struct retry *retry; /* NULL: it is over */
+	struct stdin_reader *input; /* NULL: none, or at its end */
+	int signal_number; /* the signal that asked for an end, or 0 */
 	bool has_input_failed;
 	enum exit_code code;
 };
 
 static void on_output(void *arg, int stream, struct span piece)
 {
-	struct calling *c = arg;
+	struct call_context *c = arg;
 	int r = c->code == EXIT_IO ? 0 : terminal_forward(stream, piece);
 	struct err err;
 
@@ -76,37 +76,37 @@ static void on_output(void *arg, int stream, struct span piece)
 
 static void want_input(void *arg)
 {
-	struct calling *c = arg;
+	struct call_context *c = arg;
 
 	if (c->input != NULL)
-		input_want(c->input, attempts_room(c->attempts));
+		stdin_reader_request(c->input, retry_room(c->retry));
 }
 
 /* After a read error the command must not see an end of input, so it is cancelled instead. */
 static void on_input(void *arg, struct span piece, bool has_failed)
 {
-	struct calling *c = arg;
+	struct call_context *c = arg;
 
 	if (piece.len == 0) {
-		input_free(c->input);
+		stdin_reader_free(c->input);
 		c->input = NULL;
 		c->has_input_failed = has_failed;
 		if (has_failed)
-			attempts_cancel(c->attempts);
+			retry_cancel(c->retry);
 		else
-			attempts_end_input(c->attempts);
+			retry_end_input(c->retry);
 		return;
 	}
-	attempts_write(c->attempts, piece);
+	retry_write(c->retry, piece);
 	want_input(c);
 }
 
-static void on_end(void *arg, const struct attempts_result *result)
+static void on_end(void *arg, const struct retry_result *result)
 {
-	struct calling *c = arg;
+	struct call_context *c = arg;
 
-	c->attempts = NULL;
-	input_free(c->input); /* it may have something in this turn of the loop, too */
+	c->retry = NULL;
+	stdin_reader_free(c->input); /* it may have something in this turn of the loop, too */
 	c->input = NULL;
 	loop_stop(c->targets.loop);
 	if (c->code == EXIT_IO)
@@ -119,15 +119,15 @@ static void on_end(void *arg, const struct attempts_result *result)
 }
 
 /* The command is ended there, and its last words are waited for; a second signal ends this here. */
-static void on_signal(struct calling *c, int number)
+static void on_signal(struct call_context *c, int number)
 {
-	if (c->asked != 0 || c->attempts == NULL) {
+	if (c->signal_number != 0 || c->retry == NULL) {
 		c->code = (enum exit_code)(128 + number);
 		loop_stop(c->targets.loop);
 		return;
 	}
-	c->asked = number;
-	attempts_cancel(c->attempts);
+	c->signal_number = number;
+	retry_cancel(c->retry);
 }
 
 static void on_interrupt(void *arg)
@@ -140,11 +140,11 @@ static void on_terminate(void *arg)
 	on_signal(arg, SIGTERM);
 }
 
-static enum exit_code call(struct calling *c, struct opt_operands words)
+static enum exit_code call(struct call_context *c, struct opt_operands words)
 {
 	char key[TARGETS_KEY_BYTES];
 	struct loop *loop = c->targets.loop;
-	struct attempts_config attempts = {
+	struct retry_config retry = {
 		.loop = loop,
 		.targets = c->targets.all,
 		.count = c->targets.count,
@@ -155,29 +155,29 @@ static enum exit_code call(struct calling *c, struct opt_operands words)
 		.arguments = (const char *const *)words.items + 1,
 		.argument_count = (uint32_t)words.count - 1,
 	};
-	const struct attempts_events events = {
+	const struct retry_events events = {
 		.on_output = on_output, .on_room = want_input, .on_end = on_end, .arg = c
 	};
 
 	c->method = words.items[0];
-	c->attempts = attempts_start(&attempts, &events);
+	c->retry = retry_start(&retry, &events);
 	if (c->config->has_no_input) {
-		attempts_end_input(c->attempts);
+		retry_end_input(c->retry);
 	} else {
-		c->input = input_new(loop, on_input, c);
+		c->input = stdin_reader_new(loop, on_input, c);
 		want_input(c);
 	}
 	loop_signal(loop, SIGINT, on_interrupt, c);
 	loop_signal(loop, SIGTERM, on_terminate, c);
 	(void)loop_run(loop);
-	attempts_free(c->attempts);
-	input_free(c->input);
-	return c->asked == 0 ? c->code : (enum exit_code)(128 + c->asked);
+	retry_free(c->retry);
+	stdin_reader_free(c->input);
+	return c->signal_number == 0 ? c->code : (enum exit_code)(128 + c->signal_number);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct calling c = { .config = given };
+	struct call_context c = { .config = given };
 	const char *addresses = c.config->via;
 	enum exit_code code;
 

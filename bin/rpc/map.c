@@ -16,7 +16,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "rpc/client/retry.h"
-#include "input.h"
+#include "stdin_reader.h"
 #include "targets.h"
 #include "verbs.h"
 
@@ -51,7 +51,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct map_config, jobs),
 	  .help = "how many calls run at once (default: 8)" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
-	  .validate = targets_key_fault,
+	  .validate = targets_key_validate,
 	  .offset = offsetof(struct map_config, key),
 	  .help = "idempotency key: run each line once per caller and server, or group" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
@@ -63,11 +63,11 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct mapping {
+struct map_context {
 	const struct map_config *config;
 	struct opt_operands words; /* METHOD and arguments that all calls have */
 	struct targets targets;
-	struct input *input; /* NULL: at its end */
+	struct stdin_reader *input; /* NULL: at its end */
 	struct line lines;
 	struct span batch[BATCH]; /* lines that were read, from `at` on */
 	size_t at, batch_count;
@@ -82,7 +82,7 @@ struct mapping {
 
 struct item {
 	struct item *next;
-	struct mapping *owner;
+	struct map_context *owner;
 	struct call_client *target;
 	char *line;
 	size_t size;
@@ -90,14 +90,14 @@ struct item {
 	struct buf text; /* of the words */
 	const char **words;
 	size_t count;
-	struct attempts *attempts; /* NULL: it is over */
+	struct retry *retry; /* NULL: it is over */
 	struct buf streams[2]; /* what it wrote on 1 and 2 */
-	struct attempts_result result;
+	struct retry_result result;
 };
 
 /* --- Results, in the order of the lines. */
 
-static void write_item(struct mapping *m, const struct item *i)
+static void write_item(struct map_context *m, const struct item *i)
 {
 	struct span output = buf_span(&i->streams[0]), errors = buf_span(&i->streams[1]);
 	struct row row;
@@ -115,7 +115,7 @@ static void write_item(struct mapping *m, const struct item *i)
 	row_close(&row);
 }
 
-static void note_failure(struct mapping *m, const struct item *i)
+static void note_failure(struct map_context *m, const struct item *i)
 {
 	if (i->result.code == EXIT_YES)
 		return;
@@ -137,11 +137,11 @@ static void free_item(struct item *i)
 	mem_free(i);
 }
 
-static void go_on(struct mapping *m);
+static void start_items(struct map_context *m);
 
-static void write_done(struct mapping *m)
+static void write_done(struct map_context *m)
 {
-	while (m->first != NULL && m->first->attempts == NULL) {
+	while (m->first != NULL && m->first->retry == NULL) {
 		struct item *i = m->first;
 
 		m->first = i->next;
@@ -171,17 +171,17 @@ static void check_size(struct item *i)
 			       "more than 64 MiB of output, cut here: rpc call has no limit");
 }
 
-static void on_end(void *arg, const struct attempts_result *result)
+static void on_end(void *arg, const struct retry_result *result)
 {
 	struct item *i = arg;
-	struct mapping *m = i->owner;
+	struct map_context *m = i->owner;
 
 	i->result = *result;
 	check_size(i);
-	i->attempts = NULL;
+	i->retry = NULL;
 	m->running--;
 	write_done(m);
-	go_on(m);
+	start_items(m);
 }
 
 static void on_output(void *arg, int stream, struct span piece)
@@ -222,7 +222,7 @@ static void read_words(struct item *i, struct span rest, bool has_fields)
 
 static void refuse(struct item *i, const char *why)
 {
-	i->result = (struct attempts_result){ .code = EXIT_MALFORMED };
+	i->result = (struct retry_result){ .code = EXIT_MALFORMED };
 	(void)snprintf(i->result.why, sizeof(i->result.why), "%s", why);
 }
 
@@ -241,45 +241,45 @@ static struct span make_key(struct item *i)
 
 static void start_item(struct item *i)
 {
-	struct mapping *m = i->owner;
+	struct map_context *m = i->owner;
 	struct span rest = span_of(i->line, i->size), address = rest;
-	struct attempts_config attempts = { .loop = m->targets.loop,
-					    .targets = m->targets.all,
-					    .count = m->targets.count,
-					    .retries = m->config->retries,
-					    .due_ms = m->targets.due_ms,
-					    .key = make_key(i) };
-	const struct attempts_events events = {
+	struct retry_config retry = { .loop = m->targets.loop,
+				      .targets = m->targets.all,
+				      .count = m->targets.count,
+				      .retries = m->config->retries,
+				      .due_ms = m->targets.due_ms,
+				      .key = make_key(i) };
+	const struct retry_events events = {
 		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = i
 	};
 
 	if (m->config->via == NULL) {
 		address.len = span_find(rest, '\t');
 		i->target = targets_find(&m->targets, address);
-		attempts.targets = &i->target;
-		attempts.count = 1;
+		retry.targets = &i->target;
+		retry.count = 1;
 		read_words(i, span_from(rest, address.len + 1), address.len < rest.len);
 	} else {
-		attempts.first = m->number % attempts.count;
+		retry.first = m->number % retry.count;
 		read_words(i, rest, true);
 	}
 	if (memchr(i->line, '\0', i->size) != NULL) {
 		refuse(i, "an argument cannot hold a NUL byte");
-	} else if (attempts.targets[0] == NULL) {
+	} else if (retry.targets[0] == NULL) {
 		refuse(i, "its first field must be HOST:PORT or unix:PATH");
 	} else if (i->count == 0) {
 		refuse(i, "no METHOD");
 	} else {
-		attempts.method = span_str(i->words[0]);
-		attempts.arguments = i->words + 1;
-		attempts.argument_count = (uint32_t)i->count - 1;
-		i->attempts = attempts_start(&attempts, &events);
-		attempts_end_input(i->attempts);
+		retry.method = span_str(i->words[0]);
+		retry.arguments = i->words + 1;
+		retry.argument_count = (uint32_t)i->count - 1;
+		i->retry = retry_start(&retry, &events);
+		retry_end_input(i->retry);
 		m->running++;
 	}
 }
 
-static void add_item(struct mapping *m, struct span line)
+static void add_item(struct map_context *m, struct span line)
 {
 	struct item *i = mem_zalloc(1, sizeof(*i));
 
@@ -296,7 +296,7 @@ static void add_item(struct mapping *m, struct span line)
 }
 
 /* Starts as many as may run, and asks for more lines where there are none left. */
-static void go_on(struct mapping *m)
+static void start_items(struct map_context *m)
 {
 	while (m->running < m->config->jobs && m->pending < AHEAD * m->config->jobs) {
 		if (m->at == m->batch_count) {
@@ -311,7 +311,7 @@ static void go_on(struct mapping *m)
 	if (m->at < m->batch_count)
 		return;
 	if (m->input != NULL)
-		input_want(m->input, READ_BYTES);
+		stdin_reader_request(m->input, READ_BYTES);
 	else if (m->pending == 0)
 		loop_stop(m->targets.loop);
 }
@@ -319,10 +319,10 @@ static void go_on(struct mapping *m)
 /* Only asked for when all lines before were handed out. */
 static void on_input(void *arg, struct span piece, bool has_failed)
 {
-	struct mapping *m = arg;
+	struct map_context *m = arg;
 
 	if (piece.len == 0) {
-		input_free(m->input);
+		stdin_reader_free(m->input);
 		m->input = NULL;
 		if (has_failed) /* running calls finish; an incomplete last line is not called */
 			m->code = EXIT_IO;
@@ -345,21 +345,21 @@ static void on_input(void *arg, struct span piece, bool has_failed)
 		line_fed(&m->lines, size);
 		piece = span_from(piece, size);
 	}
-	go_on(m);
+	start_items(m);
 }
 
 /* --- Its beginning and end. */
 
-static void show(void *arg)
+static void show_progress(void *arg)
 {
-	struct mapping *m = arg;
+	struct map_context *m = arg;
 
 	log_progress("%llu done, %llu failed, %zu running", (unsigned long long)m->done,
 		     (unsigned long long)m->failed, m->running);
 	loop_timer_set(m->timer, loop_now_ms(m->targets.loop) + SHOW_MS);
 }
 
-static enum exit_code summarise(const struct mapping *m)
+static enum exit_code summarize(const struct map_context *m)
 {
 	if (m->failed > 0)
 		log_error("%llu of %llu calls failed: %s", (unsigned long long)m->failed,
@@ -369,7 +369,7 @@ static enum exit_code summarise(const struct mapping *m)
 	return m->failed == m->done ? EXIT_NO : EXIT_MIXED;
 }
 
-static enum exit_code map_all(struct mapping *m)
+static enum exit_code map_all(struct map_context *m)
 {
 	struct loop *loop = m->targets.loop;
 	enum exit_code code;
@@ -377,23 +377,23 @@ static enum exit_code map_all(struct mapping *m)
 	m->last = &m->first;
 	buf_init(&m->failures, LIMIT_LOG_LINE_BYTES / 2);
 	line_open(&m->lines, '\n', LINE_BYTES_MAX);
-	m->timer = loop_timer_new(loop, show, m);
+	m->timer = loop_timer_new(loop, show_progress, m);
 	if (isatty(STDERR_FILENO) && !isatty(STDOUT_FILENO))
 		loop_timer_set(m->timer, loop_now_ms(loop) + SHOW_MS);
 	log_typed_input();
-	m->input = input_new(loop, on_input, m);
-	input_want(m->input, READ_BYTES);
+	m->input = stdin_reader_new(loop, on_input, m);
+	stdin_reader_request(m->input, READ_BYTES);
 	(void)loop_run(loop);
 	log_progress_end();
-	code = summarise(m);
+	code = summarize(m);
 	while (m->first != NULL) {
 		struct item *i = m->first;
 
 		m->first = i->next;
-		attempts_free(i->attempts);
+		retry_free(i->retry);
 		free_item(i);
 	}
-	input_free(m->input);
+	stdin_reader_free(m->input);
 	line_release(&m->lines);
 	buf_release(&m->failures);
 	loop_timer_free(m->timer);
@@ -402,7 +402,7 @@ static enum exit_code map_all(struct mapping *m)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct mapping *m = mem_zalloc(1, sizeof(*m));
+	struct map_context *m = mem_zalloc(1, sizeof(*m));
 	enum exit_code code;
 
 	m->config = given;

@@ -24,7 +24,7 @@
 enum {
 	GROUP_BYTES_MAX = 200,
 	TOOL_MS = 30000, /* for a tool that is run at startup */
-	LAST_ENDS_MS = 200 /* for the ends of the last commands, on their way to their callers */
+	FLUSH_MS = 200 /* for the ends of the last commands, on their way to their callers */
 };
 
 struct serve_config {
@@ -36,7 +36,7 @@ struct serve_config {
 
 static struct serve_config config = { .slots = 8, .queue = 32, .per_peer = 32 };
 
-static const char *group_fault(const char *name)
+static const char *group_validate(const char *name)
 {
 	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must have 1 to 200 bytes"
 								 : NULL;
@@ -82,7 +82,7 @@ static const struct opt options[] = {
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
 	  .offset = offsetof(struct serve_config, store),
 	  .help = "where results of calls with a key are kept (default: see once(1))" },
-	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_fault,
+	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
 	  .offset = offsetof(struct serve_config, group),
 	  .help = "share idempotency keys with the servers of this group in the same store" },
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
@@ -92,31 +92,31 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct serving {
-	struct server server; /* the first member: one is the other */
+struct serve_context {
+	struct rpc_server server; /* the first member: one is the other */
 	const struct serve_config *config;
 	struct tls *tls;
 	struct watchdog *watchdog;
 	struct http_server *http;
 	struct acceptor *acceptor;
 	struct loop_timer *timer; /* to end, when the last answers have left */
-	bool is_ending;
+	bool is_draining;
 };
 
 /* --- rpc.list, rpc.stat, rpc.ping and rpc.drain: lines with tabs, which the callers know. */
 
-static void list_methods(struct server *s, const struct caller *caller, struct buf *out)
+static void list_methods(struct rpc_server *s, const struct caller *caller, struct buf *out)
 {
 	methods_refresh(&s->methods);
 	for (const struct method *m = s->methods.first; m != NULL; m = m->next)
-		if (method_allows(m, caller) && methods_offer(&s->methods, m))
+		if (method_allows(m, caller) && methods_is_offered(&s->methods, m))
 			buf_addf(out, "%s\t%s\t%llu\n", m->name, m->is_idempotent ? "idem" : "once",
 				 (unsigned long long)m->timeout_ms);
 }
 
-static void write_counts(const struct server *s, struct buf *out)
+static void write_counts(const struct rpc_server *s, struct buf *out)
 {
-	struct commands_counts n = commands_count(s->commands);
+	struct executor_counts n = executor_count(s->executor);
 	const struct {
 		const char *name;
 		uint64_t value;
@@ -128,14 +128,14 @@ static void write_counts(const struct server *s, struct buf *out)
 		{ "replayed", n.replayed },
 		{ "refused", n.refused },
 		{ "connections", s->connection_count },
-		{ "draining", commands_are_draining(s->commands) },
+		{ "draining", executor_is_draining(s->executor) },
 	};
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		buf_addf(out, "%s\t%llu\n", all[i].name, (unsigned long long)all[i].value);
 }
 
-static void drain(struct serving *s);
+static void drain(struct serve_context *s);
 
 static bool deny(struct call_refused *why, const char *text)
 {
@@ -143,8 +143,8 @@ static bool deny(struct call_refused *why, const char *text)
 	return false;
 }
 
-static bool answer(struct server *server, const struct caller *caller, struct span name,
-		   struct buf *out, struct call_refused *why)
+static bool call_builtin(struct rpc_server *server, const struct caller *caller, struct span name,
+			 struct buf *out, struct call_refused *why)
 {
 	if (span_equal(name, SPAN_LITERAL("list"))) {
 		list_methods(server, caller, out);
@@ -156,7 +156,7 @@ static bool answer(struct server *server, const struct caller *caller, struct sp
 		if (!caller->is_admin)
 			return deny(why, "only root and the server's user may drain it, "
 					 "through a Unix socket");
-		drain((struct serving *)server);
+		drain((struct serve_context *)server);
 	} else if (!span_equal(name, SPAN_LITERAL("ping"))) {
 		*why = (struct call_refused){ .why = CALL_NO_METHOD };
 		return false;
@@ -168,7 +168,7 @@ static bool answer(struct server *server, const struct caller *caller, struct sp
 
 static void stop(void *arg)
 {
-	struct serving *s = arg;
+	struct serve_context *s = arg;
 
 	loop_stop(s->server.loop);
 }
@@ -176,29 +176,30 @@ static void stop(void *arg)
 /* The ends of the last commands are on their way to their callers. */
 static void on_idle(void *arg)
 {
-	struct serving *s = arg;
+	struct serve_context *s = arg;
 
-	for (struct connection *c = s->server.connections; c != NULL; c = connection_next(c))
-		connection_finish(c);
-	loop_timer_set(s->timer, loop_now_ms(s->server.loop) + LAST_ENDS_MS);
+	for (struct rpc_connection *c = s->server.connections; c != NULL;
+	     c = rpc_connection_next(c))
+		rpc_connection_finish(c);
+	loop_timer_set(s->timer, loop_now_ms(s->server.loop) + FLUSH_MS);
 }
 
-static void drain(struct serving *s)
+static void drain(struct serve_context *s)
 {
-	if (s->is_ending)
+	if (s->is_draining)
 		return;
-	s->is_ending = true;
+	s->is_draining = true;
 	acceptor_close(s->acceptor);
 	http_server_drain(s->http);
-	connections_drain(&s->server);
-	commands_drain(s->server.commands, on_idle, s);
+	rpc_connection_drain_all(&s->server);
+	executor_drain(s->server.executor, on_idle, s);
 }
 
 static void on_signal(void *arg)
 {
-	struct serving *s = arg;
+	struct serve_context *s = arg;
 
-	if (s->is_ending)
+	if (s->is_draining)
 		loop_stop(s->server.loop);
 	else
 		drain(s);
@@ -206,7 +207,7 @@ static void on_signal(void *arg)
 
 /* --- Its beginning. */
 
-static int open_tls(struct serving *s, struct err *err)
+static int open_tls(struct serve_context *s, struct err *err)
 {
 	const struct serve_config *c = s->config;
 	const struct tls_config tls = { .loop = s->server.loop,
@@ -238,7 +239,7 @@ static const char *choose_store(const char *named)
 	struct span rest, store;
 	const char *chosen = named;
 
-	if (named == NULL && ask_tool(words, TOOL_MS, &answer)) {
+	if (named == NULL && run_tool(words, TOOL_MS, &answer)) {
 		rest = buf_span(&answer);
 		(void)span_cut(&rest, '\t', &store);
 		if (span_equal(rest, SPAN_LITERAL("nobody\n"))) {
@@ -253,7 +254,7 @@ static const char *choose_store(const char *named)
 }
 
 /* Reject security options that contradict each other or would have no effect. */
-static int check_security(const struct serving *s, struct err *err)
+static int check_security(const struct serve_context *s, struct err *err)
 {
 	const struct serve_config *c = s->config;
 	bool has_tcp = false;
@@ -266,7 +267,7 @@ static int check_security(const struct serving *s, struct err *err)
 	if (c->certificate == NULL && (c->authority != NULL || c->certificate_key != NULL))
 		return err_set(err, -EINVAL,
 			       "--authority and --certificate-key require --certificate");
-	if (c->certificate == NULL && methods_have_allowed(&s->server.methods, CALLER_CERTIFICATE))
+	if (c->certificate == NULL && methods_have_grant(&s->server.methods, CALLER_CERTIFICATE))
 		return err_set(err, -EINVAL, "allow=cert:NAME requires --certificate");
 	if (!has_tcp && (c->is_insecure || s->tls != NULL))
 		return err_set(err, -EINVAL,
@@ -276,7 +277,7 @@ static int check_security(const struct serving *s, struct err *err)
 }
 
 /* The directory must not be writable by other users, who could take the socket's name. */
-static int listen_by_default(struct serving *s, struct buf *bound, struct err *err)
+static int listen_by_default(struct serve_context *s, struct buf *bound, struct err *err)
 {
 	const char *dir = geteuid() == 0 ? "/run" : getenv("XDG_RUNTIME_DIR");
 	char address[LIMIT_ERR_BYTES];
@@ -288,7 +289,7 @@ static int listen_by_default(struct serving *s, struct buf *bound, struct err *e
 	return acceptor_listen(s->acceptor, address, bound, err);
 }
 
-static int listen_everywhere(struct serving *s, struct buf *bound, struct err *err)
+static int listen_everywhere(struct serve_context *s, struct buf *bound, struct err *err)
 {
 	const struct serve_config *c = s->config;
 	int r = c->listen.count == 0 ? listen_by_default(s, bound, err) : 0;
@@ -304,7 +305,8 @@ static int listen_everywhere(struct serving *s, struct buf *bound, struct err *e
 }
 
 /* A server without a group is identified by its first address; port 0 means the bound ones. */
-static int find_key_scope(struct serving *s, const char *store, const char *bound, struct err *err)
+static int find_key_scope(struct serve_context *s, const char *store, const char *bound,
+			  struct err *err)
 {
 	const struct serve_config *c = s->config;
 	const char *address = c->listen.count == 0 ? bound : c->listen.items[0];
@@ -319,7 +321,7 @@ static int find_key_scope(struct serving *s, const char *store, const char *boun
 	return 0;
 }
 
-static int begin(struct serving *s, struct buf *bound, struct err *err)
+static int open_server(struct serve_context *s, struct buf *bound, struct err *err)
 {
 	const struct serve_config *c = s->config;
 	const char *store;
@@ -338,11 +340,11 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
 	}
-	r = watchdog_open(&s->watchdog, c->slots, COMMANDS_GRACE_MS);
+	r = watchdog_open(&s->watchdog, c->slots, EXECUTOR_GRACE_MS);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
 	store = choose_store(c->store);
-	s->server.commands = commands_new(&(struct commands_config){ .loop = s->server.loop,
+	s->server.executor = executor_new(&(struct executor_config){ .loop = s->server.loop,
 								     .watchdog = s->watchdog,
 								     .running_max = c->slots,
 								     .waiting_max = c->queue,
@@ -350,7 +352,7 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 								     .input_max = c->input_max,
 								     .store = store });
 	s->http = http_server_new(&(struct http_server_config){ .loop = s->server.loop,
-								.handler = web_serve,
+								.handler = jsonrpc_serve,
 								.arg = &s->server,
 								.forget_peer = mem_free,
 								.origins = &c->origins });
@@ -365,7 +367,7 @@ static int begin(struct serving *s, struct buf *bound, struct err *err)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct serving s = { .config = given, .server = { .answer = answer } };
+	struct serve_context s = { .config = given, .server = { .call_builtin = call_builtin } };
 	struct buf bound = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 	enum exit_code code = EXIT_YES;
 	struct err err;
@@ -375,7 +377,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)out; /* what it has to say is for people */
 	s.server.loop = loop_new();
 	s.timer = loop_timer_new(s.server.loop, stop, &s);
-	r = begin(&s, &bound, &err);
+	r = open_server(&s, &bound, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
 		code = r == -EINVAL                          ? EXIT_USAGE
@@ -393,8 +395,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	tls_free(s.tls);
 	http_server_free(s.http);
 	while (s.server.connections != NULL)
-		connection_free(s.server.connections);
-	commands_free(s.server.commands);
+		rpc_connection_free(s.server.connections);
+	executor_free(s.server.executor);
 	watchdog_free(s.watchdog);
 	methods_release(&s.server.methods);
 	loop_timer_free(s.timer);

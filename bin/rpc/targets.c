@@ -24,7 +24,7 @@ enum {
 	ADDRESS_MS = 1000 /* for one of several addresses of a name */
 };
 
-const char *targets_key_fault(const char *key)
+const char *targets_key_validate(const char *key)
 {
 	return key[0] == '\0' || strlen(key) > CALL_KEY_BYTES_MAX ? "a key has 1 to 120 bytes"
 								  : NULL;
@@ -101,10 +101,10 @@ static uint64_t time_slice(const struct targets *t, uint64_t max_ms)
 
 struct call_client *targets_find(struct targets *t, struct span address)
 {
-	const uint64_t *place = map_find(&t->addresses, address);
+	const uint64_t *found = map_find(&t->addresses, address);
 
-	if (place != NULL)
-		return t->all[*place];
+	if (found != NULL)
+		return t->all[*found];
 	if (t->count == TARGETS_MAX || !is_address(address))
 		return NULL;
 	(void)map_add(&t->addresses, address, t->count); /* it is new */
@@ -135,7 +135,7 @@ enum exit_code targets_add(struct targets *t, const char *addresses)
 
 enum exit_code targets_sort(struct targets *t, const char *key)
 {
-	uint32_t count = (uint32_t)t->count, *places = mem_zalloc(count, sizeof(places[0]));
+	uint32_t count = (uint32_t)t->count, *order = mem_zalloc(count, sizeof(order[0]));
 	struct call_client **sorted = mem_zalloc(count, sizeof(sorted[0]));
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct ring_spec spec = { .nodes = NULL };
@@ -151,9 +151,9 @@ enum exit_code targets_sort(struct targets *t, const char *key)
 	if (r == 0)
 		r = ring_new(&ring, &spec, count, &err);
 	if (r == 0) {
-		ring_map(ring, &all, 1, places);
+		ring_map(ring, &all, 1, order);
 		for (uint32_t i = 0; i < count; i++)
-			sorted[i] = t->all[places[i]];
+			sorted[i] = t->all[order[i]];
 		memcpy(t->all, sorted, count * sizeof(sorted[0]));
 	} else {
 		log_error("--hash: %s", err.text);
@@ -162,7 +162,7 @@ enum exit_code targets_sort(struct targets *t, const char *key)
 	ring_spec_release(&spec);
 	buf_release(&text);
 	mem_free(sorted);
-	mem_free(places);
+	mem_free(order);
 	return r < 0 ? EXIT_USAGE : EXIT_YES;
 }
 

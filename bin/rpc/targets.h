@@ -42,7 +42,7 @@ struct target_options {
 /* clang-format on */
 
 /* Why it is no key for --id; NULL: it is one. */
-const char *targets_key_fault(const char *key);
+const char *targets_key_validate(const char *key);
 
 /* Return the key for the value of --id: "" for NULL, a random key in generated for "auto". */
 const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES]);

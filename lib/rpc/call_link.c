@@ -178,7 +178,7 @@ static void on_socket(void *arg, unsigned events)
 		receive(l);
 }
 
-void call_link_look(struct call_link *l)
+void call_link_check_peer(struct call_link *l)
 {
 	if (socket_is_unanswered(l->config.fd))
 		finish_with(l, -ETIMEDOUT);

@@ -43,7 +43,7 @@ void call_link_send(struct call_link *link);
 bool call_link_is_full(const struct call_link *link);
 
 /* To be called now and then: ends it where the other host has not answered for half a minute. */
-void call_link_look(struct call_link *link);
+void call_link_check_peer(struct call_link *link);
 
 /* Sends what is queued, then closes the connection: on_end follows. */
 void call_link_finish(struct call_link *link);

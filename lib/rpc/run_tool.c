@@ -26,7 +26,7 @@ static bool read_some(struct child *c, struct buf *to)
 	return n > 0;
 }
 
-bool ask_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer)
+bool run_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer)
 {
 	char *argv[WORDS_MAX + 1] = { tool_path(words[0]) };
 	const struct child_config config = {

@@ -13,6 +13,6 @@
  * Runs it with these words, the first being its name, and appends what it writes. False: it did not
  * answer in time, or not with status 0.
  */
-bool ask_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer);
+bool run_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer);
 
 #endif

@@ -91,20 +91,20 @@ static void move_all(struct call_request **from, struct call_request **to)
 	}
 }
 
-static void enter(struct call_client *c, enum state state, uint64_t until_ms)
+static void enter_state(struct call_client *c, enum state state, uint64_t until_ms)
 {
 	c->state = state;
 	loop_timer_set(c->timer, until_ms);
 }
 
-static uint64_t after(const struct call_client *c, uint64_t ms)
+static uint64_t time_after(const struct call_client *c, uint64_t ms)
 {
 	return loop_now_ms(c->config.loop) + ms;
 }
 
 /* --- The ends of calls. */
 
-static void end(struct call_request *r, const struct call_result *result)
+static void finish_request(struct call_request *r, const struct call_result *result)
 {
 	struct call_events events = r->events;
 
@@ -132,18 +132,18 @@ static void disconnect(struct call_client *c, const struct call_result *of_unsen
 	close_socket(c);
 	call_link_free(c->link);
 	c->link = NULL;
-	enter(c, IDLE, UINT64_MAX);
+	enter_state(c, IDLE, UINT64_MAX);
 	move_all(&c->sent, &ending);
 	move_all(&c->unsent, &ending);
 	while (ending != NULL)
-		end(ending, call_client_is_sent(ending) ? &lost : of_unsent);
+		finish_request(ending, call_client_is_sent(ending) ? &lost : of_unsent);
 }
 
 /* The reason is in c->why. */
 static void fail(struct call_client *c, int error)
 {
 	disconnect(c, &(struct call_result){
-			      .outcome = CALL_UNREACHED, .error = error, .why = c->why.text });
+			      .outcome = CALL_NOT_SENT, .error = error, .why = c->why.text });
 }
 
 /* --- What the server says. */
@@ -189,14 +189,14 @@ static int add_credit(struct call_request *r, struct span payload)
 
 static int read_end(struct call_request *r, const struct call_frame *frame)
 {
-	struct call_result result = { .outcome = CALL_HAS_ENDED };
+	struct call_result result = { .outcome = CALL_COMPLETED };
 
 	if (frame->type == CALL_REFUSED)
 		result.outcome = CALL_WAS_REFUSED;
 	if ((frame->type == CALL_REFUSED ? call_read_refused(frame->payload, &result.refused)
 					 : call_read_end(frame->payload, &result.end)) < 0)
 		return -EBADMSG;
-	end(r, &result);
+	finish_request(r, &result);
 	return 0;
 }
 
@@ -213,7 +213,7 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 	if (frame->type != CALL_HELLO || frame->payload.len != sizeof(c->scope))
 		return -EBADMSG;
 	memcpy(c->scope, frame->payload.data, sizeof(c->scope));
-	enter(c, READY, after(c, LOOK_MS));
+	enter_state(c, READY, time_after(c, LOOK_MS));
 	move_all(&c->unsent, &waiting);
 	while (waiting != NULL) {
 		struct call_request *r = waiting;
@@ -233,7 +233,7 @@ static int on_frame(void *arg, const struct call_frame *frame)
 	if (c->state == AWAITING_HELLO)
 		return read_greeting(c, frame);
 	if (c->state == PROBING)
-		enter(c, READY, after(c, LOOK_MS));
+		enter_state(c, READY, time_after(c, LOOK_MS));
 	if (frame->type == CALL_DRAINING)
 		return 0; /* it refuses those that come now */
 	if (r == NULL)
@@ -278,7 +278,7 @@ static void on_link_end(void *arg, int error)
 
 static void open_link(struct call_client *c, int fd)
 {
-	enter(c, AWAITING_HELLO, after(c, c->config.connect_ms));
+	enter_state(c, AWAITING_HELLO, time_after(c, c->config.connect_ms));
 	c->link = call_link_new(&(struct call_link_config){ .loop = c->config.loop,
 							    .fd = fd,
 							    .on_frame = on_frame,
@@ -293,7 +293,7 @@ static void open_link(struct call_client *c, int fd)
 	call_link_send(c->link); /* the preamble */
 }
 
-static void on_sealed(void *arg, int fd, const char *name)
+static void on_tls_ready(void *arg, int fd, const char *name)
 {
 	struct call_client *c = arg;
 
@@ -320,17 +320,17 @@ static void use_socket(struct call_client *c)
 		host = (size_t)(strrchr(c->address, ':') - c->address);
 	if (host < sizeof(name))
 		memcpy(name, c->address, host);
-	enter(c, HANDSHAKING, UINT64_MAX);
-	tls_connect(c->config.tls, fd, name[0] == '[' ? name + 1 : name, on_sealed, c);
+	enter_state(c, HANDSHAKING, UINT64_MAX);
+	tls_connect(c->config.tls, fd, name[0] == '[' ? name + 1 : name, on_tls_ready, c);
 }
 
-static void dial_on(struct call_client *c);
+static void dial_next_address(struct call_client *c);
 
 static void try_next_address(struct call_client *c, int error)
 {
 	close_socket(c);
 	dial_failed(&c->dial, error);
-	dial_on(c);
+	dial_next_address(c);
 }
 
 static void on_connected(void *arg, unsigned events)
@@ -348,10 +348,10 @@ static void on_connected(void *arg, unsigned events)
 	use_socket(c);
 }
 
-static void dial_on(struct call_client *c)
+static void dial_next_address(struct call_client *c)
 {
 	while ((c->fd = dial_next(&c->dial)) >= 0) {
-		uint64_t until_ms = after(c, c->config.address_ms);
+		uint64_t until_ms = time_after(c, c->config.address_ms);
 
 		if (socket_is_connected(c->fd)) {
 			use_socket(c); /* the server is on this host */
@@ -362,7 +362,7 @@ static void dial_on(struct call_client *c)
 			loop_poll_set(c->poll, LOOP_WRITABLE);
 			if (c->dial.left == 1 && until_ms < c->connect_by_ms)
 				until_ms = c->connect_by_ms;
-			enter(c, DIALING, until_ms);
+			enter_state(c, DIALING, until_ms);
 			return;
 		}
 		close_socket(c);
@@ -385,7 +385,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 		fail(c, 0);
 	} else if (c->state == RESOLVING) {
 		dial_begin(&c->dial, &found->list);
-		dial_on(c);
+		dial_next_address(c);
 	}
 }
 
@@ -394,7 +394,7 @@ static void connect_unix(struct call_client *c)
 	int fd = unix_socket_try_connect(c->address + 5, &c->why);
 
 	if (fd == -EAGAIN && loop_now_ms(c->config.loop) < c->connect_by_ms)
-		enter(c, BACKLOGGED, after(c, BACKLOG_MS));
+		enter_state(c, BACKLOGGED, time_after(c, BACKLOG_MS));
 	else if (fd < 0)
 		fail(c, fd);
 	else
@@ -406,14 +406,14 @@ static void connect_now(struct call_client *c)
 {
 	struct address_list list = { .count = 1 };
 
-	c->connect_by_ms = after(c, c->config.connect_ms);
+	c->connect_by_ms = time_after(c, c->config.connect_ms);
 	if (strncmp(c->address, "unix:", 5) == 0) {
 		connect_unix(c);
 	} else if (address_parse(span_str(c->address), &list.all[0])) {
 		dial_begin(&c->dial, &list);
-		dial_on(c);
+		dial_next_address(c);
 	} else {
-		enter(c, RESOLVING, c->connect_by_ms);
+		enter_state(c, RESOLVING, c->connect_by_ms);
 		if (!c->has_lookup)
 			lookup_begin(c->config.loop, span_str(c->address), 0, on_resolved, c);
 		c->has_lookup = true;
@@ -435,8 +435,8 @@ static void on_time(void *arg)
 		try_next_address(c, -ETIMEDOUT);
 		break;
 	case READY:
-		call_link_look(c->link);
-		enter(c, READY, after(c, LOOK_MS));
+		call_link_check_peer(c->link);
+		enter_state(c, READY, time_after(c, LOOK_MS));
 		break;
 	case RESOLVING:
 	case HANDSHAKING:
@@ -459,7 +459,7 @@ struct call_request *call_client_request(struct call_client *c, const struct cal
 	*r = (struct call_request){ .client = c, .events = *events };
 	push(&c->unsent, r);
 	if (c->state == IDLE)
-		enter(c, IDLE, after(c, 0));
+		enter_state(c, IDLE, time_after(c, 0));
 	return r;
 }
 
@@ -533,7 +533,7 @@ void call_client_drop(struct call_request *r)
 	if (call_client_is_sent(r))
 		call_client_cancel(r);
 	else
-		end(r, NULL);
+		finish_request(r, NULL);
 }
 
 /* Any frame counts as the response, even a refusal. No request has the number of the ping. */
@@ -545,7 +545,7 @@ void call_client_probe(struct call_client *c, uint64_t timeout_ms)
 	if (c->state == PROBING)
 		return;
 	call_write_start(call_link_out(c->link), ++c->last, &ping, NULL);
-	enter(c, PROBING, after(c, timeout_ms));
+	enter_state(c, PROBING, time_after(c, timeout_ms));
 }
 
 const char *call_client_address(const struct call_client *c)

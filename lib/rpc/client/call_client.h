@@ -32,9 +32,9 @@ struct call_client_config {
 
 /* What came of a call. */
 enum call_outcome {
-	CALL_HAS_ENDED, /* result->end */
+	CALL_COMPLETED, /* result->end */
 	CALL_WAS_REFUSED, /* result->refused: it never started */
-	CALL_UNREACHED, /* the call was never sent: result->why */
+	CALL_NOT_SENT, /* the call was never sent: result->why */
 	CALL_LOST /* the connection ended before the command: result->why */
 };
 
@@ -42,7 +42,7 @@ struct call_result {
 	enum call_outcome outcome;
 	struct call_end end;
 	struct call_refused refused;
-	int error; /* of CALL_UNREACHED: -EACCES where one side does not let the other in */
+	int error; /* of CALL_NOT_SENT: -EACCES where one side does not let the other in */
 	const char *why;
 };
 

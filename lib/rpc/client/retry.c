@@ -17,18 +17,17 @@
 #include "base/banned.h"
 
 enum {
-	INPUT_KEPT = 1 << 20,
-	PAUSE_MS = 50, /* before the first retry; twice as long before each further one */
-	PAUSE_MS_MAX = 5000,
+	INPUT_RETAINED = 1 << 20,
+	BACKOFF_MS = 50, /* before the first retry; twice as long before each further one */
+	BACKOFF_MS_MAX = 5000,
 	FAILOVER_MS_MIN = 250, /* bounds of the wait for one server while others are untried */
 	FAILOVER_MS_MAX = 2000,
 	PROBE_MS = 1000, /* for a sign of life from a server that must terminate a command */
 	TERMINATE_MS = 7000 /* for the end of that command, which gets SIGKILL after 5 s */
 };
 
-struct
-try {
-	struct attempts *owner;
+struct attempt {
+	struct retry *owner;
 	struct call_request *request; /* NULL: none */
 	struct loop_timer *failover; /* gives up on a server that has not greeted the client */
 	size_t target;
@@ -37,29 +36,29 @@ try {
 	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
 };
 
-struct attempts {
-	struct attempts_config config;
-	struct attempts_events events;
-	struct try current;
-	struct loop_timer *retry, *due;
+struct retry {
+	struct retry_config config;
+	struct retry_events events;
+	struct attempt current;
+	struct loop_timer *retry_timer, *deadline_timer;
 	struct buf input;
-	bool is_input_cut, is_input_whole;
+	bool is_input_discarded, is_input_complete;
 	bool has_output; /* some output has been passed on */
 	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
 	uint64_t lost; /* tries that may have started the command, and whose outcome is unknown */
 	char scope[CALL_SCOPE_BYTES]; /* of the key, on the server that got the call last */
 	uint64_t passed[3]; /* bytes of its output */
-	uint64_t used, pause_ms, seed;
+	uint64_t used, backoff_ms, seed;
 	size_t next; /* the target of the next try */
-	struct attempts_result result; /* the last failure */
+	struct retry_result result; /* the last failure */
 };
 
-static bool is_sent(const struct try *t)
+static bool is_sent(const struct attempt *t)
 {
 	return t->request != NULL && call_client_is_sent(t->request);
 }
 
-static void drop(struct try *t)
+static void drop(struct attempt *t)
 {
 	if (t->request != NULL)
 		call_client_drop(t->request);
@@ -67,35 +66,35 @@ static void drop(struct try *t)
 	loop_timer_set(t->failover, UINT64_MAX);
 }
 
-void attempts_free(struct attempts *a)
+void retry_free(struct retry *a)
 {
 	if (a == NULL)
 		return;
 	drop(&a->current);
 	loop_timer_free(a->current.failover);
-	loop_timer_free(a->retry);
-	loop_timer_free(a->due);
+	loop_timer_free(a->retry_timer);
+	loop_timer_free(a->deadline_timer);
 	buf_release(&a->input);
 	mem_free(a);
 }
 
-static void fail(struct attempts *a, enum exit_code code, const char *why)
+static void fail(struct retry *a, enum exit_code code, const char *why)
 {
-	a->result = (struct attempts_result){ .code = code };
+	a->result = (struct retry_result){ .code = code };
 	(void)snprintf(a->result.why, sizeof(a->result.why), "%s", why);
 }
 
-static void finish(struct attempts *a)
+static void finish(struct retry *a)
 {
-	struct attempts_events events = a->events;
-	struct attempts_result result = a->result;
+	struct retry_events events = a->events;
+	struct retry_result result = a->result;
 
-	attempts_free(a);
+	retry_free(a);
 	events.on_end(events.arg, &result);
 }
 
 /* End without a result from the command. A later failure says nothing about a try that was lost. */
-static void give_up(struct attempts *a)
+static void give_up(struct retry *a)
 {
 	struct err err;
 
@@ -110,8 +109,8 @@ static void give_up(struct attempts *a)
 
 static void on_output(void *arg, int stream, struct span piece)
 {
-	struct try *t = arg;
-	struct attempts *a = t->owner;
+	struct attempt *t = arg;
+	struct retry *a = t->owner;
 	uint64_t begin = t->written[stream];
 
 	t->written[stream] += piece.len;
@@ -125,9 +124,9 @@ static void on_output(void *arg, int stream, struct span piece)
 
 /* --- Input. */
 
-static void send_input(struct try *t)
+static void send_input(struct attempt *t)
 {
-	struct attempts *a = t->owner;
+	struct retry *a = t->owner;
 	struct span rest = span_from(buf_span(&a->input), t->sent);
 
 	if (!is_sent(t))
@@ -141,55 +140,56 @@ static void send_input(struct try *t)
 		t->sent += piece.len;
 		rest = span_from(rest, piece.len);
 	}
-	if (a->is_input_whole && rest.len == 0 && !a->is_input_cut)
+	if (a->is_input_complete && rest.len == 0 && !a->is_input_discarded)
 		call_client_end_input(t->request);
 }
 
 static void on_room(void *arg)
 {
-	struct try *t = arg;
-	struct attempts *a = t->owner;
+	struct attempt *t = arg;
+	struct retry *a = t->owner;
 
-	if (!a->is_input_cut && t->sent < a->input.size)
+	if (!a->is_input_discarded && t->sent < a->input.size)
 		send_input(t);
-	if (attempts_room(a) > 0)
+	if (retry_room(a) > 0)
 		a->events.on_room(a->events.arg);
 }
 
 /* Return whether input can go directly to the server, because no retained byte precedes it. */
-static bool can_write_directly(const struct attempts *a)
+static bool can_write_directly(const struct retry *a)
 {
-	return a->current.request != NULL && (a->is_input_cut || a->current.sent == a->input.size);
+	return a->current.request != NULL &&
+	       (a->is_input_discarded || a->current.sent == a->input.size);
 }
 
-size_t attempts_room(const struct attempts *a)
+size_t retry_room(const struct retry *a)
 {
-	if (a->is_input_whole)
+	if (a->is_input_complete)
 		return 0;
-	if (!a->is_input_cut && a->input.size < INPUT_KEPT)
-		return INPUT_KEPT - a->input.size;
+	if (!a->is_input_discarded && a->input.size < INPUT_RETAINED)
+		return INPUT_RETAINED - a->input.size;
 	return can_write_directly(a) ? call_client_room(a->current.request) : 0;
 }
 
-void attempts_write(struct attempts *a, struct span bytes)
+void retry_write(struct retry *a, struct span bytes)
 {
-	/* A retry may have begun since attempts_room offered the room. */
-	if (!a->is_input_cut && (a->input.size < INPUT_KEPT || !can_write_directly(a))) {
+	/* A retry may have begun since retry_room offered the room. */
+	if (!a->is_input_discarded && (a->input.size < INPUT_RETAINED || !can_write_directly(a))) {
 		buf_add(&a->input, bytes);
 		send_input(&a->current);
 		return;
 	}
 	/* The input is too large to retain, so the call ends when this attempt does. */
-	a->is_input_cut = true;
+	a->is_input_discarded = true;
 	buf_release(&a->input);
 	assert(a->current.request != NULL);
 	call_client_write(a->current.request, bytes);
 }
 
-void attempts_end_input(struct attempts *a)
+void retry_end_input(struct retry *a)
 {
-	a->is_input_whole = true;
-	if (a->is_input_cut && a->current.request != NULL)
+	a->is_input_complete = true;
+	if (a->is_input_discarded && a->current.request != NULL)
 		call_client_end_input(a->current.request);
 	else
 		send_input(&a->current);
@@ -218,7 +218,7 @@ static const struct {
 };
 
 /* Whether another try may have more luck. */
-static bool judge_refusal(struct attempts *a, const struct call_refused *refused)
+static bool record_refusal(struct retry *a, const struct call_refused *refused)
 {
 	struct err err;
 
@@ -227,8 +227,8 @@ static bool judge_refusal(struct attempts *a, const struct call_refused *refused
 		if (refusals[i].why != refused->why)
 			continue;
 		fail(a, refusals[i].code, err.text);
-		if (refused->retry_ms > a->pause_ms && a->config.count == 1)
-			a->pause_ms = refused->retry_ms;
+		if (refused->retry_ms > a->backoff_ms && a->config.count == 1)
+			a->backoff_ms = refused->retry_ms;
 		return refusals[i].may_retry;
 	}
 	fail(a, EXIT_UNAVAILABLE, err.text);
@@ -236,14 +236,14 @@ static bool judge_refusal(struct attempts *a, const struct call_refused *refused
 }
 
 /* Whether it has said all there is to say, and no other try can change it. */
-static bool judge(struct attempts *a, const struct call_result *result)
+static bool record_outcome(struct retry *a, const struct call_result *result)
 {
-	bool can_repeat = !a->is_input_cut && (!a->has_output || a->config.key.len > 0);
+	bool can_repeat = !a->is_input_discarded && (!a->has_output || a->config.key.len > 0);
 
 	switch (result->outcome) {
-	case CALL_HAS_ENDED:
-		a->result = (struct attempts_result){ .code = result->end.code,
-						      .is_replayed = result->end.is_replayed };
+	case CALL_COMPLETED:
+		a->result = (struct retry_result){ .code = result->end.code,
+						   .is_replayed = result->end.is_replayed };
 		if (result->end.is_late)
 			fail(a, EXIT_DEADLINE, "ended by its deadline");
 		else if (result->end.is_flooded)
@@ -255,8 +255,8 @@ static bool judge(struct attempts *a, const struct call_result *result)
 		return true;
 	case CALL_WAS_REFUSED:
 		a->lost += result->refused.why == CALL_KEY_RUNS;
-		return !judge_refusal(a, &result->refused) || !can_repeat;
-	case CALL_UNREACHED:
+		return !record_refusal(a, &result->refused) || !can_repeat;
+	case CALL_NOT_SENT:
 		fail(a, result->error == -EACCES ? EXIT_DENIED : EXIT_UNAVAILABLE, result->why);
 		return !can_repeat || (result->error == -EACCES && a->config.count == 1);
 	case CALL_LOST:
@@ -268,7 +268,7 @@ static bool judge(struct attempts *a, const struct call_result *result)
 }
 
 /* The first attempt on each server is allowed even if no retries are left. */
-static bool may_retry(const struct attempts *a)
+static bool may_retry(const struct retry *a)
 {
 	return a->lost <= a->config.retries &&
 	       (a->used < a->config.count || a->used <= a->config.retries);
@@ -276,40 +276,42 @@ static bool may_retry(const struct attempts *a)
 
 static void on_end(void *arg, const struct call_result *result)
 {
-	struct try *t = arg;
-	struct attempts *a = t->owner;
-	uint64_t now_ms = loop_now_ms(a->config.loop), pause_ms;
+	struct attempt *t = arg;
+	struct retry *a = t->owner;
+	uint64_t now_ms = loop_now_ms(a->config.loop), backoff_ms;
 	bool is_last;
 
 	t->request = NULL;
 	loop_timer_set(t->failover, UINT64_MAX);
-	is_last = judge(a, result) || a->is_stopping || !may_retry(a);
-	if (result->outcome == CALL_HAS_ENDED) {
+	is_last = record_outcome(a, result) || a->is_stopping || !may_retry(a);
+	if (result->outcome == CALL_COMPLETED) {
 		finish(a);
 		return;
 	}
-	pause_ms = a->used < a->config.count ? 0 : a->pause_ms;
-	if (is_last || (a->config.due_ms > 0 && now_ms + pause_ms >= a->config.due_ms)) {
+	backoff_ms = a->used < a->config.count ? 0 : a->backoff_ms;
+	if (is_last || (a->config.due_ms > 0 && now_ms + backoff_ms >= a->config.due_ms)) {
 		give_up(a);
 		return;
 	}
-	if (pause_ms > 0) {
-		pause_ms = pause_ms * 4 / 5 + splitmix_next(&a->seed) % (pause_ms * 2 / 5 + 1);
-		a->pause_ms = a->pause_ms * 2 < PAUSE_MS_MAX ? a->pause_ms * 2 : PAUSE_MS_MAX;
+	if (backoff_ms > 0) {
+		backoff_ms =
+			backoff_ms * 4 / 5 + splitmix_next(&a->seed) % (backoff_ms * 2 / 5 + 1);
+		a->backoff_ms =
+			a->backoff_ms * 2 < BACKOFF_MS_MAX ? a->backoff_ms * 2 : BACKOFF_MS_MAX;
 	}
-	loop_timer_set(a->retry, now_ms + pause_ms);
+	loop_timer_set(a->retry_timer, now_ms + backoff_ms);
 }
 
 /* --- How one begins. */
 
-static bool is_overdue(const struct attempts *a)
+static bool is_overdue(const struct retry *a)
 {
 	return a->config.due_ms > 0 && a->config.due_ms <= loop_now_ms(a->config.loop);
 }
 
-static struct call_start start_of(const struct attempts *a)
+static struct call_start make_call_start(const struct retry *a)
 {
-	const struct attempts_config *c = &a->config;
+	const struct retry_config *c = &a->config;
 
 	return (struct call_start){ .method = c->method,
 				    .key = c->key,
@@ -323,14 +325,14 @@ static struct call_start start_of(const struct attempts *a)
  * Send the call to a server that has greeted the client. A key prevents a second run only within
  * its scope, so a call with a key that may have started is not sent anywhere else.
  */
-static void send_call(struct try *t)
+static void send_call(struct attempt *t)
 {
-	struct attempts *a = t->owner;
-	struct call_start start = start_of(a);
+	struct retry *a = t->owner;
+	struct call_start start = make_call_start(a);
 	struct span scope = call_client_scope(a->config.targets[t->target]);
 
 	if (is_overdue(a))
-		return; /* on_due follows in this turn of the loop */
+		return; /* on_deadline follows in this turn of the loop */
 	if (start.is_repeated && start.key.len > 0 &&
 	    !span_equal(scope, span_of(a->scope, sizeof(a->scope)))) {
 		t->is_out_of_scope = true;
@@ -351,20 +353,20 @@ static void on_ready(void *arg)
 
 static void on_failover(void *arg)
 {
-	struct try *t = arg;
+	struct attempt *t = arg;
 	struct err why;
 
 	(void)err_set(&why, 0, "%s: %s", call_client_address(t->owner->config.targets[t->target]),
 		      t->is_out_of_scope ? "the server is not in the same group for this caller"
 					 : "the server does not respond");
 	drop(t);
-	on_end(t, &(struct call_result){ .outcome = CALL_UNREACHED, .why = why.text });
+	on_end(t, &(struct call_result){ .outcome = CALL_NOT_SENT, .why = why.text });
 }
 
 /* Give this server only its share of the remaining time, so that the untried ones get theirs. */
-static void set_failover(const struct try *t)
+static void set_failover(const struct attempt *t)
 {
-	const struct attempts *a = t->owner;
+	const struct retry *a = t->owner;
 	uint64_t now_ms = loop_now_ms(a->config.loop), wait_ms = FAILOVER_MS_MAX;
 
 	if (a->used >= a->config.count)
@@ -381,17 +383,17 @@ static void set_failover(const struct try *t)
 }
 
 /* Calls nothing before it returns. */
-static void begin_try(struct attempts *a)
+static void start_attempt(struct retry *a)
 {
-	const struct attempts_config *c = &a->config;
-	struct try *t = &a->current;
+	const struct retry_config *c = &a->config;
+	struct attempt *t = &a->current;
 	const struct call_events events = { .on_ready = on_ready,
 					    .on_output = on_output,
 					    .on_room = on_room,
 					    .on_end = on_end,
 					    .arg = t };
 
-	*t = (struct try){ .owner = a, .failover = t->failover, .target = a->next };
+	*t = (struct attempt){ .owner = a, .failover = t->failover, .target = a->next };
 	t->request = call_client_request(c->targets[t->target], &events);
 	a->next = (t->target + 1) % c->count;
 	a->used++;
@@ -401,14 +403,14 @@ static void begin_try(struct attempts *a)
 		set_failover(t);
 }
 
-static void try_next(void *arg)
+static void on_retry_timer(void *arg)
 {
-	struct attempts *a = arg;
+	struct retry *a = arg;
 
 	if (a->is_stopping)
 		give_up(a);
-	else if (!is_overdue(a)) /* otherwise on_due follows */
-		begin_try(a);
+	else if (!is_overdue(a)) /* otherwise on_deadline follows */
+		start_attempt(a);
 }
 
 /* --- Deadline and cancellation. */
@@ -417,24 +419,24 @@ static void try_next(void *arg)
  * Stop trying. End at once if no server has the call; otherwise wait for the command's termination,
  * but only as long as the server responds.
  */
-static void stop(struct attempts *a)
+static void stop(struct retry *a)
 {
 	uint64_t now_ms = loop_now_ms(a->config.loop);
 
 	a->is_stopping = true;
-	loop_timer_set(a->due, now_ms + TERMINATE_MS);
+	loop_timer_set(a->deadline_timer, now_ms + TERMINATE_MS);
 	if (is_sent(&a->current)) {
 		call_client_probe(a->config.targets[a->current.target], PROBE_MS);
 		return;
 	}
 	drop(&a->current);
-	loop_timer_set(a->retry, now_ms);
+	loop_timer_set(a->retry_timer, now_ms);
 }
 
-static void on_due(void *arg)
+static void on_deadline(void *arg)
 {
-	struct attempts *a = arg;
-	const struct try *t = &a->current;
+	struct retry *a = arg;
+	const struct attempt *t = &a->current;
 	struct err why;
 
 	if (a->config.is_query) {
@@ -453,40 +455,39 @@ static void on_due(void *arg)
 	}
 }
 
-struct attempts *attempts_start(const struct attempts_config *config,
-				const struct attempts_events *events)
+struct retry *retry_start(const struct retry_config *config, const struct retry_events *events)
 {
-	struct attempts *a = mem_zalloc(1, sizeof(*a));
+	struct retry *a = mem_zalloc(1, sizeof(*a));
 	struct call_start start;
-	const char *fault;
+	const char *problem;
 
 	a->config = *config;
 	a->events = *events;
 	a->next = config->first;
-	a->pause_ms = PAUSE_MS;
+	a->backoff_ms = BACKOFF_MS;
 	random_fill(&a->seed, sizeof(a->seed));
-	buf_init(&a->input, 2 * INPUT_KEPT);
-	a->retry = loop_timer_new(config->loop, try_next, a);
-	a->due = loop_timer_new(config->loop, on_due, a);
+	buf_init(&a->input, 2 * INPUT_RETAINED);
+	a->retry_timer = loop_timer_new(config->loop, on_retry_timer, a);
+	a->deadline_timer = loop_timer_new(config->loop, on_deadline, a);
 	a->current.owner = a;
 	a->current.failover = loop_timer_new(config->loop, on_failover, &a->current);
-	start = start_of(a);
-	fault = call_start_fault(&start, config->arguments);
-	if (fault != NULL)
-		fail(a, EXIT_MALFORMED, fault);
+	start = make_call_start(a);
+	problem = call_start_fault(&start, config->arguments);
+	if (problem != NULL)
+		fail(a, EXIT_MALFORMED, problem);
 	else if (is_overdue(a))
 		fail(a, EXIT_DEADLINE, "the deadline passed before the call was sent");
-	if (fault != NULL || is_overdue(a)) {
+	if (problem != NULL || is_overdue(a)) {
 		stop(a);
 		return a;
 	}
 	if (config->due_ms > 0)
-		loop_timer_set(a->due, config->due_ms);
-	begin_try(a); /* a timer may wait for the next millisecond */
+		loop_timer_set(a->deadline_timer, config->due_ms);
+	start_attempt(a); /* a timer may wait for the next millisecond */
 	return a;
 }
 
-void attempts_cancel(struct attempts *a)
+void retry_cancel(struct retry *a)
 {
 	if (a->result.code == EXIT_YES)
 		fail(a, EXIT_UNAVAILABLE, ""); /* the caller knows why nothing was sent */

@@ -11,9 +11,9 @@
 #include "base/exit.h"
 #include "rpc/client/call_client.h"
 
-struct attempts;
+struct retry;
 
-struct attempts_config {
+struct retry_config {
 	struct loop *loop;
 	struct call_client *const *targets; /* in the order in which they are asked; the caller's */
 	size_t count;
@@ -26,32 +26,31 @@ struct attempts_config {
 	uint32_t argument_count;
 };
 
-struct attempts_result {
+struct retry_result {
 	enum exit_code code; /* of the command, or what became of the call */
 	bool is_replayed;
 	char why[LIMIT_ERR_BYTES]; /* for people; empty: nothing to say */
 };
 
-struct attempts_events {
+struct retry_events {
 	void (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* for input */
-	void (*on_end)(void *arg, const struct attempts_result *result);
+	void (*on_end)(void *arg, const struct retry_result *result);
 	void *arg;
 };
 
 /* Calls nothing before it returns. It is gone when on_end returns. */
-struct attempts *attempts_start(const struct attempts_config *config,
-				const struct attempts_events *events);
+struct retry *retry_start(const struct retry_config *config, const struct retry_events *events);
 
 /* As call_client has them. */
-size_t attempts_room(const struct attempts *a);
-void attempts_write(struct attempts *a, struct span bytes);
-void attempts_end_input(struct attempts *a);
+size_t retry_room(const struct retry *a);
+void retry_write(struct retry *a, struct span bytes);
+void retry_end_input(struct retry *a);
 
 /* Stop retrying, and terminate the command if the call was sent. on_end follows. */
-void attempts_cancel(struct attempts *a);
+void retry_cancel(struct retry *a);
 
 /* For one that has not ended when its loop is over: on_end is not called. NULL is fine. */
-void attempts_free(struct attempts *a);
+void retry_free(struct retry *a);
 
 #endif

@@ -27,17 +27,17 @@
 #include "base/banned.h"
 
 enum {
-	SILENT_MS = 10000, /* until the first byte */
+	FIRST_BYTE_MS = 10000, /* until the first byte */
 	NAME_MS = 1000, /* that the name of a user is believed */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
-	FIRST_OF_TLS = 0x16, /* a handshake record */
-	FIRST_OF_CALLS = 0x00 /* see CALL_PREAMBLE */
+	TLS_FIRST_BYTE = 0x16, /* a handshake record */
+	CALL_FIRST_BYTE = 0x00 /* see CALL_PREAMBLE */
 };
 
 /* A connection of which the user or the protocol is not known yet. */
-struct pending {
-	struct pending *next, **at;
+struct pending_connection {
+	struct pending_connection *next, **at;
 	struct acceptor *acceptor;
 	struct loop_poll *poll; /* NULL: it is not watched yet, or by somebody else */
 	int fd; /* -1: somebody else has it */
@@ -46,8 +46,8 @@ struct pending {
 	size_t bucket;
 	struct caller caller;
 	struct address from;
-	bool is_here; /* it comes from this host */
-	bool is_local; /* it uses a Unix socket */
+	bool is_same_host; /* it comes from this host */
+	bool is_unix; /* it uses a Unix socket */
 	bool is_encrypted; /* it has completed a TLS handshake */
 	bool is_admitted; /* the caller is authenticated and may use the server */
 	bool is_unidentified; /* the name of its user could not be looked up */
@@ -59,7 +59,7 @@ struct acceptor {
 	struct loop *loop;
 	struct listener *listener;
 	struct loop_timer *timer;
-	struct pending *first; /* the newest */
+	struct pending_connection *first; /* the newest */
 	size_t unadmitted, unadmitted_max;
 	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
 	char **paths; /* of the unix sockets */
@@ -70,7 +70,7 @@ struct acceptor {
 	uint64_t user_until_ms;
 };
 
-static void uncount(const struct pending *p)
+static void uncount(const struct pending_connection *p)
 {
 	if (p->is_admitted)
 		return;
@@ -78,7 +78,8 @@ static void uncount(const struct pending *p)
 	p->acceptor->buckets[p->bucket]--;
 }
 
-static void admit(struct pending *p, enum caller_kind kind, const char *prefix, const char *name)
+static void admit(struct pending_connection *p, enum caller_kind kind, const char *prefix,
+		  const char *name)
 {
 	uncount(p);
 	p->is_admitted = true;
@@ -89,7 +90,7 @@ static void admit(struct pending *p, enum caller_kind kind, const char *prefix, 
 		key_scope_of_caller(&p->acceptor->config.server->key_scope, p->caller.name);
 }
 
-static void free_pending(struct pending *p)
+static void free_pending(struct pending_connection *p)
 {
 	if (p->next != NULL)
 		p->next->at = p->at;
@@ -99,7 +100,7 @@ static void free_pending(struct pending *p)
 	mem_free(p);
 }
 
-static void close_pending(struct pending *p)
+static void close_pending(struct pending_connection *p)
 {
 	int fd = p->fd;
 
@@ -110,9 +111,9 @@ static void close_pending(struct pending *p)
 
 static void evict_one(struct acceptor *a)
 {
-	struct pending *victim = NULL;
+	struct pending_connection *victim = NULL;
 
-	for (struct pending *p = a->first; p != NULL; p = p->next)
+	for (struct pending_connection *p = a->first; p != NULL; p = p->next)
 		if (!p->is_admitted &&
 		    (victim == NULL || a->buckets[p->bucket] >= a->buckets[victim->bucket]))
 			victim = p;
@@ -122,11 +123,11 @@ static void evict_one(struct acceptor *a)
 
 /* --- Its protocol. */
 
-static void await_first_byte(struct pending *p, int fd);
+static void await_first_byte(struct pending_connection *p, int fd);
 
 static void on_encrypted(void *arg, int fd, const char *name)
 {
-	struct pending *p = arg;
+	struct pending_connection *p = arg;
 
 	p->handshake = NULL;
 	if (fd < 0) {
@@ -141,11 +142,11 @@ static void on_encrypted(void *arg, int fd, const char *name)
 	await_first_byte(p, fd);
 }
 
-static const char *refusal_text(const struct pending *p)
+static const char *refusal_text(const struct pending_connection *p)
 {
 	if (p->is_unidentified)
 		return "the server cannot look up the caller's user name";
-	if (p->is_local)
+	if (p->is_unix)
 		return "no method of this server allows this user";
 	if (p->is_encrypted)
 		return "the client certificate must have exactly one valid common name";
@@ -153,7 +154,7 @@ static const char *refusal_text(const struct pending *p)
 }
 
 /* Its first call is answered. Whatever else it sends is dropped, for it might miss the answer. */
-static void refuse(struct pending *p, bool is_http)
+static void refuse(struct pending_connection *p, bool is_http)
 {
 	const char *text = refusal_text(p);
 	const struct call_refused why = {
@@ -179,7 +180,7 @@ static void refuse(struct pending *p, bool is_http)
 }
 
 /* One read per event, so that a fast sender cannot occupy the loop. */
-static void drop_input(struct pending *p)
+static void drop_input(struct pending_connection *p)
 {
 	char room[16384];
 	int64_t n = socket_read(p->fd, room, sizeof(room));
@@ -189,7 +190,7 @@ static void drop_input(struct pending *p)
 }
 
 /* Whoever speaks its protocol has the descriptor from here on. */
-static int hand_over(struct pending *p)
+static int hand_over(struct pending_connection *p)
 {
 	int fd = p->fd;
 
@@ -200,7 +201,7 @@ static int hand_over(struct pending *p)
 }
 
 /* Whether there is more to wait for. */
-static bool must_wait(struct pending *p)
+static bool detect_protocol(struct pending_connection *p)
 {
 	struct acceptor *a = p->acceptor;
 	unsigned char first;
@@ -208,27 +209,27 @@ static bool must_wait(struct pending *p)
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return true;
-	if (n == 1 && first == FIRST_OF_TLS && a->config.tls != NULL && !p->is_local &&
+	if (n == 1 && first == TLS_FIRST_BYTE && a->config.tls != NULL && !p->is_unix &&
 	    !p->is_encrypted) {
 		p->due_ms = UINT64_MAX; /* the handshake has a time of its own */
 		p->handshake = tls_accept(a->config.tls, hand_over(p), on_encrypted, p);
 		return false;
 	}
-	if (n == 1 && first != FIRST_OF_TLS && !p->is_admitted) {
-		refuse(p, first != FIRST_OF_CALLS);
+	if (n == 1 && first != TLS_FIRST_BYTE && !p->is_admitted) {
+		refuse(p, first != CALL_FIRST_BYTE);
 		return true;
 	}
 	if (n != 1 || !p->is_admitted) {
 		close_pending(p);
 		return false;
 	}
-	if (first == FIRST_OF_CALLS) {
-		connection_open(a->config.server, hand_over(p), &p->caller);
+	if (first == CALL_FIRST_BYTE) {
+		rpc_connection_open(a->config.server, hand_over(p), &p->caller);
 	} else {
 		struct caller *caller = mem_alloc(sizeof(*caller));
 
 		*caller = p->caller;
-		http_server_adopt(a->config.http, hand_over(p), p->is_here ? NULL : &p->from,
+		http_server_adopt(a->config.http, hand_over(p), p->is_same_host ? NULL : &p->from,
 				  caller);
 	}
 	free_pending(p);
@@ -237,20 +238,20 @@ static bool must_wait(struct pending *p)
 
 static void on_input(void *arg, unsigned events)
 {
-	struct pending *p = arg;
+	struct pending_connection *p = arg;
 
 	(void)events;
 	if (p->is_refused)
 		drop_input(p);
 	else
-		(void)must_wait(p); /* it is watched already */
+		(void)detect_protocol(p); /* it is watched already */
 }
 
-static void await_first_byte(struct pending *p, int fd)
+static void await_first_byte(struct pending_connection *p, int fd)
 {
 	p->fd = fd;
-	p->due_ms = loop_now_ms(p->acceptor->loop) + SILENT_MS;
-	if (!must_wait(p))
+	p->due_ms = loop_now_ms(p->acceptor->loop) + FIRST_BYTE_MS;
+	if (!detect_protocol(p))
 		return; /* a caller of this host has sent it by now */
 	p->poll = loop_poll_new(p->acceptor->loop, fd, on_input, p);
 	if (p->poll == NULL) {
@@ -280,7 +281,7 @@ static const char *name_of(struct acceptor *a, uint32_t uid)
 	return a->user;
 }
 
-static void admit_user(struct pending *p)
+static void admit_user(struct pending_connection *p)
 {
 	struct caller *caller = &p->caller;
 	char number[NUM_TEXT_BYTES];
@@ -301,28 +302,28 @@ static void admit_user(struct pending *p)
 }
 
 /* Take the caller's identity from the socket where that is possible, and count the connection. */
-static void identify(struct pending *p)
+static void identify(struct pending_connection *p)
 {
 	struct acceptor *a = p->acceptor;
-	bool has_user = p->is_local && socket_user(p->fd, &p->caller.uid) == 0;
+	bool has_user = p->is_unix && socket_user(p->fd, &p->caller.uid) == 0;
 	/* Local users are numbered down from the end, where no unicast network is. */
-	uint64_t origin = p->is_local ? ~(uint64_t)p->caller.uid : address_network(&p->from);
+	uint64_t origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->from);
 
-	if (p->is_local || !p->is_here)
+	if (p->is_unix || !p->is_same_host)
 		p->caller.source = origin;
 	p->bucket = xxh3(span_of(&origin, sizeof(origin)), 0) % BUCKETS;
 	a->buckets[p->bucket]++;
 	a->unadmitted++;
 	if (has_user)
 		admit_user(p);
-	else if (!p->is_local && a->config.is_insecure)
+	else if (!p->is_unix && a->config.is_insecure)
 		admit(p, CALLER_ANONYMOUS, "", "anonymous");
 }
 
 static void on_connection(void *arg, int fd, const struct address *from)
 {
 	struct acceptor *a = arg;
-	struct pending *p;
+	struct pending_connection *p;
 	struct err err;
 
 	if (fd < 0) { /* it is tried again */
@@ -331,12 +332,14 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		return;
 	}
 	p = mem_zalloc(1, sizeof(*p));
-	*p = (struct pending){ .acceptor = a, .fd = fd, .next = a->first, .at = &a->first };
+	*p = (struct pending_connection){
+		.acceptor = a, .fd = fd, .next = a->first, .at = &a->first
+	};
 	if (p->next != NULL)
 		p->next->at = &p->next;
 	a->first = p;
-	p->is_local = address_sockaddr(from)->sa_family == AF_UNIX;
-	p->is_here = p->is_local || address_is_loopback(from);
+	p->is_unix = address_sockaddr(from)->sa_family == AF_UNIX;
+	p->is_same_host = p->is_unix || address_is_loopback(from);
 	p->from = *from;
 	identify(p);
 	await_first_byte(p, fd);
@@ -348,14 +351,14 @@ static void on_time(void *arg)
 {
 	struct acceptor *a = arg;
 	uint64_t now_ms = loop_now_ms(a->loop);
-	struct pending *next;
+	struct pending_connection *next;
 
-	for (struct pending *p = a->first; p != NULL; p = next) {
+	for (struct pending_connection *p = a->first; p != NULL; p = next) {
 		next = p->next;
 		if (p->due_ms <= now_ms)
 			close_pending(p);
 	}
-	connections_look(a->config.server);
+	rpc_connection_check_all(a->config.server);
 	loop_timer_set(a->timer, now_ms + 1000);
 }
 
@@ -368,7 +371,7 @@ int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, 
 	int r;
 
 	if (strncmp(address, "unix:", 5) == 0) {
-		int fd = methods_have_allowed(&a->config.server->methods, CALLER_USER)
+		int fd = methods_have_grant(&a->config.server->methods, CALLER_USER)
 				 ? unix_socket_listen_public(address + 5, err)
 				 : unix_socket_listen(address + 5, err);
 

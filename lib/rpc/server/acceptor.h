@@ -14,7 +14,7 @@
 struct acceptor;
 
 struct acceptor_config {
-	struct server *server;
+	struct rpc_server *server;
 	struct http_server *http;
 	struct tls *tls; /* NULL: none */
 	bool has_key; /* tls uses a shared key rather than certificates */

@@ -19,9 +19,9 @@ enum {
 	CREDIT_BYTES = CALL_WINDOW_BYTES / 4 /* told together */
 };
 
-struct call {
-	struct call *next, **at; /* at is what points here */
-	struct connection *connection;
+struct server_call {
+	struct server_call *next, **at; /* at is what points here */
+	struct rpc_connection *connection;
 	struct command *command;
 	uint32_t number;
 	int64_t credit[3]; /* what may still be sent of 1 and 2 */
@@ -29,17 +29,17 @@ struct call {
 	uint32_t untaken; /* of the input */
 };
 
-struct connection {
-	struct connection *next, **at;
-	struct server *server;
+struct rpc_connection {
+	struct rpc_connection *next, **at;
+	struct rpc_server *server;
 	struct call_link *link;
 	struct caller caller;
-	struct call *calls;
+	struct server_call *calls;
 	size_t call_count;
 	uint32_t last; /* the largest number of a call; they only grow */
 };
 
-static void free_call(struct call *call)
+static void free_call(struct server_call *call)
 {
 	if (call->next != NULL)
 		call->next->at = call->at;
@@ -48,9 +48,9 @@ static void free_call(struct call *call)
 	mem_free(call);
 }
 
-static struct call *find_call(const struct connection *c, uint32_t number)
+static struct server_call *find_call(const struct rpc_connection *c, uint32_t number)
 {
-	struct call *call = c->calls;
+	struct server_call *call = c->calls;
 
 	while (call != NULL && call->number != number)
 		call = call->next;
@@ -61,7 +61,7 @@ static struct call *find_call(const struct connection *c, uint32_t number)
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
-	struct call *call = arg;
+	struct server_call *call = arg;
 	struct call_link *link = call->connection->link;
 
 	call->credit[stream] -= (int64_t)piece.len;
@@ -70,9 +70,9 @@ static bool on_output(void *arg, int stream, struct span piece)
 	return call->credit[stream] > 0 && !call_link_is_full(link);
 }
 
-static void on_taken(void *arg, size_t bytes)
+static void on_input_consumed(void *arg, size_t bytes)
 {
-	struct call *call = arg;
+	struct server_call *call = arg;
 
 	call->untaken -= (uint32_t)bytes;
 	call->taken += (uint32_t)bytes;
@@ -85,7 +85,7 @@ static void on_taken(void *arg, size_t bytes)
 
 static void on_command_end(void *arg, const struct call_end *end)
 {
-	struct call *call = arg;
+	struct server_call *call = arg;
 
 	call_write_end(call_link_out(call->connection->link), call->number, end);
 	free_call(call);
@@ -93,13 +93,13 @@ static void on_command_end(void *arg, const struct call_end *end)
 
 static void on_refused(void *arg, const struct call_refused *why)
 {
-	struct call *call = arg;
+	struct server_call *call = arg;
 
 	call_write_refused(call_link_out(call->connection->link), call->number, why);
 	free_call(call);
 }
 
-static void resume(struct call *call)
+static void resume(struct server_call *call)
 {
 	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
 		if (call->credit[i] > 0)
@@ -108,27 +108,27 @@ static void resume(struct call *call)
 
 static void on_room(void *arg)
 {
-	const struct connection *c = arg;
+	const struct rpc_connection *c = arg;
 
-	for (struct call *call = c->calls; call != NULL; call = call->next)
+	for (struct server_call *call = c->calls; call != NULL; call = call->next)
 		resume(call);
 }
 
 /* --- What the caller says. */
 
-static void refuse(struct connection *c, uint32_t number, const struct call_refused *why)
+static void refuse(struct rpc_connection *c, uint32_t number, const struct call_refused *why)
 {
 	call_write_refused(call_link_out(c->link), number, why);
 }
 
 /* rpc.NAME is answered here, without a command. */
-static void answer(struct connection *c, uint32_t number, struct span name)
+static void call_builtin(struct rpc_connection *c, uint32_t number, struct span name)
 {
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), *out = call_link_out(c->link);
 	struct call_refused why;
 	struct span rest;
 
-	if (!c->server->answer(c->server, &c->caller, name, &text, &why)) {
+	if (!c->server->call_builtin(c->server, &c->caller, name, &text, &why)) {
 		refuse(c, number, &why);
 		return;
 	}
@@ -144,32 +144,32 @@ static void answer(struct connection *c, uint32_t number, struct span name)
 	buf_release(&text);
 }
 
-static int start(struct connection *c, const struct call_frame *frame)
+static int start(struct rpc_connection *c, const struct call_frame *frame)
 {
 	struct call_start start;
 	struct call_refused why = { .why = CALL_BUSY };
-	struct command_calls calls = { .on_output = on_output,
-				       .on_taken = on_taken,
-				       .on_end = on_command_end,
-				       .on_refused = on_refused,
-				       .waits_for_key = true };
-	struct call *call;
+	struct command_callbacks calls = { .on_output = on_output,
+					   .on_input_consumed = on_input_consumed,
+					   .on_end = on_command_end,
+					   .on_refused = on_refused,
+					   .waits_for_key = true };
+	struct server_call *call;
 	int r = call_read_start(frame->payload, &start);
 
 	if (r < 0 || frame->call <= c->last)
 		return -EBADMSG;
 	c->last = frame->call;
 	if (span_starts(start.method, SPAN_LITERAL("rpc."))) {
-		answer(c, frame->call, span_from(start.method, 4));
+		call_builtin(c, frame->call, span_from(start.method, 4));
 		return 0;
 	}
 	call = mem_zalloc(1, sizeof(*call));
-	*call = (struct call){ .connection = c,
-			       .number = frame->call,
-			       .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
+	*call = (struct server_call){ .connection = c,
+				      .number = frame->call,
+				      .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
 	calls.arg = call;
 	if (c->call_count == CALLS_MAX ||
-	    !commands_add(c->server->commands, methods_find(&c->server->methods, start.method),
+	    !executor_add(c->server->executor, methods_find(&c->server->methods, start.method),
 			  &start, &c->caller, &calls, &call->command, &why)) {
 		refuse(c, frame->call, &why);
 		mem_free(call);
@@ -184,7 +184,7 @@ static int start(struct connection *c, const struct call_frame *frame)
 	return 0;
 }
 
-static int add_credit(struct call *call, struct span payload)
+static int add_credit(struct server_call *call, struct span payload)
 {
 	unsigned stream;
 	uint32_t bytes;
@@ -203,8 +203,8 @@ static int add_credit(struct call *call, struct span payload)
 /* Frames of a call that has ended meanwhile were sent before its caller knew. */
 static int on_frame(void *arg, const struct call_frame *frame)
 {
-	struct connection *c = arg;
-	struct call *call;
+	struct rpc_connection *c = arg;
+	struct server_call *call;
 
 	if (frame->type == CALL_START)
 		return start(c, frame);
@@ -233,16 +233,16 @@ static int on_frame(void *arg, const struct call_frame *frame)
 static void on_end(void *arg, int error)
 {
 	(void)error; /* whoever called knows, or is gone */
-	connection_free(arg);
+	rpc_connection_free(arg);
 }
 
 /* --- All of them. */
 
-void connection_open(struct server *s, int fd, const struct caller *caller)
+void rpc_connection_open(struct rpc_server *s, int fd, const struct caller *caller)
 {
-	struct connection *c = mem_zalloc(1, sizeof(*c));
+	struct rpc_connection *c = mem_zalloc(1, sizeof(*c));
 
-	*c = (struct connection){ .server = s, .caller = *caller };
+	*c = (struct rpc_connection){ .server = s, .caller = *caller };
 	c->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
 							    .fd = fd,
 							    .on_frame = on_frame,
@@ -263,10 +263,10 @@ void connection_open(struct server *s, int fd, const struct caller *caller)
 	call_link_send(c->link);
 }
 
-void connection_free(struct connection *c)
+void rpc_connection_free(struct rpc_connection *c)
 {
 	while (c->calls != NULL) {
-		command_leave(c->calls->command);
+		command_detach(c->calls->command);
 		free_call(c->calls);
 	}
 	if (c->next != NULL)
@@ -277,25 +277,25 @@ void connection_free(struct connection *c)
 	mem_free(c);
 }
 
-struct connection *connection_next(const struct connection *c)
+struct rpc_connection *rpc_connection_next(const struct rpc_connection *c)
 {
 	return c->next;
 }
 
-void connection_finish(struct connection *c)
+void rpc_connection_finish(struct rpc_connection *c)
 {
 	call_link_finish(c->link);
 }
 
-void connections_drain(struct server *s)
+void rpc_connection_drain_all(struct rpc_server *s)
 {
-	for (struct connection *c = s->connections; c != NULL; c = c->next)
+	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
 		call_write(call_link_out(c->link), CALL_DRAINING, 0, SPAN_LITERAL(""));
 }
 
-void connections_look(struct server *s)
+void rpc_connection_check_all(struct rpc_server *s)
 {
-	for (struct connection *c = s->connections; c != NULL; c = c->next)
+	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
 		if (c->calls != NULL)
-			call_link_look(c->link);
+			call_link_check_peer(c->link);
 }

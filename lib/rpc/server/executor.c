@@ -31,8 +31,8 @@ enum {
 
 struct command {
 	struct command *next, **at; /* at is what points here */
-	struct commands *owner;
-	struct command_calls calls;
+	struct executor *owner;
+	struct command_callbacks calls;
 	const struct method *method;
 	struct arena texts;
 	char **argv; /* of the method and the call */
@@ -45,21 +45,21 @@ struct command {
 	struct buf input; /* that it has not taken yet */
 	size_t written; /* bytes of it */
 	uint64_t taken; /* of all input */
-	bool is_input_whole, is_flooded, is_stopped, is_left;
+	bool is_input_complete, is_flooded, is_stopped, is_detached;
 };
 
-struct commands {
-	struct commands_config config;
+struct executor {
+	struct executor_config config;
 	struct child_loop *children;
 	struct loop_timer *timer;
 	struct command *first, **last;
-	struct commands_counts counts;
+	struct executor_counts counts;
 	char *once, *rpc; /* paths of these tools */
 	struct err denial; /* the text of the last one */
 	loop_fn *on_idle;
 	void *arg;
 	bool is_draining;
-	bool is_short; /* of something that commands need, as was told */
+	bool lacks_resources; /* of something that commands need, as was told */
 };
 
 static void free_command(struct command *c)
@@ -71,9 +71,9 @@ static void free_command(struct command *c)
 	mem_free(c);
 }
 
-static void end(struct command *c)
+static void remove_command(struct command *c)
 {
-	struct commands *all = c->owner;
+	struct executor *all = c->owner;
 
 	if (c->next != NULL)
 		c->next->at = c->at;
@@ -93,9 +93,9 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 	struct call_refused refused = { .why = why, .text = span_str(text) };
 
 	c->owner->counts.refused++;
-	if (!c->is_left)
+	if (!c->is_detached)
 		c->calls.on_refused(c->calls.arg, &refused);
-	end(c);
+	remove_command(c);
 }
 
 /* --- Its end. */
@@ -103,20 +103,20 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct command *c = arg;
-	struct call_end told = { .code = (uint8_t)result->code,
-				 .is_late = result->is_late && !c->is_stopped,
-				 .is_flooded = c->is_flooded };
+	struct call_end outcome = { .code = (uint8_t)result->code,
+				    .is_late = result->is_late && !c->is_stopped,
+				    .is_flooded = c->is_flooded };
 	enum call_refusal why;
 
-	if (c->key != NULL && !once_call_ended(c->status_fd, result, &told, &why)) {
+	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
 		refuse(c, why, "");
 		return;
 	}
-	c->owner->counts.failed += told.code != 0;
-	c->owner->counts.replayed += told.is_replayed;
-	if (!c->is_left)
-		c->calls.on_end(c->calls.arg, &told);
-	end(c);
+	c->owner->counts.failed += outcome.code != 0;
+	c->owner->counts.replayed += outcome.is_replayed;
+	if (!c->is_detached)
+		c->calls.on_end(c->calls.arg, &outcome);
+	remove_command(c);
 }
 
 /* --- Its start. */
@@ -125,7 +125,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct command *c = arg;
 
-	return c->is_left || c->calls.on_output(c->calls.arg, stream, piece);
+	return c->is_detached || c->calls.on_output(c->calls.arg, stream, piece);
 }
 
 static void write_input(void *arg)
@@ -148,7 +148,7 @@ static void write_input(void *arg)
 	if (c->written == c->input.size) {
 		buf_release(&c->input);
 		c->written = 0;
-		if (c->is_input_whole) {
+		if (c->is_input_complete) {
 			watchdog_release_input(c->watched);
 			child_task_end_input(c->task);
 		}
@@ -157,8 +157,8 @@ static void write_input(void *arg)
 		memmove(c->input.data, c->input.data + c->written, c->input.size);
 		c->written = 0;
 	}
-	if (taken > 0 && !c->is_left)
-		c->calls.on_taken(c->calls.arg, taken);
+	if (taken > 0 && !c->is_detached)
+		c->calls.on_input_consumed(c->calls.arg, taken);
 }
 
 static uint64_t time_left(const struct command *c, uint64_t now_ms)
@@ -187,7 +187,7 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 	if (c->key != NULL || m->user != NULL) {
 		if (!method_has_program(m))
 			return -ENOENT; /* once would record this failure as the key's result */
-		config->argv = launch_words(c->owner->rpc, m, c->argv, &c->texts);
+		config->argv = launch_argv(c->owner->rpc, m, c->argv, &c->texts);
 	}
 	if (c->key == NULL) {
 		config->variables = launch_environment(config->variables, m->variables, &c->texts);
@@ -201,7 +201,7 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 	return 0;
 }
 
-static int start(struct command *c, uint64_t now_ms)
+static int start_process(struct command *c, uint64_t now_ms)
 {
 	uint64_t left_ms = time_left(c, now_ms);
 	char due[NUM_TEXT_BYTES];
@@ -217,7 +217,7 @@ static int start(struct command *c, uint64_t now_ms)
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
 				       .has_session = true,
 				       .timeout_ms = left_ms,
-				       .grace_ms = COMMANDS_GRACE_MS };
+				       .grace_ms = EXECUTOR_GRACE_MS };
 	struct child_callbacks calls = {
 		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = c
 	};
@@ -225,7 +225,7 @@ static int start(struct command *c, uint64_t now_ms)
 	int ends[2] = { -1, -1 }, r;
 
 	due[left_ms == 0 ? 0 : num_put(now_ms + left_ms, due)] = '\0';
-	if (c->is_input_whole && c->input.size == 0)
+	if (c->is_input_complete && c->input.size == 0)
 		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* a pipe costs more */
 	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
 	if (r < 0)
@@ -234,7 +234,7 @@ static int start(struct command *c, uint64_t now_ms)
 		/* The end for once is the only descriptor that a command has from here. */
 		if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 || fcntl(ends[1], F_SETFD, 0) < 0)
 			return -errno;
-		config.argv = once_call_words(
+		config.argv = once_call_argv(
 			&(struct once_call){ .tool = c->owner->once,
 					     .store = c->owner->config.store,
 					     .method = c->method,
@@ -260,7 +260,7 @@ static bool is_shortage(int error)
 
 static void refuse_for(struct command *c, int error)
 {
-	struct commands *all = c->owner;
+	struct executor *all = c->owner;
 	struct err err;
 
 	(void)err_set_errno(&err, error);
@@ -268,21 +268,21 @@ static void refuse_for(struct command *c, int error)
 		refuse(c, CALL_NOT_RUNNABLE, err.text);
 		return;
 	}
-	if (!all->is_short)
+	if (!all->lacks_resources)
 		log_warning("cannot start commands for now: %s", err.text);
-	all->is_short = true;
+	all->lacks_resources = true;
 	refuse(c, CALL_BUSY, "its server is short of files, memory or processes");
 }
 
 static void start_one(struct command *c, uint64_t now_ms)
 {
-	int r = start(c, now_ms);
+	int r = start_process(c, now_ms);
 
 	if (r < 0) {
 		refuse_for(c, r);
 		return;
 	}
-	c->owner->is_short = false;
+	c->owner->lacks_resources = false;
 	c->owner->counts.waiting--;
 	c->owner->counts.running++;
 	c->owner->counts.started++;
@@ -292,7 +292,7 @@ static void start_one(struct command *c, uint64_t now_ms)
 /* Starts whoever has a place, and lets go of those whose time is over. */
 static void start_next(void *arg)
 {
-	struct commands *all = arg;
+	struct executor *all = arg;
 	uint64_t now_ms = loop_now_ms(all->config.loop), due_ms = UINT64_MAX;
 	struct command *next;
 
@@ -315,14 +315,14 @@ static void start_next(void *arg)
 
 /* --- What callers use. */
 
-static void explain_denial(struct commands *all, const struct caller *caller,
+static void explain_denial(struct executor *all, const struct caller *caller,
 			   struct call_refused *why)
 {
 	(void)err_set(&all->denial, 0, "the method does not allow %s", caller->name);
 	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
 }
 
-static void explain_arguments(struct commands *all, const struct method *method,
+static void explain_arguments(struct executor *all, const struct method *method,
 			      struct call_refused *why)
 {
 	if (method->arguments_max == 0)
@@ -333,7 +333,7 @@ static void explain_arguments(struct commands *all, const struct method *method,
 	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
 }
 
-static bool is_refused(struct commands *all, const struct method *method,
+static bool is_refused(struct executor *all, const struct method *method,
 		       const struct call_start *start, const struct caller *caller,
 		       struct call_refused *why)
 {
@@ -362,7 +362,7 @@ static bool is_refused(struct commands *all, const struct method *method,
 }
 
 /* The words of the method, then those of the call. */
-static char **words_of(struct command *c, const struct call_start *start)
+static char **build_argv(struct command *c, const struct call_start *start)
 {
 	struct span rest = start->arguments;
 	char **argv = arena_alloc(&c->texts, c->method->count + start->count + 1, sizeof(argv[0]));
@@ -376,8 +376,8 @@ static char **words_of(struct command *c, const struct call_start *start)
 	return argv;
 }
 
-bool commands_add(struct commands *all, const struct method *method, const struct call_start *start,
-		  const struct caller *caller, const struct command_calls *calls,
+bool executor_add(struct executor *all, const struct method *method, const struct call_start *start,
+		  const struct caller *caller, const struct command_callbacks *calls,
 		  struct command **out, struct call_refused *why)
 {
 	uint64_t now_ms = loop_now_ms(all->config.loop);
@@ -397,7 +397,7 @@ bool commands_add(struct commands *all, const struct method *method, const struc
 								: now_ms + start->timeout_ms,
 			       .status_fd = -1 };
 	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
-	c->argv = words_of(c, start);
+	c->argv = build_argv(c, start);
 	c->caller = arena_copy(&c->texts, span_str(caller->name));
 	if (start->key.len > 0)
 		c->key = arena_copy(&c->texts, start->key);
@@ -419,7 +419,7 @@ void command_write(struct command *c, struct span bytes)
 
 void command_end_input(struct command *c)
 {
-	c->is_input_whole = true;
+	c->is_input_complete = true;
 	if (c->task != NULL && c->input.size == 0)
 		write_input(c);
 }
@@ -441,10 +441,10 @@ void command_stop(struct command *c)
 	loop_timer_set(c->owner->timer, loop_now_ms(c->owner->config.loop));
 }
 
-void command_leave(struct command *c)
+void command_detach(struct command *c)
 {
-	c->is_left = true;
-	if (c->key == NULL || c->task == NULL || !c->is_input_whole) {
+	c->is_detached = true;
+	if (c->key == NULL || c->task == NULL || !c->is_input_complete) {
 		command_stop(c);
 		return;
 	}
@@ -452,7 +452,7 @@ void command_leave(struct command *c)
 	child_task_resume(c->task, STDERR_FILENO);
 }
 
-void commands_drain(struct commands *c, loop_fn *on_idle, void *arg)
+void executor_drain(struct executor *c, loop_fn *on_idle, void *arg)
 {
 	c->is_draining = true;
 	c->on_idle = on_idle;
@@ -460,19 +460,19 @@ void commands_drain(struct commands *c, loop_fn *on_idle, void *arg)
 	loop_timer_set(c->timer, loop_now_ms(c->config.loop));
 }
 
-bool commands_are_draining(const struct commands *c)
+bool executor_is_draining(const struct executor *c)
 {
 	return c->is_draining;
 }
 
-struct commands_counts commands_count(const struct commands *c)
+struct executor_counts executor_count(const struct executor *c)
 {
 	return c->counts;
 }
 
-struct commands *commands_new(const struct commands_config *config)
+struct executor *executor_new(const struct executor_config *config)
 {
-	struct commands *c = mem_zalloc(1, sizeof(*c));
+	struct executor *c = mem_zalloc(1, sizeof(*c));
 
 	c->config = *config;
 	c->last = &c->first;
@@ -484,7 +484,7 @@ struct commands *commands_new(const struct commands_config *config)
 	return c;
 }
 
-void commands_free(struct commands *c)
+void executor_free(struct executor *c)
 {
 	const struct call_refused why = { .why = CALL_LEAVING };
 
@@ -493,7 +493,7 @@ void commands_free(struct commands *c)
 	child_loop_free(c->children);
 	for (struct command *next, *command = c->first; command != NULL; command = next) {
 		next = command->next;
-		if (!command->is_left)
+		if (!command->is_detached)
 			command->calls.on_refused(command->calls.arg, &why);
 		free_command(command);
 	}

@@ -34,18 +34,18 @@ static const char all_too_much[] =
 	"{\"jsonrpc\": \"2.0\", \"error\": {\"code\": -32603, \"message\": "
 	"\"the answers are too long: make fewer calls at once\"}, \"id\": null}";
 
-struct web_request {
-	struct server *server;
+struct jsonrpc_request {
+	struct rpc_server *server;
 	struct http_request *request; /* NULL: answered, or its client is gone */
-	struct web_call *calls; /* that have an id */
+	struct jsonrpc_call *calls; /* that have an id */
 	size_t waiting; /* of them */
 	bool is_batch, is_replayed, has_key;
 	unsigned status;
 };
 
-struct web_call {
-	struct web_call *next;
-	struct web_request *owner; /* NULL: it has no id, and nobody waits for it */
+struct jsonrpc_call {
+	struct jsonrpc_call *next;
+	struct jsonrpc_request *owner; /* NULL: it has no id, and nobody waits for it */
 	struct command *command; /* NULL: it is over */
 	struct buf id, output, errors, answer;
 	bool is_cut;
@@ -53,17 +53,17 @@ struct web_call {
 
 /* --- Answers. */
 
-static void add_head(struct web_call *c, const char *member)
+static void add_head(struct jsonrpc_call *c, const char *member)
 {
 	buf_addf(&c->answer, "{\"jsonrpc\": \"2.0\", \"%s\": ", member);
 }
 
-static void add_tail(struct web_call *c)
+static void add_tail(struct jsonrpc_call *c)
 {
 	buf_addf(&c->answer, ", \"id\": %s}", c->id.size == 0 ? "null" : c->id.data);
 }
 
-static void add_error(struct web_call *c, int code, const char *message)
+static void add_error(struct jsonrpc_call *c, int code, const char *message)
 {
 	add_head(c, "error");
 	buf_addf(&c->answer, "{\"code\": %d, \"message\": ", code);
@@ -106,7 +106,7 @@ static bool is_json(struct span text)
 	return is_one;
 }
 
-static void add_result(struct web_call *c)
+static void add_result(struct jsonrpc_call *c)
 {
 	struct span text = buf_span(&c->output);
 
@@ -125,7 +125,7 @@ static void add_result(struct web_call *c)
 	add_tail(c);
 }
 
-static void add_failure(struct web_call *c, const struct call_end *end)
+static void add_failure(struct jsonrpc_call *c, const struct call_end *end)
 {
 	add_head(c, "error");
 	buf_addf(&c->answer, "{\"code\": %u, \"message\": \"%s %u\", \"data\": {",
@@ -138,7 +138,7 @@ static void add_failure(struct web_call *c, const struct call_end *end)
 	add_tail(c);
 }
 
-static void free_call(struct web_call *c)
+static void free_call(struct jsonrpc_call *c)
 {
 	buf_release(&c->id);
 	buf_release(&c->output);
@@ -147,10 +147,10 @@ static void free_call(struct web_call *c)
 	mem_free(c);
 }
 
-static void free_request(struct web_request *r)
+static void free_request(struct jsonrpc_request *r)
 {
 	while (r->calls != NULL) {
-		struct web_call *c = r->calls;
+		struct jsonrpc_call *c = r->calls;
 
 		r->calls = c->next;
 		free_call(c);
@@ -158,13 +158,13 @@ static void free_request(struct web_request *r)
 	mem_free(r);
 }
 
-static void answer(struct web_request *r)
+static void send_response(struct jsonrpc_request *r)
 {
 	struct buf all = BUF_INIT(ANSWER_MAX);
 
 	if (r->is_batch)
 		buf_add_char(&all, '[');
-	for (struct web_call *c = r->calls; c != NULL; c = c->next) {
+	for (struct jsonrpc_call *c = r->calls; c != NULL; c = c->next) {
 		buf_add(&all, buf_span(&c->answer));
 		if (c->next != NULL)
 			buf_add_str(&all, ", ");
@@ -187,7 +187,7 @@ static void answer(struct web_request *r)
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
-	struct web_call *c = arg;
+	struct jsonrpc_call *c = arg;
 	struct buf *to = stream == STDOUT_FILENO ? &c->output : &c->errors;
 
 	if (c->owner == NULL)
@@ -200,15 +200,15 @@ static bool on_output(void *arg, int stream, struct span piece)
 	return true;
 }
 
-static void on_taken(void *arg, size_t bytes)
+static void on_input_consumed(void *arg, size_t bytes)
 {
 	(void)arg;
 	(void)bytes; /* there was no input */
 }
 
-static void finish(struct web_call *c)
+static void finish(struct jsonrpc_call *c)
 {
-	struct web_request *r = c->owner;
+	struct jsonrpc_request *r = c->owner;
 
 	c->command = NULL;
 	if (buf_error(&c->answer) < 0) {
@@ -216,12 +216,12 @@ static void finish(struct web_call *c)
 		add_error(c, INTERNAL_ERROR, too_much);
 	}
 	if (--r->waiting == 0)
-		answer(r);
+		send_response(r);
 }
 
 static void on_end(void *arg, const struct call_end *end)
 {
-	struct web_call *c = arg;
+	struct jsonrpc_call *c = arg;
 
 	if (c->owner == NULL) {
 		free_call(c);
@@ -241,7 +241,7 @@ static void on_end(void *arg, const struct call_end *end)
 }
 
 /* A key has answers of HTTP of its own. */
-static void add_refusal(struct web_call *c, const struct call_refused *why)
+static void add_refusal(struct jsonrpc_call *c, const struct call_refused *why)
 {
 	struct err err;
 
@@ -258,7 +258,7 @@ static void add_refusal(struct web_call *c, const struct call_refused *why)
 
 static void on_refused(void *arg, const struct call_refused *why)
 {
-	struct web_call *c = arg;
+	struct jsonrpc_call *c = arg;
 
 	if (c->owner == NULL) {
 		free_call(c);
@@ -270,11 +270,11 @@ static void on_refused(void *arg, const struct call_refused *why)
 
 static void on_gone(struct http_request *request)
 {
-	struct web_request *r = request->user;
+	struct jsonrpc_request *r = request->user;
 
-	for (struct web_call *c = r->calls; c != NULL; c = c->next)
+	for (struct jsonrpc_call *c = r->calls; c != NULL; c = c->next)
 		if (c->command != NULL)
-			command_leave(c->command);
+			command_detach(c->command);
 	free_request(r);
 }
 
@@ -333,9 +333,9 @@ static bool is_request(const struct json_value *value)
 	       id != JSON_READ_ARRAY && id != JSON_READ_OBJECT && id != JSON_READ_BOOL;
 }
 
-static struct web_call *new_call(struct web_request *r)
+static struct jsonrpc_call *new_call(struct jsonrpc_request *r)
 {
-	struct web_call *c = mem_zalloc(1, sizeof(*c));
+	struct jsonrpc_call *c = mem_zalloc(1, sizeof(*c));
 
 	c->owner = r;
 	buf_init(&c->id, LIMIT_RECORD_BYTES);
@@ -346,32 +346,32 @@ static struct web_call *new_call(struct web_request *r)
 }
 
 /* Behind the others, so that answers come in the order of the calls. */
-static void keep(struct web_call *c)
+static void append_call(struct jsonrpc_call *c)
 {
-	struct web_call **at = &c->owner->calls;
+	struct jsonrpc_call **at = &c->owner->calls;
 
 	while (*at != NULL)
 		at = &(*at)->next;
 	*at = c;
 }
 
-static void start_call(struct web_request *r, const struct json_value *value, struct span key,
+static void start_call(struct jsonrpc_request *r, const struct json_value *value, struct span key,
 		       uint64_t timeout_ms)
 {
-	struct server *server = r->server;
-	struct web_call *c = new_call(r);
+	struct rpc_server *server = r->server;
+	struct jsonrpc_call *c = new_call(r);
 	struct buf arguments = BUF_INIT(CALL_START_BYTES_MAX);
 	struct call_start start = { .key = key, .timeout_ms = timeout_ms };
 	struct call_refused why;
-	const struct command_calls calls = { .on_output = on_output,
-					     .on_taken = on_taken,
-					     .on_end = on_end,
-					     .on_refused = on_refused,
-					     .arg = c };
+	const struct command_callbacks calls = { .on_output = on_output,
+						 .on_input_consumed = on_input_consumed,
+						 .on_end = on_end,
+						 .on_refused = on_refused,
+						 .arg = c };
 	bool has_id = json_read_member(value, "id") != NULL || !is_request(value);
 
 	if (has_id)
-		keep(c);
+		append_call(c);
 	if (!is_request(value)) {
 		add_error(c, INVALID_REQUEST, "Invalid Request");
 		return;
@@ -381,7 +381,7 @@ static void start_call(struct web_request *r, const struct json_value *value, st
 	start.method = json_read_text(json_read_member(value, "method"));
 	if (!read_params(json_read_member(value, "params"), &arguments, &start)) {
 		add_error(c, INVALID_PARAMS, "Invalid params");
-	} else if (commands_add(server->commands, methods_find(&server->methods, start.method),
+	} else if (executor_add(server->executor, methods_find(&server->methods, start.method),
 				&start, http_peer_of(r->request), &calls, &c->command, &why)) {
 		command_end_input(c->command);
 		r->waiting += has_id;
@@ -396,17 +396,17 @@ static void start_call(struct web_request *r, const struct json_value *value, st
 		free_call(c);
 }
 
-static void refuse_all(struct web_request *r, int code, const char *message)
+static void refuse_all(struct jsonrpc_request *r, int code, const char *message)
 {
-	struct web_call *c = new_call(r);
+	struct jsonrpc_call *c = new_call(r);
 
 	r->is_batch = false;
-	keep(c);
+	append_call(c);
 	add_error(c, code, message);
 }
 
 /* "key" or key, as the header has it. */
-static struct span key_of(const struct http_request *request)
+static struct span idempotency_key(const struct http_request *request)
 {
 	struct span key = request->idempotency_key;
 
@@ -415,21 +415,21 @@ static struct span key_of(const struct http_request *request)
 	return key;
 }
 
-static void serve_calls(struct server *server, struct http_request *request)
+static void serve_calls(struct rpc_server *server, struct http_request *request)
 {
-	struct web_request *r = mem_zalloc(1, sizeof(*r));
+	struct jsonrpc_request *r = mem_zalloc(1, sizeof(*r));
 	struct json_value *root = NULL;
-	struct span key = key_of(request);
+	struct span key = idempotency_key(request);
 	size_t count;
 
-	*r = (struct web_request){
+	*r = (struct jsonrpc_request){
 		.server = server, .request = request, .has_key = key.len > 0, .status = 200
 	};
 	request->user = r;
 	request->on_gone = on_gone;
 	if (json_read_open(&root, request->body, NULL) < 0) {
 		refuse_all(r, PARSE_ERROR, "Parse error");
-		answer(r);
+		send_response(r);
 		return;
 	}
 	r->is_batch = json_read_kind(root) == JSON_READ_ARRAY;
@@ -445,14 +445,14 @@ static void serve_calls(struct server *server, struct http_request *request)
 				   request->timeout_ms);
 	json_read_free(root);
 	if (r->waiting == 0)
-		answer(r);
+		send_response(r);
 }
 
 /* --- For load balancers and Prometheus. */
 
-static void serve_metrics(const struct server *s, struct http_request *request)
+static void serve_metrics(const struct rpc_server *s, struct http_request *request)
 {
-	struct commands_counts n = commands_count(s->commands);
+	struct executor_counts n = executor_count(s->executor);
 	const struct {
 		const char *name, *kind;
 		uint64_t value;
@@ -474,14 +474,14 @@ static void serve_metrics(const struct server *s, struct http_request *request)
 	buf_release(&text);
 }
 
-void web_serve(void *arg, struct http_request *request)
+void jsonrpc_serve(void *arg, struct http_request *request)
 {
-	struct server *server = arg;
+	struct rpc_server *server = arg;
 	const struct caller *caller = http_peer_of(request);
 	bool is_get = span_equal(request->method, SPAN_LITERAL("GET"));
 
 	if (is_get && span_equal(request->path, SPAN_LITERAL("/healthz"))) {
-		if (commands_are_draining(server->commands))
+		if (executor_is_draining(server->executor))
 			http_reply(request, 503, "text/plain", SPAN_LITERAL("draining\n"));
 		else
 			http_reply(request, 200, "text/plain", SPAN_LITERAL("ok\n"));

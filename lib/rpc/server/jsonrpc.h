@@ -13,6 +13,6 @@
 #include "rpc/server/connection.h"
 
 /* The handler of http_server, whose peers are callers; arg is the server. */
-void web_serve(void *arg, struct http_request *request);
+void jsonrpc_serve(void *arg, struct http_request *request);
 
 #endif

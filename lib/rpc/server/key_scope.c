@@ -65,7 +65,7 @@ int key_scope_of_group(const char *name, const char *store, struct key_scope *ou
 	hex_encode(span_of(bytes, sizeof(bytes)), proposal.text);
 	buf_addf(&key, "rpc/group/%s", name);
 	is_decided =
-		ask_tool((const char *const[]){ "paxosctl", "decide", "--raw", key.data,
+		run_tool((const char *const[]){ "paxosctl", "decide", "--raw", key.data,
 						proposal.text, store == NULL ? NULL : "--store",
 						store, NULL },
 			 STORE_MS, &answer) &&

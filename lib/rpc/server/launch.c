@@ -76,7 +76,7 @@ struct child_variable *launch_environment(const struct child_variable *set, cons
 	return all;
 }
 
-char **launch_words(const char *rpc, const struct method *m, char *const *argv, struct arena *a)
+char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a)
 {
 	const char *const head[] = { rpc, LAUNCH_OPTION, m->user == NULL ? "" : m->user,
 				     m->variables };

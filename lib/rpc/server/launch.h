@@ -28,7 +28,7 @@ struct child_variable *launch_environment(const struct child_variable *set, cons
 					  struct arena *a);
 
 /* Return argv preceded by "RPC --launch USER NAMES", allocated in the arena. */
-char **launch_words(const char *rpc, const struct method *m, char *const *argv, struct arena *a);
+char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a);
 
 /*
  * Run `rpc --launch`; args begins with USER. Return only if the command cannot be executed, with

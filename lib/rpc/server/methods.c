@@ -21,7 +21,7 @@
 #include "base/banned.h"
 
 /* Letters, digits and a few signs, so that a name is a file of the folder and nothing else. */
-static bool name_is_good(struct span name)
+static bool is_valid_name(struct span name)
 {
 	if (name.len == 0 || name.len > CALL_METHOD_BYTES_MAX || name.data[0] == '.' ||
 	    span_starts(name, SPAN_LITERAL("rpc.")))
@@ -36,7 +36,7 @@ static bool name_is_good(struct span name)
 	return true;
 }
 
-static struct method *add(struct methods *m, char *text, const struct method *attributes)
+static struct method *add_method(struct methods *m, char *text, const struct method *attributes)
 {
 	struct method *method = mem_alloc(sizeof(*method));
 
@@ -186,7 +186,7 @@ bool method_has_program(const struct method *m)
 
 static int read_method(struct methods *m, const char *text, struct err *err)
 {
-	struct method *method = add(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
+	struct method *method = add_method(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
 	char *command = find_command(method->text), *save = NULL, *word;
 	int r = 0;
 
@@ -195,7 +195,7 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc(1)");
 	*command++ = '\0';
 	word = strtok_r(method->text, ",", &save);
-	if (word == NULL || !name_is_good(span_str(word)))
+	if (word == NULL || !is_valid_name(span_str(word)))
 		return err_set(err, -EINVAL,
 			       "a name has letters, digits, \".\", \"-\" and \"_\", and does not "
 			       "begin with \".\" or \"rpc.\"");
@@ -217,7 +217,7 @@ static int read_method(struct methods *m, const char *text, struct err *err)
  * Editors and package managers name their backups in too many ways to list. So the name of a file
  * may contain a dot only before the extension of a script language.
  */
-static bool file_name_is_good(struct span name)
+static bool is_valid_file_name(struct span name)
 {
 	static const char *const extensions[] = { "",    ".sh", ".bash", ".py",
 						  ".pl", ".rb", ".js",   ".php" };
@@ -225,7 +225,7 @@ static bool file_name_is_good(struct span name)
 
 	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
 		if (span_equal(extension, span_str(extensions[i])))
-			return name_is_good(name);
+			return is_valid_name(name);
 	return false;
 }
 
@@ -237,7 +237,7 @@ static void warn_about_names(const struct methods *m, DIR *stream)
 	while ((entry = readdir(stream)) != NULL) {
 		char *path = path_join(span_str(m->dir), span_str(entry->d_name));
 
-		if (!file_name_is_good(span_str(entry->d_name)) && is_executable(path, &file))
+		if (!is_valid_file_name(span_str(entry->d_name)) && is_executable(path, &file))
 			log_warning("not offering %s because of its name; see --dir in rpc(1)",
 				    path);
 		mem_free(path);
@@ -289,7 +289,7 @@ void methods_release(struct methods *m)
 		struct method *method = m->first;
 
 		m->first = method->next;
-		if (method->is_of_folder)
+		if (method->is_from_directory)
 			mem_free((char *)(uintptr_t)method->words[0]);
 		mem_free(method->text);
 		mem_free(method);
@@ -321,7 +321,7 @@ static bool is_offered(const struct methods *m, const char *path)
 
 	if (!is_executable(path, &file))
 		return false;
-	for (const struct method *method = m->first; method != NULL && !method->is_of_folder;
+	for (const struct method *method = m->first; method != NULL && !method->is_from_directory;
 	     method = method->next)
 		if (uses_file(method, &file))
 			return false;
@@ -337,8 +337,8 @@ static const struct method *add_file(struct methods *m, struct span name)
 		mem_free(path);
 		return NULL;
 	}
-	method = add(m, mem_copy(name.data, name.len), &m->dir_attributes);
-	method->is_of_folder = true;
+	method = add_method(m, mem_copy(name.data, name.len), &m->dir_attributes);
+	method->is_from_directory = true;
 	method->words[method->count++] = path;
 	m->count++;
 	return method;
@@ -348,8 +348,8 @@ const struct method *methods_find(struct methods *m, struct span name)
 {
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (span_equal(span_str(method->name), name))
-			return methods_offer(m, method) ? method : NULL;
-	return m->dir != NULL && file_name_is_good(name) ? add_file(m, name) : NULL;
+			return methods_is_offered(m, method) ? method : NULL;
+	return m->dir != NULL && is_valid_file_name(name) ? add_file(m, name) : NULL;
 }
 
 void methods_refresh(struct methods *m)
@@ -365,9 +365,9 @@ void methods_refresh(struct methods *m)
 	(void)closedir(stream); /* it was only read */
 }
 
-bool methods_offer(const struct methods *m, const struct method *method)
+bool methods_is_offered(const struct methods *m, const struct method *method)
 {
-	return !method->is_of_folder || is_offered(m, method->words[0]);
+	return !method->is_from_directory || is_offered(m, method->words[0]);
 }
 
 static bool has_grant(const struct method *m, enum caller_kind kind)
@@ -378,7 +378,7 @@ static bool has_grant(const struct method *m, enum caller_kind kind)
 	return false;
 }
 
-bool methods_have_allowed(const struct methods *m, enum caller_kind kind)
+bool methods_have_grant(const struct methods *m, enum caller_kind kind)
 {
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (has_grant(method, kind))

@@ -34,7 +34,7 @@ struct method {
 	char *text; /* NAME and all that follows, cut into strings */
 	const char *user; /* NULL: the user of the server */
 	char variables[METHOD_VARIABLES_BYTES]; /* the names in env=, each followed by a comma */
-	bool is_of_folder;
+	bool is_from_directory;
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* of the command, with a NULL behind them */
 	size_t count;
@@ -70,7 +70,7 @@ bool method_has_program(const struct method *m);
 bool method_allows(const struct method *m, const struct caller *caller);
 
 /* Return whether any method has an allow= attribute for a caller of this kind. */
-bool methods_have_allowed(const struct methods *m, enum caller_kind kind);
+bool methods_have_grant(const struct methods *m, enum caller_kind kind);
 
 /* Return whether any method has an allow= attribute for this local user. */
 bool methods_allow_user(const struct methods *m, uint32_t uid);
@@ -79,6 +79,6 @@ bool methods_allow_user(const struct methods *m, uint32_t uid);
 void methods_refresh(struct methods *m);
 
 /* Return whether the method may be offered now. A file in the directory may have changed. */
-bool methods_offer(const struct methods *m, const struct method *method);
+bool methods_is_offered(const struct methods *m, const struct method *method);
 
 #endif

@@ -25,7 +25,7 @@ static_assert(sizeof("rpc//@") - 1 + CALL_METHOD_BYTES_MAX + CALL_KEY_BYTES_MAX 
 		      LIMIT_NAME_BYTES,
 	      "the key of once is never truncated");
 
-char **once_call_words(const struct once_call *c, struct arena *texts)
+char **once_call_argv(const struct once_call *c, struct arena *texts)
 {
 	char **words, *fd = arena_alloc(texts, NUM_TEXT_BYTES, 1);
 	char *wait = arena_alloc(texts, NUM_TEXT_BYTES, 1), *key;
@@ -105,22 +105,22 @@ static bool was_terminated(struct span status, const struct child_result *result
 	return result->killed_by != SIGTERM;
 }
 
-bool once_call_ended(int status_fd, const struct child_result *result, struct call_end *end,
-		     enum call_refusal *why)
+bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
+			   enum call_refusal *why)
 {
 	char text[STATUS_BYTES];
 	int64_t n = fd_read(status_fd, text, sizeof(text));
 	struct json_value *root = NULL;
 	struct span status = SPAN_LITERAL("");
 	struct err err;
-	bool is_there;
+	bool has_result;
 
 	if (n > 0 && json_read_open(&root, span_of(text, (size_t)n), &err) == 0)
 		status = json_read_text(json_read_member(root, "result"));
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
 	end->is_cut = json_read_member(root, "cut") != NULL;
-	is_there = result->is_late ? was_terminated(status, result, why)
-				   : has_run(status, result, why);
+	has_result = result->is_late ? was_terminated(status, result, why)
+				     : has_run(status, result, why);
 	json_read_free(root);
-	return is_there;
+	return has_result;
 }

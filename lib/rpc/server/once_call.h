@@ -19,13 +19,13 @@ struct once_call {
 };
 
 /* `once ... KEY -- COMMAND` */
-char **once_call_words(const struct once_call *c, struct arena *texts);
+char **once_call_argv(const struct once_call *c, struct arena *texts);
 
 /*
  * Reads what once has said, and completes *end. False: the command did not run, or nobody knows
  * what it did; then *why says which.
  */
-bool once_call_ended(int status_fd, const struct child_result *result, struct call_end *end,
-		     enum call_refusal *why);
+bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
+			   enum call_refusal *why);
 
 #endif

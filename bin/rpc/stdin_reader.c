@@ -2,7 +2,7 @@
  * The loop watches an epoll descriptor that watches standard input, because it would make standard
  * input itself non-blocking. A plain file cannot be watched: it always has something.
  */
-#include "input.h"
+#include "stdin_reader.h"
 
 #include <errno.h>
 #include <sys/epoll.h>
@@ -19,9 +19,9 @@ enum {
 	PIECE_BYTES = 256 << 10
 };
 
-struct input {
+struct stdin_reader {
 	struct loop *loop;
-	input_fn *on_piece;
+	stdin_reader_fn *on_piece;
 	void *arg;
 	int watch; /* -1: a plain file */
 	struct loop_poll *poll;
@@ -31,7 +31,7 @@ struct input {
 	char piece[PIECE_BYTES];
 };
 
-static void release(struct input *i)
+static void release(struct stdin_reader *i)
 {
 	loop_poll_free(i->poll);
 	loop_timer_free(i->timer);
@@ -39,7 +39,7 @@ static void release(struct input *i)
 	mem_free(i);
 }
 
-static void arm(struct input *i)
+static void arm(struct stdin_reader *i)
 {
 	if (i->poll != NULL)
 		loop_poll_set(i->poll, i->wanted > 0 ? LOOP_READABLE : 0);
@@ -49,7 +49,7 @@ static void arm(struct input *i)
 
 static void read_piece(void *arg)
 {
-	struct input *i = arg;
+	struct stdin_reader *i = arg;
 	size_t size = i->wanted < PIECE_BYTES ? i->wanted : PIECE_BYTES;
 	struct err err;
 	int64_t n;
@@ -77,9 +77,9 @@ static void on_event(void *arg, unsigned events)
 	read_piece(arg);
 }
 
-struct input *input_new(struct loop *loop, input_fn *on_piece, void *arg)
+struct stdin_reader *stdin_reader_new(struct loop *loop, stdin_reader_fn *on_piece, void *arg)
 {
-	struct input *i = mem_alloc(sizeof(*i)); /* without its bytes */
+	struct stdin_reader *i = mem_alloc(sizeof(*i)); /* without its bytes */
 	struct epoll_event event = { .events = EPOLLIN };
 
 	i->loop = loop;
@@ -95,14 +95,14 @@ struct input *input_new(struct loop *loop, input_fn *on_piece, void *arg)
 	return i;
 }
 
-void input_want(struct input *i, size_t bytes)
+void stdin_reader_request(struct stdin_reader *i, size_t bytes)
 {
 	i->wanted = bytes;
 	if (!i->is_busy)
 		arm(i);
 }
 
-void input_free(struct input *i)
+void stdin_reader_free(struct stdin_reader *i)
 {
 	if (i == NULL)
 		return;
