@@ -9,6 +9,7 @@
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
+#include "unit/unit.h"
 
 struct kvs {
 	struct kv *kv;

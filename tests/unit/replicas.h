@@ -15,6 +15,7 @@
 #include "replica/replica.h"
 
 #include "unit/kvs.h"
+#include "unit/unit.h"
 
 enum {
 	REPLICAS_MAX = 3,

@@ -1,11 +1,12 @@
 /*
- * Rings from text and keys by number, for tests of core/ring. Included behind unit/unit.h.
+ * Rings from text and keys by number, for tests of core/ring.
  */
 #ifndef UNIT_RINGS_H
 #define UNIT_RINGS_H
 
 #include "core/ring/ring.h"
 #include "core/ring/spec.h"
+#include "unit/unit.h"
 
 enum {
 	RINGS_KEY_BYTES = 24

@@ -1,11 +1,12 @@
 /*
  * Small random histories, right and wrong ones, and a judge that tries every order of their
- * operations. Included behind unit/unit.h.
+ * operations.
  */
 #ifndef UNIT_SMALL_HISTORIES_H
 #define UNIT_SMALL_HISTORIES_H
 
 #include "core/history/check.h"
+#include "unit/unit.h"
 
 enum {
 	SMALL_OPS_MAX = 7,

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "core/history/history.h"
+#include "unit/unit.h"
 
 /* The first four blanks of a line are tabs. */
 static inline void text_history_add(struct history *h, struct event_reader *r, struct span line,

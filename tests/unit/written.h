@@ -14,6 +14,7 @@
 
 #include "os/fd.h"
 #include "os/out.h"
+#include "unit/unit.h"
 
 enum {
 	WRITTEN_BYTES = 1 << 16
