@@ -5,9 +5,9 @@
 #include "check.h"
 
 #include "integrity/manifest/verify.h"
-#include "integrity/parity/blocks.h"
-#include "integrity/parity/raid_set.h"
-#include "integrity/parity/volumes.h"
+#include "integrity/par2/blocks.h"
+#include "integrity/par2/volumes.h"
+#include "integrity/raid/raid_set.h"
 #include "integrity/scan/failure_sample.h"
 #include "net/http/download.h"
 #include "os/log.h"

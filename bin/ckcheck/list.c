@@ -4,7 +4,7 @@
 #include "list.h"
 
 #include "codec/manifest/manifest.h"
-#include "integrity/parity/volumes.h"
+#include "integrity/par2/volumes.h"
 #include "common_options.h"
 
 #include "base/banned.h"

@@ -11,11 +11,11 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "collections/map.h"
+#include "integrity/par2/par2_repair.h"
+#include "integrity/raid/raid_repair.h"
 #include "integrity/repair/repair_rules.h"
 #include "os/log.h"
 #include "common_options.h"
-#include "par2_repair.h"
-#include "parity_repair.h"
 
 #include "base/banned.h"
 

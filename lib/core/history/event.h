@@ -26,7 +26,7 @@
 #include "base/err.h"
 #include "base/limit.h"
 #include "base/span.h"
-#include "codec/json/objects.h"
+#include "codec/json/json_split.h"
 
 enum event_type {
 	EVENT_INVOKE, /* the process calls */

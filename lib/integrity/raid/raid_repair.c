@@ -3,7 +3,7 @@
  * whole in the next, so the equations are solved block by block. Nothing gets its name before every
  * block has its checksum.
  */
-#include "parity_repair.h"
+#include "integrity/raid/raid_repair.h"
 
 #include <errno.h>
 #include <limits.h>

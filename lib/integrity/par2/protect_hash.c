@@ -2,7 +2,7 @@
  * Files are hashed in parallel, each one by one thread. What a file's hash is reaches the set only
  * at the end: meanwhile others read it.
  */
-#include "integrity/parity/protect_hash.h"
+#include "integrity/par2/protect_hash.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -8,7 +8,7 @@
  * halfway, no other blocks are damaged than before, and the next repair can restore them again.
  * The file then has a new mtime, so that repair needs --overwrite-newer.
  */
-#include "par2_repair.h"
+#include "integrity/par2/par2_repair.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,8 +22,8 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/crc/crc.h"
-#include "integrity/parity/blocks.h"
-#include "integrity/parity/decode.h"
+#include "integrity/par2/blocks.h"
+#include "integrity/par2/reconstruct.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/writers.h"
 #include "os/fd.h"

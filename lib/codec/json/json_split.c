@@ -1,7 +1,7 @@
 /*
  * Braces are counted outside of strings; what is inside of an object is for its reader to judge.
  */
-#include "codec/json/objects.h"
+#include "codec/json/json_split.h"
 
 #include "base/banned.h"
 

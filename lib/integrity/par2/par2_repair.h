@@ -1,13 +1,13 @@
 /*
  * Restores the files of one PAR2 set.
  */
-#ifndef CKCHECK_PAR2_REPAIR_H
-#define CKCHECK_PAR2_REPAIR_H
+#ifndef INTEGRITY_PAR2_PAR2_REPAIR_H
+#define INTEGRITY_PAR2_PAR2_REPAIR_H
 
 #include <stdbool.h>
 
 #include "cli/opt.h"
-#include "integrity/parity/volumes.h"
+#include "integrity/par2/volumes.h"
 #include "integrity/repair/repair_rules.h"
 
 struct par2_request {

@@ -2,7 +2,7 @@
  * A block that cannot be read is bad, and the next one is tried: that is how disks fail. A parity
  * file has its table at both ends, so that damage to one does not cost all of the parity.
  */
-#include "integrity/parity/raid_set.h"
+#include "integrity/raid/raid_set.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,8 +2,8 @@
  * Slices at any place of a file: behind inserted bytes, or in a file that has another name. The
  * window's CRC-32 is carried on byte by byte; where it is that of a slice, the MD5 decides.
  */
-#ifndef INTEGRITY_PARITY_BLOCK_SCAN_H
-#define INTEGRITY_PARITY_BLOCK_SCAN_H
+#ifndef INTEGRITY_PAR2_BLOCK_SCAN_H
+#define INTEGRITY_PAR2_BLOCK_SCAN_H
 
 #include <stdbool.h>
 #include <stddef.h>

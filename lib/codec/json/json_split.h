@@ -7,8 +7,8 @@
  *		use(object);                    // a view of the line, or until the next call
  *	objects_release(&o);
  */
-#ifndef CODEC_JSON_OBJECTS_H
-#define CODEC_JSON_OBJECTS_H
+#ifndef CODEC_JSON_JSON_SPLIT_H
+#define CODEC_JSON_JSON_SPLIT_H
 
 #include <stdbool.h>
 

@@ -2,8 +2,8 @@
  * The files of a new PAR2 set: one with checksums alone, and volumes with 1, 2, 4 and more recovery
  * blocks.
  */
-#ifndef INTEGRITY_PARITY_PROTECT_WRITE_H
-#define INTEGRITY_PARITY_PROTECT_WRITE_H
+#ifndef INTEGRITY_PAR2_PROTECT_WRITE_H
+#define INTEGRITY_PAR2_PROTECT_WRITE_H
 
 #include <stddef.h>
 #include <stdint.h>

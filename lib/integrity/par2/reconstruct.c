@@ -3,7 +3,7 @@
  * as many of these sums as there are lost blocks, the inverse of the matrix of factors gives the
  * blocks.
  */
-#include "integrity/parity/decode.h"
+#include "integrity/par2/reconstruct.h"
 
 #include <errno.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * A PAR2 set on disk: the file that the user names, and those beside it that belong to it:
  * x.par2, x.vol00+01.par2. Every packet is verified before it counts.
  */
-#ifndef INTEGRITY_PARITY_VOLUMES_H
-#define INTEGRITY_PARITY_VOLUMES_H
+#ifndef INTEGRITY_PAR2_VOLUMES_H
+#define INTEGRITY_PAR2_VOLUMES_H
 
 #include <stdbool.h>
 #include <stddef.h>

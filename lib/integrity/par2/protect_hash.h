@@ -8,8 +8,8 @@
  *	...
  *	protect_hash_end(h, true)
  */
-#ifndef INTEGRITY_PARITY_PROTECT_HASH_H
-#define INTEGRITY_PARITY_PROTECT_HASH_H
+#ifndef INTEGRITY_PAR2_PROTECT_HASH_H
+#define INTEGRITY_PAR2_PROTECT_HASH_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /*
  * Volumes of PAR2 with random damage: each packet that is whole is found, and no other.
  */
-#include "integrity/parity/packets.h"
+#include "integrity/par2/packets.h"
 
 #include <sys/mman.h>
 

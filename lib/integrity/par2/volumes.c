@@ -1,7 +1,7 @@
 /*
  * The first whole packet says which set is meant.
  */
-#include "integrity/parity/volumes.h"
+#include "integrity/par2/volumes.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -14,7 +14,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/parity/packets.h"
+#include "integrity/par2/packets.h"
 #include "integrity/repair/repair_rules.h"
 #include "os/fd.h"
 #include "os/log.h"

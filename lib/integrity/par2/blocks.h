@@ -1,8 +1,8 @@
 /*
  * Where the blocks of a PAR2 set are now: in their files, elsewhere in these, or in others.
  */
-#ifndef INTEGRITY_PARITY_BLOCKS_H
-#define INTEGRITY_PARITY_BLOCKS_H
+#ifndef INTEGRITY_PAR2_BLOCKS_H
+#define INTEGRITY_PAR2_BLOCKS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 #include "base/err.h"
 #include "cli/opt.h"
-#include "integrity/parity/volumes.h"
+#include "integrity/par2/volumes.h"
 #include "integrity/repair/repair_rules.h"
 
 /* Where a slice was found. */

@@ -1,8 +1,8 @@
 /*
  * The files of a parity set on disk, and which of their blocks are whole.
  */
-#ifndef INTEGRITY_PARITY_RAID_SET_H
-#define INTEGRITY_PARITY_RAID_SET_H
+#ifndef INTEGRITY_RAID_RAID_SET_H
+#define INTEGRITY_RAID_RAID_SET_H
 
 #include <stdbool.h>
 #include <stdint.h>

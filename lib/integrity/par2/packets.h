@@ -2,8 +2,8 @@
  * The whole packets of one PAR2 volume. They are found also behind damage: where one is not whole,
  * or cannot be read, the next one is searched for.
  */
-#ifndef INTEGRITY_PARITY_PACKETS_H
-#define INTEGRITY_PARITY_PACKETS_H
+#ifndef INTEGRITY_PAR2_PACKETS_H
+#define INTEGRITY_PAR2_PACKETS_H
 
 #include <stdint.h>
 

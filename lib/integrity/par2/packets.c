@@ -2,7 +2,7 @@
  * Mostly each packet follows the last one. So a chain of them is found by their headers alone, and
  * hashed side by side. What is found within a damaged packet of the chain is hashed alone.
  */
-#include "integrity/parity/packets.h"
+#include "integrity/par2/packets.h"
 
 #include <string.h>
 

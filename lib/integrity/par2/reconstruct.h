@@ -1,11 +1,11 @@
 /*
  * Blocks that are lost, computed from the others and from recovery blocks.
  */
-#ifndef INTEGRITY_PARITY_DECODE_H
-#define INTEGRITY_PARITY_DECODE_H
+#ifndef INTEGRITY_PAR2_RECONSTRUCT_H
+#define INTEGRITY_PAR2_RECONSTRUCT_H
 
 #include "base/err.h"
-#include "integrity/parity/blocks.h"
+#include "integrity/par2/blocks.h"
 
 /*
  * Writes the lost blocks into fd one behind the other, in their order. -ENODATA where there are too

@@ -3,7 +3,7 @@
  * from the old one, by a table for the byte that leaves. Two places of the file are read at once,
  * so that a window may be larger than memory.
  */
-#include "integrity/parity/block_scan.h"
+#include "integrity/par2/block_scan.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * A volume repeats the packets that describe the set, between its recovery blocks too, at 0, 1, 2,
  * 4, 8 and so on: what is left of a volume that was cut off is still of use.
  */
-#include "integrity/parity/protect_write.h"
+#include "integrity/par2/protect_write.h"
 
 #include <errno.h>
 #include <string.h>
@@ -14,7 +14,7 @@
 #include "codec/crc/crc.h"
 #include "codec/digest/digest.h"
 #include "core/erasure/reed_solomon.h"
-#include "integrity/parity/volumes.h"
+#include "integrity/par2/volumes.h"
 #include "integrity/repair/encode.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/slices.h"

@@ -2,7 +2,7 @@
  * First each slice is read where it belongs, all threads at once: mostly that is all. Only what is
  * not there is searched for, and only where no slice was found.
  */
-#include "integrity/parity/blocks.h"
+#include "integrity/par2/blocks.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "collections/map.h"
-#include "integrity/parity/block_scan.h"
+#include "integrity/par2/block_scan.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
 

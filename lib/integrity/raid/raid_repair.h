@@ -1,10 +1,10 @@
 /*
  * Restores the files of one RAID parity set.
  */
-#ifndef CKCHECK_PARITY_REPAIR_H
-#define CKCHECK_PARITY_REPAIR_H
+#ifndef INTEGRITY_RAID_RAID_REPAIR_H
+#define INTEGRITY_RAID_RAID_REPAIR_H
 
-#include "integrity/parity/raid_set.h"
+#include "integrity/raid/raid_set.h"
 #include "integrity/repair/repair_rules.h"
 
 /*
