@@ -20,7 +20,7 @@ static struct span port_of(struct span address)
 }
 
 /* Whether members elsewhere could not reach it; a name other than localhost is for all. */
-static bool is_of_this_host(struct span address)
+static bool is_local_address(struct span address)
 {
 	struct address number;
 
@@ -29,7 +29,8 @@ static bool is_of_this_host(struct span address)
 }
 
 /* What has no room is left out: clients need one address, not all. */
-static void add(char urls[static CORE_ADDRESS_BYTES_MAX + 1], struct span host, struct span port)
+static void append_url(char urls[static CORE_ADDRESS_BYTES_MAX + 1], struct span host,
+		       struct span port)
 {
 	size_t used = strlen(urls), room = CORE_ADDRESS_BYTES_MAX + 1 - used;
 	int size = snprintf(urls + used, room, "%shttp://%.*s%.*s", used == 0 ? "" : ",",
@@ -40,39 +41,42 @@ static void add(char urls[static CORE_ADDRESS_BYTES_MAX + 1], struct span host, 
 }
 
 /* That of --cluster behind the slash, if any. */
-static struct span listed(const struct plan *plan, const struct cluster_member *self)
+static struct span listed_client_address(const struct settings *settings,
+					 const struct cluster_member *self)
 {
-	const struct cluster_member *found = cluster_members_find(&plan->members, self->id);
+	const struct cluster_member *found = cluster_members_find(&settings->members, self->id);
 
 	return found == NULL ? span_of(NULL, 0) : cluster_member_address(found->client_urls);
 }
 
-void advertise_urls(const struct plan *plan, const struct cluster_member *self,
+void advertise_urls(const struct settings *settings, const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1])
 {
-	struct span peer = cluster_member_address(self->peer_urls), given = listed(plan, self);
+	struct span peer = cluster_member_address(self->peer_urls),
+		    given = listed_client_address(settings, self);
 	struct span none = span_of(NULL, 0), peer_host = peer;
-	bool is_alone = is_of_this_host(peer);
+	bool is_alone = is_local_address(peer);
 	char text[ADDRESS_TEXT_BYTES];
 
 	urls[0] = '\0';
 	peer_host.len -= port_of(peer).len;
 	if (peer_host.len == 0)
 		peer_host = SPAN_LITERAL("127.0.0.1");
-	for (size_t i = 0; i < plan->config->advertise.count; i++)
-		add(urls, span_str(plan->config->advertise.items[i]), none);
-	for (uint32_t i = 0; i < plan->clients.count && plan->config->advertise.count == 0; i++) {
-		const struct address *address = &plan->clients.all[i];
+	for (size_t i = 0; i < settings->config->advertise.count; i++)
+		append_url(urls, span_str(settings->config->advertise.items[i]), none);
+	for (uint32_t i = 0; i < settings->clients.count && settings->config->advertise.count == 0;
+	     i++) {
+		const struct address *address = &settings->clients.all[i];
 		struct span one = span_str(address_text(address, text)), port = port_of(one);
 
 		if (address_is_any(address) && given.len > 0 && span_ends(given, port))
-			add(urls, given, none);
+			append_url(urls, given, none);
 		else if (address_is_any(address))
-			add(urls, peer_host, port);
+			append_url(urls, peer_host, port);
 		else if ((is_alone || !address_is_loopback(address)) &&
 			 span_find(one, '%') == one.len) /* of one network alone: fe80::1%eth0 */
-			add(urls, one, none);
+			append_url(urls, one, none);
 	}
 	if (urls[0] == '\0' && given.len > 0)
-		add(urls, given, none);
+		append_url(urls, given, none);
 }

@@ -6,10 +6,10 @@
 #ifndef PAXOSD_ADVERTISE_H
 #define PAXOSD_ADVERTISE_H
 
-#include "plan.h"
+#include "settings.h"
 
 /* URLs with commas in between, or "". `self` is the member as its cluster began with it. */
-void advertise_urls(const struct plan *plan, const struct cluster_member *self,
+void advertise_urls(const struct settings *settings, const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1]);
 
 #endif

@@ -23,7 +23,7 @@ enum {
 };
 
 /* The protocol of a new folder where none was asked for. */
-static const char *first_protocol(void)
+static const char *default_protocol(void)
 {
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		if (strcmp(core_protocols[i]->name, "paxos") == 0)
@@ -35,51 +35,52 @@ static const char *first_protocol(void)
  * An empty folder may be the place where the disk with the data was not mounted. So it begins a
  * store only for who says so, or has others to ask (core/cluster/newcomer), or has nothing set up.
  */
-static bool may_begin(const struct plan *plan)
+static bool may_create_store(const struct settings *settings)
 {
-	const struct run_config *c = plan->config;
+	const struct run_config *c = settings->config;
 	bool is_plain = c->data == NULL && c->listen_peer == NULL && c->cluster == NULL &&
 			strcmp(c->name, RUN_NAME) == 0;
 
-	return c->is_new || c->dev_members != 0 || plan->members.count > 1 || is_plain;
+	return c->is_new || c->dev_members != 0 || settings->members.count > 1 || is_plain;
 }
 
 /* Who a new folder belongs to: the cluster that runs, that of the list, or one of its own. */
-static int choose(struct data_folder *h, const struct plan *plan,
-		  struct data_directory_identity *identity, struct err *err)
+static int choose_identity(struct data_setup *h, const struct settings *settings,
+			   struct data_directory_identity *identity, struct err *err)
 {
 	struct join join = { .cluster = 0 };
 	int r;
 
-	if (plan->config->join != NULL) {
-		r = join_ask(&join, plan, err);
+	if (settings->config->join != NULL) {
+		r = join_query(&join, settings, err);
 		h->first = join.members;
 		identity->cluster = join.cluster;
 		identity->member = join.self;
 		identity->protocol = join.protocol;
 		return r;
 	}
-	if (!may_begin(plan))
+	if (!may_create_store(settings))
 		return err_set(err, -ENOMEDIUM, "the folder %s has no data: is its disk mounted?",
-			       plan->data);
-	h->first = plan->members;
-	identity->protocol = identity->protocol == NULL ? first_protocol() : identity->protocol;
+			       settings->data);
+	h->first = settings->members;
+	identity->protocol = identity->protocol == NULL ? default_protocol() : identity->protocol;
 	if (identity->cluster == 0)
 		random_fill(&identity->cluster, sizeof(identity->cluster));
-	identity->cluster = plan->cluster == 0 ? identity->cluster | 1 : plan->cluster;
+	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;
 	return 0;
 }
 
 /* The folder of a member that was here before: it knows more than the options. */
-static int recognise(struct data_folder *h, const struct plan *plan,
-		     struct data_directory_identity *identity, struct err *err)
+static int check_identity(struct data_setup *h, const struct settings *settings,
+			  struct data_directory_identity *identity, struct err *err)
 {
-	const struct cluster_member *self = cluster_members_find(&h->first, h->folder.member);
+	const struct cluster_member *self = cluster_members_find(&h->first, h->directory.member);
 
-	if (self == NULL || strcmp(self->name, plan->config->name) != 0)
-		return err_set(err, -EINVAL, "the folder %s is of member %s, not %s", plan->data,
-			       self == NULL ? "?" : self->name, plan->config->name);
-	identity->member = h->folder.member;
+	if (self == NULL || strcmp(self->name, settings->config->name) != 0)
+		return err_set(err, -EINVAL, "the folder %s is of member %s, not %s",
+			       settings->data, self == NULL ? "?" : self->name,
+			       settings->config->name);
+	identity->member = h->directory.member;
 	return 0;
 }
 
@@ -88,29 +89,29 @@ static int recognise(struct data_folder *h, const struct plan *plan,
  * that was lost comes back out of --cluster, whose hash is the cluster. Nobody is alone by a guess:
  * such a member would lead itself.
  */
-static int find_roster(struct data_folder *h, const struct plan *plan, struct err *err)
+static int recover_roster(struct data_setup *h, const struct settings *settings, struct err *err)
 {
-	int r = incarnations_load(&h->incarnations, plan->data, err);
-	bool is_list = plan->cluster != 0 && plan->cluster == h->folder.cluster;
+	int r = incarnations_load(&h->incarnations, settings->data, err);
+	bool is_list = settings->cluster != 0 && settings->cluster == h->directory.cluster;
 
-	h->first = plan->members;
+	h->first = settings->members;
 	if (r < 0)
 		return r;
-	if (plan->cluster == 0 && h->folder.member != plan->self)
+	if (settings->cluster == 0 && h->directory.member != settings->self)
 		return err_set(err, -EINVAL, "the folder %s is not of member %s: see --name",
-			       plan->data, plan->config->name);
-	if (!is_list && snapshot_find(plan->data, UINT64_MAX) != 0)
+			       settings->data, settings->config->name);
+	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
 		return 0;
 	if (is_list || h->incarnations.count == 0)
-		return roster_save(&h->first, plan->data, err);
+		return roster_save(&h->first, settings->data, err);
 	return err_set(err, -EBADMSG,
 		       "%s has lost its list of members: give --cluster as the first time, or "
 		       "replace the member",
-		       plan->data);
+		       settings->data);
 }
 
 /* Ids do not count: one that was replaced by itself has another. */
-static bool are_alike(const struct cluster_members *a, const struct cluster_members *b)
+static bool are_same_members(const struct cluster_members *a, const struct cluster_members *b)
 {
 	uint32_t found = 0;
 
@@ -125,90 +126,91 @@ static bool are_alike(const struct cluster_members *a, const struct cluster_memb
  * Whether the folder began with the list that is given, if any. What was restored is another
  * cluster than the one that the list began at first.
  */
-static bool is_of_list(const struct data_folder *h, const struct plan *plan)
+static bool matches_cluster_option(const struct data_setup *h, const struct settings *settings)
 {
 	struct cluster_members first;
 
-	return plan->cluster == 0 || plan->cluster == h->folder.cluster ||
-	       (roster_load(&first, plan->data, NULL) == 0 && are_alike(&first, &plan->members));
+	return settings->cluster == 0 || settings->cluster == h->directory.cluster ||
+	       (roster_load(&first, settings->data, NULL) == 0 &&
+		are_same_members(&first, &settings->members));
 }
 
 /* Somebody wants to add a member, or had a typing error in the first list. */
-static int refuse_list(const struct plan *plan, struct err *err)
+static int reject_cluster_option(const struct settings *settings, struct err *err)
 {
 	return err_set(err, -EINVAL,
 		       "--cluster: %s began with another list: leave the option out, and change "
 		       "members with `paxosctl member`; or delete the folder if that cluster never "
 		       "began",
-		       plan->data);
+		       settings->data);
 }
 
 /* The list is there before the folder is anybody's, so that no log begins without it. */
-static int keep_roster(struct data_folder *h, const struct plan *plan, struct err *err)
+static int create_roster(struct data_setup *h, const struct settings *settings, struct err *err)
 {
-	if (mkdir(plan->data, 0700) < 0 && errno != EEXIST) {
+	if (mkdir(settings->data, 0700) < 0 && errno != EEXIST) {
 		int r = err_set_errno(err, -errno);
 
-		return err_wrap(err, r, "cannot make the folder %s", plan->data);
+		return err_wrap(err, r, "cannot make the folder %s", settings->data);
 	}
-	return roster_save(&h->first, plan->data, err);
+	return roster_save(&h->first, settings->data, err);
 }
 
-static int open_folder(struct data_folder *h, const struct plan *plan, struct err *err)
+static int open_directory(struct data_setup *h, const struct settings *settings, struct err *err)
 {
-	struct data_directory_identity identity = { .cluster = plan->cluster,
-						    .member = plan->self,
-						    .protocol = plan->config->protocol };
-	int r = data_directory_look(&h->folder, plan->data, err);
+	struct data_directory_identity identity = { .cluster = settings->cluster,
+						    .member = settings->self,
+						    .protocol = settings->config->protocol };
+	int r = data_directory_look(&h->directory, settings->data, err);
 
-	if (r == 0 && !is_of_list(h, plan)) {
-		r = refuse_list(plan, err);
+	if (r == 0 && !matches_cluster_option(h, settings)) {
+		r = reject_cluster_option(settings, err);
 	} else if (r == 0) {
-		identity.cluster = h->folder.cluster;
-		r = roster_load(&h->first, plan->data, err);
+		identity.cluster = h->directory.cluster;
+		r = roster_load(&h->first, settings->data, err);
 		if (r == -ENOENT)
-			r = find_roster(h, plan, err);
+			r = recover_roster(h, settings, err);
 		else if (r == 0)
-			r = recognise(h, plan, &identity, err);
+			r = check_identity(h, settings, &identity, err);
 	} else if (r == -ENOENT) {
-		r = choose(h, plan, &identity, err);
+		r = choose_identity(h, settings, &identity, err);
 		if (r == 0)
-			r = keep_roster(h, plan, err);
+			r = create_roster(h, settings, err);
 	}
-	data_directory_release(&h->folder);
-	return r < 0 ? r : data_directory_open(&h->folder, plan->data, &identity, err);
+	data_directory_release(&h->directory);
+	return r < 0 ? r : data_directory_open(&h->directory, settings->data, &identity, err);
 }
 
-int data_folder_open(struct data_folder *h, const struct plan *plan,
-		     const struct daemon_log *journal, struct err *err)
+int data_setup_open(struct data_setup *h, const struct settings *settings,
+		    const struct daemon_log *log, struct err *err)
 {
 	uint64_t until_ms = clock_now_ms() + BUSY_MS;
-	int r = open_folder(h, plan, err);
+	int r = open_directory(h, settings, err);
 
 	if (r == -EBUSY)
-		DAEMON_LOG(journal, WARNING, "daemon",
+		DAEMON_LOG(log, WARNING, "daemon",
 			   "another process has the data folder: waiting for its end", "folder",
-			   plan->data);
-	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_folder(h, plan, err))
+			   settings->data);
+	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(h, settings, err))
 		clock_pause(BUSY_STEP_MS);
-	if (r == 0 && plan->config->is_new && !h->folder.is_new)
-		DAEMON_LOG(journal, WARNING, "daemon",
+	if (r == 0 && settings->config->is_new && !h->directory.is_new)
+		DAEMON_LOG(log, WARNING, "daemon",
 			   "the folder has a store already: leave --new out, which would begin "
 			   "another one if the disk were missing",
-			   "folder", plan->data);
-	return r < 0 ? r : incarnations_load(&h->incarnations, plan->data, err);
+			   "folder", settings->data);
+	return r < 0 ? r : incarnations_load(&h->incarnations, settings->data, err);
 }
 
-bool data_folder_is_known(struct data_folder *h, uint64_t commit)
+bool data_setup_is_known(struct data_setup *h, uint64_t commit)
 {
-	uint64_t self = h->folder.member;
+	uint64_t self = h->directory.member;
 
 	h->newcomer = newcomer_begin(&h->first, self,
 				     commit > 0 || incarnations_find(&h->incarnations, self) != 0);
 	return h->newcomer.first == NULL;
 }
 
-void data_folder_close(struct data_folder *h)
+void data_setup_close(struct data_setup *h)
 {
-	data_directory_release(&h->folder);
+	data_directory_release(&h->directory);
 }

@@ -9,10 +9,10 @@
 #include "daemon/log.h"
 #include "storage/data_directory.h"
 #include "incarnations.h"
-#include "plan.h"
+#include "settings.h"
 
-struct data_folder {
-	struct data_directory folder; /* lock_fd is -1 before it is opened */
+struct data_setup {
+	struct data_directory directory; /* lock_fd is -1 before it is opened */
 	struct cluster_members first; /* when it was made */
 	struct incarnations incarnations;
 	struct newcomer newcomer; /* before it the member says nothing to others */
@@ -23,15 +23,15 @@ struct data_folder {
  * where it is empty and nothing says that it should be. One that is in use is waited for, for some
  * seconds: a process that was killed has it until its memory is given back.
  */
-int data_folder_open(struct data_folder *h, const struct plan *plan,
-		     const struct daemon_log *journal, struct err *err)
+int data_setup_open(struct data_setup *h, const struct settings *settings,
+		    const struct daemon_log *log, struct err *err)
 	__attribute__((warn_unused_result));
-void data_folder_close(struct data_folder *h);
+void data_setup_close(struct data_setup *h);
 
 /*
  * Whether the member may take part at once; otherwise its introduction begins. `commit` is what its
  * log has: nobody has committed anything without others, and a restored folder has something too.
  */
-bool data_folder_is_known(struct data_folder *h, uint64_t commit);
+bool data_setup_is_known(struct data_setup *h, uint64_t commit);
 
 #endif

@@ -39,7 +39,7 @@ struct dev_member {
 
 struct dev {
 	const struct run_config *config;
-	const struct daemon_log *journal;
+	const struct daemon_log *log;
 	struct dev_member members[MEMBERS_MAX];
 	size_t count;
 	char dir[PATH_BYTES];
@@ -50,23 +50,23 @@ struct dev {
 };
 
 /* Holds an address for the member. */
-static int hold(struct span address, int *holder_out, struct address *out, struct err *err)
+static int reserve_address(struct span address, int *fd_out, struct address *out, struct err *err)
 {
 	if (!address_parse(address, out))
 		return err_set(err, -EINVAL, "%.*s: not an address", (int)address.len,
 			       address.data);
-	*holder_out = socket_reserve(out, out);
-	if (*holder_out >= 0)
+	*fd_out = socket_reserve(out, out);
+	if (*fd_out >= 0)
 		return 0;
-	(void)err_set_errno(err, *holder_out);
-	return err_wrap(err, *holder_out, "cannot listen at %.*s", (int)address.len, address.data);
+	(void)err_set_errno(err, *fd_out);
+	return err_wrap(err, *fd_out, "cannot listen at %.*s", (int)address.len, address.data);
 }
 
 /*
  * Free ports for a new member. One whose folder was kept listens where it did before: the others
  * know it there, and the list of the cluster cannot become another one.
  */
-static int reserve(struct dev *d, struct dev_member *m, struct err *err)
+static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 {
 	struct span client = SPAN_LITERAL("127.0.0.1:0"), peer = client;
 	const struct cluster_member *before = NULL;
@@ -83,9 +83,9 @@ static int reserve(struct dev *d, struct dev_member *m, struct err *err)
 		client = cluster_member_address(before->client_urls);
 		peer = cluster_member_address(before->peer_urls);
 	}
-	r = hold(client, &m->reserved[0], &m->client, err);
+	r = reserve_address(client, &m->reserved[0], &m->client, err);
 	if (r == 0)
-		r = hold(peer, &m->reserved[1], &m->peer, err);
+		r = reserve_address(peer, &m->reserved[1], &m->peer, err);
 	if (r < 0)
 		return r;
 	buf_addf(&d->cluster, "%s%s=%s", d->cluster.size == 0 ? "" : ",", m->name,
@@ -124,18 +124,18 @@ static int prepare(struct dev *d, struct err *err)
 
 		(void)snprintf(m->name, sizeof(m->name), "n%zu", i + 1);
 		(void)snprintf(m->data, sizeof(m->data), "%s/%s", d->dir, m->name);
-		r = reserve(d, m, err);
+		r = reserve_ports(d, m, err);
 	}
 	return r;
 }
 
 /* In the child: never returns. */
-static void be_member(struct dev *d, struct dev_member *m, int ready_fd)
+static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 {
 	struct run_config config = *d->config;
 	enum exit_code code = EXIT_USAGE;
 	char trace[PATH_BYTES];
-	struct plan plan;
+	struct settings settings;
 	struct err err;
 
 	config.name = m->name;
@@ -148,19 +148,19 @@ static void be_member(struct dev *d, struct dev_member *m, int ready_fd)
 	config.ready_fd = ready_fd;
 	config.notify_socket = NULL;
 	(void)prctl(PR_SET_NAME, m->name);
-	if (plan_make(&plan, &config, &err) < 0) {
+	if (settings_resolve(&settings, &config, &err) < 0) {
 		log_error("%s: %s", m->name, err.text);
 	} else {
-		plan.clients = (struct address_list){ .count = 1, .all = { m->client } };
+		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
 		/* Where it is alone too: that port is held. */
-		plan.peers = (struct address_list){ .count = 1, .all = { m->peer } };
-		if (plan.key == NULL && d->key_size > 0) {
-			plan.key = mem_copy(d->key, d->key_size);
-			plan.key_size = d->key_size;
+		settings.peers = (struct address_list){ .count = 1, .all = { m->peer } };
+		if (settings.key == NULL && d->key_size > 0) {
+			settings.key = mem_copy(d->key, d->key_size);
+			settings.key_size = d->key_size;
 		}
-		code = member_run(&plan, d->journal);
+		code = member_run(&settings, d->log);
 	}
-	plan_release(&plan);
+	settings_release(&settings);
 	_exit((int)code);
 }
 
@@ -183,7 +183,7 @@ static int start(struct dev *d, struct dev_member *m)
 		(void)fd_close(ends[0]);
 		if (getppid() != parent)
 			_exit(EXIT_IO); /* it died in between */
-		be_member(d, m, ends[1]);
+		run_member(d, m, ends[1]);
 	}
 	(void)fd_close(ends[1]);
 	n = m->pid < 0 ? -EAGAIN : fd_read(ends[0], &byte, 1);
@@ -206,7 +206,7 @@ static void print_members(const struct dev *d, struct out *out)
 }
 
 /* Members that died start again, until somebody ends this process. */
-static void watch_over(struct dev *d, const sigset_t *signals)
+static void supervise_members(struct dev *d, const sigset_t *signals)
 {
 	struct timespec rest = { .tv_nsec = REST_MS * 1000000 };
 	pid_t pid;
@@ -224,7 +224,7 @@ static void watch_over(struct dev *d, const sigset_t *signals)
 
 				if (m->pid != pid)
 					continue;
-				DAEMON_LOG(d->journal, WARNING, "dev", "member died", "member",
+				DAEMON_LOG(d->log, WARNING, "dev", "member died", "member",
 					   m->name);
 				(void)nanosleep(&rest, NULL);
 				(void)start(d, m); /* its death is a signal again */
@@ -242,7 +242,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 	return 0;
 }
 
-static void end(struct dev *d)
+static void stop_members(struct dev *d)
 {
 	for (size_t i = 0; i < d->count; i++)
 		if (d->members[i].pid > 0)
@@ -260,7 +260,7 @@ static void end(struct dev *d)
 	buf_release(&d->cluster);
 }
 
-enum exit_code dev_run(const struct run_config *config, const struct daemon_log *journal,
+enum exit_code dev_run(const struct run_config *config, const struct daemon_log *log,
 		       struct out *out)
 {
 	struct dev *d = mem_zalloc(1, sizeof(*d));
@@ -271,7 +271,7 @@ enum exit_code dev_run(const struct run_config *config, const struct daemon_log 
 	int r;
 
 	*d = (struct dev){ .config = config,
-			   .journal = journal,
+			   .log = log,
 			   .count = config->dev_members,
 			   .cluster = BUF_INIT(1 << 16) };
 	for (size_t i = 0; i < d->count; i++)
@@ -290,12 +290,12 @@ enum exit_code dev_run(const struct run_config *config, const struct daemon_log 
 			(void)err_set(&err, r, "member %s did not start", d->members[i].name);
 	if (r == 0) {
 		print_members(d, out);
-		watch_over(d, &signals);
+		supervise_members(d, &signals);
 	} else {
 		log_error("%s", err.text);
 		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
-	end(d);
+	stop_members(d);
 	mem_free(d);
 	return code;
 }

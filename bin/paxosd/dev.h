@@ -13,7 +13,7 @@
  * process. A member that dies is started again, so that one may kill them to see what happens; all
  * of them end with this process.
  */
-enum exit_code dev_run(const struct run_config *config, const struct daemon_log *journal,
+enum exit_code dev_run(const struct run_config *config, const struct daemon_log *log,
 		       struct out *out);
 
 #endif

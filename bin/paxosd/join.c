@@ -59,7 +59,8 @@ static bool listens_at(const struct cluster_member *m, const char *address)
 }
 
 /* Which of them this one is; NULL: none, or who knows. */
-static struct cluster_member *find_self(struct cluster_members *members, const struct plan *plan)
+static struct cluster_member *find_self(struct cluster_members *members,
+					const struct settings *settings)
 {
 	struct cluster_member *found = NULL;
 	uint32_t new_ones = 0;
@@ -69,7 +70,7 @@ static struct cluster_member *find_self(struct cluster_members *members, const s
 
 		if (m->role != CORE_LEARNER || m->name[0] != '\0')
 			continue;
-		if (listens_at(m, plan->config->listen_peer))
+		if (listens_at(m, settings->config->listen_peer))
 			return m;
 		found = m;
 		new_ones++;
@@ -78,10 +79,10 @@ static struct cluster_member *find_self(struct cluster_members *members, const s
 }
 
 /* That of the cluster, which counts; one that was asked for must be the same. */
-static int read_protocol(struct join *out, const struct plan *plan, const char *name,
+static int read_protocol(struct join *out, const struct settings *settings, const char *name,
 			 struct err *err)
 {
-	const char *wanted = plan->config->protocol;
+	const char *wanted = settings->config->protocol;
 
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		if (strcmp(name, core_protocols[i]->name) == 0)
@@ -95,8 +96,8 @@ static int read_protocol(struct join *out, const struct plan *plan, const char *
 }
 
 /* 1: it has this member, 0: not yet. */
-static int read_answer(struct join *out, const struct plan *plan,
-		       const Api__MemberListResponse *list, struct err *err)
+static int read_response(struct join *out, const struct settings *settings,
+			 const Api__MemberListResponse *list, struct err *err)
 {
 	struct cluster_member *self;
 	int r;
@@ -104,22 +105,22 @@ static int read_answer(struct join *out, const struct plan *plan,
 	*out = (struct join){ .cluster = list->header == NULL ? 0 : list->header->cluster_id };
 	if (out->cluster == 0 || list->n_members == 0)
 		return err_set(err, -EINVAL, "--join: what answers is no cluster");
-	r = read_protocol(out, plan, list->protocol, err);
+	r = read_protocol(out, settings, list->protocol, err);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < list->n_members; i++)
 		if (!read_member(list->members[i], &out->members))
 			return 0;
-	self = find_self(&out->members, plan);
+	self = find_self(&out->members, settings);
 	if (self == NULL)
 		return 0;
 	out->self = self->id;
-	(void)snprintf(self->name, sizeof(self->name), "%s", plan->config->name);
+	(void)snprintf(self->name, sizeof(self->name), "%s", settings->config->name);
 	return 1;
 }
 
-static int ask(struct join *out, const struct plan *plan, struct endpoints *cluster,
-	       struct err *err)
+static int query_members(struct join *out, const struct settings *settings,
+			 struct endpoints *cluster, struct err *err)
 {
 	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
 
@@ -135,8 +136,8 @@ static int ask(struct join *out, const struct plan *plan, struct endpoints *clus
 		int r = -EHOSTUNREACH;
 
 		if (endpoints_ask(cluster, &call, &answer, err) == STORE_DONE)
-			r = read_answer(out, plan, (const Api__MemberListResponse *)answer.message,
-					err);
+			r = read_response(out, settings,
+					  (const Api__MemberListResponse *)answer.message, err);
 		else
 			err_wrap(err, 0, "--join");
 		arena_release(&arena);
@@ -147,15 +148,15 @@ static int ask(struct join *out, const struct plan *plan, struct endpoints *clus
 	}
 	return err_set(err, -EHOSTUNREACH,
 		       "--join: the cluster waits for no such member: paxosctl member add %s URL",
-		       plan->config->name);
+		       settings->config->name);
 }
 
-int join_ask(struct join *out, const struct plan *plan, struct err *err)
+int join_query(struct join *out, const struct settings *settings, struct err *err)
 {
 	struct endpoints *cluster = NULL;
-	int r = store_open_servers(&cluster, plan->config->join, ANSWER_MS, err);
+	int r = store_open_servers(&cluster, settings->config->join, ANSWER_MS, err);
 
-	r = r < 0 ? err_wrap(err, r, "--join") : ask(out, plan, cluster, err);
+	r = r < 0 ? err_wrap(err, r, "--join") : query_members(out, settings, cluster, err);
 	endpoints_free(cluster);
 	return r;
 }

@@ -5,7 +5,7 @@
 #define PAXOSD_JOIN_H
 
 #include "base/err.h"
-#include "plan.h"
+#include "settings.h"
 
 struct join {
 	uint64_t cluster, self;
@@ -18,7 +18,7 @@ struct join {
  * or else the only one that was added and never started. -EHOSTUNREACH where nobody answers or
  * nobody was added, -EINVAL where the plan wants another protocol than the cluster has.
  */
-int join_ask(struct join *out, const struct plan *plan, struct err *err)
+int join_query(struct join *out, const struct settings *settings, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -21,7 +21,7 @@
 #include "os/random.h"
 #include "replica/replica.h"
 #include "advertise.h"
-#include "advice.h"
+#include "hints.h"
 #include "data_setup.h"
 #include "quarantine.h"
 #include "refusal_log.h"
@@ -31,20 +31,20 @@
 
 enum {
 	WATCH_MS = 500, /* who takes part and who leads is looked at this often */
-	LOOKS_ALONE = 6, /* before somebody is told that others are missing */
+	CHECKS_BEFORE_HINT = 6, /* before somebody is told that others are missing */
 	DRAIN_STEP_MS = 10,
 	DRAIN_MS = 3000,
 	HAND_OVER_MS = 500 /* before the next member is asked to lead */
 };
 
-struct member {
-	const struct plan *plan;
-	const struct daemon_log *journal;
+struct member_context {
+	const struct settings *settings;
+	const struct daemon_log *log;
 	struct loop *loop;
-	struct data_folder data;
+	struct data_setup data;
 	struct replica *replica;
 	struct trace *trace; /* NULL: none */
-	bool has_told_trace; /* that it ended */
+	bool has_logged_trace_end; /* that it ended */
 	struct peer_net *peers;
 	struct api *api;
 	struct http_server *http;
@@ -52,9 +52,9 @@ struct member {
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when another one is asked; 0: it did not lead, or is alone */
-	uint32_t asked; /* place of the one that was asked last */
+	uint32_t transfer_index; /* place of the one that was asked last */
 	struct cluster_members members; /* whom peers know */
-	uint32_t looks; /* around */
+	uint32_t check_count; /* around */
 	uint64_t leader, epoch;
 	bool is_full; /* the store, as was last told */
 	enum exit_code code; /* of an end that nobody asked for */
@@ -62,7 +62,7 @@ struct member {
 
 /* --- What the parts tell each other */
 
-static const char *name_of(const struct member *m, uint64_t id)
+static const char *name_of(const struct member_context *m, uint64_t id)
 {
 	const struct cluster_member *found = cluster_members_find(&m->members, id);
 
@@ -73,52 +73,52 @@ static const char *name_of(const struct member *m, uint64_t id)
 
 static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
-	DAEMON_LOG(m->journal, INFO, "peer", is_up ? "linked" : "link lost", "member",
+	DAEMON_LOG(m->log, INFO, "peer", is_up ? "linked" : "link lost", "member",
 		   name_of(m, peer));
 	replica_on_link(m->replica, peer, session, is_up);
 }
 
 static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, struct span payload)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
 	replica_on_frame(m->replica, peer, session, type, payload);
 }
 
 static void on_moving(void *arg, uint64_t peer, uint64_t session)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
 	replica_on_moving(m->replica, peer, session);
 }
 
 static uint64_t answer_ms(void *arg, uint64_t peer)
 {
-	const struct member *m = arg;
+	const struct member_context *m = arg;
 
 	return peer_answer_ms(m->peers, peer);
 }
 
 static bool is_proven(void *arg, uint64_t peer)
 {
-	const struct member *m = arg;
+	const struct member_context *m = arg;
 
 	return peer_is_proven(m->peers, peer);
 }
 
 static void on_trouble(void *arg, uint64_t peer, const char *what)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
-	DAEMON_LOG(m->journal, WARNING, "peer", "no link", "member", name_of(m, peer), "why", what);
+	DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer), "why", what);
 }
 
 static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 		       const struct span *parts, size_t count)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
 	peer_send(m->peers, peer, session, type, parts, count);
 }
@@ -126,9 +126,9 @@ static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 /* Nobody may hear another word of a member that does not know what is on its disk. */
 static void on_failure(void *arg, const char *why)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
-	DAEMON_LOG(m->journal, ERROR, "disk", "the member ends: see to its disk and start it again",
+	DAEMON_LOG(m->log, ERROR, "disk", "the member ends: see to its disk and start it again",
 		   "why", why);
 	trace_save(m->trace);
 	_exit(EXIT_IO);
@@ -137,25 +137,25 @@ static void on_failure(void *arg, const char *why)
 /* What it would answer is wrong, and so are the snapshots that it has taken since. */
 static void on_differs(void *arg)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 	struct err err;
 
-	if (quarantine_put(m->plan->data, &err) < 0)
+	if (quarantine_mark(m->settings->data, &err) < 0)
 		on_failure(m, err.text);
-	DAEMON_LOG(m->journal, ERROR, "cluster",
+	DAEMON_LOG(m->log, ERROR, "cluster",
 		   "the store of this member differs from that of the others, and it ends");
-	advice_replace(&m->members, m->plan, m->journal);
+	hints_replace_member(&m->members, m->settings, m->log);
 	_exit(EXIT_MALFORMED);
 }
 
 /* What is not on disk here could be forgotten as well, so it is kept before the link is up. */
 static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 	struct err err;
 
 	if (incarnations_put(&m->data.incarnations, &m->members, peer, incarnation) &&
-	    incarnations_save(&m->data.incarnations, m->plan->data, &err) < 0)
+	    incarnations_save(&m->data.incarnations, m->settings->data, &err) < 0)
 		on_failure(m, err.text);
 	return incarnations_find(&m->data.incarnations, peer) == incarnation;
 }
@@ -163,27 +163,27 @@ static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 /* It may have promised what it no longer knows: it must not say another word, nor vote. */
 static void on_lost(void *arg, uint64_t peer)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
-	DAEMON_LOG(m->journal, ERROR, "cluster", "this member lost its data folder, and ends",
-		   "says", name_of(m, peer));
-	advice_replace(&m->members, m->plan, m->journal);
+	DAEMON_LOG(m->log, ERROR, "cluster", "this member lost its data folder, and ends", "says",
+		   name_of(m, peer));
+	hints_replace_member(&m->members, m->settings, m->log);
 	_exit(EXIT_DENIED);
 }
 
 /* Kept like the others in the folder, so that this member never asks again. */
 static void on_recorded(void *arg, uint64_t peer)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
 	if (newcomer_confirm(&m->data.newcomer, peer) &&
-	    on_hello(m, m->data.folder.member, m->data.folder.incarnation))
+	    on_hello(m, m->data.directory.member, m->data.directory.incarnation))
 		peer_net_begin(m->peers);
 }
 
-static void turn(void *arg)
+static void on_loop_turn(void *arg)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
 	if (m->replica != NULL)
 		replica_turn(m->replica);
@@ -192,47 +192,47 @@ static void turn(void *arg)
 /* --- The end */
 
 /* A leader that ends asks another member to lead, so that clients need not miss it first. */
-static void hand_over(struct member *m)
+static void transfer_leadership(struct member_context *m)
 {
 	uint32_t count = m->members.count;
 
 	m->hand_over_ms = 0;
 	for (uint32_t i = 1; i <= count && m->hand_over_ms == 0; i++) {
-		uint32_t at = (m->asked + i) % count;
+		uint32_t at = (m->transfer_index + i) % count;
 		const struct cluster_member *other = &m->members.all[at];
 
 		if (other->role == CORE_VOTER && peer_is_linked(m->peers, other->id) &&
 		    replica_transfer(m->replica, other->id) == 0) {
 			m->hand_over_ms = loop_now_ms(m->loop) + HAND_OVER_MS;
-			m->asked = at;
+			m->transfer_index = at;
 		}
 	}
 }
 
 /* Whether the lead is still to be given away; one that does not take it is followed by the next. */
-static bool must_lead(struct member *m, const struct replica_status *status)
+static bool is_transfer_pending(struct member_context *m, const struct replica_status *status)
 {
 	if (m->hand_over_ms == 0)
 		return false;
 	if (!status->is_leader) {
-		DAEMON_LOG(m->journal, INFO, "cluster", "handed over", "leader",
+		DAEMON_LOG(m->log, INFO, "cluster", "handed over", "leader",
 			   name_of(m, status->leader));
 		m->hand_over_ms = 0;
 	} else if (loop_now_ms(m->loop) >= m->hand_over_ms) {
-		hand_over(m);
+		transfer_leadership(m);
 	}
 	return m->hand_over_ms != 0;
 }
 
 static void on_drain(void *arg)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 	uint64_t now_ms = loop_now_ms(m->loop);
 	struct replica_status status;
 	bool is_leading;
 
 	replica_status(m->replica, &status);
-	is_leading = must_lead(m, &status);
+	is_leading = is_transfer_pending(m, &status);
 	if ((http_server_waiting(m->http) == 0 && !is_leading) || now_ms >= m->drain_until_ms) {
 		api_stop(m->api);
 		loop_stop(m->loop);
@@ -241,7 +241,7 @@ static void on_drain(void *arg)
 	}
 }
 
-static void end(struct member *m)
+static void start_shutdown(struct member_context *m)
 {
 	m->drain_until_ms = loop_now_ms(m->loop) + DRAIN_MS;
 	replica_abandon_snapshot(m->replica); /* the loop would wait for the rest of it */
@@ -251,21 +251,21 @@ static void end(struct member *m)
 
 static void on_signal(void *arg)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 
 	if (m->drain_until_ms != 0) { /* somebody is in a hurry, and the disk may not be */
 		trace_save(m->trace);
 		_exit((int)m->code);
 	}
-	DAEMON_LOG(m->journal, INFO, "daemon", "ending");
-	hand_over(m);
-	end(m);
+	DAEMON_LOG(m->log, INFO, "daemon", "ending");
+	transfer_leadership(m);
+	start_shutdown(m);
 }
 
 /* --- Who takes part */
 
 /* Tells peers who takes part, by the log. */
-static void set_members(struct member *m, const struct cluster_members *now)
+static void set_members(struct member_context *m, const struct cluster_members *now)
 {
 	struct cluster_members before = m->members;
 
@@ -276,45 +276,45 @@ static void set_members(struct member *m, const struct cluster_members *now)
 		if (cluster_members_find(now, before.all[i].id) == NULL)
 			peer_net_remove(m->peers, before.all[i].id);
 	for (uint32_t i = 0; i < now->count; i++)
-		if (now->all[i].id != m->data.folder.member && now->all[i].peer_urls[0] != '\0')
+		if (now->all[i].id != m->data.directory.member && now->all[i].peer_urls[0] != '\0')
 			peer_net_put(m->peers, now->all[i].id, span_str(now->all[i].peer_urls));
 }
 
 static void check_members(void *arg)
 {
-	struct member *m = arg;
+	struct member_context *m = arg;
 	struct replica_status status;
 	char epoch[NUM_TEXT_BYTES];
 
-	if (!data_directory_is_there(&m->data.folder, m->plan->data))
+	if (!data_directory_is_there(&m->data.directory, m->settings->data))
 		on_failure(m, "its data folder was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	if (status.is_removed && m->drain_until_ms == 0) {
-		DAEMON_LOG(m->journal, ERROR, "cluster",
+		DAEMON_LOG(m->log, ERROR, "cluster",
 			   "this member was removed from the cluster, and ends", "name",
-			   m->plan->config->name);
+			   m->settings->config->name);
 		m->code = EXIT_DENIED;
-		end(m);
+		start_shutdown(m);
 	}
 	if (status.leader != m->leader || status.epoch != m->epoch) {
 		m->leader = status.leader;
 		m->epoch = status.epoch;
 		epoch[num_put(status.epoch, epoch)] = '\0';
 		if (status.leader == 0)
-			DAEMON_LOG(m->journal, WARNING, "cluster", "no leader", "epoch", epoch);
+			DAEMON_LOG(m->log, WARNING, "cluster", "no leader", "epoch", epoch);
 		else
-			DAEMON_LOG(m->journal, INFO, "cluster", "leader", "member",
+			DAEMON_LOG(m->log, INFO, "cluster", "leader", "member",
 				   name_of(m, status.leader), "epoch", epoch);
 	}
-	advice_room(&m->is_full, status.no_space[0] != 0, m->journal);
-	if (m->looks++ == LOOKS_ALONE)
-		advice_newcomer(&m->data.newcomer, m->journal);
-	tracing_look(m->trace, &m->has_told_trace, m->journal);
+	hints_store_full(&m->is_full, status.no_space[0] != 0, m->log);
+	if (m->check_count++ == CHECKS_BEFORE_HINT)
+		hints_waiting_for_peers(&m->data.newcomer, m->log);
+	tracing_report_end(m->trace, &m->has_logged_trace_end, m->log);
 	loop_timer_set(m->watch, loop_now_ms(m->loop) + WATCH_MS);
 }
 
-static void close_all(struct member *m)
+static void close_all(struct member_context *m)
 {
 	http_server_free(m->http);
 	api_free(m->api);
@@ -324,7 +324,7 @@ static void close_all(struct member *m)
 	trace_close(m->trace);
 	loop_timer_free(m->watch);
 	loop_timer_free(m->drain);
-	data_folder_close(&m->data);
+	data_setup_close(&m->data);
 	if (loop_has_background(m->loop)) /* a name server is silent, and nobody waits for it */
 		_exit((int)m->code);
 	loop_free(m->loop);
@@ -332,22 +332,22 @@ static void close_all(struct member *m)
 
 /* --- The beginning */
 
-static int open_replica(struct member *m, struct err *err)
+static int open_replica(struct member_context *m, struct err *err)
 {
 	const struct cluster_member *self =
-		cluster_members_find(&m->data.first, m->data.folder.member);
-	const struct run_config *c = m->plan->config;
+		cluster_members_find(&m->data.first, m->data.directory.member);
+	const struct run_config *c = m->settings->config;
 	char urls[CORE_ADDRESS_BYTES_MAX + 1] = "";
 	int r;
 	struct replica_config config = {
 		.loop = m->loop,
-		.dir = m->plan->data,
-		.protocol = m->data.folder.protocol,
-		.cluster = m->data.folder.cluster,
-		.self = m->data.folder.member,
-		.secret = m->data.folder.secret,
-		.boot = m->data.folder.boot,
-		.had_log = m->data.folder.has_log,
+		.dir = m->settings->data,
+		.protocol = m->data.directory.protocol,
+		.cluster = m->data.directory.cluster,
+		.self = m->data.directory.member,
+		.secret = m->data.directory.secret,
+		.boot = m->data.directory.boot,
+		.had_log = m->data.directory.has_log,
 		.members = m->data.first,
 		.client_urls = urls,
 		.trace = m->trace,
@@ -367,22 +367,22 @@ static int open_replica(struct member *m, struct err *err)
 	};
 
 	if (self != NULL)
-		advertise_urls(m->plan, self, urls);
+		advertise_urls(m->settings, self, urls);
 	r = replica_open(&m->replica, &config, err);
-	if (r == 0 && !m->data.folder.has_log)
-		r = data_directory_note_log(&m->data.folder, m->plan->data, err);
+	if (r == 0 && !m->data.directory.has_log)
+		r = data_directory_note_log(&m->data.directory, m->settings->data, err);
 	return r;
 }
 
-static void open_peers(struct member *m)
+static void open_peers(struct member_context *m)
 {
 	struct peer_config config = { .loop = m->loop,
-				      .cluster = m->data.folder.cluster,
-				      .self = m->data.folder.member,
-				      .boot = m->data.folder.boot,
-				      .incarnation = m->data.folder.incarnation,
-				      .protocol = m->data.folder.protocol,
-				      .key = span_of(m->plan->key, m->plan->key_size),
+				      .cluster = m->data.directory.cluster,
+				      .self = m->data.directory.member,
+				      .boot = m->data.directory.boot,
+				      .incarnation = m->data.directory.incarnation,
+				      .protocol = m->data.directory.protocol,
+				      .key = span_of(m->settings->key, m->settings->key_size),
 				      .on_link = on_link,
 				      .on_frame = on_frame,
 				      .on_moving = on_moving,
@@ -394,16 +394,16 @@ static void open_peers(struct member *m)
 				      .arg = m };
 
 	/* The replica's turn comes first: what it sends leaves in the same turn. */
-	loop_before_sleep(m->loop, turn, m);
+	loop_before_sleep(m->loop, on_loop_turn, m);
 	m->peers = peer_net_new(&config);
 }
 
 /* Where other members connect: as asked, or as the log says of this member. */
-static int listen_to_peers(struct member *m, struct err *err)
+static int listen_to_peers(struct member_context *m, struct err *err)
 {
 	const struct cluster_member *self =
-		cluster_members_find(&m->members, m->data.folder.member);
-	struct address_list list = m->plan->peers, bound;
+		cluster_members_find(&m->members, m->data.directory.member);
+	struct address_list list = m->settings->peers, bound;
 	int r = 0;
 
 	if (list.count == 0) {
@@ -411,19 +411,19 @@ static int listen_to_peers(struct member *m, struct err *err)
 			return 0; /* it is alone */
 		r = address_resolve_urls(span_str(self->peer_urls), &list, err);
 		if (r == 0)
-			r = plan_check_peers(m->plan, &list, err);
+			r = settings_validate_peers(m->settings, &list, err);
 	}
 	if (r == 0)
 		r = peer_net_listen(m->peers, &list, &bound, err);
 	return r < 0 ? err_wrap(err, r, "members") : 0;
 }
 
-static int listen_to_clients(struct member *m, struct err *err)
+static int listen_to_clients(struct member_context *m, struct err *err)
 {
-	const struct run_config *c = m->plan->config;
+	const struct run_config *c = m->settings->config;
 	struct api_config config = { .loop = m->loop,
 				     .replica = m->replica,
-				     .needs_passwords = plan_needs_passwords(m->plan),
+				     .needs_passwords = settings_needs_passwords(m->settings),
 				     .connections_max = http_default_connections_max(),
 				     .on_refusal = refusal_log_add,
 				     .refusal_arg = &m->refusals };
@@ -432,56 +432,58 @@ static int listen_to_clients(struct member *m, struct err *err)
 	int r;
 
 	random_fill(config.random_bytes, sizeof(config.random_bytes));
-	m->refusals.journal = m->journal;
+	m->refusals.log = m->log;
 	m->api = api_new(&config);
 	m->http = http_server_new(&(struct http_server_config){ .loop = m->loop,
 								.handler = api_serve,
 								.on_too_large = node_api_too_large,
 								.arg = m->api,
 								.origins = &c->allow_origin,
-								.on_trouble = advice_shortage,
-								.trouble_arg = &m->journal,
+								.on_trouble = hints_accept_failed,
+								.trouble_arg = &m->log,
 								.on_full = refusal_log_full,
 								.full_arg = &m->refusals });
-	r = http_server_listen(m->http, &m->plan->clients, &bound, err);
+	r = http_server_listen(m->http, &m->settings->clients, &bound, err);
 	if (r < 0)
 		return err_wrap(err, r, "clients");
 	if (config.needs_passwords)
-		DAEMON_LOG(m->journal, INFO, "daemon", "clients of other hosts need a password");
-	DAEMON_LOG(m->journal, INFO, "daemon", "ready", "name", m->plan->config->name, "clients",
-		   address_list_text(&bound, text), "protocol", m->data.folder.protocol, "data",
-		   m->plan->data, "version", HOLDFAST_VERSION);
+		DAEMON_LOG(m->log, INFO, "daemon", "clients of other hosts need a password");
+	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->config->name, "clients",
+		   address_list_text(&bound, text), "protocol", m->data.directory.protocol, "data",
+		   m->settings->data, "version", HOLDFAST_VERSION);
 	return 0;
 }
 
-static int open_all(struct member *m, struct err *err)
+static int open_all(struct member_context *m, struct err *err)
 {
 	struct replica_status status;
-	int r = quarantine_check(m->plan->data, err);
+	int r = quarantine_check(m->settings->data, err);
 
 	if (r == 0)
-		r = data_folder_open(&m->data, m->plan, m->journal, err);
+		r = data_setup_open(&m->data, m->settings, m->log, err);
 	if (r < 0)
 		return r;
 	open_peers(m);
-	m->trace = tracing_start(m->plan->config, m->loop, m->journal);
+	m->trace = tracing_start(m->settings->config, m->loop, m->log);
 	r = open_replica(m, err);
 	if (r < 0)
 		return r;
-	if (!data_directory_is_there(&m->data.folder, m->plan->data))
+	if (!data_directory_is_there(&m->data.directory, m->settings->data))
 		on_failure(m, "its data folder was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
-	advice_damage(status.damaged, m->journal);
-	if (data_folder_is_known(&m->data, status.commit))
+	hints_corrupt_records(status.damaged, m->log);
+	if (data_setup_is_known(&m->data, status.commit))
 		peer_net_begin(m->peers);
 	r = listen_to_peers(m, err);
 	return r < 0 ? r : listen_to_clients(m, err);
 }
 
-enum exit_code member_run(const struct plan *plan, const struct daemon_log *journal)
+enum exit_code member_run(const struct settings *settings, const struct daemon_log *log)
 {
-	struct member m = { .plan = plan, .journal = journal, .data.folder.lock_fd = -1 };
+	struct member_context m = { .settings = settings,
+				    .log = log,
+				    .data.directory.lock_fd = -1 };
 	struct err err;
 	int r;
 
@@ -492,13 +494,13 @@ enum exit_code member_run(const struct plan *plan, const struct daemon_log *jour
 	m.drain = loop_timer_new(m.loop, on_drain, &m);
 	r = open_all(&m, &err);
 	if (r < 0) {
-		DAEMON_LOG(m.journal, ERROR, "daemon", "cannot start", "why", err.text);
-		m.code = advice_give(r, &m.data, plan, journal);
+		DAEMON_LOG(m.log, ERROR, "daemon", "cannot start", "why", err.text);
+		m.code = hints_start_failed(r, &m.data, settings, log);
 	} else {
 		loop_signal(m.loop, SIGTERM, on_signal, &m);
 		loop_signal(m.loop, SIGINT, on_signal, &m);
 		loop_timer_set(m.watch, 0);
-		readiness_announce(plan->config->ready_fd, plan->config->notify_socket);
+		readiness_announce(settings->config->ready_fd, settings->config->notify_socket);
 		(void)loop_run(m.loop); /* it has no error of its own */
 	}
 	close_all(&m);

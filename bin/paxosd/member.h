@@ -5,9 +5,9 @@
 #define PAXOSD_MEMBER_H
 
 #include "daemon/log.h"
-#include "plan.h"
+#include "settings.h"
 
 /* Runs until SIGTERM or SIGINT; says what goes wrong. */
-enum exit_code member_run(const struct plan *plan, const struct daemon_log *journal);
+enum exit_code member_run(const struct settings *settings, const struct daemon_log *log);
 
 #endif

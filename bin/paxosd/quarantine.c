@@ -15,7 +15,7 @@
 
 static const char text[] = "The store of this member differed from that of the others.\n";
 
-int quarantine_put(const char *dir, struct err *err)
+int quarantine_mark(const char *dir, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("differs"));
 	struct file_replace file = FILE_REPLACE_INIT;

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 
-int quarantine_put(const char *dir, struct err *err) __attribute__((warn_unused_result));
+int quarantine_mark(const char *dir, struct err *err) __attribute__((warn_unused_result));
 
 /* -EBADMSG where the folder has the mark. */
 int quarantine_check(const char *dir, struct err *err) __attribute__((warn_unused_result));

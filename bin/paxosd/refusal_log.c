@@ -42,7 +42,7 @@ void refusal_log_add(void *arg, const char *reason, const struct address *addres
 	if (user.len > 0)
 		(void)snprintf(name, sizeof(name), "%.*s", (int)user.len, user.data);
 	count[num_put(entry->suppressed, count)] = '\0';
-	DAEMON_LOG(log->journal, WARNING, "client", reason, "address",
+	DAEMON_LOG(log->log, WARNING, "client", reason, "address",
 		   address == NULL ? "-" : address_text(address, from), "user", name, "suppressed",
 		   count);
 	entry->quiet_until_ms = now_ms + QUIET_MS;

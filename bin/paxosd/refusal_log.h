@@ -19,7 +19,7 @@ enum {
 
 /* Set journal and leave the rest zero. */
 struct refusal_log {
-	const struct daemon_log *journal;
+	const struct daemon_log *log;
 	struct refusal_reason {
 		const char *text;
 		uint64_t quiet_until_ms, suppressed;

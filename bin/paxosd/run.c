@@ -15,7 +15,7 @@
 #include "replica/replica.h"
 #include "dev.h"
 #include "member.h"
-#include "plan.h"
+#include "settings.h"
 
 #include "base/banned.h"
 
@@ -33,7 +33,7 @@ static void raise_limits(void)
 }
 
 /* A leader must be heard more than once before others give it up. */
-static bool are_times_sane(const struct run_config *c)
+static bool validate_timeouts(const struct run_config *c)
 {
 	uint64_t election_ms = c->election_ms == 0 ? REPLICA_ELECTION_MS : c->election_ms;
 
@@ -45,7 +45,7 @@ static bool are_times_sane(const struct run_config *c)
 }
 
 /* What a cluster for trying out chooses by itself would be passed over. */
-static bool is_left_to_dev(const struct run_config *c)
+static bool validate_dev_options(const struct run_config *c)
 {
 	if (c->dev_members == 0 ||
 	    (c->listen_client.count == 0 && c->advertise.count == 0 && c->listen_peer == NULL &&
@@ -58,7 +58,7 @@ static bool is_left_to_dev(const struct run_config *c)
 }
 
 /* As browsers write it, for that is what it is compared with. */
-static bool are_origins(const struct opt_texts *texts)
+static bool validate_origins(const struct opt_texts *texts)
 {
 	for (size_t i = 0; i < texts->count; i++) {
 		const char *text = texts->items[i], *host = strstr(text, "://");
@@ -76,30 +76,30 @@ static bool are_origins(const struct opt_texts *texts)
 enum exit_code run(const void *arg, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *config = arg;
-	struct daemon_log journal = { .is_json = config->log_format == 1 };
+	struct daemon_log log = { .is_json = config->log_format == 1 };
 	enum exit_code code;
-	struct plan plan;
+	struct settings settings;
 	struct err err;
 	int r;
 
 	(void)operands;
 	raise_limits();
-	if (plan_check_protocol(config->protocol, &err) < 0) {
+	if (settings_validate_protocol(config->protocol, &err) < 0) {
 		log_error("%s", err.text);
 		return EXIT_USAGE;
 	}
-	if (!are_times_sane(config) || !is_left_to_dev(config) ||
-	    !are_origins(&config->allow_origin))
+	if (!validate_timeouts(config) || !validate_dev_options(config) ||
+	    !validate_origins(&config->allow_origin))
 		return EXIT_USAGE;
 	if (config->dev_members != 0)
-		return dev_run(config, &journal, out);
-	r = plan_make(&plan, config, &err);
+		return dev_run(config, &log, out);
+	r = settings_resolve(&settings, config, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
 		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	} else {
-		code = member_run(&plan, &journal);
+		code = member_run(&settings, &log);
 	}
-	plan_release(&plan);
+	settings_release(&settings);
 	return code;
 }

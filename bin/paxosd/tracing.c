@@ -12,7 +12,7 @@ enum {
 };
 
 struct trace *tracing_start(const struct run_config *config, struct loop *loop,
-			    const struct daemon_log *journal)
+			    const struct daemon_log *log)
 {
 	uint64_t bytes = config->trace_bytes == 0 ? TRACE_BYTES : config->trace_bytes;
 	struct trace *trace;
@@ -21,19 +21,19 @@ struct trace *tracing_start(const struct run_config *config, struct loop *loop,
 	if (config->trace == NULL)
 		return NULL;
 	if (trace_open(&trace, loop, config->trace, bytes, &err) < 0) {
-		DAEMON_LOG(journal, WARNING, "trace", "there is none", "why", err.text);
+		DAEMON_LOG(log, WARNING, "trace", "there is none", "why", err.text);
 		return NULL;
 	}
 	abort_hook_set(trace_save, trace);
-	DAEMON_LOG(journal, INFO, "trace", "begins", "file", trace_path(trace));
+	DAEMON_LOG(log, INFO, "trace", "begins", "file", trace_path(trace));
 	return trace;
 }
 
-void tracing_look(const struct trace *trace, bool *was_reported, const struct daemon_log *journal)
+void tracing_report_end(const struct trace *trace, bool *was_reported, const struct daemon_log *log)
 {
 	if (trace == NULL || *was_reported || trace_ended(trace) == NULL)
 		return;
 	*was_reported = true;
-	DAEMON_LOG(journal, WARNING, "trace", "ends", "file", trace_path(trace), "why",
+	DAEMON_LOG(log, WARNING, "trace", "ends", "file", trace_path(trace), "why",
 		   trace_ended(trace));
 }

@@ -12,9 +12,10 @@
 
 /* NULL: there is none. */
 struct trace *tracing_start(const struct run_config *config, struct loop *loop,
-			    const struct daemon_log *journal);
+			    const struct daemon_log *log);
 
 /* Tells once that the trace has ended before its member. */
-void tracing_look(const struct trace *trace, bool *was_reported, const struct daemon_log *journal);
+void tracing_report_end(const struct trace *trace, bool *was_reported,
+			const struct daemon_log *log);
 
 #endif

@@ -1,23 +1,14 @@
 /*
  * Which addresses of a member others hear of.
  */
-#include "base/mem.h"
-#include "client/open/options.h"
-#include "codec/hash/xxh.h"
-#include "net/socket.h"
-#include "os/fd.h"
-#include "os/file.h"
+#include "bin/paxosd/advertise.h"
 #include "unit/unit.h"
-
-#undef setjmp /* banned by what follows */
-#include "bin/paxosd/advertise.c"
-#include "bin/paxosd/plan.c"
 
 /* One member, whose peers connect at `peer`, and where it listens to clients. */
 static void expect(const char *peer, const char *cluster, const char *clients, const char *urls)
 {
 	struct run_config config = { .name = "a" };
-	struct plan plan = { .config = &config };
+	struct settings settings = { .config = &config };
 	struct cluster_member self = { .id = cluster_member_id(SPAN_LITERAL("a")) };
 	struct span rest = span_str(clients), one;
 	char out[CORE_ADDRESS_BYTES_MAX + 1];
@@ -25,13 +16,14 @@ static void expect(const char *peer, const char *cluster, const char *clients, c
 	if (peer[0] != '\0')
 		cluster_member_set_url(self.peer_urls, span_str(peer));
 	if (cluster[0] != '\0')
-		assert_int_equal(cluster_members_parse(&plan.members, span_str(cluster), NULL), 0);
+		assert_int_equal(cluster_members_parse(&settings.members, span_str(cluster), NULL),
+				 0);
 	while (span_cut(&rest, ' ', &one))
-		assert_int_equal(address_resolve(one, &plan.clients, NULL), 0);
-	advertise_urls(&plan, &self, out);
+		assert_int_equal(address_resolve(one, &settings.clients, NULL), 0);
+	advertise_urls(&settings, &self, out);
 	assert_string_equal(out, urls);
 	config.advertise = (struct opt_texts){ .count = 2, .items = { "db1:80", "db2:80" } };
-	advertise_urls(&plan, &self, out);
+	advertise_urls(&settings, &self, out);
 	assert_string_equal(out, "http://db1:80,http://db2:80");
 }
 
@@ -69,14 +61,14 @@ static void test_advertise__a_list_helps_where_sockets_do_not_tell(void **state)
 static void test_advertise__what_has_no_room_is_left_out(void **state)
 {
 	struct run_config config = { .advertise.count = OPT_TEXTS_MAX };
-	struct plan plan = { .config = &config };
+	struct settings settings = { .config = &config };
 	struct cluster_member self = { .id = 1 };
 	char out[CORE_ADDRESS_BYTES_MAX + 1];
 
 	(void)state;
 	for (size_t i = 0; i < OPT_TEXTS_MAX; i++)
 		config.advertise.items[i] = "a-rather-long-name.example.org:2379";
-	advertise_urls(&plan, &self, out);
+	advertise_urls(&settings, &self, out);
 	assert_true(strlen(out) > CORE_ADDRESS_BYTES_MAX - 50);
 	assert_true(span_ends(span_str(out), SPAN_LITERAL(".org:2379")));
 }

@@ -2,7 +2,7 @@
  * A folder that lost something for good is no use to its member, but others have it all: the member
  * takes its own place as a new one. One that is alone has only what was saved of it.
  */
-#include "advice.h"
+#include "hints.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,9 +18,9 @@ enum {
 
 /* The command that puts a new member in the place of this one, and asks another one for it. */
 static void write_replace(char command[static COMMAND_BYTES], const struct cluster_members *members,
-			  const struct plan *plan)
+			  const struct settings *settings)
 {
-	const char *name = plan->config->name, *url = "URL", *store = "";
+	const char *name = settings->config->name, *url = "URL", *store = "";
 
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct cluster_member *m = &members->all[i];
@@ -34,30 +34,30 @@ static void write_replace(char command[static COMMAND_BYTES], const struct clust
 		       name, url, store[0] == '\0' ? "" : " -s ", store);
 }
 
-void advice_replace(const struct cluster_members *members, const struct plan *plan,
-		    const struct daemon_log *journal)
+void hints_replace_member(const struct cluster_members *members, const struct settings *settings,
+			  const struct daemon_log *log)
 {
 	char command[COMMAND_BYTES];
 
-	write_replace(command, members, plan);
+	write_replace(command, members, settings);
 	DAEMON_LOG(
-		journal, ERROR, "cluster",
+		log, ERROR, "cluster",
 		"replace this member by a new one: delete the folder, run this command, and while "
 		"it waits start the member with --join",
-		"folder", plan->data, "run", command);
+		"folder", settings->data, "run", command);
 }
 
 /* An empty folder is that of a new store, or the data was there and is lost. */
-static void advise_begin(const struct plan *plan, const struct daemon_log *journal)
+static void hint_new_store(const struct settings *settings, const struct daemon_log *log)
 {
 	char command[COMMAND_BYTES];
 
-	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", plan->config->name,
-		       plan->data);
-	DAEMON_LOG(journal, ERROR, "daemon",
-		   "for a new store, add --new to the options this one time", "run", command);
-	write_replace(command, &plan->members, plan);
-	DAEMON_LOG(journal, ERROR, "daemon",
+	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", settings->config->name,
+		       settings->data);
+	DAEMON_LOG(log, ERROR, "daemon", "for a new store, add --new to the options this one time",
+		   "run", command);
+	write_replace(command, &settings->members, settings);
+	DAEMON_LOG(log, ERROR, "daemon",
 		   "if the data is lost, replace the member: run this command, and while it waits "
 		   "start the member with --join",
 		   "run", command);
@@ -80,74 +80,74 @@ static enum exit_code exit_of(int error)
 	}
 }
 
-enum exit_code advice_give(int error, const struct data_folder *home, const struct plan *plan,
-			   const struct daemon_log *journal)
+enum exit_code hints_start_failed(int error, const struct data_setup *setup,
+				  const struct settings *settings, const struct daemon_log *log)
 {
-	bool is_alone = home->first.count == 1 && home->incarnations.count == 0;
+	bool is_alone = setup->first.count == 1 && setup->incarnations.count == 0;
 
 	if (error == -ENOMEDIUM)
-		advise_begin(plan, journal);
+		hint_new_store(settings, log);
 	if (error == -ENOSPC)
 		DAEMON_LOG(
-			journal, ERROR, "disk",
+			log, ERROR, "disk",
 			"free some space, or move the folder to a larger disk, and start it again",
-			"folder", plan->data);
+			"folder", settings->data);
 	if (error == -EBADMSG && is_alone)
-		DAEMON_LOG(journal, ERROR, "disk",
+		DAEMON_LOG(log, ERROR, "disk",
 			   "move the folder away and restore what was last saved", "folder",
-			   plan->data, "run", "paxosctl restore FILE DIR");
+			   settings->data, "run", "paxosctl restore FILE DIR");
 	else if (error == -EBADMSG)
-		advice_replace(&home->first, plan, journal);
+		hints_replace_member(&setup->first, settings, log);
 	return exit_of(error);
 }
 
-void advice_damage(uint64_t records, const struct daemon_log *journal)
+void hints_corrupt_records(uint64_t records, const struct daemon_log *log)
 {
 	char count[NUM_TEXT_BYTES];
 
 	if (records == 0)
 		return;
 	count[num_put(records, count)] = '\0';
-	DAEMON_LOG(journal, WARNING, "disk",
+	DAEMON_LOG(log, WARNING, "disk",
 		   "records of the log are damaged and are fetched from the other members; if none "
 		   "has them, there will be no leader",
 		   "count", count);
 }
 
-void advice_room(bool *was_full, bool is_full, const struct daemon_log *journal)
+void hints_store_full(bool *was_full, bool is_full, const struct daemon_log *log)
 {
 	if (is_full == *was_full)
 		return;
 	*was_full = is_full;
 	if (is_full)
 		DAEMON_LOG(
-			journal, WARNING, "store",
+			log, WARNING, "store",
 			"the store has reached its --quota and refuses writes: delete keys, then "
 			"end the alarm",
 			"run", "paxosctl alarm disarm");
 	else
-		DAEMON_LOG(journal, INFO, "store", "the store accepts writes again");
+		DAEMON_LOG(log, INFO, "store", "the store accepts writes again");
 }
 
-void advice_shortage(void *arg, int error)
+void hints_accept_failed(void *arg, int error)
 {
-	const struct daemon_log **journal = arg;
+	const struct daemon_log **log = arg;
 	struct err err;
 
 	(void)err_set_errno(&err, error);
-	DAEMON_LOG(*journal, WARNING, "daemon",
+	DAEMON_LOG(*log, WARNING, "daemon",
 		   "new clients must wait until others disconnect: raise ulimit -n", "why",
 		   err.text);
 }
 
-void advice_newcomer(const struct newcomer *newcomer, const struct daemon_log *journal)
+void hints_waiting_for_peers(const struct newcomer *newcomer, const struct daemon_log *log)
 {
 	char names[NEWCOMER_TEXT_BYTES], count[NUM_TEXT_BYTES];
 
 	if (newcomer->first == NULL)
 		return;
 	count[num_put(newcomer_missing(newcomer, names), count)] = '\0';
-	DAEMON_LOG(journal, WARNING, "cluster",
+	DAEMON_LOG(log, WARNING, "cluster",
 		   "this member is new, or lost its folder: it takes part once enough "
 		   "others confirm that it is new",
 		   "missing", names, "needed", count);

@@ -1,7 +1,7 @@
 /*
  * Names, addresses and keys.
  */
-#include "plan.h"
+#include "settings.h"
 
 #include <errno.h>
 
@@ -29,7 +29,7 @@ static uint64_t cluster_id(const struct cluster_members *members)
 	return id == 0 ? 1 : id;
 }
 
-static int read_cluster(struct plan *p, struct err *err)
+static int read_cluster(struct settings *p, struct err *err)
 {
 	int r = cluster_members_parse(&p->members, span_str(p->config->cluster), err);
 
@@ -42,7 +42,7 @@ static int read_cluster(struct plan *p, struct err *err)
 	return 0;
 }
 
-static int read_key(struct plan *p, const char *path, struct err *err)
+static int read_key(struct settings *p, const char *path, struct err *err)
 {
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &key, err);
@@ -54,7 +54,7 @@ static int read_key(struct plan *p, const char *path, struct err *err)
 }
 
 /* The file of the option, or of the configuration of this host; there may be none. */
-static int find_key(struct plan *p, struct err *err)
+static int find_key(struct settings *p, struct err *err)
 {
 	char *path = NULL;
 	int r;
@@ -68,7 +68,7 @@ static int find_key(struct plan *p, struct err *err)
 	return r;
 }
 
-int plan_check_protocol(const char *name, struct err *err)
+int settings_validate_protocol(const char *name, struct err *err)
 {
 	if (name == NULL)
 		return 0;
@@ -79,7 +79,7 @@ int plan_check_protocol(const char *name, struct err *err)
 }
 
 /* An address that other hosts can reach; NULL: none. */
-static const struct address *find_open(const struct address_list *list)
+static const struct address *find_public_address(const struct address_list *list)
 {
 	for (uint32_t i = 0; i < list->count; i++)
 		if (!address_is_loopback(&list->all[i]))
@@ -87,9 +87,10 @@ static const struct address *find_open(const struct address_list *list)
 	return NULL;
 }
 
-int plan_check_peers(const struct plan *p, const struct address_list *list, struct err *err)
+int settings_validate_peers(const struct settings *p, const struct address_list *list,
+			    struct err *err)
 {
-	const struct address *found = find_open(list);
+	const struct address *found = find_public_address(list);
 	char text[ADDRESS_TEXT_BYTES];
 
 	if (found == NULL || p->key != NULL)
@@ -106,7 +107,7 @@ int plan_check_peers(const struct plan *p, const struct address_list *list, stru
  * A free port is chosen now, because the others are told of it before anybody listens; it is one at
  * one address, whatever else the name has.
  */
-static int choose_port(struct plan *p, struct address_list *list, struct err *err)
+static int choose_port(struct settings *p, struct address_list *list, struct err *err)
 {
 	char text[ADDRESS_TEXT_BYTES];
 	int holder = -1;
@@ -118,16 +119,16 @@ static int choose_port(struct plan *p, struct address_list *list, struct err *er
 	list->count = 1;
 	if (holder < 0)
 		return err_set_errno(err, holder);
-	p->holders[p->holder_count++] = holder;
+	p->reserved_fds[p->reserved_count++] = holder;
 	return 0;
 }
 
-bool plan_needs_passwords(const struct plan *p)
+bool settings_needs_passwords(const struct settings *p)
 {
-	return find_open(&p->clients) != NULL && !p->config->is_insecure;
+	return find_public_address(&p->clients) != NULL && !p->config->is_insecure;
 }
 
-static int read_address(struct plan *p, const char *option, struct span text,
+static int read_address(struct settings *p, const char *option, struct span text,
 			struct address_list *out, struct err *err)
 {
 	struct address_list list = { .count = 0 };
@@ -141,7 +142,7 @@ static int read_address(struct plan *p, const char *option, struct span text,
 	return r;
 }
 
-static int read_clients(struct plan *p, struct err *err)
+static int read_clients(struct settings *p, struct err *err)
 {
 	static const struct opt_texts standard = { .count = 1, .items = { "127.0.0.1:2379" } };
 	const struct opt_texts *all = &p->config->listen_client, *told = &p->config->advertise;
@@ -160,7 +161,7 @@ static int read_clients(struct plan *p, struct err *err)
 }
 
 /* A list has this member. Without one it is alone, and others may come to it later. */
-static void add_self(struct plan *p, struct span peer)
+static void add_self(struct settings *p, struct span peer)
 {
 	struct cluster_member self = { .id = p->self, .role = CORE_VOTER };
 	char text[ADDRESS_TEXT_BYTES];
@@ -176,13 +177,14 @@ static void add_self(struct plan *p, struct span peer)
 	(void)cluster_members_put(&p->members, &self); /* it is the first */
 }
 
-int plan_make(struct plan *p, const struct run_config *config, struct err *err)
+int settings_resolve(struct settings *p, const struct run_config *config, struct err *err)
 {
 	struct span peer = span_of(NULL, 0);
 	char path[LIMIT_NAME_BYTES + 16];
 	int r;
 
-	*p = (struct plan){ .config = config, .self = cluster_member_id(span_str(config->name)) };
+	*p = (struct settings){ .config = config,
+				.self = cluster_member_id(span_str(config->name)) };
 	if (config->name[0] == '\0' || strchr(config->name, '/') != NULL ||
 	    strlen(config->name) > CORE_ADDRESS_BYTES_MAX)
 		return err_set(err, -EINVAL, "--name: \"%s\" is no name", config->name);
@@ -206,16 +208,16 @@ int plan_make(struct plan *p, const struct run_config *config, struct err *err)
 	if (r == 0 && peer.len > 0)
 		r = read_address(p, "--listen-peer", peer, &p->peers, err);
 	if (r == 0)
-		r = plan_check_peers(p, &p->peers, err);
+		r = settings_validate_peers(p, &p->peers, err);
 	if (r == 0)
 		add_self(p, peer);
 	return r;
 }
 
-void plan_release(struct plan *p)
+void settings_release(struct settings *p)
 {
-	for (size_t i = 0; i < p->holder_count; i++)
-		(void)fd_close(p->holders[i]); /* it held a port, no data */
+	for (size_t i = 0; i < p->reserved_count; i++)
+		(void)fd_close(p->reserved_fds[i]); /* it held a port, no data */
 	mem_free(p->data);
 	mem_free(p->key);
 }
