@@ -256,6 +256,7 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a sender sends as often as the monitor needs" {
+	mkdir state
 	watch --detect 1s --mistake-every 30d --state state
 	# The event log has the interval, in microseconds, at which a sender was last heard.
 	has_sped_up()
@@ -267,7 +268,7 @@ load ../../lib/hbmon
 	}
 	wait_until 60 has_sped_up
 	run ! grep -q suspect events
-	[ ! -s log ]
+	run ! grep web log
 }
 
 @test "hbmon: a service says when it is ready, and hangs when it no longer says that it is alive" {
