@@ -39,7 +39,7 @@ static struct gossip_config config = { .listen = "127.0.0.1:7789",
 				       .interval_ms = 1000,
 				       .dispatch = { .hook_timeout_ms = 30000 } };
 
-static const char *join_fault(const char *text)
+static const char *join_validate(const char *text)
 {
 	struct span rest = span_str(text), each;
 
@@ -58,9 +58,9 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct gossip_config, listen),
 	  .help = "where other members reach this one, by UDP (default: 127.0.0.1:7789)" },
 	{ .name = "join", .kind = OPT_TEXT, .argument = "HOST:PORT,...",
-	  .offset = offsetof(struct gossip_config, join), .validate = join_fault,
+	  .offset = offsetof(struct gossip_config, join), .validate = join_validate,
 	  .help = "members to ask for all others (default: wait until one comes)" },
-	KEYS_OPTION(struct gossip_config, "the key of the group, the same for all members"),
+	KEY_FILES_OPTION(struct gossip_config, "the key of the group, the same for all members"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct gossip_config, is_insecure),
 	  .help = "talk to other hosts without a key" },
@@ -84,7 +84,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct gossiping {
+struct gossip_context {
 	struct loop *loop;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct keyring keys;
@@ -109,7 +109,7 @@ static void on_change(void *arg, const struct membership_entry *e)
 						  [GOSSIP_SUSPECT] = PEER_SILENT,
 						  [GOSSIP_DEAD] = PEER_SILENT,
 						  [GOSSIP_LEFT] = PEER_LEAVE };
-	struct gossiping *g = arg;
+	struct gossip_context *g = arg;
 	char address[ADDRESS_TEXT_BYTES];
 	struct event event = {
 		.name = e->name,
@@ -117,7 +117,7 @@ static void on_change(void *arg, const struct membership_entry *e)
 		.previous = peer_state_names[e->is_known ? states[e->previous] : PEER_UNKNOWN],
 		.cause = peer_cause_names[causes[e->state]],
 		.silent_ms = e->heard_us == 0 ? 0 : (clock_now_us() - e->heard_us) / 1000,
-		.address = group_place_text(&e->place, address),
+		.address = group_address_text(&e->address, address),
 		.incarnation = e->incarnation,
 	};
 
@@ -126,7 +126,7 @@ static void on_change(void *arg, const struct membership_entry *e)
 
 static void on_event(void *arg, struct event *e)
 {
-	struct gossiping *g = arg;
+	struct gossip_context *g = arg;
 
 	dispatch_on_event(g->dispatch, e);
 }
@@ -136,15 +136,15 @@ static void on_event(void *arg, struct event *e)
 /* Called whenever something is done: perhaps all is. */
 static void on_idle(void *arg)
 {
-	struct gossiping *g = arg;
+	struct gossip_context *g = arg;
 
 	if (g->end_ms != 0)
 		loop_timer_set(g->timer, 0);
 }
 
-static void look_for_end(void *arg)
+static void check_shutdown(void *arg)
 {
-	struct gossiping *g = arg;
+	struct gossip_context *g = arg;
 
 	event_queue_flush(g->events);
 	if (!dispatch_is_idle(g->dispatch))
@@ -157,7 +157,7 @@ static void look_for_end(void *arg)
 
 static void on_output_error(void *arg)
 {
-	struct gossiping *g = arg;
+	struct gossip_context *g = arg;
 
 	g->code = EXIT_IO;
 	loop_stop(g->loop);
@@ -165,7 +165,7 @@ static void on_output_error(void *arg)
 
 static void on_signal(void *arg)
 {
-	struct gossiping *g = arg;
+	struct gossip_context *g = arg;
 
 	if (g->end_ms != 0) {
 		loop_stop(g->loop);
@@ -173,7 +173,7 @@ static void on_signal(void *arg)
 	}
 	group_leave(g->group);
 	g->end_ms = loop_now_ms(g->loop) + READER_MS;
-	look_for_end(g);
+	check_shutdown(g);
 	if (!dispatch_is_idle(g->dispatch))
 		log_warning("waiting for hooks to end; a second signal ends them");
 }
@@ -182,19 +182,19 @@ static void on_signal(void *arg)
 
 static void write_states(void *arg, struct out *out)
 {
-	const struct gossiping *g = arg;
+	const struct gossip_context *g = arg;
 
 	status_table_write(&(struct status_table){ .subjects = g->subjects }, out);
 }
 
 static bool change(void *arg, struct span request, struct out *out)
 {
-	const struct gossiping *g = arg;
+	const struct gossip_context *g = arg;
 
 	return operator_request_apply(g->subjects, request, out);
 }
 
-static int open_group(struct gossiping *g, const struct gossip_config *c, struct err *err)
+static int open_group(struct gossip_context *g, const struct gossip_config *c, struct err *err)
 {
 	struct group_config group = { .loop = g->loop,
 				      .name = g->name,
@@ -204,20 +204,20 @@ static int open_group(struct gossiping *g, const struct gossip_config *c, struct
 				      .on_change = on_change,
 				      .arg = g };
 	struct address_list list = { .count = 0 };
-	struct hmac *maker = NULL;
+	struct hmac *master_key = NULL;
 	struct control_config control = { .loop = g->loop,
 					  .path = c->control,
 					  .report = write_states,
 					  .change = change,
 					  .arg = g };
-	int r = keys_find_name(c->name, g->name, err);
+	int r = key_files_find_name(c->name, g->name, err);
 
 	if (r == 0 && c->key_file != NULL)
-		r = keys_open_monitor(c->key_file, &maker, err);
-	keyring_init(&g->keys, maker, NULL);
+		r = key_files_open_monitor(c->key_file, &master_key, err);
+	keyring_init(&g->keys, master_key, NULL);
 	if (r == 0)
 		r = address_resolve(span_str(c->listen), &list, err);
-	if (r == 0 && maker == NULL && !c->is_insecure && !address_is_loopback(&list.all[0]))
+	if (r == 0 && master_key == NULL && !c->is_insecure && !address_is_loopback(&list.all[0]))
 		r = err_set(err, -EINVAL,
 			    "--listen %s: other hosts can reach it, and the group needs a key: "
 			    "openssl rand -hex 32 >group.key, and --key-file group.key; or "
@@ -232,7 +232,7 @@ static int open_group(struct gossiping *g, const struct gossip_config *c, struct
 	return control_open(&g->control, &control, err);
 }
 
-static void begin_output(struct gossiping *g, const struct gossip_config *c, int fd)
+static void begin_output(struct gossip_context *g, const struct gossip_config *c, int fd)
 {
 	struct event_output_config lines = { .loop = g->loop,
 					     .fd = fd,
@@ -243,15 +243,15 @@ static void begin_output(struct gossiping *g, const struct gossip_config *c, int
 
 	g->events = lines.events = event_queue_new(g->loop);
 	g->subjects = subject_table_new(&(struct subject_table_config){
-		.loop = g->loop, .events = g->events, .half_life_ms = OVERLAY_HALF_LIFE_MS });
+		.loop = g->loop, .events = g->events, .half_life_ms = SUPPRESSION_HALF_LIFE_MS });
 	g->lines = event_output_new(&lines);
-	g->timer = loop_timer_new(g->loop, look_for_end, g);
+	g->timer = loop_timer_new(g->loop, check_shutdown, g);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct gossip_config *c = given;
-	struct gossiping g = { .loop = loop_new() };
+	struct gossip_context g = { .loop = loop_new() };
 	struct err err;
 	int r;
 

@@ -55,7 +55,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct recovery {
+struct guard_context {
 	const char *name;
 	char *const *argv;
 	struct store *store;
@@ -83,7 +83,7 @@ static uint64_t heard_ms(void)
 
 static uint64_t renew_lease(void *arg)
 {
-	struct recovery *r = arg;
+	struct guard_context *r = arg;
 	struct err err;
 
 	/* The lock has a lease of its own, which ends the command. */
@@ -92,7 +92,7 @@ static uint64_t renew_lease(void *arg)
 	return lease_due_ms(&r->lease) + 1;
 }
 
-static enum exit_code run_command(struct recovery *r)
+static enum exit_code run_command(struct guard_context *r)
 {
 	char number[NUM_TEXT_BYTES + 1];
 	const struct child_variable variables[] = { { "GUARD_ATTEMPT", number }, { .name = NULL } };
@@ -112,7 +112,7 @@ static enum exit_code run_command(struct recovery *r)
 	return exit_not_run(error);
 }
 
-static enum exit_code recover(struct recovery *r)
+static enum exit_code recover(struct guard_context *r)
 {
 	bool is_ours = false;
 	struct err err;
@@ -140,7 +140,7 @@ static enum exit_code recover(struct recovery *r)
 }
 
 /* Whoever had the lock before may have died a moment ago: the store knows it soon. */
-static enum exit_code read_record(struct recovery *r)
+static enum exit_code read_record(struct guard_context *r)
 {
 	enum exit_code code = store_report(request_record_read(&r->record, false), &r->record.why);
 
@@ -154,7 +154,7 @@ static enum exit_code read_record(struct recovery *r)
 
 static enum exit_code run_once(const struct guard_config *c, const char *name, char *const *argv)
 {
-	struct recovery r = { .name = name, .argv = argv };
+	struct guard_context r = { .name = name, .argv = argv };
 	char key[KEY_BYTES];
 	enum exit_code code = store_open_or_log(&r.store, &c->store, STORE_HERE);
 

@@ -19,7 +19,7 @@ static struct key_config config;
 
 /* clang-format off */
 static const struct opt options[] = {
-	KEYS_OPTION(struct key_config, "the monitor's key, which stays there"),
+	KEY_FILES_OPTION(struct key_config, "the monitor's key, which stays there"),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -51,7 +51,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 					: "NAME: must be 1 to 64 letters, digits and signs");
 		return EXIT_USAGE;
 	}
-	r = keys_open_monitor(c->key_file, &hmac, &err);
+	r = key_files_open_monitor(c->key_file, &hmac, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
 		return exit_from_errno(r);

@@ -1,7 +1,7 @@
 /*
  * hbmon plan: how often to send, for a wanted quality of detection.
  */
-#include "core/detect/plan.h"
+#include "core/detect/interval_plan.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -52,17 +52,17 @@ static const struct opt options[] = {
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct plan_config *c = given;
-	struct plan_wish wish = { .detect = (double)c->detect_ms / 1000,
-				  .mistake_every = (double)c->mistake_every_ms / 1000,
-				  .mistake_for = (double)c->mistake_for_ms / 1000,
-				  .loss = (double)c->loss / 100000,
-				  .delay_mean = (double)c->delay_ms / 1000,
-				  .delay_deviation = (double)c->jitter_ms / 1000 };
-	struct plan plan;
+	struct interval_plan_goal target = { .detect = (double)c->detect_ms / 1000,
+					     .mistake_every = (double)c->mistake_every_ms / 1000,
+					     .mistake_for = (double)c->mistake_for_ms / 1000,
+					     .loss = (double)c->loss / 100000,
+					     .delay_mean = (double)c->delay_ms / 1000,
+					     .delay_deviation = (double)c->jitter_ms / 1000 };
+	struct interval_plan plan;
 	struct row row;
 
 	(void)operands; /* there are none */
-	if (!plan_make(&wish, &plan)) {
+	if (!interval_plan_compute(&target, &plan)) {
 		log_error("no interval is short enough for that: allow a longer --detect");
 		return EXIT_NO;
 	}

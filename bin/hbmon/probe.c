@@ -51,13 +51,13 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct probing {
+struct probe_context {
 	const struct probe_config *config;
 	const char *target;
 	char *shown; /* the target without its password */
 	struct loop *loop;
 	struct loop_timer *timer;
-	struct check *check;
+	struct probe *probe;
 	struct streak streak;
 	uint64_t due_ms;
 	bool is_reported; /* that it cannot be looked at */
@@ -73,7 +73,7 @@ static void add_text(struct out *out, const char *text)
 		out_char(out, *text == '|' || *text == '\n' ? ' ' : *text);
 }
 
-static void print_plugin(struct probing *p, const struct check_result *r)
+static void print_plugin(struct probe_context *p, const struct probe_result *r)
 {
 	char took[2 * NUM_TEXT_BYTES];
 
@@ -95,7 +95,7 @@ static void print_plugin(struct probing *p, const struct check_result *r)
 	loop_stop(p->loop);
 }
 
-static void print_change(struct probing *p, const struct check_result *r)
+static void print_change(struct probe_context *p, const struct probe_result *r)
 {
 	char time[CLOCK_TEXT_BYTES];
 	struct row row;
@@ -112,9 +112,9 @@ static void print_change(struct probing *p, const struct check_result *r)
 		loop_stop(p->loop);
 }
 
-static void on_done(void *arg, const struct check_result *r)
+static void on_done(void *arg, const struct probe_result *r)
 {
-	struct probing *p = arg;
+	struct probe_context *p = arg;
 	const struct probe_config *c = p->config;
 	uint64_t now_ms = loop_now_ms(p->loop);
 	enum streak_result result = r->state == NAGIOS_OK        ? STREAK_GOOD
@@ -136,36 +136,36 @@ static void on_done(void *arg, const struct check_result *r)
 	loop_timer_set(p->timer, p->due_ms);
 }
 
-static void look(void *arg)
+static void start_probe(void *arg)
 {
-	struct probing *p = arg;
+	struct probe_context *p = arg;
 
-	check_start(p->check);
+	probe_start(p->probe);
 }
 
 static void on_signal(void *arg)
 {
-	struct probing *p = arg;
+	struct probe_context *p = arg;
 
 	if (p->config->is_once)
-		print_plugin(p, &(struct check_result){ NAGIOS_UNKNOWN, 0, "interrupted" });
+		print_plugin(p, &(struct probe_result){ NAGIOS_UNKNOWN, 0, "interrupted" });
 	loop_stop(p->loop);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct probing p = {
+	struct probe_context p = {
 		.config = given, .target = operands.items[0], .loop = loop_new(), .out = out
 	};
 	struct err err;
 
 	p.shown = mem_copy(p.target, strlen(p.target));
 	redact_urls(p.shown);
-	p.timer = loop_timer_new(p.loop, look, &p);
-	p.check = check_new(p.loop, p.target, p.config->timeout_ms, on_done, &p, &err);
-	if (p.check == NULL && p.config->is_once) {
-		print_plugin(&p, &(struct check_result){ NAGIOS_UNKNOWN, 0, err.text });
-	} else if (p.check == NULL) {
+	p.timer = loop_timer_new(p.loop, start_probe, &p);
+	p.probe = probe_new(p.loop, p.target, p.config->timeout_ms, on_done, &p, &err);
+	if (p.probe == NULL && p.config->is_once) {
+		print_plugin(&p, &(struct probe_result){ NAGIOS_UNKNOWN, 0, err.text });
+	} else if (p.probe == NULL) {
 		log_error("%s: %s", redact_address(span_str(p.target)).text, err.text);
 		p.code = EXIT_USAGE;
 	} else {
@@ -177,7 +177,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	if (loop_has_background(p.loop)) /* a name server is silent, and nobody waits for it */
 		_exit(out_flush(out) < 0 ? EXIT_IO : (int)p.code);
-	check_free(p.check);
+	probe_free(p.probe);
 	loop_timer_free(p.timer);
 	loop_free(p.loop);
 	mem_free(p.shown);

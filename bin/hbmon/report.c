@@ -44,13 +44,13 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct group {
+struct report_group {
 	const char *pattern;
 	size_t up, down; /* of its members */
 	struct availability total;
 };
 
-struct member {
+struct report_entry {
 	char *name;
 	struct availability total;
 };
@@ -61,17 +61,17 @@ struct report {
 	uint64_t from_ms, to_ms, last_number;
 	struct event_columns columns;
 	struct map keys; /* to the place in members */
-	struct member *members;
+	struct report_entry *entries;
 	size_t cap;
-	struct group groups[OPT_TEXTS_MAX];
+	struct report_group groups[OPT_TEXTS_MAX];
 };
 
-static bool fits(const char *pattern, const char *name)
+static bool matches(const char *pattern, const char *name)
 {
 	return strcmp(pattern, name) == 0 || fnmatch(pattern, name, 0) == 0;
 }
 
-static struct member *member_of(struct report *r, const struct event *e)
+static struct report_entry *find_or_add_entry(struct report *r, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
 	struct span name = subject_key(span_str(e->name), e->is_job, key);
@@ -79,13 +79,13 @@ static struct member *member_of(struct report *r, const struct event *e)
 	size_t count = r->keys.count;
 
 	if (place != NULL)
-		return &r->members[*place];
-	r->members = mem_room(r->members, count, &r->cap, sizeof(r->members[0]));
-	r->members[count] =
-		(struct member){ .name = mem_copy(e->name, strlen(e->name)),
-				 .total = { .from_ms = r->from_ms, .to_ms = r->to_ms } };
+		return &r->entries[*place];
+	r->entries = mem_room(r->entries, count, &r->cap, sizeof(r->entries[0]));
+	r->entries[count] =
+		(struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),
+				       .total = { .from_ms = r->from_ms, .to_ms = r->to_ms } };
 	(void)map_add(&r->keys, name, count); /* it was not there */
-	return &r->members[count];
+	return &r->entries[count];
 }
 
 static enum availability_state state_of(const struct event *e)
@@ -99,7 +99,7 @@ static enum availability_state state_of(const struct event *e)
 							   : AVAILABILITY_NONE;
 }
 
-static void change_group(struct group *g, enum availability_state before,
+static void change_group(struct report_group *g, enum availability_state before,
 			 enum availability_state after, uint64_t now_ms)
 {
 	g->up += after == AVAILABILITY_UP;
@@ -116,17 +116,17 @@ static void change_group(struct group *g, enum availability_state before,
 /* Summaries repeat events: later ones have higher numbers. */
 static void add_event(struct report *r, const struct event *e)
 {
-	struct member *m;
+	struct report_entry *m;
 	enum availability_state before, after = state_of(e);
 
 	if (!event_is_state_change(e) || e->number <= r->last_number)
 		return;
 	r->last_number = e->number;
-	m = member_of(r, e);
+	m = find_or_add_entry(r, e);
 	before = m->total.state;
 	availability_set(&m->total, after, e->time_ms);
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		if (fits(r->groups[i].pattern, e->name))
+		if (matches(r->groups[i].pattern, e->name))
 			change_group(&r->groups[i], before, after, e->time_ms);
 }
 
@@ -167,7 +167,7 @@ static bool is_wanted(const struct report *r, const char *name)
 	bool is_wanted = r->names.count == 0;
 
 	for (size_t i = 0; i < r->names.count && !is_wanted; i++)
-		is_wanted = fits(r->names.items[i], name);
+		is_wanted = matches(r->names.items[i], name);
 	return is_wanted;
 }
 
@@ -176,8 +176,8 @@ static enum exit_code write_report(struct report *r, struct out *out)
 	size_t count = 0;
 
 	for (size_t i = 0; i < r->keys.count; i++)
-		if (is_wanted(r, r->members[i].name)) {
-			write_total(r, r->members[i].name, &r->members[i].total, out);
+		if (is_wanted(r, r->entries[i].name)) {
+			write_total(r, r->entries[i].name, &r->entries[i].total, out);
 			count++;
 		}
 	for (size_t i = 0; i < r->config->groups.count; i++)
@@ -207,15 +207,16 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	}
 	map_init(&r.keys, 0); /* names are those of known senders */
 	for (size_t i = 0; i < c->groups.count; i++)
-		r.groups[i] = (struct group){ .pattern = c->groups.items[i],
-					      .total = { .from_ms = r.from_ms, .to_ms = r.to_ms } };
+		r.groups[i] = (struct report_group){ .pattern = c->groups.items[i],
+						     .total = { .from_ms = r.from_ms,
+								.to_ms = r.to_ms } };
 	error = event_log_read(c->state, read_line, &r, &err);
 	if (error < 0)
 		log_error("%s", err.text);
 	code = error < 0 ? exit_from_errno(error) : write_report(&r, out);
 	for (size_t i = 0; i < r.keys.count; i++)
-		mem_free(r.members[i].name);
-	mem_free(r.members);
+		mem_free(r.entries[i].name);
+	mem_free(r.entries);
 	map_release(&r.keys);
 	return code;
 }

@@ -50,7 +50,7 @@ static const struct opt options[] = {
 	{ .name = "max-late", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, grace_ms),
 	  .help = "how late it may begin (default: 1h)" },
-	KEYS_OPTION(struct run_config, "the key of this job, from hbmon key"),
+	KEY_FILES_OPTION(struct run_config, "the key of this job, from hbmon key"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct run_config, is_insecure),
 	  .help = "send to other hosts without a key" },
@@ -61,12 +61,12 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct running {
+struct run_context {
 	const struct run_config *config;
-	struct sender sender;
-	struct relay relay;
+	struct local_sender sender;
+	struct signal_forward signals;
 	struct child_loop *commands;
-	struct delivery *delivery;
+	struct job_reporter *job_reporter;
 	struct loop_timer *timer;
 	uint64_t start_ms;
 	char output[HEARTBEAT_OUTPUT_BYTES]; /* the last of it */
@@ -79,7 +79,7 @@ struct running {
 };
 
 /* A character that was cut in two is left out. */
-static struct span last_output(const struct running *r)
+static struct span last_output(const struct run_context *r)
 {
 	struct span output = span_of(r->output, r->output_size);
 
@@ -89,7 +89,7 @@ static struct span last_output(const struct running *r)
 	return output;
 }
 
-static void add_report(struct running *r, enum heartbeat_type type)
+static void add_report(struct run_context *r, enum heartbeat_type type)
 {
 	struct heartbeat h = { .type = type,
 			       .incarnation = r->sender.incarnation,
@@ -101,14 +101,14 @@ static void add_report(struct running *r, enum heartbeat_type type)
 			       .output = last_output(r),
 			       .name = r->sender.name };
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = heartbeat_seal(&h, NULL, frame);
+	size_t size = heartbeat_sign(&h, NULL, frame);
 
-	buf_add(delivery_reports(r->delivery), span_of(frame, size));
+	buf_add(job_reporter_reports(r->job_reporter), span_of(frame, size));
 }
 
 /* --- What is kept. */
 
-static void warn_spool(const struct running *r, int error)
+static void warn_spool(const struct run_context *r, int error)
 {
 	struct err err;
 
@@ -117,7 +117,7 @@ static void warn_spool(const struct running *r, int error)
 }
 
 /* The default directory is not in /var/tmp, where another user could take its name first. */
-static int open_spool(struct running *r)
+static int open_spool(struct run_context *r)
 {
 	char *own = r->config->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
 	int error = 0;
@@ -130,7 +130,7 @@ static int open_spool(struct running *r)
 }
 
 /* Old reports go first. */
-static void load_spool(struct running *r)
+static void load_spool(struct run_context *r)
 {
 	struct buf kept = BUF_INIT(SPOOL_BYTES);
 	char *room = buf_room(&kept, SPOOL_BYTES);
@@ -147,7 +147,7 @@ static void load_spool(struct running *r)
 		r->spool = -1;
 	}
 	buf_commit(&kept, n < 0 ? 0 : (size_t)n);
-	lost = delivery_load(r->delivery, buf_span(&kept));
+	lost = job_reporter_load(r->job_reporter, buf_span(&kept));
 	if (n == SPOOL_BYTES)
 		lost += (size_t)(lseek(r->spool, 0, SEEK_END) - SPOOL_BYTES);
 	if (lost > 0)
@@ -158,7 +158,7 @@ static void load_spool(struct running *r)
 }
 
 /* Others may have it. */
-static void close_spool(struct running *r)
+static void close_spool(struct run_context *r)
 {
 	(void)fd_close(r->spool); /* what was written is synced */
 	r->spool = -1;
@@ -166,15 +166,16 @@ static void close_spool(struct running *r)
 	r->path = NULL;
 }
 
-static void save_spool(struct running *r)
+static void save_spool(struct run_context *r)
 {
-	struct span left = buf_span(delivery_reports(r->delivery));
+	struct span left = buf_span(job_reporter_reports(r->job_reporter));
 	int error = 0;
 
 	if (left.len > 0)
 		log_warning("%s: %s%s", r->config->to,
-			    delivery_reason(r->delivery)[0] == '\0' ? "no answer"
-								    : delivery_reason(r->delivery),
+			    job_reporter_reason(r->job_reporter)[0] == '\0'
+				    ? "no answer"
+				    : job_reporter_reason(r->job_reporter),
 			    r->spool < 0 ? "; the report is lost" : "");
 	if (r->spool < 0 && left.len > 0 && r->config->spool == NULL)
 		warn_spool(r, r->spool);
@@ -196,7 +197,7 @@ static void save_spool(struct running *r)
 
 static void on_idle(void *arg)
 {
-	struct running *r = arg;
+	struct run_context *r = arg;
 
 	if (r->is_last) {
 		loop_stop(r->sender.loop);
@@ -205,19 +206,19 @@ static void on_idle(void *arg)
 	if (!r->has_ended)
 		return;
 	r->is_last = true;
-	buf_reset(delivery_reports(r->delivery)); /* the end says when it began, too */
+	buf_reset(job_reporter_reports(r->job_reporter)); /* the end says when it began, too */
 	load_spool(r);
 	add_report(r, HEARTBEAT_JOB_END);
-	delivery_begin(r->delivery);
+	job_reporter_begin(r->job_reporter);
 }
 
-static void on_late(void *arg)
+static void on_timeout(void *arg)
 {
-	struct running *r = arg;
+	struct run_context *r = arg;
 
 	if (!r->is_last) {
 		r->is_last = true;
-		buf_reset(delivery_reports(r->delivery));
+		buf_reset(job_reporter_reports(r->job_reporter));
 		load_spool(r);
 		add_report(r, HEARTBEAT_JOB_END);
 	}
@@ -226,7 +227,7 @@ static void on_late(void *arg)
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
-	struct running *r = arg;
+	struct run_context *r = arg;
 	size_t size = piece.len < sizeof(r->output) ? piece.len : sizeof(r->output);
 	size_t kept = sizeof(r->output) - size;
 
@@ -243,9 +244,9 @@ static bool on_output(void *arg, int stream, struct span piece)
 
 static void on_command_end(void *arg, const struct child_result *result)
 {
-	struct running *r = arg;
+	struct run_context *r = arg;
 
-	r->relay.command = NULL;
+	r->signals.command = NULL;
 	r->code = (enum exit_code)result->code;
 	/* A job whose output was lost has failed, and the monitor must be told so. */
 	if (r->output_error != 0) {
@@ -258,12 +259,12 @@ static void on_command_end(void *arg, const struct child_result *result)
 	}
 	r->has_ended = true;
 	loop_timer_set(r->timer, loop_now_ms(r->sender.loop) + NOTICE_MS);
-	if (delivery_is_idle(r->delivery))
+	if (job_reporter_is_idle(r->job_reporter))
 		on_idle(r);
 }
 
 /* What it writes goes on to ours. */
-static void start_command(struct running *r, char *const *argv)
+static void start_command(struct run_context *r, char *const *argv)
 {
 	struct child_config command = { .argv = argv,
 					.streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE } };
@@ -272,7 +273,7 @@ static void start_command(struct running *r, char *const *argv)
 					 .arg = r };
 	struct child_result none = { .code = 0 };
 	struct err err;
-	int error = child_loop_start(r->commands, &command, &calls, &r->relay.command);
+	int error = child_loop_start(r->commands, &command, &calls, &r->signals.command);
 
 	if (error == 0)
 		return;
@@ -282,34 +283,34 @@ static void start_command(struct running *r, char *const *argv)
 	on_command_end(r, &none);
 }
 
-static void run_job(struct running *r, char *const *argv)
+static void run_job(struct run_context *r, char *const *argv)
 {
 	struct loop *loop = r->sender.loop;
 
-	r->relay.loop = loop;
-	relay_signals(&r->relay);
+	r->signals.loop = loop;
+	signal_forward_install(&r->signals);
 	r->commands = child_loop_new(loop);
-	r->timer = loop_timer_new(loop, on_late, r);
-	r->delivery = delivery_new(&r->sender, span_str(r->config->to), on_idle, r);
+	r->timer = loop_timer_new(loop, on_timeout, r);
+	r->job_reporter = job_reporter_new(&r->sender, span_str(r->config->to), on_idle, r);
 	r->start_ms = clock_now_ms();
 	start_command(r, argv);
 	if (!r->has_ended) {
 		load_spool(r); /* or the monitor would miss the end of the last run */
 		close_spool(r);
 		add_report(r, HEARTBEAT_JOB_BEGIN);
-		delivery_begin(r->delivery);
+		job_reporter_begin(r->job_reporter);
 	}
 	(void)loop_run(loop);
 	save_spool(r);
 	if (loop_has_background(loop))
 		_exit((int)r->code); /* a name server is silent, and nobody waits for it */
-	delivery_free(r->delivery);
+	job_reporter_free(r->job_reporter);
 	loop_timer_free(r->timer);
 	child_loop_free(r->commands);
 	close_spool(r);
 }
 
-static enum exit_code check(const struct run_config *c, struct running *r, struct buf *text)
+static enum exit_code check(const struct run_config *c, struct run_context *r, struct buf *text)
 {
 	enum exit_code code;
 
@@ -318,7 +319,7 @@ static enum exit_code check(const struct run_config *c, struct running *r, struc
 						 : "--to is missing: the monitor, as HOST:7788");
 		return EXIT_USAGE;
 	}
-	code = keys_find_sender(c->key_file, c->name, text, &r->sender.hmac, &r->sender.name);
+	code = key_files_find_sender(c->key_file, c->name, text, &r->sender.hmac, &r->sender.name);
 	if (code != EXIT_YES)
 		return code;
 	if (c->name == NULL && c->key_file == NULL) {
@@ -333,7 +334,7 @@ static enum exit_code check(const struct run_config *c, struct running *r, struc
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct running *r = mem_zalloc(1, sizeof(*r));
+	struct run_context *r = mem_zalloc(1, sizeof(*r));
 	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	char **argv = mem_zalloc(operands.count + 1, sizeof(argv[0]));
 	enum exit_code code = check(given, r, &text);

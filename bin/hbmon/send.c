@@ -46,7 +46,7 @@ static const struct opt options[] = {
 	  .min = INTERVAL_MIN_MS, .max = 3600000,
 	  .offset = offsetof(struct send_config, interval_ms),
 	  .help = "time between heartbeats (default: 500ms)" },
-	KEYS_OPTION(struct send_config, "the key of this sender, from hbmon key"),
+	KEY_FILES_OPTION(struct send_config, "the key of this sender, from hbmon key"),
 	{ .name = "pid", .kind = OPT_NUMBER, .argument = "PID", .min = 1, .max = INT32_MAX,
 	  .offset = offsetof(struct send_config, pid),
 	  .help = "send as long as this process is there, and fail with it" },
@@ -60,24 +60,24 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct sending {
+struct send_context {
 	const struct send_config *config;
-	struct sender sender;
+	struct local_sender sender;
 	struct loop_timer *timer;
 	uint64_t interval_ms;
 	uint64_t start_ms, start_number; /* the next one is sent one interval after start_ms */
 	struct child_loop *commands;
-	struct relay relay; /* has the command */
+	struct signal_forward signals; /* has the command */
 	struct notify *notify; /* what the command says of itself; NULL: nothing */
 	const char *addresses; /* of the monitors */
 	int pid_fd; /* of a process that runs already; -1: none */
 	struct loop_poll *pid_poll;
 	uint64_t end_ms; /* the command has ended, and no monitor is waited for any longer */
-	enum heartbeat_type last_word; /* 0: none, as if this process had died */
+	enum heartbeat_type final_message; /* 0: none, as if this process had died */
 	enum exit_code code;
 };
 
-static void send_all(struct sending *s, enum heartbeat_type type)
+static void send_all(struct send_context *s, enum heartbeat_type type)
 {
 	struct heartbeat h = { .type = type,
 			       .incarnation = s->sender.incarnation,
@@ -92,7 +92,7 @@ static void send_all(struct sending *s, enum heartbeat_type type)
 }
 
 /* A command may be faster than the first words with a monitor, who must know it to hear its end. */
-static void end_when_settled(struct sending *s, uint64_t now_ms)
+static void end_when_settled(struct send_context *s, uint64_t now_ms)
 {
 	bool is_settled = true;
 
@@ -103,13 +103,13 @@ static void end_when_settled(struct sending *s, uint64_t now_ms)
 		return;
 	}
 	for (size_t i = 0; i < s->sender.target_count; i++)
-		target_warn_end(s->sender.targets[i]);
+		target_warn_unsettled(s->sender.targets[i]);
 	loop_stop(s->sender.loop);
 }
 
 static void on_beat(void *arg)
 {
-	struct sending *s = arg;
+	struct send_context *s = arg;
 	uint64_t now_ms = loop_now_ms(s->sender.loop);
 	uint64_t next = detector_next_beat(s->start_ms, s->interval_ms, now_ms);
 
@@ -126,11 +126,11 @@ static void on_beat(void *arg)
 /* Monitors may want it more often than the user does, but not more rarely. */
 static void adopt_interval(void *arg)
 {
-	struct sending *s = arg;
+	struct send_context *s = arg;
 	uint64_t interval_ms = s->config->interval_ms;
 
 	for (size_t i = 0; i < s->sender.target_count; i++) {
-		uint64_t wish_ms = target_wish_us(s->sender.targets[i]) / 1000;
+		uint64_t wish_ms = target_requested_interval_us(s->sender.targets[i]) / 1000;
 
 		if (wish_ms >= INTERVAL_MIN_MS && wish_ms < interval_ms)
 			interval_ms = wish_ms;
@@ -146,7 +146,7 @@ static void adopt_interval(void *arg)
 
 /* --- The command. */
 
-static void open_targets(struct sending *s)
+static void open_targets(struct send_context *s)
 {
 	struct span rest = span_str(s->addresses), each;
 
@@ -157,9 +157,9 @@ static void open_targets(struct sending *s)
 }
 
 /* No monitor hears of the command until it is ready or has failed. */
-static void on_word(void *arg, enum notify_word word)
+static void on_notification(void *arg, enum notify_message word)
 {
-	struct sending *s = arg;
+	struct send_context *s = arg;
 
 	if (word == NOTIFY_READY)
 		open_targets(s);
@@ -171,17 +171,17 @@ static void on_word(void *arg, enum notify_word word)
 }
 
 /* Return whether the command died of a request to stop that this process also received. */
-static bool was_stopped(const struct sending *s)
+static bool was_stopped(const struct send_context *s)
 {
-	return s->relay.stop_signal != 0 && (int)s->code == 128 + s->relay.stop_signal;
+	return s->signals.stop_signal != 0 && (int)s->code == 128 + s->signals.stop_signal;
 }
 
 /* Record the command's exit status, and give the monitors time to connect and hear it. */
-static void finish_command(struct sending *s, enum exit_code code, bool was_ready)
+static void finish_command(struct send_context *s, enum exit_code code, bool was_ready)
 {
-	s->relay.command = NULL;
+	s->signals.command = NULL;
 	s->code = code;
-	s->last_word = HEARTBEAT_EXIT;
+	s->final_message = HEARTBEAT_EXIT;
 	if (!was_ready && !was_stopped(s) && code != EXIT_YES) {
 		s->sender.start_status = (uint8_t)code;
 		open_targets(s);
@@ -192,12 +192,12 @@ static void finish_command(struct sending *s, enum exit_code code, bool was_read
 
 static void on_command_end(void *arg, const struct child_result *result)
 {
-	struct sending *s = arg;
+	struct send_context *s = arg;
 
 	finish_command(s, (enum exit_code)result->code, s->sender.target_count > 0);
 }
 
-static void start_command(struct sending *s, char *const *argv)
+static void start_command(struct send_context *s, char *const *argv)
 {
 	struct child_config command = { .argv = argv };
 	struct child_callbacks calls = { .on_end = on_command_end, .arg = s };
@@ -207,7 +207,7 @@ static void start_command(struct sending *s, char *const *argv)
 	if (s->notify != NULL)
 		command.variables = notify_variables(s->notify);
 	s->commands = child_loop_new(s->sender.loop);
-	r = child_loop_start(s->commands, &command, &calls, &s->relay.command);
+	r = child_loop_start(s->commands, &command, &calls, &s->signals.command);
 	if (r < 0) {
 		err_set_errno(&err, r);
 		log_error("%s: %s", argv[0], err.text);
@@ -218,16 +218,16 @@ static void start_command(struct sending *s, char *const *argv)
 /* How it ended only its parent knows, so nothing is said: that counts as a failure. */
 static void on_process_end(void *arg, unsigned events)
 {
-	struct sending *s = arg;
+	struct send_context *s = arg;
 
 	(void)events;
-	s->last_word = 0;
+	s->final_message = 0;
 	loop_stop(s->sender.loop);
 }
 
 /* --- From the options to the loop. */
 
-static bool check_addresses(const struct sending *s)
+static bool check_addresses(const struct send_context *s)
 {
 	struct span rest = span_str(s->addresses), each;
 	struct address to;
@@ -240,7 +240,7 @@ static bool check_addresses(const struct sending *s)
 							 : "not an address such as host:7788");
 			return false;
 		}
-		if (address_parse(each, &to) && !target_may_be(&s->sender, &to)) {
+		if (address_parse(each, &to) && !target_is_allowed(&s->sender, &to)) {
 			log_error("%.*s: to send to other hosts needs --key-file (see hbmon key), "
 				  "or --insecure",
 				  (int)each.len, each.data);
@@ -250,7 +250,7 @@ static bool check_addresses(const struct sending *s)
 	return true;
 }
 
-static enum exit_code open_process(struct sending *s, uint64_t pid)
+static enum exit_code open_process(struct send_context *s, uint64_t pid)
 {
 	struct err err;
 	int code;
@@ -264,10 +264,10 @@ static enum exit_code open_process(struct sending *s, uint64_t pid)
 	return code == ESRCH ? EXIT_NO_INPUT : EXIT_IO;
 }
 
-static enum exit_code open_notify(struct sending *s)
+static enum exit_code open_notify(struct send_context *s)
 {
 	struct notify_config notify = { .loop = s->sender.loop,
-					.on_word = on_word,
+					.on_notification = on_notification,
 					.arg = s,
 					.socket = getenv("NOTIFY_SOCKET"),
 					.watchdog = getenv("WATCHDOG_USEC") };
@@ -283,10 +283,10 @@ static enum exit_code open_notify(struct sending *s)
 	return EXIT_IO;
 }
 
-static void send_until_end(struct sending *s, char *const *argv)
+static void send_until_end(struct send_context *s, char *const *argv)
 {
-	s->relay.loop = s->sender.loop;
-	relay_signals(&s->relay);
+	s->signals.loop = s->sender.loop;
+	signal_forward_install(&s->signals);
 	s->timer = loop_timer_new(s->sender.loop, on_beat, s);
 	s->start_ms = loop_now_ms(s->sender.loop) - s->interval_ms;
 	on_beat(s);
@@ -299,9 +299,9 @@ static void send_until_end(struct sending *s, char *const *argv)
 	(void)loop_run(s->sender.loop);
 	s->sender.number++;
 	if (was_stopped(s))
-		s->last_word = HEARTBEAT_LEAVE;
-	if (s->last_word != 0)
-		send_all(s, s->last_word);
+		s->final_message = HEARTBEAT_LEAVE;
+	if (s->final_message != 0)
+		send_all(s, s->final_message);
 	loop_poll_free(s->pid_poll);
 	loop_timer_free(s->timer);
 	child_loop_free(s->commands);
@@ -320,7 +320,7 @@ static uint64_t lock_token(void)
 	return 0;
 }
 
-static enum exit_code begin(const struct send_config *c, struct sending *s,
+static enum exit_code begin(const struct send_config *c, struct send_context *s,
 			    struct opt_operands operands)
 {
 	s->config = c;
@@ -329,10 +329,10 @@ static enum exit_code begin(const struct send_config *c, struct sending *s,
 	s->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	s->sender.interval_us = (uint32_t)(c->interval_ms * 1000);
 	s->sender.token = lock_token();
-	s->sender.on_wish = adopt_interval;
+	s->sender.on_interval_request = adopt_interval;
 	s->sender.arg = s;
 	s->interval_ms = c->interval_ms;
-	s->last_word = HEARTBEAT_LEAVE;
+	s->final_message = HEARTBEAT_LEAVE;
 	s->pid_fd = -1;
 	s->addresses = operands.items[0];
 	if (c->pid != 0 && operands.count > 1) {
@@ -348,15 +348,15 @@ static enum exit_code begin(const struct send_config *c, struct sending *s,
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct sending *s = mem_zalloc(1, sizeof(*s));
+	struct send_context *s = mem_zalloc(1, sizeof(*s));
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	char **argv = mem_zalloc(operands.count, sizeof(argv[0])); /* NULL behind the command */
 	enum exit_code code = begin(given, s, operands);
 
 	(void)out; /* what the command writes is the answer */
 	if (code == EXIT_YES)
-		code = keys_find_sender(s->config->key_file, s->config->name, &key, &s->sender.hmac,
-					&s->sender.name);
+		code = key_files_find_sender(s->config->key_file, s->config->name, &key,
+					     &s->sender.hmac, &s->sender.name);
 	if (code == EXIT_YES && !check_addresses(s))
 		code = EXIT_USAGE;
 	if (code == EXIT_YES)

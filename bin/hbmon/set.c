@@ -29,12 +29,12 @@ static const struct opt options[] = {
 /* clang-format on */
 
 /* What is wanted of a sender. */
-struct wish {
+struct maintenance_request {
 	bool is_maintenance, is_on, has_end;
 	uint64_t for_ms;
 };
 
-static bool read_word(struct span word, struct wish *w)
+static bool read_word(struct span word, struct maintenance_request *w)
 {
 	struct span key;
 	bool is_on;
@@ -55,8 +55,8 @@ static bool read_word(struct span word, struct wish *w)
 }
 
 /* wanted: what a sender or job must be for it. */
-static enum exit_code ask(const struct set_config *c, const char *request, const char *name,
-			  const char *wanted, struct out *out)
+static enum exit_code send_request(const struct set_config *c, const char *request,
+				   const char *name, const char *wanted, struct out *out)
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	struct err err;
@@ -76,7 +76,7 @@ static enum exit_code ask(const struct set_config *c, const char *request, const
 static enum exit_code run_set(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
-	struct wish w = { .for_ms = 0 };
+	struct maintenance_request w = { .for_ms = 0 };
 	enum exit_code code;
 
 	for (size_t i = 1; i < operands.count; i++)
@@ -97,15 +97,16 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 	else
 		buf_addf(&request, "maintain\t%llu", (unsigned long long)w.for_ms);
 	buf_addf(&request, "\t%s", operands.items[0]);
-	code = buf_error(&request) < 0 ? EXIT_USAGE
-				       : ask(given, request.data, operands.items[0], "known", out);
+	code = buf_error(&request) < 0
+		       ? EXIT_USAGE
+		       : send_request(given, request.data, operands.items[0], "known", out);
 	buf_release(&request);
 	return code;
 }
 
 /* One request for each name. */
-static enum exit_code ask_each(const struct set_config *c, const char *word, const char *wanted,
-			       struct opt_operands names, struct out *out)
+static enum exit_code send_requests(const struct set_config *c, const char *word,
+				    const char *wanted, struct opt_operands names, struct out *out)
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
 	enum exit_code code = EXIT_YES;
@@ -113,9 +114,10 @@ static enum exit_code ask_each(const struct set_config *c, const char *word, con
 	for (size_t i = 0; i < names.count; i++) {
 		buf_reset(&request);
 		buf_addf(&request, "%s\t%s", word, names.items[i]);
-		code = exit_worse(code, buf_error(&request) < 0 ? EXIT_USAGE
-								: ask(c, request.data,
-								      names.items[i], wanted, out));
+		code = exit_worse(
+			code, buf_error(&request) < 0
+				      ? EXIT_USAGE
+				      : send_request(c, request.data, names.items[i], wanted, out));
 	}
 	buf_release(&request);
 	return code;
@@ -123,12 +125,12 @@ static enum exit_code ask_each(const struct set_config *c, const char *word, con
 
 static enum exit_code run_ack(const void *given, struct opt_operands names, struct out *out)
 {
-	return ask_each(given, "acknowledge", "down", names, out);
+	return send_requests(given, "acknowledge", "down", names, out);
 }
 
 static enum exit_code run_forget(const void *given, struct opt_operands names, struct out *out)
 {
-	return ask_each(given, "forget", "down, or has left", names, out);
+	return send_requests(given, "forget", "down, or has left", names, out);
 }
 
 const struct opt_verb set_verb = {

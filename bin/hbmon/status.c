@@ -73,9 +73,9 @@ static void print(const struct status_config *c, const struct status_line *line,
 	for (size_t i = 0; i < STATUS_FIELDS; i++)
 		if ((i == STATUS_SILENT_MS || i == STATUS_NUMBER) &&
 		    num_parse(line->field[i], 0, UINT64_MAX, &number) == 0)
-			row_number(&row, status_names[i], number);
+			row_number(&row, status_field_names[i], number);
 		else
-			row_text(&row, status_names[i], line->field[i]);
+			row_text(&row, status_field_names[i], line->field[i]);
 	row_close(&row);
 }
 
@@ -90,8 +90,8 @@ static bool is_wanted(struct opt_operands names, struct span name, bool *is_foun
 }
 
 /* Returns whether all names were there. */
-static bool go_through(const struct status_config *c, struct span text, struct opt_operands names,
-		       struct summary *s, struct out *out)
+static bool process_lines(const struct status_config *c, struct span text,
+			  struct opt_operands names, struct summary *s, struct out *out)
 {
 	bool is_found[NAMES_MAX] = { false }, is_all = true;
 	struct status_line line;
@@ -148,7 +148,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	} else if (r < 0) {
 		log_error("%s: %s", control_target_name(&c->monitor), err.text);
 	} else {
-		is_all = go_through(c, buf_span(&text), names, &s, out);
+		is_all = process_lines(c, buf_span(&text), names, &s, out);
 		code = c->is_plugin ? print_summary(&s, is_all, out)
 		       : is_all     ? EXIT_YES
 				    : EXIT_NO_INPUT;

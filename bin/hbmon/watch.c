@@ -31,7 +31,7 @@ enum {
 
 static struct watch_config config = {
 	.receiver = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
-	.half_life_ms = OVERLAY_HALF_LIFE_MS,
+	.half_life_ms = SUPPRESSION_HALF_LIFE_MS,
 	.dispatch = { .hook_timeout_ms = 30000 },
 };
 
@@ -57,13 +57,13 @@ struct watch_context {
 
 /* --- What happens. */
 
-static void on_change(void *arg, const struct member *m)
+static void on_change(void *arg, const struct sender *s)
 {
 	struct watch_context *w = arg;
 	struct description d;
 
-	subject_table_update(w->subjects, describe_member(&d, m, m->learned_us), m->peer.state,
-			     m->peer.cause);
+	subject_table_update(w->subjects, describe_sender(&d, s, s->learned_us), s->peer.state,
+			     s->peer.cause);
 }
 
 static void on_job(void *arg, const struct job_entry *e)
@@ -97,18 +97,18 @@ static bool is_kept(void *arg, uint64_t position)
 	return journal_is_durable(w->state, position);
 }
 
-static void restore_member(void *arg, struct subject *s)
+static void restore_sender(void *arg, struct subject *s)
 {
 	struct watch_context *w = arg;
 	struct event last = subject_last_event(s);
 
 	if (!last.is_job)
-		receiver_restore(w->receiver,
-				 &(struct monitor_past){ .name = span_str(last.name),
-							 .state = s->state,
-							 .interval_us = (uint32_t)last.interval_us,
-							 .incarnation = last.incarnation,
-							 .token = last.token });
+		receiver_restore(w->receiver, &(struct monitor_saved_sender){
+						      .name = span_str(last.name),
+						      .state = s->state,
+						      .interval_us = (uint32_t)last.interval_us,
+						      .incarnation = last.incarnation,
+						      .token = last.token });
 }
 
 /* --- Its end: hooks run to theirs, and all is written, unless asked twice. */
@@ -163,7 +163,7 @@ static void on_progress(void *arg)
 static void begin_shutdown(struct watch_context *w)
 {
 	w->is_shutting_down = true;
-	receiver_end(w->receiver);
+	receiver_stop(w->receiver);
 	control_free(w->control); /* a successor needs its name as soon as it has the port */
 	w->control = NULL;
 	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
@@ -322,7 +322,7 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	r = receiver_open(&w->receiver, &c->receiver, &calls, w->loop, w->jobs, err);
 	if (r < 0)
 		return r;
-	subject_table_each(w->subjects, restore_member, w);
+	subject_table_each(w->subjects, restore_sender, w);
 	r = receiver_listen(w->receiver, err);
 	if (r == 0)
 		r = open_control(w, err);
@@ -368,7 +368,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		warn_pending_actions(&w);
 	}
 	control_free(w.control);
-	receiver_end(w.receiver);
+	receiver_stop(w.receiver);
 	job_tracker_free(w.jobs);
 	event_queue_free(w.events);
 	status_server_free(w.status_server);

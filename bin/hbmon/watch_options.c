@@ -10,7 +10,7 @@
 
 #include "base/banned.h"
 
-static const char *escalate_fault(const char *text)
+static const char *escalate_validate(const char *text)
 {
 	struct escalation_step steps[ESCALATION_STEPS_MAX];
 
@@ -79,7 +79,7 @@ const struct opt watch_options[] = {
 	  .min = 1000, .max = 30ULL * 86400000, .offset = offsetof(struct watch_config, repeat_ms),
 	  .help = "announce a failure again as long as it lasts" },
 	{ .name = "escalate", .kind = OPT_TEXT, .argument = "TIME:COMMAND,...",
-	  .offset = offsetof(struct watch_config, dispatch.escalate), .validate = escalate_fault,
+	  .offset = offsetof(struct watch_config, dispatch.escalate), .validate = escalate_validate,
 	  .help = "run these when a failure has lasted for so long" },
 	{ .name = "restart", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct watch_config, dispatch.restart),

@@ -38,7 +38,7 @@ struct group {
 	struct loop_poll *poll;
 	struct loop_timer *timer, *join_timer;
 	int wait_count; /* intervals until members are asked again */
-	bool is_looking, is_namesake_told, is_unknown_told, has_left;
+	bool is_resolving, is_duplicate_reported, is_unknown_reported, has_left;
 	struct udp_batch batch;
 };
 
@@ -46,61 +46,63 @@ struct group {
 
 static const uint8_t mapped[IPV6_BYTES - IPV4_BYTES] = { [10] = 0xff, [11] = 0xff };
 
-static struct gossip_place place_of(const struct address *a)
+static struct gossip_address to_gossip_address(const struct address *a)
 {
 	const struct sockaddr_in *v4 = (const void *)a->bytes;
 	const struct sockaddr_in6 *v6 = (const void *)a->bytes;
 	bool is_v4 = v4->sin_family == AF_INET;
 	const uint8_t *ip = is_v4 ? (const uint8_t *)&v4->sin_addr : v6->sin6_addr.s6_addr;
-	struct gossip_place place = { .size = 0 };
+	struct gossip_address address = { .size = 0 };
 
 	if (!is_v4 && memcmp(ip, mapped, sizeof(mapped)) == 0) {
 		ip += sizeof(mapped);
 		is_v4 = true;
 	}
-	place.size = is_v4 ? IPV4_BYTES : IPV6_BYTES;
-	memcpy(place.bytes, ip, place.size);
-	memcpy(place.bytes + place.size, &v6->sin6_port, 2); /* in the same place as that of IPv4 */
-	place.size += 2;
-	return place;
+	address.size = is_v4 ? IPV4_BYTES : IPV6_BYTES;
+	memcpy(address.bytes, ip, address.size);
+	memcpy(address.bytes + address.size, &v6->sin6_port,
+	       2); /* in the same place as that of IPv4 */
+	address.size += 2;
+	return address;
 }
 
 /* False where a socket of that kind cannot send there. */
-static bool address_of(const struct gossip_place *place, bool is_v6, struct address *out)
+static bool to_socket_address(const struct gossip_address *address, bool is_v6, struct address *out)
 {
-	size_t size = place->size - 2u;
+	size_t size = address->size - 2u;
 	struct sockaddr_in v4 = { .sin_family = AF_INET };
 	struct sockaddr_in6 v6 = { .sin6_family = AF_INET6 };
 
 	*out = (struct address){ .size = 0 };
 	if (!is_v6 && size == IPV4_BYTES) {
-		memcpy(&v4.sin_addr, place->bytes, size);
-		memcpy(&v4.sin_port, place->bytes + size, 2);
+		memcpy(&v4.sin_addr, address->bytes, size);
+		memcpy(&v4.sin_port, address->bytes + size, 2);
 		memcpy(out->bytes, &v4, sizeof(v4));
 		out->size = sizeof(v4);
 	} else if (is_v6) {
 		memcpy(v6.sin6_addr.s6_addr, mapped, sizeof(mapped));
-		memcpy(v6.sin6_addr.s6_addr + IPV6_BYTES - size, place->bytes, size);
-		memcpy(&v6.sin6_port, place->bytes + size, 2);
+		memcpy(v6.sin6_addr.s6_addr + IPV6_BYTES - size, address->bytes, size);
+		memcpy(&v6.sin6_port, address->bytes + size, 2);
 		memcpy(out->bytes, &v6, sizeof(v6));
 		out->size = sizeof(v6);
 	}
 	return out->size > 0;
 }
 
-const char *group_place_text(const struct gossip_place *place, char text[static ADDRESS_TEXT_BYTES])
+const char *group_address_text(const struct gossip_address *address,
+			       char text[static ADDRESS_TEXT_BYTES])
 {
-	struct address address;
+	struct address converted;
 
-	if (place->size == 0)
+	if (address->size == 0)
 		return "-";
-	(void)address_of(place, place->size > IPV4_BYTES + 2, &address); /* it fits */
-	return address_text(&address, text);
+	(void)to_socket_address(address, address->size > IPV4_BYTES + 2, &converted); /* it fits */
+	return address_text(&converted, text);
 }
 
 /* --- Datagrams. */
 
-static void send_message(void *arg, const struct gossip_place *to, struct span message)
+static void send_message(void *arg, const struct gossip_address *to, struct span message)
 {
 	struct group *g = arg;
 	struct heartbeat h = { .type = HEARTBEAT_GOSSIP,
@@ -110,9 +112,9 @@ static void send_message(void *arg, const struct gossip_place *to, struct span m
 			       .name = span_str(g->config.name) };
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	struct address address;
-	size_t size = heartbeat_seal(&h, keyring_use(g->config.keys, &g->key), frame);
+	size_t size = heartbeat_sign(&h, keyring_use(g->config.keys, &g->key), frame);
 
-	if (address_of(to, g->is_v6, &address))
+	if (to_socket_address(to, g->is_v6, &address))
 		(void)udp_send(g->fd, &address, span_of(frame, size)); /* or the next one */
 }
 
@@ -136,15 +138,15 @@ static void receive_datagram(struct group *g, struct span frame, const struct ad
 
 	if (heartbeat_read(&h, frame) < 0 || h.type != HEARTBEAT_GOSSIP ||
 	    !keyring_find(g->config.keys, KEYRING_OBSERVER, h.name, h.key_number, &key) ||
-	    !heartbeat_is_sealed(keyring_use(g->config.keys, &key), frame))
+	    !heartbeat_verify(keyring_use(g->config.keys, &key), frame))
 		return;
 	sender = (struct swim_sender){ .name = h.name,
 				       .incarnation = h.incarnation,
 				       .number = h.number,
-				       .place = place_of(from) };
-	if (swim_receive(g->swim, &sender, h.output, clock_now_us()) || g->is_namesake_told)
+				       .address = to_gossip_address(from) };
+	if (swim_receive(g->swim, &sender, h.output, clock_now_us()) || g->is_duplicate_reported)
 		return;
-	g->is_namesake_told = true;
+	g->is_duplicate_reported = true;
 	log_warning("another member has the name %s too: give each its own by --name",
 		    g->config.name);
 }
@@ -163,30 +165,30 @@ static void on_readable(void *arg, unsigned events)
 	arm(g);
 }
 
-static void on_time(void *arg)
+static void on_timer(void *arg)
 {
 	struct group *g = arg;
 
-	swim_look(g->swim, clock_now_us());
+	swim_tick(g->swim, clock_now_us());
 	arm(g);
 }
 
 /* --- The first members. */
 
-static void on_found(void *arg, const struct lookup *found)
+static void on_resolved(void *arg, const struct lookup *found)
 {
 	struct group *g = arg;
 
-	g->is_looking = false;
+	g->is_resolving = false;
 	if (g->has_left)
 		return;
-	if (found->result < 0 && !g->is_unknown_told)
+	if (found->result < 0 && !g->is_unknown_reported)
 		log_warning("--join %s: %s; trying again", g->config.join, found->err.text);
-	g->is_unknown_told = found->result < 0;
+	g->is_unknown_reported = found->result < 0;
 	for (uint32_t i = 0; i < found->list.count; i++) {
-		struct gossip_place place = place_of(&found->list.all[i]);
+		struct gossip_address address = to_gossip_address(&found->list.all[i]);
 
-		swim_join(g->swim, &place);
+		swim_join(g->swim, &address);
 	}
 }
 
@@ -195,10 +197,10 @@ static void join(void *arg)
 	struct group *g = arg;
 	bool is_alone = swim_members(g->swim)->alive_count == 1;
 
-	if (!g->is_looking && (is_alone || g->wait_count == 0)) {
-		g->is_looking = true;
+	if (!g->is_resolving && (is_alone || g->wait_count == 0)) {
+		g->is_resolving = true;
 		g->wait_count = JOIN_INTERVALS;
-		lookup_begin(g->config.loop, span_str(g->config.join), 0, on_found, g);
+		lookup_begin(g->config.loop, span_str(g->config.join), 0, on_resolved, g);
 	}
 	g->wait_count -= g->wait_count > 0;
 	loop_timer_set(g->join_timer, loop_now_ms(g->config.loop) + g->config.interval_ms);
@@ -232,7 +234,7 @@ int group_open(struct group **out, const struct group_config *config, const stru
 		return r;
 	}
 	g->swim = swim_new(&swim);
-	g->timer = loop_timer_new(config->loop, on_time, g);
+	g->timer = loop_timer_new(config->loop, on_timer, g);
 	g->join_timer = loop_timer_new(config->loop, join, g);
 	g->poll = loop_poll_new(config->loop, g->fd, on_readable, g);
 	loop_poll_set(g->poll, LOOP_READABLE);

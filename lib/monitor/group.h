@@ -27,8 +27,8 @@ int group_open(struct group **out, const struct group_config *config, const stru
 	       struct err *err) __attribute__((warn_unused_result));
 
 /* Where a member is: text, or "-" for this one. */
-const char *group_place_text(const struct gossip_place *place,
-			     char text[static ADDRESS_TEXT_BYTES]);
+const char *group_address_text(const struct gossip_address *address,
+			       char text[static ADDRESS_TEXT_BYTES]);
 
 /* Tells others that this member leaves, and is silent from then on. */
 void group_leave(struct group *g);

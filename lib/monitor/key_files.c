@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-int keys_open_monitor(const char *path, struct hmac **out, struct err *err)
+int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	uint8_t key[HMAC_BYTES];
@@ -27,8 +27,8 @@ int keys_open_monitor(const char *path, struct hmac **out, struct err *err)
 	return r;
 }
 
-int keys_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
-		     struct err *err)
+int key_files_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
+			  struct err *err)
 {
 	uint8_t key[HMAC_BYTES];
 	int r = key_file_read(path, 0, text, err);
@@ -44,7 +44,8 @@ int keys_open_sender(const char *path, struct hmac **out, struct buf *text, stru
 	return 0;
 }
 
-int keys_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1], struct err *err)
+int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
+			struct err *err)
 {
 	struct utsname host = { .nodename = "" };
 	struct span name;
@@ -59,17 +60,17 @@ int keys_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
 	return 0;
 }
 
-enum exit_code keys_find_sender(const char *key_file, const char *name, struct buf *text,
-				struct hmac **hmac, struct span *out)
+enum exit_code key_files_find_sender(const char *key_file, const char *name, struct buf *text,
+				     struct hmac **hmac, struct span *out)
 {
 	char own[HEARTBEAT_NAME_BYTES + 1];
 	struct err err;
 	int r;
 
 	if (key_file != NULL) {
-		r = keys_open_sender(key_file, hmac, text, out, &err);
+		r = key_files_open_sender(key_file, hmac, text, out, &err);
 	} else {
-		r = keys_find_name(name, own, &err);
+		r = key_files_find_name(name, own, &err);
 		if (r == 0)
 			buf_add_str(text, own);
 		*out = buf_span(text);

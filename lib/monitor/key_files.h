@@ -11,29 +11,29 @@
 #include "codec/protocol/heartbeat.h"
 #include "os/key_file.h"
 
-#define KEYS_OPTION(config, text) \
+#define KEY_FILES_OPTION(config, text) \
 	{ \
 		.name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
 		.hint = OPT_HINT_FILE, .offset = offsetof(config, key_file), .help = text \
 	}
 
 /* The key of a monitor. 0, or a negative errno. */
-int keys_open_monitor(const char *path, struct hmac **out, struct err *err)
+int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* The key of a sender, and its name in `text`, which has room for it. */
-int keys_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
-		     struct err *err) __attribute__((warn_unused_result));
+int key_files_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
+			  struct err *err) __attribute__((warn_unused_result));
 
 /* The name that was given, or where that is NULL that of this host. 0 or -EINVAL. */
-int keys_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1], struct err *err)
-	__attribute__((warn_unused_result));
+int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
+			struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Who sends: with a key file the name in it, otherwise `name`, or where that is NULL this host. The
  * name may be a view of `text`. Says what is wrong.
  */
-enum exit_code keys_find_sender(const char *key_file, const char *name, struct buf *text,
-				struct hmac **hmac, struct span *out);
+enum exit_code key_files_find_sender(const char *key_file, const char *name, struct buf *text,
+				     struct hmac **hmac, struct span *out);
 
 #endif

@@ -5,33 +5,33 @@
 
 #include "base/banned.h"
 
-void keyring_init(struct keyring *k, struct hmac *maker, struct hmac *old_maker)
+void keyring_init(struct keyring *k, struct hmac *master_key, struct hmac *old_master_key)
 {
-	*k = (struct keyring){ .makers = { maker, old_maker },
-			       .seals = hmac_new(span_of(NULL, 0)) };
+	*k = (struct keyring){ .master_keys = { master_key, old_master_key },
+			       .signer = hmac_new(span_of(NULL, 0)) };
 }
 
 void keyring_release(struct keyring *k)
 {
-	hmac_free(k->makers[0]);
-	hmac_free(k->makers[1]);
-	hmac_free(k->seals);
-	*k = (struct keyring){ .seals = NULL };
+	hmac_free(k->master_keys[0]);
+	hmac_free(k->master_keys[1]);
+	hmac_free(k->signer);
+	*k = (struct keyring){ .signer = NULL };
 }
 
-static struct keyring_key make(struct keyring *k, struct hmac *maker, enum keyring_role role,
-			       struct span name)
+static struct keyring_key derive_key(struct keyring *k, struct hmac *master_key,
+				     enum keyring_role role, struct span name)
 {
 	struct keyring_key made;
 	uint8_t key[HMAC_BYTES];
 
 	if (role == KEYRING_SENDER)
-		heartbeat_key(maker, name, key);
+		heartbeat_key(master_key, name, key);
 	else
-		heartbeat_observer_key(maker, name, key);
+		heartbeat_observer_key(master_key, name, key);
 	hmac_prepare(span_of(key, sizeof(key)), &made.key);
-	hmac_use(k->seals, &made.key);
-	made.number = heartbeat_key_number(k->seals);
+	hmac_use(k->signer, &made.key);
+	made.number = heartbeat_key_number(k->signer);
 	return made;
 }
 
@@ -39,7 +39,7 @@ struct keyring_key keyring_newest(struct keyring *k, enum keyring_role role, str
 {
 	struct keyring_key none = { .number = 0 };
 
-	return k->makers[0] == NULL ? none : make(k, k->makers[0], role, name);
+	return k->master_keys[0] == NULL ? none : derive_key(k, k->master_keys[0], role, name);
 }
 
 bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, uint16_t number,
@@ -47,8 +47,8 @@ bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, u
 {
 	struct keyring_key found = { .number = 0 };
 
-	for (int i = 0; i < 2 && k->makers[i] != NULL; i++) {
-		found = make(k, k->makers[i], role, name);
+	for (int i = 0; i < 2 && k->master_keys[i] != NULL; i++) {
+		found = derive_key(k, k->master_keys[i], role, name);
 		if (found.number == number)
 			break;
 	}
@@ -60,8 +60,8 @@ bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, u
 
 struct hmac *keyring_use(struct keyring *k, const struct keyring_key *key)
 {
-	if (k->makers[0] == NULL)
+	if (k->master_keys[0] == NULL)
 		return NULL;
-	hmac_use(k->seals, &key->key);
-	return k->seals;
+	hmac_use(k->signer, &key->key);
+	return k->signer;
 }

@@ -8,8 +8,8 @@
 #include "codec/protocol/heartbeat.h"
 
 struct keyring {
-	struct hmac *makers[2]; /* the keys of the monitor; NULL: none, or not two */
-	struct hmac *seals; /* private */
+	struct hmac *master_keys[2]; /* the keys of the monitor; NULL: none, or not two */
+	struct hmac *signer; /* private */
 };
 
 /* A key that is ready for use. */
@@ -24,7 +24,7 @@ enum keyring_role {
 };
 
 /* Takes over both, which may be NULL. */
-void keyring_init(struct keyring *k, struct hmac *maker, struct hmac *old_maker);
+void keyring_init(struct keyring *k, struct hmac *master_key, struct hmac *old_master_key);
 void keyring_release(struct keyring *k);
 
 /* The key with this number of this name. False where there is none. */
@@ -34,7 +34,7 @@ bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, u
 /* The newest key of this name. */
 struct keyring_key keyring_newest(struct keyring *k, enum keyring_role role, struct span name);
 
-/* For heartbeat_seal and heartbeat_is_sealed, until the next call; NULL where no keys are used. */
+/* For heartbeat_sign and heartbeat_verify, until the next call; NULL where no keys are used. */
 struct hmac *keyring_use(struct keyring *k, const struct keyring_key *key);
 
 #endif

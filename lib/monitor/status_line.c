@@ -7,7 +7,7 @@
 
 #include "base/banned.h"
 
-const char *const status_names[STATUS_FIELDS] = {
+const char *const status_field_names[STATUS_FIELDS] = {
 	"name", "state", "cause", "since", "silent_ms", "number", "address", "condition", "blame",
 };
 

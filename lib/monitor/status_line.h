@@ -26,7 +26,7 @@ struct status_line {
 	struct span field[STATUS_FIELDS]; /* they need no escapes */
 };
 
-extern const char *const status_names[STATUS_FIELDS];
+extern const char *const status_field_names[STATUS_FIELDS];
 
 /* Cuts the next one off the text; false at the end. */
 bool status_line_read(struct span *text, struct status_line *out);

@@ -29,9 +29,9 @@ static double cost_us(void)
 				  .number = 1,
 				  .interval_us = 500000,
 				  .name = SPAN_LITERAL("web1") };
-	struct hmac *seals = hmac_new(SPAN_LITERAL("a key of sixteen"));
+	struct hmac *signer = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = heartbeat_seal(&beat, seals, frame);
+	size_t size = heartbeat_sign(&beat, signer, frame);
 	struct hmac_key key;
 	clock_t start;
 
@@ -40,12 +40,12 @@ static double cost_us(void)
 	for (int i = 0; i < BEATS; i++) {
 		struct heartbeat h;
 
-		hmac_use(seals, &key);
+		hmac_use(signer, &key);
 		if (heartbeat_read(&h, span_of(frame, size)) < 0 ||
-		    !heartbeat_is_sealed(seals, span_of(frame, size)))
+		    !heartbeat_verify(signer, span_of(frame, size)))
 			return 1e9;
 	}
-	hmac_free(seals);
+	hmac_free(signer);
 	return (double)(clock() - start) / CLOCKS_PER_SEC / BEATS * 1e6;
 }
 

@@ -58,7 +58,7 @@ static size_t seal(int sender, enum heartbeat_type type, uint64_t number,
 			       .interval_us = (uint32_t)interval_us };
 
 	h.name = span_of(name, (size_t)snprintf(name, sizeof(name), "s%d", sender + 1));
-	return heartbeat_seal(&h, NULL, frame);
+	return heartbeat_sign(&h, NULL, frame);
 }
 
 static void say(int sender, enum heartbeat_type type, uint64_t number)

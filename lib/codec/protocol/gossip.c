@@ -14,7 +14,7 @@
 
 enum {
 	UPDATE_BYTES = 1 + 8 + 4 + 1 + 1, /* without place and name */
-	PLACE_IPV4 = 6
+	IPV4_ADDRESS_BYTES = 6
 };
 
 /* Times since 1970 are far below. It can always be passed by one. */
@@ -36,12 +36,12 @@ void gossip_write(const struct gossip_message *m, struct wire_writer *w)
 
 bool gossip_write_update(struct wire_writer *w, const struct gossip_update *u)
 {
-	if (GOSSIP_BYTES - w->used < UPDATE_BYTES + u->place.size + u->name.len)
+	if (GOSSIP_BYTES - w->used < UPDATE_BYTES + u->address.size + u->name.len)
 		return false;
 	wire_put_u8(w, (uint8_t)u->state);
 	wire_put_u64(w, u->incarnation);
 	wire_put_u32(w, u->accuser);
-	put_short(w, span_of(u->place.bytes, u->place.size));
+	put_short(w, span_of(u->address.bytes, u->address.size));
 	put_short(w, u->name);
 	return true;
 }
@@ -65,23 +65,24 @@ bool gossip_next(struct wire *updates, struct gossip_update *out)
 {
 	uint8_t state = wire_u8(updates);
 	struct gossip_update u = { .state = (enum gossip_state)state };
-	struct span place;
+	struct span address;
 
 	u.incarnation = wire_u64(updates);
 	u.accuser = wire_u32(updates);
-	place = wire_raw(updates, wire_u8(updates));
+	address = wire_raw(updates, wire_u8(updates));
 	u.name = wire_raw(updates, wire_u8(updates));
 	if (wire_error(updates) < 0)
 		return false;
 	if (state > GOSSIP_LEFT || u.incarnation > incarnation_max ||
 	    !heartbeat_name_is_good(u.name) ||
-	    (place.len != 0 && place.len != PLACE_IPV4 && place.len != GOSSIP_PLACE_BYTES)) {
+	    (address.len != 0 && address.len != IPV4_ADDRESS_BYTES &&
+	     address.len != GOSSIP_ADDRESS_BYTES)) {
 		wire_fail(updates);
 		return false;
 	}
-	u.place.size = (uint8_t)place.len;
-	if (place.len > 0)
-		memcpy(u.place.bytes, place.data, place.len);
+	u.address.size = (uint8_t)address.len;
+	if (address.len > 0)
+		memcpy(u.address.bytes, address.data, address.len);
 	*out = u;
 	return true;
 }

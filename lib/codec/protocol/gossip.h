@@ -19,7 +19,7 @@
 
 enum {
 	GOSSIP_BYTES = 360, /* of a message: its frame stays below UDP_BYTES */
-	GOSSIP_PLACE_BYTES = 18 /* of an address: see gossip_place */
+	GOSSIP_ADDRESS_BYTES = 18 /* of an address: see gossip_address */
 };
 
 enum gossip_type {
@@ -46,16 +46,16 @@ struct gossip_message {
 };
 
 /* IP address and port, 6 or 18 bytes; size 0: the one that the message came from. */
-struct gossip_place {
+struct gossip_address {
 	uint8_t size;
-	uint8_t bytes[GOSSIP_PLACE_BYTES];
+	uint8_t bytes[GOSSIP_ADDRESS_BYTES];
 };
 
 struct gossip_update {
 	enum gossip_state state;
 	uint64_t incarnation; /* higher ones count more; only the member itself takes a new one */
 	uint32_t accuser; /* of GOSSIP_SUSPECT: a hash of the name of who suspects it */
-	struct gossip_place place;
+	struct gossip_address address;
 	struct span name;
 };
 

@@ -26,7 +26,7 @@ enum {
 	VIEW_BYTES = 14, /* and the name */
 	TIMES_BYTES = 12,
 	FIELD_HEAD_BYTES = 4,
-	FIELDS_BYTES_MAX = HEARTBEAT_BYTES_MAX - HEARTBEAT_HEAD_BYTES - HEARTBEAT_SEAL_BYTES
+	FIELDS_BYTES_MAX = HEARTBEAT_BYTES_MAX - HEARTBEAT_HEAD_BYTES - HEARTBEAT_MAC_BYTES
 };
 
 static_assert((int)HEARTBEAT_NAME_BYTES + 1 + (int)TIMES_BYTES + (int)HEARTBEAT_OUTPUT_BYTES +
@@ -91,13 +91,13 @@ bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static 
 }
 
 /* Of all but the seal itself. */
-static void seal_of(struct hmac *hmac, struct span bytes, uint8_t seal[static HMAC_BYTES])
+static void compute_mac(struct hmac *hmac, struct span bytes, uint8_t mac[static HMAC_BYTES])
 {
-	memset(seal, 0, HMAC_BYTES);
+	memset(mac, 0, HMAC_BYTES);
 	if (hmac == NULL)
 		return;
 	hmac_add(hmac, bytes);
-	hmac_end(hmac, seal);
+	hmac_end(hmac, mac);
 }
 
 static void put_field(struct wire_writer *w, uint16_t type, struct span bytes)
@@ -140,11 +140,11 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 		put_field(w, FIELD_OUTPUT, h->output);
 }
 
-size_t heartbeat_seal(const struct heartbeat *h, struct hmac *hmac,
+size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 		      uint8_t frame[static HEARTBEAT_BYTES_MAX])
 {
 	struct wire_writer w = wire_writer(frame, HEARTBEAT_BYTES_MAX);
-	uint8_t seal[HMAC_BYTES];
+	uint8_t mac[HMAC_BYTES];
 	size_t fields;
 
 	assert(heartbeat_name_is_good(h->name));
@@ -166,8 +166,8 @@ size_t heartbeat_seal(const struct heartbeat *h, struct hmac *hmac,
 	fields = w.used - HEARTBEAT_HEAD_BYTES;
 	frame[SIZE_AT] = (uint8_t)(fields >> 8);
 	frame[SIZE_AT + 1] = (uint8_t)fields;
-	seal_of(hmac, span_of(frame, w.used), seal);
-	wire_put_raw(&w, span_of(seal, HEARTBEAT_SEAL_BYTES));
+	compute_mac(hmac, span_of(frame, w.used), mac);
+	wire_put_raw(&w, span_of(mac, HEARTBEAT_MAC_BYTES));
 	assert(wire_end(&w) == 0);
 	return w.used;
 }
@@ -181,7 +181,7 @@ size_t heartbeat_size(struct span head)
 		return 0;
 	(void)wire_raw(&w, SIZE_AT);
 	fields = wire_u16(&w);
-	return fields > FIELDS_BYTES_MAX ? 0 : HEARTBEAT_HEAD_BYTES + fields + HEARTBEAT_SEAL_BYTES;
+	return fields > FIELDS_BYTES_MAX ? 0 : HEARTBEAT_HEAD_BYTES + fields + HEARTBEAT_MAC_BYTES;
 }
 
 static void read_times(struct heartbeat *h, struct span bytes)
@@ -255,14 +255,14 @@ int heartbeat_read(struct heartbeat *out, struct span frame)
 	return 0;
 }
 
-bool heartbeat_is_sealed(struct hmac *hmac, struct span frame)
+bool heartbeat_verify(struct hmac *hmac, struct span frame)
 {
-	size_t size = frame.len - HEARTBEAT_SEAL_BYTES;
-	uint8_t seal[HMAC_BYTES];
+	size_t size = frame.len - HEARTBEAT_MAC_BYTES;
+	uint8_t mac[HMAC_BYTES];
 
-	assert(frame.len > HEARTBEAT_SEAL_BYTES);
-	seal_of(hmac, span_of(frame.data, size), seal);
-	return hmac_equal(seal, (const uint8_t *)frame.data + size, HEARTBEAT_SEAL_BYTES);
+	assert(frame.len > HEARTBEAT_MAC_BYTES);
+	compute_mac(hmac, span_of(frame.data, size), mac);
+	return hmac_equal(mac, (const uint8_t *)frame.data + size, HEARTBEAT_MAC_BYTES);
 }
 
 bool heartbeat_view_add(struct buf *views, const struct heartbeat_view *v)

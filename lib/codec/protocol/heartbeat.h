@@ -11,9 +11,9 @@
  * speak for that sender alone. The same holds for monitors that ask each other. The number of a key
  * is made of the key: a monitor that accepts an old one and its successor knows which it is.
  *
- *	r = heartbeat_seal(&beat, hmac, frame);             // the size
+ *	r = heartbeat_sign(&beat, hmac, frame);             // the size
  *	r = heartbeat_read(&beat, span_of(frame, size));    // names the sender, proves nothing
- *	if (heartbeat_is_sealed(hmac, span_of(frame, size)))
+ *	if (heartbeat_verify(hmac, span_of(frame, size)))
  */
 #ifndef CODEC_PROTOCOL_HEARTBEAT_H
 #define CODEC_PROTOCOL_HEARTBEAT_H
@@ -27,7 +27,7 @@
 
 enum {
 	HEARTBEAT_HEAD_BYTES = 48,
-	HEARTBEAT_SEAL_BYTES = 16,
+	HEARTBEAT_MAC_BYTES = 16,
 	HEARTBEAT_NAME_BYTES = 64, /* the longest name */
 	HEARTBEAT_OUTPUT_BYTES = 1000, /* of a job */
 	HEARTBEAT_BYTES_MAX = 1280 /* of a frame; there is room for fields of later versions */
@@ -102,7 +102,7 @@ size_t heartbeat_key_write(struct span name, const uint8_t key[static HMAC_BYTES
 bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static HMAC_BYTES]);
 
 /* Writes a frame and returns its size. hmac has the sender's key, or is NULL. */
-size_t heartbeat_seal(const struct heartbeat *h, struct hmac *hmac,
+size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 		      uint8_t frame[static HEARTBEAT_BYTES_MAX]);
 
 /* 0, or -EBADMSG for what is no whole frame of this version. */
@@ -111,8 +111,8 @@ int heartbeat_read(struct heartbeat *out, struct span frame) __attribute__((warn
 /* How long the frame is that starts with these HEARTBEAT_HEAD_BYTES; 0: it is none. */
 size_t heartbeat_size(struct span head);
 
-/* Whether a frame that was read is of who has the key; hmac as in heartbeat_seal. */
-bool heartbeat_is_sealed(struct hmac *hmac, struct span frame);
+/* Whether a frame that was read is of who has the key; hmac as in heartbeat_sign. */
+bool heartbeat_verify(struct hmac *hmac, struct span frame);
 
 /*
  * What a monitor knows of one sender. In a question only name and incarnation count, so an answer

@@ -15,7 +15,7 @@ enum {
 	NUMBERS = FIXED_NUMBERS + JOB_FAILURES
 };
 
-static bool change(struct job *j, enum peer_state state, enum peer_cause cause)
+static bool change(struct job_state *j, enum peer_state state, enum peer_cause cause)
 {
 	j->previous = j->state;
 	j->state = state;
@@ -25,13 +25,13 @@ static bool change(struct job *j, enum peer_state state, enum peer_cause cause)
 }
 
 /* After its host's clock was set back a run has a lower number, but began later all the same. */
-static bool is_later(const struct job *j, const struct job_run *r)
+static bool is_later(const struct job_state *j, const struct job_run *r)
 {
 	return r->run > j->run || (r->run < j->run && j->began_ms != 0 &&
 				   r->began_ms >= j->began_ms + r->every_ms / 2);
 }
 
-bool job_begin(struct job *j, const struct job_run *r)
+bool job_begin(struct job_state *j, const struct job_run *r)
 {
 	bool has_no_end = j->run > j->ended;
 
@@ -46,7 +46,7 @@ bool job_begin(struct job *j, const struct job_run *r)
 }
 
 /* Return the oldest entry of j->failed, which is 0 if there is a free one. */
-static uint64_t *oldest_failure(struct job *j)
+static uint64_t *oldest_failure(struct job_state *j)
 {
 	uint64_t *oldest = &j->failed[0];
 
@@ -56,7 +56,7 @@ static uint64_t *oldest_failure(struct job *j)
 	return oldest;
 }
 
-static bool is_new_failure(struct job *j, uint64_t run)
+static bool is_new_failure(struct job_state *j, uint64_t run)
 {
 	for (size_t i = 0; i < JOB_FAILURES; i++)
 		if (j->failed[i] == run)
@@ -64,7 +64,7 @@ static bool is_new_failure(struct job *j, uint64_t run)
 	return run > *oldest_failure(j);
 }
 
-bool job_end(struct job *j, const struct job_run *r, uint8_t status)
+bool job_end(struct job_state *j, const struct job_run *r, uint8_t status)
 {
 	if (is_later(j, r)) {
 		j->ended = j->run; /* the end of this one says more than that it had none */
@@ -82,7 +82,7 @@ bool job_end(struct job *j, const struct job_run *r, uint8_t status)
 	return j->state != PEER_UP && change(j, PEER_UP, PEER_HEARD);
 }
 
-bool job_look(struct job *j, uint64_t now_ms)
+bool job_tick(struct job_state *j, uint64_t now_ms)
 {
 	if (now_ms < j->due_ms)
 		return false;
@@ -90,7 +90,7 @@ bool job_look(struct job *j, uint64_t now_ms)
 	return change(j, PEER_DOWN, PEER_MISSED);
 }
 
-void job_write(const struct job *j, struct span name, uint64_t ahead_ms, struct buf *out)
+void job_write(const struct job_state *j, struct span name, uint64_t ahead_ms, struct buf *out)
 {
 	uint64_t due_ms = j->due_ms == UINT64_MAX ? 0 : j->due_ms + ahead_ms;
 	uint64_t began_ms = j->began_ms == 0 ? 0 : j->began_ms + ahead_ms;
@@ -103,7 +103,7 @@ void job_write(const struct job *j, struct span name, uint64_t ahead_ms, struct 
 		buf_addf(out, "\t%" PRIu64, j->failed[i]);
 }
 
-bool job_read(struct job *j, struct span *name, uint64_t ahead_ms, struct span line)
+bool job_read(struct job_state *j, struct span *name, uint64_t ahead_ms, struct span line)
 {
 	static const uint64_t most[FIXED_NUMBERS] = { PEER_DOWN,      PEER_MISSED,   UINT8_MAX,
 						      UINT64_MAX,     UINT64_MAX,    UINT64_MAX,
@@ -120,16 +120,16 @@ bool job_read(struct job *j, struct span *name, uint64_t ahead_ms, struct span l
 	if (line.data != NULL || numbers[0] == PEER_SUSPECT)
 		return false;
 	*name = first;
-	*j = (struct job){ .state = (enum peer_state)numbers[0],
-			   .cause = (enum peer_cause)numbers[1],
-			   .status = (uint8_t)numbers[2],
-			   .changes = numbers[3],
-			   .run = numbers[4],
-			   .ended = numbers[5],
-			   .due_ms = numbers[6] == 0         ? UINT64_MAX
-				     : numbers[6] > ahead_ms ? numbers[6] - ahead_ms
-							     : 0,
-			   .began_ms = numbers[7] > ahead_ms ? numbers[7] - ahead_ms : 0 };
+	*j = (struct job_state){ .state = (enum peer_state)numbers[0],
+				 .cause = (enum peer_cause)numbers[1],
+				 .status = (uint8_t)numbers[2],
+				 .changes = numbers[3],
+				 .run = numbers[4],
+				 .ended = numbers[5],
+				 .due_ms = numbers[6] == 0         ? UINT64_MAX
+					   : numbers[6] > ahead_ms ? numbers[6] - ahead_ms
+								   : 0,
+				 .began_ms = numbers[7] > ahead_ms ? numbers[7] - ahead_ms : 0 };
 	for (size_t i = 0; i < JOB_FAILURES; i++)
 		j->failed[i] = numbers[FIXED_NUMBERS + i];
 	return true;

@@ -15,7 +15,7 @@ enum {
 	JOB_FAILURES = 16 /* failed runs that are remembered, to recognize repeated reports */
 };
 
-struct job {
+struct job_state {
 	enum peer_state state, previous; /* PEER_UNKNOWN, PEER_UP or PEER_DOWN */
 	enum peer_cause cause;
 	uint8_t status; /* of the last run that has ended */
@@ -41,15 +41,15 @@ struct job_run {
  * already succeeded, unless JOB_FAILURES later runs have failed. The success of a run is ignored if
  * a later run has already ended.
  */
-bool job_begin(struct job *j, const struct job_run *r);
-bool job_end(struct job *j, const struct job_run *r, uint8_t status);
-bool job_look(struct job *j, uint64_t now_ms);
+bool job_begin(struct job_state *j, const struct job_run *r);
+bool job_end(struct job_state *j, const struct job_run *r, uint8_t status);
+bool job_tick(struct job_state *j, uint64_t now_ms);
 
 /*
  * A job as a line of a file, without the newline, and back. The line has the time of another clock:
  * `ahead_ms` is how much that is ahead of the caller's.
  */
-void job_write(const struct job *j, struct span name, uint64_t ahead_ms, struct buf *out);
-bool job_read(struct job *j, struct span *name, uint64_t ahead_ms, struct span line);
+void job_write(const struct job_state *j, struct span name, uint64_t ahead_ms, struct buf *out);
+bool job_read(struct job_state *j, struct span *name, uint64_t ahead_ms, struct span line);
 
 #endif

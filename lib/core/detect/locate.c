@@ -28,7 +28,7 @@ static struct locate_verdict suspect(enum peer_cause cause, enum locate_blame bl
 }
 
 /* Nobody hears the sender, or its host: but is it the monitor that hears nobody? */
-static struct locate_verdict judge_silence(const struct locate_facts *f, uint32_t missing)
+static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint32_t missing)
 {
 	bool is_alone =
 		count(f, LOCATE_NO_ANSWER) == f->other_count && f->canary != LOCATE_CANARY_ANSWERS;
@@ -50,7 +50,7 @@ static struct locate_verdict judge_silence(const struct locate_facts *f, uint32_
  * too. Any observer that still hears the sender overrules the evidence. The verdict waits for the
  * answers of a quorum, but not beyond the detection time.
  */
-static struct locate_verdict judge_closed(const struct locate_facts *f)
+static struct locate_verdict diagnose_closed(const struct locate_facts *f)
 {
 	uint32_t answered = 1 + f->other_count - count(f, LOCATE_NO_ANSWER);
 
@@ -73,12 +73,12 @@ struct locate_verdict locate(const struct locate_facts *f)
 		return down(PEER_LEAVE, LOCATE_NOBODY);
 	/* The first answers may predate the death, so they do not yet blame the link. */
 	if (f->own == LOCATE_CLOSED && !(f->is_overdue && count(f, LOCATE_HEARS) > 0))
-		return judge_closed(f);
+		return diagnose_closed(f);
 	if (count(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_UNREACHABLE,
-			       f->is_way_there_open ? LOCATE_LINK_FROM : LOCATE_LINK);
+			       f->is_outbound_path_open ? LOCATE_LINK_FROM : LOCATE_LINK);
 	if (hung == 0)
-		return judge_silence(f, missing);
+		return diagnose_silence(f, missing);
 	return missing < f->quorum ? suspect(PEER_HUNG, LOCATE_PROCESS)
 				   : down(PEER_HUNG, LOCATE_PROCESS);
 }

@@ -27,7 +27,7 @@ enum {
 /* What one observer knows of the sender. */
 enum locate_view {
 	LOCATE_NO_ANSWER, /* the observer does not answer */
-	LOCATE_STRANGER, /* it has never heard of the sender */
+	LOCATE_NEVER_SEEN, /* it has never heard of the sender */
 	LOCATE_HEARS, /* it still hears the sender */
 	LOCATE_SILENT, /* nothing comes from there */
 	LOCATE_HUNG, /* the host answers, the process does not */
@@ -48,9 +48,9 @@ struct locate_facts {
 	uint32_t other_count;
 	uint32_t quorum; /* observers, with the monitor itself, that must miss the sender */
 	enum locate_canary canary; /* a place that answers whenever the network works */
-	bool is_way_there_open; /* the sender has got our pings: another observer has its answers */
+	bool is_outbound_path_open; /* another observer relayed a reply to our ping */
 	bool is_zone_silent; /* no host of its zone is heard, and there are two or more */
-	bool are_most_silent; /* of all hosts that were heard: see locate_are_most */
+	bool are_most_silent; /* of all hosts that were heard: see locate_is_majority */
 	bool is_own_zone_heard; /* hosts of the monitor's zone are heard, and no other ones */
 	bool is_overdue; /* nothing has been heard from the sender for the whole detection time */
 	bool has_waited; /* so long that the verdict must not wait any longer for a canary */
@@ -80,7 +80,7 @@ struct locate_verdict locate(const struct locate_facts *f);
  * Whether so many hosts are silent at once that the monitor should doubt itself first: more than
  * half of them, and three or more.
  */
-static inline bool locate_are_most(uint32_t silent, uint32_t heard)
+static inline bool locate_is_majority(uint32_t silent, uint32_t heard)
 {
 	return silent >= 3 && silent > heard;
 }

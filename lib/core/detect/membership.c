@@ -153,7 +153,7 @@ void membership_suspect(struct membership *m, struct membership_entry *e, uint64
 }
 
 /* Whether it says more than what is known. */
-static bool is_news(const struct membership_entry *e, const struct gossip_update *u)
+static bool supersedes(const struct membership_entry *e, const struct gossip_update *u)
 {
 	static const int rank[] = {
 		[GOSSIP_ALIVE] = 0, [GOSSIP_SUSPECT] = 1, [GOSSIP_DEAD] = 2, [GOSSIP_LEFT] = 3
@@ -166,7 +166,7 @@ static bool is_news(const struct membership_entry *e, const struct gossip_update
 }
 
 /* It takes a higher incarnation than whoever says that it is dead, or was it before a restart. */
-static bool answer(struct membership *m, struct membership_entry *self,
+static bool refute(struct membership *m, struct membership_entry *self,
 		   const struct gossip_update *u)
 {
 	if (u->incarnation < self->incarnation || m->is_leaving ||
@@ -184,10 +184,10 @@ bool membership_update(struct membership *m, const struct gossip_update *u, bool
 	enum gossip_state state = u->state;
 
 	if (e != NULL && e == &m->all[0])
-		return answer(m, e, u);
+		return refute(m, e, u);
 	if (e == NULL)
 		e = add(m, u->name);
-	if (e == NULL || !is_news(e, u))
+	if (e == NULL || !supersedes(e, u))
 		return false;
 	if (is_of_list && state == GOSSIP_DEAD && is_alive(e))
 		state = GOSSIP_SUSPECT;
@@ -196,8 +196,8 @@ bool membership_update(struct membership *m, const struct gossip_update *u, bool
 		e->suspected_us = now_us;
 	}
 	e->incarnation = u->incarnation;
-	if (u->place.size > 0)
-		e->place = u->place;
+	if (u->address.size > 0)
+		e->address = u->address;
 	if (state == GOSSIP_SUSPECT)
 		suspect(m, e, u->accuser, now_us);
 	else
@@ -215,7 +215,7 @@ void membership_leave(struct membership *m)
 /* --- Time. */
 
 /* The more agree, the sooner; in a group of two or three nobody can. */
-static uint64_t end_of_suspicion(const struct membership *m, const struct membership_entry *e)
+static uint64_t suspicion_deadline(const struct membership *m, const struct membership_entry *e)
 {
 	double least = SUSPICION_MIN * logarithm(m) * (double)m->interval_us;
 	double most = SUSPICION_MAX * least, wanted = MEMBERSHIP_ACCUSERS - 1, time = least;
@@ -227,10 +227,11 @@ static uint64_t end_of_suspicion(const struct membership *m, const struct member
 	return e->suspected_us + (uint64_t)fmax(time, least);
 }
 
-void membership_look(struct membership *m, uint64_t now_us)
+void membership_tick(struct membership *m, uint64_t now_us)
 {
 	for (size_t i = 1; i < m->count; i++)
-		if (m->all[i].state == GOSSIP_SUSPECT && now_us >= end_of_suspicion(m, &m->all[i]))
+		if (m->all[i].state == GOSSIP_SUSPECT &&
+		    now_us >= suspicion_deadline(m, &m->all[i]))
 			change(m, &m->all[i], GOSSIP_DEAD);
 }
 
@@ -240,7 +241,7 @@ uint64_t membership_due_us(const struct membership *m)
 
 	for (size_t i = 1; i < m->count; i++)
 		if (m->all[i].state == GOSSIP_SUSPECT) {
-			uint64_t end_us = end_of_suspicion(m, &m->all[i]);
+			uint64_t end_us = suspicion_deadline(m, &m->all[i]);
 
 			due_us = end_us < due_us ? end_us : due_us;
 		}
@@ -249,7 +250,7 @@ uint64_t membership_due_us(const struct membership *m)
 
 /* --- What to tell others. */
 
-bool membership_has_news(const struct membership *m)
+bool membership_has_updates(const struct membership *m)
 {
 	for (size_t i = 0; i < m->count; i++)
 		if (m->all[i].sends > 0)
@@ -261,7 +262,7 @@ static bool write_entry(const struct membership_entry *e, struct wire_writer *w)
 {
 	struct gossip_update u = { .state = e->state,
 				   .incarnation = e->incarnation,
-				   .place = e->place,
+				   .address = e->address,
 				   .name = span_str(e->name) };
 
 	if (e->state == GOSSIP_SUSPECT && e->accuser_count > 0)
@@ -269,8 +270,8 @@ static bool write_entry(const struct membership_entry *e, struct wire_writer *w)
 	return gossip_write_update(w, &u);
 }
 
-void membership_write_news(struct membership *m, const struct membership_entry *to,
-			   struct wire_writer *w)
+void membership_write_updates(struct membership *m, const struct membership_entry *to,
+			      struct wire_writer *w)
 {
 	if (to != NULL && to->state != GOSSIP_ALIVE && !write_entry(to, w))
 		return;

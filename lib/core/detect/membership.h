@@ -25,7 +25,7 @@ enum {
 
 struct membership_entry {
 	char name[HEARTBEAT_NAME_BYTES + 1];
-	struct gossip_place place;
+	struct gossip_address address;
 	enum gossip_state state, previous;
 	bool is_known; /* false: it is only just being added, and had no state before */
 	uint64_t incarnation;
@@ -76,18 +76,18 @@ void membership_suspect(struct membership *m, struct membership_entry *e, uint64
 void membership_leave(struct membership *m);
 
 /* Ends suspicions whose time is over. */
-void membership_look(struct membership *m, uint64_t now_us);
+void membership_tick(struct membership *m, uint64_t now_us);
 uint64_t membership_due_us(const struct membership *m);
 
 /* Whether there are changes that few members know yet. */
-bool membership_has_news(const struct membership *m);
+bool membership_has_updates(const struct membership *m);
 
 /*
  * Adds updates to a message as long as there is room: first, if `to` is not alive, that it is
  * believed to be so (NULL: an unknown one); then what few members know yet.
  */
-void membership_write_news(struct membership *m, const struct membership_entry *to,
-			   struct wire_writer *w);
+void membership_write_updates(struct membership *m, const struct membership_entry *to,
+			      struct wire_writer *w);
 
 /* Adds members from *index on, and moves it; false once all are written. */
 bool membership_write_list(const struct membership *m, size_t *index, struct wire_writer *w);

@@ -27,7 +27,7 @@ static enum peer_step change(struct peer *p, enum peer_state state, enum peer_ca
 	p->cause = cause;
 	p->changes++;
 	p->next_ping_us = 0;
-	p->is_link_over = p->is_postponed = false;
+	p->is_link_closed = p->is_postponed = false;
 	p->wait_until_us = 0;
 	return PEER_CHANGED;
 }
@@ -91,7 +91,7 @@ enum peer_step peer_beat(struct peer *p, const struct detector_beat *beat, uint6
 	if (p->state == PEER_UNKNOWN || p->state == PEER_DOWN)
 		return PEER_PING;
 	/* One that was on its way when the connection ended says nothing. */
-	if (p->state == PEER_SUSPECT && (!p->is_link_over || p->is_postponed) && is_next)
+	if (p->state == PEER_SUSPECT && (!p->is_link_closed || p->is_postponed) && is_next)
 		return change(p, PEER_UP, PEER_HEARD);
 	return PEER_QUIET;
 }
@@ -129,7 +129,7 @@ enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us)
 	if (p->state != PEER_UP && p->state != PEER_SUSPECT)
 		return PEER_QUIET;
 	(void)change(p, PEER_SUSPECT, PEER_GONE);
-	p->is_link_over = true;
+	p->is_link_closed = true;
 	p->wait_until_us = now_us + wait_us;
 	p->next_ping_us = now_us + LINK_PING_US;
 	return PEER_CHANGED;
@@ -138,7 +138,7 @@ enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us)
 /* A firewall says so too, but not just when the connection ends. */
 enum peer_step peer_refused(struct peer *p)
 {
-	if (p->state != PEER_SUSPECT || !p->is_link_over)
+	if (p->state != PEER_SUSPECT || !p->is_link_closed)
 		return PEER_QUIET;
 	return change(p, PEER_DOWN, PEER_GONE);
 }
@@ -158,16 +158,17 @@ enum peer_step peer_end(struct peer *p, enum peer_cause cause, uint8_t status)
 
 static uint64_t down_us(const struct peer *p, const struct peer_rules *rules)
 {
-	return p->is_link_over ? p->wait_until_us
-			       : larger(deadline_us(p, peer_detect_us(p, rules)), p->wait_until_us);
+	return p->is_link_closed
+		       ? p->wait_until_us
+		       : larger(deadline_us(p, peer_detect_us(p, rules)), p->wait_until_us);
 }
 
-bool peer_is_over(const struct peer *p, const struct peer_rules *rules, uint64_t now_us)
+bool peer_has_timed_out(const struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
 	return p->state == PEER_SUSPECT && now_us >= down_us(p, rules);
 }
 
-enum peer_step peer_judge(struct peer *p, enum peer_cause cause, uint64_t until_us)
+enum peer_step peer_apply_verdict(struct peer *p, enum peer_cause cause, uint64_t until_us)
 {
 	uint64_t next_ping_us = p->next_ping_us;
 	enum peer_step step = PEER_QUIET;
@@ -178,7 +179,7 @@ enum peer_step peer_judge(struct peer *p, enum peer_cause cause, uint64_t until_
 		return change(p, cause == PEER_LEAVE ? PEER_LEFT : PEER_DOWN, cause);
 	if (cause != p->cause)
 		step = change(p, PEER_SUSPECT, cause);
-	p->is_postponed = p->is_link_over;
+	p->is_postponed = p->is_link_closed;
 	p->wait_until_us = until_us;
 	p->next_ping_us = next_ping_us;
 	return step;
@@ -192,12 +193,12 @@ static void ask_again_later(struct peer *p, const struct peer_rules *rules, uint
 	if (p->wait_until_us != 0)
 		rest_us = larger(rest_us, now_us - larger(p->alive_us, p->detector.last_at_us));
 	p->next_ping_us = now_us + 1;
-	p->next_ping_us += p->is_link_over
+	p->next_ping_us += p->is_link_closed
 				   ? larger((p->wait_until_us - now_us) / LINK_PINGS, LINK_PING_US)
 				   : rest_us / PINGS;
 }
 
-enum peer_step peer_look(struct peer *p, const struct peer_rules *rules, uint64_t now_us)
+enum peer_step peer_tick(struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
 	uint64_t within_us = suspect_within_us(p, rules);
 	enum peer_step step = PEER_PING;
@@ -234,11 +235,11 @@ uint64_t peer_due_us(const struct peer *p, const struct peer_rules *rules)
 	return p->next_ping_us < end_us ? p->next_ping_us : end_us;
 }
 
-void peer_forgive(struct peer *p, uint64_t now_us, uint64_t stall_us)
+void peer_discount_stall(struct peer *p, uint64_t now_us, uint64_t stall_us)
 {
 	uint64_t heard_us = larger(p->alive_us, p->detector.last_at_us) + stall_us;
 
 	p->alive_us = heard_us < now_us ? heard_us : now_us;
-	if (p->is_link_over)
+	if (p->is_link_closed)
 		p->wait_until_us += stall_us;
 }

@@ -55,7 +55,7 @@ struct peer_rules {
 struct peer {
 	enum peer_state state, previous;
 	enum peer_cause cause;
-	bool is_link_over : 1; /* the sender's side closed the connection, and it must answer */
+	bool is_link_closed : 1; /* the sender's side closed the connection, and it must answer */
 	bool is_postponed : 1; /* private: a verdict has extended the wait for that answer */
 	uint32_t changes; /* how often state or cause changed */
 	struct detector detector;
@@ -106,18 +106,18 @@ enum peer_step peer_end(struct peer *p, enum peer_cause cause, uint8_t status);
 enum peer_step peer_start_failed(struct peer *p, enum peer_cause cause);
 
 /*
- * Return whether the next peer_look would declare the sender down. A caller that has other
- * observers consults them first and calls peer_judge: with until_us 0 the sender is down or left at
- * once, with the given cause; otherwise it stays suspect at least until until_us.
+ * Return whether the next peer_tick would declare the sender down. A caller that has other
+ * observers consults them first and calls peer_apply_verdict: with until_us 0 the sender is down or
+ * left at once, with the given cause; otherwise it stays suspect at least until until_us.
  */
-bool peer_is_over(const struct peer *p, const struct peer_rules *rules, uint64_t now_us);
-enum peer_step peer_judge(struct peer *p, enum peer_cause cause, uint64_t until_us);
+bool peer_has_timed_out(const struct peer *p, const struct peer_rules *rules, uint64_t now_us);
+enum peer_step peer_apply_verdict(struct peer *p, enum peer_cause cause, uint64_t until_us);
 
 /* To be called at peer_due_us, once all that has arrived was told. */
-enum peer_step peer_look(struct peer *p, const struct peer_rules *rules, uint64_t now_us);
+enum peer_step peer_tick(struct peer *p, const struct peer_rules *rules, uint64_t now_us);
 uint64_t peer_due_us(const struct peer *p, const struct peer_rules *rules);
 
 /* The monitor itself stood still: silence in that time says nothing. */
-void peer_forgive(struct peer *p, uint64_t now_us, uint64_t stall_us);
+void peer_discount_stall(struct peer *p, uint64_t now_us, uint64_t stall_us);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include <math.h>
 
-#include "core/detect/plan.h"
+#include "core/detect/interval_plan.h"
 
 #include "base/banned.h"
 
@@ -58,14 +58,15 @@ static void measure(struct rate *r, double longest, const struct detector_beat *
 /* The times are those from the expected arrival on, so the mean delay is no part of them. */
 static double plan(const struct rate *r, const struct rate_goal *goal)
 {
-	struct plan_wish wish = { .detect = (double)goal->detect_us / second_us,
-				  .mistake_every = (double)goal->mistake_every_us / second_us,
-				  .mistake_for = mistake_for_s,
-				  .loss = r->loss,
-				  .delay_deviation = sqrt(r->deviation_2) };
-	struct plan made;
+	struct interval_plan_goal target = { .detect = (double)goal->detect_us / second_us,
+					     .mistake_every =
+						     (double)goal->mistake_every_us / second_us,
+					     .mistake_for = mistake_for_s,
+					     .loss = r->loss,
+					     .delay_deviation = sqrt(r->deviation_2) };
+	struct interval_plan made;
 
-	return plan_make(&wish, &made) ? floor(made.interval * 1000) * 1000 : 0;
+	return interval_plan_compute(&target, &made) ? floor(made.interval * 1000) * 1000 : 0;
 }
 
 enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
@@ -75,21 +76,21 @@ enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 	double wanted_us;
 
 	if (r->count > 0 && beat->number <= r->number)
-		return RATE_FINE; /* overtaken */
+		return RATE_OK; /* overtaken */
 	measure(r, usual * (double)goal->detect_us / second_us, beat, now_us);
 	if (r->heard++ % LOOK_EVERY != 0)
-		return RATE_FINE;
+		return RATE_OK;
 	wanted_us = plan(r, goal);
 	if (wanted_us < INTERVAL_MIN_US)
-		return r->told++ == 0 ? RATE_IMPOSSIBLE : RATE_FINE;
+		return r->told++ == 0 ? RATE_IMPOSSIBLE : RATE_OK;
 	is_relaxed = r->wanted_us > 0 && wanted_us > much_more * r->wanted_us;
 	if (r->wanted_us == 0 || is_relaxed || wanted_us < much_less * r->wanted_us)
 		r->wanted_us = (uint32_t)fmin(wanted_us, UINT32_MAX);
 	if (beat->interval_us <= r->wanted_us) {
 		r->asked = 0;
-		return is_relaxed && is_held ? RATE_ASK : RATE_FINE; /* it may send less */
+		return is_relaxed && is_held ? RATE_REQUEST : RATE_OK; /* it may send less */
 	}
 	if (r->asked++ < ASKED_MAX)
-		return RATE_ASK;
-	return r->told++ == 0 ? RATE_IGNORED : RATE_FINE;
+		return RATE_REQUEST;
+	return r->told++ == 0 ? RATE_IGNORED : RATE_OK;
 }

@@ -1,9 +1,9 @@
 /*
- * How often a sender has to send, so that its failure is seen in time and mistakes are rare: the
- * configurator (core/detect/plan), applied to the losses and delays that its own heartbeats show.
+ * Computes how often a sender must send for failures to be detected in time with few false
+ * suspicions. Applies core/detect/interval_plan to the loss and delay measured on its heartbeats.
  *
  *	switch (rate_beat(&r, &goal, &beat, now_us)) {
- *	case RATE_ASK:
+ *	case RATE_REQUEST:
  *		...ask it to send every r.wanted_us...
  *
  * Until more is known, one heartbeat in a hundred counts as lost. Pure: times are the caller's, in
@@ -32,8 +32,8 @@ struct rate {
 };
 
 enum rate_advice {
-	RATE_FINE,
-	RATE_ASK, /* tell it the wanted interval: it sends too rarely, or could send less */
+	RATE_OK,
+	RATE_REQUEST, /* tell it the wanted interval: it sends too rarely, or could send less */
 	RATE_IGNORED, /* it was asked again and again */
 	RATE_IMPOSSIBLE /* no interval is short enough; of these two only the first one is told */
 };

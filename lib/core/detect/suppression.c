@@ -15,18 +15,19 @@
 static const double penalty_of_change = 1000, flapping_above = 2000, stable_below = 750,
 		    penalty_max = 12000;
 
-static bool is_maintained(const struct overlay *o, uint64_t now_ms)
+static bool is_maintained(const struct suppression *o, uint64_t now_ms)
 {
 	return now_ms < o->maintenance_until_ms;
 }
 
-static bool is_announced(const struct overlay *o)
+static bool is_announced(const struct suppression *o)
 {
 	return o->state == o->announced_state && o->is_degraded == o->announced_degraded &&
 	       !o->has_hidden_failure;
 }
 
-static enum overlay_news announce(struct overlay *o, enum overlay_news news, uint64_t now_ms)
+static enum suppression_result announce(struct suppression *o, enum suppression_result news,
+					uint64_t now_ms)
 {
 	o->announced_ms = now_ms;
 	o->has_hidden_failure = false;
@@ -35,13 +36,13 @@ static enum overlay_news announce(struct overlay *o, enum overlay_news news, uin
 	return news;
 }
 
-static double penalty_at(const struct overlay *o, uint64_t now_ms)
+static double penalty_at(const struct suppression *o, uint64_t now_ms)
 {
 	assert(now_ms >= o->penalty_ms);
 	return (double)o->penalty * exp2(-(double)(now_ms - o->penalty_ms) / o->half_life_ms);
 }
 
-static void add_penalty(struct overlay *o, uint64_t now_ms)
+static void add_penalty(struct suppression *o, uint64_t now_ms)
 {
 	if (o->half_life_ms == 0)
 		return;
@@ -53,9 +54,9 @@ static void add_penalty(struct overlay *o, uint64_t now_ms)
  * Return the time at which the current state of a flapping subject is announced, or UINT64_MAX if
  * there is nothing to announce yet.
  */
-static uint64_t release_ms(const struct overlay *o)
+static uint64_t release_ms(const struct suppression *o)
 {
-	uint64_t held_ms = o->changed_ms + o->half_life_ms / OVERLAY_HOLDS_PER_HALF_LIFE;
+	uint64_t held_ms = o->changed_ms + o->half_life_ms / SUPPRESSION_HOLDS_PER_HALF_LIFE;
 	uint64_t reminder_ms = o->announced_ms + o->half_life_ms;
 
 	if (is_announced(o) || o->is_suspect)
@@ -64,21 +65,21 @@ static uint64_t release_ms(const struct overlay *o)
 }
 
 /* The state or what is known of it has changed. Changes in maintenance are nobody's fault. */
-static enum overlay_news judge(struct overlay *o, bool is_fault, uint64_t now_ms)
+static enum suppression_result evaluate(struct suppression *o, bool is_fault, uint64_t now_ms)
 {
 	if (is_maintained(o, now_ms))
-		return OVERLAY_QUIET;
+		return SUPPRESSION_QUIET;
 	if (is_fault)
 		add_penalty(o, now_ms);
 	if (o->is_flapping)
-		return now_ms < release_ms(o) ? OVERLAY_QUIET
-					      : announce(o, OVERLAY_CHANGED, now_ms);
+		return now_ms < release_ms(o) ? SUPPRESSION_QUIET
+					      : announce(o, SUPPRESSION_CHANGED, now_ms);
 	o->is_flapping = (double)o->penalty > flapping_above;
-	return announce(o, o->is_flapping ? OVERLAY_FLAPPING : OVERLAY_CHANGED, now_ms);
+	return announce(o, o->is_flapping ? SUPPRESSION_FLAPPING : SUPPRESSION_CHANGED, now_ms);
 }
 
-enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum peer_cause cause,
-				 uint64_t now_ms)
+enum suppression_result suppression_change(struct suppression *o, enum peer_state state,
+					   enum peer_cause cause, uint64_t now_ms)
 {
 	enum peer_state before = o->state;
 	bool is_restart = cause == PEER_RESTARTED;
@@ -89,32 +90,33 @@ enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum 
 	assert(state != PEER_UNKNOWN);
 	o->is_suspect = state == PEER_SUSPECT;
 	if (state == PEER_SUSPECT || (state == PEER_UP && before == PEER_UP && !is_restart))
-		return OVERLAY_QUIET;
+		return SUPPRESSION_QUIET;
 	if (state != before || is_restart)
 		o->changed_ms = now_ms;
 	o->state = state;
 	o->has_hidden_failure = state == PEER_DOWN; /* until announce() */
 	o->is_degraded = o->is_degraded && state == PEER_UP;
-	return judge(o, before != PEER_UNKNOWN && (is_failure_or_recovery || is_crash_restart),
-		     now_ms);
+	return evaluate(o, before != PEER_UNKNOWN && (is_failure_or_recovery || is_crash_restart),
+			now_ms);
 }
 
-enum overlay_news overlay_degrade(struct overlay *o, bool is_degraded, uint64_t now_ms)
+enum suppression_result suppression_degrade(struct suppression *o, bool is_degraded,
+					    uint64_t now_ms)
 {
 	if (o->state != PEER_UP || o->is_degraded == is_degraded)
-		return OVERLAY_QUIET;
+		return SUPPRESSION_QUIET;
 	o->is_degraded = is_degraded;
 	o->changed_ms = now_ms;
-	return judge(o, true, now_ms);
+	return evaluate(o, true, now_ms);
 }
 
-void overlay_maintain(struct overlay *o, uint64_t until_ms)
+void suppression_maintain(struct suppression *o, uint64_t until_ms)
 {
 	o->maintenance_until_ms = until_ms;
 }
 
 /* When the penalty is small enough. */
-static uint64_t stable_ms(const struct overlay *o)
+static uint64_t stable_ms(const struct suppression *o)
 {
 	double half_lives = log2((double)o->penalty / stable_below);
 
@@ -123,22 +125,22 @@ static uint64_t stable_ms(const struct overlay *o)
 	return o->penalty_ms + (uint64_t)ceil(half_lives * o->half_life_ms);
 }
 
-enum overlay_news overlay_look(struct overlay *o, uint64_t now_ms)
+enum suppression_result suppression_tick(struct suppression *o, uint64_t now_ms)
 {
-	if (now_ms < overlay_due_ms(o))
-		return OVERLAY_QUIET;
+	if (now_ms < suppression_due_ms(o))
+		return SUPPRESSION_QUIET;
 	o->maintenance_until_ms = 0;
 	if (o->is_flapping && now_ms < stable_ms(o))
-		return now_ms < release_ms(o) ? OVERLAY_QUIET
-					      : announce(o, OVERLAY_CHANGED, now_ms);
+		return now_ms < release_ms(o) ? SUPPRESSION_QUIET
+					      : announce(o, SUPPRESSION_CHANGED, now_ms);
 	if (o->is_flapping) {
 		o->is_flapping = false;
-		return announce(o, OVERLAY_STABLE, now_ms);
+		return announce(o, SUPPRESSION_STABLE, now_ms);
 	}
-	return is_announced(o) ? OVERLAY_QUIET : announce(o, OVERLAY_CHANGED, now_ms);
+	return is_announced(o) ? SUPPRESSION_QUIET : announce(o, SUPPRESSION_CHANGED, now_ms);
 }
 
-uint64_t overlay_due_ms(const struct overlay *o)
+uint64_t suppression_due_ms(const struct suppression *o)
 {
 	if (o->maintenance_until_ms != 0)
 		return o->maintenance_until_ms;
@@ -147,7 +149,7 @@ uint64_t overlay_due_ms(const struct overlay *o)
 	return is_announced(o) ? UINT64_MAX : 0;
 }
 
-const char *overlay_name(const struct overlay *o, uint64_t now_ms)
+const char *suppression_name(const struct suppression *o, uint64_t now_ms)
 {
 	if (is_maintained(o, now_ms))
 		return "maintenance";

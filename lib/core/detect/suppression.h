@@ -6,14 +6,14 @@
  *   it is not the one that was announced last.
  * - flapping, after too many failures and recoveries in a short time. The start and the end of
  *   flapping are announced. In between, a change is announced only if it lasts for the hold time
- *   (the half-life divided by OVERLAY_HOLDS_PER_HALF_LIFE), or if it is a failure and nothing has
- *   been announced for a half-life. Orderly exits and restarts do not count as flapping.
+ *   (the half-life divided by SUPPRESSION_HOLDS_PER_HALF_LIFE), or if it is a failure and nothing
+ *   has been announced for a half-life. Orderly exits and restarts do not count as flapping.
  * - degraded: it is up, but says that something is wrong.
  *
- *	struct overlay o = { .half_life_ms = OVERLAY_HALF_LIFE_MS };
- *	switch (overlay_change(&o, peer.state, peer.cause, now_ms)) ...
- *	if (now_ms >= overlay_due_ms(&o))
- *		switch (overlay_look(&o, now_ms)) ...
+ *	struct suppression o = { .half_life_ms = SUPPRESSION_HALF_LIFE_MS };
+ *	switch (suppression_change(&o, peer.state, peer.cause, now_ms)) ...
+ *	if (now_ms >= suppression_due_ms(&o))
+ *		switch (suppression_tick(&o, now_ms)) ...
  *
  * Pure: times are the caller's, in milliseconds, and never go back. What must outlive the caller's
  * process are maintenance_until_ms, announced_state, announced_degraded and has_hidden_failure.
@@ -27,19 +27,19 @@
 #include "core/detect/peer.h"
 
 enum {
-	OVERLAY_HALF_LIFE_MS = 15 * 60000, /* the usual one */
-	OVERLAY_HOLDS_PER_HALF_LIFE = 60
+	SUPPRESSION_HALF_LIFE_MS = 15 * 60000, /* the usual one */
+	SUPPRESSION_HOLDS_PER_HALF_LIFE = 60
 };
 
 /* What the caller announces. All but the first come with the state, and whether it is degraded. */
-enum overlay_news {
-	OVERLAY_QUIET,
-	OVERLAY_CHANGED,
-	OVERLAY_FLAPPING, /* it changes too often: brief changes are suppressed from now on */
-	OVERLAY_STABLE
+enum suppression_result {
+	SUPPRESSION_QUIET,
+	SUPPRESSION_CHANGED,
+	SUPPRESSION_FLAPPING, /* it changes too often: brief changes are suppressed from now on */
+	SUPPRESSION_STABLE
 };
 
-struct overlay {
+struct suppression {
 	uint64_t maintenance_until_ms; /* 0: none; UINT64_MAX: until it is ended */
 	uint64_t penalty_ms;
 	uint64_t changed_ms; /* time of the last change */
@@ -59,20 +59,21 @@ struct overlay {
  * For each change of a peer, job or streak. Suspicions are never announced, nor is the end of one;
  * a restart is, and so is each failure of a job, also where the last run has failed too.
  */
-enum overlay_news overlay_change(struct overlay *o, enum peer_state state, enum peer_cause cause,
-				 uint64_t now_ms);
+enum suppression_result suppression_change(struct suppression *o, enum peer_state state,
+					   enum peer_cause cause, uint64_t now_ms);
 
 /* For what a sender that is up says of itself, or a check of it. */
-enum overlay_news overlay_degrade(struct overlay *o, bool is_degraded, uint64_t now_ms);
+enum suppression_result suppression_degrade(struct suppression *o, bool is_degraded,
+					    uint64_t now_ms);
 
-/* Begins maintenance, or moves its end; until_ms = 0 ends it, and overlay_due_ms is now. */
-void overlay_maintain(struct overlay *o, uint64_t until_ms);
+/* Begins maintenance, or moves its end; until_ms = 0 ends it, and suppression_due_ms is now. */
+void suppression_maintain(struct suppression *o, uint64_t until_ms);
 
-/* To be called at overlay_due_ms, which is UINT64_MAX as long as there is nothing to wait for. */
-enum overlay_news overlay_look(struct overlay *o, uint64_t now_ms);
-uint64_t overlay_due_ms(const struct overlay *o);
+/* Call this at suppression_due_ms, which is UINT64_MAX while nothing is pending. */
+enum suppression_result suppression_tick(struct suppression *o, uint64_t now_ms);
+uint64_t suppression_due_ms(const struct suppression *o);
 
 /* "maintenance", "flapping", "degraded", or "-": the one that counts most. */
-const char *overlay_name(const struct overlay *o, uint64_t now_ms);
+const char *suppression_name(const struct suppression *o, uint64_t now_ms);
 
 #endif

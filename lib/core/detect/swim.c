@@ -28,7 +28,7 @@ enum {
 /* A ping for another member. */
 struct relay {
 	uint64_t number, asked_number;
-	struct gossip_place to; /* who asked */
+	struct gossip_address to; /* who asked */
 	uint64_t end_us;
 };
 
@@ -36,7 +36,7 @@ struct swim {
 	struct swim_config config;
 	struct membership members;
 	uint64_t random_state, secret;
-	struct probe {
+	struct swim_probe {
 		bool is_open;
 		size_t target; /* in members.all */
 		uint64_t number;
@@ -47,30 +47,30 @@ struct swim {
 	uint64_t generation; /* of members.all, for the places above */
 	struct relay relays[RELAYS_MAX];
 	size_t relay_count;
-	uint64_t next_probe_us, next_news_us, next_sync_us;
+	uint64_t next_probe_us, next_gossip_us, next_sync_us;
 	uint32_t local_health; /* 0 is good */
 };
 
 /* --- Sending. */
 
-static void send_to(struct swim *s, const struct gossip_place *place,
+static void send_to(struct swim *s, const struct gossip_address *address,
 		    const struct membership_entry *to, const struct gossip_message *m)
 {
 	uint8_t bytes[GOSSIP_BYTES];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
 
 	gossip_write(m, &w);
-	membership_write_news(&s->members, to, &w);
-	if (place->size > 0)
-		s->config.send(s->config.arg, place, span_of(bytes, w.used));
+	membership_write_updates(&s->members, to, &w);
+	if (address->size > 0)
+		s->config.send(s->config.arg, address, span_of(bytes, w.used));
 }
 
 static void send_member(struct swim *s, const struct membership_entry *to, enum gossip_type type)
 {
-	send_to(s, &to->place, to, &(struct gossip_message){ .type = type });
+	send_to(s, &to->address, to, &(struct gossip_message){ .type = type });
 }
 
-static void send_list(struct swim *s, const struct gossip_place *place)
+static void send_list(struct swim *s, const struct gossip_address *address)
 {
 	size_t index = 0;
 	bool is_more = true;
@@ -81,31 +81,31 @@ static void send_list(struct swim *s, const struct gossip_place *place)
 
 		gossip_write(&(struct gossip_message){ .type = GOSSIP_LIST }, &w);
 		is_more = membership_write_list(&s->members, &index, &w);
-		s->config.send(s->config.arg, place, span_of(bytes, w.used));
+		s->config.send(s->config.arg, address, span_of(bytes, w.used));
 	}
 }
 
 /* Up to `wanted` members that are alive, each as likely, without this one and that at `but`. */
-static size_t draw(struct swim *s, size_t but, size_t wanted, size_t *out)
+static size_t sample_members(struct swim *s, size_t but, size_t wanted, size_t *out)
 {
 	size_t seen = 0;
 
 	for (size_t i = 1; i < s->members.count; i++) {
 		enum gossip_state state = s->members.all[i].state;
-		size_t place = seen;
+		size_t address = seen;
 
 		if (i == but || (state != GOSSIP_ALIVE && state != GOSSIP_SUSPECT))
 			continue;
 		/* The n-th one takes a place with the probability wanted / n. */
 		if (seen++ >= wanted)
-			place = splitmix_below(&s->random_state, seen);
-		if (place < wanted)
-			out[place] = i;
+			address = splitmix_below(&s->random_state, seen);
+		if (address < wanted)
+			out[address] = i;
 	}
 	return seen < wanted ? seen : wanted;
 }
 
-static void worsen(struct swim *s, uint32_t more)
+static void degrade_local_health(struct swim *s, uint32_t more)
 {
 	s->local_health = s->local_health + more < HEALTH_MAX ? s->local_health + more : HEALTH_MAX;
 }
@@ -147,7 +147,7 @@ static struct membership_entry *next_target(struct swim *s)
 
 static void ping(struct swim *s, const struct membership_entry *to, uint64_t number)
 {
-	send_to(s, &to->place, to,
+	send_to(s, &to->address, to,
 		&(struct gossip_message){
 			.type = GOSSIP_PING, .number = number, .about = span_str(to->name) });
 }
@@ -160,24 +160,25 @@ static void begin_probe(struct swim *s, uint64_t now_us)
 	s->next_probe_us = now_us + interval_us;
 	if (target == NULL)
 		return;
-	s->probe = (struct probe){ .is_open = true,
-				   .target = (size_t)(target - s->members.all),
-				   .number = splitmix_next(&s->random_state),
-				   .help_us = now_us + interval_us / 2 };
+	s->probe = (struct swim_probe){ .is_open = true,
+					.target = (size_t)(target - s->members.all),
+					.number = splitmix_next(&s->random_state),
+					.help_us = now_us + interval_us / 2 };
 	ping(s, target, s->probe.number);
 }
 
-static void ask_others(struct swim *s)
+static void probe_indirectly(struct swim *s)
 {
 	struct gossip_message m = { .type = GOSSIP_PING_REQUEST,
 				    .number = s->probe.number,
 				    .about = span_str(s->members.all[s->probe.target].name) };
-	size_t helpers[HELPERS] = { 0 }, count = draw(s, s->probe.target, HELPERS, helpers);
+	size_t helpers[HELPERS] = { 0 },
+	       count = sample_members(s, s->probe.target, HELPERS, helpers);
 
 	s->probe.help_us = UINT64_MAX;
 	s->probe.missing = (uint32_t)count;
 	for (size_t i = 0; i < count; i++)
-		send_to(s, &s->members.all[helpers[i]].place, &s->members.all[helpers[i]], &m);
+		send_to(s, &s->members.all[helpers[i]].address, &s->members.all[helpers[i]], &m);
 }
 
 static void end_probe(struct swim *s, uint64_t now_us)
@@ -187,7 +188,7 @@ static void end_probe(struct swim *s, uint64_t now_us)
 	s->probe.is_open = false;
 	if (s->generation != s->members.generation)
 		return; /* it was another member's place */
-	worsen(s, 1 + s->probe.missing);
+	degrade_local_health(s, 1 + s->probe.missing);
 	membership_suspect(&s->members, &s->members.all[s->probe.target], now_us);
 }
 
@@ -203,7 +204,7 @@ static void relay_ping(struct swim *s, const struct swim_sender *from,
 		return;
 	*r = (struct relay){ .number = splitmix_next(&s->random_state),
 			     .asked_number = m->number,
-			     .to = from->place,
+			     .to = from->address,
 			     .end_us = now_us + s->config.interval_us * 2 / 5 };
 	s->relay_count++;
 	ping(s, target, r->number);
@@ -252,13 +253,13 @@ static bool admit(struct swim *s, const struct swim_sender *from, const struct g
 	struct membership_entry *e = membership_find(&s->members, from->name);
 	struct gossip_update alive = { .state = GOSSIP_ALIVE,
 				       .incarnation = from->incarnation,
-				       .place = from->place,
+				       .address = from->address,
 				       .name = from->name };
 	bool is_unknown = e == NULL, is_new = is_unknown || e->window.highest == 0;
 
 	if (is_new || !heartbeat_window_add(&e->window, from->number)) {
 		if (!is_answer(s, from, m)) {
-			send_to(s, &from->place, e,
+			send_to(s, &from->address, e,
 				&(struct gossip_message){ .type = GOSSIP_PING,
 							  .number = challenge(s, from->name),
 							  .about = from->name });
@@ -274,20 +275,20 @@ static bool admit(struct swim *s, const struct swim_sender *from, const struct g
 	if (e->window.highest == 0)
 		(void)heartbeat_window_add(&e->window, from->number); /* the first one */
 	e->heard_us = now_us;
-	e->place = from->place;
+	e->address = from->address;
 	if (is_unknown)
 		send_member(s, e, GOSSIP_JOIN); /* it may know others that nobody here does */
 	return true;
 }
 
-static void read_news(struct swim *s, struct wire *updates, bool is_list, uint64_t now_us)
+static void read_updates(struct swim *s, struct wire *updates, bool is_list, uint64_t now_us)
 {
 	struct gossip_update u;
 
 	while (gossip_next(updates, &u))
 		if (membership_update(&s->members, &u, is_list, now_us)) {
-			worsen(s, 1); /* it was too slow for others */
-			s->next_news_us = now_us;
+			degrade_local_health(s, 1); /* it was too slow for others */
+			s->next_gossip_us = now_us;
 		}
 }
 
@@ -314,11 +315,11 @@ bool swim_receive(struct swim *s, const struct swim_sender *from, struct span me
 		return true;
 	/* Before all else: two that have never heard of each other ask each other first. */
 	if (m.type == GOSSIP_PING && span_equal(m.about, span_str(s->members.all[0].name)))
-		send_to(s, &from->place, membership_find(&s->members, from->name),
+		send_to(s, &from->address, membership_find(&s->members, from->name),
 			&(struct gossip_message){ .type = GOSSIP_ACK, .number = m.number });
 	if (!admit(s, from, &m, now_us))
 		return true;
-	read_news(s, &updates, m.type == GOSSIP_LIST, now_us);
+	read_updates(s, &updates, m.type == GOSSIP_LIST, now_us);
 	if (m.type == GOSSIP_ACK)
 		acknowledge(s, m.number);
 	else if (m.type == GOSSIP_NACK && m.number == s->probe.number)
@@ -326,32 +327,32 @@ bool swim_receive(struct swim *s, const struct swim_sender *from, struct span me
 	else if (m.type == GOSSIP_PING_REQUEST)
 		relay_ping(s, from, &m, now_us);
 	else if (m.type == GOSSIP_JOIN)
-		send_list(s, &from->place);
+		send_list(s, &from->address);
 	e = membership_find(&s->members, from->name);
 	if (e != NULL && e->state != GOSSIP_ALIVE && m.type != GOSSIP_PING)
 		send_member(s, e, GOSSIP_NEWS); /* it hears what is believed of it */
 	return true;
 }
 
-void swim_join(struct swim *s, const struct gossip_place *place)
+void swim_join(struct swim *s, const struct gossip_address *address)
 {
-	send_to(s, place, NULL, &(struct gossip_message){ .type = GOSSIP_JOIN });
+	send_to(s, address, NULL, &(struct gossip_message){ .type = GOSSIP_JOIN });
 }
 
 /* --- Time. */
 
-static void send_news(struct swim *s, uint64_t now_us)
+static void send_updates(struct swim *s, uint64_t now_us)
 {
 	size_t to[HELPERS] = { 0 }, count;
 
-	s->next_news_us = now_us + s->config.interval_us / NEWS_PARTS;
-	count = draw(s, 0, HELPERS, to);
+	s->next_gossip_us = now_us + s->config.interval_us / NEWS_PARTS;
+	count = sample_members(s, 0, HELPERS, to);
 	for (size_t i = 0; i < count; i++)
 		send_member(s, &s->members.all[to[i]], GOSSIP_NEWS);
 }
 
 /* With anybody who has not left: it may be dead for this member alone. */
-static void synchronise(struct swim *s, uint64_t now_us)
+static void synchronize(struct swim *s, uint64_t now_us)
 {
 	size_t index = splitmix_below(&s->random_state, s->members.count);
 
@@ -360,23 +361,23 @@ static void synchronise(struct swim *s, uint64_t now_us)
 		send_member(s, &s->members.all[index], GOSSIP_JOIN);
 }
 
-void swim_look(struct swim *s, uint64_t now_us)
+void swim_tick(struct swim *s, uint64_t now_us)
 {
 	for (size_t i = s->relay_count; i-- > 0;)
 		if (now_us >= s->relays[i].end_us)
 			answer_relay(s, i, GOSSIP_NACK);
 	if (s->probe.is_open && now_us >= s->probe.help_us &&
 	    s->generation == s->members.generation)
-		ask_others(s);
+		probe_indirectly(s);
 	if (now_us >= s->next_probe_us) {
 		end_probe(s, now_us);
 		begin_probe(s, now_us);
 	}
-	membership_look(&s->members, now_us);
-	if (now_us >= s->next_news_us && membership_has_news(&s->members))
-		send_news(s, now_us);
+	membership_tick(&s->members, now_us);
+	if (now_us >= s->next_gossip_us && membership_has_updates(&s->members))
+		send_updates(s, now_us);
 	if (now_us >= s->next_sync_us)
-		synchronise(s, now_us);
+		synchronize(s, now_us);
 }
 
 static uint64_t earlier(uint64_t a, uint64_t b)
@@ -392,8 +393,8 @@ uint64_t swim_due_us(const struct swim *s)
 		due_us = earlier(due_us, s->relays[i].end_us);
 	if (s->probe.is_open)
 		due_us = earlier(due_us, s->probe.help_us);
-	if (s->members.alive_count > 1 && membership_has_news(&s->members))
-		due_us = earlier(due_us, s->next_news_us);
+	if (s->members.alive_count > 1 && membership_has_updates(&s->members))
+		due_us = earlier(due_us, s->next_gossip_us);
 	return earlier(due_us, membership_due_us(&s->members));
 }
 
@@ -425,7 +426,7 @@ void swim_free(struct swim *s)
 
 void swim_leave(struct swim *s)
 {
-	size_t to[LEAVE_MESSAGES] = { 0 }, count = draw(s, 0, LEAVE_MESSAGES, to);
+	size_t to[LEAVE_MESSAGES] = { 0 }, count = sample_members(s, 0, LEAVE_MESSAGES, to);
 
 	membership_leave(&s->members);
 	for (size_t i = 0; i < count; i++)

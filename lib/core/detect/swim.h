@@ -8,7 +8,7 @@
  *	struct swim *s = swim_new(&config);
  *	swim_join(s, &place, now_us);                 // somebody of the group
  *	swim_receive(s, &from, message, now_us);      // for each message
- *	swim_look(s, now_us);                         // at swim_due_us
+ *	swim_tick(s, now_us);                         // at swim_due_us
  *
  * Pure: times are the caller's, in microseconds, and never go back; messages leave by a callback,
  * and may get lost. The caller makes sure that their sender is who it says, and gives each message
@@ -21,7 +21,7 @@
 
 struct swim;
 
-typedef void swim_send_fn(void *arg, const struct gossip_place *to, struct span message);
+typedef void swim_send_fn(void *arg, const struct gossip_address *to, struct span message);
 
 struct swim_config {
 	struct span name; /* copied */
@@ -37,7 +37,7 @@ struct swim_config {
 struct swim_sender {
 	struct span name;
 	uint64_t incarnation, number;
-	struct gossip_place place;
+	struct gossip_address address;
 };
 
 struct swim *swim_new(const struct swim_config *config);
@@ -46,13 +46,13 @@ struct swim *swim_new(const struct swim_config *config);
 void swim_free(struct swim *s);
 
 /* Asks the member at this place for all others. */
-void swim_join(struct swim *s, const struct gossip_place *place);
+void swim_join(struct swim *s, const struct gossip_address *address);
 
 /* False where the sender is another one with the name of this member: nothing is done. */
 bool swim_receive(struct swim *s, const struct swim_sender *from, struct span message,
 		  uint64_t now_us);
 
-void swim_look(struct swim *s, uint64_t now_us);
+void swim_tick(struct swim *s, uint64_t now_us);
 uint64_t swim_due_us(const struct swim *s);
 
 /* Tells some members that it leaves. Nothing is to be called afterwards but swim_free. */

@@ -123,7 +123,7 @@ static int add_webhook(struct dispatch *r, struct err *err)
 	int x = 0;
 
 	if (r->config->webhook_key != NULL)
-		x = keys_open_monitor(r->config->webhook_key, &r->key, err);
+		x = key_files_open_monitor(r->config->webhook_key, &r->key, err);
 	if (x == 0)
 		x = http_loop_open(&r->http, r->queue_defaults.loop, err);
 	if (x < 0)

@@ -35,7 +35,7 @@ struct event {
 	bool is_job;
 	bool is_announced; /* to hooks and others that cannot take back what they do */
 	bool announced_degraded;
-	bool has_hidden_failure; /* see struct overlay */
+	bool has_hidden_failure; /* see struct suppression */
 	bool is_acknowledged; /* somebody takes care of its failure */
 	bool is_done; /* of a hook: it is not to be repeated */
 	uint32_t references; /* private */

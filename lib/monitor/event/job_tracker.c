@@ -60,7 +60,7 @@ static void on_due(void *arg)
 {
 	struct job_entry *e = arg;
 
-	if (job_look(&e->job, loop_now_ms(e->owner->config.loop))) {
+	if (job_tick(&e->job, loop_now_ms(e->owner->config.loop))) {
 		report_change(e, e->job.run, (struct span){ .len = 0 });
 		(void)keep(e); /* nobody waits for it */
 	}
@@ -127,7 +127,7 @@ bool job_tracker_restore(struct job_tracker *j, struct span line)
 {
 	struct span name;
 	struct job_entry *e = NULL;
-	struct job job;
+	struct job_state job;
 
 	if (job_read(&job, &name, wall_offset_ms(), line) && heartbeat_name_is_good(name))
 		e = find(j, name);

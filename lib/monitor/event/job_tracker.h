@@ -17,7 +17,7 @@ enum {
 struct job_tracker;
 
 struct job_entry {
-	struct job job;
+	struct job_state job;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	uint64_t changed_ms; /* since 1970 */
 	uint64_t run; /* the run that the change is about; with overlaps, not always the latest */

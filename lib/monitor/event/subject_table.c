@@ -57,7 +57,7 @@ static struct subject *add_subject(struct subject_table *s, const struct event *
 	subject = arena_zalloc(&s->memory, 1, offsetof(struct subject, key) + key.len + 1);
 	memcpy(subject->key, key.data, key.len);
 	subject->owner = s;
-	subject->overlay.half_life_ms = (uint32_t)s->config.half_life_ms;
+	subject->suppression.half_life_ms = (uint32_t)s->config.half_life_ms;
 	s->all[count] = subject;
 	return subject;
 }
@@ -82,7 +82,7 @@ static uint64_t wall_offset_ms(void)
 	return clock_wall_ms() - clock_now_ms();
 }
 
-static uint64_t until_wall_ms(const struct overlay *o)
+static uint64_t until_wall_ms(const struct suppression *o)
 {
 	return o->maintenance_until_ms == 0 || o->maintenance_until_ms == UINT64_MAX
 		       ? o->maintenance_until_ms
@@ -104,13 +104,13 @@ static void on_due(void *arg);
 static bool is_repeated(const struct subject *s)
 {
 	return s->owner->config.repeat_ms > 0 && s->state == PEER_DOWN &&
-	       s->overlay.announced_state == PEER_DOWN && !s->overlay.has_hidden_failure &&
-	       s->overlay.maintenance_until_ms == 0 && !subject_last_event(s).is_acknowledged;
+	       s->suppression.announced_state == PEER_DOWN && !s->suppression.has_hidden_failure &&
+	       s->suppression.maintenance_until_ms == 0 && !subject_last_event(s).is_acknowledged;
 }
 
 static void schedule_timer(struct subject *s)
 {
-	uint64_t due_ms = overlay_due_ms(&s->overlay);
+	uint64_t due_ms = suppression_due_ms(&s->suppression);
 	uint64_t repeat_ms = loop_now_ms(s->owner->config.loop) + s->owner->config.repeat_ms;
 
 	if (is_repeated(s) && repeat_ms < due_ms)
@@ -123,13 +123,13 @@ static void schedule_timer(struct subject *s)
 
 /* --- Events. */
 
-static void post_event(struct subject *s, const struct event *change, enum overlay_news news)
+static void post_event(struct subject *s, const struct event *change, enum suppression_result news)
 {
-	const struct overlay *o = &s->overlay;
+	const struct suppression *o = &s->suppression;
 	struct event e = *change, *added;
 
-	e.condition = overlay_name(o, loop_now_ms(s->owner->config.loop));
-	e.is_announced = news != OVERLAY_QUIET;
+	e.condition = suppression_name(o, loop_now_ms(s->owner->config.loop));
+	e.is_announced = news != SUPPRESSION_QUIET;
 	e.announced = peer_state_names[o->announced_state];
 	e.announced_degraded = o->announced_degraded;
 	e.has_hidden_failure = o->has_hidden_failure;
@@ -145,7 +145,7 @@ static void post_event(struct subject *s, const struct event *change, enum overl
 
 /* Its state is the same, but there is something to say of it. */
 static void post_same_state(struct subject *s, const char *previous, const char *cause,
-			    enum overlay_news news)
+			    enum suppression_result news)
 {
 	struct event e = subject_last_event(s);
 	uint64_t now_ms = clock_wall_ms();
@@ -155,7 +155,8 @@ static void post_same_state(struct subject *s, const char *previous, const char 
 	e.previous = previous;
 	e.cause = cause;
 	e.number = 0;
-	if (e.is_announced || news == OVERLAY_QUIET) /* a delayed alert keeps the job's output */
+	if (e.is_announced ||
+	    news == SUPPRESSION_QUIET) /* a delayed alert keeps the job's output */
 		e.output = span_of(NULL, 0);
 	post_event(s, &e, news);
 }
@@ -195,27 +196,28 @@ void subject_table_update(struct subject_table *s, const struct event *change,
 		subject = add_subject(s, change);
 	carry_over(subject, state, cause, &e);
 	post_event(subject, &e,
-		   overlay_change(&subject->overlay, state, cause, loop_now_ms(s->config.loop)));
+		   suppression_change(&subject->suppression, state, cause,
+				      loop_now_ms(s->config.loop)));
 }
 
 static void on_due(void *arg)
 {
 	struct subject *s = arg;
-	const char *before = peer_state_names[s->overlay.announced_state];
-	bool was_maintained = s->overlay.maintenance_until_ms != 0;
+	const char *before = peer_state_names[s->suppression.announced_state];
+	bool was_maintained = s->suppression.maintenance_until_ms != 0;
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
-	bool is_repeat = now_ms < overlay_due_ms(&s->overlay) && is_repeated(s);
-	enum overlay_news news = overlay_look(&s->overlay, now_ms);
+	bool is_repeat = now_ms < suppression_due_ms(&s->suppression) && is_repeated(s);
+	enum suppression_result news = suppression_tick(&s->suppression, now_ms);
 	struct event last = subject_last_event(s);
 
-	if (news == OVERLAY_STABLE)
+	if (news == SUPPRESSION_STABLE)
 		post_same_state(s, before, "stable", news);
-	else if (news != OVERLAY_QUIET)
+	else if (news != SUPPRESSION_QUIET)
 		post_same_state(s, before, last.cause, news);
-	else if (was_maintained && s->overlay.maintenance_until_ms == 0)
+	else if (was_maintained && s->suppression.maintenance_until_ms == 0)
 		post_same_state(s, last.state, "maintenance", news);
 	else if (is_repeat)
-		post_same_state(s, last.state, last.cause, OVERLAY_CHANGED);
+		post_same_state(s, last.state, last.cause, SUPPRESSION_CHANGED);
 	else
 		schedule_timer(s);
 }
@@ -225,18 +227,19 @@ void subject_set_maintenance(struct subject *s, uint64_t for_ms)
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
 
 	if (for_ms == 0) {
-		overlay_maintain(&s->overlay, now_ms);
+		suppression_maintain(&s->suppression, now_ms);
 		schedule_timer(s); /* it ends as if its time were over */
 		return;
 	}
-	overlay_maintain(&s->overlay, for_ms < UINT64_MAX - now_ms ? now_ms + for_ms : UINT64_MAX);
-	post_same_state(s, subject_last_event(s).state, "maintenance", OVERLAY_QUIET);
+	suppression_maintain(&s->suppression,
+			     for_ms < UINT64_MAX - now_ms ? now_ms + for_ms : UINT64_MAX);
+	post_same_state(s, subject_last_event(s).state, "maintenance", SUPPRESSION_QUIET);
 }
 
 void subject_set_degraded(struct subject *s, bool is_degraded)
 {
-	enum overlay_news news =
-		overlay_degrade(&s->overlay, is_degraded, loop_now_ms(s->owner->config.loop));
+	enum suppression_result news = suppression_degrade(&s->suppression, is_degraded,
+							   loop_now_ms(s->owner->config.loop));
 
 	post_same_state(s, subject_last_event(s).state, is_degraded ? "degraded" : "recovered",
 			news);
@@ -246,11 +249,11 @@ bool subject_acknowledge(struct subject *s)
 {
 	struct event last = subject_last_event(s);
 
-	if (s->overlay.state != PEER_DOWN)
+	if (s->suppression.state != PEER_DOWN)
 		return false;
 	last.is_acknowledged = true;
 	set_last(s, &last);
-	post_same_state(s, subject_last_event(s).state, "acknowledged", OVERLAY_QUIET);
+	post_same_state(s, subject_last_event(s).state, "acknowledged", SUPPRESSION_QUIET);
 	return true;
 }
 
@@ -266,8 +269,8 @@ bool subject_forget(struct subject *s)
 	e.number = 0;
 	e.output = span_of(NULL, 0);
 	s->state = PEER_UNKNOWN;
-	s->overlay = (struct overlay){ .half_life_ms = s->overlay.half_life_ms };
-	post_event(s, &e, OVERLAY_QUIET);
+	s->suppression = (struct suppression){ .half_life_ms = s->suppression.half_life_ms };
+	post_event(s, &e, SUPPRESSION_QUIET);
 	return true;
 }
 
@@ -296,12 +299,12 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 {
 	struct subject *subject = subject_table_find(s, span_str(e->name), e->is_job);
 	enum peer_state state = state_of(e->state);
-	struct overlay *o;
+	struct suppression *o;
 
 	if (subject == NULL)
 		subject = add_subject(s, e);
 	subject->state = state;
-	o = &subject->overlay;
+	o = &subject->suppression;
 	if (state != PEER_SUSPECT)
 		o->state = state;
 	o->is_degraded = strcmp(e->condition, "degraded") == 0;

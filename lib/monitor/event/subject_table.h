@@ -14,7 +14,7 @@ struct subject_table;
 
 /* There are many: see subject_last_event and subject_name. */
 struct subject {
-	struct overlay overlay;
+	struct suppression suppression;
 	/* private */
 	char *last; /* see event_pack */
 	struct subject_table *owner;

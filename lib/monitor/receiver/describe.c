@@ -15,12 +15,12 @@ static const char *cause_text(struct description *d, enum peer_cause cause, uint
 }
 
 /* What has failed, with its name where that is not the sender's. */
-static const char *blame_text(struct description *d, const struct member *m)
+static const char *blame_text(struct description *d, const struct sender *s)
 {
-	const struct place *place;
-	const char *own = m->monitor == NULL ? "monitor" : monitor_name(m->monitor);
+	const struct inventory_entry *entry;
+	const char *own = s->monitor == NULL ? "monitor" : monitor_name(s->monitor);
 
-	switch (m->blame) {
+	switch (s->blame) {
 	case LOCATE_NOBODY:
 		return "-";
 	case LOCATE_UNKNOWN:
@@ -31,14 +31,15 @@ static const char *blame_text(struct description *d, const struct member *m)
 		return "host";
 	case LOCATE_LINK:
 	case LOCATE_LINK_FROM:
-		(void)snprintf(d->blame, sizeof(d->blame), "link:%s%c%s", m->name,
-			       m->blame == LOCATE_LINK ? '-' : '>', own);
+		(void)snprintf(d->blame, sizeof(d->blame), "link:%s%c%s", s->name,
+			       s->blame == LOCATE_LINK ? '-' : '>', own);
 		break;
 	case LOCATE_ZONE:
 	case LOCATE_OWN_ZONE:
-		place = monitor_place(m->monitor, m->blame == LOCATE_ZONE ? m->name : own);
+		entry = monitor_inventory_entry(s->monitor,
+						s->blame == LOCATE_ZONE ? s->name : own);
 		(void)snprintf(d->blame, sizeof(d->blame), "zone:%s",
-			       place == NULL || place->zone == NULL ? "-" : place->zone);
+			       entry == NULL || entry->zone == NULL ? "-" : entry->zone);
 		break;
 	case LOCATE_OBSERVER:
 		(void)snprintf(d->blame, sizeof(d->blame), "observer:%s", own);
@@ -47,19 +48,19 @@ static const char *blame_text(struct description *d, const struct member *m)
 	return d->blame;
 }
 
-const struct event *describe_member(struct description *d, const struct member *m, uint64_t now_us)
+const struct event *describe_sender(struct description *d, const struct sender *s, uint64_t now_us)
 {
 	d->event = (struct event){
-		.name = m->name,
-		.state = peer_state_names[m->peer.state],
-		.previous = peer_state_names[m->peer.previous],
-		.cause = cause_text(d, m->peer.cause, m->status),
-		.silent_ms = m->heard_us == 0 ? 0 : (now_us - m->heard_us) / 1000,
-		.blame = blame_text(d, m),
-		.address = m->address.size == 0 ? "-" : address_text(&m->address, d->address),
-		.incarnation = m->incarnation,
-		.token = m->token,
-		.interval_us = m->peer.detector.interval_us,
+		.name = s->name,
+		.state = peer_state_names[s->peer.state],
+		.previous = peer_state_names[s->peer.previous],
+		.cause = cause_text(d, s->peer.cause, s->status),
+		.silent_ms = s->heard_us == 0 ? 0 : (now_us - s->heard_us) / 1000,
+		.blame = blame_text(d, s),
+		.address = s->address.size == 0 ? "-" : address_text(&s->address, d->address),
+		.incarnation = s->incarnation,
+		.token = s->token,
+		.interval_us = s->peer.detector.interval_us,
 	};
 	return &d->event;
 }

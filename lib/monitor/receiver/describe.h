@@ -21,7 +21,7 @@ struct description {
 };
 
 /* now_us: until when it has been silent. */
-const struct event *describe_member(struct description *d, const struct member *m, uint64_t now_us);
+const struct event *describe_sender(struct description *d, const struct sender *s, uint64_t now_us);
 const struct event *describe_job(struct description *d, const struct job_entry *e);
 
 #endif

@@ -23,75 +23,75 @@ enum {
 };
 
 /* Hosts of a zone, or of all. */
-struct tally {
+struct host_set {
 	uint64_t heard[WORDS], silent[WORDS];
 };
 
-struct judge {
-	struct judge_config config;
-	struct tally *zones; /* by zone_index; 0 is of all */
+struct diagnosis {
+	struct diagnosis_config config;
+	struct host_set *zones; /* by zone_index; 0 is of all */
 	uint64_t counted_ms;
-	struct check *canary; /* NULL: none */
+	struct probe *canary; /* NULL: none */
 	bool is_checking;
 	uint64_t checked_ms, answered_us; /* it was looked at; it has answered */
 	bool is_reported; /* that nobody can be asked */
-	bool is_short; /* the same, that there is no quorum */
+	bool is_quorum_reported; /* the same, that there is no quorum */
 };
 
 /* --- Hosts. */
 
-static bool is_heard(const struct member *m)
+static bool is_heard(const struct sender *s)
 {
-	return m->peer.state == PEER_UP || monitor_host_answers(m);
+	return s->peer.state == PEER_UP || monitor_host_answers(s);
 }
 
 /* Not long ago: one that failed last week says nothing about this minute. */
-static bool is_silent(const struct judge *j, const struct member *m, uint64_t now_us)
+static bool is_silent(const struct diagnosis *d, const struct sender *s, uint64_t now_us)
 {
-	bool is_by_silence = m->peer.cause == PEER_SILENT || m->peer.cause == PEER_ISOLATED ||
-			     m->peer.cause == PEER_UNREACHABLE;
+	bool is_by_silence = s->peer.cause == PEER_SILENT || s->peer.cause == PEER_ISOLATED ||
+			     s->peer.cause == PEER_UNREACHABLE;
 
 	return is_by_silence &&
-	       (m->peer.state == PEER_SUSPECT ||
-		(m->peer.state == PEER_DOWN && now_us - m->heard_us < 3 * j->config.detect_us));
+	       (s->peer.state == PEER_SUSPECT ||
+		(s->peer.state == PEER_DOWN && now_us - s->heard_us < 3 * d->config.detect_us));
 }
 
 /* 0: none. */
-static size_t zone_of(const struct judge *j, const char *name)
+static size_t zone_of(const struct diagnosis *d, const char *name)
 {
-	const struct place *place = monitor_place(j->config.monitor, name);
+	const struct inventory_entry *entry = monitor_inventory_entry(d->config.monitor, name);
 
-	return place == NULL ? 0 : place->zone_index;
+	return entry == NULL ? 0 : entry->zone_index;
 }
 
-static void count_member(void *arg, const struct member *m)
+static void count_sender(void *arg, const struct sender *s)
 {
-	struct judge *j = arg;
-	uint64_t host = splitmix_of(address_network(&m->address)) >> 52;
-	size_t zone = zone_of(j, m->name);
-	bool is_up = is_heard(m);
+	struct diagnosis *d = arg;
+	uint64_t host = splitmix_of(address_network(&s->address)) >> 52;
+	size_t zone = zone_of(d, s->name);
+	bool is_up = is_heard(s);
 
-	if (!is_up && !is_silent(j, m, clock_now_us()))
+	if (!is_up && !is_silent(d, s, clock_now_us()))
 		return;
 	for (size_t i = 0; i < 2; i++) {
-		struct tally *t = &j->zones[i == 0 ? 0 : zone];
+		struct host_set *t = &d->zones[i == 0 ? 0 : zone];
 
 		(is_up ? t->heard : t->silent)[host / 64] |= (uint64_t)1 << host % 64;
 	}
 }
 
-static void count(struct judge *j)
+static void refresh_host_sets(struct diagnosis *d)
 {
-	uint64_t now_ms = loop_now_ms(j->config.loop);
+	uint64_t now_ms = loop_now_ms(d->config.loop);
 
-	if (now_ms - j->counted_ms < COUNT_MS)
+	if (now_ms - d->counted_ms < COUNT_MS)
 		return;
-	j->counted_ms = now_ms;
-	memset(j->zones, 0, (places_zone_count(j->config.places) + 1) * sizeof(j->zones[0]));
-	monitor_each(j->config.monitor, count_member, j);
+	d->counted_ms = now_ms;
+	memset(d->zones, 0, (inventory_zone_count(d->config.inventory) + 1) * sizeof(d->zones[0]));
+	monitor_each(d->config.monitor, count_sender, d);
 }
 
-static uint32_t heard_of(const struct tally *t)
+static uint32_t count_heard(const struct host_set *t)
 {
 	uint32_t sum = 0;
 
@@ -101,7 +101,7 @@ static uint32_t heard_of(const struct tally *t)
 }
 
 /* Those of which no sender is heard. */
-static uint32_t silent_of(const struct tally *t)
+static uint32_t count_silent(const struct host_set *t)
 {
 	uint32_t sum = 0;
 
@@ -112,125 +112,127 @@ static uint32_t silent_of(const struct tally *t)
 
 /* --- The canary. */
 
-static void on_checked(void *arg, const struct check_result *result)
+static void on_canary_result(void *arg, const struct probe_result *result)
 {
-	struct judge *j = arg;
+	struct diagnosis *d = arg;
 
-	j->is_checking = false;
+	d->is_checking = false;
 	if (result->state == NAGIOS_OK)
-		j->answered_us = clock_now_us();
+		d->answered_us = clock_now_us();
 }
 
-void judge_doubt(struct judge *j, struct member *m)
+void diagnosis_investigate(struct diagnosis *d, struct sender *s)
 {
-	uint64_t now_ms = loop_now_ms(j->config.loop);
+	uint64_t now_ms = loop_now_ms(d->config.loop);
 
-	observers_ask(j->config.observers, m);
-	if (j->canary == NULL || j->is_checking || now_ms - j->checked_ms < CHECK_MS)
+	observers_ask(d->config.observers, s);
+	if (d->canary == NULL || d->is_checking || now_ms - d->checked_ms < CHECK_MS)
 		return;
-	j->is_checking = true;
-	j->checked_ms = now_ms;
-	check_start(j->canary);
+	d->is_checking = true;
+	d->checked_ms = now_ms;
+	probe_start(d->canary);
 }
 
 /* --- The verdict. */
 
-static void warn_alone(struct judge *j)
+static void warn_isolated(struct diagnosis *d)
 {
-	if (!j->is_reported)
+	if (!d->is_reported)
 		log_warning("most hosts are silent at once, so this monitor may be cut off; "
 			    "--canary or --observers would show it sooner");
-	j->is_reported = true;
+	d->is_reported = true;
 }
 
 /* Nobody is down before a quorum can agree: people must hear why. */
-static void warn_short(struct judge *j, const struct member *m, const struct locate_facts *f)
+static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
+			   const struct locate_facts *f)
 {
 	uint32_t silent = 0, strangers = 0;
 
 	for (uint32_t i = 0; i < f->other_count; i++) {
 		silent += f->others[i] == LOCATE_NO_ANSWER;
-		strangers += f->others[i] == LOCATE_STRANGER;
+		strangers += f->others[i] == LOCATE_NEVER_SEEN;
 	}
-	if (j->is_short || silent + strangers == 0)
+	if (d->is_quorum_reported || silent + strangers == 0)
 		return;
-	j->is_short = true;
+	d->is_quorum_reported = true;
 	log_warning(
 		"%s is silent, but stays suspect: %u observers must agree, and of the %u others "
 		"%u %s",
-		m->name, f->quorum, f->other_count, strangers > 0 ? strangers : silent,
+		s->name, f->quorum, f->other_count, strangers > 0 ? strangers : silent,
 		strangers > 0 ? "never heard it: give hbmon send the addresses of all"
 			      : "do not answer");
 }
 
-static void count_hosts(const struct judge *j, const struct member *m, struct locate_facts *f)
+static void count_hosts(const struct diagnosis *d, const struct sender *s, struct locate_facts *f)
 {
-	size_t own = zone_of(j, monitor_name(j->config.monitor));
-	size_t zone = zone_of(j, m->name);
-	uint32_t hosts = heard_of(&j->zones[0]), heard = hosts, silent = silent_of(&j->zones[0]);
+	size_t own = zone_of(d, monitor_name(d->config.monitor));
+	size_t zone = zone_of(d, s->name);
+	uint32_t hosts = count_heard(&d->zones[0]), heard = hosts,
+		 silent = count_silent(&d->zones[0]);
 
 	for (uint32_t i = 0; i < f->other_count; i++)
 		*(f->others[i] == LOCATE_NO_ANSWER ? &silent : &heard) += 1;
-	f->are_most_silent = locate_are_most(silent, heard);
+	f->are_most_silent = locate_is_majority(silent, heard);
 	f->is_zone_silent =
-		zone > 0 && heard_of(&j->zones[zone]) == 0 && silent_of(&j->zones[zone]) >= 2;
-	f->is_own_zone_heard = own > 0 && hosts > 0 && heard_of(&j->zones[own]) == hosts;
+		zone > 0 && count_heard(&d->zones[zone]) == 0 && count_silent(&d->zones[zone]) >= 2;
+	f->is_own_zone_heard = own > 0 && hosts > 0 && count_heard(&d->zones[own]) == hosts;
 }
 
-struct locate_verdict judge_decide(struct judge *j, const struct member *m, uint64_t now_us)
+struct locate_verdict diagnosis_decide(struct diagnosis *d, const struct sender *s, uint64_t now_us)
 {
-	struct locate_facts f = { .own = monitor_host_answers(m) ? LOCATE_HUNG : LOCATE_SILENT };
+	struct locate_facts f = { .own = monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT };
 	struct locate_verdict v;
 
-	if (m->peer.is_link_over)
+	if (s->peer.is_link_closed)
 		f.own = LOCATE_CLOSED;
-	f.is_overdue = now_us - m->heard_us >= j->config.detect_us;
-	count(j);
-	observers_facts(j->config.observers, m, now_us, &f);
-	f.quorum = j->config.quorum > 0 ? j->config.quorum : (1 + f.other_count) / 2 + 1;
+	f.is_overdue = now_us - s->heard_us >= d->config.detect_us;
+	refresh_host_sets(d);
+	observers_facts(d->config.observers, s, now_us, &f);
+	f.quorum = d->config.quorum > 0 ? d->config.quorum : (1 + f.other_count) / 2 + 1;
 	if (f.other_count == 0)
 		f.quorum = 1;
-	if (j->canary != NULL)
+	if (d->canary != NULL)
 		f.canary =
-			j->answered_us > m->heard_us ? LOCATE_CANARY_ANSWERS : LOCATE_CANARY_SILENT;
-	count_hosts(j, m, &f);
-	if (j->canary == NULL && f.other_count == 0) {
-		f.has_waited = now_us - m->heard_us > WAITS * j->config.detect_us;
+			d->answered_us > s->heard_us ? LOCATE_CANARY_ANSWERS : LOCATE_CANARY_SILENT;
+	count_hosts(d, s, &f);
+	if (d->canary == NULL && f.other_count == 0) {
+		f.has_waited = now_us - s->heard_us > WAITS * d->config.detect_us;
 		if (f.are_most_silent)
-			warn_alone(j);
+			warn_isolated(d);
 	}
 	v = locate(&f);
 	/* A reset came from a firewall, or from a live host whose process died with unread data. */
-	if (v.blame == LOCATE_HOST && m->was_reset)
+	if (v.blame == LOCATE_HOST && s->was_reset)
 		v.blame = LOCATE_UNKNOWN;
 	if (!v.is_down && (v.cause == PEER_SILENT || v.cause == PEER_HUNG))
-		warn_short(j, m, &f);
+		warn_no_quorum(d, s, &f);
 	return v;
 }
 
-int judge_open(struct judge **out, const struct judge_config *config, struct err *err)
+int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 {
-	struct judge *j = mem_zalloc(1, sizeof(*j));
+	struct diagnosis *d = mem_zalloc(1, sizeof(*d));
 
-	j->config = *config;
-	j->zones = mem_zalloc(places_zone_count(config->places) + 1, sizeof(j->zones[0]));
+	d->config = *config;
+	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
 	if (config->canary != NULL) {
-		j->canary = check_new(config->loop, config->canary, config->detect_us / 1000,
-				      on_checked, j, err);
-		if (j->canary == NULL) {
-			judge_free(j);
+		d->canary = probe_new(config->loop, config->canary, config->detect_us / 1000,
+				      on_canary_result, d, err);
+		if (d->canary == NULL) {
+			diagnosis_free(d);
 			return err_wrap(err, -EINVAL, "--canary %s", config->canary);
 		}
 	}
-	*out = j;
+	*out = d;
 	return 0;
 }
 
-void judge_free(struct judge *j)
+void diagnosis_free(struct diagnosis *d)
 {
-	if (j == NULL)
+	if (d == NULL)
 		return;
-	check_free(j->canary);
-	mem_free(j->zones);
-	mem_free(j);
+	probe_free(d->canary);
+	mem_free(d->zones);
+	mem_free(d);
 }

@@ -7,29 +7,30 @@
 #include "monitor/receiver/inventory.h"
 #include "monitor/receiver/observers.h"
 
-struct judge;
+struct diagnosis;
 
-struct judge_config {
+struct diagnosis_config {
 	struct loop *loop;
 	struct monitor *monitor;
 	struct observers *observers; /* NULL: none */
-	const struct places *places;
-	const char *canary; /* see check.h; NULL: none */
+	const struct inventory *inventory;
+	const char *canary; /* see monitor/probe.h; NULL: none */
 	uint32_t quorum; /* 0: more than half of all observers, with this one */
 	uint64_t detect_us;
 };
 
 /* -EINVAL for a canary that is none. */
-int judge_open(struct judge **out, const struct judge_config *config, struct err *err)
+int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* After the loop, since the canary may still be looked at. NULL is fine. */
-void judge_free(struct judge *j);
+void diagnosis_free(struct diagnosis *j);
 
 /* To be called again and again while the sender is suspect. */
-void judge_doubt(struct judge *j, struct member *m);
+void diagnosis_investigate(struct diagnosis *j, struct sender *s);
 
 /* Its time is over. */
-struct locate_verdict judge_decide(struct judge *j, const struct member *m, uint64_t now_us);
+struct locate_verdict diagnosis_decide(struct diagnosis *j, const struct sender *s,
+				       uint64_t now_us);
 
 #endif

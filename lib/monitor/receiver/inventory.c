@@ -14,9 +14,9 @@
 
 #include "base/banned.h"
 
-struct places {
+struct inventory {
 	char *text;
-	struct place *all;
+	struct inventory_entry *all;
 	size_t count, cap;
 	struct map names, zones; /* to the index */
 };
@@ -39,7 +39,7 @@ static struct span next_word(char *text, size_t *at, size_t end)
 	return span_of(text + start, (*at)++ - start);
 }
 
-static const char *check_word(struct place *p, struct span word)
+static const char *check_word(struct inventory_entry *p, struct span word)
 {
 	bool is_zone = span_starts(word, SPAN_LITERAL("zone="));
 	bool is_group = span_starts(word, SPAN_LITERAL("group="));
@@ -56,7 +56,7 @@ static const char *check_word(struct place *p, struct span word)
 	return heartbeat_name_is_good(value) ? NULL : "not a name of 1 to 64 letters and signs";
 }
 
-static size_t index_of_zone(struct places *p, const char *zone)
+static size_t index_of_zone(struct inventory *p, const char *zone)
 {
 	if (zone == NULL)
 		return 0;
@@ -64,30 +64,30 @@ static size_t index_of_zone(struct places *p, const char *zone)
 	return *map_find(&p->zones, span_str(zone));
 }
 
-static int read_line(struct places *p, size_t start, size_t end, struct err *err)
+static int read_line(struct inventory *p, size_t start, size_t end, struct err *err)
 {
-	struct place place = { .name = NULL };
+	struct inventory_entry entry = { .name = NULL };
 	struct span word;
 	const char *wrong;
 
 	while ((word = next_word(p->text, &start, end)).len > 0) {
-		wrong = check_word(&place, word);
+		wrong = check_word(&entry, word);
 		if (wrong != NULL)
 			return err_set(err, -EBADMSG, "%s: %s", word.data, wrong);
 	}
-	if (place.name == NULL)
+	if (entry.name == NULL)
 		return 0;
-	if (!map_add(&p->names, span_str(place.name), p->count))
-		return err_set(err, -EBADMSG, "%s is there twice", place.name);
+	if (!map_add(&p->names, span_str(entry.name), p->count))
+		return err_set(err, -EBADMSG, "%s is there twice", entry.name);
 	p->all = mem_room(p->all, p->count, &p->cap, sizeof(p->all[0]));
-	place.zone_index = index_of_zone(p, place.zone);
-	p->all[p->count++] = place;
+	entry.zone_index = index_of_zone(p, entry.zone);
+	p->all[p->count++] = entry;
 	return 0;
 }
 
-int places_read(struct places **out, struct span text, struct err *err)
+int inventory_read(struct inventory **out, struct span text, struct err *err)
 {
-	struct places *p = mem_zalloc(1, sizeof(*p));
+	struct inventory *p = mem_zalloc(1, sizeof(*p));
 	int r = 0;
 
 	map_init(&p->names, 1);
@@ -104,24 +104,24 @@ int places_read(struct places **out, struct span text, struct err *err)
 		at = end + 1;
 	}
 	if (r < 0)
-		places_free(p);
+		inventory_free(p);
 	else
 		*out = p;
 	return r;
 }
 
-int places_open(struct places **out, const char *path, struct err *err)
+int inventory_open(struct inventory **out, const char *path, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	int r = file_read(path, &text, err);
 
 	if (r == 0)
-		r = places_read(out, buf_span(&text), err);
+		r = inventory_read(out, buf_span(&text), err);
 	buf_release(&text);
 	return r < 0 ? err_wrap(err, r, "--peers %s", path) : 0;
 }
 
-void places_free(struct places *p)
+void inventory_free(struct inventory *p)
 {
 	if (p == NULL)
 		return;
@@ -132,24 +132,24 @@ void places_free(struct places *p)
 	mem_free(p);
 }
 
-const struct place *places_find(const struct places *p, struct span name)
+const struct inventory_entry *inventory_find(const struct inventory *p, struct span name)
 {
 	const uint64_t *index = p == NULL ? NULL : map_find(&p->names, name);
 
 	return index == NULL ? NULL : &p->all[*index];
 }
 
-size_t places_zone_count(const struct places *p)
+size_t inventory_zone_count(const struct inventory *p)
 {
 	return p == NULL ? 0 : p->zones.count;
 }
 
-size_t places_count(const struct places *p)
+size_t inventory_count(const struct inventory *p)
 {
 	return p == NULL ? 0 : p->count;
 }
 
-const struct place *places_at(const struct places *p, size_t index)
+const struct inventory_entry *inventory_at(const struct inventory *p, size_t index)
 {
 	return &p->all[index];
 }

@@ -14,32 +14,32 @@
 #include "base/err.h"
 #include "base/span.h"
 
-struct places;
+struct inventory;
 
-struct place {
+struct inventory_entry {
 	const char *name;
 	const char *zone, *group; /* NULL: none */
 	size_t zone_index; /* the same for all of a zone, from 1; 0: none */
 };
 
 /* 0 or a negative errno; -EBADMSG with the number of the line that is wrong. */
-int places_open(struct places **out, const char *path, struct err *err)
+int inventory_open(struct inventory **out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* The same for a text. */
-int places_read(struct places **out, struct span text, struct err *err)
+int inventory_read(struct inventory **out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* NULL is fine. */
-void places_free(struct places *p);
+void inventory_free(struct inventory *p);
 
 /* NULL where it is not in the file, or there is no file. */
-const struct place *places_find(const struct places *p, struct span name);
+const struct inventory_entry *inventory_find(const struct inventory *p, struct span name);
 
-size_t places_zone_count(const struct places *p);
+size_t inventory_zone_count(const struct inventory *p);
 
 /* All of them, in the order of the file. */
-size_t places_count(const struct places *p);
-const struct place *places_at(const struct places *p, size_t index);
+size_t inventory_count(const struct inventory *p);
+const struct inventory_entry *inventory_at(const struct inventory *p, size_t index);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * What a monitor does with the connection of one member; links.c has what arrives by it.
+ * What a monitor does with the connection of one member; tcp_listener.c has what arrives by it.
  */
 #include "monitor/receiver/link.h"
 
@@ -8,23 +8,23 @@
 
 #include "base/banned.h"
 
-void link_drop(struct member *m)
+void link_drop(struct sender *s)
 {
-	(void)fd_close(m->link.fd); /* it was silent */
-	stream_release(&m->link);
-	m->link.fd = -1;
+	(void)fd_close(s->link.fd); /* it was silent */
+	heartbeat_stream_release(&s->link);
+	s->link.fd = -1;
 }
 
-void link_ask(struct member *m, struct span ping)
+void link_send_ping(struct sender *s, struct span ping)
 {
-	if (!link_is_open(m))
+	if (!link_is_open(s))
 		return;
-	m->is_taken = m->asked == (uint8_t)m->peer.changes && link_is_taken(m);
-	m->asked = (uint8_t)m->peer.changes;
-	(void)stream_write(&m->link, ping); /* a full buffer has enough of them */
+	s->is_ping_acked = s->ping_generation == (uint8_t)s->peer.changes && link_is_ping_acked(s);
+	s->ping_generation = (uint8_t)s->peer.changes;
+	(void)heartbeat_stream_write(&s->link, ping); /* a full buffer has enough of them */
 }
 
-bool link_is_taken(const struct member *m)
+bool link_is_ping_acked(const struct sender *s)
 {
-	return link_is_open(m) && (m->is_taken || socket_unacked_bytes(m->link.fd) == 0);
+	return link_is_open(s) && (s->is_ping_acked || socket_unacked_bytes(s->link.fd) == 0);
 }

@@ -39,23 +39,23 @@ struct monitor {
 	struct hmac *nonces;
 	struct arena memory; /* of members, who stay as long as this */
 	struct key_table names; /* of members */
-	struct member **members;
+	struct sender **senders;
 	size_t cap;
-	struct timer_heap dues;
+	struct timer_heap timers;
 	struct loop_timer *timer; /* for the first of them */
 	uint64_t awake_us; /* when the last stall was over */
 	bool is_full; /* as was told */
 };
 
 /* In front of the member; NULL: it sends as often as it likes. */
-static struct rate *rate_of(struct member *m)
+static struct rate *rate_of(struct sender *s)
 {
-	return m->monitor->config.mistake_every_ms == 0 ? NULL : (struct rate *)(void *)m - 1;
+	return s->monitor->config.mistake_every_ms == 0 ? NULL : (struct rate *)(void *)s - 1;
 }
 
 /* --- Questions. */
 
-static uint64_t nonce_of(struct member *m, uint64_t incarnation, uint64_t context)
+static uint64_t nonce_of(struct sender *s, uint64_t incarnation, uint64_t context)
 {
 	uint8_t bytes[16], sum[HMAC_BYTES];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
@@ -63,55 +63,56 @@ static uint64_t nonce_of(struct member *m, uint64_t incarnation, uint64_t contex
 
 	wire_put_u64(&w, incarnation);
 	wire_put_u64(&w, context);
-	hmac_add(m->monitor->nonces, span_of(bytes, w.used));
-	hmac_add(m->monitor->nonces, span_str(m->name));
-	hmac_end(m->monitor->nonces, sum);
+	hmac_add(s->monitor->nonces, span_of(bytes, w.used));
+	hmac_add(s->monitor->nonces, span_str(s->name));
+	hmac_end(s->monitor->nonces, sum);
 	return wire_u64(&r);
 }
 
-size_t monitor_seal(struct member *m, const struct heartbeat *h,
+size_t monitor_sign(struct sender *s, const struct heartbeat *h,
 		    uint8_t frame[static HEARTBEAT_BYTES_MAX])
 {
-	return heartbeat_seal(h, keyring_use(m->monitor->config.keys, &m->monitor->last_key),
+	return heartbeat_sign(h, keyring_use(s->monitor->config.keys, &s->monitor->last_key),
 			      frame);
 }
 
-size_t monitor_ping(struct member *m, uint64_t incarnation, uint64_t context,
+size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 		    uint8_t frame[static HEARTBEAT_BYTES_MAX])
 {
-	struct monitor *mon = m->monitor;
-	bool is_known = incarnation == m->incarnation, is_suspect = m->peer.state == PEER_SUSPECT;
-	const struct keyring_key *key = is_known ? &m->key : &mon->last_key;
-	const struct rate *rate = rate_of(m);
+	struct monitor *mon = s->monitor;
+	bool is_known = incarnation == s->incarnation, is_suspect = s->peer.state == PEER_SUSPECT;
+	const struct keyring_key *key = is_known ? &s->key : &mon->last_key;
+	const struct rate *rate = rate_of(s);
 	struct heartbeat ping = { .type = HEARTBEAT_PING,
 				  .flags = (is_suspect ? HEARTBEAT_TELL_ALL : 0) |
-					   (is_known && !link_is_open(m) ? HEARTBEAT_NO_LINK : 0),
+					   (is_known && !link_is_open(s) ? HEARTBEAT_NO_LINK : 0),
 				  .incarnation = incarnation,
-				  .number = nonce_of(m, incarnation, context),
+				  .number = nonce_of(s, incarnation, context),
 				  .interval_us = rate == NULL ? 0 : rate->wanted_us,
-				  .name = span_str(m->name) };
+				  .name = span_str(s->name) };
 
-	return heartbeat_seal(&ping, keyring_use(mon->config.keys, key), frame);
+	return heartbeat_sign(&ping, keyring_use(mon->config.keys, key), frame);
 }
 
-bool monitor_is_answer(struct member *m, const struct heartbeat *pong, uint64_t context)
+bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t context)
 {
-	return pong->number == nonce_of(m, pong->incarnation, context);
+	return pong->number == nonce_of(s, pong->incarnation, context);
 }
 
-static void ask(struct member *m, uint64_t incarnation, const struct address *to)
+static void send_ping(struct sender *s, uint64_t incarnation, const struct address *to)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = monitor_ping(m, incarnation, m->peer.changes, frame);
+	size_t size = monitor_ping(s, incarnation, s->peer.changes, frame);
 
 	/* Only datagrams from the listening socket pass a NAT or a stateful firewall. */
 	if (to->size > 0)
-		(void)udp_send(m->fd, to, span_of(frame, size)); /* or the next one */
-	if (m->port != NULL)
-		port_ask(m->port, span_of(frame, size));
-	link_ask(m, span_of(frame, size));
-	if (m->peer.state == PEER_SUSPECT && m->monitor->config.on_doubt != NULL && m->port == NULL)
-		m->monitor->config.on_doubt(m->monitor->config.arg, m);
+		(void)udp_send(s->fd, to, span_of(frame, size)); /* or the next one */
+	if (s->port_probe != NULL)
+		port_probe_send(s->port_probe, span_of(frame, size));
+	link_send_ping(s, span_of(frame, size));
+	if (s->peer.state == PEER_SUSPECT && s->monitor->config.on_suspicion != NULL &&
+	    s->port_probe == NULL)
+		s->monitor->config.on_suspicion(s->monitor->config.arg, s);
 }
 
 /* --- Changes of state. */
@@ -126,151 +127,152 @@ static uint64_t round_up(uint64_t at_ms, uint64_t now_ms)
 	return (at_ms + step_ms - 1) / step_ms * step_ms;
 }
 
-static void arm(struct member *m)
+static void schedule(struct sender *s)
 {
-	struct monitor *mon = m->monitor;
+	struct monitor *mon = s->monitor;
 	uint64_t now_ms = loop_now_ms(mon->config.loop);
-	uint64_t due_us = peer_due_us(&m->peer, &mon->rules);
+	uint64_t due_us = peer_due_us(&s->peer, &mon->rules);
 	uint64_t at_ms = due_us == UINT64_MAX ? UINT64_MAX : due_us / 1000 + 1;
 
 	/* One that is set too early finds nothing and is set again: cheaper than at each beat. */
-	if (at_ms >= deadline_at(&m->due))
+	if (at_ms >= deadline_at(&s->due))
 		return;
 	at_ms = at_ms > now_ms ? round_up(at_ms, now_ms) : now_ms + 1;
-	timer_heap_set(&mon->dues, &m->due, at_ms);
-	loop_timer_set(mon->timer, timer_heap_first_at(&mon->dues));
+	timer_heap_set(&mon->timers, &s->due, at_ms);
+	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
 }
 
-static void apply_step(struct member *m, enum peer_step step)
+static void apply_step(struct sender *s, enum peer_step step)
 {
 	if (step == PEER_CHANGED) {
-		port_free(m->port); /* it was for the state before */
-		m->port = NULL;
-		if (m->peer.state != PEER_SUSPECT) {
-			mem_free(m->doubt);
-			m->doubt = NULL;
+		port_probe_free(s->port_probe); /* it was for the state before */
+		s->port_probe = NULL;
+		if (s->peer.state != PEER_SUSPECT) {
+			mem_free(s->suspicion);
+			s->suspicion = NULL;
 		}
-		if (m->peer.state == PEER_DOWN && m->peer.cause == PEER_SILENT)
-			link_drop(m); /* where the process lives it comes again */
-		m->monitor->config.on_change(m->monitor->config.arg, m);
+		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
+			link_drop(s); /* where the process lives it comes again */
+		s->monitor->config.on_change(s->monitor->config.arg, s);
 	}
-	if (step == PEER_PING || (step == PEER_CHANGED && m->peer.state == PEER_SUSPECT))
-		ask(m, m->incarnation, &m->address);
-	arm(m);
+	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
+		send_ping(s, s->incarnation, &s->address);
+	schedule(s);
 }
 
 /* Apply one input to the state machine of a sender, and act on the result. */
-static void learn(struct member *m, const struct input *in)
+static void apply_input(struct sender *s, const struct peer_input *in)
 {
-	const struct monitor *mon = m->monitor;
-	enum peer_step step = input_apply(&m->peer, &mon->rules, in);
+	const struct monitor *mon = s->monitor;
+	enum peer_step step = peer_input_apply(&s->peer, &mon->rules, in);
 
 	if (step == PEER_CHANGED)
-		m->blame = input_blame(in, &m->peer);
-	m->learned_us = in->at_us;
-	apply_step(m, step);
+		s->blame = peer_input_blame(in, &s->peer);
+	s->learned_us = in->at_us;
+	apply_step(s, step);
 }
 
 /* Return what a pong says about the process: that it is alive, is hung, or failed to start. */
-static struct input input_of_pong(const struct heartbeat *pong, bool is_new, uint64_t now_us)
+static struct peer_input input_of_pong(const struct heartbeat *pong, bool is_new, uint64_t now_us)
 {
-	struct input in = { .kind = INPUT_ANSWER, .at_us = now_us };
+	struct peer_input in = { .kind = PEER_INPUT_ANSWER, .at_us = now_us };
 
 	if ((pong->flags & HEARTBEAT_START_FAILED) != 0) {
-		in.kind = INPUT_EXIT;
+		in.kind = PEER_INPUT_EXIT;
 		in.a = pong->status;
 		in.b = is_new;
 	} else if ((pong->flags & HEARTBEAT_IS_HUNG) != 0) {
-		in.kind = INPUT_HUNG;
+		in.kind = PEER_INPUT_HUNG;
 		in.b = is_new;
 	} else if (is_new) {
-		in.kind = INPUT_START;
+		in.kind = PEER_INPUT_START;
 		in.a = pong->interval_us;
 	}
 	return in;
 }
 
-bool monitor_prove(struct member *m, const struct heartbeat *pong)
+bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
 {
-	bool is_alive = m->peer.state == PEER_UP || m->peer.state == PEER_SUSPECT;
-	struct rate *rate = rate_of(m);
-	bool is_new = pong->incarnation != m->incarnation;
-	struct input in = input_of_pong(pong, is_new, clock_now_us());
+	bool is_alive = s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
+	struct rate *rate = rate_of(s);
+	bool is_new = pong->incarnation != s->incarnation;
+	struct peer_input in = input_of_pong(pong, is_new, clock_now_us());
 
 	/* A process that failed to start does not displace one that may be running. */
-	if (is_new && is_alive && in.kind == INPUT_EXIT)
+	if (is_new && is_alive && in.kind == PEER_INPUT_EXIT)
 		return false;
-	if (in.kind == INPUT_EXIT && m->peer.state != PEER_DOWN)
-		m->status = pong->status;
-	m->heard_us = in.at_us;
-	m->is_unproven = false;
+	if (in.kind == PEER_INPUT_EXIT && s->peer.state != PEER_DOWN)
+		s->status = pong->status;
+	s->heard_us = in.at_us;
+	s->is_unconfirmed = false;
 	if (!is_new) {
-		learn(m, &in);
+		apply_input(s, &in);
 		return true;
 	}
-	if (is_alive && pong->incarnation < m->incarnation) {
-		if (!m->is_reported)
+	if (is_alive && pong->incarnation < s->incarnation) {
+		if (!s->is_reported)
 			log_warning("%s: two senders have this name; the younger one counts",
-				    m->name);
-		m->is_reported = true;
+				    s->name);
+		s->is_reported = true;
 		return false;
 	}
-	m->incarnation = pong->incarnation;
-	m->token = pong->token;
-	m->key = m->monitor->last_key;
-	m->window = (struct heartbeat_window){ .highest = 0 };
+	s->incarnation = pong->incarnation;
+	s->token = pong->token;
+	s->key = s->monitor->last_key;
+	s->window = (struct heartbeat_window){ .highest = 0 };
 	if (rate != NULL)
 		*rate = (struct rate){ .wanted_us = 0 };
-	link_drop(m); /* of the process before */
-	learn(m, &in);
+	link_drop(s); /* of the process before */
+	apply_input(s, &in);
 	if (rate == NULL)
-		pace_check_interval(m, m->monitor->rules.detect_us);
+		pace_check_interval(s, s->monitor->rules.detect_us);
 	return true;
 }
 
 static void on_port_closed(void *arg)
 {
-	learn(arg, &(struct input){ .kind = INPUT_REFUSED, .at_us = clock_now_us() });
+	apply_input(arg,
+		    &(struct peer_input){ .kind = PEER_INPUT_REFUSED, .at_us = clock_now_us() });
 }
 
 /* A monitor without observers takes a closed UDP port as confirmation, which is faster. */
-void monitor_link_end(struct member *m)
+void monitor_link_end(struct sender *s)
 {
-	learn(m, &(struct input){ .kind = INPUT_LINK_END,
-				  .at_us = clock_now_us(),
-				  .a = ANSWER_US + 2 * (uint64_t)m->round_trip_us });
-	if (m->peer.state != PEER_SUSPECT || m->address.size == 0 ||
-	    m->monitor->config.has_observers)
+	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_LINK_END,
+					     .at_us = clock_now_us(),
+					     .a = ANSWER_US + 2 * (uint64_t)s->round_trip_us });
+	if (s->peer.state != PEER_SUSPECT || s->address.size == 0 ||
+	    s->monitor->config.has_observers)
 		return;
-	m->port = port_new(m->monitor->config.loop, &m->address, on_port_closed, m);
-	ask(m, m->incarnation, &m->address);
+	s->port_probe = port_probe_new(s->monitor->config.loop, &s->address, on_port_closed, s);
+	send_ping(s, s->incarnation, &s->address);
 }
 
-void monitor_end(struct member *m, const struct heartbeat *h)
+void monitor_sender_exit(struct sender *s, const struct heartbeat *h)
 {
-	if (h->incarnation != m->incarnation || !heartbeat_window_add(&m->window, h->number))
+	if (h->incarnation != s->incarnation || !heartbeat_window_add(&s->window, h->number))
 		return;
-	m->status = h->status;
-	learn(m, &(struct input){ .kind = h->type == HEARTBEAT_EXIT   ? INPUT_EXIT
-					  : h->type == HEARTBEAT_HUNG ? INPUT_HUNG
-								      : INPUT_LEAVE,
-				  .at_us = clock_now_us(),
-				  .a = h->status });
+	s->status = h->status;
+	apply_input(s, &(struct peer_input){ .kind = h->type == HEARTBEAT_EXIT   ? PEER_INPUT_EXIT
+						     : h->type == HEARTBEAT_HUNG ? PEER_INPUT_HUNG
+										 : PEER_INPUT_LEAVE,
+					     .at_us = clock_now_us(),
+					     .a = h->status });
 }
 
 /* --- Time. */
 
 /* A silence in this time says nothing of anybody. */
-static void forgive(struct monitor *mon, uint64_t now_us, uint64_t stall_us)
+static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_us)
 {
-	struct input stall = { .kind = INPUT_STALL, .at_us = now_us, .a = stall_us };
+	struct peer_input stall = { .kind = PEER_INPUT_STALL, .at_us = now_us, .a = stall_us };
 
 	for (size_t i = 0; i < mon->names.count; i++)
-		learn(mon->members[i], &stall);
+		apply_input(mon->senders[i], &stall);
 }
 
 /* This process stood still, or its host slept. */
-static void look_for_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
+static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
 {
 	uint64_t since_us = due_us > mon->awake_us ? due_us : mon->awake_us;
 	uint64_t least_us = mon->rules.detect_us / 20;
@@ -279,62 +281,62 @@ static void look_for_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us
 	if (now_us < since_us + least_us)
 		return;
 	mon->awake_us = now_us;
-	forgive(mon, now_us, now_us - since_us);
+	discount_stall(mon, now_us, now_us - since_us);
 }
 
 /* Where it is not down yet it is looked at again, ever more rarely. */
-static void judge(struct member *m, uint64_t now_us)
+static void diagnose(struct sender *s, uint64_t now_us)
 {
-	const struct monitor *mon = m->monitor;
-	struct locate_verdict v = mon->config.judge(mon->config.arg, m, now_us);
-	uint64_t wait_us = (now_us - m->heard_us) / WAITS + 1;
+	const struct monitor *mon = s->monitor;
+	struct locate_verdict v = mon->config.diagnose(mon->config.arg, s, now_us);
+	uint64_t wait_us = (now_us - s->heard_us) / WAITS + 1;
 
-	m->blame = v.blame; /* also where the state stays as it is */
-	learn(m, &(struct input){ .kind = INPUT_VERDICT,
-				  .at_us = now_us,
-				  .a = v.cause,
-				  .b = v.is_down ? 0 : now_us + wait_us,
-				  .c = v.blame });
+	s->blame = v.blame; /* also where the state stays as it is */
+	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_VERDICT,
+					     .at_us = now_us,
+					     .a = v.cause,
+					     .b = v.is_down ? 0 : now_us + wait_us,
+					     .c = v.blame });
 }
 
-void monitor_lose(struct monitor *m)
+void monitor_report_drops(struct monitor *m)
 {
-	forgive(m, clock_now_us(), m->rules.detect_us / 2);
+	discount_stall(m, clock_now_us(), m->rules.detect_us / 2);
 }
 
-static void look_at(struct member *m)
+static void tick_sender(struct sender *s)
 {
-	struct monitor *mon = m->monitor;
-	uint64_t now_us = clock_now_us(), due_us = deadline_at(&m->due) * 1000;
+	struct monitor *mon = s->monitor;
+	uint64_t now_us = clock_now_us(), due_us = deadline_at(&s->due) * 1000;
 
-	timer_heap_set(&mon->dues, &m->due, UINT64_MAX);
-	look_for_stall(mon, due_us, now_us);
-	if (mon->config.judge != NULL && peer_is_over(&m->peer, &mon->rules, now_us))
-		judge(m, now_us);
-	learn(m, &(struct input){ .kind = INPUT_LOOK, .at_us = now_us });
+	timer_heap_set(&mon->timers, &s->due, UINT64_MAX);
+	detect_stall(mon, due_us, now_us);
+	if (mon->config.diagnose != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
+		diagnose(s, now_us);
+	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_TICK, .at_us = now_us });
 }
 
-static void on_time(void *arg)
+static void on_timer(void *arg)
 {
 	struct monitor *mon = arg;
 
-	while (timer_heap_first_at(&mon->dues) <= loop_now_ms(mon->config.loop))
-		look_at((struct member *)(void *)timer_heap_first(&mon->dues));
-	loop_timer_set(mon->timer, timer_heap_first_at(&mon->dues));
+	while (timer_heap_first_at(&mon->timers) <= loop_now_ms(mon->config.loop))
+		tick_sender((struct sender *)(void *)timer_heap_first(&mon->timers));
+	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
 }
 
 /* --- Frames. */
 
-static struct span name_of(const void *members, size_t place)
+static struct span name_of(const void *senders, size_t index)
 {
-	return span_str(((struct member *const *)members)[place]->name);
+	return span_str(((struct sender *const *)senders)[index]->name);
 }
 
-static struct member *add_member(struct monitor *mon, struct span name)
+static struct sender *add_sender(struct monitor *mon, struct span name)
 {
 	size_t rate_size = mon->config.mistake_every_ms == 0 ? 0 : sizeof(struct rate);
 	size_t count = mon->names.count;
-	struct member *m;
+	struct sender *s;
 	char *bytes;
 
 	if (count == LIMIT_HEARTBEAT_SENDERS) {
@@ -343,122 +345,124 @@ static struct member *add_member(struct monitor *mon, struct span name)
 		mon->is_full = true;
 		return NULL;
 	}
-	(void)key_table_add(&mon->names, name_of, mon->members, name); /* it was not there */
+	(void)key_table_add(&mon->names, name_of, mon->senders, name); /* it was not there */
 	bytes = arena_zalloc(&mon->memory, 1,
-			     rate_size + offsetof(struct member, name) + name.len + 1);
-	mon->members = mem_room(mon->members, count, &mon->cap, sizeof(mon->members[0]));
-	m = (void *)(bytes + rate_size);
-	memcpy(m->name, name.data, name.len);
-	m->monitor = mon;
-	m->is_unproven = true;
-	m->fd = m->link.fd = -1;
-	mon->members[count] = m;
-	return m;
+			     rate_size + offsetof(struct sender, name) + name.len + 1);
+	mon->senders = mem_room(mon->senders, count, &mon->cap, sizeof(mon->senders[0]));
+	s = (void *)(bytes + rate_size);
+	memcpy(s->name, name.data, name.len);
+	s->monitor = mon;
+	s->is_unconfirmed = true;
+	s->fd = s->link.fd = -1;
+	mon->senders[count] = s;
+	return s;
 }
 
-struct member *monitor_find(const struct monitor *m, struct span name)
+struct sender *monitor_find(const struct monitor *m, struct span name)
 {
-	size_t place = key_table_find(&m->names, name_of, m->members, name);
+	size_t index = key_table_find(&m->names, name_of, m->senders, name);
 
-	return place == KEY_TABLE_NONE ? NULL : m->members[place];
+	return index == KEY_TABLE_NONE ? NULL : m->senders[index];
 }
 
-void monitor_restore(struct monitor *mon, const struct monitor_past *past)
+void monitor_restore(struct monitor *mon, const struct monitor_saved_sender *past)
 {
-	struct member *m =
-		monitor_find(mon, past->name) == NULL ? add_member(mon, past->name) : NULL;
+	struct sender *s =
+		monitor_find(mon, past->name) == NULL ? add_sender(mon, past->name) : NULL;
 
-	if (m == NULL)
+	if (s == NULL)
 		return;
-	m->key = keyring_newest(mon->config.keys, KEYRING_SENDER, past->name);
-	m->incarnation = past->incarnation;
-	m->token = past->token;
-	m->is_unproven = true;
-	m->heard_us = clock_now_us();
-	learn(m, &(struct input){ .kind = INPUT_KNOWN,
-				  .at_us = clock_now_us(),
-				  .a = past->state,
-				  .b = past->interval_us });
+	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, past->name);
+	s->incarnation = past->incarnation;
+	s->token = past->token;
+	s->is_unconfirmed = true;
+	s->heard_us = clock_now_us();
+	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_RESTORE,
+					     .at_us = clock_now_us(),
+					     .a = past->state,
+					     .b = past->interval_us });
 }
 
-void monitor_miss(struct monitor *mon, struct span name)
+void monitor_mark_missing(struct monitor *mon, struct span name)
 {
-	struct member *m = monitor_find(mon, name);
+	struct sender *s = monitor_find(mon, name);
 
-	if (m == NULL)
-		m = add_member(mon, name);
-	if (m != NULL && m->peer.state == PEER_UNKNOWN)
-		learn(m, &(struct input){ .kind = INPUT_MISSED, .at_us = clock_now_us() });
+	if (s == NULL)
+		s = add_sender(mon, name);
+	if (s != NULL && s->peer.state == PEER_UNKNOWN)
+		apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_MISSED,
+						     .at_us = clock_now_us() });
 }
 
-bool monitor_host_answers(const struct member *m)
+bool monitor_host_answers(const struct sender *s)
 {
-	return m->peer.state == PEER_SUSPECT && link_is_taken(m);
+	return s->peer.state == PEER_SUSPECT && link_is_ping_acked(s);
 }
 
 /* A process keeps its key. Until one has proven itself the last key counts. */
-struct member *monitor_read(struct monitor *mon, struct span frame, struct heartbeat *out)
+struct sender *monitor_read(struct monitor *mon, struct span frame, struct heartbeat *out)
 {
 	struct keyring *keys = mon->config.keys;
 	struct keyring_key key;
-	struct member *m;
-	bool is_proven;
+	struct sender *s;
+	bool is_confirmed;
 
 	if (heartbeat_read(out, frame) < 0 || out->type >= HEARTBEAT_QUESTION ||
 	    out->incarnation == 0)
 		return NULL;
-	m = monitor_find(mon, out->name);
-	is_proven = m != NULL && !m->is_unproven && out->incarnation == m->incarnation;
-	if (is_proven && out->key_number != m->key.number)
+	s = monitor_find(mon, out->name);
+	is_confirmed = s != NULL && !s->is_unconfirmed && out->incarnation == s->incarnation;
+	if (is_confirmed && out->key_number != s->key.number)
 		return NULL;
-	if (is_proven)
-		key = m->key;
+	if (is_confirmed)
+		key = s->key;
 	else if (!keyring_find(keys, KEYRING_SENDER, out->name, out->key_number, &key))
 		return NULL;
-	if (!heartbeat_is_sealed(keyring_use(keys, &key), frame))
+	if (!heartbeat_verify(keyring_use(keys, &key), frame))
 		return NULL;
 	mon->last_key = key;
-	if (m == NULL)
-		m = add_member(mon, out->name);
-	if (m != NULL && m->is_unproven)
-		m->key = key;
-	return m;
+	if (s == NULL)
+		s = add_sender(mon, out->name);
+	if (s != NULL && s->is_unconfirmed)
+		s->key = key;
+	return s;
 }
 
-void monitor_beat(struct member *m, const struct heartbeat *h, const struct address *from,
+void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
 		  uint64_t at_us)
 {
-	struct input beat = { .kind = INPUT_BEAT,
-			      .at_us = at_us > m->learned_us ? at_us : m->learned_us,
-			      .a = h->number,
-			      .b = h->sent_us,
-			      .c = h->interval_us };
-	struct rate *rate = rate_of(m);
+	struct peer_input beat = { .kind = PEER_INPUT_BEAT,
+				   .at_us = at_us > s->learned_us ? at_us : s->learned_us,
+				   .a = h->number,
+				   .b = h->sent_us,
+				   .c = h->interval_us };
+	struct rate *rate = rate_of(s);
 
-	if (h->incarnation != m->incarnation || m->peer.state == PEER_UNKNOWN || m->is_unproven) {
-		ask(m, h->incarnation, from);
+	if (h->incarnation != s->incarnation || s->peer.state == PEER_UNKNOWN ||
+	    s->is_unconfirmed) {
+		send_ping(s, h->incarnation, from);
 		return;
 	}
-	if (h->number == 0 || !heartbeat_window_add(&m->window, h->number))
+	if (h->number == 0 || !heartbeat_window_add(&s->window, h->number))
 		return;
-	m->address = *from;
-	m->heard_us = beat.at_us;
-	learn(m, &beat);
+	s->address = *from;
+	s->heard_us = beat.at_us;
+	apply_input(s, &beat);
 	/* After a long cut a sender may not know that its connection is gone: the ping says so. */
-	if ((rate != NULL && pace_check_beat(m, rate, &m->monitor->rate_goal, &beat)) ||
-	    (!link_is_open(m) && h->number % LINK_BEATS == 0))
-		ask(m, m->incarnation, &m->address);
+	if ((rate != NULL && pace_check_beat(s, rate, &s->monitor->rate_goal, &beat)) ||
+	    (!link_is_open(s) && h->number % LINK_BEATS == 0))
+		send_ping(s, s->incarnation, &s->address);
 }
 
-bool monitor_answer(struct member *m, const struct heartbeat *pong, const struct address *from)
+bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct address *from)
 {
-	if (!monitor_is_answer(m, pong, m->peer.changes))
+	if (!monitor_is_answer(s, pong, s->peer.changes))
 		return false;
 	if (from != NULL)
-		m->address = *from;
+		s->address = *from;
 	else
-		pace_check_datagrams(m, m->monitor->rules.detect_us);
-	(void)monitor_prove(m, pong); /* false changes nothing */
+		pace_check_datagrams(s, s->monitor->rules.detect_us);
+	(void)monitor_confirm(s, pong); /* false changes nothing */
 	return true;
 }
 
@@ -467,9 +471,9 @@ const char *monitor_name(const struct monitor *m)
 	return m->config.name;
 }
 
-const struct place *monitor_place(const struct monitor *m, const char *name)
+const struct inventory_entry *monitor_inventory_entry(const struct monitor *m, const char *name)
 {
-	return m == NULL ? NULL : places_find(m->config.places, span_str(name));
+	return m == NULL ? NULL : inventory_find(m->config.inventory, span_str(name));
 }
 
 size_t monitor_count(const struct monitor *m)
@@ -480,7 +484,7 @@ size_t monitor_count(const struct monitor *m)
 void monitor_each(const struct monitor *m, monitor_fn *each, void *arg)
 {
 	for (size_t i = 0; i < m->names.count; i++)
-		each(arg, m->members[i]);
+		each(arg, m->senders[i]);
 }
 
 /* --- Its life. */
@@ -496,7 +500,7 @@ int monitor_new(struct monitor **out, const struct monitor_config *config, struc
 	m->rules = (struct peer_rules){ .detect_us = config->detect_ms * 1000 };
 	m->rate_goal = (struct rate_goal){ .detect_us = m->rules.detect_us,
 					   .mistake_every_us = config->mistake_every_ms * 1000 };
-	m->timer = loop_timer_new(config->loop, on_time, m);
+	m->timer = loop_timer_new(config->loop, on_timer, m);
 	if (r < 0) {
 		monitor_free(m);
 		return err_set(err, r, "no random numbers");
@@ -511,15 +515,15 @@ void monitor_free(struct monitor *m)
 	if (m == NULL)
 		return;
 	for (size_t i = 0; i < m->names.count; i++) {
-		link_drop(m->members[i]);
-		port_free(m->members[i]->port);
-		mem_free(m->members[i]->doubt);
+		link_drop(m->senders[i]);
+		port_probe_free(m->senders[i]->port_probe);
+		mem_free(m->senders[i]->suspicion);
 	}
-	mem_free(m->members);
+	mem_free(m->senders);
 	arena_release(&m->memory);
 	key_table_release(&m->names);
 	loop_timer_free(m->timer);
-	timer_heap_release(&m->dues);
+	timer_heap_release(&m->timers);
 	hmac_free(m->nonces);
 	mem_free(m);
 }

@@ -1,18 +1,18 @@
 /*
- * All senders that a monitor has heard of. Frames come in as datagrams (datagrams.h) and over
- * connections (links.h); changes of state go out by a callback.
+ * All senders that a monitor has heard of. Frames come in as datagrams (udp_listener.h) and over
+ * connections (tcp_listener.h); changes of state go out by a callback.
  */
 #ifndef MONITOR_RECEIVER_MONITOR_H
 #define MONITOR_RECEIVER_MONITOR_H
 
 #include "codec/protocol/heartbeat.h"
 #include "collections/timer_heap.h"
-#include "core/detect/input.h"
+#include "core/detect/peer_input.h"
 #include "core/detect/locate.h"
 #include "core/detect/rate.h"
 #include "monitor/keyring.h"
 #include "monitor/receiver/inventory.h"
-#include "monitor/stream.h"
+#include "monitor/heartbeat_stream.h"
 #include "net/address.h"
 #include "net/loop.h"
 
@@ -21,10 +21,10 @@ enum {
 };
 
 struct monitor;
-struct doubt;
+struct suspicion;
 
 /* There are many, so none of its fields is wider than it must be. */
-struct member {
+struct sender {
 	struct deadline due; /* private: when to look at it again, in ms; on_time needs it first */
 	struct peer peer;
 	struct address address; /* where its datagrams come from */
@@ -32,30 +32,33 @@ struct member {
 	uint64_t learned_us; /* the last time that anything was learned of it */
 	uint64_t incarnation;
 	uint64_t token; /* fencing token of the lock that this incarnation runs under, or 0 */
-	struct doubt *doubt; /* of observers.h, while it is suspect; NULL: nobody was asked */
+	struct suspicion
+		*suspicion; /* of observers.h, while it is suspect; NULL: nobody was asked */
 	/* private */
 	struct monitor *monitor;
-	struct port *port; /* that it sends from; NULL: nobody asks whether it is closed */
+	struct port_probe
+		*port_probe; /* that it sends from; NULL: nobody asks whether it is closed */
 	struct heartbeat_window window;
 	struct keyring_key key;
 	int fd; /* where its datagrams arrive; -1: none came */
-	/* of links.c */
-	struct stream link; /* its connection; fd -1: none */
+	/* of tcp_listener.c */
+	struct heartbeat_stream link; /* its connection; fd -1: none */
 	uint32_t round_trip_us;
-	uint8_t asked; /* over it, in which state: the end of its count of changes */
-	bool is_taken : 1; /* the host took a question of that state */
+	uint8_t ping_generation; /* over it, in which state: the end of its count of changes */
+	bool is_ping_acked : 1; /* the host took a question of that state */
 	/* not private */
 	bool was_reset : 1; /* its last connection was reset, and it has not reconnected */
-	bool is_unproven : 1; /* no process has answered a ping: its beats may be copies */
+	bool is_unconfirmed : 1; /* no process has answered a ping: its beats may be copies */
 	bool is_reported : 1; /* that its beats are rare, or that there are two of it */
 	uint8_t status; /* of its command, where the cause is PEER_EXIT */
 	enum locate_blame blame; /* of its last change */
 	char name[];
 };
 
-typedef void monitor_fn(void *arg, const struct member *m);
-typedef void monitor_doubt_fn(void *arg, struct member *m);
-typedef struct locate_verdict monitor_judge_fn(void *arg, const struct member *m, uint64_t now_us);
+typedef void monitor_fn(void *arg, const struct sender *s);
+typedef void monitor_suspicion_fn(void *arg, struct sender *s);
+typedef struct locate_verdict monitor_diagnose_fn(void *arg, const struct sender *s,
+						  uint64_t now_us);
 
 struct monitor_config {
 	struct loop *loop;
@@ -63,11 +66,12 @@ struct monitor_config {
 	uint64_t detect_ms; /* from a failure to its detection */
 	uint64_t mistake_every_ms; /* mean time between mistakes, at least; 0: senders decide */
 	struct keyring *keys;
-	const struct places *places; /* NULL: none */
+	const struct inventory *inventory; /* NULL: none */
 	bool has_observers; /* judge must confirm that a closed connection means a dead process */
 	monitor_fn *on_change;
-	monitor_doubt_fn *on_doubt; /* again and again while a sender is suspect; may be NULL */
-	monitor_judge_fn *judge; /* a sender is silent for too long; NULL: then it is down */
+	monitor_suspicion_fn
+		*on_suspicion; /* again and again while a sender is suspect; may be NULL */
+	monitor_diagnose_fn *diagnose; /* a sender is silent for too long; NULL: then it is down */
 	void *arg;
 };
 
@@ -81,10 +85,10 @@ void monitor_free(struct monitor *m);
 const char *monitor_name(const struct monitor *m);
 
 /* Where a sender is, or the monitor itself; NULL: not in the file, or there is no monitor. */
-const struct place *monitor_place(const struct monitor *m, const char *name);
+const struct inventory_entry *monitor_inventory_entry(const struct monitor *m, const char *name);
 
 /* A sender as it was before a restart of the monitor. */
-struct monitor_past {
+struct monitor_saved_sender {
 	struct span name;
 	enum peer_state state;
 	uint32_t interval_us;
@@ -92,58 +96,58 @@ struct monitor_past {
 	uint64_t token;
 };
 
-void monitor_restore(struct monitor *m, const struct monitor_past *past);
+void monitor_restore(struct monitor *m, const struct monitor_saved_sender *past);
 
 /* A sender that there should be is down where it has never been heard. */
-void monitor_miss(struct monitor *m, struct span name);
+void monitor_mark_missing(struct monitor *m, struct span name);
 
 /* NULL: not heard of. */
-struct member *monitor_find(const struct monitor *m, struct span name);
+struct sender *monitor_find(const struct monitor *m, struct span name);
 
 size_t monitor_count(const struct monitor *m);
 
 /* All senders, in the order of their first contact. */
 void monitor_each(const struct monitor *m, monitor_fn *each, void *arg);
 
-/* --- For datagrams.c and links.c. */
+/* --- For udp_listener.c and tcp_listener.c. */
 
 /* Who has sealed this frame, which is read into *out; NULL: nobody who could. */
-struct member *monitor_read(struct monitor *m, struct span frame, struct heartbeat *out);
+struct sender *monitor_read(struct monitor *m, struct span frame, struct heartbeat *out);
 
 /* The host of a suspect sender takes what is sent to it, while its process says nothing. */
-bool monitor_host_answers(const struct member *m);
+bool monitor_host_answers(const struct sender *s);
 
 /* Writes an answer to the frame that was read last, and returns its size. */
-size_t monitor_seal(struct member *m, const struct heartbeat *h,
+size_t monitor_sign(struct sender *s, const struct heartbeat *h,
 		    uint8_t frame[static HEARTBEAT_BYTES_MAX]);
 
 /*
  * Writes a ping for the process with this incarnation. Only its answer has the nonce, which is of
  * `context`. Returns the size.
  */
-size_t monitor_ping(struct member *m, uint64_t incarnation, uint64_t context,
+size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 		    uint8_t frame[static HEARTBEAT_BYTES_MAX]);
 
 /* Whether a pong answers such a ping. */
-bool monitor_is_answer(struct member *m, const struct heartbeat *pong, uint64_t context);
+bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t context);
 
 /* The process has answered a ping. Return false if another live process keeps the name. */
-bool monitor_prove(struct member *m, const struct heartbeat *pong);
+bool monitor_confirm(struct sender *s, const struct heartbeat *pong);
 
 /* A heartbeat that came as a datagram, at at_us. */
-void monitor_beat(struct member *m, const struct heartbeat *h, const struct address *from,
+void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
 		  uint64_t at_us);
 
 /* Datagrams were lost here: a silence that began lately says nothing. */
-void monitor_lose(struct monitor *m);
+void monitor_report_drops(struct monitor *m);
 
 /* False where the pong answers no ping of this monitor. from is NULL on a connection. */
-bool monitor_answer(struct member *m, const struct heartbeat *pong, const struct address *from);
+bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct address *from);
 
 /* Report that the sender's side closed the connection without announcing its exit. */
-void monitor_link_end(struct member *m);
+void monitor_link_end(struct sender *s);
 
 /* It has said its last word. */
-void monitor_end(struct member *m, const struct heartbeat *h);
+void monitor_sender_exit(struct sender *s, const struct heartbeat *h);
 
 #endif

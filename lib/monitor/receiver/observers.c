@@ -25,12 +25,12 @@ enum {
 };
 
 /* What the others have answered about a sender that is suspect. */
-struct doubt {
+struct suspicion {
 	struct {
 		enum locate_view view;
 		uint64_t at_us; /* 0: nothing yet */
 	} views[LOCATE_OBSERVERS_MAX];
-	bool is_way_there_open;
+	bool is_outbound_path_open;
 };
 
 struct observer {
@@ -64,20 +64,20 @@ struct observers {
 	struct asker askers[ASKERS_MAX];
 	size_t asker_count; /* ever */
 	struct loop_timer *timer; /* see greet */
-	bool is_over;
+	bool is_stopped;
 	struct udp_batch batch;
 };
 
 /* --- Questions. */
 
-static void send_all(struct observers *o, struct heartbeat *h)
+static void broadcast(struct observers *o, struct heartbeat *h)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	size_t size;
 
 	h->incarnation = o->incarnation;
 	h->name = span_str(o->config.name);
-	size = heartbeat_seal(h, keyring_use(o->config.keys, &o->key), frame);
+	size = heartbeat_sign(h, keyring_use(o->config.keys, &o->key), frame);
 	for (uint32_t i = 0; i < o->count; i++)
 		if (o->all[i].fd >= 0)
 			(void)udp_send(o->all[i].fd, &o->all[i].address, span_of(frame, size));
@@ -90,7 +90,7 @@ static void send_question(struct observers *o)
 			       .views = buf_span(&o->question) };
 
 	o->asked_us[h.number % NUMBERS] = clock_now_us();
-	send_all(o, &h);
+	broadcast(o, &h);
 	buf_reset(&o->question);
 }
 
@@ -102,14 +102,14 @@ static void flush(void *arg)
 		send_question(o);
 }
 
-void observers_ask(struct observers *o, struct member *m)
+void observers_ask(struct observers *o, struct sender *s)
 {
-	struct heartbeat_view v = { .incarnation = m->incarnation, .name = span_str(m->name) };
+	struct heartbeat_view v = { .incarnation = s->incarnation, .name = span_str(s->name) };
 
 	if (o == NULL)
 		return;
-	if (m->doubt == NULL)
-		m->doubt = mem_zalloc(1, sizeof(*m->doubt));
+	if (s->suspicion == NULL)
+		s->suspicion = mem_zalloc(1, sizeof(*s->suspicion));
 	if (heartbeat_view_add(&o->question, &v))
 		return;
 	flush(o);
@@ -118,32 +118,32 @@ void observers_ask(struct observers *o, struct member *m)
 
 /* --- Answers. */
 
-static enum locate_view view_of(const struct member *m)
+static enum locate_view view_of(const struct sender *s)
 {
-	if (m->peer.state == PEER_LEFT)
+	if (s->peer.state == PEER_LEFT)
 		return LOCATE_LEFT;
-	if (m->peer.state == PEER_DOWN && m->blame == LOCATE_PROCESS && m->peer.cause != PEER_HUNG)
+	if (s->peer.state == PEER_DOWN && s->blame == LOCATE_PROCESS && s->peer.cause != PEER_HUNG)
 		return LOCATE_GONE;
-	if (m->peer.is_link_over)
+	if (s->peer.is_link_closed)
 		return LOCATE_CLOSED;
-	return m->peer.cause == PEER_HUNG || monitor_host_answers(m) ? LOCATE_HUNG : LOCATE_SILENT;
+	return s->peer.cause == PEER_HUNG || monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT;
 }
 
 /*
  * What this monitor knows of a sender that another one asks for. How an earlier process of that
  * name has ended says nothing.
  */
-static void look_up(const struct observers *o, struct heartbeat_view *v)
+static void fill_view(const struct observers *o, struct heartbeat_view *v)
 {
-	const struct member *m = monitor_find(o->config.monitor, v->name);
+	const struct sender *s = monitor_find(o->config.monitor, v->name);
 	uint64_t silent_ms;
 
-	v->view = LOCATE_STRANGER;
-	if (m == NULL || m->peer.state == PEER_UNKNOWN || m->incarnation < v->incarnation)
+	v->view = LOCATE_NEVER_SEEN;
+	if (s == NULL || s->peer.state == PEER_UNKNOWN || s->incarnation < v->incarnation)
 		return;
-	silent_ms = (clock_now_us() - m->heard_us) / 1000;
+	silent_ms = (clock_now_us() - s->heard_us) / 1000;
 	v->silent_ms = silent_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)silent_ms;
-	v->view = (uint8_t)view_of(m);
+	v->view = (uint8_t)view_of(s);
 }
 
 static void answer(struct observers *o, const struct heartbeat *question,
@@ -160,17 +160,17 @@ static void answer(struct observers *o, const struct heartbeat *question,
 	size_t size;
 
 	while (heartbeat_view_next(&rest, &v)) {
-		look_up(o, &v);
+		fill_view(o, &v);
 		(void)heartbeat_view_add(&views, &v); /* as long as the question */
 	}
 	h.views = buf_span(&views);
-	size = heartbeat_seal(&h, keyring_use(o->config.keys, &o->key), frame);
+	size = heartbeat_sign(&h, keyring_use(o->config.keys, &o->key), frame);
 	(void)udp_send(fd, from, span_of(frame, size)); /* or the next one */
 	buf_release(&views);
 }
 
 /* Whether this question is new. */
-static bool is_new(struct observers *o, const struct heartbeat *h)
+static bool is_new_question(struct observers *o, const struct heartbeat *h)
 {
 	size_t count = o->asker_count < ASKERS_MAX ? o->asker_count : ASKERS_MAX;
 	uint64_t now_us = clock_now_us();
@@ -198,11 +198,11 @@ static bool is_new(struct observers *o, const struct heartbeat *h)
 static void read_relayed(struct observers *o, struct span pong)
 {
 	struct heartbeat h;
-	struct member *m = monitor_read(o->config.monitor, pong, &h);
+	struct sender *s = monitor_read(o->config.monitor, pong, &h);
 
-	if (m != NULL && m->doubt != NULL && h.type == HEARTBEAT_PONG &&
-	    monitor_is_answer(m, &h, m->peer.changes))
-		m->doubt->is_way_there_open = true;
+	if (s != NULL && s->suspicion != NULL && h.type == HEARTBEAT_PONG &&
+	    monitor_is_answer(s, &h, s->peer.changes))
+		s->suspicion->is_outbound_path_open = true;
 }
 
 /* Whether another monitor has sealed this frame, which is read into *h. */
@@ -212,7 +212,7 @@ static bool read_frame(struct observers *o, struct span frame, struct heartbeat 
 
 	return heartbeat_read(h, frame) == 0 && h->type >= HEARTBEAT_QUESTION &&
 	       keyring_find(o->config.keys, KEYRING_OBSERVER, h->name, h->key_number, &key) &&
-	       heartbeat_is_sealed(keyring_use(o->config.keys, &key), frame);
+	       heartbeat_verify(keyring_use(o->config.keys, &key), frame);
 }
 
 bool observers_receive(struct observers *o, struct span datagram, const struct address *from,
@@ -222,7 +222,7 @@ bool observers_receive(struct observers *o, struct span datagram, const struct a
 
 	if (o == NULL || !read_frame(o, datagram, &h))
 		return false;
-	if (h.type == HEARTBEAT_QUESTION && is_new(o, &h))
+	if (h.type == HEARTBEAT_QUESTION && is_new_question(o, &h))
 		answer(o, &h, from, fd);
 	else if (h.type == HEARTBEAT_RELAY)
 		read_relayed(o, h.output);
@@ -234,7 +234,7 @@ void observers_relay(struct observers *o, struct span pong)
 	struct heartbeat h = { .type = HEARTBEAT_RELAY, .output = pong };
 
 	if (o != NULL)
-		send_all(o, &h);
+		broadcast(o, &h);
 }
 
 uint32_t observers_count(const struct observers *o)
@@ -242,7 +242,7 @@ uint32_t observers_count(const struct observers *o)
 	return o == NULL ? 0 : o->count;
 }
 
-bool observers_has(const struct observers *o, struct span name)
+bool observers_contains(const struct observers *o, struct span name)
 {
 	for (uint32_t i = 0; o != NULL && i < o->count; i++)
 		if (span_equal(span_str(o->all[i].name), name))
@@ -251,7 +251,7 @@ bool observers_has(const struct observers *o, struct span name)
 }
 
 /* Each observer has one voice, also where it is in the list twice, or its answer was copied. */
-static bool has_voice(struct observer *from, struct span name)
+static bool claim_name(struct observer *from, struct span name)
 {
 	const struct observers *o = from->owner;
 
@@ -273,20 +273,20 @@ static void read_views(struct observer *from, const struct heartbeat *h)
 	if (h->incarnation != o->incarnation || h->number > o->number ||
 	    o->number - h->number >= NUMBERS ||
 	    now_us - o->asked_us[h->number % NUMBERS] > o->config.detect_us / 2 ||
-	    !has_voice(from, h->name))
+	    !claim_name(from, h->name))
 		return;
 	from->has_answered = true;
 	while (heartbeat_view_next(&rest, &v)) {
-		struct member *m = monitor_find(o->config.monitor, v.name);
+		struct sender *s = monitor_find(o->config.monitor, v.name);
 		bool is_heard = v.silent_ms * (uint64_t)1000 < o->config.detect_us / 2;
 
-		if (m == NULL || m->doubt == NULL || m->incarnation != v.incarnation ||
+		if (s == NULL || s->suspicion == NULL || s->incarnation != v.incarnation ||
 		    v.view > LOCATE_LEFT)
 			continue;
-		m->doubt->views[from - o->all].at_us = now_us;
-		m->doubt->views[from - o->all].view = v.view == LOCATE_SILENT && is_heard
-							      ? LOCATE_HEARS
-							      : (enum locate_view)v.view;
+		s->suspicion->views[from - o->all].at_us = now_us;
+		s->suspicion->views[from - o->all].view = v.view == LOCATE_SILENT && is_heard
+								  ? LOCATE_HEARS
+								  : (enum locate_view)v.view;
 	}
 }
 
@@ -303,21 +303,21 @@ static void on_datagrams(void *arg, unsigned events)
 			read_views(from, &h);
 }
 
-void observers_facts(const struct observers *o, const struct member *m, uint64_t now_us,
+void observers_facts(const struct observers *o, const struct sender *s, uint64_t now_us,
 		     struct locate_facts *facts)
 {
 	if (o == NULL)
 		return;
 	for (uint32_t i = 0; i < o->count; i++) {
-		uint64_t at_us = m->doubt == NULL ? 0 : m->doubt->views[i].at_us;
+		uint64_t at_us = s->suspicion == NULL ? 0 : s->suspicion->views[i].at_us;
 		bool is_fresh = at_us != 0 && now_us - at_us <= o->config.detect_us / 2;
 
 		/* All monitors may have the same list, with themselves in it. */
 		if (strcmp(o->all[i].name, o->config.name) != 0)
 			facts->others[facts->other_count++] =
-				is_fresh ? m->doubt->views[i].view : LOCATE_NO_ANSWER;
+				is_fresh ? s->suspicion->views[i].view : LOCATE_NO_ANSWER;
 	}
-	facts->is_way_there_open = m->doubt != NULL && m->doubt->is_way_there_open;
+	facts->is_outbound_path_open = s->suspicion != NULL && s->suspicion->is_outbound_path_open;
 }
 
 /* --- Addresses. */
@@ -351,11 +351,11 @@ static void choose_address(struct observer *to, const struct address_list *list)
 	send_question(to->owner); /* the greeting went to the previous address */
 }
 
-static void on_found(void *arg, const struct lookup *found)
+static void on_resolved(void *arg, const struct lookup *found)
 {
 	struct observer *to = arg;
 
-	if (to->owner->is_over)
+	if (to->owner->is_stopped)
 		return;
 	if (found->result == 0)
 		choose_address(to, &found->list);
@@ -386,7 +386,7 @@ static void greet(void *arg)
 		if (address_parse(to->text, &address))
 			set_address(to, &address);
 		else
-			lookup_begin(o->config.loop, to->text, 0, on_found, to);
+			lookup_begin(o->config.loop, to->text, 0, on_resolved, to);
 	}
 	send_question(o);
 	loop_timer_set(o->timer,
@@ -432,11 +432,11 @@ int observers_open(struct observers **out, const struct observers_config *config
 	return 0;
 }
 
-void observers_end(struct observers *o)
+void observers_stop(struct observers *o)
 {
-	if (o == NULL || o->is_over)
+	if (o == NULL || o->is_stopped)
 		return;
-	o->is_over = true;
+	o->is_stopped = true;
 	for (uint32_t i = 0; i < o->count; i++) {
 		loop_poll_free(o->all[i].poll);
 		(void)fd_close(o->all[i].fd); /* nobody reads any more */
@@ -448,6 +448,6 @@ void observers_end(struct observers *o)
 
 void observers_free(struct observers *o)
 {
-	observers_end(o);
+	observers_stop(o);
 	mem_free(o);
 }

@@ -27,7 +27,7 @@ int observers_open(struct observers **out, const struct observers_config *config
 		   struct err *err) __attribute__((warn_unused_result));
 
 /* Asks and answers nobody any more. Before the monitor is freed. NULL is fine, here and below. */
-void observers_end(struct observers *o);
+void observers_stop(struct observers *o);
 
 /* After the loop, since a name may still be looked up. */
 void observers_free(struct observers *o);
@@ -36,13 +36,13 @@ void observers_free(struct observers *o);
 uint32_t observers_count(const struct observers *o);
 
 /* Whether another monitor calls itself so, as far as it has answered. */
-bool observers_has(const struct observers *o, struct span name);
+bool observers_contains(const struct observers *o, struct span name);
 
 /* Questions about many senders leave together, at the end of the turn. */
-void observers_ask(struct observers *o, struct member *m);
+void observers_ask(struct observers *o, struct sender *s);
 
-/* What the others know: others, other_count and is_way_there_open of the facts. */
-void observers_facts(const struct observers *o, const struct member *m, uint64_t now_us,
+/* What the others know: others, other_count and is_outbound_path_open of the facts. */
+void observers_facts(const struct observers *o, const struct sender *s, uint64_t now_us,
 		     struct locate_facts *facts);
 
 /* Takes a datagram that came to this monitor from another one; false: it is from somebody else. */

@@ -12,7 +12,7 @@
 
 #include "base/banned.h"
 
-struct port {
+struct port_probe {
 	struct address address;
 	int fd; /* -1: this host cannot ask */
 	struct loop_poll *poll;
@@ -20,30 +20,30 @@ struct port {
 	void *arg;
 };
 
-static void look(void *arg, unsigned events)
+static void on_ready(void *arg, unsigned events)
 {
-	struct port *p = arg;
+	struct port_probe *p = arg;
 
 	(void)events;
 	if (socket_error(p->fd) == -ECONNREFUSED)
 		p->on_refused(p->arg);
 }
 
-struct port *port_new(struct loop *loop, const struct address *address, loop_fn *on_refused,
-		      void *arg)
+struct port_probe *port_probe_new(struct loop *loop, const struct address *address,
+				  loop_fn *on_refused, void *arg)
 {
-	struct port *p = mem_zalloc(1, sizeof(*p));
+	struct port_probe *p = mem_zalloc(1, sizeof(*p));
 
-	*p = (struct port){ .address = *address,
-			    .fd = udp_connect(address),
-			    .on_refused = on_refused,
-			    .arg = arg };
+	*p = (struct port_probe){ .address = *address,
+				  .fd = udp_connect(address),
+				  .on_refused = on_refused,
+				  .arg = arg };
 	if (p->fd >= 0)
-		p->poll = loop_poll_new(loop, p->fd, look, p);
+		p->poll = loop_poll_new(loop, p->fd, on_ready, p);
 	return p;
 }
 
-void port_ask(struct port *p, struct span datagram)
+void port_probe_send(struct port_probe *p, struct span datagram)
 {
 	int r = p->poll == NULL ? -EBADF : udp_send(p->fd, &p->address, datagram);
 
@@ -51,11 +51,11 @@ void port_ask(struct port *p, struct span datagram)
 		p->on_refused(p->arg); /* the datagram before this one was */
 	} else if (r == 0) {
 		loop_poll_set(p->poll, LOOP_READABLE); /* an error has switched it off */
-		look(p, 0);
+		on_ready(p, 0);
 	}
 }
 
-void port_free(struct port *p)
+void port_probe_free(struct port_probe *p)
 {
 	if (p == NULL)
 		return;

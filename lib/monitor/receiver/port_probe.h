@@ -9,16 +9,16 @@
 #include "net/address.h"
 #include "net/loop.h"
 
-struct port;
+struct port_probe;
 
-/* on_refused may be called in port_ask, or later; free the port there if you like. */
-struct port *port_new(struct loop *loop, const struct address *address, loop_fn *on_refused,
-		      void *arg);
+/* on_refused may be called in port_probe_send, or later; free the port there if you like. */
+struct port_probe *port_probe_new(struct loop *loop, const struct address *address,
+				  loop_fn *on_refused, void *arg);
 
 /* Sends this datagram there. An answer may come, but not to this port object. */
-void port_ask(struct port *p, struct span datagram);
+void port_probe_send(struct port_probe *p, struct span datagram);
 
 /* NULL is fine. */
-void port_free(struct port *p);
+void port_probe_free(struct port_probe *p);
 
 #endif

@@ -18,14 +18,14 @@ struct receiver {
 	struct receiver_calls calls;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct keyring keys;
-	struct places *places; /* NULL: none */
+	struct inventory *inventory; /* NULL: none */
 	struct monitor *monitor;
 	struct observers *observers; /* NULL: none */
-	struct judge *judge;
-	struct datagrams *datagrams;
-	struct links *links;
+	struct diagnosis *diagnosis;
+	struct udp_listener *udp;
+	struct tcp_listener *tcp;
 	struct address_list bound;
-	struct loop_timer *missed; /* to see who in the places has never come */
+	struct loop_timer *missing_timer; /* to see who in the places has never come */
 };
 
 enum {
@@ -33,52 +33,52 @@ enum {
 	FIRST_MS = 10000
 };
 
-static void on_change(void *arg, const struct member *m)
+static void on_change(void *arg, const struct sender *s)
 {
 	const struct receiver *r = arg;
 
-	r->calls.on_change(r->calls.arg, m);
+	r->calls.on_change(r->calls.arg, s);
 }
 
-static void on_doubt(void *arg, struct member *m)
+static void on_suspicion(void *arg, struct sender *s)
 {
 	const struct receiver *r = arg;
 
-	judge_doubt(r->judge, m);
+	diagnosis_investigate(r->diagnosis, s);
 }
 
-static struct locate_verdict judge(void *arg, const struct member *m, uint64_t now_us)
+static struct locate_verdict diagnose(void *arg, const struct sender *s, uint64_t now_us)
 {
 	const struct receiver *r = arg;
 
-	return judge_decide(r->judge, m, now_us);
+	return diagnosis_decide(r->diagnosis, s, now_us);
 }
 
 static int open_keys(struct receiver *r, const struct receiver_config *c, struct err *err)
 {
-	struct hmac *maker = NULL, *old_maker = NULL;
+	struct hmac *master_key = NULL, *old_master_key = NULL;
 	int error = 0;
 
 	if (c->old_key_file != NULL && c->key_file == NULL)
 		error = err_set(err, -EINVAL, "--old-key-file needs the new one: --key-file");
 	if (error == 0 && c->key_file != NULL)
-		error = keys_open_monitor(c->key_file, &maker, err);
+		error = key_files_open_monitor(c->key_file, &master_key, err);
 	if (error == 0 && c->old_key_file != NULL)
-		error = keys_open_monitor(c->old_key_file, &old_maker, err);
-	keyring_init(&r->keys, maker, old_maker);
+		error = key_files_open_monitor(c->old_key_file, &old_master_key, err);
+	keyring_init(&r->keys, master_key, old_master_key);
 	return error;
 }
 
 /* Those that are monitors do not send. */
-static void look_for_missed(void *arg)
+static void mark_missing_senders(void *arg)
 {
 	struct receiver *r = arg;
 
-	for (size_t i = 0; i < places_count(r->places); i++) {
-		struct span name = span_str(places_at(r->places, i)->name);
+	for (size_t i = 0; i < inventory_count(r->inventory); i++) {
+		struct span name = span_str(inventory_at(r->inventory, i)->name);
 
-		if (!span_equal(name, span_str(r->name)) && !observers_has(r->observers, name))
-			monitor_miss(r->monitor, name);
+		if (!span_equal(name, span_str(r->name)) && !observers_contains(r->observers, name))
+			monitor_mark_missing(r->monitor, name);
 	}
 }
 
@@ -95,9 +95,9 @@ int receiver_listen(struct receiver *r, struct err *err)
 					"rand -hex 32 >hbmon.key, and --key-file hbmon.key; or "
 					"--insecure");
 	if (error == 0)
-		error = links_listen(r->links, &list, &r->bound, err);
+		error = tcp_listener_listen(r->tcp, &list, &r->bound, err);
 	if (error == 0)
-		error = datagrams_listen(r->datagrams, &r->bound, err);
+		error = udp_listener_listen(r->udp, &r->bound, err);
 	return error < 0 ? err_wrap(err, error, "--listen %s", c->listen) : 0;
 }
 
@@ -109,30 +109,30 @@ static int open_monitor(struct receiver *r, const struct receiver_config *c, str
 					 .detect_ms = c->detect_ms,
 					 .mistake_every_ms = c->mistake_every_ms,
 					 .keys = &r->keys,
-					 .places = r->places,
+					 .inventory = r->inventory,
 					 .has_observers = c->observers != NULL,
 					 .on_change = on_change,
-					 .on_doubt = on_doubt,
-					 .judge = judge,
+					 .on_suspicion = on_suspicion,
+					 .diagnose = diagnose,
 					 .arg = r };
 
 	return monitor_new(&r->monitor, &config, err);
 }
 
-static int open_judge(struct receiver *r, const struct receiver_config *c, struct loop *loop,
-		      struct err *err)
+static int open_diagnosis(struct receiver *r, const struct receiver_config *c, struct loop *loop,
+			  struct err *err)
 {
 	struct observers_config others = { .loop = loop,
 					   .monitor = r->monitor,
 					   .keys = &r->keys,
 					   .name = r->name,
 					   .detect_us = c->detect_ms * 1000 };
-	struct judge_config config = { .loop = loop,
-				       .monitor = r->monitor,
-				       .places = r->places,
-				       .canary = c->canary,
-				       .quorum = (uint32_t)c->quorum,
-				       .detect_us = c->detect_ms * 1000 };
+	struct diagnosis_config config = { .loop = loop,
+					   .monitor = r->monitor,
+					   .inventory = r->inventory,
+					   .canary = c->canary,
+					   .quorum = (uint32_t)c->quorum,
+					   .detect_us = c->detect_ms * 1000 };
 	int error = 0;
 
 	if (c->quorum > 0 && c->observers == NULL)
@@ -145,7 +145,7 @@ static int open_judge(struct receiver *r, const struct receiver_config *c, struc
 		error = err_set(err, -EINVAL, "--quorum %u: there are fewer observers",
 				(unsigned)c->quorum);
 	config.observers = r->observers;
-	return error < 0 ? error : judge_open(&r->judge, &config, err);
+	return error < 0 ? error : diagnosis_open(&r->diagnosis, &config, err);
 }
 
 int receiver_open(struct receiver **out, const struct receiver_config *config,
@@ -157,20 +157,20 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 
 	r->config = config;
 	r->calls = *calls;
-	error = keys_find_name(config->name, r->name, err);
+	error = key_files_find_name(config->name, r->name, err);
 	if (error == 0)
 		error = open_keys(r, config, err);
 	if (error == 0 && config->peers != NULL)
-		error = places_open(&r->places, config->peers, err);
+		error = inventory_open(&r->inventory, config->peers, err);
 	if (error == 0)
 		error = open_monitor(r, config, loop, err);
 	if (error == 0)
-		error = open_judge(r, config, loop, err);
+		error = open_diagnosis(r, config, loop, err);
 	if (error == 0) {
-		r->datagrams = datagrams_new(loop, r->monitor, r->observers);
-		r->links = links_new(loop, r->monitor, jobs);
-		r->missed = loop_timer_new(loop, look_for_missed, r);
-		loop_timer_set(r->missed,
+		r->udp = udp_listener_new(loop, r->monitor, r->observers);
+		r->tcp = tcp_listener_new(loop, r->monitor, jobs);
+		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
+		loop_timer_set(r->missing_timer,
 			       loop_now_ms(loop) + FIRST_MS + FIRST_WAITS * config->detect_ms);
 	}
 	if (error < 0)
@@ -180,18 +180,18 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 	return error;
 }
 
-void receiver_end(struct receiver *r)
+void receiver_stop(struct receiver *r)
 {
 	if (r == NULL)
 		return;
-	loop_timer_free(r->missed);
-	links_free(r->links);
-	datagrams_free(r->datagrams);
-	observers_end(r->observers);
+	loop_timer_free(r->missing_timer);
+	tcp_listener_free(r->tcp);
+	udp_listener_free(r->udp);
+	observers_stop(r->observers);
 	monitor_free(r->monitor);
-	r->missed = NULL;
-	r->links = NULL;
-	r->datagrams = NULL;
+	r->missing_timer = NULL;
+	r->tcp = NULL;
+	r->udp = NULL;
 	r->monitor = NULL;
 }
 
@@ -199,23 +199,23 @@ void receiver_free(struct receiver *r)
 {
 	if (r == NULL)
 		return;
-	receiver_end(r);
-	judge_free(r->judge);
+	receiver_stop(r);
+	diagnosis_free(r->diagnosis);
 	observers_free(r->observers);
-	places_free(r->places);
+	inventory_free(r->inventory);
 	keyring_release(&r->keys);
 	mem_free(r);
 }
 
-void receiver_restore(struct receiver *r, const struct monitor_past *past)
+void receiver_restore(struct receiver *r, const struct monitor_saved_sender *past)
 {
 	monitor_restore(r->monitor, past);
 }
 
 void receiver_acknowledge(struct receiver *r)
 {
-	if (r->links != NULL)
-		links_acknowledge(r->links);
+	if (r->tcp != NULL)
+		tcp_listener_acknowledge(r->tcp);
 }
 
 const struct monitor *receiver_monitor(const struct receiver *r)

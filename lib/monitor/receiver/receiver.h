@@ -34,13 +34,13 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 
 /* Begins to listen. What was kept of senders is restored before. 0 or a negative errno. */
 int receiver_listen(struct receiver *r, struct err *err) __attribute__((warn_unused_result));
-void receiver_restore(struct receiver *r, const struct monitor_past *past);
+void receiver_restore(struct receiver *r, const struct monitor_saved_sender *past);
 
 /* Reports of jobs were kept. */
 void receiver_acknowledge(struct receiver *r);
 
 /* Nothing more is heard. NULL is fine. */
-void receiver_end(struct receiver *r);
+void receiver_stop(struct receiver *r);
 
 /* After the loop. NULL is fine. */
 void receiver_free(struct receiver *r);

@@ -2,7 +2,7 @@
  * Who has not proven who he is within a few seconds must go; so must the one that came first, when
  * too many are in that state: strangers cannot keep senders out for long.
  *
- * A sender that has proven itself has its connection in its struct member, for there are many, and
+ * A sender that has proven itself has its connection in its struct sender, for there are many, and
  * hardly anything comes from them. So connections are in epoll sets of their own, one for these and
  * one for others: a watcher of the loop for each would need as much memory as all else that is
  * known of a sender.
@@ -14,7 +14,7 @@
 
 #include "base/mem.h"
 #include "monitor/receiver/link.h"
-#include "monitor/stream.h"
+#include "monitor/heartbeat_stream.h"
 #include "net/listener.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -23,8 +23,8 @@
 #include "base/banned.h"
 
 enum {
-	PROOF_MS = 5000,
-	UNPROVEN_MAX = 256,
+	AUTH_TIMEOUT_MS = 5000,
+	PENDING_MAX = 256,
 	QUIET_MS = 60000, /* between two messages about strangers */
 	EVENTS = 64 /* at a time */
 };
@@ -38,49 +38,49 @@ struct receipt {
 
 /* That of a stranger, or of a job. */
 struct connection {
-	struct links *owner;
+	struct tcp_listener *owner;
 	struct connection *next, **at; /* at is what points here */
-	struct stream stream;
+	struct heartbeat_stream stream;
 	struct loop_timer *timer; /* until it is proven */
-	struct member *member; /* as it says itself; NULL: it has said nothing yet */
+	struct sender *sender; /* as it says itself; NULL: it has said nothing yet */
 	uint64_t context; /* of its ping: never that of another one, nor a count of changes */
 	uint64_t asked_us;
 	struct receipt *receipt; /* NULL: none waits */
-	bool is_proven; /* then it is of a job */
-	bool is_of_job;
+	bool is_authenticated; /* then it is of a job */
+	bool is_job;
 };
 
 /* Connections of one kind. */
-struct waiting {
+struct poll_set {
 	int epoll; /* -1: none */
 	struct loop_poll *poll; /* of that */
 };
 
-struct links {
+struct tcp_listener {
 	struct loop *loop;
 	struct monitor *monitor;
 	struct job_tracker *jobs;
 	struct listener *listener;
 	struct connection *first; /* the newest */
 	uint64_t last_context;
-	size_t stranger_count, receipt_count;
-	uint64_t told_ms; /* when somebody was refused, and that was said; 0: never */
-	struct waiting members, others;
+	size_t pending_count, receipt_count;
+	uint64_t warned_ms; /* when somebody was refused, and that was said; 0: never */
+	struct poll_set senders, others;
 };
 
 /* --- Those of members. */
 
 /* False: the connection is of no use. */
-static bool read_member_frame(struct links *l, struct member *m, struct span frame)
+static bool read_sender_frame(struct tcp_listener *l, struct sender *s, struct span frame)
 {
 	struct heartbeat h;
 
-	if (monitor_read(l->monitor, frame, &h) != m || h.incarnation != m->incarnation)
+	if (monitor_read(l->monitor, frame, &h) != s || h.incarnation != s->incarnation)
 		return false; /* another process has a connection of its own */
 	if (h.type == HEARTBEAT_PONG)
-		(void)monitor_answer(m, &h, NULL); /* one that is late says nothing */
+		(void)monitor_answer(s, &h, NULL); /* one that is late says nothing */
 	else if (h.type == HEARTBEAT_LEAVE || h.type == HEARTBEAT_EXIT || h.type == HEARTBEAT_HUNG)
-		monitor_end(m, &h);
+		monitor_sender_exit(s, &h);
 	else
 		return false;
 	return true;
@@ -91,57 +91,57 @@ static bool read_member_frame(struct links *l, struct member *m, struct span fra
  * has forgotten the connection sends one, and so does a firewall that rejects packets. After a
  * reset or any other error, only missing heartbeats can make the sender down.
  */
-static void read_member(struct links *l, struct member *m)
+static void read_sender(struct tcp_listener *l, struct sender *s)
 {
 	struct span frame;
 	int r;
 
-	while ((r = stream_read(&m->link, &frame)) == 1)
-		if (!read_member_frame(l, m, frame)) {
-			link_drop(m);
+	while ((r = heartbeat_stream_read(&s->link, &frame)) == 1)
+		if (!read_sender_frame(l, s, frame)) {
+			link_drop(s);
 			return;
 		}
 	if (r == -EAGAIN)
 		return;
-	link_drop(m);
-	m->was_reset = r == -ECONNRESET;
+	link_drop(s);
+	s->was_reset = r == -ECONNRESET;
 	if (r == 0)
-		monitor_link_end(m);
+		monitor_link_end(s);
 }
 
 /*
  * For one event, then again: a connection that was closed here may still be open in a child that
  * has just been forked, and its events would never end.
  */
-static int watch(const struct links *l, int operation, struct member *m)
+static int arm_sender(const struct tcp_listener *l, int operation, struct sender *s)
 {
-	struct epoll_event event = { .events = EPOLLIN | EPOLLONESHOT, .data.ptr = m };
+	struct epoll_event event = { .events = EPOLLIN | EPOLLONESHOT, .data.ptr = s };
 
-	return epoll_ctl(l->members.epoll, operation, m->link.fd, &event);
+	return epoll_ctl(l->senders.epoll, operation, s->link.fd, &event);
 }
 
 /* What is left comes with the next turn. */
-static void on_members(void *arg, unsigned events)
+static void on_senders_readable(void *arg, unsigned events)
 {
-	struct links *l = arg;
+	struct tcp_listener *l = arg;
 	struct epoll_event ready[EVENTS];
-	int count = epoll_wait(l->members.epoll, ready, EVENTS, 0);
+	int count = epoll_wait(l->senders.epoll, ready, EVENTS, 0);
 
 	(void)events;
 	for (int i = 0; i < count; i++) {
-		struct member *m = ready[i].data.ptr;
+		struct sender *s = ready[i].data.ptr;
 
-		if (link_is_open(m))
-			read_member(l, m);
-		if (link_is_open(m) && watch(l, EPOLL_CTL_MOD, m) < 0)
-			link_drop(m);
+		if (link_is_open(s))
+			read_sender(l, s);
+		if (link_is_open(s) && arm_sender(l, EPOLL_CTL_MOD, s) < 0)
+			link_drop(s);
 	}
 }
 
 /* --- Others. */
 
 /* A child that has just been forked may have it too: then closing it is not enough. */
-static void forget(const struct connection *c)
+static void unregister(const struct connection *c)
 {
 	if (c->stream.fd >= 0)
 		(void)epoll_ctl(c->owner->others.epoll, EPOLL_CTL_DEL, c->stream.fd, NULL);
@@ -154,49 +154,49 @@ static void drop(void *arg)
 	if (c->next != NULL)
 		c->next->at = c->at;
 	*c->at = c->next;
-	c->owner->stranger_count -= !c->is_proven;
+	c->owner->pending_count -= !c->is_authenticated;
 	c->owner->receipt_count -= c->receipt != NULL;
 	loop_timer_free(c->timer);
-	forget(c);
+	unregister(c);
 	(void)fd_close(c->stream.fd); /* it was silent */
-	stream_release(&c->stream);
+	heartbeat_stream_release(&c->stream);
 	mem_free(c->receipt);
 	mem_free(c);
 }
 
-static bool ask(struct connection *c, const struct heartbeat *h)
+static bool send_challenge(struct connection *c, const struct heartbeat *h)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = monitor_ping(c->member, h->incarnation, c->context, frame);
+	size_t size = monitor_ping(c->sender, h->incarnation, c->context, frame);
 
 	c->asked_us = clock_now_us();
-	return stream_write(&c->stream, span_of(frame, size));
+	return heartbeat_stream_write(&c->stream, span_of(frame, size));
 }
 
 /* From here on its end counts. False: the connection is of no use. */
-static bool give_to_member(struct connection *c)
+static bool transfer_to_sender(struct connection *c)
 {
-	struct member *m = c->member;
+	struct sender *s = c->sender;
 
-	link_drop(m);
-	forget(c);
-	m->was_reset = false;
-	m->link.fd = c->stream.fd;
+	link_drop(s);
+	unregister(c);
+	s->was_reset = false;
+	s->link.fd = c->stream.fd;
 	c->stream.fd = -1;
-	m->round_trip_us = (uint32_t)(clock_now_us() - c->asked_us);
-	if (watch(c->owner, EPOLL_CTL_ADD, m) < 0)
-		link_drop(m);
+	s->round_trip_us = (uint32_t)(clock_now_us() - c->asked_us);
+	if (arm_sender(c->owner, EPOLL_CTL_ADD, s) < 0)
+		link_drop(s);
 	return false;
 }
 
-static bool prove(struct connection *c, const struct heartbeat *pong)
+static bool authenticate(struct connection *c, const struct heartbeat *pong)
 {
-	if (!monitor_is_answer(c->member, pong, c->context))
+	if (!monitor_is_answer(c->sender, pong, c->context))
 		return false;
-	if (!c->is_of_job)
-		return monitor_prove(c->member, pong) && give_to_member(c);
-	c->is_proven = true;
-	c->owner->stranger_count--;
+	if (!c->is_job)
+		return monitor_confirm(c->sender, pong) && transfer_to_sender(c);
+	c->is_authenticated = true;
+	c->owner->pending_count--;
 	loop_timer_set(c->timer, UINT64_MAX);
 	return true;
 }
@@ -209,7 +209,7 @@ static bool send_receipt(struct connection *c)
 
 	if (r == NULL || !job_tracker_is_durable(c->owner->jobs, r->position))
 		return true;
-	is_sent = stream_write(&c->stream, span_of(r->frame, r->size));
+	is_sent = heartbeat_stream_write(&c->stream, span_of(r->frame, r->size));
 	c->receipt = NULL;
 	c->owner->receipt_count--;
 	mem_free(r);
@@ -230,12 +230,12 @@ static bool accept_report(struct connection *c, const struct heartbeat *h)
 		return false;
 	c->receipt = mem_alloc(sizeof(*c->receipt));
 	c->receipt->position = position;
-	c->receipt->size = monitor_seal(c->member, &taken, c->receipt->frame);
+	c->receipt->size = monitor_sign(c->sender, &taken, c->receipt->frame);
 	c->owner->receipt_count++;
 	return send_receipt(c);
 }
 
-void links_acknowledge(struct links *l)
+void tcp_listener_acknowledge(struct tcp_listener *l)
 {
 	struct connection *next;
 
@@ -247,13 +247,13 @@ void links_acknowledge(struct links *l)
 }
 
 /* The name may be wrong too, but who looks for a sender that stays away finds it here. */
-static void warn_refused(struct links *l, struct span name)
+static void warn_refused(struct tcp_listener *l, struct span name)
 {
 	uint64_t now_ms = loop_now_ms(l->loop);
 
-	if (name.len == 0 || (l->told_ms != 0 && now_ms - l->told_ms < QUIET_MS))
+	if (name.len == 0 || (l->warned_ms != 0 && now_ms - l->warned_ms < QUIET_MS))
 		return;
-	l->told_ms = now_ms;
+	l->warned_ms = now_ms;
 	log_warning("%.*s was refused: its key was not made of this monitor's; for a minute no "
 		    "other one is named",
 		    (int)name.len, name.data);
@@ -263,19 +263,19 @@ static void warn_refused(struct links *l, struct span name)
 static bool read_frame(struct connection *c, struct span frame)
 {
 	struct heartbeat h = { .name = { .len = 0 } };
-	struct member *m = monitor_read(c->owner->monitor, frame, &h);
+	struct sender *s = monitor_read(c->owner->monitor, frame, &h);
 
-	if (m == NULL)
+	if (s == NULL)
 		warn_refused(c->owner, h.name);
-	if (m == NULL || (c->member != NULL && c->member != m))
+	if (s == NULL || (c->sender != NULL && c->sender != s))
 		return false;
-	if (c->is_proven)
+	if (c->is_authenticated)
 		return accept_report(c, &h);
-	if (c->member != NULL)
-		return h.type == HEARTBEAT_PONG && prove(c, &h);
-	c->member = m;
-	c->is_of_job = h.number == HEARTBEAT_OF_JOB;
-	return h.type == HEARTBEAT_LINK && ask(c, &h);
+	if (c->sender != NULL)
+		return h.type == HEARTBEAT_PONG && authenticate(c, &h);
+	c->sender = s;
+	c->is_job = h.number == HEARTBEAT_OF_JOB;
+	return h.type == HEARTBEAT_LINK && send_challenge(c, &h);
 }
 
 static void read_other(struct connection *c)
@@ -283,7 +283,7 @@ static void read_other(struct connection *c)
 	struct span frame;
 	int r;
 
-	while ((r = stream_read(&c->stream, &frame)) == 1)
+	while ((r = heartbeat_stream_read(&c->stream, &frame)) == 1)
 		if (!read_frame(c, frame))
 			break;
 	if (r != -EAGAIN)
@@ -291,9 +291,9 @@ static void read_other(struct connection *c)
 }
 
 /* One at a time, for one may end others. What is left comes with the next turn. */
-static void on_others(void *arg, unsigned events)
+static void on_others_readable(void *arg, unsigned events)
 {
-	const struct links *l = arg;
+	const struct tcp_listener *l = arg;
 	struct epoll_event ready;
 
 	(void)events;
@@ -301,12 +301,12 @@ static void on_others(void *arg, unsigned events)
 		read_other(ready.data.ptr);
 }
 
-static void drop_oldest_stranger(struct links *l)
+static void drop_oldest_pending(struct tcp_listener *l)
 {
 	struct connection *oldest = NULL;
 
 	for (struct connection *c = l->first; c != NULL; c = c->next)
-		if (!c->is_proven)
+		if (!c->is_authenticated)
 			oldest = c;
 	if (oldest != NULL)
 		drop(oldest);
@@ -314,7 +314,7 @@ static void drop_oldest_stranger(struct links *l)
 
 static void on_connection(void *arg, int fd, const struct address *from)
 {
-	struct links *owner = arg;
+	struct tcp_listener *owner = arg;
 	struct epoll_event event = { .events = EPOLLIN };
 	struct connection *c;
 	struct err err;
@@ -325,8 +325,8 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		log_error("no more connections of senders: %s", err.text);
 		return;
 	}
-	if (owner->stranger_count == UNPROVEN_MAX)
-		drop_oldest_stranger(owner);
+	if (owner->pending_count == PENDING_MAX)
+		drop_oldest_pending(owner);
 	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct connection){ .owner = owner,
 				  .next = owner->first,
@@ -336,15 +336,15 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	if (c->next != NULL)
 		c->next->at = &c->next;
 	owner->first = c;
-	owner->stranger_count++;
+	owner->pending_count++;
 	c->timer = loop_timer_new(owner->loop, drop, c);
-	loop_timer_set(c->timer, loop_now_ms(owner->loop) + PROOF_MS);
+	loop_timer_set(c->timer, loop_now_ms(owner->loop) + AUTH_TIMEOUT_MS);
 	event.data.ptr = c;
 	if (epoll_ctl(owner->others.epoll, EPOLL_CTL_ADD, fd, &event) < 0)
 		drop(c);
 }
 
-static void open_waiting(struct links *l, struct waiting *w, loop_poll_fn *on_ready)
+static void open_poll_set(struct tcp_listener *l, struct poll_set *w, loop_poll_fn *on_ready)
 {
 	w->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (w->epoll >= 0)
@@ -353,39 +353,40 @@ static void open_waiting(struct links *l, struct waiting *w, loop_poll_fn *on_re
 		loop_poll_set(w->poll, LOOP_READABLE);
 }
 
-static void close_waiting(const struct waiting *w)
+static void close_poll_set(const struct poll_set *w)
 {
 	loop_poll_free(w->poll);
 	(void)fd_close(w->epoll); /* it holds no data */
 }
 
-struct links *links_new(struct loop *loop, struct monitor *monitor, struct job_tracker *jobs)
+struct tcp_listener *tcp_listener_new(struct loop *loop, struct monitor *monitor,
+				      struct job_tracker *jobs)
 {
-	struct links *l = mem_zalloc(1, sizeof(*l));
+	struct tcp_listener *l = mem_zalloc(1, sizeof(*l));
 
-	*l = (struct links){ .loop = loop, .monitor = monitor, .jobs = jobs };
+	*l = (struct tcp_listener){ .loop = loop, .monitor = monitor, .jobs = jobs };
 	l->listener = listener_new(loop, on_connection, l);
-	open_waiting(l, &l->members, on_members);
-	open_waiting(l, &l->others, on_others);
+	open_poll_set(l, &l->senders, on_senders_readable);
+	open_poll_set(l, &l->others, on_others_readable);
 	return l;
 }
 
-int links_listen(struct links *l, const struct address_list *list, struct address_list *bound_out,
-		 struct err *err)
+int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
+			struct address_list *bound_out, struct err *err)
 {
-	return l->members.poll == NULL || l->others.poll == NULL
+	return l->senders.poll == NULL || l->others.poll == NULL
 		       ? err_set(err, -EMFILE, "no room for connections")
 		       : listener_add(l->listener, list, bound_out, err);
 }
 
-void links_free(struct links *l)
+void tcp_listener_free(struct tcp_listener *l)
 {
 	if (l == NULL)
 		return;
 	while (l->first != NULL)
 		drop(l->first);
 	listener_free(l->listener);
-	close_waiting(&l->members);
-	close_waiting(&l->others);
+	close_poll_set(&l->senders);
+	close_poll_set(&l->others);
 	mem_free(l);
 }

@@ -8,18 +8,20 @@
 #include "monitor/event/job_tracker.h"
 #include "monitor/receiver/monitor.h"
 
-struct links;
+struct tcp_listener;
 
-struct links *links_new(struct loop *loop, struct monitor *monitor, struct job_tracker *jobs);
+struct tcp_listener *tcp_listener_new(struct loop *loop, struct monitor *monitor,
+				      struct job_tracker *jobs);
 
 /* Listens at *list; *bound_out has the addresses that this host has. 0 or a negative errno. */
-int links_listen(struct links *l, const struct address_list *list, struct address_list *bound_out,
-		 struct err *err) __attribute__((warn_unused_result));
+int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
+			struct address_list *bound_out, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* job_tracker_is_durable may have changed: reports are acknowledged then. */
-void links_acknowledge(struct links *l);
+void tcp_listener_acknowledge(struct tcp_listener *l);
 
 /* Hears nothing more; monitor_free ends the connections of senders. NULL is fine. */
-void links_free(struct links *l);
+void tcp_listener_free(struct tcp_listener *l);
 
 #endif

@@ -25,14 +25,14 @@ enum {
 };
 
 struct endpoint {
-	struct datagrams *owner;
+	struct udp_listener *owner;
 	int fd;
 	struct loop_poll *poll;
 	uint32_t lost; /* see udp_batch */
 	int buffer_bytes;
 };
 
-struct datagrams {
+struct udp_listener {
 	struct loop *loop;
 	struct monitor *monitor;
 	struct observers *observers; /* NULL: none */
@@ -44,7 +44,7 @@ struct datagrams {
 };
 
 /* Reads both clocks. False where that on the wall was set: then no arrival is known. */
-static bool read_clocks(struct datagrams *d)
+static bool read_clocks(struct udp_listener *d)
 {
 	uint64_t now_us = clock_now_us(), wall_us = clock_wall_us();
 	uint64_t expected_us = d->wall_us + (now_us - d->now_us);
@@ -55,7 +55,7 @@ static bool read_clocks(struct datagrams *d)
 	return error_us < CLOCK_SET_US;
 }
 
-static uint64_t arrival_us(const struct datagrams *d, uint64_t wall_us)
+static uint64_t arrival_us(const struct udp_listener *d, uint64_t wall_us)
 {
 	return wall_us == 0 || wall_us > d->wall_us ? d->now_us
 						    : d->now_us - (d->wall_us - wall_us);
@@ -66,25 +66,25 @@ static void receive_datagram(struct endpoint *p, struct span datagram, const str
 {
 	struct observers *observers = p->owner->observers;
 	struct heartbeat h;
-	struct member *m = monitor_read(p->owner->monitor, datagram, &h);
+	struct sender *s = monitor_read(p->owner->monitor, datagram, &h);
 
-	if (m == NULL) {
+	if (s == NULL) {
 		(void)observers_receive(observers, datagram, from, p->fd); /* or it is a stranger */
 		return;
 	}
-	m->fd = p->fd;
+	s->fd = p->fd;
 	switch (h.type) {
 	case HEARTBEAT_BEAT:
-		monitor_beat(m, &h, from, at_us);
+		monitor_beat(s, &h, from, at_us);
 		break;
 	case HEARTBEAT_PONG:
-		if (!monitor_answer(m, &h, from))
+		if (!monitor_answer(s, &h, from))
 			observers_relay(observers, datagram);
 		break;
 	case HEARTBEAT_LEAVE:
 	case HEARTBEAT_EXIT:
 	case HEARTBEAT_HUNG:
-		monitor_end(m, &h);
+		monitor_sender_exit(s, &h);
 		break;
 	case HEARTBEAT_PING: /* our own */
 	case HEARTBEAT_LINK: /* only over a connection, as what follows */
@@ -99,9 +99,9 @@ static void receive_datagram(struct endpoint *p, struct span datagram, const str
 	}
 }
 
-static void look_for_losses(struct endpoint *p)
+static void check_drops(struct endpoint *p)
 {
-	struct datagrams *d = p->owner;
+	struct udp_listener *d = p->owner;
 
 	if (d->batch.lost == p->lost)
 		return;
@@ -112,10 +112,10 @@ static void look_for_losses(struct endpoint *p)
 			    d->batch.lost - p->lost);
 	d->is_reported = true;
 	p->lost = d->batch.lost;
-	monitor_lose(d->monitor);
+	monitor_report_drops(d->monitor);
 }
 
-static void fit_buffer(struct endpoint *p)
+static void grow_buffer(struct endpoint *p)
 {
 	size_t count = monitor_count(p->owner->monitor);
 
@@ -129,7 +129,7 @@ static void fit_buffer(struct endpoint *p)
 static void on_readable(void *arg, unsigned events)
 {
 	struct endpoint *p = arg;
-	struct datagrams *d = p->owner;
+	struct udp_listener *d = p->owner;
 	struct udp_batch *batch = &d->batch;
 	int count = UDP_BATCH;
 
@@ -144,11 +144,11 @@ static void on_readable(void *arg, unsigned events)
 			receive_datagram(p, batch->datagrams[j], &batch->from[j],
 					 is_known ? arrival_us(d, batch->wall_us[j]) : d->now_us);
 	}
-	look_for_losses(p);
-	fit_buffer(p);
+	check_drops(p);
+	grow_buffer(p);
 }
 
-int datagrams_listen(struct datagrams *d, const struct address_list *list, struct err *err)
+int udp_listener_listen(struct udp_listener *d, const struct address_list *list, struct err *err)
 {
 	for (uint32_t i = 0; i < list->count; i++) {
 		struct endpoint *p = &d->endpoints[d->count];
@@ -169,10 +169,10 @@ int datagrams_listen(struct datagrams *d, const struct address_list *list, struc
 	return 0;
 }
 
-struct datagrams *datagrams_new(struct loop *loop, struct monitor *monitor,
-				struct observers *observers)
+struct udp_listener *udp_listener_new(struct loop *loop, struct monitor *monitor,
+				      struct observers *observers)
 {
-	struct datagrams *d = mem_zalloc(1, sizeof(*d));
+	struct udp_listener *d = mem_zalloc(1, sizeof(*d));
 
 	d->loop = loop;
 	d->monitor = monitor;
@@ -180,7 +180,7 @@ struct datagrams *datagrams_new(struct loop *loop, struct monitor *monitor,
 	return d;
 }
 
-void datagrams_free(struct datagrams *d)
+void udp_listener_free(struct udp_listener *d)
 {
 	if (d == NULL)
 		return;

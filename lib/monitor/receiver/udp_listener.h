@@ -7,17 +7,17 @@
 #include "monitor/receiver/monitor.h"
 #include "monitor/receiver/observers.h"
 
-struct datagrams;
+struct udp_listener;
 
 /* observers may be NULL. */
-struct datagrams *datagrams_new(struct loop *loop, struct monitor *monitor,
-				struct observers *observers);
+struct udp_listener *udp_listener_new(struct loop *loop, struct monitor *monitor,
+				      struct observers *observers);
 
 /* Before its monitor. NULL is fine. */
-void datagrams_free(struct datagrams *d);
+void udp_listener_free(struct udp_listener *d);
 
 /* Takes them at these addresses. 0 or a negative errno. */
-int datagrams_listen(struct datagrams *d, const struct address_list *list, struct err *err)
+int udp_listener_listen(struct udp_listener *d, const struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
-#include "monitor/stream.h"
+#include "monitor/heartbeat_stream.h"
 #include "net/lookup.h"
 #include "net/socket.h"
 #include "os/clock.h"
@@ -19,49 +19,49 @@ enum {
 	CONNECT_MS = 1500 /* for one address, if there is another one to try */
 };
 
-struct delivery {
-	struct sender *sender;
+struct job_reporter {
+	struct local_sender *sender;
 	struct span text;
 	loop_fn *on_idle;
 	void *arg;
 	struct buf reports;
 	struct address_list list;
 	uint32_t at;
-	struct stream stream; /* fd -1: none */
+	struct heartbeat_stream stream; /* fd -1: none */
 	struct loop_poll *poll;
 	struct loop_timer *connect_timer;
 	bool is_busy, is_connected;
 	struct err why;
 };
 
-static void close_stream(struct delivery *d)
+static void close_stream(struct job_reporter *d)
 {
 	loop_poll_free(d->poll);
 	d->poll = NULL;
 	loop_timer_set(d->connect_timer, UINT64_MAX);
 	(void)fd_close(d->stream.fd); /* what counts was acknowledged */
-	stream_release(&d->stream);
+	heartbeat_stream_release(&d->stream);
 	d->stream.fd = -1;
 	d->is_connected = false;
 }
 
-static void end(struct delivery *d)
+static void finish(struct job_reporter *d)
 {
 	close_stream(d);
 	d->is_busy = false;
 	d->on_idle(d->arg);
 }
 
-static bool put(struct delivery *d, const struct heartbeat *h)
+static bool send_frame(struct job_reporter *d, const struct heartbeat *h)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = heartbeat_seal(h, d->sender->hmac, frame);
+	size_t size = heartbeat_sign(h, d->sender->hmac, frame);
 
-	return stream_write(&d->stream, span_of(frame, size));
+	return heartbeat_stream_write(&d->stream, span_of(frame, size));
 }
 
 /* The first report. False: there is none. */
-static bool first(const struct delivery *d, struct heartbeat *out, size_t *size)
+static bool peek_report(const struct job_reporter *d, struct heartbeat *out, size_t *size)
 {
 	struct span all = buf_span(&d->reports);
 
@@ -69,42 +69,42 @@ static bool first(const struct delivery *d, struct heartbeat *out, size_t *size)
 	return *size > 0 && *size <= all.len && heartbeat_read(out, span_of(all.data, *size)) == 0;
 }
 
-static bool send_first(struct delivery *d)
+static bool send_first(struct job_reporter *d)
 {
 	uint64_t now_us = clock_wall_ms() * 1000;
 	struct heartbeat h;
 	size_t size;
 
-	if (!first(d, &h, &size))
+	if (!peek_report(d, &h, &size))
 		return false;
 	h.sent_us = h.sent_us < now_us ? now_us - h.sent_us : 0;
-	return put(d, &h);
+	return send_frame(d, &h);
 }
 
-static void drop_first(struct delivery *d)
+static void drop_first(struct job_reporter *d)
 {
 	struct buf rest = BUF_INIT(REPORTS_BYTES);
 	struct heartbeat h;
 	size_t size;
 
-	if (first(d, &h, &size))
+	if (peek_report(d, &h, &size))
 		buf_add(&rest, span_from(buf_span(&d->reports), size));
 	buf_release(&d->reports);
 	d->reports = rest;
 }
 
 /* False: the connection is of no use any more. */
-static bool read_frame(struct delivery *d, struct span frame)
+static bool read_frame(struct job_reporter *d, struct span frame)
 {
 	struct heartbeat h, report;
 	size_t size;
 
-	if (heartbeat_read(&h, frame) < 0 || !heartbeat_is_sealed(d->sender->hmac, frame) ||
-	    !first(d, &report, &size))
+	if (heartbeat_read(&h, frame) < 0 || !heartbeat_verify(d->sender->hmac, frame) ||
+	    !peek_report(d, &report, &size))
 		return false;
 	if (h.type == HEARTBEAT_PING) {
 		h.type = HEARTBEAT_PONG;
-		return put(d, &h) && send_first(d);
+		return send_frame(d, &h) && send_first(d);
 	}
 	if (h.type != HEARTBEAT_JOB_TAKEN || h.incarnation != report.incarnation ||
 	    h.number != (uint64_t)report.type)
@@ -113,11 +113,11 @@ static bool read_frame(struct delivery *d, struct span frame)
 	return d->reports.size > 0 && send_first(d);
 }
 
-static void connect_next(struct delivery *d);
+static void connect_next(struct job_reporter *d);
 
 static void on_stream(void *arg, unsigned events)
 {
-	struct delivery *d = arg;
+	struct job_reporter *d = arg;
 	struct heartbeat hello = { .type = HEARTBEAT_LINK,
 				   .incarnation = d->sender->incarnation,
 				   .number = HEARTBEAT_OF_JOB,
@@ -132,25 +132,25 @@ static void on_stream(void *arg, unsigned events)
 		return;
 	}
 	if (!d->is_connected) {
-		d->is_connected = put(d, &hello);
+		d->is_connected = send_frame(d, &hello);
 		loop_poll_set(d->poll, LOOP_READABLE);
 	}
-	while ((r = stream_read(&d->stream, &frame)) == 1)
+	while ((r = heartbeat_stream_read(&d->stream, &frame)) == 1)
 		if (!read_frame(d, frame)) {
-			end(d);
+			finish(d);
 			return;
 		}
 	if (r != -EAGAIN) {
 		(void)err_set(&d->why, 0,
 			      "the monitor ended the connection: does it have the key?");
-		end(d);
+		finish(d);
 	}
 }
 
 /* Whether one more address is tried. */
-static bool connect_to(struct delivery *d, const struct address *to)
+static bool connect_to(struct job_reporter *d, const struct address *to)
 {
-	if (!target_may_be(d->sender, to)) {
+	if (!target_is_allowed(d->sender, to)) {
 		(void)err_set(&d->why, 0, "to send to other hosts needs --key-file, or --insecure");
 		return false;
 	}
@@ -167,26 +167,26 @@ static bool connect_to(struct delivery *d, const struct address *to)
 	return true;
 }
 
-static void connect_next(struct delivery *d)
+static void connect_next(struct job_reporter *d)
 {
 	close_stream(d);
 	while (d->at < d->list.count)
 		if (connect_to(d, &d->list.all[d->at++]))
 			return;
-	end(d);
+	finish(d);
 }
 
 static void on_connect_timeout(void *arg)
 {
-	struct delivery *d = arg;
+	struct job_reporter *d = arg;
 
 	if (!socket_is_connected(d->stream.fd))
 		connect_next(d);
 }
 
-static void on_found(void *arg, const struct lookup *found)
+static void on_resolved(void *arg, const struct lookup *found)
 {
-	struct delivery *d = arg;
+	struct job_reporter *d = arg;
 
 	d->why = found->err;
 	d->list = found->list;
@@ -196,21 +196,21 @@ static void on_found(void *arg, const struct lookup *found)
 	connect_next(d);
 }
 
-void delivery_begin(struct delivery *d)
+void job_reporter_begin(struct job_reporter *d)
 {
 	if (d->is_busy || d->reports.size == 0)
 		return;
 	d->is_busy = true;
 	d->why.text[0] = '\0';
-	lookup_begin(d->sender->loop, d->text, 0, on_found, d);
+	lookup_begin(d->sender->loop, d->text, 0, on_resolved, d);
 }
 
-struct buf *delivery_reports(struct delivery *d)
+struct buf *job_reporter_reports(struct job_reporter *d)
 {
 	return &d->reports;
 }
 
-size_t delivery_load(struct delivery *d, struct span reports)
+size_t job_reporter_load(struct job_reporter *d, struct span reports)
 {
 	struct heartbeat h;
 	size_t size = heartbeat_size(reports);
@@ -226,31 +226,32 @@ size_t delivery_load(struct delivery *d, struct span reports)
 	return reports.len;
 }
 
-bool delivery_is_idle(const struct delivery *d)
+bool job_reporter_is_idle(const struct job_reporter *d)
 {
 	return !d->is_busy;
 }
 
-const char *delivery_reason(const struct delivery *d)
+const char *job_reporter_reason(const struct job_reporter *d)
 {
 	return d->why.text;
 }
 
-struct delivery *delivery_new(struct sender *sender, struct span text, loop_fn *on_idle, void *arg)
+struct job_reporter *job_reporter_new(struct local_sender *sender, struct span text,
+				      loop_fn *on_idle, void *arg)
 {
-	struct delivery *d = mem_zalloc(1, sizeof(*d));
+	struct job_reporter *d = mem_zalloc(1, sizeof(*d));
 
-	*d = (struct delivery){ .sender = sender,
-				.text = text,
-				.on_idle = on_idle,
-				.arg = arg,
-				.stream = { .fd = -1 } };
+	*d = (struct job_reporter){ .sender = sender,
+				    .text = text,
+				    .on_idle = on_idle,
+				    .arg = arg,
+				    .stream = { .fd = -1 } };
 	d->connect_timer = loop_timer_new(sender->loop, on_connect_timeout, d);
 	buf_init(&d->reports, REPORTS_BYTES);
 	return d;
 }
 
-void delivery_free(struct delivery *d)
+void job_reporter_free(struct job_reporter *d)
 {
 	if (d == NULL)
 		return;

@@ -40,7 +40,7 @@ struct notify {
 	struct child_variable variables[3]; /* the last one is empty */
 };
 
-static bool is_below(pid_t pid)
+static bool is_descendant(pid_t pid)
 {
 	size_t count;
 	struct descendant *all = descendants_find(&count);
@@ -55,11 +55,11 @@ static bool is_below(pid_t pid)
 static void set_hung(struct notify *n, bool is_hung)
 {
 	if (is_hung != n->is_hung)
-		n->config.on_word(n->config.arg, is_hung ? NOTIFY_HUNG : NOTIFY_ALIVE);
+		n->config.on_notification(n->config.arg, is_hung ? NOTIFY_HUNG : NOTIFY_ALIVE);
 	n->is_hung = is_hung;
 }
 
-static void on_late(void *arg)
+static void on_watchdog_timeout(void *arg)
 {
 	set_hung(arg, true);
 }
@@ -78,7 +78,7 @@ static void read_line(struct notify *n, struct span line)
 
 	if (span_equal(line, SPAN_LITERAL("READY=1")) && !n->is_ready) {
 		n->is_ready = true;
-		n->config.on_word(n->config.arg, NOTIFY_READY);
+		n->config.on_notification(n->config.arg, NOTIFY_READY);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
 		n->has_watchdog = true;
 		restart_watchdog(n);
@@ -116,7 +116,7 @@ static void on_message(void *arg, unsigned events)
 	if (head == NULL || head->cmsg_type != SCM_CREDENTIALS)
 		return;
 	memcpy(&from, CMSG_DATA(head), sizeof(from));
-	if (from.uid != 0 && from.uid != geteuid() && !is_below(from.pid))
+	if (from.uid != 0 && from.uid != geteuid() && !is_descendant(from.pid))
 		return;
 	bytes[size] = '\0';
 	readiness_notify(n->config.socket, bytes);
@@ -149,7 +149,7 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 	if (config->watchdog == NULL ||
 	    num_parse(span_str(config->watchdog), 1000, watchdog_max_us, &n->watchdog_us) < 0)
 		n->watchdog_us = WATCHDOG_US;
-	n->timer = loop_timer_new(config->loop, on_late, n);
+	n->timer = loop_timer_new(config->loop, on_watchdog_timeout, n);
 	(void)snprintf(n->period, sizeof(n->period), "%" PRIu64, n->watchdog_us);
 	n->variables[0] = (struct child_variable){ "NOTIFY_SOCKET", n->name };
 	n->variables[1] = (struct child_variable){ "WATCHDOG_USEC", n->period };

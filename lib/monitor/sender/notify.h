@@ -11,17 +11,17 @@
 
 struct notify;
 
-enum notify_word {
+enum notify_message {
 	NOTIFY_READY,
 	NOTIFY_HUNG, /* it has missed its time, or says so itself */
 	NOTIFY_ALIVE /* again */
 };
 
-typedef void notify_fn(void *arg, enum notify_word word);
+typedef void notify_fn(void *arg, enum notify_message word);
 
 struct notify_config {
 	struct loop *loop;
-	notify_fn *on_word;
+	notify_fn *on_notification;
 	void *arg;
 	const char *socket,
 		*watchdog; /* NOTIFY_SOCKET and WATCHDOG_USEC of this process, or NULL */

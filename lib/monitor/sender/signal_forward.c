@@ -8,48 +8,48 @@
 
 #include "base/banned.h"
 
-static void pass(struct relay *r, int number)
+static void forward(struct signal_forward *f, int number)
 {
-	if (r->command != NULL)
-		child_task_signal(r->command, number);
+	if (f->command != NULL)
+		child_task_signal(f->command, number);
 	else
-		loop_stop(r->loop);
+		loop_stop(f->loop);
 }
 
 static void on_term(void *arg)
 {
-	struct relay *r = arg;
+	struct signal_forward *f = arg;
 
-	r->stop_signal = SIGTERM;
-	pass(r, SIGTERM);
+	f->stop_signal = SIGTERM;
+	forward(f, SIGTERM);
 }
 
 static void on_hangup(void *arg)
 {
-	pass(arg, SIGHUP);
+	forward(arg, SIGHUP);
 }
 
 /* From a terminal the command has it already. */
 static void on_interrupt(void *arg)
 {
-	struct relay *r = arg;
+	struct signal_forward *f = arg;
 
-	r->stop_signal = SIGINT;
-	if (r->command == NULL || tcgetpgrp(STDIN_FILENO) != getpgrp())
-		pass(r, SIGINT);
+	f->stop_signal = SIGINT;
+	if (f->command == NULL || tcgetpgrp(STDIN_FILENO) != getpgrp())
+		forward(f, SIGINT);
 }
 
-static void catch_signal(struct relay *r, int number, loop_fn *on_signal)
+static void catch_signal(struct signal_forward *f, int number, loop_fn *on_signal)
 {
 	struct sigaction now;
 
 	if (sigaction(number, NULL, &now) < 0 || now.sa_handler != SIG_IGN)
-		loop_signal(r->loop, number, on_signal, r);
+		loop_signal(f->loop, number, on_signal, f);
 }
 
-void relay_signals(struct relay *r)
+void signal_forward_install(struct signal_forward *f)
 {
-	catch_signal(r, SIGTERM, on_term);
-	catch_signal(r, SIGINT, on_interrupt);
-	catch_signal(r, SIGHUP, on_hangup);
+	catch_signal(f, SIGTERM, on_term);
+	catch_signal(f, SIGINT, on_interrupt);
+	catch_signal(f, SIGHUP, on_hangup);
 }

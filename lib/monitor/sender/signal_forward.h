@@ -7,13 +7,13 @@
 
 #include "process/child_loop.h"
 
-struct relay {
+struct signal_forward {
 	struct loop *loop;
 	struct child_task *command; /* NULL: none */
 	int stop_signal; /* the last SIGTERM or SIGINT that this process received, or 0 */
 };
 
 /* The relay lives as long as the loop. */
-void relay_signals(struct relay *r);
+void signal_forward_install(struct signal_forward *r);
 
 #endif

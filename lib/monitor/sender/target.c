@@ -11,7 +11,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
-#include "monitor/stream.h"
+#include "monitor/heartbeat_stream.h"
 #include "net/lookup.h"
 #include "net/socket.h"
 #include "os/clock.h"
@@ -31,24 +31,24 @@ enum {
 };
 
 struct target {
-	struct sender *sender;
+	struct local_sender *sender;
 	struct span text;
 	struct address_list list;
 	uint32_t at; /* in the list */
 	struct loop_timer *lookup_timer; /* NULL if text is a numeric address */
-	bool is_looked_up; /* now */
+	bool is_resolving; /* now */
 	bool is_retired; /* never reconnects */
 	struct target *retired; /* the targets that this one replaced, newest first */
 	struct address to; /* of datagrams; size 0: not known yet */
 	int udp; /* -1: none */
 	struct loop_poll *udp_poll, *link_poll;
-	struct stream link; /* fd -1: none */
+	struct heartbeat_stream link; /* fd -1: none */
 	struct loop_timer *timer; /* starts the next attempt to connect, or ends this one */
 	bool is_linked;
 	bool is_asked; /* by the monitor, on this connection: it knows the key */
 	uint64_t linked_ms; /* since then */
 	bool is_known; /* to the monitor: it has asked, and was answered */
-	uint32_t wish_us;
+	uint32_t requested_interval_us;
 	bool is_reported; /* that it cannot be reached */
 };
 
@@ -61,15 +61,17 @@ static void log_failure(struct target *t, const char *why)
 }
 
 /* Seals and sends; on the connection where udp is false. */
-static bool put(struct target *t, const struct heartbeat *h, bool is_udp)
+static bool send_frame(struct target *t, const struct heartbeat *h, bool is_udp)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	struct span bytes = span_of(frame, heartbeat_seal(h, t->sender->hmac, frame));
+	struct span bytes = span_of(frame, heartbeat_sign(h, t->sender->hmac, frame));
 
-	return is_udp ? udp_send(t->udp, &t->to, bytes) == 0 : stream_write(&t->link, bytes);
+	return is_udp ? udp_send(t->udp, &t->to, bytes) == 0
+		      : heartbeat_stream_write(&t->link, bytes);
 }
 
-static struct heartbeat frame_of(const struct sender *s, enum heartbeat_type type, uint64_t number)
+static struct heartbeat frame_of(const struct local_sender *s, enum heartbeat_type type,
+				 uint64_t number)
 {
 	return (struct heartbeat){ .type = type,
 				   .incarnation = s->incarnation,
@@ -85,8 +87,8 @@ static void close_link(struct target *t)
 	loop_poll_free(t->link_poll);
 	t->link_poll = NULL;
 	(void)fd_close(t->link.fd); /* it was silent */
-	stream_release(&t->link);
-	t->link = (struct stream){ .fd = -1 };
+	heartbeat_stream_release(&t->link);
+	t->link = (struct heartbeat_stream){ .fd = -1 };
 	t->is_linked = t->is_asked = false;
 }
 
@@ -98,7 +100,7 @@ static void close_udp(struct target *t)
 	t->udp = -1;
 }
 
-static void try_again(struct target *t, uint64_t after_ms)
+static void schedule_retry(struct target *t, uint64_t after_ms)
 {
 	close_link(t);
 	if (t->is_retired)
@@ -113,9 +115,9 @@ static void resolve(void *arg);
  * Answer a ping. A sender whose command has failed answers only the first ping of a connection, so
  * that a monitor that has not heard of the failure learns of it.
  */
-static void answer(struct target *t, struct span frame, bool is_udp)
+static void answer_ping(struct target *t, struct span frame, bool is_udp)
 {
-	const struct sender *s = t->sender;
+	const struct local_sender *s = t->sender;
 	uint16_t failure = (s->is_hung ? HEARTBEAT_IS_HUNG : 0) |
 			   (s->start_status != 0 ? HEARTBEAT_START_FAILED : 0);
 	struct heartbeat ping, pong;
@@ -124,22 +126,24 @@ static void answer(struct target *t, struct span frame, bool is_udp)
 		return;
 	if (heartbeat_read(&ping, frame) < 0 || ping.type != HEARTBEAT_PING ||
 	    ping.incarnation != s->incarnation || !span_equal(ping.name, s->name) ||
-	    !heartbeat_is_sealed(s->hmac, frame))
+	    !heartbeat_verify(s->hmac, frame))
 		return;
 	pong = frame_of(s, HEARTBEAT_PONG, ping.number);
 	pong.flags = failure;
 	pong.status = s->start_status;
-	t->is_known = put(t, &pong, is_udp) || t->is_known; /* a lost one is asked for again */
+	t->is_known =
+		send_frame(t, &pong, is_udp) || t->is_known; /* a lost one is asked for again */
 	for (size_t i = 0; i < s->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
 		if (s->targets[i] != t)
-			(void)put(s->targets[i], &pong, true); /* it tells the one that asks */
-	if (ping.interval_us != t->wish_us) {
-		t->wish_us = ping.interval_us;
-		s->on_wish(s->arg);
+			(void)send_frame(s->targets[i], &pong,
+					 true); /* it tells the one that asks */
+	if (ping.interval_us != t->requested_interval_us) {
+		t->requested_interval_us = ping.interval_us;
+		s->on_interval_request(s->arg);
 	}
 	if ((ping.flags & HEARTBEAT_NO_LINK) != 0 && t->is_linked && is_udp &&
 	    loop_now_ms(s->loop) - t->linked_ms > LINK_MS)
-		try_again(t, 0);
+		schedule_retry(t, 0);
 }
 
 static void on_datagrams(void *arg, unsigned events)
@@ -150,7 +154,7 @@ static void on_datagrams(void *arg, unsigned events)
 
 	(void)events;
 	for (int i = 0; i < count; i++)
-		answer(t, batch->datagrams[i], true);
+		answer_ping(t, batch->datagrams[i], true);
 }
 
 /* The next address is tried at once; after the last one there is a pause. */
@@ -168,7 +172,7 @@ static void fail(struct target *t, int error)
 		log_failure(t, err.text);
 		resolve(t);
 	}
-	try_again(t, t->at == 0 ? AGAIN_MS : 0);
+	schedule_retry(t, t->at == 0 ? AGAIN_MS : 0);
 }
 
 static void on_link(void *arg, unsigned events)
@@ -180,7 +184,7 @@ static void on_link(void *arg, unsigned events)
 	int r = t->is_linked ? 0 : socket_error(t->link.fd);
 
 	(void)events;
-	if (r < 0 || (!t->is_linked && !put(t, &hello, false))) {
+	if (r < 0 || (!t->is_linked && !send_frame(t, &hello, false))) {
 		fail(t, r < 0 ? r : -EPIPE);
 		return;
 	}
@@ -192,9 +196,9 @@ static void on_link(void *arg, unsigned events)
 		t->linked_ms = loop_now_ms(t->sender->loop);
 	}
 	t->is_linked = true;
-	while ((r = stream_read(&t->link, &frame)) == 1) {
+	while ((r = heartbeat_stream_read(&t->link, &frame)) == 1) {
 		t->is_reported = false;
-		answer(t, frame, false);
+		answer_ping(t, frame, false);
 		t->is_asked = true;
 	}
 	if (r == -EAGAIN)
@@ -202,7 +206,7 @@ static void on_link(void *arg, unsigned events)
 	if (!t->is_asked)
 		log_failure(t, "the monitor ended the connection, perhaps because the keys do not "
 			       "fit");
-	try_again(t, AGAIN_MS);
+	schedule_retry(t, AGAIN_MS);
 }
 
 /* Datagrams go where the connection goes, and also while there is none. */
@@ -220,14 +224,14 @@ static int open_udp(struct target *t, const struct address *to)
 	return 0;
 }
 
-static void open_both(struct target *t)
+static void open_sockets(struct target *t)
 {
 	const struct address *to = &t->list.all[t->at];
 	int r = 0;
 
-	if (!target_may_be(t->sender, to)) {
+	if (!target_is_allowed(t->sender, to)) {
 		log_failure(t, "to send to other hosts needs --key-file, or --insecure");
-		try_again(t, AGAIN_MS);
+		schedule_retry(t, AGAIN_MS);
 		return;
 	}
 	/*
@@ -247,24 +251,24 @@ static void open_both(struct target *t)
 	loop_timer_set(t->timer, loop_now_ms(t->sender->loop) + CONNECT_MS);
 }
 
-static void on_time(void *arg)
+static void on_timer(void *arg)
 {
 	struct target *t = arg;
 
 	if (t->link.fd < 0)
-		open_both(t);
+		open_sockets(t);
 	else if (socket_is_connected(t->link.fd))
 		on_link(t, LOOP_WRITABLE); /* this process was paused while it connected */
 	else
 		fail(t, -ETIMEDOUT);
 }
 
-static struct target *allocate(struct sender *sender, struct span text, bool is_name)
+static struct target *allocate(struct local_sender *sender, struct span text, bool is_name)
 {
 	struct target *t = mem_zalloc(1, sizeof(*t));
 
 	*t = (struct target){ .sender = sender, .text = text, .udp = -1, .link = { .fd = -1 } };
-	t->timer = loop_timer_new(sender->loop, on_time, t);
+	t->timer = loop_timer_new(sender->loop, on_timer, t);
 	if (is_name)
 		t->lookup_timer = loop_timer_new(sender->loop, resolve, t);
 	return t;
@@ -289,7 +293,7 @@ static void prune_retired(struct target *t)
 /* Retire a connected target, and return the unconnected target that replaces it. */
 static struct target *retire(struct target *old)
 {
-	struct sender *s = old->sender;
+	struct local_sender *s = old->sender;
 	struct target *t = allocate(s, old->text, true);
 
 	old->is_retired = true;
@@ -321,12 +325,12 @@ static struct target *use_addresses(struct target *t, const struct address_list 
 	close_link(t);
 	t->list = *list;
 	t->at = 0;
-	open_both(t);
+	open_sockets(t);
 	return t;
 }
 
 /* If the lookup failed, the last known addresses stay in use. */
-static void on_found(void *arg, const struct lookup *found)
+static void on_resolved(void *arg, const struct lookup *found)
 {
 	struct target *t = arg;
 	uint64_t wait_ms = (uint64_t)t->sender->interval_us / 1000 * LOOKUP_BEATS;
@@ -336,7 +340,7 @@ static void on_found(void *arg, const struct lookup *found)
 	else if (t->list.count == 0)
 		log_failure(t, found->err.text);
 	/* Cleared last, so that a connection that fails at once cannot start a loop of lookups. */
-	((struct target *)arg)->is_looked_up = false;
+	((struct target *)arg)->is_resolving = false;
 	if (t->list.count == 0 || wait_ms < LOOKUP_MIN_MS)
 		wait_ms = LOOKUP_MIN_MS;
 	if (wait_ms > LOOKUP_MAX_MS)
@@ -348,18 +352,18 @@ static void resolve(void *arg)
 {
 	struct target *t = arg;
 
-	if (t->lookup_timer == NULL || t->is_looked_up)
+	if (t->lookup_timer == NULL || t->is_resolving)
 		return;
-	t->is_looked_up = true;
-	lookup_begin(t->sender->loop, t->text, 0, on_found, t);
+	t->is_resolving = true;
+	lookup_begin(t->sender->loop, t->text, 0, on_resolved, t);
 }
 
-bool target_may_be(const struct sender *s, const struct address *to)
+bool target_is_allowed(const struct local_sender *s, const struct address *to)
 {
 	return s->hmac != NULL || s->is_insecure || address_is_loopback(to);
 }
 
-struct target *target_new(struct sender *sender, struct span text)
+struct target *target_new(struct local_sender *sender, struct span text)
 {
 	struct address address;
 	bool is_name = !address_parse(text, &address);
@@ -369,22 +373,22 @@ struct target *target_new(struct sender *sender, struct span text)
 		resolve(t);
 	} else {
 		address_list_add(&t->list, &address);
-		open_both(t);
+		open_sockets(t);
 	}
 	return t;
 }
 
-uint32_t target_wish_us(const struct target *t)
+uint32_t target_requested_interval_us(const struct target *t)
 {
-	return t->wish_us;
+	return t->requested_interval_us;
 }
 
 bool target_is_settled(const struct target *t)
 {
-	return t->is_known || (t->link.fd < 0 && !(t->is_looked_up && t->list.count == 0));
+	return t->is_known || (t->link.fd < 0 && !(t->is_resolving && t->list.count == 0));
 }
 
-void target_warn_end(const struct target *t)
+void target_warn_unsettled(const struct target *t)
 {
 	if (!target_is_settled(t))
 		log_warning("%.*s: no answer in time: it does not hear how the command has ended",
@@ -411,8 +415,8 @@ void target_send(struct target *t, const struct heartbeat *h)
 
 	for (; t != NULL; t = t->retired) {
 		if (t->is_linked && h->type != HEARTBEAT_BEAT)
-			(void)put(t, h, false); /* the datagrams say the same */
+			(void)send_frame(t, h, false); /* the datagrams say the same */
 		for (int i = 0; i < copies && t->udp >= 0; i++)
-			(void)put(t, h, true); /* where it is lost, the next one counts */
+			(void)send_frame(t, h, true); /* where it is lost, the next one counts */
 	}
 }

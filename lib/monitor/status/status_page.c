@@ -127,7 +127,7 @@ static void add_bar(struct buf *out, const struct status_page *p, const struct e
 
 static bool is_maintained(const struct subject *s)
 {
-	return s->overlay.maintenance_until_ms != 0;
+	return s->suppression.maintenance_until_ms != 0;
 }
 
 static void add_state(struct buf *out, const struct status_page *p, const struct subject *s,
@@ -193,7 +193,7 @@ static int rank(const struct subject *s)
 				     [PEER_DOWN] = 0,
 				     [PEER_LEFT] = 5 };
 
-	const struct overlay *o = &s->overlay;
+	const struct suppression *o = &s->suppression;
 
 	return is_maintained(s) || (s->state == PEER_UP && (o->is_flapping || o->is_degraded))
 		       ? 2

@@ -18,11 +18,11 @@ struct table_output {
 /* Since it was last heard; of those that are not heard now, as it was at their last event. */
 static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 {
-	const struct member *m = w->table->monitor == NULL || e->is_job
+	const struct sender *s = w->table->monitor == NULL || e->is_job
 					 ? NULL
 					 : monitor_find(w->table->monitor, span_str(e->name));
 
-	return m == NULL || m->heard_us == 0 ? e->silent_ms : (w->now_us - m->heard_us) / 1000;
+	return s == NULL || s->heard_us == 0 ? e->silent_ms : (w->now_us - s->heard_us) / 1000;
 }
 
 /* As it is: whoever reads the table escapes it for its own readers. */

@@ -6,7 +6,7 @@
 
 #include "fuzz/fuzz.h"
 
-static void check(void *arg, const struct gossip_place *to, struct span message)
+static void check(void *arg, const struct gossip_address *to, struct span message)
 {
 	struct gossip_message m;
 	struct gossip_update u;
@@ -36,9 +36,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				      .send = check,
 				      .on_change = ignore };
 	struct swim_sender from = {
-		.name = SPAN_LITERAL("b"), .incarnation = 7, .number = 100, .place = { .size = 6 }
+		.name = SPAN_LITERAL("b"), .incarnation = 7, .number = 100, .address = { .size = 6 }
 	};
-	struct gossip_update known = { .incarnation = 7, .place = from.place, .name = from.name };
+	struct gossip_update known = { .incarnation = 7,
+				       .address = from.address,
+				       .name = from.name };
 	struct swim *s;
 
 	if (size == 0 || size > GOSSIP_BYTES)
@@ -52,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	(void)swim_receive(s, &from, span_of(data + 1, size - 1), 2);
 	for (uint64_t now_us = 3; now_us < 60000000; now_us = swim_due_us(s) + 1)
-		swim_look(s, now_us);
+		swim_tick(s, now_us);
 	swim_leave(s);
 	swim_free(s);
 	return 0;

@@ -31,10 +31,10 @@ static void check_frame(struct span bytes)
 		return;
 	fuzz_require(heartbeat_size(bytes) == bytes.len);
 	fuzz_require(bytes.len <= HEARTBEAT_BYTES_MAX);
-	(void)heartbeat_is_sealed(NULL, bytes);
-	size = heartbeat_seal(&h, NULL, frame);
+	(void)heartbeat_verify(NULL, bytes);
+	size = heartbeat_sign(&h, NULL, frame);
 	fuzz_require(heartbeat_read(&again, span_of(frame, size)) == 0);
-	fuzz_require(heartbeat_is_sealed(NULL, span_of(frame, size)));
+	fuzz_require(heartbeat_verify(NULL, span_of(frame, size)));
 	fuzz_require(again.type == h.type && again.incarnation == h.incarnation);
 	fuzz_require(again.number == h.number && again.sent_us == h.sent_us);
 	fuzz_require(again.interval_us == h.interval_us && span_equal(again.name, h.name));

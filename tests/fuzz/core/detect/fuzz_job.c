@@ -9,7 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf line = BUF_INIT(1 << 17);
-	struct job j, again;
+	struct job_state j, again;
 	struct span name, name_again;
 
 	if (size > 1 << 16 || !job_read(&j, &name, 0, span_of(data, size)))

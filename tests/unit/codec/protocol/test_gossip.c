@@ -24,7 +24,7 @@ static void test_gossip__the_bytes_stay_the_same(void **state)
 	struct gossip_update u = { .state = GOSSIP_SUSPECT,
 				   .incarnation = 0x0006050403020100,
 				   .accuser = 0xaabbccdd,
-				   .place = { .size = 6, .bytes = { 10, 0, 0, 7, 0x1e, 0x6d } },
+				   .address = { .size = 6, .bytes = { 10, 0, 0, 7, 0x1e, 0x6d } },
 				   .name = SPAN_LITERAL("db") };
 	uint8_t bytes[GOSSIP_BYTES];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
@@ -45,7 +45,7 @@ static void test_gossip__the_bytes_stay_the_same(void **state)
 	assert_true(gossip_next(&updates, &u));
 	assert_int_equal(u.state, GOSSIP_SUSPECT);
 	assert_int_equal(u.incarnation, 0x0006050403020100);
-	assert_int_equal(u.place.size, 6);
+	assert_int_equal(u.address.size, 6);
 	assert_span(u.name, "db");
 	assert_false(gossip_next(&updates, &u));
 }

@@ -21,7 +21,7 @@ static void test_heartbeat__the_bytes_are_those_of_version_1(void **state)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	char digits[2 * HEARTBEAT_BYTES_MAX];
-	size_t size = heartbeat_seal(&beat, NULL, frame);
+	size_t size = heartbeat_sign(&beat, NULL, frame);
 
 	(void)state;
 	hex_encode(span_of(frame, size), digits);
@@ -36,7 +36,7 @@ static void test_heartbeat__the_bytes_are_those_of_version_1(void **state)
 					      "0001000477656231");
 }
 
-static void test_heartbeat__what_is_sealed_comes_back(void **state)
+static void test_heartbeat__what_is_signed_comes_back(void **state)
 {
 	struct hmac *key = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	struct heartbeat sent = beat, got;
@@ -46,10 +46,10 @@ static void test_heartbeat__what_is_sealed_comes_back(void **state)
 	(void)state;
 	sent.type = HEARTBEAT_EXIT;
 	sent.status = 3;
-	size = heartbeat_seal(&sent, key, frame);
+	size = heartbeat_sign(&sent, key, frame);
 	assert_int_equal(heartbeat_size(span_of(frame, HEARTBEAT_HEAD_BYTES)), size);
 	assert_int_equal(heartbeat_read(&got, span_of(frame, size)), 0);
-	assert_true(heartbeat_is_sealed(key, span_of(frame, size)));
+	assert_true(heartbeat_verify(key, span_of(frame, size)));
 	assert_int_equal(got.type, HEARTBEAT_EXIT);
 	assert_int_equal(got.status, 3);
 	assert_int_equal(got.incarnation, sent.incarnation);
@@ -64,7 +64,7 @@ static void test_heartbeat__no_flipped_bit_is_taken(void **state)
 {
 	struct hmac *key = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = heartbeat_seal(&beat, key, frame);
+	size_t size = heartbeat_sign(&beat, key, frame);
 	struct heartbeat got;
 
 	(void)state;
@@ -72,7 +72,7 @@ static void test_heartbeat__no_flipped_bit_is_taken(void **state)
 		struct span bytes = span_of(frame, size);
 
 		frame[bit / 8] ^= (uint8_t)(1U << bit % 8);
-		assert_false(heartbeat_read(&got, bytes) == 0 && heartbeat_is_sealed(key, bytes));
+		assert_false(heartbeat_read(&got, bytes) == 0 && heartbeat_verify(key, bytes));
 		frame[bit / 8] ^= (uint8_t)(1U << bit % 8);
 	}
 	for (size_t cut = 0; cut < size; cut++)
@@ -98,11 +98,11 @@ static void test_heartbeat__a_key_speaks_for_its_own_name_alone(void **state)
 	assert_false(heartbeat_key_read(span_of(text, size - 1), &name, read));
 
 	own = hmac_new(span_of(web2, HMAC_BYTES));
-	size = heartbeat_seal(&beat, own, frame);
-	assert_true(heartbeat_is_sealed(own, span_of(frame, size)));
+	size = heartbeat_sign(&beat, own, frame);
+	assert_true(heartbeat_verify(own, span_of(frame, size)));
 	hmac_set_key(own, span_of(web1, HMAC_BYTES));
-	assert_false(heartbeat_is_sealed(own, span_of(frame, size)));
-	assert_false(heartbeat_is_sealed(NULL, span_of(frame, size)));
+	assert_false(heartbeat_verify(own, span_of(frame, size)));
+	assert_false(heartbeat_verify(NULL, span_of(frame, size)));
 	hmac_free(own);
 	hmac_free(master);
 }

@@ -43,7 +43,7 @@ static void pass(struct world *w, uint64_t until_us)
 
 	while ((due_us = peer_due_us(&w->peer, &rules)) <= until_us) {
 		w->now_us = due_us > w->now_us ? due_us : w->now_us;
-		see(w, peer_look(&w->peer, &rules, w->now_us));
+		see(w, peer_tick(&w->peer, &rules, w->now_us));
 	}
 	w->now_us = until_us;
 }
@@ -165,8 +165,8 @@ static void test_detect_peer__observers_can_overrule_a_closed_connection(void **
 	(void)state;
 	see(&w, peer_link_end(&w.peer, w.now_us, 20 * MS));
 	pass(&w, w.now_us + 19 * MS);
-	assert_true(peer_is_over(&w.peer, &rules, w.now_us + MS));
-	see(&w, peer_judge(&w.peer, PEER_GONE, w.now_us + SECOND));
+	assert_true(peer_has_timed_out(&w.peer, &rules, w.now_us + MS));
+	see(&w, peer_apply_verdict(&w.peer, PEER_GONE, w.now_us + SECOND));
 	pass(&w, w.now_us + HALF);
 	assert_int_equal(w.peer.state, PEER_SUSPECT);
 	(void)beat(&w); /* too late to have been in flight when the connection was closed */
@@ -230,8 +230,8 @@ static void test_detect_peer__time_in_which_the_monitor_stood_still_does_not_cou
 
 	(void)state;
 	w.now_us += 30ULL * SECOND;
-	peer_forgive(&w.peer, w.now_us, w.now_us - due_us);
-	see(&w, peer_look(&w.peer, &rules, w.now_us));
+	peer_discount_stall(&w.peer, w.now_us, w.now_us - due_us);
+	see(&w, peer_tick(&w.peer, &rules, w.now_us));
 	assert_int_equal(w.downs, 0);
 	pass(&w, w.now_us + 1700 * MS);
 	assert_int_equal(w.downs, 0);
@@ -245,15 +245,15 @@ static void test_detect_peer__a_verdict_decides_what_silence_means(void **state)
 
 	(void)state;
 	pass(&w, w.now_us + 2900 * MS);
-	assert_false(peer_is_over(&w.peer, &rules, w.now_us));
-	assert_true(peer_is_over(&w.peer, &rules, w.now_us + 100 * MS));
-	see(&w, peer_judge(&w.peer, PEER_UNREACHABLE, w.now_us + 5ULL * SECOND));
+	assert_false(peer_has_timed_out(&w.peer, &rules, w.now_us));
+	assert_true(peer_has_timed_out(&w.peer, &rules, w.now_us + 100 * MS));
+	see(&w, peer_apply_verdict(&w.peer, PEER_UNREACHABLE, w.now_us + 5ULL * SECOND));
 	assert_int_equal(w.peer.cause, PEER_UNREACHABLE);
 	pass(&w, w.now_us + 4ULL * SECOND);
 	assert_int_equal(w.peer.state, PEER_SUSPECT);
-	see(&w, peer_judge(&w.peer, PEER_HUNG, 0));
+	see(&w, peer_apply_verdict(&w.peer, PEER_HUNG, 0));
 	assert_int_equal(w.peer.state, PEER_DOWN);
-	assert_int_equal(peer_judge(&w.peer, PEER_GONE, 0), PEER_QUIET);
+	assert_int_equal(peer_apply_verdict(&w.peer, PEER_GONE, 0), PEER_QUIET);
 }
 
 static void test_detect_peer__rare_beats_give_it_more_time(void **state)
@@ -283,7 +283,7 @@ static void test_detect_peer__heavy_losses_are_no_failure(void **state)
 				enum peer_step step;
 
 				w.now_us = due_us > w.now_us ? due_us : w.now_us;
-				step = peer_look(&w.peer, &rules, w.now_us);
+				step = peer_tick(&w.peer, &rules, w.now_us);
 				see(&w, step);
 				if (step != PEER_QUIET && w.peer.state == PEER_SUSPECT &&
 				    unit_below(&random, 100) < 49)

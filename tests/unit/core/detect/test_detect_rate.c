@@ -32,10 +32,10 @@ static void pass(struct world *w, unsigned beats)
 			continue;
 		advice = rate_beat(&w->rate, &w->goal, &beat,
 				   w->now_us + unit_below(&w->random_state, 10000));
-		w->asked += advice == RATE_ASK;
+		w->asked += advice == RATE_REQUEST;
 		w->ignored += advice == RATE_IGNORED;
 		w->impossible += advice == RATE_IMPOSSIBLE;
-		if (advice == RATE_ASK && !w->is_deaf)
+		if (advice == RATE_REQUEST && !w->is_deaf)
 			w->interval_us =
 				w->rate.wanted_us < w->own_us ? w->rate.wanted_us : w->own_us;
 	}
@@ -127,7 +127,7 @@ static void test_detect_rate__a_stall_of_the_monitor_is_no_delay(void **state)
 						      .sent_us = w.now_us,
 						      .interval_us = w.interval_us };
 
-			assert_int_equal(rate_beat(&w.rate, &w.goal, &beat, end_us), RATE_FINE);
+			assert_int_equal(rate_beat(&w.rate, &w.goal, &beat, end_us), RATE_OK);
 		}
 		pass(&w, 1000);
 	}

@@ -46,12 +46,12 @@ struct group {
 	unsigned wrong_downs; /* of members that live */
 };
 
-static struct gossip_place place_of(size_t index)
+static struct gossip_address to_gossip_address(size_t index)
 {
-	return (struct gossip_place){ .size = 6, .bytes = { (uint8_t)index } };
+	return (struct gossip_address){ .size = 6, .bytes = { (uint8_t)index } };
 }
 
-static void send_packet(void *arg, const struct gossip_place *to, struct span message)
+static void send_packet(void *arg, const struct gossip_address *to, struct span message)
 {
 	struct node *n = arg;
 	struct group *g = n->group;
@@ -69,7 +69,7 @@ static void send_packet(void *arg, const struct gossip_place *to, struct span me
 			      .from = { .name = span_str(n->name),
 					.incarnation = swim_members(n->swim)->all[0].incarnation,
 					.number = n->number,
-					.place = place_of((size_t)(n - g->nodes)) },
+					.address = to_gossip_address((size_t)(n - g->nodes)) },
 			      .to = index,
 			      .size = message.len };
 	memcpy(p->bytes, message.data, message.len);
@@ -91,7 +91,7 @@ static void see(void *arg, const struct membership_entry *e)
 static void start_node(struct group *g, size_t index)
 {
 	struct node *n = &g->nodes[index];
-	struct gossip_place first = place_of(0);
+	struct gossip_address first = to_gossip_address(0);
 	struct swim_config config = { .incarnation = 1000 + g->now_us,
 				      .seed = unit_random(&g->random_state),
 				      .interval_us = SECOND,
@@ -137,7 +137,7 @@ static void pass(struct group *g, uint64_t time_us)
 			struct node *n = &g->nodes[i];
 
 			if (n->swim != NULL && is_awake(g, n) && g->now_us >= swim_due_us(n->swim))
-				swim_look(n->swim, g->now_us);
+				swim_tick(n->swim, g->now_us);
 		}
 	}
 }
@@ -332,7 +332,7 @@ static void test_detect_swim__copies_bring_nobody_back(void **state)
 static void test_detect_swim__a_second_member_of_the_same_name_is_noticed(void **state)
 {
 	struct group g;
-	struct swim_sender from = { .name = SPAN_LITERAL("n0"), .place = place_of(1) };
+	struct swim_sender from = { .name = SPAN_LITERAL("n0"), .address = to_gossip_address(1) };
 
 	(void)state;
 	start(&g, 1, 27);

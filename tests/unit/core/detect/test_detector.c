@@ -6,7 +6,7 @@
 
 #include <math.h>
 
-#include "core/detect/plan.h"
+#include "core/detect/interval_plan.h"
 #include "core/detect/streak.h"
 #include "unit/unit.h"
 
@@ -25,16 +25,16 @@ static bool is_near(double actual, double expected, double share)
 /* Chen, Toueg and Aguilera, section 5: detection in 30 s, a mistake a month, of a minute. */
 static void test_detector__the_plan_is_that_of_the_paper(void **state)
 {
-	struct plan_wish wish = { .detect = 30,
-				  .mistake_every = 30 * 86400.0,
-				  .mistake_for = 60,
-				  .loss = 0.01,
-				  .delay_mean = 0.02,
-				  .delay_deviation = sqrt(0.02) };
-	struct plan plan;
+	struct interval_plan_goal wish = { .detect = 30,
+					   .mistake_every = 30 * 86400.0,
+					   .mistake_for = 60,
+					   .loss = 0.01,
+					   .delay_mean = 0.02,
+					   .delay_deviation = sqrt(0.02) };
+	struct interval_plan plan;
 
 	(void)state;
-	assert_true(plan_make(&wish, &plan));
+	assert_true(interval_plan_compute(&wish, &plan));
 	assert_true(is_near(plan.interval, 9.71, 0.001));
 	assert_true(is_near(plan.margin, 20.29, 0.001));
 	assert_true(plan.mistake_every >= wish.mistake_every);
@@ -43,18 +43,18 @@ static void test_detector__the_plan_is_that_of_the_paper(void **state)
 
 static void test_detector__a_plan_that_cannot_be_is_refused(void **state)
 {
-	struct plan_wish wish = { .detect = 0.01,
-				  .mistake_every = 86400,
-				  .mistake_for = 60,
-				  .delay_mean = 0.02,
-				  .delay_deviation = 0.01 };
-	struct plan plan;
+	struct interval_plan_goal wish = { .detect = 0.01,
+					   .mistake_every = 86400,
+					   .mistake_for = 60,
+					   .delay_mean = 0.02,
+					   .delay_deviation = 0.01 };
+	struct interval_plan plan;
 
 	(void)state;
-	assert_false(plan_make(&wish, &plan)); /* no beat arrives so soon */
+	assert_false(interval_plan_compute(&wish, &plan)); /* no beat arrives so soon */
 	wish.detect = 3;
 	wish.loss = 0.999;
-	assert_false(plan_make(&wish, &plan));
+	assert_false(interval_plan_compute(&wish, &plan));
 }
 
 /* Beats with exponential delays, of which some are lost. Sums up wrong suspicions. */

@@ -17,7 +17,7 @@ static struct job_run run_at(uint64_t hour)
 }
 
 /* A run that begins and ends. */
-static bool pass(struct job *j, uint64_t hour, uint8_t status)
+static bool pass(struct job_state *j, uint64_t hour, uint8_t status)
 {
 	struct job_run r = run_at(hour);
 
@@ -27,15 +27,15 @@ static bool pass(struct job *j, uint64_t hour, uint8_t status)
 
 static void test_job__one_that_stays_away_is_noticed_once(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX };
+	struct job_state j = { .due_ms = UINT64_MAX };
 
 	(void)state;
 	assert_true(pass(&j, 1, 0));
 	assert_int_equal(j.state, PEER_UP);
-	assert_false(job_look(&j, 26 * HOUR - 1));
-	assert_true(job_look(&j, 26 * HOUR));
+	assert_false(job_tick(&j, 26 * HOUR - 1));
+	assert_true(job_tick(&j, 26 * HOUR));
 	assert_int_equal(j.cause, PEER_MISSED);
-	assert_false(job_look(&j, 90 * HOUR));
+	assert_false(job_tick(&j, 90 * HOUR));
 	assert_true(pass(&j, 91, 0));
 	assert_int_equal(j.state, PEER_UP);
 	assert_false(pass(&j, 115, 0)); /* as it should be */
@@ -43,7 +43,7 @@ static void test_job__one_that_stays_away_is_noticed_once(void **state)
 
 static void test_job__each_failure_is_told_and_no_report_counts_twice(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX };
+	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run first = run_at(1), second = run_at(25);
 
 	(void)state;
@@ -59,7 +59,7 @@ static void test_job__each_failure_is_told_and_no_report_counts_twice(void **sta
 
 static void test_job__a_run_without_an_end_is_noticed_with_the_next_one(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX };
+	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run first = run_at(1), second = run_at(25);
 
 	(void)state;
@@ -71,7 +71,7 @@ static void test_job__a_run_without_an_end_is_noticed_with_the_next_one(void **s
 
 static void test_job__the_failure_of_an_overtaken_run_is_reported_once(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX };
+	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run slow = run_at(1), slower = run_at(2), slowest = run_at(3);
 
 	(void)state;
@@ -89,7 +89,7 @@ static void test_job__the_failure_of_an_overtaken_run_is_reported_once(void **st
 
 static void test_job__a_long_spool_that_is_sent_twice_changes_nothing(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX };
+	struct job_state j = { .due_ms = UINT64_MAX };
 
 	(void)state;
 	for (uint64_t hour = 1; hour <= 3 * JOB_FAILURES; hour++)
@@ -100,7 +100,7 @@ static void test_job__a_long_spool_that_is_sent_twice_changes_nothing(void **sta
 
 static void test_job__a_clock_that_is_set_back_hides_no_run(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX };
+	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run r = run_at(49), late = run_at(1);
 
 	(void)state;
@@ -115,12 +115,12 @@ static void test_job__a_clock_that_is_set_back_hides_no_run(void **state)
 	r.run = 10;
 	assert_true(job_end(&j, &r, 0)); /* its beginning was lost */
 	assert_int_equal(j.state, PEER_UP);
-	assert_false(job_look(&j, 98 * (uint64_t)HOUR - 1));
+	assert_false(job_tick(&j, 98 * (uint64_t)HOUR - 1));
 }
 
 static void test_job__a_line_of_the_file_comes_back(void **state)
 {
-	struct job j = { .due_ms = UINT64_MAX }, read;
+	struct job_state j = { .due_ms = UINT64_MAX }, read;
 	struct buf line = BUF_INIT(1000);
 	struct span name;
 

@@ -28,7 +28,7 @@ static const struct row rows[] = {
 	{ "closed for all", { SEE(CLOSED, CLOSED, CLOSED) }, DOWN(GONE, PROCESS) },
 	{ "closed for a quorum", { SEE(CLOSED, CLOSED, NO_ANSWER) }, DOWN(GONE, PROCESS) },
 	{ "closed, and unknown to the others",
-	  { SEE(CLOSED, STRANGER, STRANGER) },
+	  { SEE(CLOSED, NEVER_SEEN, NEVER_SEEN) },
 	  DOWN(GONE, PROCESS) },
 	{ "closed, but still heard", { SEE(CLOSED, CLOSED, HEARS) }, SUSPECT(GONE, NOBODY) },
 	{ "closed, and heard long afterwards",
@@ -55,7 +55,7 @@ static const struct row rows[] = {
 	{ "two of three are enough", { SEE(SILENT, SILENT, NO_ANSWER) }, DOWN(SILENT, HOST) },
 	{ "others hear it", { SEE(SILENT, HEARS, SILENT) }, SUSPECT(UNREACHABLE, LINK) },
 	{ "others hear it, and it hears us",
-	  { SEE(SILENT, HEARS, HEARS), .is_way_there_open = true },
+	  { SEE(SILENT, HEARS, HEARS), .is_outbound_path_open = true },
 	  SUSPECT(UNREACHABLE, LINK_FROM) },
 	{ "a link is cut beside many",
 	  { SEE(SILENT, HEARS, NO_ANSWER), .are_most_silent = true },
@@ -79,7 +79,7 @@ static const struct row rows[] = {
 	  { SEE(SILENT, NO_ANSWER, NO_ANSWER) },
 	  SUSPECT(SILENT, UNKNOWN) },
 	{ "it does not send to the others",
-	  { SEE(SILENT, STRANGER, STRANGER) },
+	  { SEE(SILENT, NEVER_SEEN, NEVER_SEEN) },
 	  SUSPECT(SILENT, UNKNOWN) },
 	{ "a monitor alone", { .own = LOCATE_SILENT, .quorum = 1 }, DOWN(SILENT, UNKNOWN) },
 	{ "alone, and the host answers", { .own = LOCATE_HUNG, .quorum = 1 }, DOWN(HUNG, PROCESS) },
@@ -155,7 +155,7 @@ static void test_locate__silence_needs_a_quorum(void **state)
 static void test_locate__only_many_silent_hosts_cast_doubt_on_the_monitor(void **state)
 {
 	(void)state;
-	assert_false(locate_are_most(2, 0));
-	assert_true(locate_are_most(3, 2));
-	assert_false(locate_are_most(3, 3));
+	assert_false(locate_is_majority(2, 0));
+	assert_true(locate_is_majority(3, 2));
+	assert_false(locate_is_majority(3, 3));
 }

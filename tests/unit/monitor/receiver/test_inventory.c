@@ -8,23 +8,24 @@
 
 static void test_inventory__a_line_names_a_sender_its_zone_and_group(void **state)
 {
-	struct places *p;
+	struct inventory *p;
 
 	(void)state;
-	assert_int_equal(places_read(&p,
-				     SPAN_LITERAL("web1 zone=east group=web\n\n# none\n"
-						  "web2\tgroup=web  zone=east # the second\ndb1"),
-				     NULL),
-			 0);
-	assert_int_equal(places_count(p), 3);
-	assert_string_equal(places_at(p, 1)->zone, "east");
-	assert_string_equal(places_at(p, 0)->group, "web");
-	assert_int_equal(places_at(p, 0)->zone_index, places_at(p, 1)->zone_index);
-	assert_null(places_at(p, 2)->zone);
-	assert_ptr_equal(places_find(p, SPAN_LITERAL("web2")), places_at(p, 1));
-	assert_null(places_find(p, SPAN_LITERAL("web3")));
-	places_free(p);
-	assert_null(places_find(NULL, SPAN_LITERAL("web1")));
+	assert_int_equal(
+		inventory_read(&p,
+			       SPAN_LITERAL("web1 zone=east group=web\n\n# none\n"
+					    "web2\tgroup=web  zone=east # the second\ndb1"),
+			       NULL),
+		0);
+	assert_int_equal(inventory_count(p), 3);
+	assert_string_equal(inventory_at(p, 1)->zone, "east");
+	assert_string_equal(inventory_at(p, 0)->group, "web");
+	assert_int_equal(inventory_at(p, 0)->zone_index, inventory_at(p, 1)->zone_index);
+	assert_null(inventory_at(p, 2)->zone);
+	assert_ptr_equal(inventory_find(p, SPAN_LITERAL("web2")), inventory_at(p, 1));
+	assert_null(inventory_find(p, SPAN_LITERAL("web3")));
+	inventory_free(p);
+	assert_null(inventory_find(NULL, SPAN_LITERAL("web1")));
 }
 
 static void test_inventory__a_mistake_is_named_with_its_line(void **state)
@@ -36,12 +37,12 @@ static void test_inventory__a_mistake_is_named_with_its_line(void **state)
 		{ "a\n\na\n", "line 3: a is there twice" },
 		{ "a zone=\n", "line 1: zone=: not a name of 1 to 64 letters and signs" },
 	};
-	struct places *p;
+	struct inventory *p;
 	struct err err;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		assert_int_equal(places_read(&p, span_str(rows[i].text), &err), -EBADMSG);
+		assert_int_equal(inventory_read(&p, span_str(rows[i].text), &err), -EBADMSG);
 		assert_string_equal(err.text, rows[i].why);
 	}
 }

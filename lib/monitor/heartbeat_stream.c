@@ -2,7 +2,7 @@
  * The head of a frame says how long it is. Frames are so few and short that they always fit into
  * the buffer of a socket.
  */
-#include "monitor/stream.h"
+#include "monitor/heartbeat_stream.h"
 
 #include <errno.h>
 
@@ -11,14 +11,14 @@
 
 #include "base/banned.h"
 
-void stream_release(struct stream *s)
+void heartbeat_stream_release(struct heartbeat_stream *s)
 {
 	mem_free(s->bytes);
 	s->bytes = NULL;
 	s->size = 0;
 }
 
-int stream_read(struct stream *s, struct span *frame_out)
+int heartbeat_stream_read(struct heartbeat_stream *s, struct span *frame_out)
 {
 	for (;;) {
 		size_t wanted = s->size < HEARTBEAT_HEAD_BYTES
@@ -36,14 +36,14 @@ int stream_read(struct stream *s, struct span *frame_out)
 		s->bytes = mem_resize(s->bytes, wanted, 1); /* few are as long as they may be */
 		n = socket_read(s->fd, s->bytes + s->size, wanted - s->size);
 		if (n <= 0 && s->size == 0)
-			stream_release(s);
+			heartbeat_stream_release(s);
 		if (n <= 0)
 			return (int)n;
 		s->size += (uint32_t)n;
 	}
 }
 
-bool stream_write(const struct stream *s, struct span frame)
+bool heartbeat_stream_write(const struct heartbeat_stream *s, struct span frame)
 {
 	struct iovec part = { .iov_base = (void *)(uintptr_t)frame.data, .iov_len = frame.len };
 

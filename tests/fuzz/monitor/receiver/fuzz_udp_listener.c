@@ -19,31 +19,31 @@
 #include "monitor/receiver/udp_listener.c"
 
 /* There are no connections here. */
-void link_drop(struct member *m)
+void link_drop(struct sender *s)
 {
-	fuzz_require(!link_is_open(m));
+	fuzz_require(!link_is_open(s));
 }
 
-void link_ask(struct member *m, struct span ping)
+void link_send_ping(struct sender *s, struct span ping)
 {
-	fuzz_require(!link_is_open(m) && ping.len > 0);
+	fuzz_require(!link_is_open(s) && ping.len > 0);
 }
 
-bool link_is_taken(const struct member *m)
+bool link_is_ping_acked(const struct sender *s)
 {
-	return link_is_open(m);
+	return link_is_open(s);
 }
 
-static void count_change(void *arg, const struct member *m)
+static void count_change(void *arg, const struct sender *s)
 {
-	fuzz_require(heartbeat_name_is_good(span_str(m->name)));
+	fuzz_require(heartbeat_name_is_good(span_str(s->name)));
 	(*(size_t *)arg)++;
 }
 
-static void fire(void *arg, const struct member *m)
+static void fire(void *arg, const struct sender *s)
 {
 	(void)arg;
-	look_at((struct member *)(uintptr_t)m);
+	tick_sender((struct sender *)(uintptr_t)s);
 }
 
 /* A pong with the number 0 answers the last ping: nobody would guess its nonce. */
@@ -51,14 +51,14 @@ static void know_nonce(struct monitor *monitor, uint8_t *frame, size_t size)
 {
 	struct wire_writer w = wire_writer(frame + 24, 8);
 	struct heartbeat h;
-	struct member *m;
+	struct sender *s;
 
 	if (heartbeat_read(&h, span_of(frame, size)) < 0 || h.type != HEARTBEAT_PONG ||
 	    h.number != 0)
 		return;
-	m = monitor_find(monitor, h.name);
-	if (m != NULL)
-		wire_put_u64(&w, nonce_of(m, h.incarnation, m->peer.changes));
+	s = monitor_find(monitor, h.name);
+	if (s != NULL)
+		wire_put_u64(&w, nonce_of(s, h.incarnation, s->peer.changes));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -77,13 +77,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		.loop = loop, .keys = &keys, .name = "mon1", .detect_us = 100000
 	};
 	struct observers *observers;
-	struct datagrams *d;
+	struct udp_listener *d;
 	struct address nowhere = { .size = 0 };
 
 	keyring_init(&keys, NULL, NULL);
 	fuzz_require(monitor_new(&others.monitor, &config, NULL) == 0);
 	fuzz_require(observers_open(&observers, &others, "127.0.0.1:9", NULL) == 0);
-	d = datagrams_new(loop, others.monitor, observers);
+	d = udp_listener_new(loop, others.monitor, observers);
 	d->endpoints[0] = (struct endpoint){ .owner = d, .fd = -1 };
 	while (wire_done(&in) < 0 && wire_error(&in) == 0) {
 		struct span datagram = wire_raw(&in, wire_u16(&in));
@@ -97,8 +97,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				 clock_now_us());
 		monitor_each(others.monitor, fire, NULL);
 	}
-	monitor_lose(others.monitor);
-	datagrams_free(d);
+	monitor_report_drops(others.monitor);
+	udp_listener_free(d);
 	observers_free(observers);
 	monitor_free(others.monitor);
 	keyring_release(&keys);

@@ -3,14 +3,14 @@
  * Aguilera (IEEE Transactions on Computers 51(5), 2002, section 5). It knows of the delays only
  * their mean and variance, so what it promises holds for every distribution.
  */
-#ifndef CORE_DETECT_PLAN_H
-#define CORE_DETECT_PLAN_H
+#ifndef CORE_DETECT_INTERVAL_PLAN_H
+#define CORE_DETECT_INTERVAL_PLAN_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 /* All times in seconds. */
-struct plan_wish {
+struct interval_plan_goal {
 	double detect; /* from a failure to its detection, at most */
 	double mistake_every; /* mean time between mistakes, at least */
 	double mistake_for; /* mean duration of a mistake, at most */
@@ -18,7 +18,7 @@ struct plan_wish {
 	double delay_mean, delay_deviation;
 };
 
-struct plan {
+struct interval_plan {
 	double interval; /* between beats */
 	double margin; /* beyond the time at which a beat is expected */
 	double mistake_every; /* what comes of it */
@@ -26,6 +26,6 @@ struct plan {
 };
 
 /* False where no interval of more than a thousandth of the detection time will do. */
-bool plan_make(const struct plan_wish *wish, struct plan *out);
+bool interval_plan_compute(const struct interval_plan_goal *target, struct interval_plan *out);
 
 #endif

@@ -32,10 +32,10 @@ struct frame {
 /* A monitor, and a sender whose frames somebody keeps. */
 struct world {
 	struct loop *loop;
-	struct hmac *maker, *own; /* of the monitor, of the sender */
+	struct hmac *master_key, *own; /* of the monitor, of the sender */
 	struct keyring keys;
 	struct monitor *monitor;
-	struct datagrams *datagrams;
+	struct udp_listener *datagrams;
 	struct observers *observers; /* NULL: none */
 	struct address here;
 	int fd;
@@ -46,27 +46,27 @@ struct world {
 };
 
 /* There are no connections here. */
-void link_drop(struct member *m)
+void link_drop(struct sender *s)
 {
-	assert_false(link_is_open(m));
+	assert_false(link_is_open(s));
 }
 
-void link_ask(struct member *m, struct span ping)
+void link_send_ping(struct sender *s, struct span ping)
 {
-	assert_false(link_is_open(m));
+	assert_false(link_is_open(s));
 	assert_true(ping.len > 0);
 }
 
-bool link_is_taken(const struct member *m)
+bool link_is_ping_acked(const struct sender *s)
 {
-	return link_is_open(m);
+	return link_is_open(s);
 }
 
-static void count_change(void *arg, const struct member *m)
+static void count_change(void *arg, const struct sender *s)
 {
 	struct world *w = arg;
 
-	assert_string_equal(m->name, "web1");
+	assert_string_equal(s->name, "web1");
 	w->changes++;
 }
 
@@ -82,8 +82,8 @@ static void start_monitor(struct world *w)
 
 	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:0"), &list.all[0]));
 	assert_int_equal(monitor_new(&w->monitor, &config, NULL), 0);
-	w->datagrams = datagrams_new(w->loop, w->monitor, w->observers);
-	assert_int_equal(datagrams_listen(w->datagrams, &list, NULL), 0);
+	w->datagrams = udp_listener_new(w->loop, w->monitor, w->observers);
+	assert_int_equal(udp_listener_listen(w->datagrams, &list, NULL), 0);
 }
 
 static void start(struct world *w)
@@ -93,9 +93,9 @@ static void start(struct world *w)
 	struct address any;
 
 	*w = (struct world){ .loop = loop_new() };
-	w->maker = hmac_new(SPAN_LITERAL("a key of sixteen"));
+	w->master_key = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	keyring_init(&w->keys, hmac_new(SPAN_LITERAL("a key of sixteen")), NULL);
-	heartbeat_key(w->maker, SPAN_LITERAL("web1"), key);
+	heartbeat_key(w->master_key, SPAN_LITERAL("web1"), key);
 	w->own = hmac_new(span_of(key, sizeof(key)));
 	start_monitor(w);
 	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:0"), &any));
@@ -107,10 +107,10 @@ static void start(struct world *w)
 
 static void stop(struct world *w)
 {
-	datagrams_free(w->datagrams);
+	udp_listener_free(w->datagrams);
 	monitor_free(w->monitor);
 	keyring_release(&w->keys);
-	hmac_free(w->maker);
+	hmac_free(w->master_key);
 	hmac_free(w->own);
 	(void)fd_close(w->fd);
 	loop_free(w->loop);
@@ -134,7 +134,7 @@ static void say(struct world *w, enum heartbeat_type type, uint64_t incarnation,
 	struct frame *f = &w->kept[w->count++];
 
 	assert_true(w->count <= FRAMES_MAX);
-	f->size = heartbeat_seal(&h, w->own, f->bytes);
+	f->size = heartbeat_sign(&h, w->own, f->bytes);
 	give(w, f);
 }
 
@@ -148,13 +148,13 @@ static struct heartbeat hear(struct world *w)
 	assert_int_equal(udp_receive(w->fd, &w->batch), 1);
 	assert_int_equal(heartbeat_read(&ping, w->batch.datagrams[0]), 0);
 	assert_int_equal(ping.type, HEARTBEAT_PING);
-	assert_true(heartbeat_is_sealed(w->own, w->batch.datagrams[0]));
+	assert_true(heartbeat_verify(w->own, w->batch.datagrams[0]));
 	return ping;
 }
 
 static const struct peer *peer_of(const struct world *w)
 {
-	return &w->monitor->members[0]->peer;
+	return &monitor_find(w->monitor, SPAN_LITERAL("web1"))->peer;
 }
 
 /* Beats, answers, and says good-bye; all that it says is kept. */
@@ -167,7 +167,7 @@ static void live(struct world *w, uint64_t incarnation)
 	say(w, HEARTBEAT_BEAT, incarnation, 3);
 }
 
-static void test_hbmon_monitor__copies_of_all_that_was_said_change_nothing(void **state)
+static void test_monitor__copies_of_all_that_was_said_change_nothing(void **state)
 {
 	struct world w;
 
@@ -186,7 +186,7 @@ static void test_hbmon_monitor__copies_of_all_that_was_said_change_nothing(void 
 	assert_int_equal(w.changes, 3);
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 
-	datagrams_free(w.datagrams);
+	udp_listener_free(w.datagrams);
 	monitor_free(w.monitor); /* and one that remembers nothing */
 	start_monitor(&w);
 	for (size_t i = 0; i < w.count; i++)
@@ -196,7 +196,7 @@ static void test_hbmon_monitor__copies_of_all_that_was_said_change_nothing(void 
 	stop(&w);
 }
 
-static void test_hbmon_monitor__its_own_questions_are_no_answers(void **state)
+static void test_monitor__its_own_questions_are_no_answers(void **state)
 {
 	struct world w;
 
@@ -209,7 +209,7 @@ static void test_hbmon_monitor__its_own_questions_are_no_answers(void **state)
 	stop(&w);
 }
 
-static void test_hbmon_monitor__who_has_another_key_is_not_heard(void **state)
+static void test_monitor__who_has_another_key_is_not_heard(void **state)
 {
 	struct world w;
 
@@ -221,7 +221,7 @@ static void test_hbmon_monitor__who_has_another_key_is_not_heard(void **state)
 	stop(&w);
 }
 
-static void test_hbmon_monitor__no_flipped_bit_changes_a_state(void **state)
+static void test_monitor__no_flipped_bit_changes_a_state(void **state)
 {
 	struct world w;
 
@@ -242,7 +242,7 @@ static void test_hbmon_monitor__no_flipped_bit_changes_a_state(void **state)
 	stop(&w);
 }
 
-static void test_hbmon_monitor__strangers_get_no_answer(void **state)
+static void test_monitor__strangers_get_no_answer(void **state)
 {
 	struct pollfd ready = { .events = POLLIN };
 	struct world w;
@@ -260,7 +260,7 @@ static void test_hbmon_monitor__strangers_get_no_answer(void **state)
 }
 
 /* The ping is shorter than the beat, or as long. */
-static void test_hbmon_monitor__nobody_gets_more_than_he_sends(void **state)
+static void test_monitor__nobody_gets_more_than_he_sends(void **state)
 {
 	struct world w;
 
@@ -273,17 +273,17 @@ static void test_hbmon_monitor__nobody_gets_more_than_he_sends(void **state)
 }
 
 /* The sender has the old key until it is started again; then only the new one counts for it. */
-static void test_hbmon_monitor__two_keys_are_good_while_one_replaces_the_other(void **state)
+static void test_monitor__two_keys_are_good_while_one_replaces_the_other(void **state)
 {
 	uint8_t key[HMAC_BYTES];
 	struct world w;
 
 	(void)state;
 	start(&w);
-	w.keys.makers[1] = w.keys.makers[0];
-	w.keys.makers[0] = hmac_new(SPAN_LITERAL("the next key of all"));
+	w.keys.master_keys[1] = w.keys.master_keys[0];
+	w.keys.master_keys[0] = hmac_new(SPAN_LITERAL("the next key of all"));
 	live(&w, 7);
-	heartbeat_key(w.keys.makers[0], SPAN_LITERAL("web1"), key);
+	heartbeat_key(w.keys.master_keys[0], SPAN_LITERAL("web1"), key);
 	hmac_set_key(w.own, span_of(key, sizeof(key)));
 	say(&w, HEARTBEAT_LEAVE, 7, 4); /* no process changes its key */
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
@@ -296,7 +296,7 @@ static void test_hbmon_monitor__two_keys_are_good_while_one_replaces_the_other(v
 	stop(&w);
 }
 
-static void test_hbmon_monitor__a_sender_hears_that_its_connection_is_gone(void **state)
+static void test_monitor__a_sender_hears_that_its_connection_is_gone(void **state)
 {
 	struct world w;
 
@@ -308,17 +308,17 @@ static void test_hbmon_monitor__a_sender_hears_that_its_connection_is_gone(void 
 	stop(&w);
 }
 
-static void test_hbmon_monitor__who_should_be_there_and_never_came_is_down(void **state)
+static void test_monitor__who_should_be_there_and_never_came_is_down(void **state)
 {
 	struct world w;
 
 	(void)state;
 	start(&w);
-	monitor_miss(w.monitor, SPAN_LITERAL("web1"));
+	monitor_mark_missing(w.monitor, SPAN_LITERAL("web1"));
 	assert_int_equal(peer_of(&w)->state, PEER_DOWN);
 	assert_int_equal(peer_of(&w)->cause, PEER_MISSED);
 	live(&w, 7);
-	monitor_miss(w.monitor, SPAN_LITERAL("web1"));
+	monitor_mark_missing(w.monitor, SPAN_LITERAL("web1"));
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 	assert_int_equal(w.changes, 2);
 	stop(&w);
@@ -326,10 +326,10 @@ static void test_hbmon_monitor__who_should_be_there_and_never_came_is_down(void 
 
 /* --- Another monitor asks. */
 
-static void say_as_monitor(struct world *w, enum heartbeat_type type, const char *maker,
+static void say_as_monitor(struct world *w, enum heartbeat_type type, const char *master_key,
 			   uint64_t number)
 {
-	struct hmac *h = hmac_new(span_str(maker));
+	struct hmac *h = hmac_new(span_str(master_key));
 	struct buf views = BUF_INIT(HEARTBEAT_VIEWS_BYTES);
 	struct heartbeat_view v = { .incarnation = 7, .name = SPAN_LITERAL("web1") };
 	struct heartbeat question = {
@@ -342,7 +342,7 @@ static void say_as_monitor(struct world *w, enum heartbeat_type type, const char
 	question.views = buf_span(&views);
 	heartbeat_observer_key(h, question.name, key);
 	hmac_set_key(h, span_of(key, sizeof(key)));
-	f->size = heartbeat_seal(&question, h, f->bytes);
+	f->size = heartbeat_sign(&question, h, f->bytes);
 	give(w, f);
 	hmac_free(h);
 	buf_release(&views);
@@ -360,7 +360,7 @@ static void start_with_observers(struct world *w)
 	w->datagrams->observers = w->observers;
 }
 
-static void test_hbmon_monitor__a_monitor_gets_one_answer_to_a_question(void **state)
+static void test_monitor__a_monitor_gets_one_answer_to_a_question(void **state)
 {
 	struct pollfd ready = { .events = POLLIN };
 	struct heartbeat_view v;

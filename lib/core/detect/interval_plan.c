@@ -2,7 +2,7 @@
  * Theorem 9 of the paper gives the mean time between mistakes for an interval. Its largest interval
  * that is good enough is looked for from above, in small steps and then by halves.
  */
-#include "core/detect/plan.h"
+#include "core/detect/interval_plan.h"
 
 #include <math.h>
 
@@ -18,14 +18,14 @@ static double square(double x)
 }
 
 /* How long after its sending a beat is waited for, beyond the mean delay. */
-static double room_of(const struct plan_wish *w)
+static double slack_of(const struct interval_plan_goal *w)
 {
 	return w->detect - w->delay_mean;
 }
 
-static double mistake_every(const struct plan_wish *w, double interval)
+static double mistake_every(const struct interval_plan_goal *w, double interval)
 {
-	double room = room_of(w), variance = square(w->delay_deviation), result = interval;
+	double room = slack_of(w), variance = square(w->delay_deviation), result = interval;
 	double beats = ceil(room / interval) - 1;
 
 	for (double i = 1; i <= beats; i++) {
@@ -36,9 +36,9 @@ static double mistake_every(const struct plan_wish *w, double interval)
 	return result;
 }
 
-bool plan_make(const struct plan_wish *w, struct plan *out)
+bool interval_plan_compute(const struct interval_plan_goal *w, struct interval_plan *out)
 {
-	double room = room_of(w), variance = square(w->delay_deviation), most, low, high;
+	double room = slack_of(w), variance = square(w->delay_deviation), most, low, high;
 
 	assert(w->loss >= 0);
 	assert(w->loss < 1);
@@ -58,9 +58,9 @@ bool plan_make(const struct plan_wish *w, struct plan *out)
 		else
 			low = middle;
 	}
-	*out = (struct plan){ .interval = low,
-			      .margin = w->detect - low,
-			      .mistake_every = mistake_every(w, low),
-			      .losses = (uint32_t)(ceil(room / low) - 1) };
+	*out = (struct interval_plan){ .interval = low,
+				       .margin = w->detect - low,
+				       .mistake_every = mistake_every(w, low),
+				       .losses = (uint32_t)(ceil(room / low) - 1) };
 	return true;
 }

@@ -1,0 +1,27 @@
+/*
+ * Input: the file with the senders that there should be. Each of them is found by its name, and
+ * those of a zone have its number.
+ */
+#include "monitor/receiver/inventory.h"
+
+#include "fuzz/fuzz.h"
+
+/* What the fuzzer links has the library alone. */
+#include "monitor/receiver/inventory.c"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct inventory *p;
+
+	if (size > 1 << 16 || inventory_read(&p, span_of(data, size), NULL) < 0)
+		return 0;
+	for (size_t i = 0; i < inventory_count(p); i++) {
+		const struct inventory_entry *entry = inventory_at(p, i);
+
+		fuzz_require(inventory_find(p, span_str(entry->name)) == entry);
+		fuzz_require((entry->zone != NULL) == (entry->zone_index > 0));
+		fuzz_require(entry->zone_index <= inventory_zone_count(p));
+	}
+	inventory_free(p);
+	return 0;
+}
