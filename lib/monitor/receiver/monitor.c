@@ -14,9 +14,8 @@
 #include "base/num.h"
 #include "codec/wire.h"
 #include "collections/key_table.h"
-#include "monitor/receiver/link.h"
-#include "monitor/receiver/pace.h"
 #include "monitor/receiver/port_probe.h"
+#include "net/socket.h"
 #include "net/udp.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -53,6 +52,98 @@ static struct rate *rate_of(struct sender *s)
 	return s->monitor->config.mistake_every_ms == 0 ? NULL : (struct rate *)(void *)s - 1;
 }
 
+/* --- The TCP connection of a sender. */
+
+void sender_disconnect(struct sender *s)
+{
+	(void)fd_close(s->link.fd); /* it was silent */
+	heartbeat_stream_release(&s->link);
+	s->link.fd = -1;
+}
+
+/*
+ * Return whether the sender's host has acknowledged a ping since the last state change, whether or
+ * not the process is alive. The acknowledgment can take 0.2 s.
+ */
+static bool link_is_ping_acked(const struct sender *s)
+{
+	return sender_is_connected(s) &&
+	       (s->is_ping_acked || socket_unacked_bytes(s->link.fd) == 0);
+}
+
+/* Send a ping over the connection, if there is one. Unlike a datagram, it is retransmitted. */
+static void link_send_ping(struct sender *s, struct span ping)
+{
+	if (!sender_is_connected(s))
+		return;
+	s->is_ping_acked = s->ping_generation == (uint8_t)s->peer.changes && link_is_ping_acked(s);
+	s->ping_generation = (uint8_t)s->peer.changes;
+	(void)heartbeat_stream_write(&s->link, ping); /* a full buffer has enough of them */
+}
+
+/* --- The heartbeat rate. */
+
+/* Warn once if a new process sends too rarely for the configured detection time. */
+static void check_interval(struct sender *s)
+{
+	uint64_t detect_us = s->monitor->rules.detect_us;
+	uint64_t longer_us = peer_detect_us(&s->peer, &s->monitor->rules);
+	char now[NUM_TEXT_BYTES], wanted[NUM_TEXT_BYTES], interval[NUM_TEXT_BYTES];
+
+	if (s->is_reported || longer_us == detect_us)
+		return;
+	s->is_reported = true;
+	log_warning("%s: its heartbeats are rare: a failure shows after %s, not %s; send every %s",
+		    s->name, num_duration_text(longer_us / 1000, now),
+		    num_duration_text(detect_us / 1000, wanted),
+		    num_duration_text(detect_us / 3000, interval));
+}
+
+/* Warn once if a sender answers over TCP while its UDP heartbeats do not arrive. */
+static void check_udp_arrives(struct sender *s)
+{
+	uint64_t wait_us = peer_detect_us(&s->peer, &s->monitor->rules);
+
+	if (s->is_reported || s->peer.state != PEER_UP ||
+	    clock_now_us() - s->peer.detector.last_at_us < wait_us)
+		return;
+	s->is_reported = true;
+	log_warning("%s: it answers over TCP, but its heartbeats do not arrive: is this port open "
+		    "for UDP?",
+		    s->name);
+}
+
+/* Update the loss and delay estimates. Return true to request a new interval from the sender. */
+static bool update_rate(const struct sender *s, struct rate *rate, const struct rate_goal *goal,
+			const struct peer_input *beat)
+{
+	struct detector_beat b = { .number = beat->a,
+				   .sent_us = beat->b,
+				   .interval_us = (uint32_t)beat->c };
+	char every[NUM_TEXT_BYTES], wanted[NUM_TEXT_BYTES];
+
+	switch (rate_beat(rate, goal, &b, beat->at_us)) {
+	case RATE_OK:
+		break;
+	case RATE_REQUEST:
+		return true;
+	case RATE_IGNORED:
+		log_warning("%s: it should send every %s, for one mistake in %s: %.1f %% of its "
+			    "heartbeats are lost",
+			    s->name, num_duration_text(rate->wanted_us / 1000, wanted),
+			    num_duration_text(goal->mistake_every_us / 1000, every),
+			    100 * rate->loss);
+		break;
+	case RATE_IMPOSSIBLE:
+		log_warning("%s: mistakes will come more often than every %s: %.1f %% of its "
+			    "heartbeats are lost; allow a longer --detect",
+			    s->name, num_duration_text(goal->mistake_every_us / 1000, every),
+			    100 * rate->loss);
+		break;
+	}
+	return false;
+}
+
 /* --- Questions. */
 
 static uint64_t nonce_of(struct sender *s, uint64_t incarnation, uint64_t context)
@@ -85,7 +176,8 @@ size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 	const struct rate *rate = rate_of(s);
 	struct heartbeat ping = { .type = HEARTBEAT_PING,
 				  .flags = (is_suspect ? HEARTBEAT_TELL_ALL : 0) |
-					   (is_known && !link_is_open(s) ? HEARTBEAT_NO_LINK : 0),
+					   (is_known && !sender_is_connected(s) ? HEARTBEAT_NO_LINK
+										: 0),
 				  .incarnation = incarnation,
 				  .number = nonce_of(s, incarnation, context),
 				  .interval_us = rate == NULL ? 0 : rate->wanted_us,
@@ -152,7 +244,7 @@ static void apply_step(struct sender *s, enum peer_step step)
 			s->suspicion = NULL;
 		}
 		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
-			link_drop(s); /* where the process lives it comes again */
+			sender_disconnect(s); /* where the process lives it comes again */
 		s->monitor->config.on_change(s->monitor->config.arg, s);
 	}
 	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
@@ -222,10 +314,10 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
 	s->window = (struct heartbeat_window){ .highest = 0 };
 	if (rate != NULL)
 		*rate = (struct rate){ .wanted_us = 0 };
-	link_drop(s); /* of the process before */
+	sender_disconnect(s); /* of the process before */
 	apply_input(s, &in);
 	if (rate == NULL)
-		pace_check_interval(s, s->monitor->rules.detect_us);
+		check_interval(s);
 	return true;
 }
 
@@ -449,8 +541,8 @@ void monitor_beat(struct sender *s, const struct heartbeat *h, const struct addr
 	s->heard_us = beat.at_us;
 	apply_input(s, &beat);
 	/* After a long cut a sender may not know that its connection is gone: the ping says so. */
-	if ((rate != NULL && pace_check_beat(s, rate, &s->monitor->rate_goal, &beat)) ||
-	    (!link_is_open(s) && h->number % LINK_BEATS == 0))
+	if ((rate != NULL && update_rate(s, rate, &s->monitor->rate_goal, &beat)) ||
+	    (!sender_is_connected(s) && h->number % LINK_BEATS == 0))
 		send_ping(s, s->incarnation, &s->address);
 }
 
@@ -461,7 +553,7 @@ bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct
 	if (from != NULL)
 		s->address = *from;
 	else
-		pace_check_datagrams(s, s->monitor->rules.detect_us);
+		check_udp_arrives(s);
 	(void)monitor_confirm(s, pong); /* false changes nothing */
 	return true;
 }
@@ -515,7 +607,7 @@ void monitor_free(struct monitor *m)
 	if (m == NULL)
 		return;
 	for (size_t i = 0; i < m->names.count; i++) {
-		link_drop(m->senders[i]);
+		sender_disconnect(m->senders[i]);
 		port_probe_free(m->senders[i]->port_probe);
 		mem_free(m->senders[i]->suspicion);
 	}

@@ -150,4 +150,12 @@ void monitor_link_end(struct sender *s);
 /* It has said its last word. */
 void monitor_sender_exit(struct sender *s, const struct heartbeat *h);
 
+static inline bool sender_is_connected(const struct sender *s)
+{
+	return s->link.fd >= 0;
+}
+
+/* Close the sender's TCP connection, if it has one. Its state does not change. */
+void sender_disconnect(struct sender *s);
+
 #endif

@@ -13,7 +13,6 @@
 #include <sys/epoll.h>
 
 #include "base/mem.h"
-#include "monitor/receiver/link.h"
 #include "monitor/heartbeat_stream.h"
 #include "net/listener.h"
 #include "os/clock.h"
@@ -98,12 +97,12 @@ static void read_sender(struct tcp_listener *l, struct sender *s)
 
 	while ((r = heartbeat_stream_read(&s->link, &frame)) == 1)
 		if (!read_sender_frame(l, s, frame)) {
-			link_drop(s);
+			sender_disconnect(s);
 			return;
 		}
 	if (r == -EAGAIN)
 		return;
-	link_drop(s);
+	sender_disconnect(s);
 	s->was_reset = r == -ECONNRESET;
 	if (r == 0)
 		monitor_link_end(s);
@@ -131,10 +130,10 @@ static void on_senders_readable(void *arg, unsigned events)
 	for (int i = 0; i < count; i++) {
 		struct sender *s = ready[i].data.ptr;
 
-		if (link_is_open(s))
+		if (sender_is_connected(s))
 			read_sender(l, s);
-		if (link_is_open(s) && arm_sender(l, EPOLL_CTL_MOD, s) < 0)
-			link_drop(s);
+		if (sender_is_connected(s) && arm_sender(l, EPOLL_CTL_MOD, s) < 0)
+			sender_disconnect(s);
 	}
 }
 
@@ -178,14 +177,14 @@ static bool transfer_to_sender(struct connection *c)
 {
 	struct sender *s = c->sender;
 
-	link_drop(s);
+	sender_disconnect(s);
 	unregister(c);
 	s->was_reset = false;
 	s->link.fd = c->stream.fd;
 	c->stream.fd = -1;
 	s->round_trip_us = (uint32_t)(clock_now_us() - c->asked_us);
 	if (arm_sender(c->owner, EPOLL_CTL_ADD, s) < 0)
-		link_drop(s);
+		sender_disconnect(s);
 	return false;
 }
 
