@@ -1,22 +1,12 @@
 /*
- * What it costs a monitor to read a heartbeat and to check its seal: microseconds of processor
- * time, with the instructions of this processor and, behind a tab, without them.
+ * Prints the CPU time, in microseconds, that a monitor needs to parse and verify one heartbeat:
+ * first with the SHA instructions of this processor, then, after a tab, without them.
  */
 #include <stdio.h>
 #include <time.h>
 
-#include "codec/hash/sha256.h"
+#include "codec/accel/cpu.h"
 #include "codec/protocol/heartbeat.h"
-
-/* codec/digest/hmac, with a kernel of our choice. */
-static sha256_fn *kernel;
-static sha256_fn *chosen_kernel(void)
-{
-	return kernel == NULL ? sha256_kernel() : kernel;
-}
-#define sha256_kernel chosen_kernel
-#define BANNED_HOME_OF_STDERR
-#include "codec/digest/hmac.c" /* the copy in the library stays there */
 
 enum {
 	BEATS = 300000
@@ -53,7 +43,8 @@ int main(void)
 {
 	double with = cost_us();
 
-	kernel = sha256_portable;
+	if (cpu_restrict(SPAN_LITERAL("generic"), NULL) < 0)
+		return 1;
 	printf("%.3f\t%.3f\n", with, cost_us());
 	return 0;
 }

@@ -396,7 +396,7 @@ void monitor_report_drops(struct monitor *m)
 	discount_stall(m, clock_now_us(), m->rules.detect_us / 2);
 }
 
-static void tick_sender(struct sender *s)
+void monitor_tick(struct sender *s)
 {
 	struct monitor *mon = s->monitor;
 	uint64_t now_us = clock_now_us(), due_us = deadline_at(&s->due) * 1000;
@@ -413,7 +413,7 @@ static void on_timer(void *arg)
 	struct monitor *mon = arg;
 
 	while (timer_heap_first_at(&mon->timers) <= loop_now_ms(mon->config.loop))
-		tick_sender((struct sender *)(void *)timer_heap_first(&mon->timers));
+		monitor_tick((struct sender *)(void *)timer_heap_first(&mon->timers));
 	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
 }
 

@@ -150,6 +150,9 @@ void monitor_link_end(struct sender *s);
 /* It has said its last word. */
 void monitor_sender_exit(struct sender *s, const struct heartbeat *h);
 
+/* Check the sender's deadlines now. The monitor's own timer calls this when one is due. */
+void monitor_tick(struct sender *s);
+
 static inline bool sender_is_connected(const struct sender *s)
 {
 	return s->link.fd >= 0;

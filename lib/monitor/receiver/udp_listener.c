@@ -61,18 +61,17 @@ static uint64_t arrival_us(const struct udp_listener *d, uint64_t wall_us)
 						    : d->now_us - (d->wall_us - wall_us);
 }
 
-static void receive_datagram(struct endpoint *p, struct span datagram, const struct address *from,
-			     uint64_t at_us)
+void udp_listener_dispatch(struct monitor *monitor, struct observers *observers, int fd,
+			   struct span datagram, const struct address *from, uint64_t at_us)
 {
-	struct observers *observers = p->owner->observers;
 	struct heartbeat h;
-	struct sender *s = monitor_read(p->owner->monitor, datagram, &h);
+	struct sender *s = monitor_read(monitor, datagram, &h);
 
 	if (s == NULL) {
-		(void)observers_receive(observers, datagram, from, p->fd); /* or it is a stranger */
+		(void)observers_receive(observers, datagram, from, fd); /* or it is a stranger */
 		return;
 	}
-	s->fd = p->fd;
+	s->fd = fd;
 	switch (h.type) {
 	case HEARTBEAT_BEAT:
 		monitor_beat(s, &h, from, at_us);
@@ -141,8 +140,10 @@ static void on_readable(void *arg, unsigned events)
 		count = udp_receive(p->fd, batch);
 		is_known = read_clocks(d);
 		for (int j = 0; j < count; j++)
-			receive_datagram(p, batch->datagrams[j], &batch->from[j],
-					 is_known ? arrival_us(d, batch->wall_us[j]) : d->now_us);
+			udp_listener_dispatch(d->monitor, d->observers, p->fd, batch->datagrams[j],
+					      &batch->from[j],
+					      is_known ? arrival_us(d, batch->wall_us[j])
+						       : d->now_us);
 	}
 	check_drops(p);
 	grow_buffer(p);

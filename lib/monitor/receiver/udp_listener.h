@@ -20,4 +20,11 @@ void udp_listener_free(struct udp_listener *d);
 int udp_listener_listen(struct udp_listener *d, const struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Pass one datagram, which arrived on socket fd at at_us, to the monitor or to the observers (which
+ * may be NULL). Replies are sent from fd. A malformed or unauthenticated datagram is ignored.
+ */
+void udp_listener_dispatch(struct monitor *monitor, struct observers *observers, int fd,
+			   struct span datagram, const struct address *from, uint64_t at_us);
+
 #endif

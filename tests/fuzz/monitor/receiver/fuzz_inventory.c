@@ -6,9 +6,6 @@
 
 #include "fuzz/fuzz.h"
 
-/* What the fuzzer links has the library alone. */
-#include "monitor/receiver/inventory.c"
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct inventory *p;

@@ -2,37 +2,14 @@
  * Input: datagrams for a monitor without a key, each behind its size in 16 bits, from its senders,
  * other monitors and strangers. Between them its timers fire. Whatever comes, it goes on.
  */
-#include "monitor/receiver/monitor.h"
+#include "monitor/receiver/udp_listener.h"
 
+#include <string.h>
+
+#include "codec/wire.h"
 #include "fuzz/fuzz.h"
-
-/* What the fuzzer links has the library alone. */
-#include "monitor/receiver/monitor.c"
-
-/* It comes first: it includes what these may not include any more. */
-#include "monitor/keyring.c"
-#include "monitor/receiver/observers.c"
-#include "monitor/receiver/pace.c"
-#include "monitor/receiver/inventory.c"
-#include "monitor/receiver/port_probe.c"
-
-#include "monitor/receiver/udp_listener.c"
-
-/* There are no connections here. */
-void link_drop(struct sender *s)
-{
-	fuzz_require(!link_is_open(s));
-}
-
-void link_send_ping(struct sender *s, struct span ping)
-{
-	fuzz_require(!link_is_open(s) && ping.len > 0);
-}
-
-bool link_is_ping_acked(const struct sender *s)
-{
-	return link_is_open(s);
-}
+#include "net/udp.h"
+#include "os/clock.h"
 
 static void count_change(void *arg, const struct sender *s)
 {
@@ -43,13 +20,14 @@ static void count_change(void *arg, const struct sender *s)
 static void fire(void *arg, const struct sender *s)
 {
 	(void)arg;
-	tick_sender((struct sender *)(uintptr_t)s);
+	monitor_tick((struct sender *)(uintptr_t)s);
 }
 
 /* A pong with the number 0 answers the last ping: nobody would guess its nonce. */
 static void know_nonce(struct monitor *monitor, uint8_t *frame, size_t size)
 {
 	struct wire_writer w = wire_writer(frame + 24, 8);
+	uint8_t ping[HEARTBEAT_BYTES_MAX];
 	struct heartbeat h;
 	struct sender *s;
 
@@ -57,8 +35,11 @@ static void know_nonce(struct monitor *monitor, uint8_t *frame, size_t size)
 	    h.number != 0)
 		return;
 	s = monitor_find(monitor, h.name);
-	if (s != NULL)
-		wire_put_u64(&w, nonce_of(s, h.incarnation, s->peer.changes));
+	if (s == NULL)
+		return;
+	size = monitor_ping(s, h.incarnation, s->peer.changes, ping);
+	fuzz_require(heartbeat_read(&h, span_of(ping, size)) == 0);
+	wire_put_u64(&w, h.number);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -77,14 +58,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		.loop = loop, .keys = &keys, .name = "mon1", .detect_us = 100000
 	};
 	struct observers *observers;
-	struct udp_listener *d;
 	struct address nowhere = { .size = 0 };
 
 	keyring_init(&keys, NULL, NULL);
 	fuzz_require(monitor_new(&others.monitor, &config, NULL) == 0);
 	fuzz_require(observers_open(&observers, &others, "127.0.0.1:9", NULL) == 0);
-	d = udp_listener_new(loop, others.monitor, observers);
-	d->endpoints[0] = (struct endpoint){ .owner = d, .fd = -1 };
 	while (wire_done(&in) < 0 && wire_error(&in) == 0) {
 		struct span datagram = wire_raw(&in, wire_u16(&in));
 		uint8_t frame[UDP_BYTES];
@@ -93,12 +71,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (length > 0)
 			memcpy(frame, datagram.data, length);
 		know_nonce(others.monitor, frame, length);
-		receive_datagram(&d->endpoints[0], span_of(frame, length), &nowhere,
-				 clock_now_us());
+		udp_listener_dispatch(others.monitor, observers, -1, span_of(frame, length),
+				      &nowhere, clock_now_us());
 		monitor_each(others.monitor, fire, NULL);
 	}
 	monitor_report_drops(others.monitor);
-	udp_listener_free(d);
 	observers_free(observers);
 	monitor_free(others.monitor);
 	keyring_release(&keys);

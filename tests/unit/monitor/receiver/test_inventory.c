@@ -1,10 +1,11 @@
 /*
  * The file with the senders that there should be.
  */
-#include "unit/unit.h"
+#include "monitor/receiver/inventory.h"
 
-#undef setjmp /* banned by what follows */
-#include "monitor/receiver/inventory.c"
+#include <errno.h>
+
+#include "unit/unit.h"
 
 static void test_inventory__a_line_names_a_sender_its_zone_and_group(void **state)
 {

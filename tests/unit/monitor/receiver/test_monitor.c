@@ -5,20 +5,12 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "codec/protocol/heartbeat.h"
-#include "core/detect/peer.h"
+#include "monitor/receiver/monitor.h"
+#include "monitor/receiver/udp_listener.h"
 #include "net/udp.h"
+#include "os/clock.h"
+#include "os/fd.h"
 #include "unit/unit.h"
-
-#undef setjmp /* banned by what follows */
-#include "monitor/receiver/monitor.c"
-#include "monitor/keyring.c"
-#include "monitor/receiver/observers.c"
-#include "monitor/receiver/pace.c"
-#include "monitor/receiver/inventory.c"
-#include "monitor/receiver/port_probe.c"
-
-#include "monitor/receiver/udp_listener.c"
 
 enum {
 	FRAMES_MAX = 16
@@ -35,7 +27,7 @@ struct world {
 	struct hmac *master_key, *own; /* of the monitor, of the sender */
 	struct keyring keys;
 	struct monitor *monitor;
-	struct udp_listener *datagrams;
+	int monitor_fd; /* the monitor replies from this socket */
 	struct observers *observers; /* NULL: none */
 	struct address here;
 	int fd;
@@ -44,23 +36,6 @@ struct world {
 	unsigned changes;
 	struct udp_batch batch; /* what the sender hears */
 };
-
-/* There are no connections here. */
-void link_drop(struct sender *s)
-{
-	assert_false(link_is_open(s));
-}
-
-void link_send_ping(struct sender *s, struct span ping)
-{
-	assert_false(link_is_open(s));
-	assert_true(ping.len > 0);
-}
-
-bool link_is_ping_acked(const struct sender *s)
-{
-	return link_is_open(s);
-}
 
 static void count_change(void *arg, const struct sender *s)
 {
@@ -78,12 +53,8 @@ static void start_monitor(struct world *w)
 					 .keys = &w->keys,
 					 .on_change = count_change,
 					 .arg = w };
-	struct address_list list = { .count = 1 };
 
-	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:0"), &list.all[0]));
 	assert_int_equal(monitor_new(&w->monitor, &config, NULL), 0);
-	w->datagrams = udp_listener_new(w->loop, w->monitor, w->observers);
-	assert_int_equal(udp_listener_listen(w->datagrams, &list, NULL), 0);
 }
 
 static void start(struct world *w)
@@ -99,6 +70,8 @@ static void start(struct world *w)
 	w->own = hmac_new(span_of(key, sizeof(key)));
 	start_monitor(w);
 	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:0"), &any));
+	w->monitor_fd = udp_listen(&any, 1 << 16);
+	assert_true(w->monitor_fd >= 0);
 	w->fd = udp_listen(&any, 1 << 16);
 	assert_true(w->fd >= 0);
 	assert_int_equal(getsockname(w->fd, (struct sockaddr *)(void *)w->here.bytes, &size), 0);
@@ -107,19 +80,19 @@ static void start(struct world *w)
 
 static void stop(struct world *w)
 {
-	udp_listener_free(w->datagrams);
 	monitor_free(w->monitor);
 	keyring_release(&w->keys);
 	hmac_free(w->master_key);
 	hmac_free(w->own);
 	(void)fd_close(w->fd);
+	(void)fd_close(w->monitor_fd);
 	loop_free(w->loop);
 }
 
 static void give(struct world *w, const struct frame *f)
 {
-	receive_datagram(&w->datagrams->endpoints[0], span_of(f->bytes, f->size), &w->here,
-			 clock_now_us());
+	udp_listener_dispatch(w->monitor, w->observers, w->monitor_fd, span_of(f->bytes, f->size),
+			      &w->here, clock_now_us());
 }
 
 /* Seals a frame of the sender, keeps it and gives it to the monitor. */
@@ -186,7 +159,6 @@ static void test_monitor__copies_of_all_that_was_said_change_nothing(void **stat
 	assert_int_equal(w.changes, 3);
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 
-	udp_listener_free(w.datagrams);
 	monitor_free(w.monitor); /* and one that remembers nothing */
 	start_monitor(&w);
 	for (size_t i = 0; i < w.count; i++)
@@ -204,7 +176,8 @@ static void test_monitor__its_own_questions_are_no_answers(void **state)
 	start(&w);
 	say(&w, HEARTBEAT_BEAT, 7, 1);
 	(void)hear(&w);
-	receive_datagram(&w.datagrams->endpoints[0], w.batch.datagrams[0], &w.here, clock_now_us());
+	udp_listener_dispatch(w.monitor, w.observers, w.monitor_fd, w.batch.datagrams[0], &w.here,
+			      clock_now_us());
 	assert_int_equal(w.changes, 0);
 	stop(&w);
 }
@@ -217,7 +190,7 @@ static void test_monitor__who_has_another_key_is_not_heard(void **state)
 	start(&w);
 	hmac_set_key(w.own, SPAN_LITERAL("another key"));
 	say(&w, HEARTBEAT_BEAT, 7, 1);
-	assert_int_equal(w.monitor->names.count, 0);
+	assert_int_equal(monitor_count(w.monitor), 0);
 	stop(&w);
 }
 
@@ -238,7 +211,7 @@ static void test_monitor__no_flipped_bit_changes_a_state(void **state)
 			w.kept[i].bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
 		}
 	assert_int_equal(w.changes, 3);
-	assert_int_equal(w.monitor->names.count, 1);
+	assert_int_equal(monitor_count(w.monitor), 1);
 	stop(&w);
 }
 
@@ -357,7 +330,6 @@ static void start_with_observers(struct world *w)
 	config.monitor = w->monitor;
 	config.keys = &w->keys;
 	assert_int_equal(observers_open(&w->observers, &config, "127.0.0.1:9", NULL), 0);
-	w->datagrams->observers = w->observers;
 }
 
 static void test_monitor__a_monitor_gets_one_answer_to_a_question(void **state)
