@@ -202,7 +202,7 @@ static void transfer_leadership(struct member_context *m)
 		const struct cluster_member *other = &m->members.all[at];
 
 		if (other->role == CORE_VOTER && peer_is_linked(m->peers, other->id) &&
-		    replica_transfer(m->replica, other->id) == 0) {
+		    replica_move_leader(m->replica, other->id) == 0) {
 			m->hand_over_ms = loop_now_ms(m->loop) + HAND_OVER_MS;
 			m->transfer_index = at;
 		}

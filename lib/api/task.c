@@ -157,7 +157,7 @@ void api_move_leader(struct api_call *call, const ProtobufCMessage *message)
 	struct api_task *task;
 	int error;
 
-	error = replica_transfer(api->replica, target);
+	error = replica_move_leader(api->replica, target);
 	if (error == -EPERM) {
 		api_fail(call, API_FAILED_PRECONDITION, "etcdserver: not leader");
 	} else if (error < 0) {

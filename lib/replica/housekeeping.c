@@ -1,235 +1,267 @@
 /*
- * Work of the leader: it ends expired leases, compacts old history and watches the quota. Each step
- * is an entry of the log, so that all members do the same.
+ * Lease expiry, compaction and the quota. A proposal that is lost is not tracked; a later run
+ * finds the same work and proposes it again.
  */
+#include "replica/housekeeping.h"
+
 #include "core/kv/lease.h"
-#include "replica/state.h"
+#include "core/kv/limit.h"
 
 #include "base/banned.h"
 
 enum {
-	DUTY_MS = 500, /* between looks at the history and the quota */
+	INTERVAL_MS = 500, /* between looks at the history and the quota */
 	RETRY_MS = 2000, /* of an expiry that was proposed and not applied */
 	EXPIRIES_MAX = 256, /* in a turn */
 	STALL_MS = 250, /* who wakes so much too late may have missed renewals */
 	OWN_TIMEOUT_MS = 5000,
-	PRESSES = 3, /* compactions for want of room, the last one of everything */
+	QUOTA_COMPACTIONS_MAX = 3, /* compactions for want of room, the last one of everything */
 	STEP_MAX = 500, /* revisions between two cuts of the history */
-	CUT_MAX = 4 * STEP_MAX /* at once: what they leave behind is freed while others wait */
+	COMPACT_REVISIONS_MAX =
+		4 * STEP_MAX /* at once: what they leave behind is freed while others wait */
 };
 
-void replica_ignore(void *arg, enum replica_result result, const struct kv_reply *reply)
+void replica_housekeeping_init(struct replica_housekeeping *hk, struct replica_node *node,
+			       struct replica_writes *writes, struct replica_hash_check *hash_check)
 {
-	(void)arg; /* what did not happen is proposed again by the next look */
-	(void)result;
-	(void)reply;
+	*hk = (struct replica_housekeeping){ .node = node,
+					     .writes = writes,
+					     .hash_check = hash_check,
+					     .leases = lease_timers_new() };
+}
+
+void replica_housekeeping_release(struct replica_housekeeping *hk)
+{
+	lease_timers_free(hk->leases);
 }
 
 /* --- leases */
 
-static uint64_t lease_deadline_ms(const struct replica *r, const struct kv_lease *lease)
+static uint64_t lease_deadline_ms(const struct replica_housekeeping *hk,
+				  const struct kv_lease *lease)
 {
-	return loop_now_ms(r->config.loop) + lease->ttl_s * 1000;
+	return loop_now_ms(hk->node->config.loop) + lease->ttl_s * 1000;
 }
 
-void replica_lease_changed(struct replica *r, uint64_t id)
+void replica_housekeeping_on_lease_changed(struct replica_housekeeping *hk, uint64_t id)
 {
-	const struct kv_lease *lease = kv_lease_find(r->state.kv, id);
+	const struct kv_lease *lease = kv_lease_find(hk->node->state.kv, id);
 
 	if (lease == NULL)
-		lease_timers_remove(r->leases, id);
+		lease_timers_remove(hk->leases, id);
 	else
-		lease_timers_set(r->leases, id, lease_deadline_ms(r, lease));
+		lease_timers_set(hk->leases, id, lease_deadline_ms(hk, lease));
 }
 
-void replica_leads(struct replica *r)
+void replica_housekeeping_on_elected(struct replica_housekeeping *hk)
 {
-	const struct kv *kv = r->state.kv;
+	const struct kv *kv = hk->node->state.kv;
 
 	for (const struct kv_lease *l = kv_lease_first(kv); l != NULL; l = kv_lease_next(l))
-		lease_timers_set(r->leases, l->id, lease_deadline_ms(r, l));
-	r->age_count = 0;
-	r->duty_ms = 0;
+		lease_timers_set(hk->leases, l->id, lease_deadline_ms(hk, l));
+	hk->age_count = 0;
+	hk->next_ms = 0;
 }
 
-void replica_leases_replaced(struct replica *r)
+void replica_housekeeping_on_replaced(struct replica_housekeeping *hk)
 {
-	lease_timers_free(r->leases);
-	r->leases = lease_timers_new();
-	replica_leads(r);
+	lease_timers_free(hk->leases);
+	hk->leases = lease_timers_new();
+	replica_housekeeping_on_elected(hk);
 }
 
-int64_t replica_lease_left_ms(const struct replica *r, uint64_t lease)
+int64_t replica_housekeeping_lease_left_ms(const struct replica_housekeeping *hk, uint64_t lease)
 {
-	uint64_t deadline_ms = lease_timers_get(r->leases, lease);
-	uint64_t now_ms = loop_now_ms(r->config.loop);
+	uint64_t deadline_ms = lease_timers_get(hk->leases, lease);
+	uint64_t now_ms = loop_now_ms(hk->node->config.loop);
 
 	if (deadline_ms == UINT64_MAX)
 		return -1;
 	return deadline_ms > now_ms ? (int64_t)(deadline_ms - now_ms) : 0;
 }
 
-static void expire_leases(struct replica *r)
+static void expire_leases(struct replica_housekeeping *hk)
 {
-	uint64_t now_ms = loop_now_ms(r->config.loop), id;
+	uint64_t now_ms = loop_now_ms(hk->node->config.loop), id;
 
-	for (int i = 0; i < EXPIRIES_MAX && lease_timers_due(r->leases, now_ms, &id); i++) {
-		const struct kv_lease *lease = kv_lease_find(r->state.kv, id);
+	for (int i = 0; i < EXPIRIES_MAX && lease_timers_due(hk->leases, now_ms, &id); i++) {
+		const struct kv_lease *lease = kv_lease_find(hk->node->state.kv, id);
 		struct kv_entry entry = { .type = KV_ENTRY_LEASE_EXPIRE, .lease = id };
 
 		if (lease == NULL) {
-			lease_timers_remove(r->leases, id);
+			lease_timers_remove(hk->leases, id);
 			continue;
 		}
 		entry.renewal = lease->renewal;
-		lease_timers_set(r->leases, id, now_ms + RETRY_MS);
-		replica_write(r, &entry, OWN_TIMEOUT_MS, replica_ignore, NULL);
+		lease_timers_set(hk->leases, id, now_ms + RETRY_MS);
+		replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 	}
 }
 
 /* --- history and quota */
 
 /* The latest revision that is older than keep_ms; 0 where none is known. */
-static uint64_t aged_revision(struct replica *r, uint64_t revision)
+static uint64_t age_target(struct replica_housekeeping *hk, uint64_t revision)
 {
-	const uint32_t ages = sizeof(r->ages) / sizeof(r->ages[0]);
-	uint64_t now_ms = loop_now_ms(r->config.loop), keep_ms = r->config.keep_ms, aged = 0;
+	const uint32_t ages = sizeof(hk->ages) / sizeof(hk->ages[0]);
+	uint64_t now_ms = loop_now_ms(hk->node->config.loop), keep_ms = hk->node->config.keep_ms,
+		 aged = 0;
 	uint32_t old = 0;
 
-	while (old < r->age_count && r->ages[old].ms + keep_ms <= now_ms)
-		aged = r->ages[old++].revision;
+	while (old < hk->age_count && hk->ages[old].ms + keep_ms <= now_ms)
+		aged = hk->ages[old++].revision;
 	/* The newest of the old ones stays, to say the same again. */
 	if (old > 1) {
-		for (uint32_t i = old - 1; i < r->age_count; i++)
-			r->ages[i - (old - 1)] = r->ages[i];
-		r->age_count -= old - 1;
+		for (uint32_t i = old - 1; i < hk->age_count; i++)
+			hk->ages[i - (old - 1)] = hk->ages[i];
+		hk->age_count -= old - 1;
 	}
-	if (r->age_count < ages &&
-	    (r->age_count == 0 || now_ms - r->ages[r->age_count - 1].ms >= keep_ms / (ages - 2))) {
-		r->ages[r->age_count].ms = now_ms;
-		r->ages[r->age_count++].revision = revision;
+	if (hk->age_count < ages &&
+	    (hk->age_count == 0 ||
+	     now_ms - hk->ages[hk->age_count - 1].ms >= keep_ms / (ages - 2))) {
+		hk->ages[hk->age_count].ms = now_ms;
+		hk->ages[hk->age_count++].revision = revision;
 	}
 	return aged;
 }
 
-static bool has_alarm(const struct replica *r, enum replica_alarm alarm)
+static bool has_alarm(const struct replica_housekeeping *hk, enum replica_alarm alarm)
 {
-	return r->state.alarms[alarm - 1][0] != 0;
+	return hk->node->state.alarms[alarm - 1][0] != 0;
 }
 
 /*
  * At the quota history goes before writes are refused, in the end all of it. So it does while they
  * are refused, for what was deleted is history too. Returns the revision to compact to, or 0.
  */
-static uint64_t make_room(struct replica *r, const struct kv_status *status)
+static uint64_t quota_target(struct replica_housekeeping *hk, const struct kv_status *status)
 {
 	uint64_t history = status->revision - status->compact_revision;
 
-	if (status->bytes <= r->config.quota_bytes)
-		r->presses = 0;
-	if (status->bytes <= r->config.quota_bytes || status->scrub_left > 0 || history == 0)
+	if (status->bytes <= hk->node->config.quota_bytes)
+		hk->quota_compactions = 0;
+	if (status->bytes <= hk->node->config.quota_bytes || status->scrub_left > 0 || history == 0)
 		return 0;
-	if (has_alarm(r, REPLICA_ALARM_NO_SPACE))
+	if (has_alarm(hk, REPLICA_ALARM_NO_SPACE))
 		return status->revision;
-	if (status->compact_revision >= r->pressed_revision) { /* what was asked for is done */
-		r->presses++;
-		r->pressed_revision =
-			r->presses < PRESSES ? status->revision - history / 8 : status->revision;
+	if (status->compact_revision >= hk->quota_revision) { /* what was asked for is done */
+		hk->quota_compactions++;
+		hk->quota_revision = hk->quota_compactions < QUOTA_COMPACTIONS_MAX
+					     ? status->revision - history / 8
+					     : status->revision;
 	}
-	return r->pressed_revision;
+	return hk->quota_revision;
 }
 
 /* The store may be larger as long as history that can go makes up for it. */
-static bool is_full(const struct replica *r, const struct kv_status *status)
+static bool is_full(const struct replica_housekeeping *hk, const struct kv_status *status)
 {
-	uint64_t quota = r->config.quota_bytes;
+	uint64_t quota = hk->node->config.quota_bytes;
 
 	if (status->scrub_left > 0)
 		return status->bytes > 2 * quota;
-	return status->bytes > quota &&
-	       (r->presses > PRESSES || status->revision == status->compact_revision ||
-		status->version_count <= status->key_count);
+	return status->bytes > quota && (hk->quota_compactions > QUOTA_COMPACTIONS_MAX ||
+					 status->revision == status->compact_revision ||
+					 status->version_count <= status->key_count);
 }
 
 /* So many revisions at once are worth an entry. */
-static uint64_t compact_step(const struct replica *r)
+static uint64_t compact_step(const struct replica_housekeeping *hk)
 {
-	uint64_t tenth = r->config.keep_revisions / 10;
+	uint64_t tenth = hk->node->config.keep_revisions / 10;
 
 	return tenth < STEP_MAX ? tenth : STEP_MAX;
 }
 
 /* The revision to compact to for the size of history, with some room for more; 0: it is small. */
-static uint64_t large_revision(const struct replica *r, const struct kv_status *status)
+static uint64_t size_target(const struct replica_housekeeping *hk, const struct kv_status *status)
 {
-	uint64_t keep = r->config.keep_bytes;
+	uint64_t keep = hk->node->config.keep_bytes;
 
 	if (status->past_bytes <= keep || status->scrub_left > 0)
 		return 0;
-	return kv_revision_behind(r->state.kv, status->past_bytes - keep + keep / 8,
-				  status->compact_revision + CUT_MAX);
+	return kv_revision_behind(hk->node->state.kv, status->past_bytes - keep + keep / 8,
+				  status->compact_revision + COMPACT_REVISIONS_MAX);
 }
 
 /* Old revisions go when there are too many of them, or they are too old or too large. */
-static void compact(struct replica *r, const struct kv_status *status)
+static void compact(struct replica_housekeeping *hk, const struct kv_status *status)
 {
-	uint64_t keep = r->config.keep_revisions, target = 0, pressed = make_room(r, status);
-	uint64_t large = large_revision(r, status);
+	uint64_t keep = hk->node->config.keep_revisions, target = 0,
+		 pressed = quota_target(hk, status);
+	uint64_t large = size_target(hk, status);
 	struct kv_entry entry = { .type = KV_ENTRY_COMPACT };
 
-	if (r->config.keep_ms != UINT64_MAX)
-		target = aged_revision(r, status->revision);
+	if (hk->node->config.keep_ms != UINT64_MAX)
+		target = age_target(hk, status->revision);
 	if (large > target)
 		target = large;
 	if (status->revision > keep &&
-	    status->revision - keep > status->compact_revision + compact_step(r) &&
+	    status->revision - keep > status->compact_revision + compact_step(hk) &&
 	    status->revision - keep > target)
 		target = status->revision - keep;
-	if (target > status->compact_revision + CUT_MAX)
-		target = status->compact_revision + CUT_MAX;
+	if (target > status->compact_revision + COMPACT_REVISIONS_MAX)
+		target = status->compact_revision + COMPACT_REVISIONS_MAX;
 	if (pressed > target)
 		target = pressed;
 	if (target <= status->compact_revision)
 		return;
 	entry.revision = target;
-	replica_write(r, &entry, OWN_TIMEOUT_MS, replica_ignore, NULL);
+	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 }
 
-void replica_duties(struct replica *r)
+/*
+ * Enable the limit on the work of a single request. The limit changes the results of entries, so
+ * all members must enable it at the same entry. During a rolling upgrade some members cannot decode
+ * that entry, so the leader waits until every member has reported that it can.
+ */
+static void enable_work_limit(struct replica_housekeeping *hk, const struct kv_status *status)
 {
-	uint64_t now_ms = loop_now_ms(r->config.loop);
-	bool has_stalled = now_ms > r->wake_ms && now_ms - r->wake_ms > STALL_MS;
+	const struct kv_entry entry = { .type = KV_ENTRY_LIMIT, .work_max = LIMIT_KV_WORK_BYTES };
+
+	if (status->work_max != 0)
+		return;
+	for (uint32_t i = 0; i < hk->node->members.count; i++)
+		if (!replica_node_can_decode(hk->node, hk->node->members.all[i].id, entry.type))
+			return;
+	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
+}
+
+void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
+{
+	uint64_t now_ms = loop_now_ms(hk->node->config.loop);
+	bool has_stalled = now_ms > wake_ms && now_ms - wake_ms > STALL_MS;
 	struct kv_status status;
 
-	if (!r->is_leader)
+	if (!hk->node->is_leader)
 		return;
 	/* After a stall the sockets come first: a renewal may lie there. */
 	if (!has_stalled)
-		expire_leases(r);
-	kv_status(r->state.kv, &status);
-	if (now_ms < r->duty_ms && status.revision < r->duty_revision)
+		expire_leases(hk);
+	kv_status(hk->node->state.kv, &status);
+	if (now_ms < hk->next_ms && status.revision < hk->next_revision)
 		return;
-	r->duty_ms = now_ms + DUTY_MS;
-	r->duty_revision = status.revision + STEP_MAX;
-	replica_check_hashes(r);
-	compact(r, &status);
-	replica_set_limit(r, &status);
+	hk->next_ms = now_ms + INTERVAL_MS;
+	hk->next_revision = status.revision + STEP_MAX;
+	replica_hash_check_poll(hk->hash_check);
+	compact(hk, &status);
+	enable_work_limit(hk, &status);
 	if (status.scrub_left > 0)
-		replica_write(r, &(struct kv_entry){ .type = KV_ENTRY_NOOP }, OWN_TIMEOUT_MS,
-			      replica_ignore, NULL);
-	if (is_full(r, &status) && !has_alarm(r, REPLICA_ALARM_NO_SPACE)) {
-		r->presses = 0; /* whoever ends it has deleted something */
-		replica_set_alarm(r, REPLICA_ALARM_NO_SPACE, r->config.self, true, OWN_TIMEOUT_MS,
-				  replica_ignore, NULL);
+		replica_writes_add(hk->writes, &(struct kv_entry){ .type = KV_ENTRY_NOOP },
+				   OWN_TIMEOUT_MS, replica_ignore_result, NULL);
+	if (is_full(hk, &status) && !has_alarm(hk, REPLICA_ALARM_NO_SPACE)) {
+		hk->quota_compactions = 0; /* whoever ends it has deleted something */
+		replica_writes_add_alarm(hk->writes, REPLICA_ALARM_NO_SPACE, hk->node->config.self,
+					 true, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 	}
 }
 
-uint64_t replica_duty_deadline(const struct replica *r)
+uint64_t replica_housekeeping_deadline_ms(const struct replica_housekeeping *hk)
 {
 	uint64_t next_ms;
 
-	if (!r->is_leader)
+	if (!hk->node->is_leader)
 		return UINT64_MAX;
-	next_ms = lease_timers_next(r->leases);
-	return next_ms < r->duty_ms ? next_ms : r->duty_ms;
+	next_ms = lease_timers_next(hk->leases);
+	return next_ms < hk->next_ms ? next_ms : hk->next_ms;
 }

@@ -1,54 +1,68 @@
 /*
- * A member that comes back may need minutes to catch up. Until then its own writes and reads would
- * wait, since their answers are in entries that it does not have. So it asks how far the log is. If
- * it is far behind, it reports that it cannot serve, and clients ask another member.
+ * Measures how far this member is behind the leader, using a read index request.
  */
-#include "replica/state.h"
+#include "replica/lag.h"
 
 #include "base/banned.h"
 
 enum {
-	FEW = 16, /* entries that are worth to wait for */
-	SOON_MS = 100 /* and time, before anybody is sent away */
+	TOLERATED_ENTRIES = 16, /* entries that are worth to wait for */
+	GRACE_MS = 100 /* and time, before anybody is sent away */
 };
 
-static bool is_late(const struct replica *r)
+static bool is_late(const struct replica_lag *lag)
 {
-	return loop_now_ms(r->config.loop) - r->lag.asked_ms > SOON_MS;
+	return loop_now_ms(lag->node->config.loop) - lag->asked_ms > GRACE_MS;
 }
 
-static bool is_far(const struct replica *r)
+static bool is_far(const struct replica_lag *lag)
 {
-	return r->lag.index > r->state.applied + FEW;
+	return lag->index > lag->node->state.applied + TOLERATED_ENTRIES;
 }
 
-void replica_ask_lag(struct replica *r)
+void replica_lag_measure(struct replica_lag *lag)
 {
-	r->lag = (struct replica_lag){ 0 };
-	if (!r->is_leader && replica_session(r, r->leader) != 0) {
-		r->lag.id = ++r->next_cookie;
-		r->lag.asked_ms = loop_now_ms(r->config.loop);
-		replica_send_question(r, r->lag.id);
+	lag->id = lag->asked_ms = lag->index = 0;
+	if (!lag->node->is_leader && replica_node_session(lag->node, lag->node->leader) != 0) {
+		lag->id = replica_driver_new_read_id(lag->driver);
+		lag->asked_ms = loop_now_ms(lag->node->config.loop);
+		replica_node_request_read_index(lag->node, lag->id);
 	}
 }
 
-void replica_note_lag(struct replica *r)
+void replica_lag_on_read_index(struct replica_lag *lag, uint64_t id, uint64_t index)
 {
-	if (r->lag.id == 0 || is_far(r))
+	if (lag->id == id)
+		lag->index = index;
+}
+
+void replica_lag_update(struct replica_lag *lag)
+{
+	if (lag->id == 0 || is_far(lag))
 		return;
 	/* The question is lost, or much was written while this member caught up. */
-	if (is_late(r))
-		replica_ask_lag(r);
-	else if (r->lag.index != 0)
-		r->lag.id = r->lag.index = 0;
+	if (is_late(lag))
+		replica_lag_measure(lag);
+	else if (lag->index != 0)
+		lag->id = lag->index = 0;
 }
 
-bool replica_may_lag(const struct replica *r)
+bool replica_lag_is_suspected(const struct replica_lag *lag)
 {
-	return r->lag.id != 0 && (r->lag.index == 0 || is_far(r));
+	return lag->id != 0 && (lag->index == 0 || is_far(lag));
 }
 
-bool replica_lags(const struct replica *r)
+static bool is_lagging(const struct replica_lag *lag)
 {
-	return is_far(r) && is_late(r);
+	return is_far(lag) && is_late(lag);
+}
+
+bool replica_lag_is_cut_off(const struct replica_lag *lag)
+{
+	if (lag->node->leader_lost_ms == 0)
+		return is_lagging(lag);
+	/* With some protocols who is sent a snapshot knows no leader before it has it. */
+	return lag->transfer->download != NULL ||
+	       loop_now_ms(lag->node->config.loop) - lag->node->leader_lost_ms >
+		       lag->node->config.leader_wait_ms;
 }

@@ -1,8 +1,9 @@
 /*
- * Opens a replica from what is on disk, runs its turn, and closes it.
+ * Connects the modules of a replica: opens them from the data directory, routes frames and effects
+ * to them, and applies committed entries. This is the only file that uses all of them.
  *
- * The turn runs before the loop sleeps. It proposes what came in, applies and answers what is
- * committed, and writes all new records to disk at once.
+ * The turn runs before the event loop sleeps. It applies committed entries and completes their
+ * requests, proposes new requests, and writes all new log records at once.
  */
 #include "replica/replica.h"
 
@@ -16,8 +17,20 @@
 #include "core/kv/limit.h"
 #include "net/limit.h"
 #include "os/clock.h"
+#include "replica/driver.h"
+#include "replica/hash_check.h"
+#include "replica/hash_history.h"
+#include "replica/housekeeping.h"
+#include "replica/lag.h"
+#include "replica/log.h"
+#include "replica/membership.h"
+#include "replica/node.h"
+#include "replica/reads.h"
 #include "replica/snapshot_load.h"
-#include "replica/state.h"
+#include "replica/snapshots.h"
+#include "replica/transfer.h"
+#include "replica/waiters.h"
+#include "replica/writes.h"
 #include "storage/snapshot_file.h"
 #include "storage/wal.h"
 #include "trace/trace.h"
@@ -34,7 +47,6 @@ enum {
 	KEEP_MS = 3600 * 1000,
 	KEEP_SHARE = 8, /* of the quota, for history */
 	MESSAGE_BYTES = 1 << 20,
-	STATES_BYTES = 1 << 20,
 };
 
 #define QUOTA_BYTES ((uint64_t)2 << 30)
@@ -42,6 +54,32 @@ enum {
 static_assert(INFLIGHT_MAX * (uint64_t)(REPLICA_BATCH_BYTES + LIMIT_KV_ENTRY_BYTES) <
 		      LIMIT_PEER_QUEUE_BYTES,
 	      "who catches up keeps its link");
+
+struct replica_hook {
+	loop_fn *call;
+	void *arg;
+};
+
+/* The modules are listed bottom up: each one calls only those before it. */
+struct replica {
+	struct replica_node node;
+	struct replica_log log;
+	struct replica_driver driver;
+	struct replica_snapshots snapshots;
+	struct replica_transfer transfer;
+	struct replica_lag lag;
+	struct replica_reads reads;
+	struct replica_hash_history hashes;
+	struct replica_writes writes;
+	struct replica_hash_check hash_check;
+	struct replica_membership membership;
+	struct replica_housekeeping housekeeping;
+	struct loop_timer *timer;
+	bool is_open;
+	uint64_t damaged; /* log records whose bodies were found lost at startup */
+	struct kv_reply reply; /* of the request that is being applied */
+	struct replica_hook on_applied[REPLICA_HOOKS_MAX], on_replaced[REPLICA_HOOKS_MAX];
+};
 
 static const struct core_ops *find_protocol(const char *name)
 {
@@ -66,66 +104,235 @@ static void set_defaults(struct replica_config *c)
 	c->keep_bytes = c->keep_bytes == 0 ? c->quota_bytes / KEEP_SHARE : c->keep_bytes;
 }
 
+/* --- applying committed entries */
+
+static void record_hash(struct replica *r)
+{
+	replica_hash_history_add(&r->hashes, r->node.state.applied, kv_hash(r->node.state.kv));
+}
+
+static void call_applied_hooks(struct replica *r)
+{
+	for (size_t i = 0; i < REPLICA_HOOKS_MAX; i++)
+		if (r->on_applied[i].call != NULL)
+			r->on_applied[i].call(r->on_applied[i].arg);
+}
+
+/*
+ * One request of the batch, whose answer is made only where somebody waits for it. After a
+ * stand-still many entries are applied at once: those who follow the changes hear of them before
+ * they are compacted.
+ */
+static bool apply_next(struct replica *r, const struct replica_batch *own, uint32_t number)
+{
+	r->reply.is_unread = own == NULL || number >= own->waiters.count ||
+			     own->waiters.all[number].done == NULL;
+	if (cluster_state_compacts_next(&r->node.state))
+		call_applied_hooks(r);
+	return cluster_state_next(&r->node.state, &r->reply);
+}
+
+static void apply_batch(struct replica *r, const struct cluster_batch *batch)
+{
+	struct replica_batch *own = NULL;
+
+	replica_hash_check_compare(&r->hash_check, batch->check_index, batch->check_hash);
+	if (batch->origin == r->node.config.boot)
+		own = replica_writes_remove_batch(&r->writes, batch->number);
+	for (uint32_t i = 0; apply_next(r, own, i); i++) {
+		if (r->reply.lease != 0 && r->reply.error == KV_OK)
+			replica_housekeeping_on_lease_changed(&r->housekeeping, r->reply.lease);
+		if (own != NULL && i < own->waiters.count)
+			replica_waiters_complete(&own->waiters, i, REPLICA_DONE, &r->reply);
+	}
+	replica_writes_finish_batch(&r->writes, own);
+}
+
+static void apply_committed(struct replica *r)
+{
+	struct cluster_state *s = &r->node.state;
+	uint64_t before = s->applied;
+
+	while (s->applied < r->driver.commit && !r->node.has_failed) {
+		const struct core_entry *entry = replica_log_entry(&r->log, s->applied + 1);
+		const struct core_blob *blob;
+		struct cluster_batch batch;
+
+		if (entry == NULL)
+			return;
+		blob = blob_use(entry->blob); /* callbacks may bring new entries */
+		if (cluster_state_begin(s, entry, &batch))
+			apply_batch(r, &batch);
+		else if (entry->kind == CORE_CONFIG)
+			replica_membership_reload(&r->membership);
+		blob_drop(blob);
+		record_hash(r);
+	}
+	if (s->applied == before)
+		return;
+	replica_driver_step(&r->driver,
+			    (struct core_event){ .type = CORE_APPLIED, .index = s->applied });
+	call_applied_hooks(r);
+}
+
+static void release_old(void *arg)
+{
+	cluster_state_release(arg);
+}
+
+static void free_old(void *arg)
+{
+	mem_free(arg);
+}
+
+/* The state of another member is ours now. The old one may have millions of keys to let go. */
+static void replace_state(void *arg, struct cluster_state *state)
+{
+	struct replica *r = arg;
+	struct cluster_state *old = mem_alloc(sizeof(*old));
+
+	replica_snapshots_abandon(&r->snapshots); /* of the old one */
+	*old = r->node.state;
+	r->node.state = *state;
+	*state = (struct cluster_state){ 0 };
+	replica_membership_reload(&r->membership);
+	record_hash(r);
+	replica_housekeeping_on_replaced(&r->housekeeping);
+	replica_writes_drop_applied(&r->writes);
+	if (r->driver.commit < r->node.state.applied)
+		r->driver.commit = r->node.state.applied;
+	replica_log_skip_to(&r->log, r->node.state.applied);
+	for (size_t i = 0; i < REPLICA_HOOKS_MAX; i++)
+		if (r->on_replaced[i].call != NULL)
+			r->on_replaced[i].call(r->on_replaced[i].arg);
+	loop_work(r->node.config.loop, release_old, free_old, old);
+}
+
+/* --- effects of the core */
+
+/* Submit all pending requests again, because the leader or the link to it has changed. */
+static void resubmit(struct replica *r)
+{
+	replica_writes_resubmit(&r->writes);
+	replica_reads_resubmit(&r->reads);
+	replica_lag_measure(&r->lag);
+}
+
+static void on_role(struct replica *r, const struct core_effect *e)
+{
+	bool is_new = r->node.epoch != e->epoch || r->node.leader != e->peer;
+	bool starts = e->is_leader && !r->node.is_leader;
+
+	if (e->peer != 0)
+		r->node.leader_lost_ms = 0;
+	else if (r->node.leader != 0)
+		r->node.leader_lost_ms = loop_now_ms(r->node.config.loop);
+	r->node.leader = e->peer;
+	r->node.epoch = e->epoch;
+	r->node.is_leader = e->is_leader;
+	if (starts)
+		replica_housekeeping_on_elected(&r->housekeeping);
+	if (is_new)
+		resubmit(r);
+}
+
+static void on_effect(void *arg, const struct core_effect *e)
+{
+	struct replica *r = arg;
+
+	if (e->type == CORE_READ_OK) {
+		replica_reads_on_confirmed(&r->reads, e->cookie, e->index);
+	} else if (e->type == CORE_OUTCOME && e->outcome != CORE_ACCEPTED) {
+		replica_writes_on_refused(&r->writes, e->cookie);
+		replica_reads_on_refused(&r->reads, e->cookie);
+	} else if (e->type == CORE_ROLE) {
+		on_role(r, e);
+	} else if (e->type == CORE_TRIM) {
+		/* Retain the log after the previous snapshot, in case the latest one is corrupt. */
+		wal_trim(r->log.wal, e->index < r->snapshots.previous_index
+					     ? e->index
+					     : r->snapshots.previous_index);
+	}
+}
+
+static void run_deferred_effects(struct replica *r)
+{
+	struct core_effect e;
+
+	while (replica_driver_next_deferred(&r->driver, &e)) {
+		if (e.type == CORE_LOAD)
+			replica_driver_load(&r->driver, &e);
+		else if (e.type == CORE_INSTALL)
+			replica_transfer_install(&r->transfer, &e);
+		else
+			replica_transfer_send(&r->transfer, &e);
+	}
+}
+
 /* --- the turn */
 
 static void set_timer(struct replica *r)
 {
-	uint64_t now_ms = loop_now_ms(r->config.loop), next_ms = replica_core_deadline(r);
-	uint64_t duty_ms = replica_duty_deadline(r), seal_ms = replica_seal_ms(r);
+	uint64_t now_ms = loop_now_ms(r->node.config.loop),
+		 next_ms = replica_driver_deadline_ms(&r->driver);
+	uint64_t housekeeping_ms = replica_housekeeping_deadline_ms(&r->housekeeping),
+		 seal_ms = replica_writes_seal_ms(&r->writes);
 
-	if (duty_ms < next_ms)
-		next_ms = duty_ms;
+	if (housekeeping_ms < next_ms)
+		next_ms = housekeeping_ms;
 	if (seal_ms < next_ms)
 		next_ms = seal_ms;
-	if (r->check_ms < next_ms &&
-	    (r->batches != NULL || r->rounds != NULL || r->asking.count > 0 ||
-	     r->opening.count > 0 || r->hash_vote.index != 0 || replica_members_wait(r)))
-		next_ms = r->check_ms;
-	r->wake_ms = next_ms > now_ms ? next_ms : now_ms;
+	if (r->node.next_check_ms < next_ms &&
+	    (replica_writes_are_pending(&r->writes) || replica_reads_are_pending(&r->reads) ||
+	     r->hash_check.vote.index != 0 || replica_membership_is_pending(&r->membership)))
+		next_ms = r->node.next_check_ms;
+	r->driver.wake_ms = next_ms > now_ms ? next_ms : now_ms;
 	loop_timer_set(r->timer, next_ms);
 }
 
 static void run_periodic_checks(struct replica *r)
 {
-	uint64_t now_ms = loop_now_ms(r->config.loop);
+	uint64_t now_ms = loop_now_ms(r->node.config.loop);
 
-	if (now_ms < r->check_ms)
+	if (now_ms < r->node.next_check_ms)
 		return;
-	r->check_ms = now_ms + REPLICA_CHECK_MS;
-	replica_expire_writes(r);
-	replica_expire_reads(r);
-	replica_keep_members(r);
-	replica_keep_pace(r);
-	replica_end_hash_vote(r);
+	r->node.next_check_ms = now_ms + REPLICA_CHECK_MS;
+	replica_writes_expire(&r->writes);
+	replica_reads_expire(&r->reads);
+	replica_membership_advance(&r->membership);
+	replica_driver_adapt_election_timeout(&r->driver);
+	replica_hash_check_expire(&r->hash_check);
 }
 
 void replica_turn(void *arg)
 {
 	struct replica *r = arg;
 
-	if (!r->is_open || r->has_failed)
+	if (!r->is_open || r->node.has_failed)
 		return;
-	if (replica_core_ms(r) >= r->ops->deadline(r->core))
-		replica_step(r, (struct core_event){ .type = CORE_TIMEOUT });
-	replica_duties(r);
+	if (replica_driver_now_ms(&r->driver) >= r->driver.ops->deadline(r->driver.core))
+		replica_driver_step(&r->driver, (struct core_event){ .type = CORE_TIMEOUT });
+	replica_housekeeping_run(&r->housekeeping, r->driver.wake_ms);
 	run_periodic_checks(r);
 	/* Who is answered may ask for more at once, so the answers come first. */
 	do {
-		replica_load(r);
-		replica_apply(r);
-		replica_note_lag(r);
-		replica_answer_reads(r);
-		replica_submit_writes(r);
-		replica_submit_reads(r);
-	} while (!r->has_failed && (r->commit > r->state.applied || r->load_count > 0 ||
-				    replica_may_answer_reads(r)));
-	if (r->has_failed)
+		run_deferred_effects(r);
+		apply_committed(r);
+		replica_lag_update(&r->lag);
+		replica_reads_complete(&r->reads);
+		replica_writes_submit(&r->writes);
+		replica_reads_submit(&r->reads);
+	} while (!r->node.has_failed &&
+		 (r->driver.commit > r->node.state.applied || r->driver.deferred_count > 0 ||
+		  replica_reads_can_complete(&r->reads)));
+	if (r->node.has_failed)
 		return;
-	replica_flush(r);
-	replica_start_snapshot(r);
+	replica_log_flush(&r->log);
+	replica_snapshots_start_if_due(&r->snapshots,
+				       replica_transfer_is_peer_catching_up(&r->transfer));
 	set_timer(r);
-	if (r->config.trace != NULL)
-		trace_turn(r->config.trace);
+	if (r->node.config.trace != NULL)
+		trace_turn(r->node.config.trace);
 }
 
 static void wake(void *arg)
@@ -135,19 +342,6 @@ static void wake(void *arg)
 
 /* --- opening */
 
-/*
- * The body of a stored entry. One that came before is given again, for a core may keep either when
- * an entry was written twice.
- */
-static const struct core_blob *stored_body(struct replica *r, const struct wal_record *record)
-{
-	const struct core_entry *held = &r->mirror[record->index % REPLICA_MIRROR];
-
-	if (held->index == record->index && held->epoch == record->epoch && held->blob != NULL)
-		return blob_use(held->blob);
-	return record->is_lost ? NULL : blob_new(record->body, span_of(NULL, 0));
-}
-
 static void replay(void *arg, const struct wal_record *record)
 {
 	struct replica *r = arg;
@@ -156,21 +350,22 @@ static void replay(void *arg, const struct wal_record *record)
 				   .state_size = (uint32_t)record->body.len };
 
 	if (record->type == WAL_BASE || (record->type == WAL_STATE && record->is_lost) ||
-	    (record->type == WAL_ENTRY && record->index <= r->snapshot_index))
+	    (record->type == WAL_ENTRY && record->index <= r->snapshots.latest_index))
 		return;
 	if (record->type == WAL_ENTRY) {
 		out = (struct core_record){ .type = CORE_RECORD_ENTRY,
 					    .entry = { .index = record->index,
 						       .epoch = record->epoch,
 						       .kind = (enum core_kind)record->kind,
-						       .blob = stored_body(r, record) } };
-		replica_keep(r, &out.entry);
-		replica_note_members(r, &out.entry);
+						       .blob = replica_log_replayed_body(
+							       &r->log, record) } };
+		replica_log_cache(&r->log, &out.entry);
+		replica_membership_on_replay(&r->membership, &out.entry);
 	}
-	replica_step(r, (struct core_event){ .type = CORE_REPLAY, .record = &out });
+	replica_driver_step(&r->driver, (struct core_event){ .type = CORE_REPLAY, .record = &out });
 	blob_drop(out.entry.blob);
 	if (record->type == WAL_ENTRY)
-		replica_forget_bodies(r, record->index);
+		replica_log_evict_bodies(&r->log, record->index);
 }
 
 static void begin_trace(const struct replica_config *c, const struct core_config *core)
@@ -185,7 +380,7 @@ static void begin_trace(const struct replica_config *c, const struct core_config
 
 static int make_core(struct replica *r, struct err *err)
 {
-	const struct replica_config *c = &r->config;
+	const struct replica_config *c = &r->node.config;
 	struct core_config core = { .cluster = c->cluster,
 				    .self = c->self,
 				    .seed = c->boot,
@@ -198,19 +393,19 @@ static int make_core(struct replica *r, struct err *err)
 				    .batch_bytes = MESSAGE_BYTES };
 	size_t size;
 
-	r->ops = find_protocol(c->protocol);
-	if (r->ops == NULL)
+	r->driver.ops = find_protocol(c->protocol);
+	if (r->driver.ops == NULL)
 		return err_set(err, -EINVAL, "there is no protocol %s", c->protocol);
-	size = r->ops->size(&core);
+	size = r->driver.ops->size(&core);
 	if (size == 0)
 		return err_set(err, -EINVAL, "the protocol %s refuses this cluster", c->protocol);
-	r->core = mem_zalloc(1, size);
-	r->ops->init(r->core, &core);
+	r->driver.core = mem_zalloc(1, size);
+	r->driver.ops->init(r->driver.core, &core);
 	if (c->trace != NULL)
 		begin_trace(c, &core);
-	r->members = c->members;
-	replica_members_open(r);
-	cluster_state_init(&r->state, &core.members);
+	r->node.members = c->members;
+	replica_membership_start(&r->membership);
+	cluster_state_init(&r->node.state, &core.members);
 	return 0;
 }
 
@@ -222,40 +417,41 @@ static void open_snapshot(struct replica *r)
 	uint64_t index = UINT64_MAX;
 	int error = -EBADMSG;
 
-	snapshot_sweep(r->config.dir); /* on a full disk its room is wanted */
-	while (error < 0 && (index = snapshot_find(r->config.dir, index)) != 0) {
-		char *path = snapshot_path(r->config.dir, index);
+	snapshot_sweep(r->node.config.dir); /* on a full disk its room is wanted */
+	while (error < 0 && (index = snapshot_find(r->node.config.dir, index)) != 0) {
+		char *path = snapshot_path(r->node.config.dir, index);
 
 		error = snapshot_load(path, &state);
 		mem_free(path);
 	}
 	if (error < 0)
 		return; /* the log tells whether there should be one */
-	cluster_state_release(&r->state);
-	r->state = state;
-	r->commit = r->snapshot_index = state.applied;
-	r->older_index = snapshot_find(r->config.dir, state.applied);
-	r->forget_next = state.applied + 1;
-	replica_note_hash(r);
-	replica_read_members(r);
+	cluster_state_release(&r->node.state);
+	r->node.state = state;
+	r->driver.commit = r->snapshots.latest_index = state.applied;
+	r->snapshots.previous_index = snapshot_find(r->node.config.dir, state.applied);
+	replica_log_skip_to(&r->log, state.applied);
+	record_hash(r);
+	replica_membership_reload(&r->membership);
 	base.index = state.applied;
 	base.epoch = state.epoch;
 	base.membership = state.membership;
-	replica_step(r, (struct core_event){ .type = CORE_REPLAY, .record = &base });
+	replica_driver_step(&r->driver,
+			    (struct core_event){ .type = CORE_REPLAY, .record = &base });
 }
 
 static int open_log(struct replica *r, struct err *err)
 {
-	char *path = path_join(span_str(r->config.dir), SPAN_LITERAL("log"));
+	char *path = path_join(span_str(r->node.config.dir), SPAN_LITERAL("log"));
 	struct wal_config config = { .dir = path,
-				     .seed = r->config.secret,
-				     .segment_bytes = r->config.log_file_bytes,
-				     .snapshot_index = r->snapshot_index,
-				     .was_begun = r->config.had_log,
+				     .seed = r->node.config.secret,
+				     .segment_bytes = r->node.config.log_file_bytes,
+				     .snapshot_index = r->snapshots.latest_index,
+				     .was_begun = r->node.config.had_log,
 				     .replay = replay,
 				     .arg = r };
 	struct wal_report report;
-	int error = wal_open(&r->wal, &config, &report, err);
+	int error = wal_open(&r->log.wal, &config, &report, err);
 	const char *why;
 
 	mem_free(path);
@@ -266,11 +462,11 @@ static int open_log(struct replica *r, struct err *err)
 	if (report.is_forgetful)
 		return err_set(err, -EBADMSG,
 			       "files of %s are lost or damaged beyond what the log can tell",
-			       r->config.dir);
-	why = r->ops->broken(r->core);
+			       r->node.config.dir);
+	why = r->driver.ops->broken(r->driver.core);
 	if (why != NULL)
 		return err_set(err, -EBADMSG, "no member can go on from what %s holds (%s)",
-			       r->config.dir, why);
+			       r->node.config.dir, why);
 	return 0;
 }
 
@@ -278,21 +474,36 @@ static struct replica *new_replica(const struct replica_config *config)
 {
 	struct replica *r = mem_zalloc(1, sizeof(*r));
 
-	r->config = *config;
-	set_defaults(&r->config);
-	r->held_end = &r->held;
-	r->batches_end = &r->batches;
-	r->foreign_end = &r->foreign;
-	r->next_batch = 1;
-	r->pace_ms = r->config.election_ms;
-	r->leader_lost_ms = r->turn_ms = r->wake_ms = loop_now_ms(config->loop);
-	r->forget_next = 1;
-	buf_init(&r->states, STATES_BYTES);
-	buf_init(&r->body, LIMIT_WAL_BODY_BYTES);
-	buf_init(&r->items, REPLICA_BATCH_BYTES + 2 * LIMIT_KV_ENTRY_BYTES);
+	r->node.config = *config;
+	set_defaults(&r->node.config);
+	r->node.leader_lost_ms = loop_now_ms(config->loop);
+	replica_log_init(&r->log, &r->node, replica_driver_on_synced, &r->driver);
+	replica_driver_init(&r->driver, &r->node, &r->log, on_effect, r);
+	r->snapshots = (struct replica_snapshots){ .node = &r->node,
+						   .log = &r->log,
+						   .driver = &r->driver };
+	r->transfer = (struct replica_transfer){ .node = &r->node,
+						 .log = &r->log,
+						 .driver = &r->driver,
+						 .snapshots = &r->snapshots,
+						 .replace_state = replace_state,
+						 .replace_state_arg = r };
+	r->lag = (struct replica_lag){ .node = &r->node,
+				       .driver = &r->driver,
+				       .transfer = &r->transfer };
+	r->reads = (struct replica_reads){ .node = &r->node, .driver = &r->driver, .lag = &r->lag };
+	replica_writes_init(&r->writes, &r->node, &r->driver, &r->lag, &r->hashes);
+	r->hash_check = (struct replica_hash_check){ .node = &r->node,
+						     .writes = &r->writes,
+						     .hashes = &r->hashes };
+	r->membership = (struct replica_membership){ .node = &r->node,
+						     .log = &r->log,
+						     .driver = &r->driver,
+						     .reads = &r->reads,
+						     .writes = &r->writes };
+	replica_housekeeping_init(&r->housekeeping, &r->node, &r->writes, &r->hash_check);
 	kv_reply_init(&r->reply);
-	r->leases = lease_timers_new();
-	r->timer = loop_timer_new(r->config.loop, wake, r);
+	r->timer = loop_timer_new(r->node.config.loop, wake, r);
 	return r;
 }
 
@@ -314,7 +525,7 @@ int replica_open(struct replica **out, const struct replica_config *config, stru
 		return error;
 	}
 	r->is_open = true;
-	replica_step(r, (struct core_event){ .type = CORE_START });
+	replica_driver_step(&r->driver, (struct core_event){ .type = CORE_START });
 	*out = r;
 	return 0;
 }
@@ -323,25 +534,41 @@ void replica_close(struct replica *r)
 {
 	if (r == NULL)
 		return;
-	r->has_failed = true; /* nothing new is taken */
-	replica_release_writes(r);
-	replica_release_reads(r);
-	replica_release_changes(r);
-	replica_release_snapshot(r);
-	replica_release_transfer(r);
-	replica_release_log(r);
+	r->node.has_failed = true; /* nothing new is taken */
+	replica_writes_release(&r->writes);
+	replica_reads_release(&r->reads);
+	replica_membership_release(&r->membership);
+	replica_snapshots_release(&r->snapshots);
+	replica_transfer_release(&r->transfer);
+	replica_driver_release(&r->driver);
+	replica_log_release(&r->log);
 	loop_timer_free(r->timer);
-	lease_timers_free(r->leases);
+	replica_housekeeping_release(&r->housekeeping);
 	kv_reply_release(&r->reply);
-	cluster_state_release(&r->state);
+	cluster_state_release(&r->node.state);
 	mem_free(r);
 }
 
-/* --- looking */
+/* --- status */
+
+bool replica_is_cut_off(const struct replica *r)
+{
+	return replica_lag_is_cut_off(&r->lag);
+}
+
+int64_t replica_lease_left_ms(const struct replica *r, uint64_t lease)
+{
+	return replica_housekeeping_lease_left_ms(&r->housekeeping, lease);
+}
+
+const struct replica_writes *replica_pending_writes(const struct replica *r)
+{
+	return &r->writes;
+}
 
 const struct kv *replica_kv(const struct replica *r)
 {
-	return r->state.kv;
+	return r->node.state.kv;
 }
 
 static void add_hook(struct replica_hook *hooks, loop_fn *call, void *arg)
@@ -367,38 +594,158 @@ void replica_on_replaced(struct replica *r, loop_fn *hook, void *arg)
 void replica_status(const struct replica *r, struct replica_status *status)
 {
 	*status = (struct replica_status){
-		.cluster = r->config.cluster,
-		.self = r->config.self,
-		.leader = r->leader,
-		.epoch = r->epoch,
-		.commit = r->commit,
-		.applied = r->state.applied,
-		.is_leader = r->is_leader,
-		.is_removed = r->is_removed,
-		.protocol = r->ops->name,
-		.members = &r->members,
-		.peers = r->state.applied >= r->noted_index ? &r->members : &r->noted,
-		.log_bytes = wal_bytes(r->wal),
+		.cluster = r->node.config.cluster,
+		.self = r->node.config.self,
+		.leader = r->node.leader,
+		.epoch = r->node.epoch,
+		.commit = r->driver.commit,
+		.applied = r->node.state.applied,
+		.is_leader = r->node.is_leader,
+		.is_removed = r->membership.is_removed,
+		.protocol = r->driver.ops->name,
+		.members = &r->node.members,
+		.peers = r->node.state.applied >= r->membership.replayed_index
+				 ? &r->node.members
+				 : &r->membership.replayed,
+		.log_bytes = wal_bytes(r->log.wal),
 		.damaged = r->damaged,
-		.snapshot_index = r->snapshot_index,
-		.quota_bytes = r->config.quota_bytes,
-		.waiting = r->waiting,
+		.snapshot_index = r->snapshots.latest_index,
+		.quota_bytes = r->node.config.quota_bytes,
+		.waiting = r->writes.waiting,
 	};
-	memcpy(status->no_space, r->state.alarms[REPLICA_ALARM_NO_SPACE - 1],
+	memcpy(status->no_space, r->node.state.alarms[REPLICA_ALARM_NO_SPACE - 1],
 	       sizeof(status->no_space));
-	memcpy(status->corrupt, r->state.alarms[REPLICA_ALARM_CORRUPT - 1],
+	memcpy(status->corrupt, r->node.state.alarms[REPLICA_ALARM_CORRUPT - 1],
 	       sizeof(status->corrupt));
 }
 
-int replica_transfer(struct replica *r, uint64_t target)
-{
-	const struct cluster_member *member = cluster_members_find(&r->members, target);
+/* --- requests */
 
-	if (!r->is_leader)
+void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t timeout_ms,
+		   replica_done_fn *done, void *arg)
+{
+	replica_writes_add(&r->writes, entry, timeout_ms, done, arg);
+}
+
+void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t member, bool is_on,
+		       uint64_t timeout_ms, replica_done_fn *done, void *arg)
+{
+	replica_writes_add_alarm(&r->writes, alarm, member, is_on, timeout_ms, done, arg);
+}
+
+void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg)
+{
+	replica_reads_add(&r->reads, timeout_ms, done, arg);
+}
+
+enum cluster_refusal replica_may_change(const struct replica *r,
+					const struct cluster_change *change)
+{
+	return replica_membership_validate(&r->membership, change);
+}
+
+void replica_change(struct replica *r, const struct cluster_change *change, uint64_t timeout_ms,
+		    replica_done_fn *done, void *arg)
+{
+	replica_membership_change(&r->membership, change, timeout_ms, done, arg);
+}
+
+void replica_cancel(struct replica *r, const void *arg)
+{
+	replica_membership_cancel(&r->membership, arg);
+	replica_writes_cancel(&r->writes, arg);
+	replica_reads_cancel(&r->reads, arg);
+}
+
+void replica_abandon_snapshot(struct replica *r)
+{
+	replica_snapshots_abandon(&r->snapshots);
+}
+
+int replica_move_leader(struct replica *r, uint64_t target)
+{
+	const struct cluster_member *member = cluster_members_find(&r->node.members, target);
+
+	if (!r->node.is_leader)
 		return -EPERM;
 	if (member == NULL || member->role != CORE_VOTER)
 		return -EINVAL;
-	if (target != r->config.self)
-		replica_step(r, (struct core_event){ .type = CORE_TRANSFER, .peer = target });
+	if (target != r->node.config.self)
+		replica_driver_step(&r->driver,
+				    (struct core_event){ .type = CORE_TRANSFER, .peer = target });
 	return 0;
+}
+
+/* --- input from other members */
+
+void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_t type,
+		      struct span payload)
+{
+	if (r->node.has_failed || replica_node_session(&r->node, peer) != session)
+		return;
+	switch (type) {
+	case REPLICA_FRAME_CORE:
+		replica_driver_on_message(&r->driver, peer, session, payload);
+		break;
+	case REPLICA_FRAME_BATCH:
+		replica_writes_on_forwarded(&r->writes, payload);
+		break;
+	case REPLICA_FRAME_READ:
+		replica_reads_on_request(&r->reads, peer, session, payload);
+		break;
+	case REPLICA_FRAME_READ_OK:
+		replica_reads_on_response(&r->reads, payload);
+		break;
+	case REPLICA_FRAME_OFFER:
+		replica_transfer_on_offer(&r->transfer, peer, session, payload);
+		break;
+	case REPLICA_FRAME_WANT:
+		replica_transfer_on_want(&r->transfer, peer, payload);
+		break;
+	case REPLICA_FRAME_CHUNK:
+		replica_transfer_on_chunk(&r->transfer, peer, payload);
+		break;
+	case REPLICA_FRAME_MEMBERS:
+		replica_membership_on_proposal(&r->membership, payload);
+		break;
+	case REPLICA_FRAME_REMOVED:
+		replica_membership_on_removed(&r->membership, peer, payload);
+		break;
+	case REPLICA_FRAME_HASH:
+		replica_hash_check_on_hash(&r->hash_check, peer, session, payload);
+		break;
+	case REPLICA_FRAME_ENTRIES:
+		replica_node_on_entry_types(&r->node, peer, payload);
+		break;
+	default:
+		break; /* of a version to come */
+	}
+}
+
+void replica_on_moving(struct replica *r, uint64_t peer, uint64_t session)
+{
+	if (!r->node.has_failed)
+		replica_driver_step(&r->driver, (struct core_event){ .type = CORE_HEARD,
+								     .peer = peer,
+								     .session = session });
+}
+
+void replica_on_link(struct replica *r, uint64_t peer, uint64_t session, bool is_up)
+{
+	uint64_t old;
+
+	if (!replica_node_set_link(&r->node, peer, session, is_up, &old))
+		return;
+	replica_driver_step(&r->driver, (struct core_event){ .type = CORE_LINK,
+							     .peer = peer,
+							     .session = session,
+							     .is_up = is_up });
+	if (old != 0)
+		replica_transfer_on_link_lost(&r->transfer, peer, old);
+	if (is_up) {
+		replica_membership_notify_removed(&r->membership, peer, session);
+		replica_node_send_entry_types(&r->node, peer, session);
+	}
+	if (peer == r->node.leader)
+		resubmit(r);
 }

@@ -31,6 +31,7 @@
 #include "net/loop.h"
 
 struct replica;
+struct replica_writes;
 struct trace;
 
 /*
@@ -184,11 +185,14 @@ struct replica_status {
 
 void replica_status(const struct replica *r, struct replica_status *status);
 
+/* Return the queue of pending writes (replica/writes.h), so that tests can observe batching. */
+const struct replica_writes *replica_pending_writes(const struct replica *r);
+
 /*
  * Asks another voter to lead, which shows in the status soon or not at all. -EPERM where this
  * member does not lead, -EINVAL where the other is no voter.
  */
-int replica_transfer(struct replica *r, uint64_t target) __attribute__((warn_unused_result));
+int replica_move_leader(struct replica *r, uint64_t target) __attribute__((warn_unused_result));
 
 /*
  * Why the members may not be changed so now; CLUSTER_OK: they may, or are as it wants them already.

@@ -6,6 +6,8 @@
  *	offer: u64 index, u64 size          want: u64 index, u64 offset (UINT64_MAX: it is loaded)
  *	chunk: u64 index, u64 offset, bytes
  */
+#include "replica/transfer.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -16,18 +18,18 @@
 #include "codec/wire.h"
 #include "os/fd.h"
 #include "replica/snapshot_load.h"
-#include "replica/state.h"
 #include "storage/snapshot_file.h"
 
 #include "base/banned.h"
 
 enum {
-	CHUNK_BYTES = 512 << 10
+	CHUNK_BYTES = 512 << 10,
+	CATCH_UP_MS = 10000 /* time for a receiver to fetch the log after its snapshot */
 };
 
 /* One that goes to a peer. */
-struct replica_sending {
-	struct replica_sending *next;
+struct replica_upload {
+	struct replica_upload *next;
 	uint64_t peer, session, index, size;
 	int fd;
 };
@@ -37,8 +39,8 @@ struct offer {
 };
 
 /* The one that comes. */
-struct replica_receiving {
-	struct replica *r;
+struct replica_download {
+	struct replica_transfer *transfer;
 	struct offer offer;
 	struct offer next; /* came while the disk was busy, and takes its place; peer 0: none */
 	uint64_t offset;
@@ -61,7 +63,7 @@ struct replica_receiving {
 /* --- sending */
 
 /* Takes it off the list and tells the core what became of it. */
-static void end_sending(struct replica *r, struct replica_sending *s, bool is_ok)
+static void end_upload(struct replica_transfer *transfer, struct replica_upload *s, bool is_ok)
 {
 	struct core_event event = { .type = CORE_SNAPSHOT,
 				    .snapshot = CORE_SNAPSHOT_SENT,
@@ -69,44 +71,45 @@ static void end_sending(struct replica *r, struct replica_sending *s, bool is_ok
 				    .index = s->index,
 				    .is_ok = is_ok };
 
-	for (struct replica_sending **at = &r->sending; *at != NULL; at = &(*at)->next)
+	for (struct replica_upload **at = &transfer->uploads; *at != NULL; at = &(*at)->next)
 		if (*at == s) {
 			*at = s->next;
 			break;
 		}
 	(void)fd_close(s->fd); /* read only */
 	mem_free(s);
-	r->sent_ms = loop_now_ms(r->config.loop);
-	replica_step(r, event);
+	transfer->upload_end_ms = loop_now_ms(transfer->node->config.loop);
+	replica_driver_step(transfer->driver, event);
 }
 
-void replica_send_snapshot(struct replica *r, const struct core_effect *e)
+void replica_transfer_send(struct replica_transfer *transfer, const struct core_effect *e)
 {
-	struct replica_sending *s = mem_zalloc(1, sizeof(*s));
-	char *path = snapshot_path(r->config.dir, r->snapshot_index);
+	struct replica_upload *s = mem_zalloc(1, sizeof(*s));
+	char *path = snapshot_path(transfer->node->config.dir, transfer->snapshots->latest_index);
 	struct stat st;
 
-	*s = (struct replica_sending){ .next = r->sending,
-				       .peer = e->peer,
-				       .session = e->session,
-				       .index = r->snapshot_index,
-				       .fd = fd_open(path, O_RDONLY, 0) };
+	*s = (struct replica_upload){ .next = transfer->uploads,
+				      .peer = e->peer,
+				      .session = e->session,
+				      .index = transfer->snapshots->latest_index,
+				      .fd = fd_open(path, O_RDONLY, 0) };
 	mem_free(path);
-	r->sending = s;
-	if (s->fd < 0 || fstat(s->fd, &st) < 0 || replica_session(r, s->peer) != s->session) {
-		end_sending(r, s, false);
+	transfer->uploads = s;
+	if (s->fd < 0 || fstat(s->fd, &st) < 0 ||
+	    replica_node_session(transfer->node, s->peer) != s->session) {
+		end_upload(transfer, s, false);
 		return;
 	}
 	s->size = (uint64_t)st.st_size;
-	replica_send(r, s->peer, s->session, REPLICA_FRAME_OFFER, (uint64_t[]){ s->index, s->size },
-		     2, span_of(NULL, 0));
+	replica_node_send(transfer->node, s->peer, s->session, REPLICA_FRAME_OFFER,
+			  (uint64_t[]){ s->index, s->size }, 2, span_of(NULL, 0));
 }
 
-void replica_on_want(struct replica *r, uint64_t peer, struct span payload)
+void replica_transfer_on_want(struct replica_transfer *transfer, uint64_t peer, struct span payload)
 {
 	struct wire w = wire_reader(payload);
 	uint64_t index = wire_u64(&w), offset = wire_u64(&w);
-	struct replica_sending *s = r->sending;
+	struct replica_upload *s = transfer->uploads;
 	char *bytes;
 	int64_t n;
 
@@ -115,64 +118,72 @@ void replica_on_want(struct replica *r, uint64_t peer, struct span payload)
 	if (wire_done(&w) < 0 || s == NULL)
 		return;
 	if (offset >= s->size) {
-		end_sending(r, s, offset == UINT64_MAX);
+		end_upload(transfer, s, offset == UINT64_MAX);
 		return;
 	}
 	bytes = mem_alloc(CHUNK_BYTES);
 	n = fd_read_at(s->fd, bytes, CHUNK_BYTES, offset);
 	if (n > 0)
-		replica_send(r, peer, s->session, REPLICA_FRAME_CHUNK,
-			     (uint64_t[]){ index, offset }, 2, span_of(bytes, (size_t)n));
+		replica_node_send(transfer->node, peer, s->session, REPLICA_FRAME_CHUNK,
+				  (uint64_t[]){ index, offset }, 2, span_of(bytes, (size_t)n));
 	else
-		end_sending(r, s, false);
+		end_upload(transfer, s, false);
 	mem_free(bytes);
+}
+
+bool replica_transfer_is_peer_catching_up(const struct replica_transfer *transfer)
+{
+	return transfer->uploads != NULL ||
+	       (transfer->upload_end_ms != 0 &&
+		loop_now_ms(transfer->node->config.loop) - transfer->upload_end_ms < CATCH_UP_MS);
 }
 
 /* --- receiving */
 
-static void end_receiving(struct replica *r)
+static void end_download(struct replica_transfer *transfer)
 {
-	struct replica_receiving *in = r->receiving;
+	struct replica_download *in = transfer->download;
 
-	r->receiving = NULL;
+	transfer->download = NULL;
 	cluster_state_release(&in->state);
 	(void)fd_close(in->fd); /* what counts was synced */
 	mem_free(in->chunk);
 	mem_free(in);
 }
 
-static void want(struct replica *r, uint64_t offset)
+static void send_want(struct replica_transfer *transfer, uint64_t offset)
 {
-	const struct offer *o = &r->receiving->offer;
+	const struct offer *o = &transfer->download->offer;
 
-	if (replica_session(r, o->peer) == o->session)
-		replica_send(r, o->peer, o->session, REPLICA_FRAME_WANT,
-			     (uint64_t[]){ o->index, offset }, 2, span_of(NULL, 0));
+	if (replica_node_session(transfer->node, o->peer) == o->session)
+		replica_node_send(transfer->node, o->peer, o->session, REPLICA_FRAME_WANT,
+				  (uint64_t[]){ o->index, offset }, 2, span_of(NULL, 0));
 }
 
-static void accept_offer(struct replica *r, const struct offer *offer)
+static void accept_offer(struct replica_transfer *transfer, const struct offer *offer)
 {
-	struct replica_receiving *in = mem_zalloc(1, sizeof(*in));
-	char *path = snapshot_part_path(r->config.dir, offer->index);
+	struct replica_download *in = mem_zalloc(1, sizeof(*in));
+	char *path = snapshot_part_path(transfer->node->config.dir, offer->index);
 	struct stat st;
 
-	*in = (struct replica_receiving){ .r = r,
-					  .offer = *offer,
-					  .fd = fd_open(path, O_RDWR | O_CREAT, 0600) };
+	*in = (struct replica_download){ .transfer = transfer,
+					 .offer = *offer,
+					 .fd = fd_open(path, O_RDWR | O_CREAT, 0600) };
 	mem_free(path);
-	r->receiving = in;
+	transfer->download = in;
 	if (in->fd < 0 || fstat(in->fd, &st) < 0) {
-		want(r, offer->size); /* no: the sender gives up */
-		end_receiving(r);
+		send_want(transfer, offer->size); /* no: the sender gives up */
+		end_download(transfer);
 		return;
 	}
 	/* What a broken link left is still good; a whole one is checked again by its last chunk. */
 	if (offer->size > 0 && (uint64_t)st.st_size < offer->size)
 		in->offset = (uint64_t)st.st_size;
-	want(r, in->offset);
+	send_want(transfer, in->offset);
 }
 
-void replica_on_offer(struct replica *r, uint64_t peer, uint64_t session, struct span payload)
+void replica_transfer_on_offer(struct replica_transfer *transfer, uint64_t peer, uint64_t session,
+			       struct span payload)
 {
 	struct wire w = wire_reader(payload);
 	struct offer offer = {
@@ -181,19 +192,19 @@ void replica_on_offer(struct replica *r, uint64_t peer, uint64_t session, struct
 
 	if (wire_done(&w) < 0)
 		return;
-	if (r->receiving != NULL && r->receiving->stage == WRITING)
-		r->receiving->next = offer;
-	if (r->receiving != NULL && r->receiving->stage != RECEIVING)
+	if (transfer->download != NULL && transfer->download->stage == WRITING)
+		transfer->download->next = offer;
+	if (transfer->download != NULL && transfer->download->stage != RECEIVING)
 		return;
-	if (r->receiving != NULL)
-		end_receiving(r);
-	accept_offer(r, &offer);
+	if (transfer->download != NULL)
+		end_download(transfer);
+	accept_offer(transfer, &offer);
 }
 
 static void load(void *arg)
 {
-	struct replica_receiving *in = arg;
-	char *path = snapshot_part_path(in->r->config.dir, in->offer.index);
+	struct replica_download *in = arg;
+	char *path = snapshot_part_path(in->transfer->node->config.dir, in->offer.index);
 
 	in->error = fd_sync(in->fd);
 	if (in->error == 0)
@@ -207,26 +218,27 @@ static void load(void *arg)
 
 static void loaded(void *arg)
 {
-	struct replica_receiving *in = arg;
-	struct replica *r = in->r;
+	struct replica_download *in = arg;
+	struct replica_transfer *transfer = in->transfer;
 
-	if (in->error < 0 || r->has_failed) {
-		want(r, in->offer.size);
-		end_receiving(r);
+	if (in->error < 0 || transfer->node->has_failed) {
+		send_want(transfer, in->offer.size);
+		end_download(transfer);
 		return;
 	}
 	in->stage = LOADED;
 	in->epoch = in->state.epoch;
 	in->membership = in->state.membership;
-	replica_step(r, (struct core_event){ .type = CORE_SNAPSHOT,
-					     .snapshot = CORE_SNAPSHOT_RECEIVED,
-					     .peer = in->offer.peer,
-					     .index = in->offer.index,
-					     .epoch = in->epoch,
-					     .membership = &in->membership });
-	want(r, UINT64_MAX);
-	if (!r->awaits_install)
-		end_receiving(r);
+	replica_driver_step(transfer->driver,
+			    (struct core_event){ .type = CORE_SNAPSHOT,
+						 .snapshot = CORE_SNAPSHOT_RECEIVED,
+						 .peer = in->offer.peer,
+						 .index = in->offer.index,
+						 .epoch = in->epoch,
+						 .membership = &in->membership });
+	send_want(transfer, UINT64_MAX);
+	if (!transfer->driver->awaits_install)
+		end_download(transfer);
 }
 
 /*
@@ -235,7 +247,7 @@ static void loaded(void *arg)
  */
 static void write_chunk(void *arg)
 {
-	struct replica_receiving *in = arg;
+	struct replica_download *in = arg;
 
 	in->error = fd_write_at(in->fd, span_of(in->chunk, in->chunk_size), in->offset);
 	if (in->error == 0)
@@ -244,34 +256,35 @@ static void write_chunk(void *arg)
 
 static void chunk_written(void *arg)
 {
-	struct replica_receiving *in = arg;
-	struct replica *r = in->r;
+	struct replica_download *in = arg;
+	struct replica_transfer *transfer = in->transfer;
 	struct offer next = in->next;
 
 	/* Else it would be sent again for ever, and a full disk has no room for the log either. */
 	if (in->error < 0)
-		replica_fail(r, "cannot keep a snapshot", in->error);
+		replica_node_fail(transfer->node, "cannot keep a snapshot", in->error);
 	in->offset += in->chunk_size;
 	mem_free(in->chunk);
 	in->chunk = NULL;
 	in->stage = RECEIVING;
-	if (r->has_failed || next.peer != 0 ||
-	    replica_session(r, in->offer.peer) != in->offer.session) {
-		end_receiving(r);
-		if (!r->has_failed && next.peer != 0 &&
-		    replica_session(r, next.peer) == next.session)
-			accept_offer(r, &next);
+	if (transfer->node->has_failed || next.peer != 0 ||
+	    replica_node_session(transfer->node, in->offer.peer) != in->offer.session) {
+		end_download(transfer);
+		if (!transfer->node->has_failed && next.peer != 0 &&
+		    replica_node_session(transfer->node, next.peer) == next.session)
+			accept_offer(transfer, &next);
 	} else if (in->offset < in->offer.size) {
-		want(r, in->offset);
+		send_want(transfer, in->offset);
 	} else {
 		in->stage = LOADING;
-		loop_work(r->config.loop, load, loaded, in);
+		loop_work(transfer->node->config.loop, load, loaded, in);
 	}
 }
 
-void replica_on_chunk(struct replica *r, uint64_t peer, struct span payload)
+void replica_transfer_on_chunk(struct replica_transfer *transfer, uint64_t peer,
+			       struct span payload)
 {
-	struct replica_receiving *in = r->receiving;
+	struct replica_download *in = transfer->download;
 	struct wire w = wire_reader(payload);
 	uint64_t index = wire_u64(&w), offset = wire_u64(&w);
 	struct span bytes = wire_raw(&w, w.left);
@@ -282,112 +295,81 @@ void replica_on_chunk(struct replica *r, uint64_t peer, struct span payload)
 	in->chunk = mem_copy(bytes.data, bytes.len);
 	in->chunk_size = bytes.len;
 	in->stage = WRITING;
-	loop_work(r->config.loop, write_chunk, chunk_written, in);
+	loop_work(transfer->node->config.loop, write_chunk, chunk_written, in);
 }
 
 /* --- putting it in place */
 
 static void install(void *arg)
 {
-	struct replica_receiving *in = arg;
+	struct replica_download *in = arg;
 
-	in->error = snapshot_accept(in->r->config.dir, in->offer.index);
+	in->error = snapshot_accept(in->transfer->node->config.dir, in->offer.index);
 	if (in->error == 0)
-		snapshot_clean(in->r->config.dir, in->offer.index);
-}
-
-static void release_old(void *arg)
-{
-	cluster_state_release(arg);
-}
-
-static void free_old(void *arg)
-{
-	mem_free(arg);
-}
-
-/* The state of another member is ours now. The old one may have millions of keys to let go. */
-static void replace_state(struct replica *r, struct cluster_state *state)
-{
-	struct cluster_state *old = mem_alloc(sizeof(*old));
-
-	replica_abandon_snapshot(r); /* of the old one */
-	*old = r->state;
-	r->state = *state;
-	*state = (struct cluster_state){ 0 };
-	replica_read_members(r);
-	replica_note_hash(r);
-	replica_leases_replaced(r);
-	replica_drop_applied(r);
-	if (r->commit < r->state.applied)
-		r->commit = r->state.applied;
-	if (r->forget_next <= r->state.applied)
-		r->forget_next = r->state.applied + 1;
-	for (size_t i = 0; i < REPLICA_HOOKS_MAX; i++)
-		if (r->on_replaced[i].call != NULL)
-			r->on_replaced[i].call(r->on_replaced[i].arg);
-	loop_work(r->config.loop, release_old, free_old, old);
+		snapshot_clean(in->transfer->node->config.dir, in->offer.index);
 }
 
 static void installed(void *arg)
 {
-	struct replica_receiving *in = arg;
-	struct replica *r = in->r;
+	struct replica_download *in = arg;
+	struct replica_transfer *transfer = in->transfer;
 	struct core_event event = { .type = CORE_SNAPSHOT, .snapshot = CORE_SNAPSHOT_INSTALLED };
 
 	if (in->error < 0) {
-		replica_fail(r, "cannot keep a snapshot", in->error);
-		end_receiving(r);
+		replica_node_fail(transfer->node, "cannot keep a snapshot", in->error);
+		end_download(transfer);
 		return;
 	}
-	if (in->offer.index > r->state.applied)
-		replace_state(r, &in->state);
+	if (in->offer.index > transfer->node->state.applied)
+		transfer->replace_state(transfer->replace_state_arg, &in->state);
 	/* Our own log has a gap before it: no older one is of any use. */
-	r->snapshot_index = r->older_index = in->offer.index;
-	replica_note_base(r, in->offer.index);
+	transfer->snapshots->latest_index = transfer->snapshots->previous_index = in->offer.index;
+	replica_log_add_base(transfer->log, in->offer.index);
 	event.index = in->offer.index;
 	event.epoch = in->epoch;
 	event.membership = &in->membership;
-	r->awaits_install = false;
-	replica_step(r, event);
-	end_receiving(r);
+	transfer->driver->awaits_install = false;
+	replica_driver_step(transfer->driver, event);
+	end_download(transfer);
 }
 
-void replica_install(struct replica *r, const struct core_effect *e)
+void replica_transfer_install(struct replica_transfer *transfer, const struct core_effect *e)
 {
-	struct replica_receiving *in = r->receiving;
+	struct replica_download *in = transfer->download;
 
 	if (in == NULL || in->stage != LOADED || in->offer.index != e->index) {
-		replica_fail(r, "the core wants a snapshot that is not there", -ENOENT);
+		replica_node_fail(transfer->node, "the core wants a snapshot that is not there",
+				  -ENOENT);
 		return;
 	}
 	in->stage = INSTALLING;
-	loop_work(r->config.loop, install, installed, in);
+	loop_work(transfer->node->config.loop, install, installed, in);
 }
 
-void replica_link_lost(struct replica *r, uint64_t peer, uint64_t session)
+void replica_transfer_on_link_lost(struct replica_transfer *transfer, uint64_t peer,
+				   uint64_t session)
 {
-	struct replica_sending *s = r->sending, *next;
+	struct replica_upload *s = transfer->uploads, *next;
 
 	for (; s != NULL; s = next) {
 		next = s->next;
 		if (s->peer == peer && s->session == session)
-			end_sending(r, s, false);
+			end_upload(transfer, s, false);
 	}
-	if (r->receiving != NULL && r->receiving->stage == RECEIVING &&
-	    r->receiving->offer.session == session)
-		end_receiving(r);
+	if (transfer->download != NULL && transfer->download->stage == RECEIVING &&
+	    transfer->download->offer.session == session)
+		end_download(transfer);
 }
 
-void replica_release_transfer(struct replica *r)
+void replica_transfer_release(struct replica_transfer *transfer)
 {
-	while (r->sending != NULL) {
-		struct replica_sending *s = r->sending;
+	while (transfer->uploads != NULL) {
+		struct replica_upload *s = transfer->uploads;
 
-		r->sending = s->next;
+		transfer->uploads = s->next;
 		(void)fd_close(s->fd); /* read only */
 		mem_free(s);
 	}
-	if (r->receiving != NULL)
-		end_receiving(r);
+	if (transfer->download != NULL)
+		end_download(transfer);
 }

@@ -381,7 +381,7 @@ void replica_on_replaced(struct replica *r, loop_fn *hook, void *arg)
 	(void)arg;
 }
 
-int replica_transfer(struct replica *r, uint64_t target)
+int replica_move_leader(struct replica *r, uint64_t target)
 {
 	(void)r;
 	return target == 2 ? 0 : -EINVAL;

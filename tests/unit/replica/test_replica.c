@@ -2,7 +2,7 @@
  * Replicas: what is answered is kept, by one member and by three, through every protocol.
  */
 #include "replica/replica.h"
-#include "replica/state.h"
+#include "replica/writes.h"
 
 #include "unit/unit.h"
 
@@ -267,17 +267,19 @@ static void test_replica__who_is_cut_off_says_that_nobody_leads(void **state)
 
 static bool has_many_batches(struct replicas *c)
 {
+	const struct replica_writes *writes = replica_pending_writes(c->members[0].replica);
 	uint32_t count = 0;
 
 	put(c, 0, "k", "v");
-	for (const struct replica_batch *b = c->members[0].replica->batches; b != NULL; b = b->next)
+	for (const struct replica_batch *b = writes->batches; b != NULL; b = b->next)
 		count++;
-	return count > 2 * REPLICA_BATCHES_OUT;
+	return count > 2 * REPLICA_BATCHES_IN_FLIGHT;
 }
 
 /* Else a write would wait for the round trip of another one, and then for its own. */
 static void test_replica__batches_do_not_wait_for_the_answers_to_others(void **state)
 {
+	const struct replica_writes *writes;
 	struct replicas c = { 0 };
 	struct tally t = { 0 };
 
@@ -289,7 +291,8 @@ static void test_replica__batches_do_not_wait_for_the_answers_to_others(void **s
 	replicas_stop(&c, 2);
 	replicas_until(&c, has_many_batches);
 	put(&c, 0, "k", "v");
-	assert_true(replica_seal_ms(c.members[0].replica) <= c.members[0].replica->sealed_ms + 20);
+	writes = replica_pending_writes(c.members[0].replica);
+	assert_true(replica_writes_seal_ms(writes) <= writes->sealed_ms + 20);
 	assert_int_equal(replicas_start(&c, 1, NULL), 0);
 	replicas_until(&c, all_answered);
 	assert_int_equal(t.other, 0);

@@ -6,7 +6,7 @@
 #include "unit/unit.h"
 
 #include "replica/seed.h"
-#include "replica/state.h"
+#include "replica/node.h"
 #include "storage/data_directory.h"
 
 #include "unit/replicas.h"

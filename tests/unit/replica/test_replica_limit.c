@@ -2,7 +2,7 @@
  * What keeps a replica small: limits of its history, of its log and of single requests.
  */
 #include "replica/replica.h"
-#include "replica/state.h"
+#include "replica/node.h"
 
 #include "unit/unit.h"
 

@@ -1,0 +1,321 @@
+/*
+ * A consensus message is sent as one frame, without first copying its parts together:
+ *
+ *	u16 size of the head, u16 count, u32 size of each payload, head, payloads
+ */
+#include "replica/driver.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/wire.h"
+#include "trace/trace.h"
+
+#include "base/banned.h"
+
+enum {
+	PREFIX_BYTES = 4 + 4 * CORE_BATCH_ENTRIES_MAX,
+	STALL_MS = 100 /* waking up later than this counts as a stall */
+};
+
+/* An effect that waits for a sync. Copies of its entries and its head follow the struct. */
+struct replica_held {
+	struct replica_held *next;
+	struct core_effect effect;
+};
+
+void replica_driver_init(struct replica_driver *driver, struct replica_node *node,
+			 struct replica_log *log, replica_effect_fn *on_effect, void *arg)
+{
+	driver->node = node;
+	driver->log = log;
+	driver->on_effect = on_effect;
+	driver->on_effect_arg = arg;
+	driver->held_end = &driver->held;
+	driver->election_ms = node->config.election_ms;
+	driver->turn_ms = driver->wake_ms = loop_now_ms(node->config.loop);
+}
+
+uint64_t replica_driver_new_read_id(struct replica_driver *driver)
+{
+	return ++driver->last_read_id;
+}
+
+/* --- the clock */
+
+uint64_t replica_driver_now_ms(struct replica_driver *driver)
+{
+	uint64_t now_ms = loop_now_ms(driver->node->config.loop),
+		 passed_ms = now_ms - driver->turn_ms;
+
+	if (passed_ms == 0)
+		return now_ms - driver->stalled_ms;
+	/* A heartbeat's time is counted, so that a leader says at once that it is there. */
+	if (now_ms > driver->wake_ms && now_ms - driver->wake_ms > STALL_MS &&
+	    passed_ms > driver->node->config.heartbeat_ms)
+		driver->stalled_ms += passed_ms - driver->node->config.heartbeat_ms;
+	driver->turn_ms = now_ms;
+	return now_ms - driver->stalled_ms;
+}
+
+uint64_t replica_driver_deadline_ms(const struct replica_driver *driver)
+{
+	uint64_t deadline_ms = driver->ops->deadline(driver->core);
+
+	return deadline_ms > UINT64_MAX - driver->stalled_ms ? UINT64_MAX
+							     : deadline_ms + driver->stalled_ms;
+}
+
+static int compare_u64(const void *a, const void *b)
+{
+	const uint64_t *x = a, *y = b;
+
+	return (*x > *y) - (*x < *y);
+}
+
+/*
+ * A leader far away is not missed for what its messages need to come, nor does it need answers
+ * sooner than a quorum can give them. So the time of an election follows the links, upwards alone.
+ * Members need not agree on it: who asks for votes early is refused by who still hears the leader.
+ */
+void replica_driver_adapt_election_timeout(struct replica_driver *driver)
+{
+	const uint64_t step_ms = driver->node->config.election_ms / 2 + 1;
+	uint64_t answers_ms[CORE_MEMBERS_MAX] = { 0 }, far_ms, election_ms;
+	uint32_t voters = 1; /* this one answers at once */
+
+	if (driver->node->config.answer_ms == NULL)
+		return;
+	for (uint32_t i = 0; i < driver->node->members.count; i++)
+		if (driver->node->members.all[i].role == CORE_VOTER &&
+		    driver->node->members.all[i].id != driver->node->config.self)
+			answers_ms[voters++] = driver->node->config.answer_ms(
+				driver->node->config.send_arg, driver->node->members.all[i].id);
+	qsort(answers_ms, voters, sizeof(answers_ms[0]), compare_u64);
+	far_ms = answers_ms[voters / 2];
+	if (driver->node->leader != 0 && !driver->node->is_leader) {
+		uint64_t leader_ms = driver->node->config.answer_ms(driver->node->config.send_arg,
+								    driver->node->leader);
+
+		far_ms = leader_ms > far_ms ? leader_ms : far_ms;
+	}
+	/* In steps, so that it holds still while the links do. */
+	election_ms = driver->node->config.election_ms + far_ms / step_ms * step_ms;
+	if (election_ms == driver->election_ms)
+		return;
+	driver->election_ms = election_ms;
+	replica_driver_step(driver,
+			    (struct core_event){ .type = CORE_PACE, .election_ms = election_ms });
+}
+
+/* --- messages */
+
+static void send_message(struct replica_driver *driver, const struct core_effect *e)
+{
+	uint8_t prefix[PREFIX_BYTES];
+	struct span parts[2 + CORE_BATCH_ENTRIES_MAX];
+	struct wire_writer w = wire_writer(prefix, sizeof(prefix));
+
+	if (e->session == 0 || replica_node_session(driver->node, e->peer) != e->session)
+		return; /* it ended meanwhile */
+	wire_put_u16(&w, (uint16_t)e->head_size);
+	wire_put_u16(&w, (uint16_t)e->entry_count);
+	for (uint32_t i = 0; i < e->entry_count; i++) {
+		replica_log_reload_body(driver->log, &e->entries[i]);
+		wire_put_u32(&w, e->entries[i].blob->size);
+		parts[2 + i] = blob_span(e->entries[i].blob);
+	}
+	parts[0] = span_of(prefix, w.used);
+	parts[1] = span_of(e->head, e->head_size);
+	driver->node->config.send(driver->node->config.send_arg, e->peer, e->session,
+				  REPLICA_FRAME_CORE, parts, 2 + e->entry_count);
+}
+
+void replica_driver_on_message(struct replica_driver *driver, uint64_t peer, uint64_t session,
+			       struct span payload)
+{
+	const struct core_blob *blobs[CORE_BATCH_ENTRIES_MAX];
+	uint32_t sizes[CORE_BATCH_ENTRIES_MAX];
+	struct wire w = wire_reader(payload);
+	uint32_t head_size = wire_u16(&w), count = wire_u16(&w), made = 0;
+	struct span head;
+
+	if (count > CORE_BATCH_ENTRIES_MAX)
+		return;
+	for (uint32_t i = 0; i < count; i++)
+		sizes[i] = wire_u32(&w);
+	head = wire_raw(&w, head_size);
+	for (uint32_t i = 0; i < count && wire_error(&w) == 0; i++) {
+		struct span body = wire_raw(&w, sizes[i]);
+
+		if (wire_error(&w) == 0)
+			blobs[made++] = blob_new(body, span_of(NULL, 0));
+	}
+	if (wire_done(&w) == 0)
+		replica_driver_step(driver, (struct core_event){ .type = CORE_RECV,
+								 .peer = peer,
+								 .session = session,
+								 .head = (const uint8_t *)head.data,
+								 .head_size = head_size,
+								 .blobs = blobs,
+								 .blob_count = count });
+	while (made > 0)
+		blob_drop(blobs[--made]);
+}
+
+/* --- effects */
+
+static void hold(struct replica_driver *driver, const struct core_effect *e)
+{
+	size_t entries = e->entry_count * sizeof(e->entries[0]);
+	struct replica_held *h = mem_alloc(sizeof(*h) + entries + e->head_size);
+	struct core_entry *to = (struct core_entry *)(void *)(h + 1);
+	uint8_t *head = (uint8_t *)to + entries;
+
+	*h = (struct replica_held){ .effect = *e };
+	for (uint32_t i = 0; i < e->entry_count; i++) {
+		to[i] = e->entries[i];
+		(void)blob_use(to[i].blob);
+	}
+	if (e->head_size > 0)
+		memcpy(head, e->head, e->head_size);
+	h->effect.entries = to;
+	h->effect.head = head;
+	*driver->held_end = h;
+	driver->held_end = &h->next;
+}
+
+static void free_held(struct replica_held *h)
+{
+	for (uint32_t i = 0; i < h->effect.entry_count; i++)
+		blob_drop(h->effect.entries[i].blob);
+	mem_free(h);
+}
+
+static void defer(struct replica_driver *driver, const struct core_effect *e)
+{
+	driver->deferred = mem_room(driver->deferred, driver->deferred_count, &driver->deferred_cap,
+				    sizeof(*driver->deferred));
+	driver->deferred[driver->deferred_count++] = *e;
+}
+
+static void carry_out(struct replica_driver *driver, const struct core_effect *e)
+{
+	switch (e->type) {
+	case CORE_PERSIST:
+		replica_log_persist(driver->log, e);
+		break;
+	case CORE_SEND:
+		send_message(driver, e);
+		break;
+	case CORE_COMMIT:
+		if (e->index > driver->commit)
+			driver->commit = e->index;
+		break;
+	case CORE_LOAD:
+	case CORE_SEND_SNAPSHOT:
+	case CORE_INSTALL:
+		defer(driver, e);
+		break;
+	case CORE_READ_OK:
+	case CORE_OUTCOME:
+	case CORE_ROLE:
+	case CORE_TRIM:
+		driver->on_effect(driver->on_effect_arg, e);
+		break;
+	}
+}
+
+void replica_driver_step(struct replica_driver *driver, struct core_event event)
+{
+	static const struct core_event again = { .type = CORE_TIMEOUT };
+	bool more = !driver->node->has_failed;
+
+	while (more) {
+		event.now_ms = replica_driver_now_ms(driver);
+		if (driver->node->config.trace != NULL)
+			trace_event(driver->node->config.trace, &event);
+		driver->ops->step(driver->core, &event, &driver->out);
+		if (driver->node->config.trace != NULL)
+			trace_effects(driver->node->config.trace, &driver->out,
+				      driver->ops->deadline(driver->core));
+		for (uint32_t i = 0; i < driver->out.count; i++) {
+			const struct core_effect *e = &driver->out.effects[i];
+
+			driver->awaits_install |= e->type == CORE_INSTALL;
+			if (e->type != CORE_PERSIST && e->seq > driver->log->persisted_seq)
+				hold(driver, e);
+			else
+				carry_out(driver, e);
+		}
+		more = driver->out.more;
+		event = again;
+	}
+}
+
+void replica_driver_on_synced(void *arg)
+{
+	struct replica_driver *driver = arg;
+
+	while (driver->held != NULL && driver->held->effect.seq <= driver->log->persisted_seq) {
+		struct replica_held *h = driver->held;
+
+		driver->held = h->next;
+		if (driver->held == NULL)
+			driver->held_end = &driver->held;
+		carry_out(driver, &h->effect);
+		free_held(h);
+	}
+	replica_driver_step(driver, (struct core_event){ .type = CORE_PERSISTED,
+							 .seq = driver->log->persisted_seq });
+}
+
+bool replica_driver_next_deferred(struct replica_driver *driver, struct core_effect *out)
+{
+	if (driver->deferred_count == 0 || driver->node->has_failed)
+		return false;
+	*out = driver->deferred[0];
+	driver->deferred_count--;
+	memmove(driver->deferred, driver->deferred + 1,
+		driver->deferred_count * sizeof(*driver->deferred));
+	return true;
+}
+
+void replica_driver_load(struct replica_driver *driver, const struct core_effect *e)
+{
+	struct core_entry entries[CORE_BATCH_ENTRIES_MAX];
+	struct core_event event = { .type = CORE_LOADED, .peer = e->peer, .entries = entries };
+	size_t bytes = 0;
+
+	while (event.entry_count < e->count && event.entry_count < CORE_BATCH_ENTRIES_MAX &&
+	       bytes < REPLICA_BATCH_BYTES) {
+		struct core_entry *entry = &entries[event.entry_count];
+		struct wal_record record;
+
+		if (wal_read(driver->log->wal, e->first + event.entry_count, &record,
+			     &driver->log->body) < 0)
+			break;
+		*entry = (struct core_entry){ .index = record.index,
+					      .epoch = record.epoch,
+					      .kind = (enum core_kind)record.kind,
+					      .blob = blob_new(record.body, span_of(NULL, 0)) };
+		bytes += record.body.len;
+		event.entry_count++;
+	}
+	replica_driver_step(driver, event);
+	for (uint32_t i = 0; i < event.entry_count; i++)
+		blob_drop(entries[i].blob);
+}
+
+void replica_driver_release(struct replica_driver *driver)
+{
+	while (driver->held != NULL) {
+		struct replica_held *h = driver->held;
+
+		driver->held = h->next;
+		free_held(h);
+	}
+	mem_free(driver->deferred);
+	mem_free(driver->core);
+}

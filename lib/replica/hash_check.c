@@ -1,0 +1,181 @@
+/*
+ * Finds the member that is wrong when stores differ. After the same entries of the log all stores
+ * have the same hash, and each batch carries its sender's. A member whose own hash differs asks all
+ * members for theirs at that index:
+ *
+ *	u64 index, u64 hash, bool is_request
+ *
+ * The hash of a majority of the voters is right. A member with another hash stops, since its
+ * answers cannot be trusted, and the others raise an alarm that names it. Without a majority each
+ * member names itself, until there is one.
+ */
+#include "replica/hash_check.h"
+
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+enum {
+	VOTE_MS = 1000, /* for all to answer */
+	HASH_CHECK_MS = 5000, /* between questions of the leader while nobody writes */
+	OWN_TIMEOUT_MS = 60000 /* the odd one may have been the leader */
+};
+
+static void send_hash(struct replica_hash_check *check, uint64_t peer, uint64_t session,
+		      uint64_t index, uint64_t hash, bool is_request)
+{
+	const uint8_t flag = is_request;
+
+	replica_node_send(check->node, peer, session, REPLICA_FRAME_HASH,
+			  (uint64_t[]){ index, hash }, 2, span_of(&flag, sizeof(flag)));
+}
+
+static void add_vote(struct replica_hash_vote *t, uint64_t member, uint64_t hash)
+{
+	for (uint32_t i = 0; i < t->count; i++)
+		if (t->votes[i].member == member)
+			return;
+	if (t->count == CORE_MEMBERS_MAX)
+		return;
+	t->votes[t->count].member = member;
+	t->votes[t->count++].hash = hash;
+}
+
+static void request_hashes(struct replica_hash_check *check, uint64_t index, uint64_t hash)
+{
+	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
+		if (check->node->links[i].peer != 0)
+			send_hash(check, check->node->links[i].peer, check->node->links[i].session,
+				  index, hash, true);
+}
+
+static void start_vote(struct replica_hash_check *check, uint64_t index, uint64_t hash)
+{
+	struct replica_hash_vote *t = &check->vote;
+
+	*t = (struct replica_hash_vote){ .index = index,
+					 .end_ms =
+						 loop_now_ms(check->node->config.loop) + VOTE_MS };
+	add_vote(t, check->node->config.self, hash);
+	request_hashes(check, index, hash);
+}
+
+static void set_corrupt_alarm(struct replica_hash_check *check, uint64_t member, bool is_corrupt)
+{
+	const uint64_t *known = check->node->state.alarms[REPLICA_ALARM_CORRUPT - 1];
+	bool is_known = false;
+
+	for (uint32_t i = 0; i < CORE_MEMBERS_MAX; i++)
+		is_known = is_known || known[i] == member;
+	if (is_known != is_corrupt)
+		replica_writes_add_alarm(check->writes, REPLICA_ALARM_CORRUPT, member, is_corrupt,
+					 OWN_TIMEOUT_MS, replica_ignore_result, NULL);
+}
+
+/* What most of the voters have; false where nobody can say that yet. */
+static bool find_majority_hash(const struct replica_hash_check *check, uint64_t *hash_out)
+{
+	const struct replica_hash_vote *t = &check->vote;
+
+	for (uint32_t i = 0; i < t->count; i++) {
+		uint32_t alike = 0;
+
+		for (uint32_t j = 0; j < t->count; j++) {
+			const struct cluster_member *m =
+				cluster_members_find(&check->node->members, t->votes[j].member);
+
+			alike += m != NULL && m->role == CORE_VOTER &&
+				 t->votes[j].hash == t->votes[i].hash;
+		}
+		if (alike > cluster_members_count(&check->node->members, CORE_VOTER) / 2) {
+			*hash_out = t->votes[i].hash;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Later answers count too, so the vote goes on until its time is over. */
+static void count_votes(struct replica_hash_check *check)
+{
+	const struct replica_hash_vote *t = &check->vote;
+	uint64_t right;
+
+	if (!find_majority_hash(check, &right))
+		return;
+	if (t->votes[0].hash != right) {
+		check->node->has_failed = true;
+		check->node->config.on_differs(check->node->config.failure_arg);
+		return;
+	}
+	set_corrupt_alarm(check, check->node->config.self, false);
+	for (uint32_t i = 1; i < t->count; i++)
+		if (t->votes[i].hash != right)
+			set_corrupt_alarm(check, t->votes[i].member, true);
+}
+
+void replica_hash_check_poll(struct replica_hash_check *check)
+{
+	uint64_t now_ms = loop_now_ms(check->node->config.loop), hash;
+
+	if (now_ms < check->next_poll_ms ||
+	    !replica_hash_history_find(check->hashes, check->node->state.applied, &hash))
+		return;
+	check->next_poll_ms = now_ms + HASH_CHECK_MS;
+	request_hashes(check, check->node->state.applied, hash);
+}
+
+void replica_hash_check_compare(struct replica_hash_check *check, uint64_t index, uint64_t hash)
+{
+	uint64_t own;
+
+	if (replica_hash_history_find(check->hashes, index, &own) && own != hash &&
+	    check->vote.index == 0)
+		start_vote(check, index, own);
+}
+
+void replica_hash_check_on_hash(struct replica_hash_check *check, uint64_t peer, uint64_t session,
+				struct span payload)
+{
+	struct wire w = wire_reader(payload);
+	uint64_t index = wire_u64(&w), hash = wire_u64(&w), own;
+	bool is_request = wire_bool(&w);
+
+	if (wire_done(&w) < 0 || !replica_hash_history_find(check->hashes, index, &own))
+		return;
+	if (is_request)
+		send_hash(check, peer, session, index, own, false);
+	if (own != hash && check->vote.index == 0)
+		start_vote(check, index, own);
+	if (check->vote.index != index)
+		return;
+	add_vote(&check->vote, peer, hash);
+	count_votes(check);
+}
+
+/* Whether a voter can be asked and has not answered: it may be busy, or behind. */
+static bool is_awaited(const struct replica_hash_check *check, const struct cluster_member *m)
+{
+	for (uint32_t i = 0; i < check->vote.count; i++)
+		if (check->vote.votes[i].member == m->id)
+			return false;
+	return m->role == CORE_VOTER && replica_node_session(check->node, m->id) != 0;
+}
+
+void replica_hash_check_expire(struct replica_hash_check *check)
+{
+	struct replica_hash_vote *t = &check->vote;
+	bool is_complete = true;
+	uint64_t right;
+
+	if (t->index == 0 || loop_now_ms(check->node->config.loop) < t->end_ms)
+		return;
+	for (uint32_t i = 0; i < check->node->members.count; i++)
+		is_complete = is_complete && !is_awaited(check, &check->node->members.all[i]);
+	/* Where somebody could still decide, the next batch asks again. */
+	if (is_complete &&
+	    t->count > cluster_members_count(&check->node->members, CORE_VOTER) / 2 &&
+	    !find_majority_hash(check, &right))
+		set_corrupt_alarm(check, check->node->config.self, true);
+	t->index = 0;
+}

@@ -1,0 +1,50 @@
+/*
+ * The leader's periodic work: it expires leases, compacts old history and enforces the quota. Each
+ * action is a log entry, so all members perform it at the same point.
+ */
+#ifndef REPLICA_HOUSEKEEPING_H
+#define REPLICA_HOUSEKEEPING_H
+
+#include <stdint.h>
+
+#include "core/cluster/lease_timers.h"
+#include "replica/hash_check.h"
+#include "replica/node.h"
+#include "replica/writes.h"
+
+struct replica_housekeeping {
+	struct replica_node *node;
+	struct replica_writes *writes;
+	struct replica_hash_check *hash_check;
+	struct lease_timers *leases;
+	uint64_t next_ms, next_revision; /* the next run is due when either is reached */
+	struct {
+		uint64_t ms, revision;
+	} ages[16]; /* samples of the current revision, oldest first */
+	uint32_t age_count;
+	uint64_t quota_revision; /* the target of the last compaction that the quota forced */
+	uint32_t quota_compactions; /* consecutive forced compactions */
+};
+
+void replica_housekeeping_init(struct replica_housekeeping *hk, struct replica_node *node,
+			       struct replica_writes *writes,
+			       struct replica_hash_check *hash_check);
+void replica_housekeeping_release(struct replica_housekeeping *hk);
+
+/* Do the work that is due, if this member leads. wake_ms is when this turn was meant to start. */
+void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms);
+
+/* Return the loop time at which work is next due, or UINT64_MAX. */
+uint64_t replica_housekeeping_deadline_ms(const struct replica_housekeeping *hk);
+
+/* Restart or remove the timer of a lease that an applied entry has changed. */
+void replica_housekeeping_on_lease_changed(struct replica_housekeeping *hk, uint64_t id);
+
+/* Restart all lease timers, because this member became the leader or its store was replaced. */
+void replica_housekeeping_on_elected(struct replica_housekeeping *hk);
+void replica_housekeeping_on_replaced(struct replica_housekeeping *hk);
+
+/* See replica_lease_left_ms. */
+int64_t replica_housekeeping_lease_left_ms(const struct replica_housekeeping *hk, uint64_t lease);
+
+#endif

@@ -1,0 +1,275 @@
+/*
+ * The entry cache, and the queue of records for the write-ahead log. The body of an applied entry
+ * may be evicted from memory, and is read from disk again when needed.
+ */
+#include "replica/log.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+enum {
+	CACHE_BYTES = 4 << 20, /* of entry bodies in memory */
+	STATES_BYTES = 1 << 20,
+	RECORD_BYTES = 128, /* the overhead of a record, in addition to its body */
+};
+
+void replica_log_init(struct replica_log *log, struct replica_node *node, loop_fn *on_synced,
+		      void *arg)
+{
+	log->node = node;
+	log->on_synced = on_synced;
+	log->on_synced_arg = arg;
+	log->evict_next = 1;
+	buf_init(&log->states, STATES_BYTES);
+	buf_init(&log->body, LIMIT_WAL_BODY_BYTES);
+}
+
+void replica_log_release(struct replica_log *log)
+{
+	for (size_t i = 0; i < log->record_count; i++)
+		blob_drop(log->record_blobs[i]);
+	blob_drop(log->uncached.blob);
+	for (size_t i = 0; i < REPLICA_CACHE_ENTRIES; i++)
+		blob_drop(log->cache[i].blob);
+	wal_close(log->wal);
+	buf_release(&log->states);
+	buf_release(&log->body);
+	mem_free(log->records);
+	mem_free(log->record_blobs);
+}
+
+/* --- the cache */
+
+static struct core_entry *slot(struct replica_log *log, uint64_t index)
+{
+	return &log->cache[index % REPLICA_CACHE_ENTRIES];
+}
+
+void replica_log_cache(struct replica_log *log, const struct core_entry *entry)
+{
+	struct core_entry *held = slot(log, entry->index);
+	const struct core_blob *blob = entry->blob;
+
+	if (entry->kind == CORE_CONFIG && entry->index > log->config_index)
+		log->config_index = entry->index;
+	else if (entry->kind != CORE_CONFIG && entry->index == log->config_index)
+		log->config_index--; /* it was replaced; the one before it is somewhere below */
+	/* A body that an earlier record has kept is as good as a lost one. */
+	if (blob == NULL && held->index == entry->index && held->epoch == entry->epoch)
+		return;
+	if (blob != NULL && blob->data != NULL)
+		log->body_bytes += blob->size;
+	(void)blob_use(blob);
+	if (held->blob != NULL && held->blob->data != NULL)
+		log->body_bytes -= held->blob->size;
+	blob_drop(held->blob);
+	*held = *entry;
+}
+
+void replica_log_evict_bodies(struct replica_log *log, uint64_t last)
+{
+	while (log->body_bytes > CACHE_BYTES && log->evict_next <= last) {
+		const struct core_entry *entry = slot(log, log->evict_next);
+
+		if (entry->index == log->evict_next && entry->blob != NULL &&
+		    entry->blob->data != NULL && entry->blob->size > 0) {
+			log->body_bytes -= entry->blob->size;
+			blob_forget(entry->blob);
+		}
+		log->evict_next++;
+	}
+}
+
+void replica_log_skip_to(struct replica_log *log, uint64_t index)
+{
+	if (log->evict_next <= index)
+		log->evict_next = index + 1;
+}
+
+void replica_log_reload_body(struct replica_log *log, const struct core_entry *entry)
+{
+	struct wal_record record;
+	int error;
+
+	if (entry->blob->size == 0 || entry->blob->data != NULL)
+		return;
+	error = wal_read(log->wal, entry->index, &record, &log->body);
+	if (error == 0 && record.body.len != entry->blob->size)
+		error = -EBADMSG;
+	if (error < 0) {
+		replica_node_fail(log->node, "cannot read an old entry from the log", error);
+		record.body = span_of(mem_zalloc(entry->blob->size, 1), entry->blob->size);
+		blob_recall(entry->blob, record.body); /* nothing leaves a replica that failed */
+		return;
+	}
+	blob_recall(entry->blob, record.body);
+	if (slot(log, entry->index)->blob == entry->blob)
+		log->body_bytes += entry->blob->size;
+	if (log->evict_next > entry->index)
+		log->evict_next = entry->index;
+}
+
+const struct core_entry *replica_log_entry(struct replica_log *log, uint64_t index)
+{
+	const struct core_entry *held = slot(log, index);
+	struct core_entry entry = { .index = index };
+	struct wal_record record;
+	int error;
+
+	if (held->index == index && held->blob != NULL) {
+		replica_log_reload_body(log, held);
+		return held;
+	}
+	error = wal_read(log->wal, index, &record, &log->body);
+	if (error < 0) {
+		replica_node_fail(log->node, "cannot read an entry from the log", error);
+		return NULL;
+	}
+	entry.epoch = record.epoch;
+	entry.kind = (enum core_kind)record.kind;
+	entry.blob = blob_new(record.body, span_of(NULL, 0));
+	/* A newer one keeps its place: it may not be on disk yet, and is wanted next. */
+	if (held->blob != NULL && held->index > index) {
+		blob_drop(log->uncached.blob);
+		log->uncached = entry;
+		return &log->uncached;
+	}
+	replica_log_cache(log, &entry);
+	blob_drop(entry.blob);
+	return held;
+}
+
+const struct core_blob *replica_log_replayed_body(struct replica_log *log,
+						  const struct wal_record *record)
+{
+	const struct core_entry *held = &log->cache[record->index % REPLICA_CACHE_ENTRIES];
+
+	if (held->index == record->index && held->epoch == record->epoch && held->blob != NULL)
+		return blob_use(held->blob);
+	return record->is_lost ? NULL : blob_new(record->body, span_of(NULL, 0));
+}
+
+/* --- writing records */
+
+static void add_record(struct replica_log *log, const struct wal_record *record,
+		       const struct core_blob *blob)
+{
+	if (log->record_count == log->record_cap) {
+		log->records = mem_grow(log->records, &log->record_cap, sizeof(*log->records));
+		log->record_blobs =
+			mem_resize(log->record_blobs, log->record_cap, sizeof(*log->record_blobs));
+	}
+	log->records[log->record_count] = *record;
+	log->record_blobs[log->record_count++] = blob_use(blob);
+}
+
+void replica_log_add_base(struct replica_log *log, uint64_t index)
+{
+	add_record(log, &(struct wal_record){ .type = WAL_BASE, .index = index }, NULL);
+}
+
+void replica_log_persist(struct replica_log *log, const struct core_effect *e)
+{
+	assert(e->seq > log->seq);
+	log->seq = e->seq;
+	if (e->entry_count == 0) {
+		struct wal_record record = { .type = WAL_STATE, .index = log->states.size };
+
+		/* The buffer may move: the place is put in when the records are written. */
+		buf_add(&log->states, span_of(e->head, e->head_size));
+		record.body.len = e->head_size;
+		add_record(log, &record, NULL);
+	}
+	for (uint32_t i = 0; i < e->entry_count; i++) {
+		const struct core_entry *entry = &e->entries[i];
+		struct wal_record record = { .type = WAL_ENTRY,
+					     .kind = (uint8_t)entry->kind,
+					     .index = entry->index,
+					     .epoch = entry->epoch };
+
+		assert(entry->blob != NULL);
+		replica_log_reload_body(log, entry);
+		add_record(log, &record, entry->blob);
+		replica_log_cache(log, entry);
+	}
+}
+
+static void sync_run(void *arg)
+{
+	struct replica_log *log = arg;
+
+	wal_sync_run(&log->sync);
+}
+
+static void synced(void *arg)
+{
+	struct replica_log *log = arg;
+	int error = wal_sync_end(log->wal, &log->sync);
+
+	if (error < 0) {
+		replica_node_fail(log->node, "cannot sync the log", error);
+		return;
+	}
+	if (log->node->has_failed)
+		return;
+	log->persisted_seq = log->sync_seq;
+	log->on_synced(log->on_synced_arg);
+}
+
+static void maintenance_run(void *arg)
+{
+	struct replica_log *log = arg;
+
+	wal_maintenance_run(&log->maintenance);
+}
+
+static void maintenance_done(void *arg)
+{
+	struct replica_log *log = arg;
+
+	wal_maintenance_end(log->wal, &log->maintenance);
+}
+
+static void start_sync(struct replica_log *log)
+{
+	if (!wal_sync_start(log->wal, &log->sync))
+		return;
+	/* A sync that leaves a part to the next one promises nothing yet. */
+	log->sync_seq = log->sync.number == wal_last(log->wal) ? log->seq : log->persisted_seq;
+	loop_work(log->node->config.loop, sync_run, synced, log);
+}
+
+void replica_log_flush(struct replica_log *log)
+{
+	int error;
+
+	for (size_t i = 0; i < log->record_count; i++) {
+		struct wal_record *record = &log->records[i];
+
+		log->bytes_since_snapshot += RECORD_BYTES;
+		if (record->type == WAL_STATE) {
+			record->body.data = log->states.data + record->index;
+			record->index = 0;
+		} else if (record->type == WAL_ENTRY) {
+			record->body = blob_span(log->record_blobs[i]);
+			log->bytes_since_snapshot += record->body.len;
+		}
+	}
+	error = wal_append(log->wal, log->records, log->record_count);
+	for (size_t i = 0; i < log->record_count; i++)
+		blob_drop(log->record_blobs[i]);
+	log->record_count = 0;
+	buf_reset(&log->states);
+	if (error < 0) {
+		replica_node_fail(log->node, "cannot write the log", error);
+		return;
+	}
+	start_sync(log);
+	if (wal_maintenance_start(log->wal, &log->maintenance))
+		loop_work(log->node->config.loop, maintenance_run, maintenance_done, log);
+	replica_log_evict_bodies(log, log->node->state.applied);
+}

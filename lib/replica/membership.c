@@ -1,0 +1,337 @@
+/*
+ * Changes of the members. The member that is asked works the change out from the members that it
+ * has applied, and sends it to the leader as
+ *
+ *	u64 index of the configuration that it was made from, the whole new configuration
+ *
+ * The leader proposes it only while that configuration is the latest one. So sending a change again
+ * is safe, and of two changes made from the same configuration the later one is worked out anew.
+ *
+ * A process that links and is no member gets the index of our configuration. If it had joined and
+ * knows only an older one, it was removed since.
+ */
+#include "replica/membership.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "codec/wire_buf.h"
+
+#include "base/banned.h"
+
+enum {
+	CATCH_UP_MS =
+		1000, /* who has within that time what was acknowledged before it is up to date */
+	OWN_TIMEOUT_MS = 5000,
+	NOOP_MS = 2000,
+	CONFIG_BYTES = 8 + CORE_HEAD_BYTES_MAX + CORE_MEMBERS_MAX * sizeof(struct cluster_member)
+};
+
+static uint64_t applied_config_index(const struct replica_membership *membership)
+{
+	return membership->node->state.membership.since;
+}
+
+static const struct cluster_member *find_self(const struct replica_membership *membership,
+					      const struct cluster_members *members)
+{
+	return cluster_members_find(members, membership->node->config.self);
+}
+
+/* --- who takes part */
+
+/* How the others should know this member; false where they do, or where it is too early. */
+static bool must_announce_self(const struct replica_membership *membership,
+			       struct cluster_change *out)
+{
+	const struct cluster_member *self =
+		find_self(membership, &membership->node->config.members);
+
+	if (self == NULL || find_self(membership, &membership->node->members) == NULL ||
+	    !membership->has_joined || membership->is_removed)
+		return false;
+	*out = (struct cluster_change){ .type = CLUSTER_INTRODUCE, .member = *self };
+	return !cluster_members_have(&membership->node->members, out);
+}
+
+void replica_membership_start(struct replica_membership *membership)
+{
+	const struct cluster_member *found =
+		find_self(membership, &membership->node->config.members);
+	struct cluster_member self;
+	struct cluster_change change;
+
+	if (found == NULL)
+		return;
+	/* A learner joins a cluster whose log begins without it. */
+	membership->has_joined = found->role == CORE_VOTER;
+	self = *found;
+	if (membership->node->config.client_urls != NULL)
+		(void)snprintf(self.client_urls, sizeof(self.client_urls), "%s",
+			       membership->node->config.client_urls);
+	(void)cluster_members_put(&membership->node->config.members, &self); /* in its own place */
+	membership->node->config.client_urls = NULL; /* the caller's */
+	membership->must_announce = must_announce_self(membership, &change);
+}
+
+void replica_membership_on_replay(struct replica_membership *membership,
+				  const struct core_entry *entry)
+{
+	struct cluster_members members;
+
+	if (entry->kind != CORE_CONFIG || entry->blob == NULL ||
+	    cluster_members_decode(&members, blob_span(entry->blob)) < 0)
+		return;
+	membership->replayed = members;
+	membership->replayed_index = entry->index;
+}
+
+void replica_membership_reload(struct replica_membership *membership)
+{
+	struct cluster_members members;
+	struct cluster_change change;
+
+	if (cluster_members_decode(&members, buf_span(&membership->node->state.config)) < 0)
+		return;
+	if (find_self(membership, &members) != NULL)
+		membership->has_joined = true;
+	else if (membership->has_joined)
+		membership->is_removed = true;
+	else
+		return; /* of the time before it was added: those it knows are the later ones */
+	membership->node->members = members;
+	membership->must_announce = must_announce_self(membership, &change);
+	membership->node->next_check_ms = 0; /* somebody may wait for this */
+	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
+		if (membership->node->links[i].peer != 0)
+			replica_membership_notify_removed(membership,
+							  membership->node->links[i].peer,
+							  membership->node->links[i].session);
+}
+
+void replica_membership_notify_removed(struct replica_membership *membership, uint64_t peer,
+				       uint64_t session)
+{
+	uint64_t index = applied_config_index(membership);
+
+	if (membership->has_joined && index != 0 &&
+	    cluster_members_find(&membership->node->members, peer) == NULL)
+		replica_node_send(membership->node, peer, session, REPLICA_FRAME_REMOVED, &index, 1,
+				  span_of(NULL, 0));
+}
+
+void replica_membership_on_removed(struct replica_membership *membership, uint64_t peer,
+				   struct span payload)
+{
+	struct wire w = wire_reader(payload);
+	uint64_t index = wire_u64(&w);
+
+	if (membership->node->config.is_proven != NULL &&
+	    !membership->node->config.is_proven(membership->node->config.send_arg, peer))
+		return; /* anybody could end this member */
+
+	/* A member that lags behind may not know yet that this one was added. */
+	if (wire_done(&w) == 0 && membership->has_joined &&
+	    index > applied_config_index(membership))
+		membership->is_removed = true;
+}
+
+/* --- proposing */
+
+/* Moves an idle log past a configuration entry that was lost with a leader. */
+static void append_noop(struct replica_membership *membership)
+{
+	uint64_t now_ms = loop_now_ms(membership->node->config.loop);
+
+	if (now_ms < membership->noop_ms)
+		return;
+	membership->noop_ms = now_ms + NOOP_MS;
+	replica_writes_add(membership->writes, &(struct kv_entry){ .type = KV_ENTRY_NOOP },
+			   OWN_TIMEOUT_MS, replica_ignore_result, NULL);
+}
+
+void replica_membership_on_proposal(struct replica_membership *membership, struct span payload)
+{
+	struct wire w = wire_reader(payload);
+	uint64_t made_from = wire_u64(&w);
+	struct span bytes = wire_raw(&w, w.left);
+	const struct core_blob *blob;
+	struct cluster_members members;
+
+	if (!membership->node->is_leader || wire_done(&w) < 0 ||
+	    made_from != applied_config_index(membership) ||
+	    cluster_members_decode(&members, bytes) < 0)
+		return;
+	if (membership->log->config_index > membership->node->state.applied) {
+		append_noop(membership);
+		return;
+	}
+	blob = blob_new(bytes, span_of(NULL, 0));
+	/* Refused or lost: it is worked out again. */
+	replica_driver_step(membership->driver,
+			    (struct core_event){ .type = CORE_PROPOSE,
+						 .cookie = REPLICA_COOKIE_FORWARDED,
+						 .kind = CORE_CONFIG,
+						 .blob = blob });
+	blob_drop(blob);
+}
+
+static void forward(struct replica_membership *membership, const struct cluster_members *members)
+{
+	struct buf bytes = BUF_INIT(CONFIG_BYTES);
+	struct wire_writer w = wire_buf(&bytes);
+	uint64_t session = replica_node_session(membership->node, membership->node->leader);
+	struct span part;
+	int error;
+
+	wire_put_u64(&w, applied_config_index(membership));
+	cluster_members_encode(members, &w);
+	error = wire_end(&w);
+	assert(error == 0);
+	part = buf_span(&bytes);
+	if (membership->node->is_leader)
+		replica_membership_on_proposal(membership, part);
+	else if (session != 0)
+		replica_node_send(membership->node, membership->node->leader, session,
+				  REPLICA_FRAME_MEMBERS, NULL, 0, part);
+	buf_release(&bytes);
+}
+
+/* --- waiting */
+
+/* Whether those voters that this member is linked with go on without the others. */
+static bool has_majority(const struct replica_membership *membership,
+			 const struct cluster_members *members)
+{
+	uint32_t there = 0;
+
+	for (uint32_t i = 0; i < members->count; i++) {
+		uint64_t id = members->all[i].id;
+
+		there += members->all[i].role == CORE_VOTER &&
+			 (id == membership->node->config.self ||
+			  replica_node_session(membership->node, id) != 0);
+	}
+	return there > cluster_members_count(members, CORE_VOTER) / 2;
+}
+
+static enum cluster_refusal compute_members(const struct replica_membership *membership,
+					    const struct cluster_change *change,
+					    struct cluster_members *out)
+{
+	enum cluster_refusal refusal;
+
+	*out = membership->node->members;
+	refusal = cluster_members_change(out, change);
+	if (refusal == CLUSTER_OK && change->type == CLUSTER_REMOVE &&
+	    !has_majority(membership, out))
+		return CLUSTER_TOO_FEW;
+	return refusal;
+}
+
+enum cluster_refusal replica_membership_validate(const struct replica_membership *membership,
+						 const struct cluster_change *change)
+{
+	struct cluster_members next;
+
+	return compute_members(membership, change, &next);
+}
+
+static void complete_change(struct replica_pending_change *c, enum replica_result result)
+{
+	replica_done_fn *done = c->done;
+
+	c->done = NULL;
+	done(c->arg, result, NULL);
+}
+
+static void retry_change(struct replica_membership *membership, struct replica_pending_change *c)
+{
+	struct cluster_members next;
+
+	if (cluster_members_have(&membership->node->members, &c->what) ||
+	    (membership->is_removed && c->what.type == CLUSTER_REMOVE &&
+	     c->what.member.id == membership->node->config.self))
+		complete_change(c, REPLICA_DONE);
+	else if (loop_now_ms(membership->node->config.loop) >= c->deadline_ms)
+		complete_change(c, REPLICA_UNKNOWN);
+	else if (compute_members(membership, &c->what, &next) != CLUSTER_OK)
+		complete_change(c, REPLICA_REFUSED);
+	else
+		forward(membership, &next);
+}
+
+static void start_change(struct replica_membership *membership, struct replica_pending_change *c,
+			 const struct cluster_change *what, uint64_t timeout_ms)
+{
+	c->what = *what;
+	c->deadline_ms = loop_now_ms(membership->node->config.loop) + timeout_ms;
+	membership->node->next_check_ms = 0; /* at the end of this turn */
+}
+
+void replica_membership_change(struct replica_membership *membership,
+			       const struct cluster_change *change, uint64_t timeout_ms,
+			       replica_done_fn *done, void *arg)
+{
+	struct replica_pending_change *c = &membership->changes[REPLICA_CHANGE_CLIENT];
+
+	if (membership->node->has_failed || c->done != NULL) {
+		done(arg, membership->node->has_failed ? REPLICA_NO_LEADER : REPLICA_BUSY, NULL);
+		return;
+	}
+	c->done = done;
+	c->arg = arg;
+	start_change(membership, c, change, timeout_ms);
+}
+
+void replica_membership_cancel(struct replica_membership *membership, const void *arg)
+{
+	struct replica_pending_change *c = &membership->changes[REPLICA_CHANGE_CLIENT];
+
+	if (c->done != NULL && c->arg == arg)
+		c->done = NULL;
+}
+
+void replica_membership_release(struct replica_membership *membership)
+{
+	for (size_t i = 0; i < REPLICA_CHANGES; i++)
+		if (membership->changes[i].done != NULL)
+			complete_change(&membership->changes[i], REPLICA_UNKNOWN);
+}
+
+/* --- introducing oneself */
+
+static void caught_up(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct replica_membership *membership = arg;
+	struct replica_pending_change *c = &membership->changes[REPLICA_CHANGE_OWN];
+	struct cluster_change what;
+
+	(void)reply;
+	membership->is_catching_up = false;
+	if (result != REPLICA_DONE || membership->node->has_failed || c->done != NULL ||
+	    !must_announce_self(membership, &what))
+		return;
+	c->done = replica_ignore_result;
+	start_change(membership, c, &what, OWN_TIMEOUT_MS);
+}
+
+bool replica_membership_is_pending(const struct replica_membership *membership)
+{
+	for (size_t i = 0; i < REPLICA_CHANGES; i++)
+		if (membership->changes[i].done != NULL)
+			return true;
+	return membership->must_announce;
+}
+
+void replica_membership_advance(struct replica_membership *membership)
+{
+	for (size_t i = 0; i < REPLICA_CHANGES; i++)
+		if (membership->changes[i].done != NULL)
+			retry_change(membership, &membership->changes[i]);
+	if (!membership->must_announce || membership->is_catching_up ||
+	    membership->changes[REPLICA_CHANGE_OWN].done != NULL)
+		return;
+	membership->is_catching_up = true;
+	replica_reads_add(membership->reads, CATCH_UP_MS, caught_up, membership);
+}

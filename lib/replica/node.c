@@ -1,0 +1,111 @@
+/*
+ * The table of links to other members, and the encoding of frames.
+ */
+#include "replica/node.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "codec/wire.h"
+#include "core/kv/entry.h"
+
+#include "base/banned.h"
+
+enum {
+	WHY_BYTES = LIMIT_ERR_BYTES + 100
+};
+
+void replica_node_fail(struct replica_node *node, const char *what, int error)
+{
+	char why[WHY_BYTES];
+	struct err err;
+
+	if (node->has_failed)
+		return;
+	node->has_failed = true;
+	err_set_errno(&err, error);
+	(void)snprintf(why, sizeof(why), "%.90s: %s", what, err.text);
+	node->config.on_failure(node->config.failure_arg, why);
+}
+
+uint64_t replica_node_session(const struct replica_node *node, uint64_t peer)
+{
+	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
+		if (node->links[i].peer == peer)
+			return node->links[i].session;
+	return 0;
+}
+
+bool replica_node_set_link(struct replica_node *node, uint64_t peer, uint64_t session, bool is_up,
+			   uint64_t *old_out)
+{
+	size_t count = REPLICA_LINKS_MAX, at = 0, room = count;
+	uint64_t old = 0;
+
+	assert(peer != 0);
+	for (at = 0; at < count && node->links[at].peer != peer; at++)
+		if (node->links[at].peer == 0 && room == count)
+			room = at;
+	if (at == count)
+		at = room;
+	if (at == count || (!is_up && node->links[at].session != session))
+		return false;
+	if (node->links[at].peer == peer && node->links[at].session != 0)
+		old = node->links[at].session;
+	node->links[at].peer = is_up ? peer : 0;
+	node->links[at].session = is_up ? session : 0;
+	node->links[at].last_entry_type = 0;
+	*old_out = old;
+	return true;
+}
+
+void replica_node_send(struct replica_node *node, uint64_t peer, uint64_t session,
+		       enum replica_frame type, const uint64_t *numbers, size_t count,
+		       struct span bytes)
+{
+	uint8_t head[REPLICA_FRAME_NUMBERS_MAX * sizeof(uint64_t)];
+	struct wire_writer w = wire_writer(head, sizeof(head));
+	struct span parts[2];
+
+	for (size_t i = 0; i < count; i++)
+		wire_put_u64(&w, numbers[i]);
+	parts[0] = span_of(head, w.used);
+	parts[1] = bytes;
+	node->config.send(node->config.send_arg, peer, session, (uint8_t)type, parts, 2);
+}
+
+void replica_node_request_read_index(struct replica_node *node, uint64_t id)
+{
+	replica_node_send(node, node->leader, replica_node_session(node, node->leader),
+			  REPLICA_FRAME_READ, &id, 1, span_of(NULL, 0));
+}
+
+void replica_node_send_entry_types(struct replica_node *node, uint64_t peer, uint64_t session)
+{
+	const uint8_t last = KV_ENTRY_LAST;
+
+	replica_node_send(node, peer, session, REPLICA_FRAME_ENTRIES, NULL, 0,
+			  span_of(&last, sizeof(last)));
+}
+
+void replica_node_on_entry_types(struct replica_node *node, uint64_t peer, struct span payload)
+{
+	struct wire w = wire_reader(payload);
+	uint8_t last = wire_u8(&w);
+
+	for (size_t i = 0; wire_done(&w) == 0 && i < REPLICA_LINKS_MAX; i++)
+		if (node->links[i].peer == peer)
+			node->links[i].last_entry_type = last;
+}
+
+bool replica_node_can_decode(const struct replica_node *node, uint64_t member,
+			     enum kv_entry_type type)
+{
+	if (member == node->config.self)
+		return true;
+	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
+		if (node->links[i].peer == member)
+			return node->links[i].last_entry_type >= type;
+	return false;
+}

@@ -1,0 +1,255 @@
+/*
+ * Rounds of local reads, and the leader's handling of read index requests from other members.
+ */
+#include "replica/reads.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+enum {
+	ROUNDS_IN_FLIGHT = 2,
+	REMOTE_READS_MAX = 4096,
+};
+
+/* Local reads that share one read index request. */
+struct replica_round {
+	struct replica_round *next;
+	uint64_t id;
+	struct replica_waiters waiters;
+	bool is_submitted, has_index;
+	uint64_t index, submitted_ms;
+};
+
+/* Another member's read index request. */
+struct replica_remote_read {
+	uint64_t cookie, peer, session, id;
+};
+
+void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
+		       void *arg)
+{
+	if (reads->node->has_failed || replica_lag_is_cut_off(reads->lag)) {
+		done(arg, REPLICA_NO_LEADER, NULL);
+		return;
+	}
+	if (reads->queued.count >= REPLICA_WAITING_MAX) {
+		done(arg, REPLICA_BUSY, NULL);
+		return;
+	}
+	replica_waiters_add(&reads->queued, done, arg,
+			    loop_now_ms(reads->node->config.loop) + timeout_ms);
+}
+
+static bool request_index(struct replica_reads *reads, struct replica_round *round)
+{
+	uint64_t session =
+		reads->node->is_leader ? 0 : replica_node_session(reads->node, reads->node->leader);
+
+	if (!reads->node->is_leader && session == 0)
+		return false;
+	round->is_submitted = true;
+	round->submitted_ms = loop_now_ms(reads->node->config.loop);
+	if (reads->node->is_leader)
+		replica_driver_step(
+			reads->driver,
+			(struct core_event){ .type = CORE_READ,
+					     .cookie = round->id << 2 | REPLICA_COOKIE_READ });
+	else
+		replica_node_request_read_index(reads->node, round->id);
+	return round->is_submitted;
+}
+
+void replica_reads_submit(struct replica_reads *reads)
+{
+	uint64_t now_ms = loop_now_ms(reads->node->config.loop);
+	struct replica_round **end = &reads->rounds;
+	uint32_t out = 0;
+
+	for (; *end != NULL; end = &(*end)->next)
+		out += !(*end)->has_index;
+	if (reads->queued.count > 0 && out < ROUNDS_IN_FLIGHT) {
+		struct replica_round *round = mem_zalloc(1, sizeof(*round));
+
+		round->id = replica_driver_new_read_id(reads->driver);
+		round->waiters = reads->queued;
+		reads->queued = (struct replica_waiters){ 0 };
+		*end = round;
+	}
+	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next) {
+		if (round->has_index ||
+		    (round->is_submitted && now_ms - round->submitted_ms < REPLICA_RESEND_MS))
+			continue;
+		if (!request_index(reads, round))
+			break;
+	}
+}
+
+/* --- questions of others */
+
+void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64_t session,
+			      struct span payload)
+{
+	struct wire w = wire_reader(payload);
+	struct replica_remote_read q = { .peer = peer, .session = session, .id = wire_u64(&w) };
+
+	if (wire_done(&w) < 0 || !reads->node->is_leader || reads->remote_count >= REMOTE_READS_MAX)
+		return;
+	reads->remote = mem_room(reads->remote, reads->remote_count, &reads->remote_cap,
+				 sizeof(*reads->remote));
+	q.cookie = replica_driver_new_read_id(reads->driver) << 2 | REPLICA_COOKIE_REMOTE_READ;
+	reads->remote[reads->remote_count++] = q;
+	replica_driver_step(reads->driver,
+			    (struct core_event){ .type = CORE_READ, .cookie = q.cookie });
+}
+
+/* The question of that cookie, taken off the list; false where it is not there. */
+static bool remove_remote_read(struct replica_reads *reads, uint64_t cookie,
+			       struct replica_remote_read *out)
+{
+	for (size_t i = 0; i < reads->remote_count; i++) {
+		if (reads->remote[i].cookie != cookie)
+			continue;
+		*out = reads->remote[i];
+		reads->remote_count--;
+		memmove(&reads->remote[i], &reads->remote[i + 1],
+			(reads->remote_count - i) * sizeof(*reads->remote));
+		return true;
+	}
+	return false;
+}
+
+/* --- answers */
+
+static void set_index(struct replica_reads *reads, uint64_t id, uint64_t index)
+{
+	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next)
+		if (round->id == id && !round->has_index) {
+			round->has_index = true;
+			round->index = index;
+		}
+	replica_lag_on_read_index(reads->lag, id, index);
+}
+
+void replica_reads_on_confirmed(struct replica_reads *reads, uint64_t cookie, uint64_t index)
+{
+	struct replica_remote_read q;
+
+	if ((cookie & 3) == REPLICA_COOKIE_READ)
+		set_index(reads, cookie >> 2, index);
+	else if (remove_remote_read(reads, cookie, &q) &&
+		 replica_node_session(reads->node, q.peer) == q.session)
+		replica_node_send(reads->node, q.peer, q.session, REPLICA_FRAME_READ_OK,
+				  (uint64_t[]){ q.id, index }, 2, span_of(NULL, 0));
+}
+
+void replica_reads_on_response(struct replica_reads *reads, struct span payload)
+{
+	struct wire w = wire_reader(payload);
+	uint64_t id = wire_u64(&w), index = wire_u64(&w);
+
+	if (wire_done(&w) == 0)
+		set_index(reads, id, index);
+}
+
+void replica_reads_on_refused(struct replica_reads *reads, uint64_t cookie)
+{
+	struct replica_remote_read q;
+
+	if ((cookie & 3) == REPLICA_COOKIE_REMOTE_READ) {
+		(void)remove_remote_read(reads, cookie, &q); /* the sender retries */
+		return;
+	}
+	if ((cookie & 3) != REPLICA_COOKIE_READ)
+		return;
+	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next)
+		if (round->id == cookie >> 2)
+			round->is_submitted = false;
+}
+
+void replica_reads_resubmit(struct replica_reads *reads)
+{
+	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next)
+		round->is_submitted = false;
+}
+
+static void free_round(struct replica_round *round)
+{
+	mem_free(round->waiters.all);
+	mem_free(round);
+}
+
+bool replica_reads_can_complete(const struct replica_reads *reads)
+{
+	for (const struct replica_round *round = reads->rounds; round != NULL; round = round->next)
+		if (round->has_index && round->index <= reads->node->state.applied)
+			return true;
+	return false;
+}
+
+void replica_reads_complete(struct replica_reads *reads)
+{
+	struct replica_round **at = &reads->rounds;
+
+	while (*at != NULL) {
+		struct replica_round *round = *at;
+
+		if (!round->has_index || round->index > reads->node->state.applied) {
+			at = &round->next;
+			continue;
+		}
+		*at = round->next; /* first, for the callbacks may start new reads */
+		replica_waiters_complete_all(&round->waiters, REPLICA_DONE);
+		free_round(round);
+	}
+}
+
+void replica_reads_expire(struct replica_reads *reads)
+{
+	uint64_t now_ms = loop_now_ms(reads->node->config.loop);
+	struct replica_round **at = &reads->rounds;
+
+	if (replica_lag_is_cut_off(reads->lag))
+		now_ms = UINT64_MAX; /* all are late */
+	replica_waiters_expire(&reads->queued, now_ms, REPLICA_NO_LEADER);
+	while (*at != NULL) {
+		struct replica_round *round = *at;
+
+		replica_waiters_expire(&round->waiters, now_ms, REPLICA_NO_LEADER);
+		if (round->waiters.pending > 0) {
+			at = &round->next;
+			continue;
+		}
+		*at = round->next;
+		free_round(round);
+	}
+}
+
+bool replica_reads_are_pending(const struct replica_reads *reads)
+{
+	return reads->rounds != NULL || reads->queued.count > 0;
+}
+
+void replica_reads_cancel(struct replica_reads *reads, const void *arg)
+{
+	replica_waiters_cancel(&reads->queued, arg);
+	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next)
+		replica_waiters_cancel(&round->waiters, arg);
+}
+
+void replica_reads_release(struct replica_reads *reads)
+{
+	replica_waiters_complete_all(&reads->queued, REPLICA_UNKNOWN);
+	while (reads->rounds != NULL) {
+		struct replica_round *round = reads->rounds;
+
+		reads->rounds = round->next;
+		replica_waiters_complete_all(&round->waiters, REPLICA_UNKNOWN);
+		free_round(round);
+	}
+	mem_free(reads->queued.all);
+	mem_free(reads->remote);
+}

@@ -1,0 +1,61 @@
+/*
+ * Linearizable reads by the read index method (Ongaro's dissertation, section 6.4).
+ *
+ * The leader reports its commit index after a quorum has confirmed its leadership, and a read
+ * completes when this member has applied that index. The reads of one turn form a round, which
+ * needs only one such request.
+ */
+#ifndef REPLICA_READS_H
+#define REPLICA_READS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "replica/driver.h"
+#include "replica/lag.h"
+#include "replica/node.h"
+#include "replica/waiters.h"
+
+struct replica_reads {
+	struct replica_node *node;
+	struct replica_driver *driver;
+	struct replica_lag *lag;
+	struct replica_waiters queued; /* reads that are not part of a round yet */
+	struct replica_round *rounds; /* oldest first */
+	struct replica_remote_read *remote; /* requests of other members that wait for a quorum */
+	size_t remote_count, remote_cap;
+};
+
+/* Complete all pending reads with REPLICA_UNKNOWN and free them. */
+void replica_reads_release(struct replica_reads *reads);
+
+/* See replica_read and replica_cancel. */
+void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
+		       void *arg);
+void replica_reads_cancel(struct replica_reads *reads, const void *arg);
+
+/* Start a round for the queued reads, and request the read index for each round that needs it. */
+void replica_reads_submit(struct replica_reads *reads);
+
+/* Make the next replica_reads_submit repeat all outstanding requests. */
+void replica_reads_resubmit(struct replica_reads *reads);
+
+/* Complete the rounds whose read index has been applied. */
+void replica_reads_complete(struct replica_reads *reads);
+bool replica_reads_can_complete(const struct replica_reads *reads);
+
+/* Fail the reads that have timed out, or all of them if this member is cut off. */
+void replica_reads_expire(struct replica_reads *reads);
+bool replica_reads_are_pending(const struct replica_reads *reads);
+
+/* Handle the core's response to CORE_READ. Refusals of other requests are ignored. */
+void replica_reads_on_confirmed(struct replica_reads *reads, uint64_t cookie, uint64_t index);
+void replica_reads_on_refused(struct replica_reads *reads, uint64_t cookie);
+
+/* Handle REPLICA_FRAME_READ and REPLICA_FRAME_READ_OK, respectively. */
+void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64_t session,
+			      struct span payload);
+void replica_reads_on_response(struct replica_reads *reads, struct span payload);
+
+#endif

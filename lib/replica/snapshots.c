@@ -1,0 +1,172 @@
+/*
+ * Writes a snapshot in slices, alternating between the event loop and the thread pool.
+ */
+#include "replica/snapshots.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/wire_buf.h"
+#include "core/kv/snapshot.h"
+#include "storage/snapshot_file.h"
+
+#include "base/banned.h"
+
+enum {
+	SLICE_BYTES = 512 << 10,
+	SNAPSHOT_LOG_BYTES = 32 << 20, /* of log between two, or as much as the last one had, */
+	LOG_SHARE = 8, /* but no more than this part of the quota */
+	CATCH_UP_FACTOR = 8 /* of the log between two, which may grow as large meanwhile */
+};
+
+static_assert(SLICE_BYTES + KV_SNAPSHOT_ROOM_BYTES < SNAPSHOT_PIECE_BYTES, "a slice is a piece");
+
+/* One that is being taken. */
+struct replica_snapshot_job {
+	struct replica_snapshots *snapshots;
+	struct kv_snapshot *snapshot;
+	struct snapshot_writer writer;
+	struct buf piece;
+	uint64_t index, epoch, bytes;
+	uint64_t wanted_index; /* older ones may go when it is there */
+	struct core_membership membership;
+	bool is_last;
+	int error;
+};
+
+static void free_job(struct replica_snapshot_job *job)
+{
+	job->snapshots->job = NULL;
+	kv_snapshot_close(job->snapshot);
+	snapshot_write_release(&job->writer);
+	buf_release(&job->piece);
+	mem_free(job);
+}
+
+/* On another thread: nothing but job->piece and job->writer is touched. */
+static void write_piece(void *arg)
+{
+	struct replica_snapshot_job *job = arg;
+
+	job->error = snapshot_write(&job->writer, buf_span(&job->piece));
+	if (job->error == 0 && job->is_last)
+		job->error = snapshot_write_end(&job->writer);
+}
+
+/* On another thread as well: to free the blocks of a large file can take a disk long. */
+static void clean(void *arg)
+{
+	const struct replica_snapshot_job *job = arg;
+
+	snapshot_clean(job->snapshots->node->config.dir, job->wanted_index);
+}
+
+static void cleaned(void *arg)
+{
+	free_job(arg);
+}
+
+static void finish(struct replica_snapshot_job *job)
+{
+	struct replica_snapshots *snapshots = job->snapshots;
+	struct core_event event = { .type = CORE_SNAPSHOT,
+				    .snapshot = CORE_SNAPSHOT_TAKEN,
+				    .index = job->index,
+				    .epoch = job->epoch,
+				    .membership = &job->membership };
+
+	if (job->index <= snapshots->latest_index) { /* another member sent a newer one meanwhile */
+		free_job(job);
+		return;
+	}
+	job->wanted_index = snapshots->previous_index = event.seq = snapshots->latest_index;
+	snapshots->latest_index = job->index;
+	snapshots->latest_bytes = job->bytes;
+	kv_snapshot_close(job->snapshot);
+	job->snapshot = NULL;
+	loop_work(snapshots->node->config.loop, clean, cleaned, job);
+	replica_driver_step(snapshots->driver, event);
+}
+
+static void written(void *arg)
+{
+	struct replica_snapshot_job *job = arg;
+	struct replica_snapshots *snapshots = job->snapshots;
+
+	if (job->error < 0 || job->snapshot == NULL || snapshots->node->has_failed) {
+		/* The previous snapshot and the log remain valid. Retry after more log. */
+		free_job(job);
+		return;
+	}
+	if (job->is_last) {
+		finish(job);
+		return;
+	}
+	buf_reset(&job->piece);
+	job->is_last = !kv_snapshot_read(job->snapshot, &job->piece, SLICE_BYTES);
+	job->bytes += job->piece.size;
+	loop_work(snapshots->node->config.loop, write_piece, written, job);
+}
+
+/* So much log from one to the next. Twice as much is kept on disk, for two snapshots are. */
+static uint64_t log_threshold(const struct replica_snapshots *snapshots, bool is_peer_catching_up)
+{
+	uint64_t most = snapshots->node->config.quota_bytes / LOG_SHARE,
+		 wanted = snapshots->node->config.snapshot_log_bytes;
+
+	if (wanted == 0)
+		wanted = snapshots->latest_bytes < most ? snapshots->latest_bytes : most;
+	if (snapshots->node->config.snapshot_log_bytes == 0 && wanted < SNAPSHOT_LOG_BYTES)
+		wanted = SNAPSHOT_LOG_BYTES;
+	return is_peer_catching_up ? CATCH_UP_FACTOR * wanted : wanted;
+}
+
+void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is_peer_catching_up)
+{
+	struct kv_snapshot *snapshot;
+	struct replica_snapshot_job *job;
+	struct wire_writer w;
+	int error;
+
+	if (snapshots->job != NULL ||
+	    snapshots->log->bytes_since_snapshot < log_threshold(snapshots, is_peer_catching_up) ||
+	    snapshots->node->state.applied <= snapshots->latest_index)
+		return;
+	snapshot = kv_snapshot_open(snapshots->node->state.kv);
+	if (snapshot == NULL)
+		return; /* somebody else reads one: later */
+	snapshots->log->bytes_since_snapshot = 0;
+	job = mem_zalloc(1, sizeof(*job));
+	*job = (struct replica_snapshot_job){ .snapshots = snapshots,
+					      .snapshot = snapshot,
+					      .writer = SNAPSHOT_WRITER_INIT,
+					      .index = snapshots->node->state.applied,
+					      .epoch = snapshots->node->state.epoch,
+					      .membership = snapshots->node->state.membership };
+	buf_init(&job->piece, SNAPSHOT_PIECE_BYTES);
+	if (snapshot_write_open(&job->writer, snapshots->node->config.dir, job->index) < 0) {
+		free_job(job);
+		return;
+	}
+	snapshots->job = job;
+	w = wire_buf(&job->piece);
+	cluster_state_encode(&snapshots->node->state, &w);
+	error = wire_end(&w);
+	assert(error == 0);
+	loop_work(snapshots->node->config.loop, write_piece, written, job);
+}
+
+void replica_snapshots_abandon(struct replica_snapshots *snapshots)
+{
+	if (snapshots->job == NULL)
+		return;
+	kv_snapshot_close(snapshots->job->snapshot); /* its thread ends in written() */
+	snapshots->job->snapshot = NULL;
+}
+
+void replica_snapshots_release(struct replica_snapshots *snapshots)
+{
+	if (snapshots->job != NULL)
+		free_job(snapshots->job);
+}

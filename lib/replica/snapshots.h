@@ -1,0 +1,35 @@
+/*
+ * Takes snapshots of this member's store. The store is serialized one slice at a time while it
+ * continues to serve requests, and the thread pool compresses and writes the slices.
+ */
+#ifndef REPLICA_SNAPSHOTS_H
+#define REPLICA_SNAPSHOTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "replica/driver.h"
+#include "replica/log.h"
+#include "replica/node.h"
+
+struct replica_snapshots {
+	struct replica_node *node;
+	struct replica_log *log;
+	struct replica_driver *driver;
+	uint64_t latest_index, latest_bytes;
+	uint64_t previous_index; /* the log is retained from this older snapshot on */
+	struct replica_snapshot_job *job; /* NULL unless a snapshot is being written */
+};
+
+void replica_snapshots_release(struct replica_snapshots *snapshots);
+
+/*
+ * Start a snapshot if enough log has been written since the last one. The threshold is higher
+ * while is_peer_catching_up, because a new snapshot discards log that the peer still needs.
+ */
+void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is_peer_catching_up);
+
+/* Abandon the snapshot that is being written, if any. */
+void replica_snapshots_abandon(struct replica_snapshots *snapshots);
+
+#endif

@@ -1,0 +1,52 @@
+/*
+ * Sends snapshots to members that are too far behind for the log, and receives and installs the
+ * snapshots of other members.
+ */
+#ifndef REPLICA_TRANSFER_H
+#define REPLICA_TRANSFER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "replica/driver.h"
+#include "replica/log.h"
+#include "replica/node.h"
+#include "replica/snapshots.h"
+
+/* Replace the applied state with *state, taking its contents and leaving it empty. */
+typedef void replica_replace_fn(void *arg, struct cluster_state *state);
+
+struct replica_transfer {
+	struct replica_node *node;
+	struct replica_log *log;
+	struct replica_driver *driver;
+	struct replica_snapshots *snapshots;
+	replica_replace_fn *replace_state;
+	void *replace_state_arg;
+	struct replica_upload *uploads;
+	uint64_t upload_end_ms; /* when the last upload ended, successfully or not */
+	struct replica_download *download; /* NULL unless a snapshot is being received */
+};
+
+void replica_transfer_release(struct replica_transfer *transfer);
+
+/* Carry out CORE_SEND_SNAPSHOT and CORE_INSTALL, respectively. */
+void replica_transfer_send(struct replica_transfer *transfer, const struct core_effect *e);
+void replica_transfer_install(struct replica_transfer *transfer, const struct core_effect *e);
+
+/* Handle REPLICA_FRAME_OFFER, REPLICA_FRAME_WANT and REPLICA_FRAME_CHUNK, respectively. */
+void replica_transfer_on_offer(struct replica_transfer *transfer, uint64_t peer, uint64_t session,
+			       struct span payload);
+void replica_transfer_on_want(struct replica_transfer *transfer, uint64_t peer,
+			      struct span payload);
+void replica_transfer_on_chunk(struct replica_transfer *transfer, uint64_t peer,
+			       struct span payload);
+
+/* Abort the transfers that used this session. */
+void replica_transfer_on_link_lost(struct replica_transfer *transfer, uint64_t peer,
+				   uint64_t session);
+
+/* Return whether a snapshot is being sent, or was sent so recently that its log is still needed. */
+bool replica_transfer_is_peer_catching_up(const struct replica_transfer *transfer);
+
+#endif

@@ -1,0 +1,43 @@
+/*
+ * Lists of calls that wait for a result. Each callback runs at most once. A callback may cancel
+ * calls, and may add calls to any list except its own.
+ */
+#ifndef REPLICA_WAITERS_H
+#define REPLICA_WAITERS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "replica/replica.h"
+
+struct replica_waiter {
+	replica_done_fn *done; /* NULL once the call has completed or was canceled */
+	void *arg;
+	uint64_t deadline_ms;
+};
+
+struct replica_waiters {
+	struct replica_waiter *all;
+	uint32_t count;
+	uint32_t pending; /* calls that have not completed */
+	size_t cap;
+};
+
+void replica_waiters_add(struct replica_waiters *w, replica_done_fn *done, void *arg,
+			 uint64_t deadline_ms);
+
+/* Run the callback of the call at position at, unless that call has already completed. */
+void replica_waiters_complete(struct replica_waiters *w, uint32_t at, enum replica_result result,
+			      const struct kv_reply *reply);
+void replica_waiters_complete_all(struct replica_waiters *w, enum replica_result result);
+
+/* Complete the calls whose deadline is at or before now_ms. */
+void replica_waiters_expire(struct replica_waiters *w, uint64_t now_ms, enum replica_result result);
+
+/* Drop the calls that were added with arg, without running their callbacks. */
+void replica_waiters_cancel(struct replica_waiters *w, const void *arg);
+
+/* A callback for internal requests that are retried periodically, whatever their result. */
+replica_done_fn replica_ignore_result;
+
+#endif

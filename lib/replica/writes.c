@@ -1,0 +1,408 @@
+/*
+ * Batching, submission and expiry of writes.
+ */
+#include "replica/writes.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/wire_buf.h"
+#include "core/cluster/batch.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_INTERVAL_MS = 3, /* between batches while an earlier one is in flight */
+	GATHER_MS = 1, /* time for clients that just got a response to write again */
+	WAITING_BYTES_MAX = 64 << 20,
+	SLOW_LINK_BYTES_PER_MS = 100,
+	FORWARDED_MAX = 1024, /* batches of other members that wait to be proposed */
+	SLACK_MS = 2 * REPLICA_CHECK_MS /* a batch that nobody has seen is given up as a whole */
+};
+
+struct replica_forwarded {
+	struct replica_forwarded *next;
+	const struct core_blob *blob;
+};
+
+void replica_writes_init(struct replica_writes *writes, struct replica_node *node,
+			 struct replica_driver *driver, const struct replica_lag *lag,
+			 const struct replica_hash_history *hashes)
+{
+	*writes = (struct replica_writes){
+		.node = node, .driver = driver, .lag = lag, .hashes = hashes
+	};
+	writes->batches_end = &writes->batches;
+	writes->forwarded_end = &writes->forwarded;
+	writes->next_batch = 1;
+	buf_init(&writes->items, REPLICA_BATCH_BYTES + 2 * LIMIT_KV_ENTRY_BYTES);
+}
+
+static void seal(struct replica_writes *writes)
+{
+	const uint64_t applied = writes->node->state.applied;
+	struct cluster_batch head = { .origin = writes->node->config.boot,
+				      .number = writes->next_batch++ };
+	struct replica_batch *batch = mem_zalloc(1, sizeof(*batch));
+	uint8_t bytes[CLUSTER_BATCH_HEAD_BYTES];
+
+	if (replica_hash_history_find(writes->hashes, applied, &head.check_hash))
+		head.check_index = applied;
+	cluster_batch_encode(&head, bytes);
+	writes->sealed_ms = loop_now_ms(writes->node->config.loop);
+	batch->number = head.number;
+	batch->blob = blob_new(span_of(bytes, sizeof(bytes)), buf_span(&writes->items));
+	batch->waiters = writes->queued;
+	writes->queued = (struct replica_waiters){ 0 };
+	writes->waiting_bytes += batch->blob->size;
+	buf_reset(&writes->items);
+	*writes->batches_end = batch;
+	writes->batches_end = &batch->next;
+}
+
+/* --- new writes */
+
+static bool can_grow_store(const struct kv_entry *entry)
+{
+	if (entry->type == KV_ENTRY_LEASE_GRANT)
+		return true;
+	for (size_t i = 0; entry->type == KV_ENTRY_WRITE && i < entry->program.op_count; i++)
+		if (entry->program.ops[i].type == KV_OP_PUT)
+			return true;
+	return false;
+}
+
+/* What can be said at once; REPLICA_DONE: nothing. */
+static enum replica_result check_admission(const struct replica_writes *writes,
+					   const struct kv_entry *entry)
+{
+	if (writes->node->has_failed || replica_lag_is_cut_off(writes->lag))
+		return REPLICA_NO_LEADER;
+	if (entry != NULL && writes->node->state.alarms[REPLICA_ALARM_NO_SPACE - 1][0] != 0 &&
+	    can_grow_store(entry))
+		return REPLICA_NO_SPACE;
+	if (writes->waiting + writes->queued.count >= REPLICA_WAITING_MAX ||
+	    writes->waiting_bytes + writes->items.size >= WAITING_BYTES_MAX)
+		return REPLICA_BUSY;
+	return REPLICA_DONE;
+}
+
+/* Adds an item, whose bytes `put` appends; false where it is too large, and nothing is added. */
+static bool add_item(struct replica_writes *writes, enum cluster_item_type type,
+		     const struct kv_entry *entry, struct span bytes)
+{
+	size_t before = writes->items.size, size;
+	struct wire_writer w = wire_buf(&writes->items);
+
+	wire_put_u8(&w, (uint8_t)type);
+	wire_put_u32(&w, 0); /* the size, once it is known */
+	if (entry != NULL)
+		kv_entry_encode(entry, &w);
+	wire_put_raw(&w, bytes);
+	if (wire_end(&w) < 0 || writes->items.size - before > LIMIT_KV_ENTRY_BYTES) {
+		struct span kept = span_of(writes->items.data, before);
+
+		buf_reset(&writes->items); /* the bytes stay where they are */
+		buf_add(&writes->items, kept);
+		return false;
+	}
+	size = writes->items.size - before - CLUSTER_ITEM_HEAD_BYTES;
+	w = wire_writer(writes->items.data + before + 1, sizeof(uint32_t));
+	wire_put_u32(&w, (uint32_t)size);
+	return true;
+}
+
+void replica_writes_add(struct replica_writes *writes, const struct kv_entry *entry,
+			uint64_t timeout_ms, replica_done_fn *done, void *arg)
+{
+	enum replica_result result = check_admission(writes, entry);
+	struct kv_entry timed = *entry;
+
+	if (result != REPLICA_DONE) {
+		done(arg, result, NULL);
+		return;
+	}
+	if (writes->items.size >= REPLICA_BATCH_BYTES)
+		seal(writes);
+	timed.time_ms = clock_wall_ms();
+	if (add_item(writes, CLUSTER_ITEM_STORE, &timed, span_of(NULL, 0)))
+		replica_waiters_add(&writes->queued, done, arg,
+				    loop_now_ms(writes->node->config.loop) + timeout_ms);
+	else
+		done(arg, REPLICA_TOO_LARGE, NULL);
+}
+
+void replica_writes_add_alarm(struct replica_writes *writes, enum replica_alarm alarm,
+			      uint64_t member, bool is_on, uint64_t timeout_ms,
+			      replica_done_fn *done, void *arg)
+{
+	enum replica_result result = check_admission(writes, NULL);
+	uint8_t bytes[10];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+	bool has_room;
+
+	if (result != REPLICA_DONE) {
+		done(arg, result, NULL);
+		return;
+	}
+	wire_put_u8(&w, (uint8_t)alarm);
+	wire_put_u64(&w, member);
+	wire_put_bool(&w, is_on);
+	has_room = add_item(writes, CLUSTER_ITEM_ALARM, NULL, span_of(bytes, w.used));
+	assert(has_room);
+	replica_waiters_add(&writes->queued, done, arg,
+			    loop_now_ms(writes->node->config.loop) + timeout_ms);
+}
+
+/* --- giving them on */
+
+/* False where there is no room now. */
+static bool propose(struct replica_writes *writes, uint64_t cookie, const struct core_blob *blob)
+{
+	writes->was_refused = false;
+	replica_driver_step(writes->driver, (struct core_event){ .type = CORE_PROPOSE,
+								 .cookie = cookie,
+								 .kind = CORE_DATA,
+								 .blob = blob });
+	return !writes->was_refused;
+}
+
+void replica_writes_on_forwarded(struct replica_writes *writes, struct span payload)
+{
+	struct cluster_batch head;
+	struct replica_forwarded *f;
+	struct wire items;
+
+	/* Who does not lead lets it go: its owner gives it again. */
+	if (!writes->node->is_leader || writes->forwarded_count >= FORWARDED_MAX ||
+	    !cluster_batch_decode(payload, &head, &items))
+		return;
+	f = mem_zalloc(1, sizeof(*f));
+	f->blob = blob_new(payload, span_of(NULL, 0));
+	*writes->forwarded_end = f;
+	writes->forwarded_end = &f->next;
+	writes->forwarded_count++;
+}
+
+static void submit_forwarded(struct replica_writes *writes)
+{
+	while (writes->forwarded != NULL) {
+		struct replica_forwarded *f = writes->forwarded;
+
+		if (writes->node->is_leader &&
+		    !propose(writes, REPLICA_COOKIE_FORWARDED, f->blob) && writes->node->is_leader)
+			return;
+		writes->forwarded = f->next;
+		if (writes->forwarded == NULL)
+			writes->forwarded_end = &writes->forwarded;
+		writes->forwarded_count--;
+		blob_drop(f->blob);
+		mem_free(f);
+	}
+}
+
+/* Gives a batch to who leads; false where that cannot be now. */
+static bool submit(struct replica_writes *writes, struct replica_batch *batch)
+{
+	uint64_t session = writes->node->is_leader
+				   ? 0
+				   : replica_node_session(writes->node, writes->node->leader);
+
+	if (!writes->node->is_leader && session == 0)
+		return false;
+	batch->is_submitted = batch->was_submitted = true;
+	batch->submitted_ms = loop_now_ms(writes->node->config.loop);
+	if (writes->node->is_leader)
+		return propose(writes, batch->number << 2 | REPLICA_COOKIE_BATCH, batch->blob);
+	replica_node_send(writes->node, writes->node->leader, session, REPLICA_FRAME_BATCH, NULL, 0,
+			  blob_span(batch->blob));
+	return true;
+}
+
+/*
+ * The leader may have had no room for a batch. Another copy is the last thing that a slow link
+ * needs, so it gets the time that the first one takes, there and on to the others.
+ */
+static bool is_overdue(const struct replica_batch *b, uint64_t now_ms)
+{
+	uint64_t wait_ms = REPLICA_RESEND_MS + 2 * b->blob->size / SLOW_LINK_BYTES_PER_MS;
+
+	return now_ms - b->submitted_ms >= wait_ms << (b->resends < 8 ? b->resends : 8);
+}
+
+/*
+ * When the open batch may leave. Clients who are answered together write again together: with one
+ * message and one sync for all of them there is less to do, and they wait less than in groups that
+ * take turns. So what comes while writes are on their way waits for their end, and then for as many
+ * as there were; but neither for long.
+ */
+uint64_t replica_writes_seal_ms(const struct replica_writes *writes)
+{
+	uint32_t out = 0;
+
+	if (writes->queued.count == 0)
+		return UINT64_MAX;
+	for (const struct replica_batch *b = writes->batches; b != NULL; b = b->next)
+		out++;
+	/* Far members have many on their way, which leave the further apart the more there are. */
+	if (out > 0)
+		return writes->sealed_ms +
+		       BATCH_INTERVAL_MS * (1 + out / REPLICA_BATCHES_IN_FLIGHT);
+	return writes->queued.count < writes->recent_writes - writes->recent_writes / 8
+		       ? writes->applied_ms + GATHER_MS
+		       : 0;
+}
+
+void replica_writes_submit(struct replica_writes *writes)
+{
+	uint64_t now_ms = loop_now_ms(writes->node->config.loop), oldest = writes->next_batch;
+
+	submit_forwarded(writes);
+	if (writes->batches != NULL)
+		oldest = writes->batches->number;
+	if (replica_writes_seal_ms(writes) <= now_ms)
+		seal(writes);
+	writes->waiting = 0;
+	for (struct replica_batch *b = writes->batches; b != NULL; b = b->next)
+		writes->waiting += b->waiters.pending;
+	for (struct replica_batch *b = writes->batches; b != NULL; b = b->next) {
+		if (b->number >= oldest + CLUSTER_ORIGIN_WINDOW)
+			break; /* the stamps of the older ones would be forgotten */
+		if (b->is_submitted && (writes->node->is_leader || !is_overdue(b, now_ms)))
+			continue;
+		b->resends = b->is_submitted ? b->resends + 1 : 0;
+		/* Nobody has seen it yet, so that it can still be called off. */
+		if (!b->was_submitted && replica_lag_is_suspected(writes->lag))
+			break;
+		if (!submit(writes, b))
+			break;
+	}
+}
+
+void replica_writes_on_refused(struct replica_writes *writes, uint64_t cookie)
+{
+	writes->was_refused = true;
+	if ((cookie & 3) != REPLICA_COOKIE_BATCH)
+		return;
+	for (struct replica_batch *b = writes->batches; b != NULL; b = b->next)
+		if (b->number == cookie >> 2)
+			b->is_submitted = false;
+}
+
+void replica_writes_resubmit(struct replica_writes *writes)
+{
+	for (struct replica_batch *b = writes->batches; b != NULL; b = b->next)
+		b->is_submitted = false;
+}
+
+/* --- their end */
+
+static void free_batch(struct replica_batch *batch)
+{
+	if (batch == NULL)
+		return;
+	blob_drop(batch->blob);
+	mem_free(batch->waiters.all);
+	mem_free(batch);
+}
+
+void replica_writes_finish_batch(struct replica_writes *writes, struct replica_batch *batch)
+{
+	if (batch == NULL)
+		return;
+	writes->recent_writes = batch->waiters.count + writes->queued.count;
+	writes->applied_ms = loop_now_ms(writes->node->config.loop);
+	free_batch(batch);
+}
+
+struct replica_batch *replica_writes_remove_batch(struct replica_writes *writes, uint64_t number)
+{
+	for (struct replica_batch **at = &writes->batches; *at != NULL; at = &(*at)->next) {
+		struct replica_batch *batch = *at;
+
+		if (batch->number != number)
+			continue;
+		*at = batch->next;
+		if (batch->next == NULL)
+			writes->batches_end = at;
+		writes->waiting_bytes -= batch->blob->size;
+		return batch;
+	}
+	return NULL;
+}
+
+/* A batch that nobody has seen can be called off, if all of it is late or nobody will. */
+static void expire_unsubmitted(const struct replica_writes *writes, struct replica_batch *b,
+			       uint64_t now_ms)
+{
+	uint64_t last_ms = 0;
+
+	for (uint32_t i = 0; i < b->waiters.count; i++)
+		if (b->waiters.all[i].done != NULL && b->waiters.all[i].deadline_ms > last_ms)
+			last_ms = b->waiters.all[i].deadline_ms;
+	if (last_ms <= now_ms || replica_lag_is_cut_off(writes->lag))
+		replica_waiters_complete_all(&b->waiters, REPLICA_NO_LEADER);
+	else if (now_ms > SLACK_MS)
+		replica_waiters_expire(&b->waiters, now_ms - SLACK_MS, REPLICA_UNKNOWN);
+}
+
+void replica_writes_expire(struct replica_writes *writes)
+{
+	uint64_t now_ms = loop_now_ms(writes->node->config.loop);
+	struct replica_batch *next;
+
+	/* Without a leader nothing else seals: writes that came together fail together. */
+	if (writes->queued.count > 0)
+		seal(writes);
+	for (struct replica_batch *b = writes->batches; b != NULL; b = next) {
+		if (b->was_submitted)
+			replica_waiters_expire(&b->waiters, now_ms, REPLICA_UNKNOWN);
+		else
+			expire_unsubmitted(writes, b, now_ms);
+		next = b->next;
+		if (b->waiters.pending == 0)
+			free_batch(replica_writes_remove_batch(writes, b->number));
+	}
+}
+
+void replica_writes_drop_applied(struct replica_writes *writes)
+{
+	struct replica_batch *next;
+
+	for (struct replica_batch *b = writes->batches; b != NULL; b = next) {
+		next = b->next;
+		if (!cluster_origins_have(&writes->node->state.origins, writes->node->config.boot,
+					  b->number))
+			continue;
+		/* It happened, but what it answered is lost. */
+		(void)replica_writes_remove_batch(writes, b->number);
+		replica_waiters_complete_all(&b->waiters, REPLICA_UNKNOWN);
+		free_batch(b);
+	}
+}
+
+bool replica_writes_are_pending(const struct replica_writes *writes)
+{
+	return writes->batches != NULL || writes->queued.count > 0;
+}
+
+void replica_writes_cancel(struct replica_writes *writes, const void *arg)
+{
+	replica_waiters_cancel(&writes->queued, arg);
+	for (struct replica_batch *b = writes->batches; b != NULL; b = b->next)
+		replica_waiters_cancel(&b->waiters, arg);
+}
+
+void replica_writes_release(struct replica_writes *writes)
+{
+	replica_waiters_complete_all(&writes->queued, REPLICA_UNKNOWN);
+	while (writes->batches != NULL) {
+		replica_waiters_complete_all(&writes->batches->waiters, REPLICA_UNKNOWN);
+		free_batch(replica_writes_remove_batch(writes, writes->batches->number));
+	}
+	writes->node->is_leader = false;
+	submit_forwarded(writes); /* lets them go */
+	mem_free(writes->queued.all);
+	buf_release(&writes->items);
+}
