@@ -60,7 +60,7 @@ struct report {
 	struct opt_operands names;
 	uint64_t from_ms, to_ms, last_number;
 	struct event_columns columns;
-	struct map keys; /* to the place in members */
+	struct map keys; /* to the index in entries */
 	struct report_entry *entries;
 	size_t cap;
 	struct report_group groups[OPT_TEXTS_MAX];
@@ -75,11 +75,11 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
 	struct span name = subject_key(span_str(e->name), e->is_job, key);
-	const uint64_t *place = map_find(&r->keys, name);
+	const uint64_t *index = map_find(&r->keys, name);
 	size_t count = r->keys.count;
 
-	if (place != NULL)
-		return &r->entries[*place];
+	if (index != NULL)
+		return &r->entries[*index];
 	r->entries = mem_room(r->entries, count, &r->cap, sizeof(r->entries[0]));
 	r->entries[count] =
 		(struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),

@@ -1,5 +1,5 @@
 /*
- * All members know the key of the group, and each seals with one of its own that is made of it, as
+ * All members know the key of the group, and each signs with one of its own that is made of it, as
  * observers do. A member asks those that it was told of for as long as it runs, more rarely once it
  * has found somebody: one of them may come later, and know members that nobody here does. Names are
  * looked up anew each time, since the address behind one may change.

@@ -1,5 +1,5 @@
 /*
- * A member of a group (core/detect/swim) on the network: its datagrams, their seals, and the
+ * A member of a group (core/detect/swim) on the network: its datagrams, their MACs, and the
  * members that it is to find first.
  */
 #ifndef MONITOR_GROUP_H

@@ -1,5 +1,5 @@
 /*
- * A message: type, number, name. An update: state, incarnation, accuser, place, name. Names and
+ * A message: type, number, name. An update: state, incarnation, accuser, address, name. Names and
  * places have a byte with their length in front.
  */
 #include "codec/protocol/gossip.h"
@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	UPDATE_BYTES = 1 + 8 + 4 + 1 + 1, /* without place and name */
+	UPDATE_BYTES = 1 + 8 + 4 + 1 + 1, /* without address and name */
 	IPV4_ADDRESS_BYTES = 6
 };
 

@@ -90,7 +90,7 @@ bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static 
 	return true;
 }
 
-/* Of all but the seal itself. */
+/* Of all but the MAC itself. */
 static void compute_mac(struct hmac *hmac, struct span bytes, uint8_t mac[static HMAC_BYTES])
 {
 	memset(mac, 0, HMAC_BYTES);

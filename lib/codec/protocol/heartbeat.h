@@ -86,7 +86,7 @@ bool heartbeat_name_is_good(struct span name);
 void heartbeat_key(struct hmac *hmac, struct span name, uint8_t key[static HMAC_BYTES]);
 void heartbeat_observer_key(struct hmac *hmac, struct span name, uint8_t key[static HMAC_BYTES]);
 
-/* That in frames sealed with this key: 1 to 65535, or 0 where hmac is NULL. */
+/* That in frames signed with this key: 1 to 65535, or 0 where hmac is NULL. */
 uint16_t heartbeat_key_number(struct hmac *hmac);
 
 /* The same in a file, for the sender: its name, a tab, 64 hexadecimal digits. */

@@ -6,7 +6,7 @@
  * slowly, and waits longer, the more it misses.
  *
  *	struct swim *s = swim_new(&config);
- *	swim_join(s, &place, now_us);                 // somebody of the group
+ *	swim_join(s, &address);                       // somebody of the group
  *	swim_receive(s, &from, message, now_us);      // for each message
  *	swim_tick(s, now_us);                         // at swim_due_us
  *
@@ -45,7 +45,7 @@ struct swim *swim_new(const struct swim_config *config);
 /* NULL is fine. */
 void swim_free(struct swim *s);
 
-/* Asks the member at this place for all others. */
+/* Asks the member at this address for all others. */
 void swim_join(struct swim *s, const struct gossip_address *address);
 
 /* False where the sender is another one with the name of this member: nothing is done. */

@@ -67,7 +67,7 @@ struct monitor_config {
 	uint64_t mistake_every_ms; /* mean time between mistakes, at least; 0: senders decide */
 	struct keyring *keys;
 	const struct inventory *inventory; /* NULL: none */
-	bool has_observers; /* judge must confirm that a closed connection means a dead process */
+	bool has_observers; /* diagnose must confirm that a closed connection is a crash */
 	monitor_fn *on_change;
 	monitor_suspicion_fn
 		*on_suspicion; /* again and again while a sender is suspect; may be NULL */
@@ -111,7 +111,7 @@ void monitor_each(const struct monitor *m, monitor_fn *each, void *arg);
 
 /* --- For udp_listener.c and tcp_listener.c. */
 
-/* Who has sealed this frame, which is read into *out; NULL: nobody who could. */
+/* Who has signed this frame, which is read into *out; NULL: nobody who could. */
 struct sender *monitor_read(struct monitor *m, struct span frame, struct heartbeat *out);
 
 /* The host of a suspect sender takes what is sent to it, while its process says nothing. */

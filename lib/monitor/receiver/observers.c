@@ -205,7 +205,7 @@ static void read_relayed(struct observers *o, struct span pong)
 		s->suspicion->is_outbound_path_open = true;
 }
 
-/* Whether another monitor has sealed this frame, which is read into *h. */
+/* Whether another monitor has signed this frame, which is read into *h. */
 static bool read_frame(struct observers *o, struct span frame, struct heartbeat *h)
 {
 	struct keyring_key key;

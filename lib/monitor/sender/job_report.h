@@ -17,7 +17,7 @@ struct job_reporter *job_reporter_new(struct local_sender *sender, struct span t
 void job_reporter_free(struct job_reporter *d);
 
 /*
- * The reports that the monitor does not have, one behind the other, unsealed; their `sent_us` is a
+ * The reports that the monitor does not have, one behind the other, unsigned; their `sent_us` is a
  * point since 1970. To be changed while it is idle.
  */
 struct buf *job_reporter_reports(struct job_reporter *d);

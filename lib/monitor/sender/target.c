@@ -60,7 +60,7 @@ static void log_failure(struct target *t, const char *why)
 	t->is_reported = true;
 }
 
-/* Seals and sends; on the connection where udp is false. */
+/* Signs and sends; on the connection where udp is false. */
 static bool send_frame(struct target *t, const struct heartbeat *h, bool is_udp)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];

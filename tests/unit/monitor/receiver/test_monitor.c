@@ -95,7 +95,7 @@ static void give(struct world *w, const struct frame *f)
 			      &w->here, clock_now_us());
 }
 
-/* Seals a frame of the sender, keeps it and gives it to the monitor. */
+/* Signs a frame of the sender, keeps it and gives it to the monitor. */
 static void say(struct world *w, enum heartbeat_type type, uint64_t incarnation, uint64_t number)
 {
 	struct heartbeat h = { .type = type,
