@@ -37,8 +37,7 @@ make_collision()
 		make_collision "$algs"
 		run -1 --separate-stderr ckcheck update SUMS
 		assert_output_is $'FAILED\tx'
-		touch x
-		run -0 --separate-stderr ckcheck update SUMS
+		run -0 --separate-stderr ckcheck update --accept x SUMS
 		assert_output_is $'CHANGED\tx'
 		ckcheck check -s SUMS
 	done
