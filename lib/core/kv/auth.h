@@ -97,9 +97,6 @@ bool kv_auth_may_lease(const struct kv *kv, struct span user, uint64_t lease);
 enum kv_error kv_auth_judge(const struct kv *kv, const struct kv_entry *entry);
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change);
 
-/* The change alone, without its part in the hash and the size: for decoding. */
-enum kv_error kv_auth_change_apply(struct kv_auth *auth, const struct kv_auth_change *change);
-
 /* For entries. */
 void kv_auth_change_encode(const struct kv_auth_change *change, struct wire_writer *w);
 struct kv_auth_change kv_auth_change_decode(struct wire *w);
