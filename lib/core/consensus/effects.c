@@ -8,6 +8,13 @@
 
 #include "base/banned.h"
 
+void effects_reset(struct core_out *out)
+{
+	assert(out != NULL);
+	out->count = out->bytes_used = out->entries_used = 0;
+	out->more = false;
+}
+
 struct core_effect *effects_add(struct core_out *out, enum core_effect_type type)
 {
 	struct core_effect *effect;
@@ -100,6 +107,21 @@ bool effects_role(struct core_out *out, uint64_t seq, uint64_t leader, uint64_t 
 	effect->epoch = epoch;
 	effect->is_leader = is_leader;
 	return true;
+}
+
+void effects_outcome(struct core_out *out, const struct core_event *request,
+		     enum core_outcome outcome, uint64_t leader, uint64_t epoch, uint64_t index)
+{
+	struct core_effect *effect = effects_add(out, CORE_OUTCOME);
+
+	assert(effect != NULL);
+	assert(request->type == CORE_PROPOSE || request->type == CORE_READ);
+	assert(outcome != CORE_ACCEPTED || index > 0);
+	effect->cookie = request->cookie;
+	effect->outcome = outcome;
+	effect->peer = leader;
+	effect->index = outcome == CORE_ACCEPTED ? index : 0;
+	effect->epoch = epoch;
 }
 
 bool effects_load(struct core_out *out, uint64_t peer, uint64_t first)

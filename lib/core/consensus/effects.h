@@ -8,6 +8,9 @@
 #include "core/consensus/core.h"
 #include "core/consensus/log.h"
 
+/* Remove all effects. Every step begins with this call. */
+void effects_reset(struct core_out *out);
+
 /* A new effect, or NULL. */
 struct core_effect *effects_add(struct core_out *out, enum core_effect_type type);
 
@@ -29,6 +32,13 @@ bool effects_records(struct core_out *out, struct log *log, uint64_t *seq);
 bool effects_role(struct core_out *out, uint64_t seq, uint64_t leader, uint64_t epoch,
 		  bool is_leader);
 
+/*
+ * Report the outcome of a CORE_PROPOSE or CORE_READ. index is the position of an accepted proposal
+ * and is ignored otherwise. Call it early in the step, while out is certain to have room.
+ */
+void effects_outcome(struct core_out *out, const struct core_event *request,
+		     enum core_outcome outcome, uint64_t leader, uint64_t epoch, uint64_t index);
+
 /* For another member: entries from the disk, or the latest snapshot. */
 bool effects_load(struct core_out *out, uint64_t peer, uint64_t first);
 bool effects_send_snapshot(struct core_out *out, uint64_t peer, uint64_t session);
@@ -36,9 +46,6 @@ bool effects_send_snapshot(struct core_out *out, uint64_t peer, uint64_t session
 /* How many of the entries one message takes, and their bytes. It ends in front of a lost body. */
 uint32_t effects_batch(const struct core_config *config, const struct core_entry *entries,
 		       uint32_t count, uint64_t *bytes_out);
-
-/* Whether there is room for so many entries. */
-bool effects_fit(struct core_out *out, uint32_t count);
 
 /* Whether there is room for so many entries. */
 bool effects_fit(struct core_out *out, uint32_t count);

@@ -279,15 +279,9 @@ void paxos_on_accepted(struct paxos *r, struct paxos_peer *from, const struct pa
 static void answer(const struct paxos *r, const struct core_event *event, struct core_out *out,
 		   enum core_outcome outcome)
 {
-	struct core_effect *effect = effects_add(out, CORE_OUTCOME);
-
-	assert(effect != NULL);
 	assert(outcome != CORE_ACCEPTED || r->role == PAXOS_LEADER);
-	effect->cookie = event->cookie;
-	effect->outcome = outcome;
-	effect->peer = r->leader;
-	effect->index = outcome == CORE_ACCEPTED ? r->last + 1 : 0;
-	effect->epoch = r->promised;
+	assert(outcome != CORE_ACCEPTED || event->type == CORE_PROPOSE);
+	effects_outcome(out, event, outcome, r->leader, r->promised, r->last + 1);
 }
 
 static enum core_outcome check_proposal(const struct paxos *r, const struct core_event *event)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "core/consensus/effects.h"
 
 #include "base/banned.h"
 
@@ -235,8 +236,7 @@ static void paxos_step(void *self, const struct core_event *event, struct core_o
 	assert(event->type >= CORE_REPLAY);
 	assert(event->now_ms >= r->now_ms);
 	r->now_ms = event->now_ms;
-	out->count = out->bytes_used = out->entries_used = 0;
-	out->more = false;
+	effects_reset(out);
 	handle(r, event, out);
 	if (!r->is_started)
 		return;

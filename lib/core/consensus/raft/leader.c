@@ -89,15 +89,9 @@ void raft_tick_leader(struct raft *r)
 static void answer(const struct raft *r, const struct core_event *event, struct core_out *out,
 		   enum core_outcome outcome)
 {
-	struct core_effect *effect = effects_add(out, CORE_OUTCOME);
-
-	assert(effect != NULL);
 	assert(outcome != CORE_ACCEPTED || r->role == RAFT_LEADER);
-	effect->cookie = event->cookie;
-	effect->outcome = outcome;
-	effect->peer = r->leader;
-	effect->index = outcome == CORE_ACCEPTED ? r->log.last : 0;
-	effect->epoch = r->term;
+	assert(outcome != CORE_ACCEPTED || event->type == CORE_PROPOSE);
+	effects_outcome(out, event, outcome, r->leader, r->term, r->log.last);
 }
 
 static enum core_outcome check_proposal(const struct raft *r, const struct core_event *event)

@@ -26,15 +26,9 @@ void zab_append_own(struct zab *z, enum core_kind kind, const struct core_blob *
 static void answer(const struct zab *z, const struct core_event *event, struct core_out *out,
 		   enum core_outcome outcome)
 {
-	struct core_effect *effect = effects_add(out, CORE_OUTCOME);
-
-	assert(effect != NULL);
 	assert(outcome != CORE_ACCEPTED || z->role == ZAB_BROADCAST);
-	effect->cookie = event->cookie;
-	effect->outcome = outcome;
-	effect->peer = zab_known_leader(z);
-	effect->index = outcome == CORE_ACCEPTED ? z->log.last : 0;
-	effect->epoch = z->promised;
+	assert(outcome != CORE_ACCEPTED || event->type == CORE_PROPOSE);
+	effects_outcome(out, event, outcome, zab_known_leader(z), z->promised, z->log.last);
 }
 
 static enum core_outcome check_proposal(const struct zab *z, const struct core_event *event)

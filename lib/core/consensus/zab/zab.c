@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "core/consensus/effects.h"
 #include "codec/wire.h"
 
 #include "base/banned.h"
@@ -268,8 +269,7 @@ static void zab_step(void *self, const struct core_event *event, struct core_out
 	assert(event->type >= CORE_REPLAY);
 	assert(event->now_ms >= z->now_ms);
 	z->now_ms = event->now_ms;
-	out->count = out->bytes_used = out->entries_used = 0;
-	out->more = false;
+	effects_reset(out);
 	handle(z, event, out);
 	if (!z->is_started)
 		return;
