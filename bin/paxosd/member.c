@@ -91,7 +91,7 @@ static void on_moving(void *arg, uint64_t peer, uint64_t session)
 {
 	struct member_context *m = arg;
 
-	replica_on_moving(m->replica, peer, session);
+	replica_on_activity(m->replica, peer, session);
 }
 
 static uint64_t answer_ms(void *arg, uint64_t peer)

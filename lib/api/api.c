@@ -29,14 +29,14 @@ enum {
 
 /* The ones that come most stand first. */
 static const struct api_route routes[] = {
-	{ "/kv/put", &api__put_request__descriptor, API_JUDGED, api_put, false },
-	{ "/kv/range", &api__range_request__descriptor, API_JUDGED, api_range, false },
-	{ "/kv/txn", &api__txn_request__descriptor, API_JUDGED, api_txn, false },
+	{ "/kv/put", &api__put_request__descriptor, API_CHECKED_PER_REQUEST, api_put, false },
+	{ "/kv/range", &api__range_request__descriptor, API_CHECKED_PER_REQUEST, api_range, false },
+	{ "/kv/txn", &api__txn_request__descriptor, API_CHECKED_PER_REQUEST, api_txn, false },
 	{ "/lease/keepalive", &api__lease_keep_alive_request__descriptor, API_FOR_USERS,
 	  api_lease_keepalive, true },
-	{ "/watch", &api__watch_request__descriptor, API_JUDGED, api_watch, true },
-	{ "/kv/deleterange", &api__delete_range_request__descriptor, API_JUDGED, api_delete_range,
-	  false },
+	{ "/watch", &api__watch_request__descriptor, API_CHECKED_PER_REQUEST, api_watch, true },
+	{ "/kv/deleterange", &api__delete_range_request__descriptor, API_CHECKED_PER_REQUEST,
+	  api_delete_range, false },
 	{ "/kv/compaction", &api__compaction_request__descriptor, API_FOR_ROOT, api_compact,
 	  false },
 	{ "/lease/grant", &api__lease_grant_request__descriptor, API_FOR_USERS, api_lease_grant,
@@ -53,15 +53,19 @@ static const struct api_route routes[] = {
 	  false },
 	{ "/kv/lease/leases", &api__lease_leases_request__descriptor, API_FOR_USERS,
 	  api_lease_leases, false },
-	{ "/lock/lock", &api__lock_request__descriptor, API_JUDGED, api_lock, false },
-	{ "/lock/unlock", &api__unlock_request__descriptor, API_JUDGED, api_unlock, false },
-	{ "/election/campaign", &api__campaign_request__descriptor, API_JUDGED, api_campaign,
+	{ "/lock/lock", &api__lock_request__descriptor, API_CHECKED_PER_REQUEST, api_lock, false },
+	{ "/lock/unlock", &api__unlock_request__descriptor, API_CHECKED_PER_REQUEST, api_unlock,
 	  false },
-	{ "/election/proclaim", &api__proclaim_request__descriptor, API_JUDGED, api_proclaim,
+	{ "/election/campaign", &api__campaign_request__descriptor, API_CHECKED_PER_REQUEST,
+	  api_campaign, false },
+	{ "/election/proclaim", &api__proclaim_request__descriptor, API_CHECKED_PER_REQUEST,
+	  api_proclaim, false },
+	{ "/election/leader", &api__leader_request__descriptor, API_CHECKED_PER_REQUEST, api_leader,
 	  false },
-	{ "/election/leader", &api__leader_request__descriptor, API_JUDGED, api_leader, false },
-	{ "/election/observe", &api__leader_request__descriptor, API_JUDGED, api_observe, false },
-	{ "/election/resign", &api__resign_request__descriptor, API_JUDGED, api_resign, false },
+	{ "/election/observe", &api__leader_request__descriptor, API_CHECKED_PER_REQUEST,
+	  api_observe, false },
+	{ "/election/resign", &api__resign_request__descriptor, API_CHECKED_PER_REQUEST, api_resign,
+	  false },
 	{ "/auth/authenticate", &api__authenticate_request__descriptor, API_FOR_ALL,
 	  api_authenticate, false },
 	{ "/auth/enable", &api__auth_enable_request__descriptor, API_FOR_ROOT, api_auth_enable,
@@ -72,8 +76,8 @@ static const struct api_route routes[] = {
 	  false },
 	{ "/auth/user/add", &api__auth_user_add_request__descriptor, API_FOR_ROOT, api_user_add,
 	  false },
-	{ "/auth/user/get", &api__auth_user_get_request__descriptor, API_JUDGED, api_user_get,
-	  false },
+	{ "/auth/user/get", &api__auth_user_get_request__descriptor, API_CHECKED_PER_REQUEST,
+	  api_user_get, false },
 	{ "/auth/user/list", &api__auth_user_list_request__descriptor, API_FOR_ROOT, api_user_list,
 	  false },
 	{ "/auth/user/delete", &api__auth_user_delete_request__descriptor, API_FOR_ROOT,
@@ -86,8 +90,8 @@ static const struct api_route routes[] = {
 	  api_user_revoke, false },
 	{ "/auth/role/add", &api__auth_role_add_request__descriptor, API_FOR_ROOT, api_role_add,
 	  false },
-	{ "/auth/role/get", &api__auth_role_get_request__descriptor, API_JUDGED, api_role_get,
-	  false },
+	{ "/auth/role/get", &api__auth_role_get_request__descriptor, API_CHECKED_PER_REQUEST,
+	  api_role_get, false },
 	{ "/auth/role/list", &api__auth_role_list_request__descriptor, API_FOR_ROOT, api_role_list,
 	  false },
 	{ "/auth/role/delete", &api__auth_role_delete_request__descriptor, API_FOR_ROOT,
@@ -107,13 +111,15 @@ static const struct api_route routes[] = {
 	{ "/cluster/member/promote", &api__member_promote_request__descriptor, API_FOR_ROOT,
 	  api_member_promote, false },
 	{ "/maintenance/status", &api__status_request__descriptor, API_FOR_ALL, api_status, false },
-	{ "/maintenance/snapshot", &api__snapshot_request__descriptor, API_FOR_ROOT_HERE,
+	{ "/maintenance/snapshot", &api__snapshot_request__descriptor, API_FOR_ROOT_LOCAL,
 	  api_snapshot, false },
 	{ "/maintenance/transfer-leadership", &api__move_leader_request__descriptor, API_FOR_ROOT,
 	  api_move_leader, false },
-	{ "/maintenance/alarm", &api__alarm_request__descriptor, API_JUDGED, api_alarm, false },
-	{ "/maintenance/hash", &api__hash_request__descriptor, API_FOR_ROOT_HERE, api_hash, false },
-	{ "/maintenance/hashkv", &api__hash_kvrequest__descriptor, API_FOR_ROOT_HERE, api_hash_kv,
+	{ "/maintenance/alarm", &api__alarm_request__descriptor, API_CHECKED_PER_REQUEST, api_alarm,
+	  false },
+	{ "/maintenance/hash", &api__hash_request__descriptor, API_FOR_ROOT_LOCAL, api_hash,
+	  false },
+	{ "/maintenance/hashkv", &api__hash_kvrequest__descriptor, API_FOR_ROOT_LOCAL, api_hash_kv,
 	  false },
 	{ "/maintenance/defragment", &api__defragment_request__descriptor, API_FOR_ROOT,
 	  api_defragment, false },
@@ -291,10 +297,10 @@ void api_free(struct api *api)
 	api_queue_close(api);
 	api_watch_close(api);
 	api_slots_close(api);
-	while (api->resting != NULL) {
-		struct api_call *call = api->resting;
+	while (api->free_calls != NULL) {
+		struct api_call *call = api->free_calls;
 
-		api->resting = call->next;
+		api->free_calls = call->next;
 		mem_free(call);
 	}
 	arena_release(&api->arena);

@@ -28,7 +28,7 @@ static uint64_t time_ms(const struct api *api)
 	return status.time_ms;
 }
 
-static void sum_with(struct span key, struct span text, uint8_t sum[static HMAC_BYTES])
+static void compute_hmac(struct span key, struct span text, uint8_t sum[static HMAC_BYTES])
 {
 	struct hmac *h = hmac_new(key);
 
@@ -42,8 +42,8 @@ void api_random(struct api_call *call, uint8_t bytes[static 32])
 	struct api *api = call->api;
 	uint64_t number = ++api->random_count;
 
-	sum_with(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)),
-		 span_of(&number, sizeof(number)), bytes);
+	compute_hmac(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)),
+		     span_of(&number, sizeof(number)), bytes);
 }
 
 char *api_token(struct api *api, struct span name)
@@ -60,7 +60,7 @@ char *api_token(struct api *api, struct span name)
 	used += (size_t)snprintf(token + used, TOKEN_BYTES - used, ".%llu.%llu",
 				 (unsigned long long)user->since,
 				 (unsigned long long)(time_ms(api) + TOKEN_MS));
-	sum_with(kv_auth(kv)->secret, span_of(token, used), sum);
+	compute_hmac(kv_auth(kv)->secret, span_of(token, used), sum);
 	token[used++] = '.';
 	hex_encode(span_of(sum, sizeof(sum)), token + used);
 	token[used + 2 * sizeof(sum)] = '\0';
@@ -85,7 +85,7 @@ static bool check_token(const struct api *api, struct span token, char *name, si
 	    num_parse(parts[1], 0, UINT64_MAX, &since) < 0 ||
 	    num_parse(parts[2], 0, UINT64_MAX, &end_ms) < 0)
 		return false;
-	sum_with(kv_auth(kv)->secret, signed_part, wanted);
+	compute_hmac(kv_auth(kv)->secret, signed_part, wanted);
 	if (!hmac_equal(sum, wanted, HMAC_BYTES))
 		return false;
 	*size_out = parts[0].len / 2;
@@ -125,7 +125,7 @@ static enum kv_error check_right(struct api_call *call)
 	call->request->is_anonymous = call->user.len == 0;
 	if (right == API_FOR_USERS && call->user.len == 0)
 		return KV_ERR_USER_EMPTY;
-	return right == API_FOR_ROOT || right == API_FOR_ROOT_HERE ? api_check_root(call) : KV_OK;
+	return right == API_FOR_ROOT || right == API_FOR_ROOT_LOCAL ? api_check_root(call) : KV_OK;
 }
 
 /* A token comes from a member that knows of users: one that does not is behind. */

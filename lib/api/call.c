@@ -31,12 +31,12 @@ static void on_gone(struct http_request *request)
 struct api_call *api_start(struct api *api, struct http_request *request,
 			   const struct api_route *route)
 {
-	struct api_call *call = api->resting;
+	struct api_call *call = api->free_calls;
 
 	if (call == NULL)
 		call = mem_alloc(sizeof(*call));
 	else
-		api->resting = call->next;
+		api->free_calls = call->next;
 	*call = (struct api_call){ .api = api, .request = request, .route = route };
 	request->user = call;
 	request->on_gone = on_gone;
@@ -76,8 +76,8 @@ void api_end(struct api_call *call)
 		api_slot_release(call);
 	mem_free((char *)(uintptr_t)call->user.data);
 	mem_free(call->kept);
-	*call = (struct api_call){ .next = api->resting };
-	api->resting = call;
+	*call = (struct api_call){ .next = api->free_calls };
+	api->free_calls = call;
 }
 
 void api_answer_written(struct api_call *call, struct buf *body)

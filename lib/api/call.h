@@ -26,8 +26,8 @@
 struct api_attempt;
 struct api_call;
 struct api_observer;
-struct api_place;
-struct api_reading;
+struct api_waiter;
+struct api_range_cursor;
 struct api_slot;
 struct api_stream;
 struct api_task;
@@ -40,9 +40,9 @@ typedef void api_handler(struct api_call *call, const ProtobufCMessage *message)
 enum api_right {
 	API_FOR_ALL = 1, /* also clients that have not logged in */
 	API_FOR_USERS, /* all users, as far as the handler allows */
-	API_JUDGED, /* everybody may ask: the handler or the store judges by what is asked for */
+	API_CHECKED_PER_REQUEST, /* the handler or the store authorizes each request */
 	API_FOR_ROOT, /* users with the role root */
-	API_FOR_ROOT_HERE /* likewise, by what this member knows: it tells nothing but that */
+	API_FOR_ROOT_LOCAL /* likewise, by what this member knows: it tells nothing but that */
 };
 
 /* The kinds of long-running call that api/slots.h limits. */
@@ -77,10 +77,10 @@ struct api_call {
 	/* What its route keeps until it ends, if anything, and how that goes with the call. */
 	union {
 		struct api_stream *stream; /* of watches */
-		struct api_place *place; /* in a queue */
+		struct api_waiter *waiter; /* in a queue */
 		struct api_observer *observer;
 		struct api_task *task; /* that goes on by itself */
-		struct api_reading *reading; /* of a large range */
+		struct api_range_cursor *cursor; /* of a large range */
 		struct api_work *work; /* a password in another thread */
 		struct api_attempt *attempt; /* a login */
 	};
@@ -103,7 +103,7 @@ struct api {
 	struct kv_entry entry;
 	struct kv_reply reply;
 	struct kv_events events;
-	struct api_call *resting;
+	struct api_call *free_calls;
 	uint64_t lease_count; /* that got an id here */
 	uint64_t random_count; /* of api_random */
 	/* Passwords and logins. */
@@ -125,18 +125,18 @@ struct api {
 	uint64_t compact_revision; /* that streams were told of */
 	struct loop_timer *timer;
 	/* Large ranges. */
-	struct api_readings {
-		struct api_reading *oldest, *newest;
-	} readings, held_readings; /* held: until the client has taken what there is */
+	struct api_range_cursors {
+		struct api_range_cursor *oldest, *newest;
+	} cursors, blocked_cursors; /* held: until the client has taken what there is */
 	bool is_newest_next;
-	uint64_t held_look_ms; /* when those are looked at next */
+	uint64_t blocked_check_ms; /* when those are looked at next */
 	struct loop_timer *resume_timer; /* as long as some can go on */
 	/* Locks and elections. */
-	struct api_place *places;
+	struct api_waiter *waiters;
 	struct api_observer *observers;
 	struct api_observer
 		*next_observer; /* where the next time slice starts; NULL: at the head */
-	bool are_observers_behind; /* observer_timer is set */
+	bool are_observers_lagging; /* observer_timer is set */
 	struct loop_timer *observer_timer;
 	struct api_task *backup; /* the one that is being sent */
 	struct loop_timer *queue_timer;

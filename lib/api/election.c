@@ -15,15 +15,15 @@
 
 /* --- Having the turn. */
 
-static void on_locked(struct api_place *place)
+static void on_locked(struct api_waiter *waiter)
 {
-	struct api_call *call = place->call;
+	struct api_call *call = waiter->call;
 	struct api *api = call->api;
 	Api__LockResponse *response =
 		api_response(api, &api__lock_response__descriptor, api_revision(api));
 
-	response->key = message_bytes(place->key);
-	response->create_revision = (int64_t)place->revision;
+	response->key = message_bytes(waiter->key);
+	response->create_revision = (int64_t)waiter->revision;
 	api_answer(call, &response->base);
 }
 
@@ -38,19 +38,19 @@ void api_lock(struct api_call *call, const ProtobufCMessage *message)
 							  .on_turn = on_locked });
 }
 
-static void on_elected(struct api_place *place)
+static void on_elected(struct api_waiter *waiter)
 {
-	struct api_call *call = place->call;
+	struct api_call *call = waiter->call;
 	struct api *api = call->api;
 	Api__CampaignResponse *response =
 		api_response(api, &api__campaign_response__descriptor, api_revision(api));
 	Api__LeaderKey *leader = arena_alloc(&api->arena, 1, sizeof(*leader));
 
 	api__leader_key__init(leader);
-	leader->name = message_bytes(place->name);
-	leader->key = message_bytes(place->key);
-	leader->rev = (int64_t)place->revision;
-	leader->lease = (int64_t)place->lease;
+	leader->name = message_bytes(waiter->name);
+	leader->key = message_bytes(waiter->key);
+	leader->rev = (int64_t)waiter->revision;
+	leader->lease = (int64_t)waiter->lease;
 	response->leader = leader;
 	api_answer(call, &response->base);
 }

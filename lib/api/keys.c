@@ -67,8 +67,8 @@ static void write_checked(struct api_call *call, replica_done_fn *done)
 	/* A trial run is rolled back, so it does not change the replicated state. */
 	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(call->api->replica);
 
-	if (error == KV_OK && kv_is_too_much(kv, &entry->program))
-		error = KV_ERR_TOO_MUCH;
+	if (error == KV_OK && kv_exceeds_work_limit(kv, &entry->program))
+		error = KV_ERR_WORK_LIMIT;
 	if (error != KV_OK)
 		api_fail_kv(call, error);
 	else
@@ -93,7 +93,7 @@ static void delete_keys(struct api_call *call, struct kv_delete del)
 	call->kept = NULL;
 	/* Splitting scans the range, so it is done only for a client that may delete it. */
 	if (!del.wants_prev && kv_auth_may(kv, call->user, KV_ACCESS_WRITE, &del.keys) &&
-	    kv_cut_delete(kv, &del.keys)) {
+	    kv_limit_delete_range(kv, &del.keys)) {
 		left.key = del.keys.end;
 		left = api_keep_keys(call, &left);
 	}

@@ -272,7 +272,7 @@ void api_member_update(struct api_call *call, const ProtobufCMessage *message)
 }
 
 /* A learner promotes itself once it has caught up: one that is there still has not. */
-static void judge_promotion(struct api_call *call)
+static void check_promotion(struct api_call *call)
 {
 	const struct cluster_member *found;
 	struct replica_status status;
@@ -293,5 +293,5 @@ static void judge_promotion(struct api_call *call)
 void api_member_promote(struct api_call *call, const ProtobufCMessage *message)
 {
 	call->id = ((const Api__MemberPromoteRequest *)message)->id;
-	judge_promotion(call);
+	check_promotion(call);
 }

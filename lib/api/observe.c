@@ -26,7 +26,7 @@ enum {
 struct api_observer {
 	struct api_observer *next, **link; /* *link points here */
 	struct api_call *call;
-	struct kv_watch place;
+	struct kv_watch cursor;
 	uint64_t sent_create, sent_mod; /* of the leader's key, as it was told last */
 	char keys[]; /* what place.keys views */
 };
@@ -48,7 +48,7 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 {
 	struct api_call *call = observer->call;
 	struct api *api = call->api;
-	const struct kv_item *leader = api_queue_first(api, observer->place.keys, revision);
+	const struct kv_item *leader = api_queue_first(api, observer->cursor.keys, revision);
 	Api__LeaderResponse *response;
 	enum kv_error error;
 
@@ -56,7 +56,7 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 			       leader->mod_revision == observer->sent_mod))
 		return true;
 	/* The user may have lost the right to read since the stream began. */
-	error = api_check_read(call, &observer->place.keys);
+	error = api_check_read(call, &observer->cursor.keys);
 	if (error != KV_OK) {
 		api_fail(call, API_UNKNOWN, kv_error_text(error));
 		return false;
@@ -82,12 +82,12 @@ static bool feed_observer(struct api_observer *o, uint64_t until_us)
 	struct api *api = o->call->api;
 	const struct kv_events *events = &api->events;
 
-	while (o->place.next_revision <= api_revision(api)) {
+	while (o->cursor.next_revision <= api_revision(api)) {
 		uint64_t last = 0;
 
-		if (kv_watch_read(replica_kv(api->replica), &o->place, &api->events) != KV_OK) {
+		if (kv_watch_read(replica_kv(api->replica), &o->cursor, &api->events) != KV_OK) {
 			/* The leaders in between are unknown; go on with the oldest known. */
-			o->place.next_revision = events->compact_revision + 1;
+			o->cursor.next_revision = events->compact_revision + 1;
 			if (!send_leader(o, events->compact_revision))
 				return true;
 		}
@@ -100,7 +100,7 @@ static bool feed_observer(struct api_observer *o, uint64_t until_us)
 				return true;
 			last = revision;
 			if (clock_now_us() >= until_us) {
-				o->place.next_revision = revision + 1;
+				o->cursor.next_revision = revision + 1;
 				return false;
 			}
 		}
@@ -118,15 +118,15 @@ static void feed_observers(void *arg)
 	struct api_observer *o = api->next_observer;
 
 	/* After a partial pass, the observers at the head of the list may be behind. */
-	api->are_observers_behind = o != NULL;
+	api->are_observers_lagging = o != NULL;
 	for (o = o == NULL ? api->observers : o; o != NULL; o = api->next_observer) {
 		api->next_observer = o->next;
 		if (!feed_observer(o, until_us)) {
-			api->are_observers_behind = true;
+			api->are_observers_lagging = true;
 			break;
 		}
 	}
-	if (api->are_observers_behind)
+	if (api->are_observers_lagging)
 		loop_timer_set(api->observer_timer, loop_now_ms(api->loop));
 }
 
@@ -134,14 +134,14 @@ static void on_applied(void *arg)
 {
 	struct api *api = arg;
 
-	if (api->observers != NULL && !api->are_observers_behind)
+	if (api->observers != NULL && !api->are_observers_lagging)
 		feed_observers(api);
 }
 
 static void begin(struct api_call *call)
 {
 	struct api_observer *observer = call->observer;
-	enum kv_error error = api_check_read(call, &observer->place.keys);
+	enum kv_error error = api_check_read(call, &observer->cursor.keys);
 	uint64_t revision = api_revision(call->api);
 
 	if (error != KV_OK) {
@@ -150,7 +150,7 @@ static void begin(struct api_call *call)
 	}
 	if (!api_slot_acquire(call, API_SLOT_STREAM))
 		return;
-	observer->place.next_revision = revision + 1;
+	observer->cursor.next_revision = revision + 1;
 	api_start_stream(call);
 	(void)send_leader(observer, revision); /* if it ended there is nothing more to do */
 }
@@ -163,9 +163,9 @@ void api_observe(struct api_call *call, const ProtobufCMessage *message)
 
 	observer = mem_zalloc(1, sizeof(*observer) + API_QUEUE_KEYS_BYTES(name.len));
 	observer->call = call;
-	observer->place = (struct kv_watch){ .keys = api_queue_keys(observer->keys, name),
-					     .next_revision = UINT64_MAX,
-					     .changes_max = CHANGES };
+	observer->cursor = (struct kv_watch){ .keys = api_queue_keys(observer->keys, name),
+					      .next_revision = UINT64_MAX,
+					      .changes_max = CHANGES };
 	observer->next = api->observers;
 	observer->link = &api->observers;
 	if (observer->next != NULL)

@@ -20,7 +20,7 @@ enum {
 	HEX_BYTES = 17 /* of a lease, with a NUL */
 };
 
-static void enter(struct api_place *place);
+static void enter(struct api_waiter *waiter);
 
 struct kv_keys api_queue_keys(char *bytes, struct span name)
 {
@@ -47,16 +47,16 @@ const struct kv_item *api_queue_first(struct api *api, struct kv_keys keys, uint
 	return error == KV_OK && api->reply.item_count > 0 ? &api->reply.items[0] : NULL;
 }
 
-static void end_place(struct api_call *call)
+static void end_waiter(struct api_call *call)
 {
-	struct api_place *place = call->place;
+	struct api_waiter *waiter = call->waiter;
 
-	*place->link = place->next;
-	if (place->next != NULL)
-		place->next->link = place->link;
-	buf_release(&place->predecessor);
-	mem_free(place->bytes);
-	mem_free(place);
+	*waiter->link = waiter->next;
+	if (waiter->next != NULL)
+		waiter->next->link = waiter->link;
+	buf_release(&waiter->predecessor);
+	mem_free(waiter->bytes);
+	mem_free(waiter);
 }
 
 void api_add_guard(struct kv_program *program, struct span key, uint64_t revision)
@@ -93,20 +93,20 @@ static void leave(struct api_call *call, struct span key, uint64_t revision)
 static void on_gone(struct http_request *request)
 {
 	struct api_call *call = request->user;
-	struct api_place *place = call->place;
+	struct api_waiter *waiter = call->waiter;
 
-	if (place->revision == 0) {
-		place->is_gone = true; /* the answer to the write ends it */
+	if (waiter->revision == 0) {
+		waiter->is_gone = true; /* the answer to the write ends it */
 		return;
 	}
-	leave(call, place->key, place->revision);
+	leave(call, waiter->key, waiter->revision);
 	api_end(call);
 }
 
 /* --- Waiting. */
 
 /* Whether a key is there that was created at that revision. */
-static bool is_there(struct api *api, struct span key, uint64_t revision)
+static bool key_exists(struct api *api, struct span key, uint64_t revision)
 {
 	struct kv_range range = { .keys.key = key, .is_keys_only = true };
 
@@ -118,60 +118,60 @@ static bool is_there(struct api *api, struct span key, uint64_t revision)
  * Return whether an older key is still in the queue. The queue is scanned only when the remembered
  * predecessor has gone, so that a release costs one scan rather than one for each waiter.
  */
-static bool has_predecessor(struct api_place *place)
+static bool has_predecessor(struct api_waiter *waiter)
 {
-	struct api *api = place->call->api;
-	struct kv_range range = { .keys = place->keys,
+	struct api *api = waiter->call->api;
+	struct kv_range range = { .keys = waiter->keys,
 				  .limit = 1,
 				  .order = KV_SORT_DESCEND,
 				  .target = KV_SORT_CREATE,
 				  .is_keys_only = true,
-				  .max_create = place->revision - 1 };
+				  .max_create = waiter->revision - 1 };
 
-	if (place->predecessor_revision != 0 &&
-	    is_there(api, buf_span(&place->predecessor), place->predecessor_revision))
+	if (waiter->predecessor_revision != 0 &&
+	    key_exists(api, buf_span(&waiter->predecessor), waiter->predecessor_revision))
 		return true;
 	if (kv_range(replica_kv(api->replica), &range, &api->reply) != KV_OK)
 		return true;
 	if (api->reply.item_count == 0)
 		return false;
-	buf_reset(&place->predecessor);
-	buf_add(&place->predecessor, api->reply.items[0].key);
-	place->predecessor_revision = api->reply.items[0].create_revision;
+	buf_reset(&waiter->predecessor);
+	buf_add(&waiter->predecessor, api->reply.items[0].key);
+	waiter->predecessor_revision = api->reply.items[0].create_revision;
 	return true;
 }
 
 /* Looks whether it is this place's turn; the place may be over when it returns. */
-static void look(struct api_place *place)
+static void check_turn(struct api_waiter *waiter)
 {
-	struct api *api = place->call->api;
+	struct api *api = waiter->call->api;
 
-	if (!is_there(api, place->key, place->revision)) {
-		enter(place); /* at the end of the queue, if the lease still lives */
+	if (!key_exists(api, waiter->key, waiter->revision)) {
+		enter(waiter); /* at the end of the queue, if the lease still lives */
 		return;
 	}
-	if (!has_predecessor(place))
-		place->on_turn(place);
+	if (!has_predecessor(waiter))
+		waiter->on_turn(waiter);
 }
 
 /* Nothing but keys that go can change whose turn it is. */
-static bool has_news(struct api_place *place)
+static bool has_deletions(struct api_waiter *waiter)
 {
-	struct api *api = place->call->api;
+	struct api *api = waiter->call->api;
 
-	return kv_watch_read(replica_kv(api->replica), &place->watch, &api->events) != KV_OK ||
+	return kv_watch_read(replica_kv(api->replica), &waiter->watch, &api->events) != KV_OK ||
 	       api->events.count > 0;
 }
 
-static void look_all(void *arg)
+static void check_all_turns(void *arg)
 {
 	struct api *api = arg;
-	struct api_place *next;
+	struct api_waiter *next;
 
-	for (struct api_place *place = api->places; place != NULL; place = next) {
-		next = place->next;
-		if (place->revision != 0 && has_news(place))
-			look(place);
+	for (struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = next) {
+		next = waiter->next;
+		if (waiter->revision != 0 && has_deletions(waiter))
+			check_turn(waiter);
 	}
 }
 
@@ -179,9 +179,9 @@ static void set_timer(struct api *api)
 {
 	uint64_t next_ms = UINT64_MAX;
 
-	for (const struct api_place *place = api->places; place != NULL; place = place->next)
-		if (place->deadline_ms < next_ms && place->revision != 0)
-			next_ms = place->deadline_ms;
+	for (const struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = waiter->next)
+		if (waiter->deadline_ms < next_ms && waiter->revision != 0)
+			next_ms = waiter->deadline_ms;
 	loop_timer_set(api->queue_timer, next_ms);
 }
 
@@ -189,14 +189,14 @@ static void on_time(void *arg)
 {
 	struct api *api = arg;
 	uint64_t now_ms = loop_now_ms(api->loop);
-	struct api_place *next;
+	struct api_waiter *next;
 
-	for (struct api_place *place = api->places; place != NULL; place = next) {
-		next = place->next;
-		if (place->deadline_ms > now_ms || place->revision == 0)
+	for (struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = next) {
+		next = waiter->next;
+		if (waiter->deadline_ms > now_ms || waiter->revision == 0)
 			continue;
-		leave(place->call, place->key, place->revision);
-		api_fail(place->call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
+		leave(waiter->call, waiter->key, waiter->revision);
+		api_fail(waiter->call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 	}
 	set_timer(api);
 }
@@ -204,15 +204,15 @@ static void on_time(void *arg)
 /* --- Entering. */
 
 /* The client is gone, or the write failed; false where the place is over. */
-static bool goes_on(struct api_place *place, enum replica_result result,
-		    const struct kv_reply *reply)
+static bool can_continue(struct api_waiter *waiter, enum replica_result result,
+			 const struct kv_reply *reply)
 {
-	struct api_call *call = place->call;
+	struct api_call *call = waiter->call;
 
-	if (place->is_gone) {
-		if (result == REPLICA_DONE && reply->error == KV_OK && place->key.len > 0 &&
+	if (waiter->is_gone) {
+		if (result == REPLICA_DONE && reply->error == KV_OK && waiter->key.len > 0 &&
 		    reply->results[0].succeeded)
-			leave(call, place->key, reply->revision);
+			leave(call, waiter->key, reply->revision);
 		api_end(call);
 		return false;
 	}
@@ -225,153 +225,153 @@ static bool goes_on(struct api_place *place, enum replica_result result,
 	return false;
 }
 
-static void start_waiting(struct api_place *place, uint64_t revision)
+static void start_waiting(struct api_waiter *waiter, uint64_t revision)
 {
-	struct api *api = place->call->api;
+	struct api *api = waiter->call->api;
 
-	place->revision = revision;
-	place->predecessor_revision = 0;
-	place->watch.next_revision = revision + 1;
+	waiter->revision = revision;
+	waiter->predecessor_revision = 0;
+	waiter->watch.next_revision = revision + 1;
 	set_timer(api);
-	look(place);
+	check_turn(waiter);
 }
 
 /* Checks and proposes what is in api->entry. */
-static void propose(struct api_place *place, replica_done_fn *done)
+static void propose(struct api_waiter *waiter, replica_done_fn *done)
 {
-	struct api_call *call = place->call;
+	struct api_call *call = waiter->call;
 	struct kv_entry *entry = &call->api->entry;
 	enum kv_error error = kv_program_check(&entry->program);
 
 	if (error != KV_OK)
 		api_fail(call, API_UNKNOWN, kv_error_text(error));
 	else
-		replica_write(call->api->replica, entry, api_timeout(call), done, place);
+		replica_write(call->api->replica, entry, api_timeout(call), done, waiter);
 }
 
 static void on_changed(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
-	struct api_place *place = arg;
+	struct api_waiter *waiter = arg;
 
-	if (goes_on(place, result, reply))
-		start_waiting(place, place->old_revision);
+	if (can_continue(waiter, result, reply))
+		start_waiting(waiter, waiter->old_revision);
 }
 
-static struct kv_op put_op(const struct api_place *place)
+static struct kv_op put_op(const struct api_waiter *waiter)
 {
 	return (struct kv_op){
 		.type = KV_OP_PUT,
-		.put = { .key = place->key, .value = place->value, .lease = place->lease }
+		.put = { .key = waiter->key, .value = waiter->value, .lease = waiter->lease }
 	};
 }
 
 /* The key was there: a candidate that comes again says something else with it. */
-static void change_value(struct api_place *place, uint64_t revision)
+static void change_value(struct api_waiter *waiter, uint64_t revision)
 {
-	struct kv_entry *entry = api_entry(place->call, KV_ENTRY_WRITE);
+	struct kv_entry *entry = api_entry(waiter->call, KV_ENTRY_WRITE);
 
-	place->old_revision = revision;
-	api_add_guard(&entry->program, place->key, revision);
-	kv_program_add_op(&entry->program, put_op(place));
-	propose(place, on_changed);
+	waiter->old_revision = revision;
+	api_add_guard(&entry->program, waiter->key, revision);
+	kv_program_add_op(&entry->program, put_op(waiter));
+	propose(waiter, on_changed);
 }
 
 static void on_entered(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
-	struct api_place *place = arg;
+	struct api_waiter *waiter = arg;
 	const struct kv_item *old;
 
-	if (!goes_on(place, result, reply))
+	if (!can_continue(waiter, result, reply))
 		return;
 	if (reply->results[0].succeeded) {
-		start_waiting(place, reply->revision);
+		start_waiting(waiter, reply->revision);
 		return;
 	}
 	assert(reply->item_count == 1);
 	old = &reply->items[0];
-	if (place->keeps_value || span_equal(old->value, place->value))
-		start_waiting(place, old->create_revision);
+	if (waiter->keeps_value || span_equal(old->value, waiter->value))
+		start_waiting(waiter, old->create_revision);
 	else
-		change_value(place, old->create_revision);
+		change_value(waiter, old->create_revision);
 }
 
 /* Makes the key, or finds the one that this lease has under the name already. */
-static void enter(struct api_place *place)
+static void enter(struct api_waiter *waiter)
 {
-	struct kv_entry *entry = api_entry(place->call, KV_ENTRY_WRITE);
+	struct kv_entry *entry = api_entry(waiter->call, KV_ENTRY_WRITE);
 	struct kv_program *program = &entry->program;
 
-	place->revision = 0;
+	waiter->revision = 0;
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_TXN,
 						   .txn = { .compare_count = 1,
 							    .success_count = 1,
 							    .failure_count = 1 } });
-	kv_program_add_compare(program, (struct kv_compare){ .keys.key = place->key,
+	kv_program_add_compare(program, (struct kv_compare){ .keys.key = waiter->key,
 							     .target = KV_COMPARE_CREATE });
-	kv_program_add_op(program, put_op(place));
+	kv_program_add_op(program, put_op(waiter));
 	kv_program_add_op(program,
-			  (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = place->key });
-	propose(place, on_entered);
+			  (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = waiter->key });
+	propose(waiter, on_entered);
 }
 
 /* The lease is known: the key is the name, a slash and the lease's digits. */
-static void name_key(struct api_place *place, uint64_t lease)
+static void name_key(struct api_waiter *waiter, uint64_t lease)
 {
-	char *end = place->bytes + place->name.len;
+	char *end = waiter->bytes + waiter->name.len;
 	int digits = snprintf(end + 1, HEX_BYTES, "%llx", (unsigned long long)lease);
 
 	*end = '/';
-	place->lease = lease;
-	place->key = span_of(place->bytes, place->name.len + 1 + (size_t)digits);
+	waiter->lease = lease;
+	waiter->key = span_of(waiter->bytes, waiter->name.len + 1 + (size_t)digits);
 }
 
 static void on_leased(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
-	struct api_place *place = arg;
+	struct api_waiter *waiter = arg;
 
-	if (!goes_on(place, result, reply))
+	if (!can_continue(waiter, result, reply))
 		return;
-	name_key(place, reply->lease);
-	enter(place);
+	name_key(waiter, reply->lease);
+	enter(waiter);
 }
 
-static struct api_place *new_place(struct api_call *call, const struct api_queue_options *options)
+static struct api_waiter *new_waiter(struct api_call *call, const struct api_queue_options *options)
 {
 	struct api *api = call->api;
-	struct api_place *place = mem_zalloc(1, sizeof(*place));
+	struct api_waiter *waiter = mem_zalloc(1, sizeof(*waiter));
 	size_t key_bytes = options->name.len + 1 + HEX_BYTES;
 	char *value;
 
-	place->bytes =
+	waiter->bytes =
 		mem_alloc(key_bytes + API_QUEUE_KEYS_BYTES(options->name.len) + options->value.len);
-	place->keys = api_queue_keys(place->bytes + key_bytes, options->name);
-	value = place->bytes + key_bytes + API_QUEUE_KEYS_BYTES(options->name.len);
+	waiter->keys = api_queue_keys(waiter->bytes + key_bytes, options->name);
+	value = waiter->bytes + key_bytes + API_QUEUE_KEYS_BYTES(options->name.len);
 	if (options->name.len > 0)
-		memcpy(place->bytes, options->name.data, options->name.len);
+		memcpy(waiter->bytes, options->name.data, options->name.len);
 	if (options->value.len > 0)
 		memcpy(value, options->value.data, options->value.len);
-	place->name = span_of(place->bytes, options->name.len);
-	place->value = span_of(value, options->value.len);
-	buf_init(&place->predecessor, LIMIT_KV_KEY_BYTES);
-	place->keeps_value = options->keeps_value;
-	place->on_turn = options->on_turn;
-	place->deadline_ms = call->request->timeout_ms == 0
-				     ? UINT64_MAX
-				     : loop_now_ms(api->loop) + call->request->timeout_ms;
-	place->watch =
-		(struct kv_watch){ .keys = place->keys, .no_puts = true, .next_revision = 1 };
-	place->call = call;
-	place->next = api->places;
-	place->link = &api->places;
-	if (place->next != NULL)
-		place->next->link = &place->next;
-	api->places = place;
-	return place;
+	waiter->name = span_of(waiter->bytes, options->name.len);
+	waiter->value = span_of(value, options->value.len);
+	buf_init(&waiter->predecessor, LIMIT_KV_KEY_BYTES);
+	waiter->keeps_value = options->keeps_value;
+	waiter->on_turn = options->on_turn;
+	waiter->deadline_ms = call->request->timeout_ms == 0
+				      ? UINT64_MAX
+				      : loop_now_ms(api->loop) + call->request->timeout_ms;
+	waiter->watch =
+		(struct kv_watch){ .keys = waiter->keys, .no_puts = true, .next_revision = 1 };
+	waiter->call = call;
+	waiter->next = api->waiters;
+	waiter->link = &api->waiters;
+	if (waiter->next != NULL)
+		waiter->next->link = &waiter->next;
+	api->waiters = waiter;
+	return waiter;
 }
 
 void api_queue_join(struct api_call *call, const struct api_queue_options *options)
 {
-	struct api_place *place;
+	struct api_waiter *waiter;
 	struct kv_entry *entry;
 
 	/* The store would refuse an anonymous client only after granting it a lease. */
@@ -381,35 +381,35 @@ void api_queue_join(struct api_call *call, const struct api_queue_options *optio
 	}
 	if (!api_slot_acquire(call, API_SLOT_STREAM))
 		return;
-	place = new_place(call, options);
-	call->place = place;
-	call->on_end = end_place;
+	waiter = new_waiter(call, options);
+	call->waiter = waiter;
+	call->on_end = end_waiter;
 	call->request->on_gone = on_gone;
 	if (options->lease != 0) {
-		name_key(place, options->lease);
-		enter(place);
+		name_key(waiter, options->lease);
+		enter(waiter);
 		return;
 	}
 	entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
 	entry->lease = api_choose_lease(call->api);
 	entry->ttl_s = LEASE_TTL_S;
-	replica_write(call->api->replica, entry, api_timeout(call), on_leased, place);
+	replica_write(call->api->replica, entry, api_timeout(call), on_leased, waiter);
 }
 
 void api_queue_open(struct api *api)
 {
 	api->queue_timer = loop_timer_new(api->loop, on_time, api);
-	replica_on_applied(api->replica, look_all, api);
-	replica_on_replaced(api->replica, look_all, api);
+	replica_on_applied(api->replica, check_all_turns, api);
+	replica_on_replaced(api->replica, check_all_turns, api);
 }
 
 /* What is left are places whose clients have gone and whose writes were not answered. */
 void api_queue_close(struct api *api)
 {
-	while (api->places != NULL) {
-		assert(api->places->is_gone);
-		replica_cancel(api->replica, api->places);
-		api_end(api->places->call);
+	while (api->waiters != NULL) {
+		assert(api->waiters->is_gone);
+		replica_cancel(api->replica, api->waiters);
+		api_end(api->waiters->call);
 	}
 	loop_timer_free(api->queue_timer);
 }

@@ -11,8 +11,8 @@
 
 #include "api/call.h"
 
-struct api_place {
-	struct api_place *next, **link; /* *link points here */
+struct api_waiter {
+	struct api_waiter *next, **link; /* *link points here */
 	struct api_call *call;
 	struct span name, key, value; /* the key is empty until the lease is known */
 	struct kv_keys keys; /* all that stand under the name */
@@ -25,7 +25,7 @@ struct api_place {
 	uint64_t predecessor_revision; /* of its creation; 0: not known */
 	struct kv_watch watch; /* of keys that go */
 	uint64_t deadline_ms; /* UINT64_MAX: none */
-	void (*on_turn)(struct api_place *place); /* answers the call */
+	void (*on_turn)(struct api_waiter *waiter); /* answers the call */
 	char *bytes; /* private: what the spans view */
 };
 
@@ -33,7 +33,7 @@ struct api_queue_options {
 	struct span name, value;
 	uint64_t lease; /* 0: a new one of a minute */
 	bool keeps_value;
-	void (*on_turn)(struct api_place *place);
+	void (*on_turn)(struct api_waiter *waiter);
 };
 
 /* Stands in line for the call, until it is answered or its client has gone. */

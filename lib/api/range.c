@@ -32,25 +32,25 @@
 enum {
 	FIRST_BYTES = 64 << 10, /* many may begin in a turn */
 	PIECE_BYTES = 256 << 10, /* less than a millisecond */
-	WHOLE_BYTES = 4 << 20,
+	UNCHUNKED_BYTES_MAX = 4 << 20,
 	LAST_TRY_BYTES = 16 << 20,
 	RESTARTS_MAX = 2,
 	SORTED_BYTES = 64 << 20, /* kept to sort by something else than the key */
-	LOOK_MS = 100, /* how often compactions are looked at */
+	CHECK_MS = 100, /* how often compactions are looked at */
 	NEAR_REVISIONS = 1000 /* younger ones are safe from compactions by themselves */
 };
 
-struct api_reading {
-	struct api_reading *older, *newer;
-	struct api_readings *list; /* it is in */
+struct api_range_cursor {
+	struct api_range_cursor *older, *newer;
+	struct api_range_cursors *list; /* it is in */
 	struct api_call *call;
 	uint64_t revision; /* that is read */
-	struct kv_reading keys;
+	struct kv_cursor keys;
 	struct buf body; /* that was not sent yet */
 	bool has_items;
 };
 
-static void add_to_list(struct api_reading *r, struct api_readings *list)
+static void add_to_list(struct api_range_cursor *r, struct api_range_cursors *list)
 {
 	r->list = list;
 	r->newer = NULL;
@@ -59,25 +59,25 @@ static void add_to_list(struct api_reading *r, struct api_readings *list)
 	list->newest = r;
 }
 
-static void remove_from_list(struct api_reading *r)
+static void remove_from_list(struct api_range_cursor *r)
 {
 	*(r->older == NULL ? &r->list->oldest : &r->older->newer) = r->newer;
 	*(r->newer == NULL ? &r->list->newest : &r->newer->older) = r->older;
 }
 
-static void end_reading(struct api_call *call)
+static void end_cursor(struct api_call *call)
 {
-	struct api_reading *r = call->reading;
+	struct api_range_cursor *r = call->cursor;
 
 	remove_from_list(r);
-	kv_reading_release(&r->keys);
+	kv_cursor_release(&r->keys);
 	buf_release(&r->body);
 	mem_free(r);
 }
 
 /* --- The answer, as message_write would write it if it were one message. */
 
-static void write_items(struct api_reading *r, const struct kv_reply *reply)
+static void write_items(struct api_range_cursor *r, const struct kv_reply *reply)
 {
 	struct arena *arena = &r->call->api->arena;
 
@@ -89,14 +89,14 @@ static void write_items(struct api_reading *r, const struct kv_reply *reply)
 	}
 }
 
-static void write_start(struct api_reading *r, const struct kv_reply *reply)
+static void write_start(struct api_range_cursor *r, const struct kv_reply *reply)
 {
 	buf_add_str(&r->body, "{\"header\":");
 	message_write(&r->body, &api_header(r->call->api, reply->revision)->base);
 	write_items(r, reply);
 }
 
-static void write_end(struct api_reading *r, const struct kv_result *result)
+static void write_end(struct api_range_cursor *r, const struct kv_result *result)
 {
 	if (r->has_items)
 		buf_add_char(&r->body, ']');
@@ -110,9 +110,9 @@ static void write_end(struct api_reading *r, const struct kv_result *result)
 /* --- Reading. */
 
 /* There is more than the piece in the reply: that is written, the rest waits for its turns. */
-static void go_on_later(struct api_call *call, const struct kv_reading *keys)
+static void resume_later(struct api_call *call, const struct kv_cursor *keys)
 {
-	struct api_reading *r = mem_zalloc(1, sizeof(*r));
+	struct api_range_cursor *r = mem_zalloc(1, sizeof(*r));
 	struct api *api = call->api;
 
 	r->call = call;
@@ -120,25 +120,25 @@ static void go_on_later(struct api_call *call, const struct kv_reading *keys)
 	buf_init(&r->body, LIMIT_HTTP_REPLY_BYTES);
 	r->revision = call->range.revision > 0 ? call->range.revision : api->reply.revision;
 	write_start(r, &api->reply);
-	add_to_list(r, &api->readings);
-	call->reading = r;
-	call->on_end = end_reading;
+	add_to_list(r, &api->cursors);
+	call->cursor = r;
+	call->on_end = end_cursor;
 }
 
 /* Reads `wanted` bytes, and answers where that is all. */
 static void begin(struct api_call *call, size_t wanted)
 {
 	struct api *api = call->api;
-	struct kv_reading keys = kv_reading_of(&call->range);
+	struct kv_cursor keys = kv_cursor_of(&call->range);
 	enum kv_error error = api_check_read(call, &call->range.keys);
 
 	if (error == KV_OK)
-		error = kv_read_on(replica_kv(api->replica), &keys, wanted, &api->reply);
-	if (error == KV_OK && !keys.is_over) {
-		go_on_later(call, &keys);
+		error = kv_cursor_read(replica_kv(api->replica), &keys, wanted, &api->reply);
+	if (error == KV_OK && !keys.is_done) {
+		resume_later(call, &keys);
 		return;
 	}
-	kv_reading_release(&keys);
+	kv_cursor_release(&keys);
 	if (error != KV_OK)
 		api_fail_kv(call, error);
 	else
@@ -147,18 +147,18 @@ static void begin(struct api_call *call, size_t wanted)
 						 &api->arena));
 }
 
-static void begin_anew(struct api_call *call)
+static void restart(struct api_call *call)
 {
-	end_reading(call);
+	end_cursor(call);
 	call->on_end = NULL;
 	if (++call->restart_count > RESTARTS_MAX)
-		api_fail_kv(call, KV_ERR_TOO_MUCH);
+		api_fail_kv(call, KV_ERR_WORK_LIMIT);
 	else
 		begin(call, call->restart_count == RESTARTS_MAX ? LAST_TRY_BYTES : FIRST_BYTES);
 }
 
 /* Whether a compaction may soon take what is left to read. */
-static bool is_endangered(const struct api_reading *r)
+static bool is_near_compaction(const struct api_range_cursor *r)
 {
 	struct kv_status status;
 
@@ -168,14 +168,14 @@ static bool is_endangered(const struct api_reading *r)
 		       status.compact_revision + (status.revision - status.compact_revision) / 4;
 }
 
-static bool may_go_on(const struct api_reading *r)
+static bool may_resume(const struct api_range_cursor *r)
 {
 	size_t queued = http_stream_queued_bytes(r->call->request);
 
-	return queued == 0 || (queued < LIMIT_HTTP_QUEUE_BYTES / 2 && is_endangered(r));
+	return queued == 0 || (queued < LIMIT_HTTP_QUEUE_BYTES / 2 && is_near_compaction(r));
 }
 
-static void move(struct api_reading *r, struct api_readings *list)
+static void move(struct api_range_cursor *r, struct api_range_cursors *list)
 {
 	remove_from_list(r);
 	add_to_list(r, list);
@@ -186,12 +186,12 @@ static void on_drained(struct http_request *request)
 {
 	struct api_call *call = request->user;
 
-	if (call->reading->list != &call->api->readings)
-		move(call->reading, &call->api->readings);
+	if (call->cursor->list != &call->api->cursors)
+		move(call->cursor, &call->api->cursors);
 }
 
 /* The piece leaves, and with the last one the call ends. */
-static void send(struct api_reading *r)
+static void send(struct api_range_cursor *r)
 {
 	struct api_call *call = r->call;
 
@@ -203,13 +203,13 @@ static void send(struct api_reading *r)
 		return;
 	}
 	buf_reset(&r->body);
-	if (r->keys.is_over)
+	if (r->keys.is_done)
 		api_finish(call);
-	else if (!may_go_on(r))
-		move(r, &call->api->held_readings);
+	else if (!may_resume(r))
+		move(r, &call->api->blocked_cursors);
 }
 
-static void stop(struct api_reading *r, enum kv_error error)
+static void stop(struct api_range_cursor *r, enum kv_error error)
 {
 	struct api_call *call = r->call;
 
@@ -217,32 +217,33 @@ static void stop(struct api_reading *r, enum kv_error error)
 		http_drop(call->request);
 		api_end(call);
 	} else if (error == KV_ERR_COMPACTED && call->range.revision == 0) {
-		begin_anew(call);
+		restart(call);
 	} else {
 		api_fail_kv(call, error);
 	}
 }
 
-static void go_on(struct api_reading *r)
+static void resume(struct api_range_cursor *r)
 {
 	struct api_call *call = r->call;
 	struct kv_reply *reply = &call->api->reply;
 	enum kv_error error =
-		kv_read_on(replica_kv(call->api->replica), &r->keys, PIECE_BYTES, reply);
+		kv_cursor_read(replica_kv(call->api->replica), &r->keys, PIECE_BYTES, reply);
 
 	if (error == KV_OK && r->keys.sorted_bytes > SORTED_BYTES)
-		error = KV_ERR_TOO_MUCH;
+		error = KV_ERR_WORK_LIMIT;
 	if (error != KV_OK) {
 		stop(r, error);
 		return;
 	}
 	http_keep(call->request, r->keys.sorted_bytes);
 	write_items(r, reply);
-	if (r->keys.is_over)
+	if (r->keys.is_done)
 		write_end(r, &reply->results[0]);
-	if (r->body.size > (call->is_streaming ? 0 : WHOLE_BYTES)) /* or it only counted keys */
+	if (r->body.size >
+	    (call->is_streaming ? 0 : UNCHUNKED_BYTES_MAX)) /* or it only counted keys */
 		send(r);
-	else if (r->keys.is_over)
+	else if (r->keys.is_done)
 		api_answer_written(call, &r->body);
 }
 
@@ -255,9 +256,9 @@ static void before_sleep(void *arg)
 	struct api *api = arg;
 
 	api->is_newest_next = !api->is_newest_next;
-	if (api->readings.oldest != NULL)
-		go_on(api->is_newest_next ? api->readings.oldest : api->readings.newest);
-	if (api->readings.oldest != NULL)
+	if (api->cursors.oldest != NULL)
+		resume(api->is_newest_next ? api->cursors.oldest : api->cursors.newest);
+	if (api->cursors.oldest != NULL)
 		loop_timer_set(api->resume_timer, loop_now_ms(api->loop));
 }
 
@@ -266,19 +267,19 @@ static void on_resume(void *arg)
 {
 	struct api *api = arg;
 	uint64_t now_ms = loop_now_ms(api->loop);
-	struct api_reading *next;
+	struct api_range_cursor *next;
 
-	if (api->held_readings.oldest == NULL)
+	if (api->blocked_cursors.oldest == NULL)
 		return;
-	if (api->readings.oldest == NULL)
-		loop_timer_set(api->resume_timer, now_ms + LOOK_MS);
-	if (now_ms < api->held_look_ms)
+	if (api->cursors.oldest == NULL)
+		loop_timer_set(api->resume_timer, now_ms + CHECK_MS);
+	if (now_ms < api->blocked_check_ms)
 		return;
-	api->held_look_ms = now_ms + LOOK_MS;
-	for (struct api_reading *r = api->held_readings.oldest; r != NULL; r = next) {
+	api->blocked_check_ms = now_ms + CHECK_MS;
+	for (struct api_range_cursor *r = api->blocked_cursors.oldest; r != NULL; r = next) {
 		next = r->newer;
-		if (may_go_on(r))
-			move(r, &api->readings);
+		if (may_resume(r))
+			move(r, &api->cursors);
 	}
 }
 
@@ -316,8 +317,8 @@ void api_range_open(struct api *api)
 
 void api_range_close(struct api *api)
 {
-	assert(api->readings.oldest == NULL);
-	assert(api->held_readings.oldest == NULL);
+	assert(api->cursors.oldest == NULL);
+	assert(api->blocked_cursors.oldest == NULL);
 	loop_forget_hook(api->loop, before_sleep, api);
 	loop_timer_free(api->resume_timer);
 }

@@ -18,7 +18,7 @@
 enum {
 	PIECE_BYTES = 256 << 10,
 	NEXT_MS = 1, /* to the next piece */
-	LOOK_MS = 20 /* to the next look at the client's pace, or at who leads */
+	POLL_MS = 20 /* to the next look at the client's pace, or at who leads */
 };
 
 struct api_task {
@@ -84,7 +84,7 @@ static void send_piece(void *arg)
 
 	api_start_stream(call);
 	if (!api_may_send(call)) {
-		wait_ms(task, LOOK_MS);
+		wait_ms(task, POLL_MS);
 		return;
 	}
 	buf_reset(&task->piece);
@@ -134,7 +134,7 @@ static void on_replaced(void *arg)
 
 /* --- Handing over the leadership. */
 
-static void look_who_leads(void *arg)
+static void poll_leader(void *arg)
 {
 	struct api_task *task = arg;
 	struct api_call *call = task->call;
@@ -147,7 +147,7 @@ static void look_who_leads(void *arg)
 	else if (loop_now_ms(call->api->loop) >= task->deadline_ms)
 		api_fail_result(call, REPLICA_UNKNOWN);
 	else
-		wait_ms(task, LOOK_MS);
+		wait_ms(task, POLL_MS);
 }
 
 void api_move_leader(struct api_call *call, const ProtobufCMessage *message)
@@ -163,10 +163,10 @@ void api_move_leader(struct api_call *call, const ProtobufCMessage *message)
 	} else if (error < 0) {
 		api_fail(call, API_FAILED_PRECONDITION, "etcdserver: bad leader transferee");
 	} else {
-		task = start(call, look_who_leads);
+		task = start(call, poll_leader);
 		task->target = target;
 		task->deadline_ms = loop_now_ms(api->loop) + api_timeout(call);
-		look_who_leads(task);
+		poll_leader(task);
 	}
 }
 

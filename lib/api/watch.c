@@ -35,7 +35,7 @@ enum {
 struct api_watch {
 	struct api_watch *next;
 	int64_t id;
-	struct kv_watch place;
+	struct kv_watch cursor;
 	uint64_t start_revision; /* as requested, or 0; no progress is reported before it */
 	bool wants_progress;
 	uint64_t sent_ms;
@@ -65,18 +65,18 @@ static Api__WatchResponse *response_of(struct api *api, uint64_t revision, int64
 /* Everything below is in the client's hands. */
 static uint64_t sent_revision(const struct api *api, const struct api_watch *watch)
 {
-	uint64_t revision = api_revision(api), sent = watch->place.next_revision - 1;
+	uint64_t revision = api_revision(api), sent = watch->cursor.next_revision - 1;
 
 	return sent < revision ? sent : revision;
 }
 
-static void remove_watch(struct api_stream *stream, struct api_watch **place)
+static void remove_watch(struct api_stream *stream, struct api_watch **link)
 {
-	struct api_watch *watch = *place;
+	struct api_watch *watch = *link;
 
-	*place = watch->next;
+	*link = watch->next;
 	if (watch->next == NULL)
-		stream->end = place;
+		stream->end = link;
 	stream->count--;
 	stream->call->api->watch_count--;
 	mem_free(watch);
@@ -97,14 +97,14 @@ static void end_stream(struct api_call *call)
 /* --- What happened. */
 
 /* Its revisions are gone: the client has to read the keys anew. False where the stream ended. */
-static bool cancel_compacted(struct api_stream *stream, struct api_watch **place)
+static bool cancel_compacted(struct api_stream *stream, struct api_watch **link)
 {
 	struct api *api = stream->call->api;
-	Api__WatchResponse *response = response_of(api, 0, (*place)->id);
+	Api__WatchResponse *response = response_of(api, 0, (*link)->id);
 
 	response->canceled = true;
 	response->compact_revision = (int64_t)api->events.compact_revision;
-	remove_watch(stream, place);
+	remove_watch(stream, link);
 	return api_send(stream->call, &response->base);
 }
 
@@ -121,20 +121,20 @@ static const char *denial_of(const struct api_stream *stream, const struct kv_ke
 }
 
 /* Cancel a watch and tell the client why. Return false if the stream ended. */
-static bool cancel_with_reason(struct api_stream *stream, struct api_watch **place,
+static bool cancel_with_reason(struct api_stream *stream, struct api_watch **link,
 			       const char *reason)
 {
 	struct api *api = stream->call->api;
-	Api__WatchResponse *response = response_of(api, 0, (*place)->id);
+	Api__WatchResponse *response = response_of(api, 0, (*link)->id);
 
 	response->canceled = true;
 	response->cancel_reason = arena_copy(&api->arena, span_str(reason));
-	remove_watch(stream, place);
+	remove_watch(stream, link);
 	return api_send(stream->call, &response->base);
 }
 
 /* Cancel a watch whose next message is too large to send. Return false if the stream ended. */
-static bool cancel_too_large(struct api_stream *stream, struct api_watch **place, uint64_t revision)
+static bool cancel_too_large(struct api_stream *stream, struct api_watch **link, uint64_t revision)
 {
 	char reason[LIMIT_ERR_BYTES];
 
@@ -142,7 +142,7 @@ static bool cancel_too_large(struct api_stream *stream, struct api_watch **place
 		       "holdfast: the events of revision %llu exceed %d MB: create the watch with "
 		       "\"fragment\"",
 		       (unsigned long long)revision, LIMIT_HTTP_QUEUE_BYTES >> 20);
-	return cancel_with_reason(stream, place, reason);
+	return cancel_with_reason(stream, link, reason);
 }
 
 /* Send api->events in one message. Return false, with nothing sent, if they are too large. */
@@ -153,7 +153,7 @@ static bool send_events(struct api_stream *stream, struct api_watch *watch)
 
 	if (api->events.bytes > LIMIT_HTTP_QUEUE_BYTES)
 		return false;
-	response = response_of(api, watch->place.next_revision - 1, watch->id);
+	response = response_of(api, watch->cursor.next_revision - 1, watch->id);
 	response->fragment = api->events.is_fragment;
 	response->n_events = api->events.count;
 	response->events = api_kv_events(&api->events, &api->arena);
@@ -177,12 +177,12 @@ static void start_turn(struct api *api)
  * Sends what there is for a watch, as long as the client reads. *place moves on to the next watch.
  * False where the stream ended.
  */
-static bool feed_watch(struct api_stream *stream, struct api_watch ***place)
+static bool feed_watch(struct api_stream *stream, struct api_watch ***link)
 {
-	struct api_watch *watch = **place;
+	struct api_watch *watch = **link;
 	struct api *api = stream->call->api;
 
-	while (watch->place.next_revision <= api_revision(api)) {
+	while (watch->cursor.next_revision <= api_revision(api)) {
 		enum kv_error error;
 		const char *denial;
 
@@ -190,23 +190,23 @@ static bool feed_watch(struct api_stream *stream, struct api_watch ***place)
 			stream->is_behind = true;
 			break;
 		}
-		watch->place.changes_max = api->changes_left;
-		error = kv_watch_read(replica_kv(api->replica), &watch->place, &api->events);
+		watch->cursor.changes_max = api->changes_left;
+		error = kv_watch_read(replica_kv(api->replica), &watch->cursor, &api->events);
 		api->changes_left -= api->events.changes < api->changes_left ? api->events.changes
 									     : api->changes_left;
 		if (error != KV_OK)
-			return cancel_compacted(stream, *place);
+			return cancel_compacted(stream, *link);
 		if (api->events.count == 0 && api->changes_left > 0)
 			break;
 		/* The user may have lost the right to read since the watch was created. */
-		denial = denial_of(stream, &watch->place.keys);
+		denial = denial_of(stream, &watch->cursor.keys);
 		if (denial != NULL)
-			return cancel_with_reason(stream, *place, denial);
+			return cancel_with_reason(stream, *link, denial);
 		if (api->events.count > 0 && !send_events(stream, watch))
-			return cancel_too_large(stream, *place,
+			return cancel_too_large(stream, *link,
 						api->events.events[0].item.mod_revision);
 	}
-	*place = &watch->next;
+	*link = &watch->next;
 	return true;
 }
 
@@ -232,11 +232,11 @@ static bool answer_progress(struct api_stream *stream)
 
 static bool feed_watches(struct api_stream *stream)
 {
-	struct api_watch **place = &stream->watches;
+	struct api_watch **link = &stream->watches;
 
 	stream->is_behind = false;
-	while (*place != NULL)
-		if (!feed_watch(stream, &place))
+	while (*link != NULL)
+		if (!feed_watch(stream, &link))
 			return false;
 	return answer_progress(stream);
 }
@@ -313,7 +313,7 @@ static void feed_all(void *arg)
 	struct api *api = arg;
 	struct api_stream *next;
 	uint64_t compacted = status_of(api).compact_revision;
-	bool has_compacted = compacted != api->compact_revision, is_any_behind = false;
+	bool has_compacted = compacted != api->compact_revision, is_any_lagging = false;
 
 	api->compact_revision = compacted;
 	start_turn(api);
@@ -321,9 +321,9 @@ static void feed_all(void *arg)
 		next = stream->next;
 		if (!stream->is_behind && feed_stream(stream) &&
 		    (!has_compacted || send_progress(stream)))
-			is_any_behind |= stream->is_behind;
+			is_any_lagging |= stream->is_behind;
 	}
-	if (is_any_behind)
+	if (is_any_lagging)
 		set_timer(api);
 }
 
@@ -345,11 +345,11 @@ static void on_time(void *arg)
 
 static struct api_watch **find_watch(struct api_stream *stream, int64_t id)
 {
-	struct api_watch **place = &stream->watches;
+	struct api_watch **link = &stream->watches;
 
-	while (*place != NULL && (*place)->id != id)
-		place = &(*place)->next;
-	return place;
+	while (*link != NULL && (*link)->id != id)
+		link = &(*link)->next;
+	return link;
 }
 
 static int64_t choose_id(struct api_stream *stream)
@@ -399,7 +399,7 @@ static struct api_watch *new_watch(struct api_stream *stream,
 	watch->start_revision = (uint64_t)request->start_revision;
 	watch->wants_progress = request->progress_notify;
 	watch->sent_ms = loop_now_ms(api->loop);
-	watch->place = (struct kv_watch){
+	watch->cursor = (struct kv_watch){
 		.keys = { .key = span_of(watch->keys, keys.key.len),
 			  .end = span_of(watch->keys + keys.key.len, keys.end.len) },
 		.next_revision =
@@ -408,12 +408,12 @@ static struct api_watch *new_watch(struct api_stream *stream,
 		.may_fragment = request->fragment,
 		.bytes_max = MESSAGE_BYTES,
 	};
-	watch->announced_revision = watch->place.next_revision - 1;
+	watch->announced_revision = watch->cursor.next_revision - 1;
 	for (size_t i = 0; i < request->n_filters; i++) {
 		if (request->filters[i] == API__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT)
-			watch->place.no_puts = true;
+			watch->cursor.no_puts = true;
 		else
-			watch->place.no_deletes = true;
+			watch->cursor.no_deletes = true;
 	}
 	return watch;
 }
@@ -446,14 +446,14 @@ static bool create(struct api_stream *stream, const Api__WatchCreateRequest *req
 static bool cancel(struct api_stream *stream, int64_t id)
 {
 	struct api *api = stream->call->api;
-	struct api_watch **place = find_watch(stream, id);
+	struct api_watch **link = find_watch(stream, id);
 	Api__WatchResponse *response;
 
-	if (*place == NULL)
+	if (*link == NULL)
 		return true;
 	response = response_of(api, api_revision(api), id);
 	response->canceled = true;
-	remove_watch(stream, place);
+	remove_watch(stream, link);
 	return api_send(stream->call, &response->base);
 }
 

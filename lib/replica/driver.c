@@ -105,8 +105,8 @@ void replica_driver_adapt_election_timeout(struct replica_driver *driver)
 	if (election_ms == driver->election_ms)
 		return;
 	driver->election_ms = election_ms;
-	replica_driver_step(driver,
-			    (struct core_event){ .type = CORE_PACE, .election_ms = election_ms });
+	replica_driver_step(driver, (struct core_event){ .type = CORE_SET_ELECTION_TIMEOUT,
+							 .election_ms = election_ms });
 }
 
 /* --- messages */
@@ -161,7 +161,7 @@ void replica_driver_on_message(struct replica_driver *driver, uint64_t peer, uin
 								 .blobs = blobs,
 								 .blob_count = count });
 	while (made > 0)
-		blob_drop(blobs[--made]);
+		blob_unref(blobs[--made]);
 }
 
 /* --- effects */
@@ -176,7 +176,7 @@ static void hold(struct replica_driver *driver, const struct core_effect *e)
 	*h = (struct replica_held){ .effect = *e };
 	for (uint32_t i = 0; i < e->entry_count; i++) {
 		to[i] = e->entries[i];
-		(void)blob_use(to[i].blob);
+		(void)blob_ref(to[i].blob);
 	}
 	if (e->head_size > 0)
 		memcpy(head, e->head, e->head_size);
@@ -189,7 +189,7 @@ static void hold(struct replica_driver *driver, const struct core_effect *e)
 static void free_held(struct replica_held *h)
 {
 	for (uint32_t i = 0; i < h->effect.entry_count; i++)
-		blob_drop(h->effect.entries[i].blob);
+		blob_unref(h->effect.entries[i].blob);
 	mem_free(h);
 }
 
@@ -305,7 +305,7 @@ void replica_driver_load(struct replica_driver *driver, const struct core_effect
 	}
 	replica_driver_step(driver, event);
 	for (uint32_t i = 0; i < event.entry_count; i++)
-		blob_drop(entries[i].blob);
+		blob_unref(entries[i].blob);
 }
 
 void replica_driver_release(struct replica_driver *driver)

@@ -178,10 +178,10 @@ static uint64_t size_target(const struct replica_housekeeping *hk, const struct 
 {
 	uint64_t keep = hk->node->config.keep_bytes;
 
-	if (status->past_bytes <= keep || status->scrub_left > 0)
+	if (status->history_bytes <= keep || status->scrub_left > 0)
 		return 0;
-	return kv_revision_behind(hk->node->state.kv, status->past_bytes - keep + keep / 8,
-				  status->compact_revision + COMPACT_REVISIONS_MAX);
+	return kv_revision_to_free(hk->node->state.kv, status->history_bytes - keep + keep / 8,
+				   status->compact_revision + COMPACT_REVISIONS_MAX);
 }
 
 /* Old revisions go when there are too many of them, or they are too old or too large. */

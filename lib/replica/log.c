@@ -31,10 +31,10 @@ void replica_log_init(struct replica_log *log, struct replica_node *node, loop_f
 void replica_log_release(struct replica_log *log)
 {
 	for (size_t i = 0; i < log->record_count; i++)
-		blob_drop(log->record_blobs[i]);
-	blob_drop(log->uncached.blob);
+		blob_unref(log->record_blobs[i]);
+	blob_unref(log->uncached.blob);
 	for (size_t i = 0; i < REPLICA_CACHE_ENTRIES; i++)
-		blob_drop(log->cache[i].blob);
+		blob_unref(log->cache[i].blob);
 	wal_close(log->wal);
 	buf_release(&log->states);
 	buf_release(&log->body);
@@ -63,10 +63,10 @@ void replica_log_cache(struct replica_log *log, const struct core_entry *entry)
 		return;
 	if (blob != NULL && blob->data != NULL)
 		log->body_bytes += blob->size;
-	(void)blob_use(blob);
+	(void)blob_ref(blob);
 	if (held->blob != NULL && held->blob->data != NULL)
 		log->body_bytes -= held->blob->size;
-	blob_drop(held->blob);
+	blob_unref(held->blob);
 	*held = *entry;
 }
 
@@ -78,7 +78,7 @@ void replica_log_evict_bodies(struct replica_log *log, uint64_t last)
 		if (entry->index == log->evict_next && entry->blob != NULL &&
 		    entry->blob->data != NULL && entry->blob->size > 0) {
 			log->body_bytes -= entry->blob->size;
-			blob_forget(entry->blob);
+			blob_evict(entry->blob);
 		}
 		log->evict_next++;
 	}
@@ -103,10 +103,10 @@ void replica_log_reload_body(struct replica_log *log, const struct core_entry *e
 	if (error < 0) {
 		replica_node_fail(log->node, "cannot read an old entry from the log", error);
 		record.body = span_of(mem_zalloc(entry->blob->size, 1), entry->blob->size);
-		blob_recall(entry->blob, record.body); /* nothing leaves a replica that failed */
+		blob_reload(entry->blob, record.body); /* nothing leaves a replica that failed */
 		return;
 	}
-	blob_recall(entry->blob, record.body);
+	blob_reload(entry->blob, record.body);
 	if (slot(log, entry->index)->blob == entry->blob)
 		log->body_bytes += entry->blob->size;
 	if (log->evict_next > entry->index)
@@ -134,12 +134,12 @@ const struct core_entry *replica_log_entry(struct replica_log *log, uint64_t ind
 	entry.blob = blob_new(record.body, span_of(NULL, 0));
 	/* A newer one keeps its place: it may not be on disk yet, and is wanted next. */
 	if (held->blob != NULL && held->index > index) {
-		blob_drop(log->uncached.blob);
+		blob_unref(log->uncached.blob);
 		log->uncached = entry;
 		return &log->uncached;
 	}
 	replica_log_cache(log, &entry);
-	blob_drop(entry.blob);
+	blob_unref(entry.blob);
 	return held;
 }
 
@@ -149,7 +149,7 @@ const struct core_blob *replica_log_replayed_body(struct replica_log *log,
 	const struct core_entry *held = &log->cache[record->index % REPLICA_CACHE_ENTRIES];
 
 	if (held->index == record->index && held->epoch == record->epoch && held->blob != NULL)
-		return blob_use(held->blob);
+		return blob_ref(held->blob);
 	return record->is_lost ? NULL : blob_new(record->body, span_of(NULL, 0));
 }
 
@@ -164,7 +164,7 @@ static void add_record(struct replica_log *log, const struct wal_record *record,
 			mem_resize(log->record_blobs, log->record_cap, sizeof(*log->record_blobs));
 	}
 	log->records[log->record_count] = *record;
-	log->record_blobs[log->record_count++] = blob_use(blob);
+	log->record_blobs[log->record_count++] = blob_ref(blob);
 }
 
 void replica_log_add_base(struct replica_log *log, uint64_t index)
@@ -261,7 +261,7 @@ void replica_log_flush(struct replica_log *log)
 	}
 	error = wal_append(log->wal, log->records, log->record_count);
 	for (size_t i = 0; i < log->record_count; i++)
-		blob_drop(log->record_blobs[i]);
+		blob_unref(log->record_blobs[i]);
 	log->record_count = 0;
 	buf_reset(&log->states);
 	if (error < 0) {

@@ -173,7 +173,7 @@ void replica_membership_on_proposal(struct replica_membership *membership, struc
 						 .cookie = REPLICA_COOKIE_FORWARDED,
 						 .kind = CORE_CONFIG,
 						 .blob = blob });
-	blob_drop(blob);
+	blob_unref(blob);
 }
 
 static void forward(struct replica_membership *membership, const struct cluster_members *members)

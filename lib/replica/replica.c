@@ -160,12 +160,12 @@ static void apply_committed(struct replica *r)
 
 		if (entry == NULL)
 			return;
-		blob = blob_use(entry->blob); /* callbacks may bring new entries */
+		blob = blob_ref(entry->blob); /* callbacks may bring new entries */
 		if (cluster_state_begin(s, entry, &batch))
 			apply_batch(r, &batch);
 		else if (entry->kind == CORE_CONFIG)
 			replica_membership_reload(&r->membership);
-		blob_drop(blob);
+		blob_unref(blob);
 		record_hash(r);
 	}
 	if (s->applied == before)
@@ -363,7 +363,7 @@ static void replay(void *arg, const struct wal_record *record)
 		replica_membership_on_replay(&r->membership, &out.entry);
 	}
 	replica_driver_step(&r->driver, (struct core_event){ .type = CORE_REPLAY, .record = &out });
-	blob_drop(out.entry.blob);
+	blob_unref(out.entry.blob);
 	if (record->type == WAL_ENTRY)
 		replica_log_evict_bodies(&r->log, record->index);
 }
@@ -463,7 +463,7 @@ static int open_log(struct replica *r, struct err *err)
 		return err_set(err, -EBADMSG,
 			       "files of %s are lost or damaged beyond what the log can tell",
 			       r->node.config.dir);
-	why = r->driver.ops->broken(r->driver.core);
+	why = r->driver.ops->check_invariants(r->driver.core);
 	if (why != NULL)
 		return err_set(err, -EBADMSG, "no member can go on from what %s holds (%s)",
 			       r->node.config.dir, why);
@@ -722,7 +722,7 @@ void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_
 	}
 }
 
-void replica_on_moving(struct replica *r, uint64_t peer, uint64_t session)
+void replica_on_activity(struct replica *r, uint64_t peer, uint64_t session)
 {
 	if (!r->node.has_failed)
 		replica_driver_step(&r->driver, (struct core_event){ .type = CORE_HEARD,

@@ -212,6 +212,6 @@ void replica_change(struct replica *r, const struct cluster_change *change, uint
 void replica_on_link(struct replica *r, uint64_t peer, uint64_t session, bool is_up);
 void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_t type,
 		      struct span payload);
-void replica_on_moving(struct replica *r, uint64_t peer, uint64_t session);
+void replica_on_activity(struct replica *r, uint64_t peer, uint64_t session);
 
 #endif

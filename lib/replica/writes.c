@@ -197,7 +197,7 @@ static void submit_forwarded(struct replica_writes *writes)
 		if (writes->forwarded == NULL)
 			writes->forwarded_end = &writes->forwarded;
 		writes->forwarded_count--;
-		blob_drop(f->blob);
+		blob_unref(f->blob);
 		mem_free(f);
 	}
 }
@@ -302,7 +302,7 @@ static void free_batch(struct replica_batch *batch)
 {
 	if (batch == NULL)
 		return;
-	blob_drop(batch->blob);
+	blob_unref(batch->blob);
 	mem_free(batch->waiters.all);
 	mem_free(batch);
 }

@@ -146,7 +146,7 @@ void trace_get_boot(struct wire *w, struct trace_boot *out)
 static void put_blob(struct wire_writer *w, const struct core_blob *blob)
 {
 	struct core_members members;
-	uint64_t mark = blob_mark(blob); /* now, while its bytes are there */
+	uint64_t mark = blob_fingerprint(blob); /* now, while its bytes are there */
 
 	if (blob == NULL) {
 		wire_put_u8(w, BLOB_LOST);
@@ -177,7 +177,7 @@ static const struct core_blob *get_blob(struct wire *w, const uint8_t *zeros,
 		if (size == 0 || size > TRACE_PAYLOAD_BYTES)
 			wire_fail(w);
 		else
-			blob = blob_with_mark(span_of(zeros, size), mark);
+			blob = blob_with_fingerprint(span_of(zeros, size), mark);
 	} else if (kind != BLOB_LOST) {
 		wire_fail(w);
 	}
@@ -338,8 +338,8 @@ static uint16_t get_fixed(struct wire *w, struct core_event *e)
 	kind = wire_u8(w);
 	snapshot = wire_u8(w);
 	mask = wire_u16(w);
-	if (type > CORE_PACE || flags > (IS_UP | IS_OK | IS_MORE) || kind > CORE_CONFIG ||
-	    snapshot > CORE_SNAPSHOT_INSTALLED || mask > MASK)
+	if (type > CORE_SET_ELECTION_TIMEOUT || flags > (IS_UP | IS_OK | IS_MORE) ||
+	    kind > CORE_CONFIG || snapshot > CORE_SNAPSHOT_INSTALLED || mask > MASK)
 		wire_fail(w);
 	e->type = (enum core_event_type)type;
 	e->kind = (enum core_kind)kind;
@@ -351,7 +351,7 @@ static uint16_t get_fixed(struct wire *w, struct core_event *e)
 }
 
 /* What a core may count on, by the type of the event. */
-static bool is_whole(const struct core_event *e)
+static bool is_valid_event(const struct core_event *e)
 {
 	switch (e->type) {
 	case CORE_REPLAY:
@@ -360,7 +360,7 @@ static bool is_whole(const struct core_event *e)
 		return e->head != NULL;
 	case CORE_PROPOSE:
 		return e->blob != NULL && e->kind != 0;
-	case CORE_PACE:
+	case CORE_SET_ELECTION_TIMEOUT:
 		return e->election_ms != 0;
 	case CORE_SNAPSHOT:
 	case CORE_START:
@@ -416,14 +416,14 @@ void trace_get_event(struct wire *w, const uint8_t *zeros, struct trace_event *o
 	}
 	if (mask & HAS_ELECTION)
 		e->election_ms = wire_u64(w);
-	if (!is_whole(e))
+	if (!is_valid_event(e))
 		wire_fail(w);
 }
 
 void trace_event_release(struct trace_event *e)
 {
 	for (uint32_t i = 0; i < e->held_count; i++)
-		blob_drop(e->held[i]);
+		blob_unref(e->held[i]);
 	e->held_count = 0;
 }
 
@@ -448,7 +448,7 @@ uint64_t trace_digest(const struct core_out *out, uint64_t deadline_ms)
 			const uint64_t fields[] = { entry->index, entry->epoch, entry->kind,
 						    entry->blob == NULL ? UINT64_MAX
 									: entry->blob->size,
-						    blob_mark(entry->blob) };
+						    blob_fingerprint(entry->blob) };
 
 			hash = xxh3(span_of(fields, sizeof(fields)), hash);
 		}

@@ -156,7 +156,7 @@ void replay_close(struct replay *r)
 	trace_event_release(&r->first);
 	trace_event_release(&r->more);
 	for (size_t i = 0; r->kept != NULL && i < (size_t)2 * r->boot.config.window; i++)
-		blob_drop(r->kept[i].blob);
+		blob_unref(r->kept[i].blob);
 	buf_release(&r->block);
 	mem_free(r->core);
 	mem_free(r->kept);
@@ -200,8 +200,8 @@ static void keep(struct replay *r, const struct core_entry *entry)
 
 	if (entry->blob == NULL && held->index == entry->index && held->epoch == entry->epoch)
 		return;
-	(void)blob_use(entry->blob);
-	blob_drop(held->blob);
+	(void)blob_ref(entry->blob);
+	blob_unref(held->blob);
 	*held = *entry;
 }
 
@@ -225,7 +225,7 @@ enum replay_verdict replay_step(struct replay *r)
 	digest = trace_digest(&r->out, r->ops->deadline(r->core));
 	keep_records(r);
 	if (r->records.left == 0)
-		return REPLAY_SILENT;
+		return REPLAY_UNRECORDED;
 	if (wire_u8(&r->records) != TRACE_EFFECTS)
 		wire_fail(&r->records); /* the next event is found damaged */
 	return wire_u64(&r->records) == digest ? REPLAY_SAME : REPLAY_DIFFERS;

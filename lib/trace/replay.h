@@ -35,7 +35,7 @@ int replay_next(struct replay *r, const struct core_event **out, struct err *err
 enum replay_verdict {
 	REPLAY_SAME,
 	REPLAY_DIFFERS,
-	REPLAY_SILENT /* the trace does not tell: the member ended in this event */
+	REPLAY_UNRECORDED /* the trace does not tell: the member ended in this event */
 };
 
 /* Gives the event to the core. An assertion that failed then fails again. */

@@ -68,7 +68,7 @@ static inline void stranger_step(struct stranger_host *h, struct core_event even
 	do {
 		event.now_ms = ++h->now_ms;
 		h->stranger->ops->step(h->core, &event, &h->out);
-		assert(h->stranger->ops->broken(h->core) == NULL);
+		assert(h->stranger->ops->check_invariants(h->core) == NULL);
 		for (uint32_t i = 0; i < h->out.count; i++)
 			stranger_check(h, &h->out.effects[i]);
 		event = (struct core_event){ .type = CORE_TIMEOUT };

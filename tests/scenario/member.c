@@ -273,7 +273,7 @@ static void step_once(struct world *w, struct member *m, struct core_event event
 	do {
 		event.now_ms = m->now_ms;
 		w->ops->step(m->core, &event, &m->out);
-		why = w->ops->broken(m->core);
+		why = w->ops->check_invariants(m->core);
 		if (why != NULL)
 			say_broken(w, " %llu: %s", (ull)m->id, why);
 		for (uint32_t i = 0; i < m->out.count; i++) {
@@ -408,7 +408,7 @@ void member_start(struct world *w, struct member *m)
 					      .state = m->records[i].state,
 					      .state_size = m->records[i].state_size,
 					      .entry = m->records[i].entry });
-	why = w->ops->broken(m->core);
+	why = w->ops->check_invariants(m->core);
 	if (why != NULL) {
 		say_broken(w, " %llu: %s", (ull)m->id, why);
 		return;

@@ -111,8 +111,8 @@ static void serve(struct sim *s, struct kv *kv, uint64_t lease_count)
 	apply(s, kv, &(struct kv_entry){ .type = KV_ENTRY_COMPACT, .revision = s->reply.revision },
 	      "compact");
 	put(s, kv);
-	if (kv_broken(kv) != NULL)
-		sim_fail(s, "backup: %s", kv_broken(kv));
+	if (kv_check_invariants(kv) != NULL)
+		sim_fail(s, "backup: %s", kv_check_invariants(kv));
 }
 
 void backup_check(struct sim *s, const struct sim_snapshot *saved)

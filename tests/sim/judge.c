@@ -51,7 +51,7 @@ static void decide(struct sim *s, uint32_t at, const struct core_entry *entry)
 	if (op == NULL)
 		return;
 	if (!is_repeated) {
-		op->was_too_much = s->reply.error == KV_ERR_TOO_MUCH;
+		op->was_too_much = s->reply.error == KV_ERR_WORK_LIMIT;
 		s->stats.too_much += op->was_too_much;
 		model_apply(&s->judge.model, op, entry->index);
 		if (op->type == OP_EXPIRE)
@@ -228,9 +228,9 @@ void judge_end(struct sim *s)
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		if (s->members[i].applied > latest->applied)
 			latest = &s->members[i];
-		if (s->members[i].kv != NULL && kv_broken(s->members[i].kv) != NULL)
+		if (s->members[i].kv != NULL && kv_check_invariants(s->members[i].kv) != NULL)
 			sim_fail(s, "broken: the store of member %u: %s", i + 1,
-				 kv_broken(s->members[i].kv));
+				 kv_check_invariants(s->members[i].kv));
 	}
 	check_members(s, &latest->membership);
 	if (s->judge.model.lease_count > 0)

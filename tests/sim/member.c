@@ -82,7 +82,7 @@ static void step_once(struct sim *s, uint32_t at, const struct core_event *event
 	s->ops->step(m->core, event, &m->out);
 	s->stats.steps++;
 	s->trace = s->trace * 1099511628211u ^ m->out.count ^ m->out.bytes_used << 8;
-	why = s->ops->broken(m->core);
+	why = s->ops->check_invariants(m->core);
 	if (why != NULL)
 		sim_fail(s, "broken: member %llu: %s", (unsigned long long)m->id, why);
 	for (uint32_t i = 0; i < m->out.count && s->failure[0] == '\0'; i++) {
@@ -203,7 +203,7 @@ void member_boot(struct sim *s, uint32_t at)
 	disk_replay(s, at);
 	sim_note(s, "%llu: boot %llu, applied %llu, %u records", (unsigned long long)m->id,
 		 (unsigned long long)m->boots, (unsigned long long)m->applied, m->record_count);
-	why = s->ops->broken(m->core);
+	why = s->ops->check_invariants(m->core);
 	if (why != NULL) {
 		sim_fail(s, "forgetful: member %llu: %s", (unsigned long long)m->id, why);
 		return;

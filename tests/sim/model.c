@@ -134,7 +134,7 @@ static void apply_write(struct model *m, struct sim_op *op)
 	bool is_put = op->type != OP_DELETE && op->type != OP_UNLOCK;
 
 	if (is_too_much(m, op)) {
-		op->result.error = KV_ERR_TOO_MUCH;
+		op->result.error = KV_ERR_WORK_LIMIT;
 		return;
 	}
 	if (op->type != OP_PUT && op->type != OP_DELETE) {

@@ -141,7 +141,7 @@ static void step_pace(struct sim *s, const struct sim_event *event)
 						 .session = event->session });
 	if (sim_happens(s, 0.001) && s->members[event->to].is_up)
 		member_step(s, event->to,
-			    (struct core_event){ .type = CORE_PACE,
+			    (struct core_event){ .type = CORE_SET_ELECTION_TIMEOUT,
 						 .election_ms = s->config.election_ms *
 								(1 + sim_random(s, 4)) });
 }

@@ -29,7 +29,7 @@ static inline struct kvs kvs_new(void)
 
 static inline void kvs_release(struct kvs *s)
 {
-	assert_null(kv_broken(s->kv));
+	assert_null(kv_check_invariants(s->kv));
 	kv_free(s->kv);
 	kv_reply_release(&s->reply);
 	buf_release(&s->bytes);

@@ -195,7 +195,7 @@ void replay_put_event(struct buf *b, const struct replay_words *words, const str
 		buf_add_str(b, "part of a large message, to or from ");
 		put_member(b, words, e->peer);
 		break;
-	case CORE_PACE:
+	case CORE_SET_ELECTION_TIMEOUT:
 		buf_addf(b, "elections after %" PRIu64 "ms", e->election_ms);
 		break;
 	}

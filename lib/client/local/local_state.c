@@ -246,7 +246,7 @@ int local_state_save(struct local_state *l, struct err *err)
 	if (l->head.first == 0 || l->applied - l->head.first >= PAST_ENTRIES ||
 	    l->saved_bytes + l->entry_bytes > SMALL_BYTES)
 		return save_all(l, err);
-	kv_forget_past(l->kv);
+	kv_discard_history(l->kv);
 	l->has_past = l->needs_past = false;
 	return write_snapshot(l, false, err);
 }

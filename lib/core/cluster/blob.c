@@ -65,7 +65,7 @@ const struct core_blob *blob_new(struct span head, struct span tail)
 	return &b->core;
 }
 
-const struct core_blob *blob_with_mark(struct span bytes, uint64_t mark)
+const struct core_blob *blob_with_fingerprint(struct span bytes, uint64_t mark)
 {
 	struct blob *b = mem_alloc(sizeof(*b));
 
@@ -79,7 +79,7 @@ const struct core_blob *blob_with_mark(struct span bytes, uint64_t mark)
 	return &b->core;
 }
 
-uint64_t blob_mark(const struct core_blob *blob)
+uint64_t blob_fingerprint(const struct core_blob *blob)
 {
 	struct blob *b;
 
@@ -93,14 +93,14 @@ uint64_t blob_mark(const struct core_blob *blob)
 	return b->mark;
 }
 
-const struct core_blob *blob_use(const struct core_blob *blob)
+const struct core_blob *blob_ref(const struct core_blob *blob)
 {
 	if (blob != NULL && blob->size > 0)
 		owned(blob)->users++;
 	return blob;
 }
 
-void blob_drop(const struct core_blob *blob)
+void blob_unref(const struct core_blob *blob)
 {
 	if (blob == NULL || blob->size == 0)
 		return;
@@ -111,13 +111,13 @@ void blob_drop(const struct core_blob *blob)
 	mem_free(owned(blob));
 }
 
-void blob_forget(const struct core_blob *blob)
+void blob_evict(const struct core_blob *blob)
 {
 	if (blob->size > 0)
 		free_data(owned(blob));
 }
 
-void blob_recall(const struct core_blob *blob, struct span bytes)
+void blob_reload(const struct core_blob *blob, struct span bytes)
 {
 	assert(blob->data == NULL);
 	assert(blob->size == bytes.len);

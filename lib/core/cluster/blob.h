@@ -18,10 +18,10 @@
 const struct core_blob *blob_new(struct span head, struct span tail);
 
 /* One user more; gives the blob back. NULL is fine, and stays NULL. */
-const struct core_blob *blob_use(const struct core_blob *blob);
+const struct core_blob *blob_ref(const struct core_blob *blob);
 
 /* One user less; the last one frees it. NULL is fine. */
-void blob_drop(const struct core_blob *blob);
+void blob_unref(const struct core_blob *blob);
 
 static inline struct span blob_span(const struct core_blob *blob)
 {
@@ -32,16 +32,16 @@ static inline struct span blob_span(const struct core_blob *blob)
  * A hash of its bytes for traces, worked out once: it is known when they are forgotten. 0 for an
  * empty payload, and for NULL.
  */
-uint64_t blob_mark(const struct core_blob *blob);
+uint64_t blob_fingerprint(const struct core_blob *blob);
 
 /*
  * For the replay of a trace, which has marks in place of bytes: a payload with that mark. `bytes`
  * stand for its own, and outlive it.
  */
-const struct core_blob *blob_with_mark(struct span bytes, uint64_t mark);
+const struct core_blob *blob_with_fingerprint(struct span bytes, uint64_t mark);
 
 /* Frees the bytes and keeps the size; gives them back, size of them, which are copied. */
-void blob_forget(const struct core_blob *blob);
-void blob_recall(const struct core_blob *blob, struct span bytes);
+void blob_evict(const struct core_blob *blob);
+void blob_reload(const struct core_blob *blob, struct span bytes);
 
 #endif

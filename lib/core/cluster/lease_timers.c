@@ -16,14 +16,14 @@ struct timer {
 	struct tree_node *node; /* NULL: removed, and waiting to leave the heap */
 };
 
-struct place {
+struct heap_entry {
 	uint64_t deadline_ms;
 	struct timer *timer;
 };
 
 struct lease_timers {
 	struct tree by_lease;
-	struct place *heap;
+	struct heap_entry *heap;
 	size_t count, cap;
 };
 
@@ -61,15 +61,15 @@ void lease_timers_free(struct lease_timers *t)
 	mem_free(t);
 }
 
-static void swap(struct place *a, struct place *b)
+static void swap(struct heap_entry *a, struct heap_entry *b)
 {
-	struct place kept = *a;
+	struct heap_entry kept = *a;
 
 	*a = *b;
 	*b = kept;
 }
 
-static void rise(struct lease_timers *t, size_t at)
+static void sift_up(struct lease_timers *t, size_t at)
 {
 	while (at > 0 && t->heap[at].deadline_ms < t->heap[(at - 1) / 2].deadline_ms) {
 		swap(&t->heap[at], &t->heap[(at - 1) / 2]);
@@ -77,7 +77,7 @@ static void rise(struct lease_timers *t, size_t at)
 	}
 }
 
-static void sink(struct lease_timers *t, size_t at)
+static void sift_down(struct lease_timers *t, size_t at)
 {
 	while (true) {
 		size_t least = at;
@@ -95,15 +95,15 @@ static void sink(struct lease_timers *t, size_t at)
 static void push(struct lease_timers *t, struct timer *timer)
 {
 	t->heap = mem_room(t->heap, t->count, &t->cap, sizeof(*t->heap));
-	t->heap[t->count++] = (struct place){ timer->deadline_ms, timer };
-	rise(t, t->count - 1);
+	t->heap[t->count++] = (struct heap_entry){ timer->deadline_ms, timer };
+	sift_up(t, t->count - 1);
 }
 
 /* Makes the top of the heap a timer that is there and has its true deadline. */
-static void settle(struct lease_timers *t)
+static void refresh_top(struct lease_timers *t)
 {
 	while (t->count > 0) {
-		struct place *top = &t->heap[0];
+		struct heap_entry *top = &t->heap[0];
 
 		if (top->timer->node != NULL && top->deadline_ms == top->timer->deadline_ms)
 			return;
@@ -113,7 +113,7 @@ static void settle(struct lease_timers *t)
 		} else {
 			top->deadline_ms = top->timer->deadline_ms;
 		}
-		sink(t, 0);
+		sift_down(t, 0);
 	}
 }
 
@@ -162,7 +162,7 @@ uint64_t lease_timers_get(const struct lease_timers *t, uint64_t lease)
 
 uint64_t lease_timers_next(struct lease_timers *t)
 {
-	settle(t);
+	refresh_top(t);
 	return t->count == 0 ? UINT64_MAX : t->heap[0].deadline_ms;
 }
 

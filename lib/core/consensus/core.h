@@ -7,7 +7,7 @@
  *	size = ops->size(&config);                  // all memory there will ever be
  *	ops->init(core, &config);
  *	replay what is stored: CORE_REPLAY for the snapshot, then each record
- *	end here if ops->broken(core) != NULL, else CORE_START
+ *	end here if ops->check_invariants(core) != NULL, else CORE_START
  *	for ever:
  *		ops->step(core, &event, &out);
  *		do what out.effects say, in order; while (out.more) step CORE_TIMEOUT at once
@@ -67,9 +67,9 @@ struct core_entry {
  * How many rounds of elections a member may be ahead of another. What claims more is damaged or
  * forged: it would be promised for good, and the last epochs would be used up.
  */
-#define CORE_LEAP_MAX ((uint64_t)1 << 32)
+#define CORE_JUMP_MAX ((uint64_t)1 << 32)
 
-static inline bool core_is_leap(uint64_t known, uint64_t claimed, uint64_t most)
+static inline bool core_is_implausible_jump(uint64_t known, uint64_t claimed, uint64_t most)
 {
 	return claimed > known && claimed - known > most;
 }
@@ -140,7 +140,7 @@ enum core_event_type {
 	 * though a slow link lets nothing whole through for a while.
 	 */
 	CORE_HEARD,
-	CORE_PACE, /* election_ms: takes the place of that in core_config, as links are slower */
+	CORE_SET_ELECTION_TIMEOUT, /* election_ms replaces the value in core_config */
 };
 
 enum core_record_type {
@@ -245,7 +245,7 @@ struct core_ops {
 	void (*step)(void *self, const struct core_event *event, struct core_out *out);
 	uint64_t (*deadline)(const void *self); /* absolute ms; UINT64_MAX: none */
 	/* NULL, or the name of an invariant that fails; after the replay: why it must not start */
-	const char *(*broken)(const void *self);
+	const char *(*check_invariants)(const void *self);
 	/* A message in words, for traces (core/consensus/text.h); returns their length. */
 	size_t (*describe)(const uint8_t *head, size_t size, char *text, size_t cap);
 };

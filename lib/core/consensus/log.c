@@ -85,7 +85,7 @@ static void limit_records(struct log *log)
 		log->durable = log->base_index;
 	if (log->durable > log->last)
 		log->durable = log->last;
-	records_cut(&log->records, log->last);
+	records_truncate(&log->records, log->last);
 	assert(log->unsaved > 0);
 }
 
@@ -183,7 +183,7 @@ uint32_t log_batch(const struct log *log, uint64_t first)
 	return left < CORE_BATCH_ENTRIES_MAX ? (uint32_t)left : CORE_BATCH_ENTRIES_MAX;
 }
 
-const char *log_broken(const struct log *log)
+const char *log_check_invariants(const struct log *log)
 {
 	uint64_t before = log->first - 1 == log->base_index ? log->base_epoch : 0;
 

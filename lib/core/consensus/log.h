@@ -61,6 +61,6 @@ void log_persisted(struct log *log, uint64_t seq);
 uint32_t log_batch(const struct log *log, uint64_t first);
 
 /* The name of an invariant that fails, or NULL. */
-const char *log_broken(const struct log *log);
+const char *log_check_invariants(const struct log *log);
 
 #endif

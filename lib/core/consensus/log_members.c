@@ -33,7 +33,7 @@ void log_members_append(struct log_members *m, const struct core_entry *entry)
 	m->index = entry->index;
 }
 
-void log_members_cut(struct log_members *m, uint64_t index)
+void log_members_truncate(struct log_members *m, uint64_t index)
 {
 	assert(index > 0);
 	if (m->index < index)

@@ -17,7 +17,7 @@ struct log_members {
 void log_members_append(struct log_members *m, const struct core_entry *entry);
 
 /* The log was cut in front of index. */
-void log_members_cut(struct log_members *m, uint64_t index);
+void log_members_truncate(struct log_members *m, uint64_t index);
 
 /* A snapshot up to index has these members; `last` is the end of the log. */
 void log_members_restore(struct log_members *m, uint64_t index, const struct core_members *members,

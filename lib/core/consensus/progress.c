@@ -8,36 +8,37 @@
 
 #include "base/banned.h"
 
-void progress_reset(struct progress *p, uint64_t next, uint64_t match, uint32_t inflight_max)
+void core_progress_reset(struct core_progress *p, uint64_t next, uint64_t match,
+			 uint32_t inflight_max)
 {
 	uint64_t heard_ms = p->heard_ms;
 
 	assert(inflight_max > 0);
 	assert(next >= 1);
-	assert(inflight_max <= PROGRESS_INFLIGHT_MAX / 2);
-	*p = (struct progress){ .state = PROGRESS_PROBE,
-				.next = next,
-				.match = match,
-				.heard_ms = heard_ms,
-				.inflight_max = inflight_max };
+	assert(inflight_max <= CORE_PROGRESS_INFLIGHT_MAX / 2);
+	*p = (struct core_progress){ .state = CORE_PROGRESS_PROBE,
+				     .next = next,
+				     .match = match,
+				     .heard_ms = heard_ms,
+				     .inflight_max = inflight_max };
 }
 
-bool progress_may_send(const struct progress *p)
+bool core_progress_may_send(const struct core_progress *p)
 {
-	assert(p->inflight_count <= PROGRESS_INFLIGHT_MAX);
+	assert(p->inflight_count <= CORE_PROGRESS_INFLIGHT_MAX);
 	assert(p->next >= 1);
 	switch (p->state) {
-	case PROGRESS_PROBE:
+	case CORE_PROGRESS_PROBE:
 		return !p->is_probe_out && !p->is_load_out;
-	case PROGRESS_REPLICATE:
+	case CORE_PROGRESS_REPLICATE:
 		return p->inflight_count < p->inflight_max && !p->is_load_out;
-	case PROGRESS_SNAPSHOT:
+	case CORE_PROGRESS_SNAPSHOT:
 		return false;
 	}
 	return false;
 }
 
-uint32_t progress_places(const struct core_config *config, uint64_t bytes)
+uint32_t core_progress_slots(const struct core_config *config, uint64_t bytes)
 {
 	uint64_t full = config->batch_bytes;
 
@@ -46,47 +47,47 @@ uint32_t progress_places(const struct core_config *config, uint64_t bytes)
 	return 1 + (uint32_t)((bytes < full ? bytes : full) * (config->inflight_max / 4) / full);
 }
 
-void progress_sent(struct progress *p, uint64_t last, uint32_t places)
+void core_progress_sent(struct core_progress *p, uint64_t last, uint32_t slots)
 {
-	assert(places > 0);
-	assert(places <= 1 + p->inflight_max / 4);
+	assert(slots > 0);
+	assert(slots <= 1 + p->inflight_max / 4);
 	assert(last + 1 >= p->next);
-	assert(progress_may_send(p));
-	if (p->state == PROGRESS_PROBE) {
+	assert(core_progress_may_send(p));
+	if (p->state == CORE_PROGRESS_PROBE) {
 		p->is_probe_out = true;
 		return;
 	}
 	assert(last >= p->next);
-	for (; places > 0; places--)
-		p->inflight[(p->inflight_head + p->inflight_count++) % PROGRESS_INFLIGHT_MAX] =
+	for (; slots > 0; slots--)
+		p->inflight[(p->inflight_head + p->inflight_count++) % CORE_PROGRESS_INFLIGHT_MAX] =
 			last;
 	p->next = last + 1;
 }
 
-static void free_inflight(struct progress *p, uint64_t index)
+static void free_inflight(struct core_progress *p, uint64_t index)
 {
-	assert(p->inflight_head < PROGRESS_INFLIGHT_MAX);
-	assert(p->inflight_count <= PROGRESS_INFLIGHT_MAX);
+	assert(p->inflight_head < CORE_PROGRESS_INFLIGHT_MAX);
+	assert(p->inflight_count <= CORE_PROGRESS_INFLIGHT_MAX);
 	while (p->inflight_count > 0 && p->inflight[p->inflight_head] <= index) {
-		p->inflight_head = (p->inflight_head + 1) % PROGRESS_INFLIGHT_MAX;
+		p->inflight_head = (p->inflight_head + 1) % CORE_PROGRESS_INFLIGHT_MAX;
 		p->inflight_count--;
 	}
 }
 
-bool progress_matched(struct progress *p, uint64_t index)
+bool core_progress_matched(struct core_progress *p, uint64_t index)
 {
-	bool is_news = index > p->match;
+	bool is_newer = index > p->match;
 
 	assert(p->next >= 1);
-	if (is_news)
+	if (is_newer)
 		p->match = index;
 	free_inflight(p, index);
 	if (p->next <= index)
 		p->next = index + 1;
-	if (p->state != PROGRESS_REPLICATE) {
+	if (p->state != CORE_PROGRESS_REPLICATE) {
 		/* Where the logs meet is known now: next is right behind it. */
-		if (p->state == PROGRESS_PROBE || index >= p->match) {
-			p->state = PROGRESS_REPLICATE;
+		if (p->state == CORE_PROGRESS_PROBE || index >= p->match) {
+			p->state = CORE_PROGRESS_REPLICATE;
 			p->next = index + 1;
 			p->inflight_head = p->inflight_count = 0;
 		}
@@ -94,39 +95,39 @@ bool progress_matched(struct progress *p, uint64_t index)
 	}
 	assert(p->match >= index);
 	assert(p->next > index);
-	return is_news;
+	return is_newer;
 }
 
-void progress_rejected(struct progress *p, uint64_t next)
+void core_progress_rejected(struct core_progress *p, uint64_t next)
 {
 	assert(p->inflight_max > 0);
 	assert(next >= 1);
-	p->state = PROGRESS_PROBE;
+	p->state = CORE_PROGRESS_PROBE;
 	p->is_probe_out = false;
 	p->inflight_head = p->inflight_count = 0;
 	p->next = next;
 }
 
-void progress_snapshot(struct progress *p)
+void core_progress_snapshot(struct core_progress *p)
 {
-	assert(p->state != PROGRESS_SNAPSHOT);
+	assert(p->state != CORE_PROGRESS_SNAPSHOT);
 	assert(p->inflight_max > 0);
-	p->state = PROGRESS_SNAPSHOT;
+	p->state = CORE_PROGRESS_SNAPSHOT;
 	p->wants_snapshot = false;
 	p->is_probe_out = false;
 	p->inflight_head = p->inflight_count = 0;
 }
 
-void progress_wait(struct progress *p)
+void core_progress_wait(struct core_progress *p)
 {
 	assert(p->next >= 1);
-	assert(p->state != PROGRESS_SNAPSHOT);
-	p->state = PROGRESS_PROBE;
+	assert(p->state != CORE_PROGRESS_SNAPSHOT);
+	p->state = CORE_PROGRESS_PROBE;
 	p->is_probe_out = true;
 	p->inflight_head = p->inflight_count = 0;
 }
 
-const char *progress_broken(const struct progress *p, uint64_t last)
+const char *core_progress_check_invariants(const struct core_progress *p, uint64_t last)
 {
 	if (p->match > last)
 		return "progress: a match behind the leader's last entry";

@@ -11,18 +11,18 @@
 
 #include "core/consensus/core.h"
 
-enum progress_state {
-	PROGRESS_PROBE,
-	PROGRESS_REPLICATE,
-	PROGRESS_SNAPSHOT
+enum core_progress_state {
+	CORE_PROGRESS_PROBE,
+	CORE_PROGRESS_REPLICATE,
+	CORE_PROGRESS_SNAPSHOT
 };
 
 enum {
-	PROGRESS_INFLIGHT_MAX = 256
+	CORE_PROGRESS_INFLIGHT_MAX = 256
 };
 
-struct progress {
-	enum progress_state state;
+struct core_progress {
+	enum core_progress_state state;
 	uint64_t match; /* the highest index known to be the same and durable there */
 	uint64_t next; /* the next index to send */
 	uint64_t heard_ms; /* when it last answered */
@@ -32,35 +32,40 @@ struct progress {
 	uint32_t inflight_max;
 	uint32_t inflight_head, inflight_count;
 	/* last index of each message under way, once for each of its places */
-	uint64_t inflight[PROGRESS_INFLIGHT_MAX];
+	uint64_t inflight[CORE_PROGRESS_INFLIGHT_MAX];
 };
 
 /* A new leader, or a new session: nothing is under way, and match is not yet known again. */
-void progress_reset(struct progress *p, uint64_t next, uint64_t match, uint32_t inflight_max);
+void core_progress_reset(struct core_progress *p, uint64_t next, uint64_t match,
+			 uint32_t inflight_max);
 
 /* Whether a message with entries may be sent now. */
-bool progress_may_send(const struct progress *p);
+bool core_progress_may_send(const struct core_progress *p);
 
 /* How many of the inflight_max a message with so many bytes of entries counts for. */
-uint32_t progress_places(const struct core_config *config, uint64_t bytes);
+uint32_t core_progress_slots(const struct core_config *config, uint64_t bytes);
 
 /* Entries up to last were sent (last < next: none, a probe of the place alone). */
-void progress_sent(struct progress *p, uint64_t last, uint32_t places);
+void core_progress_sent(struct core_progress *p, uint64_t last, uint32_t slots);
 
 /* All up to index matches; true when that is news. */
-bool progress_matched(struct progress *p, uint64_t index);
+bool core_progress_matched(struct core_progress *p, uint64_t index);
 
 /* The logs differ at next - 1 or before; go on from `next`. */
-void progress_rejected(struct progress *p, uint64_t next);
+void core_progress_rejected(struct core_progress *p, uint64_t next);
 
 /*
- * A snapshot up to index is on its way; then nothing is sent until progress_matched or _rejected.
+ * A snapshot up to index is on its way; then nothing is sent until core_progress_matched or
+ * _rejected.
  */
-void progress_snapshot(struct progress *p);
+void core_progress_snapshot(struct core_progress *p);
 
-/* Nothing helps it now: send nothing until progress_rejected, progress_reset or an answer. */
-void progress_wait(struct progress *p);
+/*
+ * Nothing helps it now: send nothing until core_progress_rejected, core_progress_reset or an
+ * answer.
+ */
+void core_progress_wait(struct core_progress *p);
 
-const char *progress_broken(const struct progress *p, uint64_t last);
+const char *core_progress_check_invariants(const struct core_progress *p, uint64_t last);
 
 #endif

@@ -37,7 +37,7 @@ uint64_t records_persisted(struct records *r, uint64_t seq)
 	return last;
 }
 
-void records_cut(struct records *r, uint64_t last)
+void records_truncate(struct records *r, uint64_t last)
 {
 	assert(r->head < RECORDS_MAX);
 	assert(r->count <= RECORDS_MAX);

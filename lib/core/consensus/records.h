@@ -26,6 +26,6 @@ void records_add(struct records *r, uint64_t seq, uint64_t last);
 uint64_t records_persisted(struct records *r, uint64_t seq);
 
 /* The log ends at `last` now: what records carry behind it does not count any more. */
-void records_cut(struct records *r, uint64_t last);
+void records_truncate(struct records *r, uint64_t last);
 
 #endif

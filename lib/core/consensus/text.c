@@ -61,7 +61,7 @@ void text_number(struct text *t, uint64_t number)
 	put_number(t, number);
 }
 
-void text_place(struct text *t, uint64_t index, uint64_t epoch)
+void text_position(struct text *t, uint64_t index, uint64_t epoch)
 {
 	assert(t->used < t->cap);
 	text_number(t, index);

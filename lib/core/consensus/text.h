@@ -24,6 +24,6 @@ void text_word(struct text *t, const char *word);
 void text_number(struct text *t, uint64_t number);
 
 /* A place in the log: INDEX/EPOCH. */
-void text_place(struct text *t, uint64_t index, uint64_t epoch);
+void text_position(struct text *t, uint64_t index, uint64_t epoch);
 
 #endif

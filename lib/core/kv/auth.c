@@ -177,7 +177,8 @@ static enum kv_error delete_role(struct kv_auth *auth, struct span name)
 }
 
 /* Where a range stands, or would: by key, then by end. */
-static uint32_t place_of(const struct kv_role *role, const struct kv_keys *keys, bool *is_there_out)
+static uint32_t find_permission(const struct kv_role *role, const struct kv_keys *keys,
+				bool *is_there_out)
 {
 	uint32_t i = 0;
 	int order = 1;
@@ -196,33 +197,34 @@ static uint32_t place_of(const struct kv_role *role, const struct kv_keys *keys,
 static enum kv_error grant_keys(struct kv_role *role, const struct kv_auth_change *change)
 {
 	bool is_there;
-	uint32_t place = place_of(role, &change->keys, &is_there);
+	uint32_t position = find_permission(role, &change->keys, &is_there);
 
 	if (!is_there) {
 		role->permissions = mem_room(role->permissions, role->count, &role->cap,
 					     sizeof(role->permissions[0]));
-		memmove(role->permissions + place + 1, role->permissions + place,
-			(role->count - place) * sizeof(role->permissions[0]));
+		memmove(role->permissions + position + 1, role->permissions + position,
+			(role->count - position) * sizeof(role->permissions[0]));
 		role->count++;
-		role->permissions[place].keys = (struct kv_keys){ .key = copy(change->keys.key),
-								  .end = copy(change->keys.end) };
+		role->permissions[position].keys =
+			(struct kv_keys){ .key = copy(change->keys.key),
+					  .end = copy(change->keys.end) };
 	}
-	role->permissions[place].access = change->access;
+	role->permissions[position].access = change->access;
 	return KV_OK;
 }
 
 static enum kv_error revoke_keys(struct kv_role *role, const struct kv_auth_change *change)
 {
 	bool is_there;
-	uint32_t place = place_of(role, &change->keys, &is_there);
+	uint32_t position = find_permission(role, &change->keys, &is_there);
 
 	if (!is_there)
 		return KV_ERR_PERMISSION_NOT_GRANTED;
-	release(role->permissions[place].keys.key);
-	release(role->permissions[place].keys.end);
+	release(role->permissions[position].keys.key);
+	release(role->permissions[position].keys.end);
 	role->count--;
-	memmove(role->permissions + place, role->permissions + place + 1,
-		(role->count - place) * sizeof(role->permissions[0]));
+	memmove(role->permissions + position, role->permissions + position + 1,
+		(role->count - position) * sizeof(role->permissions[0]));
 	return KV_OK;
 }
 

@@ -94,7 +94,7 @@ bool kv_auth_may(const struct kv *kv, struct span user, enum kv_access access,
 bool kv_auth_may_lease(const struct kv *kv, struct span user, uint64_t lease);
 
 /* For kv_apply: whether the entry is allowed, and the change that it is. */
-enum kv_error kv_auth_judge(const struct kv *kv, const struct kv_entry *entry);
+enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entry);
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change);
 
 /* For entries. */

@@ -29,8 +29,8 @@ static bool allows(const struct kv_permission *permission, enum kv_access access
  * How far a user may go from a key on: the furthest end of the permissions that have the key in
  * them. An empty span where there is none.
  */
-static struct span reach(const struct kv *kv, const struct kv_user *user, enum kv_access access,
-			 struct span key)
+static struct span permitted_end(const struct kv *kv, const struct kv_user *user,
+				 enum kv_access access, struct span key)
 {
 	struct span furthest = { "", 0 };
 
@@ -42,7 +42,7 @@ static struct span reach(const struct kv *kv, const struct kv_user *user, enum k
 			const struct kv_permission *p = &role->permissions[i];
 
 			if (!allows(p, access) || p->keys.end.len == 0 ||
-			    !kv_keys_have(&p->keys, key))
+			    !kv_keys_contain(&p->keys, key))
 				continue;
 			if (span_equal(p->keys.end, endless))
 				return endless;
@@ -62,7 +62,7 @@ static bool may_key(const struct kv *kv, const struct kv_user *user, enum kv_acc
 		assert(role != NULL);
 		for (uint32_t i = 0; i < role->count; i++)
 			if (allows(&role->permissions[i], access) &&
-			    kv_keys_have(&role->permissions[i].keys, key))
+			    kv_keys_contain(&role->permissions[i].keys, key))
 				return true;
 	}
 	return false;
@@ -81,7 +81,7 @@ bool kv_auth_may(const struct kv *kv, struct span name, enum kv_access access,
 	if (keys->end.len == 0)
 		return may_key(kv, user, access, keys->key);
 	do {
-		end = reach(kv, user, access, key);
+		end = permitted_end(kv, user, access, key);
 		if (end.len == 0 || span_equal(end, endless))
 			return end.len > 0;
 		assert(span_compare(end, key) > 0);
@@ -106,7 +106,7 @@ bool kv_auth_may_lease(const struct kv *kv, struct span name, uint64_t lease)
 			continue;
 		if (!kv_auth_may(kv, name, KV_ACCESS_WRITE, &keys))
 			return false;
-		allowed_to = reach(kv, user, KV_ACCESS_WRITE, keys.key);
+		allowed_to = permitted_end(kv, user, KV_ACCESS_WRITE, keys.key);
 		if (span_equal(allowed_to, endless))
 			return true;
 	}
@@ -160,7 +160,7 @@ static bool may_program(const struct kv *kv, struct span user, const struct kv_p
 	return true;
 }
 
-enum kv_error kv_auth_judge(const struct kv *kv, const struct kv_entry *entry)
+enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entry)
 {
 	bool is_allowed = true;
 

@@ -14,7 +14,7 @@
 #include "base/banned.h"
 
 /* A put of the program, to be sorted by key. */
-struct placed {
+struct put_key {
 	struct span key;
 	uint32_t op;
 };
@@ -42,7 +42,7 @@ static enum kv_error check_put(const struct kv_put *put)
 }
 
 /* The longest list, which is what the API counts. */
-static uint32_t widest(const struct kv_txn *txn)
+static uint32_t longest_list(const struct kv_txn *txn)
 {
 	uint32_t ops =
 		txn->success_count > txn->failure_count ? txn->success_count : txn->failure_count;
@@ -53,7 +53,7 @@ static uint32_t widest(const struct kv_txn *txn)
 static enum kv_error check_txn(const struct kv_program *p, const struct kv_txn *txn,
 			       uint32_t budget)
 {
-	if (widest(txn) > budget)
+	if (longest_list(txn) > budget)
 		return KV_ERR_TOO_MANY_OPS;
 	for (uint32_t i = 0; i < txn->compare_count; i++) {
 		enum kv_error error = check_keys(&p->compares[txn->first_compare + i].keys);
@@ -86,7 +86,7 @@ static enum kv_error check_op(const struct kv_program *p, const struct kv_op *op
  * transaction around both. A parent stands before its children, so the one whose parent stands
  * later can be replaced by it until the parents are the same.
  */
-static bool is_either_or(const struct kv_program *p, uint32_t a, uint32_t b)
+static bool are_exclusive(const struct kv_program *p, uint32_t a, uint32_t b)
 {
 	assert(a != b);
 	while (p->ops[a].parent != p->ops[b].parent) {
@@ -98,9 +98,9 @@ static bool is_either_or(const struct kv_program *p, uint32_t a, uint32_t b)
 	return p->ops[a].in_failure != p->ops[b].in_failure;
 }
 
-static int compare_placed(const void *a, const void *b)
+static int compare_put_keys(const void *a, const void *b)
 {
-	const struct placed *x = a, *y = b;
+	const struct put_key *x = a, *y = b;
 	int order = span_compare(x->key, y->key);
 
 	if (order != 0)
@@ -108,24 +108,25 @@ static int compare_placed(const void *a, const void *b)
 	return x->op < y->op ? -1 : x->op > y->op;
 }
 
-static bool has_twice(const struct kv_program *p, const struct placed *placed, size_t count)
+static bool has_duplicate_put(const struct kv_program *p, const struct put_key *put_key,
+			      size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		for (size_t j = i + 1; j < count && span_equal(placed[i].key, placed[j].key); j++)
-			if (!is_either_or(p, placed[i].op, placed[j].op))
+		for (size_t j = i + 1; j < count && span_equal(put_key[i].key, put_key[j].key); j++)
+			if (!are_exclusive(p, put_key[i].op, put_key[j].op))
 				return true;
 	return false;
 }
 
 /* Index of the first put whose key is not before `key`. */
-static size_t first_from(const struct placed *placed, size_t count, struct span key)
+static size_t lower_bound(const struct put_key *put_key, size_t count, struct span key)
 {
 	size_t low = 0;
 
 	while (low < count) {
 		size_t middle = (low + count) / 2;
 
-		if (span_compare(placed[middle].key, key) < 0)
+		if (span_compare(put_key[middle].key, key) < 0)
 			low = middle + 1;
 		else
 			count = middle;
@@ -133,33 +134,33 @@ static size_t first_from(const struct placed *placed, size_t count, struct span 
 	return low;
 }
 
-static bool is_put_too(const struct kv_program *p, uint32_t op, const struct placed *placed,
-		       size_t count)
+static bool overlaps_put(const struct kv_program *p, uint32_t op, const struct put_key *put_key,
+			 size_t count)
 {
 	const struct kv_keys *keys = &p->ops[op].del.keys;
 
-	for (size_t i = first_from(placed, count, keys->key);
-	     i < count && kv_keys_reach(keys, placed[i].key); i++)
-		if (!is_either_or(p, op, placed[i].op))
+	for (size_t i = lower_bound(put_key, count, keys->key);
+	     i < count && kv_keys_end_after(keys, put_key[i].key); i++)
+		if (!are_exclusive(p, op, put_key[i].op))
 			return true;
 	return false;
 }
 
 static enum kv_error check_duplicates(const struct kv_program *p)
 {
-	struct placed placed[LIMIT_KV_TXN_OPS_ALL];
+	struct put_key put_key[LIMIT_KV_TXN_OPS_ALL];
 	size_t count = 0;
 
 	for (uint32_t i = 0; i < p->op_count; i++)
 		if (p->ops[i].type == KV_OP_PUT)
-			placed[count++] = (struct placed){ .key = p->ops[i].put.key, .op = i };
+			put_key[count++] = (struct put_key){ .key = p->ops[i].put.key, .op = i };
 	if (count == 0)
 		return KV_OK;
-	qsort(placed, count, sizeof(placed[0]), compare_placed);
-	if (has_twice(p, placed, count))
+	qsort(put_key, count, sizeof(put_key[0]), compare_put_keys);
+	if (has_duplicate_put(p, put_key, count))
 		return KV_ERR_DUPLICATE_KEY;
 	for (uint32_t i = 0; i < p->op_count; i++)
-		if (p->ops[i].type == KV_OP_DELETE && is_put_too(p, i, placed, count))
+		if (p->ops[i].type == KV_OP_DELETE && overlaps_put(p, i, put_key, count))
 			return KV_ERR_DUPLICATE_KEY;
 	return KV_OK;
 }
@@ -175,7 +176,7 @@ enum kv_error kv_program_check(struct kv_program *p)
 
 		error = check_op(p, op, budget);
 		if (error == KV_OK && op->type == KV_OP_TXN)
-			budgets[i] = budget - widest(&op->txn);
+			budgets[i] = budget - longest_list(&op->txn);
 	}
 	if (error == KV_OK && p->op_count > 1)
 		error = check_duplicates(p);

@@ -34,7 +34,7 @@ static void drop_oldest(struct kv *kv, struct tree_node *node)
 
 	kv->items_hash -= kv_hash_record(oldest);
 	kv->bytes -= kv_record_cost(oldest);
-	kv->past_bytes -= kv_record_cost(oldest);
+	kv->history_bytes -= kv_record_cost(oldest);
 	kv->record_count--;
 	if (kv->snapshot != NULL) {
 		if (kv_history_hide_oldest(node))
@@ -84,7 +84,7 @@ void kv_scrub(struct kv *kv, size_t steps)
 	}
 }
 
-uint64_t kv_revision_behind(const struct kv *kv, uint64_t bytes, uint64_t last)
+uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last)
 {
 	size_t i = kv_changes_from(&kv->changes, kv->compact_revision + 1);
 	uint64_t revision = kv->compact_revision, freed = 0;
@@ -113,7 +113,7 @@ enum kv_error kv_compact(struct kv *kv, uint64_t revision)
 	return KV_OK;
 }
 
-void kv_forget_past(struct kv *kv)
+void kv_discard_history(struct kv *kv)
 {
 	if (kv->compact_revision < kv->revision)
 		(void)kv_compact(kv, kv->revision); /* neither compacted nor of the future */

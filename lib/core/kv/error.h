@@ -44,7 +44,7 @@ enum kv_error {
 	KV_ERR_AUTH_DISABLED = 32, /* given by hosts, as the next two */
 	KV_ERR_AUTH_FAILED = 33,
 	KV_ERR_AUTH_TOKEN = 34,
-	KV_ERR_TOO_MUCH = 35, /* too much work for one request: nothing happened */
+	KV_ERR_WORK_LIMIT = 35, /* too much work for one request: nothing happened */
 	KV_ERR_LEASE_FULL = 36, /* so many keys hang on it that its end would be too much work */
 	KV_ERR_TOO_MANY_LEASES = 37, /* of one user */
 	KV_ERR_COUNT,

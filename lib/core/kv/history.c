@@ -171,7 +171,7 @@ struct kv_record *kv_history_before(const struct kv_record *record)
 }
 
 /* Closes up the empty slots where that pays, and goes back to the small form where it can. */
-static void settle(struct tree_node *node)
+static void shrink(struct tree_node *node)
 {
 	struct history *h = array_of(node);
 	uint32_t used = h->count - h->base;
@@ -206,7 +206,7 @@ void kv_history_drop_oldest(struct tree_node *node)
 	assert(h->head < h->count);
 	kv_record_free(h->records[h->base]);
 	h->base = ++h->head;
-	settle(node);
+	shrink(node);
 }
 
 void kv_history_drop_newest(struct tree_node *node)
@@ -220,7 +220,7 @@ void kv_history_drop_newest(struct tree_node *node)
 	h = array_of(node);
 	assert(h->head < h->count);
 	kv_record_free(h->records[--h->count]);
-	settle(node);
+	shrink(node);
 }
 
 bool kv_history_hide_oldest(struct tree_node *node)
@@ -240,7 +240,7 @@ void kv_history_flush(struct tree_node *node)
 	h = array_of(node);
 	while (h->base < h->head)
 		kv_record_free(h->records[h->base++]);
-	settle(node);
+	shrink(node);
 }
 
 struct kv_record *kv_history_get(const struct tree_node *node, size_t number)

@@ -37,7 +37,7 @@ static bool is_settled(const struct kv *kv, const struct kv_record *record)
 }
 
 /* The oldest version of a key, which may have lost what was before it to a compaction. */
-static const char *broken_first(const struct kv *kv, const struct kv_record *record)
+static const char *check_first(const struct kv *kv, const struct kv_record *record)
 {
 	if (kv_record_is_deletion(record))
 		return record->mod_revision == kv->compact_revision
@@ -54,7 +54,7 @@ static const char *broken_first(const struct kv *kv, const struct kv_record *rec
 	return NULL;
 }
 
-static const char *broken_next(const struct kv_record *before, const struct kv_record *record)
+static const char *check_next(const struct kv_record *before, const struct kv_record *record)
 {
 	if (before->mod_revision >= record->mod_revision)
 		return "a key's revisions ascend";
@@ -70,11 +70,10 @@ static const char *broken_next(const struct kv_record *before, const struct kv_r
 		       : "versions count the puts since the creation";
 }
 
-static const char *broken_record(const struct kv *kv, const struct kv_record *before,
-				 const struct kv_record *record, struct sums *sums)
+static const char *check_record(const struct kv *kv, const struct kv_record *before,
+				const struct kv_record *record, struct sums *sums)
 {
-	const char *broken =
-		before == NULL ? broken_first(kv, record) : broken_next(before, record);
+	const char *broken = before == NULL ? check_first(kv, record) : check_next(before, record);
 
 	sums->hash += kv_hash_record(record);
 	sums->bytes += kv_record_cost(record);
@@ -94,7 +93,7 @@ static const char *broken_record(const struct kv *kv, const struct kv_record *be
 	return NULL;
 }
 
-static const char *broken_key(const struct kv *kv, const struct tree_node *node, struct sums *sums)
+static const char *check_key(const struct kv *kv, const struct tree_node *node, struct sums *sums)
 {
 	const struct kv_record *oldest = kv_history_oldest(node), *before = NULL, *record;
 	bool is_hidden = true;
@@ -111,7 +110,7 @@ static const char *broken_key(const struct kv *kv, const struct tree_node *node,
 			return "versions are hidden for a snapshot alone";
 		if (is_hidden)
 			continue;
-		broken = broken_record(kv, before, record, sums);
+		broken = check_record(kv, before, record, sums);
 		if (broken != NULL)
 			return broken;
 		before = record;
@@ -131,7 +130,7 @@ static uint64_t first_revision(const struct kv *kv)
 	return kv->compact_revision == 0 ? 1 : kv->compact_revision;
 }
 
-static const char *broken_changes(const struct kv *kv)
+static const char *check_changes(const struct kv *kv)
 {
 	const struct kv_record *before = NULL;
 
@@ -169,7 +168,7 @@ static const struct kv_record *find_live(const struct kv *kv, struct span key)
 	return node == NULL ? NULL : kv_live(node);
 }
 
-static const char *broken_leases(const struct kv *kv, struct sums *sums)
+static const char *check_leases(const struct kv *kv, struct sums *sums)
 {
 	const struct tree_node *at = tree_first(&kv->attached);
 	uint64_t owned = 0, counted = 0;
@@ -203,8 +202,7 @@ static const char *broken_leases(const struct kv *kv, struct sums *sums)
 		       : "each live key with a lease is attached";
 }
 
-static const char *broken_session(const struct kv *kv, const struct kv_session *s,
-				  struct sums *sums)
+static const char *check_session(const struct kv *kv, const struct kv_session *s, struct sums *sums)
 {
 	uint64_t before = s->forgotten;
 
@@ -228,13 +226,13 @@ static const char *broken_session(const struct kv *kv, const struct kv_session *
 	return NULL;
 }
 
-static const char *broken_sessions(const struct kv *kv, struct sums *sums)
+static const char *check_sessions(const struct kv *kv, struct sums *sums)
 {
 	const char *broken = NULL;
 	size_t count = 0;
 
 	for (const struct kv_session *s = kv->oldest; broken == NULL && s != NULL; s = s->newer) {
-		broken = broken_session(kv, s, sums);
+		broken = check_session(kv, s, sums);
 		count++;
 	}
 	if (broken != NULL)
@@ -248,15 +246,15 @@ static const char *broken_sessions(const struct kv *kv, struct sums *sums)
 	return NULL;
 }
 
-static const char *broken_sums(const struct kv *kv, const struct sums *sums)
+static const char *check_sums(const struct kv *kv, const struct sums *sums)
 {
 	if (sums->hash + kv_auth_hash(&kv->auth, NULL) + kv_hash_limit(kv->work_max) !=
 	    kv->items_hash)
 		return "items_hash is the sum of the hashes";
 	if (sums->bytes != kv->bytes)
 		return "bytes is the sum of the costs";
-	if (sums->live_bytes + kv->past_bytes != kv->bytes)
-		return "past_bytes is the part of it that is history";
+	if (sums->live_bytes + kv->history_bytes != kv->bytes)
+		return "history_bytes is the part of it that is history";
 	if (sums->keys != kv->key_count)
 		return "key_count counts the live keys";
 	if (sums->records != kv->record_count)
@@ -266,7 +264,7 @@ static const char *broken_sums(const struct kv *kv, const struct sums *sums)
 	return NULL;
 }
 
-const char *kv_broken(const struct kv *kv)
+const char *kv_check_invariants(const struct kv *kv)
 {
 	const struct tree *trees[] = { &kv->keys, &kv->leases, &kv->attached, &kv->sessions };
 	struct sums sums = { 0 };
@@ -276,16 +274,16 @@ const char *kv_broken(const struct kv *kv)
 		broken = tree_broken(trees[i]);
 	for (const struct tree_node *n = tree_first(&kv->keys); broken == NULL && n != NULL;
 	     n = tree_next(n))
-		broken = broken_key(kv, n, &sums);
+		broken = check_key(kv, n, &sums);
 	if (broken == NULL && kv->compact_revision > kv->revision)
 		broken = "compact_revision is one that there was";
 	if (broken == NULL)
-		broken = broken_changes(kv);
+		broken = check_changes(kv);
 	if (broken == NULL)
-		broken = broken_leases(kv, &sums);
+		broken = check_leases(kv, &sums);
 	if (broken == NULL)
-		broken = broken_sessions(kv, &sums);
+		broken = check_sessions(kv, &sums);
 	if (broken == NULL)
-		broken = broken_sums(kv, &sums);
+		broken = check_sums(kv, &sums);
 	return broken;
 }

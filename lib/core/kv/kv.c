@@ -74,7 +74,7 @@ static void apply_entry(struct kv *kv, struct kv_entry *entry, struct kv_reply *
 	if (has_session && !kv_session_begin(kv, entry, reply))
 		return;
 	reply->is_unread = reply->is_unread && !has_session;
-	reply->error = kv_auth_judge(kv, entry);
+	reply->error = kv_auth_authorize(kv, entry);
 	if (reply->error == KV_OK)
 		reply->error = execute(kv, entry, reply);
 	reply->revision = kv->revision;
@@ -107,7 +107,7 @@ void kv_status(const struct kv *kv, struct kv_status *status)
 		.time_ms = kv->time_ms,
 		.work_max = kv->work_max,
 		.bytes = kv->bytes,
-		.past_bytes = kv->past_bytes,
+		.history_bytes = kv->history_bytes,
 		.key_count = kv->key_count,
 		.version_count = kv->record_count,
 		.lease_count = kv->leases.count,

@@ -53,19 +53,19 @@ enum kv_error kv_range(const struct kv *kv, const struct kv_range *range, struct
 /*
  * The same in pieces, between which entries may be applied: all are of one revision.
  *
- *	struct kv_reading reading = kv_reading_of(&range);       // whose keys stay where they are
+ *	struct kv_cursor reading = kv_cursor_of(&range);       // whose keys stay where they are
  *	do
- *		error = kv_read_on(kv, &reading, 1 << 20, &reply);
+ *		error = kv_cursor_read(kv, &reading, 1 << 20, &reply);
  *	while (error == KV_OK && !reading.is_over);
- *	kv_reading_release(&reading);
+ *	kv_cursor_release(&reading);
  *
  * Each reply has the next items, about as many bytes as are wanted (above 0), and a result that
  * counts what was read so far. KV_ERR_COMPACTED may come at any piece. Where the range is sorted by
  * something else than the key, the first pieces have no items: the places of all are kept until
  * then, and with KV_SORT_VALUE their values.
  */
-struct kv_reading {
-	bool is_over;
+struct kv_cursor {
+	bool is_done;
 	struct kv_range range; /* private, as all that follows: what is left of it */
 	uint64_t count, item_count; /* of what was read */
 	bool has_more;
@@ -74,17 +74,17 @@ struct kv_reading {
 	struct tree
 		sorted; /* what is sorted by, with the key behind it; the value: the key's size */
 	uint64_t sorted_bytes;
-	struct buf place; /* of the item that is sorted in */
+	struct buf sort_key; /* of the item that is sorted in */
 };
 
-struct kv_reading kv_reading_of(const struct kv_range *range);
-enum kv_error kv_read_on(const struct kv *kv, struct kv_reading *r, size_t wanted,
-			 struct kv_reply *reply);
-void kv_reading_release(struct kv_reading *r);
+struct kv_cursor kv_cursor_of(const struct kv_range *range);
+enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+			     struct kv_reply *reply);
+void kv_cursor_release(struct kv_cursor *r);
 
 /*
  * The same for a program that only reads: ranges, and transactions that hold nothing else. Of these
- * some are too much work for one request (KV_ERR_TOO_MUCH); a lone range is not.
+ * some are too much work for one request (KV_ERR_WORK_LIMIT); a lone range is not.
  */
 enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply *reply);
 
@@ -100,13 +100,13 @@ bool kv_would_write(struct kv *kv, const struct kv_program *program);
  * would refuse it: the store has no limit yet (KV_ENTRY_LIMIT). Once it has, it counts when the
  * program runs, since it may have grown by then. Like kv_would_write, this may do a trial run.
  */
-bool kv_is_too_much(struct kv *kv, const struct kv_program *program);
+bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program);
 
 /*
  * For hosts that delete more keys than one request may: makes a range as short as that wants it.
  * Its new end, valid until the next entry, is where the rest begins; false where there is none.
  */
-bool kv_cut_delete(const struct kv *kv, struct kv_keys *keys);
+bool kv_limit_delete_range(const struct kv *kv, struct kv_keys *keys);
 
 struct kv_status {
 	uint64_t revision;
@@ -115,7 +115,7 @@ struct kv_status {
 	uint64_t work_max; /* of a request, in bytes; 0: nobody has set a limit yet */
 	uint64_t time_ms; /* the latest time that a proposer gave */
 	uint64_t bytes; /* versions and leases, with what they cost: to be held against a quota */
-	uint64_t past_bytes; /* those of them that are history: a compaction takes them away */
+	uint64_t history_bytes; /* those of them that are history: a compaction takes them away */
 	uint64_t key_count; /* keys that are there now */
 	uint64_t version_count; /* all versions of all keys, deletions too */
 	uint64_t lease_count;
@@ -133,19 +133,19 @@ void kv_status(const struct kv *kv, struct kv_status *status);
 /*
  * The revision to compact to, at most `last` or the next one, so that so many bytes of history go.
  */
-uint64_t kv_revision_behind(const struct kv *kv, uint64_t bytes, uint64_t last);
+uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last);
 
 /*
  * As if it had been compacted at the last revision, though no entry says so: for a host that keeps
  * the past elsewhere. What the store then answers with KV_ERR_COMPACTED is to be asked there, and
  * an entry that gets it is to be applied there.
  */
-void kv_forget_past(struct kv *kv);
+void kv_discard_history(struct kv *kv);
 
 /* The whole replicated state in 64 bits, kept up to date by every change. Cheap. */
 uint64_t kv_hash(const struct kv *kv);
 
 /* For tests and simulators: NULL, or the name of the invariant that fails. Looks at everything. */
-const char *kv_broken(const struct kv *kv);
+const char *kv_check_invariants(const struct kv *kv);
 
 #endif

@@ -37,13 +37,13 @@ void kv_program_add_compare(struct kv_program *p, struct kv_compare compare)
 }
 
 /* A transaction whose lists are being filled. */
-struct frame {
+struct txn_frame {
 	uint32_t op;
 	uint32_t success_left, failure_left;
 };
 
 /* Closes the transactions that have all their operations. */
-static size_t close_full(const struct frame *frames, size_t depth)
+static size_t close_complete_txns(const struct txn_frame *frames, size_t depth)
 {
 	while (depth > 0 && frames[depth - 1].success_left == 0 &&
 	       frames[depth - 1].failure_left == 0)
@@ -52,19 +52,19 @@ static size_t close_full(const struct frame *frames, size_t depth)
 }
 
 /* Gives the next operation its place in the innermost transaction that is open. */
-static void place(struct kv_op *op, struct frame *frame)
+static void attach_op(struct kv_op *op, struct txn_frame *txn_frame)
 {
-	op->parent = frame->op;
-	op->in_failure = frame->success_left == 0;
+	op->parent = txn_frame->op;
+	op->in_failure = txn_frame->success_left == 0;
 	if (op->in_failure)
-		frame->failure_left--;
+		txn_frame->failure_left--;
 	else
-		frame->success_left--;
+		txn_frame->success_left--;
 }
 
 enum kv_error kv_program_link(struct kv_program *p)
 {
-	struct frame frames[LIMIT_KV_TXN_DEPTH];
+	struct txn_frame frames[LIMIT_KV_TXN_DEPTH];
 	size_t depth = 0, compares = 0;
 
 	if (p->op_count > LIMIT_KV_TXN_OPS_ALL)
@@ -74,11 +74,11 @@ enum kv_error kv_program_link(struct kv_program *p)
 
 		op->parent = 0;
 		op->in_failure = false;
-		depth = close_full(frames, depth);
+		depth = close_complete_txns(frames, depth);
 		if (i > 0 && depth == 0)
 			return KV_ERR_MALFORMED;
 		if (i > 0)
-			place(op, &frames[depth - 1]);
+			attach_op(op, &frames[depth - 1]);
 		if (op->type != KV_OP_TXN)
 			continue;
 		op->txn.first_compare = (uint32_t)compares;
@@ -89,18 +89,19 @@ enum kv_error kv_program_link(struct kv_program *p)
 			continue;
 		if (depth == LIMIT_KV_TXN_DEPTH)
 			return KV_ERR_TOO_MANY_OPS;
-		frames[depth++] = (struct frame){
+		frames[depth++] = (struct txn_frame){
 			.op = (uint32_t)i,
 			.success_left = op->txn.success_count,
 			.failure_left = op->txn.failure_count,
 		};
 	}
-	if (p->op_count == 0 || close_full(frames, depth) > 0 || compares < p->compare_count)
+	if (p->op_count == 0 || close_complete_txns(frames, depth) > 0 ||
+	    compares < p->compare_count)
 		return KV_ERR_MALFORMED;
 	return KV_OK;
 }
 
-bool kv_keys_reach(const struct kv_keys *keys, struct span key)
+bool kv_keys_end_after(const struct kv_keys *keys, struct span key)
 {
 	if (keys->end.len == 0)
 		return span_equal(keys->key, key);
@@ -109,7 +110,7 @@ bool kv_keys_reach(const struct kv_keys *keys, struct span key)
 	return span_compare(key, keys->end) < 0;
 }
 
-bool kv_keys_have(const struct kv_keys *keys, struct span key)
+bool kv_keys_contain(const struct kv_keys *keys, struct span key)
 {
-	return span_compare(key, keys->key) >= 0 && kv_keys_reach(keys, key);
+	return span_compare(key, keys->key) >= 0 && kv_keys_end_after(keys, key);
 }

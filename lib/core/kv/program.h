@@ -147,9 +147,9 @@ enum kv_error kv_program_check(struct kv_program *p);
  * Whether a key that is not before keys->key is in the range; the first one that is not ends a
  * walk.
  */
-bool kv_keys_reach(const struct kv_keys *keys, struct span key);
+bool kv_keys_end_after(const struct kv_keys *keys, struct span key);
 
 /* Whether a key is in the range. */
-bool kv_keys_have(const struct kv_keys *keys, struct span key);
+bool kv_keys_contain(const struct kv_keys *keys, struct span key);
 
 #endif

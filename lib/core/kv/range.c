@@ -102,12 +102,12 @@ static uint64_t number_of(enum kv_sort_target target, const struct kv_record *re
  * The place of a record: what is sorted by, and the key, for what is the same stands by key, from
  * the first on either way.
  */
-static struct span place_of(struct kv_reading *r, const struct kv_record *record)
+static struct span sort_key_of(struct kv_cursor *r, const struct kv_record *record)
 {
 	char number[sizeof(uint64_t)];
 	struct wire_writer w = wire_writer(number, sizeof(number));
 	bool is_descending = r->range.order == KV_SORT_DESCEND;
-	struct buf *b = &r->place;
+	struct buf *b = &r->sort_key;
 
 	buf_reset(b);
 	wire_put_u64(&w, number_of(r->range.target, record) ^ (is_descending ? UINT64_MAX : 0));
@@ -119,51 +119,51 @@ static struct span place_of(struct kv_reading *r, const struct kv_record *record
 	return buf_span(b);
 }
 
-static void drop_place(struct kv_reading *r, struct tree_node *place)
+static void remove_sorted(struct kv_cursor *r, struct tree_node *sort_key)
 {
-	r->sorted_bytes -= sizeof(*place) + tree_key(place).len;
-	tree_remove(&r->sorted, place);
+	r->sorted_bytes -= sizeof(*sort_key) + tree_key(sort_key).len;
+	tree_remove(&r->sorted, sort_key);
 }
 
 /* Of more than the limit the last ones go at once. */
-static void sort_in(struct kv_reading *r, const struct kv_record *record, struct kv_work *work)
+static void insert_sorted(struct kv_cursor *r, const struct kv_record *record, struct kv_work *work)
 {
-	struct span place = place_of(r, record);
+	struct span sort_key = sort_key_of(r, record);
 	struct tree_node *node;
 
-	(void)kv_work_spend(work, place.len); /* the caller checks */
+	(void)kv_work_spend(work, sort_key.len); /* the caller checks */
 	if (r->range.limit > 0 && r->sorted.count == r->range.limit) {
 		r->has_more = true;
 		node = tree_last(&r->sorted);
-		if (span_compare(place, tree_key(node)) > 0)
+		if (span_compare(sort_key, tree_key(node)) > 0)
 			return;
-		drop_place(r, node);
+		remove_sorted(r, node);
 	}
 	(void)kv_work_spend(work, KV_ITEM_COST); /* likewise */
-	node = tree_add(&r->sorted, place);
+	node = tree_add(&r->sorted, sort_key);
 	node->value = (void *)(uintptr_t)kv_record_key(record).len;
-	r->sorted_bytes += sizeof(*node) + place.len;
+	r->sorted_bytes += sizeof(*node) + sort_key.len;
 }
 
 /* The next items in their order, which are looked up again: the store may have gone on. */
-static void read_sorted(const struct kv *kv, struct kv_reading *r, struct kv_work *work,
+static void read_sorted(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 			struct kv_reply *reply)
 {
-	struct tree_node *place = tree_first(&r->sorted);
+	struct tree_node *sort_key = tree_first(&r->sorted);
 
-	for (; place != NULL && work->left > 0; place = tree_first(&r->sorted)) {
-		struct span key = tree_key(place);
+	for (; sort_key != NULL && work->left > 0; sort_key = tree_first(&r->sorted)) {
+		struct span key = tree_key(sort_key);
 		const struct tree_node *node =
-			tree_find(&kv->keys, span_from(key, key.len - (uintptr_t)place->value));
+			tree_find(&kv->keys, span_from(key, key.len - (uintptr_t)sort_key->value));
 		const struct kv_record *record = node == NULL ? NULL : record_of(&r->range, node);
 
 		if (record != NULL) {
 			(void)kv_work_visit(work, node); /* the loop checks */
 			add_item(&r->range, record, work, reply);
 		}
-		drop_place(r, place);
+		remove_sorted(r, sort_key);
 	}
-	r->is_over = place == NULL;
+	r->is_done = sort_key == NULL;
 }
 
 /* --- Reading. */
@@ -174,7 +174,7 @@ static bool is_sorted(const struct kv_range *range)
 }
 
 /* Count a key, and sort or add it if the range selects it. */
-static void read_key(struct kv_reading *r, const struct tree_node *node, struct kv_work *work,
+static void read_key(struct kv_cursor *r, const struct tree_node *node, struct kv_work *work,
 		     struct kv_reply *reply)
 {
 	const struct kv_range *range = &r->range;
@@ -187,7 +187,7 @@ static void read_key(struct kv_reading *r, const struct tree_node *node, struct 
 	if (range->is_count_only || !is_within_bounds(range, record))
 		return;
 	if (is_sorted(range)) {
-		sort_in(r, record, work);
+		insert_sorted(r, record, work);
 	} else if (range->limit > 0 && r->item_count == range->limit) {
 		r->has_more = true;
 	} else {
@@ -197,7 +197,7 @@ static void read_key(struct kv_reading *r, const struct tree_node *node, struct 
 }
 
 /* Whether the keys are wanted from the last to the first. */
-static bool goes_back(const struct kv_range *range)
+static bool is_reverse_scan(const struct kv_range *range)
 {
 	return range->order == KV_SORT_DESCEND && range->target == KV_SORT_KEY &&
 	       range->keys.end.len > 0;
@@ -205,23 +205,23 @@ static bool goes_back(const struct kv_range *range)
 
 static const struct tree_node *first_node(const struct kv *kv, const struct kv_range *range)
 {
-	const struct tree_node *behind;
+	const struct tree_node *successor;
 
-	if (!goes_back(range))
+	if (!is_reverse_scan(range))
 		return tree_first_from(&kv->keys, range->keys.key);
-	behind = tree_first_from(&kv->keys, range->keys.end);
-	if (behind == NULL || kv_keys_reach(&range->keys, tree_key(behind)))
+	successor = tree_first_from(&kv->keys, range->keys.end);
+	if (successor == NULL || kv_keys_end_after(&range->keys, tree_key(successor)))
 		return tree_last(&kv->keys); /* the range has no end */
-	return tree_prev(behind);
+	return tree_prev(successor);
 }
 
 /* The next piece begins here. The key is copied, for its node may go meanwhile. */
-static void stop_at(struct kv_reading *r, const struct tree_node *node)
+static void stop_at(struct kv_cursor *r, const struct tree_node *node)
 {
-	r->is_over = false;
+	r->is_done = false;
 	buf_reset(&r->next);
 	buf_add(&r->next, tree_key(node));
-	if (!goes_back(&r->range)) {
+	if (!is_reverse_scan(&r->range)) {
 		r->range.keys.key = buf_span(&r->next);
 		return;
 	}
@@ -229,15 +229,15 @@ static void stop_at(struct kv_reading *r, const struct tree_node *node)
 	r->range.keys.end = buf_span(&r->next);
 }
 
-static void read_keys(const struct kv *kv, struct kv_reading *r, struct kv_work *work,
+static void read_keys(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 		      struct kv_reply *reply)
 {
 	const struct kv_range *range = &r->range;
 	const struct tree_node *node = first_node(kv, range);
-	bool back = goes_back(range);
+	bool back = is_reverse_scan(range);
 
-	r->is_over = true;
-	for (; node != NULL && kv_keys_have(&range->keys, tree_key(node));
+	r->is_done = true;
+	for (; node != NULL && kv_keys_contain(&range->keys, tree_key(node));
 	     node = back ? tree_prev(node) : tree_next(node)) {
 		if (work->left == 0) {
 			stop_at(r, node);
@@ -247,7 +247,7 @@ static void read_keys(const struct kv *kv, struct kv_reading *r, struct kv_work 
 	}
 }
 
-static void read_piece(const struct kv *kv, struct kv_reading *r, struct kv_work *work,
+static void read_piece(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 		       struct kv_reply *reply)
 {
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_RANGE);
@@ -255,7 +255,7 @@ static void read_piece(const struct kv *kv, struct kv_reading *r, struct kv_work
 
 	if (!r->is_in_order) {
 		read_keys(kv, r, work, reply);
-		r->is_in_order = r->is_over && is_sorted(&r->range);
+		r->is_in_order = r->is_done && is_sorted(&r->range);
 	}
 	if (r->is_in_order)
 		read_sorted(kv, r, work, reply);
@@ -265,23 +265,23 @@ static void read_piece(const struct kv *kv, struct kv_reading *r, struct kv_work
 	result->item_count = reply->item_count - first;
 }
 
-struct kv_reading kv_reading_of(const struct kv_range *range)
+struct kv_cursor kv_cursor_of(const struct kv_range *range)
 {
-	return (struct kv_reading){ .range = *range,
-				    .next = BUF_INIT(LIMIT_KV_KEY_BYTES + 1),
-				    .sorted = TREE_INIT,
-				    .place = BUF_INIT(SORT_KEY_BYTES) };
+	return (struct kv_cursor){ .range = *range,
+				   .next = BUF_INIT(LIMIT_KV_KEY_BYTES + 1),
+				   .sorted = TREE_INIT,
+				   .sort_key = BUF_INIT(SORT_KEY_BYTES) };
 }
 
-void kv_reading_release(struct kv_reading *r)
+void kv_cursor_release(struct kv_cursor *r)
 {
 	buf_release(&r->next);
-	buf_release(&r->place);
+	buf_release(&r->sort_key);
 	tree_release(&r->sorted);
 }
 
-enum kv_error kv_read_on(const struct kv *kv, struct kv_reading *r, size_t wanted,
-			 struct kv_reply *reply)
+enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+			     struct kv_reply *reply)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range = r->range };
 	struct kv_program program = { .ops = &op, .op_count = 1 };
@@ -302,17 +302,17 @@ enum kv_error kv_read_on(const struct kv *kv, struct kv_reading *r, size_t wante
 void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_work *work,
 		  struct kv_reply *reply)
 {
-	struct kv_reading all = kv_reading_of(range);
+	struct kv_cursor all = kv_cursor_of(range);
 
 	read_piece(kv, &all, work, reply);
-	kv_reading_release(&all);
+	kv_cursor_release(&all);
 }
 
 enum kv_error kv_range(const struct kv *kv, const struct kv_range *range, struct kv_reply *reply)
 {
-	struct kv_reading all = kv_reading_of(range);
-	enum kv_error error = kv_read_on(kv, &all, SIZE_MAX, reply);
+	struct kv_cursor all = kv_cursor_of(range);
+	enum kv_error error = kv_cursor_read(kv, &all, SIZE_MAX, reply);
 
-	kv_reading_release(&all);
+	kv_cursor_release(&all);
 	return error;
 }

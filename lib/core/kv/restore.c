@@ -1,7 +1,7 @@
 /*
  * Restoring. Frames are taken as they become whole; each is checked for what would break the
- * structures it goes into, and the finished store for everything else, by kv_broken and by the hash
- * that the snapshot says it has.
+ * structures it goes into, and the finished store for everything else, by kv_check_invariants and
+ * by the hash that the snapshot says it has.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -320,7 +320,7 @@ static size_t missing(struct span partial)
 static bool fill_partial(struct kv_restore *r, struct span *bytes)
 {
 	size_t size = missing(buf_span(&r->partial));
-	struct span whole;
+	struct span joined;
 	int error;
 
 	if (size > bytes->len)
@@ -329,8 +329,8 @@ static bool fill_partial(struct kv_restore *r, struct span *bytes)
 	error = buf_error(&r->partial);
 	assert(error == 0);
 	*bytes = span_from(*bytes, size);
-	whole = buf_span(&r->partial);
-	if (!cut_frame(r, &whole))
+	joined = buf_span(&r->partial);
+	if (!cut_frame(r, &joined))
 		return false;
 	buf_reset(&r->partial);
 	return true;
@@ -389,7 +389,7 @@ static const char *finish(struct kv_restore *r)
 		return "it is cut";
 	broken = finish_changes(r);
 	if (broken == NULL)
-		broken = kv_broken(r->kv);
+		broken = kv_check_invariants(r->kv);
 	if (broken == NULL && !r->config.ignores_hash && kv_hash(r->kv) != r->hash)
 		broken = "its hash is another";
 	return broken;

@@ -29,7 +29,7 @@ struct taken {
 	struct kv_work work;
 };
 
-static bool fits(enum kv_compare_result wanted, int order)
+static bool matches_order(enum kv_compare_result wanted, int order)
 {
 	switch (wanted) {
 	case KV_COMPARE_EQUAL:
@@ -66,9 +66,9 @@ static bool holds_for(const struct kv_compare *c, const struct kv_record *record
 	int64_t number;
 
 	if (c->target == KV_COMPARE_VALUE)
-		return fits(c->result, span_compare(kv_record_value(record), c->value));
+		return matches_order(c->result, span_compare(kv_record_value(record), c->value));
 	number = number_of(record, c->target);
-	return fits(c->result, number < c->number ? -1 : number > c->number);
+	return matches_order(c->result, number < c->number ? -1 : number > c->number);
 }
 
 /* Comparing two values reads as many bytes as the shorter one has. */
@@ -88,7 +88,8 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 	const struct tree_node *node = tree_first_from(&kv->keys, c->keys.key);
 	bool is_any = false;
 
-	for (; node != NULL && kv_keys_reach(&c->keys, tree_key(node)); node = tree_next(node)) {
+	for (; node != NULL && kv_keys_end_after(&c->keys, tree_key(node));
+	     node = tree_next(node)) {
 		const struct kv_record *record = kv_history_newest(node);
 
 		if (record == NULL)
@@ -103,7 +104,8 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 	}
 	if (is_any)
 		return true;
-	return c->target != KV_COMPARE_VALUE && fits(c->result, 0 < c->number ? -1 : 0 > c->number);
+	return c->target != KV_COMPARE_VALUE &&
+	       matches_order(c->result, 0 < c->number ? -1 : 0 > c->number);
 }
 
 static bool all_hold(const struct kv *kv, const struct kv_program *p, const struct kv_txn *txn,
@@ -219,7 +221,8 @@ static void run_delete(struct kv *kv, const struct kv_delete *del, struct kv_wor
 	struct tree_node *node = tree_first_from(&kv->keys, del->keys.key);
 	struct kv_result *result = kv_reply_add_result(reply, KV_OP_DELETE);
 
-	for (; node != NULL && kv_keys_reach(&del->keys, tree_key(node)); node = tree_next(node)) {
+	for (; node != NULL && kv_keys_end_after(&del->keys, tree_key(node));
+	     node = tree_next(node)) {
 		const struct kv_record *before = kv_live(node);
 
 		if (!kv_work_delete(work, node))
@@ -286,13 +289,13 @@ enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_ma
 	if (error != KV_OK)
 		return error;
 	choose(kv, program, work_max, &taken);
-	error = taken.work.left == 0 ? KV_ERR_TOO_MUCH : check_taken(kv, program, &taken);
+	error = taken.work.left == 0 ? KV_ERR_WORK_LIMIT : check_taken(kv, program, &taken);
 	if (error != KV_OK)
 		return error;
 	if (!run_taken(kv, program, &taken, reply)) {
 		kv_write_roll_back(kv);
 		kv_reply_reset(reply);
-		return KV_ERR_TOO_MUCH;
+		return KV_ERR_WORK_LIMIT;
 	}
 	kv_write_end(kv);
 	return KV_OK;
@@ -342,7 +345,7 @@ bool kv_would_write(struct kv *kv, const struct kv_program *program)
 	return false;
 }
 
-bool kv_is_too_much(struct kv *kv, const struct kv_program *program)
+bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program)
 {
 	struct taken taken;
 

@@ -84,7 +84,7 @@ static void forget_oldest(struct kv *kv)
 }
 
 /* The index of the first result that has that number or a higher one. */
-static uint32_t place_of(const struct kv_session *s, uint64_t sequence)
+static uint32_t lower_bound(const struct kv_session *s, uint64_t sequence)
 {
 	uint32_t i = s->count;
 
@@ -95,7 +95,7 @@ static uint32_t place_of(const struct kv_session *s, uint64_t sequence)
 
 static void add_result(struct kv *kv, struct kv_session *s, uint64_t sequence, struct span bytes)
 {
-	uint32_t i = place_of(s, sequence);
+	uint32_t i = lower_bound(s, sequence);
 	struct kv_session_result *r;
 
 	assert(s->count <= LIMIT_KV_SESSION_RESULTS);
@@ -179,7 +179,7 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
 		return true;
 	}
 	touch(kv, s);
-	i = place_of(s, entry->sequence);
+	i = lower_bound(s, entry->sequence);
 	if (i < s->count && s->results[i].sequence == entry->sequence) {
 		repeat(&s->results[i], reply);
 		return false;

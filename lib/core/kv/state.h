@@ -37,7 +37,7 @@ struct kv {
 	uint64_t session_floor; /* the highest client that was forgotten; none up to it is new */
 
 	uint64_t items_hash; /* sum of the hashes of records, leases, sessions and results */
-	uint64_t bytes, past_bytes, key_count, record_count; /* follow from the rest */
+	uint64_t bytes, history_bytes, key_count, record_count; /* follow from the rest */
 
 	uint32_t sub; /* changes so far of the revision that is being written */
 	struct kv_snapshot *snapshot; /* being read, or NULL */

@@ -33,7 +33,7 @@ static bool wants(const struct kv_watch *watch, const struct kv_record *record)
 {
 	if (kv_record_is_deletion(record) ? watch->no_deletes : watch->no_puts)
 		return false;
-	return kv_keys_have(&watch->keys, kv_record_key(record));
+	return kv_keys_contain(&watch->keys, kv_record_key(record));
 }
 
 static struct kv_event event_of(const struct kv_watch *watch, const struct kv_record *record)
@@ -56,8 +56,8 @@ static size_t bytes_of(const struct kv_event *event)
 }
 
 /* What a read has done so far. */
-struct reading {
-	size_t whole; /* events of the revisions before the one that is being read */
+struct read_context {
+	size_t complete_count; /* events of the revisions before the one that is being read */
 	size_t whole_bytes; /* their size */
 };
 
@@ -73,12 +73,12 @@ static bool is_full(const struct kv_watch *watch, const struct kv_events *events
  * before the revision where that is not its first, at the event where the revision may be cut.
  */
 static bool overflows(struct kv_watch *watch, const struct kv_event *event, uint32_t sub,
-		      const struct reading *r, struct kv_events *events)
+		      const struct read_context *r, struct kv_events *events)
 {
 	if (watch->bytes_max == 0 || events->bytes + bytes_of(event) <= watch->bytes_max)
 		return false;
-	if (r->whole > 0) {
-		events->count = r->whole;
+	if (r->complete_count > 0) {
+		events->count = r->complete_count;
 		events->bytes = r->whole_bytes;
 		return true;
 	}
@@ -91,7 +91,7 @@ static bool overflows(struct kv_watch *watch, const struct kv_event *event, uint
 
 enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct kv_events *events)
 {
-	struct reading r = { 0 };
+	struct read_context r = { 0 };
 
 	assert(watch->next_revision > 0);
 	events->count = events->changes = events->bytes = 0;
@@ -110,7 +110,7 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 		if (record->mod_revision > watch->next_revision) {
 			watch->next_revision = record->mod_revision;
 			watch->next_sub = 0;
-			r.whole = events->count;
+			r.complete_count = events->count;
 			r.whole_bytes = events->bytes;
 			if (is_full(watch, events))
 				return KV_OK;

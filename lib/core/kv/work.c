@@ -22,14 +22,14 @@ static const struct tree_node *deletion_limit(const struct kv *kv, const struct 
 	const struct tree_node *node = tree_first_from(&kv->keys, keys->key);
 	struct kv_work work = { budget };
 
-	for (; node != NULL && kv_keys_reach(keys, tree_key(node)); node = tree_next(node))
+	for (; node != NULL && kv_keys_end_after(keys, tree_key(node)); node = tree_next(node))
 		if (!kv_work_delete(&work, node))
 			return node;
 	return NULL;
 }
 
 /* Half of the limit at a time: there may be more keys when it is applied. */
-bool kv_cut_delete(const struct kv *kv, struct kv_keys *keys)
+bool kv_limit_delete_range(const struct kv *kv, struct kv_keys *keys)
 {
 	if (keys->end.len == 0 || deletion_limit(kv, keys, LIMIT_KV_WORK_BYTES) == NULL)
 		return false;

@@ -26,9 +26,9 @@ void kv_write_record(struct kv *kv, struct kv_record *record)
 	if (was_live && kv_record_is_deletion(record))
 		kv->key_count--;
 	if (was_live)
-		kv->past_bytes += kv_record_cost(before);
+		kv->history_bytes += kv_record_cost(before);
 	if (kv_record_is_deletion(record))
-		kv->past_bytes += kv_record_cost(record);
+		kv->history_bytes += kv_record_cost(record);
 }
 
 static void add_change(struct kv *kv, const struct kv_record *fields, struct span value)
@@ -93,10 +93,10 @@ static void undo_change(struct kv *kv)
 	kv->record_count--;
 	if (was_live) {
 		kv->key_count++;
-		kv->past_bytes -= kv_record_cost(before);
+		kv->history_bytes -= kv_record_cost(before);
 	}
 	if (kv_record_is_deletion(record))
-		kv->past_bytes -= kv_record_cost(record);
+		kv->history_bytes -= kv_record_cost(record);
 	else
 		kv->key_count--;
 	kv_changes_pop_newest(&kv->changes);

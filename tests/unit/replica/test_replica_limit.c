@@ -50,17 +50,17 @@ enum {
 	VALUE_BYTES = 1000
 };
 
-static uint64_t past_bytes(struct replicas *c)
+static uint64_t history_bytes(struct replicas *c)
 {
 	struct kv_status status;
 
 	kv_status(replica_kv(c->members[0].replica), &status);
-	return status.past_bytes;
+	return status.history_bytes;
 }
 
 static bool has_little_past(struct replicas *c)
 {
-	return past_bytes(c) <= KEPT_BYTES;
+	return history_bytes(c) <= KEPT_BYTES;
 }
 
 static void test_replica_limit__history_is_limited_by_its_size(void **state)
@@ -77,9 +77,9 @@ static void test_replica_limit__history_is_limited_by_its_size(void **state)
 	for (int i = 0; i < 1000; i++)
 		put(&c, i % 2 == 0 ? "a" : "b", value);
 	replicas_until(&c, all_answered);
-	assert_true(past_bytes(&c) > KEPT_BYTES);
+	assert_true(history_bytes(&c) > KEPT_BYTES);
 	replicas_until(&c, has_little_past);
-	assert_true(past_bytes(&c) > KEPT_BYTES / 2); /* the rest is kept */
+	assert_true(history_bytes(&c) > KEPT_BYTES / 2); /* the rest is kept */
 	replicas_end(&c);
 }
 

@@ -95,7 +95,7 @@ static void propose_all(struct host *h)
 					     .blob = blobs[i] });
 	}
 	for (uint64_t i = 0; i < PROPOSALS; i++)
-		blob_drop(blobs[i]);
+		blob_unref(blobs[i]);
 }
 
 /* A member that is alone writes a trace; gives the path of its file, freed with free. */

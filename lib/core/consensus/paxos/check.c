@@ -50,8 +50,8 @@ static void check_peer(const struct paxos *r, const struct paxos_peer *p)
 		return;
 	assert(p->fresh <= r->last + 1);
 	assert(p->round_acked <= r->reads.sent);
-	assert(!p->is_placed || p->match <= r->last);
-	assert(!p->is_placed || p->fresh != 0);
+	assert(!p->is_match_known || p->match <= r->last);
+	assert(!p->is_match_known || p->fresh != 0);
 }
 
 static void check_leader(const struct paxos *r)

@@ -39,7 +39,7 @@ static void leave_role(struct paxos *r, enum paxos_role role)
 	r->transfer_to = 0;
 	r->misses_leader = false;
 	for (uint32_t i = 0; i < r->peer_count; i++)
-		r->peers[i].is_placed = r->peers[i].owes_request = r->peers[i].needs_snapshot =
+		r->peers[i].is_match_known = r->peers[i].owes_request = r->peers[i].needs_snapshot =
 			false;
 	paxos_reset_election(r);
 }
@@ -115,7 +115,7 @@ static bool has_quorum(const struct paxos *r)
  * With a quorum of promises the chosen prefix is settled slot by slot: a configuration in it may
  * ask for promises of others. By the law of reach the highest accepted slot tells how long it is.
  */
-static void go_on(struct paxos *r)
+static void advance_election(struct paxos *r)
 {
 	assert(r->snapshots.install_index == 0);
 	assert(r->role != PAXOS_LEADER);
@@ -157,13 +157,13 @@ void paxos_campaign(struct paxos *r, bool is_forced)
 		return;
 	r->is_forced = is_forced;
 	start_round(r, is_forced ? PAXOS_PREPARING : PAXOS_ASKING);
-	go_on(r);
+	advance_election(r);
 	assert(r->ballot >= r->promised);
 }
 
 /* --- acceptors */
 
-static bool is_led(const struct paxos *r)
+static bool has_live_leader(const struct paxos *r)
 {
 	assert(r->heard_leader_ms <= r->now_ms);
 	return r->role == PAXOS_LEADER || (r->leader != 0 && !r->misses_leader &&
@@ -187,7 +187,7 @@ void paxos_on_ask(struct paxos *r, struct paxos_peer *from, const struct paxos_m
 {
 	assert(from->is_up);
 	assert(m->type == PAXOS_ASK);
-	if (is_led(r) || m->round != r->rules)
+	if (has_live_leader(r) || m->round != r->rules)
 		return;
 	if (can_report(r, m)) {
 		from->owes_agree = true;
@@ -210,7 +210,7 @@ void paxos_on_prepare(struct paxos *r, struct paxos_peer *from, const struct pax
 		return;
 	}
 	if (m->ballot > r->promised) {
-		if (is_led(r) && !m->is_forced)
+		if (has_live_leader(r) && !m->is_forced)
 			return;
 		paxos_follow(r, m->ballot, 0);
 	}
@@ -221,9 +221,9 @@ void paxos_on_prepare(struct paxos *r, struct paxos_peer *from, const struct pax
 
 /* --- answers */
 
-static void see(struct paxos *r, uint64_t ballot)
+static void observe_ballot(struct paxos *r, uint64_t ballot)
 {
-	if (ballot > r->seen && paxos_is_likely(r, ballot))
+	if (ballot > r->seen && paxos_is_plausible_ballot(r, ballot))
 		r->seen = ballot;
 	assert(r->seen <= PAXOS_BALLOT_MAX);
 }
@@ -232,17 +232,17 @@ void paxos_on_agree(struct paxos *r, struct paxos_peer *from, const struct paxos
 {
 	assert(from->is_up);
 	assert(m->type == PAXOS_AGREE);
-	see(r, m->number);
+	observe_ballot(r, m->number);
 	if (r->role != PAXOS_ASKING || m->ballot != r->ballot)
 		return;
 	r->promises |= paxos_bit(r, from);
-	go_on(r);
+	advance_election(r);
 }
 
 void paxos_on_refuse(struct paxos *r, const struct paxos_message *m)
 {
 	assert(m->type == PAXOS_REFUSE);
-	see(r, m->ballot);
+	observe_ballot(r, m->ballot);
 	if (r->role != PAXOS_FOLLOWER && m->ballot > r->ballot)
 		paxos_follow(r, r->promised, 0);
 }
@@ -254,11 +254,11 @@ void paxos_on_refuse(struct paxos *r, const struct paxos_message *m)
 static void merge(struct paxos *r, struct paxos_peer *from, const struct core_entry *entry)
 {
 	const struct paxos_slot *slot = paxos_slot(r, entry->index);
-	bool is_news = slot == NULL || slot->ballot < entry->epoch;
+	bool is_newer = slot == NULL || slot->ballot < entry->epoch;
 
 	assert(entry->epoch <= r->promised);
 	assert(r->role == PAXOS_PREPARING);
-	if (entry->index <= r->chosen || !is_news)
+	if (entry->index <= r->chosen || !is_newer)
 		return;
 	if ((int)entry->kind == PAXOS_LOST)
 		from->has_losses = true;
@@ -282,7 +282,7 @@ void paxos_on_promise(struct paxos *r, struct paxos_peer *from, const struct pax
 		return; /* it comes late, and still keeps older leaders out */
 	if (m->chosen > r->learned)
 		r->learned = m->chosen;
-	from->is_placed = true;
+	from->is_match_known = true;
 	from->match = m->chosen;
-	go_on(r);
+	advance_election(r);
 }

@@ -33,7 +33,7 @@ static uint32_t send_accept(struct paxos *r, struct core_out *out, struct paxos_
 	m.first = entries[0].index;
 	m.count = effects_batch(&r->config, entries, count, &bytes);
 	assert(m.count > 0);
-	m.number += progress_places(&r->config, bytes);
+	m.number += core_progress_slots(&r->config, bytes);
 	if (!paxos_send(r, out, p, r->state_seq, m, entries))
 		return 0;
 	p->sent = m.number;
@@ -76,7 +76,7 @@ void paxos_emit_loaded(struct paxos *r, struct core_out *out)
 		count++;
 	if (count == 0)
 		p->needs_snapshot = true;
-	else if (p->is_up && p->is_placed && entries[0].index == p->old.next)
+	else if (p->is_up && p->is_match_known && entries[0].index == p->old.next)
 		p->old.next += send_accept(r, out, p, entries, count);
 }
 
@@ -117,7 +117,7 @@ static void emit_lanes(struct paxos *r, struct core_out *out, struct paxos_peer 
 		uint64_t *next = is_fresh ? &p->fresh : &p->old.next;
 
 		if (!is_fresh && (p->sent - p->answered > r->config.inflight_max / 2 ||
-				  !p->is_placed || p->old.next >= p->old.end ||
+				  !p->is_match_known || p->old.next >= p->old.end ||
 				  p->old.next > last || p->is_load_out || p->is_snapshot_out))
 			return;
 		if (paxos_slot(r, *next) != NULL) {

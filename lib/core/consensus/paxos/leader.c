@@ -98,14 +98,14 @@ static void count(struct paxos *r, uint32_t bit, uint64_t first, uint64_t last)
  * The peer has all slots up to `match` and gets those behind it; but what went out in this session
  * already, ahead of its answer, does not go twice.
  */
-static void place(struct paxos *r, struct paxos_peer *peer, uint64_t match)
+static void set_match(struct paxos *r, struct paxos_peer *peer, uint64_t match)
 {
 	assert(r->role == PAXOS_LEADER);
 	assert(match <= r->last);
 	if (peer->fresh == 0)
 		peer->fresh = peer->old.end = r->last + 1;
 	peer->old.next = match + 1;
-	peer->is_placed = true;
+	peer->is_match_known = true;
 	peer->answered = peer->sent;
 	count(r, paxos_bit(r, peer), r->chosen + 1, match);
 	peer->match = match;
@@ -127,13 +127,13 @@ void paxos_lead(struct paxos *r)
 	for (uint32_t i = 0; i < r->peer_count; i++) {
 		struct paxos_peer *p = &r->peers[i];
 
-		p->sent = p->answered = p->placed_from = p->round_acked = 0;
+		p->sent = p->answered = p->match_known_from = p->round_acked = 0;
 		p->is_load_out = p->is_snapshot_out = p->needs_snapshot = false;
 		p->fresh = 0;
 		p->owes_request = p->owes_take_over = false;
 		p->heard_ms = r->now_ms;
-		if (p->is_placed)
-			place(r, p, p->match);
+		if (p->is_match_known)
+			set_match(r, p, p->match);
 	}
 	r->heartbeat_deadline_ms = r->now_ms; /* at once: they are to stop asking */
 	r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
@@ -200,7 +200,7 @@ void paxos_on_persisted(struct paxos *r, uint64_t seq)
 	advance(r);
 }
 
-static uint32_t who_heard(const struct paxos *r, uint64_t since_ms)
+static uint32_t count_responsive(const struct paxos *r, uint64_t since_ms)
 {
 	uint32_t set = PAXOS_SELF_BIT;
 
@@ -250,12 +250,12 @@ void paxos_on_accepted(struct paxos *r, struct paxos_peer *from, const struct pa
 	if (m->round > from->round_acked)
 		from->round_acked = m->round;
 	if (m->is_stuck) {
-		from->is_placed = false;
+		from->is_match_known = false;
 		from->fresh = 0;
 		from->needs_snapshot = m->last != 0;
 		from->old.next = m->last;
-	} else if (!from->is_placed && m->number >= from->placed_from) {
-		place(r, from, m->chosen);
+	} else if (!from->is_match_known && m->number >= from->match_known_from) {
+		set_match(r, from, m->chosen);
 	}
 	if (m->is_last) {
 		if (m->number > from->answered)
@@ -276,8 +276,8 @@ void paxos_on_accepted(struct paxos *r, struct paxos_peer *from, const struct pa
 
 /* --- what the host wants */
 
-static void answer(const struct paxos *r, const struct core_event *event, struct core_out *out,
-		   enum core_outcome outcome)
+static void emit_outcome(const struct paxos *r, const struct core_event *event,
+			 struct core_out *out, enum core_outcome outcome)
 {
 	assert(outcome != CORE_ACCEPTED || r->role == PAXOS_LEADER);
 	assert(outcome != CORE_ACCEPTED || event->type == CORE_PROPOSE);
@@ -310,7 +310,7 @@ void paxos_propose(struct paxos *r, const struct core_event *event, struct core_
 {
 	enum core_outcome outcome = check_proposal(r, event);
 
-	answer(r, event, out, outcome);
+	emit_outcome(r, event, out, outcome);
 	if (outcome == CORE_ACCEPTED) {
 		propose(r, r->last + 1, event->kind, event->blob);
 		complete_change(r);
@@ -325,9 +325,9 @@ void paxos_read(struct paxos *r, const struct core_event *event, struct core_out
 
 	assert(event->type == CORE_READ);
 	if (r->role != PAXOS_LEADER)
-		answer(r, event, out, CORE_NOT_LEADER);
+		emit_outcome(r, event, out, CORE_NOT_LEADER);
 	else if (!reads_add(&r->reads, event->cookie, index))
-		answer(r, event, out, CORE_FULL);
+		emit_outcome(r, event, out, CORE_FULL);
 	else
 		confirm_reads(r);
 }
@@ -353,8 +353,8 @@ void paxos_on_sent(struct paxos *r, const struct core_event *event)
 	if (peer == NULL || !peer->is_snapshot_out)
 		return;
 	/* How far it is now, its answer to a later message tells. */
-	peer->is_snapshot_out = peer->is_placed = false;
-	peer->placed_from = ++peer->sent;
+	peer->is_snapshot_out = peer->is_match_known = false;
+	peer->match_known_from = ++peer->sent;
 	peer->owes_beat = true;
 }
 
@@ -365,7 +365,7 @@ void paxos_tick_leader(struct paxos *r)
 	if (r->now_ms >= r->quorum_deadline_ms) {
 		uint64_t since_ms = r->quorum_deadline_ms - r->config.election_ms;
 
-		if (paxos_count(who_heard(r, since_ms) & r->voters) < r->quorum_commit) {
+		if (paxos_count(count_responsive(r, since_ms) & r->voters) < r->quorum_commit) {
 			paxos_follow(r, r->promised, 0);
 			return;
 		}

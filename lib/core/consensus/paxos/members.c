@@ -43,7 +43,7 @@ static bool has_unique_tags(const struct core_members *a, const struct core_memb
 }
 
 /* Flexible, 3: all that matters is that each quorum of phase 1 meets each one of phase 2. */
-bool paxos_rules_hold(const struct core_config *config, const struct core_members *members)
+bool paxos_quorums_are_valid(const struct core_config *config, const struct core_members *members)
 {
 	struct quorums q = quorums_of(config, members);
 
@@ -62,7 +62,7 @@ bool paxos_may_follow(const struct paxos *r, const struct core_members *next)
 	for (uint32_t i = 0; i < r->members.count; i++)
 		both += r->members.all[i].role == CORE_VOTER &&
 			core_role_of(next, r->members.all[i].id) != CORE_VOTER;
-	return paxos_rules_hold(&r->config, next) && has_unique_tags(&r->members, next) &&
+	return paxos_quorums_are_valid(&r->config, next) && has_unique_tags(&r->members, next) &&
 	       old.elect + new.commit > both &&new.elect + old.commit > both;
 }
 

@@ -17,7 +17,7 @@ static size_t paxos_size(const struct core_config *config)
 {
 	assert(config->window > 0);
 	assert(config->pending_max > 0);
-	if (!paxos_rules_hold(config, &config->members))
+	if (!paxos_quorums_are_valid(config, &config->members))
 		return 0;
 	return sizeof(struct paxos) + config->window * sizeof(struct paxos_slot) +
 	       config->pending_max * sizeof(struct reads_item);
@@ -119,7 +119,7 @@ static void on_message(struct paxos *r, const struct core_event *event)
 		return;
 	if (!paxos_decode(event->head, event->head_size, &m, entries) ||
 	    m.cluster != r->config.cluster || m.from != event->peer ||
-	    m.count != event->blob_count || !paxos_is_likely(r, m.ballot))
+	    m.count != event->blob_count || !paxos_is_plausible_ballot(r, m.ballot))
 		return;
 	for (uint32_t i = 0; i < m.count; i++)
 		entries[i].blob = event->blobs[i];
@@ -168,9 +168,9 @@ static void on_heard(struct paxos *r, const struct core_event *event)
 }
 
 /* Who was heard in the time that runs now is asked for its end, wherever that moves. */
-static void on_pace(struct paxos *r, const struct core_event *event)
+static void on_election_timeout_changed(struct paxos *r, const struct core_event *event)
 {
-	assert(event->type == CORE_PACE);
+	assert(event->type == CORE_SET_ELECTION_TIMEOUT);
 	assert(event->election_ms > r->config.heartbeat_ms);
 	r->quorum_deadline_ms += event->election_ms - r->config.election_ms;
 	r->config.election_ms = event->election_ms;
@@ -223,8 +223,8 @@ static void handle(struct paxos *r, const struct core_event *event, struct core_
 	case CORE_HEARD:
 		on_heard(r, event);
 		break;
-	case CORE_PACE:
-		on_pace(r, event);
+	case CORE_SET_ELECTION_TIMEOUT:
+		on_election_timeout_changed(r, event);
 		break;
 	}
 }
@@ -264,7 +264,7 @@ static uint64_t paxos_deadline(const void *self)
 	return deadline;
 }
 
-static const char *paxos_broken(const void *self)
+static const char *paxos_check_invariants(const void *self)
 {
 	const struct paxos *r = self;
 
@@ -297,6 +297,6 @@ const struct core_ops paxos_ops = {
 	.init = paxos_init,
 	.step = paxos_step,
 	.deadline = paxos_deadline,
-	.broken = paxos_broken,
+	.check_invariants = paxos_check_invariants,
 	.describe = paxos_describe,
 };

@@ -91,13 +91,13 @@ struct paxos_peer {
 	uint64_t session;
 	bool is_up;
 	/* while leading */
-	bool is_placed; /* it has told how far it is, in this session */
+	bool is_match_known; /* it has told how far it is, in this session */
 	bool is_load_out, is_snapshot_out, needs_snapshot;
 	uint64_t match; /* it has all slots up to here */
 	uint64_t fresh; /* next new proposal for it, which overtake what it missed; 0: none yet */
 	struct paxos_lane old;
 	uint64_t sent, answered; /* messages with entries, by their places */
-	uint64_t placed_from; /* number of the first message whose answer may place it */
+	uint64_t match_known_from; /* number of the first message whose answer may place it */
 	uint64_t heard_ms, round_acked;
 	bool owes_beat, owes_chosen, owes_take_over;
 	/* while electing */
@@ -215,12 +215,12 @@ void paxos_on_sent(struct paxos *r, const struct core_event *event);
 reads_confirmed paxos_is_confirmed;
 
 /* Whether a ballot of somebody else is one that we may promise, or know of. */
-static inline bool paxos_is_likely(const struct paxos *r, uint64_t ballot)
+static inline bool paxos_is_plausible_ballot(const struct paxos *r, uint64_t ballot)
 {
 	uint64_t highest = r->promised > r->seen ? r->promised : r->seen;
 
 	return ballot <= PAXOS_BALLOT_MAX &&
-	       !core_is_leap(highest / PAXOS_TAGS, ballot / PAXOS_TAGS, CORE_LEAP_MAX);
+	       !core_is_implausible_jump(highest / PAXOS_TAGS, ballot / PAXOS_TAGS, CORE_JUMP_MAX);
 }
 
 /* members.c */
@@ -228,7 +228,7 @@ static inline uint64_t paxos_tag(uint64_t id)
 {
 	return id % PAXOS_TAGS;
 }
-bool paxos_rules_hold(const struct core_config *config, const struct core_members *members);
+bool paxos_quorums_are_valid(const struct core_config *config, const struct core_members *members);
 bool paxos_may_follow(const struct paxos *r, const struct core_members *next);
 void paxos_set_members(struct paxos *r, const struct core_members *members);
 struct paxos_peer *paxos_peer(struct paxos *r, uint64_t id); /* NULL: not known */

@@ -57,7 +57,7 @@ void paxos_choose(struct paxos *r, uint64_t index)
 		r->chosen++;
 		if (slot->kind == CORE_CONFIG &&
 		    core_members_decode(slot->blob->data, slot->blob->size, &members) &&
-		    paxos_rules_hold(&r->config, &members)) {
+		    paxos_quorums_are_valid(&r->config, &members)) {
 			paxos_set_members(r, &members);
 			r->owes_state = r->is_bound = true;
 		}
@@ -98,7 +98,7 @@ static void replay_state(struct paxos *r, const struct core_record *record)
 }
 
 /* A slot that the ring must give up was known to be chosen when what follows was accepted. */
-static void outgrow(struct paxos *r, uint64_t index)
+static void evict_slot(struct paxos *r, uint64_t index)
 {
 	if (index <= r->chosen + r->config.window)
 		return;
@@ -124,7 +124,7 @@ static void replay_entry(struct paxos *r, const struct core_entry *entry)
 	if (entry->index <= r->snapshot_index ||
 	    (slot != NULL && slot->ballot == entry->epoch && entry->blob == NULL))
 		return;
-	outgrow(r, entry->index);
+	evict_slot(r, entry->index);
 	if (entry->index <= r->chosen) {
 		if (entry->blob != NULL && slot != NULL)
 			slot->blob = entry->blob;
@@ -208,7 +208,8 @@ static void snapshot_received(struct paxos *r, const struct core_event *e)
 	assert(e->snapshot == CORE_SNAPSHOT_RECEIVED);
 	/* Who lost a chosen body needs one that covers all it knows; others one that is news. */
 	if (r->snapshots.install_index != 0 || e->index < r->chosen + !r->is_stuck ||
-	    r->role == PAXOS_PREPARING || r->role == PAXOS_LEADER || !paxos_is_likely(r, e->epoch))
+	    r->role == PAXOS_PREPARING || r->role == PAXOS_LEADER ||
+	    !paxos_is_plausible_ballot(r, e->epoch))
 		return;
 	paxos_follow(r, r->promised, r->leader);
 	snapshots_install(&r->snapshots, e);

@@ -1,7 +1,7 @@
 /*
  * What holds between steps, whatever came in. The cheap laws are asserted after every step, in
- * every build: a core that broke one must not send another message. raft_broken adds the ones that
- * cost a walk through the log, and what a host must know before it starts a member.
+ * every build: a core that broke one must not send another message. raft_check_invariants adds the
+ * ones that cost a walk through the log, and what a host must know before it starts a member.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -74,10 +74,10 @@ void raft_check(const struct raft *r)
 	}
 }
 
-const char *raft_broken(const void *self)
+const char *raft_check_invariants(const void *self)
 {
 	const struct raft *r = self;
-	const char *why = log_broken(&r->log);
+	const char *why = log_check_invariants(&r->log);
 	uint64_t epoch = log_last_epoch(&r->log);
 
 	/* A snapshot may know a later term (raft_replayed), but an entry comes behind its own. */
@@ -85,6 +85,6 @@ const char *raft_broken(const void *self)
 		return "raft: an entry of a term that this member forgot";
 	for (uint32_t i = 0; why == NULL && r->role == RAFT_LEADER && i < RAFT_PEERS_MAX; i++)
 		if (raft_is_member(r, r->peers[i].id))
-			why = progress_broken(&r->peers[i].progress, r->log.last);
+			why = core_progress_check_invariants(&r->peers[i].progress, r->log.last);
 	return why;
 }

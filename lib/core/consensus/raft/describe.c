@@ -13,7 +13,7 @@ static void describe_vote(struct text *t, const struct raft_message *m)
 	text_word(t, m->type == RAFT_VOTE ? "vote? term" : "prevote? term");
 	text_number(t, m->term);
 	text_word(t, "last");
-	text_place(t, m->index, m->epoch);
+	text_position(t, m->index, m->epoch);
 	if (m->is_transfer)
 		text_word(t, "by order of the leader");
 }
@@ -39,7 +39,7 @@ static void describe_append_reply(struct text *t, const struct raft_message *m)
 	text_number(t, m->commit);
 	text_word(t, m->needs_snapshot ? "needs a snapshot" : "try");
 	if (!m->needs_snapshot)
-		text_place(t, m->index, m->epoch);
+		text_position(t, m->index, m->epoch);
 }
 
 static void describe_leading(struct text *t, const struct raft_message *m)
@@ -47,7 +47,7 @@ static void describe_leading(struct text *t, const struct raft_message *m)
 	text_number(t, m->term);
 	if (m->type == RAFT_APPEND) {
 		text_word(t, "after");
-		text_place(t, m->index, m->epoch);
+		text_position(t, m->index, m->epoch);
 	}
 	text_word(t, "commit");
 	text_number(t, m->commit);
@@ -94,7 +94,7 @@ size_t raft_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 		break;
 	case RAFT_WANT:
 		text_word(&t, m.needs_snapshot ? "want a snapshot of" : "want");
-		text_place(&t, m.index, m.epoch);
+		text_position(&t, m.index, m.epoch);
 		break;
 	case RAFT_BODIES:
 		text_word(&t, "bodies");

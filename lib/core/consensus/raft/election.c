@@ -143,7 +143,7 @@ static bool is_up_to_date(const struct raft *r, const struct raft_message *m)
  * Thesis 4.2.3: while a leader is heard nobody else is elected, unless the leader itself asks for
  * it.
  */
-static bool is_led(const struct raft *r)
+static bool has_live_leader(const struct raft *r)
 {
 	assert(r->heard_leader_ms <= r->now_ms);
 	return r->role == RAFT_LEADER || (r->leader != 0 && !r->misses_leader &&
@@ -162,7 +162,8 @@ static void owe_vote_reply(const struct raft *r, struct raft_peer *to, enum raft
 
 void raft_on_prevote(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
-	bool is_ok = m->term > r->term && is_up_to_date(r, m) && (!is_led(r) || m->is_transfer);
+	bool is_ok =
+		m->term > r->term && is_up_to_date(r, m) && (!has_live_leader(r) || m->is_transfer);
 
 	assert(m->type == RAFT_PREVOTE);
 	assert(from->is_up);
@@ -176,7 +177,7 @@ void raft_on_vote(struct raft *r, struct raft_peer *from, const struct raft_mess
 	assert(m->type == RAFT_VOTE);
 	assert(from->is_up);
 	if (m->term > r->term) {
-		if (is_led(r) && !m->is_transfer)
+		if (has_live_leader(r) && !m->is_transfer)
 			return;
 		raft_follow(r, m->term, 0);
 	}

@@ -43,13 +43,13 @@ static void refuse(struct raft *r, struct raft_peer *to, const struct raft_messa
 	owe_reply(r, to, false, hint, epoch, m->index);
 }
 
-void raft_cut(struct raft *r, uint64_t index)
+void raft_truncate(struct raft *r, uint64_t index)
 {
 	assert(index <= r->log.last);
 	assert(index > r->commit);
 	assert(index > r->log.base_index);
 	log_truncate(&r->log, index);
-	raft_members_cut(r, index);
+	raft_members_truncated(r, index);
 	assert(r->log.last == index - 1);
 }
 
@@ -72,7 +72,7 @@ static bool accept_entry(struct raft *r, const struct core_entry *entry)
 	if (held == NULL && entry->index <= r->log.last)
 		return false;
 	if (held != NULL)
-		raft_cut(r, entry->index);
+		raft_truncate(r, entry->index);
 	assert(entry->index == r->log.last + 1);
 	log_append(&r->log, entry);
 	if (entry->kind == CORE_CONFIG)
@@ -183,11 +183,12 @@ static void snapshot_sent(struct raft *r, const struct core_event *e)
 	assert(e->snapshot == CORE_SNAPSHOT_SENT);
 	if (peer != NULL)
 		peer->is_snapshot_out = false;
-	if (r->role != RAFT_LEADER || peer == NULL || peer->progress.state != PROGRESS_SNAPSHOT)
+	if (r->role != RAFT_LEADER || peer == NULL ||
+	    peer->progress.state != CORE_PROGRESS_SNAPSHOT)
 		return;
-	progress_rejected(&peer->progress, e->is_ok && e->index <= r->log.last
-						   ? e->index + 1
-						   : peer->progress.match + 1);
+	core_progress_rejected(&peer->progress, e->is_ok && e->index <= r->log.last
+							? e->index + 1
+							: peer->progress.match + 1);
 }
 
 static void snapshot_received(struct raft *r, const struct core_event *e)
@@ -197,7 +198,8 @@ static void snapshot_received(struct raft *r, const struct core_event *e)
 
 	assert(e->snapshot == CORE_SNAPSHOT_RECEIVED);
 	assert(e->index > 0);
-	if (r->snapshots.install_index != 0 || core_is_leap(r->term, e->epoch, CORE_LEAP_MAX))
+	if (r->snapshots.install_index != 0 ||
+	    core_is_implausible_jump(r->term, e->epoch, CORE_JUMP_MAX))
 		return;
 	/* It may be the first word of a new leader: who takes entries of a term is in it. */
 	if (e->epoch > r->term)
@@ -215,7 +217,7 @@ static void snapshot_received(struct raft *r, const struct core_event *e)
 		 * Ours contradicts what is committed: it and all behind it is void, and the disk
 		 * must know first.
 		 */
-		raft_cut(r, e->index);
+		raft_truncate(r, e->index);
 		r->cut = e->index - 1;
 		r->owes_state = true;
 	}

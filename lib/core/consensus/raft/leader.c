@@ -34,7 +34,7 @@ void raft_lead(struct raft *r)
 	for (uint32_t i = 0; i < RAFT_PEERS_MAX; i++) {
 		struct raft_peer *p = &r->peers[i];
 
-		progress_reset(&p->progress, r->log.last + 1, 0, r->config.inflight_max);
+		core_progress_reset(&p->progress, r->log.last + 1, 0, r->config.inflight_max);
 		p->progress.heard_ms = r->now_ms;
 		p->round_acked = 0;
 		p->owes_vote_request = false;
@@ -86,8 +86,8 @@ void raft_tick_leader(struct raft *r)
 		beat(r);
 }
 
-static void answer(const struct raft *r, const struct core_event *event, struct core_out *out,
-		   enum core_outcome outcome)
+static void emit_outcome(const struct raft *r, const struct core_event *event, struct core_out *out,
+			 enum core_outcome outcome)
 {
 	assert(outcome != CORE_ACCEPTED || r->role == RAFT_LEADER);
 	assert(outcome != CORE_ACCEPTED || event->type == CORE_PROPOSE);
@@ -117,7 +117,7 @@ void raft_propose(struct raft *r, const struct core_event *event, struct core_ou
 	assert(event->type == CORE_PROPOSE);
 	if (outcome == CORE_ACCEPTED)
 		append_own(r, event->kind, event->blob);
-	answer(r, event, out, outcome);
+	emit_outcome(r, event, out, outcome);
 }
 
 /* The highest index that a quorum has on disk. */
@@ -201,7 +201,7 @@ static void heard(struct raft *r, struct raft_peer *from)
 
 void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
-	struct progress *p = &from->progress;
+	struct core_progress *p = &from->progress;
 	uint64_t before = p->match;
 
 	assert(m->type == RAFT_APPEND_REPLY);
@@ -212,7 +212,7 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 	if (m->is_ok) {
 		if (m->index > r->log.last)
 			return; /* it says that it has what we never sent */
-		if (progress_matched(p, m->index)) {
+		if (core_progress_matched(p, m->index)) {
 			/* Others made it committed, and this one could not be told then. */
 			if (before < r->commit && p->next > r->log.last)
 				from->owes_heartbeat = true;
@@ -226,20 +226,20 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 	 * commit names the place that was refused: one that we have left meanwhile says nothing
 	 * new.
 	 */
-	if (p->state == PROGRESS_SNAPSHOT ||
-	    (p->state == PROGRESS_PROBE && m->commit != p->next - 1) ||
-	    (p->state == PROGRESS_REPLICATE && m->commit >= p->next))
+	if (p->state == CORE_PROGRESS_SNAPSHOT ||
+	    (p->state == CORE_PROGRESS_PROBE && m->commit != p->next - 1) ||
+	    (p->state == CORE_PROGRESS_REPLICATE && m->commit >= p->next))
 		return;
 	if (m->needs_snapshot && m->index > r->snapshot_index) {
-		progress_wait(p); /* it has lost more than our snapshot can stand for */
+		core_progress_wait(p); /* it has lost more than our snapshot can stand for */
 		return;
 	}
 	if (m->needs_snapshot) {
-		progress_rejected(p, 1);
+		core_progress_rejected(p, 1);
 		p->wants_snapshot = true;
 		return;
 	}
-	progress_rejected(p, next_after_refusal(&r->log, m));
+	core_progress_rejected(p, next_after_refusal(&r->log, m));
 }
 
 /* There is a new snapshot, which may help those whom the last one did not. */
@@ -247,10 +247,10 @@ void raft_retry_waiting(struct raft *r)
 {
 	assert(r->snapshot_index <= r->commit);
 	for (uint32_t i = 0; r->role == RAFT_LEADER && i < RAFT_PEERS_MAX; i++) {
-		struct progress *p = &r->peers[i].progress;
+		struct core_progress *p = &r->peers[i].progress;
 
-		if (raft_is_member(r, r->peers[i].id) && p->state == PROGRESS_PROBE)
-			progress_rejected(p, p->next);
+		if (raft_is_member(r, r->peers[i].id) && p->state == CORE_PROGRESS_PROBE)
+			core_progress_rejected(p, p->next);
 	}
 }
 
@@ -280,9 +280,9 @@ void raft_read(struct raft *r, const struct core_event *event, struct core_out *
 
 	assert(event->type == CORE_READ);
 	if (r->role != RAFT_LEADER)
-		answer(r, event, out, CORE_NOT_LEADER);
+		emit_outcome(r, event, out, CORE_NOT_LEADER);
 	else if (!reads_add(&r->reads, event->cookie, index))
-		answer(r, event, out, CORE_FULL);
+		emit_outcome(r, event, out, CORE_FULL);
 	else
 		confirm_reads(r);
 }

@@ -48,7 +48,8 @@ struct raft_peer *raft_peer_make(struct raft *r, uint64_t id)
 		if (p->id == 0 || (!p->is_up && !raft_is_member(r, p->id))) {
 			memset(p, 0, sizeof(*p));
 			p->id = id;
-			progress_reset(&p->progress, r->log.last + 1, 0, r->config.inflight_max);
+			core_progress_reset(&p->progress, r->log.last + 1, 0,
+					    r->config.inflight_max);
 			peer = p;
 		}
 	}
@@ -74,9 +75,9 @@ void raft_members_appended(struct raft *r, const struct core_entry *entry)
 	make_peers(r);
 }
 
-void raft_members_cut(struct raft *r, uint64_t index)
+void raft_members_truncated(struct raft *r, uint64_t index)
 {
-	log_members_cut(&r->members, index);
+	log_members_truncate(&r->members, index);
 	make_peers(r);
 	assert(r->members.index < index);
 	assert(r->members.before_index <= r->members.index);
@@ -90,11 +91,11 @@ void raft_members_restored(struct raft *r, uint64_t index, const struct core_mem
 	assert(r->members.before_index <= r->members.index);
 }
 
-bool raft_has_quorum(const struct raft *r, raft_says_yes *says_yes, uint64_t arg)
+bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t arg)
 {
 	uint32_t yes = 0;
 
-	assert(says_yes != NULL);
+	assert(predicate != NULL);
 	assert(r->members.now.count > 0);
 	for (uint32_t i = 0; i < r->members.now.count; i++) {
 		uint64_t id = r->members.now.all[i].id;
@@ -102,11 +103,11 @@ bool raft_has_quorum(const struct raft *r, raft_says_yes *says_yes, uint64_t arg
 		if (r->members.now.all[i].role != CORE_VOTER)
 			continue;
 		if (id == r->config.self)
-			yes += says_yes(r, NULL, arg);
+			yes += predicate(r, NULL, arg);
 		else
 			for (uint32_t p = 0; p < RAFT_PEERS_MAX; p++)
 				if (r->peers[p].id == id)
-					yes += says_yes(r, &r->peers[p], arg);
+					yes += predicate(r, &r->peers[p], arg);
 	}
 	return yes >= core_majority(&r->members.now);
 }

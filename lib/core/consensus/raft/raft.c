@@ -33,7 +33,7 @@ static void raft_init(void *self, const struct core_config *config)
 	assert(config->self != 0);
 	assert(config->pending_max <= config->window / 2);
 	assert(config->window >= 4 * CORE_BATCH_ENTRIES_MAX);
-	assert(config->inflight_max <= PROGRESS_INFLIGHT_MAX);
+	assert(config->inflight_max <= CORE_PROGRESS_INFLIGHT_MAX);
 	assert(config->election_ms > config->heartbeat_ms);
 	memset(r, 0, raft_size(config));
 	r->config = *config;
@@ -136,7 +136,7 @@ static void on_message(struct raft *r, const struct core_event *event)
 		return;
 	if (!raft_decode(event->head, event->head_size, &m) || m.cluster != r->config.cluster ||
 	    m.from != event->peer || m.count != event->blob_count ||
-	    core_is_leap(r->term, m.term, CORE_LEAP_MAX))
+	    core_is_implausible_jump(r->term, m.term, CORE_JUMP_MAX))
 		return;
 	for (uint32_t i = 0; i < m.count; i++)
 		if (event->blobs[i]->size != m.sizes[i])
@@ -161,7 +161,8 @@ static void on_link(struct raft *r, const struct core_event *event)
 	p->owes_vote_request = event->is_up && raft_is_voter(r, p->id) &&
 			       p->ballot == BALLOT_NONE &&
 			       (r->role == RAFT_PRECANDIDATE || r->role == RAFT_CANDIDATE);
-	progress_reset(&p->progress, r->log.last + 1, p->progress.match, r->config.inflight_max);
+	core_progress_reset(&p->progress, r->log.last + 1, p->progress.match,
+			    r->config.inflight_max);
 	if (!event->is_up && r->role == RAFT_FOLLOWER && r->leader == p->id)
 		raft_miss_leader(r);
 }
@@ -191,9 +192,9 @@ static void on_heard(struct raft *r, const struct core_event *event)
 }
 
 /* Who was heard in the time that runs now is asked for its end, wherever that moves. */
-static void on_pace(struct raft *r, const struct core_event *event)
+static void on_election_timeout_changed(struct raft *r, const struct core_event *event)
 {
-	assert(event->type == CORE_PACE);
+	assert(event->type == CORE_SET_ELECTION_TIMEOUT);
 	assert(event->election_ms > r->config.heartbeat_ms);
 	r->quorum_deadline_ms += event->election_ms - r->config.election_ms;
 	r->config.election_ms = event->election_ms;
@@ -245,8 +246,8 @@ static void handle(struct raft *r, const struct core_event *event, struct core_o
 	case CORE_HEARD:
 		on_heard(r, event);
 		break;
-	case CORE_PACE:
-		on_pace(r, event);
+	case CORE_SET_ELECTION_TIMEOUT:
+		on_election_timeout_changed(r, event);
 		break;
 	}
 }
@@ -289,6 +290,6 @@ const struct core_ops raft_ops = {
 	.init = raft_init,
 	.step = raft_step,
 	.deadline = raft_deadline,
-	.broken = raft_broken,
+	.check_invariants = raft_check_invariants,
 	.describe = raft_describe,
 };

@@ -57,7 +57,7 @@ struct raft_peer {
 	uint64_t id; /* 0: free */
 	uint64_t session;
 	bool is_up;
-	struct progress progress; /* meaningful while leading */
+	struct core_progress progress; /* meaningful while leading */
 	enum {
 		BALLOT_NONE,
 		BALLOT_YES,
@@ -119,7 +119,7 @@ size_t raft_encode(const struct raft_message *m, uint8_t *head, size_t cap);
 
 /* check.c */
 void raft_check(const struct raft *r);
-const char *raft_broken(const void *self);
+const char *raft_check_invariants(const void *self);
 
 /* describe.c */
 size_t raft_describe(const uint8_t *head, size_t size, char *text, size_t cap);
@@ -139,7 +139,7 @@ void raft_on_append(struct raft *r, struct raft_peer *from, const struct raft_me
 		    const struct core_event *event);
 void raft_on_heartbeat(struct raft *r, struct raft_peer *from, const struct raft_message *m);
 void raft_on_snapshot(struct raft *r, const struct core_event *event);
-void raft_cut(struct raft *r, uint64_t index);
+void raft_truncate(struct raft *r, uint64_t index);
 
 /* leader.c */
 void raft_lead(struct raft *r);
@@ -160,11 +160,11 @@ bool raft_is_member(const struct raft *r, uint64_t id);
 struct raft_peer *raft_peer(struct raft *r, uint64_t id); /* NULL: not known */
 struct raft_peer *raft_peer_make(struct raft *r, uint64_t id); /* NULL: no room */
 void raft_members_appended(struct raft *r, const struct core_entry *entry);
-void raft_members_cut(struct raft *r, uint64_t index);
+void raft_members_truncated(struct raft *r, uint64_t index);
 void raft_members_restored(struct raft *r, uint64_t index, const struct core_members *members);
 /* Whether a quorum of voters (self counts) says yes. */
-typedef bool raft_says_yes(const struct raft *r, const struct raft_peer *peer, uint64_t arg);
-bool raft_has_quorum(const struct raft *r, raft_says_yes *says_yes, uint64_t arg);
+typedef bool raft_quorum_fn(const struct raft *r, const struct raft_peer *peer, uint64_t arg);
+bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t arg);
 
 /* Whether a quorum has answered the round of heartbeats, or a later one. */
 reads_confirmed raft_has_confirmed;

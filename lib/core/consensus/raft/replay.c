@@ -21,7 +21,7 @@ static void replay_state(struct raft *r, const struct core_record *record)
 	r->vote = vote;
 	if (cut < r->log.last && cut + 1 >= r->log.first && cut >= r->log.base_index) {
 		log_truncate(&r->log, cut + 1);
-		raft_members_cut(r, cut + 1);
+		raft_members_truncated(r, cut + 1);
 	}
 }
 
@@ -47,7 +47,7 @@ static void replay_entry(struct raft *r, const struct core_entry *entry)
 	}
 	if (held != NULL) {
 		log_truncate(&r->log, entry->index);
-		raft_members_cut(r, entry->index);
+		raft_members_truncated(r, entry->index);
 	}
 	if (entry->index != r->log.last + 1 || entry->epoch < log_last_epoch(&r->log))
 		return;

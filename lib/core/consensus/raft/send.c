@@ -103,8 +103,8 @@ static bool send_append(struct raft *r, struct core_out *out, struct raft_peer *
 	put_entries(r, &m, entries, count, &bytes);
 	if (!send(r, out, p, r->state_seq, &m, entries))
 		return false;
-	progress_sent(&p->progress, p->progress.next + m.count - 1,
-		      progress_places(&r->config, bytes));
+	core_progress_sent(&p->progress, p->progress.next + m.count - 1,
+			   core_progress_slots(&r->config, bytes));
 	return true;
 }
 
@@ -132,7 +132,7 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 	if (p == NULL || !p->is_up || r->role != RAFT_LEADER || !raft_is_member(r, p->id))
 		return;
 	p->progress.is_load_out = false;
-	if (!progress_may_send(&p->progress))
+	if (!core_progress_may_send(&p->progress))
 		return;
 	if (count > 0 && entries[0].index == p->progress.next - 1) {
 		before_epoch = entries[0].epoch;
@@ -152,21 +152,22 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 
 static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
-	struct progress *g = &p->progress;
+	struct core_progress *g = &p->progress;
 
 	assert(r->role == RAFT_LEADER);
 	assert(raft_is_member(r, p->id));
-	while (progress_may_send(g) && (g->next <= r->log.last || g->state == PROGRESS_PROBE)) {
+	while (core_progress_may_send(g) &&
+	       (g->next <= r->log.last || g->state == CORE_PROGRESS_PROBE)) {
 		uint64_t before_epoch;
 		uint32_t count;
 
 		if (g->wants_snapshot && g->next > r->snapshot_index) {
-			progress_wait(g); /* for the next one */
+			core_progress_wait(g); /* for the next one */
 			return;
 		}
 		if (g->wants_snapshot || g->next <= r->log.base_index) {
 			if (effects_send_snapshot(out, p->id, p->session))
-				progress_snapshot(g);
+				core_progress_snapshot(g);
 			return;
 		}
 		if (!log_epoch(&r->log, g->next - 1, &before_epoch) ||

@@ -1,7 +1,7 @@
 /*
  * What holds between steps, whatever came in. The cheap laws are asserted after every step, in
- * every build: a core that broke one must not send another message. zab_broken adds what costs a
- * walk through the history, and what a host must know before it starts a member.
+ * every build: a core that broke one must not send another message. zab_check_invariants adds what
+ * costs a walk through the history, and what a host must know before it starts a member.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -69,15 +69,15 @@ void zab_check(const struct zab *z)
 	assert(!z->is_uptodate || z->role == ZAB_FOLLOWING);
 }
 
-const char *zab_broken(const void *self)
+const char *zab_check_invariants(const void *self)
 {
 	const struct zab *z = self;
-	const char *why = log_broken(&z->log);
+	const char *why = log_check_invariants(&z->log);
 
 	if (log_last_epoch(&z->log) > z->promised)
 		return "zab: an entry of an epoch that was never promised";
 	for (uint32_t i = 0; why == NULL && z->role >= ZAB_SYNC && i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].phase == ZAB_STREAMING)
-			why = progress_broken(&z->peers[i].progress, z->log.last);
+			why = core_progress_check_invariants(&z->peers[i].progress, z->log.last);
 	return why;
 }

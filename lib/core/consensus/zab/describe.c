@@ -71,7 +71,7 @@ size_t zab_describe(const uint8_t *head, size_t size, char *text, size_t cap)
 	}
 	if ((fields & PLACE) != 0) {
 		text_word(&t, "at");
-		text_place(&t, h->index, h->epoch);
+		text_position(&t, h->index, h->epoch);
 	}
 	if (h->type == ZAB_ACK) {
 		text_word(&t, "up to");

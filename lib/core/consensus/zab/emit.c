@@ -127,7 +127,7 @@ static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p
 	uint32_t n;
 
 	assert(p->phase == ZAB_STREAMING);
-	assert(progress_may_send(&p->progress));
+	assert(core_progress_may_send(&p->progress));
 	if (p->progress.next <= z->start) {
 		head.type = p->progress.next < z->start ? ZAB_DIFF : ZAB_NEWLEADER;
 		if (count > z->start - p->progress.next)
@@ -137,7 +137,8 @@ static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p
 	n = effects_batch(&z->config, entries, count, &bytes);
 	if (n == 0 || !send(z, out, p, &head, entries, n))
 		return false;
-	progress_sent(&p->progress, p->progress.next + n - 1, progress_places(&z->config, bytes));
+	core_progress_sent(&p->progress, p->progress.next + n - 1,
+			   core_progress_slots(&z->config, bytes));
 	return true;
 }
 
@@ -165,7 +166,7 @@ static void use_loaded(struct zab *z, struct core_out *out)
 		} else if (p->phase == ZAB_STREAMING && z->loaded_count == 0) {
 			p->phase = ZAB_BEHIND;
 		} else if (p->phase == ZAB_STREAMING && z->loaded[0].index == p->progress.next &&
-			   progress_may_send(&p->progress)) {
+			   core_progress_may_send(&p->progress)) {
 			(void)send_entries(z, out, p, z->loaded, z->loaded_count);
 		}
 	}
@@ -174,11 +175,11 @@ static void use_loaded(struct zab *z, struct core_out *out)
 
 static void emit_stream(struct zab *z, struct core_out *out, struct zab_peer *p)
 {
-	struct progress *g = &p->progress;
+	struct core_progress *g = &p->progress;
 
-	assert(g->state == PROGRESS_REPLICATE);
+	assert(g->state == CORE_PROGRESS_REPLICATE);
 	assert(g->match < g->next);
-	while (g->next <= z->log.last && progress_may_send(g)) {
+	while (g->next <= z->log.last && core_progress_may_send(g)) {
 		const struct core_entry *entries;
 		uint32_t count = log_batch(&z->log, g->next);
 

@@ -106,25 +106,25 @@ static void on_leaderinfo(struct zab *z, const struct zab_head *m)
 /* What is behind this place is not in the leader's history; if we have this place at all. */
 static void on_trunc(struct zab *z, const struct zab_head *m)
 {
-	uint64_t place = zab_find(&z->log, m->index, m->epoch), epoch;
+	uint64_t position = zab_find(&z->log, m->index, m->epoch), epoch;
 
-	if (place < z->commit)
-		place = z->commit; /* what is committed is the same everywhere */
-	if (place == m->index && log_epoch(&z->log, place, &epoch) && epoch == m->epoch)
-		zab_cut(z, place + 1);
-	assert(place >= z->commit);
-	assert(place <= z->log.last);
-	report(z, place, false);
+	if (position < z->commit)
+		position = z->commit; /* what is committed is the same everywhere */
+	if (position == m->index && log_epoch(&z->log, position, &epoch) && epoch == m->epoch)
+		zab_truncate(z, position + 1);
+	assert(position >= z->commit);
+	assert(position <= z->log.last);
+	report(z, position, false);
 }
 
-void zab_cut(struct zab *z, uint64_t index)
+void zab_truncate(struct zab *z, uint64_t index)
 {
 	assert(index > z->commit);
 	assert(index > z->log.base_index);
 	if (index > z->log.last)
 		return;
 	log_truncate(&z->log, index);
-	zab_members_cut(z, index);
+	zab_members_truncated(z, index);
 }
 
 /* Appends it, or has it already: Medeiros, 4.1: a leader may send a proposal twice. */

@@ -187,28 +187,28 @@ static void send_commit(struct zab *z, struct zab_peer *p)
  */
 void zab_match(struct zab *z, struct zab_peer *p)
 {
-	uint64_t place = p->end.index < z->log.last ? p->end.index : z->log.last, epoch;
+	uint64_t position = p->end.index < z->log.last ? p->end.index : z->log.last, epoch;
 
 	assert(z->role >= ZAB_SYNC);
 	assert(p->end.id == p->id);
 	p->phase = ZAB_MATCHING;
 	p->load = 0;
-	for (;; place--) {
-		if (place < z->log.base_index) {
+	for (;; position--) {
+		if (position < z->log.base_index) {
 			p->phase = ZAB_BEHIND;
 			return;
 		}
-		if (!epoch_at(z, place, &epoch)) {
-			p->load = place;
+		if (!epoch_at(z, position, &epoch)) {
+			p->load = position;
 			return;
 		}
 		if (epoch <= p->end.epoch)
 			break;
 	}
-	if (p->is_end && place == p->end.index && epoch == p->end.epoch) {
+	if (p->is_end && position == p->end.index && epoch == p->end.epoch) {
 		p->phase = ZAB_STREAMING;
-		progress_reset(&p->progress, place + 1, 0, z->config.inflight_max);
-		(void)progress_matched(&p->progress, place);
+		core_progress_reset(&p->progress, position + 1, 0, z->config.inflight_max);
+		(void)core_progress_matched(&p->progress, position);
 		zab_advance_commit(z);
 		if (!p->is_uptodate)
 			send_commit(z, p);
@@ -217,7 +217,7 @@ void zab_match(struct zab *z, struct zab_peer *p)
 	p->phase = ZAB_ASKED;
 	zab_owe(z, p,
 		(struct zab_head){
-			.type = ZAB_TRUNC, .sync = p->sync, .index = place, .epoch = epoch });
+			.type = ZAB_TRUNC, .sync = p->sync, .index = position, .epoch = epoch });
 }
 
 static void on_ackepoch(struct zab *z, struct zab_peer *from, const struct zab_head *m)
@@ -277,7 +277,7 @@ static void on_ack(struct zab *z, struct zab_peer *from, const struct zab_head *
 	assert(z->role >= ZAB_PROMISE);
 	assert(m->type == ZAB_ACK);
 	if (from->phase != ZAB_STREAMING || m->index > z->log.last ||
-	    !progress_matched(&from->progress, m->index))
+	    !core_progress_matched(&from->progress, m->index))
 		return;
 	zab_advance_commit(z);
 	if (!from->is_uptodate)

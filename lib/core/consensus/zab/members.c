@@ -33,14 +33,14 @@ bool zab_may_lead(const struct zab *z)
 	return log_members_may_lead(&z->members, z->config.self, z->commit);
 }
 
-bool zab_has_quorum(const struct zab *z, zab_says_yes *says_yes, uint64_t arg)
+bool zab_has_quorum(const struct zab *z, zab_quorum_fn *predicate, uint64_t arg)
 {
-	uint32_t yes = zab_is_voter(z, z->config.self) && says_yes(z, NULL, arg);
+	uint32_t yes = zab_is_voter(z, z->config.self) && predicate(z, NULL, arg);
 
-	assert(says_yes != NULL);
+	assert(predicate != NULL);
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].id != 0 && zab_is_voter(z, z->peers[i].id))
-			yes += says_yes(z, &z->peers[i], arg);
+			yes += predicate(z, &z->peers[i], arg);
 	assert(yes <= core_voters(&z->members.now));
 	return yes >= core_majority(&z->members.now);
 }
@@ -90,10 +90,10 @@ void zab_members_appended(struct zab *z, const struct core_entry *entry)
 	make_peers(z);
 }
 
-void zab_members_cut(struct zab *z, uint64_t index)
+void zab_members_truncated(struct zab *z, uint64_t index)
 {
 	assert(index > z->log.base_index);
-	log_members_cut(&z->members, index);
+	log_members_truncate(&z->members, index);
 	make_peers(z);
 }
 

@@ -23,8 +23,8 @@ void zab_append_own(struct zab *z, enum core_kind kind, const struct core_blob *
 		zab_members_appended(z, &entry);
 }
 
-static void answer(const struct zab *z, const struct core_event *event, struct core_out *out,
-		   enum core_outcome outcome)
+static void emit_outcome(const struct zab *z, const struct core_event *event, struct core_out *out,
+			 enum core_outcome outcome)
 {
 	assert(outcome != CORE_ACCEPTED || z->role == ZAB_BROADCAST);
 	assert(outcome != CORE_ACCEPTED || event->type == CORE_PROPOSE);
@@ -50,7 +50,7 @@ void zab_propose(struct zab *z, const struct core_event *event, struct core_out 
 	if (outcome == CORE_ACCEPTED)
 		zab_append_own(z, event->kind, event->blob);
 	assert(z->log.last >= z->commit);
-	answer(z, event, out, outcome);
+	emit_outcome(z, event, out, outcome);
 	/* The counter ends: the next epoch begins a new one. */
 	if (z->role == ZAB_BROADCAST && z->log.last - z->start == UINT32_MAX)
 		zab_leave(z, z->config.self);
@@ -85,9 +85,9 @@ void zab_read(struct zab *z, const struct core_event *event, struct core_out *ou
 	/* All that an earlier leader committed is committed here since NEWLEADER is. */
 	assert(z->role != ZAB_BROADCAST || z->commit >= z->start);
 	if (z->role != ZAB_BROADCAST)
-		answer(z, event, out, CORE_NOT_LEADER);
+		emit_outcome(z, event, out, CORE_NOT_LEADER);
 	else if (!reads_add(&z->reads, event->cookie, z->commit))
-		answer(z, event, out, CORE_FULL);
+		emit_outcome(z, event, out, CORE_FULL);
 	else
 		zab_confirm_reads(z);
 }

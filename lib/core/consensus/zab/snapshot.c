@@ -44,7 +44,7 @@ static void received(struct zab *z, const struct core_event *e)
 	}
 	if (log_epoch(&z->log, e->index, &epoch) && epoch != e->epoch) {
 		/* Ours contradicts what is committed, and the disk must know first. */
-		zab_cut(z, e->index);
+		zab_truncate(z, e->index);
 		z->cut = e->index - 1;
 		z->owes_state = true;
 	}

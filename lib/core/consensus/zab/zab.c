@@ -31,7 +31,7 @@ static void zab_init(void *self, const struct core_config *config)
 	assert(config->self != 0);
 	assert(config->pending_max <= config->window / 2);
 	assert(config->window >= 4 * CORE_BATCH_ENTRIES_MAX);
-	assert(config->inflight_max <= PROGRESS_INFLIGHT_MAX);
+	assert(config->inflight_max <= CORE_PROGRESS_INFLIGHT_MAX);
 	assert(config->election_ms > config->heartbeat_ms);
 	memset(z, 0, zab_size(config));
 	z->config = *config;
@@ -51,7 +51,7 @@ static void replay_cut(struct zab *z, uint64_t index)
 	if (index > z->log.last || index < z->log.first || index <= z->log.base_index)
 		return;
 	log_truncate(&z->log, index);
-	zab_members_cut(z, index);
+	zab_members_truncated(z, index);
 }
 
 static void replay_state(struct zab *z, const struct core_record *record)
@@ -74,7 +74,7 @@ static void replay_state(struct zab *z, const struct core_record *record)
  */
 static void replay_entry(struct zab *z, const struct core_entry *entry)
 {
-	struct zab_vote place = { .epoch = entry->epoch, .index = entry->index };
+	struct zab_vote position = { .epoch = entry->epoch, .index = entry->index };
 	uint64_t epoch;
 
 	assert(entry->index > 0);
@@ -88,8 +88,8 @@ static void replay_entry(struct zab *z, const struct core_entry *entry)
 		log_append(&z->log, entry);
 		if (entry->kind == CORE_CONFIG)
 			zab_members_appended(z, entry);
-	} else if (zab_is_newer(&place, &z->claim)) {
-		z->claim = place;
+	} else if (zab_is_newer(&position, &z->claim)) {
+		z->claim = position;
 	}
 }
 
@@ -124,7 +124,7 @@ static void on_message(struct zab *z, const struct core_event *event)
 	if (from == NULL || !from->is_up || from->session != event->session ||
 	    !zab_decode(event->head, event->head_size, &m) || m.head.cluster != z->config.cluster ||
 	    m.head.from != event->peer || m.count != event->blob_count ||
-	    core_is_leap(z->seen, m.head.promised, ZAB_LEAP_MAX))
+	    core_is_implausible_jump(z->seen, m.head.promised, ZAB_JUMP_MAX))
 		return;
 	for (uint32_t i = 0; i < m.count; i++)
 		if (event->blobs[i]->size != m.sizes[i])
@@ -202,9 +202,9 @@ static void on_heard(struct zab *z, const struct core_event *event)
 }
 
 /* Who was heard in the time that runs now is asked for its end, wherever that moves. */
-static void on_pace(struct zab *z, const struct core_event *event)
+static void on_election_timeout_changed(struct zab *z, const struct core_event *event)
 {
-	assert(event->type == CORE_PACE);
+	assert(event->type == CORE_SET_ELECTION_TIMEOUT);
 	assert(event->election_ms > z->config.heartbeat_ms);
 	z->quorum_ms += event->election_ms - z->config.election_ms;
 	z->config.election_ms = event->election_ms;
@@ -256,8 +256,8 @@ static void handle(struct zab *z, const struct core_event *event, struct core_ou
 	case CORE_HEARD:
 		on_heard(z, event);
 		break;
-	case CORE_PACE:
-		on_pace(z, event);
+	case CORE_SET_ELECTION_TIMEOUT:
+		on_election_timeout_changed(z, event);
 		break;
 	}
 }
@@ -309,6 +309,6 @@ const struct core_ops zab_ops = {
 	.init = zab_init,
 	.step = zab_step,
 	.deadline = zab_deadline,
-	.broken = zab_broken,
+	.check_invariants = zab_check_invariants,
 	.describe = zab_describe,
 };

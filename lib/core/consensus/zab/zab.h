@@ -116,14 +116,14 @@ struct zab_peer {
 	struct zab_vote end; /* of its history, or a place in it; id 0: not known */
 	uint64_t load; /* index whose epoch only the disk knows; 0: none */
 	uint64_t round_acked;
-	struct progress progress;
+	struct core_progress progress;
 	/* messages to it, in order, the latest of each type */
 	uint32_t owed_count;
 	struct zab_head owed[ZAB_TYPES];
 };
 
 enum {
-	ZAB_LEAP_MAX = 1 << 24, /* as CORE_LEAP_MAX, for an epoch has 32 bits here */
+	ZAB_JUMP_MAX = 1 << 24, /* as CORE_JUMP_MAX, for an epoch has 32 bits here */
 	ZAB_PEERS_MAX = 2 * CORE_MEMBERS_MAX
 };
 
@@ -173,7 +173,7 @@ size_t zab_encode(const struct zab_head *h, const struct core_entry *entries, ui
 
 /* check.c */
 void zab_check(const struct zab *z);
-const char *zab_broken(const void *self);
+const char *zab_check_invariants(const void *self);
 
 /* describe.c */
 size_t zab_describe(const uint8_t *head, size_t size, char *text, size_t cap);
@@ -191,7 +191,7 @@ bool zab_is_newer(const struct zab_vote *a, const struct zab_vote *b);
 void zab_follow(struct zab *z, uint64_t leader);
 void zab_suspect(struct zab *z);
 void zab_on_leader(struct zab *z, const struct zab_message *m, const struct core_event *event);
-void zab_cut(struct zab *z, uint64_t index);
+void zab_truncate(struct zab *z, uint64_t index);
 uint64_t zab_find(const struct log *log, uint64_t index, uint64_t epoch);
 
 /* snapshot.c */
@@ -220,11 +220,11 @@ bool zab_may_lead(const struct zab *z);
 struct zab_peer *zab_peer(struct zab *z, uint64_t id); /* NULL: not known */
 struct zab_peer *zab_peer_make(struct zab *z, uint64_t id); /* NULL: no room */
 void zab_members_appended(struct zab *z, const struct core_entry *entry);
-void zab_members_cut(struct zab *z, uint64_t index);
+void zab_members_truncated(struct zab *z, uint64_t index);
 void zab_members_restored(struct zab *z, uint64_t index, const struct core_members *members);
 /* Whether a quorum of voters says yes; peer is NULL for ourselves. */
-typedef bool zab_says_yes(const struct zab *z, const struct zab_peer *peer, uint64_t arg);
-bool zab_has_quorum(const struct zab *z, zab_says_yes *says_yes, uint64_t arg);
+typedef bool zab_quorum_fn(const struct zab *z, const struct zab_peer *peer, uint64_t arg);
+bool zab_has_quorum(const struct zab *z, zab_quorum_fn *predicate, uint64_t arg);
 
 /* emit.c */
 void zab_emit(struct zab *z, struct core_out *out, bool is_more);

@@ -64,7 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size -= 2 + bytes.len;
 	}
 	fuzz_require(kv_hash(a) == kv_hash(b));
-	fuzz_require(kv_broken(a) == NULL);
+	fuzz_require(kv_check_invariants(a) == NULL);
 	c = copy(a);
 	fuzz_require(kv_hash(a) == kv_hash(c));
 	kv_reply_release(&reply);

@@ -30,7 +30,7 @@ static void apply(struct kv *kv, const struct kv_entry *entry)
 	kv_entry_encode(entry, &w);
 	fuzz_require(wire_end(&w) == 0);
 	kv_apply(kv, status.applied_index + 1, span_of(room, w.used), &reply);
-	fuzz_require(kv_broken(kv) == NULL);
+	fuzz_require(kv_check_invariants(kv) == NULL);
 	kv_reply_release(&reply);
 }
 

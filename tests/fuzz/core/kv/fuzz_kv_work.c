@@ -110,7 +110,7 @@ static void check(struct kv *limited, struct kv *free_one, const struct kv_entry
 	kv_status(limited, &before);
 	apply(limited, entry, &a);
 	kv_status(limited, &after);
-	if (a.error == KV_ERR_TOO_MUCH) {
+	if (a.error == KV_ERR_WORK_LIMIT) {
 		fuzz_require(after.revision == before.revision);
 		fuzz_require(after.bytes == before.bytes);
 		fuzz_require(a.item_count == 0);
@@ -140,7 +140,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		add_txn(&entry.program, &in);
 		check(limited, free_one, &entry);
 	}
-	fuzz_require(kv_broken(limited) == NULL);
+	fuzz_require(kv_check_invariants(limited) == NULL);
 	kv_entry_release(&entry);
 	kv_reply_release(&reply);
 	kv_free(limited);

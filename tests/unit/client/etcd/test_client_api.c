@@ -174,7 +174,7 @@ static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(
 		{ "{\"error\":\"holdfast: the request reads or changes too much at once: "
 		  "split it\","
 		  "\"code\":3}",
-		  400, STORE_REFUSED, false, KV_ERR_TOO_MUCH },
+		  400, STORE_REFUSED, false, KV_ERR_WORK_LIMIT },
 	};
 
 	(void)state;

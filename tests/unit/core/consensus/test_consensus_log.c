@@ -19,7 +19,7 @@ static void append(struct log *log, uint64_t epoch, const struct core_blob *blob
 	};
 
 	log_append(log, &entry);
-	assert_null(log_broken(log));
+	assert_null(log_check_invariants(log));
 }
 
 static void test_log__a_full_ring_lets_the_oldest_go_and_keeps_the_base(void **state)
@@ -66,11 +66,11 @@ static void test_log__a_snapshot_keeps_what_follows_only_if_it_fits(void **state
 		append(&log, 2, &body);
 	log_rebase(&log, 4, 2);
 	assert_int_equal(log.last, 6);
-	assert_null(log_broken(&log));
+	assert_null(log_check_invariants(&log));
 	log_rebase(&log, 5, 3);
 	assert_int_equal(log.last, 5);
 	assert_int_equal(log_last_epoch(&log), 3);
-	assert_null(log_broken(&log));
+	assert_null(log_check_invariants(&log));
 }
 
 static void test_log__the_first_lost_body_is_known_until_it_is_back(void **state)
@@ -110,75 +110,75 @@ static void test_log__a_lost_body_below_the_ring_is_not_forgotten(void **state)
 	log_rebase(&log, 4, 1);
 	assert_int_equal(log.damaged, UINT64_MAX);
 	assert_int_equal(log.last, WINDOW + 4);
-	assert_null(log_broken(&log));
+	assert_null(log_check_invariants(&log));
 }
 
 static void test_progress__a_probe_is_alone_until_it_is_answered(void **state)
 {
-	struct progress p = { .match = 0 };
+	struct core_progress p = { .match = 0 };
 
 	(void)state;
-	progress_reset(&p, 10, 0, 4);
-	assert_true(progress_may_send(&p));
-	progress_sent(&p, 9, 1);
-	assert_false(progress_may_send(&p));
-	progress_rejected(&p, 5);
-	assert_true(progress_may_send(&p));
-	progress_sent(&p, 6, 1);
-	assert_true(progress_matched(&p, 6));
-	assert_int_equal(p.state, PROGRESS_REPLICATE);
+	core_progress_reset(&p, 10, 0, 4);
+	assert_true(core_progress_may_send(&p));
+	core_progress_sent(&p, 9, 1);
+	assert_false(core_progress_may_send(&p));
+	core_progress_rejected(&p, 5);
+	assert_true(core_progress_may_send(&p));
+	core_progress_sent(&p, 6, 1);
+	assert_true(core_progress_matched(&p, 6));
+	assert_int_equal(p.state, CORE_PROGRESS_REPLICATE);
 	assert_int_equal(p.next, 7);
 }
 
 static void test_progress__no_more_is_under_way_than_allowed(void **state)
 {
-	struct progress p = { .match = 0 };
+	struct core_progress p = { .match = 0 };
 
 	(void)state;
-	progress_reset(&p, 1, 0, 3);
-	progress_sent(&p, 0, 1);
-	(void)progress_matched(&p, 0);
+	core_progress_reset(&p, 1, 0, 3);
+	core_progress_sent(&p, 0, 1);
+	(void)core_progress_matched(&p, 0);
 	for (uint64_t last = 1; last <= 3; last++) {
-		assert_true(progress_may_send(&p));
-		progress_sent(&p, last, 1);
+		assert_true(core_progress_may_send(&p));
+		core_progress_sent(&p, last, 1);
 	}
-	assert_false(progress_may_send(&p));
-	assert_true(progress_matched(&p, 2));
+	assert_false(core_progress_may_send(&p));
+	assert_true(core_progress_matched(&p, 2));
 	assert_int_equal(p.inflight_count, 1);
-	assert_true(progress_may_send(&p));
-	assert_null(progress_broken(&p, 3));
+	assert_true(core_progress_may_send(&p));
+	assert_null(core_progress_check_invariants(&p, 3));
 }
 
 static void test_progress__a_full_message_counts_for_a_quarter(void **state)
 {
 	struct core_config config = { .inflight_max = 24, .batch_bytes = 1000 };
-	struct progress p = { .match = 0 };
+	struct core_progress p = { .match = 0 };
 	uint64_t last = 0;
 
 	(void)state;
-	progress_reset(&p, 1, 0, config.inflight_max);
-	(void)progress_matched(&p, 0);
-	assert_int_equal(progress_places(&config, 0), 1);
-	assert_int_equal(progress_places(&config, 100), 1);
-	while (progress_may_send(&p))
-		progress_sent(&p, ++last, progress_places(&config, 5000));
+	core_progress_reset(&p, 1, 0, config.inflight_max);
+	(void)core_progress_matched(&p, 0);
+	assert_int_equal(core_progress_slots(&config, 0), 1);
+	assert_int_equal(core_progress_slots(&config, 100), 1);
+	while (core_progress_may_send(&p))
+		core_progress_sent(&p, ++last, core_progress_slots(&config, 5000));
 	assert_int_equal(last, 4);
-	assert_null(progress_broken(&p, last));
-	assert_true(progress_matched(&p, 1));
-	assert_true(progress_may_send(&p));
+	assert_null(core_progress_check_invariants(&p, last));
+	assert_true(core_progress_matched(&p, 1));
+	assert_true(core_progress_may_send(&p));
 }
 
 static void test_progress__nothing_is_sent_beside_a_snapshot(void **state)
 {
-	struct progress p = { .match = 0 };
+	struct core_progress p = { .match = 0 };
 
 	(void)state;
-	progress_reset(&p, 1, 0, 3);
-	progress_snapshot(&p);
-	assert_false(progress_may_send(&p));
-	assert_true(progress_matched(&p, 50));
+	core_progress_reset(&p, 1, 0, 3);
+	core_progress_snapshot(&p);
+	assert_false(core_progress_may_send(&p));
+	assert_true(core_progress_matched(&p, 50));
 	assert_int_equal(p.next, 51);
-	assert_true(progress_may_send(&p));
+	assert_true(core_progress_may_send(&p));
 }
 
 static void test_members__bytes_give_back_the_configuration_and_nothing_else(void **state)
@@ -222,12 +222,12 @@ static void test_log__a_body_lost_below_the_ring_is_missed_until_a_snapshot_pass
 
 static void test_progress__who_waits_is_sent_nothing_before_it_is_tried_again(void **state)
 {
-	struct progress p = { .match = 0 };
+	struct core_progress p = { .match = 0 };
 
 	(void)state;
-	progress_reset(&p, 5, 0, 3);
-	progress_wait(&p);
-	assert_false(progress_may_send(&p));
-	progress_rejected(&p, 5);
-	assert_true(progress_may_send(&p));
+	core_progress_reset(&p, 5, 0, 3);
+	core_progress_wait(&p);
+	assert_false(core_progress_may_send(&p));
+	core_progress_rejected(&p, 5);
+	assert_true(core_progress_may_send(&p));
 }

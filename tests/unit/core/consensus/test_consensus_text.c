@@ -14,7 +14,7 @@ static void test_text__words_and_numbers_stand_apart(void **state)
 	text_word(&t, "append term");
 	text_number(&t, 0);
 	text_number(&t, UINT64_MAX);
-	text_place(&t, 12, 3);
+	text_position(&t, 12, 3);
 	assert_string_equal(room, "append term 0 18446744073709551615 12/3");
 	assert_int_equal(t.used, strlen(room));
 }

@@ -60,7 +60,7 @@ static void step(struct host *h, struct core_event event)
 	do {
 		event.now_ms = h->now_ms;
 		h->ops->step(h->core, &event, &h->out);
-		assert_null(h->ops->broken(h->core));
+		assert_null(h->ops->check_invariants(h->core));
 		for (uint32_t i = 0; i < h->out.count; i++) {
 			const struct core_effect *e = &h->out.effects[i];
 
@@ -159,10 +159,10 @@ static void test_cores__a_forgotten_promise_is_told_before_the_start(void **stat
 		h.core = calloc(1, h.ops->size(&config));
 		assert_non_null(h.core);
 		h.ops->init(h.core, &config);
-		assert_null(h.ops->broken(h.core));
+		assert_null(h.ops->check_invariants(h.core));
 		h.ops->step(h.core, &(struct core_event){ .type = CORE_REPLAY, .record = &record },
 			    &h.out);
-		why = h.ops->broken(h.core);
+		why = h.ops->check_invariants(h.core);
 		print_message("# %s: %s\n", h.ops->name, why == NULL ? "goes on" : why);
 		if (why == NULL)
 			step(&h, (struct core_event){ .type = CORE_START });
@@ -397,14 +397,16 @@ static void test_cores__far_members_have_the_time_that_their_links_need(void **s
 		struct host *leader = open_led_cluster(&c, core_protocols[i]);
 
 		for (struct host *h = c.hosts; h < c.hosts + MEMBERS; h++)
-			step(h, (struct core_event){ .type = CORE_PACE, .election_ms = 2000 });
+			step(h, (struct core_event){ .type = CORE_SET_ELECTION_TIMEOUT,
+						     .election_ms = 2000 });
 		wait_for_messages(&c, 1500, false);
 		assert_true(leader->is_leader);
 		while (c.sent != NULL)
 			pass(&c);
 		assert_true(leader->is_leader);
 		for (struct host *h = c.hosts; h < c.hosts + MEMBERS; h++)
-			step(h, (struct core_event){ .type = CORE_PACE, .election_ms = 100 });
+			step(h, (struct core_event){ .type = CORE_SET_ELECTION_TIMEOUT,
+						     .election_ms = 100 });
 		for (unsigned n = 0; n < 300; n++)
 			pass(&c);
 		assert_true(leader->is_leader);

@@ -395,7 +395,7 @@ static void test_kv__a_long_compaction_is_spread_over_the_entries_behind_it(void
 	assert_int_equal(kvs_compact(&s, kvs_revision(&s)), KV_OK);
 	for (kv_status(s.kv, &status); left > 0; kv_status(s.kv, &status)) {
 		assert_int_equal(status.scrub_left, left);
-		assert_null(kv_broken(s.kv));
+		assert_null(kv_check_invariants(s.kv));
 		(void)kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_NOOP });
 		left -= LIMIT_KV_SCRUB_STEP;
 	}
@@ -414,8 +414,8 @@ static void test_kv__a_store_without_its_past_goes_on_and_says_what_it_lacks(voi
 	for (int i = 0; i < 2 * LIMIT_KV_SCRUB_STEP; i++)
 		(void)kvs_put(&s, "a", "1");
 	then.range.revision = kvs_revision(&s) - 1;
-	kv_forget_past(s.kv);
-	kv_forget_past(s.kv);
+	kv_discard_history(s.kv);
+	kv_discard_history(s.kv);
 	kv_status(s.kv, &status);
 	assert_int_equal(status.version_count, 1);
 	assert_int_equal(kvs_op(&s, then), KV_ERR_COMPACTED);

@@ -213,7 +213,7 @@ static void test_kv_lease__users_leave_as_many_of_1048576_as_they_have(void **st
 	assert_int_equal(own, 150);
 	assert_int_equal(grant_to(&s, "bob", id++), KV_OK);
 	assert_int_equal(grant_to(&s, "root", id++), KV_OK);
-	assert_null(kv_broken(s.kv));
+	assert_null(kv_check_invariants(s.kv));
 	for (uint64_t i = 0; i < 10; i++) /* of eve */
 		assert_int_equal(kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_REVOKE,
 								  .user = SPAN_LITERAL("root"),

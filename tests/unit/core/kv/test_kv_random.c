@@ -451,8 +451,8 @@ static void test_kv_random__stores_and_oracle_agree(void **state)
 		if (i % 10 == 0)
 			expect_events(w);
 		if (i % 500 == 0) {
-			assert_null(kv_broken(w->a.kv));
-			assert_null(kv_broken(w->b));
+			assert_null(kv_check_invariants(w->a.kv));
+			assert_null(kv_check_invariants(w->b));
 		}
 	}
 	print_message("%zu snapshots\n", w->snapshots);

@@ -163,7 +163,7 @@ static void test_kv_session__a_forgotten_client_does_not_start_again(void **stat
 	assert_int_equal(put_as(&s, 10, 1), KV_ERR_SESSION_EXPIRED);
 	assert_int_equal(put_as(&s, 9, 1), KV_ERR_SESSION_EXPIRED);
 	assert_int_equal(put_as(&s, LIMIT_KV_SESSIONS + 11, 1), KV_OK);
-	assert_null(kv_broken(s.kv));
+	assert_null(kv_check_invariants(s.kv));
 	kvs_release(&s);
 }
 

@@ -82,7 +82,7 @@ static void test_kv_snapshot__what_is_restored_is_what_was_saved(void **state)
 
 		assert_int_equal(restore(&kv, buf_span(&saved), pieces[i], NULL), 0);
 		assert_true(kv_hash(kv) == kv_hash(s.kv));
-		assert_null(kv_broken(kv));
+		assert_null(kv_check_invariants(kv));
 		again = save(kv, pieces[i]);
 		assert_true(span_equal(buf_span(&again), buf_span(&saved)));
 		buf_release(&again);
@@ -107,7 +107,7 @@ static void test_kv_snapshot__clients_that_were_forgotten_do_not_start_again(voi
 	saved = save(s.kv, 1 << 20);
 	assert_int_equal(restore(&kv, buf_span(&saved), 1000, NULL), 0);
 	assert_true(kv_hash(kv) == kv_hash(s.kv));
-	assert_null(kv_broken(kv));
+	assert_null(kv_check_invariants(kv));
 	kv_free(s.kv);
 	s.kv = kv;
 	s.client = 1;
@@ -148,12 +148,12 @@ static void test_kv_snapshot__it_shows_the_store_as_it_was_when_it_was_opened(vo
 		if (i % 3 == 0)
 			assert_int_equal(kvs_compact(&s, kvs_revision(&s)), KV_OK);
 		(void)kvs_lease(&s, KV_ENTRY_LEASE_REVOKE, 7, 0); /* the first time */
-		assert_null(kv_broken(s.kv));
+		assert_null(kv_check_invariants(s.kv));
 	}
 	assert_int_equal(kv_snapshot_index(snapshot), index);
 	kv_snapshot_close(snapshot);
 	assert_true(span_equal(buf_span(&saved), buf_span(&before)));
-	assert_null(kv_broken(s.kv));
+	assert_null(kv_check_invariants(s.kv));
 	kv_status(s.kv, &status);
 	assert_int_equal(status.scrub_left, 0);
 	buf_release(&before);
@@ -310,7 +310,7 @@ static void test_kv_snapshot__a_restored_store_repeats_no_revision_and_keeps_lea
 	kv_status(kv, &status);
 	assert_true(status.revision >= kvs_revision(&s) + 1000000000);
 	assert_int_equal(status.lease_count, 2);
-	assert_null(kv_broken(kv));
+	assert_null(kv_check_invariants(kv));
 	assert_int_equal(kv_range(kv, &range, &s.reply), KV_ERR_COMPACTED);
 	range.revision = 0;
 	assert_int_equal(kv_range(kv, &range, &s.reply), KV_OK);
@@ -343,7 +343,7 @@ static void test_kv_snapshot__a_restored_store_can_be_saved_too(void **state)
 	kv_restore_free(r);
 	young.index = old.index + 100;
 	for (int i = 0; i < 3; i++) {
-		assert_null(kv_broken(young.kv));
+		assert_null(kv_check_invariants(young.kv));
 		buf_release(&saved);
 		saved = save(young.kv, SAVED_MAX);
 		assert_int_equal(restore(&again, buf_span(&saved), 1000, NULL), 0);

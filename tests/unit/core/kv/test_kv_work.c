@@ -62,15 +62,15 @@ static void test_kv_work__what_looks_at_too_much_is_refused_before_it_writes(voi
 	for (int compares = 0; compares < 2; compares++) {
 		p = sweep(compares);
 		assert_int_equal(kv_program_check(&p), KV_OK);
-		assert_true(kv_is_too_much(s.kv, &p)); /* the host refuses it */
+		assert_true(kv_exceeds_work_limit(s.kv, &p)); /* the host refuses it */
 		assert_false(kv_would_write(s.kv, &p));
-		assert_int_equal(kv_read(s.kv, &p, &s.reply), KV_ERR_TOO_MUCH);
+		assert_int_equal(kv_read(s.kv, &p, &s.reply), KV_ERR_WORK_LIMIT);
 		kv_program_release(&p);
 	}
 	limit(&s, LIMIT_KV_WORK_BYTES);
 	for (int compares = 0; compares < 2; compares++) {
 		p = sweep(compares);
-		assert_int_equal(kvs_run(&s, &p), KV_ERR_TOO_MUCH);
+		assert_int_equal(kvs_run(&s, &p), KV_ERR_WORK_LIMIT);
 		assert_int_equal(kvs_revision(&s), 1 + MANY);
 		assert_int_equal(s.reply.item_count, 0);
 	}
@@ -99,10 +99,10 @@ static void test_kv_work__a_log_from_before_the_limit_is_applied_as_it_was(void 
 /* Return the smallest budget that suffices for two operations, and apply them once. */
 static uint64_t cost(struct kvs *s, struct kv_op first, struct kv_op second)
 {
-	enum kv_error error = KV_ERR_TOO_MUCH;
+	enum kv_error error = KV_ERR_WORK_LIMIT;
 	uint64_t budget = 0;
 
-	while (error == KV_ERR_TOO_MUCH) {
+	while (error == KV_ERR_WORK_LIMIT) {
 		struct kv_program p = { 0 };
 
 		kv_program_add_op(&p, kvs_txn_op(0, 2, 0));
@@ -110,7 +110,7 @@ static uint64_t cost(struct kvs *s, struct kv_op first, struct kv_op second)
 		kv_program_add_op(&p, second);
 		limit(s, ++budget);
 		error = kvs_run(s, &p);
-		assert_null(kv_broken(s->kv));
+		assert_null(kv_check_invariants(s->kv));
 	}
 	assert_int_equal(error, KV_OK);
 	limit(s, 0);
@@ -200,11 +200,11 @@ static void test_kv_work__a_refused_program_is_rolled_back_completely(void **sta
 	kv_program_add_op(&p, kvs_put_op("new", "2"));
 	p.ops[2].put.lease = p.ops[3].put.lease = 8;
 	kv_program_add_op(&p, kvs_delete_op("k", "l"));
-	assert_int_equal(kvs_run(&stores[0], &p), KV_ERR_TOO_MUCH);
+	assert_int_equal(kvs_run(&stores[0], &p), KV_ERR_WORK_LIMIT);
 	assert_int_equal(stores[0].reply.result_count, 0);
 	assert_int_equal(kvs_apply(&stores[1], (struct kv_entry){ .type = KV_ENTRY_NOOP }), KV_OK);
 	for (int i = 0; i < 2; i++) {
-		assert_null(kv_broken(stores[i].kv));
+		assert_null(kv_check_invariants(stores[i].kv));
 		kv_snapshot_close(snapshots[i]);
 		assert_int_equal(kvs_lease(&stores[i], KV_ENTRY_LEASE_REVOKE, 7, 0), KV_OK);
 		fill(&stores[i], 2000);
@@ -286,13 +286,13 @@ static void test_kv_work__a_range_that_is_too_large_is_deleted_in_pieces(void **
 	(void)state;
 	fill(&s, count);
 	limit(&s, LIMIT_KV_WORK_BYTES);
-	assert_int_equal(kvs_op(&s, op), KV_ERR_TOO_MUCH);
-	assert_true(kv_cut_delete(s.kv, &op.del.keys));
+	assert_int_equal(kvs_op(&s, op), KV_ERR_WORK_LIMIT);
+	assert_true(kv_limit_delete_range(s.kv, &op.del.keys));
 	(void)snprintf(next, sizeof(next), "%.*s", (int)op.del.keys.end.len, op.del.keys.end.data);
 	assert_int_equal(kvs_op(&s, op), KV_OK);
 	assert_int_equal(s.reply.results[0].count, LIMIT_KV_WORK_BYTES / 512 - 1);
 	keys.key = span_str(next);
-	assert_false(kv_cut_delete(s.kv, &keys));
+	assert_false(kv_limit_delete_range(s.kv, &keys));
 	op.del.keys = keys;
 	assert_int_equal(kvs_op(&s, op), KV_OK);
 	assert_string_equal(kvs_all(&s, 0), "");

@@ -24,7 +24,7 @@ static void step(struct host *h, struct core_event event)
 	do {
 		event.now_ms = h->now_ms;
 		zab_ops.step(h->core, &event, &h->out);
-		assert_null(zab_ops.broken(h->core));
+		assert_null(zab_ops.check_invariants(h->core));
 		for (uint32_t i = 0; i < h->out.count; i++)
 			if (h->out.effects[i].type == CORE_PERSIST) {
 				h->seq = h->out.effects[i].seq;

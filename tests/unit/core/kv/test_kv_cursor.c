@@ -27,15 +27,15 @@ static struct kvs busy_store(uint64_t *random)
 /* Reads in pieces while all changes under them, and holds them against the whole. */
 static void expect_pieces(struct kvs *s, const struct kv_range *range, size_t wanted)
 {
-	struct kv_reading reading = kv_reading_of(range);
+	struct kv_cursor reading = kv_cursor_of(range);
 	struct kv_reply whole, piece;
 	size_t count = 0;
 
 	kv_reply_init(&whole);
 	kv_reply_init(&piece);
 	assert_int_equal(kv_range(s->kv, range, &whole), KV_OK);
-	while (!reading.is_over) {
-		assert_int_equal(kv_read_on(s->kv, &reading, wanted, &piece), KV_OK);
+	while (!reading.is_done) {
+		assert_int_equal(kv_cursor_read(s->kv, &reading, wanted, &piece), KV_OK);
 		for (size_t i = 0; i < piece.item_count; i++, count++)
 			assert_memory_equal(&piece.items[i], &whole.items[count],
 					    sizeof(piece.items[i]));
@@ -47,12 +47,12 @@ static void expect_pieces(struct kvs *s, const struct kv_range *range, size_t wa
 	assert_int_equal(count, whole.item_count);
 	assert_int_equal(piece.results[0].count, whole.results[0].count);
 	assert_int_equal(piece.results[0].has_more, whole.results[0].has_more);
-	kv_reading_release(&reading);
+	kv_cursor_release(&reading);
 	kv_reply_release(&whole);
 	kv_reply_release(&piece);
 }
 
-static void test_kv_reading__pieces_of_a_range_are_of_one_revision(void **state)
+static void test_kv_cursor__pieces_of_a_range_are_of_one_revision(void **state)
 {
 	uint64_t random = unit_seed(1);
 
@@ -74,10 +74,10 @@ static void test_kv_reading__pieces_of_a_range_are_of_one_revision(void **state)
 	}
 }
 
-static void test_kv_reading__a_compaction_between_pieces_is_told_where_it_matters(void **state)
+static void test_kv_cursor__a_compaction_between_pieces_is_told_where_it_matters(void **state)
 {
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") } };
-	struct kv_reading reading = kv_reading_of(&range);
+	struct kv_cursor reading = kv_cursor_of(&range);
 	struct kvs s = kvs_new();
 	uint64_t revision;
 
@@ -85,20 +85,20 @@ static void test_kv_reading__a_compaction_between_pieces_is_told_where_it_matter
 	(void)kvs_put(&s, "a", "1");
 	(void)kvs_put(&s, "b", "1");
 	revision = kvs_put(&s, "c", "1");
-	assert_int_equal(kv_read_on(s.kv, &reading, 1, &s.reply), KV_OK);
+	assert_int_equal(kv_cursor_read(s.kv, &reading, 1, &s.reply), KV_OK);
 	assert_string_equal(kvs_shown(&s.reply), "a=1");
 	(void)kvs_delete(&s, "b", "");
 	assert_int_equal(kvs_compact(&s, revision), KV_OK);
-	assert_int_equal(kv_read_on(s.kv, &reading, 1, &s.reply), KV_OK);
+	assert_int_equal(kv_cursor_read(s.kv, &reading, 1, &s.reply), KV_OK);
 	assert_string_equal(kvs_shown(&s.reply), "b=1");
 	assert_int_equal(kvs_compact(&s, revision + 1), KV_OK);
-	assert_int_equal(kv_read_on(s.kv, &reading, 1, &s.reply), KV_ERR_COMPACTED);
-	kv_reading_release(&reading);
+	assert_int_equal(kv_cursor_read(s.kv, &reading, 1, &s.reply), KV_ERR_COMPACTED);
+	kv_cursor_release(&reading);
 	kvs_release(&s);
 }
 
 /* Bytes of zero, and values that begin others. What is the same stands by key on either way. */
-static void test_kv_reading__values_stand_in_byte_order(void **state)
+static void test_kv_cursor__values_stand_in_byte_order(void **state)
 {
 	static const struct {
 		const char *bytes;

@@ -62,7 +62,7 @@ static uint64_t paxos_promises(struct paxos *r, uint64_t round)
 	return r->promised / PAXOS_TAGS;
 }
 
-static void test_leap__a_ballot_far_above_all_others_is_not_promised(void **state)
+static void test_epoch_jump__a_ballot_far_above_all_others_is_not_promised(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct paxos *r = new_member(&paxos_ops, out);
@@ -70,8 +70,8 @@ static void test_leap__a_ballot_far_above_all_others_is_not_promised(void **stat
 	(void)state;
 	assert_int_equal(paxos_promises(r, 5), 5);
 	assert_int_equal(paxos_promises(r, PAXOS_BALLOT_MAX / PAXOS_TAGS - 1), 5);
-	assert_int_equal(paxos_promises(r, 6 + CORE_LEAP_MAX), 5);
-	assert_int_equal(paxos_promises(r, 5 + CORE_LEAP_MAX), 5 + CORE_LEAP_MAX);
+	assert_int_equal(paxos_promises(r, 6 + CORE_JUMP_MAX), 5);
+	assert_int_equal(paxos_promises(r, 5 + CORE_JUMP_MAX), 5 + CORE_JUMP_MAX);
 	mem_free(out);
 	mem_free(r);
 }
@@ -85,7 +85,7 @@ static uint64_t raft_promises(struct raft *r, uint64_t term)
 	return r->term;
 }
 
-static void test_leap__a_term_far_above_all_others_is_not_taken(void **state)
+static void test_epoch_jump__a_term_far_above_all_others_is_not_taken(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct raft *r = new_member(&raft_ops, out);
@@ -93,8 +93,8 @@ static void test_leap__a_term_far_above_all_others_is_not_taken(void **state)
 	(void)state;
 	assert_int_equal(raft_promises(r, 5), 5);
 	assert_int_equal(raft_promises(r, UINT64_MAX - 1), 5);
-	assert_int_equal(raft_promises(r, 6 + CORE_LEAP_MAX), 5);
-	assert_int_equal(raft_promises(r, 5 + CORE_LEAP_MAX), 5 + CORE_LEAP_MAX);
+	assert_int_equal(raft_promises(r, 6 + CORE_JUMP_MAX), 5);
+	assert_int_equal(raft_promises(r, 5 + CORE_JUMP_MAX), 5 + CORE_JUMP_MAX);
 	mem_free(out);
 	mem_free(r);
 }
@@ -108,7 +108,7 @@ static uint64_t zab_hears(struct zab *z, uint64_t epoch)
 	return z->seen;
 }
 
-static void test_leap__an_epoch_far_above_all_others_is_not_heard(void **state)
+static void test_epoch_jump__an_epoch_far_above_all_others_is_not_heard(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct zab *z = new_member(&zab_ops, out);
@@ -116,8 +116,8 @@ static void test_leap__an_epoch_far_above_all_others_is_not_heard(void **state)
 	(void)state;
 	assert_int_equal(zab_hears(z, 5), 5);
 	assert_int_equal(zab_hears(z, UINT32_MAX), 5);
-	assert_int_equal(zab_hears(z, 6 + ZAB_LEAP_MAX), 5);
-	assert_int_equal(zab_hears(z, 5 + ZAB_LEAP_MAX), 5 + ZAB_LEAP_MAX);
+	assert_int_equal(zab_hears(z, 6 + ZAB_JUMP_MAX), 5);
+	assert_int_equal(zab_hears(z, 5 + ZAB_JUMP_MAX), 5 + ZAB_JUMP_MAX);
 	assert_true(zab_may_lead(z)); /* epochs are left */
 	mem_free(out);
 	mem_free(z);
