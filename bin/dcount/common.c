@@ -41,7 +41,7 @@ void common_print(const struct dcount_options *c, struct out *out, struct span n
 {
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : is_list ? ROW_TABLE : ROW_TSV);
 	if (is_list || c->is_json)
 		row_text(&row, "name", name);
 	row_integer(&row, "value", value);

@@ -35,13 +35,13 @@ static void print(const struct look_config *c, const struct lock_place *place, s
 {
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", place->name);
 	row_text(&row, "state", span_str(place->is_holder ? "holds" : "waits"));
 	row_number(&row, "token", place->token);
 	row_text(&row, "host", place->host);
 	row_number(&row, "pid", place->pid);
-	row_number(&row, "since", place->since_s);
+	row_time(&row, "since", place->since_s);
 	row_text(&row, "command", place->command);
 	row_close(&row);
 }

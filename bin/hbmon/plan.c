@@ -66,7 +66,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("no interval is short enough for that: allow a longer --detect");
 		return EXIT_NO;
 	}
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_number(&row, "interval_ms", (uint64_t)(plan.interval * 1000));
 	row_number(&row, "margin_ms", c->detect_ms - (uint64_t)(plan.interval * 1000));
 	row_number(&row, "losses", plan.losses);

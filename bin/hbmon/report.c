@@ -151,7 +151,7 @@ static void write_total(const struct report *r, const char *name, struct availab
 	struct row row;
 
 	availability_end(a);
-	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", span_str(name));
 	row_decimal(&row, "available_percent", availability_percent(a));
 	row_number(&row, "failures", a->failures);

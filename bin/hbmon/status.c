@@ -69,7 +69,7 @@ static void print(const struct status_config *c, const struct status_line *line,
 	struct row row;
 	uint64_t number;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	for (size_t i = 0; i < STATUS_FIELDS; i++)
 		if ((i == STATUS_SILENT_MS || i == STATUS_NUMBER) &&
 		    num_parse(line->field[i], 0, UINT64_MAX, &number) == 0)

@@ -18,16 +18,16 @@ static void print(const struct once_options *c, const char *key,
 {
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "key", span_str(key));
 	row_text(&row, "state", span_str(request_state_names[record->state]));
 	if (request_record_has_result(record))
 		row_number(&row, "code", record->code);
 	else if (!c->is_json)
 		row_nothing(&row, "code");
-	row_number(&row, "time", record->time_s);
+	row_time(&row, "time", record->time_s);
 	if (c->is_json && record->until_s != 0)
-		row_number(&row, "until", record->until_s);
+		row_time(&row, "until", record->until_s);
 	row_text(&row, "where", span_str(record->where));
 	if (c->is_json)
 		row_number(&row, "attempt", record->attempt);

@@ -106,9 +106,19 @@ enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b
 	return code;
 }
 
+static unsigned row_form(const struct paxosctl_options *c)
+{
+	return (c->is_json ? ROW_JSON : 0) | (c->is_hex ? ROW_HEX : 0);
+}
+
 void common_row(struct row *row, const struct paxosctl_options *c, struct out *out)
 {
-	row_open(row, out, (c->is_json ? ROW_JSON : 0) | (c->is_hex ? ROW_HEX : 0));
+	row_open(row, out, row_form(c));
+}
+
+void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out)
+{
+	row_open(row, out, row_form(c) | ROW_TABLE);
 }
 
 int common_look(struct data_directory *folder, const char *dir, struct err *err)

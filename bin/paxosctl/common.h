@@ -72,6 +72,9 @@ enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b
 /* A record in the form of --json and --hex. */
 void common_row(struct row *row, const struct paxosctl_options *c, struct out *out);
 
+/* Like common_row, for a row of a table: see ROW_TABLE. */
+void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out);
+
 /* As data_directory_look; a member that was just killed still has its folder for a moment. */
 int common_look(struct data_directory *folder, const char *dir, struct err *err);
 

@@ -129,7 +129,7 @@ static enum exit_code print_records(const struct admin_config *c, const char *ad
 	while (code == EXIT_YES && rest.len > 0 && span_cut(&rest, '\n', &line)) {
 		struct row row;
 
-		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 		for (size_t i = 0; names[i] != NULL && span_cut(&line, '\t', &field); i++)
 			write_field(&row, names[i], field);
 		row_close(&row);

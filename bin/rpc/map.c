@@ -109,7 +109,7 @@ static void write_item(struct map_context *m, const struct item *i)
 		errors.len--;
 	row_open(&row, m->out, m->config->is_json ? ROW_JSON : ROW_TSV);
 	row_text(&row, "call", span_of(i->line, i->size));
-	row_number(&row, "status", i->result.code);
+	row_number(&row, "code", i->result.code);
 	row_text(&row, "output", output);
 	row_text(&row, "errors", i->result.why[0] == '\0' ? errors : span_str(i->result.why));
 	row_close(&row);

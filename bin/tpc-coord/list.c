@@ -82,7 +82,7 @@ static void write_txn(const struct inspection *s, const struct inspected_log *lo
 	struct buf reason = BUF_INIT(PENDING_NOTE_BYTES);
 	struct row row;
 
-	row_open(&row, out, is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, is_json ? ROW_JSON : ROW_TABLE);
 	if (t->is_damaged)
 		row_nothing(&row, "gid");
 	else

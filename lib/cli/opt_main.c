@@ -7,11 +7,13 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/span.h"
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
+#include "cli/row.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -221,7 +223,10 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 		return EXIT_IO;
 	}
 	out_open(&out, 1);
+	if (isatty(STDOUT_FILENO))
+		row_tables_begin(&out);
 	code = run_tool(tool, argc, argv, &out);
+	row_tables_end();
 	r = out_finish(&out);
 	if (r < 0) {
 		err_set_errno(&err, r);

@@ -5,12 +5,15 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/num.h"
+#include "cli/table.h"
 #include "codec/hex.h"
 #include "codec/tsv.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -18,8 +21,36 @@ enum {
 	DECIMAL_ROOM = 320 /* the largest double has 309 digits before the point */
 };
 
+/* A process has one standard output, and only its main thread writes tables. */
+static struct out *table_out;
+static struct table table;
+
+void row_tables_begin(struct out *terminal)
+{
+	table_out = terminal;
+	table_init(&table, terminal);
+}
+
+void row_tables_end(void)
+{
+	if (table_out != NULL)
+		table_finish(&table);
+	table_out = NULL;
+}
+
+int row_flush(struct out *out)
+{
+	if (out == table_out)
+		table_flush(&table);
+	return out_flush(out);
+}
+
 void row_open(struct row *r, struct out *out, unsigned form)
 {
+	if (out != table_out || (form & (ROW_JSON | ROW_ZERO)))
+		form &= ~(unsigned)ROW_TABLE;
+	if (out == table_out && !(form & ROW_TABLE))
+		table_flush(&table);
 	*r = (struct row){ .out = out, .form = form, .is_first = true };
 	if (form & ROW_JSON)
 		json_open(&r->json, out);
@@ -32,10 +63,25 @@ static void start_field(struct row *r)
 	r->is_first = false;
 }
 
+/* Add a field that needs no escaping to a row that is not JSON. */
+static void add_plain(struct row *r, const char *name, struct span text)
+{
+	if (r->form & ROW_TABLE) {
+		table_add_cell(&table, name, text);
+		return;
+	}
+	start_field(r);
+	out_add(r->out, text);
+}
+
 void row_text(struct row *r, const char *name, struct span text)
 {
 	if (r->form & ROW_JSON) {
 		json_text(&r->json, name, text);
+		return;
+	}
+	if (r->form & ROW_TABLE) {
+		table_add_cell(&table, name, text);
 		return;
 	}
 	start_field(r);
@@ -53,8 +99,7 @@ void row_number(struct row *r, const char *name, uint64_t number)
 		json_number(&r->json, name, number);
 		return;
 	}
-	start_field(r);
-	out_add(r->out, span_of(digits, num_put(number, digits)));
+	add_plain(r, name, span_of(digits, num_put(number, digits)));
 }
 
 /* A number that is written the same in both forms. */
@@ -64,8 +109,7 @@ static void add_digits(struct row *r, const char *name, struct span digits)
 		json_raw(&r->json, name, digits);
 		return;
 	}
-	start_field(r);
-	out_add(r->out, digits);
+	add_plain(r, name, digits);
 }
 
 void row_integer(struct row *r, const char *name, int64_t number)
@@ -84,14 +128,22 @@ void row_decimal(struct row *r, const char *name, double number)
 	add_digits(r, name, span_str(digits));
 }
 
+void row_time(struct row *r, const char *name, uint64_t seconds)
+{
+	char text[CLOCK_TEXT_BYTES];
+	size_t length = strcspn(clock_text(seconds * 1000, text), ".");
+
+	text[length] = 'Z'; /* replaces the milliseconds */
+	row_text(r, name, span_of(text, length + 1));
+}
+
 void row_nothing(struct row *r, const char *name)
 {
 	if (r->form & ROW_JSON) {
 		json_nothing(&r->json, name);
 		return;
 	}
-	start_field(r);
-	out_char(r->out, '-');
+	add_plain(r, name, SPAN_LITERAL("-"));
 }
 
 void row_id(struct row *r, const char *name, uint64_t id)
@@ -124,7 +176,7 @@ void row_bytes(struct row *r, const char *name, struct span bytes)
 
 void row_value(struct row *r, const char *name, struct span bytes)
 {
-	if (r->form & (ROW_JSON | ROW_HEX))
+	if (r->form & (ROW_JSON | ROW_HEX | ROW_TABLE))
 		row_bytes(r, name, bytes);
 	else
 		out_add(r->out, bytes);
@@ -134,6 +186,8 @@ void row_close(struct row *r)
 {
 	if (r->form & ROW_JSON)
 		json_close(&r->json);
+	else if (r->form & ROW_TABLE)
+		table_end_row(&table);
 	else
 		out_char(r->out, r->form & ROW_ZERO ? '\0' : '\n');
 }

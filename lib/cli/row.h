@@ -20,7 +20,8 @@ enum row_form {
 	ROW_TSV = 0,
 	ROW_JSON = 1,
 	ROW_HEX = 2, /* row_bytes writes hexadecimal digits */
-	ROW_ZERO = 4 /* between tabs: bytes as they are, and a NUL at the end */
+	ROW_ZERO = 4, /* between tabs: bytes as they are, and a NUL at the end */
+	ROW_TABLE = 8 /* on a terminal, replace TSV by a header and aligned columns */
 };
 
 struct row {
@@ -36,6 +37,9 @@ void row_number(struct row *r, const char *name, uint64_t number);
 void row_integer(struct row *r, const char *name, int64_t number);
 void row_decimal(struct row *r, const char *name, double number); /* with three decimals */
 
+/* Write seconds since the epoch as an RFC 3339 timestamp in UTC: 2026-12-24T03:12:45Z. */
+void row_time(struct row *r, const char *name, uint64_t seconds);
+
 /* What is not there: "-", or null. */
 void row_nothing(struct row *r, const char *name);
 
@@ -49,5 +53,15 @@ void row_bytes(struct row *r, const char *name, struct span bytes);
 void row_value(struct row *r, const char *name, struct span bytes);
 
 void row_close(struct row *r);
+
+/*
+ * Format the ROW_TABLE rows that are written to terminal as tables, until row_tables_end. Such rows
+ * are held back to compute the column widths. opt_main calls both functions for standard output.
+ */
+void row_tables_begin(struct out *terminal);
+void row_tables_end(void);
+
+/* Like out_flush, but first write any table rows that are held back. */
+int row_flush(struct out *out);
 
 #endif

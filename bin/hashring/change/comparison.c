@@ -205,7 +205,7 @@ static void print_moves(const struct plan *p)
 		const struct move *m = &p->moves.items[i];
 		struct row row;
 
-		row_open(&row, p->out, p->config->is_json ? ROW_JSON : ROW_TSV);
+		row_open(&row, p->out, p->config->is_json ? ROW_JSON : ROW_TABLE);
 		row_text(&row, "from", span_str(p->old.spec->nodes[m->from].address));
 		row_text(&row, "to", span_str(p->new.spec->nodes[m->to].address));
 		row_decimal(&row, "percent", m->share * 100);
@@ -295,7 +295,7 @@ static enum exit_code conclude(struct plan *p)
 		list_held(p);
 	if (!p->config->lists_keys && p->config->step == 0)
 		print_moves(p);
-	(void)out_flush(p->out); /* the sums stand below, and an error is told at the end */
+	(void)row_flush(p->out); /* the sums stand below, and an error is told at the end */
 	print_sums(p, moved, needless);
 	if (is_allowed)
 		return EXIT_YES;

@@ -223,7 +223,7 @@ static void print_weights(const struct steps *s, uint64_t step, const struct loa
 
 		if (weight_at(s, m, 0) == weight_at(s, m, whole))
 			continue;
-		row_open(&row, s->out, s->config->comparison.is_json ? ROW_JSON : ROW_TSV);
+		row_open(&row, s->out, s->config->comparison.is_json ? ROW_JSON : ROW_TABLE);
 		row_number(&row, "step", step);
 		row_text(&row, "node", span_str(n->address));
 		row_decimal(&row, "weight", (double)m->weight / s->unit);

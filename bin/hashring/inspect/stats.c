@@ -120,7 +120,7 @@ static void print_node(const struct stats *s, uint32_t node, struct out *out)
 	double load = s->wanted[node] > 0 ? s->shares[node] / s->wanted[node] : 0;
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "node", span_str(address));
 	row_decimal(&row, "percent", s->shares[node] * 100);
 	row_decimal(&row, "load", load);
@@ -229,7 +229,7 @@ static enum exit_code stats_run(const void *config, struct opt_operands operands
 	if (code == EXIT_YES) {
 		for (uint32_t i = 0; i < loaded.spec.node_count; i++)
 			print_node(s, i, out);
-		(void)out_flush(out); /* the sums stand below, and an error is told at the end */
+		(void)row_flush(out); /* the sums stand below, and an error is told at the end */
 		print_sums(s);
 	}
 	mem_free(s->wanted);

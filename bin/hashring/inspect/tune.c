@@ -51,7 +51,7 @@ static void write_row(const struct tune_config *c, const char *name, uint64_t nu
 {
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TSV);
+	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_number(&row, name, number);
 	row_decimal(&row, "load", load);
 	row_number(&row, "points", points);

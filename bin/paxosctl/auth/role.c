@@ -75,7 +75,7 @@ static void print_permission(struct account *a, const Api__Permission *permissio
 {
 	struct row row;
 
-	common_row(&row, a->common, a->out);
+	common_table_row(&row, a->common, a->out);
 	row_text(&row, "may", span_str(permissions[permission->permtype % PERMISSIONS]));
 	row_bytes(&row, "key", message_span(permission->key));
 	row_bytes(&row, "end", message_span(permission->range_end));

@@ -31,7 +31,7 @@ static void print(const struct paxosctl_options *c, const Api__AlarmResponse *li
 		const Api__AlarmMember *alarm = list->alarms[i];
 		struct row row;
 
-		common_row(&row, c, out);
+		common_table_row(&row, c, out);
 		row_id(&row, "member", alarm->memberid);
 		row_text(&row, "alarm",
 			 span_str(protobuf_c_enum_descriptor_get_value(&api__alarm_type__descriptor,

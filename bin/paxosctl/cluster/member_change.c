@@ -97,7 +97,7 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 		result = STORE_DONE;
 		*id_out = added->id;
 		member_print(c, added, r->name, out);
-		(void)out_flush(
+		(void)row_flush(
 			out); /* who waits for it starts the member; told again at the end */
 	} else if (result == STORE_DONE) {
 		err = list_err;
@@ -268,7 +268,7 @@ static enum exit_code find_places(const struct paxosctl_options *c, struct endpo
 	new = member_of_id(&list, at->new);
 	if (code == EXIT_YES && new != NULL) {
 		member_print(c, new, r->name, out);
-		(void)out_flush(out); /* told again at the end */
+		(void)row_flush(out); /* told again at the end */
 	}
 	if (code == EXIT_YES && new != NULL && at->old == 0 && !new->islearner)
 		log_warning("member: %s runs and votes: nothing is left to do; to replace it all "

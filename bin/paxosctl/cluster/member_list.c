@@ -26,8 +26,8 @@ void member_print(const struct paxosctl_options *c, const Api__Member *member, c
 {
 	struct row row;
 
-	common_row(&row, c, out);
-	row_id(&row, "id", member->id);
+	common_table_row(&row, c, out);
+	row_id(&row, "member", member->id);
 	row_text(&row, "name", span_str(member->name[0] != '\0' ? member->name : name));
 	row_text(&row, "role", span_str(member->islearner ? "learner" : "voter"));
 	add_urls(&row, "client_urls", member->clienturls, member->n_clienturls);

@@ -190,8 +190,8 @@ static void print(const struct paxosctl_options *c, const char *path, uint64_t b
 	struct row row;
 
 	common_row(&row, c, out);
-	row_text(&row, "file", span_str(path));
-	row_number(&row, "bytes", bytes);
+	row_text(&row, "path", span_str(path));
+	row_number(&row, "size", bytes);
 	row_close(&row);
 }
 

@@ -38,7 +38,7 @@ static void print_status(void *arg, const struct asked *asked)
 		log_error("%s", asked->err->text);
 		return;
 	}
-	common_row(&row, t->common, t->out);
+	common_table_row(&row, t->common, t->out);
 	row_text(&row, "url", span_str(asked->url));
 	row_text(&row, "role", span_str(role_of(status)));
 	row_id(&row, "member", status->header->member_id);
@@ -49,7 +49,7 @@ static void print_status(void *arg, const struct asked *asked)
 	row_number(&row, "epoch", status->raftterm);
 	row_number(&row, "index", status->raftindex);
 	row_number(&row, "applied", status->raftappliedindex);
-	row_number(&row, "bytes", message_number(status->dbsize));
+	row_number(&row, "size", message_number(status->dbsize));
 	row_text(&row, "name", span_str(status->name));
 	row_close(&row);
 }
@@ -78,10 +78,10 @@ static void print_health(void *arg, const struct asked *asked)
 			      &id);
 	if (id != 0)
 		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, id);
-	common_row(&row, t->common, t->out);
+	common_table_row(&row, t->common, t->out);
 	row_text(&row, "url", span_str(asked->url));
 	row_text(&row, "health", span_str(is_ok ? "ok" : "down"));
-	row_number(&row, "ms", asked->took_ms);
+	row_number(&row, "took_ms", asked->took_ms);
 	row_text(&row, "cluster", span_str(cluster));
 	row_close(&row);
 	if (!is_ok)

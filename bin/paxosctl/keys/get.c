@@ -53,7 +53,10 @@ static void print_item(const struct get_config *c, const struct kv_item *item, s
 	bool is_whole = c->common.is_json || c->is_long;
 	struct row row;
 
-	common_row(&row, &c->common, out);
+	if (c->is_long)
+		common_table_row(&row, &c->common, out);
+	else
+		common_row(&row, &c->common, out);
 	if (c->has_prefix || c->is_keys || is_whole) {
 		row_bytes(&row, "key", item->key);
 		if (!c->is_keys)

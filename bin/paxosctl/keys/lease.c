@@ -22,7 +22,7 @@ static void print(const struct paxosctl_options *c, uint64_t lease, uint64_t ttl
 
 	common_row(&row, c, out);
 	row_id(&row, "lease", lease);
-	row_number(&row, "ttl", ttl_s);
+	row_number(&row, "ttl_s", ttl_s);
 	row_close(&row);
 }
 

@@ -83,7 +83,7 @@ static void print(const struct watch_config *c, const struct kv_event *event, st
 	row_bytes(&row, "key", event->item.key);
 	row_bytes(&row, "value", event->item.value);
 	if (c->wants_prev)
-		row_bytes(&row, "prev", event->prev.value);
+		row_bytes(&row, "previous", event->prev.value);
 	row_close(&row);
 }
 

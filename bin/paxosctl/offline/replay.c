@@ -49,7 +49,7 @@ static void show_line(struct playing *p, const char *way)
 
 	common_row(&row, &p->config->common, p->out);
 	row_number(&row, "event", p->number);
-	row_number(&row, "ms", p->event == NULL ? 0 : p->event->now_ms - p->start_ms);
+	row_number(&row, "elapsed_ms", p->event == NULL ? 0 : p->event->now_ms - p->start_ms);
 	row_text(&row, "way", span_str(way));
 	row_text(&row, "text", buf_span(&p->text));
 	row_close(&row);
@@ -83,7 +83,7 @@ static void print_verdict(struct playing *p, const char *verdict)
 	struct row row;
 
 	common_row(&row, &p->config->common, p->out);
-	row_text(&row, "file", span_str(p->path));
+	row_text(&row, "path", span_str(p->path));
 	row_text(&row, "verdict", span_str(verdict));
 	row_number(&row, "events", p->number);
 	row_close(&row);

@@ -213,11 +213,11 @@ static void print(const struct paxosctl_options *c, const struct seed *seed, con
 		char *path = folder_of(seed, m, dir);
 		struct row row;
 
-		common_row(&row, c, out);
+		common_table_row(&row, c, out);
 		row_text(&row, "name", span_str(m->name));
-		row_text(&row, "folder", span_str(path));
+		row_text(&row, "path", span_str(path));
 		row_number(&row, "revision", status.revision);
-		row_number(&row, "time", status.time_ms / 1000);
+		row_time(&row, "time", status.time_ms / 1000);
 		row_close(&row);
 		mem_free(path);
 	}

@@ -37,10 +37,10 @@ static void print_fault(struct look *l, const char *where, const char *what, uin
 
 	l->faults++;
 	common_row(&row, l->config, l->out);
-	row_text(&row, "file", span_str(where));
+	row_text(&row, "path", span_str(where));
 	row_text(&row, "record", span_str(what));
 	row_number(&row, "number", number);
-	row_text(&row, "fault", span_str(fault));
+	row_text(&row, "error", span_str(fault));
 	row_close(&row);
 }
 

@@ -26,9 +26,21 @@ on_terminal()
 	[ "$(on_terminal paxosctl get -p bad)" = "$shown	v\\x1bc\\n" ]
 	[ "$(paxosctl get "$name")" = $'v\033c' ]
 	once "$name" -- true
-	[[ "$(on_terminal once list)" == "$shown	"* ]]
+	[[ "$(on_terminal once list | tail -n 1)" == "$shown  done "* ]]
 	echo "$name" >keys
 	[ "$(on_terminal sh -c 'hashring map -N a <keys')" = "$shown	a" ]
+}
+
+@test "terminal: tables have a header and aligned columns, but not in pipes or as JSON" {
+	export HOLDFAST_STORE="local:$PWD/store"
+	dcount set a 1000000
+	dcount set longer 2
+	[ "$(on_terminal dcount list)" = $'NAME    VALUE\na       1000000\nlonger  2' ]
+	[ "$(dcount list)" = $'a\t1000000\nlonger\t2' ]
+	[ "$(on_terminal dcount list --json)" = "$(dcount list --json)" ]
+	[ "$(on_terminal dcount get a)" = 1000000 ]
+	# A summary on standard error follows the table.
+	[[ "$(on_terminal hashring stats -N a,b)" == 'NODE  PERCENT  LOAD'*'the busiest node'* ]]
 }
 
 @test "terminal: who waits for a lock or an election hears after a second for whom" {

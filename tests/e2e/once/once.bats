@@ -315,7 +315,7 @@ slow_reader()
 	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
 	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
 	runs_are 1
-	[ "$(once list -j "$k" | jq '.until - .time')" = 3600000 ]
+	[ "$(once list -j "$k" | jq '(.until | fromdate) - (.time | fromdate)')" = 3600000 ]
 	once --slot month "$k-day" -- true
 	[[ $(once list "$k-day") == "$k-day.$(date +%Y-%m)"$'\t'* ]]
 	run -64 once --slot today "$k" -- true

@@ -27,8 +27,8 @@ save()
 	run -0 --separate-stderr paxosctl restore saved new/
 	IFS=$'\t' read -r name folder start_revision time <<<"$output"
 	[ "$name $folder" = 'default new' ]
-	[ "$((EPOCHSECONDS - time))" -lt 600 ]
-	assert_stderr_has "the store is that of $(date -u -d "@$time" +%FT%T)"
+	[ "$((EPOCHSECONDS - $(date -d "$time" +%s)))" -lt 600 ]
+	assert_stderr_has "the store is that of ${time%Z}"
 	[ "$start_revision" -gt $((revision + 1000000000)) ]
 	start --data new
 	[ "$(paxosctl get --prefix '')" = $'a\t2\nleased\t1' ]
