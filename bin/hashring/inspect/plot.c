@@ -342,16 +342,26 @@ static void plot(const struct loaded_ring *old, const struct loaded_ring *new, s
 static enum exit_code plot_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct plot_config *c = config;
-	struct ring_choice choice = { .layout = c->ring.layout };
+	struct ring_choice choice = c->ring;
+	bool has_ring_option = choice.path != NULL || choice.nodes != NULL;
+	size_t ring_count = operands.count + has_ring_option;
 	struct loaded_ring old, new;
-	enum exit_code code = loaded_ring_open(&old, &c->ring, false, 1);
+	enum exit_code code;
 
+	if (ring_count > 2) {
+		log_error("cannot plot more than two rings (see hashring plot --help)");
+		return EXIT_USAGE;
+	}
+	if (!has_ring_option && operands.count > 0)
+		choice.path = operands.items[0];
+	code = loaded_ring_open(&old, &choice, false, 1);
 	if (code != EXIT_YES)
 		return code;
-	if (operands.count == 0) {
+	if (ring_count == 1) {
 		plot(&old, &old, out);
 	} else {
-		choice.path = operands.items[0];
+		choice = (struct ring_choice){ .path = operands.items[operands.count - 1],
+					       .layout = c->ring.layout };
 		code = loaded_ring_open(&new, &choice, false, 1);
 		if (code == EXIT_YES) {
 			plot(&old, &new, out);
@@ -374,9 +384,9 @@ static const struct opt plot_options[] = {
 const struct opt_verb plot_verb = {
 	.name = "plot",
 	.summary = "Draws the ring and the load of its nodes as SVG; with NEW, before and after.",
-	.operands = "[NEW]",
+	.operands = "[OLD [NEW]]",
 	.hint = OPT_HINT_FILE,
-	.operands_max = 1,
+	.operands_max = 2,
 	.options = plot_options,
 	.config = &plot_config,
 	.run = plot_run,

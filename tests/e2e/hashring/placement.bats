@@ -151,7 +151,10 @@ zoned_ring() {
 	printf 'hashring 1\nnode a\nnode b<&>\nnode d\n' >new
 	hashring plot --ring old >old.svg
 	[ "$(grep -c '<title>' old.svg)" = 3 ]
-	hashring plot --ring old new >both.svg
+	hashring plot old new >both.svg
+	hashring plot --ring old new | cmp - both.svg
+	hashring plot old | cmp - old.svg
+	run -64 hashring plot --ring old old new
 	[ "$(grep -c '<title>' both.svg)" = 7 ]
 	grep -q '>leaves</text>' both.svg
 	grep -q '>joins: ' both.svg
