@@ -150,9 +150,36 @@ holdfast_page()
 }
 
 @test "docs: a letter that means something else in another verb or tool" {
-	sed -i 's/layout\tl/layout\tg/; s/key\tk/key\tr/' table
+	sed -i 's/layout\tl/layout\tg/' table
 	refuses 'demo stay: -g is --tag, elsewhere --layout' dev/check-docs
-	refuses 'demo go: -r is --key, elsewhere --recursive' dev/check-docs
+}
+
+# check_options 'TOOL NAME LETTER ARGUMENT'...: check these options against dev/options.txt.
+check_options()
+{
+	printf '%s\n' "$@" | while read -r tool name letter argument; do
+		printf 'tool\t%s\noption\tgo\t%s\t%s\ttext\t-\t%s\t-\thelp\n' \
+			"$tool" "$name" "$letter" "$argument"
+	done | dev/check-options
+}
+
+@test "options: a letter has one meaning in each group of tools, with listed exceptions" {
+	accepts check_options 'ckcheck jobs j N' 'rpc json j -' 'hbmon name n NAME' \
+		'dlock no-wait n -'
+	refuses 'rpc go: -n is --no-input, elsewhere --name' \
+		check_options 'hbmon name n NAME' 'rpc no-input n -'
+	refuses 'hashring go: -j is --json, elsewhere --jobs' \
+		check_options 'ckcheck jobs j N' 'hashring json j -'
+	refuses 'rpc go: --slots is -c, elsewhere -N' \
+		check_options 'dlock slots N N' 'rpc slots c N'
+}
+
+@test "options: a shared long option must be reviewed, and takes the same argument" {
+	refuses 'tpc-coord go: --log is also in paxosd' \
+		check_options 'paxosd log - FORMAT' 'tpc-coord log - DIR'
+	refuses '--count takes N, elsewhere -' \
+		check_options 'paxosctl count - -' 'paxosctl count - N'
+	refuses '--wait takes -, dev/options.txt says TIME' check_options 'once wait - -'
 }
 
 @test "docs: hidden options stay hidden" {
