@@ -44,7 +44,7 @@ complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break
 complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -l delay -x -d 'if this host does not give it back, keep it locked so much longer'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -l min-hold -x -d 'keep it locked for this time, even if the command is faster'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -l on-lost -x -d 'run this shell command when the lock was lost'
-complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -s r -l reentrant -d 'run the command at once where it is part of one that has the lock'
+complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -l reentrant -d 'run the command at once where it is part of one that has the lock'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -l status-fd -x -d 'write what happened to this descriptor, as a JSON object'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard who list check break acquire renew release' -s s -l store -x -d 'http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'

@@ -80,7 +80,7 @@ complete -c hashring -n '__fish_seen_subcommand_from plan' -l moves -d 'as --key
 complete -c hashring -n '__fish_seen_subcommand_from plan' -l steps -x -d 'go there in this many steps, and print the weights of each'
 complete -c hashring -n '__fish_seen_subcommand_from plan' -s o -l output -r -F -d 'write the ring file of each step; %n stands for its number'
 complete -c hashring -n '__fish_seen_subcommand_from plan' -l max-move -x -d 'exit with 1 when more than this moves, in one step if there are several'
-complete -c hashring -n '__fish_seen_subcommand_from plan' -l rate -x -d 'say how long the move takes at this many bytes a second'
+complete -c hashring -n '__fish_seen_subcommand_from plan' -l bandwidth -x -d 'say how long the move takes at this many bytes a second'
 complete -c hashring -n '__fish_seen_subcommand_from plan' -l json -d 'print pairs of nodes as JSON objects'
 complete -c hashring -n '__fish_seen_subcommand_from plan' -s 0 -l zero -d 'records end with NUL, in input and output'
 complete -c hashring -n '__fish_seen_subcommand_from plan' -l crlf -d 'lines end with a carriage return, which is left out'
@@ -106,7 +106,7 @@ complete -c hashring -n '__fish_seen_subcommand_from import' -l help -d 'show th
 complete -c hashring -n '__fish_seen_subcommand_from import' -l version -d 'show the version'
 complete -c hashring -n '__fish_seen_subcommand_from export' -F
 complete -c hashring -n '__fish_seen_subcommand_from export' -s l -l layout -x -a 'ring balanced rendezvous tree multi-probe jump maglev ketama libmemcached libmemcached-unweighted libmemcached-spy twemproxy nginx nginx-consistent haproxy envoy envoy-maglev redis cassandra hash_ring dalli carbon-relay carbon-relay-fnv1a carbon_ch fnv1a_ch jump_fnv1a_ch modulo' -d 'layout of a bare list (default: ring)'
-complete -c hashring -n '__fish_seen_subcommand_from export' -l name -x -d 'of the upstream, backend, pool or datacenter (default: cache)'
+complete -c hashring -n '__fish_seen_subcommand_from export' -l section -x -d 'of the upstream, backend, pool or datacenter (default: cache)'
 complete -c hashring -n '__fish_seen_subcommand_from export' -l hash-key -x -d 'what nginx hashes (default: $request_uri), or the balance of haproxy (uri)'
 complete -c hashring -n '__fish_seen_subcommand_from export' -l help -d 'show this'
 complete -c hashring -n '__fish_seen_subcommand_from export' -l version -d 'show the version'
