@@ -20,6 +20,7 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 #define NO_WAIT_OPTION(config, long_name, short_name, hides) \
 	{ .name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct config, is_try), .is_hidden = hides, \
+	  .conflicts = "wait", \
 	  .help = "do not wait: if somebody has the lock, exit with status 75" }
 #define NO_WAIT_OPTIONS(config) \
 	NO_WAIT_OPTION(config, "no-wait", 'n', false), \

@@ -47,7 +47,7 @@ static const struct opt options[] = {
 	  .help = "run this text by /bin/sh, as flock does" },
 	{ .name = "slots", .letter = 'N', .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = 65536, .offset = offsetof(struct run_config, slots),
-	  .help = "let so many hold it at once" },
+	  .conflicts = "shared exclusive", .help = "let so many hold it at once" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },

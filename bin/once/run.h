@@ -1,5 +1,5 @@
 /*
- * once run: the command, or the answer that it gave before. The options of all verbs are here.
+ * once run: run the command, or replay its stored result. Also declares the shared options.
  */
 #ifndef ONCE_RUN_H
 #define ONCE_RUN_H
@@ -27,12 +27,12 @@ struct run_config {
 	int crash_at; /* for tests: an enum crash_point */
 };
 
-enum exit_code run_run(const void *config, struct opt_operands operands, struct out *out);
-
 /* The store of the options; says on stderr why not, or that the key is none. */
 enum exit_code once_open(const struct once_options *c, const char *key, struct store **out);
 
 /* Reads the record of a key; says on stderr why not. */
 enum exit_code once_read_record(struct request_record *r, const char *key, bool wants_output);
+
+extern const struct opt_verb run_verb;
 
 #endif

@@ -283,7 +283,8 @@ const struct opt *opt_question(const struct opt_verb *verb)
 	return NULL;
 }
 
-static enum exit_code check_count(const struct opt_verb *verb, size_t count, struct err *err)
+static enum exit_code check_operand_count(const struct opt_verb *verb, size_t count,
+					  struct err *err)
 {
 	if (count >= verb->operands_min && count <= verb->operands_max)
 		return EXIT_YES;
@@ -295,22 +296,35 @@ static enum exit_code check_count(const struct opt_verb *verb, size_t count, str
 	return EXIT_USAGE;
 }
 
+/* Return whether option a cannot be combined with option b. */
+static bool is_conflict(const struct opt *a, const struct opt *b)
+{
+	struct span rest = span_str(a->conflicts == NULL ? "" : a->conflicts), name;
+
+	while (span_word(&rest, &name))
+		if (span_equal(name, span_str(b->name)))
+			return true;
+	/* The flag and the other option would overwrite each other. */
+	return a->kind == OPT_FLAG && a->offset == b->offset &&
+	       (b->kind != OPT_FLAG || a->value != b->value);
+}
+
 static enum exit_code check_conflicts(const struct opt_verb *verb, const struct cursor *c,
 				      struct err *err)
 {
-	for (const struct opt *o = verb->options; o->name != NULL; o++) {
-		struct span rest = span_str(o->conflicts == NULL ? "" : o->conflicts), name;
+	for (const struct opt *a = verb->options; a->name != NULL; a++) {
+		struct span rest = span_str(a->conflicts == NULL ? "" : a->conflicts), name;
 
-		while (span_word(&rest, &name)) {
-			const struct opt *other = opt_find(verb, name);
-
-			assert(other != NULL);
-			if (c->is_given[o - verb->options] && c->is_given[other - verb->options]) {
-				err_set(err, -EINVAL, "--%s cannot be used with --%s", o->name,
-					other->name);
+		while (span_word(&rest, &name))
+			assert(opt_find(verb, name) != NULL);
+		if (!c->is_given[a - verb->options])
+			continue;
+		for (const struct opt *b = verb->options; b->name != NULL; b++)
+			if (c->is_given[b - verb->options] && is_conflict(a, b)) {
+				err_set(err, -EINVAL, "--%s cannot be used with --%s", a->name,
+					b->name);
 				return EXIT_USAGE;
 			}
-		}
 	}
 	return EXIT_YES;
 }
@@ -341,7 +355,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 	if (code == EXIT_YES)
 		code = check_conflicts(verb, &c, err);
 	if (code == EXIT_YES && opt_question(verb) == NULL)
-		code = check_count(verb, count, err);
+		code = check_operand_count(verb, count, err);
 	if (code != EXIT_YES)
 		return code;
 	if (count < (size_t)argc)

@@ -76,7 +76,10 @@ struct opt {
 	const char *const *choices; /* OPT_CHOICE, ends with NULL */
 	/* OPT_TEXT: return the reason why text is invalid, or NULL if it is valid. */
 	const char *(*validate)(const char *text);
-	/* Long names, separated by spaces, of the options that cannot be combined with this one. */
+	/*
+	 * Long names, separated by spaces, of the options that cannot be combined with this one.
+	 * A flag also conflicts with any option that stores another value at the same offset.
+	 */
 	const char *conflicts;
 	enum opt_hint hint;
 	bool is_operand; /* stands for the first operand, so that a command begins one earlier */

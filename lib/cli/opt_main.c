@@ -160,7 +160,8 @@ static bool is_question(const struct opt_verb *verb, const char *word)
 	return o != NULL && o->answer != NULL;
 }
 
-static enum exit_code run_tool(const struct opt_tool *tool, int argc, char **argv, struct out *out)
+static enum exit_code dispatch_verb(const struct opt_tool *tool, int argc, char **argv,
+				    struct out *out)
 {
 	const struct opt_verb *verb = argc < 2 ? NULL : find_verb(tool, argv[1]);
 	int skipped = verb == NULL ? 1 : 2;
@@ -225,7 +226,7 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 	out_open(&out, 1);
 	if (isatty(STDOUT_FILENO))
 		row_tables_begin(&out);
-	code = run_tool(tool, argc, argv, &out);
+	code = dispatch_verb(tool, argc, argv, &out);
 	row_tables_end();
 	r = out_finish(&out);
 	if (r < 0) {

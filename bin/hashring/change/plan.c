@@ -28,8 +28,6 @@ static const char *find_fault(const struct plan_config *c)
 
 	if (c->comparison.rate > 0 && !reads_keys)
 		return "--bandwidth: needs --keys or --moves, and a size after each key";
-	if (c->steps > 0 && reads_keys)
-		return "--steps: computes without keys; compare the files of --output by --keys";
 	if (c->steps == 0 && c->output != NULL)
 		return "--output: needs --steps";
 	return NULL;
@@ -93,6 +91,7 @@ static const struct opt plan_options[] = {
 	  .offset = offsetof(struct plan_config, comparison.lists_keys),
 	  .help = "as --keys, and print each key that moves: KEY, OLD NODE, NEW NODE, BYTES" },
 	{ .name = "steps", .kind = OPT_NUMBER, .argument = "N", .min = 2, .max = LIMIT_RING_STEPS,
+	  .conflicts = "keys moves",
 	  .offset = offsetof(struct plan_config, steps),
 	  .help = "go there in this many steps, and print the weights of each" },
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",

@@ -9,6 +9,7 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
+#include "cli/progress.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -25,12 +26,6 @@ enum {
 	LIMIT_BENCH_KEYS = 1 << 24, /* keys that it uses */
 	SEARCH_STEPS = 7,
 	KEPT_PERCENT = 97 /* of a rate that counts as reached */
-};
-
-enum progress_mode {
-	PROGRESS_AUTO,
-	PROGRESS_ON,
-	PROGRESS_OFF
 };
 
 struct bench_config {

@@ -23,6 +23,7 @@ static struct del_config config = { .common = COMMON_DEFAULTS };
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
+	  .conflicts = "if-rev if-value",
 	  .offset = offsetof(struct del_config, has_prefix),
 	  .help = "all keys that start with KEY; '' is all keys" },
 	{ .name = "if-rev", .kind = OPT_NUMBER, .argument = "REV", .min = 1,
@@ -62,11 +63,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	uint64_t deleted;
 
 	kv_reply_init(&reply);
-	if (c->has_prefix && (c->revision != 0 || c->value != NULL))
-		log_error("--prefix: not with a condition on one key");
-	else if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &key,
-				 &guard.key) &&
-		 (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
+	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &key, &guard.key) &&
+	    (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
 		code = common_open(&c->common, &s);
 	if (code == EXIT_YES) {
 		op.del.keys.key = guard.key;

@@ -24,6 +24,7 @@ static struct put_config config = { .common = COMMON_DEFAULTS, .revision = UINT6
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "if-absent", .letter = 'a', .kind = OPT_FLAG, .value = 1,
+	  .conflicts = "if-rev if-value",
 	  .offset = offsetof(struct put_config, is_absent),
 	  .help = "only if the key does not exist" },
 	{ .name = "if-rev", .kind = OPT_NUMBER, .argument = "REV",
@@ -36,7 +37,7 @@ static const struct opt options[] = {
 	  .help = "delete the key after this time, at the earliest" },
 	{ .name = "lease", .kind = OPT_NUMBER, .argument = "ID", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct put_config, lease),
-	  .help = "delete the key when this lease ends" },
+	  .conflicts = "ttl", .help = "delete the key when this lease ends" },
 	{ .name = "raw", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct put_config, is_raw),
 	  .help = "take standard input with the newline at its end" },
@@ -112,10 +113,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct store *s = NULL;
 	struct span value = { .data = "", .len = 0 };
 
-	if (c->ttl_ms != 0 && c->lease != 0)
-		log_error("--ttl and --lease: only one of them");
-	else if (common_read_key(&c->common, operands.items[0], false, &key, &guard.key) &&
-		 (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
+	if (common_read_key(&c->common, operands.items[0], false, &key, &guard.key) &&
+	    (c->value == NULL || common_read(&c->common, c->value, &expected, &guard.value)))
 		code = read_value(c, operands, &bytes, &value);
 	if (code == EXIT_YES)
 		code = common_open(&c->common, &s);

@@ -39,6 +39,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct watch_config, has_prefix),
 	  .help = "all keys that start with KEY; '' is all keys" },
 	{ .name = "now", .kind = OPT_FLAG, .value = 1,
+	  .conflicts = "from-rev",
 	  .offset = offsetof(struct watch_config, starts_now),
 	  .help = "begin with what is there, and go on after a compaction or restore" },
 	{ .name = "exec", .kind = OPT_TEXT, .argument = "COMMAND",
@@ -265,10 +266,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			      .left = c->count == 0 ? UINT64_MAX : c->count };
 	enum exit_code code = EXIT_USAGE;
 
-	if (c->starts_now && c->revision != 0)
-		log_error("--now and --from-rev: only one of them");
-	else if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
-				 &w.wanted.keys.key))
+	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,
+			    &w.wanted.keys.key))
 		code = common_open(&c->common, &w.store);
 	if (code == EXIT_YES) {
 		store_options_hide_credentials(&c->common.store);

@@ -200,7 +200,7 @@ busy()
 	once "$k" -- sh -c "$work" >out &
 	runner=$!
 	wait_until 60 test -e started
-	run -75 once -n -w 60s "$k" -- sh -c "$work"
+	run -75 once -n "$k" -- sh -c "$work"
 	paxosctl put other 1
 	paxosctl compact "$(paxosctl put other 2)" # a long run has begun before what is kept
 	run -75 once -w 100ms "$k" -- sh -c "$work"

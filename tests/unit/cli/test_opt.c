@@ -35,6 +35,7 @@ static const struct opt options[] = {
 	  .letter = 'q',
 	  .kind = OPT_FLAG,
 	  .value = 5,
+	  .conflicts = "number size",
 	  .offset = offsetof(struct config, flag),
 	  .help = "another flag" },
 	{ .name = "text",
@@ -209,14 +210,22 @@ static void test_opt__an_argument_may_be_empty_or_look_like_an_option(void **sta
 static void test_opt__letters_can_be_grouped(void **state)
 {
 	(void)state;
-	accept("-fq");
+	accept("-qq");
 	assert_int_equal(config.flag, 5);
-	accept("-qft", "x");
+	accept("-fft", "x");
 	assert_int_equal(config.flag, 3);
 	assert_string_equal(config.text, "x");
 	accept("-fn3");
 	assert_int_equal(config.flag, 3);
 	assert_int_equal(config.number, 3);
+}
+
+static void test_opt__contradictory_options_are_a_usage_error(void **state)
+{
+	(void)state;
+	refuse("--quiet cannot be used with --number", "-n2", "-q");
+	refuse("--quiet cannot be used with --size", "-q", "--size=64K");
+	refuse("--flag cannot be used with --quiet", "-fq"); /* they set the same variable */
 }
 
 static void test_opt__the_last_of_a_repeated_option_wins(void **state)
