@@ -22,34 +22,34 @@
 
 #include "base/banned.h"
 
-struct missing {
+struct missing_file {
 	char *path;
 	bool has_moved;
 };
 
 struct audit {
-	const struct check_config *config;
+	const struct verify_config *config;
 	struct out *out;
-	struct own_files own;
+	struct sidecars sidecars;
 	struct map listed; /* names in the manifest: 0, or an index of missing + 1 */
-	struct spellings folder; /* that is walked */
-	struct absent absent; /* missing files by their digests: an index of missing */
-	struct missing *missing;
+	struct path_aliases directory; /* that is walked */
+	struct move_detect moves; /* missing files by their digests: an index of missing */
+	struct missing_file *missing;
 	size_t missing_count, missing_cap;
 	uint32_t algs; /* of missing files */
-	char **fresh; /* paths that the manifest lacks; NULL: it has moved */
-	size_t fresh_count, fresh_cap;
+	char **new_files; /* paths that the manifest lacks; NULL: it has moved */
+	size_t new_count, new_cap;
 	size_t next; /* of fresh: whose digest comes next */
-	uint64_t fresh_bytes;
+	uint64_t new_bytes;
 	uint64_t moved;
 	enum exit_code code;
 };
 
 /* An entry of the manifest; true where its verdict is left to the audit. */
-static bool see_entry(void *context, const struct hash_job *job)
+static bool on_entry(void *context, const struct hash_job *job)
 {
 	struct audit *a = context;
-	uint32_t algs = job->algs | job->algs_else;
+	uint32_t algs = job->algs | job->algs_fallback;
 	uint64_t *number;
 
 	(void)map_add(&a->listed, path_plain(job->path), 0); /* once for each algorithm */
@@ -60,52 +60,53 @@ static bool see_entry(void *context, const struct hash_job *job)
 		a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap,
 				      sizeof(*a->missing));
 		a->missing[a->missing_count++] =
-			(struct missing){ .path = mem_copy(job->path, strlen(job->path)) };
+			(struct missing_file){ .path = mem_copy(job->path, strlen(job->path)) };
 		*number = a->missing_count;
 	}
 	if (algs == 0)
 		return true; /* a simple checksum is no proof that it is the same file */
 	a->algs |= algs;
-	absent_add(&a->absent,
-		   span_of(job->expected, digest_alg((enum digest_id)__builtin_ctz(algs))->size),
-		   *number - 1);
+	move_detect_add(
+		&a->moves,
+		span_of(job->expected, digest_alg((enum digest_id)__builtin_ctz(algs))->size),
+		*number - 1);
 	return true;
 }
 
-static bool see_file(void *context, const char *path, const struct stat *st)
+static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct audit *a = context;
 
-	for (size_t i = 0; i < a->folder.count; i++)
-		if (map_find(&a->listed, spellings_name(&a->folder, i, path)) != NULL)
+	for (size_t i = 0; i < a->directory.count; i++)
+		if (map_find(&a->listed, path_aliases_name(&a->directory, i, path)) != NULL)
 			return true;
-	if (own_files_has(&a->own, st) ||
+	if (sidecars_has(&a->sidecars, st) ||
 	    !map_add(&a->listed, path_plain(path), 0)) /* folders may overlap */
 		return true;
-	a->fresh = mem_room(a->fresh, a->fresh_count, &a->fresh_cap, sizeof(*a->fresh));
-	a->fresh[a->fresh_count++] = mem_copy(path, strlen(path));
-	a->fresh_bytes += (uint64_t)st->st_size;
+	a->new_files = mem_room(a->new_files, a->new_count, &a->new_cap, sizeof(*a->new_files));
+	a->new_files[a->new_count++] = mem_copy(path, strlen(path));
+	a->new_bytes += (uint64_t)st->st_size;
 	return true;
 }
 
 /* The digest of a new file; they come in their order. */
-static void see_digest(void *context, void *arg)
+static void on_digest(void *context, void *arg)
 {
 	struct audit *a = context;
 	const struct hash_job *job = arg;
-	char **path = &a->fresh[a->next++];
-	int64_t id = job->verdict == HASH_DONE ? absent_pop(&a->absent, job) : ABSENT_NONE;
+	char **path = &a->new_files[a->next++];
+	int64_t id = job->verdict == HASH_DONE ? move_detect_pop(&a->moves, job) : MOVE_DETECT_NONE;
 
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE) {
 		log_error("%s: %s", job->path, job->err.text);
 		a->code = exit_worse(a->code, EXIT_IO);
 	}
-	if (id == ABSENT_NONE)
+	if (id == MOVE_DETECT_NONE)
 		return;
 	a->missing[id].has_moved = true;
 	a->moved++;
 	if (!a->config->is_status)
-		check_write_row(a->config, a->out, "MOVED", *path, a->missing[id].path);
+		verify_write_row(a->config, a->out, "MOVED", *path, a->missing[id].path);
 	mem_free(*path);
 	*path = NULL;
 }
@@ -114,24 +115,24 @@ static void find_moved(struct audit *a)
 {
 	struct hash_pool_config config = { .jobs = a->config->jobs,
 					   .job_size = sizeof(struct hash_job),
-					   .done = see_digest,
+					   .done = on_digest,
 					   .out = a->out,
 					   .context = a,
 					   .progress = (enum progress_mode)a->config->progress,
-					   .reading = (enum hash_reading)a->config->reading,
-					   .bytes_total = a->fresh_bytes };
+					   .reading = (enum hash_cache_mode)a->config->reading,
+					   .bytes_total = a->new_bytes };
 	struct hash_pool *hash_pool;
 	struct err err;
 
-	if (a->algs == 0 || a->fresh_count == 0)
+	if (a->algs == 0 || a->new_count == 0)
 		return;
 	if (hash_probe(a->algs, &err) < 0) {
 		log_error("files that have moved are called MISSING and NEW: %s", err.text);
 		return;
 	}
 	hash_pool = hash_pool_open(&config);
-	for (size_t i = 0; i < a->fresh_count; i++) {
-		struct hash_job *job = hash_pool_job(hash_pool, span_str(a->fresh[i]));
+	for (size_t i = 0; i < a->new_count; i++) {
+		struct hash_job *job = hash_pool_job(hash_pool, span_str(a->new_files[i]));
 
 		job->source = a->config->follows_links ? HASH_LISTED : HASH_WALKED;
 		job->algs = a->algs;
@@ -140,18 +141,18 @@ static void find_moved(struct audit *a)
 	hash_pool_close(hash_pool);
 }
 
-static void walk_folders(struct audit *a, struct opt_operands folders)
+static void walk_directories(struct audit *a, struct opt_operands directories)
 {
-	struct walk_config config = { .fn = see_file,
+	struct walk_config config = { .fn = on_file,
 				      .context = a,
 				      .limits = &a->config->limits,
 				      .follows_links = a->config->follows_links != 0 };
 
-	for (size_t i = 0; i == 0 || i < folders.count; i++) {
-		const char *folder = folders.count == 0 ? "." : folders.items[i];
+	for (size_t i = 0; i == 0 || i < directories.count; i++) {
+		const char *directory = directories.count == 0 ? "." : directories.items[i];
 
-		spellings_find(&a->folder, folder);
-		walk(folder, &config);
+		path_aliases_find(&a->directory, directory);
+		walk(directory, &config);
 	}
 	if (!a->config->is_quiet)
 		walk_log_links(&config);
@@ -160,73 +161,73 @@ static void walk_folders(struct audit *a, struct opt_operands folders)
 }
 
 /* What is still missing or new, and how much of it. */
-static void write_rest(struct audit *a, const char *manifest)
+static void report_remaining(struct audit *a, const char *manifest)
 {
-	uint64_t missing = a->missing_count - a->moved, fresh = a->fresh_count - a->moved;
+	uint64_t missing = a->missing_count - a->moved, new_files = a->new_count - a->moved;
 
 	for (size_t i = 0; i < a->missing_count && !a->config->is_status; i++)
 		if (!a->missing[i].has_moved)
-			check_write_row(a->config, a->out, "MISSING", a->missing[i].path, NULL);
-	for (size_t i = 0; i < a->fresh_count && !a->config->is_status; i++)
-		if (a->fresh[i] != NULL)
-			check_write_row(a->config, a->out, "NEW", a->fresh[i], NULL);
-	if (missing + fresh + a->moved == 0)
+			verify_write_row(a->config, a->out, "MISSING", a->missing[i].path, NULL);
+	for (size_t i = 0; i < a->new_count && !a->config->is_status; i++)
+		if (a->new_files[i] != NULL)
+			verify_write_row(a->config, a->out, "NEW", a->new_files[i], NULL);
+	if (missing + new_files + a->moved == 0)
 		return;
 	a->code = exit_worse(a->code, EXIT_NO);
 	(void)out_flush(a->out); /* the verdicts stand before their sum; an error is told later */
 	if (!a->config->is_status)
 		log_error("%s: %llu MISSING, %llu MOVED, %llu NEW", manifest,
 			  (unsigned long long)missing, (unsigned long long)a->moved,
-			  (unsigned long long)fresh);
+			  (unsigned long long)new_files);
 }
 
 static void release(struct audit *a)
 {
 	for (size_t i = 0; i < a->missing_count; i++)
 		mem_free(a->missing[i].path);
-	for (size_t i = 0; i < a->fresh_count; i++)
-		mem_free(a->fresh[i]);
+	for (size_t i = 0; i < a->new_count; i++)
+		mem_free(a->new_files[i]);
 	mem_free(a->missing);
-	mem_free(a->fresh);
+	mem_free(a->new_files);
 	map_release(&a->listed);
-	absent_release(&a->absent);
+	move_detect_release(&a->moves);
 }
 
 static enum exit_code audit_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct audit a = { .config = config, .out = out };
-	const struct check_listener listener = { .entry = see_entry, .context = &a };
+	const struct verify_listener listener = { .entry = on_entry, .context = &a };
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
-	const struct opt_operands folders = { .items = operands.items + 1,
-					      .count = operands.count - 1 };
-	struct folder_visit visit;
+	const struct opt_operands directories = { .items = operands.items + 1,
+						  .count = operands.count - 1 };
+	struct chdir_scope visit;
 
 	map_init(&a.listed, 0);
-	absent_init(&a.absent);
-	own_files_add_manifest(&a.own, operands.items[0]);
-	a.code = check_listed(a.config, manifest, out, &listener);
+	move_detect_init(&a.moves);
+	sidecars_add_manifest(&a.sidecars, operands.items[0]);
+	a.code = verify_with_listener(a.config, manifest, out, &listener);
 	/* After a manifest that was not read all files would be new. */
 	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT) {
-		if (folder_enter(&visit, a.config->directory)) {
-			walk_folders(&a, folders);
+		if (chdir_enter(&visit, a.config->directory)) {
+			walk_directories(&a, directories);
 			find_moved(&a);
-			folder_leave(&visit);
+			chdir_leave(&visit);
 		}
-		write_rest(&a, operands.items[0]);
+		report_remaining(&a, operands.items[0]);
 	}
 	release(&a);
 	return a.code;
 }
 
-static struct check_config audit_config = { .alg = -1 };
+static struct verify_config audit_config = { .alg = -1 };
 
 static const struct opt audit_options[] = {
 	WALKING,
-	QUIET(check_config),
-	STATUS(check_config),
-	ZERO(check_config, "end verdicts with NUL and escape nothing"),
+	QUIET(verify_config),
+	STATUS(verify_config),
+	ZERO(verify_config, "end verdicts with NUL and escape nothing"),
 	VERIFYING,
-	HASHING(check_config),
+	HASHING(verify_config),
 	{ .name = NULL },
 };
 

@@ -18,29 +18,29 @@
 static const char *verdict_of(enum file_state state)
 {
 	switch (state) {
-	case FILE_WHOLE:
+	case FILE_INTACT:
 		return "OK";
 	case FILE_DAMAGED:
 		return "FAILED";
 	case FILE_MISSING:
 		return "MISSING";
-	case FILE_BROKEN:
+	case FILE_READ_ERROR:
 	case FILE_UNREADABLE:
 		return "UNREADABLE";
 	}
 	return "UNREADABLE";
 }
 
-static void write_verdict(const struct check_config *config, struct out *out, enum file_state state,
-			  const char *path)
+static void write_verdict(const struct verify_config *config, struct out *out,
+			  enum file_state state, const char *path)
 {
-	if (!config->is_status && !(config->is_quiet && state == FILE_WHOLE))
-		check_write_row(config, out, verdict_of(state), path, NULL);
+	if (!config->is_status && !(config->is_quiet && state == FILE_INTACT))
+		verify_write_row(config, out, verdict_of(state), path, NULL);
 }
 
 /* Whether a repair would do, in words. */
 static void log_repair_advice(const struct blocks *b, const char *path,
-			      const struct first_names *bad, size_t bad_files)
+			      const struct failure_sample *bad, size_t bad_files)
 {
 	const struct volumes *v = b->volumes;
 	size_t there = v->recovery_count;
@@ -53,21 +53,21 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 		log_error("%s: %zu of %zu files are not OK: %zu blocks lost, %zu recovery blocks; "
 			  "'ckcheck repair' restores them%s",
 			  path, bad_files, v->set->file_count, b->lost, there,
-			  first_names_text(bad));
+			  failure_sample_text(bad));
 	else
 		log_error("%s: %zu of %zu files are not OK: %zu blocks lost, only %zu recovery "
 			  "blocks: %zu too few for a repair%s",
 			  path, bad_files, v->set->file_count, b->lost, there, b->lost - there,
-			  first_names_text(bad));
+			  failure_sample_text(bad));
 }
 
-static enum exit_code check_par2_set(const struct check_config *config, const char *path,
+static enum exit_code check_par2_set(const struct verify_config *config, const char *path,
 				     struct progress *progress, struct out *out)
 {
 	struct volumes v;
 	struct blocks b;
 	struct err err;
-	struct first_names bad = { .count = 0 };
+	struct failure_sample bad = { .count = 0 };
 	size_t bad_files = 0, newer = 0;
 	enum exit_code code = volumes_open(&v, path, config->directory, progress);
 
@@ -79,12 +79,12 @@ static enum exit_code check_par2_set(const struct check_config *config, const ch
 	}
 	for (size_t f = 0; f < v.set->file_count; f++) {
 		write_verdict(config, out, b.states[f], b.sources[f]);
-		if (b.states[f] == FILE_WHOLE)
+		if (b.states[f] == FILE_INTACT)
 			continue;
 		bad_files++;
 		newer += blocks_file_is_newer(&b, f);
-		first_names_add(&bad, b.sources[f]);
-		code = exit_worse(code, b.states[f] >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
+		failure_sample_add(&bad, b.sources[f]);
+		code = exit_worse(code, b.states[f] >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO);
 	}
 	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
 	if (v.recovery_count == 0)
@@ -93,87 +93,88 @@ static enum exit_code check_par2_set(const struct check_config *config, const ch
 		log_repair_advice(&b, path, &bad, bad_files);
 		repair_log_newer(path, newer);
 	}
-	first_names_release(&bad);
+	failure_sample_release(&bad);
 	blocks_release(&b);
 	volumes_release(&v);
 	return code;
 }
 
-static enum exit_code check_raid_set(const struct check_config *config, const char *path,
+static enum exit_code check_raid_set(const struct verify_config *config, const char *path,
 				     struct progress *progress, struct out *out)
 {
-	struct folder_visit visit = { .left = -1 };
-	struct members m;
-	enum exit_code code = members_open(&m, path, progress);
-	struct first_names names = { .count = 0 };
+	struct chdir_scope visit = { .left = -1 };
+	struct raid_set m;
+	enum exit_code code = raid_set_open(&m, path, progress);
+	struct failure_sample names = { .count = 0 };
 	size_t bad = 0, lost = 0, newer = 0;
 
 	if (code == EXIT_YES)
-		code = members_check(&m, config->directory, config->jobs, &visit);
+		code = raid_set_check(&m, config->directory, config->jobs, &visit);
 	for (size_t f = 0; f < m.count; f++) {
 		write_verdict(config, out, m.all[f].state, m.set->files[f].name);
-		if (m.all[f].state == FILE_WHOLE)
+		if (m.all[f].state == FILE_INTACT)
 			continue;
 		bad++;
-		newer += members_is_newer(&m, f);
-		first_names_add(&names, m.set->files[f].name);
-		code = exit_worse(code, m.all[f].state >= FILE_BROKEN ? EXIT_IO : EXIT_NO);
+		newer += raid_set_file_is_newer(&m, f);
+		failure_sample_add(&names, m.set->files[f].name);
+		code = exit_worse(code, m.all[f].state >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO);
 	}
 	for (size_t b = 0; m.count > 0 && b < m.set->files[m.count - 1].block_count; b++)
-		lost += members_have_lost(&m, b);
+		lost += raid_set_is_block_lost(&m, b);
 	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
-	if (bad == 0 || config->is_status || members_report_mismatch(&m, path))
+	if (bad == 0 || config->is_status || raid_set_report_mismatch(&m, path))
 		;
 	else if (lost == 0)
 		log_error("%s: %zu of %zu files are not OK; 'ckcheck repair' restores them%s", path,
-			  bad, m.count, first_names_text(&names));
+			  bad, m.count, failure_sample_text(&names));
 	else
 		log_error(
 			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
 			"of them and cannot be restored%s",
-			path, bad, m.count, lost, m.set->parity_count, first_names_text(&names));
+			path, bad, m.count, lost, m.set->parity_count, failure_sample_text(&names));
 	if (!config->is_status)
 		repair_log_newer(path, newer);
-	folder_leave(&visit);
-	first_names_release(&names);
-	members_release(&m);
+	chdir_leave(&visit);
+	failure_sample_release(&names);
+	raid_set_release(&m);
 	return code;
 }
 
-static enum exit_code check_set(const struct check_config *config, const char *path,
+static enum exit_code check_set(const struct verify_config *config, const char *path,
 				struct progress *progress, struct out *out)
 {
-	return volumes_are_meant(path) ? check_par2_set(config, path, progress, out)
-				       : check_raid_set(config, path, progress, out);
+	return is_par2_file(path) ? check_par2_set(config, path, progress, out)
+				  : check_raid_set(config, path, progress, out);
 }
 
 static enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	return check_all(config, operands, out, check_set);
+	return verify_all(config, operands, out, check_set);
 }
 
-static struct check_config check_config = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES };
+static struct verify_config check_config = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES };
 
 static const struct opt check_options[] = {
-	DIGEST(check_config, "take all lines for this algorithm (default: as they say themselves)"),
-	QUIET(check_config),
-	STATUS(check_config),
-	FLAG(check_config, is_lenient, 0, "strict", 0, "malformed lines are an error (default)"),
-	FLAG(check_config, is_lenient, 1, "lenient", 0,
+	DIGEST(verify_config,
+	       "take all lines for this algorithm (default: as they say themselves)"),
+	QUIET(verify_config),
+	STATUS(verify_config),
+	FLAG(verify_config, is_lenient, 0, "strict", 0, "malformed lines are an error (default)"),
+	FLAG(verify_config, is_lenient, 1, "lenient", 0,
 	     "pass over malformed lines, as sha256sum does"),
-	FLAG(check_config, ignores_missing, 1, "ignore-missing", 0,
+	FLAG(verify_config, ignores_missing, 1, "ignore-missing", 0,
 	     "pass over files that do not exist"),
-	FLAG(check_config, is_basename, 1, "basename", 0,
+	FLAG(verify_config, is_basename, 1, "basename", 0,
 	     "look for files by the last part of their names alone"),
-	ZERO(check_config, "end verdicts with NUL and escape nothing"),
+	ZERO(verify_config, "end verdicts with NUL and escape nothing"),
 	VERIFYING,
 	{ .name = "base",
 	  .kind = OPT_TEXT,
 	  .argument = "URL",
-	  .offset = offsetof(struct check_config, base),
+	  .offset = offsetof(struct verify_config, base),
 	  .help = "read the files from a web server, below this address" },
-	MAX_SIZE(check_config),
-	HASHING(check_config),
+	MAX_SIZE(verify_config),
+	HASHING(verify_config),
 	{ .name = NULL },
 };
 

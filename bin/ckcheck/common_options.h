@@ -69,14 +69,14 @@
 		PROGRESS(config)
 /* Where the files of a manifest are, and who may have written it. */
 #define VERIFYING \
-	FOLDER_OPTION(check_config, directory), \
-		MAC_OPTION(check_config, hmac, \
+	CHDIR_OPTION(verify_config, directory), \
+		MAC_OPTION(verify_config, hmac, \
 			   "use no manifest but those with an HMAC by this key")
 /* Which files a manifest is compared with. */
 #define WALKING \
-	FLAG(check_config, follows_links, 1, "dereference", 'L', \
+	FLAG(verify_config, follows_links, 1, "dereference", 'L', \
 	     "follow symbolic links in folders"), \
-		WALK_LIMITS(check_config, limits)
+		WALK_LIMITS(verify_config, limits)
 #define MAX_SIZE(config) \
 	{ \
 		.name = "max-size", .kind = OPT_SIZE, .argument = "SIZE", .min = 1, \

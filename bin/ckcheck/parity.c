@@ -36,7 +36,7 @@ struct parity_config {
 	int progress; /* enum progress_mode */
 };
 
-struct making {
+struct parity_context {
 	const struct parity_config *config;
 	struct parity_set *set;
 	struct stat stats[PARITY_DATA_MAX]; /* before anything was read */
@@ -56,7 +56,7 @@ static bool is_named(const struct parity_set *set, struct span name)
 	return false;
 }
 
-static enum exit_code check_name(const struct making *m, const char *path)
+static enum exit_code check_name(const struct parity_context *m, const char *path)
 {
 	if (!path_is_inside(path_plain(path))) {
 		log_error("%s: is not below the folder where names start; -C names that folder",
@@ -71,13 +71,13 @@ static enum exit_code check_name(const struct making *m, const char *path)
 }
 
 /* One damaged block of a file with two names would be two lost blocks of the set. */
-static enum exit_code refuse_same(const char *path, const char *other)
+static enum exit_code reject_duplicates(const char *path, const char *other)
 {
 	log_error("%s: named twice: it is the same file as %s", path, other);
 	return EXIT_USAGE;
 }
 
-static enum exit_code add_operands(struct making *m, struct opt_operands operands)
+static enum exit_code add_operands(struct parity_context *m, struct opt_operands operands)
 {
 	uint64_t largest = 0;
 	struct err err;
@@ -100,7 +100,7 @@ static enum exit_code add_operands(struct making *m, struct opt_operands operand
 		for (size_t j = 0; j < i; j++)
 			if (m->stats[j].st_dev == m->stats[i].st_dev &&
 			    m->stats[j].st_ino == m->stats[i].st_ino)
-				return refuse_same(path, operands.items[j]);
+				return reject_duplicates(path, operands.items[j]);
 		if ((uint64_t)m->stats[i].st_size > largest)
 			largest = (uint64_t)m->stats[i].st_size;
 	}
@@ -118,7 +118,7 @@ static enum exit_code add_operands(struct making *m, struct opt_operands operand
 }
 
 /* Whether a file that is there may make way for the parity; if not, it says why. */
-static bool may_replace(const struct making *m, const char *path, const struct stat *st)
+static bool may_replace(const struct parity_context *m, const char *path, const struct stat *st)
 {
 	bool is_protected = false;
 
@@ -127,7 +127,7 @@ static bool may_replace(const struct making *m, const char *path, const struct s
 			m->stats[f].st_dev == st->st_dev && m->stats[f].st_ino == st->st_ino;
 	if (is_protected)
 		log_error("%s: is one of the files that are to be protected", path);
-	else if (!members_are_meant(path))
+	else if (!is_raid_file(path))
 		log_error("%s: is there already, and no parity file: it is not replaced", path);
 	else if (!m->config->is_replacing)
 		log_error("%s: is there already; --replace replaces it, once 'ckcheck check' finds "
@@ -138,7 +138,7 @@ static bool may_replace(const struct making *m, const char *path, const struct s
 	return false;
 }
 
-static enum exit_code add_outputs(struct making *m)
+static enum exit_code add_outputs(struct parity_context *m)
 {
 	const struct opt_texts *outputs = &m->config->outputs;
 
@@ -154,8 +154,8 @@ static enum exit_code add_outputs(struct making *m)
 
 		if (code != EXIT_YES)
 			return code;
-		if (i > 0 && own_files_are_same(outputs->items[i], outputs->items[0]))
-			return refuse_same(outputs->items[i], outputs->items[0]);
+		if (i > 0 && sidecars_are_same(outputs->items[i], outputs->items[0]))
+			return reject_duplicates(outputs->items[i], outputs->items[0]);
 		if (stat(outputs->items[i], &st) == 0 && !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;
 		parity_add(m->set, path_plain(outputs->items[i]), parity_length(m->set), true);
@@ -167,7 +167,7 @@ static enum exit_code add_outputs(struct making *m)
 
 static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
 {
-	struct making *m = context;
+	struct parity_context *m = context;
 	struct parity_file *file = &m->set->files[index];
 	uint64_t left = at < file->size ? file->size - at : 0;
 	int r;
@@ -185,7 +185,7 @@ static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
 static int write_parity(void *context, uint64_t at, char *const *sums, size_t size,
 			struct thread_pool *pool)
 {
-	struct making *m = context;
+	struct parity_context *m = context;
 	int r = 0;
 
 	(void)pool;
@@ -200,7 +200,7 @@ static int write_parity(void *context, uint64_t at, char *const *sums, size_t si
 }
 
 /* Whether all files are still what they were. */
-static int confirm(const struct making *m, struct err *err)
+static int check_unchanged(const struct parity_context *m, struct err *err)
 {
 	for (size_t f = 0; f < m->set->data_count; f++) {
 		const struct stat *old = &m->stats[f];
@@ -214,17 +214,17 @@ static int confirm(const struct making *m, struct err *err)
 	return 0;
 }
 
-static int write_outputs(struct making *m, struct err *err)
+static int write_outputs(struct parity_context *m, struct err *err)
 {
 	const uint16_t exponents[PARITY_SUMS_MAX] = { 0, 1 };
-	const struct recode recode = { .jobs = m->config->jobs,
-				       .slice_count = m->set->data_count,
-				       .slice_size = parity_length(m->set),
-				       .exponents = exponents,
-				       .sum_count = m->set->parity_count,
-				       .context = m,
-				       .load = load,
-				       .done = write_parity };
+	const struct encode_job recode = { .jobs = m->config->jobs,
+					   .slice_count = m->set->data_count,
+					   .slice_size = parity_length(m->set),
+					   .exponents = exponents,
+					   .sum_count = m->set->parity_count,
+					   .context = m,
+					   .load = load,
+					   .done = write_parity };
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
 	int r = parity_write(m->set, &table); /* as large as it will be */
 
@@ -237,14 +237,14 @@ static int write_outputs(struct making *m, struct err *err)
 		restore_restrict(m->outputs[i].fd, m->config->outputs.items[i], m->stats,
 				 m->set->data_count);
 	if (r == 0) {
-		r = recode_run(&recode);
-		r = r < 0 ? err_set_errno(err, r) : confirm(m, err);
+		r = encode_run(&recode);
+		r = r < 0 ? err_set_errno(err, r) : check_unchanged(m, err);
 	}
 	buf_reset(&table);
 	if (r == 0)
 		r = parity_write(m->set, &table);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
-		r = members_write_table(m->outputs[i].fd, buf_span(&table), recode.slice_size);
+		r = raid_set_write_table(m->outputs[i].fd, buf_span(&table), recode.slice_size);
 		if (r == 0) /* here, so that both get their names at nearly the same time */
 			r = fd_sync(m->outputs[i].fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
@@ -255,7 +255,7 @@ static int write_outputs(struct making *m, struct err *err)
 	return r;
 }
 
-static enum exit_code make_parity(struct making *m, struct opt_operands operands)
+static enum exit_code make_parity(struct parity_context *m, struct opt_operands operands)
 {
 	enum exit_code code = add_operands(m, operands);
 	struct err err;
@@ -273,7 +273,7 @@ static enum exit_code make_parity(struct making *m, struct opt_operands operands
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }
 
-static void write_rows(const struct making *m, struct out *out)
+static void write_rows(const struct parity_context *m, struct out *out)
 {
 	for (size_t i = 0; i < m->set->parity_count; i++)
 		protect_write_row(out, m->config->outputs.items[i],
@@ -283,18 +283,18 @@ static void write_rows(const struct making *m, struct out *out)
 
 static enum exit_code parity_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	struct making m = { .config = config, .reader = SLICE_READER_INIT(&m.progress) };
-	struct folder_visit visit;
+	struct parity_context m = { .config = config, .reader = SLICE_READER_INIT(&m.progress) };
+	struct chdir_scope visit;
 	enum exit_code code = EXIT_NO_INPUT;
 
 	m.set = parity_new();
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
 		m.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;
-	if (folder_enter(&visit, m.config->directory)) {
+	if (chdir_enter(&visit, m.config->directory)) {
 		code = make_parity(&m, operands);
 		if (code == EXIT_YES && m.config->is_json)
 			write_rows(&m, out);
-		folder_leave(&visit);
+		chdir_leave(&visit);
 	}
 	slice_reader_release(&m.reader);
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)

@@ -42,7 +42,7 @@ static const char keep_failure[] = "cannot keep the input in TMPDIR, or else /tm
 /* --- What it should be. */
 
 /* The lines of one file, without their names. All must fit: the first may be a mere CRC. */
-struct wanted {
+struct expected_digests {
 	struct manifest_entry lines[LINES_MAX];
 	size_t count; /* more than LINES_MAX: the others were not kept */
 };
@@ -79,13 +79,13 @@ static enum exit_code read_digest(const char *text, int alg, struct manifest_ent
 	return EXIT_USAGE;
 }
 
-struct search {
+struct manifest_search {
 	struct manifest_reader reader;
 	struct buf names;
 	struct span name; /* of the file that is wanted */
-	struct wanted *out;
+	struct expected_digests *out;
 	struct buf decoded; /* a name of BagIt */
-	bool is_of_bagit;
+	bool is_bagit;
 	struct buf found; /* the name that `out` has in the manifest; empty: there is none yet */
 	bool is_exact; /* it is the wanted one, and not only its end is */
 	bool is_ambiguous; /* another name ends so too */
@@ -93,10 +93,10 @@ struct search {
 };
 
 /* "x.tar" means "dist/x.tar" too, if no other file of the manifest is called so. */
-static void compare_name(struct search *s, const struct manifest_entry *e)
+static void compare_name(struct manifest_search *s, const struct manifest_entry *e)
 {
-	struct span name = entry_name_plain(
-		s->is_of_bagit ? entry_name_of_bagit(e->name, &s->decoded) : e->name);
+	struct span name = entry_name_strip_dot(
+		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
 	bool is_same = span_equal(name, s->name);
 	bool is_end = !is_same && span_ends(name, s->name) &&
 		      name.data[name.len - s->name.len - 1] == '/';
@@ -114,9 +114,9 @@ static void compare_name(struct search *s, const struct manifest_entry *e)
 		s->out->lines[s->out->count - 1] = *e;
 }
 
-static bool look_at(void *context, struct span record, uint64_t number)
+static bool on_record(void *context, struct span record, uint64_t number)
 {
-	struct search *s = context;
+	struct manifest_search *s = context;
 	struct manifest_entry entry;
 	const char *why;
 
@@ -128,11 +128,11 @@ static bool look_at(void *context, struct span record, uint64_t number)
 }
 
 /* Reads the manifest to its end, where the HMAC is. EXIT_YES, or another code and a message. */
-static enum exit_code search_manifest(struct search *s, const struct pipe_config *c)
+static enum exit_code search_manifest(struct manifest_search *s, const struct pipe_config *c)
 {
-	const struct manifest_reading reading = { .record = look_at,
-						  .context = s,
-						  .is_zero = &s->reader.is_zero };
+	const struct manifest_file_handler reading = { .record = on_record,
+						       .context = s,
+						       .is_zero = &s->reader.is_zero };
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	enum exit_code code = mac_read_key(c->hmac, &key);
 	struct err err;
@@ -153,18 +153,19 @@ static enum exit_code search_manifest(struct search *s, const struct pipe_config
 	return code;
 }
 
-static enum exit_code find_digest(const struct pipe_config *c, const char *name, struct wanted *out)
+static enum exit_code find_digest(const struct pipe_config *c, const char *name,
+				  struct expected_digests *out)
 {
-	struct search s = { .reader = { .subject = entry_name_of_subject(c->manifest),
-					.algs_only = c->alg < 0 ? 0 : 1u << c->alg,
-					.algs_hint = manifest_algs_of_name(
-						span_str(path_name(c->manifest))) },
-			    .names = BUF_INIT(LIMIT_RECORD_BYTES),
-			    .found = BUF_INIT(LIMIT_RECORD_BYTES),
-			    .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
-			    .is_of_bagit = entry_name_is_of_bagit(c->manifest),
-			    .name = path_plain(name),
-			    .out = out };
+	struct manifest_search s = { .reader = { .subject = entry_name_from_manifest(c->manifest),
+						 .algs_only = c->alg < 0 ? 0 : 1u << c->alg,
+						 .algs_hint = manifest_algs_of_name(
+							 span_str(path_name(c->manifest))) },
+				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .is_bagit = entry_name_is_bagit_manifest(c->manifest),
+				     .name = path_plain(name),
+				     .out = out };
 	enum exit_code code = search_manifest(&s, c);
 	bool is_found = s.found.size > 0;
 
@@ -196,8 +197,8 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 
 /* --- What it is. */
 
-struct reading {
-	const struct wanted *wanted;
+struct pipe_input {
+	const struct expected_digests *expected;
 	struct digest *digests[DIGEST_COUNT]; /* that a line may be, or NULL */
 	struct checksum_run sums[LINES_MAX]; /* of the lines that have no digest */
 	uint64_t size;
@@ -205,14 +206,14 @@ struct reading {
 	char piece[PIECE_BYTES];
 };
 
-static int open_digests(struct reading *r, struct err *err)
+static int open_digests(struct pipe_input *r, struct err *err)
 {
 	uint32_t algs = 0;
 
-	for (size_t i = 0; i < r->wanted->count; i++) {
-		const struct manifest_entry *line = &r->wanted->lines[i];
+	for (size_t i = 0; i < r->expected->count; i++) {
+		const struct manifest_entry *line = &r->expected->lines[i];
 
-		algs |= line->algs | line->algs_else;
+		algs |= line->algs | line->algs_fallback;
 		if (line->algs == 0)
 			checksum_begin(&r->sums[i], &line->checksum);
 	}
@@ -222,7 +223,7 @@ static int open_digests(struct reading *r, struct err *err)
 	return 0;
 }
 
-static bool is_wanted(struct reading *r)
+static bool digest_matches(struct pipe_input *r)
 {
 	uint8_t results[DIGEST_COUNT][LIMIT_DIGEST_BYTES], sum[CHECKSUM_BYTES];
 	bool does_fit = true;
@@ -230,21 +231,21 @@ static bool is_wanted(struct reading *r)
 	for (int id = 0; id < DIGEST_COUNT; id++)
 		if (r->digests[id] != NULL && digest_end(r->digests[id], results[id]) < 0)
 			return false;
-	for (size_t i = 0; i < r->wanted->count && does_fit; i++) {
-		const struct manifest_entry *line = &r->wanted->lines[i];
+	for (size_t i = 0; i < r->expected->count && does_fit; i++) {
+		const struct manifest_entry *line = &r->expected->lines[i];
 
 		if (line->algs == 0)
 			checksum_end(&r->sums[i], sum);
 		does_fit = line->algs == 0 && memcmp(sum, line->digest, line->digest_size) == 0;
 		for (int id = 0; id < DIGEST_COUNT; id++)
-			does_fit |= ((line->algs | line->algs_else) >> id & 1) != 0 &&
+			does_fit |= ((line->algs | line->algs_fallback) >> id & 1) != 0 &&
 				    memcmp(results[id], line->digest, line->digest_size) == 0;
 		does_fit &= !line->has_size || line->size == r->size;
 	}
 	return does_fit;
 }
 
-static int keep_input(struct reading *r, int file, struct err *err)
+static int spool_input(struct pipe_input *r, int file, struct err *err)
 {
 	int64_t n = 0;
 	int written = 0;
@@ -255,8 +256,8 @@ static int keep_input(struct reading *r, int file, struct err *err)
 		for (int id = 0; id < DIGEST_COUNT; id++)
 			if (r->digests[id] != NULL)
 				digest_add(r->digests[id], piece);
-		for (size_t i = 0; i < r->wanted->count; i++)
-			if (r->wanted->lines[i].algs == 0)
+		for (size_t i = 0; i < r->expected->count; i++)
+			if (r->expected->lines[i].algs == 0)
 				checksum_add(&r->sums[i], piece);
 		r->size += piece.len;
 		written = fd_write(file, piece);
@@ -267,7 +268,7 @@ static int keep_input(struct reading *r, int file, struct err *err)
 	return written < 0 ? err_wrap(err, err_set_errno(err, written), keep_failure) : 0;
 }
 
-static int pass_on(struct reading *r, int file, struct out *out, struct err *err)
+static int copy_to_output(struct pipe_input *r, int file, struct out *out, struct err *err)
 {
 	uint64_t at = 0;
 	int64_t n;
@@ -279,25 +280,25 @@ static int pass_on(struct reading *r, int file, struct out *out, struct err *err
 	return n < 0 ? err_wrap(err, err_set_errno(err, (int)n), "not all was passed on") : 0;
 }
 
-static enum exit_code pass_if_wanted(const struct pipe_config *c, const struct wanted *wanted,
-				     struct out *out)
+static enum exit_code copy_if_verified(const struct pipe_config *c,
+				       const struct expected_digests *expected, struct out *out)
 {
 	const char *dir = getenv("TMPDIR");
-	struct reading *r = mem_zalloc(1, sizeof(*r));
+	struct pipe_input *r = mem_zalloc(1, sizeof(*r));
 	enum exit_code code = EXIT_IO;
 	struct err err;
 	int file = fd_open(dir == NULL || dir[0] == '\0' ? "/tmp" : dir, O_TMPFILE | O_RDWR, 0600);
 
-	r->wanted = wanted;
+	r->expected = expected;
 	progress_start(&r->progress, (enum progress_mode)c->progress);
 	if (file < 0)
 		(void)err_wrap(&err, err_set_errno(&err, file), keep_failure);
 	else if (open_digests(r, &err) < 0)
 		code = EXIT_UNAVAILABLE;
-	else if (keep_input(r, file, &err) == 0)
-		code = is_wanted(r) ? EXIT_YES : EXIT_NO;
+	else if (spool_input(r, file, &err) == 0)
+		code = digest_matches(r) ? EXIT_YES : EXIT_NO;
 	progress_end(&r->progress);
-	if (code == EXIT_YES && pass_on(r, file, out, &err) < 0)
+	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
 		code = EXIT_IO;
 	if (code != EXIT_YES)
 		log_error("%s", code == EXIT_NO ? "the input has another checksum: nothing was "
@@ -314,19 +315,19 @@ static enum exit_code pass_if_wanted(const struct pipe_config *c, const struct w
 static enum exit_code pipe_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct pipe_config *c = given;
-	struct wanted wanted = { .count = 1 };
+	struct expected_digests expected = { .count = 1 };
 	enum exit_code code;
 
 	if (c->hmac != NULL && c->manifest == NULL) {
 		log_error("--hmac: needs --manifest FILE: the HMAC is of a manifest");
 		return EXIT_USAGE;
 	}
-	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, wanted.lines)
-				   : find_digest(c, operands.items[0], &wanted);
+	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, expected.lines)
+				   : find_digest(c, operands.items[0], &expected);
 	if (code != EXIT_YES)
 		return code;
 	log_typed_input();
-	return pass_if_wanted(c, &wanted, out);
+	return copy_if_verified(c, &expected, out);
 }
 
 static struct pipe_config pipe_config = { .alg = -1 };

@@ -47,7 +47,7 @@ struct protect {
 	const struct protect_config *config;
 	struct out *out;
 	struct par2_set *set;
-	char folder[PATH_MAX]; /* absolute; names start here */
+	char directory[PATH_MAX]; /* absolute; names start here */
 	struct map names; /* the number of a file in stats */
 	struct stat *stats; /* before anything was read */
 	char **paths; /* in the order of the set */
@@ -56,7 +56,7 @@ struct protect {
 	enum exit_code code;
 };
 
-static void refuse(struct protect *p, const char *path, const char *why, enum exit_code code)
+static void reject_file(struct protect *p, const char *path, const char *why, enum exit_code code)
 {
 	log_error("%s: %s", path, why);
 	p->code = exit_worse(p->code, code);
@@ -67,12 +67,12 @@ static char *name_of(const struct protect *p, const char *path)
 {
 	char *dir = path_dir(path), *full = NULL;
 	char real[PATH_MAX];
-	size_t size = strcmp(p->folder, "/") == 0 ? 0 : strlen(p->folder);
+	size_t size = strcmp(p->directory, "/") == 0 ? 0 : strlen(p->directory);
 
 	if (realpath(dir, real) != NULL)
 		full = path_join(span_str(real), span_str(path_name(path)));
 	mem_free(dir);
-	if (full != NULL && memcmp(full, p->folder, size) == 0 && full[size] == '/') {
+	if (full != NULL && memcmp(full, p->directory, size) == 0 && full[size] == '/') {
 		char *name = mem_copy(full + size + 1, strlen(full + size + 1));
 
 		mem_free(full);
@@ -88,13 +88,15 @@ static void add_file(struct protect *p, const char *path, const struct stat *st)
 	size_t index = p->set->file_count;
 
 	if (name == NULL) {
-		refuse(p, path,
-		       "is not below the folder of the output; -C names the folder to start at",
-		       EXIT_USAGE);
+		reject_file(
+			p, path,
+			"is not below the folder of the output; -C names the folder to start at",
+			EXIT_USAGE);
 	} else if (st->st_size == 0) {
 		p->empty_files++;
 	} else if (index == PAR2_SLICES_MAX) {
-		refuse(p, path, "more than 32768 files: protect folders one by one", EXIT_USAGE);
+		reject_file(p, path, "more than 32768 files: protect folders one by one",
+			    EXIT_USAGE);
 	} else if (map_add(&p->names, span_str(name), index)) {
 		struct par2_file *file = par2_add_file(p->set);
 
@@ -128,18 +130,18 @@ static void add_operand(struct protect *p, const char *path)
 		int error = -errno;
 
 		(void)err_set_errno(&err, error);
-		refuse(p, path, err.text, exit_from_errno(error));
+		reject_file(p, path, err.text, exit_from_errno(error));
 	} else if (S_ISREG(st.st_mode)) {
 		add_file(p, path, &st);
 	} else if (!S_ISDIR(st.st_mode)) {
-		refuse(p, path, "not a regular file", EXIT_IO);
+		reject_file(p, path, "not a regular file", EXIT_IO);
 	} else if (!p->config->is_recursive) {
-		refuse(p, path, "is a directory (use -r)", EXIT_IO);
+		reject_file(p, path, "is a directory (use -r)", EXIT_IO);
 	} else {
 		walk(path, &walk_config);
-		if (walk_config.links_left_out > 0)
+		if (walk_config.links_skipped > 0)
 			log_warning("symbolic links left out: %llu",
-				    (unsigned long long)walk_config.links_left_out);
+				    (unsigned long long)walk_config.links_skipped);
 		if (walk_config.failures > 0)
 			p->code = exit_worse(p->code, EXIT_IO);
 	}
@@ -176,7 +178,7 @@ static uint64_t choose_slice_size(const struct protect *p)
 }
 
 /* False where the block size that the user asked for gives too many blocks. */
-static bool cut_files(struct protect *p)
+static bool split_into_slices(struct protect *p)
 {
 	uint64_t size = p->config->block_size;
 
@@ -206,7 +208,7 @@ static void make_paths(struct protect *p)
 	for (size_t f = 0; f < p->set->file_count; f++) {
 		if (p->paths[f] != NULL)
 			mem_free(p->paths[f]);
-		p->paths[f] = path_join(span_str(p->folder), span_str(p->set->files[f].name));
+		p->paths[f] = path_join(span_str(p->directory), span_str(p->set->files[f].name));
 	}
 }
 
@@ -275,7 +277,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 }
 
 /* Whether nothing of the names that the set will have is there. */
-static bool is_free(const char *stem)
+static bool are_names_unused(const char *stem)
 {
 	size_t count;
 	char **there = volumes_list(stem, &count);
@@ -304,7 +306,7 @@ static enum exit_code protect_operands(struct protect *p, struct opt_operands op
 		log_error("%s.par2: not written: there is nothing to protect", stem);
 		return EXIT_NO_INPUT;
 	}
-	return cut_files(p) ? write_set(p, stem) : EXIT_USAGE;
+	return split_into_slices(p) ? write_set(p, stem) : EXIT_USAGE;
 }
 
 /* Where the set goes, absolute once another folder is entered; NULL where that is not known. */
@@ -339,23 +341,24 @@ static enum exit_code protect_run(const void *config, struct opt_operands operan
 {
 	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
 	char *stem = choose_stem(p.config, operands);
-	char *folder = stem == NULL ? NULL : path_dir(stem);
-	struct folder_visit visit = { .left = -1 };
+	char *directory = stem == NULL ? NULL : path_dir(stem);
+	struct chdir_scope visit = { .left = -1 };
 	enum exit_code code = EXIT_USAGE;
 
 	p.set = par2_new();
 	map_init(&p.names, 0);
-	if (stem != NULL && !is_free(stem)) {
+	if (stem != NULL && !are_names_unused(stem)) {
 		code = EXIT_NO;
 	} else if (stem != NULL) {
 		code = EXIT_NO_INPUT;
-		if (!folder_enter(&visit, p.config->directory))
+		if (!chdir_enter(&visit, p.config->directory))
 			;
-		else if (realpath(p.config->directory != NULL ? "." : folder, p.folder) == NULL)
-			log_error("%s: no such folder", folder);
+		else if (realpath(p.config->directory != NULL ? "." : directory, p.directory) ==
+			 NULL)
+			log_error("%s: no such folder", directory);
 		else
 			code = protect_operands(&p, operands, stem);
-		folder_leave(&visit);
+		chdir_leave(&visit);
 	}
 	for (size_t f = 0; p.paths != NULL && f < p.set->file_count; f++)
 		mem_free(p.paths[f]);
@@ -363,7 +366,7 @@ static enum exit_code protect_run(const void *config, struct opt_operands operan
 	mem_free(p.stats);
 	map_release(&p.names);
 	par2_free(p.set);
-	mem_free(folder);
+	mem_free(directory);
 	mem_free(stem);
 	return code;
 }
@@ -390,7 +393,7 @@ static const struct opt protect_options[] = {
 	FLAG(protect_config, is_recursive, 1, "recursive", 'r',
 	     "protect the regular files in folders too"),
 	WALK_LIMITS(protect_config, limits),
-	FOLDER_OPTION(protect_config, directory),
+	CHDIR_OPTION(protect_config, directory),
 	JOBS(protect_config),
 	WRITTEN(protect_config),
 	PROGRESS(protect_config),

@@ -19,18 +19,18 @@
 
 #include "base/banned.h"
 
-struct set {
+struct open_set {
 	const char *path;
-	struct members *members; /* of a parity set; NULL for a PAR2 set */
+	struct raid_set *raid; /* of a parity set; NULL for a PAR2 set */
 	struct volumes volumes;
 	bool *is_named; /* for each file */
 	bool has_named;
 };
 
-struct job {
+struct repair_context {
 	const struct repair_config *config;
 	struct progress progress;
-	struct set *sets;
+	struct open_set *sets;
 	size_t set_count;
 	struct map set_files; /* resolved paths of the volumes and parity files of open sets */
 	char **files; /* the operands that are not sets */
@@ -46,11 +46,11 @@ struct job {
 /* Call realpath without a buffer on the stack, since resolve recurses. Return NULL on failure. */
 static char *real_path(const char *path)
 {
-	char *room = mem_alloc(PATH_MAX);
+	char *buffer = mem_alloc(PATH_MAX);
 
-	if (realpath(path, room) != NULL)
-		return room;
-	mem_free(room);
+	if (realpath(path, buffer) != NULL)
+		return buffer;
+	mem_free(buffer);
 	return NULL;
 }
 
@@ -113,44 +113,44 @@ static const uint64_t *find_path(const struct map *paths, const char *base, cons
 
 /* --- Sets. */
 
-static bool has_parity_set(const struct job *j, const struct members *m)
+static bool has_parity_set(const struct repair_context *j, const struct raid_set *m)
 {
 	for (size_t i = 0; i < j->set_count; i++)
-		if (j->sets[i].members != NULL &&
-		    span_equal(buf_span(&j->sets[i].members->table), buf_span(&m->table)))
+		if (j->sets[i].raid != NULL &&
+		    span_equal(buf_span(&j->sets[i].raid->table), buf_span(&m->table)))
 			return true;
 	return false;
 }
 
-static void release_set(struct set *s)
+static void release_set(struct open_set *s)
 {
-	if (s->members == NULL)
+	if (s->raid == NULL)
 		volumes_release(&s->volumes);
 	else
-		members_release(s->members);
-	mem_free(s->members);
+		raid_set_release(s->raid);
+	mem_free(s->raid);
 	mem_free(s->is_named);
 }
 
-static void open_parity_set(struct job *j, const char *path)
+static void open_parity_set(struct repair_context *j, const char *path)
 {
-	struct set s = { .path = path, .members = mem_alloc(sizeof(struct members)) };
-	enum exit_code code = members_open(s.members, path, &j->progress);
+	struct open_set s = { .path = path, .raid = mem_alloc(sizeof(struct raid_set)) };
+	enum exit_code code = raid_set_open(s.raid, path, &j->progress);
 
 	j->code = exit_worse(j->code, code);
-	if (code != EXIT_YES || has_parity_set(j, s.members)) {
+	if (code != EXIT_YES || has_parity_set(j, s.raid)) {
 		release_set(&s);
 		return;
 	}
-	for (size_t f = s.members->set->data_count; f < s.members->count; f++)
-		add_path(&j->set_files, j->config->directory, s.members->set->files[f].name);
+	for (size_t f = s.raid->set->data_count; f < s.raid->count; f++)
+		add_path(&j->set_files, j->config->directory, s.raid->set->files[f].name);
 	j->sets[j->set_count++] = s;
 }
 
 /* `repair *.par2` names every volume of a set, but the set is read only once. */
-static void open_par2_set(struct job *j, const char *path)
+static void open_par2_set(struct repair_context *j, const char *path)
 {
-	struct set s = { .path = path };
+	struct open_set s = { .path = path };
 	enum exit_code code;
 
 	if (find_path(&j->set_files, NULL, path) != NULL)
@@ -164,14 +164,14 @@ static void open_par2_set(struct job *j, const char *path)
 	j->sets[j->set_count++] = s;
 }
 
-static void open_sets(struct job *j, struct opt_operands operands)
+static void open_sets(struct repair_context *j, struct opt_operands operands)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < operands.count; i++) {
-		if (members_are_meant(operands.items[i]))
+		if (is_raid_file(operands.items[i]))
 			open_parity_set(j, operands.items[i]);
-		else if (i == 0 || volumes_are_meant(operands.items[i]))
+		else if (i == 0 || is_par2_file(operands.items[i]))
 			open_par2_set(j, operands.items[i]);
 		else
 			j->files[count++] = operands.items[i];
@@ -185,7 +185,7 @@ static void open_sets(struct job *j, struct opt_operands operands)
 /* --- Named files. */
 
 /* Return whether an operand names this file or a directory above it, and mark all that do. */
-static bool match_file(struct job *j, const char *base, const char *name)
+static bool match_file(struct repair_context *j, const char *base, const char *name)
 {
 	char *resolved = resolve_in(base, name);
 	size_t size = strlen(resolved);
@@ -205,24 +205,24 @@ static bool match_file(struct job *j, const char *base, const char *name)
 	return is_named;
 }
 
-static void match_set(struct job *j, struct set *s)
+static void match_set(struct repair_context *j, struct open_set *s)
 {
-	bool is_parity = s->members != NULL;
-	size_t count = is_parity ? s->members->count : s->volumes.set->file_count;
+	bool is_parity = s->raid != NULL;
+	size_t count = is_parity ? s->raid->count : s->volumes.set->file_count;
 
 	s->is_named = mem_zalloc(count, sizeof(*s->is_named));
 	for (size_t f = 0; f < count; f++) {
 		s->is_named[f] =
-			is_parity ? match_file(j, j->config->directory,
-					       s->members->set->files[f].name)
-				  : match_file(j, s->volumes.folder, s->volumes.set->files[f].name);
+			is_parity ? match_file(j, j->config->directory, s->raid->set->files[f].name)
+				  : match_file(j, s->volumes.directory,
+					       s->volumes.set->files[f].name);
 		s->has_named |= s->is_named[f];
 	}
 	j->has_named |= s->has_named;
 }
 
 /* Return false, after a message, if an operand is neither in a set nor a file to search. */
-static bool sort_files(struct job *j)
+static bool sort_files(struct repair_context *j)
 {
 	bool is_valid = true;
 
@@ -252,23 +252,23 @@ static bool sort_files(struct job *j)
 
 /* --- The verb. */
 
-static enum exit_code repair_set(struct job *j, struct set *s, struct out *out)
+static enum exit_code repair_set(struct repair_context *j, struct open_set *s, struct out *out)
 {
-	const struct par2_request request = {
+	const struct par2_repair_request request = {
 		.config = j->config,
 		.is_named = j->has_named ? s->is_named : NULL,
 		.searched = { .items = j->searched, .count = j->searched_count },
 		.is_used = j->is_used,
 	};
 
-	if (j->file_count > 0 && !s->has_named && (s->members != NULL || j->searched_count == 0))
+	if (j->file_count > 0 && !s->has_named && (s->raid != NULL || j->searched_count == 0))
 		return EXIT_YES;
-	if (s->members != NULL)
-		return parity_repair(s->members, s->path, j->config, s->is_named, out);
+	if (s->raid != NULL)
+		return raid_repair(s->raid, s->path, j->config, s->is_named, out);
 	return par2_repair(&s->volumes, s->path, &request, out);
 }
 
-static void repair_sets(struct job *j, struct out *out)
+static void repair_sets(struct repair_context *j, struct out *out)
 {
 	if (!sort_files(j)) {
 		j->code = exit_worse(j->code, EXIT_NO_INPUT);
@@ -288,11 +288,11 @@ static void repair_sets(struct job *j, struct out *out)
 
 static enum exit_code repair_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	struct job j = { .config = config,
-			 .sets = mem_zalloc(operands.count, sizeof(struct set)),
-			 .files = mem_zalloc(operands.count, sizeof(char *)),
-			 .searched = mem_zalloc(operands.count, sizeof(char *)),
-			 .is_used = mem_zalloc(operands.count, sizeof(bool)) };
+	struct repair_context j = { .config = config,
+				    .sets = mem_zalloc(operands.count, sizeof(struct open_set)),
+				    .files = mem_zalloc(operands.count, sizeof(char *)),
+				    .searched = mem_zalloc(operands.count, sizeof(char *)),
+				    .is_used = mem_zalloc(operands.count, sizeof(bool)) };
 
 	map_init(&j.set_files, 0);
 	map_init(&j.named, 0);
@@ -322,7 +322,7 @@ static const struct opt repair_options[] = {
 	FLAG(repair_config, overwrites_newer, 1, "overwrite-newer", 0,
 	     "also restore files that are newer than the set, undoing their edits"),
 	QUIET(repair_config),
-	FOLDER_OPTION(repair_config, directory),
+	CHDIR_OPTION(repair_config, directory),
 	JOBS(repair_config),
 	JSON(repair_config),
 	PROGRESS(repair_config),

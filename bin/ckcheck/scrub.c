@@ -30,7 +30,7 @@
 #include "base/banned.h"
 
 struct scrub_config {
-	struct check_config check; /* first: its options are rows of the same form */
+	struct verify_config check; /* first: its options are rows of the same form */
 	const char *budget; /* 5%, 20G or 2h; NULL: all files */
 	const char *state; /* NULL: beside the manifest */
 };
@@ -40,7 +40,7 @@ enum {
 	WAIT_BYTES = 64 << 20 /* in flight at most when time is short, but for large files */
 };
 
-enum unit {
+enum budget_unit {
 	UNIT_NONE,
 	UNIT_SHARE, /* thousandths of a per cent */
 	UNIT_BYTES,
@@ -51,7 +51,7 @@ enum unit {
 enum pass {
 	PASS_SIZES, /* and where the last file stands */
 	PASS_DAMAGED, /* files that were not OK */
-	PASS_BEHIND_LAST,
+	PASS_AFTER_LAST,
 	PASS_UP_TO_LAST
 };
 
@@ -74,8 +74,8 @@ struct scrub {
 	uint64_t number; /* of the entry in this pass, from 1 on */
 	uint64_t begin; /* number of the first one to read */
 	uint64_t bytes; /* of all files */
-	bool is_any_there;
-	enum unit unit;
+	bool has_existing_file;
+	enum budget_unit unit;
 	uint64_t budget, spent, files;
 	uint64_t start_ms;
 	uint64_t waiting_bytes, waiting_files;
@@ -85,7 +85,7 @@ struct scrub {
 
 /* --- The budget. */
 
-static enum unit parse_budget(const char *text, uint64_t *out)
+static enum budget_unit parse_budget(const char *text, uint64_t *out)
 {
 	struct span s = span_str(text);
 	bool has_unit = s.len > 0 && (s.data[s.len - 1] < '0' || s.data[s.len - 1] > '9');
@@ -197,7 +197,7 @@ static bool save_state(struct scrub *s)
 /* --- The files. */
 
 /* What is in memory says nothing of the disk: the system may forget it. */
-static void forget_cached(const struct manifest_entry *e)
+static void drop_page_cache(const struct manifest_entry *e)
 {
 	char *path = mem_copy(e->name.data, e->name.len);
 	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
@@ -211,26 +211,26 @@ static void forget_cached(const struct manifest_entry *e)
 static bool stat_file(const struct manifest_entry *e, struct stat *st)
 {
 	char *path = mem_copy(e->name.data, e->name.len);
-	bool is_there = stat(path, st) == 0;
+	bool exists = stat(path, st) == 0;
 
 	mem_free(path);
-	return is_there;
+	return exists;
 }
 
-static enum check_wish read_file(struct scrub *s, const struct manifest_entry *e)
+static enum verify_action read_file(struct scrub *s, const struct manifest_entry *e)
 {
 	struct stat st = { .st_size = 0 };
 
 	if (stat_file(e, &st) && S_ISREG(st.st_mode))
-		forget_cached(e);
+		drop_page_cache(e);
 	s->spent += (uint64_t)st.st_size;
 	s->waiting_bytes += (uint64_t)st.st_size;
 	s->waiting_files++;
 	if (s->unit != UNIT_MS || s->waiting_bytes < WAIT_BYTES ||
 	    s->waiting_files < thread_pool_threads(s->config->check.jobs))
-		return CHECK_READ;
+		return VERIFY_READ;
 	s->waiting_bytes = s->waiting_files = 0;
-	return CHECK_READ_AND_WAIT;
+	return VERIFY_READ_AND_WAIT;
 }
 
 static uint64_t distance(uint64_t a, uint64_t b)
@@ -238,7 +238,7 @@ static uint64_t distance(uint64_t a, uint64_t b)
 	return a > b ? a - b : b - a;
 }
 
-static void look_at(struct scrub *s, const struct manifest_entry *e, uint64_t *damage)
+static void inspect_entry(struct scrub *s, const struct manifest_entry *e, uint64_t *damage)
 {
 	struct stat st;
 
@@ -249,13 +249,14 @@ static void look_at(struct scrub *s, const struct manifest_entry *e, uint64_t *d
 	    (s->begin == 0 ||
 	     distance(s->number, s->last_number) <= distance(s->begin - 1, s->last_number)))
 		s->begin = s->number + 1;
-	if ((s->unit == UNIT_SHARE || !s->is_any_there) && stat_file(e, &st)) {
-		s->is_any_there = true;
+	if ((s->unit == UNIT_SHARE || !s->has_existing_file) && stat_file(e, &st)) {
+		s->has_existing_file = true;
 		s->bytes += (uint64_t)st.st_size;
 	}
 }
 
-static enum check_wish see_record(void *context, struct span record, const struct manifest_entry *e)
+static enum verify_action on_record(void *context, struct span record,
+				    const struct manifest_entry *e)
 {
 	struct scrub *s = context;
 	struct stat st;
@@ -264,17 +265,17 @@ static enum check_wish see_record(void *context, struct span record, const struc
 
 	(void)record; /* the entry says all */
 	if (e == NULL)
-		return CHECK_SKIP;
+		return VERIFY_SKIP;
 	s->number++;
 	damage = map_find(&s->damaged, e->name);
 	switch (s->pass) {
 	case PASS_SIZES:
-		look_at(s, e, damage);
-		return CHECK_SKIP;
+		inspect_entry(s, e, damage);
+		return VERIFY_SKIP;
 	case PASS_DAMAGED:
 		is_next = damage != NULL;
 		break;
-	case PASS_BEHIND_LAST:
+	case PASS_AFTER_LAST:
 		is_next = s->number >= s->begin;
 		break;
 	case PASS_UP_TO_LAST:
@@ -283,10 +284,10 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	}
 	is_first = damage != NULL && (*damage & IS_FIRST) != 0;
 	if (!is_next || (is_first && s->pass != PASS_DAMAGED))
-		return CHECK_SKIP;
+		return VERIFY_SKIP;
 	/* To say again that a file is missing costs nothing. */
 	if (!is_first && !has_budget(s) && (s->pass != PASS_DAMAGED || stat_file(e, &st)))
-		return CHECK_SKIP;
+		return VERIFY_SKIP;
 	if (s->pass == PASS_DAMAGED && damage != NULL)
 		*damage |= IS_FIRST;
 	s->files += s->pass != PASS_DAMAGED;
@@ -302,7 +303,7 @@ static void confirm_line(uint64_t *damage)
 		*damage &= ~(uint64_t)IS_DAMAGED;
 }
 
-static bool see_verdict(void *context, const struct hash_job *job)
+static bool on_verdict(void *context, const struct hash_job *job)
 {
 	struct scrub *s = context;
 	struct span name = span_str(job->path);
@@ -326,10 +327,10 @@ static bool see_verdict(void *context, const struct hash_job *job)
 }
 
 /* What is known once the manifest was gone through. False where nothing can be read. */
-static bool begin(struct scrub *s)
+static bool start_reading(struct scrub *s)
 {
-	if (!s->is_any_there) {
-		check_log_no_files(s->manifest, "nothing was read");
+	if (!s->has_existing_file) {
+		verify_log_no_files(s->manifest, "nothing was read");
 		s->code = EXIT_NO;
 		return false;
 	}
@@ -346,7 +347,7 @@ static bool begin(struct scrub *s)
 	return save_state(s); /* better told now than after hours */
 }
 
-static uint64_t share_of(const void *context, uint64_t bytes)
+static uint64_t estimate_bytes(const void *context, uint64_t bytes)
 {
 	const struct scrub *s = context;
 	uint64_t budget = 0;
@@ -368,11 +369,12 @@ static bool begin_pass(void *context)
 {
 	struct scrub *s = context;
 
-	if (s->number == 0 || s->pass == PASS_UP_TO_LAST || (s->pass == PASS_SIZES && !begin(s)))
+	if (s->number == 0 || s->pass == PASS_UP_TO_LAST ||
+	    (s->pass == PASS_SIZES && !start_reading(s)))
 		return false;
-	if (s->pass == PASS_BEHIND_LAST && !has_budget(s))
+	if (s->pass == PASS_AFTER_LAST && !has_budget(s))
 		return false;
-	if (s->pass == PASS_BEHIND_LAST)
+	if (s->pass == PASS_AFTER_LAST)
 		s->last_number = 0;
 	s->number = 0;
 	s->pass++;
@@ -400,11 +402,11 @@ static enum exit_code scrub_run(const void *config, struct opt_operands operands
 			   .manifest = operands.items[0],
 			   .last = BUF_INIT(LIMIT_RECORD_BYTES),
 			   .start_ms = clock_now_ms() };
-	const struct check_listener listener = {
-		.record = see_record,
-		.entry = see_verdict,
+	const struct verify_listener listener = {
+		.record = on_record,
+		.entry = on_verdict,
 		.again = begin_pass,
-		.share = share_of,
+		.share = estimate_bytes,
 		.context = &s,
 	};
 	enum exit_code code;
@@ -413,16 +415,16 @@ static enum exit_code scrub_run(const void *config, struct opt_operands operands
 		log_error("-: the manifest must be a file, for it is read several times");
 		return EXIT_USAGE;
 	}
-	if (c->state != NULL && !own_files_may_hold_state(c->state, "last\t"))
+	if (c->state != NULL && !sidecars_may_hold_state(c->state, "last\t"))
 		return EXIT_USAGE;
 	map_init(&s.damaged, 0);
-	s.state = c->state == NULL ? own_files_path(s.manifest, OWN_SCRUB_STATE)
-				   : own_files_path(c->state, "");
+	s.state = c->state == NULL ? sidecars_path(s.manifest, SIDECAR_SCRUB_STATE)
+				   : sidecars_path(c->state, "");
 	if (c->budget != NULL)
 		s.unit = parse_budget(c->budget, &s.budget);
 	code = read_state(&s);
 	if (code == EXIT_YES)
-		code = check_listed(&c->check, operands, out, &listener);
+		code = verify_with_listener(&c->check, operands, out, &listener);
 	if (s.files > 0 && s.code == EXIT_YES)
 		(void)save_state(&s); /* the code says it */
 	if (s.files > 0)
@@ -443,11 +445,11 @@ static const struct opt scrub_options[] = {
 	  .validate = validate_budget,
 	  .offset = offsetof(struct scrub_config, budget),
 	  .help = "read so much this time: 5%, 20G or 2h (default: all files)" },
-	QUIET(check_config),
-	ZERO(check_config, "end verdicts with NUL and escape nothing"),
-	STATE(scrub_config, OWN_SCRUB_STATE),
+	QUIET(verify_config),
+	ZERO(verify_config, "end verdicts with NUL and escape nothing"),
+	STATE(scrub_config, SIDECAR_SCRUB_STATE),
 	VERIFYING,
-	HASHING(check_config),
+	HASHING(verify_config),
 	{ .name = NULL },
 };
 

@@ -38,7 +38,7 @@ struct sum_config {
 	const char *output; /* file, or NULL for stdout */
 	uint64_t jobs; /* 0: as many as processors */
 	int progress; /* enum progress_mode */
-	int reading; /* enum hash_reading */
+	int reading; /* enum hash_cache_mode */
 	struct walk_limits limits;
 	const char *hmac; /* file with a key, or NULL */
 	uint64_t size_max; /* of a file on a web server */
@@ -74,8 +74,8 @@ struct sum {
 	struct algorithms algorithms;
 	struct hash_pool *hash_pool;
 	struct out *out;
-	struct own_files outputs; /* where the manifest goes, to leave it out of itself */
-	struct own_files own; /* its state, which is left out without a word */
+	struct sidecars outputs; /* where the manifest goes, to leave it out of itself */
+	struct sidecars sidecars; /* its state, which is left out without a word */
 	struct walk_config walk;
 	uint64_t summed, failures;
 	bool has_bad_operand;
@@ -109,11 +109,11 @@ static bool is_skipped(struct sum *s, const struct hash_job *job)
 		return false;
 	if (!S_ISREG(st.st_mode)) { /* something is mounted on it */
 		log_warning("%s: skipped: not a regular file", job->path);
-	} else if (own_files_has(&s->outputs, &st)) {
+	} else if (sidecars_has(&s->outputs, &st)) {
 		log_warning("%s: skipped: it is the output", job->path);
-		own_files_add_manifest(&s->own, job->path); /* its state comes behind it */
+		sidecars_add_manifest(&s->sidecars, job->path); /* its state comes behind it */
 	} else {
-		return own_files_has(&s->own, &st);
+		return sidecars_has(&s->sidecars, &st);
 	}
 	return true;
 }
@@ -182,13 +182,13 @@ static bool submit_walked(void *context, const char *path, const struct stat *st
 static void sum_operand(struct sum *s, const char *path)
 {
 	struct stat st;
-	bool is_there = strcmp(path, "-") != 0 && stat(path, &st) == 0;
+	bool exists = strcmp(path, "-") != 0 && stat(path, &st) == 0;
 
-	if (!is_there && download_is_url(path)) {
+	if (!exists && download_is_url(path)) {
 		submit(s, path, HASH_FETCHED);
-	} else if (is_there && own_files_has(&s->outputs, &st)) {
+	} else if (exists && sidecars_has(&s->outputs, &st)) {
 		log_warning("%s: skipped: it is the output", path);
-	} else if (!is_there || !S_ISDIR(st.st_mode)) {
+	} else if (!exists || !S_ISDIR(st.st_mode)) {
 		submit(s, path, HASH_NAMED);
 	} else if (s->config->is_recursive) {
 		walk(path, &s->walk);
@@ -214,9 +214,9 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		.progress = (enum progress_mode)s->config->progress,
 		.count = walk_count,
 		.count_context = &sizes,
-		.reading = (enum hash_reading)s->config->reading,
+		.reading = (enum hash_cache_mode)s->config->reading,
 	};
-	struct folder_visit visit;
+	struct chdir_scope visit;
 
 	if (operands.count == 0)
 		operands = (struct opt_operands){
@@ -230,7 +230,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		.limits = &s->config->limits,
 		.follows_links = s->config->follows_links != 0,
 	};
-	if (!folder_enter(&visit, s->config->directory)) {
+	if (!chdir_enter(&visit, s->config->directory)) {
 		s->has_bad_operand = true;
 		return EXIT_NO_INPUT;
 	}
@@ -249,16 +249,16 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 	for (size_t i = 0; i < operands.count && s->out->error == 0; i++)
 		sum_operand(s, operands.items[i]);
 	hash_pool_close(s->hash_pool);
-	folder_leave(&visit);
+	chdir_leave(&visit);
 	walk_log_links(&s->walk);
 	s->failures += s->walk.failures;
 	return s->failures > 0 ? exit_worse(s->code, EXIT_IO) : s->code;
 }
 
 /* By what update has noted, files would count as written since their new lines were made. */
-static void remove_stamps(const char *manifest)
+static void remove_stat_cache(const char *manifest)
 {
-	char *path = own_files_path(manifest, OWN_UPDATE_STATE);
+	char *path = sidecars_path(manifest, SIDECAR_UPDATE_STATE);
 
 	(void)unlink(path); /* mostly there is none */
 	mem_free(path);
@@ -274,15 +274,15 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	enum exit_code code;
 	int r;
 
-	own_files_add_manifest(&s->own, path);
-	own_files_add(&s->outputs, path);
+	sidecars_add_manifest(&s->sidecars, path);
+	sidecars_add(&s->outputs, path);
 	r = file_replace_open(&file, path, &err);
 	if (r < 0) {
 		log_error("%s: not written: %s", path, err.text);
 		file_replace_release(&file);
 		return exit_not_written(r);
 	}
-	own_files_add_open(&s->outputs, file.fd);
+	sidecars_add_fd(&s->outputs, file.fd);
 	out_open(&out, file.fd);
 	s->out = &out;
 	code = sum_operands(s, operands);
@@ -303,7 +303,7 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 		log_error("%s: not written: %s", path, err.text);
 		code = EXIT_IO;
 	} else {
-		remove_stamps(path);
+		remove_stat_cache(path);
 		if (s->failures > 0)
 			log_error("%s: written without files that are named above: %llu", path,
 				  (unsigned long long)s->failures);
@@ -335,7 +335,7 @@ static enum exit_code choose_format(struct sum *s)
 		s->style = is_cksum && f->style == MANIFEST_UNTAGGED ? MANIFEST_CKSUM
 								     : MANIFEST_TAGGED;
 	if (s->style == MANIFEST_UNTAGGED && s->config->output != NULL &&
-	    entry_name_is_of_bagit(s->config->output))
+	    entry_name_is_bagit_manifest(s->config->output))
 		s->style = MANIFEST_BAGIT; /* as it will be read */
 	if (f->algs == UINT32_MAX ||
 	    (a->count == 1 && ((f->algs & a->digests) != 0 || (f->algs == 0 && is_cksum))))
@@ -361,7 +361,7 @@ static enum exit_code read_key(struct sum *s)
 			"--hmac: needs -o FILE, and no --json: the HMAC is of the whole manifest");
 		return EXIT_USAGE;
 	}
-	if (own_files_are_same(s->config->output, s->config->hmac)) {
+	if (sidecars_are_same(s->config->output, s->config->hmac)) {
 		log_error("%s: is the key, and is not replaced", s->config->output);
 		return EXIT_USAGE;
 	}
@@ -393,7 +393,7 @@ static enum exit_code sum_run(const void *config, struct opt_operands operands, 
 		buf_release(&s.key);
 		return code;
 	}
-	own_files_add_open(&s.outputs, STDOUT_FILENO);
+	sidecars_add_fd(&s.outputs, STDOUT_FILENO);
 	return sum_operands(&s, operands);
 }
 
@@ -424,7 +424,7 @@ static const struct opt sum_options[] = {
 	FLAG(sum_config, format, SUM_FORMAT_TAG, "tag", 0, "write BSD lines: SHA256 (NAME) = HEX"),
 	ZERO(sum_config, "end records with NUL and escape nothing"),
 	OUTPUT(sum_config, "replace FILE by the manifest, in one step at the end"),
-	FOLDER_OPTION(sum_config, directory),
+	CHDIR_OPTION(sum_config, directory),
 	MAC_OPTION(sum_config, hmac,
 		   "with -o: put an HMAC behind the manifest, so that nobody can forge it"),
 	MAX_SIZE(sum_config),

@@ -56,7 +56,7 @@ enum verdict {
 static const char *const verdict_names[VERDICTS] = { "OK",      "FAILED",     "TRAILING",
 						     "UNKNOWN", "UNREADABLE", "UNSTABLE" };
 
-struct job {
+struct test_job {
 	char *path;
 	bool is_walked;
 	enum verdict verdict; /* this and err are the result */
@@ -76,13 +76,13 @@ struct test {
 	struct progress progress;
 	struct worker workers[LIMIT_JOBS]; /* each used by its own thread alone */
 	uint64_t counts[VERDICTS];
-	struct first_names bad;
+	struct failure_sample bad;
 	enum exit_code code;
 };
 
 /* --- One file, on a thread of the pool. */
 
-struct input {
+struct test_source {
 	int fd;
 	uint64_t size; /* UINT64_MAX: a pipe */
 	const char *path;
@@ -91,7 +91,7 @@ struct input {
 
 static int64_t read_input(void *context, void *bytes, size_t size, uint64_t offset)
 {
-	struct input *i = context;
+	struct test_source *i = context;
 	int64_t n = i->size == UINT64_MAX ? fd_read_full(i->fd, bytes, size)
 					  : fd_read_at(i->fd, bytes, size, offset);
 
@@ -112,7 +112,7 @@ static enum verdict verdict_of(int r, uint64_t trailing, struct err *err)
 	return r == -EBADMSG ? FAILED : r == -ENOTSUP ? UNKNOWN : UNREADABLE;
 }
 
-static enum verdict test_input(struct job *job, struct worker *w, struct input *input)
+static enum verdict test_input(struct test_job *job, struct worker *w, struct test_source *input)
 {
 	const struct reader_source source = { .load = read_input,
 					      .context = input,
@@ -136,11 +136,13 @@ static enum verdict test_input(struct job *job, struct worker *w, struct input *
 	return verdict_of(r, trailing, &job->err);
 }
 
-static enum verdict test_file(struct test *t, struct job *job, struct worker *w)
+static enum verdict test_file(struct test *t, struct test_job *job, struct worker *w)
 {
 	bool is_stdin = strcmp(job->path, "-") == 0 && !job->is_walked;
 	int flags = O_RDONLY | O_NOCTTY | (job->is_walked ? O_NOFOLLOW | O_NONBLOCK : 0);
-	struct input input = { .size = UINT64_MAX, .path = job->path, .progress = &t->progress };
+	struct test_source input = { .size = UINT64_MAX,
+				     .path = job->path,
+				     .progress = &t->progress };
 	enum verdict verdict;
 	struct stat before, after;
 	int fd;
@@ -171,7 +173,7 @@ static enum verdict test_file(struct test *t, struct job *job, struct worker *w)
 static void work(void *context, void *arg, unsigned thread)
 {
 	struct test *t = context;
-	struct job *job = arg;
+	struct test_job *job = arg;
 
 	job->verdict = test_file(t, job, &t->workers[thread]);
 	if (job->verdict == UNSTABLE) /* once more, as hasher_run does */
@@ -180,7 +182,7 @@ static void work(void *context, void *arg, unsigned thread)
 
 /* --- The answer, in the order of the files. */
 
-static enum exit_code code_of(enum verdict verdict)
+static enum exit_code exit_code_of(enum verdict verdict)
 {
 	switch (verdict) {
 	case OK:
@@ -199,7 +201,7 @@ static enum exit_code code_of(enum verdict verdict)
 	return EXIT_INTERNAL;
 }
 
-static void write_verdict(const struct test *t, const struct job *job)
+static void write_verdict(const struct test *t, const struct test_job *job)
 {
 	const struct test_config *c = t->config;
 	struct row row;
@@ -217,15 +219,15 @@ static void write_verdict(const struct test *t, const struct job *job)
 static void done(void *context, void *arg)
 {
 	struct test *t = context;
-	struct job *job = arg;
+	struct test_job *job = arg;
 
 	t->progress.files++;
 	t->counts[job->verdict]++;
-	t->code = exit_worse(t->code, code_of(job->verdict));
+	t->code = exit_worse(t->code, exit_code_of(job->verdict));
 	if (job->verdict != SKIPPED) {
 		write_verdict(t, job);
 		if (job->verdict != OK)
-			first_names_add(&t->bad, job->path);
+			failure_sample_add(&t->bad, job->path);
 		if (job->verdict != OK && !t->config->is_status)
 			log_error("%s: %s", job->path, job->err.text);
 	}
@@ -244,7 +246,7 @@ static void flush(void *context)
 
 static void submit(struct test *t, const char *path, bool is_walked)
 {
-	struct job *job = thread_pool_job(t->pool);
+	struct test_job *job = thread_pool_job(t->pool);
 
 	job->path = mem_copy(path, strlen(path));
 	job->is_walked = is_walked;
@@ -284,9 +286,9 @@ static void test_operand(struct test *t, const char *path)
 		t->code = exit_worse(t->code, EXIT_IO);
 	} else {
 		walk(path, &config);
-		if (config.links_left_out > 0 && !t->config->is_quiet)
+		if (config.links_skipped > 0 && !t->config->is_quiet)
 			log_warning("%s: symbolic links left out: %llu", path,
-				    (unsigned long long)config.links_left_out);
+				    (unsigned long long)config.links_skipped);
 		if (config.failures > 0)
 			t->code = exit_worse(t->code, EXIT_IO);
 	}
@@ -309,7 +311,7 @@ static void log_summary(const struct test *t)
 	if (files > 1 && files > t->counts[OK])
 		log_error("%llu files: %s%s", (unsigned long long)files, text.data,
 			  t->config->is_quiet || t->counts[OK] == 0 ? ""
-								    : first_names_text(&t->bad));
+								    : failure_sample_text(&t->bad));
 	if (files == 0 && t->code == EXIT_YES)
 		log_error("there is no gzip, zlib, zip or PNG file to test");
 	buf_release(&text);
@@ -322,7 +324,7 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	struct walk_sizes sizes = { .limits = &t.config->limits };
 	const struct thread_pool_config pool = { .threads = thread_pool_threads(t.config->jobs),
 						 .window = WINDOW,
-						 .job_size = sizeof(struct job),
+						 .job_size = sizeof(struct test_job),
 						 .work = work,
 						 .done = done,
 						 .idle = flush,
@@ -348,7 +350,7 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	flush(&t); /* the verdicts stand before their sum */
 	if (!t.config->is_status)
 		log_summary(&t);
-	first_names_release(&t.bad);
+	failure_sample_release(&t.bad);
 	if (t.code == EXIT_YES && t.counts[OK] == 0)
 		return EXIT_NO_INPUT;
 	return t.code;

@@ -36,7 +36,7 @@
 #include "base/banned.h"
 
 struct update_config {
-	struct check_config check; /* first: its options are rows of the same form */
+	struct verify_config check; /* first: its options are rows of the same form */
 	int is_deleting; /* lines of files that are gone */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *state; /* NULL: beside the manifest */
@@ -64,27 +64,27 @@ struct difference {
 };
 
 /* Why a difference is not accepted as an edit. */
-enum doubt {
-	DOUBT_NONE,
-	DOUBT_SAME_TIME,
-	DOUBT_OLDER_TIME,
-	DOUBT_COPY,
-	DOUBT_FAILED_BEFORE,
-	DOUBT_COUNT
+enum suspicion {
+	SUSPICION_NONE,
+	SUSPICION_SAME_TIME,
+	SUSPICION_OLDER_TIME,
+	SUSPICION_COPY,
+	SUSPICION_FAILED_BEFORE,
+	SUSPICION_COUNT
 };
 
 struct update {
 	const struct update_config *config;
 	struct out *out;
-	struct lines lines;
-	struct map fresh; /* names that the manifest lacked, without "./" */
-	struct absent absent; /* by index of their first line */
+	struct manifest_edit lines;
+	struct map new_files; /* names that the manifest lacked, without "./" */
+	struct move_detect moves; /* by index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;
 	struct difference *differences; /* not judged yet */
 	size_t difference_count, difference_cap;
-	struct own_files own;
-	struct spellings folder; /* that is walked */
+	struct sidecars sidecars;
+	struct path_aliases directory; /* that is walked */
 	struct hash_pool *pool;
 	struct out text; /* one line at a time */
 	uint32_t algs_new; /* bits of what a new file gets a line of */
@@ -93,14 +93,14 @@ struct update {
 	bool is_lost; /* no file of the manifest was found: the disk may not be mounted */
 	uint64_t bytes; /* of listed files that are read */
 	uint64_t saved_ms;
-	uint64_t missing, failed[DOUBT_COUNT];
-	struct first_names names_missing, names_failed[DOUBT_COUNT];
+	uint64_t missing, failed[SUSPICION_COUNT];
+	struct failure_sample names_missing, names_failed[SUSPICION_COUNT];
 	enum exit_code code;
 };
 
 static void write_row(const struct update *u, const char *verdict, const char *path)
 {
-	check_write_row(&u->config->check, u->out, verdict, path, NULL);
+	verify_write_row(&u->config->check, u->out, verdict, path, NULL);
 }
 
 /* The same of what is as it should be, for the manifest has it now. */
@@ -108,7 +108,7 @@ static void write_change(const struct update *u, const char *verdict, const char
 			 const char *from)
 {
 	if (!u->config->check.is_quiet)
-		check_write_row(&u->config->check, u->out, verdict, path, from);
+		verify_write_row(&u->config->check, u->out, verdict, path, from);
 }
 
 /* --- Judging differences. */
@@ -143,9 +143,9 @@ static struct span make_text(struct update *u, enum manifest_style style, uint32
 }
 
 /* Record the current contents of a file. `from` is its previous name, or NULL. */
-static void adopt(struct update *u, const struct difference *d, const char *from)
+static void record_contents(struct update *u, const struct difference *d, const char *from)
 {
-	struct line_of_file *l;
+	struct manifest_edit_line *l;
 	struct span text;
 	uint32_t alg;
 
@@ -156,27 +156,27 @@ static void adopt(struct update *u, const struct difference *d, const char *from
 		for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
 			alg = algs & -algs;
 			text = make_text(u, u->lines.style, alg, d->path, digest_of(d, alg));
-			l = lines_add(&u->lines, text);
+			l = manifest_edit_add(&u->lines, text);
 			l->first = first;
-			l->stamp = stamp_to_keep(&d->stamp);
+			l->stamp = stamp_to_record(&d->stamp);
 		}
 		write_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
 		return;
 	}
 	l = &u->lines.items[d->line];
-	alg = lines_settle_alg(&u->lines, l);
+	alg = manifest_edit_resolve_alg(&u->lines, l);
 	text = make_text(u, l->style, alg, d->path, digest_of(d, alg));
 	l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
-	l->stamp = stamp_to_keep(&d->stamp);
-	if (!u->lines.items[l->first].is_told_changed)
+	l->stamp = stamp_to_record(&d->stamp);
+	if (!u->lines.items[l->first].is_change_reported)
 		write_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
-	u->lines.items[l->first].is_told_changed = true;
+	u->lines.items[l->first].is_change_reported = true;
 }
 
-static void report_failed(struct update *u, const char *path, enum doubt doubt)
+static void report_failed(struct update *u, const char *path, enum suspicion suspicion)
 {
-	u->failed[doubt]++;
-	first_names_add(&u->names_failed[doubt], path);
+	u->failed[suspicion]++;
+	failure_sample_add(&u->names_failed[suspicion], path);
 	write_row(u, "FAILED", path);
 }
 
@@ -201,38 +201,39 @@ static bool is_accepted(const struct update *u, const char *path)
 	return false;
 }
 
-static enum doubt find_doubt(const struct update *u, const struct difference *d,
-			     const struct stamp *then)
+static enum suspicion find_suspicion(const struct update *u, const struct difference *d,
+				     const struct stamp *then)
 {
 	enum stamp_age age = stamp_age(&d->stamp, then);
 
 	if (is_accepted(u, d->path))
-		return DOUBT_NONE;
+		return SUSPICION_NONE;
 	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
 		if (age == STAMP_NEWER && stamp_has_failed_with(then, first_digest(d, algs)))
-			return DOUBT_FAILED_BEFORE;
+			return SUSPICION_FAILED_BEFORE;
 	if (age == STAMP_NEWER)
-		return copy_evidence_explains(&u->copies, &d->stamp, then) ? DOUBT_COPY
-									   : DOUBT_NONE;
-	return age == STAMP_SAME || stamp_is_none(then) ? DOUBT_SAME_TIME : DOUBT_OLDER_TIME;
+		return copy_evidence_explains(&u->copies, &d->stamp, then) ? SUSPICION_COPY
+									   : SUSPICION_NONE;
+	return age == STAMP_SAME || stamp_is_none(then) ? SUSPICION_SAME_TIME
+							: SUSPICION_OLDER_TIME;
 }
 
 /* Judge a listed file against its own line. */
-static void judge_in_place(struct update *u, const struct difference *d)
+static void classify_listed(struct update *u, const struct difference *d)
 {
-	struct line_of_file *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
-	enum doubt doubt = find_doubt(u, d, &l->stamp);
+	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
+	enum suspicion suspicion = find_suspicion(u, d, &l->stamp);
 
-	if (doubt == DOUBT_NONE) {
-		adopt(u, d, NULL);
+	if (suspicion == SUSPICION_NONE) {
+		record_contents(u, d, NULL);
 		return;
 	}
 	/* The next update must fail too, although it will see no evidence of a copy. */
 	l->stamp = stamp_of_failed(&d->stamp, &l->stamp, first_digest(d, l->algs));
-	u->lines.is_restamped = true;
-	if (!first->is_told_failed)
-		report_failed(u, d->path, doubt);
-	first->is_told_failed = true;
+	u->lines.is_cache_changed = true;
+	if (!first->is_failure_reported)
+		report_failed(u, d->path, suspicion);
+	first->is_failure_reported = true;
 }
 
 /* Return whether the file matches all comparable lines of an entry, and at least one. */
@@ -241,8 +242,8 @@ static bool matches_entry(const struct update *u, const struct difference *d, si
 	bool is_compared = false;
 
 	do {
-		const struct line_of_file *l = &u->lines.items[index];
-		uint32_t alg = lines_alg_of(&u->lines, l) & d->algs;
+		const struct manifest_edit_line *l = &u->lines.items[index];
+		uint32_t alg = manifest_edit_alg_of(&u->lines, l) & d->algs;
 
 		if (alg != 0 && memcmp(digest_of(d, alg), l->digest.data, l->digest.len) != 0)
 			return false;
@@ -260,10 +261,10 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 	if (d->line != NO_LINE)
 		u->lines.items[u->lines.items[d->line].first].state = LINE_REMOVED;
 	do {
-		const struct line_of_file old = u->lines.items[index];
-		struct line_of_file *l =
-			lines_add(&u->lines, make_text(u, old.style, lines_alg_of(&u->lines, &old),
-						       d->path, (const uint8_t *)old.digest.data));
+		const struct manifest_edit_line old = u->lines.items[index];
+		struct manifest_edit_line *l = manifest_edit_add(
+			&u->lines, make_text(u, old.style, manifest_edit_alg_of(&u->lines, &old),
+					     d->path, (const uint8_t *)old.digest.data));
 
 		l->first = first;
 		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp, first_digest(d, old.algs));
@@ -276,7 +277,7 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 /* Remove the entry of a missing file that has been found. Return its name, or NULL if it stays. */
 static const char *claim_entry(struct update *u, size_t index)
 {
-	struct line_of_file *l = &u->lines.items[index];
+	struct manifest_edit_line *l = &u->lines.items[index];
 
 	if (l->state != LINE_MISSING)
 		return NULL;
@@ -289,39 +290,40 @@ static const char *claim_entry(struct update *u, size_t index)
 static const struct origin *find_origin(struct update *u, const struct difference *d)
 {
 	const struct origin *origin = origins_find(&u->origins, d->path, &d->stamp, &u->copies);
-	const struct line_of_file *own = d->line == NO_LINE ? NULL : &u->lines.items[d->line];
+	const struct manifest_edit_line *sidecars =
+		d->line == NO_LINE ? NULL : &u->lines.items[d->line];
 
-	if (origin == NULL || own == NULL)
+	if (origin == NULL || sidecars == NULL)
 		return origin;
-	if (origin->line == own->first)
+	if (origin->line == sidecars->first)
 		return NULL;
 	if (matches_entry(u, d, origin->line))
 		return origin;
 	/* Give up the file's own checksum only if its metadata fits the other entry better. */
-	if (stamp_age(&d->stamp, &own->stamp) == STAMP_SAME ||
+	if (stamp_age(&d->stamp, &sidecars->stamp) == STAMP_SAME ||
 	    stamp_age(&d->stamp, &origin->stamp) == STAMP_NEWER)
 		return NULL;
 	return origin;
 }
 
-static void judge(struct update *u, const struct difference *d)
+static void classify(struct update *u, const struct difference *d)
 {
 	const struct origin *origin = find_origin(u, d);
-	enum doubt doubt = DOUBT_NONE;
+	enum suspicion suspicion = SUSPICION_NONE;
 
 	if (origin == NULL && d->line != NO_LINE) {
-		judge_in_place(u, d);
+		classify_listed(u, d);
 		return;
 	}
 	if (origin != NULL && !matches_entry(u, d, origin->line))
-		doubt = find_doubt(u, d, &origin->stamp);
-	if (doubt == DOUBT_NONE) {
-		adopt(u, d, origin == NULL ? NULL : claim_entry(u, origin->line));
+		suspicion = find_suspicion(u, d, &origin->stamp);
+	if (suspicion == SUSPICION_NONE) {
+		record_contents(u, d, origin == NULL ? NULL : claim_entry(u, origin->line));
 		return;
 	}
 	(void)claim_entry(u, origin->line); /* carry_entry reports the old name */
 	carry_entry(u, d, origin);
-	report_failed(u, d->path, doubt);
+	report_failed(u, d->path, suspicion);
 }
 
 static bool has_other_inode(const struct stamp *now, const struct stamp *then)
@@ -333,16 +335,16 @@ static bool has_other_inode(const struct stamp *now, const struct stamp *then)
  * Judge the listed files that still have their inodes. The other differences wait until the
  * directories have been walked, because the previous file may turn up there under a new name.
  */
-static void judge_rewritten_files(struct update *u)
+static void classify_rewritten_files(struct update *u)
 {
 	size_t waiting = 0;
 
 	for (size_t i = 0; i < u->difference_count; i++) {
 		const struct difference *d = &u->differences[i];
-		const struct line_of_file *l = &u->lines.items[d->line];
+		const struct manifest_edit_line *l = &u->lines.items[d->line];
 
 		if (!has_other_inode(&d->stamp, &l->stamp)) {
-			judge_in_place(u, d);
+			classify_listed(u, d);
 			continue;
 		}
 		if (l->first == d->line)
@@ -352,13 +354,14 @@ static void judge_rewritten_files(struct update *u)
 	u->difference_count = waiting;
 }
 
-static void judge_remaining_files(struct update *u)
+static void classify_remaining_files(struct update *u)
 {
 	for (size_t i = 0; i < u->difference_count; i++) {
 		const struct difference *d = &u->differences[i];
 
-		if (d->line == NO_LINE || lines_has(&u->lines, &u->lines.items[d->line]))
-			judge(u, d);
+		if (d->line == NO_LINE ||
+		    manifest_edit_is_retained(&u->lines, &u->lines.items[d->line]))
+			classify(u, d);
 	}
 	u->difference_count = 0;
 }
@@ -367,21 +370,21 @@ static void judge_remaining_files(struct update *u)
 
 /* Describe a file that was hashed with `algs`. The result points into `job` and `room`. */
 static struct difference make_difference(const struct update_job *job, uint32_t algs,
-					 uint8_t room[static DIGEST_COUNT * LIMIT_DIGEST_BYTES])
+					 uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES])
 {
 	size_t size = 0;
 
 	for (uint32_t left = algs; left != 0; left &= left - 1) {
 		enum digest_id id = (enum digest_id)__builtin_ctz(left);
 
-		memcpy(room + size, job->hash.digests[id], digest_alg(id)->size);
+		memcpy(buffer + size, job->hash.digests[id], digest_alg(id)->size);
 		size += digest_alg(id)->size;
 	}
 	return (struct difference){ .path = job->hash.path,
 				    .line = job->line,
 				    .stamp = job->stamp,
 				    .algs = algs,
-				    .digests = room };
+				    .digests = buffer };
 }
 
 static void defer(struct update *u, struct difference d)
@@ -395,22 +398,23 @@ static void defer(struct update *u, struct difference d)
 	u->differences[u->difference_count++] = d;
 }
 
-static void see_difference(struct update *u, struct line_of_file *l, const struct update_job *job)
+static void on_difference(struct update *u, struct manifest_edit_line *l,
+			  const struct update_job *job)
 {
-	uint8_t room[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
+	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
 
-	if (lines_is_ambiguous(&u->lines, l) && !u->is_second_round) {
+	if (manifest_edit_is_ambiguous(&u->lines, l) && !u->is_second_round) {
 		l->state = LINE_PENDING; /* other files may tell */
 		u->is_undecided = true;
 		return;
 	}
 	if (l->first == job->line)
 		copy_evidence_add_changed(&u->copies, &job->stamp, &l->stamp);
-	defer(u, make_difference(job, l->algs | l->algs_else, room));
+	defer(u, make_difference(job, l->algs | l->algs_fallback, buffer));
 }
 
 /* False, with a row and the reason, where a file could not be read. */
-static bool is_read(struct update *u, const struct hash_job *job)
+static bool check_read(struct update *u, const struct hash_job *job)
 {
 	if (job->verdict == HASH_DONE)
 		return true;
@@ -420,35 +424,35 @@ static bool is_read(struct update *u, const struct hash_job *job)
 	return false;
 }
 
-static void see_listed(struct update *u, const struct update_job *job)
+static void on_listed_file(struct update *u, const struct update_job *job)
 {
-	struct line_of_file *l = &u->lines.items[job->line];
+	struct manifest_edit_line *l = &u->lines.items[job->line];
 	enum digest_id alg;
 
 	l->state = job->hash.verdict == HASH_MISSING ? LINE_MISSING : LINE_KEPT;
-	if (l->state == LINE_MISSING || !is_read(u, &job->hash))
+	if (l->state == LINE_MISSING || !check_read(u, &job->hash))
 		return;
 	alg = hash_match(&job->hash);
 	if (alg == DIGEST_COUNT) {
-		see_difference(u, l, job);
+		on_difference(u, l, job);
 		return;
 	}
-	u->lines.proven |= (uint32_t)1 << alg;
+	u->lines.verified_algs |= (uint32_t)1 << alg;
 	if (l->first == job->line)
 		copy_evidence_add_unchanged(&u->copies, &job->stamp, &l->stamp);
-	l->stamp = stamp_to_keep(&job->stamp);
-	u->lines.is_restamped = true;
+	l->stamp = stamp_to_record(&job->stamp);
+	u->lines.is_cache_changed = true;
 }
 
 /* A file that the manifest does not name: it is new, or one that is missing elsewhere. */
-static void see_new(struct update *u, const struct update_job *job)
+static void on_new_file(struct update *u, const struct update_job *job)
 {
-	uint8_t room[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
+	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
 	const struct origin *origin;
 	struct difference d;
 	int64_t id;
 
-	if (job->hash.verdict == HASH_MISSING || !is_read(u, &job->hash))
+	if (job->hash.verdict == HASH_MISSING || !check_read(u, &job->hash))
 		return;
 	if (!manifest_can_name(u->lines.style, u->lines.is_zero, span_str(job->hash.path))) {
 		log_error("%s: left out: lines as this manifest has them cannot hold such a name; "
@@ -457,17 +461,17 @@ static void see_new(struct update *u, const struct update_job *job)
 		u->code = exit_worse(u->code, EXIT_IO);
 		return;
 	}
-	d = make_difference(job, u->algs_new, room);
-	id = absent_pop(&u->absent, &job->hash);
-	if (id != ABSENT_NONE) {
+	d = make_difference(job, u->algs_new, buffer);
+	id = move_detect_pop(&u->moves, &job->hash);
+	if (id != MOVE_DETECT_NONE) {
 		u->copies.found++;
 		copy_evidence_add_unchanged(&u->copies, &d.stamp, &u->lines.items[id].stamp);
-		adopt(u, &d, claim_entry(u, (size_t)id));
+		record_contents(u, &d, claim_entry(u, (size_t)id));
 		return;
 	}
 	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
 	if (origin == NULL) {
-		adopt(u, &d, NULL);
+		record_contents(u, &d, NULL);
 		return;
 	}
 	u->copies.found++;
@@ -475,19 +479,19 @@ static void see_new(struct update *u, const struct update_job *job)
 	defer(u, d);
 }
 
-static void see_digest(void *context, void *arg)
+static void on_digest(void *context, void *arg)
 {
 	struct update *u = context;
 	const struct update_job *job = arg;
 
 	if (job->line == NO_LINE)
-		see_new(u, job);
+		on_new_file(u, job);
 	else
-		see_listed(u, job);
+		on_listed_file(u, job);
 	/* A manifest that is new must not be there before it is complete. */
-	if (u->lines.is_there && clock_now_ms() - u->saved_ms >= SAVE_EVERY_MS) {
+	if (u->lines.exists && clock_now_ms() - u->saved_ms >= SAVE_EVERY_MS) {
 		u->lines.counts = u->copies.unchanged; /* these files will not be read again */
-		u->code = exit_worse(u->code, lines_save(&u->lines));
+		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
 		u->saved_ms = clock_now_ms();
 	}
 }
@@ -500,26 +504,26 @@ static void choose_files(struct update *u)
 	size_t files = 0, missing = 0;
 
 	for (size_t i = 0; i < u->lines.count; i++) {
-		struct line_of_file *l = &u->lines.items[i];
+		struct manifest_edit_line *l = &u->lines.items[i];
 		struct stamp now;
 		struct stat st;
-		bool is_there;
+		bool exists;
 
 		if (l->name == NULL)
 			continue;
 		files++;
-		is_there = stat(l->name, &st) == 0;
-		if (is_there && !S_ISDIR(st.st_mode)) {
+		exists = stat(l->name, &st) == 0;
+		if (exists && !S_ISDIR(st.st_mode)) {
 			now = stamp_of(&st);
 			u->copies.found += l->first == i;
 			l->state = stamp_equal(&now, &l->stamp) ? LINE_KEPT : LINE_PENDING;
 			u->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
-		} else if (is_there || errno == ENOENT || errno == ENOTDIR) {
+		} else if (exists || errno == ENOENT || errno == ENOTDIR) {
 			l->state = LINE_MISSING;
-			absent_add(&u->absent, l->digest, l->first);
+			move_detect_add(&u->moves, l->digest, l->first);
 			if (l->first == i)
 				origins_add(&u->origins, i);
-			missing += !is_there; /* a folder in its place is no lost disk */
+			missing += !exists; /* a folder in its place is no lost disk */
 		} else {
 			l->state = LINE_PENDING; /* reading it tells why */
 		}
@@ -530,8 +534,8 @@ static void choose_files(struct update *u)
 static void read_listed(struct update *u)
 {
 	for (size_t i = 0; i < u->lines.count; i++) {
-		const struct line_of_file *l = &u->lines.items[i];
-		uint32_t algs = l->algs | l->algs_else, likely = algs & u->lines.proven;
+		const struct manifest_edit_line *l = &u->lines.items[i];
+		uint32_t algs = l->algs | l->algs_fallback, likely = algs & u->lines.verified_algs;
 		struct update_job *job;
 		struct stat st;
 
@@ -543,28 +547,29 @@ static void read_listed(struct update *u)
 		job->line = i;
 		job->hash.source = HASH_LISTED;
 		job->hash.algs = likely != 0 ? likely : l->algs;
-		job->hash.algs_else = algs & ~job->hash.algs;
+		job->hash.algs_fallback = algs & ~job->hash.algs;
 		memcpy(job->hash.expected, l->digest.data, l->digest.len);
 		hash_pool_submit(u->pool);
 	}
 	hash_pool_drain(u->pool);
 }
 
-static bool see_file(void *context, const char *path, const struct stat *st)
+static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct update *u = context;
 	struct span name = path_plain(path);
 	struct update_job *job;
 
-	for (size_t i = 0; i < u->folder.count; i++)
-		if (lines_has_name(&u->lines, spellings_name(&u->folder, i, path)))
+	for (size_t i = 0; i < u->directory.count; i++)
+		if (manifest_edit_has_name(&u->lines, path_aliases_name(&u->directory, i, path)))
 			return true;
-	if (own_files_has(&u->own, st) || !map_add(&u->fresh, name, 0)) /* folders may overlap */
+	if (sidecars_has(&u->sidecars, st) ||
+	    !map_add(&u->new_files, name, 0)) /* folders may overlap */
 		return true;
-	if (u->lines.is_there) /* else all is counted */
+	if (u->lines.exists) /* else all is counted */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
 	/* In a manifest "-" is standard input. */
-	job = hash_pool_job(u->pool, u->lines.has_dots || span_equal(name, SPAN_LITERAL("-"))
+	job = hash_pool_job(u->pool, u->lines.has_dot_prefix || span_equal(name, SPAN_LITERAL("-"))
 					     ? span_str(path)
 					     : name);
 	job->stamp = stamp_of(st);
@@ -575,18 +580,18 @@ static bool see_file(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
-static void read_folders(struct update *u, struct opt_operands folders)
+static void read_directories(struct update *u, struct opt_operands directories)
 {
-	struct walk_config config = { .fn = see_file,
+	struct walk_config config = { .fn = on_file,
 				      .context = u,
 				      .limits = &u->config->check.limits,
 				      .follows_links = u->config->check.follows_links != 0 };
 
 	for (size_t i = 0; i < u->lines.count; i++)
-		u->algs_new |= lines_alg_of(&u->lines, &u->lines.items[i]);
-	for (size_t i = 0; i < folders.count; i++) {
-		spellings_find(&u->folder, folders.items[i]);
-		walk(folders.items[i], &config);
+		u->algs_new |= manifest_edit_alg_of(&u->lines, &u->lines.items[i]);
+	for (size_t i = 0; i < directories.count; i++) {
+		path_aliases_find(&u->directory, directories.items[i]);
+		walk(directories.items[i], &config);
 	}
 	hash_pool_drain(u->pool);
 	if (!u->config->check.is_quiet)
@@ -596,10 +601,10 @@ static void read_folders(struct update *u, struct opt_operands folders)
 }
 
 /* Lines whose files are gone stay, unless they are told to go or their files have moved. */
-static void settle_missing(struct update *u)
+static void resolve_missing(struct update *u)
 {
 	for (size_t i = 0; i < u->lines.count; i++) {
-		struct line_of_file *l = &u->lines.items[i];
+		struct manifest_edit_line *l = &u->lines.items[i];
 
 		if (l->state != LINE_MISSING || l->first != i)
 			continue;
@@ -609,7 +614,7 @@ static void settle_missing(struct update *u)
 			write_change(u, "REMOVED", l->name, NULL);
 		} else {
 			u->missing++;
-			first_names_add(&u->names_missing, l->name);
+			failure_sample_add(&u->names_missing, l->name);
 			write_row(u, "MISSING", l->name);
 		}
 	}
@@ -618,13 +623,13 @@ static void settle_missing(struct update *u)
 /* --- The verb. */
 
 /* Whether all that a line may be can be computed; told before anything is read or written. */
-static enum exit_code probe(const struct update *u)
+static enum exit_code probe_algorithms(const struct update *u)
 {
 	uint32_t algs = u->algs_new;
 	struct err err;
 
 	for (size_t i = 0; i < u->lines.count; i++)
-		algs |= u->lines.items[i].algs | u->lines.items[i].algs_else;
+		algs |= u->lines.items[i].algs | u->lines.items[i].algs_fallback;
 	if (hash_probe(algs, &err) == 0)
 		return EXIT_YES;
 	log_error("%s: not updated: %s", u->lines.name, err.text);
@@ -634,7 +639,7 @@ static enum exit_code probe(const struct update *u)
 /* False, with a message, where the lines are not what they were taken for. */
 static bool is_supported(struct update *u)
 {
-	const char *name = lines_unsupported(&u->lines);
+	const char *name = manifest_edit_unsupported(&u->lines);
 
 	if (name == NULL)
 		return true;
@@ -645,21 +650,21 @@ static bool is_supported(struct update *u)
 	return false;
 }
 
-static void read_files(struct update *u, struct opt_operands folders)
+static void read_files(struct update *u, struct opt_operands directories)
 {
-	const struct check_config *c = &u->config->check;
-	const struct walk_sizes sizes = { .paths = folders,
+	const struct verify_config *c = &u->config->check;
+	const struct walk_sizes sizes = { .paths = directories,
 					  .limits = &c->limits,
 					  .follows_links = c->follows_links != 0 };
 	struct hash_pool_config config = { .jobs = c->jobs,
 					   .job_size = sizeof(struct update_job),
-					   .done = see_digest,
+					   .done = on_digest,
 					   .out = u->out,
 					   .context = u,
 					   .progress = (enum progress_mode)c->progress,
-					   .reading = (enum hash_reading)c->reading,
+					   .reading = (enum hash_cache_mode)c->reading,
 					   .bytes_total = u->bytes,
-					   .count = u->lines.is_there ? NULL : walk_count,
+					   .count = u->lines.exists ? NULL : walk_count,
 					   .count_context = &sizes };
 
 	u->saved_ms = clock_now_ms();
@@ -673,54 +678,57 @@ static void read_files(struct update *u, struct opt_operands folders)
 	u->is_second_round = true;
 	if (u->is_undecided)
 		read_listed(u);
-	judge_rewritten_files(u);
-	read_folders(u, folders);
+	classify_rewritten_files(u);
+	read_directories(u, directories);
 	hash_pool_close(u->pool);
-	judge_remaining_files(u);
-	u->lines.is_restamped |= u->lines.counts.touched > 0;
+	classify_remaining_files(u);
+	u->lines.is_cache_changed |= u->lines.counts.touched > 0;
 	u->lines.counts = (struct stamp_counts){ .touched = 0 };
 	if (u->is_lost && (!u->lines.is_changed || u->config->is_deleting)) {
-		check_log_no_files(u->lines.name, "not updated");
+		verify_log_no_files(u->lines.name, "not updated");
 		u->code = exit_worse(u->code, EXIT_NO);
 		return;
 	}
-	for (size_t i = 0; i < folders.count && u->config->is_deleting; i++) {
-		if (!lines_are_missing_below(&u->lines, folders.items[i]))
+	for (size_t i = 0; i < directories.count && u->config->is_deleting; i++) {
+		if (!manifest_edit_all_missing_below(&u->lines, directories.items[i]))
 			continue;
 		log_error(
 			"%s: not updated: none of the files in %s is there: is a disk not mounted? "
 			"If they are gone for good, leave this folder out",
-			u->lines.name, folders.items[i]);
+			u->lines.name, directories.items[i]);
 		u->code = exit_worse(u->code, EXIT_NO);
 		return;
 	}
-	settle_missing(u);
-	if (!lines_has_file(&u->lines)) {
+	resolve_missing(u);
+	if (!manifest_edit_has_entries(&u->lines)) {
 		log_error("%s: not written: there is no file to sum", u->lines.name);
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 	} else {
-		u->code = exit_worse(u->code, lines_save(&u->lines));
+		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
 	}
 }
 
-static void report_doubts(struct update *u)
+static void report_suspicions(struct update *u)
 {
-	static const char *const reasons[DOUBT_COUNT] = {
-		[DOUBT_SAME_TIME] = "contents changed without a newer modification time",
-		[DOUBT_OLDER_TIME] = "contents changed and the modification time went backwards",
-		[DOUBT_COPY] = "contents changed in what looks like a copy, as other files have "
-			       "new modification times but unchanged contents",
-		[DOUBT_FAILED_BEFORE] = "contents are the same as when an earlier update failed",
+	static const char *const reasons[SUSPICION_COUNT] = {
+		[SUSPICION_SAME_TIME] = "contents changed without a newer modification time",
+		[SUSPICION_OLDER_TIME] =
+			"contents changed and the modification time went backwards",
+		[SUSPICION_COPY] =
+			"contents changed in what looks like a copy, as other files have "
+			"new modification times but unchanged contents",
+		[SUSPICION_FAILED_BEFORE] =
+			"contents are the same as when an earlier update failed",
 	};
 	bool has_failed = false;
 
-	for (unsigned doubt = 0; doubt < DOUBT_COUNT; doubt++) {
-		if (u->failed[doubt] == 0)
+	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++) {
+		if (u->failed[suspicion] == 0)
 			continue;
 		has_failed = true;
 		log_error("%s: %llu FAILED (%s)%s", u->lines.name,
-			  (unsigned long long)u->failed[doubt], reasons[doubt],
-			  first_names_text(&u->names_failed[doubt]));
+			  (unsigned long long)u->failed[suspicion], reasons[suspicion],
+			  failure_sample_text(&u->names_failed[suspicion]));
 	}
 	if (!has_failed)
 		return;
@@ -729,27 +737,27 @@ static void report_doubts(struct update *u)
 		  "deliberate change by running the update again with --accept PATH");
 }
 
-static void report(struct update *u, bool has_folders)
+static void report(struct update *u, bool has_directories)
 {
 	const char *name = u->lines.name;
 
 	if (u->missing > 0)
 		u->code = exit_worse(u->code, EXIT_NO);
 	(void)out_flush(u->out); /* the rows stand before their sum; an error is told at the end */
-	report_doubts(u);
+	report_suspicions(u);
 	if (u->missing > 0)
 		log_error("%s: %llu MISSING: their lines stay (--delete removes them%s)%s", name,
 			  (unsigned long long)u->missing,
-			  has_folders ? "" : "; with a FOLDER, files that have moved are found",
-			  first_names_text(&u->names_missing));
+			  has_directories ? "" : "; with a FOLDER, files that have moved are found",
+			  failure_sample_text(&u->names_missing));
 }
 
 /* What a manifest that is made now is like: as one of sum -r. */
-static enum exit_code begin_manifest(struct update *u, struct opt_operands folders)
+static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
 {
 	int alg = u->config->check.alg;
 
-	if (folders.count == 0) {
+	if (directories.count == 0) {
 		log_error("%s: no such file; with a FOLDER it is made", u->lines.name);
 		return EXIT_NO_INPUT;
 	}
@@ -757,8 +765,8 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands folde
 	u->algs_new = (uint32_t)1 << (alg < 0 ? DIGEST_SHA256 : alg);
 	if (u->lines.key.size > 0 && !mac_accepts(u->algs_new))
 		return EXIT_USAGE;
-	u->lines.proven = u->algs_new;
-	u->lines.has_dots = true;
+	u->lines.verified_algs = u->algs_new;
+	u->lines.has_dot_prefix = true;
 	u->lines.is_zero = u->config->check.is_zero != 0;
 	return EXIT_YES;
 }
@@ -767,48 +775,48 @@ static enum exit_code update_run(const void *config, struct opt_operands operand
 {
 	const struct update_config *c = config;
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
-	const struct opt_operands folders = { .items = operands.items + 1,
-					      .count = operands.count - 1 };
+	const struct opt_operands directories = { .items = operands.items + 1,
+						  .count = operands.count - 1 };
 	struct update u = { .config = c, .out = out };
-	struct folder_visit visit;
+	struct chdir_scope visit;
 
-	u.code = lines_open(&u.lines, operands.items[0], c->state, c->check.hmac);
-	own_files_add_manifest(&u.own, operands.items[0]);
-	own_files_add(&u.own, u.lines.state);
+	u.code = manifest_edit_open(&u.lines, operands.items[0], c->state, c->check.hmac);
+	sidecars_add_manifest(&u.sidecars, operands.items[0]);
+	sidecars_add(&u.sidecars, u.lines.state);
 	out_open(&u.text, -1);
-	map_init(&u.fresh, 0);
-	absent_init(&u.absent);
+	map_init(&u.new_files, 0);
+	move_detect_init(&u.moves);
 	origins_init(&u.origins, &u.lines);
-	if (u.code == EXIT_YES && u.lines.is_there)
-		u.code = lines_read(&u.lines, &c->check, manifest, out);
+	if (u.code == EXIT_YES && u.lines.exists)
+		u.code = manifest_edit_read(&u.lines, &c->check, manifest, out);
 	else if (u.code == EXIT_YES)
-		u.code = begin_manifest(&u, folders);
+		u.code = begin_manifest(&u, directories);
 	if (u.code == EXIT_YES)
-		u.code = probe(&u);
-	if (u.code == EXIT_YES && !folder_enter(&visit, c->check.directory)) {
+		u.code = probe_algorithms(&u);
+	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory)) {
 		u.code = EXIT_NO_INPUT;
 	} else if (u.code == EXIT_YES) {
 		choose_files(&u);
-		read_files(&u, folders);
-		report(&u, folders.count > 0);
-		folder_leave(&visit);
+		read_files(&u, directories);
+		report(&u, directories.count > 0);
+		chdir_leave(&visit);
 	}
 	out_release(&u.text);
-	map_release(&u.fresh);
-	absent_release(&u.absent);
+	map_release(&u.new_files);
+	move_detect_release(&u.moves);
 	origins_release(&u.origins);
 	mem_free(u.differences);
-	lines_release(&u.lines);
-	first_names_release(&u.names_missing);
-	for (unsigned doubt = 0; doubt < DOUBT_COUNT; doubt++)
-		first_names_release(&u.names_failed[doubt]);
+	manifest_edit_release(&u.lines);
+	failure_sample_release(&u.names_missing);
+	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++)
+		failure_sample_release(&u.names_failed[suspicion]);
 	return u.code;
 }
 
 static struct update_config update_config = { .check.alg = -1 };
 
 static const struct opt update_options[] = {
-	DIGEST(check_config,
+	DIGEST(verify_config,
 	       "of a manifest that is new (default: sha256); others say it themselves"),
 	WALKING,
 	FLAG(update_config, is_deleting, 1, "delete", 0, "remove the lines of files that are gone"),
@@ -818,13 +826,13 @@ static const struct opt update_options[] = {
 	  .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct update_config, accepted),
 	  .help = "record the current contents of FAILED files at or below PATH (up to 16 times)" },
-	FLAG(check_config, is_quiet, 1, "quiet", 'q', "print only what is wrong"),
-	ZERO(check_config, "end records with NUL, in the output and in a new manifest"),
-	STATE(update_config, OWN_UPDATE_STATE),
-	FOLDER_OPTION(check_config, directory),
-	MAC_OPTION(check_config, hmac,
+	FLAG(verify_config, is_quiet, 1, "quiet", 'q', "print only what is wrong"),
+	ZERO(verify_config, "end records with NUL, in the output and in a new manifest"),
+	STATE(update_config, SIDECAR_UPDATE_STATE),
+	CHDIR_OPTION(verify_config, directory),
+	MAC_OPTION(verify_config, hmac,
 		   "check the HMAC of the manifest by this key, and write a new one"),
-	HASHING(check_config),
+	HASHING(verify_config),
 	{ .name = NULL },
 };
 

@@ -45,7 +45,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct err err;
 	int r;
 
-	if (c->key_file == NULL || !heartbeat_name_is_good(name)) {
+	if (c->key_file == NULL || !heartbeat_name_is_valid(name)) {
 		log_error("%s", c->key_file == NULL
 					? "--key-file is missing: the file with the monitor's key"
 					: "NAME: must be 1 to 64 letters, digits and signs");

@@ -140,7 +140,7 @@ void row_time(struct row *r, const char *name, uint64_t seconds)
 void row_nothing(struct row *r, const char *name)
 {
 	if (r->form & ROW_JSON) {
-		json_nothing(&r->json, name);
+		json_null(&r->json, name);
 		return;
 	}
 	add_plain(r, name, SPAN_LITERAL("-"));

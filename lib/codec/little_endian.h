@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* The number in the next `size` bytes, at most eight. */
-static inline uint64_t little(const char *at, unsigned size)
+static inline uint64_t little_endian_read(const char *at, unsigned size)
 {
 	uint64_t value = 0;
 

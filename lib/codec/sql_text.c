@@ -16,7 +16,7 @@ static bool is_word(char c)
 	return isalnum((unsigned char)c) || c == '_' || (c & 0x80) != 0;
 }
 
-static bool has(struct span s, size_t at, const char *text)
+static bool has_prefix_at(struct span s, size_t at, const char *text)
 {
 	return at < s.len && s.data[at] == text[0] && span_starts(span_from(s, at), span_str(text));
 }
@@ -41,10 +41,10 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 	size_t depth = 1;
 
 	for (at += 2; at < s.len; at++) {
-		if (has(s, at, "*/")) {
+		if (has_prefix_at(s, at, "*/")) {
 			at++;
 			depth--;
-		} else if (is_nested && has(s, at, "/*")) {
+		} else if (is_nested && has_prefix_at(s, at, "/*")) {
 			at++;
 			depth++;
 		}
@@ -81,26 +81,27 @@ static size_t skip_dollars(struct span s, size_t at)
 static bool is_line_comment(struct span s, size_t at, enum sql_text_kind kind)
 {
 	if (kind != SQL_TEXT_MARIADB)
-		return has(s, at, "--");
-	return s.data[at] == '#' ||
-	       (has(s, at, "--") && at + 2 < s.len && isspace((unsigned char)s.data[at + 2]));
+		return has_prefix_at(s, at, "--");
+	return s.data[at] == '#' || (has_prefix_at(s, at, "--") && at + 2 < s.len &&
+				     isspace((unsigned char)s.data[at + 2]));
 }
 
 /* What MariaDB executes, though it looks like a comment. */
-static bool is_code(struct span s, size_t at, enum sql_text_kind kind)
+static bool is_executable_comment(struct span s, size_t at, enum sql_text_kind kind)
 {
-	return kind == SQL_TEXT_MARIADB && (has(s, at, "/*!") || has(s, at, "/*M!"));
+	return kind == SQL_TEXT_MARIADB &&
+	       (has_prefix_at(s, at, "/*!") || has_prefix_at(s, at, "/*M!"));
 }
 
 /* Behind blanks and comments. */
-static size_t skip_blanks(struct span s, size_t at, enum sql_text_kind kind)
+static size_t skip_spaces(struct span s, size_t at, enum sql_text_kind kind)
 {
 	while (at < s.len) {
 		if (isspace((unsigned char)s.data[at]))
 			at++;
 		else if (is_line_comment(s, at, kind))
 			at = skip_line(s, at, kind);
-		else if (has(s, at, "/*") && !is_code(s, at, kind))
+		else if (has_prefix_at(s, at, "/*") && !is_executable_comment(s, at, kind))
 			at = skip_comment(s, at, kind != SQL_TEXT_MARIADB);
 		else
 			break;
@@ -116,18 +117,19 @@ static size_t skip_escaped(struct span s, size_t at)
 		bool has_newline = false;
 
 		at = end;
-		while (at < s.len && (isspace((unsigned char)s.data[at]) || has(s, at, "--"))) {
+		while (at < s.len &&
+		       (isspace((unsigned char)s.data[at]) || has_prefix_at(s, at, "--"))) {
 			has_newline = has_newline || s.data[at] == '\n' || s.data[at] == '\r';
 			at = s.data[at] == '-' ? skip_line(s, at, SQL_TEXT_POSTGRES) : at + 1;
 		}
-		if (!has_newline || !has(s, at, "'"))
+		if (!has_newline || !has_prefix_at(s, at, "'"))
 			return end;
 		at++;
 	}
 }
 
 /* Behind a piece of a statement that holds no ';' which ends it. */
-static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
+static size_t skip_token(struct span s, size_t at, enum sql_text_kind kind)
 {
 	bool is_postgres = kind != SQL_TEXT_MARIADB;
 	size_t start = at;
@@ -149,7 +151,8 @@ static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
 	if (at == start)
 		return at + 1;
 	/* E'...' has escapes, and in a name a '$' is a letter. */
-	if (is_postgres && at == start + 1 && (s.data[start] | 0x20) == 'e' && has(s, at, "'"))
+	if (is_postgres && at == start + 1 && (s.data[start] | 0x20) == 'e' &&
+	    has_prefix_at(s, at, "'"))
 		return skip_escaped(s, at + 1);
 	while (is_postgres && at < s.len && (is_word(s.data[at]) || s.data[at] == '$'))
 		at++;
@@ -159,7 +162,7 @@ static size_t skip_piece(struct span s, size_t at, enum sql_text_kind kind)
 /* The next word in place of `at`, and behind it; no word: an empty one. */
 static struct span next_word(struct span s, size_t *at)
 {
-	size_t start = skip_blanks(s, *at, SQL_TEXT_POSTGRES), end = start;
+	size_t start = skip_spaces(s, *at, SQL_TEXT_POSTGRES), end = start;
 
 	while (end < s.len && is_word(s.data[end]))
 		end++;
@@ -167,7 +170,7 @@ static struct span next_word(struct span s, size_t *at)
 	return span_of(s.data + start, end - start);
 }
 
-static bool is(struct span word, const char *text)
+static bool is_keyword(struct span word, const char *text)
 {
 	return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
 }
@@ -175,7 +178,7 @@ static bool is(struct span word, const char *text)
 static size_t skip_to_semicolon(struct span s, size_t at, enum sql_text_kind kind)
 {
 	while (at < s.len && s.data[at] != ';')
-		at = skip_blanks(s, skip_piece(s, at, kind), kind);
+		at = skip_spaces(s, skip_token(s, at, kind), kind);
 	return at;
 }
 
@@ -184,12 +187,12 @@ static bool is_routine(struct span s, size_t at)
 {
 	struct span word;
 
-	if (!is(next_word(s, &at), "create"))
+	if (!is_keyword(next_word(s, &at), "create"))
 		return false;
 	word = next_word(s, &at);
-	if (is(word, "or") && is(next_word(s, &at), "replace"))
+	if (is_keyword(word, "or") && is_keyword(next_word(s, &at), "replace"))
 		word = next_word(s, &at);
-	return is(word, "function") || is(word, "procedure");
+	return is_keyword(word, "function") || is_keyword(word, "procedure");
 }
 
 /* Behind the END of a body. It stands where a statement would begin, unlike that of a CASE. */
@@ -198,9 +201,9 @@ static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
 	for (;;) {
 		size_t behind = at;
 
-		if (is(next_word(s, &behind), "end"))
+		if (is_keyword(next_word(s, &behind), "end"))
 			return behind;
-		at = skip_to_semicolon(s, skip_blanks(s, at, kind), kind);
+		at = skip_to_semicolon(s, skip_spaces(s, at, kind), kind);
 		if (at == s.len)
 			return at;
 		at++;
@@ -214,24 +217,24 @@ static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
 	bool follows_begin = false;
 
 	while (at < s.len && s.data[at] != ';') {
-		size_t end = skip_piece(s, at, kind);
+		size_t end = skip_token(s, at, kind);
 		struct span piece = span_of(s.data + at, end - at);
 
-		if (follows_begin && is(piece, "atomic"))
-			return skip_blanks(s, skip_body(s, end, kind), kind);
-		opened += is(piece, "(");
-		closed += is(piece, ")");
-		follows_begin = opened == closed && is(piece, "begin");
-		at = skip_blanks(s, end, kind);
+		if (follows_begin && is_keyword(piece, "atomic"))
+			return skip_spaces(s, skip_body(s, end, kind), kind);
+		opened += is_keyword(piece, "(");
+		closed += is_keyword(piece, ")");
+		follows_begin = opened == closed && is_keyword(piece, "begin");
+		at = skip_spaces(s, end, kind);
 	}
 	return at;
 }
 
-bool sql_text_cut(struct span *rest, enum sql_text_kind kind, struct span *statement_out)
+bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct span *statement_out)
 {
 	size_t start = 0, at = 0;
 
-	while ((at = skip_blanks(*rest, at, kind)) < rest->len && rest->data[at] == ';')
+	while ((at = skip_spaces(*rest, at, kind)) < rest->len && rest->data[at] == ';')
 		start = ++at;
 	if (at == rest->len)
 		return false;
@@ -250,17 +253,17 @@ bool sql_text_ends_transaction(struct span statement)
 	struct span first = next_word(statement, &at), next;
 
 	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
-		if (is(first, always[i]))
+		if (is_keyword(first, always[i]))
 			return true;
 	next = next_word(statement, &at);
-	if (is(first, "prepare"))
-		return is(next, "transaction");
-	if (!is(first, "rollback"))
+	if (is_keyword(first, "prepare"))
+		return is_keyword(next, "transaction");
+	if (!is_keyword(first, "rollback"))
 		return false;
 	/* ROLLBACK [WORK | TRANSACTION] TO [SAVEPOINT] x */
-	if (is(next, "work") || is(next, "transaction"))
+	if (is_keyword(next, "work") || is_keyword(next, "transaction"))
 		next = next_word(statement, &at);
-	return !is(next, "to");
+	return !is_keyword(next, "to");
 }
 
 /* A digit may come before it: the version in a comment that MariaDB runs. */

@@ -3,7 +3,7 @@
  * comment ends none. Pieces without a statement (blanks, comments) are left out, because MariaDB
  * refuses them.
  *
- *	while (sql_text_cut(&rest, SQL_TEXT_POSTGRES, &statement))
+ *	while (sql_text_next_statement(&rest, SQL_TEXT_POSTGRES, &statement))
  *		...
  *
  * A function of PostgreSQL whose body is BEGIN ATOMIC ... END is one statement. Compound statements
@@ -23,7 +23,8 @@ enum sql_text_kind {
 };
 
 /* The next statement without its ';'; comments before and in it stay. False: there is none. */
-bool sql_text_cut(struct span *rest, enum sql_text_kind kind, struct span *statement_out);
+bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind,
+			     struct span *statement_out);
 
 /*
  * Whether a statement of PostgreSQL begins or ends a transaction (BEGIN, COMMIT, PREPARE

@@ -109,7 +109,7 @@ struct wire_writer wire_writer(void *room, size_t size)
 }
 
 /* Where the next `size` bytes go; NULL for none of them, and with a failure. */
-static uint8_t *give(struct wire_writer *w, size_t size)
+static uint8_t *reserve(struct wire_writer *w, size_t size)
 {
 	uint8_t *given;
 
@@ -129,9 +129,9 @@ static uint8_t *give(struct wire_writer *w, size_t size)
 	return given;
 }
 
-static void give_number(struct wire_writer *w, size_t size, uint64_t value)
+static void put_number(struct wire_writer *w, size_t size, uint64_t value)
 {
-	uint8_t *bytes = give(w, size);
+	uint8_t *bytes = reserve(w, size);
 
 	for (size_t i = size; bytes != NULL && i-- > 0; value >>= 8)
 		bytes[i] = (uint8_t)value;
@@ -139,22 +139,22 @@ static void give_number(struct wire_writer *w, size_t size, uint64_t value)
 
 void wire_put_u8(struct wire_writer *w, uint8_t value)
 {
-	give_number(w, 1, value);
+	put_number(w, 1, value);
 }
 
 void wire_put_u16(struct wire_writer *w, uint16_t value)
 {
-	give_number(w, 2, value);
+	put_number(w, 2, value);
 }
 
 void wire_put_u32(struct wire_writer *w, uint32_t value)
 {
-	give_number(w, 4, value);
+	put_number(w, 4, value);
 }
 
 void wire_put_u64(struct wire_writer *w, uint64_t value)
 {
-	give_number(w, 8, value);
+	put_number(w, 8, value);
 }
 
 void wire_put_bool(struct wire_writer *w, bool value)
@@ -164,7 +164,7 @@ void wire_put_bool(struct wire_writer *w, bool value)
 
 void wire_put_raw(struct wire_writer *w, struct span bytes)
 {
-	uint8_t *room = give(w, bytes.len);
+	uint8_t *room = reserve(w, bytes.len);
 
 	if (room != NULL)
 		memcpy(room, bytes.data, bytes.len);

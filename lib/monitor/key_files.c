@@ -53,7 +53,7 @@ int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES 
 	if (given == NULL)
 		(void)uname(&host); /* an empty name is refused */
 	name = span_str(given == NULL ? host.nodename : given);
-	if (!heartbeat_name_is_good(name))
+	if (!heartbeat_name_is_valid(name))
 		return err_set(err, -EINVAL, "--name: must be 1 to %d letters, digits and signs",
 			       HEARTBEAT_NAME_BYTES);
 	memcpy(out, name.data, name.len + 1);

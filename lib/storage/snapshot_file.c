@@ -71,7 +71,7 @@ static int write_piece(struct snapshot_writer *w, struct span piece)
 	buf_reset(&w->packed);
 	(void)buf_room(&w->packed, HEAD_BYTES); /* there is always room for it */
 	buf_commit(&w->packed, HEAD_BYTES);
-	r = gz_pack(piece, &w->packed);
+	r = gz_compress(piece, &w->packed);
 	if (r < 0)
 		return r;
 	head = wire_writer(w->packed.data + SUM_BYTES, HEAD_BYTES - SUM_BYTES);
@@ -185,7 +185,7 @@ int snapshot_read(struct snapshot_reader *s, struct buf *out)
 	buf_commit(&s->packed, packed);
 	if (sum != crc32c(crc32c(0, span_of(head + SUM_BYTES, HEAD_BYTES - SUM_BYTES)),
 			  buf_span(&s->packed)) ||
-	    gz_unpack(buf_span(&s->packed), size, out) < 0)
+	    gz_decompress(buf_span(&s->packed), size, out) < 0)
 		return -EBADMSG;
 	s->index = index;
 	s->number++;

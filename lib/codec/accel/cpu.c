@@ -31,7 +31,7 @@ static const struct {
 };
 
 /* Those that the processor has. */
-static unsigned ask(void)
+static unsigned detect_extensions(void)
 {
 	unsigned there = 0;
 #ifdef __x86_64__
@@ -54,7 +54,7 @@ bool cpu_has(enum cpu_extension extension)
 	unsigned known = atomic_load_explicit(&usable, memory_order_relaxed);
 
 	if (known == 0) {
-		known = ask() | IS_KNOWN;
+		known = detect_extensions() | IS_KNOWN;
 		atomic_store_explicit(&usable, known, memory_order_relaxed);
 	}
 	return (known & extension) != 0;
@@ -73,7 +73,7 @@ bool cpu_is_zen4(void)
 
 int cpu_restrict(struct span names, struct err *err)
 {
-	unsigned there = ask(), used = 0;
+	unsigned there = detect_extensions(), used = 0;
 	struct span name;
 
 	while (span_cut(&names, ',', &name)) {

@@ -37,13 +37,13 @@ static const struct {
 	{ ".ods", CONTAINER_ZIP },  { ".png", CONTAINER_PNG },
 };
 
-static bool is_gzip_begun(struct span first)
+static bool has_gzip_magic(struct span first)
 {
 	return span_starts(first, SPAN_LITERAL("\x1f\x8b"));
 }
 
 /* RFC 1950: deflate, a window of up to 32 KiB, a multiple of 31, and no dictionary. */
-static bool is_zlib_begun(struct span first)
+static bool has_zlib_magic(struct span first)
 {
 	const uint8_t *b = (const uint8_t *)first.data;
 
@@ -53,11 +53,11 @@ static bool is_zlib_begun(struct span first)
 
 enum container_kind container_kind(struct span name, struct span first, bool guesses)
 {
-	if (is_gzip_begun(first))
+	if (has_gzip_magic(first))
 		return CONTAINER_GZIP;
-	if (png_is_begun(first))
+	if (png_has_magic(first))
 		return CONTAINER_PNG;
-	if (zip_is_begun(first))
+	if (zip_has_magic(first))
 		return CONTAINER_ZIP;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		size_t len = strlen(names[i].end);
@@ -66,7 +66,7 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
 		    strncasecmp(name.data + name.len - len, names[i].end, len) == 0)
 			return names[i].kind;
 	}
-	return guesses && is_zlib_begun(first) ? CONTAINER_ZLIB : CONTAINER_OTHER;
+	return guesses && has_zlib_magic(first) ? CONTAINER_ZLIB : CONTAINER_OTHER;
 }
 
 /* How many bytes are left. */
@@ -86,7 +86,7 @@ static uint64_t count_rest(struct reader *r, bool *is_padding_out)
 }
 
 /* Passes bytes of a header that its checksum covers. False at the end of the file. */
-static bool pass(struct reader *r, size_t size, uint32_t *crc)
+static bool skip_bytes(struct reader *r, size_t size, uint32_t *crc)
 {
 	struct span bytes = reader_peek(r, size);
 
@@ -98,20 +98,20 @@ static bool pass(struct reader *r, size_t size, uint32_t *crc)
 }
 
 /* The same of a text, with the NUL at its end. */
-static bool pass_text(struct reader *r, uint32_t *crc)
+static bool skip_string(struct reader *r, uint32_t *crc)
 {
 	for (;;) {
 		struct span bytes = reader_peek(r, 1);
 		size_t size = span_find(bytes, '\0');
 
 		if (size < bytes.len)
-			return pass(r, size + 1, crc);
-		if (bytes.len == 0 || !pass(r, bytes.len, crc))
+			return skip_bytes(r, size + 1, crc);
+		if (bytes.len == 0 || !skip_bytes(r, bytes.len, crc))
 			return false;
 	}
 }
 
-static int pass_header(struct reader *r, struct err *err)
+static int skip_header(struct reader *r, struct err *err)
 {
 	const char *why = "the header is damaged";
 	struct span head = reader_peek(r, GZIP_HEAD_BYTES);
@@ -119,23 +119,24 @@ static int pass_header(struct reader *r, struct err *err)
 	unsigned flags;
 	bool is_whole;
 
-	if (head.len < GZIP_HEAD_BYTES || !is_gzip_begun(head) || head.data[2] != GZIP_DEFLATE)
+	if (head.len < GZIP_HEAD_BYTES || !has_gzip_magic(head) || head.data[2] != GZIP_DEFLATE)
 		return reader_fail(r, err, why);
 	flags = (uint8_t)head.data[3];
 	if ((flags & GZIP_RESERVED) != 0)
 		return reader_fail(r, err, why);
-	is_whole = pass(r, GZIP_HEAD_BYTES, &crc);
+	is_whole = skip_bytes(r, GZIP_HEAD_BYTES, &crc);
 	if ((flags & GZIP_HAS_EXTRA) != 0) {
 		head = reader_peek(r, 2);
-		is_whole = head.len >= 2 && pass(r, 2 + (size_t)little(head.data, 2), &crc);
+		is_whole = head.len >= 2 &&
+			   skip_bytes(r, 2 + (size_t)little_endian_read(head.data, 2), &crc);
 	}
 	if ((flags & GZIP_HAS_NAME) != 0)
-		is_whole = is_whole && pass_text(r, &crc);
+		is_whole = is_whole && skip_string(r, &crc);
 	if ((flags & GZIP_HAS_COMMENT) != 0)
-		is_whole = is_whole && pass_text(r, &crc);
+		is_whole = is_whole && skip_string(r, &crc);
 	if (is_whole && (flags & GZIP_HAS_CRC) != 0) {
 		head = reader_peek(r, 2);
-		is_whole = head.len >= 2 && little(head.data, 2) == (crc & UINT16_MAX);
+		is_whole = head.len >= 2 && little_endian_read(head.data, 2) == (crc & UINT16_MAX);
 		reader_skip(r, is_whole ? 2 : 0);
 	}
 	return is_whole ? 0 : reader_fail(r, err, why);
@@ -150,7 +151,7 @@ static int test_members(struct reader *r, struct inflater *i, struct err *err)
 	do {
 		struct span tail;
 
-		result = pass_header(r, err);
+		result = skip_header(r, err);
 		if (result < 0)
 			return result;
 		result = inflater_read(i, INFLATE_BARE, r,
@@ -160,12 +161,12 @@ static int test_members(struct reader *r, struct inflater *i, struct err *err)
 		tail = reader_peek(r, GZIP_TAIL_BYTES);
 		if (tail.len < GZIP_TAIL_BYTES)
 			return reader_fail(r, err, "the packed data are cut off");
-		if (little(tail.data, 4) != inflater_crc(i))
+		if (little_endian_read(tail.data, 4) != inflater_crc(i))
 			return reader_fail(r, err, "the CRC-32 differs");
-		if (little(tail.data + 4, 4) != (inflater_size(i) & UINT32_MAX))
+		if (little_endian_read(tail.data + 4, 4) != (inflater_size(i) & UINT32_MAX))
 			return reader_fail(r, err, "the size differs");
 		reader_skip(r, GZIP_TAIL_BYTES);
-	} while (is_gzip_begun(reader_peek(r, 2)));
+	} while (has_gzip_magic(reader_peek(r, 2)));
 	return 0;
 }
 

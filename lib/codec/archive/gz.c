@@ -32,7 +32,8 @@ static Bytef *input(struct span s)
 }
 
 /* Both give back how much they have written; there is room for the worst case. */
-static size_t pack_by_isal(const struct isal *isal, struct span bytes, char *room, size_t size)
+static size_t compress_with_isal(const struct isal *isal, struct span bytes, char *room,
+				 size_t size)
 {
 	struct isal_zstream *z = mem_alloc(sizeof(*z));
 	size_t written;
@@ -57,7 +58,7 @@ static size_t pack_by_isal(const struct isal *isal, struct span bytes, char *roo
 	return written;
 }
 
-static size_t pack_by_zlib(struct span bytes, char *room, size_t size)
+static size_t compress_with_zlib(struct span bytes, char *room, size_t size)
 {
 	z_stream z = { .next_in = input(bytes),
 		       .avail_in = (uInt)bytes.len,
@@ -73,7 +74,7 @@ static size_t pack_by_zlib(struct span bytes, char *room, size_t size)
 	return z.total_out;
 }
 
-int gz_pack(struct span bytes, struct buf *out)
+int gz_compress(struct span bytes, struct buf *out)
 {
 	size_t bound = bytes.len + bytes.len / BLOCK_BYTES * 5 + ROOM_BYTES;
 	const struct isal *isal = isal_load();
@@ -82,12 +83,12 @@ int gz_pack(struct span bytes, struct buf *out)
 	assert(bytes.len <= UINT32_MAX / 2);
 	if (room == NULL)
 		return -EMSGSIZE;
-	buf_commit(out, isal == NULL ? pack_by_zlib(bytes, room, bound)
-				     : pack_by_isal(isal, bytes, room, bound));
+	buf_commit(out, isal == NULL ? compress_with_zlib(bytes, room, bound)
+				     : compress_with_isal(isal, bytes, room, bound));
 	return 0;
 }
 
-int gz_unpack(struct span packed, size_t size, struct buf *out)
+int gz_decompress(struct span packed, size_t size, struct buf *out)
 {
 	z_stream z = { .next_in = input(packed), .avail_in = (uInt)packed.len };
 	char *room = buf_room(out, size + 1);
@@ -107,7 +108,7 @@ int gz_unpack(struct span packed, size_t size, struct buf *out)
 	return 0;
 }
 
-int gz_unpack_all(struct span packed, struct buf *out)
+int gz_decompress_all(struct span packed, struct buf *out)
 {
 	z_stream z = { .next_in = input(packed), .avail_in = (uInt)packed.len };
 	int r = Z_OK;

@@ -27,7 +27,7 @@ struct inflater {
 	enum inflate_form form;
 	uint64_t size;
 	uint32_t crc;
-	const char *fault;
+	const char *reason;
 	uint8_t out[OUT_BYTES];
 };
 
@@ -73,7 +73,7 @@ void inflater_begin(struct inflater *i, enum inflate_form form, uint64_t packed_
 	i->form = form;
 	i->size = 0;
 	i->crc = 0;
-	i->fault = NULL;
+	i->reason = NULL;
 	i->isal = packed_size < ISAL_FROM_BYTES ? NULL : isal_load();
 	if (i->isal != NULL)
 		begin_isal(i);
@@ -81,7 +81,7 @@ void inflater_begin(struct inflater *i, enum inflate_form form, uint64_t packed_
 		begin_zlib(i);
 }
 
-static const char *isal_fault(int r)
+static const char *isal_error(int r)
 {
 	switch (r) {
 	case ISAL_INCORRECT_CHECKSUM:
@@ -96,7 +96,7 @@ static const char *isal_fault(int r)
 	}
 }
 
-static enum inflate_result add_by_isal(struct inflater *i, struct span *input)
+static enum inflate_result inflate_with_isal(struct inflater *i, struct span *input)
 {
 	struct inflate_state *s = i->state;
 	size_t size, ahead;
@@ -113,7 +113,7 @@ static enum inflate_result add_by_isal(struct inflater *i, struct span *input)
 		if (i->form == INFLATE_BARE && size > 0)
 			i->crc = i->isal->crc32_gzip_refl(i->crc, i->out, size);
 		if (r != ISAL_DECOMP_OK && r != ISAL_END_INPUT && r != ISAL_OUT_OVERFLOW) {
-			i->fault = isal_fault(r);
+			i->reason = isal_error(r);
 			return INFLATE_DAMAGED;
 		}
 	} while (s->block_state != ISAL_BLOCK_FINISH && (s->avail_in > 0 || s->avail_out == 0));
@@ -127,7 +127,7 @@ static enum inflate_result add_by_isal(struct inflater *i, struct span *input)
 	return INFLATE_END;
 }
 
-static enum inflate_result add_by_zlib(struct inflater *i, struct span *input)
+static enum inflate_result inflate_with_zlib(struct inflater *i, struct span *input)
 {
 	z_stream *z = &i->zlib;
 	size_t size;
@@ -149,15 +149,15 @@ static enum inflate_result add_by_zlib(struct inflater *i, struct span *input)
 		return INFLATE_END;
 	if (r == Z_OK || r == Z_BUF_ERROR) /* it has all there is */
 		return INFLATE_MORE;
-	i->fault = r == Z_NEED_DICT ? "a dictionary is needed"
-		   : z->msg != NULL ? z->msg
-				    : "the packed data are damaged";
+	i->reason = r == Z_NEED_DICT ? "a dictionary is needed"
+		    : z->msg != NULL ? z->msg
+				     : "the packed data are damaged";
 	return INFLATE_DAMAGED;
 }
 
 enum inflate_result inflater_add(struct inflater *i, struct span *input)
 {
-	return i->isal != NULL ? add_by_isal(i, input) : add_by_zlib(i, input);
+	return i->isal != NULL ? inflate_with_isal(i, input) : inflate_with_zlib(i, input);
 }
 
 uint64_t inflater_size(const struct inflater *i)
@@ -170,9 +170,9 @@ uint32_t inflater_crc(const struct inflater *i)
 	return i->crc;
 }
 
-const char *inflater_fault(const struct inflater *i)
+const char *inflater_error(const struct inflater *i)
 {
-	return i->fault;
+	return i->reason;
 }
 
 int inflater_read(struct inflater *i, enum inflate_form form, struct reader *from,
@@ -196,5 +196,5 @@ int inflater_read(struct inflater *i, enum inflate_form form, struct reader *fro
 		if (packed_size != UINT64_MAX)
 			packed_size -= bytes.len - rest.len;
 	}
-	return result == INFLATE_DAMAGED ? reader_fail(from, err, i->fault) : 0;
+	return result == INFLATE_DAMAGED ? reader_fail(from, err, i->reason) : 0;
 }

@@ -39,7 +39,7 @@ uint64_t inflater_size(const struct inflater *i);
 uint32_t inflater_crc(const struct inflater *i);
 
 /* What is wrong after INFLATE_DAMAGED, in words. */
-const char *inflater_fault(const struct inflater *i);
+const char *inflater_error(const struct inflater *i);
 
 /*
  * A whole stream from where the reader is, no longer than `packed_size` (UINT64_MAX: not known).

@@ -25,13 +25,13 @@ struct image {
 
 static const char signature[] = { (char)0x89, 'P', 'N', 'G', '\r', '\n', 0x1a, '\n' };
 
-bool png_is_begun(struct span first)
+bool png_has_magic(struct span first)
 {
 	return span_starts(first, span_of(signature, 4));
 }
 
 /* Passes `size` bytes, and gives those of the image to the inflater. */
-static bool pass(struct image *m, uint32_t size, bool is_data, uint32_t *crc)
+static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t *crc)
 {
 	while (size > 0) {
 		struct span bytes = reader_peek(m->reader, 1), rest;
@@ -61,8 +61,8 @@ static int test_chunk(struct image *m, uint32_t *type, struct err *err)
 	if (length > LENGTH_MAX)
 		return reader_fail(m->reader, err, "the length of a chunk is damaged");
 	reader_skip(m->reader, HEAD_BYTES - sizeof(*type));
-	if (!pass(m, sizeof(*type), false, &crc) ||
-	    !pass(m, length, *type == 0x49444154 /* IDAT */, &crc))
+	if (!consume_bytes(m, sizeof(*type), false, &crc) ||
+	    !consume_bytes(m, length, *type == 0x49444154 /* IDAT */, &crc))
 		return reader_fail(m->reader, err, "the image is cut off");
 	w = wire_reader(reader_peek(m->reader, SUM_BYTES));
 	if (crc != wire_u32(&w))
@@ -85,7 +85,7 @@ int png_test(struct reader *reader, struct inflater *inflater, struct err *err)
 	while (r == 0 && type != 0x49454e44 /* IEND */)
 		r = test_chunk(&m, &type, err);
 	if (r == 0 && m.data == INFLATE_DAMAGED)
-		return err_set(err, -EBADMSG, "image data: %s", inflater_fault(inflater));
+		return err_set(err, -EBADMSG, "image data: %s", inflater_error(inflater));
 	if (r == 0 && m.data == INFLATE_MORE)
 		return err_set(err, -EBADMSG, "image data: cut off");
 	return r;

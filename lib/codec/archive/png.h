@@ -9,7 +9,7 @@
 
 #include "codec/archive/inflate.h"
 
-bool png_is_begun(struct span first);
+bool png_has_magic(struct span first);
 
 /* 0 and the reader is behind the last chunk; -EBADMSG, or the error of the reader. */
 int png_test(struct reader *reader, struct inflater *inflater, struct err *err)

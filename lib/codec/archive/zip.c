@@ -38,7 +38,7 @@ struct zip {
 	uint64_t start; /* of the directory */
 	uint64_t shift; /* what is added to offsets */
 	uint64_t count; /* of entries */
-	uint64_t packed; /* bytes of the entries that were read */
+	uint64_t compressed; /* bytes of the entries that were read */
 	uint64_t damaged, opaque; /* entries */
 };
 
@@ -46,10 +46,10 @@ struct entry {
 	struct span name;
 	unsigned flags, method;
 	uint32_t crc;
-	uint64_t packed, size, offset;
+	uint64_t compressed, size, offset;
 };
 
-bool zip_is_begun(struct span first)
+bool zip_has_magic(struct span first)
 {
 	return span_starts(first, SPAN_LITERAL("PK\3\4")) ||
 	       span_starts(first, SPAN_LITERAL("PK\5\6"));
@@ -67,7 +67,7 @@ static const char *find_end(struct span tail)
 {
 	for (size_t at = tail.len < END_BYTES ? 0 : tail.len - END_BYTES + 1; at-- > 0;)
 		if (memcmp(tail.data + at, "PK\5\6", 4) == 0 &&
-		    little(tail.data + at + 20, 2) <= tail.len - at - END_BYTES)
+		    little_endian_read(tail.data + at + 20, 2) <= tail.len - at - END_BYTES)
 			return tail.data + at;
 	return NULL;
 }
@@ -86,7 +86,7 @@ static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *
 	if (!span_starts(bytes, SPAN_LITERAL("PK\6\7")))
 		return z->data->error < 0 ? err_set_errno(err, z->data->error) : 0;
 	/* It lies right before its locator, or, where it is longer, at the offset there. */
-	at = little(bytes.data + 8, 8);
+	at = little_endian_read(bytes.data + 8, 8);
 	reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
 	bytes = reader_peek(z->data, END64_BYTES);
 	if (!span_starts(bytes, SPAN_LITERAL("PK\6\6"))) {
@@ -98,9 +98,9 @@ static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *
 	if (bytes.len < END64_BYTES || !span_starts(bytes, SPAN_LITERAL("PK\6\6")))
 		return fail(z->data, err, why);
 	*end = reader_offset(z->data);
-	z->count = little(bytes.data + 32, 8);
-	*size = little(bytes.data + 40, 8);
-	z->start = little(bytes.data + 48, 8);
+	z->count = little_endian_read(bytes.data + 32, 8);
+	*size = little_endian_read(bytes.data + 40, 8);
+	z->start = little_endian_read(bytes.data + 48, 8);
 	return 0;
 }
 
@@ -120,10 +120,10 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 		return fail(z->data, err,
 			    "the directory at the end is missing: the file is cut off");
 	end = file_size - tail_size + (uint64_t)(found - tail.data);
-	trailing = file_size - end - END_BYTES - little(found + 20, 2);
-	z->count = little(found + 10, 2);
-	size = little(found + 12, 4);
-	z->start = little(found + 16, 4);
+	trailing = file_size - end - END_BYTES - little_endian_read(found + 20, 2);
+	z->count = little_endian_read(found + 10, 2);
+	size = little_endian_read(found + 12, 4);
+	z->start = little_endian_read(found + 16, 4);
 	r = read_end64(z, &end, &size, err);
 	if (r < 0)
 		return r;
@@ -132,7 +132,7 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	z->shift = end - size - z->start;
 	/* A zeroed end record, or that of an inner archive, looks as if a program stood before. */
 	reader_seek(z->data, 0);
-	if (z->shift > 0 && (size == 0 || zip_is_begun(reader_peek(z->data, 4))))
+	if (z->shift > 0 && (size == 0 || zip_has_magic(reader_peek(z->data, 4))))
 		return fail(z->data, err,
 			    "the directory at the end is not that of the first entries");
 	z->start += z->shift;
@@ -145,24 +145,24 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 /* Numbers of an entry that do not fit into 32 bits stand in an extra field, in this order. */
 static void read_extra(struct span extra, struct entry *e)
 {
-	uint64_t *const numbers[] = { &e->size, &e->packed, &e->offset };
+	uint64_t *const numbers[] = { &e->size, &e->compressed, &e->offset };
 
 	while (extra.len >= EXTRA_HEAD_BYTES) {
-		size_t size = (size_t)little(extra.data + 2, 2);
+		size_t size = (size_t)little_endian_read(extra.data + 2, 2);
 		struct span field = span_from(extra, EXTRA_HEAD_BYTES);
 
 		field.len = field.len < size ? field.len : size;
-		for (size_t i = 0; little(extra.data, 2) == EXTRA_ZIP64 && i < 3; i++) {
+		for (size_t i = 0; little_endian_read(extra.data, 2) == EXTRA_ZIP64 && i < 3; i++) {
 			if (*numbers[i] != UINT32_MAX || field.len < 8)
 				continue;
-			*numbers[i] = little(field.data, 8);
+			*numbers[i] = little_endian_read(field.data, 8);
 			field = span_from(field, 8);
 		}
 		extra = span_from(extra, EXTRA_HEAD_BYTES + size);
 	}
 }
 
-static bool is_entry_begun(struct span bytes)
+static bool has_entry_magic(struct span bytes)
 {
 	return span_starts(bytes, SPAN_LITERAL("PK\1\2"));
 }
@@ -173,21 +173,21 @@ static int read_entry(struct reader *directory, struct entry *e, struct err *err
 	struct span bytes = reader_peek(directory, ENTRY_BYTES);
 	size_t name, extra, size;
 
-	if (bytes.len < ENTRY_BYTES || !is_entry_begun(bytes))
+	if (bytes.len < ENTRY_BYTES || !has_entry_magic(bytes))
 		return fail(directory, err, "the directory at the end is damaged");
-	name = (size_t)little(bytes.data + 28, 2);
-	extra = (size_t)little(bytes.data + 30, 2);
-	size = ENTRY_BYTES + name + extra + (size_t)little(bytes.data + 32, 2);
+	name = (size_t)little_endian_read(bytes.data + 28, 2);
+	extra = (size_t)little_endian_read(bytes.data + 30, 2);
+	size = ENTRY_BYTES + name + extra + (size_t)little_endian_read(bytes.data + 32, 2);
 	bytes = reader_peek(directory, size);
 	if (bytes.len < size)
 		return fail(directory, err, "the directory at the end is cut off");
 	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name),
-			     .flags = (unsigned)little(bytes.data + 8, 2),
-			     .method = (unsigned)little(bytes.data + 10, 2),
-			     .crc = (uint32_t)little(bytes.data + 16, 4),
-			     .packed = little(bytes.data + 20, 4),
-			     .size = little(bytes.data + 24, 4),
-			     .offset = little(bytes.data + 42, 4) };
+			     .flags = (unsigned)little_endian_read(bytes.data + 8, 2),
+			     .method = (unsigned)little_endian_read(bytes.data + 10, 2),
+			     .crc = (uint32_t)little_endian_read(bytes.data + 16, 4),
+			     .compressed = little_endian_read(bytes.data + 20, 4),
+			     .size = little_endian_read(bytes.data + 24, 4),
+			     .offset = little_endian_read(bytes.data + 42, 4) };
 	read_extra(span_of(bytes.data + ENTRY_BYTES + name, extra), e);
 	reader_skip(directory, size);
 	return 0;
@@ -205,14 +205,15 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 	head = reader_peek(z->data, LOCAL_BYTES);
 	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
 		return fail(z->data, err, "its header is damaged");
-	if (little(head.data + 8, 2) != e->method)
+	if (little_endian_read(head.data + 8, 2) != e->method)
 		return fail(z->data, err, "its method stands twice, and they differ");
-	crc = little(head.data + 14, 4);
+	crc = little_endian_read(head.data + 14, 4);
 	if ((e->flags & HAS_SUMS_BEHIND) == 0 && crc != 0 && crc != e->crc)
 		return fail(z->data, err, "its CRC-32 stands twice, and they differ");
-	size = LOCAL_BYTES + little(head.data + 26, 2) + little(head.data + 28, 2);
+	size = LOCAL_BYTES + little_endian_read(head.data + 26, 2) +
+	       little_endian_read(head.data + 28, 2);
 	reader_seek(z->data, reader_offset(z->data) + size);
-	if (reader_offset(z->data) > z->start || e->packed > z->start - reader_offset(z->data))
+	if (reader_offset(z->data) > z->start || e->compressed > z->start - reader_offset(z->data))
 		return fail(z->data, err, "its size is damaged");
 	return 0;
 }
@@ -234,7 +235,7 @@ static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *e
 
 static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 {
-	uint64_t size = e->packed;
+	uint64_t size = e->compressed;
 	uint32_t crc = 0;
 	int r = find_data(z, e, err);
 
@@ -246,9 +247,9 @@ static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 		return err_set(err, -ENOTSUP, "it is packed by method %u, not by deflate",
 			       e->method);
 	if (e->method == STORED) {
-		r = sum_stored(z, e->packed, &crc, err);
+		r = sum_stored(z, e->compressed, &crc, err);
 	} else {
-		r = inflater_read(z->inflater, INFLATE_BARE, z->data, e->packed, err);
+		r = inflater_read(z->inflater, INFLATE_BARE, z->data, e->compressed, err);
 		size = inflater_size(z->inflater);
 		crc = inflater_crc(z->inflater);
 	}
@@ -260,13 +261,13 @@ static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 }
 
 /* Keeps the first thing that is wrong, in err. Only what ends the test is returned. */
-static int judge_entry(struct zip *z, const struct entry *e, struct err *err)
+static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 {
 	struct err why;
 	int r;
 
-	z->packed += e->packed;
-	if (e->packed > z->data->source->size || z->packed > z->data->source->size)
+	z->compressed += e->compressed;
+	if (e->compressed > z->data->source->size || z->compressed > z->data->source->size)
 		return err_set(err, -EBADMSG,
 			       "its entries overlap: a zip bomb, or a damaged directory");
 	r = test_entry(z, e, &why);
@@ -288,16 +289,16 @@ static int judge_entry(struct zip *z, const struct entry *e, struct err *err)
  * All that are there, whatever their number in the end record, which may be damaged. Without zip64
  * some tools write its lower 16 bits alone.
  */
-static int judge_entries(struct zip *z, struct reader *directory, struct err *err)
+static int verify_entries(struct zip *z, struct reader *directory, struct err *err)
 {
 	uint64_t count = 0;
 
-	for (; count < z->count || is_entry_begun(reader_peek(directory, ENTRY_BYTES)); count++) {
+	for (; count < z->count || has_entry_magic(reader_peek(directory, ENTRY_BYTES)); count++) {
 		struct entry entry = { .flags = 0 };
 		int r = read_entry(directory, &entry, err);
 
 		if (r == 0)
-			r = judge_entry(z, &entry, err);
+			r = verify_entry(z, &entry, err);
 		if (r < 0)
 			return r;
 	}
@@ -323,7 +324,7 @@ int zip_test(struct reader *reader, struct inflater *inflater, uint64_t *trailin
 		return r;
 	reader_open(&directory, reader->source, CONTAINER_ROOM_BYTES);
 	reader_seek(&directory, z.start);
-	r = judge_entries(&z, &directory, err);
+	r = verify_entries(&z, &directory, err);
 	reader_release(&directory);
 	if (r < 0)
 		return r;

@@ -9,7 +9,7 @@
 
 #include "codec/archive/inflate.h"
 
-bool zip_is_begun(struct span first);
+bool zip_has_magic(struct span first);
 
 /* As container_test. A source whose size is not known is -ENOTSUP. */
 int zip_test(struct reader *reader, struct inflater *inflater, uint64_t *trailing_out,

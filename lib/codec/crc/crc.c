@@ -56,7 +56,7 @@ static const struct isal *library_for(size_t size)
 	return isal_load();
 }
 
-static uint32_t sum_here(const uint32_t table[static 16], uint32_t sum, struct span bytes)
+static uint32_t sum_portable(const uint32_t table[static 16], uint32_t sum, struct span bytes)
 {
 	sum = ~sum;
 	for (size_t i = 0; i < bytes.len; i++) {
@@ -80,12 +80,12 @@ static uint32_t sum_folded(const struct crc_factors *factors, const uint32_t tab
 	char folded[16];
 
 	crc_fold(factors, sum, bytes.data, whole, folded);
-	sum = sum_here(table, ~(uint32_t)0, span_of(folded, sizeof(folded)));
+	sum = sum_portable(table, ~(uint32_t)0, span_of(folded, sizeof(folded)));
 	bytes = span_from(bytes, whole);
 #else
 	(void)factors;
 #endif
-	return sum_here(table, sum, bytes);
+	return sum_portable(table, sum, bytes);
 }
 
 uint32_t crc32(uint32_t sum, struct span bytes)
@@ -96,7 +96,7 @@ uint32_t crc32(uint32_t sum, struct span bytes)
 		return sum_folded(&crc32_factors, crc32_table, sum, bytes);
 	isal = library_for(bytes.len);
 	if (isal == NULL)
-		return sum_here(crc32_table, sum, bytes);
+		return sum_portable(crc32_table, sum, bytes);
 	return bytes.len == 0 ? sum
 			      : isal->crc32_gzip_refl(sum, (const uint8_t *)bytes.data, bytes.len);
 }
@@ -110,7 +110,7 @@ uint32_t crc32c(uint32_t sum, struct span bytes)
 		return sum_folded(&crc32c_factors, crc32c_table, sum, bytes);
 	isal = library_for(bytes.len);
 	if (isal == NULL)
-		return sum_here(crc32c_table, sum, bytes);
+		return sum_portable(crc32c_table, sum, bytes);
 	while (bytes.len > 0) {
 		size_t part = bytes.len < 1 << 30 ? bytes.len : 1 << 30; /* its length is an int */
 
@@ -137,7 +137,7 @@ void crc32_batch(const struct span *texts, size_t count, uint32_t *sums)
 			isal = library_for(CALL_BYTES * count);
 		is_asked = true;
 		sums[i] = isal == NULL || text.len == 0
-				  ? sum_here(crc32_table, 0, text)
+				  ? sum_portable(crc32_table, 0, text)
 				  : isal->crc32_gzip_refl(0, (const uint8_t *)text.data, text.len);
 	}
 }

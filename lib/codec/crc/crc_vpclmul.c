@@ -30,7 +30,7 @@ static __m256i load(const char *from)
 	return _mm256_loadu_si256((const __m256i *)(const void *)from);
 }
 
-static __m256i both(const uint64_t factors[static 2])
+static __m256i load_factors(const uint64_t factors[static 2])
 {
 	return _mm256_setr_epi64x((long long)factors[0], (long long)factors[1],
 				  (long long)factors[0], (long long)factors[1]);
@@ -39,7 +39,7 @@ static __m256i both(const uint64_t factors[static 2])
 void crc_fold(const struct crc_factors *f, uint32_t sum, const char *bytes, size_t size,
 	      char result[static 16])
 {
-	const __m256i far = both(f->far), near = both(f->near);
+	const __m256i far = load_factors(f->far), near = load_factors(f->near);
 	__m256i lanes[LANES], last = _mm256_setzero_si256();
 
 	for (unsigned i = 0; i < LANES; i++)

@@ -110,8 +110,8 @@ static void go_to_tail(struct lane *lane)
 }
 
 /* Returns the state before the piece. */
-static struct lanes_state enter(struct lane *lane, const struct digest_kind *kind,
-				const struct digest_piece *piece)
+static struct lanes_state start_lane(struct lane *lane, const struct digest_kind *kind,
+				     const struct digest_piece *piece)
 {
 	size_t whole = piece->bytes.len / LANES_BLOCK_BYTES;
 	struct span rest = span_from(piece->bytes, whole * LANES_BLOCK_BYTES);
@@ -145,8 +145,8 @@ static bool advance(struct lane *lane, size_t blocks)
 	return lane->blocks == 0;
 }
 
-static void leave(const struct digest_kind *kind, const struct lanes_state *state,
-		  const struct digest_piece *piece)
+static void finish_lane(const struct digest_kind *kind, const struct lanes_state *state,
+			const struct digest_piece *piece)
 {
 	memcpy(piece->stream->words, state->words, sizeof(state->words));
 	for (unsigned i = 0; piece->result != NULL && i < kind->words; i++) {
@@ -190,7 +190,7 @@ void digest_many(enum digest_id id, const struct digest_piece *pieces, size_t co
 		size_t blocks;
 
 		for (; live < LANES_MAX && next < count; next++, live++)
-			states[live] = enter(lanes[live], &kind, &pieces[next]);
+			states[live] = start_lane(lanes[live], &kind, &pieces[next]);
 		while (live < step->worth)
 			step++;
 		blocks = add_blocks(step, lanes, states, live);
@@ -199,7 +199,7 @@ void digest_many(enum digest_id id, const struct digest_piece *pieces, size_t co
 
 			if (!advance(lane, blocks))
 				continue;
-			leave(&kind, &states[i], lane->piece);
+			finish_lane(&kind, &states[i], lane->piece);
 			live--;
 			lanes[i] = lanes[live];
 			states[i] = states[live];

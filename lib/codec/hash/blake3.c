@@ -26,7 +26,7 @@ enum {
 };
 
 /* The values of subtrees that wait for their right half. */
-struct tree {
+struct blake3_tree {
 	struct blake3_value stack[DEPTH_MAX + 1];
 	unsigned depth;
 	uint64_t chunks; /* that the stack stands for */
@@ -34,7 +34,7 @@ struct tree {
 
 struct blake3 {
 	const struct lanes_kernel *kernel;
-	struct tree tree;
+	struct blake3_tree tree;
 	size_t used; /* of rest */
 	char rest[BLAKE3_GROUP * BLAKE3_CHUNK_BYTES];
 };
@@ -86,7 +86,7 @@ static struct blake3_value join(const struct blake3_value *left, const struct bl
 }
 
 /* A subtree of so many chunks, a power of two. Two of the same size are joined. */
-static void push(struct tree *t, struct blake3_value value, uint64_t chunks)
+static void push(struct blake3_tree *t, struct blake3_value value, uint64_t chunks)
 {
 	t->chunks += chunks;
 	for (uint64_t trees = t->chunks / chunks; (trees & 1) == 0; trees >>= 1)

@@ -56,7 +56,7 @@ struct md5 md5(struct span bytes)
 /* Short keys on their way to a kernel. */
 struct gathered {
 	struct span keys[LANES_MAX];
-	size_t places[LANES_MAX];
+	size_t indexes[LANES_MAX];
 	unsigned count;
 };
 
@@ -67,13 +67,13 @@ static void hash_gathered(const struct lanes_kernel *kernel, struct gathered *g,
 
 	if (g->count < WORTH_A_KERNEL) {
 		for (unsigned i = 0; i < g->count; i++)
-			results[g->places[i]] = md5(g->keys[i]);
+			results[g->indexes[i]] = md5(g->keys[i]);
 	} else {
 		for (unsigned i = g->count; i < kernel->md5_lanes; i++)
 			g->keys[i] = span_of("", 0);
 		kernel->md5_short(g->keys, lanes);
 		for (unsigned i = 0; i < g->count; i++)
-			results[g->places[i]] = lanes[i];
+			results[g->indexes[i]] = lanes[i];
 	}
 	g->count = 0;
 }
@@ -103,7 +103,7 @@ void md5_batch_with(const struct lanes_kernel *kernel, const struct span *keys, 
 			continue;
 		}
 		g.keys[g.count] = keys[i];
-		g.places[g.count++] = i;
+		g.indexes[g.count++] = i;
 		if (g.count == kernel->md5_lanes)
 			hash_gathered(kernel, &g, results);
 	}

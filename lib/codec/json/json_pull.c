@@ -23,7 +23,7 @@ void json_pull_init(struct json_pull *p, struct span text)
 }
 
 /* The next character cannot be: "invalid character 'x' looking for beginning of value". */
-static void refuse(struct json_pull *p, const char *where)
+static void fail_unexpected(struct json_pull *p, const char *where)
 {
 	unsigned char c = p->rest.len == 0 ? 0 : (unsigned char)p->rest.data[0];
 
@@ -45,14 +45,14 @@ static void advance(struct json_pull *p, size_t size)
 	p->rest.len -= size;
 }
 
-static bool is_blank(char c)
+static bool is_space(char c)
 {
 	return c == ' ' || c == '\n' || c == '\t' || c == '\r';
 }
 
 bool json_pull_is_end(struct json_pull *p)
 {
-	while (p->rest.len > 0 && is_blank(p->rest.data[0]))
+	while (p->rest.len > 0 && is_space(p->rest.data[0]))
 		advance(p, 1);
 	return p->rest.len == 0;
 }
@@ -107,13 +107,13 @@ static void pull_escape(struct json_pull *p)
 	advance(p, 1);
 	c = p->rest.len == 0 ? '\0' : p->rest.data[0];
 	if (c == '\0' || strchr("\"\\/bfnrtu", c) == NULL) {
-		refuse(p, "in string escape code");
+		fail_unexpected(p, "in string escape code");
 		return;
 	}
 	advance(p, 1);
 	for (int i = 0; c == 'u' && i < 4; i++) {
 		if (p->rest.len == 0 || !is_hex(p->rest.data[0])) {
-			refuse(p, "in \\u hexadecimal character escape");
+			fail_unexpected(p, "in \\u hexadecimal character escape");
 			return;
 		}
 		advance(p, 1);
@@ -130,7 +130,7 @@ static struct span pull_string(struct json_pull *p)
 	while (p->error == 0) {
 		advance(p, plain_size(p->rest));
 		if (p->rest.len == 0 || (unsigned char)p->rest.data[0] < 0x20)
-			refuse(p, "in string literal");
+			fail_unexpected(p, "in string literal");
 		else if (p->rest.data[0] == '\\')
 			pull_escape(p);
 		else
@@ -149,7 +149,7 @@ static size_t pull_digits(struct json_pull *p, const char *where)
 	while (count < p->rest.len && p->rest.data[count] >= '0' && p->rest.data[count] <= '9')
 		count++;
 	if (count == 0)
-		refuse(p, where);
+		fail_unexpected(p, where);
 	advance(p, count);
 	return count;
 }
@@ -186,7 +186,7 @@ static struct span pull_literal(struct json_pull *p, struct span word)
 
 	for (size_t i = 0; i < word.len; i++) {
 		if (p->rest.len == 0 || p->rest.data[0] != word.data[i]) {
-			refuse(p, "in a literal");
+			fail_unexpected(p, "in a literal");
 			return SPAN_LITERAL("");
 		}
 		advance(p, 1);
@@ -227,7 +227,7 @@ enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw)
 		*raw = pull_literal(p, SPAN_LITERAL("null"));
 		kind = JSON_PULL_NULL;
 	} else {
-		refuse(p, "looking for beginning of value");
+		fail_unexpected(p, "looking for beginning of value");
 	}
 	p->wants_comma = true;
 	if (p->error == 0)
@@ -253,7 +253,7 @@ static bool pull_next(struct json_pull *p, char closing, const char *where)
 	if (!p->wants_comma)
 		return true;
 	if (c != ',') {
-		refuse(p, where);
+		fail_unexpected(p, where);
 		return false;
 	}
 	advance(p, 1);
@@ -271,12 +271,12 @@ bool json_pull_member(struct json_pull *p, struct span *name)
 	if (!pull_next(p, '}', "after object key:value pair"))
 		return false;
 	if (peek(p) != '"') {
-		refuse(p, "looking for beginning of object key string");
+		fail_unexpected(p, "looking for beginning of object key string");
 		return false;
 	}
 	*name = pull_string(p);
 	if (peek(p) != ':') {
-		refuse(p, "after object key");
+		fail_unexpected(p, "after object key");
 		return false;
 	}
 	advance(p, 1);
@@ -334,7 +334,7 @@ static char *put_utf8(char *to, uint32_t code)
 }
 
 /* Behind "\u" at text[i]: one character of one or two units; half of a pair is U+FFFD. */
-static uint32_t character(struct span text, size_t *i)
+static uint32_t decode_character(struct span text, size_t *i)
 {
 	uint32_t code = code_unit(text.data + *i), low;
 
@@ -370,7 +370,7 @@ struct span json_pull_text(struct span raw, struct arena *arena)
 		c = raw.data[i++];
 		letter = strchr(letters, c);
 		if (c == 'u')
-			to = put_utf8(to, character(raw, &i));
+			to = put_utf8(to, decode_character(raw, &i));
 		else
 			*to++ = letter == NULL ? c : meanings[letter - letters];
 	}

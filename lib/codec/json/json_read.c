@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 /* The deepest nesting of brackets outside of strings; broken text gives some number too. */
-static size_t nesting(struct span text)
+static size_t max_depth(struct span text)
 {
 	size_t depth = 0, deepest = 0;
 	bool is_string = false;
@@ -43,7 +43,7 @@ int json_read_open(struct json_value **root_out, struct span text, struct err *e
 	json_error_t why;
 	json_t *root;
 
-	if (nesting(text) > LIMIT_JSON_DEPTH)
+	if (max_depth(text) > LIMIT_JSON_DEPTH)
 		return err_set(err, -EBADMSG, "JSON nested deeper than %d", LIMIT_JSON_DEPTH);
 	root = json_loadb(text.data, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &why);
 	if (root == NULL)

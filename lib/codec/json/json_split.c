@@ -9,7 +9,7 @@
  * Goes to the start of the next object: past blanks, commas, brackets of arrays, and tags of EDN
  * such as #jepsen.history.Op. False at the end, and where something else stands.
  */
-static bool find_start(struct objects *o, struct span *line)
+static bool find_start(struct json_split *o, struct span *line)
 {
 	for (; line->len > 0; *line = span_from(*line, 1)) {
 		switch (line->data[0]) {
@@ -41,7 +41,7 @@ static bool find_start(struct objects *o, struct span *line)
 }
 
 /* How many bytes of the line belong to the object that is open. */
-static size_t measure(struct objects *o, struct span line)
+static size_t object_length(struct json_split *o, struct span line)
 {
 	size_t at = 0;
 
@@ -61,7 +61,7 @@ static size_t measure(struct objects *o, struct span line)
 	return at;
 }
 
-enum objects_outcome objects_cut(struct objects *o, struct span *line, struct span *object)
+enum json_split_result json_split_next(struct json_split *o, struct span *line, struct span *object)
 {
 	bool is_begun = o->depth > 0;
 	size_t size;
@@ -69,9 +69,9 @@ enum objects_outcome objects_cut(struct objects *o, struct span *line, struct sp
 	if (!is_begun) {
 		buf_reset(&o->text);
 		if (!find_start(o, line))
-			return line->len == 0 ? OBJECTS_NONE : OBJECTS_MALFORMED;
+			return line->len == 0 ? JSON_SPLIT_NONE : JSON_SPLIT_MALFORMED;
 	}
-	size = line->len == 0 ? 0 : measure(o, *line);
+	size = line->len == 0 ? 0 : object_length(o, *line);
 	*object = span_of(line->data, size);
 	*line = span_from(*line, size);
 	if (is_begun || o->depth > 0) {
@@ -81,16 +81,16 @@ enum objects_outcome objects_cut(struct objects *o, struct span *line, struct sp
 		*object = buf_span(&o->text);
 	}
 	if (buf_error(&o->text) < 0)
-		return OBJECTS_MALFORMED;
-	return o->depth > 0 ? OBJECTS_NONE : OBJECTS_CUT;
+		return JSON_SPLIT_MALFORMED;
+	return o->depth > 0 ? JSON_SPLIT_NONE : JSON_SPLIT_OBJECT;
 }
 
-bool objects_are_whole(const struct objects *o)
+bool json_split_is_complete(const struct json_split *o)
 {
 	return o->depth == 0 && o->lists == 0;
 }
 
-void objects_release(struct objects *o)
+void json_split_release(struct json_split *o)
 {
 	buf_release(&o->text);
 }

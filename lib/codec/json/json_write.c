@@ -86,7 +86,7 @@ void json_number(struct json_write *j, const char *key, uint64_t number)
 	json_raw(j, key, span_of(digits, num_put(number, digits)));
 }
 
-void json_nothing(struct json_write *j, const char *key)
+void json_null(struct json_write *j, const char *key)
 {
 	json_raw(j, key, SPAN_LITERAL("null"));
 }

@@ -30,7 +30,7 @@ void json_close(struct json_write *j);
  */
 void json_text(struct json_write *j, const char *key, struct span text);
 void json_number(struct json_write *j, const char *key, uint64_t number);
-void json_nothing(struct json_write *j, const char *key);
+void json_null(struct json_write *j, const char *key);
 
 /* A value that is JSON already. */
 void json_raw(struct json_write *j, const char *key, struct span value);

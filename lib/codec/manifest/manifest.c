@@ -89,7 +89,7 @@ static void set_untagged(const struct manifest_reader *reader, struct manifest_e
 	if ((algs & first) == 0)
 		first = (algs & ~last) == 0 ? algs : ~last;
 	e->algs = algs & first;
-	e->algs_else = algs & ~first;
+	e->algs_fallback = algs & ~first;
 }
 
 static bool read_digest(struct span digits, struct manifest_entry *e)
@@ -191,7 +191,7 @@ static bool read_last(const struct manifest_reader *reader, struct span line,
 }
 
 /* Where the digits of an untagged line end: at a blank, or a tab, which coreutils takes too. */
-static size_t find_blank(struct span line)
+static size_t find_space(struct span line)
 {
 	size_t blank = span_find(line, ' '), tab = span_find(line, '\t');
 
@@ -205,13 +205,13 @@ static bool looks_untagged(struct span line)
 
 	while (digits < line.len && isxdigit((unsigned char)line.data[digits]))
 		digits++;
-	return digits >= 8 && digits < line.len && digits == find_blank(line);
+	return digits >= 8 && digits < line.len && digits == find_space(line);
 }
 
 static const char *read_untagged(struct manifest_reader *reader, struct span line,
 				 struct manifest_entry *e)
 {
-	size_t digits = find_blank(line);
+	size_t digits = find_space(line);
 	struct span rest;
 	bool is_standard;
 
@@ -259,7 +259,7 @@ static bool unescape(struct span name, struct buf *names, struct span *out)
  * Whether the line belongs to a signature: the armor of gpg --clear-sign, or the two lines before
  * the digests that signify writes.
  */
-static bool is_of_signature(struct manifest_reader *r, struct span line)
+static bool is_signature_line(struct manifest_reader *r, struct span line)
 {
 	bool is_end = span_starts(line, SPAN_LITERAL("-----END PGP SIGNATURE-----"));
 	bool is_inside = r->is_in_signature || r->is_before_signature;
@@ -267,7 +267,7 @@ static bool is_of_signature(struct manifest_reader *r, struct span line)
 	r->is_before_signature = span_starts(line, SPAN_LITERAL("untrusted comment: "));
 	if (span_starts(line, SPAN_LITERAL("-----BEGIN PGP SIGNATURE-----")) || is_end) {
 		r->is_in_signature = !is_end;
-		r->is_behind_signature = true;
+		r->is_after_signature = true;
 	} else if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE))) {
 		r->has_message = true;
 	} else if (!is_inside && !r->is_before_signature &&
@@ -281,14 +281,14 @@ static bool is_of_signature(struct manifest_reader *r, struct span line)
 /* Why the line shows that a signature does not cover all; or NULL. Armor is words and headers. */
 static const char *find_unsigned(const struct manifest_reader *r, struct span line)
 {
-	size_t blank = find_blank(line);
+	size_t blank = find_space(line);
 	bool is_armor = blank == line.len || (blank > 0 && line.data[blank - 1] == ':') ||
 			span_starts(line, SPAN_LITERAL("-----"));
 
 	if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE)))
 		return r->has_entry || r->has_message ? "the lines before this one are not signed"
 						      : NULL;
-	if (r->is_behind_signature && !(r->is_in_signature && is_armor))
+	if (r->is_after_signature && !(r->is_in_signature && is_armor))
 		return "not signed: it stands behind the signed lines";
 	return NULL;
 }
@@ -309,7 +309,7 @@ static bool is_sfv_line(const struct manifest_reader *reader, struct span line)
 	    line.data[line.len - 9] != ' ' || hex_decode(span_from(line, line.len - 8), crc) < 0)
 		return false;
 	return !looks_untagged(line) ||
-	       (find_blank(line) == 8 && line.data[9] != ' ' && line.data[9] != '*');
+	       (find_space(line) == 8 && line.data[9] != ' ' && line.data[9] != '*');
 }
 
 static const char *read_line(struct manifest_reader *reader, struct span line, struct buf *names,
@@ -351,14 +351,14 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 		return MANIFEST_NOTHING;
 	*why = find_unsigned(reader, line);
 	reader->has_unsigned |= *why != NULL;
-	if (is_of_signature(reader, line) || *why != NULL)
+	if (is_signature_line(reader, line) || *why != NULL)
 		return *why == NULL ? MANIFEST_NOTHING : MANIFEST_MALFORMED;
 	is_escaped = !reader->is_zero && !reader->is_hashdeep && line.data[0] == '\\';
 	line = span_from(line, is_escaped);
 	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
 		line = span_from(line, 1);
 	out->is_zero = reader->is_zero;
-	out->algs_else = 0;
+	out->algs_fallback = 0;
 	out->has_size = false;
 	out->checksum.kind = CHECKSUM_NONE;
 	*why = read_line(reader, line, names, out);

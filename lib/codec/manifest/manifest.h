@@ -39,7 +39,7 @@ struct manifest_reader {
 	bool has_entry, has_message; /* private; the latter: the start of a signed one */
 	bool is_hashdeep, is_sfv; /* private */
 	struct manifest_columns columns; /* private */
-	bool is_in_signature, is_before_signature, is_behind_signature; /* private */
+	bool is_in_signature, is_before_signature, is_after_signature; /* private */
 	bool has_standard; /* private: a line of the two-blank form was seen */
 	bool has_reversed; /* private: a line of the one-blank form was seen */
 };
@@ -62,7 +62,7 @@ struct manifest_entry {
 	bool is_zero; /* the record ends with NUL */
 	struct span name; /* a view of the record, or of the buffer where it was escaped */
 	uint32_t algs; /* bit set: one, or those that have this length */
-	uint32_t algs_else; /* what it may be where it is none of algs */
+	uint32_t algs_fallback; /* what it may be where it is none of algs */
 	struct checksum checksum; /* where algs is 0: what the tag names instead */
 	bool has_size;
 	uint64_t size; /* of the file */

@@ -44,7 +44,7 @@ static void add_name(struct out *out, struct span name, bool is_escaped)
 }
 
 /* RFC 8493, 2.1.3. */
-static void add_name_of_bagit(struct out *out, struct span name)
+static void add_bagit_name(struct out *out, struct span name)
 {
 	for (size_t i = 0; i < name.len; i++)
 		if (name.data[i] == '\n')
@@ -124,7 +124,7 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 	case MANIFEST_BAGIT:
 		add_digits(out, l->digest);
 		out_add(out, SPAN_LITERAL("  "));
-		add_name_of_bagit(out, l->name);
+		add_bagit_name(out, l->name);
 		break;
 	case MANIFEST_HASHDEEP:
 		add_number(out, l->size);

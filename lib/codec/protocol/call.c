@@ -61,7 +61,7 @@ static void put_head(struct wire_writer *w, enum call_type type, uint32_t call, 
 }
 
 /* Only the cap of the buffer can be met, and the buffer says so itself. */
-static void end(struct wire_writer *w)
+static void finish_frame(struct wire_writer *w)
 {
 	if (wire_end(w) < 0)
 		return;
@@ -73,7 +73,7 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 
 	put_head(&w, type, call, payload.len);
 	wire_put_raw(&w, payload);
-	end(&w);
+	finish_frame(&w);
 }
 
 /* --- START: flags, time, method, key, and arguments, each with a NUL behind it. */
@@ -88,7 +88,7 @@ static size_t size_of(const struct call_start *start, const char *const *argumen
 	return size;
 }
 
-const char *call_start_fault(const struct call_start *start, const char *const *arguments)
+const char *call_start_validate(const struct call_start *start, const char *const *arguments)
 {
 	if (start->method.len > CALL_METHOD_BYTES_MAX)
 		return "the name of a method has at most 96 bytes";
@@ -115,7 +115,7 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	wire_put_u32(&w, (uint32_t)all);
 	for (uint32_t i = 0; i < start->count; i++)
 		wire_put_raw(&w, span_of(arguments[i], strlen(arguments[i]) + 1));
-	end(&w);
+	finish_frame(&w);
 }
 
 struct span call_argument(struct span *rest)
@@ -155,7 +155,7 @@ void call_write_credit(struct buf *out, uint32_t call, unsigned stream, uint32_t
 	put_head(&w, CALL_CREDIT, call, 5);
 	wire_put_u8(&w, (uint8_t)stream);
 	wire_put_u32(&w, bytes);
-	end(&w);
+	finish_frame(&w);
 }
 
 int call_read_credit(struct span payload, unsigned *stream_out, uint32_t *bytes_out)
@@ -179,7 +179,7 @@ void call_write_end(struct buf *out, uint32_t call, const struct call_end *e)
 	wire_put_bool(&w, e->is_replayed);
 	wire_put_bool(&w, e->is_cut);
 	wire_put_bool(&w, e->is_flooded);
-	end(&w);
+	finish_frame(&w);
 }
 
 int call_read_end(struct span payload, struct call_end *out)
@@ -228,7 +228,7 @@ void call_write_refused(struct buf *out, uint32_t call, const struct call_refuse
 	wire_put_u8(&w, (uint8_t)refused->why);
 	wire_put_u32(&w, refused->retry_ms);
 	wire_put_bytes(&w, text);
-	end(&w);
+	finish_frame(&w);
 }
 
 int call_read_refused(struct span payload, struct call_refused *out)

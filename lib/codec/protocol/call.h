@@ -83,7 +83,7 @@ struct call_start {
 };
 
 /* Why no server would read it; NULL: it is fine. */
-const char *call_start_fault(const struct call_start *start, const char *const *arguments);
+const char *call_start_validate(const struct call_start *start, const char *const *arguments);
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
 		      const char *const *arguments);
 int call_read_start(struct span payload, struct call_start *out)

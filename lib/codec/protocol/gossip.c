@@ -54,7 +54,7 @@ int gossip_read(struct gossip_message *out, struct wire *updates, struct span by
 
 	m.about = wire_raw(&w, wire_u8(&w));
 	if (wire_error(&w) < 0 || type < GOSSIP_PING || type > GOSSIP_LIST ||
-	    (m.about.len > 0 && !heartbeat_name_is_good(m.about)))
+	    (m.about.len > 0 && !heartbeat_name_is_valid(m.about)))
 		return -EBADMSG;
 	*out = m;
 	*updates = w;
@@ -74,7 +74,7 @@ bool gossip_next(struct wire *updates, struct gossip_update *out)
 	if (wire_error(updates) < 0)
 		return false;
 	if (state > GOSSIP_LEFT || u.incarnation > incarnation_max ||
-	    !heartbeat_name_is_good(u.name) ||
+	    !heartbeat_name_is_valid(u.name) ||
 	    (address.len != 0 && address.len != IPV4_ADDRESS_BYTES &&
 	     address.len != GOSSIP_ADDRESS_BYTES)) {
 		wire_fail(updates);

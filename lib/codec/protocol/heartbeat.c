@@ -34,7 +34,7 @@ static_assert((int)HEARTBEAT_NAME_BYTES + 1 + (int)TIMES_BYTES + (int)HEARTBEAT_
 		      (int)FIELDS_BYTES_MAX,
 	      "all fields have room");
 
-bool heartbeat_name_is_good(struct span name)
+bool heartbeat_name_is_valid(struct span name)
 {
 	if (name.len == 0 || name.len > HEARTBEAT_NAME_BYTES)
 		return false;
@@ -72,7 +72,7 @@ uint16_t heartbeat_key_number(struct hmac *hmac)
 size_t heartbeat_key_write(struct span name, const uint8_t key[static HMAC_BYTES],
 			   char text[static HEARTBEAT_KEY_TEXT_BYTES])
 {
-	assert(heartbeat_name_is_good(name));
+	assert(heartbeat_name_is_valid(name));
 	memcpy(text, name.data, name.len);
 	text[name.len] = '\t';
 	hex_encode(span_of(key, HMAC_BYTES), text + name.len + 1);
@@ -83,7 +83,7 @@ bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static 
 {
 	struct span rest = text, first;
 
-	if (!span_cut(&rest, '\t', &first) || !heartbeat_name_is_good(first) ||
+	if (!span_cut(&rest, '\t', &first) || !heartbeat_name_is_valid(first) ||
 	    rest.len != (size_t)2 * HMAC_BYTES || hex_decode(rest, key) < 0)
 		return false;
 	*name = first;
@@ -147,7 +147,7 @@ size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 	uint8_t mac[HMAC_BYTES];
 	size_t fields;
 
-	assert(heartbeat_name_is_good(h->name));
+	assert(heartbeat_name_is_valid(h->name));
 	assert(h->output.len <= HEARTBEAT_OUTPUT_BYTES);
 	assert(h->views.len <= HEARTBEAT_VIEWS_BYTES);
 	assert(h->views.len == 0 || h->output.len == 0);
@@ -249,7 +249,7 @@ int heartbeat_read(struct heartbeat *out, struct span frame)
 	fields = wire_raw(&w, wire_u16(&w));
 	if (wire_error(&w) < 0 || read_fields(&h, fields) < 0 || type < HEARTBEAT_BEAT ||
 	    (h.output.len > 0 && h.views.len > 0) || type > HEARTBEAT_GOSSIP ||
-	    !heartbeat_name_is_good(h.name) || xxh3(h.name, 0) != hash)
+	    !heartbeat_name_is_valid(h.name) || xxh3(h.name, 0) != hash)
 		return -EBADMSG;
 	*out = h;
 	return 0;
@@ -291,7 +291,7 @@ bool heartbeat_view_next(struct span *views, struct heartbeat_view *out)
 	v.silent_ms = wire_u32(&w);
 	v.incarnation = wire_u64(&w);
 	v.name = wire_raw(&w, wire_u8(&w));
-	if (wire_error(&w) < 0 || !heartbeat_name_is_good(v.name))
+	if (wire_error(&w) < 0 || !heartbeat_name_is_valid(v.name))
 		return false;
 	*views = span_from(*views, VIEW_BYTES + v.name.len);
 	*out = v;

@@ -80,7 +80,7 @@ struct heartbeat {
 };
 
 /* Whether it has 1 to 64 bytes, all of them printable ASCII but for blanks. */
-bool heartbeat_name_is_good(struct span name);
+bool heartbeat_name_is_valid(struct span name);
 
 /* The key of a sender, or of a monitor among others. hmac has the monitor's key. */
 void heartbeat_key(struct hmac *hmac, struct span name, uint8_t key[static HMAC_BYTES]);

@@ -19,7 +19,7 @@ enum {
 	NAME_BYTES = 64 /* longer ones are in no schema of ours */
 };
 
-struct reader {
+struct message_reader {
 	struct json_pull json;
 	struct arena *arena;
 	struct err *err;
@@ -32,7 +32,7 @@ struct value {
 	struct span raw;
 };
 
-static int read_message(struct reader *r, const ProtobufCMessageDescriptor *type,
+static int read_message(struct message_reader *r, const ProtobufCMessageDescriptor *type,
 			struct value value, ProtobufCMessage **out);
 
 /* An enum's name as the gateway knows it: api.RangeRequest.SortOrder is ..._SortOrder there. */
@@ -76,12 +76,12 @@ static const char *target_name(const ProtobufCFieldDescriptor *field,
 }
 
 /* What fits an error text of a value from outside. */
-static int shown(struct span text)
+static int display_length(struct span text)
 {
 	return (int)(text.len < NAME_BYTES ? text.len : NAME_BYTES);
 }
 
-static int wrong_type(struct reader *r, struct value value, const char *target)
+static int wrong_type(struct message_reader *r, struct value value, const char *target)
 {
 	static const char *const kinds[] = {
 		[JSON_PULL_NONE] = "",         [JSON_PULL_NULL] = "null",
@@ -110,8 +110,8 @@ static bool parse_integer(struct span text, bool is_signed, uint64_t *out)
 	return true;
 }
 
-static int read_integer(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
-			uint64_t *out)
+static int read_integer(struct message_reader *r, const ProtobufCFieldDescriptor *field,
+			struct value value, uint64_t *out)
 {
 	char name[NAME_BYTES * 2];
 
@@ -127,7 +127,7 @@ static int read_integer(struct reader *r, const ProtobufCFieldDescriptor *field,
 			       value.raw.data[0]);
 	return err_set(r->err, -EBADMSG,
 		       "json: cannot unmarshal number %.*s into Go value of type %s",
-		       shown(value.raw), value.raw.data, target_name(field, name));
+		       display_length(value.raw), value.raw.data, target_name(field, name));
 }
 
 static const ProtobufCEnumValue *find_enum(const ProtobufCEnumDescriptor *type, struct span name)
@@ -138,8 +138,8 @@ static const ProtobufCEnumValue *find_enum(const ProtobufCEnumDescriptor *type, 
 	return NULL;
 }
 
-static int read_enum(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
-		     int *out)
+static int read_enum(struct message_reader *r, const ProtobufCFieldDescriptor *field,
+		     struct value value, int *out)
 {
 	bool is_order = field->descriptor == &api__range_request__sort_order__descriptor;
 	const ProtobufCEnumValue *found;
@@ -153,7 +153,7 @@ static int read_enum(struct reader *r, const ProtobufCFieldDescriptor *field, st
 	} else if (!parse_integer(value.raw, true, &number) || (int64_t)number != (int32_t)number) {
 		return err_set(r->err, -EBADMSG,
 			       "json: cannot unmarshal number %.*s into Go value of type %s",
-			       shown(value.raw), value.raw.data, target_name(field, name));
+			       display_length(value.raw), value.raw.data, target_name(field, name));
 	} else {
 		/* Stricter than the gateway: nobody behind this has to expect unknown ones. */
 		found = protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number);
@@ -162,12 +162,12 @@ static int read_enum(struct reader *r, const ProtobufCFieldDescriptor *field, st
 	}
 	if (found == NULL)
 		return err_set(r->err, -EBADMSG, "unknown value \"%.*s\" for enum %s",
-			       shown(value.raw), value.raw.data, target_name(field, name));
+			       display_length(value.raw), value.raw.data, target_name(field, name));
 	*out = found->value;
 	return 0;
 }
 
-static int read_bytes(struct reader *r, struct value value, ProtobufCBinaryData *out)
+static int read_bytes(struct message_reader *r, struct value value, ProtobufCBinaryData *out)
 {
 	struct span text = json_pull_text(value.raw, r->arena);
 	size_t size, bad;
@@ -183,7 +183,7 @@ static int read_bytes(struct reader *r, struct value value, ProtobufCBinaryData 
 }
 
 /* A string is stored as a C string, so a NUL would silently truncate a name or a password. */
-static int read_string(struct reader *r, struct value value, char **out)
+static int read_string(struct message_reader *r, struct value value, char **out)
 {
 	struct span text;
 
@@ -197,8 +197,8 @@ static int read_string(struct reader *r, struct value value, char **out)
 }
 
 /* One value, of a plain field or an item of a list, to where it belongs. */
-static int read_value(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
-		      void *place)
+static int read_value(struct message_reader *r, const ProtobufCFieldDescriptor *field,
+		      struct value value, void *place)
 {
 	uint64_t number = 0;
 	int error = 0;
@@ -232,7 +232,7 @@ static int read_value(struct reader *r, const ProtobufCFieldDescriptor *field, s
 	}
 }
 
-static struct value pull_value(struct reader *r)
+static struct value pull_value(struct message_reader *r)
 {
 	struct value value;
 
@@ -254,8 +254,8 @@ static size_t value_size(const ProtobufCFieldDescriptor *field)
 	}
 }
 
-static int read_list(struct reader *r, const ProtobufCFieldDescriptor *field, struct value value,
-		     char *message)
+static int read_list(struct message_reader *r, const ProtobufCFieldDescriptor *field,
+		     struct value value, char *message)
 {
 	size_t count = 0, cap = 0, size = value_size(field);
 	char *items = NULL;
@@ -319,7 +319,8 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
 	return find_exact(type, span_of(plain, size));
 }
 
-static int read_field(struct reader *r, const ProtobufCFieldDescriptor *field, char *message)
+static int read_field(struct message_reader *r, const ProtobufCFieldDescriptor *field,
+		      char *message)
 {
 	struct value value = pull_value(r);
 	int error;
@@ -335,7 +336,7 @@ static int read_field(struct reader *r, const ProtobufCFieldDescriptor *field, c
 	return error;
 }
 
-static int read_message(struct reader *r, const ProtobufCMessageDescriptor *type,
+static int read_message(struct message_reader *r, const ProtobufCMessageDescriptor *type,
 			struct value value, ProtobufCMessage **out)
 {
 	ProtobufCMessage *message = message_empty(type, r->arena);
@@ -371,7 +372,7 @@ ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type, struct a
 int message_read(const ProtobufCMessageDescriptor *type, struct span *body, struct arena *arena,
 		 ProtobufCMessage **message_out, struct err *err)
 {
-	struct reader r = { .arena = arena, .err = err, .list_max = LIMIT_API_LIST };
+	struct message_reader r = { .arena = arena, .err = err, .list_max = LIMIT_API_LIST };
 	ProtobufCMessage *message;
 	int error;
 
@@ -387,7 +388,7 @@ int message_read(const ProtobufCMessageDescriptor *type, struct span *body, stru
 }
 
 /* The first name in an object; "" where there is none. Its value is pulled next. */
-static struct span first_name(struct reader *r)
+static struct span first_name(struct message_reader *r)
 {
 	struct span name, ignored;
 
@@ -400,7 +401,7 @@ static struct span first_name(struct reader *r)
 const ProtobufCMessage *message_read_answer(const ProtobufCMessageDescriptor *type,
 					    struct span text, struct arena *arena, struct err *err)
 {
-	struct reader r = { .arena = arena, .err = err, .list_max = SIZE_MAX };
+	struct message_reader r = { .arena = arena, .err = err, .list_max = SIZE_MAX };
 	ProtobufCMessage *message;
 	struct span name;
 

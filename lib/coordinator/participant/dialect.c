@@ -89,7 +89,7 @@ static void write_mariadb(struct span work, struct buf *out)
 	const char *end = work.data + work.len;
 	struct span statement;
 
-	while (sql_text_cut(&work, SQL_TEXT_MARIADB, &statement)) {
+	while (sql_text_next_statement(&work, SQL_TEXT_MARIADB, &statement)) {
 		if (span_find(statement, '\\') < statement.len) {
 			write_statements(span_of(statement.data, (size_t)(end - statement.data)),
 					 out);
@@ -104,7 +104,7 @@ static struct span find_ending(struct span work, enum sql_text_kind kind)
 {
 	struct span statement;
 
-	while (sql_text_cut(&work, kind, &statement))
+	while (sql_text_next_statement(&work, kind, &statement))
 		if (sql_text_ends_transaction(statement))
 			return span_trim(statement);
 	return SPAN_LITERAL("");

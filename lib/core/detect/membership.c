@@ -80,7 +80,7 @@ void membership_init(struct membership *m, struct span name, uint64_t incarnatio
 {
 	struct membership_entry *self;
 
-	assert(heartbeat_name_is_good(name));
+	assert(heartbeat_name_is_valid(name));
 	m->all = NULL;
 	m->count = m->cap = m->cursor = 0;
 	m->is_leaving = false;

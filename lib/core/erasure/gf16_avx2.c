@@ -32,7 +32,7 @@ struct tables {
 };
 
 /* Sixteen words: from pairs of bytes to all low bytes before all high bytes. */
-static __m256i part(__m256i words)
+static __m256i deinterleave(__m256i words)
 {
 	const __m256i order = _mm256_broadcastsi128_si256(
 		_mm_setr_epi8(0, 2, 4, 6, 8, 10, 12, 14, 1, 3, 5, 7, 9, 11, 13, 15));
@@ -41,7 +41,7 @@ static __m256i part(__m256i words)
 }
 
 /* And back. */
-static __m256i join(__m256i bytes)
+static __m256i interleave(__m256i bytes)
 {
 	const __m256i order = _mm256_broadcastsi128_si256(
 		_mm_setr_epi8(0, 8, 1, 9, 2, 10, 3, 11, 4, 12, 5, 13, 6, 14, 7, 15));
@@ -63,7 +63,7 @@ static __m256i products(uint16_t factor)
 		sum = _mm256_xor_si256(sum,
 				       _mm256_and_si256(is_set, _mm256_set1_epi16((short)factor)));
 	}
-	return part(sum);
+	return deinterleave(sum);
 }
 
 static struct tables tables(uint16_t factor)
@@ -86,7 +86,8 @@ static void split(const char *from, struct step *to)
 	const __m256i nibble = _mm256_set1_epi8(15);
 
 	for (unsigned i = 0; i < 4; i++) {
-		__m256i bytes = part(_mm256_loadu_si256((const __m256i *)(const void *)from + i));
+		__m256i bytes =
+			deinterleave(_mm256_loadu_si256((const __m256i *)(const void *)from + i));
 
 		to->low[i] = _mm256_and_si256(bytes, nibble);
 		to->high[i] = _mm256_and_si256(_mm256_srli_epi16(bytes, 4), nibble);
@@ -116,7 +117,7 @@ static void add_step(char *to, const struct step *input, const struct tables *t,
 		__m256i *out = (__m256i *)(void *)to + i;
 		__m256i crossed = _mm256_permute4x64_epi64(crosses[i], 0x4e);
 
-		_mm256_storeu_si256(out, _mm256_loadu_si256(out) ^ join(stays[i] ^ crossed));
+		_mm256_storeu_si256(out, _mm256_loadu_si256(out) ^ interleave(stays[i] ^ crossed));
 	}
 }
 

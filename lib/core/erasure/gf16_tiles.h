@@ -14,14 +14,14 @@
 #include "base/assert.h"
 
 /* What is worked with at a time. */
-struct room {
+struct tile_workspace {
 	struct step inputs[INPUTS][TILE_STEPS];
 	struct tables tables[OUTPUTS][INPUTS];
 };
 
 /* Bytes at..at + size of all regions; the last step may be a part of one. */
-static void add_tile(struct room *room, const struct gf16_sums *sums, size_t at, size_t size,
-		     size_t first, size_t end)
+static void add_tile(struct tile_workspace *workspace, const struct gf16_sums *sums, size_t at,
+		     size_t size, size_t first, size_t end)
 {
 	size_t whole = size / STEP, rest = size % STEP;
 	char padded[STEP] = { 0 };
@@ -30,44 +30,46 @@ static void add_tile(struct room *room, const struct gf16_sums *sums, size_t at,
 		const char *in = sums->inputs[i] + at;
 
 		for (size_t s = 0; s < whole; s++)
-			split(in + s * STEP, &room->inputs[i][s]);
+			split(in + s * STEP, &workspace->inputs[i][s]);
 		if (rest > 0) {
 			memcpy(padded, in + whole * STEP, rest);
-			split(padded, &room->inputs[i][whole]);
+			split(padded, &workspace->inputs[i][whole]);
 		}
 	}
 	for (size_t o = first; o < end; o++) {
-		const struct tables *t = room->tables[o - first];
+		const struct tables *t = workspace->tables[o - first];
 		char *out = sums->outputs[o] + at;
 
 		for (size_t s = 0; s < whole; s++)
-			add_step(out + s * STEP, &room->inputs[0][s], t, sums->input_count);
+			add_step(out + s * STEP, &workspace->inputs[0][s], t, sums->input_count);
 		if (rest > 0) {
 			memcpy(padded, out + whole * STEP, rest);
-			add_step(padded, &room->inputs[0][whole], t, sums->input_count);
+			add_step(padded, &workspace->inputs[0][whole], t, sums->input_count);
 			memcpy(out + whole * STEP, padded, rest);
 		}
 	}
 }
 
 /* At most INPUTS inputs and OUTPUTS outputs. */
-static void add_block(struct room *room, const struct gf16_sums *sums, size_t first, size_t end)
+static void add_tile_block(struct tile_workspace *workspace, const struct gf16_sums *sums,
+			   size_t first, size_t end)
 {
 	for (size_t o = first; o < end; o++)
 		for (size_t i = 0; i < sums->input_count; i++)
-			room->tables[o - first][i] = tables(sums->factors[i * sums->stride + o]);
+			workspace->tables[o - first][i] =
+				tables(sums->factors[i * sums->stride + o]);
 	for (size_t at = 0; at < sums->size; at += TILE_STEPS * STEP) {
 		size_t left = sums->size - at;
 
-		add_tile(room, sums, at, left < TILE_STEPS * STEP ? left : TILE_STEPS * STEP, first,
-			 end);
+		add_tile(workspace, sums, at, left < TILE_STEPS * STEP ? left : TILE_STEPS * STEP,
+			 first, end);
 	}
 }
 
 void KERNEL(const struct gf16_sums *sums, size_t first, size_t end)
 {
 	struct gf16_sums part_of = *sums;
-	struct room room;
+	struct tile_workspace workspace;
 
 	assert(sums->size % 2 == 0);
 	for (size_t i = 0; i < sums->input_count; i += INPUTS) {
@@ -77,6 +79,7 @@ void KERNEL(const struct gf16_sums *sums, size_t first, size_t end)
 		part_of.input_count = left < INPUTS ? left : INPUTS;
 		part_of.factors = sums->factors + i * sums->stride;
 		for (size_t o = first; o < end; o += OUTPUTS)
-			add_block(&room, &part_of, o, end - o < OUTPUTS ? end : o + OUTPUTS);
+			add_tile_block(&workspace, &part_of, o,
+				       end - o < OUTPUTS ? end : o + OUTPUTS);
 	}
 }

@@ -61,8 +61,8 @@ static void scale(uint16_t *row, size_t count, uint16_t factor)
  * step of Gauss and Jordan that needs no second matrix. `others` and `factors` have room for all
  * rows but this one.
  */
-static void exchange(uint16_t *matrix, size_t count, size_t row, size_t column, char **others,
-		     uint16_t *factors)
+static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, char **others,
+		  uint16_t *factors)
 {
 	uint16_t *pivot = matrix + row * count;
 	uint16_t inverse = gf16_inverse(pivot[column]);
@@ -89,7 +89,7 @@ static void exchange(uint16_t *matrix, size_t count, size_t row, size_t column, 
 }
 
 /* Row r gives the unknown column_of[r]. */
-static void put_in_order(uint16_t *matrix, size_t count, const size_t *column_of)
+static void reorder_rows(uint16_t *matrix, size_t count, const size_t *column_of)
 {
 	uint16_t *ordered = mem_zalloc(count * count, sizeof(*ordered));
 
@@ -116,12 +116,12 @@ size_t reed_solomon_invert(uint16_t *matrix, size_t count)
 			column++;
 		if (column == count)
 			break;
-		exchange(matrix, count, row, column, others, factors);
+		pivot(matrix, count, row, column, others, factors);
 		is_used[column] = true;
 		column_of[row] = column;
 	}
 	if (row == count)
-		put_in_order(matrix, count, column_of);
+		reorder_rows(matrix, count, column_of);
 	mem_free(column_of);
 	mem_free(is_used);
 	mem_free(others);

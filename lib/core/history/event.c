@@ -27,7 +27,7 @@ const char *const event_format_names[] = {
 void event_reader_release(struct event_reader *r)
 {
 	buf_release(&r->text);
-	objects_release(&r->objects);
+	json_split_release(&r->objects);
 	arena_release(&r->arena);
 }
 
@@ -114,13 +114,13 @@ static enum event_outcome next_object(struct event_reader *r, struct span *line,
 	struct span object;
 
 	while (outcome == EVENT_NOTHING) {
-		switch (objects_cut(&r->objects, line, &object)) {
-		case OBJECTS_NONE:
+		switch (json_split_next(&r->objects, line, &object)) {
+		case JSON_SPLIT_NONE:
 			return EVENT_NOTHING;
-		case OBJECTS_CUT:
+		case JSON_SPLIT_OBJECT:
 			outcome = event_read(r, object, out, why);
 			break;
-		case OBJECTS_MALFORMED:
+		case JSON_SPLIT_MALFORMED:
 			if (line->len == 0)
 				(void)err_set(why, -EBADMSG, "an object longer than %d bytes",
 					      LIMIT_RECORD_BYTES);
@@ -141,7 +141,7 @@ enum event_outcome event_next(struct event_reader *r, struct span *line, struct 
 	bool is_comment =
 		span_starts(all, SPAN_LITERAL("#")) && !span_starts(all, SPAN_LITERAL("#jepsen."));
 
-	if (!objects_are_whole(&r->objects) || (r->has_objects && !is_comment))
+	if (!json_split_is_complete(&r->objects) || (r->has_objects && !is_comment))
 		return next_object(r, line, out, why);
 	if (all.len == 0 || is_comment) {
 		*line = span_from(*line, line->len);
@@ -163,7 +163,7 @@ enum event_outcome event_next(struct event_reader *r, struct span *line, struct 
 
 int event_end(const struct event_reader *r, struct err *why)
 {
-	if (objects_are_whole(&r->objects))
+	if (json_split_is_complete(&r->objects))
 		return 0;
 	return err_set(why, -EBADMSG, "cut off: an object or array has no end");
 }

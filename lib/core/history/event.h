@@ -69,7 +69,7 @@ struct event_reader {
 	enum event_format format; /* may be set before the first line */
 	struct buf text; /* private: unescaped fields */
 	struct arena arena; /* private: unescaped strings of JSON */
-	struct objects objects; /* private */
+	struct json_split objects; /* private */
 	bool has_begun, has_objects; /* private */
 };
 
@@ -77,7 +77,7 @@ struct event_reader {
 #define EVENT_READER_INIT \
 	{ \
 		.format = EVENT_AUTO, .text = BUF_INIT(4 * (size_t)LIMIT_RECORD_BYTES), \
-		.objects = OBJECTS_INIT \
+		.objects = JSON_SPLIT_INIT \
 	}
 
 void event_reader_release(struct event_reader *r);

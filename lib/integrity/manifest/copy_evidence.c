@@ -16,7 +16,7 @@ void copy_evidence_add_unchanged(struct copy_evidence *e, const struct stamp *no
 {
 	if (stamp_age(now, then) != STAMP_NEWER)
 		return;
-	if (now->written_ns == then->written_ns) {
+	if (now->mtime_ns == then->mtime_ns) {
 		e->tied++;
 		return;
 	}
@@ -37,7 +37,7 @@ bool copy_evidence_explains(const struct copy_evidence *e, const struct stamp *n
 
 	if (2 * touched > e->found)
 		return true;
-	if (now->written_ns == then->written_ns && 2 * (touched + e->tied) >= e->found)
+	if (now->mtime_ns == then->mtime_ns && 2 * (touched + e->tied) >= e->found)
 		return true;
 	if (replaced == 0 || !is_replaced(now, then))
 		return false;

@@ -36,35 +36,36 @@ static void add_other_name(struct buf *out, struct span name, char separator)
 	}
 }
 
-bool entry_name_is_of_bagit(const char *manifest)
+bool entry_name_is_bagit_manifest(const char *manifest)
 {
-	char *folder, *declaration;
-	bool is_there;
+	char *directory, *declaration;
+	bool exists;
 
 	if (fnmatch("?(tag)manifest-*.txt", path_name(manifest), FNM_EXTMATCH) != 0)
 		return false;
-	folder = path_dir(manifest);
-	declaration = path_join(span_str(folder), SPAN_LITERAL("bagit.txt"));
-	is_there = access(declaration, F_OK) == 0;
+	directory = path_dir(manifest);
+	declaration = path_join(span_str(directory), SPAN_LITERAL("bagit.txt"));
+	exists = access(declaration, F_OK) == 0;
 	mem_free(declaration);
-	mem_free(folder);
-	return is_there;
+	mem_free(directory);
+	return exists;
 }
 
-struct span entry_name_of_bagit(struct span name, struct buf *other)
+struct span entry_name_decode_bagit(struct span name, struct buf *other)
 {
 	buf_reset(other);
 	add_other_name(other, name, '/');
 	return buf_span(other);
 }
 
-struct span entry_name_on_disk(struct span name, bool is_of_bagit, struct buf *other)
+struct span entry_name_on_disk(struct span name, bool is_bagit, struct buf *other)
 {
 	struct stat st;
 
 	if (memchr(name.data, '\\', name.len) == NULL && memchr(name.data, '%', name.len) == NULL)
 		return name;
-	if (is_of_bagit && entry_name_of_bagit(name, other).len > 0 && lstat(other->data, &st) == 0)
+	if (is_bagit && entry_name_decode_bagit(name, other).len > 0 &&
+	    lstat(other->data, &st) == 0)
 		return buf_span(other);
 	buf_reset(other);
 	buf_add(other, name);
@@ -75,14 +76,14 @@ struct span entry_name_on_disk(struct span name, bool is_of_bagit, struct buf *o
 	return lstat(other->data, &st) == 0 ? buf_span(other) : name;
 }
 
-struct span entry_name_plain(struct span name)
+struct span entry_name_strip_dot(struct span name)
 {
 	while (span_starts(name, SPAN_LITERAL("./")))
 		name = span_from(name, 2);
 	return name;
 }
 
-struct span entry_name_last_part(struct span name)
+struct span entry_name_basename(struct span name)
 {
 	const char *slash = memrchr(name.data, '/', name.len);
 
@@ -91,7 +92,7 @@ struct span entry_name_last_part(struct span name)
 	return slash == NULL ? name : span_from(name, (size_t)(slash - name.data) + 1);
 }
 
-struct span entry_name_of_subject(const char *manifest)
+struct span entry_name_from_manifest(const char *manifest)
 {
 	struct span name = span_str(path_name(manifest));
 	const char *dot = memrchr(name.data, '.', name.len);
@@ -109,17 +110,17 @@ char *entry_name_redacted(const char *url)
 
 static struct span strip_base(const char *base, struct span name)
 {
-	struct span folder = span_str(base == NULL ? "" : base);
+	struct span directory = span_str(base == NULL ? "" : base);
 
-	while (span_ends(folder, SPAN_LITERAL("/")))
-		folder.len--;
-	if (folder.len == 0 || !span_starts(name, folder) || name.len == folder.len ||
-	    name.data[folder.len] != '/')
+	while (span_ends(directory, SPAN_LITERAL("/")))
+		directory.len--;
+	if (directory.len == 0 || !span_starts(name, directory) || name.len == directory.len ||
+	    name.data[directory.len] != '/')
 		return name;
-	return span_from(name, folder.len + 1);
+	return span_from(name, directory.len + 1);
 }
 
-struct span entry_name_below(const char *base, struct span name)
+struct span entry_name_relative_to(const char *base, struct span name)
 {
 	struct span below = strip_base(base, name);
 	char *redacted;

@@ -23,32 +23,32 @@
 
 #include "base/banned.h"
 
-enum exit_code lines_open(struct lines *l, const char *manifest, const char *state,
-			  const char *hmac)
+enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest, const char *state,
+				  const char *hmac)
 {
-	*l = (struct lines){ .name = manifest,
-			     .is_of_bagit = entry_name_is_of_bagit(manifest),
-			     .path = own_files_path(manifest, ""),
-			     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
-	l->state = state == NULL ? own_files_path(manifest, OWN_UPDATE_STATE)
-				 : own_files_path(state, "");
-	l->style = l->is_of_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
-	l->is_there = stat(l->path, &l->before) == 0;
-	if (strcmp(manifest, "-") == 0 || (!l->is_there && download_is_url(manifest))) {
+	*l = (struct manifest_edit){ .name = manifest,
+				     .is_bagit = entry_name_is_bagit_manifest(manifest),
+				     .path = sidecars_path(manifest, ""),
+				     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
+	l->state = state == NULL ? sidecars_path(manifest, SIDECAR_UPDATE_STATE)
+				 : sidecars_path(state, "");
+	l->style = l->is_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
+	l->exists = stat(l->path, &l->before) == 0;
+	if (strcmp(manifest, "-") == 0 || (!l->exists && download_is_url(manifest))) {
 		log_error("%s: cannot be updated: the manifest must be a file on this host",
 			  manifest);
 		return EXIT_USAGE;
 	}
-	if (state != NULL && own_files_are_same(state, manifest)) {
+	if (state != NULL && sidecars_are_same(state, manifest)) {
 		log_error("--state: %s is the manifest itself", state);
 		return EXIT_USAGE;
 	}
-	if (state != NULL && !own_files_may_hold_state(state, STAMPS_HEAD))
+	if (state != NULL && !sidecars_may_hold_state(state, STAT_CACHE_HEAD))
 		return EXIT_USAGE;
 	return mac_read_key(hmac, &l->key);
 }
 
-void lines_release(struct lines *l)
+void manifest_edit_release(struct manifest_edit *l)
 {
 	key_table_release(&l->names);
 	mem_free(l->firsts);
@@ -59,32 +59,32 @@ void lines_release(struct lines *l)
 	mem_free(l->state);
 }
 
-struct line_of_file *lines_add(struct lines *l, struct span text)
+struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, struct span text)
 {
-	struct line_of_file *line;
+	struct manifest_edit_line *line;
 
 	l->items = mem_room(l->items, l->count, &l->cap, sizeof(l->items[0]));
 	line = &l->items[l->count];
-	*line = (struct line_of_file){ .text = span_of(arena_copy(&l->arena, text), text.len),
-				       .first = l->count };
+	*line = (struct manifest_edit_line){ .text = span_of(arena_copy(&l->arena, text), text.len),
+					     .first = l->count };
 	l->count++;
 	return line;
 }
 
 static struct span name_at(const void *lines, size_t place)
 {
-	const struct lines *l = lines;
+	const struct manifest_edit *l = lines;
 
 	return path_plain(l->items[l->firsts[place]].name);
 }
 
-bool lines_has_name(const struct lines *l, struct span name)
+bool manifest_edit_has_name(const struct manifest_edit *l, struct span name)
 {
 	return key_table_find(&l->names, name_at, l, name) != KEY_TABLE_NONE;
 }
 
 /* The index of the first line with this name, which is `index` where there was none. */
-static size_t first_with(struct lines *l, struct span name, size_t index)
+static size_t find_or_add_name(struct manifest_edit *l, struct span name, size_t index)
 {
 	size_t count = l->names.count;
 
@@ -95,10 +95,11 @@ static size_t first_with(struct lines *l, struct span name, size_t index)
 	return index;
 }
 
-static enum check_wish see_record(void *context, struct span record, const struct manifest_entry *e)
+static enum verify_action on_record(void *context, struct span record,
+				    const struct manifest_entry *e)
 {
-	struct lines *l = context;
-	struct line_of_file *line = lines_add(l, record);
+	struct manifest_edit *l = context;
+	struct manifest_edit_line *line = manifest_edit_add(l, record);
 	struct span name;
 	char *digest;
 
@@ -109,7 +110,7 @@ static enum check_wish see_record(void *context, struct span record, const struc
 			l->has_mac = true;
 			line->state = LINE_REMOVED; /* a new one is written */
 		}
-		return CHECK_SKIP;
+		return VERIFY_SKIP;
 	}
 	if (e->algs == 0 || e->style == MANIFEST_HASHDEEP) {
 		if (l->code == EXIT_YES)
@@ -117,7 +118,7 @@ static enum check_wish see_record(void *context, struct span record, const struc
 				  "make it anew with 'ckcheck sum'",
 				  l->name);
 		l->code = EXIT_USAGE;
-		return CHECK_SKIP;
+		return VERIFY_SKIP;
 	}
 	line->name = span_ends(line->text, e->name) ? line->text.data + line->text.len - e->name.len
 						    : arena_copy(&l->arena, e->name);
@@ -125,43 +126,43 @@ static enum check_wish see_record(void *context, struct span record, const struc
 	memcpy(digest, e->digest, e->digest_size);
 	line->digest = span_of(digest, e->digest_size);
 	line->algs = e->algs;
-	line->algs_else = e->algs_else;
-	line->stamp = stamps_find(&l->stamps, line->text);
+	line->algs_fallback = e->algs_fallback;
+	line->stamp = stat_cache_find(&l->stamps, line->text);
 	if (!stamp_is_none(&line->stamp))
-		l->proven = l->stamps.algs; /* they are of this manifest */
-	else if (line->stamp.written_ns == 0) /* saving will change the manifest's mtime */
-		line->stamp.written_ns = stamp_of(&l->before).written_ns;
+		l->verified_algs = l->stamps.algs; /* they are of this manifest */
+	else if (line->stamp.mtime_ns == 0) /* saving will change the manifest's mtime */
+		line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
 	line->style = l->style =
-		e->style == MANIFEST_UNTAGGED && l->is_of_bagit ? MANIFEST_BAGIT : e->style;
+		e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
 	if (span_equal(e->name, SPAN_LITERAL("-"))) {
 		line->name = NULL; /* no file: it stays, as a comment does */
-		return CHECK_SKIP;
+		return VERIFY_SKIP;
 	}
 	name = path_plain(line->name);
-	l->has_dots = name.data != line->name;
-	line->first = first_with(l, name, line->first);
+	l->has_dot_prefix = name.data != line->name;
+	line->first = find_or_add_name(l, name, line->first);
 	if (line->first != l->count - 1) {
 		line->next = l->items[line->first].next;
 		l->items[line->first].next = l->count - 1;
 	}
-	return CHECK_SKIP;
+	return VERIFY_SKIP;
 }
 
 /* For progress: no file is read for the lines. */
-static uint64_t share_of(const void *context, uint64_t bytes)
+static uint64_t estimate_bytes(const void *context, uint64_t bytes)
 {
 	(void)context;
 	(void)bytes;
 	return 0;
 }
 
-enum exit_code lines_read(struct lines *l, const struct check_config *config,
-			  struct opt_operands manifest, struct out *out)
+enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
+				  struct opt_operands manifest, struct out *out)
 {
-	const struct check_listener listener = { .record = see_record,
-						 .share = share_of,
-						 .context = l };
+	const struct verify_listener listener = { .record = on_record,
+						  .share = estimate_bytes,
+						  .context = l };
 	enum exit_code code;
 	const char *recoding = NULL;
 	struct err err;
@@ -170,23 +171,23 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 	l->is_zero = config->is_zero != 0;
 	l->is_alg_given = config->alg >= 0;
 	if (S_ISREG(l->before.st_mode))
-		recoding = manifest_file_recoding(l->path);
+		recoding = manifest_file_conversion_hint(l->path);
 	if (recoding != NULL) {
 		log_error("%s: %s", l->name, recoding);
 		return EXIT_USAGE;
 	}
-	r = stamps_read(&l->stamps, l->state);
+	r = stat_cache_read(&l->stamps, l->state);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
 		log_error("cannot read %s: %s (--state FILE puts it elsewhere)", l->state,
 			  err.text);
-		stamps_release(&l->stamps);
+		stat_cache_release(&l->stamps);
 		return exit_from_errno(r);
 	}
 	l->counts = l->stamps.counts;
-	code = check_listed(config, manifest, out, &listener);
+	code = verify_with_listener(config, manifest, out, &listener);
 	code = exit_worse(code, l->code);
-	stamps_release(&l->stamps);
+	stat_cache_release(&l->stamps);
 	if (code == EXIT_YES && l->is_signed) {
 		log_error("%s: is signed, and would not be after a change: make it anew", l->name);
 		code = EXIT_NO;
@@ -199,44 +200,45 @@ enum exit_code lines_read(struct lines *l, const struct check_config *config,
 }
 
 /* Whether the manifest is the one that was read, and nobody else has written it since. */
-static bool is_as_read(const struct lines *l)
+static bool is_unmodified(const struct manifest_edit *l)
 {
 	const struct stat *old = &l->before;
 	struct stat now;
 
 	if (stat(l->path, &now) < 0)
-		return !l->is_there;
-	return l->is_there && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
+		return !l->exists;
+	return l->exists && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
 	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
 	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
 }
 
-bool lines_has(const struct lines *l, const struct line_of_file *line)
+bool manifest_edit_is_retained(const struct manifest_edit *l, const struct manifest_edit_line *line)
 {
 	return line->state != LINE_REMOVED && l->items[line->first].state != LINE_REMOVED;
 }
 
 /* New ones have no name here, but a stamp. */
-bool lines_has_file(const struct lines *l)
+bool manifest_edit_has_entries(const struct manifest_edit *l)
 {
 	for (size_t i = 0; i < l->count; i++) {
-		const struct line_of_file *line = &l->items[i];
+		const struct manifest_edit_line *line = &l->items[i];
 
-		if (lines_has(l, line) && (line->name != NULL || !stamp_is_none(&line->stamp)))
+		if (manifest_edit_is_retained(l, line) &&
+		    (line->name != NULL || !stamp_is_none(&line->stamp)))
 			return true;
 	}
 	return false;
 }
 
-static bool are_missing_below(const struct lines *l, const char *folder)
+static bool are_missing_below(const struct manifest_edit *l, const char *directory)
 {
-	struct span start = path_plain(folder);
+	struct span start = path_plain(directory);
 	bool has_any = false;
 
 	while (span_ends(start, SPAN_LITERAL("/")))
 		start.len--;
 	for (size_t i = 0; i < l->count; i++) {
-		const struct line_of_file *line = &l->items[i];
+		const struct manifest_edit_line *line = &l->items[i];
 		struct span name = path_plain(line->name == NULL ? "" : line->name);
 
 		if (name.len <= start.len || !span_starts(name, start) ||
@@ -249,101 +251,104 @@ static bool are_missing_below(const struct lines *l, const char *folder)
 	return has_any;
 }
 
-bool lines_are_missing_below(const struct lines *l, const char *folder)
+bool manifest_edit_all_missing_below(const struct manifest_edit *l, const char *directory)
 {
-	struct spellings s;
+	struct path_aliases s;
 	bool are_missing = false;
 
-	spellings_find(&s, folder);
+	path_aliases_find(&s, directory);
 	for (size_t i = 0; i < s.count; i++)
-		are_missing |= s.folders[i][0] != '\0' && are_missing_below(l, s.folders[i]);
+		are_missing |=
+			s.directories[i][0] != '\0' && are_missing_below(l, s.directories[i]);
 	return are_missing;
 }
 
-static const char *unsupported_of(const struct lines *l, const struct line_of_file *line)
+static const char *unsupported_of(const struct manifest_edit *l,
+				  const struct manifest_edit_line *line)
 {
 	if (l->is_alg_given || line->style == MANIFEST_TAGGED || line->style == MANIFEST_OPENSSL)
 		return NULL;
 	return manifest_unsupported(span_str(path_name(l->name)), line->digest.len);
 }
 
-bool lines_is_ambiguous(const struct lines *l, const struct line_of_file *line)
+bool manifest_edit_is_ambiguous(const struct manifest_edit *l,
+				const struct manifest_edit_line *line)
 {
-	uint32_t algs = line->algs | line->algs_else;
+	uint32_t algs = line->algs | line->algs_fallback;
 	bool may_be_xxh128 =
 		!l->is_alg_given && algs == 1u << DIGEST_MD5 && line->style == MANIFEST_UNTAGGED;
 
 	return ((algs & (algs - 1)) != 0 || may_be_xxh128 || unsupported_of(l, line) != NULL) &&
-	       (algs & l->proven) == 0;
+	       (algs & l->verified_algs) == 0;
 }
 
-const char *lines_unsupported(const struct lines *l)
+const char *manifest_edit_unsupported(const struct manifest_edit *l)
 {
 	const char *name = NULL;
 
-	for (size_t i = 0; i < l->count && name == NULL && l->proven == 0; i++)
+	for (size_t i = 0; i < l->count && name == NULL && l->verified_algs == 0; i++)
 		name = unsupported_of(l, &l->items[i]);
 	return name;
 }
 
-uint32_t lines_alg_of(const struct lines *l, const struct line_of_file *line)
+uint32_t manifest_edit_alg_of(const struct manifest_edit *l, const struct manifest_edit_line *line)
 {
-	uint32_t algs = (line->algs | line->algs_else) & l->proven;
+	uint32_t algs = (line->algs | line->algs_fallback) & l->verified_algs;
 
 	algs = algs != 0 ? algs : line->algs;
 	return algs & -algs;
 }
 
-uint32_t lines_settle_alg(struct lines *l, const struct line_of_file *line)
+uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifest_edit_line *line)
 {
-	uint32_t alg = lines_alg_of(l, line);
+	uint32_t alg = manifest_edit_alg_of(l, line);
 
-	if (lines_is_ambiguous(l, line) &&
+	if (manifest_edit_is_ambiguous(l, line) &&
 	    (manifest_algs_of_name(span_str(path_name(l->name))) & alg) == 0)
 		log_warning("%s: no file fits its line: they are taken for %s (-a names another)",
 			    l->name, digest_names[__builtin_ctz(alg)]);
-	l->proven |= alg;
+	l->verified_algs |= alg;
 	return alg;
 }
 
-static void write_lines(const struct lines *l, struct out *out)
+static void write_lines(const struct manifest_edit *l, struct out *out)
 {
 	for (size_t i = 0; i < l->count; i++)
-		if (lines_has(l, &l->items[i])) {
+		if (manifest_edit_is_retained(l, &l->items[i])) {
 			out_add(out, l->items[i].text);
 			out_char(out, l->is_zero ? '\0' : '\n');
 		}
 }
 
-static void write_stamps(const struct lines *l, struct out *out)
+static void write_stat_cache(const struct manifest_edit *l, struct out *out)
 {
-	stamps_write_algs(out, l->proven);
-	stamps_write_counts(out, &l->counts);
+	stat_cache_write_algs(out, l->verified_algs);
+	stat_cache_write_counts(out, &l->counts);
 	for (size_t i = 0; i < l->count; i++) {
-		const struct line_of_file *line = &l->items[i];
+		const struct manifest_edit_line *line = &l->items[i];
 
-		if (lines_has(l, line) &&
-		    (!stamp_is_none(&line->stamp) || line->stamp.written_ns != 0))
-			stamps_write(out, line->text, &line->stamp);
+		if (manifest_edit_is_retained(l, line) &&
+		    (!stamp_is_none(&line->stamp) || line->stamp.mtime_ns != 0))
+			stat_cache_write(out, line->text, &line->stamp);
 	}
 }
 
-static int save_manifest(struct lines *l, struct file_replace *file, struct err *err)
+static int save_manifest(struct manifest_edit *l, struct file_replace *file, struct err *err)
 {
 	/* Keeps another update out from the question to the answer, where there can be locks. */
 	int lock = safe_path_open_locked(l->path, O_RDONLY, 0), r = 0;
 
-	if (!is_as_read(l))
+	if (!is_unmodified(l))
 		r = err_set(err, -EAGAIN, "it was changed meanwhile; update it again");
 	else
 		r = file_replace_commit(file, err);
 	if (r == 0)
-		l->is_there = stat(l->path, &l->before) == 0;
+		l->exists = stat(l->path, &l->before) == 0;
 	(void)fd_close(lock); /* it was only read */
 	return r;
 }
 
-static int save(struct lines *l, bool is_manifest, struct err *err)
+static int save(struct manifest_edit *l, bool is_manifest, struct err *err)
 {
 	struct file_replace file;
 	struct out out;
@@ -354,7 +359,7 @@ static int save(struct lines *l, bool is_manifest, struct err *err)
 		if (is_manifest)
 			write_lines(l, &out);
 		else
-			write_stamps(l, &out);
+			write_stat_cache(l, &out);
 		r = out_finish(&out);
 		if (r < 0)
 			(void)err_set_errno(err, r);
@@ -367,19 +372,19 @@ static int save(struct lines *l, bool is_manifest, struct err *err)
 	return r;
 }
 
-enum exit_code lines_save(struct lines *l)
+enum exit_code manifest_edit_save(struct manifest_edit *l)
 {
 	struct err err;
 	int r = l->is_changed ? save(l, true, &err) : 0;
 
 	if (r < 0) {
 		log_error("%s: not written: %s", l->name, err.text);
-	} else if (l->is_changed || l->is_restamped) {
+	} else if (l->is_changed || l->is_cache_changed) {
 		r = save(l, false, &err);
 		if (r < 0)
 			log_error("%s: %s (--state FILE puts it elsewhere)", l->state, err.text);
 	}
 	if (r == 0)
-		l->is_changed = l->is_restamped = false;
+		l->is_changed = l->is_cache_changed = false;
 	return r == -EAGAIN ? EXIT_RETRY : r < 0 ? exit_not_written(r) : EXIT_YES;
 }

@@ -117,12 +117,12 @@ void manifest_file_close(int fd)
 
 /* --- Manifests that are no plain text. */
 
-static bool is_packed(struct span begin)
+static bool is_compressed(struct span begin)
 {
 	return span_starts(begin, SPAN_LITERAL("\x1f\x8b"));
 }
 
-const char *manifest_file_recoding(const char *path)
+const char *manifest_file_conversion_hint(const char *path)
 {
 	char begin[2];
 	int fd = fd_open(path, O_RDONLY, 0);
@@ -130,7 +130,7 @@ const char *manifest_file_recoding(const char *path)
 	struct span text = span_of(begin, n < 0 ? 0 : (size_t)n);
 
 	manifest_file_close(fd);
-	if (is_packed(text))
+	if (is_compressed(text))
 		return "is packed by gzip: unpack it first, with gunzip";
 	if (utf8_is_utf16(text))
 		return "is in UTF-16: convert it first, with iconv -f UTF-16 -t UTF-8";
@@ -142,9 +142,9 @@ static int read_rest(int fd, struct buf *all)
 	int64_t n;
 
 	do {
-		char *room = buf_room(all, LIMIT_BLOCK_BYTES);
+		char *buffer = buf_room(all, LIMIT_BLOCK_BYTES);
 
-		n = room == NULL ? -EMSGSIZE : fd_read(fd, room, LIMIT_BLOCK_BYTES);
+		n = buffer == NULL ? -EMSGSIZE : fd_read(fd, buffer, LIMIT_BLOCK_BYTES);
 		if (n > 0)
 			buf_commit(all, (size_t)n);
 	} while (n > 0);
@@ -159,8 +159,8 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 
 	buf_add(&all, begin);
 	r = read_rest(fd, &all);
-	if (r == 0 && is_packed(begin)) {
-		r = gz_unpack_all(buf_span(&all), &plain);
+	if (r == 0 && is_compressed(begin)) {
+		r = gz_decompress_all(buf_span(&all), &plain);
 		buf_release(&all);
 		all = plain;
 		plain = (struct buf)BUF_INIT(PLAIN_BYTES_MAX);
@@ -187,7 +187,7 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 /* --- Records. */
 
 /* Whether there is nothing to read at this moment. */
-static bool is_pausing(int fd)
+static bool would_block(int fd)
 {
 	struct pollfd input = { .fd = fd, .events = POLLIN };
 
@@ -198,7 +198,7 @@ static bool is_pausing(int fd)
  * Whether records end with NUL, by the first block. -z decides only where that has neither a NUL
  * nor a newline: the user may have given it for the output alone.
  */
-static bool has_zeros(struct span block, bool is_said)
+static bool is_nul_terminated(struct span block, bool is_said)
 {
 	bool has_line = span_find(block, '\n') < block.len;
 
@@ -206,30 +206,30 @@ static bool has_zeros(struct span block, bool is_said)
 }
 
 /* Until a NUL has come, the room is full or the input ends. */
-static int64_t read_to_zero(int fd, char *room, size_t size)
+static int64_t read_until_nul(int fd, char *buffer, size_t size)
 {
 	size_t used = 0;
 	int64_t n;
 
 	do {
-		n = fd_read(fd, room + used, size - used);
+		n = fd_read(fd, buffer + used, size - used);
 		used += n < 0 ? 0 : (size_t)n;
-	} while (n > 0 && used < size && memchr(room + used - n, '\0', (size_t)n) == NULL);
+	} while (n > 0 && used < size && memchr(buffer + used - n, '\0', (size_t)n) == NULL);
 	return n < 0 ? n : (int64_t)used;
 }
 
 /* The records that are whole. -ECANCELED where no more are wanted. */
-static int hand_on(struct line *line, const struct manifest_reading *reading, bool is_end,
-		   struct err *err)
+static int deliver_records(struct line *line, const struct manifest_file_handler *handler,
+			   bool is_end, struct err *err)
 {
 	struct span records[BATCH];
 	size_t count;
 
 	while ((count = line_batch(line, records, BATCH)) > 0) {
-		if (is_end && *reading->is_zero && span_find(records[0], '\n') < records[0].len)
+		if (is_end && *handler->is_zero && span_find(records[0], '\n') < records[0].len)
 			return err_set(err, -EBADMSG, "is damaged: it has lines behind a NUL byte");
 		for (size_t i = 0; i < count; i++)
-			if (!reading->record(reading->context, records[i], line->number + i))
+			if (!handler->record(handler->context, records[i], line->number + i))
 				return -ECANCELED;
 	}
 	return 0;
@@ -239,39 +239,40 @@ static int hand_on(struct line *line, const struct manifest_reading *reading, bo
  * 0 at the end, and 1 where it has to be copied first: then nothing was handed on, and *copy is the
  * copy or an error.
  */
-static int read_records(int fd, const struct manifest_reading *reading, int *copy, struct err *err)
+static int read_records(int fd, const struct manifest_file_handler *handler, int *copy,
+			struct err *err)
 {
 	struct line line;
 	bool is_first = true;
 	int64_t n = 1;
 	int r = 0;
 
-	line_open(&line, *reading->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
+	line_open(&line, *handler->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
 	while (n > 0 && r == 0) {
 		size_t size;
-		char *room = line_room(&line, &size);
+		char *buffer = line_room(&line, &size);
 		struct span block;
 
-		n = room == NULL                    ? -EMSGSIZE
-		    : is_first && *reading->is_zero ? read_to_zero(fd, room, size)
-						    : fd_read(fd, room, size);
+		n = buffer == NULL                  ? -EMSGSIZE
+		    : is_first && *handler->is_zero ? read_until_nul(fd, buffer, size)
+						    : fd_read(fd, buffer, size);
 		if (n < 0)
 			break;
-		block = span_of(room, (size_t)n);
-		if (is_first && copy != NULL && (is_packed(block) || utf8_is_utf16(block))) {
+		block = span_of(buffer, (size_t)n);
+		if (is_first && copy != NULL && (is_compressed(block) || utf8_is_utf16(block))) {
 			*copy = copy_plain(fd, block, err);
 			r = 1;
 			break;
 		}
 		if (is_first) {
-			*reading->is_zero = has_zeros(block, *reading->is_zero);
-			line.separator = *reading->is_zero ? '\0' : '\n';
+			*handler->is_zero = is_nul_terminated(block, *handler->is_zero);
+			line.separator = *handler->is_zero ? '\0' : '\n';
 		}
 		is_first = false;
 		line_fed(&line, (size_t)n);
-		r = hand_on(&line, reading, n == 0, err);
-		if (n > 0 && r == 0 && reading->pause != NULL && is_pausing(fd))
-			reading->pause(reading->context);
+		r = deliver_records(&line, handler, n == 0, err);
+		if (n > 0 && r == 0 && handler->pause != NULL && would_block(fd))
+			handler->pause(handler->context);
 	}
 	line_release(&line);
 	if (n == -EMSGSIZE)
@@ -279,18 +280,18 @@ static int read_records(int fd, const struct manifest_reading *reading, int *cop
 	return n < 0 ? err_set_errno(err, (int)n) : r == -ECANCELED ? 0 : r;
 }
 
-int manifest_file_read(int fd, const struct manifest_reading *reading, struct err *err)
+int manifest_file_read(int fd, const struct manifest_file_handler *handler, struct err *err)
 {
 	int copy = -1, r;
 
 	if (fd != STDIN_FILENO)
 		(void)lseek(fd, 0, SEEK_SET); /* a pipe is read once */
-	r = read_records(fd, reading, &copy, err);
+	r = read_records(fd, handler, &copy, err);
 	if (r <= 0)
 		return r;
 	if (copy < 0)
 		return copy;
-	r = read_records(copy, reading, NULL, err);
+	r = read_records(copy, handler, NULL, err);
 	(void)fd_close(copy); /* nothing is lost */
 	return r;
 }

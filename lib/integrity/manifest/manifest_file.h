@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "base/span.h"
 
-struct manifest_reading {
+struct manifest_file_handler {
 	void *context;
 	/* A record without its end, and its number from 1 on. False: it was the last one. */
 	bool (*record)(void *context, struct span record, uint64_t number);
@@ -32,12 +32,12 @@ int manifest_file_open(const char *path, struct span key, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* 0 at the end. A regular file is read from its start, each time. */
-int manifest_file_read(int fd, const struct manifest_reading *reading, struct err *err)
+int manifest_file_read(int fd, const struct manifest_file_handler *handler, struct err *err)
 	__attribute__((warn_unused_result));
 
 void manifest_file_close(int fd);
 
 /* What to do before lines can be written into this file, in words; NULL: it is plain text. */
-const char *manifest_file_recoding(const char *path);
+const char *manifest_file_conversion_hint(const char *path);
 
 #endif

@@ -7,21 +7,21 @@
 
 #include "base/banned.h"
 
-void absent_init(struct absent *a)
+void move_detect_init(struct move_detect *a)
 {
-	*a = (struct absent){ .count = 0 };
+	*a = (struct move_detect){ .count = 0 };
 	map_init(&a->digests, 0);
 	map_init(&a->longest, 0);
 }
 
-void absent_release(struct absent *a)
+void move_detect_release(struct move_detect *a)
 {
 	map_release(&a->digests);
 	map_release(&a->longest);
 	mem_free(a->files);
 }
 
-void absent_add(struct absent *a, struct span digest, size_t id)
+void move_detect_add(struct move_detect *a, struct span digest, size_t id)
 {
 	uint64_t *first = map_find(&a->digests, digest);
 	uint64_t *longest = map_find(&a->longest, span_of(&id, sizeof(id)));
@@ -31,21 +31,22 @@ void absent_add(struct absent *a, struct span digest, size_t id)
 	else if (digest.len > *longest)
 		*longest = digest.len;
 	a->files = mem_room(a->files, a->count, &a->cap, sizeof(a->files[0]));
-	a->files[a->count++] = (struct absent_file){ .id = id, .next = first == NULL ? 0 : *first };
+	a->files[a->count++] =
+		(struct move_detect_file){ .id = id, .next = first == NULL ? 0 : *first };
 	if (first == NULL)
 		(void)map_add(&a->digests, digest, a->count); /* it is new */
 	else
 		*first = a->count;
 }
 
-int64_t absent_pop(struct absent *a, const struct hash_job *job)
+int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job)
 {
 	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
 		struct span digest = span_of(job->digests[id], digest_alg(id)->size);
 		uint64_t *first = (job->algs >> id & 1) == 0 ? NULL : map_find(&a->digests, digest);
 
 		while (first != NULL && *first != 0) {
-			const struct absent_file *file = &a->files[*first - 1];
+			const struct move_detect_file *file = &a->files[*first - 1];
 			uint64_t *longest =
 				map_find(&a->longest, span_of(&file->id, sizeof(file->id)));
 
@@ -56,5 +57,5 @@ int64_t absent_pop(struct absent *a, const struct hash_job *job)
 			return (int64_t)file->id;
 		}
 	}
-	return ABSENT_NONE;
+	return MOVE_DETECT_NONE;
 }

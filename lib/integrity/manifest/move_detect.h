@@ -12,10 +12,10 @@
 #include "collections/map.h"
 #include "integrity/scan/hash_file.h"
 
-struct absent {
+struct move_detect {
 	struct map digests; /* private, as the rest: number + 1 of the first file that has it */
 	struct map longest; /* id: the size of the digest that counts; 0 once it is found */
-	struct absent_file {
+	struct move_detect_file {
 		size_t id;
 		uint64_t next; /* with the same digest: number + 1, or 0 */
 	} * files;
@@ -23,19 +23,19 @@ struct absent {
 };
 
 enum {
-	ABSENT_NONE = -1
+	MOVE_DETECT_NONE = -1
 };
 
-void absent_init(struct absent *a);
-void absent_release(struct absent *a);
+void move_detect_init(struct move_detect *a);
+void move_detect_release(struct move_detect *a);
 
 /*
- * A digest of a file that is not there; id is what absent_pop gives back. Of several with one id
- * the longest counts: the others may be CRCs.
+ * Add a digest of a missing file; move_detect_pop returns its id. If one id has several digests,
+ * only the longest counts, because the others may be CRCs.
  */
-void absent_add(struct absent *a, struct span digest, size_t id);
+void move_detect_add(struct move_detect *a, struct span digest, size_t id);
 
-/* The file that had a digest of this one; ABSENT_NONE where there is none. */
-int64_t absent_pop(struct absent *a, const struct hash_job *job);
+/* The file that had a digest of this one; MOVE_DETECT_NONE where there is none. */
+int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job);
 
 #endif

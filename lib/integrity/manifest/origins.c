@@ -32,7 +32,7 @@ struct query {
 	unsigned best_score;
 };
 
-void origins_init(struct origins *o, const struct lines *lines)
+void origins_init(struct origins *o, const struct manifest_edit *lines)
 {
 	*o = (struct origins){ .lines = lines };
 	map_init(&o->chains, 0);
@@ -47,7 +47,7 @@ void origins_release(struct origins *o)
 
 static uint64_t make_key(enum key_kind kind, const char *path, const struct stamp *s)
 {
-	const uint64_t size_and_time[] = { s->size, s->written_ns };
+	const uint64_t size_and_time[] = { s->size, s->mtime_ns };
 
 	switch (kind) {
 	case KEY_INODE:
@@ -108,7 +108,7 @@ static bool matches_inode(const struct stamp *now, const struct stamp *then)
 
 static bool matches_name(const struct origins *o, const struct origin *item, const struct query *s)
 {
-	const struct line_of_file *line = &o->lines->items[item->line];
+	const struct manifest_edit_line *line = &o->lines->items[item->line];
 	const struct stamp *then = &item->stamp;
 	enum stamp_age age = stamp_age(s->now, then);
 
@@ -130,8 +130,8 @@ static unsigned score(const struct origins *o, const struct origin *item, const 
 {
 	const struct stamp *now = s->now, *then = &item->stamp;
 	bool matches_time = !stamp_is_none(then) && now->size == then->size &&
-			    now->written_ns == then->written_ns &&
-			    now->written_ns % NS_PER_MS != 0 && !is_claimed(o, item);
+			    now->mtime_ns == then->mtime_ns && now->mtime_ns % NS_PER_MS != 0 &&
+			    !is_claimed(o, item);
 
 	return 4u * matches_inode(now, then) + 4u * matches_name(o, item, s) + matches_time;
 }

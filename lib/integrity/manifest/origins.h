@@ -20,7 +20,7 @@ struct origin {
 };
 
 struct origins {
-	const struct lines *lines; /* private, like the other fields */
+	const struct manifest_edit *lines; /* private, like the other fields */
 	struct map chains; /* key -> number of its first link; links are numbered from 1 */
 	struct origin *items;
 	struct origin_link {
@@ -31,7 +31,7 @@ struct origins {
 };
 
 /* Start an empty index. `lines` must outlive it. */
-void origins_init(struct origins *o, const struct lines *lines);
+void origins_init(struct origins *o, const struct manifest_edit *lines);
 void origins_release(struct origins *o);
 
 /* Add the entry whose first line has this index. Invalidates earlier results of origins_find. */

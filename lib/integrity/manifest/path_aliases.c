@@ -11,32 +11,32 @@
 
 #include "base/banned.h"
 
-void spellings_find(struct spellings *s, const char *folder)
+void path_aliases_find(struct path_aliases *s, const char *directory)
 {
 	char here[PATH_MAX];
 	size_t size;
 
 	s->count = 0;
-	s->folders[s->count++] = folder;
-	if (realpath(folder, s->real) == NULL || realpath(".", here) == NULL)
+	s->directories[s->count++] = directory;
+	if (realpath(directory, s->real) == NULL || realpath(".", here) == NULL)
 		return;
-	s->folders[s->count++] = s->real;
+	s->directories[s->count++] = s->real;
 	size = strcmp(here, "/") == 0 ? 0 : strlen(here);
 	if (strncmp(s->real, here, size) == 0 && (s->real[size] == '/' || s->real[size] == '\0'))
-		s->folders[s->count++] = s->real + size + (s->real[size] == '/');
+		s->directories[s->count++] = s->real + size + (s->real[size] == '/');
 }
 
-struct span spellings_name(struct spellings *s, size_t index, const char *path)
+struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path)
 {
-	const char *folder = s->folders[index], *below = path;
-	bool has_slash = folder[0] == '\0' || strcmp(folder, "/") == 0;
+	const char *directory = s->directories[index], *below = path;
+	bool has_slash = directory[0] == '\0' || strcmp(directory, "/") == 0;
 
 	if (index == 0)
 		return path_plain(path);
-	for (const char *given = s->folders[0]; *given != '\0' && *given == *below; given++)
+	for (const char *given = s->directories[0]; *given != '\0' && *given == *below; given++)
 		below++;
 	below += strspn(below, "/");
 	/* One that is cut off is longer than any name of a file. */
-	(void)snprintf(s->name, sizeof(s->name), "%s%s%s", folder, has_slash ? "" : "/", below);
+	(void)snprintf(s->name, sizeof(s->name), "%s%s%s", directory, has_slash ? "" : "/", below);
 	return span_str(s->name);
 }

@@ -11,22 +11,22 @@
 #include "base/span.h"
 
 enum {
-	SPELLINGS_MAX = 3
+	PATH_ALIASES_MAX = 3
 };
 
-struct spellings {
+struct path_aliases {
 	size_t count;
-	const char *folders[SPELLINGS_MAX]; /* the user's first; "" is the current one */
+	const char *directories[PATH_ALIASES_MAX]; /* the user's first; "" is the current one */
 	char real[PATH_MAX], name[2 * PATH_MAX]; /* private */
 };
 
 /* s points to folder and into itself: keep the one, and do not copy the other. */
-void spellings_find(struct spellings *s, const char *folder);
+void path_aliases_find(struct path_aliases *s, const char *directory);
 
 /*
  * The path of a file that was found in the folder, by spelling 0 to count - 1 and without "./". A
  * view until the next call.
  */
-struct span spellings_name(struct spellings *s, size_t index, const char *path);
+struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path);
 
 #endif

@@ -26,7 +26,7 @@ enum {
 	BATCH = 256
 };
 
-static const uint64_t failed_bit = (uint64_t)1 << 63; /* in changed_ns; no ctime has it */
+static const uint64_t failed_bit = (uint64_t)1 << 63; /* in ctime_ns; no ctime has it */
 static const uint64_t ns = 1000000000;
 static const uint64_t coarsest_ns = 2000000000; /* between the times of a file system: FAT's */
 
@@ -34,29 +34,29 @@ struct stamp stamp_of(const struct stat *st)
 {
 	return (struct stamp){
 		.size = (uint64_t)st->st_size,
-		.written_ns = (uint64_t)st->st_mtim.tv_sec * ns + (uint64_t)st->st_mtim.tv_nsec,
-		.changed_ns = (uint64_t)st->st_ctim.tv_sec * ns + (uint64_t)st->st_ctim.tv_nsec,
+		.mtime_ns = (uint64_t)st->st_mtim.tv_sec * ns + (uint64_t)st->st_mtim.tv_nsec,
+		.ctime_ns = (uint64_t)st->st_ctim.tv_sec * ns + (uint64_t)st->st_ctim.tv_nsec,
 		.inode = st->st_ino,
 	};
 }
 
 bool stamp_is_none(const struct stamp *s)
 {
-	return s->inode == 0 && s->changed_ns == 0;
+	return s->inode == 0 && s->ctime_ns == 0;
 }
 
 bool stamp_equal(const struct stamp *a, const struct stamp *b)
 {
-	return a->size == b->size && a->written_ns == b->written_ns &&
-	       a->changed_ns == b->changed_ns && a->inode == b->inode;
+	return a->size == b->size && a->mtime_ns == b->mtime_ns && a->ctime_ns == b->ctime_ns &&
+	       a->inode == b->inode;
 }
 
-struct stamp stamp_to_keep(const struct stamp *before)
+struct stamp stamp_to_record(const struct stamp *before)
 {
 	struct stamp s = *before;
 
-	if ((s.written_ns + coarsest_ns) / 1000000 > clock_wall_ms())
-		s.changed_ns = 0;
+	if ((s.mtime_ns + coarsest_ns) / 1000000 > clock_wall_ms())
+		s.ctime_ns = 0;
 	return s;
 }
 
@@ -64,20 +64,20 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, 
 {
 	struct stamp s = *now;
 
-	s.changed_ns = failed_bit | xxh3(digest, 0);
-	if ((int64_t)then->written_ns > (int64_t)now->written_ns)
-		s.written_ns = then->written_ns;
+	s.ctime_ns = failed_bit | xxh3(digest, 0);
+	if ((int64_t)then->mtime_ns > (int64_t)now->mtime_ns)
+		s.mtime_ns = then->mtime_ns;
 	return s;
 }
 
 bool stamp_has_failed(const struct stamp *s)
 {
-	return (s->changed_ns & failed_bit) != 0;
+	return (s->ctime_ns & failed_bit) != 0;
 }
 
 bool stamp_has_failed_with(const struct stamp *s, struct span digest)
 {
-	return s->changed_ns == (failed_bit | xxh3(digest, 0));
+	return s->ctime_ns == (failed_bit | xxh3(digest, 0));
 }
 
 /* Return whether a file system or an archiver may have rounded `exact_ns` to `coarse_ns`. */
@@ -97,30 +97,30 @@ static bool is_rounded(uint64_t coarse_ns, uint64_t exact_ns)
 
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then)
 {
-	uint64_t now_ns = now->written_ns, then_ns = then->written_ns;
+	uint64_t now_ns = now->mtime_ns, then_ns = then->mtime_ns;
 
 	/* A write in the same clock tick as the manifest's may have come after it. */
-	if (stamp_is_none(then) && now_ns == then_ns && now->changed_ns == now_ns)
+	if (stamp_is_none(then) && now_ns == then_ns && now->ctime_ns == now_ns)
 		return STAMP_NEWER;
 	if (now_ns == then_ns || is_rounded(now_ns, then_ns) || is_rounded(then_ns, now_ns))
 		return STAMP_SAME;
 	/* An mtime can be set to the future, but a ctime cannot. */
-	if (stamp_is_none(then) && (int64_t)now->changed_ns < (int64_t)then_ns)
+	if (stamp_is_none(then) && (int64_t)now->ctime_ns < (int64_t)then_ns)
 		return STAMP_OLDER;
 	/* A recorded mtime in the future must not make a real write, at the ctime, look older. */
-	if ((int64_t)then_ns > (int64_t)now->changed_ns && now->changed_ns - now_ns < coarsest_ns)
+	if ((int64_t)then_ns > (int64_t)now->ctime_ns && now->ctime_ns - now_ns < coarsest_ns)
 		return STAMP_NEWER;
 	return (int64_t)now_ns > (int64_t)then_ns ? STAMP_NEWER : STAMP_OLDER;
 }
 
-static void add_line(struct stamps *s, struct span line)
+static void add_line(struct stat_cache *s, struct span line)
 {
 	uint64_t numbers[NUMBERS];
 	struct span part;
 	unsigned count = 0;
 	bool is_counts = span_starts(line, SPAN_LITERAL(COUNTS_HEAD));
 
-	if (span_starts(line, SPAN_LITERAL(STAMPS_HEAD))) {
+	if (span_starts(line, SPAN_LITERAL(STAT_CACHE_HEAD))) {
 		for (unsigned id = 0; id < DIGEST_COUNT; id++)
 			if (span_equal(span_from(line, 10), span_str(digest_names[id])))
 				s->algs |= (uint32_t)1 << id;
@@ -136,36 +136,37 @@ static void add_line(struct stamps *s, struct span line)
 	if (is_counts || count < NUMBERS)
 		return;
 	s->items = mem_room(s->items, s->count, &s->cap, sizeof(s->items[0]));
-	s->items[s->count++] = (struct stamp_item){
+	s->items[s->count++] = (struct stat_cache_item){
 		.line = numbers[0],
 		.stamp = { .size = numbers[1],
-			   .written_ns = numbers[2],
-			   .changed_ns = numbers[3],
+			   .mtime_ns = numbers[2],
+			   .ctime_ns = numbers[3],
 			   .inode = numbers[4] },
 	};
 }
 
-static int by_line(const void *a, const void *b)
+static int compare_lines(const void *a, const void *b)
 {
-	uint64_t x = ((const struct stamp_item *)a)->line, y = ((const struct stamp_item *)b)->line;
+	uint64_t x = ((const struct stat_cache_item *)a)->line,
+		 y = ((const struct stat_cache_item *)b)->line;
 
 	return x < y ? -1 : x > y;
 }
 
-int stamps_read(struct stamps *s, const char *path)
+int stat_cache_read(struct stat_cache *s, const char *path)
 {
 	struct span lines[BATCH];
 	struct line reader;
 	int fd = fd_open(path, O_RDONLY, 0);
 	int64_t n = fd < 0 ? fd : 1;
 
-	*s = (struct stamps){ .count = 0 };
+	*s = (struct stat_cache){ .count = 0 };
 	line_open(&reader, '\n', LIMIT_STAMP_BYTES);
 	while (n > 0) {
 		size_t size, count;
-		char *room = line_room(&reader, &size);
+		char *buffer = line_room(&reader, &size);
 
-		n = room == NULL ? 0 : fd_read(fd, room, size);
+		n = buffer == NULL ? 0 : fd_read(fd, buffer, size);
 		line_fed(&reader, n > 0 ? (size_t)n : 0);
 		while ((count = line_batch(&reader, lines, BATCH)) > 0)
 			for (size_t i = 0; i < count; i++)
@@ -174,33 +175,33 @@ int stamps_read(struct stamps *s, const char *path)
 	line_release(&reader);
 	(void)fd_close(fd); /* it was only read */
 	if (s->count > 0)
-		qsort(s->items, s->count, sizeof(s->items[0]), by_line);
+		qsort(s->items, s->count, sizeof(s->items[0]), compare_lines);
 	return n == -ENOENT || n == -ENOTDIR ? 0 : (int)n;
 }
 
-void stamps_release(struct stamps *s)
+void stat_cache_release(struct stat_cache *s)
 {
 	mem_free(s->items);
-	*s = (struct stamps){ .count = 0 };
+	*s = (struct stat_cache){ .count = 0 };
 }
 
-struct stamp stamps_find(const struct stamps *s, struct span line)
+struct stamp stat_cache_find(const struct stat_cache *s, struct span line)
 {
-	struct stamp_item wanted = { .line = xxh3(line, 0) };
-	const struct stamp_item *item = NULL;
+	struct stat_cache_item wanted = { .line = xxh3(line, 0) };
+	const struct stat_cache_item *item = NULL;
 
 	if (s->count > 0)
-		item = bsearch(&wanted, s->items, s->count, sizeof(s->items[0]), by_line);
+		item = bsearch(&wanted, s->items, s->count, sizeof(s->items[0]), compare_lines);
 	return item == NULL ? wanted.stamp : item->stamp;
 }
 
-void stamps_write_algs(struct out *out, uint32_t algs)
+void stat_cache_write_algs(struct out *out, uint32_t algs)
 {
 	if (algs == 0)
-		out_add(out, SPAN_LITERAL(STAMPS_HEAD "\n"));
+		out_add(out, SPAN_LITERAL(STAT_CACHE_HEAD "\n"));
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		if ((algs >> id & 1) != 0) {
-			out_add(out, SPAN_LITERAL(STAMPS_HEAD));
+			out_add(out, SPAN_LITERAL(STAT_CACHE_HEAD));
 			out_add(out, span_str(digest_names[id]));
 			out_char(out, '\n');
 		}
@@ -216,7 +217,7 @@ static void write_numbers(struct out *out, const uint64_t *numbers, unsigned cou
 	}
 }
 
-void stamps_write_counts(struct out *out, const struct stamp_counts *counts)
+void stat_cache_write_counts(struct out *out, const struct stamp_counts *counts)
 {
 	const uint64_t numbers[] = { counts->touched, counts->replaced };
 
@@ -226,10 +227,10 @@ void stamps_write_counts(struct out *out, const struct stamp_counts *counts)
 	write_numbers(out, numbers, 2);
 }
 
-void stamps_write(struct out *out, struct span line, const struct stamp *stamp)
+void stat_cache_write(struct out *out, struct span line, const struct stamp *stamp)
 {
-	const uint64_t numbers[NUMBERS] = { xxh3(line, 0), stamp->size, stamp->written_ns,
-					    stamp->changed_ns, stamp->inode };
+	const uint64_t numbers[NUMBERS] = { xxh3(line, 0), stamp->size, stamp->mtime_ns,
+					    stamp->ctime_ns, stamp->inode };
 
 	write_numbers(out, numbers, NUMBERS);
 }

@@ -18,14 +18,14 @@
 #include "os/out.h"
 
 /* How such a file begins. */
-#define STAMPS_HEAD "algorithm\t"
+#define STAT_CACHE_HEAD "algorithm\t"
 
 /*
- * For a file that has never been read, only written_ns is set (see stamp_is_none). It then holds
+ * For a file that has never been read, only mtime_ns is set (see stamp_is_none). It then holds
  * the mtime of the manifest in which the file's line was first seen.
  */
 struct stamp {
-	uint64_t size, written_ns, changed_ns, inode;
+	uint64_t size, mtime_ns, ctime_ns, inode;
 };
 
 /* The mtime of a file, compared with the recorded one. */
@@ -41,8 +41,8 @@ struct stamp_counts {
 	uint64_t replaced; /* those of them that have a new or unknown inode */
 };
 
-struct stamps {
-	struct stamp_item {
+struct stat_cache {
+	struct stat_cache_item {
 		uint64_t line;
 		struct stamp stamp;
 	} * items; /* private, as the rest */
@@ -60,7 +60,7 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b);
  * without getting another time: it is read again next time. Its size and its time of writing stay,
  * for they tell then whether it was changed or damaged.
  */
-struct stamp stamp_to_keep(const struct stamp *before);
+struct stamp stamp_to_record(const struct stamp *before);
 
 /*
  * Return the stamp to record for a file that failed verification. The file is read again by every
@@ -82,15 +82,15 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
  * Read such a file. A missing file and damaged lines give no stamps. Return 0, or a negative errno
  * if the file cannot be read. s must be released in either case.
  */
-int stamps_read(struct stamps *s, const char *path) __attribute__((warn_unused_result));
-void stamps_release(struct stamps *s);
+int stat_cache_read(struct stat_cache *s, const char *path) __attribute__((warn_unused_result));
+void stat_cache_release(struct stat_cache *s);
 
 /* Of this line of a manifest; one that is none where there is no stamp. */
-struct stamp stamps_find(const struct stamps *s, struct span line);
+struct stamp stat_cache_find(const struct stat_cache *s, struct span line);
 
 /* The parts of such a file: its head, and a line for each file. */
-void stamps_write_algs(struct out *out, uint32_t algs);
-void stamps_write_counts(struct out *out, const struct stamp_counts *counts);
-void stamps_write(struct out *out, struct span line, const struct stamp *stamp);
+void stat_cache_write_algs(struct out *out, uint32_t algs);
+void stat_cache_write_counts(struct out *out, const struct stamp_counts *counts);
+void stat_cache_write(struct out *out, struct span line, const struct stamp *stamp);
 
 #endif

@@ -8,28 +8,28 @@
 
 #include "base/banned.h"
 
-void tally_reset(struct tally *t)
+void tally_reset(struct verify_tally *t)
 {
 	tally_release(t);
-	*t = (struct tally){ .good = 0 };
+	*t = (struct verify_tally){ .good = 0 };
 }
 
-void tally_release(struct tally *t)
+void tally_release(struct verify_tally *t)
 {
-	first_names_release(&t->bad);
+	failure_sample_release(&t->bad);
 }
 
-void tally_name(struct tally *t, const char *path)
+void tally_add_failure(struct verify_tally *t, const char *path)
 {
-	first_names_add(&t->bad, path);
+	failure_sample_add(&t->bad, path);
 }
 
-uint64_t tally_files(const struct tally *t)
+uint64_t tally_file_count(const struct verify_tally *t)
 {
 	return t->good + t->mismatched + t->unknown + t->missing + t->unreadable + t->unstable;
 }
 
-void tally_log(const struct tally *t, const char *manifest, bool has_names)
+void tally_log(const struct verify_tally *t, const char *manifest, bool has_names)
 {
 	const struct {
 		uint64_t count;
@@ -49,7 +49,7 @@ void tally_log(const struct tally *t, const char *manifest, bool has_names)
 		if (parts[i].count > 0)
 			buf_addf(&text, "%s%llu %s", text.size == 0 ? "" : ", ",
 				 (unsigned long long)parts[i].count, parts[i].name);
-	log_error("%s: %llu files: %s%s", manifest, (unsigned long long)tally_files(t), text.data,
-		  has_names && t->good > 0 ? first_names_text(&t->bad) : "");
+	log_error("%s: %llu files: %s%s", manifest, (unsigned long long)tally_file_count(t),
+		  text.data, has_names && t->good > 0 ? failure_sample_text(&t->bad) : "");
 	buf_release(&text);
 }

@@ -9,24 +9,24 @@
 
 #include "integrity/scan/failure_sample.h"
 
-struct tally {
+struct verify_tally {
 	uint64_t good, mismatched, unknown, missing, unreadable, unstable, ignored, malformed;
 	uint64_t md5; /* of the mismatched */
 	uint32_t algs; /* bits (1 << id) of what files were OK by */
-	struct first_names bad; /* private, as the rest */
+	struct failure_sample bad; /* private, as the rest */
 };
 
 /* Empties it; the first time it is zeroed. */
-void tally_reset(struct tally *t);
-void tally_release(struct tally *t);
+void tally_reset(struct verify_tally *t);
+void tally_release(struct verify_tally *t);
 
 /* Remembers a file that is not OK. */
-void tally_name(struct tally *t, const char *path);
+void tally_add_failure(struct verify_tally *t, const char *path);
 
 /* Files that have a verdict. */
-uint64_t tally_files(const struct tally *t);
+uint64_t tally_file_count(const struct verify_tally *t);
 
 /* One line on stderr. */
-void tally_log(const struct tally *t, const char *manifest, bool has_names);
+void tally_log(const struct verify_tally *t, const char *manifest, bool has_names);
 
 #endif

@@ -31,10 +31,10 @@ enum {
 	LIMIT_MANIFEST_COMPLAINTS = 20 /* malformed lines that are named one by one */
 };
 
-struct check {
-	const struct check_config *config;
-	const struct check_listener *listener; /* or NULL */
-	check_set_fn *check_set; /* NULL: recovery sets are refused */
+struct verifier {
+	const struct verify_config *config;
+	const struct verify_listener *listener; /* or NULL */
+	verify_set_fn *check_set; /* NULL: recovery sets are refused */
 	struct hash_pool *hash_pool;
 	struct out *out;
 	const char *manifest; /* as the user named it */
@@ -42,15 +42,15 @@ struct check {
 	struct buf names;
 	struct buf path; /* of a name that is written otherwise on this disk */
 	struct buf key; /* of HMACs */
-	bool has_mac, is_of_bagit;
+	bool has_mac, is_bagit;
 	char *site; /* folder of a missing file whose name is an address, or NULL */
-	struct tally tally;
+	struct verify_tally tally;
 	bool is_repeated; /* the listener goes through the manifest once more */
 	enum exit_code code; /* EXIT_NO_INPUT where the folder of the names is missing */
 };
 
-void check_write_row(const struct check_config *config, struct out *out, const char *verdict,
-		     const char *path, const char *from)
+void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
+		      const char *path, const char *from)
 {
 	struct row row;
 
@@ -63,20 +63,20 @@ void check_write_row(const struct check_config *config, struct out *out, const c
 }
 
 /* Remembers where a file can be read that 'ckcheck sum URL' has named. */
-static void see_missing(struct check *c, const char *path)
+static void note_missing(struct verifier *c, const char *path)
 {
 	bool is_first = c->listener == NULL && c->site == NULL && download_is_url(path);
-	char *folder = is_first ? path_dir(path) : NULL;
+	char *directory = is_first ? path_dir(path) : NULL;
 
 	c->tally.missing++;
-	if (folder != NULL && download_is_url(folder))
-		c->site = folder;
+	if (directory != NULL && download_is_url(directory))
+		c->site = directory;
 	else
-		mem_free(folder);
+		mem_free(directory);
 }
 
 /* alg is the name of the algorithm by which the file is OK, or NULL. */
-static void write_verdict(struct check *c, const char *verdict, const struct hash_job *job,
+static void write_verdict(struct verifier *c, const char *verdict, const struct hash_job *job,
 			  const char *alg)
 {
 	bool is_json = c->config->is_json != 0;
@@ -95,7 +95,7 @@ static void write_verdict(struct check *c, const char *verdict, const struct has
 }
 
 /* No algorithm gave the expected digest. Of some that is to be expected. */
-static const char *judge_mismatch(struct check *c, const struct hash_job *job)
+static const char *report_mismatch(struct verifier *c, const struct hash_job *job)
 {
 	const char *name = NULL;
 
@@ -115,7 +115,7 @@ static const char *judge_mismatch(struct check *c, const struct hash_job *job)
 
 static void check_done(void *context, void *arg)
 {
-	struct check *c = context;
+	struct verifier *c = context;
 	const struct hash_job *job = arg;
 	enum digest_id id = DIGEST_COUNT;
 	const char *verdict = "OK", *alg = NULL;
@@ -129,7 +129,7 @@ static void check_done(void *context, void *arg)
 	case HASH_DONE:
 		alg = hash_match_name(job);
 		if (alg == NULL) {
-			verdict = judge_mismatch(c, job);
+			verdict = report_mismatch(c, job);
 			break;
 		}
 		c->tally.good++;
@@ -148,7 +148,7 @@ static void check_done(void *context, void *arg)
 			return;
 		}
 		verdict = "MISSING";
-		see_missing(c, job->path);
+		note_missing(c, job->path);
 		break;
 	case HASH_UNREADABLE:
 		verdict = "UNREADABLE";
@@ -169,10 +169,10 @@ static void check_done(void *context, void *arg)
 	if (!c->config->is_status && !(c->config->is_quiet && alg != NULL))
 		write_verdict(c, verdict, job, alg);
 	if (alg == NULL)
-		tally_name(&c->tally, job->path);
+		tally_add_failure(&c->tally, job->path);
 }
 
-static void report_malformed(struct check *c, uint64_t number, const char *why)
+static void report_malformed(struct verifier *c, uint64_t number, const char *why)
 {
 	c->tally.malformed++;
 	if (c->tally.malformed <= LIMIT_MANIFEST_COMPLAINTS)
@@ -181,68 +181,68 @@ static void report_malformed(struct check *c, uint64_t number, const char *why)
 		log_error("%s: further malformed lines are only counted", c->manifest);
 }
 
-static enum check_wish ask_listener(const struct check *c, struct span record,
-				    const struct manifest_entry *entry)
+static enum verify_action notify_listener(const struct verifier *c, struct span record,
+					  const struct manifest_entry *entry)
 {
 	if (c->listener == NULL || c->listener->record == NULL)
-		return entry == NULL ? CHECK_SKIP : CHECK_READ;
+		return entry == NULL ? VERIFY_SKIP : VERIFY_READ;
 	return c->listener->record(c->listener->context, record, entry);
 }
 
 /* Who writes a manifest that comes from elsewhere has no say in what is read here. */
-static bool leads_out(const struct check *c, struct span name)
+static bool escapes_base(const struct verifier *c, struct span name)
 {
-	struct span below = entry_name_below(c->config->base, name);
+	struct span below = entry_name_relative_to(c->config->base, name);
 
 	if (c->config->base == NULL && !download_is_url(c->manifest))
 		return false;
 	if (below.len < name.len && entry_name_hides_path(below))
 		return true;
-	return !path_is_inside(entry_name_plain(below)) ||
+	return !path_is_inside(entry_name_strip_dot(below)) ||
 	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
 }
 
-static void submit_entry(struct check *c, struct span record, struct manifest_entry *entry)
+static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
 {
-	enum check_wish wish = ask_listener(c, record, entry);
+	enum verify_action wish = notify_listener(c, record, entry);
 	const char *base = c->config->base;
 	struct hash_job *job;
 	char *url = NULL;
 
-	if (wish == CHECK_SKIP) {
+	if (wish == VERIFY_SKIP) {
 		c->tally.ignored++;
 		return;
 	}
-	if (base != NULL && entry_name_below(base, entry->name).len == entry->name.len)
+	if (base != NULL && entry_name_relative_to(base, entry->name).len == entry->name.len)
 		url = download_url(base, entry->name);
 	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
-		url = path_join(span_str(base), entry_name_below(base, entry->name));
+		url = path_join(span_str(base), entry_name_relative_to(base, entry->name));
 	job = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
 	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
 	job->size_max = c->config->size_max;
 	mem_free(url);
 	job->algs = entry->algs;
-	job->algs_else = entry->algs_else;
+	job->algs_fallback = entry->algs_fallback;
 	job->checksum = entry->checksum;
 	job->expects_size = entry->has_size;
 	job->expected_size = entry->has_size ? entry->size : 0;
 	memcpy(job->expected, entry->digest, sizeof(job->expected));
 	hash_pool_submit(c->hash_pool);
-	if (wish == CHECK_READ_AND_WAIT)
+	if (wish == VERIFY_READ_AND_WAIT)
 		hash_pool_drain(c->hash_pool);
 }
 
 /* False where the rest need not be read. */
 static bool submit_record(void *context, struct span record, uint64_t number)
 {
-	struct check *c = context;
+	struct verifier *c = context;
 	struct manifest_entry entry;
 	const char *why = NULL;
 
 	switch (manifest_read(&c->reader, record, &c->names, &entry, &why)) {
 	case MANIFEST_NOTHING:
 		c->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
-		(void)ask_listener(c, record, NULL); /* there is no file to read */
+		(void)notify_listener(c, record, NULL); /* there is no file to read */
 		break;
 	case MANIFEST_MALFORMED:
 		if (!c->is_repeated)
@@ -250,11 +250,11 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 		break;
 	case MANIFEST_ENTRY:
 		if (c->config->is_basename)
-			entry.name = entry_name_last_part(entry.name);
-		entry.name = entry_name_on_disk(entry.name, c->is_of_bagit, &c->path);
+			entry.name = entry_name_basename(entry.name);
+		entry.name = entry_name_on_disk(entry.name, c->is_bagit, &c->path);
 		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
 			report_malformed(c, number, "standard input is the manifest itself");
-		else if (leads_out(c, entry.name))
+		else if (escapes_base(c, entry.name))
 			report_malformed(c, number, "the name leads out of the folder");
 		else
 			submit_entry(c, record, &entry);
@@ -265,18 +265,18 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 
 static void pause_input(void *context)
 {
-	struct check *c = context;
+	struct verifier *c = context;
 
 	hash_pool_pause(c->hash_pool);
 }
 
 /* Reads the manifest, again as often as the listener wants. 0, or an error. */
-static int read_records(struct check *c, int fd, struct err *err)
+static int read_records(struct verifier *c, int fd, struct err *err)
 {
-	const struct manifest_reading reading = { .context = c,
-						  .record = submit_record,
-						  .pause = pause_input,
-						  .is_zero = &c->reader.is_zero };
+	const struct manifest_file_handler reading = { .context = c,
+						       .record = submit_record,
+						       .pause = pause_input,
+						       .is_zero = &c->reader.is_zero };
 	const struct manifest_reader start = c->reader;
 	int r = manifest_file_read(fd, &reading, err);
 
@@ -291,7 +291,7 @@ static int read_records(struct check *c, int fd, struct err *err)
 	return r;
 }
 
-void check_log_no_files(const char *manifest, const char *effect)
+void verify_log_no_files(const char *manifest, const char *effect)
 {
 	log_error(
 		"%s: %s: none of its files is there. Names start at the current folder, or with -C "
@@ -301,9 +301,9 @@ void check_log_no_files(const char *manifest, const char *effect)
 }
 
 /* Nothing is where the names say: they may have been written from another folder. */
-static void hint_at_folder(const struct check *c)
+static void hint_at_directory(const struct verifier *c)
 {
-	char *folder = path_dir(c->manifest);
+	char *directory = path_dir(c->manifest);
 
 	if (c->config->base != NULL || c->config->is_status)
 		;
@@ -312,29 +312,29 @@ static void hint_at_folder(const struct check *c)
 			  c->manifest, c->site);
 	else if (download_is_url(c->manifest))
 		log_error("%s: files are looked for on this host; --base %s/ finds them there",
-			  c->manifest, folder);
+			  c->manifest, directory);
 	else if (c->config->directory == NULL)
 		log_error("%s: names start at the current folder; -C %s starts elsewhere, "
 			  "--basename leaves folders out of names",
-			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : folder);
-	mem_free(folder);
+			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : directory);
+	mem_free(directory);
 }
 
 /*
  * 32 bare digits are MD5 to most writers, and XXH128 to xxhsum. That is not tried by itself:
  * anybody can make a file with a certain XXH128, which would then pass for one with this MD5.
  */
-static void hint_at_xxhsum(const struct check *c, uint64_t files)
+static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 {
 	if (c->tally.md5 == files && c->config->alg < 0 && c->reader.has_standard)
 		log_error("%s: if xxhsum has written it, -a xxh128 is needed", c->manifest);
 }
 
 /* The tally in words, where there is something to say, and in an exit code. */
-static enum exit_code judge(const struct check *c)
+static enum exit_code summarize(const struct verifier *c)
 {
-	const struct tally *t = &c->tally;
-	uint64_t files = tally_files(t);
+	const struct verify_tally *t = &c->tally;
+	uint64_t files = tally_file_count(t);
 	enum exit_code code = EXIT_YES;
 
 	if (t->malformed > 0 && (!c->config->is_lenient || files + t->ignored == 0))
@@ -352,7 +352,7 @@ static enum exit_code judge(const struct check *c)
 	if (code != EXIT_YES)
 		(void)out_flush(c->out); /* the verdicts stand before their sum; told at the end */
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
-		hint_at_folder(c);
+		hint_at_directory(c);
 	if (files == 0 && c->listener == NULL) {
 		log_error("%s: no file was verified", c->manifest);
 		return exit_worse(code, EXIT_NO);
@@ -364,9 +364,9 @@ static enum exit_code judge(const struct check *c)
 	return code;
 }
 
-static enum exit_code check_manifest(struct check *c, const char *path)
+static enum exit_code check_manifest(struct verifier *c, const char *path)
 {
-	struct folder_visit visit;
+	struct chdir_scope visit;
 	struct err err;
 	int fd = manifest_file_open(path, buf_span(&c->key), &err), r = 0;
 
@@ -378,14 +378,14 @@ static enum exit_code check_manifest(struct check *c, const char *path)
 	tally_reset(&c->tally);
 	mem_free(c->site);
 	c->site = NULL;
-	c->reader = check_reader(c->config, path);
+	c->reader = verify_manifest_reader(c->config, path);
 	c->has_mac = false;
-	c->is_of_bagit = entry_name_is_of_bagit(path);
-	if (!folder_enter(&visit, c->config->directory)) {
+	c->is_bagit = entry_name_is_bagit_manifest(path);
+	if (!chdir_enter(&visit, c->config->directory)) {
 		c->code = EXIT_NO_INPUT;
 	} else {
 		r = read_records(c, fd, &err);
-		folder_leave(&visit);
+		chdir_leave(&visit);
 	}
 	if (!c->config->is_status)
 		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
@@ -394,16 +394,16 @@ static enum exit_code check_manifest(struct check *c, const char *path)
 		log_error("%s: %s", path, err.text);
 		return exit_from_errno(r);
 	}
-	return c->code == EXIT_YES ? judge(c) : c->code;
+	return c->code == EXIT_YES ? summarize(c) : c->code;
 }
 
-static enum exit_code check_operand(struct check *c, const char *path)
+static enum exit_code check_operand(struct verifier *c, const char *path)
 {
 	struct progress *progress = hash_pool_progress(c->hash_pool);
-	bool is_par2 = volumes_are_meant(path);
+	bool is_par2 = is_par2_file(path);
 
 	/* Anybody can make a set, and give it the name of a manifest. */
-	if (c->key.size > 0 || (!is_par2 && !members_are_meant(path)))
+	if (c->key.size > 0 || (!is_par2 && !is_raid_file(path)))
 		return check_manifest(c, path);
 	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
 		log_error("%s: is no manifest, which %s needs; 'ckcheck list' makes one of a "
@@ -417,20 +417,20 @@ static enum exit_code check_operand(struct check *c, const char *path)
 	return EXIT_USAGE;
 }
 
-static enum exit_code check_operands(const struct check_config *cc, struct opt_operands operands,
-				     struct out *out, const struct check_listener *listener,
-				     check_set_fn *check_set)
+static enum exit_code check_operands(const struct verify_config *cc, struct opt_operands operands,
+				     struct out *out, const struct verify_listener *listener,
+				     verify_set_fn *check_set)
 {
-	struct check c = { .config = cc,
-			   .listener = listener,
-			   .check_set = check_set,
-			   .out = out,
-			   .names = BUF_INIT(LIMIT_RECORD_BYTES),
-			   .path = BUF_INIT(LIMIT_RECORD_BYTES),
-			   .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
-	const struct check_sizes sizes = { .config = cc,
-					   .manifests = operands,
-					   .listener = listener };
+	struct verifier c = { .config = cc,
+			      .listener = listener,
+			      .check_set = check_set,
+			      .out = out,
+			      .names = BUF_INIT(LIMIT_RECORD_BYTES),
+			      .path = BUF_INIT(LIMIT_RECORD_BYTES),
+			      .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
+	const struct verify_sizes sizes = { .config = cc,
+					    .manifests = operands,
+					    .listener = listener };
 	struct hash_pool_config hash_pool = {
 		.jobs = cc->jobs,
 		.job_size = sizeof(struct hash_job),
@@ -438,8 +438,8 @@ static enum exit_code check_operands(const struct check_config *cc, struct opt_o
 		.out = out,
 		.context = &c,
 		.progress = (enum progress_mode)cc->progress,
-		.reading = (enum hash_reading)cc->reading,
-		.count = check_count,
+		.reading = (enum hash_cache_mode)cc->reading,
+		.count = verify_count_bytes,
 		.count_context = &sizes,
 	};
 	enum exit_code code = mac_read_key(cc->hmac, &c.key);
@@ -462,14 +462,15 @@ static enum exit_code check_operands(const struct check_config *cc, struct opt_o
 	return code;
 }
 
-enum exit_code check_all(const struct check_config *config, struct opt_operands operands,
-			 struct out *out, check_set_fn *check_set)
+enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
+			  struct out *out, verify_set_fn *check_set)
 {
 	return check_operands(config, operands, out, NULL, check_set);
 }
 
-enum exit_code check_listed(const struct check_config *config, struct opt_operands manifests,
-			    struct out *out, const struct check_listener *listener)
+enum exit_code verify_with_listener(const struct verify_config *config,
+				    struct opt_operands manifests, struct out *out,
+				    const struct verify_listener *listener)
 {
 	return check_operands(config, manifests, out, listener, NULL);
 }

@@ -9,15 +9,16 @@
 #include "codec/manifest/manifest.h"
 #include "integrity/manifest/verify.h"
 
-struct check_sizes {
-	const struct check_config *config;
+struct verify_sizes {
+	const struct verify_config *config;
 	struct opt_operands manifests;
-	const struct check_listener *listener; /* or NULL */
+	const struct verify_listener *listener; /* or NULL */
 };
 
-progress_count check_count; /* of a struct check_sizes */
+progress_count verify_count_bytes; /* of a struct verify_sizes */
 
 /* How the lines of a manifest are read, by the options and its name. */
-struct manifest_reader check_reader(const struct check_config *config, const char *manifest);
+struct manifest_reader verify_manifest_reader(const struct verify_config *config,
+					      const char *manifest);
 
 #endif

@@ -19,18 +19,18 @@ enum {
 	BUCKETS = 1 << 16
 };
 
-struct wanted {
+struct scan_target {
 	const struct par2_slice *slice;
 	size_t number;
 	uint32_t next; /* of its bucket: index + 1, or 0 */
 };
 
-struct search {
+struct block_scan {
 	uint64_t slice_size;
 	uint32_t step[256]; /* a byte enters */
 	uint32_t leave[256]; /* a byte leaves */
 	uint32_t start; /* what the initial value of a CRC adds */
-	struct wanted *wanted;
+	struct scan_target *wanted;
 	size_t count, cap, left;
 	uint32_t buckets[BUCKETS];
 	struct slice_reader head, tail;
@@ -39,7 +39,7 @@ struct search {
 };
 
 /* The register, begun with `value`, behind `size` zeros. */
-static uint32_t over_zeros(struct search *s, uint32_t value, uint64_t size)
+static uint32_t crc_extend_zeros(struct block_scan *s, uint32_t value, uint64_t size)
 {
 	uint32_t sum = ~value;
 
@@ -53,9 +53,9 @@ static uint32_t over_zeros(struct search *s, uint32_t value, uint64_t size)
 	return ~sum;
 }
 
-struct search *search_new(uint64_t slice_size, struct progress *progress)
+struct block_scan *block_scan_new(uint64_t slice_size, struct progress *progress)
 {
-	struct search *s = mem_zalloc(1, sizeof(*s));
+	struct block_scan *s = mem_zalloc(1, sizeof(*s));
 
 	s->slice_size = slice_size;
 	s->head = s->tail = (struct slice_reader)SLICE_READER_INIT(progress);
@@ -65,15 +65,15 @@ struct search *search_new(uint64_t slice_size, struct progress *progress)
 		s->step[i] = ~crc32(~(uint32_t)0, span_of(&byte, 1));
 	}
 	for (unsigned bit = 1; bit < 256; bit <<= 1) {
-		s->leave[bit] = over_zeros(s, s->step[bit], slice_size);
+		s->leave[bit] = crc_extend_zeros(s, s->step[bit], slice_size);
 		for (unsigned i = 1; i < bit; i++)
 			s->leave[bit + i] = s->leave[bit] ^ s->leave[i];
 	}
-	s->start = over_zeros(s, ~(uint32_t)0, slice_size);
+	s->start = crc_extend_zeros(s, ~(uint32_t)0, slice_size);
 	return s;
 }
 
-void search_free(struct search *s)
+void block_scan_free(struct block_scan *s)
 {
 	if (s == NULL)
 		return;
@@ -83,19 +83,19 @@ void search_free(struct search *s)
 	mem_free(s);
 }
 
-void search_add(struct search *s, const struct par2_slice *slice, size_t number)
+void block_scan_add(struct block_scan *s, const struct par2_slice *slice, size_t number)
 {
 	uint32_t *bucket = &s->buckets[(~slice->crc ^ s->start) % BUCKETS];
 
 	s->wanted = mem_room(s->wanted, s->count, &s->cap, sizeof(*s->wanted));
 	s->wanted[s->count++] =
-		(struct wanted){ .slice = slice, .number = number, .next = *bucket };
+		(struct scan_target){ .slice = slice, .number = number, .next = *bucket };
 	*bucket = (uint32_t)s->count;
 	s->left++;
 }
 
 /* The MD5 of the window at `offset`, and its register without the initial value. */
-static int hash_window(struct search *s, uint64_t offset, struct digest *digest,
+static int hash_window(struct block_scan *s, uint64_t offset, struct digest *digest,
 		       uint32_t *register_out)
 {
 	uint32_t sum = ~(uint32_t)0;
@@ -116,7 +116,7 @@ static int hash_window(struct search *s, uint64_t offset, struct digest *digest,
 }
 
 /* 1 where the window is a slice that is looked for, 0 where it is none, or an error. */
-static int match(struct search *s, uint32_t value, uint64_t offset, search_found *found,
+static int match(struct block_scan *s, uint32_t value, uint64_t offset, block_scan_found_fn *found,
 		 void *context)
 {
 	uint32_t *link = &s->buckets[value % BUCKETS], ignored;
@@ -125,7 +125,7 @@ static int match(struct search *s, uint32_t value, uint64_t offset, search_found
 	int is_found = 0, r = 0;
 
 	while (*link != 0 && r == 0) {
-		struct wanted *w = &s->wanted[*link - 1];
+		struct scan_target *w = &s->wanted[*link - 1];
 
 		if (w->slice->crc == ~(value ^ s->start) && digest == NULL) {
 			r = digest_open(&digest, DIGEST_MD5, NULL);
@@ -149,7 +149,7 @@ static int match(struct search *s, uint32_t value, uint64_t offset, search_found
 }
 
 /* The next bytes that enter and leave a window at `offset`. */
-static int read_pieces(struct search *s, uint64_t offset, size_t size)
+static int read_pieces(struct block_scan *s, uint64_t offset, size_t size)
 {
 	int r = slice_read(&s->head, s->path, offset + s->slice_size, UINT64_MAX, s->entering,
 			   size);
@@ -157,8 +157,8 @@ static int read_pieces(struct search *s, uint64_t offset, size_t size)
 	return r < 0 ? r : slice_read(&s->tail, s->path, offset, UINT64_MAX, s->leaving, size);
 }
 
-int search_file(struct search *s, const char *path, uint64_t from, uint64_t end,
-		search_found *found, void *context)
+int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint64_t end,
+		    block_scan_found_fn *found, void *context)
 {
 	uint64_t offset = from;
 	uint32_t value = 0;

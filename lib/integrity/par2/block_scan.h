@@ -12,21 +12,21 @@
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
 
-struct search;
+struct block_scan;
 
 /* Looks for slices of this size; the slices stay the caller's. */
-struct search *search_new(uint64_t slice_size, struct progress *progress);
-void search_free(struct search *s); /* NULL is fine */
-void search_add(struct search *s, const struct par2_slice *slice, size_t number);
+struct block_scan *block_scan_new(uint64_t slice_size, struct progress *progress);
+void block_scan_free(struct block_scan *s); /* NULL is fine */
+void block_scan_add(struct block_scan *s, const struct par2_slice *slice, size_t number);
 
 /* A slice was found; it is not looked for again. */
-typedef void search_found(void *context, size_t number, uint64_t offset);
+typedef void block_scan_found_fn(void *context, size_t number, uint64_t offset);
 
 /*
  * Finds slices that start in path from `from` to `end` - 1; behind the end of the file are zeros.
  * 0 or a negative errno.
  */
-int search_file(struct search *s, const char *path, uint64_t from, uint64_t end,
-		search_found *found, void *context) __attribute__((warn_unused_result));
+int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint64_t end,
+		    block_scan_found_fn *found, void *context) __attribute__((warn_unused_result));
 
 #endif

@@ -23,20 +23,20 @@ enum {
 };
 
 /* Reading the slices where they belong. */
-struct reading {
+struct read_context {
 	struct blocks *blocks;
-	char *rooms[LIMIT_JOBS]; /* one a thread */
+	char *buffers[LIMIT_JOBS]; /* one a thread */
 };
 
 struct run_job {
 	struct slice_run run;
-	struct par2_slice results[SLICES_AT_ONCE];
-	int errors[SLICES_AT_ONCE];
+	struct par2_slice results[SLICES_BATCH];
+	int errors[SLICES_BATCH];
 	size_t file;
 };
 
 /* Each slice by itself: a bad sector costs one of them, not all of its neighbours. */
-static void hash_alone(struct run_job *job, char *room)
+static void hash_alone(struct run_job *job, char *buffer)
 {
 	for (size_t i = 0; i < job->run.count; i++) {
 		struct slice_run one = job->run;
@@ -45,28 +45,28 @@ static void hash_alone(struct run_job *job, char *room)
 		one.count = 1;
 		one.results += i;
 		one.error = 0;
-		slice_run_hash(&one, room);
+		slice_run_hash(&one, buffer);
 		job->errors[i] = one.error;
 	}
 }
 
 static void hash_run(void *context, void *arg, unsigned thread)
 {
-	struct reading *r = context;
+	struct read_context *r = context;
 	struct run_job *job = arg;
 
-	if (r->rooms[thread] == NULL)
-		r->rooms[thread] = mem_alloc_aligned(LINE_BYTES, SLICES_ROOM_BYTES);
+	if (r->buffers[thread] == NULL)
+		r->buffers[thread] = mem_alloc_aligned(LINE_BYTES, SLICES_BUFFER_BYTES);
 	job->run.results = job->results;
 	memset(job->errors, 0, sizeof(job->errors));
-	slice_run_hash(&job->run, r->rooms[thread]);
+	slice_run_hash(&job->run, r->buffers[thread]);
 	if (job->run.error < 0)
-		hash_alone(job, r->rooms[thread]);
+		hash_alone(job, r->buffers[thread]);
 }
 
 static void note_error(struct blocks *b, size_t file, int error)
 {
-	enum file_state state = error == -EIO ? FILE_BROKEN : FILE_UNREADABLE;
+	enum file_state state = error == -EIO ? FILE_READ_ERROR : FILE_UNREADABLE;
 	struct err err;
 
 	if (b->states[file] == state)
@@ -78,7 +78,7 @@ static void note_error(struct blocks *b, size_t file, int error)
 
 static void compare_run(void *context, void *arg)
 {
-	struct blocks *b = ((struct reading *)context)->blocks;
+	struct blocks *b = ((struct read_context *)context)->blocks;
 	const struct run_job *job = arg;
 	const struct par2_file *file = &b->volumes->set->files[job->file];
 
@@ -91,19 +91,19 @@ static void compare_run(void *context, void *arg)
 		}
 		if (memcmp(&job->results[i].md5, &file->slices[number].md5, sizeof(struct md5)) !=
 		    0) {
-			if (b->states[job->file] == FILE_WHOLE)
+			if (b->states[job->file] == FILE_INTACT)
 				b->states[job->file] = FILE_DAMAGED;
 			continue;
 		}
-		b->places[file->slice_first + number] =
-			(struct place){ .is_known = true,
-					.source = (uint32_t)job->file,
-					.offset = number * b->volumes->set->slice_size };
+		b->locations[file->slice_first + number] =
+			(struct block_location){ .is_known = true,
+						 .source = (uint32_t)job->file,
+						 .offset = number * b->volumes->set->slice_size };
 	}
 }
 
 /* What can be said of a file without reading it; what hinders that is told. */
-static void look_at(struct blocks *b, size_t file)
+static void inspect_file(struct blocks *b, size_t file)
 {
 	struct stat st = { .st_nlink = 0 };
 	struct err err;
@@ -118,7 +118,7 @@ static void look_at(struct blocks *b, size_t file)
 		log_error("%s: not a regular file", b->sources[file]);
 	} else {
 		b->states[file] = (uint64_t)st.st_size == b->volumes->set->files[file].size
-					  ? FILE_WHOLE
+					  ? FILE_INTACT
 					  : FILE_DAMAGED;
 	}
 	memcpy(&b->stats[file], &st, sizeof(st));
@@ -126,7 +126,7 @@ static void look_at(struct blocks *b, size_t file)
 
 static void read_files(struct blocks *b, uint64_t jobs)
 {
-	struct reading reading = { .blocks = b };
+	struct read_context reading = { .blocks = b };
 	const struct par2_set *set = b->volumes->set;
 	struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
 					     .window = WINDOW,
@@ -139,11 +139,11 @@ static void read_files(struct blocks *b, uint64_t jobs)
 	for (size_t f = 0; f < set->file_count; f++) {
 		const struct par2_file *file = &set->files[f];
 
-		look_at(b, f);
-		if (b->states[f] != FILE_WHOLE && b->states[f] != FILE_DAMAGED)
+		inspect_file(b, f);
+		if (b->states[f] != FILE_INTACT && b->states[f] != FILE_DAMAGED)
 			continue;
 		progress_expect(b->volumes->progress, file->size);
-		for (size_t i = 0; i < file->slice_count; i += SLICES_AT_ONCE) {
+		for (size_t i = 0; i < file->slice_count; i += SLICES_BATCH) {
 			size_t left = file->slice_count - i;
 			struct run_job *job = thread_pool_job(pool);
 
@@ -153,7 +153,7 @@ static void read_files(struct blocks *b, uint64_t jobs)
 				.file_size = file->size,
 				.slice_size = set->slice_size,
 				.first = i,
-				.count = left < SLICES_AT_ONCE ? left : SLICES_AT_ONCE,
+				.count = left < SLICES_BATCH ? left : SLICES_BATCH,
 				.progress = b->volumes->progress,
 			};
 			thread_pool_submit(pool);
@@ -162,29 +162,29 @@ static void read_files(struct blocks *b, uint64_t jobs)
 	thread_pool_drain(pool);
 	thread_pool_free(pool);
 	for (size_t i = 0; i < LIMIT_JOBS; i++)
-		mem_free(reading.rooms[i]);
+		mem_free(reading.buffers[i]);
 }
 
 /* What a search has found, and where. */
-struct finding {
+struct scan_context {
 	struct blocks *blocks;
 	uint32_t source;
 };
 
-static void note_place(void *context, size_t number, uint64_t offset)
+static void record_location(void *context, size_t number, uint64_t offset)
 {
-	struct finding *f = context;
+	struct scan_context *f = context;
 
-	f->blocks->places[number] =
-		(struct place){ .is_known = true, .source = f->source, .offset = offset };
+	f->blocks->locations[number] =
+		(struct block_location){ .is_known = true, .source = f->source, .offset = offset };
 	f->blocks->lost--;
 }
 
 /* Searches a whole file, or the parts of a damaged one where no slice was found. */
-static int search_source(struct blocks *b, struct search *search, size_t source)
+static int search_source(struct blocks *b, struct block_scan *search, size_t source)
 {
 	const struct par2_set *set = b->volumes->set;
-	struct finding finding = { .blocks = b, .source = (uint32_t)source };
+	struct scan_context finding = { .blocks = b, .source = (uint32_t)source };
 	const char *path = b->sources[source];
 	uint64_t from = 0, size;
 	struct stat st;
@@ -197,18 +197,18 @@ static int search_source(struct blocks *b, struct search *search, size_t source)
 		const struct par2_file *file = &set->files[source];
 
 		for (size_t i = 0; i < file->slice_count && r == 0; i++) {
-			const struct place *p = &b->places[file->slice_first + i];
+			const struct block_location *p = &b->locations[file->slice_first + i];
 			uint64_t start = i * set->slice_size;
 
 			if (!p->is_known || p->source != source || p->offset != start)
 				continue;
 			if (from < start)
-				r = search_file(search, path, from, start < size ? start : size,
-						note_place, &finding);
+				r = block_scan_file(search, path, from, start < size ? start : size,
+						    record_location, &finding);
 			from = start + set->slice_size;
 		}
 	}
-	return r < 0 ? r : search_file(search, path, from, size, note_place, &finding);
+	return r < 0 ? r : block_scan_file(search, path, from, size, record_location, &finding);
 }
 
 static void add_source(struct blocks *b, const char *path)
@@ -220,13 +220,13 @@ static void add_source(struct blocks *b, const char *path)
 /* Files beside a missing one that have its size: it may have been renamed. */
 static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 {
-	char *folder = path_dir(b->sources[file]);
-	DIR *dir = opendir(folder);
+	char *directory = path_dir(b->sources[file]);
+	DIR *dir = opendir(directory);
 	const struct dirent *entry;
 	struct stat st;
 
 	while (dir != NULL && (entry = readdir(dir)) != NULL) {
-		char *path = path_join(span_str(folder), span_str(entry->d_name));
+		char *path = path_join(span_str(directory), span_str(entry->d_name));
 
 		if (map_find(known, span_str(path)) == NULL && stat(path, &st) == 0 &&
 		    S_ISREG(st.st_mode) &&
@@ -236,7 +236,7 @@ static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 	}
 	if (dir != NULL)
 		(void)closedir(dir); /* opened for reading */
-	mem_free(folder);
+	mem_free(directory);
 }
 
 static void add_others(struct blocks *b, struct opt_operands others)
@@ -246,12 +246,12 @@ static void add_others(struct blocks *b, struct opt_operands others)
 
 	map_init(&known, 0);
 	for (size_t f = 0; f < set->file_count; f++) {
-		char *folder = path_dir(b->sources[f]);
-		char *path = path_join(span_str(folder), span_str(path_name(b->sources[f])));
+		char *directory = path_dir(b->sources[f]);
+		char *path = path_join(span_str(directory), span_str(path_name(b->sources[f])));
 
 		(void)map_add(&known, span_str(path), f); /* as add_siblings makes it */
 		mem_free(path);
-		mem_free(folder);
+		mem_free(directory);
 	}
 	for (size_t i = 0; i < others.count; i++)
 		add_source(b, others.items[i]);
@@ -264,25 +264,25 @@ static void add_others(struct blocks *b, struct opt_operands others)
 static int search_sources(struct blocks *b, struct opt_operands others)
 {
 	const struct par2_set *set = b->volumes->set;
-	struct search *search = search_new(set->slice_size, b->volumes->progress);
+	struct block_scan *search = block_scan_new(set->slice_size, b->volumes->progress);
 	int r = 0;
 
 	add_others(b, others);
 	for (size_t f = 0; f < set->file_count; f++)
 		for (size_t i = 0; i < set->files[f].slice_count; i++)
-			if (!b->places[set->files[f].slice_first + i].is_known)
-				search_add(search, &set->files[f].slices[i],
-					   set->files[f].slice_first + i);
+			if (!b->locations[set->files[f].slice_first + i].is_known)
+				block_scan_add(search, &set->files[f].slices[i],
+					       set->files[f].slice_first + i);
 	for (size_t s = 0; s < b->source_count && b->lost > 0 && r == 0; s++) {
-		bool is_whole = s < set->file_count && b->states[s] != FILE_DAMAGED;
+		bool is_intact = s < set->file_count && b->states[s] != FILE_DAMAGED;
 
-		r = is_whole ? 0 : search_source(b, search, s);
+		r = is_intact ? 0 : search_source(b, search, s);
 		if (r < 0 && r != -ELIBACC) {
 			log_warning("%s: not searched to its end", b->sources[s]);
 			r = 0;
 		}
 	}
-	search_free(search);
+	block_scan_free(search);
 	return r;
 }
 
@@ -295,7 +295,7 @@ int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_oper
 	*b = (struct blocks){ .volumes = volumes };
 	b->states = mem_zalloc(set->file_count, sizeof(*b->states));
 	b->stats = mem_zalloc(set->file_count, sizeof(*b->stats));
-	b->places = mem_zalloc(set->slice_count, sizeof(*b->places));
+	b->locations = mem_zalloc(set->slice_count, sizeof(*b->locations));
 	for (size_t f = 0; f < set->file_count; f++) {
 		char *path = volumes_path(volumes, set->files[f].name);
 
@@ -304,7 +304,7 @@ int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_oper
 	}
 	read_files(b, jobs);
 	for (size_t i = 0; i < set->slice_count; i++)
-		b->lost += !b->places[i].is_known;
+		b->lost += !b->locations[i].is_known;
 	if (b->lost > 0)
 		r = search_sources(b, others);
 	return r < 0 ? err_set_errno(err, r) : 0;
@@ -317,7 +317,7 @@ void blocks_release(struct blocks *b)
 	mem_free(b->sources);
 	mem_free(b->states);
 	mem_free(b->stats);
-	mem_free(b->places);
+	mem_free(b->locations);
 	*b = (struct blocks){ .volumes = NULL };
 }
 
@@ -345,7 +345,7 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 	uint64_t start = (slice - file->slice_first) * set->slice_size;
 	uint64_t length =
 		file->size - start < set->slice_size ? file->size - start : set->slice_size;
-	const struct place *p = &b->places[slice];
+	const struct block_location *p = &b->locations[slice];
 
 	return slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to,
 			  size);
@@ -356,38 +356,38 @@ bool blocks_are_in_place(const struct blocks *b)
 	const struct par2_set *set = b->volumes->set;
 
 	for (size_t f = 0; f < set->file_count; f++) {
-		const struct place *places = b->places + set->files[f].slice_first;
+		const struct block_location *locations = b->locations + set->files[f].slice_first;
 
 		for (size_t i = 0; i < set->files[f].slice_count; i++)
-			if (places[i].is_known &&
-			    (places[i].source != f || places[i].offset != i * set->slice_size))
+			if (locations[i].is_known && (locations[i].source != f ||
+						      locations[i].offset != i * set->slice_size))
 				return false;
 	}
 	return true;
 }
 
-bool blocks_has_own(const struct blocks *b, size_t file)
+bool blocks_file_has_own(const struct blocks *b, size_t file)
 {
 	const struct par2_file *f = &b->volumes->set->files[file];
 
 	for (size_t i = 0; i < f->slice_count; i++)
-		if (b->places[f->slice_first + i].is_known &&
-		    b->places[f->slice_first + i].source == file)
+		if (b->locations[f->slice_first + i].is_known &&
+		    b->locations[f->slice_first + i].source == file)
 			return true;
 	return false;
 }
 
-size_t blocks_lost_of(const struct blocks *b, const struct par2_file *file)
+size_t blocks_count_lost(const struct blocks *b, const struct par2_file *file)
 {
 	size_t lost = 0;
 
 	for (size_t i = 0; i < file->slice_count; i++)
-		lost += !b->places[file->slice_first + i].is_known;
+		lost += !b->locations[file->slice_first + i].is_known;
 	return lost;
 }
 
 bool blocks_file_is_newer(const struct blocks *b, size_t file)
 {
-	return (b->states[file] == FILE_DAMAGED || b->states[file] == FILE_BROKEN) &&
+	return (b->states[file] == FILE_DAMAGED || b->states[file] == FILE_READ_ERROR) &&
 	       repair_is_newer(&b->stats[file], b->volumes->mtime);
 }

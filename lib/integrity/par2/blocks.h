@@ -15,7 +15,7 @@
 #include "integrity/repair/repair_rules.h"
 
 /* Where a slice was found. */
-struct place {
+struct block_location {
 	bool is_known;
 	uint32_t source;
 	uint64_t offset;
@@ -25,7 +25,7 @@ struct blocks {
 	const struct volumes *volumes;
 	enum file_state *states; /* of each file of the set */
 	struct stat *stats; /* of each before it was read; zeros: none was there */
-	struct place *places; /* of each slice of the set */
+	struct block_location *locations; /* of each slice of the set */
 	char **sources; /* paths: first the files of the set, then others */
 	size_t source_count;
 	size_t lost; /* slices that were found nowhere */
@@ -48,10 +48,10 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 bool blocks_are_in_place(const struct blocks *b);
 
 /* Whether a file has any slice that belongs to it: if not, it may be another one. */
-bool blocks_has_own(const struct blocks *b, size_t file);
+bool blocks_file_has_own(const struct blocks *b, size_t file);
 
 /* How many slices of a file were found nowhere. */
-size_t blocks_lost_of(const struct blocks *b, const struct par2_file *file);
+size_t blocks_count_lost(const struct blocks *b, const struct par2_file *file);
 
 /* Return whether a file differs from the set and may have been edited since the set was written. */
 bool blocks_file_is_newer(const struct blocks *b, size_t file);

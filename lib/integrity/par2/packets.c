@@ -31,14 +31,14 @@ struct packet {
 };
 
 struct scan {
-	struct packets *packets;
+	struct packet_reader *packets;
 	struct packet chain[CHAIN_MAX];
 	size_t count, next; /* of chain */
 	uint64_t chain_end;
-	char room[ROOM_BYTES];
+	char buffer[ROOM_BYTES];
 };
 
-static int64_t read_at(struct packets *p, char *to, size_t size, uint64_t offset)
+static int64_t read_at(struct packet_reader *p, char *to, size_t size, uint64_t offset)
 {
 	int64_t n = fd_read_at(p->fd, to, size, offset);
 
@@ -48,7 +48,7 @@ static int64_t read_at(struct packets *p, char *to, size_t size, uint64_t offset
 }
 
 /* False where none begins there that ends within the volume. */
-static bool begin_packet(struct packets *p, uint64_t offset, struct packet *packet)
+static bool begin_packet(struct packet_reader *p, uint64_t offset, struct packet *packet)
 {
 	char bytes[PAR2_HEADER_BYTES];
 
@@ -58,7 +58,8 @@ static bool begin_packet(struct packets *p, uint64_t offset, struct packet *pack
 	       par2_header_read(bytes, &packet->header) && packet->header.size <= p->size - offset;
 }
 
-static bool read_piece(struct packets *p, struct packet *packet, char *to, struct digest_piece *out)
+static bool read_piece(struct packet_reader *p, struct packet *packet, char *to,
+		       struct digest_piece *out)
 {
 	uint64_t at = PAR2_HASHED_FROM + packet->stream.size, left = packet->header.size - at;
 	size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
@@ -81,7 +82,7 @@ static void hash_packets(struct scan *s, struct packet *packets, size_t count)
 		n = 0;
 		for (size_t i = 0; i < count && n < AT_ONCE; i++)
 			if (!packets[i].is_ended)
-				n += read_piece(s->packets, &packets[i], s->room + n * ROW_BYTES,
+				n += read_piece(s->packets, &packets[i], s->buffer + n * ROW_BYTES,
 						&pieces[n]);
 		digest_many(DIGEST_MD5, pieces, n);
 	} while (n > 0);
@@ -116,12 +117,12 @@ static bool get_packet(struct scan *s, uint64_t offset, struct packet *packet)
 /* Where the next packet may begin, at or behind offset. Gaps in what can be read double. */
 static uint64_t find_packet(struct scan *s, uint64_t offset)
 {
-	struct packets *p = s->packets;
+	struct packet_reader *p = s->packets;
 	uint64_t gap = SECTOR_BYTES;
 	size_t size = MAGIC_BYTES;
 
 	while (offset + MAGIC_BYTES <= p->size) {
-		int64_t n = read_at(p, s->room, size, offset);
+		int64_t n = read_at(p, s->buffer, size, offset);
 		size_t found;
 
 		if (n < 0) {
@@ -131,7 +132,7 @@ static uint64_t find_packet(struct scan *s, uint64_t offset)
 		}
 		if (n < MAGIC_BYTES)
 			break;
-		found = par2_find(span_of(s->room, (size_t)n));
+		found = par2_find(span_of(s->buffer, (size_t)n));
 		if (found < (size_t)n)
 			return offset + found;
 		offset += (uint64_t)n - MAGIC_BYTES + 1;
@@ -140,7 +141,7 @@ static uint64_t find_packet(struct scan *s, uint64_t offset)
 	return p->size;
 }
 
-int packets_read(struct packets *p)
+int packets_read(struct packet_reader *p)
 {
 	struct scan *s = mem_zalloc(1, sizeof(*s));
 	uint64_t offset = 0, vain = 0; /* bytes of packets that were not whole */
@@ -157,7 +158,7 @@ int packets_read(struct packets *p)
 			offset++;
 		} else {
 			r = p->fn(p->context, offset, &packet.header);
-			p->whole_bytes += packet.header.size;
+			p->intact_bytes += packet.header.size;
 			offset += packet.header.size;
 		}
 	}

@@ -13,7 +13,7 @@
 /* A packet that has the hash that it names. What is not 0 ends the reading. */
 typedef int packets_fn(void *context, uint64_t offset, const struct par2_header *header);
 
-struct packets {
+struct packet_reader {
 	int fd;
 	uint64_t size; /* of the volume */
 	const char *path;
@@ -21,11 +21,11 @@ struct packets {
 	packets_fn *fn;
 	void *context;
 	/* the result */
-	uint64_t whole_bytes; /* that fn was given */
+	uint64_t intact_bytes; /* that fn was given */
 	int error; /* of a read that has failed, or 0 */
 };
 
 /* 0, or what fn has returned. The work is linear in the size, whatever the headers say. */
-int packets_read(struct packets *p) __attribute__((warn_unused_result));
+int packets_read(struct packet_reader *p) __attribute__((warn_unused_result));
 
 #endif

@@ -41,8 +41,9 @@ struct repair {
 	const struct volumes *volumes;
 	struct blocks blocks;
 	enum repair_plan *plans; /* for each file */
-	struct file_replace solved; /* lost blocks, one behind the other; it never gets a name */
-	int solve_error; /* 0, -ENODATA: more is lost than can be computed, or why it failed */
+	struct file_replace
+		reconstructed; /* lost blocks, one behind the other; it never gets a name */
+	int reconstruct_error; /* 0, -ENODATA if too many blocks are lost, or another error */
 	size_t *numbers; /* of each slice among those that are lost */
 	bool is_in_place; /* all slices that are known are where they belong */
 	char **copies; /* of damaged files */
@@ -51,9 +52,9 @@ struct repair {
 };
 
 /* Bytes of a slice that was computed, into the piece. */
-static int read_solved(struct repair *r, size_t slice, uint64_t at, size_t size)
+static int read_reconstructed(struct repair *r, size_t slice, uint64_t at, size_t size)
 {
-	int64_t n = fd_read_at(r->solved.fd, r->piece, size,
+	int64_t n = fd_read_at(r->reconstructed.fd, r->piece, size,
 			       r->numbers[slice] * r->volumes->set->slice_size + at);
 
 	if (n != (int64_t)size)
@@ -68,9 +69,9 @@ static int read_solved(struct repair *r, size_t slice, uint64_t at, size_t size)
 static int read_slice(struct repair *r, struct slice_reader *reader, size_t slice, uint64_t at,
 		      size_t size)
 {
-	if (r->blocks.places[slice].is_known)
+	if (r->blocks.locations[slice].is_known)
 		return blocks_read(&r->blocks, reader, slice, at, r->piece, size);
-	return read_solved(r, slice, at, size);
+	return read_reconstructed(r, slice, at, size);
 }
 
 /* A slice as it is in the file, which has its last one cut off. */
@@ -97,7 +98,7 @@ static int write_slice(struct repair *r, struct slice_reader *reader, const stru
 }
 
 /* Puts a file together in `fd`. */
-static int fill(struct repair *r, size_t f, int fd, struct err *err)
+static int assemble_file(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
 	struct slice_reader reader = SLICE_READER_INIT(r->volumes->progress);
@@ -122,12 +123,12 @@ static bool is_symbolic_link(const char *path)
 static const char *find_renamed(const struct repair *r, size_t f)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
-	const struct place *first;
+	const struct block_location *first;
 	struct stat st;
 
 	if (file->slice_count == 0)
 		return NULL;
-	first = &r->blocks.places[file->slice_first];
+	first = &r->blocks.locations[file->slice_first];
 	if (!first->is_known || first->source < r->volumes->set->file_count ||
 	    stat(r->blocks.sources[first->source], &st) < 0 || (uint64_t)st.st_size != file->size)
 		return NULL;
@@ -140,17 +141,17 @@ static const char *find_renamed(const struct repair *r, size_t f)
 
 static int replace_file(struct repair *r, size_t f, struct err *err)
 {
-	const struct restore_place place = { .path = r->blocks.sources[f],
-					     .folder = r->volumes->folder,
-					     .seen = &r->blocks.stats[f],
-					     .renamed = find_renamed(r, f),
-					     .set = r->volumes->paths[0],
-					     .set_time = r->volumes->mtime };
+	const struct restore_target place = { .path = r->blocks.sources[f],
+					      .directory = r->volumes->directory,
+					      .seen = &r->blocks.stats[f],
+					      .renamed = find_renamed(r, f),
+					      .set = r->volumes->paths[0],
+					      .set_time = r->volumes->mtime };
 	struct restore file;
 	int error = restore_open(&file, &place, err);
 
 	if (error == 0)
-		error = fill(r, f, file.file.fd, err);
+		error = assemble_file(r, f, file.file.fd, err);
 	if (error == 0)
 		error = restore_commit(&file, err);
 	if (file.copy != NULL) {
@@ -171,7 +172,7 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 }
 
 /* Another file of the set that is the same one on disk, but should not be; or NULL. */
-static const char *find_mistaken_link(const struct repair *r, size_t f)
+static const char *find_conflicting_link(const struct repair *r, size_t f)
 {
 	const struct par2_file *files = r->volumes->set->files;
 
@@ -183,12 +184,12 @@ static const char *find_mistaken_link(const struct repair *r, size_t f)
 }
 
 /* Symbolic links are followed: refuses one that leads to a file which a repair would damage. */
-static int refuse_link(const struct repair *r, size_t f, struct err *err)
+static int check_link(const struct repair *r, size_t f, struct err *err)
 {
-	const char *path = r->blocks.sources[f], *other = find_mistaken_link(r, f);
+	const char *path = r->blocks.sources[f], *other = find_conflicting_link(r, f);
 	char real[PATH_MAX], other_real[PATH_MAX];
 
-	if (is_symbolic_link(path) && !blocks_has_own(&r->blocks, f))
+	if (is_symbolic_link(path) && !blocks_file_has_own(&r->blocks, f))
 		return err_set(err, -EEXIST,
 			       "it is a symbolic link to another file: remove the link, "
 			       "and repair again");
@@ -201,7 +202,7 @@ static int refuse_link(const struct repair *r, size_t f, struct err *err)
 }
 
 /* Other names of a file that was repaired need no repair. */
-static void note_links(struct repair *r, size_t f)
+static void mark_links_repaired(struct repair *r, size_t f)
 {
 	char *path = volumes_path(r->volumes, r->volumes->set->files[f].name);
 	struct stat now = { .st_nlink = 0 }, other;
@@ -210,13 +211,14 @@ static void note_links(struct repair *r, size_t f)
 	for (size_t g = 0; g < r->volumes->set->file_count; g++)
 		if (g != f && is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
 		    stat(r->blocks.sources[g], &other) == 0 && is_same_file(&now, &other))
-			r->blocks.states[g] = FILE_WHOLE;
+			r->blocks.states[g] = FILE_INTACT;
 	mem_free(path);
 }
 
 /* --- Writing the lost blocks of a file into itself. */
 
-static int write_solved(struct repair *r, const struct par2_file *file, size_t number, int fd)
+static int write_reconstructed(struct repair *r, const struct par2_file *file, size_t number,
+			       int fd)
 {
 	uint64_t slice_size = r->volumes->set->slice_size, start = number * slice_size;
 	uint64_t size_all = file->size - start < slice_size ? file->size - start : slice_size;
@@ -226,7 +228,7 @@ static int write_solved(struct repair *r, const struct par2_file *file, size_t n
 		uint64_t left = size_all - at;
 		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
 
-		error = read_solved(r, file->slice_first + number, at, size);
+		error = read_reconstructed(r, file->slice_first + number, at, size);
 		if (error == 0)
 			error = fd_write_at(fd, span_of(r->piece, size), start + at);
 	}
@@ -237,7 +239,7 @@ static int write_solved(struct repair *r, const struct par2_file *file, size_t n
 static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
-	const struct place *places = r->blocks.places + file->slice_first;
+	const struct block_location *locations = r->blocks.locations + file->slice_first;
 	struct stat old;
 	int error = fd_stat(fd, &old);
 
@@ -247,7 +249,7 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 	    ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;
 	for (size_t i = 0; i < file->slice_count && error == 0; i++)
-		error = places[i].is_known ? 0 : write_solved(r, file, i, fd);
+		error = locations[i].is_known ? 0 : write_reconstructed(r, file, i, fd);
 	if (error == 0)
 		error = fd_sync(fd);
 	return error < 0 ? err_set_errno(err, error) : 0;
@@ -257,7 +259,7 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
  * Closes fd: others who write can be seen only then. Its time does not tell of them, as a file
  * server may set that when it likes.
  */
-static int write_into(struct repair *r, size_t f, int fd, struct err *err)
+static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const char *path = r->blocks.sources[f];
 	int watch = writers_watch(path), error;
@@ -271,7 +273,7 @@ static int write_into(struct repair *r, size_t f, int fd, struct err *err)
 	if (fd_close(fd) < 0 && error == 0)
 		error = err_set_errno(err, -EIO);
 	(void)writers_have_closed(watch); /* that was this process */
-	is_shared = is_shared || writers_refuse(path, NULL) < 0 || writers_have_closed(watch) ||
+	is_shared = is_shared || writers_check_none(path, NULL) < 0 || writers_have_closed(watch) ||
 		    stat(path, &now) < 0 || !is_same_file(old, &now) ||
 		    (uint64_t)now.st_size != r->volumes->set->files[f].size;
 	(void)fd_close(watch); /* nothing was written */
@@ -288,58 +290,59 @@ static int write_into(struct repair *r, size_t f, int fd, struct err *err)
  * A disk that fails may not take what is written to the same place. A file without any block of its
  * own may be another one that got a link here. And where blocks stay lost, damaged files are kept.
  */
-static bool is_written_into(const struct repair *r, size_t f)
+static bool can_repair_in_place(const struct repair *r, size_t f)
 {
 	/* A file that has grown may have been edited, so its contents are kept. */
 	if (!r->config->overwrites_newer &&
 	    (uint64_t)r->blocks.stats[f].st_size > r->volumes->set->files[f].size)
 		return false;
-	return r->config->is_purging && r->is_in_place && r->solve_error == 0 &&
-	       r->blocks.states[f] == FILE_DAMAGED && blocks_has_own(&r->blocks, f) &&
-	       find_mistaken_link(r, f) == NULL &&
-	       !restore_is_linked(r->blocks.sources[f], r->volumes->folder);
+	return r->config->is_purging && r->is_in_place && r->reconstruct_error == 0 &&
+	       r->blocks.states[f] == FILE_DAMAGED && blocks_file_has_own(&r->blocks, f) &&
+	       find_conflicting_link(r, f) == NULL &&
+	       !restore_is_linked(r->blocks.sources[f], r->volumes->directory);
 }
 
 static int repair_file(struct repair *r, size_t f, struct err *err)
 {
-	int fd = -1, error = refuse_link(r, f, err);
+	int fd = -1, error = check_link(r, f, err);
 
 	if (error == 0)
-		error = writers_refuse(r->blocks.sources[f], err);
+		error = writers_check_none(r->blocks.sources[f], err);
 	if (error < 0 || r->config->is_dry_run)
 		return error;
-	if (is_written_into(r, f))
+	if (can_repair_in_place(r, f))
 		fd = fd_open(r->blocks.sources[f], O_WRONLY | O_NOCTTY | O_NONBLOCK, 0);
-	return fd < 0 ? replace_file(r, f, err) : write_into(r, f, fd, err);
+	return fd < 0 ? replace_file(r, f, err) : repair_in_place(r, f, fd, err);
 }
 
 /* --- Choosing the files. */
 
 static bool needs_repair(const struct repair *r, size_t f)
 {
-	return r->plans[f] == REPAIR_RESTORE && r->blocks.states[f] != FILE_WHOLE &&
+	return r->plans[f] == REPAIR_RESTORE && r->blocks.states[f] != FILE_INTACT &&
 	       r->blocks.states[f] != FILE_UNREADABLE;
 }
 
 /* Return whether a searched file holds blocks of this file, and mark each one that does. */
-static bool uses_searched(const struct repair *r, const struct par2_request *request, size_t f)
+static bool uses_searched(const struct repair *r, const struct par2_repair_request *request,
+			  size_t f)
 {
 	const struct par2_set *set = r->volumes->set;
-	const struct place *places = r->blocks.places + set->files[f].slice_first;
+	const struct block_location *locations = r->blocks.locations + set->files[f].slice_first;
 	bool is_found = false;
 
 	for (size_t i = 0; i < set->files[f].slice_count; i++) {
-		if (!places[i].is_known || places[i].source < set->file_count ||
-		    places[i].source - set->file_count >= request->searched.count)
+		if (!locations[i].is_known || locations[i].source < set->file_count ||
+		    locations[i].source - set->file_count >= request->searched.count)
 			continue;
-		request->is_used[places[i].source - set->file_count] = true;
+		request->is_used[locations[i].source - set->file_count] = true;
 		is_found = true;
 	}
 	return is_found;
 }
 
 /* Fill r->plans. Return the number of files that are kept because they are newer than the set. */
-static size_t make_plans(struct repair *r, const struct par2_request *request)
+static size_t make_plans(struct repair *r, const struct par2_repair_request *request)
 {
 	size_t count = r->volumes->set->file_count, newer = 0;
 	bool has_source = request->searched.count == 0;
@@ -367,11 +370,13 @@ static bool are_copies_needed(const struct repair *r)
 	const struct par2_set *set = r->volumes->set;
 
 	for (size_t f = 0; f < set->file_count; f++) {
-		const struct place *places = r->blocks.places + set->files[f].slice_first;
+		const struct block_location *locations =
+			r->blocks.locations + set->files[f].slice_first;
 
 		for (size_t i = 0; i < set->files[f].slice_count; i++)
-			if (r->plans[f] != REPAIR_RESTORE && places[i].is_known &&
-			    places[i].source < set->file_count && needs_repair(r, places[i].source))
+			if (r->plans[f] != REPAIR_RESTORE && locations[i].is_known &&
+			    locations[i].source < set->file_count &&
+			    needs_repair(r, locations[i].source))
 				return true;
 	}
 	return false;
@@ -380,7 +385,7 @@ static bool are_copies_needed(const struct repair *r)
 /* --- The repair of a set. */
 
 /* Compute the lost blocks if a selected file needs them. Return 0, or an error after a message. */
-static int solve(struct repair *r, const char *path)
+static int reconstruct_lost(struct repair *r, const char *path)
 {
 	const struct par2_set *set = r->volumes->set;
 	size_t number = 0, needed = 0;
@@ -389,18 +394,18 @@ static int solve(struct repair *r, const char *path)
 	int error = 0;
 
 	for (size_t f = 0; f < set->file_count; f++)
-		needed += needs_repair(r, f) ? blocks_lost_of(&r->blocks, &set->files[f]) : 0;
+		needed += needs_repair(r, f) ? blocks_count_lost(&r->blocks, &set->files[f]) : 0;
 	if (needed == 0)
 		return 0;
 	r->numbers = mem_zalloc(set->slice_count, sizeof(*r->numbers));
 	for (size_t i = 0; i < set->slice_count; i++)
-		if (!r->blocks.places[i].is_known)
+		if (!r->blocks.locations[i].is_known)
 			r->numbers[i] = number++;
-	place = path_join(span_str(r->volumes->folder), SPAN_LITERAL("ckcheck-repair"));
+	place = path_join(span_str(r->volumes->directory), SPAN_LITERAL("ckcheck-repair"));
 	if (!r->config->is_dry_run)
-		error = file_replace_open_secret(&r->solved, place, &err);
+		error = file_replace_open_secret(&r->reconstructed, place, &err);
 	if (error == 0)
-		error = solve_blocks(&r->blocks, r->solved.fd, r->config->jobs, &err);
+		error = reconstruct_blocks(&r->blocks, r->reconstructed.fd, r->config->jobs, &err);
 	mem_free(place);
 	if (error < 0)
 		log_error("%s: %s%s", path, error == -ENODATA ? "" : "not repaired: ", err.text);
@@ -424,16 +429,16 @@ static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
 
 	if (r->plans[f] == REPAIR_IGNORE)
 		return EXIT_YES;
-	if (state == FILE_WHOLE || r->plans[f] == REPAIR_KEEP_NEWER) {
-		write_verdict(r, out, state == FILE_WHOLE ? "OK" : "NEWER", f);
+	if (state == FILE_INTACT || r->plans[f] == REPAIR_KEEP_NEWER) {
+		write_verdict(r, out, state == FILE_INTACT ? "OK" : "NEWER", f);
 		return EXIT_YES;
 	}
 	if (state == FILE_UNREADABLE) {
 		write_verdict(r, out, "UNREADABLE", f);
 		return EXIT_IO;
 	}
-	if (r->solve_error < 0 && blocks_lost_of(&r->blocks, file) > 0) {
-		bool is_lost = r->solve_error == -ENODATA;
+	if (r->reconstruct_error < 0 && blocks_count_lost(&r->blocks, file) > 0) {
+		bool is_lost = r->reconstruct_error == -ENODATA;
 
 		write_verdict(r, out, is_lost ? "LOST" : "FAILED", f);
 		return is_lost ? EXIT_NO : EXIT_IO;
@@ -444,7 +449,7 @@ static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
 		return EXIT_IO;
 	}
 	if (!r->config->is_dry_run)
-		note_links(r, f);
+		mark_links_repaired(r, f);
 	write_verdict(r, out, r->config->is_dry_run ? "REPAIRABLE" : "REPAIRED", f);
 	return EXIT_YES;
 }
@@ -472,28 +477,30 @@ static enum exit_code repair_set(struct repair *r, const char *path, struct out 
 	r->copies = mem_zalloc(set->file_count, sizeof(*r->copies));
 	r->is_in_place = blocks_are_in_place(&r->blocks);
 	for (size_t f = 0; f < set->file_count && !r->config->is_dry_run; f++) {
-		uint64_t lost_bytes = blocks_lost_of(&r->blocks, &set->files[f]) * set->slice_size;
+		uint64_t lost_bytes =
+			blocks_count_lost(&r->blocks, &set->files[f]) * set->slice_size;
 
 		if (needs_repair(r, f))
-			progress_expect(r->volumes->progress,
-					is_written_into(r, f) ? lost_bytes : set->files[f].size);
+			progress_expect(r->volumes->progress, can_repair_in_place(r, f)
+								      ? lost_bytes
+								      : set->files[f].size);
 	}
-	r->solve_error = solve(r, path);
+	r->reconstruct_error = reconstruct_lost(r, path);
 	code = restore_files(r, out);
-	restore_end_copies(r->copies, r->copy_count, r->config->is_purging != 0,
-			   code == EXIT_YES && !are_copies_needed(r), path);
+	restore_finish_copies(r->copies, r->copy_count, r->config->is_purging != 0,
+			      code == EXIT_YES && !are_copies_needed(r), path);
 	mem_free(r->numbers);
 	mem_free(r->piece);
-	file_replace_release(&r->solved);
+	file_replace_release(&r->reconstructed);
 	return code;
 }
 
 enum exit_code par2_repair(const struct volumes *volumes, const char *path,
-			   const struct par2_request *request, struct out *out)
+			   const struct par2_repair_request *request, struct out *out)
 {
 	struct repair r = { .config = request->config,
 			    .volumes = volumes,
-			    .solved = FILE_REPLACE_INIT };
+			    .reconstructed = FILE_REPLACE_INIT };
 	enum exit_code code = EXIT_IO;
 	struct err err;
 

@@ -10,7 +10,7 @@
 #include "integrity/par2/volumes.h"
 #include "integrity/repair/repair_rules.h"
 
-struct par2_request {
+struct par2_repair_request {
 	const struct repair_config *config;
 	const bool *is_named; /* for each file of the set; NULL selects all files */
 	/*
@@ -23,6 +23,6 @@ struct par2_request {
 
 /* Repair the selected files and write their verdicts. `path` names the set in messages. */
 enum exit_code par2_repair(const struct volumes *volumes, const char *path,
-			   const struct par2_request *request, struct out *out);
+			   const struct par2_repair_request *request, struct out *out);
 
 #endif

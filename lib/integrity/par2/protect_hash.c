@@ -33,15 +33,15 @@ struct protect_hash {
 	atomic_bool is_stopped;
 	pthread_t thread;
 	bool has_thread;
-	char *rooms[LIMIT_JOBS]; /* one a thread of the pool */
+	char *buffers[LIMIT_JOBS]; /* one a thread of the pool */
 };
 
-struct hash_job {
+struct md5_job {
 	size_t file;
 	int error;
 };
 
-static int hash_file(struct protect_hash *h, size_t file, char *room)
+static int hash_file(struct protect_hash *h, size_t file, char *buffer)
 {
 	struct slice_reader reader = SLICE_READER_INIT(h->is_first ? NULL : h->progress);
 	uint64_t size_all = h->set->files[file].size;
@@ -53,8 +53,8 @@ static int hash_file(struct protect_hash *h, size_t file, char *room)
 	for (uint64_t at = 0; at < end && r == 0 && !h->is_stopped; at += BLOCK_BYTES) {
 		size_t size = end - at < BLOCK_BYTES ? (size_t)(end - at) : BLOCK_BYTES;
 
-		r = slice_read(&reader, h->paths[file], at, end, room, size);
-		digest_add(digest, span_of(room, size));
+		r = slice_read(&reader, h->paths[file], at, end, buffer, size);
+		digest_add(digest, span_of(buffer, size));
 	}
 	if (r == 0)
 		r = digest_end(digest, bytes);
@@ -67,17 +67,17 @@ static int hash_file(struct protect_hash *h, size_t file, char *room)
 static void work(void *context, void *arg, unsigned thread)
 {
 	struct protect_hash *h = context;
-	struct hash_job *job = arg;
+	struct md5_job *job = arg;
 
-	if (h->rooms[thread] == NULL)
-		h->rooms[thread] = mem_zalloc(1, BLOCK_BYTES);
-	job->error = hash_file(h, job->file, h->rooms[thread]);
+	if (h->buffers[thread] == NULL)
+		h->buffers[thread] = mem_zalloc(1, BLOCK_BYTES);
+	job->error = hash_file(h, job->file, h->buffers[thread]);
 }
 
 static void done(void *context, void *arg)
 {
 	struct protect_hash *h = context;
-	const struct hash_job *job = arg;
+	const struct md5_job *job = arg;
 	struct err err;
 
 	if (job->error == 0)
@@ -92,22 +92,22 @@ static void *hash_files(void *arg)
 	struct protect_hash *h = arg;
 	struct thread_pool_config config = { .threads = thread_pool_threads(h->jobs),
 					     .window = WINDOW,
-					     .job_size = sizeof(struct hash_job),
+					     .job_size = sizeof(struct md5_job),
 					     .work = work,
 					     .done = done,
 					     .context = h };
 	struct thread_pool *pool = thread_pool_open(&config);
 
 	for (size_t f = 0; f < h->set->file_count && !h->has_failed && !h->is_stopped; f++) {
-		struct hash_job *job = thread_pool_job(pool);
+		struct md5_job *job = thread_pool_job(pool);
 
-		*job = (struct hash_job){ .file = f };
+		*job = (struct md5_job){ .file = f };
 		thread_pool_submit(pool);
 	}
 	thread_pool_drain(pool);
 	thread_pool_free(pool);
 	for (size_t i = 0; i < LIMIT_JOBS; i++)
-		mem_free(h->rooms[i]);
+		mem_free(h->buffers[i]);
 	return NULL;
 }
 

@@ -35,7 +35,7 @@ struct volume {
 	char *name;
 };
 
-struct writing {
+struct write_context {
 	const struct protect_write *config;
 	struct buf packets; /* those that describe the set; until all is read only their size */
 	struct par2_slice *slices; /* of all files, in the order of the set */
@@ -66,14 +66,14 @@ static uint64_t copies_before(size_t number)
 	return copies;
 }
 
-static uint64_t offset_of(const struct writing *w, size_t number)
+static uint64_t offset_of(const struct write_context *w, size_t number)
 {
 	uint64_t packet = PAR2_RECOVERY_HEAD_BYTES + w->config->set->slice_size;
 
 	return number * packet + copies_before(number) * w->packets.size;
 }
 
-static int open_volumes(struct writing *w, struct err *err)
+static int open_volumes(struct write_context *w, struct err *err)
 {
 	size_t total = w->config->recovery_count, largest = 0, count = 1;
 	int r = 0;
@@ -104,7 +104,7 @@ static int open_volumes(struct writing *w, struct err *err)
 }
 
 /* The file of a slice; they are asked for in their order, again and again. */
-static const struct par2_file *file_of(struct writing *w, size_t slice)
+static const struct par2_file *file_of(struct write_context *w, size_t slice)
 {
 	const struct par2_set *set = w->config->set;
 
@@ -117,7 +117,7 @@ static const struct par2_file *file_of(struct writing *w, size_t slice)
 
 static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 {
-	struct writing *w = context;
+	struct write_context *w = context;
 	const struct par2_file *file = file_of(w, slice);
 	uint64_t offset = (slice - file->slice_first) * w->config->set->slice_size + at;
 	int r = slice_read(&w->reader, w->config->paths[w->file], offset, file->size, to, size);
@@ -129,11 +129,11 @@ static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 static void hash(void *context, size_t first, const char *const *rows, size_t count, uint64_t at,
 		 size_t size)
 {
-	struct writing *w = context;
+	struct write_context *w = context;
 
-	for (size_t i = 0; i < count; i += SLICES_AT_ONCE)
+	for (size_t i = 0; i < count; i += SLICES_BATCH)
 		slices_hash(w->slices + first + i, rows + i,
-			    count - i < SLICES_AT_ONCE ? count - i : SLICES_AT_ONCE, at, size,
+			    count - i < SLICES_BATCH ? count - i : SLICES_BATCH, at, size,
 			    w->config->set->slice_size);
 	for (size_t i = 0; i < count; i++) {
 		struct par2_slice *slice = &w->slices[first + i];
@@ -145,7 +145,7 @@ static void hash(void *context, size_t first, const char *const *rows, size_t co
 static int write_sums(void *context, uint64_t at, char *const *sums, size_t size,
 		      struct thread_pool *pool)
 {
-	struct writing *w = context;
+	struct write_context *w = context;
 	int r = 0;
 
 	(void)pool;
@@ -164,7 +164,7 @@ static int write_sums(void *context, uint64_t at, char *const *sums, size_t size
 }
 
 /* The hash of a recovery packet begins with its head. */
-static int begin_hashes(struct writing *w, struct err *err)
+static int begin_hashes(struct write_context *w, struct err *err)
 {
 	char head[PAR2_RECOVERY_HEAD_BYTES];
 	int r = 0;
@@ -181,7 +181,7 @@ static int begin_hashes(struct writing *w, struct err *err)
 }
 
 /* All that is in a volume beside the data of recovery blocks. */
-static int end_volume(struct writing *w, const struct volume *v)
+static int end_volume(struct write_context *w, const struct volume *v)
 {
 	char head[PAR2_RECOVERY_HEAD_BYTES];
 	uint8_t hash[LIMIT_DIGEST_BYTES];
@@ -203,7 +203,7 @@ static int end_volume(struct writing *w, const struct volume *v)
 }
 
 /* The packets with all checksums; they have the same size as without. */
-static int describe(struct writing *w, struct err *err)
+static int build_packets(struct write_context *w, struct err *err)
 {
 	const struct par2_set *set = w->config->set;
 	int r = w->config->confirm(w->config->context, err);
@@ -216,30 +216,30 @@ static int describe(struct writing *w, struct err *err)
 	return r;
 }
 
-static int make_volumes(struct writing *w, struct err *err)
+static int make_volumes(struct write_context *w, struct err *err)
 {
 	const struct par2_set *set = w->config->set;
 	uint16_t *exponents = mem_zalloc(w->config->recovery_count, sizeof(*exponents));
-	struct recode recode = { .jobs = w->config->jobs,
-				 .slice_count = set->slice_count,
-				 .slice_size = set->slice_size,
-				 .exponents = exponents,
-				 .sum_count = w->config->recovery_count,
-				 .context = w,
-				 .load = load,
-				 .loaded = hash,
-				 .done = write_sums };
+	struct encode_job recode = { .jobs = w->config->jobs,
+				     .slice_count = set->slice_count,
+				     .slice_size = set->slice_size,
+				     .exponents = exponents,
+				     .sum_count = w->config->recovery_count,
+				     .context = w,
+				     .load = load,
+				     .loaded = hash,
+				     .done = write_sums };
 	int r;
 
 	for (size_t i = 0; i < w->config->recovery_count; i++)
 		exponents[i] = (uint16_t)i;
-	r = recode_run(&recode);
+	r = encode_run(&recode);
 	mem_free(exponents);
 	if (r < 0) {
 		r = err_set_errno(err, r);
 		return w->is_unreadable ? err_wrap(err, r, "%s", w->config->paths[w->file]) : r;
 	}
-	r = describe(w, err);
+	r = build_packets(w, err);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < w->volume_count && r == 0; i++)
@@ -263,7 +263,7 @@ void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint6
 	row_close(&row);
 }
 
-static void write_rows(const struct writing *w, const char *index)
+static void write_rows(const struct write_context *w, const char *index)
 {
 	const struct protect_write *c = w->config;
 
@@ -277,7 +277,7 @@ static void write_rows(const struct writing *w, const char *index)
  * The volumes get their names, and then the file that a user gives to other commands. All are on
  * the disk before, as that takes longest: a signal meanwhile leaves nothing.
  */
-static int commit(struct writing *w, struct err *err)
+static int commit(struct write_context *w, struct err *err)
 {
 	struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct file_replace index = FILE_REPLACE_INIT;
@@ -307,9 +307,9 @@ static int commit(struct writing *w, struct err *err)
 
 int protect_write(const struct protect_write *config, struct err *err)
 {
-	struct writing w = { .config = config,
-			     .packets = BUF_INIT(LIMIT_PAR2_INDEX_BYTES),
-			     .reader = SLICE_READER_INIT(config->progress) };
+	struct write_context w = { .config = config,
+				   .packets = BUF_INIT(LIMIT_PAR2_INDEX_BYTES),
+				   .reader = SLICE_READER_INIT(config->progress) };
 	int r;
 
 	w.slices = mem_zalloc(config->set->slice_count, sizeof(*w.slices));

@@ -21,10 +21,10 @@ enum {
 	BATCH = 64 /* sums that one call turns into blocks: as many inputs stay in the cache */
 };
 
-struct solving {
+struct reconstruction {
 	const struct blocks *blocks;
 	int fd;
-	struct recovery *chosen; /* one for each lost block */
+	struct recovery_block *chosen; /* one for each lost block */
 	uint16_t *exponents; /* of these */
 	uint16_t *factors; /* of sum i in block o: factors[i * lost + o] */
 	struct par2_slice *results; /* checksums of the computed blocks */
@@ -32,7 +32,7 @@ struct solving {
 };
 
 /* The inverse, with rows and columns exchanged, as sums want it. */
-static void turn(uint16_t *matrix, size_t count)
+static void transpose_inverse(uint16_t *matrix, size_t count)
 {
 	for (size_t r = 0; r < count; r++) {
 		for (size_t c = 0; c < r; c++) {
@@ -45,7 +45,7 @@ static void turn(uint16_t *matrix, size_t count)
 }
 
 /* Chooses recovery blocks whose equations can be solved. False where there are none. */
-static bool choose(struct solving *s, const uint16_t *lost)
+static bool choose_recovery_blocks(struct reconstruction *s, const uint16_t *lost)
 {
 	const struct volumes *v = s->blocks->volumes;
 	size_t count = s->blocks->lost, next = count, bad;
@@ -65,30 +65,30 @@ static bool choose(struct solving *s, const uint16_t *lost)
 			(count - bad - 1) * sizeof(*s->chosen));
 		s->chosen[count - 1] = v->recovery[next++];
 	}
-	turn(s->factors, count);
+	transpose_inverse(s->factors, count);
 	return true;
 }
 
 static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 {
-	struct solving *s = context;
+	struct reconstruction *s = context;
 	int r;
 
-	if (!s->blocks->places[slice].is_known)
+	if (!s->blocks->locations[slice].is_known)
 		return 0;
 	r = blocks_read(s->blocks, &s->reader, slice, at, to, size);
 	return r < 0 ? r : 1;
 }
 
 /* The recovery blocks are added to the sums of what is there. */
-static int add_recovery(struct solving *s, uint64_t at, char *const *sums, size_t size)
+static int add_recovery(struct reconstruction *s, uint64_t at, char *const *sums, size_t size)
 {
 	const struct volumes *v = s->blocks->volumes;
 	char *bytes = mem_alloc_aligned(ALIGNMENT, size);
 	int r = 0;
 
 	for (size_t i = 0; i < s->blocks->lost && r == 0; i++) {
-		const struct recovery *from = &s->chosen[i];
+		const struct recovery_block *from = &s->chosen[i];
 
 		r = slice_read(&s->recovery_reader, v->paths[from->volume], from->offset + at,
 			       UINT64_MAX, bytes, size);
@@ -102,19 +102,19 @@ static int add_recovery(struct solving *s, uint64_t at, char *const *sums, size_
 static int solve_column(void *context, uint64_t at, char *const *sums, size_t size,
 			struct thread_pool *pool)
 {
-	struct solving *s = context;
+	struct reconstruction *s = context;
 	const uint64_t slice_size = s->blocks->volumes->set->slice_size;
 	size_t count = s->blocks->lost;
-	char *room, **blocks;
+	char *buffer, **blocks;
 	int r = add_recovery(s, at, sums, size);
 
 	if (r < 0)
 		return r;
-	room = mem_alloc_aligned(ALIGNMENT, count * size);
-	memset(room, 0, count * size);
+	buffer = mem_alloc_aligned(ALIGNMENT, count * size);
+	memset(buffer, 0, count * size);
 	blocks = mem_zalloc(count, sizeof(*blocks));
 	for (size_t i = 0; i < count; i++)
-		blocks[i] = room + i * size;
+		blocks[i] = buffer + i * size;
 	for (size_t i = 0; i < count; i += BATCH) {
 		const struct gf16_sums products = {
 			.outputs = blocks,
@@ -125,21 +125,21 @@ static int solve_column(void *context, uint64_t at, char *const *sums, size_t si
 			.size = size,
 		};
 
-		recode_add(pool, &products, count);
+		encode_add(pool, &products, count);
 	}
-	for (size_t i = 0; i < count; i += SLICES_AT_ONCE)
+	for (size_t i = 0; i < count; i += SLICES_BATCH)
 		slices_hash(s->results + i, (const char *const *)(blocks + i),
-			    count - i < SLICES_AT_ONCE ? count - i : SLICES_AT_ONCE, at, size,
+			    count - i < SLICES_BATCH ? count - i : SLICES_BATCH, at, size,
 			    slice_size);
 	for (size_t i = 0; i < count && r == 0; i++)
 		r = fd_write_at(s->fd, span_of(blocks[i], size), i * slice_size + at);
 	mem_free(blocks);
-	mem_free(room);
+	mem_free(buffer);
 	return r;
 }
 
 /* Whether the blocks are those that were lost. */
-static bool are_right(const struct solving *s)
+static bool verify_results(const struct reconstruction *s)
 {
 	const struct par2_set *set = s->blocks->volumes->set;
 	const struct par2_slice *result = s->results;
@@ -148,41 +148,42 @@ static bool are_right(const struct solving *s)
 		const struct par2_file *file = &set->files[f];
 
 		for (size_t i = 0; i < file->slice_count; i++)
-			if (!s->blocks->places[file->slice_first + i].is_known &&
+			if (!s->blocks->locations[file->slice_first + i].is_known &&
 			    memcmp(&result++->md5, &file->slices[i].md5, sizeof(struct md5)) != 0)
 				return false;
 	}
 	return true;
 }
 
-static int run(struct solving *s, uint64_t jobs, struct err *err)
+static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = s->blocks->volumes->set;
-	struct recode recode = { .jobs = jobs,
-				 .slice_count = set->slice_count,
-				 .slice_size = set->slice_size,
-				 .exponents = s->exponents,
-				 .sum_count = s->blocks->lost,
-				 .context = s,
-				 .load = load,
-				 .done = solve_column };
+	struct encode_job recode = { .jobs = jobs,
+				     .slice_count = set->slice_count,
+				     .slice_size = set->slice_size,
+				     .exponents = s->exponents,
+				     .sum_count = s->blocks->lost,
+				     .context = s,
+				     .load = load,
+				     .done = solve_column };
 	int r;
 
 	/* Each slice, or a recovery block in its place. */
 	progress_expect(s->blocks->volumes->progress, set->slice_count * set->slice_size);
-	r = recode_run(&recode);
+	r = encode_run(&recode);
 	if (r < 0)
 		return err_set_errno(err, r);
-	return are_right(s) ? 0 : err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
+	return verify_results(s) ? 0
+				 : err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
 }
 
-int solve_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
+int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = b->volumes->set;
-	struct solving s = { .blocks = b,
-			     .fd = fd,
-			     .reader = SLICE_READER_INIT(b->volumes->progress),
-			     .recovery_reader = SLICE_READER_INIT(b->volumes->progress) };
+	struct reconstruction s = { .blocks = b,
+				    .fd = fd,
+				    .reader = SLICE_READER_INIT(b->volumes->progress),
+				    .recovery_reader = SLICE_READER_INIT(b->volumes->progress) };
 	uint16_t *constants, *lost;
 	size_t found = 0;
 	int r;
@@ -198,10 +199,10 @@ int solve_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 	s.factors = mem_zalloc(b->lost * b->lost, sizeof(*s.factors));
 	reed_solomon_constants(constants, set->slice_count);
 	for (size_t i = 0; i < set->slice_count; i++)
-		if (!b->places[i].is_known)
+		if (!b->locations[i].is_known)
 			lost[found++] = constants[i];
-	if (choose(&s, lost))
-		r = fd < 0 ? 0 : run(&s, jobs, err);
+	if (choose_recovery_blocks(&s, lost))
+		r = fd < 0 ? 0 : reconstruct(&s, jobs, err);
 	else
 		r = err_set(err, -ENODATA,
 			    "these recovery blocks cannot solve it: more are needed");

@@ -12,7 +12,7 @@
  * few recovery blocks, -EAGAIN where a file changed and they came out wrong. If fd is negative,
  * nothing is computed, and the result only says whether the recovery blocks suffice.
  */
-int solve_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
+int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -35,7 +35,7 @@ struct volume {
 	bool is_other; /* it has packets of another set */
 };
 
-bool volumes_are_meant(const char *path)
+bool is_par2_file(const char *path)
 {
 	char bytes[PAR2_HEADER_BYTES] = { 0 };
 	struct span name = span_str(path);
@@ -55,9 +55,9 @@ bool volumes_are_meant(const char *path)
 
 char *volumes_path(const struct volumes *v, const char *name)
 {
-	if (strcmp(v->folder, ".") == 0)
+	if (strcmp(v->directory, ".") == 0)
 		return mem_copy(name, strlen(name));
-	return path_join(span_str(v->folder), span_str(name));
+	return path_join(span_str(v->directory), span_str(name));
 }
 
 /* Whether the text goes on as the name of a volume does behind its stem. */
@@ -81,18 +81,18 @@ char *volumes_stem(const char *path)
 	return mem_copy(stem.data, stem.len);
 }
 
-static int by_text(const void *a, const void *b)
+static int compare_strings(const void *a, const void *b)
 {
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 char **volumes_list(const char *stem, size_t *count)
 {
-	char *folder = path_dir(stem);
+	char *directory = path_dir(stem);
 	const char *start = path_name(stem);
 	size_t start_size = strlen(start);
 	char **paths = NULL;
-	DIR *dir = opendir(folder);
+	DIR *dir = opendir(directory);
 	const struct dirent *entry;
 
 	*count = 0;
@@ -107,15 +107,16 @@ char **volumes_list(const char *stem, size_t *count)
 		    (size > start_size + 5 && !is_numbered(entry->d_name + start_size)))
 			continue;
 		paths = mem_resize(paths, *count + 1, sizeof(*paths));
-		paths[(*count)++] = strcmp(folder, ".") == 0 && stem == start
-					    ? mem_copy(entry->d_name, size)
-					    : path_join(span_str(folder), span_str(entry->d_name));
+		paths[(*count)++] =
+			strcmp(directory, ".") == 0 && stem == start
+				? mem_copy(entry->d_name, size)
+				: path_join(span_str(directory), span_str(entry->d_name));
 	}
 	if (dir != NULL)
 		(void)closedir(dir); /* opened for reading */
-	mem_free(folder);
+	mem_free(directory);
 	if (*count > 0)
-		qsort(paths, *count, sizeof(*paths), by_text);
+		qsort(paths, *count, sizeof(*paths), compare_strings);
 	return paths;
 }
 
@@ -129,9 +130,9 @@ static void add_recovery(struct volume *v, uint64_t offset)
 	all->recovery = mem_room(all->recovery, all->recovery_count, &all->recovery_cap,
 				 sizeof(*all->recovery));
 	all->recovery[all->recovery_count++] =
-		(struct recovery){ .exponent = par2_exponent(bytes),
-				   .volume = v->number,
-				   .offset = offset + PAR2_RECOVERY_HEAD_BYTES };
+		(struct recovery_block){ .exponent = par2_exponent(bytes),
+					 .volume = v->number,
+					 .offset = offset + PAR2_RECOVERY_HEAD_BYTES };
 }
 
 static bool is_own_creator(const struct volume *v, uint64_t offset)
@@ -151,11 +152,11 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 	char *body;
 	int r = 0;
 
-	if (!all->is_begun) {
+	if (!all->has_id) {
 		all->set->id = h->set;
 		all->mtime = v->mtime;
 	}
-	all->is_begun = true;
+	all->has_id = true;
 	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
 		v->is_other = all->has_foreign_packets = true;
 		return 0;
@@ -178,17 +179,17 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 }
 
 /* Less can be repaired than its owner thinks. */
-static void log_damage(const struct packets *p)
+static void log_damage(const struct packet_reader *p)
 {
 	struct err why = { .text = "damaged" };
 
 	if (p->error < 0)
 		(void)err_set_errno(&why, p->error);
-	if (p->whole_bytes < p->size || p->size == 0)
+	if (p->intact_bytes < p->size || p->size == 0)
 		log_warning(
 			"%s: %s: %llu of its %llu bytes are of use; protect the files anew once "
 			"they are OK",
-			p->path, why.text, (unsigned long long)p->whole_bytes,
+			p->path, why.text, (unsigned long long)p->intact_bytes,
 			(unsigned long long)p->size);
 }
 
@@ -196,10 +197,10 @@ static void log_damage(const struct packets *p)
 static int read_volume(struct volumes *all, size_t number, struct err *err)
 {
 	struct volume v = { .all = all, .number = number, .err = err };
-	struct packets packets = { .path = all->paths[number],
-				   .progress = all->progress,
-				   .fn = add_packet,
-				   .context = &v };
+	struct packet_reader packets = { .path = all->paths[number],
+					 .progress = all->progress,
+					 .fn = add_packet,
+					 .context = &v };
 	struct stat st;
 	int r = 0;
 
@@ -213,7 +214,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		packets.size = (uint64_t)st.st_size;
 		v.mtime = st.st_mtim;
 		r = packets_read(&packets);
-		if (r == 0 && (all->is_begun || all->count > 1 || packets.error < 0))
+		if (r == 0 && (all->has_id || all->count > 1 || packets.error < 0))
 			log_damage(&packets);
 	}
 	if (v.is_other)
@@ -222,9 +223,9 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 	return r;
 }
 
-static int by_exponent(const void *a, const void *b)
+static int compare_exponents(const void *a, const void *b)
 {
-	const struct recovery *x = a, *y = b;
+	const struct recovery_block *x = a, *y = b;
 
 	return x->exponent < y->exponent ? -1 : x->exponent > y->exponent;
 }
@@ -237,7 +238,7 @@ static void sort_recovery(struct volumes *v)
 	if (v->packet_size != PAR2_RECOVERY_HEAD_BYTES + v->set->slice_size)
 		v->recovery_count = 0;
 	if (v->recovery_count > 0)
-		qsort(v->recovery, v->recovery_count, sizeof(*v->recovery), by_exponent);
+		qsort(v->recovery, v->recovery_count, sizeof(*v->recovery), compare_exponents);
 	for (size_t i = 0; i < v->recovery_count; i++)
 		if (v->recovery[i].exponent < UINT16_MAX &&
 		    (kept == 0 || v->recovery[kept - 1].exponent != v->recovery[i].exponent))
@@ -249,10 +250,10 @@ static bool exists(const struct volumes *v, const char *name)
 {
 	char *path = volumes_path(v, name);
 	struct stat st;
-	bool is_there = lstat(path, &st) == 0;
+	bool exists = lstat(path, &st) == 0;
 
 	mem_free(path);
-	return is_there;
+	return exists;
 }
 
 /* Replace the backslashes in a name with slashes, unless the name must be taken literally. */
@@ -284,7 +285,7 @@ static void convert_windows_names(struct volumes *v)
 			convert_name(v, v->set->files[f].name);
 }
 
-static int load_set(struct volumes *v, const char *path, const char *folder,
+static int load_set(struct volumes *v, const char *path, const char *directory,
 		    struct progress *progress, struct err *err)
 {
 	char *stem = volumes_stem(path);
@@ -294,7 +295,7 @@ static int load_set(struct volumes *v, const char *path, const char *folder,
 	int r = 0;
 
 	*v = (struct volumes){ .set = par2_new(), .progress = progress };
-	v->folder = folder == NULL ? path_dir(path) : mem_copy(folder, strlen(folder));
+	v->directory = directory == NULL ? path_dir(path) : mem_copy(directory, strlen(directory));
 	others = volumes_list(stem, &other_count);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
@@ -306,19 +307,19 @@ static int load_set(struct volumes *v, const char *path, const char *folder,
 		r = err_set_errno(err, -errno);
 	progress_expect(progress, (uint64_t)named.st_size);
 	for (size_t i = 0; i < other_count; i++) {
-		bool is_there = r == 0 && stat(others[i], &other) == 0;
+		bool exists = r == 0 && stat(others[i], &other) == 0;
 
-		if (is_there && other.st_ino == named.st_ino) {
+		if (exists && other.st_ino == named.st_ino) {
 			mem_free(others[i]);
 			continue;
 		}
 		v->paths[v->count++] = others[i];
-		progress_expect(progress, is_there ? (uint64_t)other.st_size : 0);
+		progress_expect(progress, exists ? (uint64_t)other.st_size : 0);
 	}
 	mem_free(others);
 	for (size_t i = 0; i < v->count && r == 0; i++)
 		r = read_volume(v, i, err);
-	if (r == 0 && !v->is_begun)
+	if (r == 0 && !v->has_id)
 		r = err_set(err, -EBADMSG, "no whole PAR2 packet in it");
 	if (r == 0)
 		r = par2_finish(v->set, err);
@@ -334,17 +335,17 @@ void volumes_release(struct volumes *v)
 	for (size_t i = 0; i < v->count; i++)
 		mem_free(v->paths[i]);
 	mem_free(v->paths);
-	mem_free(v->folder);
+	mem_free(v->directory);
 	mem_free(v->recovery);
 	par2_free(v->set);
 	*v = (struct volumes){ .set = NULL };
 }
 
-enum exit_code volumes_open(struct volumes *v, const char *path, const char *folder,
+enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
 			    struct progress *progress)
 {
 	struct err err;
-	int r = load_set(v, path, folder, progress, &err);
+	int r = load_set(v, path, directory, progress, &err);
 
 	if (r == 0)
 		return EXIT_YES;

@@ -19,7 +19,7 @@
 #define VOLUMES_CREATOR "holdfast "
 
 /* Where the data of a recovery slice is. */
-struct recovery {
+struct recovery_block {
 	uint32_t exponent;
 	size_t volume;
 	uint64_t offset;
@@ -27,27 +27,27 @@ struct recovery {
 
 struct volumes {
 	struct par2_set *set;
-	char *folder; /* where the names of its files start */
+	char *directory; /* where the names of its files start */
 	char **paths;
 	size_t count;
-	struct recovery *recovery; /* by rising exponent, each once */
+	struct recovery_block *recovery; /* by rising exponent, each once */
 	size_t recovery_count, recovery_cap;
 	struct timespec mtime; /* of the oldest volume */
 	bool has_foreign_packets; /* a volume holds packets of another set */
 	struct progress *progress; /* of all that is read for this set; or NULL */
 	uint64_t packet_size; /* private: of a recovery packet */
 	bool is_own; /* private: the set was written by ckcheck */
-	bool is_begun; /* private: set->id is known */
+	bool has_id; /* private: set->id is known */
 };
 
 /* Whether the file begins as a volume does. */
-bool volumes_are_meant(const char *path);
+bool is_par2_file(const char *path);
 
 /*
  * Open the set that the volume at `path` belongs to. File names are relative to `directory`, or to
  * the volume's own directory if that is NULL. On failure, log the error and release `v`.
  */
-enum exit_code volumes_open(struct volumes *v, const char *path, const char *folder,
+enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
 			    struct progress *progress) __attribute__((warn_unused_result));
 void volumes_release(struct volumes *v);
 

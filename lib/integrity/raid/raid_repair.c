@@ -30,52 +30,52 @@ enum {
 	ALIGNMENT = 64
 };
 
-struct mending {
-	struct members *m;
+struct rebuild_context {
+	struct raid_set *raid;
 	const struct repair_config *config;
 	char *path; /* of the parity file that was named, good in every folder */
 	struct restore *files; /* of m, by their numbers */
 	enum repair_plan plans[PARITY_DATA_MAX + PARITY_SUMS_MAX];
-	bool is_mended[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
+	bool is_rebuilt[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
 	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* no new file could be made for it */
 	struct slice_reader readers[PARITY_DATA_MAX + PARITY_SUMS_MAX];
 	char *rows[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* a piece of each file */
 	char *sums[PARITY_SUMS_MAX]; /* of what is lost, a piece */
-	char *room;
+	char *buffer;
 	uint16_t constants[PARITY_DATA_MAX];
 };
 
-static bool is_bad(const struct members *m, size_t f, size_t block)
+static bool is_bad(const struct raid_set *raid, size_t f, size_t block)
 {
-	return block < m->set->files[f].block_count && m->all[f].is_bad[block] != 0;
+	return block < raid->set->files[f].block_count && raid->all[f].is_bad[block] != 0;
 }
 
-static int read_row(struct mending *x, size_t f, uint64_t at, char *to, size_t size)
+static int read_row(struct rebuild_context *x, size_t f, uint64_t at, char *to, size_t size)
 {
-	const struct parity_file *file = &x->m->set->files[f];
-	uint64_t offset = members_offset(x->m, f);
+	const struct parity_file *file = &x->raid->set->files[f];
+	uint64_t offset = raid_set_offset(x->raid, f);
 
 	return slice_read(&x->readers[f], file->name, offset + at, offset + file->size, to, size);
 }
 
 /* to += the sum of all data rows, each with its constant to the power of `exponent`. */
-static void add_data(const struct mending *x, char *to, unsigned exponent, size_t size)
+static void add_data(const struct rebuild_context *x, char *to, unsigned exponent, size_t size)
 {
-	for (size_t f = 0; f < x->m->set->data_count; f++)
+	for (size_t f = 0; f < x->raid->set->data_count; f++)
 		gf16_add_one(to, x->rows[f], size, gf16_power(x->constants[f], exponent));
 }
 
 /* The equations of parity that is whole, one for each lost row; lost rows are zeros. */
-static int find_sums(struct mending *x, size_t block, uint64_t at, size_t size, size_t count,
-		     uint16_t *exponents)
+static int find_sums(struct rebuild_context *x, size_t block, uint64_t at, size_t size,
+		     size_t count, uint16_t *exponents)
 {
 	size_t found = 0;
 	int r = 0;
 
-	for (size_t s = 0; s < x->m->set->parity_count && found < count && r == 0; s++) {
-		size_t f = x->m->set->data_count + s;
+	for (size_t s = 0; s < x->raid->set->parity_count && found < count && r == 0; s++) {
+		size_t f = x->raid->set->data_count + s;
 
-		if (is_bad(x->m, f, block))
+		if (is_bad(x->raid, f, block))
 			continue;
 		r = read_row(x, f, at, x->sums[found], size);
 		add_data(x, x->sums[found], (unsigned)s, size);
@@ -86,16 +86,16 @@ static int find_sums(struct mending *x, size_t block, uint64_t at, size_t size, 
 }
 
 /* All rows of a piece: read where they are whole, computed where they are not. */
-static int solve_piece(struct mending *x, size_t block, uint64_t at, size_t size)
+static int reconstruct_piece(struct rebuild_context *x, size_t block, uint64_t at, size_t size)
 {
-	const struct parity_set *set = x->m->set;
+	const struct parity_set *set = x->raid->set;
 	uint16_t constants[PARITY_SUMS_MAX], exponents[PARITY_SUMS_MAX];
 	uint16_t matrix[PARITY_SUMS_MAX * PARITY_SUMS_MAX];
 	size_t lost[PARITY_SUMS_MAX], count = 0, solved;
 	int r = 0;
 
 	for (size_t f = 0; f < set->data_count && r == 0; f++) {
-		if (is_bad(x->m, f, block)) {
+		if (is_bad(x->raid, f, block)) {
 			memset(x->rows[f], 0, size);
 			constants[count] = x->constants[f];
 			lost[count++] = f;
@@ -121,41 +121,41 @@ static int solve_piece(struct mending *x, size_t block, uint64_t at, size_t size
 }
 
 /* A piece of the files that are put together, from themselves where all of them are whole here. */
-static int read_piece(struct mending *x, size_t block, uint64_t at, size_t size)
+static int read_piece(struct rebuild_context *x, size_t block, uint64_t at, size_t size)
 {
-	bool is_hit = false;
+	bool is_damaged = false;
 	int r = 0;
 
-	for (size_t f = 0; f < x->m->count; f++)
-		is_hit = is_hit || (x->is_mended[f] && is_bad(x->m, f, block));
-	if (is_hit)
-		return solve_piece(x, block, at, size);
-	for (size_t f = 0; f < x->m->count && r == 0; f++)
-		if (x->is_mended[f])
+	for (size_t f = 0; f < x->raid->count; f++)
+		is_damaged = is_damaged || (x->is_rebuilt[f] && is_bad(x->raid, f, block));
+	if (is_damaged)
+		return reconstruct_piece(x, block, at, size);
+	for (size_t f = 0; f < x->raid->count && r == 0; f++)
+		if (x->is_rebuilt[f])
 			r = read_row(x, f, at, x->rows[f], size);
 	return r;
 }
 
-static int write_piece(struct mending *x, uint64_t at, size_t size, uint32_t *crcs)
+static int write_piece(struct rebuild_context *x, uint64_t at, size_t size, uint32_t *crcs)
 {
 	int r = 0;
 
-	for (size_t f = 0; f < x->m->count && r == 0; f++) {
-		uint64_t end = x->m->set->files[f].size, left = at < end ? end - at : 0;
+	for (size_t f = 0; f < x->raid->count && r == 0; f++) {
+		uint64_t end = x->raid->set->files[f].size, left = at < end ? end - at : 0;
 		struct span bytes = span_of(x->rows[f], left < size ? (size_t)left : size);
 
-		if (!x->is_mended[f] || bytes.len == 0)
+		if (!x->is_rebuilt[f] || bytes.len == 0)
 			continue;
 		crcs[f] = crc32c(crcs[f], bytes);
-		r = fd_write_at(x->files[f].file.fd, bytes, members_offset(x->m, f) + at);
+		r = fd_write_at(x->files[f].file.fd, bytes, raid_set_offset(x->raid, f) + at);
 	}
 	return r;
 }
 
-static int mend_block(struct mending *x, size_t block, struct err *err)
+static int rebuild_block(struct rebuild_context *x, size_t block, struct err *err)
 {
 	uint32_t crcs[PARITY_DATA_MAX + PARITY_SUMS_MAX] = { 0 };
-	const struct parity_set *set = x->m->set;
+	const struct parity_set *set = x->raid->set;
 	uint64_t length = parity_length(set), at = block * set->block_size;
 	uint64_t end = length - at < set->block_size ? length : at + set->block_size;
 	int r = 0;
@@ -170,25 +170,25 @@ static int mend_block(struct mending *x, size_t block, struct err *err)
 	}
 	if (r < 0)
 		return err_set_errno(err, r);
-	for (size_t f = 0; f < x->m->count; f++)
-		if (x->is_mended[f] && block < set->files[f].block_count &&
+	for (size_t f = 0; f < x->raid->count; f++)
+		if (x->is_rebuilt[f] && block < set->files[f].block_count &&
 		    crcs[f] != set->files[f].crcs[block])
 			return err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
 	return 0;
 }
 
 /* Refuses a name that leads to another file by now: one of the set, or one without its blocks. */
-static int refuse_link(const struct mending *x, size_t f, struct err *err)
+static int check_link(const struct rebuild_context *x, size_t f, struct err *err)
 {
-	const struct parity_file *file = &x->m->set->files[f];
+	const struct parity_file *file = &x->raid->set->files[f];
 	char real[PATH_MAX], own[PATH_MAX];
 	struct stat st;
 
 	if (realpath(file->name, own) == NULL)
 		own[0] = '\0';
-	for (size_t g = 0; g < x->m->count; g++) {
-		const char *name = x->m->set->files[g].name;
-		bool stays = x->m->all[g].state == FILE_WHOLE || x->plans[g] != REPAIR_RESTORE;
+	for (size_t g = 0; g < x->raid->count; g++) {
+		const char *name = x->raid->set->files[g].name;
+		bool stays = x->raid->all[g].state == FILE_INTACT || x->plans[g] != REPAIR_RESTORE;
 
 		if (stays && realpath(name, real) != NULL && strcmp(real, own) == 0)
 			return err_set(err, -EEXIST,
@@ -196,7 +196,7 @@ static int refuse_link(const struct mending *x, size_t f, struct err *err)
 				       file->name, name);
 	}
 	if (lstat(file->name, &st) == 0 && S_ISLNK(st.st_mode) &&
-	    memchr(x->m->all[f].is_bad, 0, file->block_count) == NULL)
+	    memchr(x->raid->all[f].is_bad, 0, file->block_count) == NULL)
 		return err_set(err, -EEXIST,
 			       "%s is a symbolic link to another file: remove the link, and repair "
 			       "again",
@@ -205,146 +205,148 @@ static int refuse_link(const struct mending *x, size_t f, struct err *err)
 }
 
 /* Opens the new file, except in a dry run. False, with a message, where that is not possible. */
-static bool open_new(struct mending *x, size_t f)
+static bool open_new(struct rebuild_context *x, size_t f)
 {
-	const struct parity_file *file = &x->m->set->files[f];
-	const struct restore_place place = { .path = file->name,
-					     .folder = "",
-					     .seen = &x->m->all[f].seen,
-					     .set = x->path,
-					     .set_time = x->m->mtime };
+	const struct parity_file *file = &x->raid->set->files[f];
+	const struct restore_target target = { .path = file->name,
+					       .directory = "",
+					       .seen = &x->raid->all[f].seen,
+					       .set = x->path,
+					       .set_time = x->raid->mtime };
 	struct err err;
-	int r = x->config->is_dry_run ? writers_refuse(file->name, &err)
-				      : restore_open(&x->files[f], &place, &err);
+	int r = x->config->is_dry_run ? writers_check_none(file->name, &err)
+				      : restore_open(&x->files[f], &target, &err);
 
-	if (r < 0 || refuse_link(x, f, &err) < 0) {
+	if (r < 0 || check_link(x, f, &err) < 0) {
 		log_error("%s: not repaired: %s", file->name, err.text);
 		x->is_refused[f] = true;
 		return false;
 	}
-	progress_expect(x->m->progress, file->size);
+	progress_expect(x->raid->progress, file->size);
 	return true;
 }
 
 /* Fills the new files. */
-static int mend(struct mending *x, struct err *err)
+static int rebuild_files(struct rebuild_context *x, struct err *err)
 {
-	const struct parity_set *set = x->m->set;
-	size_t blocks = set->files[x->m->count - 1].block_count;
+	const struct parity_set *set = x->raid->set;
+	size_t blocks = set->files[x->raid->count - 1].block_count;
 	int r = 0;
 
 	for (size_t block = 0; block < blocks && r == 0; block++)
-		r = mend_block(x, block, err);
-	for (size_t f = set->data_count; f < x->m->count && r == 0; f++) {
-		if (!x->is_mended[f])
+		r = rebuild_block(x, block, err);
+	for (size_t f = set->data_count; f < x->raid->count && r == 0; f++) {
+		if (!x->is_rebuilt[f])
 			continue;
-		r = members_write_table(x->files[f].file.fd, buf_span(&x->m->table),
-					parity_length(set));
+		r = raid_set_write_table(x->files[f].file.fd, buf_span(&x->raid->table),
+					 parity_length(set));
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}
 	return r;
 }
 
-static bool has_lost_block(const struct members *m, size_t f)
+static bool has_lost_block(const struct raid_set *raid, size_t f)
 {
-	for (size_t block = 0; block < m->set->files[f].block_count; block++)
-		if (is_bad(m, f, block) && members_have_lost(m, block))
+	for (size_t block = 0; block < raid->set->files[f].block_count; block++)
+		if (is_bad(raid, f, block) && raid_set_is_block_lost(raid, block))
 			return true;
 	return false;
 }
 
-static enum exit_code write_verdict(const struct mending *x, size_t f, bool is_done,
+static enum exit_code write_verdict(const struct rebuild_context *x, size_t f, bool is_done,
 				    struct out *out)
 {
-	enum file_state state = x->m->all[f].state;
+	enum file_state state = x->raid->all[f].state;
 	const char *verdict = "LOST";
 	enum exit_code code = EXIT_NO;
 
 	if (x->plans[f] == REPAIR_IGNORE)
 		return EXIT_YES;
-	if (state == FILE_WHOLE || x->plans[f] == REPAIR_KEEP_NEWER) {
-		verdict = state == FILE_WHOLE ? "OK" : "NEWER";
+	if (state == FILE_INTACT || x->plans[f] == REPAIR_KEEP_NEWER) {
+		verdict = state == FILE_INTACT ? "OK" : "NEWER";
 		code = EXIT_YES; /* a newer file is no reason to keep the damaged copies */
-	} else if (x->is_mended[f] && is_done) {
+	} else if (x->is_rebuilt[f] && is_done) {
 		verdict = x->config->is_dry_run ? "REPAIRABLE" : "REPAIRED";
 		code = EXIT_YES;
-	} else if (state == FILE_UNREADABLE || x->is_mended[f] || x->is_refused[f]) {
+	} else if (state == FILE_UNREADABLE || x->is_rebuilt[f] || x->is_refused[f]) {
 		verdict = state == FILE_UNREADABLE ? "UNREADABLE" : "FAILED";
 		code = EXIT_IO;
 	}
-	repair_write_verdict(x->config, out, verdict, x->m->set->files[f].name);
+	repair_write_verdict(x->config, out, verdict, x->raid->set->files[f].name);
 	return code;
 }
 
 /* Gives the new files their names, and tells what became of each. */
-static enum exit_code commit(struct mending *x, const char *path, bool is_filled, struct out *out)
+static enum exit_code commit(struct rebuild_context *x, const char *path, bool is_filled,
+			     struct out *out)
 {
-	char **copies = mem_zalloc(x->m->count, sizeof(*copies));
+	char **copies = mem_zalloc(x->raid->count, sizeof(*copies));
 	enum exit_code code = EXIT_YES;
 	size_t copy_count = 0;
 
-	for (size_t f = 0; f < x->m->count; f++) {
+	for (size_t f = 0; f < x->raid->count; f++) {
 		bool is_done = is_filled;
 		struct err err;
 
-		if (is_filled && x->is_mended[f] && !x->config->is_dry_run &&
+		if (is_filled && x->is_rebuilt[f] && !x->config->is_dry_run &&
 		    restore_commit(&x->files[f], &err) < 0) {
-			log_error("%s: not repaired: %s", x->m->set->files[f].name, err.text);
+			log_error("%s: not repaired: %s", x->raid->set->files[f].name, err.text);
 			is_done = false;
 		}
 		copies[copy_count] = restore_detach_copy(&x->files[f], x->config);
 		copy_count += copies[copy_count] != NULL;
 		code = exit_worse(code, write_verdict(x, f, is_done, out));
 	}
-	restore_end_copies(copies, copy_count, x->config->is_purging != 0, code == EXIT_YES, path);
+	restore_finish_copies(copies, copy_count, x->config->is_purging != 0, code == EXIT_YES,
+			      path);
 	return code;
 }
 
-static enum exit_code repair_members(struct mending *x, const char *path, struct out *out)
+static enum exit_code repair_files(struct rebuild_context *x, const char *path, struct out *out)
 {
 	bool is_needed = false, is_filled = true;
 	enum exit_code code;
 	struct err err;
 
-	reed_solomon_constants(x->constants, x->m->set->data_count);
-	x->files = mem_zalloc(x->m->count, sizeof(*x->files));
-	x->room = mem_alloc_aligned(ALIGNMENT, (x->m->count + PARITY_SUMS_MAX) * PIECE_BYTES);
-	for (size_t f = 0; f < x->m->count; f++) {
-		enum file_state state = x->m->all[f].state;
+	reed_solomon_constants(x->constants, x->raid->set->data_count);
+	x->files = mem_zalloc(x->raid->count, sizeof(*x->files));
+	x->buffer = mem_alloc_aligned(ALIGNMENT, (x->raid->count + PARITY_SUMS_MAX) * PIECE_BYTES);
+	for (size_t f = 0; f < x->raid->count; f++) {
+		enum file_state state = x->raid->all[f].state;
 
 		x->files[f].file = (struct file_replace)FILE_REPLACE_INIT;
-		x->readers[f] = (struct slice_reader)SLICE_READER_INIT(x->m->progress);
-		x->rows[f] = x->room + f * PIECE_BYTES;
-		x->is_mended[f] = x->plans[f] == REPAIR_RESTORE && state != FILE_WHOLE &&
-				  state != FILE_UNREADABLE && !has_lost_block(x->m, f) &&
-				  open_new(x, f);
-		is_needed = is_needed || x->is_mended[f];
+		x->readers[f] = (struct slice_reader)SLICE_READER_INIT(x->raid->progress);
+		x->rows[f] = x->buffer + f * PIECE_BYTES;
+		x->is_rebuilt[f] = x->plans[f] == REPAIR_RESTORE && state != FILE_INTACT &&
+				   state != FILE_UNREADABLE && !has_lost_block(x->raid, f) &&
+				   open_new(x, f);
+		is_needed = is_needed || x->is_rebuilt[f];
 	}
 	for (size_t s = 0; s < PARITY_SUMS_MAX; s++)
-		x->sums[s] = x->room + (x->m->count + s) * PIECE_BYTES;
-	if (is_needed && !x->config->is_dry_run && mend(x, &err) < 0) {
+		x->sums[s] = x->buffer + (x->raid->count + s) * PIECE_BYTES;
+	if (is_needed && !x->config->is_dry_run && rebuild_files(x, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 		is_filled = false;
 	}
 	code = commit(x, path, is_filled, out);
-	for (size_t f = 0; f < x->m->count; f++) {
+	for (size_t f = 0; f < x->raid->count; f++) {
 		slice_reader_release(&x->readers[f]);
 		restore_release(&x->files[f]);
 	}
 	mem_free(x->files);
-	mem_free(x->room);
+	mem_free(x->buffer);
 	return code;
 }
 
 /* Fill x->plans. Return the number of files that are kept because they are newer than the set. */
-static size_t make_plans(struct mending *x, const bool *is_named)
+static size_t make_plans(struct rebuild_context *x, const bool *is_named)
 {
 	size_t newer = 0;
 
-	for (size_t f = 0; f < x->m->count; f++) {
+	for (size_t f = 0; f < x->raid->count; f++) {
 		if (is_named != NULL && !is_named[f])
 			x->plans[f] = REPAIR_IGNORE;
-		else if (!x->config->overwrites_newer && members_is_newer(x->m, f))
+		else if (!x->config->overwrites_newer && raid_set_file_is_newer(x->raid, f))
 			x->plans[f] = REPAIR_KEEP_NEWER;
 		else
 			x->plans[f] = REPAIR_RESTORE;
@@ -353,29 +355,29 @@ static size_t make_plans(struct mending *x, const bool *is_named)
 	return newer;
 }
 
-enum exit_code parity_repair(struct members *m, const char *path,
-			     const struct repair_config *config, const bool *is_named,
-			     struct out *out)
+enum exit_code raid_repair(struct raid_set *raid, const char *path,
+			   const struct repair_config *config, const bool *is_named,
+			   struct out *out)
 {
-	struct mending *x = mem_zalloc(1, sizeof(*x));
-	struct folder_visit visit = { .left = -1 };
+	struct rebuild_context *x = mem_zalloc(1, sizeof(*x));
+	struct chdir_scope visit = { .left = -1 };
 	enum exit_code code;
 
-	x->m = m;
+	x->raid = raid;
 	x->config = config;
-	x->path = own_files_path(path, "");
-	code = members_check(m, config->directory, config->jobs, &visit);
-	if (code == EXIT_YES && members_report_mismatch(m, path))
+	x->path = sidecars_path(path, "");
+	code = raid_set_check(raid, config->directory, config->jobs, &visit);
+	if (code == EXIT_YES && raid_set_report_mismatch(raid, path))
 		code = EXIT_NO;
 	if (code == EXIT_YES) {
 		size_t newer = make_plans(x, is_named);
 
-		code = exit_worse(repair_members(x, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
+		code = exit_worse(repair_files(x, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
 		(void)out_flush(
 			out); /* rows come before the summary; errors are reported at exit */
 		repair_log_newer(path, newer);
 	}
-	folder_leave(&visit);
+	chdir_leave(&visit);
 	mem_free(x->path);
 	mem_free(x);
 	return code;

@@ -11,8 +11,7 @@
  * Check the files of the set that was opened from `path`, repair them, and write their verdicts.
  * `is_named` has one element for each file and selects it; NULL selects all files.
  */
-enum exit_code parity_repair(struct members *m, const char *path,
-			     const struct repair_config *config, const bool *is_named,
-			     struct out *out);
+enum exit_code raid_repair(struct raid_set *m, const char *path, const struct repair_config *config,
+			   const bool *is_named, struct out *out);
 
 #endif

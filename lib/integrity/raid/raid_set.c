@@ -24,7 +24,7 @@ enum {
 
 /* --- Tables. */
 
-int members_write_table(int fd, struct span table, uint64_t length)
+int raid_set_write_table(int fd, struct span table, uint64_t length)
 {
 	uint64_t offset = parity_offset(table.len);
 	char head[PARITY_HEAD_BYTES];
@@ -44,7 +44,7 @@ int members_write_table(int fd, struct span table, uint64_t length)
 /* The table whose head is at `head_at`: behind it, or before it at the end of the file. */
 static bool read_table(int fd, uint64_t head_at, bool is_last, struct buf *table)
 {
-	char head[PARITY_HEAD_BYTES], *room;
+	char head[PARITY_HEAD_BYTES], *buffer;
 	size_t size;
 
 	buf_reset(table);
@@ -53,9 +53,9 @@ static bool read_table(int fd, uint64_t head_at, bool is_last, struct buf *table
 	size = parity_read_head(head);
 	if (size == 0 || (is_last && size > head_at))
 		return false;
-	room = buf_room(table, size);
-	if (room == NULL ||
-	    fd_read_at(fd, room, size, is_last ? head_at - size : sizeof(head)) != (int64_t)size)
+	buffer = buf_room(table, size);
+	if (buffer == NULL ||
+	    fd_read_at(fd, buffer, size, is_last ? head_at - size : sizeof(head)) != (int64_t)size)
 		return false;
 	buf_commit(table, size);
 	return parity_fits(head, buf_span(table));
@@ -74,7 +74,7 @@ static bool read_last_table(int fd, struct buf *table)
 	       read_table(fd, (uint64_t)st.st_size - PARITY_HEAD_BYTES, true, table);
 }
 
-bool members_are_meant(const char *path)
+bool is_raid_file(const char *path)
 {
 	char head[PARITY_HEAD_BYTES];
 	struct stat st;
@@ -94,7 +94,7 @@ bool members_are_meant(const char *path)
 	return is_it;
 }
 
-static const char *find_other_table(const struct members *m)
+static const char *find_other_table(const struct raid_set *m)
 {
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
 	const char *found = NULL;
@@ -111,15 +111,15 @@ static const char *find_other_table(const struct members *m)
 	return found;
 }
 
-bool members_is_newer(const struct members *m, size_t file)
+bool raid_set_file_is_newer(const struct raid_set *m, size_t file)
 {
-	const struct member *member = &m->all[file];
+	const struct raid_file *member = &m->all[file];
 
-	if (member->state != FILE_DAMAGED && member->state != FILE_BROKEN)
+	if (member->state != FILE_DAMAGED && member->state != FILE_READ_ERROR)
 		return false;
 	/* The second parity file is always a little newer than the first. */
 	if (file >= m->set->data_count &&
-	    (members_are_meant(m->set->files[file].name) ||
+	    (is_raid_file(m->set->files[file].name) ||
 	     memchr(member->is_bad, 0, m->set->files[file].block_count)))
 		return false;
 	return repair_is_newer(&member->seen, m->mtime);
@@ -127,12 +127,12 @@ bool members_is_newer(const struct members *m, size_t file)
 
 /* --- Blocks. */
 
-uint64_t members_offset(const struct members *m, size_t file)
+uint64_t raid_set_offset(const struct raid_set *m, size_t file)
 {
 	return file < m->set->data_count ? 0 : parity_offset(m->table.size);
 }
 
-bool members_have_lost(const struct members *m, size_t block)
+bool raid_set_is_block_lost(const struct raid_set *m, size_t block)
 {
 	size_t bad = 0;
 
@@ -142,7 +142,7 @@ bool members_have_lost(const struct members *m, size_t block)
 }
 
 /* 1 where the block is whole, 0 where it is not, or a negative errno. */
-static int check_block(const struct members *m, size_t f, size_t block, int fd, char *piece)
+static int check_block(const struct raid_set *m, size_t f, size_t block, int fd, char *piece)
 {
 	const struct parity_file *file = &m->set->files[f];
 	uint64_t at = block * m->set->block_size, left = file->size - at;
@@ -151,7 +151,7 @@ static int check_block(const struct members *m, size_t f, size_t block, int fd, 
 	left = left < m->set->block_size ? left : m->set->block_size;
 	while (left > 0) {
 		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
-		int64_t n = fd_read_at(fd, piece, size, members_offset(m, f) + at);
+		int64_t n = fd_read_at(fd, piece, size, raid_set_offset(m, f) + at);
 
 		if (n < 0)
 			return (int)n;
@@ -166,7 +166,7 @@ static int check_block(const struct members *m, size_t f, size_t block, int fd, 
 }
 
 /* Whether what is beside the blocks is as it must be too: the length, and the tables. */
-static bool has_good_ends(const struct members *m, size_t f, int fd)
+static bool has_intact_tables(const struct raid_set *m, size_t f, int fd)
 {
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
 	uint64_t size = m->set->files[f].size;
@@ -182,25 +182,25 @@ static bool has_good_ends(const struct members *m, size_t f, int fd)
 		  read_last_table(fd, &table) && span_equal(buf_span(&table), buf_span(&m->table));
 	buf_release(&table);
 	return is_good && (uint64_t)st.st_size ==
-				  members_offset(m, f) + size + m->table.size + PARITY_HEAD_BYTES;
+				  raid_set_offset(m, f) + size + m->table.size + PARITY_HEAD_BYTES;
 }
 
-struct job {
+struct check_job {
 	size_t file;
 	int error; /* of the last call that has failed, or 0 */
 };
 
 static void check_file(void *context, void *arg, unsigned thread)
 {
-	struct members *m = context;
-	struct job *job = arg;
+	struct raid_set *m = context;
+	struct check_job *job = arg;
 	size_t f = job->file;
 	const struct parity_file *file = &m->set->files[f];
 	int fd = fd_open(file->name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
 	char *piece;
 
 	(void)thread;
-	m->all[f].state = FILE_WHOLE;
+	m->all[f].state = FILE_INTACT;
 	if (fd < 0) {
 		memset(m->all[f].is_bad, 1, file->block_count);
 		m->all[f].state = fd == -ENOENT || fd == -ENOTDIR ? FILE_MISSING : FILE_UNREADABLE;
@@ -217,10 +217,10 @@ static void check_file(void *context, void *arg, unsigned thread)
 			continue;
 		m->all[f].is_bad[block] = 1;
 		job->error = r < 0 ? r : job->error;
-		if (m->all[f].state != FILE_BROKEN)
-			m->all[f].state = r < 0 ? FILE_BROKEN : FILE_DAMAGED;
+		if (m->all[f].state != FILE_READ_ERROR)
+			m->all[f].state = r < 0 ? FILE_READ_ERROR : FILE_DAMAGED;
 	}
-	if (m->all[f].state == FILE_WHOLE && !has_good_ends(m, f, fd))
+	if (m->all[f].state == FILE_INTACT && !has_intact_tables(m, f, fd))
 		m->all[f].state = FILE_DAMAGED;
 	mem_free(piece);
 	(void)fd_close(fd); /* opened for reading: nothing can be lost */
@@ -228,8 +228,8 @@ static void check_file(void *context, void *arg, unsigned thread)
 
 static void log_reason(void *context, void *arg)
 {
-	const struct members *m = context;
-	const struct job *job = arg;
+	const struct raid_set *m = context;
+	const struct check_job *job = arg;
 	struct err err;
 
 	if (job->error == 0)
@@ -238,14 +238,15 @@ static void log_reason(void *context, void *arg)
 	log_error("%s: %s", m->set->files[job->file].name, err.text);
 }
 
-static int load_set(struct members *m, const char *path, struct progress *progress, struct err *err)
+static int load_set(struct raid_set *m, const char *path, struct progress *progress,
+		    struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY, 0), r;
 	struct stat st;
 
-	*m = (struct members){ .set = parity_new(),
-			       .table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES),
-			       .progress = progress };
+	*m = (struct raid_set){ .set = parity_new(),
+				.table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES),
+				.progress = progress };
 	if (fd < 0)
 		return err_set_errno(err, fd);
 	if (fstat(fd, &st) == 0) /* otherwise all files count as newer, which is safe */
@@ -260,42 +261,42 @@ static int load_set(struct members *m, const char *path, struct progress *progre
 	return r;
 }
 
-static void check_files(struct members *m, uint64_t jobs)
+static void check_files(struct raid_set *m, uint64_t jobs)
 {
 	const struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
 						   .window = PARITY_DATA_MAX,
-						   .job_size = sizeof(struct job),
+						   .job_size = sizeof(struct check_job),
 						   .work = check_file,
 						   .done = log_reason,
 						   .context = m };
 	struct thread_pool *pool = thread_pool_open(&config);
 
 	for (size_t f = 0; f < m->count; f++) {
-		struct job *job = thread_pool_job(pool);
+		struct check_job *job = thread_pool_job(pool);
 
 		m->all[f].is_bad = mem_zalloc(m->set->files[f].block_count, 1);
-		*job = (struct job){ .file = f };
+		*job = (struct check_job){ .file = f };
 		progress_expect(m->progress, m->set->files[f].size);
 		thread_pool_submit(pool);
 	}
 	thread_pool_drain(pool);
 	thread_pool_free(pool);
 	for (size_t f = m->set->data_count; f < m->count; f++)
-		if (m->all[f].state == FILE_WHOLE &&
+		if (m->all[f].state == FILE_INTACT &&
 		    repair_is_later(m->mtime, m->all[f].seen.st_mtim))
 			m->mtime = m->all[f].seen.st_mtim;
 }
 
-void members_release(struct members *m)
+void raid_set_release(struct raid_set *m)
 {
 	for (size_t f = 0; f < m->count; f++)
 		mem_free(m->all[f].is_bad);
 	buf_release(&m->table);
 	parity_free(m->set);
-	*m = (struct members){ .count = 0 };
+	*m = (struct raid_set){ .count = 0 };
 }
 
-enum exit_code members_open(struct members *m, const char *path, struct progress *progress)
+enum exit_code raid_set_open(struct raid_set *m, const char *path, struct progress *progress)
 {
 	struct err err;
 	int r = load_set(m, path, progress, &err);
@@ -306,10 +307,10 @@ enum exit_code members_open(struct members *m, const char *path, struct progress
 	return exit_from_errno(r);
 }
 
-enum exit_code members_check(struct members *m, const char *folder, uint64_t jobs,
-			     struct folder_visit *visit)
+enum exit_code raid_set_check(struct raid_set *m, const char *directory, uint64_t jobs,
+			      struct chdir_scope *visit)
 {
-	if (!folder_enter(visit, folder)) {
+	if (!chdir_enter(visit, directory)) {
 		m->count = 0;
 		return EXIT_NO_INPUT;
 	}
@@ -317,7 +318,7 @@ enum exit_code members_check(struct members *m, const char *folder, uint64_t job
 	return EXIT_YES;
 }
 
-bool members_report_mismatch(const struct members *m, const char *path)
+bool raid_set_report_mismatch(const struct raid_set *m, const char *path)
 {
 	const char *other = find_other_table(m);
 

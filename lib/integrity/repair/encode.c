@@ -24,8 +24,8 @@ enum {
 
 struct batch {
 	struct gf16_sums sums;
-	char *room;
-	const char *inputs[RECODE_BATCH]; /* in room */
+	char *buffer;
+	const char *inputs[ENCODE_BATCH]; /* in room */
 	uint16_t *factors;
 	size_t first; /* slice */
 	uint64_t at;
@@ -35,7 +35,7 @@ struct batch {
 struct share {
 	const struct gf16_sums *sums; /* or NULL */
 	size_t first, end;
-	const struct recode *r;
+	const struct encode_job *r;
 	const struct batch *batch;
 };
 
@@ -74,7 +74,7 @@ static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_
 	}
 }
 
-void recode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
+void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
 	submit(pool, sums, count);
 	thread_pool_drain(pool);
@@ -82,10 +82,10 @@ void recode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t c
 
 /* What one run works with. */
 struct columns {
-	const struct recode *r;
+	const struct encode_job *r;
 	struct thread_pool *pool;
 	uint16_t *constants;
-	char **sums, *sum_room;
+	char **sums, *sum_buffer;
 	struct batch batches[2]; /* one is loaded while the other is worked on */
 	size_t size; /* of a column */
 };
@@ -106,7 +106,7 @@ static void submit_batch(struct columns *c, struct batch *b)
 /* Loads slices from *slice on until the batch is full. 0 or a negative errno. */
 static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
 {
-	const struct recode *r = c->r;
+	const struct encode_job *r = c->r;
 	struct gf16_sums *sums = &b->sums;
 	int n = 0;
 
@@ -114,8 +114,8 @@ static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_
 	b->at = at;
 	sums->size = size;
 	sums->input_count = 0;
-	for (; *slice < r->slice_count && sums->input_count < RECODE_BATCH && n >= 0; ++*slice) {
-		n = r->load(r->context, *slice, at, b->room + sums->input_count * c->size, size);
+	for (; *slice < r->slice_count && sums->input_count < ENCODE_BATCH && n >= 0; ++*slice) {
+		n = r->load(r->context, *slice, at, b->buffer + sums->input_count * c->size, size);
 		if (n <= 0)
 			continue;
 		reed_solomon_factors(c->constants[*slice], r->exponents, r->sum_count,
@@ -128,11 +128,11 @@ static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_
 /* The sums of one column over all slices. */
 static int add_column(struct columns *c, uint64_t at, size_t size)
 {
-	const struct recode *r = c->r;
+	const struct encode_job *r = c->r;
 	size_t slice = 0;
 	int result = 0;
 
-	memset(c->sum_room, 0, r->sum_count * c->size);
+	memset(c->sum_buffer, 0, r->sum_count * c->size);
 	for (size_t i = 0; slice < r->slice_count && result == 0; i ^= 1) {
 		result = load_batch(c, &c->batches[i], &slice, at, size);
 		if (result == 0)
@@ -143,7 +143,7 @@ static int add_column(struct columns *c, uint64_t at, size_t size)
 }
 
 /* As wide as memory allows: each column is another pass over the files. */
-static size_t column_size(const struct recode *r)
+static size_t column_size(const struct encode_job *r)
 {
 	size_t size = SUMS_BYTES_MAX / r->sum_count / ALIGNMENT * ALIGNMENT;
 
@@ -154,21 +154,21 @@ static size_t column_size(const struct recode *r)
 
 static void open_columns(struct columns *c)
 {
-	const struct recode *r = c->r;
+	const struct encode_job *r = c->r;
 
 	c->constants = mem_zalloc(r->slice_count, sizeof(*c->constants));
 	reed_solomon_constants(c->constants, r->slice_count);
 	c->sums = mem_zalloc(r->sum_count, sizeof(*c->sums));
-	c->sum_room = mem_alloc_aligned(ALIGNMENT, r->sum_count * c->size);
+	c->sum_buffer = mem_alloc_aligned(ALIGNMENT, r->sum_count * c->size);
 	for (size_t i = 0; i < r->sum_count; i++)
-		c->sums[i] = c->sum_room + i * c->size;
+		c->sums[i] = c->sum_buffer + i * c->size;
 	for (size_t i = 0; i < 2; i++) {
 		struct batch *b = &c->batches[i];
 
-		b->room = mem_alloc_aligned(ALIGNMENT, RECODE_BATCH * c->size);
-		for (size_t n = 0; n < RECODE_BATCH; n++)
-			b->inputs[n] = b->room + n * c->size;
-		b->factors = mem_zalloc(RECODE_BATCH * r->sum_count, sizeof(*b->factors));
+		b->buffer = mem_alloc_aligned(ALIGNMENT, ENCODE_BATCH * c->size);
+		for (size_t n = 0; n < ENCODE_BATCH; n++)
+			b->inputs[n] = b->buffer + n * c->size;
+		b->factors = mem_zalloc(ENCODE_BATCH * r->sum_count, sizeof(*b->factors));
 		b->sums = (struct gf16_sums){ .outputs = c->sums,
 					      .inputs = b->inputs,
 					      .factors = b->factors,
@@ -180,14 +180,14 @@ static void release_columns(struct columns *c)
 {
 	mem_free(c->constants);
 	mem_free(c->sums);
-	mem_free(c->sum_room);
+	mem_free(c->sum_buffer);
 	for (size_t i = 0; i < 2; i++) {
-		mem_free(c->batches[i].room);
+		mem_free(c->batches[i].buffer);
 		mem_free(c->batches[i].factors);
 	}
 }
 
-int recode_run(const struct recode *r)
+int encode_run(const struct encode_job *r)
 {
 	struct thread_pool_config config = { .threads = thread_pool_threads(r->jobs),
 					     .window = WINDOW,

@@ -11,10 +11,10 @@
 struct thread_pool;
 
 enum {
-	RECODE_BATCH = 32 /* slices that are loaded before their products are added */
+	ENCODE_BATCH = 32 /* slices that are loaded before their products are added */
 };
 
-struct recode {
+struct encode_job {
 	uint64_t jobs; /* threads; 0: one for each processor */
 	size_t slice_count;
 	uint64_t slice_size;
@@ -28,7 +28,7 @@ struct recode {
 	int (*load)(void *context, size_t slice, uint64_t at, char *to, size_t size);
 	/*
 	 * NULL, or called on a thread of the pool for the slices from `first` on, at most
-	 * RECODE_BATCH, once they are loaded; for each of them in the order of its bytes. Only
+	 * ENCODE_BATCH, once they are loaded; for each of them in the order of its bytes. Only
 	 * where each slice takes part.
 	 */
 	void (*loaded)(void *context, size_t first, const char *const *rows, size_t count,
@@ -39,11 +39,11 @@ struct recode {
 };
 
 /* 0, or the first error of a callback. */
-int recode_run(const struct recode *r) __attribute__((warn_unused_result));
+int encode_run(const struct encode_job *r) __attribute__((warn_unused_result));
 
 struct gf16_sums;
 
 /* gf16_add for `count` outputs, on all threads of the pool. */
-void recode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count);
+void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count);
 
 #endif

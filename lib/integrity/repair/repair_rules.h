@@ -13,10 +13,10 @@
 
 /* The result of verifying one file of a set. The last two states are I/O errors. */
 enum file_state {
-	FILE_WHOLE,
+	FILE_INTACT,
 	FILE_DAMAGED,
 	FILE_MISSING,
-	FILE_BROKEN, /* parts of the file cannot be read */
+	FILE_READ_ERROR, /* parts of the file cannot be read */
 	FILE_UNREADABLE /* the file cannot be read at all, so it is not repaired */
 };
 

@@ -36,19 +36,19 @@ static void warn(const char *path, const char *what)
 	log_warning("%s: %s: %s", path, what, err.text);
 }
 
-static size_t start_below(const char *path, const char *folder)
+static size_t relative_start(const char *path, const char *directory)
 {
-	size_t size = strlen(folder);
+	size_t size = strlen(directory);
 
-	while (size > 0 && folder[size - 1] == '/')
+	while (size > 0 && directory[size - 1] == '/')
 		size--;
-	return strncmp(path, folder, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
+	return strncmp(path, directory, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
 }
 
 /* Makes the folders that lead to path, below `folder`. */
-static int make_folders(char *path, const char *folder)
+static int make_directories(char *path, const char *directory)
 {
-	for (char *slash = strchr(path + start_below(path, folder), '/'); slash != NULL;
+	for (char *slash = strchr(path + relative_start(path, directory), '/'); slash != NULL;
 	     slash = strchr(slash + 1, '/')) {
 		int error = 0;
 
@@ -62,10 +62,10 @@ static int make_folders(char *path, const char *folder)
 	return 0;
 }
 
-static int count_links(const char *path, const char *folder, int *count, struct err *err);
+static int count_links(const char *path, const char *directory, int *count, struct err *err);
 
 /* Where a link leads, there may be more. */
-static int count_link(const char *link, const struct stat *st, const char *folder, int *count,
+static int count_link(const char *link, const struct stat *st, const char *directory, int *count,
 		      struct err *err)
 {
 	char *target, *dir, *next;
@@ -85,7 +85,7 @@ static int count_link(const char *link, const struct stat *st, const char *folde
 	next = size > 0 && target[0] == '/'
 		       ? mem_copy(target, (size_t)size)
 		       : path_join(span_str(dir), span_of(target, size < 0 ? 0 : (size_t)size));
-	r = count_links(next, folder, count, err);
+	r = count_links(next, directory, count, err);
 	mem_free(next);
 	mem_free(dir);
 	mem_free(target);
@@ -93,27 +93,27 @@ static int count_link(const char *link, const struct stat *st, const char *folde
 }
 
 /* Adds how many links are on the way; -EPERM where one is another user's. */
-static int count_links(const char *path, const char *folder, int *count, struct err *err)
+static int count_links(const char *path, const char *directory, int *count, struct err *err)
 {
 	size_t size = strlen(path);
 	int r = 0;
 
-	for (size_t end = start_below(path, folder); end <= size && r == 0; end++) {
+	for (size_t end = relative_start(path, directory); end <= size && r == 0; end++) {
 		char *part = end == size || path[end] == '/' ? mem_copy(path, end) : NULL;
 		struct stat st;
 
 		if (part != NULL && lstat(part, &st) == 0 && S_ISLNK(st.st_mode))
-			r = count_link(part, &st, folder, count, err);
+			r = count_link(part, &st, directory, count, err);
 		mem_free(part);
 	}
 	return r;
 }
 
-bool restore_is_linked(const char *path, const char *folder)
+bool restore_is_linked(const char *path, const char *directory)
 {
 	int count = 0;
 
-	return count_links(path, folder, &count, NULL) < 0 || count > 0;
+	return count_links(path, directory, &count, NULL) < 0 || count > 0;
 }
 
 bool restore_has_changed(const struct stat *a, const struct stat *b)
@@ -185,46 +185,46 @@ void restore_restrict(int fd, const char *path, const struct stat *files, size_t
 }
 
 /* Mode and owner of a file that is lost. */
-static int adopt_model(int fd, const struct restore_place *place)
+static int copy_mode_and_owner(int fd, const struct restore_target *target)
 {
 	struct stat model;
 
-	if (stat(place->renamed != NULL ? place->renamed : place->set, &model) < 0)
+	if (stat(target->renamed != NULL ? target->renamed : target->set, &model) < 0)
 		return -errno;
-	if (place->renamed == NULL || fchown(fd, model.st_uid, model.st_gid) < 0)
+	if (target->renamed == NULL || fchown(fd, model.st_uid, model.st_gid) < 0)
 		return restrict_mode(fd, &model);
 	return fchmod(fd, model.st_mode & 0777) < 0 ? -errno : 0;
 }
 
-int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
+int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 {
-	struct span name = span_str(place->path);
-	int links = 0, error = count_links(place->path, place->folder, &links, err);
+	struct span name = span_str(target->path);
+	int links = 0, error = count_links(target->path, target->directory, &links, err);
 
 	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = links > 0 };
 	if (error < 0)
 		return error;
-	if (realpath(place->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
+	if (realpath(target->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
 		memset(&r->old, 0, sizeof(r->old));
 		if (name.len >= sizeof(r->path))
 			return err_set_errno(err, -ENAMETOOLONG);
 		memcpy(r->path, name.data, name.len + 1);
-		error = make_folders(r->path, place->folder);
+		error = make_directories(r->path, target->directory);
 	}
-	if (error == 0 && restore_has_changed(place->seen, &r->old))
+	if (error == 0 && restore_has_changed(target->seen, &r->old))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
-	r->mtime = restore_mtime(&r->old, place->set_time);
+	r->mtime = restore_mtime(&r->old, target->set_time);
 	error = error < 0 ? err_set_errno(err, error)
-			  : file_replace_open(&r->file, place->path, err);
+			  : file_replace_open(&r->file, target->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
 		copy_attributes(r->path, r->file.fd);
-	else if (error == 0 && adopt_model(r->file.fd, place) < 0)
+	else if (error == 0 && copy_mode_and_owner(r->file.fd, target) < 0)
 		warn(r->path, "it has the mode of any new file");
 	return error;
 }
 
 /* How much of the path leaves room for what is put behind it, in whole characters of UTF-8. */
-static int stem_of_copy(const char *path)
+static int copy_stem_size(const char *path)
 {
 	const char *name = path_name(path);
 	size_t size = strnlen(name, NAME_MAX - strlen(".damaged-999"));
@@ -237,7 +237,7 @@ static int stem_of_copy(const char *path)
 /* Gives the damaged file a second name, so that it stays when the first is taken. */
 static int keep_copy(struct restore *r, struct err *err)
 {
-	int error = -EEXIST, stem = stem_of_copy(r->path);
+	int error = -EEXIST, stem = copy_stem_size(r->path);
 
 	for (unsigned i = 1; error == -EEXIST && i < COPIES_MAX; i++) {
 		struct buf name = BUF_INIT(PATH_MAX);
@@ -258,8 +258,8 @@ static int keep_copy(struct restore *r, struct err *err)
 
 int restore_commit(struct restore *r, struct err *err)
 {
-	bool is_there = r->old.st_nlink > 0;
-	const struct timespec times[2] = { is_there ? r->old.st_atim : r->mtime, r->mtime };
+	bool exists = r->old.st_nlink > 0;
+	const struct timespec times[2] = { exists ? r->old.st_atim : r->mtime, r->mtime };
 	struct stat now;
 	int error;
 
@@ -272,8 +272,8 @@ int restore_commit(struct restore *r, struct err *err)
 		memset(&now, 0, sizeof(now));
 	if (restore_has_changed(&r->old, &now))
 		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
-	error = is_there ? writers_refuse(r->path, err) : 0; /* it would write on into the copy */
-	if (error == 0 && is_there)
+	error = exists ? writers_check_none(r->path, err) : 0; /* it would write on into the copy */
+	if (error == 0 && exists)
 		error = keep_copy(r, err);
 	return error < 0 ? error : file_replace_commit(&r->file, err);
 }
@@ -333,10 +333,10 @@ void restore_release(struct restore *r)
 	r->copy = NULL;
 }
 
-void restore_end_copies(char **copies, size_t count, bool is_purging, bool is_whole,
-			const char *subject)
+void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is_intact,
+			   const char *subject)
 {
-	bool removes = is_purging && is_whole;
+	bool removes = is_purging && is_intact;
 
 	if (count == 1 && !removes)
 		log_warning("%s: the damaged file is kept as %s: remove it once you do not need it",

@@ -35,9 +35,10 @@ struct restore {
 /* Whether a file is another one, or was written, between the two. Links to it may have changed. */
 bool restore_has_changed(const struct stat *a, const struct stat *b);
 
-struct restore_place {
+struct restore_target {
 	const char *path;
-	const char *folder; /* where the names of the set start: path begins with it, if at all */
+	const char
+		*directory; /* where the names of the set start: path begins with it, if at all */
 	const struct stat *seen; /* what was found damaged; zeros: there was no file */
 	struct timespec set_time; /* mtime of the set */
 	/* Where there is no file: */
@@ -58,21 +59,21 @@ struct timespec restore_mtime(const struct stat *old, struct timespec set_time);
 void restore_restrict(int fd, const char *path, const struct stat *files, size_t count);
 
 /* Whether a part of the path below `folder` is a symbolic link. */
-bool restore_is_linked(const char *path, const char *folder);
+bool restore_is_linked(const char *path, const char *directory);
 
 /*
  * Makes the folders that lead to a lost file. Follows no link below the folder but those of this
  * user and root: whoever makes one chooses where is written. Refuses a file that is not the one
  * that was seen. Release it also after an error.
  */
-int restore_open(struct restore *r, const struct restore_place *place, struct err *err)
+int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 	__attribute__((warn_unused_result));
 /* Replaces nothing that was written, or came there, since `old`, or that is open for writing. */
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * r->copy, for restore_end_copies. NULL where there is none; and where it would be removed, but may
- * be another file or a later version: a link has led to it, or its size suggests an edit.
+ * Take ownership of r->copy, to pass it to restore_finish_copies. Return NULL if there is no copy,
+ * or if --purge must spare it because a link led to it or its size suggests an edit.
  */
 char *restore_detach_copy(struct restore *r, const struct repair_config *config);
 void restore_release(struct restore *r);
@@ -81,7 +82,7 @@ void restore_release(struct restore *r);
  * At the end of a repair: removes the damaged copies where that was asked for and nothing needs
  * them any more, else says what they are called. `subject` is what was repaired. Frees them all.
  */
-void restore_end_copies(char **copies, size_t count, bool is_purging, bool is_whole,
-			const char *subject);
+void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is_intact,
+			   const char *subject);
 
 #endif

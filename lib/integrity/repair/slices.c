@@ -50,7 +50,7 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 
 	if (at == 0)
 		md5_rows_begin(states);
-	for (size_t i = 0; i < SLICES_AT_ONCE; i++) {
+	for (size_t i = 0; i < SLICES_BATCH; i++) {
 		all[i] = rows[i < count ? i : 0]; /* the result of those behind count is dropped */
 		if (at > 0)
 			states[i] = results[i < count ? i : 0].md5;
@@ -63,22 +63,22 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 		results[i].md5 = states[i];
 }
 
-void slice_run_hash(struct slice_run *run, char *room)
+void slice_run_hash(struct slice_run *run, char *buffer)
 {
 	struct slice_reader reader = SLICE_READER_INIT(run->progress);
-	const char *rows[SLICES_AT_ONCE];
+	const char *rows[SLICES_BATCH];
 	size_t size;
 
-	for (size_t i = 0; i < SLICES_AT_ONCE; i++)
-		rows[i] = room + i * SLICES_ROW_BYTES;
+	for (size_t i = 0; i < SLICES_BATCH; i++)
+		rows[i] = buffer + i * SLICES_ROW_BYTES;
 	for (uint64_t at = 0; at < run->slice_size && run->error == 0; at += size) {
 		uint64_t left = run->slice_size - at;
 
 		size = left < SLICES_STRIP_BYTES ? (size_t)left : SLICES_STRIP_BYTES;
 		for (size_t i = 0; i < run->count && run->error == 0; i++)
-			run->error = slice_read(&reader, run->path,
-						(run->first + i) * run->slice_size + at,
-						run->file_size, room + i * SLICES_ROW_BYTES, size);
+			run->error = slice_read(
+				&reader, run->path, (run->first + i) * run->slice_size + at,
+				run->file_size, buffer + i * SLICES_ROW_BYTES, size);
 		if (run->error == 0)
 			slices_hash(run->results, rows, run->count, at, size, run->slice_size);
 	}

@@ -12,11 +12,11 @@
 #include "codec/manifest/par2.h"
 
 enum {
-	SLICES_AT_ONCE = MD5_ROWS,
+	SLICES_BATCH = MD5_ROWS,
 	SLICES_STRIP_BYTES = 32 << 10,
 	SLICES_ROW_BYTES =
 		SLICES_STRIP_BYTES + 64, /* so that they use different sets of the cache */
-	SLICES_ROOM_BYTES = SLICES_AT_ONCE * SLICES_ROW_BYTES
+	SLICES_BUFFER_BYTES = SLICES_BATCH * SLICES_ROW_BYTES
 };
 
 /* Reads parts of many files; the file that was read last stays open. */
@@ -26,9 +26,9 @@ struct slice_reader {
 	struct progress *progress; /* or NULL */
 };
 
-#define SLICE_READER_INIT(whose_progress) \
+#define SLICE_READER_INIT(progress_meter) \
 	{ \
-		.fd = -1, .path = NULL, .progress = (whose_progress) \
+		.fd = -1, .path = NULL, .progress = (progress_meter) \
 	}
 
 /*
@@ -40,7 +40,7 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 void slice_reader_release(struct slice_reader *r);
 
 /*
- * Adds bytes at..at + size of `count` slices, at most SLICES_AT_ONCE, to their MD5s, which are
+ * Adds bytes at..at + size of `count` slices, at most SLICES_BATCH, to their MD5s, which are
  * ready with the last byte of a slice. size is a multiple of 64, but for the last one.
  */
 void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
@@ -50,13 +50,13 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 struct slice_run {
 	const char *path;
 	uint64_t file_size, slice_size;
-	size_t first, count; /* at most SLICES_AT_ONCE */
+	size_t first, count; /* at most SLICES_BATCH */
 	struct par2_slice *results;
 	struct progress *progress; /* or NULL */
 	int error; /* 0 or a negative errno */
 };
 
-/* room has SLICES_ROOM_BYTES. */
-void slice_run_hash(struct slice_run *run, char *room);
+/* room has SLICES_BUFFER_BYTES. */
+void slice_run_hash(struct slice_run *run, char *buffer);
 
 #endif

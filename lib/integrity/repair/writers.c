@@ -26,13 +26,13 @@ static bool is_local(int fd)
 					  ZFS_MAGIC,        F2FS_SUPER_MAGIC,     MSDOS_SUPER_MAGIC,
 					  TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC };
 	struct statfs fs;
-	bool is_there = false;
+	bool exists = false;
 
 	if (fstatfs(fd, &fs) < 0)
 		return false;
 	for (size_t i = 0; i < sizeof(local) / sizeof(local[0]); i++)
-		is_there |= (uint32_t)fs.f_type == local[i];
-	return is_there;
+		exists |= (uint32_t)fs.f_type == local[i];
+	return exists;
 }
 
 /* Who breaks a lease sends a signal: SIGIO would end the process, and SIGURG does nothing. */
@@ -43,7 +43,7 @@ static int get_lease(int fd)
 	return fcntl(fd, F_SETSIG, SIGURG) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 ? -errno : 0;
 }
 
-int writers_refuse(const char *path, struct err *err)
+int writers_check_none(const char *path, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
 	int r = fd < 0 ? fd : get_lease(fd);

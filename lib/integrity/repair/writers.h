@@ -12,7 +12,7 @@
  * -EBUSY where a program has it open for writing, or mapped so; else 0. That is known to the owner
  * of the file and to root, on a local file system.
  */
-int writers_refuse(const char *path, struct err *err) __attribute__((warn_unused_result));
+int writers_check_none(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /* Begins to note who closes the file after writing. A descriptor for fd_close, or -1. */
 int writers_watch(const char *path);

@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-bool folder_enter(struct folder_visit *v, const char *dir)
+bool chdir_enter(struct chdir_scope *v, const char *dir)
 {
 	struct err err;
 	int r;
@@ -29,13 +29,13 @@ bool folder_enter(struct folder_visit *v, const char *dir)
 	}
 	if (r == 0)
 		return true;
-	folder_leave(v);
+	chdir_leave(v);
 	(void)err_set_errno(&err, r);
 	log_error("-C %s: %s", dir, err.text);
 	return false;
 }
 
-void folder_leave(struct folder_visit *v)
+void chdir_leave(struct chdir_scope *v)
 {
 	/* It was the current folder a moment ago. */
 	if (v->left >= 0 && fchdir(v->left) < 0)

@@ -9,12 +9,12 @@
 
 #include "cli/opt.h"
 
-struct folder_visit {
+struct chdir_scope {
 	int left; /* private: the folder that was left, or -1 */
 };
 
 /* A row of an option table. */
-#define FOLDER_OPTION(config, member) \
+#define CHDIR_OPTION(config, member) \
 	{ \
 		.name = "directory", .letter = 'C', .kind = OPT_TEXT, .argument = "DIR", \
 		.hint = OPT_HINT_DIR, .offset = offsetof(struct config, member), \
@@ -22,7 +22,7 @@ struct folder_visit {
 	}
 
 /* dir may be NULL: then nothing is done. False, with a message, where it cannot be entered. */
-bool folder_enter(struct folder_visit *v, const char *dir);
-void folder_leave(struct folder_visit *v);
+bool chdir_enter(struct chdir_scope *v, const char *dir);
+void chdir_leave(struct chdir_scope *v);
 
 #endif

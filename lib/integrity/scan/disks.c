@@ -30,17 +30,17 @@ struct device {
 };
 
 struct disks {
-	const char *folder;
+	const char *directory;
 	pthread_mutex_t lock;
 	struct device devices[DEVICES_MAX];
 	size_t count;
 };
 
-struct disks *disks_new(const char *folder)
+struct disks *disks_new(const char *directory)
 {
 	struct disks *d = mem_zalloc(1, sizeof(*d));
 
-	d->folder = folder;
+	d->directory = directory;
 	pthread_mutex_init(&d->lock, NULL);
 	return d;
 }
@@ -58,9 +58,9 @@ void disks_free(struct disks *d)
 }
 
 /* Whether the folder has a file of this name that begins with one of the words. */
-static bool begins(const char *folder, const char *name, const char *const *words)
+static bool file_starts_with(const char *directory, const char *name, const char *const *words)
 {
-	char *path = path_join(span_str(folder), span_str(name));
+	char *path = path_join(span_str(directory), span_str(name));
 	struct buf value = BUF_INIT(VALUE_BYTES);
 	bool is_read = file_read(path, &value, NULL) == 0, is_found = false;
 
@@ -71,32 +71,34 @@ static bool begins(const char *folder, const char *name, const char *const *word
 	return is_found;
 }
 
-static bool has(const char *folder, const char *name)
+static bool has_file(const char *directory, const char *name)
 {
-	return begins(folder, name, (const char *const[]){ "", NULL });
+	return file_starts_with(directory, name, (const char *const[]){ "", NULL });
 }
 
 /* Those of virtio and Xen, and loop devices, have no model. */
-static bool is_spinning(const char *folder)
+static bool is_spinning(const char *directory)
 {
 	static const char *const virtual[] = { "QEMU",   "VMware",  "VBOX",    "Msft",
 					       "Google", "NUTANIX", "Virtual", NULL };
 
-	return begins(folder, "queue/rotational", (const char *const[]){ "1", NULL }) &&
-	       has(folder, "device/model") && !begins(folder, "device/model", virtual) &&
-	       !begins(folder, "device/vendor", virtual);
+	return file_starts_with(directory, "queue/rotational",
+				(const char *const[]){ "1", NULL }) &&
+	       has_file(directory, "device/model") &&
+	       !file_starts_with(directory, "device/model", virtual) &&
+	       !file_starts_with(directory, "device/vendor", virtual);
 }
 
 /* The folder of what a partition or a volume is on; NULL for a disk. */
-static char *find_beneath(const char *folder)
+static char *find_parent_device(const char *directory)
 {
 	char *members, *first = NULL;
 	const struct dirent *entry;
 	DIR *dir;
 
-	if (has(folder, "partition"))
-		return path_dir(folder);
-	members = path_join(span_str(folder), SPAN_LITERAL("slaves"));
+	if (has_file(directory, "partition"))
+		return path_dir(directory);
+	members = path_join(span_str(directory), SPAN_LITERAL("slaves"));
 	dir = opendir(members);
 	while (dir != NULL && first == NULL && (entry = readdir(dir)) != NULL)
 		if (entry->d_name[0] != '.')
@@ -108,16 +110,16 @@ static char *find_beneath(const char *folder)
 }
 
 /* The real path of the folder of the spinning disk beneath a device, or NULL. */
-static char *find_disk(const char *folder, dev_t number)
+static char *find_disk(const char *directory, dev_t number)
 {
 	struct buf start = BUF_INIT(PATH_MAX);
 	char real[PATH_MAX], *path;
 
-	buf_addf(&start, "%s/%u:%u", folder, major(number), minor(number));
+	buf_addf(&start, "%s/%u:%u", directory, major(number), minor(number));
 	path = buf_detach(&start, NULL);
 	for (unsigned layer = 0; layer < LAYERS_MAX && realpath(path, real) != NULL; layer++) {
 		mem_free(path);
-		path = find_beneath(real);
+		path = find_parent_device(real);
 		if (path == NULL)
 			return is_spinning(real) ? mem_copy(real, strlen(real)) : NULL;
 	}
@@ -130,7 +132,7 @@ static void add_device(struct disks *d, dev_t number)
 	struct device *new = &d->devices[d->count++], *same = d->devices;
 
 	new->number = number;
-	new->disk = find_disk(d->folder, number);
+	new->disk = find_disk(d->directory, number);
 	pthread_mutex_init(&new->own, NULL);
 	if (new->disk == NULL)
 		return;

@@ -12,12 +12,12 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
-#define DISKS_FOLDER "/sys/dev/block"
+#define DISKS_DIRECTORY "/sys/dev/block"
 
 struct disks;
 
-/* folder describes devices as DISKS_FOLDER does; it is not copied. */
-struct disks *disks_new(const char *folder);
+/* folder describes devices as DISKS_DIRECTORY does; it is not copied. */
+struct disks *disks_new(const char *directory);
 void disks_free(struct disks *d); /* NULL is fine */
 
 /*

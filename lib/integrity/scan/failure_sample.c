@@ -13,7 +13,7 @@ enum {
 	NAMES_MAX = 5
 };
 
-void first_names_add(struct first_names *n, const char *path)
+void failure_sample_add(struct failure_sample *n, const char *path)
 {
 	static const char more[] = " and more";
 
@@ -29,12 +29,12 @@ void first_names_add(struct first_names *n, const char *path)
 	n->count++;
 }
 
-const char *first_names_text(const struct first_names *n)
+const char *failure_sample_text(const struct failure_sample *n)
 {
 	return n->text.size == 0 ? "" : n->text.data;
 }
 
-void first_names_release(struct first_names *n)
+void failure_sample_release(struct failure_sample *n)
 {
 	buf_release(&n->text);
 	n->count = 0;

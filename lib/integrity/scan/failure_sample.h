@@ -9,17 +9,17 @@
 
 #include "base/buf.h"
 
-struct first_names {
+struct failure_sample {
 	struct buf text; /* private, as the rest; zeroed at the start */
 	unsigned count;
 	bool is_full;
 };
 
-void first_names_add(struct first_names *n, const char *path);
+void failure_sample_add(struct failure_sample *n, const char *path);
 
 /* ": a, b", with " and more" behind the fifth; "" where there is none. */
-const char *first_names_text(const struct first_names *n);
+const char *failure_sample_text(const struct failure_sample *n);
 
-void first_names_release(struct first_names *n);
+void failure_sample_release(struct failure_sample *n);
 
 #endif

@@ -28,7 +28,7 @@ enum {
 
 struct hasher {
 	const struct hasher_config *config;
-	struct many_files many;
+	struct hash_many many;
 	char *block; /* of a large file; allocated at first use */
 	struct digest *digests[DIGEST_COUNT]; /* opened at first use */
 	struct checksum_run checksum;
@@ -48,7 +48,7 @@ void hasher_free(struct hasher *h)
 		return;
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		digest_free(h->digests[id]);
-	many_files_release(&h->many);
+	hash_many_release(&h->many);
 	mem_free(h->block);
 	mem_free(h);
 }
@@ -93,7 +93,7 @@ static int finish_digests(struct hasher *h, struct hash_job *job)
 	return r;
 }
 
-static void add_block(struct hasher *h, const struct hash_job *job, size_t size)
+static void hash_block(struct hasher *h, const struct hash_job *job, size_t size)
 {
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		if ((job->algs >> id & 1) != 0)
@@ -110,7 +110,7 @@ static int read_blocks(struct hasher *h, struct hash_job *job, int fd)
 
 	job->size = 0;
 	while ((n = fd_read_full(fd, h->block, BLOCK_BYTES)) > 0) {
-		add_block(h, job, (size_t)n);
+		hash_block(h, job, (size_t)n);
 		job->size += (uint64_t)n;
 		if (n < BLOCK_BYTES)
 			break;
@@ -143,7 +143,7 @@ static bool has_parts(const struct hasher *h, const struct stat *st)
 {
 	return S_ISREG(st->st_mode) &&
 	       (st->st_size >= HASH_PARTS_BYTES_MIN ||
-		(h->config->reading != HASH_USUAL && st->st_size > 0 && st->st_blocks > 0));
+		(h->config->reading != HASH_CACHED && st->st_size > 0 && st->st_blocks > 0));
 }
 
 /* The same as read_once. A small file costs a spinning disk one move of its head in any case. */
@@ -174,7 +174,7 @@ static int read_once(struct hasher *h, struct hash_job *job, int fd)
 
 	if (fstat(fd, &before) < 0)
 		return err_set_errno(&job->err, -errno);
-	hash_source_note(job, &before);
+	hash_source_set_identity(job, &before);
 	r = hash_source_check(job, &before);
 	if (r == 0)
 		r = open_digests(h, job->algs, &job->err);
@@ -274,22 +274,23 @@ void hasher_run(struct hasher *h, struct hash_job *job)
 	bool can_reread = !hash_source_is_stdin(job) && job->source != HASH_FETCHED;
 
 	if (!can_reread) {
-		job->algs |= job->algs_else;
-		job->algs_else = 0;
+		job->algs |= job->algs_fallback;
+		job->algs_fallback = 0;
 	}
 	run_once(h, job, can_reread);
-	if (job->verdict == HASH_DONE && job->algs_else != 0 && hash_match(job) == DIGEST_COUNT) {
-		job->algs = job->algs_else;
+	if (job->verdict == HASH_DONE && job->algs_fallback != 0 &&
+	    hash_match(job) == DIGEST_COUNT) {
+		job->algs = job->algs_fallback;
 		run_once(h, job, can_reread);
 	}
 }
 
-bool hasher_keep(struct hasher *h, struct hash_job *job)
+bool hasher_enqueue(struct hasher *h, struct hash_job *job)
 {
-	return h->config->reading == HASH_USUAL && many_files_add(&h->many, job);
+	return h->config->reading == HASH_CACHED && hash_many_add(&h->many, job);
 }
 
-unsigned hasher_count_kept(const struct hasher *h)
+unsigned hasher_count_queued(const struct hasher *h)
 {
 	return h->many.count;
 }
@@ -311,11 +312,11 @@ static void hash_text(struct hasher *h, struct hash_job *job, enum digest_id id,
 /* One digest of those of these files that want it. */
 static void hash_pieces(struct hasher *h, uint32_t files, enum digest_id id)
 {
-	struct digest_piece pieces[MANY_FILES_MAX];
+	struct digest_piece pieces[HASH_MANY_MAX];
 	size_t count = 0;
 
 	for (unsigned i = 0; i < h->many.count; i++) {
-		struct many_file *f = &h->many.files[i];
+		struct hash_many_file *f = &h->many.files[i];
 
 		if ((files >> i & 1) == 0 || (f->job->algs >> id & 1) == 0)
 			continue;
@@ -333,12 +334,12 @@ static void hash_pieces(struct hasher *h, uint32_t files, enum digest_id id)
 }
 
 /* Whether it has none of the digests that were expected first, and others are left to try. */
-static bool begin_else(struct hash_job *job)
+static bool start_fallback(struct hash_job *job)
 {
-	if (job->verdict != HASH_DONE || job->algs_else == 0 || hash_match(job) != DIGEST_COUNT)
+	if (job->verdict != HASH_DONE || job->algs_fallback == 0 || hash_match(job) != DIGEST_COUNT)
 		return false;
-	job->algs = job->algs_else;
-	job->algs_else = 0;
+	job->algs = job->algs_fallback;
+	job->algs_fallback = 0;
 	return true;
 }
 
@@ -351,28 +352,28 @@ static void hash_checksum(struct hasher *h, struct hash_job *job, struct span te
 	checksum_end(&h->checksum, job->checksum_value);
 }
 
-struct leaving {
+struct completion {
 	struct hasher *hasher;
-	hasher_kept *fn;
+	hasher_done_fn *fn;
 	void *context;
 };
 
 /* The bytes of a long file are gone: for other digests it is read again. */
-static void leave(void *context, struct many_file *f)
+static void complete_file(void *context, struct hash_many_file *f)
 {
-	const struct leaving *l = context;
+	const struct completion *l = context;
 
-	if (f->has_failed || begin_else(f->job))
+	if (f->has_failed || start_fallback(f->job))
 		hasher_run(l->hasher, f->job);
 	l->fn(l->context, f->job);
 }
 
-void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context)
+void hasher_run_queued(struct hasher *h, hasher_done_fn *fn, void *context)
 {
-	struct many_files *m = &h->many;
+	struct hash_many *m = &h->many;
 	uint32_t files = 0;
 
-	many_files_read(m);
+	hash_many_read(m);
 	for (unsigned i = 0; i < m->count; i++) {
 		files |= (uint32_t)!m->files[i].has_failed << i;
 		m->files[i].job->verdict = HASH_DONE;
@@ -383,13 +384,13 @@ void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context)
 			hash_pieces(h, files, id);
 		files = 0;
 		for (unsigned i = 0; i < m->count; i++) {
-			struct many_file *f = &m->files[i];
+			struct hash_many_file *f = &m->files[i];
 
-			if (f->is_long || !begin_else(f->job))
+			if (f->is_long || !start_fallback(f->job))
 				continue;
 			memset(f->streams, 0, sizeof(f->streams));
 			files |= (uint32_t)1 << i;
 		}
 	}
-	many_files_leave(m, leave, &(struct leaving){ h, fn, context });
+	hash_many_end_round(m, complete_file, &(struct completion){ h, fn, context });
 }

@@ -17,7 +17,7 @@
 
 enum {
 	HASH_SHORT_PATH_BYTES = 144,
-	MANY_FILES_MAX = 16, /* that a hasher keeps */
+	HASH_MANY_MAX = 16, /* that a hasher keeps */
 	SMALL_FILE_BYTES = 64 << 10 /* at most: it is read in one piece */
 };
 
@@ -42,7 +42,7 @@ struct hash_job {
 	char *path; /* "-" is standard input */
 	enum hash_source source;
 	uint32_t algs; /* bits (1 << id); all are computed in one read */
-	uint32_t algs_else; /* computed instead where none of algs gives what is expected */
+	uint32_t algs_fallback; /* computed instead where none of algs gives what is expected */
 	enum hash_verdict verdict; /* a result */
 	uint64_t size; /* a result: bytes read */
 	dev_t device; /* results, with inode: the file that was read */
@@ -60,11 +60,11 @@ struct hash_job {
 
 /* What all hashers have in common. */
 struct hasher_config {
-	enum hash_reading reading;
+	enum hash_cache_mode reading;
 	struct progress *progress; /* or NULL */
 	atomic_int *idle; /* threads that have nothing to do: large files may have them */
 	struct disks *disks; /* NULL: spinning disks are read as all others */
-	bool keeps_open; /* each may have MANY_FILES_MAX files open, and one more */
+	bool keeps_open; /* each may have HASH_MANY_MAX files open, and one more */
 };
 
 struct hasher;
@@ -82,17 +82,17 @@ void hasher_run(struct hasher *h, struct hash_job *job);
 
 /*
  * Several files together, which is faster. Begins with this one and keeps the job; false where it
- * must run by itself, after those that are kept. Only while fewer than MANY_FILES_MAX are kept.
+ * must run by itself, after those that are kept. Only while fewer than HASH_MANY_MAX are kept.
  */
-bool hasher_keep(struct hasher *h, struct hash_job *job);
-unsigned hasher_count_kept(const struct hasher *h);
+bool hasher_enqueue(struct hasher *h, struct hash_job *job);
+unsigned hasher_count_queued(const struct hasher *h);
 
 /*
  * Goes on with all that are kept, for a piece of each. Gives those that have their results then to
  * fn: the hasher has forgotten them.
  */
-typedef void hasher_kept(void *context, struct hash_job *job);
-void hasher_hash_kept(struct hasher *h, hasher_kept *fn, void *context);
+typedef void hasher_done_fn(void *context, struct hash_job *job);
+void hasher_run_queued(struct hasher *h, hasher_done_fn *fn, void *context);
 
 /* The algorithm whose digest is the expected one; DIGEST_COUNT where none is. */
 enum digest_id hash_match(const struct hash_job *job);

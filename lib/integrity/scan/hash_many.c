@@ -30,7 +30,8 @@ static bool has_lanes(const struct hash_job *job)
 }
 
 /* While a thread is idle, a long file is done sooner by that one. */
-static bool is_wanted(const struct many_files *m, const struct hash_job *job, const struct stat *st)
+static bool should_batch(const struct hash_many *m, const struct hash_job *job,
+			 const struct stat *st)
 {
 	const struct hasher_config *c = m->config;
 
@@ -42,11 +43,11 @@ static bool is_wanted(const struct many_files *m, const struct hash_job *job, co
 }
 
 /* False where it could not be read, or is not the same before and after. */
-static bool read_piece(struct many_files *m, struct many_file *f)
+static bool read_piece(struct hash_many *m, struct hash_many_file *f)
 {
 	uint64_t left = (uint64_t)f->before.st_size - f->job->size;
 	size_t size = f->is_long && left > PIECE_BYTES ? PIECE_BYTES : (size_t)left;
-	char *to = m->room + m->used;
+	char *to = m->buffer + m->used;
 	bool is_good = fd_read_at(f->fd, to, size, f->job->size) == (int64_t)size;
 	struct stat after;
 
@@ -67,30 +68,30 @@ static bool read_piece(struct many_files *m, struct many_file *f)
 	return true;
 }
 
-bool many_files_add(struct many_files *m, struct hash_job *job)
+bool hash_many_add(struct hash_many *m, struct hash_job *job)
 {
-	struct many_file *f = &m->files[m->count];
+	struct hash_many_file *f = &m->files[m->count];
 
-	assert(m->count < MANY_FILES_MAX);
-	*f = (struct many_file){ .job = job };
+	assert(m->count < HASH_MANY_MAX);
+	*f = (struct hash_many_file){ .job = job };
 	/* Opening something else than a file may wait for somebody: what is here comes first. */
 	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
 	    (job->source != HASH_WALKED &&
-	     (stat(job->path, &f->before) < 0 || !is_wanted(m, job, &f->before))))
+	     (stat(job->path, &f->before) < 0 || !should_batch(m, job, &f->before))))
 		return false;
 	__builtin_prefetch(&job->checksum.kind); /* it comes while the kernel works */
 	f->fd = hash_source_open_regular(job);
 	if (f->fd < 0)
 		return false;
 	if (job->source == HASH_WALKED &&
-	    (fd_stat(f->fd, &f->before) < 0 || !is_wanted(m, job, &f->before))) {
+	    (fd_stat(f->fd, &f->before) < 0 || !should_batch(m, job, &f->before))) {
 		hash_source_close(f->fd);
 		return false;
 	}
-	if (m->room == NULL)
-		m->room = mem_alloc_aligned(ALIGNMENT,
-					    MANY_FILES_MAX * (SMALL_FILE_BYTES + LINE_BYTES));
-	hash_source_note(job, &f->before);
+	if (m->buffer == NULL)
+		m->buffer = mem_alloc_aligned(ALIGNMENT,
+					      HASH_MANY_MAX * (SMALL_FILE_BYTES + LINE_BYTES));
+	hash_source_set_identity(job, &f->before);
 	job->size = 0;
 	f->is_long = f->before.st_size > SMALL_FILE_BYTES;
 	if (!f->is_long && !read_piece(m, f))
@@ -99,14 +100,14 @@ bool many_files_add(struct many_files *m, struct hash_job *job)
 	return true;
 }
 
-void many_files_read(struct many_files *m)
+void hash_many_read(struct hash_many *m)
 {
-	for (struct many_file *f = m->files; f < m->files + m->count; f++)
+	for (struct hash_many_file *f = m->files; f < m->files + m->count; f++)
 		if (f->is_long)
 			f->has_failed = !read_piece(m, f);
 }
 
-void many_files_leave(struct many_files *m, many_files_fn *fn, void *context)
+void hash_many_end_round(struct hash_many *m, hash_many_fn *fn, void *context)
 {
 	unsigned kept = 0;
 
@@ -120,8 +121,8 @@ void many_files_leave(struct many_files *m, many_files_fn *fn, void *context)
 	m->used = 0;
 }
 
-void many_files_release(struct many_files *m)
+void hash_many_release(struct hash_many *m)
 {
 	assert(m->count == 0);
-	mem_free(m->room);
+	mem_free(m->buffer);
 }

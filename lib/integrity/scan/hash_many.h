@@ -2,9 +2,9 @@
  * Files that one thread hashes side by side (codec/digest/digest_many), in rounds. A small file is
  * read whole and has one round; a longer one stays open, and has a piece in each round.
  *
- *	while (m.count < MANY_FILES_MAX && many_files_add(&m, next job, ...))
+ *	while (m.count < HASH_MANY_MAX && hash_many_add(&m, next job, ...))
  *		;
- *	many_files_read(&m);  hash the piece of each;  many_files_leave(&m, fn, context);
+ *	hash_many_read(&m);  hash the piece of each;  hash_many_end_round(&m, fn, context);
  */
 #ifndef INTEGRITY_SCAN_HASH_MANY_H
 #define INTEGRITY_SCAN_HASH_MANY_H
@@ -15,7 +15,7 @@
 #include "codec/digest/digest_many.h"
 #include "integrity/scan/hash_file.h"
 
-struct many_file {
+struct hash_many_file {
 	struct hash_job *job;
 	struct span piece; /* of this round */
 	bool is_long;
@@ -25,11 +25,11 @@ struct many_file {
 	struct digest_stream streams[DIGEST_COUNT];
 };
 
-struct many_files {
+struct hash_many {
 	const struct hasher_config *config;
-	struct many_file files[MANY_FILES_MAX];
+	struct hash_many_file files[HASH_MANY_MAX];
 	unsigned count;
-	char *room; /* private; its own pages, of which only those in use cost memory */
+	char *buffer; /* private; its own pages, of which only those in use cost memory */
 	size_t used; /* private: of room, in this round */
 };
 
@@ -37,16 +37,16 @@ struct many_files {
  * Opens the file and keeps the job. False where it is better read alone, or is in any way odd:
  * nothing has happened then. There must be room for one more.
  */
-bool many_files_add(struct many_files *m, struct hash_job *job);
+bool hash_many_add(struct hash_many *m, struct hash_job *job);
 
 /* Reads the next piece of each long file. */
-void many_files_read(struct many_files *m);
+void hash_many_read(struct hash_many *m);
 
 /* Ends the round: calls fn for the files that have ended or failed, and forgets them. */
-typedef void many_files_fn(void *context, struct many_file *file);
-void many_files_leave(struct many_files *m, many_files_fn *fn, void *context);
+typedef void hash_many_fn(void *context, struct hash_many_file *file);
+void hash_many_end_round(struct hash_many *m, hash_many_fn *fn, void *context);
 
 /* None is kept any more. */
-void many_files_release(struct many_files *m);
+void hash_many_release(struct hash_many *m);
 
 #endif

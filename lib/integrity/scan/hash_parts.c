@@ -24,7 +24,7 @@ struct part {
 	crc_word checksum;
 };
 
-struct reading {
+struct parallel_read {
 	const struct hash_parts *parts;
 	pthread_mutex_t lock;
 	pthread_cond_t moved;
@@ -39,19 +39,19 @@ struct reading {
 };
 
 /* The next part, or false where there is none. */
-static bool next_part(struct reading *r, uint64_t *number)
+static bool next_part(struct parallel_read *r, uint64_t *number)
 {
-	bool is_there;
+	bool exists;
 
 	pthread_mutex_lock(&r->lock);
-	is_there = r->result == 0 && r->next * r->part_bytes < r->parts->size;
+	exists = r->result == 0 && r->next * r->part_bytes < r->parts->size;
 	*number = r->next;
-	r->next += is_there;
+	r->next += exists;
 	pthread_mutex_unlock(&r->lock);
-	return is_there;
+	return exists;
 }
 
-static void stop(struct reading *r, int result)
+static void stop(struct parallel_read *r, int result)
 {
 	pthread_mutex_lock(&r->lock);
 	r->result = r->result == 0 ? result : r->result;
@@ -60,7 +60,7 @@ static void stop(struct reading *r, int result)
 }
 
 /* Waits until all parts before this one are added; false where that will never be. */
-static bool wait_turn(struct reading *r, unsigned id, uint64_t number)
+static bool wait_turn(struct parallel_read *r, unsigned id, uint64_t number)
 {
 	bool is_turn;
 
@@ -72,7 +72,7 @@ static bool wait_turn(struct reading *r, unsigned id, uint64_t number)
 	return is_turn;
 }
 
-static void end_turn(struct reading *r, unsigned id)
+static void end_turn(struct parallel_read *r, unsigned id)
 {
 	pthread_mutex_lock(&r->lock);
 	r->added[id]++;
@@ -81,7 +81,8 @@ static void end_turn(struct reading *r, unsigned id)
 }
 
 /* Leaves a part behind, and adds all whose turn has come. */
-static void hand_in(struct reading *r, unsigned id, const struct part *part, uint64_t number)
+static void submit_part(struct parallel_read *r, unsigned id, const struct part *part,
+			uint64_t number)
 {
 	struct part *next;
 
@@ -103,7 +104,7 @@ static void hand_in(struct reading *r, unsigned id, const struct part *part, uin
 	pthread_mutex_unlock(&r->lock);
 }
 
-static void add_part(struct reading *r, struct part *part, uint64_t number)
+static void add_part(struct parallel_read *r, struct part *part, uint64_t number)
 {
 	const struct hash_parts *p = r->parts;
 
@@ -112,7 +113,7 @@ static void add_part(struct reading *r, struct part *part, uint64_t number)
 			continue;
 		digest_prepare(id, &part->digest);
 		if (!digest_is_serial(id) && !part->digest.is_last) {
-			hand_in(r, id, part, number);
+			submit_part(r, id, part, number);
 		} else if (wait_turn(r, id, number)) {
 			digest_add_part(p->digests[id], &part->digest);
 			end_turn(r, id);
@@ -120,31 +121,31 @@ static void add_part(struct reading *r, struct part *part, uint64_t number)
 	}
 	if (p->checksum != NULL && checksum_has_parts(p->checksum)) {
 		part->checksum = checksum_of_part(p->checksum, part->digest.bytes);
-		hand_in(r, CHECKSUM, part, number);
+		submit_part(r, CHECKSUM, part, number);
 	} else if (p->checksum != NULL && wait_turn(r, CHECKSUM, number)) {
 		checksum_add(p->checksum, part->digest.bytes);
 		end_turn(r, CHECKSUM);
 	}
 }
 
-static void *help(void *arg);
+static void *helper_main(void *arg);
 
 /* Another thread, where a processor has nothing to do. */
-static void start_helper(struct reading *r)
+static void start_helper(struct parallel_read *r)
 {
 	atomic_int *idle = r->parts->idle;
 
 	if (r->helper_count == r->helpers_max)
 		return;
 	if (atomic_fetch_sub(idle, 1) > 0 &&
-	    pthread_create(&r->helpers[r->helper_count], NULL, help, r) == 0)
+	    pthread_create(&r->helpers[r->helper_count], NULL, helper_main, r) == 0)
 		r->helper_count++;
 	else
 		atomic_fetch_add(idle, 1);
 }
 
 /* Reads and adds parts until there are none. Only the caller's thread starts others. */
-static void work(struct reading *r, char *block, bool is_helper)
+static void work(struct parallel_read *r, char *block, bool is_helper)
 {
 	const struct hash_parts *p = r->parts;
 	uint64_t number;
@@ -169,9 +170,9 @@ static void work(struct reading *r, char *block, bool is_helper)
 	}
 }
 
-static void *help(void *arg)
+static void *helper_main(void *arg)
 {
-	struct reading *r = arg;
+	struct parallel_read *r = arg;
 	char *block = mem_alloc_aligned(ALIGNMENT, DIGEST_PART_BYTES);
 
 	work(r, block, true);
@@ -207,10 +208,11 @@ static size_t cached_part_bytes(void)
 int hash_parts_run(const struct hash_parts *parts)
 {
 	unsigned serial = count_serial(parts);
-	struct reading r = { .parts = parts,
-			     /* Who has to wait for a turn wants few of them. */
-			     .part_bytes = serial > 0 ? DIGEST_PART_BYTES : cached_part_bytes(),
-			     .helpers_max = serial > 0 ? serial : HELPERS_MAX };
+	struct parallel_read r = { .parts = parts,
+				   /* Who has to wait for a turn wants few of them. */
+				   .part_bytes =
+					   serial > 0 ? DIGEST_PART_BYTES : cached_part_bytes(),
+				   .helpers_max = serial > 0 ? serial : HELPERS_MAX };
 
 	if (parts->size < HASH_PARTS_BYTES_MIN)
 		r.helpers_max = 0;

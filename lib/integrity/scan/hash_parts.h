@@ -25,7 +25,7 @@ struct hash_parts {
 	uint32_t algs; /* bits (1 << id) */
 	struct digest *const *digests; /* by id */
 	struct checksum_run *checksum; /* NULL: there is none */
-	enum hash_reading reading;
+	enum hash_cache_mode reading;
 	char *block; /* DIGEST_PART_BYTES, for this thread */
 	const char *path; /* for progress */
 	struct progress *progress; /* or NULL */

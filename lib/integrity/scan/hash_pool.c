@@ -60,18 +60,18 @@ static void finish(void *context, struct hash_job *job)
 }
 
 /* A disk that has many requests at a time reads several times as much as with one. */
-static void look_ahead(struct hash_pool *c)
+static void prefetch(struct hash_pool *c)
 {
 	const struct hash_job *job;
 
 	while ((job = thread_pool_ahead(c->pool, LOOK_AHEAD)) != NULL)
-		hash_source_expect(job);
+		hash_source_prefetch(job);
 }
 
 static void run_alone(struct hash_pool *c, struct hasher *h, struct hash_job *job)
 {
-	while (hasher_count_kept(h) > 0)
-		hasher_hash_kept(h, finish, c);
+	while (hasher_count_queued(h) > 0)
+		hasher_run_queued(h, finish, c);
 	hasher_run(h, job);
 	finish(c, job);
 }
@@ -86,19 +86,19 @@ static void work(void *context, void *job, unsigned thread)
 	if (h == NULL)
 		h = c->hashers[thread] = hasher_new(&c->hashing);
 	atomic_fetch_sub(&c->idle, 1);
-	while (job != NULL || hasher_count_kept(h) > 0) {
+	while (job != NULL || hasher_count_queued(h) > 0) {
 		/* Files that are in the page cache already are only delayed by it. */
-		if (fetched != before && c->config.reading == HASH_USUAL)
-			look_ahead(c);
-		if (job == NULL || !hasher_keep(h, job)) {
+		if (fetched != before && c->config.reading == HASH_CACHED)
+			prefetch(c);
+		if (job == NULL || !hasher_enqueue(h, job)) {
 			if (job == NULL)
-				hasher_hash_kept(h, finish, c);
+				hasher_run_queued(h, finish, c);
 			else
 				run_alone(c, h, job);
 			before = fetched;
 			fetched = hash_source_disk_bytes();
 		}
-		job = hasher_count_kept(h) < MANY_FILES_MAX ? thread_pool_another(c->pool) : NULL;
+		job = hasher_count_queued(h) < HASH_MANY_MAX ? thread_pool_another(c->pool) : NULL;
 	}
 	atomic_fetch_add(&c->idle, 1);
 }
@@ -130,7 +130,7 @@ static unsigned choose_threads(const struct hash_pool_config *config, uint64_t d
 {
 	unsigned threads = thread_pool_threads(config->jobs);
 
-	if (config->jobs == 0 && config->reading != HASH_USUAL && threads < READERS)
+	if (config->jobs == 0 && config->reading != HASH_CACHED && threads < READERS)
 		threads = READERS;
 	return threads < descriptors ? threads : (unsigned)descriptors;
 }
@@ -157,8 +157,8 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 		.reading = config->reading,
 		.progress = &c->progress,
 		.idle = &c->idle,
-		.disks = config->jobs == 0 ? disks_new(DISKS_FOLDER) : NULL,
-		.keeps_open = threads > 1 && descriptors / threads > 2 * MANY_FILES_MAX,
+		.disks = config->jobs == 0 ? disks_new(DISKS_DIRECTORY) : NULL,
+		.keeps_open = threads > 1 && descriptors / threads > 2 * HASH_MANY_MAX,
 	};
 	c->pool = thread_pool_open(&pool);
 	c->progress.bytes_total = config->bytes_total;

@@ -22,7 +22,7 @@ struct hash_pool_config {
 	struct out *out; /* flushed while the pool waits */
 	void *context;
 	enum progress_mode progress;
-	enum hash_reading reading;
+	enum hash_cache_mode reading;
 	/* For progress: how much there is to read, or who counts it. */
 	uint64_t bytes_total;
 	progress_count *count;

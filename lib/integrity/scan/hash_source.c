@@ -74,13 +74,13 @@ int hash_source_open_regular(const struct hash_job *job)
 	return fd_open(job->path, open_flags(job->source) | O_NONBLOCK, 0);
 }
 
-void hash_source_note(struct hash_job *job, const struct stat *st)
+void hash_source_set_identity(struct hash_job *job, const struct stat *st)
 {
 	job->device = st->st_dev;
 	job->inode = st->st_ino;
 }
 
-void hash_source_expect(const struct hash_job *job)
+void hash_source_prefetch(const struct hash_job *job)
 {
 	struct stat st;
 	int fd;
@@ -123,11 +123,11 @@ static bool is_in_memory(int fd)
 					 fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC);
 }
 
-int hash_source_begin(int fd, enum hash_reading reading, const struct stat *st, struct err *err)
+int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *st, struct err *err)
 {
 	int flags;
 
-	if (reading == HASH_USUAL && st->st_size > ADVISE_BYTES)
+	if (reading == HASH_CACHED && st->st_size > ADVISE_BYTES)
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
 	if (reading == HASH_NO_CACHE) /* a hint: no reading ahead, which would fill the cache */
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
@@ -164,7 +164,7 @@ uint64_t hash_source_disk_bytes(void)
 }
 
 /* To ask the cache starts the reading of what it lacks, and that may be done before the answer. */
-static int64_t read_without_trace(int fd, char *to, size_t size, uint64_t offset)
+static int64_t read_uncached(int fd, char *to, size_t size, uint64_t offset)
 {
 	uint64_t before = hash_source_disk_bytes();
 	int64_t cached = fd_read_cached_at(fd, to, size, offset), n = 0;
@@ -182,15 +182,16 @@ static int64_t read_without_trace(int fd, char *to, size_t size, uint64_t offset
 	return n < 0 ? n : n + (int64_t)done;
 }
 
-int64_t hash_source_read(int fd, enum hash_reading reading, char *to, size_t size, uint64_t offset)
+int64_t hash_source_read(int fd, enum hash_cache_mode reading, char *to, size_t size,
+			 uint64_t offset)
 {
 	switch (reading) {
-	case HASH_USUAL:
+	case HASH_CACHED:
 		break;
 	case HASH_FROM_DISK:
 		return read_direct(fd, to, size, offset);
 	case HASH_NO_CACHE:
-		return read_without_trace(fd, to, size, offset);
+		return read_uncached(fd, to, size, offset);
 	}
 	return fd_read_at(fd, to, size, offset);
 }

@@ -20,15 +20,15 @@ enum {
 	HEAD_BYTES = 16
 };
 
-static void add(struct own_files *o, const struct stat *st)
+static void add(struct sidecars *o, const struct stat *st)
 {
-	if (o->count == OWN_FILES_MAX || own_files_has(o, st))
+	if (o->count == SIDECARS_MAX || sidecars_has(o, st))
 		return;
 	o->items[o->count].device = st->st_dev;
 	o->items[o->count++].inode = st->st_ino;
 }
 
-void own_files_add(struct own_files *o, const char *path)
+void sidecars_add(struct sidecars *o, const char *path)
 {
 	struct stat st;
 
@@ -36,7 +36,7 @@ void own_files_add(struct own_files *o, const char *path)
 		add(o, &st);
 }
 
-void own_files_add_open(struct own_files *o, int fd)
+void sidecars_add_fd(struct sidecars *o, int fd)
 {
 	struct stat st;
 
@@ -44,19 +44,19 @@ void own_files_add_open(struct own_files *o, int fd)
 		add(o, &st);
 }
 
-void own_files_add_manifest(struct own_files *o, const char *manifest)
+void sidecars_add_manifest(struct sidecars *o, const char *manifest)
 {
-	static const char *const ends[] = { "", OWN_UPDATE_STATE, OWN_SCRUB_STATE };
+	static const char *const ends[] = { "", SIDECAR_UPDATE_STATE, SIDECAR_SCRUB_STATE };
 
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
-		char *path = own_files_path(manifest, ends[i]);
+		char *path = sidecars_path(manifest, ends[i]);
 
-		own_files_add(o, path);
+		sidecars_add(o, path);
 		mem_free(path);
 	}
 }
 
-bool own_files_has(const struct own_files *o, const struct stat *st)
+bool sidecars_has(const struct sidecars *o, const struct stat *st)
 {
 	for (unsigned i = 0; i < o->count; i++)
 		if (o->items[i].inode == st->st_ino && o->items[i].device == st->st_dev)
@@ -64,7 +64,7 @@ bool own_files_has(const struct own_files *o, const struct stat *st)
 	return false;
 }
 
-bool own_files_may_hold_state(const char *path, const char *head)
+bool sidecars_may_hold_state(const char *path, const char *head)
 {
 	char start[HEAD_BYTES];
 	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
@@ -77,7 +77,7 @@ bool own_files_may_hold_state(const char *path, const char *head)
 	return is_state;
 }
 
-char *own_files_path(const char *path, const char *end)
+char *sidecars_path(const char *path, const char *end)
 {
 	struct buf whole = BUF_INIT(2 * PATH_MAX);
 	char *dir = path_dir(path), real[PATH_MAX];
@@ -91,15 +91,15 @@ char *own_files_path(const char *path, const char *end)
 	return buf_detach(&whole, NULL);
 }
 
-bool own_files_are_same(const char *a, const char *b)
+bool sidecars_are_same(const char *a, const char *b)
 {
-	char *first = own_files_path(a, ""), *second = own_files_path(b, "");
-	struct own_files there = { .count = 0 };
+	char *first = sidecars_path(a, ""), *second = sidecars_path(b, "");
+	struct sidecars there = { .count = 0 };
 	struct stat st;
 	bool is_same;
 
-	own_files_add(&there, a);
-	is_same = strcmp(first, second) == 0 || (stat(b, &st) == 0 && own_files_has(&there, &st));
+	sidecars_add(&there, a);
+	is_same = strcmp(first, second) == 0 || (stat(b, &st) == 0 && sidecars_has(&there, &st));
 	mem_free(first);
 	mem_free(second);
 	return is_same;

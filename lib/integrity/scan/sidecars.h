@@ -8,45 +8,45 @@
 #include <sys/stat.h>
 
 enum {
-	OWN_FILES_MAX = 8 /* more than one manifest has, unless it has hard links */
+	SIDECARS_MAX = 8 /* more than one manifest has, unless it has hard links */
 };
 
-struct own_files {
+struct sidecars {
 	struct {
 		dev_t device;
 		ino_t inode;
-	} items[OWN_FILES_MAX]; /* private, as all of it */
+	} items[SIDECARS_MAX]; /* private, as all of it */
 	unsigned count;
 };
 
 /* What stands behind a manifest's name in that of its state. */
-#define OWN_UPDATE_STATE ".update-state"
-#define OWN_SCRUB_STATE ".scrub-state"
+#define SIDECAR_UPDATE_STATE ".update-state"
+#define SIDECAR_SCRUB_STATE ".scrub-state"
 
 /* Adds a file, if it exists. */
-void own_files_add(struct own_files *o, const char *path);
+void sidecars_add(struct sidecars *o, const char *path);
 
 /* Adds what is open here, if it is a regular file. */
-void own_files_add_open(struct own_files *o, int fd);
+void sidecars_add_fd(struct sidecars *o, int fd);
 
 /* Adds a manifest with its state. */
-void own_files_add_manifest(struct own_files *o, const char *manifest);
+void sidecars_add_manifest(struct sidecars *o, const char *manifest);
 
-bool own_files_has(const struct own_files *o, const struct stat *st);
+bool sidecars_has(const struct sidecars *o, const struct stat *st);
 
 /*
  * Whether what --state names may be replaced: it is not there, empty, or begins with `head`. If
  * not, it says so.
  */
-bool own_files_may_hold_state(const char *path, const char *head);
+bool sidecars_may_hold_state(const char *path, const char *head);
 
 /*
  * The path of a file with `end` behind it, good from every folder (-C enters another one). The
  * caller frees it with mem_free.
  */
-char *own_files_path(const char *path, const char *end);
+char *sidecars_path(const char *path, const char *end);
 
 /* Whether two paths lead to one file, or would once it is made. */
-bool own_files_are_same(const char *a, const char *b);
+bool sidecars_are_same(const char *a, const char *b);
 
 #endif

@@ -24,10 +24,10 @@
 #include "base/banned.h"
 
 /* A folder on the way: its entries, and the next one to visit. */
-struct folder {
+struct walk_directory {
 	char *path;
 	struct buf names; /* each behind its type and before a NUL; a folder may have millions */
-	uint32_t *places; /* of the names, in byte order */
+	uint32_t *offsets; /* of the names, in byte order */
 	size_t count, cap, next;
 	dev_t device; /* with inode: which folder it is, whatever led here */
 	ino_t inode;
@@ -37,7 +37,7 @@ struct walker {
 	struct walk_config *config;
 	const char *root; /* its real path, "" for "/"; NULL: links are not followed */
 	struct map entered; /* device and inode of each folder, where links are followed */
-	struct folder *stack;
+	struct walk_directory *stack;
 	size_t depth, stack_cap;
 };
 
@@ -57,21 +57,21 @@ static void report_skipped(const struct walker *w, const char *path, const char 
 		log_warning("%s: skipped: %s", path, why);
 }
 
-static void add_name(struct folder *f, const struct dirent *entry)
+static void add_name(struct walk_directory *f, const struct dirent *entry)
 {
 	const char *name = entry->d_name;
 
 	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		return;
-	f->places = mem_room(f->places, f->count, &f->cap, sizeof(f->places[0]));
+	f->offsets = mem_room(f->offsets, f->count, &f->cap, sizeof(f->offsets[0]));
 	buf_add_char(&f->names, (char)entry->d_type);
-	f->places[f->count] = (uint32_t)f->names.size;
+	f->offsets[f->count] = (uint32_t)f->names.size;
 	buf_add(&f->names, span_of(name, strlen(name) + 1));
 	f->count += buf_error(&f->names) == 0;
 }
 
 /* Whether a folder is one that we are in, to which a symbolic link has led back. */
-static bool is_entered(const struct walker *w, const struct stat *st)
+static bool is_ancestor(const struct walker *w, const struct stat *st)
 {
 	for (size_t i = 0; i < w->depth; i++)
 		if (w->stack[i].inode == st->st_ino && w->stack[i].device == st->st_dev)
@@ -83,13 +83,13 @@ static bool is_entered(const struct walker *w, const struct stat *st)
  * Puts a folder on the stack; takes path. What cannot be read of it is told, and the rest is
  * visited.
  */
-static void push_folder(struct walker *w, char *path, const struct stat *st)
+static void push_directory(struct walker *w, char *path, const struct stat *st)
 {
 	DIR *stream = opendir(path);
-	struct folder f = { .path = path,
-			    .names = BUF_INIT(UINT32_MAX),
-			    .device = st->st_dev,
-			    .inode = st->st_ino };
+	struct walk_directory f = { .path = path,
+				    .names = BUF_INIT(UINT32_MAX),
+				    .device = st->st_dev,
+				    .inode = st->st_ino };
 
 	if (stream == NULL)
 		report_failure(w, path, errno);
@@ -109,7 +109,7 @@ static void push_folder(struct walker *w, char *path, const struct stat *st)
 		(void)closedir(stream); /* it was only read */
 	if (buf_error(&f.names) < 0)
 		report_failure(w, path, EOVERFLOW);
-	text_sort(f.names.data, f.places, (uint32_t)f.count);
+	text_sort(f.names.data, f.offsets, (uint32_t)f.count);
 	w->stack = mem_room(w->stack, w->depth, &w->stack_cap, sizeof(w->stack[0]));
 	w->stack[w->depth++] = f;
 }
@@ -119,7 +119,7 @@ static void push_folder(struct walker *w, char *path, const struct stat *st)
  * both directions between folders would otherwise double their files with each step. Why a folder
  * is not entered; NULL: it is.
  */
-static const char *why_not_entered(struct walker *w, const char *path, const struct stat *st)
+static const char *skip_reason(struct walker *w, const char *path, const struct stat *st)
 {
 	const struct {
 		uint64_t device, inode;
@@ -128,7 +128,7 @@ static const char *why_not_entered(struct walker *w, const char *path, const str
 	char real[PATH_MAX];
 	struct stat link;
 
-	if (is_entered(w, st))
+	if (is_ancestor(w, st))
 		return "the link leads back to a folder around it";
 	if (w->root != NULL && lstat(path, &link) == 0 && S_ISLNK(link.st_mode) &&
 	    realpath(path, real) != NULL && strncmp(real, w->root, root) == 0 && real[root] == '/')
@@ -138,24 +138,24 @@ static const char *why_not_entered(struct walker *w, const char *path, const str
 	return NULL;
 }
 
-static void leave(struct walker *w)
+static void pop_directory(struct walker *w)
 {
-	struct folder *f = &w->stack[--w->depth];
+	struct walk_directory *f = &w->stack[--w->depth];
 
 	buf_release(&f->names);
-	mem_free(f->places);
+	mem_free(f->offsets);
 	mem_free(f->path);
 }
 
-static bool fits(const char *pattern, const char *path, bool is_folder)
+static bool matches_pattern(const char *pattern, const char *path, bool is_directory)
 {
 	struct span text = path_plain(pattern);
-	bool is_for_folders = span_ends(text, SPAN_LITERAL("/")), does_fit;
+	bool is_for_directories = span_ends(text, SPAN_LITERAL("/")), does_fit;
 	char *plain;
 
-	if (is_for_folders && !is_folder)
+	if (is_for_directories && !is_directory)
 		return false;
-	text.len -= is_for_folders;
+	text.len -= is_for_directories;
 	plain = mem_copy(text.data, text.len);
 	does_fit = strchr(plain, '/') == NULL
 			   ? fnmatch(plain, path_name(path), 0) == 0
@@ -165,23 +165,23 @@ static bool fits(const char *pattern, const char *path, bool is_folder)
 }
 
 /* Whether the user wants nothing of it. st may be NULL for a file. */
-static bool is_left_out(const struct walker *w, const char *path, const struct stat *st)
+static bool is_excluded(const struct walker *w, const char *path, const struct stat *st)
 {
 	const struct walk_limits *limits = w->config->limits;
-	bool is_folder = st != NULL && S_ISDIR(st->st_mode);
+	bool is_directory = st != NULL && S_ISDIR(st->st_mode);
 
 	if (limits == NULL)
 		return false;
 	for (size_t i = 0; i < limits->excluded.count; i++)
-		if (fits(limits->excluded.items[i], path, is_folder))
+		if (matches_pattern(limits->excluded.items[i], path, is_directory))
 			return true;
-	return is_folder && limits->stays_on_device && st->st_dev != w->stack[0].device;
+	return is_directory && limits->stays_on_device && st->st_dev != w->stack[0].device;
 }
 
 /* One entry of the folder on top; false ends the walk. */
 static bool visit(struct walker *w, const char *name)
 {
-	const struct folder *top = &w->stack[w->depth - 1];
+	const struct walk_directory *top = &w->stack[w->depth - 1];
 	char *path = path_join(span_str(top->path), span_str(name));
 	bool goes_on = true, follows = w->config->follows_links;
 	const char *why;
@@ -189,21 +189,20 @@ static bool visit(struct walker *w, const char *name)
 
 	if (w->config->needs_names_only && name[-1] == DT_REG) {
 		goes_on =
-			is_left_out(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
+			is_excluded(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
 	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
 		report_failure(w, path, errno);
-	} else if (is_left_out(w, path, &st)) {
+	} else if (is_excluded(w, path, &st)) {
 		; /* nothing is said of what was asked for */
-	} else if (S_ISDIR(st.st_mode) && follows &&
-		   (why = why_not_entered(w, path, &st)) != NULL) {
+	} else if (S_ISDIR(st.st_mode) && follows && (why = skip_reason(w, path, &st)) != NULL) {
 		report_skipped(w, path, why);
 	} else if (S_ISDIR(st.st_mode)) {
-		push_folder(w, path, &st);
+		push_directory(w, path, &st);
 		return true;
 	} else if (S_ISREG(st.st_mode)) {
 		goes_on = w->config->fn(w->config->context, path, &st);
 	} else if (S_ISLNK(st.st_mode)) {
-		w->config->links_left_out++;
+		w->config->links_skipped++;
 	} else {
 		report_skipped(w, path, "not a regular file");
 	}
@@ -212,7 +211,7 @@ static bool visit(struct walker *w, const char *name)
 }
 
 /* The path without slashes at its end, so that "dir/" gives "dir/file". */
-static char *trimmed(const char *path)
+static char *trim_slashes(const char *path)
 {
 	size_t len = strlen(path);
 
@@ -235,31 +234,31 @@ void walk(const char *path, struct walk_config *config)
 	map_init(&w.entered, 0);
 	if (config->follows_links && realpath(path, real) != NULL)
 		w.root = strcmp(real, "/") == 0 ? "" : real;
-	push_folder(&w, trimmed(path), &st);
+	push_directory(&w, trim_slashes(path), &st);
 	while (goes_on && w.depth > 0) {
-		struct folder *top = &w.stack[w.depth - 1];
+		struct walk_directory *top = &w.stack[w.depth - 1];
 
 		if (top->next == top->count)
-			leave(&w);
+			pop_directory(&w);
 		else
-			goes_on = visit(&w, top->names.data + top->places[top->next++]);
+			goes_on = visit(&w, top->names.data + top->offsets[top->next++]);
 	}
 	while (w.depth > 0)
-		leave(&w);
+		pop_directory(&w);
 	map_release(&w.entered);
 	mem_free(w.stack);
 }
 
 void walk_log_links(const struct walk_config *config)
 {
-	if (config->links_left_out > 0)
+	if (config->links_skipped > 0)
 		log_warning("symbolic links left out: %llu (-L follows them)",
-			    (unsigned long long)config->links_left_out);
+			    (unsigned long long)config->links_skipped);
 }
 
 struct sum {
 	uint64_t bytes;
-	const atomic_bool *is_ending;
+	const atomic_bool *is_canceled;
 };
 
 static bool add_size(void *context, const char *path, const struct stat *st)
@@ -268,13 +267,13 @@ static bool add_size(void *context, const char *path, const struct stat *st)
 
 	(void)path;
 	s->bytes += (uint64_t)st->st_size;
-	return !*s->is_ending;
+	return !*s->is_canceled;
 }
 
-uint64_t walk_count(const void *context, int folder, const atomic_bool *is_ending)
+uint64_t walk_count(const void *context, int directory, const atomic_bool *is_canceled)
 {
 	const struct walk_sizes *sizes = context;
-	struct sum sum = { .is_ending = is_ending };
+	struct sum sum = { .is_canceled = is_canceled };
 	struct walk_config config = { .fn = add_size,
 				      .context = &sum,
 				      .limits = sizes->limits,
@@ -282,8 +281,8 @@ uint64_t walk_count(const void *context, int folder, const atomic_bool *is_endin
 				      .is_silent = true };
 	struct stat st;
 
-	(void)folder; /* it still is the current one */
-	for (size_t i = 0; i < sizes->paths.count && !*is_ending; i++) {
+	(void)directory; /* it still is the current one */
+	for (size_t i = 0; i < sizes->paths.count && !*is_canceled; i++) {
 		const char *path = sizes->paths.items[i];
 
 		if (stat(path, &st) < 0 || (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)))
@@ -293,5 +292,5 @@ uint64_t walk_count(const void *context, int folder, const atomic_bool *is_endin
 		else
 			sum.bytes += (uint64_t)st.st_size;
 	}
-	return *is_ending ? 0 : sum.bytes;
+	return *is_canceled ? 0 : sum.bytes;
 }

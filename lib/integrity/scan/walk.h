@@ -44,7 +44,7 @@ struct walk_config {
 	bool follows_links;
 	bool needs_names_only; /* st may be NULL: the walk need not wait for each file */
 	bool is_silent;
-	uint64_t links_left_out; /* raised for each link that was not followed */
+	uint64_t links_skipped; /* raised for each link that was not followed */
 	uint64_t failures; /* raised for each file and folder that could not be read */
 };
 

@@ -129,7 +129,7 @@ bool job_tracker_restore(struct job_tracker *j, struct span line)
 	struct job_entry *e = NULL;
 	struct job_state job;
 
-	if (job_read(&job, &name, wall_offset_ms(), line) && heartbeat_name_is_good(name))
+	if (job_read(&job, &name, wall_offset_ms(), line) && heartbeat_name_is_valid(name))
 		e = find(j, name);
 	if (e == NULL)
 		return false;

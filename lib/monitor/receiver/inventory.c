@@ -53,7 +53,7 @@ static const char *check_word(struct inventory_entry *p, struct span word)
 		p->group = value.data;
 	else
 		return "neither zone=NAME nor group=NAME";
-	return heartbeat_name_is_good(value) ? NULL : "not a name of 1 to 64 letters and signs";
+	return heartbeat_name_is_valid(value) ? NULL : "not a name of 1 to 64 letters and signs";
 }
 
 static size_t index_of_zone(struct inventory *p, const char *zone)

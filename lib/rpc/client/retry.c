@@ -472,7 +472,7 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 	a->current.owner = a;
 	a->current.failover = loop_timer_new(config->loop, on_failover, &a->current);
 	start = make_call_start(a);
-	problem = call_start_fault(&start, config->arguments);
+	problem = call_start_validate(&start, config->arguments);
 	if (problem != NULL)
 		fail(a, EXIT_MALFORMED, problem);
 	else if (is_overdue(a))

@@ -12,7 +12,7 @@ static void check_statement(struct span statement, enum sql_text_kind kind)
 	struct span rest = statement, again;
 
 	fuzz_require(statement.len > 0);
-	fuzz_require(sql_text_cut(&rest, kind, &again));
+	fuzz_require(sql_text_next_statement(&rest, kind, &again));
 	fuzz_require(span_equal(statement, again));
 	fuzz_require(rest.len == 0);
 	(void)sql_text_ends_transaction(statement); /* reads nothing outside, say the sanitizers */
@@ -31,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		kind = SQL_TEXT_POSTGRES_ESCAPES;
 	rest = span_of(data + 1, size - 1);
 	end = rest.data;
-	while (sql_text_cut(&rest, kind, &statement)) {
+	while (sql_text_next_statement(&rest, kind, &statement)) {
 		fuzz_require(statement.data >= end);
 		end = statement.data + statement.len;
 		fuzz_require(end <= (const char *)data + size);

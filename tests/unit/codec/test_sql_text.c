@@ -14,7 +14,7 @@ static void assert_cut(const char *text, enum sql_text_kind kind, const char *ex
 	struct span rest = span_str(text), statement;
 	struct buf got = BUF_INIT(1000);
 
-	while (sql_text_cut(&rest, kind, &statement)) {
+	while (sql_text_next_statement(&rest, kind, &statement)) {
 		buf_add_char(&got, '[');
 		buf_add(&got, span_trim(statement));
 		buf_add_char(&got, ']');

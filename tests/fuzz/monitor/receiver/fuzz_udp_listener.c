@@ -13,7 +13,7 @@
 
 static void count_change(void *arg, const struct sender *s)
 {
-	fuzz_require(heartbeat_name_is_good(span_str(s->name)));
+	fuzz_require(heartbeat_name_is_valid(span_str(s->name)));
 	(*(size_t *)arg)++;
 }
 

@@ -38,7 +38,7 @@ static void add_gzip(struct buf *b, size_t size)
 	struct buf text = BUF_INIT(FILE_BYTES_MAX);
 
 	add_text(&text, size);
-	assert_int_equal(gz_pack(buf_span(&text), b), 0);
+	assert_int_equal(gz_compress(buf_span(&text), b), 0);
 	buf_release(&text);
 }
 
@@ -211,7 +211,7 @@ static void make_zip(struct zip *z, bool is_zip64)
 	zip_open(z, is_zip64);
 	add_text(&text, 3000);
 	add_entry(z, buf_span(&text), text.size, crc32(0, buf_span(&text)));
-	assert_int_equal(gz_pack(buf_span(&text), &gzip), 0);
+	assert_int_equal(gz_compress(buf_span(&text), &gzip), 0);
 	add_entry(
 		z,
 		span_of(gzip.data + GZIP_HEAD_BYTES, gzip.size - GZIP_HEAD_BYTES - GZIP_TAIL_BYTES),

@@ -25,14 +25,14 @@ static void test_gz__what_was_packed_comes_back(void **state)
 	struct buf in = text(), packed = BUF_INIT(1 << 20), out = BUF_INIT(1 << 20);
 
 	(void)state;
-	assert_int_equal(gz_pack(buf_span(&in), &packed), 0);
+	assert_int_equal(gz_compress(buf_span(&in), &packed), 0);
 	assert_true(packed.size < in.size / 2);
-	assert_int_equal(gz_unpack(buf_span(&packed), in.size, &out), 0);
+	assert_int_equal(gz_decompress(buf_span(&packed), in.size, &out), 0);
 	assert_true(span_equal(buf_span(&in), buf_span(&out)));
-	assert_int_equal(gz_unpack(buf_span(&packed), in.size - 1, &out), -EBADMSG);
-	assert_int_equal(gz_unpack(buf_span(&packed), in.size + 1, &out), -EBADMSG);
+	assert_int_equal(gz_decompress(buf_span(&packed), in.size - 1, &out), -EBADMSG);
+	assert_int_equal(gz_decompress(buf_span(&packed), in.size + 1, &out), -EBADMSG);
 	packed.data[packed.size / 2] ^= 1;
-	assert_int_equal(gz_unpack(buf_span(&packed), in.size, &out), -EBADMSG);
+	assert_int_equal(gz_decompress(buf_span(&packed), in.size, &out), -EBADMSG);
 	buf_release(&in);
 	buf_release(&packed);
 	buf_release(&out);
@@ -43,12 +43,12 @@ static void test_gz__nothing_packs_too_and_a_full_buffer_says_so(void **state)
 	struct buf in = text(), packed = BUF_INIT(2000), out = BUF_INIT(100);
 
 	(void)state;
-	assert_int_equal(gz_pack(span_of(NULL, 0), &packed), 0);
-	assert_int_equal(gz_unpack(buf_span(&packed), 0, &out), 0);
+	assert_int_equal(gz_compress(span_of(NULL, 0), &packed), 0);
+	assert_int_equal(gz_decompress(buf_span(&packed), 0, &out), 0);
 	assert_int_equal(out.size, 0);
 	buf_reset(&packed);
-	assert_int_equal(gz_pack(buf_span(&in), &packed), -EMSGSIZE);
-	assert_int_equal(gz_unpack(buf_span(&packed), 1000, &out), -EMSGSIZE);
+	assert_int_equal(gz_compress(buf_span(&in), &packed), -EMSGSIZE);
+	assert_int_equal(gz_decompress(buf_span(&packed), 1000, &out), -EMSGSIZE);
 	buf_release(&in);
 	buf_release(&packed);
 	buf_release(&out);
@@ -69,9 +69,9 @@ static void test_gz__noise_of_any_size_grows_by_a_little(void **state)
 	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
 		buf_reset(&packed);
 		buf_reset(&out);
-		assert_int_equal(gz_pack(span_of(in.data, sizes[i]), &packed), 0);
+		assert_int_equal(gz_compress(span_of(in.data, sizes[i]), &packed), 0);
 		assert_true(packed.size < sizes[i] + sizes[i] / 1000 + 1024);
-		assert_int_equal(gz_unpack(buf_span(&packed), sizes[i], &out), 0);
+		assert_int_equal(gz_decompress(buf_span(&packed), sizes[i], &out), 0);
 		assert_memory_equal(out.data, in.data, sizes[i]);
 	}
 	buf_release(&in);
@@ -84,21 +84,21 @@ static void test_gz__members_of_any_size_are_unpacked_one_after_the_other(void *
 	struct buf in = text(), packed = BUF_INIT(1 << 20), out = BUF_INIT(3 * in.size);
 
 	(void)state;
-	assert_int_equal(gz_pack(buf_span(&in), &packed), 0);
-	assert_int_equal(gz_pack(buf_span(&in), &packed), 0);
-	assert_int_equal(gz_unpack_all(buf_span(&packed), &out), 0);
+	assert_int_equal(gz_compress(buf_span(&in), &packed), 0);
+	assert_int_equal(gz_compress(buf_span(&in), &packed), 0);
+	assert_int_equal(gz_decompress_all(buf_span(&packed), &out), 0);
 	assert_int_equal(out.size, 2 * in.size);
 	assert_memory_equal(out.data + in.size, in.data, in.size);
 	buf_reset(&out);
 	buf_add(&packed, SPAN_LITERAL("\0\0\0")); /* padding, as tapes have it */
-	assert_int_equal(gz_unpack_all(buf_span(&packed), &out), 0);
+	assert_int_equal(gz_decompress_all(buf_span(&packed), &out), 0);
 	assert_int_equal(out.size, 2 * in.size);
 	buf_reset(&out);
 	packed.size -= 4;
-	assert_int_equal(gz_unpack_all(buf_span(&packed), &out), -EBADMSG);
+	assert_int_equal(gz_decompress_all(buf_span(&packed), &out), -EBADMSG);
 	buf_release(&out);
 	buf_init(&out, in.size);
-	assert_int_equal(gz_unpack_all(buf_span(&packed), &out), -EMSGSIZE);
+	assert_int_equal(gz_decompress_all(buf_span(&packed), &out), -EMSGSIZE);
 	buf_release(&in);
 	buf_release(&packed);
 	buf_release(&out);

@@ -244,7 +244,7 @@ static void test_manifest__a_hint_says_what_is_tried_first(void **state)
 	assert_int_equal(
 		manifest_read(&reader, SPAN_LITERAL(SHA512_ABC "  x"), &names, &entry, &why),
 		MANIFEST_ENTRY);
-	assert_int_equal(entry.algs_else, SHA512);
+	assert_int_equal(entry.algs_fallback, SHA512);
 	buf_release(&names);
 	expect_entry((struct manifest_reader){ .algs_hint = BLAKE2B },
 		     SPAN_LITERAL(SHA512_ABC "  x"), BLAKE2B, SPAN_LITERAL("x"));

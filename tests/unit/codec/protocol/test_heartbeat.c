@@ -131,9 +131,9 @@ static void test_heartbeat__names_are_words(void **state)
 
 	(void)state;
 	memset(longest, 'x', sizeof(longest));
-	assert_true(heartbeat_name_is_good(span_of(longest, HEARTBEAT_NAME_BYTES)));
-	assert_false(heartbeat_name_is_good(span_of(longest, HEARTBEAT_NAME_BYTES + 1)));
-	assert_false(heartbeat_name_is_good(SPAN_LITERAL("")));
-	assert_false(heartbeat_name_is_good(SPAN_LITERAL("two words")));
-	assert_false(heartbeat_name_is_good(SPAN_LITERAL("line\n")));
+	assert_true(heartbeat_name_is_valid(span_of(longest, HEARTBEAT_NAME_BYTES)));
+	assert_false(heartbeat_name_is_valid(span_of(longest, HEARTBEAT_NAME_BYTES + 1)));
+	assert_false(heartbeat_name_is_valid(SPAN_LITERAL("")));
+	assert_false(heartbeat_name_is_valid(SPAN_LITERAL("two words")));
+	assert_false(heartbeat_name_is_valid(SPAN_LITERAL("line\n")));
 }

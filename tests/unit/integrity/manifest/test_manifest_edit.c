@@ -11,7 +11,7 @@
 #define LINE_A "900150983cd24fb0d6963f7d28e17f72  a\n"
 #define LINE_B "d41d8cd98f00b204e9800998ecf8427e  ./b\n"
 
-static const struct check_config config = { .alg = -1, .jobs = 1 };
+static const struct verify_config config = { .alg = -1, .jobs = 1 };
 
 static void write_file(const char *path, const char *text)
 {
@@ -32,15 +32,15 @@ static void expect_file(const char *path, const char *text)
 	buf_release(&is);
 }
 
-static void open_lines(struct lines *l, char *path)
+static void open_lines(struct manifest_edit *l, char *path)
 {
 	const struct opt_operands manifest = { .items = &path, .count = 1 };
 	struct out out;
 
 	out_open(&out, -1);
-	assert_int_equal(lines_open(l, path, NULL, NULL), EXIT_YES);
-	assert_true(l->is_there);
-	assert_int_equal(lines_read(l, &config, manifest, &out), EXIT_YES);
+	assert_int_equal(manifest_edit_open(l, path, NULL, NULL), EXIT_YES);
+	assert_true(l->exists);
+	assert_int_equal(manifest_edit_read(l, &config, manifest, &out), EXIT_YES);
 	out_release(&out);
 }
 
@@ -48,24 +48,25 @@ static void test_lines__what_stays_is_written_as_it_was(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "SUMS");
-	struct lines l;
+	struct manifest_edit l;
 
 	(void)state;
 	write_file(path, "# comment\n" LINE_A "\n" LINE_B);
 	open_lines(&l, path);
 	assert_int_equal(l.count, 4);
 	assert_string_equal(l.items[3].name, "./b");
-	assert_true(l.has_dots);
+	assert_true(l.has_dot_prefix);
 	l.items[1].state = LINE_REMOVED;
-	lines_add(&l, SPAN_LITERAL("new"))->stamp.inode = 7;
+	manifest_edit_add(&l, SPAN_LITERAL("new"))->stamp.inode = 7;
 	l.is_changed = true;
-	assert_int_equal(lines_save(&l), EXIT_YES);
+	assert_int_equal(manifest_edit_save(&l), EXIT_YES);
 	expect_file(path, "# comment\n\n" LINE_B "new\n");
 	l.items[3].state = LINE_REMOVED;
 	l.is_changed = true;
-	assert_int_equal(lines_save(&l), EXIT_YES); /* its own change is none of somebody else */
+	assert_int_equal(manifest_edit_save(&l),
+			 EXIT_YES); /* its own change is none of somebody else */
 	expect_file(path, "# comment\n\nnew\n");
-	lines_release(&l);
+	manifest_edit_release(&l);
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
@@ -74,16 +75,16 @@ static void test_lines__a_change_of_somebody_else_is_not_overwritten(void **stat
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "SUMS");
-	struct lines l;
+	struct manifest_edit l;
 
 	(void)state;
 	write_file(path, LINE_A);
 	open_lines(&l, path);
 	write_file(path, LINE_B);
 	l.is_changed = true;
-	assert_int_equal(lines_save(&l), EXIT_RETRY);
+	assert_int_equal(manifest_edit_save(&l), EXIT_RETRY);
 	expect_file(path, LINE_B);
-	lines_release(&l);
+	manifest_edit_release(&l);
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
@@ -92,19 +93,19 @@ static void test_lines__a_damaged_file_of_stamps_gives_none(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "stamps");
-	struct stamps s;
+	struct stat_cache s;
 
 	(void)state;
 	write_file(path, "algorithm\tmd5\nalgorithm\tnone\n1\t2\t3\t4\n1\t2\t3\t4\tx\n\t\n"
 			 "18446744073709551616\t1\t1\t1\t1\n7\t1\t2\t3\t4\n1\t2");
-	assert_int_equal(stamps_read(&s, path), 0);
+	assert_int_equal(stat_cache_read(&s, path), 0);
 	assert_int_equal(s.count, 1);
 	assert_int_equal(s.algs, 1u << DIGEST_MD5);
-	stamps_release(&s);
+	stat_cache_release(&s);
 	assert_int_equal(unlink(path), 0);
-	assert_int_equal(stamps_read(&s, path), 0);
+	assert_int_equal(stat_cache_read(&s, path), 0);
 	assert_int_equal(s.count, 0);
-	stamps_release(&s);
+	stat_cache_release(&s);
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
@@ -113,24 +114,24 @@ static void test_lines__stamps_come_back_with_their_lines_alone(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "SUMS");
-	const struct stamp stamp = { .size = 1, .written_ns = 2, .changed_ns = 3, .inode = 4 };
-	struct lines l;
+	const struct stamp stamp = { .size = 1, .mtime_ns = 2, .ctime_ns = 3, .inode = 4 };
+	struct manifest_edit l;
 
 	(void)state;
 	write_file(path, LINE_A LINE_B);
 	open_lines(&l, path);
 	assert_true(stamp_is_none(&l.items[0].stamp));
 	l.items[0].stamp = l.items[1].stamp = stamp;
-	l.proven = 1u << DIGEST_MD5;
-	l.is_restamped = true;
-	assert_int_equal(lines_save(&l), EXIT_YES);
-	lines_release(&l);
+	l.verified_algs = 1u << DIGEST_MD5;
+	l.is_cache_changed = true;
+	assert_int_equal(manifest_edit_save(&l), EXIT_YES);
+	manifest_edit_release(&l);
 	write_file(path, "900150983cd24fb0d6963f7d28e17f73  a\n" LINE_B);
 	open_lines(&l, path);
 	assert_true(stamp_is_none(&l.items[0].stamp));
 	assert_true(stamp_equal(&l.items[1].stamp, &stamp));
-	assert_int_equal(l.proven, 1u << DIGEST_MD5);
-	lines_release(&l);
+	assert_int_equal(l.verified_algs, 1u << DIGEST_MD5);
+	manifest_edit_release(&l);
 	mem_free(path);
 	unit_dir_remove(&dir);
 }

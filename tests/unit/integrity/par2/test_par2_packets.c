@@ -62,12 +62,12 @@ static int note(void *context, uint64_t offset, const struct par2_header *header
 static uint64_t read_volume(struct volume *v)
 {
 	struct progress progress = { .bytes_total = 0 };
-	struct packets p = { .fd = memfd_create("volume", 0),
-			     .size = v->size,
-			     .path = "volume",
-			     .progress = &progress,
-			     .fn = note,
-			     .context = v };
+	struct packet_reader p = { .fd = memfd_create("volume", 0),
+				   .size = v->size,
+				   .path = "volume",
+				   .progress = &progress,
+				   .fn = note,
+				   .context = v };
 
 	memset(v->is_found, 0, sizeof(v->is_found));
 	assert_int_equal(write(p.fd, v->bytes, v->size), v->size);
