@@ -1,6 +1,16 @@
 /*
- * A call is a task: a few steps, each a message to the server. Work and prepare need the session
- * that the branch was begun in, the rest any.
+ * Runs each participant call as a task: a sequence of steps, each of which is one message to the
+ * server. Work and prepare need the session in which the branch began; other steps can use any.
+ *
+ *	work	   work; if refused: undo
+ *	prepare	   prepare; if refused: undo
+ *	alone	   commit; if refused: undo
+ *	inquire	   fence -> lookup -> outcome
+ *	commit	   commit; if the branch is missing: fence -> lookup -> commit, or outcome
+ *	rollback   undo in its own session; or fence -> lookup -> rollback, or outcome
+ *
+ * A branch counts as missing only after the session that may still hold or prepare it has been
+ * terminated (fence), and the server then does not list it (lookup).
  */
 #include "coordinator/participant/database.h"
 
@@ -9,13 +19,77 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "coordinator/participant/database_state.h"
+#include "collections/tree.h"
+#include "coordinator/participant/sql_pool.h"
 
 #include "base/banned.h"
 
 enum {
-	TEXT_BYTES = 16 << 20
+	TEXT_BYTES = 16 << 20,
+	FENCE_PAUSE_MS = 10,
+	SERVER_BYTES = 256,
+	VALUE_BYTES = 64 /* the evidence for a branch, or its outcome */
 };
+
+enum database_step {
+	STEP_WORK,
+	STEP_UNDO,
+	STEP_PREPARE,
+	STEP_COMMIT_ALONE,
+	STEP_COMMIT,
+	STEP_ROLLBACK,
+	STEP_FENCE,
+	STEP_LOOKUP,
+	STEP_OUTCOME,
+	STEP_OUTCOME_AFTER_PROMOTION,
+	STEP_LIST
+};
+
+struct database_branch {
+	struct tree_node *node; /* by its id */
+	struct sql_pooled *session; /* between two calls: its own */
+	struct database_task *task; /* the call under way */
+	char changes[VALUE_BYTES]; /* what the dialect says of them */
+	bool has_begun, is_prepared;
+	bool has_ended_itself; /* by a statement of its work, which no rollback undoes */
+};
+
+struct database_task {
+	struct database *db;
+	struct database_task *next;
+	const struct participant_call *call; /* or */
+	const struct participant_list *list;
+	struct database_branch *branch; /* of the call */
+	struct sql_pooled *session;
+	struct sql_pool_wait wait;
+	bool is_waiting; /* for a session */
+	bool is_own; /* the session is that of the branch */
+	struct loop_timer *timer; /* the deadline, or the end of a pause before it */
+	enum database_step step;
+	bool is_pausing; /* before the next fence */
+	bool has_row, is_listed;
+	char value[VALUE_BYTES]; /* first column of the last row */
+	char server[SERVER_BYTES]; /* that has listed something */
+	bool is_undoing; /* what is not prepared, in its own session; then this is the answer: */
+	enum txn_answer answer;
+	struct err why;
+};
+
+struct database {
+	struct loop *loop;
+	const struct dialect *dialect;
+	struct sql_pool *pool;
+	/* Sessions up to this number are connected to the server that was listed last. */
+	uint64_t listed_session;
+	bool has_reset; /* a session: this process has many transactions */
+	struct tree branches;
+	struct database_task *tasks;
+};
+
+static void send_step(struct database_task *t, enum database_step step);
+static void send_step_in_any_session(struct database_task *t, enum database_step step);
+static void on_row(void *arg, const char *const *values, size_t count);
+static void on_step_answer(void *arg, const struct sql_answer *a);
 
 /* --- Branches. */
 
@@ -56,7 +130,7 @@ static void free_task(struct database_task *t)
 	mem_free(t);
 }
 
-void database_end_session(struct database_task *t)
+static void close_session(struct database_task *t)
 {
 	struct sql_pooled *s = t->session;
 
@@ -80,10 +154,10 @@ static void on_reset(void *arg, const struct sql_answer *a)
 	if (t == NULL)
 		return;
 	if (a->outcome == SQL_DONE) {
-		database_send(t, t->step);
+		send_step(t, t->step);
 	} else {
-		database_end_session(t); /* it was idle for too long */
-		database_send_anywhere(t, t->step);
+		close_session(t); /* it was idle for too long */
+		send_step_in_any_session(t, t->step);
 	}
 }
 
@@ -117,11 +191,12 @@ static void leave_session(struct database_task *t, enum txn_answer answer)
 		t->branch->session = t->session;
 		t->session = NULL;
 	} else if (!is_good && t->is_own) {
-		database_end_session(t); /* who knows what is in it */
+		close_session(t); /* who knows what is in it */
 	}
 }
 
-void database_finish(struct database_task *t, enum txn_answer answer)
+/* Deliver the answer and free the task. */
+static void finish_task(struct database_task *t, enum txn_answer answer)
 {
 	const struct participant_call *call = t->call;
 	const struct participant_list *list = t->list;
@@ -150,13 +225,14 @@ void database_finish(struct database_task *t, enum txn_answer answer)
 		list->on_end(list->arg, answer, why.text);
 }
 
-void database_explain(struct database_task *t, const char *why)
+/* Set the text that accompanies the answer, unless it is already set. */
+static void set_reason(struct database_task *t, const char *why)
 {
 	if (t->why.text[0] == '\0')
 		(void)err_set(&t->why, 0, "%s", why);
 }
 
-void database_pause(struct database_task *t, uint64_t pause_ms)
+static void delay_step(struct database_task *t, uint64_t pause_ms)
 {
 	t->is_pausing = true;
 	loop_timer_set(t->timer, loop_now_ms(t->db->loop) + pause_ms);
@@ -173,10 +249,10 @@ static void on_session(void *arg, struct sql_pooled *s)
 	if (s->is_resetting)
 		s->user = t;
 	else
-		database_send(t, t->step);
+		send_step(t, t->step);
 }
 
-void database_send_anywhere(struct database_task *t, enum database_step step)
+static void send_step_in_any_session(struct database_task *t, enum database_step step)
 {
 	t->step = step;
 	t->is_waiting = true;
@@ -189,7 +265,7 @@ void database_send_anywhere(struct database_task *t, enum database_step step)
 
 /* --- Steps. */
 
-bool database_has_changes(const struct database_task *t)
+static bool has_changes(const struct database_task *t)
 {
 	return t->db->dialect->changes == NULL || t->branch->changes[0] != '\0';
 }
@@ -204,7 +280,7 @@ static const char *template_of(const struct database_task *t)
 	case STEP_UNDO:
 		return d->undo;
 	case STEP_PREPARE:
-		return database_has_changes(t) ? d->prepare : d->end_read_only;
+		return has_changes(t) ? d->prepare : d->end_read_only;
 	case STEP_COMMIT_ALONE:
 		return d->commit_alone;
 	case STEP_COMMIT:
@@ -213,7 +289,7 @@ static const char *template_of(const struct database_task *t)
 		return d->rollback;
 	case STEP_FENCE:
 		return d->fence;
-	case STEP_LOOK:
+	case STEP_LOOKUP:
 		return d->list_one;
 	case STEP_OUTCOME:
 		return d->outcome;
@@ -250,16 +326,16 @@ static bool write_text(struct database_task *t, struct buf *text)
 			r = err_set(&t->why, -EMSGSIZE, "the work is too long");
 	}
 	if (r < 0) {
-		database_finish(t, TXN_REFUSED);
+		finish_task(t, TXN_REFUSED);
 		return false;
 	}
 	t->branch->has_begun = true;
 	return true;
 }
 
-void database_send(struct database_task *t, enum database_step step)
+static void send_step(struct database_task *t, enum database_step step)
 {
-	struct sql_call call = { .on_row = database_row, .on_answer = database_answered, .arg = t };
+	struct sql_call call = { .on_row = on_row, .on_answer = on_step_answer, .arg = t };
 	struct buf text = BUF_INIT(TEXT_BYTES);
 
 	assert(t->session != NULL);
@@ -274,25 +350,319 @@ void database_send(struct database_task *t, enum database_step step)
 	buf_release(&text);
 }
 
-/* --- Calls. */
+/* --- Answers to steps. */
 
-static void give_up(struct database_task *t)
+static void on_row(void *arg, const char *const *values, size_t count)
 {
-	database_end_session(t);
-	database_explain(t, "it took too long");
-	database_finish(t, TXN_UNKNOWN);
+	struct database_task *t = arg;
+	const struct dialect *d = t->db->dialect;
+	struct span id;
+	const char *first = count > 0 && values[0] != NULL ? values[0] : "";
+	bool is_list = t->step == STEP_LIST || t->step == STEP_LOOKUP;
+	bool has_name = t->step == STEP_PREPARE || (is_list && t->has_row);
+
+	if (is_list && !t->has_row)
+		(void)snprintf(t->server, sizeof(t->server), "%s", first);
+	(void)snprintf(t->value, sizeof(t->value), "%s", first);
+	t->has_row = true;
+	if (!has_name || count <= d->list_column || values[d->list_column] == NULL)
+		return;
+	id = span_str(values[d->list_column]);
+	if (t->step != STEP_LIST)
+		t->is_listed = t->is_listed || span_equal(id, span_str(t->call->id));
+	else if (span_starts(id, t->list->prefix))
+		t->list->on_branch(t->list->arg, id);
 }
 
-static void on_time(void *arg)
+/* Rolls back what is not prepared, and then answers. */
+static void undo(struct database_task *t, enum txn_answer answer)
+{
+	t->is_undoing = true;
+	t->answer = answer;
+	send_step(t, STEP_UNDO);
+}
+
+static void refuse(struct database_task *t, const char *why)
+{
+	set_reason(t, why);
+	undo(t, TXN_REFUSED);
+}
+
+/* When it fails the server does the same, once the session has ended. */
+static void end_undo(struct database_task *t, const struct sql_answer *a)
+{
+	if (t->step == STEP_UNDO && t->db->dialect->is_attached && t->session != NULL) {
+		send_step(t, STEP_ROLLBACK); /* whatever undo has said */
+		return;
+	}
+	t->is_undoing = false;
+	if (a->outcome == SQL_DONE) {
+		t->is_own = false; /* it is as any other */
+		finish_task(t, t->answer);
+		return;
+	}
+	close_session(t);
+	if (t->call->verb == TXN_ROLLBACK)
+		send_step_in_any_session(t, STEP_FENCE);
+	else
+		finish_task(t, t->answer);
+}
+
+/* The session is gone. What of the branch may be left? */
+static void on_session_lost(struct database_task *t, const struct sql_answer *a)
+{
+	close_session(t);
+	if (t->is_undoing) {
+		end_undo(t, a);
+	} else {
+		set_reason(t, a->text);
+		/* Without a message that says prepare, nothing can be prepared. */
+		finish_task(t, t->step == STEP_WORK ? TXN_REFUSED : TXN_UNKNOWN);
+	}
+}
+
+static bool is_state(const struct sql_answer *a, const char *state)
+{
+	return a->outcome == SQL_REFUSED && state[0] != '\0' && strcmp(a->state, state) == 0;
+}
+
+static void end_work(struct database_task *t, const struct sql_answer *a)
+{
+	struct database_branch *b = t->branch;
+
+	if (is_state(a, t->db->dialect->taken)) { /* to undo would end the other one */
+		set_reason(t, a->text);
+		close_session(t);
+		finish_task(t, TXN_REFUSED);
+		return;
+	}
+	if (a->outcome != SQL_DONE) {
+		refuse(t, a->text);
+		return;
+	}
+	memcpy(b->changes, t->value, sizeof(b->changes));
+	set_reason(t, b->changes);
+	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
+}
+
+static void end_prepare(struct database_task *t, const struct sql_answer *a)
+{
+	if (a->outcome != SQL_DONE && !has_changes(t)) {
+		refuse(t, is_state(a, t->db->dialect->foreign)
+				  ? "a foreign table cannot take part; name its server in the plan"
+				  : a->text);
+		return;
+	}
+	if (a->outcome != SQL_DONE && a->done < t->db->dialect->prepare_steps) {
+		refuse(t, a->text);
+		return;
+	}
+	if (a->outcome == SQL_DONE && has_changes(t) && !t->is_listed) {
+		refuse(t, "it voted yes, but does not list the branch");
+		return;
+	}
+	t->branch->is_prepared = true;
+	if (a->outcome != SQL_DONE) { /* the server cannot list */
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+		return;
+	}
+	set_reason(t, t->branch->changes);
+	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
+}
+
+/* An error of the server means that it has rolled back. */
+static void end_commit_alone(struct database_task *t, const struct sql_answer *a)
+{
+	if (a->outcome == SQL_DONE)
+		finish_task(t, TXN_DONE);
+	else
+		refuse(t, a->text);
+}
+
+/* Commit and rollback of what is prepared. */
+static void end_second_phase(struct database_task *t, const struct sql_answer *a)
+{
+	const struct dialect *d = t->db->dialect;
+
+	if (a->outcome == SQL_DONE || is_state(a, d->empty)) {
+		finish_task(t, TXN_DONE);
+	} else if (is_state(a, d->missing)) {
+		send_step(t, STEP_FENCE);
+	} else {
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+	}
+}
+
+static void end_fence(struct database_task *t, const struct sql_answer *a)
+{
+	const struct dialect *d = t->db->dialect;
+	bool is_clear = a->outcome == SQL_DONE ? d->no_session == 0 && !t->has_row
+					       : d->no_session != 0 && a->number == d->no_session;
+
+	if (is_clear) {
+		send_step(t, STEP_LOOKUP);
+	} else if (a->outcome == SQL_DONE) {
+		delay_step(t, FENCE_PAUSE_MS);
+	} else {
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+	}
+}
+
+/*
+ * The branch is gone for certain. Does that fit? outcome NULL: the database cannot say what became
+ * of it. One that could, but does not know it, was restored from a backup.
+ */
+static void end_missing(struct database_task *t, const char *outcome)
+{
+	bool is_commit = t->call->verb == TXN_COMMIT;
+
+	if (outcome != NULL && strcmp(outcome, "committed") == 0) {
+		finish_task(t, is_commit ? TXN_DONE : TXN_HEURISTIC_COMMIT);
+	} else if (!is_commit || (outcome == NULL && t->call->attempt > 1)) {
+		finish_task(t, TXN_DONE);
+	} else if (outcome != NULL && strcmp(outcome, "aborted") == 0) {
+		set_reason(t, "it was prepared, and somebody else has rolled it back");
+		finish_task(t, TXN_HEURISTIC_ROLLBACK);
+	} else if (outcome != NULL && strcmp(outcome, "lost") == 0) {
+		set_reason(t, "the prepared branch was lost in a failover");
+		finish_task(t, TXN_HEURISTIC_ROLLBACK);
+	} else {
+		set_reason(t, "it was prepared, and is gone");
+		finish_task(t, TXN_HEURISTIC_HAZARD);
+	}
+}
+
+/*
+ * What became of a commit without prepare, of which nobody has heard. After a crash the server may
+ * mean another transaction.
+ */
+static void end_inquiry(struct database_task *t, const struct sql_answer *a)
+{
+	bool has_crashed = strcmp(t->call->server, t->server) != 0;
+
+	if (a->outcome == SQL_DONE && strcmp(t->value, "committed") == 0 && !has_crashed) {
+		finish_task(t, TXN_DONE);
+	} else if (a->outcome == SQL_DONE &&
+		   (strcmp(t->value, "aborted") == 0 || strcmp(t->value, "lost") == 0)) {
+		set_reason(t, "it had not committed");
+		finish_task(t, TXN_REFUSED);
+	} else {
+		set_reason(t, a->outcome == SQL_DONE
+				      ? "it does not know any more whether it has committed"
+				      : a->text);
+		finish_task(t, TXN_UNKNOWN);
+	}
+}
+
+/* Whatever follows the name. */
+static bool is_same_server(const char *a, const char *b)
+{
+	size_t size = strcspn(a, "|");
+
+	return size == strcspn(b, "|") && memcmp(a, b, size) == 0;
+}
+
+static void end_lookup(struct database_task *t, const struct sql_answer *a)
+{
+	bool is_inquiry = t->call->verb == TXN_INQUIRE;
+
+	if (a->outcome != SQL_DONE) {
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+	} else if (t->is_listed && !is_inquiry) {
+		send_step(t, t->call->verb == TXN_COMMIT ? STEP_COMMIT : STEP_ROLLBACK);
+	} else if (t->call->server[0] != '\0' && !is_same_server(t->call->server, t->server)) {
+		set_reason(t, "another server is at this address now");
+		finish_task(t, TXN_UNKNOWN);
+	} else if (is_inquiry ||
+		   (t->branch->changes[0] != '\0' && t->db->dialect->outcome != NULL)) {
+		send_step(t, STEP_OUTCOME);
+	} else {
+		end_missing(t, NULL);
+	}
+}
+
+static void on_step_answer(void *arg, const struct sql_answer *a)
+{
+	struct database_task *t = arg;
+
+	if (t->step == STEP_WORK && a->has_left_transaction) {
+		t->branch->has_ended_itself = true;
+		set_reason(t, "its work has ended the transaction, and may have committed");
+		finish_task(t, TXN_UNKNOWN); /* so that a rollback follows, which reports it */
+		return;
+	}
+	if (a->outcome == SQL_LOST || a->outcome == SQL_UNREACHABLE) {
+		on_session_lost(t, a);
+		return;
+	}
+	if (t->is_undoing) {
+		end_undo(t, a);
+		return;
+	}
+	switch (t->step) {
+	case STEP_WORK:
+		end_work(t, a);
+		break;
+	case STEP_PREPARE:
+		end_prepare(t, a);
+		break;
+	case STEP_UNDO:
+		assert(!"undoing");
+		break;
+	case STEP_COMMIT_ALONE:
+		end_commit_alone(t, a);
+		break;
+	case STEP_COMMIT:
+	case STEP_ROLLBACK:
+		end_second_phase(t, a);
+		break;
+	case STEP_FENCE:
+		end_fence(t, a);
+		break;
+	case STEP_LOOKUP:
+		end_lookup(t, a);
+		break;
+	case STEP_OUTCOME:
+	case STEP_OUTCOME_AFTER_PROMOTION:
+		if (strcmp(t->value, "promoted") == 0)
+			send_step(t, STEP_OUTCOME_AFTER_PROMOTION);
+		else if (t->call->verb == TXN_INQUIRE)
+			end_inquiry(t, a);
+		else
+			end_missing(t, t->value);
+		break;
+	case STEP_LIST:
+		if (a->outcome == SQL_DONE)
+			t->db->listed_session = sql_pool_last(t->db->pool);
+		set_reason(t, a->outcome == SQL_DONE ? t->server : a->text);
+		finish_task(t, a->outcome == SQL_DONE ? TXN_DONE : TXN_UNKNOWN);
+		break;
+	}
+}
+
+/* --- Calls. */
+
+static void time_out(struct database_task *t)
+{
+	close_session(t);
+	set_reason(t, "it took too long");
+	finish_task(t, TXN_UNKNOWN);
+}
+
+static void on_timer(void *arg)
 {
 	struct database_task *t = arg;
 
 	if (t->is_pausing && loop_now_ms(t->db->loop) < deadline_of(t)) {
 		t->is_pausing = false;
 		loop_timer_set(t->timer, deadline_of(t));
-		database_send(t, t->step);
+		send_step(t, t->step);
 	} else {
-		give_up(t);
+		time_out(t);
 	}
 }
 
@@ -303,7 +673,7 @@ static struct database_task *add_task(struct database *db, uint64_t deadline_ms)
 	t->db = db;
 	t->next = db->tasks;
 	db->tasks = t;
-	t->timer = loop_timer_new(db->loop, on_time, t);
+	t->timer = loop_timer_new(db->loop, on_timer, t);
 	loop_timer_set(t->timer, deadline_ms);
 	return t;
 }
@@ -317,30 +687,30 @@ static void start(struct database_task *t)
 	t->session = b->session;
 	b->session = NULL;
 	if (t->session != NULL && !t->db->dialect->driver->is_open(t->session->sql))
-		database_end_session(t);
+		close_session(t);
 	t->is_own = t->session != NULL;
 	if (verb == TXN_FORGET) {
-		database_finish(t, TXN_DONE);
+		finish_task(t, TXN_DONE);
 	} else if (verb == TXN_ROLLBACK && b->has_ended_itself) {
-		database_finish(t, TXN_HEURISTIC_HAZARD);
+		finish_task(t, TXN_HEURISTIC_HAZARD);
 	} else if (verb == TXN_ROLLBACK && t->is_own) {
-		database_undo(t, TXN_DONE);
+		undo(t, TXN_DONE);
 	} else if (t->is_own) {
-		database_send(t, verb == TXN_WORK           ? STEP_WORK
-				 : verb == TXN_PREPARE      ? STEP_PREPARE
-				 : verb == TXN_COMMIT_ALONE ? STEP_COMMIT_ALONE
-							    : STEP_COMMIT);
+		send_step(t, verb == TXN_WORK           ? STEP_WORK
+			     : verb == TXN_PREPARE      ? STEP_PREPARE
+			     : verb == TXN_COMMIT_ALONE ? STEP_COMMIT_ALONE
+							: STEP_COMMIT);
 	} else if (verb == TXN_ROLLBACK) {
-		database_send_anywhere(t, b->is_prepared ? STEP_ROLLBACK : STEP_FENCE);
+		send_step_in_any_session(t, b->is_prepared ? STEP_ROLLBACK : STEP_FENCE);
 	} else if (verb == TXN_COMMIT) {
-		database_send_anywhere(t, STEP_COMMIT);
+		send_step_in_any_session(t, STEP_COMMIT);
 	} else if (verb == TXN_INQUIRE) {
-		database_send_anywhere(t, STEP_FENCE);
+		send_step_in_any_session(t, STEP_FENCE);
 	} else if (verb == TXN_WORK && !b->has_begun) {
-		database_send_anywhere(t, STEP_WORK);
+		send_step_in_any_session(t, STEP_WORK);
 	} else {
-		database_explain(t, "its session has ended");
-		database_finish(t, TXN_REFUSED);
+		set_reason(t, "its session has ended");
+		finish_task(t, TXN_REFUSED);
 	}
 }
 
@@ -352,7 +722,7 @@ void database_call(void *participant, const struct participant_call *call)
 
 	if (b->task != NULL) {
 		assert(call->verb == TXN_ROLLBACK);
-		give_up(b->task);
+		time_out(b->task);
 		b = add_branch(db, call->id);
 	}
 	t = add_task(db, call->deadline_ms);
@@ -371,7 +741,7 @@ void database_list(void *participant, const struct participant_list *list)
 	struct database_task *t = add_task(participant, list->deadline_ms);
 
 	t->list = list;
-	database_send_anywhere(t, STEP_LIST);
+	send_step_in_any_session(t, STEP_LIST);
 }
 
 bool database_is_on_listed_server(const void *participant, const char *id)
@@ -380,7 +750,7 @@ bool database_is_on_listed_server(const void *participant, const char *id)
 	const struct tree_node *node = tree_find(&db->branches, span_str(id));
 	const struct database_branch *b = node == NULL ? NULL : node->value;
 
-	return b != NULL && b->session != NULL && b->session->number <= db->named;
+	return b != NULL && b->session != NULL && b->session->number <= db->listed_session;
 }
 
 void *database_create(const struct participant_host *host, const struct dialect *dialect,
@@ -404,7 +774,7 @@ void database_release(void *participant)
 	struct tree_node *node;
 
 	while (db->tasks != NULL) {
-		database_end_session(db->tasks);
+		close_session(db->tasks);
 		free_task(db->tasks);
 	}
 	while ((node = tree_first(&db->branches)) != NULL)

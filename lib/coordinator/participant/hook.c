@@ -17,17 +17,58 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
+#include "base/exit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "coordinator/participant/hook_state.h"
+#include "collections/tree.h"
+#include "coordinator/participant/participant.h"
+#include "core/txn/hook_output.h"
 #include "os/fd.h"
 #include "process/tool_path.h"
 
 #include "base/banned.h"
 
 enum {
-	GRACE_MS = 1000
+	GRACE_MS = 1000,
+	BATCH_MIN = 4,
+	BATCH_MAX = 500,
+	HOOK_RUNNING_MAX = 32, /* calls of a hook at a time; others wait */
+	HOOK_LIST_BYTES = 16 << 20
 };
+
+struct hook_call {
+	struct hook *owner;
+	struct hook_call *next;
+	const struct participant_call *call; /* or */
+	const struct participant_list *list; /* or */
+	struct hook_call *batch; /* calls that one start of the hook answers */
+	const struct participant_call *after; /* the rollback that has overtaken this one */
+	struct child_task *task;
+	size_t written; /* of the input */
+	uint64_t deadline_ms; /* while it waits: how long it may take */
+	bool asks_status; /* before the call is made again */
+	bool is_single; /* while it waits: not to be one of many */
+	struct buf ids; /* of many: the input */
+	struct hook_output parser;
+	struct buf output; /* of list, status and many */
+};
+
+struct hook {
+	const struct participant_host *host;
+	char *path;
+	char *server, *method; /* path is rpc(1) then; else NULL */
+	bool compensates;
+	bool has_no_status, has_no_batch; /* it does not know these verbs */
+	struct hook_call *calls; /* that run */
+	size_t count; /* of them, without lists */
+	struct hook_call *waiting, **last_waiting;
+	size_t waiting_prepares;
+	struct loop_timer *start_timer; /* starts those that wait */
+};
+
+static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms);
+static void start_waiting(struct hook *h);
 
 /* The answer of a hook that does not implement an optional verb. */
 #define UNSUPPORTED SPAN_LITERAL("unsupported")
@@ -39,9 +80,14 @@ static const char *verb_name(const struct hook *h, enum txn_verb verb)
 	return txn_verb_names[verb];
 }
 
-static void start_waiting(void *arg)
+static const char *batch_verb_name(enum txn_verb verb)
 {
-	hook_start_waiting(arg);
+	return verb == TXN_COMMIT ? "commit-many" : "rollback-many";
+}
+
+static void on_start_timer(void *arg)
+{
+	start_waiting(arg);
 }
 
 static struct hook *new_hook(const struct participant_host *host)
@@ -50,7 +96,7 @@ static struct hook *new_hook(const struct participant_host *host)
 
 	h->host = host;
 	h->last_waiting = &h->waiting;
-	h->turn = loop_timer_new(host->loop, start_waiting, h);
+	h->start_timer = loop_timer_new(host->loop, on_start_timer, h);
 	return h;
 }
 
@@ -93,14 +139,24 @@ static void *create_rpc(const struct participant_host *host, const char *address
 	return h;
 }
 
-void hook_free_call(struct hook_call *c)
+static void free_waiting(struct hook_call *c)
+{
+	while (c != NULL) {
+		struct hook_call *next = c->next;
+
+		mem_free(c);
+		c = next;
+	}
+}
+
+static void free_call(struct hook_call *c)
 {
 	struct hook_call **at = &c->owner->calls;
 
 	while (*at != c)
 		at = &(*at)->next;
 	*at = c->next;
-	hook_free_waiting(c->many);
+	free_waiting(c->batch);
 	buf_release(&c->output);
 	buf_release(&c->ids);
 	mem_free(c);
@@ -115,8 +171,12 @@ static void forward_output(struct hook_call *c)
 	buf_reset(&c->output);
 }
 
-int hook_finish(struct hook_call *c, const struct child_result *result, struct span *word_out,
-		struct err *err)
+/*
+ * Evaluate a hook that has exited. Return 0 if it succeeded, with its answer word in *word_out
+ * (empty if it gave none, and valid until c is freed). Otherwise return a negative errno.
+ */
+static int evaluate_exit(struct hook_call *c, const struct child_result *result,
+			 struct span *word_out, struct err *err)
 {
 	int r = hook_output_end(&c->parser, &c->output, word_out, err);
 
@@ -162,22 +222,22 @@ static void on_end(void *arg, const struct child_result *result)
 	struct err why = { "" };
 	struct span word;
 
-	if (hook_finish(c, result, &word, &why) == 0)
+	if (evaluate_exit(c, result, &word, &why) == 0)
 		answer = answer_of(c, word, &why);
-	hook_free_call(c);
+	free_call(c);
 	h->count--;
 	if (after != NULL)
-		hook_start_call(h, after, after->deadline_ms);
+		start_call(h, after, after->deadline_ms);
 	else
-		hook_start_waiting(h);
+		start_waiting(h);
 	call->on_answer(call->arg, answer, why.text);
 }
 
 /* Hands on what there is room for. */
-void hook_write_input(void *arg)
+static void write_input(void *arg)
 {
 	struct hook_call *c = arg;
-	struct span input = c->many != NULL ? buf_span(&c->ids) : c->call->work;
+	struct span input = c->batch != NULL ? buf_span(&c->ids) : c->call->work;
 
 	c->written += child_task_write(c->task, span_from(input, c->written));
 	if (c->written == input.len)
@@ -194,7 +254,7 @@ static uint64_t time_left(const struct hook *h, uint64_t deadline_ms)
 	return deadline_ms > now_ms ? deadline_ms - now_ms : 1;
 }
 
-struct hook_call *hook_add_call(struct hook *h)
+static struct hook_call *add_call(struct hook *h)
 {
 	struct hook_call *c = mem_zalloc(1, sizeof(*c));
 
@@ -206,10 +266,10 @@ struct hook_call *hook_add_call(struct hook *h)
 	return c;
 }
 
-int hook_start(struct hook_call *c, const struct child_callbacks *calls, uint64_t deadline_ms)
+static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint64_t deadline_ms)
 {
 	const struct participant_call *call = c->call;
-	const char *name = c->many != NULL  ? hook_many_name(c->many->call->verb)
+	const char *name = c->batch != NULL ? batch_verb_name(c->batch->call->verb)
 			   : call == NULL   ? "list"
 			   : c->asks_status ? "status"
 					    : verb_name(c->owner, call->verb);
@@ -229,8 +289,8 @@ int hook_start(struct hook_call *c, const struct child_callbacks *calls, uint64_
 	};
 	struct child_config config = { .argv = c->owner->server == NULL ? hook : remote,
 				       .variables = variables,
-				       .streams = { c->many != NULL || (call != NULL &&
-									call->verb == TXN_PREPARE)
+				       .streams = { c->batch != NULL || (call != NULL &&
+									 call->verb == TXN_PREPARE)
 							    ? CHILD_PIPE
 							    : CHILD_DEV_NULL,
 						    CHILD_PIPE, CHILD_INHERIT },
@@ -248,7 +308,7 @@ int hook_start(struct hook_call *c, const struct child_callbacks *calls, uint64_
 	return r;
 }
 
-bool hook_keep_output(void *arg, int stream, struct span piece)
+static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct hook_call *c = arg;
 
@@ -269,7 +329,7 @@ static void on_status(void *arg, const struct child_result *result)
 	struct hook_call *c = arg;
 	const struct participant_call *call = c->call;
 	struct span word = SPAN_LITERAL("");
-	bool is_known = hook_finish(c, result, &word, NULL) == 0;
+	bool is_known = evaluate_exit(c, result, &word, NULL) == 0;
 	struct span state = span_trim(buf_span(&c->output));
 	bool is_commit = call->verb == TXN_COMMIT;
 	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
@@ -278,13 +338,13 @@ static void on_status(void *arg, const struct child_result *result)
 	struct hook *h = c->owner;
 
 	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
-	hook_free_call(c);
+	free_call(c);
 	h->count--;
 	if (!is_committed && !is_aborted) {
 		launch(h, call, deadline_ms, false);
 		return;
 	}
-	hook_start_waiting(h);
+	start_waiting(h);
 	call->on_answer(call->arg,
 			is_committed == is_commit ? TXN_DONE
 			: is_committed            ? TXN_HEURISTIC_COMMIT
@@ -292,7 +352,7 @@ static void on_status(void *arg, const struct child_result *result)
 			"its status says so");
 }
 
-void hook_start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)
+static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)
 {
 	launch(h, call, deadline_ms,
 	       call->attempt > 1 && (call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK) &&
@@ -302,10 +362,10 @@ void hook_start_call(struct hook *h, const struct participant_call *call, uint64
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
 		   bool asks_status)
 {
-	struct hook_call *c = hook_add_call(h);
+	struct hook_call *c = add_call(h);
 	const struct child_callbacks calls = { .on_end = asks_status ? on_status : on_end,
-					       .on_output = hook_keep_output,
-					       .on_room = hook_write_input,
+					       .on_output = on_output,
+					       .on_room = write_input,
 					       .arg = c };
 	struct err err;
 	int r;
@@ -314,17 +374,195 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 	c->asks_status = asks_status;
 	c->deadline_ms = deadline_ms;
 	h->count++;
-	r = hook_start(c, &calls, deadline_ms);
+	r = spawn(c, &calls, deadline_ms);
 	if (r < 0) {
-		hook_free_call(c);
+		free_call(c);
 		h->count--;
 		err_set_errno(&err, r);
 		call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN,
 				err.text);
 	} else if (call->verb == TXN_PREPARE) {
-		hook_write_input(c);
+		write_input(c);
 	}
 }
+
+/*
+ * --- The queue.
+ *
+ * After a crash thousands of calls may be waiting, and starting the hook takes longer than most of
+ * its work. Queued commits and rollbacks are therefore batched (commit-many, rollback-many) if the
+ * hook supports it. Branches that a batch does not confirm are retried individually.
+ */
+
+static bool is_second_phase(const struct participant_call *call)
+{
+	return call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK;
+}
+
+static void append(struct hook *h, struct hook_call *c)
+{
+	c->next = NULL;
+	*h->last_waiting = c;
+	h->last_waiting = &c->next;
+	h->waiting_prepares += c->call->verb == TXN_PREPARE;
+}
+
+static void enqueue(struct hook *h, const struct participant_call *call)
+{
+	uint64_t now_ms = loop_now_ms(h->host->loop);
+	struct hook_call *c = mem_zalloc(1, sizeof(*c));
+
+	c->owner = h;
+	c->call = call;
+	c->deadline_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
+	append(h, c);
+}
+
+static void dequeue(struct hook *h, struct hook_call **at)
+{
+	struct hook_call *c = *at;
+
+	*at = c->next;
+	if (c->next == NULL)
+		h->last_waiting = at;
+	h->waiting_prepares -= c->call->verb == TXN_PREPARE;
+	c->next = NULL;
+}
+
+/* Cancel the queued prepare that this rollback overtakes. Return false if there is none. */
+static bool cancel_waiting(struct hook *h, const struct participant_call *rollback)
+{
+	struct hook_call **at = &h->waiting, *c;
+	const struct participant_call *call;
+
+	if (h->waiting_prepares == 0)
+		return false;
+	while (*at != NULL && strcmp((*at)->call->id, rollback->id) != 0)
+		at = &(*at)->next;
+	c = *at;
+	if (c == NULL)
+		return false;
+	call = c->call;
+	dequeue(h, at);
+	mem_free(c);
+	call->on_answer(call->arg, TXN_REFUSED, "");
+	rollback->on_answer(rollback->arg, TXN_DONE, "");
+	return true;
+}
+
+/* A line without an end may be a part of one. */
+static void read_ids(struct span output, struct tree *ids)
+{
+	struct span line;
+
+	while (span_find(output, '\n') < output.len && span_cut(&output, '\n', &line))
+		if (line.len > 0)
+			(void)tree_add(ids, line);
+}
+
+/*
+ * Branches that the hook did not confirm are retried individually, unless it timed out. The output
+ * of a failed batch confirms nothing.
+ */
+static void on_batch_end(void *arg, const struct child_result *result)
+{
+	struct hook_call *c = arg, *batch = c->batch, *next;
+	size_t count = 0;
+	bool was_asked = !result->is_late;
+	struct tree done = TREE_INIT;
+	struct err why = { "" };
+	struct hook *h = c->owner;
+	struct span word;
+
+	if (evaluate_exit(c, result, &word, &why) == 0 && word.len == 0)
+		read_ids(buf_span(&c->output), &done);
+	for (next = batch; next != NULL; next = next->next)
+		count += tree_find(&done, span_str(next->call->id)) != NULL;
+	h->has_no_batch = h->has_no_batch || (result->code == 0 && count == 0);
+	c->batch = NULL;
+	free_call(c);
+	h->count--;
+	for (; batch != NULL; batch = next) {
+		const struct participant_call *call = batch->call;
+		bool is_done = tree_find(&done, span_str(call->id)) != NULL;
+
+		next = batch->next;
+		if (!is_done && was_asked) {
+			batch->is_single = true;
+			append(h, batch);
+			continue;
+		}
+		mem_free(batch);
+		call->on_answer(call->arg, is_done ? TXN_DONE : TXN_UNKNOWN, why.text);
+	}
+	tree_release(&done);
+	start_waiting(h);
+}
+
+/* How many calls at the head of the queue are of the same kind. */
+static size_t count_alike(const struct hook *h)
+{
+	enum txn_verb verb = h->waiting->call->verb;
+	size_t count = 0;
+
+	for (const struct hook_call *c = h->waiting;
+	     c != NULL && count < BATCH_MAX && c->call->verb == verb && !c->is_single; c = c->next)
+		count++;
+	return count;
+}
+
+static void start_batch(struct hook *h, size_t count)
+{
+	struct hook_call *c = add_call(h), **last = &c->batch;
+	const struct child_callbacks calls = {
+		.on_end = on_batch_end, .on_output = on_output, .on_room = write_input, .arg = c
+	};
+	const struct child_result failure = { .code = EXIT_RETRY };
+
+	for (; count > 0; count--) {
+		struct hook_call *one = h->waiting;
+
+		dequeue(h, &h->waiting);
+		buf_addf(&c->ids, "%s\t%s\t%s\n", one->call->id, one->call->gid, one->call->name);
+		*last = one;
+		last = &one->next;
+	}
+	h->count++;
+	if (spawn(c, &calls, loop_now_ms(h->host->loop) + c->batch->deadline_ms) < 0)
+		on_batch_end(c, &failure);
+	else
+		write_input(c);
+}
+
+/* The time that a hook has for a second phase begins with its start. */
+static void start_one(struct hook *h)
+{
+	struct hook_call *c = h->waiting;
+	const struct participant_call *call = c->call;
+	uint64_t deadline_ms = is_second_phase(call) ? loop_now_ms(h->host->loop) + c->deadline_ms
+						     : call->deadline_ms;
+
+	dequeue(h, &h->waiting);
+	mem_free(c);
+	start_call(h, call, deadline_ms);
+}
+
+static void start_waiting(struct hook *h)
+{
+	while (h->waiting != NULL && h->count < HOOK_RUNNING_MAX) {
+		size_t count =
+			is_second_phase(h->waiting->call) && !h->has_no_batch && !h->compensates
+				? count_alike(h)
+				: 0;
+
+		if (count < BATCH_MIN)
+			start_one(h);
+		else
+			start_batch(h, count);
+	}
+}
+
+/* --- Calls. */
 
 static void call_hook(void *participant, const struct participant_call *call)
 {
@@ -340,14 +578,14 @@ static void call_hook(void *participant, const struct participant_call *call)
 			child_task_stop(c->task);
 			return;
 		}
-	if (call->verb == TXN_ROLLBACK && hook_cancel_waiting(h, call))
+	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
 		return;
 	if (h->count < HOOK_RUNNING_MAX && call->attempt == 1)
-		hook_start_call(h, call, call->deadline_ms);
+		start_call(h, call, call->deadline_ms);
 	else
-		hook_enqueue(h, call);
+		enqueue(h, call);
 	if (call->attempt > 1) /* after a crash thousands may come in this turn of the loop */
-		loop_timer_set(h->turn, loop_now_ms(h->host->loop));
+		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
 }
 
 /* --- list */
@@ -358,7 +596,7 @@ static enum txn_answer list_answer(struct hook_call *c, const struct child_resul
 {
 	struct span word;
 
-	if (hook_finish(c, result, &word, why) < 0) {
+	if (evaluate_exit(c, result, &word, why) < 0) {
 		(void)err_wrap(why, 0, "list failed");
 		return TXN_UNKNOWN;
 	}
@@ -378,23 +616,23 @@ static void on_list_end(void *arg, const struct child_result *result)
 	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
 		if (span_starts(line, list->prefix))
 			list->on_branch(list->arg, line);
-	hook_free_call(c);
+	free_call(c);
 	list->on_end(list->arg, answer, why.text);
 }
 
 static void list_hook(void *participant, const struct participant_list *list)
 {
-	struct hook_call *c = hook_add_call(participant);
-	const struct child_callbacks calls = { .on_output = hook_keep_output,
+	struct hook_call *c = add_call(participant);
+	const struct child_callbacks calls = { .on_output = on_output,
 					       .on_end = on_list_end,
 					       .arg = c };
 	struct err err;
 	int r;
 
 	c->list = list;
-	r = hook_start(c, &calls, list->deadline_ms);
+	r = spawn(c, &calls, list->deadline_ms);
 	if (r < 0) {
-		hook_free_call(c);
+		free_call(c);
 		err_set_errno(&err, r);
 		list->on_end(list->arg, TXN_UNKNOWN, err.text);
 	}
@@ -405,9 +643,9 @@ static void release_hook(void *participant)
 	struct hook *h = participant;
 
 	while (h->calls != NULL)
-		hook_free_call(h->calls);
-	hook_free_waiting(h->waiting);
-	loop_timer_free(h->turn);
+		free_call(h->calls);
+	free_waiting(h->waiting);
+	loop_timer_free(h->start_timer);
 	mem_free(h->path);
 	mem_free(h->server);
 	mem_free(h->method);

@@ -15,8 +15,8 @@
 #include "core/txn/branch_id.h"
 
 enum {
-	PARTICIPANT_POOL_PREFIX_BYTES =
-		12 /* of a prefix: what all logs of one folder have in common */
+	/* The part of a branch ID that all logs of one directory have in common. */
+	PARTICIPANT_POOL_PREFIX_BYTES = 12
 };
 
 struct participant_pool;
@@ -44,8 +44,9 @@ struct pooled_participant *participant_pool_reopen(struct participant_pool *p, c
 bool participant_pool_log_is_stale(const struct participant_pool *p);
 
 const char *pooled_participant_address(const struct pooled_participant *p);
-const char *pooled_participant_redacted(
-	const struct pooled_participant *p); /* the same without passwords */
+
+/* Return the address with its passwords hidden. */
+const char *pooled_participant_redacted(const struct pooled_participant *p);
 
 /* What it can do; known for certain once pooled_participant_verify has answered. */
 unsigned pooled_participant_capabilities(const struct pooled_participant *p);

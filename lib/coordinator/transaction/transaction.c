@@ -1,24 +1,66 @@
 /*
- * core/txn decides; this carries out. A call that is not answered keeps its memory, since a
- * rollback may overtake it. The second phase is repeated with growing pauses until each participant
- * has answered.
+ * Carries out the effects that core/txn requests for one transaction: calls to participants, which
+ * branch.c makes, and records in the decision log or the store.
  */
 #include "coordinator/transaction/transaction.h"
 
 #include <errno.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
+#include "codec/wire_buf.h"
 #include "coordinator/log/pending_note.h"
-#include "coordinator/transaction/transaction_state.h"
+#include "coordinator/transaction/branch.h"
+#include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
+enum {
+	STORE_RETRY_MS = 200,
+	CLOCK_SKEW_MS = 10000 /* other hosts wait this long after the timeout before taking over */
+};
+
+struct record_wait {
+	struct transaction *owner;
+	struct txn_effect effect;
+	struct buf body; /* of the record */
+	struct record_wait *next;
+};
+
+struct transaction {
+	struct coordinator coordinator;
+	struct transaction_options options;
+	struct txn txn; /* once it has begun */
+	uint32_t count;
+	char *gid;
+	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* as in the log */
+	uint64_t deadline_ms;
+	struct branch *branches;
+	size_t call_count; /* unanswered calls of all branches */
+	struct record_wait *records; /* that are not durable */
+	struct decision_store *store; /* that decides, or NULL */
+	struct loop_timer *store_retry;
+	struct loop_timer *deadline, *change;
+	unsigned probing_count; /* new participants that have not said yet what they can do */
+	bool has_begun, wants_commit, wants_abort, is_restored;
+	bool has_name, is_name_taken; /* the store has given the name to it, or to another one */
+	bool is_advancing, is_late, is_unknown;
+	bool has_note; /* this process has written a pending_note */
+	char *why;
+};
+
 const char *const transaction_outcome_names[] = { "open",  "committed", "aborted",
 						  "mixed", "unknown",   NULL };
 
-void transaction_explain(struct transaction *t, const char *who, const char *why)
+static void advance(struct transaction *t);
+static void record_in_store(struct record_wait *wait);
+static void end_in_store(struct record_wait *wait);
+static void recover_decision(struct transaction *t);
+
+/* Only the first reason is kept. `who` may be NULL. */
+static void set_abort_reason(struct transaction *t, const char *who, const char *why)
 {
 	struct err err; /* what is too long is cut */
 
@@ -28,15 +70,309 @@ void transaction_explain(struct transaction *t, const char *who, const char *why
 	t->why = mem_copy(err.text, strlen(err.text));
 }
 
-static void free_call(struct branch_call *c)
-{
-	struct branch_call **at = &c->branch->owner->calls;
+/* --- Log records. */
 
-	while (*at != c)
-		at = &(*at)->next;
-	*at = c->next;
-	mem_free(c);
+static void describe(const struct transaction *t, struct wire_writer *w)
+{
+	struct txn_description d = { .gid = span_str(t->gid),
+				     .is_named = t->options.is_named,
+				     .epoch = t->epoch,
+				     .begun_ms = t->begun_ms,
+				     .retain_ms = t->retain_ms,
+				     .store = span_str(
+					     t->store == NULL ? "" : decision_store_url(t->store)),
+				     .takeover_ms = t->takeover_ms,
+				     .plan_hash = t->options.plan_hash,
+				     .count = t->count };
+
+	for (uint32_t i = 0; i < t->count; i++)
+		d.parts[i] = branch_describe(&t->branches[i]);
+	txn_description_write(w, &d);
 }
+
+static void describe_to_buf(const struct transaction *t, struct buf *out)
+{
+	struct wire_writer w = wire_buf(out);
+	int r;
+
+	describe(t, &w);
+	r = wire_end(&w);
+	assert(r == 0); /* plans have smaller caps */
+}
+
+static void free_wait(struct record_wait *wait)
+{
+	struct record_wait **at = &wait->owner->records;
+
+	while (*at != wait)
+		at = &(*at)->next;
+	*at = wait->next;
+	buf_release(&wait->body);
+	mem_free(wait);
+}
+
+static void finish_wait(struct record_wait *wait, bool is_refused)
+{
+	struct transaction *t = wait->owner;
+	struct txn_effect effect = wait->effect;
+
+	free_wait(wait);
+	txn_recorded(&t->txn, &effect, is_refused);
+	advance(t);
+}
+
+static void on_durable(void *arg, enum decision_log_result result)
+{
+	struct record_wait *wait = arg;
+	struct transaction *t = wait->owner;
+	struct err err;
+
+	if (result != DECISION_LOG_DURABLE) {
+		err_set_errno(&err, decision_log_error(t->coordinator.log));
+		set_abort_reason(t, "cannot write the log", err.text);
+	}
+	if (result == DECISION_LOG_UNKNOWN && wait->effect.record == TXN_RECORD_COMMIT) {
+		t->is_unknown = true; /* it may be on disk */
+		free_wait(wait);
+		advance(t);
+	} else if (result == DECISION_LOG_DURABLE && t->store != NULL &&
+		   wait->effect.record == TXN_RECORD_BEGIN) {
+		record_in_store(wait);
+	} else {
+		finish_wait(wait, result != DECISION_LOG_DURABLE);
+	}
+}
+
+static uint8_t kind_of(const struct txn_effect *e)
+{
+	if (e->record == TXN_RECORD_STEP)
+		return (uint8_t)(TXN_LOG_STEP + e->branch);
+	if (e->record == TXN_RECORD_AGENT)
+		return (uint8_t)(TXN_LOG_AGENT + e->branch);
+	return (uint8_t)e->record;
+}
+
+static struct record_wait *add_wait(struct transaction *t, const struct txn_effect *e)
+{
+	struct record_wait *wait = mem_zalloc(1, sizeof(*wait));
+
+	*wait = (struct record_wait){ .owner = t,
+				      .effect = *e,
+				      .body = BUF_INIT(TXN_DESCRIPTION_BYTES),
+				      .next = t->records };
+	t->records = wait;
+	return wait;
+}
+
+static void on_end_durable(void *arg, enum decision_log_result result)
+{
+	struct transaction *t = ((struct record_wait *)arg)->owner;
+
+	if (result == DECISION_LOG_DURABLE) {
+		end_in_store(arg);
+		return;
+	}
+	free_wait(arg);
+	advance(t);
+}
+
+/* Until the log has a commit for certain, the store must keep it without an expiry. */
+static void leave_store(struct transaction *t)
+{
+	const struct txn_effect end = { .is_record = true, .record = TXN_RECORD_END };
+	struct record_wait *wait = add_wait(t, &end);
+
+	if (t->coordinator.log != NULL && t->txn.is_committed)
+		decision_log_sync(t->coordinator.log, on_end_durable, wait);
+	else
+		end_in_store(wait);
+}
+
+/* Write a record, and notify core/txn when a forced record is durable. */
+static void write_record(struct transaction *t, const struct txn_effect *e)
+{
+	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
+	struct txn_log_record record = { .kind = kind_of(e), .number = t->number };
+	struct record_wait *wait = NULL;
+	struct wire_writer w = wire_buf(&body);
+	int r;
+
+	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
+		txn_log_write_end(&w, clock_wall_ms(), &t->txn, t->is_late);
+	else if (e->record != TXN_RECORD_STEP)
+		describe(t, &w);
+	r = wire_end(&w);
+	assert(r == 0); /* plans have smaller caps */
+	record.body = buf_span(&body);
+	if (e->is_forced) {
+		wait = add_wait(t, e);
+		buf_move(&wait->body, &body);
+	}
+	if (t->store != NULL && e->is_forced && e->record == TXN_RECORD_COMMIT)
+		record_in_store(wait); /* the log hears of it afterwards */
+	else if (t->coordinator.log != NULL)
+		decision_log_write(t->coordinator.log, &record, wait != NULL ? on_durable : NULL,
+				   wait);
+	else if (wait != NULL)
+		finish_wait(wait, false);
+	if (t->store != NULL && (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED))
+		leave_store(t);
+	buf_release(&body);
+}
+
+/*
+ * --- Decisions in a store.
+ *
+ * The store learns the participants before any of them prepares, and it makes the decision; the log
+ * only keeps a copy. Any host can therefore finish the transaction, and no host commits what
+ * another has rolled back. An unanswered request may have been decided, so it is retried.
+ */
+
+/* Whether a participant has not followed the decision, or an operator has abandoned a commit. */
+static bool needs_operator(const struct transaction *t)
+{
+	for (uint32_t i = 0; t->txn.is_committed && i < t->txn.count; i++)
+		if (t->txn.branches[i].state == TXN_PREPARED)
+			return true;
+	return txn_is_mixed(&t->txn);
+}
+
+static void submit_to_store(struct transaction *t, enum decision_verb verb,
+			    decision_store_fn *on_answer, void *arg)
+{
+	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
+	struct decision_request request = { .verb = verb,
+					    .txn.coordinator = t->coordinator.id,
+					    .expires_s = (t->begun_ms + t->retain_ms) / 1000,
+					    .outcome = { .is_commit = t->txn.is_committed,
+							 .is_late = t->is_late,
+							 .is_mixed = needs_operator(t) },
+					    .on_answer = on_answer,
+					    .arg = arg };
+
+	describe_to_buf(t, &description);
+	request.txn.description = buf_span(&description);
+	decision_store_submit(t->store, &request);
+	buf_release(&description);
+}
+
+static void on_store_retry(void *arg)
+{
+	struct transaction *t = arg;
+
+	if (t->records != NULL)
+		record_in_store(t->records);
+	else
+		recover_decision(t);
+}
+
+static void retry_store(struct transaction *t, const char *why)
+{
+	set_abort_reason(t, "the store", why);
+	if (t->store_retry == NULL)
+		t->store_retry = loop_timer_new(t->coordinator.loop, on_store_retry, t);
+	loop_timer_set(t->store_retry, loop_now_ms(t->coordinator.loop) + STORE_RETRY_MS);
+}
+
+static void on_begun(void *arg, const struct decision_reply *reply)
+{
+	struct record_wait *wait = arg;
+	struct transaction *t = wait->owner;
+
+	/* No branch is prepared yet, so an abort cannot fail. */
+	t->has_name = reply->answer == DECISION_DONE;
+	t->is_name_taken = reply->answer == DECISION_IS_ABORT && t->txn.state < TXN_ABORTING;
+	if (t->is_name_taken)
+		(void)transaction_abort(t, "another transaction in the store has this name");
+	else if (reply->answer == DECISION_IS_UNKNOWN)
+		(void)transaction_abort(t, reply->why);
+	finish_wait(wait, false);
+}
+
+static void on_decided(void *arg, const struct decision_reply *reply)
+{
+	struct record_wait *wait = arg;
+	struct transaction *t = wait->owner;
+	const struct txn_log_record record = { .kind = TXN_RECORD_COMMIT,
+					       .number = t->number,
+					       .body = buf_span(&wait->body) };
+
+	if (reply->answer == DECISION_IS_UNKNOWN) {
+		retry_store(t, reply->why);
+		return;
+	}
+	if (reply->answer == DECISION_IS_COMMIT)
+		decision_log_write(t->coordinator.log, &record, NULL, NULL);
+	else
+		set_abort_reason(t, NULL, "another process has rolled it back");
+	finish_wait(wait, reply->answer != DECISION_IS_COMMIT);
+}
+
+static void record_in_store(struct record_wait *wait)
+{
+	bool is_begin = wait->effect.record == TXN_RECORD_BEGIN;
+
+	submit_to_store(wait->owner, is_begin ? DECISION_BEGIN : DECISION_COMMIT,
+			is_begin ? on_begun : on_decided, wait);
+}
+
+static void on_ended(void *arg, const struct decision_reply *reply)
+{
+	struct transaction *t = ((struct record_wait *)arg)->owner;
+
+	if (reply->answer != DECISION_DONE && (t->has_name || t->is_restored))
+		log_warning(
+			"%s: cannot record its end in the store: %s; recover --store will do it",
+			t->gid, reply->why);
+	free_wait(arg);
+	advance(t);
+}
+
+/* Record the end in the store, and free the wait when the store has answered. */
+static void end_in_store(struct record_wait *wait)
+{
+	submit_to_store(wait->owner, DECISION_END, on_ended, wait);
+}
+
+/* The description from the beginning lacks the evidence that came with the votes. */
+static void adopt_evidence(struct transaction *t, struct span description)
+{
+	struct txn_description d;
+
+	if (txn_description_read(description, &d) < 0 || d.count != t->count)
+		return;
+	for (uint32_t i = 0; i < t->count; i++)
+		branch_set_evidence(&t->branches[i], &d.parts[i]);
+}
+
+static void on_decision_recovered(void *arg, const struct decision_reply *reply)
+{
+	const struct txn_effect commit = { .is_record = true, .record = TXN_RECORD_COMMIT };
+	struct transaction *t = arg;
+
+	t->probing_count = 0;
+	if (reply->answer == DECISION_IS_UNKNOWN) {
+		retry_store(t, reply->why);
+		loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
+		return;
+	}
+	if (reply->answer == DECISION_IS_COMMIT) {
+		adopt_evidence(t, reply->description);
+		txn_restore(&t->txn, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
+		write_record(t, &commit); /* or its end would be that of an abort */
+	}
+	t->has_begun = true;
+	advance(t);
+}
+
+/* After a crash, adopt the decision in the store, or decide to abort if there is none. */
+static void recover_decision(struct transaction *t)
+{
+	t->probing_count = 1;
+	submit_to_store(t, DECISION_ABORT, on_decision_recovered, t);
+}
+
+/* --- Calls to participants. */
 
 static void write_note(struct transaction *t)
 {
@@ -53,144 +389,316 @@ static void write_note(struct transaction *t)
 	buf_release(&text);
 }
 
-/* Remember why a call after the vote has not finished the branch as decided. */
-static void note_failure(struct branch *b, enum txn_verb verb, enum txn_answer answer,
-			 const char *why)
+static void on_branch_answer(void *arg, struct branch *b, const struct branch_answer *a)
 {
-	struct transaction *t = b->owner;
-	struct err text = { "" };
-
-	if (answer == TXN_UNKNOWN)
-		(void)err_set(&text, 0, "%s failed: %s", txn_verb_names[verb], why);
-	else if (answer > TXN_UNKNOWN)
-		(void)err_set(&text, 0, "%s%s%s", txn_answer_names[answer],
-			      why[0] == '\0' ? "" : ": ", why);
-	if (strcmp(text.text, b->failure == NULL ? "" : b->failure) == 0)
-		return;
-	mem_free(b->failure);
-	b->failure = text.text[0] == '\0' ? NULL : mem_copy(text.text, strlen(text.text));
-	if (b->failure != NULL && t->coordinator.logs_failures)
-		log_warning("%s: %s: %s", t->gid, b->name, b->failure);
-	write_note(t);
-}
-
-static void end_call(void *arg, enum txn_answer answer, const char *why)
-{
-	struct branch_call *c = arg;
-	struct branch *b = c->branch;
-	struct transaction *t = b->owner;
-	enum txn_verb verb = c->call.verb;
+	struct transaction *t = arg;
 	bool was_open = t->txn.state < TXN_COMMITTING;
 
-	free_call(c);
-	if (verb == TXN_WORK && b->server == NULL)
-		b->server = mem_copy(pooled_participant_server(b->participant),
-				     strlen(pooled_participant_server(b->participant)));
-	txn_answer(&t->txn, b->number, verb, answer);
+	t->call_count--;
+	txn_answer(&t->txn, b->number, a->verb, a->answer);
 	if (was_open && t->txn.state == TXN_ABORTING) {
-		transaction_explain(t, b->name, why[0] == '\0' ? txn_answer_names[answer] : why);
+		set_abort_reason(t, b->name,
+				 a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why);
 		/* The participant may notice the deadline a moment before this process. */
 		t->is_late = t->is_late || (!t->is_restored &&
 					    loop_now_ms(t->coordinator.loop) >= t->deadline_ms);
 	}
-	if (verb != TXN_WORK && verb != TXN_PREPARE)
-		note_failure(b, verb, verb == TXN_FORGET ? TXN_DONE : answer, why);
+	if (a->has_failure_changed) {
+		if (b->failure != NULL && t->coordinator.logs_failures)
+			log_warning("%s: %s: %s", t->gid, b->name, b->failure);
+		write_note(t);
+	}
 	if (t->txn.branches[b->number].is_paused)
-		transaction_pause(t, b->number);
-	transaction_turn(t);
+		branch_schedule_retry(b);
+	advance(t);
 }
 
-static void on_answer(void *arg, enum txn_answer answer, const char *why)
+static void on_branch_retry(void *arg, struct branch *b)
 {
-	struct branch_call *c = arg;
-	struct branch *b = c->branch;
+	struct transaction *t = arg;
 
-	if (answer != TXN_DONE || (c->call.verb != TXN_WORK && c->call.verb != TXN_PREPARE)) {
-		end_call(c, answer, why);
-		return;
-	}
-	mem_free(b->evidence);
-	b->evidence = mem_copy(why, strlen(why));
-	pooled_participant_confirm(b->participant, &c->call, end_call, c);
+	txn_retry(&t->txn, b->number);
+	advance(t);
 }
 
 static void call_participant(struct transaction *t, const struct txn_effect *e)
 {
-	struct branch *b = &t->branches[e->branch];
-	struct branch_call *c = mem_alloc(sizeof(*c));
-	struct span work = buf_span(&b->work);
 	uint64_t deadline_ms = t->txn.state < TXN_DECIDING
 				       ? t->deadline_ms
 				       : loop_now_ms(t->coordinator.loop) + t->options.timeout_ms;
 
-	b->attempts = b->verb == e->verb ? b->attempts + 1 : 1;
-	b->verb = e->verb;
-	if (e->verb == TXN_WORK) {
-		work = span_from(work, b->handed_on);
-		b->handed_on = b->work.size;
-	}
-	*c = (struct branch_call){
-		.call = { .verb = e->verb,
-			  .id = b->id,
-			  .gid = t->gid,
-			  .name = b->name,
-			  .work = work,
-			  .deadline_ms = deadline_ms,
-			  .attempt = b->attempts + t->is_restored,
-			  .server = b->server != NULL ? b->server
-						      : pooled_participant_server(b->participant),
-			  .evidence = b->evidence == NULL ? "" : b->evidence,
-			  .on_answer = on_answer,
-			  .arg = c },
-		.branch = b,
-		.next = t->calls
-	};
-	t->calls = c;
-	pooled_participant_call(b->participant, &c->call);
+	t->call_count++;
+	branch_call(&t->branches[e->branch], e->verb, deadline_ms);
 }
 
-/* Answers may come within a call: then the turn that made it goes on with them. */
-void transaction_turn(struct transaction *t)
+/* Carry out all pending effects. An answer that arrives during a call continues the same loop. */
+static void advance(struct transaction *t)
 {
 	struct txn_effect e;
 
-	if (t->is_turning || !t->has_begun)
+	if (t->is_advancing || !t->has_begun)
 		return;
-	t->is_turning = true;
+	t->is_advancing = true;
 	while (!t->is_unknown && txn_next(&t->txn, &e)) {
 		if (e.is_record)
-			transaction_write(t, &e);
+			write_record(t, &e);
 		else
 			call_participant(t, &e);
 	}
-	t->is_turning = false;
+	t->is_advancing = false;
 	if (t->txn.state == TXN_ENDED && (t->has_note || t->is_restored))
 		write_note(t); /* removes it, including one from an earlier process */
 	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 }
 
+/* --- Creation, and restoration after a crash. */
+
+static void on_deadline(void *arg)
+{
+	struct transaction *t = arg;
+
+	if (t->has_begun && t->txn.state >= TXN_DECIDING)
+		return;
+	t->is_late = true; /* for what is written now */
+	(void)transaction_abort(t, "the deadline has passed"); /* it is not decided */
+}
+
+static void on_change(void *arg)
+{
+	struct transaction *t = arg;
+
+	t->options.on_change(t->options.arg, t);
+}
+
+static struct branch *add_branch(struct transaction *t, const char *name,
+				 struct pooled_participant *participant)
+{
+	const struct txn_description d = { .gid = span_str(t->gid),
+					   .epoch = t->epoch,
+					   .begun_ms = t->begun_ms,
+					   .retain_ms = t->retain_ms };
+	const struct branch_id id = txn_description_branch(&d, t->coordinator.id, t->count);
+	const struct branch_config config = { .loop = t->coordinator.loop,
+					      .gid = t->gid,
+					      .is_restored = t->is_restored,
+					      .on_answer = on_branch_answer,
+					      .on_retry = on_branch_retry,
+					      .arg = t };
+	struct branch *b = &t->branches[t->count++];
+
+	branch_init(b, &config, &id, name, participant);
+	return b;
+}
+
+static struct transaction *new_transaction(const struct coordinator *c,
+					   const struct transaction_options *options,
+					   uint32_t count)
+{
+	struct transaction *t = mem_zalloc(1, sizeof(*t));
+
+	t->coordinator = *c;
+	t->options = *options;
+	t->gid = mem_copy(options->gid, strlen(options->gid));
+	t->options.gid = t->gid;
+	t->branches = mem_zalloc(count, sizeof(t->branches[0]));
+	t->deadline = loop_timer_new(c->loop, on_deadline, t);
+	t->change = loop_timer_new(c->loop, on_change, t);
+	t->deadline_ms = loop_now_ms(c->loop) + options->timeout_ms;
+	return t;
+}
+
+/* Once all participants are known. */
+static void begin(struct transaction *t)
+{
+	unsigned capabilities[TXN_BRANCHES_MAX];
+
+	for (uint32_t i = 0; i < t->count; i++) {
+		struct branch *b = &t->branches[i];
+
+		capabilities[i] = pooled_participant_capabilities(b->participant);
+		if (b->is_new)
+			pooled_participant_log(b->participant, t->coordinator.log);
+		/* The beginning has to be durable, as for one that cannot list. */
+		if (b->is_new || t->store != NULL)
+			capabilities[i] &= ~(unsigned)TXN_CAN_LIST;
+		if (t->store != NULL)
+			capabilities[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
+	}
+	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
+	t->has_begun = true;
+	for (uint32_t i = 0; i < t->count; i++)
+		if (t->branches[i].work.size > 0 || !t->options.is_interactive)
+			(void)txn_work(&t->txn, i); /* it is open */
+	if (t->wants_abort)
+		(void)txn_abort(&t->txn); /* it is open */
+	else if (t->wants_commit)
+		txn_commit(&t->txn);
+	advance(t);
+}
+
+/*
+ * Each process lists a participant's branches before it prepares anything there. This shows whether
+ * the participant can list at all, and whether it has transactions that the log has lost.
+ */
+static void on_probed(void *arg, enum txn_answer answer, const char *why)
+{
+	struct branch *b = arg;
+	struct transaction *t = b->config.arg;
+
+	if (answer != TXN_DONE) {
+		set_abort_reason(t, b->name, why);
+		t->wants_abort = true;
+	}
+	if (--t->probing_count == 0)
+		begin(t);
+}
+
+/* Others can finish only what waits for a decision. False: err says why. */
+static bool open_store(const struct coordinator *c, const struct txn_plan *plan,
+		       const unsigned *capabilities, struct decision_store **out, struct err *err)
+{
+	for (uint32_t i = 0; i < plan->count; i++)
+		if ((capabilities[i] & TXN_CAN_PREPARE) == 0) {
+			err_set(err, 0, "%s: cannot promise, as --store needs it",
+				plan->parts[i].name);
+			return false;
+		}
+	*out = decision_stores_open(c->stores, c->store, err);
+	return *out != NULL;
+}
+
+struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
+				    const struct transaction_options *options, struct err *err)
+{
+	struct pooled_participant *participants[TXN_BRANCHES_MAX];
+	unsigned capabilities[TXN_BRANCHES_MAX];
+	struct decision_store *store = NULL;
+	struct transaction *t;
+
+	if (decision_log_is_stale(c->log)) {
+		err_set(err, 0, "the log was found to be an old copy; see tpc-coord(1), Damage");
+		return NULL;
+	}
+	for (uint32_t i = 0; i < plan->count; i++) {
+		participants[i] =
+			participant_pool_open(c->participants, plan->parts[i].address, err);
+		if (participants[i] == NULL) {
+			err_wrap(err, 0, "%s", plan->parts[i].name);
+			return NULL;
+		}
+		capabilities[i] = pooled_participant_capabilities(participants[i]);
+	}
+	if (!txn_can_combine(capabilities, plan->count)) {
+		err_set(err, 0, "only one participant may be without prepare");
+		return NULL;
+	}
+	if (c->store != NULL && !open_store(c, plan, capabilities, &store, err))
+		return NULL;
+	t = new_transaction(c, options, plan->count);
+	t->store = store;
+	t->epoch = decision_log_epoch(c->log);
+	t->number = decision_log_number(c->log);
+	t->begun_ms = clock_wall_ms();
+	t->retain_ms = c->retain_ms;
+	t->takeover_ms = t->begun_ms + options->timeout_ms + CLOCK_SKEW_MS;
+	loop_timer_set(t->deadline, t->deadline_ms);
+	for (uint32_t i = 0; i < plan->count; i++) {
+		(void)add_branch(t, plan->parts[i].name, participants[i]);
+		buf_add(&t->branches[i].work, plan->parts[i].work);
+	}
+	t->probing_count = 1;
+	for (uint32_t i = 0; i < t->count; i++) {
+		struct branch *b = &t->branches[i];
+
+		b->is_new = !pooled_participant_is_logged(b->participant, c->log);
+		if (t->store != NULL || !pooled_participant_is_checked(b->participant)) {
+			t->probing_count++;
+			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_probed,
+						  b);
+		}
+	}
+	if (--t->probing_count == 0)
+		begin(t);
+	return t;
+}
+
+static bool restore_store(struct transaction *t, struct span url, struct err *err)
+{
+	char *text = mem_copy(url.data, url.len);
+
+	t->store = decision_stores_open(t->coordinator.stores, text, err);
+	mem_free(text);
+	return t->store != NULL;
+}
+
+static void restore_branch(struct transaction *t, const struct txn_participant *part)
+{
+	char *address = mem_copy(part->address.data, part->address.len);
+	char *name = mem_copy(part->name.data, part->name.len);
+	struct branch *b =
+		add_branch(t, name, participant_pool_reopen(t->coordinator.participants, address));
+
+	branch_set_evidence(b, part);
+	mem_free(name);
+	mem_free(address);
+}
+
+struct transaction *transaction_restore(const struct coordinator *c, const struct txn_entry *known,
+					const struct transaction_options *options, struct err *err)
+{
+	const struct txn_description *d = &known->description;
+	struct transaction_options restored = *options;
+	char gid[BRANCH_GID_BYTES + 1] = "";
+	struct transaction *t;
+
+	memcpy(gid, d->gid.data, d->gid.len);
+	restored.gid = gid;
+	restored.is_named = d->is_named;
+	restored.plan_hash = d->plan_hash;
+	t = new_transaction(c, &restored, d->count);
+	t->epoch = d->epoch;
+	t->number = known->number;
+	t->begun_ms = d->begun_ms;
+	t->retain_ms = d->retain_ms;
+	t->takeover_ms = d->takeover_ms;
+	t->is_restored = true;
+	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
+		transaction_free(t);
+		return NULL;
+	}
+	for (uint32_t i = 0; i < d->count; i++)
+		restore_branch(t, &d->parts[i]);
+	if (!txn_entry_restore(known, &t->txn)) {
+		err_set(err, 0, "its records are damaged");
+		transaction_free(t);
+		return NULL;
+	}
+	if (t->store != NULL && known->last != TXN_RECORD_COMMIT &&
+	    known->last != TXN_RECORD_ABORT) {
+		recover_decision(t);
+		return t;
+	}
+	t->has_begun = true;
+	advance(t);
+	return t;
+}
+
+/* --- Commands and queries. */
+
 void transaction_free(struct transaction *t)
 {
 	if (t == NULL)
 		return;
-	while (t->calls != NULL)
-		free_call(t->calls);
 	while (t->records != NULL) {
 		if (t->store != NULL)
 			decision_store_cancel_callbacks(t->store, t->records);
-		transaction_free_wait(t->records);
+		free_wait(t->records);
 	}
 	if (t->store != NULL)
 		decision_store_cancel_callbacks(t->store, t);
 	loop_timer_free(t->store_retry);
-	for (uint32_t i = 0; i < t->count; i++) {
-		mem_free(t->branches[i].name);
-		mem_free(t->branches[i].server);
-		mem_free(t->branches[i].evidence);
-		mem_free(t->branches[i].failure);
-		buf_release(&t->branches[i].work);
-		loop_timer_free(t->branches[i].retry);
-	}
+	for (uint32_t i = 0; i < t->count; i++)
+		branch_release(&t->branches[i]);
 	loop_timer_free(t->deadline);
 	loop_timer_free(t->change);
 	mem_free(t->branches);
@@ -204,7 +712,7 @@ void transaction_commit(struct transaction *t)
 	t->wants_commit = true;
 	if (t->has_begun)
 		txn_commit(&t->txn);
-	transaction_turn(t);
+	advance(t);
 }
 
 int transaction_work(struct transaction *t, struct span name, struct span work)
@@ -219,17 +727,14 @@ int transaction_work(struct transaction *t, struct span name, struct span work)
 	if (work.len > 0 && memchr(work.data, '\0', work.len) != NULL)
 		return -EBADMSG;
 	/* A call that is under way has a view of the work. */
-	for (const struct branch_call *c = t->calls; c != NULL; c = c->next)
-		if (c->branch == b)
-			return -EBUSY;
-	if (!t->has_begun)
+	if (branch_is_busy(b) || !t->has_begun)
 		return -EBUSY;
 	if (work.len > buf_left(&b->work))
 		return -EMSGSIZE;
 	if (!txn_work(&t->txn, b->number))
 		return -EINVAL; /* its commit or abort has begun */
 	buf_add(&b->work, work); /* not earlier: a prepare hands on all that is there */
-	transaction_turn(t);
+	advance(t);
 	return 0;
 }
 
@@ -239,8 +744,8 @@ bool transaction_abort(struct transaction *t, const char *why)
 
 	t->wants_abort = is_aborted;
 	if (is_aborted)
-		transaction_explain(t, NULL, why);
-	transaction_turn(t);
+		set_abort_reason(t, NULL, why);
+	advance(t);
 	return is_aborted;
 }
 
@@ -253,7 +758,7 @@ bool transaction_resolve(struct transaction *t, bool is_commit, struct span reas
 	if (t->store != NULL || !t->has_begun || !txn_resolve(&t->txn, is_commit))
 		return false;
 	decision_log_write(t->coordinator.log, &record, NULL, NULL); /* the decision follows */
-	transaction_turn(t);
+	advance(t);
 	return true;
 }
 
@@ -264,8 +769,8 @@ void transaction_abandon(struct transaction *t)
 	t->has_begun = true;
 	txn_abandon(&t->txn);
 	if (is_in_store)
-		transaction_leave_store(t);
-	transaction_turn(t);
+		leave_store(t);
+	advance(t);
 }
 
 const char *transaction_gid(const struct transaction *t)
@@ -299,13 +804,13 @@ enum transaction_outcome transaction_outcome(const struct transaction *t)
 
 bool transaction_is_ended(const struct transaction *t)
 {
-	return t->is_unknown || (t->has_begun && t->txn.state == TXN_ENDED && t->calls == NULL &&
+	return t->is_unknown || (t->has_begun && t->txn.state == TXN_ENDED && t->call_count == 0 &&
 				 (t->store == NULL || t->records == NULL));
 }
 
 bool transaction_work_is_done(const struct transaction *t)
 {
-	return t->has_begun && t->calls == NULL && !transaction_is_aborting(t) &&
+	return t->has_begun && t->call_count == 0 && !transaction_is_aborting(t) &&
 	       (t->store == NULL || t->records == NULL);
 }
 
@@ -326,7 +831,7 @@ bool transaction_is_aborting(const struct transaction *t)
 
 bool transaction_is_waiting(const struct transaction *t)
 {
-	return t->calls == NULL && t->records == NULL && t->probing_count == 0;
+	return t->call_count == 0 && t->records == NULL && t->probing_count == 0;
 }
 
 uint64_t transaction_deadline_ms(const struct transaction *t)
@@ -353,9 +858,8 @@ static void add_name(const struct transaction *t, uint32_t i, struct buf *names)
 
 void transaction_list_busy(const struct transaction *t, struct buf *text)
 {
-	for (const struct branch_call *c = t->calls; c != NULL; c = c->next)
-		buf_addf(text, "%s%s %s", text->size == 0 ? "" : ", ", c->branch->name,
-			 txn_verb_names[c->call.verb]);
+	for (uint32_t i = 0; i < t->count; i++)
+		branch_list_calls(&t->branches[i], text);
 }
 
 void transaction_list_failures(const struct transaction *t, struct buf *text)

@@ -1,0 +1,191 @@
+/*
+ * Each call has its own allocation, because a rollback may overtake an unanswered call.
+ */
+#include "coordinator/transaction/branch.h"
+
+#include <string.h>
+
+#include "base/backoff.h"
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+enum {
+	RETRY_MS = 100,
+	RETRY_MS_MAX = 10000
+};
+
+struct branch_pending_call {
+	struct participant_call call;
+	struct branch *branch;
+	struct branch_pending_call *next;
+};
+
+static void on_retry(void *arg)
+{
+	struct branch *b = arg;
+
+	b->config.on_retry(b->config.arg, b);
+}
+
+void branch_init(struct branch *b, const struct branch_config *config, const struct branch_id *id,
+		 const char *name, struct pooled_participant *participant)
+{
+	*b = (struct branch){ .config = *config,
+			      .number = id->number,
+			      .name = mem_copy(name, strlen(name)),
+			      .participant = participant,
+			      .work = BUF_INIT(TXN_PLAN_BYTES),
+			      .retry = loop_timer_new(config->loop, on_retry, b) };
+	branch_id_write(id, b->id);
+}
+
+static void free_call(struct branch_pending_call *c)
+{
+	struct branch_pending_call **at = &c->branch->calls;
+
+	while (*at != c)
+		at = &(*at)->next;
+	*at = c->next;
+	mem_free(c);
+}
+
+void branch_release(struct branch *b)
+{
+	while (b->calls != NULL)
+		free_call(b->calls);
+	mem_free(b->name);
+	mem_free(b->server);
+	mem_free(b->evidence);
+	mem_free(b->failure);
+	buf_release(&b->work);
+	loop_timer_free(b->retry);
+}
+
+static const char *server_of(const struct branch *b)
+{
+	return b->server != NULL ? b->server : pooled_participant_server(b->participant);
+}
+
+/* Record why a call after the vote did not finish the branch. Return whether the text changed. */
+static bool update_failure(struct branch *b, enum txn_verb verb, enum txn_answer answer,
+			   const char *why)
+{
+	struct err text = { "" };
+
+	if (answer == TXN_UNKNOWN)
+		(void)err_set(&text, 0, "%s failed: %s", txn_verb_names[verb], why);
+	else if (answer > TXN_UNKNOWN)
+		(void)err_set(&text, 0, "%s%s%s", txn_answer_names[answer],
+			      why[0] == '\0' ? "" : ": ", why);
+	if (strcmp(text.text, b->failure == NULL ? "" : b->failure) == 0)
+		return false;
+	mem_free(b->failure);
+	b->failure = text.text[0] == '\0' ? NULL : mem_copy(text.text, strlen(text.text));
+	return true;
+}
+
+static void finish_call(void *arg, enum txn_answer answer, const char *why)
+{
+	struct branch_pending_call *c = arg;
+	struct branch *b = c->branch;
+	struct branch_answer a = { .verb = c->call.verb, .answer = answer, .why = why };
+
+	free_call(c);
+	if (a.verb == TXN_WORK && b->server == NULL)
+		b->server = mem_copy(server_of(b), strlen(server_of(b)));
+	if (a.verb != TXN_WORK && a.verb != TXN_PREPARE)
+		a.has_failure_changed =
+			update_failure(b, a.verb, a.verb == TXN_FORGET ? TXN_DONE : answer, why);
+	b->config.on_answer(b->config.arg, b, &a);
+}
+
+static void on_answer(void *arg, enum txn_answer answer, const char *why)
+{
+	struct branch_pending_call *c = arg;
+	struct branch *b = c->branch;
+
+	if (answer != TXN_DONE || (c->call.verb != TXN_WORK && c->call.verb != TXN_PREPARE)) {
+		finish_call(c, answer, why);
+		return;
+	}
+	mem_free(b->evidence);
+	b->evidence = mem_copy(why, strlen(why));
+	pooled_participant_confirm(b->participant, &c->call, finish_call, c);
+}
+
+void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
+{
+	struct branch_pending_call *c = mem_alloc(sizeof(*c));
+	struct span work = buf_span(&b->work);
+
+	b->attempts = b->verb == verb ? b->attempts + 1 : 1;
+	b->verb = verb;
+	if (verb == TXN_WORK) {
+		work = span_from(work, b->work_sent);
+		b->work_sent = b->work.size;
+	}
+	*c = (struct branch_pending_call){ .call = { .verb = verb,
+						     .id = b->id,
+						     .gid = b->config.gid,
+						     .name = b->name,
+						     .work = work,
+						     .deadline_ms = deadline_ms,
+						     .attempt = b->attempts + b->config.is_restored,
+						     .server = server_of(b),
+						     .evidence =
+							     b->evidence == NULL ? "" : b->evidence,
+						     .on_answer = on_answer,
+						     .arg = c },
+					   .branch = b,
+					   .next = b->calls };
+	b->calls = c;
+	pooled_participant_call(b->participant, &c->call);
+}
+
+void branch_schedule_retry(struct branch *b)
+{
+	uint64_t delay_ms =
+		backoff_ms(RETRY_MS, RETRY_MS_MAX, b->attempts > 0 ? b->attempts - 1 : 0);
+
+	loop_timer_set(b->retry, loop_now_ms(b->config.loop) + delay_ms);
+}
+
+bool branch_is_busy(const struct branch *b)
+{
+	return b->calls != NULL;
+}
+
+void branch_list_calls(const struct branch *b, struct buf *text)
+{
+	for (const struct branch_pending_call *c = b->calls; c != NULL; c = c->next)
+		buf_addf(text, "%s%s %s", text->size == 0 ? "" : ", ", b->name,
+			 txn_verb_names[c->call.verb]);
+}
+
+static struct span truncated(const char *text)
+{
+	struct span s = span_str(text != NULL ? text : "");
+
+	s.len = s.len < TXN_EVIDENCE_BYTES ? s.len : TXN_EVIDENCE_BYTES;
+	return s;
+}
+
+struct txn_participant branch_describe(const struct branch *b)
+{
+	return (struct txn_participant){
+		.name = span_str(b->name),
+		.address = span_str(pooled_participant_address(b->participant)),
+		.capabilities = pooled_participant_capabilities(b->participant),
+		.server = truncated(server_of(b)),
+		.evidence = truncated(b->evidence)
+	};
+}
+
+void branch_set_evidence(struct branch *b, const struct txn_participant *part)
+{
+	mem_free(b->server);
+	mem_free(b->evidence);
+	b->server = mem_copy(part->server.data, part->server.len);
+	b->evidence = mem_copy(part->evidence.data, part->evidence.len);
+}
