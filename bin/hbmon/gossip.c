@@ -113,15 +113,15 @@ static void on_change(void *arg, const struct membership_entry *e)
 	char address[ADDRESS_TEXT_BYTES];
 	struct event event = {
 		.name = e->name,
-		.state = peer_state_names[states[e->state]],
-		.previous = peer_state_names[e->is_known ? states[e->previous] : PEER_UNKNOWN],
-		.cause = peer_cause_names[causes[e->state]],
+		.state = states[e->state],
+		.previous = e->is_known ? states[e->previous] : PEER_UNKNOWN,
+		.cause = event_cause_from_peer(causes[e->state], 0),
 		.silent_ms = e->heard_us == 0 ? 0 : (clock_now_us() - e->heard_us) / 1000,
 		.address = group_address_text(&e->address, address),
 		.incarnation = e->incarnation,
 	};
 
-	subject_table_update(g->subjects, &event, states[e->state], causes[e->state]);
+	subject_table_update(g->subjects, &event);
 }
 
 static void on_event(void *arg, struct event *e)

@@ -90,7 +90,7 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 
 static enum availability_state state_of(const struct event *e)
 {
-	enum peer_state state = subject_event_state(e);
+	enum peer_state state = e->state;
 
 	if (e->maintenance_until_ms > e->time_ms)
 		return AVAILABILITY_NONE;
@@ -119,7 +119,7 @@ static void add_event(struct report *r, const struct event *e)
 	struct report_entry *m;
 	enum availability_state before, after = state_of(e);
 
-	if (!event_is_state_change(e) || e->number <= r->last_number)
+	if (e->kind != EVENT_STATE_CHANGE || e->number <= r->last_number)
 		return;
 	r->last_number = e->number;
 	m = find_or_add_entry(r, e);

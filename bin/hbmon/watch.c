@@ -62,8 +62,7 @@ static void on_change(void *arg, const struct sender *s)
 	struct watch_context *w = arg;
 	struct description d;
 
-	subject_table_update(w->subjects, describe_sender(&d, s, s->learned_us), s->peer.state,
-			     s->peer.cause);
+	subject_table_update(w->subjects, describe_sender(&d, s, s->learned_us));
 }
 
 static void on_job(void *arg, const struct job_entry *e)
@@ -71,7 +70,7 @@ static void on_job(void *arg, const struct job_entry *e)
 	struct watch_context *w = arg;
 	struct description d;
 
-	subject_table_update(w->subjects, describe_job(&d, e), e->job.state, e->job.cause);
+	subject_table_update(w->subjects, describe_job(&d, e));
 }
 
 static void on_kept_event(void *arg, struct event *e)

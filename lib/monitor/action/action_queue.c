@@ -18,6 +18,8 @@ struct action_entry {
 
 struct action_queue {
 	struct action_queue_config config;
+	const char *name;
+	char name_buffer[EVENT_TEXT_BYTES];
 	struct loop_timer *timer; /* to start the next ones */
 	struct map names; /* to the place in all */
 	struct action_slot **all;
@@ -64,11 +66,12 @@ static void append(struct action_slot *a, struct event *e)
 
 /* --- One action. */
 
-static void post_result(const struct action_slot *a, const char *cause, struct span output,
+static void post_result(const struct action_slot *a, struct event_cause cause, struct span output,
 			bool is_done)
 {
 	struct event end = { .name = a->name,
-			     .state = a->owner->config.word,
+			     .kind = a->owner->config.kind,
+			     .step = a->owner->config.step,
 			     .previous = a->event->state,
 			     .cause = cause,
 			     .number = a->event->number,
@@ -114,11 +117,12 @@ static bool must_yield(const struct action_slot *a, enum action_result result, u
 		now_ms - a->failing_since_ms >= a->owner->config.block_ms);
 }
 
-void action_finish(struct action_slot *a, const char *cause, struct span output,
+void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
 		   enum action_result result)
 {
 	struct action_queue *s = a->owner;
 	uint64_t now_ms = loop_now_ms(s->config.loop);
+	char text[EVENT_CAUSE_TEXT_BYTES];
 	bool is_again = result != ACTION_DONE && !is_outdated(a);
 
 	if (result == ACTION_DONE)
@@ -128,7 +132,8 @@ void action_finish(struct action_slot *a, const char *cause, struct span output,
 	if (is_again && must_yield(a, result, now_ms)) {
 		log_error(
 			"--%s: dropped an event that blocks newer ones: name=%s state=%s cause=%s",
-			s->config.word, a->name, a->event->state, cause);
+			s->name, a->name, peer_state_names[a->event->state],
+			event_cause_text(cause, text));
 		is_again = false;
 	}
 	post_result(a, cause, output, !is_again);
@@ -178,13 +183,14 @@ static void start_next(void *arg)
 		a->is_running = true;
 		s->running++;
 		if (a->is_cancelled) {
-			action_finish(a, "cancelled", span_of(NULL, 0), ACTION_DONE);
+			action_finish(a, (struct event_cause){ .kind = CAUSE_CANCELLED },
+				      span_of(NULL, 0), ACTION_DONE);
 			continue;
 		}
 		r = s->config.start(s->config.start_arg, a);
 		if (r < 0)
-			action_finish(a, "failed", span_str((err_set_errno(&err, r), err.text)),
-				      ACTION_DONE);
+			action_finish(a, (struct event_cause){ .kind = CAUSE_START_FAILED },
+				      span_str((err_set_errno(&err, r), err.text)), ACTION_DONE);
 	}
 }
 
@@ -240,7 +246,7 @@ void action_queue_add(struct action_queue *s, struct event *e)
 		if (!s->is_full)
 			log_error("--%s: %zu events wait already: of each sender only the newest "
 				  "does from now on",
-				  s->config.word, s->count);
+				  s->name, s->count);
 		drop_queued(a);
 	}
 	s->is_full = s->count >= LIMIT_HOOKS;
@@ -251,11 +257,17 @@ void action_queue_add(struct action_queue *s, struct event *e)
 		push_ready(a);
 }
 
+/* Return whether the event reports that an action of this queue needs no further attempt. */
+static bool is_completion(const struct action_queue *s, const struct event *e)
+{
+	return e->is_done && e->kind == s->config.kind && e->step == s->config.step;
+}
+
 void action_queue_on_event(struct action_queue *s, const struct event *e)
 {
 	struct action_slot *a;
 
-	if (!e->is_done || strcmp(e->state, s->config.word) != 0)
+	if (!is_completion(s, e))
 		return;
 	a = find(s, span_str(e->name));
 	if (a != NULL && a->is_completing)
@@ -287,6 +299,11 @@ uint64_t action_queue_last_completed(const struct action_queue *s, struct span n
 	return a == NULL ? 0 : a->last_completed;
 }
 
+const char *action_queue_name(const struct action_queue *s)
+{
+	return s->name;
+}
+
 bool action_queue_is_idle(const struct action_queue *s)
 {
 	return s->running == 0 && s->completing == 0 && s->ready == NULL;
@@ -303,7 +320,7 @@ void action_queue_restore(struct action_queue *s, struct event *e)
 {
 	struct action_slot *a;
 
-	if (strcmp(e->state, s->config.word) == 0 && e->is_done) {
+	if (is_completion(s, e)) {
 		a = find_or_add_slot(s, span_str(e->name));
 		while (a->first != NULL && a->first->event->number <= e->number)
 			drop_first(a);
@@ -335,7 +352,8 @@ void action_queue_each_completed(const struct action_queue *s, event_fn *each, v
 {
 	for (size_t i = 0; i < s->names.count; i++) {
 		struct event end = { .name = s->all[i]->name,
-				     .state = s->config.word,
+				     .kind = s->config.kind,
+				     .step = s->config.step,
 				     .number = s->all[i]->last_completed,
 				     .is_done = true };
 
@@ -351,6 +369,7 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	struct action_queue *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
+	s->name = event_kind_text(config->kind, config->step, s->name_buffer);
 	s->last_ready = &s->ready;
 	s->timer = loop_timer_new(config->loop, start_next, s);
 	map_init(&s->names, 0); /* names are those of known senders */

@@ -53,7 +53,8 @@ typedef int action_start_fn(void *arg, struct action_slot *a);
 struct action_queue_config {
 	struct loop *loop;
 	struct event_queue *events;
-	const char *word; /* "hook": the state of the event that tells of an end */
+	enum event_kind kind; /* of the events that report results */
+	uint8_t step; /* see struct event */
 	action_start_fn *start;
 	void *start_arg;
 	uint64_t block_ms; /* see ACTION_FAILED */
@@ -86,8 +87,11 @@ bool action_queue_has_pending(const struct action_queue *s, struct span name);
 /* The number of the last event for which it was done, or 0. */
 uint64_t action_queue_last_completed(const struct action_queue *s, struct span name);
 
+/* Return the name of the queue for log messages, such as "hook" or "escalate:2". */
+const char *action_queue_name(const struct action_queue *s);
+
 /* Finish the current attempt. cause and output are copied into the event that reports it. */
-void action_finish(struct action_slot *a, const char *cause, struct span output,
+void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
 		   enum action_result result);
 
 /* Whether nothing runs or could begin. */

@@ -3,8 +3,6 @@
  */
 #include "monitor/action/dispatch.h"
 
-#include <stdio.h>
-
 #include "base/mem.h"
 #include "monitor/action/escalation.h"
 #include "monitor/action/hook_runner.h"
@@ -14,8 +12,7 @@
 #include "base/banned.h"
 
 enum {
-	QUEUES_MAX = ESCALATION_STEPS_MAX + 3,
-	WORD_BYTES = 32
+	QUEUES_MAX = ESCALATION_STEPS_MAX + 3
 };
 
 struct dispatch {
@@ -31,7 +28,6 @@ struct dispatch {
 	size_t count;
 	struct escalation *escalation;
 	char *commands[ESCALATION_STEPS_MAX];
-	char words[ESCALATION_STEPS_MAX][WORD_BYTES];
 };
 
 void dispatch_on_event(struct dispatch *r, struct event *e)
@@ -93,21 +89,22 @@ static void add_hooks(struct dispatch *r)
 					   .command = c->hook,
 					   .timeout_ms = c->hook_timeout_ms };
 
-	hook.actions.word = "hook";
+	hook.actions.kind = EVENT_HOOK;
 	if (c->hook != NULL)
 		(void)add_hook(r, &hook); /* the first one */
 	hook.actions.is_manual = true;
 	if (c->escalate != NULL)
 		escalation.step_count = escalation_parse(span_str(c->escalate), steps);
 	for (size_t i = 0; i < escalation.step_count; i++) {
-		(void)snprintf(r->words[i], WORD_BYTES, "escalate:%zu", i + 1);
 		r->commands[i] = mem_copy(steps[i].command.data, steps[i].command.len);
-		hook.actions.word = r->words[i];
+		hook.actions.kind = EVENT_ESCALATE;
+		hook.actions.step = (uint8_t)(i + 1);
 		hook.command = r->commands[i];
 		escalation.after_ms[i] = steps[i].after_ms;
 		escalation.steps[i] = add_hook(r, &hook);
 	}
-	hook.actions.word = "restart";
+	hook.actions.kind = EVENT_RESTART;
+	hook.actions.step = 0;
 	hook.command = c->restart;
 	hook.starts_daemon = true;
 	if (c->restart != NULL)
@@ -128,7 +125,7 @@ static int add_webhook(struct dispatch *r, struct err *err)
 		x = http_loop_open(&r->http, r->queue_defaults.loop, err);
 	if (x < 0)
 		return err_wrap(err, x, "--webhook");
-	config.actions.word = "webhook";
+	config.actions.kind = EVENT_WEBHOOK;
 	config.key = r->key;
 	config.http = r->http;
 	r->webhook = webhook_new(&config);

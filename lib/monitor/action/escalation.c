@@ -82,7 +82,7 @@ size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATIO
 
 static bool is_down(const struct event *e)
 {
-	return strcmp(e->state, "down") == 0 && !e->is_acknowledged;
+	return e->state == PEER_DOWN && !e->is_acknowledged;
 }
 
 /* Adds those whose time has come. When the next one is due, from now. */
@@ -92,7 +92,7 @@ static uint64_t add_steps(struct incident *f, uint64_t now_ms)
 	const struct event *e = f->event;
 	uint64_t for_ms = (uint64_t)((int64_t)now_ms - f->started_ms);
 
-	if (strcmp(e->announced, e->state) != 0)
+	if (e->announced != e->state)
 		return UINT64_MAX; /* it flaps */
 	for (; f->step < c->step_count; f->step++) {
 		if (for_ms < c->after_ms[f->step])
@@ -151,7 +151,7 @@ static struct incident *find_or_add_incident(struct escalation *s, const struct 
 
 	if (index != NULL)
 		return s->all[*index];
-	if (strcmp(e->state, "down") != 0)
+	if (e->state != PEER_DOWN)
 		return NULL;
 	s->all = mem_room(s->all, count, &s->cap, sizeof(struct incident *));
 	f = mem_zalloc(1, sizeof(*f));
@@ -165,7 +165,7 @@ static struct incident *find_or_add_incident(struct escalation *s, const struct 
 
 void escalation_on_event(struct escalation *s, struct event *e)
 {
-	struct incident *f = event_is_state_change(e) ? find_or_add_incident(s, e) : NULL;
+	struct incident *f = e->kind == EVENT_STATE_CHANGE ? find_or_add_incident(s, e) : NULL;
 	uint64_t now_ms = loop_now_ms(s->config.loop), wall_ms = clock_wall_ms();
 
 	if (f == NULL)

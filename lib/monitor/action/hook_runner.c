@@ -10,7 +10,6 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -18,8 +17,7 @@
 enum {
 	GRACE_MS = 5000,
 	EXIT_STATUS_RETRY = 75, /* exit status: try it later */
-	NAME_BYTES = 32,
-	CAUSE_BYTES = 16
+	NAME_BYTES = 32
 };
 
 /* A command that runs. */
@@ -41,19 +39,9 @@ struct hook_runner {
 struct hook_environment {
 	struct child_variable variables[EVENT_FIELDS_MAX + 2];
 	char names[EVENT_FIELDS_MAX][NAME_BYTES];
-	char numbers[EVENT_FIELDS_MAX][CLOCK_TEXT_BYTES];
+	char values[EVENT_FIELDS_MAX][EVENT_TEXT_BYTES];
 	char attempt[NUM_TEXT_BYTES];
 };
-
-static const char *value_of(const struct event *e, const struct event_field *f, char *number)
-{
-	if (f->kind == EVENT_FIELD_TIME)
-		return clock_text(event_field_number(e, f), number);
-	if (f->kind != EVENT_FIELD_NUMBER)
-		return event_bytes(e, f).data; /* of a copy: with a NUL behind it */
-	number[num_put(event_field_number(e, f), number)] = '\0';
-	return number;
-}
 
 static void build_environment(struct hook_environment *env, const struct action_slot *a)
 {
@@ -65,9 +53,9 @@ static void build_environment(struct hook_environment *env, const struct action_
 
 		for (int i = 0; i < size && i < NAME_BYTES; i++)
 			env->names[count][i] = (char)toupper(env->names[count][i]);
-		env->variables[count] =
-			(struct child_variable){ env->names[count],
-						 value_of(a->event, f, env->numbers[count]) };
+		env->variables[count] = (struct child_variable){
+			env->names[count], event_field_text(a->event, f, env->values[count]).data
+		};
 	}
 	env->attempt[num_put(a->attempt, env->attempt)] = '\0';
 	env->variables[count++] = (struct child_variable){ "HBMON_ATTEMPT", env->attempt };
@@ -100,17 +88,21 @@ static void on_end(void *arg, const struct child_result *result)
 	struct hook_process *run = arg;
 	struct action_slot *a = run->action;
 	const struct hook_runner_config *c = &run->owner->config;
-	char cause[CAUSE_BYTES] = "late", time[NUM_TEXT_BYTES];
+	struct event_cause cause = { .kind = CAUSE_TIMEOUT };
+	char time[NUM_TEXT_BYTES];
 
 	if (result->is_late) {
-		log_warning("--%s: %s, %s: ended after %s, its time-out", c->actions.word,
-			    a->event->name, a->event->state,
+		log_warning("--%s: %s, %s: ended after %s, its time-out",
+			    action_queue_name(a->owner), a->event->name,
+			    peer_state_names[a->event->state],
 			    num_duration_text(c->timeout_ms, time));
 	} else {
-		(void)snprintf(cause, sizeof(cause), "exit:%u", result->code);
+		cause = (struct event_cause){ .kind = CAUSE_EXIT,
+					      .status = (uint16_t)result->code };
 		if (result->code != 0)
-			log_warning("--%s: %s, %s: exit status %u", c->actions.word, a->event->name,
-				    a->event->state, result->code);
+			log_warning("--%s: %s, %s: exit status %u", action_queue_name(a->owner),
+				    a->event->name, peer_state_names[a->event->state],
+				    result->code);
 	}
 	run->action = NULL;
 	action_finish(a, cause, buf_span(&run->output),
@@ -142,8 +134,8 @@ static int start(void *arg, struct action_slot *a)
 	build_environment(&env, a);
 	r = child_loop_start(h->config.children, &config, &calls, &task);
 	if (r < 0) {
-		log_error("--%s: %s, %s: cannot be started", h->config.actions.word, a->event->name,
-			  a->event->state);
+		log_error("--%s: %s, %s: cannot be started", action_queue_name(a->owner),
+			  a->event->name, peer_state_names[a->event->state]);
 		return r;
 	}
 	run->action = a;

@@ -20,7 +20,6 @@ enum {
 	HEADERS_BYTES_MAX = 1024,
 	BODY_BYTES = 200, /* of an error response, for the log and the event */
 	ID_BYTES = 160,
-	STATUS_BYTES = 16,
 	SIGNATURE_BYTES = 44 /* of HMAC_BYTES in base64 */
 };
 
@@ -87,25 +86,26 @@ static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct webhook_request *request = arg;
 	struct action_slot *a = request->action;
-	const struct webhook_config *c = &request->owner->config;
 	enum action_result result = classify(answer);
-	char status[STATUS_BYTES] = "unreachable";
+	struct event_cause cause = { .kind = CAUSE_UNREACHABLE };
+	char text[EVENT_CAUSE_TEXT_BYTES];
 	struct span detail = SPAN_LITERAL("");
 
 	out_release(&request->body);
 	if (answer->outcome == HTTP_ANSWERED)
-		(void)snprintf(status, sizeof(status), "status:%u", answer->status);
+		cause = (struct event_cause){ .kind = CAUSE_HTTP_STATUS,
+					      .status = (uint16_t)answer->status };
 	else
 		detail = span_str(answer->reason);
 	if (answer->outcome == HTTP_ANSWERED && result != ACTION_DONE && answer->body.len > 0)
 		detail = span_of(answer->body.data,
 				 answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
 	if (result != ACTION_DONE && a->attempt == 1)
-		log_warning("--%s: %s, %s: %s%s%.*s", c->actions.word, a->event->name,
-			    a->event->state, status, detail.len > 0 ? ": " : "", (int)detail.len,
-			    detail.data);
+		log_warning("--%s: %s, %s: %s%s%.*s", action_queue_name(a->owner), a->event->name,
+			    peer_state_names[a->event->state], event_cause_text(cause, text),
+			    detail.len > 0 ? ": " : "", (int)detail.len, detail.data);
 	request->action = NULL;
-	action_finish(a, status, detail, result);
+	action_finish(a, cause, detail, result);
 }
 
 static int start(void *arg, struct action_slot *a)

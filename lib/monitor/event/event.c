@@ -3,32 +3,60 @@
  */
 #include "monitor/event/event.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/tsv.h"
-#include "os/clock.h"
 
 #include "base/banned.h"
 
-#define FIELD(member, of_kind) \
+#define FIELD(member, of_type) \
 	{ \
-		.name = #member, .kind = of_kind, .offset = offsetof(struct event, member) \
+		.name = #member, .type = of_type, .offset = offsetof(struct event, member) \
 	}
 
-#define HIDDEN(member, of_kind) \
+#define HIDDEN(member, of_type) \
 	{ \
-		.name = #member, .kind = of_kind, .offset = offsetof(struct event, member), \
+		.name = #member, .type = of_type, .offset = offsetof(struct event, member), \
 		.is_hidden = true \
 	}
 
+#define ENUM(member, value_names, last, hidden) \
+	{ \
+		.name = #member, .type = EVENT_FIELD_ENUM, \
+		.offset = offsetof(struct event, member), .names = (value_names), \
+		.name_count = (last) + 1, .is_hidden = (hidden) \
+	}
+
+/* Widths in the numeric form of a state or cause. The common values fit in one packed byte. */
+enum {
+	STATE_BITS = 3,
+	KIND_BITS = 3,
+	CAUSE_BITS = 5
+};
+
+static_assert(PEER_LEFT < 1 << STATE_BITS && EVENT_DROPPED < 1 << KIND_BITS &&
+		      CAUSE_UNREAD < 1 << CAUSE_BITS,
+	      "each enum fits its bits");
+static_assert(sizeof(enum peer_state) == 1, "EVENT_FIELD_ENUM is one byte");
+static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
+		      EVENT_TEXT_BYTES >= (int)EVENT_CAUSE_TEXT_BYTES,
+	      "one buffer fits every field");
+
+static const char *const kind_names[] = {
+	[EVENT_STATE_CHANGE] = "-",    [EVENT_HOOK] = "hook",       [EVENT_WEBHOOK] = "webhook",
+	[EVENT_ESCALATE] = "escalate", [EVENT_RESTART] = "restart", [EVENT_DROPPED] = "dropped",
+};
+
 const struct event_field event_fields[] = {
-	{ .name = "time", .kind = EVENT_FIELD_TIME, .offset = offsetof(struct event, time_ms) },
+	{ .name = "time", .type = EVENT_FIELD_TIME, .offset = offsetof(struct event, time_ms) },
 	FIELD(name, EVENT_FIELD_TEXT),
-	FIELD(state, EVENT_FIELD_TEXT),
-	FIELD(previous, EVENT_FIELD_TEXT),
-	FIELD(cause, EVENT_FIELD_TEXT),
+	FIELD(state, EVENT_FIELD_STATE),
+	ENUM(previous, peer_state_names, PEER_LEFT, false),
+	FIELD(cause, EVENT_FIELD_CAUSE),
 	FIELD(silent_ms, EVENT_FIELD_NUMBER),
 	FIELD(number, EVENT_FIELD_NUMBER),
 	FIELD(address, EVENT_FIELD_TEXT),
@@ -39,40 +67,116 @@ const struct event_field event_fields[] = {
 	FIELD(token, EVENT_FIELD_NUMBER),
 	HIDDEN(is_job, EVENT_FIELD_FLAG),
 	HIDDEN(is_announced, EVENT_FIELD_FLAG),
-	HIDDEN(announced, EVENT_FIELD_TEXT),
+	ENUM(announced, peer_state_names, PEER_LEFT, true),
 	HIDDEN(announced_degraded, EVENT_FIELD_FLAG),
 	HIDDEN(has_hidden_failure, EVENT_FIELD_FLAG),
 	HIDDEN(maintenance_until_ms, EVENT_FIELD_NUMBER),
 	HIDDEN(is_acknowledged, EVENT_FIELD_FLAG),
 	HIDDEN(since_ms, EVENT_FIELD_TIME),
 	HIDDEN(up_since_ms, EVENT_FIELD_NUMBER),
-	HIDDEN(reason, EVENT_FIELD_TEXT),
+	HIDDEN(reason, EVENT_FIELD_CAUSE),
 	HIDDEN(incident, EVENT_FIELD_NUMBER),
 	HIDDEN(interval_us, EVENT_FIELD_NUMBER),
 	HIDDEN(is_done, EVENT_FIELD_FLAG),
 	{ .name = NULL },
 };
 
-uint64_t event_field_number(const struct event *e, const struct event_field *f)
+static const void *member_of(const struct event *e, const struct event_field *f)
 {
-	const void *member = (const char *)e + f->offset;
-
-	return f->kind == EVENT_FIELD_FLAG ? *(const bool *)member : *(const uint64_t *)member;
+	return (const char *)e + f->offset;
 }
 
-struct span event_bytes(const struct event *e, const struct event_field *f)
+uint64_t event_field_number(const struct event *e, const struct event_field *f)
 {
-	const void *member = (const char *)e + f->offset;
-	const char *text = f->kind == EVENT_FIELD_BYTES ? NULL : *(const char *const *)member;
+	const void *member = member_of(e, f);
 
-	if (f->kind == EVENT_FIELD_BYTES)
+	if (f->type == EVENT_FIELD_FLAG)
+		return *(const bool *)member;
+	if (f->type == EVENT_FIELD_ENUM)
+		return *(const uint8_t *)member;
+	if (f->type == EVENT_FIELD_STATE)
+		return ((uint64_t)e->step << KIND_BITS | e->kind) << STATE_BITS | e->state;
+	if (f->type == EVENT_FIELD_CAUSE) {
+		const struct event_cause *cause = member;
+
+		return (uint64_t)cause->status << CAUSE_BITS | cause->kind;
+	}
+	return *(const uint64_t *)member;
+}
+
+/* Store a value that event_field_number returned. */
+static void set_number(struct event *e, const struct event_field *f, uint64_t number)
+{
+	void *member = (char *)e + f->offset;
+
+	if (f->type == EVENT_FIELD_FLAG) {
+		*(bool *)member = number != 0;
+	} else if (f->type == EVENT_FIELD_ENUM) {
+		*(uint8_t *)member = (uint8_t)number;
+	} else if (f->type == EVENT_FIELD_STATE) {
+		e->state = (enum peer_state)(number % (1 << STATE_BITS));
+		e->kind = (enum event_kind)((number >> STATE_BITS) % (1 << KIND_BITS));
+		e->step = (uint8_t)(number >> (STATE_BITS + KIND_BITS));
+	} else if (f->type == EVENT_FIELD_CAUSE) {
+		struct event_cause *cause = member;
+
+		cause->kind = (enum event_cause_kind)(number % (1 << CAUSE_BITS));
+		cause->status = (uint16_t)(number >> CAUSE_BITS);
+	} else {
+		*(uint64_t *)member = number;
+	}
+}
+
+static struct span field_bytes(const struct event *e, const struct event_field *f)
+{
+	const void *member = member_of(e, f);
+	const char *text = f->type == EVENT_FIELD_BYTES ? NULL : *(const char *const *)member;
+
+	if (f->type == EVENT_FIELD_BYTES)
 		return *(const struct span *)member;
 	return span_str(text == NULL ? "-" : text);
 }
 
 static bool is_bytes(const struct event_field *f)
 {
-	return f->kind == EVENT_FIELD_TEXT || f->kind == EVENT_FIELD_BYTES;
+	return f->type == EVENT_FIELD_TEXT || f->type == EVENT_FIELD_BYTES;
+}
+
+const char *event_kind_text(enum event_kind kind, uint8_t step,
+			    char buffer[static EVENT_TEXT_BYTES])
+{
+	if (kind != EVENT_ESCALATE)
+		return kind_names[kind];
+	(void)snprintf(buffer, EVENT_TEXT_BYTES, "%s:%u", kind_names[kind], step);
+	return buffer;
+}
+
+struct span event_field_text(const struct event *e, const struct event_field *f,
+			     char buffer[static EVENT_TEXT_BYTES])
+{
+	switch (f->type) {
+	case EVENT_FIELD_TIME:
+		return span_str(clock_text(event_field_number(e, f), buffer));
+	case EVENT_FIELD_NUMBER:
+	case EVENT_FIELD_FLAG:
+		buffer[num_put(event_field_number(e, f), buffer)] = '\0';
+		return span_str(buffer);
+	case EVENT_FIELD_ENUM:
+		/* A report of dropped events concerns no sender, so it has no previous state. */
+		return span_str(e->kind == EVENT_DROPPED ? "-"
+							 : f->names[event_field_number(e, f)]);
+	case EVENT_FIELD_STATE:
+		return span_str(e->kind == EVENT_STATE_CHANGE
+					? peer_state_names[e->state]
+					: event_kind_text(e->kind, e->step, buffer));
+	case EVENT_FIELD_CAUSE:
+		return span_str(
+			event_cause_text(*(const struct event_cause *)member_of(e, f), buffer));
+	case EVENT_FIELD_TEXT:
+	case EVENT_FIELD_BYTES:
+		break;
+	}
+	return field_bytes(e, f);
 }
 
 struct event *event_copy(const struct event *e)
@@ -82,13 +186,13 @@ struct event *event_copy(const struct event *e)
 	char *end;
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		size += is_bytes(f) ? event_bytes(e, f).len + 1 : 0;
+		size += is_bytes(f) ? field_bytes(e, f).len + 1 : 0;
 	copy = mem_alloc(size);
 	*copy = *e;
 	copy->references = 1;
 	end = (char *)(copy + 1);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
-		struct span bytes = is_bytes(f) ? event_bytes(e, f) : span_of(NULL, 0);
+		struct span bytes = is_bytes(f) ? field_bytes(e, f) : span_of(NULL, 0);
 		char *member = (char *)copy + f->offset;
 
 		if (!is_bytes(f))
@@ -96,7 +200,7 @@ struct event *event_copy(const struct event *e)
 		if (bytes.len > 0)
 			memcpy(end, bytes.data, bytes.len);
 		end[bytes.len] = '\0';
-		if (f->kind == EVENT_FIELD_BYTES)
+		if (f->type == EVENT_FIELD_BYTES)
 			*(struct span *)(void *)member = span_of(end, bytes.len);
 		else
 			*(const char **)(void *)member = end;
@@ -123,10 +227,7 @@ void event_release(struct event *e)
  * a text is twice its length, or where it is one of these words, twice its place and one.
  */
 
-static const char *const words[] = {
-	"-",      "up",        "suspect", "down", "left",  "unknown", "heard",
-	"silent", "restarted", "gone",    "hung", "leave", "process", "host",
-};
+static const char *const words[] = { "-", "unknown", "process", "host" };
 
 enum {
 	WORDS = sizeof(words) / sizeof(words[0])
@@ -172,7 +273,7 @@ static void pack_text(struct pack_buffer *p, struct span text)
 
 static bool is_packed(const struct event_field *f)
 {
-	return f->kind != EVENT_FIELD_FLAG && f->offset != offsetof(struct event, name);
+	return f->type != EVENT_FIELD_FLAG && f->offset != offsetof(struct event, name);
 }
 
 static void pack(struct pack_buffer *p, const struct event *e)
@@ -181,17 +282,17 @@ static void pack(struct pack_buffer *p, const struct event *e)
 	unsigned bit = 0;
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		if (f->kind == EVENT_FIELD_FLAG)
+		if (f->type == EVENT_FIELD_FLAG)
 			flags |= event_field_number(e, f) << bit++;
 	pack_number(p, flags);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
 		if (!is_packed(f)) {
 			continue;
 		} else if (is_bytes(f)) {
-			pack_text(p, event_bytes(e, f));
+			pack_text(p, field_bytes(e, f));
 		} else {
 			pack_number(p, event_field_number(e, f) ^
-					       (f->kind == EVENT_FIELD_TIME ? first_ms : 0));
+					       (f->type == EVENT_FIELD_TIME ? first_ms : 0));
 			first_ms = e->time_ms; /* the first field */
 		}
 }
@@ -239,18 +340,19 @@ struct event event_unpack(const char *packed, const char *name)
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
 		void *member = (char *)&e + f->offset;
 
-		if (f->kind == EVENT_FIELD_FLAG) {
+		if (f->type == EVENT_FIELD_FLAG) {
 			*(bool *)member = flags % 2 == 1;
 			flags /= 2;
 		} else if (!is_packed(f)) {
 			continue;
-		} else if (f->kind == EVENT_FIELD_BYTES) {
+		} else if (f->type == EVENT_FIELD_BYTES) {
 			*(struct span *)member = unpack_text(&packed);
 		} else if (is_bytes(f)) {
 			*(const char **)member = unpack_text(&packed).data;
 		} else {
-			*(uint64_t *)member = unpack_number(&packed) ^
-					      (f->kind == EVENT_FIELD_TIME ? e.time_ms : 0);
+			set_number(&e, f,
+				   unpack_number(&packed) ^
+					   (f->type == EVENT_FIELD_TIME ? e.time_ms : 0));
 		}
 	}
 	return e;
@@ -258,20 +360,17 @@ struct event event_unpack(const char *packed, const char *name)
 
 void event_write(const struct event *e, struct out *out, enum row_form form)
 {
-	char time[CLOCK_TEXT_BYTES];
+	char buffer[EVENT_TEXT_BYTES];
 	struct row row;
 
 	row_open(&row, out, form);
 	for (const struct event_field *f = event_fields; f->name != NULL && !f->is_hidden; f++)
-		if (f->kind == EVENT_FIELD_TIME)
-			row_text(&row, f->name,
-				 span_str(clock_text(event_field_number(e, f), time)));
-		else if (f->kind == EVENT_FIELD_NUMBER)
+		if (f->type == EVENT_FIELD_NUMBER)
 			row_number(&row, f->name, event_field_number(e, f));
-		else if (f->kind == EVENT_FIELD_BYTES && event_bytes(e, f).len == 0)
+		else if (f->type == EVENT_FIELD_BYTES && field_bytes(e, f).len == 0)
 			row_nothing(&row, f->name);
 		else
-			row_text(&row, f->name, event_bytes(e, f));
+			row_text(&row, f->name, event_field_text(e, f, buffer));
 	row_close(&row);
 }
 
@@ -303,16 +402,81 @@ bool event_load_columns(struct span line, struct event_columns *out)
 
 void event_save(const struct event *e, struct out *out)
 {
-	char digits[NUM_TEXT_BYTES];
+	char buffer[EVENT_TEXT_BYTES];
 
 	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
 		if (f != event_fields)
 			out_char(out, '\t');
-		if (is_bytes(f))
-			tsv_field(out, event_bytes(e, f));
+		if (f->type == EVENT_FIELD_TIME)
+			out_add(out, span_of(buffer, num_put(event_field_number(e, f), buffer)));
 		else
-			out_add(out, span_of(digits, num_put(event_field_number(e, f), digits)));
+			tsv_field(out, event_field_text(e, f, buffer));
 	}
+}
+
+/* Return the index of text in names, or count if it is not there. */
+static size_t find_name(const char *const *names, size_t count, struct span text)
+{
+	size_t i = 0;
+
+	while (i < count && !span_equal(text, span_str(names[i])))
+		i++;
+	return i;
+}
+
+/* Parse the state column into kind, step and state. Return false if the text is not recognized. */
+static bool parse_state(struct event *e, struct span text)
+{
+	size_t colon = span_find(text, ':');
+	size_t state = find_name(peer_state_names, PEER_LEFT + 1, text);
+	size_t kind = find_name(kind_names, EVENT_DROPPED + 1, span_of(text.data, colon));
+	uint64_t step = 0;
+
+	if (state <= PEER_LEFT)
+		kind = EVENT_STATE_CHANGE;
+	else if (kind == EVENT_STATE_CHANGE || kind > EVENT_DROPPED ||
+		 (kind == EVENT_ESCALATE) != (colon < text.len))
+		return false;
+	if (kind == EVENT_ESCALATE &&
+	    num_parse(span_from(text, colon + 1), 1, UINT8_MAX, &step) < 0)
+		return false;
+	e->kind = (enum event_kind)kind;
+	e->step = (uint8_t)step;
+	e->state = kind == EVENT_STATE_CHANGE ? (enum peer_state)state : PEER_UNKNOWN;
+	return true;
+}
+
+/*
+ * Parse a field that is not text or bytes. Another version of hbmon may have written a cause or
+ * enum value that this one lacks; it is read as 0, so that the state in the event is not lost.
+ */
+static bool parse_scalar(struct event *e, const struct event_field *f, struct span text)
+{
+	uint64_t number;
+
+	if (f->type == EVENT_FIELD_STATE)
+		return parse_state(e, text);
+	if (f->type == EVENT_FIELD_CAUSE) {
+		*(struct event_cause *)(void *)((char *)e + f->offset) = event_cause_parse(text);
+		return true;
+	}
+	if (f->type == EVENT_FIELD_ENUM) {
+		number = find_name(f->names, f->name_count, text);
+		set_number(e, f, number < f->name_count ? number : 0);
+		return true;
+	}
+	if (num_parse(text, 0, f->type == EVENT_FIELD_FLAG ? 1 : UINT64_MAX, &number) < 0)
+		return false;
+	set_number(e, f, number);
+	return true;
+}
+
+static bool has_state_column(const struct event_columns *columns)
+{
+	for (size_t i = 0; i < columns->count; i++)
+		if (columns->fields[i] != NULL && columns->fields[i]->type == EVENT_FIELD_STATE)
+			return true;
+	return false;
 }
 
 /* Puts one field into e. Its text is kept behind the others in `texts`. */
@@ -321,22 +485,15 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 {
 	char *member = (char *)e + f->offset;
 	size_t from = texts->size;
-	uint64_t flag;
 
-	if (f->kind == EVENT_FIELD_FLAG) {
-		if (num_parse(field, 0, 1, &flag) < 0)
-			return false;
-		*(bool *)(void *)member = flag != 0;
-		return true;
-	}
 	if (!is_bytes(f))
-		return num_parse(field, 0, UINT64_MAX, (uint64_t *)(void *)member) == 0;
+		return parse_scalar(e, f, field);
 	if (tsv_parse(texts, field) < 0)
 		return false;
 	buf_add_char(texts, '\0');
 	if (buf_error(texts) < 0)
 		return false;
-	if (f->kind == EVENT_FIELD_BYTES)
+	if (f->type == EVENT_FIELD_BYTES)
 		*(struct span *)(void *)member =
 			span_of(texts->data + from, texts->size - from - 1);
 	else
@@ -356,7 +513,7 @@ struct event *event_load(struct span line, const struct event_columns *columns)
 	while (i < columns->count && span_cut(&line, '\t', &field) &&
 	       (columns->fields[i] == NULL || load_field(&e, columns->fields[i], field, &texts)))
 		i++;
-	if (i == columns->count && line.data == NULL && e.name != NULL)
+	if (i == columns->count && line.data == NULL && e.name != NULL && has_state_column(columns))
 		copy = event_copy(&e);
 	buf_release(&texts);
 	return copy;

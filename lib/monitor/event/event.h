@@ -1,7 +1,9 @@
 /*
- * What a monitor tells: that the state of a sender or job has changed, mostly. Its fields are in
- * one table, from which output, hooks and all others have their names and order; a new field is a
- * member here and a row there.
+ * A monitor event: a state change of a sender or job, or the result of an action.
+ *
+ * States and causes are enums, and become text only in output, hook environments and the journal.
+ * All three take the names and order of the fields from event_fields, so a new field needs a member
+ * here and a row in that table.
  */
 #ifndef MONITOR_EVENT_EVENT_H
 #define MONITOR_EVENT_EVENT_H
@@ -12,10 +14,27 @@
 
 #include "base/span.h"
 #include "cli/row.h"
+#include "monitor/event/event_cause.h"
+#include "os/clock.h"
+
+enum event_kind {
+	EVENT_STATE_CHANGE, /* of a sender or job */
+	/* The result of one attempt at an action. */
+	EVENT_HOOK,
+	EVENT_WEBHOOK,
+	EVENT_ESCALATE,
+	EVENT_RESTART,
+	EVENT_DROPPED /* events were omitted from standard output; number is their count */
+} __attribute__((packed));
 
 struct event {
 	uint64_t time_ms; /* since 1970 */
-	const char *name, *state, *previous, *cause;
+	const char *name;
+	enum event_kind kind;
+	uint8_t step; /* of EVENT_ESCALATE, starting at 1; otherwise 0 */
+	enum peer_state state; /* of EVENT_STATE_CHANGE; otherwise PEER_UNKNOWN */
+	enum peer_state previous; /* for an action result, the state that triggered the action */
+	struct event_cause cause;
 	uint64_t silent_ms;
 	uint64_t number; /* of the event, or of the change for which a hook has run */
 	const char *address;
@@ -25,11 +44,11 @@ struct event {
 	uint64_t incarnation; /* of the process; 0: none */
 	uint64_t token; /* fencing token of the lock that the process ran under, or 0 */
 	/* Not for output, but kept in the journal. */
-	const char *announced; /* the last state that was */
+	enum peer_state announced; /* the state that was last announced */
 	uint64_t maintenance_until_ms; /* since 1970; 0: none; UINT64_MAX: until it is ended */
 	uint64_t since_ms; /* when the state began, since 1970 */
 	uint64_t up_since_ms; /* of a suspect one: since when it was up */
-	const char *reason; /* the cause of the state, where that of the event is another one */
+	struct event_cause reason; /* why the state began; later events may have another cause */
 	uint64_t incident; /* the number of the event with which the failure began; 0: none */
 	uint64_t interval_us; /* between heartbeats */
 	bool is_job;
@@ -46,26 +65,43 @@ enum event_field_type {
 	EVENT_FIELD_TEXT, /* NULL: "-" */
 	EVENT_FIELD_NUMBER,
 	EVENT_FIELD_FLAG, /* 0 or 1 */
-	EVENT_FIELD_BYTES
+	EVENT_FIELD_BYTES,
+	EVENT_FIELD_ENUM, /* a one-byte enum */
+	EVENT_FIELD_STATE, /* kind, step and state, which share one column */
+	EVENT_FIELD_CAUSE
 };
 
 enum {
-	EVENT_FIELDS_MAX = 32
+	EVENT_FIELDS_MAX = 32,
+	EVENT_TEXT_BYTES =
+		CLOCK_TEXT_BYTES /* enough for a formatted time, number, state or cause */
 };
 
 struct event_field {
 	const char *name;
-	enum event_field_type kind;
+	enum event_field_type type;
 	size_t offset;
+	const char *const *names; /* of the values of an EVENT_FIELD_ENUM */
+	size_t name_count;
 	bool is_hidden; /* from output */
 };
 
 /* In the order of output; the last one has no name. */
 extern const struct event_field event_fields[];
 
-/* The value of one field: of a number, time or flag, or of a text or bytes. */
+/* Return the value of a field that is not text or bytes. States and causes are encoded opaquely. */
 uint64_t event_field_number(const struct event *e, const struct event_field *f);
-struct span event_bytes(const struct event *e, const struct event_field *f);
+
+/*
+ * Return a field as it appears in output, formatted in buffer if necessary. The result is followed
+ * by a NUL, except for the output field of an event that event_copy did not create.
+ */
+struct span event_field_text(const struct event *e, const struct event_field *f,
+			     char buffer[static EVENT_TEXT_BYTES]);
+
+/* Return the name of an action, such as "hook" or "escalate:2". May use the buffer. */
+const char *event_kind_text(enum event_kind kind, uint8_t step,
+			    char buffer[static EVENT_TEXT_BYTES]);
 
 /* A copy with all its texts, for one user. */
 struct event *event_copy(const struct event *e);
@@ -100,7 +136,7 @@ bool event_load_columns(struct span line, struct event_columns *out);
 
 void event_save(const struct event *e, struct out *out);
 
-/* A copy, or NULL where it is no event. */
+/* Parse a line from event_save. Return NULL if it is malformed or has no name or valid state. */
 struct event *event_load(struct span line, const struct event_columns *columns);
 
 #endif

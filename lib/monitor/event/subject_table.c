@@ -130,7 +130,7 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 
 	e.condition = suppression_name(o, loop_now_ms(s->owner->config.loop));
 	e.is_announced = news != SUPPRESSION_QUIET;
-	e.announced = peer_state_names[o->announced_state];
+	e.announced = o->announced_state;
 	e.announced_degraded = o->announced_degraded;
 	e.has_hidden_failure = o->has_hidden_failure;
 	e.maintenance_until_ms = until_wall_ms(o);
@@ -144,7 +144,7 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 }
 
 /* Its state is the same, but there is something to say of it. */
-static void post_same_state(struct subject *s, const char *previous, const char *cause,
+static void post_same_state(struct subject *s, enum peer_state previous, struct event_cause cause,
 			    enum suppression_result news)
 {
 	struct event e = subject_last_event(s);
@@ -162,23 +162,24 @@ static void post_same_state(struct subject *s, const char *previous, const char 
 }
 
 /* What goes on from the last event, and what begins now. */
-static void carry_over(struct subject *s, enum peer_state state, enum peer_cause cause,
-		       struct event *e)
+static void carry_over(struct subject *s, struct event *e)
 {
+	enum peer_state state = e->state;
+	bool has_restarted = e->cause.kind == CAUSE_RESTARTED;
 	struct event last = { .since_ms = 0 };
 
 	if (s->last != NULL)
 		last = subject_last_event(s);
 	e->reason = e->cause;
 	e->since_ms = clock_wall_ms();
-	if (s->last != NULL && s->state == state && cause != PEER_RESTARTED) {
+	if (s->last != NULL && s->state == state && !has_restarted) {
 		e->since_ms = last.since_ms;
 		e->incident = last.incident;
 	}
 	if (state == PEER_SUSPECT)
 		e->up_since_ms = s->state == PEER_UP ? last.since_ms : last.up_since_ms;
 	/* A suspicion that was wrong changes nothing. */
-	if (state == PEER_UP && last.up_since_ms != 0 && cause != PEER_RESTARTED)
+	if (state == PEER_UP && last.up_since_ms != 0 && !has_restarted)
 		e->since_ms = last.up_since_ms;
 	/* Whoever takes care of a failure does so until it is over. */
 	if (state != PEER_UP && state != PEER_LEFT)
@@ -186,24 +187,23 @@ static void carry_over(struct subject *s, enum peer_state state, enum peer_cause
 	s->state = state;
 }
 
-void subject_table_update(struct subject_table *s, const struct event *change,
-			  enum peer_state state, enum peer_cause cause)
+void subject_table_update(struct subject_table *s, const struct event *change)
 {
 	struct subject *subject = subject_table_find(s, span_str(change->name), change->is_job);
 	struct event e = *change;
 
 	if (subject == NULL)
 		subject = add_subject(s, change);
-	carry_over(subject, state, cause, &e);
+	carry_over(subject, &e);
 	post_event(subject, &e,
-		   suppression_change(&subject->suppression, state, cause,
+		   suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
 				      loop_now_ms(s->config.loop)));
 }
 
 static void on_due(void *arg)
 {
 	struct subject *s = arg;
-	const char *before = peer_state_names[s->suppression.announced_state];
+	enum peer_state before = s->suppression.announced_state;
 	bool was_maintained = s->suppression.maintenance_until_ms != 0;
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
 	bool is_repeat = now_ms < suppression_due_ms(&s->suppression) && is_repeated(s);
@@ -211,11 +211,12 @@ static void on_due(void *arg)
 	struct event last = subject_last_event(s);
 
 	if (news == SUPPRESSION_STABLE)
-		post_same_state(s, before, "stable", news);
+		post_same_state(s, before, (struct event_cause){ .kind = CAUSE_STABLE }, news);
 	else if (news != SUPPRESSION_QUIET)
 		post_same_state(s, before, last.cause, news);
 	else if (was_maintained && s->suppression.maintenance_until_ms == 0)
-		post_same_state(s, last.state, "maintenance", news);
+		post_same_state(s, last.state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
+				news);
 	else if (is_repeat)
 		post_same_state(s, last.state, last.cause, SUPPRESSION_CHANGED);
 	else
@@ -233,7 +234,8 @@ void subject_set_maintenance(struct subject *s, uint64_t for_ms)
 	}
 	suppression_maintain(&s->suppression,
 			     for_ms < UINT64_MAX - now_ms ? now_ms + for_ms : UINT64_MAX);
-	post_same_state(s, subject_last_event(s).state, "maintenance", SUPPRESSION_QUIET);
+	post_same_state(s, s->state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
+			SUPPRESSION_QUIET);
 }
 
 void subject_set_degraded(struct subject *s, bool is_degraded)
@@ -241,8 +243,10 @@ void subject_set_degraded(struct subject *s, bool is_degraded)
 	enum suppression_result news = suppression_degrade(&s->suppression, is_degraded,
 							   loop_now_ms(s->owner->config.loop));
 
-	post_same_state(s, subject_last_event(s).state, is_degraded ? "degraded" : "recovered",
-			news);
+	post_same_state(
+		s, s->state,
+		(struct event_cause){ .kind = is_degraded ? CAUSE_DEGRADED : CAUSE_RECOVERED },
+		news);
 }
 
 bool subject_acknowledge(struct subject *s)
@@ -253,7 +257,8 @@ bool subject_acknowledge(struct subject *s)
 		return false;
 	last.is_acknowledged = true;
 	set_last(s, &last);
-	post_same_state(s, subject_last_event(s).state, "acknowledged", SUPPRESSION_QUIET);
+	post_same_state(s, s->state, (struct event_cause){ .kind = CAUSE_ACKNOWLEDGED },
+			SUPPRESSION_QUIET);
 	return true;
 }
 
@@ -263,9 +268,9 @@ bool subject_forget(struct subject *s)
 
 	if (s->state != PEER_DOWN && s->state != PEER_LEFT)
 		return false;
-	e.previous = peer_state_names[s->state];
-	e.state = peer_state_names[PEER_UNKNOWN];
-	e.cause = e.reason = "forgotten";
+	e.previous = s->state;
+	e.state = PEER_UNKNOWN;
+	e.cause = e.reason = (struct event_cause){ .kind = CAUSE_FORGOTTEN };
 	e.number = 0;
 	e.output = span_of(NULL, 0);
 	s->state = PEER_UNKNOWN;
@@ -276,29 +281,10 @@ bool subject_forget(struct subject *s)
 
 /* --- From before a restart. */
 
-static enum peer_state state_of(const char *name)
-{
-	for (int i = PEER_UNKNOWN; i <= PEER_LEFT; i++)
-		if (strcmp(name, peer_state_names[i]) == 0)
-			return (enum peer_state)i;
-	return PEER_UNKNOWN;
-}
-
-enum peer_state subject_event_state(const struct event *e)
-{
-	return state_of(e->state);
-}
-
-bool event_is_state_change(const struct event *e)
-{
-	return state_of(e->state) != PEER_UNKNOWN ||
-	       strcmp(e->state, peer_state_names[PEER_UNKNOWN]) == 0;
-}
-
 void subject_table_restore(struct subject_table *s, const struct event *e)
 {
 	struct subject *subject = subject_table_find(s, span_str(e->name), e->is_job);
-	enum peer_state state = state_of(e->state);
+	enum peer_state state = e->state;
 	struct suppression *o;
 
 	if (subject == NULL)
@@ -308,7 +294,7 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 	if (state != PEER_SUSPECT)
 		o->state = state;
 	o->is_degraded = strcmp(e->condition, "degraded") == 0;
-	o->announced_state = state_of(e->announced);
+	o->announced_state = e->announced;
 	o->announced_degraded = e->announced_degraded;
 	o->has_hidden_failure = e->has_hidden_failure;
 	o->maintenance_until_ms = until_loop_ms(e->maintenance_until_ms);

@@ -49,15 +49,10 @@ struct subject_table *subject_table_new(const struct subject_table_config *confi
 /* NULL is fine. */
 void subject_table_free(struct subject_table *s);
 
-/* It has changed: e says how. */
-void subject_table_update(struct subject_table *s, const struct event *e, enum peer_state state,
-			  enum peer_cause cause);
+/* Record a state change of a sender or job, and post it to the event queue. */
+void subject_table_update(struct subject_table *s, const struct event *change);
 
-/* Whether it tells of a state; others tell what was done. */
-bool event_is_state_change(const struct event *e);
-enum peer_state subject_event_state(const struct event *e);
-
-/* Such an event from before a restart of the monitor. */
+/* Apply a state change that was read from the journal. No event is posted. */
 void subject_table_restore(struct subject_table *s, const struct event *e);
 
 /* Sets the timers of all that were restored. */

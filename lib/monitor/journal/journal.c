@@ -174,7 +174,7 @@ static void load_event(struct journal *s, struct event *e)
 {
 	if (e->number > s->last_number)
 		s->last_number = e->number;
-	if (event_is_state_change(e))
+	if (e->kind == EVENT_STATE_CHANGE)
 		subject_table_restore(s->config.subjects, e);
 	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
 		action_queue_restore(*a, e);

@@ -7,13 +7,6 @@
 
 #include "base/banned.h"
 
-static const char *cause_text(struct description *d, enum peer_cause cause, uint8_t status)
-{
-	(void)snprintf(d->cause, sizeof(d->cause), cause == PEER_EXIT ? "%s:%u" : "%s",
-		       peer_cause_names[cause], status);
-	return d->cause;
-}
-
 /* What has failed, with its name where that is not the sender's. */
 static const char *blame_text(struct description *d, const struct sender *s)
 {
@@ -52,9 +45,9 @@ const struct event *describe_sender(struct description *d, const struct sender *
 {
 	d->event = (struct event){
 		.name = s->name,
-		.state = peer_state_names[s->peer.state],
-		.previous = peer_state_names[s->peer.previous],
-		.cause = cause_text(d, s->peer.cause, s->status),
+		.state = s->peer.state,
+		.previous = s->peer.previous,
+		.cause = event_cause_from_peer(s->peer.cause, s->status),
 		.silent_ms = s->heard_us == 0 ? 0 : (now_us - s->heard_us) / 1000,
 		.blame = blame_text(d, s),
 		.address = s->address.size == 0 ? "-" : address_text(&s->address, d->address),
@@ -70,9 +63,9 @@ const struct event *describe_job(struct description *d, const struct job_entry *
 	d->event = (struct event){
 		.time_ms = e->changed_ms,
 		.name = e->name,
-		.state = peer_state_names[e->job.state],
-		.previous = peer_state_names[e->job.previous],
-		.cause = cause_text(d, e->job.cause, e->job.status),
+		.state = e->job.state,
+		.previous = e->job.previous,
+		.cause = event_cause_from_peer(e->job.cause, e->job.status),
 		.address = "-",
 		.output = e->output,
 		.blame = e->job.cause == PEER_EXIT && e->job.status != 0 ? "process" : "-",

@@ -9,7 +9,6 @@
 #include "monitor/receiver/monitor.h"
 
 enum {
-	DESCRIBE_CAUSE_BYTES = 16,
 	DESCRIBE_BLAME_BYTES = 2 * HEARTBEAT_NAME_BYTES + 16
 };
 
@@ -17,7 +16,7 @@ enum {
 struct description {
 	struct event event;
 	/* private */
-	char address[ADDRESS_TEXT_BYTES], cause[DESCRIBE_CAUSE_BYTES], blame[DESCRIBE_BLAME_BYTES];
+	char address[ADDRESS_TEXT_BYTES], blame[DESCRIBE_BLAME_BYTES];
 };
 
 /* now_us: until when it has been silent. */

@@ -29,9 +29,8 @@ static void write_dropped(struct event_output *l)
 {
 	struct event e = { .time_ms = clock_wall_ms(),
 			   .name = "-",
-			   .state = "dropped",
-			   .previous = "-",
-			   .cause = "unread",
+			   .kind = EVENT_DROPPED,
+			   .cause = { .kind = CAUSE_UNREAD },
 			   .number = l->dropped,
 			   .address = "-" };
 

@@ -9,6 +9,8 @@
 
 static const uint64_t bucket_ms[MONITOR_METRICS_BUCKETS] = { 50,   100,  250,  500,
 							     1000, 2500, 5000, 10000 };
+
+/* In the order of enum event_kind, starting at EVENT_HOOK. */
 static const char *const actions[MONITOR_METRICS_ACTIONS] = { "hook", "webhook", "escalate",
 							      "restart" };
 
@@ -16,9 +18,9 @@ static void add_change(struct monitor_metrics *m, const struct event *e)
 {
 	size_t i = 0;
 
-	m->changes[subject_event_state(e)]++;
-	m->mistakes += strcmp(e->previous, "suspect") == 0 && strcmp(e->state, "up") == 0;
-	if (strcmp(e->state, "down") != 0 || strcmp(e->previous, "suspect") != 0)
+	m->changes[e->state]++;
+	m->mistakes += e->previous == PEER_SUSPECT && e->state == PEER_UP;
+	if (e->state != PEER_DOWN || e->previous != PEER_SUSPECT)
 		return;
 	while (i < MONITOR_METRICS_BUCKETS && e->silent_ms > bucket_ms[i])
 		i++;
@@ -28,19 +30,14 @@ static void add_change(struct monitor_metrics *m, const struct event *e)
 
 void monitor_metrics_count(struct monitor_metrics *m, const struct event *e)
 {
-	bool is_good = strcmp(e->cause, "exit:0") == 0 ||
-		       span_starts(span_str(e->cause), SPAN_LITERAL("status:2"));
-
-	if (event_is_state_change(e)) {
-		if (strcmp(e->state, e->previous) != 0)
+	if (e->kind == EVENT_STATE_CHANGE) {
+		if (e->state != e->previous)
 			add_change(m, e);
-		return;
+	} else if (e->kind != EVENT_DROPPED) {
+		uint64_t *counts = event_cause_is_success(e->cause) ? m->done : m->failed;
+
+		counts[e->kind - EVENT_HOOK]++;
 	}
-	for (size_t i = 0; i < MONITOR_METRICS_ACTIONS; i++)
-		if (span_starts(span_str(e->state), span_str(actions[i]))) {
-			m->done[i] += is_good;
-			m->failed[i] += !is_good;
-		}
 }
 
 static void add_help(struct buf *out, const char *name, const char *type, const char *help)

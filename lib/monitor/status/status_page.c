@@ -133,11 +133,13 @@ static bool is_maintained(const struct subject *s)
 static void add_state(struct buf *out, const struct status_page *p, const struct subject *s,
 		      const struct event *e)
 {
+	char reason[EVENT_CAUSE_TEXT_BYTES];
+
 	buf_addf(out, "%s for ", peer_state_names[s->state]);
 	add_duration(out, p->now_ms > e->since_ms ? p->now_ms - e->since_ms : 0);
 	if (s->state == PEER_DOWN || s->state == PEER_SUSPECT) {
 		buf_add_str(out, ": ");
-		add_text(out, e->reason);
+		add_text(out, event_cause_text(e->reason, reason));
 	}
 	if (strcmp(e->blame, "-") != 0) {
 		buf_add_str(out, " (");

@@ -83,7 +83,7 @@ static void on_event(void *arg, struct event *e)
 
 void status_server_restore(struct status_server *w, const struct event *e)
 {
-	if (event_is_state_change(e))
+	if (e->kind == EVENT_STATE_CHANGE)
 		timeline_add(w->timeline, e);
 }
 

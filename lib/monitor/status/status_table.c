@@ -31,11 +31,16 @@ static void write_state(void *arg, struct subject *s)
 	const struct table_output *w = arg;
 	struct event e = subject_last_event(s);
 	char since[CLOCK_TEXT_BYTES], silent[NUM_TEXT_BYTES], number[NUM_TEXT_BYTES];
+	char reason[EVENT_CAUSE_TEXT_BYTES];
 	const char *const fields[STATUS_FIELDS] = {
-		[STATUS_NAME] = e.name,       [STATUS_STATE] = e.state,
-		[STATUS_CAUSE] = e.reason,    [STATUS_SINCE] = clock_text(e.since_ms, since),
-		[STATUS_SILENT_MS] = silent,  [STATUS_NUMBER] = number,
-		[STATUS_ADDRESS] = e.address, [STATUS_CONDITION] = e.condition,
+		[STATUS_NAME] = e.name,
+		[STATUS_STATE] = peer_state_names[e.state],
+		[STATUS_CAUSE] = event_cause_text(e.reason, reason),
+		[STATUS_SINCE] = clock_text(e.since_ms, since),
+		[STATUS_SILENT_MS] = silent,
+		[STATUS_NUMBER] = number,
+		[STATUS_ADDRESS] = e.address,
+		[STATUS_CONDITION] = e.condition,
 		[STATUS_BLAME] = e.blame,
 	};
 

@@ -71,7 +71,7 @@ void timeline_add(struct timeline *t, const struct event *e)
 {
 	struct timeline_row *r = find_or_add_row(t, e);
 	struct timeline_change change = { .time_ms = e->time_ms,
-					  .state = (uint8_t)subject_event_state(e),
+					  .state = e->state,
 					  .is_maintained = e->maintenance_until_ms > e->time_ms };
 
 	if (r->count > 0 && r->all[r->count - 1].state == change.state &&

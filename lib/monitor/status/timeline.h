@@ -17,7 +17,7 @@ enum {
 /* From this time on, since 1970. */
 struct timeline_change {
 	uint64_t time_ms;
-	uint8_t state; /* enum peer_state */
+	enum peer_state state;
 	bool is_maintained;
 };
 

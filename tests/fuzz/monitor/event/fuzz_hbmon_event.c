@@ -6,14 +6,12 @@
 
 #include "fuzz/fuzz.h"
 
-/* What the fuzzer links has the library alone. */
-#include "monitor/event/event.c"
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct event_columns columns, all;
 	struct span line = span_of(data, size), names;
 	struct event *e = NULL, *again;
+	char a[EVENT_TEXT_BYTES], b[EVENT_TEXT_BYTES];
 	struct out out;
 
 	if (size <= 1 << 16 && span_cut(&line, '\n', &names) && event_load_columns(names, &columns))
@@ -27,9 +25,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	again = event_load(out_drain(&out), &all);
 	fuzz_require(again != NULL);
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		fuzz_require(is_bytes(f)
-				     ? span_equal(event_bytes(e, f), event_bytes(again, f))
-				     : event_field_number(e, f) == event_field_number(again, f));
+		fuzz_require(f->type == EVENT_FIELD_TIME
+				     ? event_field_number(e, f) == event_field_number(again, f)
+				     : span_equal(event_field_text(e, f, a),
+						  event_field_text(again, f, b)));
 	event_release(again);
 	event_release(e);
 	out_release(&out);

@@ -50,7 +50,7 @@ static void begin(struct world *w, bool is_newest_only)
 	w->actions =
 		action_queue_new(&(struct action_queue_config){ .loop = w->loop,
 								.events = w->events,
-								.word = "hook",
+								.kind = EVENT_HOOK,
 								.start = start_action,
 								.start_arg = w,
 								.is_newest_only = is_newest_only,
@@ -69,7 +69,7 @@ static void end(struct world *w)
 static void announce(struct world *w, const char *name, uint64_t number)
 {
 	(void)event_queue_post(w->events, &(struct event){ .name = name,
-							   .state = "down",
+							   .state = PEER_DOWN,
 							   .number = number,
 							   .is_announced = true });
 }
@@ -81,7 +81,7 @@ static uint64_t end_first(struct world *w, bool is_again)
 	uint64_t number = a->event->number;
 
 	memmove(w->running, w->running + 1, --w->running_count * sizeof(w->running[0]));
-	action_finish(a, "exit:0", span_of(NULL, 0), is_again);
+	action_finish(a, (struct event_cause){ .kind = CAUSE_EXIT }, span_of(NULL, 0), is_again);
 	return number;
 }
 

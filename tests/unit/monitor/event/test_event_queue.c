@@ -32,9 +32,9 @@ static void test_event_queue__each_user_has_all_in_order_and_may_keep_them(void 
 	event_queue_subscribe(q, read_event, &b);
 	for (uint64_t i = 1; i <= EVENT_QUEUE_CAPACITY + 1; i++)
 		event_queue_post(q, &(struct event){ .name = name,
-						     .state = "down",
-						     .previous = "up",
-						     .cause = "gone",
+						     .state = PEER_DOWN,
+						     .previous = PEER_UP,
+						     .cause = { .kind = CAUSE_GONE },
 						     .address = "-",
 						     .number = i,
 						     .output = span_of(output, 3) });

@@ -9,9 +9,9 @@ static void test_monitor_event__what_is_saved_is_loaded_again(void **state)
 {
 	struct event e = { .time_ms = 1,
 			   .name = "a\tb",
-			   .state = "down",
-			   .previous = "up",
-			   .cause = "exit:3",
+			   .state = PEER_DOWN,
+			   .previous = PEER_UP,
+			   .cause = { CAUSE_EXIT, 3 },
 			   .silent_ms = 2,
 			   .number = 3,
 			   .address = "[::1]:1",
@@ -36,7 +36,11 @@ static void test_monitor_event__what_is_saved_is_loaded_again(void **state)
 	assert_string_equal(again->name, e.name);
 	assert_true(span_equal(again->output, e.output));
 	assert_true(again->incarnation == UINT64_MAX);
-	assert_string_equal(again->announced, "-"); /* it was not there */
+	assert_int_equal(again->state, PEER_DOWN);
+	assert_int_equal(again->previous, PEER_UP);
+	assert_int_equal(again->cause.kind, CAUSE_EXIT);
+	assert_int_equal(again->cause.status, 3);
+	assert_int_equal(again->announced, PEER_UNKNOWN);
 	assert_int_equal(again->is_announced, 1);
 	event_release(again);
 	for (size_t size = 0; size < line.len; size++) {
@@ -60,9 +64,9 @@ static void test_monitor_event__what_is_packed_is_the_same_again(void **state)
 {
 	struct event e = { .time_ms = 1798096549000,
 			   .name = "web1",
-			   .state = "down",
-			   .previous = "up",
-			   .cause = "exit:3",
+			   .state = PEER_DOWN,
+			   .previous = PEER_UP,
+			   .cause = { CAUSE_EXIT, 3 },
 			   .silent_ms = 128,
 			   .number = UINT64_MAX,
 			   .address = "[::1]:1",
@@ -71,14 +75,61 @@ static void test_monitor_event__what_is_packed_is_the_same_again(void **state)
 			   .since_ms = 1798096548000,
 			   .is_announced = true,
 			   .is_done = true };
+	char a[EVENT_TEXT_BYTES], b[EVENT_TEXT_BYTES];
 	char *packed = event_pack(&e);
 	struct event again = event_unpack(packed, e.name);
 
 	(void)state;
 	for (const struct event_field *f = event_fields; f->name != NULL; f++)
-		if (f->kind == EVENT_FIELD_TEXT || f->kind == EVENT_FIELD_BYTES)
-			assert_true(span_equal(event_bytes(&again, f), event_bytes(&e, f)));
+		if (f->type == EVENT_FIELD_TEXT || f->type == EVENT_FIELD_BYTES)
+			assert_true(span_equal(event_field_text(&again, f, a),
+					       event_field_text(&e, f, b)));
 		else
 			assert_true(event_field_number(&again, f) == event_field_number(&e, f));
 	mem_free(packed);
+}
+
+/* Load and pack a line, then compare its state and cause. A NULL state expects a rejection. */
+static void check_columns(const char *line, const char *state, const char *cause)
+{
+	struct event_columns columns;
+	char buffer[EVENT_TEXT_BYTES], *packed;
+	struct event *loaded, e;
+
+	assert_true(event_load_columns(SPAN_LITERAL("name\tstate\tcause"), &columns));
+	loaded = event_load(span_str(line), &columns);
+	if (state == NULL) {
+		assert_null(loaded);
+		return;
+	}
+	assert_non_null(loaded);
+	packed = event_pack(loaded);
+	e = event_unpack(packed, loaded->name);
+	assert_span(event_field_text(&e, columns.fields[1], buffer), state);
+	assert_span(event_field_text(&e, columns.fields[2], buffer), cause);
+	mem_free(packed);
+	event_release(loaded);
+}
+
+static void test_monitor_event__states_and_causes_keep_their_journal_names(void **state)
+{
+	(void)state;
+	check_columns("a\tleft\texit:0", "left", "exit:0");
+	check_columns("a\tunknown\tforgotten", "unknown", "forgotten");
+	check_columns("a\thook\tlate", "hook", "late");
+	check_columns("a\twebhook\tstatus:503", "webhook", "status:503");
+	check_columns("a\tescalate:8\texit:255", "escalate:8", "exit:255");
+	check_columns("a\trestart\t-", "restart", "-");
+}
+
+static void test_monitor_event__only_an_unknown_state_rejects_a_line(void **state)
+{
+	(void)state;
+	check_columns("a\tdown\tmeteor", "down", "-");
+	check_columns("a\tdown\texit", "down", "-");
+	check_columns("a\tdown\tgone:1", "down", "-");
+	check_columns("a\tsideways\tgone", NULL, NULL);
+	check_columns("a\t-\tgone", NULL, NULL);
+	check_columns("a\tescalate\tlate", NULL, NULL);
+	check_columns("a\thook:1\tlate", NULL, NULL);
 }

@@ -39,9 +39,8 @@ static struct subject *change(struct world *w, enum peer_state state, enum peer_
 {
 	subject_table_update(w->subjects,
 			     &(struct event){ .name = "a",
-					      .state = peer_state_names[state],
-					      .cause = peer_cause_names[cause] },
-			     state, cause);
+					      .state = state,
+					      .cause = event_cause_from_peer(cause, 0) });
 	event_queue_flush(w->events);
 	return subject_table_find(w->subjects, SPAN_LITERAL("a"), false);
 }
@@ -84,7 +83,7 @@ static void test_subject_table__a_failure_keeps_its_number_until_it_is_over(void
 	subject_set_maintenance(s, 1000);
 	assert_int_equal(subject_last_event(s).incident, incident);
 	assert_string_equal(subject_last_event(s).condition, "maintenance");
-	assert_string_equal(subject_last_event(s).reason, "gone");
+	assert_int_equal(subject_last_event(s).reason.kind, CAUSE_GONE);
 	assert_int_equal(subject_last_event(s).is_acknowledged, 1);
 	s = change(&w, PEER_UP, PEER_HEARD);
 	assert_int_equal(subject_last_event(s).incident, 0);

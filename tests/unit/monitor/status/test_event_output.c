@@ -60,9 +60,9 @@ static void end_lines(struct world *w)
 static void add_numbered(struct world *w, uint64_t number)
 {
 	event_queue_post(w->events, &(struct event){ .name = "a",
-						     .state = "up",
-						     .previous = "down",
-						     .cause = "heard",
+						     .state = PEER_UP,
+						     .previous = PEER_DOWN,
+						     .cause = { .kind = CAUSE_HEARD },
 						     .address = "-",
 						     .number = number });
 	event_queue_flush(w->events);

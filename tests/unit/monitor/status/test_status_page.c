@@ -42,14 +42,11 @@ static void end(struct world *w)
 
 static void change(struct world *w, const char *name, enum peer_state state)
 {
-	subject_table_update(w->subjects,
-			     &(struct event){ .name = name,
-					      .state = peer_state_names[state],
-					      .previous = "unknown",
-					      .cause = "<i>",
-					      .blame = "\"&",
-					      .address = "-" },
-			     state, PEER_HEARD);
+	subject_table_update(w->subjects, &(struct event){ .name = name,
+							   .state = state,
+							   .cause = { .kind = CAUSE_HEARD },
+							   .blame = "\"&",
+							   .address = "-" });
 }
 
 static size_t count(const struct world *w, const char *text)
@@ -87,7 +84,6 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	change(&w, "<script>'", PEER_DOWN);
 	make_page(&w);
 	assert_int_equal(count(&w, "<script"), 0);
-	assert_int_equal(count(&w, "<i>"), 0);
 	assert_int_equal(count(&w, "(&quot;&amp;)"), 2);
 	assert_int_equal(count(&w, "1 is down</h1>"), 1);
 	bad = strstr(w.page.data, "<b>&lt;script&gt;&#39;</b>");
