@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/limit.h"
+#include "codec/json/json_string.h"
 #include "os/clock.h"
 #include "os/terminal.h"
 
@@ -21,20 +22,6 @@ static void add_time(struct buf *b)
 	buf_add_str(b, clock_text(clock_wall_ms(), text));
 }
 
-static void add_quoted(struct buf *b, const char *text)
-{
-	buf_add_char(b, '"');
-	for (; *text != '\0'; text++) {
-		if (*text == '"' || *text == '\\')
-			buf_addf(b, "\\%c", *text);
-		else if ((unsigned char)*text < 0x20 || *text == 0x7f)
-			buf_addf(b, "\\u%04x", (unsigned)(unsigned char)*text);
-		else
-			buf_add_char(b, *text);
-	}
-	buf_add_char(b, '"');
-}
-
 static bool is_plain(const char *text)
 {
 	for (const char *c = text; *c != '\0'; c++)
@@ -47,14 +34,14 @@ static void add_pair(struct buf *b, bool is_json, const char *key, const char *v
 {
 	if (is_json) {
 		buf_addf(b, ",\"%s\":", key);
-		add_quoted(b, value);
+		json_string_write_bytes(b, span_str(value));
 		return;
 	}
 	buf_addf(b, " %s=", key);
 	if (is_plain(value))
 		buf_add_str(b, value);
 	else
-		add_quoted(b, value);
+		json_string_write_bytes(b, span_str(value));
 }
 
 static void add_head(struct buf *b, bool is_json, const char *level, const char *area,

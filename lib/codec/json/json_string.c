@@ -1,5 +1,5 @@
 /*
- * Strings of JSON as Go's encoder writes them, so that answers are those of etcd byte for byte.
+ * The two escaping styles: the minimal one of the tools, and that of Go's encoding/json.
  */
 #include "codec/json/json_string.h"
 
@@ -10,25 +10,50 @@
 
 #include "base/banned.h"
 
-/* A character as it stands in a string, or NULL where it stands for itself. */
-static const char *escaped(unsigned char c, char text[static 8])
+static const char *unicode_escape(unsigned char c, char scratch[static JSON_ESCAPE_BYTES])
+{
+	(void)snprintf(scratch, JSON_ESCAPE_BYTES, "\\u%04x", c);
+	return scratch;
+}
+
+const char *json_string_escape(unsigned char c, char scratch[static JSON_ESCAPE_BYTES])
+{
+	if (c == '"')
+		return "\\\"";
+	if (c == '\\')
+		return "\\\\";
+	return c < 0x20 || c == 0x7f ? unicode_escape(c, scratch) : NULL;
+}
+
+void json_string_write_bytes(struct buf *out, struct span text)
+{
+	buf_add_char(out, '"');
+	for (size_t i = 0; i < text.len; i++) {
+		char scratch[JSON_ESCAPE_BYTES];
+		const char *escape = json_string_escape((unsigned char)text.data[i], scratch);
+
+		buf_add(out, escape != NULL ? span_str(escape) : span_of(text.data + i, 1));
+	}
+	buf_add_char(out, '"');
+}
+
+static const char *go_escape(unsigned char c, char scratch[static JSON_ESCAPE_BYTES])
 {
 	switch (c) {
-	case '"':
-		return "\\\"";
-	case '\\':
-		return "\\\\";
 	case '\n':
 		return "\\n";
 	case '\r':
 		return "\\r";
 	case '\t':
 		return "\\t";
+	case '<':
+	case '>':
+	case '&':
+		return unicode_escape(c, scratch);
+	case 0x7f:
+		return NULL;
 	default:
-		if (c >= 0x20 && c != '<' && c != '>' && c != '&')
-			return NULL;
-		(void)snprintf(text, 8, "\\u%04x", c);
-		return text;
+		return json_string_escape(c, scratch);
 	}
 }
 
@@ -40,13 +65,13 @@ void json_string_write(struct buf *out, struct span text)
 	buf_add_char(out, '"');
 	for (size_t i = 0; i < text.len; i++) {
 		unsigned char c = (unsigned char)text.data[i];
-		char room[8];
-		const char *other = !is_utf8 && c >= 0x80 ? "\xef\xbf\xbd" : escaped(c, room);
+		char scratch[JSON_ESCAPE_BYTES];
+		const char *escape = !is_utf8 && c >= 0x80 ? "\xef\xbf\xbd" : go_escape(c, scratch);
 
-		if (other == NULL)
+		if (escape == NULL)
 			continue;
 		buf_add(out, span_of(text.data + plain, i - plain));
-		buf_add_str(out, other);
+		buf_add_str(out, escape);
 		plain = i + 1;
 	}
 	buf_add(out, span_from(text, plain));

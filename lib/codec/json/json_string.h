@@ -1,6 +1,5 @@
 /*
- * A string of JSON in a buffer, for requests and answers of the API. json_write has whole objects,
- * for output.
+ * Escapes JSON strings (RFC 8259, section 7). To write complete objects, use json_write.
  */
 #ifndef CODEC_JSON_JSON_STRING_H
 #define CODEC_JSON_JSON_STRING_H
@@ -8,7 +7,23 @@
 #include "base/buf.h"
 #include "base/span.h"
 
-/* Appends the text with its quotes; bytes that are not UTF-8 become U+FFFD. */
+enum {
+	JSON_ESCAPE_BYTES = 8 /* enough for the longest escape sequence and its NUL */
+};
+
+/*
+ * Return the escape sequence for a quote, a backslash or a control character, or NULL if `c` needs
+ * none. Control characters always take the form \u00XX. The result may point into `scratch`.
+ */
+const char *json_string_escape(unsigned char c, char scratch[static JSON_ESCAPE_BYTES]);
+
+/* Append a quoted string escaped by json_string_escape. Bytes above 0x7f are copied unchanged. */
+void json_string_write_bytes(struct buf *out, struct span text);
+
+/*
+ * Append a quoted string as Go's encoder does, so that API responses match those of etcd. If the
+ * text is not valid UTF-8, each byte above 0x7f becomes U+FFFD.
+ */
 void json_string_write(struct buf *out, struct span text);
 
 #endif

@@ -4,11 +4,10 @@
  */
 #include "codec/json/json_write.h"
 
-#include <stdio.h>
-
 #include "base/num.h"
 #include "base/utf8.h"
 #include "codec/hex.h"
+#include "codec/json/json_string.h"
 
 #include "base/banned.h"
 
@@ -28,18 +27,13 @@ static void add_escaped(struct out *out, struct span text)
 	size_t plain = 0;
 
 	for (size_t i = 0; i < text.len; i++) {
-		unsigned char c = (unsigned char)text.data[i];
-		char escaped[8];
-		int n;
+		char scratch[JSON_ESCAPE_BYTES];
+		const char *escape = json_string_escape((unsigned char)text.data[i], scratch);
 
-		if (c >= 0x20 && c != '"' && c != '\\' && c != 0x7f)
+		if (escape == NULL)
 			continue;
-		if (c == '"' || c == '\\')
-			n = snprintf(escaped, sizeof(escaped), "\\%c", c);
-		else
-			n = snprintf(escaped, sizeof(escaped), "\\u%04x", c);
 		out_add(out, span_of(text.data + plain, i - plain));
-		out_add(out, span_of(escaped, (size_t)n));
+		out_add(out, span_str(escape));
 		plain = i + 1;
 	}
 	out_add(out, span_from(text, plain));
