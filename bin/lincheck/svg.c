@@ -13,6 +13,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "codec/svg.h"
 #include "codec/xml.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -192,20 +193,15 @@ static void draw_head(const struct drawing *d, struct event_word key, const char
 	struct buf *b = &d->svg->text;
 	unsigned width = right_edge(d) + 20, height = TOP + ROW * (unsigned)d->row_count + 20;
 
-	buf_addf(b,
-		 "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-		 "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%u\" height=\"%u\" "
-		 "viewBox=\"0 0 %u %u\" font-family=\"monospace\" font-size=\"11\">\n"
-		 "<rect width=\"100%%\" height=\"100%%\" fill=\"#ffffff\"/>\n"
-		 "<text x=\"10\" y=\"20\" font-size=\"14\">",
-		 width, height, width, height);
+	svg_document_begin(b, (int)width, (int)height, "monospace", 11);
+	buf_add_str(b, "<text x=\"10\" y=\"20\" font-size=\"14\">");
 	if (!key.is_nil) {
 		buf_add_str(b, "key ");
 		add_text(b, key.text);
 		buf_add_str(b, ": ");
 	}
-	buf_addf(b, "%s</text>\n<text x=\"10\" y=\"38\" fill=\"#444444\">%s</text>\n", verdict,
-		 explanation);
+	buf_addf(b, "%s</text>\n", verdict);
+	svg_text(b, 10, 38, "fill=\"#444444\"", explanation);
 	for (size_t i = 0; i < d->row_count; i++) {
 		unsigned y = TOP + ROW * (unsigned)i + ROW / 2;
 
@@ -289,7 +285,7 @@ static void start(struct drawing *d, struct svg *svg, const struct history *h, s
 
 static void finish(struct drawing *d)
 {
-	buf_add_str(&d->svg->text, "</svg>\n");
+	svg_document_end(&d->svg->text);
 	mem_free(d->ops);
 	mem_free(d->positions);
 	mem_free(d->rows);

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "codec/svg.h"
 #include "codec/xml.h"
 #include "core/ring/ring.h"
 #include "os/log.h"
@@ -191,17 +192,12 @@ static void draw_moves(struct plot *p, int radius, int width)
 	buf_add_str(&p->svg, "\"><title>moves</title></path>\n");
 }
 
-static void add_text(struct plot *p, int x, int y, const char *style, const char *text)
-{
-	buf_addf(&p->svg, "<text x=\"%d\" y=\"%d\" %s>%s</text>\n", x, y, style, text);
-}
-
 static void draw_ring(struct plot *p)
 {
 	const char *middle = "text-anchor=\"middle\" fill=\"#555555\"";
 
 	if (ring_arc_count(p->rings[0]->ring) == 0 || ring_arc_count(p->rings[1]->ring) == 0) {
-		add_text(p, MIDDLE_X, MIDDLE_Y, middle, "this layout has no circle");
+		svg_text(&p->svg, MIDDLE_X, MIDDLE_Y, middle, "this layout has no circle");
 		return;
 	}
 	cut_slices(p, 1);
@@ -212,12 +208,12 @@ static void draw_ring(struct plot *p)
 	cut_slices(p, 0);
 	draw_circle(p, 0, 130, 40);
 	draw_circle(p, 1, 190, 40);
-	add_text(p, MIDDLE_X, MIDDLE_Y - 14, middle, "inside: before");
-	add_text(p, MIDDLE_X, MIDDLE_Y + 6, middle, "outside: after");
+	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y - 14, middle, "inside: before");
+	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y + 6, middle, "outside: after");
 	if (!ring_hash_alike(p->rings[0]->ring, p->rings[1]->ring))
 		return; /* a key stands elsewhere on each circle */
 	draw_moves(p, 160, 8);
-	add_text(p, MIDDLE_X, MIDDLE_Y + 26, middle, "black: moves");
+	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y + 26, middle, "black: moves");
 }
 
 /* --- Bars */
@@ -298,17 +294,12 @@ static void draw(struct plot *p)
 	int height = TOP + ROW * (int)count + 20;
 
 	height = height < HEIGHT_MIN ? HEIGHT_MIN : height;
-	buf_addf(&p->svg,
-		 "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-		 "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%d\" height=\"%d\" "
-		 "viewBox=\"0 0 %d %d\" font-family=\"sans-serif\" font-size=\"13\">\n"
-		 "<rect width=\"100%%\" height=\"100%%\" fill=\"#ffffff\"/>\n",
-		 WIDTH, height, WIDTH, height);
+	svg_document_begin(&p->svg, WIDTH, height, "sans-serif", 13);
 	buf_addf(&p->svg, "<text x=\"20\" y=\"30\" font-size=\"17\">Layout %s, %u node%s</text>\n",
 		 ring_layout_names[p->rings[1]->spec.layout], p->rings[1]->spec.node_count,
 		 p->rings[1]->spec.node_count == 1 ? "" : "s");
-	add_text(p, NAMES, 30, "text-anchor=\"end\"", "Load");
-	add_text(p, BARS, 30, "fill=\"#555555\"",
+	svg_text(&p->svg, NAMES, 30, "text-anchor=\"end\"", "Load");
+	svg_text(&p->svg, BARS, 30, "fill=\"#555555\"",
 		 p->has_two ? "1 is the part by weight; grey: before" : "1 is the part by weight");
 	if (count < p->pair_count)
 		buf_addf(&p->svg,
@@ -317,7 +308,7 @@ static void draw(struct plot *p)
 			 BARS, count, p->pair_count);
 	draw_ring(p);
 	draw_bars(p, count);
-	buf_add_str(&p->svg, "</svg>\n");
+	svg_document_end(&p->svg);
 }
 
 static void plot(const struct loaded_ring *old, const struct loaded_ring *new, struct out *out)

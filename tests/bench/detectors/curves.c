@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/limit.h"
 #include "base/num.h"
+#include "codec/svg.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -184,19 +185,13 @@ enum exit_code curves_draw(const char *path, const struct trial *trials, size_t 
 	}
 	widen(&d.detect, 2 * d.detect.low); /* one point alone needs room too */
 	widen(&d.every, 2 * d.every.low);
-	buf_addf(&svg,
-		 "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-		 "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%d\" height=\"%d\" "
-		 "viewBox=\"0 0 %d %d\" font-family=\"sans-serif\" font-size=\"12\">\n"
-		 "<rect width=\"100%%\" height=\"100%%\" fill=\"#ffffff\"/>\n",
-		 WIDTH, HEIGHT, WIDTH, HEIGHT);
+	svg_document_begin(&svg, WIDTH, HEIGHT, "sans-serif", 12);
 	draw_axes(&d);
 	for (size_t i = 0; i < count; i++)
 		draw_curve(&d, trials + i * size, size);
-	buf_addf(&svg,
-		 "<text x=\"%d\" y=\"%d\" fill=\"#444444\">Up and left is better. Hollow: no "
-		 "mistake in the whole time.</text>\n</svg>\n",
-		 LEFT, HEIGHT - 12);
+	svg_text(&svg, LEFT, HEIGHT - 12, "fill=\"#444444\"",
+		 "Up and left is better. Hollow: no mistake in the whole time.");
+	svg_document_end(&svg);
 	code = write_file(path, &svg);
 	buf_release(&svg);
 	return code;
