@@ -10,5 +10,5 @@ complete -c lincheck -s M -l mem -x -d 'give up a key when the search would take
 complete -c lincheck -s j -l jobs -x -d 'check this many keys at once (default: one for each processor)'
 complete -c lincheck -l svg -r -F -d 'draw the first key that fails, or the first of all, into FILE'
 complete -c lincheck -l json -d 'write one JSON object a line'
-complete -c lincheck -l help -d 'show this'
+complete -c lincheck -l help -d 'show this help'
 complete -c lincheck -l version -d 'show the version'

@@ -24,5 +24,5 @@ complete -c paxosd -l trace-max -x -d 'room for traces, those of earlier starts 
 complete -c paxosd -l dev -x -d 'run a cluster of N members on this host for trying out'
 complete -c paxosd -l log-format -x -a 'text json' -d 'lines on stderr as text (default) or json'
 complete -c paxosd -l ready-fd -x -d 'write a newline to this descriptor when clients can connect, and close it'
-complete -c paxosd -l help -d 'show this'
+complete -c paxosd -l help -d 'show this help'
 complete -c paxosd -l version -d 'show the version'

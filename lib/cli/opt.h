@@ -115,6 +115,12 @@ struct opt_verb {
 	opt_run *run;
 };
 
+/* A heading in the list of verbs in --help. It applies from first_verb up to the next heading. */
+struct opt_group {
+	const char *title; /* NULL terminates a list */
+	const char *first_verb;
+};
+
 struct opt_tool {
 	const char *name;
 	const char *summary;
@@ -124,6 +130,9 @@ struct opt_tool {
 	 * operand that is spelt like a verb is then written with its folder: ./check.
 	 */
 	const char *default_verb;
+	bool shows_default_options; /* --help lists the options of the default verb */
+	const struct opt_group *groups; /* NULL: all verbs are listed under one heading */
+	const char *examples; /* lines for the end of --help, each ending in a newline; or NULL */
 };
 
 /* The body of main: finds the verb, parses, runs, checks the output. Returns the exit code. */

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/version.h"
@@ -84,7 +85,7 @@ static bool is_default(const struct opt_tool *tool, const struct opt_verb *verb)
 
 static void point_to_page(const struct opt_tool *tool, struct out *out)
 {
-	add(out, "\nExamples and exit codes: man ");
+	add(out, "\nFull documentation: man ");
 	add(out, tool->name);
 	out_char(out, '\n');
 }
@@ -102,27 +103,77 @@ static void usage(const struct opt_tool *tool, const struct opt_verb *verb, stru
 	add(out, verb->operands);
 }
 
+static void list_options(const struct opt_verb *verb, struct out *out)
+{
+	for (const struct opt *o = verb->options; o->name != NULL; o++)
+		if (!o->is_hidden)
+			option_row(out, o);
+}
+
+static void list_verbs(const struct opt_tool *tool, struct out *out)
+{
+	const struct opt_group *group = tool->groups;
+
+	if (group == NULL)
+		add(out, "\nVerbs:\n");
+	for (size_t i = 0; tool->verbs[i] != NULL; i++) {
+		if (group != NULL && group->title != NULL &&
+		    strcmp(group->first_verb, tool->verbs[i]->name) == 0) {
+			out_char(out, '\n');
+			add(out, group++->title);
+			add(out, ":\n");
+		}
+		row(out, tool->verbs[i]->name, tool->verbs[i]->summary);
+	}
+	assert(group == NULL || group->title == NULL); /* groups are in the order of the verbs */
+}
+
+static void list_examples(const struct opt_tool *tool, struct out *out)
+{
+	struct span rest, line;
+
+	if (tool->examples == NULL)
+		return;
+	add(out, "\nExamples:\n");
+	for (rest = span_str(tool->examples); rest.len > 0 && span_cut(&rest, '\n', &line);) {
+		add(out, line.len > 0 ? "  " : "");
+		out_add(out, line);
+		out_char(out, '\n');
+	}
+}
+
+static bool has_only_default_verb(const struct opt_tool *tool)
+{
+	return is_default(tool, tool->verbs[0]) && tool->verbs[1] == NULL;
+}
+
 void opt_help_tool(const struct opt_tool *tool, struct out *out)
 {
-	if (is_default(tool, tool->verbs[0]) && tool->verbs[1] == NULL) {
-		opt_help_verb(tool, tool->verbs[0], out); /* there is nothing to choose */
+	const struct opt_verb *standard = NULL;
+
+	if (has_only_default_verb(tool)) {
+		opt_help_verb(tool, tool->verbs[0], out);
 		return;
 	}
-	add(out, "Usage: ");
 	for (size_t i = 0; tool->verbs[i] != NULL; i++)
-		if (is_default(tool, tool->verbs[i])) {
-			usage(tool, tool->verbs[i], out);
-			add(out, "\n       ");
-		}
+		if (is_default(tool, tool->verbs[i]))
+			standard = tool->verbs[i];
+	add(out, "Usage: ");
+	if (standard != NULL) {
+		usage(tool, standard, out);
+		add(out, "\n       ");
+	}
 	add(out, tool->name);
 	add(out, " VERB [OPTION...] [OPERAND...]\n\n");
 	add(out, tool->summary);
-	add(out, "\n\nVerbs:\n");
-	for (size_t i = 0; tool->verbs[i] != NULL; i++)
-		row(out, tool->verbs[i]->name, tool->verbs[i]->summary);
+	out_char(out, '\n');
+	list_verbs(tool, out);
 	add(out, "\nOptions:\n");
-	row(out, "-h, --help", "show this, or the options of a verb: VERB --help");
+	if (standard != NULL && tool->shows_default_options)
+		list_options(standard, out);
+	row(out, "-h, --help", "show this help; VERB --help shows a verb's options");
 	row(out, "    --version", "show the version");
+	list_examples(tool, out);
 	point_to_page(tool, out);
 }
 
@@ -133,11 +184,11 @@ void opt_help_verb(const struct opt_tool *tool, const struct opt_verb *verb, str
 	add(out, "\n\n");
 	add(out, verb->summary);
 	add(out, "\n\nOptions:\n");
-	for (const struct opt *o = verb->options; o->name != NULL; o++)
-		if (!o->is_hidden)
-			option_row(out, o);
-	row(out, "-h, --help", "show this");
+	list_options(verb, out);
+	row(out, "-h, --help", "show this help");
 	row(out, "    --version", "show the version");
+	if (has_only_default_verb(tool))
+		list_examples(tool, out);
 	point_to_page(tool, out);
 }
 
@@ -191,7 +242,7 @@ static void dump_option(const struct opt_verb *v, const struct opt *o, struct ou
 void opt_dump(const struct opt_tool *tool, struct out *out)
 {
 	static const struct opt common[] = {
-		{ .name = "help", .kind = OPT_FLAG, .help = "show this" },
+		{ .name = "help", .kind = OPT_FLAG, .help = "show this help" },
 		{ .name = "version", .kind = OPT_FLAG, .help = "show the version" },
 	};
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);

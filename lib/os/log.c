@@ -69,10 +69,12 @@ __attribute__((format(printf, 2, 0))) static void say(const char *prefix, const 
 	size_t room = sizeof(line) - 1; /* one byte stays for the newline */
 	size_t size = 0;
 	struct span rest;
+	const char *hint;
 
 	text[bounded(vsnprintf(text, sizeof(text), format, args), sizeof(text))] = '\0';
 	redact_urls(text);
-	rest = span_str(text);
+	hint = is_progress ? NULL : strstr(text, "; hint: ");
+	rest = span_of(text, hint == NULL ? strlen(text) : (size_t)(hint - text));
 	pthread_mutex_lock(&log_lock);
 	if (is_progress && answer_is_open) {
 		pthread_mutex_unlock(&log_lock);
@@ -84,6 +86,11 @@ __attribute__((format(printf, 2, 0))) static void say(const char *prefix, const 
 		room = size + progress_room();
 	size += bounded(snprintf(line + size, room - size, "%s%s", log_tool, prefix), room - size);
 	size += printable_copy(line + size, room - size, &rest, false);
+	if (hint != NULL && size < room) {
+		line[size++] = '\n';
+		rest = span_str(hint + strlen("; "));
+		size += printable_copy(line + size, room - size, &rest, false);
+	}
 	if (!is_progress)
 		line[size++] = '\n';
 	progress_is_shown = is_progress;

@@ -2,6 +2,9 @@
  * What a tool says to people, on stderr: "tool: what: why", one line a message. stdout belongs to
  * the answer. A line is written with one write, so that parallel processes do not mix theirs.
  *
+ * A message may end in "; hint: REMEDY", also through the text of a struct err. That part is
+ * written on a second line, as "hint: REMEDY".
+ *
  * The tool's name is process-wide and set once, in main.
  */
 #ifndef OS_LOG_H
@@ -11,8 +14,6 @@
 
 /* Name before every line; the string must live as long as the process. */
 void log_open(const char *tool);
-
-/* The name that was set. */
 
 /* A failure, or anything that changes the exit code. */
 void log_error(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -9,7 +9,7 @@ load ../../lib/store
 	cd "$HOLDFAST_SOURCE"
 	for page in man/*.[1-8]; do
 		grep -q '^\.Sh EXAMPLES' "$page" || continue
-		[ "$page" != man/paxosctl.1 ] || continue # below: it needs a server
+		[[ $page != man/paxosctl*.1 ]] || continue # below: it needs a server
 		dev/man-examples "$page" "$BATS_TEST_TMPDIR/${page##*/}"
 	done
 }
@@ -31,8 +31,12 @@ load ../../lib/store
 	[ -n "$(stores)" ] || skip 'there is no server of the API: etcd is not installed'
 	cd "$HOLDFAST_SOURCE"
 	for kind in $(stores); do
-		start_store "$kind"
-		HOLDFAST_STORE=$store_url dev/man-examples man/paxosctl.1 "$BATS_TEST_TMPDIR/$kind"
-		stop_store "$store_pid"
+		for page in man/paxosctl*.1; do
+			grep -q '^\.Sh EXAMPLES' "$page" || continue
+			start_store "$kind"
+			HOLDFAST_STORE=$store_url dev/man-examples "$page" \
+				"$BATS_TEST_TMPDIR/$kind-${page##*/}"
+			stop_store "$store_pid"
+		done
 	done
 }

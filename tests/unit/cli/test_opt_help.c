@@ -205,10 +205,29 @@ static void test_opt_help__a_tool_of_one_default_verb_shows_its_options_at_once(
 	assert_true(
 		span_starts(span_str(shown), SPAN_LITERAL("Usage: easy [OPTION...] WORD...\n\n")));
 	assert_non_null(strstr(shown, "--text"));
-	assert_non_null(strstr(shown, "\nExamples and exit codes: man easy\n"));
+	assert_non_null(strstr(shown, "\nFull documentation: man easy\n"));
 	assert_true(span_starts(span_str(answer(dump, &child)),
 				SPAN_LITERAL("tool\teasy\tShows itself.\ndefault\tcount\n"
 					     "verb\tcount\t")));
+}
+
+static void test_opt_help__verbs_are_grouped_and_examples_follow_the_options(void **state)
+{
+	struct opt_tool grouped = wide_tool;
+	struct unit_child child;
+	const char *shown;
+
+	(void)state;
+	grouped.groups = (const struct opt_group[]){ { "First", "other" },
+						     { "Second", "count" },
+						     { .title = NULL } };
+	grouped.shows_default_options = true;
+	grouped.examples = "wide a\nwide b\n";
+	shown = answer((struct call){ .tool = &grouped, .words = { "--help" } }, &child);
+	assert_non_null(strstr(shown, "itself.\n\nFirst:\n  other "));
+	assert_non_null(strstr(shown, "nothing.\n\nSecond:\n  count "));
+	assert_non_null(strstr(shown, "\nOptions:\n  -t, --text "));
+	assert_non_null(strstr(shown, "\nExamples:\n  wide a\n  wide b\n\nFull"));
 }
 
 static void test_opt_help__people_ask_for_help_in_many_ways(void **state)
@@ -310,7 +329,7 @@ static void test_opt_help__the_dump_has_a_line_for_each_fact(void **state)
 					 "verb\tcount\tWORD...\t-\tCounts its operands.\n"
 					 "option\tcount\ttext\tt\ttext\tfile\tTEXT\t-\ta text")));
 	assert_true(span_ends(span_str(shown),
-			      SPAN_LITERAL("option\tcount\thelp\t-\tflag\t-\t-\t-\tshow this\n"
+			      SPAN_LITERAL("option\tcount\thelp\t-\tflag\t-\t-\t-\tshow this help\n"
 					   "option\tcount\tversion\t-\tflag\t-\t-\t-\tshow the "
 					   "version\n")));
 }

@@ -30,6 +30,14 @@ static void test_log__a_line_starts_with_the_tool(void **state)
 	expect_said(say_error, text, "tool: cannot read x: no such file\n");
 }
 
+static void test_log__a_hint_has_a_line_of_its_own(void **state)
+{
+	char text[] = "cannot read x: locked; hint: run y";
+
+	(void)state;
+	expect_said(say_error, text, "tool: cannot read x: locked\nhint: run y\n");
+}
+
 static void test_log__control_characters_become_question_marks(void **state)
 {
 	char text[] = "a\nb\rc\033[31m\t\x7f";
