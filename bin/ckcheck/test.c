@@ -66,7 +66,7 @@ struct test_job {
 /* What a thread keeps from file to file. */
 struct worker {
 	struct inflater *inflater; /* NULL: it had no file yet */
-	struct reader reader;
+	struct byte_reader reader;
 };
 
 struct test {
@@ -114,19 +114,20 @@ static enum verdict verdict_of(int r, uint64_t trailing, struct err *err)
 
 static enum verdict test_input(struct test_job *job, struct worker *w, struct test_source *input)
 {
-	const struct reader_source source = { .load = read_input,
-					      .context = input,
-					      .size = input->size };
+	const struct byte_reader_source source = { .load = read_input,
+						   .context = input,
+						   .size = input->size };
 	enum container_kind kind;
 	uint64_t trailing = 0;
 	int r;
 
 	if (w->inflater == NULL) {
 		w->inflater = inflater_new();
-		reader_open(&w->reader, &source, CONTAINER_ROOM_BYTES);
+		byte_reader_open(&w->reader, &source, CONTAINER_ROOM_BYTES);
 	}
-	reader_reset(&w->reader, &source);
-	kind = container_kind(span_str(job->path), reader_peek(&w->reader, 4), !job->is_walked);
+	byte_reader_reset(&w->reader, &source);
+	kind = container_kind(span_str(job->path), byte_reader_peek(&w->reader, 4),
+			      !job->is_walked);
 	if (w->reader.error < 0)
 		r = err_set_errno(&job->err, w->reader.error);
 	else
@@ -345,7 +346,7 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	progress_end(&t.progress);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++) {
 		inflater_free(t.workers[i].inflater);
-		reader_release(&t.workers[i].reader);
+		byte_reader_release(&t.workers[i].reader);
 	}
 	flush(&t); /* the verdicts stand before their sum */
 	if (!t.config->is_status)

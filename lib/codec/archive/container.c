@@ -70,38 +70,38 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
 }
 
 /* How many bytes are left. */
-static uint64_t count_rest(struct reader *r, bool *is_padding_out)
+static uint64_t count_rest(struct byte_reader *r, bool *is_padding_out)
 {
 	uint64_t count = 0;
 	struct span bytes;
 
 	*is_padding_out = true;
-	while ((bytes = reader_peek(r, 1)).len > 0) {
+	while ((bytes = byte_reader_peek(r, 1)).len > 0) {
 		for (size_t i = 0; i < bytes.len && *is_padding_out; i++)
 			*is_padding_out = bytes.data[i] == 0;
 		count += bytes.len;
-		reader_skip(r, bytes.len);
+		byte_reader_skip(r, bytes.len);
 	}
 	return count;
 }
 
 /* Passes bytes of a header that its checksum covers. False at the end of the file. */
-static bool skip_bytes(struct reader *r, size_t size, uint32_t *crc)
+static bool skip_bytes(struct byte_reader *r, size_t size, uint32_t *crc)
 {
-	struct span bytes = reader_peek(r, size);
+	struct span bytes = byte_reader_peek(r, size);
 
 	if (bytes.len < size)
 		return false;
 	*crc = crc32(*crc, span_of(bytes.data, size));
-	reader_skip(r, size);
+	byte_reader_skip(r, size);
 	return true;
 }
 
 /* The same of a text, with the NUL at its end. */
-static bool skip_string(struct reader *r, uint32_t *crc)
+static bool skip_string(struct byte_reader *r, uint32_t *crc)
 {
 	for (;;) {
-		struct span bytes = reader_peek(r, 1);
+		struct span bytes = byte_reader_peek(r, 1);
 		size_t size = span_find(bytes, '\0');
 
 		if (size < bytes.len)
@@ -111,22 +111,22 @@ static bool skip_string(struct reader *r, uint32_t *crc)
 	}
 }
 
-static int skip_header(struct reader *r, struct err *err)
+static int skip_header(struct byte_reader *r, struct err *err)
 {
 	const char *why = "the header is damaged";
-	struct span head = reader_peek(r, GZIP_HEAD_BYTES);
+	struct span head = byte_reader_peek(r, GZIP_HEAD_BYTES);
 	uint32_t crc = 0;
 	unsigned flags;
 	bool is_whole;
 
 	if (head.len < GZIP_HEAD_BYTES || !has_gzip_magic(head) || head.data[2] != GZIP_DEFLATE)
-		return reader_fail(r, err, why);
+		return byte_reader_fail(r, err, why);
 	flags = (uint8_t)head.data[3];
 	if ((flags & GZIP_RESERVED) != 0)
-		return reader_fail(r, err, why);
+		return byte_reader_fail(r, err, why);
 	is_whole = skip_bytes(r, GZIP_HEAD_BYTES, &crc);
 	if ((flags & GZIP_HAS_EXTRA) != 0) {
-		head = reader_peek(r, 2);
+		head = byte_reader_peek(r, 2);
 		is_whole = head.len >= 2 &&
 			   skip_bytes(r, 2 + (size_t)little_endian_read(head.data, 2), &crc);
 	}
@@ -135,15 +135,15 @@ static int skip_header(struct reader *r, struct err *err)
 	if ((flags & GZIP_HAS_COMMENT) != 0)
 		is_whole = is_whole && skip_string(r, &crc);
 	if (is_whole && (flags & GZIP_HAS_CRC) != 0) {
-		head = reader_peek(r, 2);
+		head = byte_reader_peek(r, 2);
 		is_whole = head.len >= 2 && little_endian_read(head.data, 2) == (crc & UINT16_MAX);
-		reader_skip(r, is_whole ? 2 : 0);
+		byte_reader_skip(r, is_whole ? 2 : 0);
 	}
-	return is_whole ? 0 : reader_fail(r, err, why);
+	return is_whole ? 0 : byte_reader_fail(r, err, why);
 }
 
 /* One member after the other, to the end or to what is none. */
-static int test_members(struct reader *r, struct inflater *i, struct err *err)
+static int test_members(struct byte_reader *r, struct inflater *i, struct err *err)
 {
 	uint64_t size = r->source->size;
 	int result;
@@ -155,29 +155,30 @@ static int test_members(struct reader *r, struct inflater *i, struct err *err)
 		if (result < 0)
 			return result;
 		result = inflater_read(i, INFLATE_BARE, r,
-				       size == UINT64_MAX ? size : size - reader_offset(r), err);
+				       size == UINT64_MAX ? size : size - byte_reader_offset(r),
+				       err);
 		if (result < 0)
 			return result;
-		tail = reader_peek(r, GZIP_TAIL_BYTES);
+		tail = byte_reader_peek(r, GZIP_TAIL_BYTES);
 		if (tail.len < GZIP_TAIL_BYTES)
-			return reader_fail(r, err, "the packed data are cut off");
+			return byte_reader_fail(r, err, "the packed data are cut off");
 		if (little_endian_read(tail.data, 4) != inflater_crc(i))
-			return reader_fail(r, err, "the CRC-32 differs");
+			return byte_reader_fail(r, err, "the CRC-32 differs");
 		if (little_endian_read(tail.data + 4, 4) != (inflater_size(i) & UINT32_MAX))
-			return reader_fail(r, err, "the size differs");
-		reader_skip(r, GZIP_TAIL_BYTES);
-	} while (has_gzip_magic(reader_peek(r, 2)));
+			return byte_reader_fail(r, err, "the size differs");
+		byte_reader_skip(r, GZIP_TAIL_BYTES);
+	} while (has_gzip_magic(byte_reader_peek(r, 2)));
 	return 0;
 }
 
-int container_test(enum container_kind kind, struct reader *reader, struct inflater *inflater,
+int container_test(enum container_kind kind, struct byte_reader *reader, struct inflater *inflater,
 		   uint64_t *trailing_out, struct err *err)
 {
 	uint64_t trailing;
 	bool is_padding;
 	int r = -ENOTSUP;
 
-	if (reader_peek(reader, 1).len == 0 && reader->error == 0)
+	if (byte_reader_peek(reader, 1).len == 0 && reader->error == 0)
 		return err_set(err, kind == CONTAINER_OTHER ? r : -EBADMSG, "is empty");
 	switch (kind) {
 	case CONTAINER_OTHER:

@@ -13,7 +13,7 @@
 #include "base/err.h"
 #include "base/span.h"
 #include "codec/archive/inflate.h"
-#include "codec/reader.h"
+#include "codec/byte_reader.h"
 
 enum {
 	/* Of a reader for container_test: an entry in the directory of a zip file has less. */
@@ -41,7 +41,7 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
  * where a part of it is of a kind that cannot be tested; or the error of the reader, which is at
  * the start.
  */
-int container_test(enum container_kind kind, struct reader *reader, struct inflater *inflater,
+int container_test(enum container_kind kind, struct byte_reader *reader, struct inflater *inflater,
 		   uint64_t *trailing_out, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -175,14 +175,14 @@ const char *inflater_error(const struct inflater *i)
 	return i->reason;
 }
 
-int inflater_read(struct inflater *i, enum inflate_form form, struct reader *from,
+int inflater_read(struct inflater *i, enum inflate_form form, struct byte_reader *from,
 		  uint64_t packed_size, struct err *err)
 {
 	enum inflate_result result = INFLATE_MORE;
 
 	inflater_begin(i, form, packed_size);
 	while (result == INFLATE_MORE) {
-		struct span bytes = reader_peek(from, 1), rest;
+		struct span bytes = byte_reader_peek(from, 1), rest;
 
 		if (from->error < 0)
 			return err_set_errno(err, from->error);
@@ -192,9 +192,9 @@ int inflater_read(struct inflater *i, enum inflate_form form, struct reader *fro
 			return err_set(err, -EBADMSG, "the packed data are cut off");
 		rest = bytes;
 		result = inflater_add(i, &rest);
-		reader_skip(from, bytes.len - rest.len);
+		byte_reader_skip(from, bytes.len - rest.len);
 		if (packed_size != UINT64_MAX)
 			packed_size -= bytes.len - rest.len;
 	}
-	return result == INFLATE_DAMAGED ? reader_fail(from, err, i->reason) : 0;
+	return result == INFLATE_DAMAGED ? byte_reader_fail(from, err, i->reason) : 0;
 }

@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
-#include "codec/reader.h"
+#include "codec/byte_reader.h"
 
 enum inflate_form {
 	INFLATE_ZLIB, /* with its Adler-32 */
@@ -45,7 +45,7 @@ const char *inflater_error(const struct inflater *i);
  * A whole stream from where the reader is, no longer than `packed_size` (UINT64_MAX: not known).
  * 0 and the reader is behind it; -EBADMSG where it is damaged; or the error of the reader.
  */
-int inflater_read(struct inflater *i, enum inflate_form form, struct reader *from,
+int inflater_read(struct inflater *i, enum inflate_form form, struct byte_reader *from,
 		  uint64_t packed_size, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -18,7 +18,7 @@ enum {
 };
 
 struct image {
-	struct reader *reader;
+	struct byte_reader *reader;
 	struct inflater *inflater;
 	enum inflate_result data; /* INFLATE_MORE before the first IDAT too */
 };
@@ -34,7 +34,7 @@ bool png_has_magic(struct span first)
 static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t *crc)
 {
 	while (size > 0) {
-		struct span bytes = reader_peek(m->reader, 1), rest;
+		struct span bytes = byte_reader_peek(m->reader, 1), rest;
 
 		if (bytes.len == 0)
 			return false;
@@ -43,7 +43,7 @@ static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t
 		rest = bytes;
 		if (is_data && m->data == INFLATE_MORE)
 			m->data = inflater_add(m->inflater, &rest);
-		reader_skip(m->reader, bytes.len);
+		byte_reader_skip(m->reader, bytes.len);
 		size -= (uint32_t)bytes.len;
 	}
 	return true;
@@ -52,35 +52,35 @@ static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t
 /* One chunk, whose type is set. */
 static int test_chunk(struct image *m, uint32_t *type, struct err *err)
 {
-	struct wire w = wire_reader(reader_peek(m->reader, HEAD_BYTES));
+	struct wire w = wire_reader(byte_reader_peek(m->reader, HEAD_BYTES));
 	uint32_t length = wire_u32(&w), crc = 0;
 
 	*type = wire_u32(&w);
 	if (wire_error(&w) < 0)
-		return reader_fail(m->reader, err, "the image is cut off");
+		return byte_reader_fail(m->reader, err, "the image is cut off");
 	if (length > LENGTH_MAX)
-		return reader_fail(m->reader, err, "the length of a chunk is damaged");
-	reader_skip(m->reader, HEAD_BYTES - sizeof(*type));
+		return byte_reader_fail(m->reader, err, "the length of a chunk is damaged");
+	byte_reader_skip(m->reader, HEAD_BYTES - sizeof(*type));
 	if (!consume_bytes(m, sizeof(*type), false, &crc) ||
 	    !consume_bytes(m, length, *type == 0x49444154 /* IDAT */, &crc))
-		return reader_fail(m->reader, err, "the image is cut off");
-	w = wire_reader(reader_peek(m->reader, SUM_BYTES));
+		return byte_reader_fail(m->reader, err, "the image is cut off");
+	w = wire_reader(byte_reader_peek(m->reader, SUM_BYTES));
 	if (crc != wire_u32(&w))
-		return reader_fail(m->reader, err, "the CRC-32 of a chunk differs");
-	reader_skip(m->reader, SUM_BYTES);
+		return byte_reader_fail(m->reader, err, "the CRC-32 of a chunk differs");
+	byte_reader_skip(m->reader, SUM_BYTES);
 	return 0;
 }
 
-int png_test(struct reader *reader, struct inflater *inflater, struct err *err)
+int png_test(struct byte_reader *reader, struct inflater *inflater, struct err *err)
 {
 	const struct span head = span_of(signature, sizeof(signature));
 	struct image m = { .reader = reader, .inflater = inflater, .data = INFLATE_MORE };
 	uint32_t type = 0;
 	int r = 0;
 
-	if (!span_starts(reader_peek(reader, head.len), head))
-		return reader_fail(reader, err, "the header is damaged");
-	reader_skip(reader, head.len);
+	if (!span_starts(byte_reader_peek(reader, head.len), head))
+		return byte_reader_fail(reader, err, "the header is damaged");
+	byte_reader_skip(reader, head.len);
 	inflater_begin(inflater, INFLATE_ZLIB, reader->source->size);
 	while (r == 0 && type != 0x49454e44 /* IEND */)
 		r = test_chunk(&m, &type, err);

@@ -12,7 +12,7 @@
 bool png_has_magic(struct span first);
 
 /* 0 and the reader is behind the last chunk; -EBADMSG, or the error of the reader. */
-int png_test(struct reader *reader, struct inflater *inflater, struct err *err)
+int png_test(struct byte_reader *reader, struct inflater *inflater, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -33,7 +33,7 @@ enum {
 };
 
 struct zip {
-	struct reader *data;
+	struct byte_reader *data;
 	struct inflater *inflater;
 	uint64_t start; /* of the directory */
 	uint64_t shift; /* what is added to offsets */
@@ -55,7 +55,7 @@ bool zip_has_magic(struct span first)
 	       span_starts(first, SPAN_LITERAL("PK\5\6"));
 }
 
-static int fail(const struct reader *r, struct err *err, const char *why)
+static int fail(const struct byte_reader *r, struct err *err, const char *why)
 {
 	return r->error < 0 ? err_set_errno(err, r->error) : err_set(err, -EBADMSG, "%s", why);
 }
@@ -81,23 +81,23 @@ static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *
 
 	if (*end < LOCATOR_BYTES + END64_BYTES)
 		return 0;
-	reader_seek(z->data, *end - LOCATOR_BYTES);
-	bytes = reader_peek(z->data, LOCATOR_BYTES);
+	byte_reader_seek(z->data, *end - LOCATOR_BYTES);
+	bytes = byte_reader_peek(z->data, LOCATOR_BYTES);
 	if (!span_starts(bytes, SPAN_LITERAL("PK\6\7")))
 		return z->data->error < 0 ? err_set_errno(err, z->data->error) : 0;
 	/* It lies right before its locator, or, where it is longer, at the offset there. */
 	at = little_endian_read(bytes.data + 8, 8);
-	reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
-	bytes = reader_peek(z->data, END64_BYTES);
+	byte_reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
+	bytes = byte_reader_peek(z->data, END64_BYTES);
 	if (!span_starts(bytes, SPAN_LITERAL("PK\6\6"))) {
 		if (at > *end - LOCATOR_BYTES - END64_BYTES)
 			return fail(z->data, err, why);
-		reader_seek(z->data, at);
-		bytes = reader_peek(z->data, END64_BYTES);
+		byte_reader_seek(z->data, at);
+		bytes = byte_reader_peek(z->data, END64_BYTES);
 	}
 	if (bytes.len < END64_BYTES || !span_starts(bytes, SPAN_LITERAL("PK\6\6")))
 		return fail(z->data, err, why);
-	*end = reader_offset(z->data);
+	*end = byte_reader_offset(z->data);
 	z->count = little_endian_read(bytes.data + 32, 8);
 	*size = little_endian_read(bytes.data + 40, 8);
 	z->start = little_endian_read(bytes.data + 48, 8);
@@ -113,8 +113,8 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	int r;
 
 	tail_size = tail_size < file_size ? tail_size : file_size;
-	reader_seek(z->data, file_size - tail_size);
-	tail = reader_peek(z->data, tail_size);
+	byte_reader_seek(z->data, file_size - tail_size);
+	tail = byte_reader_peek(z->data, tail_size);
 	found = find_end(tail);
 	if (found == NULL)
 		return fail(z->data, err,
@@ -131,8 +131,8 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 		return fail(z->data, err, "the directory at the end is damaged");
 	z->shift = end - size - z->start;
 	/* A zeroed end record, or that of an inner archive, looks as if a program stood before. */
-	reader_seek(z->data, 0);
-	if (z->shift > 0 && (size == 0 || zip_has_magic(reader_peek(z->data, 4))))
+	byte_reader_seek(z->data, 0);
+	if (z->shift > 0 && (size == 0 || zip_has_magic(byte_reader_peek(z->data, 4))))
 		return fail(z->data, err,
 			    "the directory at the end is not that of the first entries");
 	z->start += z->shift;
@@ -168,9 +168,9 @@ static bool has_entry_magic(struct span bytes)
 }
 
 /* The next entry; its name is valid until the directory is read on. */
-static int read_entry(struct reader *directory, struct entry *e, struct err *err)
+static int read_entry(struct byte_reader *directory, struct entry *e, struct err *err)
 {
-	struct span bytes = reader_peek(directory, ENTRY_BYTES);
+	struct span bytes = byte_reader_peek(directory, ENTRY_BYTES);
 	size_t name, extra, size;
 
 	if (bytes.len < ENTRY_BYTES || !has_entry_magic(bytes))
@@ -178,7 +178,7 @@ static int read_entry(struct reader *directory, struct entry *e, struct err *err
 	name = (size_t)little_endian_read(bytes.data + 28, 2);
 	extra = (size_t)little_endian_read(bytes.data + 30, 2);
 	size = ENTRY_BYTES + name + extra + (size_t)little_endian_read(bytes.data + 32, 2);
-	bytes = reader_peek(directory, size);
+	bytes = byte_reader_peek(directory, size);
 	if (bytes.len < size)
 		return fail(directory, err, "the directory at the end is cut off");
 	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name),
@@ -189,7 +189,7 @@ static int read_entry(struct reader *directory, struct entry *e, struct err *err
 			     .size = little_endian_read(bytes.data + 24, 4),
 			     .offset = little_endian_read(bytes.data + 42, 4) };
 	read_extra(span_of(bytes.data + ENTRY_BYTES + name, extra), e);
-	reader_skip(directory, size);
+	byte_reader_skip(directory, size);
 	return 0;
 }
 
@@ -201,8 +201,8 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 
 	if (e->offset > z->start - z->shift)
 		return fail(z->data, err, "its offset is damaged");
-	reader_seek(z->data, e->offset + z->shift);
-	head = reader_peek(z->data, LOCAL_BYTES);
+	byte_reader_seek(z->data, e->offset + z->shift);
+	head = byte_reader_peek(z->data, LOCAL_BYTES);
 	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
 		return fail(z->data, err, "its header is damaged");
 	if (little_endian_read(head.data + 8, 2) != e->method)
@@ -212,8 +212,9 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 		return fail(z->data, err, "its CRC-32 stands twice, and they differ");
 	size = LOCAL_BYTES + little_endian_read(head.data + 26, 2) +
 	       little_endian_read(head.data + 28, 2);
-	reader_seek(z->data, reader_offset(z->data) + size);
-	if (reader_offset(z->data) > z->start || e->compressed > z->start - reader_offset(z->data))
+	byte_reader_seek(z->data, byte_reader_offset(z->data) + size);
+	if (byte_reader_offset(z->data) > z->start ||
+	    e->compressed > z->start - byte_reader_offset(z->data))
 		return fail(z->data, err, "its size is damaged");
 	return 0;
 }
@@ -221,13 +222,13 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *err)
 {
 	while (size > 0) {
-		struct span bytes = reader_peek(z->data, 1);
+		struct span bytes = byte_reader_peek(z->data, 1);
 
 		if (bytes.len == 0)
 			return fail(z->data, err, "it is cut off");
 		bytes.len = bytes.len < size ? bytes.len : (size_t)size;
 		*crc = crc32(*crc, bytes);
-		reader_skip(z->data, bytes.len);
+		byte_reader_skip(z->data, bytes.len);
 		size -= bytes.len;
 	}
 	return 0;
@@ -289,11 +290,12 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
  * All that are there, whatever their number in the end record, which may be damaged. Without zip64
  * some tools write its lower 16 bits alone.
  */
-static int verify_entries(struct zip *z, struct reader *directory, struct err *err)
+static int verify_entries(struct zip *z, struct byte_reader *directory, struct err *err)
 {
 	uint64_t count = 0;
 
-	for (; count < z->count || has_entry_magic(reader_peek(directory, ENTRY_BYTES)); count++) {
+	for (; count < z->count || has_entry_magic(byte_reader_peek(directory, ENTRY_BYTES));
+	     count++) {
 		struct entry entry = { .flags = 0 };
 		int r = read_entry(directory, &entry, err);
 
@@ -308,11 +310,11 @@ static int verify_entries(struct zip *z, struct reader *directory, struct err *e
 			      "the directory at the end has more entries than it counts");
 }
 
-int zip_test(struct reader *reader, struct inflater *inflater, uint64_t *trailing_out,
+int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *trailing_out,
 	     struct err *err)
 {
 	struct zip z = { .data = reader, .inflater = inflater };
-	struct reader directory;
+	struct byte_reader directory;
 	uint64_t trailing = 0, others;
 	int r;
 
@@ -322,10 +324,10 @@ int zip_test(struct reader *reader, struct inflater *inflater, uint64_t *trailin
 	r = find_directory(&z, &trailing, err);
 	if (r < 0)
 		return r;
-	reader_open(&directory, reader->source, CONTAINER_ROOM_BYTES);
-	reader_seek(&directory, z.start);
+	byte_reader_open(&directory, reader->source, CONTAINER_ROOM_BYTES);
+	byte_reader_seek(&directory, z.start);
 	r = verify_entries(&z, &directory, err);
-	reader_release(&directory);
+	byte_reader_release(&directory);
 	if (r < 0)
 		return r;
 	if (z.damaged + z.opaque > 0) {

@@ -12,7 +12,7 @@
 bool zip_has_magic(struct span first);
 
 /* As container_test. A source whose size is not known is -ENOTSUP. */
-int zip_test(struct reader *reader, struct inflater *inflater, uint64_t *trailing_out,
+int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *trailing_out,
 	     struct err *err) __attribute__((warn_unused_result));
 
 #endif

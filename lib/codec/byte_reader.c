@@ -3,7 +3,7 @@
  * never cut in two. After a jump little is read ahead, and then more and more, so that an input
  * that makes us jump to and fro costs little.
  */
-#include "codec/reader.h"
+#include "codec/byte_reader.h"
 
 #include <errno.h>
 #include <string.h>
@@ -18,27 +18,28 @@ enum {
 	AHEAD_BYTES = 4096 /* after a jump */
 };
 
-void reader_open(struct reader *r, const struct reader_source *source, size_t room_size)
+void byte_reader_open(struct byte_reader *r, const struct byte_reader_source *source,
+		      size_t room_size)
 {
 	r->room = mem_alloc_aligned(ALIGNMENT, room_size);
 	r->room_size = room_size;
-	reader_reset(r, source);
+	byte_reader_reset(r, source);
 }
 
-void reader_reset(struct reader *r, const struct reader_source *source)
+void byte_reader_reset(struct byte_reader *r, const struct byte_reader_source *source)
 {
-	*r = (struct reader){
+	*r = (struct byte_reader){
 		.source = source, .room = r->room, .room_size = r->room_size, .ahead = r->room_size
 	};
 }
 
-void reader_release(struct reader *r)
+void byte_reader_release(struct byte_reader *r)
 {
 	mem_free(r->room);
 	r->room = NULL;
 }
 
-static void fill(struct reader *r, size_t wanted)
+static void fill(struct byte_reader *r, size_t wanted)
 {
 	size_t kept = r->end - r->start, size = r->ahead;
 	int64_t n;
@@ -60,7 +61,7 @@ static void fill(struct reader *r, size_t wanted)
 	}
 }
 
-struct span reader_peek(struct reader *r, size_t wanted)
+struct span byte_reader_peek(struct byte_reader *r, size_t wanted)
 {
 	assert(wanted <= r->room_size);
 	if (r->end - r->start < wanted && !r->is_at_end)
@@ -68,13 +69,13 @@ struct span reader_peek(struct reader *r, size_t wanted)
 	return span_of(r->room + r->start, r->end - r->start);
 }
 
-void reader_skip(struct reader *r, size_t size)
+void byte_reader_skip(struct byte_reader *r, size_t size)
 {
 	assert(size <= r->end - r->start);
 	r->start += size;
 }
 
-void reader_seek(struct reader *r, uint64_t offset)
+void byte_reader_seek(struct byte_reader *r, uint64_t offset)
 {
 	uint64_t back = r->offset - offset;
 
@@ -91,15 +92,15 @@ void reader_seek(struct reader *r, uint64_t offset)
 	r->is_at_end = false;
 }
 
-uint64_t reader_offset(const struct reader *r)
+uint64_t byte_reader_offset(const struct byte_reader *r)
 {
 	return r->offset - (r->end - r->start);
 }
 
-int reader_fail(const struct reader *r, struct err *err, const char *why)
+int byte_reader_fail(const struct byte_reader *r, struct err *err, const char *why)
 {
 	if (r->error < 0)
 		return err_set_errno(err, r->error);
 	return err_set(err, -EBADMSG, "%s, near byte %llu", why,
-		       (unsigned long long)reader_offset(r));
+		       (unsigned long long)byte_reader_offset(r));
 }
