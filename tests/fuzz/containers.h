@@ -20,18 +20,18 @@ static int64_t read_span(void *context, void *bytes, size_t size, uint64_t offse
 /* The number of bytes behind its end, or an error. ISA-L unpacks pipes, zlib small files. */
 static int64_t read_container(enum container_kind kind, struct span bytes, bool is_pipe)
 {
-	const struct reader_source source = { .load = read_span,
-					      .context = &bytes,
-					      .size = is_pipe ? UINT64_MAX : bytes.len };
+	const struct byte_reader_source source = { .load = read_span,
+						   .context = &bytes,
+						   .size = is_pipe ? UINT64_MAX : bytes.len };
 	struct inflater *inflater = inflater_new();
 	uint64_t trailing = 0;
-	struct reader reader;
+	struct byte_reader reader;
 	struct err err;
 	int r;
 
-	reader_open(&reader, &source, CONTAINER_ROOM_BYTES);
+	byte_reader_open(&reader, &source, CONTAINER_ROOM_BYTES);
 	r = container_test(kind, &reader, inflater, &trailing, &err);
-	reader_release(&reader);
+	byte_reader_release(&reader);
 	inflater_free(inflater);
 	return r < 0 ? r : (int64_t)trailing;
 }
