@@ -1,14 +1,11 @@
 /*
  * hbmon gossip: a member of a group, which writes a line when another one comes, fails or leaves.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
-#include <signal.h>
 #include <stddef.h>
-#include <stdlib.h>
 #include <unistd.h>
 
-#include "daemon/readiness.h"
+#include "daemon/run.h"
 #include "monitor/action/dispatch.h"
 #include "monitor/action/hook_runner.h"
 #include "monitor/control.h"
@@ -262,13 +259,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (r == 0)
 		r = open_group(&g, c, &err);
 	if (r < 0) {
-		log_error("%s", err.text);
-		g.code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+		g.code = daemon_fail(r, &err);
 	} else {
-		loop_signal(g.loop, SIGTERM, on_signal, &g);
-		loop_signal(g.loop, SIGINT, on_signal, &g);
-		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
-		(void)loop_run(g.loop);
+		daemon_run(&(struct daemon_config){ .loop = g.loop,
+						    .on_shutdown = on_signal,
+						    .arg = &g,
+						    .ready_fd = c->ready_fd });
 		if (!event_output_check_written(g.lines))
 			g.code = EXIT_IO;
 	}

@@ -1,14 +1,9 @@
 /*
  * hbmon watch: puts together what hears of senders, and all that uses their events.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
-#include <errno.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
-#include "daemon/readiness.h"
+#include "daemon/run.h"
 #include "monitor/control.h"
 #include "monitor/journal/journal.h"
 #include "monitor/receiver/describe.h"
@@ -310,14 +305,9 @@ static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
 	struct receiver_calls calls = { .on_change = on_change, .arg = w };
-	struct rlimit files;
 	int r;
 
-	/* Each sender is a descriptor. */
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-		files.rlim_cur = files.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
-	}
+	daemon_raise_fd_limit();
 	r = receiver_open(&w->receiver, &c->receiver, &calls, w->loop, w->jobs, err);
 	if (r < 0)
 		return r;
@@ -356,13 +346,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (r == 0)
 		r = open_inputs(&w, &err);
 	if (r < 0) {
-		log_error("%s", err.text);
-		w.code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+		w.code = daemon_fail(r, &err);
 	} else {
-		loop_signal(w.loop, SIGTERM, on_signal, &w);
-		loop_signal(w.loop, SIGINT, on_signal, &w);
-		readiness_announce(w.config->ready_fd, getenv("NOTIFY_SOCKET"));
-		(void)loop_run(w.loop);
+		daemon_run(&(struct daemon_config){ .loop = w.loop,
+						    .on_shutdown = on_signal,
+						    .arg = &w,
+						    .ready_fd = w.config->ready_fd });
 		check_written(&w);
 		warn_pending_actions(&w);
 	}

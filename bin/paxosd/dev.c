@@ -2,6 +2,7 @@
  * The ports are reserved before any member starts, so they stay the same when one is started again.
  * This process has no loop: it waits for signals, a child's death among them.
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "dev.h"
 
 #include <errno.h>
@@ -146,7 +147,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 	}
 	config.cluster = d->cluster.data;
 	config.ready_fd = ready_fd;
-	config.notify_socket = NULL;
+	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */
 	(void)prctl(PR_SET_NAME, m->name);
 	if (settings_resolve(&settings, &config, &err) < 0) {
 		log_error("%s: %s", m->name, err.text);

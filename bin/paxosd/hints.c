@@ -63,25 +63,8 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 		   "run", command);
 }
 
-static enum exit_code exit_of(int error)
-{
-	switch (error) {
-	case -EINVAL:
-		return EXIT_USAGE;
-	case -EBUSY:
-		return EXIT_RETRY;
-	case -ENOMEDIUM:
-		return EXIT_NO_INPUT;
-	case -EHOSTUNREACH:
-	case -ELIBACC:
-		return EXIT_UNAVAILABLE;
-	default:
-		return exit_from_errno(error);
-	}
-}
-
-enum exit_code hints_start_failed(int error, const struct data_setup *setup,
-				  const struct settings *settings, const struct daemon_log *log)
+void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
+			const struct daemon_log *log)
 {
 	bool is_alone = setup->first.count == 1 && setup->incarnations.count == 0;
 
@@ -98,7 +81,6 @@ enum exit_code hints_start_failed(int error, const struct data_setup *setup,
 			   settings->data, "run", "paxosctl restore FILE DIR");
 	else if (error == -EBADMSG)
 		hints_replace_member(&setup->first, settings, log);
-	return exit_of(error);
 }
 
 void hints_corrupt_records(uint64_t records, const struct daemon_log *log)

@@ -5,13 +5,12 @@
 #ifndef PAXOSD_HINTS_H
 #define PAXOSD_HINTS_H
 
-#include "base/exit.h"
 #include "daemon/log.h"
 #include "data_setup.h"
 
-/* Writes what there is to do about an error of the start; gives back the status that says it. */
-enum exit_code hints_start_failed(int error, const struct data_setup *setup,
-				  const struct settings *settings, const struct daemon_log *log);
+/* Log how to remedy a start-up error, given as a negative errno, if a remedy is known. */
+void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
+			const struct daemon_log *log);
 
 /* To a member whose data is lost, while the others have it all: how it gets it from them. */
 void hints_replace_member(const struct cluster_members *members, const struct settings *settings,

@@ -107,7 +107,6 @@ static const struct opt_tool tool = {
 
 int main(int argc, char **argv)
 {
-	config.notify_socket = getenv("NOTIFY_SOCKET");
 	config.temp_dir = getenv("TMPDIR");
 	return opt_main(&tool, argc, argv);
 }

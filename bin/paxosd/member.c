@@ -4,7 +4,6 @@
  */
 #include "member.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <string.h>
 
@@ -13,7 +12,7 @@
 #include "base/num.h"
 #include "base/version.h"
 #include "core/consensus/core.h"
-#include "daemon/readiness.h"
+#include "daemon/run.h"
 #include "net/http/http_server.h"
 #include "net/loop.h"
 #include "net/peer/peer.h"
@@ -495,13 +494,14 @@ enum exit_code member_run(const struct settings *settings, const struct daemon_l
 	r = open_all(&m, &err);
 	if (r < 0) {
 		DAEMON_LOG(m.log, ERROR, "daemon", "cannot start", "why", err.text);
-		m.code = hints_start_failed(r, &m.data, settings, log);
+		hints_start_failed(r, &m.data, settings, log);
+		m.code = daemon_exit_status(r);
 	} else {
-		loop_signal(m.loop, SIGTERM, on_signal, &m);
-		loop_signal(m.loop, SIGINT, on_signal, &m);
 		loop_timer_set(m.watch, 0);
-		readiness_announce(settings->config->ready_fd, settings->config->notify_socket);
-		(void)loop_run(m.loop); /* it has no error of its own */
+		daemon_run(&(struct daemon_config){ .loop = m.loop,
+						    .on_shutdown = on_signal,
+						    .arg = &m,
+						    .ready_fd = settings->config->ready_fd });
 	}
 	close_all(&m);
 	return m.code;

@@ -8,9 +8,9 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
 #include "daemon/log.h"
+#include "daemon/run.h"
 #include "os/log.h"
 #include "replica/replica.h"
 #include "dev.h"
@@ -18,19 +18,6 @@
 #include "settings.h"
 
 #include "base/banned.h"
-
-/* Each client is a descriptor: take as many as this user may have. */
-static void raise_limits(void)
-{
-	struct rlimit files;
-
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
-		files.rlim_cur = files.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer clients, then */
-	}
-	/* Of libuv: one for the log, whatever names, passwords and snapshots are at work. */
-	(void)setenv("UV_THREADPOOL_SIZE", "8", 0);
-}
 
 /* A leader must be heard more than once before others give it up. */
 static bool validate_timeouts(const struct run_config *c)
@@ -83,7 +70,9 @@ enum exit_code run(const void *arg, struct opt_operands operands, struct out *ou
 	int r;
 
 	(void)operands;
-	raise_limits();
+	daemon_raise_fd_limit();
+	/* Leave libuv a thread for the log during name lookups, password hashing and snapshots. */
+	(void)setenv("UV_THREADPOOL_SIZE", "8", 0);
 	if (settings_validate_protocol(config->protocol, &err) < 0) {
 		log_error("%s", err.text);
 		return EXIT_USAGE;
@@ -94,12 +83,7 @@ enum exit_code run(const void *arg, struct opt_operands operands, struct out *ou
 	if (config->dev_members != 0)
 		return dev_run(config, &log, out);
 	r = settings_resolve(&settings, config, &err);
-	if (r < 0) {
-		log_error("%s", err.text);
-		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
-	} else {
-		code = member_run(&settings, &log);
-	}
+	code = r < 0 ? daemon_fail(r, &err) : member_run(&settings, &log);
 	settings_release(&settings);
 	return code;
 }

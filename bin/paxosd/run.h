@@ -22,7 +22,7 @@ struct run_config {
 	uint64_t quota_bytes, keep_revisions, keep_ms, keep_bytes, election_ms, heartbeat_ms;
 	uint64_t dev_members; /* 0: be a member */
 	int ready_fd; /* 0: none */
-	const char *notify_socket, *temp_dir; /* from the environment */
+	const char *temp_dir; /* from the environment */
 };
 
 opt_run run;

@@ -3,16 +3,14 @@
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
-#include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "daemon/readiness.h"
+#include "daemon/run.h"
 #include "os/log.h"
 #include "rpc/run_tool.h"
 #include "rpc/server/acceptor.h"
@@ -325,7 +323,6 @@ static int open_server(struct serve_context *s, struct buf *bound, struct err *e
 {
 	const struct serve_config *c = s->config;
 	const char *store;
-	struct rlimit files;
 	int r = methods_open(&s->server.methods, &c->methods, c->dir, err);
 
 	if (r == 0 && c->methods.count == 0 && c->dir == NULL)
@@ -336,10 +333,7 @@ static int open_server(struct serve_context *s, struct buf *bound, struct err *e
 		r = check_security(s, err);
 	if (r < 0)
 		return r;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-		files.rlim_cur = files.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &files); /* fewer connections, then */
-	}
+	daemon_raise_fd_limit();
 	r = watchdog_open(&s->watchdog, c->slots, EXECUTOR_GRACE_MS);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
@@ -379,16 +373,13 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	s.timer = loop_timer_new(s.server.loop, stop, &s);
 	r = open_server(&s, &bound, &err);
 	if (r < 0) {
-		log_error("%s", err.text);
-		code = r == -EINVAL                          ? EXIT_USAGE
-		       : r == -ELIBACC || r == -EHOSTUNREACH ? EXIT_UNAVAILABLE
-							     : exit_from_errno(r);
+		code = daemon_fail(r, &err);
 	} else {
-		loop_signal(s.server.loop, SIGTERM, on_signal, &s);
-		loop_signal(s.server.loop, SIGINT, on_signal, &s);
 		log_warning("listening at %s", bound.data);
-		readiness_announce(s.config->ready_fd, getenv("NOTIFY_SOCKET"));
-		(void)loop_run(s.server.loop);
+		daemon_run(&(struct daemon_config){ .loop = s.server.loop,
+						    .on_shutdown = on_signal,
+						    .arg = &s,
+						    .ready_fd = s.config->ready_fd });
 	}
 	buf_release(&bound);
 	acceptor_free(s.acceptor);

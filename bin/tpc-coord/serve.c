@@ -1,14 +1,10 @@
 /*
  * tpc-coord serve: a coordinator for scripts that run their transactions step by step.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
-#include <signal.h>
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "coordinator/log/log_directory.h"
 #include "coordinator/recovery/orphan_sweep.h"
-#include "daemon/readiness.h"
+#include "daemon/run.h"
 #include "os/log.h"
 #include "process/child_loop.h"
 #include "service.h"
@@ -123,12 +119,12 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 		log_error("%s", err.text);
 		code = EXIT_IO;
 	} else {
-		loop_signal(s.loop, SIGTERM, on_signal, &s);
-		loop_signal(s.loop, SIGINT, on_signal, &s);
 		s.next_sweep = loop_timer_new(s.loop, start_sweep, &s);
 		start_sweep(&s);
-		readiness_announce(c->ready_fd, getenv("NOTIFY_SOCKET"));
-		loop_run(s.loop);
+		daemon_run(&(struct daemon_config){ .loop = s.loop,
+						    .on_shutdown = on_signal,
+						    .arg = &s,
+						    .ready_fd = c->ready_fd });
 	}
 	mem_free(path);
 	session_stop(session);
