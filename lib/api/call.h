@@ -243,7 +243,7 @@ void api_read_then(struct api_call *call, void (*then)(struct api_call *call));
 struct kv_keys api_keep_keys(struct api_call *call, const struct kv_keys *keys);
 struct span api_keep(struct api_call *call, struct span bytes);
 
-/* The handlers, by file: api_range.c, api_keys.c and so on. */
+/* The handlers, by file: range.c, keys.c and so on. */
 api_handler api_range, api_put, api_delete_range, api_txn, api_compact;
 api_handler api_lease_grant, api_lease_revoke, api_lease_keepalive, api_lease_timetolive,
 	api_lease_leases;

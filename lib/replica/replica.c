@@ -125,8 +125,8 @@ static void call_applied_hooks(struct replica *r)
  */
 static bool apply_next(struct replica *r, const struct replica_batch *own, uint32_t number)
 {
-	r->reply.is_unread = own == NULL || number >= own->waiters.count ||
-			     own->waiters.all[number].done == NULL;
+	r->reply.is_discarded = own == NULL || number >= own->waiters.count ||
+				own->waiters.all[number].done == NULL;
 	if (cluster_state_compacts_next(&r->node.state))
 		call_applied_hooks(r);
 	return cluster_state_next(&r->node.state, &r->reply);

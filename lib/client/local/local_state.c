@@ -66,9 +66,9 @@ static void apply_old(void *arg, uint64_t index, struct span entry)
 			 l->mark.sum != xxh64(entry, 0));
 	if (l->is_damaged)
 		return;
-	l->reply.is_unread = true;
+	l->reply.is_discarded = true;
 	kv_apply(l->kv, index, entry, &l->reply);
-	l->reply.is_unread = false;
+	l->reply.is_discarded = false;
 	l->applied = index;
 	l->entry_bytes += entry.len;
 	l->is_damaged = l->reply.error == KV_ERR_MALFORMED;

@@ -3,7 +3,7 @@
  * front. An empty payload is never counted: any core_blob of size 0 will do, the core's own too.
  *
  * The bytes of an entry that is applied and on disk may be dropped while others still hold the
- * blob: data is NULL then, and replica/replica reads them again from the log where they are wanted.
+ * blob: data is NULL then, and replica/log reads them again from the log where they are wanted.
  */
 #ifndef CORE_CLUSTER_BLOB_H
 #define CORE_CLUSTER_BLOB_H

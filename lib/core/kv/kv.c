@@ -73,7 +73,7 @@ static void apply_entry(struct kv *kv, struct kv_entry *entry, struct kv_reply *
 		kv->time_ms = entry->time_ms;
 	if (has_session && !kv_session_begin(kv, entry, reply))
 		return;
-	reply->is_unread = reply->is_unread && !has_session;
+	reply->is_discarded = reply->is_discarded && !has_session;
 	reply->error = kv_auth_authorize(kv, entry);
 	if (reply->error == KV_OK)
 		reply->error = execute(kv, entry, reply);

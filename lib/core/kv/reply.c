@@ -51,7 +51,7 @@ struct kv_result *kv_reply_add_result(struct kv_reply *reply, enum kv_op_type ty
 
 void kv_reply_add_item(struct kv_reply *reply, const struct kv_item *item)
 {
-	if (reply->is_unread)
+	if (reply->is_discarded)
 		return;
 	reply->items = mem_room(reply->items, reply->item_count, &reply->item_cap,
 				sizeof(reply->items[0]));

@@ -41,7 +41,7 @@ struct kv_reply {
 	 * Set by who looks at the error alone: no items are added to the reply. An entry of a
 	 * session, whose answer is kept, clears it.
 	 */
-	bool is_unread;
+	bool is_discarded;
 	uint64_t revision; /* of the store, after what was asked */
 	uint64_t lease, ttl_s; /* of entries about a lease */
 	struct kv_result *results;

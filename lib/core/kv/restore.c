@@ -12,7 +12,7 @@
 #include "core/kv/hash.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
-#include "core/kv/renew.h"
+#include "core/kv/bump_revision.h"
 #include "core/kv/session.h"
 #include "core/kv/snapshot.h"
 #include "core/kv/snapshot_format.h"
@@ -402,7 +402,7 @@ int kv_restore_end(struct kv_restore *r, struct kv **out, struct err *err)
 	if (r->broken != NULL)
 		return err_set(err, -EBADMSG, "not a snapshot of a store: %s", r->broken);
 	if (r->config.revision_bump > 0)
-		kv_renew(r->kv, r->config.revision_bump);
+		kv_bump_revision(r->kv, r->config.revision_bump);
 	*out = r->kv;
 	r->kv = NULL;
 	r->broken = "it was restored already";

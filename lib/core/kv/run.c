@@ -307,7 +307,7 @@ static bool exceeds_budget(struct kv *kv, const struct kv_program *p, struct tak
 	struct kv_reply reply;
 
 	kv_reply_init(&reply);
-	reply.is_unread = true;
+	reply.is_discarded = true;
 	if (check_taken(kv, p, taken) == KV_OK)
 		(void)run_taken(kv, p, taken, &reply); /* the result is the remaining budget */
 	kv_write_roll_back(kv);

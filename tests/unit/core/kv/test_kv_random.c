@@ -416,10 +416,10 @@ static void step_snapshot(struct world *w, struct missed *missed)
 	w->snapshot = NULL;
 	w->snapshots++;
 	for (size_t i = 0; i < missed->count; i++) {
-		w->reply_b.is_unread = true; /* the state is the same all the same */
+		w->reply_b.is_discarded = true; /* the state is the same all the same */
 		kv_apply(w->b, missed->indices[i], buf_span(&missed->bytes[i]), &w->reply_b);
 	}
-	w->reply_b.is_unread = false;
+	w->reply_b.is_discarded = false;
 	assert_true(kv_hash(w->b) == kv_hash(w->a.kv));
 }
 

@@ -85,7 +85,7 @@ static void test_kv_work__a_log_from_before_the_limit_is_applied_as_it_was(void 
 	(void)state;
 	fill(&read, 100);
 	fill(&unread, 100);
-	unread.reply.is_unread = true;
+	unread.reply.is_discarded = true;
 	assert_int_equal(kvs_run(&read, &p), KV_OK);
 	assert_int_equal(kvs_run(&unread, &q), KV_OK);
 	assert_int_equal(read.reply.item_count, 100 * SIDE_BY_SIDE * EACH);
@@ -159,12 +159,12 @@ static void test_kv_work__sorting_copying_and_long_keys_are_charged_on_every_mem
 	sort.range.is_keys_only = true;
 	count.range.is_count_only = true;
 	copy.put.ignores_value = true;
-	for (int is_unread = 0; is_unread < 2; is_unread++) {
+	for (int is_discarded = 0; is_discarded < 2; is_discarded++) {
 		struct kvs s = kvs_new();
 
 		(void)kvs_put(&s, "a", text);
 		(void)kvs_put(&s, text, "");
-		s.reply.is_unread = is_unread;
+		s.reply.is_discarded = is_discarded;
 		assert_int_equal(cost(&s, sort, none), 1 + 3 * 64 + (1600 + 2 + 1) + 1);
 		assert_int_equal(cost(&s, copy, none), 1 + 1600);
 		assert_int_equal(cost(&s, count, none), 1 + 64 + 1600 / 16);

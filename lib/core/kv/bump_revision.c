@@ -1,7 +1,7 @@
 /*
  * The changes go through entries like all others, so that every invariant keeps itself.
  */
-#include "core/kv/renew.h"
+#include "core/kv/bump_revision.h"
 
 #include "base/assert.h"
 #include "codec/wire.h"
@@ -27,7 +27,7 @@ static void apply(struct kv *kv, const struct kv_entry *entry, struct kv_reply *
 	assert(reply->error == KV_OK);
 }
 
-void kv_renew(struct kv *kv, uint64_t bump)
+void kv_bump_revision(struct kv *kv, uint64_t bump)
 {
 	struct kv_reply reply;
 
