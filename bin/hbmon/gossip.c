@@ -88,6 +88,7 @@ struct gossip_context {
 	struct event_queue *events;
 	struct subject_table *subjects;
 	struct event_output *lines;
+	struct journal *journal; /* never opened: it only delivers events to the action queues */
 	struct dispatch *dispatch;
 	struct group *group;
 	struct control *control; /* NULL: none */
@@ -119,13 +120,6 @@ static void on_change(void *arg, const struct membership_entry *e)
 	};
 
 	subject_table_update(g->subjects, &event);
-}
-
-static void on_event(void *arg, struct event *e)
-{
-	struct gossip_context *g = arg;
-
-	dispatch_on_event(g->dispatch, e);
 }
 
 /* --- Its end: hooks run to theirs, unless asked twice. */
@@ -242,6 +236,8 @@ static void begin_output(struct gossip_context *g, const struct gossip_config *c
 	g->subjects = subject_table_new(&(struct subject_table_config){
 		.loop = g->loop, .events = g->events, .half_life_ms = SUPPRESSION_HALF_LIFE_MS });
 	g->lines = event_output_new(&lines);
+	g->journal = journal_new(&(struct journal_config){
+		.loop = g->loop, .events = g->events, .subjects = g->subjects });
 	g->timer = loop_timer_new(g->loop, check_shutdown, g);
 }
 
@@ -254,8 +250,14 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)operands; /* there are none */
 	begin_output(&g, c, out->fd);
-	event_queue_subscribe(g.events, on_event, &g);
-	r = dispatch_open(&g.dispatch, g.loop, g.events, &c->dispatch, on_idle, &g, &err);
+	r = dispatch_open(&g.dispatch, &c->dispatch,
+			  &(struct dispatch_context){ .loop = g.loop,
+						      .events = g.events,
+						      .journal = g.journal,
+						      .subjects = g.subjects,
+						      .on_idle = on_idle,
+						      .arg = &g },
+			  &err);
 	if (r == 0)
 		r = open_group(&g, c, &err);
 	if (r < 0) {
@@ -272,6 +274,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	control_free(g.control);
 	event_queue_free(g.events);
 	dispatch_free(g.dispatch);
+	journal_free(g.journal);
 	subject_table_free(g.subjects);
 	if (loop_has_background(g.loop))
 		_exit((int)g.code); /* a name server is silent, or nobody reads the output */

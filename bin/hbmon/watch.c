@@ -1,12 +1,15 @@
 /*
- * hbmon watch: puts together what hears of senders, and all that uses their events.
+ * hbmon watch: connects the parts of the monitor, and starts and stops them.
+ *
+ *	receiver, job tracker -> subject table -> event queue -> journal -> action queues
+ *
+ * Standard output and the status server subscribe to the event queue.
  */
 #include <unistd.h>
 
 #include "daemon/run.h"
 #include "monitor/control.h"
 #include "monitor/journal/journal.h"
-#include "monitor/receiver/describe.h"
 #include "monitor/receiver/receiver.h"
 #include "monitor/status/event_output.h"
 #include "monitor/status/operator_request.h"
@@ -41,7 +44,7 @@ struct watch_context {
 	struct subject_table *subjects;
 	struct event_output *output;
 	struct dispatch *dispatch;
-	struct journal *state; /* NULL: nothing is kept */
+	struct journal *journal;
 	struct control *control; /* NULL: none */
 	struct status_server *status_server; /* NULL: none */
 	bool is_shutting_down;
@@ -49,61 +52,6 @@ struct watch_context {
 	uint64_t grace_end_ms; /* until then output may wait for its reader */
 	enum exit_code code;
 };
-
-/* --- What happens. */
-
-static void on_change(void *arg, const struct sender *s)
-{
-	struct watch_context *w = arg;
-	struct description d;
-
-	subject_table_update(w->subjects, describe_sender(&d, s, s->learned_us));
-}
-
-static void on_job(void *arg, const struct job_entry *e)
-{
-	struct watch_context *w = arg;
-	struct description d;
-
-	subject_table_update(w->subjects, describe_job(&d, e));
-}
-
-static void on_kept_event(void *arg, struct event *e)
-{
-	struct watch_context *w = arg;
-
-	dispatch_on_event(w->dispatch, e);
-}
-
-/* --- What is kept. */
-
-static uint64_t keep_job(void *arg, struct span line)
-{
-	struct watch_context *w = arg;
-
-	return journal_save_job(w->state, line);
-}
-
-static bool is_kept(void *arg, uint64_t position)
-{
-	struct watch_context *w = arg;
-
-	return journal_is_durable(w->state, position);
-}
-
-static void restore_sender(void *arg, struct subject *s)
-{
-	struct watch_context *w = arg;
-	struct event last = subject_last_event(s);
-
-	if (!last.is_job)
-		receiver_restore(w->receiver, &(struct monitor_saved_sender){
-						      .name = span_str(last.name),
-						      .state = s->state,
-						      .interval_us = (uint32_t)last.interval_us,
-						      .incarnation = last.incarnation,
-						      .token = last.token });
-}
 
 /* --- Its end: hooks run to theirs, and all is written, unless asked twice. */
 
@@ -116,11 +64,6 @@ static void on_idle(void *arg)
 		loop_timer_set(w->timer, loop_now_ms(w->loop));
 }
 
-static bool is_disk_busy(const struct watch_context *w)
-{
-	return w->state != NULL && !journal_is_idle(w->state);
-}
-
 /* Hooks and the disk are awaited without a limit, the reader of standard output is not. */
 static void check_shutdown(void *arg)
 {
@@ -130,7 +73,7 @@ static void check_shutdown(void *arg)
 
 	event_queue_flush(w->events);
 	has_hooks = !dispatch_is_idle(w->dispatch);
-	is_busy = has_hooks || is_disk_busy(w);
+	is_busy = has_hooks || !journal_is_idle(w->journal);
 	if (is_busy && now_ms >= w->grace_end_ms) {
 		log_warning("%s", has_hooks
 					  ? "waiting for hooks to end; a second signal ends them"
@@ -142,16 +85,8 @@ static void check_shutdown(void *arg)
 	if (!is_busy && (now_ms >= w->grace_end_ms || event_output_is_idle(w->output)))
 		loop_stop(w->loop);
 	else
-		loop_timer_set(w->timer, is_disk_busy(w) ? now_ms + POLL_MS : w->grace_end_ms);
-}
-
-static void on_progress(void *arg)
-{
-	struct watch_context *w = arg;
-
-	if (w->receiver != NULL)
-		receiver_acknowledge(w->receiver);
-	on_idle(w);
+		loop_timer_set(w->timer,
+			       journal_is_idle(w->journal) ? w->grace_end_ms : now_ms + POLL_MS);
 }
 
 static void begin_shutdown(struct watch_context *w)
@@ -188,7 +123,7 @@ static void on_signal(void *arg)
 static void check_written(struct watch_context *w)
 {
 	event_queue_flush(w->events);
-	if (w->state != NULL && !journal_is_saved(w->state)) {
+	if (!journal_is_saved(w->journal)) {
 		log_error("cannot write to %s: the latest events are lost", w->config->state);
 		w->code = EXIT_IO;
 	}
@@ -245,73 +180,50 @@ static void open_outputs(struct watch_context *w, int fd)
 								  .half_life_ms = c->half_life_ms,
 								  .repeat_ms = c->repeat_ms });
 	w->output = event_output_new(&output);
+	w->jobs = job_tracker_new(w->loop, w->subjects);
+	w->journal = journal_new(&(struct journal_config){
+		.loop = w->loop, .events = w->events, .subjects = w->subjects, .jobs = w->jobs });
+	journal_subscribe(w->journal,
+			  &(struct journal_subscriber){ .on_progress = on_idle, .arg = w });
+	w->timer = loop_timer_new(w->loop, check_shutdown, w);
+}
+
+/* Create the subscribers that need earlier events, then replay the journal to them. */
+static int open_journal(struct watch_context *w, struct err *err)
+{
+	const struct watch_config *c = w->config;
+	struct dispatch_context context = { .loop = w->loop,
+					    .events = w->events,
+					    .journal = w->journal,
+					    .subjects = w->subjects,
+					    .on_idle = on_idle,
+					    .arg = w };
+	int r = dispatch_open(&w->dispatch, &c->dispatch, &context, err);
+
+	if (r < 0)
+		return r;
 	if (c->metrics != NULL)
 		w->status_server = status_server_new(
 			&(struct status_server_config){ .loop = w->loop,
 							.events = w->events,
 							.subjects = w->subjects,
-							.dispatch = &w->dispatch });
-	w->jobs = job_tracker_new(
-		&(struct job_tracker_config){ .loop = w->loop,
-					      .on_change = on_job,
-					      .keep = c->state == NULL ? NULL : keep_job,
-					      .is_kept = c->state == NULL ? NULL : is_kept,
-					      .arg = w });
-	w->timer = loop_timer_new(w->loop, check_shutdown, w);
-}
-
-static void restore_event(void *arg, struct event *e)
-{
-	struct watch_context *w = arg;
-
-	if (w->status_server != NULL)
-		status_server_restore(w->status_server, e);
-}
-
-static void restore_reaction(void *arg, struct subject *s)
-{
-	struct watch_context *w = arg;
-	struct event last = subject_last_event(s), *copy = event_copy(&last);
-
-	dispatch_restore(w->dispatch, copy);
-	event_release(copy);
-}
-
-static int open_state(struct watch_context *w, struct err *err)
-{
-	struct journal_config state = { .loop = w->loop,
-					.directory = w->config->state,
-					.events = w->events,
-					.subjects = w->subjects,
-					.jobs = w->jobs,
-					.actions = dispatch_queues(w->dispatch),
-					.restored = restore_event,
-					.use = on_kept_event,
-					.on_progress = on_progress,
-					.arg = w };
-	int r;
-
-	if (w->config->state == NULL) {
-		event_queue_subscribe(w->events, on_kept_event, w);
-		return 0;
-	}
-	r = journal_open(&w->state, &state, err);
-	if (r == 0)
-		subject_table_each(w->subjects, restore_reaction, w);
-	return r;
+							.journal = w->journal,
+							.dispatch = w->dispatch });
+	return c->state == NULL ? 0 : journal_open(w->journal, c->state, err);
 }
 
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct receiver_calls calls = { .on_change = on_change, .arg = w };
+	struct receiver_outputs outputs = { .subjects = w->subjects,
+					    .jobs = w->jobs,
+					    .journal = w->journal };
 	int r;
 
 	daemon_raise_fd_limit();
-	r = receiver_open(&w->receiver, &c->receiver, &calls, w->loop, w->jobs, err);
+	r = receiver_open(&w->receiver, &c->receiver, &outputs, w->loop, err);
 	if (r < 0)
 		return r;
-	subject_table_each(w->subjects, restore_sender, w);
 	r = receiver_listen(w->receiver, err);
 	if (r == 0)
 		r = open_control(w, err);
@@ -328,8 +240,8 @@ static void warn_pending_actions(const struct watch_context *w)
 
 	if (left > 0)
 		log_warning("%zu hooks or requests are %s", left,
-			    w->state == NULL ? "not done, and forgotten without --state"
-					     : "left for the next start");
+			    w->config->state == NULL ? "not done, and forgotten without --state"
+						     : "left for the next start");
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -340,9 +252,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)operands; /* there are none */
 	open_outputs(&w, out->fd);
-	r = dispatch_open(&w.dispatch, w.loop, w.events, &w.config->dispatch, on_idle, &w, &err);
-	if (r == 0)
-		r = open_state(&w, &err);
+	r = open_journal(&w, &err);
 	if (r == 0)
 		r = open_inputs(&w, &err);
 	if (r < 0) {
@@ -364,7 +274,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	subject_table_free(w.subjects);
 	if (loop_has_background(w.loop))
 		_exit((int)w.code); /* a thread is blocked on the disk, a pipe or a name server */
-	journal_free(w.state);
+	journal_free(w.journal);
 	event_output_free(w.output);
 	loop_timer_free(w.timer);
 	receiver_free(w.receiver);

@@ -263,15 +263,16 @@ static bool is_completion(const struct action_queue *s, const struct event *e)
 	return e->is_done && e->kind == s->config.kind && e->step == s->config.step;
 }
 
-void action_queue_on_event(struct action_queue *s, const struct event *e)
+/* Queue an announced event, or advance to a sender's next action once a result is durable. */
+static void on_event(void *arg, struct event *e)
 {
-	struct action_slot *a;
+	struct action_queue *s = arg;
+	struct action_slot *a = is_completion(s, e) ? find(s, span_str(e->name)) : NULL;
 
-	if (!is_completion(s, e))
-		return;
-	a = find(s, span_str(e->name));
 	if (a != NULL && a->is_completing)
 		complete(a);
+	if (e->is_announced && !s->config.is_manual)
+		action_queue_add(s, e);
 }
 
 void action_queue_cancel(struct action_queue *s, struct span name)
@@ -316,8 +317,9 @@ size_t action_queue_pending_count(const struct action_queue *s)
 
 /* --- After a restart. */
 
-void action_queue_restore(struct action_queue *s, struct event *e)
+static void on_replay(void *arg, struct event *e)
 {
+	struct action_queue *s = arg;
 	struct action_slot *a;
 
 	if (is_completion(s, e)) {
@@ -332,8 +334,10 @@ void action_queue_restore(struct action_queue *s, struct event *e)
 	}
 }
 
-void action_queue_start(struct action_queue *s)
+static void on_start(void *arg)
 {
+	struct action_queue *s = arg;
+
 	for (size_t i = 0; i < s->names.count; i++)
 		if (s->all[i]->first != NULL) {
 			s->all[i]->attempt = 2; /* it may have been under way */
@@ -341,15 +345,19 @@ void action_queue_start(struct action_queue *s)
 		}
 }
 
-void action_queue_each_pending(const struct action_queue *s, event_fn *each, void *arg)
+static void list_pending(void *arg, event_fn *each, void *each_arg)
 {
+	const struct action_queue *s = arg;
+
 	for (size_t i = 0; i < s->names.count; i++)
 		for (struct action_entry *w = s->all[i]->first; w != NULL; w = w->next)
-			each(arg, w->event);
+			each(each_arg, w->event);
 }
 
-void action_queue_each_completed(const struct action_queue *s, event_fn *each, void *arg)
+static void list_completed(void *arg, event_fn *each, void *each_arg)
 {
+	const struct action_queue *s = arg;
+
 	for (size_t i = 0; i < s->names.count; i++) {
 		struct event end = { .name = s->all[i]->name,
 				     .kind = s->config.kind,
@@ -358,7 +366,7 @@ void action_queue_each_completed(const struct action_queue *s, event_fn *each, v
 				     .is_done = true };
 
 		if (end.number > 0)
-			each(arg, &end);
+			each(each_arg, &end);
 	}
 }
 
@@ -373,6 +381,13 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	s->last_ready = &s->ready;
 	s->timer = loop_timer_new(config->loop, start_next, s);
 	map_init(&s->names, 0); /* names are those of known senders */
+	journal_subscribe(config->journal,
+			  &(struct journal_subscriber){ .on_event = on_event,
+							.on_replay = on_replay,
+							.on_start = on_start,
+							.list_pending = list_pending,
+							.list_completed = list_completed,
+							.arg = s });
 	return s;
 }
 

@@ -1,16 +1,16 @@
 /*
- * What is done for announced events: commands, or requests to other servers. Those of one sender
- * come one after the other and in order, those of different ones concurrently, at most
- * ACTION_QUEUE_RUNNING_MAX at a time.
+ * Schedules one kind of action, such as a hook or a webhook, for the events that the journal
+ * delivers. The actions of one sender run in order; those of different senders run concurrently,
+ * at most ACTION_QUEUE_RUNNING_MAX at a time.
  *
- * An event tells how each ended. Where events are kept (state.h), the next one of the sender begins
- * when that one is on the disk. So after a restart all that was left is done, and only the first
- * one of each sender may have been done before: it has a higher attempt.
+ * The result of each attempt is posted as an event, and a sender's next action starts only when
+ * that event is durable. After a restart, all unfinished actions therefore run, and only the first
+ * one of each sender can be a duplicate. It starts with an attempt number of 2.
  */
 #ifndef MONITOR_ACTION_ACTION_QUEUE_H
 #define MONITOR_ACTION_ACTION_QUEUE_H
 
-#include "monitor/event/event_queue.h"
+#include "monitor/journal/journal.h"
 
 struct action_queue;
 
@@ -52,14 +52,15 @@ typedef int action_start_fn(void *arg, struct action_slot *a);
 
 struct action_queue_config {
 	struct loop *loop;
-	struct event_queue *events;
+	struct event_queue *events; /* receives the results */
+	struct journal *journal; /* the queue subscribes to it */
 	enum event_kind kind; /* of the events that report results */
 	uint8_t step; /* see struct event */
 	action_start_fn *start;
 	void *start_arg;
 	uint64_t block_ms; /* see ACTION_FAILED */
 	bool is_newest_only; /* leave out what is outdated when its turn comes */
-	bool is_manual; /* by the caller: not each announced event is for it */
+	bool is_manual; /* run only for action_queue_add, not for every announced event */
 	loop_fn *on_idle;
 	void *idle_arg;
 };
@@ -74,9 +75,6 @@ void action_queue_free(struct action_queue *s);
  * it that wait.
  */
 void action_queue_add(struct action_queue *s, struct event *e);
-
-/* For each event, once it is kept: one that tells of an end lets the next one begin. */
-void action_queue_on_event(struct action_queue *s, const struct event *e);
 
 /* Skip any further attempts at this sender's first event. A running attempt is not interrupted. */
 void action_queue_cancel(struct action_queue *s, struct span name);
@@ -99,19 +97,5 @@ bool action_queue_is_idle(const struct action_queue *s);
 
 /* How many events are left, also those that wait for another attempt. */
 size_t action_queue_pending_count(const struct action_queue *s);
-
-/* --- For state.h. */
-
-/* An event from before a restart: one that was announced, or that tells of an end. */
-void action_queue_restore(struct action_queue *s, struct event *e);
-
-/* Begins with what was left to do. */
-void action_queue_start(struct action_queue *s);
-
-/* The events for which something is left to do. */
-void action_queue_each_pending(const struct action_queue *s, event_fn *each, void *arg);
-
-/* An event for each sender, which tells what is done; valid during the call. */
-void action_queue_each_completed(const struct action_queue *s, event_fn *each, void *arg);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * All that a monitor does for announced events, as the options of `hbmon watch` want it.
+ * Creates and owns the action queues that the options ask for: hook, webhook, escalation steps and
+ * restart. The queues receive their events directly from the journal.
  */
 #ifndef MONITOR_ACTION_DISPATCH_H
 #define MONITOR_ACTION_DISPATCH_H
@@ -17,22 +18,26 @@ struct dispatch_config {
 	const char *webhook, *webhook_key;
 };
 
-/* The config stays the caller's. 0 or a negative errno. */
-int dispatch_open(struct dispatch **out, struct loop *loop, struct event_queue *events,
-		  const struct dispatch_config *config, loop_fn *on_idle, void *arg,
-		  struct err *err) __attribute__((warn_unused_result));
+/* The parts of the monitor that the queues connect to. */
+struct dispatch_context {
+	struct loop *loop;
+	struct event_queue *events;
+	struct journal *journal;
+	const struct subject_table *subjects;
+	loop_fn *on_idle; /* called when a queue becomes idle */
+	void *arg;
+};
+
+/*
+ * Create the queues; call it before journal_open. config must outlive the result. Return 0 or a
+ * negative errno, after which the journal must not be opened or receive events.
+ */
+int dispatch_open(struct dispatch **out, const struct dispatch_config *config,
+		  const struct dispatch_context *context, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Kills what runs. NULL is fine. */
 void dispatch_free(struct dispatch *r);
-
-/* For each event, once it is kept. */
-void dispatch_on_event(struct dispatch *r, struct event *e);
-
-/* For the last event of each sender, after a restart. */
-void dispatch_restore(struct dispatch *r, struct event *e);
-
-/* Their queues, which NULL ends: for state.h. */
-struct action_queue *const *dispatch_queues(const struct dispatch *r);
 
 /* How much is left to do. */
 size_t dispatch_pending_count(const struct dispatch *r);

@@ -163,8 +163,9 @@ static struct incident *find_or_add_incident(struct escalation *s, const struct 
 	return f;
 }
 
-void escalation_on_event(struct escalation *s, struct event *e)
+static void on_event(void *arg, struct event *e)
 {
+	struct escalation *s = arg;
 	struct incident *f = e->kind == EVENT_STATE_CHANGE ? find_or_add_incident(s, e) : NULL;
 	uint64_t now_ms = loop_now_ms(s->config.loop), wall_ms = clock_wall_ms();
 
@@ -187,12 +188,31 @@ void escalation_on_event(struct escalation *s, struct event *e)
 	run_due_actions(f);
 }
 
+static void resume_subject(void *arg, struct subject *subject)
+{
+	struct event last = subject_last_event(subject), *copy = event_copy(&last);
+
+	on_event(arg, copy);
+	event_release(copy);
+}
+
+/* Resume the incidents that were open before a restart. */
+static void on_start(void *arg)
+{
+	struct escalation *s = arg;
+
+	subject_table_each(s->config.subjects, resume_subject, s);
+}
+
 struct escalation *escalation_new(const struct escalation_config *config)
 {
 	struct escalation *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
 	map_init(&s->names, 0); /* names are those of known senders */
+	journal_subscribe(config->journal, &(struct journal_subscriber){ .on_event = on_event,
+									 .on_start = on_start,
+									 .arg = s });
 	return s;
 }
 

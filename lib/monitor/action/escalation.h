@@ -27,6 +27,8 @@ size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATIO
 /* The queues of its steps: the caller's. */
 struct escalation_config {
 	struct loop *loop;
+	struct journal *journal; /* the escalation subscribes to it */
+	const struct subject_table *subjects;
 	uint64_t after_ms[ESCALATION_STEPS_MAX];
 	struct action_queue *steps[ESCALATION_STEPS_MAX];
 	size_t step_count;
@@ -37,8 +39,5 @@ struct escalation *escalation_new(const struct escalation_config *config);
 
 /* NULL is fine. */
 void escalation_free(struct escalation *s);
-
-/* For each event, once it is kept; also for the last one of each sender after a restart. */
-void escalation_on_event(struct escalation *s, struct event *e);
 
 #endif

@@ -17,8 +17,17 @@ enum {
 	ESCAPED_BYTES = 4 * HEARTBEAT_OUTPUT_BYTES /* each byte may become \xNN */
 };
 
+struct job_entry {
+	struct job_state job;
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct job_tracker *owner;
+	struct loop_timer *timer;
+};
+
 struct job_tracker {
-	struct job_tracker_config config;
+	struct loop *loop;
+	struct subject_table *subjects;
+	struct job_storage storage; /* all NULL if nothing is stored */
 	struct map names; /* to the place in entries */
 	struct job_entry **entries;
 	size_t cap;
@@ -30,39 +39,46 @@ static uint64_t wall_offset_ms(void)
 	return clock_wall_ms() - clock_now_ms();
 }
 
-static uint64_t keep(const struct job_entry *e)
+static uint64_t save(const struct job_entry *e)
 {
-	const struct job_tracker_config *c = &e->owner->config;
+	const struct job_storage *c = &e->owner->storage;
 	struct buf line = BUF_INIT(LINE_BYTES);
 	uint64_t position = 0;
 
 	job_write(&e->job, span_str(e->name), wall_offset_ms(), &line);
 	assert(buf_error(&line) == 0); /* names are short */
-	if (c->keep != NULL)
-		position = c->keep(c->arg, buf_span(&line));
+	if (c->save != NULL)
+		position = c->save(c->arg, buf_span(&line));
 	buf_release(&line);
 	return position;
 }
 
 /* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
-static void report_change(struct job_entry *e, uint64_t run, struct span output)
+static void report_change(const struct job_entry *e, uint64_t run, struct span output)
 {
 	char escaped[ESCAPED_BYTES];
+	size_t size = printable_copy(escaped, sizeof(escaped), &output, true);
+	struct event change = {
+		.name = e->name,
+		.state = e->job.state,
+		.previous = e->job.previous,
+		.cause = event_cause_from_peer(e->job.cause, e->job.status),
+		.output = span_of(escaped, size),
+		.blame = e->job.cause == PEER_EXIT && e->job.status != 0 ? "process" : "-",
+		.incarnation = run, /* if runs overlap, this is not always the latest */
+		.is_job = true,
+	};
 
-	e->run = run;
-	e->changed_ms = clock_wall_ms();
-	e->output = span_of(escaped, printable_copy(escaped, sizeof(escaped), &output, true));
-	e->owner->config.on_change(e->owner->config.arg, e);
-	e->output = (struct span){ .len = 0 };
+	subject_table_update(e->owner->subjects, &change);
 }
 
 static void on_due(void *arg)
 {
 	struct job_entry *e = arg;
 
-	if (job_tick(&e->job, loop_now_ms(e->owner->config.loop))) {
+	if (job_tick(&e->job, loop_now_ms(e->owner->loop))) {
 		report_change(e, e->job.run, (struct span){ .len = 0 });
-		(void)keep(e); /* nobody waits for it */
+		(void)save(e); /* nobody waits for it */
 	}
 	loop_timer_set(e->timer, e->job.due_ms);
 }
@@ -86,7 +102,7 @@ static struct job_entry *find(struct job_tracker *j, struct span name)
 	e->owner = j;
 	e->job.due_ms = UINT64_MAX;
 	memcpy(e->name, name.data, name.len);
-	e->timer = loop_timer_new(j->config.loop, on_due, e);
+	e->timer = loop_timer_new(j->loop, on_due, e);
 	j->entries[count] = e;
 	(void)map_add(&j->names, name, count); /* it was not there */
 	return e;
@@ -114,13 +130,13 @@ bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *h,
 	loop_timer_set(e->timer, e->job.due_ms);
 	if (is_changed)
 		report_change(e, run.run, h->output);
-	*position_out = keep(e);
+	*position_out = save(e);
 	return true;
 }
 
 bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position)
 {
-	return j->config.is_kept == NULL || j->config.is_kept(j->config.arg, position);
+	return j->storage.is_durable == NULL || j->storage.is_durable(j->storage.arg, position);
 }
 
 bool job_tracker_restore(struct job_tracker *j, struct span line)
@@ -134,7 +150,6 @@ bool job_tracker_restore(struct job_tracker *j, struct span line)
 	if (e == NULL)
 		return false;
 	e->job = job;
-	e->changed_ms = clock_wall_ms();
 	loop_timer_set(e->timer, job.due_ms);
 	return true;
 }
@@ -142,14 +157,20 @@ bool job_tracker_restore(struct job_tracker *j, struct span line)
 void job_tracker_save_all(const struct job_tracker *j)
 {
 	for (size_t i = 0; i < j->names.count; i++)
-		(void)keep(j->entries[i]); /* nobody waits for it */
+		(void)save(j->entries[i]); /* nobody waits for it */
 }
 
-struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
+void job_tracker_set_storage(struct job_tracker *j, const struct job_storage *storage)
+{
+	j->storage = *storage;
+}
+
+struct job_tracker *job_tracker_new(struct loop *loop, struct subject_table *subjects)
 {
 	struct job_tracker *j = mem_zalloc(1, sizeof(*j));
 
-	j->config = *config;
+	j->loop = loop;
+	j->subjects = subjects;
 	map_init(&j->names, 0); /* names are those of known senders */
 	return j;
 }

@@ -1,6 +1,5 @@
 /*
- * The jobs that a monitor knows, and whether they run in time. Whoever keeps their lines
- * (job_tracker_config) can give them back after a restart.
+ * Tracks periodic jobs from their start and end reports, and detects missed and failed runs.
  */
 #ifndef MONITOR_EVENT_JOB_TRACKER_H
 #define MONITOR_EVENT_JOB_TRACKER_H
@@ -8,6 +7,7 @@
 #include "base/err.h"
 #include "codec/protocol/heartbeat.h"
 #include "core/detect/job.h"
+#include "monitor/event/subject_table.h"
 #include "net/loop.h"
 
 enum {
@@ -16,34 +16,19 @@ enum {
 
 struct job_tracker;
 
-struct job_entry {
-	struct job_state job;
-	char name[HEARTBEAT_NAME_BYTES + 1];
-	uint64_t changed_ms; /* since 1970 */
-	uint64_t run; /* the run that the change is about; with overlaps, not always the latest */
-	struct span output; /* of the run that is told; valid during the call */
-	/* private */
-	struct job_tracker *owner;
-	struct loop_timer *timer;
+/* Where the state of jobs is stored; see journal_open. */
+struct job_storage {
+	/* Store a line that describes a job, and return its position. */
+	uint64_t (*save)(void *arg, struct span line);
+	/* Return whether the line at this position would survive a crash. */
+	bool (*is_durable)(void *arg, uint64_t position);
+	void *arg;
 };
 
-typedef void job_tracker_fn(void *arg, const struct job_entry *e);
+/* Create a tracker that reports state changes to subjects. It stores nothing by default. */
+struct job_tracker *job_tracker_new(struct loop *loop, struct subject_table *subjects);
 
-/* Keeps what is known of a job now, and returns the line's position. */
-typedef uint64_t job_tracker_save_fn(void *arg, struct span line);
-
-/* Whether what is at this position would outlive a crash. */
-typedef bool job_tracker_is_durable_fn(void *arg, uint64_t position);
-
-struct job_tracker_config {
-	struct loop *loop;
-	job_tracker_fn *on_change;
-	job_tracker_save_fn *keep; /* or NULL: nothing is kept */
-	job_tracker_is_durable_fn *is_kept;
-	void *arg; /* of all */
-};
-
-struct job_tracker *job_tracker_new(const struct job_tracker_config *config);
+void job_tracker_set_storage(struct job_tracker *j, const struct job_storage *storage);
 
 /* NULL is fine. */
 void job_tracker_free(struct job_tracker *j);

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "monitor/journal/event_log.h"
 #include "os/log.h"
@@ -19,96 +20,116 @@ enum {
 	NUMBERS_LOST = 1000 /* events that output had, but not the disk: their numbers are used */
 };
 
-struct held {
-	struct held *next;
+struct held_event {
+	struct held_event *next;
 	struct event *event;
 	uint64_t position;
 };
 
 struct journal {
 	struct journal_config config;
-	struct event_log *log;
-	struct held *first, **last; /* events that are not on the disk yet */
+	struct event_log *log; /* NULL: nothing is stored */
+	struct journal_subscriber subscribers[JOURNAL_SUBSCRIBERS_MAX];
+	size_t subscriber_count;
+	struct held_event *first, **last; /* events that are not on the disk yet */
 	uint64_t last_number;
 	struct event_columns columns; /* of the events that are read */
-	size_t bad;
+	size_t malformed_count;
 	struct out line;
 };
 
-static uint64_t add_event(struct journal *s, const struct event *e)
+static uint64_t append_event(struct journal *j, const struct event *e)
 {
-	out_char(&s->line, 'E');
-	event_save(e, &s->line);
-	return event_log_append(s->log, out_drain(&s->line));
+	out_char(&j->line, 'E');
+	event_save(e, &j->line);
+	return event_log_append(j->log, out_drain(&j->line));
 }
 
-static void add_columns(struct journal *s)
+static void append_columns(struct journal *j)
 {
-	out_char(&s->line, 'F');
-	event_save_columns(&s->line);
-	(void)event_log_append(s->log, out_drain(&s->line)); /* nobody waits for it */
+	out_char(&j->line, 'F');
+	event_save_columns(&j->line);
+	(void)event_log_append(j->log, out_drain(&j->line)); /* nobody waits for it */
 }
 
-uint64_t journal_save_job(struct journal *s, struct span line)
+static uint64_t save_job(void *arg, struct span line)
 {
-	out_char(&s->line, 'J');
-	out_add(&s->line, line);
-	return event_log_append(s->log, out_drain(&s->line));
+	struct journal *j = arg;
+
+	out_char(&j->line, 'J');
+	out_add(&j->line, line);
+	return event_log_append(j->log, out_drain(&j->line));
 }
 
-bool journal_is_durable(const struct journal *s, uint64_t position)
+static bool is_durable(void *arg, uint64_t position)
 {
-	return event_log_is_durable(s->log, position);
+	const struct journal *j = arg;
+
+	return event_log_is_durable(j->log, position);
 }
 
 /* --- Events that go on when they are kept. */
 
-static void hand_on(void *arg)
+static void deliver(const struct journal *j, struct event *e)
 {
-	struct journal *s = arg;
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].on_event != NULL)
+			j->subscribers[i].on_event(j->subscribers[i].arg, e);
+}
 
-	while (s->first != NULL &&
-	       (event_log_is_stalled(s->log) || event_log_is_durable(s->log, s->first->position))) {
-		struct held *h = s->first;
+static void deliver_durable(void *arg)
+{
+	struct journal *j = arg;
 
-		s->first = h->next;
-		if (s->first == NULL)
-			s->last = &s->first;
-		s->config.use(s->config.arg, h->event);
+	while (j->first != NULL &&
+	       (event_log_is_stalled(j->log) || event_log_is_durable(j->log, j->first->position))) {
+		struct held_event *h = j->first;
+
+		j->first = h->next;
+		if (j->first == NULL)
+			j->last = &j->first;
+		deliver(j, h->event);
 		event_release(h->event);
 		mem_free(h);
 	}
-	s->config.on_progress(s->config.arg);
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].on_progress != NULL)
+			j->subscribers[i].on_progress(j->subscribers[i].arg);
 }
 
-static void keep(void *arg, struct event *e)
+static void on_event(void *arg, struct event *e)
 {
-	struct journal *s = arg;
-	uint64_t position = add_event(s, e);
-	struct held *h;
+	struct journal *j = arg;
+	uint64_t position;
+	struct held_event *h;
 
+	if (j->log == NULL) {
+		deliver(j, e);
+		return;
+	}
+	position = append_event(j, e);
 	h = mem_zalloc(1, sizeof(*h));
-	*h = (struct held){ .event = event_retain(e), .position = position };
-	*s->last = h;
-	s->last = &h->next;
-	if (event_log_is_stalled(s->log))
-		hand_on(s);
+	*h = (struct held_event){ .event = event_retain(e), .position = position };
+	*j->last = h;
+	j->last = &h->next;
+	if (event_log_is_stalled(j->log))
+		deliver_durable(j);
 }
 
 /* --- A summary: the events that are needed still, in order, and what is done. */
 
-struct selected {
+struct selected_event {
 	uint64_t number;
 	const struct event *event; /* NULL: the last one of this subject */
 	const struct subject *subject;
 };
 
-struct selection {
-	struct selected *all;
+struct event_selection {
+	struct selected_event *all;
 	size_t count, cap;
 };
 
-static void add_selected(struct selection *s, struct selected added)
+static void add_selected(struct event_selection *s, struct selected_event added)
 {
 	s->all = mem_room(s->all, s->count, &s->cap, sizeof(s->all[0]));
 	s->all[s->count++] = added;
@@ -116,147 +137,160 @@ static void add_selected(struct selection *s, struct selected added)
 
 static void select_event(void *arg, struct event *e)
 {
-	add_selected(arg, (struct selected){ .number = e->number, .event = e });
+	add_selected(arg, (struct selected_event){ .number = e->number, .event = e });
 }
 
 static void select_last(void *arg, struct subject *s)
 {
-	add_selected(arg,
-		     (struct selected){ .number = subject_last_event(s).number, .subject = s });
+	add_selected(arg, (struct selected_event){ .number = subject_last_event(s).number,
+						   .subject = s });
 }
 
 static int compare(const void *a, const void *b)
 {
-	const struct selected *left = a, *right = b;
+	const struct selected_event *left = a, *right = b;
 
 	return left->number < right->number ? -1 : left->number > right->number;
 }
 
-static void keep_selected(struct journal *s, const struct selected *selected)
+static void save_selected(struct journal *j, const struct selected_event *selected)
 {
 	struct event last;
 
 	if (selected->event == NULL)
 		last = subject_last_event(selected->subject);
-	(void)add_event(s, selected->event == NULL ? &last : selected->event); /* nobody waits */
+	(void)append_event(j, selected->event == NULL ? &last : selected->event); /* nobody waits */
 }
 
-static void keep_end(void *arg, struct event *e)
+static void save_completed(void *arg, struct event *e)
 {
-	(void)add_event(arg, e); /* nobody waits for it */
+	(void)append_event(arg, e); /* nobody waits for it */
 }
 
 static void write_checkpoint(void *arg)
 {
-	struct journal *s = arg;
-	struct selection selection = { .count = 0 };
+	struct journal *j = arg;
+	struct event_selection selection = { .count = 0 };
 
-	add_columns(s);
-	subject_table_each(s->config.subjects, select_last, &selection);
-	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
-		action_queue_each_pending(*a, select_event, &selection);
-	for (const struct held *h = s->first; h != NULL; h = h->next)
+	append_columns(j);
+	subject_table_each(j->config.subjects, select_last, &selection);
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].list_pending != NULL)
+			j->subscribers[i].list_pending(j->subscribers[i].arg, select_event,
+						       &selection);
+	for (const struct held_event *h = j->first; h != NULL; h = h->next)
 		select_event(&selection, h->event);
 	if (selection.count > 0)
 		qsort(selection.all, selection.count, sizeof(selection.all[0]), compare);
 	for (size_t i = 0; i < selection.count; i++)
 		if (i == 0 || selection.all[i].number != selection.all[i - 1].number)
-			keep_selected(s, &selection.all[i]);
+			save_selected(j, &selection.all[i]);
 	mem_free(selection.all);
-	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
-		action_queue_each_completed(*a, keep_end, s);
-	job_tracker_save_all(s->config.jobs);
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].list_completed != NULL)
+			j->subscribers[i].list_completed(j->subscribers[i].arg, save_completed, j);
+	job_tracker_save_all(j->config.jobs);
 }
 
 /* --- After a restart. */
 
-static void load_event(struct journal *s, struct event *e)
+static void load_event(struct journal *j, struct event *e)
 {
-	if (e->number > s->last_number)
-		s->last_number = e->number;
+	if (e->number > j->last_number)
+		j->last_number = e->number;
 	if (e->kind == EVENT_STATE_CHANGE)
-		subject_table_restore(s->config.subjects, e);
-	for (struct action_queue *const *a = s->config.actions; *a != NULL; a++)
-		action_queue_restore(*a, e);
-	s->config.restored(s->config.arg, e);
+		subject_table_restore(j->config.subjects, e);
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].on_replay != NULL)
+			j->subscribers[i].on_replay(j->subscribers[i].arg, e);
 }
 
 static void load(void *arg, struct span line)
 {
-	struct journal *s = arg;
+	struct journal *j = arg;
 	struct event *e = NULL;
 
 	if (span_starts(line, SPAN_LITERAL("F")) &&
-	    event_load_columns(span_from(line, 1), &s->columns))
+	    event_load_columns(span_from(line, 1), &j->columns))
 		return;
 	if (span_starts(line, SPAN_LITERAL("E")))
-		e = event_load(span_from(line, 1), &s->columns);
+		e = event_load(span_from(line, 1), &j->columns);
 	if (e != NULL) {
-		load_event(s, e);
+		load_event(j, e);
 		event_release(e);
 	} else if (!span_starts(line, SPAN_LITERAL("J")) ||
-		   !job_tracker_restore(s->config.jobs, span_from(line, 1))) {
-		s->bad++;
+		   !job_tracker_restore(j->config.jobs, span_from(line, 1))) {
+		j->malformed_count++;
 	}
 }
 
-int journal_open(struct journal **out, const struct journal_config *config, struct err *err)
+struct journal *journal_new(const struct journal_config *config)
 {
-	struct journal *s = mem_zalloc(1, sizeof(*s));
-	struct event_log_config log = { .loop = config->loop,
-					.directory = config->directory,
+	struct journal *j = mem_zalloc(1, sizeof(*j));
+
+	j->config = *config;
+	j->last = &j->first;
+	out_open(&j->line, -1);
+	event_queue_subscribe(config->events, on_event, j);
+	return j;
+}
+
+void journal_subscribe(struct journal *j, const struct journal_subscriber *subscriber)
+{
+	assert(j->subscriber_count < JOURNAL_SUBSCRIBERS_MAX);
+	j->subscribers[j->subscriber_count++] = *subscriber;
+}
+
+int journal_open(struct journal *j, const char *directory, struct err *err)
+{
+	struct event_log_config log = { .loop = j->config.loop,
+					.directory = directory,
 					.load = load,
 					.write_checkpoint = write_checkpoint,
-					.on_progress = hand_on,
-					.arg = s };
-	int r;
+					.on_progress = deliver_durable,
+					.arg = j };
+	struct job_storage storage = { .save = save_job, .is_durable = is_durable, .arg = j };
+	int r = event_log_open(&j->log, &log, err);
 
-	s->config = *config;
-	s->last = &s->first;
-	out_open(&s->line, -1);
-	*out = s; /* a summary may be asked for in the next call */
-	r = event_log_open(&s->log, &log, err);
-	if (r < 0) {
-		*out = NULL;
-		journal_free(s);
+	if (r < 0)
 		return r;
-	}
-	add_columns(s); /* what was there may be of another version */
-	if (s->bad > 0)
-		log_warning("--state %s: %zu lines are not understood, and left out",
-			    config->directory, s->bad);
-	if (s->last_number > 0)
-		event_queue_set_next_number(config->events,
-					    (s->last_number / NUMBERS_LOST + 1) * NUMBERS_LOST + 1);
-	event_queue_subscribe(config->events, keep, s);
-	subject_table_start(config->subjects);
-	for (struct action_queue *const *a = config->actions; *a != NULL; a++)
-		action_queue_start(*a);
+	append_columns(j); /* the existing lines may have been written by another version */
+	if (j->malformed_count > 0)
+		log_warning("--state %s: %zu lines are not understood, and left out", directory,
+			    j->malformed_count);
+	if (j->last_number > 0)
+		event_queue_set_next_number(j->config.events,
+					    (j->last_number / NUMBERS_LOST + 1) * NUMBERS_LOST + 1);
+	job_tracker_set_storage(j->config.jobs, &storage);
+	subject_table_start(j->config.subjects);
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].on_start != NULL)
+			j->subscribers[i].on_start(j->subscribers[i].arg);
 	return 0;
 }
 
-bool journal_is_idle(const struct journal *s)
+bool journal_is_idle(const struct journal *j)
 {
-	return event_log_is_idle(s->log);
+	return j->log == NULL || event_log_is_idle(j->log);
 }
 
-bool journal_is_saved(const struct journal *s)
+bool journal_is_saved(const struct journal *j)
 {
-	return event_log_is_idle(s->log) && event_log_is_durable(s->log, 0);
+	return j->log == NULL || (event_log_is_idle(j->log) && event_log_is_durable(j->log, 0));
 }
 
-void journal_free(struct journal *s)
+void journal_free(struct journal *j)
 {
-	if (s == NULL)
+	if (j == NULL)
 		return;
-	while (s->first != NULL) {
-		struct held *h = s->first;
+	while (j->first != NULL) {
+		struct held_event *h = j->first;
 
-		s->first = h->next;
+		j->first = h->next;
 		event_release(h->event);
 		mem_free(h);
 	}
-	out_release(&s->line);
-	event_log_free(s->log);
-	mem_free(s);
+	out_release(&j->line);
+	event_log_free(j->log);
+	mem_free(j);
 }

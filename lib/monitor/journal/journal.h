@@ -1,44 +1,71 @@
 /*
- * What --state keeps: all events, what was done for them, and the jobs (event_log.h). After a
- * restart, or kill -9, the monitor goes on with it.
+ * The journal makes events durable and then delivers them to its subscribers, chiefly the action
+ * queues. It also stores the state of jobs, and restores everything after a restart or a crash.
+ *
+ *	journal = journal_new(&config);
+ *	journal_subscribe(journal, &subscriber);
+ *	r = journal_open(journal, directory, &err);
+ *
+ * If journal_open is never called, nothing is stored and events are delivered immediately.
  */
 #ifndef MONITOR_JOURNAL_JOURNAL_H
 #define MONITOR_JOURNAL_JOURNAL_H
 
-#include "monitor/action/action_queue.h"
 #include "monitor/event/job_tracker.h"
 #include "monitor/event/subject_table.h"
 
 struct journal;
 
-struct journal_config {
-	struct loop *loop;
-	const char *directory;
-	struct event_queue *events;
-	struct subject_table *subjects;
-	struct job_tracker *jobs;
-	struct action_queue *const *actions; /* NULL ends them */
-	event_fn *restored; /* each event from before a restart */
-	event_fn *use; /* each event, once it is kept */
-	loop_fn *on_progress; /* journal_is_durable may have changed */
-	void *arg; /* of all */
+enum {
+	JOURNAL_SUBSCRIBERS_MAX = 16
 };
 
-/* Restores what was known. 0 or a negative errno. */
-int journal_open(struct journal **out, const struct journal_config *config, struct err *err)
+struct journal_config {
+	struct loop *loop;
+	struct event_queue *events; /* the journal subscribes to this queue */
+	struct subject_table *subjects;
+	struct job_tracker *jobs; /* needed only by journal_open */
+};
+
+/* Call each(each_arg, event) for the events that a subscriber needs in a checkpoint. */
+typedef void journal_list_fn(void *arg, event_fn *each, void *each_arg);
+
+/* Every callback is optional. */
+struct journal_subscriber {
+	/* Receives each new event in order, once it is durable or the disk stalls or fails. */
+	event_fn *on_event;
+	/* Called when a write has finished, stalled or failed. */
+	loop_fn *on_progress;
+	/* Receives each stored event during journal_open. */
+	event_fn *on_replay;
+	/* Called at the end of a successful journal_open. */
+	loop_fn *on_start;
+	/* Lists the unfinished events, which must stay valid until the checkpoint is complete. */
+	journal_list_fn *list_pending;
+	/* Lists events that record finished work. They are stored after the pending events. */
+	journal_list_fn *list_completed;
+	void *arg;
+};
+
+struct journal *journal_new(const struct journal_config *config);
+
+/* Add a subscriber. It must stay valid as long as the loop runs or events are posted. */
+void journal_subscribe(struct journal *j, const struct journal_subscriber *subscriber);
+
+/*
+ * Restore the subjects, jobs and subscribers from directory, and store all further events there.
+ * Call it before any event is posted. Return 0 or an error of event_log_open.
+ */
+int journal_open(struct journal *j, const char *directory, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Not while the loop has background work. NULL is fine. */
-void journal_free(struct journal *s);
+/* Free the journal, which may be NULL. The loop must have no background work. */
+void journal_free(struct journal *j);
 
-/* For jobs.h. */
-uint64_t journal_save_job(struct journal *s, struct span line);
-bool journal_is_durable(const struct journal *s, uint64_t position);
+/* Return whether no write is pending. */
+bool journal_is_idle(const struct journal *j);
 
-/* Whether nothing waits to be written. */
-bool journal_is_idle(const struct journal *s);
-
-/* Return whether the current state is durable: no write is pending, and the last one succeeded. */
-bool journal_is_saved(const struct journal *s);
+/* Return false if a write is pending or the last one failed. */
+bool journal_is_saved(const struct journal *j);
 
 #endif

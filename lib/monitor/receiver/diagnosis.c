@@ -121,8 +121,9 @@ static void on_canary_result(void *arg, const struct probe_result *result)
 		d->answered_us = clock_now_us();
 }
 
-void diagnosis_investigate(struct diagnosis *d, struct sender *s)
+static void investigate(void *arg, struct sender *s)
 {
+	struct diagnosis *d = arg;
 	uint64_t now_ms = loop_now_ms(d->config.loop);
 
 	observers_ask(d->config.observers, s);
@@ -179,8 +180,9 @@ static void count_hosts(const struct diagnosis *d, const struct sender *s, struc
 	f->is_own_zone_heard = own > 0 && hosts > 0 && count_heard(&d->zones[own]) == hosts;
 }
 
-struct locate_verdict diagnosis_decide(struct diagnosis *d, const struct sender *s, uint64_t now_us)
+static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t now_us)
 {
+	struct diagnosis *d = arg;
 	struct locate_facts f = { .own = monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT };
 	struct locate_verdict v;
 
@@ -224,6 +226,9 @@ int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config
 			return err_wrap(err, -EINVAL, "--canary %s", config->canary);
 		}
 	}
+	monitor_set_diagnosis(config->monitor,
+			      &(struct monitor_diagnosis){
+				      .investigate = investigate, .decide = decide, .arg = d });
 	*out = d;
 	return 0;
 }

@@ -19,18 +19,11 @@ struct diagnosis_config {
 	uint64_t detect_us;
 };
 
-/* -EINVAL for a canary that is none. */
+/* Create the diagnosis and attach it to the monitor. Return -EINVAL if the canary is invalid. */
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* After the loop, since the canary may still be looked at. NULL is fine. */
 void diagnosis_free(struct diagnosis *j);
-
-/* To be called again and again while the sender is suspect. */
-void diagnosis_investigate(struct diagnosis *j, struct sender *s);
-
-/* Its time is over. */
-struct locate_verdict diagnosis_decide(struct diagnosis *j, const struct sender *s,
-				       uint64_t now_us);
 
 #endif

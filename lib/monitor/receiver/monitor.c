@@ -6,6 +6,7 @@
 #include "monitor/receiver/monitor.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <sys/random.h>
 
 #include "base/arena.h"
@@ -24,6 +25,7 @@
 #include "base/banned.h"
 
 enum {
+	BLAME_TEXT_BYTES = 2 * HEARTBEAT_NAME_BYTES + 16,
 	ANSWER_US = 30000, /* for a process that lives, beyond the way there and back */
 	STALL_US_MIN = 50000,
 	WAITS = 12,
@@ -32,6 +34,7 @@ enum {
 
 struct monitor {
 	struct monitor_config config;
+	struct monitor_diagnosis diagnosis; /* all NULL until monitor_set_diagnosis */
 	struct peer_rules rules;
 	struct rate_goal rate_goal;
 	struct keyring_key last_key; /* of the frame that was read last */
@@ -202,9 +205,9 @@ static void send_ping(struct sender *s, uint64_t incarnation, const struct addre
 	if (s->port_probe != NULL)
 		port_probe_send(s->port_probe, span_of(frame, size));
 	link_send_ping(s, span_of(frame, size));
-	if (s->peer.state == PEER_SUSPECT && s->monitor->config.on_suspicion != NULL &&
+	if (s->peer.state == PEER_SUSPECT && s->monitor->diagnosis.investigate != NULL &&
 	    s->port_probe == NULL)
-		s->monitor->config.on_suspicion(s->monitor->config.arg, s);
+		s->monitor->diagnosis.investigate(s->monitor->diagnosis.arg, s);
 }
 
 /* --- Changes of state. */
@@ -234,6 +237,59 @@ static void schedule(struct sender *s)
 	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
 }
 
+/* Return the blame field of an event, formatted in text if it names a link, zone or observer. */
+static const char *blame_text(const struct sender *s, char text[static BLAME_TEXT_BYTES])
+{
+	const struct inventory_entry *entry;
+	const char *own = monitor_name(s->monitor);
+
+	switch (s->blame) {
+	case LOCATE_NOBODY:
+		return "-";
+	case LOCATE_UNKNOWN:
+		return "unknown";
+	case LOCATE_PROCESS:
+		return "process";
+	case LOCATE_HOST:
+		return "host";
+	case LOCATE_LINK:
+	case LOCATE_LINK_FROM:
+		(void)snprintf(text, BLAME_TEXT_BYTES, "link:%s%c%s", s->name,
+			       s->blame == LOCATE_LINK ? '-' : '>', own);
+		break;
+	case LOCATE_ZONE:
+	case LOCATE_OWN_ZONE:
+		entry = monitor_inventory_entry(s->monitor,
+						s->blame == LOCATE_ZONE ? s->name : own);
+		(void)snprintf(text, BLAME_TEXT_BYTES, "zone:%s",
+			       entry == NULL || entry->zone == NULL ? "-" : entry->zone);
+		break;
+	case LOCATE_OBSERVER:
+		(void)snprintf(text, BLAME_TEXT_BYTES, "observer:%s", own);
+		break;
+	}
+	return text;
+}
+
+static void post_change(const struct sender *s)
+{
+	char address[ADDRESS_TEXT_BYTES], blame[BLAME_TEXT_BYTES];
+	struct event change = {
+		.name = s->name,
+		.state = s->peer.state,
+		.previous = s->peer.previous,
+		.cause = event_cause_from_peer(s->peer.cause, s->status),
+		.silent_ms = s->heard_us == 0 ? 0 : (s->learned_us - s->heard_us) / 1000,
+		.blame = blame_text(s, blame),
+		.address = s->address.size == 0 ? "-" : address_text(&s->address, address),
+		.incarnation = s->incarnation,
+		.token = s->token,
+		.interval_us = s->peer.detector.interval_us,
+	};
+
+	subject_table_update(s->monitor->config.subjects, &change);
+}
+
 static void apply_step(struct sender *s, enum peer_step step)
 {
 	if (step == PEER_CHANGED) {
@@ -245,7 +301,7 @@ static void apply_step(struct sender *s, enum peer_step step)
 		}
 		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
 			sender_disconnect(s); /* where the process lives it comes again */
-		s->monitor->config.on_change(s->monitor->config.arg, s);
+		post_change(s);
 	}
 	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
 		send_ping(s, s->incarnation, &s->address);
@@ -380,7 +436,7 @@ static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
 static void diagnose(struct sender *s, uint64_t now_us)
 {
 	const struct monitor *mon = s->monitor;
-	struct locate_verdict v = mon->config.diagnose(mon->config.arg, s, now_us);
+	struct locate_verdict v = mon->diagnosis.decide(mon->diagnosis.arg, s, now_us);
 	uint64_t wait_us = (now_us - s->heard_us) / WAITS + 1;
 
 	s->blame = v.blame; /* also where the state stays as it is */
@@ -403,7 +459,7 @@ void monitor_tick(struct sender *s)
 
 	timer_heap_set(&mon->timers, &s->due, UINT64_MAX);
 	detect_stall(mon, due_us, now_us);
-	if (mon->config.diagnose != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
+	if (mon->diagnosis.decide != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
 		diagnose(s, now_us);
 	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_TICK, .at_us = now_us });
 }
@@ -457,22 +513,35 @@ struct sender *monitor_find(const struct monitor *m, struct span name)
 	return index == KEY_TABLE_NONE ? NULL : m->senders[index];
 }
 
-void monitor_restore(struct monitor *mon, const struct monitor_saved_sender *past)
+static void restore_sender(void *arg, struct subject *subject)
 {
+	struct monitor *mon = arg;
+	struct event last = subject_last_event(subject);
+	struct span name = span_str(last.name);
 	struct sender *s =
-		monitor_find(mon, past->name) == NULL ? add_sender(mon, past->name) : NULL;
+		last.is_job || monitor_find(mon, name) != NULL ? NULL : add_sender(mon, name);
 
 	if (s == NULL)
 		return;
-	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, past->name);
-	s->incarnation = past->incarnation;
-	s->token = past->token;
+	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, name);
+	s->incarnation = last.incarnation;
+	s->token = last.token;
 	s->is_unconfirmed = true;
 	s->heard_us = clock_now_us();
 	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_RESTORE,
 					     .at_us = clock_now_us(),
-					     .a = past->state,
-					     .b = past->interval_us });
+					     .a = last.state,
+					     .b = (uint32_t)last.interval_us });
+}
+
+void monitor_restore(struct monitor *mon)
+{
+	subject_table_each(mon->config.subjects, restore_sender, mon);
+}
+
+void monitor_set_diagnosis(struct monitor *mon, const struct monitor_diagnosis *diagnosis)
+{
+	mon->diagnosis = *diagnosis;
 }
 
 void monitor_mark_missing(struct monitor *mon, struct span name)

@@ -1,6 +1,6 @@
 /*
  * All senders that a monitor has heard of. Frames come in as datagrams (udp_listener.h) and over
- * connections (tcp_listener.h); changes of state go out by a callback.
+ * connections (tcp_listener.h); state changes are posted through the subject table.
  */
 #ifndef MONITOR_RECEIVER_MONITOR_H
 #define MONITOR_RECEIVER_MONITOR_H
@@ -10,6 +10,7 @@
 #include "core/detect/peer_input.h"
 #include "core/detect/locate.h"
 #include "core/detect/rate.h"
+#include "monitor/event/subject_table.h"
 #include "monitor/keyring.h"
 #include "monitor/receiver/inventory.h"
 #include "monitor/heartbeat_stream.h"
@@ -56,9 +57,15 @@ struct sender {
 };
 
 typedef void monitor_fn(void *arg, const struct sender *s);
-typedef void monitor_suspicion_fn(void *arg, struct sender *s);
-typedef struct locate_verdict monitor_diagnose_fn(void *arg, const struct sender *s,
-						  uint64_t now_us);
+
+/* Consults other observers about a suspect sender; see diagnosis.h. */
+struct monitor_diagnosis {
+	/* Called repeatedly while the sender is suspect. */
+	void (*investigate)(void *arg, struct sender *s);
+	/* Called when the sender has timed out. */
+	struct locate_verdict (*decide)(void *arg, const struct sender *s, uint64_t now_us);
+	void *arg;
+};
 
 struct monitor_config {
 	struct loop *loop;
@@ -67,12 +74,8 @@ struct monitor_config {
 	uint64_t mistake_every_ms; /* mean time between mistakes, at least; 0: senders decide */
 	struct keyring *keys;
 	const struct inventory *inventory; /* NULL: none */
-	bool has_observers; /* diagnose must confirm that a closed connection is a crash */
-	monitor_fn *on_change;
-	monitor_suspicion_fn
-		*on_suspicion; /* again and again while a sender is suspect; may be NULL */
-	monitor_diagnose_fn *diagnose; /* a sender is silent for too long; NULL: then it is down */
-	void *arg;
+	bool has_observers; /* the diagnosis must confirm that a closed connection is a crash */
+	struct subject_table *subjects; /* receives every state change */
 };
 
 /* The loop, the keys and the places stay the caller's. 0 or a negative errno. */
@@ -87,16 +90,11 @@ const char *monitor_name(const struct monitor *m);
 /* Where a sender is, or the monitor itself; NULL: not in the file, or there is no monitor. */
 const struct inventory_entry *monitor_inventory_entry(const struct monitor *m, const char *name);
 
-/* A sender as it was before a restart of the monitor. */
-struct monitor_saved_sender {
-	struct span name;
-	enum peer_state state;
-	uint32_t interval_us;
-	uint64_t incarnation;
-	uint64_t token;
-};
+/* Without a diagnosis, a sender is down as soon as it times out. */
+void monitor_set_diagnosis(struct monitor *m, const struct monitor_diagnosis *diagnosis);
 
-void monitor_restore(struct monitor *m, const struct monitor_saved_sender *past);
+/* Resume watching the senders that the journal has restored into the subject table. */
+void monitor_restore(struct monitor *m);
 
 /* A sender that there should be is down where it has never been heard. */
 void monitor_mark_missing(struct monitor *m, struct span name);

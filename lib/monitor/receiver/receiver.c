@@ -15,7 +15,7 @@
 
 struct receiver {
 	const struct receiver_config *config;
-	struct receiver_calls calls;
+	struct receiver_outputs outputs;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct keyring keys;
 	struct inventory *inventory; /* NULL: none */
@@ -32,27 +32,6 @@ enum {
 	FIRST_WAITS = 10, /* times the detection time, for the first heartbeats */
 	FIRST_MS = 10000
 };
-
-static void on_change(void *arg, const struct sender *s)
-{
-	const struct receiver *r = arg;
-
-	r->calls.on_change(r->calls.arg, s);
-}
-
-static void on_suspicion(void *arg, struct sender *s)
-{
-	const struct receiver *r = arg;
-
-	diagnosis_investigate(r->diagnosis, s);
-}
-
-static struct locate_verdict diagnose(void *arg, const struct sender *s, uint64_t now_us)
-{
-	const struct receiver *r = arg;
-
-	return diagnosis_decide(r->diagnosis, s, now_us);
-}
 
 static int open_keys(struct receiver *r, const struct receiver_config *c, struct err *err)
 {
@@ -111,10 +90,7 @@ static int open_monitor(struct receiver *r, const struct receiver_config *c, str
 					 .keys = &r->keys,
 					 .inventory = r->inventory,
 					 .has_observers = c->observers != NULL,
-					 .on_change = on_change,
-					 .on_suspicion = on_suspicion,
-					 .diagnose = diagnose,
-					 .arg = r };
+					 .subjects = r->outputs.subjects };
 
 	return monitor_new(&r->monitor, &config, err);
 }
@@ -148,15 +124,22 @@ static int open_diagnosis(struct receiver *r, const struct receiver_config *c, s
 	return error < 0 ? error : diagnosis_open(&r->diagnosis, &config, err);
 }
 
+static void acknowledge_reports(void *arg)
+{
+	struct receiver *r = arg;
+
+	if (r->tcp != NULL)
+		tcp_listener_acknowledge(r->tcp);
+}
+
 int receiver_open(struct receiver **out, const struct receiver_config *config,
-		  const struct receiver_calls *calls, struct loop *loop, struct job_tracker *jobs,
-		  struct err *err)
+		  const struct receiver_outputs *outputs, struct loop *loop, struct err *err)
 {
 	struct receiver *r = mem_zalloc(1, sizeof(*r));
 	int error;
 
 	r->config = config;
-	r->calls = *calls;
+	r->outputs = *outputs;
 	error = key_files_find_name(config->name, r->name, err);
 	if (error == 0)
 		error = open_keys(r, config, err);
@@ -168,10 +151,14 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 		error = open_diagnosis(r, config, loop, err);
 	if (error == 0) {
 		r->udp = udp_listener_new(loop, r->monitor, r->observers);
-		r->tcp = tcp_listener_new(loop, r->monitor, jobs);
+		r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
 		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
 		loop_timer_set(r->missing_timer,
 			       loop_now_ms(loop) + FIRST_MS + FIRST_WAITS * config->detect_ms);
+		monitor_restore(r->monitor);
+		journal_subscribe(outputs->journal,
+				  &(struct journal_subscriber){ .on_progress = acknowledge_reports,
+								.arg = r });
 	}
 	if (error < 0)
 		receiver_free(r);
@@ -205,17 +192,6 @@ void receiver_free(struct receiver *r)
 	inventory_free(r->inventory);
 	keyring_release(&r->keys);
 	mem_free(r);
-}
-
-void receiver_restore(struct receiver *r, const struct monitor_saved_sender *past)
-{
-	monitor_restore(r->monitor, past);
-}
-
-void receiver_acknowledge(struct receiver *r)
-{
-	if (r->tcp != NULL)
-		tcp_listener_acknowledge(r->tcp);
 }
 
 const struct monitor *receiver_monitor(const struct receiver *r)

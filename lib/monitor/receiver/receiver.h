@@ -2,14 +2,13 @@
  * All by which a monitor hears of its senders, and asks others about them: sockets, connections,
  * keys, other observers, and the places of all. It makes them, connects them and frees them.
  *
- *	r = receiver_open(&receiver, &config, &calls, loop, jobs, &err);
- *	receiver_restore(receiver, &past);                 // for each sender that is known
+ *	r = receiver_open(&receiver, &config, &outputs, loop, &err);
  *	r = receiver_listen(receiver, &err);
  */
 #ifndef MONITOR_RECEIVER_RECEIVER_H
 #define MONITOR_RECEIVER_RECEIVER_H
 
-#include "monitor/event/job_tracker.h"
+#include "monitor/journal/journal.h"
 #include "monitor/receiver/monitor.h"
 
 /* As the options of hbmon watch give it. */
@@ -19,25 +18,24 @@ struct receiver_config {
 	int is_insecure;
 };
 
-/* What it tells: see monitor.h. */
-struct receiver_calls {
-	monitor_fn *on_change;
-	void *arg;
+struct receiver_outputs {
+	struct subject_table *subjects; /* receives the state changes of senders */
+	struct job_tracker *jobs; /* receives job reports */
+	struct journal *journal; /* a job report is acknowledged once it is durable there */
 };
 
 struct receiver;
 
-/* The config, its texts and the jobs stay the caller's. -EINVAL for options that do not fit. */
+/*
+ * Create the receiver and resume watching the senders in outputs->subjects. config must outlive
+ * the receiver. Return 0 or a negative errno, which is -EINVAL for inconsistent options.
+ */
 int receiver_open(struct receiver **out, const struct receiver_config *config,
-		  const struct receiver_calls *calls, struct loop *loop, struct job_tracker *jobs,
-		  struct err *err) __attribute__((warn_unused_result));
+		  const struct receiver_outputs *outputs, struct loop *loop, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Begins to listen. What was kept of senders is restored before. 0 or a negative errno. */
+/* Start listening. Return 0 or a negative errno. */
 int receiver_listen(struct receiver *r, struct err *err) __attribute__((warn_unused_result));
-void receiver_restore(struct receiver *r, const struct monitor_saved_sender *past);
-
-/* Reports of jobs were kept. */
-void receiver_acknowledge(struct receiver *r);
 
 /* Nothing more is heard. NULL is fine. */
 void receiver_stop(struct receiver *r);

@@ -55,7 +55,7 @@ static void reply_metrics(const struct status_server *w, struct http_request *re
 	struct buf body = BUF_INIT(STATUS_PAGE_BYTES_MAX);
 
 	monitor_metrics_write(&w->metrics, w->config.subjects,
-			      dispatch_pending_count(*w->config.dispatch), &body);
+			      dispatch_pending_count(w->config.dispatch), &body);
 	reply(request, "text/plain; version=0.0.4; charset=utf-8", &body);
 }
 
@@ -73,18 +73,20 @@ static void on_request(void *arg, struct http_request *request)
 		http_reply(request, 404, "text/plain", SPAN_LITERAL("there are / and /metrics\n"));
 }
 
+static void add_to_timeline(void *arg, struct event *e)
+{
+	struct status_server *w = arg;
+
+	if (e->kind == EVENT_STATE_CHANGE)
+		timeline_add(w->timeline, e);
+}
+
 static void on_event(void *arg, struct event *e)
 {
 	struct status_server *w = arg;
 
 	monitor_metrics_count(&w->metrics, e);
-	status_server_restore(w, e);
-}
-
-void status_server_restore(struct status_server *w, const struct event *e)
-{
-	if (e->kind == EVENT_STATE_CHANGE)
-		timeline_add(w->timeline, e);
+	add_to_timeline(w, e);
 }
 
 int status_server_listen(struct status_server *w, const char *address, const char *name,
@@ -109,6 +111,8 @@ struct status_server *status_server_new(const struct status_server_config *confi
 	w->server = http_server_new(&(struct http_server_config){
 		.loop = config->loop, .handler = on_request, .arg = w, .connections_max = 64 });
 	event_queue_subscribe(config->events, on_event, w);
+	journal_subscribe(config->journal,
+			  &(struct journal_subscriber){ .on_replay = add_to_timeline, .arg = w });
 	return w;
 }
 

@@ -15,13 +15,11 @@ struct status_server_config {
 	struct loop *loop;
 	struct event_queue *events;
 	const struct subject_table *subjects;
-	struct dispatch *const *dispatch; /* where they will be */
+	struct journal *journal; /* replays earlier events for the timelines */
+	const struct dispatch *dispatch;
 };
 
 struct status_server *status_server_new(const struct status_server_config *config);
-
-/* An event from before a restart, for the time lines. */
-void status_server_restore(struct status_server *w, const struct event *e);
 
 /* The name is that of the monitor. 0 or a negative errno. */
 int status_server_listen(struct status_server *w, const char *address, const char *name,

@@ -11,10 +11,10 @@
 #include "net/udp.h"
 #include "os/clock.h"
 
-static void count_change(void *arg, const struct sender *s)
+static void check_change(void *arg, struct event *e)
 {
-	fuzz_require(heartbeat_name_is_valid(span_str(s->name)));
-	(*(size_t *)arg)++;
+	(void)arg;
+	fuzz_require(heartbeat_name_is_valid(span_str(e->name)));
 }
 
 static void fire(void *arg, const struct sender *s)
@@ -47,19 +47,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct wire in = wire_reader(span_of(data, size));
 	struct loop *loop = loop_new();
 	struct keyring keys;
-	size_t changes = 0;
-	struct monitor_config config = { .loop = loop,
-					 .name = "mon1",
-					 .detect_ms = 100,
-					 .keys = &keys,
-					 .on_change = count_change,
-					 .arg = &changes };
+	struct event_queue *events = event_queue_new(loop);
+	struct subject_table *subjects =
+		subject_table_new(&(struct subject_table_config){ .loop = loop, .events = events });
+	struct monitor_config config = {
+		.loop = loop, .name = "mon1", .detect_ms = 100, .keys = &keys, .subjects = subjects
+	};
 	struct observers_config others = {
 		.loop = loop, .keys = &keys, .name = "mon1", .detect_us = 100000
 	};
 	struct observers *observers;
 	struct address nowhere = { .size = 0 };
 
+	event_queue_subscribe(events, check_change, NULL);
 	keyring_init(&keys, NULL, NULL);
 	fuzz_require(monitor_new(&others.monitor, &config, NULL) == 0);
 	fuzz_require(observers_open(&observers, &others, "127.0.0.1:9", NULL) == 0);
@@ -79,6 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	observers_free(observers);
 	monitor_free(others.monitor);
 	keyring_release(&keys);
+	event_queue_free(events);
+	subject_table_free(subjects);
 	loop_free(loop);
 	return 0;
 }

@@ -10,6 +10,7 @@
 struct world {
 	struct loop *loop;
 	struct event_queue *events;
+	struct journal *journal;
 	struct action_queue *actions;
 	struct action_slot *running[ACTION_QUEUE_RUNNING_MAX + 1];
 	size_t running_count;
@@ -38,18 +39,17 @@ static void on_event(void *arg, struct event *e)
 	struct world *w = arg;
 
 	w->ends += e->is_done;
-	action_queue_on_event(w->actions, e);
-	if (e->is_announced)
-		action_queue_add(w->actions, e);
 }
 
 static void begin(struct world *w, bool is_newest_only)
 {
 	*w = (struct world){ .loop = loop_new() };
 	w->events = event_queue_new(w->loop);
+	w->journal = journal_new(&(struct journal_config){ .loop = w->loop, .events = w->events });
 	w->actions =
 		action_queue_new(&(struct action_queue_config){ .loop = w->loop,
 								.events = w->events,
+								.journal = w->journal,
 								.kind = EVENT_HOOK,
 								.start = start_action,
 								.start_arg = w,
@@ -63,6 +63,7 @@ static void end(struct world *w)
 {
 	event_queue_free(w->events);
 	action_queue_free(w->actions);
+	journal_free(w->journal);
 	loop_free(w->loop);
 }
 
@@ -126,27 +127,16 @@ static void test_action_queue__what_is_outdated_is_not_tried_again(void **state)
 	end(&w);
 }
 
-struct pending {
-	uint64_t count, first, last; /* of one sender */
-	uint64_t all;
-};
-
-static void count_pending(void *arg, struct event *e)
+static uint64_t end_next(struct world *w)
 {
-	struct pending *p = arg;
-
-	p->all++;
-	if (strcmp(e->name, "s7") != 0)
-		return;
-	p->count++;
-	p->first = p->first == 0 ? e->number : p->first;
-	p->last = e->number;
+	while (w->running_count == 0)
+		(void)loop_run(w->loop);
+	return end_first(w, false);
 }
 
 static void test_action_queue__when_too_many_wait_the_newest_of_a_sender_is_kept(void **state)
 {
 	struct world w;
-	struct pending pending = { .count = 0 };
 	char name[16];
 
 	(void)state;
@@ -157,10 +147,13 @@ static void test_action_queue__when_too_many_wait_the_newest_of_a_sender_is_kept
 	}
 	announce(&w, "s7", LIMIT_HOOKS + 1);
 	event_queue_flush(w.events);
-	action_queue_each_pending(w.actions, count_pending, &pending);
-	assert_int_equal(pending.first, 7);
-	assert_int_equal(pending.last, LIMIT_HOOKS + 1);
-	assert_int_equal(pending.count, 2);
-	assert_int_equal(pending.all, LIMIT_HOOKS - LIMIT_HOOKS / 100 + 2);
+	assert_int_equal(action_queue_pending_count(w.actions),
+			 LIMIT_HOOKS - LIMIT_HOOKS / 100 + 2);
+	/* Complete the first action of each of the 100 senders. */
+	for (uint64_t number = 1; number <= 100; number++)
+		assert_int_equal(end_next(&w), number);
+	/* All other events of s7 were replaced by its newest. */
+	for (uint64_t number = 101; number <= 107; number++)
+		assert_int_equal(end_next(&w), number == 107 ? LIMIT_HOOKS + 1 : number);
 	end(&w);
 }

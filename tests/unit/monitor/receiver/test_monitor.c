@@ -26,6 +26,8 @@ struct world {
 	struct loop *loop;
 	struct hmac *master_key, *own; /* of the monitor, of the sender */
 	struct keyring keys;
+	struct event_queue *events;
+	struct subject_table *subjects;
 	struct monitor *monitor;
 	int monitor_fd; /* the monitor replies from this socket */
 	struct observers *observers; /* NULL: none */
@@ -37,12 +39,18 @@ struct world {
 	struct udp_batch batch; /* what the sender hears */
 };
 
-static void count_change(void *arg, const struct sender *s)
+static void count_change(void *arg, struct event *e)
 {
 	struct world *w = arg;
 
-	assert_string_equal(s->name, "web1");
+	assert_string_equal(e->name, "web1");
 	w->changes++;
+}
+
+static unsigned change_count(struct world *w)
+{
+	event_queue_flush(w->events);
+	return w->changes;
 }
 
 static void start_monitor(struct world *w)
@@ -51,8 +59,7 @@ static void start_monitor(struct world *w)
 					 .detect_ms = 3000,
 					 .name = "mon1",
 					 .keys = &w->keys,
-					 .on_change = count_change,
-					 .arg = w };
+					 .subjects = w->subjects };
 
 	assert_int_equal(monitor_new(&w->monitor, &config, NULL), 0);
 }
@@ -64,6 +71,10 @@ static void start(struct world *w)
 	struct address any;
 
 	*w = (struct world){ .loop = loop_new() };
+	w->events = event_queue_new(w->loop);
+	w->subjects = subject_table_new(
+		&(struct subject_table_config){ .loop = w->loop, .events = w->events });
+	event_queue_subscribe(w->events, count_change, w);
 	w->master_key = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	keyring_init(&w->keys, hmac_new(SPAN_LITERAL("a key of sixteen")), NULL);
 	heartbeat_key(w->master_key, SPAN_LITERAL("web1"), key);
@@ -86,6 +97,8 @@ static void stop(struct world *w)
 	hmac_free(w->own);
 	(void)fd_close(w->fd);
 	(void)fd_close(w->monitor_fd);
+	event_queue_free(w->events);
+	subject_table_free(w->subjects);
 	loop_free(w->loop);
 }
 
@@ -149,21 +162,21 @@ static void test_monitor__copies_of_all_that_was_said_change_nothing(void **stat
 	live(&w, 7);
 	for (size_t i = 0; i < w.count; i++)
 		give(&w, &w.kept[i]);
-	assert_int_equal(w.changes, 1);
+	assert_int_equal(change_count(&w), 1);
 	say(&w, HEARTBEAT_LEAVE, 7, 4);
 	assert_int_equal(peer_of(&w)->state, PEER_LEFT);
 	live(&w, 8); /* another process */
-	assert_int_equal(w.changes, 3);
+	assert_int_equal(change_count(&w), 3);
 	for (size_t i = 0; i < w.count; i++)
 		give(&w, &w.kept[i]);
-	assert_int_equal(w.changes, 3);
+	assert_int_equal(change_count(&w), 3);
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 
 	monitor_free(w.monitor); /* and one that remembers nothing */
 	start_monitor(&w);
 	for (size_t i = 0; i < w.count; i++)
 		give(&w, &w.kept[i]);
-	assert_int_equal(w.changes, 3);
+	assert_int_equal(change_count(&w), 3);
 	assert_int_equal(peer_of(&w)->state, PEER_UNKNOWN);
 	stop(&w);
 }
@@ -178,7 +191,7 @@ static void test_monitor__its_own_questions_are_no_answers(void **state)
 	(void)hear(&w);
 	udp_listener_dispatch(w.monitor, w.observers, w.monitor_fd, w.batch.datagrams[0], &w.here,
 			      clock_now_us());
-	assert_int_equal(w.changes, 0);
+	assert_int_equal(change_count(&w), 0);
 	stop(&w);
 }
 
@@ -202,7 +215,7 @@ static void test_monitor__no_flipped_bit_changes_a_state(void **state)
 	start(&w);
 	live(&w, 7);
 	say(&w, HEARTBEAT_LEAVE, 7, 4);
-	assert_int_equal(w.changes, 2);
+	assert_int_equal(change_count(&w), 2);
 	live(&w, 8);
 	for (size_t i = 0; i < w.count; i++)
 		for (size_t bit = 0; bit < 8 * w.kept[i].size; bit++) {
@@ -210,7 +223,7 @@ static void test_monitor__no_flipped_bit_changes_a_state(void **state)
 			give(&w, &w.kept[i]);
 			w.kept[i].bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
 		}
-	assert_int_equal(w.changes, 3);
+	assert_int_equal(change_count(&w), 3);
 	assert_int_equal(monitor_count(w.monitor), 1);
 	stop(&w);
 }
@@ -261,11 +274,11 @@ static void test_monitor__two_keys_are_good_while_one_replaces_the_other(void **
 	say(&w, HEARTBEAT_LEAVE, 7, 4); /* no process changes its key */
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 	live(&w, 8);
-	assert_int_equal(w.changes, 2);
+	assert_int_equal(change_count(&w), 2);
 	for (size_t i = 0; i < w.count; i++)
 		give(&w, &w.kept[i]);
 	say(&w, HEARTBEAT_BEAT, 8, 4);
-	assert_int_equal(w.changes, 2);
+	assert_int_equal(change_count(&w), 2);
 	stop(&w);
 }
 
@@ -293,7 +306,7 @@ static void test_monitor__who_should_be_there_and_never_came_is_down(void **stat
 	live(&w, 7);
 	monitor_mark_missing(w.monitor, SPAN_LITERAL("web1"));
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
-	assert_int_equal(w.changes, 2);
+	assert_int_equal(change_count(&w), 2);
 	stop(&w);
 }
 
