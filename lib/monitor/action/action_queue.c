@@ -3,7 +3,6 @@
  */
 #include "monitor/action/action_queue.h"
 
-#include "base/backoff.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "collections/map.h"
@@ -48,7 +47,7 @@ static void drop_first(struct action_slot *a)
 	if (a->first == NULL)
 		a->last = &a->first;
 	a->owner->count--;
-	a->attempt = 1;
+	a->retry.attempt = 1;
 	a->is_cancelled = false;
 	event_release(w->event);
 	mem_free(w);
@@ -82,23 +81,12 @@ static void post_result(const struct action_slot *a, struct event_cause cause, s
 	(void)event_queue_post(a->owner->config.events, &end);
 }
 
-static void on_pause_end(void *arg)
+static void retry_now(void *arg)
 {
 	struct action_slot *a = arg;
 
-	loop_timer_free(a->timer);
-	a->timer = NULL;
+	action_retry_cancel(&a->retry);
 	push_ready(a);
-}
-
-static void try_later(struct action_slot *a)
-{
-	uint64_t pause_ms = backoff_ms(ACTION_BACKOFF_MS, ACTION_BACKOFF_MS_MAX,
-				       a->attempt > 0 ? a->attempt - 1 : 0);
-
-	a->attempt++;
-	a->timer = loop_timer_new(a->owner->config.loop, on_pause_end, a);
-	loop_timer_set(a->timer, loop_now_ms(a->owner->config.loop) + pause_ms);
 }
 
 /* Where a later event waits already, this one is outdated. */
@@ -107,41 +95,28 @@ static bool is_outdated(const struct action_slot *a)
 	return a->owner->config.is_newest_only && a->first->next != NULL;
 }
 
-/* Return whether a failed event must make way for the newer events of its sender. */
-static bool must_yield(const struct action_slot *a, enum action_result result, uint64_t now_ms)
-{
-	if (a->first->next == NULL)
-		return false;
-	return result == ACTION_REJECTED ||
-	       (result == ACTION_FAILED &&
-		now_ms - a->failing_since_ms >= a->owner->config.block_ms);
-}
-
 void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
 		   enum action_result result)
 {
 	struct action_queue *s = a->owner;
 	uint64_t now_ms = loop_now_ms(s->config.loop);
 	char text[EVENT_CAUSE_TEXT_BYTES];
-	bool is_again = result != ACTION_DONE && !is_outdated(a);
+	bool must_yield = action_retry_record(&a->retry, result, s->config.block_ms, now_ms);
+	bool will_retry = result != ACTION_DONE && !is_outdated(a);
 
-	if (result == ACTION_DONE)
-		a->failing_since_ms = 0;
-	else if (result == ACTION_FAILED && a->failing_since_ms == 0)
-		a->failing_since_ms = now_ms;
-	if (is_again && must_yield(a, result, now_ms)) {
+	if (will_retry && must_yield && a->first->next != NULL) {
 		log_error(
 			"--%s: dropped an event that blocks newer ones: name=%s state=%s cause=%s",
 			s->name, a->name, peer_state_names[a->event->state],
 			event_cause_text(cause, text));
-		is_again = false;
+		will_retry = false;
 	}
-	post_result(a, cause, output, !is_again);
+	post_result(a, cause, output, !will_retry);
 	a->is_running = false;
 	s->running--;
 	loop_timer_set(s->timer, now_ms); /* there is room for another one */
-	if (is_again) {
-		try_later(a);
+	if (will_retry) {
+		action_retry_schedule(&a->retry, s->config.loop, retry_now, a);
 	} else {
 		a->is_completing = true;
 		s->completing++;
@@ -213,7 +188,7 @@ static struct action_slot *find_or_add_slot(struct action_queue *s, struct span 
 	s->all = mem_room(s->all, count, &s->cap, sizeof(struct action_slot *));
 	a = mem_zalloc(1, sizeof(*a));
 	a->owner = s;
-	a->attempt = 1;
+	a->retry.attempt = 1;
 	a->name = mem_copy(name.data, name.len);
 	a->last = &a->first;
 	s->all[count] = a;
@@ -251,8 +226,9 @@ void action_queue_add(struct action_queue *s, struct event *e)
 	}
 	s->is_full = s->count >= LIMIT_HOOKS;
 	append(a, e);
-	if (a->timer != NULL) /* do not make the new event wait for the backoff of an old one */
-		on_pause_end(a);
+	if (a->retry.timer !=
+	    NULL) /* do not make the new event wait for the backoff of an old one */
+		retry_now(a);
 	else if (a->first->event == e)
 		push_ready(a);
 }
@@ -282,8 +258,8 @@ void action_queue_cancel(struct action_queue *s, struct span name)
 	if (a == NULL || a->first == NULL)
 		return;
 	a->is_cancelled = true;
-	if (a->timer != NULL)
-		on_pause_end(a);
+	if (a->retry.timer != NULL)
+		retry_now(a);
 }
 
 bool action_queue_has_pending(const struct action_queue *s, struct span name)
@@ -340,7 +316,7 @@ static void on_start(void *arg)
 
 	for (size_t i = 0; i < s->names.count; i++)
 		if (s->all[i]->first != NULL) {
-			s->all[i]->attempt = 2; /* it may have been under way */
+			s->all[i]->retry.attempt = 2; /* it may have been under way */
 			push_ready(s->all[i]);
 		}
 }
@@ -398,7 +374,7 @@ void action_queue_free(struct action_queue *s)
 	for (size_t i = 0; i < s->names.count; i++) {
 		while (s->all[i]->first != NULL)
 			drop_first(s->all[i]);
-		loop_timer_free(s->all[i]->timer);
+		action_retry_cancel(&s->all[i]->retry);
 		mem_free(s->all[i]->name);
 		mem_free(s->all[i]);
 	}

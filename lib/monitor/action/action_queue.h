@@ -10,41 +10,28 @@
 #ifndef MONITOR_ACTION_ACTION_QUEUE_H
 #define MONITOR_ACTION_ACTION_QUEUE_H
 
+#include "monitor/action/action_retry.h"
 #include "monitor/journal/journal.h"
 
 struct action_queue;
 
 enum {
 	LIMIT_HOOKS = 100000, /* changes of state that wait for their command */
-	ACTION_QUEUE_RUNNING_MAX = 8,
-	ACTION_BACKOFF_MS = 1000, /* before the second attempt; each time twice as long */
-	ACTION_BACKOFF_MS_MAX = 300000,
-	ACTION_BLOCK_TIMEOUTS =
-		10 /* action_queue_config.block_ms, in multiples of --hook-timeout */
-};
-
-/* The outcome of one attempt. A sender's newest event is retried until it is done. */
-enum action_result {
-	ACTION_DONE, /* do not retry */
-	ACTION_REJECTED, /* retry unless a newer event is waiting */
-	ACTION_FAILED, /* retry, but hold up newer events for only block_ms */
-	ACTION_UNAVAILABLE /* retry in order: the receiver would not accept newer events either */
+	ACTION_QUEUE_RUNNING_MAX = 8
 };
 
 /* The one that is under way, or next, for one sender. */
 struct action_slot {
 	const struct event *event;
-	uint64_t attempt; /* above 1: it may have been done already */
+	struct action_retry retry;
 	/* private */
 	struct action_queue *owner;
 	struct action_slot *next_ready;
 	char *name;
 	struct action_entry *first, **last;
-	uint64_t last_completed; /* the number of the last event that is */
-	uint64_t failing_since_ms; /* first ACTION_FAILED since the last ACTION_DONE, or 0 */
+	uint64_t last_completed; /* number of the last event whose action has completed */
 	bool is_cancelled; /* the first event must not be attempted again */
-	bool is_running, is_completing; /* ending: that is not kept yet */
-	struct loop_timer *timer; /* NULL: it does not wait for another attempt */
+	bool is_running, is_completing; /* completing: the result is not durable yet */
 };
 
 /* Begins it; action_finish follows, not in this call. 0 or a negative errno: it cannot be done. */

@@ -126,7 +126,7 @@ int dispatch_open(struct dispatch **out, const struct dispatch_config *config,
 					      .events = context->events,
 					      .journal = context->journal,
 					      .is_newest_only = config->is_newest_only != 0,
-					      .block_ms = ACTION_BLOCK_TIMEOUTS *
+					      .block_ms = ACTION_RETRY_BLOCK_TIMEOUTS *
 							  config->hook_timeout_ms,
 					      .on_idle = context->on_idle,
 					      .idle_arg = context->arg };

@@ -14,7 +14,7 @@ struct dispatch;
 struct dispatch_config {
 	const char *hook, *escalate, *restart;
 	uint64_t hook_timeout_ms; /* of each command and request */
-	int is_newest_only; /* see actions.h */
+	int is_newest_only; /* see action_queue.h */
 	const char *webhook, *webhook_key;
 };
 

@@ -1,6 +1,6 @@
 /*
- * A shell command for each announced event (actions.h). It finds the fields of the event in its
- * environment, and as a JSON object on standard input: see hbmon(1).
+ * Runs a shell command for each event of an action queue. The command receives the fields of the
+ * event in its environment, and as a JSON object on standard input; see hbmon(1).
  */
 #ifndef MONITOR_ACTION_HOOK_RUNNER_H
 #define MONITOR_ACTION_HOOK_RUNNER_H

@@ -69,24 +69,11 @@ static void add_headers(const struct webhook *w, const struct event *e, struct s
 		sign(w->config.key, id, time, body, headers);
 }
 
-static enum action_result classify(const struct http_answer *answer)
-{
-	unsigned status = answer->status;
-
-	if (answer->outcome != HTTP_ANSWERED)
-		return answer->outcome == HTTP_NOT_SENT ? ACTION_UNAVAILABLE : ACTION_FAILED;
-	if (status / 100 == 2)
-		return ACTION_DONE;
-	if (status == 429 || (status >= 502 && status <= 504))
-		return ACTION_UNAVAILABLE;
-	return status >= 500 || status == 408 ? ACTION_FAILED : ACTION_REJECTED;
-}
-
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct webhook_request *request = arg;
 	struct action_slot *a = request->action;
-	enum action_result result = classify(answer);
+	enum action_result result = action_retry_classify_webhook(answer);
 	struct event_cause cause = { .kind = CAUSE_UNREACHABLE };
 	char text[EVENT_CAUSE_TEXT_BYTES];
 	struct span detail = SPAN_LITERAL("");
@@ -100,7 +87,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	if (answer->outcome == HTTP_ANSWERED && result != ACTION_DONE && answer->body.len > 0)
 		detail = span_of(answer->body.data,
 				 answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
-	if (result != ACTION_DONE && a->attempt == 1)
+	if (result != ACTION_DONE && a->retry.attempt == 1)
 		log_warning("--%s: %s, %s: %s%s%.*s", action_queue_name(a->owner), a->event->name,
 			    peer_state_names[a->event->state], event_cause_text(cause, text),
 			    detail.len > 0 ? ": " : "", (int)detail.len, detail.data);

@@ -1,6 +1,6 @@
 /*
- * A POST request for each announced event (actions.h), with the event as a JSON object. Any status
- * but 2xx, or no answer, is retried as enum action_result describes.
+ * Sends each announced event as a JSON object in a POST request. Any status but 2xx, or no
+ * response, is retried as action_retry.h describes.
  *
  * The headers are those of Standard Webhooks (standardwebhooks.com): webhook-id, which is the same
  * when an event comes again; webhook-timestamp; and with a key webhook-signature, which is

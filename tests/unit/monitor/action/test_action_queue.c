@@ -122,7 +122,7 @@ static void test_action_queue__what_is_outdated_is_not_tried_again(void **state)
 	announce(&w, "a", 3);
 	while (w.running_count == 0)
 		(void)loop_run(w.loop);
-	assert_int_equal(w.running[0]->attempt, 1);
+	assert_int_equal(w.running[0]->retry.attempt, 1);
 	assert_int_equal(end_first(&w, false), 3);
 	end(&w);
 }
