@@ -149,11 +149,13 @@ uint64_t suppression_due_ms(const struct suppression *o)
 	return is_announced(o) ? UINT64_MAX : 0;
 }
 
-const char *suppression_name(const struct suppression *o, uint64_t now_ms)
+const char *const suppression_condition_names[] = { "-", "degraded", "flapping", "maintenance" };
+
+enum suppression_condition suppression_condition(const struct suppression *o, uint64_t now_ms)
 {
 	if (is_maintained(o, now_ms))
-		return "maintenance";
+		return SUPPRESSION_CONDITION_MAINTENANCE;
 	if (o->is_flapping)
-		return "flapping";
-	return o->is_degraded ? "degraded" : "-";
+		return SUPPRESSION_CONDITION_FLAPPING;
+	return o->is_degraded ? SUPPRESSION_CONDITION_DEGRADED : SUPPRESSION_CONDITION_NONE;
 }

@@ -73,7 +73,18 @@ void suppression_maintain(struct suppression *o, uint64_t until_ms);
 enum suppression_result suppression_tick(struct suppression *o, uint64_t now_ms);
 uint64_t suppression_due_ms(const struct suppression *o);
 
-/* "maintenance", "flapping", "degraded", or "-": the one that counts most. */
-const char *suppression_name(const struct suppression *o, uint64_t now_ms);
+/* The conditions, in ascending order of precedence. */
+enum suppression_condition {
+	SUPPRESSION_CONDITION_NONE,
+	SUPPRESSION_CONDITION_DEGRADED,
+	SUPPRESSION_CONDITION_FLAPPING,
+	SUPPRESSION_CONDITION_MAINTENANCE
+} __attribute__((packed));
+
+/* The name of each condition in output. */
+extern const char *const suppression_condition_names[];
+
+/* Return the condition with the highest precedence among those that apply. */
+enum suppression_condition suppression_condition(const struct suppression *o, uint64_t now_ms);
 
 #endif

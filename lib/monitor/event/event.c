@@ -41,7 +41,8 @@ enum {
 static_assert(PEER_LEFT < 1 << STATE_BITS && EVENT_DROPPED < 1 << KIND_BITS &&
 		      CAUSE_UNREAD < 1 << CAUSE_BITS,
 	      "each enum fits its bits");
-static_assert(sizeof(enum peer_state) == 1, "EVENT_FIELD_ENUM is one byte");
+static_assert(sizeof(enum peer_state) == 1 && sizeof(enum suppression_condition) == 1,
+	      "EVENT_FIELD_ENUM is one byte");
 static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
 		      EVENT_TEXT_BYTES >= (int)EVENT_CAUSE_TEXT_BYTES,
 	      "one buffer fits every field");
@@ -62,7 +63,7 @@ const struct event_field event_fields[] = {
 	FIELD(address, EVENT_FIELD_TEXT),
 	FIELD(output, EVENT_FIELD_BYTES),
 	FIELD(blame, EVENT_FIELD_TEXT),
-	FIELD(condition, EVENT_FIELD_TEXT),
+	ENUM(condition, suppression_condition_names, SUPPRESSION_CONDITION_MAINTENANCE, false),
 	FIELD(incarnation, EVENT_FIELD_NUMBER),
 	FIELD(token, EVENT_FIELD_NUMBER),
 	HIDDEN(is_job, EVENT_FIELD_FLAG),

@@ -14,6 +14,7 @@
 
 #include "base/span.h"
 #include "cli/row.h"
+#include "core/detect/suppression.h"
 #include "monitor/event/event_cause.h"
 #include "os/clock.h"
 
@@ -40,7 +41,7 @@ struct event {
 	const char *address;
 	struct span output; /* len 0: there is none */
 	const char *blame; /* what has failed: see hbmon(1) */
-	const char *condition; /* over its state: see core/detect/suppression */
+	enum suppression_condition condition;
 	uint64_t incarnation; /* of the process; 0: none */
 	uint64_t token; /* fencing token of the lock that the process ran under, or 0 */
 	/* Not for output, but kept in the journal. */

@@ -128,7 +128,7 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 	const struct suppression *o = &s->suppression;
 	struct event e = *change, *added;
 
-	e.condition = suppression_name(o, loop_now_ms(s->owner->config.loop));
+	e.condition = suppression_condition(o, loop_now_ms(s->owner->config.loop));
 	e.is_announced = news != SUPPRESSION_QUIET;
 	e.announced = o->announced_state;
 	e.announced_degraded = o->announced_degraded;
@@ -293,7 +293,7 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 	o = &subject->suppression;
 	if (state != PEER_SUSPECT)
 		o->state = state;
-	o->is_degraded = strcmp(e->condition, "degraded") == 0;
+	o->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
 	o->announced_state = e->announced;
 	o->announced_degraded = e->announced_degraded;
 	o->has_hidden_failure = e->has_hidden_failure;

@@ -146,8 +146,8 @@ static void add_state(struct buf *out, const struct status_page *p, const struct
 		add_text(out, e->blame);
 		buf_add_char(out, ')');
 	}
-	if (strcmp(e->condition, "-") != 0)
-		buf_addf(out, " \xc2\xb7 %s", e->condition);
+	if (e->condition != SUPPRESSION_CONDITION_NONE)
+		buf_addf(out, " \xc2\xb7 %s", suppression_condition_names[e->condition]);
 	if (e->is_acknowledged)
 		buf_add_str(out, " \xc2\xb7 acknowledged");
 }

@@ -40,7 +40,7 @@ static void write_state(void *arg, struct subject *s)
 		[STATUS_SILENT_MS] = silent,
 		[STATUS_NUMBER] = number,
 		[STATUS_ADDRESS] = e.address,
-		[STATUS_CONDITION] = e.condition,
+		[STATUS_CONDITION] = suppression_condition_names[e.condition],
 		[STATUS_BLAME] = e.blame,
 	};
 

@@ -27,7 +27,7 @@ static void test_suppression__maintenance_is_silent_and_leaves_the_state(void **
 
 	(void)state;
 	suppression_maintain(&o, 10 * MINUTE);
-	assert_string_equal(suppression_name(&o, MINUTE), "maintenance");
+	assert_int_equal(suppression_condition(&o, MINUTE), SUPPRESSION_CONDITION_MAINTENANCE);
 	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_SILENT, MINUTE), SUPPRESSION_QUIET);
 	assert_int_equal(o.state, PEER_DOWN);
 	assert_int_equal(suppression_change(&o, PEER_UP, PEER_HEARD, 2 * MINUTE),
@@ -104,7 +104,7 @@ static void test_suppression__brief_changes_are_suppressed(void **state)
 	assert_int_equal(changed, 2); /* a restart is no flapping */
 	assert_int_equal(flapping, 1);
 	assert_int_equal(quiet, 98);
-	assert_string_equal(suppression_name(&o, now_ms), "flapping");
+	assert_int_equal(suppression_condition(&o, now_ms), SUPPRESSION_CONDITION_FLAPPING);
 	assert_int_equal(suppression_due_ms(&o), last_ms + HOLD);
 	assert_int_equal(suppression_tick(&o, last_ms + HOLD), SUPPRESSION_CHANGED);
 	now_ms = suppression_due_ms(&o);
@@ -141,7 +141,7 @@ static void test_suppression__maintenance_does_not_count_as_flapping(void **stat
 						    PEER_SILENT, i * 1000 + 1),
 				 SUPPRESSION_QUIET);
 	assert_int_equal(suppression_tick(&o, 10 * MINUTE), SUPPRESSION_QUIET);
-	assert_string_equal(suppression_name(&o, 10 * MINUTE), "-");
+	assert_int_equal(suppression_condition(&o, 10 * MINUTE), SUPPRESSION_CONDITION_NONE);
 }
 
 /* What began to flap before maintenance is stable after it, with one announcement. */
@@ -166,7 +166,7 @@ static void test_suppression__degraded_is_announced_while_it_is_up(void **state)
 	(void)state;
 	assert_int_equal(suppression_degrade(&o, true, 2), SUPPRESSION_CHANGED);
 	assert_int_equal(suppression_degrade(&o, true, 3), SUPPRESSION_QUIET);
-	assert_string_equal(suppression_name(&o, 3), "degraded");
+	assert_int_equal(suppression_condition(&o, 3), SUPPRESSION_CONDITION_DEGRADED);
 	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_GONE, 30 * MINUTE),
 			 SUPPRESSION_CHANGED);
 	assert_false(o.is_degraded);

@@ -16,7 +16,7 @@ static void test_monitor_event__what_is_saved_is_loaded_again(void **state)
 			   .number = 3,
 			   .address = "[::1]:1",
 			   .output = SPAN_LITERAL("x\0y\n\\"),
-			   .condition = "flapping",
+			   .condition = SUPPRESSION_CONDITION_FLAPPING,
 			   .incarnation = UINT64_MAX,
 			   .is_announced = 1 };
 	struct event_columns columns, older;
@@ -38,6 +38,7 @@ static void test_monitor_event__what_is_saved_is_loaded_again(void **state)
 	assert_true(again->incarnation == UINT64_MAX);
 	assert_int_equal(again->state, PEER_DOWN);
 	assert_int_equal(again->previous, PEER_UP);
+	assert_int_equal(again->condition, SUPPRESSION_CONDITION_FLAPPING);
 	assert_int_equal(again->cause.kind, CAUSE_EXIT);
 	assert_int_equal(again->cause.status, 3);
 	assert_int_equal(again->announced, PEER_UNKNOWN);

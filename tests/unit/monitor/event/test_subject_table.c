@@ -82,7 +82,7 @@ static void test_subject_table__a_failure_keeps_its_number_until_it_is_over(void
 	assert_true(subject_acknowledge(s));
 	subject_set_maintenance(s, 1000);
 	assert_int_equal(subject_last_event(s).incident, incident);
-	assert_string_equal(subject_last_event(s).condition, "maintenance");
+	assert_int_equal(subject_last_event(s).condition, SUPPRESSION_CONDITION_MAINTENANCE);
 	assert_int_equal(subject_last_event(s).reason.kind, CAUSE_GONE);
 	assert_int_equal(subject_last_event(s).is_acknowledged, 1);
 	s = change(&w, PEER_UP, PEER_HEARD);
