@@ -52,10 +52,10 @@ static bool on_entry(void *context, const struct hash_job *job)
 	uint32_t algs = job->algs | job->algs_fallback;
 	uint64_t *number;
 
-	(void)map_add(&a->listed, path_plain(job->path), 0); /* once for each algorithm */
+	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* once for each algorithm */
 	if (job->verdict != HASH_MISSING)
 		return false;
-	number = map_find(&a->listed, path_plain(job->path));
+	number = map_find(&a->listed, path_strip_dot(job->path));
 	if (*number == 0) {
 		a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap,
 				      sizeof(*a->missing));
@@ -81,7 +81,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 		if (map_find(&a->listed, path_aliases_name(&a->directory, i, path)) != NULL)
 			return true;
 	if (sidecars_has(&a->sidecars, st) ||
-	    !map_add(&a->listed, path_plain(path), 0)) /* folders may overlap */
+	    !map_add(&a->listed, path_strip_dot(path), 0)) /* folders may overlap */
 		return true;
 	a->new_files = mem_room(a->new_files, a->new_count, &a->new_cap, sizeof(*a->new_files));
 	a->new_files[a->new_count++] = mem_copy(path, strlen(path));

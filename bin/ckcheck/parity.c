@@ -58,12 +58,12 @@ static bool is_named(const struct parity_set *set, struct span name)
 
 static enum exit_code check_name(const struct parity_context *m, const char *path)
 {
-	if (!path_is_inside(path_plain(path))) {
+	if (!path_is_inside(path_strip_dot(path))) {
 		log_error("%s: is not below the folder where names start; -C names that folder",
 			  path);
 		return EXIT_USAGE;
 	}
-	if (is_named(m->set, path_plain(path))) {
+	if (is_named(m->set, path_strip_dot(path))) {
 		log_error("%s: named twice", path);
 		return EXIT_USAGE;
 	}
@@ -110,7 +110,7 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 
 		if (code != EXIT_YES)
 			return code;
-		parity_add(m->set, path_plain(operands.items[i]), (uint64_t)m->stats[i].st_size,
+		parity_add(m->set, path_strip_dot(operands.items[i]), (uint64_t)m->stats[i].st_size,
 			   false);
 		m->progress.bytes_total += (uint64_t)m->stats[i].st_size;
 	}
@@ -158,7 +158,7 @@ static enum exit_code add_outputs(struct parity_context *m)
 			return reject_duplicates(outputs->items[i], outputs->items[0]);
 		if (stat(outputs->items[i], &st) == 0 && !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;
-		parity_add(m->set, path_plain(outputs->items[i]), parity_length(m->set), true);
+		parity_add(m->set, path_strip_dot(outputs->items[i]), parity_length(m->set), true);
 	}
 	return EXIT_YES;
 }

@@ -164,7 +164,7 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .is_bagit = entry_name_is_bagit_manifest(c->manifest),
-				     .name = path_plain(name),
+				     .name = path_strip_dot(name),
 				     .out = out };
 	enum exit_code code = search_manifest(&s, c);
 	bool is_found = s.found.size > 0;
@@ -326,7 +326,7 @@ static enum exit_code pipe_run(const void *given, struct opt_operands operands, 
 				   : find_digest(c, operands.items[0], &expected);
 	if (code != EXIT_YES)
 		return code;
-	log_typed_input();
+	log_if_stdin_is_terminal();
 	return copy_if_verified(c, &expected, out);
 }
 

@@ -272,7 +272,7 @@ static void test_operand(struct test *t, const char *path)
 	struct err err;
 
 	if (strcmp(path, "-") == 0) {
-		log_typed_input();
+		log_if_stdin_is_terminal();
 		submit(t, path, false);
 	} else if (stat(path, &st) < 0) {
 		int error = -errno;

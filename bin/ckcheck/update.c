@@ -183,10 +183,10 @@ static void report_failed(struct update *u, const char *path, enum suspicion sus
 /* Return whether --accept names this file or a directory above it. */
 static bool is_accepted(const struct update *u, const char *path)
 {
-	struct span name = path_plain(path);
+	struct span name = path_strip_dot(path);
 
 	for (size_t i = 0; i < u->config->accepted.count; i++) {
-		struct span start = path_plain(u->config->accepted.items[i]);
+		struct span start = path_strip_dot(u->config->accepted.items[i]);
 
 		if (u->config->accepted.items[i][0] == '\0')
 			continue;
@@ -557,7 +557,7 @@ static void read_listed(struct update *u)
 static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct update *u = context;
-	struct span name = path_plain(path);
+	struct span name = path_strip_dot(path);
 	struct update_job *job;
 
 	for (size_t i = 0; i < u->directory.count; i++)

@@ -93,7 +93,7 @@ static enum exit_code change(const struct change_config *c, const char *name, st
 	rule.kept_s = (c->kept_ms + 999) / 1000;
 	rule.is_passing = c->per_ms != 0;
 	rule.ttl_s = ((rule.is_passing ? c->per_ms : c->ttl_ms) + 999) / 1000;
-	if (!common_call_is_good(c->call))
+	if (!common_check_call_id(c->call))
 		return EXIT_USAGE;
 	code = common_open(&c->common, name, &s);
 	if (code == EXIT_YES)
@@ -108,7 +108,7 @@ static enum exit_code run_sum(const void *given, struct opt_operands operands, s
 {
 	struct rule rule = { .is_sum = true, .amount = 1 };
 
-	if (operands.count == 2 && !common_number(operands.items[1], &rule.amount))
+	if (operands.count == 2 && !common_parse_number(operands.items[1], &rule.amount))
 		return EXIT_USAGE;
 	if (given == &decr_config &&
 	    __builtin_sub_overflow((int64_t)0, rule.amount, &rule.amount)) {
@@ -122,7 +122,7 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 {
 	struct rule rule = { 0 };
 
-	if (!common_number(operands.items[1], &rule.amount))
+	if (!common_parse_number(operands.items[1], &rule.amount))
 		return EXIT_USAGE;
 	return change(given, operands.items[0], rule, out);
 }
@@ -131,8 +131,8 @@ static enum exit_code run_cas(const void *given, struct opt_operands operands, s
 {
 	struct rule rule = { .has_expected = true };
 
-	if (!common_number(operands.items[1], &rule.expected) ||
-	    !common_number(operands.items[2], &rule.amount))
+	if (!common_parse_number(operands.items[1], &rule.expected) ||
+	    !common_parse_number(operands.items[2], &rule.amount))
 		return EXIT_USAGE;
 	return change(given, operands.items[0], rule, out);
 }
@@ -141,8 +141,8 @@ static enum exit_code run_limit(const void *given, struct opt_operands operands,
 {
 	struct rule rule = { .is_sum = true, .amount = 1, .has_most = true };
 
-	if (!common_number(operands.items[1], &rule.most) ||
-	    (operands.count == 3 && !common_number(operands.items[2], &rule.amount)))
+	if (!common_parse_number(operands.items[1], &rule.most) ||
+	    (operands.count == 3 && !common_parse_number(operands.items[2], &rule.amount)))
 		return EXIT_USAGE;
 	return change(given, operands.items[0], rule, out);
 }

@@ -17,10 +17,10 @@ enum exit_code common_open(const struct dcount_options *c, const char *name, str
 		log_error("a counter has a name of 1 to %d bytes", LIMIT_NAME_BYTES);
 		return EXIT_USAGE;
 	}
-	return store_open_or_log(out, &c->store, STORE_HERE);
+	return store_open_or_log(out, &c->store, STORE_DEFAULT_LOCAL);
 }
 
-bool common_call_is_good(const char *call)
+bool common_check_call_id(const char *call)
 {
 	if (call == NULL || (call[0] != '\0' && strlen(call) <= LIMIT_NAME_BYTES))
 		return true;
@@ -28,7 +28,7 @@ bool common_call_is_good(const char *call)
 	return false;
 }
 
-bool common_number(const char *text, int64_t *out)
+bool common_parse_number(const char *text, int64_t *out)
 {
 	if (counter_parse(span_str(text), out))
 		return true;

@@ -38,10 +38,10 @@ struct dcount_options {
 enum exit_code common_open(const struct dcount_options *c, const char *name, struct store **out);
 
 /* Whether --id is not given (NULL) or is one; says on stderr what is wrong. */
-bool common_call_is_good(const char *call);
+bool common_check_call_id(const char *call);
 
 /* A whole number out of an operand; says on stderr what is wrong. */
-bool common_number(const char *text, int64_t *out);
+bool common_parse_number(const char *text, int64_t *out);
 
 /* Writes a value; with is_list or in JSON, the name too. */
 void common_print(const struct dcount_options *c, struct out *out, struct span name, int64_t value,

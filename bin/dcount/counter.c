@@ -27,12 +27,12 @@ void counter_key(struct buf *key, const char *name, uint64_t shard)
 	buf_addf(key, "%06" PRIu64, shard);
 }
 
-bool counter_is_passing(const char *name, struct span key)
+bool counter_is_temporary(const char *name, struct span key)
 {
 	uint64_t shard;
 	struct span number = span_from(key, sizeof(COUNTER_PREFIX) + strlen(name));
 
-	return num_parse(number, COUNTER_PASSING, UINT64_MAX, &shard) == 0;
+	return num_parse(number, COUNTER_TEMPORARY, UINT64_MAX, &shard) == 0;
 }
 
 /* Two keys in one buffer, which must not move in between. */

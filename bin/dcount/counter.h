@@ -4,7 +4,7 @@
  * change at once may have shards beside it, keys with the same name, a NUL and a number behind it;
  * its value is the sum. No name has a NUL in it: one range holds a counter and nothing else.
  * A change that counts for a time only is a shard of its
- * own, with a lease and a number of COUNTER_PASSING or more. All other keys of a counter have one
+ * own, with a lease and a number of COUNTER_TEMPORARY or more. All other keys of a counter have one
  * lease, if any: the counter ends as a whole.
  */
 #ifndef DCOUNT_COUNTER_H
@@ -21,7 +21,7 @@
 #define COUNTER_PREFIX "holdfast/count/"
 
 enum {
-	COUNTER_PASSING = 1000000
+	COUNTER_TEMPORARY = 1000000
 };
 
 /* Under which the names of changes are remembered: NAME, a NUL and the name of the change. */
@@ -33,7 +33,7 @@ struct kv_keys counter_keys(struct buf *ends, const char *name);
 struct kv_keys counter_shards(struct buf *ends, const char *name);
 
 /* Whether a key of the counter is a change that counts for a time only. */
-bool counter_is_passing(const char *name, struct span key);
+bool counter_is_temporary(const char *name, struct span key);
 
 /* A whole number of 64 bits with an optional minus; false for all else. */
 bool counter_parse(struct span text, int64_t *out);

@@ -183,7 +183,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (c->file != NULL && c->call != NULL)
 		log_error("--file and --id: only one of them; the file does not know who had what");
-	else if (common_call_is_good(c->call))
+	else if (common_check_call_id(c->call))
 		code = c->file == NULL ? reserve_block(c, name, 1, &state)
 				       : next_of_file(c, name, &state.next);
 	if (code == EXIT_YES)

@@ -156,7 +156,7 @@ static bool read_condition(const char *text, struct condition *out)
 	return false;
 }
 
-static bool holds(const struct condition *c, int64_t value)
+static bool condition_holds(const struct condition *c, int64_t value)
 {
 	if (!c->is_there)
 		return false;
@@ -164,7 +164,7 @@ static bool holds(const struct condition *c, int64_t value)
 }
 
 /* What a watch goes through: values one after the other, until one is the last. */
-struct watching {
+struct watch_context {
 	const struct read_config *config;
 	struct condition condition;
 	const char *name;
@@ -173,16 +173,16 @@ struct watching {
 	bool is_shown, is_over;
 };
 
-static enum exit_code show(struct watching *w)
+static enum exit_code show(struct watch_context *w)
 {
 	common_print(&w->config->common, w->out, span_str(w->name), w->value, false);
 	w->is_shown = true;
-	w->is_over = holds(&w->condition, w->value);
+	w->is_over = condition_holds(&w->condition, w->value);
 	return out_flush(w->out) < 0 ? EXIT_IO : EXIT_YES;
 }
 
 /* A change of a key moves the sum by what it adds to the value that was there. */
-static bool add_event(struct watching *w, const struct kv_event *event)
+static bool add_event(struct watch_context *w, const struct kv_event *event)
 {
 	int64_t now = 0, before = 0;
 
@@ -195,7 +195,7 @@ static bool add_event(struct watching *w, const struct kv_event *event)
 }
 
 /* The value is one behind all changes of a revision. */
-static enum exit_code show_events(struct watching *w, const struct store_events *events)
+static enum exit_code show_events(struct watch_context *w, const struct store_events *events)
 {
 	enum exit_code code = EXIT_YES;
 
@@ -212,7 +212,8 @@ static enum exit_code show_events(struct watching *w, const struct store_events 
 }
 
 /* Reads the value, shows it if it is news, and watches what comes behind it. */
-static enum exit_code begin(struct watching *w, struct store *s, struct store_watch **out)
+static enum exit_code start_watch(struct watch_context *w, struct store *s,
+				  struct store_watch **out)
 {
 	struct buf ends = BUF_INIT(2 * LIMIT_KV_KEY_BYTES);
 	struct store_watch_options wanted = { .keys = counter_keys(&ends, w->name),
@@ -233,14 +234,14 @@ static enum exit_code begin(struct watching *w, struct store *s, struct store_wa
 	return code;
 }
 
-static enum exit_code follow(struct watching *w, struct store *s)
+static enum exit_code follow_changes(struct watch_context *w, struct store *s)
 {
 	uint64_t end_ms = clock_now_ms() + w->config->wait_ms, left_ms = UINT64_MAX;
 	struct store_watch *watch = NULL;
 	struct store_events events;
 	enum store_result result;
 	struct err err;
-	enum exit_code code = begin(w, s, &watch);
+	enum exit_code code = start_watch(w, s, &watch);
 
 	while (code == EXIT_YES && !w->is_over) {
 		uint64_t now_ms = clock_now_ms();
@@ -252,7 +253,7 @@ static enum exit_code follow(struct watching *w, struct store *s)
 			/* After a break; where the watch was, the store has forgotten. */
 			store_watch_free(watch);
 			watch = NULL;
-			code = begin(w, s, &watch);
+			code = start_watch(w, s, &watch);
 			continue;
 		}
 		code = store_report(result, &err);
@@ -267,7 +268,7 @@ static enum exit_code follow(struct watching *w, struct store *s)
 
 static enum exit_code run_watch(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct watching w = { .config = given, .out = out, .name = operands.items[0] };
+	struct watch_context w = { .config = given, .out = out, .name = operands.items[0] };
 	struct store *s = NULL;
 	enum exit_code code;
 
@@ -276,7 +277,7 @@ static enum exit_code run_watch(const void *given, struct opt_operands operands,
 	code = common_open(&w.config->common, w.name, &s);
 	if (code == EXIT_YES) {
 		store_set_wait(s, w.config->wait_ms);
-		code = follow(&w, s);
+		code = follow_changes(&w, s);
 	}
 	store_free(s);
 	return code;

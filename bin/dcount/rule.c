@@ -36,7 +36,7 @@ enum {
 #define FREE_MAX ((int64_t)1 << 62)
 
 /* One change on its way. */
-struct changing {
+struct change_context {
 	struct store *store;
 	const char *name;
 	const struct rule *rule;
@@ -60,7 +60,7 @@ struct changing {
 };
 
 /* What a range over the counter has brought. */
-static bool read_range(struct changing *c, const struct kv_result *result)
+static bool read_range(struct change_context *c, const struct kv_result *result)
 {
 	c->own = 0;
 	c->revision = c->last = c->lease = 0;
@@ -75,7 +75,7 @@ static bool read_range(struct changing *c, const struct kv_result *result)
 			buf_add(&c->last_key, item->key);
 		}
 		c->has_shards = c->has_shards || item->key.len > c->all.key.len;
-		if (!counter_is_passing(c->name, item->key))
+		if (!counter_is_temporary(c->name, item->key))
 			c->lease = item->lease;
 		if (!span_equal(item->key, buf_span(&c->key)))
 			continue;
@@ -87,7 +87,7 @@ static bool read_range(struct changing *c, const struct kv_result *result)
 }
 
 /* The counter as it is. */
-static enum exit_code look(struct changing *c)
+static enum exit_code read_counter(struct change_context *c)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys = c->all };
 	enum store_result result = store_run_op(c->store, op, &c->reply, &c->err);
@@ -98,7 +98,7 @@ static enum exit_code look(struct changing *c)
 }
 
 /* The new value; EXIT_NO where the rule refuses it. */
-static enum exit_code compute_new(struct changing *c, int64_t *out)
+static enum exit_code compute_new(struct change_context *c, int64_t *out)
 {
 	const struct rule *rule = c->rule;
 
@@ -115,7 +115,7 @@ static enum exit_code compute_new(struct changing *c, int64_t *out)
 }
 
 /* Whether the counter gets a new lease, or its change has one of its own. */
-static bool wants_lease(const struct changing *c)
+static bool wants_lease(const struct change_context *c)
 {
 	return c->rule->ttl_s != 0 && (c->lease == 0 || c->rule->is_passing || !c->rule->is_sum);
 }
@@ -124,7 +124,7 @@ static bool wants_lease(const struct changing *c)
  * Whether other keys of the counter may change in the meantime. Not for a new key: it needs the
  * lease that the others have.
  */
-static bool is_free(const struct changing *c, int64_t value)
+static bool is_free(const struct change_context *c, int64_t value)
 {
 	int64_t own = c->own_after;
 
@@ -139,7 +139,7 @@ static void add_get(struct kv_program *p, struct kv_keys keys)
 }
 
 /* The conditions, and how many they are. */
-static uint32_t add_conditions(struct changing *c, struct kv_program *p, bool is_free_now)
+static uint32_t add_conditions(struct change_context *c, struct kv_program *p, bool is_free_now)
 {
 	uint32_t count = 1;
 
@@ -168,7 +168,7 @@ static uint32_t add_conditions(struct changing *c, struct kv_program *p, bool is
 }
 
 /* If nothing came between: put the value, and remember the call. In the end, get the counter. */
-static enum store_result attempt(struct changing *c, int64_t value)
+static enum store_result attempt(struct change_context *c, int64_t value)
 {
 	bool is_named = c->rule->call != NULL, gathers = !c->rule->is_sum && c->has_shards;
 	struct kv_program p = { 0 };
@@ -204,7 +204,7 @@ static enum store_result attempt(struct changing *c, int64_t value)
 	return result;
 }
 
-static bool is_ours(const struct changing *c, struct span value)
+static bool has_own_mark(const struct change_context *c, struct span value)
 {
 	char mark[VALUE_BYTES];
 
@@ -216,7 +216,7 @@ static bool is_ours(const struct changing *c, struct span value)
  * Looks for the mark among the changes since the attempt that nobody answered. EXIT_YES: it
  * happened, and this is the value; EXIT_NO: it did not, and no longer can.
  */
-static enum exit_code search(struct changing *c, int64_t *value_out)
+static enum exit_code find_own_change(struct change_context *c, int64_t *value_out)
 {
 	struct store_watch_options options = { .keys = c->all,
 					       .from_revision = c->unsure_from + 1 };
@@ -231,7 +231,7 @@ static enum exit_code search(struct changing *c, int64_t *value_out)
 			const struct kv_item *item = &events.items[i].item;
 
 			seen = item->mod_revision;
-			if (is_ours(c, item->value))
+			if (has_own_mark(c, item->value))
 				found = seen;
 		}
 	}
@@ -254,7 +254,7 @@ static void pause_between(unsigned failures, uint64_t mark)
 }
 
 /* Another change came first, or one of ours: takes over where the counter stands now. */
-static enum exit_code catch_up(struct changing *c, struct change *out, bool *is_done)
+static enum exit_code catch_up(struct change_context *c, struct change *out, bool *is_done)
 {
 	const struct kv_result *results = c->reply.results;
 	bool is_searched = c->is_unsure && c->rule->call == NULL;
@@ -263,7 +263,7 @@ static enum exit_code catch_up(struct changing *c, struct change *out, bool *is_
 	*is_done = false;
 	if (c->rule->call != NULL && results[2].item_count > 0) {
 		*is_done = true;
-		c->has_put = is_ours(c, c->reply.items[results[2].first_item].value);
+		c->has_put = has_own_mark(c, c->reply.items[results[2].first_item].value);
 		return counter_value(c->reply.items[results[2].first_item].value, &out->after)
 			       ? EXIT_YES
 			       : EXIT_MALFORMED;
@@ -271,7 +271,7 @@ static enum exit_code catch_up(struct changing *c, struct change *out, bool *is_
 	if (!read_range(c, &results[1]))
 		return EXIT_MALFORMED;
 	if (is_searched) {
-		code = search(c, &out->after);
+		code = find_own_change(c, &out->after);
 		*is_done = code == EXIT_YES;
 	}
 	/* What was not seen did not happen, and its condition never holds again. */
@@ -281,7 +281,7 @@ static enum exit_code catch_up(struct changing *c, struct change *out, bool *is_
 }
 
 /* The last result is the counter as the change has left it. */
-static enum exit_code end(struct changing *c, struct change *out)
+static enum exit_code read_final_value(struct change_context *c, struct change *out)
 {
 	if (!c->rule->is_passing)
 		c->old_lease = wants_lease(c) ? c->lease : c->new_lease;
@@ -291,7 +291,7 @@ static enum exit_code end(struct changing *c, struct change *out)
 }
 
 /* A lease whose grant got lost ends by itself. */
-static enum store_result grant(struct changing *c, uint64_t ttl_s, uint64_t *lease)
+static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_t *lease)
 {
 	enum store_result result = STORE_UNKNOWN;
 
@@ -301,7 +301,7 @@ static enum store_result grant(struct changing *c, uint64_t ttl_s, uint64_t *lea
 }
 
 /* Once it is known that something is put with them. */
-static enum store_result grant_leases(struct changing *c)
+static enum store_result grant_leases(struct change_context *c)
 {
 	enum store_result result = STORE_DONE;
 
@@ -313,7 +313,7 @@ static enum store_result grant_leases(struct changing *c)
 }
 
 /* Whatever was refused leaves nothing behind. What cannot be given back ends by itself. */
-static void give_back_leases(struct changing *c)
+static void revoke_leases(struct change_context *c)
 {
 	uint64_t leases[] = { c->old_lease, c->has_put ? 0 : c->call_lease,
 			      c->has_put ? 0 : c->new_lease };
@@ -323,7 +323,7 @@ static void give_back_leases(struct changing *c)
 			(void)store_lease_revoke(c->store, leases[i], &c->err);
 }
 
-static enum exit_code run(struct changing *c, struct change *out)
+static enum exit_code run(struct change_context *c, struct change *out)
 {
 	unsigned failures = 0, unknown = 0;
 	enum store_result result;
@@ -347,7 +347,7 @@ static enum exit_code run(struct changing *c, struct change *out)
 		    !c->is_unsure) {
 			/* The counter has ended in between, or our time. */
 			c->call_lease = c->new_lease = 0;
-			code = look(c);
+			code = read_counter(c);
 			if (code != EXIT_YES)
 				return code;
 			continue;
@@ -356,7 +356,7 @@ static enum exit_code run(struct changing *c, struct change *out)
 		if (result != STORE_DONE)
 			return store_report(c->is_unsure ? STORE_UNKNOWN : result, &c->err);
 		if (c->reply.results[0].succeeded)
-			return end(c, out);
+			return read_final_value(c, out);
 		unknown = 0;
 		code = catch_up(c, out, &is_done);
 		if (code != EXIT_YES || is_done)
@@ -366,39 +366,39 @@ static enum exit_code run(struct changing *c, struct change *out)
 }
 
 /* The answer that the call got before, or the counter as it is. */
-static enum exit_code prepare(struct changing *c, struct change *out, bool *is_done)
+static enum exit_code prepare(struct change_context *c, struct change *out, bool *is_done)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&c->call_key) };
 	enum store_result result;
 
 	if (c->rule->call == NULL)
-		return look(c);
+		return read_counter(c);
 	result = store_run_op(c->store, op, &c->reply, &c->err);
 	if (result != STORE_DONE)
 		return store_report(result, &c->err);
 	*is_done = c->reply.item_count > 0;
 	if (!*is_done)
-		return look(c);
+		return read_counter(c);
 	return counter_value(c->reply.items[0].value, &out->after) ? EXIT_YES : EXIT_MALFORMED;
 }
 
 enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
 			  struct change *out)
 {
-	struct changing c = { .store = s,
-			      .name = name,
-			      .rule = rule,
-			      .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
-			      .call_key = BUF_INIT(LIMIT_KV_KEY_BYTES),
-			      .all_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
-			      .shard_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
-			      .last_key = BUF_INIT(LIMIT_KV_KEY_BYTES) };
+	struct change_context c = { .store = s,
+				    .name = name,
+				    .rule = rule,
+				    .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .call_key = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .all_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .shard_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .last_key = BUF_INIT(LIMIT_KV_KEY_BYTES) };
 	bool is_done = false;
 	enum exit_code code;
 
 	random_fill(&c.mark, sizeof(c.mark));
 	counter_key(&c.key, name,
-		    rule->is_passing   ? COUNTER_PASSING + c.mark / 2
+		    rule->is_passing   ? COUNTER_TEMPORARY + c.mark / 2
 		    : rule->shards > 1 ? c.mark % rule->shards
 				       : 0);
 	c.all = counter_keys(&c.all_ends, name);
@@ -409,7 +409,7 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct rule *
 	code = prepare(&c, out, &is_done);
 	if (code == EXIT_YES && !is_done)
 		code = run(&c, out);
-	give_back_leases(&c);
+	revoke_leases(&c);
 	kv_reply_release(&c.reply);
 	buf_release(&c.key);
 	buf_release(&c.call_key);

@@ -30,7 +30,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct breaking {
+struct break_context {
 	struct store *store;
 	uint64_t timeout_ms;
 	struct kv_reply reply;
@@ -45,38 +45,38 @@ struct breaking {
  * Copy the oldest holder whose token is in [first, *last] into b, and lower *last to the newest
  * such token. b->token is 0 if there is no such holder.
  */
-static enum exit_code find_holder(struct breaking *b, const char *name, uint64_t first,
+static enum exit_code find_holder(struct break_context *b, const char *name, uint64_t first,
 				  uint64_t *last)
 {
-	struct lock_place *places = NULL;
+	struct lock_entry *entries = NULL;
 	uint64_t limit = *last;
 	size_t count = 0;
 	enum store_result result =
-		lock_queue_read(b->store, name, &b->reply, &places, &count, &b->err);
+		lock_queue_read(b->store, name, &b->reply, &entries, &count, &b->err);
 
 	b->token = 0;
 	b->revision = b->reply.revision;
 	for (size_t i = 0; i < count; i++) {
-		if (!places[i].is_holder || places[i].token < first || places[i].token > limit)
+		if (!entries[i].is_holder || entries[i].token < first || entries[i].token > limit)
 			continue;
-		*last = places[i].token;
+		*last = entries[i].token;
 		if (b->token != 0)
 			continue;
-		b->token = places[i].token;
-		b->lease = places[i].lease;
-		b->kind = places[i].kind;
-		places[i].kind = LOCK_BROKEN;
+		b->token = entries[i].token;
+		b->lease = entries[i].lease;
+		b->kind = entries[i].kind;
+		entries[i].kind = LOCK_BROKEN;
 		buf_reset(&b->key);
 		buf_reset(&b->value);
-		lock_place_write(&places[i], &b->value);
-		buf_add(&b->key, places[i].key);
+		lock_entry_write(&entries[i], &b->value);
+		buf_add(&b->key, entries[i].key);
 	}
-	mem_free(places);
+	mem_free(entries);
 	return store_report(result, &b->err);
 }
 
 /* Told twice it is the same, so a lost answer is asked for again. */
-static enum store_result notify_holder(struct breaking *b)
+static enum store_result notify_holder(struct break_context *b)
 {
 	uint64_t start_ms = clock_now_ms();
 	struct kv_program p = { 0 };
@@ -103,7 +103,7 @@ static enum store_result notify_holder(struct breaking *b)
  * Returns when the key is gone: at the latest when the lease of the holder has ended. A watch waits
  * for its server as long as it takes, so where it is silent a question must find one.
  */
-static enum store_result wait_for_end(struct breaking *b)
+static enum store_result wait_for_end(struct break_context *b)
 {
 	struct store_watch_options watched = { .keys.key = buf_span(&b->key),
 					       .from_revision = b->revision + 1 };
@@ -125,7 +125,7 @@ static enum store_result wait_for_end(struct breaking *b)
 }
 
 /* Break the holder with this token, or all current holders if it is 0, but never a successor. */
-static enum exit_code break_all(struct breaking *b, const char *name, uint64_t token)
+static enum exit_code break_all(struct break_context *b, const char *name, uint64_t token)
 {
 	uint64_t last = token == 0 ? UINT64_MAX : token;
 	enum exit_code code = find_holder(b, name, token, &last);
@@ -151,17 +151,17 @@ static enum exit_code break_all(struct breaking *b, const char *name, uint64_t t
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct breaking b = { .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
-			      .value = BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct break_context b = { .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				   .value = BUF_INIT(LIMIT_RECORD_BYTES) };
 	const struct break_config *c = given;
 	enum exit_code code;
 	uint64_t token = 0;
 
 	(void)out; /* the status says it */
-	if (!common_name_is_good(operands.items[0]) ||
-	    (c->token != NULL && !common_token(c->token, &token)))
+	if (!common_check_name(operands.items[0]) ||
+	    (c->token != NULL && !common_parse_token(c->token, &token)))
 		return EXIT_USAGE;
-	code = store_open_or_log(&b.store, &c->store, STORE_HERE);
+	code = store_open_or_log(&b.store, &c->store, STORE_DEFAULT_LOCAL);
 	if (code != EXIT_YES)
 		return code;
 	b.timeout_ms = c->store.timeout_ms;

@@ -10,16 +10,16 @@
 
 #include "base/banned.h"
 
-bool common_name_is_good(const char *name)
+bool common_check_name(const char *name)
 {
-	if (lock_name_is_good(name))
+	if (lock_name_is_valid(name))
 		return true;
 	log_error("a lock has a name of 1 to %d bytes without control characters",
 		  LIMIT_NAME_BYTES);
 	return false;
 }
 
-bool common_token(const char *text, uint64_t *out)
+bool common_parse_token(const char *text, uint64_t *out)
 {
 	if (num_parse(span_str(text), 1, INT64_MAX, out) == 0)
 		return true;

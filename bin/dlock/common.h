@@ -29,9 +29,9 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 /* clang-format on */
 
 /* Says on stderr that a lock cannot have this name. */
-bool common_name_is_good(const char *name);
+bool common_check_name(const char *name);
 
 /* A token out of an operand; says on stderr what is wrong. */
-bool common_token(const char *text, uint64_t *out);
+bool common_parse_token(const char *text, uint64_t *out);
 
 #endif

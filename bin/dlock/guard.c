@@ -31,7 +31,7 @@ enum {
 static const struct opt options[] = { { .name = NULL } };
 
 /* The name of a new file is on disk when its folder is. */
-static int sync_folder(const char *path)
+static int sync_directory(const char *path)
 {
 	char *dir = path_dir(path);
 	int fd = fd_open(dir, O_RDONLY | O_DIRECTORY, 0), r = fd < 0 ? fd : fd_sync(fd);
@@ -74,7 +74,7 @@ static int write_token(int fd, uint64_t token, const char *path, bool is_new)
 	r = fd_write_at(fd, span_of(line, LINE_BYTES), 0);
 	if (r == 0)
 		r = fd_sync(fd);
-	return r == 0 && is_new ? sync_folder(path) : r;
+	return r == 0 && is_new ? sync_directory(path) : r;
 }
 
 static enum exit_code refuse(const char *what, int error)
@@ -108,14 +108,14 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 	int fd, r;
 
 	(void)config, (void)out; /* there are no options; the output belongs to the command */
-	if (!common_token(operands.items[1], &token))
+	if (!common_parse_token(operands.items[1], &token))
 		return EXIT_USAGE;
 	fd = safe_path_open_locked(path, O_RDWR | O_CREAT, 0666);
 	if (fd < 0)
 		return refuse(path, fd);
 	r = read_token(fd, &highest);
 	if (r == 0 && highest == 0)
-		unlink_check_warn(path);
+		unlink_check_warn_temporary(path);
 	if (r == 0 && token < highest) {
 		log_error("%s: token %" PRIu64 " is too old: %" PRIu64 " was here", path, token,
 			  highest);

@@ -20,25 +20,25 @@ enum {
 	WAITER_TTL_S = 10 /* so long others wait for one who gave up */
 };
 
-struct keep_config {
+struct acquire_config {
 	struct store_options store;
 	int is_try;
 	uint64_t wait_ms, ttl_ms;
 };
 
-static struct keep_config config = { .store = STORE_OPTIONS_DEFAULTS,
-				     .wait_ms = UINT64_MAX,
-				     .ttl_ms = 60000 };
+static struct acquire_config config = { .store = STORE_OPTIONS_DEFAULTS,
+					.wait_ms = UINT64_MAX,
+					.ttl_ms = 60000 };
 
 /* clang-format off */
 static const struct opt acquire_options[] = {
-	NO_WAIT_OPTIONS(keep_config),
+	NO_WAIT_OPTIONS(acquire_config),
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
-	  .max = (uint64_t)1 << 40, .offset = offsetof(struct keep_config, wait_ms),
+	  .max = (uint64_t)1 << 40, .offset = offsetof(struct acquire_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },
 	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
-	  .offset = offsetof(struct keep_config, ttl_ms),
+	  .offset = offsetof(struct acquire_config, ttl_ms),
 	  .help = "the lock is free after this time, unless it is renewed (default: 60s)" },
 	STORE_OPTIONS,
 	{ .name = NULL },
@@ -53,7 +53,7 @@ static const struct opt plain_options[] = {
 /* clang-format on */
 
 /* A lease that ended while we waited has lost its place, and another one queues anew. */
-static enum exit_code wait_for_lock(struct lock *l, const struct keep_config *c,
+static enum exit_code wait_for_lock(struct lock *l, const struct acquire_config *c,
 				    const struct lock_options *options, struct store *s)
 {
 	uint64_t start_ms = clock_now_ms(), passed_ms = 0, wait_ms = c->is_try ? 0 : c->wait_ms;
@@ -65,8 +65,8 @@ static enum exit_code wait_for_lock(struct lock *l, const struct keep_config *c,
 		store_set_wait(s, wait_ms);
 	result = lock_enter(l, s, options, &err);
 	while (result == STORE_DONE && l->state != LOCK_HELD) {
-		if (l->state == LOCK_BUSY || l->state == LOCK_TOLD ||
-		    (l->state == LOCK_WAITS && passed_ms >= wait_ms)) {
+		if (l->state == LOCK_BUSY || l->state == LOCK_RELEASE_REQUESTED ||
+		    (l->state == LOCK_WAITING && passed_ms >= wait_ms)) {
 			(void)lock_leave(l, NULL); /* or it ends with its time */
 			return EXIT_RETRY;
 		}
@@ -84,29 +84,29 @@ static enum exit_code wait_for_lock(struct lock *l, const struct keep_config *c,
 /* The lease of the place with this token; EXIT_NO: it is gone. */
 static enum exit_code find_lease(struct store *s, const char *name, uint64_t token, uint64_t *out)
 {
-	struct lock_place *places = NULL;
+	struct lock_entry *entries = NULL;
 	enum exit_code code;
 	struct kv_reply reply;
 	size_t count = 0;
 	struct err err;
 
 	kv_reply_init(&reply);
-	code = store_report(lock_queue_read(s, name, &reply, &places, &count, &err), &err);
+	code = store_report(lock_queue_read(s, name, &reply, &entries, &count, &err), &err);
 	if (code == EXIT_YES)
 		code = EXIT_NO;
 	for (size_t i = 0; i < count; i++)
-		if (places[i].token == token && places[i].is_holder) {
-			*out = places[i].lease;
+		if (entries[i].token == token && entries[i].is_holder) {
+			*out = entries[i].lease;
 			code = EXIT_YES;
 		}
-	mem_free(places);
+	mem_free(entries);
 	kv_reply_release(&reply);
 	return code;
 }
 
 static enum exit_code acquire(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct keep_config *c = given;
+	const struct acquire_config *c = given;
 	struct lock_options options = { .name = operands.items[0],
 					.command = "acquire",
 					.ttl_s = WAITER_TTL_S,
@@ -118,14 +118,14 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	struct err err;
 	struct lock l;
 
-	if (!common_name_is_good(options.name))
+	if (!common_check_name(options.name))
 		return EXIT_USAGE;
-	code = store_open_or_log(&s, &c->store, STORE_HERE);
+	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	if (code == EXIT_YES)
 		code = wait_for_lock(&l, c, &options, s);
 	if (code == EXIT_YES) {
 		(void)snprintf(token, sizeof(token), "%" PRIu64 "\n", l.token);
-		code = store_report(lock_keep(&l, (c->ttl_ms + 999) / 1000, &err), &err);
+		code = store_report(lock_detach(&l, (c->ttl_ms + 999) / 1000, &err), &err);
 	}
 	if (code == EXIT_YES) {
 		out_add(out, span_str(token));
@@ -137,8 +137,8 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	return code;
 }
 
-static enum exit_code change(const struct keep_config *c, struct opt_operands operands,
-			     bool is_release)
+static enum exit_code renew_or_release(const struct acquire_config *c, struct opt_operands operands,
+				       bool is_release)
 {
 	uint64_t token, lease = 0, ttl_s = 1;
 	struct store *s = NULL;
@@ -146,9 +146,9 @@ static enum exit_code change(const struct keep_config *c, struct opt_operands op
 	enum exit_code code;
 	struct err err;
 
-	if (!common_name_is_good(operands.items[0]) || !common_token(operands.items[1], &token))
+	if (!common_check_name(operands.items[0]) || !common_parse_token(operands.items[1], &token))
 		return EXIT_USAGE;
-	code = store_open_or_log(&s, &c->store, STORE_HERE);
+	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	if (code == EXIT_YES)
 		code = find_lease(s, operands.items[0], token, &lease);
 	if (code == EXIT_YES) {
@@ -164,13 +164,13 @@ static enum exit_code change(const struct keep_config *c, struct opt_operands op
 static enum exit_code renew(const void *given, struct opt_operands operands, struct out *out)
 {
 	(void)out; /* the status says it */
-	return change(given, operands, false);
+	return renew_or_release(given, operands, false);
 }
 
 static enum exit_code release(const void *given, struct opt_operands operands, struct out *out)
 {
 	(void)out; /* the status says it */
-	return change(given, operands, true);
+	return renew_or_release(given, operands, true);
 }
 
 const struct opt_verb acquire_verb = {

@@ -9,16 +9,16 @@
 
 #include "base/banned.h"
 
-struct look_config {
+struct query_config {
 	struct store_options store;
 	int is_json;
 };
 
-static struct look_config config = { .store = STORE_OPTIONS_DEFAULTS };
+static struct query_config config = { .store = STORE_OPTIONS_DEFAULTS };
 
 /* clang-format off */
 static const struct opt options[] = {
-	OPT_JSON(look_config),
+	OPT_JSON(query_config),
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -31,54 +31,55 @@ static const struct opt check_options[] = {
 /* clang-format on */
 /* clang-format on */
 
-static void print(const struct look_config *c, const struct lock_place *place, struct out *out)
+static void print(const struct query_config *c, const struct lock_entry *entry, struct out *out)
 {
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-	row_text(&row, "name", place->name);
-	row_text(&row, "state", span_str(place->is_holder ? "holds" : "waits"));
-	row_number(&row, "token", place->token);
-	row_text(&row, "host", place->host);
-	row_number(&row, "pid", place->pid);
-	row_time(&row, "since", place->since_s);
-	row_text(&row, "command", place->command);
+	row_text(&row, "name", entry->name);
+	row_text(&row, "state", span_str(entry->is_holder ? "holds" : "waits"));
+	row_number(&row, "token", entry->token);
+	row_text(&row, "host", entry->host);
+	row_number(&row, "pid", entry->pid);
+	row_time(&row, "since", entry->since_s);
+	row_text(&row, "command", entry->command);
 	row_close(&row);
 }
 
 /* What is asked of the places: those of one lock, or of all; its holders, or one token. */
-struct question {
+struct query {
 	const char *name;
 	uint64_t token; /* 0: any */
 	bool is_of_holders;
 };
 
 /* EXIT_NO where there is none. out NULL: nothing is written. */
-static enum exit_code look(const struct look_config *c, const struct question *q, struct out *out)
+static enum exit_code run_query(const struct query_config *c, const struct query *q,
+				struct out *out)
 {
 	enum exit_code code;
-	struct lock_place *places = NULL;
+	struct lock_entry *entries = NULL;
 	struct kv_reply reply;
 	struct store *s = NULL;
 	size_t count = 0;
 	struct err err;
 
-	code = store_open_or_log(&s, &c->store, STORE_HERE);
+	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	if (code != EXIT_YES)
 		return code;
 	kv_reply_init(&reply);
-	code = store_report(lock_queue_read(s, q->name, &reply, &places, &count, &err), &err);
+	code = store_report(lock_queue_read(s, q->name, &reply, &entries, &count, &err), &err);
 	if (code == EXIT_YES)
 		code = EXIT_NO;
 	for (size_t i = 0; i < count; i++) {
-		if ((q->is_of_holders && !places[i].is_holder) ||
-		    (q->token != 0 && places[i].token != q->token))
+		if ((q->is_of_holders && !entries[i].is_holder) ||
+		    (q->token != 0 && entries[i].token != q->token))
 			continue;
 		code = EXIT_YES;
 		if (out != NULL)
-			print(c, &places[i], out);
+			print(c, &entries[i], out);
 	}
-	mem_free(places);
+	mem_free(entries);
 	kv_reply_release(&reply);
 	store_free(s);
 	return code;
@@ -86,30 +87,30 @@ static enum exit_code look(const struct look_config *c, const struct question *q
 
 static enum exit_code who(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct question q = { .name = operands.items[0], .is_of_holders = true };
+	struct query q = { .name = operands.items[0], .is_of_holders = true };
 
-	return common_name_is_good(q.name) ? look(given, &q, out) : EXIT_USAGE;
+	return common_check_name(q.name) ? run_query(given, &q, out) : EXIT_USAGE;
 }
 
 static enum exit_code list(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct question q = { .name = operands.count > 0 ? operands.items[0] : NULL };
+	struct query q = { .name = operands.count > 0 ? operands.items[0] : NULL };
 	enum exit_code code;
 
-	if (q.name != NULL && !common_name_is_good(q.name))
+	if (q.name != NULL && !common_check_name(q.name))
 		return EXIT_USAGE;
-	code = look(given, &q, out);
+	code = run_query(given, &q, out);
 	return code == EXIT_NO ? EXIT_YES : code; /* an empty list is one */
 }
 
 static enum exit_code check(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct question q = { .name = operands.items[0], .is_of_holders = true };
+	struct query q = { .name = operands.items[0], .is_of_holders = true };
 
 	(void)out; /* the status says it */
-	if (!common_name_is_good(q.name) || !common_token(operands.items[1], &q.token))
+	if (!common_check_name(q.name) || !common_parse_token(operands.items[1], &q.token))
 		return EXIT_USAGE;
-	return look(given, &q, NULL);
+	return run_query(given, &q, NULL);
 }
 
 const struct opt_verb who_verb = {

@@ -126,25 +126,25 @@ static uint64_t number_of(const char *variable)
  * lost. The environment may be stale, or speak of another store, in which tokens may be the same:
  * the holder must be there, with the token and the lease.
  */
-static bool has_already(const struct run_config *c, const char *name, uint64_t *token_out)
+static bool is_held_by_parent(const struct run_config *c, const char *name, uint64_t *token_out)
 {
 	uint64_t token = number_of("DLOCK_TOKEN"), lease = number_of("DLOCK_LEASE");
 	const char *held = getenv("DLOCK_NAME");
-	struct lock_place *places = NULL;
+	struct lock_entry *entries = NULL;
 	struct store *s = NULL;
 	struct kv_reply reply;
 	bool is_held = false;
 	size_t count = 0;
 
 	if (held == NULL || strcmp(held, name) != 0 || token == 0 || lease == 0 ||
-	    store_open_options(&s, &c->store, STORE_HERE, NULL) < 0)
+	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
 		return false; /* who wants to acquire it hears what is wrong with the store */
 	kv_reply_init(&reply);
-	if (lock_queue_read(s, name, &reply, &places, &count, NULL) == STORE_DONE)
+	if (lock_queue_read(s, name, &reply, &entries, &count, NULL) == STORE_DONE)
 		for (size_t i = 0; i < count; i++)
-			is_held = is_held || (places[i].is_holder && places[i].token == token &&
-					      places[i].lease == lease);
-	mem_free(places);
+			is_held = is_held || (entries[i].is_holder && entries[i].token == token &&
+					      entries[i].lease == lease);
+	mem_free(entries);
 	kv_reply_release(&reply);
 	store_free(s);
 	*token_out = token;
@@ -181,7 +181,7 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 	struct locked_run_result result = { .end = LOCKED_RUN_NOT_RUN, .is_released = true };
 	enum exit_code code;
 
-	if (c->is_reentrant && has_already(c, name, &result.token)) {
+	if (c->is_reentrant && is_held_by_parent(c, name, &result.token)) {
 		write_status(c, name, "held", &result, EXIT_YES);
 		store_options_hide_credentials(&c->store);
 		(void)execvp(hold->argv[0], hold->argv);
@@ -223,12 +223,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char *const by_shell[] = { shell, flag, (char *)(uintptr_t)c->command, NULL };
 
 	(void)out; /* it belongs to the command */
-	if (!common_name_is_good(operands.items[0]) || !has_command(c, operands))
+	if (!common_check_name(operands.items[0]) || !has_command(c, operands))
 		return EXIT_USAGE;
 	code = run_locked(
 		c, &(struct locked_run_options){
 			   .store = &c->store,
-			   .standard = STORE_HERE,
+			   .standard = STORE_DEFAULT_LOCAL,
 			   .lock = { .name = operands.items[0],
 				     .mode = c->slots > 0 ? LOCK_SLOTS : (enum lock_mode)c->mode,
 				     .slots = c->slots,

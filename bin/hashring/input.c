@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-struct reading {
+struct input_context {
 	const struct record_choice *choice;
 	struct line line;
 	bool is_begun;
@@ -27,7 +27,7 @@ static bool ends_in_return(struct span record)
 }
 
 /* Files from Windows: the carriage return would be hashed, and every key be on a wrong node. */
-static void cut_returns(struct reading *r, struct span *records, size_t count)
+static void cut_returns(struct input_context *r, struct span *records, size_t count)
 {
 	size_t returns = 0;
 
@@ -44,7 +44,7 @@ static void cut_returns(struct reading *r, struct span *records, size_t count)
 	r->is_begun = true;
 }
 
-static enum exit_code pass_records(struct reading *r, input_fn *fn, void *arg)
+static enum exit_code pass_records(struct input_context *r, input_fn *fn, void *arg)
 {
 	struct span records[INPUT_BATCH];
 	size_t count;
@@ -63,11 +63,11 @@ static enum exit_code pass_records(struct reading *r, input_fn *fn, void *arg)
 enum exit_code input_read(const struct record_choice *choice, struct out *out, input_fn *fn,
 			  void *arg)
 {
-	struct reading r = { .choice = choice };
+	struct input_context r = { .choice = choice };
 	enum exit_code code = EXIT_YES;
 	int64_t n = 1;
 
-	log_typed_input();
+	log_if_stdin_is_terminal();
 	line_open(&r.line, choice->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
 	while (n > 0 && code == EXIT_YES) {
 		size_t size;

@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-const char *output_fault(const char *pattern)
+const char *output_pattern_validate(const char *pattern)
 {
 	return strstr(pattern, "%n") == NULL ? "needs %n, so that each file has a name of its own"
 					     : NULL;

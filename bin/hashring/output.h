@@ -8,7 +8,7 @@
 #include "base/span.h"
 
 /* For the option tables: why a pattern is wrong; NULL: it is not. */
-const char *output_fault(const char *pattern);
+const char *output_pattern_validate(const char *pattern);
 
 /* The pattern with `name` in place of each %n; freed with mem_free. */
 char *output_path(const char *pattern, const char *name);

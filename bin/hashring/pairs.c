@@ -39,7 +39,7 @@ struct node_pair *pairs_of(const struct ring_spec *old, const struct ring_spec *
 	return pairs;
 }
 
-uint64_t *pairs_places(const struct ring_spec *spec)
+uint64_t *pairs_placement_sums(const struct ring_spec *spec)
 {
 	uint64_t *sums = mem_zalloc(spec->node_count, sizeof(*sums));
 

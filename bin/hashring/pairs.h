@@ -24,6 +24,6 @@ struct node_pair *pairs_of(const struct ring_spec *old, const struct ring_spec *
  * By node, a checksum of what places it besides its weight: name, zone in a tree, id, slots and
  * tokens. Freed with mem_free.
  */
-uint64_t *pairs_places(const struct ring_spec *spec);
+uint64_t *pairs_placement_sums(const struct ring_spec *spec);
 
 #endif

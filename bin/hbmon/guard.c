@@ -156,7 +156,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 {
 	struct guard_context r = { .name = name, .argv = argv };
 	char key[KEY_BYTES];
-	enum exit_code code = store_open_or_log(&r.store, &c->store, STORE_HERE);
+	enum exit_code code = store_open_or_log(&r.store, &c->store, STORE_DEFAULT_LOCAL);
 
 	if (code != EXIT_YES)
 		return code;
@@ -186,7 +186,7 @@ static enum exit_code run_locked(const struct guard_config *c, struct opt_operan
 	struct locked_run_result result;
 	struct store_options outer = c->store;
 	struct locked_run_options hold = { .store = &outer,
-					   .standard = STORE_HERE,
+					   .standard = STORE_DEFAULT_LOCAL,
 					   .lock = { .name = lock, .ttl_s = TTL_S },
 					   .wait_ms = UINT64_MAX,
 					   .grace_ms = GRACE_MS,

@@ -124,7 +124,7 @@ static int open_spool(struct run_context *r)
 
 	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
 	if (own != NULL)
-		error = shared_file_make_folder(r->path, NULL);
+		error = shared_file_make_parents(r->path, NULL);
 	mem_free(own);
 	return error < 0 ? error : safe_path_open_locked(r->path, O_RDWR | O_CREAT, 0600);
 }

@@ -29,8 +29,8 @@ struct check_job {
 	struct history_window window; /* where the answer is no */
 };
 
-struct check {
-	const struct check_config *config;
+struct check_context {
+	const struct lincheck_config *config;
 	struct history *history;
 	struct report report;
 	struct history_limits limits;
@@ -39,16 +39,16 @@ struct check {
 	bool has_broken, has_undecided;
 };
 
-static bool is_over(void *context)
+static bool should_stop(void *context)
 {
-	const struct check *c = context;
+	const struct check_context *c = context;
 
 	return c->deadline_ms != 0 && clock_now_ms() >= c->deadline_ms;
 }
 
 static void work(void *context, void *item, unsigned thread)
 {
-	struct check *c = context;
+	struct check_context *c = context;
 	struct check_job *job = item;
 	struct history_slice slice = {
 		.part = job->part,
@@ -58,7 +58,7 @@ static void work(void *context, void *item, unsigned thread)
 
 	(void)thread; /* a check keeps nothing */
 	job->answer = (struct history_answer){ .verdict = HISTORY_NO_TIME };
-	if (is_over(c))
+	if (should_stop(c))
 		return;
 	job->answer = history_check(&slice, &c->limits);
 	if (job->answer.verdict == HISTORY_BROKEN)
@@ -70,7 +70,7 @@ static struct span key_name(const struct check_job *job)
 	return job->part.key.is_nil ? SPAN_LITERAL("-") : job->part.key.text;
 }
 
-static void on_undecided(struct check *c, const struct check_job *job, const char *what,
+static void on_undecided(struct check_context *c, const struct check_job *job, const char *what,
 			 const char *option)
 {
 	struct span name = key_name(job);
@@ -80,7 +80,7 @@ static void on_undecided(struct check *c, const struct check_job *job, const cha
 	c->has_undecided = true;
 }
 
-static void on_broken(struct check *c, const struct check_job *job)
+static void on_broken(struct check_context *c, const struct check_job *job)
 {
 	struct span name = key_name(job);
 
@@ -93,9 +93,9 @@ static void on_broken(struct check *c, const struct check_job *job)
 	c->has_broken = true;
 }
 
-static void done(void *context, void *item)
+static void on_job_done(void *context, void *item)
 {
-	struct check *c = context;
+	struct check_context *c = context;
 	struct check_job *job = item;
 	switch (job->answer.verdict) {
 	case HISTORY_ORDERED:
@@ -115,7 +115,7 @@ static void done(void *context, void *item)
 	history_answer_release(&job->answer);
 }
 
-static enum exit_code check_keys(struct check *c)
+static enum exit_code check_keys(struct check_context *c)
 {
 	size_t count = history_part_count(c->history);
 	uint64_t threads = thread_pool_threads(c->config->jobs);
@@ -123,14 +123,14 @@ static enum exit_code check_keys(struct check *c)
 		.window = WINDOW,
 		.job_size = sizeof(struct check_job),
 		.work = work,
-		.done = done,
+		.done = on_job_done,
 		.context = c,
 	};
 	struct thread_pool *pool;
 
 	config.threads = (unsigned)(count < threads ? count : threads);
 	c->limits = (struct history_limits){
-		.is_over = is_over,
+		.is_over = should_stop,
 		.context = c,
 		.memory_max = c->config->memory_max / config.threads,
 	};
@@ -152,10 +152,10 @@ static enum exit_code check_keys(struct check *c)
 }
 
 /* Sets the initial value, loads, checks, draws. */
-static enum exit_code check_file(struct check *c, const char *path)
+static enum exit_code check_file(struct check_context *c, const char *path)
 {
 	const char *initial = c->config->initial;
-	struct event_word word = { .text = span_str(initial == NULL ? "" : initial) };
+	struct history_event_word word = { .text = span_str(initial == NULL ? "" : initial) };
 	enum exit_code code;
 	struct err err;
 
@@ -164,7 +164,7 @@ static enum exit_code check_file(struct check *c, const char *path)
 		log_error("--init %s: %s", initial, err.text);
 		return EXIT_USAGE;
 	}
-	code = load_history(c->history, path, (enum event_format)c->config->format);
+	code = load_history(c->history, path, (enum history_event_format)c->config->format);
 	if (code != EXIT_YES)
 		return code;
 	code = check_keys(c);
@@ -175,8 +175,8 @@ static enum exit_code check_file(struct check *c, const char *path)
 
 enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	const struct check_config *cc = config;
-	struct check c = { .config = cc };
+	const struct lincheck_config *cc = config;
+	struct check_context c = { .config = cc };
 	enum exit_code code = EXIT_YES;
 
 	if (cc->timeout_ms != 0)

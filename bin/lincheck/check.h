@@ -8,7 +8,7 @@
 
 #include "cli/opt.h"
 
-struct check_config {
+struct lincheck_config {
 	int model; /* enum history_model */
 	int format; /* enum event_format */
 	const char *initial; /* NULL: nil, or 0 */

@@ -20,26 +20,26 @@ enum {
 	BATCH = 256
 };
 
-struct loading {
+struct load_context {
 	struct history *history;
-	struct event_reader reader;
+	struct history_event_reader reader;
 	uint64_t line; /* the one that is wrong */
 	struct err err;
 };
 
-static int load_line(struct loading *l, struct span line)
+static int load_line(struct load_context *l, struct span line)
 {
-	struct event event;
+	struct history_event event;
 	int r = 0;
 
 	while (r == 0) {
-		switch (event_next(&l->reader, &line, &event, &l->err)) {
-		case EVENT_NOTHING:
+		switch (history_event_next(&l->reader, &line, &event, &l->err)) {
+		case HISTORY_EVENT_NOTHING:
 			return 0;
-		case EVENT_READ:
+		case HISTORY_EVENT_READ:
 			r = history_add(l->history, &event, l->line, &l->err);
 			break;
-		case EVENT_MALFORMED:
+		case HISTORY_EVENT_MALFORMED:
 			r = -EBADMSG;
 			break;
 		}
@@ -48,7 +48,8 @@ static int load_line(struct loading *l, struct span line)
 }
 
 /* 0, or a negative errno with a reason, and with a line where one is wrong. */
-static int load_lines(struct loading *l, const struct span *lines, size_t count, uint64_t number)
+static int load_lines(struct load_context *l, const struct span *lines, size_t count,
+		      uint64_t number)
 {
 	int r = 0;
 
@@ -59,7 +60,7 @@ static int load_lines(struct loading *l, const struct span *lines, size_t count,
 	return r;
 }
 
-static int load_input(struct loading *l, int fd)
+static int load_input(struct load_context *l, int fd)
 {
 	struct span lines[BATCH];
 	struct line line;
@@ -90,30 +91,30 @@ static int load_input(struct loading *l, int fd)
 	return r;
 }
 
-enum exit_code load_history(struct history *h, const char *path, enum event_format format)
+enum exit_code load_history(struct history *h, const char *path, enum history_event_format format)
 {
-	struct loading l = { .history = h, .reader = EVENT_READER_INIT };
+	struct load_context l = { .history = h, .reader = HISTORY_EVENT_READER_INIT };
 	bool is_stdin = strcmp(path, "-") == 0;
 	int fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
 	int r = fd < 0 ? err_set_errno(&l.err, fd) : 0;
 
 	if (is_stdin)
-		log_typed_input();
+		log_if_stdin_is_terminal();
 	l.reader.format = format;
 	if (r == 0)
 		r = load_input(&l, fd);
 	if (fd >= 0 && !is_stdin)
 		(void)fd_close(fd); /* opened for reading: nothing can be lost */
 	if (r == 0)
-		r = event_end(&l.reader, &l.err);
+		r = history_event_end(&l.reader, &l.err);
 	if (r == 0)
 		r = history_end(h, &l.line, &l.err);
 	if (r == 0 && history_called(h) == 0) {
 		l.line = 0;
 		r = err_set(&l.err, -EBADMSG, "no operation found (read as %s)",
-			    event_format_names[l.reader.format]);
+			    history_event_format_names[l.reader.format]);
 	}
-	event_reader_release(&l.reader);
+	history_event_reader_release(&l.reader);
 	if (r == -ECANCELED)
 		return EXIT_IO; /* the signal that stopped it says so */
 	if (r < 0 && l.line > 0)

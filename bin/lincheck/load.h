@@ -9,6 +9,6 @@
 #include "core/history/history.h"
 
 /* Reads path ("-": standard input) into h and ends it. Complaints name the file and the line. */
-enum exit_code load_history(struct history *h, const char *path, enum event_format format);
+enum exit_code load_history(struct history *h, const char *path, enum history_event_format format);
 
 #endif

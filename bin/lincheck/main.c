@@ -11,33 +11,33 @@
 
 #include "base/banned.h"
 
-static struct check_config config = { .memory_max = (uint64_t)1 << 30 };
+static struct lincheck_config config = { .memory_max = (uint64_t)1 << 30 };
 
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "model", .letter = 'm', .kind = OPT_CHOICE, .argument = "MODEL",
-	  .choices = history_model_names, .offset = offsetof(struct check_config, model),
+	  .choices = history_model_names, .offset = offsetof(struct lincheck_config, model),
 	  .help = "what each key is: register (default), cas, kv, counter or lock" },
 	{ .name = "init", .letter = 'i', .kind = OPT_TEXT, .argument = "VALUE",
-	  .offset = offsetof(struct check_config, initial),
+	  .offset = offsetof(struct lincheck_config, initial),
 	  .help = "the value of each key at the start (default: nil, of a counter 0)" },
 	{ .name = "format", .letter = 'f', .kind = OPT_CHOICE, .argument = "FORMAT",
-	  .choices = event_format_names, .offset = offsetof(struct check_config, format),
+	  .choices = history_event_format_names, .offset = offsetof(struct lincheck_config, format),
 	  .help = "format of the history: auto (default), tsv, json or jepsen" },
 	{ .name = "timeout", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
-	  .max = UINT32_MAX, .offset = offsetof(struct check_config, timeout_ms),
+	  .max = UINT32_MAX, .offset = offsetof(struct lincheck_config, timeout_ms),
 	  .help = "give up when this much time has passed (default: never)" },
 	{ .name = "mem", .letter = 'M', .kind = OPT_SIZE, .argument = "SIZE", .min = 1 << 20,
-	  .max = (uint64_t)1 << 50, .offset = offsetof(struct check_config, memory_max),
+	  .max = (uint64_t)1 << 50, .offset = offsetof(struct lincheck_config, memory_max),
 	  .help = "give up a key when the search would take more memory (default: 1G)" },
 	{ .name = "jobs", .letter = 'j', .kind = OPT_NUMBER, .argument = "N", .min = 1,
-	  .max = LIMIT_JOBS, .offset = offsetof(struct check_config, jobs),
+	  .max = LIMIT_JOBS, .offset = offsetof(struct lincheck_config, jobs),
 	  .help = "check this many keys at once (default: one for each processor)" },
 	{ .name = "svg", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .offset = offsetof(struct check_config, svg),
+	  .offset = offsetof(struct lincheck_config, svg),
 	  .help = "draw the first key that fails, or the first of all, into FILE" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct check_config, is_json),
+	  .offset = offsetof(struct lincheck_config, is_json),
 	  .help = "write one JSON object a line" },
 	{ .name = NULL },
 };

@@ -18,7 +18,7 @@ static bool add_value(const struct history *h, const struct history_op *op, enum
 		      struct buf *text)
 {
 	struct buf scratch = BUF_INIT(NUM_TEXT_BYTES);
-	struct event_word word;
+	struct history_event_word word;
 	bool is_there = history_value(h, op, role, &scratch, &word);
 
 	if (is_there)
@@ -55,7 +55,7 @@ static void open_row(const struct report *r, struct row *row, const char *verdic
 		row_text(row, "verdict", span_str(verdict));
 }
 
-static void write_word(struct row *row, const char *name, const struct event_word *word)
+static void write_word(struct row *row, const char *name, const struct history_event_word *word)
 {
 	if (word->is_nil)
 		row_nothing(row, name);
@@ -113,7 +113,7 @@ static void write_value(const struct report *r, struct row *row, const char *nam
 			const struct history_op *op, enum history_role role)
 {
 	struct buf scratch = BUF_INIT(NUM_TEXT_BYTES);
-	struct event_word word;
+	struct history_event_word word;
 
 	if (history_value(r->history, op, role, &scratch, &word))
 		write_word(row, name, &word);
@@ -170,9 +170,9 @@ void report_broken(const struct report *r, struct history_part part,
 	uint64_t counts[] = { [HISTORY_OUTSIDE] = 0, [HISTORY_EARLIER] = 0, [HISTORY_WITHIN] = 0 };
 
 	for (size_t i = 0; i < part.count; i++)
-		counts[history_window_place(window, &part.ops[i])]++;
+		counts[history_window_relation(window, &part.ops[i])]++;
 	write_verdict(r, part, window, counts[HISTORY_WITHIN], counts[HISTORY_EARLIER]);
 	for (size_t i = 0; i < part.count; i++)
-		if (history_window_place(window, &part.ops[i]) == HISTORY_WITHIN)
+		if (history_window_relation(window, &part.ops[i]) == HISTORY_WITHIN)
 			write_op(r, part, &part.ops[i]);
 }

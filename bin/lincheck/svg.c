@@ -187,7 +187,7 @@ static void lay_out(struct drawing *d)
 
 /* --- Drawing */
 
-static void draw_head(const struct drawing *d, struct event_word key, const char *verdict,
+static void draw_head(const struct drawing *d, struct history_event_word key, const char *verdict,
 		      const char *explanation)
 {
 	struct buf *b = &d->svg->text;
@@ -217,7 +217,8 @@ static void draw_head(const struct drawing *d, struct event_word key, const char
 static void draw_op(const struct drawing *d, const struct history_op *op)
 {
 	struct buf *b = &d->svg->text;
-	bool is_marked = d->window != NULL && history_window_place(d->window, op) == HISTORY_WITHIN;
+	bool is_marked =
+		d->window != NULL && history_window_relation(d->window, op) == HISTORY_WITHIN;
 	bool is_known = op->returned != HISTORY_NEVER;
 	unsigned x = x_of(d, op->invoked), y = y_of(d, op->process);
 	unsigned end = is_known ? x_of(d, op->returned) : right_edge(d);
@@ -300,7 +301,7 @@ void svg_draw_window(struct svg *svg, const struct history *h, struct history_pa
 	start(&d, svg, h, part.count);
 	d.window = window;
 	for (size_t i = 0; i < part.count; i++) {
-		bool is_within = history_window_place(window, &part.ops[i]) == HISTORY_WITHIN;
+		bool is_within = history_window_relation(window, &part.ops[i]) == HISTORY_WITHIN;
 
 		within += is_within;
 		before += !is_within && part.ops[i].invoked < window->start;
@@ -309,7 +310,7 @@ void svg_draw_window(struct svg *svg, const struct history *h, struct history_pa
 	skipped_within = within > LIMIT_DRAWN_OPERATIONS ? within - LIMIT_DRAWN_OPERATIONS : 0;
 	for (size_t i = 0; i < part.count; i++) {
 		const struct history_op *op = &part.ops[i];
-		bool is_within = history_window_place(window, op) == HISTORY_WITHIN;
+		bool is_within = history_window_relation(window, op) == HISTORY_WITHIN;
 		size_t *skipped = is_within ? &skipped_within : &skipped_before;
 
 		if (!is_within && op->invoked >= window->start)

@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-struct search {
+struct gc_context {
 	const struct gc_config *config;
 	struct buf keys; /* a NUL behind each */
 };
@@ -26,15 +26,15 @@ static bool is_old(const struct gc_config *c, const struct request_record *r)
 
 static void add_old(void *arg, const char *key, const struct request_record *r)
 {
-	struct search *search = arg;
+	struct gc_context *search = arg;
 
 	if (is_old(search->config, r))
 		buf_add(&search->keys, span_of(key, strlen(key) + 1));
 }
 
 /* Looks at it again, and deletes it as it was seen: it may be in use by now. */
-static enum exit_code clean(const struct gc_config *c, struct store *s, const char *key,
-			    struct out *out)
+static enum exit_code delete_if_unchanged(const struct gc_config *c, struct store *s,
+					  const char *key, struct out *out)
 {
 	struct request_record record;
 	bool is_ours = false;
@@ -55,7 +55,7 @@ static enum exit_code clean(const struct gc_config *c, struct store *s, const ch
 enum exit_code gc_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const char *prefix = operands.count == 0 ? "" : operands.items[0];
-	struct search search = { .config = given, .keys = BUF_INIT(LIMIT_REPLY_BYTES) };
+	struct gc_context search = { .config = given, .keys = BUF_INIT(LIMIT_REPLY_BYTES) };
 	struct store *s = NULL;
 	struct span rest, key;
 	struct err err;
@@ -66,7 +66,8 @@ enum exit_code gc_run(const void *given, struct opt_operands operands, struct ou
 			request_record_list(s, ONCE_KIND, prefix, add_old, &search, &err), &err);
 	rest = buf_span(&search.keys);
 	while (code == EXIT_YES && span_cut(&rest, '\0', &key) && key.len > 0)
-		code = clean(search.config, s, key.data, out); /* a NUL stands behind it */
+		code = delete_if_unchanged(search.config, s, key.data,
+					   out); /* a NUL stands behind it */
 	store_free(s);
 	buf_release(&search.keys);
 	return code;

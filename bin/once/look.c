@@ -120,14 +120,14 @@ enum exit_code forget_run(const void *given, struct opt_operands operands, struc
 	return with_record(given, operands.items[0], forget, out);
 }
 
-struct listing {
+struct list_context {
 	const struct once_options *common;
 	struct out *out;
 };
 
 static void print_listed(void *arg, const char *key, const struct request_record *r)
 {
-	const struct listing *l = arg;
+	const struct list_context *l = arg;
 
 	print(l->common, key, r, l->out);
 }
@@ -135,7 +135,7 @@ static void print_listed(void *arg, const char *key, const struct request_record
 enum exit_code list_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const char *prefix = operands.count == 0 ? "" : operands.items[0];
-	struct listing l = { .common = given, .out = out };
+	struct list_context l = { .common = given, .out = out };
 	struct store *s;
 	enum exit_code code = once_open(given, "all", &s);
 	struct err err;

@@ -44,7 +44,7 @@ enum crash_point {
 	CRASH_KEPT
 };
 
-struct running {
+struct run_context {
 	const struct run_config *config;
 	const char *key;
 	char *const *argv;
@@ -63,7 +63,7 @@ enum exit_code once_open(const struct once_options *c, const char *key, struct s
 		log_error("a key has 1 to %d bytes", LIMIT_NAME_BYTES);
 		return EXIT_USAGE;
 	}
-	return store_open_or_log(out, &c->store, STORE_HERE);
+	return store_open_or_log(out, &c->store, STORE_DEFAULT_LOCAL);
 }
 
 enum exit_code once_read_record(struct request_record *r, const char *key, bool wants_output)
@@ -76,7 +76,7 @@ enum exit_code once_read_record(struct request_record *r, const char *key, bool 
 	return EXIT_MALFORMED;
 }
 
-static void crash(const struct running *r, enum crash_point point)
+static void crash_if_requested(const struct run_context *r, enum crash_point point)
 {
 	if (r->config->crash_at == (int)point)
 		(void)kill(getpid(), SIGKILL); /* does not come back */
@@ -98,10 +98,10 @@ static uint64_t fingerprint(char *const *argv, const char *match)
 
 static uint64_t renew_lease(void *arg)
 {
-	struct running *r = arg;
+	struct run_context *r = arg;
 	struct err err;
 
-	crash(r, CRASH_RUNNING);
+	crash_if_requested(r, CRASH_RUNNING);
 	/* The command goes on without it; at the end it is seen whether somebody took the key. */
 	if (lease_renew_if_due(&r->lease, &err) == STORE_REFUSED)
 		return UINT64_MAX;
@@ -123,7 +123,7 @@ static const char *age_text(uint64_t ms, char text[static NUM_TEXT_BYTES])
 }
 
 /* Who expected a run must not take an old result for a new one. */
-static void report_replay(const struct running *r)
+static void report_replay(const struct run_context *r)
 {
 	uint64_t now_ms = clock_wall_ms(), ran_ms = r->record.time_s * 1000;
 	struct buf until = BUF_INIT(LIMIT_NAME_BYTES);
@@ -142,7 +142,7 @@ static void report_replay(const struct running *r)
 }
 
 /* The result as it was, byte by byte. */
-static enum exit_code replay(struct running *r, struct out *out)
+static enum exit_code replay(struct run_context *r, struct out *out)
 {
 	r->told = "replayed";
 	r->code = (unsigned)r->record.code;
@@ -158,7 +158,7 @@ static enum exit_code replay(struct running *r, struct out *out)
 }
 
 /* EXIT_YES: the store keeps the result. It may be that somebody else has the key by now. */
-static enum exit_code keep(struct running *r, enum request_state state)
+static enum exit_code store_outcome(struct run_context *r, enum request_state state)
 {
 	bool is_ours = false;
 	enum store_result result =
@@ -170,9 +170,9 @@ static enum exit_code keep(struct running *r, enum request_state state)
 }
 
 /* A store that is full takes no trace of a failure, but can forget the run. */
-static enum exit_code keep_failure(struct running *r)
+static enum exit_code store_failure(struct run_context *r)
 {
-	enum exit_code code = keep(r, REQUEST_FAILED);
+	enum exit_code code = store_outcome(r, REQUEST_FAILED);
 	bool is_ours = false;
 
 	if (code == EXIT_YES)
@@ -181,19 +181,19 @@ static enum exit_code keep_failure(struct running *r)
 	return code == EXIT_YES && !is_ours ? EXIT_NO : code;
 }
 
-static enum exit_code finish(struct running *r, const struct child_result *result)
+static enum exit_code finish(struct run_context *r, const struct child_result *result)
 {
 	bool is_done = result->code == 0 || r->config->keeps_all;
 	enum exit_code code;
 	struct err err;
 
-	crash(r, CRASH_RAN);
+	crash_if_requested(r, CRASH_RAN);
 	r->told = "ran";
 	r->code = result->code;
 	r->record.code = result->code;
 	r->record.is_cut = result->is_cut;
-	code = is_done ? keep(r, REQUEST_DONE) : keep_failure(r);
-	crash(r, CRASH_KEPT);
+	code = is_done ? store_outcome(r, REQUEST_DONE) : store_failure(r);
+	crash_if_requested(r, CRASH_KEPT);
 	if (code == EXIT_YES && result->error != 0) {
 		err_set_errno(&err, result->error);
 		log_error("%s: cannot write output: %s", r->key, err.text);
@@ -207,7 +207,7 @@ static enum exit_code finish(struct running *r, const struct child_result *resul
 }
 
 /* EXIT_YES: it ran, and the result says how it ended. */
-static enum exit_code run_command(struct running *r, const char *shell, struct buf *out,
+static enum exit_code run_command(struct run_context *r, const char *shell, struct buf *out,
 				  struct buf *err, struct child_result *result)
 {
 	char number[NUM_TEXT_BYTES + 1];
@@ -235,7 +235,7 @@ static enum exit_code run_command(struct running *r, const char *shell, struct b
 }
 
 /* One attempt, from the claim to the end of the command. EXIT_RETRY: somebody else was faster. */
-static enum exit_code attempt(struct running *r, struct child_result *result)
+static enum exit_code attempt(struct run_context *r, struct child_result *result)
 {
 	uint64_t print = fingerprint(r->argv, r->config->match);
 	bool is_ours = false;
@@ -244,7 +244,7 @@ static enum exit_code attempt(struct running *r, struct child_result *result)
 
 	if (code != EXIT_YES || !is_ours)
 		return code == EXIT_YES ? EXIT_RETRY : code;
-	crash(r, CRASH_CLAIMED);
+	crash_if_requested(r, CRASH_CLAIMED);
 	buf_release(&r->record.out);
 	buf_release(&r->record.err);
 	buf_init(&r->record.out, r->config->output_max);
@@ -253,13 +253,13 @@ static enum exit_code attempt(struct running *r, struct child_result *result)
 	code = run_command(r, NULL, &r->record.out, &r->record.err, result);
 	if (code != EXIT_YES) { /* it never ran, which is to be seen too */
 		r->record.code = code;
-		(void)keep_failure(r);
+		(void)store_failure(r);
 	}
 	return code;
 }
 
 /* Whether the command runs again, after a pause. */
-static bool is_retried(struct running *r, uint64_t retry, struct child_result *result)
+static bool is_retried(struct run_context *r, uint64_t retry, struct child_result *result)
 {
 	uint64_t pause_ms = backoff_ms(RETRY_MS, RETRY_MS_MAX, retry);
 	int signal_number;
@@ -275,7 +275,7 @@ static bool is_retried(struct running *r, uint64_t retry, struct child_result *r
 }
 
 /* Claims the key and runs the command. EXIT_RETRY: somebody else was faster. */
-static enum exit_code start(struct running *r)
+static enum exit_code start(struct run_context *r)
 {
 	struct child_result result = { 0 };
 	enum store_result granted;
@@ -288,7 +288,7 @@ static enum exit_code start(struct running *r)
 	store_own_leases(r->store, STORE_NOBODY);
 	if (granted != STORE_DONE)
 		return store_report(granted, &err);
-	crash(r, CRASH_LEASED);
+	crash_if_requested(r, CRASH_LEASED);
 	do
 		code = attempt(r, &result);
 	while (code == EXIT_YES && is_retried(r, retry++, &result));
@@ -299,7 +299,7 @@ static enum exit_code start(struct running *r)
 }
 
 /* Asks the probe of "ask:CMD": 0 says that it was done, 1 that it was not. */
-static enum exit_code ask(struct running *r, const char *command)
+static enum exit_code run_probe(struct run_context *r, const char *command)
 {
 	struct buf out = BUF_INIT(0), err = BUF_INIT(0);
 	struct child_result result = { 0 };
@@ -314,7 +314,7 @@ static enum exit_code ask(struct running *r, const char *command)
 }
 
 /* Nobody knows how far the run before this one came. */
-static enum exit_code after_crash(struct running *r)
+static enum exit_code after_crash(struct run_context *r)
 {
 	const char *policy = r->config->on_crash;
 	struct child_result done = { 0 };
@@ -324,7 +324,7 @@ static enum exit_code after_crash(struct running *r)
 		return start(r);
 	if (policy != NULL && strcmp(policy, "refuse") != 0) {
 		r->lease = (struct lease){ .renewal_ms = UINT64_MAX };
-		code = ask(r, policy + sizeof("ask:") - 1);
+		code = run_probe(r, policy + sizeof("ask:") - 1);
 		if (code == EXIT_NO)
 			return start(r);
 		if (code == EXIT_YES)
@@ -342,7 +342,7 @@ static enum exit_code after_crash(struct running *r)
  * Claim the key and run the command. Termination signals stay blocked from the claim on, so that
  * the result is recorded in any case. They are unblocked if another process claimed the key first.
  */
-static enum exit_code claim_and_run(struct running *r)
+static enum exit_code claim_and_run(struct run_context *r)
 {
 	enum exit_code code;
 	sigset_t mask;
@@ -355,7 +355,7 @@ static enum exit_code claim_and_run(struct running *r)
 	return code;
 }
 
-static enum exit_code run(struct running *r, struct out *out)
+static enum exit_code run(struct run_context *r, struct out *out)
 {
 	uint64_t end_ms = clock_now_ms() + r->wait_ms;
 	enum exit_code code;
@@ -396,7 +396,7 @@ static enum exit_code run(struct running *r, struct out *out)
 }
 
 /* {"key":"backup","result":"ran","code":0} */
-static void write_status(const struct running *r)
+static void write_status(const struct run_context *r)
 {
 	struct json_write j;
 	struct out out;
@@ -416,7 +416,7 @@ static void write_status(const struct running *r)
 }
 
 /* What the tables of options cannot check. */
-static bool options_are_right(const struct run_config *c, struct slot *slot)
+static bool check_options(const struct run_config *c, struct slot *slot)
 {
 	if (c->on_crash != NULL && strcmp(c->on_crash, "refuse") != 0 &&
 	    strcmp(c->on_crash, "rerun") != 0 && strncmp(c->on_crash, "ask:", 4) != 0) {
@@ -433,17 +433,17 @@ static bool options_are_right(const struct run_config *c, struct slot *slot)
 static enum exit_code run_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
-	struct running r = { .config = c,
-			     .key = operands.items[0],
-			     .argv = operands.items + 1,
-			     .kept_ms = c->kept_ms,
-			     .wait_ms = c->never_waits ? 0 : c->wait_ms };
+	struct run_context r = { .config = c,
+				 .key = operands.items[0],
+				 .argv = operands.items + 1,
+				 .kept_ms = c->kept_ms,
+				 .wait_ms = c->never_waits ? 0 : c->wait_ms };
 	struct buf key = BUF_INIT(2 * LIMIT_NAME_BYTES);
 	struct slot slot = { 0 };
 	bool has_run = false;
 	enum exit_code code;
 
-	if (!options_are_right(c, &slot))
+	if (!check_options(c, &slot))
 		return EXIT_USAGE;
 	if (c->slot != NULL) {
 		slot_add_key(&slot, r.key, clock_wall_ms(), &key);

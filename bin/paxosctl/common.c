@@ -30,14 +30,14 @@ const struct opt common_options[] = {
 
 enum exit_code common_open(const struct paxosctl_options *c, struct store **out)
 {
-	return store_open_or_log(out, &c->store, STORE_SERVER_HERE);
+	return store_open_or_log(out, &c->store, STORE_DEFAULT_SERVER);
 }
 
 enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out)
 {
 	struct store_choice choice;
 	struct err err;
-	int r = store_options_choose(&choice, &c->store, STORE_SERVER_HERE, &err);
+	int r = store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, &err);
 
 	if (r == 0 && span_starts(span_str(choice.url), SPAN_LITERAL("http")))
 		r = store_open_servers(out, choice.url, c->store.timeout_ms, &err);
@@ -47,7 +47,7 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endp
 	if (r < 0)
 		log_error("%s", err.text);
 	else if (choice.cluster != 0)
-		endpoints_require(*out, choice.cluster);
+		endpoints_require_cluster(*out, choice.cluster);
 	store_choice_release(&choice);
 	return r < 0 ? store_open_exit(r) : EXIT_YES;
 }
@@ -121,12 +121,13 @@ void common_table_row(struct row *row, const struct paxosctl_options *c, struct 
 	row_open(row, out, row_form(c) | ROW_TABLE);
 }
 
-int common_look(struct data_directory *folder, const char *dir, struct err *err)
+int common_inspect_directory(struct data_directory *directory, const char *dir, struct err *err)
 {
 	uint64_t until_ms = clock_now_ms() + BUSY_MS;
-	int r = data_directory_look(folder, dir, err);
+	int r = data_directory_inspect(directory, dir, err);
 
-	for (; r == -EBUSY && clock_now_ms() < until_ms; r = data_directory_look(folder, dir, err))
+	for (; r == -EBUSY && clock_now_ms() < until_ms;
+	     r = data_directory_inspect(directory, dir, err))
 		clock_pause(BUSY_STEP_MS);
 	return r;
 }

@@ -41,7 +41,7 @@ struct paxosctl_options {
 /* Where no store is named it is the daemon of this host, for paxosctl is its client. */
 #define COMMON_DEFAULTS \
 	{ \
-		.store = {.timeout_ms = 5000, .standard = STORE_SERVER_HERE } \
+		.store = {.timeout_ms = 5000, .standard = STORE_DEFAULT_SERVER } \
 	}
 
 /* Of verbs that have no other options; a process runs one verb, so they can share a config. */
@@ -75,7 +75,7 @@ void common_row(struct row *row, const struct paxosctl_options *c, struct out *o
 /* Like common_row, for a row of a table: see ROW_TABLE. */
 void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out);
 
-/* As data_directory_look; a member that was just killed still has its folder for a moment. */
-int common_look(struct data_directory *folder, const char *dir, struct err *err);
+/* As data_directory_inspect; a member that was just killed still has its folder for a moment. */
+int common_inspect_directory(struct data_directory *directory, const char *dir, struct err *err);
 
 #endif

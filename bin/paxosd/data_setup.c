@@ -161,7 +161,7 @@ static int open_directory(struct data_setup *h, const struct settings *settings,
 	struct data_directory_identity identity = { .cluster = settings->cluster,
 						    .member = settings->self,
 						    .protocol = settings->config->protocol };
-	int r = data_directory_look(&h->directory, settings->data, err);
+	int r = data_directory_inspect(&h->directory, settings->data, err);
 
 	if (r == 0 && !matches_cluster_option(h, settings)) {
 		r = reject_cluster_option(settings, err);

@@ -132,10 +132,10 @@ static int query_members(struct join *out, const struct settings *settings,
 					  .answer = &api__member_list_response__descriptor,
 					  .kind = ETCD_READ,
 					  .arena = &arena };
-		struct endpoints_answer answer;
+		struct endpoints_response answer;
 		int r = -EHOSTUNREACH;
 
-		if (endpoints_ask(cluster, &call, &answer, err) == STORE_DONE)
+		if (endpoints_request(cluster, &call, &answer, err) == STORE_DONE)
 			r = read_response(out, settings,
 					  (const Api__MemberListResponse *)answer.message, err);
 		else

@@ -104,7 +104,7 @@ static bool is_proven(void *arg, uint64_t peer)
 {
 	const struct member_context *m = arg;
 
-	return peer_is_proven(m->peers, peer);
+	return peer_is_authenticated(m->peers, peer);
 }
 
 static void on_trouble(void *arg, uint64_t peer, const char *what)
@@ -285,7 +285,7 @@ static void check_members(void *arg)
 	struct replica_status status;
 	char epoch[NUM_TEXT_BYTES];
 
-	if (!data_directory_is_there(&m->data.directory, m->settings->data))
+	if (!data_directory_is_unchanged(&m->data.directory, m->settings->data))
 		on_failure(m, "its data folder was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
@@ -369,7 +369,7 @@ static int open_replica(struct member_context *m, struct err *err)
 		advertise_urls(m->settings, self, urls);
 	r = replica_open(&m->replica, &config, err);
 	if (r == 0 && !m->data.directory.has_log)
-		r = data_directory_note_log(&m->data.directory, m->settings->data, err);
+		r = data_directory_mark_log_created(&m->data.directory, m->settings->data, err);
 	return r;
 }
 
@@ -467,7 +467,7 @@ static int open_all(struct member_context *m, struct err *err)
 	r = open_replica(m, err);
 	if (r < 0)
 		return r;
-	if (!data_directory_is_there(&m->data.directory, m->settings->data))
+	if (!data_directory_is_unchanged(&m->data.directory, m->settings->data))
 		on_failure(m, "its data folder was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);

@@ -380,7 +380,7 @@ static enum exit_code map_all(struct map_context *m)
 	m->timer = loop_timer_new(loop, show_progress, m);
 	if (isatty(STDERR_FILENO) && !isatty(STDOUT_FILENO))
 		loop_timer_set(m->timer, loop_now_ms(loop) + SHOW_MS);
-	log_typed_input();
+	log_if_stdin_is_terminal();
 	m->input = stdin_reader_new(loop, on_input, m);
 	stdin_reader_request(m->input, READ_BYTES);
 	(void)loop_run(loop);

@@ -166,7 +166,7 @@ static enum exit_code read_plan(const char *path, struct buf *out)
 	int r;
 
 	if (strcmp(path, "-") == 0)
-		log_typed_input();
+		log_if_stdin_is_terminal();
 	r = file_read(path, &text, &err);
 	if (r == 0)
 		r = txn_plan_read(&plan, buf_span(&text), &arena, &err);
@@ -221,7 +221,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 	for (size_t i = 2; i < operands.count; i++)
 		buf_addf(&work, "%s%s", operands.items[i], i + 1 < operands.count ? " " : "\n");
 	if (operands.count == 2)
-		log_typed_input();
+		log_if_stdin_is_terminal();
 	if (operands.count == 2 && file_read("-", &work, &err) < 0) {
 		log_error("standard input: %s", err.text);
 		code = EXIT_IO;

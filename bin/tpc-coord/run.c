@@ -90,7 +90,7 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 
 	buf_init(&ctx->text, TXN_PLAN_BYTES);
 	if (strcmp(path, "-") == 0)
-		log_typed_input();
+		log_if_stdin_is_terminal();
 	r = file_read(path, &ctx->text, &err);
 	if (r == 0)
 		r = txn_plan_read(&ctx->plan, buf_span(&ctx->text), &ctx->arena, &err);

@@ -115,7 +115,7 @@ static enum kv_error check_right(struct api_call *call)
 	if (right == API_FOR_ALL)
 		return KV_OK;
 	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		if (call->api->config.needs_passwords && !http_is_from_here(call->request))
+		if (call->api->config.needs_passwords && !http_is_local_peer(call->request))
 			return KV_ERR_PERMISSION_DENIED;
 		call->request->is_anonymous = false;
 		return KV_OK;

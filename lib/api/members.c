@@ -71,7 +71,7 @@ static Api__Member *member(struct arena *arena, const struct cluster_member *fro
 
 static Api__Member **all_members(struct api_call *call, size_t *count_out)
 {
-	bool is_from_here = http_is_from_here(call->request);
+	bool is_from_here = http_is_local_peer(call->request);
 	struct api *api = call->api;
 	Api__Member **list;
 	struct replica_status status;

@@ -319,6 +319,6 @@ void api_range_close(struct api *api)
 {
 	assert(api->cursors.oldest == NULL);
 	assert(api->blocked_cursors.oldest == NULL);
-	loop_forget_hook(api->loop, before_sleep, api);
+	loop_remove_hook(api->loop, before_sleep, api);
 	loop_timer_free(api->resume_timer);
 }

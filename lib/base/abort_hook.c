@@ -16,7 +16,7 @@ void abort_hook_set(void (*say)(void *arg), void *arg)
 	last_arg = arg;
 }
 
-void abort_hook_say(void)
+void abort_hook_run(void)
 {
 	void (*say)(void *arg) = last_say;
 

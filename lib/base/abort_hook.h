@@ -11,6 +11,6 @@
 void abort_hook_set(void (*say)(void *arg), void *arg);
 
 /* For base/assert alone. Does it once, also where it fails itself. */
-void abort_hook_say(void);
+void abort_hook_run(void);
 
 #endif

@@ -24,7 +24,7 @@ struct arena_block {
 	alignas(max_align_t) char bytes[];
 };
 
-static void add_block(struct arena *a, size_t size)
+static void arena_add_block(struct arena *a, size_t size)
 {
 	struct arena_block *block;
 
@@ -46,7 +46,7 @@ void *arena_alloc(struct arena *a, size_t count, size_t size)
 	assert(wanted < SIZE_MAX / 2);
 	wanted = (wanted + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
 	if (a->newest == NULL || wanted > a->newest->size - a->used)
-		add_block(a, wanted);
+		arena_add_block(a, wanted);
 	piece = a->newest->bytes + a->used;
 	a->used += wanted;
 	assert(a->used <= a->newest->size);

@@ -16,6 +16,6 @@ void assert_failed(const char *condition, const char *file, int line, const char
 {
 	dprintf(STDERR_FILENO, "%s:%d: %s: assertion failed: %s\n", file, line, function,
 		condition);
-	abort_hook_say();
+	abort_hook_run();
 	_exit(EXIT_INTERNAL);
 }

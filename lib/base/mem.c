@@ -33,14 +33,14 @@ static _Noreturn void mem_exhausted(size_t size)
 	_exit(EXIT_IO);
 }
 
-static bool test_says_fail(void)
+static bool should_inject_failure(void)
 {
 	return test_fail_after != 0 && --test_fail_after == 0;
 }
 
 void *mem_alloc(size_t size)
 {
-	void *memory = test_says_fail() ? NULL : malloc(size == 0 ? 1 : size);
+	void *memory = should_inject_failure() ? NULL : malloc(size == 0 ? 1 : size);
 
 	if (memory == NULL)
 		mem_exhausted(size);
@@ -53,7 +53,7 @@ void *mem_zalloc(size_t count, size_t size)
 
 	if (count == 0 || size == 0)
 		count = size = 1;
-	memory = test_says_fail() ? NULL : calloc(count, size);
+	memory = should_inject_failure() ? NULL : calloc(count, size);
 	if (memory == NULL)
 		mem_exhausted(count);
 	return memory;
@@ -66,7 +66,7 @@ void *mem_resize(void *old, size_t count, size_t size)
 
 	if (__builtin_mul_overflow(count, size, &total))
 		mem_exhausted(count);
-	memory = test_says_fail() ? NULL : realloc(old, total == 0 ? 1 : total);
+	memory = should_inject_failure() ? NULL : realloc(old, total == 0 ? 1 : total);
 	if (memory == NULL)
 		mem_exhausted(total);
 	return memory;
@@ -84,7 +84,8 @@ void *mem_alloc_aligned(size_t alignment, size_t size)
 
 	assert(alignment >= sizeof(void *));
 	assert((alignment & (alignment - 1)) == 0);
-	if (test_says_fail() || posix_memalign(&memory, alignment, size == 0 ? 1 : size) != 0)
+	if (should_inject_failure() ||
+	    posix_memalign(&memory, alignment, size == 0 ? 1 : size) != 0)
 		mem_exhausted(size);
 	return memory;
 }
@@ -124,7 +125,7 @@ char *mem_copy(const void *bytes, size_t size)
 	return copy;
 }
 
-void mem_forget(void *bytes, size_t size)
+void mem_discard_pages(void *bytes, size_t size)
 {
 	uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), start = (uintptr_t)bytes;
 	uintptr_t first = (start + page - 1) / page * page, end = (start + size) / page * page;

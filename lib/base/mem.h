@@ -56,7 +56,7 @@ char *mem_copy(const void *bytes, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));
 
 /* Bytes of a large piece that nobody will read again: the system may have their pages back now. */
-void mem_forget(void *bytes, size_t size);
+void mem_discard_pages(void *bytes, size_t size);
 
 /* NULL is fine. */
 void mem_free(void *memory);

@@ -38,7 +38,7 @@ const char *path_name(const char *path)
 	return slash == NULL ? path : slash + 1;
 }
 
-struct span path_plain(const char *path)
+struct span path_strip_dot(const char *path)
 {
 	struct span name = span_str(path);
 

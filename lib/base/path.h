@@ -21,7 +21,7 @@ char *path_dir(const char *path);
 const char *path_name(const char *path);
 
 /* Without "./" at the front: "./a" and "a" are the same file. A view of path. */
-struct span path_plain(const char *path);
+struct span path_strip_dot(const char *path);
 
 /* Whether a name from outside stays below the folder that it starts at, and is written plainly. */
 bool path_is_inside(struct span name);

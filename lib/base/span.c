@@ -54,16 +54,16 @@ size_t span_find(struct span s, char c)
 	return found == NULL ? s.len : (size_t)(found - s.data);
 }
 
-static bool is_blank(char c)
+static bool is_space(char c)
 {
 	return c == ' ' || c == '\t' || c == '\r';
 }
 
 struct span span_trim(struct span s)
 {
-	while (s.len > 0 && is_blank(s.data[s.len - 1]))
+	while (s.len > 0 && is_space(s.data[s.len - 1]))
 		s.len--;
-	while (s.len > 0 && is_blank(s.data[0]))
+	while (s.len > 0 && is_space(s.data[0]))
 		s = span_from(s, 1);
 	return s;
 }
@@ -85,9 +85,9 @@ bool span_word(struct span *rest, struct span *word_out)
 	struct span s = *rest;
 	size_t len = 0;
 
-	while (s.len > 0 && is_blank(s.data[0]))
+	while (s.len > 0 && is_space(s.data[0]))
 		s = span_from(s, 1);
-	while (len < s.len && !is_blank(s.data[len]))
+	while (len < s.len && !is_space(s.data[len]))
 		len++;
 	if (len == 0)
 		return false;

@@ -50,7 +50,7 @@ bool utf8_is_valid(struct span text)
 	return length > 0;
 }
 
-struct span utf8_without_mark(struct span text)
+struct span utf8_skip_bom(struct span text)
 {
 	return span_from(text, span_starts(text, SPAN_LITERAL("\xef\xbb\xbf")) ? 3 : 0);
 }

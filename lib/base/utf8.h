@@ -17,7 +17,7 @@ bool utf8_is_valid(struct span text);
 size_t utf8_length(struct span text);
 
 /* The text behind a byte order mark, which editors on Windows put before the first line. */
-struct span utf8_without_mark(struct span text);
+struct span utf8_skip_bom(struct span text);
 
 /* Whether a text that is ASCII at its start is UTF-16, as PowerShell writes files. */
 bool utf8_is_utf16(struct span text);

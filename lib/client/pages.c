@@ -22,7 +22,7 @@ struct pages pages_of(struct kv_range range)
 }
 
 /* The range goes on with the key behind the last one, which is that key and a zero byte. */
-static void go_on(struct pages *p, const struct kv_reply *reply)
+static void advance_range(struct pages *p, const struct kv_reply *reply)
 {
 	uint64_t bytes = 1, count = reply->item_count;
 
@@ -61,7 +61,7 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 	p->is_over = reply->item_count == 0 || !reply->results[0].has_more ||
 		     reply->item_count == p->range.limit;
 	if (!p->is_over)
-		go_on(p, reply);
+		advance_range(p, reply);
 	return STORE_DONE;
 }
 

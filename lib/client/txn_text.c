@@ -16,20 +16,20 @@
 #include "base/banned.h"
 
 /* A line on its way through the words. */
-struct reading {
+struct txn_parser {
 	struct txn_text *t;
 	struct span rest;
 	bool has_tabs, is_hex, is_else;
 	struct err *err;
 };
 
-static bool next_word(struct reading *r, struct span *out)
+static bool next_word(struct txn_parser *r, struct span *out)
 {
 	return r->has_tabs ? span_cut(&r->rest, '\t', out) : span_word(&r->rest, out);
 }
 
 /* Bytes that stay where they are until the release: a field is never longer than its text. */
-static int keep(struct reading *r, struct span field, struct span *out)
+static int reserve_bytes(struct txn_parser *r, struct span field, struct span *out)
 {
 	struct txn_text *t = r->t;
 	char *to = t->bytes + t->size;
@@ -51,30 +51,30 @@ static int keep(struct reading *r, struct span field, struct span *out)
 	return 0;
 }
 
-static int read_key(struct reading *r, struct span *out)
+static int read_key(struct txn_parser *r, struct span *out)
 {
 	struct span word;
 
 	if (!next_word(r, &word) || word.len == 0)
 		return err_set(r->err, -EBADMSG, "a key is missing");
-	return keep(r, word, out);
+	return reserve_bytes(r, word, out);
 }
 
 /* All that is left of the line. */
-static int read_rest(struct reading *r, struct span *out)
+static int read_rest(struct txn_parser *r, struct span *out)
 {
-	return keep(r, r->has_tabs ? r->rest : span_trim(r->rest), out);
+	return reserve_bytes(r, r->has_tabs ? r->rest : span_trim(r->rest), out);
 }
 
 /* A key with nothing behind it. */
-static int read_last_key(struct reading *r, struct span *out)
+static int read_last_key(struct txn_parser *r, struct span *out)
 {
 	int error = read_rest(r, out);
 
 	return error == 0 && out->len == 0 ? err_set(r->err, -EBADMSG, "a key is missing") : error;
 }
 
-static int read_operator(struct reading *r, enum kv_compare_result *out)
+static int read_operator(struct txn_parser *r, enum kv_compare_result *out)
 {
 	static const char *const names[] = {
 		[KV_COMPARE_EQUAL] = "=",
@@ -93,7 +93,7 @@ static int read_operator(struct reading *r, enum kv_compare_result *out)
 	return err_set(r->err, -EBADMSG, "behind the key stands one of = != < >");
 }
 
-static int read_compared(struct reading *r, struct kv_compare *compare)
+static int read_compared(struct txn_parser *r, struct kv_compare *compare)
 {
 	uint64_t number;
 	int error = read_operator(r, &compare->result);
@@ -109,7 +109,7 @@ static int read_compared(struct reading *r, struct kv_compare *compare)
 	return 0;
 }
 
-static int read_condition(struct reading *r)
+static int read_condition(struct txn_parser *r)
 {
 	static const struct {
 		const char *name;
@@ -151,7 +151,7 @@ static int read_condition(struct reading *r)
 	return error;
 }
 
-static int read_operation(struct reading *r, struct span word)
+static int read_operation(struct txn_parser *r, struct span word)
 {
 	bool is_prefix = span_ends(word, SPAN_LITERAL("-prefix"));
 	struct kv_op op = { 0 };
@@ -191,7 +191,7 @@ static int read_operation(struct reading *r, struct span word)
 	return error;
 }
 
-static int read_line(struct reading *r, struct span line)
+static int read_line(struct txn_parser *r, struct span line)
 {
 	struct span word;
 
@@ -214,7 +214,7 @@ static int read_line(struct reading *r, struct span line)
 
 int txn_text_read(struct txn_text *t, struct span text, bool is_hex, struct err *err)
 {
-	struct reading r = { .t = t, .is_hex = is_hex, .err = err };
+	struct txn_parser r = { .t = t, .is_hex = is_hex, .err = err };
 	struct span rest = text, line;
 	unsigned number = 0;
 	int error = 0;

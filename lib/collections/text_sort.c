@@ -63,7 +63,7 @@ static void add_range(struct sorter *s, struct range r)
 	s->waiting[s->waiting_count++] = r;
 }
 
-static void deal_out(struct sorter *s, struct range r)
+static void distribute(struct sorter *s, struct range r)
 {
 	const char *texts = r.texts + count_common_bytes(r);
 	uint32_t ends[UINT8_MAX + 1] = { 0 }, sum = 0;
@@ -89,7 +89,7 @@ void text_sort(const char *texts, uint32_t *places, uint32_t count)
 
 	add_range(&s, (struct range){ places, count, texts });
 	while (s.waiting_count > 0)
-		deal_out(&s, s.waiting[--s.waiting_count]);
+		distribute(&s, s.waiting[--s.waiting_count]);
 	mem_free(s.waiting);
 	mem_free(s.spare);
 }

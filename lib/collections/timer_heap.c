@@ -8,47 +8,47 @@
 
 #include "base/banned.h"
 
-static void put(struct timer_heap *all, size_t place, struct deadline *d)
+static void put(struct timer_heap *all, size_t position, struct deadline *d)
 {
-	all->heap[place - 1] = d;
-	d->place = (uint32_t)place;
+	all->heap[position - 1] = d;
+	d->position = (uint32_t)position;
 }
 
 static void move_up(struct timer_heap *all, struct deadline *d)
 {
-	size_t place = d->place;
+	size_t position = d->position;
 
-	while (place > 1 && all->heap[place / 2 - 1]->at > d->at) {
-		put(all, place, all->heap[place / 2 - 1]);
-		place /= 2;
+	while (position > 1 && all->heap[position / 2 - 1]->at > d->at) {
+		put(all, position, all->heap[position / 2 - 1]);
+		position /= 2;
 	}
-	put(all, place, d);
+	put(all, position, d);
 }
 
 static void move_down(struct timer_heap *all, struct deadline *d)
 {
-	size_t place = d->place, child;
+	size_t position = d->position, child;
 
-	while ((child = place * 2) <= all->count) {
+	while ((child = position * 2) <= all->count) {
 		if (child < all->count && all->heap[child]->at < all->heap[child - 1]->at)
 			child++;
 		if (all->heap[child - 1]->at >= d->at)
 			break;
-		put(all, place, all->heap[child - 1]);
-		place = child;
+		put(all, position, all->heap[child - 1]);
+		position = child;
 	}
-	put(all, place, d);
+	put(all, position, d);
 }
 
 static void remove_from(struct timer_heap *all, struct deadline *d)
 {
 	struct deadline *last = all->heap[--all->count];
-	size_t place = d->place;
+	size_t position = d->position;
 
-	d->place = 0;
+	d->position = 0;
 	if (last == d)
 		return;
-	put(all, place, last);
+	put(all, position, last);
 	move_up(all, last);
 	move_down(all, last);
 }
@@ -56,12 +56,12 @@ static void remove_from(struct timer_heap *all, struct deadline *d)
 void timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at)
 {
 	if (at == UINT64_MAX) {
-		if (d->place != 0)
+		if (d->position != 0)
 			remove_from(all, d);
 		return;
 	}
 	d->at = at;
-	if (d->place == 0) {
+	if (d->position == 0) {
 		assert(all->count < UINT32_MAX);
 		all->heap = mem_room(all->heap, all->count, &all->cap, sizeof(all->heap[0]));
 		put(all, ++all->count, d);

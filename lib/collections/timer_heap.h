@@ -19,7 +19,7 @@
 /* All zero: it is off. It must not move while it is on. */
 struct deadline {
 	uint64_t at; /* read only, while it is on: see deadline_at */
-	uint32_t place; /* private: in the heap, from 1; 0: off */
+	uint32_t position; /* private: in the heap, from 1; 0: off */
 };
 
 /* All zero: none is on. */
@@ -32,7 +32,7 @@ struct timer_heap {
 /* UINT64_MAX: it is off. */
 static inline uint64_t deadline_at(const struct deadline *d)
 {
-	return d->place == 0 ? UINT64_MAX : d->at;
+	return d->position == 0 ? UINT64_MAX : d->at;
 }
 
 /* Moves it; UINT64_MAX switches it off. */

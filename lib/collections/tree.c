@@ -279,7 +279,7 @@ static int height(const struct tree_node *node)
 	return levels;
 }
 
-const char *tree_broken(const struct tree *t)
+const char *tree_validate(const struct tree *t)
 {
 	const struct tree_node *before = NULL;
 	size_t count = 0;

@@ -73,6 +73,6 @@ static inline struct span tree_key(const struct tree_node *node)
 }
 
 /* Test hook: NULL, or the name of the rule that the tree breaks. Looks at every node. */
-const char *tree_broken(const struct tree *t);
+const char *tree_validate(const struct tree *t);
 
 #endif

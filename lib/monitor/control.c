@@ -204,7 +204,7 @@ static int choose_path(struct control *c, struct err *err)
 	}
 	c->path = default_path(is_system, c->config.port);
 	if (!is_system)
-		return shared_file_make_folder(c->path, err);
+		return shared_file_make_parents(c->path, err);
 	if (mkdir(system_directory, 0755) < 0 && errno != EEXIST)
 		return err_wrap(err, err_set_errno(err, -errno), "cannot create %s",
 				system_directory);

@@ -16,7 +16,7 @@ enum {
 	PAUSE_MS = 200
 };
 
-struct place {
+struct listen_socket {
 	struct listener *listener;
 	struct loop_poll *poll;
 	int fd;
@@ -26,7 +26,7 @@ struct listener {
 	struct loop *loop;
 	listener_fn *on_connection;
 	void *arg;
-	struct place places[ADDRESS_LIST_MAX];
+	struct listen_socket places[ADDRESS_LIST_MAX];
 	size_t count;
 	struct loop_timer *pause;
 	bool is_short; /* of descriptors or memory, as was told */
@@ -54,7 +54,7 @@ static void pause_accepting(struct listener *l, int error)
 
 static void on_readable(void *arg, unsigned events)
 {
-	struct place *p = arg;
+	struct listen_socket *p = arg;
 	struct listener *l = p->listener;
 	struct address from;
 
@@ -75,11 +75,11 @@ static void on_readable(void *arg, unsigned events)
 
 int listener_adopt(struct listener *listener, int fd)
 {
-	struct place *p = &listener->places[listener->count];
+	struct listen_socket *p = &listener->places[listener->count];
 
 	if (listener->count == ADDRESS_LIST_MAX)
 		return -ENOSPC;
-	*p = (struct place){ .listener = listener, .fd = fd };
+	*p = (struct listen_socket){ .listener = listener, .fd = fd };
 	p->poll = loop_poll_new(listener->loop, fd, on_readable, p);
 	if (p->poll == NULL)
 		return -ENOSPC;

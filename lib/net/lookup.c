@@ -7,7 +7,7 @@
 
 #include "base/banned.h"
 
-struct question {
+struct lookup_job {
 	struct lookup found;
 	char *urls;
 	lookup_fn *on_found;
@@ -16,14 +16,14 @@ struct question {
 
 static void resolve(void *arg)
 {
-	struct question *q = arg;
+	struct lookup_job *q = arg;
 
 	q->found.result = address_resolve_urls(span_str(q->urls), &q->found.list, &q->found.err);
 }
 
 static void on_resolved(void *arg)
 {
-	struct question *q = arg;
+	struct lookup_job *q = arg;
 
 	q->on_found(q->arg, &q->found);
 	mem_free(q->urls);
@@ -32,7 +32,7 @@ static void on_resolved(void *arg)
 
 void lookup_begin(struct loop *loop, struct span urls, uint64_t id, lookup_fn *on_found, void *arg)
 {
-	struct question *q = mem_zalloc(1, sizeof(*q));
+	struct lookup_job *q = mem_zalloc(1, sizeof(*q));
 
 	q->found.id = id;
 	q->urls = mem_copy(urls.data, urls.len);

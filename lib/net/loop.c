@@ -21,7 +21,7 @@
 
 #include "base/banned.h"
 
-struct hook {
+struct sleep_hook {
 	loop_fn *call;
 	void *arg;
 };
@@ -29,7 +29,7 @@ struct hook {
 struct signal_watch {
 	uv_signal_t handle;
 	struct loop *loop;
-	struct hook hook;
+	struct sleep_hook hook;
 };
 
 struct loop {
@@ -40,7 +40,7 @@ struct loop {
 	bool is_time_old; /* the loop slept since now_ms was read */
 	bool is_stopping;
 	bool is_in_timers;
-	struct hook hooks[LOOP_HOOKS_MAX];
+	struct sleep_hook hooks[LOOP_HOOKS_MAX];
 	size_t hook_count;
 	struct signal_watch signals[LOOP_SIGNALS_MAX];
 	size_t signal_count;
@@ -54,7 +54,7 @@ struct loop {
 struct loop_timer {
 	struct deadline due; /* in milliseconds; it comes first: see run_timers */
 	struct loop *loop;
-	struct hook hook;
+	struct sleep_hook hook;
 };
 
 struct loop_poll {
@@ -185,10 +185,10 @@ static void after_events(uv_check_t *handle)
 void loop_before_sleep(struct loop *loop, loop_fn *hook, void *arg)
 {
 	assert(loop->hook_count < LOOP_HOOKS_MAX);
-	loop->hooks[loop->hook_count++] = (struct hook){ hook, arg };
+	loop->hooks[loop->hook_count++] = (struct sleep_hook){ hook, arg };
 }
 
-void loop_forget_hook(struct loop *loop, loop_fn *hook, void *arg)
+void loop_remove_hook(struct loop *loop, loop_fn *hook, void *arg)
 {
 	size_t kept = 0;
 
@@ -275,7 +275,7 @@ void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg)
 	assert(loop->signal_count < LOOP_SIGNALS_MAX);
 	loop->signal_count++;
 	watch->loop = loop;
-	watch->hook = (struct hook){ on_signal, arg };
+	watch->hook = (struct sleep_hook){ on_signal, arg };
 	assert_done(uv_signal_init(&loop->uv, &watch->handle));
 	watch->handle.data = watch;
 	assert_done(uv_signal_start(&watch->handle, on_signal_arrival, number));

@@ -49,7 +49,7 @@ enum {
 	LOOP_HOOKS_MAX = 8
 };
 void loop_before_sleep(struct loop *loop, loop_fn *hook, void *arg);
-void loop_forget_hook(struct loop *loop, loop_fn *hook, void *arg);
+void loop_remove_hook(struct loop *loop, loop_fn *hook, void *arg);
 
 /* One absolute deadline, off at first. Suspended time counts. */
 struct loop_timer *loop_timer_new(struct loop *loop, loop_fn *on_time, void *arg);

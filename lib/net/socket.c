@@ -136,7 +136,7 @@ static struct in6_addr host_of(const struct sockaddr_storage *address)
 	return host;
 }
 
-bool socket_is_from_here(int fd)
+bool socket_is_local_peer(int fd)
 {
 	struct sockaddr_storage own, other;
 	socklen_t own_size = sizeof(own), other_size = sizeof(other);

@@ -37,7 +37,7 @@ bool socket_is_connected(int fd);
 int socket_error(int fd);
 
 /* Whether the other end is on this host: it has a loopback address, or the same as this one. */
-bool socket_is_from_here(int fd);
+bool socket_is_local_peer(int fd);
 
 /* Where the other end has found this host; false if it is gone. */
 bool socket_own_address(int fd, struct address *out);

@@ -65,7 +65,7 @@ enum {
 };
 
 /* What the kernel says of a datagram. */
-static void read_notes(struct msghdr *message, int index, struct udp_batch *out)
+static void read_control_messages(struct msghdr *message, int index, struct udp_batch *out)
 {
 	struct timespec at;
 
@@ -109,7 +109,7 @@ int udp_receive(int fd, struct udp_batch *out)
 
 		out->from[i].size = (uint16_t)messages[i].msg_hdr.msg_namelen;
 		out->from[i].is_reserved = false;
-		read_notes(&messages[i].msg_hdr, i, out);
+		read_control_messages(&messages[i].msg_hdr, i, out);
 		/* An empty one stands for what was left out, so that 0 always means none. */
 		out->datagrams[i] = span_of(out->bytes[i], is_cut ? 0 : messages[i].msg_len);
 	}

@@ -20,7 +20,7 @@
 
 static uint64_t test_fail_after;
 
-static bool test_says_fail(void)
+static bool should_inject_failure(void)
 {
 	return test_fail_after != 0 && --test_fail_after == 0;
 }
@@ -121,7 +121,7 @@ int fd_write(int fd, struct span bytes)
 	while (bytes.len > 0) {
 		ssize_t n;
 
-		if (test_says_fail())
+		if (should_inject_failure())
 			return -ENOSPC;
 		n = write(fd, bytes.data, bytes.len);
 		if (n >= 0)
@@ -145,14 +145,14 @@ int64_t fd_write_some(int fd, struct span bytes)
 
 int fd_sync(int fd)
 {
-	if (test_says_fail())
+	if (should_inject_failure())
 		return -ENOSPC;
 	return fsync(fd) < 0 ? -errno : 0;
 }
 
 int fd_sync_data(int fd)
 {
-	if (test_says_fail())
+	if (should_inject_failure())
 		return -ENOSPC;
 	return fdatasync(fd) < 0 ? -errno : 0;
 }
@@ -210,7 +210,7 @@ int fd_write_at(int fd, struct span bytes, uint64_t offset)
 	while (bytes.len > 0) {
 		ssize_t n;
 
-		if (test_says_fail())
+		if (should_inject_failure())
 			return -ENOSPC;
 		n = pwrite(fd, bytes.data, bytes.len, (off_t)offset);
 		if (n < 0 && errno == EINTR)
@@ -243,7 +243,7 @@ int fd_write_pieces_at(int fd, struct iovec *pieces, size_t count, uint64_t offs
 	while (count > 0) {
 		ssize_t n;
 
-		if (test_says_fail())
+		if (should_inject_failure())
 			return -ENOSPC;
 		n = pwritev(fd, pieces, count < IOV_MAX ? (int)count : IOV_MAX, (off_t)offset);
 		if (n < 0 && errno == EINTR)

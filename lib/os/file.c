@@ -197,7 +197,7 @@ int file_replace_open_secret(struct file_replace *f, const char *path, struct er
 }
 
 /* Gives an unnamed file a name; rename can replace a target, linkat cannot. */
-static int name_it(struct file_replace *f)
+static int link_temp_file(struct file_replace *f)
 {
 	char proc[64];
 	int r = f->temp != NULL ? 0 : -EEXIST;
@@ -229,7 +229,7 @@ int file_replace_commit(struct file_replace *f, struct err *err)
 	/* No signal between the name and the rename, so that Ctrl-C leaves no temporary name. */
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &old);
-	r = name_it(f);
+	r = link_temp_file(f);
 	if (r == 0 && renameat(f->dir_fd, path_name(f->temp), f->dir_fd, f->name) < 0)
 		r = -errno;
 	if (r == 0) {

@@ -39,7 +39,7 @@ static size_t bounded(int printed, size_t room)
 	return (size_t)printed < room ? (size_t)printed : room - 1;
 }
 
-static void put(const char *line, size_t size)
+static void write_line(const char *line, size_t size)
 {
 	if (fd_write(STDERR_FILENO, span_of(line, size)) < 0)
 		return; /* stderr is the last resort: there is nobody to tell */
@@ -48,7 +48,7 @@ static void put(const char *line, size_t size)
 static void erase_progress(void)
 {
 	if (progress_is_shown)
-		put("\r\033[K", 4);
+		write_line("\r\033[K", 4);
 	progress_is_shown = false;
 }
 
@@ -94,7 +94,7 @@ __attribute__((format(printf, 2, 0))) static void say(const char *prefix, const 
 	if (!is_progress)
 		line[size++] = '\n';
 	progress_is_shown = is_progress;
-	put(line, size);
+	write_line(line, size);
 	pthread_mutex_unlock(&log_lock);
 }
 
@@ -116,7 +116,7 @@ void log_warning(const char *format, ...)
 	va_end(args);
 }
 
-void log_typed_input(void)
+void log_if_stdin_is_terminal(void)
 {
 	if (isatty(STDIN_FILENO))
 		log_warning("reading what is typed here; Ctrl-D ends it");

@@ -25,7 +25,7 @@ void log_warning(const char *format, ...) __attribute__((format(printf, 1, 2)));
  * For who is about to read standard input: where that is a terminal, says so, since the tool would
  * seem to hang.
  */
-void log_typed_input(void);
+void log_if_stdin_is_terminal(void);
 
 /*
  * A line that may be drawn over: progress. It is cut to the width of the terminal, and erased by

@@ -36,7 +36,7 @@ struct thread_pool {
 	bool *finished;
 	uint64_t submitted, taken, delivered;
 	uint64_t awaited; /* the job whose end wakes the caller */
-	uint64_t ahead; /* the next one for thread_pool_ahead */
+	uint64_t ahead; /* the next one for thread_pool_peek_ahead */
 	pthread_mutex_t lock;
 	pthread_cond_t work_there, awaited_finished;
 	struct worker *workers;
@@ -113,7 +113,7 @@ static void finish(struct thread_pool *p, uint64_t position)
 		pthread_cond_signal(&p->awaited_finished);
 }
 
-void *thread_pool_another(struct thread_pool *p)
+void *thread_pool_try_next(struct thread_pool *p)
 {
 	void *job = NULL;
 
@@ -127,7 +127,7 @@ void *thread_pool_another(struct thread_pool *p)
 	return job;
 }
 
-const void *thread_pool_ahead(struct thread_pool *p, size_t distance)
+const void *thread_pool_peek_ahead(struct thread_pool *p, size_t distance)
 {
 	const void *job = NULL;
 

@@ -67,7 +67,7 @@ void thread_pool_submit(struct thread_pool *p);
  * For work that does several jobs together, on its thread: another job where one waits, else NULL;
  * and a job that is finished, before work returns.
  */
-void *thread_pool_another(struct thread_pool *p);
+void *thread_pool_try_next(struct thread_pool *p);
 void thread_pool_finish(struct thread_pool *p, void *job);
 
 /*
@@ -75,7 +75,7 @@ void thread_pool_finish(struct thread_pool *p, void *job);
  * their order, or NULL where there is none among the next `distance`. Another thread may begin with
  * it at any time, but `done` does not see it before the caller has finished its own.
  */
-const void *thread_pool_ahead(struct thread_pool *p, size_t distance);
+const void *thread_pool_peek_ahead(struct thread_pool *p, size_t distance);
 
 /* Waits for all that were submitted and delivers them. */
 void thread_pool_drain(struct thread_pool *p);

@@ -278,7 +278,7 @@ void child_loop_free(struct child_loop *l)
 {
 	if (l == NULL)
 		return;
-	loop_forget_hook(l->loop, free_finished, l);
+	loop_remove_hook(l->loop, free_finished, l);
 	free_finished(l);
 	while (l->tasks != NULL)
 		free_task(l->tasks);

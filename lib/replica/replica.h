@@ -65,7 +65,7 @@ struct replica_config {
 	replica_send_fn *send;
 	/* In which time a member answers, as far as known (peer_answer_ms); NULL: at once */
 	uint64_t (*answer_ms)(void *arg, uint64_t peer);
-	/* Whether a member has proven its identity (peer_is_proven); NULL: all have */
+	/* Whether a member has proven its identity (peer_is_authenticated); NULL: all have */
 	bool (*is_proven)(void *arg, uint64_t peer);
 	void *send_arg; /* of both */
 	/* The disk failed, or the data is not to be trusted: end the process and say why. */

@@ -91,7 +91,7 @@ static int lock(struct data_directory *f, const char *dir, int flags, struct err
 	return 0;
 }
 
-static bool has(const char *dir, const char *name)
+static bool has_file(const char *dir, const char *name)
 {
 	char *path = path_join(span_str(dir), span_str(name));
 	struct stat st;
@@ -102,9 +102,9 @@ static bool has(const char *dir, const char *name)
 }
 
 /* Without a meta file: -ENOENT, and -EBADMSG where there is a log, for then it was lost. */
-static int judge_new(const char *dir, struct err *err)
+static int check_new_directory(const char *dir, struct err *err)
 {
-	return has(dir, "log") ? err_set(err, -EBADMSG, "its meta file is gone") : -ENOENT;
+	return has_file(dir, "log") ? err_set(err, -EBADMSG, "its meta file is gone") : -ENOENT;
 }
 
 /* Fills in what a new folder has. */
@@ -137,7 +137,7 @@ static int compare(const struct data_directory *f, const struct data_directory_i
 }
 
 /* Openings count from 1: number 0 names the folder itself. */
-static uint64_t name_opening(const struct data_directory *f, uint64_t number)
+static uint64_t derive_boot_id(const struct data_directory *f, uint64_t number)
 {
 	return xxh64(span_of(&number, sizeof(number)), f->secret) | 1;
 }
@@ -154,7 +154,7 @@ int data_directory_open(struct data_directory *f, const char *dir,
 		r = lock(f, dir, O_CREAT, err);
 	if (r == 0) {
 		r = read_meta(f, dir, err);
-		r = r == -ENOENT ? judge_new(dir, err) : r;
+		r = r == -ENOENT ? check_new_directory(dir, err) : r;
 		if (r == -ENOENT) {
 			make_new(f, identity);
 			r = 0;
@@ -163,10 +163,10 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	if (r == 0)
 		r = compare(f, identity, err);
 	if (r == 0) {
-		f->incarnation = name_opening(f, 0);
+		f->incarnation = derive_boot_id(f, 0);
 		if (f->is_new || f->has_bad_copy || !identity->has_own_count) {
 			f->boots++;
-			f->boot = name_opening(f, f->boots);
+			f->boot = derive_boot_id(f, f->boots);
 			r = write_meta(f, dir, err);
 		}
 	}
@@ -177,7 +177,7 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	return 0;
 }
 
-int data_directory_note_log(struct data_directory *f, const char *dir, struct err *err)
+int data_directory_mark_log_created(struct data_directory *f, const char *dir, struct err *err)
 {
 	int r;
 
@@ -188,11 +188,11 @@ int data_directory_note_log(struct data_directory *f, const char *dir, struct er
 }
 
 /* What there is, or why it cannot be read. */
-static int look(struct data_directory *f, const char *dir, int r, struct err *err)
+static int inspect(struct data_directory *f, const char *dir, int r, struct err *err)
 {
 	if (r == 0) {
 		r = read_meta(f, dir, err);
-		r = r == -ENOENT ? judge_new(dir, err) : r;
+		r = r == -ENOENT ? check_new_directory(dir, err) : r;
 	}
 	if (r == -ENOENT && access(dir, F_OK) == 0)
 		err_set(err, r, "it is not of a member of paxosd");
@@ -200,25 +200,27 @@ static int look(struct data_directory *f, const char *dir, int r, struct err *er
 		data_directory_release(f);
 		return err_wrap(err, r, "cannot read the folder %s", dir);
 	}
-	f->incarnation = name_opening(f, 0);
+	f->incarnation = derive_boot_id(f, 0);
 	return 0;
 }
 
-int data_directory_look(struct data_directory *f, const char *dir, struct err *err)
+int data_directory_inspect(struct data_directory *f, const char *dir, struct err *err)
 {
 	*f = (struct data_directory){ .lock_fd = -1 };
 	/* Somebody may have taken the lock file for one that was left behind. */
-	return look(f, dir, lock(f, dir, has(dir, "meta") || has(dir, "log") ? O_CREAT : 0, err),
-		    err);
+	return inspect(
+		f, dir,
+		lock(f, dir, has_file(dir, "meta") || has_file(dir, "log") ? O_CREAT : 0, err),
+		err);
 }
 
 int data_directory_peek(struct data_directory *f, const char *dir, struct err *err)
 {
 	*f = (struct data_directory){ .lock_fd = -1 };
-	return look(f, dir, 0, err);
+	return inspect(f, dir, 0, err);
 }
 
-bool data_directory_is_there(const struct data_directory *f, const char *dir)
+bool data_directory_is_unchanged(const struct data_directory *f, const char *dir)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
 	bool is_there = fd_is_at(f->lock_fd, path);

@@ -49,14 +49,14 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	__attribute__((warn_unused_result));
 
 /* Notes that there is a log, before anything is promised. */
-int data_directory_note_log(struct data_directory *f, const char *dir, struct err *err)
+int data_directory_mark_log_created(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Opens a folder for looking: locks it, so that no member runs, and changes nothing but to make a
  * lock file that is missing. -ENOENT where there is no folder.
  */
-int data_directory_look(struct data_directory *f, const char *dir, struct err *err)
+int data_directory_inspect(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* The same without the lock, also while another process uses the folder. */
@@ -67,7 +67,7 @@ int data_directory_peek(struct data_directory *f, const char *dir, struct err *e
  * Whether the folder is still there and the same. Otherwise it was removed or replaced, and another
  * process may begin in its place.
  */
-bool data_directory_is_there(const struct data_directory *f, const char *dir);
+bool data_directory_is_unchanged(const struct data_directory *f, const char *dir);
 
 /* Gives the folder free. One that was never opened is fine if lock_fd is -1. */
 void data_directory_release(struct data_directory *f);

@@ -59,7 +59,7 @@ void liveness_lock_drop(const struct liveness_lock *l, uint64_t number)
 	(void)fcntl(l->fd, F_OFD_SETLK, &byte); /* of an open file; there may be none */
 }
 
-bool liveness_lock_is_over(const struct liveness_lock *l, uint64_t file, uint64_t number)
+bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_t number)
 {
 	struct flock byte = byte_of(number, F_RDLCK);
 
@@ -69,7 +69,7 @@ bool liveness_lock_is_over(const struct liveness_lock *l, uint64_t file, uint64_
 
 /* --- Waiting. */
 
-struct waiting {
+struct lock_waiter {
 	int fd, done; /* done: an eventfd */
 	struct flock byte;
 	bool is_taken;
@@ -78,7 +78,7 @@ struct waiting {
 static void *wait_for_byte(void *arg)
 {
 	const uint64_t one = 1;
-	struct waiting *w = arg;
+	struct lock_waiter *w = arg;
 
 	w->is_taken = fcntl(w->fd, F_OFD_SETLKW, &w->byte) == 0;
 	return fd_write(w->done, span_of(&one, sizeof(one))) < 0 ? w : NULL; /* nobody asks */
@@ -90,7 +90,7 @@ static void interrupt(int number)
 }
 
 /* SIGURG ends its wait; it is ignored elsewhere, and all other signals are for others. */
-static bool start_thread(pthread_t *out, struct waiting *w)
+static bool start_thread(pthread_t *out, struct lock_waiter *w)
 {
 	const struct sigaction action = { .sa_handler = interrupt };
 	sigset_t most, before;
@@ -116,7 +116,7 @@ static void end_thread(pthread_t thread, struct pollfd *done)
 }
 
 /* Waits for a lock, and has it or not when it returns. True: wake_fd can be read. */
-static bool wait_for(struct waiting *w, uint64_t timeout_ms, int wake_fd)
+static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 {
 	struct pollfd fds[] = { { .events = POLLIN }, { .fd = wake_fd, .events = POLLIN } };
 	pthread_t thread;
@@ -137,7 +137,7 @@ static bool wait_for(struct waiting *w, uint64_t timeout_ms, int wake_fd)
 bool liveness_lock_wait(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms,
 			int wake_fd)
 {
-	struct waiting w = { .fd = l->fd, .byte = byte_of(number, F_RDLCK) };
+	struct lock_waiter w = { .fd = l->fd, .byte = byte_of(number, F_RDLCK) };
 	bool is_woken = wait_for(&w, timeout_ms, wake_fd);
 
 	liveness_lock_drop(l, number);
@@ -146,7 +146,7 @@ bool liveness_lock_wait(const struct liveness_lock *l, uint64_t number, uint64_t
 
 int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
 {
-	struct waiting w = { .fd = l->fd, .byte = byte_of(number, F_WRLCK) };
+	struct lock_waiter w = { .fd = l->fd, .byte = byte_of(number, F_WRLCK) };
 	int r = liveness_lock_hold(l, number);
 
 	if (r != -EAGAIN && r != -EACCES)

@@ -30,7 +30,7 @@ int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, ui
 void liveness_lock_drop(const struct liveness_lock *l, uint64_t number);
 
 /* Whether the byte is free; false if that is not known. */
-bool liveness_lock_is_over(const struct liveness_lock *l, uint64_t file, uint64_t number);
+bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_t number);
 
 /*
  * Waits until the byte is free, or the time is over; may return earlier. Locks of other bytes wake

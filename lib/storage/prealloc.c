@@ -27,7 +27,7 @@ static bool has_free(const char *path, uint64_t bytes)
 	return statvfs(path, &fs) < 0 || (uint64_t)fs.f_bavail * fs.f_frsize >= bytes;
 }
 
-int prealloc_keep(const char *path, uint64_t bytes, struct err *err)
+int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 {
 	struct stat st;
 	int fd, r = 0;

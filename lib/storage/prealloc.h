@@ -14,7 +14,7 @@
  * -ENOSPC where the disk does not give them; 0 where there is no such file, or the file system
  * knows nothing of this.
  */
-int prealloc_keep(const char *path, uint64_t bytes, struct err *err)
+int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -36,7 +36,7 @@ enum {
 static const char *const texts[ROWS_SQL_COUNT] = {
 	[ROWS_SQL_READ] = "SELECT id, sum, bytes FROM log WHERE id BETWEEN ?1 AND ?2 ORDER BY id",
 	[ROWS_SQL_PUT] = "INSERT OR REPLACE INTO log VALUES (?1, ?2, ?3)",
-	[ROWS_SQL_DROP] = "DELETE FROM log WHERE id BETWEEN ?1 AND ?2",
+	[ROWS_SQL_DELETE] = "DELETE FROM log WHERE id BETWEEN ?1 AND ?2",
 	[ROWS_SQL_BEGIN] = "BEGIN",
 	[ROWS_SQL_BEGIN_WRITE] = "BEGIN IMMEDIATE",
 	[ROWS_SQL_COMMIT] = "COMMIT",
@@ -175,7 +175,7 @@ static int check_names(struct rows *rows, struct err *err)
 	int r = 0;
 
 	if (now_ms >= rows->checked_ms + NAMES_MS)
-		r = unlink_check_check(&rows->names, err);
+		r = unlink_check_verify(&rows->names, err);
 	if (r < 0)
 		rows->checked_ms = 0; /* from now on nothing else comes of it */
 	else if (now_ms >= rows->checked_ms + NAMES_MS)
@@ -185,16 +185,16 @@ static int check_names(struct rows *rows, struct err *err)
 
 int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 {
-	bool is_loose = mode == ROWS_WRITE_LOOSELY;
-	int r = is_loose ? wait_turn(rows, err) : 0;
+	bool is_unsynced = mode == ROWS_WRITE_NO_SYNC;
+	int r = is_unsynced ? wait_turn(rows, err) : 0;
 
 	assert(!rows->is_open);
 	/* It cannot be changed inside of a transaction, and is FULL at first. */
-	if (r == 0 && mode != ROWS_READ && is_loose != rows->is_loose) {
-		r = rows_execute(rows,
-				 is_loose ? "PRAGMA synchronous=NORMAL" : "PRAGMA synchronous=FULL",
-				 err);
-		rows->is_loose = is_loose;
+	if (r == 0 && mode != ROWS_READ && is_unsynced != rows->is_unsynced) {
+		r = rows_execute(
+			rows, is_unsynced ? "PRAGMA synchronous=NORMAL" : "PRAGMA synchronous=FULL",
+			err);
+		rows->is_unsynced = is_unsynced;
 	}
 	if (r == 0)
 		r = run(rows, mode == ROWS_READ ? ROWS_SQL_BEGIN : ROWS_SQL_BEGIN_WRITE, err);
@@ -230,19 +230,19 @@ int rows_commit(struct rows *rows, struct err *err)
 	return 0;
 }
 
-bool rows_is_loose(const struct rows *rows)
+bool rows_is_unsynced(const struct rows *rows)
 {
-	return rows->is_loose;
+	return rows->is_unsynced;
 }
 
-int rows_note_fd(const struct rows *rows)
+int rows_marker_fd(const struct rows *rows)
 {
 	return rows->turn.fd;
 }
 
-int rows_have_space(struct rows *rows, uint64_t bytes, struct err *err)
+int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
 {
-	return prealloc_keep(rows->wal_path, bytes, err);
+	return prealloc_reserve(rows->wal_path, bytes, err);
 }
 
 /* --- Rows. SQLite has sums for its log, but looks at them only when it recovers it. */
@@ -304,10 +304,10 @@ int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
 	return finish(rows, s, err);
 }
 
-int rows_drop(struct rows *rows, int64_t first, int64_t last, struct err *err)
+int rows_delete(struct rows *rows, int64_t first, int64_t last, struct err *err)
 {
 	sqlite3_stmt *s = NULL;
-	int r = prepare(rows, ROWS_SQL_DROP, first, &s, err);
+	int r = prepare(rows, ROWS_SQL_DELETE, first, &s, err);
 
 	if (r < 0)
 		return r;

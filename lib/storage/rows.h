@@ -36,7 +36,7 @@ void rows_free(struct rows *rows); /* NULL is fine */
 enum rows_mode {
 	ROWS_READ,
 	ROWS_WRITE, /* what is committed is on disk, and all that came before it */
-	ROWS_WRITE_LOOSELY /* a power cut may take the last ones back; no call can */
+	ROWS_WRITE_NO_SYNC /* a power cut may take the last ones back; no call can */
 };
 
 /*
@@ -50,19 +50,19 @@ void rows_end(struct rows *rows); /* takes back what was not committed */
 int rows_commit(struct rows *rows, struct err *err) __attribute__((warn_unused_result));
 
 /* Whether the last transaction to write was a loose one. */
-bool rows_is_loose(const struct rows *rows);
+bool rows_is_unsynced(const struct rows *rows);
 
 /*
  * The file beside the rows, for a few bytes about the last commit. They are written after it, so no
  * process reads them before it. -1: there is none.
  */
-int rows_note_fd(const struct rows *rows);
+int rows_marker_fd(const struct rows *rows);
 
 /*
  * Call it before a write that only adds so many bytes. -ENOSPC: what is left of the disk is kept
  * for writes that delete.
  */
-int rows_have_space(struct rows *rows, uint64_t bytes, struct err *err)
+int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Calls `each` with the rows from first to last, in order; it may not use them otherwise. */
@@ -76,7 +76,7 @@ int rows_get(struct rows *rows, int64_t id, struct buf *out, struct err *err)
 
 int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
 	__attribute__((warn_unused_result));
-int rows_drop(struct rows *rows, int64_t first, int64_t last, struct err *err)
+int rows_delete(struct rows *rows, int64_t first, int64_t last, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

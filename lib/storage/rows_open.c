@@ -64,7 +64,7 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 		r = err_set_errno(err, -errno); /* it is about a file that was lost */
 	if (r == 0)
 		r = rows_execute(rows, table, err);
-	return r < 0 ? r : shared_file_note(config->path, err);
+	return r < 0 ? r : shared_file_create_marker(config->path, err);
 }
 
 /* Whether something was committed before this file was opened. */
@@ -121,12 +121,13 @@ static int open_file(struct rows *rows, const struct rows_config *config, struct
 }
 
 /* The file by which processes show that they live; where it is not to be had SQLite does. */
-static void open_note(struct rows *rows, const char *path)
+static void open_marker(struct rows *rows, const char *path)
 {
-	int fd = shared_file_liveness(path);
+	int fd = shared_file_open_marker(path);
 
-	if (fd == -ENOENT && shared_file_note(path, NULL) == 0) /* the file alone was copied */
-		fd = shared_file_liveness(path);
+	if (fd == -ENOENT &&
+	    shared_file_create_marker(path, NULL) == 0) /* the file alone was copied */
+		fd = shared_file_open_marker(path);
 	liveness_lock_init(&rows->turn, fd);
 }
 
@@ -158,11 +159,11 @@ int rows_open(struct rows **out, const struct rows_config *config, struct err *e
 	rows = mem_zalloc(1, sizeof(*rows));
 	rows->inotify_fd = -1;
 	rows->timeout_ms = config->timeout_ms;
-	liveness_lock_init(&rows->turn, shared_file_liveness(config->path));
-	rows->wal_path = shared_file_beside(config->path, "-wal");
+	liveness_lock_init(&rows->turn, shared_file_open_marker(config->path));
+	rows->wal_path = shared_file_sibling_path(config->path, "-wal");
 	r = open_file(rows, config, err);
 	if (r == 0 && rows->turn.fd < 0)
-		open_note(rows, config->path);
+		open_marker(rows, config->path);
 	if (r < 0) {
 		rows_free(rows);
 		return r;

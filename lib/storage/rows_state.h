@@ -14,7 +14,7 @@
 enum rows_sql {
 	ROWS_SQL_READ,
 	ROWS_SQL_PUT,
-	ROWS_SQL_DROP,
+	ROWS_SQL_DELETE,
 	ROWS_SQL_BEGIN,
 	ROWS_SQL_BEGIN_WRITE,
 	ROWS_SQL_COMMIT,
@@ -32,7 +32,7 @@ struct rows {
 	uint64_t timeout_ms;
 	int inotify_fd; /* -1: none */
 	bool is_watched, is_open; /* is_open: a transaction */
-	bool is_loose; /* commits do not wait for the disk */
+	bool is_unsynced; /* commits do not wait for the disk */
 };
 
 /* SQLite's code as one of ours, and its text. */

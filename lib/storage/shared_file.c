@@ -29,7 +29,7 @@ enum {
 	LINKS_MAX = 40 /* as many as the kernel follows */
 };
 
-int shared_file_make_folder(const char *path, struct err *err)
+int shared_file_make_parents(const char *path, struct err *err)
 {
 	char *dir = path_dir(path);
 	int r = access(dir, F_OK) == 0 ? 0 : 1;
@@ -106,7 +106,7 @@ static char *follow_links(const char *path)
 	return at;
 }
 
-char *shared_file_beside(const char *path, const char *suffix)
+char *shared_file_sibling_path(const char *path, const char *suffix)
 {
 	struct buf beside = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 	char *file = follow_links(path);
@@ -116,9 +116,9 @@ char *shared_file_beside(const char *path, const char *suffix)
 	return buf_detach(&beside, NULL);
 }
 
-static char *note_of(const char *path)
+static char *marker_path(const char *path)
 {
-	return shared_file_beside(path, "-made");
+	return shared_file_sibling_path(path, "-made");
 }
 
 /* A folder that hands on its group, and lets it write, is one that the users of a group share. */
@@ -157,7 +157,7 @@ static void explain_missing_dir(const char *path, struct err *err)
 
 int shared_file_find(const char *path, bool may_replace, struct err *err)
 {
-	char *note = note_of(path);
+	char *note = marker_path(path);
 	struct safe_path at;
 	int r = safe_path_resolve(&at, path, err);
 
@@ -173,7 +173,7 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	if (r == 1) {
 		r = make_file(&at, err);
 		if (r == 0)
-			unlink_check_warn(path);
+			unlink_check_warn_temporary(path);
 	}
 	if (r == 0)
 		r = check_file_system(path, err);
@@ -186,16 +186,16 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 
 int shared_file_set_aside(const char *path, struct err *err)
 {
-	char suffix[64], *file = shared_file_beside(path, ""),
-			 *log = shared_file_beside(path, "-wal");
+	char suffix[64], *file = shared_file_sibling_path(path, ""),
+			 *log = shared_file_sibling_path(path, "-wal");
 	char *aside, *log_aside;
 	int r = 0;
 
 	(void)snprintf(suffix, sizeof(suffix), "-damaged-%llu",
 		       (unsigned long long)clock_wall_ms());
-	aside = shared_file_beside(path, suffix);
+	aside = shared_file_sibling_path(path, suffix);
 	(void)snprintf(suffix + strlen(suffix), sizeof(suffix) - strlen(suffix), "-wal");
-	log_aside = shared_file_beside(path, suffix);
+	log_aside = shared_file_sibling_path(path, suffix);
 	/* The log first: without its file it cannot be taken for that of the next one. */
 	if ((rename(log, log_aside) < 0 && errno != ENOENT) || rename(file, aside) < 0)
 		r = err_set_errno(err, -errno);
@@ -212,7 +212,7 @@ int shared_file_set_aside(const char *path, struct err *err)
  * Whoever may use the file may use the note, as SQLite does it with its own files. Some file
  * systems know no rights.
  */
-static void share_note(int fd, const char *path)
+static void share_marker(int fd, const char *path)
 {
 	struct stat file;
 
@@ -223,21 +223,21 @@ static void share_note(int fd, const char *path)
 		return;
 }
 
-int shared_file_note(const char *path, struct err *err)
+int shared_file_create_marker(const char *path, struct err *err)
 {
-	char *note = note_of(path);
+	char *note = marker_path(path);
 	int fd = safe_path_open(note, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
 
 	mem_free(note);
 	if (fd < 0)
 		return fd == -EEXIST ? 0 : err_set_errno(err, fd);
-	share_note(fd, path);
+	share_marker(fd, path);
 	return fd_close(fd);
 }
 
-int shared_file_liveness(const char *path)
+int shared_file_open_marker(const char *path)
 {
-	char *note = note_of(path);
+	char *note = marker_path(path);
 	int fd = safe_path_open(note, O_RDWR, 0, NULL);
 
 	mem_free(note);

@@ -25,18 +25,19 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
  * The path with something behind it, as SQLite names the files that belong to this one: beside the
  * file that a link leads to. Freed with mem_free.
  */
-char *shared_file_beside(const char *path, const char *suffix);
+char *shared_file_sibling_path(const char *path, const char *suffix);
 
 /* The folders above path, as mkdir -p makes them, for the owner alone: for a path of our own. */
-int shared_file_make_folder(const char *path, struct err *err) __attribute__((warn_unused_result));
+int shared_file_make_parents(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /* Gives a damaged file and its log another name, which a warning says. */
 int shared_file_set_aside(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /* Notes that there is something in it now. */
-int shared_file_note(const char *path, struct err *err) __attribute__((warn_unused_result));
+int shared_file_create_marker(const char *path, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* A descriptor of that note; -ENOENT: there is none yet. */
-int shared_file_liveness(const char *path) __attribute__((warn_unused_result));
+int shared_file_open_marker(const char *path) __attribute__((warn_unused_result));
 
 #endif

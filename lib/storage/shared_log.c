@@ -33,14 +33,14 @@ enum {
 
 /* --- Entries. */
 
-struct reading {
+struct read_context {
 	shared_log_fn *each;
 	void *arg;
 };
 
 static void read_entry(void *arg, int64_t id, struct span bytes)
 {
-	const struct reading *r = arg;
+	const struct read_context *r = arg;
 
 	r->each(r->arg, (uint64_t)id, bytes);
 }
@@ -48,7 +48,7 @@ static void read_entry(void *arg, int64_t id, struct span bytes)
 int shared_log_read(struct rows *log, uint64_t from, shared_log_fn *each, void *arg,
 		    struct err *err)
 {
-	struct reading reading = { each, arg };
+	struct read_context reading = { each, arg };
 
 	assert(from > 0);
 	return rows_read(log, (int64_t)from, INT64_MAX, read_entry, &reading, err);
@@ -122,7 +122,7 @@ static int read_boot(char out[SHARED_LOG_BOOT_BYTES], struct err *err)
 				      "sees whether the host was started anew; mount it");
 }
 
-int shared_log_is_current(const struct shared_log_head *head, struct err *err)
+int shared_log_is_current_boot(const struct shared_log_head *head, struct err *err)
 {
 	char boot[SHARED_LOG_BOOT_BYTES];
 	int r = read_boot(boot, err);
@@ -149,23 +149,23 @@ static int64_t snapshot_id(uint64_t index)
 int shared_log_save(struct rows *log, struct shared_log_head *head, uint64_t index,
 		    struct span snapshot, bool is_first, struct err *err)
 {
-	int r = rows_drop(log, snapshot_id(is_first ? 0 : head->first + 1),
-			  snapshot_id(SHARED_LOG_ID_MAX), err);
+	int r = rows_delete(log, snapshot_id(is_first ? 0 : head->first + 1),
+			    snapshot_id(SHARED_LOG_ID_MAX), err);
 
 	if (r == 0)
 		r = rows_put(log, snapshot_id(index), snapshot, err);
 	if (r == 0 && is_first)
-		r = rows_drop(log, 1, (int64_t)index, err);
+		r = rows_delete(log, 1, (int64_t)index, err);
 	head->first = is_first ? index : head->first;
 	head->last = index;
 	return r < 0 ? r : write_head(log, head, err);
 }
 
-int shared_log_cut(struct rows *log, uint64_t index, struct err *err)
+int shared_log_truncate(struct rows *log, uint64_t index, struct err *err)
 {
-	int r = rows_drop(log, (int64_t)index + 1, INT64_MAX, err);
+	int r = rows_delete(log, (int64_t)index + 1, INT64_MAX, err);
 
-	return r < 0 ? r : rows_drop(log, -(int64_t)SHARED_LOG_ID_MAX, -1, err);
+	return r < 0 ? r : rows_delete(log, -(int64_t)SHARED_LOG_ID_MAX, -1, err);
 }
 
 int shared_log_load(struct rows *log, uint64_t index, struct buf *out, struct err *err)
@@ -205,11 +205,11 @@ int shared_log_mark(struct rows *log, struct shared_log_mark *out, struct err *e
 	int r = -EBADMSG;
 
 	*out = (struct shared_log_mark){ .last = 0 };
-	if (rows_note_fd(log) < 0)
+	if (rows_marker_fd(log) < 0)
 		return 0;
 	/* Others may be writing it. */
 	for (int i = 0; i < MARK_READS && r == -EBADMSG; i++)
-		r = read_mark(rows_note_fd(log), out, err);
+		r = read_mark(rows_marker_fd(log), out, err);
 	return r;
 }
 
@@ -225,7 +225,8 @@ static void write_mark(struct rows *log, const struct shared_log_mark *mark)
 		wire_put_u64(&w,
 			     xxh64(span_of(room + i * MARK_BYTES, MARK_BYTES - MARK_SUM_BYTES), 0));
 	}
-	if (rows_note_fd(log) >= 0 && fd_write_at(rows_note_fd(log), span_of(room, w.used), 0) < 0)
+	if (rows_marker_fd(log) >= 0 &&
+	    fd_write_at(rows_marker_fd(log), span_of(room, w.used), 0) < 0)
 		return; /* it is behind the log then, as after a power cut */
 }
 
@@ -233,7 +234,7 @@ static void write_mark(struct rows *log, const struct shared_log_mark *mark)
 void shared_log_mark_commit(struct rows *log, uint64_t index, struct span entry)
 {
 	struct shared_log_mark mark;
-	bool is_synced = !rows_is_loose(log);
+	bool is_synced = !rows_is_unsynced(log);
 
 	if (shared_log_mark(log, &mark, NULL) < 0 || index <= (is_synced ? mark.synced : mark.last))
 		return;
@@ -266,7 +267,7 @@ int shared_log_deadline_set(struct rows *log, const struct shared_log_deadline *
 
 	wire_put_u64(&w, deadline->at_ms);
 	wire_put_u64(&w, deadline->span_ms);
-	wire_put_bool(&w, deadline->is_fleeting);
+	wire_put_bool(&w, deadline->is_ephemeral);
 	wire_put_u64(&w, deadline->liveness);
 	return rows_put(log, deadline_id(deadline->id), span_of(room, w.used), err);
 }
@@ -279,7 +280,7 @@ static struct shared_log_deadline read_deadline(int64_t id, struct span bytes)
 
 	d.at_ms = wire_u64(&w);
 	d.span_ms = wire_u64(&w);
-	d.is_fleeting = wire_bool(&w);
+	d.is_ephemeral = wire_bool(&w);
 	d.liveness = wire_u64(&w);
 	if (wire_error(&w) == 0)
 		d.id = (uint64_t)-id;
@@ -302,19 +303,19 @@ int shared_log_deadline_move(struct rows *log, uint64_t id, uint64_t at_ms, stru
 
 int shared_log_deadline_drop(struct rows *log, uint64_t id, struct err *err)
 {
-	return rows_drop(log, deadline_id(id), deadline_id(id), err);
+	return rows_delete(log, deadline_id(id), deadline_id(id), err);
 }
 
-struct found {
+struct deadline_scan {
 	const struct shared_log_search *search;
 	uint64_t first_ms;
 	struct shared_log_due *due;
 };
 
-static void look_at_deadline(void *arg, int64_t id, struct span bytes)
+static void scan_deadline(void *arg, int64_t id, struct span bytes)
 {
 	struct shared_log_deadline d = read_deadline(id, bytes);
-	struct found *f = arg;
+	struct deadline_scan *f = arg;
 	const struct shared_log_search *s = f->search;
 
 	if (d.id == 0)
@@ -325,19 +326,19 @@ static void look_at_deadline(void *arg, int64_t id, struct span bytes)
 	if (f->due->id != 0 && f->first_ms <= d.at_ms)
 		return;
 	if (d.at_ms <= s->now_ms || (s->liveness != NULL && d.liveness != 0 &&
-				     liveness_lock_is_over(s->liveness, d.liveness, d.id))) {
+				     liveness_lock_is_free(s->liveness, d.liveness, d.id))) {
 		f->due->id = d.id;
 		f->first_ms = d.at_ms;
 	}
 }
 
-int shared_log_deadline_over(struct rows *log, const struct shared_log_search *search,
-			     struct shared_log_due *out, struct err *err)
+int shared_log_find_expired(struct rows *log, const struct shared_log_search *search,
+			    struct shared_log_due *out, struct err *err)
 {
-	struct found found = { .search = search, .due = out };
+	struct deadline_scan found = { .search = search, .due = out };
 
 	*out = (struct shared_log_due){ .next_ms = UINT64_MAX };
-	return rows_read(log, deadline_id(SHARED_LOG_ID_MAX), -1, look_at_deadline, &found, err);
+	return rows_read(log, deadline_id(SHARED_LOG_ID_MAX), -1, scan_deadline, &found, err);
 }
 
 struct restart {
@@ -360,7 +361,7 @@ int shared_log_deadlines_restart(struct rows *log, uint64_t now_ms, struct err *
 	int r = rows_read(log, deadline_id(SHARED_LOG_ID_MAX), -1, keep_deadline, &all, err);
 
 	for (size_t i = 0; i < all.count && r == 0; i++) {
-		all.items[i].at_ms = all.items[i].is_fleeting ? 0 : now_ms + all.items[i].span_ms;
+		all.items[i].at_ms = all.items[i].is_ephemeral ? 0 : now_ms + all.items[i].span_ms;
 		r = shared_log_deadline_set(log, &all.items[i], err);
 	}
 	mem_free(all.items);

@@ -56,7 +56,7 @@ int shared_log_head(struct rows *log, struct shared_log_head *out, struct err *e
 	__attribute__((warn_unused_result));
 
 /* 1: it is of this start of the host, 0: not. */
-int shared_log_is_current(const struct shared_log_head *head, struct err *err)
+int shared_log_is_current_boot(const struct shared_log_head *head, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Those that follow change the head of the caller too, which is that of the log. */
@@ -69,7 +69,7 @@ int shared_log_save(struct rows *log, struct shared_log_head *head, uint64_t ind
 	__attribute__((warn_unused_result));
 
 /* Drops all that is behind an entry, and all deadlines. */
-int shared_log_cut(struct rows *log, uint64_t index, struct err *err)
+int shared_log_truncate(struct rows *log, uint64_t index, struct err *err)
 	__attribute__((warn_unused_result));
 
 int shared_log_load(struct rows *log, uint64_t index, struct buf *out, struct err *err)
@@ -101,7 +101,7 @@ void shared_log_mark_end(struct rows *log, uint64_t index);
 struct shared_log_deadline {
 	uint64_t id, at_ms;
 	uint64_t span_ms; /* it starts with so much after a restart of the host */
-	bool is_fleeting; /* or is over then */
+	bool is_ephemeral; /* or is over then */
 	uint64_t liveness; /* the file in which its owner has locked its id; 0: none */
 };
 
@@ -127,8 +127,8 @@ struct shared_log_search {
 	const void *arg;
 };
 
-int shared_log_deadline_over(struct rows *log, const struct shared_log_search *search,
-			     struct shared_log_due *out, struct err *err)
+int shared_log_find_expired(struct rows *log, const struct shared_log_search *search,
+			    struct shared_log_due *out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* After a restart of the host. */

@@ -42,7 +42,7 @@ void unlink_check_release(struct unlink_check *n)
 	n->count = 0;
 }
 
-int unlink_check_check(const struct unlink_check *n, struct err *err)
+int unlink_check_verify(const struct unlink_check *n, struct err *err)
 {
 	for (size_t i = 0; i < n->count; i++) {
 		uint64_t file = file_at(n->paths[i]);
@@ -74,7 +74,7 @@ static bool is_private(char *path, size_t above)
 	return stat(path, &info) == 0 && (info.st_mode & 066) == 0;
 }
 
-const char *unlink_check_cleaned(const char *path)
+const char *unlink_check_temporary_dir(const char *path)
 {
 	static const char *const cleaned[] = { "/tmp", "/var/tmp" };
 	char *dir = path_dir(path), real[PATH_MAX];
@@ -93,9 +93,9 @@ const char *unlink_check_cleaned(const char *path)
 	return found;
 }
 
-void unlink_check_warn(const char *path)
+void unlink_check_warn_temporary(const char *path)
 {
-	const char *cleaned = unlink_check_cleaned(path);
+	const char *cleaned = unlink_check_temporary_dir(path);
 
 	if (cleaned != NULL)
 		log_warning("%s: the system empties %s now and then, and what this new file knows "

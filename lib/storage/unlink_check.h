@@ -3,7 +3,7 @@
  * open another file, and see nothing of the locks held here.
  *
  *	unlink_check_set(&n, paths);                right after they were opened
- *	if (unlink_check_check(&n, &err) < 0)        -ESTALE: one of them is gone
+ *	if (unlink_check_verify(&n, &err) < 0)        -ESTALE: one of them is gone
  */
 #ifndef STORAGE_UNLINK_CHECK_H
 #define STORAGE_UNLINK_CHECK_H
@@ -28,7 +28,7 @@ struct unlink_check {
 void unlink_check_set(struct unlink_check *n, char *const *paths);
 void unlink_check_release(struct unlink_check *n); /* a zeroed one is fine */
 
-int unlink_check_check(const struct unlink_check *n, struct err *err)
+int unlink_check_verify(const struct unlink_check *n, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* From now on the descriptor of inotify can be read once a file is removed or replaced. */
@@ -39,9 +39,9 @@ void unlink_check_watch(const struct unlink_check *n, int inotify_fd);
  * known, or the path is in a private folder there, as mktemp -d makes it, which is not meant to
  * last.
  */
-const char *unlink_check_cleaned(const char *path);
+const char *unlink_check_temporary_dir(const char *path);
 
 /* Says so of a new file that has to last. */
-void unlink_check_warn(const char *path);
+void unlink_check_warn_temporary(const char *path);
 
 #endif

@@ -27,51 +27,51 @@ enum {
 
 /* --- where entries stand */
 
-static void grow_places(struct wal *w, uint64_t wanted)
+static void grow_locations(struct wal *w, uint64_t wanted)
 {
-	size_t cap = w->place_cap == 0 ? PLACES_FIRST_CAP : w->place_cap;
-	struct wal_place *places;
+	size_t cap = w->location_cap == 0 ? PLACES_FIRST_CAP : w->location_cap;
+	struct wal_location *locations;
 
 	while (cap < wanted)
 		cap *= 2;
-	if (cap == w->place_cap)
+	if (cap == w->location_cap)
 		return;
-	places = mem_zalloc(cap, sizeof(*places));
-	for (uint64_t i = w->place_first; i < w->place_end; i++)
-		places[i & (cap - 1)] = w->places[i & (w->place_cap - 1)];
-	mem_free(w->places);
-	w->places = places;
-	w->place_cap = cap;
+	locations = mem_zalloc(cap, sizeof(*locations));
+	for (uint64_t i = w->location_first; i < w->location_end; i++)
+		locations[i & (cap - 1)] = w->locations[i & (w->location_cap - 1)];
+	mem_free(w->locations);
+	w->locations = locations;
+	w->location_cap = cap;
 }
 
-void wal_place_set(struct wal *w, uint64_t index, struct wal_place place)
+void wal_location_set(struct wal *w, uint64_t index, struct wal_location location)
 {
-	if (w->place_first == w->place_end || index >= w->place_first + PLACES_MAX)
-		w->place_first = w->place_end = index;
-	if (index < w->place_first)
+	if (w->location_first == w->location_end || index >= w->location_first + PLACES_MAX)
+		w->location_first = w->location_end = index;
+	if (index < w->location_first)
 		return; /* trimmed already */
-	grow_places(w, index + 1 - w->place_first);
-	for (; w->place_end <= index; w->place_end++)
-		w->places[w->place_end & (w->place_cap - 1)] = (struct wal_place){ 0 };
-	w->places[index & (w->place_cap - 1)] = place;
+	grow_locations(w, index + 1 - w->location_first);
+	for (; w->location_end <= index; w->location_end++)
+		w->locations[w->location_end & (w->location_cap - 1)] = (struct wal_location){ 0 };
+	w->locations[index & (w->location_cap - 1)] = location;
 }
 
 int wal_read(struct wal *w, uint64_t index, struct wal_record *out, struct buf *body)
 {
-	struct wal_place place = { 0 };
+	struct wal_location location = { 0 };
 	const struct wal_segment *segment = NULL;
 	uint8_t bytes[WAL_HEADER_BYTES];
 	struct wal_header h;
 	char *room;
 
-	if (index >= w->place_first && index < w->place_end)
-		place = w->places[index & (w->place_cap - 1)];
+	if (index >= w->location_first && index < w->location_end)
+		location = w->locations[index & (w->location_cap - 1)];
 	for (size_t i = 0; i < w->segment_count; i++)
-		if ((uint32_t)w->segments[i].number == place.segment)
+		if ((uint32_t)w->segments[i].number == location.segment)
 			segment = &w->segments[i];
-	if (place.offset == 0 || segment == NULL)
+	if (location.offset == 0 || segment == NULL)
 		return -ENOENT;
-	if (fd_read_at(segment->fd, bytes, sizeof(bytes), place.offset) != sizeof(bytes) ||
+	if (fd_read_at(segment->fd, bytes, sizeof(bytes), location.offset) != sizeof(bytes) ||
 	    !wal_header_decode(bytes, w->seed, &h) || h.index != index ||
 	    h.size > LIMIT_WAL_BODY_BYTES)
 		return -EBADMSG;
@@ -79,7 +79,7 @@ int wal_read(struct wal *w, uint64_t index, struct wal_record *out, struct buf *
 	room = buf_room(body, h.size);
 	if (room == NULL)
 		return -EMSGSIZE;
-	if (fd_read_at(segment->fd, room, h.size, place.offset + WAL_HEADER_BYTES) != h.size ||
+	if (fd_read_at(segment->fd, room, h.size, location.offset + WAL_HEADER_BYTES) != h.size ||
 	    crc32c(0, span_of(room, h.size)) != h.body_sum)
 		return -EBADMSG;
 	buf_commit(body, h.size);
@@ -135,7 +135,7 @@ static void note_record(struct wal *w, const struct wal_record *record, uint32_t
 		s->last_index = record->index;
 	if (record->index > w->last_index)
 		w->last_index = record->index;
-	wal_place_set(w, record->index, (struct wal_place){ (uint32_t)s->number, offset });
+	wal_location_set(w, record->index, (struct wal_location){ (uint32_t)s->number, offset });
 }
 
 static int append_run(struct wal *w, const struct wal_record *records, size_t count)
@@ -324,8 +324,8 @@ void wal_trim(struct wal *w, uint64_t index)
 	w->has_trimmed = true;
 	w->segment_count -= gone;
 	memmove(w->segments, w->segments + gone, w->segment_count * sizeof(*w->segments));
-	if (w->place_first <= index)
-		w->place_first = index + 1 < w->place_end ? index + 1 : w->place_end;
+	if (w->location_first <= index)
+		w->location_first = index + 1 < w->location_end ? index + 1 : w->location_end;
 }
 
 uint64_t wal_bytes(const struct wal *w)
@@ -350,7 +350,7 @@ void wal_close(struct wal *w)
 		(void)fd_close(w->spare_fd); /* nothing is in it */
 	(void)fd_close(w->dir_fd);
 	mem_free(w->segments);
-	mem_free(w->places);
+	mem_free(w->locations);
 	mem_free(w->spare_path);
 	mem_free(w->dir);
 	mem_free(w);

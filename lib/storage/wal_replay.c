@@ -45,11 +45,11 @@ static const uint8_t *find_next(struct wal_replay *p, struct wal_header *h)
 		return NULL; /* full */
 	p->number = w->next;
 	if (wal_header_decode(p->bytes + w->end, w->seed, h) && is_next(p, h)) {
-		wal_mend(p, w->end, copy, WAL_HEADER_BYTES);
+		wal_repair_copy(p, w->end, copy, WAL_HEADER_BYTES);
 		return p->bytes + w->end;
 	}
 	if (wal_header_decode(p->bytes + copy, w->seed, h) && is_next(p, h)) {
-		wal_mend(p, copy, w->end, WAL_HEADER_BYTES);
+		wal_repair_copy(p, copy, w->end, WAL_HEADER_BYTES);
 		p->report->repaired++;
 		return p->bytes + copy;
 	}
@@ -83,7 +83,7 @@ static bool skip_lost(struct wal_replay *p)
 	return false;
 }
 
-static void note(struct wal_replay *p, const struct wal_header *h, bool is_lost)
+static void index_record(struct wal_replay *p, const struct wal_header *h, bool is_lost)
 {
 	struct wal *w = p->w;
 
@@ -102,8 +102,9 @@ static void note(struct wal_replay *p, const struct wal_header *h, bool is_lost)
 		p->segment.last_index = h->index;
 	if (h->index > w->last_index)
 		w->last_index = h->index;
-	wal_place_set(w, h->index,
-		      (struct wal_place){ (uint32_t)p->segment.number, is_lost ? 0 : h->offset });
+	wal_location_set(
+		w, h->index,
+		(struct wal_location){ (uint32_t)p->segment.number, is_lost ? 0 : h->offset });
 }
 
 /* Hands one record out; false where it is the torn end. */
@@ -122,9 +123,9 @@ static bool replay_record(struct wal_replay *p, const struct wal_header *h, cons
 		if (!is_whole)
 			is_whole = crc32c(0, span_of(p->bytes + second, h->size)) == h->body_sum;
 		if (is_whole && crc32c(0, body) != h->body_sum)
-			wal_mend(p, second, first, h->size);
+			wal_repair_copy(p, second, first, h->size);
 		else if (is_whole)
-			wal_mend(p, first, second, h->size);
+			wal_repair_copy(p, first, second, h->size);
 	}
 	if (!is_whole && h->number > p->w->durable) {
 		p->report->was_torn = true;
@@ -134,7 +135,7 @@ static bool replay_record(struct wal_replay *p, const struct wal_header *h, cons
 	record.body = is_whole ? body : span_of(NULL, 0);
 	p->report->records++;
 	p->report->lost_bodies += !is_whole;
-	note(p, h, !is_whole);
+	index_record(p, h, !is_whole);
 	p->w->chain = wal_chain(header);
 	p->w->next = h->number + 1;
 	p->w->end = h->offset + WAL_HEADER_BYTES + (uint32_t)wal_stored_size(h->type, h->size);
@@ -212,7 +213,7 @@ static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_
  * Whether the loaded segment goes on where the last one ended. Where it does not, either that end
  * is torn, and all behind it void, or records that were acknowledged are missing.
  */
-static bool goes_on(struct wal_replay *p, bool is_good)
+static bool continues_log(struct wal_replay *p, bool is_good)
 {
 	const struct wal *w = p->w;
 
@@ -248,7 +249,7 @@ static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, siz
 		r = wal_load_segment(p, numbers[i], &is_good);
 		if (r < 0)
 			return r;
-		if (!goes_on(p, is_good)) {
+		if (!continues_log(p, is_good)) {
 			(void)fd_close(p->segment.fd); /* only read */
 			numbers[gone++] = numbers[i];
 			continue;

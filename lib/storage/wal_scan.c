@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-void wal_mend(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
+void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
 {
 	if (memcmp(p->bytes + from, p->bytes + to, size) == 0)
 		return;
@@ -56,12 +56,12 @@ int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_good)
 	*is_good = wal_head_decode(p->bytes, p->w->seed, &p->head);
 	p->number = p->head.first;
 	if (*is_good) {
-		wal_mend(p, 0, back, WAL_HEADER_BYTES);
+		wal_repair_copy(p, 0, back, WAL_HEADER_BYTES);
 	} else {
 		*is_good = wal_head_decode(p->bytes + back, p->w->seed, &p->head);
 		p->number = p->head.first;
 		if (*is_good)
-			wal_mend(p, back, 0, WAL_HEADER_BYTES);
+			wal_repair_copy(p, back, 0, WAL_HEADER_BYTES);
 	}
 	*is_good = *is_good && p->head.segment == number && p->head.size == p->segment.size;
 	p->segment.first = p->head.first;

@@ -29,7 +29,7 @@ struct wal_segment {
 };
 
 /* Where the latest record of an index stands; offset 0: nowhere. */
-struct wal_place {
+struct wal_location {
 	uint32_t segment, offset;
 };
 
@@ -62,9 +62,9 @@ struct wal {
 	bool has_trimmed; /* since the last chore */
 	uint64_t gone_from, gone_to; /* trimmed segments that still have to be removed */
 	uint64_t new_files; /* so that each has a path of its own */
-	struct wal_place *places; /* a ring of place_cap, a power of two, by index */
-	size_t place_cap;
-	uint64_t place_first, place_end; /* indexes that it has room for */
+	struct wal_location *locations; /* a ring of place_cap, a power of two, by index */
+	size_t location_cap;
+	uint64_t location_first, location_end; /* indexes that it has room for */
 	/* of one write: headers, their copies the other way round, and all pieces */
 	uint8_t headers[WAL_RUN_MAX * WAL_HEADER_BYTES], copies_out[WAL_RUN_MAX * WAL_HEADER_BYTES];
 	struct iovec pieces[WAL_RUN_MAX * 3];
@@ -102,7 +102,7 @@ void wal_sync_gather(struct wal *w, struct wal_sync *sync);
 void wal_sync_release(struct wal_sync *sync);
 
 /* Notes where an entry stands; offset 0 forgets it. */
-void wal_place_set(struct wal *w, uint64_t index, struct wal_place place);
+void wal_location_set(struct wal *w, uint64_t index, struct wal_location location);
 
 /* Bytes that the body takes in the file. */
 static inline uint64_t wal_stored_size(uint8_t type, uint64_t size)
@@ -129,7 +129,7 @@ struct wal_replay {
 int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_good);
 
 /* Makes the worse copy the same as the better one, so that the next damage finds two. */
-void wal_mend(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);
+void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);
 
 /*
  * How far the loaded segment says that the log was synced, by the copies and by the headers

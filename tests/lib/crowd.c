@@ -255,10 +255,10 @@ static const struct kv_reply *ask(struct kv_op op)
 	struct arena own = ARENA_INIT; /* watches are served meanwhile */
 	struct etcd_call call = etcd_call_of(&program, false, &own);
 	uint64_t end_ms = clock_now_ms() + NOTICE_MS;
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 
-	call.kind = ETCD_REPEATABLE;
-	while (endpoints_ask(cluster, &call, &answer, NULL) != STORE_DONE)
+	call.kind = ETCD_IDEMPOTENT;
+	while (endpoints_request(cluster, &call, &answer, NULL) != STORE_DONE)
 		if (clock_now_ms() > end_ms) {
 			fprintf(stderr, "crowd: nobody answers\n");
 			exit(1);

@@ -211,11 +211,11 @@ static void end(struct line *l, int side)
 /* The hello says who it is; a stranger is not put through. */
 static void recognise(struct line *l)
 {
-	struct frame_seal seal = { 0 };
+	struct frame_auth seal = { 0 };
 	struct frame_hello hello;
 	struct frame frame;
 
-	if (frame_read(&seal, span_of(l->bytes[0], l->size[0]), &frame) != FRAME_WHOLE)
+	if (frame_read(&seal, span_of(l->bytes[0], l->size[0]), &frame) != FRAME_COMPLETE)
 		return;
 	if (frame_hello_decode(&hello, frame.payload) == 0)
 		for (int i = 0; i < member_count; i++)

@@ -18,7 +18,8 @@ static bool is_searched(const struct sim_op *op)
 	       op->type == OP_DELETE;
 }
 
-static void remember(struct sim *s, enum event_type type, const struct sim_op *op, uint64_t value)
+static void remember(struct sim *s, enum history_event_type type, const struct sim_op *op,
+		     uint64_t value)
 {
 	struct judge *j = &s->judge;
 
@@ -37,37 +38,38 @@ static void remember(struct sim *s, enum event_type type, const struct sim_op *o
 void search_invoked(struct sim *s, const struct sim_op *op)
 {
 	if (is_searched(op))
-		remember(s, EVENT_INVOKE, op, op->value);
+		remember(s, HISTORY_EVENT_INVOKE, op, op->value);
 }
 
 void search_returned(struct sim *s, const struct sim_op *op, const struct client_answer *a)
 {
-	enum event_type type = a == NULL                                     ? EVENT_INFO
-			       : op->type == OP_SWAP && !a->result.succeeded ? EVENT_FAIL
-									     : EVENT_OK;
+	enum history_event_type type = a == NULL ? HISTORY_EVENT_INFO
+				       : op->type == OP_SWAP && !a->result.succeeded
+					       ? HISTORY_EVENT_FAIL
+					       : HISTORY_EVENT_OK;
 
 	if (is_searched(op))
 		remember(s, type, op, op->type == OP_GET && a != NULL ? a->value : op->value);
 }
 
 /* A value as a word; 0 is none. */
-static struct event_word word(const uint64_t *value)
+static struct history_event_word word(const uint64_t *value)
 {
-	return *value == 0 ? (struct event_word){ .is_nil = true }
-			   : (struct event_word){ .text = span_of(value, sizeof(*value)) };
+	return *value == 0 ? (struct history_event_word){ .is_nil = true }
+			   : (struct history_event_word){ .text = span_of(value, sizeof(*value)) };
 }
 
-static struct event event_of(const struct search_event *e)
+static struct history_event event_of(const struct search_event *e)
 {
-	struct event event = { .type = (enum event_type)e->type,
-			       .process = span_of(&e->client, 1),
-			       .key = { .text = span_of(&e->key, 1) },
-			       .value = { .is_nil = true },
-			       .second = { .is_nil = true } };
+	struct history_event event = { .type = (enum history_event_type)e->type,
+				       .process = span_of(&e->client, 1),
+				       .key = { .text = span_of(&e->key, 1) },
+				       .value = { .is_nil = true },
+				       .second = { .is_nil = true } };
 
 	if (e->op == OP_GET) {
 		event.op = SPAN_LITERAL("get");
-		if (e->type == EVENT_OK)
+		if (e->type == HISTORY_EVENT_OK)
 			event.value = word(&e->value);
 	} else if (e->op == OP_PUT) {
 		event.op = SPAN_LITERAL("put");
@@ -92,7 +94,7 @@ void search_end(struct sim *s)
 	int error = 0;
 
 	for (uint32_t i = 0; i < s->judge.event_count && error == 0; i++) {
-		struct event event = event_of(&s->judge.events[i]);
+		struct history_event event = event_of(&s->judge.events[i]);
 
 		error = history_add(h, &event, i + 1, &err);
 	}

@@ -151,7 +151,7 @@ void loop_before_sleep(struct loop *loop, loop_fn *hook, void *arg)
 	host.sleep_arg = arg;
 }
 
-void loop_forget_hook(struct loop *loop, loop_fn *hook, void *arg)
+void loop_remove_hook(struct loop *loop, loop_fn *hook, void *arg)
 {
 	(void)loop;
 	(void)hook;
@@ -255,7 +255,7 @@ static inline void host_set_client(const char *address)
 	assert_true(address_parse(span_str(address), &host.address));
 }
 
-bool http_is_from_here(const struct http_request *request)
+bool http_is_local_peer(const struct http_request *request)
 {
 	(void)request;
 	return !host.is_from_elsewhere;

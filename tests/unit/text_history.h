@@ -11,11 +11,11 @@
 #include "unit/unit.h"
 
 /* The first four blanks of a line are tabs. */
-static inline void text_history_add(struct history *h, struct event_reader *r, struct span line,
-				    uint64_t number)
+static inline void text_history_add(struct history *h, struct history_event_reader *r,
+				    struct span line, uint64_t number)
 {
 	char copy[256];
-	struct event event;
+	struct history_event event;
 	struct err err;
 	unsigned blanks = 0;
 
@@ -27,7 +27,8 @@ static inline void text_history_add(struct history *h, struct event_reader *r, s
 			blanks++;
 		}
 	}
-	assert_int_equal(event_read(r, span_of(copy, line.len), &event, &err), EVENT_READ);
+	assert_int_equal(history_event_read(r, span_of(copy, line.len), &event, &err),
+			 HISTORY_EVENT_READ);
 	assert_int_equal(history_add(h, &event, number, &err), 0);
 }
 
@@ -35,17 +36,17 @@ static inline void text_history_add(struct history *h, struct event_reader *r, s
 static inline struct history *text_history(enum history_model model, const char *text)
 {
 	struct history *h = history_new(model, 1 << 20);
-	struct event_reader r = EVENT_READER_INIT;
+	struct history_event_reader r = HISTORY_EVENT_READER_INIT;
 	struct span rest = span_str(text), line;
 	uint64_t number = 0;
 	struct err err;
 
-	r.format = EVENT_TSV;
+	r.format = HISTORY_EVENT_TSV;
 	while (span_cut(&rest, '\n', &line))
 		if (++number > 0 && line.len > 0)
 			text_history_add(h, &r, line, number);
 	assert_int_equal(history_end(h, &number, &err), 0);
-	event_reader_release(&r);
+	history_event_reader_release(&r);
 	return h;
 }
 
@@ -62,7 +63,7 @@ static inline struct history *made_into_history(const struct made *m, enum histo
 		bool is_hidden = (e->type != MADE_INVOKE && e->type != MADE_OK) ||
 				 (e->op == MADE_ACQUIRE && e->type == MADE_INVOKE);
 		char words[4][24];
-		struct event event = { .type = (enum event_type)e->type };
+		struct history_event event = { .type = (enum history_event_type)e->type };
 
 		(void)snprintf(words[0], sizeof(words[0]), "%u", e->process);
 		(void)snprintf(words[1], sizeof(words[1]), "%u", e->key);

@@ -35,7 +35,7 @@ struct side {
 	const struct ring *ring;
 	double *weights; /* by node, as parts of the sum; 0 for one that takes no keys */
 	uint32_t *others; /* by node: the same one in the other ring, or PAIRS_NONE */
-	uint64_t *places; /* by node: as pairs_places */
+	uint64_t *places; /* by node: as pairs_placement_sums */
 };
 
 /* A key that moves. In `held` its bytes follow. */
@@ -45,7 +45,7 @@ struct moved_key {
 	size_t len;
 };
 
-struct plan {
+struct comparison_context {
 	const struct comparison *config;
 	struct out *out;
 	struct side old, new;
@@ -63,7 +63,7 @@ static void side_open(struct side *s, const struct loaded_ring *loaded)
 	s->spec = &loaded->spec;
 	s->ring = loaded->ring;
 	s->weights = shares_wanted(s->spec);
-	s->places = pairs_places(s->spec);
+	s->places = pairs_placement_sums(s->spec);
 	s->others = mem_resize(NULL, s->spec->node_count, sizeof(s->others[0]));
 }
 
@@ -74,7 +74,7 @@ static void side_release(struct side *s)
 	mem_free(s->others);
 }
 
-static void match_nodes(struct plan *p)
+static void match_nodes(struct comparison_context *p)
 {
 	uint32_t count;
 	struct node_pair *pairs = pairs_of(p->old.spec, p->new.spec, &count);
@@ -90,13 +90,13 @@ static void match_nodes(struct plan *p)
 
 static void add_arc(void *arg, uint32_t from, uint32_t to, double share)
 {
-	struct plan *p = arg;
+	struct comparison_context *p = arg;
 
 	if (p->new.others[to] != from)
 		moves_of(&p->moves, from, to)->share += share;
 }
 
-static void list_key(struct plan *p, const struct moved_key *k, const char *name)
+static void list_key(struct comparison_context *p, const struct moved_key *k, const char *name)
 {
 	struct span from = span_str(p->old.spec->nodes[k->from].address);
 	struct span to = span_str(p->new.spec->nodes[k->to].address);
@@ -127,7 +127,7 @@ static void list_key(struct plan *p, const struct moved_key *k, const char *name
 }
 
 /* A program that reads the list moves each key at once, so a plan that may be refused waits. */
-static void list_or_hold(struct plan *p, size_t i)
+static void list_or_hold(struct comparison_context *p, size_t i)
 {
 	struct moved_key k = {
 		.bytes = p->bytes[i], .from = p->from[i], .to = p->to[i], .len = p->names[i].len
@@ -141,7 +141,7 @@ static void list_or_hold(struct plan *p, size_t i)
 	buf_add(&p->held, p->names[i]);
 }
 
-static void list_held(struct plan *p)
+static void list_held(struct comparison_context *p)
 {
 	struct moved_key k;
 
@@ -152,7 +152,7 @@ static void list_held(struct plan *p)
 }
 
 /* Counts the keys that stand in names and bytes. */
-static void count_keys(struct plan *p, size_t count)
+static void count_keys(struct comparison_context *p, size_t count)
 {
 	ring_map(p->old.ring, p->names, count, p->from);
 	ring_map(p->new.ring, p->names, count, p->to);
@@ -173,7 +173,7 @@ static void count_keys(struct plan *p, size_t count)
 
 static enum exit_code count_records(void *arg, struct span *records, size_t count, uint64_t number)
 {
-	struct plan *p = arg;
+	struct comparison_context *p = arg;
 
 	for (size_t i = 0; i < count; i++)
 		if (!keys_cut_bytes(records[i], number + i, &p->names[i], &p->bytes[i],
@@ -192,14 +192,14 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 
 static void count_random(void *arg, const struct span *keys, size_t count)
 {
-	struct plan *p = arg;
+	struct comparison_context *p = arg;
 
 	memcpy(p->names, keys, count * sizeof(*keys));
 	count_keys(p, count);
 }
 
 /* One row for each pair of nodes. */
-static void print_moves(const struct plan *p)
+static void print_moves(const struct comparison_context *p)
 {
 	for (size_t i = 0; i < p->moves.count; i++) {
 		const struct move *m = &p->moves.items[i];
@@ -218,7 +218,7 @@ static void print_moves(const struct plan *p)
 }
 
 /* The least that must move so that every node has its part of the weights. */
-static double ideal(const struct plan *p)
+static double ideal(const struct comparison_context *p)
 {
 	double sum = 0;
 
@@ -232,7 +232,7 @@ static double ideal(const struct plan *p)
 }
 
 /* Whether a node is the same in both rings, so that its keys had no reason to move. */
-static bool is_unchanged(const struct plan *p, uint32_t old)
+static bool is_unchanged(const struct comparison_context *p, uint32_t old)
 {
 	uint32_t new = p->old.others[old];
 
@@ -243,7 +243,7 @@ static bool is_unchanged(const struct plan *p, uint32_t old)
 		p->old.places[old] == p->new.places[new]);
 }
 
-static void print_sums(const struct plan *p, double moved, double needless)
+static void print_sums(const struct comparison_context *p, double moved, double needless)
 {
 	uint64_t bytes = 0;
 	char size[NUM_TEXT_BYTES], time[NUM_TEXT_BYTES];
@@ -274,7 +274,7 @@ static void print_sums(const struct plan *p, double moved, double needless)
 		log_warning("--bandwidth: the keys have no bytes behind a tab");
 }
 
-static enum exit_code conclude(struct plan *p)
+static enum exit_code report_verdict(struct comparison_context *p)
 {
 	double moved = 0, needless = 0, allowed = (double)p->config->max_move / 1000;
 	bool is_allowed;
@@ -303,7 +303,7 @@ static enum exit_code conclude(struct plan *p)
 	return EXIT_NO;
 }
 
-static enum exit_code compare(struct plan *p)
+static enum exit_code compare(struct comparison_context *p)
 {
 	const struct comparison *c = p->config;
 	enum exit_code code = EXIT_YES;
@@ -317,13 +317,13 @@ static enum exit_code compare(struct plan *p)
 		log_error("standard input has no keys");
 		return EXIT_MALFORMED;
 	}
-	return code == EXIT_YES ? conclude(p) : code;
+	return code == EXIT_YES ? report_verdict(p) : code;
 }
 
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out)
 {
-	struct plan *p = mem_zalloc(1, sizeof(*p));
+	struct comparison_context *p = mem_zalloc(1, sizeof(*p));
 	enum exit_code code;
 
 	p->config = config;

@@ -40,7 +40,7 @@ static bool is_plain(const char *text, const char *special)
 	return true;
 }
 
-static const char *name_fault(const char *name)
+static const char *name_validate(const char *name)
 {
 	static const char allowed[] =
 		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
@@ -50,7 +50,7 @@ static const char *name_fault(const char *name)
 		       : NULL;
 }
 
-static const char *key_fault(const char *key)
+static const char *key_validate(const char *key)
 {
 	return key[0] == '\0' || !is_plain(key, "") ? "must be text without \" and \\" : NULL;
 }
@@ -62,10 +62,10 @@ static const struct opt options[] = {
 	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
 	  .choices = ring_layout_names, .offset = offsetof(struct export_config, layout),
 	  .help = "layout of a bare list (default: ring)" },
-	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME", .validate = name_fault,
+	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME", .validate = name_validate,
 	  .offset = offsetof(struct export_config, name),
 	  .help = "of the upstream, backend, pool or datacenter (default: cache)" },
-	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .validate = key_fault,
+	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .validate = key_validate,
 	  .offset = offsetof(struct export_config, key),
 	  .help = "what nginx hashes (default: $request_uri), or the balance of haproxy (uri)" },
 	{ .name = NULL },
@@ -273,7 +273,7 @@ static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
 };
 
 /* What the peer cannot express of a node, so that it fails or places keys elsewhere; or NULL. */
-static const char *node_fault(enum ring_layout layout, const struct ring_node *n)
+static const char *node_validate(enum ring_layout layout, const struct ring_node *n)
 {
 	write_fn *writer = writers[layout];
 	bool has_states =
@@ -333,7 +333,7 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 		return false;
 	}
 	for (uint32_t i = 0; i < s->node_count; i++) {
-		const char *fault = node_fault(s->layout, &s->nodes[i]);
+		const char *fault = node_validate(s->layout, &s->nodes[i]);
 
 		if (fault != NULL) {
 			log_error("%s: node %s: %s", path, s->nodes[i].address, fault);

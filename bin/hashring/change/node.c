@@ -150,7 +150,7 @@ static bool is_ring_file(struct span text)
 {
 	struct span line, word;
 
-	text = utf8_without_mark(text);
+	text = utf8_skip_bom(text);
 	while (span_cut(&text, '\n', &line)) {
 		line = span_trim(ring_spec_without_comment(line));
 		if (span_word(&line, &word))
@@ -196,7 +196,7 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 }
 
 /* Why the ring file would say something else than operand i does; or NULL. */
-static const char *operand_fault(const struct action *a, struct span word, size_t i)
+static const char *operand_validate(const struct action *a, struct span word, size_t i)
 {
 	if (word.len == 0)
 		return "cannot be empty";
@@ -214,10 +214,10 @@ static const char *operand_fault(const struct action *a, struct span word, size_
 	return span_find(word, ',') < word.len ? "cannot have a comma: add one at a time" : NULL;
 }
 
-static bool are_operands_good(const struct action *a, struct opt_operands operands)
+static bool check_operands(const struct action *a, struct opt_operands operands)
 {
 	for (size_t i = 1; i < operands.count; i++) {
-		const char *fault = operand_fault(a, span_str(operands.items[i]), i);
+		const char *fault = operand_validate(a, span_str(operands.items[i]), i);
 
 		if (fault != NULL) {
 			log_error("node %s: a %s %s", a->name, i == 1 ? "node" : "value", fault);
@@ -241,7 +241,7 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 		log_error("no ring file: give --ring RING");
 		return EXIT_USAGE;
 	}
-	if (!are_operands_good(action, operands))
+	if (!check_operands(action, operands))
 		return EXIT_USAGE;
 	lock = safe_path_open_locked(c->path, O_RDONLY, 0);
 	if (lock < 0) {

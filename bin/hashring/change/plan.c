@@ -22,7 +22,7 @@ struct plan_config {
 };
 
 /* What would be ignored is refused. */
-static const char *find_fault(const struct plan_config *c)
+static const char *config_validate(const struct plan_config *c)
 {
 	bool reads_keys = c->comparison.reads_keys || c->comparison.lists_keys;
 
@@ -51,7 +51,7 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	struct comparison comparison = c->comparison;
 	struct ring_choice choice = { .layout = c->layout };
 	struct loaded_ring old, new;
-	const char *fault = find_fault(c);
+	const char *fault = config_validate(c);
 	enum exit_code code;
 
 	if (fault != NULL) {
@@ -95,7 +95,7 @@ static const struct opt plan_options[] = {
 	  .offset = offsetof(struct plan_config, steps),
 	  .help = "go there in this many steps, and print the weights of each" },
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
-	  .hint = OPT_HINT_FILE, .validate = output_fault,
+	  .hint = OPT_HINT_FILE, .validate = output_pattern_validate,
 	  .offset = offsetof(struct plan_config, output),
 	  .help = "write the ring file of each step; %n stands for its number" },
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,

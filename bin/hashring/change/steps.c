@@ -49,7 +49,7 @@ static enum staging staging_of(enum ring_layout layout)
 }
 
 /* A node of one ring or of both. */
-struct member {
+struct step_node {
 	const struct ring_node *old, *new; /* one of them may be NULL */
 	uint64_t weight; /* in this step, as multiplied */
 	uint32_t place; /* in the ring of this step, or PAIRS_NONE */
@@ -59,7 +59,7 @@ struct steps {
 	const struct steps_config *config;
 	const struct loaded_ring *old, *new;
 	enum staging staging;
-	struct member *members; /* the nodes of NEW in their order, then those that leave */
+	struct step_node *members; /* the nodes of NEW in their order, then those that leave */
 	uint32_t member_count;
 	double unit; /* what the weight 1 has become in this step */
 	struct out *out;
@@ -73,13 +73,13 @@ static bool is_up(const struct ring_node *n)
 }
 
 /* Taken out before and after: what keeps its state keeps its points too. */
-static bool stays_out(const struct member *m)
+static bool stays_out(const struct step_node *m)
 {
 	return m->old != NULL && m->new != NULL && !is_up(m->old) && !is_up(m->new);
 }
 
 /* The weight between both rings, times the number of steps. */
-static uint64_t weight_at(const struct steps *s, const struct member *m, uint64_t step)
+static uint64_t weight_at(const struct steps *s, const struct step_node *m, uint64_t step)
 {
 	bool is_ring = s->staging == STAGING_POINTS;
 	uint64_t from = is_up(m->old) || stays_out(m) ? m->old->weight : 0;
@@ -97,7 +97,7 @@ static uint32_t choose_weights(struct steps *s, uint64_t step)
 	if (s->staging == STAGING_POINTS)
 		divisor = s->new->spec.vnodes;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct member *m = &s->members[i];
+		struct step_node *m = &s->members[i];
 
 		m->weight = weight_at(s, m, step);
 		if (s->staging != STAGING_PARTS)
@@ -125,7 +125,7 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 	l->spec.nodes = mem_zalloc(s->member_count, sizeof(l->spec.nodes[0]));
 	l->spec.node_count = 0;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct member *m = &s->members[i];
+		struct step_node *m = &s->members[i];
 		struct ring_node *n = &l->spec.nodes[l->spec.node_count];
 
 		m->place = PAIRS_NONE;
@@ -155,7 +155,7 @@ static void set_last_weights(struct steps *s)
 {
 	s->unit = 1;
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		struct member *m = &s->members[i];
+		struct step_node *m = &s->members[i];
 
 		m->weight = is_up(m->new) ? m->new->weight : 0;
 		m->place = m->new != NULL ? (uint32_t)(m->new - s->new->spec.nodes) : PAIRS_NONE;
@@ -216,7 +216,7 @@ static void print_weights(const struct steps *s, uint64_t step, const struct loa
 
 	(void)shares_measure(l->ring, l->spec.node_count, shares);
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		const struct member *m = &s->members[i];
+		const struct step_node *m = &s->members[i];
 		const struct ring_node *n = m->new != NULL ? m->new : m->old;
 		uint64_t whole = s->config->count;
 		struct row row;
@@ -280,7 +280,7 @@ static enum exit_code print_all(struct steps *s)
 	return exit_worse(worst, code);
 }
 
-static void find_members(struct steps *s)
+static void find_nodes(struct steps *s)
 {
 	struct node_pair *pairs = pairs_of(&s->old->spec, &s->new->spec, &s->member_count);
 
@@ -302,7 +302,7 @@ static bool has_successor(const struct steps *s)
 
 	map_init(&labels, 0);
 	for (uint32_t i = 0; i < s->member_count && !is_found; i++) {
-		const struct member *m = &s->members[i];
+		const struct step_node *m = &s->members[i];
 
 		is_found =
 			!map_add(&labels, span_str((m->new != NULL ? m->new : m->old)->label), i);
@@ -312,7 +312,7 @@ static bool has_successor(const struct steps *s)
 }
 
 /* Why there are no steps between both; NULL where there are. */
-static const char *find_fault(const struct steps *s)
+static const char *steps_validate(const struct steps *s)
 {
 	const struct ring_spec *old = &s->old->spec, *new = &s->new->spec;
 
@@ -323,7 +323,7 @@ static const char *find_fault(const struct steps *s)
 	if (has_successor(s))
 		return "a node has the name= of another one, and so its keys: no steps are needed";
 	for (uint32_t i = 0; i < s->member_count; i++) {
-		const struct member *m = &s->members[i];
+		const struct step_node *m = &s->members[i];
 
 		if (old->layout == RING_LAYOUT_HAPROXY &&
 		    !(m->new != NULL ? m->new : m->old)->has_own_id)
@@ -345,8 +345,8 @@ enum exit_code steps_print(const struct steps_config *config, const struct loade
 	enum exit_code code = EXIT_USAGE;
 	const char *fault;
 
-	find_members(&s);
-	fault = find_fault(&s);
+	find_nodes(&s);
+	fault = steps_validate(&s);
 	if (fault != NULL)
 		log_error("--steps: %s", fault);
 	else

@@ -43,7 +43,7 @@ struct suffix {
 	size_t len;
 };
 
-struct map {
+struct map_context {
 	const struct map_config *config;
 	struct loaded_ring *ring;
 	struct bounded *bounded; /* with --cap */
@@ -56,7 +56,7 @@ struct map {
 	uint32_t *nodes; /* of the records: as many for each as there are replicas */
 };
 
-static void build_suffixes(struct map *m, const struct ring_spec *spec)
+static void build_suffixes(struct map_context *m, const struct ring_spec *spec)
 {
 	bool is_single = m->config->replicas == 1;
 	size_t size = STRIDE;
@@ -84,7 +84,7 @@ static void build_suffixes(struct map *m, const struct ring_spec *spec)
 }
 
 /* Copies in strides: a short copy of constant size costs less than one of exact size. */
-static char *put(char *to, const char *from, size_t len)
+static char *copy_padded(char *to, const char *from, size_t len)
 {
 	memcpy(to, from, STRIDE);
 	if (len > STRIDE)
@@ -93,7 +93,7 @@ static char *put(char *to, const char *from, size_t len)
 }
 
 /* One node each: the common case, and the loop that decides the speed of the tool. */
-static void write_singles(struct map *m, size_t count)
+static void write_singles(struct map_context *m, size_t count)
 {
 	/* In variables of their own, or each copy makes the compiler read them from m again. */
 	const struct span *records = m->records, *last = &records[count - 1];
@@ -117,13 +117,13 @@ static void write_singles(struct map *m, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		const struct suffix *s = &suffixes[m->nodes[i]];
 
-		at = put(at, records[i].data, records[i].len * is_whole);
-		at = put(at, s->text, s->len);
+		at = copy_padded(at, records[i].data, records[i].len * is_whole);
+		at = copy_padded(at, s->text, s->len);
 	}
 	out_commit(m->out, (size_t)(at - start));
 }
 
-static void write_replicas(struct map *m, struct span record, const uint32_t *nodes)
+static void write_replicas(struct map_context *m, struct span record, const uint32_t *nodes)
 {
 	bool is_node_only = m->config->is_node_only;
 
@@ -141,7 +141,7 @@ static void write_replicas(struct map *m, struct span record, const uint32_t *no
 
 static enum exit_code map_records(void *arg, struct span *records, size_t count, uint64_t number)
 {
-	struct map *m = arg;
+	struct map_context *m = arg;
 	struct span fields[INPUT_BATCH], *keys = m->config->key.field > 0 ? fields : records;
 	size_t good = count;
 
@@ -161,7 +161,7 @@ static enum exit_code map_records(void *arg, struct span *records, size_t count,
 }
 
 /* What the options ask of the ring beyond the nodes of a key. */
-static enum exit_code prepare(struct map *m, struct loaded_ring *loaded)
+static enum exit_code prepare(struct map_context *m, struct loaded_ring *loaded)
 {
 	const struct map_config *c = m->config;
 
@@ -184,7 +184,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	enum exit_code code =
 		is_changed ? loaded_ring_open(&loaded, &c->ring, true, (uint32_t)c->replicas)
 			   : loaded_ring_begin(&loaded, &c->ring, (uint32_t)c->replicas);
-	struct map *m;
+	struct map_context *m;
 
 	(void)operands; /* the verb takes none */
 	if (code != EXIT_YES)

@@ -67,7 +67,8 @@ static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 	return EXIT_YES;
 }
 
-static enum exit_code share_out(void *arg, struct span *records, size_t count, uint64_t number)
+static enum exit_code distribute_records(void *arg, struct span *records, size_t count,
+					 uint64_t number)
 {
 	struct split *s = arg;
 	size_t good = keys_cut(&s->config->key, records, count, number, s->keys);
@@ -144,7 +145,7 @@ static enum exit_code split_run(const void *config, struct opt_operands operands
 	s->ring = loaded.ring;
 	code = open_parts(s, &loaded.spec);
 	if (code == EXIT_YES)
-		code = input_read(&c->records, out, share_out, s);
+		code = input_read(&c->records, out, distribute_records, s);
 	if (code == EXIT_YES)
 		code = commit_parts(s);
 	release_parts(s);
@@ -160,7 +161,7 @@ static struct split_config split_config = { .ring = { .layout = -1 },
 static const struct opt split_options[] = {
 	RING_OPTIONS(split_config),
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
-	  .hint = OPT_HINT_FILE, .validate = output_fault,
+	  .hint = OPT_HINT_FILE, .validate = output_pattern_validate,
 	  .offset = offsetof(struct split_config, output),
 	  .help = "write to these files; %n stands for the node" },
 	KEY_OPTIONS(split_config),

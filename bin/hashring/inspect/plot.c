@@ -58,7 +58,7 @@ struct plot {
 	struct buf svg;
 };
 
-static uint32_t place_in(const struct node_pair *p, int side)
+static uint32_t node_index_in(const struct node_pair *p, int side)
 {
 	return side == 0 ? p->old : p->new;
 }
@@ -99,8 +99,8 @@ static void cut_slices(struct plot *p, int side)
 	uint32_t *pair_at = mem_zalloc(l->spec.node_count, sizeof(*pair_at));
 
 	for (uint32_t i = 0; i < p->pair_count; i++)
-		if (place_in(&p->pairs[i], side) != PAIRS_NONE)
-			pair_at[place_in(&p->pairs[i], side)] = i;
+		if (node_index_in(&p->pairs[i], side) != PAIRS_NONE)
+			pair_at[node_index_in(&p->pairs[i], side)] = i;
 	p->slices[side] = mem_zalloc(SLICES, sizeof(p->slices[side][0]));
 	for (unsigned i = 0; i < SLICES; i++) {
 		double middle = (i + 0.5) / SLICES * size;
@@ -120,7 +120,7 @@ static double sine_of(unsigned slice)
 	return sin(2 * M_PI * slice / SLICES);
 }
 
-static void add_place(struct buf *b, unsigned slice, int radius)
+static void add_coordinates(struct buf *b, unsigned slice, int radius)
 {
 	buf_addf(b, "%.1f %.1f", MIDDLE_X + radius * sine_of(slice),
 		 MIDDLE_Y - radius * sine_of(slice + SLICES / 4));
@@ -130,9 +130,9 @@ static void add_place(struct buf *b, unsigned slice, int radius)
 static void add_arc(struct buf *b, unsigned from, unsigned to, int radius)
 {
 	buf_add_char(b, 'M');
-	add_place(b, from, radius);
+	add_coordinates(b, from, radius);
 	buf_addf(b, "A%d %d 0 0 1 ", radius, radius);
-	add_place(b, to, radius);
+	add_coordinates(b, to, radius);
 }
 
 static void begin_path(struct buf *b, const char *colour, int width)
@@ -226,7 +226,7 @@ static void measure(struct plot *p, int side)
 
 	(void)shares_measure(p->rings[side]->ring, spec->node_count, shares);
 	for (uint32_t i = 0; i < p->pair_count; i++) {
-		uint32_t place = place_in(&p->pairs[i], side);
+		uint32_t place = node_index_in(&p->pairs[i], side);
 
 		p->bars[i].pair = i;
 		if (place == PAIRS_NONE || wanted[place] <= 0)

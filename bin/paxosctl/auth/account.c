@@ -26,16 +26,17 @@ enum exit_code account_run(const struct account_action *actions, const struct op
 	return code;
 }
 
-enum exit_code account_ask(struct account *a, struct etcd_call call, const ProtobufCMessage **out)
+enum exit_code account_request(struct account *a, struct etcd_call call,
+			       const ProtobufCMessage **out)
 {
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 	struct endpoints *cluster = NULL;
 	enum exit_code code = common_open_cluster(a->common, &cluster);
 	struct err err;
 
 	call.arena = &a->arena;
 	if (code == EXIT_YES)
-		code = store_report_answer(endpoints_ask(cluster, &call, &answer, &err), &err);
+		code = store_report_answer(endpoints_request(cluster, &call, &answer, &err), &err);
 	if (code == EXIT_YES)
 		*out = answer.message;
 	endpoints_free(cluster);
@@ -47,7 +48,7 @@ enum exit_code account_change(struct account *a, struct etcd_call call)
 	const ProtobufCMessage *answer;
 
 	call.kind = ETCD_WRITE;
-	return account_ask(a, call, &answer);
+	return account_request(a, call, &answer);
 }
 
 void account_print(struct account *a, const char *field, char *const *names, size_t count)

@@ -28,7 +28,8 @@ enum exit_code account_run(const struct account_action *actions, const struct op
 			   struct account *a, struct opt_operands operands);
 
 /* Asks for something; the answer is valid as long as the account. Says why where there is none. */
-enum exit_code account_ask(struct account *a, struct etcd_call call, const ProtobufCMessage **out);
+enum exit_code account_request(struct account *a, struct etcd_call call,
+			       const ProtobufCMessage **out);
 
 /* The same for a change, of which the exit status says all. */
 enum exit_code account_change(struct account *a, struct etcd_call call);

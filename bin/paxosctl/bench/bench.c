@@ -136,7 +136,7 @@ static void print(const struct bench_config *c, const struct load_result *r, uin
 }
 
 /* Deletes all keys of the load. */
-static enum store_result clean(struct endpoints *cluster, const char *prefix, struct err *err)
+static enum store_result delete_keys(struct endpoints *cluster, const char *prefix, struct err *err)
 {
 	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct kv_op op = { .type = KV_OP_DELETE,
@@ -144,19 +144,20 @@ static enum store_result clean(struct endpoints *cluster, const char *prefix, st
 	struct kv_program p = { .ops = &op, .op_count = 1 };
 	struct arena arena = ARENA_INIT;
 	struct etcd_call call = etcd_call_of(&p, false, &arena);
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 	enum store_result result;
 
-	call.kind = ETCD_REPEATABLE;
-	result = endpoints_ask(cluster, &call, &answer, err);
+	call.kind = ETCD_IDEMPOTENT;
+	result = endpoints_request(cluster, &call, &answer, err);
 	buf_release(&end);
 	arena_release(&arena);
 	return result;
 }
 
 /* Halves the distance between a rate that holds and one that does not. */
-static int search(const struct bench_config *c, struct endpoints *cluster, struct load_config *load,
-		  struct load_result *result, uint64_t *capacity_out, struct err *err)
+static int find_max_rate(const struct bench_config *c, struct endpoints *cluster,
+			 struct load_config *load, struct load_result *result,
+			 uint64_t *capacity_out, struct err *err)
 {
 	uint64_t low = 0, high, bound_us = (c->p99_ms == 0 ? 20 : c->p99_ms) * 1000;
 	struct load_result *best = mem_zalloc(1, sizeof(*best));
@@ -193,7 +194,7 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 	struct err err;
 	int r = 0;
 
-	code = store_report_answer(clean(cluster, load->prefix, &err), &err);
+	code = store_report_answer(delete_keys(cluster, load->prefix, &err), &err);
 	if (code == EXIT_YES && load->kind == LOAD_RANGE) {
 		fill.kind = LOAD_PUT;
 		fill.fills = true;
@@ -202,7 +203,7 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 		r = load_run(cluster, &fill, result, &err);
 	}
 	if (code == EXIT_YES && r == 0)
-		r = c->finds_capacity ? search(c, cluster, load, result, &capacity, &err)
+		r = c->finds_capacity ? find_max_rate(c, cluster, load, result, &capacity, &err)
 				      : load_run(cluster, load, result, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
@@ -215,7 +216,7 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 				    result->reason);
 		if (result->latency.total == 0)
 			code = c->finds_capacity ? EXIT_NO : EXIT_UNAVAILABLE;
-		if (clean(cluster, load->prefix, &err) != STORE_DONE)
+		if (delete_keys(cluster, load->prefix, &err) != STORE_DONE)
 			log_warning("keys that start with %s are left: %s", load->prefix, err.text);
 	}
 	mem_free(result);

@@ -17,23 +17,24 @@
 /* 0, or -EBADMSG with the line that is wrong (0: none is). */
 static int load(struct history *h, struct span text, uint64_t *line_out, struct err *err)
 {
-	struct event_reader reader = EVENT_READER_INIT;
-	enum event_outcome outcome = EVENT_NOTHING;
-	struct event event;
+	struct history_event_reader reader = HISTORY_EVENT_READER_INIT;
+	enum history_event_outcome outcome = HISTORY_EVENT_NOTHING;
+	struct history_event event;
 	struct span line;
 	int r = 0;
 
 	*line_out = 0;
 	while (r == 0 && span_cut(&text, '\n', &line)) {
 		++*line_out;
-		while (r == 0 && (outcome = event_next(&reader, &line, &event, err)) == EVENT_READ)
+		while (r == 0 && (outcome = history_event_next(&reader, &line, &event, err)) ==
+					 HISTORY_EVENT_READ)
 			r = history_add(h, &event, *line_out, err);
-		if (outcome == EVENT_MALFORMED)
+		if (outcome == HISTORY_EVENT_MALFORMED)
 			r = -EBADMSG;
 	}
 	if (r == 0)
-		r = event_end(&reader, err);
-	event_reader_release(&reader);
+		r = history_event_end(&reader, err);
+	history_event_reader_release(&reader);
 	if (r == 0)
 		r = history_end(h, line_out, err);
 	if (r == 0 && history_called(h) == 0) {
@@ -61,7 +62,7 @@ static void print_op(const struct paxosctl_options *c, const struct history *h,
 static enum exit_code print_result(const struct paxosctl_options *c, const struct history *h,
 				   const char *path, struct out *out)
 {
-	struct history_fault fault;
+	struct history_violation fault;
 	struct row row;
 
 	switch (history_check_revisions(h, &fault)) {
@@ -77,7 +78,7 @@ static enum exit_code print_result(const struct paxosctl_options *c, const struc
 		if (fault.other != NULL)
 			print_op(c, h, fault.other, "against", out);
 		return EXIT_NO;
-	case HISTORY_SILENT:
+	case HISTORY_NO_REVISIONS:
 		break;
 	}
 	log_error("%s: line %llu: the answer %s", path, (unsigned long long)fault.op->return_line,

@@ -63,7 +63,7 @@ static void start(struct load_client *c, uint64_t due_us)
 	c->due_us = due_us;
 	l->started++;
 	l->running++;
-	load_client_ask(c);
+	load_client_send(c);
 	http_client_start(endpoints_http(l->cluster),
 			  &(struct http_call){ .url = c->url.data,
 					       .body = buf_span(&c->body),

@@ -164,7 +164,7 @@ static struct etcd_call call_of(const struct load_client *c, struct span key)
 	return etcd_call_of(&p, c->load->config->may_be_stale, &c->load->arena);
 }
 
-void load_client_ask(struct load_client *c)
+void load_client_send(struct load_client *c)
 {
 	Api__LeaseKeepAliveRequest renewal = API__LEASE_KEEP_ALIVE_REQUEST__INIT;
 	Api__LeaseGrantRequest grant = API__LEASE_GRANT_REQUEST__INIT;

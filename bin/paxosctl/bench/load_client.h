@@ -59,7 +59,7 @@ struct load {
 };
 
 /* Chooses the next operation, writes its request, and its call into the history. */
-void load_client_ask(struct load_client *c);
+void load_client_send(struct load_client *c);
 
 /* Counts the answer, writes the return into the history. False where the client should pause. */
 bool load_client_count(struct load_client *c, const struct http_answer *answer);

@@ -16,7 +16,7 @@ enum {
 	OPEN_MS = 10000 /* for all streams to begin */
 };
 
-struct stream {
+struct watch_stream {
 	struct load_watch *watch;
 	struct http_exchange *exchange; /* NULL when it has ended */
 	struct buf input;
@@ -26,7 +26,7 @@ struct stream {
 struct load_watch {
 	struct load *load;
 	struct buf url, body;
-	struct stream *streams;
+	struct watch_stream *streams;
 	uint64_t begun, ended;
 };
 
@@ -38,7 +38,7 @@ static void measure_event(struct load_watch *w, const Api__Event *event)
 		latency_add(&w->load->result->latency, now_us - sent_us);
 }
 
-static void read_line(struct stream *s, struct span line)
+static void read_line(struct watch_stream *s, struct span line)
 {
 	struct arena *arena = &s->watch->load->arena;
 	const Api__WatchResponse *message;
@@ -58,7 +58,7 @@ static void read_line(struct stream *s, struct span line)
 
 static bool on_piece(void *arg, struct span piece)
 {
-	struct stream *s = arg;
+	struct watch_stream *s = arg;
 	size_t taken = 0;
 	struct span line;
 
@@ -70,7 +70,7 @@ static bool on_piece(void *arg, struct span piece)
 
 static void on_end(void *arg, const struct http_answer *answer)
 {
-	struct stream *s = arg;
+	struct watch_stream *s = arg;
 	struct load_result *result = s->watch->load->result;
 
 	s->exchange = NULL;
@@ -99,7 +99,7 @@ int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
 	create.range_end = message_bytes(SPAN_LITERAL("\0"));
 	message_write(&w->body, &request.base);
 	for (uint64_t i = 0; i < count; i++) {
-		struct stream *s = &w->streams[i];
+		struct watch_stream *s = &w->streams[i];
 
 		s->watch = w;
 		buf_init(&s->input, LIMIT_REPLY_BYTES);

@@ -11,16 +11,16 @@
 #include "base/banned.h"
 
 /* The alarms that are left where the request asks for a change. */
-static enum exit_code ask(struct endpoints *cluster, const Api__AlarmRequest *request,
-			  struct arena *arena, const Api__AlarmResponse **out)
+static enum exit_code request_alarms(struct endpoints *cluster, const Api__AlarmRequest *request,
+				     struct arena *arena, const Api__AlarmResponse **out)
 {
 	struct etcd_call call = ETCD_CALL("/v3/maintenance/alarm", alarm, *request);
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 	enum store_result result;
 	struct err err;
 
 	call.arena = arena;
-	result = endpoints_ask(cluster, &call, &answer, &err);
+	result = endpoints_request(cluster, &call, &answer, &err);
 	*out = (const Api__AlarmResponse *)answer.message;
 	return store_report_answer(result, &err);
 }
@@ -53,7 +53,7 @@ static enum exit_code disarm(struct endpoints *cluster, const Api__AlarmResponse
 	for (size_t i = 0; i < list->n_alarms && code == EXIT_YES; i++) {
 		request.memberid = list->alarms[i]->memberid;
 		request.alarm = list->alarms[i]->alarm;
-		code = ask(cluster, &request, arena, &left);
+		code = request_alarms(cluster, &request, arena, &left);
 	}
 	return code;
 }
@@ -74,7 +74,7 @@ static enum exit_code run_alarm(const void *given, struct opt_operands operands,
 	}
 	code = common_open_cluster(c, &cluster);
 	if (code == EXIT_YES)
-		code = ask(cluster, &request, &arena, &list);
+		code = request_alarms(cluster, &request, &arena, &list);
 	if (code == EXIT_YES && is_disarm) {
 		code = disarm(cluster, list, &arena);
 	} else if (code == EXIT_YES) {

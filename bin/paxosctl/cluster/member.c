@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-enum what {
+enum member_action {
 	LIST,
 	ADD,
 	REMOVE,
@@ -51,9 +51,9 @@ static enum exit_code print_all(const struct paxosctl_options *c, struct endpoin
 }
 
 static enum exit_code change(const struct paxosctl_options *c, struct endpoints *cluster,
-			     enum what what, char *const *words, struct out *out)
+			     enum member_action action, char *const *words, struct out *out)
 {
-	switch (what) {
+	switch (action) {
 	case ADD:
 		return member_add(c, cluster, words[0], words[1], out);
 	case REMOVE:
@@ -98,15 +98,15 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	const struct paxosctl_options *c = given;
 	struct endpoints *cluster = NULL;
-	enum what what = LIST;
+	enum member_action action = LIST;
 	char url[LIMIT_URL_BYTES], *words[4] = { NULL };
 	enum exit_code code;
 
-	while (operands.count > 0 && what < WHATS &&
-	       (strcmp(operands.items[0], whats[what].word) != 0 ||
-		operands.count != whats[what].operands + 1))
-		what++;
-	if (what == WHATS) {
+	while (operands.count > 0 && action < WHATS &&
+	       (strcmp(operands.items[0], whats[action].word) != 0 ||
+		operands.count != whats[action].operands + 1))
+		action++;
+	if (action == WHATS) {
 		log_error("member: must be one of list, add NAME URL, remove MEMBER, promote "
 			  "MEMBER, update MEMBER URL, replace MEMBER NAME URL");
 		return EXIT_USAGE;
@@ -118,7 +118,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			return EXIT_USAGE;
 		}
 	}
-	if (what == ADD || what == UPDATE || what == REPLACE) {
+	if (action == ADD || action == UPDATE || action == REPLACE) {
 		if (!parse_url(operands.items[operands.count - 1], url))
 			return EXIT_USAGE;
 		words[operands.count - 2] = url;
@@ -126,7 +126,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	code = common_open_cluster(c, &cluster);
 	if (code != EXIT_YES)
 		return code;
-	code = change(c, cluster, what, words, out);
+	code = change(c, cluster, action, words, out);
 	endpoints_free(cluster);
 	return code;
 }

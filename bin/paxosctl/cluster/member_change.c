@@ -19,7 +19,7 @@ enum {
 	ALIVE_MS = 2000 /* who has not answered by then is taken for dead */
 };
 
-static enum exit_code report_none(const char *who)
+static enum exit_code report_no_match(const char *who)
 {
 	log_error("member %s: there is none, or more than one: give the number or the URL", who);
 	return EXIT_NO;
@@ -29,11 +29,11 @@ static enum exit_code report_none(const char *who)
 static enum store_result post(struct endpoints *cluster, struct etcd_call call, struct err *err)
 {
 	struct arena arena = ARENA_INIT;
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 	enum store_result result;
 
 	call.arena = &arena;
-	result = endpoints_ask(cluster, &call, &answer, err);
+	result = endpoints_request(cluster, &call, &answer, err);
 	arena_release(&arena);
 	return result;
 }
@@ -48,7 +48,7 @@ static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_co
 	*code_out = store_report_answer(member_list_read(&list, cluster, &err), &err);
 	if (*code_out == EXIT_YES) {
 		id = member_find(&list, who);
-		*code_out = id == 0 ? report_none(who) : EXIT_YES;
+		*code_out = id == 0 ? report_no_match(who) : EXIT_YES;
 	}
 	member_list_release(&list);
 	return id;
@@ -57,7 +57,7 @@ static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_co
 /* --- one more */
 
 /* Two of a name could not be told apart: the old one goes first. */
-static enum exit_code check_new(struct endpoints *cluster, const char *name, const char *url)
+static enum exit_code check_new_member(struct endpoints *cluster, const char *name, const char *url)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
@@ -111,7 +111,7 @@ enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cl
 			  const char *name, const char *url, struct out *out)
 {
 	struct member_replacement r = { .name = name, .url = url };
-	enum exit_code code = check_new(cluster, name, url);
+	enum exit_code code = check_new_member(cluster, name, url);
 	uint64_t id;
 
 	return code == EXIT_YES ? add(c, cluster, &r, out, &id) : code;
@@ -161,7 +161,7 @@ enum exit_code member_update(struct endpoints *cluster, const char *who, const c
 }
 
 /* Nothing is wrong here: what holds it up is where the new member is. */
-static enum exit_code report_behind(const struct err *err)
+static enum exit_code report_lagging(const struct err *err)
 {
 	log_error("%s", err->text);
 	log_error("member: the new one has not caught up in time: check that it runs with --join "
@@ -198,9 +198,9 @@ enum exit_code member_promote(struct endpoints *cluster, const char *who)
 		if (id != 0)
 			result = promote_id(cluster, id, &err);
 		if (clock_now_ms() >= end_ms && id == 0)
-			return report_none(who);
+			return report_no_match(who);
 		if (clock_now_ms() >= end_ms && result == STORE_REFUSED)
-			return report_behind(&err);
+			return report_lagging(&err);
 		if (result == STORE_REFUSED)
 			endpoints_wait(cluster, PROMOTE_STEP_MS);
 	}
@@ -209,7 +209,7 @@ enum exit_code member_promote(struct endpoints *cluster, const char *who)
 
 /* --- one for another */
 
-static void read_id(void *arg, const struct asked *asked)
+static void read_id(void *arg, const struct server_response *asked)
 {
 	uint64_t *id = arg;
 
@@ -223,12 +223,12 @@ static bool is_alive(const Api__Member *member)
 	uint64_t id = 0;
 
 	for (size_t i = 0; i < member->n_clienturls && id != member->id; i++)
-		(void)ask_one(member->clienturls[i], ALIVE_MS, ask_status, read_id, &id);
+		(void)request_one(member->clienturls[i], ALIVE_MS, ask_status, read_id, &id);
 	return id == member->id;
 }
 
 /* Where each of the two is, and whether the old one has to make room first. */
-struct places {
+struct replacement_members {
 	uint64_t old, new;
 	bool is_old_first;
 };
@@ -237,13 +237,13 @@ struct places {
  * A new one may have the name and the URL of the old one. If a member answers there, it is the new
  * one of a call before this.
  */
-static void sort_places(const struct member_list *list, const struct member_replacement *r,
-			struct places *out)
+static void classify_members(const struct member_list *list, const struct member_replacement *r,
+			     struct replacement_members *out)
 {
 	const Api__Member *at_url = member_at_url(list, r->url), *old;
 	bool has_name, is_old_alive;
 
-	*out = (struct places){ .old = member_find(list, r->old) };
+	*out = (struct replacement_members){ .old = member_find(list, r->old) };
 	old = member_of_id(list, out->old);
 	has_name = old != NULL && member_find(list, r->name) == out->old;
 	is_old_alive = old != NULL && is_alive(old);
@@ -255,16 +255,16 @@ static void sort_places(const struct member_list *list, const struct member_repl
 		out->new = at_url->id;
 }
 
-static enum exit_code find_places(const struct paxosctl_options *c, struct endpoints *cluster,
-				  const struct member_replacement *r, struct places *at,
-				  struct out *out)
+static enum exit_code find_old_and_new(const struct paxosctl_options *c, struct endpoints *cluster,
+				       const struct member_replacement *r,
+				       struct replacement_members *at, struct out *out)
 {
 	struct member_list list = { .count = 0 };
 	const Api__Member *new;
 	struct err err;
 	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 
-	sort_places(&list, r, at);
+	classify_members(&list, r, at);
 	new = member_of_id(&list, at->new);
 	if (code == EXIT_YES && new != NULL) {
 		member_print(c, new, r->name, out);
@@ -275,7 +275,7 @@ static enum exit_code find_places(const struct paxosctl_options *c, struct endpo
 			    "the same, stop it first",
 			    r->name);
 	if (code == EXIT_YES && at->old == 0 && at->new == 0) {
-		code = report_none(r->old);
+		code = report_no_match(r->old);
 		log_error("member: if %s was removed already: paxosctl member add %s %s", r->old,
 			  r->name, r->url);
 	}
@@ -286,9 +286,9 @@ static enum exit_code find_places(const struct paxosctl_options *c, struct endpo
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const struct member_replacement *r, struct out *out)
 {
-	struct places at;
+	struct replacement_members at;
 	char number[NUM_TEXT_BYTES];
-	enum exit_code code = find_places(c, cluster, r, &at, out);
+	enum exit_code code = find_old_and_new(c, cluster, r, &at, out);
 
 	if (code == EXIT_YES && at.old != 0 && at.is_old_first) {
 		code = remove_id(cluster, at.old);

@@ -35,8 +35,8 @@ void member_print(const struct paxosctl_options *c, const Api__Member *member, c
 	row_close(&row);
 }
 
-static enum store_result ask(struct member_list *list, struct endpoints *c, bool is_of_now,
-			     struct err *err)
+static enum store_result request_members(struct member_list *list, struct endpoints *c,
+					 bool is_linearizable, struct err *err)
 {
 	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
 	struct etcd_call call = { .path = "/v3/cluster/member/list",
@@ -44,12 +44,12 @@ static enum store_result ask(struct member_list *list, struct endpoints *c, bool
 				  .answer = &api__member_list_response__descriptor,
 				  .kind = ETCD_READ,
 				  .arena = &list->arena };
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 	enum store_result result;
 
-	request.linearizable = is_of_now;
+	request.linearizable = is_linearizable;
 	arena_reset(&list->arena);
-	result = endpoints_ask(c, &call, &answer, err);
+	result = endpoints_request(c, &call, &answer, err);
 	list->count = 0;
 	if (result == STORE_DONE) {
 		list->count = ((const Api__MemberListResponse *)answer.message)->n_members;
@@ -60,13 +60,13 @@ static enum store_result ask(struct member_list *list, struct endpoints *c, bool
 
 enum store_result member_list_read(struct member_list *list, struct endpoints *c, struct err *err)
 {
-	return ask(list, c, true, err);
+	return request_members(list, c, true, err);
 }
 
 enum store_result member_list_read_known(struct member_list *list, struct endpoints *c,
 					 struct err *err)
 {
-	return ask(list, c, false, err);
+	return request_members(list, c, false, err);
 }
 
 void member_list_release(struct member_list *list)

@@ -37,7 +37,7 @@ static bool has_seen(const struct statuses *s, uint64_t id)
 }
 
 /* One that is down neither leads nor shall lead. */
-static void read_status(void *arg, const struct asked *asked)
+static void read_status(void *arg, const struct server_response *asked)
 {
 	const Api__StatusResponse *status = (const Api__StatusResponse *)asked->answer;
 	struct statuses *s = arg;
@@ -84,7 +84,8 @@ static void ask_other_members(const struct paxosctl_options *c, struct statuses 
 			add_url(&urls, s->list->all[i]->clienturls[0]);
 	cluster = open_urls(c, &urls);
 	if (cluster != NULL)
-		(void)ask_each(cluster, ask_status, read_status, s); /* who is down is left out */
+		(void)request_each(cluster, ask_status, read_status,
+				   s); /* who is down is left out */
 	endpoints_free(cluster);
 	buf_release(&urls);
 }
@@ -125,8 +126,8 @@ static enum exit_code choose(const struct statuses *s, const char *wanted, uint6
  * The leader is asked first. One that has handed over meanwhile says so, and the next one is asked:
  * once the target leads it has nothing left to do, and agrees.
  */
-static enum exit_code hand_over(const struct paxosctl_options *c, const struct statuses *s,
-				uint64_t target)
+static enum exit_code transfer_leadership(const struct paxosctl_options *c,
+					  const struct statuses *s, uint64_t target)
 {
 	struct buf urls = BUF_INIT(LIMIT_ENDPOINTS * (size_t)LIMIT_URL_BYTES);
 	Api__MoveLeaderRequest request = API__MOVE_LEADER_REQUEST__INIT;
@@ -134,7 +135,7 @@ static enum exit_code hand_over(const struct paxosctl_options *c, const struct s
 	struct etcd_call call =
 		ETCD_CALL("/v3/maintenance/transfer-leadership", move_leader, request);
 	enum store_result result = STORE_UNAVAILABLE;
-	struct endpoints_answer answer;
+	struct endpoints_response answer;
 	struct endpoints *cluster;
 	struct err err;
 
@@ -147,7 +148,7 @@ static enum exit_code hand_over(const struct paxosctl_options *c, const struct s
 	call.arena = &arena;
 	cluster = open_urls(c, &urls);
 	if (cluster != NULL)
-		result = endpoints_ask(cluster, &call, &answer, &err);
+		result = endpoints_request(cluster, &call, &answer, &err);
 	arena_release(&arena);
 	endpoints_free(cluster);
 	buf_release(&urls);
@@ -169,12 +170,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 	if (code == EXIT_YES) {
 		s.list = &list;
-		(void)ask_each(cluster, ask_status, read_status, &s); /* the same */
+		(void)request_each(cluster, ask_status, read_status, &s); /* the same */
 		ask_other_members(c, &s);
 		code = choose(&s, wanted, &target);
 	}
 	if (code == EXIT_YES && target != s.leader)
-		code = hand_over(c, &s, target);
+		code = transfer_leadership(c, &s, target);
 	if (code == EXIT_YES)
 		member_print(c, member_of_id(&list, target), "", out);
 	member_list_release(&list);

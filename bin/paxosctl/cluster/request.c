@@ -12,10 +12,11 @@ const struct etcd_call ask_status = { .path = "/v3/maintenance/status",
 				      .answer = &api__status_response__descriptor,
 				      .kind = ETCD_READ };
 
-bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each, void *arg)
+bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
+		 void *arg)
 {
 	struct arena arena = ARENA_INIT;
-	struct endpoints_answer answer = { .message = NULL };
+	struct endpoints_response answer = { .message = NULL };
 	struct endpoints *one = NULL;
 	enum store_result result = STORE_UNAVAILABLE;
 	uint64_t start = clock_now_ms();
@@ -23,26 +24,27 @@ bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn
 
 	call.arena = &arena;
 	if (store_open_servers(&one, url, timeout_ms, &err) == 0)
-		result = endpoints_ask(one, &call, &answer, &err);
+		result = endpoints_request(one, &call, &answer, &err);
 	if (result == STORE_DONE && etcd_header(answer.message) == NULL) {
 		err_set(&err, 0, "%s: not an answer of the etcd v3 API", url);
 		result = STORE_UNAVAILABLE;
 	}
-	each(arg, &(struct asked){ .url = url,
-				   .result = result,
-				   .answer = result == STORE_DONE ? answer.message : NULL,
-				   .took_ms = clock_now_ms() - start,
-				   .err = &err });
+	each(arg, &(struct server_response){ .url = url,
+					     .result = result,
+					     .answer = result == STORE_DONE ? answer.message : NULL,
+					     .took_ms = clock_now_ms() - start,
+					     .err = &err });
 	arena_release(&arena);
 	endpoints_free(one);
 	return result == STORE_DONE;
 }
 
-size_t ask_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg)
+size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg)
 {
 	size_t answered = 0;
 
 	for (size_t i = 0; i < endpoints_count(c); i++)
-		answered += ask_one(endpoints_url(c, i), endpoints_timeout_ms(c), call, each, arg);
+		answered +=
+			request_one(endpoints_url(c, i), endpoints_timeout_ms(c), call, each, arg);
 	return answered;
 }

@@ -11,7 +11,7 @@
 extern const struct etcd_call ask_status;
 
 /* What a server said, or did not. */
-struct asked {
+struct server_response {
 	const char *url;
 	enum store_result result;
 	const ProtobufCMessage *answer; /* with a header; NULL: see err */
@@ -20,8 +20,9 @@ struct asked {
 };
 
 /* Asks each server of a cluster apart, in the order of its URL. Returns how many answered. */
-typedef void ask_fn(void *arg, const struct asked *asked);
-bool ask_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each, void *arg);
-size_t ask_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);
+typedef void ask_fn(void *arg, const struct server_response *asked);
+bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
+		 void *arg);
+size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);
 
 #endif

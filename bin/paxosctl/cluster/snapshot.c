@@ -77,7 +77,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	if (answer->status != 0 && answer->status != 200) {
 		etcd_refusal_of(&refusal, answer->status, buf_span(&s->input));
 		err_set(&s->err, 0, "%s", refusal.text);
-		s->is_busy = s->is_busy || refusal.is_elsewhere;
+		s->is_busy = s->is_busy || refusal.is_retryable;
 		if (refusal.result != STORE_UNKNOWN) /* nothing can have changed */
 			s->result = refusal.result;
 	} else if (s->err.text[0] != '\0' || s->error < 0) {

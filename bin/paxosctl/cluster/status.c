@@ -28,7 +28,7 @@ static const char *role_of(const Api__StatusResponse *status)
 	return status->leader == status->header->member_id ? "leader" : "follower";
 }
 
-static void print_status(void *arg, const struct asked *asked)
+static void print_status(void *arg, const struct server_response *asked)
 {
 	const struct status_output *t = arg;
 	const Api__StatusResponse *status = (const Api__StatusResponse *)asked->answer;
@@ -55,7 +55,7 @@ static void print_status(void *arg, const struct asked *asked)
 }
 
 /* Whose a server is, which it says to everybody. */
-static void read_cluster(void *arg, const struct asked *asked)
+static void read_cluster(void *arg, const struct server_response *asked)
 {
 	uint64_t *cluster = arg;
 
@@ -64,7 +64,7 @@ static void read_cluster(void *arg, const struct asked *asked)
 }
 
 /* A server that says no because of who asks has answered for the cluster. */
-static void print_health(void *arg, const struct asked *asked)
+static void print_health(void *arg, const struct server_response *asked)
 {
 	struct status_output *t = arg;
 	bool is_denied = asked->result == STORE_DENIED, is_ok = asked->answer != NULL || is_denied;
@@ -74,8 +74,8 @@ static void print_health(void *arg, const struct asked *asked)
 
 	read_cluster(&id, asked);
 	if (is_denied)
-		(void)ask_one(asked->url, t->common->store.timeout_ms, ask_status, read_cluster,
-			      &id);
+		(void)request_one(asked->url, t->common->store.timeout_ms, ask_status, read_cluster,
+				  &id);
 	if (id != 0)
 		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, id);
 	common_table_row(&row, t->common, t->out);
@@ -108,7 +108,8 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	(void)operands; /* there are none */
 	if (code != EXIT_YES)
 		return code;
-	code = exit_of(ask_each(cluster, ask_status, print_status, &t), endpoints_count(cluster));
+	code = exit_of(request_each(cluster, ask_status, print_status, &t),
+		       endpoints_count(cluster));
 	endpoints_free(cluster);
 	return code;
 }
@@ -127,8 +128,8 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	(void)operands; /* there are none */
 	if (code != EXIT_YES)
 		return code;
-	t.cluster = endpoints_id(cluster);
-	(void)ask_each(cluster, etcd_call_of(&question, false, &arena), print_health, &t);
+	t.cluster = endpoints_cluster_id(cluster);
+	(void)request_each(cluster, etcd_call_of(&question, false, &arena), print_health, &t);
 	arena_release(&arena);
 	code = exit_of(t.healthy, endpoints_count(cluster));
 	endpoints_free(cluster);

@@ -128,9 +128,9 @@ static enum exit_code propose(const struct decide_config *c, struct store *s, st
  * The first change behind a revision at which the key was not there. EXIT_RETRY: after a break the
  * store has forgotten where the watch was.
  */
-static enum exit_code await(const struct decide_config *c, struct store *s,
-			    const struct store_watch_options *wanted, uint64_t end_ms,
-			    struct out *out)
+static enum exit_code wait_for_decision(const struct decide_config *c, struct store *s,
+					const struct store_watch_options *wanted, uint64_t end_ms,
+					struct out *out)
 {
 	struct store_watch *w = NULL;
 	struct store_events events = { .count = 0 };
@@ -157,8 +157,8 @@ static enum exit_code await(const struct decide_config *c, struct store *s,
 	return code;
 }
 
-static enum exit_code look(const struct decide_config *c, struct store *s, struct span key,
-			   struct out *out)
+static enum exit_code read_decision(const struct decide_config *c, struct store *s, struct span key,
+				    struct out *out)
 {
 	struct store_watch_options wanted = { .keys.key = key };
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = key };
@@ -175,7 +175,8 @@ static enum exit_code look(const struct decide_config *c, struct store *s, struc
 		if (code == EXIT_YES && reply.item_count > 0)
 			print(c, &reply.items[0], out);
 		else if (code == EXIT_YES)
-			code = c->wait_ms == 0 ? EXIT_NO : await(c, s, &wanted, end_ms, out);
+			code = c->wait_ms == 0 ? EXIT_NO
+					       : wait_for_decision(c, s, &wanted, end_ms, out);
 	} while (code == EXIT_RETRY);
 	kv_reply_release(&reply);
 	return code;
@@ -211,7 +212,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	if (code == EXIT_YES)
 		code = is_proposal ? propose(c, s, buf_span(&key), value, out)
-				   : look(c, s, buf_span(&key), out);
+				   : read_decision(c, s, buf_span(&key), out);
 	store_free(s);
 	buf_release(&bytes);
 	buf_release(&digits);

@@ -60,7 +60,7 @@ static const char *read_name(const struct paxosctl_options *c, const char *text,
 	if (!c->is_hex)
 		buf_add(b, name);
 	buf_add_char(b, '\0');
-	if (buf_error(b) == 0 && strlen(b->data) == b->size - 1 && lock_name_is_good(b->data))
+	if (buf_error(b) == 0 && strlen(b->data) == b->size - 1 && lock_name_is_valid(b->data))
 		return b->data;
 	log_error("an election has a name of 1 to %d bytes without control characters",
 		  LIMIT_NAME_BYTES);
@@ -83,7 +83,8 @@ static void print(const struct paxosctl_options *c, const char *name, const stru
 	row_close(&row);
 }
 
-static enum exit_code look(const struct paxosctl_options *c, const char *name, struct out *out)
+static enum exit_code show_leader(const struct paxosctl_options *c, const char *name,
+				  struct out *out)
 {
 	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct kv_op op = {
@@ -119,7 +120,7 @@ static enum exit_code lead(const struct elect_config *c, const char *name, struc
 			   struct opt_operands operands)
 {
 	const struct locked_run_options hold = { .store = &c->common.store,
-						 .standard = STORE_SERVER_HERE,
+						 .standard = STORE_DEFAULT_SERVER,
 						 .lock = { .name = name,
 							   .is_election = true,
 							   .value = value,
@@ -146,7 +147,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (operands.count == 2)
 		log_error("elect: behind the value stands a command");
 	else if (name != NULL && operands.count == 1)
-		code = look(&c->common, name, out);
+		code = show_leader(&c->common, name, out);
 	else if (name != NULL && common_read(&c->common, operands.items[1], &bytes, &value))
 		code = lead(c, name, value, operands);
 	buf_release(&bytes);

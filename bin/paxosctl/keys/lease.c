@@ -58,7 +58,7 @@ static void set_alarm(int fd, const struct lease *lease)
 }
 
 /* Until the lease ends, whoever ends it. */
-static enum exit_code keep(struct store *s, uint64_t id, struct err *err)
+static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 {
 	struct lease lease;
 	enum store_result result = lease_adopt(&lease, s, id, err);
@@ -125,7 +125,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (span_equal(verb, SPAN_LITERAL("renew")))
 		code = renew(c, s, id, out);
 	else if (span_equal(verb, SPAN_LITERAL("keep")))
-		code = keep(s, id, &err);
+		code = keep_alive(s, id, &err);
 	else
 		code = store_report_answer(store_lease_revoke(s, id, &err), &err);
 	store_free(s);

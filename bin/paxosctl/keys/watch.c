@@ -64,7 +64,7 @@ static const struct opt options[] = {
 /* clang-format on */
 
 /* What a watch goes through: the keys as they are, with --now, and then change after change. */
-struct watching {
+struct watch_context {
 	const struct watch_config *config;
 	struct store *store;
 	struct store_watch_options wanted;
@@ -92,7 +92,7 @@ static void print(const struct watch_config *c, const struct kv_event *event, st
  * Its input is what `get` writes, or with --json what this verb does. It is in memory and not in a
  * pipe, so that a command which does not read it holds nothing up.
  */
-static enum exit_code run_command(struct watching *w, const struct kv_event *event)
+static enum exit_code run_command(struct watch_context *w, const struct kv_event *event)
 {
 	const struct watch_config *c = w->config;
 	int fd = memfd_create("change", MFD_CLOEXEC), r = fd < 0 ? -errno : 0;
@@ -121,7 +121,7 @@ static enum exit_code run_command(struct watching *w, const struct kv_event *eve
 }
 
 /* One change, unless there were enough. */
-static enum exit_code print_event(struct watching *w, const struct kv_event *event)
+static enum exit_code print_event(struct watch_context *w, const struct kv_event *event)
 {
 	struct tree_node *node;
 
@@ -143,7 +143,8 @@ static enum exit_code print_event(struct watching *w, const struct kv_event *eve
 }
 
 /* Keys that were told and are no longer there. */
-static enum exit_code print_missing(struct watching *w, const struct tree *there, uint64_t revision)
+static enum exit_code print_missing(struct watch_context *w, const struct tree *there,
+				    uint64_t revision)
 {
 	struct tree_node *node = tree_first(&w->known), *next;
 	struct kv_event event = { .is_deletion = true, .item.mod_revision = revision };
@@ -167,7 +168,8 @@ static enum exit_code print_missing(struct watching *w, const struct tree *there
  * Tells how the keys are where they differ from what was told: all of them at first, and what was
  * missed when the watch cannot go on where it was. Puts the watch behind that.
  */
-static enum store_result look(struct watching *w, enum exit_code *code, struct err *err)
+static enum store_result resynchronize(struct watch_context *w, enum exit_code *code,
+				       struct err *err)
 {
 	struct pages pages = pages_of((struct kv_range){ .keys = w->wanted.keys });
 	enum store_result result = STORE_DONE;
@@ -199,7 +201,8 @@ static enum store_result look(struct watching *w, enum exit_code *code, struct e
 }
 
 /* Changes until there were enough, or the watch ends. */
-static enum store_result follow(struct watching *w, enum exit_code *code, struct err *err)
+static enum store_result follow_changes(struct watch_context *w, enum exit_code *code,
+					struct err *err)
 {
 	uint64_t idle_ms = w->config->idle_ms == 0 ? UINT64_MAX : w->config->idle_ms;
 	struct store_watch *watch = NULL;
@@ -225,7 +228,7 @@ static enum store_result follow(struct watching *w, enum exit_code *code, struct
  * With --now it goes on after a compaction and a restore, which refuse what the watch needs next.
  * The store that says so may be gone again a moment later.
  */
-static enum exit_code watch(struct watching *w)
+static enum exit_code watch(struct watch_context *w)
 {
 	bool starts_now = w->config->starts_now != 0, has_begun = false;
 	enum exit_code code = EXIT_YES;
@@ -234,12 +237,12 @@ static enum exit_code watch(struct watching *w)
 
 	for (;;) {
 		store_wake_on(w->store, -1);
-		result = starts_now ? look(w, &code, &err) : STORE_DONE;
+		result = starts_now ? resynchronize(w, &code, &err) : STORE_DONE;
 		has_begun = has_begun || result == STORE_DONE;
 		if (w->config->command == NULL)
 			store_wake_on(w->store, out_pipe(w->out));
 		if (result == STORE_DONE && code == EXIT_YES && w->left > 0)
-			result = follow(w, &code, &err);
+			result = follow_changes(w, &code, &err);
 		if (result == STORE_DONE || !starts_now || !has_begun ||
 		    (result != STORE_REFUSED && result != STORE_UNAVAILABLE))
 			break;
@@ -258,12 +261,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	const struct watch_config *c = given;
 	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), end = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct watching w = { .config = c,
-			      .wanted = { .from_revision = c->revision,
-					  .wants_prev = c->wants_prev != 0 },
-			      .out = out,
-			      .known = TREE_INIT,
-			      .left = c->count == 0 ? UINT64_MAX : c->count };
+	struct watch_context w = { .config = c,
+				   .wanted = { .from_revision = c->revision,
+					       .wants_prev = c->wants_prev != 0 },
+				   .out = out,
+				   .known = TREE_INIT,
+				   .left = c->count == 0 ? UINT64_MAX : c->count };
 	enum exit_code code = EXIT_USAGE;
 
 	if (common_read_key(&c->common, operands.items[0], c->has_prefix != 0, &bytes,

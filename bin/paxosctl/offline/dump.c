@@ -148,17 +148,17 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		.dir = path, .is_read_only = true, .replay = on_record, .arg = &d
 	};
 	struct wal_report report;
-	struct data_directory folder;
+	struct data_directory directory;
 	struct wal *wal;
 	struct err err;
-	int r = common_look(&folder, dir, &err);
+	int r = common_inspect_directory(&directory, dir, &err);
 
 	if (r == 0) {
-		how.seed = folder.secret;
+		how.seed = directory.secret;
 		r = wal_open(&wal, &how, &report, &err);
 		if (r == 0)
 			wal_close(wal);
-		data_directory_release(&folder);
+		data_directory_release(&directory);
 	}
 	kv_entry_release(&d.entry);
 	mem_free(path);

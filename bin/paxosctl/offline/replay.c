@@ -31,7 +31,7 @@ static const struct opt options[] = {
 /* clang-format on */
 
 /* One trace on its way. */
-struct playing {
+struct replay_context {
 	const struct replay_config *config;
 	const char *path;
 	struct out *out;
@@ -43,7 +43,7 @@ struct playing {
 };
 
 /* One line: the number of the event, milliseconds since the first, in or out, and the words. */
-static void show_line(struct playing *p, const char *way)
+static void show_line(struct replay_context *p, const char *way)
 {
 	struct row row;
 
@@ -56,19 +56,19 @@ static void show_line(struct playing *p, const char *way)
 	buf_reset(&p->text);
 }
 
-static void show_boot(struct playing *p)
+static void show_boot(struct replay_context *p)
 {
 	replay_put_boot(&p->text, replay_boot(p->replay));
 	show_line(p, "boot");
 }
 
-static void show_event(struct playing *p)
+static void show_event(struct replay_context *p)
 {
 	replay_put_event(&p->text, &p->words, p->event);
 	show_line(p, "in");
 }
 
-static void show_effects(struct playing *p)
+static void show_effects(struct replay_context *p)
 {
 	const struct core_out *out = replay_out(p->replay);
 
@@ -78,7 +78,7 @@ static void show_effects(struct playing *p)
 	}
 }
 
-static void print_verdict(struct playing *p, const char *verdict)
+static void print_verdict(struct replay_context *p, const char *verdict)
 {
 	struct row row;
 
@@ -90,7 +90,7 @@ static void print_verdict(struct playing *p, const char *verdict)
 }
 
 /* The event that ended the member may end this process too: what led there is written before. */
-static enum replay_verdict step(struct playing *p)
+static enum replay_verdict step(struct replay_context *p)
 {
 	bool is_shown = p->config->is_shown != 0;
 	enum replay_verdict verdict;
@@ -111,7 +111,7 @@ static enum replay_verdict step(struct playing *p)
 	return verdict;
 }
 
-static enum exit_code play(struct playing *p)
+static enum exit_code play(struct replay_context *p)
 {
 	struct err err;
 	int found;
@@ -135,7 +135,7 @@ static enum exit_code play(struct playing *p)
 
 static enum exit_code play_file(const struct replay_config *c, const char *path, struct out *out)
 {
-	struct playing p = {
+	struct replay_context p = {
 		.config = c, .path = path, .out = out, .text = BUF_INIT(LIMIT_RECORD_BYTES)
 	};
 	enum exit_code code;

@@ -66,7 +66,7 @@ static void put_payload(struct buf *b, const struct replay_words *words, enum co
 	}
 }
 
-static void put_place(struct buf *b, uint64_t index, uint64_t epoch)
+static void put_log_position(struct buf *b, uint64_t index, uint64_t epoch)
 {
 	buf_addf(b, "%" PRIu64 "/%" PRIu64, index, epoch);
 }
@@ -77,7 +77,7 @@ static void put_entries(struct buf *b, const struct replay_words *words,
 {
 	for (uint32_t i = 0; i < count; i++) {
 		buf_add_str(b, i == 0 ? " " : ", ");
-		put_place(b, entries[i].index, entries[i].epoch);
+		put_log_position(b, entries[i].index, entries[i].epoch);
 		buf_add_char(b, ' ');
 		put_payload(b, words, entries[i].kind, entries[i].blob);
 	}
@@ -112,7 +112,7 @@ static void put_stored(struct buf *b, const struct replay_words *words,
 		break;
 	case CORE_RECORD_BASE:
 		buf_add_str(b, "snapshot ");
-		put_place(b, record->index, record->epoch);
+		put_log_position(b, record->index, record->epoch);
 		break;
 	}
 }
@@ -141,7 +141,7 @@ static void put_snapshot(struct buf *b, const struct replay_words *words,
 	if (e->snapshot == CORE_SNAPSHOT_SENT || e->snapshot == CORE_SNAPSHOT_RECEIVED)
 		put_member(b, words, e->peer);
 	buf_add_str(b, ": ");
-	put_place(b, e->index, e->epoch);
+	put_log_position(b, e->index, e->epoch);
 	if (e->snapshot == CORE_SNAPSHOT_SENT && !e->is_ok)
 		buf_add_str(b, ", which failed");
 }
@@ -211,7 +211,7 @@ static void put_outcome(struct buf *b, const struct replay_words *words,
 
 	buf_addf(b, "proposal %" PRIu64 " %s", e->cookie, outcomes[e->outcome]);
 	if (e->outcome == CORE_ACCEPTED)
-		put_place(b, e->index, e->epoch);
+		put_log_position(b, e->index, e->epoch);
 	if (e->outcome == CORE_NOT_LEADER && e->peer != 0) {
 		buf_add_str(b, ": ask ");
 		put_member(b, words, e->peer);

@@ -32,27 +32,27 @@ enum {
 	BUMP_PER_MS = 100
 };
 
-struct config {
+struct restore_config {
 	struct paxosctl_options common;
 	const char *cluster;
 	int protocol;
 	uint64_t raise;
 };
 
-static struct config config = { .common = COMMON_DEFAULTS };
+static struct restore_config config = { .common = COMMON_DEFAULTS };
 
 static const char *const protocols[] = { "paxos", "raft", "zab", NULL };
 
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "cluster", .letter = 'c', .kind = OPT_TEXT, .argument = "NAME=ADDRESS,...",
-	  .offset = offsetof(struct config, cluster),
+	  .offset = offsetof(struct restore_config, cluster),
 	  .help = "members of the new cluster and where they listen for each other" },
 	{ .name = "protocol", .kind = OPT_CHOICE, .argument = "PROTOCOL", .choices = protocols,
-	  .offset = offsetof(struct config, protocol),
+	  .offset = offsetof(struct restore_config, protocol),
 	  .help = "how its members agree: paxos, raft or zab" },
 	{ .name = "raise", .kind = OPT_NUMBER, .argument = "N", .max = INT64_MAX,
-	  .offset = offsetof(struct config, raise),
+	  .offset = offsetof(struct restore_config, raise),
 	  .help = "let all sequences of `dcount next` go on N numbers later" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
@@ -96,7 +96,8 @@ static int read_store(const char *path, struct kv **out, struct err *err)
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 
-static int read_members(const struct config *c, struct cluster_members *members, struct err *err)
+static int read_members(const struct restore_config *c, struct cluster_members *members,
+			struct err *err)
 {
 	static const char name[] = "default"; /* as paxosd calls itself */
 	struct cluster_member alone = { .id = cluster_member_id(span_str(name)),
@@ -117,7 +118,7 @@ static int read_members(const struct config *c, struct cluster_members *members,
 	return r;
 }
 
-static int sync_folder(const char *path)
+static int sync_directory(const char *path)
 {
 	int fd = fd_open(path, O_RDONLY | O_DIRECTORY, 0);
 	int r = fd < 0 ? fd : fd_sync(fd);
@@ -127,23 +128,23 @@ static int sync_folder(const char *path)
 }
 
 /* The folder of one member: `top` itself, or one of its name in it. */
-static char *folder_of(const struct seed *seed, const struct cluster_member *m, const char *top)
+static char *directory_of(const struct seed *seed, const struct cluster_member *m, const char *top)
 {
 	return seed->has_addresses ? path_join(span_str(top), span_str(m->name))
 				   : mem_copy(top, strlen(top));
 }
 
-static int write_folders(const struct seed *seed, const char *top, struct err *err)
+static int write_directories(const struct seed *seed, const char *top, struct err *err)
 {
 	int r = 0;
 
 	for (uint32_t i = 0; i < seed->members->count && r == 0; i++) {
-		char *dir = folder_of(seed, &seed->members->all[i], top);
+		char *dir = directory_of(seed, &seed->members->all[i], top);
 
 		r = seed_write(seed, seed->members->all[i].id, dir, err);
 		mem_free(dir);
 	}
-	if (r == 0 && (r = sync_folder(top)) < 0)
+	if (r == 0 && (r = sync_directory(top)) < 0)
 		(void)err_set_errno(err, r);
 	return r;
 }
@@ -172,9 +173,9 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 	if (r < 0) {
 		err_set_errno(err, r);
 	} else {
-		r = write_folders(seed, name.data, err);
+		r = write_directories(seed, name.data, err);
 		if (r == 0) {
-			r = rename(name.data, dir) < 0 ? -errno : sync_folder(parent);
+			r = rename(name.data, dir) < 0 ? -errno : sync_directory(parent);
 			if (r < 0)
 				err_set_errno(err, r);
 		}
@@ -210,7 +211,7 @@ static void print(const struct paxosctl_options *c, const struct seed *seed, con
 	kv_status(seed->kv, &status);
 	for (uint32_t i = 0; i < seed->members->count; i++) {
 		const struct cluster_member *m = &seed->members->all[i];
-		char *path = folder_of(seed, m, dir);
+		char *path = directory_of(seed, m, dir);
 		struct row row;
 
 		common_table_row(&row, c, out);
@@ -223,8 +224,8 @@ static void print(const struct paxosctl_options *c, const struct seed *seed, con
 	}
 }
 
-static int restore(const struct config *c, const char *snapshot, const char *dir, struct out *out,
-		   struct err *err)
+static int restore(const struct restore_config *c, const char *snapshot, const char *dir,
+		   struct out *out, struct err *err)
 {
 	struct cluster_members members;
 	struct seed seed = { .protocol = protocols[c->protocol],

@@ -78,7 +78,7 @@ static bool apply_log(struct wal *wal, uint64_t last, bool has_cuts, struct clus
 	return is_cut || state->applied >= last;
 }
 
-static int hand_over(struct kv *kv, struct kv_restore *to, struct err *err)
+static int copy_store(struct kv *kv, struct kv_restore *to, struct err *err)
 {
 	struct kv_snapshot *snapshot = kv_snapshot_open(kv);
 	struct buf piece = BUF_INIT(SLICE_BYTES + KV_SNAPSHOT_ROOM_BYTES);
@@ -101,15 +101,15 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 	struct cluster_state state = { 0 };
 	struct wal_report report;
 	struct wal *wal = NULL;
-	struct data_directory folder;
+	struct data_directory directory;
 	uint64_t last = 0;
-	int r = common_look(&folder, dir, err);
+	int r = common_inspect_directory(&directory, dir, err);
 
 	if (r == 0) {
-		load_snapshot(dir, folder.member, &state);
+		load_snapshot(dir, directory.member, &state);
 		r = wal_open(&wal,
 			     &(struct wal_config){ .dir = path,
-						   .seed = folder.secret,
+						   .seed = directory.secret,
 						   .snapshot_index = state.applied,
 						   .is_read_only = true,
 						   .replay = note_last,
@@ -117,15 +117,16 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 			     &report, err);
 	}
 	if (r == 0) {
-		bool has_all = apply_log(wal, last, strcmp(folder.protocol, "paxos") != 0, &state);
+		bool has_all =
+			apply_log(wal, last, strcmp(directory.protocol, "paxos") != 0, &state);
 
 		if (!has_all || report.is_forgetful)
 			log_warning("%s: an entry is missing or damaged: it has those up to %llu",
 				    dir, (unsigned long long)state.applied);
-		r = hand_over(state.kv, to, err);
+		r = copy_store(state.kv, to, err);
 	}
 	wal_close(wal);
-	data_directory_release(&folder);
+	data_directory_release(&directory);
 	cluster_state_release(&state);
 	mem_free(path);
 	return r;

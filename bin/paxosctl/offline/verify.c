@@ -22,7 +22,7 @@ enum {
 	LIST_BYTES_MAX = 64 << 10
 };
 
-struct look {
+struct verify_context {
 	const struct paxosctl_options *config;
 	struct out *out;
 	uint64_t snapshot; /* index of the newest one that is whole; 0: none */
@@ -30,8 +30,8 @@ struct look {
 };
 
 /* One line: the file, what in it, its number or how many, and what became of it. */
-static void print_fault(struct look *l, const char *where, const char *what, uint64_t number,
-			const char *fault)
+static void print_damage(struct verify_context *l, const char *where, const char *what,
+			 uint64_t number, const char *fault)
 {
 	struct row row;
 
@@ -48,7 +48,7 @@ static void print_fault(struct look *l, const char *where, const char *what, uin
  * The list of members, and the incarnations of their data folders. A restored member has neither
  * before its first start, but a snapshot that has the first.
  */
-static int look_at_lists(struct look *l, const char *dir, struct err *err)
+static int verify_lists(struct verify_context *l, const char *dir, struct err *err)
 {
 	static const char *const names[] = { "members", "incarnations" };
 	int r = 0;
@@ -58,18 +58,18 @@ static int look_at_lists(struct look *l, const char *dir, struct err *err)
 
 		r = mirrored_file_load(dir, names[i], &b, err);
 		if (r == 1)
-			print_fault(l, names[i], "copies", 1, "damaged, the other copy is whole");
+			print_damage(l, names[i], "copies", 1, "damaged, the other copy is whole");
 		else if (r == -EBADMSG)
-			print_fault(l, names[i], "copies", 2, "damaged");
+			print_damage(l, names[i], "copies", 2, "damaged");
 		else if (r == -ENOENT && i == 0 && snapshot_find(dir, UINT64_MAX) == 0)
-			print_fault(l, names[i], "copies", 2, "missing");
+			print_damage(l, names[i], "copies", 2, "missing");
 		r = r == -ENOENT || r == -EBADMSG ? 0 : r;
 		buf_release(&b);
 	}
 	return r < 0 ? r : 0;
 }
 
-static void look_at_snapshots(struct look *l, const char *dir)
+static void verify_snapshots(struct verify_context *l, const char *dir)
 {
 	uint64_t index = UINT64_MAX;
 
@@ -78,7 +78,7 @@ static void look_at_snapshots(struct look *l, const char *dir)
 		struct cluster_state state;
 
 		if (snapshot_load(path, &state) < 0)
-			print_fault(l, path_name(path), "snapshot", index, "damaged");
+			print_damage(l, path_name(path), "snapshot", index, "damaged");
 		else if (l->snapshot == 0)
 			l->snapshot = index;
 		cluster_state_release(&state);
@@ -88,20 +88,20 @@ static void look_at_snapshots(struct look *l, const char *dir)
 
 static void on_record(void *arg, const struct wal_record *record)
 {
-	struct look *l = arg;
+	struct verify_context *l = arg;
 
 	if (record->is_lost)
-		print_fault(l, "log", record->type == WAL_ENTRY ? "entry" : "state", record->index,
-			    "damaged");
+		print_damage(l, "log", record->type == WAL_ENTRY ? "entry" : "state", record->index,
+			     "damaged");
 }
 
-static int look_at_log(struct look *l, const char *dir, const struct data_directory *folder,
-		       struct err *err)
+static int verify_log(struct verify_context *l, const char *dir,
+		      const struct data_directory *directory, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
 	struct wal_config how = { .dir = path,
-				  .seed = folder->secret,
-				  .was_begun = folder->has_log,
+				  .seed = directory->secret,
+				  .was_begun = directory->has_log,
 				  .snapshot_index = l->snapshot,
 				  .is_read_only = true,
 				  .replay = on_record,
@@ -113,49 +113,49 @@ static int look_at_log(struct look *l, const char *dir, const struct data_direct
 
 	mem_free(path);
 	if (r == -ENOENT) {
-		print_fault(l, "log", "files", 0, "missing");
+		print_damage(l, "log", "files", 0, "missing");
 		return 0;
 	}
 	if (r < 0)
 		return r;
 	wal_close(wal);
 	if (report.mended > 0)
-		print_fault(l, "log", "copies", report.mended, "damaged, the other copy is whole");
+		print_damage(l, "log", "copies", report.mended, "damaged, the other copy is whole");
 	gone = report.gone_index > report.base_index ? report.gone_index : report.base_index;
 	if (report.lost_records > 0)
-		print_fault(l, "log", "records", report.lost_records, "lost");
+		print_damage(l, "log", "records", report.lost_records, "lost");
 	else if (report.is_new && report.is_forgetful)
-		print_fault(l, "log", "files", 0, "missing");
+		print_damage(l, "log", "files", 0, "missing");
 	else if (gone > l->snapshot)
-		print_fault(l, "log", "entries", gone,
-			    "missing up to here, and no snapshot has them");
+		print_damage(l, "log", "entries", gone,
+			     "missing up to here, and no snapshot has them");
 	else if (report.is_forgetful)
-		print_fault(l, "log", "files", 1, "damaged, or the latest state is lost");
+		print_damage(l, "log", "files", 1, "damaged, or the latest state is lost");
 	return 0;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct look l = { .config = given, .out = out };
+	struct verify_context l = { .config = given, .out = out };
 	const char *dir = operands.items[0];
-	struct data_directory folder;
+	struct data_directory directory;
 	struct err err;
-	int r = common_look(&folder, dir, &err);
+	int r = common_inspect_directory(&directory, dir, &err);
 
 	if (r == -EBADMSG) {
 		/* Without it nobody can read the log. */
-		print_fault(&l, "meta", "copies", 2, "damaged or missing");
+		print_damage(&l, "meta", "copies", 2, "damaged or missing");
 		return EXIT_NO;
 	}
-	if (r == 0 && folder.has_bad_copy)
-		print_fault(&l, "meta", "copies", 1, "damaged, the other copy is whole");
+	if (r == 0 && directory.has_bad_copy)
+		print_damage(&l, "meta", "copies", 1, "damaged, the other copy is whole");
 	if (r == 0)
-		r = look_at_lists(&l, dir, &err);
+		r = verify_lists(&l, dir, &err);
 	if (r == 0) {
-		look_at_snapshots(&l, dir);
-		r = look_at_log(&l, dir, &folder, &err);
+		verify_snapshots(&l, dir);
+		r = verify_log(&l, dir, &directory, &err);
 	}
-	data_directory_release(&folder);
+	data_directory_release(&directory);
 	if (r < 0) {
 		log_error("%s", err.text);
 		return r == -EBUSY ? EXIT_RETRY : exit_from_errno(r);

@@ -59,13 +59,13 @@ struct attempt {
 	bool is_woken; /* it was given up for something else */
 	bool may_go_on; /* elsewhere, or again */
 	bool is_foreign; /* it was no server of ours */
-	bool is_mute; /* to ask again is in vain */
+	bool is_reply_lost; /* to ask again is in vain */
 	enum store_result result;
 	enum kv_error error;
 	char reason[LIMIT_ERR_BYTES];
 };
 
-const char *endpoints_advice(const struct endpoints *c)
+const char *endpoints_hint(const struct endpoints *c)
 {
 	return c->is_standard ? "; this is the standard store, a paxosd on this host: start it, or "
 				"name another with --store or HOLDFAST_STORE"
@@ -88,7 +88,7 @@ void endpoints_wait(struct endpoints *c, uint64_t ms)
 			return; /* the next call finds out why */
 }
 
-bool endpoints_has(const struct endpoints *c, const Api__ResponseHeader *header)
+bool endpoints_is_same_cluster(const struct endpoints *c, const Api__ResponseHeader *header)
 {
 	return c->id == 0 || header == NULL || header->cluster_id == 0 ||
 	       header->cluster_id == c->id;
@@ -110,10 +110,10 @@ static void read_answer(struct attempt *a, struct span body)
 	a->answer = message_read_answer(a->call->answer, body, a->call->arena, &err);
 	if (a->answer == NULL) {
 		a->result = a->call->kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
-		a->is_mute = true;
+		a->is_reply_lost = true;
 		err_wrap(&err, 0, "cannot read the answer");
 		(void)snprintf(a->reason, sizeof(a->reason), "%s", err.text);
-	} else if (!endpoints_has(a->cluster, etcd_header(a->answer))) {
+	} else if (!endpoints_is_same_cluster(a->cluster, etcd_header(a->answer))) {
 		refuse_foreign(a); /* what it did there is nothing here */
 	} else {
 		a->result = STORE_DONE;
@@ -133,8 +133,8 @@ static void on_done(void *arg, const struct http_answer *answer)
 		etcd_refusal_of(&refusal, answer->status, answer->body);
 		a->result = refusal.result;
 		a->error = refusal.error;
-		a->may_go_on = refusal.is_elsewhere;
-		a->is_mute = refusal.is_mute;
+		a->may_go_on = refusal.is_retryable;
+		a->is_reply_lost = refusal.is_reply_lost;
 		(void)snprintf(a->reason, sizeof(a->reason), "%s", refusal.text);
 	} else {
 		a->result = a->is_connected ? STORE_UNKNOWN : STORE_UNAVAILABLE;
@@ -144,7 +144,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 }
 
 /* Serves the attempt until it has an answer, or somebody wants the caller's attention. */
-static void await(struct endpoints *c, struct http_exchange *exchange, struct attempt *a)
+static void wait_for_attempt(struct endpoints *c, struct http_exchange *exchange, struct attempt *a)
 {
 	int r = 0;
 
@@ -182,18 +182,19 @@ static void try_one(struct endpoints *c, const struct etcd_call *call, uint64_t 
 		timeout_ms = c->timeout_ms / c->urls.count + 1;
 	buf_reset(&c->url);
 	buf_addf(&c->url, "%s%s", c->urls.all[c->current], call->path);
-	await(c,
-	      http_client_start(c->http,
-				&(struct http_call){ .url = c->url.data,
-						     .body = buf_span(&c->request),
-						     .authorization = c->user.token,
-						     .timeout_ms = timeout_ms,
-						     .connect_timeout_ms = c->timeout_ms / 2 + 1,
-						     .is_repeatable = is_repeatable,
-						     .on_done = on_done,
-						     .arg = a }),
-	      a);
-	if (is_repeatable && a->result == STORE_UNKNOWN && !a->is_woken && !a->is_mute)
+	wait_for_attempt(
+		c,
+		http_client_start(c->http,
+				  &(struct http_call){ .url = c->url.data,
+						       .body = buf_span(&c->request),
+						       .authorization = c->user.token,
+						       .timeout_ms = timeout_ms,
+						       .connect_timeout_ms = c->timeout_ms / 2 + 1,
+						       .is_repeatable = is_repeatable,
+						       .on_done = on_done,
+						       .arg = a }),
+		a);
+	if (is_repeatable && a->result == STORE_UNKNOWN && !a->is_woken && !a->is_reply_lost)
 		a->may_go_on = true;
 }
 
@@ -212,12 +213,12 @@ static uint64_t timeout_until(uint64_t deadline)
 static bool log_in(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 {
 	struct arena arena = ARENA_INIT;
-	struct etcd_call call = user_call(&c->user, &arena);
+	struct etcd_call call = user_login_call(&c->user, &arena);
 
 	try_one(c, &call, timeout_ms, a);
 	if (a->result == STORE_UNKNOWN)
 		a->result = STORE_UNAVAILABLE;
-	if (a->result == STORE_DONE && !user_keep_token(&c->user, a->answer)) {
+	if (a->result == STORE_DONE && !user_save_token(&c->user, a->answer)) {
 		a->result = STORE_DENIED;
 		(void)snprintf(a->reason, sizeof(a->reason), "the server gives no token");
 	}
@@ -234,7 +235,7 @@ static void try_as_user(struct endpoints *c, const struct etcd_call *call, uint6
 			struct attempt *a)
 {
 	try_one(c, call, timeout_until(deadline), a);
-	for (unsigned i = 0; i < LOGINS && c->user.login != NULL && user_is_asked_for(a->error) &&
+	for (unsigned i = 0; i < LOGINS && c->user.login != NULL && user_needs_login(a->error) &&
 			     log_in(c, timeout_until(deadline), a);
 	     i++)
 		try_one(c, call, timeout_until(deadline), a);
@@ -277,19 +278,18 @@ static enum identity_result identify(struct endpoints *c, size_t first, size_t c
 {
 	uint64_t share_ms = c->timeout_ms / c->urls.count + 1;
 
-	return identity_ask(&(struct identity_question){ .http = c->http,
-							 .urls = c->urls.all + first,
-							 .count = count,
-							 .cluster = c->id,
-							 .timeout_ms = most_ms < share_ms
-									       ? most_ms
-									       : share_ms },
-			    out);
+	return identity_discover(
+		&(struct identity_query){ .http = c->http,
+					  .urls = c->urls.all + first,
+					  .count = count,
+					  .cluster = c->id,
+					  .timeout_ms = most_ms < share_ms ? most_ms : share_ms },
+		out);
 }
 
 static enum store_result identify_until(struct endpoints *c, uint64_t deadline, struct err *err)
 {
-	enum identity_result result = IDENTITY_SILENT;
+	enum identity_result result = IDENTITY_NO_RESPONSE;
 	struct identity who = { .cluster = 0 };
 	unsigned alone = 0;
 
@@ -301,12 +301,12 @@ static enum store_result identify_until(struct endpoints *c, uint64_t deadline, 
 		if (now >= deadline)
 			break;
 		result = identify(c, 0, c->urls.count, deadline - now, &who);
-		if (result != IDENTITY_SILENT)
+		if (result != IDENTITY_NO_RESPONSE)
 			break;
 		alone = who.is_connected ? 0 : alone + 1;
 		back_off(c, rounds, deadline);
 	}
-	c->is_split = result == IDENTITY_OTHER;
+	c->is_split = result == IDENTITY_MISMATCH;
 	if (result != IDENTITY_FOUND) {
 		err_set(err, 0, "%s", who.reason[0] == '\0' ? "no time is left" : who.reason);
 		return STORE_UNAVAILABLE;
@@ -344,12 +344,12 @@ bool endpoints_is_split(const struct endpoints *c)
 	return c->is_split;
 }
 
-uint64_t endpoints_id(const struct endpoints *c)
+uint64_t endpoints_cluster_id(const struct endpoints *c)
 {
 	return c->id;
 }
 
-void endpoints_require(struct endpoints *c, uint64_t id)
+void endpoints_require_cluster(struct endpoints *c, uint64_t id)
 {
 	c->id = id;
 	c->is_required = true;
@@ -362,13 +362,14 @@ static void check_refusal(struct endpoints *c, uint64_t timeout_ms, struct attem
 	struct identity who;
 
 	if ((a->result == STORE_REFUSED || a->result == STORE_DENIED) && c->id != 0 &&
-	    !c->has_answered && identify(c, c->current, 1, timeout_ms, &who) == IDENTITY_OTHER)
+	    !c->has_answered && identify(c, c->current, 1, timeout_ms, &who) == IDENTITY_MISMATCH)
 		refuse_foreign(a);
 }
 
 /* One server after the other until the time is over, if there is any left. */
 static enum store_result ask_until(struct endpoints *c, const struct etcd_call *call,
-				   uint64_t deadline, struct endpoints_answer *out, struct err *err)
+				   uint64_t deadline, struct endpoints_response *out,
+				   struct err *err)
 {
 	unsigned tries = 0, alone = 0;
 	bool is_unknown = false, was_heard = false;
@@ -387,7 +388,7 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 		/* Who answers that there is no leader says more than who is not there. */
 		if (a.is_connected || !was_heard)
 			err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a.reason,
-				a.is_connected ? "" : endpoints_advice(c));
+				a.is_connected ? "" : endpoints_hint(c));
 		was_heard = was_heard || a.is_connected;
 		endpoints_skip(c);
 		if (a.is_foreign)
@@ -406,8 +407,8 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 	return a.result == STORE_UNKNOWN && call->kind == ETCD_READ ? STORE_UNAVAILABLE : a.result;
 }
 
-enum store_result endpoints_ask(struct endpoints *c, const struct etcd_call *call,
-				struct endpoints_answer *out, struct err *err)
+enum store_result endpoints_request(struct endpoints *c, const struct etcd_call *call,
+				    struct endpoints_response *out, struct err *err)
 {
 	/* Whatever the answer is, and to whom. */
 	struct kv_op any = { .type = KV_OP_RANGE,
@@ -415,7 +416,7 @@ enum store_result endpoints_ask(struct endpoints *c, const struct etcd_call *cal
 	struct kv_program question = { .ops = &any, .op_count = 1 };
 	uint64_t deadline = clock_now_ms() + c->timeout_ms;
 
-	*out = (struct endpoints_answer){ .message = NULL };
+	*out = (struct endpoints_response){ .message = NULL };
 	if (identify_until(c, deadline, err) != STORE_DONE)
 		return STORE_UNAVAILABLE;
 	err_set(err, 0, "no time is left");
@@ -459,7 +460,7 @@ void endpoints_free(struct endpoints *c)
 		return;
 	http_client_free(c->http);
 	server_urls_release(&c->urls);
-	user_forget(&c->user);
+	user_clear_token(&c->user);
 	mem_free(c->user.login);
 	buf_release(&c->url);
 	buf_release(&c->request);

@@ -21,7 +21,7 @@ enum {
 	ENDPOINTS_ROUNDS_ALONE = 5 /* without a single connection: no server is there */
 };
 
-struct endpoints_answer {
+struct endpoints_response {
 	const ProtobufCMessage *message; /* of STORE_DONE; in the arena of the call */
 	enum kv_error error; /* of STORE_REFUSED, as in struct etcd_refusal */
 };
@@ -38,17 +38,17 @@ int endpoints_open(struct endpoints **out, const struct endpoints_config *config
 	__attribute__((warn_unused_result));
 void endpoints_free(struct endpoints *c);
 
-enum store_result endpoints_ask(struct endpoints *c, const struct etcd_call *call,
-				struct endpoints_answer *out, struct err *err);
+enum store_result endpoints_request(struct endpoints *c, const struct etcd_call *call,
+				    struct endpoints_response *out, struct err *err);
 
 /*
  * From now on only servers of this cluster are the store. Without this those of a URL must be of
  * one cluster, whichever it is.
  */
-void endpoints_require(struct endpoints *c, uint64_t id);
+void endpoints_require_cluster(struct endpoints *c, uint64_t id);
 
 /* The cluster that is required, or was found; 0: none yet. */
-uint64_t endpoints_id(const struct endpoints *c);
+uint64_t endpoints_cluster_id(const struct endpoints *c);
 
 /* --- For callers that send requests of their own. */
 
@@ -79,7 +79,7 @@ void endpoints_identify_again(struct endpoints *c);
 bool endpoints_is_split(const struct endpoints *c);
 
 /* False where the header of an answer is of another cluster than the store. */
-bool endpoints_has(const struct endpoints *c, const Api__ResponseHeader *header);
+bool endpoints_is_same_cluster(const struct endpoints *c, const Api__ResponseHeader *header);
 
 /* The header that came of the last login, or NULL; valid until the next call to the cluster. */
 const char *endpoints_authorization(const struct endpoints *c);
@@ -94,7 +94,7 @@ size_t endpoints_current(const struct endpoints *c);
 void endpoints_skip(struct endpoints *c);
 
 /* What to add to a message that no server was reached; may be "". */
-const char *endpoints_advice(const struct endpoints *c);
+const char *endpoints_hint(const struct endpoints *c);
 
 /* The pause before the attempt that follows so many failed rounds. */
 uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds);

@@ -94,15 +94,15 @@ static Api__Compare *compare_message(const struct kv_compare *compare, struct ar
 }
 
 /* The place in a program that is being turned into messages. */
-struct place {
+struct op_cursor {
 	const struct kv_program *program;
 	size_t op, compare;
 	struct arena *arena;
 };
 
-static Api__TxnRequest *txn_request(struct place *at, const struct kv_txn *txn);
+static Api__TxnRequest *txn_request(struct op_cursor *at, const struct kv_txn *txn);
 
-static Api__RequestOp *next_op(struct place *at)
+static Api__RequestOp *next_op(struct op_cursor *at)
 {
 	Api__RequestOp *r = arena_alloc(at->arena, 1, sizeof(*r));
 	const struct kv_op *op = &at->program->ops[at->op++];
@@ -120,7 +120,7 @@ static Api__RequestOp *next_op(struct place *at)
 	return r;
 }
 
-static Api__RequestOp **next_ops(struct place *at, size_t count)
+static Api__RequestOp **next_ops(struct op_cursor *at, size_t count)
 {
 	Api__RequestOp **list = arena_alloc(at->arena, count, sizeof(*list));
 
@@ -129,7 +129,7 @@ static Api__RequestOp **next_ops(struct place *at, size_t count)
 	return list;
 }
 
-static Api__TxnRequest *txn_request(struct place *at, const struct kv_txn *txn)
+static Api__TxnRequest *txn_request(struct op_cursor *at, const struct kv_txn *txn)
 {
 	Api__TxnRequest *r = arena_alloc(at->arena, 1, sizeof(*r));
 
@@ -149,7 +149,7 @@ static Api__TxnRequest *txn_request(struct place *at, const struct kv_txn *txn)
 struct etcd_call etcd_call_of(const struct kv_program *program, bool may_be_stale,
 			      struct arena *arena)
 {
-	struct place at = { .program = program, .arena = arena };
+	struct op_cursor at = { .program = program, .arena = arena };
 	const Api__RequestOp *op = next_op(&at);
 	struct etcd_call call = { .kind = etcd_is_read(program) ? ETCD_READ : ETCD_WRITE,
 				  .arena = arena };

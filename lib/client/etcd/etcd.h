@@ -25,7 +25,7 @@
 
 enum etcd_kind {
 	ETCD_READ, /* changes nothing */
-	ETCD_REPEATABLE, /* a change that can be asked for twice */
+	ETCD_IDEMPOTENT, /* a change that can be asked for twice */
 	ETCD_WRITE
 };
 
@@ -41,7 +41,7 @@ struct etcd_call {
 #define ETCD_CALL(url, TYPE, message) \
 	{ \
 		.path = (url), .request = &(message).base, \
-		.answer = &api__##TYPE##_response__descriptor, .kind = ETCD_REPEATABLE \
+		.answer = &api__##TYPE##_response__descriptor, .kind = ETCD_IDEMPOTENT \
 	}
 
 /*
@@ -70,8 +70,8 @@ const Api__ResponseHeader *etcd_header(const ProtobufCMessage *answer);
 /* What an answer other than 200 means. */
 struct etcd_refusal {
 	enum store_result result; /* of a write that was sent once */
-	bool is_elsewhere; /* nothing happened, and another server, or this one later, may do it */
-	bool is_mute; /* it was taken, but there is no answer to it, and will be none */
+	bool is_retryable; /* nothing happened, and another server, or this one later, may do it */
+	bool is_reply_lost; /* it was taken, but there is no answer to it, and will be none */
 	enum kv_error error; /* KV_OK where core/kv has no such error */
 	char text[LIMIT_ERR_BYTES];
 };

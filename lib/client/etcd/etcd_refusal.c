@@ -46,7 +46,7 @@ static const char *advice(struct span text)
 }
 
 /* Texts of refusals that came before the request was taken, and pass. */
-static bool is_elsewhere(struct span text)
+static bool is_retryable(struct span text)
 {
 	static const char *const texts[] = {
 		"etcdserver: no leader",         "etcdserver: not leader",
@@ -64,7 +64,7 @@ static bool is_elsewhere(struct span text)
  * Texts of refusals to answer: the request was taken, and what it changes is changed. Their codes
  * are also those of requests that were refused before.
  */
-static bool is_mute(struct span text)
+static bool is_reply_lost(struct span text)
 {
 	return span_equal(text, SPAN_LITERAL("holdfast: the answer is too large")) ||
 	       span_equal(text, span_str(kv_error_text(KV_ERR_RESULT_DROPPED))) ||
@@ -154,11 +154,11 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 
 	if (text.len == 0 && status == 413) /* it did not get as far as the API */
 		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
-	out->is_elsewhere = is_elsewhere(text);
-	out->is_mute = is_mute(text);
-	out->result = out->is_elsewhere ? STORE_UNAVAILABLE
-		      : out->is_mute    ? STORE_UNKNOWN
-					: result_of(code, status);
+	out->is_retryable = is_retryable(text);
+	out->is_reply_lost = is_reply_lost(text);
+	out->result = out->is_retryable    ? STORE_UNAVAILABLE
+		      : out->is_reply_lost ? STORE_UNKNOWN
+					   : result_of(code, status);
 	out->error = error_of(text);
 	if (span_equal(text, SPAN_LITERAL("auth: user name is empty")))
 		out->error = KV_ERR_USER_EMPTY;

@@ -7,7 +7,7 @@
 
 #include "base/banned.h"
 
-static struct http_store *of(struct store *s)
+static struct http_store *as_http_store(struct store *s)
 {
 	return (struct http_store *)s; /* its first member */
 }
@@ -15,14 +15,14 @@ static struct http_store *of(struct store *s)
 static enum store_result run(struct store *s, const struct kv_program *program,
 			     struct kv_reply *reply, struct err *err)
 {
-	struct http_store *h = of(s);
-	struct endpoints_answer answer;
+	struct http_store *h = as_http_store(s);
+	struct endpoints_response answer;
 	struct etcd_call call;
 	enum store_result result;
 
 	arena_reset(&h->arena);
 	call = etcd_call_of(program, s->may_be_stale, &h->arena);
-	result = endpoints_ask(h->cluster, &call, &answer, err);
+	result = endpoints_request(h->cluster, &call, &answer, err);
 	if (result == STORE_REFUSED)
 		reply->error = answer.error;
 	if (result == STORE_DONE && etcd_reply(reply, answer.message, err) < 0)
@@ -31,21 +31,21 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 }
 
 /* A lease may be asked for twice: one that was granted to nobody ends by itself. */
-static enum store_result ask(struct store *s, struct etcd_call call,
-			     const ProtobufCMessage **answer_out, struct err *err)
+static enum store_result send_request(struct store *s, struct etcd_call call,
+				      const ProtobufCMessage **answer_out, struct err *err)
 {
-	struct http_store *h = of(s);
-	struct endpoints_answer answer;
+	struct http_store *h = as_http_store(s);
+	struct endpoints_response answer;
 	enum store_result result;
 
 	arena_reset(&h->arena);
 	call.arena = &h->arena;
-	result = endpoints_ask(h->cluster, &call, &answer, err);
+	result = endpoints_request(h->cluster, &call, &answer, err);
 	*answer_out = answer.message;
 	return result;
 }
 
-static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				     struct err *err)
 {
 	Api__LeaseGrantRequest request = API__LEASE_GRANT_REQUEST__INIT;
@@ -54,7 +54,7 @@ static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t 
 	enum store_result result;
 
 	request.ttl = (int64_t)*ttl_s;
-	result = ask(s, call, &answer, err);
+	result = send_request(s, call, &answer, err);
 	if (result == STORE_DONE) {
 		*ttl_s = message_number(((const Api__LeaseGrantResponse *)answer)->ttl);
 		*lease_out = (uint64_t)((const Api__LeaseGrantResponse *)answer)->id;
@@ -63,7 +63,7 @@ static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t 
 	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 
-static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				     struct err *err)
 {
 	Api__LeaseKeepAliveRequest request = API__LEASE_KEEP_ALIVE_REQUEST__INIT;
@@ -72,20 +72,20 @@ static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *
 	enum store_result result;
 
 	request.id = (int64_t)lease;
-	result = ask(s, call, &answer, err);
+	result = send_request(s, call, &answer, err);
 	if (result == STORE_DONE)
 		*ttl_s_out = message_number(((const Api__LeaseKeepAliveResponse *)answer)->ttl);
 	return result;
 }
 
-static enum store_result lease_revoke(struct store *s, uint64_t lease, struct err *err)
+static enum store_result revoke_lease(struct store *s, uint64_t lease, struct err *err)
 {
 	Api__LeaseRevokeRequest request = API__LEASE_REVOKE_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/lease/revoke", lease_revoke, request);
 	const ProtobufCMessage *answer;
 
 	request.id = (int64_t)lease;
-	return ask(s, call, &answer, err);
+	return send_request(s, call, &answer, err);
 }
 
 /* Asked for twice, it is refused as done: so it is sent once. */
@@ -99,22 +99,22 @@ static enum store_result compact(struct store *s, uint64_t revision, struct err 
 	const ProtobufCMessage *answer;
 
 	request.revision = (int64_t)revision;
-	return ask(s, call, &answer, err);
+	return send_request(s, call, &answer, err);
 }
 
 static void wake_on(struct store *s, int fd)
 {
-	http_client_wake_on(endpoints_http(of(s)->cluster), fd);
+	http_client_wake_on(endpoints_http(as_http_store(s)->cluster), fd);
 }
 
 static void require_cluster(struct store *s, uint64_t cluster)
 {
-	endpoints_require(of(s)->cluster, cluster);
+	endpoints_require_cluster(as_http_store(s)->cluster, cluster);
 }
 
 static void http_store_free(struct store *s)
 {
-	struct http_store *h = of(s);
+	struct http_store *h = as_http_store(s);
 
 	endpoints_free(h->cluster);
 	arena_release(&h->arena);
@@ -124,9 +124,9 @@ static void http_store_free(struct store *s)
 static const struct store_backend backend = {
 	.end = http_store_free,
 	.run = run,
-	.lease_grant = lease_grant,
-	.lease_renew = lease_renew,
-	.lease_revoke = lease_revoke,
+	.lease_grant = grant_lease,
+	.lease_renew = renew_lease,
+	.lease_revoke = revoke_lease,
 	.compact = compact,
 	.watch_open = http_watch_open,
 	.watch_next = http_watch_next,

@@ -59,7 +59,7 @@ static struct http_client *client_of(const struct http_watch *w)
 	return endpoints_http(w->store->cluster);
 }
 
-static void say(struct http_watch *w, const char *reason)
+static void set_reason(struct http_watch *w, const char *reason)
 {
 	(void)snprintf(w->reason, sizeof(w->reason), "%s", reason);
 }
@@ -74,7 +74,7 @@ static void plan_next(struct http_watch *w)
 		endpoints_skip(c);
 }
 
-static void drop(struct http_watch *w)
+static void cancel_stream(struct http_watch *w)
 {
 	if (w->stream == NULL)
 		return;
@@ -111,14 +111,14 @@ static void on_end(void *arg, const struct http_answer *answer)
 	plan_next(w);
 	if (answer->outcome == HTTP_ANSWERED && answer->status != 200) {
 		etcd_refusal_of(&refusal, answer->status, buf_span(&w->input));
-		say(w, refusal.text);
+		set_reason(w, refusal.text);
 		refuse(w, refusal.result);
 		w->taken = w->input.size;
 	} else if (answer->outcome == HTTP_NOT_SENT) {
 		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
-			       endpoints_advice(w->store->cluster));
+			       endpoints_hint(w->store->cluster));
 	} else {
-		say(w, answer->reason == NULL ? "the server ended it" : answer->reason);
+		set_reason(w, answer->reason == NULL ? "the server ended it" : answer->reason);
 	}
 }
 
@@ -130,8 +130,8 @@ static void on_probe(void *arg, const struct http_answer *answer)
 	w->heard_ms = clock_now_ms();
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
 		return;
-	say(w, "the server does not answer");
-	drop(w);
+	set_reason(w, "the server does not answer");
+	cancel_stream(w);
 }
 
 /* A linearizable read: it needs a leader and most of the members. */
@@ -161,14 +161,14 @@ static void on_login(void *arg, const struct http_answer *answer)
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
 		message = message_read_answer(&api__authenticate_response__descriptor, answer->body,
 					      &w->arena, NULL);
-	if (message != NULL && user_keep_token(endpoints_user(w->store->cluster), message)) {
+	if (message != NULL && user_save_token(endpoints_user(w->store->cluster), message)) {
 		w->wants_login = false;
 		return;
 	}
 	if (answer->outcome == HTTP_ANSWERED)
 		etcd_refusal_of(&refusal, answer->status, answer->body);
 	if (refusal.result == STORE_DENIED)
-		say(w, refusal.text);
+		set_reason(w, refusal.text);
 	if (refusal.result == STORE_DENIED || refusal.result == STORE_REFUSED)
 		w->ended = STORE_DENIED; /* else for the reason that the stream had */
 	plan_next(w);
@@ -185,7 +185,7 @@ static void start_login(struct http_watch *w)
 	}
 	w->logins++;
 	arena_reset(&w->arena);
-	call = user_call(endpoints_user(c), &w->arena);
+	call = user_login_call(endpoints_user(c), &w->arena);
 	buf_reset(&w->request);
 	message_write(&w->request, call.request);
 	w->server = endpoints_current(c);
@@ -280,10 +280,10 @@ static void read_end(struct http_watch *w, const Api__WatchResponse *message)
 }
 
 /* The stream is of no use any more: what stands behind the message comes again. */
-static void leave(struct http_watch *w)
+static void abandon_stream(struct http_watch *w)
 {
 	w->taken = w->input.size;
-	drop(w);
+	cancel_stream(w);
 }
 
 static void read_message(struct http_watch *w, struct span line, struct store_events *out)
@@ -304,28 +304,28 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 			"the previous values",
 			LIMIT_REPLY_BYTES >> 20);
 		refuse(w, STORE_REFUSED);
-		leave(w);
+		abandon_stream(w);
 		return;
 	}
 	message = (const Api__WatchResponse *)message_read_answer(&api__watch_response__descriptor,
 								  line, &w->arena, NULL);
 	if (message == NULL) {
 		etcd_refusal_of(&refusal, 200, line);
-		say(w, refusal.text);
+		set_reason(w, refusal.text);
 		refuse(w, refusal.result);
-		leave(w);
+		abandon_stream(w);
 		return;
 	}
-	if (!endpoints_has(w->store->cluster, message->header)) {
-		say(w, "is of another cluster than the others");
+	if (!endpoints_is_same_cluster(w->store->cluster, message->header)) {
+		set_reason(w, "is of another cluster than the others");
 		endpoints_identify_again(w->store->cluster);
-		leave(w);
+		abandon_stream(w);
 		return;
 	}
 	revision = message->header == NULL ? 0 : message_number(message->header->revision);
 	if (message->canceled) {
 		read_end(w, message);
-		leave(w);
+		abandon_stream(w);
 	} else if (message->created) {
 		w->is_created = true;
 		w->logins = 0;
@@ -381,8 +381,8 @@ static uint64_t run_due(struct http_watch *w, uint64_t now)
 	if (silent_ms < silence_max_ms(w))
 		return silence_max_ms(w) - silent_ms;
 	if (!w->is_created && endpoints_count(w->store->cluster) > 1) {
-		say(w, "the server does not answer");
-		drop(w);
+		set_reason(w, "the server does not answer");
+		cancel_stream(w);
 		return 0;
 	}
 	if (w->probe == NULL)

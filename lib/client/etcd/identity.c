@@ -17,16 +17,16 @@ enum {
 	SLOW_MS = 250 /* for the others, once somebody has answered */
 };
 
-struct server {
+struct server_probe {
 	struct http_exchange *exchange; /* NULL: it is over */
 	bool has_answered, is_connected, is_leader;
 	uint64_t cluster; /* 0: it does not say */
 	char reason[LIMIT_NAME_BYTES]; /* why it has not answered */
 };
 
-struct asking {
-	const struct identity_question *question;
-	struct server servers[LIMIT_ENDPOINTS];
+struct discovery {
+	const struct identity_query *question;
+	struct server_probe servers[LIMIT_ENDPOINTS];
 };
 
 static void on_done(void *arg, const struct http_answer *answer)
@@ -34,7 +34,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	struct arena arena = ARENA_INIT;
 	const ProtobufCMessage *message = NULL;
 	const Api__ResponseHeader *header;
-	struct server *s = arg;
+	struct server_probe *s = arg;
 
 	s->exchange = NULL;
 	s->is_connected = answer->outcome != HTTP_NOT_SENT;
@@ -54,7 +54,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 }
 
 /* How many are of a cluster. */
-static size_t count_of(const struct asking *a, uint64_t cluster)
+static size_t count_of(const struct discovery *a, uint64_t cluster)
 {
 	size_t count = 0;
 
@@ -64,7 +64,7 @@ static size_t count_of(const struct asking *a, uint64_t cluster)
 }
 
 /* The cluster of the most; 0: nobody names one. */
-static uint64_t most_common(const struct asking *a)
+static uint64_t most_common(const struct discovery *a)
 {
 	uint64_t found = 0;
 	size_t most = 0;
@@ -81,7 +81,7 @@ static uint64_t most_common(const struct asking *a)
 }
 
 /* Whether no further answer can change what is made of them. */
-static bool is_decided(const struct asking *a)
+static bool is_decided(const struct discovery *a)
 {
 	uint64_t wanted = a->question->cluster;
 
@@ -92,7 +92,7 @@ static bool is_decided(const struct asking *a)
 }
 
 /* Serves the questions until it is decided, or nobody else will answer. */
-static bool await(struct asking *a)
+static bool wait_for_responses(struct discovery *a)
 {
 	uint64_t now = clock_now_ms(), end = now + a->question->timeout_ms;
 	bool is_first = true;
@@ -117,13 +117,13 @@ static bool await(struct asking *a)
 }
 
 /* The leader where it is known, or else the first in the order of the URL. */
-static void choose(const struct asking *a, struct identity *out)
+static void choose(const struct discovery *a, struct identity *out)
 {
 	size_t count = a->question->count;
 
 	out->server = count;
 	for (size_t i = 0; i < count; i++) {
-		const struct server *s = &a->servers[i];
+		const struct server_probe *s = &a->servers[i];
 
 		if (s->has_answered && s->cluster == out->cluster &&
 		    (out->server == count || s->is_leader)) {
@@ -135,7 +135,8 @@ static void choose(const struct asking *a, struct identity *out)
 }
 
 /* Names a server of another cluster than that one. */
-static enum identity_result refuse(const struct asking *a, uint64_t cluster, struct identity *out)
+static enum identity_result refuse(const struct discovery *a, uint64_t cluster,
+				   struct identity *out)
 {
 	size_t i = 0;
 
@@ -148,17 +149,17 @@ static enum identity_result refuse(const struct asking *a, uint64_t cluster, str
 				 "store; see `paxosctl health`",
 		       a->question->urls[i], (unsigned long long)a->servers[i].cluster,
 		       (unsigned long long)cluster);
-	return IDENTITY_OTHER;
+	return IDENTITY_MISMATCH;
 }
 
-static enum identity_result conclude(const struct asking *a, struct identity *out)
+static enum identity_result evaluate_responses(const struct discovery *a, struct identity *out)
 {
 	uint64_t wanted = a->question->cluster, cluster = wanted != 0 ? wanted : most_common(a);
 	size_t answers = 0, others = 0;
 
 	*out = (struct identity){ .cluster = cluster };
 	for (size_t i = 0; i < a->question->count; i++) {
-		const struct server *s = &a->servers[i];
+		const struct server_probe *s = &a->servers[i];
 
 		answers += s->has_answered;
 		others += s->has_answered && s->cluster != 0 && s->cluster != cluster;
@@ -169,23 +170,23 @@ static enum identity_result conclude(const struct asking *a, struct identity *ou
 				       s->reason[0] == '\0' ? "no answer" : s->reason);
 	}
 	if (answers == 0)
-		return IDENTITY_SILENT;
+		return IDENTITY_NO_RESPONSE;
 	if (others > 0 && !is_decided(a))
 		return refuse(a, cluster, out);
 	if (wanted != 0 && count_of(a, wanted) == 0) {
 		(void)snprintf(out->reason, sizeof(out->reason),
 			       "no server says that it is of cluster %016llx, which is wanted",
 			       (unsigned long long)wanted);
-		return IDENTITY_OTHER;
+		return IDENTITY_MISMATCH;
 	}
 	out->is_majority = cluster != 0 && count_of(a, cluster) > a->question->count / 2;
 	choose(a, out);
 	return IDENTITY_FOUND;
 }
 
-enum identity_result identity_ask(const struct identity_question *question, struct identity *out)
+enum identity_result identity_discover(const struct identity_query *question, struct identity *out)
 {
-	struct asking a = { .question = question };
+	struct discovery a = { .question = question };
 	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
 	bool is_over;
 
@@ -202,12 +203,12 @@ enum identity_result identity_ask(const struct identity_question *question, stru
 							     .arg = &a.servers[i] });
 	}
 	buf_release(&url);
-	is_over = await(&a);
+	is_over = wait_for_responses(&a);
 	for (size_t i = 0; i < question->count; i++)
 		if (a.servers[i].exchange != NULL)
 			http_client_cancel(question->http, a.servers[i].exchange);
 	if (is_over)
-		return conclude(&a, out);
+		return evaluate_responses(&a, out);
 	*out = (struct identity){ .is_connected = true, .reason = "interrupted" };
-	return IDENTITY_WOKEN;
+	return IDENTITY_INTERRUPTED;
 }

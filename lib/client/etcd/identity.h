@@ -14,7 +14,7 @@
 #include "client/etcd/server_urls.h"
 #include "net/http/http_client.h"
 
-struct identity_question {
+struct identity_query {
 	struct http_client *http;
 	char *const *urls; /* at most LIMIT_ENDPOINTS */
 	size_t count;
@@ -24,9 +24,9 @@ struct identity_question {
 
 enum identity_result {
 	IDENTITY_FOUND,
-	IDENTITY_OTHER, /* they are of another cluster, or of several */
-	IDENTITY_SILENT, /* no server answers */
-	IDENTITY_WOKEN /* something else wants the caller's attention */
+	IDENTITY_MISMATCH, /* they are of another cluster, or of several */
+	IDENTITY_NO_RESPONSE, /* no server answers */
+	IDENTITY_INTERRUPTED /* something else wants the caller's attention */
 };
 
 struct identity {
@@ -42,6 +42,6 @@ struct identity {
  * The cluster that more than half of the servers are of; where there is none, all that answer must
  * be of the same. Those that are slower than others are not waited for long.
  */
-enum identity_result identity_ask(const struct identity_question *question, struct identity *out);
+enum identity_result identity_discover(const struct identity_query *question, struct identity *out);
 
 #endif

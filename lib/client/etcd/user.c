@@ -13,12 +13,12 @@ enum {
 	TOKEN_BYTES_MAX = 1024
 };
 
-bool user_is_asked_for(enum kv_error error)
+bool user_needs_login(enum kv_error error)
 {
 	return error == KV_ERR_USER_EMPTY || error == KV_ERR_AUTH_TOKEN;
 }
 
-struct etcd_call user_call(const struct user *u, struct arena *arena)
+struct etcd_call user_login_call(const struct user *u, struct arena *arena)
 {
 	struct span login = span_str(u->login), name = login;
 	Api__AuthenticateRequest *request = arena_alloc(arena, 1, sizeof(*request));
@@ -30,23 +30,23 @@ struct etcd_call user_call(const struct user *u, struct arena *arena)
 	return (struct etcd_call){ .path = "/v3/auth/authenticate",
 				   .request = &request->base,
 				   .answer = &api__authenticate_response__descriptor,
-				   .kind = ETCD_REPEATABLE,
+				   .kind = ETCD_IDEMPOTENT,
 				   .arena = arena };
 }
 
-bool user_keep_token(struct user *u, const ProtobufCMessage *answer)
+bool user_save_token(struct user *u, const ProtobufCMessage *answer)
 {
 	const char *token = ((const Api__AuthenticateResponse *)answer)->token;
 	size_t size = strlen(token);
 
-	user_forget(u);
+	user_clear_token(u);
 	/* It becomes a line of a header. */
 	if (size > 0 && size <= TOKEN_BYTES_MAX && strpbrk(token, "\r\n") == NULL)
 		u->token = mem_copy(token, size);
 	return u->token != NULL;
 }
 
-void user_forget(struct user *u)
+void user_clear_token(struct user *u)
 {
 	mem_free(u->token);
 	u->token = NULL;

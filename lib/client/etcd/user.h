@@ -15,13 +15,13 @@ struct user {
 };
 
 /* Whether the store refused because the user has not logged in, or no longer is. */
-bool user_is_asked_for(enum kv_error error);
+bool user_needs_login(enum kv_error error);
 
 /* The call that logs in. */
-struct etcd_call user_call(const struct user *u, struct arena *arena);
+struct etcd_call user_login_call(const struct user *u, struct arena *arena);
 
 /* Keeps the token of its answer; false where there is none. */
-bool user_keep_token(struct user *u, const ProtobufCMessage *answer);
-void user_forget(struct user *u);
+bool user_save_token(struct user *u, const ProtobufCMessage *answer);
+void user_clear_token(struct user *u);
 
 #endif

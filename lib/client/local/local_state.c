@@ -27,7 +27,7 @@ enum {
 
 /* --- Reading on. */
 
-void local_state_forget(struct local_state *l)
+void local_state_invalidate(struct local_state *l)
 {
 	kv_free(l->kv);
 	l->kv = NULL;
@@ -72,19 +72,19 @@ static void apply_old(void *arg, uint64_t index, struct span entry)
 	l->applied = index;
 	l->entry_bytes += entry.len;
 	l->is_damaged = l->reply.error == KV_ERR_MALFORMED;
-	if (l->reply.error == KV_ERR_COMPACTED && !l->has_past)
-		l->needs_past = true;
+	if (l->reply.error == KV_ERR_COMPACTED && !l->has_history)
+		l->needs_history = true;
 }
 
 /* What SQLite gives after damage looks whole, but ends too early, or lacks its head. */
 static int check_end(struct local_state *l, struct err *err)
 {
-	if (l->applied > 0 && l->head.reserved == 0 && !l->may_mend)
+	if (l->applied > 0 && l->head.reserved == 0 && !l->may_repair)
 		return err_set(err, -EBADMSG, "its head is missing");
-	if (l->applied < l->mark.synced && !l->may_mend)
+	if (l->applied < l->mark.synced && !l->may_repair)
 		return err_set(err, -EBADMSG, "its last %llu changes are missing",
 			       (unsigned long long)(l->mark.synced - l->applied));
-	l->is_short = l->is_cut || l->applied < l->mark.last;
+	l->is_short = l->is_truncated || l->applied < l->mark.last;
 	l->is_checked = true;
 	return 0;
 }
@@ -94,10 +94,10 @@ static int read_entries(struct local_state *l, struct err *err)
 	int r = shared_log_head(l->log, &l->head, err);
 
 	if (r == 0 && (l->kv == NULL || l->head.first > l->applied)) {
-		uint64_t index = l->needs_past ? l->head.first : l->head.last;
+		uint64_t index = l->needs_history ? l->head.first : l->head.last;
 
-		local_state_forget(l);
-		l->has_past = index == l->head.first;
+		local_state_invalidate(l);
+		l->has_history = index == l->head.first;
 		if (index > 0)
 			r = restore(l, index, 0, err);
 		else
@@ -107,37 +107,38 @@ static int read_entries(struct local_state *l, struct err *err)
 		r = shared_log_read(l->log, l->applied + 1, apply_old, l, err);
 	if (r == 0 && l->is_damaged)
 		r = err_set(err, -EBADMSG, "a change is missing, or is none");
-	if (r == -EBADMSG && l->kv != NULL && l->may_mend && (l->is_short || !l->is_checked)) {
+	if (r == -EBADMSG && l->kv != NULL && l->may_repair && (l->is_short || !l->is_checked)) {
 		l->is_damaged = false;
-		l->is_cut = true;
+		l->is_truncated = true;
 		r = 0; /* what is there up to now is whole */
 	}
 	if (r == 0 && !l->is_checked)
 		r = check_end(l, err);
 	if (r < 0)
-		local_state_forget(l);
+		local_state_invalidate(l);
 	return r;
 }
 
-bool local_state_recall(struct local_state *l)
+bool local_state_request_history(struct local_state *l)
 {
-	if (l->has_past)
+	if (l->has_history)
 		return false;
-	local_state_forget(l);
-	l->needs_past = true;
+	local_state_invalidate(l);
+	l->needs_history = true;
 	return true;
 }
 
-int local_state_read_on(struct local_state *l, struct err *err)
+int local_state_catch_up(struct local_state *l, struct err *err)
 {
 	int r = read_entries(l, err);
 
-	return r == 0 && l->needs_past && local_state_recall(l) ? read_entries(l, err) : r;
+	return r == 0 && l->needs_history && local_state_request_history(l) ? read_entries(l, err)
+									    : r;
 }
 
 /* --- Writing. */
 
-static bool grows(const struct kv_entry *entry)
+static bool adds_data(const struct kv_entry *entry)
 {
 	for (size_t i = 0; entry->type == KV_ENTRY_WRITE && i < entry->program.op_count; i++)
 		if (entry->program.ops[i].type == KV_OP_PUT)
@@ -153,7 +154,7 @@ int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_r
 	int r;
 
 	kv_status(l->kv, &status);
-	if (status.bytes > l->bytes_max && grows(entry))
+	if (status.bytes > l->bytes_max && adds_data(entry))
 		return -EDQUOT;
 	entry->time_ms = clock_now_ms();
 	buf_reset(&l->entry);
@@ -161,12 +162,12 @@ int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_r
 	kv_entry_encode(entry, &w);
 	if (wire_end(&w) < 0)
 		return -EMSGSIZE;
-	r = grows(entry) ? rows_have_space(l->log, l->entry.size, err) : 0;
+	r = adds_data(entry) ? rows_reserve_space(l->log, l->entry.size, err) : 0;
 	if (r < 0)
 		return r;
 	kv_apply(l->kv, l->applied + 1, buf_span(&l->entry), reply);
-	if (reply->error == KV_ERR_COMPACTED && local_state_recall(l)) {
-		r = local_state_read_on(l, err);
+	if (reply->error == KV_ERR_COMPACTED && local_state_request_history(l)) {
+		r = local_state_catch_up(l, err);
 		if (r < 0)
 			return r;
 		kv_apply(l->kv, l->applied + 1, buf_span(&l->entry), reply);
@@ -223,7 +224,7 @@ static int save_all(struct local_state *l, struct err *err)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_COMPACT };
 	struct kv_status status;
-	int r = local_state_recall(l) ? local_state_read_on(l, err) : 0;
+	int r = local_state_request_history(l) ? local_state_catch_up(l, err) : 0;
 
 	if (r == 0)
 		r = local_state_make_room(l, err);
@@ -241,17 +242,17 @@ int local_state_save(struct local_state *l, struct err *err)
 	uint64_t count = l->applied - l->head.last;
 
 	if (count < SNAPSHOT_ENTRIES || l->entry_bytes + count * ENTRY_WORTH < l->saved_bytes ||
-	    rows_have_space(l->log, l->saved_bytes + l->entry_bytes, NULL) < 0)
+	    rows_reserve_space(l->log, l->saved_bytes + l->entry_bytes, NULL) < 0)
 		return 0;
 	if (l->head.first == 0 || l->applied - l->head.first >= PAST_ENTRIES ||
 	    l->saved_bytes + l->entry_bytes > SMALL_BYTES)
 		return save_all(l, err);
 	kv_discard_history(l->kv);
-	l->has_past = l->needs_past = false;
+	l->has_history = l->needs_history = false;
 	return write_snapshot(l, false, err);
 }
 
-int local_state_leap(struct local_state *l, uint64_t bump, struct err *err)
+int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *err)
 {
 	int r = write_snapshot(l, true, err);
 	struct kv_status status;

@@ -17,16 +17,16 @@ struct local_state {
 	char *path;
 	struct rows *log;
 	struct liveness_lock liveness; /* of local_state_liveness */
-	uint64_t looked_ms, due_ms; /* the last look, and when the next lease is over as of it */
+	uint64_t refreshed_ms, due_ms; /* the last look, and when the next lease is over as of it */
 	uint64_t owners_ms; /* when a look was at owners of leases too; 0: the next one is */
 	struct kv *kv; /* NULL: to be read anew */
-	bool has_past, needs_past; /* all revisions that the log still has */
+	bool has_history, needs_history; /* all revisions that the log still has */
 	bool is_damaged; /* what was read of the log last */
 	struct shared_log_mark mark; /* how far the log had come when it was opened */
 	bool is_checked; /* by that mark */
 	bool is_short; /* commits are missing that need not have been on disk, or are given up */
-	bool may_mend; /* to give up what is missing */
-	bool is_cut; /* what is behind the last entry in kv is damaged, and given up */
+	bool may_repair; /* to give up what is missing */
+	bool is_truncated; /* what is behind the last entry in kv is damaged, and given up */
 	bool has_written; /* entries that are not committed yet */
 	uint64_t applied; /* index of the last entry in kv */
 	struct shared_log_head head; /* when the log was last read */
@@ -50,13 +50,13 @@ void local_state_release(struct local_state *l);
 const struct liveness_lock *local_state_liveness(struct local_state *l);
 
 /* Reads on, and ends the leases that are over. */
-int local_state_look(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
+int local_state_refresh(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Begins a transaction in which entries can be written, and ends the leases that are over. A loose
  * one does not wait for the disk.
  */
-int local_state_begin(struct local_state *l, bool is_loose, struct err *err)
+int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
@@ -70,18 +70,19 @@ int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_r
  * After an answer of KV_ERR_COMPACTED: true where the next look brings a past that this state did
  * not have, so that it is worth to ask again.
  */
-bool local_state_recall(struct local_state *l);
+bool local_state_request_history(struct local_state *l);
 
 /* Commits what was written, and notes how far the log has come. */
 int local_state_commit(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
 
 /* After a transaction that failed: the state may be ahead of the file. */
-void local_state_forget(struct local_state *l);
+void local_state_invalidate(struct local_state *l);
 
 /* --- For those who take turns (client/local/local_turn.c): all inside of a transaction. */
 
 /* What others have written since. */
-int local_state_read_on(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
+int local_state_catch_up(struct local_state *l, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* What can still be read of the past goes before anything is refused. */
 int local_state_make_room(struct local_state *l, struct err *err)
@@ -94,7 +95,7 @@ int local_state_make_room(struct local_state *l, struct err *err)
 int local_state_save(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
 
 /* Moves the revision on by `bump`: what was before is compacted, and cannot be mistaken. */
-int local_state_leap(struct local_state *l, uint64_t bump, struct err *err)
+int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

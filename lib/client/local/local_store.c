@@ -20,7 +20,7 @@
 
 #include "base/banned.h"
 
-static struct local_store *of(struct store *s)
+static struct local_store *as_local_store(struct store *s)
 {
 	return (struct local_store *)s; /* its first member */
 }
@@ -41,7 +41,7 @@ static enum store_result result_of(const struct kv_reply *reply, struct err *err
 }
 
 /* Whether a program does nothing but put keys that go with our own lease. */
-static bool is_fleeting(const struct local_store *l, const struct kv_program *program)
+static bool is_ephemeral(const struct local_store *l, const struct kv_program *program)
 {
 	for (size_t i = 0; i < program->op_count; i++) {
 		const struct kv_op *op = &program->ops[i];
@@ -54,11 +54,11 @@ static bool is_fleeting(const struct local_store *l, const struct kv_program *pr
 	return true;
 }
 
-static bool is_loose(const struct local_store *l, const struct kv_entry *entry)
+static bool is_unsynced(const struct local_store *l, const struct kv_entry *entry)
 {
 	switch (entry->type) {
 	case KV_ENTRY_WRITE:
-		return is_fleeting(l, &entry->program);
+		return is_ephemeral(l, &entry->program);
 	case KV_ENTRY_LEASE_REVOKE:
 		return entry->lease == l->own_lease;
 	case KV_ENTRY_LEASE_EXPIRE:
@@ -85,8 +85,8 @@ static int set_deadline(struct local_store *l, const struct kv_entry *entry, uin
 		return shared_log_deadline_drop(l->state.log, entry->lease, err);
 	if (entry->type != KV_ENTRY_LEASE_GRANT)
 		return 0;
-	deadline.is_fleeting = entry->lease == l->own_lease;
-	if (deadline.is_fleeting && l->owner == STORE_PROCESS)
+	deadline.is_ephemeral = entry->lease == l->own_lease;
+	if (deadline.is_ephemeral && l->owner == STORE_PROCESS)
 		deadline.liveness = l->state.liveness.file;
 	return shared_log_deadline_set(l->state.log, &deadline, err);
 }
@@ -114,7 +114,7 @@ static enum store_result propose(struct local_store *l, struct kv_entry *entry,
 				 struct kv_reply *reply, struct err *err)
 {
 	bool is_unknown = false;
-	int r = local_state_begin(&l->state, is_loose(l, entry), err);
+	int r = local_state_begin(&l->state, is_unsynced(l, entry), err);
 	bool writes = r == 0 && !is_answered(l, entry, reply);
 
 	/* Where it is refused, what needs the lease is too. */
@@ -132,7 +132,7 @@ static enum store_result propose(struct local_store *l, struct kv_entry *entry,
 			l->grant.lease = 0;
 		return result_of(reply, err);
 	}
-	local_state_forget(&l->state);
+	local_state_invalidate(&l->state);
 	if (r != -EMSGSIZE && r != -EDQUOT)
 		return is_unknown ? STORE_UNKNOWN : local_store_failure(r);
 	reply->error = r == -EDQUOT ? KV_ERR_NO_SPACE : KV_ERR_REQUEST_TOO_LARGE;
@@ -145,7 +145,7 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 			     struct kv_reply *reply, struct err *err)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .program = *program };
-	struct local_store *l = of(s);
+	struct local_store *l = as_local_store(s);
 
 	reply->error = kv_program_check(&entry.program);
 	if (reply->error != KV_OK)
@@ -153,28 +153,28 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 	if (!etcd_is_read(program))
 		return propose(l, &entry, reply, err);
 	do {
-		int r = local_state_look(&l->state, err);
+		int r = local_state_refresh(&l->state, err);
 
 		if (r < 0)
 			return local_store_failure(r);
 		(void)kv_read(l->state.kv, &entry.program, reply); /* reply->error says it too */
-	} while (reply->error == KV_ERR_COMPACTED && local_state_recall(&l->state));
+	} while (reply->error == KV_ERR_COMPACTED && local_state_request_history(&l->state));
 	return result_of(reply, err);
 }
 
 static void set_liveness(struct store *s, int fd)
 {
-	struct liveness_lock *liveness = &of(s)->state.liveness;
+	struct liveness_lock *liveness = &as_local_store(s)->state.liveness;
 
 	liveness_lock_release(liveness);
 	liveness_lock_init(liveness, fcntl(fd, F_DUPFD_CLOEXEC, 0));
 }
 
-static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				     struct err *err)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_LEASE_GRANT, .ttl_s = *ttl_s };
-	struct local_store *l = of(s);
+	struct local_store *l = as_local_store(s);
 	enum store_result result;
 
 	random_fill(&entry.lease, sizeof(entry.lease));
@@ -198,10 +198,10 @@ static enum store_result lease_grant(struct store *s, uint64_t *ttl_s, uint64_t 
 }
 
 /* Nobody else can end it meanwhile, so there is nothing to tell others but its new time. */
-static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				     struct err *err)
 {
-	struct local_store *l = of(s);
+	struct local_store *l = as_local_store(s);
 	const struct kv_lease *found = NULL;
 	int r = local_state_begin(&l->state, true, err);
 
@@ -216,14 +216,14 @@ static enum store_result lease_renew(struct store *s, uint64_t lease, uint64_t *
 	rows_end(l->state.log);
 	if (r == 0)
 		return STORE_DONE;
-	local_state_forget(&l->state);
+	local_state_invalidate(&l->state);
 	return local_store_failure(r);
 }
 
-static enum store_result lease_revoke(struct store *s, uint64_t lease, struct err *err)
+static enum store_result revoke_lease(struct store *s, uint64_t lease, struct err *err)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_LEASE_REVOKE, .lease = lease };
-	struct local_store *l = of(s);
+	struct local_store *l = as_local_store(s);
 	bool is_written = l->grant.lease == 0 || l->grant.lease != lease;
 	enum store_result result =
 		is_written ? propose(l, &entry, &l->state.reply, err) : STORE_DONE;
@@ -240,21 +240,21 @@ static enum store_result compact(struct store *s, uint64_t revision, struct err 
 {
 	struct kv_entry entry = { .type = KV_ENTRY_COMPACT, .revision = revision };
 
-	return propose(of(s), &entry, &of(s)->state.reply, err);
+	return propose(as_local_store(s), &entry, &as_local_store(s)->state.reply, err);
 }
 
-static void end(struct store *s)
+static void free_store(struct store *s)
 {
-	local_state_release(&of(s)->state);
+	local_state_release(&as_local_store(s)->state);
 	mem_free(s);
 }
 
 static const struct store_backend backend = {
-	.end = end,
+	.end = free_store,
 	.run = run,
-	.lease_grant = lease_grant,
-	.lease_renew = lease_renew,
-	.lease_revoke = lease_revoke,
+	.lease_grant = grant_lease,
+	.lease_renew = renew_lease,
+	.lease_revoke = revoke_lease,
 	.compact = compact,
 	.watch_open = local_watch_open,
 	.watch_next = local_watch_next,
@@ -273,7 +273,7 @@ int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, 
 
 	l->store.backend = &backend;
 	if (r < 0) {
-		end(&l->store);
+		free_store(&l->store);
 		return err_wrap(err, r, "store %s", path);
 	}
 	*out = &l->store;

@@ -17,7 +17,7 @@ struct local_store {
 
 /*
  * Open the store in the file at path. With may_replace, a lost file is replaced by a new store; see
- * store_open_anew.
+ * store_open_or_recreate.
  */
 int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
 		     struct err *err) __attribute__((warn_unused_result));

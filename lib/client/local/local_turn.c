@@ -32,7 +32,7 @@ enum {
 
 const struct liveness_lock *local_state_liveness(struct local_state *l)
 {
-	int fd = l->liveness.fd < 0 ? shared_file_liveness(l->path) : -1;
+	int fd = l->liveness.fd < 0 ? shared_file_open_marker(l->path) : -1;
 
 	if (fd >= 0)
 		liveness_lock_init(&l->liveness, fd);
@@ -44,26 +44,27 @@ static bool is_lease(const void *kv, uint64_t id)
 	return kv_lease_find(kv, id) != NULL;
 }
 
-static int find_over(struct local_state *l, const struct liveness_lock *liveness, uint64_t now_ms,
-		     struct shared_log_due *due, struct err *err)
+static int find_expired(struct local_state *l, const struct liveness_lock *liveness,
+			uint64_t now_ms, struct shared_log_due *due, struct err *err)
 {
 	struct shared_log_search search = { now_ms, liveness, is_lease, l->kv };
 
-	return shared_log_deadline_over(l->log, &search, due, err);
+	return shared_log_find_expired(l->log, &search, due, err);
 }
 
 /*
  * Ends the leases whose time is over; with liveness, also those whose owner is. A lease has a
  * second at least, so soon after a look there is none but those that it saw.
  */
-static int end_leases(struct local_state *l, const struct liveness_lock *liveness, struct err *err)
+static int expire_leases(struct local_state *l, const struct liveness_lock *liveness,
+			 struct err *err)
 {
 	struct shared_log_due due = { .id = 0 };
 	uint64_t now_ms = clock_now_ms();
 	int r = 0;
 
-	if (liveness != NULL || now_ms >= l->due_ms || now_ms >= l->looked_ms + LEAST_LEASE_MS)
-		r = find_over(l, liveness, now_ms, &due, err);
+	if (liveness != NULL || now_ms >= l->due_ms || now_ms >= l->refreshed_ms + LEAST_LEASE_MS)
+		r = find_expired(l, liveness, now_ms, &due, err);
 	for (unsigned count = 0; r == 0 && due.id != 0 && count < ENDED_AT_ONCE; count++) {
 		const struct kv_lease *lease = kv_lease_find(l->kv, due.id);
 		struct kv_entry entry = { .type = KV_ENTRY_LEASE_EXPIRE, .lease = due.id };
@@ -75,7 +76,7 @@ static int end_leases(struct local_state *l, const struct liveness_lock *livenes
 		if (r == 0)
 			r = shared_log_deadline_drop(l->log, due.id, err);
 		if (r == 0)
-			r = find_over(l, liveness, now_ms, &due, err);
+			r = find_expired(l, liveness, now_ms, &due, err);
 	}
 	return r;
 }
@@ -96,44 +97,44 @@ static bool has_reserved(const struct local_state *l)
 }
 
 /* A loose transaction cannot: then it is given up for one that waits for the disk. */
-static int reserve(struct local_state *l, bool is_loose, struct err *err)
+static int reserve(struct local_state *l, bool is_unsynced, struct err *err)
 {
 	int r = 0;
 
 	if (has_reserved(l))
 		return 0;
-	if (is_loose) {
+	if (is_unsynced) {
 		rows_end(l->log);
 		r = rows_begin(l->log, ROWS_WRITE, err);
 		if (r == 0)
-			r = local_state_read_on(l, err);
+			r = local_state_catch_up(l, err);
 	}
 	return r < 0 || has_reserved(l)
 		       ? r
 		       : shared_log_reserve(l->log, &l->head, revision_of(l) + RESERVED, err);
 }
 
-static int begin(struct local_state *l, bool is_loose, const struct liveness_lock *liveness,
-		 struct err *err)
+static int begin_write(struct local_state *l, bool is_unsynced,
+		       const struct liveness_lock *liveness, struct err *err)
 {
-	int r = rows_begin(l->log, is_loose ? ROWS_WRITE_LOOSELY : ROWS_WRITE, err);
+	int r = rows_begin(l->log, is_unsynced ? ROWS_WRITE_NO_SYNC : ROWS_WRITE, err);
 
 	if (r == 0)
-		r = local_state_read_on(l, err);
+		r = local_state_catch_up(l, err);
 	if (r == 0)
-		r = reserve(l, is_loose, err);
+		r = reserve(l, is_unsynced, err);
 	if (r == 0)
-		r = end_leases(l, liveness, err);
+		r = expire_leases(l, liveness, err);
 	if (r == 0)
 		r = local_state_make_room(l, err);
 	return r == 0 ? local_state_save(l, err) : r;
 }
 
 /* What is behind damage goes, and the leases that are left start again. */
-static int cut(struct local_state *l, struct err *err)
+static int truncate_damaged(struct local_state *l, struct err *err)
 {
 	uint64_t now_ms = clock_now_ms();
-	int r = shared_log_cut(l->log, l->applied, err);
+	int r = shared_log_truncate(l->log, l->applied, err);
 
 	for (const struct kv_lease *lease = kv_lease_first(l->kv); r == 0 && lease != NULL;
 	     lease = kv_lease_next(lease))
@@ -148,7 +149,7 @@ static int cut(struct local_state *l, struct err *err)
 			    "may come again",
 			    l->path, (unsigned long long)l->applied,
 			    (unsigned long long)l->mark.last);
-	l->is_cut = false;
+	l->is_truncated = false;
 	return r;
 }
 
@@ -157,25 +158,25 @@ static int cut(struct local_state *l, struct err *err)
  * knows how far those came, but it cannot have been further than what was reserved. Where more is
  * missing, and given up, the time of the calendar is above all that was ever given out.
  */
-static int settle(struct local_state *l, struct err *err)
+static int recover(struct local_state *l, struct err *err)
 {
 	int r = rows_begin(l->log, ROWS_WRITE, err);
 	uint64_t revision, reserved;
 	bool is_current;
 
 	if (r == 0)
-		r = local_state_read_on(l, err);
+		r = local_state_catch_up(l, err);
 	if (r == 0)
-		r = shared_log_is_current(&l->head, err);
+		r = shared_log_is_current_boot(&l->head, err);
 	is_current = r > 0;
 	if (r == 0 || (is_current && l->is_short)) {
 		revision = revision_of(l);
 		reserved = l->head.reserved;
-		if (l->may_mend && (reserved == 0 || l->applied < l->mark.synced))
+		if (l->may_repair && (reserved == 0 || l->applied < l->mark.synced))
 			reserved = clock_wall_ms() * 1000;
-		r = l->may_mend && l->is_short ? cut(l, err) : 0;
+		r = l->may_repair && l->is_short ? truncate_damaged(l, err) : 0;
 		if (r == 0 && reserved > revision)
-			r = local_state_leap(l, reserved - revision, err);
+			r = local_state_bump_revision(l, reserved - revision, err);
 		if (r == 0 && !is_current)
 			r = shared_log_deadlines_restart(l->log, clock_now_ms(), err);
 		if (r == 0)
@@ -201,37 +202,37 @@ static int find_due(struct local_state *l, const struct liveness_lock *liveness,
 	if (l->is_short)
 		return 0; /* they start again */
 	kv_status(l->kv, &status);
-	r = find_over(l, liveness, l->looked_ms, due, err);
+	r = find_expired(l, liveness, l->refreshed_ms, due, err);
 	if (r == 0 && due->count < status.lease_count)
 		r = err_set(err, -EBADMSG, "deadlines of its leases are missing");
-	l->is_short = r == -EBADMSG && l->may_mend;
+	l->is_short = r == -EBADMSG && l->may_repair;
 	return l->is_short ? 0 : r;
 }
 
-static int look(struct local_state *l, const struct liveness_lock *liveness, struct err *err)
+static int refresh(struct local_state *l, const struct liveness_lock *liveness, struct err *err)
 {
 	struct shared_log_due due = { .id = 0 };
 	int r = rows_begin(l->log, ROWS_READ, err);
 
-	l->looked_ms = clock_now_ms();
+	l->refreshed_ms = clock_now_ms();
 	if (liveness != NULL)
-		l->owners_ms = l->looked_ms;
+		l->owners_ms = l->refreshed_ms;
 	if (r == 0)
-		r = local_state_read_on(l, err);
+		r = local_state_catch_up(l, err);
 	if (r == 0)
 		r = find_due(l, liveness, &due, err);
 	rows_end(l->log);
 	l->due_ms = due.next_ms;
 	if (r == 0 && l->is_short)
-		return settle(l, err);
+		return recover(l, err);
 	if (r < 0 || due.id == 0)
 		return r;
-	r = begin(l, true, local_state_liveness(l), err);
+	r = begin_write(l, true, local_state_liveness(l), err);
 	if (r == 0)
 		r = local_state_commit(l, err);
 	rows_end(l->log);
 	if (r < 0)
-		local_state_forget(l);
+		local_state_invalidate(l);
 	return r;
 }
 
@@ -249,21 +250,21 @@ static int explain_damage(const struct local_state *l, int error, struct err *er
 		       why.text, l->path);
 }
 
-int local_state_look(struct local_state *l, struct err *err)
+int local_state_refresh(struct local_state *l, struct err *err)
 {
 	bool is_due = l->owners_ms == 0 || clock_now_ms() >= l->owners_ms + OWNERS_MS;
 
-	return explain_damage(l, look(l, is_due ? local_state_liveness(l) : NULL, err), err);
+	return explain_damage(l, refresh(l, is_due ? local_state_liveness(l) : NULL, err), err);
 }
 
 /* Reads what is new before it keeps others from writing. */
-int local_state_begin(struct local_state *l, bool is_loose, struct err *err)
+int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
 {
 	int r = 0;
 
-	if (l->owners_ms == 0 || clock_now_ms() >= l->looked_ms + OWNERS_MS)
-		r = look(l, l->owners_ms == 0 ? local_state_liveness(l) : NULL, err);
-	return explain_damage(l, r < 0 ? r : begin(l, is_loose, NULL, err), err);
+	if (l->owners_ms == 0 || clock_now_ms() >= l->refreshed_ms + OWNERS_MS)
+		r = refresh(l, l->owners_ms == 0 ? local_state_liveness(l) : NULL, err);
+	return explain_damage(l, r < 0 ? r : begin_write(l, is_unsynced, NULL, err), err);
 }
 
 int local_state_commit(struct local_state *l, struct err *err)
@@ -287,18 +288,18 @@ static int open_log(struct local_state *l, const struct rows_config *config, str
 	if (r == 0)
 		r = shared_log_head(l->log, &l->head, err);
 	if (r == 0)
-		r = shared_log_is_current(&l->head, err);
-	return r == 0 ? settle(l, err) : r < 0 ? r : 0;
+		r = shared_log_is_current_boot(&l->head, err);
+	return r == 0 ? recover(l, err) : r < 0 ? r : 0;
 }
 
 /* Whoever wants to mend it hears of all damage now. */
-static int mend(struct local_state *l, const struct rows_config *config, struct err *err)
+static int repair(struct local_state *l, const struct rows_config *config, struct err *err)
 {
 	struct err why;
 	int r = open_log(l, config, &why);
 
 	if (r == 0)
-		r = look(l, NULL, &why);
+		r = refresh(l, NULL, &why);
 	if (r != -EBADMSG) {
 		if (r < 0 && err != NULL)
 			*err = why;
@@ -306,7 +307,7 @@ static int mend(struct local_state *l, const struct rows_config *config, struct 
 	}
 	rows_free(l->log);
 	l->log = NULL;
-	local_state_forget(l);
+	local_state_invalidate(l);
 	l->is_checked = false;
 	log_warning("%s: %s", l->path, why.text);
 	r = shared_file_set_aside(l->path, err);
@@ -318,12 +319,12 @@ int local_state_open(struct local_state *l, const struct rows_config *config, st
 	int r;
 
 	l->path = mem_copy(config->path, strlen(config->path));
-	l->may_mend = config->may_replace;
+	l->may_repair = config->may_replace;
 	liveness_lock_init(&l->liveness, -1);
 	l->bytes_max = BYTES_MAX;
 	kv_reply_init(&l->reply);
 	buf_init(&l->entry, LIMIT_REQUEST_BYTES); /* what a cluster refuses is refused here */
-	r = l->may_mend ? mend(l, config, err) : open_log(l, config, err);
+	r = l->may_repair ? repair(l, config, err) : open_log(l, config, err);
 	return explain_damage(l, r, err);
 }
 

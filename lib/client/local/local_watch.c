@@ -24,7 +24,7 @@ struct local_watch {
 	struct kv_events events;
 };
 
-static struct local_store *of(struct store *s)
+static struct local_store *as_local_watch(struct store *s)
 {
 	return (struct local_store *)s; /* its first member */
 }
@@ -34,11 +34,11 @@ enum store_result local_watch_open(struct store *s, const struct store_watch_opt
 {
 	struct local_watch *w;
 	struct kv_status status;
-	int r = local_state_look(&of(s)->state, err);
+	int r = local_state_refresh(&as_local_watch(s)->state, err);
 
 	if (r < 0)
 		return local_store_failure(r);
-	kv_status(of(s)->state.kv, &status);
+	kv_status(as_local_watch(s)->state.kv, &status);
 	w = mem_zalloc(1, sizeof(*w));
 	w->watch.store = s;
 	buf_init(&w->key, LIMIT_KV_KEY_BYTES);
@@ -79,7 +79,7 @@ static bool wait_for_change(struct local_store *l, struct local_watch *w, uint64
 	const struct liveness_lock *liveness = local_state_liveness(&l->state);
 	bool is_woken;
 
-	if (lease != 0 && !liveness_lock_is_over(liveness, liveness->file, lease)) {
+	if (lease != 0 && !liveness_lock_is_free(liveness, liveness->file, lease)) {
 		due_ms = due_ms > now_ms ? due_ms - now_ms : 0;
 		is_woken = liveness_lock_wait(liveness, lease,
 					      timeout_ms < due_ms ? timeout_ms : due_ms,
@@ -100,16 +100,16 @@ enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_m
 				   struct store_events *out, struct err *err)
 {
 	struct local_watch *w = (struct local_watch *)watch;
-	struct local_store *l = of(watch->store);
+	struct local_store *l = as_local_watch(watch->store);
 	uint64_t start_ms = clock_now_ms(), passed_ms = 0;
 
 	for (;;) {
-		int r = local_state_look(&l->state, err);
+		int r = local_state_refresh(&l->state, err);
 
 		if (r < 0)
 			return local_store_failure(r);
 		if (kv_watch_read(l->state.kv, &w->place, &w->events) != KV_OK) {
-			if (local_state_recall(&l->state))
+			if (local_state_request_history(&l->state))
 				continue;
 			err_set(err, 0,
 				"changes before revision %llu are gone (compacted, or restored): "

@@ -56,7 +56,7 @@ static const char *check_value(enum config_name name, struct span value)
 	return NULL;
 }
 
-static int parse_line(struct config *c, struct span line, struct err *err)
+static int parse_line(struct config_file *c, struct span line, struct err *err)
 {
 	struct span name = span_of(line.data, span_find(line, '=')), value;
 	const char *wrong;
@@ -78,12 +78,12 @@ static int parse_line(struct config *c, struct span line, struct err *err)
 	return 0;
 }
 
-int config_parse(struct config *out, struct span text, struct err *err)
+int config_parse(struct config_file *out, struct span text, struct err *err)
 {
 	struct span line;
 	int r = 0;
 
-	*out = (struct config){ { NULL } };
+	*out = (struct config_file){ { NULL } };
 	for (unsigned number = 1; r == 0 && span_cut(&text, '\n', &line); number++) {
 		line = span_trim(line);
 		if (line.len > 0 && line.data[0] != '#')
@@ -114,14 +114,14 @@ static int check_owner(int fd, struct err *err)
 		       "chmod go-w, or name the store with --store");
 }
 
-int config_load(struct config *out, const char *path, struct err *err)
+int config_load(struct config_file *out, const char *path, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
 	struct buf text = BUF_INIT(FILE_BYTES_MAX);
 	int64_t size;
 	int r;
 
-	*out = (struct config){ { NULL } };
+	*out = (struct config_file){ { NULL } };
 	if (fd == -ENOENT || fd == -ENOTDIR)
 		return 0;
 	r = fd < 0 ? err_set_errno(err, fd) : check_owner(fd, err);
@@ -143,9 +143,9 @@ int config_load(struct config *out, const char *path, struct err *err)
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 
-void config_release(struct config *c)
+void config_release(struct config_file *c)
 {
 	for (int i = 0; i < CONFIG_NAMES; i++)
 		mem_free(c->values[i]);
-	*c = (struct config){ { NULL } };
+	*c = (struct config_file){ { NULL } };
 }

@@ -22,21 +22,21 @@ enum config_name {
 	CONFIG_NAMES
 };
 
-struct config {
+struct config_file {
 	char *values[CONFIG_NAMES]; /* NULL: not in the file */
 };
 
 /* -EINVAL, with the number of the line, for what is no such file: a misspelt name too. */
-int config_parse(struct config *out, struct span text, struct err *err)
+int config_parse(struct config_file *out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Reads a file; a missing one is empty. -EPERM: the caller is root and another user could write the
  * file. err names the path.
  */
-int config_load(struct config *out, const char *path, struct err *err)
+int config_load(struct config_file *out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
-void config_release(struct config *c);
+void config_release(struct config_file *c);
 
 #endif

@@ -33,7 +33,7 @@ static const char *variable(const char *name)
 }
 
 /* A folder of the environment. One that depends on where we are would be another store in each. */
-static const char *folder(const char *name)
+static const char *directory(const char *name)
 {
 	const char *path = variable(name);
 
@@ -41,9 +41,9 @@ static const char *folder(const char *name)
 }
 
 /* Also where a service starts without HOME, so that it has the same locks as its user's shell. */
-static const char *home_folder(void)
+static const char *home_directory(void)
 {
-	const char *home = folder("HOME");
+	const char *home = directory("HOME");
 	const struct passwd *user;
 
 	if (home != NULL)
@@ -59,23 +59,24 @@ static char *file_of_user(const char *own, const char *usual, const char *name)
 {
 	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
-	if (folder(own) != NULL)
-		buf_addf(&path, "%s/%s", folder(own), name);
+	if (directory(own) != NULL)
+		buf_addf(&path, "%s/%s", directory(own), name);
 	else
-		buf_addf(&path, "%s/%s/%s", home_folder(), usual, name);
+		buf_addf(&path, "%s/%s/%s", home_directory(), usual, name);
 	return buf_detach(&path, NULL);
 }
 
 /* --- Configuration files. */
 
 /* The first file that has the value, or an empty one; path_out, which is to be freed, names it. */
-static int find_config(enum config_name name, struct config *out, char **path_out, struct err *err)
+static int find_config(enum config_name name, struct config_file *out, char **path_out,
+		       struct err *err)
 {
 	char *paths[FILES] = { file_of_user("XDG_CONFIG_HOME", ".config", "holdfast.conf"),
 			       mem_copy(STORE_HOST_CONFIG, strlen(STORE_HOST_CONFIG)) };
 	int r = 0;
 
-	*out = (struct config){ { NULL } };
+	*out = (struct config_file){ { NULL } };
 	*path_out = NULL;
 	for (int i = 0; i < FILES; i++) {
 		if (r == 0 && out->values[name] == NULL) {
@@ -93,7 +94,7 @@ static int find_config(enum config_name name, struct config *out, char **path_ou
 /* Takes a value out of the files; NULL where none has it. */
 static int configured_value(enum config_name name, char **out, struct err *err)
 {
-	struct config config;
+	struct config_file config;
 	char *path;
 	int r = find_config(name, &config, &path, err);
 
@@ -142,7 +143,7 @@ char *store_options_own_path(const char *name)
 		return own;
 	}
 	buf_reset(&path);
-	buf_addf(&path, "%s/%s", STORE_FOLDER_OF_ROOT, name);
+	buf_addf(&path, "%s/%s", STORE_ROOT_STATE_DIR, name);
 	return buf_detach(&path, NULL);
 }
 
@@ -152,7 +153,7 @@ static char *full_url(const char *url)
 	struct buf b = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 	char *path;
 
-	if (strcmp(url, STORE_HERE) != 0)
+	if (strcmp(url, STORE_DEFAULT_LOCAL) != 0)
 		return mem_copy(url, strlen(url));
 	path = store_options_own_path("store.db");
 	buf_addf(&b, "%s%s", url, path);
@@ -162,7 +163,7 @@ static char *full_url(const char *url)
 
 static int choose_by_config(struct store_choice *out, const char *standard, struct err *err)
 {
-	struct config config;
+	struct config_file config;
 	const char *store;
 	int r = find_config(CONFIG_STORE, &config, &out->named_by, err);
 
@@ -172,7 +173,7 @@ static int choose_by_config(struct store_choice *out, const char *standard, stru
 		out->named_by = NULL;
 	}
 	if (r == 0) {
-		out->is_own = strcmp(store != NULL ? store : standard, STORE_HERE) == 0;
+		out->is_own = strcmp(store != NULL ? store : standard, STORE_DEFAULT_LOCAL) == 0;
 		out->url = full_url(store != NULL ? store : standard);
 		if (config.values[CONFIG_CLUSTER] != NULL)
 			r = hex_number(span_str(config.values[CONFIG_CLUSTER]), &out->cluster);
@@ -191,7 +192,7 @@ int store_options_choose(struct store_choice *out, const struct store_options *o
 	if (url == NULL)
 		return choose_by_config(out, standard, err);
 	out->url = full_url(url);
-	out->is_own = strcmp(url, STORE_HERE) == 0;
+	out->is_own = strcmp(url, STORE_DEFAULT_LOCAL) == 0;
 	out->named_by = mem_copy(by, strlen(by));
 	return 0;
 }
@@ -209,7 +210,8 @@ enum exit_code store_options_show(const void *config, struct opt_operands operan
 	struct store_choice choice;
 	struct err err;
 	int r = store_options_choose(
-		&choice, options, options->standard == NULL ? STORE_HERE : options->standard, &err);
+		&choice, options,
+		options->standard == NULL ? STORE_DEFAULT_LOCAL : options->standard, &err);
 
 	(void)operands; /* of the verb that does not run */
 	if (r < 0) {
@@ -226,13 +228,13 @@ enum exit_code store_options_show(const void *config, struct opt_operands operan
 
 int store_options_liveness(const struct store_options *options, const char *standard)
 {
-	const struct span scheme = SPAN_LITERAL(STORE_HERE);
+	const struct span scheme = SPAN_LITERAL(STORE_DEFAULT_LOCAL);
 	struct store_choice choice;
 	int r = store_options_choose(&choice, options, standard, NULL);
 
 	if (r == 0)
 		r = span_starts(span_str(choice.url), scheme)
-			    ? shared_file_liveness(choice.url + scheme.len)
+			    ? shared_file_open_marker(choice.url + scheme.len)
 			    : -ENOTSUP;
 	store_choice_release(&choice);
 	return r;
@@ -241,13 +243,13 @@ int store_options_liveness(const struct store_options *options, const char *stan
 /* The file of this user: its folder is ours to make. */
 static int open_own(const struct store_choice *choice, struct err *err)
 {
-	int r = shared_file_make_folder(choice->url + strlen(STORE_HERE), err);
+	int r = shared_file_make_parents(choice->url + strlen(STORE_DEFAULT_LOCAL), err);
 
 	if (r < 0) /* as for users of services, whose home is nowhere */
 		return err_wrap(err, r, "no store of this user; --store local:PATH names another");
 	if (choice->named_by == NULL)
 		log_warning("no store is named, so this is %s, which other users and hosts do not "
-			    "see; --store " STORE_HERE " says that it is meant",
+			    "see; --store " STORE_DEFAULT_LOCAL " says that it is meant",
 			    choice->url);
 	return 0;
 }
@@ -261,7 +263,7 @@ int store_open_options(struct store **out, const struct store_options *options,
 	if (r == 0 && choice.is_own)
 		r = open_own(&choice, err);
 	if (r == 0 && options->is_new)
-		r = store_open_anew(out, choice.url, options->timeout_ms, err);
+		r = store_open_or_recreate(out, choice.url, options->timeout_ms, err);
 	else if (r == 0)
 		r = store_open(out, choice.url, options->timeout_ms, err);
 	if (r == 0 && choice.cluster != 0) {

@@ -4,7 +4,7 @@
  *
  *	struct get_config { struct store_options store; ... };    (first, so that the rows fit)
  *	static const struct opt options[] = { ..., STORE_OPTIONS, { .name = NULL } };
- *	r = store_open_options(&s, &config->store, STORE_HERE, &err);
+ *	r = store_open_options(&s, &config->store, STORE_DEFAULT_LOCAL, &err);
  */
 #ifndef CLIENT_OPEN_OPTIONS_H
 #define CLIENT_OPEN_OPTIONS_H
@@ -25,14 +25,15 @@ struct store_options {
 	int is_new; /* a lost file may be replaced */
 	int is_shown; /* by store_options_show */
 	int passes_credentials; /* commands inherit HOLDFAST_USER */
-	const char *standard; /* what that takes where nothing is named; NULL: STORE_HERE */
+	const char
+		*standard; /* what that takes where nothing is named; NULL: STORE_DEFAULT_LOCAL */
 };
 
 /* A macro, because initialisers cannot call. */
 /* clang-format off */
 #define STORE_OPTIONS \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
-	  .validate = store_url_fault, .offset = offsetof(struct store_options, url), \
+	  .validate = store_url_validate, .offset = offsetof(struct store_options, url), \
 	  .help = "http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)" }, \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
 	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \
@@ -59,8 +60,8 @@ struct store_options {
 	}
 
 /* What tools take when nothing is said: the file of this user. */
-#define STORE_HERE "local:"
-#define STORE_FOLDER_OF_ROOT "/var/lib/holdfast"
+#define STORE_DEFAULT_LOCAL "local:"
+#define STORE_ROOT_STATE_DIR "/var/lib/holdfast"
 #define STORE_HOST_CONFIG "/etc/holdfast.conf"
 
 struct store_choice {

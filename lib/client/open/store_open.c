@@ -37,7 +37,7 @@ enum exit_code store_open_exit(int error)
 	}
 }
 
-const char *store_url_fault(const char *url)
+const char *store_url_validate(const char *url)
 {
 	struct span text = span_str(url);
 
@@ -57,7 +57,7 @@ int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeou
 		&(struct endpoints_config){ .urls = urls,
 					    .login = login,
 					    .timeout_ms = timeout_ms,
-					    .is_default = strcmp(urls, STORE_SERVER_HERE) == 0 },
+					    .is_default = strcmp(urls, STORE_DEFAULT_SERVER) == 0 },
 		err);
 
 	mem_free(login);
@@ -98,7 +98,8 @@ int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct 
 	return open_any(out, url, timeout_ms, false, err);
 }
 
-int store_open_anew(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
+int store_open_or_recreate(struct store **out, const char *url, uint64_t timeout_ms,
+			   struct err *err)
 {
 	return open_any(out, url, timeout_ms, true, err);
 }

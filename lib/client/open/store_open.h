@@ -12,12 +12,12 @@
 #include "client/store.h"
 
 /* The address on which paxosd listens by default. */
-#define STORE_SERVER_HERE "http://127.0.0.1:2379"
+#define STORE_DEFAULT_SERVER "http://127.0.0.1:2379"
 
 struct endpoints;
 
 /* Return why url cannot name a store, or NULL if it can. For use in option tables. */
-const char *store_url_fault(const char *url);
+const char *store_url_validate(const char *url);
 
 /*
  * Open the store at url. timeout_ms limits each request. Return -EINVAL if url names no store. The
@@ -31,8 +31,8 @@ int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct 
  * The new revisions start at the wall-clock time in microseconds, so they are higher than any that
  * the lost store can have issued.
  */
-int store_open_anew(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
-	__attribute__((warn_unused_result));
+int store_open_or_recreate(struct store **out, const char *url, uint64_t timeout_ms,
+			   struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Open the servers of an http:// store with the configured user, for requests that client/store.h

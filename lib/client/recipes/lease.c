@@ -12,7 +12,7 @@ enum {
 	AGAIN_MS = 100 /* after a failure */
 };
 
-static uint64_t until(uint64_t point_ms)
+static uint64_t ms_until(uint64_t point_ms)
 {
 	uint64_t now = clock_now_ms();
 
@@ -22,17 +22,17 @@ static uint64_t until(uint64_t point_ms)
 /* The store has heard of the lease at sent_ms or later. */
 static void count_from(struct lease *l, uint64_t sent_ms)
 {
-	uint64_t time_ms = l->ttl_s > l->spare_s ? (l->ttl_s - l->spare_s) * 1000 : 0;
+	uint64_t time_ms = l->ttl_s > l->margin_s ? (l->ttl_s - l->margin_s) * 1000 : 0;
 
 	l->deadline_ms = sent_ms + time_ms;
 	l->renewal_ms = sent_ms + time_ms / RENEWALS;
 }
 
-void lease_spare(struct lease *l, uint64_t spare_s)
+void lease_set_margin(struct lease *l, uint64_t margin_s)
 {
-	uint64_t sent_ms = l->deadline_ms - (l->ttl_s - l->spare_s) * 1000;
+	uint64_t sent_ms = l->deadline_ms - (l->ttl_s - l->margin_s) * 1000;
 
-	l->spare_s = spare_s;
+	l->margin_s = margin_s;
 	count_from(l, sent_ms);
 }
 
@@ -75,12 +75,12 @@ enum store_result lease_adopt(struct lease *l, struct store *s, uint64_t id, str
 
 uint64_t lease_due_ms(const struct lease *l)
 {
-	return until(l->renewal_ms);
+	return ms_until(l->renewal_ms);
 }
 
 uint64_t lease_left_ms(const struct lease *l)
 {
-	return until(l->deadline_ms);
+	return ms_until(l->deadline_ms);
 }
 
 enum store_result lease_renew_if_due(struct lease *l, struct err *err)

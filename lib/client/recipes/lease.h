@@ -20,7 +20,7 @@
 struct lease {
 	struct store *store; /* private, but for id, ttl_s and deadline_ms */
 	uint64_t id, ttl_s;
-	uint64_t spare_s; /* the owner's time ends so much earlier */
+	uint64_t margin_s; /* the owner's time ends so much earlier */
 	uint64_t deadline_ms; /* of clock_now_ms: after it the lease may have ended */
 	uint64_t renewal_ms; /* when the next one is due */
 };
@@ -35,7 +35,7 @@ enum store_result lease_adopt(struct lease *l, struct store *s, uint64_t id, str
  * Ends the owner's time this much before the store's, so that a lease that is not revoked stays for
  * a while.
  */
-void lease_spare(struct lease *l, uint64_t spare_s);
+void lease_set_margin(struct lease *l, uint64_t margin_s);
 
 /* How long until a renewal is due, and until the deadline; 0: it is time. */
 uint64_t lease_due_ms(const struct lease *l);

@@ -26,7 +26,7 @@ enum {
 
 /* --- Looking. */
 
-static struct kv_op look_op(const struct lock *l)
+static struct kv_op read_queue_op(const struct lock *l)
 {
 	bool is_exclusive = l->options.mode == LOCK_EXCLUSIVE;
 
@@ -50,22 +50,22 @@ static void block_on(struct lock *l, struct span key)
 /* Counts those before us, and finds who must go first. */
 static void find_blocker(struct lock *l, const struct kv_item *items, size_t count)
 {
-	struct lock_place self = { .mode = l->options.mode, .slots = l->options.slots }, place;
-	struct lock_before before = { { 0 } };
+	struct lock_entry self = { .mode = l->options.mode, .slots = l->options.slots }, entry;
+	struct lock_predecessors before = { { 0 } };
 	size_t needed;
 
 	buf_reset(&l->blocker);
 	for (size_t i = 0; i < count; i++) {
 		/* Without its value it is there all the same. */
-		if (!lock_place_parse(&items[i], &place))
-			place.mode = LOCK_EXCLUSIVE;
-		before.counts[place.mode]++;
+		if (!lock_entry_parse(&items[i], &entry))
+			entry.mode = LOCK_EXCLUSIVE;
+		before.counts[entry.mode]++;
 		if (l->blocker.size == 0 &&
-		    (self.mode == LOCK_EXCLUSIVE || place.mode != LOCK_SHARED))
+		    (self.mode == LOCK_EXCLUSIVE || entry.mode != LOCK_SHARED))
 			block_on(l, items[i].key);
 	}
-	needed = lock_place_needs(&self, &before);
-	l->state = needed == 0 ? LOCK_HELD : LOCK_WAITS;
+	needed = lock_entry_blockers(&self, &before);
+	l->state = needed == 0 ? LOCK_HELD : LOCK_WAITING;
 	if (self.mode == LOCK_SLOTS) {
 		/* Anybody's end may be the one: all are watched, and counted. */
 		buf_reset(&l->blocker);
@@ -89,12 +89,12 @@ static void apply_range(struct lock *l, const struct kv_result *range)
 	find_blocker(l, items + 1, range->item_count - 1);
 	/* Only who breaks a lock changes the key of its holder; no watch may have told it. */
 	if (l->state == LOCK_HELD && !l->options.is_election && items[0].mod_revision > l->token)
-		l->state = LOCK_TOLD;
+		l->state = LOCK_RELEASE_REQUESTED;
 }
 
-static enum store_result look(struct lock *l, struct err *err)
+static enum store_result read_queue(struct lock *l, struct err *err)
 {
-	enum store_result result = store_run_op(l->store, look_op(l), &l->reply, err);
+	enum store_result result = store_run_op(l->store, read_queue_op(l), &l->reply, err);
 
 	if (result == STORE_DONE)
 		apply_range(l, &l->reply.results[0]);
@@ -106,7 +106,7 @@ static enum store_result look(struct lock *l, struct err *err)
 static void write_value(const struct lock *l, struct buf *out)
 {
 	char host[LIMIT_NAME_BYTES] = "?";
-	struct lock_place place = { .mode = l->options.mode,
+	struct lock_entry entry = { .mode = l->options.mode,
 				    .kind = l->options.kind,
 				    .slots = l->options.slots,
 				    .pid = (uint64_t)getpid(),
@@ -118,15 +118,15 @@ static void write_value(const struct lock *l, struct buf *out)
 		return;
 	}
 	(void)gethostname(host, sizeof(host) - 1); /* a longer one is cut */
-	place.host = span_str(host);
-	lock_place_write(&place, out);
+	entry.host = span_str(host);
+	lock_entry_write(&entry, out);
 }
 
 /*
  * If our key is not there: put it, and look. An answer that got lost is asked for again; then the
  * key is there, and the look follows by itself. Who only tries needs the whole queue to be empty.
  */
-static enum store_result put_place(struct lock *l, struct err *err)
+static enum store_result enqueue(struct lock *l, struct err *err)
 {
 	struct kv_keys own = { .key = buf_span(&l->key) };
 	struct kv_keys all = { buf_span(&l->queue), buf_span(&l->queue_end) };
@@ -144,7 +144,7 @@ static enum store_result put_place(struct lock *l, struct err *err)
 					      .put = { .key = own.key,
 						       .value = buf_span(&value),
 						       .lease = l->lease.id } });
-	kv_program_add_op(&p, look_op(l));
+	kv_program_add_op(&p, read_queue_op(l));
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys = own });
 	do
 		result = store_run(l->store, &p, &l->reply, err);
@@ -161,7 +161,7 @@ static enum store_result put_place(struct lock *l, struct err *err)
 	if (l->reply.results[1].item_count == 0)
 		return STORE_DONE;
 	l->token = l->reply.items[l->reply.results[1].first_item].create_revision;
-	return look(l, err);
+	return read_queue(l, err);
 }
 
 enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_options *options,
@@ -169,7 +169,7 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 {
 	enum store_result result;
 
-	assert(lock_name_is_good(options->name));
+	assert(lock_name_is_valid(options->name));
 	*l = (struct lock){ .store = s, .options = *options };
 	buf_init(&l->queue, LIMIT_KV_KEY_BYTES);
 	buf_init(&l->queue_end, LIMIT_KV_KEY_BYTES);
@@ -187,10 +187,10 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 	result = lease_grant(&l->lease, s, options->ttl_s + options->delay_s, err);
 	store_own_leases(s, STORE_NOBODY);
 	if (result == STORE_DONE) {
-		lease_spare(&l->lease, options->delay_s);
+		lease_set_margin(&l->lease, options->delay_s);
 		buf_add(&l->key, buf_span(&l->queue));
 		buf_addf(&l->key, options->is_election ? "%" PRIx64 : "%016" PRIx64, l->lease.id);
-		result = put_place(l, err);
+		result = enqueue(l, err);
 	}
 	if (result != STORE_DONE || l->state == LOCK_BUSY)
 		(void)lock_leave(l, NULL); /* or it ends by itself */
@@ -218,7 +218,7 @@ static enum store_result begin_watch(struct lock *l, struct err *err)
 {
 	struct store_watch_options options = { .from_revision = l->revision + 1 };
 
-	options.is_of_end = l->state == LOCK_WAITS && l->blocker.size > 0;
+	options.is_of_end = l->state == LOCK_WAITING && l->blocker.size > 0;
 	if (l->state == LOCK_HELD)
 		options.keys.key = buf_span(&l->key);
 	else if (l->blocker.size > 0)
@@ -231,24 +231,24 @@ static enum store_result begin_watch(struct lock *l, struct err *err)
 /* Whether it is time to look again. */
 static bool apply_events(struct lock *l, const struct store_events *events)
 {
-	struct lock_place place;
+	struct lock_entry entry;
 
 	for (size_t i = 0; i < events->count; i++) {
 		const struct kv_event *event = &events->items[i];
 
 		if (l->state == LOCK_HELD && event->is_deletion)
 			l->state = LOCK_ENDED;
-		else if (l->state == LOCK_HELD && lock_place_parse(&event->item, &place) &&
-			 place.kind == LOCK_BROKEN)
-			l->state = LOCK_TOLD;
-		else if (l->state == LOCK_WAITS && event->is_deletion && l->needed > 0)
+		else if (l->state == LOCK_HELD && lock_entry_parse(&event->item, &entry) &&
+			 entry.kind == LOCK_BROKEN)
+			l->state = LOCK_RELEASE_REQUESTED;
+		else if (l->state == LOCK_WAITING && event->is_deletion && l->needed > 0)
 			l->needed--;
 	}
-	return l->state == LOCK_WAITS && l->needed == 0;
+	return l->state == LOCK_WAITING && l->needed == 0;
 }
 
 /* One wait on the watch. What the store refuses is too old: a look brings what is new. */
-static enum store_result follow(struct lock *l, uint64_t timeout_ms, struct err *err)
+static enum store_result wait_for_event(struct lock *l, uint64_t timeout_ms, struct err *err)
 {
 	enum store_result result = STORE_DONE;
 	struct store_events events = { 0 };
@@ -262,7 +262,7 @@ static enum store_result follow(struct lock *l, uint64_t timeout_ms, struct err 
 	if (result == STORE_DONE && !apply_events(l, &events))
 		return STORE_DONE;
 	l->is_watch_over = true; /* to end it takes time that a new holder has later */
-	return result == STORE_DONE || result == STORE_REFUSED ? look(l, err) : result;
+	return result == STORE_DONE || result == STORE_REFUSED ? read_queue(l, err) : result;
 }
 
 /* What there is to wait for, after the lease was looked after. */
@@ -271,12 +271,12 @@ static enum store_result wait_for(struct lock *l, uint64_t timeout_ms, struct er
 	uint64_t held_ms = clock_now_ms() - l->held_ms;
 	enum store_result result = STORE_DONE;
 
-	if (l->state == LOCK_TOLD)
+	if (l->state == LOCK_RELEASE_REQUESTED)
 		pause_for(l, timeout_ms);
 	else if (l->state == LOCK_HELD && held_ms < SETTLED_MS)
 		pause_for(l, timeout_ms < SETTLED_MS - held_ms ? timeout_ms : SETTLED_MS - held_ms);
 	else
-		result = follow(l, timeout_ms, err);
+		result = wait_for_event(l, timeout_ms, err);
 	if (result != STORE_DONE && result != STORE_LOST)
 		pause_for(l, timeout_ms < AGAIN_MS ? timeout_ms : AGAIN_MS);
 	return result;
@@ -355,7 +355,7 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 /* --- The end. */
 
 /* The place gets a lease that nobody renews; the old one has nothing left then, and goes. */
-enum store_result lock_keep(struct lock *l, uint64_t time_s, struct err *err)
+enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 {
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct kv_program p = { 0 };

@@ -3,7 +3,7 @@
  * with its lease. Each waiter watches only the place before its own, so a release wakes one.
  *
  *	result = lock_enter(&l, store, &options, &err);
- *	while (result == STORE_DONE && l.state == LOCK_WAITS)
+ *	while (result == STORE_DONE && l.state == LOCK_WAITING)
  *		result = lock_wait(&l, UINT64_MAX, &err);
  *	if (l.state == LOCK_HELD)
  *		...until lease_left_ms(&l.lease) is 0, calling lock_wait now and then...
@@ -39,9 +39,9 @@ struct lock_options {
 
 enum lock_state {
 	LOCK_BUSY, /* of a try: another holder is there */
-	LOCK_WAITS,
+	LOCK_WAITING,
 	LOCK_HELD,
-	LOCK_TOLD, /* held, and its holder was asked to release it */
+	LOCK_RELEASE_REQUESTED, /* held, and its holder was asked to release it */
 	LOCK_ENDED /* the place is gone, with its lease */
 };
 
@@ -78,7 +78,7 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
 enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct err *err);
 
 /* Leaves the lock locked for a time, and frees all. */
-enum store_result lock_keep(struct lock *l, uint64_t time_s, struct err *err);
+enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 
 /* Gives the place back, so that the next one need not wait for the lease, and frees all. */
 enum store_result lock_leave(struct lock *l, struct err *err);

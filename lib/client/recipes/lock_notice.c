@@ -35,22 +35,22 @@ static void name_leader(struct lock *l, struct kv_reply *reply)
 static void name_holder(struct lock *l, struct kv_reply *reply)
 {
 	uint64_t now_s = clock_wall_ms() / 1000;
-	struct lock_place *places = NULL;
+	struct lock_entry *entries = NULL;
 	char time[NUM_TEXT_BYTES];
 	size_t count = 0;
 
-	if (lock_queue_read(l->store, l->options.name, reply, &places, &count, NULL) !=
+	if (lock_queue_read(l->store, l->options.name, reply, &entries, &count, NULL) !=
 		    STORE_DONE ||
-	    count == 0 || places[0].token == l->token) {
-		mem_free(places);
+	    count == 0 || entries[0].token == l->token) {
+		mem_free(entries);
 		return;
 	}
 	/* Clocks of hosts differ. */
-	num_format_time(places[0].since_s < now_s ? (now_s - places[0].since_s) * 1000 : 0, time);
+	num_format_time(entries[0].since_s < now_s ? (now_s - entries[0].since_s) * 1000 : 0, time);
 	log_warning("%s: waits for process %" PRIu64 " on %.*s, which came %s ago: %.*s",
-		    l->options.name, places[0].pid, (int)places[0].host.len, places[0].host.data,
-		    time, (int)places[0].command.len, places[0].command.data);
-	mem_free(places);
+		    l->options.name, entries[0].pid, (int)entries[0].host.len, entries[0].host.data,
+		    time, (int)entries[0].command.len, entries[0].command.data);
+	mem_free(entries);
 }
 
 void lock_notice_wait(struct lock_notice *n, struct lock *l, uint64_t passed_ms,
@@ -59,7 +59,7 @@ void lock_notice_wait(struct lock_notice *n, struct lock *l, uint64_t passed_ms,
 	uint64_t left_ms = passed_ms < NOTICE_MS ? NOTICE_MS - passed_ms : 0;
 	struct kv_reply reply;
 
-	if (!n->is_over && left_ms == 0 && l->state == LOCK_WAITS) {
+	if (!n->is_over && left_ms == 0 && l->state == LOCK_WAITING) {
 		n->is_over = true;
 		if (isatty(STDERR_FILENO)) {
 			kv_reply_init(&reply);

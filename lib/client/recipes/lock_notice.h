@@ -2,7 +2,7 @@
  * Tells a person at a terminal who holds the lock:
  *
  *	struct lock_notice notice = { 0 };
- *	while (l.state == LOCK_WAITS)
+ *	while (l.state == LOCK_WAITING)
  *		lock_notice_wait(&notice, &l, passed_ms, UINT64_MAX, &err);
  */
 #ifndef CLIENT_RECIPES_LOCK_NOTICE_H

@@ -17,7 +17,7 @@ enum {
 	FIELDS = 7
 };
 
-bool lock_name_is_good(const char *name)
+bool lock_name_is_valid(const char *name)
 {
 	size_t size = strlen(name);
 
@@ -28,7 +28,7 @@ bool lock_name_is_good(const char *name)
 }
 
 /* The number behind the name only tells places apart. */
-static bool parse_key(struct span key, struct lock_place *out)
+static bool parse_key(struct span key, struct lock_entry *out)
 {
 	struct span rest = span_from(key, sizeof(LOCK_PREFIX) - 1);
 	size_t tab = span_find(rest, '\t');
@@ -40,12 +40,12 @@ static bool parse_key(struct span key, struct lock_place *out)
 	return tab > 0 && rest.len == 2 * sizeof(id) && hex_decode(rest, id) == 0;
 }
 
-bool lock_place_parse(const struct kv_item *item, struct lock_place *out)
+bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out)
 {
 	struct span rest = item->value, fields[FIELDS];
 	uint64_t mode, kind;
 
-	*out = (struct lock_place){ .token = item->create_revision, .lease = item->lease };
+	*out = (struct lock_entry){ .token = item->create_revision, .lease = item->lease };
 	if (!parse_key(item->key, out))
 		return false;
 	for (size_t i = 0; i < FIELDS; i++)
@@ -64,55 +64,55 @@ bool lock_place_parse(const struct kv_item *item, struct lock_place *out)
 	return true;
 }
 
-void lock_place_write(const struct lock_place *place, struct buf *out)
+void lock_entry_write(const struct lock_entry *entry, struct buf *out)
 {
-	buf_addf(out, "%d\t%" PRIu64 "\t%d\t%.*s\t%" PRIu64 "\t%" PRIu64 "\t", (int)place->mode,
-		 place->slots, (int)place->kind, (int)place->host.len, place->host.data, place->pid,
-		 place->since_s);
-	for (size_t i = 0; i < place->command.len; i++)
-		buf_add_char(out, (unsigned char)place->command.data[i] < 0x20
+	buf_addf(out, "%d\t%" PRIu64 "\t%d\t%.*s\t%" PRIu64 "\t%" PRIu64 "\t", (int)entry->mode,
+		 entry->slots, (int)entry->kind, (int)entry->host.len, entry->host.data, entry->pid,
+		 entry->since_s);
+	for (size_t i = 0; i < entry->command.len; i++)
+		buf_add_char(out, (unsigned char)entry->command.data[i] < 0x20
 					  ? ' '
-					  : place->command.data[i]);
+					  : entry->command.data[i]);
 }
 
-size_t lock_place_needs(const struct lock_place *place, const struct lock_before *before)
+size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_predecessors *before)
 {
 	size_t exclusive = before->counts[LOCK_EXCLUSIVE], shared = before->counts[LOCK_SHARED];
 	size_t slots = before->counts[LOCK_SLOTS];
 
-	switch (place->mode) {
+	switch (entry->mode) {
 	case LOCK_EXCLUSIVE:
 		return exclusive + shared + slots;
 	case LOCK_SHARED:
 		return exclusive + slots;
 	case LOCK_SLOTS:
-		return exclusive + shared + (slots < place->slots ? 0 : slots - place->slots + 1);
+		return exclusive + shared + (slots < entry->slots ? 0 : slots - entry->slots + 1);
 	}
 	return exclusive;
 }
 
 static int by_name_and_token(const void *a, const void *b)
 {
-	const struct lock_place *p = a, *q = b;
+	const struct lock_entry *p = a, *q = b;
 	int r = span_compare(p->name, q->name);
 
 	return r != 0 ? r : p->token < q->token ? -1 : p->token > q->token;
 }
 
-static void find_holders(struct lock_place *places, size_t count)
+static void find_holders(struct lock_entry *entries, size_t count)
 {
-	struct lock_before before = { { 0 } };
+	struct lock_predecessors before = { { 0 } };
 
 	for (size_t i = 0; i < count; i++) {
-		if (i == 0 || !span_equal(places[i].name, places[i - 1].name))
-			before = (struct lock_before){ { 0 } };
-		places[i].is_holder = lock_place_needs(&places[i], &before) == 0;
-		before.counts[places[i].mode]++;
+		if (i == 0 || !span_equal(entries[i].name, entries[i - 1].name))
+			before = (struct lock_predecessors){ { 0 } };
+		entries[i].is_holder = lock_entry_blockers(&entries[i], &before) == 0;
+		before.counts[entries[i].mode]++;
 	}
 }
 
 enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
-				  struct lock_place **out, size_t *count_out, struct err *err)
+				  struct lock_entry **out, size_t *count_out, struct err *err)
 {
 	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct kv_op op = { .type = KV_OP_RANGE };
@@ -130,7 +130,7 @@ enum store_result lock_queue_read(struct store *s, const char *name, struct kv_r
 	*out = mem_zalloc(reply->item_count + 1, sizeof((*out)[0]));
 	*count_out = 0;
 	for (size_t i = 0; i < reply->item_count; i++)
-		if (lock_place_parse(&reply->items[i], &(*out)[*count_out]))
+		if (lock_entry_parse(&reply->items[i], &(*out)[*count_out]))
 			++*count_out;
 	qsort(*out, *count_out, sizeof((*out)[0]), by_name_and_token);
 	find_holders(*out, *count_out);

@@ -37,7 +37,7 @@ enum lock_kind {
 };
 
 /* Spans view the item that it was read from. */
-struct lock_place {
+struct lock_entry {
 	struct span key, name;
 	uint64_t lease, token;
 	enum lock_mode mode;
@@ -49,27 +49,27 @@ struct lock_place {
 };
 
 /* How many places are before one, by enum lock_mode. */
-struct lock_before {
+struct lock_predecessors {
 	size_t counts[LOCK_SLOTS + 1];
 };
 
 /* 1 to 255 bytes without control characters. */
-bool lock_name_is_good(const char *name);
+bool lock_name_is_valid(const char *name);
 
 /* False where an item is none of ours. */
-bool lock_place_parse(const struct kv_item *item, struct lock_place *out);
+bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out);
 
 /* The value of its key. */
-void lock_place_write(const struct lock_place *place, struct buf *out);
+void lock_entry_write(const struct lock_entry *entry, struct buf *out);
 
 /* How many of those before must go until it is a holder's turn; 0: it is. */
-size_t lock_place_needs(const struct lock_place *place, const struct lock_before *before);
+size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_predecessors *before);
 
 /*
  * The places of one lock, or of all where name is NULL, in order: by name, then by token. They are
  * valid until the next call on the store. mem_free the list.
  */
 enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
-				  struct lock_place **out, size_t *count_out, struct err *err);
+				  struct lock_entry **out, size_t *count_out, struct err *err);
 
 #endif

@@ -39,7 +39,7 @@ const char *const locked_run_leftovers[] = { "wait", "leave", "kill", NULL };
 
 static const int passed_on[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
 
-struct holding {
+struct run_context {
 	const struct locked_run_options *options;
 	struct locked_run_result *result;
 	struct store *store;
@@ -55,7 +55,7 @@ struct holding {
 
 /* --- Signals. */
 
-static int catch_signals(struct holding *h)
+static int catch_signals(struct run_context *h)
 {
 	struct sigaction now;
 	sigset_t caught, blocked;
@@ -72,7 +72,7 @@ static int catch_signals(struct holding *h)
 }
 
 /* The next signal that came, or 0. One that was typed the command has too. */
-static int next_signal(struct holding *h, bool *is_typed)
+static int next_signal(struct run_context *h, bool *is_typed)
 {
 	struct signalfd_siginfo info;
 
@@ -84,21 +84,21 @@ static int next_signal(struct holding *h, bool *is_typed)
 
 /* --- Getting ready. */
 
-static int watch(struct holding *h, int fd)
+static int watch(struct run_context *h, int fd)
 {
 	struct epoll_event event = { .events = EPOLLIN };
 
 	return epoll_ctl(h->wake, EPOLL_CTL_ADD, fd, &event) < 0 ? -errno : 0;
 }
 
-static int open_store(struct holding *h)
+static int open_store(struct run_context *h)
 {
 	return store_open_options(&h->store, h->options->store, h->options->standard,
 				  &h->result->err);
 }
 
 /* First of all, while this process is small; but a store on this host must have been begun. */
-static int open_supervisor(struct holding *h)
+static int open_supervisor(struct run_context *h)
 {
 	static const enum supervisor_leftovers leftovers[] = { SUPERVISOR_LEAVE_DAEMONS,
 							       SUPERVISOR_WAIT, SUPERVISOR_LEAVE,
@@ -118,7 +118,7 @@ static int open_supervisor(struct holding *h)
 	return r < 0 ? r : supervisor_open(&h->supervisor, &config, &h->result->err);
 }
 
-static int open_all(struct holding *h)
+static int open_all(struct run_context *h)
 {
 	int r = catch_signals(h);
 
@@ -139,7 +139,7 @@ static int open_all(struct holding *h)
 	return r;
 }
 
-static void close_all(struct holding *h)
+static void close_all(struct run_context *h)
 {
 	static const struct timespec now;
 	sigset_t pipe;
@@ -158,14 +158,14 @@ static void close_all(struct holding *h)
 
 /* --- Waiting for the lock. */
 
-static bool stop(struct holding *h, enum locked_run_end end, unsigned code)
+static bool stop(struct run_context *h, enum locked_run_end end, unsigned code)
 {
 	h->result->end = end;
 	h->result->code = code;
 	return false;
 }
 
-static bool acquire_slot(struct holding *h)
+static bool acquire_slot(struct run_context *h)
 {
 	if (h->options->lock.mode == LOCK_SLOTS)
 		h->result->store = lock_acquire_slot(&h->lock, &h->slot, &h->result->err);
@@ -176,7 +176,7 @@ static bool acquire_slot(struct holding *h)
  * Return whether to retry after the store failed. Without a time limit, a store that has never
  * answered is reported at once, because the likely cause is a wrong address and not an outage.
  */
-static bool may_retry(const struct holding *h, bool has_answered, uint64_t passed_ms)
+static bool may_retry(const struct run_context *h, bool has_answered, uint64_t passed_ms)
 {
 	enum store_result result = h->result->store;
 
@@ -187,7 +187,7 @@ static bool may_retry(const struct holding *h, bool has_answered, uint64_t passe
 }
 
 /* Return true once the lock is held. A waiter whose lease expires joins the queue again. */
-static bool acquire(struct holding *h)
+static bool acquire(struct run_context *h)
 {
 	uint64_t start_ms = clock_now_ms(), wait_ms = h->options->wait_ms, passed_ms = 0;
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
@@ -229,9 +229,10 @@ static bool acquire(struct holding *h)
 			return true;
 		if (l->state == LOCK_HELD)
 			continue;
-		if (l->state == LOCK_TOLD) /* broken before this process knew that it has it */
+		if (l->state ==
+		    LOCK_RELEASE_REQUESTED) /* broken before this process knew that it has it */
 			return stop(h, LOCKED_RUN_LOST, 0);
-		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITS && passed_ms >= wait_ms))
+		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITING && passed_ms >= wait_ms))
 			return stop(h, LOCKED_RUN_BUSY, 0);
 		lock_notice_wait(&notice, l, passed_ms, wait_ms - passed_ms, &result->err);
 	}
@@ -240,10 +241,10 @@ static bool acquire(struct holding *h)
 /* --- Holding it. */
 
 /* Moves the end of the command on, behind the lease. */
-static void follow_lease(struct holding *h)
+static void follow_lease(struct run_context *h)
 {
 	const struct lease *lease = &h->lock.lease;
-	uint64_t time_ms = (lease->ttl_s - lease->spare_s) * 1000, margin_ms, grace_ms, kill_ms;
+	uint64_t time_ms = (lease->ttl_s - lease->margin_s) * 1000, margin_ms, grace_ms, kill_ms;
 	char line[VARIABLE_BYTES];
 
 	if (lease->deadline_ms == h->supervisor_deadline_ms || lease->deadline_ms == 0)
@@ -265,7 +266,7 @@ static void follow_lease(struct holding *h)
  * The lease is gone, so somebody else may hold the lock: nothing can be waited for. Or somebody
  * wants it: then there is time to end well.
  */
-static void end_command_now(struct holding *h)
+static void end_command_now(struct run_context *h)
 {
 	uint64_t now_ms = clock_now_ms();
 	uint64_t kill_ms = h->lock.state == LOCK_ENDED ? now_ms : now_ms + h->options->grace_ms;
@@ -276,7 +277,7 @@ static void end_command_now(struct holding *h)
 	supervisor_extend(h->supervisor, now_ms < kill_ms ? now_ms : kill_ms, kill_ms);
 }
 
-static void start(struct holding *h)
+static void start(struct run_context *h)
 {
 	char texts[VARIABLES][VARIABLE_BYTES];
 	const char *variables[VARIABLES + 2] = { texts[0], texts[1], texts[2], texts[3], texts[4] };
@@ -305,7 +306,7 @@ static void start(struct holding *h)
 	(void)fd_close(null); /* nothing was written */
 }
 
-static void follow_command(struct holding *h, struct supervisor_result *ended)
+static void follow_command(struct run_context *h, struct supervisor_result *ended)
 {
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
 	bool is_typed;
@@ -335,7 +336,7 @@ static void follow_command(struct holding *h, struct supervisor_result *ended)
 	}
 }
 
-static void run(struct holding *h)
+static void run(struct run_context *h)
 {
 	struct locked_run_result *result = h->result;
 	struct supervisor_result ended;
@@ -352,7 +353,7 @@ static void run(struct holding *h)
 							: LOCKED_RUN_LOST;
 }
 
-static void release_lock(struct holding *h)
+static void release_lock(struct run_context *h)
 {
 	uint64_t held_ms = clock_now_ms() - h->lock.held_ms, least_ms = h->options->least_ms;
 	uint64_t deadline_ms = h->lock.lease.deadline_ms, now_ms;
@@ -362,8 +363,8 @@ static void release_lock(struct holding *h)
 	if (result->end == LOCKED_RUN_LOST && result->token != 0 && h->options->lock.delay_s > 0)
 		lock_release(&h->lock);
 	else if (result->end == LOCKED_RUN_RAN && held_ms < least_ms)
-		result->is_released = lock_keep(&h->lock, (least_ms - held_ms + 999) / 1000,
-						&result->kept_err) == STORE_DONE;
+		result->is_released = lock_detach(&h->lock, (least_ms - held_ms + 999) / 1000,
+						  &result->kept_err) == STORE_DONE;
 	else
 		result->is_released = lock_leave(&h->lock, &result->kept_err) == STORE_DONE;
 	now_ms = clock_now_ms();
@@ -385,7 +386,7 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
 {
 	struct buf command = BUF_INIT(COMMAND_BYTES);
 	struct locked_run_options all = *options;
-	struct holding h = {
+	struct run_context h = {
 		.options = &all, .result = out, .signals = -1, .wake = -1, .liveness_fd = -1
 	};
 

@@ -330,8 +330,8 @@ enum store_result request_record_forget(struct request_record *r, bool *is_ours)
 /* --- Many of them. */
 
 /* Whoever runs it has a key of its own. */
-static enum store_result see_whether_it_runs(struct store *s, const char *kind, const char *key,
-					     struct request_record *r, struct err *err)
+static enum store_result check_runner(struct store *s, const char *kind, const char *key,
+				      struct request_record *r, struct err *err)
 {
 	struct buf run_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	enum store_result result;
@@ -369,7 +369,7 @@ static enum store_result list_page(struct store *s, const char *kind, const stru
 
 		read_line(line, &r);
 		if (r.state == REQUEST_RUNNING)
-			result = see_whether_it_runs(s, kind, key.data, &r, err);
+			result = check_runner(s, kind, key.data, &r, err);
 		if (result == STORE_DONE && r.state != REQUEST_FOREIGN)
 			each(arg, key.data, &r);
 	}

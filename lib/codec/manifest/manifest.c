@@ -336,7 +336,7 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 				 struct buf *names, struct manifest_entry *out, const char **why)
 {
 	bool is_escaped, is_first = !reader->has_begun;
-	struct span line = is_first ? utf8_without_mark(record) : record;
+	struct span line = is_first ? utf8_skip_bom(record) : record;
 
 	reader->has_begun = true;
 	reader->is_hashdeep |= is_first && span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-"));

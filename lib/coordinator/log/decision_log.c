@@ -367,7 +367,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 			       "among them; see tpc-coord(1), Damage",
 			       dir, report.lost_records);
 	if (r == 0 && !l->directory.has_log && !is_read_only)
-		r = data_directory_note_log(&l->directory, dir, err);
+		r = data_directory_mark_log_created(&l->directory, dir, err);
 	return r;
 }
 

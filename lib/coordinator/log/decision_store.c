@@ -73,7 +73,7 @@ const char *decision_store_url_validate(const char *url)
 {
 	if (strncmp(url, "local:", strlen("local:")) == 0)
 		return "it is on this host alone, as the log is";
-	return store_url_fault(url);
+	return store_url_validate(url);
 }
 
 struct decision_store *decision_stores_open(struct decision_stores *all, const char *url,

@@ -40,7 +40,7 @@ static int choose_path(struct log_directory *d, const char *dir, bool should_cre
 	*d = (struct log_directory){ .names.fd = -1 };
 	d->dir = dir == NULL ? store_options_own_path("tpc") : mem_copy(dir, strlen(dir));
 	if (should_create && dir == NULL)
-		r = shared_file_make_folder(d->dir, err);
+		r = shared_file_make_parents(d->dir, err);
 	if (r < 0)
 		return err_wrap(err, r, "no log of this user; --log DIR names one");
 	if (should_create && mkdir(d->dir, 0700) < 0 && errno != EEXIST)
@@ -161,7 +161,7 @@ uint64_t log_directory_next_recovery(const struct log_directory *d)
 	struct buf b = BUF_INIT(NUM_TEXT_BYTES);
 	uint64_t at_ms = 0;
 
-	if (liveness_lock_is_over(&d->names, d->names.file, NEXT_BYTE) ||
+	if (liveness_lock_is_free(&d->names, d->names.file, NEXT_BYTE) ||
 	    file_read(path, &b, NULL) < 0 || num_parse(buf_span(&b), 0, UINT64_MAX, &at_ms) < 0)
 		at_ms = 0;
 	mem_free(path);
@@ -215,7 +215,7 @@ bool log_directory_is_used(const struct log_directory *d, unsigned number)
 {
 	char *path = log_directory_path(d, number);
 	struct data_directory directory;
-	int r = data_directory_look(&directory, path, NULL);
+	int r = data_directory_inspect(&directory, path, NULL);
 
 	mem_free(path);
 	data_directory_release(&directory);

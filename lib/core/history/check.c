@@ -34,7 +34,7 @@ enum {
 };
 
 /* How far the search is. */
-enum progress {
+enum search_status {
 	SEARCHING,
 	FOUND,
 	EXHAUSTED,
@@ -43,7 +43,7 @@ enum progress {
 };
 
 struct check {
-	struct search search;
+	struct search_state search;
 	struct history_cache cache;
 	const struct history_limits *limits;
 	uint64_t visited;
@@ -54,7 +54,7 @@ struct check {
 };
 
 /* Whether a pending operation that could still take effect could not do so behind op. */
-static bool expires_pending(const struct search *s, const struct history_op *op)
+static bool expires_pending(const struct search_state *s, const struct history_op *op)
 {
 	for (uint32_t i = 0; s->expires_any && i < s->class_count; i++) {
 		const struct search_class *class = &s->classes[i];
@@ -67,7 +67,7 @@ static bool expires_pending(const struct search *s, const struct history_op *op)
 }
 
 /* Takes all operations that only look and see what is there. */
-static void apply_observers(struct search *s)
+static void apply_observers(struct search_state *s)
 {
 	uint32_t at = s->entries[SEARCH_HEAD].next;
 
@@ -89,7 +89,7 @@ static void apply_observers(struct search *s)
  * The cursor runs over: 0, the operation of the first return, the gate; 1 + e, the calls behind
  * entry e; and from 2 * completed_count + 2 on the classes. False when all have been tried.
  */
-static bool next_choice(struct search *s, uint32_t gate, struct search_step *step)
+static bool next_choice(struct search_state *s, uint32_t gate, struct search_step *step)
 {
 	uint32_t classes_at = 2 * s->completed_count + 2, at;
 
@@ -122,7 +122,7 @@ static bool next_choice(struct search *s, uint32_t gate, struct search_step *ste
 }
 
 /* Whether the step could do without the pending operation just before it, or could go before it. */
-static bool is_needless(const struct search *s, const struct search_step *step)
+static bool is_needless(const struct search_state *s, const struct search_step *step)
 {
 	const struct search_frame *f = s->depth == 0 ? NULL : &s->frames[s->depth - 1];
 	const struct history_op *op = search_op_of(s, step->kind, step->index)->op;
@@ -144,7 +144,7 @@ static bool is_needless(const struct search *s, const struct search_step *step)
  * Whether the step leaves a value that a completed operation still needs, and nothing can make it
  * again before that one returns.
  */
-static bool loses_needed_value(const struct search *s, const struct search_step *step)
+static bool loses_needed_value(const struct search_state *s, const struct search_step *step)
 {
 	const struct search_op *o = search_op_of(s, step->kind, step->index), *needer, *maker;
 
@@ -161,7 +161,7 @@ static bool loses_needed_value(const struct search *s, const struct search_step 
  * Whether another operation that does the same can come next as well, and returns earlier: then it
  * may go first, because the two can change places.
  */
-static bool is_second(const struct search *s, const struct search_step *step)
+static bool has_earlier_equivalent(const struct search_state *s, const struct search_step *step)
 {
 	const struct search_op *o = search_op_of(s, step->kind, step->index), *other;
 	uint32_t at = s->entries[SEARCH_HEAD].next;
@@ -183,7 +183,7 @@ static bool is_useful(const struct check *c, uint32_t value)
 /* Marks the values that an operation which may come next needs, through others even. */
 static void mark_useful(struct check *c, uint32_t gate)
 {
-	const struct search *s = &c->search;
+	const struct search_state *s = &c->search;
 	bool has_grown = true;
 
 	c->marking++;
@@ -222,9 +222,9 @@ static bool is_idle(struct check *c, const struct search_step *step, uint32_t ga
 }
 
 /* Looks at the configuration just reached, and leaves it where it is known. */
-static enum progress arrive(struct check *c)
+static enum search_status arrive(struct check *c)
 {
-	struct search *s = &c->search;
+	struct search_state *s = &c->search;
 	uint32_t gate;
 
 	apply_observers(s);
@@ -251,10 +251,10 @@ static enum progress arrive(struct check *c)
 }
 
 /* Tries every order. */
-static enum progress run(struct check *c)
+static enum search_status run(struct check *c)
 {
-	struct search *s = &c->search;
-	enum progress progress = arrive(c);
+	struct search_state *s = &c->search;
+	enum search_status progress = arrive(c);
 
 	while (progress == SEARCHING) {
 		uint32_t gate = search_first_return(s);
@@ -267,7 +267,7 @@ static enum progress run(struct check *c)
 
 			is_taken = history_step(o->op, &s->state, &step.after) &&
 				   !loses_needed_value(s, &step) && !is_idle(c, &step, gate) &&
-				   !is_needless(s, &step) && !is_second(s, &step);
+				   !is_needless(s, &step) && !has_earlier_equivalent(s, &step);
 		}
 		if (is_taken) {
 			search_push(s, &step);
@@ -284,7 +284,7 @@ static enum progress run(struct check *c)
  * was there at the start: no order has a place for it. Of an object that starts in any state
  * nothing is known.
  */
-static bool is_hopeless(const struct search *s)
+static bool is_hopeless(const struct search_state *s)
 {
 	for (uint32_t value = 0; !s->state.is_free && value < s->value_count; value++) {
 		const struct search_op *needer = search_op_at(s, s->needers[value].next), *maker;
@@ -301,7 +301,7 @@ static bool is_hopeless(const struct search *s)
 }
 
 /* The order that was found, as indices of the part. */
-static void set_order(struct search *s, struct history_answer *answer)
+static void set_order(struct search_state *s, struct history_answer *answer)
 {
 	answer->order = mem_zalloc(s->depth, sizeof(answer->order[0]));
 	answer->order_count = s->depth;
@@ -328,7 +328,7 @@ struct history_answer history_check(const struct history_slice *slice,
 	};
 	struct check c = { .limits = limits };
 	struct history_answer answer = { .order = NULL };
-	enum progress end = EXHAUSTED;
+	enum search_status end = EXHAUSTED;
 
 	search_init(&c.search, slice);
 	history_cache_init(&c.cache, c.search.used_words, limits->memory_max);

@@ -16,89 +16,93 @@ enum {
 	TSV_FIELDS_MIN = 4
 };
 
-const char *const event_format_names[] = {
-	[EVENT_AUTO] = "auto",
-	[EVENT_TSV] = "tsv",
-	[EVENT_JSON] = "json",
-	[EVENT_JEPSEN] = "jepsen",
+const char *const history_event_format_names[] = {
+	[HISTORY_EVENT_AUTO] = "auto",
+	[HISTORY_EVENT_TSV] = "tsv",
+	[HISTORY_EVENT_JSON] = "json",
+	[HISTORY_EVENT_JEPSEN] = "jepsen",
 	NULL,
 };
 
-void event_reader_release(struct event_reader *r)
+void history_event_reader_release(struct history_event_reader *r)
 {
 	buf_release(&r->text);
 	json_split_release(&r->objects);
 	arena_release(&r->arena);
 }
 
-bool event_type_of(struct span name, enum event_type *out)
+bool history_event_type_of(struct span name, enum history_event_type *out)
 {
 	static const char *const names[] = {
-		[EVENT_INVOKE] = "invoke",
-		[EVENT_OK] = "ok",
-		[EVENT_FAIL] = "fail",
-		[EVENT_INFO] = "info",
+		[HISTORY_EVENT_INVOKE] = "invoke",
+		[HISTORY_EVENT_OK] = "ok",
+		[HISTORY_EVENT_FAIL] = "fail",
+		[HISTORY_EVENT_INFO] = "info",
 	};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (span_equal(name, span_str(names[i]))) {
-			*out = (enum event_type)i;
+			*out = (enum history_event_type)i;
 			return true;
 		}
 	return false;
 }
 
-static enum event_format guess(struct span line)
+static enum history_event_format guess(struct span line)
 {
 	struct span rest = line, field;
-	enum event_type type;
+	enum history_event_type type;
 	size_t count = 0;
 
 	if (line.data[0] == '{')
-		return span_starts(span_trim(span_from(line, 1)), SPAN_LITERAL(":")) ? EVENT_JEPSEN
-										     : EVENT_JSON;
-	if (span_word(&rest, &field) && span_word(&rest, &field) && event_type_of(field, &type))
-		return EVENT_TSV;
+		return span_starts(span_trim(span_from(line, 1)), SPAN_LITERAL(":"))
+			       ? HISTORY_EVENT_JEPSEN
+			       : HISTORY_EVENT_JSON;
+	if (span_word(&rest, &field) && span_word(&rest, &field) &&
+	    history_event_type_of(field, &type))
+		return HISTORY_EVENT_TSV;
 	rest = line;
 	while (span_cut(&rest, '\t', &field)) {
 		field = span_trim(field);
-		if (count++ == 1 && event_type_of(field, &type))
-			return EVENT_TSV;
+		if (count++ == 1 && history_event_type_of(field, &type))
+			return HISTORY_EVENT_TSV;
 		if (field.len > 0 && field.data[0] == ':' &&
-		    event_type_of(span_from(field, 1), &type))
-			return EVENT_JEPSEN;
+		    history_event_type_of(span_from(field, 1), &type))
+			return HISTORY_EVENT_JEPSEN;
 	}
-	return count >= TSV_FIELDS_MIN ? EVENT_TSV : EVENT_JEPSEN;
+	return count >= TSV_FIELDS_MIN ? HISTORY_EVENT_TSV : HISTORY_EVENT_JEPSEN;
 }
 
-enum event_outcome event_read(struct event_reader *r, struct span line, struct event *out,
-			      struct err *why)
+enum history_event_outcome history_event_read(struct history_event_reader *r, struct span line,
+					      struct history_event *out, struct err *why)
 {
 	if (line.len > 0 && line.data[line.len - 1] == '\r')
 		line.len--;
 	if (span_trim(line).len == 0 || line.data[0] == '#')
-		return EVENT_NOTHING;
-	if (r->format == EVENT_AUTO)
+		return HISTORY_EVENT_NOTHING;
+	if (r->format == HISTORY_EVENT_AUTO)
 		r->format = guess(line);
-	*out = (struct event){ .key.is_nil = true, .value.is_nil = true, .second.is_nil = true };
+	*out = (struct history_event){ .key.is_nil = true,
+				       .value.is_nil = true,
+				       .second.is_nil = true };
 	switch (r->format) {
-	case EVENT_TSV:
-		return event_read_tsv(r, line, out, why);
-	case EVENT_JSON:
-		return event_read_json(r, line, out, why);
-	case EVENT_JEPSEN:
-	case EVENT_AUTO:
+	case HISTORY_EVENT_TSV:
+		return history_event_read_tsv(r, line, out, why);
+	case HISTORY_EVENT_JSON:
+		return history_event_read_json(r, line, out, why);
+	case HISTORY_EVENT_JEPSEN:
+	case HISTORY_EVENT_AUTO:
 		break;
 	}
-	return event_read_jepsen(r, line, out, why);
+	return history_event_read_jepsen(r, line, out, why);
 }
 
 /* The first line that says something tells whether objects come, or an event a line. */
-static bool begins_objects(const struct event_reader *r, struct span line)
+static bool begins_objects(const struct history_event_reader *r, struct span line)
 {
 	struct span inside = span_trim(span_from(line, 1));
 
-	if (r->format == EVENT_TSV)
+	if (r->format == HISTORY_EVENT_TSV)
 		return false;
 	if (line.data[0] == '[' || line.data[0] == '(') /* a log may have its date in brackets */
 		return inside.len == 0 || inside.data[0] == '{' || inside.data[0] == '#' ||
@@ -106,19 +110,19 @@ static bool begins_objects(const struct event_reader *r, struct span line)
 	return line.data[0] == '{' || line.data[0] == '#';
 }
 
-/* EVENT_READ or EVENT_MALFORMED for the next object, EVENT_NOTHING when the line is used up. */
-static enum event_outcome next_object(struct event_reader *r, struct span *line, struct event *out,
-				      struct err *why)
+/* Read the next object. Return HISTORY_EVENT_NOTHING when the line has been consumed. */
+static enum history_event_outcome next_object(struct history_event_reader *r, struct span *line,
+					      struct history_event *out, struct err *why)
 {
-	enum event_outcome outcome = EVENT_NOTHING;
+	enum history_event_outcome outcome = HISTORY_EVENT_NOTHING;
 	struct span object;
 
-	while (outcome == EVENT_NOTHING) {
+	while (outcome == HISTORY_EVENT_NOTHING) {
 		switch (json_split_next(&r->objects, line, &object)) {
 		case JSON_SPLIT_NONE:
-			return EVENT_NOTHING;
+			return HISTORY_EVENT_NOTHING;
 		case JSON_SPLIT_OBJECT:
-			outcome = event_read(r, object, out, why);
+			outcome = history_event_read(r, object, out, why);
 			break;
 		case JSON_SPLIT_MALFORMED:
 			if (line->len == 0)
@@ -127,16 +131,16 @@ static enum event_outcome next_object(struct event_reader *r, struct span *line,
 			else
 				(void)err_set(why, -EBADMSG, "not an object {...}: %.*s",
 					      (int)(line->len > 40 ? 40 : line->len), line->data);
-			return EVENT_MALFORMED;
+			return HISTORY_EVENT_MALFORMED;
 		}
 	}
 	return outcome;
 }
 
-enum event_outcome event_next(struct event_reader *r, struct span *line, struct event *out,
-			      struct err *why)
+enum history_event_outcome history_event_next(struct history_event_reader *r, struct span *line,
+					      struct history_event *out, struct err *why)
 {
-	struct span whole = r->has_begun ? *line : utf8_without_mark(*line);
+	struct span whole = r->has_begun ? *line : utf8_skip_bom(*line);
 	struct span all = span_trim(whole);
 	bool is_comment =
 		span_starts(all, SPAN_LITERAL("#")) && !span_starts(all, SPAN_LITERAL("#jepsen."));
@@ -145,11 +149,11 @@ enum event_outcome event_next(struct event_reader *r, struct span *line, struct 
 		return next_object(r, line, out, why);
 	if (all.len == 0 || is_comment) {
 		*line = span_from(*line, line->len);
-		return EVENT_NOTHING;
+		return HISTORY_EVENT_NOTHING;
 	}
 	if (!r->has_begun && utf8_is_utf16(all)) {
 		(void)err_set(why, -EBADMSG, "UTF-16, not UTF-8");
-		return EVENT_MALFORMED;
+		return HISTORY_EVENT_MALFORMED;
 	}
 	r->has_objects = !r->has_begun && begins_objects(r, all);
 	r->has_begun = true;
@@ -158,10 +162,10 @@ enum event_outcome event_next(struct event_reader *r, struct span *line, struct 
 		return next_object(r, line, out, why);
 	}
 	*line = span_from(*line, line->len);
-	return event_read(r, whole, out, why);
+	return history_event_read(r, whole, out, why);
 }
 
-int event_end(const struct event_reader *r, struct err *why)
+int history_event_end(const struct history_event_reader *r, struct err *why)
 {
 	if (json_split_is_complete(&r->objects))
 		return 0;

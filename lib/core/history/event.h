@@ -11,9 +11,9 @@
  * Here is syntax alone: which operations there are, and which values they take, is known to
  * core/history. Views are valid until the next call on their reader, and as long as the line.
  *
- *	struct event_reader r = EVENT_READER_INIT;
- *	while ((outcome = event_next(&r, &line, &event, &why)) == EVENT_READ) ...
- *	event_reader_release(&r);
+ *	struct history_event_reader r = HISTORY_EVENT_READER_INIT;
+ *	while ((outcome = history_event_next(&r, &line, &event, &why)) == HISTORY_EVENT_READ) ...
+ *	history_event_reader_release(&r);
  */
 #ifndef CORE_HISTORY_EVENT_H
 #define CORE_HISTORY_EVENT_H
@@ -28,25 +28,25 @@
 #include "base/span.h"
 #include "codec/json/json_split.h"
 
-enum event_type {
-	EVENT_INVOKE, /* the process calls */
-	EVENT_OK, /* it returns: it happened */
-	EVENT_FAIL, /* it returns: it did not happen */
-	EVENT_INFO /* it may have happened, or happen later */
+enum history_event_type {
+	HISTORY_EVENT_INVOKE, /* the process calls */
+	HISTORY_EVENT_OK, /* it returns: it happened */
+	HISTORY_EVENT_FAIL, /* it returns: it did not happen */
+	HISTORY_EVENT_INFO /* it may have happened, or happen later */
 };
 
 /* A value; nil where there is none. */
-struct event_word {
+struct history_event_word {
 	bool is_nil;
 	struct span text;
 };
 
-struct event {
-	enum event_type type;
+struct history_event {
+	enum history_event_type type;
 	bool is_pair; /* two values: what a compare-and-set expects, and what it sets */
 	bool has_time;
 	struct span process, op;
-	struct event_word key, value, second;
+	struct history_event_word key, value, second;
 	uint64_t time;
 	/*
 	 * What a store with revisions says of itself with its answer, in JSON "revision" and
@@ -56,17 +56,17 @@ struct event {
 	uint64_t revision, changed;
 };
 
-/* For an option: event_format_names[f] is the name of format f, the last is NULL. */
-enum event_format {
-	EVENT_AUTO, /* as the first line looks that says something */
-	EVENT_TSV,
-	EVENT_JSON,
-	EVENT_JEPSEN
+/* For an option: history_event_format_names[f] is the name of format f, the last is NULL. */
+enum history_event_format {
+	HISTORY_EVENT_AUTO, /* as the first line looks that says something */
+	HISTORY_EVENT_TSV,
+	HISTORY_EVENT_JSON,
+	HISTORY_EVENT_JEPSEN
 };
-extern const char *const event_format_names[];
+extern const char *const history_event_format_names[];
 
-struct event_reader {
-	enum event_format format; /* may be set before the first line */
+struct history_event_reader {
+	enum history_event_format format; /* may be set before the first line */
 	struct buf text; /* private: unescaped fields */
 	struct arena arena; /* private: unescaped strings of JSON */
 	struct json_split objects; /* private */
@@ -74,43 +74,45 @@ struct event_reader {
 };
 
 /* A macro, so that a declaration can initialise. */
-#define EVENT_READER_INIT \
+#define HISTORY_EVENT_READER_INIT \
 	{ \
-		.format = EVENT_AUTO, .text = BUF_INIT(4 * (size_t)LIMIT_RECORD_BYTES), \
+		.format = HISTORY_EVENT_AUTO, .text = BUF_INIT(4 * (size_t)LIMIT_RECORD_BYTES), \
 		.objects = JSON_SPLIT_INIT \
 	}
 
-void event_reader_release(struct event_reader *r);
+void history_event_reader_release(struct history_event_reader *r);
 
-enum event_outcome {
-	EVENT_NOTHING, /* empty, a comment, not of a client: nothing to see */
-	EVENT_READ,
-	EVENT_MALFORMED
+enum history_event_outcome {
+	HISTORY_EVENT_NOTHING, /* empty, a comment, not of a client: nothing to see */
+	HISTORY_EVENT_READ,
+	HISTORY_EVENT_MALFORMED
 };
 
 /*
- * Takes the next event off the front of a line, which comes without its newline; EVENT_NOTHING when
- * there is no more in it. EVENT_MALFORMED comes with a reason.
+ * Consume the next event from line, which has no trailing newline. Return HISTORY_EVENT_NOTHING if
+ * no event is left. On HISTORY_EVENT_MALFORMED, why holds the reason.
  */
-enum event_outcome event_next(struct event_reader *r, struct span *line, struct event *out,
-			      struct err *why);
+enum history_event_outcome history_event_next(struct history_event_reader *r, struct span *line,
+					      struct history_event *out, struct err *why);
 
 /* At the end of the input: 0, or -EBADMSG where an object or array has no end. */
-int event_end(const struct event_reader *r, struct err *why) __attribute__((warn_unused_result));
+int history_event_end(const struct history_event_reader *r, struct err *why)
+	__attribute__((warn_unused_result));
 
 /* Reads a line, or an object, that is one event. */
-enum event_outcome event_read(struct event_reader *r, struct span line, struct event *out,
-			      struct err *why);
+enum history_event_outcome history_event_read(struct history_event_reader *r, struct span line,
+					      struct history_event *out, struct err *why);
 
 /* The name of a type, or a word behind a colon that is one; false where it is none. */
-bool event_type_of(struct span name, enum event_type *out);
+bool history_event_type_of(struct span name, enum history_event_type *out);
 
-/* The formats; used by event_read alone. */
-enum event_outcome event_read_tsv(struct event_reader *r, struct span line, struct event *out,
-				  struct err *why);
-enum event_outcome event_read_json(struct event_reader *r, struct span line, struct event *out,
-				   struct err *why);
-enum event_outcome event_read_jepsen(struct event_reader *r, struct span line, struct event *out,
-				     struct err *why);
+/* The formats; used by history_event_read alone. */
+enum history_event_outcome history_event_read_tsv(struct history_event_reader *r, struct span line,
+						  struct history_event *out, struct err *why);
+enum history_event_outcome history_event_read_json(struct history_event_reader *r, struct span line,
+						   struct history_event *out, struct err *why);
+enum history_event_outcome history_event_read_jepsen(struct history_event_reader *r,
+						     struct span line, struct history_event *out,
+						     struct err *why);
 
 #endif

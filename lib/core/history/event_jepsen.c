@@ -17,21 +17,21 @@
 
 static const struct span tuple_tag = { .data = "#jepsen.independent/tuple", .len = 25 };
 
-static bool is_blank(char c)
+static bool is_space(char c)
 {
 	return c == ' ' || c == ',' || c == '\n';
 }
 
-static void skip_blanks(struct span *rest)
+static void skip_spaces(struct span *rest)
 {
-	while (rest->len > 0 && is_blank(rest->data[0]))
+	while (rest->len > 0 && is_space(rest->data[0]))
 		*rest = span_from(*rest, 1);
 }
 
 /* Takes one character off the front, where it is c. */
 static bool skip_char(struct span *rest, char c)
 {
-	skip_blanks(rest);
+	skip_spaces(rest);
 	if (rest->len == 0 || rest->data[0] != c)
 		return false;
 	*rest = span_from(*rest, 1);
@@ -39,7 +39,7 @@ static bool skip_char(struct span *rest, char c)
 }
 
 /* A string behind its opening quote; unescaped into text. */
-static bool read_string(struct buf *text, struct span *rest, struct event_word *out)
+static bool read_string(struct buf *text, struct span *rest, struct history_event_word *out)
 {
 	static const char letters[] = "tnr\"\\", bytes[] = "\t\n\r\"\\";
 	size_t start = text->size;
@@ -50,7 +50,7 @@ static bool read_string(struct buf *text, struct span *rest, struct event_word *
 
 		if (c == '"') {
 			*rest = span_from(*rest, i + 1);
-			*out = (struct event_word){
+			*out = (struct history_event_word){
 				.text = span_of(text->data + start, text->size - start),
 			};
 			return true;
@@ -69,16 +69,16 @@ static bool read_string(struct buf *text, struct span *rest, struct event_word *
 }
 
 /* A number, keyword, symbol, nil or string. */
-static bool read_word(struct buf *text, struct span *rest, struct event_word *out)
+static bool read_word(struct buf *text, struct span *rest, struct history_event_word *out)
 {
 	size_t len = 0;
 
 	if (skip_char(rest, '"'))
 		return read_string(text, rest, out);
-	while (len < rest->len && !is_blank(rest->data[len]) && rest->data[len] != '[' &&
+	while (len < rest->len && !is_space(rest->data[len]) && rest->data[len] != '[' &&
 	       rest->data[len] != ']' && rest->data[len] != '"')
 		len++;
-	*out = (struct event_word){
+	*out = (struct history_event_word){
 		.is_nil = span_equal(span_of(rest->data, len), SPAN_LITERAL("nil")),
 		.text = span_of(rest->data, len),
 	};
@@ -87,19 +87,19 @@ static bool read_word(struct buf *text, struct span *rest, struct event_word *ou
 }
 
 /* The rest of [first second]. */
-static bool read_pair(struct buf *text, struct span *rest, struct event_word *first,
-		      struct event_word *second)
+static bool read_pair(struct buf *text, struct span *rest, struct history_event_word *first,
+		      struct history_event_word *second)
 {
 	return read_word(text, rest, first) && read_word(text, rest, second) &&
 	       skip_char(rest, ']');
 }
 
-static bool read_value(struct buf *text, struct span rest, struct event *out)
+static bool read_value(struct buf *text, struct span rest, struct history_event *out)
 {
 	bool is_cas = span_equal(out->op, SPAN_LITERAL("cas"));
-	struct event_word first;
+	struct history_event_word first;
 
-	skip_blanks(&rest);
+	skip_spaces(&rest);
 	if (span_starts(rest, tuple_tag))
 		rest = span_from(rest, tuple_tag.len);
 	if (!skip_char(&rest, '[')) {
@@ -122,7 +122,7 @@ static bool read_value(struct buf *text, struct span rest, struct event *out)
 		if (!skip_char(&rest, ']'))
 			return false;
 	}
-	skip_blanks(&rest);
+	skip_spaces(&rest);
 	return rest.len == 0;
 }
 
@@ -140,38 +140,38 @@ static struct span name_of(struct span word)
 	return span_from(word, span_starts(word, SPAN_LITERAL(":")));
 }
 
-static enum event_outcome parse_value(struct event_reader *r, struct span value, struct event *out,
-				      struct err *why)
+static enum history_event_outcome parse_value(struct history_event_reader *r, struct span value,
+					      struct history_event *out, struct err *why)
 {
-	if (out->type == EVENT_FAIL || out->type == EVENT_INFO || value.len == 0)
-		return EVENT_READ;
+	if (out->type == HISTORY_EVENT_FAIL || out->type == HISTORY_EVENT_INFO || value.len == 0)
+		return HISTORY_EVENT_READ;
 	buf_reset(&r->text);
 	(void)buf_room(&r->text, value.len); /* words are views: it must not move any more */
 	if (read_value(&r->text, value, out))
-		return EVENT_READ;
+		return HISTORY_EVENT_READ;
 	(void)err_set(why, -EBADMSG, "value %.*s is no word, [a b] or [key value]", (int)value.len,
 		      value.data);
-	return EVENT_MALFORMED;
+	return HISTORY_EVENT_MALFORMED;
 }
 
 /* A number, a type behind a colon, an operation and its value, with anything before them. */
-static enum event_outcome read_log_line(struct event_reader *r, struct span line, struct event *out,
-					struct err *why)
+static enum history_event_outcome read_log_line(struct history_event_reader *r, struct span line,
+						struct history_event *out, struct err *why)
 {
 	struct span word, value;
 	bool is_found = false;
 
 	while (!is_found && span_word(&line, &word)) {
 		is_found = is_number(out->process) && word.data[0] == ':' &&
-			   event_type_of(name_of(word), &out->type);
+			   history_event_type_of(name_of(word), &out->type);
 		if (!is_found)
 			out->process = word;
 	}
 	if (!is_found)
-		return EVENT_NOTHING;
+		return HISTORY_EVENT_NOTHING;
 	if (!span_word(&line, &word)) {
 		(void)err_set(why, -EBADMSG, "no operation behind the type");
-		return EVENT_MALFORMED;
+		return HISTORY_EVENT_MALFORMED;
 	}
 	out->op = name_of(word);
 	line = span_trim(line);
@@ -185,7 +185,7 @@ static bool cut_form(struct span *rest, struct span *out)
 	unsigned depth = 0;
 	size_t at = 0;
 
-	skip_blanks(rest);
+	skip_spaces(rest);
 	for (; at < rest->len; at++) {
 		char c = rest->data[at];
 
@@ -197,7 +197,7 @@ static bool cut_form(struct span *rest, struct span *out)
 			depth++;
 		else if (!is_quoted && depth > 0 && strchr("]})", c) != NULL)
 			depth--;
-		else if (!is_quoted && depth == 0 && is_blank(c) &&
+		else if (!is_quoted && depth == 0 && is_space(c) &&
 			 !span_equal(span_of(rest->data, at), tuple_tag))
 			break;
 	}
@@ -207,21 +207,21 @@ static bool cut_form(struct span *rest, struct span *out)
 }
 
 /* A map of history.edn. */
-static enum event_outcome read_map(struct event_reader *r, struct span line, struct event *out,
-				   struct err *why)
+static enum history_event_outcome read_map(struct history_event_reader *r, struct span line,
+					   struct history_event *out, struct err *why)
 {
 	struct span rest = span_of(line.data + 1, line.len - 2), key, form;
 	struct span value = { .data = "", .len = 0 };
 	bool has_type = false, is_good = true;
 
-	for (skip_blanks(&rest); rest.len > 0 && is_good; skip_blanks(&rest)) {
+	for (skip_spaces(&rest); rest.len > 0 && is_good; skip_spaces(&rest)) {
 		is_good = cut_form(&rest, &key) && cut_form(&rest, &form);
 		if (!is_good)
 			break;
 		if (span_equal(key, SPAN_LITERAL(":process")))
 			out->process = form;
 		else if (span_equal(key, SPAN_LITERAL(":type")))
-			has_type = event_type_of(name_of(form), &out->type);
+			has_type = history_event_type_of(name_of(form), &out->type);
 		else if (span_equal(key, SPAN_LITERAL(":f")))
 			out->op = name_of(form);
 		else if (span_equal(key, SPAN_LITERAL(":value")))
@@ -230,15 +230,16 @@ static enum event_outcome read_map(struct event_reader *r, struct span line, str
 			is_good = out->has_time = num_parse(form, 0, UINT64_MAX, &out->time) == 0;
 	}
 	if (is_good && span_starts(out->process, SPAN_LITERAL(":")))
-		return EVENT_NOTHING; /* the nemesis */
+		return HISTORY_EVENT_NOTHING; /* the nemesis */
 	if (is_good && has_type && is_number(out->process) && out->op.len > 0)
 		return parse_value(r, value, out, why);
 	(void)err_set(why, -EBADMSG, "no map with :process, :type, :f and :value");
-	return EVENT_MALFORMED;
+	return HISTORY_EVENT_MALFORMED;
 }
 
-enum event_outcome event_read_jepsen(struct event_reader *r, struct span line, struct event *out,
-				     struct err *why)
+enum history_event_outcome history_event_read_jepsen(struct history_event_reader *r,
+						     struct span line, struct history_event *out,
+						     struct err *why)
 {
 	line = span_trim(line);
 	out->process = SPAN_LITERAL("");

@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 /* The members that say something; "f" is what Jepsen calls the operation. */
-enum member {
+enum json_field {
 	PROCESS,
 	TYPE,
 	OP,
@@ -55,7 +55,8 @@ static int read_members(struct span line, struct span members[static MEMBERS], s
 	return json.error == 0 ? 0 : err_set(why, -EBADMSG, "not JSON: %s", json.reason.text);
 }
 
-static enum json_pull_kind read_value(struct event_reader *r, struct span whole, struct span *text)
+static enum json_pull_kind read_value(struct history_event_reader *r, struct span whole,
+				      struct span *text)
 {
 	enum json_pull_kind kind;
 	struct json_pull json;
@@ -70,7 +71,7 @@ static enum json_pull_kind read_value(struct event_reader *r, struct span whole,
 	return kind;
 }
 
-static struct span read_string(struct event_reader *r, struct span whole)
+static struct span read_string(struct history_event_reader *r, struct span whole)
 {
 	struct span text;
 
@@ -85,7 +86,8 @@ static bool is_whole_number(struct span text)
 }
 
 /* A value as a word; false where it is an array, an object or a fraction. Absent is nil. */
-static bool read_word(struct event_reader *r, struct span whole, struct event_word *out)
+static bool read_word(struct history_event_reader *r, struct span whole,
+		      struct history_event_word *out)
 {
 	enum json_pull_kind kind = read_value(r, whole, &out->text);
 
@@ -96,7 +98,7 @@ static bool read_word(struct event_reader *r, struct span whole, struct event_wo
 }
 
 /* A word, or two in an array. */
-static bool read_words(struct event_reader *r, struct span whole, struct event *out)
+static bool read_words(struct history_event_reader *r, struct span whole, struct history_event *out)
 {
 	struct span items[2] = { { .data = "" }, { .data = "" } }, item;
 	struct json_pull json;
@@ -118,7 +120,7 @@ static bool read_words(struct event_reader *r, struct span whole, struct event *
 }
 
 /* A number from 0 on; false where it is something else. */
-static bool read_number(struct event_reader *r, struct span whole, uint64_t *out)
+static bool read_number(struct history_event_reader *r, struct span whole, uint64_t *out)
 {
 	struct span text;
 
@@ -126,7 +128,7 @@ static bool read_number(struct event_reader *r, struct span whole, uint64_t *out
 	       num_parse(text, 0, INT64_MAX, out) == 0;
 }
 
-static bool read_time(struct event_reader *r, struct span whole, struct event *out)
+static bool read_time(struct history_event_reader *r, struct span whole, struct history_event *out)
 {
 	struct span text;
 
@@ -136,22 +138,22 @@ static bool read_time(struct event_reader *r, struct span whole, struct event *o
 	return out->has_time;
 }
 
-enum event_outcome event_read_json(struct event_reader *r, struct span line, struct event *out,
-				   struct err *why)
+enum history_event_outcome history_event_read_json(struct history_event_reader *r, struct span line,
+						   struct history_event *out, struct err *why)
 {
 	struct span members[MEMBERS] = { { .len = 0 } };
-	struct event_word process;
+	struct history_event_word process;
 
 	arena_reset(&r->arena);
 	if (read_members(line, members, why) < 0)
-		return EVENT_MALFORMED;
+		return HISTORY_EVENT_MALFORMED;
 	out->op = read_string(r, members[members[OP].len > 0 ? OP : F]);
 	if (!read_word(r, members[PROCESS], &process) || process.is_nil)
 		(void)err_set(why, -EBADMSG, "no \"process\", or it is no number or string");
-	else if (!event_type_of(read_string(r, members[TYPE]), &out->type))
+	else if (!history_event_type_of(read_string(r, members[TYPE]), &out->type))
 		(void)err_set(why, -EBADMSG, "no \"type\", or it is not invoke, ok, fail or info");
 	else if (span_equal(process.text, SPAN_LITERAL("nemesis")))
-		return EVENT_NOTHING;
+		return HISTORY_EVENT_NOTHING;
 	else if (out->op.len == 0)
 		(void)err_set(why, -EBADMSG, "no \"op\" or \"f\", or it is no string");
 	else if (!read_word(r, members[KEY], &out->key))
@@ -159,14 +161,14 @@ enum event_outcome event_read_json(struct event_reader *r, struct span line, str
 	else if (!read_time(r, members[TIME], out))
 		(void)err_set(why, -EBADMSG, "\"time\" is no whole number");
 	else if (!read_words(r, members[VALUE], out) &&
-		 (out->type == EVENT_INVOKE || out->type == EVENT_OK))
+		 (out->type == HISTORY_EVENT_INVOKE || out->type == HISTORY_EVENT_OK))
 		(void)err_set(why, -EBADMSG,
 			      "\"value\" is no number, string, null or [old, new] of them");
 	else {
 		(void)read_number(r, members[REVISION], &out->revision); /* else it is 0 */
 		(void)read_number(r, members[CHANGED], &out->changed);
 		out->process = process.text;
-		return EVENT_READ;
+		return HISTORY_EVENT_READ;
 	}
-	return EVENT_MALFORMED;
+	return HISTORY_EVENT_MALFORMED;
 }

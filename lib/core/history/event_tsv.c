@@ -41,7 +41,7 @@ static int cut_at_tabs(struct span line, struct span fields[static FIELDS])
 }
 
 /* The same at blanks outside of brackets; with is_run a run of them is one separator. */
-static int cut_at_blanks(struct span line, bool is_run, struct span fields[static FIELDS])
+static int cut_at_spaces(struct span line, bool is_run, struct span fields[static FIELDS])
 {
 	int count = 0;
 
@@ -64,18 +64,18 @@ static int cut_at_blanks(struct span line, bool is_run, struct span fields[stati
 
 static int cut_fields(struct span line, struct span fields[static FIELDS])
 {
-	enum event_type type;
+	enum history_event_type type;
 	int count;
 
 	if (span_find(line, '\t') < line.len)
 		return cut_at_tabs(line, fields);
-	count = cut_at_blanks(line, false, fields);
-	if (count <= FIELDS && count > OPERATION && event_type_of(fields[TYPE], &type) &&
+	count = cut_at_spaces(line, false, fields);
+	if (count <= FIELDS && count > OPERATION && history_event_type_of(fields[TYPE], &type) &&
 	    fields[OPERATION].len > 0)
 		return count;
 	for (size_t i = 0; i < FIELDS; i++)
 		fields[i] = SPAN_LITERAL("");
-	return cut_at_blanks(line, true, fields);
+	return cut_at_spaces(line, true, fields);
 }
 
 /* Unescapes fields in place; their bytes are in text then. */
@@ -95,17 +95,17 @@ static int unescape(struct buf *text, size_t size, struct span fields[static FIE
 	return 0;
 }
 
-static struct event_word word(struct span text)
+static struct history_event_word word(struct span text)
 {
 	text = span_trim(text);
-	return (struct event_word){
+	return (struct history_event_word){
 		.is_nil = text.len == 0 || span_equal(text, SPAN_LITERAL("nil")),
 		.text = text,
 	};
 }
 
 /* [OLD NEW] or [OLD,NEW] without its brackets. */
-static bool read_pair(struct span inside, struct event *out)
+static bool read_pair(struct span inside, struct history_event *out)
 {
 	struct span first, second, more;
 	size_t comma = span_find(inside, ',');
@@ -125,8 +125,8 @@ static bool read_pair(struct span inside, struct event *out)
 	return true;
 }
 
-enum event_outcome event_read_tsv(struct event_reader *r, struct span line, struct event *out,
-				  struct err *why)
+enum history_event_outcome history_event_read_tsv(struct history_event_reader *r, struct span line,
+						  struct history_event *out, struct err *why)
 {
 	struct span fields[FIELDS], value;
 	int count;
@@ -142,7 +142,7 @@ enum event_outcome event_read_tsv(struct event_reader *r, struct span line, stru
 		(void)err_set(why, -EBADMSG,
 			      "%d fields instead of PROCESS TYPE OPERATION KEY VALUE [TIME]",
 			      count);
-	else if (!event_type_of(fields[TYPE], &out->type))
+	else if (!history_event_type_of(fields[TYPE], &out->type))
 		(void)err_set(why, -EBADMSG, "type %.*s is not invoke, ok, fail or info",
 			      (int)fields[TYPE].len, fields[TYPE].data);
 	else if (fields[TIME].len > 0 && num_parse(fields[TIME], 0, UINT64_MAX, &out->time) < 0)
@@ -156,12 +156,12 @@ enum event_outcome event_read_tsv(struct event_reader *r, struct span line, stru
 		out->key = word(fields[KEY]);
 		if (value.len < 2 || value.data[0] != '[' || value.data[value.len - 1] != ']') {
 			out->value = word(value);
-			return EVENT_READ;
+			return HISTORY_EVENT_READ;
 		}
 		if (read_pair(span_of(value.data + 1, value.len - 2), out))
-			return EVENT_READ;
+			return HISTORY_EVENT_READ;
 		(void)err_set(why, -EBADMSG, "value %.*s is no pair [OLD NEW]", (int)value.len,
 			      value.data);
 	}
-	return EVENT_MALFORMED;
+	return HISTORY_EVENT_MALFORMED;
 }

@@ -35,7 +35,7 @@ struct record {
 	uint64_t value, second;
 	uint64_t revision, changed;
 	uint32_t process, key;
-	enum event_type type;
+	enum history_event_type type;
 	bool has_value;
 	uint32_t order; /* of coming in, which decides among equal times */
 };
@@ -53,7 +53,7 @@ struct history {
 	uint64_t called;
 };
 
-static uint32_t word_number(struct words *w, struct event_word word)
+static uint32_t word_number(struct words *w, struct history_event_word word)
 {
 	uint64_t *found;
 
@@ -67,12 +67,12 @@ static uint32_t word_number(struct words *w, struct event_word word)
 	return (uint32_t)w->map.count;
 }
 
-static struct event_word word_of(const struct words *w, uint64_t number)
+static struct history_event_word word_of(const struct words *w, uint64_t number)
 {
 	if (number == NIL)
-		return (struct event_word){ .is_nil = true, .text = SPAN_LITERAL("nil") };
+		return (struct history_event_word){ .is_nil = true, .text = SPAN_LITERAL("nil") };
 	assert(number <= w->map.count);
-	return (struct event_word){ .text = w->map.entries[number - 1].key };
+	return (struct history_event_word){ .text = w->map.entries[number - 1].key };
 }
 
 struct history *history_new(enum history_model model, size_t events_max)
@@ -103,7 +103,7 @@ void history_free(struct history *h)
 }
 
 /* A number with an optional minus, as two's complement. */
-static int read_number(struct event_word word, uint64_t *out, struct err *err)
+static int read_number(struct history_event_word word, uint64_t *out, struct err *err)
 {
 	bool is_negative = !word.is_nil && word.text.len > 0 && word.text.data[0] == '-';
 	uint64_t size = 0;
@@ -117,7 +117,7 @@ static int read_number(struct event_word word, uint64_t *out, struct err *err)
 	return 0;
 }
 
-int history_set_initial(struct history *h, struct event_word value, struct err *err)
+int history_set_initial(struct history *h, struct history_event_word value, struct err *err)
 {
 	switch (h->model) {
 	case HISTORY_REGISTER:
@@ -134,7 +134,7 @@ int history_set_initial(struct history *h, struct event_word value, struct err *
 }
 
 /* The values of a call. */
-static int read_arguments(struct history *h, const struct event *e, struct record *r,
+static int read_arguments(struct history *h, const struct history_event *e, struct record *r,
 			  struct err *err)
 {
 	bool is_delete = false;
@@ -174,7 +174,8 @@ static int read_arguments(struct history *h, const struct event *e, struct recor
 }
 
 /* The values of a return. What an operation was called with may stand there again. */
-static int read_result(struct history *h, const struct event *e, struct record *r, struct err *err)
+static int read_result(struct history *h, const struct history_event *e, struct record *r,
+		       struct err *err)
 {
 	switch (r->verb->kind) {
 	case HISTORY_READ:
@@ -200,7 +201,8 @@ static int read_result(struct history *h, const struct event *e, struct record *
 	return 0;
 }
 
-int history_add(struct history *h, const struct event *event, uint64_t line, struct err *err)
+int history_add(struct history *h, const struct history_event *event, uint64_t line,
+		struct err *err)
 {
 	struct record r = { .time = event->time,
 			    .line = line,
@@ -217,13 +219,14 @@ int history_add(struct history *h, const struct event *event, uint64_t line, str
 	if (r.verb == NULL)
 		return err_set(err, -EBADMSG, "model %s has no operation %.*s",
 			       history_model_names[h->model], (int)event->op.len, event->op.data);
-	if (event->type == EVENT_INVOKE)
+	if (event->type == HISTORY_EVENT_INVOKE)
 		code = read_arguments(h, event, &r, err);
-	else if (event->type == EVENT_OK)
+	else if (event->type == HISTORY_EVENT_OK)
 		code = read_result(h, event, &r, err);
 	if (code < 0)
 		return code;
-	r.process = word_number(&h->processes, (struct event_word){ .text = event->process });
+	r.process =
+		word_number(&h->processes, (struct history_event_word){ .text = event->process });
 	r.key = word_number(&h->keys, event->key);
 	h->has_times = h->has_times && event->has_time;
 	h->records = mem_room(h->records, h->record_count, &h->record_cap, sizeof(h->records[0]));
@@ -252,7 +255,7 @@ static int complete(const struct history *h, struct history_op *op, const struct
 	if (r->key != op->key && r->key != NIL)
 		return err_set(err, -EBADMSG, "another key than in line %llu", line);
 	op->return_line = r->line;
-	if (r->type != EVENT_OK)
+	if (r->type != HISTORY_EVENT_OK)
 		return 0;
 	op->revision = r->revision;
 	op->changed = r->changed;
@@ -288,12 +291,12 @@ static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 			running[r->process] == 0 ? NULL : &ops[running[r->process] - 1];
 		struct span name = history_process(h, r->process);
 
-		if (r->type == EVENT_INVOKE && op != NULL) {
+		if (r->type == HISTORY_EVENT_INVOKE && op != NULL) {
 			code = err_set(err, -EBADMSG,
 				       "process %.*s calls while its call of line %llu runs",
 				       (int)name.len, name.data,
 				       (unsigned long long)op->invoke_line);
-		} else if (r->type == EVENT_INVOKE) {
+		} else if (r->type == HISTORY_EVENT_INVOKE) {
 			ops[count] = (struct history_op){
 				.verb = r->verb,
 				.in = r->value,
@@ -311,9 +314,9 @@ static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 		} else {
 			code = complete(h, op, r, err);
 			running[r->process] = 0;
-			if (r->type == EVENT_OK)
+			if (r->type == HISTORY_EVENT_OK)
 				op->returned = (uint32_t)i;
-			if (r->type == EVENT_FAIL)
+			if (r->type == HISTORY_EVENT_FAIL)
 				op->verb = NULL;
 		}
 	}
@@ -406,7 +409,7 @@ struct span history_process(const struct history *h, uint32_t process)
 }
 
 bool history_value(const struct history *h, const struct history_op *op, enum history_role role,
-		   struct buf *scratch, struct event_word *out)
+		   struct buf *scratch, struct history_event_word *out)
 {
 	const uint64_t values[] = { op->in, op->second, op->out };
 	uint64_t value = values[role];
@@ -439,7 +442,7 @@ bool history_value(const struct history *h, const struct history_op *op, enum hi
 	if (is_there && is_number) {
 		buf_reset(scratch);
 		buf_addf(scratch, "%" PRId64, (int64_t)value);
-		*out = (struct event_word){ .text = buf_span(scratch) };
+		*out = (struct history_event_word){ .text = buf_span(scratch) };
 	} else if (is_there) {
 		*out = word_of(&h->values, value);
 	}

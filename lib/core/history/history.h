@@ -34,7 +34,7 @@ enum {
 
 /* What happened to one key: operations in the order of their calls. */
 struct history_part {
-	struct event_word key;
+	struct history_event_word key;
 	const struct history_op *ops; /* valid as long as the history */
 	size_t count;
 };
@@ -48,15 +48,15 @@ void history_free(struct history *h);
  * The value that every key has at the start: nil (of a counter 0) where this is not called.
  * -EBADMSG for one that the model does not have.
  */
-int history_set_initial(struct history *h, struct event_word value, struct err *err)
+int history_set_initial(struct history *h, struct history_event_word value, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Adds an event; `line` is for messages and reports. -EBADMSG for an operation or a value that the
  * model does not have, -EMSGSIZE past the cap.
  */
-int history_add(struct history *h, const struct event *event, uint64_t line, struct err *err)
-	__attribute__((warn_unused_result));
+int history_add(struct history *h, const struct history_event *event, uint64_t line,
+		struct err *err) __attribute__((warn_unused_result));
 
 /*
  * All events are in: orders them by time, where each has one, and pairs calls with returns.
@@ -83,6 +83,6 @@ enum history_role {
 	HISTORY_OUT /* what it gave back */
 };
 bool history_value(const struct history *h, const struct history_op *op, enum history_role role,
-		   struct buf *scratch, struct event_word *out);
+		   struct buf *scratch, struct history_event_word *out);
 
 #endif

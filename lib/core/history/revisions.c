@@ -30,13 +30,13 @@ struct revision_check {
 	size_t change_count;
 	struct mark **unknown; /* by value */
 	size_t unknown_count;
-	struct history_fault *fault;
+	struct history_violation *fault;
 };
 
-static bool fail(struct history_fault *fault, const char *what, const struct history_op *op,
+static bool fail(struct history_violation *fault, const char *what, const struct history_op *op,
 		 const struct history_op *other)
 {
-	*fault = (struct history_fault){ .what = what, .op = op, .other = other };
+	*fault = (struct history_violation){ .what = what, .op = op, .other = other };
 	return false;
 }
 
@@ -203,7 +203,7 @@ static int by_return(const void *a, const void *b)
 }
 
 /* No answer is older than what had returned when it was asked for. Puts the marks in order. */
-static bool check_time(struct mark *marks, size_t count, struct history_fault *fault)
+static bool check_time(struct mark *marks, size_t count, struct history_violation *fault)
 {
 	struct mark **returns = mem_zalloc(count, sizeof(returns[0]));
 	const struct mark *newest = NULL;
@@ -232,7 +232,7 @@ static bool check_time(struct mark *marks, size_t count, struct history_fault *f
 }
 
 enum history_revisions_result history_check_revisions(const struct history *h,
-						      struct history_fault *out)
+						      struct history_violation *out)
 {
 	size_t count = 0, at = 0, part_count = history_part_count(h);
 	enum history_revisions_result result = HISTORY_HOLDS;
@@ -254,7 +254,7 @@ enum history_revisions_result history_check_revisions(const struct history *h,
 			if (part.ops[k].revision != 0 || part.ops[k].returned == HISTORY_NEVER)
 				continue;
 			(void)fail(out, "has no revision", &part.ops[k], NULL);
-			result = HISTORY_SILENT;
+			result = HISTORY_NO_REVISIONS;
 		}
 		if (result == HISTORY_HOLDS && !check_key(&c))
 			result = HISTORY_FAILS;

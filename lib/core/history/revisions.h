@@ -20,16 +20,16 @@
 enum history_revisions_result {
 	HISTORY_HOLDS,
 	HISTORY_FAILS,
-	HISTORY_SILENT /* an answer has no revision: there is nothing to check */
+	HISTORY_NO_REVISIONS /* an answer has no revision: there is nothing to check */
 };
 
-struct history_fault {
+struct history_violation {
 	const char *what; /* a sentence about op, and other where there is one */
 	const struct history_op *op, *other; /* other may be NULL */
 };
 
 /* Of a history that has ended. The fault is filled where it does not hold. */
 enum history_revisions_result history_check_revisions(const struct history *h,
-						      struct history_fault *out);
+						      struct history_violation *out);
 
 #endif

@@ -17,14 +17,16 @@ enum {
 	WORD_BITS = 64
 };
 
-const struct search_op *search_op_of(const struct search *s, enum search_kind kind, uint32_t index)
+const struct search_op *search_op_of(const struct search_state *s, enum search_kind kind,
+				     uint32_t index)
 {
 	if (kind == SEARCH_PENDING)
 		index = s->classes[index].first + s->classes[index].taken;
 	return kind == SEARCH_PENDING ? &s->pending[index] : &s->completed[index];
 }
 
-const struct search_op *search_op_before(const struct search *s, const struct search_frame *frame)
+const struct search_op *search_op_before(const struct search_state *s,
+					 const struct search_frame *frame)
 {
 	uint32_t index = frame->step.index;
 
@@ -40,14 +42,14 @@ static struct history_key scatter(uint64_t seed)
 				     .high = splitmix_of(2 * seed + 2) };
 }
 
-static void unlink_place(struct search_link *links, uint32_t at, bool is_out)
+static void unlink_from_ring(struct search_link *links, uint32_t at, bool is_out)
 {
 	links[links[at].previous].next = is_out ? links[at].next : at;
 	links[links[at].next].previous = is_out ? links[at].previous : at;
 }
 
 /* A completed operation enters the order or leaves it (Zobrist 1970, with sums). */
-static void settle(struct search *s, uint32_t completed, bool is_taken)
+static void update_settled_hash(struct search_state *s, uint32_t completed, bool is_taken)
 {
 	struct search_entry *entries = s->entries;
 	const uint32_t both[] = { 1 + completed, 1 + s->completed_count + completed };
@@ -57,9 +59,9 @@ static void settle(struct search *s, uint32_t completed, bool is_taken)
 	s->settled.low += is_taken ? key.low : 0 - key.low;
 	s->settled.high += is_taken ? key.high : 0 - key.high;
 	if (o->needs != SEARCH_NO_VALUE)
-		unlink_place(s->needers, s->value_count + completed, is_taken);
+		unlink_from_ring(s->needers, s->value_count + completed, is_taken);
 	if (o->makes != SEARCH_NO_VALUE)
-		unlink_place(s->makers, s->value_count + completed, is_taken);
+		unlink_from_ring(s->makers, s->value_count + completed, is_taken);
 	for (size_t i = 0; i < 2; i++) {
 		/* Put in again in the reverse order of taking out. */
 		uint32_t at = both[is_taken ? i : 1 - i];
@@ -70,7 +72,7 @@ static void settle(struct search *s, uint32_t completed, bool is_taken)
 }
 
 /* The next pending operation of a class enters the order, or the last one leaves it. */
-static void use(struct search *s, uint32_t index, bool is_taken)
+static void use(struct search_state *s, uint32_t index, bool is_taken)
 {
 	struct search_class *class = &s->classes[index];
 	const struct search_op *o;
@@ -83,11 +85,11 @@ static void use(struct search *s, uint32_t index, bool is_taken)
 	if (o->needs != SEARCH_NO_VALUE)
 		s->pending_needs[o->needs] += is_taken ? UINT32_MAX : 1;
 	if (o->makes != SEARCH_NO_VALUE)
-		unlink_place(s->makers, s->value_count + s->completed_count + bit, is_taken);
+		unlink_from_ring(s->makers, s->value_count + s->completed_count + bit, is_taken);
 	class->taken += is_taken;
 }
 
-void search_push(struct search *s, const struct search_step *step)
+void search_push(struct search_state *s, const struct search_step *step)
 {
 	const struct search_op *o = search_op_of(s, step->kind, step->index);
 
@@ -102,7 +104,7 @@ void search_push(struct search *s, const struct search_step *step)
 	if (step->kind == SEARCH_PENDING)
 		use(s, step->index, true);
 	else
-		settle(s, step->index, true);
+		update_settled_hash(s, step->index, true);
 	s->state = step->after;
 	if (o->makes != SEARCH_NO_VALUE)
 		s->here = o->makes;
@@ -112,7 +114,7 @@ void search_push(struct search *s, const struct search_step *step)
 	s->cursor = 0;
 }
 
-bool search_pop(struct search *s)
+bool search_pop(struct search_state *s)
 {
 	while (s->depth > 0) {
 		const struct search_frame *f = &s->frames[--s->depth];
@@ -120,7 +122,7 @@ bool search_pop(struct search *s)
 		if (f->step.kind == SEARCH_PENDING)
 			use(s, f->step.index, false);
 		else
-			settle(s, f->step.index, false);
+			update_settled_hash(s, f->step.index, false);
 		s->state = f->before;
 		s->here = f->here_before;
 		s->latest = f->latest_before;
@@ -131,7 +133,7 @@ bool search_pop(struct search *s)
 	return false;
 }
 
-struct history_key search_key(const struct search *s)
+struct history_key search_key(const struct search_state *s)
 {
 	bool is_unseen = s->here != SEARCH_NO_VALUE && s->needers[s->here].next == s->here &&
 			 s->pending_needs[s->here] == 0;
@@ -145,16 +147,16 @@ struct history_key search_key(const struct search *s)
 	};
 }
 
-const struct search_op *search_op_at(const struct search *s, uint32_t place)
+const struct search_op *search_op_at(const struct search_state *s, uint32_t link_index)
 {
-	if (place < s->value_count)
+	if (link_index < s->value_count)
 		return NULL;
-	place -= s->value_count;
-	return place < s->completed_count ? &s->completed[place]
-					  : &s->pending[place - s->completed_count];
+	link_index -= s->value_count;
+	return link_index < s->completed_count ? &s->completed[link_index]
+					       : &s->pending[link_index - s->completed_count];
 }
 
-uint32_t search_first_return(const struct search *s)
+uint32_t search_first_return(const struct search_state *s)
 {
 	uint32_t at = s->entries[SEARCH_HEAD].next;
 

@@ -64,7 +64,7 @@ struct search_frame {
 	uint32_t here_before, latest_before, cursor;
 };
 
-struct search {
+struct search_state {
 	const struct history_slice *slice;
 	struct search_op *completed;
 	uint32_t completed_count;
@@ -96,30 +96,32 @@ struct search {
 };
 
 /* In search_init.c. */
-void search_init(struct search *s, const struct history_slice *slice);
-void search_release(struct search *s);
+void search_init(struct search_state *s, const struct history_slice *slice);
+void search_release(struct search_state *s);
 
 /* The operation of a step that is not taken yet; for a class the next one. */
-const struct search_op *search_op_of(const struct search *s, enum search_kind kind, uint32_t index);
+const struct search_op *search_op_of(const struct search_state *s, enum search_kind kind,
+				     uint32_t index);
 
 /* Of a step that was just taken. */
-const struct search_op *search_op_before(const struct search *s, const struct search_frame *frame);
+const struct search_op *search_op_before(const struct search_state *s,
+					 const struct search_frame *frame);
 
-void search_push(struct search *s, const struct search_step *step);
+void search_push(struct search_state *s, const struct search_step *step);
 
 /* Takes back up to the last choice, the cursor included; false when there is none. */
-bool search_pop(struct search *s);
+bool search_pop(struct search_state *s);
 
 /*
  * The configuration without the pending operations used. States that no operation tells apart are
  * one.
  */
-struct history_key search_key(const struct search *s);
+struct history_key search_key(const struct search_state *s);
 
 /* The operation of a place in a ring, or NULL for that of a value itself. */
-const struct search_op *search_op_at(const struct search *s, uint32_t place);
+const struct search_op *search_op_at(const struct search_state *s, uint32_t link_index);
 
 /* The first return that is left, or SEARCH_HEAD when all completed operations are in order. */
-uint32_t search_first_return(const struct search *s);
+uint32_t search_first_return(const struct search_state *s);
 
 #endif

@@ -58,19 +58,20 @@ static void number_values(const uint64_t *sorted, size_t count, struct search_op
 }
 
 /* A place and the position by which its ring is sorted. */
-struct placed {
-	uint32_t place, value, position;
+struct ring_item {
+	uint32_t link_index, value, position;
 };
 
-static int compare_placed(const void *a, const void *b)
+static int compare_ring_items(const void *a, const void *b)
 {
-	const struct placed *one = a, *two = b;
+	const struct ring_item *one = a, *two = b;
 
 	return compare_numbers(one->position, two->position);
 }
 
 /* Rings of one place for each value, and the places given behind them. */
-static struct search_link *link_rings(const struct search *s, struct placed *placed, size_t count)
+static struct search_link *link_rings(const struct search_state *s, struct ring_item *ring_item,
+				      size_t count)
 {
 	size_t total = (size_t)s->value_count + s->completed_count + s->pending_count;
 	struct search_link *links = mem_zalloc(total, sizeof(links[0]));
@@ -78,22 +79,22 @@ static struct search_link *link_rings(const struct search *s, struct placed *pla
 	for (uint32_t i = 0; i < s->value_count; i++)
 		links[i] = (struct search_link){ .previous = i, .next = i };
 	if (count > 0)
-		qsort(placed, count, sizeof(placed[0]), compare_placed);
+		qsort(ring_item, count, sizeof(ring_item[0]), compare_ring_items);
 	for (size_t i = 0; i < count; i++) {
-		uint32_t last = links[placed[i].value].previous;
+		uint32_t last = links[ring_item[i].value].previous;
 
-		links[placed[i].place] = (struct search_link){ last, placed[i].value };
-		links[last].next = links[placed[i].value].previous = placed[i].place;
+		links[ring_item[i].link_index] = (struct search_link){ last, ring_item[i].value };
+		links[last].next = links[ring_item[i].value].previous = ring_item[i].link_index;
 	}
 	return links;
 }
 
 /* The rings of needers and makers. */
-static void init_rings(struct search *s)
+static void init_rings(struct search_state *s)
 {
 	uint32_t count = s->completed_count + s->pending_count;
-	struct placed *needers = mem_zalloc(count, sizeof(needers[0]));
-	struct placed *makers = mem_zalloc(count, sizeof(makers[0]));
+	struct ring_item *needers = mem_zalloc(count, sizeof(needers[0]));
+	struct ring_item *makers = mem_zalloc(count, sizeof(makers[0]));
 	size_t needer_count = 0, maker_count = 0;
 
 	s->pending_needs = mem_zalloc(s->value_count, sizeof(s->pending_needs[0]));
@@ -104,10 +105,10 @@ static void init_rings(struct search *s)
 			s->pending_needs[o->needs]++;
 		if (o->needs != SEARCH_NO_VALUE && i < s->completed_count)
 			needers[needer_count++] =
-				(struct placed){ s->value_count + i, o->needs, o->op->returned };
+				(struct ring_item){ s->value_count + i, o->needs, o->op->returned };
 		if (o->makes != SEARCH_NO_VALUE)
 			makers[maker_count++] =
-				(struct placed){ s->value_count + i, o->makes, o->op->invoked };
+				(struct ring_item){ s->value_count + i, o->makes, o->op->invoked };
 	}
 	s->needers = link_rings(s, needers, needer_count);
 	s->makers = link_rings(s, makers, maker_count);
@@ -116,7 +117,7 @@ static void init_rings(struct search *s)
 }
 
 /* Numbers for all values that operations of registers meet, and for the initial one. */
-static void init_values(struct search *s)
+static void init_values(struct search_state *s)
 {
 	const struct history_part *part = &s->slice->part;
 	uint64_t *sorted = mem_zalloc(3 * part->count + 1, sizeof(sorted[0]));
@@ -148,7 +149,7 @@ static void init_values(struct search *s)
 /* --- Operations */
 
 /* Splits the slice's operations into completed and pending ones. */
-static void sort_out(struct search *s)
+static void partition_ops(struct search_state *s)
 {
 	const struct history_slice *slice = s->slice;
 
@@ -199,7 +200,7 @@ static int compare_pending(const void *a, const void *b)
 	return r != 0 ? r : compare_numbers(one->op->invoked, two->op->invoked);
 }
 
-static void classify(struct search *s)
+static void classify(struct search_state *s)
 {
 	s->classes = mem_zalloc(s->pending_count, sizeof(s->classes[0]));
 	s->used_words = ((size_t)s->pending_count + WORD_BITS - 1) / WORD_BITS;
@@ -222,7 +223,7 @@ static int compare_completed(const void *a, const void *b)
 }
 
 /* Numbers the effects of completed operations. */
-static void number_effects(struct search *s)
+static void number_effects(struct search_state *s)
 {
 	struct search_op **sorted = mem_zalloc(s->completed_count, sizeof(sorted[0]));
 
@@ -243,7 +244,7 @@ static int compare_entries(const void *a, const void *b)
 	return compare_numbers((*one)->position, (*two)->position);
 }
 
-static void link_entries(struct search *s)
+static void link_entries(struct search_state *s)
 {
 	size_t count = 2 * (size_t)s->completed_count;
 	struct search_entry **sorted = mem_zalloc(count, sizeof(sorted[0]));
@@ -276,11 +277,11 @@ static void link_entries(struct search *s)
 	mem_free(sorted);
 }
 
-void search_init(struct search *s, const struct history_slice *slice)
+void search_init(struct search_state *s, const struct history_slice *slice)
 {
-	*s = (struct search){ .slice = slice, .state = slice->initial };
+	*s = (struct search_state){ .slice = slice, .state = slice->initial };
 	assert(slice->part.count < HISTORY_NEVER / 4);
-	sort_out(s);
+	partition_ops(s);
 	classify(s);
 	number_effects(s);
 	link_entries(s);
@@ -288,7 +289,7 @@ void search_init(struct search *s, const struct history_slice *slice)
 	s->frames = mem_zalloc((size_t)s->completed_count + s->pending_count, sizeof(s->frames[0]));
 }
 
-void search_release(struct search *s)
+void search_release(struct search_state *s)
 {
 	mem_free(s->frames);
 	mem_free(s->pending_needs);

@@ -17,14 +17,14 @@
 
 #include "base/banned.h"
 
-struct seeking {
+struct window_search {
 	struct history_slice slice;
 	const struct history_limits *limits;
 	struct history_window window;
 };
 
 /* Whether the slice cannot be ordered; a search that was cut short proves nothing. */
-static bool is_broken(struct seeking *s, const struct history_slice *slice)
+static bool is_broken(struct window_search *s, const struct history_slice *slice)
 {
 	struct history_answer answer = history_check(slice, s->limits);
 
@@ -42,7 +42,7 @@ static int compare_positions(const void *a, const void *b)
 }
 
 /* The earliest end, of those just behind a return; up to `reached` there is an order. */
-static void find_end(struct seeking *s, uint32_t reached)
+static void find_end(struct window_search *s, uint32_t reached)
 {
 	const struct history_part *part = &s->slice.part;
 	uint32_t *ends = mem_zalloc(part->count, sizeof(ends[0]));
@@ -77,7 +77,7 @@ static void find_end(struct seeking *s, uint32_t reached)
 }
 
 /* The latest start, of those just behind an event, with a free state. */
-static void find_start(struct seeking *s)
+static void find_start(struct window_search *s)
 {
 	const struct history_part *part = &s->slice.part;
 	uint32_t *starts = mem_zalloc(2 * part->count + 1, sizeof(starts[0]));
@@ -118,7 +118,7 @@ struct history_window history_window_find(const struct history_slice *slice,
 					  const struct history_answer *answer,
 					  const struct history_limits *limits)
 {
-	struct seeking s = {
+	struct window_search s = {
 		.slice = *slice,
 		.limits = limits,
 		.window = { .is_smallest = true },
@@ -132,7 +132,8 @@ struct history_window history_window_find(const struct history_slice *slice,
 	return s.window;
 }
 
-enum history_place history_window_place(const struct history_window *w, const struct history_op *op)
+enum history_relation history_window_relation(const struct history_window *w,
+					      const struct history_op *op)
 {
 	bool is_known = op->returned < w->end;
 

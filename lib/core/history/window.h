@@ -22,7 +22,7 @@ struct history_window {
 };
 
 /* What an operation is to a window. */
-enum history_place {
+enum history_relation {
 	HISTORY_OUTSIDE, /* it had returned, was not yet called, or says nothing about it */
 	HISTORY_EARLIER, /* called before, of unknown outcome: it could take effect in it */
 	HISTORY_WITHIN
@@ -33,7 +33,7 @@ struct history_window history_window_find(const struct history_slice *slice,
 					  const struct history_answer *answer,
 					  const struct history_limits *limits);
 
-enum history_place history_window_place(const struct history_window *w,
-					const struct history_op *op);
+enum history_relation history_window_relation(const struct history_window *w,
+					      const struct history_op *op);
 
 #endif

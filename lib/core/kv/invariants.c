@@ -271,7 +271,7 @@ const char *kv_check_invariants(const struct kv *kv)
 	const char *broken = NULL;
 
 	for (size_t i = 0; broken == NULL && i < sizeof(trees) / sizeof(trees[0]); i++)
-		broken = tree_broken(trees[i]);
+		broken = tree_validate(trees[i]);
 	for (const struct tree_node *n = tree_first(&kv->keys); broken == NULL && n != NULL;
 	     n = tree_next(n))
 		broken = check_key(kv, n, &sums);

@@ -126,8 +126,8 @@ static unsigned find_end(const struct circle_bucket *bucket, uint16_t end)
 }
 
 /* Where the arc of the hash is in its bucket; CIRCLE_BUCKET_ARCS: the 16 bits do not tell. */
-static unsigned find_place(const struct circle *c, const struct circle_bucket *bucket,
-			   uint64_t hash)
+static unsigned find_in_bucket(const struct circle *c, const struct circle_bucket *bucket,
+			       uint64_t hash)
 {
 	uint16_t end = end_bits(c, hash);
 	unsigned i = find_end(bucket, end);
@@ -136,7 +136,7 @@ static unsigned find_place(const struct circle *c, const struct circle_bucket *b
 }
 
 /* The arc of the hash by all its bits, among those of its bucket. */
-static size_t find_by_halves(const struct circle *c, uint64_t hash)
+static size_t find_by_bisection(const struct circle *c, uint64_t hash)
 {
 	const struct circle_bucket *bucket = &c->buckets[hash >> c->shift];
 	size_t low = bucket[0].first, high = bucket[1].first;
@@ -155,9 +155,9 @@ static size_t find_by_halves(const struct circle *c, uint64_t hash)
 size_t circle_search(const struct circle *c, uint64_t hash)
 {
 	const struct circle_bucket *bucket = &c->buckets[hash >> c->shift];
-	unsigned place = find_place(c, bucket, hash);
+	unsigned place = find_in_bucket(c, bucket, hash);
 
-	return place == CIRCLE_BUCKET_ARCS ? find_by_halves(c, hash) : bucket->first + place;
+	return place == CIRCLE_BUCKET_ARCS ? find_by_bisection(c, hash) : bucket->first + place;
 }
 
 void circle_owners(const struct circle *c, const uint64_t *hashes, size_t count, uint32_t *nodes)
@@ -166,11 +166,11 @@ void circle_owners(const struct circle *c, const uint64_t *hashes, size_t count,
 		__builtin_prefetch(&c->buckets[hashes[i] >> c->shift]);
 	for (size_t i = 0; i < count; i++) {
 		const struct circle_bucket *bucket = &c->buckets[hashes[i] >> c->shift];
-		unsigned place = find_place(c, bucket, hashes[i]);
+		unsigned place = find_in_bucket(c, bucket, hashes[i]);
 
 		if (i + AHEAD < count)
 			__builtin_prefetch(&c->buckets[hashes[i + AHEAD] >> c->shift]);
-		nodes[i] = place == CIRCLE_BUCKET_ARCS ? c->owners[find_by_halves(c, hashes[i])]
+		nodes[i] = place == CIRCLE_BUCKET_ARCS ? c->owners[find_by_bisection(c, hashes[i])]
 						       : bucket->owners[place];
 	}
 }

@@ -20,15 +20,16 @@ enum {
 	TEXT_BYTES = 2 * LIMIT_NAME_BYTES + 64
 };
 
-struct server {
+struct graphite_server {
 	struct span host; /* without the brackets of an IPv6 address */
 	uint64_t port;
 	const char *instance; /* NULL: none */
 };
 
-static struct server server_of(const struct ring_node *n)
+static struct graphite_server server_of(const struct ring_node *n)
 {
-	struct server s = { .port = DEFAULT_PORT, .instance = n->has_name ? n->label : NULL };
+	struct graphite_server s = { .port = DEFAULT_PORT,
+				     .instance = n->has_name ? n->label : NULL };
 	struct span rest = span_str(n->address);
 	bool has_brackets = rest.data[0] == '[';
 
@@ -41,8 +42,8 @@ static struct server server_of(const struct ring_node *n)
 }
 
 /* The text that is hashed for a point. With MD5 it is a tuple as Python prints it. */
-static int point_text(const struct ring_spec *spec, const struct server *s, uint32_t number,
-		      char text[static TEXT_BYTES])
+static int point_text(const struct ring_spec *spec, const struct graphite_server *s,
+		      uint32_t number, char text[static TEXT_BYTES])
 {
 	int host = (int)s->host.len;
 
@@ -61,7 +62,7 @@ static int point_text(const struct ring_spec *spec, const struct server *s, uint
 struct point *graphite_add_points(struct point *p, const struct ring_spec *spec, uint32_t node,
 				  uint32_t count)
 {
-	struct server s = server_of(&spec->nodes[node]);
+	struct graphite_server s = server_of(&spec->nodes[node]);
 	char text[TEXT_BYTES];
 
 	for (uint32_t i = 0; i < count; i++) {
@@ -112,7 +113,7 @@ static int compare_instances(const char *a, const char *b, bool is_numeric)
 
 int graphite_compare_nodes(const struct ring_spec *spec, uint32_t one, uint32_t other)
 {
-	struct server a = server_of(&spec->nodes[one]), b = server_of(&spec->nodes[other]);
+	struct graphite_server a = server_of(&spec->nodes[one]), b = server_of(&spec->nodes[other]);
 	bool is_jump = spec->layout == RING_LAYOUT_CARBON_JUMP;
 	int order = is_jump ? 0 : span_compare(a.host, b.host);
 

@@ -358,7 +358,7 @@ static void move_down(struct point *points, size_t count)
  * dalli takes the last point at or below a hash: a node has what lies between its point and the
  * next, so each node goes to the end of its arc.
  */
-static void own_what_follows(struct point *points, size_t count)
+static void shift_to_next_point(struct point *points, size_t count)
 {
 	uint32_t last = points[count - 1].node;
 
@@ -377,7 +377,7 @@ size_t peer_points_finish(const struct ring_spec *spec, struct point *points, si
 	if (spec->layout == RING_LAYOUT_HAPROXY)
 		move_half_way(points, count);
 	if (spec->layout == RING_LAYOUT_DALLI)
-		own_what_follows(points, count);
+		shift_to_next_point(points, count);
 	/* The arcs of both end before a point: hash_ring looks for the first one above a hash. */
 	if (spec->layout == RING_LAYOUT_DALLI || spec->layout == RING_LAYOUT_HASH_RING)
 		move_down(points, count);

@@ -56,8 +56,8 @@ static bool is_new(const struct remainder *r, uint32_t node, const uint32_t *nod
 	return r->takes_keys[node] && !ring_is_among(nodes, found, node);
 }
 
-static void follow(const struct remainder *r, uint32_t node, uint32_t found, uint32_t count,
-		   uint32_t *nodes)
+static void add_following_nodes(const struct remainder *r, uint32_t node, uint32_t found,
+				uint32_t count, uint32_t *nodes)
 {
 	for (uint32_t i = 0; i < r->node_count && found < count; i++) {
 		uint32_t next = (uint32_t)(((uint64_t)node + i) % r->node_count);
@@ -70,7 +70,7 @@ static void follow(const struct remainder *r, uint32_t node, uint32_t found, uin
 
 void remainder_nodes(const struct remainder *r, uint64_t hash, uint32_t count, uint32_t *nodes)
 {
-	follow(r, node_of(r, hash), 0, count, nodes);
+	add_following_nodes(r, node_of(r, hash), 0, count, nodes);
 }
 
 void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t count,
@@ -89,5 +89,5 @@ void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t 
 			nodes[found++] = node;
 	}
 	if (found < count)
-		follow(r, node, found, count, nodes);
+		add_following_nodes(r, node, found, count, nodes);
 }

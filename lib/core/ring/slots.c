@@ -46,7 +46,7 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
 }
 
 /* redis-cli --cluster create: runs whose ends are rounded from a float that grows. */
-static int share_out(struct ring_spec *spec, struct err *err)
+static int distribute_slots(struct ring_spec *spec, struct err *err)
 {
 	float size = (float)RING_SLOTS / (float)spec->node_count, end = 0;
 	uint32_t slot = 0;
@@ -72,7 +72,7 @@ static int share_out(struct ring_spec *spec, struct err *err)
 int ring_slots_settle(struct ring_spec *spec, struct err *err)
 {
 	if (spec->slots == NULL)
-		return share_out(spec, err);
+		return distribute_slots(spec, err);
 	for (uint32_t i = 0; i < RING_SLOTS; i++)
 		if (spec->slots[i] == RING_SLOT_FREE)
 			return err_set(err, -EBADMSG, "slot %u has no owner", i);

@@ -27,7 +27,7 @@ enum {
 const char *const ring_state_names[] = { "up", "drain", "down", "backup", NULL };
 
 /* A reader of one text; the tables are those of the nodes, and find what is there twice. */
-struct reader {
+struct spec_parser {
 	struct ring_spec *spec;
 	struct key_table addresses, labels;
 	struct map settings, tokens;
@@ -36,7 +36,7 @@ struct reader {
 	struct layout_given given;
 };
 
-static int bad(struct reader *r, const char *what, struct span value)
+static int bad(struct spec_parser *r, const char *what, struct span value)
 {
 	return err_set(r->err, -EBADMSG, "%s %.*s", what, (int)(value.len > 200 ? 200 : value.len),
 		       value.data);
@@ -51,7 +51,7 @@ static int index_of(const char *const *names, struct span name)
 	return -1;
 }
 
-static int check_name(struct reader *r, struct span name)
+static int check_name(struct spec_parser *r, struct span name)
 {
 	if (name.len == 0 || name.len > LIMIT_NAME_BYTES)
 		return err_set(r->err, -EBADMSG, "a name must have 1 to %d bytes",
@@ -63,7 +63,7 @@ static int check_name(struct reader *r, struct span name)
 }
 
 /* What a text says of a node; the label is what is hashed. */
-struct facts {
+struct node_attributes {
 	struct span address, label, zone;
 	uint64_t weight, id;
 	int state; /* enum ring_state */
@@ -80,7 +80,7 @@ static struct span label_of(const void *nodes, size_t i)
 }
 
 /* False for a second one. As long as all labels are addresses, nothing needs to be looked up. */
-static bool add_label(struct reader *r, const struct facts *f)
+static bool add_label(struct spec_parser *r, const struct node_attributes *f)
 {
 	const struct ring_node *nodes = r->spec->nodes;
 	struct key_table *t = &r->labels;
@@ -94,7 +94,7 @@ static bool add_label(struct reader *r, const struct facts *f)
 	return key_table_add(t, label_of, nodes, f->label);
 }
 
-static int add_node(struct reader *r, const struct facts *f)
+static int add_node(struct spec_parser *r, const struct node_attributes *f)
 {
 	struct ring_spec *s = r->spec;
 	char *address;
@@ -123,7 +123,7 @@ static int add_node(struct reader *r, const struct facts *f)
 	return 0;
 }
 
-static int read_weight(struct reader *r, struct span text, uint64_t *weight)
+static int read_weight(struct spec_parser *r, struct span text, uint64_t *weight)
 {
 	if (num_parse(text, 0, LIMIT_RING_WEIGHT, weight) < 0)
 		return err_set(r->err, -EBADMSG, "weight %.*s: not a whole number from 0 to %d",
@@ -143,7 +143,8 @@ static bool is_repeated(struct span rest, struct span key)
 }
 
 /* One KEY=VALUE of a node. */
-static int read_fact(struct reader *r, struct facts *f, struct span key, struct span value)
+static int read_attribute(struct spec_parser *r, struct node_attributes *f, struct span key,
+			  struct span value)
 {
 	if (span_equal(key, SPAN_LITERAL("weight")))
 		return read_weight(r, value, &f->weight);
@@ -175,9 +176,9 @@ static int read_fact(struct reader *r, struct facts *f, struct span key, struct 
 	return bad(r, "unknown key", key);
 }
 
-static int read_node(struct reader *r, struct span rest)
+static int read_node(struct spec_parser *r, struct span rest)
 {
-	struct facts f = { .weight = 1 };
+	struct node_attributes f = { .weight = 1 };
 	struct span word, key;
 
 	if (!span_word(&rest, &f.address))
@@ -190,13 +191,13 @@ static int read_node(struct reader *r, struct span rest)
 			return bad(r, "not KEY=VALUE:", word);
 		if (is_repeated(rest, key))
 			return bad(r, "given twice:", key);
-		if (read_fact(r, &f, key, value) < 0)
+		if (read_attribute(r, &f, key, value) < 0)
 			return -EBADMSG;
 	}
 	return add_node(r, &f);
 }
 
-static int read_number(struct reader *r, const char *name, struct span value, uint64_t min,
+static int read_number(struct spec_parser *r, const char *name, struct span value, uint64_t min,
 		       uint64_t max, uint64_t *out)
 {
 	if (num_parse(value, min, max, out) < 0)
@@ -205,7 +206,7 @@ static int read_number(struct reader *r, const char *name, struct span value, ui
 	return 0;
 }
 
-static int read_setting(struct reader *r, struct span key, struct span value)
+static int read_setting(struct spec_parser *r, struct span key, struct span value)
 {
 	struct ring_spec *s = r->spec;
 	uint64_t number = s->vnodes;
@@ -249,7 +250,7 @@ static int read_setting(struct reader *r, struct span key, struct span value)
 	return result;
 }
 
-static int read_file_line(struct reader *r, struct span line)
+static int read_file_line(struct spec_parser *r, struct span line)
 {
 	struct span key, value, more;
 
@@ -273,7 +274,7 @@ static bool ends_in_number(struct span name)
 	return at < name.len && num_parse(span_from(name, at + 1), 0, UINT64_MAX, &number) == 0;
 }
 
-static int read_bare_line(struct reader *r, struct span line)
+static int read_bare_line(struct spec_parser *r, struct span line)
 {
 	struct span address, weight_text, more;
 	uint64_t weight = 1;
@@ -293,13 +294,13 @@ static int read_bare_line(struct reader *r, struct span line)
 		return err_set(r->err, -EBADMSG,
 			       "more than ADDRESS and WEIGHT (a ring file starts "
 			       "with: hashring 1)");
-	return add_node(r,
-			&(struct facts){ .address = address, .label = address, .weight = weight });
+	return add_node(r, &(struct node_attributes){
+				   .address = address, .label = address, .weight = weight });
 }
 
-static struct reader reader_start(struct ring_spec *spec, int layout, struct err *err)
+static struct spec_parser reader_start(struct ring_spec *spec, int layout, struct err *err)
 {
-	struct reader r = { .spec = spec, .err = err };
+	struct spec_parser r = { .spec = spec, .err = err };
 
 	*spec = (struct ring_spec){ .layout = layout < 0 ? RING_LAYOUT_RING
 							 : (enum ring_layout)layout,
@@ -309,7 +310,7 @@ static struct reader reader_start(struct ring_spec *spec, int layout, struct err
 	return r;
 }
 
-static int reader_finish(struct reader *r, int result)
+static int reader_finish(struct spec_parser *r, int result)
 {
 	if (result == 0)
 		result = layout_settle(r->spec, &r->given, r->err);
@@ -344,14 +345,14 @@ static bool is_file_head(struct span line, struct span *version_out)
 
 int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct err *err)
 {
-	struct reader r = reader_start(spec, layout, err);
+	struct spec_parser r = reader_start(spec, layout, err);
 	struct span line, version;
 	bool is_file = false, is_first = true;
 	int result = 0;
 
 	if (utf8_is_utf16(text))
 		result = err_set(err, -EBADMSG, "UTF-16, not UTF-8");
-	text = utf8_without_mark(text);
+	text = utf8_skip_bom(text);
 	while (result == 0 && span_cut(&text, '\n', &line)) {
 		r.line++;
 		line = span_trim(ring_spec_without_comment(line));
@@ -392,7 +393,7 @@ static bool looks_portless(struct span name)
 }
 
 /* NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. */
-static int read_list_item(struct reader *r, struct span item)
+static int read_list_item(struct spec_parser *r, struct span item)
 {
 	size_t colon = item.len;
 	struct span name = item;
@@ -419,7 +420,8 @@ static int read_list_item(struct reader *r, struct span item)
 				       (int)item.len, item.data, LIST_WEIGHT_MAX, (int)item.len,
 				       item.data);
 	}
-	return add_node(r, &(struct facts){ .address = name, .label = name, .weight = weight });
+	return add_node(
+		r, &(struct node_attributes){ .address = name, .label = name, .weight = weight });
 }
 
 /* Whether all weights of a list are ports of web servers, behind names that have no port. */
@@ -441,7 +443,7 @@ static bool has_only_ports(const struct ring_spec *spec)
 
 int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct err *err)
 {
-	struct reader r = reader_start(spec, layout, err);
+	struct spec_parser r = reader_start(spec, layout, err);
 	struct span item;
 	int result = 0;
 

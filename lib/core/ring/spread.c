@@ -14,31 +14,31 @@
 #include "base/banned.h"
 
 /* An item of a circular list; one that is in no list is linked with itself. */
-struct link {
+struct spread_link {
 	uint32_t before, after;
 };
 
 struct lists {
 	const struct spread_zones *zones;
-	struct link *nodes; /* the nodes, and behind them the head of each zone's list */
-	struct link *order; /* the zones, and behind them the head of their list */
+	struct spread_link *nodes; /* the nodes, and behind them the head of each zone's list */
+	struct spread_link *order; /* the zones, and behind them the head of their list */
 	uint32_t *at; /* by zone: the last node that was chosen */
 };
 
-static struct link *make_links(uint32_t count)
+static struct spread_link *make_links(uint32_t count)
 {
-	struct link *links = mem_resize(NULL, count, sizeof(*links));
+	struct spread_link *links = mem_resize(NULL, count, sizeof(*links));
 
 	for (uint32_t i = 0; i < count; i++)
-		links[i] = (struct link){ i, i };
+		links[i] = (struct spread_link){ i, i };
 	return links;
 }
 
-static void move_to_front(struct link *links, uint32_t head, uint32_t item)
+static void move_to_front(struct spread_link *links, uint32_t head, uint32_t item)
 {
 	links[links[item].before].after = links[item].after;
 	links[links[item].after].before = links[item].before;
-	links[item] = (struct link){ .before = head, .after = links[head].after };
+	links[item] = (struct spread_link){ .before = head, .after = links[head].after };
 	links[links[head].after].before = item;
 	links[head].after = item;
 }

@@ -75,7 +75,7 @@ static struct span name_at(const void *lines, size_t place)
 {
 	const struct manifest_edit *l = lines;
 
-	return path_plain(l->items[l->firsts[place]].name);
+	return path_strip_dot(l->items[l->firsts[place]].name);
 }
 
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name)
@@ -139,7 +139,7 @@ static enum verify_action on_record(void *context, struct span record,
 		line->name = NULL; /* no file: it stays, as a comment does */
 		return VERIFY_SKIP;
 	}
-	name = path_plain(line->name);
+	name = path_strip_dot(line->name);
 	l->has_dot_prefix = name.data != line->name;
 	line->first = find_or_add_name(l, name, line->first);
 	if (line->first != l->count - 1) {
@@ -232,14 +232,14 @@ bool manifest_edit_has_entries(const struct manifest_edit *l)
 
 static bool are_missing_below(const struct manifest_edit *l, const char *directory)
 {
-	struct span start = path_plain(directory);
+	struct span start = path_strip_dot(directory);
 	bool has_any = false;
 
 	while (span_ends(start, SPAN_LITERAL("/")))
 		start.len--;
 	for (size_t i = 0; i < l->count; i++) {
 		const struct manifest_edit_line *line = &l->items[i];
-		struct span name = path_plain(line->name == NULL ? "" : line->name);
+		struct span name = path_strip_dot(line->name == NULL ? "" : line->name);
 
 		if (name.len <= start.len || !span_starts(name, start) ||
 		    (name.data[start.len] != '/' && name.data[start.len] != '\\'))

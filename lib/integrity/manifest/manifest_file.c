@@ -94,7 +94,7 @@ int manifest_file_open(const char *path, struct span key, struct err *err)
 	if (fd < 0)
 		return fd;
 	if (is_stdin)
-		log_typed_input();
+		log_if_stdin_is_terminal();
 	fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
 	if (fd < 0 && download_is_url(path))
 		fd = fetch(path, err);

@@ -32,7 +32,7 @@ struct span path_aliases_name(struct path_aliases *s, size_t index, const char *
 	bool has_slash = directory[0] == '\0' || strcmp(directory, "/") == 0;
 
 	if (index == 0)
-		return path_plain(path);
+		return path_strip_dot(path);
 	for (const char *given = s->directories[0]; *given != '\0' && *given == *below; given++)
 		below++;
 	below += strspn(below, "/");

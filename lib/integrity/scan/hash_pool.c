@@ -64,7 +64,7 @@ static void prefetch(struct hash_pool *c)
 {
 	const struct hash_job *job;
 
-	while ((job = thread_pool_ahead(c->pool, LOOK_AHEAD)) != NULL)
+	while ((job = thread_pool_peek_ahead(c->pool, LOOK_AHEAD)) != NULL)
 		hash_source_prefetch(job);
 }
 
@@ -98,7 +98,7 @@ static void work(void *context, void *job, unsigned thread)
 			before = fetched;
 			fetched = hash_source_disk_bytes();
 		}
-		job = hasher_count_queued(h) < HASH_MANY_MAX ? thread_pool_another(c->pool) : NULL;
+		job = hasher_count_queued(h) < HASH_MANY_MAX ? thread_pool_try_next(c->pool) : NULL;
 	}
 	atomic_fetch_add(&c->idle, 1);
 }
@@ -176,7 +176,7 @@ void *hash_pool_job(struct hash_pool *c, struct span path)
 	if (is_stdin && c->has_stdin)
 		thread_pool_drain(c->pool);
 	else if (is_stdin)
-		log_typed_input();
+		log_if_stdin_is_terminal();
 	c->has_stdin |= is_stdin;
 	job = thread_pool_job(c->pool);
 	job->path = path.len < sizeof(job->short_path)

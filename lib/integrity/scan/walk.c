@@ -149,7 +149,7 @@ static void pop_directory(struct walker *w)
 
 static bool matches_pattern(const char *pattern, const char *path, bool is_directory)
 {
-	struct span text = path_plain(pattern);
+	struct span text = path_strip_dot(pattern);
 	bool is_for_directories = span_ends(text, SPAN_LITERAL("/")), does_fit;
 	char *plain;
 
@@ -159,7 +159,7 @@ static bool matches_pattern(const char *pattern, const char *path, bool is_direc
 	plain = mem_copy(text.data, text.len);
 	does_fit = strchr(plain, '/') == NULL
 			   ? fnmatch(plain, path_name(path), 0) == 0
-			   : fnmatch(plain, path_plain(path).data, FNM_PATHNAME) == 0;
+			   : fnmatch(plain, path_strip_dot(path).data, FNM_PATHNAME) == 0;
 	mem_free(plain);
 	return does_fit;
 }

@@ -84,6 +84,6 @@ void event_queue_free(struct event_queue *q)
 	if (q == NULL)
 		return;
 	event_queue_flush(q);
-	loop_forget_hook(q->loop, flush_before_sleep, q);
+	loop_remove_hook(q->loop, flush_before_sleep, q);
 	mem_free(q);
 }

@@ -350,7 +350,7 @@ static int open_file(struct event_log *l, struct err *err)
 		/* Otherwise a disk that is not mounted would go unnoticed. */
 		log_warning("--state %s: is empty: nothing is known from before",
 			    l->config.directory);
-		unlink_check_warn(path);
+		unlink_check_warn_temporary(path);
 	}
 	mem_free(path);
 	return r;

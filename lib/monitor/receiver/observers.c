@@ -441,7 +441,7 @@ void observers_stop(struct observers *o)
 		loop_poll_free(o->all[i].poll);
 		(void)fd_close(o->all[i].fd); /* nobody reads any more */
 	}
-	loop_forget_hook(o->config.loop, flush, o);
+	loop_remove_hook(o->config.loop, flush, o);
 	loop_timer_free(o->timer);
 	buf_release(&o->question);
 }

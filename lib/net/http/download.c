@@ -100,7 +100,7 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 }
 
 /* For libcurl every status below 400 is a success: also a part of a file, or a list of files. */
-static bool is_the_file(struct download *d)
+static bool is_file_status(struct download *d)
 {
 	long status = 0;
 
@@ -118,7 +118,7 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 	struct span piece = span_of(data, size * count);
 	char limit[NUM_TEXT_BYTES];
 
-	if (!is_the_file(d))
+	if (!is_file_status(d))
 		return 0;
 	if (piece.len > d->size_max - d->size)
 		d->error = err_set(&d->err, -EFBIG, "larger than %s",
@@ -131,7 +131,7 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 }
 
 /* One request, from where the last one ended. */
-static CURLcode ask(struct download *d)
+static CURLcode request_remainder(struct download *d)
 {
 	bool is_secure = strncasecmp(d->url, "https:", 6) == 0;
 	struct curl_slist *headers = NULL;
@@ -180,7 +180,7 @@ static void set_options(struct download *d)
 }
 
 /* Whether another attempt may get further. */
-static bool is_passing(const struct download *d, CURLcode code)
+static bool is_transient(const struct download *d, CURLcode code)
 {
 	static const CURLcode broken[] = { CURLE_COULDNT_CONNECT,    CURLE_PARTIAL_FILE,
 					   CURLE_OPERATION_TIMEDOUT, CURLE_GOT_NOTHING,
@@ -197,7 +197,7 @@ static bool is_passing(const struct download *d, CURLcode code)
 	       (status == 429 || status == 502 || status == 503 || status == 504);
 }
 
-static void judge(struct download *d, CURLcode code)
+static void check_result(struct download *d, CURLcode code)
 {
 	long status = 0;
 
@@ -228,14 +228,14 @@ static void *run(void *arg)
 
 		if (vain > 0)
 			clock_pause((uint64_t)PAUSE_MS << (vain - 1));
-		code = ask(d);
+		code = request_remainder(d);
 		vain = d->size > before ? 1 : vain + 1;
 	} while (code != CURLE_OK && d->error == 0 && !d->is_left && vain < ATTEMPTS &&
-		 is_passing(d, code));
+		 is_transient(d, code));
 	if (code != CURLE_OK && d->error == 0 && !d->is_left)
-		judge(d, code);
+		check_result(d, code);
 	if (code == CURLE_OK)
-		(void)is_the_file(d); /* it may have had no bytes; the error says it */
+		(void)is_file_status(d); /* it may have had no bytes; the error says it */
 	(void)fd_close(d->ends[1]); /* a pipe */
 	return NULL;
 }

@@ -71,7 +71,7 @@ static void start_pace(struct http_connection *c)
 }
 
 /* Bytes buy time, at most as much as there was at first. */
-static void keep_pace(struct http_connection *c, uint64_t bytes)
+static void extend_deadline(struct http_connection *c, uint64_t bytes)
 {
 	uint64_t last_ms = loop_now_ms(c->owner->loop) + c->owner->stall_ms;
 
@@ -87,7 +87,7 @@ static void start_stream_pace(struct http_connection *c)
 	c->acked_bytes = c->written_bytes - socket_unacked_bytes(c->fd);
 }
 
-bool http_connection_is_held_up(const struct http_connection *c)
+bool http_connection_is_stalled(const struct http_connection *c)
 {
 	return c->out.size > 0 || (c->state == HTTP_READING && c->in.size > 0);
 }
@@ -98,7 +98,7 @@ bool http_connection_is_slow(struct http_connection *c)
 	uint64_t taken =
 		c->out.size == 0 ? c->acked_bytes : c->written_bytes - socket_unacked_bytes(c->fd);
 
-	keep_pace(c, taken - c->acked_bytes);
+	extend_deadline(c, taken - c->acked_bytes);
 	c->acked_bytes = taken;
 	return loop_now_ms(c->owner->loop) > c->due_ms;
 }
@@ -203,7 +203,7 @@ static void flush(struct http_connection *c)
 	c->written_bytes += (uint64_t)n;
 	c->out_sent += (size_t)n;
 	if (c->out_sent < c->out.size) {
-		mem_forget(next.iov_base, (size_t)n);
+		mem_discard_pages(next.iov_base, (size_t)n);
 		http_connection_hold(c);
 		return;
 	}
@@ -252,7 +252,7 @@ static void refuse(struct http_connection *c)
 	c->owner->on_request(c, SPAN_LITERAL(""));
 }
 
-static void hand_over(struct http_connection *c, const char *data)
+static void dispatch_request(struct http_connection *c, const char *data)
 {
 	const struct http_parse *p = &c->parse;
 
@@ -276,7 +276,7 @@ static void hand_over(struct http_connection *c, const char *data)
 	c->owner->on_request(c, http_parse_span(data, p->origin));
 }
 
-static void say_continue(struct http_connection *c)
+static void send_continue(struct http_connection *c)
 {
 	static const char line[] = "HTTP/1.1 100 Continue\r\n\r\n";
 	struct iovec part = { (char *)(uintptr_t)line, sizeof(line) - 1 };
@@ -300,11 +300,11 @@ static size_t parse_requests(struct http_connection *c, char *data, size_t *size
 		if (result == HTTP_PARSE_BAD)
 			refuse(c);
 		else if (result == HTTP_PARSE_MORE && c->parse.wants_continue)
-			say_continue(c);
+			send_continue(c);
 		if (result != HTTP_PARSE_DONE)
 			break;
 		left = c->parse.used;
-		hand_over(c, data + used);
+		dispatch_request(c, data + used);
 		used += left;
 		http_parse_start(&c->parse);
 	}
@@ -372,7 +372,7 @@ static void read_more(struct http_connection *c)
 	if (c->state == HTTP_LINGERING)
 		return;
 	if (c->state == HTTP_READING && c->out.size == 0)
-		keep_pace(c, (uint64_t)n);
+		extend_deadline(c, (uint64_t)n);
 	if (is_fresh) {
 		parse_fresh(c, room, (size_t)n);
 		return;

@@ -86,7 +86,7 @@ void http_connection_release(struct http_connection *c);
  * Whether bytes wait for the client, or for the rest of a request; and whether the client has been
  * too slow with that: it has the time of a stall, and gains some with each byte.
  */
-bool http_connection_is_held_up(const struct http_connection *c);
+bool http_connection_is_stalled(const struct http_connection *c);
 bool http_connection_is_slow(struct http_connection *c);
 
 /* Tells the server how much memory there is for the client. */

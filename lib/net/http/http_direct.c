@@ -65,7 +65,7 @@ static void free_wire(struct http_direct *d, struct http_wire *w)
 	mem_free(w);
 }
 
-static void keep(struct http_direct *d, struct http_wire *w)
+static void keep_alive(struct http_direct *d, struct http_wire *w)
 {
 	move(w, &d->kept);
 	d->kept_count++;
@@ -172,7 +172,7 @@ void http_direct_event(struct http_direct *d, struct http_exchange *x, uint32_t 
 		move(w, &d->over);
 }
 
-static void end_late(struct http_direct *d, uint64_t now_ms)
+static void expire_overdue(struct http_direct *d, uint64_t now_ms)
 {
 	struct http_exchange *next;
 
@@ -209,7 +209,7 @@ static void report_done(struct http_direct *d, struct http_wire *w)
 	answer.reason = is_answered ? NULL : http_wire_reason(w, &err);
 	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
 	if (is_answered && w->response.is_kept && !call.is_isolated && d->kept_count < KEPT_MAX)
-		keep(d, w);
+		keep_alive(d, w);
 	else
 		free_wire(d, w);
 	call.on_done(call.arg, &answer);
@@ -221,7 +221,7 @@ void http_direct_report(struct http_direct *d)
 	struct http_exchange *over;
 
 	if (d->due_ms != UINT64_MAX && d->due_ms <= clock_now_ms())
-		end_late(d, clock_now_ms());
+		expire_overdue(d, clock_now_ms());
 	/* What ends from now on is for the next turn, or this one might have no end. */
 	over = d->over;
 	d->over = NULL;

@@ -63,7 +63,7 @@ void http_loop_free(struct http_loop *l)
 {
 	if (l == NULL)
 		return;
-	loop_forget_hook(l->loop, set_timer, l);
+	loop_remove_hook(l->loop, set_timer, l);
 	loop_timer_free(l->timer);
 	loop_poll_free(l->poll);
 	http_client_free(l->client);

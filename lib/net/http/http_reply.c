@@ -204,9 +204,9 @@ const struct address *http_peer_address(const struct http_request *request)
 	return request->connection->from.size == 0 ? NULL : &request->connection->from;
 }
 
-bool http_is_from_here(const struct http_request *request)
+bool http_is_local_peer(const struct http_request *request)
 {
-	return socket_is_from_here(request->connection->fd);
+	return socket_is_local_peer(request->connection->fd);
 }
 
 bool http_own_address(const struct http_request *request, struct address *out)

@@ -222,7 +222,7 @@ static bool is_overdue(struct http_connection *c, uint64_t now_ms)
 	const struct http_server_config *config = &server_of(c)->config;
 	uint64_t still_ms = now_ms - c->since_ms;
 
-	if (http_connection_is_held_up(c))
+	if (http_connection_is_stalled(c))
 		return http_connection_is_slow(c);
 	if (c->state == HTTP_LINGERING)
 		return still_ms > config->stall_ms;
@@ -246,7 +246,7 @@ static void on_sweep(void *arg)
 /* --- Listening */
 
 /* One connection too many: it is told, and gone. */
-static void turn_away(int fd)
+static void reject_connection(int fd)
 {
 	static const char text[] = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
 				   "Content-Length: 0\r\n\r\n";
@@ -339,7 +339,7 @@ void http_server_adopt(struct http_server *s, int fd, const struct address *from
 	if (from != NULL)
 		c->from = *from;
 	if (!make_room(s, c) || !http_connection_open(c, fd)) {
-		turn_away(fd);
+		reject_connection(fd);
 		http_budget_leave(&s->budget, c->source);
 		forget_peer(s, peer);
 		mem_free(c);

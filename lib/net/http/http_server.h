@@ -124,7 +124,7 @@ void *http_peer_of(const struct http_request *request);
 const struct address *http_peer_address(const struct http_request *request);
 
 /* Whether it came from this host; asks the system. */
-bool http_is_from_here(const struct http_request *request);
+bool http_is_local_peer(const struct http_request *request);
 
 /* Where its client has found this host; false if that is gone. */
 bool http_own_address(const struct http_request *request, struct address *out);

@@ -86,7 +86,7 @@ void http_wire_start(struct http_wire *w)
 /* --- The way back. */
 
 /* The connection has ended, and the answer has not. */
-static void lose(struct http_wire *w, int error)
+static void on_disconnect(struct http_wire *w, int error)
 {
 	if (!w->is_used || w->is_heard || (w->sent > 0 && !w->x.call.is_repeatable)) {
 		fail(w, error);
@@ -127,7 +127,7 @@ static void read_answer(struct http_wire *w)
 		/* Who says more than was asked, or too early, is not asked again. */
 		w->response.is_kept = w->response.is_kept && rest.len == 0 && w->sent == size_of(w);
 	} else if (n <= 0) {
-		lose(w, (int)n);
+		on_disconnect(w, (int)n);
 	} else if (result == HTTP_PARSE_BAD) {
 		if (w->reason == NULL)
 			w->reason = "what answers there speaks no HTTP";

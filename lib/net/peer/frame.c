@@ -17,21 +17,21 @@ enum {
 	MAGIC = 0x68667078 /* "hfpx" */
 };
 
-static size_t check_size(const struct frame_seal *seal)
+static size_t check_size(const struct frame_auth *auth)
 {
-	return seal->hmac == NULL ? CRC_BYTES : MAC_BYTES;
+	return auth->hmac == NULL ? CRC_BYTES : MAC_BYTES;
 }
 
 /* The check of a frame, whose head is the first part. */
-static void compute_check(struct frame_seal *seal, struct span head, const struct span *parts,
+static void compute_check(struct frame_auth *auth, struct span head, const struct span *parts,
 			  size_t count, uint8_t check[static HMAC_BYTES])
 {
 	uint8_t number[8];
 	struct wire_writer w = wire_writer(number, sizeof(number));
 	uint32_t sum;
 
-	wire_put_u64(&w, seal->number++);
-	if (seal->hmac == NULL) {
+	wire_put_u64(&w, auth->number++);
+	if (auth->hmac == NULL) {
 		sum = crc32c(crc32c(0, span_of(number, sizeof(number))), head);
 		for (size_t i = 0; i < count; i++)
 			sum = crc32c(sum, parts[i]);
@@ -39,14 +39,14 @@ static void compute_check(struct frame_seal *seal, struct span head, const struc
 		wire_put_u32(&w, sum);
 		return;
 	}
-	hmac_add(seal->hmac, span_of(number, sizeof(number)));
-	hmac_add(seal->hmac, head);
+	hmac_add(auth->hmac, span_of(number, sizeof(number)));
+	hmac_add(auth->hmac, head);
 	for (size_t i = 0; i < count; i++)
-		hmac_add(seal->hmac, parts[i]);
-	hmac_end(seal->hmac, check);
+		hmac_add(auth->hmac, parts[i]);
+	hmac_end(auth->hmac, check);
 }
 
-void frame_write(struct frame_seal *seal, struct buf *out, uint8_t type, const struct span *parts,
+void frame_write(struct frame_auth *auth, struct buf *out, uint8_t type, const struct span *parts,
 		 size_t count)
 {
 	uint8_t head[HEAD_BYTES], check[HMAC_BYTES];
@@ -58,14 +58,14 @@ void frame_write(struct frame_seal *seal, struct buf *out, uint8_t type, const s
 	assert(size <= LIMIT_FRAME_BYTES);
 	wire_put_u32(&w, (uint32_t)size);
 	wire_put_u8(&w, type);
-	compute_check(seal, span_of(head, sizeof(head)), parts, count, check);
+	compute_check(auth, span_of(head, sizeof(head)), parts, count, check);
 	buf_add(out, span_of(head, sizeof(head)));
 	for (size_t i = 0; i < count; i++)
 		buf_add(out, parts[i]);
-	buf_add(out, span_of(check, check_size(seal)));
+	buf_add(out, span_of(check, check_size(auth)));
 }
 
-enum frame_result frame_read(struct frame_seal *seal, struct span bytes, struct frame *out)
+enum frame_result frame_read(struct frame_auth *auth, struct span bytes, struct frame *out)
 {
 	struct wire w = wire_reader(bytes);
 	uint32_t size = wire_u32(&w);
@@ -77,16 +77,16 @@ enum frame_result frame_read(struct frame_seal *seal, struct span bytes, struct 
 	if (size > LIMIT_FRAME_BYTES)
 		return FRAME_BAD;
 	payload = wire_raw(&w, size);
-	found = wire_raw(&w, check_size(seal));
+	found = wire_raw(&w, check_size(auth));
 	if (wire_error(&w) < 0)
 		return FRAME_MORE;
-	compute_check(seal, span_of(bytes.data, HEAD_BYTES), &payload, 1, check);
+	compute_check(auth, span_of(bytes.data, HEAD_BYTES), &payload, 1, check);
 	if (!hmac_equal(check, (const uint8_t *)found.data, found.len))
 		return FRAME_BAD;
 	*out = (struct frame){ .type = type,
 			       .payload = payload,
-			       .size = HEAD_BYTES + size + check_size(seal) };
-	return FRAME_WHOLE;
+			       .size = HEAD_BYTES + size + check_size(auth) };
+	return FRAME_COMPLETE;
 }
 
 size_t frame_hello_encode(const struct frame_hello *hello, uint8_t bytes[FRAME_HELLO_BYTES_MAX])
@@ -138,8 +138,8 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
 	return 0;
 }
 
-void frame_seal_key(struct frame_seal *seal, struct span shared_key, struct span dialer_hello,
-		    struct span other_hello, bool is_dialer)
+void frame_auth_derive_key(struct frame_auth *auth, struct span shared_key,
+			   struct span dialer_hello, struct span other_hello, bool is_dialer)
 {
 	uint8_t key[HMAC_BYTES];
 	struct hmac *h = hmac_new(shared_key);
@@ -149,12 +149,12 @@ void frame_seal_key(struct frame_seal *seal, struct span shared_key, struct span
 	hmac_add(h, is_dialer ? SPAN_LITERAL("dialer") : SPAN_LITERAL("other"));
 	hmac_end(h, key);
 	hmac_free(h);
-	frame_seal_release(seal);
-	seal->hmac = hmac_new(span_of(key, sizeof(key)));
+	frame_auth_release(auth);
+	auth->hmac = hmac_new(span_of(key, sizeof(key)));
 }
 
-void frame_seal_release(struct frame_seal *seal)
+void frame_auth_release(struct frame_auth *auth)
 {
-	hmac_free(seal->hmac);
-	*seal = (struct frame_seal){ .hmac = NULL };
+	hmac_free(auth->hmac);
+	*auth = (struct frame_auth){ .hmac = NULL };
 }

@@ -4,7 +4,7 @@
  * left out, repeated or put in another order; without one it is a CRC-32C against accidents.
  *
  *	frame_write(&to, &out, type, parts, count);
- *	while ((result = frame_read(&from, bytes, &frame)) == FRAME_WHOLE) {
+ *	while ((result = frame_read(&from, bytes, &frame)) == FRAME_COMPLETE) {
  *		use(frame.type, frame.payload);
  *		bytes = span_from(bytes, frame.size);
  *	}
@@ -38,7 +38,7 @@ enum {
 };
 
 /* One direction of a session. Zeroed: no key, first frame. */
-struct frame_seal {
+struct frame_auth {
 	struct hmac *hmac; /* NULL: no key */
 	uint64_t number; /* of the next frame */
 };
@@ -51,15 +51,15 @@ struct frame {
 
 enum frame_result {
 	FRAME_MORE, /* the frame is not whole yet */
-	FRAME_WHOLE,
+	FRAME_COMPLETE,
 	FRAME_BAD, /* nothing behind it can be trusted */
 };
 
 /* Appends a frame; the buffer tells where it has no room. */
-void frame_write(struct frame_seal *seal, struct buf *out, uint8_t type, const struct span *parts,
+void frame_write(struct frame_auth *auth, struct buf *out, uint8_t type, const struct span *parts,
 		 size_t count);
 
-enum frame_result frame_read(struct frame_seal *seal, struct span bytes, struct frame *out);
+enum frame_result frame_read(struct frame_auth *auth, struct span bytes, struct frame *out);
 
 struct frame_hello {
 	uint16_t version;
@@ -81,8 +81,8 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
  * The key of one direction: of what the dialing side sends where is_dialer. Hellos are given as
  * their bytes. Frees what the seal had.
  */
-void frame_seal_key(struct frame_seal *seal, struct span shared_key, struct span dialer_hello,
-		    struct span other_hello, bool is_dialer);
-void frame_seal_release(struct frame_seal *seal);
+void frame_auth_derive_key(struct frame_auth *auth, struct span shared_key,
+			   struct span dialer_hello, struct span other_hello, bool is_dialer);
+void frame_auth_release(struct frame_auth *auth);
 
 #endif

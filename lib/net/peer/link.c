@@ -27,7 +27,7 @@ enum {
 	ASK_BYTES_MAX = 16 << 10 /* what waits in front of the question would be measured too */
 };
 
-void link_broke(struct link *l, const char *why)
+void link_fail(struct link *l, const char *why)
 {
 	if (l->is_broken)
 		return;
@@ -44,7 +44,7 @@ static void watch(struct link *l)
 	loop_poll_set(l->poll, LOOP_READABLE | (waits_to_write ? LOOP_WRITABLE : 0));
 }
 
-static void empty(struct buf *b)
+static void clear_buffer(struct buf *b)
 {
 	if (b->cap > KEPT_BYTES_MAX)
 		buf_release(b);
@@ -58,10 +58,10 @@ void link_send(struct link *l, uint8_t type, const struct span *parts, size_t co
 {
 	if (l->is_broken || l->state == LINK_CLOSED)
 		return;
-	frame_write(&l->out_seal, &l->out, type, parts, count);
+	frame_write(&l->out_auth, &l->out, type, parts, count);
 	l->last_sent_ms = loop_now_ms(l->owner->config->loop);
 	if (buf_error(&l->out) < 0)
-		link_broke(l, "too much waits for this member: the session ends");
+		link_fail(l, "too much waits for this member: the session ends");
 }
 
 void link_flush(struct link *l)
@@ -74,12 +74,12 @@ void link_flush(struct link *l)
 	rest = (struct iovec){ l->out.data + l->out_sent, l->out.size - l->out_sent };
 	n = socket_write(l->fd, &rest, 1);
 	if (n < 0 && n != -EAGAIN) {
-		link_broke(l, NULL);
+		link_fail(l, NULL);
 		return;
 	}
 	l->out_sent += n < 0 ? 0 : (size_t)n;
 	if (l->out_sent == l->out.size) {
-		empty(&l->out);
+		clear_buffer(&l->out);
 		l->out_sent = 0;
 		return;
 	}
@@ -124,8 +124,8 @@ static void make_keys(struct link *l, struct span their_hello)
 
 	if (key.len == 0)
 		return;
-	frame_seal_key(&l->out_seal, key, dialer, other, l->is_dialer);
-	frame_seal_key(&l->in_seal, key, dialer, other, !l->is_dialer);
+	frame_auth_derive_key(&l->out_auth, key, dialer, other, l->is_dialer);
+	frame_auth_derive_key(&l->in_auth, key, dialer, other, !l->is_dialer);
 }
 
 static void on_hello(struct link *l, const struct frame *frame)
@@ -134,20 +134,20 @@ static void on_hello(struct link *l, const struct frame *frame)
 	const char *why;
 
 	if (frame->type != FRAME_HELLO || frame_hello_decode(&hello, frame->payload) < 0) {
-		link_broke(l, "is no member of a cluster, or speaks an unknown version");
+		link_fail(l, "is no member of a cluster, or speaks an unknown version");
 		return;
 	}
-	why = l->owner->judge(l, &hello);
+	why = l->owner->validate_hello(l, &hello);
 	if (why != NULL) {
-		link_broke(l, why);
+		link_fail(l, why);
 		return;
 	}
 	make_keys(l, frame->payload);
-	l->state = LINK_PROVING;
+	l->state = LINK_AUTHENTICATING;
 	link_send(l, FRAME_READY, NULL, 0);
 }
 
-bool link_is_proven(const struct link *l)
+bool link_is_authenticated(const struct link *l)
 {
 	return l->owner->config->key.len > 0 || l->is_dialer;
 }
@@ -230,8 +230,8 @@ static void on_session_frame(struct link *l, const struct frame *frame)
 	if (frame->type == FRAME_MOVING)
 		report_moving(l);
 	if (frame->type == FRAME_LOST) {
-		link_broke(l, NULL);
-		l->is_doubted = !link_is_proven(l);
+		link_fail(l, NULL);
+		l->is_doubted = !link_is_authenticated(l);
 		if (config->on_lost != NULL && !l->is_doubted)
 			config->on_lost(config->arg, l->peer);
 	}
@@ -252,9 +252,9 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 	case LINK_GREETING:
 		on_hello(l, frame);
 		break;
-	case LINK_PROVING:
+	case LINK_AUTHENTICATING:
 		if (frame->type != FRAME_READY) {
-			link_broke(l, "did not say that it is ready");
+			link_fail(l, "did not say that it is ready");
 			break;
 		}
 		if (!is_same_member(l))
@@ -280,22 +280,23 @@ static void read_frames(struct link *l)
 	enum frame_result result = FRAME_MORE;
 
 	while (!l->is_broken && l->state != LINK_CLOSED &&
-	       (result = frame_read(&l->in_seal, rest, &frame)) == FRAME_WHOLE) {
+	       (result = frame_read(&l->in_auth, rest, &frame)) == FRAME_COMPLETE) {
 		dispatch_frame(l, &frame);
 		rest = span_from(rest, frame.size);
 	}
 	if (l->is_broken || l->state == LINK_CLOSED)
 		return;
 	if (result == FRAME_BAD) {
-		link_broke(l, l->state == LINK_PROVING ? "has another key" : "sent a broken frame");
+		link_fail(l, l->state == LINK_AUTHENTICATING ? "has another key"
+							     : "sent a broken frame");
 		return;
 	}
 	if (rest.len == 0) {
-		empty(&l->in);
+		clear_buffer(&l->in);
 		return;
 	}
 	if (l->state < LINK_UP && rest.len > UNPROVEN_BYTES_MAX) {
-		link_broke(l, "says too much before it has said who it is");
+		link_fail(l, "says too much before it has said who it is");
 		return;
 	}
 	memmove(l->in.data, rest.data, rest.len);
@@ -313,7 +314,7 @@ static void read_more(struct link *l)
 	if (n == -EAGAIN)
 		return;
 	if (n <= 0) {
-		link_broke(l, NULL);
+		link_fail(l, NULL);
 		return;
 	}
 	l->heard_ms = loop_now_ms(l->owner->config->loop);
@@ -336,7 +337,7 @@ static void on_event(void *arg, unsigned events)
 	if (l->state == LINK_CONNECTING) {
 		l->error = socket_error(l->fd);
 		if (l->error < 0) {
-			link_broke(l, NULL);
+			link_fail(l, NULL);
 			return;
 		}
 		send_hello(l);
@@ -354,7 +355,7 @@ static void on_event(void *arg, unsigned events)
 
 /* --- Time */
 
-static void ask(struct link *l, uint64_t now_ms)
+static void send_ping(struct link *l, uint64_t now_ms)
 {
 	uint8_t bytes[sizeof(uint64_t)];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
@@ -372,14 +373,14 @@ void link_tick(struct link *l, uint64_t now_ms)
 	/* Who speaks slowly has no more time than who says nothing. */
 	if (l->state != LINK_UP && now_ms - l->begun_ms > silence_ms / 2) {
 		l->error = -ETIMEDOUT;
-		link_broke(l, l->is_dialer || l->state > LINK_UP
-				      ? NULL
-				      : "did not prove in time who it is");
+		link_fail(l, l->is_dialer || l->state > LINK_UP
+				     ? NULL
+				     : "did not prove in time who it is");
 		return;
 	}
 	if (now_ms - l->heard_ms > silence_ms) {
 		l->error = -ETIMEDOUT;
-		link_broke(l, l->state == LINK_UP ? "has said nothing for some seconds" : NULL);
+		link_fail(l, l->state == LINK_UP ? "has said nothing for some seconds" : NULL);
 		return;
 	}
 	if (l->state != LINK_UP)
@@ -387,7 +388,7 @@ void link_tick(struct link *l, uint64_t now_ms)
 	if (l->asked_ms == 0 && now_ms >= l->next_ask_ms &&
 	    l->out.size - l->out_sent + socket_unsent_bytes(l->fd) <= ASK_BYTES_MAX) {
 		l->next_ask_ms = now_ms + ASK_MS;
-		ask(l, now_ms);
+		send_ping(l, now_ms);
 	} else if (now_ms - l->last_sent_ms > silence_ms / 5) {
 		link_send(l, FRAME_PING, NULL, 0);
 	}
@@ -429,8 +430,8 @@ void link_close(struct link *l)
 void link_free(struct link *l)
 {
 	link_close(l);
-	frame_seal_release(&l->in_seal);
-	frame_seal_release(&l->out_seal);
+	frame_auth_release(&l->in_auth);
+	frame_auth_release(&l->out_auth);
 	buf_release(&l->in);
 	buf_release(&l->out);
 	mem_free(l);

@@ -14,7 +14,7 @@ struct link;
 enum link_state {
 	LINK_CONNECTING, /* this side asked for the connection */
 	LINK_GREETING, /* our hello is sent */
-	LINK_PROVING, /* both hellos are known, the key of the other side is not proven */
+	LINK_AUTHENTICATING, /* both hellos are known, the key of the other side is not proven */
 	LINK_UP,
 	LINK_REFUSED, /* the other side was told why, and ends it; nothing that it says counts */
 	LINK_CLOSED,
@@ -25,7 +25,7 @@ struct link_owner {
 	const struct peer_config *config;
 	struct peer_net *net;
 	/* A hello that was understood: why this link may not be, or NULL; l->peer is set. */
-	const char *(*judge)(struct link *l, const struct frame_hello *hello);
+	const char *(*validate_hello)(struct link *l, const struct frame_hello *hello);
 	void (*on_up)(struct link *l);
 	void (*on_trouble)(struct peer_net *net, uint64_t peer, const char *what); /* for people */
 	void (*on_broken)(struct peer_net *net); /* a link is to be closed soon */
@@ -53,7 +53,7 @@ struct link {
 	uint64_t asked_ms; /* when the latest FRAME_PING went that waits for its answer; 0: none */
 	uint64_t next_ask_ms;
 	struct round_trip trip;
-	struct frame_seal in_seal, out_seal;
+	struct frame_auth in_auth, out_auth;
 	uint8_t hello[FRAME_HELLO_BYTES_MAX]; /* ours */
 	size_t hello_size;
 	struct buf in, out;
@@ -62,10 +62,10 @@ struct link {
 };
 
 /* Whether the other side is who it says: by the key, or as who answers at the member's address. */
-bool link_is_proven(const struct link *l);
+bool link_is_authenticated(const struct link *l);
 
 /* To be closed soon; `why` is for people, NULL where it is nothing special. */
-void link_broke(struct link *l, const char *why);
+void link_fail(struct link *l, const char *why);
 
 /* The descriptor is the link's from here on; peer is 0 where the other side connected. */
 struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uint64_t session);

@@ -35,8 +35,8 @@ enum {
 	UNLISTED_MAX = 16 /* links of members that are not known here */
 };
 
-struct peer {
-	struct peer *next;
+struct remote_member {
+	struct remote_member *next;
 	uint64_t id;
 	char *address; /* NULL: it is not listed, and forgotten with its link */
 	struct link *link; /* up; NULL: none */
@@ -51,7 +51,7 @@ struct peer_net {
 	struct peer_config config;
 	struct link_owner owner; /* of the links */
 	char *protocol, *key;
-	struct peer *peers;
+	struct remote_member *peers;
 	struct link *links; /* all, strangers too */
 	struct loop_timer *tick, *later;
 	struct listener *listener;
@@ -62,18 +62,18 @@ struct peer_net {
 	bool is_over; /* freed, but for the names that are being resolved */
 };
 
-static struct peer *find(const struct peer_net *net, uint64_t id)
+static struct remote_member *find(const struct peer_net *net, uint64_t id)
 {
-	struct peer *p = net->peers;
+	struct remote_member *p = net->peers;
 
 	while (p != NULL && p->id != id)
 		p = p->next;
 	return p;
 }
 
-static void trouble(struct peer_net *net, uint64_t id, const char *what)
+static void report_warning(struct peer_net *net, uint64_t id, const char *what)
 {
-	struct peer *p = find(net, id);
+	struct remote_member *p = find(net, id);
 	uint64_t now_ms = loop_now_ms(net->config.loop);
 
 	if (net->config.on_trouble == NULL || (p != NULL && p->is_troubled))
@@ -99,24 +99,24 @@ static bool has_room_for_unlisted(const struct peer_net *net)
 {
 	size_t unlisted = 0;
 
-	for (const struct peer *p = net->peers; p != NULL; p = p->next)
+	for (const struct remote_member *p = net->peers; p != NULL; p = p->next)
 		unlisted += p->address == NULL;
 	return unlisted < UNLISTED_MAX;
 }
 
-static struct peer *add_peer(struct peer_net *net, uint64_t id)
+static struct remote_member *add_peer(struct peer_net *net, uint64_t id)
 {
-	struct peer *p = mem_zalloc(1, sizeof(*p));
+	struct remote_member *p = mem_zalloc(1, sizeof(*p));
 
-	*p = (struct peer){ .next = net->peers,
-			    .id = id,
-			    .backoff_ms = RETRY_FIRST_MS,
-			    .unlinked_ms = loop_now_ms(net->config.loop) };
+	*p = (struct remote_member){ .next = net->peers,
+				     .id = id,
+				     .backoff_ms = RETRY_FIRST_MS,
+				     .unlinked_ms = loop_now_ms(net->config.loop) };
 	net->peers = p;
 	return p;
 }
 
-static const char *judge(struct link *l, const struct frame_hello *hello)
+static const char *validate_hello(struct link *l, const struct frame_hello *hello)
 {
 	const struct peer_config *config = &l->owner->net->config;
 
@@ -151,12 +151,12 @@ static void on_up(struct link *l)
 {
 	struct peer_net *net = l->owner->net;
 	uint64_t id = l->peer;
-	struct peer *p = find(net, id);
+	struct remote_member *p = find(net, id);
 	struct link *old = p == NULL ? NULL : p->link;
 
 	if (p == NULL && (l->is_dialer || !has_room_for_unlisted(net))) {
 		/* Who was dialled was removed meanwhile. */
-		link_broke(l, l->is_dialer ? NULL : "is no member here, like too many others");
+		link_fail(l, l->is_dialer ? NULL : "is no member here, like too many others");
 		return;
 	}
 	if (p == NULL)
@@ -166,7 +166,7 @@ static void on_up(struct link *l)
 	p->is_troubled = p->is_missed = false;
 	p->backoff_ms = RETRY_FIRST_MS;
 	if (old != NULL) {
-		link_broke(old, NULL);
+		link_fail(old, NULL);
 		link_end(old);
 	}
 	if (!net->config.begins_later)
@@ -174,7 +174,7 @@ static void on_up(struct link *l)
 }
 
 /* At random, for two members that lost each other would retry together. */
-static void retry_later(struct peer_net *net, struct peer *p)
+static void retry_later(struct peer_net *net, struct remote_member *p)
 {
 	p->is_dialling = false;
 	p->retry_ms = loop_now_ms(net->config.loop) + p->backoff_ms / 2 +
@@ -182,9 +182,9 @@ static void retry_later(struct peer_net *net, struct peer *p)
 	p->backoff_ms = p->backoff_ms * 2 > RETRY_LAST_MS ? RETRY_LAST_MS : p->backoff_ms * 2;
 }
 
-static void forget(struct peer_net *net, struct peer *p)
+static void forget(struct peer_net *net, struct remote_member *p)
 {
-	struct peer **at = &net->peers;
+	struct remote_member **at = &net->peers;
 
 	while (*at != p)
 		at = &(*at)->next;
@@ -205,7 +205,7 @@ static struct link *add_link(struct peer_net *net, int fd, uint64_t peer)
 }
 
 /* The next address of the member, or a pause when all were tried. */
-static void connect_next(struct peer_net *net, struct peer *p)
+static void connect_next(struct peer_net *net, struct remote_member *p)
 {
 	int fd = p->address == NULL || p->link != NULL ? -ENOENT : dial_next(&p->dial);
 
@@ -213,7 +213,7 @@ static void connect_next(struct peer_net *net, struct peer *p)
 		return;
 	if (p->link == NULL && !p->is_missed && !p->is_troubled && p->dial.why.text[0] != '\0' &&
 	    loop_now_ms(net->config.loop) - p->unlinked_ms >= MISSED_MS) {
-		trouble(net, p->id, p->dial.why.text);
+		report_warning(net, p->id, p->dial.why.text);
 		p->is_missed = true;
 		p->is_troubled = false; /* that it is refused would be news */
 	}
@@ -223,7 +223,7 @@ static void connect_next(struct peer_net *net, struct peer *p)
 /* After a link is off the list: what its end means for the member. */
 static void end_link(struct peer_net *net, struct link *l)
 {
-	struct peer *p = find(net, l->peer);
+	struct remote_member *p = find(net, l->peer);
 	bool was_up = p != NULL && p->link == l;
 
 	link_close(l);
@@ -273,7 +273,7 @@ static void free_rest(struct peer_net *net)
 }
 
 /* One of two members connects; the other one does so after a while without a link. */
-static bool must_dial(const struct peer_net *net, const struct peer *p)
+static bool must_dial(const struct peer_net *net, const struct remote_member *p)
 {
 	uint64_t unlinked_max_ms = net->config.begins_later ? UNLINKED_FIRST_MS : UNLINKED_MS;
 
@@ -284,7 +284,7 @@ static bool must_dial(const struct peer_net *net, const struct peer *p)
 static void on_found(void *arg, const struct lookup *found)
 {
 	struct peer_net *net = arg;
-	struct peer *p = net->is_over ? NULL : find(net, found->id);
+	struct remote_member *p = net->is_over ? NULL : find(net, found->id);
 
 	net->resolving--;
 	if (p != NULL) {
@@ -300,7 +300,7 @@ static void on_found(void *arg, const struct lookup *found)
 		free_rest(net);
 }
 
-static void ask_for(struct peer_net *net, struct peer *p)
+static void resolve_peer(struct peer_net *net, struct remote_member *p)
 {
 	p->is_dialling = true;
 	net->resolving++;
@@ -310,12 +310,12 @@ static void ask_for(struct peer_net *net, struct peer *p)
 /* --- Time */
 
 /* A name server may be silent for longer than anybody looks at a log. */
-static void check_name(struct peer_net *net, struct peer *p, uint64_t now_ms)
+static void check_name(struct peer_net *net, struct remote_member *p, uint64_t now_ms)
 {
 	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
 	    p->dial.why.text[0] != '\0' || now_ms - p->unlinked_ms < MISSED_MS)
 		return;
-	trouble(net, p->id, "its name has no address yet: no name server answers");
+	report_warning(net, p->id, "its name has no address yet: no name server answers");
 	p->is_missed = true;
 	p->is_troubled = false;
 }
@@ -327,12 +327,12 @@ static void on_tick(void *arg)
 
 	for (struct link *l = net->links; l != NULL; l = l->next)
 		link_tick(l, now_ms);
-	for (struct peer *p = net->peers; p != NULL; p = p->next) {
+	for (struct remote_member *p = net->peers; p != NULL; p = p->next) {
 		check_name(net, p, now_ms);
 		if (p->address != NULL && p->link == NULL && !p->is_dialling &&
 		    now_ms >= p->retry_ms && net->resolving < RESOLVING_MAX &&
 		    (p->dial.list.count == 0 || must_dial(net, p)))
-			ask_for(net, p);
+			resolve_peer(net, p);
 	}
 	loop_timer_set(net->tick, now_ms + TICK_MS);
 }
@@ -347,17 +347,17 @@ static void flush(void *arg)
 
 /* --- What others call */
 
-bool peer_is_proven(const struct peer_net *net, uint64_t peer)
+bool peer_is_authenticated(const struct peer_net *net, uint64_t peer)
 {
-	const struct peer *p = find(net, peer);
+	const struct remote_member *p = find(net, peer);
 
-	return p != NULL && p->link != NULL && link_is_proven(p->link);
+	return p != NULL && p->link != NULL && link_is_authenticated(p->link);
 }
 
 void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t type,
 	       const struct span *parts, size_t count)
 {
-	const struct peer *p = find(net, peer);
+	const struct remote_member *p = find(net, peer);
 
 	assert(type >= PEER_FRAME_FIRST);
 	if (p != NULL && p->link != NULL && p->link->is_reported && p->link->session == session)
@@ -366,21 +366,21 @@ void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t ty
 
 bool peer_is_linked(const struct peer_net *net, uint64_t peer)
 {
-	const struct peer *p = find(net, peer);
+	const struct remote_member *p = find(net, peer);
 
 	return p != NULL && p->link != NULL && p->link->is_reported;
 }
 
 uint64_t peer_answer_ms(const struct peer_net *net, uint64_t peer)
 {
-	const struct peer *p = find(net, peer);
+	const struct remote_member *p = find(net, peer);
 
 	return p == NULL || p->link == NULL ? 0 : round_trip_bound_ms(&p->link->trip);
 }
 
 void peer_net_put(struct peer_net *net, uint64_t peer, struct span address)
 {
-	struct peer *p = find(net, peer);
+	struct remote_member *p = find(net, peer);
 
 	assert(peer != 0);
 	if (peer == net->config.self)
@@ -394,7 +394,7 @@ void peer_net_put(struct peer_net *net, uint64_t peer, struct span address)
 
 void peer_net_remove(struct peer_net *net, uint64_t peer)
 {
-	struct peer *p = find(net, peer);
+	struct remote_member *p = find(net, peer);
 
 	if (p == NULL)
 		return;
@@ -402,14 +402,14 @@ void peer_net_remove(struct peer_net *net, uint64_t peer)
 	for (struct link *l = net->links; l != NULL; l = l->next) {
 		if (l->peer != peer)
 			continue;
-		link_broke(l, NULL);
+		link_fail(l, NULL);
 		link_end(l);
 	}
 }
 
 static bool has_member_at(const struct peer_net *net, const struct address *from)
 {
-	for (const struct peer *p = net->peers; p != NULL; p = p->next)
+	for (const struct remote_member *p = net->peers; p != NULL; p = p->next)
 		for (uint32_t i = 0; i < p->dial.list.count; i++)
 			if (address_is_same_host(&p->dial.list.all[i], from))
 				return true;
@@ -422,15 +422,14 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	struct link *l = fd < 0 ? NULL : add_link(net, fd, 0), *last;
 
 	if (l == NULL) {
-		trouble(net, 0, "cannot be taken: this process may open no more files");
+		report_warning(net, 0, "cannot be taken: this process may open no more files");
 		return;
 	}
 	l->from = *from;
 	l->is_expected = has_member_at(net, from);
-	last = pending_auth_above_limit(net->links, l);
+	last = pending_auth_select_victim(net->links, l);
 	if (last != NULL)
-		link_broke(last,
-			   "has to make room: too many connect and do not prove who they are");
+		link_fail(last, "has to make room: too many connect and do not prove who they are");
 }
 
 int peer_net_listen(struct peer_net *net, const struct address_list *list,
@@ -448,9 +447,9 @@ struct peer_net *peer_net_new(const struct peer_config *config)
 	net->config = *config;
 	net->owner = (struct link_owner){ .config = &net->config,
 					  .net = net,
-					  .judge = judge,
+					  .validate_hello = validate_hello,
 					  .on_up = on_up,
-					  .on_trouble = trouble,
+					  .on_trouble = report_warning,
 					  .on_broken = on_broken };
 	net->protocol = mem_copy(config->protocol, strlen(config->protocol));
 	net->key = mem_copy(config->key.data, config->key.len);
@@ -477,7 +476,7 @@ void peer_net_free(struct peer_net *net)
 	}
 	while (net->peers != NULL)
 		forget(net, net->peers);
-	loop_forget_hook(net->config.loop, flush, net);
+	loop_remove_hook(net->config.loop, flush, net);
 	loop_timer_free(net->tick);
 	loop_timer_free(net->later);
 	listener_free(net->listener);

@@ -109,7 +109,7 @@ void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t ty
  * Whether who speaks for that member is it: it has the key, or, where there is none, it answers at
  * the member's address.
  */
-bool peer_is_proven(const struct peer_net *net, uint64_t peer);
+bool peer_is_authenticated(const struct peer_net *net, uint64_t peer);
 
 /* Whether a session with it is up. */
 bool peer_is_linked(const struct peer_net *net, uint64_t peer);

@@ -5,22 +5,22 @@
 
 #include "base/banned.h"
 
-static bool shares_places(const struct link *l, const struct link *newcomer)
+static bool shares_quota(const struct link *l, const struct link *new_link)
 {
 	if (l->is_dialer || l->is_broken || l->state >= LINK_UP ||
-	    l->is_expected != newcomer->is_expected)
+	    l->is_expected != new_link->is_expected)
 		return false;
-	return !l->is_expected || address_is_same_host(&l->from, &newcomer->from);
+	return !l->is_expected || address_is_same_host(&l->from, &new_link->from);
 }
 
-struct link *pending_auth_above_limit(struct link *links, const struct link *newcomer)
+struct link *pending_auth_select_victim(struct link *links, const struct link *new_link)
 {
-	size_t most = newcomer->is_expected ? PENDING_AUTH_OF_HOST_MAX : PENDING_AUTH_MAX,
+	size_t most = new_link->is_expected ? PENDING_AUTH_OF_HOST_MAX : PENDING_AUTH_MAX,
 	       count = 0;
 	struct link *oldest = NULL;
 
 	for (struct link *l = links; l != NULL; l = l->next)
-		if (shares_places(l, newcomer)) {
+		if (shares_quota(l, new_link)) {
 			count++;
 			oldest = l;
 		}

@@ -14,6 +14,6 @@ enum {
 };
 
 /* Which link must go now that the newcomer is among them, the newest first; NULL: none. */
-struct link *pending_auth_above_limit(struct link *links, const struct link *newcomer);
+struct link *pending_auth_select_victim(struct link *links, const struct link *new_link);
 
 #endif

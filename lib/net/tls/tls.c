@@ -84,7 +84,7 @@ static void free_carried(struct tls_connection *c)
 
 /* --- The way out. */
 
-static size_t waiting(const struct side *s)
+static size_t unsent_bytes(const struct side *s)
 {
 	return s->out.size - s->sent;
 }
@@ -92,7 +92,7 @@ static size_t waiting(const struct side *s)
 /* False: it takes nothing any more. */
 static bool send_out(struct side *s)
 {
-	struct iovec part = { .iov_base = s->out.data + s->sent, .iov_len = waiting(s) };
+	struct iovec part = { .iov_base = s->out.data + s->sent, .iov_len = unsent_bytes(s) };
 	int64_t n = part.iov_len == 0 ? 0 : socket_write(s->fd, &part, 1);
 
 	if (n < 0 && n != -EAGAIN)
@@ -106,7 +106,7 @@ static bool send_out(struct side *s)
 }
 
 /* What libssl has for the outside. */
-static void read_sealed(struct tls_connection *c)
+static void read_ciphertext(struct tls_connection *c)
 {
 	int n;
 
@@ -116,7 +116,7 @@ static void read_sealed(struct tls_connection *c)
 
 /* --- The handshake. */
 
-static const char *why_not(const struct tls_connection *c)
+static const char *failure_reason(const struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
 	long verified = lib->SSL_get_verify_result(c->ssl);
@@ -211,9 +211,9 @@ static bool begin(struct tls_connection *c)
  */
 static void refuse(struct tls_connection *c)
 {
-	read_sealed(c); /* the reason */
+	read_ciphertext(c); /* the reason */
 	(void)send_out(&c->outer);
-	c->refusal = why_not(c);
+	c->refusal = failure_reason(c);
 	if (c->is_client)
 		c->on_ready(c->arg, -EACCES, c->refusal);
 	c->stage = REFUSED;
@@ -234,20 +234,20 @@ static void drop_input(struct tls_connection *c)
  * libssl calls the key that both sides have a session to resume. Without it a server can still
  * finish the handshake by a certificate, which proves nothing here.
  */
-static bool is_proven(const struct tls_connection *c)
+static bool is_authenticated(const struct tls_connection *c)
 {
 	return !c->tls->context.has_key || c->tls->lib->SSL_session_reused(c->ssl) == 1;
 }
 
 /* False: nothing more can be carried. */
-static bool shake(struct tls_connection *c)
+static bool handshake(struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
 	int r;
 
 	lib->ERR_clear_error();
 	r = lib->SSL_do_handshake(c->ssl);
-	if (r == 1 && is_proven(c))
+	if (r == 1 && is_authenticated(c))
 		return begin(c);
 	if (r != 1 && lib->SSL_get_error(c->ssl, r) == SSL_ERROR_WANT_READ && !c->outer.has_ended)
 		return true;
@@ -283,7 +283,7 @@ static bool read_outer(struct tls_connection *c)
  * With TLS 1.3 a client may send before the server has judged its certificate. The alert that it
  * was not accepted says that nothing of this has reached the server's program.
  */
-static void see_refusal(const struct tls_connection *c)
+static void check_alert(const struct tls_connection *c)
 {
 	struct pollfd user = { .fd = c->inner.fd };
 	int alert = ERR_GET_REASON(c->tls->lib->ERR_peek_last_error()) - SSL_AD_REASON_OFFSET;
@@ -291,26 +291,26 @@ static void see_refusal(const struct tls_connection *c)
 			  (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN);
 
 	if (c->is_client && is_refusal && !c->has_received && poll(&user, 1, 0) == 0)
-		c->on_ready(c->arg, -EACCES, why_not(c)); /* its end is open: it listens */
+		c->on_ready(c->arg, -EACCES, failure_reason(c)); /* its end is open: it listens */
 }
 
 /* From libssl to the inner socket. */
-static bool open_seals(struct tls_connection *c)
+static bool decrypt_input(struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
 	int n = 0;
 
 	lib->ERR_clear_error();
-	while (waiting(&c->inner) < FULL_BYTES &&
+	while (unsent_bytes(&c->inner) < FULL_BYTES &&
 	       (n = lib->SSL_read(c->ssl, c->tls->piece, PIECE_BYTES)) > 0) {
 		buf_add(&c->inner.out, span_of(c->tls->piece, (size_t)n));
 		c->has_received = true;
 	}
-	if (waiting(&c->inner) >= FULL_BYTES)
+	if (unsent_bytes(&c->inner) >= FULL_BYTES)
 		return true;
 	n = lib->SSL_get_error(c->ssl, n);
 	if (n == SSL_ERROR_SSL)
-		see_refusal(c);
+		check_alert(c);
 	if (n == SSL_ERROR_ZERO_RETURN)
 		c->outer.has_ended = true;
 	return n == SSL_ERROR_WANT_READ || n == SSL_ERROR_ZERO_RETURN;
@@ -331,24 +331,24 @@ static bool read_inner(struct tls_connection *c)
 }
 
 /* Moves what can be moved, and ends the connection where one side has ended and the other knows. */
-static void carry(struct tls_connection *c)
+static void pump(struct tls_connection *c)
 {
-	bool is_whole = c->stage != OPEN || open_seals(c);
+	bool is_whole = c->stage != OPEN || decrypt_input(c);
 
-	read_sealed(c);
+	read_ciphertext(c);
 	is_whole = is_whole && send_out(&c->outer);
 	/* Who closed the inner socket wants nothing more, but may have left a last word in it. */
 	if (c->stage == OPEN && !send_out(&c->inner)) {
 		buf_release(&c->inner.out);
 		c->inner.sent = 0;
 	}
-	if (!is_whole || (c->inner.has_ended && waiting(&c->outer) == 0) ||
-	    (c->outer.has_ended && waiting(&c->inner) == 0)) {
+	if (!is_whole || (c->inner.has_ended && unsent_bytes(&c->outer) == 0) ||
+	    (c->outer.has_ended && unsent_bytes(&c->inner) == 0)) {
 		give_up(c, -ECONNRESET, "the connection ended");
 		return;
 	}
-	set_events(&c->outer, waiting(&c->inner) < FULL_BYTES);
-	set_events(&c->inner, waiting(&c->outer) < FULL_BYTES);
+	set_events(&c->outer, unsent_bytes(&c->inner) < FULL_BYTES);
+	set_events(&c->inner, unsent_bytes(&c->outer) < FULL_BYTES);
 }
 
 static void on_event(void *arg, unsigned events)
@@ -363,9 +363,9 @@ static void on_event(void *arg, unsigned events)
 		give_up(c, -ECONNRESET, "the connection broke");
 		return;
 	}
-	if (c->stage == SHAKING && !shake(c))
+	if (c->stage == SHAKING && !handshake(c))
 		return;
-	carry(c);
+	pump(c);
 }
 
 static void on_inner(void *arg, unsigned events)
@@ -376,7 +376,7 @@ static void on_inner(void *arg, unsigned events)
 		give_up(c, -ECONNRESET, "the connection broke");
 		return;
 	}
-	carry(c);
+	pump(c);
 }
 
 static void on_time(void *arg)

@@ -136,7 +136,7 @@ static void test_mem__what_is_forgotten_takes_nothing_else_with_it(void **state)
 
 	(void)state;
 	memset(bytes, 'x', size);
-	mem_forget(bytes + start, end - start);
+	mem_discard_pages(bytes + start, end - start);
 	for (size_t i = 0; i < size; i = i == start - 1 ? end : i + 1)
 		assert_int_equal(bytes[i], 'x');
 	memset(bytes, 'y', size);

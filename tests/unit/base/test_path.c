@@ -108,7 +108,7 @@ static void test_path__plain_names_start_without_a_dot(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-		assert_span(path_plain(cases[i].path), cases[i].plain);
+		assert_span(path_strip_dot(cases[i].path), cases[i].plain);
 }
 
 static void test_path__names_that_may_lead_out_are_not_inside(void **state)

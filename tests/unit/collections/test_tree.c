@@ -103,7 +103,7 @@ static void test_tree__an_iterator_outlives_changes_around_it(void **state)
 		if (i % 10 != 0)
 			tree_remove(&t, tree_find(&t, span_str(key)));
 	}
-	assert_null(tree_broken(&t));
+	assert_null(tree_validate(&t));
 	assert_span(tree_key(kept), "0500");
 	assert_span(tree_key(tree_next(kept)), "0510");
 	assert_span(tree_key(tree_prev(kept)), "0490");
@@ -120,7 +120,7 @@ static void test_tree__keys_added_in_order_make_no_list(void **state)
 		(void)snprintf(key, sizeof(key), "%08d", i);
 		(void)add(&t, key);
 	}
-	assert_null(tree_broken(&t));
+	assert_null(tree_validate(&t));
 	tree_release(&t);
 }
 
@@ -215,9 +215,9 @@ static void test_tree__random_operations_agree_with_a_sorted_array(void **state)
 	for (unsigned i = 0; i < OPERATIONS; i++) {
 		random_step(&t, o, &random);
 		if (i % 1000 == 0)
-			assert_null(tree_broken(&t));
+			assert_null(tree_validate(&t));
 	}
-	assert_null(tree_broken(&t));
+	assert_null(tree_validate(&t));
 	assert_ptr_equal(tree_first(&t), o->nodes[0]);
 	assert_ptr_equal(tree_last(&t), o->nodes[o->count - 1]);
 	while (o->count > 0) {
@@ -227,7 +227,7 @@ static void test_tree__random_operations_agree_with_a_sorted_array(void **state)
 		oracle_move(o, at, at + 1);
 		o->count--;
 		if (o->count % 100 == 0)
-			assert_null(tree_broken(&t));
+			assert_null(tree_validate(&t));
 	}
 	assert_null(tree_first(&t));
 	tree_release(&t);

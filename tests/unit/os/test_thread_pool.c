@@ -268,7 +268,7 @@ static void see_ahead(struct several *several, uint64_t number)
 {
 	const struct job *job;
 
-	while ((job = thread_pool_ahead(several->pool, AHEAD)) != NULL) {
+	while ((job = thread_pool_peek_ahead(several->pool, AHEAD)) != NULL) {
 		several->seen_ahead++;
 		if (job->number <= number) /* 0 once it was delivered */
 			several->has_wrong_ahead = true;
@@ -282,7 +282,7 @@ static void square_several(void *context, void *item, unsigned thread)
 	struct job *jobs[TOGETHER];
 	unsigned count = 0;
 
-	for (; item != NULL; item = count < TOGETHER ? thread_pool_another(several->pool) : NULL) {
+	for (; item != NULL; item = count < TOGETHER ? thread_pool_try_next(several->pool) : NULL) {
 		jobs[count++] = item;
 		see_ahead(several, ((struct job *)item)->number);
 	}

@@ -26,7 +26,7 @@ static void seed(struct replicas *c, uint32_t at, const char *value)
 	replicas_stop(c, at);
 	replicas_wipe(&m->dir);
 	assert_int_equal(seed_write(&seed, at + 1, m->dir.path, NULL), 0);
-	assert_int_equal(data_directory_look(&folder, m->dir.path, NULL), 0);
+	assert_int_equal(data_directory_inspect(&folder, m->dir.path, NULL), 0);
 	m->secret = folder.secret;
 	data_directory_release(&folder);
 	kvs_release(&s);

@@ -41,7 +41,7 @@ static void seed_all(struct replicas *c, struct kv *kv)
 		replicas_wipe(&m->dir);
 		assert_int_equal(seed_write(&seed, i + 1, m->dir.path, NULL), 0);
 		assert_int_equal(seed_write(&seed, i + 1, m->dir.path, NULL), -EEXIST);
-		assert_int_equal(data_directory_look(&folder, m->dir.path, NULL), 0);
+		assert_int_equal(data_directory_inspect(&folder, m->dir.path, NULL), 0);
 		m->secret = folder.secret;
 		data_directory_release(&folder);
 	}

@@ -80,11 +80,11 @@ static void test_data_directory__it_is_refused_to_all_others(void **state)
 	struct err err;
 
 	(void)state;
-	assert_int_equal(data_directory_look(&f, dir.path, &err), -ENOENT);
+	assert_int_equal(data_directory_inspect(&f, dir.path, &err), -ENOENT);
 	assert_int_equal(data_directory_open(&f, dir.path, &identity, NULL), 0);
 	assert_int_equal(data_directory_open(&second, dir.path, &identity, &err), -EBUSY);
 	assert_non_null(strstr(err.text, "another process uses it"));
-	assert_int_equal(data_directory_look(&second, dir.path, &err), -EBUSY);
+	assert_int_equal(data_directory_inspect(&second, dir.path, &err), -EBUSY);
 	data_directory_release(&f);
 	assert_int_equal(open_as(&dir, 3, 2, "raft", &err), -EINVAL);
 	assert_non_null(strstr(err.text, "of cluster 0000000000000001, not 0000000000000003"));
@@ -92,7 +92,7 @@ static void test_data_directory__it_is_refused_to_all_others(void **state)
 	assert_non_null(strstr(err.text, "of member 0000000000000002, not 0000000000000004"));
 	assert_int_equal(open_as(&dir, 1, 2, "paxos", &err), -EINVAL);
 	assert_non_null(strstr(err.text, "it is of protocol raft, not paxos"));
-	assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
+	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), 0);
 	assert_string_equal(f.protocol, "raft");
 	data_directory_release(&f);
 	unit_dir_remove(&dir);
@@ -114,7 +114,7 @@ static void test_data_directory__one_bad_byte_changes_nothing(void **state)
 		char bad = (char)(bytes[at] ^ 0x55);
 
 		assert_int_equal(fd_write_at(fd, span_of(&bad, 1), (uint64_t)at), 0);
-		assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
+		assert_int_equal(data_directory_inspect(&f, dir.path, NULL), 0);
 		assert_true(f.cluster == 1 && f.member == 2 && f.boots == 1);
 		data_directory_release(&f);
 		assert_int_equal(fd_write_at(fd, span_of(&bytes[at], 1), (uint64_t)at), 0);
@@ -133,7 +133,7 @@ static void test_data_directory__a_lock_file_that_was_deleted_changes_nothing(vo
 	(void)state;
 	assert_int_equal(open_as(&dir, 1, 2, "raft", NULL), 0);
 	assert_int_equal(unlink(lock), 0);
-	assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
+	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), 0);
 	assert_int_equal(f.cluster, 1);
 	data_directory_release(&f);
 	assert_int_equal(open_as(&dir, 1, 2, "raft", NULL), 0);
@@ -152,9 +152,9 @@ static void test_data_directory__a_log_without_its_meta_file_is_not_taken_for_ne
 	assert_int_equal(mkdir(log, 0700), 0);
 	assert_int_equal(open_as(&dir, 1, 2, "raft", &err), -EBADMSG);
 	assert_non_null(strstr(err.text, "its meta file is gone"));
-	assert_int_equal(data_directory_look(&f, dir.path, NULL), -EBADMSG);
+	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), -EBADMSG);
 	assert_int_equal(rmdir(log), 0);
-	assert_int_equal(data_directory_look(&f, dir.path, NULL), -ENOENT);
+	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), -ENOENT);
 	free(log);
 	unit_dir_remove(&dir);
 }
@@ -180,7 +180,7 @@ static void test_data_directory__one_of_an_earlier_version_is_read(void **state)
 	for (int i = 0; i < 2; i++)
 		assert_int_equal(fd_write(fd, span_of(sector, sizeof(sector))), 0);
 	fd_close(fd);
-	assert_int_equal(data_directory_look(&f, dir.path, NULL), 0);
+	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), 0);
 	assert_true(f.cluster == 5 && f.member == 6 && f.boots == 7 && !f.has_bad_copy);
 	assert_string_equal(f.protocol, "raft");
 	data_directory_release(&f);

@@ -31,9 +31,9 @@ static void test_liveness_lock__ends_with_the_last_who_shares_the_descriptor(voi
 
 	(void)state;
 	assert_int_equal(liveness_lock_hold(&ours, 7), 0);
-	assert_false(liveness_lock_is_over(&ours, ours.file, 7)); /* seen by who holds it too */
-	assert_false(liveness_lock_is_over(&theirs, ours.file, 7));
-	assert_true(liveness_lock_is_over(&theirs, ours.file, 8));
+	assert_false(liveness_lock_is_free(&ours, ours.file, 7)); /* seen by who holds it too */
+	assert_false(liveness_lock_is_free(&theirs, ours.file, 7));
+	assert_true(liveness_lock_is_free(&theirs, ours.file, 8));
 	assert_int_equal(pipe(wake), 0);
 	fflush(NULL);
 	pid = fork();
@@ -42,10 +42,10 @@ static void test_liveness_lock__ends_with_the_last_who_shares_the_descriptor(voi
 		_exit(read(wake[0], &c, 1) != 0);
 	}
 	liveness_lock_release(&ours);
-	assert_false(liveness_lock_is_over(&theirs, theirs.file, 7));
+	assert_false(liveness_lock_is_free(&theirs, theirs.file, 7));
 	close(wake[1]);
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
-	assert_true(liveness_lock_is_over(&theirs, theirs.file, 7));
+	assert_true(liveness_lock_is_free(&theirs, theirs.file, 7));
 	close(wake[0]);
 	liveness_lock_release(&theirs);
 	mem_free(path);
@@ -62,9 +62,9 @@ static void test_liveness_lock__of_an_owner_with_another_file_nothing_is_known(v
 	(void)state;
 	assert_int_equal(unlink(path), 0);
 	theirs = open_lock(path);
-	assert_false(liveness_lock_is_over(&theirs, ours.file, 7));
+	assert_false(liveness_lock_is_free(&theirs, ours.file, 7));
 	liveness_lock_release(&theirs);
-	assert_false(liveness_lock_is_over(&theirs, theirs.file, 7));
+	assert_false(liveness_lock_is_free(&theirs, theirs.file, 7));
 	liveness_lock_release(&ours);
 	mem_free(path);
 	unit_dir_remove(&dir);

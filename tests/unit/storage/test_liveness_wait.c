@@ -64,12 +64,12 @@ static void test_liveness_wait__who_waits_hears_of_the_end_or_is_woken(void **st
 	(void)state;
 	assert_int_equal(pipe(ready), 0);
 	assert_false(liveness_lock_wait(&l, 7, 1, ready[0]));
-	assert_false(liveness_lock_is_over(&l, l.file, 7)); /* who waited holds nothing now */
+	assert_false(liveness_lock_is_free(&l, l.file, 7)); /* who waited holds nothing now */
 	assert_int_equal(write(ready[1], "", 1), 1);
 	assert_true(liveness_lock_wait(&l, 7, LONG_MS, ready[0]));
 	close(wake);
 	assert_false(liveness_lock_wait(&l, 7, LONG_MS, -1));
-	assert_true(liveness_lock_is_over(&l, l.file, 7));
+	assert_true(liveness_lock_is_free(&l, l.file, 7));
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 	close(ready[0]);
 	close(ready[1]);
@@ -92,7 +92,7 @@ static void test_liveness_wait__a_turn_is_waited_for_as_long_as_was_said(void **
 	assert_int_equal(liveness_lock_hold_within(&l, 0, LONG_MS), 0);
 	assert_int_equal(liveness_lock_hold_within(&l, 0, 0), 0); /* it is ours */
 	liveness_lock_drop(&l, 0);
-	assert_true(liveness_lock_is_over(&l, l.file, 0));
+	assert_true(liveness_lock_is_free(&l, l.file, 0));
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 	liveness_lock_release(&l);
 	mem_free(path);

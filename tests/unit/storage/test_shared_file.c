@@ -21,7 +21,7 @@ static void test_shared_file__what_belongs_to_it_is_beside_the_file_and_not_a_li
 	assert_int_equal(symlink("file", near), 0);
 	assert_int_equal(symlink(near, far), 0);
 	for (int i = 0; i < 2; i++) { /* the file is not there at first */
-		beside = shared_file_beside(far, "");
+		beside = shared_file_sibling_path(far, "");
 		assert_string_equal(beside, file);
 		mem_free(beside);
 		assert_int_equal(shared_file_find(far, false, NULL), 0);
@@ -61,8 +61,8 @@ static void test_shared_file__who_may_use_it_may_use_its_note(void **state)
 	(void)state;
 	assert_int_equal(shared_file_find(file, false, NULL), 0);
 	assert_int_equal(chmod(file, 0660), 0);
-	assert_int_equal(shared_file_note(file, NULL), 0);
-	assert_int_equal(shared_file_note(file, NULL), 0);
+	assert_int_equal(shared_file_create_marker(file, NULL), 0);
+	assert_int_equal(shared_file_create_marker(file, NULL), 0);
 	assert_int_equal(stat(note, &info), 0);
 	assert_int_equal(info.st_mode & 0777, 0660);
 	mem_free(file);

@@ -29,12 +29,12 @@ static void test_unlink_check__a_file_that_was_removed_or_replaced_is_seen(void 
 	touch(path);
 	touch(other);
 	unlink_check_set(&names, (char *const[]){ mem_copy(path, strlen(path)), NULL });
-	assert_int_equal(unlink_check_check(&names, &err), 0);
+	assert_int_equal(unlink_check_verify(&names, &err), 0);
 	assert_int_equal(rename(other, path), 0);
-	assert_int_equal(unlink_check_check(&names, &err), -ESTALE);
+	assert_int_equal(unlink_check_verify(&names, &err), -ESTALE);
 	assert_non_null(strstr(err.text, "replaced"));
 	assert_int_equal(remove(path), 0);
-	assert_int_equal(unlink_check_check(&names, &err), -ESTALE);
+	assert_int_equal(unlink_check_verify(&names, &err), -ESTALE);
 	assert_non_null(strstr(err.text, "removed"));
 	unlink_check_release(&names);
 	mem_free(path);
@@ -47,13 +47,13 @@ static void test_unlink_check__a_private_folder_below_tmp_is_not_expected_to_las
 	char private[] = "/tmp/holdfast-unit-XXXXXX", path[64];
 
 	(void)state;
-	assert_string_equal(unlink_check_cleaned("/tmp/x"), "/tmp");
-	assert_string_equal(unlink_check_cleaned("/var/tmp/x"), "/var/tmp");
-	assert_null(unlink_check_cleaned("/tmpx"));
+	assert_string_equal(unlink_check_temporary_dir("/tmp/x"), "/tmp");
+	assert_string_equal(unlink_check_temporary_dir("/var/tmp/x"), "/var/tmp");
+	assert_null(unlink_check_temporary_dir("/tmpx"));
 	assert_non_null(mkdtemp(private));
 	(void)snprintf(path, sizeof(path), "%s/x", private);
-	assert_null(unlink_check_cleaned(path));
+	assert_null(unlink_check_temporary_dir(path));
 	assert_int_equal(chmod(private, 0755), 0);
-	assert_string_equal(unlink_check_cleaned(path), "/tmp");
+	assert_string_equal(unlink_check_temporary_dir(path), "/tmp");
 	assert_int_equal(rmdir(private), 0);
 }

@@ -10,7 +10,7 @@
 #include "base/banned.h"
 
 /* What a server says, or default-server for those that follow. Empty: not said. */
-struct server {
+struct haproxy_server {
 	struct span weight, id, hash_key;
 	bool is_disabled, is_backup;
 };
@@ -23,10 +23,10 @@ struct settings {
 	struct span factor; /* the keyword hash-balance-factor, where that is not 0 */
 	struct span use_server; /* the keyword use-server, if the section has such a rule */
 	struct span unread; /* as in struct sections */
-	struct server server;
+	struct haproxy_server server;
 };
 
-struct reader {
+struct haproxy_parser {
 	struct sections *sections;
 	struct settings now; /* of the section where we are */
 	bool is_in_defaults;
@@ -86,7 +86,7 @@ static bool has_free_value(struct span word)
 }
 
 /* Of two keywords about the same thing the later one counts. */
-static void read_server_words(struct server *s, struct span rest)
+static void read_server_words(struct haproxy_server *s, struct span rest)
 {
 	struct span word;
 
@@ -106,10 +106,10 @@ static void read_server_words(struct server *s, struct span rest)
 }
 
 /* server NAME ADDRESS [KEYWORD...]; a backup still has its number. */
-static void add_server(struct reader *r, struct span keyword, struct span rest)
+static void add_server(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
 	struct sections *m = r->sections;
-	struct server s = r->now.server;
+	struct haproxy_server s = r->now.server;
 	struct span name, address;
 
 	if (!cut_word(&rest, &name) || !cut_word(&rest, &address)) {
@@ -210,7 +210,7 @@ static bool is_dual_stack(struct span rest)
 }
 
 /* Record a line, in a frontend or a backend, that can change a key before it is hashed. */
-static void read_key_change(struct reader *r, struct span keyword, struct span rest)
+static void read_key_change(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
 	struct span action;
 
@@ -222,7 +222,7 @@ static void read_key_change(struct reader *r, struct span keyword, struct span r
 							"set-uri");
 }
 
-static void end_section(struct reader *r)
+static void end_section(struct haproxy_parser *r)
 {
 	struct sections *m = r->sections;
 	const struct settings *s = &r->now;
@@ -251,7 +251,7 @@ static void end_section(struct reader *r)
 }
 
 /* defaults [NAME] [from NAME], backend NAME [from NAME], or another kind. */
-static void begin_section(struct reader *r, struct span kind, struct span rest)
+static void begin_section(struct haproxy_parser *r, struct span kind, struct span rest)
 {
 	bool is_backend = is_one_of(kind, "backend listen");
 	struct span words[3];
@@ -276,7 +276,7 @@ static void begin_section(struct reader *r, struct span kind, struct span rest)
 
 void haproxy_read(struct sections *m, struct span text)
 {
-	struct reader r = { .sections = m };
+	struct haproxy_parser r = { .sections = m };
 	struct span line, word;
 
 	map_init(&r.places, 0);

@@ -310,7 +310,7 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 }
 
 /* Names the line of the fault. */
-static int refuse_line(struct span text, struct sections_fault fault, struct err *err)
+static int refuse_line(struct span text, struct sections_error fault, struct err *err)
 {
 	struct span line = span_of(NULL, 0);
 	unsigned number = 1;

@@ -18,7 +18,7 @@ void sections_begin(struct sections *m, struct span name)
 void sections_refuse(struct sections *m, struct span from, const char *why)
 {
 	if (m->fault.at == NULL)
-		m->fault = (struct sections_fault){ .at = from.data, .why = why };
+		m->fault = (struct sections_error){ .at = from.data, .why = why };
 }
 
 void sections_add_unread(struct sections *m, struct span from)

@@ -13,7 +13,7 @@
 #include "core/ring/balance.h"
 
 /* Why a section gives no ring. */
-struct sections_fault {
+struct sections_error {
 	const char *at; /* a place in the line to show; NULL: there is no fault */
 	const char *why; /* stands before that line */
 };
@@ -25,10 +25,10 @@ struct sections {
 	bool is_avalanched;
 	struct balance balance;
 	struct span key; /* the expression whose value the peer hashes; empty: none */
-	struct sections_fault fault; /* the first of the section */
+	struct sections_error fault; /* the first of the section */
 	struct buf nodes; /* of the section */
 	struct buf *to;
-	struct sections_fault refused; /* that of the section that is meant */
+	struct sections_error refused; /* that of the section that is meant */
 	struct span taken, taken_key; /* its name and its key expression */
 	struct balance taken_balance; /* its balance method */
 	const char *warning; /* static text about its keys, or NULL */

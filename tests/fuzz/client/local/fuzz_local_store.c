@@ -32,7 +32,7 @@ static void write_rows(const char *path, const uint8_t *data, size_t size)
 	struct rows *rows;
 
 	fuzz_require(rows_open(&rows, &config, NULL) == 0);
-	fuzz_require(rows_begin(rows, ROWS_WRITE_LOOSELY, NULL) == 0);
+	fuzz_require(rows_begin(rows, ROWS_WRITE_NO_SYNC, NULL) == 0);
 	while (size >= ROW_HEAD_BYTES) {
 		int64_t id = row_id(data[0], data[1]);
 		size_t wanted = (size_t)data[2] << 8 | data[3];

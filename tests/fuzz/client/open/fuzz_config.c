@@ -11,7 +11,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct err err = { "" };
-	struct config c;
+	struct config_file c;
 
 	if (config_parse(&c, span_of(data, size), &err) < 0) {
 		fuzz_require(err.text[0] != '\0');

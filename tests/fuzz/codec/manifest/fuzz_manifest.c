@@ -93,7 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			fuzz_require(why != NULL);
 			break;
 		case MANIFEST_NOTHING:
-			record = utf8_without_mark(record);
+			record = utf8_skip_bom(record);
 			fuzz_require(reader.is_signed || reader.is_hashdeep || record.len == 0 ||
 				     memchr("#;\r", record.data[0], 3) != NULL);
 			break;

@@ -33,13 +33,13 @@ static size_t touch(struct span s)
 	return sum;
 }
 
-static void check_event(const struct event *e)
+static void check_event(const struct history_event *e)
 {
 	size_t sum = touch(e->process) + touch(e->op) + touch(e->key.text) + touch(e->value.text) +
 		     touch(e->second.text);
 
 	fuzz_require(sum < SIZE_MAX);
-	fuzz_require(e->type <= EVENT_INFO);
+	fuzz_require(e->type <= HISTORY_EVENT_INFO);
 	fuzz_require(e->is_pair || e->second.is_nil);
 }
 
@@ -50,13 +50,13 @@ static void check_reason(const struct err *err)
 }
 
 /* Adds all lines; false where one is refused. */
-static bool load(struct history *h, enum event_format format, struct span text)
+static bool load(struct history *h, enum history_event_format format, struct span text)
 {
-	struct event_reader r = EVENT_READER_INIT;
+	struct history_event_reader r = HISTORY_EVENT_READER_INIT;
 	bool is_good = true;
-	enum event_outcome outcome;
+	enum history_event_outcome outcome;
 	struct span line;
-	struct event event;
+	struct history_event event;
 	struct err err;
 	uint64_t number = 0;
 
@@ -64,9 +64,9 @@ static bool load(struct history *h, enum event_format format, struct span text)
 	while (is_good && span_cut(&text, '\n', &line)) {
 		err.text[0] = '\0';
 		number++;
-		while (is_good &&
-		       (outcome = event_next(&r, &line, &event, &err)) != EVENT_NOTHING) {
-			is_good = outcome == EVENT_READ;
+		while (is_good && (outcome = history_event_next(&r, &line, &event, &err)) !=
+					  HISTORY_EVENT_NOTHING) {
+			is_good = outcome == HISTORY_EVENT_READ;
 			if (!is_good)
 				break;
 			check_event(&event);
@@ -75,8 +75,8 @@ static bool load(struct history *h, enum event_format format, struct span text)
 		if (!is_good)
 			check_reason(&err);
 	}
-	is_good = is_good && event_end(&r, &err) == 0;
-	event_reader_release(&r);
+	is_good = is_good && history_event_end(&r, &err) == 0;
+	history_event_reader_release(&r);
 	err.text[0] = '\0';
 	if (is_good && history_end(h, &number, &err) < 0) {
 		check_reason(&err);
@@ -136,7 +136,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size < 1 || size > 1 << 14)
 		return 0;
 	h = history_new((enum history_model)(data[0] % 5), EVENTS_MAX);
-	if (load(h, (enum event_format)(data[0] / 5 % 4), span_of(data + 1, size - 1)))
+	if (load(h, (enum history_event_format)(data[0] / 5 % 4), span_of(data + 1, size - 1)))
 		for (size_t i = 0; i < history_part_count(h); i++)
 			check_part(h, history_part(h, i));
 	history_free(h);

@@ -23,11 +23,11 @@ static void check_hello(struct span bytes)
 
 static void check_frames(struct span bytes)
 {
-	struct frame_seal from = { .number = 0 }, to = { .number = 0 };
+	struct frame_auth from = { .number = 0 }, to = { .number = 0 };
 	struct buf again = BUF_INIT(1 << 20);
 	struct frame frame;
 
-	while (frame_read(&from, bytes, &frame) == FRAME_WHOLE) {
+	while (frame_read(&from, bytes, &frame) == FRAME_COMPLETE) {
 		fuzz_require(frame.size <= bytes.len);
 		buf_reset(&again);
 		frame_write(&to, &again, frame.type, &frame.payload, 1);
@@ -40,7 +40,7 @@ static void check_frames(struct span bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct frame_seal to = { .number = 0 };
+	struct frame_auth to = { .number = 0 };
 	struct buf sent = BUF_INIT(1 << 20);
 	struct span bytes = span_of(data, size);
 

@@ -143,7 +143,7 @@ static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(
 		const char *body;
 		unsigned status;
 		enum store_result result;
-		bool is_elsewhere;
+		bool is_retryable;
 		enum kv_error error;
 	} cases[] = {
 		{ "{\"error\":\"etcdserver: no leader\",\"code\":14}", 503, STORE_UNAVAILABLE, true,
@@ -183,7 +183,7 @@ static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(
 
 		etcd_refusal_of(&refusal, cases[i].status, span_str(cases[i].body));
 		assert_int_equal(refusal.result, cases[i].result);
-		assert_int_equal(refusal.is_elsewhere, cases[i].is_elsewhere);
+		assert_int_equal(refusal.is_retryable, cases[i].is_retryable);
 		assert_int_equal(refusal.error, cases[i].error);
 		assert_true(refusal.text[0] != '\0');
 	}

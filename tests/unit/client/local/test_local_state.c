@@ -33,7 +33,7 @@ static int change(struct local_state *l, const struct kv_op *op)
 		r = local_state_commit(l, &err);
 	rows_end(l->log);
 	if (r < 0)
-		local_state_forget(l);
+		local_state_invalidate(l);
 	kv_reply_release(&reply);
 	kv_program_release(&entry.program);
 	return r;
@@ -92,10 +92,10 @@ static void test_local_state__a_log_with_a_gap_is_refused(void **state)
 	for (unsigned i = 1; i <= 3; i++)
 		assert_int_equal(put(&l, i), 0);
 	assert_int_equal(rows_begin(l.log, ROWS_WRITE, &err), 0);
-	assert_int_equal(rows_drop(l.log, 2, 2, &err), 0);
+	assert_int_equal(rows_delete(l.log, 2, 2, &err), 0);
 	assert_int_equal(rows_commit(l.log, &err), 0);
 	assert_int_equal(local_state_open(&later, &config, &err), 0);
-	assert_int_equal(local_state_look(&later, &err), -EBADMSG);
+	assert_int_equal(local_state_refresh(&later, &err), -EBADMSG);
 	assert_non_null(strstr(err.text, "damaged: a change is missing"));
 	local_state_release(&l);
 	local_state_release(&later);

@@ -287,12 +287,12 @@ static void restart_host(const struct shared *shared)
 
 	assert_int_equal(rows_open(&log, &config, &err), 0);
 	assert_int_equal(shared_log_head(log, &head, &err), 0);
-	assert_int_equal(shared_log_is_current(&head, &err), 1);
+	assert_int_equal(shared_log_is_current_boot(&head, &err), 1);
 	assert_int_equal(rows_get(log, 0, &bytes, &err), 0);
 	bytes.data[bytes.size - 1] ^= 1;
 	assert_int_equal(rows_put(log, 0, buf_span(&bytes), &err), 0);
 	assert_int_equal(shared_log_head(log, &head, &err), 0);
-	assert_int_equal(shared_log_is_current(&head, &err), 0);
+	assert_int_equal(shared_log_is_current_boot(&head, &err), 0);
 	buf_release(&bytes);
 	rows_free(log);
 }
@@ -344,7 +344,7 @@ static void test_local_store__without_its_log_it_is_damaged_until_that_is_given_
 		assert_int_equal(unlink(path), 0);
 		assert_int_equal(store_open(&s, shared.url, TIMEOUT_MS, &err), -EBADMSG);
 		assert_non_null(strstr(err.text, "--new-store"));
-		assert_int_equal(store_open_anew(&s, shared.url, TIMEOUT_MS, &err), 0);
+		assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
 		store_free(s);
 	}
 	unit_dir_remove(&shared.dir);
@@ -393,11 +393,11 @@ static void test_local_store__a_lost_file_is_refused_or_replaced_by_higher_revis
 	assert_int_equal(unlink(shared.url + strlen("local:")), 0);
 	assert_int_equal(store_open(&s, shared.url, TIMEOUT_MS, &err), -ENOENT);
 	assert_non_null(strstr(err.text, "--new-store"));
-	assert_int_equal(store_open_anew(&s, shared.url, TIMEOUT_MS, &err), 0);
+	assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
 	check_value(s, "a", "");
 	assert_true(put(s, "a", 2, 0) > now_us);
 	store_free(s);
-	assert_int_equal(store_open_anew(&s, shared.url, TIMEOUT_MS, &err), 0);
+	assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
 	check_value(s, "a", "2"); /* what is there is not replaced */
 	store_free(s);
 	unit_dir_remove(&shared.dir);
@@ -414,6 +414,6 @@ static void test_local_store__a_folder_that_is_not_there_is_named_and_not_made(v
 	(void)snprintf(url, sizeof(url), "local:%s/mispelt/store.db", shared.dir.path);
 	assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), -ENOENT);
 	assert_non_null(strstr(err.text, "/mispelt; make it first"));
-	assert_int_equal(store_open_anew(&s, url, TIMEOUT_MS, &err), -ENOENT);
+	assert_int_equal(store_open_or_recreate(&s, url, TIMEOUT_MS, &err), -ENOENT);
 	unit_dir_remove(&shared.dir);
 }

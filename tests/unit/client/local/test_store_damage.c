@@ -196,7 +196,7 @@ static void damage_deadline(const char *url, bool is_kept, bool is_over, size_t 
 	assert_int_equal(rows_begin(rows, ROWS_WRITE, NULL), 0);
 	assert_int_equal(rows_read(rows, INT64_MIN / 2, -1, copy_row, &row, NULL), 0);
 	assert_true(row.id < 0 && row.size > lost);
-	assert_int_equal(rows_drop(rows, row.id, row.id, NULL), 0);
+	assert_int_equal(rows_delete(rows, row.id, row.id, NULL), 0);
 	if (is_over)
 		memset(row.bytes, 0, 8); /* the time */
 	if (is_kept)

@@ -9,7 +9,7 @@
 
 static void test_config__values_are_what_stands_behind_the_first_equals_sign(void **state)
 {
-	struct config c;
+	struct config_file c;
 
 	(void)state;
 	assert_int_equal(config_parse(&c,
@@ -40,7 +40,7 @@ static void test_config__what_has_another_meaning_than_its_writer_thinks_is_refu
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-		struct config c;
+		struct config_file c;
 
 		assert_int_equal(config_parse(&c, span_str(wrong[i]), NULL), -EINVAL);
 	}

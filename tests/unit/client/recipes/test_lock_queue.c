@@ -7,9 +7,9 @@
 
 #include "base/limit.h"
 
-static struct lock_place place_of(unsigned kind)
+static struct lock_entry place_of(unsigned kind)
 {
-	return (struct lock_place){ .mode = (enum lock_mode)kind, .slots = 2 };
+	return (struct lock_entry){ .mode = (enum lock_mode)kind, .slots = 2 };
 }
 
 /* All queues of up to five places: those who may enter at once can share the lock. */
@@ -18,12 +18,12 @@ static void test_lock_queue__only_those_enter_who_can_share(void **state)
 	(void)state;
 	for (unsigned queue = 0; queue < 3 * 3 * 3 * 3 * 3; queue++) {
 		size_t holders[LOCK_SLOTS + 1] = { 0 }, all = 0;
-		struct lock_before before = { { 0 } };
+		struct lock_predecessors before = { { 0 } };
 
 		for (unsigned i = 0, rest = queue; i < 5; i++, rest /= 3) {
-			struct lock_place place = place_of(rest % 3);
+			struct lock_entry place = place_of(rest % 3);
 
-			if (lock_place_needs(&place, &before) == 0) {
+			if (lock_entry_blockers(&place, &before) == 0) {
 				holders[place.mode]++;
 				all++;
 			}
@@ -39,20 +39,20 @@ static void test_lock_queue__only_those_enter_who_can_share(void **state)
 /* Whoever waits has to wait until as many have gone as are told, and never longer. */
 static void test_lock_queue__so_many_must_go(void **state)
 {
-	struct lock_before before = { .counts = { 0, 0, 5 } };
-	struct lock_place place = place_of(LOCK_SLOTS);
+	struct lock_predecessors before = { .counts = { 0, 0, 5 } };
+	struct lock_entry place = place_of(LOCK_SLOTS);
 
 	(void)state;
-	assert_int_equal(lock_place_needs(&place, &before), 4);
+	assert_int_equal(lock_entry_blockers(&place, &before), 4);
 	before.counts[LOCK_SLOTS] = 1;
-	assert_int_equal(lock_place_needs(&place, &before), 0);
+	assert_int_equal(lock_entry_blockers(&place, &before), 0);
 	before.counts[LOCK_SHARED] = 2;
-	assert_int_equal(lock_place_needs(&place, &before), 2);
+	assert_int_equal(lock_entry_blockers(&place, &before), 2);
 }
 
 static void test_lock_queue__a_place_reads_as_it_was_written(void **state)
 {
-	struct lock_place place = { .mode = LOCK_SLOTS,
+	struct lock_entry place = { .mode = LOCK_SLOTS,
 				    .kind = LOCK_KEPT,
 				    .slots = 3,
 				    .host = SPAN_LITERAL("host"),
@@ -63,12 +63,12 @@ static void test_lock_queue__a_place_reads_as_it_was_written(void **state)
 				.create_revision = 9,
 				.lease = 5 };
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct lock_place read;
+	struct lock_entry read;
 
 	(void)state;
-	lock_place_write(&place, &value);
+	lock_entry_write(&place, &value);
 	item.value = buf_span(&value);
-	assert_true(lock_place_parse(&item, &read));
+	assert_true(lock_entry_parse(&item, &read));
 	assert_true(span_equal(read.name, SPAN_LITERAL("a/b")));
 	assert_true(span_equal(read.host, place.host));
 	assert_true(span_equal(read.command, SPAN_LITERAL("a b c")));
@@ -79,7 +79,7 @@ static void test_lock_queue__a_place_reads_as_it_was_written(void **state)
 	assert_int_equal(read.slots + read.pid, 20);
 	assert_int_equal(read.since_s, 1700000000);
 	item.key.len--;
-	assert_false(lock_place_parse(&item, &read));
+	assert_false(lock_entry_parse(&item, &read));
 	buf_release(&value);
 }
 
@@ -90,9 +90,9 @@ static void test_lock_queue__names_are_checked(void **state)
 	(void)state;
 	memset(longest, 'x', sizeof(longest));
 	longest[LIMIT_NAME_BYTES + 1] = '\0';
-	assert_false(lock_name_is_good(longest));
-	assert_true(lock_name_is_good(longest + 1));
-	assert_false(lock_name_is_good(""));
-	assert_false(lock_name_is_good("a\tb"));
-	assert_true(lock_name_is_good("a b/ä"));
+	assert_false(lock_name_is_valid(longest));
+	assert_true(lock_name_is_valid(longest + 1));
+	assert_false(lock_name_is_valid(""));
+	assert_false(lock_name_is_valid("a\tb"));
+	assert_true(lock_name_is_valid("a b/ä"));
 }

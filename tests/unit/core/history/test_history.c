@@ -9,24 +9,24 @@
 #include "unit/text_history.h"
 #include "unit/unit.h"
 
-static struct event_word word(const char *text)
+static struct history_event_word word(const char *text)
 {
-	return (struct event_word){ .is_nil = text == NULL,
-				    .text = span_str(text == NULL ? "" : text) };
+	return (struct history_event_word){ .is_nil = text == NULL,
+					    .text = span_str(text == NULL ? "" : text) };
 }
 
 /* Adds events as text_history does, up to the first that is refused, and expects its words. */
 static void refuse(enum history_model model, const char *text, uint64_t line, const char *wanted)
 {
 	struct history *h = history_new(model, 100);
-	struct event_reader r = EVENT_READER_INIT;
+	struct history_event_reader r = HISTORY_EVENT_READER_INIT;
 	struct span rest = span_str(text), one;
-	struct event event;
+	struct history_event event;
 	uint64_t number = 0;
 	struct err err = { "" };
 	int code = 0;
 
-	r.format = EVENT_TSV;
+	r.format = HISTORY_EVENT_TSV;
 	while (code == 0 && span_cut(&rest, '\n', &one) && one.len > 0) {
 		char copy[128];
 		unsigned blanks = 0;
@@ -35,7 +35,8 @@ static void refuse(enum history_model model, const char *text, uint64_t line, co
 			copy[i] = one.data[i] == ' ' && blanks < 4 ? '\t' : one.data[i];
 			blanks += one.data[i] == ' ';
 		}
-		assert_int_equal(event_read(&r, span_of(copy, one.len), &event, &err), EVENT_READ);
+		assert_int_equal(history_event_read(&r, span_of(copy, one.len), &event, &err),
+				 HISTORY_EVENT_READ);
 		code = history_add(h, &event, ++number, &err);
 	}
 	if (code == 0)
@@ -43,7 +44,7 @@ static void refuse(enum history_model model, const char *text, uint64_t line, co
 	assert_int_equal(code, -EBADMSG);
 	assert_int_equal(number, line);
 	assert_string_equal(err.text, wanted);
-	event_reader_release(&r);
+	history_event_reader_release(&r);
 	history_free(h);
 }
 
@@ -124,7 +125,7 @@ static void test_history__times_order_events_where_all_have_one(void **state)
 		struct err err;
 
 		for (size_t i = 0; i < 4; i++) {
-			struct event e = {
+			struct history_event e = {
 				.process = span_str(i < 2 ? "late" : "early"),
 				.op = span_str("write"),
 				.key = word("x"),
@@ -133,7 +134,7 @@ static void test_history__times_order_events_where_all_have_one(void **state)
 				.time = times[i],
 			};
 
-			assert_true(event_type_of(span_str(types[i]), &e.type));
+			assert_true(history_event_type_of(span_str(types[i]), &e.type));
 			assert_int_equal(history_add(h, &e, i + 1, &err), 0);
 		}
 		assert_int_equal(history_end(h, &line, &err), 0);
@@ -187,7 +188,9 @@ static void test_history__operations_and_values_that_a_model_lacks_are_refused(v
 static void test_history__events_stop_at_the_cap(void **state)
 {
 	struct history *h = history_new(HISTORY_REGISTER, 2);
-	struct event e = { .process = span_str("0"), .op = span_str("read"), .key = word("x") };
+	struct history_event e = { .process = span_str("0"),
+				   .op = span_str("read"),
+				   .key = word("x") };
 	struct err err;
 
 	(void)state;
@@ -228,7 +231,7 @@ static void expect_values(const struct history *h, const struct history_op *op, 
 	struct buf scratch = BUF_INIT(64);
 
 	for (int role = HISTORY_IN; role <= HISTORY_OUT; role++) {
-		struct event_word w;
+		struct history_event_word w;
 		bool is_there = history_value(h, op, (enum history_role)role, &scratch, &w);
 
 		assert_int_equal(is_there, wanted[role] != NULL);

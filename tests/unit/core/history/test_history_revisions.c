@@ -11,33 +11,33 @@ struct short_event {
 	uint64_t revision, changed;
 };
 
-static struct event_word word(const char *text)
+static struct history_event_word word(const char *text)
 {
-	return (struct event_word){ .is_nil = text == NULL,
-				    .text = span_str(text == NULL ? "" : text) };
+	return (struct history_event_word){ .is_nil = text == NULL,
+					    .text = span_str(text == NULL ? "" : text) };
 }
 
 static enum history_revisions_result check_revisions(const struct short_event *events, size_t count,
 						     const char **what)
 {
 	struct history *h = history_new(HISTORY_KV, count);
-	struct history_fault fault = { 0 };
+	struct history_violation fault = { 0 };
 	enum history_revisions_result result;
 	uint64_t line;
 	struct err err;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct short_event *e = &events[i];
-		struct event event = { .process = span_str(e->process),
-				       .op = span_str(e->op),
-				       .key = word("x"),
-				       .value = word(e->value),
-				       .second = word(e->second),
-				       .is_pair = strcmp(e->op, "cas") == 0,
-				       .revision = e->revision,
-				       .changed = e->changed };
+		struct history_event event = { .process = span_str(e->process),
+					       .op = span_str(e->op),
+					       .key = word("x"),
+					       .value = word(e->value),
+					       .second = word(e->second),
+					       .is_pair = strcmp(e->op, "cas") == 0,
+					       .revision = e->revision,
+					       .changed = e->changed };
 
-		assert_true(event_type_of(span_str(e->type), &event.type));
+		assert_true(history_event_type_of(span_str(e->type), &event.type));
 		if (history_add(h, &event, i + 1, &err) < 0)
 			fail_msg("event %zu: %s", i, err.text);
 	}
@@ -126,7 +126,7 @@ static void test_history_revisions__each_law_is_seen_to_be_broken(void **state)
 
 		assert_int_equal(JUDGE(events, &what), cases[i].what == NULL ? HISTORY_HOLDS
 						       : cases[i].answer.revision == 0
-							       ? HISTORY_SILENT
+							       ? HISTORY_NO_REVISIONS
 							       : HISTORY_FAILS);
 		if (cases[i].what != NULL)
 			assert_string_equal(what, cases[i].what);

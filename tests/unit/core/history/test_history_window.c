@@ -46,7 +46,7 @@ static void expect_window(enum history_model model, const char *text, const char
 	size_t size = 0;
 
 	for (size_t i = 0; i < part.count; i++)
-		if (history_window_place(&w, &part.ops[i]) == HISTORY_WITHIN)
+		if (history_window_relation(&w, &part.ops[i]) == HISTORY_WITHIN)
 			size += (size_t)snprintf(found + size, sizeof(found) - size, "%llu ",
 						 (unsigned long long)part.ops[i].invoke_line);
 	assert_string_equal(found, lines);

@@ -9,7 +9,7 @@
 
 /* Seals of both ends of one direction, with a key or without. */
 struct ends {
-	struct frame_seal to, from;
+	struct frame_auth to, from;
 	struct buf bytes;
 };
 
@@ -19,16 +19,16 @@ static struct ends ends_open(bool has_key)
 	struct span key = SPAN_LITERAL("secret"), a = SPAN_LITERAL("a"), b = SPAN_LITERAL("b");
 
 	if (has_key) {
-		frame_seal_key(&e.to, key, a, b, true);
-		frame_seal_key(&e.from, key, a, b, true);
+		frame_auth_derive_key(&e.to, key, a, b, true);
+		frame_auth_derive_key(&e.from, key, a, b, true);
 	}
 	return e;
 }
 
 static void ends_close(struct ends *e)
 {
-	frame_seal_release(&e->to);
-	frame_seal_release(&e->from);
+	frame_auth_release(&e->to);
+	frame_auth_release(&e->from);
 	buf_release(&e->bytes);
 }
 
@@ -52,14 +52,14 @@ static void test_frame__what_is_written_comes_out(void **state)
 		put(&e, 16, "one");
 		put(&e, 255, "");
 		rest = buf_span(&e.bytes);
-		assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_WHOLE);
+		assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_COMPLETE);
 		assert_int_equal(frame.type, 16);
 		assert_span(frame.payload, "one");
 		rest = span_from(rest, frame.size);
 		for (size_t size = 0; size < rest.len; size++)
 			assert_int_equal(frame_read(&e.from, span_of(rest.data, size), &frame),
 					 FRAME_MORE);
-		assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_WHOLE);
+		assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_COMPLETE);
 		assert_int_equal(frame.type, 255);
 		assert_int_equal(frame.size, rest.len);
 		ends_close(&e);
@@ -78,11 +78,11 @@ static void test_frame__a_changed_bit_is_never_a_frame(void **state)
 			e.from.number = 0;
 			e.bytes.data[bit / 8] ^= (char)(1 << bit % 8);
 			assert_int_not_equal(frame_read(&e.from, buf_span(&e.bytes), &frame),
-					     FRAME_WHOLE);
+					     FRAME_COMPLETE);
 			e.bytes.data[bit / 8] ^= (char)(1 << bit % 8);
 		}
 		e.from.number = 0;
-		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_WHOLE);
+		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_COMPLETE);
 		ends_close(&e);
 	}
 }
@@ -101,7 +101,7 @@ static void test_frame__a_repeated_or_skipped_frame_is_refused(void **state)
 		assert_int_equal(frame_read(&e.from, span_from(buf_span(&e.bytes), first), &frame),
 				 FRAME_BAD);
 		e.from.number = 0;
-		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_WHOLE);
+		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_COMPLETE);
 		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_BAD);
 		ends_close(&e);
 	}
@@ -115,9 +115,9 @@ static void test_frame__each_session_and_direction_has_its_own_key(void **state)
 
 	(void)state;
 	put(&e, 16, "x");
-	frame_seal_key(&e.from, key, a, b, false);
+	frame_auth_derive_key(&e.from, key, a, b, false);
 	assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_BAD);
-	frame_seal_key(&e.from, key, a, a, true);
+	frame_auth_derive_key(&e.from, key, a, a, true);
 	assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_BAD);
 	ends_close(&e);
 }

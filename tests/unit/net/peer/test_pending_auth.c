@@ -37,15 +37,15 @@ static void test_pending_auth__the_oldest_goes_and_hosts_of_members_have_their_o
 					  .next = &links[i + 1],
 					  .from = address_of("10.0.0.9:1") };
 	links[PENDING_AUTH_MAX + 1] = (struct link){ .state = LINK_UP };
-	assert_ptr_equal(pending_auth_above_limit(links, &links[0]), &links[PENDING_AUTH_MAX]);
-	assert_null(pending_auth_above_limit(&links[1], &links[1]));
-	assert_null(pending_auth_above_limit(&member, &member));
+	assert_ptr_equal(pending_auth_select_victim(links, &links[0]), &links[PENDING_AUTH_MAX]);
+	assert_null(pending_auth_select_victim(&links[1], &links[1]));
+	assert_null(pending_auth_select_victim(&member, &member));
 
 	/* Nor can one member take those of another. */
 	for (size_t i = 0; i < PENDING_AUTH_MAX + 1; i++)
 		links[i].is_expected = true;
-	assert_null(pending_auth_above_limit(&member, &member));
-	assert_ptr_equal(pending_auth_above_limit(links, &links[0]), &links[PENDING_AUTH_MAX]);
+	assert_null(pending_auth_select_victim(&member, &member));
+	assert_ptr_equal(pending_auth_select_victim(links, &links[0]), &links[PENDING_AUTH_MAX]);
 }
 
 struct world {
