@@ -5,6 +5,7 @@
 #include "api/call.h"
 #include "base/assert.h"
 #include "core/kv/kv.h"
+#include "daemon/metrics.h"
 
 #include "base/banned.h"
 
@@ -31,39 +32,35 @@ static void on_health(void *arg, enum replica_result result, const struct kv_rep
 	api_end(call);
 }
 
-static void add_gauge(struct buf *out, const char *name, const char *help, uint64_t value)
-{
-	buf_addf(out, "# HELP paxosd_%s %s\n# TYPE paxosd_%s gauge\npaxosd_%s %llu\n", name, help,
-		 name, name, (unsigned long long)value);
-}
-
 static void reply_metrics(struct api *api, struct http_request *request)
 {
 	struct buf *out = &api->body;
+	struct metrics_writer w = { .out = out, .tool = "paxosd" };
 	struct replica_status r;
 	struct kv_status kv;
 
 	replica_status(api->replica, &r);
 	kv_status(replica_kv(api->replica), &kv);
 	buf_reset(out);
-	add_gauge(out, "has_leader", "Whether a leader is known.", r.leader != 0);
-	add_gauge(out, "is_leader", "Whether this member leads.", r.is_leader);
-	add_gauge(out, "epoch", "Epoch of the latest leader.", r.epoch);
-	add_gauge(out, "log_commit_index", "Last committed entry of the log.", r.commit);
-	add_gauge(out, "log_applied_index", "Last applied entry of the log.", r.applied);
-	add_gauge(out, "log_bytes", "Size of the log on disk.", r.log_bytes);
-	add_gauge(out, "snapshot_index", "Last entry of the latest snapshot.", r.snapshot_index);
-	add_gauge(out, "members", "Members of the cluster.", r.members->count);
-	add_gauge(out, "waiting", "Writes and reads under way.", r.waiting);
-	add_gauge(out, "quota_bytes", "Size that the store may reach.", r.quota_bytes);
-	add_gauge(out, "store_bytes", "Size of the store in memory.", kv.bytes);
-	add_gauge(out, "store_revision", "Revision of the store.", kv.revision);
-	add_gauge(out, "store_compact_revision", "Oldest revision to read.", kv.compact_revision);
-	add_gauge(out, "store_keys", "Keys that are there.", kv.key_count);
-	add_gauge(out, "store_versions", "Versions of all keys.", kv.version_count);
-	add_gauge(out, "store_leases", "Leases that have not ended.", kv.lease_count);
-	add_gauge(out, "watches", "Watches that are open.", api->watch_count);
-	http_reply(request, 200, "text/plain; version=0.0.4; charset=utf-8", buf_span(out));
+	metrics_gauge(&w, "has_leader", "Whether a leader is known.", r.leader != 0);
+	metrics_gauge(&w, "is_leader", "Whether this member leads.", r.is_leader);
+	metrics_gauge(&w, "epoch", "Epoch of the latest leader.", r.epoch);
+	metrics_gauge(&w, "log_commit_index", "Last committed entry of the log.", r.commit);
+	metrics_gauge(&w, "log_applied_index", "Last applied entry of the log.", r.applied);
+	metrics_gauge(&w, "log_bytes", "Size of the log on disk.", r.log_bytes);
+	metrics_gauge(&w, "snapshot_index", "Last entry of the latest snapshot.", r.snapshot_index);
+	metrics_gauge(&w, "members", "Members of the cluster.", r.members->count);
+	metrics_gauge(&w, "waiting", "Writes and reads under way.", r.waiting);
+	metrics_gauge(&w, "quota_bytes", "Size that the store may reach.", r.quota_bytes);
+	metrics_gauge(&w, "store_bytes", "Size of the store in memory.", kv.bytes);
+	metrics_gauge(&w, "store_revision", "Revision of the store.", kv.revision);
+	metrics_gauge(&w, "store_compact_revision", "Oldest revision to read.",
+		      kv.compact_revision);
+	metrics_gauge(&w, "store_keys", "Keys that are there.", kv.key_count);
+	metrics_gauge(&w, "store_versions", "Versions of all keys.", kv.version_count);
+	metrics_gauge(&w, "store_leases", "Leases that have not ended.", kv.lease_count);
+	metrics_gauge(&w, "watches", "Watches that are open.", api->watch_count);
+	http_reply(request, 200, METRICS_CONTENT_TYPE, buf_span(out));
 }
 
 bool api_info(struct api *api, struct http_request *request)

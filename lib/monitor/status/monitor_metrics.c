@@ -3,7 +3,7 @@
  */
 #include "monitor/status/monitor_metrics.h"
 
-#include <inttypes.h>
+#include "daemon/metrics.h"
 
 #include "base/banned.h"
 
@@ -40,71 +40,57 @@ void monitor_metrics_count(struct monitor_metrics *m, const struct event *e)
 	}
 }
 
-static void add_help(struct buf *out, const char *name, const char *type, const char *help)
-{
-	buf_addf(out, "# HELP hbmon_%s %s\n# TYPE hbmon_%s %s\n", name, help, name, type);
-}
-
-struct metrics_output {
-	struct buf *out;
+struct subject_totals {
+	const struct metrics_writer *writer;
 	size_t states[PEER_LEFT + 1];
 };
 
-static void add_subject(void *arg, struct subject *s)
+static void write_subject(void *arg, struct subject *s)
 {
-	struct metrics_output *w = arg;
+	struct subject_totals *totals = arg;
+	const struct metrics_label label = { subject_is_job(s) ? "job_name" : "sender",
+					     subject_name(s) };
 
-	w->states[s->state]++;
-	buf_addf(w->out, "hbmon_up{%s=\"", subject_is_job(s) ? "job_name" : "sender");
-	for (const char *c = subject_name(s); *c != '\0'; c++) {
-		if (*c == '"' || *c == '\\')
-			buf_add_char(w->out, '\\');
-		buf_add_char(w->out, *c);
-	}
-	buf_addf(w->out, "\"} %d\n", s->state == PEER_UP || s->state == PEER_SUSPECT);
+	totals->states[s->state]++;
+	metrics_sample(totals->writer, &label, 1, s->state == PEER_UP || s->state == PEER_SUSPECT);
 }
 
-static void add_detections(const struct monitor_metrics *m, struct buf *out)
+static void write_state(const struct metrics_writer *w, int state, uint64_t value)
 {
-	uint64_t sum = 0;
+	metrics_sample(w, &(struct metrics_label){ "state", peer_state_names[state] }, 1, value);
+}
 
-	add_help(out, "detection_seconds", "histogram",
-		 "From the last word of a sender until it was known to be down.");
-	for (size_t i = 0; i < MONITOR_METRICS_BUCKETS; i++) {
-		sum += m->detections[i];
-		buf_addf(out, "hbmon_detection_seconds_bucket{le=\"%g\"} %" PRIu64 "\n",
-			 (double)bucket_ms[i] / 1000, sum);
-	}
-	sum += m->detections[MONITOR_METRICS_BUCKETS];
-	buf_addf(out, "hbmon_detection_seconds_bucket{le=\"+Inf\"} %" PRIu64 "\n", sum);
-	buf_addf(out, "hbmon_detection_seconds_sum %g\n", (double)m->detection_ms / 1000);
-	buf_addf(out, "hbmon_detection_seconds_count %" PRIu64 "\n", sum);
+static void write_action(const struct metrics_writer *w, const char *action, const char *result,
+			 uint64_t value)
+{
+	const struct metrics_label labels[] = { { "action", action }, { "result", result } };
+
+	metrics_sample(w, labels, 2, value);
 }
 
 void monitor_metrics_write(const struct monitor_metrics *m, const struct subject_table *subjects,
 			   size_t left, struct buf *out)
 {
-	struct metrics_output w = { .out = out };
+	struct metrics_writer w = { .out = out, .tool = "hbmon" };
+	struct subject_totals totals = { .writer = &w };
 
-	add_help(out, "up", "gauge", "Whether a sender or job is up.");
-	subject_table_each(subjects, add_subject, &w);
-	add_help(out, "states", "gauge", "Senders and jobs in each state.");
+	metrics_begin(&w, "up", METRICS_GAUGE, "Whether a sender or job is up.");
+	subject_table_each(subjects, write_subject, &totals);
+	metrics_begin(&w, "states", METRICS_GAUGE, "Senders and jobs in each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
-		buf_addf(out, "hbmon_states{state=\"%s\"} %zu\n", peer_state_names[i], w.states[i]);
-	add_help(out, "changes_total", "counter", "Changes into each state.");
+		write_state(&w, i, totals.states[i]);
+	metrics_begin(&w, "changes_total", METRICS_COUNTER, "Changes into each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
-		buf_addf(out, "hbmon_changes_total{state=\"%s\"} %" PRIu64 "\n",
-			 peer_state_names[i], m->changes[i]);
-	add_help(out, "mistakes_total", "counter", "Suspicions of senders that were up.");
-	buf_addf(out, "hbmon_mistakes_total %" PRIu64 "\n", m->mistakes);
-	add_detections(m, out);
-	add_help(out, "action_queue_pending_count", "gauge",
-		 "Hooks and requests that run or wait.");
-	buf_addf(out, "hbmon_actions_left %zu\n", left);
-	add_help(out, "actions_total", "counter", "Hooks and requests that have ended.");
-	for (size_t i = 0; i < MONITOR_METRICS_ACTIONS; i++)
-		buf_addf(out,
-			 "hbmon_actions_total{action=\"%s\",result=\"done\"} %" PRIu64 "\n"
-			 "hbmon_actions_total{action=\"%s\",result=\"failed\"} %" PRIu64 "\n",
-			 actions[i], m->done[i], actions[i], m->failed[i]);
+		write_state(&w, i, m->changes[i]);
+	metrics_counter(&w, "mistakes_total", "Suspicions of senders that were up.", m->mistakes);
+	metrics_begin(&w, "detection_seconds", METRICS_HISTOGRAM,
+		      "Time from a sender's last heartbeat until it was declared down.");
+	metrics_durations(&w, bucket_ms, MONITOR_METRICS_BUCKETS, m->detections, m->detection_ms);
+	metrics_gauge(&w, "actions_left", "Hooks and requests that are running or queued.", left);
+	metrics_begin(&w, "actions_total", METRICS_COUNTER,
+		      "Hooks and requests that have finished.");
+	for (size_t i = 0; i < MONITOR_METRICS_ACTIONS; i++) {
+		write_action(&w, actions[i], "done", m->done[i]);
+		write_action(&w, actions[i], "failed", m->failed[i]);
+	}
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "daemon/metrics.h"
 #include "monitor/status/monitor_metrics.h"
 #include "monitor/status/status_page.h"
 #include "net/http/http_server.h"
@@ -56,7 +57,7 @@ static void reply_metrics(const struct status_server *w, struct http_request *re
 
 	monitor_metrics_write(&w->metrics, w->config.subjects,
 			      dispatch_pending_count(w->config.dispatch), &body);
-	reply(request, "text/plain; version=0.0.4; charset=utf-8", &body);
+	reply(request, METRICS_CONTENT_TYPE, &body);
 }
 
 static void on_request(void *arg, struct http_request *request)

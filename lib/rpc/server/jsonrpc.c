@@ -13,10 +13,12 @@
 #include "codec/base64.h"
 #include "codec/json/json_read.h"
 #include "codec/json/json_string.h"
+#include "daemon/metrics.h"
 
 #include "base/banned.h"
 
 enum {
+	METRICS_BYTES = 4096,
 	BATCH_MAX = 1000,
 	OUTPUT_MAX = 8 << 20, /* of a command; who wants more uses rpc call */
 	ANSWER_MAX = 64 << 20,
@@ -453,24 +455,17 @@ static void serve_calls(struct rpc_server *server, struct http_request *request)
 static void serve_metrics(const struct rpc_server *s, struct http_request *request)
 {
 	struct executor_counts n = executor_count(s->executor);
-	const struct {
-		const char *name, *kind;
-		uint64_t value;
-	} all[] = {
-		{ "running", "gauge", n.running },
-		{ "waiting", "gauge", n.waiting },
-		{ "started_total", "counter", n.started },
-		{ "failed_total", "counter", n.failed },
-		{ "replayed_total", "counter", n.replayed },
-		{ "refused_total", "counter", n.refused },
-		{ "connections", "gauge", s->connection_count },
-	};
-	struct buf text = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct buf text = BUF_INIT(METRICS_BYTES);
+	struct metrics_writer w = { .out = &text, .tool = "rpc" };
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		buf_addf(&text, "# TYPE holdfast_rpc_%s %s\nholdfast_rpc_%s %llu\n", all[i].name,
-			 all[i].kind, all[i].name, (unsigned long long)all[i].value);
-	http_reply(request, 200, "text/plain; version=0.0.4", buf_span(&text));
+	metrics_gauge(&w, "running", "Commands that are running.", n.running);
+	metrics_gauge(&w, "waiting", "Calls that are waiting for a slot.", n.waiting);
+	metrics_counter(&w, "started_total", "Commands that were started.", n.started);
+	metrics_counter(&w, "failed_total", "Calls with a nonzero exit status.", n.failed);
+	metrics_counter(&w, "replayed_total", "Calls answered with a stored result.", n.replayed);
+	metrics_counter(&w, "refused_total", "Calls that were refused.", n.refused);
+	metrics_gauge(&w, "connections", "Open connections, excluding HTTP.", s->connection_count);
+	http_reply(request, 200, METRICS_CONTENT_TYPE, buf_span(&text));
 	buf_release(&text);
 }
 

@@ -359,7 +359,7 @@ load ../../lib/rpc
 	[[ $(cat second) == *' 409' ]]
 	[ "$(ask '{}' -H 'Origin: http://evil' -o /dev/null -w '%{http_code}')" = 403 ]
 	[ "$(curl -s "http://$server/healthz")" = ok ]
-	curl -s "http://$server/metrics" | grep -qx 'holdfast_rpc_running 0'
+	curl -s "http://$server/metrics" | grep -qx 'rpc_running 0'
 }
 
 @test "rpc: certificates prove both sides, and say who calls" {
