@@ -5,7 +5,7 @@
 
 #include "cli/opt.h"
 #include "gc.h"
-#include "look.h"
+#include "records.h"
 #include "run.h"
 
 #include "base/banned.h"

@@ -1,7 +1,7 @@
 /*
  * Questions about records; none of them changes a run.
  */
-#include "look.h"
+#include "records.h"
 
 #include <unistd.h>
 

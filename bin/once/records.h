@@ -1,8 +1,8 @@
 /*
  * once status, show, list and forget: what is known of keys.
  */
-#ifndef ONCE_LOOK_H
-#define ONCE_LOOK_H
+#ifndef ONCE_RECORDS_H
+#define ONCE_RECORDS_H
 
 #include "cli/opt.h"
 #include "run.h"
