@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sqlite3.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
@@ -22,15 +23,44 @@
 #include "codec/hash/xxh.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "storage/liveness_lock.h"
 #include "storage/prealloc.h"
-#include "storage/rows_state.h"
+#include "storage/shared_file.h"
+#include "storage/unlink_check.h"
 
 #include "base/banned.h"
 
 enum {
 	LOOK_MS = 1000, /* without a sign from inotify */
 	NAMES_MS = 100, /* between two looks whether the names still mean the files */
-	TURN = 0
+	TURN = 0,
+	FORMAT = 3, /* of the file; rows of 2 had no sums */
+	CHECKPOINT_PAGES = 128, /* so many are brought into the file with one sync */
+	BEGUN_MS = 5, /* between two tries while another process begins the file */
+};
+
+enum rows_sql {
+	ROWS_SQL_READ,
+	ROWS_SQL_PUT,
+	ROWS_SQL_DELETE,
+	ROWS_SQL_BEGIN,
+	ROWS_SQL_BEGIN_WRITE,
+	ROWS_SQL_COMMIT,
+	ROWS_SQL_ROLLBACK,
+	ROWS_SQL_COUNT
+};
+
+struct rows {
+	sqlite3 *db;
+	sqlite3_stmt *statements[ROWS_SQL_COUNT];
+	char *wal_path;
+	struct unlink_check names; /* of all files: a new one is another store */
+	uint64_t checked_ms; /* when they were looked at; 0: the next transaction does */
+	struct liveness_lock turn; /* held by the writer: its byte 0 */
+	uint64_t timeout_ms;
+	int inotify_fd; /* -1: none */
+	bool is_watched, is_open; /* is_open: a transaction */
+	bool is_unsynced; /* commits do not wait for the disk */
 };
 
 static const char *const texts[ROWS_SQL_COUNT] = {
@@ -67,7 +97,8 @@ static int fail_locked(struct err *err)
 		"another process keeps the store locked: if it is stopped, continue or end it");
 }
 
-int rows_fail(struct rows *rows, int code, struct err *err)
+/* SQLite's code as one of ours, and its text. */
+static int rows_fail(struct rows *rows, int code, struct err *err)
 {
 	int cause = errno, opening = sqlite3_system_errno(rows->db);
 
@@ -85,7 +116,8 @@ int rows_fail(struct rows *rows, int code, struct err *err)
 	return err_set(err, -EIO, "%s", sqlite3_errmsg(rows->db));
 }
 
-int rows_execute(struct rows *rows, const char *text, struct err *err)
+/* Runs SQL that gives no rows. */
+static int rows_execute(struct rows *rows, const char *text, struct err *err)
 {
 	int code = sqlite3_exec(rows->db, text, NULL, NULL, NULL);
 
@@ -94,7 +126,8 @@ int rows_execute(struct rows *rows, const char *text, struct err *err)
 
 /* --- Statements: compiled when they are first used, and kept. */
 
-int rows_compile(struct rows *rows, enum rows_sql which)
+/* Compiles a statement when it is first used; gives SQLite's code. */
+static int rows_compile(struct rows *rows, enum rows_sql which)
 {
 	if (rows->statements[which] != NULL)
 		return SQLITE_OK;
@@ -336,4 +369,170 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 		; /* that there are signs is all they say */
 	rows->checked_ms = 0;
 	return fds[1].revents != 0;
+}
+
+/* --- Opening. Several processes may create the same file concurrently. */
+
+/* 0 where there is none yet, -1 where somebody else has tables there. */
+static int read_format(struct rows *rows, int *out, struct err *err)
+{
+	static const char text[] = "SELECT iif(user_version = 0 AND EXISTS (SELECT 1 FROM "
+				   "sqlite_schema WHERE name <> 'log'), -1, user_version) "
+				   "FROM pragma_user_version";
+	sqlite3_stmt *s;
+	int code = sqlite3_prepare_v2(rows->db, text, -1, &s, NULL);
+
+	if (code == SQLITE_OK)
+		code = sqlite3_step(s);
+	if (code == SQLITE_ROW)
+		*out = sqlite3_column_int(s, 0);
+	sqlite3_finalize(s);
+	return code == SQLITE_ROW ? 0 : rows_fail(rows, code, err);
+}
+
+/*
+ * Several processes may begin the same file. SQLite, when it goes over to its log, waits for those
+ * who read, but not for those who are about to do the same. Most changes are of a few short rows:
+ * with small pages more of them wait for one sync.
+ */
+static int begin_file(struct rows *rows, const struct rows_config *config, struct err *err)
+{
+	static const char table[] =
+		"BEGIN IMMEDIATE;"
+		"CREATE TABLE IF NOT EXISTS log (id INTEGER PRIMARY KEY, sum INTEGER, "
+		"bytes BLOB);"
+		"PRAGMA user_version = 3;"
+		"COMMIT";
+	uint64_t start_ms = clock_now_ms();
+	int r;
+
+	while ((r = rows_execute(rows, "PRAGMA page_size=1024; PRAGMA journal_mode=WAL", err)) ==
+		       -EBUSY &&
+	       clock_now_ms() - start_ms < config->timeout_ms)
+		clock_pause(BEGUN_MS);
+	if (r == 0 && rows->turn.fd >= 0 && ftruncate(rows->turn.fd, 0) < 0)
+		r = err_set_errno(err, -errno); /* it is about a file that was lost */
+	if (r == 0)
+		r = rows_execute(rows, table, err);
+	return r < 0 ? r : shared_file_create_marker(config->path, err);
+}
+
+/* Whether something was committed before this file was opened. */
+static bool has_commits(const struct rows *rows)
+{
+	struct stat note;
+
+	return rows->turn.fd >= 0 && fstat(rows->turn.fd, &note) == 0 && note.st_size > 0;
+}
+
+/* The first statement says whether the file is one of ours: then the table is there. */
+static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
+{
+	bool had_rows = has_commits(rows) && !config->may_replace;
+	int format = 0, code = rows_compile(rows, ROWS_SQL_READ), r;
+
+	if (code == SQLITE_OK)
+		return 0;
+	if (code != SQLITE_ERROR)
+		return rows_fail(rows, code, err);
+	r = read_format(rows, &format, err);
+	if (r == 0 && format == 0 && had_rows)
+		r = err_set(err, -EBADMSG, "all that was in it is gone");
+	else if (r == 0 && format == 0)
+		r = begin_file(rows, config, err);
+	else if (r == 0 && format < 0)
+		r = err_set(err, -EPROTO, "is the database of another program");
+	else if (r == 0 && format != FORMAT)
+		r = err_set(err, -EPROTO, "was written by %s",
+			    format < FORMAT ? "an earlier version of holdfast; move it away, and "
+					      "the next call says how to begin a new one"
+					    : "a later version of holdfast");
+	return r;
+}
+
+/*
+ * The last one to close leaves the log of SQLite as it is: to bring it into the file would cost two
+ * syncs a call. It is done while there is work, whenever the log has some pages.
+ */
+static int open_file(struct rows *rows, const struct rows_config *config, struct err *err)
+{
+	int wait_ms = config->timeout_ms > INT32_MAX ? INT32_MAX : (int)config->timeout_ms;
+	int code;
+
+	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* only before the first file */
+	code = sqlite3_open_v2(config->path, &rows->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+			       NULL);
+	if (code != SQLITE_OK)
+		return rows_fail(rows, code, err);
+	sqlite3_busy_timeout(rows->db, wait_ms);
+	(void)sqlite3_db_config(rows->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
+	(void)sqlite3_wal_autocheckpoint(rows->db, CHECKPOINT_PAGES); /* it cannot fail */
+	return check_file(rows, config, err);
+}
+
+/* The file by which processes show that they live; where it is not to be had SQLite does. */
+static void open_marker(struct rows *rows, const char *path)
+{
+	int fd = shared_file_open_marker(path);
+
+	if (fd == -ENOENT &&
+	    shared_file_create_marker(path, NULL) == 0) /* the file alone was copied */
+		fd = shared_file_open_marker(path);
+	liveness_lock_init(&rows->turn, fd);
+}
+
+static void remember_names(struct rows *rows)
+{
+	static const char *const suffixes[] = { "", "-wal", "-shm", "-made" };
+	struct span file = span_str(rows->wal_path);
+	char *paths[UNLINK_CHECK_MAX + 1] = { NULL };
+
+	file.len -= strlen("-wal");
+	for (size_t i = 0; i < UNLINK_CHECK_MAX - (rows->turn.fd < 0); i++) {
+		struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+		buf_add(&path, file);
+		buf_add_str(&path, suffixes[i]);
+		paths[i] = buf_detach(&path, NULL);
+	}
+	unlink_check_set(&rows->names, paths);
+	rows->checked_ms = clock_now_ms();
+}
+
+int rows_open(struct rows **out, const struct rows_config *config, struct err *err)
+{
+	int r = shared_file_find(config->path, config->may_replace, err);
+	struct rows *rows;
+
+	if (r < 0)
+		return r;
+	rows = mem_zalloc(1, sizeof(*rows));
+	rows->inotify_fd = -1;
+	rows->timeout_ms = config->timeout_ms;
+	liveness_lock_init(&rows->turn, shared_file_open_marker(config->path));
+	rows->wal_path = shared_file_sibling_path(config->path, "-wal");
+	r = open_file(rows, config, err);
+	if (r == 0 && rows->turn.fd < 0)
+		open_marker(rows, config->path);
+	if (r < 0) {
+		rows_free(rows);
+		return r;
+	}
+	remember_names(rows);
+	*out = rows;
+	return 0;
+}
+
+void rows_free(struct rows *rows)
+{
+	if (rows == NULL)
+		return;
+	for (size_t i = 0; i < ROWS_SQL_COUNT; i++)
+		sqlite3_finalize(rows->statements[i]);
+	sqlite3_close_v2(rows->db);
+	(void)fd_close(rows->inotify_fd); /* it holds no data */
+	liveness_lock_release(&rows->turn);
+	unlink_check_release(&rows->names);
+	mem_free(rows->wal_path);
+	mem_free(rows);
 }
