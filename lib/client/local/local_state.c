@@ -3,16 +3,27 @@
  * the current state, which is made often and which a process reads first, and one with the last
  * thousand revisions and all entries after it. If the first is not enough (KV_ERR_COMPACTED), the
  * state is read again from the second.
+ *
+ * Revisions are fencing tokens: none may ever be given out twice. A commit that is not synced can
+ * be lost in a power cut, and its revision with it. So revisions are reserved in blocks that are
+ * synced, and after a restart of the host the store goes on behind the last block. For that the
+ * state skips revisions, like a cluster that starts from another one's snapshot.
+ *
+ * The first process that writes ends the expired leases, as the leader does in a cluster.
  */
 #include "client/local/local_state.h"
 
 #include <errno.h>
 
 #include "base/limit.h"
+#include "base/mem.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
+#include "core/kv/lease.h"
 #include "core/kv/snapshot.h"
 #include "os/clock.h"
+#include "os/log.h"
+#include "storage/shared_file.h"
 
 #include "base/banned.h"
 
@@ -22,7 +33,13 @@ enum {
 	KEPT_REVISIONS = 1000, /* that can still be read and watched */
 	PAST_ENTRIES = 1000, /* behind the snapshot that has them */
 	SMALL_BYTES = 1 << 20, /* a larger store has one snapshot, with all in it */
-	PIECE_BYTES = 1 << 20
+	PIECE_BYTES = 1 << 20,
+	BYTES_MAX = LIMIT_REPLY_BYTES / 2,
+	ENDED_AT_ONCE = 500, /* leases, in a transaction */
+	LEAST_LEASE_MS = 1000,
+	OWNERS_MS = 1000, /* between two looks at owners, each of which takes its time */
+	RESERVED = 100000, /* revisions in a block */
+	RESERVED_LEAST = 1000, /* more than one transaction makes */
 };
 
 /* --- Reading on. */
@@ -128,7 +145,8 @@ bool local_state_request_history(struct local_state *l)
 	return true;
 }
 
-int local_state_catch_up(struct local_state *l, struct err *err)
+/* What others have written since. */
+static int local_state_catch_up(struct local_state *l, struct err *err)
 {
 	int r = read_entries(l, err);
 
@@ -178,7 +196,8 @@ int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_r
 	return shared_log_append(l->log, l->applied, buf_span(&l->entry), err);
 }
 
-int local_state_make_room(struct local_state *l, struct err *err)
+/* What can still be read of the past goes before anything is refused. */
+static int local_state_make_room(struct local_state *l, struct err *err)
 {
 	struct kv_status status;
 	int r = 0;
@@ -237,7 +256,11 @@ static int save_all(struct local_state *l, struct err *err)
 	return r < 0 ? r : write_snapshot(l, true, err);
 }
 
-int local_state_save(struct local_state *l, struct err *err)
+/*
+ * Makes a snapshot now and then, so that the next process starts soon. A disk that is almost full
+ * is not filled with the half of one.
+ */
+static int local_state_save(struct local_state *l, struct err *err)
 {
 	uint64_t count = l->applied - l->head.last;
 
@@ -252,7 +275,8 @@ int local_state_save(struct local_state *l, struct err *err)
 	return write_snapshot(l, false, err);
 }
 
-int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *err)
+/* Moves the revision on by `bump`: what was before is compacted, and cannot be mistaken. */
+static int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *err)
 {
 	int r = write_snapshot(l, true, err);
 	struct kv_status status;
@@ -267,4 +291,314 @@ int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *
 	kv_status(l->kv, &status);
 	l->applied = status.applied_index;
 	return write_snapshot(l, true, err);
+}
+
+/* --- Leases. */
+
+const struct liveness_lock *local_state_liveness(struct local_state *l)
+{
+	int fd = l->liveness.fd < 0 ? shared_file_open_marker(l->path) : -1;
+
+	if (fd >= 0)
+		liveness_lock_init(&l->liveness, fd);
+	return &l->liveness;
+}
+
+static bool is_lease(const void *kv, uint64_t id)
+{
+	return kv_lease_find(kv, id) != NULL;
+}
+
+static int find_expired(struct local_state *l, const struct liveness_lock *liveness,
+			uint64_t now_ms, struct shared_log_due *due, struct err *err)
+{
+	struct shared_log_search search = { now_ms, liveness, is_lease, l->kv };
+
+	return shared_log_find_expired(l->log, &search, due, err);
+}
+
+/*
+ * Ends the leases whose time is over; with liveness, also those whose owner is. A lease has a
+ * second at least, so soon after a look there is none but those that it saw.
+ */
+static int expire_leases(struct local_state *l, const struct liveness_lock *liveness,
+			 struct err *err)
+{
+	struct shared_log_due due = { .id = 0 };
+	uint64_t now_ms = clock_now_ms();
+	int r = 0;
+
+	if (liveness != NULL || now_ms >= l->due_ms || now_ms >= l->refreshed_ms + LEAST_LEASE_MS)
+		r = find_expired(l, liveness, now_ms, &due, err);
+	for (unsigned count = 0; r == 0 && due.id != 0 && count < ENDED_AT_ONCE; count++) {
+		const struct kv_lease *lease = kv_lease_find(l->kv, due.id);
+		struct kv_entry entry = { .type = KV_ENTRY_LEASE_EXPIRE, .lease = due.id };
+
+		if (lease != NULL) {
+			entry.renewal = lease->renewal;
+			r = local_state_write(l, &entry, &l->reply, err);
+		}
+		if (r == 0)
+			r = shared_log_deadline_drop(l->log, due.id, err);
+		if (r == 0)
+			r = find_expired(l, liveness, now_ms, &due, err);
+	}
+	return r;
+}
+
+/* --- Transactions. */
+
+static uint64_t revision_of(const struct local_state *l)
+{
+	struct kv_status status;
+
+	kv_status(l->kv, &status);
+	return status.revision;
+}
+
+static bool has_reserved(const struct local_state *l)
+{
+	return revision_of(l) + RESERVED_LEAST <= l->head.reserved;
+}
+
+/* A loose transaction cannot: then it is given up for one that waits for the disk. */
+static int reserve(struct local_state *l, bool is_unsynced, struct err *err)
+{
+	int r = 0;
+
+	if (has_reserved(l))
+		return 0;
+	if (is_unsynced) {
+		rows_end(l->log);
+		r = rows_begin(l->log, ROWS_WRITE, err);
+		if (r == 0)
+			r = local_state_catch_up(l, err);
+	}
+	return r < 0 || has_reserved(l)
+		       ? r
+		       : shared_log_reserve(l->log, &l->head, revision_of(l) + RESERVED, err);
+}
+
+static int begin_write(struct local_state *l, bool is_unsynced,
+		       const struct liveness_lock *liveness, struct err *err)
+{
+	int r = rows_begin(l->log, is_unsynced ? ROWS_WRITE_NO_SYNC : ROWS_WRITE, err);
+
+	if (r == 0)
+		r = local_state_catch_up(l, err);
+	if (r == 0)
+		r = reserve(l, is_unsynced, err);
+	if (r == 0)
+		r = expire_leases(l, liveness, err);
+	if (r == 0)
+		r = local_state_make_room(l, err);
+	return r == 0 ? local_state_save(l, err) : r;
+}
+
+/* What is behind damage goes, and the leases that are left start again. */
+static int truncate_damaged(struct local_state *l, struct err *err)
+{
+	uint64_t now_ms = clock_now_ms();
+	int r = shared_log_truncate(l->log, l->applied, err);
+
+	for (const struct kv_lease *lease = kv_lease_first(l->kv); r == 0 && lease != NULL;
+	     lease = kv_lease_next(lease))
+		r = shared_log_deadline_set(
+			l->log,
+			&(struct shared_log_deadline){ .id = lease->id,
+						       .at_ms = now_ms + lease->ttl_s * 1000,
+						       .span_ms = lease->ttl_s * 1000 },
+			err);
+	if (r == 0)
+		log_warning("%s: %llu of %llu changes are kept; numbers and results of the others "
+			    "may come again",
+			    l->path, (unsigned long long)l->applied,
+			    (unsigned long long)l->mark.last);
+	l->is_truncated = false;
+	return r;
+}
+
+/*
+ * The first one after a restart of the host, in a new file, or where commits are missing: nobody
+ * knows how far those came, but it cannot have been further than what was reserved. Where more is
+ * missing, and given up, the time of the calendar is above all that was ever given out.
+ */
+static int recover(struct local_state *l, struct err *err)
+{
+	int r = rows_begin(l->log, ROWS_WRITE, err);
+	uint64_t revision, reserved;
+	bool is_current;
+
+	if (r == 0)
+		r = local_state_catch_up(l, err);
+	if (r == 0)
+		r = shared_log_is_current_boot(&l->head, err);
+	is_current = r > 0;
+	if (r == 0 || (is_current && l->is_short)) {
+		revision = revision_of(l);
+		reserved = l->head.reserved;
+		if (l->may_repair && (reserved == 0 || l->applied < l->mark.synced))
+			reserved = clock_wall_ms() * 1000;
+		r = l->may_repair && l->is_short ? truncate_damaged(l, err) : 0;
+		if (r == 0 && reserved > revision)
+			r = local_state_bump_revision(l, reserved - revision, err);
+		if (r == 0 && !is_current)
+			r = shared_log_deadlines_restart(l->log, clock_now_ms(), err);
+		if (r == 0)
+			r = shared_log_reserve(l->log, &l->head, revision_of(l) + RESERVED, err);
+		if (r == 0)
+			r = rows_commit(l->log, err);
+		if (r == 0) {
+			shared_log_mark_end(l->log, l->applied);
+			l->is_short = l->has_written = false;
+		}
+	}
+	rows_end(l->log); /* another process was faster, where it is current by now */
+	return r < 0 ? r : 0;
+}
+
+/* The next deadline. A lease without one would never end. */
+static int find_due(struct local_state *l, const struct liveness_lock *liveness,
+		    struct shared_log_due *due, struct err *err)
+{
+	struct kv_status status;
+	int r;
+
+	if (l->is_short)
+		return 0; /* they start again */
+	kv_status(l->kv, &status);
+	r = find_expired(l, liveness, l->refreshed_ms, due, err);
+	if (r == 0 && due->count < status.lease_count)
+		r = err_set(err, -EBADMSG, "deadlines of its leases are missing");
+	l->is_short = r == -EBADMSG && l->may_repair;
+	return l->is_short ? 0 : r;
+}
+
+static int refresh(struct local_state *l, const struct liveness_lock *liveness, struct err *err)
+{
+	struct shared_log_due due = { .id = 0 };
+	int r = rows_begin(l->log, ROWS_READ, err);
+
+	l->refreshed_ms = clock_now_ms();
+	if (liveness != NULL)
+		l->owners_ms = l->refreshed_ms;
+	if (r == 0)
+		r = local_state_catch_up(l, err);
+	if (r == 0)
+		r = find_due(l, liveness, &due, err);
+	rows_end(l->log);
+	l->due_ms = due.next_ms;
+	if (r == 0 && l->is_short)
+		return recover(l, err);
+	if (r < 0 || due.id == 0)
+		return r;
+	r = begin_write(l, true, local_state_liveness(l), err);
+	if (r == 0)
+		r = local_state_commit(l, err);
+	rows_end(l->log);
+	if (r < 0)
+		local_state_invalidate(l);
+	return r;
+}
+
+/* Damage is told with the command that goes on after it. */
+static int explain_damage(const struct local_state *l, int error, struct err *err)
+{
+	struct err why;
+
+	if (error != -EBADMSG || err == NULL)
+		return error;
+	why = *err;
+	return err_set(err, error,
+		       "damaged: %s; put back a copy of its files, or go on with what is whole: "
+		       "dcount list --new-store -s 'local:%s'",
+		       why.text, l->path);
+}
+
+int local_state_refresh(struct local_state *l, struct err *err)
+{
+	bool is_due = l->owners_ms == 0 || clock_now_ms() >= l->owners_ms + OWNERS_MS;
+
+	return explain_damage(l, refresh(l, is_due ? local_state_liveness(l) : NULL, err), err);
+}
+
+/* Reads what is new before it keeps others from writing. */
+int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
+{
+	int r = 0;
+
+	if (l->owners_ms == 0 || clock_now_ms() >= l->refreshed_ms + OWNERS_MS)
+		r = refresh(l, l->owners_ms == 0 ? local_state_liveness(l) : NULL, err);
+	return explain_damage(l, r < 0 ? r : begin_write(l, is_unsynced, NULL, err), err);
+}
+
+int local_state_commit(struct local_state *l, struct err *err)
+{
+	int r = rows_commit(l->log, err);
+
+	if (r == 0 && l->has_written)
+		shared_log_mark_commit(l->log, l->applied, buf_span(&l->entry));
+	l->has_written = false;
+	return r;
+}
+
+/* --- Opening. */
+
+static int open_log(struct local_state *l, const struct rows_config *config, struct err *err)
+{
+	int r = rows_open(&l->log, config, err);
+
+	if (r == 0)
+		r = shared_log_mark(l->log, &l->mark, err);
+	if (r == 0)
+		r = shared_log_head(l->log, &l->head, err);
+	if (r == 0)
+		r = shared_log_is_current_boot(&l->head, err);
+	return r == 0 ? recover(l, err) : r < 0 ? r : 0;
+}
+
+/* Whoever wants to mend it hears of all damage now. */
+static int repair(struct local_state *l, const struct rows_config *config, struct err *err)
+{
+	struct err why;
+	int r = open_log(l, config, &why);
+
+	if (r == 0)
+		r = refresh(l, NULL, &why);
+	if (r != -EBADMSG) {
+		if (r < 0 && err != NULL)
+			*err = why;
+		return r;
+	}
+	rows_free(l->log);
+	l->log = NULL;
+	local_state_invalidate(l);
+	l->is_checked = false;
+	log_warning("%s: %s", l->path, why.text);
+	r = shared_file_set_aside(l->path, err);
+	return r < 0 ? r : open_log(l, config, err);
+}
+
+int local_state_open(struct local_state *l, const struct rows_config *config, struct err *err)
+{
+	int r;
+
+	l->path = mem_copy(config->path, strlen(config->path));
+	l->may_repair = config->may_replace;
+	liveness_lock_init(&l->liveness, -1);
+	l->bytes_max = BYTES_MAX;
+	kv_reply_init(&l->reply);
+	buf_init(&l->entry, LIMIT_REQUEST_BYTES); /* what a cluster refuses is refused here */
+	r = l->may_repair ? repair(l, config, err) : open_log(l, config, err);
+	return explain_damage(l, r, err);
+}
+
+void local_state_release(struct local_state *l)
+{
+	kv_free(l->kv);
+	kv_reply_release(&l->reply);
+	buf_release(&l->entry);
+	liveness_lock_release(&l->liveness);
+	rows_free(l->log);
+	mem_free(l->path);
 }

@@ -78,24 +78,4 @@ int local_state_commit(struct local_state *l, struct err *err) __attribute__((wa
 /* After a transaction that failed: the state may be ahead of the file. */
 void local_state_invalidate(struct local_state *l);
 
-/* --- For those who take turns (client/local/local_turn.c): all inside of a transaction. */
-
-/* What others have written since. */
-int local_state_catch_up(struct local_state *l, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* What can still be read of the past goes before anything is refused. */
-int local_state_make_room(struct local_state *l, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * Makes a snapshot now and then, so that the next process starts soon. A disk that is almost full
- * is not filled with the half of one.
- */
-int local_state_save(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
-
-/* Moves the revision on by `bump`: what was before is compacted, and cannot be mistaken. */
-int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *err)
-	__attribute__((warn_unused_result));
-
 #endif
