@@ -95,7 +95,6 @@ struct search_state {
 	uint32_t cursor; /* what to try next; check's */
 };
 
-/* In search_init.c. */
 void search_init(struct search_state *s, const struct history_slice *slice);
 void search_release(struct search_state *s);
 
