@@ -22,6 +22,7 @@
 #include "codec/crc/crc.h"
 #include "codec/wire.h"
 #include "os/fd.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -230,12 +231,18 @@ uint64_t snapshot_find(const char *dir, uint64_t below)
 	uint64_t found = 0, index;
 	const char *end;
 
-	while (stream != NULL && (entry = readdir(stream)) != NULL)
+	if (stream == NULL) {
+		if (errno != ENOENT)
+			log_warning("cannot list snapshots in %s: %s", dir, strerror(errno));
+		return 0;
+	}
+	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0)
 		if (name_index(entry->d_name, &index, &end) && *end == '\0' && index < below &&
 		    index > found)
 			found = index;
-	if (stream != NULL)
-		(void)closedir(stream); /* read only */
+	if (errno != 0)
+		log_warning("cannot list snapshots in %s: %s", dir, strerror(errno));
+	(void)closedir(stream); /* read only */
 	return found;
 }
 

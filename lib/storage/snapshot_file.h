@@ -61,7 +61,10 @@ int snapshot_read_open(struct snapshot_reader *s, const char *path)
 int snapshot_read(struct snapshot_reader *s, struct buf *out) __attribute__((warn_unused_result));
 void snapshot_read_release(struct snapshot_reader *s);
 
-/* The newest one below an index, UINT64_MAX for all; 0 where there is none. */
+/*
+ * Return the index of the newest snapshot below the given index (UINT64_MAX: no limit), or 0 if
+ * there is none. If dir cannot be listed completely, log a warning and use the entries seen.
+ */
 uint64_t snapshot_find(const char *dir, uint64_t below);
 
 /* Removes all below an index, and what was never finished. */

@@ -93,10 +93,11 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 	uint64_t *numbers = NULL;
 	const struct dirent *entry;
 	size_t count = 0, cap = 0;
+	int r;
 
 	if (stream == NULL)
 		return -errno;
-	while ((entry = readdir(stream)) != NULL) {
+	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
 		uint64_t number = name_number(entry->d_name);
 
 		if (number == 0)
@@ -104,7 +105,13 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 		numbers = mem_room(numbers, count, &cap, sizeof(*numbers));
 		numbers[count++] = number;
 	}
+	r = -errno;
 	(void)closedir(stream); /* read only */
+	if (r < 0) {
+		/* A partial list would look like a log that has lost segments. */
+		mem_free(numbers);
+		return r;
+	}
 	if (count > 0)
 		qsort(numbers, count, sizeof(*numbers), compare_numbers);
 	*out = numbers;
