@@ -8,8 +8,7 @@
 
 #include "unit/unit.h"
 
-#undef setjmp /* banned by what follows */
-#include "bin/once/calendar.c"
+#include "bin/once/calendar.h"
 
 enum {
 	HOUR_S = 3600
