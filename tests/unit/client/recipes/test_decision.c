@@ -41,15 +41,15 @@ struct example {
 
 static void describe(struct example *e, uint64_t coordinator, const char *gid, const char *evidence)
 {
-	const struct txn_part part = { .name = SPAN_LITERAL("a"),
-				       .address = SPAN_LITERAL("pg:host=a"),
-				       .can = TXN_CAN_PREPARE,
-				       .server = SPAN_LITERAL("server"),
-				       .evidence = span_str(evidence) };
+	const struct txn_participant part = { .name = SPAN_LITERAL("a"),
+					      .address = SPAN_LITERAL("pg:host=a"),
+					      .capabilities = TXN_CAN_PREPARE,
+					      .server = SPAN_LITERAL("server"),
+					      .evidence = span_str(evidence) };
 	const struct txn_description d = { .gid = span_str(gid),
 					   .is_named = true,
 					   .retain_ms = TXN_RETAIN_MS,
-					   .plan_sum = 17,
+					   .plan_hash = 17,
 					   .count = 2,
 					   .parts = { part, part } };
 	struct wire_writer w = wire_writer(e->room, sizeof(e->room));
@@ -100,7 +100,7 @@ static uint64_t owner_of(struct world *w, const char *gid)
 	struct decision_name name;
 
 	assert_int_equal(decision_read_name(w->store, span_str(gid), &name, NULL), STORE_DONE);
-	return name.is_claimed && name.plan_sum == 17 ? name.id.coordinator : 0;
+	return name.is_claimed && name.plan_hash == 17 ? name.id.coordinator : 0;
 }
 
 static uint64_t lease_of(struct world *w, const char *key)
