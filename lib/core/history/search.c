@@ -107,7 +107,9 @@ static void init_rings(struct search_state *s)
 
 	s->pending_needs = mem_zalloc(s->value_count, sizeof(s->pending_needs[0]));
 	for (uint32_t i = 0; i < count; i++) {
-		const struct search_op *o = search_op_at(s, s->value_count + i);
+		const struct search_op *o = i < s->completed_count
+						    ? &s->completed[i]
+						    : &s->pending[i - s->completed_count];
 
 		if (o->needs != SEARCH_NO_VALUE && i >= s->completed_count)
 			s->pending_needs[o->needs]++;
