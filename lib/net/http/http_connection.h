@@ -46,7 +46,7 @@ struct http_owner {
 struct http_connection {
 	struct http_request request;
 	struct http_owner *owner;
-	struct http_connection *next, *previous; /* of the server's list */
+	struct http_connection *next, **prev_next; /* in the server's list */
 	struct http_connection *older, *newer; /* the server's, of those at rest */
 	bool is_listed, is_used; /* used: it has had a request */
 	void *peer; /* of http_server_adopt */

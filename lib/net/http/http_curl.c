@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "net/http/curl_library.h"
 #include "net/limit.h"
 #include "os/clock.h"
@@ -185,7 +186,7 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 	assert(r->easy != NULL); /* only without memory */
 	set_options(r);
 	set_call(r, call);
-	http_exchange_link(&r->x, &c->active);
+	LIST_PUSH(&c->active, &r->x);
 	code = c->curl->curl_multi_add_handle(c->multi, r->easy);
 	assert(code == CURLM_OK);
 	return &r->x;
@@ -196,7 +197,7 @@ void http_curl_cancel(struct http_exchange *x)
 {
 	struct request *r = (struct request *)x;
 
-	http_exchange_unlink(x);
+	LIST_UNLINK(x);
 	r->curl->curl_multi_remove_handle(r->owner->multi, r->easy);
 	r->curl->curl_easy_cleanup(r->easy);
 	r->curl->curl_slist_free_all(r->headers);

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "net/http/http_target.h"
 #include "net/http/http_wire.h"
 #include "net/limit.h"
@@ -36,8 +37,8 @@ static struct http_wire *wire_of(struct http_exchange *x)
 
 static void move(struct http_wire *w, struct http_exchange **list)
 {
-	http_exchange_unlink(&w->x);
-	http_exchange_link(&w->x, list);
+	LIST_UNLINK(&w->x);
+	LIST_PUSH(list, &w->x);
 }
 
 /* --- Connections. */
@@ -51,14 +52,14 @@ static struct http_wire *new_wire(struct http_direct *d)
 	w->fd = -1;
 	buf_init(&w->head, LIMIT_HTTP_HEAD_BYTES);
 	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
-	http_exchange_link(&w->x, &d->busy);
+	LIST_PUSH(&d->busy, &w->x);
 	return w;
 }
 
 static void free_wire(struct http_direct *d, struct http_wire *w)
 {
 	d->kept_count -= w->is_kept;
-	http_exchange_unlink(&w->x);
+	LIST_UNLINK(&w->x);
 	http_wire_close(w);
 	buf_release(&w->head);
 	buf_release(&w->x.body);
@@ -226,7 +227,7 @@ void http_direct_report(struct http_direct *d)
 	over = d->over;
 	d->over = NULL;
 	if (over != NULL)
-		over->at = &over;
+		over->prev_next = &over;
 	while (over != NULL)
 		report_done(d, wire_of(over));
 }

@@ -9,27 +9,11 @@
 #include "net/http/http_client.h"
 
 struct http_exchange {
-	struct http_exchange *next, **at; /* in a list: at is what points here */
+	struct http_exchange *next, **prev_next;
 	struct http_call call; /* its texts were the caller's */
 	struct buf body; /* of the answer, where on_body does not take it */
 	bool is_direct;
 };
-
-static inline void http_exchange_link(struct http_exchange *x, struct http_exchange **list)
-{
-	x->next = *list;
-	x->at = list;
-	if (x->next != NULL)
-		x->next->at = &x->next;
-	*list = x;
-}
-
-static inline void http_exchange_unlink(struct http_exchange *x)
-{
-	if (x->next != NULL)
-		x->next->at = x->at;
-	*x->at = x->next;
-}
 
 /* A piece of the answer; false ends the exchange. */
 static inline bool http_exchange_add(struct http_exchange *x, struct span piece)

@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "collections/list.h"
 #include "net/http/http_connection.h"
 #include "net/limit.h"
 #include "net/listener.h"
@@ -177,9 +178,7 @@ static void on_closed(struct http_connection *c)
 		http_budget_hold(&s->budget, c->source, kind, &c->held[kind], 0);
 	http_budget_leave(&s->budget, c->source);
 
-	*(c->previous == NULL ? &s->alive : &c->previous->next) = c->next;
-	if (c->next != NULL)
-		c->next->previous = c->previous;
+	LIST_UNLINK(c);
 	s->alive_count--;
 	c->next = s->closed;
 	s->closed = c;
@@ -347,10 +346,7 @@ void http_server_adopt(struct http_server *s, int fd, const struct address *from
 		mem_free(c);
 		return;
 	}
-	c->next = s->alive;
-	if (s->alive != NULL)
-		s->alive->previous = c;
-	s->alive = c;
+	LIST_PUSH(&s->alive, c);
 	s->alive_count++;
 	on_idle(c);
 }

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "net/socket.h"
 #include "net/tls/tls_context.h"
 #include "os/fd.h"
@@ -50,7 +51,7 @@ enum stage {
 };
 
 struct tls_connection {
-	struct tls_connection *next, **at;
+	struct tls_connection *next, **prev_next;
 	struct tls *tls;
 	SSL *ssl;
 	BIO *in, *out; /* of ssl, which owns them */
@@ -72,9 +73,7 @@ static void free_side(struct side *s)
 
 static void free_carried(struct tls_connection *c)
 {
-	if (c->next != NULL)
-		c->next->at = c->at;
-	*c->at = c->next;
+	LIST_UNLINK(c);
 	free_side(&c->outer);
 	free_side(&c->inner);
 	loop_timer_free(c->timer);
@@ -412,11 +411,7 @@ static struct tls_connection *add(struct tls *t, int fd, tls_ready_fn *on_ready,
 	c->outer.events = LOOP_READABLE | LOOP_WRITABLE;
 	if (c->outer.poll != NULL)
 		loop_poll_set(c->outer.poll, c->outer.events);
-	c->next = t->first;
-	c->at = &t->first;
-	if (c->next != NULL)
-		c->next->at = &c->next;
-	t->first = c;
+	LIST_PUSH(&t->first, c);
 	return c;
 }
 
