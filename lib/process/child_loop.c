@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "collections/list.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -29,7 +30,7 @@ struct child_task {
 	struct child child;
 	struct child_callbacks calls;
 	struct child_loop *owner;
-	struct child_task *next, **at; /* at is what points here */
+	struct child_task *next, **prev_next;
 	struct loop_timer *timer;
 	struct child_stream streams[3];
 	bool is_told; /* to its user, how it ended: only to be freed */
@@ -49,28 +50,12 @@ static void end_stream(struct child_stream *s)
 	child_close(&s->task->child, s->number);
 }
 
-static void list_task(struct child_task **list, struct child_task *t)
-{
-	t->next = *list;
-	t->at = list;
-	if (t->next != NULL)
-		t->next->at = &t->next;
-	*list = t;
-}
-
-static void unlist_task(struct child_task *t)
-{
-	if (t->next != NULL)
-		t->next->at = t->at;
-	*t->at = t->next;
-}
-
 static void free_task(struct child_task *t)
 {
 	for (int i = 0; i < 3; i++)
 		end_stream(&t->streams[i]);
 	loop_timer_free(t->timer);
-	unlist_task(t);
+	LIST_UNLINK(t);
 	child_release(&t->child);
 	mem_free(t);
 }
@@ -122,8 +107,8 @@ static void poll_task(void *arg)
 		is_read = is_read && (s->is_read || s->poll == NULL);
 	}
 	if (is_read || t->child.result.is_late) {
-		unlist_task(t);
-		list_task(&t->owner->over, t);
+		LIST_UNLINK(t);
+		LIST_PUSH(&t->owner->over, t);
 		t->is_told = true;
 		t->calls.on_end(t->calls.arg, &t->child.result);
 	}
@@ -195,7 +180,7 @@ int child_loop_start(struct child_loop *l, const struct child_config *config,
 	t->calls = *calls;
 	t->owner = l;
 	t->timer = loop_timer_new(l->loop, poll_task, t);
-	list_task(&l->tasks, t);
+	LIST_PUSH(&l->tasks, t);
 	for (int i = 0; i < 3; i++) {
 		struct child_stream *s = &t->streams[i];
 
