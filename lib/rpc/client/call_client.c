@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "net/dial.h"
 #include "net/lookup.h"
 #include "net/socket.h"
@@ -37,7 +38,7 @@ enum state {
 };
 
 struct call_request {
-	struct call_request *next, **at; /* at is what points here */
+	struct call_request *next, **prev_next;
 	struct call_client *client;
 	struct call_events events; /* on_end is NULL where nobody listens any more */
 	uint32_t number; /* 0: not sent yet */
@@ -64,22 +65,6 @@ struct call_client {
 	bool is_freed; /* the end of the lookup frees the memory */
 };
 
-static void unlist(struct call_request *r)
-{
-	if (r->next != NULL)
-		r->next->at = r->at;
-	*r->at = r->next;
-}
-
-static void push(struct call_request **list, struct call_request *r)
-{
-	r->next = *list;
-	r->at = list;
-	if (r->next != NULL)
-		r->next->at = &r->next;
-	*list = r;
-}
-
 /* Move all requests to another list, which reverses their order. */
 static void move_all(struct call_request **from, struct call_request **to)
 {
@@ -87,7 +72,7 @@ static void move_all(struct call_request **from, struct call_request **to)
 		struct call_request *r = *from;
 
 		*from = r->next;
-		push(to, r);
+		LIST_PUSH(to, r);
 	}
 }
 
@@ -108,7 +93,7 @@ static void finish_request(struct call_request *r, const struct call_result *res
 {
 	struct call_events events = r->events;
 
-	unlist(r);
+	LIST_UNLINK(r);
 	mem_free(r);
 	if (events.on_end != NULL)
 		events.on_end(events.arg, result);
@@ -218,8 +203,8 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 	while (waiting != NULL) {
 		struct call_request *r = waiting;
 
-		unlist(r);
-		push(&c->unsent, r);
+		LIST_UNLINK(r);
+		LIST_PUSH(&c->unsent, r);
 		r->events.on_ready(r->events.arg);
 	}
 	return 0;
@@ -457,7 +442,7 @@ struct call_request *call_client_request(struct call_client *c, const struct cal
 	struct call_request *r = mem_zalloc(1, sizeof(*r));
 
 	*r = (struct call_request){ .client = c, .events = *events };
-	push(&c->unsent, r);
+	LIST_PUSH(&c->unsent, r);
 	if (c->state == IDLE)
 		enter_state(c, IDLE, time_after(c, 0));
 	return r;
@@ -481,8 +466,8 @@ void call_client_send(struct call_request *r, const struct call_start *start,
 
 	assert(call_client_is_ready(c));
 	assert(!call_client_is_sent(r));
-	unlist(r);
-	push(&c->sent, r);
+	LIST_UNLINK(r);
+	LIST_PUSH(&c->sent, r);
 	r->number = ++c->last;
 	r->room = CALL_WINDOW_BYTES;
 	call_write_start(call_link_out(c->link), r->number, start, arguments);

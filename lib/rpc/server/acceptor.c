@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
+#include "collections/list.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
@@ -37,7 +38,7 @@ enum {
 
 /* A connection of which the user or the protocol is not known yet. */
 struct pending_connection {
-	struct pending_connection *next, **at;
+	struct pending_connection *next, **prev_next;
 	struct acceptor *acceptor;
 	struct loop_poll *poll; /* NULL: it is not watched yet, or by somebody else */
 	int fd; /* -1: somebody else has it */
@@ -92,9 +93,7 @@ static void admit(struct pending_connection *p, enum caller_kind kind, const cha
 
 static void free_pending(struct pending_connection *p)
 {
-	if (p->next != NULL)
-		p->next->at = p->at;
-	*p->at = p->next;
+	LIST_UNLINK(p);
 	uncount(p);
 	loop_poll_free(p->poll);
 	mem_free(p);
@@ -332,12 +331,8 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		return;
 	}
 	p = mem_zalloc(1, sizeof(*p));
-	*p = (struct pending_connection){
-		.acceptor = a, .fd = fd, .next = a->first, .at = &a->first
-	};
-	if (p->next != NULL)
-		p->next->at = &p->next;
-	a->first = p;
+	*p = (struct pending_connection){ .acceptor = a, .fd = fd };
+	LIST_PUSH(&a->first, p);
 	p->is_unix = address_sockaddr(from)->sa_family == AF_UNIX;
 	p->is_same_host = p->is_unix || address_is_loopback(from);
 	p->from = *from;

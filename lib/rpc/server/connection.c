@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "rpc/call_link.h"
 
 #include "base/banned.h"
@@ -20,7 +21,7 @@ enum {
 };
 
 struct server_call {
-	struct server_call *next, **at; /* at is what points here */
+	struct server_call *next, **prev_next;
 	struct rpc_connection *connection;
 	struct command *command;
 	uint32_t number;
@@ -30,7 +31,7 @@ struct server_call {
 };
 
 struct rpc_connection {
-	struct rpc_connection *next, **at;
+	struct rpc_connection *next, **prev_next;
 	struct rpc_server *server;
 	struct call_link *link;
 	struct caller caller;
@@ -41,9 +42,7 @@ struct rpc_connection {
 
 static void free_call(struct server_call *call)
 {
-	if (call->next != NULL)
-		call->next->at = call->at;
-	*call->at = call->next;
+	LIST_UNLINK(call);
 	call->connection->call_count--;
 	mem_free(call);
 }
@@ -175,11 +174,7 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 		mem_free(call);
 		return 0;
 	}
-	call->next = c->calls;
-	call->at = &c->calls;
-	if (call->next != NULL)
-		call->next->at = &call->next;
-	c->calls = call;
+	LIST_PUSH(&c->calls, call);
 	c->call_count++;
 	return 0;
 }
@@ -253,11 +248,7 @@ void rpc_connection_open(struct rpc_server *s, int fd, const struct caller *call
 		mem_free(c);
 		return;
 	}
-	c->next = s->connections;
-	c->at = &s->connections;
-	if (c->next != NULL)
-		c->next->at = &c->next;
-	s->connections = c;
+	LIST_PUSH(&s->connections, c);
 	s->connection_count++;
 	call_write(call_link_out(c->link), CALL_HELLO, 0, span_str(caller->key_scope.text));
 	call_link_send(c->link);
@@ -269,9 +260,7 @@ void rpc_connection_free(struct rpc_connection *c)
 		command_detach(c->calls->command);
 		free_call(c->calls);
 	}
-	if (c->next != NULL)
-		c->next->at = c->at;
-	*c->at = c->next;
+	LIST_UNLINK(c);
 	c->server->connection_count--;
 	call_link_free(c->link);
 	mem_free(c);
