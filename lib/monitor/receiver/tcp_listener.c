@@ -13,6 +13,7 @@
 #include <sys/epoll.h>
 
 #include "base/mem.h"
+#include "collections/list.h"
 #include "monitor/heartbeat_stream.h"
 #include "net/listener.h"
 #include "os/clock.h"
@@ -38,7 +39,7 @@ struct receipt {
 /* That of a stranger, or of a job. */
 struct connection {
 	struct tcp_listener *owner;
-	struct connection *next, **at; /* at is what points here */
+	struct connection *next, **prev_next;
 	struct heartbeat_stream stream;
 	struct loop_timer *timer; /* until it is proven */
 	struct sender *sender; /* as it says itself; NULL: it has said nothing yet */
@@ -150,9 +151,7 @@ static void drop(void *arg)
 {
 	struct connection *c = arg;
 
-	if (c->next != NULL)
-		c->next->at = c->at;
-	*c->at = c->next;
+	LIST_UNLINK(c);
 	c->owner->pending_count -= !c->is_authenticated;
 	c->owner->receipt_count -= c->receipt != NULL;
 	loop_timer_free(c->timer);
@@ -328,13 +327,9 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		drop_oldest_pending(owner);
 	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct connection){ .owner = owner,
-				  .next = owner->first,
-				  .at = &owner->first,
 				  .stream = { .fd = fd },
 				  .context = --owner->last_context };
-	if (c->next != NULL)
-		c->next->at = &c->next;
-	owner->first = c;
+	LIST_PUSH(&owner->first, c);
 	owner->pending_count++;
 	c->timer = loop_timer_new(owner->loop, drop, c);
 	loop_timer_set(c->timer, loop_now_ms(owner->loop) + AUTH_TIMEOUT_MS);
