@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "collections/list.h"
 #include "collections/tree.h"
 #include "coordinator/participant/file_stage.h"
 #include "coordinator/participant/participant.h"
@@ -35,7 +36,7 @@ struct file_participant {
 
 struct file_job {
 	struct file_participant *owner;
-	struct file_job *next, **at; /* at is what points here */
+	struct file_job *next, **prev_next;
 	const struct participant_call *call; /* or */
 	const struct participant_list *list;
 	const struct participant_call *after; /* the rollback that has overtaken this one */
@@ -106,9 +107,7 @@ static void free_job(struct file_job *j)
 
 static void finish(struct file_job *j)
 {
-	if (j->next != NULL)
-		j->next->at = j->at;
-	*j->at = j->next;
+	LIST_UNLINK(j);
 	j->owner->prepares -= j->call != NULL && j->call->verb == TXN_PREPARE;
 	if (j->list != NULL) {
 		for (struct tree_node *n = tree_first_from(&j->ids, j->list->prefix);
@@ -209,11 +208,7 @@ static void start(struct file_participant *f, const struct participant_call *cal
 	struct file_job *j = mem_zalloc(1, sizeof(*j));
 
 	j->owner = f;
-	j->next = f->jobs;
-	j->at = &f->jobs;
-	if (j->next != NULL)
-		j->next->at = &j->next;
-	f->jobs = j;
+	LIST_PUSH(&f->jobs, j);
 	f->prepares += call != NULL && call->verb == TXN_PREPARE;
 	j->call = call;
 	j->list = list;
