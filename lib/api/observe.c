@@ -13,6 +13,7 @@
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "core/kv/kv.h"
 #include "os/clock.h"
 
@@ -24,7 +25,7 @@ enum {
 };
 
 struct api_observer {
-	struct api_observer *next, **link; /* *link points here */
+	struct api_observer *next, **prev_next;
 	struct api_call *call;
 	struct kv_watch cursor;
 	uint64_t sent_create, sent_mod; /* of the leader's key, as it was told last */
@@ -37,9 +38,7 @@ static void end_observer(struct api_call *call)
 
 	if (call->api->next_observer == observer)
 		call->api->next_observer = observer->next;
-	*observer->link = observer->next;
-	if (observer->next != NULL)
-		observer->next->link = observer->link;
+	LIST_UNLINK(observer);
 	mem_free(observer);
 }
 
@@ -166,11 +165,7 @@ void api_observe(struct api_call *call, const ProtobufCMessage *message)
 	observer->cursor = (struct kv_watch){ .keys = api_queue_keys(observer->keys, name),
 					      .next_revision = UINT64_MAX,
 					      .changes_max = CHANGES };
-	observer->next = api->observers;
-	observer->link = &api->observers;
-	if (observer->next != NULL)
-		observer->next->link = &observer->next;
-	api->observers = observer;
+	LIST_PUSH(&api->observers, observer);
 	call->observer = observer;
 	call->on_end = end_observer;
 	api_read_then(call, begin);

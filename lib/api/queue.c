@@ -10,6 +10,7 @@
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
 
@@ -51,9 +52,7 @@ static void end_waiter(struct api_call *call)
 {
 	struct api_waiter *waiter = call->waiter;
 
-	*waiter->link = waiter->next;
-	if (waiter->next != NULL)
-		waiter->next->link = waiter->link;
+	LIST_UNLINK(waiter);
 	buf_release(&waiter->predecessor);
 	mem_free(waiter->bytes);
 	mem_free(waiter);
@@ -361,11 +360,7 @@ static struct api_waiter *new_waiter(struct api_call *call, const struct api_que
 	waiter->watch =
 		(struct kv_watch){ .keys = waiter->keys, .no_puts = true, .next_revision = 1 };
 	waiter->call = call;
-	waiter->next = api->waiters;
-	waiter->link = &api->waiters;
-	if (waiter->next != NULL)
-		waiter->next->link = &waiter->next;
-	api->waiters = waiter;
+	LIST_PUSH(&api->waiters, waiter);
 	return waiter;
 }
 

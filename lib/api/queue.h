@@ -12,7 +12,7 @@
 #include "api/call.h"
 
 struct api_waiter {
-	struct api_waiter *next, **link; /* *link points here */
+	struct api_waiter *next, **prev_next;
 	struct api_call *call;
 	struct span name, key, value; /* the key is empty until the lease is known */
 	struct kv_keys keys; /* all that stand under the name */

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "net/limit.h"
 
 #include "base/banned.h"
@@ -38,7 +39,7 @@ static const struct {
 struct api_slot {
 	struct api_call *call;
 	struct tree_node *counters[SCOPE_COUNT]; /* in api->slot_counts; NULL: not limited */
-	struct api_slot *next, **link; /* in api->leader_slots; link is NULL if not listed */
+	struct api_slot *next, **prev_next; /* in api->leader_slots, or both NULL */
 };
 
 void api_log_refusal(const struct api_call *call, const char *reason, struct span user)
@@ -82,11 +83,7 @@ static void require_leader(struct api *api, struct api_slot *slot)
 {
 	if (api->leader_slots == NULL)
 		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
-	slot->next = api->leader_slots;
-	slot->link = &api->leader_slots;
-	if (slot->next != NULL)
-		slot->next->link = &slot->next;
-	api->leader_slots = slot;
+	LIST_PUSH(&api->leader_slots, slot);
 }
 
 bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
@@ -130,10 +127,8 @@ void api_slot_release(struct api_call *call)
 		if (counter->value == NULL)
 			tree_remove(&call->api->slot_counts, counter);
 	}
-	if (slot->link != NULL)
-		*slot->link = slot->next;
-	if (slot->next != NULL)
-		slot->next->link = slot->link;
+	if (slot->prev_next != NULL)
+		LIST_UNLINK(slot);
 	mem_free(slot);
 	call->slot = NULL;
 }

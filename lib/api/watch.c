@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/protocol/message.h"
+#include "collections/list.h"
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
 #include "net/limit.h"
@@ -44,7 +45,7 @@ struct api_watch {
 };
 
 struct api_stream {
-	struct api_stream *next, **link; /* *link points here */
+	struct api_stream *next, **prev_next;
 	struct api_call *call;
 	struct api_watch *watches, **end; /* in the order of their creation */
 	size_t count;
@@ -88,9 +89,7 @@ static void end_stream(struct api_call *call)
 
 	while (stream->watches != NULL)
 		remove_watch(stream, &stream->watches);
-	*stream->link = stream->next;
-	if (stream->next != NULL)
-		stream->next->link = stream->link;
+	LIST_UNLINK(stream);
 	mem_free(stream);
 }
 
@@ -482,11 +481,7 @@ static struct api_stream *open_stream(struct api_call *call)
 	stream->call = call;
 	stream->end = &stream->watches;
 	stream->highest_id = -1;
-	stream->next = api->streams;
-	stream->link = &api->streams;
-	if (stream->next != NULL)
-		stream->next->link = &stream->next;
-	api->streams = stream;
+	LIST_PUSH(&api->streams, stream);
 	call->stream = stream;
 	call->on_end = end_stream;
 	return stream;
