@@ -9,8 +9,6 @@
 #include "rpc/server/acceptor.h"
 
 #include <errno.h>
-#include <pwd.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -24,12 +22,12 @@
 #include "net/unix_socket.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "rpc/server/authenticate.h"
 
 #include "base/banned.h"
 
 enum {
 	FIRST_BYTE_MS = 10000, /* until the first byte */
-	NAME_MS = 1000, /* that the name of a user is believed */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
 	TLS_FIRST_BYTE = 0x16, /* a handshake record */
@@ -65,10 +63,7 @@ struct acceptor {
 	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
 	char **paths; /* of the unix sockets */
 	size_t path_count;
-	/* The last user that was looked up: a directory service may be slow. */
-	uint32_t uid;
-	char user[CALLER_NAME_BYTES];
-	uint64_t user_until_ms;
+	struct authenticator authenticator;
 };
 
 static void uncount(const struct pending_connection *p)
@@ -79,16 +74,11 @@ static void uncount(const struct pending_connection *p)
 	p->acceptor->buckets[p->bucket]--;
 }
 
-static void admit(struct pending_connection *p, enum caller_kind kind, const char *prefix,
-		  const char *name)
+/* Exempt a connection from the limit once its caller has been authenticated. */
+static void admit(struct pending_connection *p)
 {
 	uncount(p);
 	p->is_admitted = true;
-	p->caller.kind = kind;
-	p->caller.is_trusted = kind != CALLER_USER || p->caller.is_admin;
-	(void)snprintf(p->caller.name, sizeof(p->caller.name), "%s%s", prefix, name);
-	p->caller.key_scope =
-		key_scope_of_caller(&p->acceptor->config.server->key_scope, p->caller.name);
 }
 
 static void free_pending(struct pending_connection *p)
@@ -134,10 +124,8 @@ static void on_encrypted(void *arg, int fd, const char *name)
 		return;
 	}
 	p->is_encrypted = true;
-	if (p->acceptor->config.has_key)
-		admit(p, CALLER_KEY, "", "key");
-	else if (name[0] != '\0')
-		admit(p, CALLER_CERTIFICATE, "cert:", name);
+	if (authenticate_tls_peer(&p->acceptor->authenticator, name, &p->caller))
+		admit(p);
 	await_first_byte(p, fd);
 }
 
@@ -262,61 +250,30 @@ static void await_first_byte(struct pending_connection *p, int fd)
 
 /* --- Its user. */
 
-/* Return the user's name, "" if the user has none, or NULL if the lookup fails. */
-static const char *name_of(struct acceptor *a, uint32_t uid)
-{
-	uint64_t now_ms = loop_now_ms(a->loop);
-	const struct passwd *entry;
-
-	if (a->uid == uid && now_ms < a->user_until_ms)
-		return a->user;
-	errno = 0;
-	entry = getpwuid(uid);
-	if (entry == NULL && errno != 0 && errno != ENOENT)
-		return NULL;
-	(void)snprintf(a->user, sizeof(a->user), "%s", entry == NULL ? "" : entry->pw_name);
-	a->uid = uid;
-	a->user_until_ms = now_ms + NAME_MS;
-	return a->user;
-}
-
-static void admit_user(struct pending_connection *p)
-{
-	struct caller *caller = &p->caller;
-	char number[NUM_TEXT_BYTES];
-	const char *name;
-
-	caller->is_admin = caller->uid == 0 || caller->uid == geteuid();
-	if (!caller->is_admin &&
-	    !methods_allow_user(&p->acceptor->config.server->methods, caller->uid))
-		return;
-	name = name_of(p->acceptor, caller->uid);
-	number[num_put(caller->uid, number)] = '\0';
-	if (name == NULL)
-		p->is_unidentified = true;
-	else if (name[0] == '\0')
-		admit(p, CALLER_USER, "uid:", number);
-	else
-		admit(p, CALLER_USER, "user:", name);
-}
-
 /* Take the caller's identity from the socket where that is possible, and count the connection. */
 static void identify(struct pending_connection *p)
 {
 	struct acceptor *a = p->acceptor;
-	bool has_user = p->is_unix && socket_user(p->fd, &p->caller.uid) == 0;
-	/* Local users are numbered down from the end, where no unicast network is. */
-	uint64_t origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->from);
+	bool is_authenticated;
+	uint64_t origin;
 
+	if (p->is_unix) {
+		int r = authenticate_unix_peer(&a->authenticator, p->fd, &p->caller);
+
+		is_authenticated = r == 0;
+		p->is_unidentified = r == -EAGAIN;
+	} else {
+		is_authenticated = authenticate_anonymous(&a->authenticator, &p->caller);
+	}
+	/* Local users are numbered down from the end, where no unicast network is. */
+	origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->from);
 	if (p->is_unix || !p->is_same_host)
 		p->caller.source = origin;
 	p->bucket = xxh3(span_of(&origin, sizeof(origin)), 0) % BUCKETS;
 	a->buckets[p->bucket]++;
 	a->unadmitted++;
-	if (has_user)
-		admit_user(p);
-	else if (!p->is_unix && a->config.is_insecure)
-		admit(p, CALLER_ANONYMOUS, "", "anonymous");
+	if (is_authenticated)
+		admit(p);
 }
 
 static void on_connection(void *arg, int fd, const struct address *from)
@@ -394,6 +351,9 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 	struct rlimit files;
 
 	a->config = *config;
+	a->authenticator = (struct authenticator){ .server = config->server,
+						   .has_key = config->has_key,
+						   .is_insecure = config->is_insecure };
 	a->unadmitted_max = UNADMITTED_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < UNADMITTED_MAX)
 		a->unadmitted_max = files.rlim_cur / 4;

@@ -1,6 +1,6 @@
 /*
- * Accepts the connections of a server. Finds out who has connected, and then which protocol: TLS,
- * that of `rpc call`, or HTTP.
+ * Accepts the connections of a server, has each caller authenticated (authenticate.h), and detects
+ * the protocol: TLS, that of `rpc call`, or HTTP.
  */
 #ifndef RPC_SERVER_ACCEPTOR_H
 #define RPC_SERVER_ACCEPTOR_H

@@ -1,0 +1,43 @@
+/*
+ * Authenticates the caller on a new connection, according to its transport.
+ *
+ * On success, each function sets the caller's kind, name, key scope and privileges. On failure, the
+ * kind stays CALLER_UNKNOWN. Whether a caller may use a particular method is decided separately, by
+ * method_allows.
+ */
+#ifndef RPC_SERVER_AUTHENTICATE_H
+#define RPC_SERVER_AUTHENTICATE_H
+
+#include "rpc/server/caller.h"
+#include "rpc/server/connection.h"
+
+/* Set the public members and leave the rest zero. */
+struct authenticator {
+	const struct rpc_server *server;
+	bool has_key; /* TLS uses a shared key rather than certificates */
+	bool is_insecure; /* accept TCP clients without authentication */
+	/* Private: the most recent user name, cached because a directory service may be slow. */
+	uint32_t uid;
+	char user[CALLER_NAME_BYTES - (sizeof("user:") - 1)];
+	uint64_t user_until_ms;
+};
+
+/*
+ * Authenticate the peer of a Unix socket by SO_PEERCRED. caller->uid is set even if the user is
+ * rejected. Return 0, -EAGAIN if the user's name cannot be looked up, or -EACCES if the user is not
+ * root, the server's user, or named by an allow= attribute.
+ */
+int authenticate_unix_peer(struct authenticator *a, int fd, struct caller *caller)
+	__attribute__((warn_unused_result));
+
+/*
+ * Authenticate a peer that has completed the TLS handshake, which verified its key or certificate.
+ * common_name is that of the certificate, or "" if there is no valid one. Return true on success.
+ */
+bool authenticate_tls_peer(const struct authenticator *a, const char *common_name,
+			   struct caller *caller);
+
+/* Accept a TCP peer without credentials if the server is insecure. Return true on success. */
+bool authenticate_anonymous(const struct authenticator *a, struct caller *caller);
+
+#endif
