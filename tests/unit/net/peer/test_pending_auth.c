@@ -22,8 +22,7 @@ static struct address address_of(const char *text)
 	return address;
 }
 
-static void test_pending_auth__the_oldest_goes_and_hosts_of_members_have_their_own_places(
-	void **state)
+static void test_pending_auth__evicts_the_oldest_within_each_quota(void **state)
 {
 	struct link links[PENDING_AUTH_MAX + 2] = { { .state = LINK_GREETING } };
 	struct link member = { .state = LINK_GREETING,
