@@ -298,6 +298,7 @@ static void check_exit(struct child *c)
 /* Asks and kills when it is time, and looks whether any of them is left. */
 static bool terminate_remaining(struct child *c, uint64_t now_ms)
 {
+	size_t alive;
 	int number = 0;
 
 	if (!c->is_terminating) {
@@ -307,7 +308,10 @@ static bool terminate_remaining(struct child *c, uint64_t now_ms)
 	}
 	if (now_ms >= c->kill_at_ms)
 		number = SIGKILL;
-	if (descendants_signal_tree(&c->tree, c->pid, number) == 0 && c->has_ended)
+	alive = descendants_signal_tree(&c->tree, c->pid, number);
+	if (number == SIGKILL && alive > c->result.killed_count)
+		c->result.killed_count = alive;
+	if (alive == 0 && c->has_ended)
 		return false;
 	return now_ms < c->kill_at_ms + STUCK_MS;
 }

@@ -53,6 +53,7 @@ struct child_config {
 struct child_result {
 	unsigned code; /* as a shell says it: 128 and the signal, where one ended it */
 	int killed_by; /* the signal that ended it, or 0 */
+	size_t killed_count; /* processes, including the command, that outlived the grace period */
 	bool is_late; /* its time was over */
 	bool is_cut; /* child_run: more was written than was kept */
 	int error; /* child_run: of the output that could not be passed on */

@@ -121,7 +121,9 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_KEY_RUNS, 10, "the call with this key still runs") \
 	X(CALL_BAD, 11, "malformed") \
 	X(CALL_NO_STORE, 12, "the store for its result cannot be used") \
-	X(CALL_KEY_WAITING, 13, "timed out waiting for the store or an earlier call with this key")
+	X(CALL_KEY_WAITING, 13, \
+	  "timed out waiting for the store or an earlier call with this key") \
+	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored")
 
 #define CALL_REFUSAL_ENUM(name, number, text) name = number,
 enum call_refusal {

@@ -105,6 +105,26 @@ static bool was_terminated(struct span status, const struct child_result *result
 	return result->killed_by != SIGTERM;
 }
 
+/*
+ * Return whether once failed to store the result. It then exits with EXIT_UNKNOWN instead of the
+ * command's status, or is still waiting for the store when it is killed. A command that was still
+ * running would have been killed with it.
+ */
+static bool has_lost_result(const struct json_value *root, const struct child_result *result)
+{
+	struct buf code = BUF_INIT(STATUS_BYTES);
+	uint64_t command_code = EXIT_UNKNOWN;
+	bool has_code;
+
+	if (root == NULL)
+		return result->killed_by == SIGKILL && result->killed_count == 1;
+	if (json_read_member(root, "code") != NULL)
+		json_read_copy(json_read_member(root, "code"), &code);
+	has_code = num_parse(buf_span(&code), 0, UINT8_MAX, &command_code) == 0;
+	buf_release(&code);
+	return has_code && result->code == EXIT_UNKNOWN && command_code != EXIT_UNKNOWN;
+}
+
 bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
 			   enum call_refusal *why)
 {
@@ -121,6 +141,10 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 	end->is_cut = json_read_member(root, "cut") != NULL;
 	has_result = result->is_late ? was_terminated(status, result, why)
 				     : has_run(status, result, why);
+	if (has_result && result->is_late && has_lost_result(root, result)) {
+		*why = CALL_KEY_NOT_STORED;
+		has_result = false;
+	}
 	json_read_free(root);
 	return has_result;
 }
