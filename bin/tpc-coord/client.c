@@ -12,7 +12,7 @@
 #include "coordinator/log/log_directory.h"
 #include "coordinator/participant/participant.h"
 #include "coordinator/transaction/gid.h"
-#include "net/socket.h"
+#include "daemon/control.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -65,16 +65,8 @@ static int exchange(int fd, const struct txn_request *request, struct buf *bytes
 	txn_request_write(&w, request);
 	r = wire_end(&w);
 	if (r == 0)
-		r = fd_write(fd, buf_span(&out));
+		r = control_exchange(fd, buf_span(&out), bytes);
 	buf_release(&out);
-	socket_end(fd);
-	for (int64_t n = 1; n > 0 && r == 0;) {
-		char *room = buf_room(bytes, TXN_REPLY_BYTES);
-
-		n = room == NULL ? -EMSGSIZE : fd_read(fd, room, TXN_REPLY_BYTES);
-		r = n < 0 ? (int)n : 0;
-		buf_commit(bytes, n > 0 ? (size_t)n : 0);
-	}
 	return r == 0 ? txn_reply_read(buf_span(bytes), reply) : r;
 }
 

@@ -10,14 +10,16 @@
 
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
+#include "codec/wire_buf.h"
 #include "collections/tree.h"
 #include "coordinator/log/log_directory.h"
-#include "connection.h"
+#include "daemon/control.h"
 #include "report.h"
 
 #include "base/banned.h"
 
 enum {
+	CONNECTIONS_MAX = 1024,
 	TRANSACTIONS_MAX = 10000,
 	FINISH_MS = 2000 /* behind a decision or the deadline, for participants to be told */
 };
@@ -32,7 +34,7 @@ struct served_transaction {
 struct request {
 	struct service *owner;
 	struct request *next;
-	struct connection *connection;
+	struct control_connection *connection;
 	struct txn_request message; /* its texts belong to the connection, or to the arena */
 	struct arena arena;
 	struct loop_timer *timer;
@@ -45,7 +47,7 @@ struct request {
 struct service {
 	struct session *session;
 	struct loop *loop;
-	struct connections *connections;
+	struct control_server *server;
 	struct request *requests;
 	struct tree transactions; /* by gid: struct served_transaction */
 	struct loop_timer *end;
@@ -70,7 +72,12 @@ static void free_request(struct request *req)
 
 static void send_reply(struct request *req, const struct txn_reply *reply)
 {
-	connection_reply(req->connection, reply);
+	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
+	struct wire_writer w = wire_buf(&bytes);
+
+	txn_reply_write(&w, reply);
+	control_reply(req->connection, wire_end(&w) == 0 ? buf_span(&bytes) : span_str(""));
+	buf_release(&bytes);
 	free_request(req);
 }
 
@@ -100,7 +107,7 @@ static void report(struct request *req)
 
 static void end_if_empty(struct service *s)
 {
-	if (s->is_stopping && s->transactions.count == 0 && connections_are_closed(s->connections))
+	if (s->is_stopping && s->transactions.count == 0 && control_server_is_idle(s->server))
 		loop_timer_set(s->end, loop_now_ms(s->loop));
 }
 
@@ -437,7 +444,7 @@ static void start(struct request *req)
 		answer_from_other_log(req, gid);
 }
 
-static void on_request(void *arg, struct connection *c, const struct txn_request *message)
+static void on_request(void *arg, struct control_connection *c, struct span bytes)
 {
 	struct service *s = arg;
 	struct request *req = mem_alloc(sizeof(*req));
@@ -445,23 +452,30 @@ static void on_request(void *arg, struct connection *c, const struct txn_request
 	*req = (struct request){ .owner = s,
 				 .next = s->requests,
 				 .connection = c,
-				 .message = *message,
 				 .arena = ARENA_INIT,
 				 .end_ms = UINT64_MAX };
 	s->requests = req;
 	req->timer = loop_timer_new(s->loop, on_timeout, req);
-	start(req);
+	if (txn_request_read(bytes, &req->message) < 0)
+		refuse(req, EXIT_MALFORMED, "not a request; is it of the same version?");
+	else
+		start(req);
 }
 
 struct service *service_new(struct session *session, const char *path, struct err *err)
 {
 	struct service *s = mem_zalloc(1, sizeof(*s));
+	const struct control_server_config config = { .loop = session_coordinator(session)->loop,
+						      .path = path,
+						      .request_bytes = TXN_REQUEST_BYTES,
+						      .connections_max = CONNECTIONS_MAX,
+						      .on_request = on_request,
+						      .arg = s };
 
 	s->session = session;
-	s->loop = session_coordinator(session)->loop;
+	s->loop = config.loop;
 	tree_init(&s->transactions);
-	s->connections = connections_new(s->loop, path, on_request, s, err);
-	if (s->connections == NULL) {
+	if (control_server_open(&s->server, &config, err) < 0) {
 		mem_free(s);
 		return NULL;
 	}
@@ -475,7 +489,7 @@ void service_stop(struct service *s, loop_fn *on_end, void *arg)
 	if (s->is_stopping)
 		return;
 	s->is_stopping = true;
-	connections_stop(s->connections);
+	control_server_stop(s->server);
 	s->end = loop_timer_new(s->loop, on_end, arg);
 	loop_timer_set(s->end, loop_now_ms(s->loop) + 2 * FINISH_MS);
 	for (struct tree_node *n = tree_first(&s->transactions); n != NULL; n = next) {
@@ -495,7 +509,7 @@ void service_free(struct service *s)
 		free_request(s->requests);
 	while (s->transactions.count > 0)
 		drop(tree_first(&s->transactions)->value);
-	connections_free(s->connections);
+	control_server_free(s->server);
 	loop_timer_free(s->end);
 	mem_free(s);
 }

@@ -19,6 +19,7 @@
 #include "base/num.h"
 #include "base/path.h"
 #include "client/open/options.h"
+#include "daemon/control.h"
 #include "net/address.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
@@ -29,28 +30,18 @@
 
 enum {
 	NAME_BYTES = 48,
-	QUESTIONS_MAX = 16, /* whose request has not come yet */
+	CONNECTIONS_MAX = 16,
 	ANSWER_S = 5,
-	REQUEST_BYTES = 512,
-	PIECE_BYTES = 1 << 16
+	REQUEST_BYTES = 512
 };
 
 static const char status_request[] = "status";
 static const char system_directory[] = "/run/hbmon";
 
-struct question {
-	struct control *owner;
-	int fd; /* -1: free */
-	struct loop_poll *poll;
-};
-
 struct control {
 	struct control_config config;
 	char *path;
-	int fd;
-	struct loop_poll *poll;
-	struct question questions[QUESTIONS_MAX];
-	size_t next; /* the place of the next one; who is there has waited for long */
+	struct control_server *server;
 };
 
 bool control_port(struct span address, uint16_t *out)
@@ -100,44 +91,6 @@ static bool is_owner(const char *directory, uint32_t user)
 	return stat(directory, &st) == 0 && st.st_uid == user;
 }
 
-static bool is_trusted_client(int fd)
-{
-	uint32_t user;
-
-	return socket_user(fd, &user) == 0 && (user == 0 || user == geteuid());
-}
-
-union descriptor_room {
-	struct cmsghdr head;
-	char bytes[CMSG_SPACE(sizeof(int))];
-};
-
-static void hand_over(int to, int fd)
-{
-	union descriptor_room room = { .bytes = { 0 } };
-	char byte = 0;
-	struct iovec part = { .iov_base = &byte, .iov_len = 1 };
-	struct msghdr message = { .msg_iov = &part,
-				  .msg_iovlen = 1,
-				  .msg_control = room.bytes,
-				  .msg_controllen = sizeof(room.bytes) };
-
-	room.head = (struct cmsghdr){ .cmsg_len = CMSG_LEN(sizeof(int)),
-				      .cmsg_level = SOL_SOCKET,
-				      .cmsg_type = SCM_RIGHTS };
-	memcpy(CMSG_DATA(&room.head), &fd, sizeof(fd));
-	(void)sendmsg(to, &message, MSG_NOSIGNAL | MSG_DONTWAIT); /* who asked may be gone */
-}
-
-static void end_question(struct question *q)
-{
-	if (q->fd < 0)
-		return;
-	loop_poll_free(q->poll);
-	(void)fd_close(q->fd); /* the answer has left */
-	q->fd = -1;
-}
-
 /* The last line is empty: where there is none the request is refused. False: it was not written. */
 static bool write_answer(const struct control *c, struct span request, int fd)
 {
@@ -154,43 +107,15 @@ static bool write_answer(const struct control *c, struct span request, int fd)
 	return out_finish(&out) == 0;
 }
 
-static void on_request(void *arg, unsigned events)
+static void on_request(void *arg, struct control_connection *connection, struct span request)
 {
-	struct question *q = arg;
-	char request[REQUEST_BYTES];
-	ssize_t size = recv(q->fd, request, sizeof(request), MSG_DONTWAIT);
-	int answer = size <= 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
+	int fd = request.len == 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
 
-	(void)events;
-	if (answer >= 0) {
-		if (write_answer(q->owner, span_of(request, (size_t)size), answer))
-			hand_over(q->fd, answer);
-		(void)fd_close(answer); /* whoever asked has it now */
-	}
-	end_question(q);
-}
-
-static void on_connection(void *arg, unsigned events)
-{
-	struct control *c = arg;
-	int fd = accept4(c->fd, NULL, NULL, SOCK_CLOEXEC);
-	struct question *q = &c->questions[c->next];
-
-	(void)events;
-	if (fd < 0)
-		return;
-	if (!is_trusted_client(fd)) {
-		(void)fd_close(fd); /* nothing was said */
-		return;
-	}
-	end_question(q);
-	c->next = (c->next + 1) % QUESTIONS_MAX;
-	q->fd = fd;
-	q->poll = loop_poll_new(c->config.loop, fd, on_request, q);
-	if (q->poll == NULL)
-		end_question(q);
+	if (fd >= 0 && write_answer(arg, request, fd))
+		control_reply_file(connection, fd);
 	else
-		loop_poll_set(q->poll, LOOP_READABLE);
+		control_reply(connection, span_str(""));
+	(void)fd_close(fd); /* the client has its own descriptor */
 }
 
 /* Set c->path. A service user gets the system's directory if it owns that directory. */
@@ -214,18 +139,15 @@ static int choose_path(struct control *c, struct err *err)
 static int start_listening(struct control *c, struct err *err)
 {
 	int r = choose_path(c, err);
+	const struct control_server_config config = { .loop = c->config.loop,
+						      .path = c->path,
+						      .request_bytes = REQUEST_BYTES,
+						      .connections_max = CONNECTIONS_MAX,
+						      .checks_peer = true,
+						      .on_request = on_request,
+						      .arg = c };
 
-	if (r < 0)
-		return r;
-	c->fd = unix_socket_listen(c->path, err);
-	if (c->fd < 0)
-		return c->fd;
-	if (fcntl(c->fd, F_SETFL, O_NONBLOCK) == 0)
-		c->poll = loop_poll_new(c->config.loop, c->fd, on_connection, c);
-	if (c->poll == NULL)
-		return err_set(err, -ENOSPC, "cannot poll %s", c->path);
-	loop_poll_set(c->poll, LOOP_READABLE);
-	return 0;
+	return r < 0 ? r : control_server_open(&c->server, &config, err);
 }
 
 int control_open(struct control **out, const struct control_config *config, struct err *err)
@@ -234,9 +156,6 @@ int control_open(struct control **out, const struct control_config *config, stru
 	int r;
 
 	c->config = *config;
-	c->fd = -1;
-	for (size_t i = 0; i < QUESTIONS_MAX; i++)
-		c->questions[i] = (struct question){ .owner = c, .fd = -1 };
 	r = start_listening(c, err);
 	*out = r == 0 ? c : NULL;
 	if (r == 0)
@@ -253,39 +172,12 @@ void control_free(struct control *c)
 {
 	if (c == NULL)
 		return;
-	for (size_t i = 0; i < QUESTIONS_MAX; i++)
-		end_question(&c->questions[i]);
-	loop_poll_free(c->poll);
-	if (c->fd >= 0)
-		(void)unlink(c->path); /* otherwise the next monitor replaces it */
-	(void)fd_close(c->fd); /* nobody asks any more */
+	control_server_free(c->server);
 	mem_free(c->path);
 	mem_free(c);
 }
 
 /* --- For who asks. */
-
-static int receive(int from)
-{
-	union descriptor_room room = { .bytes = { 0 } };
-	char byte;
-	struct iovec part = { .iov_base = &byte, .iov_len = 1 };
-	struct msghdr message = { .msg_iov = &part,
-				  .msg_iovlen = 1,
-				  .msg_control = room.bytes,
-				  .msg_controllen = sizeof(room.bytes) };
-	const struct cmsghdr *head;
-	ssize_t n = recvmsg(from, &message, MSG_CMSG_CLOEXEC);
-	int fd;
-
-	if (n < 0) /* it hangs up on other users without reading what they want */
-		return errno == EAGAIN ? -ETIMEDOUT : errno == ECONNRESET ? -EACCES : -errno;
-	head = CMSG_FIRSTHDR(&message);
-	if (n == 0 || head == NULL || head->cmsg_type != SCM_RIGHTS)
-		return -EACCES;
-	memcpy(&fd, CMSG_DATA(head), sizeof(fd));
-	return lseek(fd, 0, SEEK_SET) < 0 ? -errno : fd;
-}
 
 /* Refuse a server whose user merely took the name in a directory such as /tmp. */
 static int check_server(int fd, const char *path, struct err *err)
@@ -304,8 +196,7 @@ static int check_server(int fd, const char *path, struct err *err)
 	return r;
 }
 
-/* Return a descriptor from which the response can be read, or a negative errno. */
-static int ask_at(const char *path, const char *request, struct err *err)
+static int ask_at(const char *path, const char *request, struct buf *text, struct err *err)
 {
 	struct timeval timeout = { .tv_sec = ANSWER_S };
 	int fd = unix_socket_try_connect(path, NULL), r;
@@ -318,20 +209,22 @@ static int ask_at(const char *path, const char *request, struct err *err)
 	r = check_server(fd, path, err);
 	if (r == 0) {
 		if (fcntl(fd, F_SETFL, 0) < 0 ||
-		    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0 ||
-		    send(fd, request, strlen(request), MSG_NOSIGNAL) < 0)
-			r = errno == EPIPE ? -EACCES : -errno;
+		    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0)
+			r = -errno;
 		else
-			r = receive(fd);
+			r = control_exchange(fd, span_str(request), text);
+		if (r == -ECONNRESET)
+			r = -EACCES; /* the monitor disconnects other users */
 		if (r < 0)
 			(void)err_set_errno(err, r);
 	}
-	(void)fd_close(fd); /* the response is another descriptor */
+	(void)fd_close(fd); /* the exchange is over */
 	return r;
 }
 
 /* Like ask_at. Without an explicit path, try the user's own monitor and then the system's. */
-static int ask(const struct control_target *target, const char *request, struct err *err)
+static int ask(const struct control_target *target, const char *request, struct buf *text,
+	       struct err *err)
 {
 	int r = -ECONNREFUSED;
 	uint16_t port;
@@ -339,13 +232,13 @@ static int ask(const struct control_target *target, const char *request, struct 
 	if (target->path != NULL && target->address != NULL)
 		return err_set(err, -EINVAL, "--control and --listen cannot be used together");
 	if (target->path != NULL)
-		return ask_at(target->path, request, err);
+		return ask_at(target->path, request, text, err);
 	if (!control_port(span_str(control_target_name(target)), &port))
 		return err_set(err, -EINVAL, "not an address such as 127.0.0.1:7788");
 	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
 		char *path = default_path(is_system != 0, port);
 
-		r = ask_at(path, request, err);
+		r = ask_at(path, request, text, err);
 		mem_free(path);
 	}
 	return r;
@@ -361,21 +254,9 @@ const char *control_target_name(const struct control_target *target)
 int control_ask(const struct control_target *target, const char *request, struct buf *text,
 		struct err *err)
 {
-	int fd = ask(target, request == NULL ? status_request : request, err), r = 0;
+	int r = ask(target, request == NULL ? status_request : request, text, err);
 
-	if (fd < 0)
-		return fd;
-	for (int64_t n = 1; n > 0 && r == 0;) {
-		char *room = buf_room(text, PIECE_BYTES);
-
-		n = room == NULL ? -EMSGSIZE : fd_read(fd, room, PIECE_BYTES);
-		r = n < 0 ? (int)n : 0;
-		buf_commit(text, n > 0 ? (size_t)n : 0);
-	}
-	(void)fd_close(fd); /* it was read */
-	if (r == 0 && text->size == 0)
-		r = -ENOENT;
-	return r < 0 ? err_set_errno(err, r) : 0;
+	return r == 0 && text->size == 0 ? err_set_errno(err, -ENOENT) : r;
 }
 
 enum exit_code control_exit(int error)

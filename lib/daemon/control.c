@@ -1,0 +1,283 @@
+/*
+ * Both ends of the control protocol. See unix(7) for the passing of descriptors.
+ */
+#include "daemon/control.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "net/listener.h"
+#include "net/socket.h"
+#include "net/unix_socket.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	REQUEST_TIMEOUT_MS = 20000,
+	READ_BYTES = 16384
+};
+
+struct control_connection {
+	struct control_server *server;
+	struct control_connection *next;
+	int fd;
+	struct loop_poll *poll; /* only while the request is incomplete */
+	struct loop_timer *timer;
+	struct buf request;
+};
+
+struct control_server {
+	struct control_server_config config;
+	char *path;
+	struct listener *listener; /* NULL once stopped */
+	struct control_connection *connections; /* newest first */
+	size_t count;
+};
+
+/* A message of one byte, which may carry a descriptor. */
+struct fd_message {
+	struct msghdr header;
+	struct iovec part;
+	char byte;
+	_Alignas(struct cmsghdr) char ancillary[CMSG_SPACE(sizeof(int))];
+};
+
+static void init_fd_message(struct fd_message *m)
+{
+	*m = (struct fd_message){ .header = { .msg_iov = &m->part,
+					      .msg_iovlen = 1,
+					      .msg_control = m->ancillary,
+					      .msg_controllen = sizeof(m->ancillary) },
+				  .part = { .iov_base = &m->byte, .iov_len = 1 } };
+}
+
+typedef int64_t read_fn(int fd, void *bytes, size_t size);
+
+/* Append to `out` until the end of input, and return 0; or return a negative errno. */
+static int read_to_end(read_fn *read_some, int fd, struct buf *out)
+{
+	while (true) {
+		char *room = buf_room(out, READ_BYTES);
+		int64_t n = room == NULL ? -EMSGSIZE : read_some(fd, room, READ_BYTES);
+
+		if (n <= 0)
+			return (int)n;
+		buf_commit(out, (size_t)n);
+	}
+}
+
+/* --- The server. */
+
+static void close_connection(struct control_connection *c)
+{
+	struct control_connection **at = &c->server->connections;
+
+	while (*at != c)
+		at = &(*at)->next;
+	*at = c->next;
+	c->server->count--;
+	loop_poll_free(c->poll);
+	loop_timer_free(c->timer);
+	(void)fd_close(c->fd); /* a failure could not be reported to the client */
+	buf_release(&c->request);
+	mem_free(c);
+}
+
+static void on_timeout(void *arg)
+{
+	close_connection(arg);
+}
+
+/* The request is usually complete when the connection is accepted, so poll only if it is not. */
+static void on_readable(void *arg, unsigned events)
+{
+	struct control_connection *c = arg;
+	const struct control_server_config *config = &c->server->config;
+	int r = read_to_end(socket_read, c->fd, &c->request);
+
+	(void)events; /* read reports any error */
+	if (r == -EAGAIN && c->poll == NULL)
+		c->poll = loop_poll_new(config->loop, c->fd, on_readable, c);
+	if (r == -EAGAIN && c->poll != NULL) {
+		loop_poll_set(c->poll, LOOP_READABLE);
+		return;
+	}
+	loop_poll_free(c->poll);
+	c->poll = NULL;
+	loop_timer_set(c->timer, UINT64_MAX);
+	if (r < 0)
+		close_connection(c);
+	else
+		config->on_request(config->arg, c, buf_span(&c->request));
+}
+
+static bool is_trusted_client(int fd)
+{
+	uint32_t user;
+
+	return socket_user(fd, &user) == 0 && (user == 0 || user == geteuid());
+}
+
+/* Return whether another connection fits, if necessary after dropping an incomplete request. */
+static bool make_room(struct control_server *s)
+{
+	struct control_connection *oldest = NULL;
+
+	if (s->count < s->config.connections_max)
+		return true;
+	for (struct control_connection *c = s->connections; c != NULL; c = c->next)
+		if (c->poll != NULL)
+			oldest = c;
+	if (oldest == NULL)
+		return false;
+	close_connection(oldest);
+	return true;
+}
+
+static void on_connection(void *arg, int fd, const struct address *from)
+{
+	struct control_server *s = arg;
+	struct control_connection *c;
+
+	(void)from; /* clients of a Unix socket have no address */
+	if (fd < 0)
+		return; /* the listener retries */
+	if ((s->config.checks_peer && !is_trusted_client(fd)) || !make_room(s)) {
+		(void)fd_close(fd); /* nothing was written */
+		return;
+	}
+	c = mem_alloc(sizeof(*c));
+	*c = (struct control_connection){ .server = s,
+					  .next = s->connections,
+					  .fd = fd,
+					  .request =
+						  BUF_INIT(s->config.request_bytes + READ_BYTES) };
+	s->connections = c;
+	s->count++;
+	c->timer = loop_timer_new(s->config.loop, on_timeout, c);
+	loop_timer_set(c->timer, loop_now_ms(s->config.loop) + REQUEST_TIMEOUT_MS);
+	on_readable(c, LOOP_READABLE);
+}
+
+int control_server_open(struct control_server **out, const struct control_server_config *config,
+			struct err *err)
+{
+	int fd = unix_socket_listen(config->path, err), r;
+	struct control_server *s;
+
+	if (fd < 0)
+		return fd;
+	s = mem_zalloc(1, sizeof(*s));
+	s->config = *config;
+	s->config.path = s->path = mem_copy(config->path, strlen(config->path));
+	s->listener = listener_new(config->loop, on_connection, s);
+	r = listener_adopt(s->listener, fd);
+	if (r < 0) {
+		(void)fd_close(fd); /* no connection was accepted */
+		control_server_free(s);
+		return err_wrap(err, err_set_errno(err, r), "cannot poll %s", config->path);
+	}
+	*out = s;
+	return 0;
+}
+
+void control_server_stop(struct control_server *s)
+{
+	if (s->listener == NULL)
+		return; /* the path may belong to a successor by now */
+	(void)unlink(s->path); /* the next server replaces a stale socket */
+	listener_free(s->listener);
+	s->listener = NULL;
+}
+
+bool control_server_is_idle(const struct control_server *s)
+{
+	return s->connections == NULL;
+}
+
+void control_server_free(struct control_server *s)
+{
+	if (s == NULL)
+		return;
+	control_server_stop(s);
+	while (s->connections != NULL)
+		close_connection(s->connections);
+	mem_free(s->path);
+	mem_free(s);
+}
+
+void control_reply(struct control_connection *c, struct span reply)
+{
+	if (reply.len > 0) /* the client may have gone */
+		(void)send(c->fd, reply.data, reply.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+	close_connection(c);
+}
+
+void control_reply_file(struct control_connection *c, int fd)
+{
+	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(fd)),
+				      .cmsg_level = SOL_SOCKET,
+				      .cmsg_type = SCM_RIGHTS };
+	struct fd_message m;
+
+	init_fd_message(&m);
+	memcpy(m.ancillary, &head, sizeof(head));
+	memcpy(m.ancillary + CMSG_LEN(0), &fd, sizeof(fd));
+	(void)sendmsg(c->fd, &m.header, MSG_NOSIGNAL | MSG_DONTWAIT); /* the client may have gone */
+	close_connection(c);
+}
+
+/* --- The client. */
+
+static int send_request(int fd, struct span request)
+{
+	while (request.len > 0) {
+		ssize_t n = send(fd, request.data, request.len, MSG_NOSIGNAL);
+
+		if (n >= 0)
+			request = span_from(request, (size_t)n);
+		else if (errno != EINTR)
+			return -errno;
+	}
+	socket_end(fd);
+	return 0;
+}
+
+static int receive_reply(int fd, struct buf *reply)
+{
+	const struct cmsghdr *head;
+	struct fd_message m;
+	ssize_t n;
+	int file, r;
+
+	init_fd_message(&m);
+	do
+		n = recvmsg(fd, &m.header, MSG_CMSG_CLOEXEC);
+	while (n < 0 && errno == EINTR);
+	if (n <= 0)
+		return n == 0 ? -ECONNRESET : -errno;
+	if ((m.header.msg_flags & MSG_CTRUNC) != 0)
+		return -EMFILE; /* the descriptor could not be received */
+	head = CMSG_FIRSTHDR(&m.header);
+	if (head == NULL || head->cmsg_type != SCM_RIGHTS) {
+		buf_add_char(reply, m.byte);
+		return read_to_end(fd_read, fd, reply);
+	}
+	memcpy(&file, CMSG_DATA(head), sizeof(file));
+	r = lseek(file, 0, SEEK_SET) < 0 ? -errno : read_to_end(fd_read, file, reply);
+	(void)fd_close(file); /* it was only read */
+	return r;
+}
+
+int control_exchange(int fd, struct span request, struct buf *reply)
+{
+	int r = send_request(fd, request);
+
+	if (r == 0)
+		r = receive_reply(fd, reply);
+	return r == -EAGAIN ? -ETIMEDOUT : r == -EPIPE ? -ECONNRESET : r;
+}

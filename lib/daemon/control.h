@@ -1,0 +1,66 @@
+/*
+ * A request/reply protocol on a Unix socket, through which local commands reach a daemon.
+ *
+ * Each connection carries one request and one reply. The client ends its request by shutting down
+ * its side of the connection. The server never blocks on a client: a short reply is written
+ * directly, and a long one is passed as a file descriptor.
+ */
+#ifndef DAEMON_CONTROL_H
+#define DAEMON_CONTROL_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "net/loop.h"
+
+struct control_server;
+struct control_connection;
+
+struct control_server_config {
+	struct loop *loop;
+	const char *path; /* of the socket, which is created with mode 0600; it is copied */
+	size_t request_bytes; /* a connection that sends more is closed */
+	/* At this limit the oldest incomplete request is dropped, or else the new connection. */
+	size_t connections_max;
+	bool checks_peer; /* accept only root and this user, even if the socket's mode is changed */
+	/* The connection and the request stay valid until a reply is sent, now or later. */
+	void (*on_request)(void *arg, struct control_connection *c, struct span request);
+	void *arg;
+};
+
+/*
+ * Create the socket and start accepting requests. A client has 20 seconds to send its request.
+ * Return 0, -EADDRINUSE if another process is listening at the path, or another negative errno.
+ */
+int control_server_open(struct control_server **out, const struct control_server_config *config,
+			struct err *err) __attribute__((warn_unused_result));
+
+/* Stop accepting connections and remove the socket. Open connections are still served. */
+void control_server_stop(struct control_server *s);
+
+/* Return whether no connection is open. */
+bool control_server_is_idle(const struct control_server *s);
+
+/* Stop the server and close its connections without a reply. s may be NULL. */
+void control_server_free(struct control_server *s);
+
+/*
+ * Send a reply and free the connection. The reply must fit into the socket's send buffer. If it is
+ * empty, the connection is closed without a reply.
+ */
+void control_reply(struct control_connection *c, struct span reply);
+
+/* Reply with the contents of a seekable file and free the connection. The caller closes fd. */
+void control_reply_file(struct control_connection *c, int fd);
+
+/*
+ * Send a request on a connected, blocking socket and append the reply to `reply`, which needs
+ * 16 KiB of spare capacity. The caller closes fd. Return 0 or a negative errno:
+ *
+ *	-ECONNRESET	the server closed the connection without a reply
+ *	-ETIMEDOUT	a timeout that the caller set on the socket has expired
+ *	-EMSGSIZE	the reply exceeds the limit of the buffer
+ */
+int control_exchange(int fd, struct span request, struct buf *reply)
+	__attribute__((warn_unused_result));
+
+#endif
