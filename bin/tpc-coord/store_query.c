@@ -1,5 +1,5 @@
 /*
- * Three independent parts: the outcome of a name, reappeared branches, and abandoned transactions.
+ * Two independent parts: the outcome of a name, and abandoned transactions.
  */
 #include "store_query.h"
 
@@ -7,9 +7,6 @@
 
 #include "base/mem.h"
 #include "client/open/store_open.h"
-#include "coordinator/participant/participant.h"
-#include "coordinator/recovery/manual_resolve.h"
-#include "coordinator/recovery/inspect.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "report.h"
@@ -136,113 +133,6 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 	buf_release(&record.description);
 	store_free(store);
 	return true;
-}
-
-/* --- Reappeared branches. */
-
-static void add_address(void *arg, struct span address, struct span value)
-{
-	(void)value; /* it is empty */
-	if (participant_is_shared(address))
-		(void)tree_add(arg, address);
-}
-
-/* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
-static enum store_result find_ended(struct store *store, const struct inspection *s,
-				    struct tree *ended, struct err *err)
-{
-	struct decision_record record = DECISION_RECORD_INIT;
-	enum store_result result = STORE_DONE;
-
-	for (struct tree_node *n = tree_first(&s->branches); n != NULL && result == STORE_DONE;
-	     n = tree_next(n)) {
-		struct branch_id id;
-
-		if (!branch_id_read(tree_key(n), &id))
-			continue;
-		result = decision_read(store, &id, &record, err);
-		if (result == STORE_DONE && record.is_decided && !record.is_unfinished)
-			tree_add(ended, tree_key(n))->value =
-				mem_copy(&record.outcome, sizeof(record.outcome));
-	}
-	buf_release(&record.description);
-	return result;
-}
-
-static enum exit_code resolve_branch(struct span id, const char *address,
-				     const struct decision_outcome *outcome, uint64_t timeout_ms)
-{
-	char *text = mem_copy(id.data, id.len);
-	enum txn_verb verb = outcome->is_commit ? TXN_COMMIT : TXN_ROLLBACK;
-	enum exit_code code = EXIT_YES;
-
-	if (outcome->is_mixed) {
-		log_error("%s: the branch stays prepared because its transaction was mixed or "
-			  "abandoned; see tpc-coord resolve --at",
-			  text);
-		code = EXIT_MALFORMED;
-	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {
-		code = EXIT_RETRY;
-	} else {
-		log_warning("%s: the branch reappeared after its transaction ended, and is now %s",
-			    text, outcome->is_commit ? "committed" : "rolled back");
-	}
-	mem_free(text);
-	return code;
-}
-
-/* Most candidates have just been finished since the first list, so ask the servers again. */
-static enum exit_code resolve_ended(const struct tree *addresses, const struct tree *ended,
-				    uint64_t timeout_ms)
-{
-	enum exit_code code = EXIT_YES;
-	struct inspection s;
-
-	inspect_participants(&s, addresses, timeout_ms);
-	inspection_warn_unreachable(&s);
-	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
-		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
-
-		if (branch != NULL)
-			code = exit_worse(code, resolve_branch(tree_key(n), branch->value, n->value,
-							       timeout_ms));
-	}
-	inspection_release(&s);
-	return code;
-}
-
-/* A silent server is only a warning: it has no known pending work, and may be retired. */
-enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms)
-{
-	struct tree addresses = TREE_INIT, ended = TREE_INIT;
-	enum store_result result = STORE_UNAVAILABLE;
-	enum exit_code code = EXIT_YES;
-	struct err err;
-	struct store *store = open_store(url, &err);
-
-	if (store != NULL)
-		result = decision_list_participants(store, add_address, &addresses, &err);
-	if (result == STORE_DONE) {
-		struct inspection s;
-
-		inspect_participants(&s, &addresses, timeout_ms);
-		result = find_ended(store, &s, &ended, &err);
-		if (ended.count == 0)
-			inspection_warn_unreachable(&s);
-		inspection_release(&s);
-	}
-	if (ended.count > 0)
-		code = resolve_ended(&addresses, &ended, timeout_ms);
-	if (result != STORE_DONE) {
-		log_error("cannot look for reappeared branches: %s", err.text);
-		code = exit_worse(code, EXIT_RETRY);
-	}
-	for (struct tree_node *n = tree_first(&ended); n != NULL; n = tree_next(n))
-		mem_free(n->value);
-	tree_release(&ended);
-	tree_release(&addresses);
-	store_free(store);
-	return code;
 }
 
 /* --- Abandoned transactions. */

@@ -27,13 +27,6 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 			     enum exit_code *code_out);
 
 /*
- * Commit or roll back the branches that have reappeared after their transaction ended, on behalf of
- * all hosts. timeout_ms limits each call to a participant. Returns EXIT_YES, EXIT_RETRY if a branch
- * could not be resolved, or EXIT_MALFORMED if one needs an operator; reasons are logged.
- */
-enum exit_code store_query_sweep(const char *url, uint64_t timeout_ms);
-
-/*
  * End an unfinished transaction in its store, because an operator abandons it. *decision_out
  * becomes TXN_RECORD_COMMIT or TXN_RECORD_ABORT, or stays as it is if the store has no decision.
  * Returns EXIT_YES, or another status after logging the reason.

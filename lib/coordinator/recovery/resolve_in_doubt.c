@@ -1,0 +1,234 @@
+/*
+ * Opens all free logs on one event loop, so that a participant that hangs delays only its own
+ * transactions.
+ */
+#include "coordinator/recovery/resolve_in_doubt.h"
+
+#include <signal.h>
+
+#include "coordinator/recovery/host_takeover.h"
+#include "coordinator/recovery/inspect.h"
+#include "coordinator/recovery/orphan_sweep.h"
+#include "coordinator/recovery/store_orphan_sweep.h"
+#include "coordinator/transaction/session.h"
+
+#include "base/banned.h"
+
+enum {
+	INSPECT_TIMEOUT_MS = 5000 /* limits how long an unreachable participant delays a pass */
+};
+
+struct pass {
+	const struct resolve_in_doubt_options *config;
+	struct participant_host host;
+	struct tree sql_pools;
+	struct loop_timer *check_done;
+	struct session *sessions[LOG_DIRECTORY_LOGS_MAX];
+	struct orphan_sweep *sweeps[LOG_DIRECTORY_LOGS_MAX];
+	struct host_takeover *takeover; /* transactions of other hosts, or NULL */
+	size_t count, sweeping;
+	bool is_swept; /* an earlier pass has heard from all participants of all logs */
+	bool is_interrupted;
+	enum exit_code code;
+};
+
+/* Each participant was asked once: those that did not answer are for the next pass. */
+static void check_done(void *arg)
+{
+	struct pass *p = arg;
+	size_t waiting;
+
+	for (size_t i = 0; i < p->count; i++)
+		if (session_is_busy(p->sessions[i]))
+			return;
+	if (p->sweeping == 0 && host_takeover_unfinished_count(p->takeover, &waiting) == waiting)
+		loop_stop(p->host.loop);
+}
+
+/* Once for all that changes in a turn. */
+static void schedule_check(struct pass *p)
+{
+	loop_timer_set(p->check_done, loop_now_ms(p->host.loop));
+}
+
+static void on_change(void *arg, struct transaction *t)
+{
+	(void)t;
+	schedule_check(arg);
+}
+
+static void on_swept(void *arg)
+{
+	struct pass *p = arg;
+
+	p->sweeping--;
+	schedule_check(p);
+}
+
+static void on_signal(void *arg)
+{
+	struct pass *p = arg;
+
+	p->is_interrupted = true;
+	loop_stop(p->host.loop);
+}
+
+static uint64_t inspect_timeout_ms(const struct pass *p)
+{
+	return p->config->timeout_ms < INSPECT_TIMEOUT_MS ? p->config->timeout_ms
+							  : INSPECT_TIMEOUT_MS;
+}
+
+static bool has_work(const struct inspection *s, const struct inspected_log *log)
+{
+	const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
+	char prefix[BRANCH_PREFIX_BYTES + 1];
+	const struct tree_node *branch;
+
+	for (; t != NULL; t = txn_table_next(t))
+		if (!t->is_ended)
+			return true;
+	branch_id_prefix(log->coordinator, prefix);
+	branch = tree_first_from(&s->branches, span_str(prefix));
+	return branch != NULL && span_starts(tree_key(branch), span_str(prefix));
+}
+
+/*
+ * Mark the logs that have neither an unfinished transaction nor a prepared branch. They are not
+ * opened, because a process that finds all logs locked creates another one.
+ */
+static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
+{
+	struct inspection s;
+
+	if (inspect_logs(&s, p->config->directory->dir, NULL, inspect_timeout_ms(p), NULL) < 0)
+		return;
+	for (size_t i = 0; i < s.count; i++)
+		is_idle[s.logs[i].number] = !has_work(&s, &s.logs[i]);
+	inspection_warn_unreachable(&s);
+	inspection_release(&s);
+}
+
+static void open_logs(struct pass *p, const bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
+{
+	const struct session_options session = { .timeout_ms = p->config->timeout_ms,
+						 .on_change = on_change,
+						 .arg = p };
+
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
+		enum exit_code code;
+
+		if (is_idle[i] || !log_directory_has_log(p->config->directory, i))
+			continue;
+		code = session_open_log(&p->sessions[p->count], &session, &p->host,
+					p->config->directory, i);
+		if (code == EXIT_YES)
+			p->count++;
+		else if (code != EXIT_RETRY) /* a process that lives works on that one */
+			p->code = exit_worse(p->code, code);
+	}
+}
+
+static void start_sweeps(struct pass *p)
+{
+	const struct orphan_sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
+						    .excluded = host_takeover_ids(p->takeover),
+						    .on_end = on_swept,
+						    .arg = p };
+
+	p->sweeping = p->count;
+	for (size_t i = 0; i < p->count; i++)
+		p->sweeps[i] = orphan_sweep_start(session_coordinator(p->sessions[i]), &sweep);
+}
+
+static void start_takeover(struct pass *p)
+{
+	struct decision_log *own[LOG_DIRECTORY_LOGS_MAX];
+	const struct host_takeover_options takeover = { .host = p->host,
+							.store = p->config->store,
+							.own = own,
+							.own_count = p->count,
+							.timeout_ms = p->config->timeout_ms,
+							.on_change = on_change,
+							.arg = p };
+
+	for (size_t i = 0; i < p->count; i++)
+		own[i] = session_coordinator(p->sessions[i])->log;
+	if (p->config->store != NULL)
+		p->takeover = host_takeover_start(&takeover);
+}
+
+static void report(void *arg, const struct transaction *t)
+{
+	struct pass *p = arg;
+
+	p->code = exit_worse(p->code, p->config->report(p->config->arg, t));
+}
+
+static void close_logs(struct pass *p)
+{
+	const struct transaction *t;
+	size_t waiting;
+	bool is_done = host_takeover_unfinished_count(p->takeover, &waiting) == 0;
+
+	host_takeover_each(p->takeover, report, p);
+	p->is_swept = true;
+	for (size_t i = 0; i < p->count; i++) {
+		orphan_sweep_report(p->sweeps[i]);
+		p->is_swept = p->is_swept && orphan_sweep_failure_count(p->sweeps[i]) == 0;
+		if (orphan_sweep_undecided_count(p->sweeps[i]) > 0 ||
+		    participant_pool_log_is_stale(
+			    session_coordinator(p->sessions[i])->participants))
+			p->code = exit_worse(p->code, EXIT_MALFORMED);
+		is_done = is_done && orphan_sweep_failure_count(p->sweeps[i]) == 0 &&
+			  session_unfinished_count(p->sessions[i]) == 0;
+		for (size_t j = 0; (t = session_restored_at(p->sessions[i], j)) != NULL; j++)
+			report(p, t);
+	}
+	child_loop_free(p->host.children);
+	host_takeover_free(p->takeover);
+	for (size_t i = 0; i < p->count; i++) {
+		session_stop(p->sessions[i]);
+		orphan_sweep_free(p->sweeps[i]);
+		session_close(p->sessions[i]);
+	}
+	if (!is_done && p->code != EXIT_MALFORMED) /* to call again does not help then */
+		p->code = exit_worse(p->code, EXIT_RETRY);
+}
+
+static enum exit_code run_pass(struct pass *p)
+{
+	bool is_idle[LOG_DIRECTORY_LOGS_MAX] = { false };
+
+	if (p->config->store != NULL)
+		p->code = store_orphan_sweep(p->config->store, inspect_timeout_ms(p));
+	else if (p->is_swept)
+		find_idle_logs(p, is_idle);
+	p->host.loop = loop_new();
+	p->host.children = child_loop_new(p->host.loop);
+	p->host.sql_pools = &p->sql_pools;
+	loop_signal(p->host.loop, SIGTERM, on_signal, p);
+	loop_signal(p->host.loop, SIGINT, on_signal, p);
+	p->check_done = loop_timer_new(p->host.loop, check_done, p);
+	open_logs(p, is_idle);
+	start_takeover(p);
+	start_sweeps(p);
+	schedule_check(p);
+	loop_run(p->host.loop);
+	close_logs(p);
+	tree_release(&p->sql_pools);
+	loop_timer_free(p->check_done);
+	loop_free(p->host.loop);
+	return p->code;
+}
+
+enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
+				struct resolve_in_doubt_state *state)
+{
+	struct pass p = { .config = options, .is_swept = state->is_swept };
+	enum exit_code code = run_pass(&p);
+
+	state->is_swept = p.is_swept;
+	state->is_interrupted = p.is_interrupted;
+	return code;
+}

@@ -1,0 +1,42 @@
+/*
+ * Resolves the transactions that a crashed coordinator left in doubt. A transaction with a recorded
+ * commit decision is committed; one without a decision is rolled back (presumed abort).
+ *
+ * A pass combines four kinds of recovery:
+ *
+ *	transaction_restore	unfinished transactions of each log that is not in use
+ *	orphan_sweep		prepared branches that belong to no unfinished transaction
+ *	host_takeover		with a store: overdue transactions of other hosts
+ *	store_orphan_sweep	with a store: branches that reappeared after their transaction ended
+ */
+#ifndef COORDINATOR_RECOVERY_RESOLVE_IN_DOUBT_H
+#define COORDINATOR_RECOVERY_RESOLVE_IN_DOUBT_H
+
+#include "base/exit.h"
+#include "coordinator/log/log_directory.h"
+#include "coordinator/transaction/transaction.h"
+
+struct resolve_in_doubt_options {
+	const struct log_directory *directory;
+	const char *store; /* URL of the store that holds decisions, or NULL */
+	uint64_t timeout_ms; /* of each call to a participant */
+	/* Called at the end for each transaction. The result counts toward that of the pass. */
+	enum exit_code (*report)(void *arg, const struct transaction *t);
+	void *arg;
+};
+
+/* Carried from one pass to the next. It starts as zero. */
+struct resolve_in_doubt_state {
+	bool is_swept; /* all participants answered, so the next pass may skip idle logs */
+	bool is_interrupted; /* SIGINT or SIGTERM stopped the pass */
+};
+
+/*
+ * Run one pass on a new event loop, and block until every participant has been tried. Return
+ * EXIT_YES, EXIT_RETRY if work remains for another pass, EXIT_MALFORMED if an operator is needed,
+ * or the worst status from opening a log or from `report`. Reasons are logged.
+ */
+enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
+				struct resolve_in_doubt_state *state);
+
+#endif

@@ -1,0 +1,119 @@
+/*
+ * Lists the branches of each shared participant, and looks up their outcomes in the store.
+ */
+#include "coordinator/recovery/store_orphan_sweep.h"
+
+#include "base/mem.h"
+#include "client/open/store_open.h"
+#include "coordinator/log/decision_store.h"
+#include "coordinator/participant/participant.h"
+#include "coordinator/recovery/inspect.h"
+#include "coordinator/recovery/manual_resolve.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static void add_address(void *arg, struct span address, struct span value)
+{
+	(void)value; /* it is empty */
+	if (participant_is_shared(address))
+		(void)tree_add(arg, address);
+}
+
+/* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
+static enum store_result find_ended(struct store *store, const struct inspection *s,
+				    struct tree *ended, struct err *err)
+{
+	struct decision_record record = DECISION_RECORD_INIT;
+	enum store_result result = STORE_DONE;
+
+	for (struct tree_node *n = tree_first(&s->branches); n != NULL && result == STORE_DONE;
+	     n = tree_next(n)) {
+		struct branch_id id;
+
+		if (!branch_id_read(tree_key(n), &id))
+			continue;
+		result = decision_read(store, &id, &record, err);
+		if (result == STORE_DONE && record.is_decided && !record.is_unfinished)
+			tree_add(ended, tree_key(n))->value =
+				mem_copy(&record.outcome, sizeof(record.outcome));
+	}
+	buf_release(&record.description);
+	return result;
+}
+
+static enum exit_code resolve_branch(struct span id, const char *address,
+				     const struct decision_outcome *outcome, uint64_t timeout_ms)
+{
+	char *text = mem_copy(id.data, id.len);
+	enum txn_verb verb = outcome->is_commit ? TXN_COMMIT : TXN_ROLLBACK;
+	enum exit_code code = EXIT_YES;
+
+	if (outcome->is_mixed) {
+		log_error("%s: the branch stays prepared because its transaction was mixed or "
+			  "abandoned; see tpc-coord resolve --at",
+			  text);
+		code = EXIT_MALFORMED;
+	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {
+		code = EXIT_RETRY;
+	} else {
+		log_warning("%s: the branch reappeared after its transaction ended, and is now %s",
+			    text, outcome->is_commit ? "committed" : "rolled back");
+	}
+	mem_free(text);
+	return code;
+}
+
+/* Most candidates have just been finished since the first list, so ask the servers again. */
+static enum exit_code resolve_ended(const struct tree *addresses, const struct tree *ended,
+				    uint64_t timeout_ms)
+{
+	enum exit_code code = EXIT_YES;
+	struct inspection s;
+
+	inspect_participants(&s, addresses, timeout_ms);
+	inspection_warn_unreachable(&s);
+	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
+		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
+
+		if (branch != NULL)
+			code = exit_worse(code, resolve_branch(tree_key(n), branch->value, n->value,
+							       timeout_ms));
+	}
+	inspection_release(&s);
+	return code;
+}
+
+/* A silent server is only a warning: it has no known pending work, and may be retired. */
+enum exit_code store_orphan_sweep(const char *url, uint64_t timeout_ms)
+{
+	struct tree addresses = TREE_INIT, ended = TREE_INIT;
+	enum store_result result = STORE_UNAVAILABLE;
+	enum exit_code code = EXIT_YES;
+	struct err err;
+	struct store *store = NULL;
+
+	if (store_open(&store, url, DECISION_STORE_TIMEOUT_MS, &err) == 0)
+		result = decision_list_participants(store, add_address, &addresses, &err);
+	if (result == STORE_DONE) {
+		struct inspection s;
+
+		inspect_participants(&s, &addresses, timeout_ms);
+		result = find_ended(store, &s, &ended, &err);
+		if (ended.count == 0)
+			inspection_warn_unreachable(&s);
+		inspection_release(&s);
+	}
+	if (ended.count > 0)
+		code = resolve_ended(&addresses, &ended, timeout_ms);
+	if (result != STORE_DONE) {
+		log_error("cannot look for reappeared branches: %s", err.text);
+		code = exit_worse(code, EXIT_RETRY);
+	}
+	for (struct tree_node *n = tree_first(&ended); n != NULL; n = tree_next(n))
+		mem_free(n->value);
+	tree_release(&ended);
+	tree_release(&addresses);
+	store_free(store);
+	return code;
+}
