@@ -17,6 +17,7 @@ struct recover_config {
 	uint64_t timeout_ms, every_ms;
 	const char *log, *store;
 	int is_json;
+	int passes_credentials;
 };
 
 static struct recover_config config = { .timeout_ms = 30000 };
@@ -31,6 +32,7 @@ static const struct opt options[] = {
 	  .help = "how long a participant may take to answer (default: 30s)" },
 	LOG_OPTION(recover_config),
 	STORE_OPTION(recover_config),
+	PASS_CREDENTIALS_OPTION(recover_config),
 	OPT_JSON(recover_config),
 	{ .name = NULL },
 };
@@ -57,6 +59,7 @@ static enum exit_code recover(const void *given, struct opt_operands operands, s
 	struct log_directory directory;
 	const struct resolve_in_doubt_options pass = { .directory = &directory,
 						       .store = c->store,
+						       .passes_credentials = c->passes_credentials,
 						       .timeout_ms = c->timeout_ms,
 						       .report = report,
 						       .arg = &ctx };

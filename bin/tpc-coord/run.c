@@ -24,6 +24,7 @@ struct run_config {
 	uint64_t timeout_ms, retain_ms;
 	const char *gid, *log, *store;
 	int is_json;
+	int passes_credentials;
 };
 
 static struct run_config config = { .timeout_ms = 30000, .retain_ms = TXN_RETAIN_MS };
@@ -38,6 +39,7 @@ static const struct opt options[] = {
 	  .help = "name of the transaction: it runs once, whatever happens" },
 	LOG_OPTION(run_config),
 	STORE_OPTION(run_config),
+	PASS_CREDENTIALS_OPTION(run_config),
 	RETAIN_OPTION(run_config),
 	OPT_JSON(run_config),
 	{ .name = NULL },
@@ -212,6 +214,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct run_context ctx = { .config = given };
 	struct session_options session = { .log = ctx.config->log,
 					   .store = ctx.config->store,
+					   .passes_credentials = ctx.config->passes_credentials,
 					   .retain_ms = ctx.config->retain_ms,
 					   .gid = ctx.config->gid,
 					   .timeout_ms = ctx.config->timeout_ms,

@@ -16,6 +16,7 @@ struct serve_config {
 	uint64_t timeout_ms, retain_ms, every_ms;
 	const char *log, *store;
 	int ready_fd;
+	int passes_credentials;
 };
 
 static struct serve_config config = { .timeout_ms = 30000,
@@ -35,6 +36,7 @@ static const struct opt options[] = {
 	  .help = "write a newline to this descriptor when scripts can connect, and close it" },
 	LOG_OPTION(serve_config),
 	STORE_OPTION(serve_config),
+	PASS_CREDENTIALS_OPTION(serve_config),
 	RETAIN_OPTION(serve_config),
 	{ .name = NULL },
 };
@@ -96,6 +98,7 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	};
 	const struct session_options session_config = { .log = c->log,
 							.store = c->store,
+							.passes_credentials = c->passes_credentials,
 							.retain_ms = c->retain_ms,
 							.timeout_ms = c->timeout_ms,
 							.logs_failures = true,

@@ -18,6 +18,15 @@
 	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
 	  .help = "keep decisions in paxosd or etcd, so that any host can finish" }
 
+/*
+ * Stores are opened on demand, so the variable cannot be removed from this process as
+ * store_options_hide_credentials does. It is removed from each hook's environment instead.
+ */
+#define PASS_CREDENTIALS_OPTION(config) \
+	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
+	  .offset = offsetof(struct config, passes_credentials), \
+	  .help = "let hooks inherit the store password in HOLDFAST_USER" }
+
 #define RETAIN_OPTION(config) \
 	{ .name = "retain", .kind = OPT_DURATION, .argument = "TIME", .min = 1000, \
 	  .max = TXN_RETAIN_MS_MAX, .offset = offsetof(struct config, retain_ms), \

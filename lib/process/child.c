@@ -56,9 +56,13 @@ static char **environment_with(char *const *inherited, const struct child_variab
 		if (!is_replaced(inherited[i], variables))
 			all[used++] = inherited[i];
 	for (size_t i = 0; i < added; i++) {
-		size_t name = strlen(variables[i].name), value = strlen(variables[i].value);
-		char *text = arena_alloc(a, name + value + 2, 1);
+		size_t name = strlen(variables[i].name), value;
+		char *text;
 
+		if (variables[i].value == NULL)
+			continue;
+		value = strlen(variables[i].value);
+		text = arena_alloc(a, name + value + 2, 1);
 		memcpy(text, variables[i].name, name);
 		text[name] = '=';
 		memcpy(text + name + 1, variables[i].value, value + 1);

@@ -26,7 +26,7 @@ enum {
 };
 
 struct child_variable {
-	const char *name, *value;
+	const char *name, *value; /* a NULL value removes an inherited variable */
 };
 
 struct child_config {

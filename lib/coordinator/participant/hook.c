@@ -21,6 +21,7 @@
 #include "base/exit.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "client/open/options.h"
 #include "collections/tree.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/hook_output.h"
@@ -281,22 +282,24 @@ static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint6
 		c->owner->path, word, c->owner->server, c->owner->method, verb, id, NULL
 	};
 	const struct child_variable variables[] = {
+		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
 		{ "TPC_DEADLINE_MS", deadline },
 		{ call == NULL ? NULL : "TPC_GID", call == NULL ? NULL : call->gid },
 		{ "TPC_BRANCH", call == NULL ? NULL : call->name },
 		{ "TPC_ATTEMPT", attempt },
 		{ NULL, NULL },
 	};
-	struct child_config config = { .argv = c->owner->server == NULL ? hook : remote,
-				       .variables = variables,
-				       .streams = { c->batch != NULL || (call != NULL &&
-									 call->verb == TXN_PREPARE)
-							    ? CHILD_PIPE
-							    : CHILD_DEV_NULL,
-						    CHILD_PIPE, CHILD_INHERIT },
-				       .has_group = true,
-				       .timeout_ms = time_left(c->owner, deadline_ms),
-				       .grace_ms = GRACE_MS };
+	struct child_config config = {
+		.argv = c->owner->server == NULL ? hook : remote,
+		.variables = &variables[c->owner->host->hides_credentials ? 0 : 1],
+		.streams = { c->batch != NULL || (call != NULL && call->verb == TXN_PREPARE)
+				     ? CHILD_PIPE
+				     : CHILD_DEV_NULL,
+			     CHILD_PIPE, CHILD_INHERIT },
+		.has_group = true,
+		.timeout_ms = time_left(c->owner, deadline_ms),
+		.grace_ms = GRACE_MS
+	};
 	int r;
 
 	deadline[num_put(config.timeout_ms, deadline)] = '\0';

@@ -28,6 +28,7 @@ struct participant_host {
 	struct loop *loop;
 	struct child_loop *children;
 	struct tree *sql_pools; /* sessions with databases, see sql_pool.h; NULL: not shared */
+	bool hides_credentials; /* remove HOLDFAST_USER from the environment of hooks */
 };
 
 struct participant_call {

@@ -207,6 +207,7 @@ static enum exit_code run_pass(struct pass *p)
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
 	p->host.sql_pools = &p->sql_pools;
+	p->host.hides_credentials = p->config->store != NULL && !p->config->passes_credentials;
 	loop_signal(p->host.loop, SIGTERM, on_signal, p);
 	loop_signal(p->host.loop, SIGINT, on_signal, p);
 	p->check_done = loop_timer_new(p->host.loop, check_done, p);

@@ -19,6 +19,7 @@
 struct resolve_in_doubt_options {
 	const struct log_directory *directory;
 	const char *store; /* URL of the store that holds decisions, or NULL */
+	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
 	uint64_t timeout_ms; /* of each call to a participant */
 	/* Called at the end for each transaction. The result counts toward that of the pass. */
 	enum exit_code (*report)(void *arg, const struct transaction *t);

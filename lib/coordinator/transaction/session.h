@@ -14,6 +14,7 @@ struct session;
 struct session_options {
 	const char *log; /* the folder; NULL: that of this user */
 	const char *store; /* URL of the one that decides; NULL: the log does */
+	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
 	const char *gid; /* takes the log that knows this name, if there is one; or NULL */
 	uint64_t timeout_ms; /* to wait for a log, and for the calls of transactions */
 	uint64_t retain_ms; /* retention period of new transactions */

@@ -289,3 +289,39 @@ hook_plan()
 	assert_status 120
 	tpc-coord forget --unfinished --log log old
 }
+
+@test "tpc-coord --store: a hook inherits the store password only with --pass-credentials" {
+	local option expected=none gid
+
+	cat >hook <<-'END'
+		#!/bin/sh
+		echo "${HOLDFAST_USER:-none}" >>seen
+		case $1 in list | status) echo tpc-answer: unsupported ;; esac
+	END
+	chmod +x hook
+	printf 'mail exec:./hook\n\tx\n' >plan
+	export HOLDFAST_USER=backup:secret
+	for option in --timeout=30s --pass-credentials; do
+		: >seen
+		on log run "$option" plan
+		assert_status 0
+		[ "$(sort -u seen)" = "$expected" ]
+
+		: >seen
+		on log recover "$option"
+		assert_status 0
+		[ "$(sort -u seen)" = "$expected" ]
+
+		: >seen
+		tpc-coord serve --store "$store_url" --log log "$option" 3>&- 4>&- &
+		server=$!
+		wait_until 60 sh -c 'tpc-coord begin --log log plan >gid'
+		gid=$(cat gid)
+		tpc-coord commit --log log "$gid"
+		kill "$server"
+		wait "$server"
+		server=
+		[ "$(sort -u seen)" = "$expected" ]
+		expected=backup:secret
+	done
+}
