@@ -174,8 +174,7 @@ refuses()
 			hbmon watch -k key -l 127.0.0.1:0
 			paxosd -n a -d data -k key -l 127.0.0.1:0
 			rpc call --no-input --key-file key 127.0.0.1:1 x
-			rpc call --no-input --certificate tls.pem --certificate-key tls.key \
-			127.0.0.1:1 x
+			rpc call --certificate tls.pem --certificate-key tls.key 127.0.0.1:1 x
 			rpc serve -l 127.0.0.1:0 --key-file key --method a=true
 		END
 	done

@@ -201,12 +201,11 @@ busy()
 	[ ! -e ran ]
 }
 
-@test "dlock: -s is the store, and what names none was meant for --shared" {
+@test "dlock: -s is the store, unlike in flock" {
 	run -64 dlock -s job -- touch ran
-	[[ $output == *--shared*local:PATH* ]]
-	run -64 dlock -t 5s job -- touch ran
-	[[ $output == *--ttl* ]]
-	dlock -s "local:$PWD/store.db" -T 5 job -- touch ran
+	[[ $output == *--store*local:PATH* ]]
+	[ ! -e ran ]
+	dlock -s "local:$PWD/store.db" -t 5s -T 5 job -- touch ran
 	[ -e ran ]
 	[ -e store.db ]
 }

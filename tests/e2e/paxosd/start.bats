@@ -51,7 +51,7 @@ has_begun_or_ended()
 @test "paxosd: an empty folder begins a store only for who says so" {
 	local options
 
-	for options in '-d d' '-n a' '-p 127.0.0.1:0' '-n a -c a=127.0.0.1:1'; do
+	for options in '-d d' '-n a' '--listen-peer 127.0.0.1:0' '-n a -c a=127.0.0.1:1'; do
 		# shellcheck disable=SC2086 # options
 		begins $options
 		assert_status 66
