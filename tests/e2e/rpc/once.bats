@@ -140,9 +140,7 @@ assert_runs()
 	[ "$(cat first)" = deployed ]
 }
 
-# lose_store_during_call SIGNAL: run a keyed command that sends SIGNAL to the store and succeeds.
-lose_store_during_call()
-{
+@test "rpc: a keyed command that succeeded is not reported as timed out if the store dies" {
 	local store store_pid
 
 	store=127.0.0.1:$(free_port)
@@ -154,21 +152,20 @@ lose_store_during_call()
 	read -r _ <store-ready
 	export HOLDFAST_STORE=http://$store
 	wait_until 60 once run warm-up -- true
-	echo "kill -$1 $store_pid; echo paid" >pay
+	echo "kill -KILL $store_pid; echo paid" >pay
 	serve -m pay='sh pay'
 	run_tool rpc call --no-input -t 3s -i k "$server" pay
-	kill -KILL "$store_pid" 2>/dev/null || :
 	assert_output_is paid
 	assert_status 120
 	assert_stderr_has 'its result could not be stored'
 }
 
-@test "rpc: a keyed command that succeeded is not reported as timed out if the store dies" {
-	lose_store_during_call KILL
-}
-
-@test "rpc: a keyed command that succeeded is not reported as timed out if the store hangs" {
-	lose_store_during_call STOP
+@test "rpc: a keyed command that succeeded is not reported as timed out if once is stuck" {
+	echo 'kill -STOP "$PPID"' >pay
+	serve -m 'pay,timeout=2s=sh pay'
+	run_tool rpc call --no-input -i k "$server" pay
+	assert_status 120
+	assert_stderr_has 'its result could not be stored'
 }
 
 @test "rpc: a keyed command that ignores SIGTERM is reported as timed out" {
