@@ -91,8 +91,8 @@ static enum exit_code change(const struct change_config *c, const char *name, st
 	rule.call = c->call;
 	rule.shards = c->call == NULL ? c->shards : 0; /* a call with a name looks at them all */
 	rule.kept_s = (c->kept_ms + 999) / 1000;
-	rule.is_passing = c->per_ms != 0;
-	rule.ttl_s = ((rule.is_passing ? c->per_ms : c->ttl_ms) + 999) / 1000;
+	rule.is_temporary = c->per_ms != 0;
+	rule.ttl_s = ((rule.is_temporary ? c->per_ms : c->ttl_ms) + 999) / 1000;
 	if (!common_check_call_id(c->call))
 		return EXIT_USAGE;
 	code = common_open(&c->common, name, &s);

@@ -117,7 +117,7 @@ static enum exit_code compute_new(struct change_context *c, int64_t *out)
 /* Whether the counter gets a new lease, or its change has one of its own. */
 static bool wants_lease(const struct change_context *c)
 {
-	return c->rule->ttl_s != 0 && (c->lease == 0 || c->rule->is_passing || !c->rule->is_sum);
+	return c->rule->ttl_s != 0 && (c->lease == 0 || c->rule->is_temporary || !c->rule->is_sum);
 }
 
 /*
@@ -283,7 +283,7 @@ static enum exit_code catch_up(struct change_context *c, struct change *out, boo
 /* The last result is the counter as the change has left it. */
 static enum exit_code read_final_value(struct change_context *c, struct change *out)
 {
-	if (!c->rule->is_passing)
+	if (!c->rule->is_temporary)
 		c->old_lease = wants_lease(c) ? c->lease : c->new_lease;
 	return counter_sum(&c->reply, &c->reply.results[c->reply.result_count - 1], &out->after)
 		       ? EXIT_YES
@@ -398,7 +398,7 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct rule *
 
 	random_fill(&c.mark, sizeof(c.mark));
 	counter_key(&c.key, name,
-		    rule->is_passing   ? COUNTER_TEMPORARY + c.mark / 2
+		    rule->is_temporary ? COUNTER_TEMPORARY + c.mark / 2
 		    : rule->shards > 1 ? c.mark % rule->shards
 				       : 0);
 	c.all = counter_keys(&c.all_ends, name);

@@ -23,7 +23,7 @@ struct rule {
 	uint64_t kept_s; /* how long the name is remembered; 0: for ever */
 	uint64_t ttl_s; /* after which the counter is deleted; 0: as it was before */
 	bool is_sequence; /* its numbers are given out: restoring an old state must lift them */
-	bool is_passing; /* after which this change alone is: it is a key of its own */
+	bool is_temporary; /* after which this change alone is: it is a key of its own */
 };
 
 struct change {

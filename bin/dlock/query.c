@@ -50,7 +50,7 @@ static void print(const struct query_config *c, const struct lock_entry *entry, 
 struct query {
 	const char *name;
 	uint64_t token; /* 0: any */
-	bool is_of_holders;
+	bool holders_only;
 };
 
 /* EXIT_NO where there is none. out NULL: nothing is written. */
@@ -72,7 +72,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 	if (code == EXIT_YES)
 		code = EXIT_NO;
 	for (size_t i = 0; i < count; i++) {
-		if ((q->is_of_holders && !entries[i].is_holder) ||
+		if ((q->holders_only && !entries[i].is_holder) ||
 		    (q->token != 0 && entries[i].token != q->token))
 			continue;
 		code = EXIT_YES;
@@ -87,7 +87,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 
 static enum exit_code who(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct query q = { .name = operands.items[0], .is_of_holders = true };
+	struct query q = { .name = operands.items[0], .holders_only = true };
 
 	return common_check_name(q.name) ? run_query(given, &q, out) : EXIT_USAGE;
 }
@@ -105,7 +105,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 
 static enum exit_code check(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct query q = { .name = operands.items[0], .is_of_holders = true };
+	struct query q = { .name = operands.items[0], .holders_only = true };
 
 	(void)out; /* the status says it */
 	if (!common_check_name(q.name) || !common_parse_token(operands.items[1], &q.token))

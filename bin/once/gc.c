@@ -18,10 +18,10 @@ struct gc_context {
 
 static bool is_old(const struct gc_config *c, const struct request_record *r)
 {
-	bool is_meant =
+	bool is_selected =
 		request_record_has_result(r) || (r->state == REQUEST_CRASHED && c->takes_crashed);
 
-	return is_meant && r->time_s * 1000 + c->older_ms <= clock_wall_ms();
+	return is_selected && r->time_s * 1000 + c->older_ms <= clock_wall_ms();
 }
 
 static void add_old(void *arg, const char *key, const struct request_record *r)

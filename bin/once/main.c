@@ -15,12 +15,12 @@
 		.store = STORE_OPTIONS_DEFAULTS \
 	}
 
-static struct once_options look_config = COMMON_DEFAULTS;
+static struct once_options records_config = COMMON_DEFAULTS;
 static struct forget_config forget_config = { .common = COMMON_DEFAULTS };
 static struct gc_config clean_config = { .common = COMMON_DEFAULTS, .older_ms = 2592000000 };
 
 /* clang-format off */
-static const struct opt look_options[] = {
+static const struct opt records_options[] = {
 	OPT_JSON(once_options),
 	STORE_OPTIONS,
 	{ .name = NULL },
@@ -53,19 +53,19 @@ static const struct opt plain_options[] = {
 static const struct opt_verb status_verb = {
 	.name = "status", .summary = "Writes a key, its state, exit status and time.",
 	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	.options = look_options, .config = &look_config, .run = status_run,
+	.options = records_options, .config = &records_config, .run = status_run,
 };
 
 static const struct opt_verb show_verb = {
 	.name = "show", .summary = "Writes what the command of a key wrote.",
 	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	.options = plain_options, .config = &look_config, .run = show_run,
+	.options = plain_options, .config = &records_config, .run = show_run,
 };
 
 static const struct opt_verb list_verb = {
 	.name = "list", .summary = "Writes all keys, or those that start with PREFIX.",
 	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
-	.options = look_options, .config = &look_config, .run = list_run,
+	.options = records_options, .config = &records_config, .run = list_run,
 };
 
 static const struct opt_verb gc_verb = {

@@ -29,7 +29,7 @@
 #include "base/banned.h"
 
 enum {
-	LOOK_MS = 1000, /* a waiter looks again, also where nothing told it to */
+	POLL_MS = 1000, /* a waiter looks again, also where nothing told it to */
 	RETRY_MS = 1000, /* before the first retry; twice as long before each further one */
 	RETRY_MS_MAX = 60000
 };
@@ -386,9 +386,9 @@ static enum exit_code run(struct run_context *r, struct out *out)
 			r->told = "busy";
 			return EXIT_RETRY;
 		}
-		code = store_report(request_record_wait(&r->record, end_ms - now_ms < LOOK_MS
+		code = store_report(request_record_wait(&r->record, end_ms - now_ms < POLL_MS
 									    ? end_ms - now_ms
-									    : LOOK_MS),
+									    : POLL_MS),
 				    &r->record.why);
 		if (code != EXIT_YES)
 			return code;

@@ -107,7 +107,7 @@ static bool is_proven(void *arg, uint64_t peer)
 	return peer_is_authenticated(m->peers, peer);
 }
 
-static void on_trouble(void *arg, uint64_t peer, const char *what)
+static void on_warning(void *arg, uint64_t peer, const char *what)
 {
 	struct member_context *m = arg;
 
@@ -385,7 +385,7 @@ static void open_peers(struct member_context *m)
 				      .on_link = on_link,
 				      .on_frame = on_frame,
 				      .on_moving = on_moving,
-				      .on_trouble = on_trouble,
+				      .on_warning = on_warning,
 				      .on_hello = on_hello,
 				      .on_lost = on_lost,
 				      .on_recorded = on_recorded,
@@ -438,8 +438,8 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 								.on_too_large = node_api_too_large,
 								.arg = m->api,
 								.origins = &c->allow_origin,
-								.on_trouble = hints_accept_failed,
-								.trouble_arg = &m->log,
+								.on_warning = hints_accept_failed,
+								.warning_arg = &m->log,
 								.on_full = refusal_log_full,
 								.full_arg = &m->refusals });
 	r = http_server_listen(m->http, &m->settings->clients, &bound, err);

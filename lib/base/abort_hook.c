@@ -7,20 +7,20 @@
 
 #include "base/banned.h"
 
-static void (*last_say)(void *arg);
+static void (*current_hook)(void *arg);
 static void *last_arg;
 
-void abort_hook_set(void (*say)(void *arg), void *arg)
+void abort_hook_set(void (*hook)(void *arg), void *arg)
 {
-	last_say = say;
+	current_hook = hook;
 	last_arg = arg;
 }
 
 void abort_hook_run(void)
 {
-	void (*say)(void *arg) = last_say;
+	void (*hook)(void *arg) = current_hook;
 
-	last_say = NULL;
-	if (say != NULL)
-		say(last_arg);
+	current_hook = NULL;
+	if (hook != NULL)
+		hook(last_arg);
 }

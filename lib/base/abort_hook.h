@@ -8,7 +8,7 @@
 #define BASE_ABORT_HOOK_H
 
 /* One for the process; it neither allocates nor locks. NULL: none. */
-void abort_hook_set(void (*say)(void *arg), void *arg);
+void abort_hook_set(void (*hook)(void *arg), void *arg);
 
 /* For base/assert alone. Does it once, also where it fails itself. */
 void abort_hook_run(void);

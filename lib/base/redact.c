@@ -9,7 +9,7 @@
 #include "base/banned.h"
 
 #define DIGITS "0123456789"
-#define BLANKS " \t\n"
+#define WHITESPACE " \t\n"
 
 /* Hide the text between a colon and a later '@'. Return the new position of the '@'. */
 static char *hide(char *colon, const char *at)
@@ -25,31 +25,31 @@ static bool is_port(const char *colon)
 {
 	size_t digits = strspn(colon + 1, DIGITS);
 
-	if (colon[strcspn(colon, "@/" BLANKS)] == '@')
+	if (colon[strcspn(colon, "@/" WHITESPACE)] == '@')
 		return false;
-	return digits > 0 && strchr("/?#,:;)'\"" BLANKS, colon[1 + digits]) != NULL;
+	return digits > 0 && strchr("/?#,:;)'\"" WHITESPACE, colon[1 + digits]) != NULL;
 }
 
 /* Hide the password of the URL whose authority starts here. Return where to continue. */
 static char *hide_after_scheme(char *authority)
 {
-	char *colon = authority + strcspn(authority, ":/[" BLANKS), *at;
+	char *colon = authority + strcspn(authority, ":/[" WHITESPACE), *at;
 
 	if (*colon != ':' || is_port(colon))
 		return authority;
 	at = strchr(colon, '@');
-	return at == NULL ? authority : hide(colon, memrchr(at, '@', strcspn(at, BLANKS)));
+	return at == NULL ? authority : hide(colon, memrchr(at, '@', strcspn(at, WHITESPACE)));
 }
 
 /* Without a scheme, require a port and no slash, so that file names are left alone. */
 static void hide_in_word(char *word)
 {
-	char *at = memrchr(word, '@', strcspn(word, "/" BLANKS)), *colon, *port;
+	char *at = memrchr(word, '@', strcspn(word, "/" WHITESPACE)), *colon, *port;
 
 	if (at == NULL)
 		return;
 	colon = memchr(word, ':', (size_t)(at - word));
-	port = at + strcspn(at, ":/" BLANKS);
+	port = at + strcspn(at, ":/" WHITESPACE);
 	if (colon != NULL && *port == ':' && strspn(port + 1, DIGITS) > 0)
 		(void)hide(colon, at);
 }
@@ -60,9 +60,9 @@ void redact_urls(char *text)
 		return;
 	for (char *url = strstr(text, "://"); url != NULL; url = strstr(url, "://"))
 		url = hide_after_scheme(url + 3);
-	for (char *word = text; *word != '\0'; word += strspn(word, BLANKS)) {
+	for (char *word = text; *word != '\0'; word += strspn(word, WHITESPACE)) {
 		hide_in_word(word);
-		word += strcspn(word, BLANKS);
+		word += strcspn(word, WHITESPACE);
 	}
 }
 

@@ -126,7 +126,7 @@ struct store_watch_options {
 	struct kv_keys keys; /* copied */
 	uint64_t from_revision; /* included; 0: what comes from now on */
 	bool wants_prev;
-	bool is_of_end; /* of a lone key: its end alone matters, and all else may be told late */
+	bool is_delete_only; /* single key: events other than its deletion may be delayed */
 };
 
 /* Changes of whole revisions. */

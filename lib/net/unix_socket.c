@@ -66,7 +66,7 @@ static int bind_to(int fd, const struct sockaddr_un *name, mode_t mode)
 }
 
 /* Whether there is a socket that nobody listens at. */
-static bool is_left_behind(const char *path)
+static bool is_stale_socket(const char *path)
 {
 	struct stat file;
 	int other;
@@ -87,7 +87,7 @@ static int listen_at(const char *path, mode_t mode, struct err *err)
 	if (fd < 0)
 		return fd;
 	r = bind_to(fd, &name, mode);
-	if (r == -EADDRINUSE && is_left_behind(path) && unlink(path) == 0)
+	if (r == -EADDRINUSE && is_stale_socket(path) && unlink(path) == 0)
 		r = bind_to(fd, &name, mode);
 	if (r == 0 && listen(fd, BACKLOG) < 0)
 		r = -errno;

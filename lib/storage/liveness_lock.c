@@ -21,7 +21,7 @@
 #include "base/banned.h"
 
 enum {
-	LOOK_MS = 1000 /* without a thread */
+	POLL_MS = 1000 /* without a thread */
 };
 
 static struct flock byte_of(uint64_t number, short type)
@@ -124,8 +124,8 @@ static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 
 	w->done = fds[0].fd = eventfd(0, EFD_CLOEXEC);
 	has_thread = w->done >= 0 && start_thread(&thread, w);
-	if (!has_thread && timeout_ms > LOOK_MS)
-		timeout_ms = LOOK_MS;
+	if (!has_thread && timeout_ms > POLL_MS)
+		timeout_ms = POLL_MS;
 	(void)poll(fds, 2, timeout_ms < INT32_MAX ? (int)timeout_ms : INT32_MAX);
 	is_woken = fds[1].revents != 0;
 	if (has_thread)

@@ -31,7 +31,7 @@
 #include "base/banned.h"
 
 enum {
-	LOOK_MS = 1000, /* without a sign from inotify */
+	POLL_MS = 1000, /* without a sign from inotify */
 	NAMES_MS = 100, /* between two looks whether the names still mean the files */
 	TURN = 0,
 	FORMAT = 3, /* of the file; rows of 2 had no sums */
@@ -364,7 +364,7 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 		return false;
 	}
 	fds[0].fd = rows->inotify_fd;
-	(void)poll(fds, 2, timeout_ms < LOOK_MS ? (int)timeout_ms : LOOK_MS);
+	(void)poll(fds, 2, timeout_ms < POLL_MS ? (int)timeout_ms : POLL_MS);
 	while (rows->inotify_fd >= 0 && fd_read(rows->inotify_fd, signs, sizeof(signs)) > 0)
 		; /* that there are signs is all they say */
 	rows->checked_ms = 0;

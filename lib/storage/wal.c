@@ -21,15 +21,15 @@
 #include "base/banned.h"
 
 enum {
-	PLACES_FIRST_CAP = 1024,
-	PLACES_MAX = 1 << 26,
+	LOCATIONS_FIRST_CAP = 1024,
+	LOCATIONS_MAX = 1 << 26,
 };
 
 /* --- where entries stand */
 
 static void grow_locations(struct wal *w, uint64_t wanted)
 {
-	size_t cap = w->location_cap == 0 ? PLACES_FIRST_CAP : w->location_cap;
+	size_t cap = w->location_cap == 0 ? LOCATIONS_FIRST_CAP : w->location_cap;
 	struct wal_location *locations;
 
 	while (cap < wanted)
@@ -46,7 +46,7 @@ static void grow_locations(struct wal *w, uint64_t wanted)
 
 void wal_location_set(struct wal *w, uint64_t index, struct wal_location location)
 {
-	if (w->location_first == w->location_end || index >= w->location_first + PLACES_MAX)
+	if (w->location_first == w->location_end || index >= w->location_first + LOCATIONS_MAX)
 		w->location_first = w->location_end = index;
 	if (index < w->location_first)
 		return; /* trimmed already */

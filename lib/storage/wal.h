@@ -73,7 +73,7 @@ struct wal_report {
 	uint64_t records; /* handed to replay */
 	uint64_t lost_bodies; /* of them, with is_lost */
 	uint64_t repaired; /* headers that only their copy remembered */
-	uint64_t mended; /* copies that were damaged while the other one was whole */
+	uint64_t repaired_copies; /* copies that were damaged while the other one was whole */
 	bool was_torn; /* its end, never acknowledged, was cut off */
 	uint64_t lost_records; /* acknowledged, and nothing is known of them */
 	bool is_new; /* there was no file */

@@ -190,10 +190,10 @@ static void replay_segment(struct wal_replay *p)
 static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_t count)
 {
 	for (size_t i = count > 2 ? count - 2 : 0; i < count; i++) {
-		bool is_good;
-		int r = wal_load_segment(p, numbers[i], &is_good);
+		bool is_valid;
+		int r = wal_load_segment(p, numbers[i], &is_valid);
 
-		if (r == 0 && is_good) {
+		if (r == 0 && is_valid) {
 			uint64_t durable = wal_find_durable(p);
 
 			if (durable > p->w->durable)
@@ -205,7 +205,7 @@ static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_
 			return r;
 	}
 	if (p->config->is_read_only)
-		p->report->mended = 0; /* what is damaged is met again */
+		p->report->repaired_copies = 0; /* what is damaged is met again */
 	return 0;
 }
 
@@ -213,11 +213,11 @@ static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_
  * Whether the loaded segment goes on where the last one ended. Where it does not, either that end
  * is torn, and all behind it void, or records that were acknowledged are missing.
  */
-static bool continues_log(struct wal_replay *p, bool is_good)
+static bool continues_log(struct wal_replay *p, bool is_valid)
 {
 	const struct wal *w = p->w;
 
-	if (!is_good) { /* its head was synced before it had its name */
+	if (!is_valid) { /* its head was synced before it had its name */
 		p->report->is_forgetful = true;
 		return false;
 	}
@@ -244,12 +244,12 @@ static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, siz
 
 	p->report->is_new = count == 0;
 	for (size_t i = 0; i < count && r == 0; i++) {
-		bool is_good;
+		bool is_valid;
 
-		r = wal_load_segment(p, numbers[i], &is_good);
+		r = wal_load_segment(p, numbers[i], &is_valid);
 		if (r < 0)
 			return r;
-		if (!continues_log(p, is_good)) {
+		if (!continues_log(p, is_valid)) {
 			(void)fd_close(p->segment.fd); /* only read */
 			numbers[gone++] = numbers[i];
 			continue;
@@ -288,8 +288,8 @@ static bool can_resume(const struct wal_replay *p, size_t void_count)
 	uint32_t mark = wal_copy_at(p->segment.size, w->copies);
 
 	/* Once something in the last file was synced, its name is on disk, and all before it. */
-	if (!p->config->is_resumed || void_count > 0 || report->was_torn || report->mended > 0 ||
-	    report->repaired > 0 || w->durable < p->segment.first)
+	if (!p->config->is_resumed || void_count > 0 || report->was_torn ||
+	    report->repaired_copies > 0 || report->repaired > 0 || w->durable < p->segment.first)
 		return false;
 	for (uint32_t at = w->end; at < mark; at++)
 		if (p->bytes[at] != 0)
@@ -302,7 +302,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 {
 	struct wal *w = p->w;
 	struct wal_sync sync;
-	bool is_good;
+	bool is_valid;
 	int r = 0;
 
 	wal_sweep(w);
@@ -311,7 +311,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 	if (r < 0)
 		return r;
 	if (w->segment_count > 0) {
-		r = wal_load_segment(p, wal_segment_last(w)->number, &is_good);
+		r = wal_load_segment(p, wal_segment_last(w)->number, &is_valid);
 		if (r == 0 && can_resume(p, void_count)) {
 			(void)fd_close(p->segment.fd); /* only read */
 			wal_segment_last(w)->needs_sync = true;

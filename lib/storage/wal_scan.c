@@ -18,7 +18,7 @@ void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t 
 {
 	if (memcmp(p->bytes + from, p->bytes + to, size) == 0)
 		return;
-	p->report->mended += p->number <= p->w->durable;
+	p->report->repaired_copies += p->number <= p->w->durable;
 	memcpy(p->bytes + to, p->bytes + from, size);
 	if (p->config->is_read_only)
 		return;
@@ -27,7 +27,7 @@ void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t 
 	p->segment.needs_sync = true;
 }
 
-int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_good)
+int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid)
 {
 	char *path = wal_segment_path(p->w, number);
 	int fd = fd_open(path, p->config->is_read_only ? O_RDONLY : O_RDWR, 0);
@@ -39,7 +39,7 @@ int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_good)
 	if (fd < 0)
 		return fd;
 	p->segment = (struct wal_segment){ .number = number, .fd = fd };
-	*is_good = false;
+	*is_valid = false;
 	if (fstat(fd, &st) < 0)
 		return -errno;
 	if (st.st_size < 4 * WAL_HEADER_BYTES || st.st_size > LIMIT_WAL_SEGMENT_BYTES)
@@ -53,17 +53,17 @@ int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_good)
 	if (n < 0)
 		return (int)n;
 	back = p->segment.size - WAL_HEADER_BYTES;
-	*is_good = wal_head_decode(p->bytes, p->w->seed, &p->head);
+	*is_valid = wal_head_decode(p->bytes, p->w->seed, &p->head);
 	p->number = p->head.first;
-	if (*is_good) {
+	if (*is_valid) {
 		wal_repair_copy(p, 0, back, WAL_HEADER_BYTES);
 	} else {
-		*is_good = wal_head_decode(p->bytes + back, p->w->seed, &p->head);
+		*is_valid = wal_head_decode(p->bytes + back, p->w->seed, &p->head);
 		p->number = p->head.first;
-		if (*is_good)
+		if (*is_valid)
 			wal_repair_copy(p, back, 0, WAL_HEADER_BYTES);
 	}
-	*is_good = *is_good && p->head.segment == number && p->head.size == p->segment.size;
+	*is_valid = *is_valid && p->head.segment == number && p->head.size == p->segment.size;
 	p->segment.first = p->head.first;
 	return 0;
 }

@@ -126,7 +126,7 @@ struct wal_replay {
 };
 
 /* Reads a whole file; false in *is_good where it is no segment of this log. */
-int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_good);
+int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid);
 
 /* Makes the worse copy the same as the better one, so that the next damage finds two. */
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);

@@ -333,10 +333,10 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 		return false;
 	}
 	for (uint32_t i = 0; i < s->node_count; i++) {
-		const char *fault = node_validate(s->layout, &s->nodes[i]);
+		const char *problem = node_validate(s->layout, &s->nodes[i]);
 
-		if (fault != NULL) {
-			log_error("%s: node %s: %s", path, s->nodes[i].address, fault);
+		if (problem != NULL) {
+			log_error("%s: node %s: %s", path, s->nodes[i].address, problem);
 			return false;
 		}
 	}

@@ -217,10 +217,10 @@ static const char *operand_validate(const struct action *a, struct span word, si
 static bool check_operands(const struct action *a, struct opt_operands operands)
 {
 	for (size_t i = 1; i < operands.count; i++) {
-		const char *fault = operand_validate(a, span_str(operands.items[i]), i);
+		const char *problem = operand_validate(a, span_str(operands.items[i]), i);
 
-		if (fault != NULL) {
-			log_error("node %s: a %s %s", a->name, i == 1 ? "node" : "value", fault);
+		if (problem != NULL) {
+			log_error("node %s: a %s %s", a->name, i == 1 ? "node" : "value", problem);
 			return false;
 		}
 	}

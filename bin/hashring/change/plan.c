@@ -51,11 +51,11 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	struct comparison comparison = c->comparison;
 	struct ring_choice choice = { .layout = c->layout };
 	struct loaded_ring old, new;
-	const char *fault = config_validate(c);
+	const char *problem = config_validate(c);
 	enum exit_code code;
 
-	if (fault != NULL) {
-		log_error("%s", fault);
+	if (problem != NULL) {
+		log_error("%s", problem);
 		return EXIT_USAGE;
 	}
 	comparison.records = c->records;

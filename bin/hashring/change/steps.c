@@ -343,12 +343,12 @@ enum exit_code steps_print(const struct steps_config *config, const struct loade
 			   .staging = staging_of(new->spec.layout),
 			   .out = out };
 	enum exit_code code = EXIT_USAGE;
-	const char *fault;
+	const char *problem;
 
 	find_nodes(&s);
-	fault = steps_validate(&s);
-	if (fault != NULL)
-		log_error("--steps: %s", fault);
+	problem = steps_validate(&s);
+	if (problem != NULL)
+		log_error("--steps: %s", problem);
 	else
 		code = print_all(&s);
 	mem_free(s.members);

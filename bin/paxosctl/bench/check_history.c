@@ -62,10 +62,10 @@ static void print_op(const struct paxosctl_options *c, const struct history *h,
 static enum exit_code print_result(const struct paxosctl_options *c, const struct history *h,
 				   const char *path, struct out *out)
 {
-	struct history_violation fault;
+	struct history_violation violation;
 	struct row row;
 
-	switch (history_check_revisions(h, &fault)) {
+	switch (history_check_revisions(h, &violation)) {
 	case HISTORY_HOLDS:
 		common_row(&row, c, out);
 		row_text(&row, "verdict", SPAN_LITERAL("linearizable"));
@@ -74,15 +74,15 @@ static enum exit_code print_result(const struct paxosctl_options *c, const struc
 		row_close(&row);
 		return EXIT_YES;
 	case HISTORY_FAILS:
-		print_op(c, h, fault.op, fault.what, out);
-		if (fault.other != NULL)
-			print_op(c, h, fault.other, "against", out);
+		print_op(c, h, violation.op, violation.what, out);
+		if (violation.other != NULL)
+			print_op(c, h, violation.other, "against", out);
 		return EXIT_NO;
 	case HISTORY_NO_REVISIONS:
 		break;
 	}
-	log_error("%s: line %llu: the answer %s", path, (unsigned long long)fault.op->return_line,
-		  fault.what);
+	log_error("%s: line %llu: the answer %s", path,
+		  (unsigned long long)violation.op->return_line, violation.what);
 	return EXIT_MALFORMED;
 }
 

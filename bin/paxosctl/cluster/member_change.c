@@ -209,12 +209,12 @@ enum exit_code member_promote(struct endpoints *cluster, const char *who)
 
 /* --- one for another */
 
-static void read_id(void *arg, const struct server_response *asked)
+static void read_id(void *arg, const struct server_response *responses)
 {
 	uint64_t *id = arg;
 
-	if (asked->answer != NULL)
-		*id = etcd_header(asked->answer)->member_id;
+	if (responses->answer != NULL)
+		*id = etcd_header(responses->answer)->member_id;
 }
 
 /* Whether a member answers at one of its URLs for clients. */

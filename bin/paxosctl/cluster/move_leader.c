@@ -37,16 +37,16 @@ static bool has_seen(const struct statuses *s, uint64_t id)
 }
 
 /* One that is down neither leads nor shall lead. */
-static void read_status(void *arg, const struct server_response *asked)
+static void read_status(void *arg, const struct server_response *responses)
 {
-	const Api__StatusResponse *status = (const Api__StatusResponse *)asked->answer;
+	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
 	struct statuses *s = arg;
 
 	if (status == NULL || has_seen(s, status->header->member_id) || s->count == LIMIT_ENDPOINTS)
 		return;
 	s->seen[s->count].id = status->header->member_id;
 	s->seen[s->count].applied = status->raftappliedindex;
-	(void)snprintf(s->seen[s->count].url, LIMIT_URL_BYTES, "%s", asked->url);
+	(void)snprintf(s->seen[s->count].url, LIMIT_URL_BYTES, "%s", responses->url);
 	s->count++;
 	if (status->leader != 0 && status->raftterm >= s->epoch) {
 		s->leader = status->leader;

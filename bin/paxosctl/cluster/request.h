@@ -20,7 +20,7 @@ struct server_response {
 };
 
 /* Asks each server of a cluster apart, in the order of its URL. Returns how many answered. */
-typedef void ask_fn(void *arg, const struct server_response *asked);
+typedef void ask_fn(void *arg, const struct server_response *responses);
 bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
 		 void *arg);
 size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);

@@ -28,18 +28,18 @@ static const char *role_of(const Api__StatusResponse *status)
 	return status->leader == status->header->member_id ? "leader" : "follower";
 }
 
-static void print_status(void *arg, const struct server_response *asked)
+static void print_status(void *arg, const struct server_response *responses)
 {
 	const struct status_output *t = arg;
-	const Api__StatusResponse *status = (const Api__StatusResponse *)asked->answer;
+	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
 	struct row row;
 
 	if (status == NULL) {
-		log_error("%s", asked->err->text);
+		log_error("%s", responses->err->text);
 		return;
 	}
 	common_table_row(&row, t->common, t->out);
-	row_text(&row, "url", span_str(asked->url));
+	row_text(&row, "url", span_str(responses->url));
 	row_text(&row, "role", span_str(role_of(status)));
 	row_id(&row, "member", status->header->member_id);
 	/* Of etcd that of the program; of paxosd it is the one whose API it has. */
@@ -55,37 +55,38 @@ static void print_status(void *arg, const struct server_response *asked)
 }
 
 /* Whose a server is, which it says to everybody. */
-static void read_cluster(void *arg, const struct server_response *asked)
+static void read_cluster(void *arg, const struct server_response *responses)
 {
 	uint64_t *cluster = arg;
 
-	if (asked->answer != NULL)
-		*cluster = etcd_header(asked->answer)->cluster_id;
+	if (responses->answer != NULL)
+		*cluster = etcd_header(responses->answer)->cluster_id;
 }
 
 /* A server that says no because of who asks has answered for the cluster. */
-static void print_health(void *arg, const struct server_response *asked)
+static void print_health(void *arg, const struct server_response *responses)
 {
 	struct status_output *t = arg;
-	bool is_denied = asked->result == STORE_DENIED, is_ok = asked->answer != NULL || is_denied;
+	bool is_denied = responses->result == STORE_DENIED,
+	     is_ok = responses->answer != NULL || is_denied;
 	char cluster[17] = "-";
 	uint64_t id = 0;
 	struct row row;
 
-	read_cluster(&id, asked);
+	read_cluster(&id, responses);
 	if (is_denied)
-		(void)request_one(asked->url, t->common->store.timeout_ms, ask_status, read_cluster,
-				  &id);
+		(void)request_one(responses->url, t->common->store.timeout_ms, ask_status,
+				  read_cluster, &id);
 	if (id != 0)
 		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, id);
 	common_table_row(&row, t->common, t->out);
-	row_text(&row, "url", span_str(asked->url));
+	row_text(&row, "url", span_str(responses->url));
 	row_text(&row, "health", span_str(is_ok ? "ok" : "down"));
-	row_number(&row, "took_ms", asked->took_ms);
+	row_number(&row, "took_ms", responses->took_ms);
 	row_text(&row, "cluster", span_str(cluster));
 	row_close(&row);
 	if (!is_ok)
-		log_error("%s", asked->err->text);
+		log_error("%s", responses->err->text);
 	t->healthy += is_ok;
 	t->is_split = t->is_split || (id != 0 && t->cluster != 0 && id != t->cluster);
 	t->cluster = t->cluster == 0 ? id : t->cluster;

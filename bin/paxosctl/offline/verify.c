@@ -119,8 +119,9 @@ static int verify_log(struct verify_context *l, const char *dir,
 	if (r < 0)
 		return r;
 	wal_close(wal);
-	if (report.mended > 0)
-		print_damage(l, "log", "copies", report.mended, "damaged, the other copy is whole");
+	if (report.repaired_copies > 0)
+		print_damage(l, "log", "copies", report.repaired_copies,
+			     "damaged, the other copy is whole");
 	gone = report.gone_index > report.base_index ? report.gone_index : report.base_index;
 	if (report.lost_records > 0)
 		print_damage(l, "log", "records", report.lost_records, "lost");

@@ -372,7 +372,7 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 				   struct err *err)
 {
 	unsigned tries = 0, alone = 0;
-	bool is_unknown = false, was_heard = false;
+	bool is_unknown = false, had_response = false;
 	struct attempt a;
 
 	for (;;) {
@@ -386,10 +386,10 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 		if (!a.may_go_on)
 			break;
 		/* Who answers that there is no leader says more than who is not there. */
-		if (a.is_connected || !was_heard)
+		if (a.is_connected || !had_response)
 			err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a.reason,
 				a.is_connected ? "" : endpoints_hint(c));
-		was_heard = was_heard || a.is_connected;
+		had_response = had_response || a.is_connected;
 		endpoints_skip(c);
 		if (a.is_foreign)
 			endpoints_identify_again(c);

@@ -36,7 +36,7 @@ struct http_watch {
 	uint64_t next_revision; /* 0: not known yet */
 	struct http_exchange *stream, *probe; /* NULL: there is none; the probe may be a login */
 	size_t server; /* of both */
-	uint64_t heard_ms;
+	uint64_t received_ms;
 	uint64_t start_ms; /* when the next stream may begin */
 	unsigned failures; /* in a row */
 	unsigned unconnected; /* of these, the last ones, to servers that accept nobody */
@@ -96,7 +96,7 @@ static bool on_piece(void *arg, struct span piece)
 {
 	struct http_watch *w = arg;
 
-	w->heard_ms = clock_now_ms();
+	w->received_ms = clock_now_ms();
 	buf_add(&w->input, piece);
 	return buf_error(&w->input) == 0;
 }
@@ -127,7 +127,7 @@ static void on_probe(void *arg, const struct http_answer *answer)
 	struct http_watch *w = arg;
 
 	w->probe = NULL;
-	w->heard_ms = clock_now_ms();
+	w->received_ms = clock_now_ms();
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
 		return;
 	set_reason(w, "the server does not answer");
@@ -219,7 +219,7 @@ static void start_stream(struct http_watch *w)
 	buf_reset(&w->input);
 	w->taken = w->fragment_events = w->fragment_bytes = 0;
 	w->is_created = false;
-	w->heard_ms = clock_now_ms();
+	w->received_ms = clock_now_ms();
 	w->server = endpoints_current(c);
 	buf_reset(&w->url);
 	buf_addf(&w->url, "%s/v3/watch", endpoints_url(c, w->server));
@@ -365,7 +365,7 @@ static uint64_t silence_max_ms(const struct http_watch *w)
 /* Does what is due by the time; gives back how long nothing will be. */
 static uint64_t run_due(struct http_watch *w, uint64_t now)
 {
-	uint64_t silent_ms = now > w->heard_ms ? now - w->heard_ms : 0;
+	uint64_t silent_ms = now > w->received_ms ? now - w->received_ms : 0;
 
 	if (w->stream == NULL && w->probe != NULL && w->wants_login)
 		return PROBE_MS;

@@ -19,7 +19,7 @@ struct local_watch {
 	struct store_watch watch;
 	struct buf key, end;
 	struct kv_watch place;
-	bool is_of_end;
+	bool is_delete_only;
 	bool is_sure; /* that its owner cannot be seen to end */
 	struct kv_events events;
 };
@@ -50,7 +50,7 @@ enum store_result local_watch_open(struct store *s, const struct store_watch_opt
 				      .bytes_max = PIECE_BYTES };
 	w->place.next_revision =
 		options->from_revision != 0 ? options->from_revision : status.revision + 1;
-	w->is_of_end = options->is_of_end;
+	w->is_delete_only = options->is_delete_only;
 	kv_events_init(&w->events);
 	*out = &w->watch;
 	return STORE_DONE;
@@ -74,7 +74,7 @@ static uint64_t lease_of(struct local_store *l, const struct local_watch *w)
  */
 static bool wait_for_change(struct local_store *l, struct local_watch *w, uint64_t timeout_ms)
 {
-	uint64_t lease = w->is_of_end ? lease_of(l, w) : 0;
+	uint64_t lease = w->is_delete_only ? lease_of(l, w) : 0;
 	uint64_t now_ms = clock_now_ms(), due_ms = l->state.due_ms;
 	const struct liveness_lock *liveness = local_state_liveness(&l->state);
 	bool is_woken;

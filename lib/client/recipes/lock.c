@@ -218,7 +218,7 @@ static enum store_result begin_watch(struct lock *l, struct err *err)
 {
 	struct store_watch_options options = { .from_revision = l->revision + 1 };
 
-	options.is_of_end = l->state == LOCK_WAITING && l->blocker.size > 0;
+	options.is_delete_only = l->state == LOCK_WAITING && l->blocker.size > 0;
 	if (l->state == LOCK_HELD)
 		options.keys.key = buf_span(&l->key);
 	else if (l->blocker.size > 0)

@@ -161,7 +161,7 @@ enum store_result request_record_wait(struct request_record *r, uint64_t timeout
 {
 	struct store_watch_options options = { .keys.key = buf_span(&r->run_key),
 					       .from_revision = r->read_revision + 1,
-					       .is_of_end = true };
+					       .is_delete_only = true };
 	struct store_watch *w = NULL;
 	struct store_events events;
 	enum store_result result = store_watch_open(r->store, &options, &w, &r->why);

@@ -78,7 +78,7 @@ static struct span read_string(struct history_event_reader *r, struct span whole
 	return read_value(r, whole, &text) == JSON_PULL_STRING ? text : SPAN_LITERAL("");
 }
 
-static bool is_whole_number(struct span text)
+static bool is_integer(struct span text)
 {
 	uint64_t ignored;
 
@@ -92,7 +92,7 @@ static bool read_word(struct history_event_reader *r, struct span whole,
 	enum json_pull_kind kind = read_value(r, whole, &out->text);
 
 	out->is_nil = kind == JSON_PULL_NULL;
-	return kind == JSON_PULL_NUMBER ? is_whole_number(out->text)
+	return kind == JSON_PULL_NUMBER ? is_integer(out->text)
 					: kind == JSON_PULL_NULL || kind == JSON_PULL_BOOL ||
 						  kind == JSON_PULL_STRING;
 }

@@ -51,11 +51,11 @@ bool download_is_url(const char *text)
 	return strncasecmp(text, "http://", 7) == 0 || strncasecmp(text, "https://", 8) == 0;
 }
 
-char *download_url(const char *folder, struct span name)
+char *download_url(const char *directory, struct span name)
 {
 	struct buf b = BUF_INIT(LIMIT_RECORD_BYTES);
 
-	buf_add_str(&b, folder);
+	buf_add_str(&b, directory);
 	if (b.size > 0 && b.data[b.size - 1] != '/')
 		buf_add_char(&b, '/');
 	for (size_t i = 0; i < name.len; i++) {

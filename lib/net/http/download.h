@@ -30,7 +30,7 @@ bool download_is_url(const char *text);
  * The address of a file by its name below that of a folder, with all bytes escaped that may not
  * stand in one; mem_free it.
  */
-char *download_url(const char *folder, struct span name);
+char *download_url(const char *directory, struct span name);
 
 /* A file that is larger than size_max ends with an error. */
 int download_open(struct download **out, const char *url, uint64_t size_max, struct err *err)

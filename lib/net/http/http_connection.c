@@ -27,7 +27,7 @@ void http_connection_hold(struct http_connection *c)
 
 static void watch(struct http_connection *c)
 {
-	bool is_waiting = c->state == HTTP_ASKED || c->state == HTTP_STREAMING ||
+	bool is_waiting = c->state == HTTP_HANDLING || c->state == HTTP_STREAMING ||
 			  (c->state == HTTP_READING && c->out.size > 0);
 	unsigned events = is_waiting && c->in.size >= AHEAD_BYTES_MAX ? LOOP_HANGUP : LOOP_READABLE;
 
@@ -42,7 +42,7 @@ static void watch(struct http_connection *c)
 
 void http_connection_close(struct http_connection *c)
 {
-	bool is_asked = c->state == HTTP_ASKED || c->state == HTTP_STREAMING;
+	bool is_asked = c->state == HTTP_HANDLING || c->state == HTTP_STREAMING;
 
 	if (c->state == HTTP_CLOSED)
 		return;
@@ -244,7 +244,7 @@ void http_connection_answered(struct http_connection *c)
 static void refuse(struct http_connection *c)
 {
 	c->owner->on_busy(c);
-	c->state = HTTP_ASKED;
+	c->state = HTTP_HANDLING;
 	c->is_last = true;
 	c->is_head = false;
 	c->origin = NULL;
@@ -270,7 +270,7 @@ static void dispatch_request(struct http_connection *c, const char *data)
 	c->is_last = !p->is_kept || c->owner->is_draining;
 	c->is_bare = p->is_old;
 	c->is_head = p->is_head;
-	c->state = HTTP_ASKED;
+	c->state = HTTP_HANDLING;
 	c->is_used = true;
 	c->owner->on_busy(c);
 	c->owner->on_request(c, http_parse_span(data, p->origin));

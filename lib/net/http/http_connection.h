@@ -13,7 +13,7 @@
 
 enum http_state {
 	HTTP_READING, /* for a request, or at rest */
-	HTTP_ASKED, /* the handler has the request */
+	HTTP_HANDLING, /* the handler has the request */
 	HTTP_STREAMING, /* and has begun a long answer */
 	HTTP_LINGERING, /* all is said: until the client has heard it */
 	HTTP_CLOSED,

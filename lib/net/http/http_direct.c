@@ -109,7 +109,7 @@ static void set_call(struct http_direct *d, struct http_wire *w, const struct ht
 	w->x.call = *call;
 	w->x.call.url = w->x.call.authorization = w->x.call.headers = NULL;
 	w->sent = 0;
-	w->is_heard = w->is_over = w->is_late = false;
+	w->has_received = w->is_over = w->is_late = false;
 	w->outcome = HTTP_NOT_SENT;
 	http_response_start(&w->response);
 	w->error = 0;

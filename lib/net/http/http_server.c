@@ -56,7 +56,7 @@ size_t http_server_waiting(const struct http_server *server)
 	size_t count = 0;
 
 	for (const struct http_connection *c = server->alive; c != NULL; c = c->next)
-		count += c->state == HTTP_ASKED || c->out.size > 0;
+		count += c->state == HTTP_HANDLING || c->out.size > 0;
 	return count;
 }
 
@@ -147,8 +147,8 @@ static void hold(struct http_connection *c, enum http_held kind, uint64_t bytes)
 	http_budget_hold(&s->budget, c->source, kind, &c->held[kind], bytes);
 	while (is_more &&
 	       (http_budget_is_over(&s->budget, kind) || http_source_is_over(c->source, kind))) {
-		bool is_of_one = http_source_is_over(c->source, kind);
-		struct http_connection *ends = slowest(s, kind, is_of_one ? c->source : NULL);
+		bool is_source_limit = http_source_is_over(c->source, kind);
+		struct http_connection *ends = slowest(s, kind, is_source_limit ? c->source : NULL);
 
 		assert(ends != NULL); /* the sum is that of all connections */
 		http_budget_hold(&s->budget, ends->source, kind, &ends->held[kind], 0);
@@ -312,17 +312,17 @@ static void report_full(const struct http_server *s, const struct http_connectio
 static bool make_room(struct http_server *s, const struct http_connection *newcomer)
 {
 	const struct http_source *source = newcomer->source;
-	bool is_of_one =
+	bool is_source_limit =
 		source != NULL && source->connections > (s->config.connections_max + 1) / 2;
 	struct http_connection *c = s->oldest;
 
-	if (s->alive_count < s->config.connections_max && !is_of_one)
+	if (s->alive_count < s->config.connections_max && !is_source_limit)
 		return true;
-	while (c != NULL && (!is_idle(c) || (is_of_one && c->source != source)))
+	while (c != NULL && (!is_idle(c) || (is_source_limit && c->source != source)))
 		c = c->newer;
-	if (c == NULL && !is_of_one)
+	if (c == NULL && !is_source_limit)
 		c = find_anonymous(s);
-	if (c == NULL && !is_of_one)
+	if (c == NULL && !is_source_limit)
 		c = find_over_share(s, source);
 	report_full(s, c == NULL ? newcomer : c, c != NULL);
 	if (c != NULL)
@@ -357,8 +357,8 @@ static void on_connection(void *arg, int fd, const struct address *from)
 
 	if (fd >= 0)
 		http_server_adopt(s, fd, from, NULL);
-	else if (s->config.on_trouble != NULL)
-		s->config.on_trouble(s->config.trouble_arg, fd);
+	else if (s->config.on_warning != NULL)
+		s->config.on_warning(s->config.warning_arg, fd);
 }
 
 int http_server_listen(struct http_server *server, const struct address_list *list,
@@ -536,7 +536,7 @@ void http_reply(struct http_request *request, unsigned status, const char *conte
 	struct http_connection *c = request->connection;
 	struct iovec parts[2];
 
-	assert(c->state == HTTP_ASKED);
+	assert(c->state == HTTP_HANDLING);
 	if (body.len > LIMIT_HTTP_REPLY_BYTES) {
 		status = 500;
 		content_type = "text/plain; charset=utf-8";
@@ -558,7 +558,7 @@ void http_reply_buf(struct http_request *request, unsigned status, const char *c
 		http_reply(request, status, content_type, buf_span(body));
 		return;
 	}
-	assert(c->state == HTTP_ASKED);
+	assert(c->state == HTTP_HANDLING);
 	request->on_gone = NULL;
 	http_connection_write_buf(c, reply_head(c, status, content_type, body->size), body);
 	http_connection_answered(c);
@@ -570,7 +570,7 @@ void http_stream_start(struct http_request *request, const char *content_type)
 	struct iovec part;
 	struct buf *head;
 
-	assert(c->state == HTTP_ASKED);
+	assert(c->state == HTTP_HANDLING);
 	c->is_last = c->is_last || c->is_bare; /* without chunks the end of all is the end */
 	head = start_head(c, 200, content_type);
 	buf_add_str(head, c->is_bare ? "\r\n" : "Transfer-Encoding: chunked\r\n\r\n");

@@ -39,7 +39,7 @@ typedef void http_handler(void *arg, struct http_request *request);
 typedef void http_gone_fn(struct http_request *request);
 
 /* No connection can be taken for now: a negative errno, once until one is. */
-typedef void http_trouble_fn(void *arg, int error);
+typedef void http_warning_fn(void *arg, int error);
 
 /*
  * A connection limit was reached. The connection of the client at address (NULL if unknown) was
@@ -67,8 +67,8 @@ struct http_server_config {
 	http_handler *handler;
 	http_handler *on_too_large; /* answers instead where a body is; NULL: status 413 */
 	void *arg; /* of both */
-	http_trouble_fn *on_trouble; /* may be NULL */
-	void *trouble_arg;
+	http_warning_fn *on_warning; /* may be NULL */
+	void *warning_arg;
 	http_full_fn *on_full; /* may be NULL */
 	void *full_arg;
 	void (*forget_peer)(void *peer); /* of http_server_adopt; may be NULL */

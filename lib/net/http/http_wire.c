@@ -88,7 +88,7 @@ void http_wire_start(struct http_wire *w)
 /* The connection has ended, and the answer has not. */
 static void on_disconnect(struct http_wire *w, int error)
 {
-	if (!w->is_used || w->is_heard || (w->sent > 0 && !w->x.call.is_repeatable)) {
+	if (!w->is_used || w->has_received || (w->sent > 0 && !w->x.call.is_repeatable)) {
 		fail(w, error);
 		return;
 	}
@@ -118,7 +118,7 @@ static void read_answer(struct http_wire *w)
 
 	if (n == -EAGAIN)
 		return;
-	w->is_heard = w->is_heard || n > 0;
+	w->has_received = w->has_received || n > 0;
 	if (n >= 0)
 		result = http_response(&w->response, &rest, add_piece, w);
 	if (result == HTTP_PARSE_DONE) {

@@ -18,7 +18,7 @@ struct http_wire {
 	/* of the request */
 	struct buf head;
 	size_t sent; /* bytes of head and body */
-	bool is_heard; /* something has come back */
+	bool has_received; /* something has come back */
 	bool is_over;
 	enum http_outcome outcome; /* as things are */
 	struct http_response response;

@@ -33,7 +33,7 @@ void link_fail(struct link *l, const char *why)
 		return;
 	l->is_broken = true;
 	if (why != NULL)
-		l->owner->on_trouble(l->owner->net, l->peer, why);
+		l->owner->on_warning(l->owner->net, l->peer, why);
 	l->owner->on_broken(l->owner->net);
 }
 
@@ -159,7 +159,7 @@ static bool is_same_member(struct link *l)
 
 	if (config->on_hello == NULL || config->on_hello(config->arg, l->peer, l->incarnation))
 		return true;
-	l->owner->on_trouble(l->owner->net, l->peer,
+	l->owner->on_warning(l->owner->net, l->peer,
 			     "lost its data folder: remove it and add it again");
 	link_send(l, FRAME_LOST, NULL, 0);
 	l->state = LINK_REFUSED;
@@ -200,15 +200,15 @@ static void on_ping(struct link *l, const struct frame *frame)
 {
 	uint64_t now_ms = loop_now_ms(l->owner->config->loop);
 	struct wire w = wire_reader(frame->payload);
-	uint64_t asked_ms = wire_u64(&w);
+	uint64_t ping_sent_ms = wire_u64(&w);
 
 	if (wire_done(&w) < 0)
 		return;
 	if (frame->type == FRAME_PING) {
 		link_send(l, FRAME_PONG, &frame->payload, 1);
-	} else if (asked_ms == l->asked_ms) {
-		round_trip_add(&l->trip, now_ms - asked_ms);
-		l->asked_ms = 0;
+	} else if (ping_sent_ms == l->ping_sent_ms) {
+		round_trip_add(&l->trip, now_ms - ping_sent_ms);
+		l->ping_sent_ms = 0;
 	}
 }
 
@@ -317,13 +317,13 @@ static void read_more(struct link *l)
 		link_fail(l, NULL);
 		return;
 	}
-	l->heard_ms = loop_now_ms(l->owner->config->loop);
+	l->received_ms = loop_now_ms(l->owner->config->loop);
 	buf_commit(&l->in, (size_t)n);
 	read_frames(l);
 	if (l->state != LINK_UP || l->is_broken || l->in.size == 0 ||
-	    l->heard_ms - l->moved_ms < MOVING_MS)
+	    l->received_ms - l->moved_ms < MOVING_MS)
 		return;
-	l->moved_ms = l->heard_ms;
+	l->moved_ms = l->received_ms;
 	link_send(l, FRAME_MOVING, NULL, 0);
 	report_moving(l);
 }
@@ -362,7 +362,7 @@ static void send_ping(struct link *l, uint64_t now_ms)
 	struct span part = span_of(bytes, sizeof(bytes));
 
 	wire_put_u64(&w, now_ms);
-	l->asked_ms = now_ms;
+	l->ping_sent_ms = now_ms;
 	link_send(l, FRAME_PING, &part, 1);
 }
 
@@ -378,16 +378,16 @@ void link_tick(struct link *l, uint64_t now_ms)
 				     : "did not prove in time who it is");
 		return;
 	}
-	if (now_ms - l->heard_ms > silence_ms) {
+	if (now_ms - l->received_ms > silence_ms) {
 		l->error = -ETIMEDOUT;
 		link_fail(l, l->state == LINK_UP ? "has said nothing for some seconds" : NULL);
 		return;
 	}
 	if (l->state != LINK_UP)
 		return;
-	if (l->asked_ms == 0 && now_ms >= l->next_ask_ms &&
+	if (l->ping_sent_ms == 0 && now_ms >= l->next_ping_ms &&
 	    l->out.size - l->out_sent + socket_unsent_bytes(l->fd) <= ASK_BYTES_MAX) {
-		l->next_ask_ms = now_ms + ASK_MS;
+		l->next_ping_ms = now_ms + ASK_MS;
 		send_ping(l, now_ms);
 	} else if (now_ms - l->last_sent_ms > silence_ms / 5) {
 		link_send(l, FRAME_PING, NULL, 0);
@@ -407,7 +407,7 @@ struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uin
 		mem_free(l);
 		return NULL;
 	}
-	l->begun_ms = l->heard_ms = l->last_sent_ms = loop_now_ms(l->owner->config->loop);
+	l->begun_ms = l->received_ms = l->last_sent_ms = loop_now_ms(l->owner->config->loop);
 	buf_init(&l->in, LIMIT_FRAME_BYTES + 2 * READ_BYTES);
 	buf_init(&l->out, LIMIT_PEER_QUEUE_BYTES);
 	l->is_dialer = peer != 0;

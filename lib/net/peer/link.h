@@ -27,7 +27,7 @@ struct link_owner {
 	/* A hello that was understood: why this link may not be, or NULL; l->peer is set. */
 	const char *(*validate_hello)(struct link *l, const struct frame_hello *hello);
 	void (*on_up)(struct link *l);
-	void (*on_trouble)(struct peer_net *net, uint64_t peer, const char *what); /* for people */
+	void (*on_warning)(struct peer_net *net, uint64_t peer, const char *what); /* for people */
 	void (*on_broken)(struct peer_net *net); /* a link is to be closed soon */
 };
 
@@ -48,10 +48,10 @@ struct link {
 	struct address from; /* of who connected */
 	bool is_expected; /* a member listens at that host */
 	bool is_doubted; /* it said what counts only where this side has connected */
-	uint64_t begun_ms, heard_ms, last_sent_ms;
+	uint64_t begun_ms, received_ms, last_sent_ms;
 	uint64_t moved_ms; /* when users last heard that a large frame is on its way */
-	uint64_t asked_ms; /* when the latest FRAME_PING went that waits for its answer; 0: none */
-	uint64_t next_ask_ms;
+	uint64_t ping_sent_ms; /* when the latest unanswered FRAME_PING was sent; 0: none */
+	uint64_t next_ping_ms;
 	struct round_trip trip;
 	struct frame_auth in_auth, out_auth;
 	uint8_t hello[FRAME_HELLO_BYTES_MAX]; /* ours */

@@ -76,7 +76,7 @@ static void report_warning(struct peer_net *net, uint64_t id, const char *what)
 	struct remote_member *p = find(net, id);
 	uint64_t now_ms = loop_now_ms(net->config.loop);
 
-	if (net->config.on_trouble == NULL || (p != NULL && p->is_troubled))
+	if (net->config.on_warning == NULL || (p != NULL && p->is_troubled))
 		return;
 	/* Strangers cannot fill the log. */
 	if (p == NULL && now_ms < net->unknown_log_ms)
@@ -85,7 +85,7 @@ static void report_warning(struct peer_net *net, uint64_t id, const char *what)
 		p->is_troubled = true;
 	else
 		net->unknown_log_ms = now_ms + UNKNOWN_LOG_MS;
-	net->config.on_trouble(net->config.arg, id, what);
+	net->config.on_warning(net->config.arg, id, what);
 }
 
 /* --- Links come and go */
@@ -449,7 +449,7 @@ struct peer_net *peer_net_new(const struct peer_config *config)
 					  .net = net,
 					  .validate_hello = validate_hello,
 					  .on_up = on_up,
-					  .on_trouble = report_warning,
+					  .on_warning = report_warning,
 					  .on_broken = on_broken };
 	net->protocol = mem_copy(config->protocol, strlen(config->protocol));
 	net->key = mem_copy(config->key.data, config->key.len);

@@ -42,7 +42,7 @@ typedef void peer_moving_fn(void *arg, uint64_t peer, uint64_t session);
  * Something that a person should look at: another key, cluster or protocol, or why a member could
  * not be reached for some seconds. Peer 0: unknown.
  */
-typedef void peer_trouble_fn(void *arg, uint64_t peer, const char *what);
+typedef void peer_warning_fn(void *arg, uint64_t peer, const char *what);
 
 /*
  * Before a link comes up: whether the member has the data folder that it had at first.
@@ -66,7 +66,7 @@ struct peer_config {
 	peer_link_fn *on_link;
 	peer_frame_fn *on_frame; /* types from PEER_FRAME_FIRST on */
 	peer_moving_fn *on_moving; /* may be NULL */
-	peer_trouble_fn *on_trouble; /* may be NULL */
+	peer_warning_fn *on_warning; /* may be NULL */
 	peer_hello_fn *on_hello; /* NULL: any folder will do */
 	peer_lost_fn *on_lost; /* may be NULL */
 	peer_recorded_fn *on_recorded; /* may be NULL */

@@ -20,7 +20,7 @@
 
 enum {
 	HANDSHAKE_MS = 10000,
-	LOOK_MS = 5000, /* whether the other host still answers */
+	POLL_MS = 5000, /* whether the other host still answers */
 	PIECE_BYTES = 64 << 10,
 	FULL_BYTES = 256 << 10,
 	NAME_BYTES = 256
@@ -197,7 +197,7 @@ static bool begin(struct tls_connection *c)
 		return false;
 	}
 	c->stage = OPEN;
-	loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + LOOK_MS);
+	loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + POLL_MS);
 	find_name(c, name);
 	c->on_ready(c->arg, ends[1], name);
 	return true;
@@ -383,7 +383,7 @@ static void on_time(void *arg)
 	struct tls_connection *c = arg;
 
 	if (c->stage == OPEN && !socket_is_unanswered(c->outer.fd))
-		loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + LOOK_MS);
+		loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + POLL_MS);
 	else if (c->outer.poll == NULL)
 		give_up(c, -ENOSPC, "no room for one more connection");
 	else

@@ -224,7 +224,7 @@ static void test_wal_damage__many_mended_files_are_synced(void **state)
 	}
 	assert_true(files > WAL_SYNC_FILES);
 	wal = open_log(&l, false);
-	assert_int_equal(l.report.mended, files);
+	assert_int_equal(l.report.repaired_copies, files);
 	assert_int_equal(
 		wal_append(wal, &(struct wal_record){ .type = WAL_STATE, .body = span_str("vote") },
 			   1),
@@ -232,7 +232,7 @@ static void test_wal_damage__many_mended_files_are_synced(void **state)
 	sync_log(wal);
 	wal_close(wal);
 	wal_close(open_log(&l, true));
-	assert_int_equal(l.report.mended, 0);
+	assert_int_equal(l.report.repaired_copies, 0);
 	assert_int_equal(l.count, SEEN_MAX);
 	unit_dir_remove(&l.dir);
 }

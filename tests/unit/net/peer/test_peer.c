@@ -71,7 +71,7 @@ static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, s
 	m->bytes_max = payload.len > m->bytes_max ? payload.len : m->bytes_max;
 }
 
-static void on_trouble(void *arg, uint64_t peer, const char *what)
+static void on_warning(void *arg, uint64_t peer, const char *what)
 {
 	struct member *m = arg;
 
@@ -120,7 +120,7 @@ static void open_member(struct world *w, uint64_t id, const struct peer_config *
 	full.on_link = on_link;
 	full.on_frame = on_frame;
 	full.on_moving = on_moving;
-	full.on_trouble = on_trouble;
+	full.on_warning = on_warning;
 	full.on_hello = on_hello;
 	full.on_lost = on_lost;
 	full.on_recorded = on_recorded;

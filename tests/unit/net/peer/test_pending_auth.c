@@ -77,7 +77,7 @@ static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, s
 	(void)payload;
 }
 
-static void on_trouble(void *arg, uint64_t peer, const char *what)
+static void on_warning(void *arg, uint64_t peer, const char *what)
 {
 	struct world *w = arg;
 
@@ -101,7 +101,7 @@ static void open_net(struct world *w, uint64_t id, uint64_t silence_ms)
 				      .key = SPAN_LITERAL("secret"),
 				      .on_link = on_link,
 				      .on_frame = on_frame,
-				      .on_trouble = on_trouble,
+				      .on_warning = on_warning,
 				      .silence_ms = silence_ms,
 				      .arg = w };
 
