@@ -403,11 +403,11 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 		t->is_late = t->is_late || (!t->is_restored &&
 					    loop_now_ms(t->coordinator.loop) >= t->deadline_ms);
 	}
-	if (a->has_failure_changed) {
-		if (b->failure != NULL && t->coordinator.logs_failures)
-			log_warning("%s: %s: %s", t->gid, b->name, b->failure);
+	if (a->has_failure_changed && b->failure != NULL && t->coordinator.logs_failures)
+		log_warning("%s: %s: %s", t->gid, b->name, b->failure);
+	/* An existing note may still list this branch as unanswered. */
+	if (a->has_failure_changed || (t->has_note && a->answer == TXN_DONE))
 		write_note(t);
-	}
 	if (t->txn.branches[b->number].is_paused)
 		branch_schedule_retry(b);
 	advance(t);

@@ -150,3 +150,19 @@ assert_calls()
 	rm on-commit
 	kill -KILL "$!"
 }
+
+@test "tpc-coord: the reason omits a participant that committed after another failed" {
+	cat >late <<-'END'
+		#!/bin/bash
+		case $1 in
+		list | status) echo tpc-answer: unsupported ;;
+		commit) until grep -qs failed log/pending/*; do :; done ;;
+		esac
+	END
+	chmod +x late
+	echo 'exit 7' >on-commit
+	printf 'late exec:./late\n\twork\nsubject exec:./hook\n\twork\n' >plan
+	run_tool tpc-coord run --log log -t 3s plan
+	[ "$(tpc-coord list --log log --json | jq -r .reason)" = \
+		'subject: commit failed: exit status 7' ] || fail "$(cat log/pending/*)"
+}
