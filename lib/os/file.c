@@ -162,9 +162,10 @@ static int find_target(struct file_replace *f, const char *path, struct stat *ta
 	if (target->st_nlink > 0 && !S_ISREG(target->st_mode))
 		return err_set(err, -EINVAL, "not a regular file");
 	if (is_standard_output(path, target))
-		return err_set(err, -EINVAL, "is standard output, and this must be another file");
+		return err_set(err, -EINVAL,
+			       "standard output cannot be used here; specify a different file");
 	if (target->st_nlink == 0 && lstat(path, &link) == 0 && S_ISLNK(link.st_mode))
-		return err_set(err, -ENOENT, "a symbolic link that leads nowhere");
+		return err_set(err, -ENOENT, "dangling symbolic link");
 	return f->dir_fd < 0 ? err_set_errno(err, f->dir_fd) : 0;
 }
 

@@ -23,7 +23,9 @@ int key_file_check_mode(const char *path, struct err *err)
 		return 0;
 	if ((st.st_mode & (S_IROTH | S_IWGRP | S_IWOTH)) == 0)
 		return 0;
-	return err_set(err, -EPERM, "holds a secret but is %s (mode %04o); run: chmod g-w,o-rw %s",
+	return err_set(err, -EPERM,
+		       "holds a secret but is %s (mode %04o); hint: chmod "
+		       "g-w,o-rw %s",
 		       st.st_mode & S_IROTH ? "world-readable" : "writable by other users",
 		       (unsigned)st.st_mode & 07777, strcmp(path, "-") == 0 ? "FILE" : path);
 }
@@ -40,8 +42,8 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 		out->size--;
 	if (r == 0 && out->size < size_min)
 		r = err_set(err, -EBADMSG,
-			    "the key is shorter than %zu bytes; make one: "
-			    "(umask 077; openssl rand -hex 32 >FILE)",
+			    "the key is shorter than %zu bytes; hint: create one with (umask "
+			    "077; openssl rand -hex 32 >FILE)",
 			    size_min);
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }

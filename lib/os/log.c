@@ -119,7 +119,8 @@ void log_warning(const char *format, ...)
 void log_if_stdin_is_terminal(void)
 {
 	if (isatty(STDIN_FILENO))
-		log_warning("reading what is typed here; Ctrl-D ends it");
+		log_warning("reading standard input from the terminal; press Ctrl-D to end the "
+			    "input");
 }
 
 void log_progress(const char *format, ...)

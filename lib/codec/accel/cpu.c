@@ -84,8 +84,8 @@ int cpu_restrict(struct span names, struct err *err)
 		if (i == count)
 			return err_set(
 				err, -EINVAL,
-				"%.*s is not known: generic, or a list of sha, avx2, avx512, "
-				"vpclmul, gfni",
+				"unknown extension %.*s: expected generic, or a list of sha, "
+				"avx2, avx512, vpclmul, gfni",
 				(int)(name.len > 40 ? 40 : name.len), name.data);
 		if ((names_known[i].extension & ~there) != 0)
 			return err_set(err, -ENOTSUP, "this processor has no %s",

@@ -161,11 +161,11 @@ static int test_members(struct byte_reader *r, struct inflater *i, struct err *e
 			return result;
 		tail = byte_reader_peek(r, GZIP_TAIL_BYTES);
 		if (tail.len < GZIP_TAIL_BYTES)
-			return byte_reader_fail(r, err, "the packed data are cut off");
+			return byte_reader_fail(r, err, "the compressed data is truncated");
 		if (little_endian_read(tail.data, 4) != inflater_crc(i))
 			return byte_reader_fail(r, err, "the CRC-32 differs");
 		if (little_endian_read(tail.data + 4, 4) != (inflater_size(i) & UINT32_MAX))
-			return byte_reader_fail(r, err, "the size differs");
+			return byte_reader_fail(r, err, "the uncompressed size differs");
 		byte_reader_skip(r, GZIP_TAIL_BYTES);
 	} while (has_gzip_magic(byte_reader_peek(r, 2)));
 	return 0;

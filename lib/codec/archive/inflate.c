@@ -90,9 +90,9 @@ static const char *isal_error(int r)
 	case ISAL_UNSUPPORTED_METHOD:
 		return "the header is damaged";
 	case ISAL_NEED_DICT:
-		return "a dictionary is needed";
+		return "a preset dictionary is required";
 	default:
-		return "the packed data are damaged";
+		return "the compressed data is corrupt";
 	}
 }
 
@@ -149,9 +149,9 @@ static enum inflate_result inflate_with_zlib(struct inflater *i, struct span *in
 		return INFLATE_END;
 	if (r == Z_OK || r == Z_BUF_ERROR) /* it has all there is */
 		return INFLATE_MORE;
-	i->reason = r == Z_NEED_DICT ? "a dictionary is needed"
+	i->reason = r == Z_NEED_DICT ? "a preset dictionary is required"
 		    : z->msg != NULL ? z->msg
-				     : "the packed data are damaged";
+				     : "the compressed data is corrupt";
 	return INFLATE_DAMAGED;
 }
 
@@ -189,7 +189,7 @@ int inflater_read(struct inflater *i, enum inflate_form form, struct byte_reader
 		if (bytes.len > packed_size)
 			bytes.len = (size_t)packed_size;
 		if (bytes.len == 0)
-			return err_set(err, -EBADMSG, "the packed data are cut off");
+			return err_set(err, -EBADMSG, "the compressed data is truncated");
 		rest = bytes;
 		result = inflater_add(i, &rest);
 		byte_reader_skip(from, bytes.len - rest.len);

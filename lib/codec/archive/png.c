@@ -57,13 +57,13 @@ static int test_chunk(struct image *m, uint32_t *type, struct err *err)
 
 	*type = wire_u32(&w);
 	if (wire_error(&w) < 0)
-		return byte_reader_fail(m->reader, err, "the image is cut off");
+		return byte_reader_fail(m->reader, err, "the image is truncated");
 	if (length > LENGTH_MAX)
 		return byte_reader_fail(m->reader, err, "the length of a chunk is damaged");
 	byte_reader_skip(m->reader, HEAD_BYTES - sizeof(*type));
 	if (!consume_bytes(m, sizeof(*type), false, &crc) ||
 	    !consume_bytes(m, length, *type == 0x49444154 /* IDAT */, &crc))
-		return byte_reader_fail(m->reader, err, "the image is cut off");
+		return byte_reader_fail(m->reader, err, "the image is truncated");
 	w = wire_reader(byte_reader_peek(m->reader, SUM_BYTES));
 	if (crc != wire_u32(&w))
 		return byte_reader_fail(m->reader, err, "the CRC-32 of a chunk differs");
@@ -87,6 +87,6 @@ int png_test(struct byte_reader *reader, struct inflater *inflater, struct err *
 	if (r == 0 && m.data == INFLATE_DAMAGED)
 		return err_set(err, -EBADMSG, "image data: %s", inflater_error(inflater));
 	if (r == 0 && m.data == INFLATE_MORE)
-		return err_set(err, -EBADMSG, "image data: cut off");
+		return err_set(err, -EBADMSG, "image data: truncated");
 	return r;
 }

@@ -118,7 +118,7 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	found = find_end(tail);
 	if (found == NULL)
 		return fail(z->data, err,
-			    "the directory at the end is missing: the file is cut off");
+			    "the central directory is missing: the file is truncated");
 	end = file_size - tail_size + (uint64_t)(found - tail.data);
 	trailing = file_size - end - END_BYTES - little_endian_read(found + 20, 2);
 	z->count = little_endian_read(found + 10, 2);
@@ -128,13 +128,12 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	if (r < 0)
 		return r;
 	if (size > end || z->start > end - size)
-		return fail(z->data, err, "the directory at the end is damaged");
+		return fail(z->data, err, "the central directory is damaged");
 	z->shift = end - size - z->start;
 	/* A zeroed end record, or that of an inner archive, looks as if a program stood before. */
 	byte_reader_seek(z->data, 0);
 	if (z->shift > 0 && (size == 0 || zip_has_magic(byte_reader_peek(z->data, 4))))
-		return fail(z->data, err,
-			    "the directory at the end is not that of the first entries");
+		return fail(z->data, err, "the central directory does not match the first entries");
 	z->start += z->shift;
 	*trailing_out = trailing;
 	return 0;
@@ -174,13 +173,13 @@ static int read_entry(struct byte_reader *directory, struct entry *e, struct err
 	size_t name, extra, size;
 
 	if (bytes.len < ENTRY_BYTES || !has_entry_magic(bytes))
-		return fail(directory, err, "the directory at the end is damaged");
+		return fail(directory, err, "the central directory is damaged");
 	name = (size_t)little_endian_read(bytes.data + 28, 2);
 	extra = (size_t)little_endian_read(bytes.data + 30, 2);
 	size = ENTRY_BYTES + name + extra + (size_t)little_endian_read(bytes.data + 32, 2);
 	bytes = byte_reader_peek(directory, size);
 	if (bytes.len < size)
-		return fail(directory, err, "the directory at the end is cut off");
+		return fail(directory, err, "the central directory is truncated");
 	*e = (struct entry){ .name = span_of(bytes.data + ENTRY_BYTES, name),
 			     .flags = (unsigned)little_endian_read(bytes.data + 8, 2),
 			     .method = (unsigned)little_endian_read(bytes.data + 10, 2),
@@ -200,22 +199,26 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 	uint64_t size, crc;
 
 	if (e->offset > z->start - z->shift)
-		return fail(z->data, err, "its offset is damaged");
+		return fail(z->data, err, "invalid local header offset");
 	byte_reader_seek(z->data, e->offset + z->shift);
 	head = byte_reader_peek(z->data, LOCAL_BYTES);
 	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
-		return fail(z->data, err, "its header is damaged");
+		return fail(z->data, err, "the local header is damaged");
 	if (little_endian_read(head.data + 8, 2) != e->method)
-		return fail(z->data, err, "its method stands twice, and they differ");
+		return fail(z->data, err,
+			    "the compression method differs between the local "
+			    "header and the central directory");
 	crc = little_endian_read(head.data + 14, 4);
 	if ((e->flags & HAS_SUMS_BEHIND) == 0 && crc != 0 && crc != e->crc)
-		return fail(z->data, err, "its CRC-32 stands twice, and they differ");
+		return fail(z->data, err,
+			    "the CRC-32 differs between the local header and the "
+			    "central directory");
 	size = LOCAL_BYTES + little_endian_read(head.data + 26, 2) +
 	       little_endian_read(head.data + 28, 2);
 	byte_reader_seek(z->data, byte_reader_offset(z->data) + size);
 	if (byte_reader_offset(z->data) > z->start ||
 	    e->compressed > z->start - byte_reader_offset(z->data))
-		return fail(z->data, err, "its size is damaged");
+		return fail(z->data, err, "invalid compressed size");
 	return 0;
 }
 
@@ -225,7 +228,7 @@ static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *e
 		struct span bytes = byte_reader_peek(z->data, 1);
 
 		if (bytes.len == 0)
-			return fail(z->data, err, "it is cut off");
+			return fail(z->data, err, "the entry is truncated");
 		bytes.len = bytes.len < size ? bytes.len : (size_t)size;
 		*crc = crc32(*crc, bytes);
 		byte_reader_skip(z->data, bytes.len);
@@ -243,10 +246,9 @@ static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 	if (r < 0)
 		return r;
 	if ((e->flags & IS_ENCRYPTED) != 0)
-		return err_set(err, -ENOTSUP, "it is encrypted");
+		return err_set(err, -ENOTSUP, "the entry is encrypted");
 	if (e->method != STORED && e->method != DEFLATED)
-		return err_set(err, -ENOTSUP, "it is packed by method %u, not by deflate",
-			       e->method);
+		return err_set(err, -ENOTSUP, "unsupported compression method %u", e->method);
 	if (e->method == STORED) {
 		r = sum_stored(z, e->compressed, &crc, err);
 	} else {
@@ -257,7 +259,7 @@ static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 	if (r < 0)
 		return r;
 	if (size != e->size)
-		return err_set(err, -EBADMSG, "its size differs");
+		return err_set(err, -EBADMSG, "the uncompressed size differs");
 	return crc == e->crc ? 0 : err_set(err, -EBADMSG, "the CRC-32 differs");
 }
 
@@ -270,7 +272,8 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 	z->compressed += e->compressed;
 	if (e->compressed > z->data->source->size || z->compressed > z->data->source->size)
 		return err_set(err, -EBADMSG,
-			       "its entries overlap: a zip bomb, or a damaged directory");
+			       "entries overlap: this is a zip bomb, or the central directory "
+			       "is damaged");
 	r = test_entry(z, e, &why);
 	if (r == 0)
 		return 0;
@@ -307,7 +310,8 @@ static int verify_entries(struct zip *z, struct byte_reader *directory, struct e
 	return count % (UINT16_MAX + 1) == z->count % (UINT16_MAX + 1)
 		       ? 0
 		       : fail(directory, err,
-			      "the directory at the end has more entries than it counts");
+			      "the central directory has more entries than its end record "
+			      "declares");
 }
 
 int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *trailing_out,
@@ -319,8 +323,7 @@ int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *tr
 	int r;
 
 	if (reader->source->size == UINT64_MAX)
-		return err_set(err, -ENOTSUP,
-			       "a zip archive can be tested in a file, not in a pipe");
+		return err_set(err, -ENOTSUP, "cannot test a zip archive from a pipe");
 	r = find_directory(&z, &trailing, err);
 	if (r < 0)
 		return r;

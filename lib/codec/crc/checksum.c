@@ -98,7 +98,7 @@ bool checksum_parse(struct span text, struct checksum *out, const char **why)
 
 	if (find_named(rest, out))
 		return true;
-	*why = "not an algorithm that is known here";
+	*why = "unknown algorithm";
 	if (!has_prefix || span_find(rest, '=') == rest.len)
 		return false;
 	*why = "parameters are width=BITS,poly=0xHEX and, if needed, init=0xHEX,refin,refout,"
@@ -111,7 +111,7 @@ bool checksum_parse(struct span text, struct checksum *out, const char **why)
 			return false;
 	if (c.width == 0 || c.polynomial == 0)
 		return false;
-	*why = "a parameter has more bits than width";
+	*why = "a parameter does not fit in the specified width";
 	if (!fits(c.polynomial, c.width) || !fits(c.initial, c.width) ||
 	    !fits(c.final_xor, c.width))
 		return false;

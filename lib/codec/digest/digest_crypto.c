@@ -48,7 +48,8 @@ int digest_crypto_open(struct digest_crypto **out, enum digest_id id, struct err
 	if (d->md == NULL || d->fresh == NULL || d->current == NULL ||
 	    lib->EVP_DigestInit_ex(d->fresh, d->md, NULL) != 1) {
 		digest_crypto_free(d);
-		return err_set(err, -ELIBACC, "libcrypto does not offer %s here", crypto_name(id));
+		return err_set(err, -ELIBACC, "the installed libcrypto does not provide %s",
+			       crypto_name(id));
 	}
 	digest_crypto_reset(d);
 	*out = d;

@@ -148,14 +148,14 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 		return "no name in parentheses";
 	digits = span_trim(span_from(line, right));
 	if (!span_starts(digits, SPAN_LITERAL("=")))
-		return "no = behind the name";
+		return "no = after the name";
 	digits = span_trim(span_from(digits, 1));
 	is_little = cut_little_endian(&tag);
 	e->algs = alg_of_tag(tag);
 	if (e->algs == 0 && !checksum_parse(tag, &e->checksum, &why))
 		return refuse_tag(tag, names);
 	if (reader->algs_only != 0 && (e->algs & reader->algs_only) == 0)
-		return "another algorithm than the one asked for";
+		return "not the requested algorithm";
 	if (!read_digest(digits, e) ||
 	    (e->algs != 0 ? algs_that_fit(e->algs, e->digest_size) == 0
 			  : e->digest_size != checksum_size(&e->checksum)))
@@ -220,12 +220,12 @@ static const char *read_untagged(struct manifest_reader *reader, struct span lin
 	set_untagged(reader, e);
 	if (e->algs == 0)
 		return reader->algs_only != 0 ? "not a digest of this algorithm"
-					      : "a digest of a length that is not known here";
+					      : "unrecognized digest length";
 	rest = span_from(line, digits + 1);
 	is_standard = rest.len > 1 && (rest.data[0] == ' ' || rest.data[0] == '*') &&
 		      !reader->has_reversed;
 	if (!is_standard && reader->has_standard)
-		return "one blank before the name, and two elsewhere";
+		return "one space before the name, but other lines have two";
 	if (is_standard)
 		reader->has_standard = true;
 	else
@@ -289,7 +289,7 @@ static const char *find_unsigned(const struct manifest_reader *r, struct span li
 		return r->has_entry || r->has_message ? "the lines before this one are not signed"
 						      : NULL;
 	if (r->is_after_signature && !(r->is_in_signature && is_armor))
-		return "not signed: it stands behind the signed lines";
+		return "not signed: the line follows the signed section";
 	return NULL;
 }
 
@@ -321,7 +321,7 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 		const char *why = manifest_columns_read(&reader->columns, line, e);
 
 		return why == NULL && reader->algs_only != 0 && e->algs != reader->algs_only
-			       ? "another algorithm than the one asked for"
+			       ? "not the requested algorithm"
 			       : why;
 	}
 	if (!has_form && is_sfv_line(reader, line) && read_last(reader, line, e))
@@ -369,7 +369,8 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	if (*why == NULL && out->name.len == 0)
 		*why = "no name";
 	if (*why == NULL && memchr(out->name.data, '\0', out->name.len) != NULL)
-		*why = "a NUL in the name (a manifest of -z needs -z)";
+		*why = "the name contains a NUL (a manifest written with -z must be read with "
+		       "-z)";
 	if (*why == NULL && is_escaped && !unescape(out->name, names, &out->name))
 		*why = "an unknown escape in the name";
 	reader->has_entry |= *why == NULL;
@@ -418,7 +419,7 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 		{ "*sha3?(@([!0-9a-f]|224|256|384|512)*)", "SHA-3", 28, 64 },
 		{ "*b2sum*", "BLAKE2 of fewer than 512 bits", 28, 48 },
 		{ "*blake2*", "BLAKE2 of fewer than 512 bits", 28, 48 },
-		{ "*sha512?([-_])@(224|256)*", "SHA-512 of fewer bits", 28, 32 },
+		{ "*sha512?([-_])@(224|256)*", "truncated SHA-512", 28, 32 },
 		{ "*ripemd*", "RIPEMD-160", 20, 20 },
 		{ "*rmd160*", "RIPEMD-160", 20, 20 },
 	};

@@ -147,7 +147,7 @@ static int add_main(struct par2_set *set, struct span body, struct err *err)
 	if (p->ids != NULL)
 		return 0;
 	if (body.len < MAIN_HEAD_BYTES)
-		return err_set(err, -EBADMSG, "the main packet is cut off");
+		return err_set(err, -EBADMSG, "the main packet is truncated");
 	slice_size = get_number(body.data, 8);
 	count = get_number(body.data + 8, 4);
 	if (slice_size == 0 || slice_size % 4 != 0 || slice_size > LIMIT_PAR2_SLICE_BYTES)
@@ -233,7 +233,8 @@ static int check_file(const struct par2_set *set, const struct par2_file *file, 
 	if (file == NULL || file->name == NULL)
 		return err_set(err, -EBADMSG, "the description of a file is missing");
 	if (!path_is_inside(span_str(file->name)))
-		return err_set(err, -EBADMSG, "the name %s leads out of the folder", file->name);
+		return err_set(err, -EBADMSG, "the name %s does not stay inside the directory",
+			       file->name);
 	if (par2_slices_of(file->size, set->slice_size) != file->slice_count)
 		return err_set(err, -EBADMSG, "the checksums of %s are missing", file->name);
 	return 0;

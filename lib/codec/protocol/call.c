@@ -91,11 +91,11 @@ static size_t size_of(const struct call_start *start, const char *const *argumen
 const char *call_start_validate(const struct call_start *start, const char *const *arguments)
 {
 	if (start->method.len > CALL_METHOD_BYTES_MAX)
-		return "the name of a method has at most 96 bytes";
+		return "the method name is longer than 96 bytes";
 	if (start->count > CALL_ARGUMENTS_MAX)
-		return "more than 65536 arguments: pass them by standard input";
+		return "more than 65536 arguments; hint: pass them on standard input";
 	if (size_of(start, arguments) > CALL_START_BYTES_MAX - CALL_REASON_BYTES_MAX)
-		return "arguments of more than 3 MiB: pass them by standard input";
+		return "the arguments exceed 3 MiB; hint: pass them on standard input";
 	return NULL;
 }
 
@@ -211,7 +211,7 @@ void call_explain_refusal(const struct call_refused *refused, struct err *out)
 	char again[32] = "";
 
 	if (refused->retry_ms > 0)
-		(void)snprintf(again, sizeof(again), "; again in %u ms", refused->retry_ms);
+		(void)snprintf(again, sizeof(again), "; retry in %u ms", refused->retry_ms);
 	(void)err_set(out, 0, "%s%s%.*s%s", text_of(refused->why),
 		      refused->text.len > 0 ? ": " : "", (int)refused->text.len, refused->text.data,
 		      again);

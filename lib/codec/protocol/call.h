@@ -113,14 +113,14 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_LEAVING, 2, "draining") \
 	X(CALL_NO_METHOD, 3, "no such method") \
 	X(CALL_DENIED, 4, "not allowed") \
-	X(CALL_LATE, 5, "its time was over before it could start") \
-	X(CALL_NOT_RUNNABLE, 6, "its command cannot be run") \
+	X(CALL_LATE, 5, "the deadline expired before the call could start") \
+	X(CALL_NOT_RUNNABLE, 6, "cannot run the command of the method") \
 	X(CALL_NOT_REPEATABLE, 7, "it may have run, and must not run twice") \
-	X(CALL_KEY_REUSED, 8, "its key belongs to a call with other arguments") \
-	X(CALL_KEY_CRASHED, 9, "the call with this key died, and nobody knows what it did") \
-	X(CALL_KEY_RUNS, 10, "the call with this key still runs") \
+	X(CALL_KEY_REUSED, 8, "the idempotency key belongs to a call with different arguments") \
+	X(CALL_KEY_CRASHED, 9, "the earlier call with this key crashed; its outcome is unknown") \
+	X(CALL_KEY_RUNS, 10, "the earlier call with this key is still running") \
 	X(CALL_BAD, 11, "malformed") \
-	X(CALL_NO_STORE, 12, "the store for its result cannot be used") \
+	X(CALL_NO_STORE, 12, "the result store is unavailable") \
 	X(CALL_KEY_WAITING, 13, \
 	  "timed out waiting for the store or an earlier call with this key") \
 	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored")

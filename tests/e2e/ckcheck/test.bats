@@ -22,7 +22,7 @@ change()
 	assert_status 1 # of what is damaged, not 69 of the text
 	assert_output_is "$(printf '%s\t%s\n' OK good.gz FAILED damaged.gz FAILED cut.gz \
 		OK padded.gz TRAILING garbage.gz UNKNOWN text)"
-	assert_stderr_has 'cut.gz: the packed data are cut off'
+	assert_stderr_has 'cut.gz: the compressed data is truncated'
 	assert_stderr_has 'garbage.gz: 8 bytes behind its end'
 	assert_stderr_has '6 files: 2 OK, 2 FAILED, 1 TRAILING, 1 UNKNOWN: '
 	run -1 ckcheck test -s damaged.gz
@@ -30,7 +30,8 @@ change()
 	run -69 ckcheck test -s good.gz text
 	run -66 ckcheck test -s text gone.gz
 	run_tool ckcheck test --json cut.gz
-	assert_output_has '"verdict":"FAILED","path":"cut.gz","error":"the packed data are cut off"'
+	assert_output_has \
+		'"verdict":"FAILED","path":"cut.gz","error":"the compressed data is truncated"'
 	: >empty.gz
 	run_tool ckcheck test empty.gz
 	assert_status 1
@@ -105,7 +106,7 @@ change()
 	run_tool ckcheck test plain.zip encrypted.zip
 	assert_output_is $'FAILED\tplain.zip\nUNKNOWN\tencrypted.zip'
 	assert_stderr_has 'plain.zip: packed: '
-	assert_stderr_has 'encrypted.zip: packed: it is encrypted'
+	assert_stderr_has 'encrypted.zip: packed: the entry is encrypted'
 }
 
 @test "ckcheck: test takes no remains of a zip archive for a whole one" {

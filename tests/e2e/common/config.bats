@@ -166,7 +166,7 @@ refuses()
 		while read -r call; do
 			# shellcheck disable=SC2086 # words
 			run -77 timeout 60 $call </dev/null
-			assert_output_has "(mode 0$mode); run: chmod g-w,o-rw "
+			assert_output_has "(mode 0$mode)"$'\n'"hint: chmod g-w,o-rw "
 		done <<-'END'
 			ckcheck sum --hmac key -o SUMS a
 			hbmon key -k key web1

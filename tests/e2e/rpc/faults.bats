@@ -100,7 +100,7 @@ has_run()
 	run_tool rpc call --no-input "$server" "$(printf 'x%.0s' {1..200})"
 	assert_status 65
 	run_tool rpc call --no-input "$server" hello {1..70000}
-	assert_stderr_is 'rpc: hello: more than 65536 arguments: pass them by standard input'
+	assert_stderr_is $'rpc: hello: more than 65536 arguments\nhint: pass them on standard input'
 	printf 'hello\ta\0b\tc\n' >lines
 	run_tool rpc map --via "$server" <lines
 	[[ $output == *$'\t65\t\t'* ]] || fail "$(show_run)"
@@ -121,7 +121,7 @@ has_run()
 	wait_until 30 test -s runs
 	run_tool rpc call --no-input -t 1 "$server" job
 	assert_status 124
-	assert_stderr_is 'rpc: job: its time was over before it could start'
+	assert_stderr_is 'rpc: job: the deadline expired before the call could start'
 	rpc call --no-input "$server" job &
 	wait_until 30 has_count waiting 1
 	run_tool rpc call --no-input -r 0 "$server" job

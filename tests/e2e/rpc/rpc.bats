@@ -238,7 +238,7 @@ load ../../lib/rpc
 	wait_until 30 has_count waiting 1
 	run_tool rpc call --no-input -r 0 "$server" job
 	assert_status 75
-	assert_stderr_is 'rpc: job: busy; again in 400 ms'
+	assert_stderr_is 'rpc: job: busy; retry in 400 ms'
 	rpc drain "unix:$PWD/a"
 	run_tool rpc call --no-input -r 0 "$server" job
 	[ "$status" = 69 ] || assert_status 75

@@ -170,9 +170,9 @@ static void test_digest_many__a_set_of_instructions_must_be_known(void **state)
 
 	(void)state;
 	assert_int_equal(cpu_restrict(SPAN_LITERAL("avx3"), &err), -EINVAL);
-	assert_string_equal(
-		err.text,
-		"avx3 is not known: generic, or a list of sha, avx2, avx512, vpclmul, gfni");
+	assert_string_equal(err.text,
+			    "unknown extension avx3: expected generic, or a list of sha, avx2, "
+			    "avx512, vpclmul, gfni");
 	assert_int_equal(cpu_restrict(SPAN_LITERAL(""), &err), -EINVAL);
 	assert_int_equal(cpu_restrict(SPAN_LITERAL("generic"), &err), 0);
 	assert_false(cpu_has(CPU_AVX2));

@@ -114,13 +114,13 @@ static void test_manifest__malformed_lines_say_why(void **state)
 		{ SHA256_ABC, "not a checksum line" },
 		{ "1234567  x", "not a checksum line" },
 		{ "123456789  x", "not a digest" },
-		{ "0123456789  x", "a digest of a length that is not known here" },
+		{ "0123456789  x", "unrecognized digest length" },
 		{ SHA512_ABC "00  x", "not a digest" },
 		{ SHA256_ABC " ", "no name" },
 		{ "SHA256 () = " SHA256_ABC, "no name" },
 		{ "SHA256 (a = " SHA256_ABC, "no name in parentheses" },
-		{ "SHA256 (a) " SHA256_ABC, "no = behind the name" },
-		{ "SHA256 (a)", "no = behind the name" },
+		{ "SHA256 (a) " SHA256_ABC, "no = after the name" },
+		{ "SHA256 (a)", "no = after the name" },
 		{ "SHA256 (a) =", "not a digest of this algorithm" },
 		{ "SHA256 (a) = " MD5_ABC, "not a digest of this algorithm" },
 		{ "SHA256 (a) = " SHA256_ABC " x", "not a digest of this algorithm" },
@@ -171,8 +171,9 @@ static void test_manifest__comments_and_empty_lines_are_nothing(void **state)
 static void test_manifest__a_nul_in_a_name_is_refused(void **state)
 {
 	(void)state;
-	expect_malformed(plain, SPAN_LITERAL(SHA256_ABC "  a\0b"),
-			 "a NUL in the name (a manifest of -z needs -z)");
+	expect_malformed(
+		plain, SPAN_LITERAL(SHA256_ABC "  a\0b"),
+		"the name contains a NUL (a manifest written with -z must be read with -z)");
 }
 
 static void test_manifest__names_in_a_nul_terminated_manifest_are_never_escaped(void **state)
@@ -270,7 +271,7 @@ static void test_manifest__only_the_algorithm_asked_for_is_accepted(void **state
 	(void)state;
 	expect_entry(only, SPAN_LITERAL(SHA512_ABC "  x"), BLAKE2B, SPAN_LITERAL("x"));
 	expect_malformed(only, SPAN_LITERAL("SHA512 (x) = " SHA512_ABC),
-			 "another algorithm than the one asked for");
+			 "not the requested algorithm");
 	expect_malformed(only, SPAN_LITERAL(MD5_ABC "  x"), "not a digest of this algorithm");
 	expect_entry((struct manifest_reader){ .algs_only = XXH3 },
 		     SPAN_LITERAL("2d06800538d394c2  x"), XXH3, SPAN_LITERAL("x"));

@@ -103,7 +103,7 @@ static void test_par2__names_that_lead_out_of_the_folder_are_refused(void **stat
 		par2_write(set, "test", &bytes);
 		again = read_back(buf_span(&bytes));
 		assert_int_equal(par2_finish(again, &err), -EBADMSG);
-		assert_non_null(strstr(err.text, "leads out of the folder"));
+		assert_non_null(strstr(err.text, "does not stay inside the directory"));
 		buf_release(&bytes);
 		par2_free(again);
 		par2_free(set);
