@@ -53,7 +53,7 @@ enum {
 
 static_assert(INFLIGHT_MAX * (uint64_t)(REPLICA_BATCH_BYTES + LIMIT_KV_ENTRY_BYTES) <
 		      LIMIT_PEER_QUEUE_BYTES,
-	      "who catches up keeps its link");
+	      "catch-up traffic must not overflow the peer's send queue");
 
 struct replica_hook {
 	loop_fn *call;
@@ -395,10 +395,12 @@ static int make_core(struct replica *r, struct err *err)
 
 	r->driver.ops = find_protocol(c->protocol);
 	if (r->driver.ops == NULL)
-		return err_set(err, -EINVAL, "there is no protocol %s", c->protocol);
+		return err_set(err, -EINVAL, "unknown protocol %s", c->protocol);
 	size = r->driver.ops->size(&core);
 	if (size == 0)
-		return err_set(err, -EINVAL, "the protocol %s refuses this cluster", c->protocol);
+		return err_set(err, -EINVAL,
+			       "protocol %s does not support this cluster configuration",
+			       c->protocol);
 	r->driver.core = mem_zalloc(1, size);
 	r->driver.ops->init(r->driver.core, &core);
 	if (c->trace != NULL)
@@ -461,11 +463,12 @@ static int open_log(struct replica *r, struct err *err)
 	/* What it does not know it may have promised: it must not vote any more. */
 	if (report.is_forgetful)
 		return err_set(err, -EBADMSG,
-			       "files of %s are lost or damaged beyond what the log can tell",
+			       "cannot recover %s: log files are missing or too badly corrupted",
 			       r->node.config.dir);
 	why = r->driver.ops->check_invariants(r->driver.core);
 	if (why != NULL)
-		return err_set(err, -EBADMSG, "no member can go on from what %s holds (%s)",
+		return err_set(err, -EBADMSG,
+			       "cannot recover %s: the stored state is inconsistent (%s)",
 			       r->node.config.dir, why);
 	return 0;
 }

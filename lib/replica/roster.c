@@ -21,7 +21,7 @@ int roster_load(struct cluster_members *out, const char *dir, struct err *err)
 	int r = mirrored_file_load(dir, "members", &b, err);
 
 	if (r >= 0 && cluster_members_decode(out, buf_span(&b)) < 0)
-		r = err_set(err, -EBADMSG, "%s/members is of another version", dir);
+		r = err_set(err, -EBADMSG, "cannot read %s/members: unsupported format", dir);
 	buf_release(&b);
 	return r == 1 ? roster_save(out, dir, err) : r; /* two copies again */
 }

@@ -114,7 +114,7 @@ int seed_write(const struct seed *seed, uint64_t member, const char *dir, struct
 	if (r < 0)
 		return r;
 	if (!folder.is_new)
-		r = err_set(err, -EEXIST, "a member has the folder %s", dir);
+		r = err_set(err, -EEXIST, "%s is already the data directory of a member", dir);
 	if (r == 0 && seed->has_addresses)
 		r = roster_save(seed->members, dir, err);
 	if (r == 0)

@@ -20,7 +20,8 @@ enum {
 	CATCH_UP_FACTOR = 8 /* of the log between two, which may grow as large meanwhile */
 };
 
-static_assert(SLICE_BYTES + KV_SNAPSHOT_ROOM_BYTES < SNAPSHOT_PIECE_BYTES, "a slice is a piece");
+static_assert(SLICE_BYTES + KV_SNAPSHOT_ROOM_BYTES < SNAPSHOT_PIECE_BYTES,
+	      "a slice must fit in one snapshot piece");
 
 /* One that is being taken. */
 struct replica_snapshot_job {

@@ -262,7 +262,7 @@ static void chunk_written(void *arg)
 
 	/* Else it would be sent again for ever, and a full disk has no room for the log either. */
 	if (in->error < 0)
-		replica_node_fail(transfer->node, "cannot keep a snapshot", in->error);
+		replica_node_fail(transfer->node, "cannot save a received snapshot", in->error);
 	in->offset += in->chunk_size;
 	mem_free(in->chunk);
 	in->chunk = NULL;
@@ -316,7 +316,7 @@ static void installed(void *arg)
 	struct core_event event = { .type = CORE_SNAPSHOT, .snapshot = CORE_SNAPSHOT_INSTALLED };
 
 	if (in->error < 0) {
-		replica_node_fail(transfer->node, "cannot keep a snapshot", in->error);
+		replica_node_fail(transfer->node, "cannot save a received snapshot", in->error);
 		end_download(transfer);
 		return;
 	}
@@ -338,8 +338,7 @@ void replica_transfer_install(struct replica_transfer *transfer, const struct co
 	struct replica_download *in = transfer->download;
 
 	if (in == NULL || in->stage != LOADED || in->offer.index != e->index) {
-		replica_node_fail(transfer->node, "the core wants a snapshot that is not there",
-				  -ENOENT);
+		replica_node_fail(transfer->node, "cannot find the snapshot to install", -ENOENT);
 		return;
 	}
 	in->stage = INSTALLING;

@@ -39,7 +39,7 @@ struct replay {
 static int damaged(struct replay *r, struct err *err)
 {
 	r->is_damaged = true;
-	return err_set(err, -EBADMSG, "damaged at byte %llu", (unsigned long long)r->offset);
+	return err_set(err, -EBADMSG, "corrupt at byte %llu", (unsigned long long)r->offset);
 }
 
 /* 1, 0 at the end, or an error. */
@@ -100,7 +100,8 @@ static int make_core(struct replay *r, struct err *err)
 		size = r->ops->size(&boot->config);
 	if (size == 0)
 		return err_set(err, -ENOTSUP,
-			       "this build has no protocol %s, or not for these members",
+			       "protocol %s is not in this build or does not support the "
+			       "recorded configuration",
 			       boot->protocol);
 	r->core = mem_zalloc(1, size);
 	r->ops->init(r->core, &boot->config);
@@ -118,7 +119,7 @@ static int read_boot(struct replay *r, struct err *err)
 	if (got < 0)
 		return err_set_errno(err, (int)got);
 	if (got < TRACE_MAGIC_BYTES || memcmp(magic, TRACE_MAGIC, sizeof(magic)) != 0)
-		return err_set(err, -EBADMSG, "not a trace of this version");
+		return err_set(err, -EBADMSG, "not a trace file, or an unsupported version");
 	r->offset = TRACE_MAGIC_BYTES;
 	type = next_record(r, err);
 	if (type < 0)
@@ -126,7 +127,7 @@ static int read_boot(struct replay *r, struct err *err)
 	if (type == TRACE_BOOT)
 		trace_get_boot(&r->records, &r->boot);
 	if (type != TRACE_BOOT || wire_error(&r->records) < 0)
-		return err_set(err, -EBADMSG, "the start is missing");
+		return err_set(err, -EBADMSG, "the boot record is missing");
 	return 0;
 }
 

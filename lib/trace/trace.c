@@ -96,7 +96,9 @@ int trace_open(struct trace **out, struct loop *loop, const char *path, uint64_t
 	if (r == 0 && earlier_bytes >= bytes_max) {
 		(void)unlink(t->path);
 		r = -ENOSPC;
-		err_set(err, r, "traces of earlier starts have all the room: move them away");
+		err_set(err, r,
+			"earlier traces have used up the size limit; hint: move or "
+			"delete them");
 	} else if (r == 0) {
 		r = fd_write_at(t->fd, span_of(TRACE_MAGIC, TRACE_MAGIC_BYTES), 0);
 		err_set_errno(err, r);
@@ -154,7 +156,7 @@ static void write_done(void *arg)
 
 	t->is_writing = false;
 	if (t->write_error < 0 && t->why_ended == NULL)
-		t->why_ended = "it cannot be written";
+		t->why_ended = "write error";
 }
 
 void trace_turn(struct trace *t)
@@ -178,7 +180,7 @@ static void make_room(struct trace *t)
 	if (t->blocks[t->filling].bytes.size + EVENT_BYTES <= TRACE_BLOCK_BYTES)
 		return;
 	if (write_block(t, seal(t)) < 0)
-		t->why_ended = "it cannot be written";
+		t->why_ended = "write error";
 	start_block(t);
 }
 
@@ -225,7 +227,7 @@ void trace_event(struct trace *t, const struct core_event *event)
 		return;
 	b->size = before;
 	trace_save(t);
-	t->why_ended = "it has the size that it may have";
+	t->why_ended = "size limit reached";
 }
 
 void trace_effects(struct trace *t, const struct core_out *out, uint64_t deadline_ms)
@@ -247,7 +249,7 @@ void trace_save(void *trace)
 
 	if (t == NULL || t->why_ended != NULL)
 		return;
-	t->why_ended = "the member ends";
+	t->why_ended = "member is stopping";
 	/* The pool may not come to its end any more. */
 	if (t->is_writing && write_block(t, &t->blocks[1 - t->filling]) < 0)
 		return;

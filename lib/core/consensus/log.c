@@ -188,14 +188,14 @@ const char *log_check_invariants(const struct log *log)
 	uint64_t before = log->first - 1 == log->base_index ? log->base_epoch : 0;
 
 	if (log->base_index >= log->first)
-		return "log: the base is below the ring";
+		return "log: the base is not below the ring";
 	if (log->first > log->last + 1)
 		return "log: the ring ends before it starts";
 	for (uint64_t i = log->first; i <= log->last; i++) {
 		uint64_t epoch = slot(log, i)->epoch;
 
 		if (epoch < before)
-			return "log: epochs never fall";
+			return "log: epochs decrease along the log";
 		before = epoch;
 	}
 	return NULL;

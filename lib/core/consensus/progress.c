@@ -130,10 +130,10 @@ void core_progress_wait(struct core_progress *p)
 const char *core_progress_check_invariants(const struct core_progress *p, uint64_t last)
 {
 	if (p->match > last)
-		return "progress: a match behind the leader's last entry";
+		return "progress: match is past the leader's last entry";
 	if (p->next > last + 1)
-		return "progress: the next entry is behind the last one";
+		return "progress: next is past the end of the leader's log";
 	if (p->inflight_count > p->inflight_max + p->inflight_max / 4)
-		return "progress: more under way than allowed";
+		return "progress: too many messages in flight";
 	return NULL;
 }

@@ -42,32 +42,33 @@ static const char *check_first(const struct kv *kv, const struct kv_record *reco
 	if (kv_record_is_deletion(record))
 		return record->mod_revision == kv->compact_revision
 			       ? NULL
-			       : "a key starts with a put, but at the compacted revision";
+			       : "a key's history starts with a tombstone that is not at the "
+				 "compacted revision";
 	if (record->create_revision > record->mod_revision)
-		return "a version is not older than its key";
+		return "create_revision exceeds mod_revision";
 	if ((record->version == 1) != (record->create_revision == record->mod_revision))
-		return "version 1 creates the key";
+		return "version 1 does not coincide with create_revision";
 	if (record->version - 1 > record->mod_revision - record->create_revision)
-		return "each version took a revision";
+		return "a key has more versions than revisions since its creation";
 	if (record->version != 1 && record->mod_revision > kv->compact_revision)
-		return "only a compaction takes versions away";
+		return "versions are missing after the compacted revision";
 	return NULL;
 }
 
 static const char *check_next(const struct kv_record *before, const struct kv_record *record)
 {
 	if (before->mod_revision >= record->mod_revision)
-		return "a key's revisions ascend";
+		return "a key's revisions are not ascending";
 	if (kv_record_is_deletion(record))
-		return kv_record_is_deletion(before) ? "what is deleted was there" : NULL;
+		return kv_record_is_deletion(before) ? "a tombstone follows a tombstone" : NULL;
 	if (kv_record_is_deletion(before))
 		return record->version == 1 && record->create_revision == record->mod_revision
 			       ? NULL
-			       : "a put after a deletion starts at version 1";
+			       : "a put after a tombstone does not start at version 1";
 	return record->version == before->version + 1 &&
 			       record->create_revision == before->create_revision
 		       ? NULL
-		       : "versions count the puts since the creation";
+		       : "a version does not continue from the previous one";
 }
 
 static const char *check_record(const struct kv *kv, const struct kv_record *before,
@@ -81,15 +82,15 @@ static const char *check_record(const struct kv *kv, const struct kv_record *bef
 	if (broken != NULL)
 		return broken;
 	if (record->mod_revision < 2 || record->mod_revision > kv->revision)
-		return "a version is of a revision that there was";
+		return "a version's revision is out of range";
 	if (kv_record_is_deletion(record) &&
 	    (record->version != 0 || record->lease != 0 || record->value_size != 0))
-		return "a deletion has nothing but its revision";
+		return "a tombstone has a version, lease or value";
 	if (!is_settled(kv, record))
 		return NULL;
 	sums->settled++;
 	if (before != NULL || record->mod_revision > kv->compact_revision)
-		return "what compaction settled is the oldest of its key";
+		return "a compacted version is not the oldest of its key";
 	return NULL;
 }
 
@@ -99,15 +100,15 @@ static const char *check_key(const struct kv *kv, const struct tree_node *node, 
 	bool is_hidden = true;
 
 	if (oldest == NULL && kv->snapshot == NULL)
-		return "a key has versions";
+		return "a key has no versions";
 	for (size_t i = 0; (record = kv_history_get(node, i)) != NULL; i++) {
 		const char *broken;
 
 		if (record->node != node)
-			return "a version knows its key";
+			return "a version points to the wrong key";
 		is_hidden = is_hidden && record != oldest;
 		if (is_hidden && kv->snapshot == NULL)
-			return "versions are hidden for a snapshot alone";
+			return "a version is hidden although no snapshot is open";
 		if (is_hidden)
 			continue;
 		broken = check_record(kv, before, record, sums);
@@ -121,7 +122,8 @@ static const char *check_key(const struct kv *kv, const struct tree_node *node, 
 	if (record == NULL || record->lease == 0)
 		return NULL;
 	sums->attached++;
-	return kv_lease_find(kv, record->lease) == NULL ? "the lease of a live key is there" : NULL;
+	return kv_lease_find(kv, record->lease) == NULL ? "a live key refers to a missing lease"
+							: NULL;
 }
 
 /* What the first change of all came after: an empty store, or the start of a new life (renew.h). */
@@ -138,27 +140,28 @@ static const char *check_changes(const struct kv *kv)
 		const struct kv_record *record = kv_changes_get(&kv->changes, i);
 
 		if (kv_history_at(record->node, record->mod_revision) != record)
-			return "a change is a version of its key";
+			return "a change is missing from its key's history";
 		if (before != NULL &&
 		    (record->mod_revision != before->mod_revision ||
 		     record->sub != before->sub + 1) &&
 		    (record->mod_revision != before->mod_revision + 1 || record->sub != 0))
-			return "changes follow each other without a gap";
+			return "the change list has a gap";
 		if (i < kv->scrub_kept && record->mod_revision != kv->compact_revision)
-			return "what is scrubbed and kept is of the compacted revision";
+			return "a change kept by compaction is not at the compacted revision";
 		before = record;
 	}
 	if (before == NULL)
 		return kv->revision == 1 || kv->revision == kv->compact_revision
 			       ? NULL
-			       : "the last revision is among the changes";
+			       : "the change list lacks the current revision";
 	if (before->mod_revision != kv->revision)
-		return "the last change is of the last revision";
+		return "the last change is not at the current revision";
 	if (kv_changes_get(&kv->changes, 0)->mod_revision > kv->compact_revision &&
 	    (kv_changes_get(&kv->changes, 0)->mod_revision != first_revision(kv) + 1 ||
 	     kv_changes_get(&kv->changes, 0)->sub != 0))
-		return "only compaction takes changes away";
-	return kv->scrub_kept <= kv->changes.count ? NULL : "what is kept is among the changes";
+		return "changes are missing after the compacted revision";
+	return kv->scrub_kept <= kv->changes.count ? NULL
+						   : "scrub_kept exceeds the number of changes";
 }
 
 static const struct kv_record *find_live(const struct kv *kv, struct span key)
@@ -181,25 +184,25 @@ static const char *check_leases(const struct kv *kv, struct sums *sums)
 		owned += l->owner != 0;
 		sums->live_bytes += KV_ITEM_COST;
 		if (l->id == 0 || l->ttl_s > KV_LEASE_TTL_MAX_S || l->renewal > kv->applied_index)
-			return "a lease is one that can be granted";
+			return "a lease has an invalid ID, TTL or renewal index";
 		for (uint64_t i = 0; i < l->key_count; i++, at = tree_next(at)) {
 			struct kv_number_key prefix = kv_number_key(l->id);
 			const struct kv_record *live;
 
 			if (at == NULL || !span_starts(tree_key(at), kv_number_span(&prefix)))
-				return "key_count counts the keys of a lease";
+				return "a lease's key_count is wrong";
 			live = find_live(kv, span_from(tree_key(at), sizeof(prefix.bytes)));
 			if (live == NULL || live->lease != l->id)
-				return "an attached key is live and has the lease";
+				return "an attached key is deleted or has a different lease";
 		}
 	}
 	if (owned != counted)
-		return "the leases of each owner are counted";
+		return "the lease counts per owner are wrong";
 	if (kv->leases.count > LIMIT_KV_LEASES)
-		return "leases are no more than their limit";
+		return "the number of leases exceeds the limit";
 	return at == NULL && sums->attached == kv->attached.count
 		       ? NULL
-		       : "each live key with a lease is attached";
+		       : "the attached keys differ from the live keys with leases";
 }
 
 static const char *check_session(const struct kv *kv, const struct kv_session *s, struct sums *sums)
@@ -208,17 +211,17 @@ static const char *check_session(const struct kv *kv, const struct kv_session *s
 
 	sums->hash += kv_hash_session(s->client, s->used_index, s->forgotten);
 	if (s->client == 0 || s->node->value != s)
-		return "a session has its client";
+		return "a session has an invalid client ID or tree node";
 	if (s->used_index > kv->applied_index ||
 	    (s->older != NULL && s->older->used_index >= s->used_index))
-		return "sessions stand in the order of their use";
+		return "sessions are not ordered by last use";
 	if (s->count > LIMIT_KV_SESSION_RESULTS)
-		return "results are no more than their limit";
+		return "a session has too many results";
 	for (uint32_t i = 0; i < s->count; i++) {
 		const struct kv_session_result *r = &s->results[i];
 
 		if (r->sequence <= before)
-			return "results ascend above those that were forgotten";
+			return "a session's sequence numbers are not ascending";
 		before = r->sequence;
 		sums->session_bytes += r->size;
 		sums->hash += kv_hash_result(s->client, r->sequence, span_of(r->bytes, r->size));
@@ -240,9 +243,9 @@ static const char *check_sessions(const struct kv *kv, struct sums *sums)
 	if (kv->session_floor != 0)
 		sums->hash += kv_hash_session(kv->session_floor, 0, 0);
 	if (count != kv->sessions.count || count > LIMIT_KV_SESSIONS)
-		return "sessions are counted, and no more than their limit";
+		return "the session count is wrong or exceeds the limit";
 	if (sums->session_bytes != kv->session_bytes || kv->session_bytes > LIMIT_KV_SESSION_BYTES)
-		return "session_bytes is the sum of the results, and within its limit";
+		return "session_bytes is wrong or exceeds the limit";
 	return NULL;
 }
 
@@ -250,17 +253,17 @@ static const char *check_sums(const struct kv *kv, const struct sums *sums)
 {
 	if (sums->hash + kv_auth_hash(&kv->auth, NULL) + kv_hash_limit(kv->work_max) !=
 	    kv->items_hash)
-		return "items_hash is the sum of the hashes";
+		return "items_hash is not the sum of the item hashes";
 	if (sums->bytes != kv->bytes)
-		return "bytes is the sum of the costs";
+		return "bytes is not the sum of the item costs";
 	if (sums->live_bytes + kv->history_bytes != kv->bytes)
-		return "history_bytes is the part of it that is history";
+		return "history_bytes is wrong";
 	if (sums->keys != kv->key_count)
-		return "key_count counts the live keys";
+		return "key_count is not the number of live keys";
 	if (sums->records != kv->record_count)
-		return "record_count counts the versions";
+		return "record_count is not the number of versions";
 	if (sums->records - sums->settled != kv->changes.count)
-		return "all that is not settled is among the changes";
+		return "the change list does not match the uncompacted versions";
 	return NULL;
 }
 
@@ -276,7 +279,7 @@ const char *kv_check_invariants(const struct kv *kv)
 	     n = tree_next(n))
 		broken = check_key(kv, n, &sums);
 	if (broken == NULL && kv->compact_revision > kv->revision)
-		broken = "compact_revision is one that there was";
+		broken = "compact_revision exceeds the current revision";
 	if (broken == NULL)
 		broken = check_changes(kv);
 	if (broken == NULL)

@@ -87,7 +87,7 @@ static const char *read_head(struct kv_restore *r, struct wire *w)
 	struct kv *kv = r->kv;
 
 	if (wire_u32(w) != KV_SNAPSHOT_FORMAT)
-		return "its format is not known";
+		return "unknown format version";
 	kv->applied_index = wire_u64(w);
 	kv->revision = wire_u64(w);
 	kv->compact_revision = wire_u64(w);
@@ -98,9 +98,9 @@ static const char *read_head(struct kv_restore *r, struct wire *w)
 	r->hash = wire_u64(w);
 	/* Signed in the API, and to be counted on from. */
 	if (kv->revision < 1 || kv->revision > INT64_MAX)
-		return "its revision is none";
+		return "revision out of range";
 	if (kv->applied_index > INT64_MAX)
-		return "its index is none";
+		return "applied index out of range";
 	return NULL;
 }
 
@@ -109,7 +109,7 @@ static const char *read_limit(struct kv_restore *r, struct wire *w)
 	uint64_t work_max = wire_u64(w);
 
 	if (work_max == 0)
-		return "it has a limit that is none";
+		return "work limit is zero";
 	kv_work_limit(r->kv, work_max);
 	return NULL;
 }
@@ -122,11 +122,11 @@ static const char *read_lease(struct kv_restore *r, struct wire *w)
 	uint64_t owner = is_owned ? wire_u64(w) : 0;
 
 	if (last != NULL && id <= ((const struct kv_lease *)last->value)->id)
-		return "its leases do not ascend";
+		return "leases are out of order";
 	if (is_owned && owner == 0)
-		return "a lease has an owner that is none";
+		return "lease owner is zero";
 	if (r->kv->leases.count >= LIMIT_KV_LEASES)
-		return "it has too many leases";
+		return "too many leases";
 	kv_lease_restore(r->kv, id, ttl_s, renewal, owner);
 	return NULL;
 }
@@ -136,7 +136,7 @@ static const char *read_floor(struct kv_restore *r, struct wire *w)
 	uint64_t client = wire_u64(w);
 
 	if (client == 0)
-		return "it forgot a client that is none";
+		return "session floor is zero";
 	kv_session_restore_floor(r->kv, client);
 	return NULL;
 }
@@ -146,9 +146,9 @@ static const char *read_session(struct kv_restore *r, struct wire *w)
 	uint64_t client = wire_u64(w), used_index = wire_u64(w), forgotten = wire_u64(w);
 
 	if (r->kv->sessions.count >= LIMIT_KV_SESSIONS)
-		return "it has too many sessions";
+		return "too many sessions";
 	r->session = kv_session_restore(r->kv, client, used_index, forgotten);
-	return r->session == NULL ? "it has a client twice" : NULL;
+	return r->session == NULL ? "duplicate session" : NULL;
 }
 
 static const char *read_result(struct kv_restore *r, struct wire *w)
@@ -158,11 +158,11 @@ static const char *read_result(struct kv_restore *r, struct wire *w)
 	struct span bytes = wire_raw(w, w->left);
 
 	if (s->count >= LIMIT_KV_SESSION_RESULTS)
-		return "it has too many results of a client";
+		return "too many results in a session";
 	if (s->count > 0 && sequence <= s->results[s->count - 1].sequence)
-		return "its results do not ascend";
+		return "session results are out of order";
 	if (kv_reply_decode(&r->reply, bytes) < 0)
-		return "it has a result that is none";
+		return "malformed session result";
 	kv_session_restore_result(r->kv, s, sequence, bytes);
 	return NULL;
 }
@@ -175,7 +175,7 @@ static const char *end_key(struct kv_restore *r)
 	if (live == NULL || live->lease == 0)
 		return NULL;
 	if (kv_lease_find(r->kv, live->lease) == NULL)
-		return "a key has a lease that is not there";
+		return "a key refers to a missing lease";
 	kv_lease_move_key(r->kv, tree_key(r->node), 0, live->lease);
 	return NULL;
 }
@@ -190,7 +190,7 @@ static const char *read_key(struct kv_restore *r, struct wire *w)
 	if (key.len == 0 || key.len > LIMIT_KV_KEY_BYTES)
 		return "a key is empty or too long";
 	if (r->node != NULL && span_compare(key, tree_key(r->node)) <= 0)
-		return "its keys do not ascend";
+		return "keys are out of order";
 	r->node = tree_add(&r->kv->keys, key);
 	r->keys++;
 	return NULL;
@@ -214,10 +214,10 @@ static const char *read_version(struct kv_restore *r, struct wire *w)
 	fields.version = wire_u64(w);
 	fields.lease = wire_u64(w);
 	if (wire_error(w) < 0)
-		return "a version is cut";
+		return "truncated version";
 	value = wire_raw(w, w->left);
 	if (before != NULL && fields.mod_revision <= before->mod_revision)
-		return "the versions of a key do not ascend";
+		return "a key's versions are out of order";
 	record = kv_record_new(&fields, value);
 	kv_write_record(r->kv, record);
 	/* 0: there are none, for the last revision changed nothing, as the first of a new life. */
@@ -233,7 +233,7 @@ static const char *read_end(struct kv_restore *r, struct wire *w)
 	uint64_t keys = wire_u64(w), versions = wire_u64(w);
 
 	if (keys != r->keys || versions != r->kv->record_count)
-		return "it has not as many keys and versions as it says";
+		return "key or version count mismatch";
 	return end_key(r);
 }
 
@@ -245,7 +245,7 @@ static const char *read_frame(struct kv_restore *r, struct span frame)
 	const char *broken = NULL;
 
 	if (kind > KV_FRAME_LIMIT || (followers[r->last] >> kind & 1) == 0)
-		return "a part of it is not in its place";
+		return "unexpected frame type";
 	r->last = (enum kv_frame)kind;
 	switch (r->last) {
 	case KV_FRAME_HEAD:
@@ -255,7 +255,7 @@ static const char *read_frame(struct kv_restore *r, struct span frame)
 		broken = read_limit(r, &w);
 		break;
 	case KV_FRAME_AUTH:
-		broken = kv_auth_decode(r->kv, &w) ? NULL : "its users and roles are none";
+		broken = kv_auth_decode(r->kv, &w) ? NULL : "malformed users and roles";
 		break;
 	case KV_FRAME_LEASE:
 		broken = read_lease(r, &w);
@@ -280,7 +280,7 @@ static const char *read_frame(struct kv_restore *r, struct span frame)
 		break;
 	}
 	if (broken == NULL && wire_done(&w) < 0)
-		broken = "a part of it has the wrong size";
+		broken = "wrong frame size";
 	return broken;
 }
 
@@ -293,7 +293,7 @@ static bool cut_frame(struct kv_restore *r, struct span *bytes)
 	if (wire_error(&w) < 0)
 		return false;
 	if (size > KV_FRAME_BYTES_MAX) {
-		r->broken = "a part of it is too large";
+		r->broken = "frame too large";
 		return false;
 	}
 	if (size > w.left)
@@ -346,9 +346,9 @@ int kv_restore_add(struct kv_restore *r, struct span bytes, struct err *err)
 	if (r->broken == NULL)
 		buf_add(&r->partial, bytes);
 	if (r->broken == NULL && buf_error(&r->partial) < 0)
-		r->broken = "a part of it is too large";
+		r->broken = "frame too large";
 	if (r->broken != NULL)
-		return err_set(err, -EBADMSG, "not a snapshot of a store: %s", r->broken);
+		return err_set(err, -EBADMSG, "invalid snapshot: %s", r->broken);
 	return 0;
 }
 
@@ -368,14 +368,14 @@ static const char *finish_changes(struct kv_restore *r)
 	const struct kv_record *first;
 
 	if (r->kept > r->change_count)
-		return "it keeps more changes than it has";
+		return "kept change count exceeds the number of changes";
 	r->kv->scrub_kept = r->kept;
 	if (r->change_count == 0)
-		return r->first_mod == 0 && r->first_sub == 0 ? NULL : "its changes are missing";
+		return r->first_mod == 0 && r->first_sub == 0 ? NULL : "changes are missing";
 	qsort(r->changes, r->change_count, sizeof(*r->changes), compare_changes);
 	first = r->changes[0];
 	if (first->mod_revision != r->first_mod || first->sub != r->first_sub)
-		return "its changes start elsewhere";
+		return "first change does not match the header";
 	for (size_t i = 0; i < r->change_count; i++)
 		kv_changes_push(&r->kv->changes, r->changes[i]);
 	return NULL;
@@ -386,12 +386,12 @@ static const char *finish(struct kv_restore *r)
 	const char *broken;
 
 	if (r->last != KV_FRAME_END || r->partial.size > 0)
-		return "it is cut";
+		return "unexpected end of data";
 	broken = finish_changes(r);
 	if (broken == NULL)
 		broken = kv_check_invariants(r->kv);
 	if (broken == NULL && !r->config.ignores_hash && kv_hash(r->kv) != r->hash)
-		broken = "its hash is another";
+		broken = "hash mismatch";
 	return broken;
 }
 
@@ -400,11 +400,11 @@ int kv_restore_end(struct kv_restore *r, struct kv **out, struct err *err)
 	if (r->broken == NULL)
 		r->broken = finish(r);
 	if (r->broken != NULL)
-		return err_set(err, -EBADMSG, "not a snapshot of a store: %s", r->broken);
+		return err_set(err, -EBADMSG, "invalid snapshot: %s", r->broken);
 	if (r->config.revision_bump > 0)
 		kv_bump_revision(r->kv, r->config.revision_bump);
 	*out = r->kv;
 	r->kv = NULL;
-	r->broken = "it was restored already";
+	r->broken = "already restored";
 	return 0;
 }

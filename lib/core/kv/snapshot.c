@@ -22,7 +22,7 @@
 #include "base/banned.h"
 
 static_assert(KV_SNAPSHOT_ROOM_BYTES >= KV_FRAME_BYTES_MAX + LIMIT_KV_KEY_BYTES + 1024,
-	      "a key, a version and the end fit behind what was wanted");
+	      "the extra room must hold a key, a version and the end frame");
 
 struct kv_snapshot {
 	struct kv *kv;

@@ -148,7 +148,7 @@ start_with_users()
 @test "paxosctl restore: what is no snapshot, and a folder that is there, are refused" {
 	echo nothing >file
 	run -65 --separate-stderr paxosctl restore file new
-	assert_stderr_has 'file: not a snapshot'
+	assert_stderr_has 'file: invalid snapshot'
 	run -66 paxosctl restore gone new
 	mkdir there
 	run -74 --separate-stderr paxosctl restore file there

@@ -453,6 +453,6 @@ reads()
 	# A member is worth more than its trace.
 	truncate -s 64K t
 	start --data d --trace t --trace-max 64K
-	grep -q 'there is none .*earlier starts have all the room' log
+	grep -q 'there is none .*earlier traces have used up the size limit' log
 	finish
 }

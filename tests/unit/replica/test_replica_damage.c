@@ -355,7 +355,7 @@ static void test_replica_damage__who_forgot_a_promise_does_not_start(void **stat
 		replicas_stop(&c, 0);
 		forget_promises(&c.members[0].dir, 1234);
 		assert_int_equal(replicas_start(&c, 0, &err), -EBADMSG);
-		assert_non_null(strstr(err.text, "no member can go on"));
+		assert_non_null(strstr(err.text, "stored state is inconsistent"));
 		replicas_end(&c);
 	}
 }

@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-static_assert(sizeof(struct paxos_slot) <= 32, "two slots to a cache line");
+static_assert(sizeof(struct paxos_slot) <= 32, "two slots must fit in a cache line");
 
 static size_t paxos_size(const struct core_config *config)
 {
@@ -269,24 +269,24 @@ static const char *paxos_check_invariants(const void *self)
 	const struct paxos *r = self;
 
 	if (r->has_other_rules)
-		return "paxos: the log was written with another window or other quorums";
+		return "paxos: the log was written with a different window or quorum sizes";
 	if (r->chosen > r->last || r->accepted < r->chosen || r->accepted > r->last)
-		return "paxos: chosen behind the last slot";
+		return "paxos: chosen, accepted and last are out of order";
 	if (r->applied > r->chosen || r->commit_emitted > r->chosen)
-		return "paxos: applied behind what is chosen";
+		return "paxos: an unchosen slot was applied or committed";
 	if (r->last > r->chosen + r->config.window)
-		return "paxos: open slots that the ring cannot hold";
+		return "paxos: the unchosen slots do not fit in the ring";
 	if (r->role == PAXOS_LEADER && r->last > r->chosen + r->reach)
-		return "paxos: a proposal out of reach";
+		return "paxos: a proposal is too far past the chosen prefix";
 	if (r->role == PAXOS_LEADER && (r->promised != r->ballot || r->leader != r->config.self))
-		return "paxos: a leader that did not promise itself";
+		return "paxos: the leader has not promised its own ballot";
 	for (uint64_t i = r->chosen + 1; i <= r->last; i++) {
 		const struct paxos_slot *slot = paxos_slot(r, i);
 
 		if (slot != NULL && slot->ballot > r->promised)
-			return "paxos: accepted above the promise";
+			return "paxos: an accepted ballot exceeds the promised ballot";
 		if (r->role == PAXOS_LEADER && (slot == NULL || slot->ballot != r->ballot))
-			return "paxos: a leader left a slot out";
+			return "paxos: the leader skipped a slot";
 	}
 	return NULL;
 }

@@ -82,7 +82,7 @@ const char *raft_check_invariants(const void *self)
 
 	/* A snapshot may know a later term (raft_replayed), but an entry comes behind its own. */
 	if (epoch > r->term && epoch > r->log.base_epoch)
-		return "raft: an entry of a term that this member forgot";
+		return "raft: an entry's term exceeds the stored current term";
 	for (uint32_t i = 0; why == NULL && r->role == RAFT_LEADER && i < RAFT_PEERS_MAX; i++)
 		if (raft_is_member(r, r->peers[i].id))
 			why = core_progress_check_invariants(&r->peers[i].progress, r->log.last);

@@ -75,7 +75,7 @@ const char *zab_check_invariants(const void *self)
 	const char *why = log_check_invariants(&z->log);
 
 	if (log_last_epoch(&z->log) > z->promised)
-		return "zab: an entry of an epoch that was never promised";
+		return "zab: an entry's epoch exceeds the promised epoch";
 	for (uint32_t i = 0; why == NULL && z->role >= ZAB_SYNC && i < ZAB_PEERS_MAX; i++)
 		if (z->peers[i].phase == ZAB_STREAMING)
 			why = core_progress_check_invariants(&z->peers[i].progress, z->log.last);

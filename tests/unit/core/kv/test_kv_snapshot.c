@@ -241,7 +241,7 @@ static void test_kv_snapshot__every_cut_is_refused(void **state)
 	(void)state;
 	for (size_t size = 0; size < saved.size; size++)
 		assert_int_equal(restore(&kv, span_of(saved.data, size), 512, &err), -EBADMSG);
-	assert_string_equal(err.text, "not a snapshot of a store: it is cut");
+	assert_string_equal(err.text, "invalid snapshot: unexpected end of data");
 	buf_add_char(&saved, '\0');
 	assert_int_equal(restore(&kv, buf_span(&saved), 512, &err), -EBADMSG);
 	buf_release(&saved);
