@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <sys/random.h>
 
 #include "base/arena.h"
 #include "base/assert.h"
@@ -21,6 +20,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -650,25 +650,20 @@ void monitor_each(const struct monitor *m, monitor_fn *each, void *arg)
 
 /* --- Its life. */
 
-int monitor_new(struct monitor **out, const struct monitor_config *config, struct err *err)
+struct monitor *monitor_new(const struct monitor_config *config)
 {
 	struct monitor *m = mem_zalloc(1, sizeof(*m));
-	uint8_t secret[HMAC_BYTES] = { 0 };
-	int r = getrandom(secret, sizeof(secret), 0) == sizeof(secret) ? 0 : -EIO;
+	uint8_t secret[HMAC_BYTES];
 
+	random_fill(secret, sizeof(secret));
 	memcpy(&m->names.seed, secret, sizeof(m->names.seed));
 	m->config = *config;
 	m->rules = (struct peer_rules){ .detect_us = config->detect_ms * 1000 };
 	m->rate_goal = (struct rate_goal){ .detect_us = m->rules.detect_us,
 					   .mistake_every_us = config->mistake_every_ms * 1000 };
 	m->timer = loop_timer_new(config->loop, on_timer, m);
-	if (r < 0) {
-		monitor_free(m);
-		return err_set(err, r, "no random numbers");
-	}
 	m->nonces = hmac_new(span_of(secret, sizeof(secret)));
-	*out = m;
-	return 0;
+	return m;
 }
 
 void monitor_free(struct monitor *m)

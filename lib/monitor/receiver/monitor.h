@@ -78,9 +78,8 @@ struct monitor_config {
 	struct subject_table *subjects; /* receives every state change */
 };
 
-/* The loop, the keys and the places stay the caller's. 0 or a negative errno. */
-int monitor_new(struct monitor **out, const struct monitor_config *config, struct err *err)
-	__attribute__((warn_unused_result));
+/* Create a monitor. The caller keeps ownership of the loop, the keys and the inventory. */
+struct monitor *monitor_new(const struct monitor_config *config);
 
 /* After its links. NULL is fine. */
 void monitor_free(struct monitor *m);

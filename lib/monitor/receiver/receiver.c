@@ -80,8 +80,7 @@ int receiver_listen(struct receiver *r, struct err *err)
 	return error < 0 ? err_wrap(err, error, "--listen %s", c->listen) : 0;
 }
 
-static int open_monitor(struct receiver *r, const struct receiver_config *c, struct loop *loop,
-			struct err *err)
+static void open_monitor(struct receiver *r, const struct receiver_config *c, struct loop *loop)
 {
 	struct monitor_config config = { .loop = loop,
 					 .name = r->name,
@@ -92,7 +91,7 @@ static int open_monitor(struct receiver *r, const struct receiver_config *c, str
 					 .has_observers = c->observers != NULL,
 					 .subjects = r->outputs.subjects };
 
-	return monitor_new(&r->monitor, &config, err);
+	r->monitor = monitor_new(&config);
 }
 
 static int open_diagnosis(struct receiver *r, const struct receiver_config *c, struct loop *loop,
@@ -146,7 +145,7 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 	if (error == 0 && config->peers != NULL)
 		error = inventory_open(&r->inventory, config->peers, err);
 	if (error == 0)
-		error = open_monitor(r, config, loop, err);
+		open_monitor(r, config, loop);
 	if (error == 0)
 		error = open_diagnosis(r, config, loop, err);
 	if (error == 0) {

@@ -61,7 +61,7 @@ static void start_monitor(struct world *w)
 					 .keys = &w->keys,
 					 .subjects = w->subjects };
 
-	assert_int_equal(monitor_new(&w->monitor, &config, NULL), 0);
+	w->monitor = monitor_new(&config);
 }
 
 static void start(struct world *w)
