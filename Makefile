@@ -291,6 +291,7 @@ check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
 	@dev/run-fuzz $^
 check-layers:
 	@dev/check-layers
+	@dev/check-names
 check-pure: $(LIB)
 	@dev/check-pure $(B)
 	@dev/check-asserts

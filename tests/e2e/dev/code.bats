@@ -108,6 +108,14 @@ layers_tree()
 	refuses 'lib/base/util.h:1: a module is named for what it is' dev/check-layers
 }
 
+@test "names: a public type or function of the library is defined only once" {
+	layers_tree
+	accepts dev/check-names
+	append bin/lincheck/load.c 'struct arena {' '};' 'static void span_find(void)' '{' '}'
+	refuses 'type arena is defined in bin/lincheck/load.c lib/base/arena.h' dev/check-names
+	refuses 'function span_find is defined in bin/lincheck/load.c' dev/check-names
+}
+
 # --- dev/check-pure
 
 # A build folder as the Makefile makes it, to recompile single files in.
