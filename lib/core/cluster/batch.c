@@ -1,5 +1,5 @@
 /*
- * Batches as bytes.
+ * Encodes and decodes batches.
  */
 #include "core/cluster/batch.h"
 

@@ -1,6 +1,8 @@
 /*
- * What one entry of the log carries: requests that came together, behind a stamp by which the entry
- * is known wherever it turns up, and a hash by which members find out that they differ.
+ * The payload of a data entry in the replicated log: a batch of requests (items).
+ *
+ * The head contains a unique (origin, number) pair, which identifies the batch at whatever index it
+ * is committed, and a hash of the sender's store, with which members detect divergence.
  */
 #ifndef CORE_CLUSTER_BATCH_H
 #define CORE_CLUSTER_BATCH_H
@@ -17,22 +19,25 @@ enum {
 };
 
 struct cluster_batch {
-	uint64_t origin; /* one start of one member */
-	uint64_t number; /* 1, 2, ... of that start */
-	uint64_t check_index, check_hash; /* the sender's store had this hash; 0: not said */
+	uint64_t origin; /* identifies one run of one member */
+	uint64_t number; /* sequence number within the origin, from 1 */
+	uint64_t check_index, check_hash; /* the sender's store hash at that index; 0: absent */
 };
 
 enum cluster_item_type {
-	CLUSTER_ITEM_STORE = 1, /* an entry of core/kv */
+	CLUSTER_ITEM_STORE = 1, /* an encoded kv_entry */
 	CLUSTER_ITEM_ALARM = 2 /* u8 alarm, u64 member, bool is_on */
 };
 
+/* Write the batch head, CLUSTER_BATCH_HEAD_BYTES long, to out. */
 void cluster_batch_encode(const struct cluster_batch *batch, uint8_t *out);
 
-/* Reads the head and leaves the items in *items; false where it is none. */
+/* Decode the head and set *items to read the items. Return false if the head is malformed. */
 bool cluster_batch_decode(struct span bytes, struct cluster_batch *out, struct wire *items);
 
-/* The next item; false at the end, or where the rest is none. */
+/*
+ * Read the next item, which points into the batch. Return false at the end or if it is malformed.
+ */
 bool cluster_batch_next(struct wire *items, uint8_t *type_out, struct span *item_out);
 
 #endif

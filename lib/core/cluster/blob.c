@@ -1,5 +1,5 @@
 /*
- * Counted payloads.
+ * Reference-counted payloads.
  */
 #include "core/cluster/blob.h"
 
@@ -12,15 +12,15 @@
 #include "base/banned.h"
 
 struct blob {
-	struct core_blob core; /* first, so that a pointer to it is one to the blob */
+	struct core_blob core; /* must be first, so that the pointers are interchangeable */
 	uint32_t users;
-	bool is_borrowed; /* its bytes are somebody else's */
-	uint64_t mark; /* 0: not asked for yet */
+	bool is_borrowed; /* the bytes are not owned by the blob */
+	uint64_t mark; /* cached fingerprint; 0: not computed yet */
 };
 
 static const struct core_blob empty = { .data = (const uint8_t *)"", .size = 0 };
 
-/* The core reads blobs alone; their owner may write them. */
+/* Cast away const. Blobs are read-only for the core, but this module owns them. */
 static struct blob *owned(const struct core_blob *core)
 {
 	union {

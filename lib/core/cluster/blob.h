@@ -1,9 +1,10 @@
 /*
- * Payloads of log entries, counted by their users. The consensus core sees the struct core_blob in
- * front. An empty payload is never counted: any core_blob of size 0 will do, the core's own too.
+ * Reference-counted payloads of log entries. The consensus core sees only the embedded core_blob.
+ * Empty payloads are not counted, so any core_blob of size 0 may be passed to these functions,
+ * including the core's own.
  *
- * The bytes of an entry that is applied and on disk may be dropped while others still hold the
- * blob: data is NULL then, and replica/log reads them again from the log where they are wanted.
+ * Once an entry is applied and durable, its bytes may be evicted while references remain. data is
+ * then NULL, and replica/log reloads the bytes from disk on demand.
  */
 #ifndef CORE_CLUSTER_BLOB_H
 #define CORE_CLUSTER_BLOB_H
@@ -14,13 +15,13 @@
 #include "base/span.h"
 #include "core/consensus/core.h"
 
-/* A new one with one user, of head and tail joined. */
+/* Return a new blob, with one reference, that holds a copy of head followed by tail. */
 const struct core_blob *blob_new(struct span head, struct span tail);
 
-/* One user more; gives the blob back. NULL is fine, and stays NULL. */
+/* Add a reference and return blob, which may be NULL. */
 const struct core_blob *blob_ref(const struct core_blob *blob);
 
-/* One user less; the last one frees it. NULL is fine. */
+/* Drop a reference, and free the blob if it was the last. blob may be NULL. */
 void blob_unref(const struct core_blob *blob);
 
 static inline struct span blob_span(const struct core_blob *blob)
@@ -29,19 +30,21 @@ static inline struct span blob_span(const struct core_blob *blob)
 }
 
 /*
- * A hash of its bytes for traces, worked out once: it is known when they are forgotten. 0 for an
- * empty payload, and for NULL.
+ * Return a hash of the bytes for traces, or 0 if blob is empty or NULL. The hash is cached, so it
+ * remains available after eviction, but the first call must precede eviction.
  */
 uint64_t blob_fingerprint(const struct core_blob *blob);
 
 /*
- * For the replay of a trace, which has marks in place of bytes: a payload with that mark. `bytes`
- * stand for its own, and outlive it.
+ * Return a new blob whose fingerprint is mark, for replaying a trace, which records fingerprints
+ * instead of payloads. bytes is borrowed and must outlive the blob.
  */
 const struct core_blob *blob_with_fingerprint(struct span bytes, uint64_t mark);
 
-/* Frees the bytes and keeps the size; gives them back, size of them, which are copied. */
+/* Free the bytes but keep the size. */
 void blob_evict(const struct core_blob *blob);
+
+/* Restore an evicted blob from a copy of bytes, which must have the original size. */
 void blob_reload(const struct core_blob *blob, struct span bytes);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * A heap by deadline and a tree by lease. A timer that moves to a later time leaves its place in
- * the heap alone and is put right when it comes to the top: renewals cost no search.
+ * Timers are kept in a min-heap by deadline and in a tree by lease ID. A postponed timer keeps its
+ * heap position until it reaches the top, so a renewal does not touch the heap.
  */
 #include "core/cluster/lease_timers.h"
 
@@ -12,8 +12,8 @@
 
 struct timer {
 	uint64_t lease;
-	uint64_t deadline_ms; /* the truth; the heap may have an earlier one */
-	struct tree_node *node; /* NULL: removed, and waiting to leave the heap */
+	uint64_t deadline_ms; /* the actual deadline; the heap entry may be earlier */
+	struct tree_node *node; /* NULL: removed, but still in the heap */
 };
 
 struct heap_entry {
@@ -99,7 +99,7 @@ static void push(struct lease_timers *t, struct timer *timer)
 	sift_up(t, t->count - 1);
 }
 
-/* Makes the top of the heap a timer that is there and has its true deadline. */
+/* Discard removed timers and reposition postponed ones until the top of the heap is accurate. */
 static void refresh_top(struct lease_timers *t)
 {
 	while (t->count > 0) {
@@ -144,7 +144,7 @@ void lease_timers_set(struct lease_timers *t, uint64_t lease, uint64_t deadline_
 		timer->deadline_ms = deadline_ms;
 		return;
 	}
-	/* An earlier time has no place in the heap yet: the old timer makes way. */
+	/* An earlier deadline needs a new heap entry, so replace the timer. */
 	lease_timers_remove(t, lease);
 	timer = mem_alloc(sizeof(*timer));
 	*timer = (struct timer){ .lease = lease, .deadline_ms = deadline_ms };

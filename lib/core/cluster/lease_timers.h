@@ -1,6 +1,6 @@
 /*
- * When each lease runs out, as one member sees it. A lease lives for its whole time again with each
- * renewal, and with each new leader.
+ * One member's local view of when each lease expires. The caller restarts a lease's full TTL on
+ * every renewal and on every change of leader. Deadlines are absolute times in milliseconds.
  */
 #ifndef CORE_CLUSTER_LEASE_TIMERS_H
 #define CORE_CLUSTER_LEASE_TIMERS_H
@@ -10,18 +10,26 @@
 
 struct lease_timers;
 
+/* Return an empty set of timers, which the caller frees with lease_timers_free. */
 struct lease_timers *lease_timers_new(void);
-void lease_timers_free(struct lease_timers *t); /* NULL is fine */
+void lease_timers_free(struct lease_timers *t); /* t may be NULL */
 
-/* Starts or moves the timer of a lease. */
+/* Start or reschedule the timer of a lease. */
 void lease_timers_set(struct lease_timers *t, uint64_t lease, uint64_t deadline_ms);
+
+/* Remove the timer of a lease, if it has one. */
 void lease_timers_remove(struct lease_timers *t, uint64_t lease);
 
-/* UINT64_MAX where there is none. */
+/* Return the deadline of a lease, or UINT64_MAX if it has no timer. */
 uint64_t lease_timers_get(const struct lease_timers *t, uint64_t lease);
+
+/* Return the earliest deadline, or UINT64_MAX if there are no timers. */
 uint64_t lease_timers_next(struct lease_timers *t);
 
-/* The lease whose time was over first, by now; false where there is none. It keeps its timer. */
+/*
+ * Store the lease with the earliest deadline in *lease_out if it has expired by now_ms, and return
+ * false otherwise. The timer is not removed.
+ */
 bool lease_timers_due(struct lease_timers *t, uint64_t now_ms, uint64_t *lease_out);
 
 #endif

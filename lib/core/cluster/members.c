@@ -1,5 +1,5 @@
 /*
- * Names and addresses behind the configuration of the core.
+ * Parses, changes and encodes the member list.
  */
 #include "core/cluster/members.h"
 
@@ -95,7 +95,7 @@ struct span cluster_member_address(const char *urls)
 	return span_starts(text, scheme) ? span_from(text, scheme.len) : text;
 }
 
-/* HOST:PORT. Whether there is such a host shows when it is used. */
+/* Return true if address has the form HOST:PORT. The host is not resolved here. */
 static bool has_port(struct span address)
 {
 	size_t digits = 0;
@@ -144,7 +144,7 @@ int cluster_members_parse(struct cluster_members *out, struct span list, struct 
 	return r;
 }
 
-/* --- changes */
+/* --- Membership changes. */
 
 bool cluster_members_have(const struct cluster_members *members,
 			  const struct cluster_change *change)
@@ -166,7 +166,7 @@ bool cluster_members_have(const struct cluster_members *members,
 	return false;
 }
 
-/* Whether a list with commas has the URL. */
+/* Return true if the comma-separated list urls contains wanted. */
 static bool has_url(const char *urls, struct span wanted)
 {
 	struct span rest = span_str(urls), url;
@@ -192,7 +192,7 @@ static enum cluster_refusal add(struct cluster_members *members, struct cluster_
 {
 	if (is_taken(members, &member))
 		return CLUSTER_URL_TAKEN;
-	/* One at a time: each of them has to get the whole store. */
+	/* Allow only one learner at a time, because each must receive the whole store. */
 	if (cluster_members_count(members, CORE_LEARNER) > 0)
 		return CLUSTER_NO_ROOM;
 	member.role = CORE_LEARNER;
@@ -228,7 +228,7 @@ enum cluster_refusal cluster_members_change(struct cluster_members *members,
 	return cluster_members_put(members, &next) ? CLUSTER_OK : CLUSTER_NO_ROOM;
 }
 
-/* --- as bytes */
+/* --- Encoding. */
 
 void cluster_members_encode(const struct cluster_members *members, struct wire_writer *w)
 {
@@ -247,7 +247,7 @@ void cluster_members_encode(const struct cluster_members *members, struct wire_w
 	}
 }
 
-/* A text of the wire into an array of its own; it has no NUL inside. */
+/* Copy a string field to out and terminate it. Fail if it contains a NUL. */
 static void read_text(struct wire *w, char *out)
 {
 	struct span text = wire_bytes(w, CORE_ADDRESS_BYTES_MAX);

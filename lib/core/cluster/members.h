@@ -1,7 +1,7 @@
 /*
- * Who takes part in a cluster, as people and clients see it: the members of the consensus core with
- * their names and addresses. A configuration entry of the log has the bytes of the core
- * (core_members_encode) in front and these behind them.
+ * The cluster's member list as operators and clients see it: the consensus core's configuration
+ * plus names and URLs. A configuration entry in the log holds the core's encoding
+ * (core_members_encode), followed by these fields.
  */
 #ifndef CORE_CLUSTER_MEMBERS_H
 #define CORE_CLUSTER_MEMBERS_H
@@ -16,75 +16,80 @@ struct cluster_member {
 	uint64_t id;
 	enum core_role role;
 	char name[CORE_ADDRESS_BYTES_MAX + 1];
-	char peer_urls[CORE_ADDRESS_BYTES_MAX + 1]; /* with commas between them */
-	char client_urls[CORE_ADDRESS_BYTES_MAX + 1]; /* the same; empty until it says them */
+	char peer_urls[CORE_ADDRESS_BYTES_MAX + 1]; /* comma-separated */
+	char client_urls[CORE_ADDRESS_BYTES_MAX + 1]; /* likewise; empty until published */
 };
 
-/* Rising ids. */
+/* A member list, sorted by ascending ID. */
 struct cluster_members {
 	uint32_t count;
 	struct cluster_member all[CORE_MEMBERS_MAX];
 };
 
-/* What the core needs of them. */
+/* Return the IDs and roles as a configuration for the consensus core. */
 struct core_members cluster_members_core(const struct cluster_members *members);
 
-/* The member of that id, or NULL. */
+/* Return the member with this ID, or NULL. */
 const struct cluster_member *cluster_members_find(const struct cluster_members *members,
 						  uint64_t id);
 
+/* Return the number of members with this role. */
 uint32_t cluster_members_count(const struct cluster_members *members, enum core_role role);
 
-/* Puts a member in its place, or changes the one of its id; false where there is no room. */
+/* Insert a member, or replace the member with the same ID. Return false if the list is full. */
 bool cluster_members_put(struct cluster_members *members, const struct cluster_member *member);
+
+/* Remove the member with this ID, if present. */
 void cluster_members_remove(struct cluster_members *members, uint64_t id);
 
 /*
- * A list as people write it: NAME=ADDRESS,..., or NAME=ADDRESS/ADDRESS with the one for clients
- * behind the slash. -EINVAL, with the name of the option: --cluster.
+ * Parse the value of --cluster: a comma-separated list of NAME=PEER_ADDRESS or
+ * NAME=PEER_ADDRESS/CLIENT_ADDRESS. Return 0, or -EINVAL with a message that names the option.
  */
 int cluster_members_parse(struct cluster_members *out, struct span list, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The id of a member is a hash of its name, so that nobody needs to be asked for it. */
+/* Return the nonzero ID for a member name. It is a hash, so every member can compute it locally. */
 uint64_t cluster_member_id(struct span name);
 
-/* The URL of an address. */
+/* Write "http://ADDRESS" to url. */
 void cluster_member_set_url(char url[static CORE_ADDRESS_BYTES_MAX + 1], struct span address);
 
-/* The address of the first of some URLs, which have commas in between. */
+/* Return the address in the first of a comma-separated list of URLs. It points into urls. */
 struct span cluster_member_address(const char *urls);
 
-/* One step from a list of members to the next. */
+/* A single membership change. Each type lists the fields of `member` that it uses. */
 struct cluster_change {
 	enum {
-		CLUSTER_ADD, /* as a learner: id and peer_urls */
+		CLUSTER_ADD, /* id, peer_urls: add a learner */
 		CLUSTER_REMOVE, /* id */
-		CLUSTER_MOVE, /* id and its new peer_urls */
-		CLUSTER_INTRODUCE /* id, name and client_urls: it has what all have, and may vote */
+		CLUSTER_MOVE, /* id, peer_urls: change the URLs */
+		CLUSTER_INTRODUCE /* id, name, client_urls: publish these and promote to voter */
 	} type;
 	struct cluster_member member;
 };
 
-/* What stands in the way of a change. */
+/* The reasons for rejecting a change. */
 enum cluster_refusal {
 	CLUSTER_OK,
 	CLUSTER_NOT_FOUND,
 	CLUSTER_URL_TAKEN,
-	CLUSTER_NO_ROOM, /* a learner is there that has not caught up, or CORE_MEMBERS_MAX are */
-	CLUSTER_TOO_FEW /* voters would be left, or those that answer were no majority any more */
+	CLUSTER_NO_ROOM, /* another learner is still catching up, or the list is full */
+	CLUSTER_TOO_FEW /* no voter would remain, or the reachable voters would lose quorum */
 };
 
-/* Whether the members are as the change wants them. */
+/* Return true if members already reflects the change. */
 bool cluster_members_have(const struct cluster_members *members,
 			  const struct cluster_change *change);
 
-/* Makes the change where nothing stands in its way. */
+/* Apply the change and return CLUSTER_OK, or leave members unchanged and return the reason. */
 enum cluster_refusal cluster_members_change(struct cluster_members *members,
 					    const struct cluster_change *change);
 
-/* The payload of a configuration entry, and back; -EBADMSG where it is none. */
+/* Encode members as the payload of a configuration entry. */
 void cluster_members_encode(const struct cluster_members *members, struct wire_writer *w);
+
+/* Decode the payload of a configuration entry. Return 0, or -EBADMSG if it is malformed. */
 int cluster_members_decode(struct cluster_members *out, struct span bytes)
 	__attribute__((warn_unused_result));
 

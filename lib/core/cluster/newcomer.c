@@ -1,7 +1,8 @@
 /*
- * Whatever a member did, it did in a majority, and the other members of that majority know it. With
- * n members these are at least n/2, rounded down, out of n - 1. So among n/2, rounded up, one knows
- * it. A member that answers may have lost its own folder: it counts as one of those that failed.
+ * Counts confirmations. A member's past votes mattered only as part of a majority, whose other
+ * members remember it. With n voters, those are at least floor(n/2) of the n - 1 peers, so any
+ * ceil(n/2) peers include one. A confirming peer that has lost its own directory counts as one of
+ * the tolerated failures.
  */
 #include "core/cluster/newcomer.h"
 

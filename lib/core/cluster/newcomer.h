@@ -1,11 +1,13 @@
 /*
- * The first time that a member takes part. An empty data folder may be that of a new member, or of
- * one that lost it and has forgotten what it promised. Only the other members can tell. So a member
- * with an empty folder sends nothing until enough of them have answered that they know no other
- * folder of it: any majority that it could have been a part of has one of them in it.
+ * Keeps a member that has lost its data directory from rejoining as if it were new.
  *
- * In a cluster of three these are both others, so a new cluster begins when all three are linked;
- * in one of five it is three of the other four.
+ * An empty data directory may belong to a new member or to one that has forgotten its promises, and
+ * only the other members know which. A member with an empty directory therefore sends no consensus
+ * messages until enough peers confirm that they have never seen it with a different directory.
+ * "Enough" means that every majority it could have belonged to includes one of them.
+ *
+ * A cluster of three needs both other members, so a new cluster starts only when all three are
+ * connected. A cluster of five needs three of the other four.
  */
 #ifndef CORE_CLUSTER_NEWCOMER_H
 #define CORE_CLUSTER_NEWCOMER_H
@@ -15,23 +17,26 @@
 #include "core/cluster/members.h"
 
 struct newcomer {
-	const struct cluster_members
-		*first; /* of the new cluster; NULL: this one has had its introduction */
+	const struct cluster_members *first; /* initial members; NULL: no confirmation needed */
 	uint64_t self;
 	uint32_t count;
-	uint64_t by[CORE_MEMBERS_MAX]; /* who answered */
+	uint64_t by[CORE_MEMBERS_MAX]; /* IDs of the peers that have confirmed */
 };
 
 /*
- * `first` is the list that the folder began with. Nobody is asked where the member is alone, has
- * come to a cluster that runs, which gave it an id that nobody had, or is `known` to the others.
+ * Return the initial state for member self. first is the member list that the data directory was
+ * created with, and must outlive the result. No confirmation is needed if the member is_known to
+ * its peers, is the only member, or joined a running cluster, which assigned it an unused ID.
  */
 struct newcomer newcomer_begin(const struct cluster_members *first, uint64_t self, bool is_known);
 
-/* A member has answered. True when that was the last one it took. */
+/* Record a confirmation from peer. Return true if it was the last one needed. */
 bool newcomer_confirm(struct newcomer *d, uint64_t peer);
 
-/* Names of those who have not answered, for people, and how many of them it takes. */
+/*
+ * newcomer_missing writes the comma-separated names of the peers that have not confirmed, and
+ * returns the number of confirmations still needed.
+ */
 enum {
 	NEWCOMER_TEXT_BYTES = 512
 };

@@ -1,5 +1,5 @@
 /*
- * A bit for each of the last numbers of each origin.
+ * Keeps a sliding-window bitmap of batch numbers for each origin.
  */
 #include "core/cluster/origins.h"
 
@@ -47,7 +47,7 @@ bool cluster_origins_add(struct cluster_origins *o, uint64_t origin, uint64_t nu
 		return false;
 	if (number <= known->top && has_bit(known, number))
 		return false;
-	/* The bits between stand for numbers of a window ago. */
+	/* Slide the window, clearing the bits left over from older numbers. */
 	if (number > known->top + CLUSTER_ORIGIN_WINDOW)
 		known->top = number - CLUSTER_ORIGIN_WINDOW;
 	while (known->top < number)

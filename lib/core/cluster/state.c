@@ -1,5 +1,5 @@
 /*
- * Applying entries, and the state as bytes.
+ * Applies log entries to the replicated state, and encodes that state.
  */
 #include "core/cluster/state.h"
 
@@ -33,7 +33,7 @@ static bool is_member(const struct core_members *members, uint64_t id)
 	return false;
 }
 
-/* The alarm of a member goes with it. */
+/* Clear the alarms of members that have been removed. */
 static void drop_alarms(uint64_t list[static CORE_MEMBERS_MAX], const struct core_members *members)
 {
 	uint32_t kept = 0;
@@ -60,7 +60,7 @@ static void set_alarm(struct cluster_state *s, struct span item)
 	for (uint32_t i = 0; i < CORE_MEMBERS_MAX; i++)
 		if (list[i] != 0 && list[i] != member)
 			list[kept++] = list[i];
-	/* It may come late, when that member was taken out for it. */
+	/* An alarm may be committed after its member was removed. */
 	if (is_on && kept < CORE_MEMBERS_MAX && is_member(&s->membership.now, member))
 		list[kept++] = member;
 	while (kept < CORE_MEMBERS_MAX)
@@ -109,7 +109,7 @@ bool cluster_state_next(struct cluster_state *s, struct kv_reply *reply)
 	}
 	if (type == CLUSTER_ITEM_ALARM)
 		set_alarm(s, item);
-	/* Without a place in the history it answers with the revision alone. */
+	/* The item does not change the store, so the reply contains only the current revision. */
 	kv_status(s->kv, &status);
 	kv_reply_reset(reply);
 	reply->revision = status.revision;
@@ -126,7 +126,7 @@ bool cluster_state_compacts_next(const struct cluster_state *s)
 	       kv_entry_is_compaction(item);
 }
 
-/* --- as bytes */
+/* --- Encoding. */
 
 static void put_members(struct wire_writer *w, const struct core_members *members)
 {

@@ -1,13 +1,14 @@
 /*
- * All that the members of a cluster have alike once they applied the same entries of the log: the
- * store, who takes part, which batches were seen, which alarms are on. A pure function of the log.
+ * The replicated state machine: the store, the membership, the applied batches and the active
+ * alarms. It is a pure function of the log, so members that have applied the same entries have the
+ * same state.
  *
  *	cluster_state_init(&state, &members);
  *	if (cluster_state_begin(&state, entry, &batch))       // each committed entry, in order
  *		while (cluster_state_next(&state, &reply))
- *			...the answer to one request of the batch...
+ *			...the reply to one request in the batch...
  *
- * A snapshot is the bytes of cluster_state_encode and then those of core/kv/snapshot.
+ * A snapshot is the output of cluster_state_encode followed by a store snapshot (core/kv/snapshot).
  */
 #ifndef CORE_CLUSTER_STATE_H
 #define CORE_CLUSTER_STATE_H
@@ -23,40 +24,46 @@
 #include "core/kv/kv.h"
 
 enum {
-	CLUSTER_ALARMS = 2 /* kinds, from 1 on; the host names them */
+	CLUSTER_ALARMS = 2 /* number of alarm types, which start at 1; the host defines them */
 };
 
 struct cluster_state {
-	struct kv *kv; /* owned; its indexes count the requests, for an entry may have many */
-	uint64_t applied, epoch; /* of the last entry */
+	struct kv *kv; /* owned; its indexes count requests, not log entries */
+	uint64_t applied, epoch; /* of the last entry applied */
 	uint64_t requests;
 	struct core_membership membership;
-	struct buf
-		config; /* payload of the entry that brought it, with the host's names; or empty */
+	struct buf config; /* payload of the latest configuration entry, or empty */
 	struct cluster_origins origins;
-	uint64_t alarms[CLUSTER_ALARMS][CORE_MEMBERS_MAX]; /* members; 0 ends */
-	struct wire rest; /* private: items of the entry that are not applied yet */
+	uint64_t alarms[CLUSTER_ALARMS][CORE_MEMBERS_MAX]; /* member IDs per type, padded with 0 */
+	struct wire rest; /* private: the current entry's unapplied items */
 };
 
-/* Of a new cluster. */
+/* Initialize the state of a new cluster, with an empty store. */
 void cluster_state_init(struct cluster_state *s, const struct core_members *members);
-void cluster_state_release(struct cluster_state *s); /* a zeroed one is fine */
+void cluster_state_release(struct cluster_state *s); /* s may be zeroed */
 
 /*
- * Starts to apply the entry behind the last one. True where it is a batch that was not applied
- * before; its items follow by cluster_state_next, all of them, while the entry's body lasts.
+ * Start applying the next log entry. Return true if it is a batch that was not applied before. The
+ * caller must then apply all of its items with cluster_state_next while the entry's body is valid.
  */
 bool cluster_state_begin(struct cluster_state *s, const struct core_entry *entry,
 			 struct cluster_batch *batch_out);
+
+/* Apply the next item of the batch and fill in reply. Return false if no item remains. */
 bool cluster_state_next(struct cluster_state *s, struct kv_reply *reply);
 
-/* Whether the next item compacts the store: who follows its changes has to read them before. */
+/*
+ * Return true if the next item compacts the store, in which case watchers must read their pending
+ * changes first.
+ */
 bool cluster_state_compacts_next(const struct cluster_state *s);
 
-/* Everything but the store. */
+/* Encode everything except the store. */
 void cluster_state_encode(const struct cluster_state *s, struct wire_writer *w);
 
-/* Into a zeroed state, which the caller gives its store; -EBADMSG. */
+/*
+ * Decode into a zeroed state. The caller sets s->kv. Return 0, or -EBADMSG if bytes is malformed.
+ */
 int cluster_state_decode(struct cluster_state *s, struct span bytes)
 	__attribute__((warn_unused_result));
 

@@ -1,31 +1,37 @@
 /*
- * The consensus core: one interface, three protocols. A core is a pure state machine: events go in,
- * effects come out, and nothing else happens. It never allocates, blocks, fails, reads a clock or
- * draws a random number, so a host on real sockets and a simulator run the same object, and a trace
- * of events replays.
+ * The common interface of the three consensus protocols: Raft, Multi-Paxos and Zab.
  *
- *	size = ops->size(&config);                  // all memory there will ever be
+ * A core is a deterministic state machine that turns events into effects. It never allocates,
+ * blocks, fails, reads a clock or obtains random numbers. Its host performs all I/O. The real
+ * server and the simulator therefore run the same code, and a recorded trace of events can be
+ * replayed.
+ *
+ *	size = ops->size(&config);          // all the memory that the core will need
  *	ops->init(core, &config);
- *	replay what is stored: CORE_REPLAY for the snapshot, then each record
- *	end here if ops->check_invariants(core) != NULL, else CORE_START
- *	for ever:
+ *	step CORE_REPLAY for the snapshot, then for each stored record
+ *	stop if ops->check_invariants(core) != NULL, otherwise step CORE_START
+ *	loop:
  *		ops->step(core, &event, &out);
- *		do what out.effects say, in order; while (out.more) step CORE_TIMEOUT at once
+ *		perform out.effects in order; repeat with CORE_TIMEOUT while out.more is set
  *		sleep until ops->deadline(core) or the next event
  *
- * Durability is a number. Every CORE_PERSIST gives its record a seq; every other effect carries the
- * seq that must be on disk before it may leave the host. CORE_PERSISTED tells how far the disk is.
- * So a disk that replays less than was durable makes a member that forgot what it promised. Some of
- * that the records themselves show: entries whose epoch nobody promised. Such a member must not
- * start, for others may have counted its vote; a new one takes its place.
+ * Durability is tracked by sequence number. Each CORE_PERSIST assigns a seq to its record. Every
+ * other effect carries the seq that must be durable before the effect may become visible outside
+ * the host. The host reports the durable seq with CORE_PERSISTED.
  *
- * Payloads are blobs that the host owns; the core holds pointers, never copies. A blob given in an
- * event must live until the step is over (until out.more is false); one that a CORE_PERSIST named
- * must live until a later record for its index replaces it, CORE_TRIM passes it, or it is more than
- * `window` entries behind the last.
+ * If replay returns less than was durable, the member has forgotten its promises. The records
+ * sometimes reveal this, for example through an entry whose epoch was never promised. Such a member
+ * must not start, because other members may have counted its vote. Replace it with a new member.
  *
- * The epoch of a committed entry may differ from the one at which it was accepted, and between
- * members: a new leader may propose an old value again. Hosts know their proposals by the payload.
+ * The host owns the payloads (blobs, also called the bodies of entries). The core stores pointers
+ * and never copies them. A blob passed in an event must stay valid until the step is complete, that
+ * is, until out.more is false. A blob referenced by a CORE_PERSIST must stay valid until a later
+ * record replaces its index, a CORE_TRIM covers it, or it is more than `window` entries before the
+ * last entry.
+ *
+ * A new leader may propose an old value again, so the epoch of a committed entry can differ from
+ * the epoch in which it was accepted, and can differ between members. Hosts must identify their
+ * proposals by payload.
  */
 #ifndef CORE_CONSENSUS_CORE_H
 #define CORE_CONSENSUS_CORE_H
@@ -36,11 +42,11 @@
 
 enum {
 	CORE_MEMBERS_MAX = 15, /* voters and learners together */
-	CORE_STATE_BYTES_MAX = 64, /* a protocol's hard state */
-	CORE_HEAD_BYTES_MAX = 4096, /* a message without its payloads */
-	CORE_BATCH_ENTRIES_MAX = 64, /* entries of one message or record */
-	CORE_EFFECTS_MAX = 64, /* effects of one step */
-	CORE_ADDRESS_BYTES_MAX = 255, /* a member's address in a configuration */
+	CORE_STATE_BYTES_MAX = 64, /* size of a protocol's persistent state */
+	CORE_HEAD_BYTES_MAX = 4096, /* size of a message, excluding payloads */
+	CORE_BATCH_ENTRIES_MAX = 64, /* entries per message or record */
+	CORE_EFFECTS_MAX = 64, /* effects per step */
+	CORE_ADDRESS_BYTES_MAX = 255, /* length of a member's address */
 };
 
 struct core_blob {
@@ -50,25 +56,28 @@ struct core_blob {
 
 enum core_kind {
 	CORE_DATA = 1,
-	CORE_NOOP = 2, /* nothing: a new leader's first entry, a hole that was filled */
-	CORE_CONFIG = 3, /* the payload is a whole configuration (core_config_decode) */
+	CORE_NOOP = 2, /* a new leader's first entry, or filler for a gap */
+	CORE_CONFIG = 3, /* the payload is a complete configuration (core_members_decode) */
 };
 
 /*
- * One slot of the replicated log. Index and epoch start at 1; epoch is term, ballot or Zab's epoch.
+ * An entry of the replicated log. Indexes and epochs start at 1. The epoch is a Raft term, a Paxos
+ * ballot or a Zab epoch.
  */
 struct core_entry {
 	uint64_t index, epoch;
 	enum core_kind kind;
-	const struct core_blob *blob; /* NULL: the entry is known, its body is damaged or lost */
+	const struct core_blob *blob; /* NULL if the entry's body is corrupt or lost */
 };
 
 /*
- * How many rounds of elections a member may be ahead of another. What claims more is damaged or
- * forged: it would be promised for good, and the last epochs would be used up.
+ * The maximum number of election rounds by which another member may be ahead. A message that claims
+ * more is corrupt or forged. Accepting it would make a permanent promise that could exhaust the
+ * epoch numbers.
  */
 #define CORE_JUMP_MAX ((uint64_t)1 << 32)
 
+/* Return true if claimed exceeds known by more than most. */
 static inline bool core_is_implausible_jump(uint64_t known, uint64_t claimed, uint64_t most)
 {
 	return claimed > known && claimed - known > most;
@@ -80,73 +89,73 @@ enum core_role {
 };
 
 struct core_member {
-	uint64_t id; /* not 0 */
+	uint64_t id; /* nonzero */
 	enum core_role role;
 };
 
-/* Who takes part, as a configuration entry says; rising ids. */
+/* A cluster configuration: the members, sorted by ascending ID. */
 struct core_members {
 	uint32_t count;
 	struct core_member all[CORE_MEMBERS_MAX];
 };
 
 /*
- * What a state machine, and so a snapshot, keeps of the configurations: the latest one that was
- * applied and the one before it, for a protocol may let an entry take effect some entries later.
- * Hosts keep it by core_membership_apply and look at `now` alone.
+ * The configurations that a state machine, and therefore a snapshot, must keep: the latest one
+ * applied and its predecessor, because a protocol may delay the effect of a configuration entry.
+ * Hosts update this with core_membership_apply and read only `now`.
  */
 struct core_membership {
 	struct core_members now, before;
-	uint64_t since; /* index of the entry that brought `now`; 0: the cluster began with it */
+	uint64_t since; /* index of the entry that introduced `now`; 0: the initial configuration */
 };
 
 struct core_config {
-	uint64_t cluster, self; /* not 0 */
-	uint64_t seed; /* of the timeouts: another one at every boot */
-	struct core_members members; /* of a new cluster; a snapshot or the log overrule it */
-	uint64_t election_ms; /* shortest time without a leader; the longest is twice it */
+	uint64_t cluster, self; /* nonzero IDs */
+	uint64_t seed; /* randomizes timeouts; must differ on every boot */
+	struct core_members members; /* initial configuration; a snapshot or the log overrides it */
+	uint64_t election_ms; /* minimum election timeout; the maximum is twice this */
 	uint64_t heartbeat_ms;
-	uint32_t window; /* entries kept in memory; a power of two; the same on all members */
-	uint32_t pending_max; /* proposals and reads under way; at most window / 2 */
+	uint32_t window; /* entries kept in memory; a power of two, equal on all members */
+	uint32_t pending_max; /* maximum outstanding proposals and reads; at most window / 2 */
 	/*
-	 * Messages with entries under way to one member; a full one counts for a quarter of them,
-	 * so that what is said behind it is heard soon.
+	 * Maximum number of in-flight messages with entries per member. A full message counts as a
+	 * quarter of this limit, so that it does not delay later messages for long.
 	 */
 	uint32_t inflight_max;
-	uint32_t batch_bytes; /* payload of one message */
+	uint32_t batch_bytes; /* maximum payload per message */
 	/*
-	 * Flexible quorums: members that elect a leader and members that commit an entry; 0 is a
-	 * majority. Any two must meet, and all members must agree on them for the life of the
-	 * cluster.
+	 * Flexible quorums: the number of voters needed to elect a leader and to commit an entry. 0
+	 * means a majority. Every election quorum must intersect every commit quorum, and all
+	 * members must use the same values for the lifetime of the cluster.
 	 */
 	uint32_t quorum_elect, quorum_commit;
 };
 
 enum core_event_type {
-	CORE_REPLAY, /* record: one stored record, in order */
-	CORE_START, /* all records are replayed */
-	CORE_RECV, /* peer, session, head, blobs: a message; blobs as the head names them */
+	CORE_REPLAY, /* record: the next stored record */
+	CORE_START, /* replay is complete */
+	CORE_RECV, /* peer, session, head, blobs: a message and its payloads */
 	CORE_TIMEOUT,
-	CORE_LINK, /* peer, session, is_up: a session is in order, or it ends */
+	CORE_LINK, /* peer, session, is_up: an ordered session was opened or closed */
 	CORE_PROPOSE, /* cookie, kind, blob */
 	CORE_READ, /* cookie */
 	CORE_TRANSFER, /* peer */
-	CORE_PERSISTED, /* seq: all records <= seq are on disk */
-	CORE_LOADED, /* peer, entries: the answer to CORE_LOAD; fewer or none where trimmed */
-	CORE_APPLIED, /* index: of the state machine */
+	CORE_PERSISTED, /* seq: all records up to seq are durable */
+	CORE_LOADED, /* peer, entries: the result of CORE_LOAD; short or empty if trimmed */
+	CORE_APPLIED, /* index: the last entry applied to the state machine */
 	CORE_SNAPSHOT, /* snapshot, index, epoch, membership, peer, is_ok */
 	/*
-	 * peer, session: part of a large message between the two has arrived. The peer is alive,
-	 * though a slow link lets nothing whole through for a while.
+	 * peer, session: part of a large message to or from the peer was delivered. This shows that
+	 * the peer is alive while a slow link delays complete messages.
 	 */
 	CORE_HEARD,
 	CORE_SET_ELECTION_TIMEOUT, /* election_ms replaces the value in core_config */
 };
 
 enum core_record_type {
-	CORE_RECORD_STATE = 1, /* state: the protocol's own bytes */
+	CORE_RECORD_STATE = 1, /* state: protocol-specific bytes */
 	CORE_RECORD_ENTRY = 2, /* entry */
-	CORE_RECORD_BASE = 3, /* a snapshot stands for all up to index: index, epoch, membership */
+	CORE_RECORD_BASE = 3, /* index, epoch, membership: a snapshot covers the log up to index */
 };
 
 struct core_record {
@@ -160,23 +169,24 @@ struct core_record {
 
 enum core_snapshot {
 	/*
-	 * The state machine at index is safe on disk. Some entries before it are kept for those who
-	 * are behind, but none up to seq: few may be many bytes.
+	 * A snapshot of the state machine at index is durable. The core keeps some earlier entries
+	 * for lagging members, but none up to index seq, which lets the host bound their total
+	 * size.
 	 */
 	CORE_SNAPSHOT_TAKEN,
-	CORE_SNAPSHOT_SENT, /* to peer; is_ok says whether it arrived; index is the snapshot's */
-	CORE_SNAPSHOT_RECEIVED, /* a whole one from peer lies ready: CORE_INSTALL, or nothing */
-	CORE_SNAPSHOT_INSTALLED, /* what CORE_INSTALL asked for is done and safe on disk */
+	CORE_SNAPSHOT_SENT, /* the transfer to peer ended; is_ok: the snapshot at index arrived */
+	CORE_SNAPSHOT_RECEIVED, /* a snapshot from peer is complete; CORE_INSTALL may follow */
+	CORE_SNAPSHOT_INSTALLED, /* the CORE_INSTALL is complete and durable */
 };
 
 struct core_event {
 	enum core_event_type type;
-	uint64_t now_ms; /* CLOCK_BOOTTIME of the host, never back */
+	uint64_t now_ms; /* the host's CLOCK_BOOTTIME; must never decrease */
 	uint64_t peer, session, cookie, seq, index, epoch, election_ms;
 	bool is_up, is_ok;
 	/*
-	 * The host has another event to step at once: the core may leave for then what can be said
-	 * once for both. False, as in all hosts that do not care, is always right.
+	 * Set if another event follows immediately. The core may then defer its messages to that
+	 * step in order to batch them. Leaving this false is always correct.
 	 */
 	bool is_more;
 	const uint8_t *head;
@@ -193,24 +203,24 @@ struct core_event {
 };
 
 enum core_effect_type {
-	CORE_PERSIST, /* seq; state, or entries: append to the log of records */
-	CORE_SEND, /* peer, session, head, entries: the head, then the payloads of the entries */
-	CORE_COMMIT, /* index: decided up to here, by the records persisted last; apply in order */
-	CORE_READ_OK, /* cookie: answer once the state machine has reached index */
-	CORE_OUTCOME, /* cookie, outcome, index, epoch; peer is a hint at the leader or 0 */
-	CORE_ROLE, /* peer leads (0: nobody known) in epoch; is_leader: this member */
-	CORE_LOAD, /* first, count: entries from disk, answered by CORE_LOADED */
-	CORE_SEND_SNAPSHOT, /* peer, session: the latest one; answered by SENT */
-	CORE_INSTALL, /* index, peer: put the received snapshot in place; answered by INSTALLED */
-	CORE_TRIM, /* index: records up to here may go once seq is durable */
+	CORE_PERSIST, /* seq, and state or entries: append a record to the write-ahead log */
+	CORE_SEND, /* peer, session, head, entries: send the head, then the entries' payloads */
+	CORE_COMMIT, /* index: apply entries up to index in order, from their latest records */
+	CORE_READ_OK, /* cookie, index: serve the read once the state machine reaches index */
+	CORE_OUTCOME, /* cookie, outcome, index, epoch; peer is the likely leader, or 0 */
+	CORE_ROLE, /* peer (0: unknown) is the leader of epoch; is_leader: it is this member */
+	CORE_LOAD, /* first, count: read entries from disk, then step CORE_LOADED */
+	CORE_SEND_SNAPSHOT, /* peer, session: send the latest snapshot, then report SENT */
+	CORE_INSTALL, /* index, peer: install the received snapshot, then report INSTALLED */
+	CORE_TRIM, /* index: records up to index may be deleted once seq is durable */
 };
 
 enum core_outcome {
-	CORE_ACCEPTED, /* at index: committed if what COMMIT brings there is its payload */
-	CORE_NOT_LEADER, /* refused; peer is where to go */
-	CORE_FULL, /* refused; try again later */
-	CORE_REFUSED, /* refused: a configuration that may not follow the present one */
-	CORE_LOST, /* accepted once, but another entry took its slot, or nobody knows */
+	CORE_ACCEPTED, /* appended at index; succeeded if this payload is committed there */
+	CORE_NOT_LEADER, /* rejected; redirect to peer */
+	CORE_FULL, /* rejected; retry later */
+	CORE_REFUSED, /* rejected: not a valid successor of the current configuration */
+	CORE_LOST, /* accepted, then overwritten or of unknown outcome; no core emits it */
 };
 
 struct core_effect {
@@ -219,19 +229,19 @@ struct core_effect {
 	uint64_t peer, session, cookie, index, epoch;
 	enum core_outcome outcome;
 	bool is_leader;
-	const uint8_t *head; /* or state of a PERSIST; valid until the next step */
+	const uint8_t *head; /* message head, or state to persist; valid until the next step */
 	uint32_t head_size;
 	uint32_t entry_count;
 	uint64_t first, count;
 	const struct core_entry *entries; /* valid until the next step */
 };
 
-/* Filled by step; the host owns it and gives the same one each time. */
+/* The output of a step. The host owns it and passes the same object to every step. */
 struct core_out {
-	bool more; /* step CORE_TIMEOUT again at once: the room was not enough */
+	bool more; /* the output was full: step CORE_TIMEOUT immediately to get the rest */
 	uint32_t count;
 	struct core_effect effects[CORE_EFFECTS_MAX];
-	/* private: what effects point to */
+	/* Private storage that the effects point into. */
 	uint32_t bytes_used, entries_used;
 	uint8_t bytes[16 * 1024];
 	struct core_entry entries[8 * CORE_BATCH_ENTRIES_MAX];
@@ -239,43 +249,58 @@ struct core_out {
 
 struct core_ops {
 	const char *name;
-	/* 0: refused, for the protocol has no such quorums, or they need not meet */
+	/*
+	 * Return the size of a core in bytes, or 0 if the protocol does not support the configured
+	 * quorums or they might not intersect.
+	 */
 	size_t (*size)(const struct core_config *config);
 	void (*init)(void *self, const struct core_config *config);
 	void (*step)(void *self, const struct core_event *event, struct core_out *out);
 	uint64_t (*deadline)(const void *self); /* absolute ms; UINT64_MAX: none */
-	/* NULL, or the name of an invariant that fails; after the replay: why it must not start */
+	/*
+	 * Return a description of a violated invariant, or NULL. After replay, a non-NULL result
+	 * means that the member must not start.
+	 */
 	const char *(*check_invariants)(const void *self);
-	/* A message in words, for traces (core/consensus/text.h); returns their length. */
+	/* Format a message head as text for traces (see text.h), and return the text's length. */
 	size_t (*describe)(const uint8_t *head, size_t size, char *text, size_t cap);
 };
 
 /*
- * The protocols by name, ended by NULL; the only place outside a protocol's folder that names it.
+ * All protocols, terminated by NULL. This is the only reference to a protocol from outside its
+ * directory.
  */
 extern const struct core_ops *const core_protocols[];
 
 /*
- * The configuration in a payload; false for anything that is none: no voter, ids not rising. What
- * stands behind it is the host's: names and addresses.
+ * Decode the configuration at the start of a payload. Return false if it is malformed, has no
+ * voter, or its IDs are not ascending. Trailing bytes are ignored; the host stores names and
+ * addresses there.
  */
 bool core_members_decode(const uint8_t *bytes, size_t size, struct core_members *out);
 
-/* Its bytes, at most CORE_HEAD_BYTES_MAX; returns how many. */
+/* Encode a configuration into bytes, which must hold CORE_HEAD_BYTES_MAX. Return the length. */
 size_t core_members_encode(const struct core_members *members, uint8_t *bytes);
 
-/* 0 for who takes no part. */
+/* Return the role of member id, or 0 if it is not a member. */
 enum core_role core_role_of(const struct core_members *members, uint64_t id);
+
+/* Return the number of voters. */
 uint32_t core_voters(const struct core_members *members);
+
+/* Return the size of the smallest majority of the voters. */
 uint32_t core_majority(const struct core_members *members);
 
-/* The highest index that a majority has, by what each member has in their order. */
+/*
+ * Return the highest index that a majority of the voters has reached. indexes[i] belongs to
+ * members->all[i].
+ */
 uint64_t core_majority_index(const struct core_members *members, const uint64_t *indexes);
 
-/* A new cluster's. */
+/* Return the membership of a new cluster with the given members. */
 struct core_membership core_membership_of(const struct core_members *members);
 
-/* For state machines: the configuration entry of that index; a payload that is none is skipped. */
+/* Apply the configuration entry at index to m. A malformed payload is ignored. */
 void core_membership_apply(struct core_membership *m, uint64_t index, const struct core_blob *blob);
 
 #endif

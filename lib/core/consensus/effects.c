@@ -1,5 +1,5 @@
 /*
- * Effects and the entries that they point to.
+ * Allocates effects, message heads and entries from the fixed storage of a core_out.
  */
 #include "core/consensus/effects.h"
 

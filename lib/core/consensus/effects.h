@@ -1,6 +1,8 @@
 /*
- * How cores fill core_out. Where there is no room `more` is set and nothing is added: what is owed
- * stays owed, and the next step goes on.
+ * Helpers with which the cores append effects to a core_out.
+ *
+ * If an effect does not fit, these functions add nothing, set out->more, and return NULL or false.
+ * The core leaves the effect pending and emits it in the next step.
  */
 #ifndef CORE_CONSENSUS_EFFECTS_H
 #define CORE_CONSENSUS_EFFECTS_H
@@ -11,24 +13,32 @@
 /* Remove all effects. Every step begins with this call. */
 void effects_reset(struct core_out *out);
 
-/* A new effect, or NULL. */
+/* Append a zeroed effect of the given type and return it. */
 struct core_effect *effects_add(struct core_out *out, enum core_effect_type type);
 
 /*
- * The same with up to `room` bytes for its head, at effect->head; effects_end_head says how many
- * there are.
+ * Append an effect and reserve `room` bytes at effect->head. After writing the head, call
+ * effects_end_head.
  */
 struct core_effect *effects_add_head(struct core_out *out, enum core_effect_type type,
 				     uint32_t room);
+
+/* Set the actual size of the head reserved by effects_add_head. */
 void effects_end_head(struct core_out *out, struct core_effect *effect, size_t size);
 
-/* A record of a protocol's hard state, as numbers of 64 bits. */
+/*
+ * Append a CORE_PERSIST that stores count numbers as the protocol's persistent state. The caller
+ * sets its seq.
+ */
 struct core_effect *effects_state(struct core_out *out, const uint64_t *numbers, uint32_t count);
 
-/* Records for all entries of the log that have none yet; false when some are left. */
+/*
+ * Append CORE_PERSIST effects for all unsaved entries of the log, incrementing *seq for each.
+ * Return false if some entries did not fit.
+ */
 bool effects_records(struct core_out *out, struct log *log, uint64_t *seq);
 
-/* Who leads, as far as this member knows; false where there is no room. */
+/* Append a CORE_ROLE that reports the current leader (0 if unknown). */
 bool effects_role(struct core_out *out, uint64_t seq, uint64_t leader, uint64_t epoch,
 		  bool is_leader);
 
@@ -39,21 +49,26 @@ bool effects_role(struct core_out *out, uint64_t seq, uint64_t leader, uint64_t 
 void effects_outcome(struct core_out *out, const struct core_event *request,
 		     enum core_outcome outcome, uint64_t leader, uint64_t epoch, uint64_t index);
 
-/* For another member: entries from the disk, or the latest snapshot. */
+/* Append a CORE_LOAD for one batch of entries, starting at first, to be sent to peer. */
 bool effects_load(struct core_out *out, uint64_t peer, uint64_t first);
+
+/* Append a CORE_SEND_SNAPSHOT for peer. */
 bool effects_send_snapshot(struct core_out *out, uint64_t peer, uint64_t session);
 
-/* How many of the entries one message takes, and their bytes. It ends in front of a lost body. */
+/*
+ * Return how many of the entries fit in one message, and store their payload size in *bytes_out.
+ * The batch stops before a lost body. The first entry may exceed config->batch_bytes.
+ */
 uint32_t effects_batch(const struct core_config *config, const struct core_entry *entries,
 		       uint32_t count, uint64_t *bytes_out);
 
-/* Whether there is room for so many entries. */
+/* Return true if out has room for count more entries. */
 bool effects_fit(struct core_out *out, uint32_t count);
 
-/* Room for so many entries, which the caller fills, or NULL. */
+/* Reserve count entries in out for the caller to fill. */
 struct core_entry *effects_entries(struct core_out *out, uint32_t count);
 
-/* The same, filled with entries that the log has in its ring. */
+/* Copy count entries, starting at index first, into out. They must all be in the log's ring. */
 const struct core_entry *effects_copy(struct core_out *out, const struct log *log, uint64_t first,
 				      uint32_t count);
 

@@ -1,6 +1,6 @@
 /*
- * The ring behind the log. Invariants: base <= first - 1 <= last; epochs never fall along the log;
- * entry i lies at i modulo window.
+ * The log's ring buffer. Invariants: base <= first - 1 <= last, epochs never decrease along the
+ * log, and entry i is stored at i modulo window.
  */
 #include "core/consensus/log.h"
 
@@ -56,7 +56,10 @@ uint64_t log_last_epoch(const struct log *log)
 	return epoch;
 }
 
-/* Below the ring nobody knows which bodies are lost, only that there are some up to `lost`. */
+/*
+ * Recompute log->damaged. Below the ring, it is known only that some bodies up to `lost` are
+ * missing, so assume that the first one is.
+ */
 static void find_damaged(struct log *log)
 {
 	assert(log->first > log->base_index);
@@ -73,7 +76,7 @@ static void find_damaged(struct log *log)
 		}
 }
 
-/* What left the log needs no record, and what is below its base is on disk. */
+/* Clamp unsaved and durable: removed entries need no record, and the base is durable. */
 static void limit_records(struct log *log)
 {
 	assert(log->base_index <= log->last);
@@ -135,8 +138,8 @@ void log_rebase(struct log *log, uint64_t index, uint64_t epoch)
 {
 	uint64_t held;
 	/*
-	 * What has left the ring is decided: fewer proposals than the ring holds are under way at a
-	 * time. So a snapshot from there is one of our own entries.
+	 * An entry that has left the ring is committed, because fewer proposals are outstanding
+	 * than the ring holds. A snapshot that ends there must therefore match this log.
 	 */
 	bool has_it = index < log->first || (log_epoch(log, index, &held) && held == epoch);
 

@@ -1,6 +1,8 @@
 /*
- * The replicated log as a core sees it: a ring of the last `window` entries, without their bodies,
- * above a base that a snapshot stands for. Entries between the base and the ring are on disk alone.
+ * The in-memory part of the replicated log, used by Raft and Zab.
+ *
+ * A ring holds the last `window` entries, with pointers to their bodies. A snapshot covers
+ * everything up to the base. Entries between the base and the ring exist only on disk.
  *
  *	base ........ first ........ last
  *	snapshot  disk      ring
@@ -15,52 +17,54 @@ struct log {
 	uint64_t base_index, base_epoch;
 	uint64_t first, last; /* first == last + 1: the ring is empty */
 	uint64_t damaged; /* lowest index above the base whose body is lost; UINT64_MAX: none */
-	uint64_t lost; /* highest such index that has left the ring; 0: none */
-	uint64_t unsaved; /* first index that no record carries yet */
-	uint64_t durable; /* last index that is on disk */
+	uint64_t lost; /* highest index with a lost body that has left the ring; 0: none */
+	uint64_t unsaved; /* first index not yet passed to CORE_PERSIST */
+	uint64_t durable; /* last durable index */
 	struct records records;
 	uint32_t window; /* a power of two */
 	struct core_entry *ring;
 };
 
+/* Initialize an empty log. The caller owns ring, an array of `window` entries. */
 void log_init(struct log *log, struct core_entry *ring, uint32_t window);
 
-/* The entry, or NULL where the ring does not hold it. */
+/* Return the entry at index, or NULL if it is not in the ring. */
 const struct core_entry *log_at(const struct log *log, uint64_t index);
 
 /*
- * The epoch at an index, the base's included; false where only the disk knows. Index 0 has epoch 0.
+ * Store the epoch at index in *epoch_out. Return false unless index is in the ring or is the base.
+ * Index 0 has epoch 0.
  */
 bool log_epoch(const struct log *log, uint64_t index, uint64_t *epoch_out);
 
-/* Epoch of the last entry; always known. */
+/* Return the epoch of the last entry, which is always known. */
 uint64_t log_last_epoch(const struct log *log);
 
-/* Appends at last + 1; the oldest entry leaves a full ring. */
+/* Append an entry, whose index must be last + 1. If the ring is full, evict the oldest entry. */
 void log_append(struct log *log, const struct core_entry *entry);
 
-/* Forgets the entries from index on; those of the base stay. */
+/* Remove the entries from index onward. index must not be below the ring. */
 void log_truncate(struct log *log, uint64_t index);
 
-/* Gives a damaged entry its body back. */
+/* Restore the body of the damaged entry at index, and mark the entry unsaved. */
 void log_repair(struct log *log, uint64_t index, const struct core_blob *blob);
 
 /*
- * A snapshot stands for all up to index. Entries behind it stay if the log has this very entry,
- * else go.
+ * Move the base to a snapshot that ends at (index, epoch). Later entries are kept if the log
+ * contains that entry, and are discarded otherwise.
  */
 void log_rebase(struct log *log, uint64_t index, uint64_t epoch);
 
-/* All that is in the log came from the disk. */
+/* Mark every entry as durable, after replay from disk. */
 void log_replayed(struct log *log);
 
-/* All records up to seq are on disk. */
+/* Advance log->durable now that all records up to seq are durable. */
 void log_persisted(struct log *log, uint64_t seq);
 
-/* How many entries from `first` on go into one record or message. */
+/* Return the number of entries, starting at first, that fit in one record or message. */
 uint32_t log_batch(const struct log *log, uint64_t first);
 
-/* The name of an invariant that fails, or NULL. */
+/* Return a description of a violated invariant, or NULL. */
 const char *log_check_invariants(const struct log *log);
 
 #endif

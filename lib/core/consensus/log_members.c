@@ -1,5 +1,5 @@
 /*
- * The latest configuration in the log and the one before it.
+ * Tracks the latest configuration in the log and its predecessor.
  */
 #include "core/consensus/log_members.h"
 
@@ -13,12 +13,12 @@ void log_members_append(struct log_members *m, const struct core_entry *entry)
 
 	assert(entry->kind == CORE_CONFIG);
 	assert(m->before_index <= m->index);
-	/* A body that is lost or no configuration changes nothing; one that comes back will. */
+	/* Ignore a malformed or lost body. A lost one takes effect when it is repaired. */
 	if (entry->blob == NULL ||
 	    !core_members_decode(entry->blob->data, entry->blob->size, &next))
 		return;
 	if (entry->index < m->index) {
-		/* A body that came back: a later one rules, this one may be the one before. */
+		/* A repaired entry. A later one is in effect, but this may be its predecessor. */
 		if (entry->index > m->before_index) {
 			m->before = next;
 			m->before_index = entry->index;
@@ -38,7 +38,9 @@ void log_members_truncate(struct log_members *m, uint64_t index)
 	assert(index > 0);
 	if (m->index < index)
 		return;
-	/* The one before was committed before this one was proposed: it is never cut. */
+	/*
+	 * The predecessor was committed before its successor was proposed, so it is never removed.
+	 */
 	assert(m->before_index < index);
 	m->now = m->before;
 	m->index = m->before_index;
@@ -52,7 +54,7 @@ void log_members_restore(struct log_members *m, uint64_t index, const struct cor
 	m->before = *members;
 	m->before_index = index;
 	if (m->index > index && last >= m->index)
-		return; /* a later one is still in the log and goes on to rule */
+		return; /* a later configuration is still in the log and stays in effect */
 	m->now = *members;
 	m->index = index;
 }
@@ -65,7 +67,7 @@ bool log_members_may_lead(const struct log_members *m, uint64_t self, uint64_t c
 	       (m->index > commit && core_role_of(&m->before, self) == CORE_VOTER);
 }
 
-/* At most one voter more or less, and not none. */
+/* Return true if next adds or removes at most one voter and has at least one. */
 static bool may_follow(const struct core_members *now, const struct core_members *next)
 {
 	uint32_t changed = 0;
@@ -91,7 +93,7 @@ enum core_outcome log_members_check(const struct log_members *m, const struct co
 	if (event->kind != CORE_CONFIG)
 		return CORE_ACCEPTED;
 	if (m->index > commit)
-		return CORE_FULL; /* one change in flight */
+		return CORE_FULL; /* only one change at a time */
 	if (!core_members_decode(event->blob->data, event->blob->size, &next) ||
 	    !may_follow(&m->now, &next))
 		return CORE_REFUSED;

@@ -1,5 +1,6 @@
 /*
- * Configurations as bytes: a count, then id and role of each member in rising order of ids.
+ * Configuration encoding and majority arithmetic. An encoded configuration is a u8 count followed
+ * by a u64 ID and a u8 role for each member, in ascending order of ID.
  */
 #include "core/consensus/core.h"
 

@@ -1,6 +1,6 @@
 /*
- * Flow control of one member. Invariant: match < next, unless a member asks again for a body that
- * it lost.
+ * Flow control for one follower. Invariant: match < next, unless the follower has requested a lost
+ * body again.
  */
 #include "core/consensus/progress.h"
 
@@ -85,7 +85,7 @@ bool core_progress_matched(struct core_progress *p, uint64_t index)
 	if (p->next <= index)
 		p->next = index + 1;
 	if (p->state != CORE_PROGRESS_REPLICATE) {
-		/* Where the logs meet is known now: next is right behind it. */
+		/* The match point is now known, so replicate from the entry after it. */
 		if (p->state == CORE_PROGRESS_PROBE || index >= p->match) {
 			p->state = CORE_PROGRESS_REPLICATE;
 			p->next = index + 1;

@@ -1,5 +1,5 @@
 /*
- * The registry: the one table outside a protocol's folder that names it.
+ * The protocol registry, which is the only reference to a protocol from outside its directory.
  */
 #include <stddef.h>
 

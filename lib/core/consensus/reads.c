@@ -1,5 +1,5 @@
 /*
- * A queue of reads, whose rounds rise.
+ * A FIFO queue of reads, in nondecreasing order of round.
  */
 #include "core/consensus/reads.h"
 

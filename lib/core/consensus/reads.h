@@ -1,11 +1,13 @@
 /*
- * Reads that wait until a quorum has confirmed that no later leader can have committed anything
- * (ReadIndex, Ongaro's thesis 6.4). A round goes to all members and comes back with their answers;
- * reads that come while one is under way share the next.
+ * The queue of linearizable reads (ReadIndex, Ongaro's thesis, 6.4).
+ *
+ * A read waits until a quorum confirms that no later leader can have committed anything. The leader
+ * sends a round number to all members, which echo it in their responses. Reads that arrive during a
+ * round share the next one.
  *
  *	reads_add(&r, cookie, index);
  *	if (reads_next_round(&r, is_confirmed(r.sent)))
- *		...tell the members r.sent...
+ *		...send r.sent to the members...
  *	reads_emit(&r, out, leader, is_confirmed, core);
  */
 #ifndef CORE_CONSENSUS_READS_H
@@ -19,29 +21,33 @@ struct reads_item {
 };
 
 struct reads {
-	uint64_t wanted, sent; /* rounds: the latest one, and the latest that members were told */
-	struct reads_item *all; /* a queue of `room` */
+	uint64_t wanted, sent; /* the latest round needed by a read, and the latest sent */
+	struct reads_item *all; /* a ring buffer of `room` items */
 	uint32_t room, head, count;
 };
 
-/* Whether a quorum has answered the round, or a later one. */
+/* Return true if a quorum has acknowledged this round or a later one. */
 typedef bool reads_confirmed(const void *core, uint64_t round);
 
+/* Initialize an empty queue. The caller owns memory, an array of `room` items. */
 void reads_init(struct reads *r, struct reads_item *memory, uint32_t room);
 
-/* A new leader: rounds begin anew. Those who still wait were refused. */
+/* Restart the round numbers on becoming leader. Any queued reads must already be refused. */
 void reads_lead(struct reads *r);
 
-/* A read that may be answered from `index` on; false where too many wait. */
+/* Queue a read that may be served once index is applied. Return false if the queue is full. */
 bool reads_add(struct reads *r, uint64_t cookie, uint64_t index);
 
-/* True where a new round is to be sent, since the last one is confirmed. */
+/*
+ * Start the next round if a read needs one and the previous round is_confirmed. Return true if the
+ * caller must now send r->sent.
+ */
 bool reads_next_round(struct reads *r, bool is_confirmed);
 
-/* This member does not lead any more. */
+/* Mark all queued reads as refused, because this member is no longer the leader. */
 void reads_refuse(struct reads *r);
 
-/* Answers all that can be, in their order; `leader` is a hint for those that are refused. */
+/* Emit the results of confirmed and refused reads in order. A refusal names leader as a hint. */
 void reads_emit(struct reads *r, struct core_out *out, uint64_t leader,
 		reads_confirmed *is_confirmed, const void *core);
 

@@ -1,5 +1,5 @@
 /*
- * A ring of records in the order of their numbers.
+ * A ring buffer of records in ascending order of seq.
  */
 #include "core/consensus/records.h"
 

@@ -1,7 +1,9 @@
 /*
- * Records on their way to disk: the number of each, and the last entry that it carries. When too
- * many are under way, the last two count as one that is durable when both are: a payload must be
- * named in the step that brings it, so no record may wait.
+ * Tracks the records that are not yet durable: the seq of each, and the last log index it contains.
+ *
+ * If the queue is full, a new record is merged with the previous one, and both count as durable
+ * when the later one is. Delaying the record is not an option, because a payload must be passed to
+ * CORE_PERSIST in the step that supplied it.
  */
 #ifndef CORE_CONSENSUS_RECORDS_H
 #define CORE_CONSENSUS_RECORDS_H
@@ -19,13 +21,13 @@ struct records {
 	} all[RECORDS_MAX];
 };
 
-/* `last` is 0 for a record without entries. */
+/* Add a record. last is 0 for a record without entries. */
 void records_add(struct records *r, uint64_t seq, uint64_t last);
 
-/* All records up to seq are on disk: the highest entry among them, or 0. */
+/* Remove the records up to seq, and return the highest log index in them, or 0. */
 uint64_t records_persisted(struct records *r, uint64_t seq);
 
-/* The log ends at `last` now: what records carry behind it does not count any more. */
+/* Disregard indexes after last in all queued records, because the log was truncated. */
 void records_truncate(struct records *r, uint64_t last);
 
 #endif

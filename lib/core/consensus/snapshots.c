@@ -1,5 +1,5 @@
 /*
- * The same rules in each protocol.
+ * Snapshot handling that is common to all protocols.
  */
 #include "core/consensus/snapshots.h"
 
@@ -27,7 +27,7 @@ bool snapshots_trim(struct snapshots *s, struct log *log, const struct core_even
 	if (trim <= log->base_index)
 		return false;
 	if (!log_epoch(log, trim, &epoch)) {
-		/* The ring has moved on while the snapshot was written. */
+		/* The trim point left the ring while the snapshot was being written. */
 		trim = taken->index;
 		epoch = taken->epoch;
 	}

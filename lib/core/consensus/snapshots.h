@@ -1,6 +1,6 @@
 /*
- * What a core asks of its host about snapshots: records that may go, and a snapshot that came to be
- * put in place.
+ * A core's pending snapshot effects: trimming the log (CORE_TRIM) and installing a received
+ * snapshot (CORE_INSTALL).
  */
 #ifndef CORE_CONSENSUS_SNAPSHOTS_H
 #define CORE_CONSENSUS_SNAPSHOTS_H
@@ -10,21 +10,30 @@
 
 struct snapshots {
 	uint64_t trim_index;
-	uint64_t install_index, install_epoch, install_from; /* index 0: none is put in place */
+	uint64_t install_index, install_epoch, install_from; /* index 0: no install in progress */
 	bool owes_trim, owes_install;
 };
 
-/* CORE_SNAPSHOT_TAKEN: up to where records may go. Some are kept for members that are behind. */
+/*
+ * Return the index up to which the log may be trimmed after a CORE_SNAPSHOT_TAKEN. Up to window / 4
+ * earlier entries are kept for lagging members.
+ */
 uint64_t snapshots_trim_index(const struct core_config *config, const struct core_event *taken);
 
-/* The same, and shortens the log by them. False where nothing goes. */
+/*
+ * Trim the log after a CORE_SNAPSHOT_TAKEN and schedule a CORE_TRIM. Return false if there is
+ * nothing to trim.
+ */
 bool snapshots_trim(struct snapshots *s, struct log *log, const struct core_event *taken,
 		    const struct core_config *config);
 
-/* CORE_SNAPSHOT_RECEIVED: it is to be put in place. */
+/* Schedule a CORE_INSTALL after a CORE_SNAPSHOT_RECEIVED. */
 void snapshots_install(struct snapshots *s, const struct core_event *received);
 
-/* What is owed, as far as there is room; `install_seq` must be durable before the install. */
+/*
+ * Emit the pending effects that fit. The install waits until install_seq is durable, and the trim
+ * until seq is.
+ */
 void snapshots_emit(struct snapshots *s, struct core_out *out, uint64_t install_seq, uint64_t seq);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Text without printf, which cores may not call.
+ * Text formatting without printf, which the cores must not call.
  */
 #include "core/consensus/text.h"
 
@@ -8,7 +8,7 @@
 #include "base/banned.h"
 
 enum {
-	DIGITS_MAX = 20 /* of a number of 64 bits */
+	DIGITS_MAX = 20 /* in a 64-bit number */
 };
 
 static void put(struct text *t, char c)

@@ -1,7 +1,7 @@
 /*
- * Accepting what a leader proposes: phase 2b (simple, 2.2). An acceptor takes a value in any slot
- * within reach of what it knows to be chosen, whatever else it lacks, and says so when the record
- * is durable.
+ * The acceptor's side of phase 2 (simple, 2.2). An acceptor accepts a value in any slot within
+ * reach of its chosen prefix, even if it lacks earlier slots, and responds once the record is
+ * durable.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -10,8 +10,9 @@
 #include "base/banned.h"
 
 /*
- * What the leader names as chosen is what we accepted under its ballot; of older ballots we may
- * hold another value. Learning by index needs no message a slot.
+ * Advance the chosen prefix to the index announced by the leader, which avoids a message per slot.
+ * Only slots accepted under the leader's ballot count; a slot from an older ballot may hold a
+ * different value.
  */
 static void learn(struct paxos *r, uint64_t chosen)
 {
@@ -51,7 +52,7 @@ void paxos_on_accept(struct paxos *r, struct paxos_peer *from, const struct paxo
 	if (r->snapshots.install_index == 0 && !r->is_stuck)
 		learn(r, m->chosen);
 	if (r->snapshots.install_index != 0 || r->is_stuck || last > r->chosen + r->reach) {
-		/* The answer tells, and the leader sends all again when that is over. */
+		/* Report this in the response. The leader resends everything afterward. */
 		from->has_ignored = true;
 		from->owes_answer = from->owes_answer || m->count > 0;
 		return;
@@ -61,7 +62,7 @@ void paxos_on_accept(struct paxos *r, struct paxos_peer *from, const struct paxo
 	for (uint32_t i = 0; i < m->count; i++)
 		accept_entry(r, &entries[i]);
 	learn(r, m->chosen);
-	/* Of two runs above a hole the leader hears of one, and of all when the hole is full. */
+	/* Only the latest run above a gap is reported. The rest follow once the gap is filled. */
 	if (!from->owes_accepted || from->last + 1 != m->first)
 		from->first = m->first;
 	from->last = last;

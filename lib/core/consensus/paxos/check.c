@@ -1,6 +1,6 @@
 /*
- * What must hold after each step. These are laws of the algorithm, not of its input: whatever a
- * stranger sends, none of them can fail.
+ * Asserts the invariants that hold after every step. They do not depend on the input: no message,
+ * however malformed, may violate them.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -38,7 +38,7 @@ static void check_members(const struct paxos *r)
 	assert(r->peer_count <= PAXOS_PEERS_MAX);
 	assert(r->quorum_elect <= voters);
 	assert(r->quorum_commit <= voters);
-	/* Flexible, 3: the one condition on quorums. */
+	/* The two quorums must intersect (flexible, 3). */
 	assert(r->quorum_elect + r->quorum_commit > voters);
 }
 

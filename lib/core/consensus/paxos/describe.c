@@ -1,5 +1,5 @@
 /*
- * Messages in words, as scenarios show them. The host adds the entries, which it knows.
+ * Formats Paxos messages for traces and scenarios. The host appends the entries.
  */
 #include "core/consensus/paxos/paxos.h"
 #include "core/consensus/text.h"

@@ -1,11 +1,13 @@
 /*
- * Elections: phase 1, once for all slots to come (simple, 3). A candidate first asks whether others
- * miss the leader too, and acceptors promise nothing to a stranger while they hear their leader, so
- * that a member that was cut off deposes nobody when it comes back (live, 4.3 and 5.2).
+ * Leader election: phase 1, run once for all future slots (simple, 3).
  *
- * Who promises reports what it accepted in each slot that the candidate does not know to be chosen.
- * The candidate takes over the value of the highest ballot as if it had accepted it itself: it was
- * proposed, and one more report of it changes no choice.
+ * A candidate first asks whether the other members have also lost the leader (a pre-vote), and
+ * acceptors make no new promise while their leader is alive. A member that rejoins after a
+ * partition therefore cannot depose the leader (live, 4.3 and 5.2).
+ *
+ * A promise reports the value accepted in each slot that the candidate does not know to be chosen.
+ * The candidate adopts the value with the highest ballot as if it had accepted it. This is safe
+ * because the value was proposed, and one more report of it cannot change what is chosen.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -21,7 +23,7 @@ void paxos_reset_election(struct paxos *r)
 				  splitmix_below(&r->draws, r->config.election_ms);
 }
 
-/* The session to the leader ended, as it does when its process ends: ask soon, a few at a time. */
+/* A closed session usually means that the leader exited. Campaign after a short random delay. */
 void paxos_miss_leader(struct paxos *r)
 {
 	assert(r->leader != 0);
@@ -50,7 +52,7 @@ static void promise(struct paxos *r, uint64_t ballot)
 	r->promised = ballot;
 	r->accepted = r->chosen;
 	r->owes_state = r->is_bound = true;
-	/* What is owed was accepted under the old ballot: under the new one it would be a lie. */
+	/* Drop pending responses, which refer to the old ballot and would be false for the new. */
 	for (uint32_t i = 0; i < r->peer_count; i++)
 		r->peers[i].owes_answer = r->peers[i].owes_accepted = false;
 	assert(r->accepted <= r->last);
@@ -69,11 +71,11 @@ void paxos_follow(struct paxos *r, uint64_t ballot, uint64_t leader)
 	assert(r->promised == ballot);
 }
 
-/* --- candidates */
+/* --- Candidate. */
 
 /*
- * Higher than all that we promised or heard of, and nobody else's: a ballot is never used twice,
- * for it is promised durably before anything is proposed under it.
+ * Return a ballot that is unique to this member and higher than any promised or seen. A ballot is
+ * never reused, because it is promised durably before anything is proposed under it.
  */
 static uint64_t next_ballot(const struct paxos *r)
 {
@@ -112,8 +114,9 @@ static bool has_quorum(const struct paxos *r)
 }
 
 /*
- * With a quorum of promises the chosen prefix is settled slot by slot: a configuration in it may
- * ask for promises of others. By the law of reach the highest accepted slot tells how long it is.
+ * Advance the election once a quorum has responded. The chosen prefix is extended one slot at a
+ * time, because a configuration in it may require promises from other members. By the reach
+ * invariant, the highest accepted slot gives a lower bound for the prefix.
  */
 static void advance_election(struct paxos *r)
 {
@@ -130,7 +133,7 @@ static void advance_election(struct paxos *r)
 		}
 		paxos_choose(r, chosen + 1);
 		if (r->chosen == chosen)
-			paxos_follow(r, r->promised, 0); /* a promise that named what it lacks */
+			paxos_follow(r, r->promised, 0); /* a slot reported as chosen is missing */
 	}
 }
 
@@ -139,7 +142,7 @@ static bool may_lead(const struct paxos *r)
 	assert(r->last <= r->chosen + r->config.window);
 	if ((r->voters & PAXOS_SELF_BIT) == 0 || r->snapshots.install_index != 0 || r->is_stuck)
 		return false;
-	/* Who lacks a body cannot hand it to others. */
+	/* A member with a lost body could not replicate that slot. */
 	for (uint64_t i = r->chosen + 1; i <= r->last; i++) {
 		const struct paxos_slot *slot = paxos_slot(r, i);
 
@@ -161,7 +164,7 @@ void paxos_campaign(struct paxos *r, bool is_forced)
 	assert(r->ballot >= r->promised);
 }
 
-/* --- acceptors */
+/* --- Acceptor. */
 
 static bool has_live_leader(const struct paxos *r)
 {
@@ -170,7 +173,10 @@ static bool has_live_leader(const struct paxos *r)
 					   r->now_ms - r->heard_leader_ms < r->config.election_ms);
 }
 
-/* Whether the ring still has all slots that the candidate would need to hear of, and it room. */
+/*
+ * Return true if the candidate uses the same rules, this ring still holds every slot that a promise
+ * must report, and those slots fit in the candidate's ring.
+ */
 static bool can_report(const struct paxos *r, const struct paxos_message *m)
 {
 	uint64_t floor = r->last > r->config.window ? r->last - r->config.window : 0;
@@ -193,7 +199,10 @@ void paxos_on_ask(struct paxos *r, struct paxos_peer *from, const struct paxos_m
 		from->owes_agree = true;
 		from->agreed_ballot = m->ballot;
 	} else if (m->chosen < r->snapshot_index) {
-		/* It may be the only one who can lead, and not know that we are no voter. */
+		/*
+		 * It may be the only possible leader, unaware that this member is no longer a
+		 * voter.
+		 */
 		from->needs_snapshot = true;
 		from->old.next = m->chosen + 1;
 	}
@@ -219,7 +228,7 @@ void paxos_on_prepare(struct paxos *r, struct paxos_peer *from, const struct pax
 	from->report_next = m->chosen + 1;
 }
 
-/* --- answers */
+/* --- Responses. */
 
 static void observe_ballot(struct paxos *r, uint64_t ballot)
 {
@@ -248,8 +257,9 @@ void paxos_on_refuse(struct paxos *r, const struct paxos_message *m)
 }
 
 /*
- * Simple, 2.2: of the values accepted in a slot the one of the highest ballot is proposed again. A
- * promise counts only if nothing that it says was lost could have been that value.
+ * Merge a reported value into the ring. The value with the highest ballot is the one to propose
+ * again (simple, 2.2). A promise does not count if a body that it reports as lost could have been
+ * that value.
  */
 static void merge(struct paxos *r, struct paxos_peer *from, const struct core_entry *entry)
 {
@@ -279,7 +289,7 @@ void paxos_on_promise(struct paxos *r, struct paxos_peer *from, const struct pax
 		return;
 	r->promises |= paxos_bit(r, from);
 	if (r->role != PAXOS_PREPARING)
-		return; /* it comes late, and still keeps older leaders out */
+		return; /* a late promise still excludes older leaders */
 	if (m->chosen > r->learned)
 		r->learned = m->chosen;
 	from->is_match_known = true;

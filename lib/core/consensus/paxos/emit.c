@@ -1,9 +1,9 @@
 /*
- * What is owed becomes effects, in the order in which it must happen: records before what depends
- * on them. When there is no room the rest stays owed and core_out.more is set.
+ * Turns pending work into effects, with records before the effects that depend on them. Work that
+ * does not fit stays pending, and core_out.more is set.
  *
- * Messages that promise something carry the seq of the record that keeps the promise: a member
- * forgets nothing that it promised or accepted (simple, 2.5).
+ * A message that makes a promise carries the seq of the record that stores it, because an acceptor
+ * must never forget what it promised or accepted (simple, 2.5).
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -18,11 +18,11 @@ enum {
 
 static const struct core_blob no_body = { .data = (const uint8_t *)"", .size = 0 };
 
-/* --- records */
+/* --- Records. */
 
 static bool emit_state(struct paxos *r, struct core_out *out)
 {
-	/* Only what earlier records carry is chosen for who reads this one. */
+	/* Store as chosen only slots in earlier records, which replay reads before this one. */
 	uint64_t saved = r->unsaved_first <= r->unsaved_last && r->unsaved_first <= r->chosen
 				 ? r->unsaved_first - 1
 				 : r->chosen;
@@ -44,7 +44,6 @@ static bool emit_state(struct paxos *r, struct core_out *out)
 	return true;
 }
 
-/* Slots as entries; NULL when there is no room. */
 const struct core_entry *paxos_copy(const struct paxos *r, struct core_out *out, uint64_t first,
 				    uint32_t count)
 {
@@ -89,7 +88,7 @@ static bool emit_slots(struct paxos *r, struct core_out *out)
 			r->ring[(first + i) & (r->config.window - 1)].is_unsaved = false;
 		r->unsaved_first += count;
 		if (r->role == PAXOS_LEADER)
-			records_add(&r->records, r->seq, first + count - 1); /* counts itself */
+			records_add(&r->records, r->seq, first + count - 1); /* its own ack */
 	}
 	return true;
 }
@@ -104,18 +103,18 @@ static void emit_own(struct paxos *r, struct core_out *out)
 	if (r->owes_role &&
 	    effects_role(out, r->state_seq, r->leader, r->promised, r->role == PAXOS_LEADER))
 		r->owes_role = false;
-	/* No record contradicts a snapshot, so nothing needs to be durable before the install. */
+	/* Records never contradict a snapshot, so the install need not wait for any. */
 	snapshots_emit(&r->snapshots, out, 0, r->seq);
 	if (r->chosen > r->commit_emitted && r->snapshots.install_index == 0 && !r->is_stuck &&
 	    (effect = effects_add(out, CORE_COMMIT)) != NULL) {
-		effect->seq = r->state_seq; /* behind a change: who left may not be asked again */
+		/* Wait for the state record, because removed members may not be available later. */
+		effect->seq = r->state_seq;
 		effect->index = r->commit_emitted = r->chosen;
 	}
 }
 
-/* --- messages */
+/* --- Messages. */
 
-/* One message; false when there is no room. */
 bool paxos_send(struct paxos *r, struct core_out *out, const struct paxos_peer *to, uint64_t seq,
 		struct paxos_message m, const struct core_entry *entries)
 {
@@ -137,7 +136,7 @@ bool paxos_send(struct paxos *r, struct core_out *out, const struct paxos_peer *
 	return true;
 }
 
-/* Phase 1b: runs of slots, each in a message of its own; the last one says so. */
+/* Send phase 1b: one message per run of consecutive slots, with is_last set on the final one. */
 static void emit_promise(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 {
 	while (p->owes_promise) {
@@ -174,7 +173,7 @@ static void emit_promise(struct paxos *r, struct core_out *out, struct paxos_pee
 	}
 }
 
-/* Phase 2b, or only that we are there: the former waits for the disk. */
+/* Send a heartbeat response, a phase 2b response, or both. Phase 2b waits for all records. */
 static void emit_accepted(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 {
 	struct paxos_message m = { .type = PAXOS_ACCEPTED,
@@ -246,7 +245,7 @@ static void emit_take_over(struct paxos *r, struct core_out *out, struct paxos_p
 
 void paxos_emit(struct paxos *r, struct core_out *out, bool is_more)
 {
-	assert(out->count <= 1); /* an outcome */
+	assert(out->count <= 1); /* at most a CORE_OUTCOME */
 	assert(r->is_started);
 	if (!emit_state(r, out) || !emit_slots(r, out))
 		return;
@@ -254,7 +253,7 @@ void paxos_emit(struct paxos *r, struct core_out *out, bool is_more)
 	if (r->loaded_for != 0)
 		paxos_emit_loaded(r, out);
 	if (is_more)
-		return; /* the next step speaks to the others for both */
+		return; /* the next step sends the messages for both */
 	for (uint32_t i = 0; i < r->peer_count; i++) {
 		struct paxos_peer *p = &r->peers[i];
 

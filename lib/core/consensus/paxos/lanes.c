@@ -1,7 +1,7 @@
 /*
- * What a leader sends to one member: phase 2a. Two lanes lead there: new proposals, and what the
- * member missed. The first overtakes the second, so that a member which comes back helps to choose
- * new values at once, before it has caught up.
+ * Sends phase 2a messages to one member. There are two lanes: new proposals, and older slots that
+ * the member missed. New proposals have priority, so a returning member helps to choose new values
+ * before it has caught up.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -22,7 +22,7 @@ static struct paxos_message accept_of(const struct paxos *r, const struct paxos_
 				       .is_last = p->owes_beat };
 }
 
-/* Phase 2a for up to `count` slots from first on; returns how many have gone. */
+/* Send one ACCEPT with up to count entries. Return the number sent. */
 static uint32_t send_accept(struct paxos *r, struct core_out *out, struct paxos_peer *p,
 			    const struct core_entry *entries, uint32_t count)
 {
@@ -42,7 +42,6 @@ static uint32_t send_accept(struct paxos *r, struct core_out *out, struct paxos_
 	return m.count;
 }
 
-/* What the ring no longer has comes from the disk or with a snapshot. */
 void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 {
 	bool is_on_disk = p->old.next > r->disk_floor && !p->needs_snapshot;
@@ -50,7 +49,7 @@ void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 	assert(!p->is_snapshot_out);
 	assert(p->is_up);
 	if (!is_on_disk && r->snapshot_index < p->old.next)
-		return; /* a later one will help */
+		return; /* wait for a newer snapshot */
 	if (!(is_on_disk ? effects_load(out, p->id, p->old.next)
 			 : effects_send_snapshot(out, p->id, p->session)))
 		return;
@@ -59,7 +58,6 @@ void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 	p->needs_snapshot = false;
 }
 
-/* What CORE_LOADED brought goes to its member at once: the blobs live as long as this step. */
 void paxos_emit_loaded(struct paxos *r, struct core_out *out)
 {
 	struct paxos_peer *p = paxos_peer(r, r->loaded_for);
@@ -80,7 +78,10 @@ void paxos_emit_loaded(struct paxos *r, struct core_out *out)
 		p->old.next += send_accept(r, out, p, entries, count);
 }
 
-/* Slots from first to last that the ring has, as one message; false when there is no room. */
+/*
+ * Send one ACCEPT with the ring's slots from *next up to at most last, and advance *next. Return
+ * false if out is full.
+ */
 static bool send_slots(struct paxos *r, struct core_out *out, struct paxos_peer *p, uint64_t *next,
 		       uint64_t last)
 {
@@ -101,9 +102,9 @@ static bool send_slots(struct paxos *r, struct core_out *out, struct paxos_peer 
 }
 
 /*
- * New proposals first, for clients wait for them; then what the member missed, which leaves half of
- * the room to the others. It takes what is within reach of what it knows to be chosen, and that is
- * no less than this.
+ * Send new proposals first, because clients are waiting for them. Then send missed slots, using at
+ * most half of the in-flight limit. The member accepts only slots within reach of its chosen
+ * prefix, and `last` is a conservative estimate of that bound.
  */
 static void emit_lanes(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 {
@@ -124,7 +125,7 @@ static void emit_lanes(struct paxos *r, struct core_out *out, struct paxos_peer 
 			if (!send_slots(r, out, p, next, is_fresh ? last : p->old.end - 1))
 				return;
 		} else if (is_fresh) {
-			/* So far behind that the ring has moved on: all of it is old now. */
+			/* The next slot has left the ring. Move everything to the old lane. */
 			if (p->old.next >= p->old.end)
 				p->old.next = p->fresh;
 			p->old.end = p->fresh = r->last + 1;

@@ -1,7 +1,7 @@
 /*
- * Leading: phase 2 for many slots at a time (simple, 3). A slot is chosen when a quorum has
- * accepted it under this ballot, whatever became of the slots before it. Reads cost a round to a
- * quorum that still keeps its promise, and many of them share one.
+ * The leader: pipelined phase 2 (simple, 3). A slot is chosen when a quorum has accepted it under
+ * the current ballot, regardless of earlier slots. A read needs one round trip to confirm that a
+ * quorum has promised no higher ballot; concurrent reads share a round.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -27,8 +27,8 @@ static void propose(struct paxos *r, uint64_t index, enum core_kind kind,
 }
 
 /*
- * A change is complete when all slots that may be proposed without it are chosen. No-ops fill them,
- * so that it need not wait for the clients (simple, 3).
+ * A configuration change is complete when every slot that could be proposed under the old
+ * configuration is chosen. Fill those slots with no-ops instead of waiting for clients (simple, 3).
  */
 static void complete_change(struct paxos *r)
 {
@@ -39,8 +39,8 @@ static void complete_change(struct paxos *r)
 }
 
 /*
- * Of several configurations in open slots at most the one of the highest ballot can be chosen: who
- * proposed it had found no other that was open, and none within reach below it.
+ * Return the unchosen configuration slot with the highest ballot, or 0. No other one can have been
+ * chosen, because its proposer found no other open configuration and none within reach below it.
  */
 static uint64_t find_change(const struct paxos *r)
 {
@@ -58,7 +58,10 @@ static uint64_t find_change(const struct paxos *r)
 	return index;
 }
 
-/* Slots that nobody reported were not chosen; a no-op fills them (simple, 3). */
+/*
+ * Propose every unchosen slot under the new ballot. A slot that no acceptor reported cannot have
+ * been chosen and gets a no-op (simple, 3).
+ */
 static void propose_again(struct paxos *r)
 {
 	uint64_t change = find_change(r);
@@ -72,14 +75,14 @@ static void propose_again(struct paxos *r)
 			propose(r, i, (enum core_kind)slot->kind, slot->blob);
 	}
 	complete_change(r);
-	/* One more tells the hosts that all older slots are settled, when it is chosen. */
+	/* When this extra no-op is chosen, the hosts know that all older slots are decided. */
 	if (r->last < r->chosen + r->reach)
 		propose(r, r->last + 1, CORE_NOOP, &empty_blob);
 	r->start = r->last;
 	assert(r->start > r->chosen);
 }
 
-/* One more acceptor has the slots from first to last under our ballot. */
+/* Record that the acceptor `bit` has accepted the slots from first to last under this ballot. */
 static void count(struct paxos *r, uint32_t bit, uint64_t first, uint64_t last)
 {
 	assert(bit != 0);
@@ -95,8 +98,8 @@ static void count(struct paxos *r, uint32_t bit, uint64_t first, uint64_t last)
 }
 
 /*
- * The peer has all slots up to `match` and gets those behind it; but what went out in this session
- * already, ahead of its answer, does not go twice.
+ * Record that the peer has every slot up to match, and resume sending after it. New proposals
+ * already sent in this session are not sent again.
  */
 static void set_match(struct paxos *r, struct paxos_peer *peer, uint64_t match)
 {
@@ -135,14 +138,14 @@ void paxos_lead(struct paxos *r)
 		if (p->is_match_known)
 			set_match(r, p, p->match);
 	}
-	r->heartbeat_deadline_ms = r->now_ms; /* at once: they are to stop asking */
+	r->heartbeat_deadline_ms = r->now_ms; /* announce the new leader immediately */
 	r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
 	assert(r->last > r->chosen);
 }
 
-/* --- choosing */
+/* --- Choosing values. */
 
-/* Hands over to who has most, when a change took the leader out. */
+/* Step down after being removed, and hand over to the most up-to-date connected voter. */
 static void leave(struct paxos *r)
 {
 	struct paxos_peer *best = NULL;
@@ -167,7 +170,7 @@ static void advance(struct paxos *r)
 	while ((slot = paxos_slot(r, to + 1)) != NULL && slot->is_chosen)
 		to++;
 	assert(to <= r->last);
-	/* Nobody learns of a configuration before its change is complete. */
+	/* Do not announce a configuration as chosen until its change is complete. */
 	if (r->change > r->chosen && to >= r->change && to < r->change + r->reach - 1)
 		to = r->change - 1;
 	if (to == r->chosen)
@@ -180,7 +183,7 @@ static void advance(struct paxos *r)
 		complete_change(r);
 	} else if (r->change != 0) {
 		r->change = 0;
-		/* A ballot holds for those who promised it: new members may have to be asked. */
+		/* The promises received so far may not form a quorum of the new configuration. */
 		if ((r->voters & PAXOS_SELF_BIT) == 0)
 			leave(r);
 		else if (paxos_count(r->promises & r->voters) < r->quorum_elect)
@@ -220,7 +223,7 @@ bool paxos_is_confirmed(const void *core, uint64_t round)
 	for (uint32_t i = 0; i < r->peer_count; i++)
 		if (r->peers[i].round_acked >= round)
 			set |= paxos_bit(r, &r->peers[i]);
-	/* A quorum of phase 2 meets each one that could have elected somebody else. */
+	/* A phase 2 quorum intersects every quorum that could have elected another leader. */
 	return paxos_count(set & r->voters) >= r->quorum_commit;
 }
 
@@ -274,7 +277,7 @@ void paxos_on_accepted(struct paxos *r, struct paxos_peer *from, const struct pa
 	confirm_reads(r);
 }
 
-/* --- what the host wants */
+/* --- Requests from the host. */
 
 static void emit_outcome(const struct paxos *r, const struct core_event *event,
 			 struct core_out *out, enum core_outcome outcome)
@@ -320,7 +323,7 @@ void paxos_propose(struct paxos *r, const struct core_event *event, struct core_
 
 void paxos_read(struct paxos *r, const struct core_event *event, struct core_out *out)
 {
-	/* All that an earlier leader may have told as chosen is in the slots that we took over. */
+	/* Anything that an earlier leader announced as chosen is in the slots up to r->start. */
 	uint64_t index = r->chosen > r->start ? r->chosen : r->start;
 
 	assert(event->type == CORE_READ);
@@ -352,7 +355,7 @@ void paxos_on_sent(struct paxos *r, const struct core_event *event)
 	assert(event->snapshot == CORE_SNAPSHOT_SENT);
 	if (peer == NULL || !peer->is_snapshot_out)
 		return;
-	/* How far it is now, its answer to a later message tells. */
+	/* The response to a later message will report the peer's new position. */
 	peer->is_snapshot_out = peer->is_match_known = false;
 	peer->match_known_from = ++peer->sent;
 	peer->owes_beat = true;
@@ -372,7 +375,7 @@ void paxos_tick_leader(struct paxos *r)
 		r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
 	}
 	if (r->transfer_to != 0 && r->now_ms >= r->transfer_deadline_ms)
-		r->transfer_to = 0; /* it did not come about: serve again */
+		r->transfer_to = 0; /* the transfer timed out; accept proposals again */
 	if (r->now_ms >= r->heartbeat_deadline_ms)
 		beat(r);
 }

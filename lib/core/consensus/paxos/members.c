@@ -1,11 +1,13 @@
 /*
- * Membership and quorums. A configuration rules from the moment at which it is known to be chosen,
- * and nobody learns that before all slots that could have been proposed without it are chosen too
- * (leader.c), so one configuration rules all slots that are still open (simple, 3: "the set of
- * servers that executes instance i + alpha is given by the state after instance i").
+ * Membership and quorums.
  *
- * Each configuration must let its quorums meet, and those of the one before: who was elected by the
- * old one finds all that the new one chose, and the other way round.
+ * A configuration takes effect when it is known to be chosen. The leader announces that only after
+ * every slot that could have been proposed without it is also chosen (leader.c), so a single
+ * configuration governs all unchosen slots. Compare simple, 3: "the set of servers that executes
+ * instance i + alpha is given by the state after instance i".
+ *
+ * The quorums of a configuration must intersect each other and the quorums of its predecessor. A
+ * leader elected under either configuration then finds every value chosen under the other.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -31,7 +33,7 @@ static struct quorums quorums_of(const struct core_config *config,
 	return q;
 }
 
-/* Ballots are told apart by the last bits of their owners' ids. */
+/* Return true if no two members share a tag. Tags, the low digits of IDs, make ballots unique. */
 static bool has_unique_tags(const struct core_members *a, const struct core_members *b)
 {
 	for (uint32_t i = 0; i < a->count; i++)
@@ -42,7 +44,7 @@ static bool has_unique_tags(const struct core_members *a, const struct core_memb
 	return true;
 }
 
-/* Flexible, 3: all that matters is that each quorum of phase 1 meets each one of phase 2. */
+/* Every phase 1 quorum must intersect every phase 2 quorum (flexible, 3). */
 bool paxos_quorums_are_valid(const struct core_config *config, const struct core_members *members)
 {
 	struct quorums q = quorums_of(config, members);
@@ -82,7 +84,7 @@ uint32_t paxos_bit(const struct paxos *r, const struct paxos_peer *peer)
 	return 1u << (peer - r->peers);
 }
 
-/* What the last holder of the place said does not speak for the next one. */
+/* Clear a peer's table entry, so that its acks and promise do not count for the next occupant. */
 static void forget(struct paxos *r, struct paxos_peer *peer)
 {
 	uint32_t bit = paxos_bit(r, peer);
@@ -104,7 +106,7 @@ struct paxos_peer *paxos_peer_make(struct paxos *r, uint64_t id)
 	for (uint32_t i = 0; peer == NULL && i < PAXOS_PEERS_MAX; i++) {
 		struct paxos_peer *p = &r->peers[i];
 
-		/* A stranger that hung up gives its place to the next one. */
+		/* Reuse the entry of a disconnected non-member. */
 		if (p->id == 0 || (!p->is_up && p->role == (enum core_role)0)) {
 			if (p->id != 0)
 				forget(r, p);
@@ -139,7 +141,7 @@ void paxos_set_members(struct paxos *r, const struct core_members *members)
 		assert(peer != NULL);
 		if (member->role == CORE_VOTER) {
 			r->voters |= paxos_bit(r, peer);
-			/* A candidate that learns of it needs its promise too. */
+			/* A candidate must also request a promise from a new voter. */
 			peer->owes_request = peer->owes_request || peer->role != CORE_VOTER;
 		}
 		peer->role = member->role;
@@ -147,7 +149,7 @@ void paxos_set_members(struct paxos *r, const struct core_members *members)
 	assert(paxos_count(r->voters) == q.voters);
 }
 
-/* How many are in a set (Hacker's Delight, 5-1). */
+/* Population count from Hacker's Delight, 5-1. */
 uint32_t paxos_count(uint32_t peers)
 {
 	peers -= peers >> 1 & 0x55555555;

@@ -1,7 +1,7 @@
 /*
- * Messages as bytes. One layout for all types: a message is small beside its payloads, and a
- * decoder with one path has one set of bugs. An entry is its kind; reports of what was accepted
- * under earlier ballots name those too.
+ * Encodes and decodes Paxos messages. All types share one layout, because a head is small compared
+ * with its payloads and a single decoding path is easier to get right. Each entry is encoded as its
+ * kind, followed in a PROMISE by the ballot under which it was accepted.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -95,7 +95,7 @@ bool paxos_decode(const uint8_t *head, size_t size, struct paxos_message *out,
 	    (flags & ~FLAGS) != 0 || m->count > CORE_BATCH_ENTRIES_MAX ||
 	    (m->count > 0 && m->type != PAXOS_PROMISE && m->type != PAXOS_ACCEPT))
 		return false;
-	/* Far from the end of the numbers, so that no sum of them can wrap. */
+	/* Reject very large values, so that adding two of them cannot overflow. */
 	if (m->ballot > UINT64_MAX / 2 || m->chosen > UINT64_MAX / 2 || m->first > UINT64_MAX / 2 ||
 	    m->last > UINT64_MAX / 2 || (m->count > 0 && m->first == 0))
 		return false;

@@ -1,6 +1,6 @@
 /*
- * The Multi-Paxos core: life cycle, dispatch of events, invariants. A step handles the event, then
- * the clock, then emits what is owed.
+ * The entry points of the Multi-Paxos core. Each step handles the event, runs the timers, and then
+ * emits the pending effects.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -52,7 +52,7 @@ static void take_over(struct paxos *r, struct paxos_peer *from, const struct pax
 	paxos_campaign(r, true);
 }
 
-/* What a leader says counts unless a higher ballot was promised (simple, 2.2, phase 2b). */
+/* Follow the sender and return true, unless a higher ballot was promised (simple, 2.2). */
 static bool accepts_leader(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m)
 {
 	if (m->ballot < r->promised) {
@@ -61,7 +61,7 @@ static bool accepts_leader(struct paxos *r, struct paxos_peer *from, const struc
 	}
 	if (m->ballot == r->promised && r->ballot == r->promised && r->role != PAXOS_FOLLOWER &&
 	    r->role != PAXOS_ASKING)
-		return false; /* two owners of one ballot cannot be: it is forged */
+		return false; /* forged: this member owns that ballot */
 	if (m->ballot > r->promised || r->role != PAXOS_FOLLOWER || r->leader != from->id)
 		paxos_follow(r, m->ballot, from->id);
 	r->heard_leader_ms = r->now_ms;
@@ -135,8 +135,9 @@ static void on_link(struct paxos *r, const struct core_event *event)
 	if (p == NULL || (!event->is_up && p->session != event->session))
 		return;
 	/*
-	 * Who it is and what it has acknowledged outlive the session. New proposals go out at once;
-	 * what was under way when the last session ended waits until it tells what it has.
+	 * Only the peer's identity and acknowledged position outlive a session. New proposals are
+	 * sent immediately. Slots that were in flight are resent after the peer reports its
+	 * position.
 	 */
 	*p = (struct paxos_peer){ .id = p->id,
 				  .role = p->role,
@@ -167,7 +168,7 @@ static void on_heard(struct paxos *r, const struct core_event *event)
 	paxos_reset_election(r);
 }
 
-/* Who was heard in the time that runs now is asked for its end, wherever that moves. */
+/* Shift the quorum deadline so that the current check period keeps its start time. */
 static void on_election_timeout_changed(struct paxos *r, const struct core_event *event)
 {
 	assert(event->type == CORE_SET_ELECTION_TIMEOUT);
@@ -183,7 +184,10 @@ static void handle(struct paxos *r, const struct core_event *event, struct core_
 		paxos_replay(r, event->record);
 		break;
 	case CORE_START:
-		/* Quorums of other sizes need not meet those that chose what is here. */
+		/*
+		 * Different quorum sizes might not intersect the quorums that chose the stored
+		 * values.
+		 */
 		r->is_started = !r->has_other_rules;
 		paxos_reset_election(r);
 		break;

@@ -1,19 +1,21 @@
 /*
- * The inside of the Multi-Paxos core, for the files of this folder alone. Sources: Lamport, Paxos
- * Made Simple (2001), "simple"; Lamport, The Part-Time Parliament (1998), "parliament"; Chandra,
- * Griesemer and Redstone, Paxos Made Live (2007), "live"; Howard, Malkhi and Spiegelman, Flexible
- * Paxos (2016), "flexible".
+ * Internals of the Multi-Paxos core, private to this directory. Comments cite these sources:
  *
- * Each member is proposer, acceptor and learner. A leader asks once for promises for all slots to
- * come, then proposes in many slots at a time. Slots are accepted and chosen in any order and
- * applied in the order of the log. Two laws carry the rest:
+ * - "simple": Lamport, Paxos Made Simple (2001).
+ * - "parliament": Lamport, The Part-Time Parliament (1998).
+ * - "live": Chandra, Griesemer and Redstone, Paxos Made Live (2007).
+ * - "flexible": Howard, Malkhi and Spiegelman, Flexible Paxos (2016).
  *
- *	agreement  Once a value is chosen in a slot, each higher ballot proposes it again there.
- *	reach      A value is proposed in slot n only by who knows that all slots up to n - reach
- *	           are chosen. So an accepted slot tells that all so far below it are chosen.
+ * Every member is a proposer, an acceptor and a learner. A leader runs phase 1 once for all future
+ * slots and then proposes in many slots concurrently. Slots are accepted and chosen in any order,
+ * and applied in log order. Correctness rests on two invariants:
  *
- * Handlers change the state and note what is owed; emit.c turns what is owed into effects as far as
- * there is room, so that a full core_out never loses anything.
+ * - Agreement: once a value is chosen in a slot, every higher ballot proposes the same value there.
+ * - Reach: a leader proposes in slot n only if it knows that all slots up to n - reach are chosen.
+ *   An accepted slot n therefore implies that they are. Reach is Lamport's alpha.
+ *
+ * Handlers only update the state and mark work as pending (the owes_* flags). emit.c turns pending
+ * work into effects as space permits, so nothing is lost when core_out is full.
  */
 #ifndef CORE_CONSENSUS_PAXOS_PAXOS_H
 #define CORE_CONSENSUS_PAXOS_PAXOS_H
@@ -25,136 +27,138 @@
 
 enum {
 	PAXOS_PEERS_MAX = 2 * CORE_MEMBERS_MAX,
-	PAXOS_SELF_BIT = 1 << PAXOS_PEERS_MAX, /* among sets of peers */
+	PAXOS_SELF_BIT = 1 << PAXOS_PEERS_MAX, /* this member's bit in a set of peers */
 	PAXOS_REACH_MAX = 1024,
-	PAXOS_TAGS =
-		100000, /* a ballot is a round and its owner's tag: 300002 is round 3 of member 2 */
-	PAXOS_LOST = 0, /* in a report: the kind of an entry whose body is lost */
+	PAXOS_TAGS = 100000, /* ballot = round * PAXOS_TAGS + tag; 300002 is round 3 of member 2 */
+	PAXOS_LOST = 0, /* in a PROMISE: the kind of an entry whose body is lost */
 };
 
-/* Of others; so there is always a higher one, and messages may carry it. */
+/* The highest ballot accepted from a peer. It leaves room to generate and encode a higher one. */
 #define PAXOS_BALLOT_MAX (UINT64_MAX / 4)
 
 enum paxos_role {
 	PAXOS_FOLLOWER,
-	PAXOS_ASKING, /* whether others miss the leader too */
+	PAXOS_ASKING, /* pre-vote: asking whether the others have also lost the leader */
 	PAXOS_PREPARING, /* phase 1 */
-	PAXOS_LEADER /* phase 2, for ever */
+	PAXOS_LEADER /* phase 2 */
 };
 
 enum paxos_type {
-	PAXOS_ASK = 1, /* would you promise? */
+	PAXOS_ASK = 1, /* pre-vote request; AGREE is the response */
 	PAXOS_AGREE,
 	PAXOS_PREPARE, /* phase 1a */
 	PAXOS_PROMISE, /* phase 1b */
-	PAXOS_ACCEPT, /* phase 2a; without entries a heartbeat */
+	PAXOS_ACCEPT, /* phase 2a, or a heartbeat if it has no entries */
 	PAXOS_ACCEPTED, /* phase 2b */
 	PAXOS_REFUSE, /* a higher ballot was promised */
-	PAXOS_TAKE_OVER, /* from a leader that hands over */
+	PAXOS_TAKE_OVER, /* leadership transfer: start an election now */
 };
 
 /* A message without its entries. Fields that a type does not use are 0. */
 struct paxos_message {
 	enum paxos_type type;
-	uint32_t count; /* entries: slots first, first + 1, ... */
+	uint32_t count; /* number of entries, for slots first, first + 1, ... */
 	uint64_t cluster, from;
 	uint64_t ballot;
-	uint64_t chosen; /* all slots up to it are chosen; ACCEPTED: or accepted under the ballot */
-	uint64_t first, last; /* ACCEPTED: a run of slots further up that is accepted too */
-	uint64_t round; /* of reads; ASK and PREPARE: the rules that both must share */
-	uint64_t number; /* ACCEPT: counts those with entries by places; ACCEPTED says it back */
-	/* PROMISE: nothing follows; ACCEPT: an answer is wanted; ACCEPTED: it is on disk */
+	/* End of the chosen prefix; in ACCEPTED, of the chosen or accepted prefix. */
+	uint64_t chosen;
+	uint64_t first, last; /* ACCEPTED: a further run of accepted slots */
+	uint64_t round; /* read round; in ASK and PREPARE, the sender's rules, which must match */
+	/* ACCEPT: flow control counter (see paxos_peer.sent); ACCEPTED echoes it. */
+	uint64_t number;
+	/*
+	 * PROMISE: the final part. ACCEPT: a response is required. ACCEPTED: the slots are durable.
+	 */
 	bool is_last;
-	bool is_forced; /* by order of the leader, or by the leader itself */
-	bool is_stuck; /* ACCEPTED: only a snapshot of `last` or later helps */
+	bool is_forced; /* PREPARE: requested or sent by the leader, so ignore a live leader */
+	bool is_stuck; /* ACCEPTED: proposals were ignored; nonzero `last` requests a snapshot */
 };
 
-/* Half a cache line, so that counting an answer touches one. */
+/* A slot of the ring. It fits in half a cache line, so counting an ack touches only one line. */
 struct paxos_slot {
-	uint64_t index, ballot; /* another index than asked for: the slot is empty */
-	const struct core_blob *blob; /* NULL: accepted, but its body is lost */
-	uint32_t acks; /* peers that accepted it under the leader's ballot */
+	uint64_t index, ballot; /* the slot is empty if index is not the one looked up */
+	const struct core_blob *blob; /* NULL: accepted, but the body is lost */
+	uint32_t acks; /* set of peers that accepted it under the leader's ballot */
 	uint8_t kind;
-	bool is_chosen; /* known to the leader that counted */
-	bool is_unsaved; /* no record carries it yet */
+	bool is_chosen; /* set only on the leader that counted the acks */
+	bool is_unsaved; /* not yet passed to CORE_PERSIST */
 };
 
-/* Slots to send again: [next, end). */
+/* The range of slots to resend: [next, end). */
 struct paxos_lane {
 	uint64_t next, end;
 };
 
-/* All that is known of and owed to another member, or to one that merely speaks to us. */
+/* The state and pending messages for another member, or for a connected non-member. */
 struct paxos_peer {
-	uint64_t id; /* 0: free */
-	enum core_role role; /* 0: none, a stranger */
+	uint64_t id; /* 0: unused entry */
+	enum core_role role; /* 0: not a member */
 	uint64_t session;
 	bool is_up;
-	/* while leading */
-	bool is_match_known; /* it has told how far it is, in this session */
+	/* Used by the leader. */
+	bool is_match_known; /* the peer has reported its position in this session */
 	bool is_load_out, is_snapshot_out, needs_snapshot;
-	uint64_t match; /* it has all slots up to here */
-	uint64_t fresh; /* next new proposal for it, which overtake what it missed; 0: none yet */
+	uint64_t match; /* the peer has every slot up to this one */
+	uint64_t fresh; /* next new proposal to send, ahead of the old lane; 0: none yet */
 	struct paxos_lane old;
-	uint64_t sent, answered; /* messages with entries, by their places */
-	uint64_t match_known_from; /* number of the first message whose answer may place it */
+	uint64_t sent, answered; /* flow control units (core_progress_slots) sent and acked */
+	uint64_t match_known_from; /* only responses from this number on may set match */
 	uint64_t heard_ms, round_acked;
 	bool owes_beat, owes_chosen, owes_take_over;
-	/* while electing */
+	/* Used by a candidate. */
 	bool owes_request, has_losses;
-	/* as acceptor */
+	/* Used by an acceptor. */
 	bool owes_agree, owes_refusal, owes_promise, owes_answer, owes_accepted;
-	bool has_ignored; /* proposals, while a snapshot was wanted or put in place */
-	uint64_t agreed_ballot, report_next; /* of AGREE; of PROMISE */
-	uint64_t round, number, first, last; /* of ACCEPTED */
+	bool has_ignored; /* proposals were dropped, such as while waiting for a snapshot */
+	uint64_t agreed_ballot, report_next; /* ballot for AGREE; next slot for PROMISE */
+	uint64_t round, number, first, last; /* fields for ACCEPTED */
 };
 
 struct paxos {
 	struct core_config config;
-	uint64_t rules; /* reach and quorums, as one number */
+	uint64_t rules; /* reach and quorum sizes, packed into one number */
 	uint64_t reach;
-	uint64_t now_ms, draws; /* the state of base/splitmix */
+	uint64_t now_ms, draws; /* draws: PRNG state for base/splitmix */
 	bool is_started, has_other_rules;
-	/* hard state; saved: `chosen` as the last state record has it */
+	/* Persistent state. saved is the value of `chosen` in the last state record. */
 	uint64_t promised, saved;
-	bool owes_state, is_bound; /* is_bound: by what the next state record says */
-	/* slots */
-	uint64_t chosen, commit_emitted,
-		applied; /* all up to here are chosen; the host knows; it applied */
-	uint64_t accepted; /* all up to here are chosen or accepted under `promised` */
-	uint64_t last; /* highest slot that is not empty */
-	uint64_t floor; /* the ring has none of the slots up to here */
-	uint64_t disk_floor; /* nor has the disk of those up to here */
-	uint64_t unsaved_first, unsaved_last; /* around the slots that no record carries */
-	bool is_stuck; /* the body of a chosen slot is lost and its place in the ring as well */
+	bool owes_state, is_bound; /* is_bound: later effects must wait for that record */
+	/* Slots. */
+	uint64_t chosen, commit_emitted, applied; /* last slot chosen, reported, and applied */
+	uint64_t accepted; /* every slot up to here is chosen or accepted under `promised` */
+	uint64_t last; /* highest nonempty slot */
+	uint64_t floor; /* slots up to here are not in the ring */
+	uint64_t disk_floor; /* slots up to here are not on disk either */
+	uint64_t unsaved_first, unsaved_last; /* bounds of the slots with is_unsaved set */
+	bool is_stuck; /* a chosen slot has lost its body and has left the ring */
 	struct paxos_slot *ring;
-	/* election */
+	/* Election. */
 	enum paxos_role role;
-	uint64_t leader; /* 0: not known */
-	uint64_t ballot; /* asked for or led under */
-	uint64_t seen; /* the highest ballot that anyone spoke of */
-	uint64_t learned; /* who promised knows that all up to here are chosen */
-	uint32_t promises; /* peers */
+	uint64_t leader; /* 0: unknown */
+	uint64_t ballot; /* this member's ballot as candidate or leader */
+	uint64_t seen; /* highest ballot reported by another member */
+	uint64_t learned; /* longest chosen prefix reported in a promise */
+	uint32_t promises; /* set of peers that agreed or promised */
 	bool is_forced, misses_leader, owes_role;
 	uint64_t election_deadline_ms, heartbeat_deadline_ms, quorum_deadline_ms;
 	uint64_t heard_leader_ms;
-	/* members */
-	struct core_members members; /* of all slots that are not chosen yet */
+	/* Membership. */
+	struct core_members members; /* the configuration for all unchosen slots */
 	uint32_t voters, quorum_elect, quorum_commit;
-	uint64_t change; /* highest slot with a configuration that is not chosen, or 0 */
-	/* disk */
-	uint64_t seq, state_seq; /* of the last record; of the last state that binds us */
-	struct records records; /* of the leader */
-	uint64_t durable; /* own slots of this ballot up to here are on disk */
+	uint64_t change; /* highest slot with an unchosen configuration, or 0 */
+	/* Storage. */
+	uint64_t seq, state_seq; /* of the last record, and of the last binding state record */
+	struct records records; /* used only by the leader */
+	uint64_t durable; /* the leader's own slots up to here are durable under this ballot */
 	struct snapshots snapshots;
-	uint64_t snapshot_index; /* of the latest one */
-	/* leading */
-	uint64_t start; /* last slot that an earlier leader may have used */
+	uint64_t snapshot_index; /* of the latest snapshot */
+	/* Leader state. */
+	uint64_t start; /* at or above the last slot that an earlier leader may have used */
 	uint64_t transfer_to, transfer_deadline_ms;
 	struct paxos_peer peers[PAXOS_PEERS_MAX];
-	uint32_t peer_count; /* used ones are before it */
+	uint32_t peer_count; /* entries from this one on have never been used */
 	struct reads reads;
-	/* what CORE_LOADED brought, while its step lasts */
+	/* The result of CORE_LOADED, valid only during that step. */
 	uint64_t loaded_for;
 	const struct core_entry *loaded;
 	uint32_t loaded_count;
@@ -163,15 +167,23 @@ struct paxos {
 extern const struct core_ops paxos_ops;
 
 /* message.c */
+
+/* Decode a message head and its entries, without blobs. Return false if it is malformed. */
 bool paxos_decode(const uint8_t *head, size_t size, struct paxos_message *out,
 		  struct core_entry entries[CORE_BATCH_ENTRIES_MAX]);
+
+/* Encode a message into head, which must be large enough, and return its length. */
 size_t paxos_encode(const struct paxos_message *m, const struct core_entry *entries, uint8_t *head,
 		    size_t cap);
 
 /* check.c */
+
+/* Assert the invariants that hold after every step. */
 void paxos_check(const struct paxos *r);
 
 /* describe.c */
+
+/* Implement core_ops.describe. */
 size_t paxos_describe(const uint8_t *head, size_t size, char *text, size_t cap);
 
 /* slots.c */
@@ -181,17 +193,37 @@ static inline struct paxos_slot *paxos_slot(const struct paxos *r, uint64_t inde
 
 	return slot->index == index ? slot : NULL;
 }
+
+/* Accept an entry into the ring and mark it unsaved. */
 void paxos_put(struct paxos *r, const struct core_entry *entry);
+
+/* Extend the chosen prefix toward index, stopping at an empty slot or a lost body. */
 void paxos_choose(struct paxos *r, uint64_t index);
+
+/* Advance r->accepted over the slots accepted under the promised ballot. */
 void paxos_extend(struct paxos *r);
+
+/* Handle CORE_REPLAY. */
 void paxos_replay(struct paxos *r, const struct core_record *record);
+
+/* Handle CORE_SNAPSHOT. */
 void paxos_on_snapshot(struct paxos *r, const struct core_event *event);
 
 /* election.c */
+
+/* Become a follower of leader (0 if unknown), and promise ballot if it is higher. */
 void paxos_follow(struct paxos *r, uint64_t ballot, uint64_t leader);
+
+/* Start an election if this member is eligible. is_forced skips the pre-vote. */
 void paxos_campaign(struct paxos *r, bool is_forced);
+
+/* Restart the election timer with a random timeout. */
 void paxos_reset_election(struct paxos *r);
+
+/* Shorten the election timer after the session to the leader has closed. */
 void paxos_miss_leader(struct paxos *r);
+
+/* Handle a received election message. There is one function per message type. */
 void paxos_on_ask(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m);
 void paxos_on_agree(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m);
 void paxos_on_prepare(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m);
@@ -200,21 +232,39 @@ void paxos_on_promise(struct paxos *r, struct paxos_peer *from, const struct pax
 void paxos_on_refuse(struct paxos *r, const struct paxos_message *m);
 
 /* acceptor.c */
+
+/* Handle phase 2a from the current leader. */
 void paxos_on_accept(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m,
 		     const struct core_entry *entries);
 
 /* leader.c */
+
+/* Become the leader after phase 1, and propose all unchosen slots again. */
 void paxos_lead(struct paxos *r);
+
+/* Handle phase 2b or a heartbeat response. */
 void paxos_on_accepted(struct paxos *r, struct paxos_peer *from, const struct paxos_message *m);
+
+/* Handle CORE_PERSISTED by counting the leader's own acceptance. */
 void paxos_on_persisted(struct paxos *r, uint64_t seq);
+
+/* Handle CORE_PROPOSE and emit its outcome. */
 void paxos_propose(struct paxos *r, const struct core_event *event, struct core_out *out);
+
+/* Handle CORE_READ by queuing or rejecting the read. */
 void paxos_read(struct paxos *r, const struct core_event *event, struct core_out *out);
+
+/* Start a leadership transfer. Do nothing unless this is the leader and target is a voter. */
 void paxos_transfer(struct paxos *r, uint64_t target);
+
+/* Run the leader's timers: quorum check, transfer timeout and heartbeat. */
 void paxos_tick_leader(struct paxos *r);
+
+/* Handle CORE_SNAPSHOT_SENT. */
 void paxos_on_sent(struct paxos *r, const struct core_event *event);
 reads_confirmed paxos_is_confirmed;
 
-/* Whether a ballot of somebody else is one that we may promise, or know of. */
+/* Return true if a peer's ballot is low enough to be promised or recorded (see CORE_JUMP_MAX). */
 static inline bool paxos_is_plausible_ballot(const struct paxos *r, uint64_t ballot)
 {
 	uint64_t highest = r->promised > r->seen ? r->promised : r->seen;
@@ -228,24 +278,50 @@ static inline uint64_t paxos_tag(uint64_t id)
 {
 	return id % PAXOS_TAGS;
 }
-bool paxos_quorums_are_valid(const struct core_config *config, const struct core_members *members);
-bool paxos_may_follow(const struct paxos *r, const struct core_members *next);
-void paxos_set_members(struct paxos *r, const struct core_members *members);
-struct paxos_peer *paxos_peer(struct paxos *r, uint64_t id); /* NULL: not known */
-struct paxos_peer *paxos_peer_make(struct paxos *r, uint64_t id); /* NULL: no room */
-uint32_t paxos_bit(const struct paxos *r, const struct paxos_peer *peer);
-uint32_t paxos_count(uint32_t peers); /* of a set */
 
-/* emit.c; the first two give NULL or false, and set out->more, when there is no room */
+/* Return true if the configured quorums exist and intersect, and the members' tags are unique. */
+bool paxos_quorums_are_valid(const struct core_config *config, const struct core_members *members);
+
+/* Return true if next is valid and its quorums intersect the current configuration's. */
+bool paxos_may_follow(const struct paxos *r, const struct core_members *next);
+
+/* Switch to a configuration, updating the quorum sizes and the peer table. */
+void paxos_set_members(struct paxos *r, const struct core_members *members);
+
+/* Return the peer with this ID, or NULL. */
+struct paxos_peer *paxos_peer(struct paxos *r, uint64_t id);
+
+/* Find or create the peer with this ID. Return NULL if the table is full. */
+struct paxos_peer *paxos_peer_make(struct paxos *r, uint64_t id);
+
+/* Return the bit that represents peer in a set of peers. */
+uint32_t paxos_bit(const struct paxos *r, const struct paxos_peer *peer);
+
+/* Return the size of a set of peers. */
+uint32_t paxos_count(uint32_t peers);
+
+/* emit.c */
+
+/* Copy count slots into out as entries. If out is full, set out->more and return NULL. */
 const struct core_entry *paxos_copy(const struct paxos *r, struct core_out *out, uint64_t first,
 				    uint32_t count);
+
+/* Emit a message to be sent once seq is durable. If out is full, set out->more and return false. */
 bool paxos_send(struct paxos *r, struct core_out *out, const struct paxos_peer *to, uint64_t seq,
 		struct paxos_message m, const struct core_entry *entries);
+
+/* Emit all pending effects that fit. If is_more, defer messages to the next step. */
 void paxos_emit(struct paxos *r, struct core_out *out, bool is_more);
 
 /* lanes.c */
+
+/* Request a disk read or a snapshot transfer for slots that have left the ring. */
 void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p);
+
+/* Send a peer its pending proposals, missed slots and heartbeat. */
 void paxos_emit_lanes(struct paxos *r, struct core_out *out, struct paxos_peer *p);
+
+/* Forward the entries from CORE_LOADED now, because their blobs expire with this step. */
 void paxos_emit_loaded(struct paxos *r, struct core_out *out);
 
 #endif

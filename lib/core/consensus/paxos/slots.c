@@ -1,13 +1,13 @@
 /*
- * The slots of an acceptor and what it knows to be chosen: a ring of the last `window` slots, which
- * may be filled in any order, above a prefix in which every slot is chosen.
+ * The acceptor's slots and the chosen prefix. A ring holds the last `window` slots. Every slot up
+ * to `chosen` is chosen, and later slots may be filled in any order.
  *
  *	disk_floor .. floor .. chosen .. accepted .. last
  *	snapshot      disk     ring      ring, with holes
  *
- * A record whose body is damaged stays in its place, for the slot was accepted: it is reported as
- * lost, never as empty, and filled again by the leader (Alagappan et al., Protocol-Aware Recovery,
- * FAST 2018). No slot is ever cut off: a later ballot replaces a value, nothing else does.
+ * A slot with a corrupt body stays in the ring, because it was accepted. It is reported as lost,
+ * never as empty, and the leader fills it again (Alagappan et al., Protocol-Aware Recovery, FAST
+ * 2018). Slots are never truncated; only a later ballot can replace a value.
  */
 #include "core/consensus/paxos/paxos.h"
 
@@ -41,9 +41,9 @@ void paxos_put(struct paxos *r, const struct core_entry *entry)
 }
 
 /*
- * All slots up to index are chosen, with the values that we hold. The state record follows now and
- * then, so that what is accepted and not known to be chosen always fits into the ring, and at once
- * behind a configuration: who goes with it may not be asked again.
+ * The chosen index is persisted periodically, so that on replay the slots not known to be chosen
+ * fit in the ring. It is persisted immediately after a configuration change, because removed
+ * members may not be available to ask again.
  */
 void paxos_choose(struct paxos *r, uint64_t index)
 {
@@ -79,7 +79,7 @@ void paxos_extend(struct paxos *r)
 	assert(r->accepted >= r->chosen);
 }
 
-/* --- replay */
+/* --- Replay. */
 
 static void replay_state(struct paxos *r, const struct core_record *record)
 {
@@ -89,7 +89,7 @@ static void replay_state(struct paxos *r, const struct core_record *record)
 	assert(record->type == CORE_RECORD_STATE);
 	assert(!r->is_started);
 	if (wire_done(&w) < 0)
-		return; /* the host checks sums; a state of another length is none of ours */
+		return; /* the host verifies checksums, so this record has a foreign format */
 	if (promised > r->promised)
 		r->promised = promised;
 	paxos_choose(r, chosen);
@@ -97,7 +97,7 @@ static void replay_state(struct paxos *r, const struct core_record *record)
 		r->has_other_rules = true;
 }
 
-/* A slot that the ring must give up was known to be chosen when what follows was accepted. */
+/* Make room for index. The evicted slot was known to be chosen when index was accepted. */
 static void evict_slot(struct paxos *r, uint64_t index)
 {
 	if (index <= r->chosen + r->config.window)
@@ -111,8 +111,9 @@ static void evict_slot(struct paxos *r, uint64_t index)
 }
 
 /*
- * The host has the latest record of a slot, so it is that one which counts, also where an earlier
- * one was known to be chosen: a lost body is lost. One that the same ballot wrote twice is not.
+ * Replay one entry. The host keeps only the latest record of a slot, so that record counts even if
+ * an earlier one was known to be chosen: if its body is lost, the slot's body is lost. The
+ * exception is a slot that was written twice under the same ballot.
  */
 static void replay_entry(struct paxos *r, const struct core_entry *entry)
 {
@@ -176,9 +177,12 @@ void paxos_replay(struct paxos *r, const struct core_record *record)
 	}
 }
 
-/* --- snapshots */
+/* --- Snapshots. */
 
-/* The host may free the bodies, and what we had accepted need not be what was chosen. */
+/*
+ * Clear the slots up to index. The host may free their bodies, and the accepted values may differ
+ * from the chosen ones.
+ */
 static void forget_up_to(struct paxos *r, uint64_t index)
 {
 	assert(index >= r->floor);
@@ -206,7 +210,10 @@ static void snapshot_taken(struct paxos *r, const struct core_event *e)
 static void snapshot_received(struct paxos *r, const struct core_event *e)
 {
 	assert(e->snapshot == CORE_SNAPSHOT_RECEIVED);
-	/* Who lost a chosen body needs one that covers all it knows; others one that is news. */
+	/*
+	 * The snapshot must extend the chosen prefix, or at least cover it if a chosen body is
+	 * lost.
+	 */
 	if (r->snapshots.install_index != 0 || e->index < r->chosen + !r->is_stuck ||
 	    r->role == PAXOS_PREPARING || r->role == PAXOS_LEADER ||
 	    !paxos_is_plausible_ballot(r, e->epoch))

@@ -1,7 +1,9 @@
 /*
- * What holds between steps, whatever came in. The cheap laws are asserted after every step, in
- * every build: a core that broke one must not send another message. raft_check_invariants adds the
- * ones that cost a walk through the log, and what a host must know before it starts a member.
+ * Raft's invariants, which hold between steps regardless of the input.
+ *
+ * raft_check asserts the cheap ones after every step in every build, because a core that has
+ * violated one must not send another message. raft_check_invariants adds the checks that scan the
+ * log or that a host needs before it starts a member.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -80,7 +82,7 @@ const char *raft_check_invariants(const void *self)
 	const char *why = log_check_invariants(&r->log);
 	uint64_t epoch = log_last_epoch(&r->log);
 
-	/* A snapshot may know a later term (raft_replayed), but an entry comes behind its own. */
+	/* A snapshot may be ahead of the stored term (see raft_replayed), but an entry may not. */
 	if (epoch > r->term && epoch > r->log.base_epoch)
 		return "raft: an entry's term exceeds the stored current term";
 	for (uint32_t i = 0; why == NULL && r->role == RAFT_LEADER && i < RAFT_PEERS_MAX; i++)

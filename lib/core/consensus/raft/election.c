@@ -1,7 +1,7 @@
 /*
- * Elections (paper 5.2 and 5.4.1), with a pre-vote (thesis 9.6) so that a member that was cut off
- * does not depose a leader when it comes back, and a leader that steps down when it no longer hears
- * a quorum (thesis 6.2).
+ * Leader election (paper 5.2 and 5.4.1). Pre-vote (thesis 9.6) keeps a member that rejoins after a
+ * partition from deposing the leader. A leader steps down when it loses contact with a quorum
+ * (thesis 6.2).
  */
 #include "core/consensus/raft/raft.h"
 
@@ -18,8 +18,8 @@ void raft_reset_election(struct raft *r)
 }
 
 /*
- * The session to the leader ended, as it does when its process ends: ask soon, and one after the
- * other, for a split vote costs a whole timeout.
+ * A closed session usually means that the leader exited, so campaign soon. The voters are staggered
+ * by ID, because a split vote costs a full election timeout.
  */
 void raft_miss_leader(struct raft *r)
 {
@@ -69,7 +69,7 @@ void raft_follow(struct raft *r, uint64_t term, uint64_t leader)
 static bool has_ballot(const struct raft *r, const struct raft_peer *peer, uint64_t wanted)
 {
 	assert(wanted != BALLOT_NONE);
-	(void)r; /* one's own ballot is yes, always */
+	(void)r; /* a candidate always votes for itself */
 	return peer == NULL ? wanted == BALLOT_YES : (uint64_t)peer->ballot == wanted;
 }
 
@@ -106,7 +106,7 @@ void raft_campaign(struct raft *r, bool is_transfer)
 	raft_reset_election(r);
 	if (!raft_may_lead(r) || r->snapshots.install_index != 0)
 		return;
-	/* Who lacks a body cannot hand it to others, and so must not lead before it has it back. */
+	/* A member with a lost body could not replicate that entry, so it must repair it first. */
 	if (r->log.damaged != UINT64_MAX) {
 		if (r->leader != 0)
 			raft_follow(r, r->term, 0);
@@ -128,8 +128,8 @@ void raft_campaign(struct raft *r, bool is_transfer)
 }
 
 /*
- * Paper 5.4.1: whether the asker's log is at least as new as ours. Damaged entries count: we said
- * we had them.
+ * Return true if the candidate's log is at least as up-to-date as this one (paper 5.4.1). Damaged
+ * entries count, because this member may have acknowledged them.
  */
 static bool is_up_to_date(const struct raft *r, const struct raft_message *m)
 {
@@ -140,8 +140,8 @@ static bool is_up_to_date(const struct raft *r, const struct raft_message *m)
 }
 
 /*
- * Thesis 4.2.3: while a leader is heard nobody else is elected, unless the leader itself asks for
- * it.
+ * Return true if the leader is known to be alive. Votes are then denied, except during a leadership
+ * transfer (thesis 4.2.3).
  */
 static bool has_live_leader(const struct raft *r)
 {
@@ -155,7 +155,7 @@ static void owe_vote_reply(const struct raft *r, struct raft_peer *to, enum raft
 {
 	assert(to->is_up);
 	assert(term >= r->term);
-	(void)r; /* the reply's sender is filled in when it leaves */
+	(void)r; /* the sender is filled in when the reply is sent */
 	to->owes_vote_reply = true;
 	to->vote_reply = (struct raft_message){ .type = type, .term = term, .is_ok = is_ok };
 }
@@ -201,7 +201,7 @@ void raft_on_vote_reply(struct raft *r, struct raft_peer *from, const struct raf
 	if (r->role != (is_pre ? RAFT_PRECANDIDATE : RAFT_CANDIDATE))
 		return;
 	if (m->is_ok && m->term != r->term + is_pre)
-		return; /* of an earlier election */
+		return; /* a reply from an earlier election */
 	from->ballot = m->is_ok ? BALLOT_YES : BALLOT_NO;
 	if (raft_has_quorum(r, has_ballot, BALLOT_YES)) {
 		if (is_pre)

@@ -1,7 +1,6 @@
 /*
- * What is owed becomes effects, in the order in which it must happen: records before what depends
- * on them. When there is no room the rest stays owed and core_out.more is set. What goes to other
- * members is in send.c.
+ * Turns pending work into effects, with records before the effects that depend on them. Work that
+ * does not fit stays pending, and core_out.more is set. Messages to other members are in send.c.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -40,7 +39,9 @@ static void emit_own(struct raft *r, struct core_out *out)
 	    effects_role(out, r->state_seq, r->leader, r->term, r->role == RAFT_LEADER))
 		r->owes_role = false;
 	snapshots_emit(&r->snapshots, out, r->seq, r->seq);
-	/* The records of what is committed must have been named, for the host applies from them. */
+	/*
+	 * Report only entries already passed to CORE_PERSIST, because the host applies from those.
+	 */
 	if (commit >= r->log.unsaved)
 		commit = r->log.unsaved - 1;
 	if (commit > r->commit_emitted && (effect = effects_add(out, CORE_COMMIT)) != NULL) {
@@ -52,14 +53,14 @@ static void emit_own(struct raft *r, struct core_out *out)
 void raft_emit(struct raft *r, struct core_out *out, bool is_more)
 {
 	assert(r->is_started);
-	assert(out->count <= 1); /* an outcome */
+	assert(out->count <= 1); /* at most a CORE_OUTCOME */
 	if (!emit_state(r, out) || !effects_records(out, &r->log, &r->seq))
 		return;
 	emit_own(r, out);
 	if (r->loaded_for != 0)
 		raft_emit_loaded(r, out);
 	if (is_more)
-		return; /* the next step speaks to the others for both */
+		return; /* the next step sends the messages for both */
 	for (uint32_t i = 0; i < RAFT_PEERS_MAX; i++)
 		if (r->peers[i].is_up)
 			raft_emit_to(r, out, &r->peers[i]);

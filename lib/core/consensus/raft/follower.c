@@ -1,10 +1,9 @@
 /*
- * Following: entries and heartbeats of a leader, snapshots, and what of the own log must go. Paper
- * 5.3 and 7.
+ * The follower: AppendEntries, heartbeats, log truncation and snapshots (paper 5.3 and 7).
  *
- * A body that was damaged on disk is not forgotten: the entry still counts in votes, is never
- * acknowledged anew, and is asked for again from the leader (Alagappan et al., Protocol-Aware
- * Recovery, FAST 2018).
+ * An entry whose body is corrupt on disk stays in the log. It still counts in elections, but the
+ * follower does not acknowledge it again until the leader has resent the body (Alagappan et al.,
+ * Protocol-Aware Recovery, FAST 2018).
  */
 #include "core/consensus/raft/raft.h"
 
@@ -27,14 +26,14 @@ static void owe_reply(struct raft *r, struct raft_peer *to, bool is_ok, uint64_t
 						  .commit = refused };
 }
 
-/* "Not here": with the nearest place below where the logs may meet. */
+/* Reject an append, with a hint: the highest earlier position at which the logs may match. */
 static void refuse(struct raft *r, struct raft_peer *to, const struct raft_message *m)
 {
 	uint64_t hint = raft_find_epoch(&r->log, m->index, m->epoch), epoch;
 
 	assert(m->type == RAFT_APPEND);
 	if (hint < r->commit)
-		hint = r->commit; /* what is committed is the same everywhere */
+		hint = r->commit; /* committed entries match on all members */
 	if (!log_epoch(&r->log, hint, &epoch)) {
 		owe_reply(r, to, false, 0, 0, m->index);
 		to->append_reply.needs_snapshot = true;
@@ -53,7 +52,10 @@ void raft_truncate(struct raft *r, uint64_t index)
 	assert(r->log.last == index - 1);
 }
 
-/* One entry of a message; false when it cannot be told whether ours is the same. */
+/*
+ * Store one received entry. Return false if the local entry at that index has left the ring and
+ * cannot be compared.
+ */
 static bool accept_entry(struct raft *r, const struct core_entry *entry)
 {
 	const struct core_entry *held = log_at(&r->log, entry->index);
@@ -80,7 +82,7 @@ static bool accept_entry(struct raft *r, const struct core_entry *entry)
 	return true;
 }
 
-/* Whether the entry before the message's first is ours too. */
+/* Return true if this log contains the entry that precedes the message's entries. */
 static bool matches(const struct raft *r, const struct raft_message *m)
 {
 	uint64_t epoch;
@@ -92,7 +94,7 @@ static bool matches(const struct raft *r, const struct raft_message *m)
 	return m->index <= r->log.last && log_epoch(&r->log, m->index, &epoch) && epoch == m->epoch;
 }
 
-/* Whether the ring can take the entries without losing one that the disk was not given yet. */
+/* Return true if the entries fit in the ring without evicting an unsaved entry. */
 static bool has_room(const struct raft *r, const struct raft_message *m)
 {
 	uint64_t not_given = r->log.last + 1 - r->log.unsaved;
@@ -125,10 +127,12 @@ void raft_on_append(struct raft *r, struct raft_peer *from, const struct raft_me
 	assert(m->term == r->term);
 	assert(r->role != RAFT_LEADER);
 	if (r->snapshots.install_index != 0)
-		return; /* the answer comes when the snapshot is in place */
+		return; /* reply after the snapshot is installed */
 	if (!matches(r, m) || !has_room(r, m)) {
 		refuse(r, from, m);
-		/* Who lacks room for more says so once the disk has what came before. */
+		/*
+		 * If the ring is full, delay the rejection until the earlier entries are durable.
+		 */
 		from->append_reply_waits = !has_room(r, m);
 		return;
 	}
@@ -159,7 +163,7 @@ void raft_on_heartbeat(struct raft *r, struct raft_peer *from, const struct raft
 	assert(from->is_up);
 	assert(r->role != RAFT_LEADER);
 	assert(m->term == r->term);
-	/* The leader never names more than it knows that we have. */
+	/* The leader caps a heartbeat's commit index at this follower's match index. */
 	if (m->commit > r->commit && m->commit <= r->log.last)
 		r->commit = m->commit;
 	from->owes_heartbeat_reply = true;
@@ -201,11 +205,11 @@ static void snapshot_received(struct raft *r, const struct core_event *e)
 	if (r->snapshots.install_index != 0 ||
 	    core_is_implausible_jump(r->term, e->epoch, CORE_JUMP_MAX))
 		return;
-	/* It may be the first word of a new leader: who takes entries of a term is in it. */
+	/* This may be the first contact from a new leader. Adopt the snapshot's term. */
 	if (e->epoch > r->term)
 		raft_follow(r, e->epoch, 0);
 	if (r->role == RAFT_LEADER)
-		return; /* who was elected since it was sent has all that is committed */
+		return; /* a leader already has every committed entry */
 	if (e->index <= r->commit && r->log.damaged > e->index) {
 		if (from != NULL)
 			owe_reply(r, from, true, r->commit, 0, 0);
@@ -214,14 +218,14 @@ static void snapshot_received(struct raft *r, const struct core_event *e)
 	if (log_at(&r->log, e->index) != NULL && log_epoch(&r->log, e->index, &epoch) &&
 	    epoch != e->epoch) {
 		/*
-		 * Ours contradicts what is committed: it and all behind it is void, and the disk
-		 * must know first.
+		 * The local entry conflicts with a committed one. Truncate the log there, and
+		 * persist the truncation before the install.
 		 */
 		raft_truncate(r, e->index);
 		r->cut = e->index - 1;
 		r->owes_state = true;
 	}
-	/* Nobody is elected while a snapshot is being put in place. */
+	/* Abandon any candidacy during the install. */
 	if (r->role != RAFT_FOLLOWER)
 		raft_follow(r, r->term, 0);
 	snapshots_install(&r->snapshots, e);
@@ -243,7 +247,10 @@ static void snapshot_installed(struct raft *r, const struct core_event *e)
 		r->applied = e->index;
 	raft_members_restored(r, e->index, &e->membership->now);
 	r->snapshot_index = e->index;
-	/* It has had no answer meanwhile, whoever sent the snapshot. */
+	/*
+	 * Appends were ignored during the install, so reply to the leader even if another member
+	 * sent the snapshot.
+	 */
 	if (leader != NULL)
 		owe_reply(r, leader, true, e->index, 0, 0);
 }

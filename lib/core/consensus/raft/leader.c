@@ -1,6 +1,6 @@
 /*
- * Leading: proposals, replication answers, commit, reads, transfer. Paper 5.3 and 5.4.2; reads by
- * ReadIndex, thesis 6.4; transfer, thesis 3.10.
+ * The leader: proposals, replication and commitment (paper 5.3 and 5.4.2), ReadIndex reads (thesis
+ * 6.4), and leadership transfer (thesis 3.10).
  */
 #include "core/consensus/raft/raft.h"
 
@@ -45,7 +45,7 @@ void raft_lead(struct raft *r)
 	r->term_start = r->log.last + 1;
 	r->heartbeat_deadline_ms = r->now_ms + r->config.heartbeat_ms;
 	r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
-	/* Thesis 6.4: only an entry of the own term tells what is committed. */
+	/* A leader learns the commit index only by committing an entry of its term (thesis 6.4). */
 	append_own(r, CORE_NOOP, &empty_blob);
 	raft_advance_commit(r);
 	assert(r->term_start <= r->log.last);
@@ -63,7 +63,7 @@ static void beat(struct raft *r)
 
 static bool was_heard(const struct raft *r, const struct raft_peer *peer, uint64_t since_ms)
 {
-	(void)r; /* one hears oneself */
+	(void)r; /* a NULL peer is this member, which always counts */
 	return peer == NULL || peer->progress.heard_ms >= since_ms;
 }
 
@@ -81,7 +81,7 @@ void raft_tick_leader(struct raft *r)
 		r->quorum_deadline_ms = r->now_ms + r->config.election_ms;
 	}
 	if (r->transfer_to != 0 && r->now_ms >= r->transfer_deadline_ms)
-		r->transfer_to = 0; /* it did not come about: serve again */
+		r->transfer_to = 0; /* the transfer timed out; accept proposals again */
 	if (r->now_ms >= r->heartbeat_deadline_ms)
 		beat(r);
 }
@@ -104,7 +104,7 @@ static enum core_outcome check_proposal(const struct raft *r, const struct core_
 	    r->commit - r->applied >= r->config.pending_max ||
 	    r->log.last + 1 - r->log.unsaved >= r->config.pending_max)
 		return CORE_FULL;
-	/* No change of members before this term has committed (erratum of thesis 4.1). */
+	/* Membership must not change until this term has committed (erratum to thesis 4.1). */
 	if (event->kind == CORE_CONFIG && r->commit < r->term_start)
 		return CORE_FULL;
 	return log_members_check(&r->members, event, r->commit);
@@ -120,7 +120,7 @@ void raft_propose(struct raft *r, const struct core_event *event, struct core_ou
 	emit_outcome(r, event, out, outcome);
 }
 
-/* The highest index that a quorum has on disk. */
+/* Return the highest index that is durable on a quorum. */
 static uint64_t quorum_match(struct raft *r)
 {
 	uint64_t matches[CORE_MEMBERS_MAX] = { 0 };
@@ -143,7 +143,7 @@ void raft_advance_commit(struct raft *r)
 	assert(r->role == RAFT_LEADER);
 	if (r->role != RAFT_LEADER || index <= r->commit)
 		return;
-	/* Paper 5.4.2: only entries of the current term commit by counting. */
+	/* Only entries of the current term are committed by counting replicas (paper 5.4.2). */
 	if (!log_epoch(&r->log, index, &epoch) || epoch != r->term)
 		return;
 	assert(index <= r->log.last);
@@ -152,9 +152,7 @@ void raft_advance_commit(struct raft *r)
 	for (uint32_t i = 0; i < RAFT_PEERS_MAX; i++)
 		if (r->peers[i].progress.next > r->log.last && raft_is_member(r, r->peers[i].id))
 			r->peers[i].owes_heartbeat = true;
-	/*
-	 * Thesis 4.2.2: a leader that is not in the new configuration leaves once it is committed.
-	 */
+	/* A removed leader steps down once the new configuration is committed (thesis 4.2.2). */
 	if (r->members.index <= r->commit && !raft_is_voter(r, r->config.self))
 		raft_follow(r, r->term, 0);
 }
@@ -173,9 +171,10 @@ uint64_t raft_find_epoch(const struct log *log, uint64_t index, uint64_t epoch)
 }
 
 /*
- * Where to go on after a refusal. The answer names the highest place of the follower's log that may
- * be ours too. Below the ring only the disk knows our epochs, so that the same place could be named
- * for ever: then it is a batch further back, and at the base a snapshot.
+ * Return the next index to try after a rejection, whose hint is the highest position at which the
+ * follower's log may match. Terms below the ring are known only on disk, so the follower could
+ * return the same hint forever. In that case back up by one batch, and at the base fall back to a
+ * snapshot.
  */
 static uint64_t next_after_refusal(const struct log *log, const struct raft_message *m)
 {
@@ -211,9 +210,9 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 	heard(r, from);
 	if (m->is_ok) {
 		if (m->index > r->log.last)
-			return; /* it says that it has what we never sent */
+			return; /* it acknowledges entries that were never sent */
 		if (core_progress_matched(p, m->index)) {
-			/* Others made it committed, and this one could not be told then. */
+			/* Send the commit index that this follower was too far behind to get. */
 			if (before < r->commit && p->next > r->log.last)
 				from->owes_heartbeat = true;
 			raft_advance_commit(r);
@@ -222,16 +221,13 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 			from->owes_timeout_now = true;
 		return;
 	}
-	/*
-	 * commit names the place that was refused: one that we have left meanwhile says nothing
-	 * new.
-	 */
+	/* m->commit is the rejected index. Ignore the rejection if it is stale. */
 	if (p->state == CORE_PROGRESS_SNAPSHOT ||
 	    (p->state == CORE_PROGRESS_PROBE && m->commit != p->next - 1) ||
 	    (p->state == CORE_PROGRESS_REPLICATE && m->commit >= p->next))
 		return;
 	if (m->needs_snapshot && m->index > r->snapshot_index) {
-		core_progress_wait(p); /* it has lost more than our snapshot can stand for */
+		core_progress_wait(p); /* wait for a snapshot that covers the follower's loss */
 		return;
 	}
 	if (m->needs_snapshot) {
@@ -242,7 +238,6 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 	core_progress_rejected(p, next_after_refusal(&r->log, m));
 }
 
-/* There is a new snapshot, which may help those whom the last one did not. */
 void raft_retry_waiting(struct raft *r)
 {
 	assert(r->snapshot_index <= r->commit);
@@ -275,7 +270,7 @@ void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *from, const struc
 
 void raft_read(struct raft *r, const struct core_event *event, struct core_out *out)
 {
-	/* Thesis 6.4: all that an earlier leader committed is before our first entry. */
+	/* Everything that an earlier leader committed precedes term_start (thesis 6.4). */
 	uint64_t index = r->commit > r->term_start ? r->commit : r->term_start;
 
 	assert(event->type == CORE_READ);

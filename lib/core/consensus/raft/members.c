@@ -1,5 +1,5 @@
 /*
- * Members and peers.
+ * Membership queries, the peer table, and quorum counting.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -44,7 +44,7 @@ struct raft_peer *raft_peer_make(struct raft *r, uint64_t id)
 	for (uint32_t i = 0; peer == NULL && i < RAFT_PEERS_MAX; i++) {
 		struct raft_peer *p = &r->peers[i];
 
-		/* A stranger that hung up gives its place to the next one. */
+		/* Reuse the entry of a disconnected non-member. */
 		if (p->id == 0 || (!p->is_up && !raft_is_member(r, p->id))) {
 			memset(p, 0, sizeof(*p));
 			p->id = id;
@@ -114,7 +114,7 @@ bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t a
 
 static bool has_confirmed(const struct raft *r, const struct raft_peer *peer, uint64_t round)
 {
-	(void)r; /* one agrees with oneself */
+	(void)r; /* a NULL peer is this member, which always counts */
 	return peer == NULL || peer->round_acked >= round;
 }
 

@@ -1,6 +1,6 @@
 /*
- * The Raft core: life cycle, dispatch of events, invariants. A step handles the event, then the
- * clock, then emits what is owed.
+ * The entry points of the Raft core. Each step handles the event, runs the timers, and then emits
+ * the pending effects.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -17,7 +17,7 @@ static size_t raft_size(const struct core_config *config)
 	assert(config->window > 0);
 	assert(config->pending_max > 0);
 	if (config->quorum_elect != 0 || config->quorum_commit != 0)
-		return 0; /* votes and commits of Raft are majorities */
+		return 0; /* Raft supports only majority quorums */
 	return sizeof(struct raft) + config->window * sizeof(struct core_entry) +
 	       config->pending_max * sizeof(struct reads_item);
 }
@@ -45,7 +45,7 @@ static void raft_init(void *self, const struct core_config *config)
 	raft_members_restored(r, 0, &config->members);
 }
 
-/* Answers who speaks from an old term, so that it learns of the new one. */
+/* Reject a request from a stale term, so that its sender learns the current term. */
 static void answer_stale(struct raft *r, struct raft_peer *from, const struct raft_message *m)
 {
 	assert(m->term < r->term);
@@ -77,7 +77,7 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 			raft_on_want(r, from, m);
 		else
 			raft_on_bodies(r, m, event);
-		return; /* no matter of terms */
+		return; /* repair is independent of terms */
 	}
 	if (m->term > r->term && !asks)
 		raft_follow(r, m->term, leads ? from->id : 0);
@@ -87,7 +87,7 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 	}
 	if (leads) {
 		if (r->role == RAFT_LEADER)
-			return; /* two leaders of one term cannot be: it is forged */
+			return; /* forged: a term has only one leader */
 		if (r->role != RAFT_FOLLOWER || r->leader != from->id)
 			raft_follow(r, m->term, from->id);
 		r->heard_leader_ms = r->now_ms;
@@ -191,7 +191,7 @@ static void on_heard(struct raft *r, const struct core_event *event)
 	raft_reset_election(r);
 }
 
-/* Who was heard in the time that runs now is asked for its end, wherever that moves. */
+/* Shift the quorum deadline so that the current check period keeps its start time. */
 static void on_election_timeout_changed(struct raft *r, const struct core_event *event)
 {
 	assert(event->type == CORE_SET_ELECTION_TIMEOUT);

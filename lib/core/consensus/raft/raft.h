@@ -1,10 +1,12 @@
 /*
- * The inside of the Raft core, for the files of this folder alone. Sources: Ongaro and Ousterhout,
- * In Search of an Understandable Consensus Algorithm (extended version, 2014), "paper"; Ongaro,
- * Consensus: Bridging Theory and Practice (2014), "thesis".
+ * Internals of the Raft core, private to this directory. Comments cite these sources:
  *
- * Handlers change the state and note what is owed; emit.c turns what is owed into effects as far as
- * there is room, so that a full core_out never loses anything.
+ * - "paper": Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (extended
+ *   version, 2014).
+ * - "thesis": Ongaro, Consensus: Bridging Theory and Practice (2014).
+ *
+ * Handlers only update the state and mark work as pending (the owes_* flags). emit.c turns pending
+ * work into effects as space permits, so nothing is lost when core_out is full.
  */
 #ifndef CORE_CONSENSUS_RAFT_RAFT_H
 #define CORE_CONSENSUS_RAFT_RAFT_H
@@ -33,46 +35,45 @@ enum raft_type {
 	RAFT_HEARTBEAT,
 	RAFT_HEARTBEAT_REPLY,
 	RAFT_TIMEOUT_NOW,
-	RAFT_WANT, /* the body of an entry that the sender has lost, or a snapshot in its place */
-	RAFT_BODIES, /* entries from index + 1 on, for who wants them */
+	RAFT_WANT, /* requests a lost body, or a snapshot that replaces it */
+	RAFT_BODIES, /* response to RAFT_WANT: the entries from index + 1 onward */
 };
 
 /* A message without its payloads. Fields that a type does not use are 0. */
 struct raft_message {
 	enum raft_type type;
 	uint64_t cluster, from, term;
-	uint64_t index,
-		epoch; /* vote: of the last entry; append: of the one before; reply: see is_ok */
+	uint64_t index, epoch; /* vote: last entry; append: previous entry; reply: see is_ok */
 	uint64_t commit, round;
-	bool is_ok; /* a vote granted; an append accepted (index: matches up to it), else a hint */
-	bool is_transfer; /* a vote asked for by order of the leader */
-	bool needs_snapshot; /* a refusal that only a snapshot can answer */
+	bool is_ok; /* vote granted, or log matches up to index; otherwise index is a hint */
+	bool is_transfer; /* the election is part of a leadership transfer */
+	bool needs_snapshot; /* the sender can catch up only from a snapshot */
 	uint32_t count;
-	struct core_entry entries[CORE_BATCH_ENTRIES_MAX]; /* blob NULL, its size in sizes */
+	struct core_entry entries[CORE_BATCH_ENTRIES_MAX]; /* blob is NULL; see sizes */
 	uint32_t sizes[CORE_BATCH_ENTRIES_MAX];
 };
 
-/* All that is known of and owed to another member, or to one that merely speaks to us. */
+/* The state and pending messages for another member, or for a connected non-member. */
 struct raft_peer {
-	uint64_t id; /* 0: free */
+	uint64_t id; /* 0: unused entry */
 	uint64_t session;
 	bool is_up;
-	struct core_progress progress; /* meaningful while leading */
+	struct core_progress progress; /* valid only on the leader */
 	enum {
 		BALLOT_NONE,
 		BALLOT_YES,
 		BALLOT_NO
-	} ballot; /* of the election under way */
+	} ballot; /* its vote in the current election */
 	uint64_t round_acked;
-	/* owed */
+	/* Pending messages. */
 	bool owes_vote_request, owes_timeout_now, owes_heartbeat, owes_heartbeat_reply;
 	bool owes_vote_reply, owes_append_reply;
-	bool append_reply_waits; /* until all records named so far are durable */
+	bool append_reply_waits; /* hold the reply until all records so far are durable */
 	struct raft_message vote_reply, append_reply;
 	uint64_t heartbeat_round;
-	/* owed to one of us whose disk is damaged */
+	/* Pending work for the repair of lost bodies (repair.c). */
 	bool owes_want, owes_snapshot, is_snapshot_out;
-	uint64_t bodies_from; /* 0: nothing */
+	uint64_t bodies_from; /* first index to send in RAFT_BODIES; 0: none */
 };
 
 enum {
@@ -81,31 +82,34 @@ enum {
 
 struct raft {
 	struct core_config config;
-	uint64_t now_ms, draws; /* the state of base/splitmix */
+	uint64_t now_ms, draws; /* draws: PRNG state for base/splitmix */
 	bool is_started;
-	/* hard state (paper, figure 2), and from where on a log that was cut is void */
+	/*
+	 * Persistent state (paper, figure 2). cut is the last index kept by a truncation that must
+	 * be persisted, or UINT64_MAX.
+	 */
 	uint64_t term, vote, cut;
 	bool owes_state;
-	/* volatile */
+	/* Volatile state. */
 	enum raft_role role;
-	uint64_t leader; /* 0: not known */
+	uint64_t leader; /* 0: unknown */
 	bool owes_role;
 	uint64_t commit, commit_emitted, applied;
 	uint64_t election_deadline_ms, heartbeat_deadline_ms, quorum_deadline_ms;
 	uint64_t heard_leader_ms;
 	bool is_transfer_election, misses_leader;
 	struct log_members members;
-	/* log and disk */
+	/* Log and storage. */
 	struct log log;
 	uint64_t seq, state_seq, persisted_seq;
 	struct snapshots snapshots;
-	uint64_t snapshot_index; /* of the latest one */
-	/* leading */
-	uint64_t term_start; /* index of the first entry of our term */
+	uint64_t snapshot_index; /* of the latest snapshot */
+	/* Leader state. */
+	uint64_t term_start; /* index of the first entry of the current term */
 	uint64_t transfer_to, transfer_deadline_ms;
 	struct raft_peer peers[RAFT_PEERS_MAX];
 	struct reads reads;
-	/* what CORE_LOADED brought, while its step lasts */
+	/* The result of CORE_LOADED, valid only during that step. */
 	uint64_t loaded_for;
 	const struct core_entry *loaded;
 	uint32_t loaded_count;
@@ -114,76 +118,149 @@ struct raft {
 extern const struct core_ops raft_ops;
 
 /* message.c */
+
+/* Decode a message head. Return false if it is malformed. */
 bool raft_decode(const uint8_t *head, size_t size, struct raft_message *out);
+
+/* Encode a message into head, which must be large enough, and return its length. */
 size_t raft_encode(const struct raft_message *m, uint8_t *head, size_t cap);
 
 /* check.c */
+
+/* Assert the cheap invariants that hold after every step. */
 void raft_check(const struct raft *r);
+
+/* Implement core_ops.check_invariants. */
 const char *raft_check_invariants(const void *self);
 
 /* describe.c */
+
+/* Implement core_ops.describe. */
 size_t raft_describe(const uint8_t *head, size_t size, char *text, size_t cap);
 
 /* election.c */
+
+/* Become a follower of leader (0 if unknown) in term, which must not be stale. */
 void raft_follow(struct raft *r, uint64_t term, uint64_t leader);
+
+/* Start an election if this member is eligible. is_transfer skips the pre-vote. */
 void raft_campaign(struct raft *r, bool is_transfer);
+
+/* Restart the election timer with a random timeout. */
 void raft_reset_election(struct raft *r);
+
+/* Shorten the election timer after the session to the leader has closed. */
 void raft_miss_leader(struct raft *r);
+
+/* Handle a vote or pre-vote request, or the reply to either. */
 void raft_on_vote(struct raft *r, struct raft_peer *from, const struct raft_message *m);
 void raft_on_prevote(struct raft *r, struct raft_peer *from, const struct raft_message *m);
 void raft_on_vote_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m);
+
+/* Run the timers of the current role. */
 void raft_tick(struct raft *r);
 
 /* follower.c */
+
+/* Handle an append or a heartbeat from the current leader. */
 void raft_on_append(struct raft *r, struct raft_peer *from, const struct raft_message *m,
 		    const struct core_event *event);
 void raft_on_heartbeat(struct raft *r, struct raft_peer *from, const struct raft_message *m);
+
+/* Handle CORE_SNAPSHOT. */
 void raft_on_snapshot(struct raft *r, const struct core_event *event);
+
+/* Remove the entries from index onward, which must be uncommitted. */
 void raft_truncate(struct raft *r, uint64_t index);
 
 /* leader.c */
+
+/* Become the leader and append the term's initial no-op. */
 void raft_lead(struct raft *r);
+
+/* Handle a follower's reply to an append or a heartbeat. */
 void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m);
 void raft_on_heartbeat_reply(struct raft *r, struct raft_peer *from, const struct raft_message *m);
+
+/* Handle CORE_PROPOSE and emit its outcome. */
 void raft_propose(struct raft *r, const struct core_event *event, struct core_out *out);
+
+/* Handle CORE_READ by queuing or rejecting the read. */
 void raft_read(struct raft *r, const struct core_event *event, struct core_out *out);
+
+/* Start a leadership transfer. Do nothing unless this is the leader and target is a voter. */
 void raft_transfer(struct raft *r, uint64_t target);
+
+/* Commit the entries that are durable on a quorum. A removed leader may step down as a result. */
 void raft_advance_commit(struct raft *r);
+
+/* Run the leader's timers: quorum check, transfer timeout and heartbeat. */
 void raft_tick_leader(struct raft *r);
+
+/* Resume probing after a new snapshot, which may help followers that the previous one could not. */
 void raft_retry_waiting(struct raft *r);
+
+/* Return the highest index, at most `index`, whose term is at most epoch or is not in memory. */
 uint64_t raft_find_epoch(const struct log *log, uint64_t index, uint64_t epoch);
 
 /* members.c */
+
+/* Query the latest configuration in the log. See also log_members_may_lead. */
 bool raft_is_voter(const struct raft *r, uint64_t id);
 bool raft_may_lead(const struct raft *r);
 bool raft_is_member(const struct raft *r, uint64_t id);
-struct raft_peer *raft_peer(struct raft *r, uint64_t id); /* NULL: not known */
-struct raft_peer *raft_peer_make(struct raft *r, uint64_t id); /* NULL: no room */
+
+/* Return the peer with this ID, or NULL. */
+struct raft_peer *raft_peer(struct raft *r, uint64_t id);
+
+/* Find or create the peer with this ID. Return NULL if the table is full. */
+struct raft_peer *raft_peer_make(struct raft *r, uint64_t id);
+
+/* Update the configuration (see log_members.h) and create a peer for every member. */
 void raft_members_appended(struct raft *r, const struct core_entry *entry);
 void raft_members_truncated(struct raft *r, uint64_t index);
 void raft_members_restored(struct raft *r, uint64_t index, const struct core_members *members);
-/* Whether a quorum of voters (self counts) says yes. */
+/*
+ * raft_has_quorum returns true if predicate holds for a majority of the voters. The predicate
+ * receives a NULL peer for this member.
+ */
 typedef bool raft_quorum_fn(const struct raft *r, const struct raft_peer *peer, uint64_t arg);
 bool raft_has_quorum(const struct raft *r, raft_quorum_fn *predicate, uint64_t arg);
 
-/* Whether a quorum has answered the round of heartbeats, or a later one. */
+/* Return true if a quorum has acknowledged this heartbeat round or a later one. */
 reads_confirmed raft_has_confirmed;
 
 /* repair.c */
+
+/* Ask every connected member for the first lost body. */
 void raft_want_bodies(struct raft *r);
+
+/* Handle a request for lost bodies, or the response to one. */
 void raft_on_want(struct raft *r, struct raft_peer *from, const struct raft_message *m);
 void raft_on_bodies(struct raft *r, const struct raft_message *m, const struct core_event *event);
+
+/* Restore the body of a damaged entry from a matching entry. */
 void raft_repair(struct raft *r, const struct core_entry *entry);
 
 /* replay.c */
+
+/* Handle CORE_REPLAY. */
 void raft_replay(struct raft *r, const struct core_record *record);
+
+/* Finish the replay and mark the core as started. */
 void raft_replayed(struct raft *r);
 
 /* emit.c */
+
+/* Emit all pending effects that fit. If is_more, defer messages to the next step. */
 void raft_emit(struct raft *r, struct core_out *out, bool is_more);
 
 /* send.c */
+
+/* Emit the pending messages for one connected peer. */
 void raft_emit_to(struct raft *r, struct core_out *out, struct raft_peer *p);
+
+/* Forward the entries from CORE_LOADED now, because their blobs expire with this step. */
 void raft_emit_loaded(struct raft *r, struct core_out *out);
 
 #endif

@@ -1,11 +1,13 @@
 /*
- * Bodies that a damaged disk has lost. A follower gets them back from its leader (follower.c). Who
- * would have to lead itself asks all others first: the members whose logs are complete may be too
- * short to be elected, so it may be the only one who can lead, and a leader hands out bodies.
+ * Recovers entry bodies that were lost to disk corruption.
  *
- * Index and epoch name an entry for good (paper 5.3, Log Matching), so a body may come from
- * anybody, whatever the terms of the two. An entry that no log has any more stays lost, and those
- * who said that they had it wait: it may have been acknowledged.
+ * A follower gets them from its leader (follower.c). Without a leader, a damaged member asks all
+ * other members before it campaigns. It may be the only electable member, because the intact logs
+ * may be too short, and a leader must be able to send every body.
+ *
+ * An index and a term identify an entry uniquely (Log Matching, paper 5.3), so any member may
+ * supply the body, whatever its current term. If no member has the body, the members that hold the
+ * entry wait indefinitely, because it may have been acknowledged to a client.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -32,7 +34,7 @@ void raft_on_want(struct raft *r, struct raft_peer *from, const struct raft_mess
 			from->bodies_from = m->index;
 		return;
 	}
-	/* Ours is no longer in memory: a snapshot that is newer than the loss replaces it. */
+	/* The entry is not in memory. Send a snapshot instead, if it covers the loss. */
 	if (r->snapshot_index >= m->index && !from->is_snapshot_out)
 		from->owes_snapshot = true;
 }
@@ -52,7 +54,7 @@ void raft_on_bodies(struct raft *r, const struct raft_message *m, const struct c
 			raft_repair(r, &entry);
 	}
 	assert(r->log.damaged >= damaged);
-	/* One step further: stand for election, or ask for the next one. */
+	/* Campaign now, or request the next lost body. */
 	if (r->log.damaged != damaged && r->role == RAFT_FOLLOWER && r->leader == 0)
 		raft_campaign(r, false);
 }

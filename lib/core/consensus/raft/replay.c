@@ -1,5 +1,5 @@
 /*
- * What the disk remembers, record by record, before the member takes part again.
+ * Rebuilds a Raft member's state from its stored records at startup.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -16,7 +16,7 @@ static void replay_state(struct raft *r, const struct core_record *record)
 	assert(record->type == CORE_RECORD_STATE);
 	assert(!r->is_started);
 	if (wire_done(&w) < 0)
-		return; /* the host checks sums; a state of another length is none of ours */
+		return; /* the host verifies checksums, so this record has a foreign format */
 	r->term = term;
 	r->vote = vote;
 	if (cut < r->log.last && cut + 1 >= r->log.first && cut >= r->log.base_index) {
@@ -26,8 +26,8 @@ static void replay_state(struct raft *r, const struct core_record *record)
 }
 
 /*
- * Records come in the order in which they were written: a later one for an index replaces it and
- * what follows.
+ * Records are replayed in write order. A later record with a different term replaces the entry at
+ * its index and removes all following entries.
  */
 static void replay_entry(struct raft *r, const struct core_entry *entry)
 {
@@ -77,9 +77,9 @@ void raft_replay(struct raft *r, const struct core_record *record)
 }
 
 /*
- * What is committed is applied before this member has it on disk, for a quorum has; so a snapshot
- * may be durable before the term that it ends with. No vote was given in that term: it would have
- * waited for the disk.
+ * A committed entry may be applied before it is durable locally, because a quorum has it. A
+ * snapshot can therefore become durable before its last term does. This member cannot have voted in
+ * that term, because a vote waits for the state record.
  */
 void raft_replayed(struct raft *r)
 {

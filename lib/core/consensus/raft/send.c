@@ -1,6 +1,6 @@
 /*
- * What is owed to other members becomes messages. Those that promise something (a vote, an
- * acknowledgement) carry the seq of the record that keeps the promise.
+ * Emits the pending messages to other members. A message that makes a promise (a vote or an
+ * acknowledgement) carries the seq of the record that stores the promise.
  */
 #include "core/consensus/raft/raft.h"
 
@@ -13,7 +13,7 @@ enum {
 	HEAD_ROOM = 1024
 };
 
-/* One message; false when there is no room. entries may be NULL with a count of 0. */
+/* Emit one message. Return false if out is full. entries may be NULL if m->count is 0. */
 static bool send(struct raft *r, struct core_out *out, const struct raft_peer *to, uint64_t seq,
 		 struct raft_message *m, const struct core_entry *entries)
 {
@@ -40,7 +40,7 @@ static void emit_answers(struct raft *r, struct core_out *out, struct raft_peer 
 	assert(p->is_up);
 	if (p->owes_vote_reply && send(r, out, p, r->state_seq, &p->vote_reply, NULL))
 		p->owes_vote_reply = false;
-	/* An acknowledgement waits until the record of what it acknowledges has its seq. */
+	/* Hold an acknowledgement until the acknowledged entries have been assigned a seq. */
 	if (p->owes_append_reply &&
 	    (!p->append_reply.is_ok || p->append_reply.index < r->log.unsaved) &&
 	    send(r, out, p, p->append_reply_waits ? r->seq : r->state_seq, &p->append_reply, NULL))
@@ -71,7 +71,7 @@ static void emit_vote_request(struct raft *r, struct core_out *out, struct raft_
 		p->owes_vote_request = false;
 }
 
-/* As many of the entries as one message takes. */
+/* Add as many of the entries to m as fit in one message. */
 static void put_entries(const struct raft *r, struct raft_message *m,
 			const struct core_entry *entries, uint32_t count, uint64_t *bytes_out)
 {
@@ -85,7 +85,7 @@ static void put_entries(const struct raft *r, struct raft_message *m,
 }
 
 /*
- * An append of the entries from next on; `entries` are next - 1 ... when they come from the disk.
+ * Send an append that starts at the peer's next index. before_epoch is the previous entry's term.
  */
 static bool send_append(struct raft *r, struct core_out *out, struct raft_peer *p,
 			const struct core_entry *entries, uint32_t count, uint64_t before_epoch)
@@ -108,7 +108,7 @@ static bool send_append(struct raft *r, struct core_out *out, struct raft_peer *
 	return true;
 }
 
-/* Asks the disk for what the ring no longer has, the entry before included. */
+/* Load entries that have left the ring, including the previous entry if its term is unknown. */
 static void emit_load(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
 	uint64_t next = p->progress.next, epoch;
@@ -119,7 +119,6 @@ static void emit_load(struct raft *r, struct core_out *out, struct raft_peer *p)
 	p->progress.is_load_out = effects_load(out, p->id, knows_before ? next : next - 1);
 }
 
-/* What CORE_LOADED brought goes to its member at once: the blobs live as long as this step. */
 void raft_emit_loaded(struct raft *r, struct core_out *out)
 {
 	struct raft_peer *p = raft_peer(r, r->loaded_for);
@@ -145,8 +144,8 @@ void raft_emit_loaded(struct raft *r, struct core_out *out)
 		if (entries[i].blob == NULL)
 			count = i;
 	if (count == 0)
-		p->progress.wants_snapshot = true; /* the disk no longer has it: never ask again */
-	else if (entries[0].index == p->progress.next) /* else it has moved on meanwhile */
+		p->progress.wants_snapshot = true; /* no longer on disk, so do not retry the load */
+	else if (entries[0].index == p->progress.next) /* otherwise the load is stale */
 		(void)send_append(r, out, p, entries, count, before_epoch);
 }
 
@@ -162,7 +161,7 @@ static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer 
 		uint32_t count;
 
 		if (g->wants_snapshot && g->next > r->snapshot_index) {
-			core_progress_wait(g); /* for the next one */
+			core_progress_wait(g); /* wait for a newer snapshot */
 			return;
 		}
 		if (g->wants_snapshot || g->next <= r->log.base_index) {
@@ -207,7 +206,7 @@ static void emit_leading(struct raft *r, struct core_out *out, struct raft_peer 
 	}
 }
 
-/* Bodies that another member has lost; none, if it is to do without. */
+/* Send the bodies that another member requested, or nothing if they are unavailable. */
 static void emit_bodies(struct raft *r, struct core_out *out, struct raft_peer *p)
 {
 	struct raft_message m = { .type = RAFT_BODIES,

@@ -1,7 +1,9 @@
 /*
- * What holds between steps, whatever came in. The cheap laws are asserted after every step, in
- * every build: a core that broke one must not send another message. zab_check_invariants adds what
- * costs a walk through the history, and what a host must know before it starts a member.
+ * Zab's invariants, which hold between steps regardless of the input.
+ *
+ * zab_check asserts the cheap ones after every step in every build, because a core that has
+ * violated one must not send another message. zab_check_invariants adds the checks that scan the
+ * history or that a host needs before it starts a member.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -13,7 +15,7 @@ static void check_history(const struct zab *z)
 {
 	assert(z->log.base_index < z->log.first);
 	assert(z->log.first <= z->log.last + 1);
-	assert(z->log.damaged == UINT64_MAX); /* it ends in front of the first damaged entry */
+	assert(z->log.damaged == UINT64_MAX); /* the history stops before any damaged entry */
 	assert(log_last_epoch(&z->log) <= z->promised);
 	assert(z->promised <= z->seen);
 	assert(z->log.base_index <= z->commit);
@@ -49,7 +51,7 @@ static void check_leader(const struct zab *z)
 		return;
 	assert(z->start <= z->log.last);
 	assert(log_last_epoch(&z->log) == z->promised);
-	/* The old history is committed with NEWLEADER, and that begins the broadcast. */
+	/* Committing NEWLEADER commits the initial history and starts the broadcast phase. */
 	assert((z->commit >= z->start) == (z->role == ZAB_BROADCAST));
 }
 

@@ -1,5 +1,5 @@
 /*
- * Messages in words, as scenarios show them. The host adds the entries, which it knows.
+ * Formats Zab messages for traces and scenarios. The host appends the entries.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -21,7 +21,7 @@ static const struct {
 	unsigned fields;
 } types[ZAB_TYPES] = {
 	[ZAB_VOTE] = { "vote", ID | PLACE | ROUND },
-	[ZAB_FOLLOWERINFO] = { "followerinfo", EPOCH }, /* the latest that it promised */
+	[ZAB_FOLLOWERINFO] = { "followerinfo", EPOCH }, /* the last epoch promised */
 	[ZAB_LEADERINFO] = { "leaderinfo", EPOCH | PLACE },
 	[ZAB_ACKEPOCH] = { "ackepoch", EPOCH | PLACE },
 	[ZAB_TRUNC] = { "trunc", EPOCH | PLACE },

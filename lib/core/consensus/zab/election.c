@@ -1,10 +1,11 @@
 /*
- * Fast leader election (Medeiros, 3.3): who looks for a leader votes for the newest history that it
- * has heard of, tells everybody, and is done when a quorum votes alike. The result is a guess that
- * discovery checks; so votes are kept nowhere, and a member may change its mind at will.
+ * Fast Leader Election (Medeiros, 3.3). A member in the LOOKING state broadcasts a vote for the
+ * most recent history that it knows of, and finishes when a quorum votes the same way. The result
+ * is only a prospective leader, which discovery verifies, so votes are not persisted and may change
+ * at any time.
  *
- * Sessions keep order or end: nothing is repeated, and the last vote of a peer is the one that
- * counts. Rounds tell the votes of one election from those of another.
+ * A session delivers messages in order or closes, so votes are never retransmitted and only a
+ * peer's latest vote counts. Round numbers distinguish successive elections.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -22,7 +23,6 @@ bool zab_is_newer(const struct zab_vote *a, const struct zab_vote *b)
 	return a->index != b->index ? a->index > b->index : a->id > b->id;
 }
 
-/* The end of what we ever had, damaged or not. */
 struct zab_vote zab_end(const struct zab *z)
 {
 	struct zab_vote end = { .epoch = log_last_epoch(&z->log), .index = z->log.last };
@@ -62,7 +62,10 @@ static void finish(struct zab *z)
 		zab_follow(z, z->vote.id);
 }
 
-/* At once when all who could object agree, else after a moment in which a better vote may come. */
+/*
+ * Finish immediately if a quorum and all responsive voters agree. With only a quorum, wait one
+ * heartbeat interval for a better vote.
+ */
 static void decide(struct zab *z)
 {
 	assert(z->leader == 0);
@@ -97,7 +100,7 @@ void zab_revote(struct zab *z)
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++) {
 		const struct zab_peer *p = &z->peers[i], *candidate = zab_peer(z, p->vote.id);
 
-		/* Who cannot be reached is no leader for us, whoever votes for it. */
+		/* Never adopt a vote for a candidate that this member cannot reach. */
 		if (p->is_up && p->round == z->round && candidate != NULL && candidate->is_up &&
 		    zab_is_newer(&p->vote, &best))
 			best = p->vote;
@@ -114,7 +117,6 @@ void zab_revote(struct zab *z)
 	decide(z);
 }
 
-/* The next round of an election, without whatever was led or followed. */
 void zab_look(struct zab *z)
 {
 	assert(z->is_started);
@@ -127,7 +129,7 @@ void zab_look(struct zab *z)
 		if (z->peers[i].phase > ZAB_JOINED)
 			z->peers[i].phase = ZAB_ABSENT;
 	z->round++;
-	z->vote = (struct zab_vote){ .id = UINT64_MAX }; /* nobody's: so the new one is told */
+	z->vote = (struct zab_vote){ .id = UINT64_MAX }; /* invalid, to force a broadcast */
 	z->deadline_ms = z->now_ms + z->config.election_ms +
 			 splitmix_below(&z->draws, z->config.election_ms);
 	zab_revote(z);
@@ -150,9 +152,9 @@ void zab_on_vote(struct zab *z, struct zab_peer *from, const struct zab_head *m)
 			zab_send_vote(z, from);
 		zab_revote(z);
 	} else if (z->role >= ZAB_DISCOVERY) {
-		zab_send_vote(z, from); /* here is a leader */
+		zab_send_vote(z, from); /* announce that this member leads */
 	} else if (from->id == z->leader && (m->id != from->id || m->round != z->round)) {
-		zab_look(z); /* it no longer leads, or will not */
+		zab_look(z); /* the leader has stepped down or will not lead */
 	}
 }
 

@@ -1,8 +1,8 @@
 /*
- * What is owed becomes effects, in the order in which it must happen: records before what depends
- * on them. When there is no room the rest stays owed and core_out.more is set.
+ * Turns pending work into effects, with records before the effects that depend on them. Work that
+ * does not fit stays pending, and core_out.more is set.
  *
- * A promise and an acknowledgement carry the seq of the record that keeps them.
+ * A promise or an acknowledgement carries the seq of the record that stores it.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -28,7 +28,7 @@ void zab_owe(struct zab *z, struct zab_peer *to, struct zab_head head)
 		if (older->type != head.type)
 			to->owed[kept++] = *older;
 		else if (older->sync == head.sync && older->promised == head.promised)
-			head.is_new = head.is_new || older->is_new; /* a promise still counts */
+			head.is_new = head.is_new || older->is_new; /* keep the unsent promise */
 	}
 	to->owed[kept] = head;
 	to->owed_count = kept + 1;
@@ -69,7 +69,7 @@ static void emit_own(struct zab *z, struct core_out *out)
 		z->emitted_epoch = z->promised;
 	}
 	snapshots_emit(&z->snapshots, out, z->seq, z->seq);
-	/* While a snapshot is put into place, the state machine must not run ahead of it. */
+	/* The state machine must not advance while a snapshot is being installed. */
 	if (z->commit > z->commit_emitted && z->snapshots.install_index == 0 &&
 	    (effect = effects_add(out, CORE_COMMIT)) != NULL) {
 		assert(z->commit < z->log.unsaved);
@@ -78,7 +78,7 @@ static void emit_own(struct zab *z, struct core_out *out)
 	}
 }
 
-/* One message; false when there is no room. */
+/* Emit one message. Return false if out is full. */
 static bool send(struct zab *z, struct core_out *out, const struct zab_peer *to,
 		 struct zab_head *head, const struct core_entry *entries, uint32_t count)
 {
@@ -114,7 +114,7 @@ static void emit_owed(struct zab *z, struct core_out *out, struct zab_peer *p)
 	p->owed_count = kept;
 }
 
-/* The next entries of its stream: what is of old epochs, NEWLEADER alone, or proposals. */
+/* Send the follower's next entries: a DIFF for old epochs, NEWLEADER on its own, or a PROPOSE. */
 static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p,
 			 const struct core_entry *entries, uint32_t count)
 {
@@ -142,7 +142,7 @@ static bool send_entries(struct zab *z, struct core_out *out, struct zab_peer *p
 	return true;
 }
 
-/* Asks the disk for what the ring no longer has. */
+/* Load entries that have left the ring, unless a load is already outstanding. */
 static void emit_load(struct core_out *out, struct zab_peer *p, uint64_t first)
 {
 	assert(first > 0);
@@ -150,7 +150,7 @@ static void emit_load(struct core_out *out, struct zab_peer *p, uint64_t first)
 	p->progress.is_load_out = p->progress.is_load_out || effects_load(out, p->id, first);
 }
 
-/* What CORE_LOADED brought is of use in this step alone, for its blobs live no longer. */
+/* Use the entries from CORE_LOADED now, because their blobs expire with this step. */
 static void use_loaded(struct zab *z, struct core_out *out)
 {
 	struct zab_peer *p = zab_peer(z, z->loaded_for);
@@ -162,7 +162,7 @@ static void use_loaded(struct zab *z, struct core_out *out)
 		if (p->phase == ZAB_MATCHING && p->load != 0) {
 			zab_match(z, p);
 			if (p->load != 0)
-				p->phase = ZAB_BEHIND; /* the disk does not know either */
+				p->phase = ZAB_BEHIND; /* not on disk either */
 		} else if (p->phase == ZAB_STREAMING && z->loaded_count == 0) {
 			p->phase = ZAB_BEHIND;
 		} else if (p->phase == ZAB_STREAMING && z->loaded[0].index == p->progress.next &&
@@ -215,14 +215,14 @@ static void emit_follower(struct zab *z, struct core_out *out, struct zab_peer *
 void zab_emit(struct zab *z, struct core_out *out, bool is_more)
 {
 	assert(z->is_started);
-	assert(out->count <= 1); /* an outcome */
+	assert(out->count <= 1); /* at most a CORE_OUTCOME */
 	if (!emit_state(z, out) || !effects_records(out, &z->log, &z->seq))
 		return;
 	emit_own(z, out);
 	if (z->loaded_for != 0)
 		use_loaded(z, out);
 	if (is_more)
-		return; /* the next step speaks to the others for both */
+		return; /* the next step sends the messages for both */
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++) {
 		struct zab_peer *p = &z->peers[i];
 

@@ -1,7 +1,8 @@
 /*
- * Following: discovery, synchronisation and broadcast as a follower sees them (paper, algorithms 1
- * to 3). All messages of one synchronisation carry its number and come in order over one session;
- * whatever does not fit ends it, and the next one starts with a new election.
+ * The follower's side of discovery, synchronization and broadcast (paper, algorithms 1 to 3).
+ *
+ * All messages of a synchronization carry its number and arrive in order over one session. An
+ * inconsistent message aborts the synchronization and starts a new election.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -16,7 +17,6 @@ static void await_leader(struct zab *z)
 	z->deadline_ms = z->now_ms + z->config.election_ms;
 }
 
-/* The leader was not heard in time: a new election that does not wait for its vote. */
 void zab_suspect(struct zab *z)
 {
 	assert(z->now_ms >= z->deadline_ms);
@@ -47,7 +47,6 @@ void zab_follow(struct zab *z, uint64_t leader)
 	await_leader(z);
 }
 
-/* The highest place from index down whose epoch is at most that; where the log knows one. */
 uint64_t zab_find(const struct log *log, uint64_t index, uint64_t epoch)
 {
 	uint64_t held;
@@ -60,7 +59,7 @@ uint64_t zab_find(const struct log *log, uint64_t index, uint64_t epoch)
 	return index;
 }
 
-/* ACKEPOCH: the promise, and a place in our history, which the leader compares with its own. */
+/* Send ACKEPOCH with the promise and a position in this history for the leader to compare. */
 static void report(struct zab *z, uint64_t index, bool is_new)
 {
 	struct zab_peer *to = zab_peer(z, z->leader);
@@ -82,8 +81,8 @@ static void report(struct zab *z, uint64_t index, bool is_new)
 }
 
 /*
- * Paper, step f.1.1: an epoch is promised once, to one leader. The promise counts for the leader
- * only if it has all that we have, or ever said to have.
+ * Promise each epoch only once, to one leader (paper, step f.1.1). The promise counts toward the
+ * leader's quorum only if its history is at least as recent as anything this member has ever held.
  */
 static void on_leaderinfo(struct zab *z, const struct zab_head *m)
 {
@@ -103,13 +102,16 @@ static void on_leaderinfo(struct zab *z, const struct zab_head *m)
 	report(z, z->log.last, is_new);
 }
 
-/* What is behind this place is not in the leader's history; if we have this place at all. */
+/*
+ * Handle TRUNC. If this history contains the given position, remove everything after it. Otherwise,
+ * report an earlier position that may match.
+ */
 static void on_trunc(struct zab *z, const struct zab_head *m)
 {
 	uint64_t position = zab_find(&z->log, m->index, m->epoch), epoch;
 
 	if (position < z->commit)
-		position = z->commit; /* what is committed is the same everywhere */
+		position = z->commit; /* committed entries match on all members */
 	if (position == m->index && log_epoch(&z->log, position, &epoch) && epoch == m->epoch)
 		zab_truncate(z, position + 1);
 	assert(position >= z->commit);
@@ -127,7 +129,10 @@ void zab_truncate(struct zab *z, uint64_t index)
 	zab_members_truncated(z, index);
 }
 
-/* Appends it, or has it already: Medeiros, 4.1: a leader may send a proposal twice. */
+/*
+ * Append an entry, or ignore a duplicate, since a leader may send a proposal twice (Medeiros, 4.1).
+ * Return false if the entry conflicts with the history or leaves a gap.
+ */
 static bool accept_entry(struct zab *z, const struct core_entry *entry)
 {
 	uint64_t epoch;
@@ -152,7 +157,7 @@ static void on_entries(struct zab *z, const struct zab_message *m, const struct 
 		struct core_entry entry = m->entries[i];
 
 		entry.blob = event->blobs[i];
-		/* Nothing is built on a history that a late snapshot is about to replace. */
+		/* Do not extend a history that a delayed snapshot is about to replace. */
 		if (z->snapshots.install_index != 0 || !accept_entry(z, &entry)) {
 			zab_look(z);
 			return;
@@ -163,7 +168,9 @@ static void on_entries(struct zab *z, const struct zab_message *m, const struct 
 			.type = ZAB_ACK, .sync = z->sync, .index = m->head.index + m->count });
 }
 
-/* All that we have is in the leader's history now, so what it has committed of it is committed. */
+/*
+ * Adopt the leader's commit index. This history is now a prefix of the leader's, so that is safe.
+ */
 static void on_commit(struct zab *z, uint64_t commit)
 {
 	assert(z->role == ZAB_FOLLOWING);
@@ -197,7 +204,7 @@ void zab_on_leader(struct zab *z, const struct zab_message *m, const struct core
 		return;
 	}
 	if (h->promised != z->promised)
-		return; /* it does not lead yet, or no more */
+		return; /* the sender does not lead the promised epoch */
 	switch ((int)h->type) {
 	case ZAB_TRUNC:
 		on_trunc(z, h);

@@ -1,5 +1,5 @@
 /*
- * Leading: discovery, synchronisation of each follower, and commits (paper, algorithms 1 to 3).
+ * The leader's side of discovery, synchronization and commitment (paper, algorithms 1 to 3).
  */
 #include "core/consensus/zab/zab.h"
 
@@ -24,7 +24,7 @@ static bool has_joined(const struct zab *z, const struct zab_peer *peer, uint64_
 {
 	assert(z->role == ZAB_DISCOVERY);
 	(void)arg;
-	/* One follows oneself. */
+	/* A NULL peer is this member, which always counts. */
 	return peer == NULL || peer->phase >= ZAB_JOINED;
 }
 
@@ -32,13 +32,14 @@ static bool has_promised(const struct zab *z, const struct zab_peer *peer, uint6
 {
 	assert(z->role == ZAB_PROMISE);
 	(void)arg;
-	/* One promises to oneself, and nothing leaves before that is on disk. */
+	/* The leader's own promise counts, because no message is sent before it is durable. */
 	return peer == NULL || peer->has_promised;
 }
 
 /*
- * A quorum will listen to no older leader, and none of them has a newer history: ours is the one of
- * this epoch. NEWLEADER closes it (paper, step l.2.1).
+ * Start synchronization once a quorum has promised. That quorum rejects older leaders and has no
+ * more recent history, so this history becomes the epoch's initial history. NEWLEADER marks its end
+ * (paper, step l.2.1).
  */
 static void close_history(struct zab *z)
 {
@@ -69,7 +70,7 @@ static void send_epoch(struct zab *z, struct zab_peer *p)
 				   .epoch = end.epoch });
 }
 
-/* Paper, step l.1.1: an epoch above all that a quorum has promised. */
+/* Once a quorum has joined, choose an epoch above any that it has promised (paper, step l.1.1). */
 static void choose_epoch(struct zab *z)
 {
 	if (z->role != ZAB_DISCOVERY || !zab_has_quorum(z, has_joined, 0))
@@ -95,7 +96,7 @@ void zab_lead(struct zab *z)
 	z->leader = z->config.self;
 	z->vote = zab_end(z);
 	z->vote.id = z->leader;
-	z->is_uptodate = false; /* as a follower */
+	z->is_uptodate = false; /* applies only to followers */
 	z->transfer_to = 0;
 	reads_lead(&z->reads);
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++) {
@@ -115,7 +116,6 @@ void zab_lead(struct zab *z)
 	choose_epoch(z);
 }
 
-/* Ends this epoch and names who leads the next: another member, or we again. */
 void zab_leave(struct zab *z, uint64_t successor)
 {
 	assert(z->role >= ZAB_DISCOVERY);
@@ -133,7 +133,7 @@ static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct z
 {
 	assert(from->is_up);
 	assert(m->promised <= z->seen);
-	/* It may come again in the same session: then all that was on its way is void. */
+	/* A follower may rejoin within a session, which invalidates the messages in flight. */
 	from->phase = ZAB_JOINED;
 	from->sync = m->sync;
 	from->is_uptodate = false;
@@ -141,7 +141,10 @@ static void on_followerinfo(struct zab *z, struct zab_peer *from, const struct z
 	if (z->role == ZAB_DISCOVERY)
 		choose_epoch(z);
 	else if (z->role > ZAB_DISCOVERY && zab_is_member(z, from->id)) {
-		/* It promised a later epoch to a leader that came to nothing: we need one above. */
+		/*
+		 * The follower promised a later epoch to a failed leader. Restart with a higher
+		 * one.
+		 */
 		if (m->promised > z->promised)
 			zab_leave(z, z->config.self);
 		else
@@ -164,8 +167,8 @@ static bool epoch_at(const struct zab *z, uint64_t index, uint64_t *epoch_out)
 }
 
 /*
- * UPTODATE once it has NEWLEADER, and then COMMIT; both carry the latest that is committed, not
- * what was committed when the entry was sent (Medeiros, 4.1).
+ * Send UPTODATE once the follower has NEWLEADER, and COMMIT after that. Both carry the current
+ * commit index, not the index at the time the entry was sent (Medeiros, 4.1).
  */
 static void send_commit(struct zab *z, struct zab_peer *p)
 {
@@ -181,9 +184,9 @@ static void send_commit(struct zab *z, struct zab_peer *p)
 }
 
 /*
- * Finds where a follower's history leaves ours: the place that it named, or the last one below that
- * may be in both, about which it is asked by TRUNC. Two histories that have the same epoch at the
- * same index are the same up to there.
+ * The match point is either the position that the follower reported or the last earlier position
+ * that both may share, which TRUNC asks it to verify. Two histories with the same epoch at the same
+ * index are identical up to that index.
  */
 void zab_match(struct zab *z, struct zab_peer *p)
 {
@@ -234,7 +237,7 @@ static void on_ackepoch(struct zab *z, struct zab_peer *from, const struct zab_h
 		zab_match(z, from);
 }
 
-/* The highest index that a quorum has on disk. */
+/* Return the highest index that is durable on a quorum. */
 static uint64_t quorum_match(struct zab *z)
 {
 	uint64_t matches[CORE_MEMBERS_MAX] = { 0 };
@@ -256,7 +259,9 @@ void zab_advance_commit(struct zab *z)
 {
 	uint64_t index = quorum_match(z);
 
-	/* Paper, step l.2.2: the old history is committed with NEWLEADER, never before. */
+	/*
+	 * The initial history is committed together with NEWLEADER, never earlier (paper, l.2.2).
+	 */
 	if (z->role < ZAB_SYNC || index < z->start || index <= z->commit)
 		return;
 	assert(index <= z->log.last);
@@ -264,10 +269,10 @@ void zab_advance_commit(struct zab *z)
 	z->commit = index;
 	z->role = ZAB_BROADCAST;
 	for (uint32_t i = 0; i < ZAB_PEERS_MAX; i++)
-		/* Entries that are still to be sent take the news with them. */
+		/* Entries that remain to be sent will carry the commit index. */
 		if (z->peers[i].progress.next > z->log.last || !z->peers[i].is_uptodate)
 			send_commit(z, &z->peers[i]);
-	/* Who is not in the new configuration leaves once it is committed. */
+	/* A removed leader steps down once the new configuration is committed. */
 	if (z->members.index <= z->commit && !zab_is_voter(z, z->config.self))
 		zab_look(z);
 }
@@ -311,7 +316,7 @@ void zab_on_follower(struct zab *z, struct zab_peer *from, const struct zab_head
 static bool was_heard(const struct zab *z, const struct zab_peer *peer, uint64_t since_ms)
 {
 	assert(since_ms <= z->now_ms);
-	/* One hears oneself. */
+	/* A NULL peer is this member, which always counts. */
 	return peer == NULL || (peer->phase >= ZAB_ASKED && peer->progress.heard_ms >= since_ms);
 }
 
@@ -331,7 +336,7 @@ void zab_tick_leader(struct zab *z)
 		return;
 	}
 	if (z->transfer_to != 0 && z->now_ms >= z->transfer_ms)
-		z->transfer_to = 0; /* it did not come about: serve again */
+		z->transfer_to = 0; /* the transfer timed out; accept proposals again */
 	if (z->now_ms >= z->heartbeat_ms) {
 		owe_all(z, z->role == ZAB_DISCOVERY ? ZAB_JOINED : ZAB_ASKED,
 			(struct zab_head){ .type = ZAB_PING, .round = z->reads.sent });

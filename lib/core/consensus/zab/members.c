@@ -1,5 +1,6 @@
 /*
- * Membership and peers. zab.h says which configuration rules, and why one change at a time is safe.
+ * Membership queries, the peer table, and quorum counting. zab.h explains which configuration is in
+ * effect and why single-voter changes are safe.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -21,7 +22,7 @@ bool zab_is_member(const struct zab *z, uint64_t id)
 	return core_role_of(&z->members.now, id) != (enum core_role)0;
 }
 
-/* Who lacks a body cannot hand it to others. */
+/* A member that has lost entries must not lead, because it could not replicate them. */
 bool zab_may_lead(const struct zab *z)
 {
 	struct zab_vote end = { .epoch = log_last_epoch(&z->log), .index = z->log.last };
@@ -62,7 +63,7 @@ struct zab_peer *zab_peer_make(struct zab *z, uint64_t id)
 	for (uint32_t i = 0; peer == NULL && i < ZAB_PEERS_MAX; i++) {
 		struct zab_peer *p = &z->peers[i];
 
-		/* A stranger that hung up gives its place to the next one. */
+		/* Reuse the entry of a disconnected non-member. */
 		if (p->id == 0 || (!p->is_up && !zab_is_member(z, p->id))) {
 			memset(p, 0, sizeof(*p));
 			p->id = id;

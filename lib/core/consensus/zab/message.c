@@ -1,6 +1,6 @@
 /*
- * Messages as bytes. One layout for all types: a message is small beside its payloads, and a
- * decoder with one path has one set of bugs.
+ * Encodes and decodes Zab messages. All types share one layout, because a head is small compared
+ * with its payloads and a single decoding path is easier to get right.
  */
 #include "core/consensus/zab/zab.h"
 

@@ -1,7 +1,9 @@
 /*
- * What a leader does for clients: proposals, reads, transfer. ZooKeeper reads without asking others
- * and so may answer from the past; here a round of PING and PONG proves that no later leader had
- * been promised to a quorum when the read began (the idea of ReadIndex, Ongaro's thesis 6.4).
+ * Client requests on the leader: proposals, reads and leadership transfer.
+ *
+ * ZooKeeper serves reads locally and may return stale data. Here, a round of PING and PONG confirms
+ * that no quorum had promised a later epoch when the read began (as in ReadIndex, Ongaro's thesis,
+ * 6.4).
  */
 #include "core/consensus/zab/zab.h"
 
@@ -17,7 +19,7 @@ void zab_append_own(struct zab *z, enum core_kind kind, const struct core_blob *
 	};
 
 	assert(z->role >= ZAB_SYNC);
-	assert(entry.index - z->start <= UINT32_MAX); /* the counter of the zxid */
+	assert(entry.index - z->start <= UINT32_MAX); /* the zxid counter has 32 bits */
 	log_append(&z->log, &entry);
 	if (kind == CORE_CONFIG)
 		zab_members_appended(z, &entry);
@@ -51,7 +53,7 @@ void zab_propose(struct zab *z, const struct core_event *event, struct core_out 
 		zab_append_own(z, event->kind, event->blob);
 	assert(z->log.last >= z->commit);
 	emit_outcome(z, event, out, outcome);
-	/* The counter ends: the next epoch begins a new one. */
+	/* The zxid counter is exhausted, so start a new epoch. */
 	if (z->role == ZAB_BROADCAST && z->log.last - z->start == UINT32_MAX)
 		zab_leave(z, z->config.self);
 }
@@ -59,7 +61,7 @@ void zab_propose(struct zab *z, const struct core_event *event, struct core_out 
 static bool has_round(const struct zab *z, const struct zab_peer *peer, uint64_t round)
 {
 	assert(round <= z->reads.sent);
-	/* One agrees with oneself. */
+	/* A NULL peer is this member, which always counts. */
 	return peer == NULL || (peer->phase >= ZAB_ASKED && peer->round_acked >= round);
 }
 
@@ -73,7 +75,7 @@ bool zab_has_confirmed(const void *core, uint64_t round)
 
 void zab_confirm_reads(struct zab *z)
 {
-	/* The clock's turn in this step sends it. */
+	/* Expire the heartbeat timer, so that this step sends the PING. */
 	if (z->role == ZAB_BROADCAST &&
 	    reads_next_round(&z->reads, zab_has_confirmed(z, z->reads.sent)))
 		z->heartbeat_ms = z->now_ms;
@@ -82,7 +84,7 @@ void zab_confirm_reads(struct zab *z)
 void zab_read(struct zab *z, const struct core_event *event, struct core_out *out)
 {
 	assert(event->type == CORE_READ);
-	/* All that an earlier leader committed is committed here since NEWLEADER is. */
+	/* NEWLEADER is committed, so z->commit covers everything that earlier leaders committed. */
 	assert(z->role != ZAB_BROADCAST || z->commit >= z->start);
 	if (z->role != ZAB_BROADCAST)
 		emit_outcome(z, event, out, CORE_NOT_LEADER);

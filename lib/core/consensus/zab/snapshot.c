@@ -1,7 +1,7 @@
 /*
- * Snapshots: one's own let the log shrink; the leader's stands for a history that is too old to be
- * brought up by entries (ZooKeeper's SNAP). They hold committed entries alone, so one that comes
- * late does no harm.
+ * Snapshot handling. A local snapshot allows the log to be trimmed. A snapshot from the leader
+ * replaces a history that is too old to update with entries (ZooKeeper's SNAP). Snapshots contain
+ * only committed entries, so a delayed one is harmless.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -17,7 +17,7 @@ static void taken(struct zab *z, const struct core_event *e)
 		z->owes_state = true;
 }
 
-/* Tells the leader anew where our history ends. */
+/* Report the end of this history to the leader again. */
 static void report_again(struct zab *z)
 {
 	assert(z->snapshots.install_index == 0);
@@ -43,7 +43,7 @@ static void received(struct zab *z, const struct core_event *e)
 		return;
 	}
 	if (log_epoch(&z->log, e->index, &epoch) && epoch != e->epoch) {
-		/* Ours contradicts what is committed, and the disk must know first. */
+		/* The local entry conflicts with a committed one. Persist the truncation first. */
 		zab_truncate(z, e->index);
 		z->cut = e->index - 1;
 		z->owes_state = true;
@@ -83,7 +83,7 @@ void zab_on_snapshot(struct zab *z, const struct core_event *event)
 		taken(z, event);
 		return;
 	case CORE_SNAPSHOT_SENT:
-		/* One that arrived is answered by ACKEPOCH; else we look again what helps. */
+		/* On success the follower sends ACKEPOCH. On failure, repeat the matching. */
 		if (!event->is_ok && peer != NULL && peer->phase == ZAB_ASKED && peer->end.id != 0)
 			zab_match(z, peer);
 		return;

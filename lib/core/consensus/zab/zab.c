@@ -1,6 +1,6 @@
 /*
- * The Zab core: life cycle, dispatch of events, invariants. A step handles the event, then the
- * clock, then emits what is owed.
+ * The entry points of the Zab core, and replay. Each step handles the event, runs the timers, and
+ * then emits the pending effects.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -17,7 +17,7 @@ static size_t zab_size(const struct core_config *config)
 	assert(config->window > 0);
 	assert(config->pending_max > 0);
 	if (config->quorum_elect != 0 || config->quorum_commit != 0)
-		return 0; /* promises and acknowledgements of Zab are majorities */
+		return 0; /* Zab supports only majority quorums */
 	return sizeof(struct zab) + config->window * sizeof(struct core_entry) +
 	       config->pending_max * sizeof(struct reads_item);
 }
@@ -43,7 +43,7 @@ static void zab_init(void *self, const struct core_config *config)
 	zab_members_restored(z, 0, &config->members);
 }
 
-/* The history ends in front of index: as a leader said once, or because another entry follows. */
+/* Remove the entries from index onward, for a stored truncation or an overwritten entry. */
 static void replay_cut(struct zab *z, uint64_t index)
 {
 	assert(index > 0);
@@ -62,15 +62,16 @@ static void replay_state(struct zab *z, const struct core_record *record)
 	assert(record->type == CORE_RECORD_STATE);
 	assert(!z->is_started);
 	if (wire_done(&w) < 0)
-		return; /* the host checks sums; a state of another length is none of ours */
+		return; /* the host verifies checksums, so this record has a foreign format */
 	z->promised = z->seen = promised;
 	if (cut != UINT64_MAX)
 		replay_cut(z, cut + 1);
 }
 
 /*
- * Records come in the order in which they were written: a later one for an index replaces it and
- * what follows. A damaged one, and what no longer joins the history, is remembered as a claim.
+ * Records are replayed in write order. A later record with a different epoch replaces the entry at
+ * its index and removes all following entries. An entry that is damaged or does not extend the
+ * history only raises the claim.
  */
 static void replay_entry(struct zab *z, const struct core_entry *entry)
 {
@@ -158,7 +159,7 @@ static void on_message(struct zab *z, const struct core_event *event)
 	}
 }
 
-/* A session that ends or is replaced takes all with it that was agreed over it. */
+/* Closing or replacing a session discards all state that was negotiated over it. */
 static void on_link(struct zab *z, const struct core_event *event)
 {
 	struct zab_peer *p = zab_peer_make(z, event->peer);
@@ -201,7 +202,7 @@ static void on_heard(struct zab *z, const struct core_event *event)
 		z->deadline_ms = z->now_ms + z->config.election_ms;
 }
 
-/* Who was heard in the time that runs now is asked for its end, wherever that moves. */
+/* Shift the quorum deadline so that the current check period keeps its start time. */
 static void on_election_timeout_changed(struct zab *z, const struct core_event *event)
 {
 	assert(event->type == CORE_SET_ELECTION_TIMEOUT);
