@@ -18,10 +18,10 @@
 #include "base/banned.h"
 
 enum {
-	HASH_SEED = 9 /* distinct from the seeds in core/kv/hash.c */
+	HASH_SEED = 9 /* part of the state hash, so it must not change */
 };
 
-static const struct span root = { "root", 4 }; /* the user and the role that may do everything */
+static const struct span root = { "root", 4 }; /* the name of the superuser and of its role */
 
 const struct kv_auth *kv_auth(const struct kv *kv)
 {
@@ -140,7 +140,7 @@ static enum kv_error change_user(struct kv_auth *auth, const struct kv_auth_chan
 	/* The role root needs no permissions, so it can be granted without having been added. */
 	if (find(&auth->roles, change->role) == NULL && !span_equal(change->role, root))
 		return KV_ERR_ROLE_NOT_FOUND;
-	(void)tree_add(&user->roles, change->role); /* a name without a value */
+	(void)tree_add(&user->roles, change->role); /* a set: no value */
 	return KV_OK;
 }
 
@@ -176,7 +176,7 @@ static enum kv_error delete_role(struct kv_auth *auth, struct span name)
 	return KV_OK;
 }
 
-/* Where a range stands, or would: by key, then by end. */
+/* Return the position of a range in the role's sorted permissions, or its insertion point. */
 static uint32_t find_permission(const struct kv_role *role, const struct kv_keys *keys,
 				bool *is_there_out)
 {
@@ -284,7 +284,7 @@ enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 	uint64_t before = kv_auth_hash(auth, NULL);
 	enum kv_error error;
 
-	/* Together they go into one part of a snapshot; the 64 are for sizes and numbers. */
+	/* All auth data must fit in one snapshot frame. 64 bytes cover the fixed-size fields. */
 	if (size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
 		return KV_ERR_REQUEST_TOO_LARGE;
 	auth->revision++;
@@ -389,8 +389,8 @@ uint64_t kv_auth_hash(const struct kv_auth *auth, size_t *encoded_size_out)
 }
 
 /*
- * Takes a change that the bytes amount to: what the state cannot become by changes, it does not
- * become by bytes.
+ * Apply a decoded change. Restoring through apply_change rejects any state that log entries could
+ * not have produced.
  */
 static void replay(struct kv_auth *auth, struct wire *w, struct kv_auth_change change)
 {
@@ -398,14 +398,14 @@ static void replay(struct kv_auth *auth, struct wire *w, struct kv_auth_change c
 		wire_fail(w);
 }
 
-/* Names ascend: what was added last has to be the last. */
+/* Fail unless name, which was just added, sorts last. Names must be in ascending order. */
 static void check_last(const struct tree *tree, struct span name, struct wire *w)
 {
 	if (wire_error(w) == 0 && !span_equal(tree_key(tree_last(tree)), name))
 		wire_fail(w);
 }
 
-/* Of the permissions that were taken so far, the last has to be the one that came last. */
+/* Fail unless the permission just added is new and sorts last. */
 static void check_permission(const struct kv_auth *auth, const struct kv_auth_change *change,
 			     uint32_t count, struct wire *w)
 {

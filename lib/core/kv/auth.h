@@ -1,12 +1,13 @@
 /*
- * Who may do what: users with passwords and roles, roles with permissions on ranges of keys. A
- * part of the replicated state. As long as it is not enabled, everybody may do everything.
+ * Role-based access control. Users have passwords and roles, and roles have permissions on key
+ * ranges. This is part of the replicated state. While authentication is disabled, every operation
+ * is allowed.
  *
- * A change is an entry of the log (KV_ENTRY_AUTH), and so is all that it is about: whether an
- * entry is allowed is judged when it is applied, by the state that the entries before it have
- * left. Reads are judged by who serves them, with kv_auth_may.
+ * Changes to users and roles are log entries (KV_ENTRY_AUTH). Every entry is authorized when it is
+ * applied, against the state left by the preceding entries. The member that serves a read
+ * authorizes it with kv_auth_may.
  *
- * Passwords are hashed before they come here, and whether one is right is the host's question too.
+ * The host hashes and verifies passwords. This module only stores the hashes.
  */
 #ifndef CORE_KV_AUTH_H
 #define CORE_KV_AUTH_H
@@ -24,9 +25,9 @@ struct kv;
 struct kv_entry;
 
 enum kv_auth_op {
-	KV_AUTH_ENABLE = 1, /* secret: to sign tokens with */
+	KV_AUTH_ENABLE = 1, /* secret: the key for signing tokens */
 	KV_AUTH_DISABLE = 2,
-	KV_AUTH_USER_ADD = 3, /* user; secret: the hash of the password, empty for none */
+	KV_AUTH_USER_ADD = 3, /* user; secret: the password hash, or empty for no password */
 	KV_AUTH_USER_DELETE = 4, /* user */
 	KV_AUTH_USER_PASSWORD = 5, /* user, secret */
 	KV_AUTH_USER_GRANT = 6, /* user, role */
@@ -55,60 +56,70 @@ struct kv_permission {
 	struct kv_keys keys;
 };
 
-/* Read only, as all that follows; valid until the next entry. */
+/* This struct and the following ones are read-only, and valid until the next kv_apply. */
 struct kv_role {
-	struct kv_permission *permissions; /* by key, then by end */
+	struct kv_permission *permissions; /* sorted by key, then by end */
 	uint32_t count;
 	size_t cap;
 };
 
 struct kv_user {
-	struct span password; /* its hash; empty: there is none */
-	uint64_t since; /* auth revision of the password: tokens from before are void */
-	struct tree roles; /* names without values */
+	struct span password; /* password hash; empty: no password */
+	uint64_t since; /* auth revision at which the password was set; older tokens are invalid */
+	struct tree roles; /* a set of role names */
 };
 
 struct kv_auth {
 	bool is_enabled;
-	uint64_t revision; /* changes so far */
+	uint64_t revision; /* number of changes so far */
 	struct span secret;
 	struct tree users, roles; /* by name; values are kv_user and kv_role */
-	size_t bytes; /* private: size of the whole when it is encoded */
+	size_t bytes; /* private: encoded size */
 };
 
 const struct kv_auth *kv_auth(const struct kv *kv);
-const struct kv_user *kv_auth_user(const struct kv *kv, struct span name); /* NULL: none */
-const struct kv_role *kv_auth_role(const struct kv *kv, struct span name); /* likewise */
+const struct kv_user *kv_auth_user(const struct kv *kv, struct span name); /* NULL if not found */
+const struct kv_role *kv_auth_role(const struct kv *kv, struct span name); /* NULL if not found */
 
-/* Whether the user has the role that may do everything. True while auth is not enabled. */
+/* Return true if the user has the root role or authentication is disabled. */
 bool kv_auth_is_root(const struct kv *kv, struct span user);
 
-/* Whether a user may read or write a range. True while auth is not enabled. */
+/* Return true if the user may read or write the whole range, or authentication is disabled. */
 bool kv_auth_may(const struct kv *kv, struct span user, enum kv_access access,
 		 const struct kv_keys *keys);
 
 /*
- * Whether a user may do something with a lease: all its keys go when it ends, and stay when it is
- * renewed, so it takes the right to write them all.
+ * Return true if the user may use the lease. Revoking or renewing a lease affects all of its keys,
+ * so this requires write access to each of them.
  */
 bool kv_auth_may_lease(const struct kv *kv, struct span user, uint64_t lease);
 
-/* For kv_apply: whether the entry is allowed, and the change that it is. */
+/*
+ * Authorize an entry for kv_apply. Return KV_OK, KV_ERR_PERMISSION_DENIED, or KV_ERR_USER_EMPTY if
+ * the entry needs a user and has none.
+ */
 enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entry);
+
+/* Apply a change to users or roles. On error, the state is unchanged. */
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change);
 
-/* For entries. */
+/* Encode or decode a change within a log entry. Decoding errors are recorded in w. */
 void kv_auth_change_encode(const struct kv_auth_change *change, struct wire_writer *w);
 struct kv_auth_change kv_auth_change_decode(struct wire *w);
 
-/* For snapshots: the whole of it, and back into a new store; false where it is none. */
+/* Encode all users and roles for a snapshot. */
 void kv_auth_encode(const struct kv_auth *auth, struct wire_writer *w);
+
+/* Decode users and roles into a new store. Return false if the data is malformed. */
 bool kv_auth_decode(struct kv *kv, struct wire *w);
 
-/* Its part of the hash of the state, 0 before the first change; the size may be NULL. */
+/*
+ * Return this module's contribution to the state hash, which is 0 before the first change. Store
+ * the encoded size in *encoded_size_out unless that is NULL.
+ */
 uint64_t kv_auth_hash(const struct kv_auth *auth, size_t *encoded_size_out);
 
-/* For kv_free. */
+/* Free all users and roles. */
 void kv_auth_release(struct kv_auth *auth);
 
 #endif

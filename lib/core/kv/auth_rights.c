@@ -1,6 +1,6 @@
 /*
- * What a user may do. A range is allowed where permissions cover it without a gap, whichever roles
- * they come from; a permission for one key covers that key alone, and no part of a range.
+ * Permission checks. A range is allowed if the permissions of the user's roles together cover it
+ * without a gap. A single-key permission covers only that key and never counts toward a range.
  */
 #include "base/assert.h"
 #include "core/kv/auth.h"
@@ -10,7 +10,7 @@
 
 #include "base/banned.h"
 
-static const struct span endless = { "", 1 }; /* the end of a range that has none: one NUL */
+static const struct span endless = { "", 1 }; /* a single NUL: the end of an unbounded range */
 
 bool kv_auth_is_root(const struct kv *kv, struct span name)
 {
@@ -26,8 +26,8 @@ static bool allows(const struct kv_permission *permission, enum kv_access access
 }
 
 /*
- * How far a user may go from a key on: the furthest end of the permissions that have the key in
- * them. An empty span where there is none.
+ * Return the furthest end of the user's range permissions that contain key, or an empty span if no
+ * such permission exists.
  */
 static struct span permitted_end(const struct kv *kv, const struct kv_user *user,
 				 enum kv_access access, struct span key)
@@ -95,7 +95,7 @@ bool kv_auth_may_lease(const struct kv *kv, struct span name, uint64_t lease)
 	const struct kv_user *user = kv_auth_user(kv, name);
 	struct kv_number_key id = kv_number_key(lease);
 	struct tree_node *n = tree_first_from(&kv->attached, kv_number_span(&id));
-	struct span allowed_to = { "", 0 }; /* keys before it need no look */
+	struct span allowed_to = { "", 0 }; /* keys before this are known to be allowed */
 
 	if (kv_auth_is_root(kv, name))
 		return true;
@@ -135,7 +135,10 @@ static bool may_op(const struct kv *kv, struct span user, const struct kv_op *op
 	return false;
 }
 
-/* Each lease is looked at once: many puts may name it, and many keys hang on it. */
+/*
+ * Check the lease of a put, unless an earlier put names the same lease. The check is expensive,
+ * because it visits every attached key.
+ */
 static bool may_lease_of(const struct kv *kv, struct span user, const struct kv_program *program,
 			 size_t op)
 {

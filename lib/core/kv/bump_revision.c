@@ -1,5 +1,6 @@
 /*
- * The changes go through entries like all others, so that every invariant keeps itself.
+ * Bumps the revision. The compaction is applied as ordinary entries, which preserves the store's
+ * invariants.
  */
 #include "core/kv/bump_revision.h"
 
@@ -11,7 +12,7 @@
 #include "base/banned.h"
 
 enum {
-	ENTRY_BYTES = 256 /* one without a program */
+	ENTRY_BYTES = 256 /* enough for an entry without a program */
 };
 
 static void apply(struct kv *kv, const struct kv_entry *entry, struct kv_reply *reply)
@@ -35,7 +36,7 @@ void kv_bump_revision(struct kv *kv, uint64_t bump)
 	kv_reply_init(&reply);
 	kv->revision += bump;
 	apply(kv, &(struct kv_entry){ .type = KV_ENTRY_COMPACT, .revision = kv->revision }, &reply);
-	/* The changes that are kept must have no gap where the revision leapt. */
+	/* Finish the compaction, so that the change queue has no gap where the revision jumped. */
 	while (kv_scrub_left(kv) > 0)
 		apply(kv, &(struct kv_entry){ .type = KV_ENTRY_NOOP }, &reply);
 	kv_reply_release(&reply);

@@ -1,6 +1,6 @@
 /*
- * A restored store that starts a life of its own: no client of the old cluster may take what it
- * sees for something that it knows. Private to core/kv.
+ * Advances the revision of a store that is restored into a new cluster, so that clients of the old
+ * cluster cannot mistake new revisions for ones they have seen. Private to core/kv.
  */
 #ifndef CORE_KV_BUMP_REVISION_H
 #define CORE_KV_BUMP_REVISION_H
@@ -10,8 +10,8 @@
 #include "core/kv/kv.h"
 
 /*
- * Moves the revision on by `bump`, which is not 0, and compacts what was before, so that an old
- * revision is refused and not mistaken.
+ * Add bump, which must be nonzero, to the revision and compact all earlier history, so that
+ * requests for old revisions fail.
  */
 void kv_bump_revision(struct kv *kv, uint64_t bump);
 

@@ -1,6 +1,6 @@
 /*
- * A queue of chunks rather than one array: a store may have millions of changes, and copying them
- * all when an array is full would hold up one entry for tens of milliseconds.
+ * The queue is a ring of fixed-size chunks. A store may have millions of changes, and growing a
+ * single array would stall an entry for tens of milliseconds.
  */
 #include "core/kv/changes.h"
 
@@ -10,7 +10,7 @@
 #include "base/banned.h"
 
 enum {
-	CHUNK = 512, /* slots */
+	CHUNK = 512, /* changes per chunk */
 	FIRST_CAP = 4
 };
 
@@ -27,7 +27,7 @@ void kv_changes_release(struct kv_changes *c)
 	*c = (struct kv_changes){ 0 };
 }
 
-/* The ring of chunks only grows: it has eight bytes for 512 changes. */
+/* Double the ring. It never shrinks, because it costs only eight bytes per chunk. */
 static void grow(struct kv_changes *c)
 {
 	size_t cap = c->chunk_cap == 0 ? FIRST_CAP : c->chunk_cap * 2;
@@ -78,7 +78,7 @@ void kv_changes_pop(struct kv_changes *c)
 		drop_chunk(c);
 }
 
-/* An emptied chunk stays for the next push. */
+/* An emptied chunk is kept for the next push. */
 void kv_changes_pop_newest(struct kv_changes *c)
 {
 	assert(c->count > 0);
@@ -91,7 +91,7 @@ struct kv_record *kv_changes_get(const struct kv_changes *c, size_t number)
 	return *slot_at(c, number);
 }
 
-/* From the new end in doubling steps: most who ask are nearly there. */
+/* Use an exponential search from the newest change, because most watchers are nearly current. */
 size_t kv_changes_from(const struct kv_changes *c, uint64_t revision)
 {
 	size_t low = 0, high = c->count;

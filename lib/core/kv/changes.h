@@ -1,7 +1,6 @@
 /*
- * The changes that are still to be had, in the order of their revisions: what a watch reads and
- * what a compaction goes through. A queue of pointers to records, which belong to their histories.
- * Private to core/kv.
+ * The queue of uncompacted changes in revision order, which watches read and compaction consumes.
+ * It holds pointers to records, which are owned by the key histories. Private to core/kv.
  */
 #ifndef CORE_KV_CHANGES_H
 #define CORE_KV_CHANGES_H
@@ -12,28 +11,29 @@
 #include "core/kv/history.h"
 
 struct kv_changes {
-	struct kv_record ***chunks; /* private: a ring of chunks of slots */
+	struct kv_record ***chunks; /* private: a ring of pointers to chunks */
 	size_t chunk_cap; /* private: 0 or a power of two */
 	size_t first_chunk, chunk_count; /* private */
-	size_t first; /* private: slot of the first chunk */
+	size_t first; /* private: offset of the oldest change in the first chunk */
 	size_t count;
 };
 
+/* Free the queue, but not the records. */
 void kv_changes_release(struct kv_changes *c);
 
-/* Adds the newest. */
+/* Append a change. */
 void kv_changes_push(struct kv_changes *c, struct kv_record *record);
 
-/* Takes the oldest off. */
+/* Remove the oldest change. The queue must not be empty. */
 void kv_changes_pop(struct kv_changes *c);
 
 /* Remove the newest change. The queue must not be empty. */
 void kv_changes_pop_newest(struct kv_changes *c);
 
-/* By number, 0 is the oldest. */
+/* Return the change at this position, where 0 is the oldest. */
 struct kv_record *kv_changes_get(const struct kv_changes *c, size_t number);
 
-/* Number of the first change of that revision or a later one; count where there is none. */
+/* Return the position of the first change at or after revision, or c->count if none exists. */
 size_t kv_changes_from(const struct kv_changes *c, uint64_t revision);
 
 #endif

@@ -1,15 +1,17 @@
 /*
- * A compaction at revision C goes through the changes up to C in their order, and at each frees
- * what the key was before it: from C on nobody can see that. A deletion before C goes as well, and
- * a key without versions. So the work is that of the changes since the last compaction, whatever
- * the number of keys, and is spread over the entries that follow, a bounded piece with each. As the
- * pieces are cut by the log, every member is equally far at every index.
+ * A compaction at revision C walks the changes up to C in order and frees the earlier versions of
+ * each changed key, which are invisible from C onward. It also frees tombstones before C and keys
+ * that have no versions left.
  *
- * Changes before C leave the queue of changes. Those of C itself stay, looked at but not taken out,
- * scrub_kept of them: a watch may start at C (etcd keeps a deletion at the compacted revision for
- * the same reason since 3.5.19).
+ * The work is proportional to the changes since the last compaction, not to the number of keys.
+ * Each following entry performs a bounded part of it, so all members have made the same progress at
+ * any given log index.
  *
- * While a snapshot is read, what goes is hidden from every question but not freed.
+ * Changes before C are removed from the change queue. Those at C are scrubbed but stay queued
+ * (scrub_kept counts them), because a watch may start at C. Since 3.5.19, etcd keeps a tombstone at
+ * the compacted revision for the same reason.
+ *
+ * While a snapshot is open, versions are hidden from queries instead of being freed.
  */
 #include "core/kv/compact.h"
 
@@ -27,7 +29,7 @@ static void keep_hidden(struct kv *kv, struct tree_node *node)
 	kv->hidden[kv->hidden_count++] = node;
 }
 
-/* The oldest version of a key goes, with the key where it was the only one. */
+/* Remove the oldest version of a key, and the key itself if that was its only version. */
 static void drop_oldest(struct kv *kv, struct tree_node *node)
 {
 	const struct kv_record *oldest = kv_history_oldest(node);
@@ -116,6 +118,6 @@ enum kv_error kv_compact(struct kv *kv, uint64_t revision)
 void kv_discard_history(struct kv *kv)
 {
 	if (kv->compact_revision < kv->revision)
-		(void)kv_compact(kv, kv->revision); /* neither compacted nor of the future */
+		(void)kv_compact(kv, kv->revision); /* cannot fail */
 	kv_scrub(kv, SIZE_MAX);
 }

@@ -1,5 +1,6 @@
 /*
- * Compaction: versions that no read can reach any more go. Private to core/kv.
+ * Compaction, which frees the versions that reads can no longer reach. The work is done
+ * incrementally, and is called scrubbing. Private to core/kv.
  */
 #ifndef CORE_KV_COMPACT_H
 #define CORE_KV_COMPACT_H
@@ -9,16 +10,19 @@
 
 #include "core/kv/kv.h"
 
-/* Makes `revision` the oldest that can be read, and does the first piece of the work. */
+/*
+ * Make revision the oldest readable revision, and do the first scrub step. Return KV_OK,
+ * KV_ERR_COMPACTED or KV_ERR_FUTURE_REVISION.
+ */
 enum kv_error kv_compact(struct kv *kv, uint64_t revision);
 
-/* Looks at up to `steps` changes of the last compaction. */
+/* Scrub up to `steps` changes for the latest compaction. */
 void kv_scrub(struct kv *kv, size_t steps);
 
-/* How many it has to look at yet. */
+/* Return the number of changes that remain to be scrubbed. */
 uint64_t kv_scrub_left(const struct kv *kv);
 
-/* Frees what was hidden while a snapshot was read. */
+/* Free the versions that were hidden while a snapshot was open. */
 void kv_scrub_hidden(struct kv *kv);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * The codec of log entries. A program travels in its own order, each transaction followed by its
- * compares, so that the decoder needs no stack: it reads operations until as many came as the
- * transactions so far have announced.
+ * Encodes and decodes log entries. A program is encoded in its flat order, with each transaction
+ * followed by its compares. The decoder therefore needs no stack: it reads operations until it has
+ * as many as the transactions so far have declared.
  */
 #include "core/kv/entry.h"
 
@@ -15,7 +15,7 @@
 
 enum {
 	FORMAT = 1,
-	FORMAT_WITH_USER = 2, /* the same with the user behind the time */
+	FORMAT_WITH_USER = 2, /* adds the user after the time */
 
 	PUT_WANTS_PREV = 1,
 	PUT_IGNORES_VALUE = 2,
@@ -74,7 +74,7 @@ static void put_compare(struct wire_writer *w, const struct kv_compare *compare)
 		wire_put_u64(w, (uint64_t)compare->number);
 }
 
-/* `first` is the number of its first compare. */
+/* Encode a transaction whose first compare is p->compares[first]. */
 static void put_txn(struct wire_writer *w, const struct kv_program *p, const struct kv_txn *txn,
 		    size_t first)
 {
@@ -158,7 +158,7 @@ void kv_entry_encode(const struct kv_entry *entry, struct wire_writer *w)
 	}
 }
 
-/* A byte of a closed set from 0 to `last`. */
+/* Read a byte, and fail unless it is at most last. */
 static uint8_t get_choice(struct wire *w, uint8_t last)
 {
 	uint8_t value = wire_u8(w);
@@ -168,7 +168,7 @@ static uint8_t get_choice(struct wire *w, uint8_t last)
 	return value > last ? 0 : value;
 }
 
-/* The check for keys that are too long, with the error of the API, comes later. */
+/* Key lengths are checked later, so that an oversized key gets the API's error. */
 static struct kv_keys get_keys(struct wire *w)
 {
 	struct kv_keys keys;
@@ -275,7 +275,7 @@ bool kv_entry_is_compaction(struct span bytes)
 {
 	struct wire w = wire_reader(bytes);
 
-	(void)wire_u8(&w); /* the type stands behind the format in all of them */
+	(void)wire_u8(&w); /* the type follows the format byte in every format */
 	return wire_u8(&w) == KV_ENTRY_COMPACT;
 }
 

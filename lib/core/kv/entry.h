@@ -1,11 +1,11 @@
 /*
- * Entries of the replicated log as values and as bytes. Hosts build and encode them; the store
- * decodes and applies. The bytes are big-endian, start with their format, and stay readable for
- * ever (tests/golden/kv_entry.tsv).
+ * The store's log entries and their encoding. Hosts build and encode entries, and the store decodes
+ * and applies them. The encoding is big-endian, starts with a format version, and must remain
+ * readable by all future releases (tests/golden/kv_entry.tsv).
  *
- * Every entry carries the time of its proposer, which the store only reports, and the client and
- * the number of the request, by which a write that comes twice is applied once. Client 0 or
- * sequence 0: no session.
+ * Every entry carries its proposer's time, which the store only reports. It also carries a client
+ * ID and a sequence number, with which the store applies a retried write only once. If either is 0,
+ * the entry has no session.
  */
 #ifndef CORE_KV_ENTRY_H
 #define CORE_KV_ENTRY_H
@@ -26,7 +26,7 @@ enum kv_entry_type {
 	KV_ENTRY_LEASE_RENEW = 5, /* lease */
 	KV_ENTRY_LEASE_EXPIRE = 6, /* lease, renewal */
 	KV_ENTRY_AUTH = 7, /* auth */
-	KV_ENTRY_LIMIT = 8 /* work_max: from here on it is counted what requests cost */
+	KV_ENTRY_LIMIT = 8 /* work_max: sets the work budget of later requests */
 };
 
 enum {
@@ -35,32 +35,33 @@ enum {
 
 struct kv_entry {
 	enum kv_entry_type type;
-	uint64_t client; /* rises with time from one client to the next (core/kv/session.h) */
-	uint64_t sequence; /* starts at 1 for each client and grows */
+	uint64_t client; /* newer clients have higher IDs (core/kv/session.h) */
+	uint64_t sequence; /* per client, increasing from 1 */
 	uint64_t time_ms;
 	uint64_t revision;
-	uint64_t lease; /* never 0: where a client asked for any, the proposer chooses one */
+	uint64_t lease; /* nonzero; the proposer picks an ID if the client did not */
 	uint64_t ttl_s;
-	uint64_t renewal; /* the index of the last renewal that the proposer saw */
+	uint64_t renewal; /* index of the last renewal that the proposer saw */
 	uint64_t work_max; /* 0: no limit */
-	struct span user; /* in whose name it is; empty: nobody's */
+	struct span user; /* the authenticated user; empty: anonymous */
 	struct kv_auth_change auth;
-	struct kv_program program; /* owned; its spans are not */
+	struct kv_program program; /* owned, except for the bytes that its spans refer to */
 };
 
-/* Frees the program; a zeroed entry is fine. */
+/* Free the entry's program. The entry may be zeroed. */
 void kv_entry_release(struct kv_entry *entry);
 
-/* Appends the bytes. The program must be one that kv_program_check accepts. */
+/* Append the encoded entry to w. Its program must pass kv_program_check. */
 void kv_entry_encode(const struct kv_entry *entry, struct wire_writer *w);
 
 /*
- * Fills a zeroed or used entry from bytes, which it views; the program comes linked. -EBADMSG, and
- * the entry is good for nothing but the next decode or release, where the bytes are no entry.
+ * Decode bytes into a zeroed or previously used entry, and link its program. The entry's spans
+ * point into bytes. Return 0, or -EBADMSG if bytes is malformed, in which case the entry may only
+ * be released or decoded into again.
  */
 int kv_entry_decode(struct kv_entry *entry, struct span bytes) __attribute__((warn_unused_result));
 
-/* Without a look at the rest of it. */
+/* Return true if the encoded entry has type KV_ENTRY_COMPACT. The rest is not validated. */
 bool kv_entry_is_compaction(struct span bytes);
 
 #endif

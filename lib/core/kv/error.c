@@ -1,6 +1,6 @@
 /*
- * One table, so that code and text cannot drift. Texts that start with "etcdserver: " are those of
- * etcd's rpctypes/error.go.
+ * The message and gRPC status code of each error. Messages that start with "etcdserver: " are from
+ * etcd's rpctypes/error.go. Clients match on all of these messages, so do not change them.
  */
 #include "core/kv/error.h"
 
@@ -8,7 +8,7 @@
 
 #include "base/banned.h"
 
-/* The gRPC codes in use. */
+/* The gRPC status codes used here. */
 enum {
 	INVALID_ARGUMENT = 3,
 	NOT_FOUND = 5,

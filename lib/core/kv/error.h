@@ -1,7 +1,7 @@
 /*
- * Why the store says no: the errors of the etcd v3 API that a state machine can give, with their
- * exact texts, because clients match on them, and a few of our own. The numbers are part of the
- * stored formats (results of sessions in snapshots): a new one goes to the end.
+ * The store's errors: those of the etcd v3 API that a state machine can produce, and a few that are
+ * specific to holdfast. Clients match on the texts, so etcd's are reproduced exactly. The numbers
+ * are stored in snapshots as part of session results, so add new errors only at the end.
  */
 #ifndef CORE_KV_ERROR_H
 #define CORE_KV_ERROR_H
@@ -11,24 +11,24 @@
 enum kv_error {
 	KV_OK = 0,
 	KV_ERR_EMPTY_KEY = 1,
-	KV_ERR_KEY_NOT_FOUND = 2, /* and for an operation that is none */
+	KV_ERR_KEY_NOT_FOUND = 2, /* also returned for an empty operation */
 	KV_ERR_VALUE_PROVIDED = 3,
 	KV_ERR_LEASE_PROVIDED = 4,
 	KV_ERR_TOO_MANY_OPS = 5,
 	KV_ERR_DUPLICATE_KEY = 6,
 	KV_ERR_COMPACTED = 7,
 	KV_ERR_FUTURE_REVISION = 8,
-	KV_ERR_NO_SPACE = 9, /* given by hosts, which know the quota */
+	KV_ERR_NO_SPACE = 9, /* returned by hosts, which enforce the quota */
 	KV_ERR_LEASE_NOT_FOUND = 10,
 	KV_ERR_LEASE_EXISTS = 11,
 	KV_ERR_LEASE_TTL_TOO_LARGE = 12,
 	KV_ERR_REQUEST_TOO_LARGE = 13,
 	KV_ERR_TOO_MANY_REQUESTS = 14,
-	KV_ERR_MALFORMED = 15, /* the bytes are no log entry */
-	KV_ERR_SESSION_EXPIRED = 16, /* the client was forgotten: nothing was applied */
-	KV_ERR_SEQUENCE_OLD = 17, /* applied or not, the result was forgotten */
-	KV_ERR_RESULT_DROPPED = 18, /* a retry of what was applied, but the result was too large */
-	KV_ERR_LEASE_RENEWED = 19, /* an expiry came behind a renewal and did nothing */
+	KV_ERR_MALFORMED = 15, /* the bytes are not a valid log entry */
+	KV_ERR_SESSION_EXPIRED = 16, /* the session was evicted; the entry was not applied */
+	KV_ERR_SEQUENCE_OLD = 17, /* the result was evicted; the request may have been applied */
+	KV_ERR_RESULT_DROPPED = 18, /* already applied, but the result was too large to cache */
+	KV_ERR_LEASE_RENEWED = 19, /* an expiry followed a renewal and was ignored */
 	KV_ERR_PERMISSION_DENIED = 20,
 	KV_ERR_USER_EMPTY = 21,
 	KV_ERR_USER_EXISTS = 22,
@@ -40,20 +40,20 @@ enum kv_error {
 	KV_ERR_PERMISSION_NOT_GRANTED = 28,
 	KV_ERR_ROOT_USER_MISSING = 29,
 	KV_ERR_ROOT_ROLE_MISSING = 30,
-	KV_ERR_AUTH_MANAGEMENT = 31, /* what root needs is not taken away while auth is on */
-	KV_ERR_AUTH_DISABLED = 32, /* given by hosts, as the next two */
+	KV_ERR_AUTH_MANAGEMENT = 31, /* root cannot lose access while auth is enabled */
+	KV_ERR_AUTH_DISABLED = 32, /* this and the next two are returned by hosts */
 	KV_ERR_AUTH_FAILED = 33,
 	KV_ERR_AUTH_TOKEN = 34,
-	KV_ERR_WORK_LIMIT = 35, /* too much work for one request: nothing happened */
-	KV_ERR_LEASE_FULL = 36, /* so many keys hang on it that its end would be too much work */
-	KV_ERR_TOO_MANY_LEASES = 37, /* of one user */
+	KV_ERR_WORK_LIMIT = 35, /* the request exceeded the work budget and had no effect */
+	KV_ERR_LEASE_FULL = 36, /* revoking a lease with more keys would exceed the work budget */
+	KV_ERR_TOO_MANY_LEASES = 37, /* the per-user limit was reached */
 	KV_ERR_COUNT,
 };
 
-/* What the API says, "etcdserver: key is not provided"; "" for KV_OK. */
+/* Return the API's message, such as "etcdserver: key is not provided", or "" for KV_OK. */
 const char *kv_error_text(enum kv_error error);
 
-/* The gRPC status code that goes with it; 0 for KV_OK. */
+/* Return the gRPC status code for an error, or 0 for KV_OK. */
 uint32_t kv_error_code(enum kv_error error);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * XXH3 over the numbers of an item in a fixed order of bytes; long fields enter as their own hash.
- * Each kind of item has its own seed, so that one cannot stand for another.
+ * Each item is hashed with XXH3 over its big-endian fields, with variable-length fields replaced by
+ * their own hashes. Each kind of item has its own seed, so that different kinds do not collide.
  */
 #include "core/kv/hash.h"
 

@@ -1,7 +1,7 @@
 /*
- * Hashes of the parts of the state. Their sum is kept in kv->items_hash: it does not depend on the
- * order in which the parts came, so the state reached by the log and the one restored from a
- * snapshot agree. Private to core/kv.
+ * Hashes of the individual items of the state. kv->items_hash holds their sum, which is independent
+ * of insertion order, so a state built from the log and one restored from a snapshot have the same
+ * hash. Private to core/kv.
  */
 #ifndef CORE_KV_HASH_H
 #define CORE_KV_HASH_H
@@ -14,7 +14,7 @@
 
 uint64_t kv_hash_record(const struct kv_record *record);
 uint64_t kv_hash_lease(const struct kv_lease *lease);
-uint64_t kv_hash_limit(uint64_t work_max); /* 0: of none */
+uint64_t kv_hash_limit(uint64_t work_max); /* returns 0 if work_max is 0 */
 uint64_t kv_hash_session(uint64_t client, uint64_t used_index, uint64_t forgotten);
 uint64_t kv_hash_result(uint64_t client, uint64_t sequence, struct span bytes);
 

@@ -1,11 +1,10 @@
 /*
- * Most keys have one version most of the time, so a single record hangs from the node by itself and
- * costs nothing more; only from two on is there an array. The two are told apart by the lowest bit
- * of the pointer, which is free because every allocation is aligned.
+ * Most keys have only one version, so the node points directly to a single record and uses an array
+ * only for two or more. The lowest bit of the pointer, which alignment leaves free, marks an array.
  *
- * In the array, slots below `base` are empty, those from there to `head` hidden, those from there
- * to `count` in use. Dropping moves `base`, so that taking a million versions away one by one is
- * linear; the slots are closed up when half of them are empty.
+ * In the array, slots [0, base) are empty, [base, head) are hidden, and [head, count) are visible.
+ * Dropping a record only advances base, so dropping many takes linear time. The array is compacted
+ * when half of it is empty.
  */
 #include "core/kv/history.h"
 
@@ -26,7 +25,7 @@ struct history {
 	struct kv_record *records[];
 };
 
-/* Either form. */
+/* A uniform view of a single record or an array. */
 struct view {
 	struct kv_record *const *records;
 	uint32_t base, head, count;
@@ -66,7 +65,7 @@ static void set_array(struct tree_node *node, struct history *h)
 	node->value = (void *)((uintptr_t)h + ARRAY_BIT);
 }
 
-/* `single` is room for the one pointer of the small form. */
+/* Return a view of a node's history. *single provides storage if there is no array. */
 static struct view view_of(const struct tree_node *node, struct kv_record **single)
 {
 	const struct history *h;
@@ -90,7 +89,7 @@ static struct history *resize(struct history *h, uint32_t cap)
 	return h;
 }
 
-/* Makes an array of the small form. */
+/* Convert a single record to an array. */
 static struct history *make_array(struct tree_node *node)
 {
 	struct history *h = resize(NULL, FIRST_CAP);
@@ -136,7 +135,7 @@ struct kv_record *kv_history_oldest(const struct tree_node *node)
 	return v.head == v.count ? NULL : v.records[v.head];
 }
 
-/* How many records are of that revision or before it, the hidden and the empty slots counted. */
+/* Return the index of the first slot after revision. */
 static uint32_t count_to(const struct view *v, uint64_t revision)
 {
 	uint32_t low = v->head, high = v->count;
@@ -158,7 +157,7 @@ struct kv_record *kv_history_at(const struct tree_node *node, uint64_t revision)
 	struct view v = view_of(node, &single);
 	uint32_t count;
 
-	/* Nearly all questions are about now. */
+	/* Most queries are for the newest version. */
 	if (v.count > v.head && v.records[v.count - 1]->mod_revision <= revision)
 		return v.records[v.count - 1];
 	count = count_to(&v, revision);
@@ -170,7 +169,7 @@ struct kv_record *kv_history_before(const struct kv_record *record)
 	return kv_history_at(record->node, record->mod_revision - 1);
 }
 
-/* Closes up the empty slots where that pays, and goes back to the small form where it can. */
+/* Reclaim empty slots if that is worthwhile, and return to the single-record form if possible. */
 static void shrink(struct tree_node *node)
 {
 	struct history *h = array_of(node);

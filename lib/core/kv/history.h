@@ -1,10 +1,9 @@
 /*
- * The versions of one key, oldest first, behind the value pointer of its node in the tree of keys.
- * Private to core/kv. A history owns its records; the order of their revisions is the caller's to
- * keep.
+ * The versions of one key, oldest first, stored in the value pointer of the key's tree node. A
+ * history owns its records, and the caller must append them in revision order. Private to core/kv.
  *
- * Committed records leave only at the old end. While a snapshot is being read they are only hidden:
- * no question finds them any more, but the snapshot still walks over them, until kv_history_flush.
+ * Committed records are removed only from the old end. While a snapshot is open they are hidden
+ * instead: queries skip them, but the snapshot can read them until kv_history_flush.
  */
 #ifndef CORE_KV_HISTORY_H
 #define CORE_KV_HISTORY_H
@@ -16,19 +15,19 @@
 #include "base/span.h"
 #include "collections/tree.h"
 
-/* One version of a key, in one allocation with its value. It never changes and never moves. */
+/* One version of a key, allocated together with its value. It is immutable and never moves. */
 struct kv_record {
 	uint64_t mod_revision;
-	uint64_t create_revision; /* 0: the key was deleted here */
+	uint64_t create_revision; /* 0: this is a tombstone */
 	uint64_t version;
 	uint64_t lease;
-	struct tree_node *node; /* of its key */
-	uint32_t sub; /* place among the changes of mod_revision */
+	struct tree_node *node; /* the key's tree node */
+	uint32_t sub; /* position among the changes of mod_revision */
 	uint32_t value_size;
 	char value[];
 };
 
-/* Fields other than value and value_size are taken from `fields`; the value is copied. */
+/* Allocate a record that holds a copy of value. All other fields are copied from *fields. */
 struct kv_record *kv_record_new(const struct kv_record *fields, struct span value);
 void kv_record_free(struct kv_record *record);
 
@@ -47,35 +46,35 @@ static inline bool kv_record_is_deletion(const struct kv_record *record)
 	return record->create_revision == 0;
 }
 
-/* Adds the newest; takes the record over. */
+/* Append a record as the newest version, taking ownership of it. */
 void kv_history_append(struct tree_node *node, struct kv_record *record);
 
-/* The newest and the oldest record, or NULL. */
+/* Return the newest or oldest visible record, or NULL. */
 struct kv_record *kv_history_newest(const struct tree_node *node);
 struct kv_record *kv_history_oldest(const struct tree_node *node);
 
-/* The newest record of that revision or one before it, or NULL. */
+/* Return the newest visible record at or before revision, or NULL. */
 struct kv_record *kv_history_at(const struct tree_node *node, uint64_t revision);
 
-/* The record before this one of the same key, or NULL. */
+/* Return the previous visible version of the same key, or NULL. */
 struct kv_record *kv_history_before(const struct kv_record *record);
 
-/* Frees the oldest record; the node's value is NULL once there is none. */
+/* Free the oldest record. The value of an emptied node is NULL. */
 void kv_history_drop_oldest(struct tree_node *node);
 
 /* Free the newest record, which must not be hidden. The value of an emptied node is NULL. */
 void kv_history_drop_newest(struct tree_node *node);
 
-/* Hides the oldest instead of freeing it; true where it is the first one hidden of this history. */
+/* Hide the oldest visible record. Return true if no other record of this key is hidden. */
 bool kv_history_hide_oldest(struct tree_node *node);
 
-/* Frees the hidden ones. */
+/* Free the hidden records. */
 void kv_history_flush(struct tree_node *node);
 
-/* All records, hidden ones included, by number from 0; NULL behind the last. */
+/* Return the record at this position, counting hidden ones, or NULL past the end. */
 struct kv_record *kv_history_get(const struct tree_node *node, size_t number);
 
-/* Frees everything. */
+/* Free all records. */
 void kv_history_release(struct tree_node *node);
 
 #endif

@@ -1,7 +1,6 @@
 /*
- * The invariants of a store, checked the slow way: everything that is kept up to date by changes is
- * worked out anew. Tests and simulators ask after steps of theirs, and a restored snapshot is
- * believed only when nothing is broken.
+ * Checks a store's invariants by recomputing everything that is maintained incrementally. Tests and
+ * simulators call this between steps, and a restored snapshot is accepted only if it passes.
  */
 #include "core/kv/compact.h"
 #include "core/kv/hash.h"
@@ -13,17 +12,17 @@
 
 #include "base/banned.h"
 
-/* What the walk finds, to be held against what the store says. */
+/* Recomputed totals, to be compared with the store's counters. */
 struct sums {
 	uint64_t hash, bytes;
-	uint64_t live_bytes; /* those that no compaction takes away */
+	uint64_t live_bytes; /* bytes that compaction cannot free */
 	uint64_t keys, records;
-	uint64_t settled; /* records that are no longer among the changes */
+	uint64_t settled; /* records that have left the change queue */
 	uint64_t attached; /* live keys with a lease */
 	uint64_t session_bytes;
 };
 
-/* Whether a change stands before the first that is kept. */
+/* Return true if record precedes the first change in the queue. */
 static bool is_settled(const struct kv *kv, const struct kv_record *record)
 {
 	const struct kv_record *first;
@@ -36,7 +35,7 @@ static bool is_settled(const struct kv *kv, const struct kv_record *record)
 	return record->sub < first->sub;
 }
 
-/* The oldest version of a key, which may have lost what was before it to a compaction. */
+/* Check the oldest version of a key, whose predecessors may have been compacted. */
 static const char *check_first(const struct kv *kv, const struct kv_record *record)
 {
 	if (kv_record_is_deletion(record))
@@ -126,7 +125,10 @@ static const char *check_key(const struct kv *kv, const struct tree_node *node, 
 							: NULL;
 }
 
-/* What the first change of all came after: an empty store, or the start of a new life (renew.h). */
+/*
+ * Return the revision before the first change: that of an empty store, or the compacted revision
+ * (see also bump_revision.h).
+ */
 static uint64_t first_revision(const struct kv *kv)
 {
 	return kv->compact_revision == 0 ? 1 : kv->compact_revision;

@@ -1,6 +1,6 @@
 /*
- * The store from outside: one entry after the other. Whatever an entry holds, it ends in a reply;
- * what it may do depends on the entries before it alone.
+ * Applies entries to the store. Every entry produces a reply, however malformed it is, and its
+ * effect depends only on the preceding entries.
  */
 #include "core/kv/kv.h"
 

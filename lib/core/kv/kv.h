@@ -1,21 +1,22 @@
 /*
- * The replicated state machine: a key-value store with all versions of its keys, leases, and
- * at-most-once requests, with the semantics of the etcd v3 API. It is a pure function of the log:
- * no clock, no random numbers, no files. Members that applied the same entries answer alike byte by
- * byte and have the same kv_hash.
+ * A multi-version key-value store with leases and at-most-once requests, following the semantics of
+ * the etcd v3 API.
+ *
+ * The store is a deterministic function of the log and uses no clock, random numbers or files.
+ * Members that have applied the same entries return identical replies and have the same kv_hash.
  *
  *	struct kv *kv = kv_new();
  *	struct kv_reply reply;
  *	kv_reply_init(&reply);
  *	kv_apply(kv, index, entry_bytes, &reply);       // each committed entry, in order
- *	error = kv_range(kv, &range, &reply);           // any time in between
+ *	error = kv_range(kv, &range, &reply);           // at any time between entries
  *
- * Revisions count the writes that changed something; an empty store has revision 1. A transaction
- * is one revision, and each key changes at most once in it. Reads of old revisions work back to the
- * compacted one.
+ * An empty store has revision 1, and each write that changes something increments the revision. A
+ * transaction is one revision, in which each key changes at most once. Old revisions can be read
+ * back to the compacted revision.
  *
- * Around it: entry.h (what is applied), reply.h (what is answered), lease.h (what a host needs to
- * let leases end), watch.h (the events), snapshot.h (the whole state as bytes).
+ * See also entry.h (requests), reply.h (responses), lease.h (lease expiry), watch.h (events) and
+ * snapshot.h (saving and restoring).
  */
 #ifndef CORE_KV_KV_H
 #define CORE_KV_KV_H
@@ -34,47 +35,49 @@
 
 struct kv;
 
+/* Return an empty store, which the caller frees with kv_free. */
 struct kv *kv_new(void);
-void kv_free(struct kv *kv); /* NULL is fine; no snapshot may be open */
+void kv_free(struct kv *kv); /* kv may be NULL; no snapshot may be open */
 
 /*
- * Applies the committed entry of that index, which is above all before it. Never fails: bytes that
- * are no entry get a reply that says so, on every member alike. Views that the store gave out
- * before are void.
+ * Apply a committed entry and fill in reply. index must be higher than every earlier index. This
+ * never fails: a malformed entry yields KV_ERR_MALFORMED in the reply on every member. It
+ * invalidates all previously returned views of the store.
  */
 void kv_apply(struct kv *kv, uint64_t index, struct span entry, struct kv_reply *reply);
 
 /*
- * Answers a range with one result in the reply, whose error it also gives back. The request is
- * checked as kv_program_check does it.
+ * Read a range into reply as a single result, and return reply->error. The request is validated as
+ * by kv_program_check.
  */
 enum kv_error kv_range(const struct kv *kv, const struct kv_range *range, struct kv_reply *reply);
 
 /*
- * The same in pieces, between which entries may be applied: all are of one revision.
+ * A cursor reads a range in pieces. Entries may be applied between pieces, but all pieces show the
+ * same revision.
  *
- *	struct kv_cursor reading = kv_cursor_of(&range);       // whose keys stay where they are
+ *	struct kv_cursor cursor = kv_cursor_of(&range);    // borrows the range's keys
  *	do
- *		error = kv_cursor_read(kv, &reading, 1 << 20, &reply);
- *	while (error == KV_OK && !reading.is_over);
- *	kv_cursor_release(&reading);
+ *		error = kv_cursor_read(kv, &cursor, 1 << 20, &reply);
+ *	while (error == KV_OK && !cursor.is_done);
+ *	kv_cursor_release(&cursor);
  *
- * Each reply has the next items, about as many bytes as are wanted (above 0), and a result that
- * counts what was read so far. KV_ERR_COMPACTED may come at any piece. Where the range is sorted by
- * something else than the key, the first pieces have no items: the places of all are kept until
- * then, and with KV_SORT_VALUE their values.
+ * Each reply holds the next items, about `wanted` bytes of them (wanted must be positive), and a
+ * result with the count so far. Any piece may fail with KV_ERR_COMPACTED.
+ *
+ * If the range is sorted by anything other than the key, the first pieces contain no items. The
+ * cursor collects the sort keys in the meantime, which for KV_SORT_VALUE include the values.
  */
 struct kv_cursor {
 	bool is_done;
-	struct kv_range range; /* private, as all that follows: what is left of it */
-	uint64_t count, item_count; /* of what was read */
+	struct kv_range range; /* this and all later fields are private; the remaining range */
+	uint64_t count, item_count; /* totals so far */
 	bool has_more;
-	struct buf next; /* the key to go on with */
-	bool is_in_order; /* all keys were read, and stand in `sorted` */
-	struct tree
-		sorted; /* what is sorted by, with the key behind it; the value: the key's size */
+	struct buf next; /* the key at which to resume */
+	bool is_in_order; /* the scan is complete, and the results are in `sorted` */
+	struct tree sorted; /* keyed by sort value plus key; the value is the key's length */
 	uint64_t sorted_bytes;
-	struct buf sort_key; /* of the item that is sorted in */
+	struct buf sort_key; /* scratch space for one key of `sorted` */
 };
 
 struct kv_cursor kv_cursor_of(const struct kv_range *range);
@@ -83,28 +86,29 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wa
 void kv_cursor_release(struct kv_cursor *r);
 
 /*
- * The same for a program that only reads: ranges, and transactions that hold nothing else. Of these
- * some are too much work for one request (KV_ERR_WORK_LIMIT); a lone range is not.
+ * Run a read-only program (ranges, and transactions that contain only ranges) and return
+ * reply->error. A transaction may fail with KV_ERR_WORK_LIMIT, but a single range has no limit.
  */
 enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply *reply);
 
 /*
- * Whether a program that was checked would change anything now. Where its conditions do not hold,
- * or it is refused, kv_read answers it. The program may be run and rolled back to find out; that
- * leaves the state and all views of it intact.
+ * Return true if a checked program would execute a put or delete now. If it would not, because of
+ * its compares or the work limit, kv_read can answer it. The program may be run and rolled back to
+ * find out, which leaves the state and all views of it intact.
  */
 bool kv_would_write(struct kv *kv, const struct kv_program *program);
 
 /*
- * Whether a program that was checked is more work than one request may be, and nothing but the host
- * would refuse it: the store has no limit yet (KV_ENTRY_LIMIT). Once it has, it counts when the
- * program runs, since it may have grown by then. Like kv_would_write, this may do a trial run.
+ * Return true if a checked program exceeds LIMIT_KV_WORK_BYTES and the host must reject it, because
+ * the store has no limit yet (KV_ENTRY_LIMIT). A store with a limit enforces it when the program is
+ * applied, since the data may have grown by then. Like kv_would_write, this may do a trial run.
  */
 bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program);
 
 /*
- * For hosts that delete more keys than one request may: makes a range as short as that wants it.
- * Its new end, valid until the next entry, is where the rest begins; false where there is none.
+ * Shorten a range whose deletion would exceed the work limit, and return true. The rest of the
+ * range begins at the new keys->end, which is valid until the next kv_apply. Return false and leave
+ * the range unchanged if it is within the limit.
  */
 bool kv_limit_delete_range(const struct kv *kv, struct kv_keys *keys);
 
@@ -112,40 +116,43 @@ struct kv_status {
 	uint64_t revision;
 	uint64_t compact_revision; /* 0: never compacted */
 	uint64_t applied_index;
-	uint64_t work_max; /* of a request, in bytes; 0: nobody has set a limit yet */
-	uint64_t time_ms; /* the latest time that a proposer gave */
-	uint64_t bytes; /* versions and leases, with what they cost: to be held against a quota */
-	uint64_t history_bytes; /* those of them that are history: a compaction takes them away */
-	uint64_t key_count; /* keys that are there now */
-	uint64_t version_count; /* all versions of all keys, deletions too */
+	uint64_t work_max; /* work budget per request in bytes; 0: no limit has been set */
+	uint64_t time_ms; /* the latest proposer time in any entry */
+	/* Size of all versions and leases, including overhead; used for the quota. */
+	uint64_t bytes;
+	uint64_t history_bytes; /* the part of `bytes` that compaction can free */
+	uint64_t key_count; /* live keys */
+	uint64_t version_count; /* versions of all keys, including tombstones */
 	uint64_t lease_count;
 	uint64_t session_count;
-	uint64_t scrub_left; /* changes that the last compaction has not looked at yet */
+	uint64_t scrub_left; /* changes that the latest compaction has yet to process */
 };
 
 /*
- * A compaction frees what it makes unreachable little by little, with each entry that is applied,
- * LIMIT_KV_SCRUB_STEP changes at a time. A host that waits for space while nothing else is
- * proposed proposes no-ops as long as scrub_left is above 0.
+ * Fill in *status.
+ *
+ * Compaction frees memory incrementally, LIMIT_KV_SCRUB_STEP changes per applied entry. An idle
+ * host that is waiting for space should propose no-ops until scrub_left is 0.
  */
 void kv_status(const struct kv *kv, struct kv_status *status);
 
 /*
- * The revision to compact to, at most `last` or the next one, so that so many bytes of history go.
+ * Return the lowest revision at which a compaction frees at least `bytes` of history. The search
+ * stops at revision `last`, or at the first uncompacted revision if that is later.
  */
 uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last);
 
 /*
- * As if it had been compacted at the last revision, though no entry says so: for a host that keeps
- * the past elsewhere. What the store then answers with KV_ERR_COMPACTED is to be asked there, and
- * an entry that gets it is to be applied there.
+ * Compact at the current revision without a log entry. This is for hosts that keep the history
+ * elsewhere. They must redirect any read or entry that then fails with KV_ERR_COMPACTED to that
+ * copy.
  */
 void kv_discard_history(struct kv *kv);
 
-/* The whole replicated state in 64 bits, kept up to date by every change. Cheap. */
+/* Return a hash of the whole replicated state. It is maintained incrementally, so this is cheap. */
 uint64_t kv_hash(const struct kv *kv);
 
-/* For tests and simulators: NULL, or the name of the invariant that fails. Looks at everything. */
+/* Return a description of a violated invariant, or NULL. This scans the whole store. */
 const char *kv_check_invariants(const struct kv *kv);
 
 #endif

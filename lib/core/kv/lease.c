@@ -1,7 +1,7 @@
 /*
- * Leases by id, and one tree of (lease, key) for all of them: the keys of a lease are a range of
- * it, in the order in which a revocation deletes them. Which keys are attached follows from the
- * newest versions; the tree only finds them.
+ * Leases are kept in a tree by ID. A second tree, `attached`, is keyed by (lease, key), so the keys
+ * of a lease form a contiguous range, in the order in which a revocation deletes them. That tree is
+ * only an index; the newest version of each key determines its lease.
  */
 #include "core/kv/lease.h"
 
@@ -16,7 +16,7 @@
 #include "base/banned.h"
 
 enum {
-	OWNER_SEED = 11 /* another one than those of core/kv/hash.c */
+	OWNER_SEED = 11 /* distinct from the seeds in core/kv/hash.c */
 };
 
 static struct kv_lease *find(const struct kv *kv, uint64_t id)
@@ -46,7 +46,7 @@ const struct kv_lease *kv_lease_next(const struct kv_lease *lease)
 	return node == NULL ? NULL : node->value;
 }
 
-/* The first attached key of a lease, or what follows where it has none. */
+/* Return the lease's first node in `attached`, or the following node if the lease has no keys. */
 static struct tree_node *first_attached(const struct kv *kv, uint64_t id)
 {
 	struct kv_number_key prefix = kv_number_key(id);
@@ -76,7 +76,7 @@ enum kv_error kv_lease_keys(const struct kv *kv, uint64_t id, struct kv_reply *r
 	return KV_OK;
 }
 
-/* The key of `attached`, in the scratch of the store. */
+/* Build the `attached` key for (id, key) in the store's scratch buffer. */
 static struct span attached_key(struct kv *kv, uint64_t id, struct span key)
 {
 	struct kv_number_key prefix = kv_number_key(id);
@@ -100,12 +100,12 @@ void kv_lease_move_key(struct kv *kv, struct span key, uint64_t from, uint64_t t
 		find(kv, from)->key_count--;
 	}
 	if (to != 0) {
-		(void)tree_add(&kv->attached, attached_key(kv, to, key)); /* has no value */
+		(void)tree_add(&kv->attached, attached_key(kv, to, key)); /* a set: no value */
 		find(kv, to)->key_count++;
 	}
 }
 
-/* How many leases somebody has; the number is gone with the last of them. */
+/* Return the number of leases that owner has. Owners without leases are not stored. */
 static uint64_t count_of(const struct kv *kv, uint64_t owner)
 {
 	struct kv_number_key key = kv_number_key(owner);
@@ -157,8 +157,8 @@ void kv_lease_restore(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renew
 }
 
 /*
- * Whose lease it will be. Users are told apart once all members do it: since the store has a limit
- * for the work of requests (KV_ENTRY_LIMIT).
+ * Return the owner ID for a user's new lease, or 0. Owners are tracked only after a KV_ENTRY_LIMIT
+ * has been applied, which shows that all members support them.
  */
 static uint64_t owner_of(const struct kv *kv, struct span user)
 {
@@ -167,7 +167,7 @@ static uint64_t owner_of(const struct kv *kv, struct span user)
 		       : xxh3(user, OWNER_SEED) | 1;
 }
 
-/* Nobody may have more than are left for all others: so there are always some. */
+/* Grant a lease. A user may not hold more leases than remain free, so one user cannot take all. */
 static enum kv_error grant(struct kv *kv, const struct kv_entry *entry)
 {
 	uint64_t owner = owner_of(kv, entry->user);
@@ -193,7 +193,7 @@ static void renew(struct kv *kv, struct kv_lease *lease)
 	kv->items_hash += kv_hash_lease(lease);
 }
 
-/* The keys go in one revision; each deletion takes its key off the lease. */
+/* Remove a lease and delete its keys in one revision. Each deletion detaches its key. */
 static void end_lease(struct kv *kv, struct kv_lease *lease)
 {
 	while (lease->key_count > 0) {

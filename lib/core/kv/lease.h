@@ -1,9 +1,9 @@
 /*
- * Leases. The store knows which there are, for how long they were granted, which keys hang on them
- * and at which index each was last renewed. It knows no time: the host of the leader lets a lease
- * run out ttl_s after it saw the renewal applied, and proposes KV_ENTRY_LEASE_EXPIRE with the
- * renewal index that it acted on. If a renewal was committed before that, the expiry does nothing.
- * A new leader counts every lease as just renewed: it walks over all of them once.
+ * Leases. The store records each lease's TTL, its attached keys, and the index of its last renewal.
+ *
+ * The store has no clock. The leader's host expires a lease ttl_s seconds after it applied the last
+ * renewal, by proposing KV_ENTRY_LEASE_EXPIRE with that renewal's index. If a later renewal commits
+ * first, the expiry has no effect. A new leader treats every lease as just renewed:
  *
  *	for (l = kv_lease_first(kv); l != NULL; l = kv_lease_next(l))
  *		start_timer(l->id, l->ttl_s, l->renewal);
@@ -17,39 +17,42 @@
 #include "core/kv/entry.h"
 #include "core/kv/kv.h"
 
-/* Read only; valid until the lease ends. */
+/* A lease. It is read-only and valid until it is revoked or expires. */
 struct kv_lease {
 	uint64_t id;
 	uint64_t ttl_s; /* as granted */
 	uint64_t renewal; /* index of the entry that granted or last renewed it */
-	uint64_t key_count; /* keys that hang on it */
-	uint64_t owner; /* stands for the user that it was granted to; 0: nobody in particular */
+	uint64_t key_count; /* number of attached keys */
+	uint64_t owner; /* hash of the user it was granted to; 0: no owner */
 	struct tree_node *node; /* private */
 };
 
-/* The longest TTL that there can be; what the API grants is LIMIT_LEASE_S. */
+/* The longest TTL that the store accepts. The API grants at most LIMIT_LEASE_S. */
 #define KV_LEASE_TTL_MAX_S ((uint64_t)9000000000)
 
-/* NULL where there is no such lease. */
+/* Return the lease with this ID, or NULL. */
 const struct kv_lease *kv_lease_find(const struct kv *kv, uint64_t id);
 
-/* All leases by their id as an unsigned number; NULL behind the last. */
+/* Iterate over the leases in ascending order of unsigned ID. Return NULL at the end. */
 const struct kv_lease *kv_lease_first(const struct kv *kv);
 const struct kv_lease *kv_lease_next(const struct kv_lease *lease);
 
-/* Puts the keys of the lease into the reply, in order: items that have nothing but a key. */
+/*
+ * Fill reply with the lease's TTL and its attached keys in order, as items that contain only a key.
+ * Return KV_OK or KV_ERR_LEASE_NOT_FOUND.
+ */
 enum kv_error kv_lease_keys(const struct kv *kv, uint64_t id, struct kv_reply *reply);
 
-/* For kv_apply: entries about a lease. */
+/* Apply a grant, renewal, revocation or expiry on behalf of kv_apply. */
 enum kv_error kv_lease_apply(struct kv *kv, const struct kv_entry *entry, struct kv_reply *reply);
 
-/* For writes: moves a key from one lease to another; 0 is none. */
+/* Move a key from one lease to another. An ID of 0 means no lease. */
 void kv_lease_move_key(struct kv *kv, struct span key, uint64_t from, uint64_t to);
 
-/* For restoring: adds a lease that is not there yet. */
+/* Add a lease from a snapshot. The ID must be unused. */
 void kv_lease_restore(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, uint64_t owner);
 
-/* For kv_free. */
+/* Free all leases. */
 void kv_lease_release_all(struct kv *kv);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Programs as flat arrays: nesting is two numbers an operation, so that nothing that walks a
- * transaction recurses or allocates for each level.
+ * Builds and links programs. Nesting is represented by two fields per operation, so walking a
+ * transaction needs neither recursion nor allocation.
  */
 #include "core/kv/program.h"
 
@@ -36,13 +36,13 @@ void kv_program_add_compare(struct kv_program *p, struct kv_compare compare)
 	p->compares[p->compare_count++] = compare;
 }
 
-/* A transaction whose lists are being filled. */
+/* An open transaction, whose lists are still being filled. */
 struct txn_frame {
 	uint32_t op;
 	uint32_t success_left, failure_left;
 };
 
-/* Closes the transactions that have all their operations. */
+/* Pop the transactions whose lists are complete, and return the new depth. */
 static size_t close_complete_txns(const struct txn_frame *frames, size_t depth)
 {
 	while (depth > 0 && frames[depth - 1].success_left == 0 &&
@@ -51,7 +51,7 @@ static size_t close_complete_txns(const struct txn_frame *frames, size_t depth)
 	return depth;
 }
 
-/* Gives the next operation its place in the innermost transaction that is open. */
+/* Assign op to the next position in the innermost open transaction. */
 static void attach_op(struct kv_op *op, struct txn_frame *txn_frame)
 {
 	op->parent = txn_frame->op;

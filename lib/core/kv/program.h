@@ -1,8 +1,8 @@
 /*
- * Requests to the store as values: range, put, delete range, and transactions of them, which may
- * hold transactions. A program is one operation with all that is in it, flat: the operations stand
- * in the order in which they would run, a transaction before its success list, and that before its
- * failure list. The one operation that everything hangs from is ops[0].
+ * Requests to the store: range, put, delete range, and transactions, which may be nested.
+ *
+ * A program is one top-level operation, ops[0], and everything nested in it, stored as a flat array
+ * in preorder: a transaction, then its success list, then its failure list.
  *
  *	struct kv_program p = { 0 };
  *	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 0 } });
@@ -10,8 +10,9 @@
  *	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, ... } });
  *	error = kv_program_check(&p);
  *
- * The compares of all transactions stand in one array, in the order of their transactions. Spans
- * belong to the caller. A program keeps its memory for the next one until kv_program_release.
+ * The compares of all transactions share one array, in the order of their transactions. The caller
+ * owns the bytes that the spans refer to. A program can be reused, and keeps its memory until
+ * kv_program_release.
  */
 #ifndef CORE_KV_PROGRAM_H
 #define CORE_KV_PROGRAM_H
@@ -23,11 +24,10 @@
 #include "base/span.h"
 #include "core/kv/error.h"
 
-/* A range of keys as the API has it. */
+/* A key range, as in the etcd API. */
 struct kv_keys {
-	struct span key; /* not empty in a good request */
-	struct span
-		end; /* empty: the key alone; one NUL: all from the key on; or the end, excluded */
+	struct span key; /* must not be empty */
+	struct span end; /* exclusive; empty: only `key`; a single NUL: no upper bound */
 };
 
 enum kv_sort_order {
@@ -46,12 +46,12 @@ enum kv_sort_target {
 
 struct kv_range {
 	struct kv_keys keys;
-	uint64_t revision; /* 0: now */
-	uint64_t limit; /* 0: none */
+	uint64_t revision; /* 0: the current revision */
+	uint64_t limit; /* 0: no limit */
 	enum kv_sort_order order;
-	enum kv_sort_target target; /* other than KEY: KV_SORT_NONE means KV_SORT_ASCEND */
+	enum kv_sort_target target; /* unless this is KV_SORT_KEY, KV_SORT_NONE means ascending */
 	bool is_keys_only, is_count_only;
-	uint64_t min_mod, max_mod, min_create, max_create; /* 0: none; the bounds are included */
+	uint64_t min_mod, max_mod, min_create, max_create; /* inclusive bounds; 0: unbounded */
 };
 
 struct kv_put {
@@ -80,22 +80,25 @@ enum kv_compare_target {
 	KV_COMPARE_LEASE = 4
 };
 
-/* Holds when it holds for each key of the range. A key that is not there has zeros and no value. */
+/*
+ * A condition, which must hold for every key in the range. If the range has no keys, the numeric
+ * targets count as 0 and a value comparison is false.
+ */
 struct kv_compare {
 	struct kv_keys keys;
 	enum kv_compare_result result;
 	enum kv_compare_target target;
-	int64_t number; /* signed as in the API; the store's own numbers are not negative */
-	struct span value; /* of KV_COMPARE_VALUE */
+	int64_t number; /* signed, as in the API; revisions and versions are never negative */
+	struct span value; /* for KV_COMPARE_VALUE */
 };
 
 struct kv_txn {
-	uint32_t compare_count, success_count, failure_count; /* of this transaction alone */
+	uint32_t compare_count, success_count, failure_count; /* excluding nested transactions */
 	uint32_t first_compare; /* private */
 };
 
 enum kv_op_type {
-	KV_OP_NONE = 0, /* the API's {}: refused with its own error */
+	KV_OP_NONE = 0, /* an empty operation ({}) in the API, which is rejected */
 	KV_OP_RANGE = 1,
 	KV_OP_PUT = 2,
 	KV_OP_DELETE = 3,
@@ -104,8 +107,8 @@ enum kv_op_type {
 
 struct kv_op {
 	enum kv_op_type type;
-	bool in_failure; /* private: the list of the transaction around it */
-	uint32_t parent; /* private: the transaction around it; of ops[0] itself */
+	bool in_failure; /* private: in the parent's failure list */
+	uint32_t parent; /* private: index of the enclosing transaction; 0 for ops[0] */
 	union {
 		struct kv_range range;
 		struct kv_put put;
@@ -122,34 +125,35 @@ struct kv_program {
 	size_t op_cap, compare_cap; /* private */
 };
 
-/* Empties it, keeps the memory. */
+/* Empty the program but keep its memory. */
 void kv_program_reset(struct kv_program *p);
-void kv_program_release(struct kv_program *p); /* a zeroed one is fine */
+void kv_program_release(struct kv_program *p); /* p may be zeroed */
 
+/* Append an operation or a compare. The bytes that its spans refer to are not copied. */
 void kv_program_add_op(struct kv_program *p, struct kv_op op);
 void kv_program_add_compare(struct kv_program *p, struct kv_compare compare);
 
 /*
- * Works out which operation is in which transaction. KV_ERR_MALFORMED where the counts do not fit
- * what is there, KV_ERR_TOO_MANY_OPS past LIMIT_KV_TXN_DEPTH or LIMIT_KV_TXN_OPS_ALL; the program
- * is good for nothing then.
+ * Assign each operation to its enclosing transaction. Return KV_OK, KV_ERR_MALFORMED if the counts
+ * do not match the arrays, or KV_ERR_TOO_MANY_OPS beyond LIMIT_KV_TXN_DEPTH or
+ * LIMIT_KV_TXN_OPS_ALL. The program must not be run after an error.
  */
 enum kv_error kv_program_link(struct kv_program *p);
 
 /*
- * What the API refuses before it looks at any data, in the API's order: empty keys, too many
- * operations, values that are not to be given, a key put twice or put and deleted. Hosts ask before
- * they propose; the store asks again. Links the program.
+ * Link the program and perform the API's static checks, in etcd's order: empty keys, too many
+ * operations, a value or lease that must not be given, and a key that is put twice or both put and
+ * deleted. Hosts call this before they propose, and the store calls it again.
  */
 enum kv_error kv_program_check(struct kv_program *p);
 
 /*
- * Whether a key that is not before keys->key is in the range; the first one that is not ends a
- * walk.
+ * Return true if key, which must not precede keys->key, is in the range. A forward scan stops at
+ * the first key for which this is false.
  */
 bool kv_keys_end_after(const struct kv_keys *keys, struct span key);
 
-/* Whether a key is in the range. */
+/* Return true if key is in the range. */
 bool kv_keys_contain(const struct kv_keys *keys, struct span key);
 
 #endif

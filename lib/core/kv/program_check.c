@@ -1,9 +1,10 @@
 /*
- * What is wrong with a request whatever the store holds (etcd, server/etcdserver/api/v3rpc/key.go).
+ * Validation that does not depend on the store's contents (etcd,
+ * server/etcdserver/api/v3rpc/key.go).
  *
- * One rule is a little stricter than etcd's: of a put and a delete range over it in two
- * transactions side by side, etcd refuses only delete before put. Here either order is refused, and
- * so each key changes at most once a revision.
+ * One rule is stricter than etcd's. If sibling transactions contain a put and a delete range that
+ * covers it, etcd rejects the request only when the delete comes first. Here both orders are
+ * rejected, so each key changes at most once per revision.
  */
 #include <stdlib.h>
 
@@ -13,7 +14,7 @@
 
 #include "base/banned.h"
 
-/* A put of the program, to be sorted by key. */
+/* The key and position of a put, for sorting. */
 struct put_key {
 	struct span key;
 	uint32_t op;
@@ -41,7 +42,7 @@ static enum kv_error check_put(const struct kv_put *put)
 	return KV_OK;
 }
 
-/* The longest list, which is what the API counts. */
+/* Return the length of the transaction's longest list, which is what the API limits. */
 static uint32_t longest_list(const struct kv_txn *txn)
 {
 	uint32_t ops =
@@ -82,9 +83,9 @@ static enum kv_error check_op(const struct kv_program *p, const struct kv_op *op
 }
 
 /*
- * Whether two operations can never both run: they are in different lists of the innermost
- * transaction around both. A parent stands before its children, so the one whose parent stands
- * later can be replaced by it until the parents are the same.
+ * Return true if two operations can never both run, because they are in different lists of their
+ * innermost common transaction. Parents precede their children, so that transaction is found by
+ * repeatedly moving up from the operation with the later parent.
  */
 static bool are_exclusive(const struct kv_program *p, uint32_t a, uint32_t b)
 {
@@ -118,7 +119,7 @@ static bool has_duplicate_put(const struct kv_program *p, const struct put_key *
 	return false;
 }
 
-/* Index of the first put whose key is not before `key`. */
+/* Return the index of the first put whose key is not less than key. */
 static size_t lower_bound(const struct put_key *put_key, size_t count, struct span key)
 {
 	size_t low = 0;
@@ -167,7 +168,7 @@ static enum kv_error check_duplicates(const struct kv_program *p)
 
 enum kv_error kv_program_check(struct kv_program *p)
 {
-	uint32_t budgets[LIMIT_KV_TXN_OPS_ALL]; /* what the lists of a transaction may hold */
+	uint32_t budgets[LIMIT_KV_TXN_OPS_ALL]; /* operations allowed in nested transactions */
 	enum kv_error error = kv_program_link(p);
 
 	for (uint32_t i = 0; error == KV_OK && i < p->op_count; i++) {

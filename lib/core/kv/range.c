@@ -1,9 +1,9 @@
 /*
- * Ranges (etcd, server/etcdserver/txn: executeRange). `count` is that of all keys in the range,
- * whatever the limit and the bounds on revisions leave over.
+ * Range reads (etcd, server/etcdserver/txn: executeRange). A result's count includes all keys in
+ * the range, regardless of the limit and the revision filters.
  *
- * Where the target of a sort is not the key and no order is given, etcd cuts at the limit before it
- * sorts. Here the whole range is sorted, as with an order.
+ * If the sort target is not the key and no order is given, etcd applies the limit before it sorts.
+ * Here the whole range is sorted first, as it is with an explicit order.
  */
 #include "core/kv/range.h"
 
@@ -48,7 +48,7 @@ static bool is_within_bounds(const struct kv_range *range, const struct kv_recor
 	       (range->max_create == 0 || record->create_revision <= range->max_create);
 }
 
-/* The version that a range sees of a key, or NULL. */
+/* Return the version of a key that is live at the range's revision, or NULL. */
 static const struct kv_record *record_of(const struct kv_range *range, const struct tree_node *node)
 {
 	uint64_t revision = range->revision == 0 ? UINT64_MAX : range->revision;
@@ -68,7 +68,7 @@ static void add_item(const struct kv_range *range, const struct kv_record *recor
 	kv_reply_add_item(reply, &item);
 }
 
-/* --- Ranges that are sorted by something else than the key. */
+/* --- Ranges sorted by a target other than the key. */
 
 /*
  * Append an encoding of value that sorts like the value even when a key follows it: a zero byte
@@ -99,8 +99,8 @@ static uint64_t number_of(enum kv_sort_target target, const struct kv_record *re
 }
 
 /*
- * The place of a record: what is sorted by, and the key, for what is the same stands by key, from
- * the first on either way.
+ * Return a record's sort key: the sort target followed by the key, so that ties are in ascending
+ * key order in both directions.
  */
 static struct span sort_key_of(struct kv_cursor *r, const struct kv_record *record)
 {
@@ -125,7 +125,7 @@ static void remove_sorted(struct kv_cursor *r, struct tree_node *sort_key)
 	tree_remove(&r->sorted, sort_key);
 }
 
-/* Of more than the limit the last ones go at once. */
+/* Insert a record into the sorted results, keeping only the first `limit` of them. */
 static void insert_sorted(struct kv_cursor *r, const struct kv_record *record, struct kv_work *work)
 {
 	struct span sort_key = sort_key_of(r, record);
@@ -145,7 +145,7 @@ static void insert_sorted(struct kv_cursor *r, const struct kv_record *record, s
 	r->sorted_bytes += sizeof(*node) + sort_key.len;
 }
 
-/* The next items in their order, which are looked up again: the store may have gone on. */
+/* Return the next sorted items. Each is looked up again, because the store may have changed. */
 static void read_sorted(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 			struct kv_reply *reply)
 {
@@ -196,7 +196,7 @@ static void read_key(struct kv_cursor *r, const struct tree_node *node, struct k
 	}
 }
 
-/* Whether the keys are wanted from the last to the first. */
+/* Return true if the keys are scanned in descending order. */
 static bool is_reverse_scan(const struct kv_range *range)
 {
 	return range->order == KV_SORT_DESCEND && range->target == KV_SORT_KEY &&
@@ -211,11 +211,11 @@ static const struct tree_node *first_node(const struct kv *kv, const struct kv_r
 		return tree_first_from(&kv->keys, range->keys.key);
 	successor = tree_first_from(&kv->keys, range->keys.end);
 	if (successor == NULL || kv_keys_end_after(&range->keys, tree_key(successor)))
-		return tree_last(&kv->keys); /* the range has no end */
+		return tree_last(&kv->keys); /* the range is unbounded */
 	return tree_prev(successor);
 }
 
-/* The next piece begins here. The key is copied, for its node may go meanwhile. */
+/* Make the next piece start at node. The key is copied, because the node may be removed. */
 static void stop_at(struct kv_cursor *r, const struct tree_node *node)
 {
 	r->is_done = false;
@@ -225,7 +225,7 @@ static void stop_at(struct kv_cursor *r, const struct tree_node *node)
 		r->range.keys.key = buf_span(&r->next);
 		return;
 	}
-	buf_add_char(&r->next, '\0'); /* the end is that of what is before it */
+	buf_add_char(&r->next, '\0'); /* the end is exclusive, so use the key's successor */
 	r->range.keys.end = buf_span(&r->next);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Ranges as results. Private to core/kv.
+ * Executes range reads within programs. Private to core/kv.
  */
 #ifndef CORE_KV_RANGE_H
 #define CORE_KV_RANGE_H
@@ -9,7 +9,7 @@
 
 struct kv_work;
 
-/* What the API says of a revision that cannot be read, or KV_OK. */
+/* Return KV_ERR_FUTURE_REVISION or KV_ERR_COMPACTED if the revision is unreadable, else KV_OK. */
 enum kv_error kv_range_check(const struct kv *kv, const struct kv_range *range);
 
 /*
@@ -19,6 +19,7 @@ enum kv_error kv_range_check(const struct kv *kv, const struct kv_range *range);
 void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_work *work,
 		  struct kv_reply *reply);
 
+/* Return a reply item that points into record. */
 struct kv_item kv_item_of(const struct kv_record *record);
 
 #endif

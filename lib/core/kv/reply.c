@@ -1,6 +1,6 @@
 /*
- * Replies and their bytes. The bytes are kept with a client's session and in snapshots, so they are
- * the same on every member.
+ * Builds and encodes replies. The encoding is stored in sessions and snapshots, so it must be
+ * identical on every member.
  */
 #include "core/kv/reply.h"
 

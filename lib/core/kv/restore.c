@@ -1,7 +1,7 @@
 /*
- * Restoring. Frames are taken as they become whole; each is checked for what would break the
- * structures it goes into, and the finished store for everything else, by kv_check_invariants and
- * by the hash that the snapshot says it has.
+ * Restores a store from a snapshot. Each frame is processed as soon as it is complete, and is
+ * checked for anything that would corrupt the data structures. The finished store is then checked
+ * with kv_check_invariants and against the hash in the snapshot's head.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -25,20 +25,20 @@
 struct kv_restore {
 	struct kv *kv;
 	struct kv_restore_config config;
-	struct buf partial; /* a frame that is not whole yet */
-	enum kv_frame last; /* the kind of the last frame; 0: none came */
-	const char *broken; /* what is wrong, or NULL */
-	uint64_t kept, first_mod, hash; /* of the head */
+	struct buf partial; /* an incomplete frame */
+	enum kv_frame last; /* type of the previous frame; 0: none yet */
+	const char *broken; /* description of the first error, or NULL */
+	uint64_t kept, first_mod, hash; /* from the HEAD frame */
 	uint32_t first_sub;
 	struct tree_node *node; /* the key that is being restored */
 	struct kv_session *session;
 	struct kv_record **changes;
 	size_t change_count, change_cap;
 	uint64_t keys;
-	struct kv_reply reply; /* of a result that is being checked */
+	struct kv_reply reply; /* scratch space for validating session results */
 };
 
-/* Which frames may follow which. */
+/* For each frame type, the set of types that may follow it. */
 static const unsigned followers[] = {
 	[0] = 1 << KV_FRAME_HEAD,
 	[KV_FRAME_HEAD] = 1 << KV_FRAME_LIMIT | 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH |
@@ -96,7 +96,7 @@ static const char *read_head(struct kv_restore *r, struct wire *w)
 	r->first_mod = wire_u64(w);
 	r->first_sub = wire_u32(w);
 	r->hash = wire_u64(w);
-	/* Signed in the API, and to be counted on from. */
+	/* These are signed in the API and need room to grow. */
 	if (kv->revision < 1 || kv->revision > INT64_MAX)
 		return "revision out of range";
 	if (kv->applied_index > INT64_MAX)
@@ -167,7 +167,7 @@ static const char *read_result(struct kv_restore *r, struct wire *w)
 	return NULL;
 }
 
-/* With its last version known, a key hangs on a lease or does not. */
+/* Attach the current key to its lease, now that its newest version is known. */
 static const char *end_key(struct kv_restore *r)
 {
 	const struct kv_record *live = r->node == NULL ? NULL : kv_live(r->node);
@@ -220,7 +220,7 @@ static const char *read_version(struct kv_restore *r, struct wire *w)
 		return "a key's versions are out of order";
 	record = kv_record_new(&fields, value);
 	kv_write_record(r->kv, record);
-	/* 0: there are none, for the last revision changed nothing, as the first of a new life. */
+	/* first_mod is 0 if the change queue is empty, as it is after a revision bump. */
 	if (r->first_mod != 0 &&
 	    (record->mod_revision > r->first_mod ||
 	     (record->mod_revision == r->first_mod && record->sub >= r->first_sub)))
@@ -237,7 +237,7 @@ static const char *read_end(struct kv_restore *r, struct wire *w)
 	return end_key(r);
 }
 
-/* Takes one whole frame, without its size. */
+/* Process one complete frame, excluding its size prefix. */
 static const char *read_frame(struct kv_restore *r, struct span frame)
 {
 	struct wire w = wire_reader(frame);
@@ -284,7 +284,7 @@ static const char *read_frame(struct kv_restore *r, struct span frame)
 	return broken;
 }
 
-/* Takes a frame off the front of the bytes; false where it is not whole. */
+/* Process and consume the first frame in *bytes. Return false if it is incomplete or invalid. */
 static bool cut_frame(struct kv_restore *r, struct span *bytes)
 {
 	struct wire w = wire_reader(*bytes);
@@ -304,7 +304,7 @@ static bool cut_frame(struct kv_restore *r, struct span *bytes)
 	return r->broken == NULL;
 }
 
-/* How many bytes a frame that starts with these is short of, as far as can be told. */
+/* Return how many more bytes are needed to complete the size prefix or, after that, the frame. */
 static size_t missing(struct span partial)
 {
 	struct wire w = wire_reader(partial);
@@ -316,7 +316,7 @@ static size_t missing(struct span partial)
 	return size - w.left;
 }
 
-/* Adds to the frame that is not whole; true once it was taken. */
+/* Move bytes into the incomplete frame. Return true if that completed a valid frame. */
 static bool fill_partial(struct kv_restore *r, struct span *bytes)
 {
 	size_t size = missing(buf_span(&r->partial));
@@ -362,7 +362,7 @@ static int compare_changes(const void *a, const void *b)
 	return x->sub < y->sub ? -1 : x->sub > y->sub;
 }
 
-/* Puts the changes in order; they start where the head says. */
+/* Sort the changes into the queue, and check that the first one matches the HEAD frame. */
 static const char *finish_changes(struct kv_restore *r)
 {
 	const struct kv_record *first;

@@ -1,11 +1,11 @@
 /*
- * Programs in three passes over the flat array (etcd, server/etcdserver/txn: Txn):
+ * Runs a program in three passes over the flat array (etcd, server/etcdserver/txn: Txn):
  *
- *   1. which list of each transaction is taken. All compares, those of nested transactions too, see
- *      the store as it was before the program.
- *   2. what could refuse an operation that is taken: leases and keys that must be there, revisions
- *      that can be read.
- *   3. the operations that are taken, in their order; each sees what those before it wrote.
+ * - Pass 1 selects a branch of each transaction. All compares, including nested ones, see the store
+ *   as it was before the program.
+ * - Pass 2 checks the preconditions of the selected operations: that leases and keys exist and that
+ *   revisions are readable.
+ * - Pass 3 executes the selected operations in order. Each sees the writes of the earlier ones.
  *
  * Passes 1 and 3 charge the work budget (core/kv/work.h). If it runs out, the changes are rolled
  * back, so a program is applied completely or not at all.
@@ -22,7 +22,7 @@
 
 #include "base/banned.h"
 
-/* What the first pass finds out, by operation. */
+/* The results of pass 1, indexed by operation. */
 struct taken {
 	bool is_taken[LIMIT_KV_TXN_OPS_ALL];
 	bool succeeded[LIMIT_KV_TXN_OPS_ALL];
@@ -80,8 +80,8 @@ static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *reco
 }
 
 /*
- * Of a range without keys the numbers are zero; a value it has not, so nothing holds for it. Nor
- * does anything once it is too much work.
+ * Evaluate a compare. If the range has no keys, numbers count as 0 and a value comparison is false.
+ * The result is also false if the budget runs out.
  */
 static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_work *work)
 {
@@ -117,7 +117,7 @@ static bool all_hold(const struct kv *kv, const struct kv_program *p, const stru
 	return true;
 }
 
-/* `work_max` 0: whatever it takes. */
+/* Select the operations to run (pass 1). A work_max of 0 means no limit. */
 static void choose(const struct kv *kv, const struct kv_program *p, uint64_t work_max,
 		   struct taken *taken)
 {
@@ -140,7 +140,7 @@ static const struct kv_record *find_live(const struct kv *kv, struct span key)
 	return node == NULL ? NULL : kv_live(node);
 }
 
-/* When a lease ends, all its keys go at once. */
+/* Return true if attaching key would make the lease too large to revoke within the budget. */
 static bool is_full(const struct kv *kv, const struct kv_lease *lease, struct span key)
 {
 	const struct kv_record *before;
@@ -315,7 +315,10 @@ static bool exceeds_budget(struct kv *kv, const struct kv_program *p, struct tak
 	return taken->work.left == 0;
 }
 
-/* A lone range or deletion is done whatever it takes: who cannot wait asks for pieces of it. */
+/*
+ * Return the budget for a read or trial run. Only transactions have one, because the caller can
+ * split a single range or deletion into pieces.
+ */
 static uint64_t work_max_of(const struct kv_program *program)
 {
 	return program->ops[0].type == KV_OP_TXN ? LIMIT_KV_WORK_BYTES : 0;

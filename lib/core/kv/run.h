@@ -1,5 +1,5 @@
 /*
- * Programs run against the store. Private to core/kv.
+ * Executes programs against the store. Private to core/kv.
  */
 #ifndef CORE_KV_RUN_H
 #define CORE_KV_RUN_H
@@ -7,8 +7,8 @@
 #include "core/kv/kv.h"
 
 /*
- * Runs all of it in one revision and adds the results, or changes nothing and says why. The program
- * is checked first. It may be work_max bytes of work (core/kv/work.h); 0: any.
+ * Check a program, run it atomically as one revision, and add its results to reply. On error, the
+ * store is unchanged. work_max is the work budget in bytes (core/kv/work.h), or 0 for no limit.
  */
 enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_max,
 		     struct kv_reply *reply);

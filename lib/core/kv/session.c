@@ -1,6 +1,6 @@
 /*
- * Sessions (Ongaro, Raft thesis 6.3), opened by their first request rather than by one of their
- * own, which would cost short commands a second round through consensus.
+ * Client sessions (Ongaro's thesis, 6.3). A session is opened by its first request. A separate
+ * registration would cost short-lived commands a second round of consensus.
  */
 #include "core/kv/session.h"
 
@@ -42,7 +42,7 @@ static void link_newest(struct kv *kv, struct kv_session *s)
 	kv->newest = s;
 }
 
-/* Forgets the result with the lowest number. */
+/* Evict the result with the lowest sequence number. */
 static void drop_result(struct kv *kv, struct kv_session *s)
 {
 	struct kv_session_result *r = &s->results[0];
@@ -75,7 +75,7 @@ void kv_session_restore_floor(struct kv *kv, uint64_t client)
 	kv->items_hash += kv_hash_session(client, 0, 0);
 }
 
-/* Forgets the client that was not used for longest. */
+/* Evict the least recently used session. */
 static void forget_oldest(struct kv *kv)
 {
 	if (kv->oldest->client > kv->session_floor)
@@ -83,7 +83,7 @@ static void forget_oldest(struct kv *kv)
 	drop_session(kv, kv->oldest);
 }
 
-/* The index of the first result that has that number or a higher one. */
+/* Return the index of the first result whose sequence number is at least sequence. */
 static uint32_t lower_bound(const struct kv_session *s, uint64_t sequence)
 {
 	uint32_t i = s->count;
@@ -142,7 +142,7 @@ void kv_session_restore_result(struct kv *kv, struct kv_session *session, uint64
 	add_result(kv, session, sequence, bytes);
 }
 
-/* Makes it the newest. */
+/* Mark the session as the most recently used. */
 static void touch(struct kv *kv, struct kv_session *s)
 {
 	kv->items_hash -= hash_of(s);
@@ -152,7 +152,7 @@ static void touch(struct kv *kv, struct kv_session *s)
 	link_newest(kv, s);
 }
 
-/* Takes the answer from what was kept. */
+/* Fill in reply from a cached result. */
 static void repeat(const struct kv_session_result *r, struct kv_reply *reply)
 {
 	int error = kv_reply_decode(reply, span_of(r->bytes, r->size));
@@ -175,7 +175,7 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
 		}
 		if (kv->sessions.count >= LIMIT_KV_SESSIONS)
 			forget_oldest(kv);
-		(void)kv_session_restore(kv, entry->client, kv->applied_index, 0); /* is new */
+		(void)kv_session_restore(kv, entry->client, kv->applied_index, 0); /* cannot fail */
 		return true;
 	}
 	touch(kv, s);
@@ -191,7 +191,10 @@ bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_rep
 	return true;
 }
 
-/* The bytes to keep, in the scratch of the store; of a reply that is too large the head alone. */
+/*
+ * Encode a reply in the store's scratch buffer. An oversized reply is replaced by
+ * KV_ERR_RESULT_DROPPED.
+ */
 static struct span encode(struct kv *kv, const struct kv_reply *reply)
 {
 	struct kv_reply head = { .error = KV_ERR_RESULT_DROPPED, .revision = reply->revision };

@@ -1,16 +1,19 @@
 /*
- * At most once: the last results of each client. A client is known from its request number 1 on; it
- * is forgotten, with all its results, when LIMIT_KV_SESSIONS others were used since, or when the
- * results of all come to more than LIMIT_KV_SESSION_BYTES. Of each client the results of its
- * LIMIT_KV_SESSION_RESULTS highest numbers are kept, so that a client may have that many requests
- * on their way, which may arrive in any order, but for number 1, which comes first.
+ * Client sessions, which make requests idempotent by caching each client's recent results. Private
+ * to core/kv.
  *
- * Clients take numbers that rise with time, such as milliseconds in front of random bits. Up to the
- * highest client that was ever forgotten none is taken for new, so that number 1 of a forgotten one
- * is not applied again when it comes again: it is told that its session has expired, as is a client
- * that waited that long with its first request, and takes a new number.
+ * A session starts with the client's request number 1. It keeps the results of the
+ * LIMIT_KV_SESSION_RESULTS highest sequence numbers, so a client may have that many requests in
+ * flight. They may arrive in any order, except that number 1 must be first.
  *
- * Private to core/kv.
+ * The least recently used session is evicted, with all its results, when there would be more than
+ * LIMIT_KV_SESSIONS sessions or more than LIMIT_KV_SESSION_BYTES of results.
+ *
+ * Client IDs must increase over time, for example a millisecond timestamp followed by random bits.
+ * An unknown ID at or below the highest evicted ID (the session floor) cannot start a session. A
+ * retry of an evicted client's first request therefore fails with KV_ERR_SESSION_EXPIRED instead of
+ * being applied twice. So does a first request that was delayed for that long. The client then
+ * picks a new ID.
  */
 #ifndef CORE_KV_SESSION_H
 #define CORE_KV_SESSION_H
@@ -30,36 +33,35 @@ struct kv_session_result {
 
 struct kv_session {
 	uint64_t client;
-	uint64_t used_index; /* of the entry that used it last; different in each */
-	uint64_t forgotten; /* the highest number whose result was forgotten */
-	struct kv_session *older, *newer; /* by used_index */
+	uint64_t used_index; /* index of the last entry that used it; unique among sessions */
+	uint64_t forgotten; /* highest sequence number whose result was evicted */
+	struct kv_session *older, *newer; /* LRU list, ordered by used_index */
 	struct tree_node *node;
-	struct kv_session_result *results; /* numbers ascend */
+	struct kv_session_result *results; /* sorted by sequence number */
 	uint32_t count, cap;
 };
 
 /*
- * Whether a request is to be applied now. If not, the reply is complete: a repetition of what was
- * answered, or an error.
+ * Return true if the request must be applied now. Otherwise, fill in reply with the cached response
+ * or an error.
  */
 bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_reply *reply);
 
-/* Keeps the answer to a request that was to be applied. */
+/* Cache the response to a request for which kv_session_begin returned true. */
 void kv_session_keep(struct kv *kv, const struct kv_entry *entry, const struct kv_reply *reply);
 
-/*
- * For restoring: the newest session, NULL where there is one of that client; and a result, whose
- * number is above those before it.
- */
+/* Add a session as the most recently used one. Return NULL if the client already has one. */
 struct kv_session *kv_session_restore(struct kv *kv, uint64_t client, uint64_t used_index,
 				      uint64_t forgotten);
+
+/* Add a result from a snapshot. Its sequence number must be higher than the earlier ones. */
 void kv_session_restore_result(struct kv *kv, struct kv_session *session, uint64_t sequence,
 			       struct span bytes);
 
-/* For restoring: no client up to this one is new. */
+/* Raise the session floor to client. */
 void kv_session_restore_floor(struct kv *kv, uint64_t client);
 
-/* For kv_free. */
+/* Free all sessions. */
 void kv_session_release_all(struct kv *kv);
 
 #endif

@@ -1,11 +1,12 @@
 /*
- * Saving without stopping. Leases and sessions have no versions, so their frames are made when the
- * snapshot is opened; both are few beside the keys. Keys have versions: the walk over them leaves
- * out what is of a later revision, and what compactions drop meanwhile is only hidden from the rest
- * of the store, so the walk finds it still.
+ * Writes a snapshot without pausing the store.
  *
- * The walk needs no more than a node and a number, because nodes stay where they are, and none is
- * removed while records are hidden rather than dropped.
+ * Leases and sessions are not versioned, so their frames are built when the snapshot is opened.
+ * They are few compared with the keys. Keys are versioned, so the scan skips later revisions.
+ * Versions that are compacted in the meantime are only hidden, and the scan still finds them.
+ *
+ * The scan's position is just a node and a version index, because nodes never move and compaction
+ * removes none while a snapshot is open.
  */
 #include "core/kv/snapshot.h"
 
@@ -27,11 +28,11 @@ static_assert(KV_SNAPSHOT_ROOM_BYTES >= KV_FRAME_BYTES_MAX + LIMIT_KV_KEY_BYTES 
 struct kv_snapshot {
 	struct kv *kv;
 	uint64_t index, revision;
-	struct buf head; /* the frames that are made at the start */
+	struct buf head; /* the frames built when the snapshot was opened */
 	size_t head_used;
-	struct tree_node *node; /* the key that is being saved, NULL behind the last */
-	size_t number; /* of its next version */
-	uint64_t keys, versions; /* saved so far */
+	struct tree_node *node; /* the current key, or NULL after the last */
+	size_t number; /* index of its next version */
+	uint64_t keys, versions; /* written so far */
 	bool is_over;
 };
 
@@ -122,7 +123,7 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 	s->index = kv->applied_index;
 	s->revision = kv->revision;
 	s->node = tree_first(&kv->keys);
-	buf_init(&s->head, SIZE_MAX - 1); /* what is in it has limits of its own */
+	buf_init(&s->head, SIZE_MAX - 1); /* bounded by the store's own limits */
 	w = wire_buf(&s->head);
 	put_head(&w, kv);
 	put_limit(&w, kv);
@@ -164,13 +165,13 @@ static void put_end(struct wire_writer *w, const struct kv_snapshot *s)
 	wire_put_u64(w, s->versions);
 }
 
-/* One version, with its key where it is the first of it; false where there is none left. */
+/* Write the next version, preceded by its key if it is the first. Return false at the end. */
 static bool put_next(struct kv_snapshot *s, struct wire_writer *w)
 {
 	while (s->node != NULL) {
 		const struct kv_record *record = kv_history_get(s->node, s->number);
 
-		/* Versions ascend: behind one that came later there are only more of them. */
+		/* Versions are in ascending order, so the rest of this key is too new as well. */
 		if (record == NULL || record->mod_revision > s->revision) {
 			s->node = tree_next(s->node);
 			s->number = 0;

@@ -1,9 +1,10 @@
 /*
- * The whole state as bytes, and back. Equal states give equal bytes, and what is restored has the
- * hash and the future of what was saved.
+ * Saves and restores the whole store. Equal states produce equal bytes, and a restored store has
+ * the same hash and the same future behavior as the original.
  *
- * A snapshot is read in pieces while the store goes on: it shows the store as it was when it was
- * opened. Until it is closed, what compactions take away stays in memory. One at a time.
+ * A snapshot is read in pieces while entries continue to be applied, and shows the store as it was
+ * when the snapshot was opened. Until it is closed, compacted versions stay in memory. Only one
+ * snapshot can be open at a time.
  *
  *	struct kv_snapshot *s = kv_snapshot_open(kv);
  *	do {
@@ -19,9 +20,9 @@
  *	error = kv_restore_end(r, &kv, &err);
  *	kv_restore_free(r);
  *
- * The bytes have no checksum but the hash of the state, which finds damage at the very end: who
- * stores or sends them adds one a piece. They are checked, all the same, as if they came from an
- * enemy: limits, order, duplicates, and every invariant of the store.
+ * The only checksum is the state hash, which detects corruption only at the end, so code that
+ * stores or sends a snapshot should checksum each piece. Restoring treats the input as untrusted
+ * and checks limits, ordering, duplicates and every invariant of the store.
  */
 #ifndef CORE_KV_SNAPSHOT_H
 #define CORE_KV_SNAPSHOT_H
@@ -37,49 +38,53 @@
 
 struct kv_snapshot;
 
-/* NULL while another is open. */
+/* Open a snapshot of the current state. Return NULL if another snapshot is open. */
 struct kv_snapshot *kv_snapshot_open(struct kv *kv);
 
 /*
- * Appends the next bytes: `wanted` of them or up to one value more, fewer at the end alone. True
- * while there are more to come. The cap of the buffer must leave room for wanted +
+ * Append the next piece to out, and return true if more remains. A piece has `wanted` bytes or up
+ * to one key and value more; only the last may be shorter. out must have room for wanted +
  * KV_SNAPSHOT_ROOM_BYTES.
  */
 bool kv_snapshot_read(struct kv_snapshot *s, struct buf *out, size_t wanted);
 
-/* The index of the last entry that the snapshot has in it. */
+/* Return the index of the last entry included in the snapshot. */
 uint64_t kv_snapshot_index(const struct kv_snapshot *s);
 
-/* At any time; NULL is fine. */
+/* Close and free a snapshot, even if it was not read to the end. s may be NULL. */
 void kv_snapshot_close(struct kv_snapshot *s);
 
 struct kv_restore_config {
 	/*
-	 * For a cluster that starts anew from the snapshot of another: no client may take a new
-	 * revision for an old one. Leases stay, and whoever leads first gives each its whole time:
-	 * results that are kept for a day hang on some, and locks of which nobody knows whether
-	 * they are still held.
+	 * The amount to add to the revision when a new cluster starts from another cluster's
+	 * snapshot, so that clients cannot mistake new revisions for old ones. Leases are kept, and
+	 * the first leader restarts their full TTLs, because they may hold results that must be
+	 * retained for a day or locks that may still be in use.
 	 */
 	uint64_t revision_bump;
-	bool ignores_hash; /* for fuzzers: what it would find is left to the other checks */
+	bool ignores_hash; /* skip the hash check, so that fuzzers exercise the other checks */
 };
 
 struct kv_restore;
 
+/* Start a restore. The caller frees the result with kv_restore_free. */
 struct kv_restore *kv_restore_open(const struct kv_restore_config *config);
 
 /*
- * Takes the next bytes, of any number. -EBADMSG, with the reason, where they cannot be of a
- * snapshot; what is added after that is refused too.
+ * Process the next bytes, of any length. Return 0, or -EBADMSG with the reason in err if they are
+ * invalid. After an error, all further calls fail too.
  */
 int kv_restore_add(struct kv_restore *r, struct span bytes, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The store, which is the caller's now; -EBADMSG where the snapshot is not whole or not right. */
+/*
+ * Finish the restore and store the new store, which the caller owns, in *out. Return 0, or -EBADMSG
+ * if the snapshot is incomplete or inconsistent.
+ */
 int kv_restore_end(struct kv_restore *r, struct kv **out, struct err *err)
 	__attribute__((warn_unused_result));
 
-void kv_restore_free(struct kv_restore *r); /* NULL is fine */
+void kv_restore_free(struct kv_restore *r); /* r may be NULL */
 
 enum {
 	KV_SNAPSHOT_ROOM_BYTES = (2 << 20) + (1 << 18)

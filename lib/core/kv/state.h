@@ -1,8 +1,8 @@
 /*
- * What a store is made of. Private to core/kv.
+ * The store's internal state. Private to core/kv.
  *
- * Everything that members must agree on is here, and every change to it goes through a function
- * that keeps items_hash and bytes true.
+ * Everything that members must agree on is here. Every change goes through a function that keeps
+ * items_hash and bytes up to date.
  */
 #ifndef CORE_KV_STATE_H
 #define CORE_KV_STATE_H
@@ -23,31 +23,31 @@ struct kv_snapshot;
 
 struct kv {
 	uint64_t revision, compact_revision, applied_index, time_ms;
-	uint64_t work_max; /* of a request (core/kv/work.h); 0: any, as before there was a limit */
+	uint64_t work_max; /* work budget per request (core/kv/work.h); 0: no limit */
 	struct kv_auth auth;
 	struct tree keys; /* values: kv_history */
-	struct kv_changes changes; /* of compact_revision and later, and those not yet scrubbed */
-	uint64_t scrub_kept; /* how many of them at the front are scrubbed, of compact_revision */
+	struct kv_changes changes; /* changes from compact_revision on, plus any not yet scrubbed */
+	uint64_t scrub_kept; /* scrubbed changes of compact_revision at the front of the queue */
 	struct tree leases; /* by id, values: struct kv_lease */
-	struct tree attached; /* lease and key, no values */
-	struct tree lease_owners; /* by owner, values: how many leases each has, uint64_t */
+	struct tree attached; /* a set of (lease, key) */
+	struct tree lease_owners; /* by owner, values: uint64_t lease count */
 	struct tree sessions; /* by client, values: struct kv_session */
-	struct kv_session *oldest, *newest; /* session, by the last use */
-	size_t session_bytes; /* of results */
-	uint64_t session_floor; /* the highest client that was forgotten; none up to it is new */
+	struct kv_session *oldest, *newest; /* the ends of the sessions' LRU list */
+	size_t session_bytes; /* total size of the cached results */
+	uint64_t session_floor; /* highest evicted client ID; new sessions need a higher one */
 
-	uint64_t items_hash; /* sum of the hashes of records, leases, sessions and results */
-	uint64_t bytes, history_bytes, key_count, record_count; /* follow from the rest */
+	uint64_t items_hash; /* sum of the item hashes (core/kv/hash.h) */
+	uint64_t bytes, history_bytes, key_count, record_count; /* derived counters */
 
-	uint32_t sub; /* changes so far of the revision that is being written */
-	struct kv_snapshot *snapshot; /* being read, or NULL */
+	uint32_t sub; /* number of changes in the revision being written */
+	struct kv_snapshot *snapshot; /* the open snapshot, or NULL */
 	struct tree_node **hidden; /* keys with hidden records */
 	size_t hidden_count, hidden_cap;
-	struct kv_entry entry; /* being applied */
+	struct kv_entry entry; /* the entry being applied */
 	struct buf scratch;
 };
 
-/* A number as a key of a tree: the order of the keys is that of the numbers. */
+/* A big-endian number, for use as a tree key that sorts numerically. */
 struct kv_number_key {
 	char bytes[8];
 };
@@ -66,7 +66,7 @@ static inline struct span kv_number_span(const struct kv_number_key *key)
 	return span_of(key->bytes, sizeof(key->bytes));
 }
 
-/* The key's newest version, or NULL where it is not there or deleted. */
+/* Return the key's newest version, or NULL if it has none or is deleted. */
 static inline struct kv_record *kv_live(const struct tree_node *node)
 {
 	struct kv_record *record = kv_history_newest(node);
@@ -74,7 +74,7 @@ static inline struct kv_record *kv_live(const struct tree_node *node)
 	return record == NULL || kv_record_is_deletion(record) ? NULL : record;
 }
 
-/* What a version or a lease counts against a quota, beside its bytes. */
+/* The fixed overhead, in bytes, that each version or lease counts against the quota. */
 enum {
 	KV_ITEM_COST = 64
 };

@@ -1,6 +1,6 @@
 /*
- * A read goes through the queue of changes from the watch's revision on: catching up costs what was
- * changed, not what is stored.
+ * A read scans the change queue from the watch's revision, so the cost of catching up depends on
+ * the number of changes, not on the size of the store.
  */
 #include "core/kv/watch.h"
 
@@ -55,13 +55,13 @@ static size_t bytes_of(const struct kv_event *event)
 	       event->prev.value.len;
 }
 
-/* What a read has done so far. */
+/* The progress of one read. */
 struct read_context {
-	size_t complete_count; /* events of the revisions before the one that is being read */
+	size_t complete_count; /* events in the revisions before the current one */
 	size_t whole_bytes; /* their size */
 };
 
-/* Whether the read has had enough of it; asked before a revision. */
+/* Return true if the read has reached a limit. This is checked before each revision. */
 static bool is_full(const struct kv_watch *watch, const struct kv_events *events)
 {
 	return (watch->bytes_max > 0 && events->bytes >= watch->bytes_max) ||
@@ -69,8 +69,9 @@ static bool is_full(const struct kv_watch *watch, const struct kv_events *events
 }
 
 /*
- * Whether an event that is wanted is too much. If so, the watch stands where the next read goes on:
- * before the revision where that is not its first, at the event where the revision may be cut.
+ * Return true if the read must stop before this event because of bytes_max. The next read resumes
+ * at the start of the revision if earlier revisions have events, or at this event if the revision
+ * may be fragmented.
  */
 static bool overflows(struct kv_watch *watch, const struct kv_event *event, uint32_t sub,
 		      const struct read_context *r, struct kv_events *events)

@@ -1,16 +1,18 @@
 /*
- * The events of a range of keys, in the order in which they happened, from any revision that is not
- * compacted on. A watch is a place in the store's changes that moves on with each read: there is
- * nothing to register and nothing to close, so a host may have any number of them, and one that
- * fell behind costs only what it reads.
+ * Reads the events for a key range in order, starting at any revision that has not been compacted.
+ *
+ * A watch is only a position in the store's change queue, and each read advances it. Nothing is
+ * registered or closed, so a host may have any number of watches, and a lagging one costs only what
+ * it reads.
  *
  *	struct kv_watch w = { .keys = keys, .next_revision = 12, .bytes_max = 1 << 20 };
  *	while ((error = kv_watch_read(kv, &w, &events)) == KV_OK && events.count > 0)
  *		send(&events);
  *
- * All events of a revision come in one read, but where they are more than bytes_max and the watch
- * may_fragment. After each read, everything below next_revision has been given out, and nothing of
- * it or above, but for the pieces of a revision: a bookmark to resume from never runs ahead.
+ * All events of a revision are returned by one read, unless they exceed bytes_max and may_fragment
+ * is set. After each read, every event before next_revision has been returned, and no later one
+ * except for fragments of next_revision. Resuming from next_revision therefore never skips an
+ * event.
  */
 #ifndef CORE_KV_WATCH_H
 #define CORE_KV_WATCH_H
@@ -22,41 +24,47 @@
 #include "core/kv/kv.h"
 
 struct kv_watch {
-	struct kv_keys keys; /* the caller's bytes */
-	uint64_t next_revision; /* at least 1; moves on with each read */
+	struct kv_keys keys; /* borrowed from the caller */
+	uint64_t next_revision; /* at least 1; advanced by each read */
 	bool no_puts, no_deletes; /* filters */
 	bool wants_prev;
 	bool may_fragment;
-	size_t bytes_max; /* of keys and values in a read; one revision may be more. 0: no limit */
-	size_t changes_max; /* changes looked at in a read, likewise */
-	uint32_t next_sub; /* private: where in next_revision a fragment ended */
+	/* Key and value bytes per read; one revision may exceed it; 0: no limit. */
+	size_t bytes_max;
+	size_t changes_max; /* changes examined per read, likewise */
+	uint32_t next_sub; /* private: where the last fragment of next_revision ended */
 };
 
 struct kv_event {
 	bool is_deletion;
 	bool has_prev;
-	struct kv_item item; /* of a deletion the key and the revision */
-	struct kv_item prev; /* the version before, unless it was compacted */
+	struct kv_item item; /* for a deletion, only the key and mod_revision */
+	struct kv_item prev; /* the previous version, unless it was compacted */
 };
 
-/* One is used over and over. Its items are views of the store, valid until the next kv_apply. */
+/* A reusable list of events. Its items point into the store until the next kv_apply. */
 struct kv_events {
 	struct kv_event *events;
 	size_t count;
-	size_t changes; /* that were looked at for them */
-	size_t bytes; /* of their keys and values, previous versions included */
+	size_t changes; /* number of changes examined */
+	size_t bytes; /* total size of the keys and values, including previous versions */
 	bool is_fragment; /* more events of the last revision follow in the next read */
-	uint64_t compact_revision; /* with KV_ERR_COMPACTED: the first that can be watched */
+	/* After KV_ERR_COMPACTED: the oldest revision that can be watched. */
+	uint64_t compact_revision;
 	size_t cap; /* private */
 };
 
+/* Initialize an empty list, or free a list's memory. */
 void kv_events_init(struct kv_events *events);
 void kv_events_release(struct kv_events *events);
 
 /*
- * Reads on. No events and KV_OK: either the watch has seen everything, or changes_max of them were
- * looked at; next_revision tells. KV_ERR_COMPACTED: next_revision is below the compacted one. A
- * revision that is still to come waits.
+ * Read the next events and advance the watch. Return KV_ERR_COMPACTED if next_revision is below the
+ * compacted revision, and KV_OK otherwise.
+ *
+ * A read returns no events if the watch is current, starts at a future revision, or examined
+ * changes_max changes without a match. Compare next_revision with the store's revision to
+ * distinguish these.
  */
 enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct kv_events *events);
 

@@ -28,7 +28,7 @@ static const struct tree_node *deletion_limit(const struct kv *kv, const struct 
 	return NULL;
 }
 
-/* Half of the limit at a time: there may be more keys when it is applied. */
+/* Use only half of the budget, because the range may have grown by the time it is deleted. */
 bool kv_limit_delete_range(const struct kv *kv, struct kv_keys *keys)
 {
 	if (keys->end.len == 0 || deletion_limit(kv, keys, LIMIT_KV_WORK_BYTES) == NULL)

@@ -7,7 +7,7 @@
  * the request back. Bytes that arrive in the request are not charged, because its size is limited.
  *
  * Every member must reach the same verdict, so a charge may depend only on the replicated state:
- * not on whether anybody reads the reply, and not on versions that only an open snapshot retains.
+ * not on whether the reply is discarded, and not on versions that only an open snapshot retains.
  */
 #ifndef CORE_KV_WORK_H
 #define CORE_KV_WORK_H

@@ -1,7 +1,6 @@
 /*
- * The one place where versions come into being. A revision gets its number with its first change;
- * until it is ended, reads of the newest version see it, as the later operations of a transaction
- * must, and the revision of the store does not count it yet.
+ * Creates all versions. Until a revision is ended, kv->revision does not include it, but reads of
+ * the newest version already see its changes, as the later operations of a transaction must.
  */
 #include "core/kv/write.h"
 
