@@ -42,7 +42,7 @@ uint64_t replica_driver_new_read_id(struct replica_driver *driver)
 	return ++driver->last_read_id;
 }
 
-/* --- the clock */
+/* --- The core's clock. */
 
 uint64_t replica_driver_now_ms(struct replica_driver *driver)
 {
@@ -51,7 +51,7 @@ uint64_t replica_driver_now_ms(struct replica_driver *driver)
 
 	if (passed_ms == 0)
 		return now_ms - driver->stalled_ms;
-	/* A heartbeat's time is counted, so that a leader says at once that it is there. */
+	/* Let one heartbeat interval of the stall count, so that a leader sends a heartbeat now. */
 	if (now_ms > driver->wake_ms && now_ms - driver->wake_ms > STALL_MS &&
 	    passed_ms > driver->node->config.heartbeat_ms)
 		driver->stalled_ms += passed_ms - driver->node->config.heartbeat_ms;
@@ -75,15 +75,16 @@ static int compare_u64(const void *a, const void *b)
 }
 
 /*
- * A leader far away is not missed for what its messages need to come, nor does it need answers
- * sooner than a quorum can give them. So the time of an election follows the links, upwards alone.
- * Members need not agree on it: who asks for votes early is refused by who still hears the leader.
+ * Add the measured latency to the election timeout, so that followers do not suspect a distant
+ * leader and a leader does not expect responses sooner than a quorum can send them. The timeout
+ * never drops below the configured value. Members need not agree on it, because a member with a
+ * live leader rejects early vote requests.
  */
 void replica_driver_adapt_election_timeout(struct replica_driver *driver)
 {
 	const uint64_t step_ms = driver->node->config.election_ms / 2 + 1;
 	uint64_t answers_ms[CORE_MEMBERS_MAX] = { 0 }, far_ms, election_ms;
-	uint32_t voters = 1; /* this one answers at once */
+	uint32_t voters = 1; /* this member, with zero latency */
 
 	if (driver->node->config.answer_ms == NULL)
 		return;
@@ -100,7 +101,7 @@ void replica_driver_adapt_election_timeout(struct replica_driver *driver)
 
 		far_ms = leader_ms > far_ms ? leader_ms : far_ms;
 	}
-	/* In steps, so that it holds still while the links do. */
+	/* Round down to a step, so that jitter does not change the timeout. */
 	election_ms = driver->node->config.election_ms + far_ms / step_ms * step_ms;
 	if (election_ms == driver->election_ms)
 		return;
@@ -109,7 +110,7 @@ void replica_driver_adapt_election_timeout(struct replica_driver *driver)
 							 .election_ms = election_ms });
 }
 
-/* --- messages */
+/* --- Messages. */
 
 static void send_message(struct replica_driver *driver, const struct core_effect *e)
 {
@@ -118,7 +119,7 @@ static void send_message(struct replica_driver *driver, const struct core_effect
 	struct wire_writer w = wire_writer(prefix, sizeof(prefix));
 
 	if (e->session == 0 || replica_node_session(driver->node, e->peer) != e->session)
-		return; /* it ended meanwhile */
+		return; /* the session has closed */
 	wire_put_u16(&w, (uint16_t)e->head_size);
 	wire_put_u16(&w, (uint16_t)e->entry_count);
 	for (uint32_t i = 0; i < e->entry_count; i++) {
@@ -164,7 +165,7 @@ void replica_driver_on_message(struct replica_driver *driver, uint64_t peer, uin
 		blob_unref(blobs[--made]);
 }
 
-/* --- effects */
+/* --- Effects. */
 
 static void hold(struct replica_driver *driver, const struct core_effect *e)
 {

@@ -65,7 +65,7 @@ void replica_driver_on_message(struct replica_driver *driver, uint64_t peer, uin
 
 /*
  * Remove the oldest deferred CORE_LOAD, CORE_INSTALL or CORE_SEND_SNAPSHOT and store it in *out.
- * Return false if there is none or the replica has failed.
+ * Return false if the queue is empty or the replica has failed.
  */
 bool replica_driver_next_deferred(struct replica_driver *driver, struct core_effect *out);
 
@@ -77,8 +77,8 @@ uint64_t replica_driver_new_read_id(struct replica_driver *driver);
 
 /*
  * Return the core's time: the loop's time minus the periods in which this process was stalled.
- * Silence during a stall says nothing about the other members, and counting it would depose a
- * working leader whenever the host is busy.
+ * Silence during a stall is no evidence that another member has failed, and counting it would
+ * depose a working leader whenever the host is busy.
  */
 uint64_t replica_driver_now_ms(struct replica_driver *driver);
 

@@ -1,13 +1,12 @@
 /*
- * Finds the member that is wrong when stores differ. After the same entries of the log all stores
- * have the same hash, and each batch carries its sender's. A member whose own hash differs asks all
- * members for theirs at that index:
+ * After the same log entries, all stores must have the same hash. Each batch carries its sender's
+ * hash. A member whose own hash differs asks all members for theirs at that index:
  *
  *	u64 index, u64 hash, bool is_request
  *
- * The hash of a majority of the voters is right. A member with another hash stops, since its
- * answers cannot be trusted, and the others raise an alarm that names it. Without a majority each
- * member names itself, until there is one.
+ * The hash shared by a majority of the voters is considered correct. A member with a different hash
+ * stops, because its responses cannot be trusted, and the other members raise an alarm for it. If
+ * no hash has a majority, each member raises an alarm for itself until one does.
  */
 #include "replica/hash_check.h"
 
@@ -16,9 +15,9 @@
 #include "base/banned.h"
 
 enum {
-	VOTE_MS = 1000, /* for all to answer */
-	HASH_CHECK_MS = 5000, /* between questions of the leader while nobody writes */
-	OWN_TIMEOUT_MS = 60000 /* the odd one may have been the leader */
+	VOTE_MS = 1000, /* time allowed for all members to respond */
+	HASH_CHECK_MS = 5000, /* interval of the leader's polls, which cover idle periods */
+	OWN_TIMEOUT_MS = 60000 /* allows for an election if the leader has diverged */
 };
 
 static void send_hash(struct replica_hash_check *check, uint64_t peer, uint64_t session,
@@ -72,7 +71,7 @@ static void set_corrupt_alarm(struct replica_hash_check *check, uint64_t member,
 					 OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 }
 
-/* What most of the voters have; false where nobody can say that yet. */
+/* Store the hash that a majority of the voters reported. Return false if none has a majority. */
 static bool find_majority_hash(const struct replica_hash_check *check, uint64_t *hash_out)
 {
 	const struct replica_hash_vote *t = &check->vote;
@@ -95,7 +94,7 @@ static bool find_majority_hash(const struct replica_hash_check *check, uint64_t 
 	return false;
 }
 
-/* Later answers count too, so the vote goes on until its time is over. */
+/* Act on the majority hash, if one exists. The vote stays open for later responses. */
 static void count_votes(struct replica_hash_check *check)
 {
 	const struct replica_hash_vote *t = &check->vote;
@@ -153,7 +152,7 @@ void replica_hash_check_on_hash(struct replica_hash_check *check, uint64_t peer,
 	count_votes(check);
 }
 
-/* Whether a voter can be asked and has not answered: it may be busy, or behind. */
+/* Return true if m is a connected voter that has not responded. It may be busy or lagging. */
 static bool is_awaited(const struct replica_hash_check *check, const struct cluster_member *m)
 {
 	for (uint32_t i = 0; i < check->vote.count; i++)
@@ -172,7 +171,7 @@ void replica_hash_check_expire(struct replica_hash_check *check)
 		return;
 	for (uint32_t i = 0; i < check->node->members.count; i++)
 		is_complete = is_complete && !is_awaited(check, &check->node->members.all[i]);
-	/* Where somebody could still decide, the next batch asks again. */
+	/* If a missing response could still decide the vote, the next batch starts a new one. */
 	if (is_complete &&
 	    t->count > cluster_members_count(&check->node->members, CORE_VOTER) / 2 &&
 	    !find_majority_hash(check, &right))

@@ -10,15 +10,15 @@
 #include "base/banned.h"
 
 enum {
-	INTERVAL_MS = 500, /* between looks at the history and the quota */
-	RETRY_MS = 2000, /* of an expiry that was proposed and not applied */
-	EXPIRIES_MAX = 256, /* in a turn */
-	STALL_MS = 250, /* who wakes so much too late may have missed renewals */
+	INTERVAL_MS = 500, /* between checks of the history and the quota */
+	RETRY_MS = 2000, /* before an unapplied expiry is proposed again */
+	EXPIRIES_MAX = 256, /* per turn */
+	STALL_MS = 250, /* after a stall this long, renewals may be waiting unread */
 	OWN_TIMEOUT_MS = 5000,
-	QUOTA_COMPACTIONS_MAX = 3, /* compactions for want of room, the last one of everything */
-	STEP_MAX = 500, /* revisions between two cuts of the history */
-	COMPACT_REVISIONS_MAX =
-		4 * STEP_MAX /* at once: what they leave behind is freed while others wait */
+	QUOTA_COMPACTIONS_MAX = 3, /* forced compactions; the last one discards all history */
+	STEP_MAX = 500, /* maximum number of revisions between checks */
+	/* Per compaction, because freeing the versions delays other requests. */
+	COMPACT_REVISIONS_MAX = 4 * STEP_MAX
 };
 
 void replica_housekeeping_init(struct replica_housekeeping *hk, struct replica_node *node,
@@ -35,7 +35,7 @@ void replica_housekeeping_release(struct replica_housekeeping *hk)
 	lease_timers_free(hk->leases);
 }
 
-/* --- leases */
+/* --- Leases. */
 
 static uint64_t lease_deadline_ms(const struct replica_housekeeping *hk,
 				  const struct kv_lease *lease)
@@ -98,9 +98,9 @@ static void expire_leases(struct replica_housekeeping *hk)
 	}
 }
 
-/* --- history and quota */
+/* --- History and quota. */
 
-/* The latest revision that is older than keep_ms; 0 where none is known. */
+/* Sample the current revision, and return the newest sample older than keep_ms, or 0. */
 static uint64_t age_target(struct replica_housekeeping *hk, uint64_t revision)
 {
 	const uint32_t ages = sizeof(hk->ages) / sizeof(hk->ages[0]);
@@ -110,7 +110,7 @@ static uint64_t age_target(struct replica_housekeeping *hk, uint64_t revision)
 
 	while (old < hk->age_count && hk->ages[old].ms + keep_ms <= now_ms)
 		aged = hk->ages[old++].revision;
-	/* The newest of the old ones stays, to say the same again. */
+	/* Keep the newest expired sample, so that the next call returns it again. */
 	if (old > 1) {
 		for (uint32_t i = old - 1; i < hk->age_count; i++)
 			hk->ages[i - (old - 1)] = hk->ages[i];
@@ -131,8 +131,9 @@ static bool has_alarm(const struct replica_housekeeping *hk, enum replica_alarm 
 }
 
 /*
- * At the quota history goes before writes are refused, in the end all of it. So it does while they
- * are refused, for what was deleted is history too. Returns the revision to compact to, or 0.
+ * Return the revision to compact to in order to meet the quota, or 0. History is discarded,
+ * eventually all of it, before writes are rejected. Compaction continues while the alarm is raised,
+ * because deleted keys occupy space as history.
  */
 static uint64_t quota_target(struct replica_housekeeping *hk, const struct kv_status *status)
 {
@@ -144,7 +145,7 @@ static uint64_t quota_target(struct replica_housekeeping *hk, const struct kv_st
 		return 0;
 	if (has_alarm(hk, REPLICA_ALARM_NO_SPACE))
 		return status->revision;
-	if (status->compact_revision >= hk->quota_revision) { /* what was asked for is done */
+	if (status->compact_revision >= hk->quota_revision) { /* the last one was applied */
 		hk->quota_compactions++;
 		hk->quota_revision = hk->quota_compactions < QUOTA_COMPACTIONS_MAX
 					     ? status->revision - history / 8
@@ -153,7 +154,10 @@ static uint64_t quota_target(struct replica_housekeeping *hk, const struct kv_st
 	return hk->quota_revision;
 }
 
-/* The store may be larger as long as history that can go makes up for it. */
+/*
+ * Return true if the no-space alarm is due. The store may exceed its quota as long as compaction
+ * can still free space.
+ */
 static bool is_full(const struct replica_housekeeping *hk, const struct kv_status *status)
 {
 	uint64_t quota = hk->node->config.quota_bytes;
@@ -165,7 +169,7 @@ static bool is_full(const struct replica_housekeeping *hk, const struct kv_statu
 					 status->version_count <= status->key_count);
 }
 
-/* So many revisions at once are worth an entry. */
+/* Return the minimum number of excess revisions that justifies a compaction. */
 static uint64_t compact_step(const struct replica_housekeeping *hk)
 {
 	uint64_t tenth = hk->node->config.keep_revisions / 10;
@@ -173,7 +177,7 @@ static uint64_t compact_step(const struct replica_housekeeping *hk)
 	return tenth < STEP_MAX ? tenth : STEP_MAX;
 }
 
-/* The revision to compact to for the size of history, with some room for more; 0: it is small. */
+/* Return the revision to compact to so that the history falls somewhat below keep_bytes, or 0. */
 static uint64_t size_target(const struct replica_housekeeping *hk, const struct kv_status *status)
 {
 	uint64_t keep = hk->node->config.keep_bytes;
@@ -184,7 +188,7 @@ static uint64_t size_target(const struct replica_housekeeping *hk, const struct 
 				   status->compact_revision + COMPACT_REVISIONS_MAX);
 }
 
-/* Old revisions go when there are too many of them, or they are too old or too large. */
+/* Propose a compaction if the history exceeds its revision, age or size limit, or the quota. */
 static void compact(struct replica_housekeeping *hk, const struct kv_status *status)
 {
 	uint64_t keep = hk->node->config.keep_revisions, target = 0,
@@ -235,7 +239,9 @@ void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 
 	if (!hk->node->is_leader)
 		return;
-	/* After a stall the sockets come first: a renewal may lie there. */
+	/*
+	 * After a stall, read the sockets before expiring leases, because renewals may be waiting.
+	 */
 	if (!has_stalled)
 		expire_leases(hk);
 	kv_status(hk->node->state.kv, &status);
@@ -250,7 +256,7 @@ void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 		replica_writes_add(hk->writes, &(struct kv_entry){ .type = KV_ENTRY_NOOP },
 				   OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 	if (is_full(hk, &status) && !has_alarm(hk, REPLICA_ALARM_NO_SPACE)) {
-		hk->quota_compactions = 0; /* whoever ends it has deleted something */
+		hk->quota_compactions = 0; /* start over after the alarm is cleared */
 		replica_writes_add_alarm(hk->writes, REPLICA_ALARM_NO_SPACE, hk->node->config.self,
 					 true, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 	}

@@ -6,8 +6,8 @@
 #include "base/banned.h"
 
 enum {
-	TOLERATED_ENTRIES = 16, /* entries that are worth to wait for */
-	GRACE_MS = 100 /* and time, before anybody is sent away */
+	TOLERATED_ENTRIES = 16, /* a lag up to this size is ignored */
+	GRACE_MS = 100 /* how long a larger lag may last before requests are rejected */
 };
 
 static bool is_late(const struct replica_lag *lag)
@@ -40,7 +40,7 @@ void replica_lag_update(struct replica_lag *lag)
 {
 	if (lag->id == 0 || is_far(lag))
 		return;
-	/* The question is lost, or much was written while this member caught up. */
+	/* The request was lost, or its response is stale because catching up took a long time. */
 	if (is_late(lag))
 		replica_lag_measure(lag);
 	else if (lag->index != 0)
@@ -61,7 +61,7 @@ bool replica_lag_is_cut_off(const struct replica_lag *lag)
 {
 	if (lag->node->leader_lost_ms == 0)
 		return is_lagging(lag);
-	/* With some protocols who is sent a snapshot knows no leader before it has it. */
+	/* In some protocols, a member that is receiving a snapshot does not know the leader yet. */
 	return lag->transfer->download != NULL ||
 	       loop_now_ms(lag->node->config.loop) - lag->node->leader_lost_ms >
 		       lag->node->config.leader_wait_ms;

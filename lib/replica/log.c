@@ -42,7 +42,7 @@ void replica_log_release(struct replica_log *log)
 	mem_free(log->record_blobs);
 }
 
-/* --- the cache */
+/* --- The cache. */
 
 static struct core_entry *slot(struct replica_log *log, uint64_t index)
 {
@@ -57,8 +57,8 @@ void replica_log_cache(struct replica_log *log, const struct core_entry *entry)
 	if (entry->kind == CORE_CONFIG && entry->index > log->config_index)
 		log->config_index = entry->index;
 	else if (entry->kind != CORE_CONFIG && entry->index == log->config_index)
-		log->config_index--; /* it was replaced; the one before it is somewhere below */
-	/* A body that an earlier record has kept is as good as a lost one. */
+		log->config_index--; /* overwritten; any earlier configuration has a lower index */
+	/* Do not replace an intact body with a lost copy of the same entry. */
 	if (blob == NULL && held->index == entry->index && held->epoch == entry->epoch)
 		return;
 	if (blob != NULL && blob->data != NULL)
@@ -103,7 +103,7 @@ void replica_log_reload_body(struct replica_log *log, const struct core_entry *e
 	if (error < 0) {
 		replica_node_fail(log->node, "cannot read an old entry from the log", error);
 		record.body = span_of(mem_zalloc(entry->blob->size, 1), entry->blob->size);
-		blob_reload(entry->blob, record.body); /* nothing leaves a replica that failed */
+		blob_reload(entry->blob, record.body); /* a placeholder; the replica has stopped */
 		return;
 	}
 	blob_reload(entry->blob, record.body);
@@ -132,7 +132,7 @@ const struct core_entry *replica_log_entry(struct replica_log *log, uint64_t ind
 	entry.epoch = record.epoch;
 	entry.kind = (enum core_kind)record.kind;
 	entry.blob = blob_new(record.body, span_of(NULL, 0));
-	/* A newer one keeps its place: it may not be on disk yet, and is wanted next. */
+	/* Do not evict a newer entry, which may not be on disk yet and will be needed soon. */
 	if (held->blob != NULL && held->index > index) {
 		blob_unref(log->uncached.blob);
 		log->uncached = entry;
@@ -153,7 +153,7 @@ const struct core_blob *replica_log_replayed_body(struct replica_log *log,
 	return record->is_lost ? NULL : blob_new(record->body, span_of(NULL, 0));
 }
 
-/* --- writing records */
+/* --- Writing records. */
 
 static void add_record(struct replica_log *log, const struct wal_record *record,
 		       const struct core_blob *blob)
@@ -179,7 +179,10 @@ void replica_log_persist(struct replica_log *log, const struct core_effect *e)
 	if (e->entry_count == 0) {
 		struct wal_record record = { .type = WAL_STATE, .index = log->states.size };
 
-		/* The buffer may move: the place is put in when the records are written. */
+		/*
+		 * The buffer may move, so store an offset that replica_log_flush turns into a
+		 * pointer.
+		 */
 		buf_add(&log->states, span_of(e->head, e->head_size));
 		record.body.len = e->head_size;
 		add_record(log, &record, NULL);
@@ -238,7 +241,7 @@ static void start_sync(struct replica_log *log)
 {
 	if (!wal_sync_start(log->wal, &log->sync))
 		return;
-	/* A sync that leaves a part to the next one promises nothing yet. */
+	/* A sync that does not cover all records must not advance persisted_seq. */
 	log->sync_seq = log->sync.number == wal_last(log->wal) ? log->seq : log->persisted_seq;
 	loop_work(log->node->config.loop, sync_run, synced, log);
 }

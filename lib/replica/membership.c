@@ -1,14 +1,14 @@
 /*
- * Changes of the members. The member that is asked works the change out from the members that it
- * has applied, and sends it to the leader as
+ * Membership changes. The member that receives a request computes the new configuration from its
+ * applied one, and sends it to the leader:
  *
- *	u64 index of the configuration that it was made from, the whole new configuration
+ *	u64 index of the base configuration, the complete new configuration
  *
- * The leader proposes it only while that configuration is the latest one. So sending a change again
- * is safe, and of two changes made from the same configuration the later one is worked out anew.
+ * The leader proposes it only if the base is still the latest configuration. Resending a change is
+ * therefore safe. If two changes have the same base, the later one is recomputed.
  *
- * A process that links and is no member gets the index of our configuration. If it had joined and
- * knows only an older one, it was removed since.
+ * A non-member that connects is sent the index of the current configuration. If it had joined and
+ * knows only an older configuration, it concludes that it has been removed.
  */
 #include "replica/membership.h"
 
@@ -20,8 +20,7 @@
 #include "base/banned.h"
 
 enum {
-	CATCH_UP_MS =
-		1000, /* who has within that time what was acknowledged before it is up to date */
+	CATCH_UP_MS = 1000, /* a member has caught up if it completes a read in this time */
 	OWN_TIMEOUT_MS = 5000,
 	NOOP_MS = 2000,
 	CONFIG_BYTES = 8 + CORE_HEAD_BYTES_MAX + CORE_MEMBERS_MAX * sizeof(struct cluster_member)
@@ -38,9 +37,12 @@ static const struct cluster_member *find_self(const struct replica_membership *m
 	return cluster_members_find(members, membership->node->config.self);
 }
 
-/* --- who takes part */
+/* --- This member's status. */
 
-/* How the others should know this member; false where they do, or where it is too early. */
+/*
+ * Return true if the configuration's record of this member must be updated, and store the change in
+ * *out. Return false if the record is current or this member has not joined.
+ */
 static bool must_announce_self(const struct replica_membership *membership,
 			       struct cluster_change *out)
 {
@@ -63,14 +65,15 @@ void replica_membership_start(struct replica_membership *membership)
 
 	if (found == NULL)
 		return;
-	/* A learner joins a cluster whose log begins without it. */
+	/* A learner has not joined until it applies a configuration that includes it. */
 	membership->has_joined = found->role == CORE_VOTER;
 	self = *found;
 	if (membership->node->config.client_urls != NULL)
 		(void)snprintf(self.client_urls, sizeof(self.client_urls), "%s",
 			       membership->node->config.client_urls);
-	(void)cluster_members_put(&membership->node->config.members, &self); /* in its own place */
-	membership->node->config.client_urls = NULL; /* the caller's */
+	/* Replaces its entry. */
+	(void)cluster_members_put(&membership->node->config.members, &self);
+	membership->node->config.client_urls = NULL; /* borrowed from the caller */
 	membership->must_announce = must_announce_self(membership, &change);
 }
 
@@ -98,10 +101,10 @@ void replica_membership_reload(struct replica_membership *membership)
 	else if (membership->has_joined)
 		membership->is_removed = true;
 	else
-		return; /* of the time before it was added: those it knows are the later ones */
+		return; /* predates this member's addition; keep the newer list */
 	membership->node->members = members;
 	membership->must_announce = must_announce_self(membership, &change);
-	membership->node->next_check_ms = 0; /* somebody may wait for this */
+	membership->node->next_check_ms = 0; /* a pending change may be complete */
 	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
 		if (membership->node->links[i].peer != 0)
 			replica_membership_notify_removed(membership,
@@ -128,17 +131,17 @@ void replica_membership_on_removed(struct replica_membership *membership, uint64
 
 	if (membership->node->config.is_proven != NULL &&
 	    !membership->node->config.is_proven(membership->node->config.send_arg, peer))
-		return; /* anybody could end this member */
+		return; /* an impostor could shut this member down */
 
-	/* A member that lags behind may not know yet that this one was added. */
+	/* Ignore an old index: a lagging sender may not know that this member was added. */
 	if (wire_done(&w) == 0 && membership->has_joined &&
 	    index > applied_config_index(membership))
 		membership->is_removed = true;
 }
 
-/* --- proposing */
+/* --- Proposing a change. */
 
-/* Moves an idle log past a configuration entry that was lost with a leader. */
+/* Propose a no-op, so that an idle log advances past a configuration lost in a leader change. */
 static void append_noop(struct replica_membership *membership)
 {
 	uint64_t now_ms = loop_now_ms(membership->node->config.loop);
@@ -167,7 +170,7 @@ void replica_membership_on_proposal(struct replica_membership *membership, struc
 		return;
 	}
 	blob = blob_new(bytes, span_of(NULL, 0));
-	/* Refused or lost: it is worked out again. */
+	/* If the proposal is rejected or lost, its sender retries. */
 	replica_driver_step(membership->driver,
 			    (struct core_event){ .type = CORE_PROPOSE,
 						 .cookie = REPLICA_COOKIE_FORWARDED,
@@ -197,9 +200,9 @@ static void forward(struct replica_membership *membership, const struct cluster_
 	buf_release(&bytes);
 }
 
-/* --- waiting */
+/* --- Pending changes. */
 
-/* Whether those voters that this member is linked with go on without the others. */
+/* Return true if this member and its connected peers are a majority of the given voters. */
 static bool has_majority(const struct replica_membership *membership,
 			 const struct cluster_members *members)
 {
@@ -266,7 +269,7 @@ static void start_change(struct replica_membership *membership, struct replica_p
 {
 	c->what = *what;
 	c->deadline_ms = loop_now_ms(membership->node->config.loop) + timeout_ms;
-	membership->node->next_check_ms = 0; /* at the end of this turn */
+	membership->node->next_check_ms = 0; /* submit it in this turn */
 }
 
 void replica_membership_change(struct replica_membership *membership,
@@ -299,7 +302,7 @@ void replica_membership_release(struct replica_membership *membership)
 			complete_change(&membership->changes[i], REPLICA_UNKNOWN);
 }
 
-/* --- introducing oneself */
+/* --- Announcing this member. */
 
 static void caught_up(void *arg, enum replica_result result, const struct kv_reply *reply)
 {

@@ -48,7 +48,7 @@ struct replica_node {
 	uint64_t leader, epoch; /* as reported by the core; leader is 0 if unknown */
 	bool is_leader;
 	uint64_t leader_lost_ms; /* when the leader was lost; 0 while there is a leader */
-	uint64_t next_check_ms; /* of the periodic checks; set it to 0 to run them at once */
+	uint64_t next_check_ms; /* of the periodic checks; 0 runs them in the next turn */
 	struct replica_link links[REPLICA_LINKS_MAX];
 	struct cluster_state state;
 	struct cluster_members members; /* from state.config, or else the initial members */

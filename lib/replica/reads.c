@@ -88,7 +88,7 @@ void replica_reads_submit(struct replica_reads *reads)
 	}
 }
 
-/* --- questions of others */
+/* --- Requests from other members. */
 
 void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64_t session,
 			      struct span payload)
@@ -106,7 +106,7 @@ void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64
 			    (struct core_event){ .type = CORE_READ, .cookie = q.cookie });
 }
 
-/* The question of that cookie, taken off the list; false where it is not there. */
+/* Remove the request with this cookie and store it in *out. Return false if it is not found. */
 static bool remove_remote_read(struct replica_reads *reads, uint64_t cookie,
 			       struct replica_remote_read *out)
 {
@@ -122,7 +122,7 @@ static bool remove_remote_read(struct replica_reads *reads, uint64_t cookie,
 	return false;
 }
 
-/* --- answers */
+/* --- Responses. */
 
 static void set_index(struct replica_reads *reads, uint64_t id, uint64_t index)
 {
@@ -201,7 +201,7 @@ void replica_reads_complete(struct replica_reads *reads)
 			at = &round->next;
 			continue;
 		}
-		*at = round->next; /* first, for the callbacks may start new reads */
+		*at = round->next; /* unlink first, because callbacks may start new reads */
 		replica_waiters_complete_all(&round->waiters, REPLICA_DONE);
 		free_round(round);
 	}
@@ -213,7 +213,7 @@ void replica_reads_expire(struct replica_reads *reads)
 	struct replica_round **at = &reads->rounds;
 
 	if (replica_lag_is_cut_off(reads->lag))
-		now_ms = UINT64_MAX; /* all are late */
+		now_ms = UINT64_MAX; /* expire every read */
 	replica_waiters_expire(&reads->queued, now_ms, REPLICA_NO_LEADER);
 	while (*at != NULL) {
 		struct replica_round *round = *at;

@@ -3,7 +3,7 @@
  * to them, and applies committed entries. This is the only file that uses all of them.
  *
  * The turn runs before the event loop sleeps. It applies committed entries and completes their
- * requests, proposes new requests, and writes all new log records at once.
+ * requests, proposes new requests, and writes all new log records together.
  */
 #include "replica/replica.h"
 
@@ -38,14 +38,14 @@
 #include "base/banned.h"
 
 enum {
-	HEARTBEAT_MS = 75, /* at most, and no less than */
-	HEARTBEATS = 4, /* in the time of an election */
-	LEADER_WAIT = 10, /* in elections */
+	HEARTBEAT_MS = 75, /* the longest default heartbeat interval */
+	HEARTBEATS = 4, /* minimum number of heartbeats per election timeout */
+	LEADER_WAIT = 10, /* default leader_wait_ms, in election timeouts */
 	PENDING_MAX = REPLICA_WINDOW / 4,
-	INFLIGHT_MAX = 24, /* even of the largest entries a link can hold so many */
+	INFLIGHT_MAX = 24, /* a link's queue must hold this many of the largest entries */
 	KEEP_REVISIONS = 50000,
 	KEEP_MS = 3600 * 1000,
-	KEEP_SHARE = 8, /* of the quota, for history */
+	KEEP_SHARE = 8, /* by default, history may use 1/8 of the quota */
 	MESSAGE_BYTES = 1 << 20,
 };
 
@@ -104,7 +104,7 @@ static void set_defaults(struct replica_config *c)
 	c->keep_bytes = c->keep_bytes == 0 ? c->quota_bytes / KEEP_SHARE : c->keep_bytes;
 }
 
-/* --- applying committed entries */
+/* --- Applying committed entries. */
 
 static void record_hash(struct replica *r)
 {
@@ -119,9 +119,9 @@ static void call_applied_hooks(struct replica *r)
 }
 
 /*
- * One request of the batch, whose answer is made only where somebody waits for it. After a
- * stand-still many entries are applied at once: those who follow the changes hear of them before
- * they are compacted.
+ * Apply the batch's next request, and build its reply only if a local caller is waiting. After a
+ * stall, many entries are applied in one turn, so run the hooks before a compaction discards
+ * changes that watchers have not read.
  */
 static bool apply_next(struct replica *r, const struct replica_batch *own, uint32_t number)
 {
@@ -160,7 +160,7 @@ static void apply_committed(struct replica *r)
 
 		if (entry == NULL)
 			return;
-		blob = blob_ref(entry->blob); /* callbacks may bring new entries */
+		blob = blob_ref(entry->blob); /* callbacks may evict the entry from the cache */
 		if (cluster_state_begin(s, entry, &batch))
 			apply_batch(r, &batch);
 		else if (entry->kind == CORE_CONFIG)
@@ -185,13 +185,13 @@ static void free_old(void *arg)
 	mem_free(arg);
 }
 
-/* The state of another member is ours now. The old one may have millions of keys to let go. */
+/* Adopt a state from another member. The old one may be huge, so the thread pool frees it. */
 static void replace_state(void *arg, struct cluster_state *state)
 {
 	struct replica *r = arg;
 	struct cluster_state *old = mem_alloc(sizeof(*old));
 
-	replica_snapshots_abandon(&r->snapshots); /* of the old one */
+	replica_snapshots_abandon(&r->snapshots); /* it reads the old store */
 	*old = r->node.state;
 	r->node.state = *state;
 	*state = (struct cluster_state){ 0 };
@@ -208,7 +208,7 @@ static void replace_state(void *arg, struct cluster_state *state)
 	loop_work(r->node.config.loop, release_old, free_old, old);
 }
 
-/* --- effects of the core */
+/* --- Effects of the core. */
 
 /* Submit all pending requests again, because the leader or the link to it has changed. */
 static void resubmit(struct replica *r)
@@ -269,7 +269,7 @@ static void run_deferred_effects(struct replica *r)
 	}
 }
 
-/* --- the turn */
+/* --- The turn. */
 
 static void set_timer(struct replica *r)
 {
@@ -314,7 +314,7 @@ void replica_turn(void *arg)
 		replica_driver_step(&r->driver, (struct core_event){ .type = CORE_TIMEOUT });
 	replica_housekeeping_run(&r->housekeeping, r->driver.wake_ms);
 	run_periodic_checks(r);
-	/* Who is answered may ask for more at once, so the answers come first. */
+	/* Complete requests before submitting, because their callbacks may add new ones. */
 	do {
 		run_deferred_effects(r);
 		apply_committed(r);
@@ -337,10 +337,10 @@ void replica_turn(void *arg)
 
 static void wake(void *arg)
 {
-	(void)arg; /* the turn that follows does it all */
+	(void)arg; /* the following turn does the work */
 }
 
-/* --- opening */
+/* --- Opening and closing. */
 
 static void replay(void *arg, const struct wal_record *record)
 {
@@ -411,7 +411,7 @@ static int make_core(struct replica *r, struct err *err)
 	return 0;
 }
 
-/* The newest snapshot that is whole; the log goes on from the one before it too. */
+/* Load the newest intact snapshot. The retained log also covers the previous snapshot. */
 static void open_snapshot(struct replica *r)
 {
 	struct core_record base = { .type = CORE_RECORD_BASE };
@@ -419,7 +419,7 @@ static void open_snapshot(struct replica *r)
 	uint64_t index = UINT64_MAX;
 	int error = -EBADMSG;
 
-	snapshot_sweep(r->node.config.dir); /* on a full disk its room is wanted */
+	snapshot_sweep(r->node.config.dir); /* frees space in case the disk is full */
 	while (error < 0 && (index = snapshot_find(r->node.config.dir, index)) != 0) {
 		char *path = snapshot_path(r->node.config.dir, index);
 
@@ -427,7 +427,7 @@ static void open_snapshot(struct replica *r)
 		mem_free(path);
 	}
 	if (error < 0)
-		return; /* the log tells whether there should be one */
+		return; /* opening the log detects a missing snapshot */
 	cluster_state_release(&r->node.state);
 	r->node.state = state;
 	r->driver.commit = r->snapshots.latest_index = state.applied;
@@ -460,7 +460,7 @@ static int open_log(struct replica *r, struct err *err)
 	if (error < 0)
 		return error;
 	r->damaged = report.lost_bodies;
-	/* What it does not know it may have promised: it must not vote any more. */
+	/* The lost records may have contained promises, so this member must not vote again. */
 	if (report.is_forgetful)
 		return err_set(err, -EBADMSG,
 			       "cannot recover %s: log files are missing or too badly corrupted",
@@ -537,7 +537,7 @@ void replica_close(struct replica *r)
 {
 	if (r == NULL)
 		return;
-	r->node.has_failed = true; /* nothing new is taken */
+	r->node.has_failed = true; /* reject requests from the callbacks below */
 	replica_writes_release(&r->writes);
 	replica_reads_release(&r->reads);
 	replica_membership_release(&r->membership);
@@ -552,7 +552,7 @@ void replica_close(struct replica *r)
 	mem_free(r);
 }
 
-/* --- status */
+/* --- Status. */
 
 bool replica_is_cut_off(const struct replica *r)
 {
@@ -622,7 +622,7 @@ void replica_status(const struct replica *r, struct replica_status *status)
 	       sizeof(status->corrupt));
 }
 
-/* --- requests */
+/* --- Requests. */
 
 void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t timeout_ms,
 		   replica_done_fn *done, void *arg)
@@ -679,7 +679,7 @@ int replica_move_leader(struct replica *r, uint64_t target)
 	return 0;
 }
 
-/* --- input from other members */
+/* --- Input from other members. */
 
 void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_t type,
 		      struct span payload)
@@ -721,7 +721,7 @@ void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_
 		replica_node_on_entry_types(&r->node, peer, payload);
 		break;
 	default:
-		break; /* of a version to come */
+		break; /* a frame type from a newer version */
 	}
 }
 

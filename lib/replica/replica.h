@@ -1,19 +1,19 @@
 /*
- * A replica: the host of a consensus core, with its log on disk, its store, and the writes and
- * reads that wait for an answer. It knows no protocol and no API.
+ * A replica hosts a consensus core. It manages the log on disk, the store, and the pending writes
+ * and reads. It is independent of the consensus protocol and of the client API.
  *
  *	r = replica_open(&replica, &config, &err);
  *	loop_before_sleep(loop, replica_turn, replica);  // before the hooks that write to sockets
  *	replica_write(replica, &entry, timeout_ms, on_written, request);
  *	replica_read(replica, timeout_ms, on_readable, request);
  *
- * The batch is the unit: what comes in a turn of the loop is one entry of the log, one write to the
- * disk and one sync. Any member takes writes and reads; one that does not lead hands them on. A
- * write that a change of leaders swallowed is sent again until it is applied or its time is over,
- * and applies once however often it arrives.
+ * Writes are batched: those that arrive together share one log entry, one disk write and one sync.
+ * Any member accepts writes and reads, and followers forward them to the leader. A write that is
+ * lost in a leader change is resent until it is applied or times out. It is applied at most once,
+ * however often it is sent.
  *
- * Messages leave through config.send and come in by replica_on_link and replica_on_frame, which
- * have the shapes of net/peer/peer. Everything runs on the loop's thread.
+ * Frames are sent through config.send and received through replica_on_link and replica_on_frame,
+ * whose signatures match net/peer/peer. All calls and callbacks run on the event loop's thread.
  */
 #ifndef REPLICA_REPLICA_H
 #define REPLICA_REPLICA_H
@@ -35,95 +35,106 @@ struct replica_writes;
 struct trace;
 
 /*
- * Sends a frame of the pieces, in order with the others of that session, or ends the session.
- * The pieces are copied or written before it returns.
+ * Send the concatenated parts as one frame, in order within the session, or else close the session.
+ * The parts must be copied or written before the function returns.
  */
 typedef void replica_send_fn(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 			     const struct span *parts, size_t count);
 
 enum {
-	REPLICA_FRAME_FIRST = 16, /* frame types are from here on */
+	REPLICA_FRAME_FIRST = 16, /* the lowest frame type that the replica uses */
 	REPLICA_FRAME_BYTES_MAX = 8 << 20, /* the largest frame */
-	REPLICA_ELECTION_MS = 300, /* where the caller has no other idea */
+	REPLICA_ELECTION_MS = 300, /* the default for election_ms */
 };
 
 struct replica_config {
 	struct loop *loop;
-	const char
-		*dir; /* the data folder, which is the caller's alone (storage/data_directory.h) */
-	const char *protocol; /* its name in core_protocols */
-	uint64_t cluster, self; /* not 0 */
-	uint64_t secret; /* random, kept with the folder: storage/data_directory.h has it */
-	uint64_t boot; /* random, another one at every start */
-	bool had_log; /* the folder has had one: an empty one was lost, and is refused */
+	const char *dir; /* the data directory, locked by the caller (storage/data_directory.h) */
+	const char *protocol; /* a name from core_protocols */
+	uint64_t cluster, self; /* nonzero IDs */
+	uint64_t secret; /* the data directory's random secret (storage/data_directory.h) */
+	uint64_t boot; /* random; must differ on every start */
+	bool had_log; /* the directory had a log, so an empty one is rejected as lost */
 	/*
-	 * Of a new cluster, the same for all its members, or as a running one knows them that this
-	 * member joins as a learner; what the log says overrules it, but for this member's name.
+	 * The initial members. For a new cluster, all members must use the same list. A member that
+	 * joins as a learner uses the running cluster's list. The log overrides the list, except
+	 * for this member's name.
 	 */
 	struct cluster_members members;
-	const char *client_urls; /* where clients find this one now, copied; NULL: as members has */
+	const char *client_urls; /* this member's current URLs (copied); NULL: as in members */
 	replica_send_fn *send;
-	/* In which time a member answers, as far as known (peer_answer_ms); NULL: at once */
+	/* Return a peer's estimated response time (peer_answer_ms). If NULL, it is taken as 0. */
 	uint64_t (*answer_ms)(void *arg, uint64_t peer);
-	/* Whether a member has proven its identity (peer_is_authenticated); NULL: all have */
+	/* Return true if a peer is authenticated (peer_is_authenticated). If NULL, all are. */
 	bool (*is_proven)(void *arg, uint64_t peer);
-	void *send_arg; /* of both */
-	/* The disk failed, or the data is not to be trusted: end the process and say why. */
+	void *send_arg; /* passed to the three callbacks above */
+	/* Called on a disk error or corrupt data. It must report why and end the process. */
 	void (*on_failure)(void *arg, const char *why);
 	/*
-	 * The store is not what most members have after the same entries: end the process, and use
-	 * the folder no more.
+	 * Called if this store has diverged from the majority's. It must end the process, and the
+	 * data directory must not be used again.
 	 */
 	void (*on_differs)(void *arg);
 	void *failure_arg;
-	struct trace *trace; /* of all that the core is told, the caller's; NULL: none */
-	/* 0 is the default of each. */
-	uint64_t election_ms, heartbeat_ms; /* election: at least; longer where members are far */
-	uint64_t leader_wait_ms; /* how long calls wait for a new leader */
-	uint64_t quota_bytes; /* of the store: past it nothing grows until the alarm is disarmed */
-	/* History that is kept, as long as none of them is passed; UINT64_MAX: all. */
+	struct trace *trace; /* records the core's events; owned by the caller; may be NULL */
+	/* For each of the following fields, 0 selects the default. */
+	uint64_t election_ms, heartbeat_ms; /* election_ms is a minimum; latency increases it */
+	uint64_t leader_wait_ms; /* how long requests wait for a new leader */
+	uint64_t quota_bytes; /* store size above which writes fail until the alarm is cleared */
+	/* History is compacted when it exceeds any of these limits. UINT64_MAX disables a limit. */
 	uint64_t keep_revisions, keep_ms, keep_bytes;
-	uint64_t snapshot_log_bytes; /* of log, after which a snapshot is taken */
-	uint32_t log_file_bytes; /* the largest file of the log */
+	uint64_t snapshot_log_bytes; /* amount of log between snapshots */
+	uint32_t log_file_bytes; /* maximum size of a log segment */
 };
 
+/*
+ * Load the latest intact snapshot, replay the log and start the core. config is copied, but dir and
+ * protocol must outlive the replica. Return 0, or a negative errno with a message in err: -EINVAL
+ * if the protocol is unknown or rejects the configuration, -EBADMSG if the stored data is too
+ * corrupt to restart safely, or an I/O error.
+ */
 int replica_open(struct replica **out, const struct replica_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The work of a turn; a hook of the loop, which its owner registers. */
+/* Do the work of one loop iteration. The owner must register this with loop_before_sleep. */
 void replica_turn(void *replica);
 
-/* Gives up the snapshot that is being written; else stopping the loop waits for it. */
+/* Abandon any snapshot that is being written, so that stopping the loop does not wait for it. */
 void replica_abandon_snapshot(struct replica *r);
 
 /*
- * Answers all waiting calls with REPLICA_UNKNOWN. Call it after the loop has ended. NULL is fine.
+ * Complete all pending requests with REPLICA_UNKNOWN and free the replica. Call this after the loop
+ * has stopped. r may be NULL.
  */
 void replica_close(struct replica *r);
 
 enum replica_result {
 	REPLICA_DONE,
-	REPLICA_NO_LEADER, /* it did not happen: there is no leader, or no quorum */
-	REPLICA_BUSY, /* it did not happen: too much is waiting */
-	REPLICA_NO_SPACE, /* it did not happen: the store is past its quota */
-	REPLICA_TOO_LARGE, /* it did not happen: more than LIMIT_KV_ENTRY_BYTES */
-	REPLICA_REFUSED, /* a change of members: replica_may_change says why */
-	REPLICA_UNKNOWN, /* its time is over, and it may have happened, or still happen */
+	REPLICA_NO_LEADER, /* not applied: no leader or no quorum */
+	REPLICA_BUSY, /* not applied: too many requests are pending */
+	REPLICA_NO_SPACE, /* not applied: the store has exceeded its quota */
+	REPLICA_TOO_LARGE, /* not applied: larger than LIMIT_KV_ENTRY_BYTES */
+	REPLICA_REFUSED, /* membership change rejected; replica_may_change gives the reason */
+	REPLICA_UNKNOWN, /* timed out or interrupted; it may have been applied, or may be later */
 };
 
-/* Called once, on the loop, maybe before replica_write returns; views are valid during the call. */
+/*
+ * The completion callback of a request. It runs once on the loop's thread, possibly before the
+ * submitting function returns. reply and its views are valid only during the call.
+ */
 typedef void replica_done_fn(void *arg, enum replica_result result, const struct kv_reply *reply);
 
 /*
- * Applies the entry, whose program kv_program_check accepts; time_ms is filled in. The entry is
- * encoded before this returns. The reply is NULL unless the result is REPLICA_DONE.
+ * Replicate and apply an entry, then call done. Its program must pass kv_program_check, and its
+ * time_ms is set to the current time. The entry is encoded before this returns, so the caller need
+ * not keep it. The reply is NULL unless the result is REPLICA_DONE.
  */
 void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t timeout_ms,
 		   replica_done_fn *done, void *arg);
 
 /*
- * When it says DONE, replica_kv has all that was acknowledged to anybody before the call. The reply
- * is always NULL.
+ * Start a linearizable read. When done receives REPLICA_DONE, replica_kv includes every write that
+ * any member acknowledged before this call. The reply is always NULL.
  */
 void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg);
 
@@ -133,54 +144,63 @@ void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
  */
 bool replica_is_cut_off(const struct replica *r);
 
-/* Forgets the waiting calls with that arg. Their writes may still happen. */
+/* Cancel the callbacks of all pending requests with this arg. The writes may still be applied. */
 void replica_cancel(struct replica *r, const void *arg);
 
 enum replica_alarm {
 	REPLICA_ALARM_NO_SPACE = 1,
-	REPLICA_ALARM_CORRUPT = 2 /* members that applied the same have not the same */
+	REPLICA_ALARM_CORRUPT = 2 /* a member's store has diverged */
 };
 
-/* Raises or disarms the alarm of a member, through the log. The reply has the revision alone. */
+/* Raise or clear a member's alarm through the log. The reply contains only the revision. */
 void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t member, bool is_on,
 		       uint64_t timeout_ms, replica_done_fn *done, void *arg);
 
-/* The store. Another one after replica_on_replaced; it changes between turns and calls alone. */
+/*
+ * Return the store. Its contents change only while the replica is running a turn or handling a
+ * call. The pointer changes when a snapshot is installed (see replica_on_replaced).
+ */
 const struct kv *replica_kv(const struct replica *r);
 
-/* Calls after each batch that was applied: watches read on. At most REPLICA_HOOKS_MAX. */
+/*
+ * replica_on_applied registers a hook that runs after entries have been applied, and before each
+ * compaction, so that watchers can read the changes. At most REPLICA_HOOKS_MAX may be registered.
+ */
 enum {
 	REPLICA_HOOKS_MAX = 4
 };
 void replica_on_applied(struct replica *r, loop_fn *hook, void *arg);
 
 /*
- * Calls when a snapshot of another member took the place of the store: replica_kv is the new one,
- * and the old one ends when the hook returns; no snapshot of it may be open then.
+ * Register a hook that runs when another member's snapshot has replaced the store. replica_kv
+ * already returns the new store. The old one is freed after the hooks return, so they must close
+ * any kv_snapshot of it.
  */
 void replica_on_replaced(struct replica *r, loop_fn *hook, void *arg);
 
-/* Milliseconds that a lease has left, as this member sees it; -1 where there is none. */
+/* Return a lease's remaining time in milliseconds by this member's timer, or -1 if not found. */
 int64_t replica_lease_left_ms(const struct replica *r, uint64_t lease);
 
 struct replica_status {
 	uint64_t cluster, self;
-	uint64_t leader; /* 0: not known */
-	uint64_t epoch, commit, applied; /* of the log */
+	uint64_t leader; /* 0: unknown */
+	uint64_t epoch, commit, applied; /* current epoch, and log indexes */
 	bool is_leader;
-	bool is_removed; /* from the cluster, for good: it is of no use any more */
+	bool is_removed; /* this member was permanently removed from the cluster */
 	const char *protocol;
 	const struct cluster_members *members; /* valid until the next turn */
 	/*
-	 * The same, or for a member that starts what its log has last, decided or not: that may be
-	 * the only word of where the others are now.
+	 * The members to connect to. This equals `members`, except after a start, when it is the
+	 * last configuration in the log even if uncommitted. That may be the only record of the
+	 * peers' current addresses.
 	 */
 	const struct cluster_members *peers;
 	uint64_t log_bytes, snapshot_index;
-	uint64_t damaged; /* records of the log whose bodies were lost at the start */
+	uint64_t damaged; /* log records whose bodies were found lost at startup */
 	uint64_t quota_bytes;
-	uint32_t waiting; /* writes and reads */
-	uint64_t no_space[CORE_MEMBERS_MAX], corrupt[CORE_MEMBERS_MAX]; /* members, 0 ends */
+	uint32_t waiting; /* pending writes in sealed batches */
+	/* IDs with alarms, 0-padded. */
+	uint64_t no_space[CORE_MEMBERS_MAX], corrupt[CORE_MEMBERS_MAX];
 };
 
 void replica_status(const struct replica *r, struct replica_status *status);
@@ -189,26 +209,28 @@ void replica_status(const struct replica *r, struct replica_status *status);
 const struct replica_writes *replica_pending_writes(const struct replica *r);
 
 /*
- * Asks another voter to lead, which shows in the status soon or not at all. -EPERM where this
- * member does not lead, -EINVAL where the other is no voter.
+ * Start a leadership transfer to target. If it succeeds, the status soon shows the new leader; a
+ * failure is not reported. Return 0, -EPERM if this member is not the leader, or -EINVAL if target
+ * is not a voter.
  */
 int replica_move_leader(struct replica *r, uint64_t target) __attribute__((warn_unused_result));
 
-/*
- * Why the members may not be changed so now; CLUSTER_OK: they may, or are as it wants them already.
- */
+/* Return CLUSTER_OK if the membership change is allowed now, or the reason why it is not. */
 enum cluster_refusal replica_may_change(const struct replica *r,
 					const struct cluster_change *change);
 
 /*
- * Changes the members through the log, one change at a time: REPLICA_BUSY where another one is
- * under way here. A member that was added promotes itself when it has caught up. The reply is
- * always NULL.
+ * Change the membership through the log, then call done. The result is REPLICA_BUSY if another
+ * change is pending on this member. An added member starts as a learner and promotes itself once it
+ * has caught up. The reply is always NULL.
  */
 void replica_change(struct replica *r, const struct cluster_change *change, uint64_t timeout_ms,
 		    replica_done_fn *done, void *arg);
 
-/* What comes from the other members. */
+/*
+ * Report input from a peer: a session that opened or closed, a complete frame, or progress on a
+ * large frame.
+ */
 void replica_on_link(struct replica *r, uint64_t peer, uint64_t session, bool is_up);
 void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_t type,
 		      struct span payload);

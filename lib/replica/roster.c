@@ -1,5 +1,5 @@
 /*
- * DIR/members, a file of storage/mirrored_file: the bytes of a configuration entry of the log.
+ * The list is in DIR/members (see storage/mirrored_file), encoded like a configuration entry.
  */
 #include "replica/roster.h"
 
@@ -23,7 +23,7 @@ int roster_load(struct cluster_members *out, const char *dir, struct err *err)
 	if (r >= 0 && cluster_members_decode(out, buf_span(&b)) < 0)
 		r = err_set(err, -EBADMSG, "cannot read %s/members: unsupported format", dir);
 	buf_release(&b);
-	return r == 1 ? roster_save(out, dir, err) : r; /* two copies again */
+	return r == 1 ? roster_save(out, dir, err) : r; /* restore the second copy */
 }
 
 int roster_save(const struct cluster_members *members, const char *dir, struct err *err)

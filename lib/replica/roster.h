@@ -1,6 +1,6 @@
 /*
- * The first members that this member knew, kept in its data folder: its log begins with them. So a
- * later start needs no list of members.
+ * Stores a member's initial member list, from which its log starts, in the data directory. Later
+ * starts therefore need no list on the command line.
  */
 #ifndef REPLICA_ROSTER_H
 #define REPLICA_ROSTER_H
@@ -8,9 +8,14 @@
 #include "base/err.h"
 #include "core/cluster/members.h"
 
-/* -ENOENT where there is none, -EBADMSG where it is damaged. */
+/*
+ * Load the list from dir, and repair a damaged mirror copy. Return 0, -ENOENT if no list is stored,
+ * -EBADMSG if it is corrupt, or another negative errno.
+ */
 int roster_load(struct cluster_members *out, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Store the list durably in dir. Return 0 or a negative errno. */
 int roster_save(const struct cluster_members *members, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 

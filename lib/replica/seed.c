@@ -1,6 +1,7 @@
 /*
- * Such a folder looks like that of a member which was sent a snapshot and has heard nothing since:
- * a log that says so, and the snapshot. The snapshot comes last, for its end syncs the folder.
+ * A seeded directory looks like the directory of a member that has just installed a snapshot: it
+ * has the snapshot and a log with only a base record. The snapshot is written last, because
+ * finishing it syncs the directory.
  */
 #include "replica/seed.h"
 
@@ -20,7 +21,7 @@
 #include "base/banned.h"
 
 enum {
-	FIRST_INDEX = 1, /* of the log: all that was is one entry */
+	FIRST_INDEX = 1, /* the whole previous history counts as one log entry */
 	SLICE_BYTES = 512 << 10
 };
 
@@ -52,7 +53,7 @@ static int write_log(const char *dir, uint64_t secret, struct err *err)
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
-/* What all members have alike, before the store itself. */
+/* Encode the replicated state that precedes the store in a snapshot. */
 static void encode_state(const struct seed *seed, struct buf *out)
 {
 	struct core_members members = cluster_members_core(seed->members);

@@ -1,8 +1,8 @@
 /*
- * Data folders for a new cluster that starts with an existing store. Each member gets one, all with
- * the same store, members and protocol.
+ * Creates the data directories for a new cluster that starts from an existing store. Every member's
+ * directory must be written from the same seed. Choose seed.cluster at random, so that members and
+ * clients of another cluster are rejected.
  *
- *	seed.cluster is random: neither the members nor the clients of another cluster fit.
  *	for (each member)
  *		r = seed_write(&seed, member->id, dir, &err);
  */
@@ -16,17 +16,21 @@
 #include "core/kv/kv.h"
 
 struct seed {
-	uint64_t cluster; /* not 0 */
-	const char *protocol; /* its name in core_protocols */
+	uint64_t cluster; /* nonzero cluster ID */
+	const char *protocol; /* a name from core_protocols */
 	const struct cluster_members *members;
-	/* Members learn the list from the folder; otherwise each says it itself at its start. */
+	/*
+	 * If set, the member list is stored in the directory. Otherwise each member must be given
+	 * the list when it starts.
+	 */
 	bool has_addresses;
 	struct kv *kv;
 };
 
 /*
- * Makes the folder of one member, synced; -EEXIST where a member has it. A folder that could not be
- * finished is of no use and the caller's to remove.
+ * Create and sync one member's data directory. Return 0, -EEXIST if dir already belongs to a
+ * member, or another negative errno. After a failure, the caller must remove the incomplete
+ * directory.
  */
 int seed_write(const struct seed *seed, uint64_t member, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,5 +1,5 @@
 /*
- * The first piece holds everything but the store; all others are the store's.
+ * The file's first piece is the encoded cluster_state. The remaining pieces are the store.
  */
 #include "replica/snapshot_load.h"
 

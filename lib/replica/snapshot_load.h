@@ -1,5 +1,5 @@
 /*
- * Reading the snapshot of a member (storage/snapshot_file): the state that all members have alike.
+ * Loads the replicated state from a member's snapshot file (storage/snapshot_file).
  */
 #ifndef REPLICA_SNAPSHOT_LOAD_H
 #define REPLICA_SNAPSHOT_LOAD_H
@@ -7,8 +7,9 @@
 #include "core/cluster/state.h"
 
 /*
- * On any thread; -EBADMSG where any of it is damaged, and then *out is empty. Release it with
- * cluster_state_release.
+ * Load the snapshot at path into *out, which the caller releases with cluster_state_release. This
+ * may run on any thread. Return 0, -EBADMSG if the file is corrupt, or another negative errno. On
+ * error, *out needs no release.
  */
 int snapshot_load(const char *path, struct cluster_state *out) __attribute__((warn_unused_result));
 

@@ -15,22 +15,22 @@
 
 enum {
 	SLICE_BYTES = 512 << 10,
-	SNAPSHOT_LOG_BYTES = 32 << 20, /* of log between two, or as much as the last one had, */
-	LOG_SHARE = 8, /* but no more than this part of the quota */
-	CATCH_UP_FACTOR = 8 /* of the log between two, which may grow as large meanwhile */
+	SNAPSHOT_LOG_BYTES = 32 << 20, /* minimum log between snapshots, by default */
+	LOG_SHARE = 8, /* a larger snapshot raises that, up to quota / LOG_SHARE */
+	CATCH_UP_FACTOR = 8 /* multiplies the threshold while a peer is catching up */
 };
 
 static_assert(SLICE_BYTES + KV_SNAPSHOT_ROOM_BYTES < SNAPSHOT_PIECE_BYTES,
 	      "a slice must fit in one snapshot piece");
 
-/* One that is being taken. */
+/* A snapshot that is being written. */
 struct replica_snapshot_job {
 	struct replica_snapshots *snapshots;
 	struct kv_snapshot *snapshot;
 	struct snapshot_writer writer;
 	struct buf piece;
 	uint64_t index, epoch, bytes;
-	uint64_t wanted_index; /* older ones may go when it is there */
+	uint64_t wanted_index; /* delete the snapshots before this one afterward */
 	struct core_membership membership;
 	bool is_last;
 	int error;
@@ -45,7 +45,7 @@ static void free_job(struct replica_snapshot_job *job)
 	mem_free(job);
 }
 
-/* On another thread: nothing but job->piece and job->writer is touched. */
+/* Write one piece. This runs on the thread pool and touches only the job. */
 static void write_piece(void *arg)
 {
 	struct replica_snapshot_job *job = arg;
@@ -55,7 +55,7 @@ static void write_piece(void *arg)
 		job->error = snapshot_write_end(&job->writer);
 }
 
-/* On another thread as well: to free the blocks of a large file can take a disk long. */
+/* Delete old snapshots. This runs on the thread pool, because deleting a large file can be slow. */
 static void clean(void *arg)
 {
 	const struct replica_snapshot_job *job = arg;
@@ -77,7 +77,7 @@ static void finish(struct replica_snapshot_job *job)
 				    .epoch = job->epoch,
 				    .membership = &job->membership };
 
-	if (job->index <= snapshots->latest_index) { /* another member sent a newer one meanwhile */
+	if (job->index <= snapshots->latest_index) { /* a newer one was installed meanwhile */
 		free_job(job);
 		return;
 	}
@@ -110,7 +110,10 @@ static void written(void *arg)
 	loop_work(snapshots->node->config.loop, write_piece, written, job);
 }
 
-/* So much log from one to the next. Twice as much is kept on disk, for two snapshots are. */
+/*
+ * Return the number of log bytes between snapshots. The disk holds about twice as much, because the
+ * log is retained from the previous snapshot.
+ */
 static uint64_t log_threshold(const struct replica_snapshots *snapshots, bool is_peer_catching_up)
 {
 	uint64_t most = snapshots->node->config.quota_bytes / LOG_SHARE,
@@ -136,7 +139,7 @@ void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is
 		return;
 	snapshot = kv_snapshot_open(snapshots->node->state.kv);
 	if (snapshot == NULL)
-		return; /* somebody else reads one: later */
+		return; /* another snapshot is open; retry later */
 	snapshots->log->bytes_since_snapshot = 0;
 	job = mem_zalloc(1, sizeof(*job));
 	*job = (struct replica_snapshot_job){ .snapshots = snapshots,
@@ -162,7 +165,7 @@ void replica_snapshots_abandon(struct replica_snapshots *snapshots)
 {
 	if (snapshots->job == NULL)
 		return;
-	kv_snapshot_close(snapshots->job->snapshot); /* its thread ends in written() */
+	kv_snapshot_close(snapshots->job->snapshot); /* written() will free the job */
 	snapshots->job->snapshot = NULL;
 }
 

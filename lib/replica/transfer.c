@@ -1,9 +1,10 @@
 /*
- * Snapshots between members. The sender offers a file by its index and size; the receiver says from
- * where on it wants it, again after each chunk, so that what arrived before a link broke is not
- * sent again. A received file is checked as a whole, by loading it, before the core hears of it.
+ * The snapshot transfer protocol. The sender offers a file by index and size. The receiver requests
+ * each chunk by offset, so a transfer resumes where it stopped after a link failure. The receiver
+ * validates the complete file by loading it, and only then notifies the core.
  *
- *	offer: u64 index, u64 size          want: u64 index, u64 offset (UINT64_MAX: it is loaded)
+ *	offer: u64 index, u64 size
+ *	want:  u64 index, u64 offset (UINT64_MAX: loaded; otherwise at least size: failed)
  *	chunk: u64 index, u64 offset, bytes
  */
 #include "replica/transfer.h"
@@ -27,7 +28,7 @@ enum {
 	CATCH_UP_MS = 10000 /* time for a receiver to fetch the log after its snapshot */
 };
 
-/* One that goes to a peer. */
+/* A snapshot that is being sent to a peer. */
 struct replica_upload {
 	struct replica_upload *next;
 	uint64_t peer, session, index, size;
@@ -38,31 +39,31 @@ struct offer {
 	uint64_t peer, session, index, size;
 };
 
-/* The one that comes. */
+/* The snapshot that is being received. */
 struct replica_download {
 	struct replica_transfer *transfer;
 	struct offer offer;
-	struct offer next; /* came while the disk was busy, and takes its place; peer 0: none */
+	struct offer next; /* an offer that arrived during a write and replaces it; peer 0: none */
 	uint64_t offset;
 	int fd;
-	char *chunk; /* on its way to the disk */
+	char *chunk; /* the chunk being written */
 	size_t chunk_size;
 	enum {
 		RECEIVING,
 		WRITING,
 		LOADING,
-		LOADED, /* the core may ask for it */
+		LOADED, /* waiting for CORE_INSTALL */
 		INSTALLING
 	} stage;
 	struct cluster_state state;
-	uint64_t epoch; /* of the state, which moves on */
+	uint64_t epoch; /* copied from state, which the install empties */
 	struct core_membership membership;
 	int error;
 };
 
-/* --- sending */
+/* --- Sending. */
 
-/* Takes it off the list and tells the core what became of it. */
+/* Free an upload and report its result to the core. */
 static void end_upload(struct replica_transfer *transfer, struct replica_upload *s, bool is_ok)
 {
 	struct core_event event = { .type = CORE_SNAPSHOT,
@@ -138,7 +139,7 @@ bool replica_transfer_is_peer_catching_up(const struct replica_transfer *transfe
 		loop_now_ms(transfer->node->config.loop) - transfer->upload_end_ms < CATCH_UP_MS);
 }
 
-/* --- receiving */
+/* --- Receiving. */
 
 static void end_download(struct replica_transfer *transfer)
 {
@@ -146,7 +147,7 @@ static void end_download(struct replica_transfer *transfer)
 
 	transfer->download = NULL;
 	cluster_state_release(&in->state);
-	(void)fd_close(in->fd); /* what counts was synced */
+	(void)fd_close(in->fd); /* a completed file was already synced */
 	mem_free(in->chunk);
 	mem_free(in);
 }
@@ -172,11 +173,11 @@ static void accept_offer(struct replica_transfer *transfer, const struct offer *
 	mem_free(path);
 	transfer->download = in;
 	if (in->fd < 0 || fstat(in->fd, &st) < 0) {
-		send_want(transfer, offer->size); /* no: the sender gives up */
+		send_want(transfer, offer->size); /* makes the sender give up */
 		end_download(transfer);
 		return;
 	}
-	/* What a broken link left is still good; a whole one is checked again by its last chunk. */
+	/* Resume a partial file. A file that already has the full size is downloaded again. */
 	if (offer->size > 0 && (uint64_t)st.st_size < offer->size)
 		in->offset = (uint64_t)st.st_size;
 	send_want(transfer, in->offset);
@@ -212,7 +213,7 @@ static void load(void *arg)
 	if (in->error == 0 && in->state.applied != in->offer.index)
 		in->error = -EBADMSG;
 	if (in->error < 0)
-		(void)unlink(path); /* from the start the next time */
+		(void)unlink(path); /* start from scratch next time */
 	mem_free(path);
 }
 
@@ -242,8 +243,8 @@ static void loaded(void *arg)
 }
 
 /*
- * On another thread, for a disk that has much to do lets its writers wait; and down to the disk at
- * once, so that the sync of the whole does not stand in the way of others.
+ * Write a chunk on the thread pool, because a busy disk blocks writers. Flush it immediately, so
+ * that the final sync does not stall other I/O.
  */
 static void write_chunk(void *arg)
 {
@@ -260,7 +261,9 @@ static void chunk_written(void *arg)
 	struct replica_transfer *transfer = in->transfer;
 	struct offer next = in->next;
 
-	/* Else it would be sent again for ever, and a full disk has no room for the log either. */
+	/*
+	 * Otherwise the snapshot would be resent forever. A full disk cannot hold the log either.
+	 */
 	if (in->error < 0)
 		replica_node_fail(transfer->node, "cannot save a received snapshot", in->error);
 	in->offset += in->chunk_size;
@@ -298,7 +301,7 @@ void replica_transfer_on_chunk(struct replica_transfer *transfer, uint64_t peer,
 	loop_work(transfer->node->config.loop, write_chunk, chunk_written, in);
 }
 
-/* --- putting it in place */
+/* --- Installing. */
 
 static void install(void *arg)
 {
@@ -322,7 +325,7 @@ static void installed(void *arg)
 	}
 	if (in->offer.index > transfer->node->state.applied)
 		transfer->replace_state(transfer->replace_state_arg, &in->state);
-	/* Our own log has a gap before it: no older one is of any use. */
+	/* The local log has a gap before this snapshot, so older snapshots are useless. */
 	transfer->snapshots->latest_index = transfer->snapshots->previous_index = in->offer.index;
 	replica_log_add_base(transfer->log, in->offer.index);
 	event.index = in->offer.index;

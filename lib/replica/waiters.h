@@ -23,6 +23,7 @@ struct replica_waiters {
 	size_t cap;
 };
 
+/* Append a call. deadline_ms is an absolute loop time. */
 void replica_waiters_add(struct replica_waiters *w, replica_done_fn *done, void *arg,
 			 uint64_t deadline_ms);
 

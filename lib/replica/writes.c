@@ -18,7 +18,8 @@ enum {
 	WAITING_BYTES_MAX = 64 << 20,
 	SLOW_LINK_BYTES_PER_MS = 100,
 	FORWARDED_MAX = 1024, /* batches of other members that wait to be proposed */
-	SLACK_MS = 2 * REPLICA_CHECK_MS /* a batch that nobody has seen is given up as a whole */
+	/* Extra wait, so that an unsent batch can fail as a whole. */
+	SLACK_MS = 2 * REPLICA_CHECK_MS
 };
 
 struct replica_forwarded {
@@ -61,7 +62,7 @@ static void seal(struct replica_writes *writes)
 	writes->batches_end = &batch->next;
 }
 
-/* --- new writes */
+/* --- New writes. */
 
 static bool can_grow_store(const struct kv_entry *entry)
 {
@@ -73,7 +74,7 @@ static bool can_grow_store(const struct kv_entry *entry)
 	return false;
 }
 
-/* What can be said at once; REPLICA_DONE: nothing. */
+/* Return the reason for rejecting a write immediately, or REPLICA_DONE to admit it. */
 static enum replica_result check_admission(const struct replica_writes *writes,
 					   const struct kv_entry *entry)
 {
@@ -88,7 +89,10 @@ static enum replica_result check_admission(const struct replica_writes *writes,
 	return REPLICA_DONE;
 }
 
-/* Adds an item, whose bytes `put` appends; false where it is too large, and nothing is added. */
+/*
+ * Append an item to the open batch: the encoded entry, if given, followed by bytes. Return false
+ * and leave the batch unchanged if the item is too large.
+ */
 static bool add_item(struct replica_writes *writes, enum cluster_item_type type,
 		     const struct kv_entry *entry, struct span bytes)
 {
@@ -96,14 +100,14 @@ static bool add_item(struct replica_writes *writes, enum cluster_item_type type,
 	struct wire_writer w = wire_buf(&writes->items);
 
 	wire_put_u8(&w, (uint8_t)type);
-	wire_put_u32(&w, 0); /* the size, once it is known */
+	wire_put_u32(&w, 0); /* the size, filled in below */
 	if (entry != NULL)
 		kv_entry_encode(entry, &w);
 	wire_put_raw(&w, bytes);
 	if (wire_end(&w) < 0 || writes->items.size - before > LIMIT_KV_ENTRY_BYTES) {
 		struct span kept = span_of(writes->items.data, before);
 
-		buf_reset(&writes->items); /* the bytes stay where they are */
+		buf_reset(&writes->items); /* keeps the memory, so `kept` stays valid */
 		buf_add(&writes->items, kept);
 		return false;
 	}
@@ -155,9 +159,9 @@ void replica_writes_add_alarm(struct replica_writes *writes, enum replica_alarm 
 			    loop_now_ms(writes->node->config.loop) + timeout_ms);
 }
 
-/* --- giving them on */
+/* --- Submission. */
 
-/* False where there is no room now. */
+/* Propose a batch to the core. Return false if the core rejects it. */
 static bool propose(struct replica_writes *writes, uint64_t cookie, const struct core_blob *blob)
 {
 	writes->was_refused = false;
@@ -174,7 +178,7 @@ void replica_writes_on_forwarded(struct replica_writes *writes, struct span payl
 	struct replica_forwarded *f;
 	struct wire items;
 
-	/* Who does not lead lets it go: its owner gives it again. */
+	/* Dropping a batch is safe, because its sender retries. */
 	if (!writes->node->is_leader || writes->forwarded_count >= FORWARDED_MAX ||
 	    !cluster_batch_decode(payload, &head, &items))
 		return;
@@ -202,7 +206,7 @@ static void submit_forwarded(struct replica_writes *writes)
 	}
 }
 
-/* Gives a batch to who leads; false where that cannot be now. */
+/* Propose a batch or forward it to the leader. Return false if that is not possible now. */
 static bool submit(struct replica_writes *writes, struct replica_batch *batch)
 {
 	uint64_t session = writes->node->is_leader
@@ -221,8 +225,9 @@ static bool submit(struct replica_writes *writes, struct replica_batch *batch)
 }
 
 /*
- * The leader may have had no room for a batch. Another copy is the last thing that a slow link
- * needs, so it gets the time that the first one takes, there and on to the others.
+ * Return true if a forwarded batch should be resent, since the leader may have dropped it. A
+ * duplicate would congest a slow link, so allow time for the batch to reach the leader and then the
+ * followers, with exponential backoff.
  */
 static bool is_overdue(const struct replica_batch *b, uint64_t now_ms)
 {
@@ -232,10 +237,10 @@ static bool is_overdue(const struct replica_batch *b, uint64_t now_ms)
 }
 
 /*
- * When the open batch may leave. Clients who are answered together write again together: with one
- * message and one sync for all of them there is less to do, and they wait less than in groups that
- * take turns. So what comes while writes are on their way waits for their end, and then for as many
- * as there were; but neither for long.
+ * This implements group commit. Clients that get their responses together tend to write again
+ * together, and one batch for all of them costs less work and less latency than alternating groups.
+ * New writes therefore wait for the batches in flight, and then until about as many writes have
+ * arrived as last time. Both waits are limited to a few milliseconds.
  */
 uint64_t replica_writes_seal_ms(const struct replica_writes *writes)
 {
@@ -245,7 +250,7 @@ uint64_t replica_writes_seal_ms(const struct replica_writes *writes)
 		return UINT64_MAX;
 	for (const struct replica_batch *b = writes->batches; b != NULL; b = b->next)
 		out++;
-	/* Far members have many on their way, which leave the further apart the more there are. */
+	/* With high latency, many batches are in flight. The interval grows with their number. */
 	if (out > 0)
 		return writes->sealed_ms +
 		       BATCH_INTERVAL_MS * (1 + out / REPLICA_BATCHES_IN_FLIGHT);
@@ -268,11 +273,14 @@ void replica_writes_submit(struct replica_writes *writes)
 		writes->waiting += b->waiters.pending;
 	for (struct replica_batch *b = writes->batches; b != NULL; b = b->next) {
 		if (b->number >= oldest + CLUSTER_ORIGIN_WINDOW)
-			break; /* the stamps of the older ones would be forgotten */
+			break; /* older batches would drop out of the deduplication window */
 		if (b->is_submitted && (writes->node->is_leader || !is_overdue(b, now_ms)))
 			continue;
 		b->resends = b->is_submitted ? b->resends + 1 : 0;
-		/* Nobody has seen it yet, so that it can still be called off. */
+		/*
+		 * Hold a new batch while this member may be lagging, so that it can still fail
+		 * cleanly.
+		 */
 		if (!b->was_submitted && replica_lag_is_suspected(writes->lag))
 			break;
 		if (!submit(writes, b))
@@ -296,7 +304,7 @@ void replica_writes_resubmit(struct replica_writes *writes)
 		b->is_submitted = false;
 }
 
-/* --- their end */
+/* --- Completion and expiry. */
 
 static void free_batch(struct replica_batch *batch)
 {
@@ -332,7 +340,11 @@ struct replica_batch *replica_writes_remove_batch(struct replica_writes *writes,
 	return NULL;
 }
 
-/* A batch that nobody has seen can be called off, if all of it is late or nobody will. */
+/*
+ * Expire a batch that was never submitted. If all of its writes have timed out or this member is
+ * cut off, the batch is dropped and they fail definitely. Otherwise, it may still be sent, so a
+ * timed-out write has an unknown outcome.
+ */
 static void expire_unsubmitted(const struct replica_writes *writes, struct replica_batch *b,
 			       uint64_t now_ms)
 {
@@ -352,7 +364,7 @@ void replica_writes_expire(struct replica_writes *writes)
 	uint64_t now_ms = loop_now_ms(writes->node->config.loop);
 	struct replica_batch *next;
 
-	/* Without a leader nothing else seals: writes that came together fail together. */
+	/* Seal the open batch, so that its writes can expire together even without a leader. */
 	if (writes->queued.count > 0)
 		seal(writes);
 	for (struct replica_batch *b = writes->batches; b != NULL; b = next) {
@@ -375,7 +387,7 @@ void replica_writes_drop_applied(struct replica_writes *writes)
 		if (!cluster_origins_have(&writes->node->state.origins, writes->node->config.boot,
 					  b->number))
 			continue;
-		/* It happened, but what it answered is lost. */
+		/* The batch was applied, but its replies are not available. */
 		(void)replica_writes_remove_batch(writes, b->number);
 		replica_waiters_complete_all(&b->waiters, REPLICA_UNKNOWN);
 		free_batch(b);
@@ -402,7 +414,7 @@ void replica_writes_release(struct replica_writes *writes)
 		free_batch(replica_writes_remove_batch(writes, writes->batches->number));
 	}
 	writes->node->is_leader = false;
-	submit_forwarded(writes); /* lets them go */
+	submit_forwarded(writes); /* frees them, since is_leader is false */
 	mem_free(writes->queued.all);
 	buf_release(&writes->items);
 }

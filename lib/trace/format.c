@@ -1,6 +1,6 @@
 /*
- * An event is its type, a mask of the fields that are not 0, and these. So one pair of functions
- * serves all types, those to come too.
+ * An event is encoded as its type, time and flags, a mask of its nonzero fields, and those fields.
+ * One encoder and one decoder therefore handle all event types, including future ones.
  */
 #include "trace/format.h"
 
@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	NUMBERS = 6, /* fields of an event that are plain numbers: the lowest bits of the mask */
+	NUMBERS = 6, /* the event's plain numeric fields, which use the low bits of the mask */
 	HAS_HEAD = 1 << 6,
 	HAS_BLOBS = 1 << 7,
 	HAS_BLOB = 1 << 8,
@@ -26,7 +26,7 @@ enum {
 
 enum {
 	MEMBERS_BYTES = CORE_HEAD_BYTES_MAX + CORE_MEMBERS_MAX * (int)sizeof(struct cluster_member),
-	WINDOW_MIN = 4 * CORE_BATCH_ENTRIES_MAX, /* as cores demand */
+	WINDOW_MIN = 4 * CORE_BATCH_ENTRIES_MAX, /* required by the cores */
 	WINDOW_MAX = 1 << 20
 };
 
@@ -36,14 +36,14 @@ enum {
 	IS_MORE = 4
 };
 
-/* What stands in front of a payload. */
+/* The tag that precedes each payload. */
 enum {
 	BLOB_LOST = 0,
-	BLOB_SIZE = 1, /* u32 size, u64 mark */
-	BLOB_BYTES = 2 /* the bytes behind their length */
+	BLOB_SIZE = 1, /* u32 size, u64 fingerprint */
+	BLOB_BYTES = 2 /* length-prefixed bytes */
 };
 
-/* --- members */
+/* --- Members. */
 
 static void put_members(struct wire_writer *w, const struct core_members *members)
 {
@@ -83,7 +83,7 @@ static void get_membership(struct wire *w, struct core_membership *out)
 	out->since = wire_u64(w);
 }
 
-/* --- the start */
+/* --- The boot record. */
 
 void trace_put_boot(struct wire_writer *w, const struct trace_boot *boot)
 {
@@ -141,12 +141,12 @@ void trace_get_boot(struct wire *w, struct trace_boot *out)
 		wire_fail(w);
 }
 
-/* --- payloads and entries */
+/* --- Payloads and entries. */
 
 static void put_blob(struct wire_writer *w, const struct core_blob *blob)
 {
 	struct core_members members;
-	uint64_t mark = blob_fingerprint(blob); /* now, while its bytes are there */
+	uint64_t mark = blob_fingerprint(blob); /* cache it before the bytes are evicted */
 
 	if (blob == NULL) {
 		wire_put_u8(w, BLOB_LOST);
@@ -208,7 +208,7 @@ static struct core_entry get_entry(struct wire *w, const uint8_t *zeros, struct 
 	return entry;
 }
 
-/* --- records */
+/* --- Log records. */
 
 static uint32_t copy(uint8_t *to, struct span bytes)
 {
@@ -262,7 +262,7 @@ static void get_record(struct wire *w, const uint8_t *zeros, struct trace_event 
 	}
 }
 
-/* --- events */
+/* --- Events. */
 
 static uint16_t mask_of(const struct core_event *e, const uint64_t numbers[static NUMBERS])
 {
@@ -318,7 +318,7 @@ void trace_put_event(struct wire_writer *w, const struct core_event *e)
 		wire_put_u64(w, e->election_ms);
 }
 
-/* A count of 1 to CORE_BATCH_ENTRIES_MAX. */
+/* Read a count, and fail unless it is from 1 to CORE_BATCH_ENTRIES_MAX. */
 static uint32_t get_count(struct wire *w)
 {
 	uint8_t count = wire_u8(w);
@@ -350,7 +350,7 @@ static uint16_t get_fixed(struct wire *w, struct core_event *e)
 	return wire_error(w) < 0 ? 0 : mask;
 }
 
-/* What a core may count on, by the type of the event. */
+/* Return true if the event has the fields that a core requires for its type. */
 static bool is_valid_event(const struct core_event *e)
 {
 	switch (e->type) {
@@ -427,7 +427,7 @@ void trace_event_release(struct trace_event *e)
 	e->held_count = 0;
 }
 
-/* --- effects */
+/* --- Effects. */
 
 uint64_t trace_digest(const struct core_out *out, uint64_t deadline_ms)
 {

@@ -1,6 +1,6 @@
 /*
- * The third duty of a host beside events and effects is to keep payloads as long as the core may
- * look at them: those of a step until it is over, those of records by the rule of core.h.
+ * Reads a trace and acts as the core's host. Like any host, it must keep payloads valid for as long
+ * as core.h requires: an event's until its step is complete, and a record's until it is superseded.
  */
 #include "trace/replay.h"
 
@@ -22,19 +22,19 @@ struct replay {
 	uint64_t offset;
 	bool is_damaged;
 	struct buf block;
-	struct wire records; /* what is left of the block */
+	struct wire records; /* the unread part of the block */
 	struct trace_boot boot;
 	const struct core_ops *ops;
 	void *core;
 	struct core_out out;
-	uint8_t *zeros; /* in the place of payloads */
-	struct core_entry *kept; /* of records: twice the window, by index */
-	/* A step may need several events: the first one stays until it is over. */
+	uint8_t *zeros; /* stands in for the payloads */
+	struct core_entry *kept; /* persisted entries, by index modulo twice the window */
+	/* A step may span several events. The first is kept until the step is complete. */
 	struct trace_event first, more;
 	struct trace_event *event;
 };
 
-/* --- reading */
+/* --- Reading. */
 
 static int damaged(struct replay *r, struct err *err)
 {
@@ -42,7 +42,7 @@ static int damaged(struct replay *r, struct err *err)
 	return err_set(err, -EBADMSG, "corrupt at byte %llu", (unsigned long long)r->offset);
 }
 
-/* 1, 0 at the end, or an error. */
+/* Read and verify the next block. Return 1, 0 at the end of the file, or a negative errno. */
 static int read_block(struct replay *r, struct err *err)
 {
 	uint8_t head[TRACE_HEAD_BYTES];
@@ -78,7 +78,7 @@ static int read_block(struct replay *r, struct err *err)
 	return 1;
 }
 
-/* The type of the next record, which is read on; 0 at the end. */
+/* Read the type of the next record. Return 0 at the end of the file, or a negative errno. */
 static int next_record(struct replay *r, struct err *err)
 {
 	int found = r->records.left > 0 || wire_error(&r->records) < 0 ? 1 : read_block(r, err);
@@ -86,7 +86,7 @@ static int next_record(struct replay *r, struct err *err)
 	return found <= 0 ? found : wire_u8(&r->records);
 }
 
-/* --- opening */
+/* --- Opening and closing. */
 
 static int make_core(struct replay *r, struct err *err)
 {
@@ -153,7 +153,7 @@ void replay_close(struct replay *r)
 {
 	if (r == NULL)
 		return;
-	(void)fd_close(r->fd); /* it was read alone */
+	(void)fd_close(r->fd); /* read only */
 	trace_event_release(&r->first);
 	trace_event_release(&r->more);
 	for (size_t i = 0; r->kept != NULL && i < (size_t)2 * r->boot.config.window; i++)
@@ -175,7 +175,7 @@ const struct core_ops *replay_ops(const struct replay *r)
 	return r->ops;
 }
 
-/* --- events */
+/* --- Events. */
 
 int replay_next(struct replay *r, const struct core_event **out, struct err *err)
 {
@@ -228,7 +228,7 @@ enum replay_verdict replay_step(struct replay *r)
 	if (r->records.left == 0)
 		return REPLAY_UNRECORDED;
 	if (wire_u8(&r->records) != TRACE_EFFECTS)
-		wire_fail(&r->records); /* the next event is found damaged */
+		wire_fail(&r->records); /* makes the next replay_next fail */
 	return wire_u64(&r->records) == digest ? REPLAY_SAME : REPLAY_DIFFERS;
 }
 

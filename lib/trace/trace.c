@@ -1,7 +1,7 @@
 /*
- * Two buffers: one is filled while the other is on its way. Each block has its place in the file
- * from the start, so a block may be written while an earlier one still is, and one that was cut off
- * by the end of the process is written once more.
+ * The trace is double-buffered: one block is filled while the other is written. Each block is
+ * assigned its file offset when it is sealed. A block can therefore be written while an earlier
+ * write is in progress, and trace_save can safely repeat an unfinished write.
  */
 #include "trace/trace.h"
 
@@ -21,12 +21,12 @@
 #include "base/banned.h"
 
 enum {
-	FILES_MAX = 1000, /* of earlier starts */
+	FILES_MAX = 1000, /* maximum number of trace files */
 	PATH_BYTES = 4096,
-	FULL_BYTES = 64 << 10, /* worth a write */
-	WAIT_MS = 100, /* or so much time */
+	FULL_BYTES = 64 << 10, /* write a block when it reaches this size */
+	WAIT_MS = 100, /* or this long after the previous write */
 	EVENT_BYTES =
-		TRACE_BLOCK_BYTES / 2, /* more than the largest: payloads that are all members */
+		TRACE_BLOCK_BYTES / 2, /* exceeds the largest event, a batch of configurations */
 	EFFECTS_BYTES = 9
 };
 
@@ -39,18 +39,18 @@ struct trace {
 	struct loop *loop;
 	char path[PATH_BYTES];
 	int fd;
-	uint64_t offset, offset_max; /* where the next block goes, and where none may end */
+	uint64_t offset, offset_max; /* offset of the next block, and the file size limit */
 	struct trace_block blocks[2];
-	unsigned filling; /* the other one is being written, or empty */
+	unsigned filling; /* index of the block being filled */
 	bool is_writing;
-	int write_error; /* of the thread pool */
+	int write_error; /* set by the thread pool */
 	uint64_t written_ms;
 	const char *why_ended;
 };
 
-/* --- the file */
+/* --- The file. */
 
-/* The first name that is free; the sizes of those before it count. */
+/* Create the first unused file name, and store the total size of the earlier files. */
 static int make_file(struct trace *t, const char *path, uint64_t *earlier_out)
 {
 	struct stat st;
@@ -79,7 +79,7 @@ static void start_block(struct trace *t)
 	buf_reset(b);
 	head = buf_room(b, TRACE_HEAD_BYTES);
 	assert(head != NULL);
-	buf_commit(b, TRACE_HEAD_BYTES); /* filled in at the end */
+	buf_commit(b, TRACE_HEAD_BYTES); /* filled in by seal */
 }
 
 int trace_open(struct trace **out, struct loop *loop, const char *path, uint64_t bytes_max,
@@ -116,9 +116,9 @@ int trace_open(struct trace **out, struct loop *loop, const char *path, uint64_t
 	return 0;
 }
 
-/* --- blocks */
+/* --- Blocks. */
 
-/* Gives a block its head and its place, and the next one is begun. */
+/* Fill in the current block's header and assign its file offset. */
 static struct trace_block *seal(struct trace *t)
 {
 	struct trace_block *block = &t->blocks[t->filling];
@@ -174,7 +174,10 @@ void trace_turn(struct trace *t)
 	loop_work(t->loop, write_run, write_done, t);
 }
 
-/* Before the loop runs, and where the pool is slow, the member writes itself. */
+/*
+ * Write the block synchronously if another event might not fit. This happens before the loop runs,
+ * or if the thread pool is slow.
+ */
 static void make_room(struct trace *t)
 {
 	if (t->blocks[t->filling].bytes.size + EVENT_BYTES <= TRACE_BLOCK_BYTES)
@@ -184,7 +187,7 @@ static void make_room(struct trace *t)
 	start_block(t);
 }
 
-/* --- records */
+/* --- Records. */
 
 static struct wire_writer begin(struct trace *t, enum trace_record type)
 {
@@ -198,7 +201,7 @@ static void end(struct wire_writer *w)
 {
 	int r = wire_end(w);
 
-	assert(r == 0); /* make_room saw to it */
+	assert(r == 0); /* guaranteed by make_room */
 }
 
 void trace_boot(struct trace *t, const struct trace_boot *boot)
@@ -241,7 +244,7 @@ void trace_effects(struct trace *t, const struct core_out *out, uint64_t deadlin
 	end(&w);
 }
 
-/* --- the end */
+/* --- Ending the trace. */
 
 void trace_save(void *trace)
 {
@@ -250,11 +253,11 @@ void trace_save(void *trace)
 	if (t == NULL || t->why_ended != NULL)
 		return;
 	t->why_ended = "member is stopping";
-	/* The pool may not come to its end any more. */
+	/* The thread pool may never finish its write, so repeat it here. */
 	if (t->is_writing && write_block(t, &t->blocks[1 - t->filling]) < 0)
 		return;
 	if (has_records(t))
-		(void)write_block(t, seal(t)); /* there is nobody left to tell */
+		(void)write_block(t, seal(t)); /* too late to report an error */
 }
 
 void trace_close(struct trace *t)
@@ -263,7 +266,7 @@ void trace_close(struct trace *t)
 		return;
 	if (t->offset > 0)
 		trace_save(t);
-	(void)fd_close(t->fd); /* a trace is no data */
+	(void)fd_close(t->fd); /* traces are best effort */
 	for (unsigned i = 0; i < 2; i++)
 		buf_release(&t->blocks[i].bytes);
 	mem_free(t);

@@ -1,17 +1,17 @@
 /*
- * A recorder of all that enters the consensus core, so that what a member did can be done again
- * elsewhere: trace/replay. It writes a file a start, up to a size in all.
+ * Records every event that enters the consensus core, so that a member's behavior can be reproduced
+ * elsewhere with trace/replay. Each start writes a new file, subject to a limit on the total size.
  *
- *	trace_open(&t, "trace", 1 << 30, &err);       // "trace", or "trace.1" where that exists
+ *	trace_open(&t, "trace", 1 << 30, &err);       // "trace", or "trace.1" if that exists
  *	trace_boot(t, &boot);
- *	trace_event(t, &event);                       // before the step: it may be the last one
+ *	trace_event(t, &event);                       // before the step, which may crash
  *	ops->step(core, &event, &out);
  *	trace_effects(t, &out, ops->deadline(core));
- *	trace_turn(t);                                // once a turn: what is due goes to the file
+ *	trace_turn(t);                                // once per loop iteration
  *
- * Bytes gather in memory and are written by the thread pool, without a sync: a member that is
- * killed loses the last tenth of a second, one that fails by itself calls trace_save. A disk that
- * cannot take it ends the trace, never the member.
+ * Records are buffered in memory and written by the thread pool without syncing. A member that is
+ * killed loses about the last 100 ms; one that aborts should call trace_save. A write error ends
+ * the trace but never stops the member.
  */
 #ifndef TRACE_TRACE_H
 #define TRACE_TRACE_H
@@ -25,29 +25,37 @@
 struct trace;
 
 /*
- * bytes_max is for this file and those of earlier starts together. -ENOSPC where they have it
- * already, or another errno of the file.
+ * Create a trace file at path, or at the first unused path.N. bytes_max limits the total size of
+ * this file and the earlier ones. Return 0, -ENOSPC if the earlier files have already reached the
+ * limit, or another negative errno.
  */
 int trace_open(struct trace **out, struct loop *loop, const char *path, uint64_t bytes_max,
 	       struct err *err) __attribute__((warn_unused_result));
 
-/* Writes what there is. The loop does not run any more. NULL is fine. */
+/* Write the buffered records and free the trace. The loop must have stopped. t may be NULL. */
 void trace_close(struct trace *t);
 
-const char *trace_path(const struct trace *t); /* of the file itself */
+const char *trace_path(const struct trace *t); /* including any .N suffix */
 
+/* Record the core's parameters. Call this once, before any event. */
 void trace_boot(struct trace *t, const struct trace_boot *boot);
+
+/* Record an event before its step. If it would exceed the size limit, end the trace instead. */
 void trace_event(struct trace *t, const struct core_event *event);
+
+/* Record the digest of a step's effects and of the core's next deadline. */
 void trace_effects(struct trace *t, const struct core_out *out, uint64_t deadline_ms);
+
+/* Start a background write if enough data or time has accumulated. */
 void trace_turn(struct trace *t);
 
 /*
- * Last words: writes all that there is, and nothing after it. Neither allocates nor locks. NULL is
- * fine.
+ * Write all buffered records synchronously and end the trace. This neither allocates nor locks, so
+ * it is safe in an abort handler. trace may be NULL.
  */
 void trace_save(void *trace);
 
-/* Why nothing is written any more; NULL while it is. */
+/* Return the reason why the trace has ended, or NULL if it is still recording. */
 const char *trace_ended(const struct trace *t);
 
 #endif
