@@ -1,5 +1,5 @@
 /*
- * A failed assertion knows nobody, so this is state of the process.
+ * The hook is global because a failed assertion has no context in which to look it up.
  */
 #include "base/abort_hook.h"
 

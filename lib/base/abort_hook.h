@@ -1,16 +1,19 @@
 /*
- * What a process does when an assertion has failed, between the line that says so and its end: the
- * last chance to save what helps to find the bug.
+ * A callback that runs after a failed assertion has been reported and before the process exits. Use
+ * it to save information that helps to find the bug.
  *
  *	abort_hook_set(save_trace, trace);
  */
 #ifndef BASE_ABORT_HOOK_H
 #define BASE_ABORT_HOOK_H
 
-/* One for the process; it neither allocates nor locks. NULL: none. */
+/*
+ * Install the process-wide hook, or remove it by passing NULL. The hook must not allocate memory or
+ * take locks.
+ */
 void abort_hook_set(void (*hook)(void *arg), void *arg);
 
-/* For base/assert alone. Does it once, also where it fails itself. */
+/* Run the hook at most once, even if it fails an assertion itself. Only base/assert calls this. */
 void abort_hook_run(void);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Blocks in a list, the newest in front, of which alone is taken. What is left of a block when a
- * piece does not fit is lost until the reset.
+ * The arena is a list of blocks, newest first, and allocates only from the newest. If a request
+ * does not fit, the remainder of that block is unused until the next reset.
  */
 #include "base/arena.h"
 
@@ -14,7 +14,7 @@
 #include "base/banned.h"
 
 enum {
-	BLOCK_BYTES = 8192 - 64, /* of an ordinary block: a page or two with what the heap adds */
+	BLOCK_BYTES = 8192 - 64, /* standard block: 8 KiB including the heap's overhead */
 	ALIGNMENT = alignof(max_align_t)
 };
 

@@ -1,14 +1,15 @@
 /*
- * Memory for things that go together: taken piece by piece, given back all at once.
+ * An arena allocator for objects with a common lifetime. Objects are allocated individually and
+ * freed together.
  *
  *	struct arena a = ARENA_INIT;
  *	struct node *node = arena_zalloc(&a, 1, sizeof(*node));
  *	...
- *	arena_reset(&a);        // all of it is void, the memory stays for the next round
+ *	arena_reset(&a);        // invalidates node, but keeps a block for reuse
  *	arena_release(&a);
  *
- * A daemon that uses one arena over and over allocates nothing once it has grown; a block that one
- * large round needed goes back with the reset.
+ * A daemon can reuse one arena for every request. Requests that fit in one standard block (about 8
+ * KiB) then cause no heap allocation, and the reset frees the additional memory of larger ones.
  */
 #ifndef BASE_ARENA_H
 #define BASE_ARENA_H
@@ -20,8 +21,8 @@
 struct arena_block;
 
 struct arena {
-	struct arena_block *newest; /* private, as all of it */
-	size_t used; /* of the newest */
+	struct arena_block *newest; /* private; head of the list of blocks */
+	size_t used; /* private; bytes used in the newest block */
 };
 
 #define ARENA_INIT \
@@ -29,22 +30,25 @@ struct arena {
 		.newest = NULL, .used = 0 \
 	}
 
-/* count elements of size bytes, uninitialised, aligned for any of them. Never NULL. */
+/*
+ * Allocate count uninitialized elements of size bytes each, aligned for any type. Never return
+ * NULL.
+ */
 void *arena_alloc(struct arena *a, size_t count, size_t size)
 	__attribute__((returns_nonnull, warn_unused_result));
 
-/* The same, all zero. */
+/* Allocate like arena_alloc, and fill the memory with zeros. */
 void *arena_zalloc(struct arena *a, size_t count, size_t size)
 	__attribute__((returns_nonnull, warn_unused_result));
 
-/* A copy with a NUL behind it. */
+/* Copy bytes into the arena and add a terminating NUL. */
 char *arena_copy(struct arena *a, struct span bytes)
 	__attribute__((returns_nonnull, warn_unused_result));
 
-/* Voids all that was taken; keeps one block of the ordinary size. */
+/* Invalidate all allocations. One block of the standard size is kept for reuse. */
 void arena_reset(struct arena *a);
 
-/* Frees everything; a zeroed arena is fine, and it may be used again. */
+/* Free all memory. The arena can be used again, and releasing a zeroed arena is allowed. */
 void arena_release(struct arena *a);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The end of the line for a broken invariant. Nothing here may allocate or lock: the state is
- * already known to be wrong.
+ * Reports a failed assertion. This code must not allocate memory or take locks, because the state
+ * of the process is known to be inconsistent.
  */
 #include "base/assert.h"
 

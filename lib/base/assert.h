@@ -1,10 +1,10 @@
 /*
- * Assertions for what only a bug can cause. They are always compiled in: a tool that keeps going on
- * a broken invariant loses more than it saves. Input from files, sockets and users is validated and
- * answered, never asserted.
+ * Assertions for conditions that only a bug can violate. They are always enabled, because
+ * continuing with a broken invariant does more harm than stopping. Never assert on input from
+ * files, sockets or users: validate it and report an error.
  *
- * A failed assertion writes one line to stderr and ends the process with status 70 (EXIT_INTERNAL).
- * One condition an assertion, so the line says which one failed.
+ * A failed assertion writes one line to stderr and exits with status 70 (EXIT_INTERNAL). Use one
+ * assertion per condition, so that the message identifies the condition that failed.
  */
 #ifndef BASE_ASSERT_H
 #define BASE_ASSERT_H
@@ -17,16 +17,18 @@
 #define static_assert _Static_assert
 #endif
 
-/* Writes "FILE:LINE: FUNCTION: assertion failed: CONDITION" and ends the process with 70. */
+/*
+ * Write "FILE:LINE: FUNCTION: assertion failed: CONDITION" to stderr, run the abort hook, and exit
+ * with status 70.
+ */
 _Noreturn void assert_failed(const char *condition, const char *file, int line,
 			     const char *function);
 
 #endif
 
 /*
- * A macro, because the text of the condition and its place are the message. It stands outside of
- * the guard: where the header of a library has brought libc's assertions, including this again
- * replaces them.
+ * The definition is outside the include guard. If a third-party header has defined libc's assert,
+ * including this header again restores this version.
  */
 #undef assert
 #define assert(condition) \

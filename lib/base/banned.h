@@ -1,12 +1,14 @@
 /*
- * Calls that this project does not make, as compile errors that name the replacement. Included last
- * by every .c in bin/ and lib/. A module that is the home of such a call (base/mem of malloc,
- * os/fd of read) says so by defining BANNED_HOME_OF_<group> before it includes this file.
+ * Turns the use of unsafe or centrally wrapped libc functions into a compile error. Every .c file
+ * in bin/ and lib/ includes this header last.
+ *
+ * The module that wraps a group of functions (base/mem for malloc, os/fd for read) exempts itself
+ * by defining BANNED_HOME_OF_<group> before the include.
  */
 #ifndef BASE_BANNED_H
 #define BASE_BANNED_H
 
-/* The headers that declare them come first: poison reaches only what follows. */
+/* Include the declarations first, because poisoning affects all code that follows it. */
 #include <ctype.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -16,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Some are macros with one compiler or another. */
+/* Depending on the compiler, some of the banned names are macros. */
 #undef alloca
 #undef asprintf
 #undef fprintf

@@ -1,6 +1,7 @@
 /*
- * Growable bytes. Capacity doubles up to the cap, so that n additions cost O(n).
- * Invariants: size < cap or both are 0; size <= max; data[size] == 0 where data is not NULL.
+ * The capacity doubles until it reaches the limit, so n appends cost O(n) in total.
+ *
+ * Invariants: size < cap unless both are 0; size <= max; data[size] == 0 unless data is NULL.
  */
 #include "base/buf.h"
 
@@ -106,7 +107,7 @@ void buf_addf(struct buf *b, const char *format, ...)
 	assert(length >= 0);
 	room = buf_room(b, (size_t)length);
 	if (room != NULL) {
-		(void)vsnprintf(room, (size_t)length + 1, format, again); /* length is known */
+		(void)vsnprintf(room, (size_t)length + 1, format, again); /* measured above */
 		buf_commit(b, (size_t)length);
 	}
 	va_end(again);
@@ -133,7 +134,7 @@ bool buf_cut_line(struct buf *b, size_t *taken, struct span *line_out)
 		return true;
 	}
 	if (*taken > 0)
-		memmove(b->data, rest.data, rest.len + 1); /* and its NUL */
+		memmove(b->data, rest.data, rest.len + 1); /* including the NUL */
 	b->size = rest.len;
 	*taken = 0;
 	return false;

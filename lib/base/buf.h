@@ -1,5 +1,6 @@
 /*
- * Growable bytes with a cap and a sticky error: a run of additions is checked once, at its end.
+ * A growable byte buffer with a size limit. Errors are sticky, so the caller can append several
+ * times and check once.
  *
  *	struct buf b = BUF_INIT(LIMIT_RECORD_BYTES);
  *	buf_add_str(&b, "node=");
@@ -8,9 +9,9 @@
  *		...
  *	buf_release(&b);
  *
- * An addition that would pass the cap adds nothing and sets the error; later additions do nothing
- * until buf_reset. The bytes are always followed by a NUL that is not counted. data is NULL until
- * the first byte.
+ * An append that would exceed the limit adds nothing and sets the error. Further appends are
+ * ignored until buf_reset. The contents are always followed by a NUL, which size does not include.
+ * data is NULL until the first append.
  */
 #ifndef BASE_BUF_H
 #define BASE_BUF_H
@@ -23,56 +24,70 @@
 struct buf {
 	char *data;
 	size_t size; /* bytes in use */
-	size_t cap; /* private: bytes allocated, the NUL included */
-	size_t max; /* private: the cap given at init */
+	size_t cap; /* private: bytes allocated, including the NUL */
+	size_t max; /* private: the size limit */
 	int error; /* private: 0 or -EMSGSIZE */
 };
 
-/* A macro, so that a declaration can initialise; same as buf_init. */
+/* Initializer for a declaration; equivalent to buf_init. */
 #define BUF_INIT(size_max) \
 	{ \
 		.data = NULL, .size = 0, .cap = 0, .max = (size_max), .error = 0 \
 	}
 
+/* Initialize an empty buffer that can hold at most size_max bytes. */
 void buf_init(struct buf *b, size_t size_max);
 
-/* Frees the bytes; the buffer may be used again. Zeroed and released buffers are fine. */
+/* Free the contents. The buffer can be used again, and may be zeroed or already released. */
 void buf_release(struct buf *b);
 
-/* Empties it and clears the error; keeps the memory. */
+/* Empty the buffer and clear its error, but keep the allocation. */
 void buf_reset(struct buf *b);
 
+/* Append bytes, a string, a character or formatted text. Use buf_error to detect overflow. */
 void buf_add(struct buf *b, struct span bytes);
 void buf_add_str(struct buf *b, const char *text);
 void buf_add_char(struct buf *b, char c);
 void buf_addf(struct buf *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* How many more bytes fit under the cap. */
+/* Return the number of bytes that can be appended before the limit is reached. */
 size_t buf_left(const struct buf *b);
 
 /*
- * Room for `size` more bytes: write at the returned place, then buf_commit what was written. NULL
- * when that would pass the cap. Valid until the next call on b.
+ * Reserve `size` bytes at the end and return their address, which is valid until the next call on
+ * b. Fill them and then call buf_commit. If the limit would be exceeded, set the error and return
+ * NULL.
  */
 char *buf_room(struct buf *b, size_t size);
+
+/* Append the first `size` bytes of the space reserved by buf_room. */
 void buf_commit(struct buf *b, size_t size);
 
-/* 0, or -EMSGSIZE once an addition did not fit. */
+/* Return -EMSGSIZE if an append has exceeded the limit, and 0 otherwise. */
 int buf_error(const struct buf *b) __attribute__((warn_unused_result));
 
-/* A view of the contents, valid until the next call on b. */
+/* Return a view of the contents, which is valid until the next call on b. */
 struct span buf_span(const struct buf *b);
 
 /*
- * For bytes that come in pieces: the next whole line behind *taken, which moves behind it. False
- * where there is none; then the rest stands at the front, and *taken is 0.
+ * Extract lines from data that arrives in pieces. Set *line_out to the complete line that starts at
+ * offset *taken, without its newline, and advance *taken past it.
+ *
+ * If no complete line remains, move the unread bytes to the front of the buffer, set *taken to 0,
+ * and return false.
  */
 bool buf_cut_line(struct buf *b, size_t *taken, struct span *line_out);
 
-/* The bytes of `from` in place of its own, without a copy; they fit under the cap. */
+/*
+ * Replace the contents of b with those of `from` without copying, and leave `from` empty. The
+ * contents must fit within the limit of b.
+ */
 void buf_move(struct buf *b, struct buf *from);
 
-/* Hands the bytes out (mem_free them; never NULL) and leaves the buffer empty. */
+/*
+ * Return the contents and leave the buffer empty. The result is never NULL, and the caller frees it
+ * with mem_free. size_out may be NULL.
+ */
 char *buf_detach(struct buf *b, size_t *size_out);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * One line of explanation, built from the inside out. Control characters are written out, because a
- * name with a newline in it must not forge a second line.
+ * Builds one-line error messages. Control characters are escaped so that a name containing a
+ * newline cannot forge a second line.
  */
 #include "base/err.h"
 
@@ -24,7 +24,7 @@ int err_set(struct err *err, int error, const char *format, ...)
 	if (err == NULL)
 		return error;
 	va_start(args, format);
-	(void)vsnprintf(text, sizeof(text), format, args); /* cut on purpose */
+	(void)vsnprintf(text, sizeof(text), format, args); /* truncation is intended */
 	va_end(args);
 	redact_urls(text);
 	rest = span_str(text);
@@ -32,7 +32,7 @@ int err_set(struct err *err, int error, const char *format, ...)
 	return error;
 }
 
-/* What people need to know beyond the name of the error. */
+/* Return an explanation for errors whose strerror text does not reveal the cause. */
 static const char *hint_of(int error)
 {
 	switch (error) {
@@ -40,7 +40,7 @@ static const char *hint_of(int error)
 		return " (a limit of this process: ulimit -n)";
 	case -EFBIG:
 		return " (a limit of this process: ulimit -f)";
-	case -EAGAIN: /* of fork and threads: where else it comes up nobody is told */
+	case -EAGAIN: /* reported to users only for fork and thread creation */
 		return " (a limit of this user: ulimit -u)";
 	case -ESTALE:
 		return " (the file was removed while it was open)";
@@ -55,7 +55,7 @@ int err_set_errno(struct err *err, int error)
 	const char *text = strerror_r(-error, buffer, sizeof(buffer));
 	char first = text[0];
 
-	/* "No such file" becomes "no such file", but "RPC ..." and "I/O ..." stay. */
+	/* "No such file" becomes "no such file", but "RPC ..." and "I/O ..." are unchanged. */
 	if (first >= 'A' && first <= 'Z' && text[1] >= 'a' && text[1] <= 'z')
 		first = (char)(first - 'A' + 'a');
 	return err_set(err, error, "%c%s%s", first, first == '\0' ? "" : text + 1, hint_of(error));
@@ -71,7 +71,7 @@ int err_wrap(struct err *err, int error, const char *format, ...)
 		return error;
 	inner = *err;
 	va_start(args, format);
-	(void)vsnprintf(outer, sizeof(outer), format, args); /* cut on purpose */
+	(void)vsnprintf(outer, sizeof(outer), format, args); /* truncation is intended */
 	va_end(args);
 	return err_set(err, error, "%s: %s", outer, inner.text);
 }

@@ -1,13 +1,13 @@
 /*
- * Why something failed, in words for a person. Functions return 0 or a negative errno, which
- * decides; this explains. It travels as the last parameter, may always be NULL, and is printed
- * once, in main:
+ * Human-readable error messages. A function returns 0 or a negative errno for its caller to act on,
+ * and describes the failure in a struct err. By convention err is the last parameter, may be NULL,
+ * and is printed once, by main.
  *
- *	r = file_read(path, LIMIT_CONFIG_BYTES, &text, &err);
+ *	r = file_read(path, &text, &err);
  *	if (r < 0)
  *		return err_wrap(&err, r, "cannot read ring %s", path);
  *
- * The text grows from the inside out: "cannot read ring x.conf: no such file or directory".
+ * Each caller prepends its context: "cannot read ring x.conf: no such file or directory".
  */
 #ifndef BASE_ERR_H
 #define BASE_ERR_H
@@ -15,17 +15,22 @@
 #include "base/limit.h"
 
 struct err {
-	char text[LIMIT_ERR_BYTES]; /* one line, no newline, cut at the limit */
+	char text[LIMIT_ERR_BYTES]; /* one line without a newline; truncated if too long */
 };
 
-/* Sets the text and gives back `error`, so that "return err_set(err, -EINVAL, ...)" is one line. */
+/*
+ * Set the message and return `error`, which allows "return err_set(err, -EINVAL, ...)". Control
+ * characters are escaped, and passwords in URLs are hidden.
+ */
 int err_set(struct err *err, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* Sets the text to what strerror says of a negative errno, in lower case; gives back `error`. */
+/*
+ * Set the message to the strerror text of a negative errno, starting in lower case. Return `error`.
+ */
 int err_set_errno(struct err *err, int error);
 
-/* Puts "<text>: " before what is there; gives back `error`. */
+/* Prepend the formatted text and ": " to the existing message. Return `error`. */
 int err_wrap(struct err *err, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 

@@ -1,5 +1,5 @@
 /*
- * The one table of exit codes and the order among them.
+ * Ranks exit statuses and maps errno values to them.
  */
 #include "base/exit.h"
 
@@ -79,7 +79,7 @@ enum exit_code exit_as_command(enum exit_code code)
 		return code;
 	sigemptyset(&interrupt);
 	sigaddset(&interrupt, SIGINT);
-	(void)sigprocmask(SIG_UNBLOCK, &interrupt, NULL); /* the set is a good one */
+	(void)sigprocmask(SIG_UNBLOCK, &interrupt, NULL); /* cannot fail with a valid set */
 	(void)raise(SIGINT);
-	return code; /* it is ignored */
+	return code; /* SIGINT is ignored or caught */
 }

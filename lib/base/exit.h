@@ -1,54 +1,59 @@
 /*
- * The exit codes, the same in every tool. This table is their only home: man pages are checked
- * against it by dev/check-docs, and holdfast(7) has all of it.
+ * The exit statuses shared by all tools. holdfast(7) documents them, and dev/check-docs checks the
+ * man pages against this table.
  *
- * Several at once: the one that is named first in exit_worse()'s order wins.
+ * If several statuses apply, exit_worse selects the one to report.
  */
 #ifndef BASE_EXIT_H
 #define BASE_EXIT_H
 
 enum exit_code {
-	EXIT_YES = 0, /* done */
-	EXIT_NO = 1, /* a clean no: sums differ, a file is missing, a member is down */
-	EXIT_USAGE = 64, /* unknown option, missing operand, bad value */
+	EXIT_YES = 0, /* success */
+	EXIT_NO = 1, /* negative result: checksum mismatch, missing file, member down */
+	EXIT_USAGE = 64, /* unknown option, missing operand or invalid value */
 	EXIT_MALFORMED = 65,
 	EXIT_NO_INPUT = 66,
-	EXIT_UNAVAILABLE = 69, /* no server, no quorum, or a library that is not installed */
+	EXIT_UNAVAILABLE = 69, /* no server, no quorum, or a missing shared library */
 	EXIT_INTERNAL = 70,
 	EXIT_IO = 74,
-	EXIT_RETRY = 75, /* busy */
-	EXIT_DENIED = 77, /* by a server, or by the system: a file of somebody else */
-	EXIT_UNKNOWN = 120, /* it may have happened, or not */
-	EXIT_LOST = 121, /* the lock was lost, and the command killed */
-	EXIT_KEY_REUSED = 122, /* with other arguments */
-	EXIT_MIXED = 123, /* some parts were done, others not */
+	EXIT_RETRY = 75, /* busy; a later attempt may succeed */
+	EXIT_DENIED = 77, /* permission denied by a server or by the operating system */
+	EXIT_UNKNOWN = 120, /* the operation may or may not have taken effect */
+	EXIT_LOST = 121, /* the lock was lost and the command was killed */
+	EXIT_KEY_REUSED = 122, /* an idempotency key was reused with different arguments */
+	EXIT_MIXED = 123, /* some parts succeeded and others did not */
 	EXIT_DEADLINE = 124,
 	EXIT_NOT_RUNNABLE = 126,
-	EXIT_NOT_FOUND = 127 /* of commands */
+	EXIT_NOT_FOUND = 127 /* the command to run was not found */
 };
 
 /*
- * Of two codes the one a caller must hear about first: 70, then 74, 77, 66, 65, 1, 69, 0. Codes
- * outside of this list rank between 70 and 74, the larger number first.
+ * Return the more severe of two statuses. In decreasing severity, the order is 70, 74, 77, 66, 65,
+ * 1, 69, 0. All other statuses rank between 70 and 74, with the larger number as the more severe.
  */
 enum exit_code exit_worse(enum exit_code a, enum exit_code b);
 
 /*
- * The status of a command that a tool has run, at the very end; or dies of SIGINT where the command
- * did, for a shell gives up a loop on Ctrl-C only then.
+ * Pass on the exit status of a command that the tool ran; call this just before exiting. If the
+ * status is 128 + SIGINT, raise SIGINT instead, because a shell aborts a loop on Ctrl-C only if its
+ * child died of that signal.
  */
 enum exit_code exit_as_command(enum exit_code code);
 
 /*
- * The code that fits a negative errno: ENOENT and ENOTDIR 66, EBADMSG and EMSGSIZE 65, EACCES,
- * EPERM and EROFS 77, the rest 74.
+ * Map a negative errno to an exit status:
+ *
+ *	ENOENT, ENOTDIR		66
+ *	EBADMSG, EMSGSIZE	65
+ *	EACCES, EPERM, EROFS	77
+ *	all others		74
  */
 enum exit_code exit_from_errno(int error);
 
-/* The same for a file that could not be written, which was no input: 77 or 74. */
+/* Map the errno of a failed write to 77 (EACCES, EPERM, EROFS) or 74 (all others). */
 enum exit_code exit_not_written(int error);
 
-/* The same for a command that could not be started: ENOENT 127, the rest 126. */
+/* Map the errno of a command that could not be started to 127 (ENOENT) or 126 (all others). */
 enum exit_code exit_not_run(int error);
 
 #endif

@@ -1,6 +1,7 @@
 /*
- * The home of malloc. Exhaustion ends the process (git, postfix and util-linux do the same): every
- * caller is simpler, and the caps in base/limit.h keep it out of reach of input.
+ * The only module that calls malloc. As in git, Postfix and util-linux, memory exhaustion
+ * terminates the process, which simplifies every caller. The limits in base/limit.h keep input from
+ * causing it.
  */
 #define BANNED_HOME_OF_MEMORY
 #define BANNED_HOME_OF_EXIT
@@ -94,7 +95,7 @@ void mem_prefer_large_pages(void *bytes, size_t size)
 {
 	size_t before = -(uintptr_t)bytes % LARGE_PAGE;
 
-	if (size >= before + LARGE_PAGE) /* where it fails, they are only slower */
+	if (size >= before + LARGE_PAGE) /* a failure costs only speed */
 		(void)madvise((char *)bytes + before, (size - before) / LARGE_PAGE * LARGE_PAGE,
 			      MADV_HUGEPAGE);
 }
@@ -108,7 +109,7 @@ void *mem_alloc_table(size_t count, size_t size)
 		mem_exhausted(count);
 	if (total < LARGE_PAGE)
 		return mem_alloc_aligned(CACHE_LINE, total);
-	/* The system gives no large page for a part of one. */
+	/* Round up, because the kernel does not use a huge page for a partial one. */
 	total = (total + LARGE_PAGE - 1) / LARGE_PAGE * LARGE_PAGE;
 	memory = mem_alloc_aligned(LARGE_PAGE, total);
 	mem_prefer_large_pages(memory, total);

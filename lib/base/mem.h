@@ -1,7 +1,6 @@
 /*
- * Memory. A tool that cannot have memory can do nothing better than say so: these never return
- * NULL, they end the process with one line and status 74. Everything allocated here goes back
- * through mem_free.
+ * Heap allocation. These functions never return NULL: if memory is exhausted, they print one line
+ * and exit with status 74. Free every allocation with mem_free.
  */
 #ifndef BASE_MEM_H
 #define BASE_MEM_H
@@ -9,59 +8,63 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Uninitialised bytes; size 0 gives a pointer that may be freed. */
+/* Allocate size uninitialized bytes. A size of 0 also yields a pointer that can be freed. */
 void *mem_alloc(size_t size) __attribute__((malloc, returns_nonnull, warn_unused_result));
 
 /*
- * count elements of size bytes, all zero; a product that overflows ends the process like
+ * Allocate count zeroed elements of size bytes. An overflow of count * size is treated as memory
  * exhaustion.
  */
 void *mem_zalloc(size_t count, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));
 
-/* count elements of size bytes, kept contents; old may be NULL. */
+/* Resize `old`, which may be NULL, to count elements of size bytes. The contents are preserved. */
 void *mem_resize(void *old, size_t count, size_t size)
 	__attribute__((returns_nonnull, warn_unused_result));
 
-/*
- * An array with room for one more element behind `count`; `cap` says for how many there is room.
- *
- *	list->items = mem_room(list->items, list->count, &list->cap, sizeof(list->items[0]));
- */
+/* Increase the capacity *cap of an array of elements of size bytes, and return the new array. */
 void *mem_grow(void *items, size_t *cap, size_t size)
 	__attribute__((returns_nonnull, warn_unused_result));
 
+/*
+ * Ensure that an array with `count` elements in use has space for one more, and return the array,
+ * which may have moved. *cap is its capacity in elements.
+ *
+ *	list->items = mem_room(list->items, list->count, &list->cap, sizeof(list->items[0]));
+ */
 static inline void *mem_room(void *items, size_t count, size_t *cap, size_t size)
 {
 	return count < *cap ? items : mem_grow(items, cap, size);
 }
 
-/* Bytes aligned to a power of two. */
+/*
+ * Allocate size uninitialized bytes. alignment must be a power of two and at least sizeof(void *).
+ */
 void *mem_alloc_aligned(size_t alignment, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));
 
 /*
- * count elements of size bytes, uninitialised, for a table that is read at random places. It begins
- * with a line of the cache (64 bytes), and a large one lies in large pages where the system has
- * them, which takes fewer faults and misses.
+ * Allocate count uninitialized elements of size bytes for a table with random access. The table is
+ * aligned to a cache line (64 bytes). A large table uses huge pages if the system provides them,
+ * which reduces page faults and TLB misses.
  */
 void *mem_alloc_table(size_t count, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));
 
-/* Those parts of these bytes that can, and are not touched yet, will lie in large pages. */
+/* Ask the kernel to use huge pages for the suitably aligned, untouched parts of this range. */
 void mem_prefer_large_pages(void *bytes, size_t size);
 
-/* A copy of size bytes with a NUL behind them. */
+/* Return a copy of size bytes with a terminating NUL added. */
 char *mem_copy(const void *bytes, size_t size)
 	__attribute__((malloc, returns_nonnull, warn_unused_result));
 
-/* Bytes of a large piece that nobody will read again: the system may have their pages back now. */
+/* Return the whole pages in this range to the kernel. The caller must not need their contents. */
 void mem_discard_pages(void *bytes, size_t size);
 
-/* NULL is fine. */
+/* Free an allocation. memory may be NULL. */
 void mem_free(void *memory);
 
-/* Test hook: the count-th allocation from here on (1 is the next) fails; 0: none. */
+/* For tests: make the count-th allocation from now fail (1 is the next one; 0 disables this). */
 void mem_test_fail_after(uint64_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Checked numbers. The C library's parsers accept blanks, signs and trailing text, and report
- * overflow through errno; an operator's typo deserves better.
+ * The C library's parsers are not used because they accept whitespace, signs and trailing text,
+ * which would hide typing errors, and report overflow only through errno.
  */
 #include "base/num.h"
 
@@ -31,7 +31,10 @@ bool num_mul(uint64_t a, uint64_t b, uint64_t *out)
 	return true;
 }
 
-/* Digits from the front; *len_out counts them. -EINVAL without any, -ERANGE past 64 bits. */
+/*
+ * Parse the leading digits and store their number in *len_out. Return -EINVAL if there are none, or
+ * -ERANGE if the value exceeds 64 bits.
+ */
 static int parse_digits(struct span text, uint64_t *value_out, size_t *len_out)
 {
 	uint64_t value = 0;
@@ -48,7 +51,7 @@ static int parse_digits(struct span text, uint64_t *value_out, size_t *len_out)
 	return fits ? 0 : -ERANGE;
 }
 
-/* value times unit into min..max. */
+/* Store value * unit, or return -ERANGE if it is outside min..max. */
 static int scale(uint64_t value, uint64_t unit, uint64_t min, uint64_t max, uint64_t *out)
 {
 	if (!num_mul(value, unit, &value) || value < min || value > max)
@@ -73,7 +76,7 @@ struct unit {
 	uint64_t factor;
 };
 
-/* Rising, an empty row at the end. */
+/* Units are in ascending order, and each table ends with a NULL name. */
 static const struct unit sizes[] = {
 	{ "", 1 },
 	{ "K", (uint64_t)1 << 10 },
@@ -188,7 +191,7 @@ const char *num_format_size(uint64_t bytes, char text[static NUM_TEXT_BYTES])
 	double value = (double)bytes;
 	size_t unit = 0;
 
-	/* What would round up to 1024.0 is 1.0 of the next unit. */
+	/* A value that would round to 1024.0 is shown as 1.0 of the next unit. */
 	for (; value >= 1023.95 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
 		value /= 1024;
 	(void)snprintf(text, NUM_TEXT_BYTES, unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);

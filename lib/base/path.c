@@ -1,5 +1,6 @@
 /*
- * Paths as text. POSIX dirname(3) and basename(3) change their argument and differ between systems.
+ * POSIX dirname(3) and basename(3) are not used because they modify their argument and differ
+ * between systems.
  */
 #include "base/path.h"
 
@@ -45,7 +46,7 @@ struct span path_strip_dot(const char *path)
 	while (span_starts(name, SPAN_LITERAL("./"))) {
 		name = span_from(name, 2);
 		while (span_starts(name, SPAN_LITERAL("/")))
-			name = span_from(name, 1); /* ".//a" is not "/a" */
+			name = span_from(name, 1); /* ".//a" must not become "/a" */
 	}
 	return name;
 }

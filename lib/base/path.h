@@ -1,5 +1,6 @@
 /*
- * Paths as text: nothing here looks at the disk. A path is any bytes but NUL.
+ * String operations on paths. They never access the file system. A path can contain any byte except
+ * NUL.
  */
 #ifndef BASE_PATH_H
 #define BASE_PATH_H
@@ -7,23 +8,27 @@
 #include "base/span.h"
 
 /*
- * "a" and "b" make "a/b", "a/" and "b" too, "" and "b" make "b". The caller frees it with mem_free.
+ * Join two components: "a" or "a/" with "b" gives "a/b", and "" with "b" gives "b". The caller
+ * frees the result with mem_free.
  */
 char *path_join(struct span dir, struct span name);
 
 /*
- * The folder that holds path: "." for "x", "/" for "/x", "a" for "a/x". The caller frees it with
- * mem_free.
+ * Return the parent directory: "." for "x", "/" for "/x", and "a" for "a/x". The caller frees the
+ * result with mem_free.
  */
 char *path_dir(const char *path);
 
-/* What is behind the last slash; for "a/" it is empty. A view of path. */
+/* Return a pointer to the part of path after the last slash, which is empty for "a/". */
 const char *path_name(const char *path);
 
-/* Without "./" at the front: "./a" and "a" are the same file. A view of path. */
+/* Return a view of path without any leading "./". */
 struct span path_strip_dot(const char *path);
 
-/* Whether a name from outside stays below the folder that it starts at, and is written plainly. */
+/*
+ * Return whether an untrusted name is a normalized relative path, which cannot lexically escape its
+ * base directory. It must not be absolute, or contain a NUL or an empty, "." or ".." component.
+ */
 bool path_is_inside(struct span name);
 
 #endif

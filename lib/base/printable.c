@@ -1,5 +1,6 @@
 /*
- * A byte at a time where something is written out: what followed it is then no character either.
+ * Escaping consumes one byte at a time. The remaining bytes of an escaped character are invalid
+ * UTF-8 on their own, so they are escaped in turn.
  */
 #include "base/printable.h"
 
@@ -15,21 +16,21 @@ enum {
 	ESCAPE_BYTES = 4 /* \x1b */
 };
 
-/* Whether a character of this length does no more than to stand there. */
+/* Return whether the UTF-8 character of `length` bytes is safe to display. */
 static bool is_harmless(const uint8_t *at, size_t length, bool keeps_lines)
 {
 	if (length == 1)
 		return (at[0] >= 0x20 && at[0] != 0x7f) ||
 		       (keeps_lines && (at[0] == '\n' || at[0] == '\t'));
-	if (length == 2) /* U+0080 to U+009F: control characters of eight bits */
+	if (length == 2) /* U+0080 to U+009F: C1 control characters */
 		return at[0] != 0xc2 || at[1] >= 0xa0;
-	if (length == 3 && at[0] == 0xe2) /* U+202A to U+202E, U+2066 to U+2069: directions */
+	if (length == 3 && at[0] == 0xe2) /* U+202A-202E, U+2066-2069: bidi controls */
 		return !(at[1] == 0x80 && at[2] >= 0xaa && at[2] <= 0xae) &&
 		       !(at[1] == 0x81 && at[2] >= 0xa6 && at[2] <= 0xa9);
 	return length > 0;
 }
 
-/* Writes a byte out, with its usual letter where it has one. */
+/* Write a byte as \t, \n, \r or \xHH, and return the length of the escape. */
 static size_t put_escape(char *to, uint8_t byte)
 {
 	static const char letters[] = "tnr", bytes[] = "\t\n\r", digits[] = "0123456789abcdef";

@@ -1,7 +1,9 @@
 /*
- * Names, keys and values may hold bytes that drive a terminal: move its cursor, rewrite what was
- * said, answer for the user. Shown to people, these are written out: \x1b. All that a tool prints
- * comes through here, answers only where they go to a terminal.
+ * Escapes untrusted text for display.
+ *
+ * Names, keys and values can contain terminal control sequences that move the cursor, overwrite
+ * earlier output or inject input. This module replaces such bytes with escapes like \x1b. It is
+ * applied to all diagnostics, and to standard output if that is a terminal.
  */
 #ifndef BASE_PRINTABLE_H
 #define BASE_PRINTABLE_H
@@ -12,9 +14,11 @@
 #include "base/span.h"
 
 /*
- * Copies as much of *text to `to` as fits, takes it off the front, and returns the bytes written.
- * Control characters, bytes that are no UTF-8, and marks that turn the direction of text are
- * written out; with keeps_lines newlines and tabs stay.
+ * Copy as much of *text as fits into the `room` bytes at `to`, advance *text, and return the number
+ * of bytes written. No NUL is added.
+ *
+ * Control characters, invalid UTF-8 and bidirectional formatting characters are escaped. If
+ * keeps_lines is set, newlines and tabs are copied unchanged.
  */
 size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines);
 

@@ -1,6 +1,5 @@
 /*
- * Views of bytes. Nothing here allocates, and nothing looks behind the end: a span has no
- * terminator.
+ * Operations on spans. They never allocate memory or read past the end of a span.
  */
 #include "base/span.h"
 

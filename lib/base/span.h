@@ -1,6 +1,6 @@
 /*
- * A view of bytes that someone else owns: a pointer and a length, passed by value. It may hold any
- * byte, NUL included, and is valid as long as its source says.
+ * A non-owning view of bytes: a pointer and a length, passed by value. A span can contain any byte,
+ * including NUL, and has no terminator. The owner of the bytes determines how long it is valid.
  *
  *	struct span rest = line, key;
  *	while (span_cut(&rest, '\t', &key))
@@ -17,40 +17,48 @@ struct span {
 	size_t len;
 };
 
-/* The span of a string literal; a macro, because only sizeof knows its length at compile time. */
+/* Make a span from a string literal, with the length computed at compile time. */
 #define SPAN_LITERAL(text) ((struct span){ .data = "" text, .len = sizeof(text) - 1 })
 
+/* Return a view of len bytes at data. */
 static inline struct span span_of(const void *data, size_t len)
 {
 	return (struct span){ .data = data, .len = len };
 }
 
-/* The bytes of a NUL-terminated string, without the NUL. */
+/* Return a view of a NUL-terminated string, excluding the NUL. */
 struct span span_str(const char *text);
 
-/* The part from `from` on; past the end it is empty. */
+/* Return the part of s that starts at offset `from`, which is empty if `from` is past the end. */
 struct span span_from(struct span s, size_t from);
 
+/* Return whether two spans are equal, or whether s starts or ends with the given bytes. */
 bool span_equal(struct span a, struct span b);
 bool span_starts(struct span s, struct span prefix);
 bool span_ends(struct span s, struct span suffix);
 
-/* Byte order, as memcmp, a prefix before what it begins: negative, 0 or positive. */
+/*
+ * Compare bytewise like memcmp, and return a negative, zero or positive value. A prefix sorts
+ * before any longer string that starts with it.
+ */
 int span_compare(struct span a, struct span b);
 
-/* Index of the first byte c, or s.len where there is none. */
+/* Return the index of the first occurrence of c, or s.len if there is none. */
 size_t span_find(struct span s, char c);
 
-/* Without blanks and tabs, carriage returns included, at both ends. */
+/* Return s without leading and trailing spaces, tabs and carriage returns. */
 struct span span_trim(struct span s);
 
 /*
- * Cuts the part before the next separator off the front of *rest. False when *rest was used up; a
- * separator at the very end is followed by one last empty part.
+ * Move the field before the next separator from *rest to *part_out. Return false once all fields
+ * have been consumed. A trailing separator yields a final empty field.
  */
 bool span_cut(struct span *rest, char separator, struct span *part_out);
 
-/* Cuts the next run of bytes that are not blank or tab; false when none is left. */
+/*
+ * Move the next word from *rest to *word_out, or return false if there is none. Words are separated
+ * by spaces, tabs and carriage returns.
+ */
 bool span_word(struct span *rest, struct span *word_out);
 
 #endif

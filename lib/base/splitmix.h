@@ -1,7 +1,8 @@
 /*
- * Numbers that look random, from a seed: splitmix64 (Steele, Lea and Flood, OOPSLA 2014). The same
- * seed gives the same numbers everywhere and for good. Who could guess them must not gain by it:
- * keys and tokens come from os/random.
+ * The splitmix64 pseudorandom number generator (Steele, Lea and Flood, OOPSLA 2014). A seed yields
+ * the same sequence on every platform and in every release.
+ *
+ * The output is predictable. Use os/random for keys, tokens and other secrets.
  *
  *	uint64_t state = seed;
  *	wait_ms = splitmix_below(&state, 100);
@@ -13,7 +14,7 @@
 
 #define SPLITMIX_STEP 0x9e3779b97f4a7c15U
 
-/* Another number for each x, every bit of which depends on every bit of x. */
+/* Scramble x. The mapping is a bijection in which every output bit depends on every input bit. */
 static inline uint64_t splitmix_of(uint64_t x)
 {
 	x += SPLITMIX_STEP;
@@ -22,6 +23,7 @@ static inline uint64_t splitmix_of(uint64_t x)
 	return x ^ x >> 31;
 }
 
+/* Advance the state and return the next 64-bit number. */
 static inline uint64_t splitmix_next(uint64_t *state)
 {
 	uint64_t x = *state;
@@ -30,7 +32,7 @@ static inline uint64_t splitmix_next(uint64_t *state)
 	return splitmix_of(x);
 }
 
-/* From 0 to bound - 1, which is not 0. */
+/* Return a number from 0 to bound - 1. bound must not be 0. */
 static inline uint64_t splitmix_below(uint64_t *state, uint64_t bound)
 {
 	return splitmix_next(state) % bound;

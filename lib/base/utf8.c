@@ -1,6 +1,6 @@
 /*
- * UTF-8 by the table of RFC 3629, section 4: what the first byte promises, and the range of the
- * second, which rules out overlong forms, surrogates and numbers that are too large.
+ * Validation follows the table in RFC 3629, section 4. The first byte determines the length, and
+ * the range of the second byte excludes overlong forms, surrogates and values that are too large.
  */
 #include "base/utf8.h"
 
@@ -64,7 +64,7 @@ bool utf8_is_utf16(struct span text)
 
 static void add_character(struct buf *b, uint32_t c)
 {
-	static const uint8_t marks[] = { 0, 0, 0xc0, 0xe0, 0xf0 }; /* by length */
+	static const uint8_t marks[] = { 0, 0, 0xc0, 0xe0, 0xf0 }; /* indexed by length */
 	char bytes[4] = { (char)c };
 	size_t length = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
 
@@ -80,7 +80,7 @@ void utf8_add_utf16(struct buf *b, struct span text)
 	const uint8_t *at = (const uint8_t *)text.data;
 	bool has_mark = text.len > 1 &&
 			((at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff));
-	/* Without a mark the zero of the first character, which is ASCII, tells. */
+	/* Without a BOM, the zero byte of the first (ASCII) character reveals the byte order. */
 	unsigned high = has_mark ? at[0] == 0xff : text.len > 1 && at[1] == 0;
 	uint32_t lead = 0;
 

@@ -1,5 +1,5 @@
 /*
- * Whether bytes are UTF-8, and what the first bytes of a text say of it.
+ * UTF-8 validation, byte order marks, and conversion from UTF-16.
  */
 #ifndef BASE_UTF8_H
 #define BASE_UTF8_H
@@ -10,21 +10,27 @@
 #include "base/buf.h"
 #include "base/span.h"
 
-/* As RFC 3629 has it: shortest forms only, no surrogates, nothing above U+10FFFF. */
+/*
+ * Return whether text is valid UTF-8 according to RFC 3629, which excludes overlong forms,
+ * surrogates and code points above U+10FFFF.
+ */
 bool utf8_is_valid(struct span text);
 
-/* Bytes of the character at the front of text; 0 where it is none, or is cut off. */
+/* Return the length in bytes of the first character, or 0 if it is invalid, truncated or absent. */
 size_t utf8_length(struct span text);
 
-/* The text behind a byte order mark, which editors on Windows put before the first line. */
+/* Return text without a leading UTF-8 byte order mark, which some Windows editors write. */
 struct span utf8_skip_bom(struct span text);
 
-/* Whether a text that is ASCII at its start is UTF-16, as PowerShell writes files. */
+/*
+ * Return whether text appears to be UTF-16, as PowerShell writes it. Without a byte order mark,
+ * this assumes that the first character is ASCII.
+ */
 bool utf8_is_utf16(struct span text);
 
 /*
- * Appends UTF-16 as UTF-8, without its mark. Half a character becomes U+FFFD. What passes b's cap
- * is told by buf_error.
+ * Convert UTF-16 to UTF-8 and append it to b, omitting the byte order mark. An unpaired surrogate
+ * becomes U+FFFD. Use buf_error to detect overflow.
  */
 void utf8_add_utf16(struct buf *b, struct span text);
 

@@ -1,5 +1,5 @@
 /*
- * The release that this tree is or will be. The Makefile reads it from here for `make dist`.
+ * The version of the current or upcoming release. The Makefile reads it for `make dist`.
  */
 #ifndef BASE_VERSION_H
 #define BASE_VERSION_H

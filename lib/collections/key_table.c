@@ -1,7 +1,7 @@
 /*
- * Open addressing with linear probing; at most three quarters of the slots are used. Keys come from
- * files and sockets, so the hash is keyed: SipHash-1-3 (Aumasson and Bernstein, 2012, with the
- * reduced rounds that hash tables use).
+ * Open addressing with linear probing and a load factor of at most 3/4. Keys come from files and
+ * sockets, so the hash is keyed to resist flooding: SipHash-1-3 (Aumasson and Bernstein, 2012, with
+ * the reduced rounds that are usual for hash tables).
  */
 #include "collections/key_table.h"
 
@@ -69,7 +69,7 @@ static uint64_t siphash(uint64_t seed, struct span key)
 	return s.v[0] ^ s.v[1] ^ s.v[2] ^ s.v[3];
 }
 
-/* The slot of the thing with this key, or the free one where it belongs. */
+/* Return the slot that holds this key, or the empty slot in which to insert it. */
 static size_t find_slot(const struct key_table *t, key_table_fn *key_of, const void *things,
 			struct span key)
 {

@@ -1,6 +1,7 @@
 /*
- * Finds things by their keys, where each thing keeps its own: a hash table of places in the
- * caller's array. collections/map.h is simpler to use, and has a copy of each key.
+ * A hash index over an array that the caller owns. The table stores only array indexes ("places")
+ * and obtains each element's key through a callback. collections/map.h is simpler to use, but
+ * copies every key.
  *
  *	static struct span name_of(const void *things, size_t place)
  *	...
@@ -20,25 +21,28 @@
 
 #define KEY_TABLE_NONE SIZE_MAX
 
-/* All zero is an empty one. */
+/* A zeroed struct is an empty table. */
 struct key_table {
-	uint64_t seed; /* makes collisions unpredictable, where keys come from strangers */
-	size_t count; /* of things: their places are 0 to count - 1 */
-	size_t slot_count; /* private, as what follows: a power of two */
-	uint32_t *slots; /* place + 1; 0 is free */
+	uint64_t seed; /* hash key; use a random value if keys are untrusted */
+	size_t count; /* number of elements, whose indexes are 0 to count - 1 */
+	size_t slot_count; /* private: a power of two */
+	uint32_t *slots; /* private: index + 1, or 0 for an empty slot */
 };
 
-/* The key of the thing at that place. */
+/* Return the key of the element at index `place`. */
 typedef struct span key_table_fn(const void *things, size_t place);
 
-/* The place of the thing with this key, or KEY_TABLE_NONE. */
+/* Return the index of the element with this key, or KEY_TABLE_NONE. */
 size_t key_table_find(const struct key_table *t, key_table_fn *key_of, const void *things,
 		      struct span key);
 
-/* One more thing, which has this key. False (and nothing changes) where another one has it. */
+/*
+ * Add key with the next index, t->count. The caller must store the element there before its next
+ * call on the table. Return false, without adding anything, if the key already exists.
+ */
 bool key_table_add(struct key_table *t, key_table_fn *key_of, const void *things, struct span key);
 
-/* The things stay the caller's. */
+/* Free the table and leave it empty. The caller's array is not affected. */
 void key_table_release(struct key_table *t);
 
 #endif

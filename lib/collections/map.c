@@ -1,5 +1,5 @@
 /*
- * A dense array of entries, and a table of their keys.
+ * The map is a dense array of entries, indexed by a key_table.
  */
 #include "collections/map.h"
 

@@ -1,11 +1,11 @@
 /*
- * A hash map from byte strings to 64-bit numbers. Keys are copied. Walking it gives the entries in
- * the order of insertion, so that output never depends on the hash.
+ * A hash map from byte strings to 64-bit integers. Keys are copied. The `entries` array is in
+ * insertion order, so output that iterates over it never depends on the hash.
  *
  *	struct map names;
  *	map_init(&names, seed);
  *	if (map_add(&names, key, index))
- *		...it was new...
+ *		...the key was new...
  *	map_release(&names);
  */
 #ifndef COLLECTIONS_MAP_H
@@ -19,29 +19,32 @@
 #include "collections/key_table.h"
 
 struct map_entry {
-	struct span key; /* owned by the map, with a NUL behind it */
+	struct span key; /* owned by the map and NUL-terminated */
 	uint64_t value;
 };
 
 struct map {
-	struct map_entry *entries; /* `count` of them, oldest first */
+	struct map_entry *entries; /* `count` entries, oldest first */
 	size_t count;
-	size_t entries_cap; /* private, as what follows */
+	size_t entries_cap; /* private, as is the table */
 	struct key_table table;
 };
 
 /*
- * The seed makes collisions unpredictable; where keys come from trusted input it may be a constant.
+ * Initialize an empty map. A random seed makes collisions unpredictable; a constant is sufficient
+ * if the keys are trusted.
  */
 void map_init(struct map *m, uint64_t seed);
+
+/* Free all entries and their keys. The map can be used again. */
 void map_release(struct map *m);
 
-/* Adds key; false (and nothing changes) when it is there already. */
+/* Add key with its value. Return false, without changing anything, if the key already exists. */
 bool map_add(struct map *m, struct span key, uint64_t value);
 
 /*
- * The value of key, to be read or changed in place until the next map_add; NULL where it is not
- * there.
+ * Return a pointer to the value of key, or NULL if it is absent. The value can be read or modified
+ * until the next map_add.
  */
 uint64_t *map_find(const struct map *m, struct span key);
 

@@ -1,6 +1,7 @@
 /*
- * A range of places whose strings agree up to a depth is dealt out by the first byte in which they
- * differ. What has the same byte there is such a range again, and waits on a stack.
+ * Each step takes a range of strings with a common prefix and distributes them into buckets by the
+ * first byte in which they differ. Each bucket is a new range, which is pushed on an explicit
+ * stack.
  */
 #include "collections/text_sort.h"
 
@@ -11,17 +12,17 @@
 #include "base/banned.h"
 
 enum {
-	FEW = 12 /* strings that are sorted faster by comparing them */
+	FEW = 12 /* insertion sort is faster for ranges up to this size */
 };
 
 struct range {
 	uint32_t *places;
 	uint32_t count;
-	const char *texts; /* advanced by the bytes in which all of them agree */
+	const char *texts; /* advanced past the common prefix */
 };
 
 struct sorter {
-	uint32_t *spare; /* room for all places */
+	uint32_t *spare; /* scratch space for all offsets */
 	struct range *waiting;
 	size_t waiting_count, waiting_cap;
 };
@@ -77,7 +78,7 @@ static void distribute(struct sorter *s, struct range r)
 	for (uint32_t i = 0; i < r.count; i++)
 		s->spare[ends[(uint8_t)texts[r.places[i]]]++] = r.places[i];
 	memcpy(r.places, s->spare, r.count * sizeof(r.places[0]));
-	for (unsigned byte = 1; byte <= UINT8_MAX; byte++) /* those with 0 have ended */
+	for (unsigned byte = 1; byte <= UINT8_MAX; byte++) /* strings in bucket 0 have ended */
 		if (ends[byte] - ends[byte - 1] > 1)
 			add_range(s, (struct range){ r.places + ends[byte - 1],
 						     ends[byte] - ends[byte - 1], texts + 1 });

@@ -1,5 +1,5 @@
 /*
- * Each deadline knows its place in the heap, so one that moves is found at once.
+ * Each deadline records its position in the heap, so rescheduling it needs no search.
  */
 #include "collections/timer_heap.h"
 

@@ -1,6 +1,6 @@
 /*
- * Which of many deadlines comes first: a binary heap of deadlines that are part of the caller's
- * things.
+ * A binary min-heap of deadlines. The caller embeds a struct deadline in each of its objects, and
+ * chooses the unit of time.
  *
  *	timer_heap_set(&all, &thing->due, at);
  *	while (timer_heap_first_at(&all) <= now) {
@@ -16,41 +16,41 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* All zero: it is off. It must not move while it is on. */
+/* A zeroed deadline is disarmed. An armed deadline must not move in memory. */
 struct deadline {
-	uint64_t at; /* read only, while it is on: see deadline_at */
-	uint32_t position; /* private: in the heap, from 1; 0: off */
+	uint64_t at; /* read-only, and valid only while armed; see deadline_at */
+	uint32_t position; /* private: 1-based index in the heap, or 0 if disarmed */
 };
 
-/* All zero: none is on. */
+/* A zeroed struct is an empty heap. */
 struct timer_heap {
-	struct deadline **heap; /* private: those that are on, the earliest first */
+	struct deadline **heap; /* private: the armed deadlines, with the earliest at index 0 */
 	size_t count;
 	size_t cap; /* private */
 };
 
-/* UINT64_MAX: it is off. */
+/* Return the expiry time of d, or UINT64_MAX if it is disarmed. */
 static inline uint64_t deadline_at(const struct deadline *d)
 {
 	return d->position == 0 ? UINT64_MAX : d->at;
 }
 
-/* Moves it; UINT64_MAX switches it off. */
+/* Arm or reschedule d to expire at `at`. UINT64_MAX disarms it. */
 void timer_heap_set(struct timer_heap *all, struct deadline *d, uint64_t at);
 
-/* UINT64_MAX: none is on. */
+/* Return the earliest expiry time, or UINT64_MAX if the heap is empty. */
 static inline uint64_t timer_heap_first_at(const struct timer_heap *all)
 {
 	return all->count == 0 ? UINT64_MAX : all->heap[0]->at;
 }
 
-/* One must be on. */
+/* Return the earliest deadline. The heap must not be empty. */
 static inline struct deadline *timer_heap_first(const struct timer_heap *all)
 {
 	return all->heap[0];
 }
 
-/* The deadlines stay the caller's. */
+/* Free the heap. The deadlines belong to the caller and are not modified. */
 void timer_heap_release(struct timer_heap *all);
 
 #endif

@@ -1,11 +1,12 @@
 /*
- * An AVL tree (Adelson-Velsky and Landis, 1962) whose nodes know their parent, so that nothing here
- * recurses and a node finds its neighbours by itself. AVL rather than red-black or a treap: it is
- * the shallowest of the binary trees, and its repair after a change looks only at the nodes on the
- * path, which are in the cache already. A B+tree would take fewer cache misses and would move
- * entries about, which the promise of stable nodes forbids.
+ * An AVL tree (Adelson-Velsky and Landis, 1962) with parent pointers, so that no operation recurses
+ * and iteration needs only a node.
  *
- * Invariant: balance is the height of child[1] less that of child[0], and is -1, 0 or 1.
+ * An AVL tree is shallower than a red-black tree or a treap, and rebalancing touches only nodes on
+ * the search path, which are already cached. A B+tree would cause fewer cache misses, but it moves
+ * entries, and the interface guarantees stable nodes.
+ *
+ * Invariant: balance is the height of child[1] minus that of child[0], and is -1, 0 or 1.
  */
 #include "collections/tree.h"
 
@@ -26,7 +27,7 @@ void tree_init(struct tree *t)
 	*t = (struct tree)TREE_INIT;
 }
 
-/* A walk comes to the other child of each of them later: it is on its way from memory by then. */
+/* Return the last node on `side`. Prefetch the opposite children, which iteration visits next. */
 static struct tree_node *outermost(struct tree_node *node, int side)
 {
 	while (node->child[side] != NULL) {
@@ -36,7 +37,7 @@ static struct tree_node *outermost(struct tree_node *node, int side)
 	return node;
 }
 
-/* Frees leaf by leaf, and goes up where a node has become one. */
+/* Free the nodes in post-order, without recursion. */
 void tree_release(struct tree *t)
 {
 	struct tree_node *node = t->root;
@@ -68,7 +69,7 @@ static int compare(struct span key, const struct tree_node *node)
 	return key.len < node->key_size ? -1 : key.len > node->key_size;
 }
 
-/* Puts `new` (NULL: nothing) where `old` hangs. */
+/* Put `new`, which may be NULL, in the position of `old` under its parent. */
 static void replace(struct tree *t, const struct tree_node *old, struct tree_node *new)
 {
 	struct tree_node *up = old->up;
@@ -82,8 +83,8 @@ static void replace(struct tree *t, const struct tree_node *old, struct tree_nod
 }
 
 /*
- * node goes down on `side`, its child of the other side rises into its place. The new balances
- * follow from the old ones alone, whatever they are.
+ * Rotate node down toward `side`, so that its opposite child takes its place. The new balance
+ * factors are computed from the old ones, for any values.
  */
 static void rotate(struct tree *t, struct tree_node *node, int side)
 {
@@ -103,7 +104,7 @@ static void rotate(struct tree *t, struct tree_node *node, int side)
 	riser->balance = (int8_t)(sign * high);
 }
 
-/* Repairs a node that is two levels out of balance; gives the node that stands there now. */
+/* Rebalance a node whose balance factor is 2 or -2, and return the new root of its subtree. */
 static struct tree_node *straighten(struct tree *t, struct tree_node *node)
 {
 	int side = node->balance > 0 ? LARGER : SMALLER;
@@ -123,7 +124,7 @@ static void repair_added(struct tree *t, struct tree_node *node)
 		if (up->balance == 0)
 			return;
 		if (up->balance == 2 || up->balance == -2) {
-			(void)straighten(t, up); /* as high as before */
+			(void)straighten(t, up); /* restores the previous height */
 			return;
 		}
 	}
@@ -157,7 +158,7 @@ struct tree_node *tree_add(struct tree *t, struct span key)
 	return node;
 }
 
-/* The part on `side` of node has become one lower. */
+/* Rebalance after the subtree on `side` of node has become one level shorter. */
 static void repair_removed(struct tree *t, struct tree_node *node, int side)
 {
 	while (node != NULL) {
@@ -174,7 +175,7 @@ static void repair_removed(struct tree *t, struct tree_node *node, int side)
 	}
 }
 
-/* Takes node out of the structure; the next larger one, a leaf or nearly, comes into its place. */
+/* Unlink a node with two children by replacing it with its in-order successor. */
 static void replace_by_next(struct tree *t, struct tree_node *node)
 {
 	struct tree_node *next = outermost(node->child[LARGER], SMALLER), *repaired = next;
@@ -269,7 +270,7 @@ struct tree_node *tree_prev(const struct tree_node *node)
 	return neighbour(node, SMALLER);
 }
 
-/* The height that the balances on the way down promise. */
+/* Return the height of a subtree as implied by its balance factors. */
 static int height(const struct tree_node *node)
 {
 	int levels = 0;

@@ -1,17 +1,17 @@
 /*
- * An ordered map from byte strings to pointers. Keys are copied into the nodes and stand in byte
- * order, a prefix before what it begins; values belong to the caller.
+ * An ordered map from byte strings to pointers. Keys are copied into the nodes and ordered as by
+ * span_compare. The caller owns the values.
  *
  *	struct tree t = TREE_INIT;
  *	struct tree_node *n = tree_add(&t, key);
  *	if (n->value == NULL)
- *		n->value = ...it was new...
+ *		n->value = ...the key was new...
  *	for (n = tree_first_from(&t, key); n != NULL; n = tree_next(n))
  *		use(tree_key(n), n->value);
  *	tree_release(&t);
  *
- * A node is its own iterator: it stays where it is, and its key and its neighbours can be asked
- * for, until tree_remove takes out this very node, whatever else is added or removed.
+ * Nodes serve as iterators. A node pointer remains valid until that node is removed, regardless of
+ * other insertions and removals.
  */
 #ifndef COLLECTIONS_TREE_H
 #define COLLECTIONS_TREE_H
@@ -23,8 +23,8 @@
 
 struct tree_node {
 	struct tree_node *up; /* private */
-	struct tree_node *child[2]; /* private: the smaller keys, the larger keys */
-	void *value; /* the caller's */
+	struct tree_node *child[2]; /* private: subtrees with smaller and larger keys */
+	void *value; /* owned by the caller */
 	uint32_t key_size; /* private */
 	int8_t balance; /* private */
 	char key[]; /* private */
@@ -35,44 +35,48 @@ struct tree {
 	size_t count;
 };
 
-/* A macro, so that a declaration can initialise; same as tree_init. */
+/* Initializer for a declaration; equivalent to tree_init. */
 #define TREE_INIT \
 	{ \
 		.root = NULL, .count = 0 \
 	}
 
+/* Initialize an empty tree. */
 void tree_init(struct tree *t);
 
-/* Frees the nodes, not what their values point to; the tree may be used again. */
+/* Free the nodes, but not their values. The tree can be used again. */
 void tree_release(struct tree *t);
 
-/* The node of key; a new one has the value NULL. Keys have less than 4 GiB. */
+/*
+ * Return the node for key, inserting one with a NULL value if necessary. The key must be shorter
+ * than 4 GiB.
+ */
 struct tree_node *tree_add(struct tree *t, struct span key);
 
-/* Takes the node out and frees it. */
+/* Remove a node and free it. Its value is not freed. */
 void tree_remove(struct tree *t, struct tree_node *node);
 
-/* The node of key, or NULL. */
+/* Return the node for key, or NULL if there is none. */
 struct tree_node *tree_find(const struct tree *t, struct span key);
 
-/* The first node whose key is not before `key`; NULL where all are. */
+/* Return the first node whose key is greater than or equal to `key`, or NULL if there is none. */
 struct tree_node *tree_first_from(const struct tree *t, struct span key);
 
-/* The smallest and the largest key; NULL in an empty tree. */
+/* Return the node with the smallest or largest key, or NULL if the tree is empty. */
 struct tree_node *tree_first(const struct tree *t);
 struct tree_node *tree_last(const struct tree *t);
 
-/* The neighbour with the next larger or smaller key, or NULL. */
+/* Return the successor or predecessor of a node, or NULL if there is none. */
 struct tree_node *tree_next(const struct tree_node *node);
 struct tree_node *tree_prev(const struct tree_node *node);
 
-/* A view that is valid as long as the node. */
+/* Return a view of the node's key, which is valid as long as the node. */
 static inline struct span tree_key(const struct tree_node *node)
 {
 	return span_of(node->key, node->key_size);
 }
 
-/* Test hook: NULL, or the name of the rule that the tree breaks. Looks at every node. */
+/* For tests: check every node, and return a description of a violated invariant or NULL. */
 const char *tree_validate(const struct tree *t);
 
 #endif

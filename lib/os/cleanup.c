@@ -1,6 +1,6 @@
 /*
- * The handler does all by itself, with calls that are safe in one, so it works while every thread
- * is stuck in a read that never ends.
+ * The signal handler removes the files itself, using only async-signal-safe calls, so it works even
+ * if every thread is blocked in a read.
  */
 #include "os/cleanup.h"
 
@@ -24,8 +24,8 @@ static void remove_and_die(int number)
 {
 	for (size_t i = 0; i < FILES_MAX; i++)
 		if (cleanup_is_set[i])
-			(void)unlink(cleanup_paths[i]); /* there is nobody to tell */
-	/* SA_RESETHAND: the default action is back, and strikes when the handler returns. */
+			(void)unlink(cleanup_paths[i]); /* a failure cannot be reported */
+	/* SA_RESETHAND restored the default action, which takes effect when the handler returns. */
 	(void)raise(number);
 }
 
@@ -37,7 +37,7 @@ static void catch_signal(int number)
 	if (sigaction(number, NULL, &old) == 0 && old.sa_handler == SIG_IGN)
 		return;
 	sigemptyset(&action.sa_mask);
-	(void)sigaction(number, &action, NULL); /* fails for no signal that is used here */
+	(void)sigaction(number, &action, NULL); /* cannot fail for these signals */
 }
 
 void cleanup_set(const char *path)

@@ -1,18 +1,19 @@
 /*
- * Files that must not outlive the process: their names are removed when a signal ends the process
- * before they are given back.
+ * Removes temporary files if a signal terminates the process.
  */
 #ifndef OS_CLEANUP_H
 #define OS_CLEANUP_H
 
 /*
- * From here on SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE and SIGXFSZ first remove path and then end
- * the process as they always do. A signal that the parent ignores stays ignored. Longer than
- * PATH_MAX is not remembered, nor more than 32 at a time. Not for several threads at once.
+ * Register path for removal. SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE and SIGXFSZ then unlink it
+ * before they terminate the process as usual. A signal that is being ignored remains ignored.
+ *
+ * The call has no effect if path does not fit in PATH_MAX bytes or 32 paths are already registered.
+ * It is not thread-safe.
  */
 void cleanup_set(const char *path);
 
-/* The file stays, or is gone already. One that was not set is ignored. */
+/* Unregister path without removing the file. An unregistered path is ignored. */
 void cleanup_clear(const char *path);
 
 #endif

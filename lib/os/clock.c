@@ -1,5 +1,5 @@
 /*
- * The only reader of the clock.
+ * The only module that calls clock_gettime.
  */
 #define BANNED_HOME_OF_CLOCK
 #include "os/clock.h"
@@ -33,7 +33,7 @@ void clock_pause(uint64_t ms)
 	struct timespec time = { .tv_sec = (time_t)(ms / 1000),
 				 .tv_nsec = (long)(ms % 1000) * 1000000 };
 
-	(void)clock_nanosleep(CLOCK_BOOTTIME, 0, &time, NULL); /* EINTR is an end too */
+	(void)clock_nanosleep(CLOCK_BOOTTIME, 0, &time, NULL); /* EINTR ends the sleep */
 }
 
 uint64_t clock_wall_us(void)

@@ -1,5 +1,6 @@
 /*
- * The clock, for the outer rooms of the house: mains and hosts read it and pass the time on.
+ * Access to the system clocks. Only the outer layers (main functions and hosts) read the time; they
+ * pass it to the inner layers as an argument.
  */
 #ifndef OS_CLOCK_H
 #define OS_CLOCK_H
@@ -7,26 +8,30 @@
 #include <stdint.h>
 #include <time.h>
 
-/* Milliseconds of CLOCK_BOOTTIME: never back, and suspended time counts. */
+/* Return CLOCK_BOOTTIME in milliseconds. It is monotonic and includes time spent in suspend. */
 uint64_t clock_now_ms(void);
 
-/* The same clock in microseconds, for measurements. */
+/* Return CLOCK_BOOTTIME in microseconds, for measurements. */
 uint64_t clock_now_us(void);
 
-/* Waits; a signal that is handled may end it early. */
+/* Sleep for ms milliseconds. A caught signal may end the sleep early. */
 void clock_pause(uint64_t ms);
 
-/* Milliseconds since 1970 in UTC, for people and for histories alone: it may jump. */
+/*
+ * Return the time since the Unix epoch in milliseconds or microseconds. This clock can jump, so use
+ * it only for display and for recorded histories.
+ */
 uint64_t clock_wall_ms(void);
 uint64_t clock_wall_us(void);
 
-/* Such a point as ISO 8601 has it: "2026-12-24T03:12:45.678Z". Returns text. */
 enum {
 	CLOCK_TEXT_BYTES = 40
 };
+
+/* Format a wall-clock time in ISO 8601, such as "2026-12-24T03:12:45.678Z". Return text. */
 const char *clock_text(uint64_t wall_ms, char text[static CLOCK_TEXT_BYTES]);
 
-/* A point after_ms from now on CLOCK_MONOTONIC, for condition variables that wait by it. */
+/* Return the CLOCK_MONOTONIC time after_ms from now, for a condition variable on that clock. */
 struct timespec clock_deadline(uint64_t after_ms);
 
 #endif

@@ -1,6 +1,5 @@
 /*
- * dlsym gives an object pointer; POSIX promises that it can be called as a function once it has
- * that type.
+ * dlsym returns an object pointer. POSIX guarantees that it can be converted to a function pointer.
  */
 #include "os/dynlib.h"
 
@@ -30,7 +29,7 @@ static bool load(struct dynlib *l)
 
 int dynlib_load_once(struct dynlib *l, struct err *err)
 {
-	(void)pthread_mutex_lock(&l->mutex); /* it fails only if it is held by this thread */
+	(void)pthread_mutex_lock(&l->mutex); /* fails only if this thread already holds it */
 	if (l->state == 0)
 		l->state = load(l) ? 1 : -1;
 	(void)pthread_mutex_unlock(&l->mutex);

@@ -1,8 +1,9 @@
 /*
- * Shared libraries that are loaded when their first function is wanted: to load one costs more than
- * most calls do otherwise, and not every host has all of them. They stay until the process ends.
+ * Loads shared libraries on first use. Loading a library takes longer than most invocations of a
+ * tool, and not every host has all of them installed. A library stays loaded until the process
+ * exits.
  *
- *	#define Z_FUNCTIONS(X) X(deflate) X(inflate)            // so that none can be forgotten
+ *	#define Z_FUNCTIONS(X) X(deflate) X(inflate)            // keeps both lists in sync
  *	static struct { Z_FUNCTIONS(DYNLIB_MEMBER) } z;
  *	static const char *const z_names[] = { Z_FUNCTIONS(DYNLIB_NAME) NULL };
  *	static struct dynlib library = DYNLIB_INIT(z_names, &z, "zlib1g", "libz.so.1");
@@ -19,13 +20,12 @@
 #include "base/err.h"
 
 struct dynlib {
-	const char *const *names; /* of its functions, NULL at the end */
-	void *functions; /* a struct of pointers to them in that order */
-	const char *package; /* of Debian, which brings it */
-	const char *const
-		*files; /* sonames, of which the first that is there is taken; NULL ends */
-	pthread_mutex_t mutex; /* private, as what follows */
-	atomic_int state; /* 0: nobody has asked for it; 1: it is there; -1: it is not */
+	const char *const *names; /* NULL-terminated list of function names */
+	void *functions; /* a struct of function pointers in the same order */
+	const char *package; /* the Debian package, for error messages */
+	const char *const *files; /* NULL-terminated list of sonames, tried in order */
+	pthread_mutex_t mutex; /* private */
+	atomic_int state; /* private; 0: not tried yet, 1: loaded, -1: unavailable */
 };
 
 #define DYNLIB_MEMBER(name) __typeof__(&(name)) name;
@@ -39,7 +39,10 @@ struct dynlib {
 
 int dynlib_load_once(struct dynlib *l, struct err *err); /* private */
 
-/* On any thread. -ELIBACC, with a reason, where it is not installed or lacks a function. */
+/*
+ * Load the library and fill in its function pointers, unless that has been done. Return 0, or
+ * -ELIBACC if it is not installed or lacks a function. This function is thread-safe.
+ */
 static inline int dynlib_load(struct dynlib *l, struct err *err)
 {
 	return atomic_load_explicit(&l->state, memory_order_acquire) > 0 ? 0

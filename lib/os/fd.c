@@ -1,5 +1,5 @@
 /*
- * System calls on descriptors, each with its loop.
+ * System calls on file descriptors, with the loops that handle EINTR and short transfers.
  */
 #define BANNED_HOME_OF_FILES
 #include "os/fd.h"
@@ -27,7 +27,7 @@ static bool should_inject_failure(void)
 
 int fd_guard_standard(void)
 {
-	/* The wrong way round on purpose: what was closed can neither be read nor written. */
+	/* The access modes are deliberately reversed, so that using such a descriptor fails. */
 	static const int flags[] = { O_WRONLY, O_RDONLY, O_RDONLY };
 
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
@@ -64,19 +64,19 @@ int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 
 int fd_stat(int fd, struct stat *st)
 {
-#if defined(__x86_64__) || defined(__aarch64__) /* whose struct stat is that of the kernel */
+#if defined(__x86_64__) || defined(__aarch64__) /* libc's struct stat matches the kernel's */
 	return syscall(SYS_fstat, fd, st) < 0 ? -errno : 0;
 #else
 	return fstat(fd, st) < 0 ? -errno : 0;
 #endif
 }
 
-/* Waits until a non-blocking descriptor has data or room; a signal or an error ends it early. */
+/* Wait until a non-blocking descriptor is ready. A signal or an error ends the wait early. */
 static void wait_for(int fd, short events)
 {
 	struct pollfd wanted = { .fd = fd, .events = events };
 
-	(void)poll(&wanted, 1, -1); /* the next read or write says what is wrong */
+	(void)poll(&wanted, 1, -1); /* the next read or write reports any error */
 }
 
 bool fd_is_at(int fd, const char *path)
@@ -162,7 +162,7 @@ int fd_write_out(int fd, uint64_t offset, uint64_t size)
 	const unsigned all =
 		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
 
-	/* Some kernels that only look like Linux have no such call. */
+	/* Some Linux-compatible kernels do not implement this call. */
 	if (sync_file_range(fd, (off_t)offset, (off_t)size, all) < 0 && errno != ENOSYS)
 		return -errno;
 	return 0;
@@ -223,7 +223,7 @@ int fd_write_at(int fd, struct span bytes, uint64_t offset)
 	return 0;
 }
 
-/* Takes n bytes off the front of the pieces. */
+/* Advance the pieces past their first n bytes. */
 static void skip_pieces(struct iovec **pieces, size_t *count, size_t n)
 {
 	while (*count > 0 && n >= (*pieces)->iov_len) {
@@ -279,7 +279,7 @@ int fd_close(int fd)
 {
 	if (fd < 0)
 		return 0;
-	/* EINTR: Linux has released the descriptor already; closing again could hit a new one. */
+	/* After EINTR, Linux has already released the descriptor. A retry could close a new one. */
 	return close(fd) < 0 && errno != EINTR ? -errno : 0;
 }
 
@@ -295,7 +295,7 @@ static void close_listed(const int *kept, size_t count)
 		for (size_t i = 0; i < count; i++)
 			is_kept = is_kept || (int)fd == kept[i];
 		if (!is_kept && (int)fd != dirfd(own))
-			(void)close((int)fd); /* whatever it is, it is not ours */
+			(void)close((int)fd); /* inherited, so errors are irrelevant */
 	}
 	if (own != NULL)
 		closedir(own);
@@ -310,7 +310,7 @@ void fd_close_others(const int *kept, size_t count)
 		for (size_t i = 0; i < count; i++)
 			if (kept[i] >= from && kept[i] < next)
 				next = kept[i];
-		/* Linux before 5.9 cannot, and some containers forbid it. */
+		/* close_range requires Linux 5.9, and some containers forbid it. */
 		if (next > from && close_range((unsigned)from, (unsigned)next - 1, 0) < 0) {
 			close_listed(kept, count);
 			return;

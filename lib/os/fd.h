@@ -1,6 +1,9 @@
 /*
- * File descriptors: the only home of open, read, write, fsync and close. EINTR, short reads and
- * short writes end here. Everything returns 0 or a count, or a negative errno.
+ * Wrappers for the system calls on file descriptors. No other module calls open, read, write, fsync
+ * or close directly.
+ *
+ * The wrappers retry after EINTR and, unless noted otherwise, complete short transfers. They return
+ * 0, a descriptor or a byte count on success, and a negative errno on failure.
  */
 #ifndef OS_FD_H
 #define OS_FD_H
@@ -14,15 +17,14 @@
 #include "base/span.h"
 
 /*
- * Makes sure that descriptors 0 to 2 exist, so that no file that is opened later gets one of these
- * numbers and the answer is not written into it. One that was closed stays as useless as it was:
- * reading or writing it is an error.
+ * Ensure that descriptors 0 to 2 are open, so that a file opened later cannot take one of these
+ * numbers and receive the tool's output. Using a standard descriptor that was closed still fails.
  */
 int fd_guard_standard(void);
 
 /*
- * open(2) with O_CLOEXEC. Even with O_NONBLOCK it waits for a regular file that a file server holds
- * a lease of; the kernel ends that after 45 s by default.
+ * Call open(2) with O_CLOEXEC. Even with O_NONBLOCK, wait if a file server holds a lease on a
+ * regular file; by default the kernel breaks the lease after 45 seconds.
  */
 int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
 
@@ -30,79 +32,95 @@ int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unus
 int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 	__attribute__((warn_unused_result));
 
-/* fstat(2), but faster: glibc 2.36 calls fstatat, which has the kernel look up an empty path. */
+/*
+ * Call fstat(2) directly. glibc 2.36 uses fstatat, which is slower because the kernel looks up an
+ * empty path.
+ */
 int fd_stat(int fd, struct stat *st) __attribute__((warn_unused_result));
 
-/* Whether the file at path is the one that is open here, and not another one since. */
+/* Return whether path still refers to the file that is open as fd. */
 bool fd_is_at(int fd, const char *path);
 
 /*
- * Up to size bytes; 0 is the end. Standard input is waited for also where another process that
- * shares it made it non-blocking; other non-blocking descriptors give -EAGAIN.
+ * Read up to size bytes, and return 0 at end of file. Standard input always blocks, even if another
+ * process that shares it made it non-blocking. Other non-blocking descriptors return -EAGAIN.
  */
 int64_t fd_read(int fd, void *bytes, size_t size) __attribute__((warn_unused_result));
 
-/* Reads until size bytes are there or the input ends; returns how many. */
+/* Read until size bytes have arrived or the input ends. Return the number of bytes read. */
 int64_t fd_read_full(int fd, void *bytes, size_t size) __attribute__((warn_unused_result));
 
-/* All of it, or an error. Waits for a slow reader, also where the descriptor is non-blocking. */
+/* Write all bytes. Wait for a slow reader even if the descriptor is non-blocking. */
 int fd_write(int fd, struct span bytes) __attribute__((warn_unused_result));
 
-/* What a non-blocking descriptor takes now: a number of bytes, 0 where there is no room. */
+/* Write as much as a non-blocking descriptor accepts now. Return the count, which may be 0. */
 int64_t fd_write_some(int fd, struct span bytes) __attribute__((warn_unused_result));
 
 /*
- * fsync(2). A failure is final: the kernel may have dropped the pages, so never retry and believe.
+ * Call fsync(2). Treat a failure as permanent: the kernel may have dropped the dirty pages, so a
+ * successful retry proves nothing.
  */
 int fd_sync(int fd) __attribute__((warn_unused_result));
 
-/* The same for the bytes alone: times and other metadata may wait (fdatasync). */
+/* Like fd_sync, but use fdatasync(2), which does not flush timestamps and similar metadata. */
 int fd_sync_data(int fd) __attribute__((warn_unused_result));
 
 /*
- * Has a part of a large file written out and waits for it, so that no sync, of this file or of
- * another, stands behind all of it. Promises nothing; but a failure told here is told only once.
+ * Write back a range of a large file and wait for it, so that a later sync of this or another file
+ * is not delayed by all of its dirty pages.
+ *
+ * This does not guarantee durability. The caller must still handle an error, because the kernel
+ * reports it only once.
  */
 int fd_write_out(int fd, uint64_t offset, uint64_t size) __attribute__((warn_unused_result));
 
-/* Reads at an offset until size bytes are there or the file ends; returns how many. */
+/* Read at an offset until size bytes have arrived or the file ends. Return the number read. */
 int64_t fd_read_at(int fd, void *bytes, size_t size, uint64_t offset)
 	__attribute__((warn_unused_result));
 
-/* One read of at most size bytes at an offset, for O_DIRECT, which ends where the file does. */
+/*
+ * Read at most size bytes at an offset with a single pread(2). Use this with O_DIRECT, where a
+ * short read marks the end of the file.
+ */
 int64_t fd_read_some_at(int fd, void *bytes, size_t size, uint64_t offset)
 	__attribute__((warn_unused_result));
 
 /*
- * What the page cache has of it now, from the offset on: a number of bytes. -EOPNOTSUPP where the
- * file system cannot say.
+ * Read at an offset from the page cache only, without blocking. Return the number of bytes read,
+ * which may be 0, or -EOPNOTSUPP if the file system does not support this or the read fails.
  */
 int64_t fd_read_cached_at(int fd, void *bytes, size_t size, uint64_t offset)
 	__attribute__((warn_unused_result));
 
-/* All of it at an offset, or an error; the file's own position stays. */
+/* Write all bytes at an offset, without changing the file position. */
 int fd_write_at(int fd, struct span bytes, uint64_t offset) __attribute__((warn_unused_result));
 
-/* The same of many pieces, one behind the other; uses the pieces up. */
+/* Write all pieces consecutively at an offset. The array of pieces may be modified. */
 int fd_write_pieces_at(int fd, struct iovec *pieces, size_t count, uint64_t offset)
 	__attribute__((warn_unused_result));
 
-/* -ESTALE where its file was removed: what is written there is lost with the last descriptor. */
+/* Return -ESTALE if the file has been unlinked, so that its data will be lost on the last close. */
 int fd_check_name(int fd) __attribute__((warn_unused_result));
 
-/* Closes; never retried. -1 is fine and does nothing. */
+/* Close fd without ever retrying. A negative fd is ignored. */
 int fd_close(int fd);
 
 /*
- * Keeps a descriptor of the caller from the commands that this process starts: 0 to 2 are theirs,
- * so of these it is a copy. Gives back the number to use.
+ * Keep child processes from inheriting a descriptor, and return the descriptor to use from now on.
+ * Children need descriptors 0 to 2, so for those the result is a close-on-exec duplicate.
  */
 int fd_keep_private(int fd) __attribute__((warn_unused_result));
 
-/* Closes all from 3 on but these: what a process that stays has from its parent. */
+/*
+ * Close all descriptors above 2 except those in `kept`. A long-lived process uses this to drop the
+ * descriptors that it inherited.
+ */
 void fd_close_others(const int *kept, size_t count);
 
-/* Test hook: the count-th write or sync from here on (1 is the next) fails with ENOSPC; 0: none. */
+/*
+ * For tests: make the count-th write or sync from now fail with ENOSPC (1 is the next one; 0
+ * disables this).
+ */
 void fd_test_fail_after(uint64_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Atomic replacement. The order is the point: bytes to disk, then the name, then the folder that
- * holds the name (Pillai et al., All File Systems Are Not Created Equal, OSDI 2014).
+ * Atomic replacement depends on the order of operations: sync the data, rename the file, and then
+ * sync its directory (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014).
  */
 #include "os/file.h"
 
@@ -56,7 +56,7 @@ int file_read(const char *path, struct buf *b, struct err *err)
 		buf_commit(b, (size_t)n);
 	}
 	if (!is_stdin && fd >= 0)
-		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+		(void)fd_close(fd); /* read-only, so no data can be lost */
 	if (n == -EMSGSIZE)
 		return err_set(err, -EMSGSIZE, "larger than %zu bytes", b->max);
 	return n < 0 ? err_set_errno(err, (int)n) : 0;
@@ -81,7 +81,10 @@ static int set_default_mode(int fd, struct err *err)
 	return fchmod(fd, 0666 & ~mask) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
-/* A name beside the target; `attempt` steps over what a process of the same number left behind. */
+/*
+ * Return a temporary path in the target's directory. `attempt` makes it possible to skip files left
+ * by an earlier process with the same PID.
+ */
 static char *temp_name(const struct file_replace *f, unsigned attempt)
 {
 	struct buf name = BUF_INIT(TEMP_NAME_BYTES);
@@ -93,7 +96,7 @@ static char *temp_name(const struct file_replace *f, unsigned attempt)
 	return path;
 }
 
-/* The fallback where the file system has no O_TMPFILE, or nothing could be named through /proc. */
+/* Create a named temporary file. This is the fallback if O_TMPFILE or /proc is unavailable. */
 static int open_named(struct file_replace *f)
 {
 	int fd = -EEXIST;
@@ -104,13 +107,13 @@ static int open_named(struct file_replace *f)
 		fd = fd_open_at(f->dir_fd, path_name(f->temp), O_CREAT | O_EXCL | O_RDWR, 0600);
 	}
 	if (fd < 0) {
-		mem_free(f->temp); /* whatever has that name is not ours to remove */
+		mem_free(f->temp); /* a file with this name is not ours to remove */
 		f->temp = NULL;
 	}
 	return fd;
 }
 
-/* A file without a name where that is possible, and where a name can be given to it later. */
+/* Create the new file. Prefer an anonymous file, provided that it can be linked later. */
 static int open_new(struct file_replace *f)
 {
 	int fd = -EOPNOTSUPP;
@@ -126,8 +129,9 @@ static int open_new(struct file_replace *f)
 }
 
 /*
- * Whether a stream is meant, which cannot be replaced: a tool that writes its rows to it as well
- * would take a log's place, or leave a file named "-" and have its rows packed as a backup.
+ * Return whether path refers to standard output, which must not be replaced. The tool would
+ * overwrite the log that its own output is redirected to, or create a file named "-" while a script
+ * mistakes the tool's ordinary output for the contents.
  */
 static bool is_standard_output(const char *path, const struct stat *target)
 {
@@ -197,7 +201,7 @@ int file_replace_open_secret(struct file_replace *f, const char *path, struct er
 	return open_replacement(f, path, true, err);
 }
 
-/* Gives an unnamed file a name; rename can replace a target, linkat cannot. */
+/* Link an anonymous file under a temporary name, because linkat cannot replace the target. */
 static int link_temp_file(struct file_replace *f)
 {
 	char proc[64];
@@ -227,7 +231,7 @@ int file_replace_commit(struct file_replace *f, struct err *err)
 	r = fd_sync(f->fd);
 	if (r < 0)
 		return err_set_errno(err, r);
-	/* No signal between the name and the rename, so that Ctrl-C leaves no temporary name. */
+	/* Block signals from the link to the rename, so that Ctrl-C leaves no temporary file. */
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &old);
 	r = link_temp_file(f);

@@ -1,12 +1,13 @@
 /*
- * Whole files: read under a cap, and replaced so that a reader sees the old or the new contents,
- * never a part, and after a power cut too: the new bytes are synced before the rename, the folder
- * after it.
+ * Reads whole files and replaces them atomically.
+ *
+ * During a replacement, and after a power failure, readers see either the old or the new contents
+ * in full. The new file is synced before the rename, and the directory after it.
  *
  *	r = file_replace_open(&f, "SUMS", &err);
  *	...fd_write(f.fd, ...)...
  *	r = file_replace_commit(&f, &err);
- *	file_replace_release(&f);      // takes back what was not committed
+ *	file_replace_release(&f);      // discards the new file unless it was committed
  */
 #ifndef OS_FILE_H
 #define OS_FILE_H
@@ -16,24 +17,27 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-/* Appends the contents of path ("-" is stdin) to b; -EMSGSIZE past b's cap. err names no path. */
+/*
+ * Append the contents of path ("-" is standard input) to b. Return 0, -EMSGSIZE if they exceed the
+ * limit of b, or another negative errno. The text in err does not include the path.
+ */
 int file_read(const char *path, struct buf *b, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * -ESPIPE where path is a named pipe: to open one waits until somebody writes, maybe for ever.
- * Those of a shell's <(...) have no name, and are fine.
+ * Return -ESPIPE if path is a named pipe, because opening one blocks until a writer appears. Return
+ * 0 otherwise, including for the anonymous pipe of a shell's <(...).
  */
 int file_refuse_named_pipe(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 struct file_replace {
-	int fd; /* write here; what was written can be read again */
-	char *name; /* private: of the target in dir_fd, symbolic links followed */
+	int fd; /* the new file, open for reading and writing */
+	char *name; /* private: name of the target in dir_fd, after following symbolic links */
 	char *dir; /* private: path of dir_fd, for removing temp after a signal */
 	char *temp; /* private: path of the new file, or NULL while it has no name */
 	int dir_fd; /* private: the target's directory */
 };
 
-/* An all-zero fd would be stdin, so a struct that was never opened starts like this. */
+/* Initializer that makes file_replace_release safe. A zeroed struct would refer to stdin. */
 #define FILE_REPLACE_INIT \
 	{ \
 		.fd = -1, .dir_fd = -1 \
@@ -59,13 +63,16 @@ int file_replace_open_secret(struct file_replace *f, const char *path, struct er
 	__attribute__((warn_unused_result));
 
 /*
- * fsync, rename over the target, fsync of the folder. After an error the target is as it was; only
- * where the last step fails it is the new file, whole, which a power cut may still take back.
+ * Sync the new file, rename it over the target, and sync the directory. Return 0 or a negative
+ * errno.
+ *
+ * After an error the target is unchanged, unless the error occurred after the rename. In that case
+ * the target is the complete new file, but a power failure may still revert it.
  */
 int file_replace_commit(struct file_replace *f, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Closes, and removes what was not committed. */
+/* Close the descriptors, and remove the new file unless it was committed. */
 void file_replace_release(struct file_replace *f);
 
 #endif

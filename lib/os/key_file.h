@@ -9,7 +9,7 @@
 
 enum {
 	LIMIT_KEY_FILE_BYTES = 4096,
-	KEY_FILE_BYTES_MIN = 16 /* of a key that nobody can guess */
+	KEY_FILE_BYTES_MIN = 16 /* minimum length of a key that must resist guessing */
 };
 
 /*

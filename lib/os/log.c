@@ -1,7 +1,7 @@
 /*
- * The log sink: one of the few places with a process-wide state, the tool's name and what is on the
- * last line of the screen. Control characters from file names are written out, so that a
- * name can neither forge a line nor drive a terminal.
+ * This is one of the few modules with global state: the tool's name and the contents of the last
+ * line on the screen. Control characters are escaped, so that a file name cannot forge a line or
+ * control the terminal.
  */
 #define BANNED_HOME_OF_STDERR
 #include "os/log.h"
@@ -24,7 +24,7 @@
 
 static const char *log_tool = "holdfast";
 static bool progress_is_shown;
-static bool answer_is_open; /* a line of it has no end yet */
+static bool answer_is_open; /* the last line of output has no newline yet */
 static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
 
 void log_open(const char *tool)
@@ -42,7 +42,7 @@ static size_t bounded(int printed, size_t room)
 static void write_line(const char *line, size_t size)
 {
 	if (fd_write(STDERR_FILENO, span_of(line, size)) < 0)
-		return; /* stderr is the last resort: there is nobody to tell */
+		return; /* a failure to write to stderr cannot be reported */
 }
 
 static void erase_progress(void)
@@ -52,13 +52,13 @@ static void erase_progress(void)
 	progress_is_shown = false;
 }
 
-/* What fits on one line: a longer one could not be erased. */
+/* Return the maximum length of a progress line. A line that wraps could not be erased. */
 static size_t progress_room(void)
 {
 	struct winsize size = { .ws_col = 0 };
 
 	if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) < 0)
-		return LIMIT_LOG_LINE_BYTES; /* no terminal */
+		return LIMIT_LOG_LINE_BYTES; /* not a terminal */
 	return size.ws_col == 0 ? 79 : size.ws_col - 1U;
 }
 
@@ -66,7 +66,7 @@ __attribute__((format(printf, 2, 0))) static void say(const char *prefix, const 
 						      va_list args, bool is_progress)
 {
 	char line[LIMIT_LOG_LINE_BYTES], text[LIMIT_LOG_LINE_BYTES];
-	size_t room = sizeof(line) - 1; /* one byte stays for the newline */
+	size_t room = sizeof(line) - 1; /* reserve one byte for the newline */
 	size_t size = 0;
 	struct span rest;
 	const char *hint;

@@ -1,6 +1,7 @@
 /*
- * What a tool says to people, on stderr: "tool: what: why", one line a message. stdout belongs to
- * the answer. A line is written with one write, so that parallel processes do not mix theirs.
+ * Diagnostics on stderr, in the form "tool: what: why". Standard output is reserved for results.
+ * Each message is written with a single write, so messages from concurrent processes do not
+ * interleave.
  *
  * A message may end in "; hint: REMEDY", also through the text of a struct err. That part is
  * written on a second line, as "hint: REMEDY".
@@ -12,31 +13,36 @@
 
 #include "base/span.h"
 
-/* Name before every line; the string must live as long as the process. */
+/*
+ * Set the name that prefixes every message. The string must remain valid until the process exits.
+ */
 void log_open(const char *tool);
 
-/* A failure, or anything that changes the exit code. */
+/* Report a failure, or anything else that affects the exit status. */
 void log_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Something that the user should know though the answer stands: "tool: warning: ...". */
+/* Report a condition that does not invalidate the result, as "tool: warning: ...". */
 void log_warning(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /*
- * For who is about to read standard input: where that is a terminal, says so, since the tool would
- * seem to hang.
+ * Warn if standard input is a terminal. Call this before reading it, because the tool would
+ * otherwise appear to hang.
  */
 void log_if_stdin_is_terminal(void);
 
 /*
- * A line that may be drawn over: progress. It is cut to the width of the terminal, and erased by
- * the next line of any kind, the answer's included.
+ * Show a progress line, truncated to the width of the terminal. The next line of any kind,
+ * including ordinary output, erases it.
  */
 void log_progress(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Erases a progress line that is still there. */
+/* Erase the progress line if one is displayed. */
 void log_progress_end(void);
 
-/* For os/out: writes a part of the answer to a terminal, where progress may be shown too. */
+/*
+ * Write non-empty output to a terminal, escaping control characters and first erasing any progress
+ * line. Return 0 or a negative errno. Only os/out calls this.
+ */
 int log_answer(int fd, struct span text) __attribute__((warn_unused_result));
 
 #endif

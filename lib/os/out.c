@@ -1,6 +1,5 @@
 /*
- * Buffered output. stdio would do, at three times the cost a record, and it hides which write
- * failed.
+ * stdio is not used because it costs three times as much per record and hides which write failed.
  */
 #include "os/out.h"
 
@@ -20,7 +19,7 @@
 #include "base/banned.h"
 
 enum {
-	SMALL_CAP = 16 << 10, /* enough for most answers; a large buffer takes longer to get */
+	SMALL_CAP = 16 << 10, /* enough for most output, and faster to allocate */
 	OUT_CAP = LIMIT_BLOCK_BYTES + 4096
 };
 
@@ -49,7 +48,7 @@ static void make_room(struct out *o, size_t size)
 		o->data = mem_resize(o->data, o->cap, 1);
 	}
 	if (size > o->cap - o->size)
-		(void)out_flush(o); /* the error sticks */
+		(void)out_flush(o); /* the error is sticky */
 }
 
 char *out_room(struct out *o, size_t size)
@@ -104,7 +103,7 @@ bool out_has_no_reader(struct out *o)
 
 	if (poll(&pipe, 1, 0) <= 0 || (pipe.revents & POLLERR) == 0)
 		return false;
-	(void)raise(SIGPIPE); /* it returns where the signal is ignored */
+	(void)raise(SIGPIPE); /* returns if the signal is ignored */
 	o->error = -EPIPE;
 	return true;
 }
@@ -118,7 +117,7 @@ void out_release(struct out *o)
 
 int out_finish(struct out *o)
 {
-	(void)out_flush(o); /* the error sticks */
+	(void)out_flush(o); /* the error is sticky */
 	out_release(o);
 	return o->error;
 }

@@ -1,7 +1,9 @@
 /*
- * The answer on its way out: one large buffer before one descriptor. The first error sticks;
- * out_finish tells it, so that a full disk is never mistaken for success. A terminal gets control
- * characters written out (base/printable), all else gets the bytes as they are.
+ * Buffered output of a tool's results to one descriptor.
+ *
+ * The first write error is sticky and is returned by out_finish, so a full disk is never mistaken
+ * for success. Control characters are escaped (see base/printable.h) only if the descriptor is a
+ * terminal.
  */
 #ifndef OS_OUT_H
 #define OS_OUT_H
@@ -12,47 +14,56 @@
 #include "base/span.h"
 
 struct out {
-	char *data; /* private, as the rest */
-	size_t size, cap; /* cap 0: no room was needed yet */
+	char *data; /* all members are private */
+	size_t size, cap; /* cap is 0 until the buffer is allocated */
 	int fd;
 	int error;
-	bool is_asked, is_terminal; /* what the descriptor is, asked at the first write */
+	bool is_asked, is_terminal; /* cached result of isatty, set by the first write */
 };
 
+/* Initialize buffered output to fd. The caller keeps ownership of the descriptor. */
 void out_open(struct out *o, int fd);
 
+/* Append bytes or one character, flushing the buffer as needed. */
 void out_add(struct out *o, struct span bytes);
 void out_char(struct out *o, char c);
 
 /*
- * Room for size bytes (at most LIMIT_BLOCK_BYTES), flushed first where needed; then out_commit what
- * was written. For loops that cannot afford a call a field.
+ * Reserve size bytes (at most LIMIT_BLOCK_BYTES), flushing first if necessary, and return their
+ * address. Fill them and then call out_commit. This avoids a call per field in hot loops.
  */
 char *out_room(struct out *o, size_t size);
+
+/* Append the first size bytes of the space reserved by out_room. */
 void out_commit(struct out *o, size_t size);
 
-/* Hands everything to the kernel. 0 or the first error. */
+/* Write all buffered bytes. Return 0 or the first write error. */
 int out_flush(struct out *o);
 
 /*
- * For those who send the bytes another way: takes all that wait, a view until the next call. That
- * is at most LIMIT_BLOCK_BYTES; fd may be -1.
+ * Remove the buffered bytes and return a view of them, which is valid until the next call.
+ *
+ * This is for callers that send the bytes by other means. They may open the output with fd -1,
+ * provided that they buffer at most LIMIT_BLOCK_BYTES.
  */
 struct span out_drain(struct out *o);
 
-/* Frees it; what waits is lost. */
+/* Free the buffer and discard any unwritten bytes. */
 void out_release(struct out *o);
 
 /*
- * For those who wait long before they write again. The descriptor of a pipe, which a poll for
- * reading finds ready when its reader is gone; -1 where the output is something else.
+ * Return the descriptor if it is a pipe, and -1 otherwise. A caller that writes rarely can poll it
+ * for reading, which reports an event when the reader has exited.
  */
 int out_pipe(const struct out *o);
 
-/* Whether that is so. Then it has done what a write would: SIGPIPE, or an error that sticks. */
+/*
+ * Return whether the output is a pipe without a reader. If so, behave like a write: raise SIGPIPE
+ * and, if the process survives, set the sticky error to -EPIPE.
+ */
 bool out_has_no_reader(struct out *o);
 
-/* Flushes, frees, and returns 0 or the first error; the descriptor stays open. */
+/* Flush and free the buffer. Return 0 or the first write error. The descriptor stays open. */
 int out_finish(struct out *o) __attribute__((warn_unused_result));
 
 #endif

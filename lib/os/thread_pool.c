@@ -1,8 +1,9 @@
 /*
- * A ring of jobs between three positions: delivered <= taken <= submitted, submitted - delivered <=
- * window. Workers take the oldest job that nobody has; the caller delivers the oldest one once it
- * is finished. One mutex guards the positions and flags; a job's bytes belong to one side at a
- * time.
+ * Jobs are stored in a ring buffer with three positions, which satisfy delivered <= taken <=
+ * submitted and submitted - delivered <= window. Workers take the oldest queued job, and the
+ * submitter delivers the oldest job once it is finished.
+ *
+ * One mutex protects the positions and flags. The contents of a job belong to one thread at a time.
  */
 #include "os/thread_pool.h"
 
@@ -18,10 +19,10 @@
 
 enum {
 	IDLE_AFTER_MS = 100,
-	PREFETCH_JOBS = 4, /* ahead */
+	PREFETCH_JOBS = 4, /* prefetch distance in jobs */
 	PREFETCH_BYTES = 256,
 	LINE_BYTES = 64,
-	PARTS = 8 /* of the window; the caller sleeps until one of them is finished */
+	PARTS = 8 /* the submitter sleeps until 1/PARTS of the window is finished */
 };
 
 struct worker {
@@ -35,14 +36,14 @@ struct thread_pool {
 	char *jobs;
 	bool *finished;
 	uint64_t submitted, taken, delivered;
-	uint64_t awaited; /* the job whose end wakes the caller */
-	uint64_t ahead; /* the next one for thread_pool_peek_ahead */
+	uint64_t awaited; /* the job whose completion wakes the submitter */
+	uint64_t ahead; /* the next job for thread_pool_peek_ahead */
 	pthread_mutex_t lock;
 	pthread_cond_t work_there, awaited_finished;
 	struct worker *workers;
 	unsigned worker_count, idle_count;
 	bool is_ending;
-	bool is_inline; /* no threads: one was asked for, or none could be had */
+	bool is_inline; /* no workers: one thread was requested, or none could be started */
 };
 
 unsigned thread_pool_threads(uint64_t wanted)
@@ -61,8 +62,8 @@ static void *job_at(struct thread_pool *p, uint64_t position)
 }
 
 /*
- * The start of a job was last written long ago, or by another processor. Inline, because GCC drops
- * the call of a function that has no other effect.
+ * Prefetch the start of a job, which was last written long ago or by another processor. This must
+ * be inlined, because GCC removes calls to a function that has no other effect.
  */
 __attribute__((always_inline)) static inline void prefetch(struct thread_pool *p, uint64_t position)
 {
@@ -87,7 +88,7 @@ struct thread_pool *thread_pool_open(const struct thread_pool_config *config)
 		p->config.window = 1;
 	first = p->config.window / PARTS;
 	p->jobs = mem_zalloc(p->config.window, config->job_size);
-	/* The first jobs do without: a large page takes longer to clear than a few jobs take. */
+	/* Exclude the first jobs: clearing a huge page takes longer than running a few jobs. */
 	mem_prefer_large_pages(job_at(p, first), (p->config.window - first) * config->job_size);
 	p->finished = mem_zalloc(p->config.window, sizeof(p->finished[0]));
 	p->workers = mem_zalloc(config->threads, sizeof(p->workers[0]));
@@ -105,7 +106,7 @@ unsigned thread_pool_size(const struct thread_pool *p)
 	return p->config.threads;
 }
 
-/* Holds the lock. */
+/* Mark a job as finished. The caller holds the lock. */
 static void finish(struct thread_pool *p, uint64_t position)
 {
 	p->finished[position % p->config.window] = true;
@@ -178,8 +179,9 @@ static void *run_worker(void *arg)
 }
 
 /*
- * Waits for the oldest job, or for a later one: to be woken for each short job takes as long as the
- * job. Once that takes a while it lets the caller use the time. Holds the lock.
+ * Wait for the oldest job or, if many are queued, a later one, because waking up for each short job
+ * costs as much as the job. Call the idle callback if the wait times out. The caller holds the
+ * lock.
  */
 static void wait_for_head(struct thread_pool *p)
 {
@@ -197,8 +199,8 @@ static void wait_for_head(struct thread_pool *p)
 }
 
 /*
- * Delivers finished jobs from the oldest on until at most `left` are in flight. Called without the
- * lock.
+ * Deliver finished jobs in order, waiting until at most `left` are in flight. The caller must not
+ * hold the lock.
  */
 static void deliver(struct thread_pool *p, uint64_t left)
 {
@@ -263,10 +265,10 @@ void thread_pool_submit(struct thread_pool *p)
 	p->submitted++;
 	if (p->idle_count > 0)
 		pthread_cond_signal(&p->work_there);
-	/* A process at its limit of threads goes on with those it has, or with none. */
+	/* If no thread can be created, continue with the existing workers or run jobs inline. */
 	if (p->submitted - p->taken > p->idle_count && p->worker_count < p->config.threads &&
 	    !start_worker(p) && p->worker_count == 0)
-		p->is_inline = true; /* written only while no worker can read it */
+		p->is_inline = true; /* safe, because no worker exists */
 	if (p->is_inline)
 		p->submitted--;
 	pthread_mutex_unlock(&p->lock);

@@ -1,6 +1,6 @@
 /*
- * Single products are made by shifts: they are few. Regions use tables that are made for each
- * factor, as a product is the XOR of the products of the parts of a word.
+ * Scalar products are rare and use shift-and-add. Region products use lookup tables built for each
+ * factor, because the product of a word is the XOR of the products of its bytes.
  */
 #include "core/erasure/gf16.h"
 
@@ -12,7 +12,7 @@
 #include "base/banned.h"
 
 enum {
-	ORDER = 65535 /* of the group of all elements but 0 */
+	ORDER = 65535 /* order of the multiplicative group */
 };
 
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "words are loaded as they lie in memory");
@@ -44,7 +44,7 @@ uint16_t gf16_inverse(uint16_t a)
 	return gf16_power(a, ORDER - 1);
 }
 
-/* factor times each value of the low and of the high byte of a word. */
+/* Tabulate factor times every value of a word's low byte and of its high byte. */
 static void fill_tables(uint16_t factor, uint16_t low[256], uint16_t high[256])
 {
 	low[0] = high[0] = 0;

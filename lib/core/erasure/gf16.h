@@ -1,9 +1,9 @@
 /*
- * Arithmetic in GF(2^16) with the polynomial of PAR2, 0x1100B. Addition is XOR. Regions are rows of
- * 16-bit little-endian words.
+ * Arithmetic in the Galois field GF(2^16) with the polynomial of PAR2, 0x1100B. Addition is XOR. A
+ * region is an array of 16-bit little-endian field elements.
  *
- * A kernel is the inner loop of encoding and repair for one instruction set; all give the same
- * bytes.
+ * A kernel implements the inner loop of erasure encoding and repair for one instruction set. All
+ * kernels produce identical results.
  */
 #ifndef CORE_ERASURE_GF16_H
 #define CORE_ERASURE_GF16_H
@@ -15,45 +15,53 @@ enum {
 	GF16_POLYNOMIAL = 0x1100b
 };
 
+/* Multiply a by the field element 2. */
 static inline uint16_t gf16_twice(uint16_t a)
 {
 	return (uint16_t)(a << 1 ^ (a >> 15) * GF16_POLYNOMIAL);
 }
 
+/* Return the product of a and b. */
 uint16_t gf16_multiply(uint16_t a, uint16_t b);
+
+/* Return a raised to the power `exponent`. */
 uint16_t gf16_power(uint16_t a, uint32_t exponent);
 
-/* a is not 0. */
+/* Return the multiplicative inverse of a, which must not be 0. */
 uint16_t gf16_inverse(uint16_t a);
 
-/* Sums of products of regions, many at once, as each input is prepared for all outputs. */
+/*
+ * A batch of multiply-accumulate operations on regions. Batching is faster because each input is
+ * preprocessed once for many outputs.
+ */
 struct gf16_sums {
 	char *const *outputs;
 	const char *const *inputs;
 	size_t input_count;
-	const uint16_t *factors; /* of input i in output o: factors[i * stride + o] */
+	const uint16_t *factors; /* input i is multiplied by factors[i * stride + o] for output o */
 	size_t stride;
-	size_t size; /* bytes of each region, even */
+	size_t size; /* size of each region in bytes; must be even */
 };
 
 struct gf16_kernel {
 	const char *name;
 	/*
-	 * outputs[o] += the sum of factor * inputs[i], for o from first to end - 1. No output
-	 * overlaps an input.
+	 * For each o from first to end - 1, add the sum of factor * inputs[i] over all i to
+	 * outputs[o]. Outputs must not overlap inputs.
 	 */
 	void (*add)(const struct gf16_sums *sums, size_t first, size_t end);
 };
 
-/* The kernels that this processor can run, best first; ends with a NULL name. */
+/* Return the kernels that this processor supports, fastest first. A NULL name ends the array. */
 const struct gf16_kernel *gf16_kernels(void);
 
-/* By the best kernel. */
+/* Call the `add` function of the fastest kernel. */
 void gf16_add(const struct gf16_sums *sums, size_t first, size_t end);
 
-/* to += factor * from. */
+/* Compute to += factor * from for regions of size bytes. size must be even. */
 void gf16_add_one(char *to, const char *from, size_t size, uint16_t factor);
 
+/* Kernels for specific instruction sets. Call them only through gf16_kernels. */
 void gf16_add_gfni(const struct gf16_sums *sums, size_t first, size_t end);
 void gf16_add_avx2(const struct gf16_sums *sums, size_t first, size_t end);
 

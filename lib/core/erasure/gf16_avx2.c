@@ -1,12 +1,15 @@
 /*
- * A word is four nibbles, and the product of each nibble has a low and a high byte: eight tables of
- * sixteen bytes, which PSHUFB looks up. Sixteen words are held as their low bytes in one half of a
- * register and their high bytes in the other, so that one PSHUFB uses two of the tables. What ends
- * in the half that it comes from and what has to cross over are summed apart, and the halves of the
- * latter exchanged once for all inputs.
+ * The GF(2^16) kernel for AVX2.
  *
- * The Makefile compiles every *_avx2.c with -mavx2 on x86-64; call it only where the processor has
- * it.
+ * A word has four nibbles, and the product of each nibble has a low and a high byte. That gives
+ * eight 16-byte lookup tables for PSHUFB. A register holds sixteen words, with their low bytes in
+ * one half and their high bytes in the other, so one PSHUFB uses two tables.
+ *
+ * Partial products that stay in their half and those that belong in the other half are accumulated
+ * separately. The halves of the latter are swapped once, after all inputs.
+ *
+ * On x86-64 the Makefile compiles every *_avx2.c with -mavx2. Call this kernel only if the
+ * processor supports AVX2.
  */
 #include "core/erasure/gf16.h"
 
@@ -15,10 +18,10 @@
 #include <immintrin.h>
 
 enum {
-	INPUTS = 16, /* summed up in registers before an output is written */
-	OUTPUTS = 32, /* whose tables are made at a time: they stay in the second-level cache */
-	STEP = 128, /* bytes: four registers of words */
-	TILE_STEPS = 5 /* of all inputs, which stay in the first-level cache */
+	INPUTS = 16, /* inputs accumulated in registers before an output is written */
+	OUTPUTS = 32, /* outputs whose tables are built together; they fit in the L2 cache */
+	STEP = 128, /* bytes per step: four registers */
+	TILE_STEPS = 5 /* steps per tile; a tile of all inputs fits in the L1 cache */
 };
 
 /* The low and the high nibbles of the bytes in four registers. */
@@ -26,12 +29,12 @@ struct step {
 	__m256i low[4], high[4];
 };
 
-/* For the low and the high nibble of each byte: what stays in its half, and what crosses over. */
+/* Tables for the low and high nibble of each byte. Crossed products belong in the other half. */
 struct tables {
 	__m256i low, high, low_crossed, high_crossed;
 };
 
-/* Sixteen words: from pairs of bytes to all low bytes before all high bytes. */
+/* Reorder sixteen words so that all low bytes precede all high bytes. */
 static __m256i deinterleave(__m256i words)
 {
 	const __m256i order = _mm256_broadcastsi128_si256(
@@ -40,7 +43,7 @@ static __m256i deinterleave(__m256i words)
 	return _mm256_permute4x64_epi64(_mm256_shuffle_epi8(words, order), 0xd8);
 }
 
-/* And back. */
+/* Reverse deinterleave. */
 static __m256i interleave(__m256i bytes)
 {
 	const __m256i order = _mm256_broadcastsi128_si256(
@@ -49,7 +52,7 @@ static __m256i interleave(__m256i bytes)
 	return _mm256_shuffle_epi8(_mm256_permute4x64_epi64(bytes, 0xd8), order);
 }
 
-/* The products of a nibble, whose lowest bit stands for `factor`, in parts. */
+/* Return the deinterleaved products of `factor` with the nibble values 0 to 15. */
 static __m256i products(uint16_t factor)
 {
 	const __m256i nibble =
@@ -94,7 +97,7 @@ static void split(const char *from, struct step *to)
 	}
 }
 
-/* to += the sum of the products of one step of all inputs, which are TILE_STEPS apart. */
+/* Add the products of one step of each input to `to`. The inputs are TILE_STEPS apart. */
 static void add_step(char *to, const struct step *input, const struct tables *t, size_t count)
 {
 	__m256i stays[4] = { 0 }, crosses[4] = { 0 };
@@ -104,7 +107,7 @@ static void add_step(char *to, const struct step *input, const struct tables *t,
 		for (unsigned i = 0; i < 4; i++) {
 			__m256i low = input->low[i], high = input->high[i];
 
-			/* Used twice each: the compiler would load them twice. */
+			/* Keep both values in registers; the compiler would load each twice. */
 			__asm__("" : "+x"(low), "+x"(high));
 			stays[i] ^= _mm256_shuffle_epi8(t->low, low) ^
 				    _mm256_shuffle_epi8(t->high, high);

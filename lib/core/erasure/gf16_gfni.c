@@ -1,10 +1,13 @@
 /*
- * The product with a factor is linear in the bits of a word: four matrices of 8 by 8 bits, from its
- * low and its high byte to those of the product. GF2P8AFFINEQB multiplies 64 bytes by one of them,
- * so words are held as their low bytes in one register and their high bytes in another.
+ * The GF(2^16) kernel for GFNI.
  *
- * The Makefile compiles every *_gfni.c for GFNI and AVX-512 on x86-64; call it only where the
- * processor has them.
+ * Multiplication by a constant is linear in the bits of a word. It can be written as four 8x8 bit
+ * matrices, which map the word's low and high byte to those of the product. GF2P8AFFINEQB applies
+ * one matrix to 64 bytes, so the low bytes of the words are kept in one register and the high bytes
+ * in another.
+ *
+ * On x86-64 the Makefile compiles every *_gfni.c for GFNI and AVX-512. Call this kernel only if the
+ * processor supports both.
  */
 #include "core/erasure/gf16.h"
 
@@ -15,7 +18,7 @@
 enum {
 	INPUTS = 32,
 	OUTPUTS = 32,
-	PAIRS = 4, /* of registers */
+	PAIRS = 4, /* register pairs per step */
 	STEP = PAIRS * 128,
 	TILE_STEPS = 1
 };
@@ -28,12 +31,12 @@ struct tables {
 	long long low_to_low, high_to_low, low_to_high, high_to_high;
 };
 
-/* Byte 7 - i of a matrix says which bits make up bit i of the result. */
+/* Build the four matrices. Byte 7 - i of a matrix selects the input bits of result bit i. */
 static struct tables tables(uint16_t factor)
 {
 	const __m256i bit_of_byte = _mm256_set1_epi64x(0x0102040810204080);
 	union {
-		uint8_t columns[4][8]; /* what each bit becomes, the highest first */
+		uint8_t columns[4][8]; /* the image of each input bit, highest bit first */
 		__m256i all;
 		struct tables matrices;
 	} t;
@@ -42,7 +45,7 @@ static struct tables tables(uint16_t factor)
 		t.columns[bit / 8][7 - bit % 8] = (uint8_t)factor;
 		t.columns[2 + bit / 8][7 - bit % 8] = (uint8_t)(factor >> 8);
 	}
-	t.all = _mm256_gf2p8affine_epi64_epi8(bit_of_byte, t.all, 0); /* columns become rows */
+	t.all = _mm256_gf2p8affine_epi64_epi8(bit_of_byte, t.all, 0); /* transpose */
 	return t.matrices;
 }
 
@@ -71,7 +74,7 @@ static __m512i sum_of(__m512i a, __m512i b, __m512i c)
 	return _mm512_ternarylogic_epi64(a, b, c, 0x96);
 }
 
-/* to += the sum of the products of one step of all inputs, which are TILE_STEPS apart. */
+/* Add the products of one step of each input to `to`. The inputs are TILE_STEPS apart. */
 static void add_step(char *to, const struct step *input, const struct tables *t, size_t count)
 {
 	__m512i lows[PAIRS] = { 0 }, highs[PAIRS] = { 0 };
@@ -84,7 +87,7 @@ static void add_step(char *to, const struct step *input, const struct tables *t,
 		for (unsigned i = 0; i < PAIRS; i++) {
 			__m512i low = input->low[i], high = input->high[i];
 
-			/* Used twice each: the compiler would load them twice. */
+			/* Keep both values in registers; the compiler would load each twice. */
 			__asm__("" : "+v"(low), "+v"(high));
 			lows[i] = sum_of(lows[i], times(low, t->low_to_low),
 					 times(high, t->high_to_low));

@@ -1,25 +1,26 @@
 /*
- * The loops of a kernel, in an order that keeps what they read in the caches. A template, included
- * by a source that has defined
- *	KERNEL        the name of the function
- *	INPUTS        how many are summed up in registers before an output is written
- *	OUTPUTS       for how many the tables are made at a time
- *	STEP          the bytes that add_step takes
- *	TILE_STEPS    how many steps of all inputs stay in the first-level cache
- *	struct step   a step of an input as split leaves it, and add_step takes it
- *	struct tables what tables makes of a factor
+ * A template for the outer loops of a GF(2^16) kernel, tiled to keep the working set in cache. The
+ * including file defines the functions split, tables and add_step, and these names:
+ *
+ *	KERNEL        the name of the function to generate
+ *	INPUTS        inputs accumulated in registers before an output is written
+ *	OUTPUTS       outputs whose tables are built together
+ *	STEP          bytes processed by one call of add_step
+ *	TILE_STEPS    steps per tile, chosen so that a tile of all inputs fits in the L1 cache
+ *	struct step   one step of an input, as produced by split and consumed by add_step
+ *	struct tables the lookup tables that the function `tables` builds for a factor
  */
 #include <string.h>
 
 #include "base/assert.h"
 
-/* What is worked with at a time. */
+/* The preprocessed inputs and lookup tables for the current tile. */
 struct tile_workspace {
 	struct step inputs[INPUTS][TILE_STEPS];
 	struct tables tables[OUTPUTS][INPUTS];
 };
 
-/* Bytes at..at + size of all regions; the last step may be a part of one. */
+/* Process `size` bytes at offset `at` of every region. The last step may be partial. */
 static void add_tile(struct tile_workspace *workspace, const struct gf16_sums *sums, size_t at,
 		     size_t size, size_t first, size_t end)
 {
@@ -50,7 +51,7 @@ static void add_tile(struct tile_workspace *workspace, const struct gf16_sums *s
 	}
 }
 
-/* At most INPUTS inputs and OUTPUTS outputs. */
+/* Process a block of at most INPUTS inputs and OUTPUTS outputs. */
 static void add_tile_block(struct tile_workspace *workspace, const struct gf16_sums *sums,
 			   size_t first, size_t end)
 {

@@ -1,7 +1,9 @@
 /*
- * Parity Volume Set Specification 2.0, "Reed-Solomon": the constants are the powers of two that
- * have the full order 65535, in the order of their exponents. Its matrices can be singular, unlike
- * those of Vandermonde over consecutive constants; that is rare, and told by reed_solomon_invert.
+ * See "Reed-Solomon" in the Parity Volume Set Specification 2.0. The constants are the powers of
+ * two that have the full order 65535, in order of increasing exponent.
+ *
+ * Unlike a Vandermonde matrix, a PAR2 matrix can be singular. This is rare, and reed_solomon_invert
+ * reports it.
  */
 #include "core/erasure/reed_solomon.h"
 
@@ -49,7 +51,7 @@ void reed_solomon_matrix(const uint16_t *lost, const uint16_t *exponents, size_t
 	mem_free(column);
 }
 
-/* factor * row, in place. */
+/* Multiply a row by factor in place. */
 static void scale(uint16_t *row, size_t count, uint16_t factor)
 {
 	for (size_t i = 0; i < count; i++)
@@ -57,9 +59,9 @@ static void scale(uint16_t *row, size_t count, uint16_t factor)
 }
 
 /*
- * Exchanges the unknown of column `column` with the known side of row `row` in all equations: the
- * step of Gauss and Jordan that needs no second matrix. `others` and `factors` have room for all
- * rows but this one.
+ * Perform one step of in-place Gauss-Jordan elimination: in all equations, exchange the unknown of
+ * `column` with the right-hand side of `row`. `others` and `factors` are scratch arrays of at least
+ * count - 1 elements.
  */
 static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, char **others,
 		  uint16_t *factors)
@@ -88,7 +90,7 @@ static void pivot(uint16_t *matrix, size_t count, size_t row, size_t column, cha
 	gf16_add(&sums, 0, found);
 }
 
-/* Row r gives the unknown column_of[r]. */
+/* Undo the permutation caused by pivoting. Row r solves for the unknown column_of[r]. */
 static void reorder_rows(uint16_t *matrix, size_t count, const size_t *column_of)
 {
 	uint16_t *ordered = mem_zalloc(count * count, sizeof(*ordered));

@@ -1,11 +1,13 @@
 /*
- * The Reed-Solomon code of PAR2 2.0. Each data slice i has a constant c[i]; the recovery slice with
- * exponent e is the sum of c[i]^e * slice i over all of them. With k slices lost, k recovery slices
- * less what the others contribute give k equations, which are solved.
+ * The Reed-Solomon erasure code of PAR2 2.0.
+ *
+ * Each data slice i has a constant c[i]. The recovery slice with exponent e is the sum of c[i]^e *
+ * slice[i] over all data slices. If k slices are lost, subtracting the surviving slices from k
+ * recovery slices gives k linear equations, which are solved by matrix inversion.
  *
  *	reed_solomon_constants(constants, count);
- *	reed_solomon_factors(constants[i], exponents, k, factors);     // of slice i in each sum
- *	reed_solomon_matrix(lost constants, exponents, k, matrix);
+ *	reed_solomon_factors(constants[i], exponents, k, factors);     // for slice i
+ *	reed_solomon_matrix(lost_constants, exponents, k, matrix);
  *	reed_solomon_invert(matrix, k);
  */
 #ifndef CORE_ERASURE_REED_SOLOMON_H
@@ -15,24 +17,30 @@
 #include <stdint.h>
 
 enum {
-	REED_SOLOMON_SLICES = 32768, /* there are as many constants */
+	REED_SOLOMON_SLICES = 32768, /* maximum number of data slices, one per constant */
 	REED_SOLOMON_EXPONENTS = 65535
 };
 
-/* Those of the first `count` slices. */
+/* Store the constants of the first `count` slices. count is at most REED_SOLOMON_SLICES. */
 void reed_solomon_constants(uint16_t *constants, size_t count);
 
-/* constant^exponent for each of the exponents, which rise. */
+/* Set factors[i] to constant^exponents[i] for `count` exponents in ascending order. */
 void reed_solomon_factors(uint16_t constant, const uint16_t *exponents, size_t count,
 			  uint16_t *factors);
 
-/* Row r, column c: lost[c]^exponents[r]. */
+/*
+ * Fill a row-major matrix of count by count elements. Row r, column c is lost[c]^exponents[r],
+ * where `lost` holds the constants of the lost slices.
+ */
 void reed_solomon_matrix(const uint16_t *lost, const uint16_t *exponents, size_t count,
 			 uint16_t *matrix);
 
 /*
- * Inverts a square matrix in place. Returns count; or the number of a row that depends on those
- * before it, and the matrix is then lost: take another exponent for that row and begin again.
+ * Invert a matrix of count by count elements in place, and return count.
+ *
+ * If the matrix is singular, return the index of a row that depends linearly on the earlier rows.
+ * The matrix has then been overwritten; rebuild it with another exponent for that row and try
+ * again.
  */
 size_t reed_solomon_invert(uint16_t *matrix, size_t count);
 
