@@ -1,7 +1,7 @@
 /*
- * Whole groups of four go through a loop without questions about padding; the last group, and all
- * that is odd, through one that looks at each character. The places of faults are those that Go's
- * decoder reports, since clients of the API see them in messages.
+ * A fast loop decodes complete groups of four digits. A slower loop handles the rest, starting at
+ * the first padding, line break or invalid character. Error offsets match those of Go's decoder,
+ * because API clients see them in error messages.
  */
 #include "codec/base64.h"
 
@@ -14,7 +14,7 @@
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/* The value of a digit plus 1; 0 for all else. */
+/* The value of each digit plus 1, or 0 for any other byte. */
 static const uint8_t values[256] = {
 	['A'] = 1,  ['B'] = 2,  ['C'] = 3,  ['D'] = 4,  ['E'] = 5,  ['F'] = 6,  ['G'] = 7,
 	['H'] = 8,  ['I'] = 9,  ['J'] = 10, ['K'] = 11, ['L'] = 12, ['M'] = 13, ['N'] = 14,
@@ -33,7 +33,7 @@ void base64_encode(struct span bytes, char *text)
 	const uint8_t *from = (const uint8_t *)bytes.data;
 	size_t left = bytes.len;
 
-	for (; left >= 8; left -= 6, from += 6) { /* six bytes at once, from a read of eight */
+	for (; left >= 8; left -= 6, from += 6) { /* encode six bytes per eight-byte load */
 		uint64_t group;
 
 		memcpy(&group, from, sizeof(group));
@@ -67,7 +67,7 @@ static size_t skip_line_ends(struct span text, size_t at)
 	return at;
 }
 
-/* What ends a group early at text[at], which is no digit: -EINVAL, or 0 where it is the padding. */
+/* Check the non-digit at text[at]. Return 0 if it starts valid final padding, or -EINVAL. */
 static int check_padding(struct span text, size_t at, size_t digit_count, size_t *bad_out)
 {
 	size_t next = skip_line_ends(text, at + 1);
@@ -86,7 +86,7 @@ static int check_padding(struct span text, size_t at, size_t digit_count, size_t
 	return next == text.len ? 0 : -EINVAL;
 }
 
-/* The rest of the text from `at` on, character by character. Returns how many bytes, or -EINVAL. */
+/* Decode from offset `at` one character at a time. Return the number of bytes, or -EINVAL. */
 static int64_t decode_rest(struct span text, size_t at, uint8_t *to, size_t *bad_out)
 {
 	const uint8_t *start = to;

@@ -1,7 +1,7 @@
 /*
- * What is left of a block moves to the front of the room before more is read, so that a record is
- * never cut in two. After a jump little is read ahead, and then more and more, so that an input
- * that makes us jump to and fro costs little.
+ * Unconsumed bytes are moved to the front of the buffer before each read, so a record is always
+ * contiguous. After a seek, the read-ahead starts small and doubles, which keeps random access
+ * cheap.
  */
 #include "codec/byte_reader.h"
 
@@ -15,7 +15,7 @@
 
 enum {
 	ALIGNMENT = 4096,
-	AHEAD_BYTES = 4096 /* after a jump */
+	AHEAD_BYTES = 4096 /* initial read-ahead after a seek */
 };
 
 void byte_reader_open(struct byte_reader *r, const struct byte_reader_source *source,

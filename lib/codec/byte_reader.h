@@ -1,5 +1,6 @@
 /*
- * A long input, a part of it at a time: from a file, a pipe or memory, whatever `load` gives.
+ * A buffered reader for large inputs. The data comes from a `load` callback, which can read a file,
+ * a pipe or memory.
  *
  *	byte_reader_open(&r, &source, 256 << 10);
  *	while ((bytes = byte_reader_peek(&r, 8)).len >= 8)
@@ -20,48 +21,56 @@
 
 struct byte_reader_source {
 	/*
-	 * Up to `size` bytes from `offset` on, fewer only at the end; or a negative errno. Where
-	 * the size of the source is not known, each call goes on where the last one ended.
+	 * Read `size` bytes at `offset`, or fewer at the end of the input. Return the count or a
+	 * negative errno. If the size of the source is unknown, all reads are sequential.
 	 */
 	int64_t (*load)(void *context, void *bytes, size_t size, uint64_t offset);
 	void *context;
-	uint64_t size; /* UINT64_MAX: not known, as of a pipe */
+	uint64_t size; /* in bytes, or UINT64_MAX if unknown, as for a pipe */
 };
 
 struct byte_reader {
 	const struct byte_reader_source *source;
-	int error; /* 0, or the first one of the source; nothing is read after it */
-	char *room; /* private, as the rest */
-	size_t room_size, start, end; /* what was read and not yet skipped */
-	uint64_t offset; /* of what comes behind it */
-	size_t ahead; /* as much is read at once */
+	int error; /* 0, or the source's first error, which stops all reading */
+	char *room; /* the buffer; this and the following members are private */
+	size_t room_size, start, end; /* the unconsumed bytes are room[start..end) */
+	uint64_t offset; /* source offset of the next load */
+	size_t ahead; /* current read-ahead size */
 	bool is_at_end;
 };
 
-/* room_size is the most that byte_reader_peek can give. */
+/*
+ * Initialize a reader with a buffer of room_size bytes, which is the most that byte_reader_peek can
+ * return. The source must outlive the reader.
+ */
 void byte_reader_open(struct byte_reader *r, const struct byte_reader_source *source,
 		      size_t room_size);
+
+/* Free the buffer. */
 void byte_reader_release(struct byte_reader *r);
 
-/* Begins with another source, in the same room. */
+/* Restart at offset 0 of another source, reusing the buffer. */
 void byte_reader_reset(struct byte_reader *r, const struct byte_reader_source *source);
 
 /*
- * What comes next: at least `wanted` bytes, fewer only at the end and after an error. Valid until
- * the next call.
+ * Return the next bytes without consuming them. The result has at least `wanted` bytes, except at
+ * the end of the input or after an error. It is valid until the next call.
  */
 struct span byte_reader_peek(struct byte_reader *r, size_t wanted);
 
-/* Goes on behind `size` bytes, no more than byte_reader_peek gave. */
+/* Consume `size` bytes, which must not exceed the length that byte_reader_peek returned. */
 void byte_reader_skip(struct byte_reader *r, size_t size);
 
-/* Goes on at an offset; only where the size of the source is known. */
+/* Move to an absolute offset. The size of the source must be known. */
 void byte_reader_seek(struct byte_reader *r, uint64_t offset);
 
-/* Where the reader is. */
+/* Return the offset of the next unconsumed byte. */
 uint64_t byte_reader_offset(const struct byte_reader *r);
 
-/* Gives back the error of the source, or else -EBADMSG with `why` and where the reader is. */
+/*
+ * Report a parse failure. Return the source's error if there is one. Otherwise return -EBADMSG,
+ * with `why` and the current offset in err.
+ */
 int byte_reader_fail(const struct byte_reader *r, struct err *err, const char *why);
 
 #endif

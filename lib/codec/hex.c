@@ -1,5 +1,5 @@
 /*
- * Hexadecimal digits, by table.
+ * Converts between bytes and hexadecimal digits, independently of the locale.
  */
 #include "codec/hex.h"
 

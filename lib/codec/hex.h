@@ -1,5 +1,5 @@
 /*
- * Hexadecimal digits.
+ * Hexadecimal encoding and decoding.
  */
 #ifndef CODEC_HEX_H
 #define CODEC_HEX_H
@@ -9,15 +9,16 @@
 
 #include "base/span.h"
 
-/* Writes 2 * bytes.len lower-case digits, no NUL. */
+/* Encode bytes as 2 * bytes.len lower-case digits, without a terminating NUL. */
 void hex_encode(struct span bytes, char *digits);
 
 /*
- * Digits of either case into digits.len / 2 bytes; -EINVAL for an odd count or another character.
+ * Decode digits of either case into digits.len / 2 bytes. Return 0, or -EINVAL for an odd length or
+ * an invalid character.
  */
 int hex_decode(struct span digits, void *bytes) __attribute__((warn_unused_result));
 
-/* A number of 1 to 16 digits; -EINVAL for anything else. */
+/* Parse a number of 1 to 16 hexadecimal digits. Return 0 or -EINVAL. */
 int hex_number(struct span digits, uint64_t *out) __attribute__((warn_unused_result));
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * Splitting at memory speed: 64 bytes are compared at once into a mask, one bit a byte, and the set
- * bits are walked (the idea of simdjson's stage 1; Langdale and Lemire, VLDB 2019). A call of
- * memchr a record costs about half as much again on short lines.
+ * Each step compares 64 bytes with the separator to build a bit mask, and then iterates over the
+ * set bits, as in stage 1 of simdjson (Langdale and Lemire, VLDB 2019). On short lines, calling
+ * memchr for each record costs about 50% more.
  */
 #include "codec/line.h"
 
@@ -19,7 +19,7 @@
 enum {
 	STEP = 64,
 	FIRST_CAP = 64 << 10,
-	LONG_CAP = 256 << 10 /* for input that fills a smaller one */
+	LONG_CAP = 256 << 10 /* grow up to this size while reads fill the buffer */
 };
 
 static_assert((int)LINE_SLACK >= (int)STEP, "the last step reads into the slack");
@@ -62,8 +62,8 @@ char *line_room(struct line *l, size_t *size_out)
 		memset(l->data + l->cap, 0, LINE_SLACK);
 	}
 	/*
-	 * Never past the cap and one separator: which records are too long must not depend on
-	 * reads.
+	 * Read at most record_max bytes plus a separator, so that the length check does not depend
+	 * on the sizes of reads.
 	 */
 	*size_out = l->cap - l->end;
 	if (*size_out > l->record_max - left)
@@ -79,7 +79,7 @@ void line_fed(struct line *l, size_t size)
 	l->is_ended = size == 0;
 }
 
-/* Bit i is set where bytes[i] is c. */
+/* Return a mask in which bit i is set if bytes[i] equals c. */
 static uint64_t match(const char *bytes, char c)
 {
 	uint64_t mask = 0;
@@ -118,7 +118,7 @@ size_t line_batch(struct line *l, struct span *records, size_t max)
 	}
 	l->start = start;
 	/*
-	 * A full batch may have left separators in the last step: look at it again from the start.
+	 * A full batch may have left separators in the last step, so rescan from the next record.
 	 */
 	l->scanned = count == max ? start : l->end;
 	if (l->is_ended && count < max && l->start < l->end) {

@@ -1,12 +1,12 @@
 /*
- * Little-endian numbers of other people's formats.
+ * Reads the little-endian integers of third-party file formats.
  */
 #ifndef CODEC_LITTLE_ENDIAN_H
 #define CODEC_LITTLE_ENDIAN_H
 
 #include <stdint.h>
 
-/* The number in the next `size` bytes, at most eight. */
+/* Return the unsigned integer in the `size` bytes (at most eight) that start at `at`. */
 static inline uint64_t little_endian_read(const char *at, unsigned size)
 {
 	uint64_t value = 0;

@@ -1,7 +1,9 @@
 /*
- * The lexical rules of both servers, as far as they decide where a statement ends (PostgreSQL 15,
- * 4.1; MariaDB, "Comment Syntax" and "String Literals"). A text that ends inside of a string or a
- * comment is one statement up to its end: the server refuses it.
+ * Implements the lexical rules that determine where a statement ends (PostgreSQL 15, section 4.1;
+ * MariaDB, "Comment Syntax" and "String Literals"). An unterminated string or comment extends the
+ * statement to the end of the text, and the server then rejects it.
+ *
+ * Each skip_ function returns the offset just past the construct that it skips.
  */
 #include "codec/sql_text.h"
 
@@ -21,7 +23,7 @@ static bool has_prefix_at(struct span s, size_t at, const char *text)
 	return at < s.len && s.data[at] == text[0] && span_starts(span_from(s, at), span_str(text));
 }
 
-/* Behind the closing quote; a doubled one does not close. */
+/* Skip to the end of a quoted token. A doubled quote does not close it. */
 static size_t skip_quoted(struct span s, size_t at, char quote, bool has_escapes)
 {
 	for (; at < s.len; at++) {
@@ -35,7 +37,7 @@ static size_t skip_quoted(struct span s, size_t at, char quote, bool has_escapes
 	return s.len;
 }
 
-/* PostgreSQL has comments in comments. */
+/* Skip a block comment. In PostgreSQL, block comments nest. */
 static size_t skip_comment(struct span s, size_t at, bool is_nested)
 {
 	size_t depth = 1;
@@ -54,7 +56,7 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 	return s.len;
 }
 
-/* For PostgreSQL a carriage return ends it too. */
+/* Skip to the end of the line. In PostgreSQL, a carriage return also ends a line. */
 static size_t skip_line(struct span s, size_t at, enum sql_text_kind kind)
 {
 	while (at < s.len && s.data[at] != '\n' && (s.data[at] != '\r' || kind == SQL_TEXT_MARIADB))
@@ -62,7 +64,7 @@ static size_t skip_line(struct span s, size_t at, enum sql_text_kind kind)
 	return at;
 }
 
-/* $tag$ ... $tag$; a '$' that begins none is one sign. */
+/* Skip a dollar-quoted string ($tag$ ... $tag$), or only the '$' if it does not start one. */
 static size_t skip_dollars(struct span s, size_t at)
 {
 	size_t end = at + 1;
@@ -86,14 +88,14 @@ static bool is_line_comment(struct span s, size_t at, enum sql_text_kind kind)
 				     isspace((unsigned char)s.data[at + 2]));
 }
 
-/* What MariaDB executes, though it looks like a comment. */
+/* Return whether an executable comment, whose contents MariaDB runs, starts at this offset. */
 static bool is_executable_comment(struct span s, size_t at, enum sql_text_kind kind)
 {
 	return kind == SQL_TEXT_MARIADB &&
 	       (has_prefix_at(s, at, "/*!") || has_prefix_at(s, at, "/*M!"));
 }
 
-/* Behind blanks and comments. */
+/* Skip whitespace and comments. */
 static size_t skip_spaces(struct span s, size_t at, enum sql_text_kind kind)
 {
 	while (at < s.len) {
@@ -109,7 +111,7 @@ static size_t skip_spaces(struct span s, size_t at, enum sql_text_kind kind)
 	return at;
 }
 
-/* A string of PostgreSQL goes on, with its escapes, where a quote follows on a later line. */
+/* Skip a PostgreSQL escape string, including any continuation that starts on a later line. */
 static size_t skip_escaped(struct span s, size_t at)
 {
 	for (;;) {
@@ -128,7 +130,7 @@ static size_t skip_escaped(struct span s, size_t at)
 	}
 }
 
-/* Behind a piece of a statement that holds no ';' which ends it. */
+/* Skip one token. A ';' inside a token does not end the statement. */
 static size_t skip_token(struct span s, size_t at, enum sql_text_kind kind)
 {
 	bool is_postgres = kind != SQL_TEXT_MARIADB;
@@ -150,7 +152,7 @@ static size_t skip_token(struct span s, size_t at, enum sql_text_kind kind)
 		at++;
 	if (at == start)
 		return at + 1;
-	/* E'...' has escapes, and in a name a '$' is a letter. */
+	/* In PostgreSQL, E'...' is an escape string, and an identifier can contain '$'. */
 	if (is_postgres && at == start + 1 && (s.data[start] | 0x20) == 'e' &&
 	    has_prefix_at(s, at, "'"))
 		return skip_escaped(s, at + 1);
@@ -159,7 +161,7 @@ static size_t skip_token(struct span s, size_t at, enum sql_text_kind kind)
 	return at;
 }
 
-/* The next word in place of `at`, and behind it; no word: an empty one. */
+/* Return the next word and advance *at past it. The result is empty if no word follows. */
 static struct span next_word(struct span s, size_t *at)
 {
 	size_t start = skip_spaces(s, *at, SQL_TEXT_POSTGRES), end = start;
@@ -182,7 +184,7 @@ static size_t skip_to_semicolon(struct span s, size_t at, enum sql_text_kind kin
 	return at;
 }
 
-/* CREATE [OR REPLACE] FUNCTION or PROCEDURE */
+/* Return whether the statement starts with CREATE [OR REPLACE] FUNCTION or PROCEDURE. */
 static bool is_routine(struct span s, size_t at)
 {
 	struct span word;
@@ -195,7 +197,7 @@ static bool is_routine(struct span s, size_t at)
 	return is_keyword(word, "function") || is_keyword(word, "procedure");
 }
 
-/* Behind the END of a body. It stands where a statement would begin, unlike that of a CASE. */
+/* Skip a routine body. Its END is at the start of a statement, unlike the END of a CASE. */
 static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
 {
 	for (;;) {
@@ -210,7 +212,10 @@ static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
 	}
 }
 
-/* Behind its BEGIN ATOMIC ... END, or at its end. In parentheses these words are names. */
+/*
+ * Skip a routine definition through its BEGIN ATOMIC ... END body, or to its end if it has none.
+ * Inside parentheses, these words are identifiers.
+ */
 static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
 {
 	size_t opened = 0, closed = 0;
@@ -266,7 +271,7 @@ bool sql_text_ends_transaction(struct span statement)
 	return !is_keyword(next, "to");
 }
 
-/* A digit may come before it: the version in a comment that MariaDB runs. */
+/* The word may follow a digit, which is the version number in a MariaDB executable comment. */
 bool sql_text_has_word(struct span text, const char *word)
 {
 	size_t size = strlen(word);

@@ -1,13 +1,13 @@
 /*
- * Statements of SQL, cut apart as the server would: a ';' inside of a string, a quoted name or a
- * comment ends none. Pieces without a statement (blanks, comments) are left out, because MariaDB
- * refuses them.
+ * Splits SQL text into statements by the server's lexical rules. A ';' in a string, a quoted
+ * identifier or a comment does not end a statement. Fragments that contain only whitespace and
+ * comments are skipped, because MariaDB rejects them.
  *
  *	while (sql_text_next_statement(&rest, SQL_TEXT_POSTGRES, &statement))
  *		...
  *
- * A function of PostgreSQL whose body is BEGIN ATOMIC ... END is one statement. Compound statements
- * of MariaDB come in pieces; to join the pieces with ';' gives the same text again.
+ * A PostgreSQL routine with a BEGIN ATOMIC ... END body is one statement. A MariaDB compound
+ * statement is returned in pieces; joining them with ';' restores it.
  */
 #ifndef CODEC_SQL_TEXT_H
 #define CODEC_SQL_TEXT_H
@@ -22,20 +22,23 @@ enum sql_text_kind {
 	SQL_TEXT_MARIADB
 };
 
-/* The next statement without its ';'; comments before and in it stay. False: there is none. */
+/*
+ * Move the next statement from *rest to *statement_out, or return false if there is none. The
+ * statement includes its leading and embedded comments, but not its ';'.
+ */
 bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind,
 			     struct span *statement_out);
 
 /*
- * Whether a statement of PostgreSQL begins or ends a transaction (BEGIN, COMMIT, PREPARE
- * TRANSACTION, ...), and not only a part of one, as savepoints do. MariaDB itself refuses these in
- * a branch.
+ * Return whether a PostgreSQL statement begins or ends a transaction (BEGIN, COMMIT, PREPARE
+ * TRANSACTION and so on). Savepoint commands do not count. MariaDB needs no such check, because it
+ * rejects these statements in an XA branch.
  */
 bool sql_text_ends_transaction(struct span statement);
 
 /*
- * Whether the word is anywhere in the text, in any case. Strings and comments count, since servers
- * run code from them.
+ * Return whether `word` occurs anywhere in the text, ignoring case. Strings and comments are
+ * searched too, because servers can execute code in them.
  */
 bool sql_text_has_word(struct span text, const char *word);
 

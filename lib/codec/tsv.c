@@ -1,6 +1,6 @@
 /*
- * Escaping of tab-separated fields (the convention of IANA's text/tab-separated-values as
- * PostgreSQL's COPY and most readers extend it).
+ * The format is IANA's text/tab-separated-values, extended with the backslash escapes that
+ * PostgreSQL's COPY and most other readers support.
  */
 #include "codec/tsv.h"
 

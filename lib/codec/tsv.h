@@ -1,6 +1,7 @@
 /*
- * Fields of tab-separated records. A byte that would end a field or a record is written as \t, \n,
- * \r or \\, so a record is always one line and a field always one column.
+ * Escapes and unescapes the fields of tab-separated records. Tabs, newlines, carriage returns and
+ * backslashes are written as \t, \n, \r and \\, so a record is always one line and a field is
+ * always one column.
  */
 #ifndef CODEC_TSV_H
 #define CODEC_TSV_H
@@ -9,11 +10,12 @@
 #include "base/span.h"
 #include "os/out.h"
 
+/* Write one escaped field, without a separator. */
 void tsv_field(struct out *out, struct span field);
 
 /*
- * The inverse: appends the bytes of a field to b. -EBADMSG where a backslash begins none of the
- * four; b then has what stood before it. What passes b's cap is told by buf_error.
+ * Unescape a field and append it to b. Return 0, or -EBADMSG for an unknown escape, in which case
+ * the preceding bytes have been appended. Use buf_error to detect overflow.
  */
 int tsv_parse(struct buf *b, struct span field) __attribute__((warn_unused_result));
 

@@ -1,6 +1,6 @@
 /*
- * The cursors. A failed reader has nothing left and a failed writer has no room, so that the one
- * comparison that every field needs anyway also keeps the failure.
+ * A failure sets the remaining input or space to zero. The bounds check that every field needs
+ * anyway then makes the error sticky at no extra cost.
  */
 #include "codec/wire.h"
 
@@ -22,7 +22,7 @@ void wire_fail(struct wire *w)
 	w->left = 0;
 }
 
-/* The next `size` bytes, or NULL and a failure. */
+/* Consume `size` bytes and return their address. If too few remain, fail and return NULL. */
 static const uint8_t *read_bytes(struct wire *w, size_t size)
 {
 	const uint8_t *taken = w->at;
@@ -108,7 +108,7 @@ struct wire_writer wire_writer(void *room, size_t size)
 	return (struct wire_writer){ .room = room, .room_size = size };
 }
 
-/* Where the next `size` bytes go; NULL for none of them, and with a failure. */
+/* Reserve `size` bytes and return their address. Return NULL if size is 0 or the writer fails. */
 static uint8_t *reserve(struct wire_writer *w, size_t size)
 {
 	uint8_t *given;

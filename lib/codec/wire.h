@@ -1,7 +1,9 @@
 /*
- * Our own binary formats, on the wire and on disk: big-endian numbers, and bytes behind their
- * length. Both cursors are sticky: after the first failure every call does nothing, so that a
- * format reads as a list of its fields and is checked once, at its end.
+ * Encodes and decodes holdfast's binary network and disk formats, which consist of big-endian
+ * integers and length-prefixed byte strings.
+ *
+ * Errors are sticky: after the first failure, every call on a reader or writer does nothing. Code
+ * for a format can therefore list its fields and check for errors once.
  *
  *	struct wire w = wire_reader(message);
  *	m->type = wire_u8(&w);
@@ -13,10 +15,9 @@
  *	wire_put_u8(&o, m->type);
  *	wire_put_u64(&o, m->term);
  *	wire_put_bytes(&o, m->entry);
- *	return wire_end(&o);                         // 0, or -EMSGSIZE; o.used bytes are in room
+ *	return wire_end(&o);                         // 0, or -EMSGSIZE; room holds o.used bytes
  *
- * Nothing here allocates. codec/wire_buf.h makes a writer that appends to a growing struct buf, so
- * one encoder serves both.
+ * This module never allocates. With codec/wire_buf.h, the same encoder can append to a struct buf.
  */
 #ifndef CODEC_WIRE_H
 #define CODEC_WIRE_H
@@ -28,65 +29,72 @@
 #include "base/span.h"
 
 struct wire {
-	const uint8_t *at; /* private, as all that follows */
+	const uint8_t *at; /* all members are private */
 	size_t left;
 	int error;
 };
 
+/* Return a reader for bytes, which must remain valid while it is used. */
 struct wire wire_reader(struct span bytes);
 
-/* The next field; 0 after a failure, and where fewer bytes are left than it needs. */
+/* Read an unsigned integer. Return 0 if the reader has failed or too few bytes remain. */
 uint8_t wire_u8(struct wire *w);
 uint16_t wire_u16(struct wire *w);
 uint32_t wire_u32(struct wire *w);
 uint64_t wire_u64(struct wire *w);
 
-/* A byte that must be 0 or 1. */
+/* Read a byte as a boolean. Any value other than 0 or 1 is an error. */
 bool wire_bool(struct wire *w);
 
-/* Bytes behind their length in 32 bits: a view of the input. More than `max` is a failure. */
+/* Read a 32-bit length and return a view of that many bytes. A length above `max` is an error. */
 struct span wire_bytes(struct wire *w, size_t max);
 
-/* The next `size` bytes as they are, a view of the input. */
+/* Return a view of the next `size` bytes, or an empty span on failure. */
 struct span wire_raw(struct wire *w, size_t size);
 
-/* For what the reader's caller finds wrong: the rest is not read. */
+/* Mark the reader as failed. Call this when a field has an invalid value. */
 void wire_fail(struct wire *w);
 
-/* 0, or -EBADMSG once something failed; for loops over a count that was read. */
+/*
+ * Return -EBADMSG if the reader has failed, and 0 otherwise. Check this in any loop whose count was
+ * read from the input.
+ */
 int wire_error(const struct wire *w) __attribute__((warn_unused_result));
 
-/* Ends the reading: 0, or -EBADMSG after a failure and where bytes are left over. */
+/* Finish reading. Return 0, or -EBADMSG if the reader has failed or unread bytes remain. */
 int wire_done(const struct wire *w) __attribute__((warn_unused_result));
 
 struct wire_writer;
 
-/* Makes room for `size` more bytes behind those in use; false where there can be none. */
+/* Provide space for `size` more bytes. Return false if that is impossible. */
 typedef bool wire_grow(struct wire_writer *w, size_t size);
 
 struct wire_writer {
-	size_t used; /* bytes written so far */
-	uint8_t *room; /* private, as all that follows: the bytes of this room start here */
+	size_t used; /* total number of bytes written */
+	uint8_t *room; /* the current output area; this and the following members are private */
 	size_t room_used, room_size;
-	wire_grow *grow; /* NULL: the room is all there is */
-	void *sink; /* of grow */
+	wire_grow *grow; /* NULL for a fixed-size buffer */
+	void *sink; /* context for grow */
 	int error;
 };
 
-/* Writes into `size` bytes of the caller's. */
+/* Return a writer that fills the caller's buffer of `size` bytes. */
 struct wire_writer wire_writer(void *room, size_t size);
 
+/* Write an unsigned integer, or a boolean as one byte. */
 void wire_put_u8(struct wire_writer *w, uint8_t value);
 void wire_put_u16(struct wire_writer *w, uint16_t value);
 void wire_put_u32(struct wire_writer *w, uint32_t value);
 void wire_put_u64(struct wire_writer *w, uint64_t value);
 void wire_put_bool(struct wire_writer *w, bool value);
 
-/* The length in 32 bits, then the bytes. */
+/* Write a 32-bit length followed by the bytes. */
 void wire_put_bytes(struct wire_writer *w, struct span bytes);
+
+/* Write the bytes without a length. */
 void wire_put_raw(struct wire_writer *w, struct span bytes);
 
-/* Ends the writing: 0, or -EMSGSIZE once something had no room. */
+/* Finish writing. Return 0, or -EMSGSIZE if any field did not fit. */
 int wire_end(struct wire_writer *w) __attribute__((warn_unused_result));
 
 #endif

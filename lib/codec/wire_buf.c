@@ -1,16 +1,16 @@
 /*
- * The growing side of codec/wire, apart from it because consensus may link the one and not the
- * other.
+ * This is separate from codec/wire because it allocates. The consensus code may link only the part
+ * that does not.
  */
 #include "codec/wire_buf.h"
 
 #include "base/banned.h"
 
 enum {
-	ROOM_BYTES = 128 /* small fields share a room */
+	ROOM_BYTES = 128 /* minimum reservation, shared by consecutive small fields */
 };
 
-/* Hands what was written to the buffer and asks it for the next room. */
+/* Commit the bytes written so far, and reserve the next output area in the buffer. */
 static bool grow(struct wire_writer *w, size_t size)
 {
 	struct buf *b = w->sink;

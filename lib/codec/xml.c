@@ -1,5 +1,5 @@
 /*
- * Escaping.
+ * Replaces the five special characters of XML with entity or character references.
  */
 #include "codec/xml.h"
 
@@ -44,7 +44,7 @@ void xml_add_label(struct buf *b, struct span text, size_t bytes_max)
 	bool is_cut = text.len > bytes_max;
 	size_t size = is_cut ? bytes_max : text.len;
 
-	/* Not inside of a character. */
+	/* Do not split a multibyte character. */
 	while (is_cut && utf8_is_valid(text) && size > 0 &&
 	       ((unsigned char)text.data[size] & 0xc0) == 0x80)
 		size--;

@@ -1,6 +1,6 @@
 /*
- * glibc has asked the processor already, and knows whether the system saves the registers of
- * vectors. GCC's __builtin_cpu_supports would ask again at each start of a program.
+ * Uses glibc's cached CPUID results, which also reflect whether the operating system saves the
+ * vector registers. GCC's __builtin_cpu_supports would run CPUID again at every program start.
  */
 #include "codec/accel/cpu.h"
 
@@ -16,10 +16,10 @@
 #include "base/banned.h"
 
 enum {
-	IS_KNOWN = 1 << 8 /* beside them: the processor was asked */
+	IS_KNOWN = 1 << 8 /* set in `usable` once detection has run */
 };
 
-/* Bits of enum cpu_extension. */
+/* A mask of enum cpu_extension values. */
 static atomic_uint usable;
 
 static const struct {
@@ -30,7 +30,7 @@ static const struct {
 	{ "avx512", CPU_AVX512 }, { "vpclmul", CPU_VPCLMUL }, { "gfni", CPU_GFNI },
 };
 
-/* Those that the processor has. */
+/* Return the mask of extensions that the processor supports. */
 static unsigned detect_extensions(void)
 {
 	unsigned there = 0;

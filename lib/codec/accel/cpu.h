@@ -1,6 +1,6 @@
 /*
- * Which extensions of the instruction set kernels may use: those that the processor has, less what
- * was left out for a test or a comparison.
+ * Reports which instruction set extensions the optimized kernels may use. By default these are all
+ * that the processor supports; tests and benchmarks can restrict them.
  */
 #ifndef CODEC_ACCEL_CPU_H
 #define CODEC_ACCEL_CPU_H
@@ -12,27 +12,32 @@
 #include "base/span.h"
 
 enum cpu_extension {
-	CPU_SHA = 1, /* the SHA instructions of x86 */
+	CPU_SHA = 1, /* the x86 SHA extensions */
 	CPU_AVX2 = 2,
-	CPU_AVX512 = 4, /* F and BW */
+	CPU_AVX512 = 4, /* AVX-512F and AVX-512BW */
 	CPU_VPCLMUL = 8, /* VPCLMULQDQ and AVX2 */
 	CPU_GFNI = 16 /* GFNI and AVX-512 */
 };
 
+/* Return whether an extension is supported and has not been excluded by cpu_restrict. */
 bool cpu_has(enum cpu_extension extension);
 
-/* Whether it is AMD's Zen 4, which does AVX-512 in two halves. For a choice by speed alone. */
+/*
+ * Return whether the processor is an AMD Zen 4, which executes AVX-512 in two 256-bit halves. Use
+ * this only to choose the faster of two correct kernels.
+ */
 bool cpu_is_zen4(void);
 
 /*
- * From now on only those of this list are used, as in "avx2,sha"; "generic" is none of them. Called
- * before threads start. -EINVAL for an unknown name, -ENOTSUP where the processor lacks one.
+ * Allow only the extensions in a comma-separated list such as "avx2,sha"; "generic" allows none.
+ * Call this before starting threads. Return 0, -EINVAL for an unknown name, or -ENOTSUP for an
+ * extension that the processor lacks.
  */
 int cpu_restrict(struct span names, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For the main of a tool: the same by the value of HOLDFAST_CPU, which may be NULL. EXIT_YES, or
- * another code and a message.
+ * Apply cpu_restrict to the value of HOLDFAST_CPU, which may be NULL, from a tool's main function.
+ * Return EXIT_YES, or log an error and return the exit status to use.
  */
 enum exit_code cpu_restrict_tool(const char *tool, const char *value);
 

@@ -1,5 +1,6 @@
 /*
- * Its version is checked at compile time by the header and at run time by the soname.
+ * The header determines the libcrypto version at compile time, and the soname enforces it at run
+ * time.
  */
 #include "codec/accel/crypto.h"
 

@@ -1,7 +1,7 @@
 /*
- * The functions of libcrypto that are used, for the files of codec that dev/third-party names. The
- * library is loaded when the first of them is wanted, because loading it costs more than most
- * calls do otherwise. It stays loaded until the process ends.
+ * Lazily loaded access to libcrypto, for the codec files listed in dev/third-party. Loading the
+ * library takes longer than most invocations of a tool, so it is deferred until first use. The
+ * library then stays loaded until the process exits.
  *
  *	const struct crypto *lib = crypto_load(&err);
  *	lib->EVP_MD_CTX_new();
@@ -13,7 +13,7 @@
 
 #include "os/dynlib.h"
 
-/* An X-macro, so that none can be forgotten. */
+/* This X-macro generates both the struct members and the list of symbol names. */
 #define CRYPTO_FUNCTIONS(X) \
 	X(EVP_MD_CTX_new) \
 	X(EVP_MD_CTX_free) \
@@ -30,7 +30,7 @@ struct crypto {
 	CRYPTO_FUNCTIONS(DYNLIB_MEMBER)
 };
 
-/* On any thread. NULL, with a reason, where libcrypto is not installed. */
+/* Return the function table, or set err and return NULL if libcrypto is missing. Thread-safe. */
 const struct crypto *crypto_load(struct err *err);
 
 #endif

@@ -1,6 +1,7 @@
 /*
- * INLINE: for the parts of a kernel, since vectors stay in registers only within one function.
- * With a sanitizer such a function takes minutes to compile, and nobody measures it.
+ * INLINE forces the helpers of a SIMD kernel to be inlined, because vectors stay in registers only
+ * within one function. Sanitizer builds do not force it: the result would take minutes to compile,
+ * and their speed is not measured.
  */
 #ifndef CODEC_ACCEL_INLINE_H
 #define CODEC_ACCEL_INLINE_H

@@ -1,5 +1,6 @@
 /*
- * Loaded at first use: for most calls of the tools it would take a third of their time.
+ * ISA-L is loaded on first use, because loading it would take a third of a typical invocation's
+ * time.
  */
 #include "codec/accel/isal.h"
 

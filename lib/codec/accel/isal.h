@@ -1,7 +1,6 @@
 /*
- * The functions of ISA-L that are used. It is fast, and nothing depends on it: where it is missing,
- * codec/crc/crc, codec/crc/crc_any, codec/archive/gz and codec/archive/inflate do the same more
- * slowly.
+ * Lazily loaded access to Intel's ISA-L. The library is optional: without it, codec/crc/crc,
+ * codec/crc/crc_any, codec/archive/gz and codec/archive/inflate use slower implementations.
  */
 #ifndef CODEC_ACCEL_ISAL_H
 #define CODEC_ACCEL_ISAL_H
@@ -12,7 +11,7 @@
 
 #include "os/dynlib.h"
 
-/* An X-macro, so that none can be forgotten. */
+/* This X-macro generates both the struct members and the list of symbol names. */
 #define ISAL_FUNCTIONS(X) \
 	X(crc32_gzip_refl) \
 	X(crc32_ieee) \
@@ -32,7 +31,7 @@ struct isal {
 	ISAL_FUNCTIONS(DYNLIB_MEMBER)
 };
 
-/* On any thread; NULL where it is not installed. */
+/* Return the function table, or NULL if ISA-L is not installed. Thread-safe. */
 const struct isal *isal_load(void);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * gzip: RFC 1952. A file is one member or several, and tapes add zeros behind them.
+ * Detects container formats and verifies gzip files (RFC 1952). A gzip file has one or more
+ * members, which may be followed by zero padding if it was written to tape.
  */
 #include "codec/archive/container.h"
 
@@ -15,10 +16,10 @@
 #include "base/banned.h"
 
 enum {
-	GZIP_HEAD_BYTES = 10, /* without what the flags announce */
+	GZIP_HEAD_BYTES = 10, /* excluding the optional fields */
 	GZIP_TAIL_BYTES = 8, /* CRC-32 and size */
-	GZIP_DEFLATE = 8, /* the only method */
-	GZIP_HAS_CRC = 2, /* flags: of the header itself */
+	GZIP_DEFLATE = 8, /* the only compression method */
+	GZIP_HAS_CRC = 2, /* header flags; this one announces a CRC of the header */
 	GZIP_HAS_EXTRA = 4,
 	GZIP_HAS_NAME = 8,
 	GZIP_HAS_COMMENT = 16,
@@ -42,7 +43,10 @@ static bool has_gzip_magic(struct span first)
 	return span_starts(first, SPAN_LITERAL("\x1f\x8b"));
 }
 
-/* RFC 1950: deflate, a window of up to 32 KiB, a multiple of 31, and no dictionary. */
+/*
+ * Check for an RFC 1950 header: deflate, a window of at most 32 KiB, a value divisible by 31, and
+ * no preset dictionary.
+ */
 static bool has_zlib_magic(struct span first)
 {
 	const uint8_t *b = (const uint8_t *)first.data;
@@ -69,7 +73,7 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
 	return guesses && has_zlib_magic(first) ? CONTAINER_ZLIB : CONTAINER_OTHER;
 }
 
-/* How many bytes are left. */
+/* Consume the rest of the input and return its length. Set *is_padding_out if it is all zeros. */
 static uint64_t count_rest(struct byte_reader *r, bool *is_padding_out)
 {
 	uint64_t count = 0;
@@ -85,7 +89,7 @@ static uint64_t count_rest(struct byte_reader *r, bool *is_padding_out)
 	return count;
 }
 
-/* Passes bytes of a header that its checksum covers. False at the end of the file. */
+/* Consume `size` header bytes and add them to *crc. Return false at the end of the file. */
 static bool skip_bytes(struct byte_reader *r, size_t size, uint32_t *crc)
 {
 	struct span bytes = byte_reader_peek(r, size);
@@ -97,7 +101,7 @@ static bool skip_bytes(struct byte_reader *r, size_t size, uint32_t *crc)
 	return true;
 }
 
-/* The same of a text, with the NUL at its end. */
+/* Like skip_bytes, for a NUL-terminated string. */
 static bool skip_string(struct byte_reader *r, uint32_t *crc)
 {
 	for (;;) {
@@ -142,7 +146,7 @@ static int skip_header(struct byte_reader *r, struct err *err)
 	return is_whole ? 0 : byte_reader_fail(r, err, why);
 }
 
-/* One member after the other, to the end or to what is none. */
+/* Verify gzip members until the input ends or continues with something else. */
 static int test_members(struct byte_reader *r, struct inflater *i, struct err *err)
 {
 	uint64_t size = r->source->size;

@@ -1,8 +1,10 @@
 /*
- * Files that carry checksums of what is in them: gzip, zlib, zip (with zip64) and PNG. A test reads
- * one from end to end, unpacks it, and compares all of these checksums. What is unpacked is not
- * kept, and an archive inside of another is not opened: memory does not grow with the input, and
- * deflate gives at most 1032 bytes for each that it reads.
+ * Verifies files that contain checksums of their own contents: gzip, zlib, zip (including zip64)
+ * and PNG.
+ *
+ * A test reads and decompresses the whole file and checks every checksum. It discards the
+ * decompressed data and does not open nested archives. Memory use is therefore constant, and the
+ * work is bounded by deflate's maximum expansion of 1032 to 1.
  */
 #ifndef CODEC_ARCHIVE_CONTAINER_H
 #define CODEC_ARCHIVE_CONTAINER_H
@@ -16,12 +18,12 @@
 #include "codec/byte_reader.h"
 
 enum {
-	/* Of a reader for container_test: an entry in the directory of a zip file has less. */
+	/* Reader buffer size for container_test; it holds any zip central directory entry. */
 	CONTAINER_ROOM_BYTES = 256 << 10
 };
 
 enum container_kind {
-	CONTAINER_OTHER, /* none of these */
+	CONTAINER_OTHER, /* not a supported format */
 	CONTAINER_GZIP,
 	CONTAINER_ZLIB,
 	CONTAINER_ZIP,
@@ -29,17 +31,21 @@ enum container_kind {
 };
 
 /*
- * What a file is by its first four bytes, or else by the end of its name: damage may have hit
- * either. A zlib stream begins with two bytes that also begin some texts, so without the name it is
- * one only where `guesses` is set.
+ * Identify a file by its first four bytes or, failing that, by its file name extension, since
+ * either may be damaged. Some text files start with a valid zlib header, so zlib is recognized by
+ * content only if `guesses` is set.
  */
 enum container_kind container_kind(struct span name, struct span first, bool guesses);
 
 /*
- * 0 where all is well; *trailing_out is then the number of bytes behind the end, which no checksum
- * covers (zeros behind gzip are padding and do not count). -EBADMSG where it is damaged, -ENOTSUP
- * where a part of it is of a kind that cannot be tested; or the error of the reader, which is at
- * the start.
+ * Verify the file in `reader`, which must be at offset 0.
+ *
+ * On success, return 0 and set *trailing_out to the number of bytes after the end of the data,
+ * which no checksum covers. Zero padding after gzip data is not counted. Otherwise return the
+ * reader's error or:
+ *
+ *	-EBADMSG	the file is damaged
+ *	-ENOTSUP	the file, or a part of it, is in a format that cannot be tested
  */
 int container_test(enum container_kind kind, struct byte_reader *reader, struct inflater *inflater,
 		   uint64_t *trailing_out, struct err *err) __attribute__((warn_unused_result));

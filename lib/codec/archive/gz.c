@@ -1,6 +1,6 @@
 /*
- * A member packs its whole store again and again while it serves, and ISA-L
- * takes a fraction of the time for it.
+ * Compression prefers ISA-L, which takes a fraction of zlib's time. This matters because a cluster
+ * member repeatedly compresses its whole store while it serves requests. Decompression uses zlib.
  */
 #include "codec/archive/gz.h"
 
@@ -14,13 +14,13 @@
 #include "base/banned.h"
 
 enum {
-	WINDOW_GZIP = 15 + 16, /* the largest window, with gzip's head and sums */
-	MEMORY_LEVEL = 8, /* the usual one */
-	BLOCK_BYTES = 1 << 15, /* at least this much is in one that cannot be packed */
-	ROOM_BYTES = 1024, /* heads, sums, and tables */
+	WINDOW_GZIP = 15 + 16, /* the largest window, with a gzip header and trailer */
+	MEMORY_LEVEL = 8, /* zlib's default */
+	BLOCK_BYTES = 1 << 15, /* lower bound on the size of a stored (uncompressed) block */
+	ROOM_BYTES = 1024, /* allowance for headers, checksums and Huffman tables */
 };
 
-/* Both take bytes to read without const, and leave them alone. */
+/* Cast away const. Both libraries declare their input as mutable but do not modify it. */
 static Bytef *input(struct span s)
 {
 	union {
@@ -31,7 +31,7 @@ static Bytef *input(struct span s)
 	return pointer.out;
 }
 
-/* Both give back how much they have written; there is room for the worst case. */
+/* Both compressors return the output size. The caller provides space for the worst case. */
 static size_t compress_with_isal(const struct isal *isal, struct span bytes, char *room,
 				 size_t size)
 {
@@ -67,10 +67,10 @@ static size_t compress_with_zlib(struct span bytes, char *room, size_t size)
 	int r = deflateInit2(&z, Z_BEST_SPEED, Z_DEFLATED, WINDOW_GZIP, MEMORY_LEVEL,
 			     Z_DEFAULT_STRATEGY);
 
-	assert(r == Z_OK); /* only without memory */
+	assert(r == Z_OK); /* fails only if memory is exhausted */
 	r = deflate(&z, Z_FINISH);
 	assert(r == Z_STREAM_END);
-	(void)deflateEnd(&z); /* it only frees */
+	(void)deflateEnd(&z); /* only frees memory */
 	return z.total_out;
 }
 
@@ -99,9 +99,9 @@ int gz_decompress(struct span packed, size_t size, struct buf *out)
 	if (inflateInit2(&z, WINDOW_GZIP) != Z_OK)
 		return -ENOMEM;
 	z.next_out = (Bytef *)room;
-	z.avail_out = (uInt)size + 1; /* one more, to see whether there is more */
+	z.avail_out = (uInt)size + 1; /* one extra byte detects excess data */
 	r = inflate(&z, Z_FINISH);
-	(void)inflateEnd(&z); /* it only frees */
+	(void)inflateEnd(&z); /* only frees memory */
 	if (r != Z_STREAM_END || z.total_out != size || z.avail_in != 0)
 		return -EBADMSG;
 	buf_commit(out, size);
@@ -120,11 +120,11 @@ int gz_decompress_all(struct span packed, struct buf *out)
 		size_t left = buf_left(out), size = left < BLOCK_BYTES ? left : BLOCK_BYTES;
 
 		if (size == 0) {
-			(void)inflateEnd(&z); /* it only frees */
+			(void)inflateEnd(&z); /* only frees memory */
 			return -EMSGSIZE;
 		}
 		if (r == Z_STREAM_END)
-			(void)inflateReset(&z); /* it cannot fail: the next member */
+			(void)inflateReset(&z); /* start the next member; cannot fail */
 		z.next_out = (Bytef *)buf_room(out, size);
 		z.avail_out = (uInt)size;
 		r = inflate(&z, Z_NO_FLUSH);
@@ -132,6 +132,6 @@ int gz_decompress_all(struct span packed, struct buf *out)
 		for (; r == Z_STREAM_END && z.avail_in > 0 && *z.next_in == 0; z.avail_in--)
 			z.next_in++; /* padding */
 	}
-	(void)inflateEnd(&z); /* it only frees */
+	(void)inflateEnd(&z); /* only frees memory */
 	return r == Z_STREAM_END ? 0 : -EBADMSG;
 }

@@ -1,5 +1,5 @@
 /*
- * gzip in memory, for pieces that fit there. What comes out of gz_compress is what gzip(1) reads.
+ * In-memory gzip compression and decompression. The output is compatible with gzip(1).
  */
 #ifndef CODEC_ARCHIVE_GZ_H
 #define CODEC_ARCHIVE_GZ_H
@@ -8,21 +8,22 @@
 #include "base/span.h"
 
 /*
- * Appends the packed bytes, quickly rather than small. -EMSGSIZE where the buffer has no room for
- * the worst case, which is a little more than the input.
+ * Compress bytes (less than 2 GiB) and append the result to out, favoring speed over ratio. Return
+ * 0, or -EMSGSIZE if out lacks space for the worst case, which is slightly larger than the input.
  */
 int gz_compress(struct span bytes, struct buf *out) __attribute__((warn_unused_result));
 
 /*
- * Appends exactly `size` bytes, as many as were packed; -EBADMSG where the input is damaged or
- * holds another number of them.
+ * Decompress one member of exactly `size` bytes and append it to out. Return 0, -EBADMSG if the
+ * input is corrupt or has another size, -EMSGSIZE if out lacks space for size + 1 bytes, or
+ * -ENOMEM.
  */
 int gz_decompress(struct span packed, size_t size, struct buf *out)
 	__attribute__((warn_unused_result));
 
 /*
- * The same where the size is not known: all members, up to the cap of out. Zeros behind them are
- * padding, as for gzip -d.
+ * Like gz_decompress, but accept any number of members of unknown size, up to the limit of out. As
+ * with gzip -d, trailing zeros are ignored.
  */
 int gz_decompress_all(struct span packed, struct buf *out) __attribute__((warn_unused_result));
 

@@ -1,7 +1,8 @@
 /*
- * Both libraries check the sums of zlib streams themselves. Those of gzip are left to our caller,
- * because ISA-L 2.30 takes a header for damaged that has a checksum and comes in two pieces. It
- * reads ahead, up to eight bytes of the piece in which a stream ends; they are given back.
+ * Both libraries verify the checksum of a zlib stream. The caller handles the gzip wrapper, because
+ * ISA-L 2.30 wrongly rejects a gzip header that has a CRC and arrives in two pieces.
+ *
+ * ISA-L reads up to eight bytes past the end of a stream. Those bytes are returned to the input.
  */
 #include "codec/archive/inflate.h"
 
@@ -16,12 +17,12 @@
 
 enum {
 	OUT_BYTES = 128 << 10,
-	ISAL_FROM_BYTES = 64 << 10 /* to load it takes as long as zlib needs for this much */
+	ISAL_FROM_BYTES = 64 << 10 /* below this, zlib finishes before ISA-L has loaded */
 };
 
 struct inflater {
-	const struct isal *isal; /* NULL: zlib has this stream */
-	struct inflate_state *state; /* of ISA-L, made at first use */
+	const struct isal *isal; /* NULL if zlib handles the current stream */
+	struct inflate_state *state; /* ISA-L's state, allocated on first use */
 	z_stream zlib;
 	bool has_zlib;
 	enum inflate_form form;
@@ -41,7 +42,7 @@ void inflater_free(struct inflater *i)
 	if (i == NULL)
 		return;
 	if (i->has_zlib)
-		(void)inflateEnd(&i->zlib); /* it only frees */
+		(void)inflateEnd(&i->zlib); /* only frees memory */
 	mem_free(i->state);
 	mem_free(i);
 }
@@ -64,7 +65,7 @@ static void begin_zlib(struct inflater *i)
 	int r = i->has_zlib ? inflateReset2(&i->zlib, windows[i->form])
 			    : inflateInit2(&i->zlib, windows[i->form]);
 
-	assert(r == Z_OK); /* only without memory */
+	assert(r == Z_OK); /* fails only if memory is exhausted */
 	i->has_zlib = true;
 }
 
@@ -102,7 +103,7 @@ static enum inflate_result inflate_with_isal(struct inflater *i, struct span *in
 	size_t size, ahead;
 	int r;
 
-	s->next_in = (uint8_t *)(uintptr_t)input->data; /* it only reads */
+	s->next_in = (uint8_t *)(uintptr_t)input->data; /* ISA-L does not modify it */
 	s->avail_in = (uint32_t)input->len;
 	do {
 		s->next_out = i->out;
@@ -133,7 +134,7 @@ static enum inflate_result inflate_with_zlib(struct inflater *i, struct span *in
 	size_t size;
 	int r;
 
-	z->next_in = (Bytef *)(uintptr_t)input->data; /* it only reads */
+	z->next_in = (Bytef *)(uintptr_t)input->data; /* zlib does not modify it */
 	z->avail_in = (uInt)input->len;
 	do {
 		z->next_out = i->out;
@@ -147,7 +148,7 @@ static enum inflate_result inflate_with_zlib(struct inflater *i, struct span *in
 	*input = span_from(*input, input->len - z->avail_in);
 	if (r == Z_STREAM_END)
 		return INFLATE_END;
-	if (r == Z_OK || r == Z_BUF_ERROR) /* it has all there is */
+	if (r == Z_OK || r == Z_BUF_ERROR) /* all input has been consumed */
 		return INFLATE_MORE;
 	i->reason = r == Z_NEED_DICT ? "a preset dictionary is required"
 		    : z->msg != NULL ? z->msg

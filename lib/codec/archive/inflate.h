@@ -1,6 +1,7 @@
 /*
- * Unpacks what deflate has packed, and keeps nothing of it: the question is whether it is whole. By
- * ISA-L, which takes a third of the time, or by zlib where ISA-L is not installed or the input is
+ * Decompresses deflate streams to verify their integrity, and discards the output.
+ *
+ * It uses ISA-L, which takes a third of zlib's time, unless ISA-L is not installed or the input is
  * small.
  */
 #ifndef CODEC_ARCHIVE_INFLATE_H
@@ -13,37 +14,41 @@
 #include "codec/byte_reader.h"
 
 enum inflate_form {
-	INFLATE_ZLIB, /* with its Adler-32 */
-	INFLATE_BARE /* as in gzip and zip: the CRC-32 stands elsewhere, see inflater_crc */
+	INFLATE_ZLIB, /* zlib format, with an Adler-32 checksum */
+	INFLATE_BARE /* raw deflate, as in gzip and zip; the caller checks inflater_crc */
 };
 
 enum inflate_result {
-	INFLATE_MORE, /* it goes on */
-	INFLATE_END, /* it is whole, and its own checksum fits */
+	INFLATE_MORE, /* more input is needed */
+	INFLATE_END, /* the stream is complete, and its Adler-32 (if any) matches */
 	INFLATE_DAMAGED
 };
 
 struct inflater;
 
+/* Create an inflater, which can be reused for any number of streams. */
 struct inflater *inflater_new(void);
-void inflater_free(struct inflater *i); /* NULL is fine */
+void inflater_free(struct inflater *i); /* i may be NULL */
 
-/* Begins a stream that is about this long. */
+/* Start a new stream. packed_size estimates its compressed size, and selects the library. */
 void inflater_begin(struct inflater *i, enum inflate_form form, uint64_t packed_size);
 
-/* Takes the bytes of the stream off the front of *input; of INFLATE_MORE all of them. */
+/*
+ * Consume the stream's bytes from the front of *input. INFLATE_MORE means that all were consumed.
+ */
 enum inflate_result inflater_add(struct inflater *i, struct span *input);
 
-/* Of what was unpacked so far: its size, and the CRC-32 (of INFLATE_BARE alone). */
+/* Return the size or the CRC-32 of the output so far. The CRC is computed only for INFLATE_BARE. */
 uint64_t inflater_size(const struct inflater *i);
 uint32_t inflater_crc(const struct inflater *i);
 
-/* What is wrong after INFLATE_DAMAGED, in words. */
+/* Return a description of the error after INFLATE_DAMAGED. */
 const char *inflater_error(const struct inflater *i);
 
 /*
- * A whole stream from where the reader is, no longer than `packed_size` (UINT64_MAX: not known).
- * 0 and the reader is behind it; -EBADMSG where it is damaged; or the error of the reader.
+ * Verify one stream of at most packed_size bytes (UINT64_MAX if unknown) at the reader's position.
+ * Return 0 with the reader just past the stream, -EBADMSG if the stream is corrupt or truncated, or
+ * the reader's error.
  */
 int inflater_read(struct inflater *i, enum inflate_form form, struct byte_reader *from,
 		  uint64_t packed_size, struct err *err) __attribute__((warn_unused_result));

@@ -1,6 +1,6 @@
 /*
- * PNG specification (W3C), 5.3: length, type, data, and a CRC-32 over type and data. The data of
- * all IDAT chunks together are one zlib stream.
+ * A chunk consists of a length, a type, data, and a CRC-32 of the type and data (W3C PNG
+ * specification, section 5.3). The concatenated data of all IDAT chunks is one zlib stream.
  */
 #include "codec/archive/png.h"
 
@@ -20,7 +20,7 @@ enum {
 struct image {
 	struct byte_reader *reader;
 	struct inflater *inflater;
-	enum inflate_result data; /* INFLATE_MORE before the first IDAT too */
+	enum inflate_result data; /* state of the zlib stream; initially INFLATE_MORE */
 };
 
 static const char signature[] = { (char)0x89, 'P', 'N', 'G', '\r', '\n', 0x1a, '\n' };
@@ -30,7 +30,7 @@ bool png_has_magic(struct span first)
 	return span_starts(first, span_of(signature, 4));
 }
 
-/* Passes `size` bytes, and gives those of the image to the inflater. */
+/* Add `size` bytes to *crc, and decompress them if is_data is set. Return false at end of file. */
 static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t *crc)
 {
 	while (size > 0) {
@@ -49,7 +49,7 @@ static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t
 	return true;
 }
 
-/* One chunk, whose type is set. */
+/* Verify the next chunk and store its type in *type. */
 static int test_chunk(struct image *m, uint32_t *type, struct err *err)
 {
 	struct wire w = wire_reader(byte_reader_peek(m->reader, HEAD_BYTES));

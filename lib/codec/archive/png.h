@@ -1,6 +1,6 @@
 /*
- * PNG images: chunks with a CRC-32 each, and the image in a zlib stream. Private to
- * codec/archive/container, but for the fuzzer.
+ * Verifies PNG images: the CRC-32 of each chunk, and the zlib stream of image data. Only
+ * codec/archive/container and the fuzzer use this module.
  */
 #ifndef CODEC_ARCHIVE_PNG_H
 #define CODEC_ARCHIVE_PNG_H
@@ -9,9 +9,12 @@
 
 #include "codec/archive/inflate.h"
 
+/* Return whether the bytes start with the first four bytes of the PNG signature. */
 bool png_has_magic(struct span first);
 
-/* 0 and the reader is behind the last chunk; -EBADMSG, or the error of the reader. */
+/*
+ * Verify an image. Return 0 with the reader past the IEND chunk, -EBADMSG, or the reader's error.
+ */
 int png_test(struct byte_reader *reader, struct inflater *inflater, struct err *err)
 	__attribute__((warn_unused_result));
 

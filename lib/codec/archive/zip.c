@@ -1,10 +1,11 @@
 /*
- * PKWARE's APPNOTE.TXT 6.3, sections 4.3 to 4.5. What stands before the first entry, as in an
- * archive that unpacks itself, moves all offsets; the directory ends where its end record begins,
- * and that tells by how much.
+ * The format is defined in PKWARE's APPNOTE.TXT 6.3, sections 4.3 to 4.5.
  *
- * Entries that share their packed data make a small archive unpack to anything. They must fit into
- * the file side by side, or nothing of what is left is unpacked.
+ * Data before the first entry, as in a self-extracting archive, shifts all offsets. The shift can
+ * be computed because the central directory ends where its end record begins.
+ *
+ * A zip bomb expands without bound by letting entries share their compressed data. The test
+ * therefore stops as soon as the total compressed size of the entries exceeds the size of the file.
  */
 #include "codec/archive/zip.h"
 
@@ -18,28 +19,28 @@
 #include "base/banned.h"
 
 enum {
-	END_BYTES = 22, /* of the end record, without its comment */
+	END_BYTES = 22, /* end of central directory record, without its comment */
 	COMMENT_BYTES_MAX = UINT16_MAX,
 	END64_BYTES = 56,
 	LOCATOR_BYTES = 20,
-	ENTRY_BYTES = 46, /* in the directory, without name, extra fields and comment */
-	LOCAL_BYTES = 30, /* the same in front of the packed data */
+	ENTRY_BYTES = 46, /* central directory entry, without its variable-length fields */
+	LOCAL_BYTES = 30, /* local file header, without its variable-length fields */
 	EXTRA_HEAD_BYTES = 4,
 	EXTRA_ZIP64 = 1,
-	IS_ENCRYPTED = 1, /* flags */
-	HAS_SUMS_BEHIND = 8, /* the packed data, not before them */
-	STORED = 0, /* methods */
+	IS_ENCRYPTED = 1, /* general-purpose flags */
+	HAS_SUMS_BEHIND = 8, /* the CRC and sizes are in a data descriptor after the data */
+	STORED = 0, /* compression methods */
 	DEFLATED = 8
 };
 
 struct zip {
 	struct byte_reader *data;
 	struct inflater *inflater;
-	uint64_t start; /* of the directory */
-	uint64_t shift; /* what is added to offsets */
-	uint64_t count; /* of entries */
-	uint64_t compressed; /* bytes of the entries that were read */
-	uint64_t damaged, opaque; /* entries */
+	uint64_t start; /* offset of the central directory */
+	uint64_t shift; /* added to every offset recorded in the archive */
+	uint64_t count; /* number of entries according to the end record */
+	uint64_t compressed; /* total compressed size of the entries so far */
+	uint64_t damaged, opaque; /* numbers of damaged and of untestable entries */
 };
 
 struct entry {
@@ -60,9 +61,9 @@ static int fail(const struct byte_reader *r, struct err *err, const char *why)
 	return r->error < 0 ? err_set_errno(err, r->error) : err_set(err, -EBADMSG, "%s", why);
 }
 
-/* --- Where the directory is. */
+/* --- Locating the central directory. */
 
-/* The last end record; its comment may be cut off, or have something behind it. */
+/* Return the last end record whose comment fits in the file, or NULL. Other data may follow it. */
 static const char *find_end(struct span tail)
 {
 	for (size_t at = tail.len < END_BYTES ? 0 : tail.len - END_BYTES + 1; at-- > 0;)
@@ -72,7 +73,10 @@ static const char *find_end(struct span tail)
 	return NULL;
 }
 
-/* Reads the larger numbers of zip64, where there are some. `end` is where the end record is. */
+/*
+ * Read the zip64 end record, if there is one. *end is the offset of the ordinary end record on
+ * entry, and is updated to that of the zip64 record.
+ */
 static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *err)
 {
 	const char *why = "the zip64 directory is damaged";
@@ -85,7 +89,7 @@ static int read_end64(struct zip *z, uint64_t *end, uint64_t *size, struct err *
 	bytes = byte_reader_peek(z->data, LOCATOR_BYTES);
 	if (!span_starts(bytes, SPAN_LITERAL("PK\6\7")))
 		return z->data->error < 0 ? err_set_errno(err, z->data->error) : 0;
-	/* It lies right before its locator, or, where it is longer, at the offset there. */
+	/* The record directly precedes its locator unless it is extended; then use the offset. */
 	at = little_endian_read(bytes.data + 8, 8);
 	byte_reader_seek(z->data, *end - LOCATOR_BYTES - END64_BYTES);
 	bytes = byte_reader_peek(z->data, END64_BYTES);
@@ -130,7 +134,7 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	if (size > end || z->start > end - size)
 		return fail(z->data, err, "the central directory is damaged");
 	z->shift = end - size - z->start;
-	/* A zeroed end record, or that of an inner archive, looks as if a program stood before. */
+	/* A zeroed end record, or that of a nested archive, can resemble a self-extracting one. */
 	byte_reader_seek(z->data, 0);
 	if (z->shift > 0 && (size == 0 || zip_has_magic(byte_reader_peek(z->data, 4))))
 		return fail(z->data, err, "the central directory does not match the first entries");
@@ -139,9 +143,9 @@ static int find_directory(struct zip *z, uint64_t *trailing_out, struct err *err
 	return 0;
 }
 
-/* --- Its entries. */
+/* --- Verifying entries. */
 
-/* Numbers of an entry that do not fit into 32 bits stand in an extra field, in this order. */
+/* Read the values that exceed 32 bits from the zip64 extra field, which has them in this order. */
 static void read_extra(struct span extra, struct entry *e)
 {
 	uint64_t *const numbers[] = { &e->size, &e->compressed, &e->offset };
@@ -166,7 +170,7 @@ static bool has_entry_magic(struct span bytes)
 	return span_starts(bytes, SPAN_LITERAL("PK\1\2"));
 }
 
-/* The next entry; its name is valid until the directory is read on. */
+/* Read the next central directory entry. Its name is valid until the next read from `directory`. */
 static int read_entry(struct byte_reader *directory, struct entry *e, struct err *err)
 {
 	struct span bytes = byte_reader_peek(directory, ENTRY_BYTES);
@@ -192,7 +196,7 @@ static int read_entry(struct byte_reader *directory, struct entry *e, struct err
 	return 0;
 }
 
-/* The reader to the packed data of an entry, behind the copy of its head. */
+/* Check an entry's local header, and position the reader at its compressed data. */
 static int find_data(struct zip *z, const struct entry *e, struct err *err)
 {
 	struct span head;
@@ -263,7 +267,10 @@ static int test_entry(struct zip *z, const struct entry *e, struct err *err)
 	return crc == e->crc ? 0 : err_set(err, -EBADMSG, "the CRC-32 differs");
 }
 
-/* Keeps the first thing that is wrong, in err. Only what ends the test is returned. */
+/*
+ * Verify an entry and count its failure, keeping the first message in err. Return an error only if
+ * the whole test must stop.
+ */
 static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 {
 	struct err why;
@@ -279,7 +286,7 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 		return 0;
 	if (r != -EBADMSG && r != -ENOTSUP)
 		return err_set(err, r, "%s", why.text);
-	/* What is damaged counts more than what cannot be tested. */
+	/* A damaged entry takes precedence over one that cannot be tested. */
 	if (z->damaged == 0 && (z->opaque == 0 || r == -EBADMSG))
 		(void)err_set(err, r, "%.*s: %s", (int)e->name.len, e->name.data, why.text);
 	if (r == -EBADMSG)
@@ -290,8 +297,8 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 }
 
 /*
- * All that are there, whatever their number in the end record, which may be damaged. Without zip64
- * some tools write its lower 16 bits alone.
+ * Verify every entry that is present, even beyond the count in the end record, which may be
+ * damaged. Without zip64, some tools store only the low 16 bits of the count.
  */
 static int verify_entries(struct zip *z, struct byte_reader *directory, struct err *err)
 {

@@ -1,6 +1,6 @@
 /*
- * zip archives: a directory at the end, with the CRC-32 of each entry. Private to
- * codec/archive/container, but for the fuzzer.
+ * Verifies each entry of a zip archive against the CRC-32 in the central directory. Only
+ * codec/archive/container and the fuzzer use this module.
  */
 #ifndef CODEC_ARCHIVE_ZIP_H
 #define CODEC_ARCHIVE_ZIP_H
@@ -9,9 +9,10 @@
 
 #include "codec/archive/inflate.h"
 
+/* Return whether the bytes start with a local file header or an empty archive's end record. */
 bool zip_has_magic(struct span first);
 
-/* As container_test. A source whose size is not known is -ENOTSUP. */
+/* Verify an archive as container_test describes. Return -ENOTSUP if the source is not seekable. */
 int zip_test(struct byte_reader *reader, struct inflater *inflater, uint64_t *trailing_out,
 	     struct err *err) __attribute__((warn_unused_result));
 

@@ -1,5 +1,6 @@
 /*
- * Names and parameters, the simple sums, and what a CRC does before and behind its bytes.
+ * Parses checksum specifications, computes the simple sums, and applies the initial and final
+ * transformations of CRCs.
  */
 #include "codec/crc/checksum.h"
 
@@ -15,10 +16,10 @@
 
 enum {
 	ADLER_MODULUS = 65521,
-	STRETCH_BYTES = 64 << 10 /* the sums of so many need no modulus to fit into 64 bits */
+	STRETCH_BYTES = 64 << 10 /* sums of this many bytes cannot overflow 64 bits */
 };
 
-/* A name, with or without the "CRC-" that many of them begin with. */
+/* Look up a catalog name, with or without its "CRC-" prefix. */
 static bool find_named(struct span name, struct checksum *out)
 {
 	for (const struct checksum *c = checksum_table; c->kind != CHECKSUM_NONE; c++) {
@@ -34,7 +35,7 @@ static bool find_named(struct span name, struct checksum *out)
 	return false;
 }
 
-/* A decimal number, or hexadecimal digits behind 0x, of at most 128 bits. */
+/* Parse a decimal number of up to 64 bits, or "0x" and a hexadecimal number of up to 128 bits. */
 static bool parse_word(struct span text, crc_word *out)
 {
 	crc_word value = 0;
@@ -142,7 +143,7 @@ void checksum_begin(struct checksum_run *run, const struct checksum *c)
 	run->factor = 1;
 }
 
-/* --- Two sums, the second one of the values of the first: Fletcher's and Adler's. */
+/* --- Fletcher and Adler: a running sum, and the sum of its successive values. */
 
 static unsigned word_bytes(const struct checksum *c)
 {
@@ -154,7 +155,7 @@ static uint64_t modulus(const struct checksum *c)
 	return c->kind == CHECKSUM_ADLER ? ADLER_MODULUS : ((uint64_t)1 << c->width / 2) - 1;
 }
 
-/* Adds the word that was begun; its other bytes are zeros. */
+/* Add the pending word, padded with zeros if it is incomplete. */
 static void end_word(struct checksum_run *run)
 {
 	run->low += run->word;
@@ -162,7 +163,7 @@ static void end_word(struct checksum_run *run)
 	run->word = 0;
 }
 
-/* A byte at this position, of a word that a piece has only in part. */
+/* Add one byte of a word that spans two pieces of input. */
 static void add_to_word(struct checksum_run *run, uint64_t position, char byte, unsigned size)
 {
 	run->word |= (uint64_t)(uint8_t)byte << 8 * (position % size);
@@ -170,7 +171,7 @@ static void add_to_word(struct checksum_run *run, uint64_t position, char byte, 
 		end_word(run);
 }
 
-/* Inline, so that each size of a word has its own loop. */
+/* Update both sums. This is inlined so that each word size gets a specialized loop. */
 INLINE void add_to_both(struct checksum_run *run, struct span bytes, unsigned size)
 {
 	uint64_t low, high;
@@ -192,7 +193,7 @@ INLINE void add_to_both(struct checksum_run *run, struct span bytes, unsigned si
 		add_to_word(run, run->position + at, bytes.data[at], size);
 }
 
-/* --- One sum. */
+/* --- Single sums. */
 
 static uint64_t xor_all(struct span bytes)
 {
@@ -210,7 +211,7 @@ static uint64_t xor_all(struct span bytes)
 	return sum & 0xff;
 }
 
-/* Bytes at even positions count `factor` times. */
+/* Sum the bytes, multiplying those at even positions in the input by `factor`. */
 static uint64_t sum_all(struct span bytes, uint64_t position, unsigned factor)
 {
 	uint64_t first = 0, second = 0;
@@ -296,7 +297,7 @@ static crc_word value_of_crc(const struct checksum_run *run)
 	return (c->is_output_reflected ? crc_any_reflect(value, c->width) : value) ^ c->final_xor;
 }
 
-/* The number of bytes follows them, the lowest octet first, and no more octets than it has. */
+/* Append the input length in as few octets as possible, least significant first, and finish. */
 static crc_word value_of_cksum(struct checksum_run *run)
 {
 	for (uint64_t left = run->position; left > 0; left >>= 8) {

@@ -1,11 +1,11 @@
 /*
- * Checksums of devices and protocols: CRCs of any width up to 128 bits, by their names in the usual
- * catalogue or by their parameters, and simple sums. For the CRCs of files codec/crc/crc is faster.
+ * Checksums used by devices and protocols: simple sums, and CRCs of any width up to 128 bits,
+ * specified by catalog name or by parameters. For CRC-32 and CRC-32C, codec/crc/crc is faster.
  *
- *	r = checksum_parse(SPAN_LITERAL("crc:CRC-16/MODBUS"), &c, &why);
+ *	is_valid = checksum_parse(SPAN_LITERAL("crc:CRC-16/MODBUS"), &c, &why);
  *	checksum_begin(&run, &c);
  *	checksum_add(&run, piece);
- *	checksum_end(&run, bytes);                     // checksum_size(&c) of them
+ *	checksum_end(&run, bytes);                     // writes checksum_size(&c) bytes
  */
 #ifndef CODEC_CRC_CHECKSUM_H
 #define CODEC_CRC_CHECKSUM_H
@@ -18,61 +18,71 @@
 #include "codec/crc/crc_any.h"
 
 enum {
-	CHECKSUM_NAME_BYTES = 160, /* the text of parameters, with its NUL */
+	CHECKSUM_NAME_BYTES = 160, /* longest name or parameter list, including the NUL */
 	CHECKSUM_BYTES = 16 /* the longest result */
 };
 
 enum checksum_kind {
-	CHECKSUM_NONE, /* a zeroed struct: there is none */
+	CHECKSUM_NONE, /* no checksum; the value in a zeroed struct */
 	CHECKSUM_CRC,
-	CHECKSUM_CKSUM, /* a CRC of the bytes and their number: POSIX, cksum */
-	CHECKSUM_PARITY_EVEN, /* the bit that makes the number of ones even */
+	CHECKSUM_CKSUM, /* POSIX cksum: a CRC of the data followed by its length */
+	CHECKSUM_PARITY_EVEN, /* the bit that makes the number of one bits even */
 	CHECKSUM_PARITY_ODD,
-	CHECKSUM_XOR, /* of all bytes: the block check character */
-	CHECKSUM_LRC, /* what makes the sum of all bytes zero: ISO 1155, Modbus ASCII */
+	CHECKSUM_XOR, /* XOR of all bytes (block check character) */
+	CHECKSUM_LRC, /* two's complement of the byte sum (ISO 1155, Modbus ASCII) */
 	CHECKSUM_INTERNET, /* RFC 1071 */
-	CHECKSUM_FLETCHER, /* of bytes, or of little-endian words of half its width */
+	CHECKSUM_FLETCHER, /* over bytes, or little-endian words of half the checksum's width */
 	CHECKSUM_ADLER /* RFC 1950 */
 };
 
 struct checksum {
-	char name[CHECKSUM_NAME_BYTES]; /* as tagged manifests have it */
+	char name[CHECKSUM_NAME_BYTES]; /* as written in tagged manifests */
 	enum checksum_kind kind;
-	unsigned width; /* bits */
-	crc_word polynomial, initial, final_xor; /* of a CRC, as all that follows */
+	unsigned width; /* in bits */
+	crc_word polynomial, initial, final_xor; /* this and the following apply to CRCs */
 	bool is_input_reflected, is_output_reflected;
 };
 
 /*
- * A name of the catalogue, with or without "crc:" and "CRC-" before it and in any case; or
- * parameters: "crc:width=16,poly=0x8005,init=0xffff,refin,refout,xorout=0x0". False, with a few
- * words in why, where it is neither.
+ * Parse a catalog name or a list of CRC parameters. Names are case-insensitive, and their "crc:"
+ * and "CRC-" prefixes are optional. Parameters have this form:
+ *
+ *	crc:width=16,poly=0x8005,init=0xffff,refin,refout,xorout=0x0
+ *
+ * On failure, return false and point *why to a static description.
  */
 bool checksum_parse(struct span text, struct checksum *out, const char **why);
 
-/* Bytes of the result, most significant first. */
+/* Return the size of the result in bytes. */
 size_t checksum_size(const struct checksum *c);
 
-/* One computation after the other; zeroed before the first. */
+/* The state of a computation. Zero it before its first use; it can then be reused. */
 struct checksum_run {
-	const struct checksum *checksum; /* private, as all that follows */
-	crc_word reg, factor; /* the latter of a part of part_size */
+	const struct checksum *checksum; /* all members are private */
+	crc_word reg, factor; /* factor joins parts of part_size bytes */
 	uint64_t part_size;
 	uint64_t low, high, position, word;
 	struct crc_any crc;
 };
 
-/* c must live until the end. */
+/* Start a computation. c must remain valid until checksum_end. */
 void checksum_begin(struct checksum_run *run, const struct checksum *c);
+
+/* Add the next bytes of the input. */
 void checksum_add(struct checksum_run *run, struct span bytes);
+
+/* Finish, and write checksum_size bytes to result, most significant first. */
 void checksum_end(struct checksum_run *run, uint8_t result[static CHECKSUM_BYTES]);
 
-/*
- * A CRC need not have its bytes one behind the other: any thread may sum a part, also while another
- * one adds those before it. checksum_add_part, in the order of the parts, is then as checksum_add.
- */
+/* Return whether parts of the input can be summed in parallel, which is the case for CRCs. */
 bool checksum_has_parts(const struct checksum_run *run);
+
+/*
+ * Compute the value of one part. Any thread can call this, even while another adds earlier parts.
+ */
 crc_word checksum_of_part(const struct checksum_run *run, struct span bytes);
+
+/* Add the value of a part of `size` bytes. Adding parts in order is equivalent to checksum_add. */
 void checksum_add_part(struct checksum_run *run, crc_word part, uint64_t size);
 
 #endif

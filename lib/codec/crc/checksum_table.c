@@ -1,6 +1,6 @@
 /*
- * The catalogue of CRCs that Greg Cook keeps (reveng), and the simple sums. The parameters of a CRC
- * are those of the model of Ross Williams, "A painless guide to CRC error detection algorithms".
+ * The simple sums, and the CRCs in Greg Cook's catalog (CRC RevEng). CRC parameters follow the
+ * model in Ross Williams, "A painless guide to CRC error detection algorithms".
  */
 #include "codec/crc/checksum_table.h"
 

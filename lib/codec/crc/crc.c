@@ -1,7 +1,11 @@
 /*
- * CRCs by crc_fold where the processor can, else by ISA-L, which folds too and is as fast with
- * AVX-512. But to load it takes longer than most processes need for all their sums, so the first
- * bytes are summed here, and short ends always: four bits at a time.
+ * There are three implementations:
+ *
+ * - crc_fold, on processors with VPCLMULQDQ but without AVX-512.
+ * - ISA-L, which uses the same technique and is equally fast with AVX-512.
+ * - A portable loop that processes four bits at a time. It handles the tail after crc_fold, hosts
+ *   without ISA-L, and the first bytes of each process, because loading ISA-L takes longer than
+ *   most processes spend on CRCs.
  */
 #include "codec/crc/crc.h"
 
@@ -15,16 +19,16 @@
 #include "base/banned.h"
 
 enum {
-	ALONE_BYTES = 1 << 16, /* of a process, before the library is worth it */
-	CALL_BYTES = 64, /* what a call costs besides its bytes */
-	FOLDED_BYTES = 2 * CRC_FOLD_BYTES /* at least */
+	ALONE_BYTES = 1 << 16, /* bytes that a process sums before it loads ISA-L */
+	CALL_BYTES = 64, /* overhead of one call, expressed in bytes */
+	FOLDED_BYTES = 2 * CRC_FOLD_BYTES /* minimum input size for crc_fold */
 };
 
 static const uint32_t X_TO_0 = 0x80000000;
 
 static atomic_size_t summed;
 
-/* The remainders of four bits. */
+/* The remainder of each four-bit value. */
 static const uint32_t crc32_table[16] = {
 	0x00000000, 0x1db71064, 0x3b6e20c8, 0x26d930ac, 0x76dc4190, 0x6b6b51f4,
 	0x4db26158, 0x5005713c, 0xedb88320, 0xf00f9344, 0xd6d6a3e8, 0xcb61b38c,
@@ -45,7 +49,7 @@ static const struct crc_factors crc32c_factors = {
 	.near = { 0x0f20c0dfe, 0x14cd00bd6 },
 };
 
-/* NULL: not worth it yet, or not installed. */
+/* Return ISA-L, or NULL if it is not installed or not yet worth loading. */
 static const struct isal *library_for(size_t size)
 {
 	if (atomic_load_explicit(&summed, memory_order_relaxed) < ALONE_BYTES) {
@@ -103,7 +107,7 @@ uint32_t crc32(uint32_t sum, struct span bytes)
 
 uint32_t crc32c(uint32_t sum, struct span bytes)
 {
-	unsigned char *data = (unsigned char *)(uintptr_t)bytes.data; /* ISA-L only reads it */
+	unsigned char *data = (unsigned char *)(uintptr_t)bytes.data; /* not modified */
 	const struct isal *isal;
 
 	if (is_folded(bytes.len))
@@ -112,7 +116,7 @@ uint32_t crc32c(uint32_t sum, struct span bytes)
 	if (isal == NULL)
 		return sum_portable(crc32c_table, sum, bytes);
 	while (bytes.len > 0) {
-		size_t part = bytes.len < 1 << 30 ? bytes.len : 1 << 30; /* its length is an int */
+		size_t part = bytes.len < 1 << 30 ? bytes.len : 1 << 30; /* ISA-L takes an int */
 
 		sum = ~isal->crc32_iscsi(data, (int)part, ~sum);
 		data += part;
@@ -142,7 +146,7 @@ void crc32_batch(const struct span *texts, size_t count, uint32_t *sums)
 	}
 }
 
-/* The product of two polynomials, modulo that of the CRC; the highest bit is x^0. */
+/* Multiply a and b modulo the CRC polynomial. The highest bit is the coefficient of x^0. */
 static uint32_t multiply(uint32_t polynomial, uint32_t a, uint32_t b)
 {
 	uint32_t product = 0;
@@ -155,7 +159,7 @@ static uint32_t multiply(uint32_t polynomial, uint32_t a, uint32_t b)
 	return product;
 }
 
-/* What follows moves the first sum by 8 bits for each byte: a product with x^(8 size). */
+/* Appending size bytes multiplies the first CRC by x^(8 * size). */
 static uint32_t join(uint32_t polynomial, uint32_t first, uint32_t second, uint64_t size)
 {
 	uint32_t power = X_TO_0 >> 8;

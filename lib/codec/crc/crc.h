@@ -1,6 +1,6 @@
 /*
- * Cyclic redundancy checks, continued over pieces: crc32(crc32(0, a), b) is the sum of a and b
- * joined.
+ * Fast CRC-32 and CRC-32C. Start with a sum of 0 and pass each result to the next call:
+ * crc32(crc32(0, a), b) is the CRC of a followed by b.
  */
 #ifndef CODEC_CRC_CRC_H
 #define CODEC_CRC_CRC_H
@@ -10,16 +10,25 @@
 
 #include "base/span.h"
 
-/* CRC-32 of gzip, zip and PNG (reflected, polynomial 0x04c11db7); of "123456789" it is cbf43926. */
+/*
+ * Update the CRC-32 of gzip, zip and PNG (reflected, polynomial 0x04c11db7). The check value for
+ * "123456789" is cbf43926.
+ */
 uint32_t crc32(uint32_t sum, struct span bytes);
 
-/* CRC-32C of iSCSI and ext4 (Castagnoli, reflected, 0x1edc6f41); of "123456789" it is e3069283. */
+/*
+ * Update the CRC-32C of iSCSI and ext4 (Castagnoli; reflected, polynomial 0x1edc6f41). The check
+ * value for "123456789" is e3069283.
+ */
 uint32_t crc32c(uint32_t sum, struct span bytes);
 
-/* sums[i] is the CRC-32 of texts[i]: for many short ones, each worth less than a call. */
+/* Set sums[i] to the CRC-32 of texts[i]. This avoids the per-call overhead for short inputs. */
 void crc32_batch(const struct span *texts, size_t count, uint32_t *sums);
 
-/* The sum of two texts from the sum of each; size is that of the second one. */
+/*
+ * Combine the CRCs of two inputs into that of their concatenation. size is the length of the second
+ * input in bytes.
+ */
 uint32_t crc32_join(uint32_t first, uint32_t second, uint64_t size);
 uint32_t crc32c_join(uint32_t first, uint32_t second, uint64_t size);
 

@@ -1,7 +1,7 @@
 /*
- * By ISA-L where that knows the polynomial; else eight bytes a step (Kounavis and Berry, "A
- * Systematic Approach to Building High Performance Software-based CRC Generators", 2005), or one
- * where the register has more than 64 bits.
+ * Large inputs use ISA-L if it supports the polynomial. Otherwise, widths up to 64 bits use
+ * slicing-by-8 (Kounavis and Berry, "A Systematic Approach to Building High Performance
+ * Software-based CRC Generators", 2005), and wider CRCs process one byte at a time.
  */
 #include "codec/crc/crc_any.h"
 
@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	ISAL_FROM_BYTES = 64 << 10 /* in one piece: fewer are summed before it is loaded */
+	ISAL_FROM_BYTES = 64 << 10 /* smaller pieces do not justify loading ISA-L */
 };
 
 crc_word crc_any_reflect(crc_word value, unsigned width)
@@ -43,7 +43,7 @@ crc_word crc_any_number(const struct crc_any *c, crc_word reg)
 			       : swap_bytes(reg) >> (CRC_WORD_BITS - c->width);
 }
 
-/* --- Numbers as polynomials, modulo that of the CRC. */
+/* --- Polynomial arithmetic modulo the CRC polynomial. */
 
 static crc_word times_x(const struct crc_any *c, crc_word number)
 {
@@ -63,7 +63,7 @@ static crc_word multiply(const struct crc_any *c, crc_word a, crc_word b)
 
 void crc_any_prepare(struct crc_any *c, unsigned width, crc_word polynomial, bool is_reflected)
 {
-	crc_word power = polynomial; /* x^width, and so the remainder of the last bit of a byte */
+	crc_word power = polynomial; /* x^width, the remainder of a byte's last bit */
 
 	if (c->width == width && c->polynomial == polynomial && c->is_reflected == is_reflected)
 		return;
@@ -85,7 +85,7 @@ void crc_any_prepare(struct crc_any *c, unsigned width, crc_word polynomial, boo
 		}
 }
 
-/* What follows moves the first register by 8 bits for each byte: a product with x^(8 size). */
+/* Appending size bytes multiplies the first register by x^(8 * size). */
 crc_word crc_any_factor(const struct crc_any *c, uint64_t size)
 {
 	crc_word factor = 1, power = 1;
@@ -103,9 +103,9 @@ crc_word crc_any_join(const struct crc_any *c, crc_word first, crc_word second, 
 	return crc_any_register(c, multiply(c, crc_any_number(c, first), factor)) ^ second;
 }
 
-/* --- Bytes. */
+/* --- Processing input. */
 
-/* ISA-L inverts its sums before and after. */
+/* The ISA-L functions invert the sum on entry and on return. */
 typedef uint64_t crc64_fn(uint64_t sum, const unsigned char *bytes, uint64_t size);
 
 static crc64_fn *find_crc64(const struct crc_any *c)
@@ -126,7 +126,10 @@ static crc64_fn *find_crc64(const struct crc_any *c)
 	}
 }
 
-/* False where ISA-L has no such CRC. Of 32 bits it has that of gzip, cksum and bzip2. */
+/*
+ * Update *reg with ISA-L, or return false if it does not support this CRC. The only 32-bit
+ * polynomial used here is that of gzip, cksum and bzip2.
+ */
 static bool add_by_library(const struct crc_any *c, crc_word *reg, struct span bytes)
 {
 	const struct isal *isal =

@@ -1,9 +1,10 @@
 /*
- * The register of a CRC of any width up to 128 bits and any polynomial. What is done before the
- * first byte and behind the last one is left to codec/crc/checksum.
+ * The shift register of a CRC with any polynomial and any width up to 128 bits. codec/crc/checksum
+ * applies the initial value, output reflection and final XOR.
  *
- * A register is kept so that its lowest byte meets the next byte of the text: a reflected one as it
- * is, another one at the upper end of a word whose bytes are then turned round.
+ * A register is stored so that its lowest byte is combined with the next input byte. A reflected
+ * register has that form already. Any other is aligned to the top of the word and then
+ * byte-swapped.
  */
 #ifndef CODEC_CRC_CRC_ANY_H
 #define CODEC_CRC_CRC_ANY_H
@@ -13,40 +14,50 @@
 
 #include "base/span.h"
 
-/* A typedef, because ISO C has no name for this type, and __extension__ allows it here alone. */
+/* ISO C has no 128-bit type. The typedef confines __extension__ to this one declaration. */
 __extension__ typedef unsigned __int128 crc_word;
 
 enum {
 	CRC_WORD_BITS = 128
 };
 
-/* Zeroed at first; all of it is private. Once it is prepared, several threads may use it. */
+/*
+ * Lookup tables for one CRC. All members are private. Zero the struct before its first use. Once it
+ * is prepared, several threads can share it.
+ */
 struct crc_any {
 	crc_word polynomial;
 	unsigned width;
 	bool is_reflected;
-	crc_word remainders[256]; /* of a byte */
-	uint64_t slices[8][256]; /* up to 64 bits: of a byte with 0 to 7 zeros behind it */
+	crc_word remainders[256]; /* indexed by byte value */
+	uint64_t slices[8][256]; /* widths up to 64: a byte followed by 0 to 7 zero bytes */
 };
 
-/* Takes no time where it is prepared for the same already. The polynomial lacks its highest bit. */
+/*
+ * Build the tables, unless they already match these parameters. The polynomial omits its x^width
+ * term.
+ */
 void crc_any_prepare(struct crc_any *c, unsigned width, crc_word polynomial, bool is_reflected);
 
-/* A number of `width` bits whose highest one is the highest power, as a register; and back. */
+/* Convert a `width`-bit number, whose highest bit is the highest power of x, to a register. */
 crc_word crc_any_register(const struct crc_any *c, crc_word number);
+
+/* Reverse crc_any_register. */
 crc_word crc_any_number(const struct crc_any *c, crc_word reg);
 
-/* The register behind these bytes. */
+/* Return the register after processing bytes. */
 crc_word crc_any_add(const struct crc_any *c, crc_word reg, struct span bytes);
 
 /*
- * The register behind two texts, where the second one was begun with 0. The factor is that of its
- * number of bytes; to compute it takes longer than to join.
+ * Return the factor that crc_any_join needs for a second input of `size` bytes. This is slower than
+ * the join, so reuse the result.
  */
 crc_word crc_any_factor(const struct crc_any *c, uint64_t size);
+
+/* Return the register for two concatenated inputs. `second` must have been started from 0. */
 crc_word crc_any_join(const struct crc_any *c, crc_word first, crc_word second, crc_word factor);
 
-/* The lowest `width` bits in the other order. */
+/* Return the lowest `width` bits of value in reverse order. */
 crc_word crc_any_reflect(crc_word value, unsigned width);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The part of codec/crc/crc that needs a processor with VPCLMULQDQ.
+ * The VPCLMULQDQ kernel of codec/crc/crc.
  */
 #ifndef CODEC_CRC_CRC_FOLD_H
 #define CODEC_CRC_CRC_FOLD_H
@@ -8,21 +8,23 @@
 #include <stdint.h>
 
 enum {
-	CRC_FOLD_BYTES = 128 /* a step */
+	CRC_FOLD_BYTES = 128 /* bytes per step */
 };
 
 /*
- * By these two 64-bit halves are multiplied to stand for the same further behind: x^(n + 32) and
- * x^(n - 32) modulo the polynomial, reflected and one bit further up, for n bits.
+ * Folding constants. To move a 128-bit value n bits later in the input, its two halves are
+ * multiplied by x^(n + 32) and x^(n - 32) modulo the polynomial. The constants are bit-reflected
+ * and shifted left by one.
  */
 struct crc_factors {
-	uint64_t far[2]; /* a step */
-	uint64_t near[2]; /* 128 bits */
+	uint64_t far[2]; /* for a distance of one step */
+	uint64_t near[2]; /* for a distance of 128 bits */
 };
 
 /*
- * 16 bytes that have the same register behind them, begun with 0, as `size` bytes behind `sum`.
- * size is a multiple of CRC_FOLD_BYTES, and not 0.
+ * Fold `size` bytes, which continue the CRC `sum`, into 16 bytes. Processing those 16 bytes from a
+ * zero register yields the same register as processing the input. size must be a nonzero multiple
+ * of CRC_FOLD_BYTES.
  */
 void crc_fold(const struct crc_factors *f, uint32_t sum, const char *bytes, size_t size,
 	      char result[static 16]);

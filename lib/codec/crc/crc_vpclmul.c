@@ -1,8 +1,10 @@
 /*
- * Folding by carry-less multiplication (Gopal and others, "Fast CRC Computation for Generic
- * Polynomials Using PCLMULQDQ Instruction", 2009), with two products an instruction: twice as fast
- * as one, which is all that ISA-L does without AVX-512. The Makefile compiles every *_vpclmul.c for
- * such processors; call it only there.
+ * CRC folding by carry-less multiplication (Gopal et al., "Fast CRC Computation for Generic
+ * Polynomials Using PCLMULQDQ Instruction", 2009). Each instruction computes two products, which is
+ * twice as fast as ISA-L without AVX-512.
+ *
+ * The Makefile compiles every *_vpclmul.c for VPCLMULQDQ. Call this kernel only if the processor
+ * supports it.
  */
 #include "codec/crc/crc_fold.h"
 
@@ -13,12 +15,12 @@
 #include "base/assert.h"
 
 enum {
-	LANES = 4 /* registers of 32 bytes: as many as hide how long a product takes */
+	LANES = 4 /* enough 32-byte registers to hide the multiplication latency */
 };
 
 static_assert(LANES * 32 == CRC_FOLD_BYTES, "a step is one load of each lane");
 
-/* What stands for `value` further behind, where `next` lies. */
+/* Fold `value` forward to the position of `next`, and add the two. */
 static __m256i fold(__m256i value, __m256i factors, __m256i next)
 {
 	return _mm256_clmulepi64_epi128(value, factors, 0x00) ^
@@ -48,7 +50,7 @@ void crc_fold(const struct crc_factors *f, uint32_t sum, const char *bytes, size
 	for (size_t at = CRC_FOLD_BYTES; at < size; at += CRC_FOLD_BYTES)
 		for (unsigned i = 0; i < LANES; i++)
 			lanes[i] = fold(lanes[i], far, load(bytes + at + i * 32));
-	/* One half after the other: each is folded onto the one behind it. */
+	/* Fold each 128-bit half onto the next one. */
 	for (unsigned i = 0; i < LANES; i++) {
 		__m256i behind = _mm256_permute2x128_si256(lanes[i], lanes[i], 0x81);
 

@@ -1,7 +1,6 @@
 /*
- * The table of algorithms and one state for all of them: a number for a CRC, a state of our own, or
- * a context of libcrypto. CRCs and XXH3 are written most significant byte first, as their tools
- * print them.
+ * Dispatches to the implementation of each algorithm. CRC and xxHash values are written most
+ * significant byte first, as their usual tools print them.
  */
 #include "codec/digest/digest.h"
 
@@ -59,7 +58,10 @@ const struct digest_alg *digest_alg(enum digest_id id)
 	return &algs[id];
 }
 
-/* Our own SHA-256 is as fast as libcrypto's where the processor has instructions for it. */
+/*
+ * Prefer the built-in SHA-256 if the processor has the SHA extensions, where it is as fast as
+ * libcrypto. It is also the fallback if libcrypto is missing.
+ */
 static void open_sha256(struct digest *d)
 {
 	if (!cpu_has(CPU_SHA) && digest_crypto_open(&d->crypto, DIGEST_SHA256, NULL) == 0)

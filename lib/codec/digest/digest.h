@@ -1,14 +1,16 @@
 /*
- * Digests by name, computed over pieces. Most SHA, MD5 and BLAKE2 come from OpenSSL's libcrypto,
- * loaded when the first of them is opened; CRCs, XXH3, BLAKE3 and, where the processor has
- * instructions for it, SHA-256 are built in.
+ * A common interface for computing message digests and checksums incrementally.
+ *
+ * CRCs, xxHash, BLAKE3 and SHA-256 are built in. MD5, BLAKE2b and the other SHA variants come from
+ * OpenSSL's libcrypto, which is loaded on first use. SHA-256 also prefers libcrypto if the
+ * processor lacks the SHA extensions.
  *
  *	r = digest_open(&d, DIGEST_SHA256, &err);
  *	digest_add(d, piece);
- *	digest_end(d, bytes);            // and ready for the next one
+ *	digest_end(d, bytes);            // also resets d for the next message
  *	digest_free(d);
  *
- * Each digest belongs to one thread at a time.
+ * A struct digest must not be used by several threads concurrently.
  */
 #ifndef CODEC_DIGEST_DIGEST_H
 #define CODEC_DIGEST_DIGEST_H
@@ -30,76 +32,87 @@ enum digest_id {
 	DIGEST_SHA512,
 	DIGEST_SHA1,
 	DIGEST_MD5,
-	DIGEST_BLAKE2B, /* 512 bits, as b2sum */
+	DIGEST_BLAKE2B, /* 512 bits, as in b2sum */
 	DIGEST_CRC32,
 	DIGEST_CRC32C,
-	DIGEST_XXH3, /* 64 bits, as xxhsum -H3 */
-	DIGEST_BLAKE3, /* 256 bits, as b3sum */
+	DIGEST_XXH3, /* 64 bits, as in xxhsum -H3 */
+	DIGEST_BLAKE3, /* 256 bits, as in b3sum */
 	DIGEST_XXH64,
-	DIGEST_XXH128, /* as xxhsum -H2 */
-	DIGEST_XXH32, /* as xxhsum -H0 */
+	DIGEST_XXH128, /* as in xxhsum -H2 */
+	DIGEST_XXH32, /* as in xxhsum -H0 */
 	DIGEST_SHA224,
 	DIGEST_SHA384,
 	DIGEST_COUNT,
 };
 
 struct digest_alg {
-	const char *name; /* as options have it: "sha256" */
-	const char *tag; /* as tagged manifests have it: "SHA256" */
-	size_t size; /* bytes of the result */
-	bool needs_tag; /* without one it would be taken for another algorithm */
+	const char *name; /* name in command-line options, such as "sha256" */
+	const char *tag; /* name in tagged manifests, such as "SHA256" */
+	size_t size; /* size of the digest in bytes */
+	bool needs_tag; /* an untagged digest would be mistaken for another algorithm */
 };
 
-/* What is known of one algorithm. */
+/* Return the description of an algorithm. */
 const struct digest_alg *digest_alg(enum digest_id id);
 
-/* All names in the order of the ids, ended by NULL: the choices of an option. */
+/* The NULL-terminated list of algorithm names, indexed by id, for use as an option's choices. */
 extern const char *const digest_names[];
 
 struct digest;
 
 /*
- * Ready for the first piece. -ELIBACC when libcrypto is needed and not installed. Free it with
- * digest_free.
+ * Create a digest, to be freed with digest_free. Return 0, or -ELIBACC if the algorithm needs
+ * libcrypto and that is missing or does not provide it.
  */
 int digest_open(struct digest **out, enum digest_id id, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Add the next bytes of the message. */
 void digest_add(struct digest *d, struct span bytes);
 
 /*
- * A part of a large text, read by one of several threads. digest_prepare does on any of them what
- * can be done before the part's turn: all for CRCs and, but for the last part, for BLAKE3. Parts
- * have the same size, the last one fewer bytes. digest_add_part adds the parts in order; it
- * reads the bytes of the last one, and those of all where the digest is serial.
+ * Several threads can digest one large input in parts. All parts have the same size, a power of two
+ * between these limits, except that the last part may be shorter.
  */
 enum {
-	DIGEST_PART_BYTES = BLAKE3_PART_BYTES_MAX, /* at most, or a smaller power of two */
+	DIGEST_PART_BYTES = BLAKE3_PART_BYTES_MAX,
 	DIGEST_PART_BYTES_MIN = BLAKE3_PART_BYTES_MIN
 };
 
 struct digest_part {
 	struct span bytes;
-	uint64_t offset; /* where they begin */
+	uint64_t offset; /* position of the part in the input */
 	bool is_last;
 	uint32_t crc; /* private */
 	struct blake3_value blake3; /* private */
 };
 
+/*
+ * Do the work on a part that does not depend on earlier parts; any thread can call this. It does
+ * all the work for CRCs, and for BLAKE3 except on the last part.
+ */
 void digest_prepare(enum digest_id id, struct digest_part *part);
+
+/*
+ * Add a prepared part; parts must be added in order. The bytes must still be valid if this is the
+ * last part or the algorithm is serial.
+ */
 void digest_add_part(struct digest *d, const struct digest_part *part);
 
-/* Whether digest_prepare has nothing to do for it. */
+/* Return whether the algorithm cannot be parallelized, so that digest_prepare does nothing. */
 bool digest_is_serial(enum digest_id id);
 
-/* Writes digest_alg(id)->size bytes and starts anew; -EIO when the library fails. */
+/*
+ * Write the digest_alg(id)->size bytes of the digest and reset d. Return 0, or -EIO if libcrypto
+ * failed.
+ */
 int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
 	__attribute__((warn_unused_result));
 
-/* Forgets what was added. */
+/* Discard the input added so far. */
 void digest_reset(struct digest *d);
 
-/* NULL is fine. */
+/* Free a digest. d may be NULL. */
 void digest_free(struct digest *d);
 
 #endif

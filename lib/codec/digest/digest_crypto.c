@@ -1,5 +1,5 @@
 /*
- * OpenSSL's EVP interface.
+ * Computes digests through OpenSSL's EVP interface.
  */
 #include "codec/digest/digest_crypto.h"
 
@@ -15,7 +15,7 @@
 struct digest_crypto {
 	const struct crypto *lib;
 	EVP_MD *md;
-	EVP_MD_CTX *fresh; /* initialised once, copied for each message: cheaper than a new init */
+	EVP_MD_CTX *fresh; /* initialized once; copying it is cheaper than initializing again */
 	EVP_MD_CTX *current;
 	bool has_failed;
 };

@@ -1,6 +1,9 @@
 /*
- * The digests that libcrypto computes. The library is loaded at the first open, because loading it
- * costs more than a small file's CRC. Used by codec/digest/digest alone.
+ * The libcrypto backend of codec/digest/digest, which is its only user. The library is loaded by
+ * the first open, because loading it takes longer than computing the CRC of a small file.
+ *
+ * Each function behaves like its counterpart in digest.h, except that digest_crypto_end does not
+ * reset the state.
  */
 #ifndef CODEC_DIGEST_DIGEST_CRYPTO_H
 #define CODEC_DIGEST_DIGEST_CRYPTO_H

@@ -1,6 +1,7 @@
 /*
- * Each text has a lane until it ends, and then the next text has it. All lanes go as far as the
- * shortest of them, so the kernel works on whole blocks alone; padding is a text of its own.
+ * Each piece occupies a lane until it ends, and the next piece then takes that lane. All lanes
+ * advance by the length of the shortest, so the kernels see only whole blocks. The padded final
+ * blocks are processed from a separate buffer.
  */
 #include "codec/digest/digest_many.h"
 
@@ -17,20 +18,20 @@
 
 enum {
 	STEPS_MAX = 3,
-	WORTH_LANES = 4, /* from so many texts on, lanes are faster than one after the other */
-	WORTH_WIDE_LANES = 12 /* the same against two at once by the SHA instructions */
+	WORTH_LANES = 4, /* minimum number of messages for which SIMD beats scalar code */
+	WORTH_WIDE_LANES = 12 /* the same, against two-way hashing with the SHA extensions */
 };
 
-/* One way to add blocks to several texts. */
+/* A kernel that adds blocks to several messages. */
 struct step {
-	unsigned lanes, worth; /* how many texts it takes, and from how many on it is the best */
+	unsigned lanes, worth; /* number of lanes, and the fewest messages that justify using it */
 	lanes_add *add;
 };
 
-/* A text in its lane. */
+/* The progress of one piece. */
 struct lane {
 	const char *at;
-	size_t blocks, tail_blocks; /* of what is at `at`, and of the tail that follows */
+	size_t blocks, tail_blocks; /* blocks remaining at `at`, and in the padded tail */
 	uint8_t tail[2 * LANES_BLOCK_BYTES];
 	const struct digest_piece *piece;
 };
@@ -39,7 +40,7 @@ struct digest_kind {
 	bool is_big_endian;
 	unsigned words;
 	struct lanes_state start;
-	struct step steps[STEPS_MAX]; /* best first; the last one takes a single text */
+	struct step steps[STEPS_MAX]; /* widest first; the last one takes a single message */
 };
 
 static void add_one_sha256(struct lanes_state *states, const char *const *texts, size_t count)
@@ -73,10 +74,11 @@ bool digest_many_has(enum digest_id id)
 static struct digest_kind kind_of(enum digest_id id)
 {
 	const struct lanes_kernel *k = lanes_kernel(0);
+	/* Initial state of SHA-1 and MD5. */
 	struct digest_kind kind = { .is_big_endian = id != DIGEST_MD5,
 				    .words = (unsigned)digest_alg(id)->size / 4,
 				    .start = { { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476,
-						 0xc3d2e1f0 } } }; /* of SHA-1, and of MD5 */
+						 0xc3d2e1f0 } } };
 	struct step *step = kind.steps;
 
 	assert(digest_many_has(id));
@@ -109,7 +111,7 @@ static void go_to_tail(struct lane *lane)
 	lane->tail_blocks = 0;
 }
 
-/* Returns the state before the piece. */
+/* Assign a piece to a lane, and return the hash state to start from. */
 static struct lanes_state start_lane(struct lane *lane, const struct digest_kind *kind,
 				     const struct digest_piece *piece)
 {
@@ -134,7 +136,7 @@ static struct lanes_state start_lane(struct lane *lane, const struct digest_kind
 	return state;
 }
 
-/* Whether the piece has ended. */
+/* Advance a lane by `blocks`, and return whether its piece is finished. */
 static bool advance(struct lane *lane, size_t blocks)
 {
 	lane->at += blocks * LANES_BLOCK_BYTES;
@@ -157,7 +159,7 @@ static void finish_lane(const struct digest_kind *kind, const struct lanes_state
 	}
 }
 
-/* Adds as many blocks to the first texts as the shortest of them has; gives back how many. */
+/* Advance the first step->lanes messages by the length of the shortest. Return it in blocks. */
 static size_t add_blocks(const struct step *step, struct lane *const *lanes,
 			 struct lanes_state *states, unsigned live)
 {
@@ -165,8 +167,7 @@ static size_t add_blocks(const struct step *step, struct lane *const *lanes,
 	size_t blocks = lanes[0]->blocks;
 
 	for (unsigned i = 0; i < step->lanes; i++) {
-		const struct lane *lane =
-			lanes[i < live ? i : 0]; /* a lane too many reads it too */
+		const struct lane *lane = lanes[i < live ? i : 0]; /* unused lanes repeat lane 0 */
 
 		texts[i] = lane->at;
 		blocks = lane->blocks < blocks ? lane->blocks : blocks;

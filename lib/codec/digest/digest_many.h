@@ -1,7 +1,9 @@
 /*
- * SHA-256, SHA-1 and MD5 of many texts at once. One text keeps a processor waiting for itself at
- * every step; several, in the lanes of its vectors or side by side, do not. The results are those
- * of codec/digest/digest.
+ * Multi-buffer SHA-256, SHA-1 and MD5: hashes several independent messages in parallel.
+ *
+ * Each step of one hash depends on the previous step, which leaves most of the processor idle. SIMD
+ * lanes and interleaving put that capacity to use. The results are identical to those of
+ * codec/digest/digest.
  */
 #ifndef CODEC_DIGEST_DIGEST_MANY_H
 #define CODEC_DIGEST_DIGEST_MANY_H
@@ -13,23 +15,26 @@
 #include "base/span.h"
 #include "codec/digest/digest.h"
 
-/* Whether it is one of the three. */
+/* Return whether digest_many supports the algorithm. */
 bool digest_many_has(enum digest_id id);
 
-/* What is known of a text between its pieces. All zeros before the first one. */
+/* The state of one message between pieces. Zero it before the first piece. */
 struct digest_stream {
 	uint32_t words[8]; /* private */
-	uint64_t size; /* so far */
+	uint64_t size; /* bytes added so far */
 };
 
-/* The next bytes of a text. All pieces but the last have a multiple of 64 bytes, and not 0. */
+/* The next piece of a message. Every piece but the last must be a nonzero multiple of 64 bytes. */
 struct digest_piece {
 	struct span bytes;
 	struct digest_stream *stream;
-	uint8_t *result; /* gets the digest; NULL: it is not the last piece */
+	uint8_t *result; /* receives the digest; NULL unless this is the last piece */
 };
 
-/* Adds pieces of different texts. Fastest with 16 or more of similar length. */
+/*
+ * Process pieces that all belong to different messages. This is fastest with 16 or more pieces of
+ * similar length.
+ */
 void digest_many(enum digest_id id, const struct digest_piece *pieces, size_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * RFC 2104. A key is two states of SHA-256, each after one block, so a message costs no more blocks
- * than it has, and one.
+ * A key is stored as the two SHA-256 states that follow its inner and outer pad blocks (RFC 2104,
+ * section 4). A MAC then costs only one block more than a plain hash of the message.
  */
 #include "codec/digest/hmac.h"
 

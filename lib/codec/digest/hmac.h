@@ -1,12 +1,12 @@
 /*
- * HMAC-SHA256 (RFC 2104) over pieces, with one key for many messages.
+ * Incremental HMAC-SHA256 (RFC 2104). One object can authenticate many messages with one key.
  *
  *	h = hmac_new(key);
  *	hmac_add(h, piece);
- *	hmac_end(h, sum);                // and ready for the next one
+ *	hmac_end(h, sum);                // also resets h for the next message
  *	hmac_free(h);
  *
- * Each belongs to one thread at a time.
+ * A struct hmac must not be used by several threads concurrently.
  */
 #ifndef CODEC_DIGEST_HMAC_H
 #define CODEC_DIGEST_HMAC_H
@@ -22,27 +22,33 @@ enum {
 
 struct hmac;
 
-/* The key is copied. */
+/* Create an HMAC with a key of any length. The key need not outlive the call. */
 struct hmac *hmac_new(struct span key);
 
-/* Another key from here on; what was added is forgotten. */
+/* Change the key, and discard the input added so far. */
 void hmac_set_key(struct hmac *h, struct span key);
 
-/* A key that is ready for use: for whoever changes keys with each message. */
+/* A preprocessed key, for callers that switch keys between messages. */
 struct hmac_key {
 	uint32_t inner[8], outer[8];
 };
 
+/* Preprocess a key for hmac_use. */
 void hmac_prepare(struct span key, struct hmac_key *out);
+
+/* Like hmac_set_key, but with a preprocessed key, which is faster. */
 void hmac_use(struct hmac *h, const struct hmac_key *key);
 
+/* Add the next bytes of the message. */
 void hmac_add(struct hmac *h, struct span bytes);
+
+/* Write the MAC, and reset h for another message with the same key. */
 void hmac_end(struct hmac *h, uint8_t sum[static HMAC_BYTES]);
 
-/* NULL is fine. */
+/* Free an HMAC. h may be NULL. */
 void hmac_free(struct hmac *h);
 
-/* Whether two sums are the same, in a time that does not tell where they differ. */
+/* Compare two MACs of `size` bytes in constant time. */
 bool hmac_equal(const uint8_t *a, const uint8_t *b, size_t size);
 
 #endif

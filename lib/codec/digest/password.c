@@ -1,5 +1,5 @@
 /*
- * PBKDF2 by libcrypto. One block of it is as long as a sum of HMAC-SHA256, and that is enough.
+ * Uses libcrypto's PBKDF2 to derive one output block, which has the size of an HMAC-SHA256.
  */
 #include "codec/digest/password.h"
 
@@ -14,7 +14,7 @@
 #include "base/banned.h"
 
 enum {
-	ROUNDS_MAX = 10000000 /* of what somebody else stored */
+	ROUNDS_MAX = 10000000 /* limits the work that a stored hash can demand */
 };
 
 static_assert(PASSWORD_STORED_BYTES == 4 + PASSWORD_SALT_BYTES + HMAC_BYTES, "the stored form");
@@ -32,7 +32,7 @@ static int derive(struct span text, struct span salt, uint32_t rounds,
 				       (const unsigned char *)salt.data, (int)salt.len, (int)rounds,
 				       digest, HMAC_BYTES, key);
 	lib->EVP_MD_free(digest);
-	lib->OPENSSL_thread_stop(); /* what it keeps for a thread of a pool would stay to the end */
+	lib->OPENSSL_thread_stop(); /* free per-thread state, which a pool thread would keep */
 	return is_ok ? 0 : -EIO;
 }
 

@@ -1,6 +1,6 @@
 /*
- * Chunks of 1024 bytes are the leaves of a binary tree. Those that are whole are hashed many at a
- * time; the stack has the values of subtrees that wait for their right half.
+ * BLAKE3 is a binary hash tree whose leaves are 1024-byte chunks. Complete chunks are hashed in
+ * parallel in SIMD lanes.
  */
 #include "codec/hash/blake3.h"
 
@@ -19,23 +19,23 @@ enum {
 	BLOCK_BYTES = 64,
 	BLAKE3_CHUNK_BYTES = 1024,
 	BLAKE3_GROUP =
-		BLAKE3_PART_BYTES_MIN / 1024, /* chunks hashed together: a multiple of all lanes */
-	SUBTREE_MAX = BLAKE3_PART_BYTES_MAX / 1024, /* chunks */
+		BLAKE3_PART_BYTES_MIN / 1024, /* chunks per batch; a multiple of every lane count */
+	SUBTREE_MAX = BLAKE3_PART_BYTES_MAX / 1024, /* in chunks */
 	DEPTH_MAX = 54, /* 2^54 chunks are 2^64 bytes */
 	WORTH_A_KERNEL = 3
 };
 
-/* The values of subtrees that wait for their right half. */
+/* A stack of the chaining values of subtrees that have no right sibling yet. */
 struct blake3_tree {
 	struct blake3_value stack[DEPTH_MAX + 1];
 	unsigned depth;
-	uint64_t chunks; /* that the stack stands for */
+	uint64_t chunks; /* number of chunks that the stack covers */
 };
 
 struct blake3 {
 	const struct lanes_kernel *kernel;
 	struct blake3_tree tree;
-	size_t used; /* of rest */
+	size_t used; /* bytes buffered in rest */
 	char rest[BLAKE3_GROUP * BLAKE3_CHUNK_BYTES];
 };
 
@@ -56,7 +56,9 @@ static struct blake3_value mix(const uint32_t value[8], const uint32_t block[16]
 	return result;
 }
 
-/* At most 1024 bytes; root is BLAKE3_ROOT where there is no other chunk. */
+/*
+ * Hash a chunk of at most 1024 bytes. root is BLAKE3_ROOT if it is the only chunk, and otherwise 0.
+ */
 static struct blake3_value hash_chunk(struct span chunk, uint64_t counter, uint32_t root)
 {
 	struct blake3_value value;
@@ -85,7 +87,7 @@ static struct blake3_value join(const struct blake3_value *left, const struct bl
 	return mix(blake3_start, block, 0, BLOCK_BYTES, BLAKE3_PARENT | root);
 }
 
-/* A subtree of so many chunks, a power of two. Two of the same size are joined. */
+/* Push a subtree of `chunks` chunks (a power of two), and merge subtrees of equal size. */
 static void push(struct blake3_tree *t, struct blake3_value value, uint64_t chunks)
 {
 	t->chunks += chunks;
@@ -94,7 +96,10 @@ static void push(struct blake3_tree *t, struct blake3_value value, uint64_t chun
 	t->stack[t->depth++] = value;
 }
 
-/* The values of texts that lie behind each other; what lies behind them is read too. */
+/*
+ * Hash `count` consecutive inputs. The count is rounded up to a multiple of the lane count, so both
+ * the inputs and `values` must have space for that many.
+ */
 static void hash_all(const struct lanes_kernel *kernel, struct blake3_texts texts, size_t count,
 		     struct blake3_value *values)
 {
@@ -108,8 +113,8 @@ static void hash_all(const struct lanes_kernel *kernel, struct blake3_texts text
 }
 
 /*
- * Chunks of which none is the last, a power of two from BLAKE3_GROUP to SUBTREE_MAX; counter is
- * that of the first one.
+ * Hash a subtree that does not include the final chunk. count is a power of two from BLAKE3_GROUP
+ * to SUBTREE_MAX, and counter is the index of the first chunk.
  */
 static struct blake3_value hash_subtree(const struct lanes_kernel *kernel, const char *chunks,
 					size_t count, uint64_t counter)

@@ -1,9 +1,10 @@
 /*
- * The mixing of BLAKE3, in as many lanes as WORD has. A template, included by a source that has
- * defined
+ * A template for the BLAKE3 compression function, with one message in each lane of WORD. The
+ * including file defines:
+ *
  *	WORD       a GCC vector of 32-bit words, or uint32_t
- *	ROTATE_16  where there is a better way than two shifts to rotate words by 16 bits,
- *	ROTATE_8   and by 8
+ *	ROTATE_16  optional: a rotation by 16 bits that is faster than two shifts
+ *	ROTATE_8   the same for 8 bits; required if ROTATE_16 is defined
  */
 #include <stdint.h>
 
@@ -19,7 +20,7 @@ enum {
 static const uint32_t blake3_start[8] = { 0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a,
 					  0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19 };
 
-/* Which word of the block each round takes, in order: the permutation of the paper, repeated. */
+/* The message schedule. Each round applies the specification's permutation once more. */
 static const uint8_t blake3_order[7][16] = {
 	{ 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15 },
 	{ 2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8 },
@@ -30,7 +31,7 @@ static const uint8_t blake3_order[7][16] = {
 	{ 11, 15, 5, 0, 1, 9, 8, 6, 14, 10, 2, 12, 3, 4, 7, 13 },
 };
 
-/* Macros, because the type differs a source and the shift counts must be constants. */
+/* These are macros because WORD depends on the including file and shift counts must be constant. */
 #define ROTATE(x, by) ((x) >> (by) | (x) << (32 - (by)))
 #ifndef ROTATE_16
 #define ROTATE_16(x) ROTATE(x, 16)
@@ -49,7 +50,8 @@ static const uint8_t blake3_order[7][16] = {
 	} while (0)
 
 /*
- * v: the value so far, the constants, the counter, the length and the flags; the value comes out.
+ * Compress a block. On entry, v holds the chaining value, four IV words, the counter, the block
+ * length and the flags. On return, v[0] to v[7] hold the new chaining value.
  */
 INLINE void blake3_mix(WORD v[static 16], const WORD block[static 16])
 {

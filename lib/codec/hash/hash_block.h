@@ -1,5 +1,5 @@
 /*
- * The blocks that MD5, SHA-1 and SHA-256 make of a text.
+ * Block padding and decoding shared by MD5, SHA-1 and SHA-256.
  */
 #ifndef CODEC_HASH_HASH_BLOCK_H
 #define CODEC_HASH_HASH_BLOCK_H
@@ -19,9 +19,9 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
 	      "numbers are copied as they lie in memory");
 
 /*
- * The last one or two blocks of a text of `size` bytes, which end with its length (RFC 1321, 3.1
- * and 3.2; the SHAs write it big-endian): rest is what no block before them has. Gives back how
- * many they are.
+ * Build the padded final blocks of a message of `size` bytes, and return their number (1 or 2).
+ * rest is the part of the message after its last whole block. See RFC 1321, sections 3.1 and 3.2;
+ * SHA differs only in storing the length big-endian.
  */
 static inline size_t hash_block_last(struct span rest, uint64_t size, bool is_big_endian,
 				     uint8_t blocks[static 2 * HASH_BLOCK_BYTES])
@@ -39,7 +39,7 @@ static inline size_t hash_block_last(struct span rest, uint64_t size, bool is_bi
 	return count;
 }
 
-/* The words of a block as the SHAs read them. */
+/* Decode a block into sixteen big-endian words. */
 static inline void hash_block_words(const uint8_t block[static HASH_BLOCK_BYTES],
 				    uint32_t words[static 16])
 {

@@ -1,7 +1,9 @@
 /*
- * The kernels of one instruction set. A template, included by a source that has defined
- *	LANES         words of 32 bits in a register: 4, 8 or 16
- *	KERNEL, NAME  the name of the table, and the one in it
+ * A template for the multi-buffer hash kernels of one instruction set. The including file defines:
+ *
+ *	LANES   the number of 32-bit words in a vector register: 4, 8 or 16
+ *	KERNEL  the identifier of the struct lanes_kernel to generate
+ *	NAME    the string for its name member
  */
 #include <string.h>
 #if LANES == 16
@@ -13,7 +15,7 @@
 
 typedef uint32_t word __attribute__((vector_size(4 * LANES)));
 
-/* Elements of two vectors by their numbers, which GCC and clang write differently. */
+/* Select elements of two vectors by index. GCC and clang have different builtins for this. */
 #ifdef __clang__
 #define CHOOSE(type, a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
 #else
@@ -30,14 +32,14 @@ typedef uint32_t word __attribute__((vector_size(4 * LANES)));
 #endif
 
 /*
- * Orders that processors have an instruction for, as the index of element j in two vectors; `half`
- * is 0 or 1. Within each 128 bits: words of both in turn. And of whole vectors: every second part
- * of 128 bits.
+ * Shuffle patterns that compile to one instruction. Each gives the source index of element j in two
+ * concatenated vectors, and `half` is 0 or 1. WORDS_IN_TURN interleaves words within each 128-bit
+ * part. SECOND_PARTS selects every second 128-bit part.
  */
 #define WORDS_IN_TURN(j, half) ((j) / 4 * 4 + 2 * (half) + (j) % 4 / 2 + (j) % 2 * LANES)
 #define SECOND_PARTS(j, half) ((j) / 4 * 8 + 4 * (half) + (j) % 4)
 
-/* Each row and the one `distance` behind it become these two halves. */
+/* Replace each pair of rows that are `distance` apart with the two halves of their shuffle. */
 #define MIX_ROWS(rows, distance, order) \
 	_Pragma("GCC unroll 16") for (unsigned i = 0; i < LANES; i++) \
 	{ \
@@ -49,7 +51,7 @@ typedef uint32_t word __attribute__((vector_size(4 * LANES)));
 		} \
 	}
 
-/* Rows of LANES words become columns. */
+/* Transpose a matrix of LANES by LANES words. */
 INLINE void transpose(word rows[LANES])
 {
 	MIX_ROWS(rows, 2, WORDS_IN_TURN)
@@ -65,7 +67,7 @@ INLINE void transpose(word rows[LANES])
 #if LANES > 4
 typedef uint8_t bytes __attribute__((vector_size(4 * LANES)));
 
-/* The bytes of each word in another order, whose digits are their numbers: one instruction. */
+/* Permute the bytes of each word in one instruction. The hex digits of `order` index the bytes. */
 #define MOVED(j, order) \
 	4 * (j) + ((order) >> 12), 4 * (j) + ((order) >> 8 & 3), 4 * (j) + ((order) >> 4 & 3), \
 		4 * (j) + ((order)&3)
@@ -82,15 +84,15 @@ INLINE word swap_bytes(word x)
 }
 #endif
 
-#if LANES == 8 /* AVX2 rotates words in three steps */
+#if LANES == 8 /* AVX2 needs three instructions for a general rotation */
 #define ROTATE_16(x) MOVE_BYTES(x, 0x2301)
 #define ROTATE_8(x) MOVE_BYTES(x, 0x1230)
 #endif
 
-/* Vectors may be loaded from anywhere. */
+/* A vector type for unaligned loads. */
 typedef word loose_word __attribute__((aligned(1), may_alias));
 
-/* Word w of the block at this place of each text goes to block[w]. */
+/* Load the block at offset `at` of each message, so that block[w] holds word w of every lane. */
 INLINE void load_block(const char *const *texts, size_t at, word block[static 16])
 {
 #pragma GCC unroll 4
@@ -101,13 +103,16 @@ INLINE void load_block(const char *const *texts, size_t at, word block[static 16
 				*(const loose_word *)(const void *)(texts[i] + at + 4 * part);
 		transpose(block + part);
 	}
-	/* The processor does not follow so many texts by itself. */
+	/* The hardware prefetcher cannot track this many streams. */
 #pragma GCC unroll 16
 	for (unsigned i = 0; i < LANES; i++)
 		__builtin_prefetch(texts[i] + at + 2 * LANES_BLOCK_BYTES);
 }
 
-/* The other way: `count` words that are `step` apart, 4 or 8, lane after lane. */
+/*
+ * Transpose and store `count` (4 or 8) vectors that are `step` apart, so that the words of each
+ * lane are contiguous in `to`.
+ */
 INLINE void store_lanes(const word *words, unsigned step, unsigned count, void *to)
 {
 	const unsigned kept = count < LANES ? count : LANES;
@@ -183,7 +188,7 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 #define BIG_ENDIAN_WORDS true
 #include "codec/hash/lanes_rows.h"
 
-/* Each step of MD5 waits for the one before it: meanwhile the same step of other texts is done. */
+/* Each MD5 step depends on the previous one. Interleaving two registers hides that latency. */
 #define MD5_REGISTERS 2
 #ifdef __x86_64__
 #define MD5_SETTLE(x) __asm__("" : "+v"(x))
@@ -204,7 +209,7 @@ enum {
 };
 
 #if LANES == 16
-/* Keys with their padding. A load with a mask touches nothing behind the key. */
+/* Load and pad short keys. The masked load does not access memory past the end of a key. */
 INLINE void load_keys(const struct span *keys, word block[static 16 * MD5_REGISTERS])
 {
 	static const uint8_t padding[2 * LANES_BLOCK_BYTES] = { [LANES_BLOCK_BYTES] = 0x80 };
@@ -228,7 +233,7 @@ INLINE void load_keys(const struct span *keys, word block[static 16 * MD5_REGIST
 	}
 }
 #else
-/* The words of one key and its padding into lane `lane`; rows from `rows` on stay zero. */
+/* Store one padded key in a lane. The caller has zeroed the rows from `rows` on. */
 static inline void load_key(uint32_t words[16][MD5_LANES], unsigned lane, struct span key,
 			    unsigned rows)
 {

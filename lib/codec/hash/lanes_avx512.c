@@ -1,6 +1,6 @@
 /*
- * Sixteen lanes of AVX-512. The Makefile compiles every *_avx512.c for it on x86-64; call it only
- * where the processor has it.
+ * The sixteen-lane hash kernels for AVX-512. On x86-64 the Makefile compiles every *_avx512.c for
+ * AVX-512. Call these kernels only if the processor supports it.
  */
 #ifdef __AVX512F__
 

@@ -1,5 +1,5 @@
 /*
- * Four lanes in whatever vectors the target's baseline has.
+ * The four-lane hash kernels for the target's baseline instruction set.
  */
 #define LANES 4
 #define KERNEL lanes_generic

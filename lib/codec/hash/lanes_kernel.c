@@ -1,5 +1,5 @@
 /*
- * The choice of a kernel.
+ * Selects hash kernels at run time according to the processor's extensions.
  */
 #include "codec/hash/lanes_kernel.h"
 

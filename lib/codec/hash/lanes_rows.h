@@ -1,11 +1,12 @@
 /*
- * The loop over the blocks of several texts. A template, included by codec/hash/lanes.h for each
- * digest, with
- *	ROWS       the name of the function
- *	REGISTERS  how many vectors it works on side by side
- *	BLOCK      the function that adds a block
- *	WORDS      how many words a state has
- *	BIG_ENDIAN_WORDS whether the words of a text are
+ * A template for the block loop of a multi-buffer hash. codec/hash/lanes.h includes it once for
+ * each algorithm, after defining:
+ *
+ *	ROWS              the name of the function to generate
+ *	REGISTERS         the number of vectors to interleave
+ *	BLOCK             the compression function
+ *	WORDS             the number of words in the state
+ *	BIG_ENDIAN_WORDS  whether message words are big-endian
  */
 static void ROWS(struct lanes_state *states, const char *const *texts, size_t count)
 {

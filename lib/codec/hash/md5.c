@@ -1,6 +1,6 @@
 /*
- * One key in scalar code, many in lanes. Keys that need more than one block go the scalar way; the
- * short ones between them are gathered, so that one long key does not slow its neighbours.
+ * A batch hashes keys that fit in one block in SIMD lanes, and longer keys with scalar code. Short
+ * keys are gathered across long ones, so that one long key does not slow down its neighbors.
  */
 #include "codec/hash/md5.h"
 
@@ -17,7 +17,7 @@
 
 #include "base/banned.h"
 
-/* RFC 1321 3.3; a macro, because C has no constant arrays to initialise from. */
+/* The initial state (RFC 1321, section 3.3). C cannot initialize an array from another array. */
 #define MD5_START \
 	{ \
 		0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 \
@@ -53,7 +53,7 @@ struct md5 md5(struct span bytes)
 	return result;
 }
 
-/* Short keys on their way to a kernel. */
+/* Short keys collected for the next kernel call. */
 struct gathered {
 	struct span keys[LANES_MAX];
 	size_t indexes[LANES_MAX];

@@ -1,6 +1,7 @@
 /*
- * MD5 (RFC 1321) of many texts at once: short keys, as rings of the ketama kind need it, and the
- * blocks of PAR2. For files use codec/digest/digest; for security use something else.
+ * MD5 (RFC 1321), optimized for many inputs: the short keys of ketama-style hash rings, and the
+ * blocks of PAR2. Use codec/digest/digest for files. MD5 is not collision-resistant, so do not use
+ * it for security.
  */
 #ifndef CODEC_HASH_MD5_H
 #define CODEC_HASH_MD5_H
@@ -10,33 +11,38 @@
 
 #include "base/span.h"
 
-/* The result as four words, each read from its four bytes little-endian. */
+/* A digest as four words, each decoded from four little-endian bytes. */
 struct md5 {
 	uint32_t words[4];
 };
 
+/* Return the MD5 digest of bytes. */
 struct md5 md5(struct span bytes);
 
-/* Adds whole blocks of 64 bytes to a state. */
+/* Add `count` 64-byte blocks to a state. */
 void md5_add_blocks(uint32_t state[static 4], const uint8_t *blocks, size_t count);
 
 /*
- * results[i] is that of keys[i], for any lengths; fastest where they are at most MD5_SHORT_BYTES.
+ * Set results[i] to the MD5 of keys[i]. Keys can have any length, but those of at most
+ * MD5_SHORT_BYTES are fastest.
  */
 void md5_batch(const struct span *keys, size_t count, struct md5 *results);
 
 enum {
-	MD5_SHORT_BYTES = 55, /* one block with its padding */
+	MD5_SHORT_BYTES = 55, /* the longest input that fits in one padded block */
 	MD5_ROWS = 32
 };
 
-/*
- * MD5_ROWS long texts of equal length at once, a piece of each at a time: begin, then add pieces
- * whose size is a multiple of 64, then end with the last piece, of any size, which leaves the
- * results in states. size_all is the length of a whole text.
- */
+/* Initialize the states for hashing MD5_ROWS long messages of equal length in parallel. */
 void md5_rows_begin(struct md5 states[static MD5_ROWS]);
+
+/* Add the next `size` bytes of each message. size must be a multiple of 64. */
 void md5_rows_add(struct md5 states[static MD5_ROWS], const char *const *rows, size_t size);
+
+/*
+ * Add the final `size` bytes (any number) of each message, and leave the digests in states.
+ * size_all is the total length of one message.
+ */
 void md5_rows_end(struct md5 states[static MD5_ROWS], const char *const *rows, size_t size,
 		  uint64_t size_all);
 

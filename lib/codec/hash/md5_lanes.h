@@ -1,9 +1,10 @@
 /*
- * The rounds of MD5 (RFC 1321), in as many lanes as WORD has. A template, included by a source that
- * has defined
+ * A template for the MD5 compression function (RFC 1321), with one message in each lane of WORD.
+ * The including file defines:
+ *
  *	WORD           a GCC vector of 32-bit words, or uint32_t
- *	MD5_REGISTERS  how many of them it works on side by side
- *	MD5_SETTLE     keeps the compiler from moving an addition to its argument behind this point
+ *	MD5_REGISTERS  the number of WORDs to interleave
+ *	MD5_SETTLE     a barrier that keeps the compiler from deferring additions to its argument
  */
 #include <stdint.h>
 
@@ -24,8 +25,9 @@ static const uint32_t md5_sines[64] = {
 };
 
 /*
- * Macros, because the type differs a source and the shift counts must be constants. Each step waits
- * for the b of the one before it, so all that does not depend on b is added first.
+ * These are macros because WORD depends on the including file and shift counts must be constant.
+ * Each step depends on the b of the previous step, so the terms that do not involve b are added
+ * first.
  */
 #define MD5_EACH _Pragma("GCC unroll 2") for (unsigned r = 0; r < MD5_REGISTERS; r++)
 #define MD5_STEP(f, a, b, c, d, w, shift, i) \
@@ -41,7 +43,7 @@ static const uint32_t md5_sines[64] = {
 #define MD5_H(b, c, d) ((b) ^ (c) ^ (d))
 #define MD5_I(b, c, d) ((c) ^ ((b) | ~(d)))
 
-/* state += the block. Word w of every lane is at w * MD5_REGISTERS, and behind that. */
+/* Compress a block into state. Word w of register r is at index w * MD5_REGISTERS + r. */
 INLINE void md5_block(WORD *state, const WORD *block)
 {
 	WORD a[MD5_REGISTERS], b[MD5_REGISTERS], c[MD5_REGISTERS], d[MD5_REGISTERS];
@@ -54,7 +56,7 @@ INLINE void md5_block(WORD *state, const WORD *block)
 		c[r] = state[2 * MD5_REGISTERS + r];
 		d[r] = state[3 * MD5_REGISTERS + r];
 	}
-	if (sizeof(WORD) > 4) /* a vector gets a constant faster from memory than from the code */
+	if (sizeof(WORD) > 4) /* vectors load constants faster from memory than as immediates */
 		__asm__ volatile("" : "+r"(sines));
 
 #pragma GCC unroll 16

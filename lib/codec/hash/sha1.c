@@ -1,5 +1,5 @@
 /*
- * One block after the other; the last one or two hold the padding.
+ * Scalar SHA-1, instantiated from the template in sha1_lanes.h.
  */
 #include "codec/hash/sha1.h"
 

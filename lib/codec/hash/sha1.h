@@ -1,6 +1,6 @@
 /*
- * SHA-1 (RFC 3174) of short texts, for places that must be computed without libcrypto: the points
- * of a ring. Files are summed by codec/digest/digest.
+ * A built-in SHA-1 (RFC 3174) for short inputs that must be hashed without libcrypto, such as the
+ * points of a hash ring. Use codec/digest/digest for files.
  */
 #ifndef CODEC_HASH_SHA1_H
 #define CODEC_HASH_SHA1_H
@@ -10,10 +10,10 @@
 
 #include "base/span.h"
 
-/* The five words of the digest. */
+/* Compute the digest of text as five words. */
 void sha1(struct span text, uint32_t words[static 5]);
 
-/* Adds whole blocks of 64 bytes to a state. */
+/* Add `count` 64-byte blocks to a state. */
 void sha1_add_blocks(uint32_t state[static 5], const uint8_t *blocks, size_t count);
 
 #endif

@@ -1,17 +1,17 @@
 /*
- * The rounds of SHA-1 (RFC 3174), in as many lanes as WORD has. A template, included by a source
- * that has defined WORD: a GCC vector of 32-bit words, or uint32_t.
+ * A template for the SHA-1 compression function (RFC 3174), with one message in each lane of WORD.
+ * The including file defines WORD as a GCC vector of 32-bit words or as uint32_t.
  */
 #include <stdint.h>
 
-/* Macros, because the type differs a source. */
+/* These are macros because WORD depends on the including file. */
 #define ROTATE(x, by) ((x) << (by) | (x) >> (32 - (by)))
 #define ROUNDS(from, to, mix, constant) \
 	_Pragma("GCC unroll 20") for (unsigned i = from; i < (to); i++) \
 	{ \
 		WORD next = ROTATE(a, 5) + (mix) + e + w[i % 16] + (constant); \
 \
-		if (i < 64) /* the word of the round that comes 16 later */ \
+		if (i < 64) /* expand the word for round i + 16 */ \
 			w[i % 16] = ROTATE(w[(i + 13) % 16] ^ w[(i + 8) % 16] ^ w[(i + 2) % 16] ^ \
 						   w[i % 16], \
 					   1); \
@@ -22,7 +22,7 @@
 		a = next; \
 	}
 
-/* state += the block; block[w] holds word w of every lane. */
+/* Compress a block into state. block[w] holds word w of every lane. */
 static inline void sha1_block(WORD state[static 5], const WORD block[static 16])
 {
 	WORD a = state[0], b = state[1], c = state[2], d = state[3], e = state[4], w[16];

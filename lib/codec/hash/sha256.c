@@ -1,6 +1,6 @@
 /*
- * FIPS 180-4, section 6.2; with the instructions of x86-64 where the processor has them, which are
- * six times as fast.
+ * Implements FIPS 180-4, section 6.2. The x86-64 SHA extensions, which are six times as fast as the
+ * portable code, are used if available.
  */
 #include "codec/hash/sha256.h"
 
@@ -39,8 +39,9 @@ enum {
 };
 
 /*
- * The instructions want the state as ABEF and CDGH, and do four rounds with four words. Each waits
- * for the one before it: with two texts at a time nothing stands still.
+ * Add blocks to n messages. The instructions take the state in the order ABEF and CDGH, and each
+ * loop iteration does four rounds. Every round depends on the previous one, so interleaving two
+ * messages hides the latency.
  */
 __attribute__((target("sha,sse4.1"), always_inline)) static inline void add_blocks_x86(
 	uint32_t *const *states, const uint8_t *const *texts, size_t count, unsigned n)
@@ -123,7 +124,7 @@ __attribute__((target("sha,sse4.1"))) void sha256_add_two(uint32_t *const states
 
 #else
 
-/* Nobody asks for it: there are no SHA instructions. */
+/* This exists only for linking: CPU_SHA is never set on other architectures. */
 void sha256_add_two(uint32_t *const states[static 2], const uint8_t *const texts[static 2],
 		    size_t count)
 {
@@ -154,7 +155,7 @@ void sha256_add(struct sha256 *s, struct span bytes)
 	size_t used = s->size % SHA256_BLOCK_BYTES, blocks;
 
 	if (bytes.len == 0)
-		return; /* there may be no bytes to point to */
+		return; /* bytes.data may be NULL */
 	s->size += bytes.len;
 	if (used > 0) {
 		size_t part = SHA256_BLOCK_BYTES - used;

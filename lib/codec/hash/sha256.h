@@ -1,7 +1,7 @@
 /*
- * SHA-256 (FIPS 180-4) for short messages, such as heartbeats: libcrypto is as fast, but takes
- * longer to load, and more memory, than a short call or an idle monitor has. Files are summed by
- * codec/digest/digest.
+ * A built-in SHA-256 (FIPS 180-4) for short messages such as heartbeats. libcrypto is equally fast,
+ * but its load time and memory use are too high for a short invocation or an idle monitor. Use
+ * codec/digest/digest for files.
  *
  *	struct sha256 s = sha256_start(sha256_kernel());
  *	sha256_add(&s, piece);
@@ -20,31 +20,34 @@ enum {
 	SHA256_BLOCK_BYTES = 64
 };
 
-/* Adds whole blocks to a state. */
+/* A kernel: add `count` 64-byte blocks to a state. */
 typedef void sha256_fn(uint32_t state[static 8], const uint8_t *blocks, size_t count);
 
-/* The fastest of this processor, and the one that every processor has. */
+/* Return the fastest kernel for this processor. */
 sha256_fn *sha256_kernel(void);
+
+/* Add blocks with the kernel that runs on every processor. */
 void sha256_portable(uint32_t state[static 8], const uint8_t *blocks, size_t count);
 
-/*
- * The same for two texts at once; only where the processor has SHA instructions (codec/accel/cpu).
- */
+/* Add `count` blocks to each of two states in parallel. This requires cpu_has(CPU_SHA). */
 void sha256_add_two(uint32_t *const states[static 2], const uint8_t *const texts[static 2],
 		    size_t count);
 
-/* May be copied, to go on from the same state with different ends. */
+/* A hash in progress. It can be copied to hash several messages with a common prefix. */
 struct sha256 {
 	sha256_fn *kernel;
 	uint32_t state[8];
-	uint64_t size; /* so far */
-	uint8_t block[SHA256_BLOCK_BYTES]; /* private: what is no whole block yet */
+	uint64_t size; /* bytes added so far */
+	uint8_t block[SHA256_BLOCK_BYTES]; /* private: the incomplete last block */
 };
 
+/* Return the initial state for a hash that uses `kernel`. */
 struct sha256 sha256_start(sha256_fn *kernel);
+
+/* Add the next bytes of the message. */
 void sha256_add(struct sha256 *s, struct span bytes);
 
-/* After this it must be started again. */
+/* Write the digest. To reuse s, assign it the result of sha256_start again. */
 void sha256_end(struct sha256 *s, uint8_t sum[static SHA256_BYTES]);
 
 #endif

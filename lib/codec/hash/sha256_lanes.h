@@ -1,6 +1,7 @@
 /*
- * The rounds of SHA-256 (FIPS 180-4, section 6.2), in as many lanes as WORD has. A template,
- * included by a source that has defined WORD: a GCC vector of 32-bit words, or uint32_t.
+ * A template for the SHA-256 compression function (FIPS 180-4, section 6.2), with one message in
+ * each lane of WORD. The including file defines WORD as a GCC vector of 32-bit words or as
+ * uint32_t.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,19 +21,19 @@ _Alignas(16) static const uint32_t sha256_constants[64] = {
 	0xc67178f2,
 };
 
-/* Macros, because the type differs a source. */
+/* These are macros because WORD depends on the including file. */
 #define ROTATE(x, by) ((x) >> (by) | (x) << (32 - (by)))
 #define SUM(x, i, j, k) (ROTATE(x, i) ^ ROTATE(x, j) ^ ROTATE(x, k))
 #define MIXED(x, i, j, k) (ROTATE(x, i) ^ ROTATE(x, j) ^ (x) >> (k))
 
-/* Word i becomes that of the round that comes 16 later. */
+/* Replace w[i] with the message schedule word for 16 rounds later. */
 INLINE void sha256_expand(WORD w[static 16], unsigned i)
 {
 	w[i] += MIXED(w[(i + 1) % 16], 7, 18, 3) + w[(i + 9) % 16] +
 		MIXED(w[(i + 14) % 16], 17, 19, 10);
 }
 
-/* s[(i + at) % 8] for a to h: so nothing is moved from one round to the next. */
+/* Do 16 rounds. The variables a to h rotate through s by index, so no values are moved. */
 INLINE void sha256_rounds(WORD s[static 8], WORD w[static 16], const uint32_t *constants,
 			  bool is_last)
 {
@@ -51,7 +52,7 @@ INLINE void sha256_rounds(WORD s[static 8], WORD w[static 16], const uint32_t *c
 	}
 }
 
-/* state += the block; block[w] holds word w of every lane. */
+/* Compress a block into state. block[w] holds word w of every lane. */
 static inline void sha256_block(WORD state[static 8], const WORD block[static 16])
 {
 	WORD w[16], s[8];

@@ -1,25 +1,30 @@
 /*
- * SHA-256 of sixteen texts by two parts of the processor at once: vectors of AVX-512 expand the
- * next block of all texts into the words of its 64 rounds, while the SHA instructions do the rounds
- * of this block, four texts at a time. Zen 4 has few units that rotate, and is a sixth faster so
- * than by vectors alone. Included by codec/hash/lanes.h.
+ * SHA-256 of sixteen messages, using AVX-512 and the SHA extensions concurrently. Included by
+ * codec/hash/lanes.h.
+ *
+ * AVX-512 computes the message schedule of the next block of all messages, while the SHA
+ * instructions do the rounds of the current block, four messages at a time. On Zen 4, which has few
+ * vector rotation units, this is a sixth faster than AVX-512 alone.
  */
 #define WITH_SHA __attribute__((target("sha")))
 
-/* What the rounds of a block add, as the instructions want it: two rounds of a text in 64 bits. */
+/*
+ * The message schedule plus the round constants, laid out for the SHA instructions: each 64-bit
+ * value covers two rounds of one message.
+ */
 struct expanded {
 	union {
-		word halves[2]; /* of each four texts, the first two and the other two */
+		word halves[2]; /* the first and the last two of each four messages */
 		uint64_t texts[2][LANES / 4][2];
 	} pairs[32];
 };
 
-/* A state, in the order of the instructions. */
+/* A hash state in the word order of the SHA instructions. */
 struct mixed_state {
 	__m128i abef, cdgh;
 };
 
-/* Four rounds, from the pair `at` on, of the texts of this quarter. */
+/* Do four rounds, starting at pair `at`, for the four messages in this quarter. */
 WITH_SHA INLINE void do_rounds(struct mixed_state s[static 4], const struct expanded *e,
 			       unsigned at, unsigned quarter)
 {
@@ -36,8 +41,8 @@ WITH_SHA INLINE void do_rounds(struct mixed_state s[static 4], const struct expa
 }
 
 /*
- * A quarter of both: 16 words of all texts go to `next`, and four texts have all rounds of `now`.
- * Either may be NULL.
+ * Do a quarter of both tasks: expand 16 words of all messages into `next`, and run all rounds of
+ * `now` for four messages. Either pointer may be NULL.
  */
 WITH_SHA INLINE void mix_quarter(struct mixed_state *states, const struct expanded *now,
 				 struct expanded *next, word w[static 16], unsigned quarter,
@@ -70,7 +75,7 @@ WITH_SHA INLINE void mix_quarter(struct mixed_state *states, const struct expand
 	}
 }
 
-/* Adds `now` to the states, and expands the blocks at this place of the texts into `next`. */
+/* Compress `now` into the states, and expand the blocks at offset `at` into `next`. */
 WITH_SHA INLINE void mix_block(struct mixed_state *states, const struct expanded *now,
 			       struct expanded *next, const char *const *texts, size_t at)
 {

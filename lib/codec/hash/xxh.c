@@ -1,6 +1,6 @@
 /*
- * xxHash from its header, inlined: a call into the shared library costs more than hashing a short
- * key.
+ * xxHash is inlined from its header, because a call into the shared library costs more than hashing
+ * a short key.
  */
 #include "codec/hash/xxh.h"
 
@@ -25,7 +25,7 @@ struct xxh {
 	xxh_kernel *add;
 };
 
-/* Updates fail for NULL alone. */
+/* The update functions fail only for NULL arguments. */
 static void add_generic(void *state, struct span bytes)
 {
 	(void)XXH3_64bits_update(state, bytes.data, bytes.len);
@@ -51,21 +51,18 @@ uint64_t xxh64(struct span bytes, uint64_t seed)
 	return XXH64(bytes.data, bytes.len, seed);
 }
 
-/*
- * flatten: the hash belongs into the loop, and the compiler finds it too large to put it there by
- * itself.
- */
+/* flatten inlines the hash into the loop. The compiler would otherwise consider it too large. */
 __attribute__((flatten)) void xxh3_batch(const struct span *keys, size_t count, uint64_t seed,
 					 uint64_t *hashes)
 {
-	/* Where the compiler knows that there is no seed, it saves some additions. */
+	/* A separate loop for seed 0 lets the compiler omit some additions. */
 	for (size_t i = 0; seed == 0 && i < count; i++)
 		hashes[i] = XXH3_64bits(keys[i].data, keys[i].len);
 	for (size_t i = 0; seed != 0 && i < count; i++)
 		hashes[i] = XXH3_64bits_withSeed(keys[i].data, keys[i].len, seed);
 }
 
-/* Two loops: the compiler leaves out of the first what is for other lengths. */
+/* The first loop lets the compiler specialize the hash for keys of 9 to 16 bytes. */
 __attribute__((flatten)) void xxh3_rows(const char *first, size_t step, size_t len, size_t count,
 					uint64_t *hashes)
 {
@@ -84,7 +81,7 @@ __attribute__((flatten)) void xxh64_batch(const struct span *keys, size_t count,
 		hashes[i] = XXH64(keys[i].data, keys[i].len, seed);
 }
 
-/* Only XXH3 has a use for vectors. */
+/* Select the update function. Only XXH3 benefits from SIMD. */
 static xxh_kernel *choose_kernel(enum xxh_kind kind)
 {
 	if (kind != XXH_3)
@@ -136,7 +133,7 @@ uint64_t xxh_value_128(const struct xxh *x, uint64_t *high)
 
 void xxh_reset(struct xxh *x)
 {
-	/* They fail for NULL alone. */
+	/* The reset functions fail only for NULL arguments. */
 	switch (x->kind) {
 	case XXH_3:
 		(void)XXH3_128bits_reset(&x->state);

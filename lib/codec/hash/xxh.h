@@ -1,6 +1,6 @@
 /*
- * xxHash: XXH3 with 64 and 128 bits, XXH64 and XXH32, whole or in pieces. Not for adversaries:
- * anyone can make collisions.
+ * One-shot and incremental xxHash: XXH3 (64 and 128 bits), XXH64 and XXH32. These hashes are not
+ * cryptographic, and an attacker can construct collisions.
  */
 #ifndef CODEC_HASH_XXH_H
 #define CODEC_HASH_XXH_H
@@ -10,16 +10,17 @@
 
 #include "base/span.h"
 
+/* Return the 64-bit XXH3 or the XXH64 of bytes. */
 uint64_t xxh3(struct span bytes, uint64_t seed);
 uint64_t xxh64(struct span bytes, uint64_t seed);
 
-/* hashes[i] is that of keys[i]. */
+/* Set hashes[i] to the hash of keys[i]. */
 void xxh3_batch(const struct span *keys, size_t count, uint64_t seed, uint64_t *hashes);
 void xxh64_batch(const struct span *keys, size_t count, uint64_t seed, uint64_t *hashes);
 
 /*
- * XXH3 with seed 0 of keys of one length, each `step` bytes behind the one before: faster than a
- * batch.
+ * Compute XXH3 with seed 0 for `count` keys of len bytes that start `step` bytes apart. This is
+ * faster than xxh3_batch.
  */
 void xxh3_rows(const char *first, size_t step, size_t len, size_t count, uint64_t *hashes);
 
@@ -29,16 +30,23 @@ enum xxh_kind {
 	XXH_32
 };
 
-/* One of them over pieces, seed 0. */
+/* The state of an incremental hash with seed 0. */
 struct xxh;
+
+/* Create a hash state, to be freed with xxh_free. */
 struct xxh *xxh_new(enum xxh_kind kind);
+
+/* Add the next bytes of the input. */
 void xxh_add(struct xxh *x, struct span bytes);
+
+/* Return the hash of the input so far, without resetting the state. */
 uint64_t xxh_value(const struct xxh *x);
 
-/* XXH128, which XXH3 gives too: the low half, and the high one in *high. */
+/* Return the low half of XXH128 and store the high half in *high. The kind must be XXH_3. */
 uint64_t xxh_value_128(const struct xxh *x, uint64_t *high);
 
+/* Discard the input added so far. */
 void xxh_reset(struct xxh *x);
-void xxh_free(struct xxh *x); /* NULL is fine */
+void xxh_free(struct xxh *x); /* x may be NULL */
 
 #endif

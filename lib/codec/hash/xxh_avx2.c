@@ -1,6 +1,6 @@
 /*
- * XXH3 with AVX2, for which the Makefile compiles every *_avx2.c: the header of xxHash
- * chooses the vectors by that.
+ * XXH3 for AVX2. The Makefile compiles every *_avx2.c for AVX2, and the xxHash header selects its
+ * implementation from the compiler flags.
  */
 #include "codec/hash/xxh_kernel.h"
 
@@ -11,7 +11,7 @@
 
 void xxh_add_avx2(void *state, struct span bytes)
 {
-	(void)XXH3_64bits_update(state, bytes.data, bytes.len); /* fails for NULL alone */
+	(void)XXH3_64bits_update(state, bytes.data, bytes.len); /* fails only for NULL */
 }
 
 #endif

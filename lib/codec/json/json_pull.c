@@ -1,6 +1,6 @@
 /*
- * RFC 8259 by hand. Why not a library: jansson takes 13 us to build a tree of a put of 256 bytes,
- * which is more than all else that the daemon does for it.
+ * A hand-written parser for RFC 8259. jansson takes 13 us to build the tree of a 256-byte put
+ * request, which is longer than the daemon spends on the rest of that request.
  */
 #include "codec/json/json_pull.h"
 
@@ -22,7 +22,7 @@ void json_pull_init(struct json_pull *p, struct span text)
 	p->wants_comma = false;
 }
 
-/* The next character cannot be: "invalid character 'x' looking for beginning of value". */
+/* Reject the next character, as in "invalid character 'x' looking for beginning of value". */
 static void fail_unexpected(struct json_pull *p, const char *where)
 {
 	unsigned char c = p->rest.len == 0 ? 0 : (unsigned char)p->rest.data[0];
@@ -57,15 +57,15 @@ bool json_pull_is_end(struct json_pull *p)
 	return p->rest.len == 0;
 }
 
-/* The next character that is not blank; NUL at the end and after an error. */
+/* Return the next non-whitespace character, or NUL at the end of the input or after an error. */
 static char peek(struct json_pull *p)
 {
 	return p->error != 0 || json_pull_is_end(p) ? '\0' : p->rest.data[0];
 }
 
 /*
- * Whether one of eight characters is a quote, a backslash or a control: a byte below its limit sets
- * the highest bit by the borrow.
+ * Return whether any of eight bytes is a quote, a backslash or a control character. In each
+ * subtraction, a byte below the limit borrows and so sets its high bit.
  */
 static bool ends_plain(const char *characters)
 {
@@ -73,7 +73,7 @@ static bool ends_plain(const char *characters)
 	uint64_t word, quotes, backslashes;
 
 	memcpy(&word, characters, sizeof(word));
-	quotes = word ^ ones * '"'; /* 0 where the character is one */
+	quotes = word ^ ones * '"'; /* a quote becomes a zero byte */
 	backslashes = word ^ ones * '\\';
 	word = (word - ones * 0x20) & ~word;
 	word |= (quotes - ones) & ~quotes;
@@ -81,7 +81,7 @@ static bool ends_plain(const char *characters)
 	return (word & highs) != 0;
 }
 
-/* How many of the characters belong to a string: up to a quote, a backslash or a control. */
+/* Return the number of bytes before the first quote, backslash or control character. */
 static size_t plain_size(struct span text)
 {
 	size_t size = 0;
@@ -99,7 +99,7 @@ static bool is_hex(char c)
 	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
 }
 
-/* At a backslash: steps over what it escapes. */
+/* Validate and skip the escape sequence that starts at the current backslash. */
 static void pull_escape(struct json_pull *p)
 {
 	char c;
@@ -120,7 +120,7 @@ static void pull_escape(struct json_pull *p)
 	}
 }
 
-/* At the first quote. */
+/* Read the string that starts at the current quote, and return its raw contents. */
 static struct span pull_string(struct json_pull *p)
 {
 	const char *start = p->rest.data + 1;
@@ -163,18 +163,20 @@ static bool pull_one_of(struct json_pull *p, const char *characters)
 	return true;
 }
 
-/* The grammar of numbers: no plus, no zero in front, digits on both sides of the point. */
+/*
+ * Read a number. JSON allows no leading plus or zeros, and needs digits on both sides of a point.
+ */
 static struct span pull_number(struct json_pull *p)
 {
 	const char *start = p->rest.data;
 
-	(void)pull_one_of(p, "-"); /* it may stand there */
+	(void)pull_one_of(p, "-"); /* optional */
 	if (!pull_one_of(p, "0"))
 		(void)pull_digits(p, "in numeric literal");
 	if (p->error == 0 && pull_one_of(p, "."))
 		(void)pull_digits(p, "after decimal point in numeric literal");
 	if (p->error == 0 && pull_one_of(p, "eE")) {
-		(void)pull_one_of(p, "+-"); /* likewise */
+		(void)pull_one_of(p, "+-"); /* optional */
 		(void)pull_digits(p, "in exponent of numeric literal");
 	}
 	return span_of(start, (size_t)(p->rest.data - start));
@@ -232,11 +234,11 @@ enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw)
 	p->wants_comma = true;
 	if (p->error == 0)
 		return kind;
-	*raw = SPAN_LITERAL(""); /* an escape may be cut in two */
+	*raw = SPAN_LITERAL(""); /* the text may end in a partial escape */
 	return JSON_PULL_NONE;
 }
 
-/* Whether something follows inside of what `closing` ends; the comma or the end is read. */
+/* Consume a comma or the `closing` bracket, and return whether another element follows. */
 static bool pull_next(struct json_pull *p, char closing, const char *where)
 {
 	char c = peek(p);
@@ -286,7 +288,7 @@ bool json_pull_member(struct json_pull *p, struct span *name)
 void json_pull_skip(struct json_pull *p)
 {
 	unsigned depth = p->depth;
-	bool is_object[LIMIT_JSON_DEPTH + 1] = { false }; /* of what was opened here */
+	bool is_object[LIMIT_JSON_DEPTH + 1] = { false }; /* indexed by depth */
 	struct span ignored;
 
 	do {
@@ -300,7 +302,7 @@ void json_pull_skip(struct json_pull *p)
 	} while (p->error == 0 && p->depth > depth);
 }
 
-/* Four hexadecimal digits, which were checked. */
+/* Decode four hexadecimal digits that have already been validated. */
 static uint32_t code_unit(const char *digits)
 {
 	uint32_t code = 0;
@@ -333,7 +335,10 @@ static char *put_utf8(char *to, uint32_t code)
 	return to;
 }
 
-/* Behind "\u" at text[i]: one character of one or two units; half of a pair is U+FFFD. */
+/*
+ * Decode the \u escape whose digits start at text[*i], combining a surrogate pair, and advance *i.
+ * An unpaired surrogate yields U+FFFD.
+ */
 static uint32_t decode_character(struct span text, size_t *i)
 {
 	uint32_t code = code_unit(text.data + *i), low;
@@ -357,7 +362,7 @@ struct span json_pull_text(struct span raw, struct arena *arena)
 
 	if (raw.len == 0 || memchr(raw.data, '\\', raw.len) == NULL)
 		return raw;
-	/* What is escaped takes more room than what it stands for. */
+	/* An escape sequence is never shorter than the bytes that it represents. */
 	text = to = arena_alloc(arena, raw.len, 1);
 	for (size_t i = 0; i < raw.len;) {
 		const char *letter;

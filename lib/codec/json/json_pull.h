@@ -1,20 +1,22 @@
 /*
- * JSON read in one pass, value by value, without a tree and without memory: for who knows what to
- * expect (codec/json/json_read is for the rest). Errors stick: after the first one every question
- * is answered with "no more", and the error is asked for once, at the end.
+ * A single-pass JSON pull parser that builds no tree and does not allocate. Use it if the structure
+ * of the input is known, and codec/json/json_read otherwise.
+ *
+ * Errors are sticky: after the first one, every call reports that nothing follows, so the caller
+ * checks p.error once at the end.
  *
  *	json_pull_init(&p, text);
  *	if (json_pull_value(&p, &raw) == JSON_PULL_OBJECT)
  *		while (json_pull_member(&p, &name))
  *			if (span_equal(name, SPAN_LITERAL("size")))
- *				kind = json_pull_value(&p, &raw);       // each value once
+ *				kind = json_pull_value(&p, &raw);       // read or skip every value
  *			else
  *				json_pull_skip(&p);
  *	if (p.error != 0)
  *		...
  *
- * Nesting stops at LIMIT_JSON_DEPTH. Reasons are in the words of Go's encoding/json, which clients
- * of the store's API know.
+ * Nesting is limited to LIMIT_JSON_DEPTH. Error messages match those of Go's encoding/json, which
+ * clients of the store's API expect.
  */
 #ifndef CODEC_JSON_JSON_PULL_H
 #define CODEC_JSON_JSON_PULL_H
@@ -26,7 +28,7 @@
 #include "base/span.h"
 
 enum json_pull_kind {
-	JSON_PULL_NONE, /* an error */
+	JSON_PULL_NONE, /* a parse error */
 	JSON_PULL_NULL,
 	JSON_PULL_BOOL,
 	JSON_PULL_NUMBER,
@@ -36,34 +38,36 @@ enum json_pull_kind {
 };
 
 struct json_pull {
-	struct span rest; /* what was not read yet: other values may stand there */
+	struct span rest; /* the unread input, which may contain further values */
 	int error; /* 0, or -EBADMSG */
 	struct err reason;
 	unsigned depth; /* private */
 	bool wants_comma; /* private */
 };
 
+/* Start parsing text, which must remain valid while the parser and its results are used. */
 void json_pull_init(struct json_pull *p, struct span text);
 
 /*
- * The next value. raw has the characters of a number, a literal or, without its quotes, a string.
- * An object's members and an array's items have to be pulled next, all of them.
+ * Read the next value and return its kind. For a scalar, set *raw to its source text; a string
+ * loses its quotes but is not unescaped. For an object or array, the caller must then read all of
+ * its members or items.
  */
 enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw);
 
-/* In an object: the next name, whose value follows; false behind the last. */
+/* Read the raw name of an object's next member, whose value follows. Return false at the end. */
 bool json_pull_member(struct json_pull *p, struct span *name);
 
-/* In an array: whether an item follows. */
+/* Return whether the current array has another item. */
 bool json_pull_item(struct json_pull *p);
 
-/* Reads the next value with all that is in it. */
+/* Skip the next value, including everything nested in it. */
 void json_pull_skip(struct json_pull *p);
 
-/* The text of a raw string: a view where nothing is escaped, else in the arena. */
+/* Unescape a raw string. The result is raw itself if it has no escapes, or a copy in the arena. */
 struct span json_pull_text(struct span raw, struct arena *arena);
 
-/* Skips blanks; whether nothing else is left. */
+/* Skip whitespace, and return whether the input is exhausted. */
 bool json_pull_is_end(struct json_pull *p);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The only home of jansson. Its own cap on nesting (2048) allows more recursion than a thread of
- * ours should spend on outside data, so brackets are counted before it sees the text.
+ * The only module that uses jansson. Its nesting limit of 2048 allows untrusted input to cause too
+ * much recursion, so the depth is checked before parsing.
  */
 #include "codec/json/json_read.h"
 
@@ -12,7 +12,7 @@
 
 #include "base/banned.h"
 
-/* The deepest nesting of brackets outside of strings; broken text gives some number too. */
+/* Return the maximum depth of brackets outside strings. The text need not be valid JSON. */
 static size_t max_depth(struct span text)
 {
 	size_t depth = 0, deepest = 0;
@@ -114,7 +114,7 @@ static int add_piece(const char *bytes, size_t size, void *out)
 
 void json_read_copy(const struct json_value *value, struct buf *out)
 {
-	/* It fails where the buffer is full, which says so itself. */
+	/* The buffer records an overflow itself. */
 	(void)json_dump_callback(tree(value), add_piece, out, JSON_COMPACT | JSON_ENCODE_ANY);
 }
 

@@ -1,7 +1,9 @@
 /*
- * JSON from outside as a tree that is looked at and freed as a whole. Nesting stops at
- * LIMIT_JSON_DEPTH before anything is built; the size is the caller's to cap. Numbers are whole and
- * fit 64 bits, or stay unreadable (JSON_READ_OTHER).
+ * Parses untrusted JSON into a read-only tree.
+ *
+ * Nesting deeper than LIMIT_JSON_DEPTH is rejected before the tree is built. The caller must limit
+ * the size of the input. Integers must fit in 64 signed bits; numbers with a fraction or an
+ * exponent have the kind JSON_READ_OTHER.
  *
  *	struct json_value *root;
  *	if (json_read_open(&root, text, &err) < 0)
@@ -9,7 +11,8 @@
  *	name = json_read_text(json_read_member(root, "name"));
  *	json_read_free(root);
  *
- * Questions about what is not there are fine: a member of NULL is NULL, its kind JSON_READ_NONE.
+ * The accessors accept NULL, so lookups can be chained: any member of NULL is NULL, and its kind is
+ * JSON_READ_NONE.
  */
 #ifndef CODEC_JSON_JSON_READ_H
 #define CODEC_JSON_JSON_READ_H
@@ -21,42 +24,55 @@
 #include "base/err.h"
 #include "base/span.h"
 
-struct json_value; /* owned by the tree that it is in */
+struct json_value; /* owned by its tree */
 
+/* Return the type of a value. */
 enum json_read_kind {
-	JSON_READ_NONE, /* not there */
+	JSON_READ_NONE, /* the value does not exist */
 	JSON_READ_NULL,
 	JSON_READ_BOOL,
 	JSON_READ_INTEGER,
 	JSON_READ_TEXT,
 	JSON_READ_ARRAY,
 	JSON_READ_OBJECT,
-	JSON_READ_OTHER /* a number with a fraction */
+	JSON_READ_OTHER /* a number with a fraction or an exponent */
 };
 
-/* Parses the whole text. -EBADMSG with a reason; a key that stands twice in an object is one. */
+/*
+ * Parse text as one object or array. Return 0, or -EBADMSG with a reason in err. Duplicate keys in
+ * an object are an error.
+ */
 int json_read_open(struct json_value **root_out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Frees the tree; NULL is fine. */
+/* Free a tree. root may be NULL. */
 void json_read_free(struct json_value *root);
 
 enum json_read_kind json_read_kind(const struct json_value *value);
 
-/* Of an object by name, of an array by index; NULL where it is not there or value is neither. */
+/*
+ * Return an object's member by name or an array's item by index. Return NULL if it does not exist
+ * or value has another type.
+ */
 const struct json_value *json_read_member(const struct json_value *value, const char *name);
 const struct json_value *json_read_item(const struct json_value *value, size_t index);
 
-/* How many items an array has, or members an object; 0 for all else. */
+/* Return the number of items in an array or members in an object, or 0 for any other value. */
 size_t json_read_count(const struct json_value *value);
 
-/* The name of the member behind `name`, or of the first one for NULL; NULL behind the last. */
+/*
+ * Return the name of the member after `name`, or of the first member if `name` is NULL. Return NULL
+ * after the last member.
+ */
 const char *json_read_next_name(const struct json_value *value, const char *name);
 
-/* Appends the value as JSON on one line. */
+/* Append the value to out as compact JSON on one line. */
 void json_read_copy(const struct json_value *value, struct buf *out);
 
-/* The bytes of a string, valid as long as the tree; empty for all else. May hold NUL. */
+/*
+ * Return the bytes of a string, or an empty span for any other value. They may include NUL, and are
+ * valid until the tree is freed.
+ */
 struct span json_read_text(const struct json_value *value);
 
 #endif

@@ -1,13 +1,13 @@
 /*
- * Braces are counted outside of strings; what is inside of an object is for its reader to judge.
+ * Finds the end of an object by counting braces outside strings. The caller validates its contents.
  */
 #include "codec/json/json_split.h"
 
 #include "base/banned.h"
 
 /*
- * Goes to the start of the next object: past blanks, commas, brackets of arrays, and tags of EDN
- * such as #jepsen.history.Op. False at the end, and where something else stands.
+ * Advance to the next '{', skipping whitespace, commas, array brackets and EDN tags such as
+ * #jepsen.history.Op. Return false at the end of the line or at any other character.
  */
 static bool find_start(struct json_split *o, struct span *line)
 {
@@ -40,7 +40,7 @@ static bool find_start(struct json_split *o, struct span *line)
 	return false;
 }
 
-/* How many bytes of the line belong to the object that is open. */
+/* Return the number of bytes of the line that belong to the current object. */
 static size_t object_length(struct json_split *o, struct span line)
 {
 	size_t at = 0;

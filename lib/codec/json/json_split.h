@@ -1,10 +1,10 @@
 /*
- * Objects {...} out of lines of JSON or EDN: one a line, several in one, or one over many lines, in
- * an array or not.
+ * Extracts top-level {...} objects from lines of JSON or EDN. A line can contain several objects,
+ * an object can span several lines, and the objects can be enclosed in an array.
  *
  *	struct json_split o = JSON_SPLIT_INIT;
  *	while ((outcome = json_split_next(&o, &line, &object)) == JSON_SPLIT_OBJECT)
- *		use(object);                    // a view of the line, or until the next call
+ *		use(object);                    // valid until the next call
  *	json_split_release(&o);
  */
 #ifndef CODEC_JSON_JSON_SPLIT_H
@@ -16,32 +16,36 @@
 #include "base/limit.h"
 #include "base/span.h"
 
-struct json_split { /* private */
-	struct buf text; /* of an object that began in an earlier line */
-	unsigned depth; /* braces that are open */
-	unsigned lists; /* arrays around the objects that are open */
+struct json_split { /* all members are private */
+	struct buf text; /* accumulates an object that spans several lines */
+	unsigned depth; /* number of open braces */
+	unsigned lists; /* number of open arrays around the objects */
 	bool is_quoted, is_escaped;
 };
 
-/* A macro, so that a declaration can initialise. */
+/* Initializer for a declaration. */
 #define JSON_SPLIT_INIT \
 	{ \
 		.text = BUF_INIT(LIMIT_RECORD_BYTES) \
 	}
 
 enum json_split_result {
-	JSON_SPLIT_NONE, /* the line is used up */
+	JSON_SPLIT_NONE, /* the line is exhausted */
 	JSON_SPLIT_OBJECT,
-	JSON_SPLIT_MALFORMED /* something else than objects, or one past LIMIT_RECORD_BYTES */
+	JSON_SPLIT_MALFORMED /* not an object, or an object larger than LIMIT_RECORD_BYTES */
 };
 
-/* Takes the next object off the front of the line, which comes without its newline. */
+/*
+ * Move the next object from *line, which excludes its newline, to *object. The object is a view of
+ * the line or of an internal buffer.
+ */
 enum json_split_result json_split_next(struct json_split *o, struct span *line,
 				       struct span *object);
 
-/* Whether all that was begun has ended. */
+/* Return whether every object and array that was opened has been closed. */
 bool json_split_is_complete(const struct json_split *o);
 
+/* Free the internal buffer. */
 void json_split_release(struct json_split *o);
 
 #endif

@@ -1,6 +1,5 @@
 /*
- * JSON output (RFC 8259). Writing needs no tree, so it needs no library: three kinds of value, one
- * flat object.
+ * Writes JSON (RFC 8259) directly to the output. Flat objects need neither a tree nor a library.
  */
 #include "codec/json/json_write.h"
 

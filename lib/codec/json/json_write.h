@@ -1,11 +1,11 @@
 /*
- * JSON objects on output, one a line.
+ * Writes flat JSON objects, one per line (JSON Lines).
  *
  *	struct json_write j;
  *	json_open(&j, out);
  *	json_text(&j, "path", path);
  *	json_number(&j, "size", size);
- *	json_close(&j);                 // ends the line
+ *	json_close(&j);
  */
 #ifndef CODEC_JSON_JSON_WRITE_H
 #define CODEC_JSON_JSON_WRITE_H
@@ -21,18 +21,23 @@ struct json_write {
 	bool needs_comma; /* private */
 };
 
+/* Start an object on out. */
 void json_open(struct json_write *j, struct out *out);
+
+/* End the object and its line. */
 void json_close(struct json_write *j);
 
 /*
- * A string. JSON cannot hold bytes that are not UTF-8: such a value is written in hexadecimal under
- * the key with "_hex" behind it, instead of the key itself.
+ * Add a string member. JSON cannot represent invalid UTF-8, so such a value is written in
+ * hexadecimal, and "_hex" is appended to its key.
  */
 void json_text(struct json_write *j, const char *key, struct span text);
+
+/* Add a member whose value is an unsigned integer, or null. */
 void json_number(struct json_write *j, const char *key, uint64_t number);
 void json_null(struct json_write *j, const char *key);
 
-/* A value that is JSON already. */
+/* Add a member whose value is already encoded as JSON. */
 void json_raw(struct json_write *j, const char *key, struct span value);
 
 #endif

@@ -1,8 +1,10 @@
 /*
- * Reading manifests. Where a format is ambiguous the reader keeps all readings (algs)
- * and lets the file decide: a SHA-512 cannot pass for a BLAKE2b by accident. What no digest could
- * settle is refused: 16 bare digits are XXH64 to most writers, and the reversed form may not be
- * mixed with the standard one, because "HEX  NAME" would then name two files.
+ * Parses manifest lines.
+ *
+ * If the length of a digest fits several algorithms, the entry lists all of them and the file's
+ * contents decide, since a SHA-512 cannot match a BLAKE2b by accident. Other ambiguities have fixed
+ * rules. Sixteen untagged digits mean XXH64, as they do for most writers. The one-space and
+ * two-space formats cannot be mixed, because "HEX  NAME" could then refer to two different files.
  */
 #include "codec/manifest/manifest.h"
 
@@ -20,7 +22,7 @@
 
 #define SIGNED_MESSAGE "-----BEGIN PGP SIGNED MESSAGE-----"
 
-/* Names that others use for our algorithms, beside our own tag. */
+/* Alternative tags that other tools use for the supported algorithms. */
 static const struct {
 	const char *tag;
 	enum digest_id id;
@@ -37,7 +39,7 @@ static uint32_t bit(enum digest_id id)
 	return (uint32_t)1 << id;
 }
 
-/* In any case: "sha256" is SHA256 too. */
+/* Compare a tag with a name, ignoring case. */
 static bool is_named(struct span tag, const char *name)
 {
 	return tag.len == strlen(name) && strncasecmp(tag.data, name, tag.len) == 0;
@@ -73,10 +75,11 @@ static uint32_t algs_untagged(void)
 }
 
 /*
- * What an untagged digest may be, by its size; the hint only says what is tried first. BLAKE3,
- * which looks like SHA-256, and XXH32, which looks like a CRC, are tried last. XXH3 and XXH128 are
- * taken only where the hint names them: anybody can make a file whose XXH128 is the MD5 of another
- * one.
+ * Set the candidate algorithms of an untagged digest from its size, with hinted algorithms first.
+ * BLAKE3 and XXH32 are tried last, because they have the sizes of SHA-256 and CRC-32.
+ *
+ * XXH3 and XXH128 are candidates only if they are requested or hinted, because an attacker can
+ * construct a file whose XXH128 equals the MD5 of another file.
  */
 static void set_untagged(const struct manifest_reader *reader, struct manifest_entry *e)
 {
@@ -100,7 +103,10 @@ static bool read_digest(struct span digits, struct manifest_entry *e)
 	return hex_decode(digits, e->digest) == 0;
 }
 
-/* The words for a tag that is not known, in names; a sentence with parentheses has no tag. */
+/*
+ * Return the error message for an unknown tag, which may be stored in names. Several words before a
+ * parenthesis are prose and not a tag.
+ */
 static const char *refuse_tag(struct span tag, struct buf *names)
 {
 	struct span rest = tag, word;
@@ -112,7 +118,10 @@ static const char *refuse_tag(struct span tag, struct buf *names)
 	return names->size == 0 ? "not a checksum line" : names->data;
 }
 
-/* "XXH64_LE": the lowest byte of the number stands first. False for another tag. */
+/*
+ * Remove the suffix from a tag such as "XXH64_LE", which marks a little-endian digest. Return
+ * whether the tag had that suffix.
+ */
 static bool cut_little_endian(struct span *tag)
 {
 	if (!span_starts(*tag, SPAN_LITERAL("XXH")) || !span_ends(*tag, SPAN_LITERAL("_LE")))
@@ -168,8 +177,8 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 }
 
 /*
- * A digest behind the name, as SFV files have it, or alone. A tagged line that is damaged, or has
- * an algorithm that is not known, is none.
+ * Parse a digest that follows the name, as in SFV, or is alone on the line. Reject lines that look
+ * like tagged lines that are damaged or have an unknown algorithm.
  */
 static bool read_last(const struct manifest_reader *reader, struct span line,
 		      struct manifest_entry *e)
@@ -190,7 +199,7 @@ static bool read_last(const struct manifest_reader *reader, struct span line,
 	       !span_ends(e->name, SPAN_LITERAL("="));
 }
 
-/* Where the digits of an untagged line end: at a blank, or a tab, which coreutils takes too. */
+/* Return the index of the first space or tab. coreutils accepts either after the digest. */
 static size_t find_space(struct span line)
 {
 	size_t blank = span_find(line, ' '), tab = span_find(line, '\t');
@@ -198,7 +207,7 @@ static size_t find_space(struct span line)
 	return blank < tab ? blank : tab;
 }
 
-/* Whether it starts with digits of a digest and a blank, as untagged lines do and tags do not. */
+/* Return whether the line starts with at least eight hexadecimal digits and a space or tab. */
 static bool looks_untagged(struct span line)
 {
 	size_t digits = 0;
@@ -235,7 +244,7 @@ static const char *read_untagged(struct manifest_reader *reader, struct span lin
 	return NULL;
 }
 
-/* The name with \\, \n and \r turned back; false for another escape. */
+/* Decode \\, \n and \r into names. Return false for any other escape, or if names overflows. */
 static bool unescape(struct span name, struct buf *names, struct span *out)
 {
 	buf_reset(names);
@@ -256,8 +265,8 @@ static bool unescape(struct span name, struct buf *names, struct span *out)
 }
 
 /*
- * Whether the line belongs to a signature: the armor of gpg --clear-sign, or the two lines before
- * the digests that signify writes.
+ * Return whether the line is part of a signature: the armor of gpg --clear-sign, or the two lines
+ * that signify writes before the digests.
  */
 static bool is_signature_line(struct manifest_reader *r, struct span line)
 {
@@ -278,7 +287,10 @@ static bool is_signature_line(struct manifest_reader *r, struct span line)
 	return true;
 }
 
-/* Why the line shows that a signature does not cover all; or NULL. Armor is words and headers. */
+/*
+ * Return an error message if this line shows that the signature does not cover the whole manifest,
+ * and NULL otherwise. Inside the signature, only single words and headers count as armor.
+ */
 static const char *find_unsigned(const struct manifest_reader *r, struct span line)
 {
 	size_t blank = find_space(line);
@@ -300,7 +312,10 @@ static enum manifest_kind read_header(struct manifest_reader *reader, struct spa
 	return MANIFEST_NOTHING;
 }
 
-/* In an SFV file a name may begin as a comment does elsewhere, or as a CRC with one blank. */
+/*
+ * Return whether the line is an SFV entry. Its name may start with '#', or look like a CRC followed
+ * by a space.
+ */
 static bool is_sfv_line(const struct manifest_reader *reader, struct span line)
 {
 	uint8_t crc[4];
@@ -363,7 +378,7 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	out->checksum.kind = CHECKSUM_NONE;
 	*why = read_line(reader, line, names, out);
 	if (*why != NULL && !reader->is_hashdeep && read_last(reader, line, out)) {
-		out->checksum.kind = CHECKSUM_NONE; /* it looked like a tag */
+		out->checksum.kind = CHECKSUM_NONE; /* discard what was parsed as a tag */
 		*why = NULL;
 	}
 	if (*why == NULL && out->name.len == 0)
@@ -377,7 +392,7 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
 }
 
-/* Whether word stands in text, in any case. */
+/* Return whether word occurs in text, ignoring case. */
 static bool mentions(struct span text, const char *word)
 {
 	size_t len = strlen(word);
@@ -404,7 +419,7 @@ uint32_t manifest_algs_of_name(struct span file_name)
 			algs |= bit(id);
 	if (algs == 0 && mentions(file_name, "xxh"))
 		algs = bit(DIGEST_XXH32) | bit(DIGEST_XXH64) | bit(DIGEST_XXH128);
-	/* Who says crc32c says crc32 too. */
+	/* A name that contains "crc32c" also matches "crc32". */
 	if ((algs & bit(DIGEST_CRC32C)) != 0)
 		algs &= ~bit(DIGEST_CRC32);
 	return algs;

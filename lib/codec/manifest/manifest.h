@@ -1,11 +1,11 @@
 /*
- * Lines of checksum manifests. Read: the untagged form of sha256sum ("HEX  NAME", "HEX *NAME"), the
- * tagged form of BSD ("SHA256 (NAME) = HEX"), OpenSSL's ("SHA2-256(NAME)= HEX") and the reversed
- * one ("HEX NAME"), with a leading backslash where the name is escaped, and NUL-terminated records;
- * the digest behind the name, as in SFV files, and a digest alone; those of hashdeep and cksum.
- * Comments, and the signature that gpg or signify put around a manifest, are passed over.
- * Lines outside of what gpg has signed are malformed: it calls the signature good all the same.
- * All of these forms are written, too.
+ * Reads and writes the lines of checksum manifests, such as SHA256SUMS. enum manifest_style lists
+ * the formats. A leading backslash marks a line whose file name is escaped. Records can also be
+ * NUL-terminated, and are then never escaped.
+ *
+ * The reader skips comments and the signature lines that gpg or signify add, but does not verify
+ * signatures. It rejects lines outside the section that gpg signed, because gpg reports a good
+ * signature despite them.
  */
 #ifndef CODEC_MANIFEST_MANIFEST_H
 #define CODEC_MANIFEST_MANIFEST_H
@@ -19,53 +19,53 @@
 #include "codec/digest/digest.h"
 #include "os/out.h"
 
-/* What the header of a hashdeep manifest says. */
+/* The column layout declared by the header of a hashdeep manifest. */
 struct manifest_columns {
-	bool is_known; /* a header was read */
-	unsigned count; /* before the name */
-	bool has_size; /* in the first of them */
-	int best, id; /* the column that is checked, or -1, and its digest */
+	bool is_known; /* a header has been read */
+	unsigned count; /* number of columns before the file name */
+	bool has_size; /* the first column is the file size */
+	int best, id; /* the column to verify (-1 if none), and its enum digest_id */
 };
 
-/* How the records of one manifest are read: set at the start, learned on the way. */
+/* The state for reading one manifest. Zero it, and then set the first four members as needed. */
 struct manifest_reader {
-	bool is_zero; /* records end with NUL and are never escaped */
-	uint32_t algs_only; /* bits (1 << id) of what a line may be; 0: anything known */
-	uint32_t algs_hint; /* tried first where a length leaves a choice; 0: none */
-	struct span subject; /* the file of a digest without a name; empty: there is none */
-	bool is_signed; /* set when a signature was passed over; nobody has checked it */
-	bool has_unsigned; /* set with a malformed line where the signature does not cover all */
-	bool has_begun; /* private: the first record was read */
-	bool has_entry, has_message; /* private; the latter: the start of a signed one */
+	bool is_zero; /* records are NUL-terminated and never escaped */
+	uint32_t algs_only; /* mask (1 << id) of the allowed algorithms; 0 allows all */
+	uint32_t algs_hint; /* mask of the algorithms to try first for an ambiguous length */
+	struct span subject; /* the file that a bare digest refers to; may be empty */
+	bool is_signed; /* output: a signature was skipped, but not verified */
+	bool has_unsigned; /* output: a line was rejected because it is outside the signature */
+	bool has_begun; /* private: the first record has been read */
+	bool has_entry, has_message; /* private: an entry, or a PGP message header, was seen */
 	bool is_hashdeep, is_sfv; /* private */
 	struct manifest_columns columns; /* private */
 	bool is_in_signature, is_before_signature, is_after_signature; /* private */
-	bool has_standard; /* private: a line of the two-blank form was seen */
-	bool has_reversed; /* private: a line of the one-blank form was seen */
+	bool has_standard; /* private: a line with two separator characters was seen */
+	bool has_reversed; /* private: a line with a single space was seen */
 };
 
-/* How a line is written. */
+/* The format of a line. */
 enum manifest_style {
-	MANIFEST_UNTAGGED, /* "HEX  NAME" */
-	MANIFEST_TAGGED, /* "SHA256 (NAME) = HEX" */
-	MANIFEST_OPENSSL, /* "SHA256(NAME)= HEX" */
+	MANIFEST_UNTAGGED, /* "HEX NAME" or "HEX *NAME", as in sha256sum */
+	MANIFEST_TAGGED, /* "SHA256 (NAME) = HEX", as in BSD */
+	MANIFEST_OPENSSL, /* "SHA256(NAME)= HEX" or "SHA2-256(NAME)= HEX" */
 	MANIFEST_REVERSED, /* "HEX NAME" */
-	MANIFEST_NAME_FIRST, /* "NAME HEX", as SFV files have it; the last with escaped names */
+	MANIFEST_NAME_FIRST, /* "NAME HEX", as in SFV; the last style with backslash escapes */
 	MANIFEST_ALONE, /* "HEX" */
-	MANIFEST_BAGIT, /* "HEX  NAME" with %0A for a newline */
-	MANIFEST_HASHDEEP, /* "SIZE,HEX,NAME" below a header */
+	MANIFEST_BAGIT, /* "HEX NAME" with percent-encoding, such as %0A for a newline */
+	MANIFEST_HASHDEEP, /* "SIZE,HEX,NAME" after a header */
 	MANIFEST_CKSUM /* "NUMBER SIZE NAME" */
 };
 
 struct manifest_entry {
 	enum manifest_style style;
-	bool is_zero; /* the record ends with NUL */
-	struct span name; /* a view of the record, or of the buffer where it was escaped */
-	uint32_t algs; /* bit set: one, or those that have this length */
-	uint32_t algs_fallback; /* what it may be where it is none of algs */
-	struct checksum checksum; /* where algs is 0: what the tag names instead */
+	bool is_zero; /* the record is NUL-terminated */
+	struct span name; /* a view of the record or, if it was escaped, of the names buffer */
+	uint32_t algs; /* mask of the algorithms to try first */
+	uint32_t algs_fallback; /* mask of the algorithms to try if none of algs matches */
+	struct checksum checksum; /* the checksum that the line specifies, if algs is 0 */
 	bool has_size;
-	uint64_t size; /* of the file */
+	uint64_t size; /* file size in bytes */
 	size_t digest_size;
 	uint8_t digest[LIMIT_DIGEST_BYTES];
 };
@@ -77,47 +77,52 @@ enum manifest_kind {
 };
 
 /*
- * One record, without its end. Comments (; and, but in SFV files, #) and empty lines are
- * MANIFEST_NOTHING; for a malformed one `why` is set to a few words. names holds an unescaped name,
- * or these words, until the next call.
+ * Parse one record, which excludes its terminator. Return:
+ *
+ *	MANIFEST_ENTRY      *out describes a file
+ *	MANIFEST_NOTHING    an empty line, a header, a signature line or a comment
+ *	MANIFEST_MALFORMED  *why describes the problem
+ *
+ * A comment starts with ';', or with '#' unless the line is an SFV entry. `names` is scratch space
+ * that holds an unescaped name or the text of *why until the next call.
  */
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why);
 
 /*
- * What a manifest's own name tells of its untagged lines: B2SUMS, x.sha512, CRC32C.txt. 0 where it
- * tells nothing.
+ * Return the mask of algorithms that a manifest's file name suggests for its untagged lines (as in
+ * B2SUMS, x.sha512 or CRC32C.txt), or 0 if it suggests none.
  */
 uint32_t manifest_algs_of_name(struct span file_name);
 
 /*
- * The algorithm that a manifest's name tells for digests of this size, where it is one that is not
- * supported: "SHA-3" for SHA3SUMS. NULL where there is none.
+ * Return the name of the unsupported algorithm that a manifest's file name suggests for digests of
+ * this size, such as "SHA-3" for SHA3SUMS. Return NULL if there is none.
  */
 const char *manifest_unsupported(struct span file_name, size_t digest_size);
 
 struct manifest_line {
 	struct span name, digest;
-	const char *tag; /* of the algorithm, where the style has it */
-	uint64_t size; /* of the file, where the style has it */
+	const char *tag; /* algorithm name, for the tagged styles */
+	uint64_t size; /* file size, for the styles that include it */
 };
 
-/* Writes one record. is_zero: end it with NUL and escape nothing. */
+/* Write one record. If is_zero is set, terminate it with NUL and omit backslash escapes. */
 void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
 			 const struct manifest_line *line);
 
 /*
- * Whether such a line gives the name back when it is read. Not all styles can escape what would be
- * taken for the end of a name or of a line.
+ * Return whether a record in this style preserves `name` when it is read back. Some styles cannot
+ * escape the characters that would end a name or a line.
  */
 bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name);
 
-/* Writes one record as a JSON object: "path", "alg", "digest" and "size". */
+/* Write one record as a JSON object with the members "path", "alg", "digest" and "size". */
 void manifest_write_json(struct out *out, const char *alg, const struct manifest_line *line);
 
 /*
- * The same of a digest that has an id, in a style without sizes. XXH3 is always tagged, as xxhsum
- * has it.
+ * Write one record for a digest of algorithm `id`, in a style that has no file size. As in xxhsum,
+ * XXH3 and XXH128 are always tagged.
  */
 void manifest_write(struct out *out, enum manifest_style style, bool is_zero, enum digest_id id,
 		    struct span name, const uint8_t *digest);

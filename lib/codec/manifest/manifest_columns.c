@@ -1,6 +1,6 @@
 /*
- * Of the digests of a line one is enough: the first one in the order of enum digest_id, in which
- * the strong ones come first. Names are not escaped, and commas in them belong to them.
+ * Only one digest of a hashdeep line is verified: the one with the lowest enum digest_id, which
+ * prefers SHA-256 to SHA-1 and MD5. File names are not escaped and can contain commas.
  */
 #include "codec/manifest/manifest_columns.h"
 

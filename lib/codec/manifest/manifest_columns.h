@@ -1,6 +1,6 @@
 /*
- * Lines of manifests that have their columns in an order of their own: those of hashdeep, whose
- * header names them, and those of cksum. Used by codec/manifest/manifest alone.
+ * Parses the column-based manifest formats of hashdeep and cksum. Only codec/manifest/manifest uses
+ * this module.
  */
 #ifndef CODEC_MANIFEST_MANIFEST_COLUMNS_H
 #define CODEC_MANIFEST_MANIFEST_COLUMNS_H
@@ -9,14 +9,14 @@
 
 #include "codec/manifest/manifest.h"
 
-/* The header of hashdeep: "%%%% size,md5,sha256,filename". False for another line. */
+/* Parse a hashdeep header such as "%%%% size,md5,sha256,filename". Return false for other lines. */
 bool manifest_columns_parse(struct span line, struct manifest_columns *out);
 
-/* A line below it. NULL, or why it is none. */
+/* Parse a hashdeep entry. Return NULL on success, or an error message. */
 const char *manifest_columns_read(const struct manifest_columns *c, struct span line,
 				  struct manifest_entry *e);
 
-/* "CRC SIZE NAME", in decimal digits, as cksum writes it; false for another line. */
+/* Parse cksum's "CRC SIZE NAME", whose numbers are decimal. Return false for other lines. */
 bool manifest_columns_cksum(struct span line, struct manifest_entry *e);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * Writing manifests, byte for byte as the tools do whose forms they are.
+ * Writes manifest lines that are byte-for-byte identical to those of the tool that defines each
+ * format.
  */
 #include <string.h>
 
@@ -17,7 +18,7 @@ static bool has_line_end(struct span name)
 
 static bool needs_escape(struct span name, enum manifest_style style)
 {
-	/* Other readers of SFV files know no escapes: only what could not be read is escaped. */
+	/* Other SFV readers do not support escapes, so escape only names that need it. */
 	if (style == MANIFEST_NAME_FIRST)
 		return span_starts(name, SPAN_LITERAL("\\")) || has_line_end(name);
 	for (size_t i = 0; i < name.len; i++)
@@ -43,7 +44,7 @@ static void add_name(struct out *out, struct span name, bool is_escaped)
 	out_add(out, span_from(name, plain));
 }
 
-/* RFC 8493, 2.1.3. */
+/* Write a percent-encoded BagIt path (RFC 8493, section 2.1.3). */
 static void add_bagit_name(struct out *out, struct span name)
 {
 	for (size_t i = 0; i < name.len; i++)
@@ -103,7 +104,7 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 	case MANIFEST_REVERSED:
 		add_digits(out, l->digest);
 		out_add(out, style == MANIFEST_REVERSED ? SPAN_LITERAL(" ") : SPAN_LITERAL("  "));
-		/* "HEX  a" would be the file "a". */
+		/* Without "./", the name " a" would be read back as "a". */
 		if (style == MANIFEST_REVERSED && (span_starts(l->name, SPAN_LITERAL(" ")) ||
 						   span_starts(l->name, SPAN_LITERAL("*"))))
 			out_add(out, SPAN_LITERAL("./"));

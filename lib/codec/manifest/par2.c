@@ -1,6 +1,6 @@
 /*
- * Parity Volume Set Specification 2.0. Files stand in the order of their ids, compared as numbers
- * of 128 bits whose last byte is the highest; the numbers of slices follow from that order.
+ * Implements the Parity Volume Set Specification 2.0. Files are sorted by ID, compared as 128-bit
+ * little-endian integers, and slices are numbered in that order.
  */
 #include "codec/manifest/par2.h"
 
@@ -31,12 +31,12 @@ static const char types[PAR2_OTHER][TYPE_BYTES + 1] = {
 	[PAR2_CREATOR] = "PAR 2.0\0Creator\0",
 };
 
-/* What was read, in any order. */
+/* The metadata collected from packets, in arrival order. */
 struct par2_packets {
-	struct map by_id; /* the number of a file in `files` */
+	struct map by_id; /* maps a file ID to its index in `files` */
 	struct par2_file *files;
 	size_t file_cap, slices_read;
-	char *ids; /* of the main packet, or NULL */
+	char *ids; /* the file IDs in the main packet, or NULL until it is read */
 	size_t id_count;
 };
 
@@ -122,7 +122,7 @@ void par2_free(struct par2_set *set)
 	mem_free(set);
 }
 
-/* The file with this id, a new one at first; NULL where there are too many. */
+/* Return the file with this ID, creating it if necessary. Return NULL if there are too many. */
 static struct par2_file *file_of(struct par2_packets *p, struct span id)
 {
 	const uint64_t *found = map_find(&p->by_id, id);
@@ -133,7 +133,7 @@ static struct par2_file *file_of(struct par2_packets *p, struct span id)
 	if (index == LIMIT_PAR2_FILES)
 		return NULL;
 	p->files = mem_room(p->files, index, &p->file_cap, sizeof(*p->files));
-	(void)map_add(&p->by_id, id, index); /* it is new */
+	(void)map_add(&p->by_id, id, index); /* the ID is known to be new */
 	p->files[index] = (struct par2_file){ .size = 0 };
 	memcpy(&p->files[index].id, id.data, ID_BYTES);
 	return &p->files[index];
@@ -189,7 +189,7 @@ static int add_checksums(struct par2_packets *p, struct span body, struct err *e
 	file = file_of(p, span_of(body.data, ID_BYTES));
 	if (file == NULL)
 		return err_set(err, -EBADMSG, "more than %d files", LIMIT_PAR2_FILES);
-	if (file->slices != NULL) /* volumes repeat it */
+	if (file->slices != NULL) /* each volume repeats this packet */
 		return 0;
 	if (count > PAR2_SLICES_MAX - p->slices_read)
 		return err_set(err, -EBADMSG, "more than %d blocks", PAR2_SLICES_MAX);
@@ -227,7 +227,7 @@ uint64_t par2_slices_of(uint64_t size, uint64_t slice_size)
 	return size / slice_size + (size % slice_size != 0);
 }
 
-/* Whether a file that the main packet names is described as it must be. */
+/* Check that a file listed in the main packet has a description, a safe name and checksums. */
 static int check_file(const struct par2_set *set, const struct par2_file *file, struct err *err)
 {
 	if (file == NULL || file->name == NULL)
@@ -257,7 +257,8 @@ int par2_finish(struct par2_set *set, struct err *err)
 		file->slice_first = set->slice_count;
 		set->slice_count += file->slice_count;
 		set->files[set->file_count++] = *file;
-		file->name = NULL; /* a file that is named twice is missing the second time */
+		/* Ownership has moved, so a duplicate ID is reported as missing. */
+		file->name = NULL;
 		file->slices = NULL;
 	}
 	return 0;
@@ -332,7 +333,7 @@ void par2_put_hash(char *packet, const struct md5 *hash)
 	memcpy(packet + 16, hash, ID_BYTES);
 }
 
-/* Appends the packet, and empties its body for the next one. */
+/* Append a packet with this body to `to`, and reset the body for reuse. */
 static void write_packet(const struct par2_set *set, enum par2_type type, struct buf *body,
 			 struct buf *to)
 {

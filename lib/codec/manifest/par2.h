@@ -1,12 +1,14 @@
 /*
- * PAR2 2.0: packets, and the set of files that they describe. A set is read from packets in any
- * order, doubled ones included; or it is filled with files, sealed, and written.
+ * Encodes and decodes PAR2 2.0 packets and the recovery set that they describe. This module
+ * performs no I/O.
  *
- *	par2_header_read(bytes, &h)  ->  the packet's hash is checked by the caller  ->
- *	par2_add(set, h.type, body, &err)  ->  par2_finish(set, &err)
+ * To read a set, process its packets in any order; duplicates are allowed. For each packet, call
+ * par2_header_read, verify the packet's hash, and call par2_add. Then call par2_finish.
  *
- * Files are cut into slices, users call them blocks. The last slice of a file is padded with zeros.
- * Reads and writes nothing itself.
+ * To write a set, call par2_add_file for each file, and then par2_seal and par2_write.
+ *
+ * Files are divided into slices, which messages and manuals call blocks. The last slice of a file
+ * is padded with zeros.
  */
 #ifndef CODEC_MANIFEST_PAR2_H
 #define CODEC_MANIFEST_PAR2_H
@@ -20,18 +22,18 @@
 #include "codec/hash/md5.h"
 
 enum {
-	LIMIT_PAR2_FILES = 65536, /* files of a PAR2 set */
-	LIMIT_PAR2_SLICE_BYTES = 1 << 30, /* a block of a PAR2 set */
-	LIMIT_PAR2_PACKET_BYTES = 2 << 20, /* a PAR2 packet that describes files */
-	LIMIT_PAR2_INDEX_BYTES = 128 << 20 /* all of them */
+	LIMIT_PAR2_FILES = 65536, /* number of files in a set */
+	LIMIT_PAR2_SLICE_BYTES = 1 << 30, /* size of one slice */
+	LIMIT_PAR2_PACKET_BYTES = 2 << 20, /* size of one metadata packet */
+	LIMIT_PAR2_INDEX_BYTES = 128 << 20 /* total size of the metadata packets */
 };
 
 enum {
 	PAR2_HEADER_BYTES = 64,
-	PAR2_HASHED_FROM = 32, /* the hash of a packet covers it from here on */
+	PAR2_HASHED_FROM = 32, /* offset at which the hashed part of a packet starts */
 	PAR2_RECOVERY_HEAD_BYTES = PAR2_HEADER_BYTES + 4,
 	PAR2_SLICES_MAX = 32768,
-	PAR2_FIRST_BYTES = 16384 /* they have a hash of their own, by which files are named */
+	PAR2_FIRST_BYTES = 16384 /* length of the file prefix whose hash is part of the file ID */
 };
 
 enum par2_type {
@@ -45,7 +47,7 @@ enum par2_type {
 
 struct par2_header {
 	enum par2_type type;
-	uint64_t size; /* of the packet, this header included */
+	uint64_t size; /* packet size in bytes, including the header */
 	struct md5 hash, set;
 };
 
@@ -57,60 +59,69 @@ struct par2_slice {
 struct par2_file {
 	struct md5 id, md5, md5_first;
 	uint64_t size;
-	char *name; /* owned; relative, below the folder of the set, with slashes */
+	char *name; /* owned; a slash-separated path relative to the set's directory */
 	struct par2_slice *slices; /* owned */
 	size_t slice_count;
-	size_t slice_first; /* its number in the set */
+	size_t slice_first; /* index of the file's first slice in the set */
 };
 
 struct par2_set {
 	struct md5 id;
 	uint64_t slice_size;
-	struct par2_file *files; /* in the order of the set */
+	struct par2_file *files; /* in the order of the main packet */
 	size_t file_count, slice_count;
-	struct par2_packets *packets; /* private: what was read so far */
+	struct par2_packets *packets; /* private: the packets read so far */
 };
 
-/* False where these bytes do not begin a packet. */
+/* Decode a packet header. Return false if the bytes are not a valid header. */
 bool par2_header_read(const char bytes[static PAR2_HEADER_BYTES], struct par2_header *header);
 
-/* Where the next packet may begin in the bytes, or their length. */
+/* Return the offset of the first packet magic number in bytes, or bytes.len if there is none. */
 size_t par2_find(struct span bytes);
 
-/* The exponent of a recovery packet, whose body starts with these bytes. */
+/* Return the exponent stored in the first four bytes of a recovery packet's body. */
 uint32_t par2_exponent(const char bytes[static 4]);
 
+/* Create an empty set, to be freed with par2_free. */
 struct par2_set *par2_new(void);
-void par2_free(struct par2_set *set); /* NULL is fine */
+void par2_free(struct par2_set *set); /* set may be NULL */
 
-/* One packet that is whole; those of other kinds and doubled ones change nothing. */
+/*
+ * Add the body of a verified packet. Only main, file description and checksum packets are used, and
+ * duplicates are ignored. Return 0, or -EBADMSG with a reason in err.
+ */
 int par2_add(struct par2_set *set, enum par2_type type, struct span body, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* All packets are there: fills the files. An error says what is missing or not allowed. */
+/*
+ * Fill in set->files after all packets have been added. Return 0, or -EBADMSG if a packet is
+ * missing or a file name is unsafe.
+ */
 int par2_finish(struct par2_set *set, struct err *err) __attribute__((warn_unused_result));
 
-/* How many slices a file of this size has. */
+/* Return the number of slices in a file of `size` bytes. */
 uint64_t par2_slices_of(uint64_t size, uint64_t slice_size);
 
-/* Room for one more file, zeroed; valid until the next call. For a set that is to be written. */
+/* Append a zeroed file to a set that will be written. The pointer is valid until the next call. */
 struct par2_file *par2_add_file(struct par2_set *set);
 
 /*
- * The files have names, sizes and the hash of their first bytes: gives ids to them and to the set,
- * and puts them in their order.
+ * Compute the IDs of the files and the set, sort the files and number their slices. The caller must
+ * have set slice_size, and each file's name, size, slice_count and md5_first.
  */
 void par2_seal(struct par2_set *set);
 
-/* Appends all packets but those of recovery slices. */
+/* Append all packets except the recovery slices. Use buf_error to detect overflow. */
 void par2_write(const struct par2_set *set, const char *creator, struct buf *to);
 
 /*
- * What stands before the data of a recovery slice. The hash is that of the bytes from
- * PAR2_HASHED_FROM on and of the data: put it in with par2_put_hash.
+ * Write the header and exponent that precede the data of a recovery slice. The caller then hashes
+ * head from PAR2_HASHED_FROM on, followed by the data, and calls par2_put_hash.
  */
 void par2_recovery_head(const struct par2_set *set, uint32_t exponent,
 			char head[static PAR2_RECOVERY_HEAD_BYTES]);
+
+/* Store a packet's hash in its header. */
 void par2_put_hash(char *packet, const struct md5 *hash);
 
 #endif

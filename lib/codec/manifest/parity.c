@@ -1,6 +1,6 @@
 /*
- * Numbers of a table are checked before memory is taken for them: a file cannot make us allocate
- * more than a few times its own size.
+ * Counts in a table are validated before memory is allocated for them, so a malicious file cannot
+ * cause allocations of more than a few times its own size.
  */
 #include "codec/manifest/parity.h"
 
@@ -18,7 +18,7 @@
 #include "base/banned.h"
 
 enum {
-	ALIGNMENT = 4096 /* of the parity in its file */
+	ALIGNMENT = 4096 /* of the parity within its file */
 };
 
 static const char magic[] = { 'H', 'F', 'P', 'A', 'R', 'I', 'T', 'Y', 0, 0, 0, 1 };
@@ -103,7 +103,9 @@ void parity_write_head(struct span table, char head[static PARITY_HEAD_BYTES])
 	assert(r == 0);
 }
 
-/* The fields of a head; 0 where it is damaged or none. */
+/*
+ * Return the table size in a header and store the table's CRC. Return 0 if the header is invalid.
+ */
 static size_t read_head(const char head[static PARITY_HEAD_BYTES], uint32_t *table_crc)
 {
 	struct wire w = wire_reader(span_of(head, PARITY_HEAD_BYTES));
@@ -131,7 +133,7 @@ bool parity_fits(const char head[static PARITY_HEAD_BYTES], struct span table)
 	return read_head(head, &crc) == table.len && crc32c(0, table) == crc;
 }
 
-/* One file with its checksums. False where it breaks a rule. */
+/* Decode one file with its checksums and add it to the set. Return false if it is invalid. */
 static bool read_file(struct parity_set *set, struct wire *w, bool is_parity)
 {
 	uint64_t size = wire_u64(w);

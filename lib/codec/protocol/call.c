@@ -1,5 +1,5 @@
 /*
- * Frames of codec/wire: numbers are big-endian, and bytes stand behind their length.
+ * Frames are encoded with codec/wire: integers are big-endian, and strings are length-prefixed.
  */
 #include "codec/protocol/call.h"
 
@@ -60,7 +60,7 @@ static void put_head(struct wire_writer *w, enum call_type type, uint32_t call, 
 	wire_put_u32(w, (uint32_t)size);
 }
 
-/* Only the cap of the buffer can be met, and the buffer says so itself. */
+/* Commit a frame. The only possible error is an overflow, which the buffer records itself. */
 static void finish_frame(struct wire_writer *w)
 {
 	if (wire_end(w) < 0)
@@ -76,9 +76,9 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 	finish_frame(&w);
 }
 
-/* --- START: flags, time, method, key, and arguments, each with a NUL behind it. */
+/* --- START: repeat flag, timeout, method, key, argument count and NUL-terminated arguments. */
 
-/* With the NUL behind each. */
+/* Return the total size of the arguments, including their NULs. */
 static size_t size_of(const struct call_start *start, const char *const *arguments)
 {
 	size_t size = 0;
@@ -146,7 +146,7 @@ int call_read_start(struct span payload, struct call_start *out)
 	return wire_done(&w);
 }
 
-/* --- The small ones. */
+/* --- CREDIT, END and REFUSED. */
 
 void call_write_credit(struct buf *out, uint32_t call, unsigned stream, uint32_t bytes)
 {

@@ -1,22 +1,27 @@
 /*
- * Calls of commands on another host: many at once over one stream of bytes. Both sides begin with
- * CALL_PREAMBLE, whose first byte no HTTP request and no TLS handshake has; then come frames:
+ * The wire protocol of rpc, which multiplexes concurrent remote command calls over one byte stream.
+ *
+ * Both sides first send CALL_PREAMBLE, whose first byte distinguishes it from HTTP and TLS. Frames
+ * follow:
  *
  *	type u8, call u32, length u32, payload
  *
- *	caller					server
+ *	client					server
  *						<- HELLO key scope: once, as call 0
- *	START method, arguments, time left ->
+ *	START method, arguments, timeout ->
  *	INPUT... INPUT_END ->			<- OUTPUT..., ERRORS...
  *						<- END exit status: the last frame of the call
- *						<- or REFUSED, alone: it never started
+ *						<- or only REFUSED: the call was not started
  *
  * The client sends START only after HELLO, so it knows that a server which never greeted it has not
  * received the call. A server that rejects the connection sends REFUSED instead of HELLO.
  *
- * Numbers of calls are the caller's, and never used twice on one connection. Each of the three
- * streams of a call has a window: who sends may have CALL_WINDOW_BYTES and one frame on the way,
- * and a CREDIT from the other side for what it has passed on.
+ * The client chooses call numbers and never reuses one on a connection. Each of a call's three
+ * streams has its own flow control: the sender may have CALL_WINDOW_BYTES plus one frame in flight,
+ * and the receiver returns CREDIT for the bytes that it has passed on.
+ *
+ * The call_write functions append a frame to a buffer, whose error records any overflow. The
+ * payload decoders return 0 or -EBADMSG, and the spans that they produce are views of the payload.
  */
 #ifndef CODEC_PROTOCOL_CALL_H
 #define CODEC_PROTOCOL_CALL_H
@@ -31,14 +36,13 @@
 
 enum {
 	CALL_HEAD_BYTES = 9,
-	CALL_DATA_BYTES_MAX = 64 << 10, /* of INPUT, OUTPUT and ERRORS */
-	CALL_START_BYTES_MAX = 3 << 20, /* more arguments than any Linux starts a command with */
+	CALL_DATA_BYTES_MAX = 64 << 10, /* payload of INPUT, OUTPUT and ERRORS */
+	CALL_START_BYTES_MAX = 3 << 20, /* large enough for a typical Linux argument list */
 	CALL_WINDOW_BYTES = 1 << 20,
 	CALL_ARGUMENTS_MAX = 65536,
 	CALL_METHOD_BYTES_MAX = 96,
-	CALL_KEY_BYTES_MAX = 120, /* with the method and the scope it must fit into a key of once */
-	CALL_SCOPE_BYTES =
-		32, /* opaque; servers that send the same scope share the caller's keys */
+	CALL_KEY_BYTES_MAX = 120, /* must fit in a key of once(1) with the method and scope */
+	CALL_SCOPE_BYTES = 32, /* opaque; servers with equal scopes share idempotency keys */
 	CALL_REASON_BYTES_MAX = 1024
 };
 
@@ -46,13 +50,14 @@ enum call_type {
 	CALL_START = 1,
 	CALL_INPUT,
 	CALL_INPUT_END,
-	CALL_CANCEL, /* by the caller: END follows */
-	CALL_CREDIT, /* of both */
+	CALL_CANCEL, /* sent by the client; the server then sends END */
+	CALL_CREDIT, /* sent by either side */
 	CALL_OUTPUT,
-	CALL_ERRORS, /* what it writes on standard error */
+	CALL_ERRORS, /* the command's standard error */
 	CALL_END,
 	CALL_REFUSED,
-	CALL_DRAINING, /* this server takes no more calls on this connection; those it has go on */
+	/* The server accepts no new calls on this connection; running calls continue. */
+	CALL_DRAINING,
 	CALL_HELLO, /* the server is ready for calls */
 	CALL_TYPES
 };
@@ -60,56 +65,62 @@ enum call_type {
 struct call_frame {
 	enum call_type type;
 	uint32_t call;
-	struct span payload; /* a view */
+	struct span payload; /* a view of the input */
 };
 
 /*
- * The frame at the front of the bytes, and its size: 0 where it is not whole yet, or -EBADMSG:
- * nothing behind it can be trusted.
+ * Decode the first frame in bytes. Return its total size, 0 if it is incomplete, or -EBADMSG, after
+ * which the rest of the stream cannot be trusted.
  */
 int64_t call_read(struct span bytes, struct call_frame *out) __attribute__((warn_unused_result));
 
-/* Appends a frame. */
+/* Append a frame with an already encoded payload. */
 void call_write(struct buf *out, enum call_type type, uint32_t call, struct span payload);
 
 struct call_start {
 	struct span method;
-	struct span key; /* under which the result is kept; empty: none */
-	uint64_t timeout_ms; /* that are left for it; 0: no deadline */
-	/* It may have been started before: only who may run twice, or has a key, starts again. */
+	struct span key; /* idempotency key under which the result is stored; may be empty */
+	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
+	/* An earlier attempt may have started. This requires an idempotent method or a key. */
 	bool is_repeated;
 	uint32_t count;
-	struct span arguments; /* see call_argument */
+	struct span arguments; /* `count` NUL-terminated strings; see call_argument */
 };
 
-/* Why no server would read it; NULL: it is fine. */
+/* Check the method and arguments against the protocol's limits. Return NULL or an error message. */
 const char *call_start_validate(const struct call_start *start, const char *const *arguments);
+
+/* Append a START frame with the first start->count strings of `arguments`. */
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
 		      const char *const *arguments);
+
+/* Decode the payload of a START frame. */
 int call_read_start(struct span payload, struct call_start *out)
 	__attribute__((warn_unused_result));
 
-/* Cuts the next argument off the front: a view with a NUL behind it, and none inside. */
+/* Remove the next argument from *rest and return it. It is NUL-terminated and has no other NUL. */
 struct span call_argument(struct span *rest);
 
+/* Encode or decode a CREDIT of `bytes` for a stream: 0 is stdin, 1 is stdout and 2 is stderr. */
 void call_write_credit(struct buf *out, uint32_t call, unsigned stream, uint32_t bytes);
 int call_read_credit(struct span payload, unsigned *stream_out, uint32_t *bytes_out)
 	__attribute__((warn_unused_result));
 
 struct call_end {
-	uint8_t code; /* as a shell says it: 128 and the signal, where one ended it */
-	bool is_late; /* its time was over */
-	bool is_replayed; /* this is the kept result of an earlier call with the same key */
-	bool is_cut; /* and only the first part of its output was kept */
-	bool is_flooded; /* ended, since it got more input than the server allows */
+	uint8_t code; /* exit status as in a shell: 128 + N if killed by signal N */
+	bool is_late; /* the deadline expired */
+	bool is_replayed; /* this is the stored result of an earlier call with the same key */
+	bool is_cut; /* the stored output was truncated */
+	bool is_flooded; /* terminated because its input exceeded the server's limit */
 };
 
+/* Encode or decode an END frame. */
 void call_write_end(struct buf *out, uint32_t call, const struct call_end *end);
 int call_read_end(struct span payload, struct call_end *out) __attribute__((warn_unused_result));
 
-/* Why a call was not started; the number of each is part of the protocol. */
+/* The reasons for refusing a call. Their numbers are part of the protocol. */
 #define CALL_REFUSALS(X) \
-	X(CALL_BUSY, 1, "busy") /* too many run and wait */ \
+	X(CALL_BUSY, 1, "busy") /* too many running and queued calls */ \
 	X(CALL_LEAVING, 2, "draining") \
 	X(CALL_NO_METHOD, 3, "no such method") \
 	X(CALL_DENIED, 4, "not allowed") \
@@ -133,13 +144,17 @@ enum call_refusal {
 
 struct call_refused {
 	enum call_refusal why;
-	uint32_t retry_ms; /* when to come back; 0: whenever */
-	struct span text; /* more about it, or empty */
+	uint32_t retry_ms; /* suggested delay before a retry; 0 if there is none */
+	struct span text; /* additional detail; may be empty */
 };
 
-/* "busy: too many open files; again in 400 ms", or "refused" for a number of a later version. */
+/*
+ * Describe a refusal, as in "busy: too many open files; retry in 400 ms". An unknown reason from a
+ * newer server is described as "refused".
+ */
 void call_explain_refusal(const struct call_refused *refused, struct err *out);
 
+/* Encode or decode a REFUSED frame. Encoding truncates the text to CALL_REASON_BYTES_MAX. */
 void call_write_refused(struct buf *out, uint32_t call, const struct call_refused *refused);
 int call_read_refused(struct span payload, struct call_refused *out)
 	__attribute__((warn_unused_result));

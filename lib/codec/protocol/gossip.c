@@ -1,6 +1,6 @@
 /*
- * A message: type, number, name. An update: state, incarnation, accuser, address, name. Names and
- * places have a byte with their length in front.
+ * A message consists of a type, a number and a name. An update consists of a state, an incarnation,
+ * an accuser, an address and a name. Names and addresses have a one-byte length prefix.
  */
 #include "codec/protocol/gossip.h"
 
@@ -13,11 +13,11 @@
 #include "base/banned.h"
 
 enum {
-	UPDATE_BYTES = 1 + 8 + 4 + 1 + 1, /* without address and name */
+	UPDATE_BYTES = 1 + 8 + 4 + 1 + 1, /* excluding the address and the name */
 	IPV4_ADDRESS_BYTES = 6
 };
 
-/* Times since 1970 are far below. It can always be passed by one. */
+/* This is far above any Unix timestamp, and leaves room to increment without overflow. */
 static const uint64_t incarnation_max = (uint64_t)1 << 62;
 
 static void put_short(struct wire_writer *w, struct span bytes)

@@ -1,12 +1,13 @@
 /*
- * What members of a group tell each other about all of them: a message, and as many updates as have
- * room behind it. It travels inside of a frame that names its sender (codec/protocol/heartbeat).
+ * The wire format of the SWIM-style group membership protocol. A message is followed by as many
+ * piggybacked membership updates as fit. It is carried in a heartbeat frame, which identifies the
+ * sender (see codec/protocol/heartbeat.h).
  *
- *	gossip_write(&message, &w);                       // a struct wire_writer
- *	while (gossip_write_update(&w, &update)) ...      // false: no room, and nothing written
+ *	gossip_write(&message, &w);                       // w is a struct wire_writer
+ *	while (gossip_write_update(&w, &update)) ...
  *
  *	r = gossip_read(&message, &updates, bytes);
- *	while (gossip_next(&updates, &update)) ...        // stops at what is malformed
+ *	while (gossip_next(&updates, &update)) ...
  */
 #ifndef CODEC_PROTOCOL_GOSSIP_H
 #define CODEC_PROTOCOL_GOSSIP_H
@@ -18,18 +19,18 @@
 #include "codec/wire.h"
 
 enum {
-	GOSSIP_BYTES = 360, /* of a message: its frame stays below UDP_BYTES */
-	GOSSIP_ADDRESS_BYTES = 18 /* of an address: see gossip_address */
+	GOSSIP_BYTES = 360, /* maximum message size, which keeps its frame below UDP_BYTES */
+	GOSSIP_ADDRESS_BYTES = 18 /* maximum size of a struct gossip_address's bytes */
 };
 
 enum gossip_type {
 	GOSSIP_PING = 1,
-	GOSSIP_ACK, /* with the number of the ping */
-	GOSSIP_PING_REQUEST, /* to another member, which is to ping `about` */
-	GOSSIP_NACK, /* from that one: no answer yet */
-	GOSSIP_NEWS, /* updates alone */
-	GOSSIP_JOIN, /* asks for all members */
-	GOSSIP_LIST /* the answer, in several messages */
+	GOSSIP_ACK, /* echoes the number of the ping */
+	GOSSIP_PING_REQUEST, /* asks the recipient to ping `about` (an indirect probe) */
+	GOSSIP_NACK, /* the indirect probe has had no response yet */
+	GOSSIP_NEWS, /* carries only updates */
+	GOSSIP_JOIN, /* requests the member list */
+	GOSSIP_LIST /* the response to a join, in several messages */
 };
 
 enum gossip_state {
@@ -42,10 +43,10 @@ enum gossip_state {
 struct gossip_message {
 	enum gossip_type type;
 	uint64_t number;
-	struct span about; /* the name of the member that is asked, or asked for */
+	struct span about; /* the name of the member being probed */
 };
 
-/* IP address and port, 6 or 18 bytes; size 0: the one that the message came from. */
+/* An IP address and port in 6 or 18 bytes. Size 0 stands for the message's source address. */
 struct gossip_address {
 	uint8_t size;
 	uint8_t bytes[GOSSIP_ADDRESS_BYTES];
@@ -53,18 +54,26 @@ struct gossip_address {
 
 struct gossip_update {
 	enum gossip_state state;
-	uint64_t incarnation; /* higher ones count more; only the member itself takes a new one */
-	uint32_t accuser; /* of GOSSIP_SUSPECT: a hash of the name of who suspects it */
+	uint64_t incarnation; /* higher values take precedence; only the member itself raises it */
+	uint32_t accuser; /* GOSSIP_SUSPECT: hash of the suspecting member's name */
 	struct gossip_address address;
 	struct span name;
 };
 
+/* Encode a message. w must be empty and have space for GOSSIP_BYTES. */
 void gossip_write(const struct gossip_message *m, struct wire_writer *w);
+
+/* Append an update. If it would exceed GOSSIP_BYTES, write nothing and return false. */
 bool gossip_write_update(struct wire_writer *w, const struct gossip_update *u);
 
-/* 0 or -EBADMSG. Names are views of the bytes. */
+/*
+ * Decode a message, and set *updates to a reader for gossip_next. Return 0 or -EBADMSG. All decoded
+ * names are views of bytes.
+ */
 int gossip_read(struct gossip_message *out, struct wire *updates, struct span bytes)
 	__attribute__((warn_unused_result));
+
+/* Decode the next update. Return false at the end or at a malformed update. */
 bool gossip_next(struct wire *updates, struct gossip_update *out);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The name travels in each beat: so a monitor that has just started knows which key to check it
- * with, and what it answers is never longer than what it was sent.
+ * Every beat carries the sender's name. A monitor that has just started can therefore derive the
+ * key to verify it, and a response is never longer than its request, which prevents amplification.
  */
 #include "codec/protocol/heartbeat.h"
 
@@ -23,7 +23,7 @@ enum {
 	FIELD_VIEWS = 5,
 	FIELD_TOKEN = 6,
 	TOKEN_BYTES = 8,
-	VIEW_BYTES = 14, /* and the name */
+	VIEW_BYTES = 14, /* excluding the name */
 	TIMES_BYTES = 12,
 	FIELD_HEAD_BYTES = 4,
 	FIELDS_BYTES_MAX = HEARTBEAT_BYTES_MAX - HEARTBEAT_HEAD_BYTES - HEARTBEAT_MAC_BYTES
@@ -90,7 +90,7 @@ bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static 
 	return true;
 }
 
-/* Of all but the MAC itself. */
+/* Compute the MAC of bytes, or zeros if hmac is NULL. */
 static void compute_mac(struct hmac *hmac, struct span bytes, uint8_t mac[static HMAC_BYTES])
 {
 	memset(mac, 0, HMAC_BYTES);
@@ -161,7 +161,7 @@ size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 	wire_put_u64(&w, h->number);
 	wire_put_u64(&w, h->sent_us);
 	wire_put_u32(&w, h->interval_us);
-	wire_put_u32(&w, 0); /* the size of the fields belongs here */
+	wire_put_u32(&w, 0); /* includes a placeholder for the size of the fields */
 	put_fields(&w, h);
 	fields = w.used - HEARTBEAT_HEAD_BYTES;
 	frame[SIZE_AT] = (uint8_t)(fields >> 8);
@@ -200,7 +200,7 @@ static uint64_t read_token(struct span bytes)
 	return wire_u64(&w);
 }
 
-/* Those of later versions are passed over. */
+/* Decode the fields. Unknown ones are skipped, for compatibility with later versions. */
 static int read_fields(struct heartbeat *h, struct span fields)
 {
 	struct wire w = wire_reader(fields);

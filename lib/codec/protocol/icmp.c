@@ -1,6 +1,7 @@
 /*
- * RFC 792 and RFC 4443: type, code, checksum, identifier, sequence number, and what comes back as
- * it was sent. The kernel fills in the checksum of IPv6, and the identifier where it wants to.
+ * An echo message has a type, a code, a checksum, an identifier, a sequence number and data that
+ * the reply repeats (RFC 792 and RFC 4443). The kernel computes the ICMPv6 checksum, and may
+ * replace the identifier.
  */
 #include "codec/protocol/icmp.h"
 

@@ -1,5 +1,5 @@
 /*
- * An echo request, as ping(8) sends it, and the answer to it.
+ * Encodes ICMP and ICMPv6 echo requests, as sent by ping(8), and recognizes their replies.
  */
 #ifndef CODEC_PROTOCOL_ICMP_H
 #define CODEC_PROTOCOL_ICMP_H
@@ -13,10 +13,10 @@ enum {
 	ICMP_ECHO_BYTES = 16
 };
 
-/* The nonce tells answers apart. */
+/* Encode an echo request. The nonce identifies the matching reply. */
 void icmp_echo_write(bool is_v6, uint64_t nonce, uint8_t out[static ICMP_ECHO_BYTES]);
 
-/* Whether a packet answers that; one of IPv4 may have its IP header in front. */
+/* Return whether a packet is the echo reply with this nonce. An IPv4 header may precede it. */
 bool icmp_echo_is_answer(struct span packet, bool is_v6, uint64_t nonce);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The messages of the store's API (proto/api.proto) between JSON and C structs, by the rules of the
- * etcd v3 gateway, whose clients compare bytes.
+ * Converts the messages of the store's API (proto/api.proto) between JSON and C structs. The
+ * encoding matches that of the etcd v3 gateway exactly, because some clients compare the bytes.
  *
  *	ProtobufCMessage *message;
  *	r = message_read(&api__put_request__descriptor, &body, &arena, &message, &err);
@@ -8,12 +8,16 @@
  *	...
  *	message_write(&reply, &response.base);
  *
- * Reading: names as in the schema or in lowerCamel; 64-bit numbers as numbers or strings; bytes as
- * base64; enums by name or number, but none that is not in the schema; null and unknown fields are
- * ignored. Writing: names and order of the schema, 64-bit numbers as strings, what is 0, false or
- * empty not at all.
+ * When reading:
+ * - Field names are as in the schema or in lowerCamelCase.
+ * - 64-bit integers are numbers or strings, and bytes are base64.
+ * - Enums are names or numbers, and must be defined in the schema.
+ * - Null values and unknown fields are ignored.
  *
- * Structs live in the arena and need no release. A list that is empty may have no array.
+ * When writing, fields have the names and order of the schema, 64-bit integers are strings, and
+ * fields that are 0, false or empty are omitted.
+ *
+ * Decoded structs are allocated in the arena. The array of an empty list may be NULL.
  */
 #ifndef CODEC_PROTOCOL_MESSAGE_H
 #define CODEC_PROTOCOL_MESSAGE_H
@@ -27,46 +31,52 @@
 #include "base/span.h"
 
 enum {
-	LIMIT_API_LIST = 4096 /* items of a list in a request of the store's API */
+	LIMIT_API_LIST = 4096 /* maximum number of items in a list in a request */
 };
 
 /*
- * Reads the first message of *body and cuts it off: a body may hold several, one behind the other.
- * -ENODATA where none is left, which in an only request means that all of it is as by default
- * (message_empty); -EMSGSIZE for a list longer than LIMIT_API_LIST; else -EBADMSG. The reasons are
- * in the words of the gateway where it is about types and values.
+ * Decode the first message in *body and advance *body past it; a body can contain several. Error
+ * messages about types and values match those of the gateway. Return 0 or:
+ *
+ *	-ENODATA	no message remains; for a single request, use message_empty instead
+ *	-EMSGSIZE	a list has more than LIMIT_API_LIST items
+ *	-EBADMSG	the message is malformed
  */
 int message_read(const ProtobufCMessageDescriptor *type, struct span *body, struct arena *arena,
 		 ProtobufCMessage **message_out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Reads the answer of a server, in which lists may be as long as they are: the message, or a line
- * of a stream of them, {"result": the message}. NULL with a reason where it is none, but a failure
- * (Api__Failure, Api__StreamFailure) or no JSON.
+ * Decode a server's response, without limiting the length of lists. text is either the message or
+ * one line of a stream, {"result": message}. Return NULL and set err if it is malformed or is an
+ * error response (Api__Failure or Api__StreamFailure).
  */
 const ProtobufCMessage *message_read_answer(const ProtobufCMessageDescriptor *type,
 					    struct span text, struct arena *arena, struct err *err);
 
-/* A message with nothing in it. */
+/* Allocate a message whose fields all have their default values. */
 ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type, struct arena *arena)
 	__attribute__((returns_nonnull));
 
-/* Appends the message as an object, without a newline. */
+/* Append the message as a JSON object, without a newline. */
 void message_write(struct buf *out, const ProtobufCMessage *message);
 
-/* Numbers below 0 mean the same as none. */
+/* Convert an API integer to unsigned, treating a negative value as 0 (unset). */
 static inline uint64_t message_number(int64_t number)
 {
 	return number > 0 ? (uint64_t)number : 0;
 }
 
+/* Return a view of a bytes field. */
 static inline struct span message_span(ProtobufCBinaryData bytes)
 {
 	return span_of(bytes.data, bytes.len);
 }
 
-/* Views for a message that is only written: the bytes stay the caller's and unchanged. */
+/*
+ * Wrap bytes or a string, without copying, for a message that is only written. The caller keeps
+ * ownership, and the data is not modified.
+ */
 static inline ProtobufCBinaryData message_bytes(struct span bytes)
 {
 	return (ProtobufCBinaryData){ .len = bytes.len, .data = (uint8_t *)(uintptr_t)bytes.data };

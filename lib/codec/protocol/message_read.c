@@ -1,7 +1,7 @@
 /*
- * JSON to structs, by walking the message's descriptor. Recursion is as deep as the JSON, which has
- * its cap. The words about wrong types are those of the gateway (grpc-gateway 1 on Go's
- * encoding/json), because clients show and some compare them.
+ * Decodes JSON into structs by following the message descriptor. LIMIT_JSON_DEPTH bounds the
+ * recursion. Type errors use the wording of the etcd gateway (grpc-gateway 1 with Go's
+ * encoding/json), because clients display them and some compare them.
  */
 #include "codec/protocol/message.h"
 
@@ -16,7 +16,7 @@
 #include "base/banned.h"
 
 enum {
-	NAME_BYTES = 64 /* longer ones are in no schema of ours */
+	NAME_BYTES = 64 /* longer than any name in the schema */
 };
 
 struct message_reader {
@@ -26,7 +26,7 @@ struct message_reader {
 	size_t list_max;
 };
 
-/* A value that was pulled; what is nested follows in r->json. */
+/* A value from json_pull_value. The contents of an object or array are still to be read. */
 struct value {
 	enum json_pull_kind kind;
 	struct span raw;
@@ -35,7 +35,7 @@ struct value {
 static int read_message(struct message_reader *r, const ProtobufCMessageDescriptor *type,
 			struct value value, ProtobufCMessage **out);
 
-/* An enum's name as the gateway knows it: api.RangeRequest.SortOrder is ..._SortOrder there. */
+/* Return the gateway's name for an enum, such as etcdserverpb.RangeRequest_SortOrder. */
 static const char *enum_name(const ProtobufCEnumDescriptor *type, char name[static NAME_BYTES * 2])
 {
 	size_t skipped = strlen(type->package_name) + 1;
@@ -75,7 +75,7 @@ static const char *target_name(const ProtobufCFieldDescriptor *field,
 	}
 }
 
-/* What fits an error text of a value from outside. */
+/* Return how much of an untrusted value to quote in an error message. */
 static int display_length(struct span text)
 {
 	return (int)(text.len < NAME_BYTES ? text.len : NAME_BYTES);
@@ -96,7 +96,7 @@ static int wrong_type(struct message_reader *r, struct value value, const char *
 		       kinds[value.kind], target);
 }
 
-/* Digits with an optional sign; the two's complement is what both kinds of 64 bits have. */
+/* Parse an integer with an optional minus sign. A negative result is stored in two's complement. */
 static bool parse_integer(struct span text, bool is_signed, uint64_t *out)
 {
 	bool is_negative = span_starts(text, SPAN_LITERAL("-"));
@@ -155,9 +155,9 @@ static int read_enum(struct message_reader *r, const ProtobufCFieldDescriptor *f
 			       "json: cannot unmarshal number %.*s into Go value of type %s",
 			       display_length(value.raw), value.raw.data, target_name(field, name));
 	} else {
-		/* Stricter than the gateway: nobody behind this has to expect unknown ones. */
+		/* Unlike the gateway, reject unknown values, so that callers never see them. */
 		found = protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number);
-		if (found == NULL && is_order) /* clients send it, and it means none */
+		if (found == NULL && is_order) /* clients send these to mean NONE */
 			found = protobuf_c_enum_descriptor_get_value(field->descriptor, 0);
 	}
 	if (found == NULL)
@@ -196,7 +196,7 @@ static int read_string(struct message_reader *r, struct value value, char **out)
 	return 0;
 }
 
-/* One value, of a plain field or an item of a list, to where it belongs. */
+/* Decode a singular field or a list item into `place`. */
 static int read_value(struct message_reader *r, const ProtobufCFieldDescriptor *field,
 		      struct value value, void *place)
 {
@@ -249,7 +249,7 @@ static size_t value_size(const ProtobufCFieldDescriptor *field)
 	case PROTOBUF_C_TYPE_ENUM:
 	case PROTOBUF_C_TYPE_UINT32:
 		return sizeof(uint32_t);
-	default: /* a number of 64 bits or a pointer */
+	default: /* a 64-bit integer or a pointer */
 		return sizeof(uint64_t);
 	}
 }
@@ -285,7 +285,7 @@ static int read_list(struct message_reader *r, const ProtobufCFieldDescriptor *f
 	return 0;
 }
 
-/* The generated tables are sorted for a search by NUL-terminated names; this asks for a span. */
+/* Find a field by its schema name. The generated lookup would need a NUL-terminated string. */
 static const ProtobufCFieldDescriptor *find_exact(const ProtobufCMessageDescriptor *type,
 						  struct span name)
 {
@@ -298,7 +298,7 @@ static const ProtobufCFieldDescriptor *find_exact(const ProtobufCMessageDescript
 	return NULL;
 }
 
-/* By its name in the schema, or the same in lowerCamel: prevKv is prev_kv. NULL: unknown. */
+/* Find a field by its schema name or in lowerCamelCase (prevKv for prev_kv), or return NULL. */
 static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescriptor *type,
 						  struct span name)
 {
@@ -330,7 +330,7 @@ static int read_field(struct message_reader *r, const ProtobufCFieldDescriptor *
 	if (field->label == PROTOBUF_C_LABEL_REPEATED)
 		return read_list(r, field, value, message);
 	error = read_value(r, field, value, message + field->offset);
-	/* Which of several it is; a later one replaces it. */
+	/* Record which member of the oneof is set. The last one in the input wins. */
 	if (error == 0 && (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)
 		memcpy(message + field->quantifier_offset, &field->id, sizeof(field->id));
 	return error;
@@ -387,7 +387,7 @@ int message_read(const ProtobufCMessageDescriptor *type, struct span *body, stru
 	return 0;
 }
 
-/* The first name in an object; "" where there is none. Its value is pulled next. */
+/* Read an object's first member name, leaving its value unread. Return "" if there is none. */
 static struct span first_name(struct message_reader *r)
 {
 	struct span name, ignored;

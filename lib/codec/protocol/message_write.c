@@ -1,7 +1,9 @@
 /*
- * Structs to JSON, by walking the message's descriptor. Every reply of the daemon goes through
- * here: each field asks the buffer for room once and is written in place. Keys with their values,
- * of which large replies consist, are written without a look at the descriptor: in half the time.
+ * Encodes structs as JSON by following the message descriptor.
+ *
+ * Every response of the daemon passes through this code, so each field reserves buffer space once
+ * and is written in place. KeyValue messages dominate large responses, and have a specialized
+ * encoder that takes half the time.
  */
 #include <string.h>
 
@@ -13,7 +15,7 @@
 
 #include "base/banned.h"
 
-/* ,"name": with the comma but for the first. */
+/* Write "name":, preceded by a comma unless this is the first field. */
 static void write_name(struct buf *out, const char *name, bool *is_first)
 {
 	size_t size = strlen(name);
@@ -71,10 +73,10 @@ static void write_enum(struct buf *out, const ProtobufCEnumDescriptor *type, int
 		json_string_write(out, span_str(value->name));
 }
 
-/* --- Keys with their values: in one go, each field with the comma before it. */
+/* --- KeyValue messages: one reservation, and a comma before every field. */
 
 enum {
-	KEY_VALUE_BYTES = 256 /* names, numbers and marks of all fields */
+	KEY_VALUE_BYTES = 256 /* upper bound for all field names, numbers and punctuation */
 };
 
 static char *put_bytes(char *to, struct span name, struct span bytes)
@@ -118,14 +120,14 @@ static void write_key_value(struct buf *out, const Api__KeyValue *kv)
 	to = put_number(to, SPAN_LITERAL(",\"lease\":\""), kv->lease);
 	if (to == room)
 		to++;
-	*room = '{'; /* in place of the first comma */
+	*room = '{'; /* overwrites the first comma */
 	*to++ = '}';
 	buf_commit(out, (size_t)(to - room));
 }
 
-/* --- Everything else. */
+/* --- All other messages. */
 
-/* A value of a field or of an item of its list. */
+/* Encode a singular field or a list item. */
 static void write_value(struct buf *out, const ProtobufCFieldDescriptor *field, const void *place)
 {
 	switch ((int)field->type) { /* the schema has no other types */
@@ -158,7 +160,7 @@ static void write_value(struct buf *out, const ProtobufCFieldDescriptor *field, 
 	}
 }
 
-/* Whether a plain field has its default, which is never written. */
+/* Return whether a singular field has its default value, and is therefore omitted. */
 static bool is_default(const ProtobufCFieldDescriptor *field, const void *place)
 {
 	switch ((int)field->type) { /* the schema has no other types */
@@ -170,7 +172,7 @@ static bool is_default(const ProtobufCFieldDescriptor *field, const void *place)
 		return *(char *const *)place == NULL || **(char *const *)place == '\0';
 	case PROTOBUF_C_TYPE_BYTES:
 		return ((const ProtobufCBinaryData *)place)->len == 0;
-	default: /* a number of 64 bits or a pointer to a message */
+	default: /* a 64-bit integer or a pointer to a message */
 		return *(const uint64_t *)place == 0;
 	}
 }
