@@ -56,7 +56,7 @@ struct tree_node *tree_add(struct tree *t, struct span key);
 /* Remove a node and free it. Its value is not freed. */
 void tree_remove(struct tree *t, struct tree_node *node);
 
-/* Return the node for key, or NULL if there is none. */
+/* Return the node for key, or NULL if the key is absent. */
 struct tree_node *tree_find(const struct tree *t, struct span key);
 
 /* Return the first node whose key is greater than or equal to `key`, or NULL if there is none. */
@@ -66,7 +66,7 @@ struct tree_node *tree_first_from(const struct tree *t, struct span key);
 struct tree_node *tree_first(const struct tree *t);
 struct tree_node *tree_last(const struct tree *t);
 
-/* Return the successor or predecessor of a node, or NULL if there is none. */
+/* Return the successor or predecessor of a node, or NULL at the end of the tree. */
 struct tree_node *tree_next(const struct tree_node *node);
 struct tree_node *tree_prev(const struct tree_node *node);
 
