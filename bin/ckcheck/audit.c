@@ -127,7 +127,9 @@ static void find_moved(struct audit *a)
 	if (a->algs == 0 || a->new_count == 0)
 		return;
 	if (hash_probe(a->algs, &err) < 0) {
-		log_error("files that have moved are called MISSING and NEW: %s", err.text);
+		log_error("cannot detect moved files, so they are reported as MISSING and NEW: "
+			  "%s",
+			  err.text);
 		return;
 	}
 	hash_pool = hash_pool_open(&config);
@@ -225,7 +227,7 @@ static const struct opt audit_options[] = {
 	WALKING,
 	QUIET(verify_config),
 	STATUS(verify_config),
-	ZERO(verify_config, "end verdicts with NUL and escape nothing"),
+	ZERO(verify_config, "end each record with NUL and do not escape names"),
 	VERIFYING,
 	HASHING(verify_config),
 	{ .name = NULL },
@@ -233,8 +235,8 @@ static const struct opt audit_options[] = {
 
 const struct opt_verb audit_verb = {
 	.name = "audit",
-	.summary = "Checks a manifest, and finds files that are new or have moved.",
-	.operands = "MANIFEST [FOLDER...]",
+	.summary = "Verify a manifest, and report new and moved files too.",
+	.operands = "MANIFEST [DIRECTORY...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

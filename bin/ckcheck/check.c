@@ -50,13 +50,13 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 	if (bad_files == 0)
 		return;
 	if (b->lost <= there)
-		log_error("%s: %zu of %zu files are not OK: %zu blocks lost, %zu recovery blocks; "
-			  "'ckcheck repair' restores them%s",
+		log_error("%s: %zu of %zu files are not OK (%zu blocks lost, %zu recovery "
+			  "blocks)%s; hint: run 'ckcheck repair' to restore them",
 			  path, bad_files, v->set->file_count, b->lost, there,
 			  failure_sample_text(bad));
 	else
-		log_error("%s: %zu of %zu files are not OK: %zu blocks lost, only %zu recovery "
-			  "blocks: %zu too few for a repair%s",
+		log_error("%s: %zu of %zu files are not OK (%zu blocks lost, only %zu recovery "
+			  "blocks, %zu too few for a repair)%s",
 			  path, bad_files, v->set->file_count, b->lost, there, b->lost - there,
 			  failure_sample_text(bad));
 }
@@ -125,8 +125,9 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	if (bad == 0 || config->is_status || raid_set_report_mismatch(&m, path))
 		;
 	else if (lost == 0)
-		log_error("%s: %zu of %zu files are not OK; 'ckcheck repair' restores them%s", path,
-			  bad, m.count, failure_sample_text(&names));
+		log_error("%s: %zu of %zu files are not OK%s; hint: run 'ckcheck repair' to "
+			  "restore them",
+			  path, bad, m.count, failure_sample_text(&names));
 	else
 		log_error(
 			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
@@ -155,24 +156,24 @@ static enum exit_code check_run(const void *config, struct opt_operands operands
 static struct verify_config check_config = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES };
 
 static const struct opt check_options[] = {
-	DIGEST(verify_config,
-	       "take all lines for this algorithm (default: as they say themselves)"),
+	DIGEST(verify_config, "require this algorithm on every line (default: detect it)"),
 	QUIET(verify_config),
 	STATUS(verify_config),
-	FLAG(verify_config, is_lenient, 0, "strict", 0, "malformed lines are an error (default)"),
+	FLAG(verify_config, is_lenient, 0, "strict", 0,
+	     "treat malformed lines as an error (default)"),
 	FLAG(verify_config, is_lenient, 1, "lenient", 0,
-	     "pass over malformed lines, as sha256sum does"),
+	     "ignore malformed lines, as sha256sum does"),
 	FLAG(verify_config, ignores_missing, 1, "ignore-missing", 0,
-	     "pass over files that do not exist"),
+	     "ignore files that do not exist"),
 	FLAG(verify_config, is_basename, 1, "basename", 0,
-	     "look for files by the last part of their names alone"),
-	ZERO(verify_config, "end verdicts with NUL and escape nothing"),
+	     "ignore the directory part of each name"),
+	ZERO(verify_config, "end each record with NUL and do not escape names"),
 	VERIFYING,
 	{ .name = "base",
 	  .kind = OPT_TEXT,
 	  .argument = "URL",
 	  .offset = offsetof(struct verify_config, base),
-	  .help = "read the files from a web server, below this address" },
+	  .help = "download the files from this base URL" },
 	MAX_SIZE(verify_config),
 	HASHING(verify_config),
 	{ .name = NULL },
@@ -180,7 +181,7 @@ static const struct opt check_options[] = {
 
 const struct opt_verb check_verb = {
 	.name = "check",
-	.summary = "Checks files against the checksums in manifests and PAR2 files.",
+	.summary = "Verify files against a manifest, a PAR2 set or a parity set.",
 	.operands = "[MANIFEST...]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = SIZE_MAX,

@@ -31,9 +31,9 @@
 		.name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "FILE", \
 		.hint = OPT_HINT_FILE, .offset = offsetof(struct config, output), .help = (text) \
 	}
-#define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "print no line for a file that is OK")
+#define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "do not list files that are OK")
 #define STATUS(config) \
-	FLAG(config, is_status, 1, "status", 's', "print no verdicts; the exit code tells")
+	FLAG(config, is_status, 1, "status", 's', "print no verdicts; only set the exit status")
 /* -0 is what other tools call -z. */
 #define ZERO(config, text) \
 	FLAG(config, is_zero, 1, "zero", 'z', text), \
@@ -45,43 +45,43 @@
 	{ \
 		.name = "jobs", .letter = 'j', .kind = OPT_NUMBER, .argument = "N", .min = 1, \
 		.max = LIMIT_JOBS, .offset = offsetof(struct config, jobs), \
-		.help = "hash this many files at once (default: one for each processor)" \
+		.help = "number of threads (default: one per processor)" \
 	}
-#define JSON(config) FLAG(config, is_json, 1, "json", 0, "write one JSON object a line")
+#define JSON(config) FLAG(config, is_json, 1, "json", 0, "print one JSON object per line")
 #define WRITTEN(config) \
-	FLAG(config, is_json, 1, "json", 0, "print a JSON object for each file that was written")
+	FLAG(config, is_json, 1, "json", 0, "print a JSON object for each file written")
 #define STATE(config, end) \
 	{ \
 		.name = "state", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
 		.offset = offsetof(struct config, state), \
-		.help = "remember in FILE what was read (default: MANIFEST" end ")" \
+		.help = "keep the state in FILE (default: MANIFEST" end ")" \
 	}
 #define PROGRESS(config) \
 	FLAG(config, progress, PROGRESS_ON, "progress", 0, "show progress on standard error"), \
-		FLAG(config, progress, PROGRESS_OFF, "no-progress", 0, "show no progress")
+		FLAG(config, progress, PROGRESS_OFF, "no-progress", 0, "do not show progress")
 /* How files are read and hashed. */
 #define HASHING(config) \
 	JOBS(config), JSON(config), \
 		FLAG(config, reading, HASH_FROM_DISK, "from-disk", 0, \
-		     "read from the disk, not from the page cache"), \
+		     "bypass the page cache and read from the disk"), \
 		FLAG(config, reading, HASH_NO_CACHE, "nocache", 0, \
-		     "leave nothing in the page cache that was not there"), \
+		     "do not add file data to the page cache"), \
 		PROGRESS(config)
 /* Where the files of a manifest are, and who may have written it. */
 #define VERIFYING \
 	CHDIR_OPTION(verify_config, directory), \
 		MAC_OPTION(verify_config, hmac, \
-			   "use no manifest but those with an HMAC by this key")
+			   "require the manifest to have a valid HMAC for this key")
 /* Which files a manifest is compared with. */
 #define WALKING \
 	FLAG(verify_config, follows_links, 1, "dereference", 'L', \
-	     "follow symbolic links in folders"), \
+	     "follow symbolic links in directories"), \
 		WALK_LIMITS(verify_config, limits)
 #define MAX_SIZE(config) \
 	{ \
 		.name = "max-size", .kind = OPT_SIZE, .argument = "SIZE", .min = 1, \
 		.max = INT64_MAX, .offset = offsetof(struct config, size_max), \
-		.help = "read no larger file from a web server (default: 1T)" \
+		.help = "maximum size of a downloaded file (default: 1T)" \
 	}
 
 #endif

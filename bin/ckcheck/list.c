@@ -47,14 +47,14 @@ static enum exit_code list_run(const void *config, struct opt_operands operands,
 static struct list_config list_config;
 
 static const struct opt list_options[] = {
-	ZERO(list_config, "end records with NUL and escape nothing"),
+	ZERO(list_config, "end each record with NUL and do not escape names"),
 	JSON(list_config),
 	{ .name = NULL },
 };
 
 const struct opt_verb list_verb = {
 	.name = "list",
-	.summary = "Prints the files of a PAR2 set as a manifest for md5sum.",
+	.summary = "List the files of a PAR2 set in md5sum format.",
 	.operands = "PAR2_FILE...",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

@@ -21,14 +21,25 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&sum_verb,  &check_verb,   &audit_verb,  &update_verb, &scrub_verb, &test_verb,
-	&pipe_verb, &protect_verb, &parity_verb, &repair_verb, &list_verb,  NULL,
+	&sum_verb,   &check_verb,   &test_verb,   &pipe_verb,   &update_verb, &audit_verb,
+	&scrub_verb, &protect_verb, &parity_verb, &repair_verb, &list_verb,   NULL,
+};
+
+static const struct opt_group groups[] = {
+	{ .title = "Create and verify checksums", .first_verb = "sum" },
+	{ .title = "Maintain a manifest", .first_verb = "update" },
+	{ .title = "Protect and repair files", .first_verb = "protect" },
+	{ .title = NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "ckcheck",
-	.summary = "Makes and checks checksums of files, and repairs files.",
+	.summary = "Create and verify checksums, detect bit rot, and repair files.",
 	.verbs = verbs,
+	.groups = groups,
+	.examples = "ckcheck sum -r -o SHA256SUMS photos\n"
+		    "ckcheck check -q SHA256SUMS\n"
+		    "ckcheck protect --redundancy 10 backup.tar\n",
 };
 
 int main(int argc, char **argv)

@@ -59,12 +59,13 @@ static bool is_named(const struct parity_set *set, struct span name)
 static enum exit_code check_name(const struct parity_context *m, const char *path)
 {
 	if (!path_is_inside(path_strip_dot(path))) {
-		log_error("%s: is not below the folder where names start; -C names that folder",
+		log_error("cannot use %s: not a relative path inside the base directory; hint: "
+			  "set the base directory with -C DIR",
 			  path);
 		return EXIT_USAGE;
 	}
 	if (is_named(m->set, path_strip_dot(path))) {
-		log_error("%s: named twice", path);
+		log_error("cannot use %s: specified twice", path);
 		return EXIT_USAGE;
 	}
 	return EXIT_YES;
@@ -73,7 +74,7 @@ static enum exit_code check_name(const struct parity_context *m, const char *pat
 /* One damaged block of a file with two names would be two lost blocks of the set. */
 static enum exit_code reject_duplicates(const char *path, const char *other)
 {
-	log_error("%s: named twice: it is the same file as %s", path, other);
+	log_error("cannot use %s: same file as %s", path, other);
 	return EXIT_USAGE;
 }
 
@@ -83,7 +84,7 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 	struct err err;
 
 	if (operands.count > PARITY_DATA_MAX) {
-		log_error("more than %d files", PARITY_DATA_MAX);
+		log_error("cannot create parity for more than %d files", PARITY_DATA_MAX);
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; i < operands.count; i++) {
@@ -126,12 +127,12 @@ static bool may_replace(const struct parity_context *m, const char *path, const 
 		is_protected |=
 			m->stats[f].st_dev == st->st_dev && m->stats[f].st_ino == st->st_ino;
 	if (is_protected)
-		log_error("%s: is one of the files that are to be protected", path);
+		log_error("cannot replace %s: it is one of the input files", path);
 	else if (!is_raid_file(path))
-		log_error("%s: is there already, and no parity file: it is not replaced", path);
+		log_error("cannot replace %s: not a parity file", path);
 	else if (!m->config->is_replacing)
-		log_error("%s: is there already; --replace replaces it, once 'ckcheck check' finds "
-			  "all files OK",
+		log_error("cannot create %s: file exists; hint: verify the files with 'ckcheck "
+			  "check', then use --replace",
 			  path);
 	else
 		return true;
@@ -143,9 +144,8 @@ static enum exit_code add_outputs(struct parity_context *m)
 	const struct opt_texts *outputs = &m->config->outputs;
 
 	if (outputs->count == 0 || outputs->count > PARITY_SUMS_MAX) {
-		log_error(
-			"-o names the file for the parity; a second -o, on another disk, lets two "
-			"lost files be restored");
+		log_error("-o FILE is required, once or twice; hint: a second parity file, on "
+			  "another disk, allows two lost files to be restored");
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; i < outputs->count; i++) {
@@ -208,7 +208,7 @@ static int check_unchanged(const struct parity_context *m, struct err *err)
 
 		if (stat(m->set->files[f].name, &now) < 0 ||
 		    hash_source_has_changed(old, &now, m->set->files[f].size))
-			return err_set(err, -EAGAIN, "%s changed while it was read",
+			return err_set(err, -EAGAIN, "%s changed while it was being read",
 				       m->set->files[f].name);
 	}
 	return 0;
@@ -229,7 +229,7 @@ static int write_outputs(struct parity_context *m, struct err *err)
 	int r = parity_write(m->set, &table); /* as large as it will be */
 
 	if (r < 0)
-		r = err_set(err, r, "the names and checksums of the files are too large");
+		r = err_set(err, r, "the table of file names and checksums is too large");
 	m->offset = parity_offset(table.size);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
 		r = file_replace_open_secret(&m->outputs[i], m->config->outputs.items[i], err);
@@ -269,7 +269,7 @@ static enum exit_code make_parity(struct parity_context *m, struct opt_operands 
 	r = write_outputs(m, &err);
 	progress_end(&m->progress);
 	if (r < 0)
-		log_error("%s: not written: %s", m->config->outputs.items[0], err.text);
+		log_error("cannot write %s: %s", m->config->outputs.items[0], err.text);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }
 
@@ -312,16 +312,15 @@ static const struct opt parity_options[] = {
 	  .argument = "FILE",
 	  .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct parity_config, outputs),
-	  .help = "write the parity to FILE; a second -o lets two lost files be restored" },
-	FLAG(parity_config, is_replacing, 1, "replace", 0,
-	     "replace parity files that are there already"),
+	  .help = "write parity to FILE; specify twice to survive the loss of two files" },
+	FLAG(parity_config, is_replacing, 1, "replace", 0, "replace existing parity files"),
 	{ .name = "directory",
 	  .letter = 'C',
 	  .kind = OPT_TEXT,
 	  .argument = "DIR",
 	  .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct parity_config, directory),
-	  .help = "all names start at DIR, those of the output too" },
+	  .help = "resolve all names, including those of -o, relative to DIR" },
 	JOBS(parity_config),
 	WRITTEN(parity_config),
 	PROGRESS(parity_config),
@@ -330,7 +329,7 @@ static const struct opt parity_options[] = {
 
 const struct opt_verb parity_verb = {
 	.name = "parity",
-	.summary = "Writes parity over files on different disks, as RAID 5 and 6 do.",
+	.summary = "Create RAID 5 or RAID 6 parity for files on different disks.",
 	.operands = "FILE FILE...",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

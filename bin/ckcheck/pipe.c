@@ -37,7 +37,7 @@ enum {
 	LINES_MAX = 32 /* of one file */
 };
 
-static const char keep_failure[] = "cannot keep the input in TMPDIR, or else /tmp";
+static const char keep_failure[] = "cannot buffer the input in TMPDIR (default: /tmp)";
 
 /* --- What it should be. */
 
@@ -62,7 +62,8 @@ static enum exit_code read_digest(const char *text, int alg, struct manifest_ent
 		while (id < DIGEST_COUNT && !span_equal(name, span_str(digest_names[id])))
 			id++;
 		if (alg >= 0 && alg != id) {
-			log_error("%s: is no digest of -a %s", text, digest_names[alg]);
+			log_error("invalid digest %s: its prefix conflicts with -a %s", text,
+				  digest_names[alg]);
 			return EXIT_USAGE;
 		}
 		alg = id;
@@ -75,7 +76,7 @@ static enum exit_code read_digest(const char *text, int alg, struct manifest_ent
 	buf_release(&names);
 	if (kind == MANIFEST_ENTRY)
 		return EXIT_YES;
-	log_error("%s: must be a digest, as sha256sum writes it, or sha256:DIGEST", text);
+	log_error("invalid digest %s: expected HEX or ALG:HEX, such as sha256:HEX", text);
 	return EXIT_USAGE;
 }
 
@@ -176,22 +177,22 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 		return code;
 	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
 	if (s.reader.has_unsigned) {
-		log_error("%s: not used: it has lines that its signature does not cover",
-			  c->manifest);
+		log_error("cannot use %s: it has lines outside its signed text", c->manifest);
 		return EXIT_MALFORMED;
 	}
 	if (!is_found) {
-		log_error("%s: has no line for %s", c->manifest, name);
+		log_error("%s: no entry for %s", c->manifest, name);
 		return EXIT_NO_INPUT;
 	}
 	if (s.is_ambiguous && !s.is_exact) {
-		log_error("%s: has several files that are called %s: name one with its folder",
+		log_error("%s: more than one file is named %s; hint: include the directory in "
+			  "the name",
 			  c->manifest, name);
 		return EXIT_USAGE;
 	}
 	if (out->count <= LINES_MAX)
 		return EXIT_YES;
-	log_error("%s: has more than %d lines for %s", c->manifest, LINES_MAX, name);
+	log_error("%s: more than %d entries for %s", c->manifest, LINES_MAX, name);
 	return EXIT_MALFORMED;
 }
 
@@ -277,7 +278,9 @@ static int copy_to_output(struct pipe_input *r, int file, struct out *out, struc
 		out_add(out, span_of(r->piece, (size_t)n));
 		at += (uint64_t)n;
 	}
-	return n < 0 ? err_wrap(err, err_set_errno(err, (int)n), "not all was passed on") : 0;
+	return n < 0 ? err_wrap(err, err_set_errno(err, (int)n),
+				"cannot read the buffered input, so the output is incomplete")
+		     : 0;
 }
 
 static enum exit_code copy_if_verified(const struct pipe_config *c,
@@ -301,8 +304,7 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
 		code = EXIT_IO;
 	if (code != EXIT_YES)
-		log_error("%s", code == EXIT_NO ? "the input has another checksum: nothing was "
-						  "passed on"
+		log_error("%s", code == EXIT_NO ? "checksum mismatch: the input was discarded"
 						: err.text);
 	for (int id = 0; id < DIGEST_COUNT; id++)
 		digest_free(r->digests[id]);
@@ -319,7 +321,7 @@ static enum exit_code pipe_run(const void *given, struct opt_operands operands, 
 	enum exit_code code;
 
 	if (c->hmac != NULL && c->manifest == NULL) {
-		log_error("--hmac: needs --manifest FILE: the HMAC is of a manifest");
+		log_error("--hmac requires --manifest FILE");
 		return EXIT_USAGE;
 	}
 	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, expected.lines)
@@ -333,21 +335,21 @@ static enum exit_code pipe_run(const void *given, struct opt_operands operands, 
 static struct pipe_config pipe_config = { .alg = -1 };
 
 static const struct opt pipe_options[] = {
-	DIGEST(pipe_config, "what the digest is (default: what has its length)"),
+	DIGEST(pipe_config, "algorithm of DIGEST (default: detect it from the length)"),
 	{ .name = "manifest",
 	  .kind = OPT_TEXT,
 	  .argument = "FILE",
 	  .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct pipe_config, manifest),
-	  .help = "the operand is a name, whose digest stands in this manifest" },
-	MAC_OPTION(pipe_config, hmac, "use no manifest but one with an HMAC by this key"),
+	  .help = "treat the operand as a file name, and look up its digest in FILE" },
+	MAC_OPTION(pipe_config, hmac, "require the manifest to have a valid HMAC for this key"),
 	PROGRESS(pipe_config),
 	{ .name = NULL },
 };
 
 const struct opt_verb pipe_verb = {
 	.name = "pipe",
-	.summary = "Passes its input on if it has this checksum, else nothing of it.",
+	.summary = "Copy standard input to standard output only if its checksum matches.",
 	.operands = "DIGEST",
 	.operands_min = 1,
 	.operands_max = 1,

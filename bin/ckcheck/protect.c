@@ -88,14 +88,16 @@ static void add_file(struct protect *p, const char *path, const struct stat *st)
 	size_t index = p->set->file_count;
 
 	if (name == NULL) {
-		reject_file(
-			p, path,
-			"is not below the folder of the output; -C names the folder to start at",
-			EXIT_USAGE);
+		reject_file(p, path,
+			    "outside the base directory of the set; hint: set the base directory "
+			    "with -C DIR",
+			    EXIT_USAGE);
 	} else if (st->st_size == 0) {
 		p->empty_files++;
 	} else if (index == PAR2_SLICES_MAX) {
-		reject_file(p, path, "more than 32768 files: protect folders one by one",
+		reject_file(p, path,
+			    "a set is limited to 32768 files; hint: create one set "
+			    "per subdirectory",
 			    EXIT_USAGE);
 	} else if (map_add(&p->names, span_str(name), index)) {
 		struct par2_file *file = par2_add_file(p->set);
@@ -136,11 +138,11 @@ static void add_operand(struct protect *p, const char *path)
 	} else if (!S_ISDIR(st.st_mode)) {
 		reject_file(p, path, "not a regular file", EXIT_IO);
 	} else if (!p->config->is_recursive) {
-		reject_file(p, path, "is a directory (use -r)", EXIT_IO);
+		reject_file(p, path, "is a directory; hint: use -r to include its files", EXIT_IO);
 	} else {
 		walk(path, &walk_config);
 		if (walk_config.links_skipped > 0)
-			log_warning("symbolic links left out: %llu",
+			log_warning("symbolic links skipped: %llu",
 				    (unsigned long long)walk_config.links_skipped);
 		if (walk_config.failures > 0)
 			p->code = exit_worse(p->code, EXIT_IO);
@@ -189,7 +191,8 @@ static bool split_into_slices(struct protect *p)
 	if (size == 0)
 		size = choose_slice_size(p);
 	if (count_slices(p->set, size) > PAR2_SLICES_MAX) {
-		log_error("--block-size: gives more than %d blocks: take a larger one",
+		log_error("--block-size: would produce more than %d blocks; hint: use a larger "
+			  "size",
 			  PAR2_SLICES_MAX);
 		return false;
 	}
@@ -220,7 +223,7 @@ static int confirm(void *context, struct err *err)
 
 	p->hash = NULL;
 	if (!is_hashed)
-		return err_set(err, -EIO, "not all files could be read");
+		return err_set(err, -EIO, "some input files could not be read");
 	for (size_t f = 0; f < p->set->file_count; f++) {
 		const char *name = p->set->files[f].name;
 		const struct stat *old = &p->stats[*map_find(&p->names, span_str(name))];
@@ -228,7 +231,7 @@ static int confirm(void *context, struct err *err)
 
 		if (stat(p->paths[f], &now) < 0 ||
 		    hash_source_has_changed(old, &now, p->set->files[f].size))
-			return err_set(err, -EAGAIN, "%s changed while it was read", name);
+			return err_set(err, -EAGAIN, "%s changed while it was being read", name);
 	}
 	return 0;
 }
@@ -269,7 +272,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 		if (p->hash != NULL)
 			(void)protect_hash_end(p->hash, false);
 		if (r < 0)
-			log_error("%s.par2: not written: %s", stem, err.text);
+			log_error("cannot write %s.par2: %s", stem, err.text);
 		code = r < 0 ? exit_not_written(r) : EXIT_YES;
 	}
 	progress_end(&progress);
@@ -283,8 +286,8 @@ static bool are_names_unused(const char *stem)
 	char **there = volumes_list(stem, &count);
 
 	if (count > 0)
-		log_error("%s: is there already: remove it with its volumes, or take another name "
-			  "with -o",
+		log_error("cannot create the set: %s exists; hint: remove the old set with all "
+			  "its volumes, or choose another name with -o",
 			  there[0]);
 	for (size_t i = 0; i < count; i++)
 		mem_free(there[i]);
@@ -300,10 +303,10 @@ static enum exit_code protect_operands(struct protect *p, struct opt_operands op
 	if (p->code != EXIT_YES)
 		return p->code;
 	if (p->empty_files > 0)
-		log_warning("empty files left out: %llu: PAR2 has no blocks for them",
+		log_warning("empty files skipped: %llu (PAR2 cannot protect them)",
 			    (unsigned long long)p->empty_files);
 	if (p->set->file_count == 0) {
-		log_error("%s.par2: not written: there is nothing to protect", stem);
+		log_error("cannot write %s.par2: no files to protect", stem);
 		return EXIT_NO_INPUT;
 	}
 	return split_into_slices(p) ? write_set(p, stem) : EXIT_USAGE;
@@ -317,7 +320,7 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 	char real[PATH_MAX], *dir, *named, *stem;
 
 	if (c->output == NULL && operands.count > 1) {
-		log_error("several operands: -o names the PAR2 file");
+		log_error("-o FILE is required with more than one operand");
 		return NULL;
 	}
 	while (name.len > 1 && name.data[name.len - 1] == '/')
@@ -355,7 +358,7 @@ static enum exit_code protect_run(const void *config, struct opt_operands operan
 			;
 		else if (realpath(p.config->directory != NULL ? "." : directory, p.directory) ==
 			 NULL)
-			log_error("%s: no such folder", directory);
+			log_error("%s: no such directory", directory);
 		else
 			code = protect_operands(&p, operands, stem);
 		chdir_leave(&visit);
@@ -374,24 +377,23 @@ static enum exit_code protect_run(const void *config, struct opt_operands operan
 static struct protect_config protect_config = { .redundancy = 5 };
 
 static const struct opt protect_options[] = {
-	OUTPUT(protect_config,
-	       "write FILE and its volumes (default: the operand with .par2 behind it)"),
+	OUTPUT(protect_config, "write the set to FILE and its volumes (default: OPERAND.par2)"),
 	{ .name = "redundancy",
 	  .kind = OPT_NUMBER,
 	  .argument = "PERCENT",
 	  .min = 1,
 	  .max = 100,
 	  .offset = offsetof(struct protect_config, redundancy),
-	  .help = "of all blocks, how many may be lost and restored (default: 5)" },
+	  .help = "percentage of blocks that can be lost and restored (default: 5)" },
 	{ .name = "block-size",
 	  .kind = OPT_SIZE,
 	  .argument = "SIZE",
 	  .min = 4,
 	  .max = LIMIT_PAR2_SLICE_BYTES,
 	  .offset = offsetof(struct protect_config, block_size),
-	  .help = "a multiple of 4 (default: what gives about 2000 blocks)" },
+	  .help = "block size, a multiple of 4 (default: chosen for about 2000 blocks)" },
 	FLAG(protect_config, is_recursive, 1, "recursive", 'r',
-	     "protect the regular files in folders too"),
+	     "protect the regular files in directories, recursively"),
 	WALK_LIMITS(protect_config, limits),
 	CHDIR_OPTION(protect_config, directory),
 	JOBS(protect_config),
@@ -402,7 +404,7 @@ static const struct opt protect_options[] = {
 
 const struct opt_verb protect_verb = {
 	.name = "protect",
-	.summary = "Writes PAR2 files, from which damaged and lost files can be restored.",
+	.summary = "Create a PAR2 recovery set for files.",
 	.operands = "FILE...",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

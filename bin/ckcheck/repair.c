@@ -316,7 +316,7 @@ static struct repair_config repair_config;
 
 static const struct opt repair_options[] = {
 	FLAG(repair_config, is_purging, 1, "purge", 0,
-	     "keep no damaged files once all are repaired"),
+	     "remove the damaged originals once all files are repaired"),
 	FLAG(repair_config, is_dry_run, 1, "dry-run", 0,
 	     "show what would be repaired, and change nothing"),
 	FLAG(repair_config, overwrites_newer, 1, "overwrite-newer", 0,
@@ -331,7 +331,7 @@ static const struct opt repair_options[] = {
 
 const struct opt_verb repair_verb = {
 	.name = "repair",
-	.summary = "Restores damaged and lost files from PAR2 or parity files.",
+	.summary = "Restore corrupt and missing files from a PAR2 or parity set.",
 	.operands = "SET... [FILE...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

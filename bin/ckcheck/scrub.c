@@ -104,7 +104,7 @@ static const char *validate_budget(const char *text)
 	uint64_t ignored;
 
 	return parse_budget(text, &ignored) == UNIT_NONE
-		       ? "must be a share, a size or a time: 5%, 20G, 2h"
+		       ? "must be a percentage, size or duration, such as 5%, 20G or 2h"
 		       : NULL;
 }
 
@@ -130,8 +130,8 @@ static enum exit_code read_state(struct scrub *s)
 	int r = file_read(s->state, &text, &err);
 
 	if (r < 0 && r != -ENOENT && r != -ENOTDIR) {
-		log_error("cannot read %s: %s (--state FILE puts it elsewhere)", s->state,
-			  err.text);
+		log_error("cannot read %s: %s; hint: choose another location with --state FILE",
+			  s->state, err.text);
 		buf_release(&text);
 		return exit_from_errno(r);
 	}
@@ -188,7 +188,8 @@ static bool save_state(struct scrub *s)
 	file_replace_release(&file);
 	s->saved_ms = clock_now_ms();
 	if (r < 0) {
-		log_error("%s: %s (--state FILE puts it elsewhere)", s->state, err.text);
+		log_error("cannot write %s: %s; hint: choose another location with --state FILE",
+			  s->state, err.text);
 		s->code = exit_not_written(r);
 	}
 	return r == 0;
@@ -330,7 +331,7 @@ static bool on_verdict(void *context, const struct hash_job *job)
 static bool start_reading(struct scrub *s)
 {
 	if (!s->has_existing_file) {
-		verify_log_no_files(s->manifest, "nothing was read");
+		verify_log_no_files(s->manifest, "scrub");
 		s->code = EXIT_NO;
 		return false;
 	}
@@ -390,7 +391,8 @@ static void report_unread(struct scrub *s)
 		unread += (s->damaged.entries[i].value & (IS_DAMAGED | HAS_FAILED)) == IS_DAMAGED;
 	if (unread == 0)
 		return;
-	log_error("%s: %llu more files were not OK the last time, and are read again another time",
+	log_error("%s: %llu more files failed in an earlier run and will be rechecked in a "
+		  "later one",
 		  s->manifest, (unsigned long long)unread);
 	s->code = exit_worse(s->code, EXIT_NO);
 }
@@ -412,7 +414,8 @@ static enum exit_code scrub_run(const void *config, struct opt_operands operands
 	enum exit_code code;
 
 	if (strcmp(s.manifest, "-") == 0) {
-		log_error("-: the manifest must be a file, for it is read several times");
+		log_error("cannot scrub standard input: the manifest must be a file, because "
+			  "it is read several times");
 		return EXIT_USAGE;
 	}
 	if (c->state != NULL && !sidecars_may_hold_state(c->state, "last\t"))
@@ -444,9 +447,9 @@ static const struct opt scrub_options[] = {
 	  .argument = "BUDGET",
 	  .validate = validate_budget,
 	  .offset = offsetof(struct scrub_config, budget),
-	  .help = "read so much this time: 5%, 20G or 2h (default: all files)" },
+	  .help = "amount to read in this run, such as 5%, 20G or 2h (default: all files)" },
 	QUIET(verify_config),
-	ZERO(verify_config, "end verdicts with NUL and escape nothing"),
+	ZERO(verify_config, "end each record with NUL and do not escape names"),
 	STATE(scrub_config, SIDECAR_SCRUB_STATE),
 	VERIFYING,
 	HASHING(verify_config),
@@ -455,7 +458,7 @@ static const struct opt scrub_options[] = {
 
 const struct opt_verb scrub_verb = {
 	.name = "scrub",
-	.summary = "Checks a part of a manifest each time, so that all files get their turn.",
+	.summary = "Verify part of a manifest on each run, to detect bit rot over time.",
 	.operands = "MANIFEST",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

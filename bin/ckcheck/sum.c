@@ -110,7 +110,7 @@ static bool is_skipped(struct sum *s, const struct hash_job *job)
 	if (!S_ISREG(st.st_mode)) { /* something is mounted on it */
 		log_warning("%s: skipped: not a regular file", job->path);
 	} else if (sidecars_has(&s->outputs, &st)) {
-		log_warning("%s: skipped: it is the output", job->path);
+		log_warning("%s: skipped: it is the output file", job->path);
 		sidecars_add_manifest(&s->sidecars, job->path); /* its state comes behind it */
 	} else {
 		return sidecars_has(&s->sidecars, &st);
@@ -129,8 +129,8 @@ static void sum_done(void *context, void *arg)
 	case HASH_DONE:
 		if (!s->config->is_json &&
 		    !manifest_can_name(s->style, s->config->is_zero != 0, span_str(job->path))) {
-			log_error("%s: left out: lines of this format cannot hold such a name; "
-				  "those of --format tag can",
+			log_error("cannot list %s: this format cannot represent the name; "
+				  "hint: use --format tag",
 				  job->path);
 			s->failures++;
 			break;
@@ -187,13 +187,13 @@ static void sum_operand(struct sum *s, const char *path)
 	if (!exists && download_is_url(path)) {
 		submit(s, path, HASH_FETCHED);
 	} else if (exists && sidecars_has(&s->outputs, &st)) {
-		log_warning("%s: skipped: it is the output", path);
+		log_warning("%s: skipped: it is the output file", path);
 	} else if (!exists || !S_ISDIR(st.st_mode)) {
 		submit(s, path, HASH_NAMED);
 	} else if (s->config->is_recursive) {
 		walk(path, &s->walk);
 	} else {
-		log_error("%s: is a directory (use -r)", path);
+		log_error("%s: is a directory; hint: use -r to include its files", path);
 		s->has_bad_operand = true;
 		s->code = exit_worse(s->code, EXIT_IO);
 	}
@@ -278,7 +278,7 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	sidecars_add(&s->outputs, path);
 	r = file_replace_open(&file, path, &err);
 	if (r < 0) {
-		log_error("%s: not written: %s", path, err.text);
+		log_error("cannot write %s: %s", path, err.text);
 		file_replace_release(&file);
 		return exit_not_written(r);
 	}
@@ -292,21 +292,22 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	else if (s->key.size > 0)
 		r = mac_append(file.fd, buf_span(&s->key), s->config->is_zero != 0, &err);
 	if (r < 0) {
-		log_error("%s: not written: %s", path, err.text);
+		log_error("cannot write %s: %s", path, err.text);
 		code = EXIT_IO;
 	} else if (s->has_bad_operand) {
-		log_error("%s: not written: an operand could not be summed", path);
+		log_error("cannot write %s: an operand could not be read", path);
 	} else if (s->summed == 0) {
-		log_error("%s: not written: there is no file to sum", path);
+		log_error("cannot write %s: no files to list", path);
 		code = code == EXIT_YES ? EXIT_NO_INPUT : code;
 	} else if (file_replace_commit(&file, &err) < 0) {
-		log_error("%s: not written: %s", path, err.text);
+		log_error("cannot write %s: %s", path, err.text);
 		code = EXIT_IO;
 	} else {
 		remove_stat_cache(path);
 		if (s->failures > 0)
-			log_error("%s: written without files that are named above: %llu", path,
-				  (unsigned long long)s->failures);
+			log_error("%s is incomplete: files omitted because of the errors "
+				  "above: %llu",
+				  path, (unsigned long long)s->failures);
 	}
 	file_replace_release(&file);
 	return code;
@@ -340,8 +341,8 @@ static enum exit_code choose_format(struct sum *s)
 	if (f->algs == UINT32_MAX ||
 	    (a->count == 1 && ((f->algs & a->digests) != 0 || (f->algs == 0 && is_cksum))))
 		return EXIT_YES;
-	log_error("--format %s: has no %s: take -a %s", sum_formats[s->config->format], text,
-		  f->usual);
+	log_error("--format %s does not support %s; hint: use -a %s",
+		  sum_formats[s->config->format], text, f->usual);
 	return EXIT_USAGE;
 }
 
@@ -357,12 +358,11 @@ static const char *validate_algorithm(const char *text)
 static enum exit_code read_key(struct sum *s)
 {
 	if (s->config->output == NULL || s->config->is_json) {
-		log_error(
-			"--hmac: needs -o FILE, and no --json: the HMAC is of the whole manifest");
+		log_error("--hmac requires -o FILE and cannot be combined with --json");
 		return EXIT_USAGE;
 	}
 	if (sidecars_are_same(s->config->output, s->config->hmac)) {
-		log_error("%s: is the key, and is not replaced", s->config->output);
+		log_error("cannot write %s: it is the key file", s->config->output);
 		return EXIT_USAGE;
 	}
 	if (!mac_accepts(s->algorithms.digests))
@@ -410,23 +410,23 @@ static const struct opt sum_options[] = {
 	  .help = "sha256 (default), sha512, sha384, sha224, sha1, md5, blake2b, blake3, crc32, "
 		  "crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the "
 		  "manual)" },
-	FLAG(sum_config, is_recursive, 1, "recursive", 'r', "sum the regular files in folders too"),
+	FLAG(sum_config, is_recursive, 1, "recursive", 'r',
+	     "include the regular files in directories, recursively"),
 	FLAG(sum_config, follows_links, 1, "dereference", 'L',
-	     "with -r: follow symbolic links, which are left out and counted otherwise"),
+	     "with -r, follow symbolic links instead of skipping them"),
 	WALK_LIMITS(sum_config, limits),
 	{ .name = "format",
 	  .kind = OPT_CHOICE,
 	  .argument = "FORMAT",
 	  .choices = sum_formats,
 	  .offset = offsetof(struct sum_config, format),
-	  .help = "write the lines of gnu (default), tag, openssl, reversed, sfv, bagit, hashdeep "
-		  "or cksum" },
+	  .help = "manifest format: gnu (default), tag, openssl, reversed, sfv, bagit, "
+		  "hashdeep or cksum" },
 	FLAG(sum_config, format, SUM_FORMAT_TAG, "tag", 0, "write BSD lines: SHA256 (NAME) = HEX"),
-	ZERO(sum_config, "end records with NUL and escape nothing"),
-	OUTPUT(sum_config, "replace FILE by the manifest, in one step at the end"),
+	ZERO(sum_config, "end each record with NUL and do not escape names"),
+	OUTPUT(sum_config, "write the manifest to FILE, replacing it atomically"),
 	CHDIR_OPTION(sum_config, directory),
-	MAC_OPTION(sum_config, hmac,
-		   "with -o: put an HMAC behind the manifest, so that nobody can forge it"),
+	MAC_OPTION(sum_config, hmac, "with -o, authenticate the manifest by appending an HMAC"),
 	MAX_SIZE(sum_config),
 	HASHING(sum_config),
 	{ .name = NULL },
@@ -434,7 +434,7 @@ static const struct opt sum_options[] = {
 
 const struct opt_verb sum_verb = {
 	.name = "sum",
-	.summary = "Prints the checksums of files, in the format of sha256sum.",
+	.summary = "Print the checksums of files in sha256sum format.",
 	.operands = "[FILE...]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = SIZE_MAX,

@@ -105,7 +105,7 @@ static enum verdict verdict_of(int r, uint64_t trailing, struct err *err)
 	if (r == 0 && trailing == 0)
 		return OK;
 	if (r == 0) {
-		(void)err_set(err, -EBADMSG, "%llu bytes behind its end, which no checksum covers",
+		(void)err_set(err, -EBADMSG, "%llu trailing bytes are not covered by any checksum",
 			      (unsigned long long)trailing);
 		return TRAILING;
 	}
@@ -163,7 +163,7 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 	verdict = test_input(job, w, &input);
 	if (input.size != UINT64_MAX && verdict != SKIPPED && fstat(fd, &after) == 0 &&
 	    hash_source_has_changed(&before, &after, input.size)) {
-		(void)err_set(&job->err, -EAGAIN, "changed while it was read");
+		(void)err_set(&job->err, -EAGAIN, "changed while it was being read");
 		verdict = UNSTABLE;
 	}
 	if (!is_stdin)
@@ -283,12 +283,12 @@ static void test_operand(struct test *t, const char *path)
 	} else if (!S_ISDIR(st.st_mode)) {
 		submit(t, path, false);
 	} else if (!t->config->is_recursive) {
-		log_error("%s: is a directory (use -r)", path);
+		log_error("%s: is a directory; hint: use -r to include its files", path);
 		t->code = exit_worse(t->code, EXIT_IO);
 	} else {
 		walk(path, &config);
 		if (config.links_skipped > 0 && !t->config->is_quiet)
-			log_warning("%s: symbolic links left out: %llu", path,
+			log_warning("%s: symbolic links skipped: %llu", path,
 				    (unsigned long long)config.links_skipped);
 		if (config.failures > 0)
 			t->code = exit_worse(t->code, EXIT_IO);
@@ -307,14 +307,14 @@ static void log_summary(const struct test *t)
 				 (unsigned long long)t->counts[v], verdict_names[v]);
 	}
 	if (t->counts[SKIPPED] > 0 && !t->config->is_quiet)
-		log_warning("files of other kinds left out: %llu",
+		log_warning("files of unsupported types skipped: %llu",
 			    (unsigned long long)t->counts[SKIPPED]);
 	if (files > 1 && files > t->counts[OK])
 		log_error("%llu files: %s%s", (unsigned long long)files, text.data,
 			  t->config->is_quiet || t->counts[OK] == 0 ? ""
 								    : failure_sample_text(&t->bad));
 	if (files == 0 && t->code == EXIT_YES)
-		log_error("there is no gzip, zlib, zip or PNG file to test");
+		log_error("no gzip, zlib, zip or PNG files found");
 	buf_release(&text);
 }
 
@@ -361,11 +361,11 @@ static struct test_config test_config;
 
 static const struct opt test_options[] = {
 	FLAG(test_config, is_recursive, 1, "recursive", 'r',
-	     "test the files in folders too that can be tested"),
+	     "test the supported files in directories, recursively"),
 	WALK_LIMITS(test_config, limits),
 	QUIET(test_config),
 	STATUS(test_config),
-	ZERO(test_config, "end records with NUL and escape nothing"),
+	ZERO(test_config, "end each record with NUL and do not escape names"),
 	JOBS(test_config),
 	JSON(test_config),
 	PROGRESS(test_config),
@@ -374,7 +374,7 @@ static const struct opt test_options[] = {
 
 const struct opt_verb test_verb = {
 	.name = "test",
-	.summary = "Tests gzip, zlib, zip and PNG files by the checksums inside of them.",
+	.summary = "Verify the embedded checksums of gzip, zlib, zip and PNG files.",
 	.operands = "[FILE...]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = SIZE_MAX,

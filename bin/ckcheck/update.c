@@ -455,8 +455,8 @@ static void on_new_file(struct update *u, const struct update_job *job)
 	if (job->hash.verdict == HASH_MISSING || !check_read(u, &job->hash))
 		return;
 	if (!manifest_can_name(u->lines.style, u->lines.is_zero, span_str(job->hash.path))) {
-		log_error("%s: left out: lines as this manifest has them cannot hold such a name; "
-			  "make it anew with 'ckcheck sum'",
+		log_error("cannot list %s: the manifest's format cannot represent the name; "
+			  "hint: recreate the manifest with 'ckcheck sum'",
 			  job->hash.path);
 		u->code = exit_worse(u->code, EXIT_IO);
 		return;
@@ -632,7 +632,7 @@ static enum exit_code probe_algorithms(const struct update *u)
 		algs |= u->lines.items[i].algs | u->lines.items[i].algs_fallback;
 	if (hash_probe(algs, &err) == 0)
 		return EXIT_YES;
-	log_error("%s: not updated: %s", u->lines.name, err.text);
+	log_error("cannot update %s: %s", u->lines.name, err.text);
 	return EXIT_UNAVAILABLE;
 }
 
@@ -643,8 +643,8 @@ static bool is_supported(struct update *u)
 
 	if (name == NULL)
 		return true;
-	log_error("%s: not updated: by its name this is %s, which is not supported; "
-		  "-a says what else it is",
+	log_error("cannot update %s: its name indicates %s, which is not supported; hint: if "
+		  "it uses another algorithm, specify that with -a",
 		  u->lines.name, name);
 	u->code = exit_worse(u->code, EXIT_UNAVAILABLE);
 	return false;
@@ -685,23 +685,23 @@ static void read_files(struct update *u, struct opt_operands directories)
 	u->lines.is_cache_changed |= u->lines.counts.touched > 0;
 	u->lines.counts = (struct stamp_counts){ .touched = 0 };
 	if (u->is_lost && (!u->lines.is_changed || u->config->is_deleting)) {
-		verify_log_no_files(u->lines.name, "not updated");
+		verify_log_no_files(u->lines.name, "update");
 		u->code = exit_worse(u->code, EXIT_NO);
 		return;
 	}
 	for (size_t i = 0; i < directories.count && u->config->is_deleting; i++) {
 		if (!manifest_edit_all_missing_below(&u->lines, directories.items[i]))
 			continue;
-		log_error(
-			"%s: not updated: none of the files in %s is there: is a disk not mounted? "
-			"If they are gone for good, leave this folder out",
-			u->lines.name, directories.items[i]);
+		log_error("cannot update %s: all listed files in %s are missing; hint: check "
+			  "that the disk is mounted; if the files were deleted, omit this "
+			  "directory from the command",
+			  u->lines.name, directories.items[i]);
 		u->code = exit_worse(u->code, EXIT_NO);
 		return;
 	}
 	resolve_missing(u);
 	if (!manifest_edit_has_entries(&u->lines)) {
-		log_error("%s: not written: there is no file to sum", u->lines.name);
+		log_error("cannot write %s: no files to list", u->lines.name);
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 	} else {
 		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
@@ -746,10 +746,12 @@ static void report(struct update *u, bool has_directories)
 	(void)out_flush(u->out); /* the rows stand before their sum; an error is told at the end */
 	report_suspicions(u);
 	if (u->missing > 0)
-		log_error("%s: %llu MISSING: their lines stay (--delete removes them%s)%s", name,
-			  (unsigned long long)u->missing,
-			  has_directories ? "" : "; with a FOLDER, files that have moved are found",
-			  failure_sample_text(&u->names_missing));
+		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
+			  "remove them%s",
+			  name, (unsigned long long)u->missing,
+			  failure_sample_text(&u->names_missing),
+			  has_directories ? ""
+					  : ", or specify a DIRECTORY to search for moved files");
 }
 
 /* What a manifest that is made now is like: as one of sum -r. */
@@ -758,7 +760,9 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 	int alg = u->config->check.alg;
 
 	if (directories.count == 0) {
-		log_error("%s: no such file; with a FOLDER it is made", u->lines.name);
+		log_error("cannot update %s: no such file; hint: specify a DIRECTORY to create "
+			  "the manifest",
+			  u->lines.name);
 		return EXIT_NO_INPUT;
 	}
 
@@ -817,29 +821,29 @@ static struct update_config update_config = { .check.alg = -1 };
 
 static const struct opt update_options[] = {
 	DIGEST(verify_config,
-	       "of a manifest that is new (default: sha256); others say it themselves"),
+	       "algorithm for a new manifest (default: sha256); otherwise as for check"),
 	WALKING,
-	FLAG(update_config, is_deleting, 1, "delete", 0, "remove the lines of files that are gone"),
+	FLAG(update_config, is_deleting, 1, "delete", 0, "remove the entries of missing files"),
 	{ .name = "accept",
 	  .kind = OPT_TEXTS,
 	  .argument = "PATH",
 	  .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct update_config, accepted),
 	  .help = "record the current contents of FAILED files at or below PATH (up to 16 times)" },
-	FLAG(verify_config, is_quiet, 1, "quiet", 'q', "print only what is wrong"),
+	FLAG(verify_config, is_quiet, 1, "quiet", 'q', "list only failures and missing files"),
 	ZERO(verify_config, "end records with NUL, in the output and in a new manifest"),
 	STATE(update_config, SIDECAR_UPDATE_STATE),
 	CHDIR_OPTION(verify_config, directory),
 	MAC_OPTION(verify_config, hmac,
-		   "check the HMAC of the manifest by this key, and write a new one"),
+		   "verify the manifest's HMAC with this key, and write a new one"),
 	HASHING(verify_config),
 	{ .name = NULL },
 };
 
 const struct opt_verb update_verb = {
 	.name = "update",
-	.summary = "Brings a manifest up to date; only files that were written since are read.",
-	.operands = "MANIFEST [FOLDER...]",
+	.summary = "Update a manifest, reading only new and modified files.",
+	.operands = "MANIFEST [DIRECTORY...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

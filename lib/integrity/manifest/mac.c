@@ -40,17 +40,16 @@ bool mac_accepts(uint32_t algs)
 				       1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3;
 
 	if ((algs & strong) == 0)
-		log_error("--hmac: a file can be changed and keep such a checksum: take -a sha256");
+		log_error("--hmac requires a collision-resistant algorithm; hint: use -a sha256");
 	return (algs & strong) != 0;
 }
 
 void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac)
 {
 	if (is_signed)
-		log_warning("%s: its signature was not checked (gpg and signify do that)",
-			    manifest);
+		log_warning("%s: signature not verified (use gpg or signify)", manifest);
 	if (has_mac)
-		log_warning("%s: its HMAC was not checked (--hmac KEYFILE does that)", manifest);
+		log_warning("%s: HMAC not verified (use --hmac KEYFILE)", manifest);
 }
 
 /* The HMAC of the first `size` bytes. */
@@ -113,8 +112,11 @@ int mac_verify(int fd, struct span key, struct err *err)
 	int r = compare(fd, key);
 
 	if (r == -ENODATA)
-		return err_set(err, -EKEYREJECTED, "not used: it has no HMAC at its end");
+		return err_set(err, -EKEYREJECTED,
+			       "authentication failed: the manifest does not end with an HMAC");
 	if (r == -EKEYREJECTED)
-		return err_set(err, r, "not used: it was changed, or made with another key");
+		return err_set(err, r,
+			       "authentication failed: the manifest was modified, or "
+			       "the key is wrong");
 	return r < 0 ? err_set_errno(err, r) : 0;
 }

@@ -35,8 +35,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest,
 	l->style = l->is_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
 	l->exists = stat(l->path, &l->before) == 0;
 	if (strcmp(manifest, "-") == 0 || (!l->exists && download_is_url(manifest))) {
-		log_error("%s: cannot be updated: the manifest must be a file on this host",
-			  manifest);
+		log_error("cannot update %s: the manifest must be a local file", manifest);
 		return EXIT_USAGE;
 	}
 	if (state != NULL && sidecars_are_same(state, manifest)) {
@@ -114,8 +113,8 @@ static enum verify_action on_record(void *context, struct span record,
 	}
 	if (e->algs == 0 || e->style == MANIFEST_HASHDEEP) {
 		if (l->code == EXIT_YES)
-			log_error("%s: lines of this form cannot be updated: "
-				  "make it anew with 'ckcheck sum'",
+			log_error("cannot update %s: unsupported manifest format; hint: "
+				  "recreate the manifest with 'ckcheck sum'",
 				  l->name);
 		l->code = EXIT_USAGE;
 		return VERIFY_SKIP;
@@ -173,14 +172,14 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 	if (S_ISREG(l->before.st_mode))
 		recoding = manifest_file_conversion_hint(l->path);
 	if (recoding != NULL) {
-		log_error("%s: %s", l->name, recoding);
+		log_error("cannot update %s: %s", l->name, recoding);
 		return EXIT_USAGE;
 	}
 	r = stat_cache_read(&l->stamps, l->state);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
-		log_error("cannot read %s: %s (--state FILE puts it elsewhere)", l->state,
-			  err.text);
+		log_error("cannot read %s: %s; hint: choose another location with --state FILE",
+			  l->state, err.text);
 		stat_cache_release(&l->stamps);
 		return exit_from_errno(r);
 	}
@@ -189,10 +188,13 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 	code = exit_worse(code, l->code);
 	stat_cache_release(&l->stamps);
 	if (code == EXIT_YES && l->is_signed) {
-		log_error("%s: is signed, and would not be after a change: make it anew", l->name);
+		log_error("cannot update %s: a change would invalidate its signature; hint: "
+			  "recreate the manifest with 'ckcheck sum' and sign it again",
+			  l->name);
 		code = EXIT_NO;
 	} else if (code == EXIT_YES && l->has_mac && l->key.size == 0) {
-		log_error("%s: has an HMAC, and needs a new one after a change: --hmac KEYFILE",
+		log_error("cannot update %s: a change would invalidate its HMAC; hint: use "
+			  "--hmac KEYFILE",
 			  l->name);
 		code = EXIT_NO;
 	}
@@ -305,7 +307,8 @@ uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifes
 
 	if (manifest_edit_is_ambiguous(l, line) &&
 	    (manifest_algs_of_name(span_str(path_name(l->name))) & alg) == 0)
-		log_warning("%s: no file fits its line: they are taken for %s (-a names another)",
+		log_warning("%s: no file matches its checksum, so the algorithm is assumed to "
+			    "be %s (override with -a)",
 			    l->name, digest_names[__builtin_ctz(alg)]);
 	l->verified_algs |= alg;
 	return alg;
@@ -339,7 +342,9 @@ static int save_manifest(struct manifest_edit *l, struct file_replace *file, str
 	int lock = safe_path_open_locked(l->path, O_RDONLY, 0), r = 0;
 
 	if (!is_unmodified(l))
-		r = err_set(err, -EAGAIN, "it was changed meanwhile; update it again");
+		r = err_set(err, -EAGAIN,
+			    "modified by another process; hint: run the update "
+			    "again");
 	else
 		r = file_replace_commit(file, err);
 	if (r == 0)
@@ -378,11 +383,13 @@ enum exit_code manifest_edit_save(struct manifest_edit *l)
 	int r = l->is_changed ? save(l, true, &err) : 0;
 
 	if (r < 0) {
-		log_error("%s: not written: %s", l->name, err.text);
+		log_error("cannot write %s: %s", l->name, err.text);
 	} else if (l->is_changed || l->is_cache_changed) {
 		r = save(l, false, &err);
 		if (r < 0)
-			log_error("%s: %s (--state FILE puts it elsewhere)", l->state, err.text);
+			log_error("cannot write %s: %s; hint: choose another location with "
+				  "--state FILE",
+				  l->state, err.text);
 	}
 	if (r == 0)
 		l->is_changed = l->is_cache_changed = false;

@@ -131,9 +131,10 @@ const char *manifest_file_conversion_hint(const char *path)
 
 	manifest_file_close(fd);
 	if (is_compressed(text))
-		return "is packed by gzip: unpack it first, with gunzip";
+		return "the manifest is compressed; hint: decompress it with gunzip";
 	if (utf8_is_utf16(text))
-		return "is in UTF-16: convert it first, with iconv -f UTF-16 -t UTF-8";
+		return "the manifest is in UTF-16; hint: convert it with iconv -f UTF-16 -t "
+		       "UTF-8";
 	return NULL;
 }
 
@@ -180,7 +181,7 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 		return memory;
 	(void)fd_close(memory); /* nothing is lost */
 	if (r == -EBADMSG)
-		return err_set(err, r, "is packed by gzip, and damaged");
+		return err_set(err, r, "corrupt gzip data");
 	return err_set_errno(err, r);
 }
 
@@ -227,7 +228,9 @@ static int deliver_records(struct line *line, const struct manifest_file_handler
 
 	while ((count = line_batch(line, records, BATCH)) > 0) {
 		if (is_end && *handler->is_zero && span_find(records[0], '\n') < records[0].len)
-			return err_set(err, -EBADMSG, "is damaged: it has lines behind a NUL byte");
+			return err_set(err, -EBADMSG,
+				       "corrupt manifest: newline-terminated lines follow a "
+				       "NUL byte");
 		for (size_t i = 0; i < count; i++)
 			if (!handler->record(handler->context, records[i], line->number + i))
 				return -ECANCELED;

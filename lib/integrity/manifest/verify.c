@@ -109,7 +109,7 @@ static const char *report_mismatch(struct verifier *c, const struct hash_job *jo
 		return "FAILED";
 	}
 	if (c->tally.unknown++ == 0)
-		log_error("%s: by its name this is %s, which is not supported", c->manifest, name);
+		log_error("%s: its name indicates %s, which is not supported", c->manifest, name);
 	return "UNKNOWN";
 }
 
@@ -178,7 +178,7 @@ static void report_malformed(struct verifier *c, uint64_t number, const char *wh
 	if (c->tally.malformed <= LIMIT_MANIFEST_COMPLAINTS)
 		log_error("%s: line %llu: %s", c->manifest, (unsigned long long)number, why);
 	else if (c->tally.malformed == LIMIT_MANIFEST_COMPLAINTS + 1)
-		log_error("%s: further malformed lines are only counted", c->manifest);
+		log_error("%s: further malformed lines are counted but not shown", c->manifest);
 }
 
 static enum verify_action notify_listener(const struct verifier *c, struct span record,
@@ -255,7 +255,7 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
 			report_malformed(c, number, "standard input is the manifest itself");
 		else if (escapes_base(c, entry.name))
-			report_malformed(c, number, "the name leads out of the folder");
+			report_malformed(c, number, "the name points outside the base directory");
 		else
 			submit_entry(c, record, &entry);
 		break;
@@ -291,13 +291,12 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 	return r;
 }
 
-void verify_log_no_files(const char *manifest, const char *effect)
+void verify_log_no_files(const char *manifest, const char *verb)
 {
-	log_error(
-		"%s: %s: none of its files is there. Names start at the current folder, or with -C "
-		"DIR at another; or is a disk not mounted? If they are gone for good, remove this "
-		"manifest",
-		manifest, effect);
+	log_error("cannot %s %s: all listed files are missing; hint: check that the disk is "
+		  "mounted, or set the base directory with -C DIR; if the files were deleted, "
+		  "remove the manifest",
+		  verb, manifest);
 }
 
 /* Nothing is where the names say: they may have been written from another folder. */
@@ -308,14 +307,15 @@ static void hint_at_directory(const struct verifier *c)
 	if (c->config->base != NULL || c->config->is_status)
 		;
 	else if (c->site != NULL)
-		log_error("%s: names are addresses: --base %s/ reads those files from there",
+		log_error("%s: the names are URLs; hint: use --base %s/ to download the files",
 			  c->manifest, c->site);
 	else if (download_is_url(c->manifest))
-		log_error("%s: files are looked for on this host; --base %s/ finds them there",
+		log_error("%s: the files were not found on this host; hint: use --base %s/ to "
+			  "download them",
 			  c->manifest, directory);
 	else if (c->config->directory == NULL)
-		log_error("%s: names start at the current folder; -C %s starts elsewhere, "
-			  "--basename leaves folders out of names",
+		log_error("%s: names are relative to the current directory; hint: use -C %s to "
+			  "change that, or --basename to ignore their directories",
 			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : directory);
 	mem_free(directory);
 }
@@ -327,7 +327,9 @@ static void hint_at_directory(const struct verifier *c)
 static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 {
 	if (c->tally.md5 == files && c->config->alg < 0 && c->reader.has_standard)
-		log_error("%s: if xxhsum has written it, -a xxh128 is needed", c->manifest);
+		log_error("%s: checksums were assumed to be MD5; hint: if xxhsum wrote them, "
+			  "use -a xxh128",
+			  c->manifest);
 }
 
 /* The tally in words, where there is something to say, and in an exit code. */
@@ -406,14 +408,16 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 	if (c->key.size > 0 || (!is_par2 && !is_raid_file(path)))
 		return check_manifest(c, path);
 	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
-		log_error("%s: is no manifest, which %s needs; 'ckcheck list' makes one of a "
-			  "PAR2 file",
+		log_error("cannot check %s: %s requires a manifest, not a recovery set; hint: "
+			  "'ckcheck list' converts a PAR2 set to a manifest",
 			  path, c->config->base != NULL ? "--base" : "--from-disk");
 		return EXIT_USAGE;
 	}
 	if (c->check_set != NULL)
 		return c->check_set(c->config, path, progress, c->out);
-	log_error("%s: is no manifest; 'ckcheck list' makes one of a PAR2 file", path);
+	log_error("cannot use %s: it is a recovery set, not a manifest; hint: 'ckcheck list' "
+		  "converts a PAR2 set to a manifest",
+		  path);
 	return EXIT_USAGE;
 }
 

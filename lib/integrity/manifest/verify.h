@@ -75,7 +75,7 @@ enum exit_code verify_with_listener(const struct verify_config *config,
 				    const struct verify_listener *listener);
 
 /* Says that no file of a manifest is there, why that may be, and what follows: "not updated". */
-void verify_log_no_files(const char *manifest, const char *effect);
+void verify_log_no_files(const char *manifest, const char *verb);
 
 /* A verdict as all of these verbs write it; from is NULL but for a file that has moved. */
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,

@@ -278,7 +278,8 @@ static int search_sources(struct blocks *b, struct opt_operands others)
 
 		r = is_intact ? 0 : search_source(b, search, s);
 		if (r < 0 && r != -ELIBACC) {
-			log_warning("%s: not searched to its end", b->sources[s]);
+			log_warning("%s: the search for blocks stopped at a read error",
+				    b->sources[s]);
 			r = 0;
 		}
 	}

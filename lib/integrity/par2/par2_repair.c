@@ -108,7 +108,9 @@ static int assemble_file(struct repair *r, size_t f, int fd, struct err *err)
 		error = write_slice(r, &reader, file, i, fd);
 	slice_reader_release(&reader);
 	if (error == -EAGAIN)
-		return err_set(err, error, "a file changed meanwhile: repair again");
+		return err_set(err, error,
+			       "a file changed during the repair; hint: run the "
+			       "repair again");
 	return error < 0 ? err_set_errno(err, error) : 0;
 }
 
@@ -191,12 +193,13 @@ static int check_link(const struct repair *r, size_t f, struct err *err)
 
 	if (is_symbolic_link(path) && !blocks_file_has_own(&r->blocks, f))
 		return err_set(err, -EEXIST,
-			       "it is a symbolic link to another file: remove the link, "
-			       "and repair again");
+			       "it is a symbolic link to a different file; hint: remove the "
+			       "link and run the repair again");
 	if (other != NULL && realpath(path, real) != NULL && realpath(other, other_real) != NULL &&
 	    strcmp(real, other_real) == 0)
 		return err_set(err, -EEXIST,
-			       "%s leads to the same file: remove the link, and repair again",
+			       "%s resolves to the same file; hint: remove the link and run "
+			       "the repair again",
 			       other);
 	return 0;
 }
@@ -244,7 +247,8 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 	int error = fd_stat(fd, &old);
 
 	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
-		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+		return err_set(err, -EAGAIN,
+			       "it changed during the repair; hint: run the repair again");
 	if (error == 0 && (uint64_t)old.st_size != file->size &&
 	    ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;
@@ -279,10 +283,10 @@ static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 	(void)fd_close(watch); /* nothing was written */
 	if (error == 0 && is_shared)
 		return err_set(err, -EBUSY,
-			       "another program opened it for writing while its lost blocks "
-			       "were written: it may be a mixture of both");
+			       "another process opened it for writing during the repair, so it "
+			       "may contain data from both");
 	if (error == 0 && utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) < 0)
-		log_warning("%s: its time could not be restored", path);
+		log_warning("cannot restore the modification time of %s", path);
 	return error;
 }
 
@@ -408,7 +412,7 @@ static int reconstruct_lost(struct repair *r, const char *path)
 		error = reconstruct_blocks(&r->blocks, r->reconstructed.fd, r->config->jobs, &err);
 	mem_free(place);
 	if (error < 0)
-		log_error("%s: %s%s", path, error == -ENODATA ? "" : "not repaired: ", err.text);
+		log_error("cannot repair from %s: %s", path, err.text);
 	return error;
 }
 
@@ -444,7 +448,7 @@ static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
 		return is_lost ? EXIT_NO : EXIT_IO;
 	}
 	if (repair_file(r, f, &err) < 0) {
-		log_error("%s: not repaired: %s", file->name, err.text);
+		log_error("cannot repair %s: %s", file->name, err.text);
 		write_verdict(r, out, "FAILED", f);
 		return EXIT_IO;
 	}

@@ -316,7 +316,7 @@ int protect_write(const struct protect_write *config, struct err *err)
 	par2_write(config->set, CREATOR, &w.packets);
 	r = buf_error(&w.packets);
 	if (r < 0)
-		return err_set(err, r, "the names and checksums of the files are too large");
+		return err_set(err, r, "the list of file names and checksums is too large");
 	r = begin_hashes(&w, err);
 	if (r == 0)
 		r = open_volumes(&w, err);

@@ -174,7 +174,9 @@ static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
 	if (r < 0)
 		return err_set_errno(err, r);
 	return verify_results(s) ? 0
-				 : err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
+				 : err_set(err, -EAGAIN,
+					   "a file changed during the repair; hint: run "
+					   "the repair again");
 }
 
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
@@ -205,7 +207,7 @@ int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err
 		r = fd < 0 ? 0 : reconstruct(&s, jobs, err);
 	else
 		r = err_set(err, -ENODATA,
-			    "these recovery blocks cannot solve it: more are needed");
+			    "the recovery blocks are linearly dependent, so more are needed");
 	mem_free(constants);
 	mem_free(lost);
 	mem_free(s.chosen);

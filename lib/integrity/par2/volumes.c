@@ -186,11 +186,10 @@ static void log_damage(const struct packet_reader *p)
 	if (p->error < 0)
 		(void)err_set_errno(&why, p->error);
 	if (p->intact_bytes < p->size || p->size == 0)
-		log_warning(
-			"%s: %s: %llu of its %llu bytes are of use; protect the files anew once "
-			"they are OK",
-			p->path, why.text, (unsigned long long)p->intact_bytes,
-			(unsigned long long)p->size);
+		log_warning("%s: %s: only %llu of %llu bytes are usable; recreate the set once its "
+			    "files are OK",
+			    p->path, why.text, (unsigned long long)p->intact_bytes,
+			    (unsigned long long)p->size);
 }
 
 /* A volume that cannot be read is as one that is not there, but for a line. */
@@ -209,7 +208,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		struct err why;
 
 		(void)err_set_errno(&why, v.fd < 0 ? v.fd : -EINVAL);
-		log_warning("%s: not used: %s", packets.path, why.text);
+		log_warning("%s: skipped: %s", packets.path, why.text);
 	} else {
 		packets.size = (uint64_t)st.st_size;
 		v.mtime = st.st_mtim;
@@ -218,7 +217,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 			log_damage(&packets);
 	}
 	if (v.is_other)
-		log_warning("%s: not used: it has blocks of another set", packets.path);
+		log_warning("%s: ignoring packets that belong to another set", packets.path);
 	(void)fd_close(v.fd); /* opened for reading: nothing can be lost */
 	return r;
 }
@@ -302,7 +301,7 @@ static int load_set(struct volumes *v, const char *path, const char *directory,
 	if (stat(path, &named) == 0)
 		v->paths[v->count++] = mem_copy(path, strlen(path));
 	else if (errno == ENOENT && other_count > 0)
-		log_warning("%s: no such file: the other volumes of its set are used", path);
+		log_warning("%s: no such file; using the other volumes of the set", path);
 	else
 		r = err_set_errno(err, -errno);
 	progress_expect(progress, (uint64_t)named.st_size);
@@ -320,7 +319,7 @@ static int load_set(struct volumes *v, const char *path, const char *directory,
 	for (size_t i = 0; i < v->count && r == 0; i++)
 		r = read_volume(v, i, err);
 	if (r == 0 && !v->has_id)
-		r = err_set(err, -EBADMSG, "no whole PAR2 packet in it");
+		r = err_set(err, -EBADMSG, "no valid PAR2 packets found");
 	if (r == 0)
 		r = par2_finish(v->set, err);
 	if (r == 0) {

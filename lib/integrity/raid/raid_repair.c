@@ -173,7 +173,9 @@ static int rebuild_block(struct rebuild_context *x, size_t block, struct err *er
 	for (size_t f = 0; f < x->raid->count; f++)
 		if (x->is_rebuilt[f] && block < set->files[f].block_count &&
 		    crcs[f] != set->files[f].crcs[block])
-			return err_set(err, -EAGAIN, "a file changed meanwhile: repair again");
+			return err_set(err, -EAGAIN,
+				       "a file changed during the repair; hint: run the "
+				       "repair again");
 	return 0;
 }
 
@@ -192,14 +194,15 @@ static int check_link(const struct rebuild_context *x, size_t f, struct err *err
 
 		if (stays && realpath(name, real) != NULL && strcmp(real, own) == 0)
 			return err_set(err, -EEXIST,
-				       "%s leads to %s: remove the link, and repair again",
+				       "%s resolves to %s; hint: remove the link and run the "
+				       "repair again",
 				       file->name, name);
 	}
 	if (lstat(file->name, &st) == 0 && S_ISLNK(st.st_mode) &&
 	    memchr(x->raid->all[f].is_bad, 0, file->block_count) == NULL)
 		return err_set(err, -EEXIST,
-			       "%s is a symbolic link to another file: remove the link, and repair "
-			       "again",
+			       "%s is a symbolic link to a different file; hint: remove the "
+			       "link and run the repair again",
 			       file->name);
 	return 0;
 }
@@ -218,7 +221,7 @@ static bool open_new(struct rebuild_context *x, size_t f)
 				      : restore_open(&x->files[f], &target, &err);
 
 	if (r < 0 || check_link(x, f, &err) < 0) {
-		log_error("%s: not repaired: %s", file->name, err.text);
+		log_error("cannot repair %s: %s", file->name, err.text);
 		x->is_refused[f] = true;
 		return false;
 	}
@@ -290,7 +293,7 @@ static enum exit_code commit(struct rebuild_context *x, const char *path, bool i
 
 		if (is_filled && x->is_rebuilt[f] && !x->config->is_dry_run &&
 		    restore_commit(&x->files[f], &err) < 0) {
-			log_error("%s: not repaired: %s", x->raid->set->files[f].name, err.text);
+			log_error("cannot repair %s: %s", x->raid->set->files[f].name, err.text);
 			is_done = false;
 		}
 		copies[copy_count] = restore_detach_copy(&x->files[f], x->config);
@@ -325,7 +328,7 @@ static enum exit_code repair_files(struct rebuild_context *x, const char *path, 
 	for (size_t s = 0; s < PARITY_SUMS_MAX; s++)
 		x->sums[s] = x->buffer + (x->raid->count + s) * PIECE_BYTES;
 	if (is_needed && !x->config->is_dry_run && rebuild_files(x, &err) < 0) {
-		log_error("%s: %s", path, err.text);
+		log_error("cannot repair from %s: %s", path, err.text);
 		is_filled = false;
 	}
 	code = commit(x, path, is_filled, out);

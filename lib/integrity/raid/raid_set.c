@@ -254,8 +254,8 @@ static int load_set(struct raid_set *m, const char *path, struct progress *progr
 	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
 		    ? parity_read(m->set, buf_span(&m->table), err)
 		    : err_set(err, -EBADMSG,
-			      "the table of the set is damaged at both ends; another parity file "
-			      "of the set has it too");
+			      "both copies of the checksum table are corrupt; hint: use the "
+			      "other parity file, if the set has one");
 	(void)fd_close(fd); /* opened for reading: nothing can be lost */
 	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
 	return r;
@@ -323,8 +323,9 @@ bool raid_set_report_mismatch(const struct raid_set *m, const char *path)
 	const char *other = find_other_table(m);
 
 	if (other != NULL)
-		log_error("%s: %s was not written together with it: check by each, remove the one "
-			  "that finds more files FAILED, and repair by the other",
+		log_error("%s and %s were written by different runs; hint: run 'ckcheck check' "
+			  "on each, remove the one that reports more FAILED files, and repair "
+			  "from the other",
 			  path, other);
 	return other != NULL;
 }

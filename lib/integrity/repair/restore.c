@@ -33,7 +33,7 @@ static void warn(const char *path, const char *what)
 	struct err err;
 
 	(void)err_set_errno(&err, -errno);
-	log_warning("%s: %s: %s", path, what, err.text);
+	log_warning("%s %s: %s", what, path, err.text);
 }
 
 static size_t relative_start(const char *path, const char *directory)
@@ -74,8 +74,8 @@ static int count_link(const char *link, const struct stat *st, const char *direc
 
 	if (st->st_uid != 0 && st->st_uid != geteuid())
 		return err_set(err, -EPERM,
-			       "%s is a symbolic link of another user: repair as that user, or "
-			       "remove the link",
+			       "%s is a symbolic link owned by another user; hint: run the "
+			       "repair as that user, or remove the link",
 			       link);
 	if (++*count > LINKS_MAX)
 		return err_set_errno(err, -ELOOP);
@@ -150,9 +150,9 @@ static void copy_attributes(const char *from, int fd)
 		ssize_t n = getxattr(from, names + at, value, ATTRIBUTE_BYTES);
 
 		if (strcmp(names + at, "security.capability") == 0)
-			log_warning("%s: its capabilities are not restored", from);
+			log_warning("%s: file capabilities are not restored", from);
 		else if (n < 0 || !set_attribute(fd, names + at, span_of(value, (size_t)n)))
-			warn(from, "an extended attribute could not be restored");
+			warn(from, "cannot restore an extended attribute of");
 	}
 	mem_free(names);
 }
@@ -181,7 +181,7 @@ void restore_restrict(int fd, const char *path, const struct stat *files, size_t
 		    files[f].st_gid != files[f - 1].st_gid)
 			r = restrict_mode(fd, &files[f]);
 	if (r < 0)
-		warn(path, "more users can read it than its files");
+		warn(path, "cannot restrict the permissions of");
 }
 
 /* Mode and owner of a file that is lost. */
@@ -212,14 +212,15 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 		error = make_directories(r->path, target->directory);
 	}
 	if (error == 0 && restore_has_changed(target->seen, &r->old))
-		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+		return err_set(err, -EAGAIN,
+			       "it changed during the repair; hint: run the repair again");
 	r->mtime = restore_mtime(&r->old, target->set_time);
 	error = error < 0 ? err_set_errno(err, error)
 			  : file_replace_open(&r->file, target->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
 		copy_attributes(r->path, r->file.fd);
 	else if (error == 0 && copy_mode_and_owner(r->file.fd, target) < 0)
-		warn(r->path, "it has the mode of any new file");
+		warn(r->path, "cannot set the permissions of");
 	return error;
 }
 
@@ -253,7 +254,9 @@ static int keep_copy(struct restore *r, struct err *err)
 			r->copy = mem_copy(name.data, name.size);
 		buf_release(&name);
 	}
-	return error < 0 ? err_wrap(err, err_set_errno(err, error), "cannot keep a copy") : 0;
+	return error < 0 ? err_wrap(err, err_set_errno(err, error),
+				    "cannot keep the damaged original")
+			 : 0;
 }
 
 int restore_commit(struct restore *r, struct err *err)
@@ -264,14 +267,15 @@ int restore_commit(struct restore *r, struct err *err)
 	int error;
 
 	if (futimens(r->file.fd, times) < 0)
-		warn(r->path, "its time could not be restored");
+		warn(r->path, "cannot restore the modification time of");
 	error = fd_sync(r->file.fd); /* here, as it may take minutes */
 	if (error < 0)
 		return err_set_errno(err, error);
 	if (stat(r->path, &now) < 0)
 		memset(&now, 0, sizeof(now));
 	if (restore_has_changed(&r->old, &now))
-		return err_set(err, -EAGAIN, "it changed meanwhile: repair again");
+		return err_set(err, -EAGAIN,
+			       "it changed during the repair; hint: run the repair again");
 	error = exists ? writers_check_none(r->path, err) : 0; /* it would write on into the copy */
 	if (error == 0 && exists)
 		error = keep_copy(r, err);
@@ -317,9 +321,9 @@ char *restore_detach_copy(struct restore *r, const struct repair_config *config)
 	if (copy == NULL || !config->is_purging)
 		return copy;
 	if (r->is_linked)
-		log_warning("%s: kept, as a symbolic link led to it", copy);
+		log_warning("%s: kept, because it was the target of a symbolic link", copy);
 	else if (!config->overwrites_newer && looks_edited(r, copy))
-		log_warning("%s: kept, as its size suggests an edit rather than damage", copy);
+		log_warning("%s: kept, because its size suggests an edit rather than damage", copy);
 	else
 		return copy;
 	mem_free(copy);
@@ -339,15 +343,16 @@ void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is
 	bool removes = is_purging && is_intact;
 
 	if (count == 1 && !removes)
-		log_warning("%s: the damaged file is kept as %s: remove it once you do not need it",
+		log_warning("%s: the damaged original is kept as %s; remove it when you no "
+			    "longer need it",
 			    subject, copies[0]);
 	else if (count > 1 && !removes)
-		log_warning("%s: %zu damaged files are kept as NAME.damaged: remove them once you "
-			    "do not need them",
+		log_warning("%s: %zu damaged originals are kept as NAME.damaged; remove them "
+			    "when you no longer need them",
 			    subject, count);
 	for (size_t i = 0; i < count; i++) {
 		if (removes && unlink(copies[i]) < 0)
-			warn(copies[i], "could not be removed");
+			warn(copies[i], "cannot remove");
 		mem_free(copies[i]);
 	}
 	mem_free(copies);

@@ -52,7 +52,8 @@ int writers_check_none(const char *path, struct err *err)
 	if (r != -EAGAIN)
 		return 0;
 	return err_set(err, -EBUSY,
-		       "another program has it open for writing: stop that, and repair again");
+		       "another process has it open for writing; hint: stop that process and "
+		       "run the repair again");
 }
 
 int writers_watch(const char *path)

@@ -52,13 +52,13 @@ bool algorithms_parse(struct span text, struct algorithms *out, const char **why
 		uint32_t bit = (uint32_t)1 << id;
 
 		if (id == DIGEST_COUNT && a.checksum.kind != CHECKSUM_NONE) {
-			*why = "only one of crc:NAME and the simple sums at a time";
+			*why = "at most one crc:NAME or simple checksum is allowed";
 			return false;
 		}
 		if (id == DIGEST_COUNT && !checksum_parse(name, &a.checksum, why))
 			return false;
 		if ((a.digests & bit) != 0) {
-			*why = "an algorithm is named twice";
+			*why = "an algorithm is specified twice";
 			return false;
 		}
 		a.digests |= id == DIGEST_COUNT ? 0 : bit;

@@ -39,7 +39,7 @@ void chdir_leave(struct chdir_scope *v)
 {
 	/* It was the current folder a moment ago. */
 	if (v->left >= 0 && fchdir(v->left) < 0)
-		log_error("cannot return to the folder at the start");
+		log_error("cannot return to the original working directory");
 	(void)fd_close(v->left); /* it holds no data */
 	v->left = -1;
 }

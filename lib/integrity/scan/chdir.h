@@ -18,7 +18,7 @@ struct chdir_scope {
 	{ \
 		.name = "directory", .letter = 'C', .kind = OPT_TEXT, .argument = "DIR", \
 		.hint = OPT_HINT_DIR, .offset = offsetof(struct config, member), \
-		.help = "names of files start at DIR, not at the current folder" \
+		.help = "resolve file names relative to DIR" \
 	}
 
 /* dir may be NULL: then nothing is done. False, with a message, where it cannot be entered. */

@@ -261,7 +261,7 @@ static void run_once(struct hasher *h, struct hash_job *job, bool can_reread)
 		job->verdict = HASH_DONE;
 	} else if (r > 0) {
 		job->verdict = HASH_UNSTABLE;
-		(void)err_set(&job->err, -EAGAIN, "changed while it was read");
+		(void)err_set(&job->err, -EAGAIN, "changed while it was being read");
 	} else {
 		job->verdict = r == -ENOENT || r == -ENOTDIR ? HASH_MISSING
 			       : r == -ELIBACC               ? HASH_UNKNOWN

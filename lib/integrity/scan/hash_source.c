@@ -135,10 +135,12 @@ int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *s
 		return 0;
 	flags = fcntl(fd, F_GETFL);
 	if ((!S_ISREG(st->st_mode) && !S_ISBLK(st->st_mode)) || is_in_memory(fd))
-		return err_set(err, -EOPNOTSUPP, "cannot be read from a disk: it is on none");
+		return err_set(err, -EOPNOTSUPP,
+			       "cannot read from disk: the file is not stored on one");
 	if (fd == STDIN_FILENO || flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0)
 		return err_set(err, -EOPNOTSUPP,
-			       "cannot be read from the disk: there is no way past the page cache");
+			       "cannot read from disk: direct I/O is not available for this "
+			       "file");
 	return 0;
 }
 

@@ -73,7 +73,7 @@ bool sidecars_may_hold_state(const char *path, const char *head)
 
 	(void)fd_close(fd); /* it was only read */
 	if (!is_state)
-		log_error("--state: %s is another kind of file, and is not replaced", path);
+		log_error("cannot use %s for --state: it exists and is not a state file", path);
 	return is_state;
 }
 

@@ -129,12 +129,12 @@ static const char *skip_reason(struct walker *w, const char *path, const struct 
 	struct stat link;
 
 	if (is_ancestor(w, st))
-		return "the link leads back to a folder around it";
+		return "symbolic link to an ancestor directory";
 	if (w->root != NULL && lstat(path, &link) == 0 && S_ISLNK(link.st_mode) &&
 	    realpath(path, real) != NULL && strncmp(real, w->root, root) == 0 && real[root] == '/')
-		return "the link leads to a folder that is read by its own name";
+		return "symbolic link to a directory that is read under its own name";
 	if (!map_add(&w->entered, span_of(&key, sizeof(key)), 0))
-		return "this folder was read by another name";
+		return "directory already read under another name";
 	return NULL;
 }
 
@@ -252,7 +252,7 @@ void walk(const char *path, struct walk_config *config)
 void walk_log_links(const struct walk_config *config)
 {
 	if (config->links_skipped > 0)
-		log_warning("symbolic links left out: %llu (-L follows them)",
+		log_warning("symbolic links skipped: %llu (use -L to follow them)",
 			    (unsigned long long)config->links_skipped);
 }
 

@@ -30,11 +30,11 @@ struct walk_limits {
 	  .kind = OPT_TEXTS, \
 	  .argument = "PATTERN", \
 	  .offset = offsetof(struct config, member.excluded), \
-	  .help = "leave out files and folders with such names (up to 16 times)" }, \
+	  .help = "skip files and directories that match PATTERN (up to 16 times)" }, \
 	{ \
 		.name = "one-file-system", .letter = 'x', .kind = OPT_FLAG, .value = 1, \
 		.offset = offsetof(struct config, member.stays_on_device), \
-		.help = "do not enter folders on other file systems" \
+		.help = "skip directories on other file systems" \
 	}
 
 struct walk_config {

@@ -190,7 +190,7 @@ odd_names() {
 	mkdir folder
 	run -74 --separate-stderr ckcheck sum folder a gone
 	[ "$output" = "$(sha256sum a)" ]
-	[[ "$stderr" == *"ckcheck: folder: is a directory (use -r)"* ]]
+	[[ "$stderr" == *"ckcheck: folder: is a directory"$'\n'"hint: use -r"* ]]
 	run -66 ckcheck check gone
 	run -74 ckcheck check folder
 }
@@ -270,7 +270,7 @@ odd_names() {
 	echo a >a
 	ckcheck sum -o SUMS a
 	run -0 --separate-stderr ckcheck sum -o SUMS a SUMS
-	assert_stderr_is "ckcheck: warning: SUMS: skipped: it is the output"
+	assert_stderr_is "ckcheck: warning: SUMS: skipped: it is the output file"
 	run -0 ckcheck check SUMS
 	run -66 ckcheck sum -o a a
 	assert_file_is a a

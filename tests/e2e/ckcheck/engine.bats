@@ -32,10 +32,10 @@ load ../../lib/common
 	grep data SUMS | ckcheck check -s
 	[ "$(ckcheck sum -a crc:width=16,poly=0x8005,refin,refout,md5 data | grep -c .)" = 2 ]
 	run -64 --separate-stderr ckcheck sum -a md5,sha1,md5 data
-	assert_stderr_has "an algorithm is named twice"
+	assert_stderr_has "an algorithm is specified twice"
 	run -64 ckcheck sum -a md5,crc:16/modbus,lrc data
 	run -64 --separate-stderr ckcheck sum -a md5,sha1 --format sfv data
-	assert_stderr_has "take -a crc32"
+	assert_stderr_has "use -a crc32"
 }
 
 @test "ckcheck: what xxhsum writes is checked, and the other way round" {
@@ -111,7 +111,7 @@ cached() {
 
 @test "ckcheck: --from-disk says where there is no disk" {
 	run -74 --separate-stderr ckcheck sum --from-disk /proc/self/status
-	assert_stderr_has "/proc/self/status: cannot be read from a disk: it is on none"
+	assert_stderr_has "/proc/self/status: cannot read from disk: the file is not stored on one"
 	echo x | run -74 ckcheck sum --from-disk
 }
 

@@ -93,7 +93,7 @@ make_collision()
 	for manifest in SUMS WINDOWS WHOLE; do
 		for folder in d "$PWD/d" d/. e/../d; do
 			run -1 --separate-stderr ckcheck update --delete "$manifest" "$folder"
-			assert_stderr_has 'is a disk not mounted?'
+			assert_stderr_has 'check that the disk is mounted'
 		done
 	done
 }
@@ -126,7 +126,7 @@ make_collision()
 	ckcheck update -q SHA3SUMS d
 	echo b >d/a
 	run -0 --separate-stderr ckcheck update SUMS
-	assert_stderr_has 'they are taken for md5'
+	assert_stderr_has 'the algorithm is assumed to be md5'
 	run -0 --separate-stderr ckcheck update SHA3SUMS
 	assert_stderr_is ''
 	md5sum d/a >OLD

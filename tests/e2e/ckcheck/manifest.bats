@@ -21,7 +21,7 @@ load ../../lib/common
 	openssl dgst -sha3-256 -r a >SHA3SUMS
 	run -69 --separate-stderr ckcheck check SHA3SUMS
 	assert_output_is $'UNKNOWN\ta'
-	assert_stderr_is "ckcheck: SHA3SUMS: by its name this is SHA-3, which is not supported
+	assert_stderr_is "ckcheck: SHA3SUMS: its name indicates SHA-3, which is not supported
 ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	echo b >b
 	sha256sum b >SUMS
@@ -84,7 +84,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	run -0 ckcheck pipe --manifest SUMS.gz xaa <xaa
 	truncate -s -20 SUMS.gz
 	run -65 --separate-stderr ckcheck check SUMS.gz
-	assert_stderr_is 'ckcheck: SUMS.gz: is packed by gzip, and damaged'
+	assert_stderr_is 'ckcheck: SUMS.gz: corrupt gzip data'
 }
 
 @test "ckcheck: a manifest of Windows may be packed, too" {
@@ -150,7 +150,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	echo x >' blank'
 	ckcheck sum --format reversed ' blank' | ckcheck check
 	run -64 --separate-stderr ckcheck sum --format sfv -a md5 d/a
-	assert_stderr_is 'ckcheck: --format sfv: has no md5: take -a crc32'
+	assert_stderr_is $'ckcheck: --format sfv does not support md5\nhint: use -a crc32'
 }
 
 @test "ckcheck: a name that a format cannot hold is left out, and said" {
@@ -162,14 +162,14 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	for format in hashdeep:2 cksum:2 sfv:1 tag:0; do
 		run_tool ckcheck sum --format "${format%:*}" d/*
 		assert_status $((${format#*:} > 0 ? 74 : 0))
-		[ "$(grep -c 'left out: lines of this format' <<<"$stderr")" = "${format#*:}" ]
+		[ "$(grep -c 'format cannot represent' <<<"$stderr")" = "${format#*:}" ]
 		run -0 ckcheck check <<<"$output"
 		[ "${#lines[@]}" = $((4 - ${format#*:})) ]
 	done
 	ckcheck sum --format sfv d/a >SUMS
 	run_tool ckcheck update SUMS d
 	assert_status 74
-	assert_stderr_has 'd/d : left out: lines as this manifest has them cannot hold such a name'
+	assert_stderr_has "cannot list d/d : the manifest's format cannot represent the name"
 	run -0 ckcheck check SUMS
 	[ "${#lines[@]}" = 3 ]
 }
@@ -203,7 +203,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	xxhsum -q -H2 d/* >sums
 	run -0 ckcheck check -a xxh128 sums
 	run -1 --separate-stderr ckcheck check -q sums
-	assert_stderr_has 'if xxhsum has written it, -a xxh128 is needed'
+	assert_stderr_has 'if xxhsum wrote them, use -a xxh128'
 }
 
 @test "ckcheck --hmac: a manifest that somebody else has changed is not used" {
@@ -216,7 +216,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	sha256sum -c --strict --status SUMS
 	run -0 --separate-stderr ckcheck check --hmac key SUMS
 	run -0 --separate-stderr ckcheck check SUMS
-	assert_stderr_has 'its HMAC was not checked'
+	assert_stderr_has 'HMAC not verified'
 	echo c >c
 	run -0 ckcheck update --hmac key SUMS .
 	run -0 ckcheck audit --hmac key SUMS
@@ -229,7 +229,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 		sed "$change" genuine >SUMS
 		for verb in check audit update scrub; do
 			run -1 --separate-stderr ckcheck $verb --hmac key SUMS
-			[[ $output == '' && $stderr == *'SUMS: not used: it '* ]] ||
+			[[ $output == '' && $stderr == *'SUMS: authentication failed: '* ]] ||
 				fail "$verb $change" "$(show_run)"
 		done
 	done
@@ -241,10 +241,10 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	run_tool ckcheck pipe --hmac key --manifest SUMS a <b
 	assert_status 1
 	assert_output_is ''
-	assert_stderr_has 'SUMS: not used: it was changed'
+	assert_stderr_has 'SUMS: authentication failed: the manifest was modified'
 	run_tool ckcheck pipe --manifest genuine a <a
 	assert_status 0
-	assert_stderr_has 'its HMAC was not checked'
+	assert_stderr_has 'HMAC not verified'
 	run -64 ckcheck pipe --hmac key "$(sha256sum <a | cut -c -64)" <a
 	make_key other
 	run -1 ckcheck check --hmac other genuine
@@ -264,7 +264,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	} >SUMS
 	run -0 --separate-stderr ckcheck check SUMS
 	assert_output_is $'OK\ta'
-	warning="ckcheck: warning: SUMS: its signature was not checked (gpg and signify do that)"
+	warning="ckcheck: warning: SUMS: signature not verified (use gpg or signify)"
 	assert_stderr_is "$warning"
 	run -0 --separate-stderr ckcheck pipe --manifest SUMS a <a
 	assert_stderr_is "$warning"
@@ -276,7 +276,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	hash=$(sha256sum a.iso | cut -c 1-64)
 	echo "$hash  /srv/build/out/a.iso" >built
 	run -1 --separate-stderr ckcheck check built
-	assert_stderr_has "--basename leaves folders out of names"
+	assert_stderr_has "--basename to ignore their directories"
 	run -0 ckcheck check --basename built
 	echo "$hash" >a.iso.sha256
 	run -0 ckcheck check a.iso.sha256
@@ -299,7 +299,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	run_tool ckcheck pipe "$sum" < <(head -n 99999 data)
 	assert_status 1
 	assert_output_is ''
-	assert_stderr_is 'ckcheck: the input has another checksum: nothing was passed on'
+	assert_stderr_is 'ckcheck: checksum mismatch: the input was discarded'
 	mkdir dist
 	cp data dist/data
 	sha256sum dist/data >SUMS
@@ -314,7 +314,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_status 1
 	run_tool ckcheck pipe --manifest SUMS data <data
 	assert_status 64
-	assert_stderr_has 'SUMS: has several files that are called data: name one with its folder'
+	assert_stderr_has $'SUMS: more than one file is named data\nhint: include the directory'
 	sha256sum data >>SUMS
 	ckcheck pipe --manifest SUMS data <data | cmp - data
 	echo "$sum" >data.sha256
@@ -323,7 +323,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_status 64
 	TMPDIR=/no/such run_tool ckcheck pipe "$sum" <data
 	assert_status 74
-	assert_stderr_has 'cannot keep the input in TMPDIR, or else /tmp: no such file'
+	assert_stderr_has 'cannot buffer the input in TMPDIR (default: /tmp): no such file'
 }
 
 @test "ckcheck pipe: says when it cannot pass on all of its input" {
@@ -335,7 +335,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	last=$(($(grep -c pread64 trace) - 1)) # the last one finds the end
 	run_tool strace -o trace -e "inject=pread64:error=EIO:when=$last" ckcheck pipe "$sum" <data
 	assert_status 74
-	assert_stderr_has 'ckcheck: not all was passed on: input/output error'
+	assert_stderr_has 'so the output is incomplete: input/output error'
 }
 
 @test "ckcheck --hmac: no set of parity passes for a manifest, and no weak digest gets an HMAC" {

@@ -54,10 +54,10 @@ all_are_good()
 	assert_output_has $'FAILED\tsub/large'
 	assert_output_has $'MISSING\tf1'
 	assert_stderr_has "4 blocks lost"
-	assert_stderr_has "'ckcheck repair' restores them: "
+	[[ $stderr == *" are not OK"*": "*$'\n'"hint: run 'ckcheck repair' to restore them"* ]]
 	run -0 --separate-stderr ckcheck repair -q set.par2
-	assert_stderr_is "ckcheck: warning: set.par2: the damaged file is kept as \
-$PWD/sub/large.damaged: remove it once you do not need it"
+	assert_stderr_is "ckcheck: warning: set.par2: the damaged original is kept as \
+$PWD/sub/large.damaged; remove it when you no longer need it"
 	assert_output_has $'REPAIRED\tsub/large'
 	assert_output_has $'REPAIRED\tf1'
 	all_are_good
@@ -80,7 +80,8 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	assert_stderr_has "1 too few for a repair"
 	run -1 --separate-stderr ckcheck repair data.par2
 	[ "$output" = $'LOST\tdata' ]
-	assert_stderr_is "ckcheck: data.par2: 6 blocks lost, only 5 recovery blocks"
+	assert_stderr_is \
+		"ckcheck: cannot repair from data.par2: 6 blocks lost, only 5 recovery blocks"
 	cmp data damaged
 }
 
@@ -98,8 +99,8 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 		mount -o remount,ro disk && ckcheck repair disk/x.par2'
 	assert_status 74
 	assert_output_is $'FAILED\tdisk/x\n74\nFAILED\tdisk/x'
-	assert_stderr_has 'disk/x.par2: not repaired: no space left'
-	assert_stderr_has 'disk/x.par2: not repaired: read-only file system'
+	assert_stderr_has 'cannot repair from disk/x.par2: no space left'
+	assert_stderr_has 'cannot repair from disk/x.par2: read-only file system'
 }
 
 @test "ckcheck: repair says why it cannot remove a damaged file" {
@@ -111,7 +112,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	run_tool strace -o trace -e inject=unlink:error=EBUSY \
 		ckcheck repair --purge --overwrite-newer data.par2
 	assert_output_is $'REPAIRED\tdata'
-	assert_stderr_has 'data.damaged: could not be removed: device or resource busy'
+	[[ $stderr == *'cannot remove '*'data.damaged: device or resource busy'* ]]
 }
 
 @test "ckcheck: repair --purge writes only what is lost, where the rest is in its place" {
@@ -202,7 +203,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	ln -sfn v3 current
 	run -0 --separate-stderr ckcheck repair --purge --overwrite-newer current.par2
 	[ "$output" = $'REPAIRED\tcurrent' ]
-	assert_stderr_has 'v3.damaged: kept, as a symbolic link led to it'
+	assert_stderr_has 'v3.damaged: kept, because it was the target of a symbolic link'
 	cmp v3.damaged good
 	cmp current v2
 }
@@ -244,7 +245,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	rm data.par2
 	overwrite data 0 10
 	run -0 --separate-stderr ckcheck repair --purge data.par2
-	assert_stderr_has 'data.par2: no such file: the other volumes of its set are used'
+	assert_stderr_has 'data.par2: no such file; using the other volumes of the set'
 }
 
 @test "ckcheck: a bad sector in a volume costs the packet that is on it, not those behind it" {
@@ -275,11 +276,11 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	echo a >in/a
 	: >in/empty
 	run -0 --separate-stderr ckcheck protect -r in
-	assert_stderr_is 'ckcheck: warning: empty files left out: 1: PAR2 has no blocks for them'
+	assert_stderr_is 'ckcheck: warning: empty files skipped: 1 (PAR2 cannot protect them)'
 	run -1 --separate-stderr ckcheck protect -r in
-	assert_stderr_has 'in.par2: is there already'
+	assert_stderr_has 'in.par2 exists'
 	run -64 --separate-stderr ckcheck protect -o out/set.par2 in/a
-	assert_stderr_has '-C names the folder to start at'
+	assert_stderr_has 'set the base directory with -C DIR'
 	run -0 ckcheck protect -C in -o out/set.par2 a
 	rm in/a
 	run -1 ckcheck check -s -C in out/set.par2
@@ -287,7 +288,7 @@ $PWD/sub/large.damaged: remove it once you do not need it"
 	[ "$(cat in/a)" = a ]
 	run -64 ckcheck protect --block-size 6 -o b.par2 in/a
 	run -65 --separate-stderr ckcheck repair in/a
-	assert_stderr_is 'ckcheck: in/a: no whole PAR2 packet in it'
+	assert_stderr_is 'ckcheck: in/a: no valid PAR2 packets found'
 }
 
 # The packets of all volumes of a set, as sorted lines, but for who made them.
@@ -394,7 +395,7 @@ harm()
 		run -74 --separate-stderr strace -f -o trace -P "$PWD/data" \
 			-e inject=pread64:error=EIO:when=4+ ckcheck protect -j "$jobs" -o set data
 		[[ $stderr == *'/data: input/output error'* ]]
-		[[ $stderr == *'set.par2: not written: '* ]]
+		[[ $stderr == *'cannot write '*'set.par2: '* ]]
 		! compgen -G 'set*'
 	done
 }
@@ -449,12 +450,12 @@ harm()
 	rm ../out/a
 	chown -h 65534 sub
 	run -74 --separate-stderr ckcheck repair set.par2
-	assert_stderr_has 'sub is a symbolic link of another user'
+	assert_stderr_has 'sub is a symbolic link owned by another user'
 	[ ! -e ../out/a ]
 	mv sub theirs
 	ln -s theirs sub
 	run -74 --separate-stderr ckcheck repair set.par2
-	assert_stderr_has 'theirs is a symbolic link of another user'
+	assert_stderr_has 'theirs is a symbolic link owned by another user'
 }
 
 @test "ckcheck: neither a set nor a repair opens a file to more users" {

@@ -68,7 +68,7 @@ damage()
 	assert_status 1
 	assert_output_is "$(printf '%s\t%s\n' FAILED d1/a FAILED d2/b FAILED d3/c FAILED d4/d \
 		FAILED d5/p OK d6/q)"
-	assert_stderr_has "'ckcheck repair' restores them: "
+	[[ $stderr == *" are not OK"*": "*$'\n'"hint: run 'ckcheck repair' to restore them"* ]]
 	run_tool ckcheck repair --purge d6/q
 	assert_status 0
 	assert_output_has $'REPAIRED\td5/p'
@@ -98,7 +98,7 @@ damage()
 	all_are_good
 	run_tool ckcheck parity -o d5/p d1/a d2/b
 	assert_status 1
-	assert_stderr_has 'd5/p: is there already; --replace replaces it'
+	assert_stderr_has $'cannot create d5/p: file exists\nhint: verify the files with'
 	run -0 ckcheck parity --replace -o d5/p d1/a d2/b
 	run -0 ckcheck check -s d5/p
 }
@@ -114,12 +114,12 @@ damage()
 	all_are_good
 	run_tool ckcheck parity -o new /etc/passwd d1/a
 	assert_status 64
-	assert_stderr_has '/etc/passwd: is not below the folder where names start; -C names'
+	assert_stderr_has 'cannot use /etc/passwd: not a relative path inside the base directory'
 	run_tool ckcheck parity -o new d1/a ./d1/a
 	assert_status 64
 	run_tool ckcheck parity d1/a d2/b
 	assert_status 64
-	assert_stderr_has '-o names the file for the parity'
+	assert_stderr_has '-o FILE is required'
 	run_tool ckcheck parity -o new d1/a d1
 	assert_status 74
 	run_tool ckcheck parity -o new d1/a gone
@@ -134,7 +134,7 @@ damage()
 	ckcheck parity -o parity a b
 	ln -sf a b
 	run -74 --separate-stderr ckcheck repair --purge parity
-	assert_stderr_has 'b leads to a: remove the link'
+	assert_stderr_has $'b resolves to a\nhint: remove the link'
 	cmp a good
 	rm b
 	run -0 ckcheck repair --purge parity
@@ -150,7 +150,7 @@ damage()
 	ckcheck parity -o P a sub/b
 	ln -sf ../victim a
 	run -74 --separate-stderr ckcheck repair --purge P
-	assert_stderr_has 'a is a symbolic link to another file'
+	assert_stderr_has 'a is a symbolic link to a different file'
 	assert_file_is ../victim precious
 	rm a
 	ckcheck repair P
@@ -185,7 +185,7 @@ damage()
 		[[ $output == *$'FAILED\tQ'* ]] || continue
 		mixed=$((mixed + 1))
 		run -1 --separate-stderr ckcheck repair --purge Q
-		assert_stderr_has 'Q: P was not written together with it'
+		assert_stderr_has 'Q and P were written by different runs'
 		rm Q
 		ckcheck repair P
 		[ "$(tail -n 1 a)" = new ]

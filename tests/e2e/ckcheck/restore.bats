@@ -34,7 +34,7 @@ needs_leases()
 	for set in data.par2 parity; do
 		for purge in -q --purge; do
 			run -74 --separate-stderr ckcheck repair "$purge" "$set"
-			assert_stderr_has "another program has it open for writing"
+			assert_stderr_has "another process has it open for writing"
 			cmp data damaged
 			[ ! -e data.damaged ]
 		done
@@ -68,7 +68,7 @@ while_repairing()
 	exec 9<data
 	while_repairing 'echo later >>data'
 	[ "$code" = 74 ]
-	grep -q 'another program opened it for writing' err
+	grep -q 'another process opened it for writing' err
 	[ data -nt before ]
 	echo later | cat good - | cmp - data
 }
@@ -89,7 +89,7 @@ while_repairing()
 	make_damaged
 	while_repairing 'echo precious >>data' parity fadvise64 other
 	[ "$code" = 74 ]
-	grep -q 'changed meanwhile' err
+	grep -q 'changed during the repair' err
 	tail -c 9 data | grep -q precious
 }
 
@@ -155,7 +155,7 @@ while_repairing()
 	rot b
 	run -74 --separate-stderr ckcheck repair -q p
 	assert_output_is $'FAILED\ta\nREPAIRED\tb'
-	assert_stderr_has 'ckcheck: a: not repaired: '
+	assert_stderr_has 'ckcheck: cannot repair a: '
 	seq 2 9000 | cmp - b
 }
 

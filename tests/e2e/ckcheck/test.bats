@@ -23,7 +23,7 @@ change()
 	assert_output_is "$(printf '%s\t%s\n' OK good.gz FAILED damaged.gz FAILED cut.gz \
 		OK padded.gz TRAILING garbage.gz UNKNOWN text)"
 	assert_stderr_has 'cut.gz: the compressed data is truncated'
-	assert_stderr_has 'garbage.gz: 8 bytes behind its end'
+	assert_stderr_has 'garbage.gz: 8 trailing bytes'
 	assert_stderr_has '6 files: 2 OK, 2 FAILED, 1 TRAILING, 1 UNKNOWN: '
 	run -1 ckcheck test -s damaged.gz
 	[ "$output" = '' ]
@@ -79,7 +79,7 @@ change()
 	run_tool ckcheck test -r d
 	assert_status 1
 	assert_output_is $'FAILED\td/b.gz\nOK\td/e/a.gz'
-	assert_stderr_has 'files of other kinds left out: 1'
+	assert_stderr_has 'files of unsupported types skipped: 1'
 	rm d/b.gz
 	run_tool ckcheck test -r -q d
 	assert_status 0
@@ -87,10 +87,10 @@ change()
 	rm d/e/a.gz
 	run_tool ckcheck test -r d
 	assert_status 66
-	assert_stderr_has 'there is no gzip, zlib, zip or PNG file to test'
+	assert_stderr_has 'no gzip, zlib, zip or PNG files found'
 	run_tool ckcheck test d gone.gz
 	assert_status 74
-	assert_stderr_has 'd: is a directory (use -r)'
+	assert_stderr_has $'d: is a directory\nhint: use -r'
 	assert_stderr_has 'gone.gz: no such file'
 }
 

@@ -16,7 +16,7 @@ load ../../lib/rot
 	run -0 --separate-stderr timeout 20 ckcheck sum -r tree/
 	[ "$(cut -c 67- <<<"$output")" = $'tree/Z\ntree/a/y\ntree/b/x' ]
 	[ "$stderr" = "ckcheck: warning: tree/pipe: skipped: not a regular file
-ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
+ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 	cd tree
 	rm pipe
 	run -0 --separate-stderr ckcheck sum -r
@@ -32,7 +32,7 @@ ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
 	[ "$(cut -c 67- SUMS)" = "./x" ]
 	ckcheck sum -r . >SUMS 2>../note
 	[ "$(cut -c 67- SUMS)" = "./x" ]
-	[ "$(cat ../note)" = "ckcheck: warning: ./SUMS: skipped: it is the output" ]
+	[ "$(cat ../note)" = "ckcheck: warning: ./SUMS: skipped: it is the output file" ]
 	ckcheck scrub -q SUMS
 	ckcheck sum -r . >SUMS
 	[ "$(cut -c 67- SUMS)" = "./x" ] # and not what scrub remembers
@@ -46,7 +46,7 @@ ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
 	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
 	run -74 strace -f -o trace -P "$PWD/many" -e inject=getdents64:error=EIO:when=2 \
 		ckcheck sum -r -o S many
-	[[ "$output" == *"ckcheck: many: "*"S: written without"* ]]
+	[[ "$output" == *"ckcheck: many: "*"S is incomplete"* ]]
 }
 
 @test "ckcheck: -L sums what is behind links, once around a loop, and damage there is seen" {
@@ -59,7 +59,7 @@ ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
 	run -0 --separate-stderr ckcheck sum -r -L tree
 	[ "$(cut -c 67- <<<"$output")" = $'tree/a\ntree/link/deep/x\ntree/sub/same' ]
 	assert_stderr_is \
-		"ckcheck: warning: tree/sub/up: skipped: the link leads back to a folder around it"
+		"ckcheck: warning: tree/sub/up: skipped: symbolic link to an ancestor directory"
 	echo "$output" >SUMS
 	run -0 ckcheck audit -s -L SUMS tree
 	touch outside/new
@@ -80,9 +80,9 @@ ckcheck: warning: symbolic links left out: 2 (-L follows them)" ]
 	run -0 --separate-stderr ckcheck sum -r -L tree
 	[ "$(cut -c 67- <<<"$output")" = $'tree/b/y\ntree/real/x' ]
 	assert_stderr_is "\
-ckcheck: warning: tree/alias: skipped: the link leads to a folder that is read by its own name
-ckcheck: warning: tree/c/deep: skipped: this folder was read by another name
-ckcheck: warning: tree/d: skipped: this folder was read by another name"
+ckcheck: warning: tree/alias: skipped: symbolic link to a directory that is read under its own name
+ckcheck: warning: tree/c/deep: skipped: directory already read under another name
+ckcheck: warning: tree/d: skipped: directory already read under another name"
 	# Folders that link to each other would have 2^30 paths.
 	mkdir many outside/31
 	for i in $(seq 30); do
@@ -112,7 +112,7 @@ ckcheck: warning: tree/d: skipped: this folder was read by another name"
 	run -74 --separate-stderr ckcheck sum -r -L -o SUMS tree
 	assert_file_is SUMS "$(sha256sum tree/a tree/c)"
 	assert_stderr_is "ckcheck: tree/b: too many levels of symbolic links
-ckcheck: SUMS: written without files that are named above: 1"
+ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	rm tree/a tree/c
 	run -74 ckcheck sum -r -L -o SUMS tree
 	[ "$(wc -l <SUMS)" = 2 ]
@@ -170,7 +170,7 @@ ckcheck: SUMS: written without files that are named above: 1"
 	ckcheck sum -C data -r -o data/SUMS sub
 	assert_file_is data/SUMS "$(cd data && sha256sum sub/x)"
 	run -1 --separate-stderr ckcheck check data/SUMS
-	assert_stderr_has "names start at the current folder; -C data starts elsewhere"
+	assert_stderr_has $'relative to the current directory\nhint: use -C data to change that'
 	run -0 ckcheck check -C data data/SUMS data/SUMS
 	run -66 ckcheck check -C nowhere data/SUMS
 	run -66 ckcheck sum -C nowhere -o new sub

@@ -36,7 +36,7 @@ damage()
 	cp -p SUMS old
 	run_tool ckcheck update SUMS
 	assert_output_is $'CHANGED\ttree/a\nMISSING\ttree/b\nMISSING\ttree/c'
-	assert_stderr_has 'with a FOLDER, files that have moved are found'
+	assert_stderr_has 'specify a DIRECTORY to search for moved files'
 	cp -p old SUMS
 	run_tool ckcheck update SUMS tree
 	assert_status 1
@@ -45,7 +45,8 @@ NEW\ttree/new
 MOVED\ttree/sub/b\ttree/b
 MISSING\ttree/c'
 	assert_stderr_is \
-		'ckcheck: SUMS: 1 MISSING: their lines stay (--delete removes them): tree/c'
+		'ckcheck: SUMS: 1 MISSING: tree/c
+hint: their entries are kept; use --delete to remove them'
 	run_tool ckcheck update --delete SUMS tree
 	assert_status 0
 	assert_output_is $'REMOVED\ttree/c'
@@ -124,7 +125,7 @@ MISSING\ttree/c'
 	mkdir tree
 	run_tool ckcheck update --delete SUMS tree
 	assert_status 1
-	assert_stderr_has 'none of its files is there'
+	assert_stderr_has 'all listed files are missing'
 	echo other >tree/other
 	run_tool ckcheck update --delete SUMS tree
 	assert_status 1
@@ -184,7 +185,7 @@ MISSING\ttree/c'
 	cp one old
 	run_tool ckcheck update --delete one
 	assert_status 66
-	assert_stderr_has 'one: not written: there is no file to sum'
+	assert_stderr_has 'cannot write one: no files to list'
 	cmp one old
 	mv kept tree/b/b
 	run_tool ckcheck update --delete one tree/b
@@ -199,20 +200,21 @@ MISSING\ttree/c'
 		run_tool ckcheck update "$manifest" tree <SUMS
 		assert_status 64
 		assert_output_is ''
-		assert_stderr_has 'the manifest must be a file on this host'
+		assert_stderr_has 'the manifest must be a local file'
 	done
 	run_tool ckcheck update no/SUMS tree
 	assert_status 74
-	assert_stderr_is 'ckcheck: no/SUMS: not written: no such file or directory'
+	assert_stderr_is 'ckcheck: cannot write no/SUMS: no such file or directory'
 	for verb in update scrub; do
 		mkdir -p SUMS.$verb-state
 		run_tool ckcheck $verb SUMS
 		assert_status 74
-		assert_stderr_has "$verb-state: is a directory (--state FILE puts it elsewhere)"
+		assert_stderr_has "$verb-state: is a directory
+hint: choose another location with --state FILE"
 	done
 	run_tool ckcheck sum -o /dev/full tree/a
 	assert_status 74
-	assert_stderr_is 'ckcheck: /dev/full: not written: not a regular file'
+	assert_stderr_is 'ckcheck: cannot write /dev/full: not a regular file'
 }
 
 @test "ckcheck update: what is not plain text is not replaced by it" {
@@ -225,7 +227,7 @@ MISSING\ttree/c'
 		run_tool ckcheck update "${manifest%:*}" tree
 		assert_status 64
 		assert_output_is ''
-		assert_stderr_has "first, with ${manifest#*:}"
+		assert_stderr_has "it with ${manifest#*:}"
 		cmp "${manifest%:*}" old
 	done
 	iconv -f UTF-16 -t UTF-8 wide >SUMS
@@ -307,7 +309,7 @@ MISSING\ttree/c'
 	mv tree gone
 	run_tool ckcheck scrub -q -b 25% SUMS
 	assert_status 1
-	assert_stderr_has 'none of its files is there'
+	assert_stderr_has 'all listed files are missing'
 	assert_output_is ''
 }
 
@@ -351,7 +353,7 @@ MISSING\ttree/c'
 	cp SUMS old
 	rm other/x
 	run -1 --separate-stderr ckcheck update --delete SUMS tree ./other/
-	assert_stderr_has 'none of the files in ./other/ is there'
+	assert_stderr_has 'all listed files in ./other/ are missing'
 	cmp SUMS old
 	run -0 ckcheck update --delete SUMS tree
 	assert_output_is $'REMOVED\tother/x'
@@ -364,7 +366,7 @@ MISSING\ttree/c'
 	echo b >a
 	echo c >./-
 	run -0 --separate-stderr ckcheck update SUMS . </dev/null
-	assert_stderr_has 'they are taken for sha256'
+	assert_stderr_has 'the algorithm is assumed to be sha256'
 	sha256sum -c SUMS </dev/null
 }
 
@@ -390,8 +392,8 @@ MISSING\ttree/c'
 		cp "$manifest" old
 		run -64 --separate-stderr ckcheck update "$manifest" d
 		assert_output_is ''
-		assert_stderr_is "ckcheck: $manifest: lines of this form cannot be updated: \
-make it anew with 'ckcheck sum'"
+		assert_stderr_is "ckcheck: cannot update $manifest: unsupported manifest format
+hint: recreate the manifest with 'ckcheck sum'"
 		cmp "$manifest" old
 	done
 }

@@ -41,7 +41,8 @@ teardown()
 	assert_stderr_is "ckcheck: $url/gone: no such file on the server"
 	run_tool ckcheck check "$url/SHA256SUMS"
 	assert_status 1
-	assert_stderr_has "files are looked for on this host; --base $url/ finds them there"
+	assert_stderr_has "files were not found on this host
+hint: use --base $url/ to download them"
 	run -0 ckcheck check -C ../served --ignore-missing "$url/SHA256SUMS"
 }
 
@@ -49,7 +50,8 @@ teardown()
 	ckcheck sum "$url/large" "$url/sub/a%20name%2B%25" >SUMS
 	run_tool ckcheck check SUMS
 	assert_status 1
-	assert_stderr_has "SUMS: names are addresses: --base $url/ reads those files from there"
+	assert_stderr_has "SUMS: the names are URLs
+hint: use --base $url/ to download the files"
 	run_tool ckcheck check --base "$url/" SUMS
 	assert_status 0
 	assert_output_is "$(printf 'OK\t%s\n' "$url/large" "$url/sub/a%20name%2B%25")"
@@ -58,7 +60,7 @@ teardown()
 		run_tool ckcheck check --base "$url/sub" SUMS
 		assert_status 65
 		assert_output_is $'OK\t'"$url/sub/a%20name%2B%25"
-		assert_stderr_has 'line 1: the name leads out of the folder'
+		assert_stderr_has 'line 1: the name points outside the base directory'
 	done
 }
 
@@ -70,7 +72,7 @@ teardown()
 	run_tool ckcheck check "$url/hostile"
 	assert_status 65
 	assert_output_is ''
-	assert_stderr_has "line 2: the name leads out of the folder"
+	assert_stderr_has "line 2: the name points outside the base directory"
 	run_tool ckcheck check ../served/hostile --base "$url/sub"
 	assert_status 65
 	assert_output_is ''
