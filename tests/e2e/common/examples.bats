@@ -66,25 +66,58 @@ load ../../lib/store
 	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" empty
 }
 
-@test "examples: verify-mirror.sh names what to copy" {
-	run -0 "$HOLDFAST_SOURCE/examples/verify-mirror.sh"
-	mkdir origin mirror
-	echo 1 >origin/a
-	run -1 --separate-stderr "$HOLDFAST_SOURCE/examples/verify-mirror.sh" origin mirror
+@test "examples: verify-mirror.sh lists the files to copy again" {
+	local recipe=$HOLDFAST_SOURCE/examples/verify-mirror.sh
+
+	mkdir -p origin/sub mirror tmp
+	export TMPDIR=$PWD/tmp
+	echo one >origin/a
+	run -1 --separate-stderr "$recipe" origin mirror
 	assert_output_is ./a
-	cp origin/a mirror/a
-	run -0 "$HOLDFAST_SOURCE/examples/verify-mirror.sh" origin mirror
+	echo two >origin/sub/b
+	echo three >origin/sub/c
+	cp -R origin/. mirror
+	run -0 "$recipe" origin mirror
+	assert_output_is ''
+
+	echo twp >mirror/sub/b
+	rm mirror/sub/c
+	run -1 --separate-stderr "$recipe" origin mirror
+	assert_output_is $'./sub/b\n./sub/c'
+
+	# A mirror that cannot be checked must not look like one that only needs some files.
+	run -66 "$recipe" origin unmounted
+	run -64 "$recipe"
+	[ "$(ls tmp)" = "" ]
 }
 
-@test "examples: keep-backup.sh finds damage in three places by and by, and repairs it" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/keep-backup.sh"
-	[ "${lines[0]}" = 'a whole backup: 0 bytes of mail' ]
+@test "examples: keep-backup.sh detects damage in three files, and repairs it" {
+	local recipe=$HOLDFAST_SOURCE/examples/keep-backup.sh backup=$PWD/monday
+
+	mkdir monday
+	seq 100000 >monday/orders
+	seq 200000 >monday/customers
+	echo 'workers = 8' >monday/settings
+	"$recipe" write "$backup"
+	run -0 "$recipe" scrub "$backup"
+	assert_output_is '' # cron sends no mail
+
+	# Simulate a bad sector, a truncated file and a lost file. Real damage preserves mtimes.
+	touch -r monday/orders mtime
+	dd if=/dev/urandom of=monday/customers bs=512 seek=100 count=1 conv=notrunc status=none
+	truncate -s -1000 monday/orders
+	touch -r mtime monday/customers monday/orders
+	rm monday/settings
+	for _ in 1 2 3; do
+		run -1 "$recipe" scrub "$backup"
+	done
+	run -0 --separate-stderr "$recipe" repair "$backup"
 	for file in settings orders customers; do
 		assert_output_has $'REPAIRED\tmonday/'"$file"
 	done
-	[ "${lines[-1]}" = 'all is whole again' ]
-	[ "$(ls tmp)" = "" ]
+	BUDGET=100% run -0 "$recipe" scrub "$backup"
+	assert_output_is ''
+	run -64 "$recipe"
 }
 
 @test "examples: check-history.sh finds what a cache breaks, and nothing under a lock" {

@@ -355,7 +355,8 @@ into_root()
 
 @test "install: an installed example runs with the installed tools" {
 	into_root install
-	run env -u HOLDFAST_BIN PATH="$root/usr/bin:/usr/bin:/bin" "$docs/examples/verify-mirror.sh"
+	run env -u HOLDFAST_BIN PATH="$root/usr/bin:/usr/bin:/bin" \
+		"$docs/examples/verify-mirror.sh" "$docs/examples" "$docs/examples"
 	assert_status 0
 }
 
