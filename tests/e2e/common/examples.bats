@@ -11,35 +11,6 @@ load ../../lib/store
 	done
 }
 
-@test "examples: kill-leader.sh loses nothing and writes on" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/kill-leader.sh"
-	assert_output_is $'killed the leader, one of three\nbefore: 1, after: 2'
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: restart-members.sh starts all members again and fails nobody twice" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/restart-members.sh"
-	assert_output_is $'each member has started again\nrequests that failed twice: 0'
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: replace-member.sh has the old data on the new member" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/replace-member.sh"
-	assert_output_is $'lost c, one of three\nbefore, from d: 1'
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: a runbook that does not come to its end says why" {
-	for name in kill-leader replace-member restart-members read-trace; do
-		run -1 --separate-stderr timeout 60 "$HOLDFAST_SOURCE/examples/$name.sh" nope
-		# shellcheck disable=SC2154 # set by run
-		grep -q 'there is no nope' <<<"$stderr" || fail "$name: $stderr" || return 1
-	done
-}
-
 @test "examples: quickstart.sh runs a job once, finds damage, moves only what must move" {
 	mkdir -p tree/sub
 	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
@@ -141,19 +112,6 @@ load ../../lib/store
 	[ "$(cut -f 2,3 <<<"$output" | sort -u)" = $'a\tb' ]
 }
 
-@test "examples: edit-key.sh saves a value only if nobody else has changed it" {
-	[ -n "$(stores)" ] || skip 'there is no server of the API: etcd is not installed'
-	start_store "$(stores | head -n 1)"
-	HOLDFAST_STORE=$store_url run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/edit-key.sh"
-	stop_store "$store_pid"
-	assert_output_is $'workers = 6\nworkers = 8'
-	assert_stderr_has 'was changed in the meantime'
-	# Nobody shall write anew what only cannot be read.
-	EDITOR='touch edited' HOLDFAST_STORE=http://127.0.0.1:1 \
-		run -69 "$HOLDFAST_SOURCE/examples/edit-key.sh" key
-	[ ! -e edited ]
-}
-
 @test "examples: rolling-restart.sh never has more than two at once" {
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/rolling-restart.sh"
@@ -170,23 +128,6 @@ load ../../lib/store
 	[ "$(dcount get restarting)" = 0 ]
 }
 
-@test "examples: configure-service.sh brings each configuration to the service, but a bad one" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/configure-service.sh"
-	assert_output_is $'serves with workers = 4\nrefused\nserves with workers = 8'
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: one-of-many.sh runs the job of four hosts once" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/one-of-many.sh"
-	assert_output_is $'hosts that have the answer: 4\nruns: 1'
-	[ "$(ls tmp)" = "" ]
-	export HOLDFAST_STORE=local:$PWD/store.db
-	run -0 "$HOLDFAST_SOURCE/examples/one-of-many.sh" job echo did
-	assert_output_is did
-}
-
 @test "examples: one-at-a-time.sh goes on when a host dies while it deploys" {
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/one-at-a-time.sh"
@@ -194,42 +135,6 @@ load ../../lib/store
 	[ "$(ls tmp)" = "" ]
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -7 "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" sh -c 'exit 7'
-}
-
-@test "examples: restore-cluster.sh reads what was saved, at higher revisions" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/restore-cluster.sh"
-	[ "${lines[1]}" = 'color: red' ]
-	[ "${#lines[@]}" = 3 ]
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: agree.sh gives all hosts the same answer" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/agree.sh"
-	assert_output_is $'answers: 4\ndifferent ones: 1'
-	[ "$(ls tmp)" = "" ]
-	export HOLDFAST_STORE=local:$PWD/store.db
-	for host in x y; do
-		run -0 "$HOLDFAST_SOURCE/examples/agree.sh" primary "$host"
-		assert_output_is x
-	done
-}
-
-@test "examples: change-protocol.sh keeps the store, whichever protocol it had" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/change-protocol.sh" \
-		zab raft
-	assert_output_is $'agreeing by zab\nagreeing by raft\ncolor: red'
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: read-trace.sh finds the change of leaders in a trace" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/read-trace.sh"
-	assert_output_has 'members that did what their code says: same'
-	assert_output_has 'saw the lead change'
-	[ "$(ls tmp)" = "" ]
 }
 
 @test "examples: watch-workers.sh hears that a worker has died" {

@@ -1,0 +1,187 @@
+# The recipes in examples/ that use paxosd and paxosctl. Each test supplies the hosts and services
+# that its recipe expects.
+# shellcheck disable=SC2016 # commands for the recipes are expanded by their own shells
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/members
+
+setup()
+{
+	setup_folder
+	examples=$HOLDFAST_SOURCE/examples
+	mkdir tmp
+	export TMPDIR=$PWD/tmp HOLDFAST_STORE=local:$PWD/store.db
+	# Stands in for a service manager: ./start NAME HOST [OPTION...]
+	cat >start <<-'END'
+		#!/bin/sh
+		name=$1 host=$2
+		shift 2
+		paxosd -n "$name" -l "$host:2379" --listen-peer "$host:2380" "$@" \
+			>>"$name.log" 2>&1 3>&- 4>&- &
+		echo "$!" | tee "$name.pid" >>pids
+	END
+	# ./stop PID
+	cat >stop <<-'END'
+		#!/bin/sh
+		kill -TERM "$1"
+		tail -s 0.02 --pid "$1" -f /dev/null
+	END
+	chmod +x start stop
+}
+
+teardown()
+{
+	stop_members
+}
+
+assert_no_temporary_files()
+{
+	[ "$(ls tmp)" = "" ]
+}
+
+@test "examples: restart-members.sh restarts every member, and no client fails twice in a row" {
+	launch_three --protocol raft
+	echo "$pid_a" >a.pid
+	echo "$pid_b" >b.pid
+	echo "$pid_c" >c.pid
+	wait_until 120 paxosctl health
+	paxosctl bench put --clients 8 --rate 200 --duration 1h --key-prefix load/ >result 3>&- &
+	load=$!
+	wait_until 120 paxosctl get --prefix load/
+	run -0 --separate-stderr timeout 120 "$examples/restart-members.sh" '
+		name=$(echo abc | cut -c "${1##*.}")
+		./stop "$(cat "$name.pid")" && ./start "$name" "$1"' "$net".{3,2,1}
+	assert_output_is "$(printf 'restarted %s\n' "$net".{3,2,1})"
+	kill -TERM "$load"
+	wait "$load"
+	grep -qx $'failed_twice\t0' result || fail "$(cat result)"
+	[ "$(cat [abc].log | grep -c ' ready ')" = 6 ]
+	# A failed restart stops the procedure.
+	run -7 "$examples/restart-members.sh" 'echo "$1" >>tried; exit 7' first second
+	assert_file_is tried first
+}
+
+@test "examples: replace-member.sh gives the new member the old data" {
+	launch_three --protocol raft
+	wait_until 120 paxosctl put before 1
+	stop_member c
+	HOLDFAST_STORE=${HOLDFAST_STORE%,*}
+	run -0 --separate-stderr timeout 120 "$examples/replace-member.sh" c d "$net.4:2380" \
+		./start d "$net.4" --join "$HOLDFAST_STORE"
+	assert_output_is 'replaced c with d'
+	reads "http://$net.4:2379" before 1
+	[ "$(roles)" = $'a\tvoter\nb\tvoter\nd\tvoter' ]
+	# A refused replacement reports the reason and starts nothing.
+	run -1 --separate-stderr "$examples/replace-member.sh" x e "$net.5:2380" touch started
+	assert_stderr_has 'member x'
+	[ ! -e started ]
+	assert_no_temporary_files
+}
+
+@test "examples: restore-cluster.sh restores a snapshot at higher revisions" {
+	choose_net
+	export net HOLDFAST_STORE=http://$net.1:2379
+	launch old 1 --new
+	before=$(paxosctl put -t 1m color red)
+	paxosctl snapshot -t 1m snapshot
+	stop_member old
+	rm -r old.paxosd
+	run -0 "$examples/restore-cluster.sh" snapshot "$(list_of n1 n2 n3)" \
+		'cp -r "$2" "$1.paxosd" && ./start "$1" "$net.${1#n}"'
+	wait_until 120 reads "$HOLDFAST_STORE" color red
+	[ "$(paxosctl put -t 1m color green)" -gt $((before + 1000000000)) ]
+	assert_no_temporary_files
+}
+
+@test "examples: change-protocol.sh keeps the data under the new protocol" {
+	choose_net
+	HOLDFAST_STORE=http://$net.1:2379
+	launch default 1 --new --protocol zab
+	grep -q ' ready .*protocol=zab' default.log
+	paxosctl put -t 1m color red
+	run -0 "$examples/change-protocol.sh" raft new "./stop $pid_default"
+	launch default 1 --data new
+	grep -q ' ready .*protocol=raft' default.log
+	reads "$HOLDFAST_STORE" color red
+}
+
+@test "examples: read-trace.sh shows the election that follows the death of a leader" {
+	choose_net
+	launch a 1 --cluster "$(list_of a b c)" --trace trace.a
+	launch b 2 --cluster "$(list_of a b c)" --trace trace.b
+	launch c 3 --cluster "$(list_of a b c)" --trace trace.c
+	HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+	wait_until 120 paxosctl put before 1
+	wait_until 120 paxosctl move-leader c
+	stop_member c
+	wait_until 120 paxosctl put after 2
+	reads "$HOLDFAST_STORE" before 1
+	reads "$HOLDFAST_STORE" after 2
+	end_member a
+	end_member b
+	run -0 --separate-stderr "$examples/read-trace.sh" trace.[abc]
+	[ "$(grep -c $'\tsame\t' <<<"$output")" = 3 ]
+	grep -q '^trace.[ab]: .* c leads in epoch' <<<"$output"
+	grep -q '^trace.a: .* [ab] leads in epoch' <<<"$output"
+	run -66 --separate-stderr "$examples/read-trace.sh" missing
+	assert_stderr_has missing
+}
+
+@test "examples: edit-key.sh saves a value only if no other client has changed it" {
+	EDITOR='cp start' run -0 "$examples/edit-key.sh" new
+	paxosctl get new | cmp - start
+	paxosctl put key 'workers = 4'
+	cat >editor <<-'END'
+		paxosctl put key 'workers = 6' # a colleague saves first
+		sed -i s/4/8/ "$1"
+	END
+	EDITOR='sh editor' run -75 --separate-stderr "$examples/edit-key.sh" key
+	assert_stderr_has 'was changed in the meantime'
+	[ "$(paxosctl get key)" = 'workers = 6' ]
+	EDITOR='sed -i s/6/8/' run -0 "$examples/edit-key.sh" key
+	[ "$(paxosctl get key)" = 'workers = 8' ]
+	# An unreadable key must not be mistaken for a missing one.
+	EDITOR='touch edited' HOLDFAST_STORE=http://127.0.0.1:1 run -69 "$examples/edit-key.sh" key
+	[ ! -e edited ]
+	assert_no_temporary_files
+}
+
+@test "examples: configure-service.sh applies each configuration and rolls back a bad one" {
+	paxosctl put conf 'workers = 4'
+	"$examples/configure-service.sh" conf conf '
+		grep -x "workers = [0-9]*" conf || { echo refused; exit 1; }' >log 3>&- &
+	wait_until 60 grep -q 'workers = 4' log
+	paxosctl put conf 'workers = many'
+	wait_until 60 grep -q refused log
+	wait_until 60 grep -q 'workers = 4' conf
+	paxosctl put conf 'workers = 8'
+	wait_until 60 grep -q 'workers = 8' log
+	assert_file_is log $'workers = 4\nrefused\nworkers = 8'
+}
+
+@test "examples: one-of-many.sh runs the job of four hosts once" {
+	hour=$(date +%H)
+	for host in a b c d; do
+		"$examples/one-of-many.sh" report sh -c 'echo run >>runs; echo ok' >$host 3>&- &
+		hosts+=("$!")
+	done
+	wait "${hosts[@]}"
+	[ "$(cat a b c d)" = $'ok\nok\nok\nok' ]
+	[ "$(date +%H)" = "$hour" ] || skip 'the hosts straddled two slots'
+	assert_file_is runs run
+}
+
+@test "examples: agree.sh gives all hosts the same answer" {
+	paxosctl decide --wait 1m primary >d 3>&- &
+	hosts=("$!")
+	for host in a b c; do
+		"$examples/agree.sh" primary "$host" >$host 3>&- &
+		hosts+=("$!")
+	done
+	wait "${hosts[@]}"
+	[ "$(cat a b c d | wc -l)" = 4 ]
+	[[ $(sort -u a b c d) == [abc] ]]
+	run -0 "$examples/agree.sh" primary late
+	assert_output_is "$(cat a)"
+}
