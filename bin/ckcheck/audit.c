@@ -1,7 +1,7 @@
 /*
- * The files that a manifest names are checked first, the folders are walked after that. A file that
- * is new has moved there where a missing one had its digest; each missing file has moved to one
- * place at most, so that copies are new.
+ * The audit verb first verifies the listed files, and then walks the directories for unlisted ones.
+ * An unlisted file counts as moved if it has the digest of a missing file. Each missing file
+ * matches at most one unlisted file, so further copies are reported as new.
  */
 #include "audit.h"
 
@@ -31,28 +31,28 @@ struct audit {
 	const struct verify_config *config;
 	struct out *out;
 	struct sidecars sidecars;
-	struct map listed; /* names in the manifest: 0, or an index of missing + 1 */
-	struct path_aliases directory; /* that is walked */
-	struct move_detect moves; /* missing files by their digests: an index of missing */
+	struct map listed; /* known names -> index into missing + 1, or 0 if not missing */
+	struct path_aliases directory; /* the directory being walked */
+	struct move_detect moves; /* digests of missing files -> index into missing */
 	struct missing_file *missing;
 	size_t missing_count, missing_cap;
-	uint32_t algs; /* of missing files */
-	char **new_files; /* paths that the manifest lacks; NULL: it has moved */
+	uint32_t algs; /* bit set of the missing files' algorithms */
+	char **new_files; /* unlisted paths; NULL once identified as moved */
 	size_t new_count, new_cap;
-	size_t next; /* of fresh: whose digest comes next */
+	size_t next; /* index into new_files of the next hash result */
 	uint64_t new_bytes;
 	uint64_t moved;
 	enum exit_code code;
 };
 
-/* An entry of the manifest; true where its verdict is left to the audit. */
+/* Note a verified entry. Return true to defer its verdict, as a missing file may have moved. */
 static bool on_entry(void *context, const struct hash_job *job)
 {
 	struct audit *a = context;
 	uint32_t algs = job->algs | job->algs_fallback;
 	uint64_t *number;
 
-	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* once for each algorithm */
+	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* a name may have several lines */
 	if (job->verdict != HASH_MISSING)
 		return false;
 	number = map_find(&a->listed, path_strip_dot(job->path));
@@ -64,7 +64,7 @@ static bool on_entry(void *context, const struct hash_job *job)
 		*number = a->missing_count;
 	}
 	if (algs == 0)
-		return true; /* a simple checksum is no proof that it is the same file */
+		return true; /* a simple checksum is too weak to identify a file */
 	a->algs |= algs;
 	move_detect_add(
 		&a->moves,
@@ -81,7 +81,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 		if (map_find(&a->listed, path_aliases_name(&a->directory, i, path)) != NULL)
 			return true;
 	if (sidecars_has(&a->sidecars, st) ||
-	    !map_add(&a->listed, path_strip_dot(path), 0)) /* folders may overlap */
+	    !map_add(&a->listed, path_strip_dot(path), 0)) /* directories may overlap */
 		return true;
 	a->new_files = mem_room(a->new_files, a->new_count, &a->new_cap, sizeof(*a->new_files));
 	a->new_files[a->new_count++] = mem_copy(path, strlen(path));
@@ -89,7 +89,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
-/* The digest of a new file; they come in their order. */
+/* Check whether an unlisted file is a moved one. Results arrive in the order of new_files. */
 static void on_digest(void *context, void *arg)
 {
 	struct audit *a = context;
@@ -162,7 +162,7 @@ static void walk_directories(struct audit *a, struct opt_operands directories)
 		a->code = exit_worse(a->code, EXIT_IO);
 }
 
-/* What is still missing or new, and how much of it. */
+/* Report the missing and new files that were not matched as moves, followed by a summary. */
 static void report_remaining(struct audit *a, const char *manifest)
 {
 	uint64_t missing = a->missing_count - a->moved, new_files = a->new_count - a->moved;
@@ -176,7 +176,7 @@ static void report_remaining(struct audit *a, const char *manifest)
 	if (missing + new_files + a->moved == 0)
 		return;
 	a->code = exit_worse(a->code, EXIT_NO);
-	(void)out_flush(a->out); /* the verdicts stand before their sum; an error is told later */
+	(void)out_flush(a->out); /* print rows before the summary; errors are reported at exit */
 	if (!a->config->is_status)
 		log_error("%s: %llu MISSING, %llu MOVED, %llu NEW", manifest,
 			  (unsigned long long)missing, (unsigned long long)a->moved,
@@ -208,7 +208,9 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 	move_detect_init(&a.moves);
 	sidecars_add_manifest(&a.sidecars, operands.items[0]);
 	a.code = verify_with_listener(a.config, manifest, out, &listener);
-	/* After a manifest that was not read all files would be new. */
+	/*
+	 * Skip the walk if the manifest could not be read, or every file would be reported as new.
+	 */
 	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT) {
 		if (chdir_enter(&visit, a.config->directory)) {
 			walk_directories(&a, directories);

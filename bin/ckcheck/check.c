@@ -38,7 +38,7 @@ static void write_verdict(const struct verify_config *config, struct out *out,
 		verify_write_row(config, out, verdict_of(state), path, NULL);
 }
 
-/* Whether a repair would do, in words. */
+/* Log whether the recovery blocks suffice to repair the set. */
 static void log_repair_advice(const struct blocks *b, const char *path,
 			      const struct failure_sample *bad, size_t bad_files)
 {
@@ -86,7 +86,7 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 		failure_sample_add(&bad, b.sources[f]);
 		code = exit_worse(code, b.states[f] >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO);
 	}
-	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
+	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (v.recovery_count == 0)
 		code = exit_worse(code, EXIT_NO);
 	if (!config->is_status) {
@@ -121,7 +121,7 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	}
 	for (size_t b = 0; m.count > 0 && b < m.set->files[m.count - 1].block_count; b++)
 		lost += raid_set_is_block_lost(&m, b);
-	(void)out_flush(out); /* the verdicts stand before their sum; an error is told at the end */
+	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (bad == 0 || config->is_status || raid_set_report_mismatch(&m, path))
 		;
 	else if (lost == 0)

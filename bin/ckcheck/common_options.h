@@ -20,7 +20,7 @@
 		.name = (long_name), .letter = (short_name), .kind = OPT_FLAG, .value = (number), \
 		.offset = offsetof(struct config, member), .help = (text) \
 	}
-/* The digest of a file, by one algorithm. */
+/* --algorithm, for verbs that take a single algorithm. */
 #define DIGEST(config, text) \
 	{ \
 		.name = "algorithm", .letter = 'a', .kind = OPT_CHOICE, .argument = "ALG", \
@@ -34,7 +34,7 @@
 #define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "do not list files that are OK")
 #define STATUS(config) \
 	FLAG(config, is_status, 1, "status", 's', "print no verdicts; only set the exit status")
-/* -0 is what other tools call -z. */
+/* --zero, with the hidden alias -0 that other tools use. */
 #define ZERO(config, text) \
 	FLAG(config, is_zero, 1, "zero", 'z', text), \
 	{ \
@@ -59,7 +59,7 @@
 #define PROGRESS(config) \
 	FLAG(config, progress, PROGRESS_ON, "progress", 0, "show progress on standard error"), \
 		FLAG(config, progress, PROGRESS_OFF, "no-progress", 0, "do not show progress")
-/* How files are read and hashed. */
+/* Options that control reading and hashing. */
 #define HASHING(config) \
 	JOBS(config), JSON(config), \
 		FLAG(config, reading, HASH_FROM_DISK, "from-disk", 0, \
@@ -67,12 +67,12 @@
 		FLAG(config, reading, HASH_NO_CACHE, "nocache", 0, \
 		     "do not add file data to the page cache"), \
 		PROGRESS(config)
-/* Where the files of a manifest are, and who may have written it. */
+/* Options that locate a manifest's files and authenticate the manifest. */
 #define VERIFYING \
 	CHDIR_OPTION(verify_config, directory), \
 		MAC_OPTION(verify_config, hmac, \
 			   "require the manifest to have a valid HMAC for this key")
-/* Which files a manifest is compared with. */
+/* Options that select files during a directory walk. */
 #define WALKING \
 	FLAG(verify_config, follows_links, 1, "dereference", 'L', \
 	     "follow symbolic links in directories"), \

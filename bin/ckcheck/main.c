@@ -1,5 +1,5 @@
 /*
- * ckcheck: checksums of files, made and checked.
+ * ckcheck: creates and verifies checksums, and repairs files from recovery data.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <stdlib.h>

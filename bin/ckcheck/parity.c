@@ -1,6 +1,7 @@
 /*
- * All files are read once, side by side. The parity gets its names at the end, and only if no file
- * changed meanwhile: parity over bytes of two times would restore neither.
+ * The parity verb reads all input files in a single interleaved pass. It commits the parity files
+ * only if no input changed during that pass, because parity over a mixture of two versions could
+ * restore neither.
  */
 #include "parity.h"
 
@@ -29,24 +30,24 @@
 #include "base/banned.h"
 
 struct parity_config {
-	struct opt_texts outputs; /* one or two */
-	const char *directory; /* where names start; NULL: the current folder */
+	struct opt_texts outputs; /* one or two paths */
+	const char *directory; /* base directory; NULL: the current directory */
 	int is_replacing, is_json;
-	uint64_t jobs; /* 0: as many as processors */
+	uint64_t jobs; /* 0: one per processor */
 	int progress; /* enum progress_mode */
 };
 
 struct parity_context {
 	const struct parity_config *config;
 	struct parity_set *set;
-	struct stat stats[PARITY_DATA_MAX]; /* before anything was read */
+	struct stat stats[PARITY_DATA_MAX]; /* of the inputs, taken before reading */
 	struct file_replace outputs[PARITY_SUMS_MAX];
-	uint64_t offset; /* of the parity in its file */
+	uint64_t offset; /* where the parity data starts in a parity file */
 	struct slice_reader reader;
 	struct progress progress;
 };
 
-/* --- Which files. */
+/* --- Input and output files. */
 
 static bool is_named(const struct parity_set *set, struct span name)
 {
@@ -71,7 +72,7 @@ static enum exit_code check_name(const struct parity_context *m, const char *pat
 	return EXIT_YES;
 }
 
-/* One damaged block of a file with two names would be two lost blocks of the set. */
+/* Reject a second name for the same file: one damaged block would count as two lost blocks. */
 static enum exit_code reject_duplicates(const char *path, const char *other)
 {
 	log_error("cannot use %s: same file as %s", path, other);
@@ -118,7 +119,7 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 	return EXIT_YES;
 }
 
-/* Whether a file that is there may make way for the parity; if not, it says why. */
+/* Return whether an existing file may be replaced by parity. If not, log the reason. */
 static bool may_replace(const struct parity_context *m, const char *path, const struct stat *st)
 {
 	bool is_protected = false;
@@ -163,7 +164,7 @@ static enum exit_code add_outputs(struct parity_context *m)
 	return EXIT_YES;
 }
 
-/* --- The parity. */
+/* --- Computing the parity. */
 
 static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
 {
@@ -199,7 +200,7 @@ static int write_parity(void *context, uint64_t at, char *const *sums, size_t si
 	return r;
 }
 
-/* Whether all files are still what they were. */
+/* Return 0 if no input has changed since it was first examined, or else -EAGAIN. */
 static int check_unchanged(const struct parity_context *m, struct err *err)
 {
 	for (size_t f = 0; f < m->set->data_count; f++) {
@@ -226,7 +227,7 @@ static int write_outputs(struct parity_context *m, struct err *err)
 					   .load = load,
 					   .done = write_parity };
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
-	int r = parity_write(m->set, &table); /* as large as it will be */
+	int r = parity_write(m->set, &table); /* only to determine the table's size */
 
 	if (r < 0)
 		r = err_set(err, r, "the table of file names and checksums is too large");
@@ -245,7 +246,7 @@ static int write_outputs(struct parity_context *m, struct err *err)
 		r = parity_write(m->set, &table);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
 		r = raid_set_write_table(m->outputs[i].fd, buf_span(&table), recode.slice_size);
-		if (r == 0) /* here, so that both get their names at nearly the same time */
+		if (r == 0) /* sync first, so that the two commits are close together */
 			r = fd_sync(m->outputs[i].fd);
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}

@@ -1,6 +1,7 @@
 /*
- * The input waits in a file without a name. Only the digest that fits lets it go on, so that a
- * program behind never sees half of a download, or another one.
+ * The pipe verb spools its input to an unnamed temporary file, and copies it to standard output
+ * only if the digest matches. The next program in the pipeline never sees a partial or altered
+ * download.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "pipe.h"
@@ -27,27 +28,29 @@
 
 struct pipe_config {
 	const char *manifest;
-	const char *hmac; /* file with the key of the manifest, or NULL */
-	int alg; /* -1: as the digest looks */
+	const char *hmac; /* path of the manifest's key file, or NULL */
+	int alg; /* enum digest_id, or -1 to detect it */
 	int progress; /* enum progress_mode */
 };
 
 enum {
 	PIECE_BYTES = 1 << 18,
-	LINES_MAX = 32 /* of one file */
+	LINES_MAX = 32 /* manifest entries for one file */
 };
 
 static const char keep_failure[] = "cannot buffer the input in TMPDIR (default: /tmp)";
 
-/* --- What it should be. */
+/* --- The expected digests. */
 
-/* The lines of one file, without their names. All must fit: the first may be a mere CRC. */
+/*
+ * All manifest entries for one file. Every entry must match, because the first may be only a CRC.
+ */
 struct expected_digests {
 	struct manifest_entry lines[LINES_MAX];
-	size_t count; /* more than LINES_MAX: the others were not kept */
+	size_t count; /* may exceed LINES_MAX; the excess entries are not stored */
 };
 
-/* "sha256:HEX", as containers have it, or the digits alone. */
+/* Parse a digest operand: hex digits, or "sha256:HEX" as used for container images. */
 static enum exit_code read_digest(const char *text, int alg, struct manifest_entry *out)
 {
 	struct manifest_reader reader = { .subject = SPAN_LITERAL("-") };
@@ -83,17 +86,20 @@ static enum exit_code read_digest(const char *text, int alg, struct manifest_ent
 struct manifest_search {
 	struct manifest_reader reader;
 	struct buf names;
-	struct span name; /* of the file that is wanted */
+	struct span name; /* the name to look up */
 	struct expected_digests *out;
-	struct buf decoded; /* a name of BagIt */
+	struct buf decoded; /* scratch space for a decoded BagIt name */
 	bool is_bagit;
-	struct buf found; /* the name that `out` has in the manifest; empty: there is none yet */
-	bool is_exact; /* it is the wanted one, and not only its end is */
-	bool is_ambiguous; /* another name ends so too */
+	struct buf found; /* manifest name of the entries in `out`; empty if none yet */
+	bool is_exact; /* `found` equals `name`, rather than just ending with it */
+	bool is_ambiguous; /* more than one manifest name has matched */
 	bool has_mac;
 };
 
-/* "x.tar" means "dist/x.tar" too, if no other file of the manifest is called so. */
+/*
+ * Collect the entry if its name matches. "x.tar" also matches "dist/x.tar", unless an exact match
+ * exists.
+ */
 static void compare_name(struct manifest_search *s, const struct manifest_entry *e)
 {
 	struct span name = entry_name_strip_dot(
@@ -109,7 +115,7 @@ static void compare_name(struct manifest_search *s, const struct manifest_entry 
 		s->is_exact = is_same;
 		s->out->count = 0;
 		buf_reset(&s->found);
-		buf_add(&s->found, name); /* it fits: it was a part of a record */
+		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
 	}
 	if (s->out->count++ < LINES_MAX)
 		s->out->lines[s->out->count - 1] = *e;
@@ -121,14 +127,14 @@ static bool on_record(void *context, struct span record, uint64_t number)
 	struct manifest_entry entry;
 	const char *why;
 
-	(void)number; /* malformed lines are of other files */
+	(void)number; /* malformed lines are ignored */
 	s->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
 	if (manifest_read(&s->reader, record, &s->names, &entry, &why) == MANIFEST_ENTRY)
 		compare_name(s, &entry);
 	return true;
 }
 
-/* Reads the manifest to its end, where the HMAC is. EXIT_YES, or another code and a message. */
+/* Authenticate the manifest if there is a key, and scan all of it. Log any error. */
 static enum exit_code search_manifest(struct manifest_search *s, const struct pipe_config *c)
 {
 	const struct manifest_file_handler reading = { .record = on_record,
@@ -196,12 +202,12 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	return EXIT_MALFORMED;
 }
 
-/* --- What it is. */
+/* --- The actual input. */
 
 struct pipe_input {
 	const struct expected_digests *expected;
-	struct digest *digests[DIGEST_COUNT]; /* that a line may be, or NULL */
-	struct checksum_run sums[LINES_MAX]; /* of the lines that have no digest */
+	struct digest *digests[DIGEST_COUNT]; /* indexed by algorithm; NULL if not needed */
+	struct checksum_run sums[LINES_MAX]; /* for entries that use a simple checksum */
 	uint64_t size;
 	struct progress progress;
 	char piece[PIECE_BYTES];
@@ -309,7 +315,7 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	for (int id = 0; id < DIGEST_COUNT; id++)
 		digest_free(r->digests[id]);
 	if (file >= 0)
-		(void)fd_close(file); /* it was only for here */
+		(void)fd_close(file); /* the temporary file is discarded */
 	mem_free(r);
 	return code;
 }

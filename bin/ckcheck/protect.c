@@ -1,6 +1,7 @@
 /*
- * The set has the names of its files relative to one folder, mostly the one that it lies in, so
- * that both can move together. It is written whole or not at all, and never over another one.
+ * The protect verb. File names are stored relative to a base directory, normally the one that
+ * contains the set, so that the set and its files can be moved together. The set is committed only
+ * once it is complete, and never overwrites an existing set.
  */
 #include "protect.h"
 
@@ -28,30 +29,30 @@
 #include "base/banned.h"
 
 struct protect_config {
-	const char *output; /* NULL: the operand with .par2 behind it */
-	const char *directory; /* where names start; NULL: the folder of the output */
+	const char *output; /* NULL: the operand with ".par2" appended */
+	const char *directory; /* base directory; NULL: the directory of the output */
 	int is_recursive, is_json;
-	uint64_t redundancy; /* per cent */
-	uint64_t block_size; /* 0: chosen by the size of the data */
-	uint64_t jobs; /* 0: as many as processors */
+	uint64_t redundancy; /* percent */
+	uint64_t block_size; /* bytes; 0: derived from the total size */
+	uint64_t jobs; /* 0: one per processor */
 	int progress; /* enum progress_mode */
 	struct walk_limits limits;
 };
 
 enum {
 	BLOCK_BYTES_MIN = 4096,
-	BLOCKS = 2000 /* about as many, where the user does not say */
+	BLOCKS = 2000 /* approximate default number of blocks */
 };
 
 struct protect {
 	const struct protect_config *config;
 	struct out *out;
 	struct par2_set *set;
-	char directory[PATH_MAX]; /* absolute; names start here */
-	struct map names; /* the number of a file in stats */
-	struct stat *stats; /* before anything was read */
-	char **paths; /* in the order of the set */
-	struct protect_hash *hash; /* NULL once it has ended */
+	char directory[PATH_MAX]; /* absolute path of the base directory */
+	struct map names; /* name -> index into stats */
+	struct stat *stats; /* taken before reading */
+	char **paths; /* in the order of set->files */
+	struct protect_hash *hash; /* background MD5 computation; NULL once finished */
 	uint64_t bytes, empty_files;
 	enum exit_code code;
 };
@@ -62,7 +63,7 @@ static void reject_file(struct protect *p, const char *path, const char *why, en
 	p->code = exit_worse(p->code, code);
 }
 
-/* The name of path below the folder, or NULL where it is elsewhere; mem_free it. */
+/* Return path relative to the base directory, or NULL if it is outside. The caller frees it. */
 static char *name_of(const struct protect *p, const char *path)
 {
 	char *dir = path_dir(path), *full = NULL;
@@ -159,8 +160,8 @@ static uint64_t count_slices(const struct par2_set *set, uint64_t slice_size)
 }
 
 /*
- * About BLOCKS of them. Smaller ones where files are so small that padding would fill an eighth of
- * the blocks, larger ones where there would be too many.
+ * Choose a slice size that gives about BLOCKS slices. Reduce it while padding would add more than
+ * an eighth to the data, as with many small files, and increase it to stay within PAR2_SLICES_MAX.
  */
 static uint64_t choose_slice_size(const struct protect *p)
 {
@@ -179,7 +180,7 @@ static uint64_t choose_slice_size(const struct protect *p)
 	return size;
 }
 
-/* False where the block size that the user asked for gives too many blocks. */
+/* Set the slice size and allocate the slices. Return false, after logging, if it is invalid. */
 static bool split_into_slices(struct protect *p)
 {
 	uint64_t size = p->config->block_size;
@@ -215,7 +216,7 @@ static void make_paths(struct protect *p)
 	}
 }
 
-/* Whether all files have been read, and are still what they were when they were counted. */
+/* Wait for the file hashes, and check that no file has changed since it was added to the set. */
 static int confirm(void *context, struct err *err)
 {
 	struct protect *p = context;
@@ -245,7 +246,7 @@ static size_t recovery_count(const struct protect *p)
 
 static enum exit_code write_set(struct protect *p, const char *stem)
 {
-	/* They are read whole and in slices. */
+	/* Each file is read twice: once for its MD5, and once slice by slice. */
 	struct progress progress = { .bytes_total = 2 * p->bytes };
 	struct protect_write write_config = { .set = p->set,
 					      .stats = p->stats,
@@ -264,7 +265,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	progress_start(&progress, (enum progress_mode)p->config->progress);
 	if (protect_hash_first(p->set, p->paths, p->config->jobs, &progress)) {
 		par2_seal(p->set);
-		make_paths(p); /* they have another order now */
+		make_paths(p); /* sealing has reordered the files */
 		p->hash = protect_hash_begin(p->set, p->paths, p->config->jobs, &progress);
 		write_config.paths = p->paths;
 		write_config.recovery_count = recovery_count(p);
@@ -279,7 +280,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	return code;
 }
 
-/* Whether nothing of the names that the set will have is there. */
+/* Return whether no volume with this stem exists yet. Otherwise, log an error. */
 static bool are_names_unused(const char *stem)
 {
 	size_t count;
@@ -312,7 +313,10 @@ static enum exit_code protect_operands(struct protect *p, struct opt_operands op
 	return split_into_slices(p) ? write_set(p, stem) : EXIT_USAGE;
 }
 
-/* Where the set goes, absolute once another folder is entered; NULL where that is not known. */
+/*
+ * Return the output path without ".par2", made absolute if -C is used. The caller frees it. Return
+ * NULL, after logging, if -o is required but missing.
+ */
 static char *choose_stem(const struct protect_config *c, struct opt_operands operands)
 {
 	const char *output = c->output != NULL ? c->output : operands.items[0];

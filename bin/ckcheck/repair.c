@@ -23,7 +23,7 @@ struct open_set {
 	const char *path;
 	struct raid_set *raid; /* of a parity set; NULL for a PAR2 set */
 	struct volumes volumes;
-	bool *is_named; /* for each file */
+	bool *is_named; /* for each file: whether an operand selects it */
 	bool has_named;
 };
 
@@ -39,7 +39,7 @@ struct repair_context {
 	bool has_named;
 	char **searched; /* the `files` that belong to no set */
 	size_t searched_count;
-	bool *is_used; /* for each of `searched` */
+	bool *is_used; /* for each of `searched`: whether it supplied a block */
 	enum exit_code code;
 };
 
@@ -250,7 +250,7 @@ static bool sort_files(struct repair_context *j)
 	return is_valid;
 }
 
-/* --- The verb. */
+/* --- Running the repair. */
 
 static enum exit_code repair_set(struct repair_context *j, struct open_set *s, struct out *out)
 {

@@ -1,10 +1,11 @@
 /*
- * Files are read in the order of the manifest, round and round, so that the next one is always the
- * one that was read longest ago. What has to be remembered is small: the last file, and those that
- * were not OK. It is saved every few seconds: a scrub that is killed goes on from there.
+ * The scrub verb cycles through the files in manifest order, so the next file is always the least
+ * recently verified. The only state it needs is the last file read and the list of files that
+ * failed. That state is saved every few seconds, so a killed scrub resumes near where it stopped.
  *
- * Files that were not OK are read first each time until they are, so that one lost mail does not
- * hide them. They may use half of the budget: the others go on in any case.
+ * Files that failed are rechecked first on every run until they pass, so that one lost report does
+ * not hide the damage. They may use at most half of the budget, which guarantees progress on the
+ * other files.
  */
 #include "scrub.h"
 
@@ -30,50 +31,50 @@
 #include "base/banned.h"
 
 struct scrub_config {
-	struct verify_config check; /* first: its options are rows of the same form */
+	struct verify_config check; /* must be first: shared option rows use its offsets */
 	const char *budget; /* 5%, 20G or 2h; NULL: all files */
-	const char *state; /* NULL: beside the manifest */
+	const char *state; /* NULL: next to the manifest */
 };
 
 enum {
 	SAVE_EVERY_MS = 5000,
-	WAIT_BYTES = 64 << 20 /* in flight at most when time is short, but for large files */
+	WAIT_BYTES = 64 << 20 /* with a time budget, wait for results after this many bytes */
 };
 
 enum budget_unit {
 	UNIT_NONE,
-	UNIT_SHARE, /* thousandths of a per cent */
+	UNIT_SHARE, /* thousandths of a percent */
 	UNIT_BYTES,
 	UNIT_MS
 };
 
-/* How often the manifest is gone through, and what for. */
+/* The passes over the manifest, in order. */
 enum pass {
-	PASS_SIZES, /* and where the last file stands */
-	PASS_DAMAGED, /* files that were not OK */
+	PASS_SIZES, /* add up the sizes, and find the resume position */
+	PASS_DAMAGED, /* recheck the files that failed before */
 	PASS_AFTER_LAST,
 	PASS_UP_TO_LAST
 };
 
-/* Of files that were not OK: a sum of these. */
+/* The state of a file that has failed: three flags, and a counter in the bits above them. */
 enum damage {
-	IS_DAMAGED = 1, /* at the latest look */
-	IS_FIRST = 2, /* it is read before all others this time, with all of its lines */
-	HAS_FAILED = 4, /* this time */
-	UNCONFIRMED = 8 /* once for each of its lines that was not OK yet this time */
+	IS_DAMAGED = 1, /* the most recent check failed */
+	IS_FIRST = 2, /* this run reads it first, for all of its lines */
+	HAS_FAILED = 4, /* it has failed in this run */
+	UNCONFIRMED = 8 /* counter unit: lines that have not passed in this run */
 };
 
 struct scrub {
 	const struct scrub_config *config;
 	const char *manifest;
-	char *state; /* good in every folder */
-	struct map damaged; /* names: enum damage */
-	struct buf last; /* the name that was read last */
-	uint64_t last_number; /* of it, for when its name is gone */
+	char *state; /* absolute path of the state file */
+	struct map damaged; /* name -> enum damage */
+	struct buf last; /* name of the last file read */
+	uint64_t last_number; /* its entry number, in case the name is no longer listed */
 	enum pass pass;
-	uint64_t number; /* of the entry in this pass, from 1 on */
-	uint64_t begin; /* number of the first one to read */
-	uint64_t bytes; /* of all files */
+	uint64_t number; /* current entry in this pass, starting at 1 */
+	uint64_t begin; /* entry number at which to resume */
+	uint64_t bytes; /* total size of the listed files */
 	bool has_existing_file;
 	enum budget_unit unit;
 	uint64_t budget, spent, files;
@@ -108,7 +109,7 @@ static const char *validate_budget(const char *text)
 		       : NULL;
 }
 
-/* At least one file is read each time, so that there is an end to it. */
+/* Return whether another file may be read. Every run reads at least one, to ensure progress. */
 static bool has_budget(const struct scrub *s)
 {
 	uint64_t spent = s->unit == UNIT_MS ? clock_now_ms() - s->start_ms : s->spent;
@@ -119,7 +120,7 @@ static bool has_budget(const struct scrub *s)
 				       : spent < s->budget || s->files == 0;
 }
 
-/* --- What is remembered. */
+/* --- The state file. */
 
 /* A missing state file means that this is the first run. Any other error is reported. */
 static enum exit_code read_state(struct scrub *s)
@@ -143,7 +144,7 @@ static enum exit_code read_state(struct scrub *s)
 		if (span_equal(kind, SPAN_LITERAL("last")) && span_cut(&line, '\t', &number) &&
 		    num_parse(number, 0, UINT64_MAX, &s->last_number) == 0) {
 			buf_reset(&s->last);
-			if (tsv_parse(&s->last, line) < 0) /* then the number tells */
+			if (tsv_parse(&s->last, line) < 0) /* fall back on last_number */
 				buf_reset(&s->last);
 		} else if (span_equal(kind, SPAN_LITERAL("damaged")) &&
 			   tsv_parse(&name, line) == 0) {
@@ -195,9 +196,9 @@ static bool save_state(struct scrub *s)
 	return r == 0;
 }
 
-/* --- The files. */
+/* --- Reading the files. */
 
-/* What is in memory says nothing of the disk: the system may forget it. */
+/* Evict the file from the page cache, because a cached copy would hide corruption on the disk. */
 static void drop_page_cache(const struct manifest_entry *e)
 {
 	char *path = mem_copy(e->name.data, e->name.len);
@@ -205,8 +206,8 @@ static void drop_page_cache(const struct manifest_entry *e)
 
 	mem_free(path);
 	if (fd >= 0)
-		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* a hint */
-	(void)fd_close(fd); /* it was not written */
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
+	(void)fd_close(fd); /* read-only descriptor */
 }
 
 static bool stat_file(const struct manifest_entry *e, struct stat *st)
@@ -245,7 +246,9 @@ static void inspect_entry(struct scrub *s, const struct manifest_entry *e, uint6
 
 	if (damage != NULL)
 		*damage += UNCONFIRMED;
-	/* Of several lines with this name it was the nearest. */
+	/*
+	 * If the name appears on several lines, resume after the one closest to the saved number.
+	 */
 	if (span_equal(e->name, buf_span(&s->last)) &&
 	    (s->begin == 0 ||
 	     distance(s->number, s->last_number) <= distance(s->begin - 1, s->last_number)))
@@ -264,7 +267,7 @@ static enum verify_action on_record(void *context, struct span record,
 	uint64_t *damage;
 	bool is_next = false, is_first;
 
-	(void)record; /* the entry says all */
+	(void)record; /* only the parsed entry is needed */
 	if (e == NULL)
 		return VERIFY_SKIP;
 	s->number++;
@@ -286,7 +289,7 @@ static enum verify_action on_record(void *context, struct span record,
 	is_first = damage != NULL && (*damage & IS_FIRST) != 0;
 	if (!is_next || (is_first && s->pass != PASS_DAMAGED))
 		return VERIFY_SKIP;
-	/* To say again that a file is missing costs nothing. */
+	/* A missing file uses no budget, so always report it again. */
 	if (!is_first && !has_budget(s) && (s->pass != PASS_DAMAGED || stat_file(e, &st)))
 		return VERIFY_SKIP;
 	if (s->pass == PASS_DAMAGED && damage != NULL)
@@ -295,7 +298,9 @@ static enum verify_action on_record(void *context, struct span record,
 	return read_file(s, e);
 }
 
-/* A line of a damaged file is OK. The file is whole again once all of its lines are. */
+/*
+ * Note that one line of a damaged file has passed. The file is intact once all of its lines have.
+ */
 static void confirm_line(uint64_t *damage)
 {
 	if (*damage >= UNCONFIRMED)
@@ -312,7 +317,8 @@ static bool on_verdict(void *context, const struct hash_job *job)
 	uint64_t *damage = map_find(&s->damaged, name);
 
 	if (damage == NULL && !is_good)
-		(void)map_add(&s->damaged, name, IS_DAMAGED | HAS_FAILED); /* it is new */
+		/* Cannot be a duplicate. */
+		(void)map_add(&s->damaged, name, IS_DAMAGED | HAS_FAILED);
 	else if (damage != NULL && !is_good)
 		*damage |= IS_DAMAGED | HAS_FAILED;
 	else if (damage != NULL)
@@ -323,11 +329,14 @@ static bool on_verdict(void *context, const struct hash_job *job)
 		s->last_number++;
 	}
 	if (s->code == EXIT_YES && clock_now_ms() - s->saved_ms >= SAVE_EVERY_MS)
-		(void)save_state(s); /* the code says it */
+		(void)save_state(s); /* a failure is recorded in s->code */
 	return false;
 }
 
-/* What is known once the manifest was gone through. False where nothing can be read. */
+/*
+ * Set the budget and the resume position after the first pass. Return false if the run cannot
+ * proceed.
+ */
 static bool start_reading(struct scrub *s)
 {
 	if (!s->has_existing_file) {
@@ -336,16 +345,16 @@ static bool start_reading(struct scrub *s)
 		return false;
 	}
 	for (size_t i = 0; i < s->damaged.count; i++)
-		if (s->damaged.entries[i].value < UNCONFIRMED) /* it is not listed any more */
+		if (s->damaged.entries[i].value < UNCONFIRMED) /* no longer in the manifest */
 			s->damaged.entries[i].value = 0;
-	if (s->begin == 0) /* the last file is not in the manifest any more */
+	if (s->begin == 0) /* the last file is no longer in the manifest */
 		s->begin = s->last_number + 1;
 	s->last_number = s->begin - 1;
 	if (s->unit == UNIT_SHARE)
 		s->budget = (uint64_t)((double)s->bytes * (double)s->budget / 100000);
-	if (s->budget == 0) /* all files are empty */
+	if (s->budget == 0) /* for example, all files are empty */
 		s->budget = 1;
-	return save_state(s); /* better told now than after hours */
+	return save_state(s); /* detect an unwritable state file before reading for hours */
 }
 
 static uint64_t estimate_bytes(const void *context, uint64_t bytes)
@@ -360,7 +369,7 @@ static uint64_t estimate_bytes(const void *context, uint64_t bytes)
 		return (uint64_t)((double)bytes * (double)budget / 100000);
 	case UNIT_BYTES:
 		return budget < bytes ? budget : bytes;
-	case UNIT_MS: /* nobody knows how far it gets */
+	case UNIT_MS: /* the amount cannot be predicted */
 		break;
 	}
 	return 0;
@@ -382,7 +391,7 @@ static bool begin_pass(void *context)
 	return true;
 }
 
-/* Damage that nobody has looked at this time is still damage. */
+/* Report the earlier failures that this run had no budget to recheck. They still fail the run. */
 static void report_unread(struct scrub *s)
 {
 	uint64_t unread = 0;
@@ -429,7 +438,7 @@ static enum exit_code scrub_run(const void *config, struct opt_operands operands
 	if (code == EXIT_YES)
 		code = verify_with_listener(&c->check, operands, out, &listener);
 	if (s.files > 0 && s.code == EXIT_YES)
-		(void)save_state(&s); /* the code says it */
+		(void)save_state(&s); /* a failure is recorded in s.code */
 	if (s.files > 0)
 		report_unread(&s);
 	mem_free(s.state);

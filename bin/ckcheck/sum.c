@@ -1,7 +1,7 @@
 /*
- * Making a manifest. With --output it is replaced in one step at the end. It has all files that
- * could be read; the others are named, because a manifest that lacks files looks complete when it
- * is checked. After a mistake in the operands the old manifest stays.
+ * The sum verb writes a manifest. With --output, the file is replaced atomically at the end, unless
+ * an operand was invalid. Files that cannot be read are omitted and reported, because a later check
+ * cannot tell that a manifest is incomplete.
  */
 #include "sum.h"
 
@@ -28,20 +28,20 @@
 #include "base/banned.h"
 
 struct sum_config {
-	const char *algorithm; /* of digest_names, or what checksum_parse takes; NULL: the usual */
+	const char *algorithm; /* list for algorithms_parse; NULL: the format's default */
 	int is_recursive;
 	int follows_links;
-	int format; /* index of sum_formats */
+	int format; /* index into sum_formats */
 	int is_zero;
 	int is_json;
-	const char *directory; /* where names start; NULL: the current folder */
+	const char *directory; /* base directory; NULL: the current directory */
 	const char *output; /* file, or NULL for stdout */
-	uint64_t jobs; /* 0: as many as processors */
+	uint64_t jobs; /* 0: one per processor */
 	int progress; /* enum progress_mode */
 	int reading; /* enum hash_cache_mode */
 	struct walk_limits limits;
-	const char *hmac; /* file with a key, or NULL */
-	uint64_t size_max; /* of a file on a web server */
+	const char *hmac; /* path of the key file, or NULL */
+	uint64_t size_max; /* maximum size of a download, in bytes */
 };
 
 enum {
@@ -51,11 +51,11 @@ enum {
 static const char *const sum_formats[] = { "gnu",   "tag",      "openssl", "reversed", "sfv",
 					   "bagit", "hashdeep", "cksum",   NULL };
 
-/* What they are, and which algorithms others read in them. */
+/* The style and supported algorithms of each format, in the order of sum_formats. */
 static const struct format {
 	enum manifest_style style;
-	const char *usual; /* algorithm */
-	uint32_t algs; /* bits of digests; 0: only the usual one */
+	const char *usual; /* default algorithm */
+	uint32_t algs; /* bit set of supported digests; 0: only the default */
 } formats[] = {
 	{ MANIFEST_UNTAGGED, "sha256", UINT32_MAX },
 	{ MANIFEST_TAGGED, "sha256", UINT32_MAX },
@@ -74,12 +74,12 @@ struct sum {
 	struct algorithms algorithms;
 	struct hash_pool *hash_pool;
 	struct out *out;
-	struct sidecars outputs; /* where the manifest goes, to leave it out of itself */
-	struct sidecars sidecars; /* its state, which is left out without a word */
+	struct sidecars outputs; /* the output file, which is skipped with a warning */
+	struct sidecars sidecars; /* the manifest's state files, which are skipped silently */
 	struct walk_config walk;
 	uint64_t summed, failures;
 	bool has_bad_operand;
-	struct buf key; /* of the HMAC; empty: there is none */
+	struct buf key; /* HMAC key; empty without --hmac */
 	enum exit_code code;
 };
 
@@ -100,18 +100,19 @@ static void write_record(struct sum *s, const struct hash_job *job, unsigned ind
 	mem_free(url);
 }
 
-/* Whether a file that was found in a folder has no place in the manifest. */
+/* Return whether a file found by a directory walk must be omitted from the manifest. */
 static bool is_skipped(struct sum *s, const struct hash_job *job)
 {
 	struct stat st = { .st_mode = S_IFREG, .st_dev = job->device, .st_ino = job->inode };
 
 	if (job->verdict != HASH_DONE && stat(job->path, &st) < 0)
 		return false;
-	if (!S_ISREG(st.st_mode)) { /* something is mounted on it */
+	if (!S_ISREG(st.st_mode)) { /* for example, a device is mounted over it */
 		log_warning("%s: skipped: not a regular file", job->path);
 	} else if (sidecars_has(&s->outputs, &st)) {
 		log_warning("%s: skipped: it is the output file", job->path);
-		sidecars_add_manifest(&s->sidecars, job->path); /* its state comes behind it */
+		/* The walk reaches its state files next. */
+		sidecars_add_manifest(&s->sidecars, job->path);
 	} else {
 		return sidecars_has(&s->sidecars, &st);
 	}
@@ -139,7 +140,7 @@ static void sum_done(void *context, void *arg)
 		for (unsigned i = 0; i < s->algorithms.count; i++)
 			write_record(s, job, i);
 		break;
-	case HASH_UNKNOWN: /* of a file on a web server: digests were tried at the start */
+	case HASH_UNKNOWN: /* libcurl is missing; digests were probed at startup */
 		log_error("%s: %s", job->path, job->err.text);
 		s->has_bad_operand = true;
 		s->code = exit_worse(s->code, EXIT_UNAVAILABLE);
@@ -255,16 +256,19 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 	return s->failures > 0 ? exit_worse(s->code, EXIT_IO) : s->code;
 }
 
-/* By what update has noted, files would count as written since their new lines were made. */
+/*
+ * Remove the stat cache of `update`. Its stamps predate the new manifest, so they would make later
+ * corruption look like an edit.
+ */
 static void remove_stat_cache(const char *manifest)
 {
 	char *path = sidecars_path(manifest, SIDECAR_UPDATE_STATE);
 
-	(void)unlink(path); /* mostly there is none */
+	(void)unlink(path); /* usually it does not exist */
 	mem_free(path);
 }
 
-/* The manifest into a new file, which takes the old one's place at the end. */
+/* Write the manifest to a temporary file, and replace the output file with it on success. */
 static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 {
 	const char *path = s->config->output;
@@ -313,14 +317,16 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	return code;
 }
 
-/* Whether lines of this form do not say what their digests are. */
+/* Return whether untagged lines would not identify the algorithms. */
 static bool needs_tags(const struct algorithms *a)
 {
 	return a->count > 1 || a->checksum.kind != CHECKSUM_NONE ||
 	       digest_alg(a->ids[0])->needs_tag;
 }
 
-/* EXIT_YES, or another code and a message where others could not read such a manifest. */
+/*
+ * Choose the algorithms and line style. Log an error if the format does not support the algorithm.
+ */
 static enum exit_code choose_format(struct sum *s)
 {
 	const struct format *f = &formats[s->config->format];
@@ -328,7 +334,7 @@ static enum exit_code choose_format(struct sum *s)
 	const struct algorithms *a = &s->algorithms;
 	bool is_cksum;
 
-	/* The parser of options has tried it. */
+	/* The option parser has already validated the text. */
 	(void)algorithms_parse(span_str(text), &s->algorithms, &why);
 	is_cksum = a->count == 1 && a->checksum.kind == CHECKSUM_CKSUM;
 	s->style = f->style;
@@ -337,7 +343,7 @@ static enum exit_code choose_format(struct sum *s)
 								     : MANIFEST_TAGGED;
 	if (s->style == MANIFEST_UNTAGGED && s->config->output != NULL &&
 	    entry_name_is_bagit_manifest(s->config->output))
-		s->style = MANIFEST_BAGIT; /* as it will be read */
+		s->style = MANIFEST_BAGIT; /* readers will treat it as a BagIt manifest */
 	if (f->algs == UINT32_MAX ||
 	    (a->count == 1 && ((f->algs & a->digests) != 0 || (f->algs == 0 && is_cksum))))
 		return EXIT_YES;
@@ -354,7 +360,7 @@ static const char *validate_algorithm(const char *text)
 	return algorithms_parse(span_str(text), &ignored, &why) ? NULL : why;
 }
 
-/* EXIT_YES, or another code and a message. */
+/* Check that --hmac is compatible with the other options, and read the key. Log any error. */
 static enum exit_code read_key(struct sum *s)
 {
 	if (s->config->output == NULL || s->config->is_json) {

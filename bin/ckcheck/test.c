@@ -1,6 +1,6 @@
 /*
- * Each thread unpacks one file at a time; verdicts come in the order of the operands. In a folder
- * only files that can be tested are; the others are counted.
+ * The test verb. Each thread decompresses one file at a time, and verdicts are printed in operand
+ * order. Files of unsupported types that are found in directories are counted but not tested.
  */
 #include "test.h"
 
@@ -30,11 +30,11 @@
 struct test_config {
 	int is_recursive;
 	struct walk_limits limits;
-	int is_quiet; /* no OK lines */
-	int is_status; /* no lines at all */
+	int is_quiet; /* omit OK rows */
+	int is_status; /* omit all rows */
 	int is_zero;
 	int is_json;
-	uint64_t jobs; /* 0: as many as processors */
+	uint64_t jobs; /* 0: one per processor */
 	int progress; /* enum progress_mode */
 };
 
@@ -49,7 +49,7 @@ enum verdict {
 	UNKNOWN,
 	UNREADABLE,
 	UNSTABLE,
-	SKIPPED, /* found in a folder, and nothing that can be tested */
+	SKIPPED, /* found in a directory, and of an unsupported type */
 	VERDICTS
 };
 
@@ -59,13 +59,13 @@ static const char *const verdict_names[VERDICTS] = { "OK",      "FAILED",     "T
 struct test_job {
 	char *path;
 	bool is_walked;
-	enum verdict verdict; /* this and err are the result */
+	enum verdict verdict; /* result, together with err */
 	struct err err;
 };
 
-/* What a thread keeps from file to file. */
+/* Buffers that a thread reuses for every file. */
 struct worker {
-	struct inflater *inflater; /* NULL: it had no file yet */
+	struct inflater *inflater; /* NULL until the first file */
 	struct byte_reader reader;
 };
 
@@ -74,17 +74,17 @@ struct test {
 	struct out *out;
 	struct thread_pool *pool;
 	struct progress progress;
-	struct worker workers[LIMIT_JOBS]; /* each used by its own thread alone */
+	struct worker workers[LIMIT_JOBS]; /* one per thread */
 	uint64_t counts[VERDICTS];
 	struct failure_sample bad;
 	enum exit_code code;
 };
 
-/* --- One file, on a thread of the pool. */
+/* --- Testing one file, on a worker thread. */
 
 struct test_source {
 	int fd;
-	uint64_t size; /* UINT64_MAX: a pipe */
+	uint64_t size; /* UINT64_MAX if the input is not seekable */
 	const char *path;
 	struct progress *progress;
 };
@@ -158,7 +158,7 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 	}
 	if (S_ISREG(before.st_mode) && (!is_stdin || lseek(fd, 0, SEEK_CUR) == 0)) {
 		input.size = (uint64_t)before.st_size;
-		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
 	}
 	verdict = test_input(job, w, &input);
 	if (input.size != UINT64_MAX && verdict != SKIPPED && fstat(fd, &after) == 0 &&
@@ -167,7 +167,7 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 		verdict = UNSTABLE;
 	}
 	if (!is_stdin)
-		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+		(void)fd_close(fd); /* read-only descriptor */
 	return verdict;
 }
 
@@ -177,11 +177,11 @@ static void work(void *context, void *arg, unsigned thread)
 	struct test_job *job = arg;
 
 	job->verdict = test_file(t, job, &t->workers[thread]);
-	if (job->verdict == UNSTABLE) /* once more, as hasher_run does */
+	if (job->verdict == UNSTABLE) /* retry once, as hasher_run does */
 		job->verdict = test_file(t, job, &t->workers[thread]);
 }
 
-/* --- The answer, in the order of the files. */
+/* --- Reporting results, in input order. */
 
 static enum exit_code exit_code_of(enum verdict verdict)
 {
@@ -240,10 +240,10 @@ static void flush(void *context)
 {
 	struct test *t = context;
 
-	(void)out_flush(t->out); /* the error sticks and is told at the end */
+	(void)out_flush(t->out); /* errors are sticky and reported at exit */
 }
 
-/* --- What is tested. */
+/* --- Selecting files. */
 
 static void submit(struct test *t, const char *path, bool is_walked)
 {
@@ -348,7 +348,7 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 		inflater_free(t.workers[i].inflater);
 		byte_reader_release(&t.workers[i].reader);
 	}
-	flush(&t); /* the verdicts stand before their sum */
+	flush(&t); /* print rows before the summary */
 	if (!t.config->is_status)
 		log_summary(&t);
 	failure_sample_release(&t.bad);

@@ -1,12 +1,13 @@
 /*
- * First the files whose stamps (size, times and inode) are not those of the last time are read,
- * then what is new in folders. What is known replaces the manifest at the end, and from time to
- * time on the way, so that a long update that is killed goes on near where it was.
+ * The update verb first reads the listed files whose stamps (size, timestamps and inode) have
+ * changed, and then the new files in the directories. The manifest is replaced at the end and at
+ * periodic checkpoints, so a long update that is killed resumes near where it stopped.
  *
  * A file that no longer matches its checksum was either edited or corrupted. Only a newer mtime is
  * evidence of an edit, and only if the file is not part of a copy (copy_evidence.h). That depends
- * on the other files, so differences are collected first and judged later. A renamed file is judged
- * against the entry of its old name (origins.h). In doubt, the old checksum is kept.
+ * on the other files, so differences are collected first and classified later. A renamed file is
+ * compared with the entry for its old name (origins.h). If the evidence is inconclusive, the old
+ * checksum is kept.
  */
 #include "update.h"
 
@@ -36,28 +37,28 @@
 #include "base/banned.h"
 
 struct update_config {
-	struct verify_config check; /* first: its options are rows of the same form */
-	int is_deleting; /* lines of files that are gone */
+	struct verify_config check; /* must be first: shared option rows use its offsets */
+	int is_deleting; /* remove the entries of missing files */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
-	const char *state; /* NULL: beside the manifest */
+	const char *state; /* NULL: next to the manifest */
 };
 
 enum {
 	SAVE_EVERY_MS = 60000
 };
 
-#define NO_LINE SIZE_MAX /* of a file that is new */
+#define NO_LINE SIZE_MAX /* line index of an unlisted file */
 
 struct update_job {
-	struct hash_job hash; /* first, for the pool */
-	struct stamp stamp; /* of the file before it was read */
+	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct stamp stamp; /* taken before the file is read */
 	size_t line;
 };
 
-/* A file whose contents the manifest does not have. */
+/* A file whose current contents are not recorded in the manifest. */
 struct difference {
 	const char *path;
-	size_t line; /* that the file does not match, or NO_LINE */
+	size_t line; /* index of the mismatching line, or NO_LINE */
 	struct stamp stamp;
 	uint32_t algs;
 	const uint8_t *digests; /* one for each bit of algs, lowest first, without padding */
@@ -77,21 +78,21 @@ struct update {
 	const struct update_config *config;
 	struct out *out;
 	struct manifest_edit lines;
-	struct map new_files; /* names that the manifest lacked, without "./" */
-	struct move_detect moves; /* by index of their first line */
+	struct map new_files; /* unlisted names seen so far, without "./" */
+	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;
-	struct difference *differences; /* not judged yet */
+	struct difference *differences; /* not classified yet */
 	size_t difference_count, difference_cap;
 	struct sidecars sidecars;
-	struct path_aliases directory; /* that is walked */
+	struct path_aliases directory; /* the directory being walked */
 	struct hash_pool *pool;
-	struct out text; /* one line at a time */
-	uint32_t algs_new; /* bits of what a new file gets a line of */
-	bool is_undecided; /* of a line that changes the digest is not known yet */
+	struct out text; /* scratch buffer for formatting one line */
+	uint32_t algs_new; /* bit set of the algorithms for new files */
+	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
 	bool is_second_round;
-	bool is_lost; /* no file of the manifest was found: the disk may not be mounted */
-	uint64_t bytes; /* of listed files that are read */
+	bool is_lost; /* no listed file was found, so the disk may not be mounted */
+	uint64_t bytes; /* total size of the listed files to read */
 	uint64_t saved_ms;
 	uint64_t missing, failed[SUSPICION_COUNT];
 	struct failure_sample names_missing, names_failed[SUSPICION_COUNT];
@@ -103,7 +104,7 @@ static void write_row(const struct update *u, const char *verdict, const char *p
 	verify_write_row(&u->config->check, u->out, verdict, path, NULL);
 }
 
-/* The same of what is as it should be, for the manifest has it now. */
+/* Report a change that has been recorded in the manifest, unless --quiet is set. */
 static void write_change(const struct update *u, const char *verdict, const char *path,
 			 const char *from)
 {
@@ -111,7 +112,7 @@ static void write_change(const struct update *u, const char *verdict, const char
 		verify_write_row(&u->config->check, u->out, verdict, path, from);
 }
 
-/* --- Judging differences. */
+/* --- Classifying differences. */
 
 static const uint8_t *digest_of(const struct difference *d, uint32_t alg)
 {
@@ -130,7 +131,7 @@ static struct span first_digest(const struct difference *d, uint32_t algs)
 	return span_of(digest_of(d, (uint32_t)1 << id), digest_alg((enum digest_id)id)->size);
 }
 
-/* A view until the next call. */
+/* Format a manifest line. The result is valid until the next call. */
 static struct span make_text(struct update *u, enum manifest_style style, uint32_t alg,
 			     const char *path, const uint8_t *digest)
 {
@@ -139,7 +140,7 @@ static struct span make_text(struct update *u, enum manifest_style style, uint32
 	manifest_write(&u->text, style, u->lines.is_zero, (enum digest_id)__builtin_ctz(alg),
 		       span_str(path), digest);
 	text = out_drain(&u->text);
-	return span_of(text.data, text.len - 1); /* without its end */
+	return span_of(text.data, text.len - 1); /* drop the terminator */
 }
 
 /* Record the current contents of a file. `from` is its previous name, or NULL. */
@@ -218,7 +219,7 @@ static enum suspicion find_suspicion(const struct update *u, const struct differ
 							: SUSPICION_OLDER_TIME;
 }
 
-/* Judge a listed file against its own line. */
+/* Classify a listed file by comparing it with its own line. */
 static void classify_listed(struct update *u, const struct difference *d)
 {
 	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
@@ -332,7 +333,7 @@ static bool has_other_inode(const struct stamp *now, const struct stamp *then)
 }
 
 /*
- * Judge the listed files that still have their inodes. The other differences wait until the
+ * Classify the listed files that still have their inodes. The other differences wait until the
  * directories have been walked, because the previous file may turn up there under a new name.
  */
 static void classify_rewritten_files(struct update *u)
@@ -366,9 +367,9 @@ static void classify_remaining_files(struct update *u)
 	u->difference_count = 0;
 }
 
-/* --- What files are found to be. */
+/* --- Handling hash results. */
 
-/* Describe a file that was hashed with `algs`. The result points into `job` and `room`. */
+/* Describe a file that was hashed with `algs`. The result points into `job` and `buffer`. */
 static struct difference make_difference(const struct update_job *job, uint32_t algs,
 					 uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES])
 {
@@ -404,7 +405,7 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
 
 	if (manifest_edit_is_ambiguous(&u->lines, l) && !u->is_second_round) {
-		l->state = LINE_PENDING; /* other files may tell */
+		l->state = LINE_PENDING; /* other files may reveal the algorithm */
 		u->is_undecided = true;
 		return;
 	}
@@ -413,7 +414,7 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 	defer(u, make_difference(job, l->algs | l->algs_fallback, buffer));
 }
 
-/* False, with a row and the reason, where a file could not be read. */
+/* Return whether the file was read. If not, report it and log the reason. */
 static bool check_read(struct update *u, const struct hash_job *job)
 {
 	if (job->verdict == HASH_DONE)
@@ -444,7 +445,7 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 	u->lines.is_cache_changed = true;
 }
 
-/* A file that the manifest does not name: it is new, or one that is missing elsewhere. */
+/* Handle an unlisted file, which is either new or a listed file that has moved. */
 static void on_new_file(struct update *u, const struct update_job *job)
 {
 	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
@@ -488,7 +489,9 @@ static void on_digest(void *context, void *arg)
 		on_new_file(u, job);
 	else
 		on_listed_file(u, job);
-	/* A manifest that is new must not be there before it is complete. */
+	/*
+	 * Save a checkpoint, except for a new manifest, which must not appear until it is complete.
+	 */
 	if (u->lines.exists && clock_now_ms() - u->saved_ms >= SAVE_EVERY_MS) {
 		u->lines.counts = u->copies.unchanged; /* these files will not be read again */
 		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
@@ -496,9 +499,9 @@ static void on_digest(void *context, void *arg)
 	}
 }
 
-/* --- Which files are read. */
+/* --- Selecting files. */
 
-/* By a look from outside. */
+/* Use stat(2) to mark each line as unchanged, to be read, or missing. */
 static void choose_files(struct update *u)
 {
 	size_t files = 0, missing = 0;
@@ -523,9 +526,10 @@ static void choose_files(struct update *u)
 			move_detect_add(&u->moves, l->digest, l->first);
 			if (l->first == i)
 				origins_add(&u->origins, i);
-			missing += !exists; /* a folder in its place is no lost disk */
+			/* A directory in its place shows that the disk is mounted. */
+			missing += !exists;
 		} else {
-			l->state = LINE_PENDING; /* reading it tells why */
+			l->state = LINE_PENDING; /* the read will report the error */
 		}
 	}
 	u->is_lost = files > 0 && missing == files;
@@ -564,11 +568,11 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 		if (manifest_edit_has_name(&u->lines, path_aliases_name(&u->directory, i, path)))
 			return true;
 	if (sidecars_has(&u->sidecars, st) ||
-	    !map_add(&u->new_files, name, 0)) /* folders may overlap */
+	    !map_add(&u->new_files, name, 0)) /* directories may overlap */
 		return true;
-	if (u->lines.exists) /* else all is counted */
+	if (u->lines.exists) /* otherwise walk_count has counted the file */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
-	/* In a manifest "-" is standard input. */
+	/* Keep the "./" of a file named "-", which would otherwise mean standard input. */
 	job = hash_pool_job(u->pool, u->lines.has_dot_prefix || span_equal(name, SPAN_LITERAL("-"))
 					     ? span_str(path)
 					     : name);
@@ -600,7 +604,7 @@ static void read_directories(struct update *u, struct opt_operands directories)
 		u->code = exit_worse(u->code, EXIT_IO);
 }
 
-/* Lines whose files are gone stay, unless they are told to go or their files have moved. */
+/* Report the files that are still missing, and remove their entries if --delete is set. */
 static void resolve_missing(struct update *u)
 {
 	for (size_t i = 0; i < u->lines.count; i++) {
@@ -620,9 +624,9 @@ static void resolve_missing(struct update *u)
 	}
 }
 
-/* --- The verb. */
+/* --- Running the update. */
 
-/* Whether all that a line may be can be computed; told before anything is read or written. */
+/* Check that every candidate algorithm is available, before any file is read or written. */
 static enum exit_code probe_algorithms(const struct update *u)
 {
 	uint32_t algs = u->algs_new;
@@ -636,7 +640,7 @@ static enum exit_code probe_algorithms(const struct update *u)
 	return EXIT_UNAVAILABLE;
 }
 
-/* False, with a message, where the lines are not what they were taken for. */
+/* Return false, after logging, if the manifest appears to use an unsupported algorithm. */
 static bool is_supported(struct update *u)
 {
 	const char *name = manifest_edit_unsupported(&u->lines);
@@ -743,7 +747,7 @@ static void report(struct update *u, bool has_directories)
 
 	if (u->missing > 0)
 		u->code = exit_worse(u->code, EXIT_NO);
-	(void)out_flush(u->out); /* the rows stand before their sum; an error is told at the end */
+	(void)out_flush(u->out); /* print rows before the summary; errors are reported at exit */
 	report_suspicions(u);
 	if (u->missing > 0)
 		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
@@ -754,7 +758,7 @@ static void report(struct update *u, bool has_directories)
 					  : ", or specify a DIRECTORY to search for moved files");
 }
 
-/* What a manifest that is made now is like: as one of sum -r. */
+/* Set up a new manifest, in the same form that `sum -r` would write. */
 static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
 {
 	int alg = u->config->check.alg;

@@ -14,7 +14,7 @@
 
 /* Counts of listed files. Start with all zeros. */
 struct copy_evidence {
-	uint64_t found; /* exist, under their old name or a new one */
+	uint64_t found; /* files that exist, under their old name or a new one */
 	struct stamp_counts unchanged;
 	uint64_t tied; /* unchanged, and written in the same clock tick as the manifest */
 	uint64_t replaced_changed; /* newer mtime, new or unknown inode, different contents */

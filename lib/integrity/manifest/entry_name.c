@@ -1,5 +1,6 @@
 /*
- * The spelling of the manifest comes first: a file may really be called so.
+ * The literal spelling of a name normally takes precedence, because a real file name may contain
+ * backslashes and percent signs.
  */
 #include "integrity/manifest/entry_name.h"
 
@@ -88,7 +89,7 @@ struct span entry_name_basename(struct span name)
 	const char *slash = memrchr(name.data, '/', name.len);
 
 	if (span_ends(name, SPAN_LITERAL("/-")))
-		return SPAN_LITERAL("./-"); /* and not standard input */
+		return SPAN_LITERAL("./-"); /* a plain "-" would mean standard input */
 	return slash == NULL ? name : span_from(name, (size_t)(slash - name.data) + 1);
 }
 
@@ -127,7 +128,7 @@ struct span entry_name_relative_to(const char *base, struct span name)
 
 	if (below.len < name.len || base == NULL || strchr(base, '@') == NULL)
 		return below;
-	redacted = entry_name_redacted(base); /* as sum writes it */
+	redacted = entry_name_redacted(base); /* sum hides the password in the names it writes */
 	below = strip_base(redacted, name);
 	mem_free(redacted);
 	return below;

@@ -1,5 +1,7 @@
 /*
- * What the names in a manifest mean here.
+ * Interprets the file names in a manifest: Windows and BagIt spellings, base names, and URLs.
+ *
+ * Unless noted otherwise, a returned span points into the argument.
  */
 #ifndef INTEGRITY_MANIFEST_ENTRY_NAME_H
 #define INTEGRITY_MANIFEST_ENTRY_NAME_H
@@ -10,31 +12,35 @@
 #include "base/span.h"
 
 /*
- * The name as this disk has it: Windows writes backslashes between folders, and BagIt %0A, %0D and
- * %25 for line ends and the per cent sign. The name as it stands, but where no file has it and one
- * has the other spelling: that one. It lies in `other`. For BagIt it is the other way round.
+ * Return the spelling of `name` under which the file exists. The alternative spelling replaces
+ * Windows backslashes with slashes and decodes the BagIt escapes %0A, %0D and %25. It is used only
+ * if it exists and the literal name does not. If is_bagit is set, the decoded name takes precedence
+ * instead. The result may point into `other`.
  */
 struct span entry_name_on_disk(struct span name, bool is_bagit, struct buf *other);
 
-/* Whether it is the manifest of a bag (RFC 8493): [tag]manifest-ALG.txt, beside a bagit.txt. */
+/* Return whether the path is [tag]manifest-ALG.txt next to a bagit.txt (RFC 8493). */
 bool entry_name_is_bagit_manifest(const char *manifest);
 
-/* With %0A, %0D and %25 turned back, in `other`. */
+/* Decode the BagIt escapes %0A, %0D and %25 into `other`, and return its contents. */
 struct span entry_name_decode_bagit(struct span name, struct buf *other);
 
-/* Without "./" at the front. */
+/* Remove any leading "./". */
 struct span entry_name_strip_dot(struct span name);
 
-/* Without its folders. */
+/* Remove the directory part. "dir/-" becomes "./-", so that it does not mean standard input. */
 struct span entry_name_basename(struct span name);
 
-/* The file that a manifest is for by its own name: x.iso for x.iso.sha256. */
+/* Return the name of the file that a manifest is named after: "x.iso" for "x.iso.sha256". */
 struct span entry_name_from_manifest(const char *manifest);
 
-/* The rest of a name that is an address below the base; other names stay. base may be NULL. */
+/*
+ * If `name` is a URL below `base`, return the part after the base. Otherwise, or if `base` is NULL,
+ * return `name` unchanged.
+ */
 struct span entry_name_relative_to(const char *base, struct span name);
 
-/* Whether an address has a dot or a slash that only its server sees: %2e, %2f. */
+/* Return whether a URL contains an encoded dot or slash (%2e, %2f), which a server may decode. */
 bool entry_name_hides_path(struct span address);
 
 /* Return a copy of a URL with its password hidden. The caller frees it with mem_free. */

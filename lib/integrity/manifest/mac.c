@@ -1,6 +1,6 @@
 /*
- * The line covers names and order too, so none can be swapped, left out or cut off. An old manifest
- * that was right once is still right: only its date tells.
+ * The HMAC covers the whole manifest, so it detects renamed, reordered, removed and truncated
+ * entries. It does not prevent replay: an older authentic manifest remains valid.
  */
 #include "integrity/manifest/mac.h"
 
@@ -20,7 +20,7 @@
 
 enum {
 	PREFIX_BYTES = sizeof(MAC_LINE) - 1,
-	LINE_BYTES = PREFIX_BYTES + 2 * HMAC_BYTES + 1, /* with its end */
+	LINE_BYTES = PREFIX_BYTES + 2 * HMAC_BYTES + 1, /* including the terminator */
 };
 
 enum exit_code mac_read_key(const char *path, struct buf *key)
@@ -52,7 +52,7 @@ void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac)
 		log_warning("%s: HMAC not verified (use --hmac KEYFILE)", manifest);
 }
 
-/* The HMAC of the first `size` bytes. */
+/* Compute the HMAC of the first `size` bytes of fd. */
 static int compute(int fd, uint64_t size, struct span key, uint8_t mac[static HMAC_BYTES])
 {
 	struct hmac *h = hmac_new(key);
@@ -88,7 +88,7 @@ int mac_append(int fd, struct span key, bool is_zero, struct err *err)
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
-/* The same, and -ENODATA where there is no such line. */
+/* Like mac_verify, but return -ENODATA if the HMAC line is missing. */
 static int compare(int fd, struct span key)
 {
 	uint8_t mac[HMAC_BYTES], said[HMAC_BYTES];

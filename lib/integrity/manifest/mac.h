@@ -1,8 +1,8 @@
 /*
- * Manifests that nobody can forge: their last line is a comment with the HMAC-SHA256 of all that
- * stands before it, by a key that only their owners have. Other tools pass over the comment.
+ * Authenticates manifests. The last line of an authenticated manifest is a comment that holds the
+ * HMAC-SHA256 (RFC 2104) of all preceding bytes. Other tools ignore the comment.
  *
- * Anybody can compute it: head -n -1 SUMS | openssl dgst -sha256 -hmac "$(cat KEY)"
+ * To compute it independently: head -n -1 SUMS | openssl dgst -sha256 -hmac "$(cat KEY)"
  */
 #ifndef INTEGRITY_MANIFEST_MAC_H
 #define INTEGRITY_MANIFEST_MAC_H
@@ -16,10 +16,10 @@
 #include "base/span.h"
 #include "os/key_file.h"
 
-/* How such a line begins. */
+/* The prefix of the HMAC line. */
 #define MAC_LINE "# HMAC-SHA256 "
 
-/* A row of an option table. */
+/* The option table row for --hmac. */
 #define MAC_OPTION(config, member, text) \
 	{ \
 		.name = "hmac", .kind = OPT_TEXT, .argument = "KEYFILE", .hint = OPT_HINT_FILE, \
@@ -27,22 +27,31 @@
 	}
 
 /*
- * The key in the file that --hmac names; nothing is added where path is NULL. EXIT_YES, or another
- * code and a message.
+ * Append the key from the file at `path` to `key`, or do nothing if `path` is NULL. On failure, log
+ * the error and return its exit status.
  */
 enum exit_code mac_read_key(const char *path, struct buf *key);
 
-/* Whether one of these digests, bits (1 << id), is worth an HMAC. If not, it says so. */
+/*
+ * Return whether `algs`, a set of bits (1 << id), includes a collision-resistant digest, without
+ * which an HMAC would not protect the files. If not, log an error.
+ */
 bool mac_accepts(uint32_t algs);
 
-/* Warns of what should protect a manifest, and was not checked. */
+/* Warn that the manifest has a signature or an HMAC that was not verified. */
 void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac);
 
-/* Puts the line behind a manifest that was written to fd, which can be read too. */
+/*
+ * Append the HMAC line to the manifest in fd, which must be open for reading and writing. The line
+ * ends with NUL if is_zero is set. Return 0 or a negative errno.
+ */
 int mac_append(int fd, struct span key, bool is_zero, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* 0 where the last line of the manifest is right, and -EKEYREJECTED where it is not. */
+/*
+ * Verify the HMAC line of the manifest in fd. Return 0 if it is valid, -EKEYREJECTED if it is
+ * missing or wrong, or another negative errno if the file cannot be read.
+ */
 int mac_verify(int fd, struct span key, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Stamps stand for whole lines, so it does not matter which of the two files was replaced when the
- * process or the power went: those of another manifest, older or newer, are at worst of no use.
+ * The manifest and the stat cache need not be replaced together. Each stamp is keyed by a hash of
+ * its whole line, so after a crash between the two writes, stale stamps are at worst ignored.
  */
 #include "integrity/manifest/manifest_edit.h"
 
@@ -82,7 +82,10 @@ bool manifest_edit_has_name(const struct manifest_edit *l, struct span name)
 	return key_table_find(&l->names, name_at, l, name) != KEY_TABLE_NONE;
 }
 
-/* The index of the first line with this name, which is `index` where there was none. */
+/*
+ * Return the index of the first line with this name. If the name is new, register `index` as that
+ * line.
+ */
 static size_t find_or_add_name(struct manifest_edit *l, struct span name, size_t index)
 {
 	size_t count = l->names.count;
@@ -107,7 +110,7 @@ static enum verify_action on_record(void *context, struct span record,
 				span_starts(record, SPAN_LITERAL("untrusted comment: "));
 		if (span_starts(record, SPAN_LITERAL(MAC_LINE))) {
 			l->has_mac = true;
-			line->state = LINE_REMOVED; /* a new one is written */
+			line->state = LINE_REMOVED; /* saving appends a new HMAC */
 		}
 		return VERIFY_SKIP;
 	}
@@ -128,14 +131,14 @@ static enum verify_action on_record(void *context, struct span record,
 	line->algs_fallback = e->algs_fallback;
 	line->stamp = stat_cache_find(&l->stamps, line->text);
 	if (!stamp_is_none(&line->stamp))
-		l->verified_algs = l->stamps.algs; /* they are of this manifest */
+		l->verified_algs = l->stamps.algs; /* the cache belongs to this manifest */
 	else if (line->stamp.mtime_ns == 0) /* saving will change the manifest's mtime */
 		line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
 	line->style = l->style =
 		e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
 	if (span_equal(e->name, SPAN_LITERAL("-"))) {
-		line->name = NULL; /* no file: it stays, as a comment does */
+		line->name = NULL; /* standard input: preserve the line like a comment */
 		return VERIFY_SKIP;
 	}
 	name = path_strip_dot(line->name);
@@ -148,7 +151,7 @@ static enum verify_action on_record(void *context, struct span record,
 	return VERIFY_SKIP;
 }
 
-/* For progress: no file is read for the lines. */
+/* Tell the progress meter that loading the manifest reads no data files. */
 static uint64_t estimate_bytes(const void *context, uint64_t bytes)
 {
 	(void)context;
@@ -201,7 +204,7 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 	return code;
 }
 
-/* Whether the manifest is the one that was read, and nobody else has written it since. */
+/* Return whether no other process has created, replaced or modified the manifest. */
 static bool is_unmodified(const struct manifest_edit *l)
 {
 	const struct stat *old = &l->before;
@@ -219,7 +222,7 @@ bool manifest_edit_is_retained(const struct manifest_edit *l, const struct manif
 	return line->state != LINE_REMOVED && l->items[line->first].state != LINE_REMOVED;
 }
 
-/* New ones have no name here, but a stamp. */
+/* Added entries have no name, so they are recognized by their stamps. */
 bool manifest_edit_has_entries(const struct manifest_edit *l)
 {
 	for (size_t i = 0; i < l->count; i++) {
@@ -338,7 +341,7 @@ static void write_stat_cache(const struct manifest_edit *l, struct out *out)
 
 static int save_manifest(struct manifest_edit *l, struct file_replace *file, struct err *err)
 {
-	/* Keeps another update out from the question to the answer, where there can be locks. */
+	/* Exclude concurrent updates between the check and the commit, if locking is supported. */
 	int lock = safe_path_open_locked(l->path, O_RDONLY, 0), r = 0;
 
 	if (!is_unmodified(l))
@@ -349,7 +352,7 @@ static int save_manifest(struct manifest_edit *l, struct file_replace *file, str
 		r = file_replace_commit(file, err);
 	if (r == 0)
 		l->exists = stat(l->path, &l->before) == 0;
-	(void)fd_close(lock); /* it was only read */
+	(void)fd_close(lock); /* read-only descriptor */
 	return r;
 }
 

@@ -1,6 +1,7 @@
 /*
- * A manifest in memory, line by line, with the stamps of its files; read whole, changed, and put
- * back in one step. Comments and lines that do not change stay as they are, byte by byte.
+ * Edits a manifest in memory. The manifest is loaded together with the stamps of its files
+ * (stat_cache.h), modified line by line, and replaced atomically. Comments and unchanged lines are
+ * preserved byte for byte.
  *
  *	code = manifest_edit_open(&l, "SUMS", NULL, NULL);
  *	code = manifest_edit_read(&l, config, operands, out);
@@ -23,92 +24,109 @@
 #include "integrity/manifest/verify.h"
 
 enum manifest_edit_state {
-	LINE_KEPT, /* as it is */
+	LINE_KEPT, /* needs no further work */
 	LINE_PENDING, /* its file must be read */
-	LINE_MISSING, /* its file is not there */
+	LINE_MISSING, /* its file does not exist */
 	LINE_REMOVED /* not written, nor are later lines of the same file */
 };
 
 struct manifest_edit_line {
-	struct span text; /* without its end */
-	const char *name; /* NULL: a comment */
+	struct span text; /* without the terminator */
+	const char *name; /* NULL for comments and for lines from manifest_edit_add */
 	struct span digest;
 	size_t first; /* index of the first line with this name */
 	size_t next; /* index of another line with this name; 0 ends the list */
 	struct stamp stamp;
-	uint32_t algs, algs_fallback; /* as in a manifest_entry */
+	uint32_t algs, algs_fallback; /* as in struct manifest_entry */
 	enum manifest_style style;
 	uint8_t state; /* enum manifest_edit_state */
-	bool is_change_reported, is_failure_reported; /* in the first line: of any of them */
+	bool is_change_reported, is_failure_reported; /* set only in a file's first line */
 };
 
 struct manifest_edit {
 	struct manifest_edit_line *items;
 	size_t count;
-	uint32_t verified_algs; /* bits of the digests that files were OK by */
-	enum manifest_style style; /* of the last line that names a file */
+	uint32_t verified_algs; /* bit set of the algorithms by which files have matched */
+	enum manifest_style style; /* style of the last entry */
 	bool has_dot_prefix; /* names start with "./" */
 	bool is_zero; /* lines end with NUL */
 	bool exists; /* the manifest existed, or was saved */
-	bool is_changed, is_cache_changed; /* what manifest_edit_save has to write */
+	bool is_changed, is_cache_changed; /* which files manifest_edit_save must write */
 	struct stamp_counts counts; /* read from the state file, and saved to it */
-	struct stat before; /* the manifest as it was read */
-	const char *name; /* of the manifest, as the user wrote it */
-	char *path, *state; /* the same and the file of the stamps, good in every folder */
-	struct arena arena; /* private, as the rest */
+	struct stat before; /* metadata of the manifest when it was opened or last saved */
+	const char *name; /* the manifest's name, as the user typed it */
+	char *path, *state; /* absolute paths of the manifest and the stat cache */
+	struct arena arena; /* private, like all fields below */
 	size_t cap, firsts_cap;
-	struct key_table names; /* without "./" */
-	size_t *firsts; /* the index of their first line */
+	struct key_table names; /* the listed names, without "./" */
+	size_t *firsts; /* for each of `names`, the index of its first line */
 	struct stat_cache stamps;
 	enum exit_code code;
 	bool is_signed, has_mac, is_bagit, is_alg_given;
-	struct buf key; /* of the HMAC at the end; empty: there is none */
+	struct buf key; /* HMAC key; empty without --hmac */
 };
 
 /*
- * hmac is the file with the key of a manifest that has an HMAC, or NULL. EXIT_YES, or another code
- * and a message. state is where the stamps are; NULL: beside the manifest.
+ * Prepare to edit `manifest`, which need not exist. `state` is the path of the stat cache, or NULL
+ * for the default next to the manifest. `hmac` is the path of the key file, or NULL. On failure,
+ * log the error and return its exit status. Call manifest_edit_release in either case.
  */
 enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest, const char *state,
 				  const char *hmac);
 void manifest_edit_release(struct manifest_edit *l);
 
-/* Reads a manifest that is there. What could not be updated gets a message and a code. */
+/*
+ * Load an existing manifest and its stat cache. If the manifest cannot be read or cannot be updated
+ * (for example, it is compressed or signed), log the reason and return an exit status.
+ */
 enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
 				  struct opt_operands manifest, struct out *out);
 
-/* Whether the manifest that was read names this file; without "./". */
+/* Return whether the loaded manifest lists `name`, which must not start with "./". */
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name);
 
-/* A new line, whose text is copied. Earlier pointers to lines are void. */
+/* Append a line with a copy of `text`, and return it. Invalidates earlier pointers to lines. */
 struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, struct span text);
 
-/* Whether the line will be written. */
+/* Return whether the line will be written when the manifest is saved. */
 bool manifest_edit_is_retained(const struct manifest_edit *l,
 			       const struct manifest_edit_line *line);
 
-/* Whether any line of a file will. */
+/* Return whether at least one entry, as opposed to a comment, will be written. */
 bool manifest_edit_has_entries(const struct manifest_edit *l);
 
-/* Whether lines name files below this folder, and all of them are LINE_MISSING. */
+/* Return whether the manifest lists files below `directory` and all of them are LINE_MISSING. */
 bool manifest_edit_all_missing_below(const struct manifest_edit *l, const char *directory);
 
-/* Whether a digest of this length may be of several kinds, and no file was OK by one of them. */
+/*
+ * Return whether the line's digest could belong to several algorithms, and no file has matched by
+ * any of them yet.
+ */
 bool manifest_edit_is_ambiguous(const struct manifest_edit *l,
 				const struct manifest_edit_line *line);
 
-/* The algorithm that the name tells, where that is not supported and no file was OK; or NULL. */
+/*
+ * Return the name of the unsupported algorithm that the manifest's file name indicates. Return NULL
+ * if there is none, or if any file has matched.
+ */
 const char *manifest_edit_unsupported(const struct manifest_edit *l);
 
-/* The bit of its digest: what others of its length were found to be, or the likeliest. */
+/*
+ * Return the line's algorithm as a bit (1 << id). Prefer a candidate by which other files have
+ * matched; otherwise return the most likely one.
+ */
 uint32_t manifest_edit_alg_of(const struct manifest_edit *l, const struct manifest_edit_line *line);
 
-/* The same for a line that is written anew. A guess is told, and holds for the others too. */
+/*
+ * Like manifest_edit_alg_of, for a line that is about to be rewritten. Warn if the result is a
+ * guess, and apply the same choice to later lines.
+ */
 uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifest_edit_line *line);
 
 /*
- * Replaces the manifest if it is changed, and the stamps behind it. A manifest that somebody else
- * has changed since it was read stays: EXIT_RETRY.
+ * Replace the manifest and then the stat cache, each atomically and only if needed. Log any error.
+ * If another process has modified the manifest since it was read, leave it alone and return
+ * EXIT_RETRY.
  */
 enum exit_code manifest_edit_save(struct manifest_edit *l);
 

@@ -1,6 +1,6 @@
 /*
- * What is not plain text is copied into memory as such. That is decided by the first block, since a
- * pipe cannot be read twice.
+ * A compressed or UTF-16 manifest is converted to plain text in a memfd. The encoding is detected
+ * from the first block alone, because a pipe cannot be read twice.
  */
 #include "integrity/manifest/manifest_file.h"
 
@@ -32,9 +32,10 @@ enum {
 	PLAIN_BYTES_MAX = 1 << 30
 };
 
-static const uint64_t verified_bytes_max = (uint64_t)4 << 30; /* held in memory */
+/* Size limit for an authenticated manifest. */
+static const uint64_t verified_bytes_max = (uint64_t)4 << 30;
 
-/* What is left to read of a file, as a file in memory and at its start; or an error. */
+/* Copy the rest of `from` into a memfd. Return the memfd, rewound, or a negative errno. */
 static int copy_into_memory(int from, uint64_t size_max)
 {
 	int memory = memfd_create("manifest", MFD_CLOEXEC), r = memory < 0 ? -errno : 0;
@@ -53,11 +54,11 @@ static int copy_into_memory(int from, uint64_t size_max)
 	mem_free(block);
 	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
 		return memory;
-	(void)fd_close(memory); /* nothing is lost */
+	(void)fd_close(memory); /* the copy is discarded */
 	return r;
 }
 
-/* A manifest on a web server, once all of it is here: one that is cut off looks whole. */
+/* Download a manifest completely before using it, because a truncated manifest looks valid. */
 static int fetch(const char *url, struct err *err)
 {
 	struct download *download;
@@ -70,11 +71,14 @@ static int fetch(const char *url, struct err *err)
 	r = download_close(download, &why);
 	if (r == 0 && memory >= 0)
 		return memory;
-	(void)fd_close(memory); /* nothing is lost */
+	(void)fd_close(memory); /* the copy is discarded */
 	return r < 0 ? err_set(err, r, "%s", why.text) : err_set_errno(err, memory);
 }
 
-/* The manifest that fd has, if its HMAC is right. What was verified is used, and not the file. */
+/*
+ * Return an authenticated in-memory copy of the manifest. Using the copy prevents the file from
+ * being changed between verification and use.
+ */
 static int open_verified(int fd, struct span key, struct err *err)
 {
 	int memory = copy_into_memory(fd, verified_bytes_max);
@@ -82,7 +86,7 @@ static int open_verified(int fd, struct span key, struct err *err)
 
 	if (r == 0)
 		return memory;
-	(void)fd_close(memory); /* nothing is lost */
+	(void)fd_close(memory); /* the copy is discarded */
 	return r;
 }
 
@@ -112,10 +116,10 @@ int manifest_file_open(const char *path, struct span key, struct err *err)
 void manifest_file_close(int fd)
 {
 	if (fd != STDIN_FILENO)
-		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+		(void)fd_close(fd); /* read-only descriptor */
 }
 
-/* --- Manifests that are no plain text. */
+/* --- Compressed and UTF-16 manifests. */
 
 static bool is_compressed(struct span begin)
 {
@@ -152,7 +156,7 @@ static int read_rest(int fd, struct buf *all)
 	return (int)n;
 }
 
-/* The manifest as plain text, in memory and at its start; `begin` was read from fd already. */
+/* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */
 static int copy_plain(int fd, struct span begin, struct err *err)
 {
 	struct buf all = BUF_INIT(PACKED_BYTES_MAX), plain = BUF_INIT(PLAIN_BYTES_MAX);
@@ -179,7 +183,7 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 	buf_release(&all);
 	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
 		return memory;
-	(void)fd_close(memory); /* nothing is lost */
+	(void)fd_close(memory); /* the copy is discarded */
 	if (r == -EBADMSG)
 		return err_set(err, r, "corrupt gzip data");
 	return err_set_errno(err, r);
@@ -187,7 +191,7 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 
 /* --- Records. */
 
-/* Whether there is nothing to read at this moment. */
+/* Return whether a read from fd would block. */
 static bool would_block(int fd)
 {
 	struct pollfd input = { .fd = fd, .events = POLLIN };
@@ -196,8 +200,8 @@ static bool would_block(int fd)
 }
 
 /*
- * Whether records end with NUL, by the first block. -z decides only where that has neither a NUL
- * nor a newline: the user may have given it for the output alone.
+ * Detect from the first block whether records end with NUL. -z (is_said) matters only if the block
+ * has neither a NUL nor a newline, because the user may have meant it only for the output.
  */
 static bool is_nul_terminated(struct span block, bool is_said)
 {
@@ -206,7 +210,7 @@ static bool is_nul_terminated(struct span block, bool is_said)
 	return span_find(block, '\0') < block.len || (is_said && !has_line);
 }
 
-/* Until a NUL has come, the room is full or the input ends. */
+/* Read until a NUL arrives, the buffer is full or the input ends. */
 static int64_t read_until_nul(int fd, char *buffer, size_t size)
 {
 	size_t used = 0;
@@ -219,7 +223,7 @@ static int64_t read_until_nul(int fd, char *buffer, size_t size)
 	return n < 0 ? n : (int64_t)used;
 }
 
-/* The records that are whole. -ECANCELED where no more are wanted. */
+/* Pass the complete buffered records to the handler. Return -ECANCELED if it stops. */
 static int deliver_records(struct line *line, const struct manifest_file_handler *handler,
 			   bool is_end, struct err *err)
 {
@@ -239,8 +243,8 @@ static int deliver_records(struct line *line, const struct manifest_file_handler
 }
 
 /*
- * 0 at the end, and 1 where it has to be copied first: then nothing was handed on, and *copy is the
- * copy or an error.
+ * Deliver all records, and return 0 or a negative errno. If the input must be converted first,
+ * deliver nothing, store the converted descriptor or a negative errno in *copy, and return 1.
  */
 static int read_records(int fd, const struct manifest_file_handler *handler, int *copy,
 			struct err *err)
@@ -288,13 +292,13 @@ int manifest_file_read(int fd, const struct manifest_file_handler *handler, stru
 	int copy = -1, r;
 
 	if (fd != STDIN_FILENO)
-		(void)lseek(fd, 0, SEEK_SET); /* a pipe is read once */
+		(void)lseek(fd, 0, SEEK_SET); /* fails harmlessly on a pipe */
 	r = read_records(fd, handler, &copy, err);
 	if (r <= 0)
 		return r;
 	if (copy < 0)
 		return copy;
 	r = read_records(copy, handler, NULL, err);
-	(void)fd_close(copy); /* nothing is lost */
+	(void)fd_close(copy); /* the copy is discarded */
 	return r;
 }

@@ -1,6 +1,7 @@
 /*
- * The records of a manifest, whatever it comes in: a file or standard input, packed by gzip, in
- * UTF-16 from Windows, or with an HMAC that must be right before anything of it is used.
+ * Splits a manifest into records. The source may be a file, standard input or a URL, and may be
+ * gzip-compressed or encoded in UTF-16. If a key is given, the HMAC is verified before any record
+ * is delivered.
  *
  *	fd = manifest_file_open(path, key, &err);
  *	r = manifest_file_read(fd, &reading, &err);
@@ -17,27 +18,36 @@
 
 struct manifest_file_handler {
 	void *context;
-	/* A record without its end, and its number from 1 on. False: it was the last one. */
+	/*
+	 * Called for each record, without its terminator. Numbers start at 1. Return false to stop.
+	 */
 	bool (*record)(void *context, struct span record, uint64_t number);
-	void (*pause)(void *context); /* no more is there at this moment; may be NULL */
-	/* Records end with NUL. Where they do though this is false, it becomes true. */
+	void (*pause)(void *context); /* called before a read that would block; may be NULL */
+	/* In: whether NUL terminators are expected. Out: whether the manifest uses them. */
 	bool *is_zero;
 };
 
 /*
- * "-" is standard input. With a key that is not empty the manifest must end with its HMAC:
- * -EKEYREJECTED where it does not.
+ * Open a manifest; "-" means standard input. Return a descriptor or a negative errno. If `key` is
+ * not empty, return -EKEYREJECTED unless the manifest ends with a valid HMAC.
  */
 int manifest_file_open(const char *path, struct span key, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* 0 at the end. A regular file is read from its start, each time. */
+/*
+ * Pass each record to the handler. A seekable file other than standard input is read from its start
+ * on every call. Return 0 at the end or if the handler stops, or else a negative errno.
+ */
 int manifest_file_read(int fd, const struct manifest_file_handler *handler, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Close a descriptor from manifest_file_open. Standard input stays open. */
 void manifest_file_close(int fd);
 
-/* What to do before lines can be written into this file, in words; NULL: it is plain text. */
+/*
+ * Return a message that explains how to convert a compressed or UTF-16 manifest to plain text, or
+ * NULL if it needs no conversion. The string is static.
+ */
 const char *manifest_file_conversion_hint(const char *path);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Files with the same digest form a list, of which the map knows the first.
+ * Files with the same digest form a linked list, whose head is stored in the map.
  */
 #include "integrity/manifest/move_detect.h"
 
@@ -27,14 +27,15 @@ void move_detect_add(struct move_detect *a, struct span digest, size_t id)
 	uint64_t *longest = map_find(&a->longest, span_of(&id, sizeof(id)));
 
 	if (longest == NULL)
-		(void)map_add(&a->longest, span_of(&id, sizeof(id)), digest.len); /* it is new */
+		/* Cannot be a duplicate. */
+		(void)map_add(&a->longest, span_of(&id, sizeof(id)), digest.len);
 	else if (digest.len > *longest)
 		*longest = digest.len;
 	a->files = mem_room(a->files, a->count, &a->cap, sizeof(a->files[0]));
 	a->files[a->count++] =
 		(struct move_detect_file){ .id = id, .next = first == NULL ? 0 : *first };
 	if (first == NULL)
-		(void)map_add(&a->digests, digest, a->count); /* it is new */
+		(void)map_add(&a->digests, digest, a->count); /* cannot be a duplicate */
 	else
 		*first = a->count;
 }

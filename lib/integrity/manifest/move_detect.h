@@ -1,6 +1,7 @@
 /*
- * Files that a manifest lists and that are not there, by their digests: a new file with one of
- * these is what became of one of them. Each is found once, so that of two copies one is new.
+ * Detects moved files by indexing the missing files of a manifest by digest. An unlisted file with
+ * one of these digests is taken to be the missing file. Each missing file is matched at most once,
+ * so a second copy counts as new.
  */
 #ifndef INTEGRITY_MANIFEST_MOVE_DETECT_H
 #define INTEGRITY_MANIFEST_MOVE_DETECT_H
@@ -13,11 +14,11 @@
 #include "integrity/scan/hash_file.h"
 
 struct move_detect {
-	struct map digests; /* private, as the rest: number + 1 of the first file that has it */
-	struct map longest; /* id: the size of the digest that counts; 0 once it is found */
+	struct map digests; /* digest -> index + 1 of its list's head; all fields are private */
+	struct map longest; /* id -> size of its longest digest; 0 once matched */
 	struct move_detect_file {
 		size_t id;
-		uint64_t next; /* with the same digest: number + 1, or 0 */
+		uint64_t next; /* index + 1 of the next file with this digest, or 0 */
 	} * files;
 	size_t count, cap;
 };
@@ -26,6 +27,7 @@ enum {
 	MOVE_DETECT_NONE = -1
 };
 
+/* Initialize an empty index. Free it with move_detect_release. */
 void move_detect_init(struct move_detect *a);
 void move_detect_release(struct move_detect *a);
 
@@ -35,7 +37,10 @@ void move_detect_release(struct move_detect *a);
  */
 void move_detect_add(struct move_detect *a, struct span digest, size_t id);
 
-/* The file that had a digest of this one; MOVE_DETECT_NONE where there is none. */
+/*
+ * Return the id of a missing file that has one of the job's digests, and remove it from the index.
+ * Return MOVE_DETECT_NONE if there is no such file.
+ */
 int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job);
 
 #endif

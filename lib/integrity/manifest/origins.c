@@ -99,7 +99,7 @@ static bool matches_inode(const struct stamp *now, const struct stamp *then)
 {
 	enum stamp_age age = stamp_age(now, then);
 
-	/* Inode numbers are reused at once, so the mtime must match too. */
+	/* Inode numbers are reused immediately, so the mtime must match too. */
 	if (stamp_is_none(then) || now->inode != then->inode || age == STAMP_NEWER)
 		return false;
 	/* The stamp of a file that has failed before may hold a later time than the file has. */

@@ -1,5 +1,5 @@
 /*
- * By realpath(3), of the folder and of the current one.
+ * The aliases are derived from realpath(3) of the directory and of the current directory.
  */
 #include "integrity/manifest/path_aliases.h"
 
@@ -36,7 +36,7 @@ struct span path_aliases_name(struct path_aliases *s, size_t index, const char *
 	for (const char *given = s->directories[0]; *given != '\0' && *given == *below; given++)
 		below++;
 	below += strspn(below, "/");
-	/* One that is cut off is longer than any name of a file. */
+	/* Truncation is harmless: such a result is longer than any valid path. */
 	(void)snprintf(s->name, sizeof(s->name), "%s%s%s", directory, has_slash ? "" : "/", below);
 	return span_str(s->name);
 }

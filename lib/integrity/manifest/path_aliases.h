@@ -1,6 +1,7 @@
 /*
- * A manifest may spell a folder in another way than the user does: from the root, or from the
- * current folder without links and dots.
+ * Lists the ways in which a manifest may spell a directory: as the user typed it, as a canonical
+ * absolute path, and as a canonical path relative to the current directory. This keeps a listed
+ * file from being reported as new just because its directory was spelled differently.
  */
 #ifndef INTEGRITY_MANIFEST_PATH_ALIASES_H
 #define INTEGRITY_MANIFEST_PATH_ALIASES_H
@@ -16,16 +17,20 @@ enum {
 
 struct path_aliases {
 	size_t count;
-	const char *directories[PATH_ALIASES_MAX]; /* the user's first; "" is the current one */
+	/* [0] is as typed; "" is the current directory. */
+	const char *directories[PATH_ALIASES_MAX];
 	char real[PATH_MAX], name[2 * PATH_MAX]; /* private */
 };
 
-/* s points to folder and into itself: keep the one, and do not copy the other. */
+/*
+ * Fill `s` with the spellings of `directory`, which must outlive `s`. Do not copy `s`: it contains
+ * pointers into itself.
+ */
 void path_aliases_find(struct path_aliases *s, const char *directory);
 
 /*
- * The path of a file that was found in the folder, by spelling 0 to count - 1 and without "./". A
- * view until the next call.
+ * Return `path`, a file found below the directory, in spelling number `index` (0 to count - 1) and
+ * without "./". The result is valid until the next call.
  */
 struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path);
 

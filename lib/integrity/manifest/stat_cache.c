@@ -1,6 +1,9 @@
 /*
- * Text, so that people can look at it: "algorithm<TAB>NAME", and "HASH SIZE WRITTEN CHANGED INODE"
- * between tabs. A checkpoint may add "counts<TAB>TOUCHED<TAB>REPLACED".
+ * The cache file is tab-separated text, with three kinds of line:
+ *
+ *	algorithm NAME
+ *	counts TOUCHED REPLACED		(only in a checkpoint)
+ *	LINE_HASH SIZE MTIME_NS CTIME_NS INODE
  */
 #include "integrity/manifest/stat_cache.h"
 
@@ -21,14 +24,15 @@
 #define COUNTS_HEAD "counts\t"
 
 enum {
-	LIMIT_STAMP_BYTES = 256, /* one line */
+	LIMIT_STAMP_BYTES = 256, /* maximum length of a line */
 	NUMBERS = 5,
 	BATCH = 256
 };
 
-static const uint64_t failed_bit = (uint64_t)1 << 63; /* in ctime_ns; no ctime has it */
+/* Flag in ctime_ns; never set in a real ctime. */
+static const uint64_t failed_bit = (uint64_t)1 << 63;
 static const uint64_t ns = 1000000000;
-static const uint64_t coarsest_ns = 2000000000; /* between the times of a file system: FAT's */
+static const uint64_t coarsest_ns = 2000000000; /* the coarsest timestamp resolution (FAT) */
 
 struct stamp stamp_of(const struct stat *st)
 {
@@ -173,7 +177,7 @@ int stat_cache_read(struct stat_cache *s, const char *path)
 				add_line(s, lines[i]);
 	}
 	line_release(&reader);
-	(void)fd_close(fd); /* it was only read */
+	(void)fd_close(fd); /* read-only descriptor */
 	if (s->count > 0)
 		qsort(s->items, s->count, sizeof(s->items[0]), compare_lines);
 	return n == -ENOENT || n == -ENOTDIR ? 0 : (int)n;

@@ -1,9 +1,10 @@
 /*
- * What files looked like from outside when their lines in a manifest were made: size, times and
- * inode. A file that still looks so was not written since, and need not be read.
+ * Caches the metadata of each file at the time its manifest line was verified. This metadata (size,
+ * mtime, ctime and inode) is called a stamp. A file whose stamp is unchanged has not been written
+ * since, so `update` need not read it.
  *
- * They are kept in a file beside the manifest, by a hash of the whole line: stamps of a line that
- * somebody has changed mean nothing. Without the file, mtimes are compared with the manifest's,
+ * The cache is a file next to the manifest. It is keyed by a hash of the whole manifest line, so
+ * editing a line invalidates its stamp. Without the cache, mtimes are compared with the manifest's,
  * and a corrupt file that was renamed is recognized only by its base name.
  */
 #ifndef INTEGRITY_MANIFEST_STAT_CACHE_H
@@ -17,7 +18,7 @@
 #include "base/span.h"
 #include "os/out.h"
 
-/* How such a file begins. */
+/* The first bytes of a cache file. */
 #define STAT_CACHE_HEAD "algorithm\t"
 
 /*
@@ -38,27 +39,32 @@ enum stamp_age {
 /* Files with a newer mtime and unchanged contents. An interrupted update passes these on. */
 struct stamp_counts {
 	uint64_t touched;
-	uint64_t replaced; /* those of them that have a new or unknown inode */
+	uint64_t replaced; /* the subset that has a new or unknown inode */
 };
 
 struct stat_cache {
 	struct stat_cache_item {
 		uint64_t line;
 		struct stamp stamp;
-	} * items; /* private, as the rest */
+	} * items; /* private, sorted by line hash */
 	size_t count, cap;
-	uint32_t algs; /* bits of the digests that the lines were found to be */
+	uint32_t algs; /* bit set of the algorithms by which files have matched */
 	struct stamp_counts counts;
 };
 
+/* Return the stamp for the result of stat(2). */
 struct stamp stamp_of(const struct stat *st);
+
+/* Return whether the stamp is a placeholder, of which at most mtime_ns is meaningful. */
 bool stamp_is_none(const struct stamp *s);
+
+/* Return whether all fields are equal. */
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /*
- * What to remember of a file that was read. One that was written a moment ago may be written again
- * without getting another time: it is read again next time. Its size and its time of writing stay,
- * for they tell then whether it was changed or damaged.
+ * Return the stamp to record for a file that was read. A file written within the last two seconds
+ * could be written again without a change in its timestamps, so its ctime is cleared to force a
+ * reread. The size and mtime are kept, because they distinguish an edit from corruption.
  */
 struct stamp stamp_to_record(const struct stamp *before);
 
@@ -79,16 +85,16 @@ bool stamp_has_failed_with(const struct stamp *s, struct span digest);
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
 /*
- * Read such a file. A missing file and damaged lines give no stamps. Return 0, or a negative errno
- * if the file cannot be read. s must be released in either case.
+ * Read a cache file. A missing file and malformed lines yield no stamps. Return 0, or a negative
+ * errno if the file cannot be read. Release `s` in either case.
  */
 int stat_cache_read(struct stat_cache *s, const char *path) __attribute__((warn_unused_result));
 void stat_cache_release(struct stat_cache *s);
 
-/* Of this line of a manifest; one that is none where there is no stamp. */
+/* Return the stamp for a manifest line, or an all-zero stamp if there is none. */
 struct stamp stat_cache_find(const struct stat_cache *s, struct span line);
 
-/* The parts of such a file: its head, and a line for each file. */
+/* Write a cache file: first the algorithms, then the counts, and then one stamp per line. */
 void stat_cache_write_algs(struct out *out, uint32_t algs);
 void stat_cache_write_counts(struct out *out, const struct stamp_counts *counts);
 void stat_cache_write(struct out *out, struct span line, const struct stamp *stamp);

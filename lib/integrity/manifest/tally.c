@@ -1,5 +1,6 @@
 /*
- * The sum stands behind thousands of verdicts, so it has the names that matter.
+ * The summary repeats the first failed names, because they may be buried among thousands of
+ * verdicts.
  */
 #include "integrity/manifest/tally.h"
 

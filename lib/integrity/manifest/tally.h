@@ -1,5 +1,5 @@
 /*
- * What became of the lines of one manifest, in numbers and with the first names that are not OK.
+ * Counts the verdicts for one manifest, and logs the summary line.
  */
 #ifndef INTEGRITY_MANIFEST_TALLY_H
 #define INTEGRITY_MANIFEST_TALLY_H
@@ -11,22 +11,22 @@
 
 struct verify_tally {
 	uint64_t good, mismatched, unknown, missing, unreadable, unstable, ignored, malformed;
-	uint64_t md5; /* of the mismatched */
-	uint32_t algs; /* bits (1 << id) of what files were OK by */
-	struct failure_sample bad; /* private, as the rest */
+	uint64_t md5; /* mismatches of MD5 lines */
+	uint32_t algs; /* bits (1 << id) of the algorithms by which files have matched */
+	struct failure_sample bad; /* private */
 };
 
-/* Empties it; the first time it is zeroed. */
+/* Clear the tally for another manifest. It must be zero-initialized before the first call. */
 void tally_reset(struct verify_tally *t);
 void tally_release(struct verify_tally *t);
 
-/* Remembers a file that is not OK. */
+/* Record the name of a file that is not OK, for the summary. */
 void tally_add_failure(struct verify_tally *t, const char *path);
 
-/* Files that have a verdict. */
+/* Return the number of files that have a verdict. */
 uint64_t tally_file_count(const struct verify_tally *t);
 
-/* One line on stderr. */
+/* Log the counts. If has_names is set and some files are OK, add the first few failed names. */
 void tally_log(const struct verify_tally *t, const char *manifest, bool has_names);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Checking files against manifests. Each manifest is judged by itself: one that lists nothing is
- * malformed, because a check that checked nothing must not say yes.
+ * Each manifest gets its own result. A manifest without entries is malformed, because a check that
+ * verified nothing must not succeed.
  */
 #include "integrity/manifest/verify.h"
 
@@ -28,7 +28,7 @@
 #include "base/banned.h"
 
 enum {
-	LIMIT_MANIFEST_COMPLAINTS = 20 /* malformed lines that are named one by one */
+	LIMIT_MANIFEST_COMPLAINTS = 20 /* malformed lines that are reported individually */
 };
 
 struct verifier {
@@ -37,16 +37,16 @@ struct verifier {
 	verify_set_fn *check_set; /* NULL: recovery sets are refused */
 	struct hash_pool *hash_pool;
 	struct out *out;
-	const char *manifest; /* as the user named it */
+	const char *manifest; /* name as the user typed it */
 	struct manifest_reader reader;
 	struct buf names;
-	struct buf path; /* of a name that is written otherwise on this disk */
-	struct buf key; /* of HMACs */
+	struct buf path; /* scratch space for entry_name_on_disk */
+	struct buf key; /* HMAC key; empty without --hmac */
 	bool has_mac, is_bagit;
-	char *site; /* folder of a missing file whose name is an address, or NULL */
+	char *site; /* directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
-	bool is_repeated; /* the listener goes through the manifest once more */
-	enum exit_code code; /* EXIT_NO_INPUT where the folder of the names is missing */
+	bool is_repeated; /* the listener has requested another pass */
+	enum exit_code code; /* EXIT_NO_INPUT if the base directory cannot be entered */
 };
 
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
@@ -62,7 +62,7 @@ void verify_write_row(const struct verify_config *config, struct out *out, const
 	row_close(&row);
 }
 
-/* Remembers where a file can be read that 'ckcheck sum URL' has named. */
+/* Count a missing file. If its name is a URL, remember the directory for a hint about --base. */
 static void note_missing(struct verifier *c, const char *path)
 {
 	bool is_first = c->listener == NULL && c->site == NULL && download_is_url(path);
@@ -75,7 +75,7 @@ static void note_missing(struct verifier *c, const char *path)
 		mem_free(directory);
 }
 
-/* alg is the name of the algorithm by which the file is OK, or NULL. */
+/* Write a file's verdict. `alg` is the name of the algorithm that matched, or NULL. */
 static void write_verdict(struct verifier *c, const char *verdict, const struct hash_job *job,
 			  const char *alg)
 {
@@ -94,7 +94,10 @@ static void write_verdict(struct verifier *c, const char *verdict, const struct 
 	mem_free(url);
 }
 
-/* No algorithm gave the expected digest. Of some that is to be expected. */
+/*
+ * Count a mismatch and return its verdict: UNKNOWN if the manifest's name indicates an unsupported
+ * algorithm, and otherwise FAILED.
+ */
 static const char *report_mismatch(struct verifier *c, const struct hash_job *job)
 {
 	const char *name = NULL;
@@ -138,10 +141,13 @@ static void check_done(void *context, void *arg)
 			break;
 		c->tally.algs |= (uint32_t)1 << id;
 		if (!digest_alg(id)->needs_tag)
-			c->reader.algs_hint = c->tally.algs; /* likely the next one too */
+			c->reader.algs_hint = c->tally.algs; /* try these first for the next line */
 		break;
 	case HASH_MISSING:
-		/* If damage has put NULs into a manifest, the lines between them are one name. */
+		/*
+		 * Corruption that puts NULs into a manifest merges its lines into one name. Do not
+		 * ignore such a name, or many files would go unchecked.
+		 */
 		if (c->config->ignores_missing &&
 		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
 			c->tally.ignored++;
@@ -189,7 +195,10 @@ static enum verify_action notify_listener(const struct verifier *c, struct span 
 	return c->listener->record(c->listener->context, record, entry);
 }
 
-/* Who writes a manifest that comes from elsewhere has no say in what is read here. */
+/*
+ * Return whether a name must be rejected because it would let a remote manifest read a file outside
+ * the base directory or URL.
+ */
 static bool escapes_base(const struct verifier *c, struct span name)
 {
 	struct span below = entry_name_relative_to(c->config->base, name);
@@ -232,7 +241,7 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 		hash_pool_drain(c->hash_pool);
 }
 
-/* False where the rest need not be read. */
+/* Handle one record. Return false to stop reading after an output error. */
 static bool submit_record(void *context, struct span record, uint64_t number)
 {
 	struct verifier *c = context;
@@ -270,7 +279,7 @@ static void pause_input(void *context)
 	hash_pool_pause(c->hash_pool);
 }
 
-/* Reads the manifest, again as often as the listener wants. 0, or an error. */
+/* Read the manifest, repeating as long as the listener asks. Return 0 or a negative errno. */
 static int read_records(struct verifier *c, int fd, struct err *err)
 {
 	const struct manifest_file_handler reading = { .context = c,
@@ -299,7 +308,7 @@ void verify_log_no_files(const char *manifest, const char *verb)
 		  verb, manifest);
 }
 
-/* Nothing is where the names say: they may have been written from another folder. */
+/* Suggest why the files were not found: their names may be relative to another location. */
 static void hint_at_directory(const struct verifier *c)
 {
 	char *directory = path_dir(c->manifest);
@@ -321,8 +330,9 @@ static void hint_at_directory(const struct verifier *c)
 }
 
 /*
- * 32 bare digits are MD5 to most writers, and XXH128 to xxhsum. That is not tried by itself:
- * anybody can make a file with a certain XXH128, which would then pass for one with this MD5.
+ * An untagged 32-digit checksum is usually MD5, but xxhsum writes XXH128 in the same form. XXH128
+ * is deliberately not tried automatically: an attacker can craft a file with any XXH128 value, and
+ * that file would then pass an MD5 line.
  */
 static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 {
@@ -332,7 +342,7 @@ static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 			  c->manifest);
 }
 
-/* The tally in words, where there is something to say, and in an exit code. */
+/* Log a summary and hints if there were problems, and return the manifest's exit status. */
 static enum exit_code summarize(const struct verifier *c)
 {
 	const struct verify_tally *t = &c->tally;
@@ -352,7 +362,8 @@ static enum exit_code summarize(const struct verifier *c)
 	if (t->unknown > 0)
 		code = exit_worse(code, EXIT_UNAVAILABLE);
 	if (code != EXIT_YES)
-		(void)out_flush(c->out); /* the verdicts stand before their sum; told at the end */
+		/* Print rows before the summary; errors are reported at exit. */
+		(void)out_flush(c->out);
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
 		hint_at_directory(c);
 	if (files == 0 && c->listener == NULL) {
@@ -404,7 +415,7 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 	struct progress *progress = hash_pool_progress(c->hash_pool);
 	bool is_par2 = is_par2_file(path);
 
-	/* Anybody can make a set, and give it the name of a manifest. */
+	/* With a key, never accept a set: an attacker could substitute one for the manifest. */
 	if (c->key.size > 0 || (!is_par2 && !is_raid_file(path)))
 		return check_manifest(c, path);
 	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {

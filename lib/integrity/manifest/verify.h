@@ -13,23 +13,23 @@
 #include "integrity/scan/walk.h"
 
 struct verify_config {
-	int alg; /* enum digest_id, or -1: as the manifest says */
-	int is_quiet; /* no OK lines */
-	int is_status; /* no lines at all */
-	int is_lenient; /* malformed lines are passed over */
+	int alg; /* enum digest_id, or -1 to detect it */
+	int is_quiet; /* omit OK rows */
+	int is_status; /* omit all rows */
+	int is_lenient; /* ignore malformed lines */
 	int ignores_missing;
-	int is_basename; /* folders are left out of names */
-	const char *directory; /* where names start; NULL: the current folder */
+	int is_basename; /* ignore the directory part of names */
+	const char *directory; /* base directory; NULL: the current directory */
 	int is_zero;
 	int is_json;
-	uint64_t jobs; /* 0: as many as processors */
+	uint64_t jobs; /* 0: one per processor */
 	int progress; /* enum progress_mode */
 	int reading; /* enum hash_cache_mode */
-	struct walk_limits limits; /* of audit and update */
-	int follows_links; /* of them too: in folders */
-	const char *hmac; /* file with the key by which manifests are made; or NULL */
-	const char *base; /* address of the folder where the files are; NULL: on this host */
-	uint64_t size_max; /* of a file there */
+	struct walk_limits limits; /* for audit and update */
+	int follows_links; /* for audit and update */
+	const char *hmac; /* path of the HMAC key file, or NULL */
+	const char *base; /* base URL of the files; NULL: they are local */
+	uint64_t size_max; /* maximum size of a download, in bytes */
 };
 
 struct progress;
@@ -45,27 +45,33 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);
 
-/* What becomes of an entry of a manifest. */
+/* What the verifier should do with a manifest entry. */
 enum verify_action {
-	VERIFY_SKIP, /* its file is not read */
+	VERIFY_SKIP, /* do not read the file */
 	VERIFY_READ,
-	VERIFY_READ_AND_WAIT /* until this file and all before it are judged */
+	VERIFY_READ_AND_WAIT /* read it, and wait for all outstanding results */
 };
 
-/* Who wants to know of each entry of a manifest. Functions may be NULL. */
+/* Callbacks that observe and steer a verification. Any of them may be NULL. */
 struct verify_listener {
 	void *context;
-	/* Each record in its order, before its file is read; entry is NULL where it has none. */
+	/*
+	 * Called for each well-formed record in order, before its file is read. `entry` is NULL for
+	 * a record that names no file, such as a comment.
+	 */
 	enum verify_action (*record)(void *context, struct span record,
 				     const struct manifest_entry *entry);
 	/*
-	 * Each file that was read. True where the listener judges it: it is neither written nor
-	 * counted here.
+	 * Called with the result for each file. Return true to take over the verdict, which the
+	 * verifier then neither prints nor counts.
 	 */
 	bool (*entry)(void *context, const struct hash_job *job);
-	/* For progress: how much of all bytes is read. By another thread. NULL: all. */
+	/*
+	 * Return how many of the total bytes will be read, for the progress meter. Called on
+	 * another thread. NULL means all of them.
+	 */
 	uint64_t (*share)(const void *context, uint64_t bytes);
-	/* At the end of the manifest: whether it is gone through once more. */
+	/* Called at the end of the manifest. Return true to make another pass. */
 	bool (*again)(void *context);
 };
 
@@ -74,10 +80,12 @@ enum exit_code verify_with_listener(const struct verify_config *config,
 				    struct opt_operands manifests, struct out *out,
 				    const struct verify_listener *listener);
 
-/* Says that no file of a manifest is there, why that may be, and what follows: "not updated". */
+/*
+ * Log that all files of a manifest are missing. `verb` is the refused operation, such as "update".
+ */
 void verify_log_no_files(const char *manifest, const char *verb);
 
-/* A verdict as all of these verbs write it; from is NULL but for a file that has moved. */
+/* Write one verdict row in the configured format. `from` is a moved file's old name, or NULL. */
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
 		      const char *path, const char *from);
 

@@ -1,6 +1,6 @@
 /*
- * The manifests are read once more beside the check, which changes its current folder meanwhile:
- * all paths start at descriptors here.
+ * The count rereads the manifests on another thread, while the verifier may change the working
+ * directory. All paths are therefore resolved relative to directory descriptors.
  */
 #include "integrity/manifest/verify_count.h"
 
@@ -22,7 +22,7 @@ struct size_counter {
 	const atomic_bool *is_canceled;
 	struct manifest_reader reader;
 	struct buf names;
-	int directory; /* where names start */
+	int directory; /* descriptor of the base directory */
 	uint64_t bytes;
 };
 
@@ -57,7 +57,7 @@ static bool add_entry(void *context, struct span record, uint64_t number)
 	return !*c->is_canceled;
 }
 
-/* fd_open of a path that starts at a folder. */
+/* Like fd_open, but resolve a relative path against the descriptor `directory`. */
 static int open_below(int directory, const char *path, int flags)
 {
 	struct buf place = BUF_INIT(LIMIT_RECORD_BYTES);
@@ -71,7 +71,7 @@ static int open_below(int directory, const char *path, int flags)
 	return fd;
 }
 
-/* False where it cannot be read twice. */
+/* Add the sizes of a manifest's files. Return false if it cannot be reread, as with a pipe. */
 static bool add_manifest(struct size_counter *c, int directory, const char *path)
 {
 	const struct manifest_file_handler reading = { .context = c,
@@ -84,7 +84,7 @@ static bool add_manifest(struct size_counter *c, int directory, const char *path
 	c->reader = verify_manifest_reader(c->config, path);
 	is_read = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
 		  manifest_file_read(fd, &reading, NULL) == 0;
-	(void)fd_close(fd); /* it was only read */
+	(void)fd_close(fd); /* read-only descriptor */
 	return is_read;
 }
 
@@ -101,7 +101,7 @@ uint64_t verify_count_bytes(const void *context, int directory, const atomic_boo
 	c.directory = open_below(directory, dir == NULL ? "." : dir, O_PATH | O_DIRECTORY);
 	for (size_t i = 0; i < sizes->manifests.count && is_known && !*is_canceled; i++)
 		is_known = add_manifest(&c, directory, sizes->manifests.items[i]);
-	(void)fd_close(c.directory); /* it holds no data */
+	(void)fd_close(c.directory); /* O_PATH descriptor */
 	buf_release(&c.names);
 	if (!is_known || *is_canceled)
 		return 0;

@@ -1,5 +1,5 @@
 /*
- * For struct progress: what the files that manifests name hold.
+ * Adds up the sizes of the files that manifests list, for the progress meter.
  */
 #ifndef INTEGRITY_MANIFEST_VERIFY_COUNT_H
 #define INTEGRITY_MANIFEST_VERIFY_COUNT_H
@@ -15,9 +15,9 @@ struct verify_sizes {
 	const struct verify_listener *listener; /* or NULL */
 };
 
-progress_count verify_count_bytes; /* of a struct verify_sizes */
+progress_count verify_count_bytes; /* its context is a struct verify_sizes */
 
-/* How the lines of a manifest are read, by the options and its name. */
+/* Return a line parser that is configured from the options and the manifest's file name. */
 struct manifest_reader verify_manifest_reader(const struct verify_config *config,
 					      const char *manifest);
 

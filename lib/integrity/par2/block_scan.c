@@ -1,7 +1,7 @@
 /*
- * A CRC is linear: that of a window without its first byte and with another one behind it follows
- * from the old one, by a table for the byte that leaves. Two places of the file are read at once,
- * so that a window may be larger than memory.
+ * Because a CRC is linear, sliding the window by one byte takes two table lookups: one for the byte
+ * that enters and one for the byte that leaves. The two ends of the window have separate readers,
+ * so the window need not fit in memory.
  */
 #include "integrity/par2/block_scan.h"
 
@@ -22,14 +22,14 @@ enum {
 struct scan_target {
 	const struct par2_slice *slice;
 	size_t number;
-	uint32_t next; /* of its bucket: index + 1, or 0 */
+	uint32_t next; /* index + 1 of the next target in the bucket, or 0 */
 };
 
 struct block_scan {
 	uint64_t slice_size;
-	uint32_t step[256]; /* a byte enters */
-	uint32_t leave[256]; /* a byte leaves */
-	uint32_t start; /* what the initial value of a CRC adds */
+	uint32_t step[256]; /* CRC table for the byte that enters */
+	uint32_t leave[256]; /* CRC table for the byte that leaves */
+	uint32_t start; /* contribution of the CRC's initial value */
 	struct scan_target *wanted;
 	size_t count, cap, left;
 	uint32_t buckets[BUCKETS];
@@ -38,7 +38,7 @@ struct block_scan {
 	char entering[PIECE_BYTES], leaving[PIECE_BYTES], piece[PIECE_BYTES];
 };
 
-/* The register, begun with `value`, behind `size` zeros. */
+/* Return the CRC register after feeding `size` zero bytes into a register that holds `value`. */
 static uint32_t crc_extend_zeros(struct block_scan *s, uint32_t value, uint64_t size)
 {
 	uint32_t sum = ~value;
@@ -94,7 +94,10 @@ void block_scan_add(struct block_scan *s, const struct par2_slice *slice, size_t
 	s->left++;
 }
 
-/* The MD5 of the window at `offset`, and its register without the initial value. */
+/*
+ * Compute the CRC register of the window at `offset`, with an initial value of 0. Also feed the
+ * window to `digest`, unless that is NULL.
+ */
 static int hash_window(struct block_scan *s, uint64_t offset, struct digest *digest,
 		       uint32_t *register_out)
 {
@@ -115,7 +118,10 @@ static int hash_window(struct block_scan *s, uint64_t offset, struct digest *dig
 	return 0;
 }
 
-/* 1 where the window is a slice that is looked for, 0 where it is none, or an error. */
+/*
+ * Report each wanted slice that equals the window. Return 1 if any does, 0 if none does, or a
+ * negative errno.
+ */
 static int match(struct block_scan *s, uint32_t value, uint64_t offset, block_scan_found_fn *found,
 		 void *context)
 {
@@ -148,7 +154,7 @@ static int match(struct block_scan *s, uint32_t value, uint64_t offset, block_sc
 	return r < 0 ? r : is_found;
 }
 
-/* The next bytes that enter and leave a window at `offset`. */
+/* Read the next bytes that will enter and leave the window at `offset`. */
 static int read_pieces(struct block_scan *s, uint64_t offset, size_t size)
 {
 	int r = slice_read(&s->head, s->path, offset + s->slice_size, UINT64_MAX, s->entering,
@@ -179,12 +185,12 @@ int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint6
 			value = s->step[(value ^ (uint8_t)s->entering[i]) & 255] ^ value >> 8 ^
 				s->leave[(uint8_t)s->leaving[i]];
 		}
-		if (r > 0) { /* the one behind it is likely the next one */
+		if (r > 0) { /* skip past the match: the next slice probably follows it */
 			offset += s->slice_size - 1;
 			r = offset < end ? hash_window(s, offset, NULL, &value) : 0;
 		}
 	}
-	slice_reader_release(&s->head); /* their paths are the caller's */
+	slice_reader_release(&s->head); /* the readers must not keep the caller's path */
 	slice_reader_release(&s->tail);
 	return r;
 }

@@ -1,6 +1,7 @@
 /*
- * First each slice is read where it belongs, all threads at once: mostly that is all. Only what is
- * not there is searched for, and only where no slice was found.
+ * Every slice is first checked at its original position, in parallel, which is usually enough. The
+ * slower search looks only for the slices that failed, and only in regions that no slice accounts
+ * for.
  */
 #include "integrity/par2/blocks.h"
 
@@ -22,10 +23,10 @@ enum {
 	LINE_BYTES = 64
 };
 
-/* Reading the slices where they belong. */
+/* State for checking the slices at their original positions. */
 struct read_context {
 	struct blocks *blocks;
-	char *buffers[LIMIT_JOBS]; /* one a thread */
+	char *buffers[LIMIT_JOBS]; /* one per thread */
 };
 
 struct run_job {
@@ -35,7 +36,7 @@ struct run_job {
 	size_t file;
 };
 
-/* Each slice by itself: a bad sector costs one of them, not all of its neighbours. */
+/* Retry the slices one at a time, so that a bad sector costs one slice and not the whole run. */
 static void hash_alone(struct run_job *job, char *buffer)
 {
 	for (size_t i = 0; i < job->run.count; i++) {
@@ -102,7 +103,7 @@ static void compare_run(void *context, void *arg)
 	}
 }
 
-/* What can be said of a file without reading it; what hinders that is told. */
+/* Set a file's initial state from stat(2), and log why if it cannot be read. */
 static void inspect_file(struct blocks *b, size_t file)
 {
 	struct stat st = { .st_nlink = 0 };
@@ -165,7 +166,7 @@ static void read_files(struct blocks *b, uint64_t jobs)
 		mem_free(reading.buffers[i]);
 }
 
-/* What a search has found, and where. */
+/* The context of record_location: the source being searched. */
 struct scan_context {
 	struct blocks *blocks;
 	uint32_t source;
@@ -180,7 +181,7 @@ static void record_location(void *context, size_t number, uint64_t offset)
 	f->blocks->lost--;
 }
 
-/* Searches a whole file, or the parts of a damaged one where no slice was found. */
+/* Search a source. In a file of the set, skip the regions whose slices are intact. */
 static int search_source(struct blocks *b, struct block_scan *search, size_t source)
 {
 	const struct par2_set *set = b->volumes->set;
@@ -217,7 +218,7 @@ static void add_source(struct blocks *b, const char *path)
 	b->sources[b->source_count++] = mem_copy(path, strlen(path));
 }
 
-/* Files beside a missing one that have its size: it may have been renamed. */
+/* Add the files with a missing file's size and directory as sources, in case it was renamed. */
 static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 {
 	char *directory = path_dir(b->sources[file]);
@@ -235,7 +236,7 @@ static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 		mem_free(path);
 	}
 	if (dir != NULL)
-		(void)closedir(dir); /* opened for reading */
+		(void)closedir(dir); /* read-only */
 	mem_free(directory);
 }
 
@@ -249,7 +250,7 @@ static void add_others(struct blocks *b, struct opt_operands others)
 		char *directory = path_dir(b->sources[f]);
 		char *path = path_join(span_str(directory), span_str(path_name(b->sources[f])));
 
-		(void)map_add(&known, span_str(path), f); /* as add_siblings makes it */
+		(void)map_add(&known, span_str(path), f); /* spelled as add_siblings spells it */
 		mem_free(path);
 		mem_free(directory);
 	}
@@ -322,7 +323,7 @@ void blocks_release(struct blocks *b)
 	*b = (struct blocks){ .volumes = NULL };
 }
 
-/* The file that a slice belongs to: the last one that starts at or before it. */
+/* Return the file that contains a slice, by binary search. */
 static const struct par2_file *file_of(const struct par2_set *set, size_t slice)
 {
 	size_t low = 0, high = set->file_count;

@@ -1,5 +1,6 @@
 /*
- * Where the blocks of a PAR2 set are now: in their files, elsewhere in these, or in others.
+ * Verifies the files of a PAR2 set, and locates each of its blocks (slices). A block may be at its
+ * original position, elsewhere in a damaged file, or in another file.
  */
 #ifndef INTEGRITY_PAR2_BLOCKS_H
 #define INTEGRITY_PAR2_BLOCKS_H
@@ -14,7 +15,7 @@
 #include "integrity/par2/volumes.h"
 #include "integrity/repair/repair_rules.h"
 
-/* Where a slice was found. */
+/* Where a slice was found. `source` is an index into blocks.sources. */
 struct block_location {
 	bool is_known;
 	uint32_t source;
@@ -23,34 +24,40 @@ struct block_location {
 
 struct blocks {
 	const struct volumes *volumes;
-	enum file_state *states; /* of each file of the set */
-	struct stat *stats; /* of each before it was read; zeros: none was there */
-	struct block_location *locations; /* of each slice of the set */
-	char **sources; /* paths: first the files of the set, then others */
+	enum file_state *states; /* one per file of the set */
+	struct stat *stats; /* one per file, taken before reading; zeros if it is missing */
+	struct block_location *locations; /* one per slice of the set */
+	char **sources; /* paths of the set's files, followed by other candidates */
 	size_t source_count;
-	size_t lost; /* slices that were found nowhere */
+	size_t lost; /* number of slices that were not found */
 };
 
 /*
- * Reads all files of the set with `jobs` threads. What is damaged or missing is searched for in
- * damaged files, in `others`, and, for a missing file, in those of its size in the same folder.
- * 0 or a negative errno; a file that cannot be read is no error but a state, and told on stderr.
+ * Verify all files of the set with `jobs` threads (0: one per processor). Search for displaced
+ * slices in the damaged files, in `others`, and in the files that have the size and directory of a
+ * missing file.
+ *
+ * Return 0 or a negative errno; release `b` in either case. An unreadable file is not an error: it
+ * is logged and recorded in b->states.
  */
 int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
 		uint64_t jobs, struct err *err) __attribute__((warn_unused_result));
 void blocks_release(struct blocks *b);
 
-/* Bytes of a slice of the set from `at` on, as slice_read; its place is known. */
+/*
+ * Read `size` bytes of a slice, starting at offset `at` within it, as slice_read does. The slice
+ * must have been located.
+ */
 int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slice, uint64_t at,
 		char *to, size_t size) __attribute__((warn_unused_result));
 
-/* Whether each slice that was found is where it belongs. */
+/* Return whether every located slice is at its original position. */
 bool blocks_are_in_place(const struct blocks *b);
 
-/* Whether a file has any slice that belongs to it: if not, it may be another one. */
+/* Return whether a file contains any of its own slices. If not, it may be an unrelated file. */
 bool blocks_file_has_own(const struct blocks *b, size_t file);
 
-/* How many slices of a file were found nowhere. */
+/* Return the number of a file's slices that were not found. */
 size_t blocks_count_lost(const struct blocks *b, const struct par2_file *file);
 
 /* Return whether a file differs from the set and may have been edited since the set was written. */

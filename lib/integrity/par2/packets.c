@@ -1,6 +1,7 @@
 /*
- * Mostly each packet follows the last one. So a chain of them is found by their headers alone, and
- * hashed side by side. What is found within a damaged packet of the chain is hashed alone.
+ * Packets are normally contiguous, so the reader follows a chain of headers and then hashes those
+ * packets together with multi-buffer MD5. A packet that is found inside a corrupt packet of the
+ * chain is hashed separately.
  */
 #include "integrity/par2/packets.h"
 
@@ -18,7 +19,7 @@ enum {
 	CHAIN_MAX = 128,
 	AT_ONCE = MD5_ROWS,
 	PIECE_BYTES = 16 << 10,
-	ROW_BYTES = PIECE_BYTES + 64, /* so that they use different sets of the cache */
+	ROW_BYTES = PIECE_BYTES + 64, /* padded so that rows map to different cache sets */
 	ROOM_BYTES = AT_ONCE * ROW_BYTES
 };
 
@@ -33,7 +34,7 @@ struct packet {
 struct scan {
 	struct packet_reader *packets;
 	struct packet chain[CHAIN_MAX];
-	size_t count, next; /* of chain */
+	size_t count, next; /* length of chain, and the next index to examine */
 	uint64_t chain_end;
 	char buffer[ROOM_BYTES];
 };
@@ -47,7 +48,9 @@ static int64_t read_at(struct packet_reader *p, char *to, size_t size, uint64_t 
 	return n;
 }
 
-/* False where none begins there that ends within the volume. */
+/*
+ * Read the header at `offset`. Return false unless it is valid and the packet fits in the volume.
+ */
 static bool begin_packet(struct packet_reader *p, uint64_t offset, struct packet *packet)
 {
 	char bytes[PAR2_HEADER_BYTES];
@@ -97,7 +100,10 @@ static void make_chain(struct scan *s, uint64_t offset)
 	hash_packets(s, s->chain, s->count);
 }
 
-/* The packet that begins here, with its hash; false where there is none. Offsets rise. */
+/*
+ * Get the packet at `offset` with its computed hash, or return false if there is none. Offsets must
+ * increase from call to call.
+ */
 static bool get_packet(struct scan *s, uint64_t offset, struct packet *packet)
 {
 	if (offset >= s->chain_end)
@@ -114,7 +120,10 @@ static bool get_packet(struct scan *s, uint64_t offset, struct packet *packet)
 	return true;
 }
 
-/* Where the next packet may begin, at or behind offset. Gaps in what can be read double. */
+/*
+ * Return the first offset at or after `offset` where a packet may start, or the volume's size. Skip
+ * unreadable regions in exponentially growing steps.
+ */
 static uint64_t find_packet(struct scan *s, uint64_t offset)
 {
 	struct packet_reader *p = s->packets;
@@ -144,7 +153,7 @@ static uint64_t find_packet(struct scan *s, uint64_t offset)
 int packets_read(struct packet_reader *p)
 {
 	struct scan *s = mem_zalloc(1, sizeof(*s));
-	uint64_t offset = 0, vain = 0; /* bytes of packets that were not whole */
+	uint64_t offset = 0, vain = 0; /* vain: bytes hashed for packets that were corrupt */
 	struct packet packet;
 	int r = 0;
 

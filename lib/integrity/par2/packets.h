@@ -1,6 +1,6 @@
 /*
- * The whole packets of one PAR2 volume. They are found also behind damage: where one is not whole,
- * or cannot be read, the next one is searched for.
+ * Reads the intact packets of one PAR2 volume. After a corrupt or unreadable packet, the reader
+ * resynchronizes by searching for the next packet header.
  */
 #ifndef INTEGRITY_PAR2_PACKETS_H
 #define INTEGRITY_PAR2_PACKETS_H
@@ -10,22 +10,25 @@
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
 
-/* A packet that has the hash that it names. What is not 0 ends the reading. */
+/* Called for each packet whose MD5 is correct. A nonzero result stops the reader. */
 typedef int packets_fn(void *context, uint64_t offset, const struct par2_header *header);
 
 struct packet_reader {
 	int fd;
-	uint64_t size; /* of the volume */
+	uint64_t size; /* size of the volume in bytes */
 	const char *path;
 	struct progress *progress; /* or NULL */
 	packets_fn *fn;
 	void *context;
-	/* the result */
-	uint64_t intact_bytes; /* that fn was given */
-	int error; /* of a read that has failed, or 0 */
+	/* Results: */
+	uint64_t intact_bytes; /* total size of the packets passed to fn */
+	int error; /* negative errno of the last failed read, or 0 */
 };
 
-/* 0, or what fn has returned. The work is linear in the size, whatever the headers say. */
+/*
+ * Call p->fn for each intact packet. Return 0, or the nonzero result of p->fn. The running time is
+ * linear in the volume's size, even if the headers are forged.
+ */
 int packets_read(struct packet_reader *p) __attribute__((warn_unused_result));
 
 #endif

@@ -1,12 +1,12 @@
 /*
- * Lost blocks are computed into an unnamed file first; then each file is put together anew beside
- * the damaged one, and takes its place. A damaged file keeps another name, by which its good blocks
- * are found while others are put together.
+ * The lost blocks are first reconstructed into an unnamed temporary file. Each damaged file is then
+ * rebuilt next to the original, and replaces it. The original is kept under another name, so that
+ * its intact blocks remain available for rebuilding other files.
  *
- * Where nobody wants the damaged file, and all blocks but the lost ones are in their places, only
- * these are written, into the file itself. That needs no room for a second file. Whatever ends it
- * halfway, no other blocks are damaged than before, and the next repair can restore them again.
- * The file then has a new mtime, so that repair needs --overwrite-newer.
+ * With --purge, if all surviving blocks are at their original positions, only the lost blocks are
+ * written, directly into the damaged file. This needs no space for a second copy. An interruption
+ * cannot damage any other block, so a later repair can finish the job. The file then has a new
+ * mtime, so that repair needs --overwrite-newer.
  */
 #include "integrity/par2/par2_repair.h"
 
@@ -41,17 +41,16 @@ struct repair {
 	const struct volumes *volumes;
 	struct blocks blocks;
 	enum repair_plan *plans; /* for each file */
-	struct file_replace
-		reconstructed; /* lost blocks, one behind the other; it never gets a name */
+	struct file_replace reconstructed; /* the lost blocks, concatenated; never committed */
 	int reconstruct_error; /* 0, -ENODATA if too many blocks are lost, or another error */
-	size_t *numbers; /* of each slice among those that are lost */
-	bool is_in_place; /* all slices that are known are where they belong */
-	char **copies; /* of damaged files */
+	size_t *numbers; /* for each lost slice, its index in `reconstructed` */
+	bool is_in_place; /* all located slices are at their original positions */
+	char **copies; /* paths of the damaged originals */
 	size_t copy_count;
 	char *piece;
 };
 
-/* Bytes of a slice that was computed, into the piece. */
+/* Read part of a reconstructed slice into r->piece. */
 static int read_reconstructed(struct repair *r, size_t slice, uint64_t at, size_t size)
 {
 	int64_t n = fd_read_at(r->reconstructed.fd, r->piece, size,
@@ -63,9 +62,9 @@ static int read_reconstructed(struct repair *r, size_t slice, uint64_t at, size_
 	return 0;
 }
 
-/* --- Putting a file together anew. */
+/* --- Rebuilding a file. */
 
-/* Bytes of a slice, from where they were found or from the solved ones. */
+/* Read part of a slice into r->piece, from its location or from the reconstructed blocks. */
 static int read_slice(struct repair *r, struct slice_reader *reader, size_t slice, uint64_t at,
 		      size_t size)
 {
@@ -74,7 +73,7 @@ static int read_slice(struct repair *r, struct slice_reader *reader, size_t slic
 	return read_reconstructed(r, slice, at, size);
 }
 
-/* A slice as it is in the file, which has its last one cut off. */
+/* Append a slice to fd, without the padding of the last one. Return -EAGAIN if its CRC is wrong. */
 static int write_slice(struct repair *r, struct slice_reader *reader, const struct par2_file *file,
 		       size_t number, int fd)
 {
@@ -97,7 +96,7 @@ static int write_slice(struct repair *r, struct slice_reader *reader, const stru
 	return error == 0 && crc != file->slices[number].crc ? -EAGAIN : error;
 }
 
-/* Puts a file together in `fd`. */
+/* Write the complete contents of file f to fd. */
 static int assemble_file(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
@@ -121,7 +120,7 @@ static bool is_symbolic_link(const char *path)
 	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
-/* The file outside of the set that is the same as this one; or NULL. */
+/* Return the path of an identical file outside the set, or NULL if none was found. */
 static const char *find_renamed(const struct repair *r, size_t f)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
@@ -173,7 +172,7 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 	return a->st_nlink > 0 && a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* Another file of the set that is the same one on disk, but should not be; or NULL. */
+/* Return another file of the set that has the same inode but should differ, or NULL. */
 static const char *find_conflicting_link(const struct repair *r, size_t f)
 {
 	const struct par2_file *files = r->volumes->set->files;
@@ -185,7 +184,7 @@ static const char *find_conflicting_link(const struct repair *r, size_t f)
 	return NULL;
 }
 
-/* Symbolic links are followed: refuses one that leads to a file which a repair would damage. */
+/* A repair follows symbolic links, so refuse a link whose target is a different file. */
 static int check_link(const struct repair *r, size_t f, struct err *err)
 {
 	const char *path = r->blocks.sources[f], *other = find_conflicting_link(r, f);
@@ -204,7 +203,7 @@ static int check_link(const struct repair *r, size_t f, struct err *err)
 	return 0;
 }
 
-/* Other names of a file that was repaired need no repair. */
+/* After repairing file f, mark its other names in the set as intact. */
 static void mark_links_repaired(struct repair *r, size_t f)
 {
 	char *path = volumes_path(r->volumes, r->volumes->set->files[f].name);
@@ -218,7 +217,7 @@ static void mark_links_repaired(struct repair *r, size_t f)
 	mem_free(path);
 }
 
-/* --- Writing the lost blocks of a file into itself. */
+/* --- Repairing a file in place. */
 
 static int write_reconstructed(struct repair *r, const struct par2_file *file, size_t number,
 			       int fd)
@@ -238,7 +237,7 @@ static int write_reconstructed(struct repair *r, const struct par2_file *file, s
 	return error;
 }
 
-/* Its size comes first, so that nothing is cut off that somebody appends meanwhile. */
+/* Write the lost blocks. Set the size first, so that a concurrent append is not truncated later. */
 static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
@@ -260,8 +259,8 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 }
 
 /*
- * Closes fd: others who write can be seen only then. Its time does not tell of them, as a file
- * server may set that when it likes.
+ * Repair file f through fd, and close fd. Other writers can be detected only after that close. The
+ * mtime cannot reveal them, because a file server may update it at any time.
  */
 static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 {
@@ -276,11 +275,11 @@ static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 	is_shared = writers_have_closed(watch);
 	if (fd_close(fd) < 0 && error == 0)
 		error = err_set_errno(err, -EIO);
-	(void)writers_have_closed(watch); /* that was this process */
+	(void)writers_have_closed(watch); /* discard the event from our own close */
 	is_shared = is_shared || writers_check_none(path, NULL) < 0 || writers_have_closed(watch) ||
 		    stat(path, &now) < 0 || !is_same_file(old, &now) ||
 		    (uint64_t)now.st_size != r->volumes->set->files[f].size;
-	(void)fd_close(watch); /* nothing was written */
+	(void)fd_close(watch); /* inotify descriptor */
 	if (error == 0 && is_shared)
 		return err_set(err, -EBUSY,
 			       "another process opened it for writing during the repair, so it "
@@ -291,8 +290,11 @@ static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 }
 
 /*
- * A disk that fails may not take what is written to the same place. A file without any block of its
- * own may be another one that got a link here. And where blocks stay lost, damaged files are kept.
+ * Return whether file f may be repaired in place. That is ruled out for:
+ *
+ * - a file with read errors, because a failing disk may not store data in the same sectors;
+ * - a file without any of its own blocks, which may be an unrelated file that was linked here;
+ * - a set with unrecoverable blocks, because its damaged originals are kept.
  */
 static bool can_repair_in_place(const struct repair *r, size_t f)
 {
@@ -386,7 +388,7 @@ static bool are_copies_needed(const struct repair *r)
 	return false;
 }
 
-/* --- The repair of a set. */
+/* --- Repairing the set. */
 
 /* Compute the lost blocks if a selected file needs them. Return 0, or an error after a message. */
 static int reconstruct_lost(struct repair *r, const char *path)
@@ -458,7 +460,7 @@ static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
 	return EXIT_YES;
 }
 
-/* Missing ones first: a copy of a damaged file must not take their names. */
+/* Restore missing files first, so that a NAME.damaged copy cannot take one of their names. */
 static enum exit_code restore_files(struct repair *r, struct out *out)
 {
 	enum exit_code code = EXIT_YES;

@@ -1,6 +1,6 @@
 /*
- * Files are hashed in parallel, each one by one thread. What a file's hash is reaches the set only
- * at the end: meanwhile others read it.
+ * Files are hashed in parallel, one per thread. The results are copied into the set only at the
+ * end, because other threads read the set in the meantime.
  */
 #include "integrity/par2/protect_hash.h"
 
@@ -25,15 +25,15 @@ enum {
 struct protect_hash {
 	struct par2_set *set;
 	char *const *paths;
-	struct md5 *hashes; /* of the files */
+	struct md5 *hashes; /* one per file */
 	uint64_t jobs;
 	struct progress *progress;
-	bool is_first; /* only the first bytes */
+	bool is_first; /* hash only the first PAR2_FIRST_BYTES */
 	bool has_failed;
 	atomic_bool is_stopped;
 	pthread_t thread;
 	bool has_thread;
-	char *buffers[LIMIT_JOBS]; /* one a thread of the pool */
+	char *buffers[LIMIT_JOBS]; /* one per thread */
 };
 
 struct md5_job {

@@ -1,12 +1,13 @@
 /*
- * The MD5 of the files of a new PAR2 set: that of their first bytes, by which files and set are
- * named, and that of whole files. The latter is one long chain of steps, so it is made while the
- * other processors do what else there is.
+ * Computes the two per-file MD5s of a new PAR2 set. The MD5 of the first 16 KiB determines the file
+ * and set IDs, so it is needed first. The MD5 of a whole file is inherently serial, so it runs in
+ * the background while the other processors compute the recovery blocks.
  *
- *	protect_hash_first(set, paths, jobs, progress)  ->  par2_seal(set)  ->
- *	struct protect_hash *h = protect_hash_begin(set, paths, jobs, progress);
+ *	protect_hash_first(set, paths, jobs, progress);
+ *	par2_seal(set);
+ *	h = protect_hash_begin(set, paths, jobs, progress);
  *	...
- *	protect_hash_end(h, true)
+ *	protect_hash_end(h, true);
  */
 #ifndef INTEGRITY_PAR2_PROTECT_HASH_H
 #define INTEGRITY_PAR2_PROTECT_HASH_H
@@ -18,19 +19,20 @@
 #include "codec/manifest/par2.h"
 
 /*
- * paths are those of the files, in the order of the set. False, with a message, where a file cannot
- * be read.
+ * Set md5_first for every file. `paths` is in the order of set->files. Return false, after logging,
+ * if a file cannot be read.
  */
 bool protect_hash_first(struct par2_set *set, char *const *paths, uint64_t jobs,
 			struct progress *progress);
 
-/* The set and its paths stay where they are until it ends. */
+/* Start hashing the whole files. `set` and `paths` must stay valid until protect_hash_end. */
 struct protect_hash *protect_hash_begin(struct par2_set *set, char *const *paths, uint64_t jobs,
 					struct progress *progress);
 
 /*
- * Waits until the files have their checksums; or, where they are not wanted any more, only until it
- * has stopped. False, with a message, where a file could not be read.
+ * Wait for the hashes, store them in the set, and free `h`. If is_wanted is false, cancel the work
+ * instead; the stored hashes are then invalid. Return false, after logging, if a file could not be
+ * read.
  */
 bool protect_hash_end(struct protect_hash *h, bool is_wanted);
 

@@ -1,6 +1,6 @@
 /*
- * A volume repeats the packets that describe the set, between its recovery blocks too, at 0, 1, 2,
- * 4, 8 and so on: what is left of a volume that was cut off is still of use.
+ * Each volume repeats the packets that describe the set, after 0, 1, 2, 4, 8, ... recovery blocks,
+ * so that a truncated volume remains usable.
  */
 #include "integrity/par2/protect_write.h"
 
@@ -26,7 +26,7 @@
 #define CREATOR VOLUMES_CREATOR HOLDFAST_VERSION
 
 enum {
-	VOLUMES_MAX = 20 /* each but the last has twice the blocks of the one before it */
+	VOLUMES_MAX = 20 /* enough, because the block count doubles with each volume */
 };
 
 struct volume {
@@ -37,14 +37,14 @@ struct volume {
 
 struct write_context {
 	const struct protect_write *config;
-	struct buf packets; /* those that describe the set; until all is read only their size */
-	struct par2_slice *slices; /* of all files, in the order of the set */
+	struct buf packets; /* describe the set; only the size is valid until build_packets */
+	struct par2_slice *slices; /* checksums of all slices, in set order */
 	struct volume volumes[VOLUMES_MAX];
 	size_t volume_count;
-	struct digest **hashes; /* one a recovery packet */
+	struct digest **hashes; /* one per recovery packet */
 	struct slice_reader reader;
-	size_t file; /* that of the slice which was read last */
-	bool is_unreadable; /* that file */
+	size_t file; /* index of the file that was read last */
+	bool is_unreadable; /* reading that file failed */
 };
 
 static unsigned digits(size_t number)
@@ -56,7 +56,7 @@ static unsigned digits(size_t number)
 	return count;
 }
 
-/* How often the packets stand before the recovery block with this number in its volume. */
+/* Return how many copies of the descriptive packets precede block `number` of a volume. */
 static uint64_t copies_before(size_t number)
 {
 	uint64_t copies = 1;
@@ -103,7 +103,7 @@ static int open_volumes(struct write_context *w, struct err *err)
 	return r;
 }
 
-/* The file of a slice; they are asked for in their order, again and again. */
+/* Return the file that contains a slice. Slices are requested in order, once for each column. */
 static const struct par2_file *file_of(struct write_context *w, size_t slice)
 {
 	const struct par2_set *set = w->config->set;
@@ -163,7 +163,7 @@ static int write_sums(void *context, uint64_t at, char *const *sums, size_t size
 	return r;
 }
 
-/* The hash of a recovery packet begins with its head. */
+/* Start the MD5 of each recovery packet with its header. */
 static int begin_hashes(struct write_context *w, struct err *err)
 {
 	char head[PAR2_RECOVERY_HEAD_BYTES];
@@ -180,7 +180,7 @@ static int begin_hashes(struct write_context *w, struct err *err)
 	return r;
 }
 
-/* All that is in a volume beside the data of recovery blocks. */
+/* Write the rest of a volume: the recovery packet headers and the descriptive packets. */
 static int end_volume(struct write_context *w, const struct volume *v)
 {
 	char head[PAR2_RECOVERY_HEAD_BYTES];
@@ -202,7 +202,7 @@ static int end_volume(struct write_context *w, const struct volume *v)
 	return r;
 }
 
-/* The packets with all checksums; they have the same size as without. */
+/* Rebuild the descriptive packets with the final checksums, which does not change their size. */
 static int build_packets(struct write_context *w, struct err *err)
 {
 	const struct par2_set *set = w->config->set;
@@ -274,8 +274,8 @@ static void write_rows(const struct write_context *w, const char *index)
 }
 
 /*
- * The volumes get their names, and then the file that a user gives to other commands. All are on
- * the disk before, as that takes longest: a signal meanwhile leaves nothing.
+ * Commit the volumes and then the index file. Sync all volumes first, because that is the slow
+ * step, and an interruption during it then leaves no files.
  */
 static int commit(struct write_context *w, struct err *err)
 {

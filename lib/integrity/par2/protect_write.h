@@ -1,6 +1,6 @@
 /*
- * The files of a new PAR2 set: one with checksums alone, and volumes with 1, 2, 4 and more recovery
- * blocks.
+ * Writes a new PAR2 set: an index file that holds only the checksums, and volumes that hold 1, 2,
+ * 4, ... recovery blocks.
  */
 #ifndef INTEGRITY_PAR2_PROTECT_WRITE_H
 #define INTEGRITY_PAR2_PROTECT_WRITE_H
@@ -15,27 +15,30 @@
 #include "os/out.h"
 
 struct protect_write {
-	const struct par2_set *set; /* sealed; the checksums of slices are filled in */
-	char *const *paths; /* of its files, in their order */
-	const struct stat *stats; /* of them, in any order */
+	const struct par2_set *set; /* sealed; protect_write fills in the slice checksums */
+	char *const *paths; /* in the order of set->files */
+	const struct stat *stats; /* of the input files, in any order */
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count;
 	uint64_t jobs;
 	struct progress *progress;
-	struct out *json; /* or NULL; gets a row for each file once all are written */
+	struct out *json; /* if not NULL, receives one row per file after the commit */
 	/*
-	 * Asked when all slices are read: 0 where nothing has changed meanwhile and files have
-	 * their checksums, or an error and nothing stays.
+	 * Called after all slices have been read. It must store the file MD5s in the set and check
+	 * that no input has changed. If it returns a negative errno, no file is committed.
 	 */
 	int (*confirm)(void *context, struct err *err);
 	void *context;
 };
 
-/* They get their names at the end, "STEM.par2" last. 0 or a negative errno. */
+/*
+ * Compute and write the set. The files become visible only at the end, with the index file last.
+ * Return 0 or a negative errno.
+ */
 int protect_write(const struct protect_write *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The JSON object for a file that was written and holds so many recovery blocks. */
+/* Write the JSON row for a newly written file that holds `blocks` recovery blocks. */
 void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint64_t block_size);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * A recovery block less what the present blocks contribute is a sum over the lost ones alone: with
- * as many of these sums as there are lost blocks, the inverse of the matrix of factors gives the
- * blocks.
+ * Subtracting the contribution of the surviving blocks from a recovery block leaves a linear
+ * combination of the lost blocks. With one such sum per lost block, multiplying by the inverse of
+ * the coefficient matrix yields the lost blocks.
  */
 #include "integrity/par2/reconstruct.h"
 
@@ -18,20 +18,20 @@
 
 enum {
 	ALIGNMENT = 64,
-	BATCH = 64 /* sums that one call turns into blocks: as many inputs stay in the cache */
+	BATCH = 64 /* sums per multiplication, few enough to stay in the cache */
 };
 
 struct reconstruction {
 	const struct blocks *blocks;
 	int fd;
 	struct recovery_block *chosen; /* one for each lost block */
-	uint16_t *exponents; /* of these */
-	uint16_t *factors; /* of sum i in block o: factors[i * lost + o] */
+	uint16_t *exponents; /* of the chosen blocks */
+	uint16_t *factors; /* coefficient of sum i in lost block o: factors[i * lost + o] */
 	struct par2_slice *results; /* checksums of the computed blocks */
 	struct slice_reader reader, recovery_reader;
 };
 
-/* The inverse, with rows and columns exchanged, as sums want it. */
+/* Transpose the inverse matrix in place, into the layout that struct gf16_sums expects. */
 static void transpose_inverse(uint16_t *matrix, size_t count)
 {
 	for (size_t r = 0; r < count; r++) {
@@ -44,7 +44,7 @@ static void transpose_inverse(uint16_t *matrix, size_t count)
 	}
 }
 
-/* Chooses recovery blocks whose equations can be solved. False where there are none. */
+/* Choose recovery blocks with an invertible matrix, and invert it. Return false if that fails. */
 static bool choose_recovery_blocks(struct reconstruction *s, const uint16_t *lost)
 {
 	const struct volumes *v = s->blocks->volumes;
@@ -60,7 +60,7 @@ static bool choose_recovery_blocks(struct reconstruction *s, const uint16_t *los
 			break;
 		if (next == v->recovery_count)
 			return false;
-		/* That equation follows from others: another one takes its place, at the end. */
+		/* Equation `bad` is linearly dependent: drop it and append the next one. */
 		memmove(s->chosen + bad, s->chosen + bad + 1,
 			(count - bad - 1) * sizeof(*s->chosen));
 		s->chosen[count - 1] = v->recovery[next++];
@@ -80,7 +80,7 @@ static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 	return r < 0 ? r : 1;
 }
 
-/* The recovery blocks are added to the sums of what is there. */
+/* Add the recovery blocks to the sums of the surviving blocks. In GF(2^16), this subtracts. */
 static int add_recovery(struct reconstruction *s, uint64_t at, char *const *sums, size_t size)
 {
 	const struct volumes *v = s->blocks->volumes;
@@ -138,7 +138,7 @@ static int solve_column(void *context, uint64_t at, char *const *sums, size_t si
 	return r;
 }
 
-/* Whether the blocks are those that were lost. */
+/* Return whether every reconstructed block has its expected MD5. */
 static bool verify_results(const struct reconstruction *s)
 {
 	const struct par2_set *set = s->blocks->volumes->set;
@@ -168,7 +168,7 @@ static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
 				     .done = solve_column };
 	int r;
 
-	/* Each slice, or a recovery block in its place. */
+	/* For each slice, either the slice itself or one recovery block is read. */
 	progress_expect(s->blocks->volumes->progress, set->slice_count * set->slice_size);
 	r = encode_run(&recode);
 	if (r < 0)

@@ -1,5 +1,6 @@
 /*
- * Blocks that are lost, computed from the others and from recovery blocks.
+ * Reed-Solomon erasure decoding for PAR2: computes the lost blocks from the surviving blocks and
+ * the recovery blocks.
  */
 #ifndef INTEGRITY_PAR2_RECONSTRUCT_H
 #define INTEGRITY_PAR2_RECONSTRUCT_H
@@ -8,9 +9,11 @@
 #include "integrity/par2/blocks.h"
 
 /*
- * Writes the lost blocks into fd one behind the other, in their order. -ENODATA where there are too
- * few recovery blocks, -EAGAIN where a file changed and they came out wrong. If fd is negative,
- * nothing is computed, and the result only says whether the recovery blocks suffice.
+ * Write the lost blocks to fd, concatenated in slice order. If fd is negative, only check whether
+ * the recovery blocks suffice.
+ *
+ * Return 0, -ENODATA if there are too few usable recovery blocks, -EAGAIN if the result fails its
+ * checksums because a file changed, or another negative errno.
  */
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 	__attribute__((warn_unused_result));

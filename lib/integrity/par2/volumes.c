@@ -1,5 +1,5 @@
 /*
- * The first whole packet says which set is meant.
+ * The first intact packet determines the set ID. Packets of other sets are ignored.
  */
 #include "integrity/par2/volumes.h"
 
@@ -25,14 +25,14 @@ enum {
 	MAGIC_BYTES = 8
 };
 
-/* A volume that is read. */
+/* The volume being read. */
 struct volume {
 	struct volumes *all;
 	size_t number;
 	int fd;
 	struct timespec mtime;
 	struct err *err;
-	bool is_other; /* it has packets of another set */
+	bool is_other; /* it contains packets of another set */
 };
 
 bool is_par2_file(const char *path)
@@ -49,7 +49,7 @@ bool is_par2_file(const char *path)
 	fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
 	if (fd < 0 || fd_read_at(fd, bytes, sizeof(bytes), 0) < MAGIC_BYTES)
 		bytes[0] = '\0';
-	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	(void)fd_close(fd); /* read-only descriptor */
 	return par2_find(span_of(bytes, sizeof(bytes))) == 0;
 }
 
@@ -60,7 +60,7 @@ char *volumes_path(const struct volumes *v, const char *name)
 	return path_join(span_str(v->directory), span_str(name));
 }
 
-/* Whether the text goes on as the name of a volume does behind its stem. */
+/* Return whether `text` starts like the volume suffix of a file name, such as ".vol00". */
 static bool is_numbered(const char *text)
 {
 	return strncasecmp(text, ".vol", 4) == 0 &&
@@ -113,7 +113,7 @@ char **volumes_list(const char *stem, size_t *count)
 				: path_join(span_str(directory), span_str(entry->d_name));
 	}
 	if (dir != NULL)
-		(void)closedir(dir); /* opened for reading */
+		(void)closedir(dir); /* read-only */
 	mem_free(directory);
 	if (*count > 0)
 		qsort(paths, *count, sizeof(*paths), compare_strings);
@@ -178,7 +178,7 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 	return r;
 }
 
-/* Less can be repaired than its owner thinks. */
+/* Warn about a damaged volume, which provides less protection than the user expects. */
 static void log_damage(const struct packet_reader *p)
 {
 	struct err why = { .text = "damaged" };
@@ -192,7 +192,7 @@ static void log_damage(const struct packet_reader *p)
 			    (unsigned long long)p->size);
 }
 
-/* A volume that cannot be read is as one that is not there, but for a line. */
+/* Add the packets of one volume. A volume that cannot be opened is skipped with a warning. */
 static int read_volume(struct volumes *all, size_t number, struct err *err)
 {
 	struct volume v = { .all = all, .number = number, .err = err };
@@ -218,7 +218,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 	}
 	if (v.is_other)
 		log_warning("%s: ignoring packets that belong to another set", packets.path);
-	(void)fd_close(v.fd); /* opened for reading: nothing can be lost */
+	(void)fd_close(v.fd); /* read-only descriptor */
 	return r;
 }
 
@@ -229,7 +229,9 @@ static int compare_exponents(const void *a, const void *b)
 	return x->exponent < y->exponent ? -1 : x->exponent > y->exponent;
 }
 
-/* Each exponent once, and none where the blocks have another size than the set says. */
+/*
+ * Sort the recovery blocks and remove duplicates. Discard all if their size does not match the set.
+ */
 static void sort_recovery(struct volumes *v)
 {
 	size_t kept = 0;

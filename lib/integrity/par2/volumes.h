@@ -1,6 +1,6 @@
 /*
- * A PAR2 set on disk: the file that the user names, and those beside it that belong to it:
- * x.par2, x.vol00+01.par2. Every packet is verified before it counts.
+ * Opens a PAR2 set on disk: the file that the user named, and the other volumes next to it, such as
+ * x.par2 and x.vol00+01.par2. Only packets that pass verification are used.
  */
 #ifndef INTEGRITY_PAR2_VOLUMES_H
 #define INTEGRITY_PAR2_VOLUMES_H
@@ -15,10 +15,10 @@
 #include "codec/manifest/par2.h"
 #include "integrity/repair/slices.h"
 
-/* How the creator packet of a set written by ckcheck begins. */
+/* The prefix of the creator packet in sets that ckcheck writes. */
 #define VOLUMES_CREATOR "holdfast "
 
-/* Where the data of a recovery slice is. */
+/* The location of a recovery block's data. `volume` is an index into volumes.paths. */
 struct recovery_block {
 	uint32_t exponent;
 	size_t volume;
@@ -27,20 +27,20 @@ struct recovery_block {
 
 struct volumes {
 	struct par2_set *set;
-	char *directory; /* where the names of its files start */
+	char *directory; /* base directory of the file names */
 	char **paths;
 	size_t count;
-	struct recovery_block *recovery; /* by rising exponent, each once */
+	struct recovery_block *recovery; /* sorted by exponent, without duplicates */
 	size_t recovery_count, recovery_cap;
 	struct timespec mtime; /* of the oldest volume */
 	bool has_foreign_packets; /* a volume holds packets of another set */
-	struct progress *progress; /* of all that is read for this set; or NULL */
-	uint64_t packet_size; /* private: of a recovery packet */
+	struct progress *progress; /* counts all reads for this set; may be NULL */
+	uint64_t packet_size; /* private: size of a recovery packet */
 	bool is_own; /* private: the set was written by ckcheck */
 	bool has_id; /* private: set->id is known */
 };
 
-/* Whether the file begins as a volume does. */
+/* Return whether the file has a .par2 extension or starts with the PAR2 magic bytes. */
 bool is_par2_file(const char *path);
 
 /*
@@ -51,15 +51,19 @@ enum exit_code volumes_open(struct volumes *v, const char *path, const char *dir
 			    struct progress *progress) __attribute__((warn_unused_result));
 void volumes_release(struct volumes *v);
 
-/* The path of a file of the set; mem_free it. */
+/* Return the path of the set's file `name`. The caller frees it with mem_free. */
 char *volumes_path(const struct volumes *v, const char *name);
 
 /*
- * What volumes of a set have in common: "a/x" of "a/x.par2" and "a/x.vol00+01.par2"; mem_free it.
+ * Return the prefix that a set's volumes share: "a/x" for both "a/x.par2" and "a/x.vol00+01.par2".
+ * The caller frees it with mem_free.
  */
 char *volumes_stem(const char *path);
 
-/* The paths of all volumes with this stem, sorted; mem_free each, and the list. */
+/*
+ * Return the sorted paths of all volumes with this stem, or NULL if there are none. The caller
+ * frees each path and the array with mem_free.
+ */
 char **volumes_list(const char *stem, size_t *count);
 
 /* Report that the set at `path` has no usable recovery block. */

@@ -1,7 +1,7 @@
 /*
- * All damaged files are put together side by side, in one pass. What is damaged in one block may be
- * whole in the next, so the equations are solved block by block. Nothing gets its name before every
- * block has its checksum.
+ * All damaged files are rebuilt together, in a single pass. Different files may be damaged in
+ * different blocks, so the equations are solved separately for each block. No file is committed
+ * until every rebuilt block has matched its CRC.
  */
 #include "integrity/raid/raid_repair.h"
 
@@ -33,14 +33,14 @@ enum {
 struct rebuild_context {
 	struct raid_set *raid;
 	const struct repair_config *config;
-	char *path; /* of the parity file that was named, good in every folder */
-	struct restore *files; /* of m, by their numbers */
+	char *path; /* absolute path of the parity file that the user named */
+	struct restore *files; /* replacement files, indexed like raid->all */
 	enum repair_plan plans[PARITY_DATA_MAX + PARITY_SUMS_MAX];
-	bool is_rebuilt[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* it is put together anew */
-	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* no new file could be made for it */
+	bool is_rebuilt[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* being rebuilt */
+	bool is_refused[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* cannot be replaced */
 	struct slice_reader readers[PARITY_DATA_MAX + PARITY_SUMS_MAX];
-	char *rows[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* a piece of each file */
-	char *sums[PARITY_SUMS_MAX]; /* of what is lost, a piece */
+	char *rows[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* current piece of each file */
+	char *sums[PARITY_SUMS_MAX]; /* current piece of each equation's right side */
 	char *buffer;
 	uint16_t constants[PARITY_DATA_MAX];
 };
@@ -58,14 +58,14 @@ static int read_row(struct rebuild_context *x, size_t f, uint64_t at, char *to, 
 	return slice_read(&x->readers[f], file->name, offset + at, offset + file->size, to, size);
 }
 
-/* to += the sum of all data rows, each with its constant to the power of `exponent`. */
+/* Add each data row to `to`, multiplied by its constant raised to `exponent`. */
 static void add_data(const struct rebuild_context *x, char *to, unsigned exponent, size_t size)
 {
 	for (size_t f = 0; f < x->raid->set->data_count; f++)
 		gf16_add_one(to, x->rows[f], size, gf16_power(x->constants[f], exponent));
 }
 
-/* The equations of parity that is whole, one for each lost row; lost rows are zeros. */
+/* Compute `count` sums of the lost rows from the intact parity. The lost rows must be zeroed. */
 static int find_sums(struct rebuild_context *x, size_t block, uint64_t at, size_t size,
 		     size_t count, uint16_t *exponents)
 {
@@ -81,11 +81,11 @@ static int find_sums(struct rebuild_context *x, size_t block, uint64_t at, size_
 		add_data(x, x->sums[found], (unsigned)s, size);
 		exponents[found++] = (uint16_t)s;
 	}
-	assert(r < 0 || found == count); /* or the block would be lost */
+	assert(r < 0 || found == count); /* otherwise the block would be unrecoverable */
 	return r;
 }
 
-/* All rows of a piece: read where they are whole, computed where they are not. */
+/* Fill all rows for one piece: read the intact data, and compute the lost data and the parity. */
 static int reconstruct_piece(struct rebuild_context *x, size_t block, uint64_t at, size_t size)
 {
 	const struct parity_set *set = x->raid->set;
@@ -109,7 +109,7 @@ static int reconstruct_piece(struct rebuild_context *x, size_t block, uint64_t a
 		return r;
 	reed_solomon_matrix(constants, exponents, count, matrix);
 	solved = reed_solomon_invert(matrix, count);
-	assert(solved == count); /* the constants differ */
+	assert(solved == count); /* the constants are distinct */
 	for (size_t i = 0; i < count; i++)
 		for (size_t s = 0; s < count; s++)
 			gf16_add_one(x->rows[lost[i]], x->sums[s], size, matrix[i * count + s]);
@@ -120,7 +120,7 @@ static int reconstruct_piece(struct rebuild_context *x, size_t block, uint64_t a
 	return 0;
 }
 
-/* A piece of the files that are put together, from themselves where all of them are whole here. */
+/* Load one piece of each file being rebuilt, reconstructing only if one of them is damaged here. */
 static int read_piece(struct rebuild_context *x, size_t block, uint64_t at, size_t size)
 {
 	bool is_damaged = false;
@@ -179,7 +179,10 @@ static int rebuild_block(struct rebuild_context *x, size_t block, struct err *er
 	return 0;
 }
 
-/* Refuses a name that leads to another file by now: one of the set, or one without its blocks. */
+/*
+ * Refuse a name that now resolves to another file of the set, or a symbolic link to a file that has
+ * none of the expected blocks.
+ */
 static int check_link(const struct rebuild_context *x, size_t f, struct err *err)
 {
 	const struct parity_file *file = &x->raid->set->files[f];
@@ -207,7 +210,7 @@ static int check_link(const struct rebuild_context *x, size_t f, struct err *err
 	return 0;
 }
 
-/* Opens the new file, except in a dry run. False, with a message, where that is not possible. */
+/* Open the replacement file, except in a dry run. Return false, after logging, on failure. */
 static bool open_new(struct rebuild_context *x, size_t f)
 {
 	const struct parity_file *file = &x->raid->set->files[f];
@@ -229,7 +232,7 @@ static bool open_new(struct rebuild_context *x, size_t f)
 	return true;
 }
 
-/* Fills the new files. */
+/* Write the contents of all replacement files. */
 static int rebuild_files(struct rebuild_context *x, struct err *err)
 {
 	const struct parity_set *set = x->raid->set;
@@ -279,7 +282,7 @@ static enum exit_code write_verdict(const struct rebuild_context *x, size_t f, b
 	return code;
 }
 
-/* Gives the new files their names, and tells what became of each. */
+/* Commit the replacement files, and write the verdict for each file. */
 static enum exit_code commit(struct rebuild_context *x, const char *path, bool is_filled,
 			     struct out *out)
 {

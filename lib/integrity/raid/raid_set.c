@@ -1,6 +1,7 @@
 /*
- * A block that cannot be read is bad, and the next one is tried: that is how disks fail. A parity
- * file has its table at both ends, so that damage to one does not cost all of the parity.
+ * An unreadable block is marked bad and verification continues, because disks usually fail a few
+ * sectors at a time. A parity file stores its table at both ends, so that damage to one copy does
+ * not make the parity useless.
  */
 #include "integrity/raid/raid_set.h"
 
@@ -41,7 +42,9 @@ int raid_set_write_table(int fd, struct span table, uint64_t length)
 	return r;
 }
 
-/* The table whose head is at `head_at`: behind it, or before it at the end of the file. */
+/*
+ * Read and verify the table that follows the header at head_at, or precedes it if is_last is set.
+ */
 static bool read_table(int fd, uint64_t head_at, bool is_last, struct buf *table)
 {
 	char head[PARITY_HEAD_BYTES], *buffer;
@@ -90,7 +93,7 @@ bool is_raid_file(const char *path)
 				   i == 0 ? 0 : (uint64_t)st.st_size - sizeof(head)) ==
 				sizeof(head) &&
 			parity_read_head(head) > 0;
-	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	(void)fd_close(fd); /* read-only descriptor */
 	return is_it;
 }
 
@@ -105,7 +108,7 @@ static const char *find_other_table(const struct raid_set *m)
 		if (fd >= 0 && (read_first_table(fd, &table) || read_last_table(fd, &table)) &&
 		    !span_equal(buf_span(&table), buf_span(&m->table)))
 			found = m->set->files[f].name;
-		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+		(void)fd_close(fd); /* read-only descriptor */
 	}
 	buf_release(&table);
 	return found;
@@ -141,7 +144,7 @@ bool raid_set_is_block_lost(const struct raid_set *m, size_t block)
 	return bad > m->set->parity_count;
 }
 
-/* 1 where the block is whole, 0 where it is not, or a negative errno. */
+/* Return 1 if the block is intact, 0 if it is corrupt or truncated, or a negative errno. */
 static int check_block(const struct raid_set *m, size_t f, size_t block, int fd, char *piece)
 {
 	const struct parity_file *file = &m->set->files[f];
@@ -165,7 +168,7 @@ static int check_block(const struct raid_set *m, size_t f, size_t block, int fd,
 	return crc == file->crcs[block];
 }
 
-/* Whether what is beside the blocks is as it must be too: the length, and the tables. */
+/* Return whether the file has the right size and, for a parity file, two correct tables. */
 static bool has_intact_tables(const struct raid_set *m, size_t f, int fd)
 {
 	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
@@ -187,7 +190,7 @@ static bool has_intact_tables(const struct raid_set *m, size_t f, int fd)
 
 struct check_job {
 	size_t file;
-	int error; /* of the last call that has failed, or 0 */
+	int error; /* negative errno of the last failed call, or 0 */
 };
 
 static void check_file(void *context, void *arg, unsigned thread)
@@ -208,7 +211,7 @@ static void check_file(void *context, void *arg, unsigned thread)
 		return;
 	}
 	job->error = fd_stat(fd, &m->all[f].seen);
-	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
 	piece = mem_alloc(PIECE_BYTES);
 	for (size_t block = 0; block < file->block_count; block++) {
 		int r = check_block(m, f, block, fd, piece);
@@ -223,7 +226,7 @@ static void check_file(void *context, void *arg, unsigned thread)
 	if (m->all[f].state == FILE_INTACT && !has_intact_tables(m, f, fd))
 		m->all[f].state = FILE_DAMAGED;
 	mem_free(piece);
-	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	(void)fd_close(fd); /* read-only descriptor */
 }
 
 static void log_reason(void *context, void *arg)
@@ -256,7 +259,7 @@ static int load_set(struct raid_set *m, const char *path, struct progress *progr
 		    : err_set(err, -EBADMSG,
 			      "both copies of the checksum table are corrupt; hint: use the "
 			      "other parity file, if the set has one");
-	(void)fd_close(fd); /* opened for reading: nothing can be lost */
+	(void)fd_close(fd); /* read-only descriptor */
 	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
 	return r;
 }

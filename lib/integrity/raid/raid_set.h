@@ -1,5 +1,6 @@
 /*
- * The files of a parity set on disk, and which of their blocks are whole.
+ * Opens a RAID parity set and determines which blocks of its files are intact. The file format is
+ * described in codec/manifest/parity.h.
  */
 #ifndef INTEGRITY_RAID_RAID_SET_H
 #define INTEGRITY_RAID_RAID_SET_H
@@ -18,20 +19,20 @@
 
 struct raid_file {
 	enum file_state state;
-	struct stat seen; /* before it was checked; zeros: it could not be opened */
-	uint8_t *is_bad; /* of each block: 1 or 0 */
+	struct stat seen; /* taken before verification; zeros if it could not be opened */
+	uint8_t *is_bad; /* for each block: 1 if it is corrupt or unreadable */
 };
 
 struct raid_set {
 	struct parity_set *set;
-	struct buf table; /* of the set, as it stands in its parity files */
-	struct raid_file all[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* as set->files */
+	struct buf table; /* the serialized set, as stored in the parity files */
+	struct raid_file all[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* indexed like set->files */
 	size_t count;
 	struct timespec mtime; /* of the oldest parity file, once the files have been checked */
-	struct progress *progress; /* of all that is read for this set */
+	struct progress *progress; /* counts all reads for this set */
 };
 
-/* Whether the file is one of a parity set. */
+/* Return whether the file has a parity header at its start or its end. */
 bool is_raid_file(const char *path);
 
 /* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
@@ -56,13 +57,16 @@ bool raid_set_report_mismatch(const struct raid_set *m, const char *path);
 /* Return whether a file differs from the set and may have been edited since the set was written. */
 bool raid_set_file_is_newer(const struct raid_set *m, size_t file);
 
-/* Where the first block of a file is in it. */
+/* Return the byte offset of a file's first block: 0 for data, and past the table for parity. */
 uint64_t raid_set_offset(const struct raid_set *m, size_t file);
 
-/* Whether so many files lack this block that it cannot be restored. */
+/* Return whether this block is bad in more files than the parity can restore. */
 bool raid_set_is_block_lost(const struct raid_set *m, size_t block);
 
-/* Writes the table to both ends of a parity file. */
+/*
+ * Write the header and table to both ends of a parity file with `length` bytes of parity. Return 0
+ * or a negative errno.
+ */
 int raid_set_write_table(int fd, struct span table, uint64_t length)
 	__attribute__((warn_unused_result));
 

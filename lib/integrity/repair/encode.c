@@ -1,6 +1,6 @@
 /*
- * While the pool adds the products of one batch of slices, the next batch is loaded. The sums are
- * shared out among the threads, so that none waits for another within a batch.
+ * Loading is double-buffered: the next batch of slices is read while the pool multiplies the
+ * current one. Each job owns a range of the sums, so threads need no locking within a batch.
  */
 #include "integrity/repair/encode.h"
 
@@ -15,7 +15,7 @@
 
 enum {
 	WINDOW = 64,
-	SHARES = 2, /* for each thread: one that is held up leaves work to the others */
+	SHARES = 2, /* jobs per thread, so that others can take over from a slow thread */
 	COLUMN_BYTES_MAX = 1 << 20,
 	COLUMN_BYTES_MIN = 4096,
 	SUMS_BYTES_MAX = 256 << 20,
@@ -25,15 +25,15 @@ enum {
 struct batch {
 	struct gf16_sums sums;
 	char *buffer;
-	const char *inputs[ENCODE_BATCH]; /* in room */
+	const char *inputs[ENCODE_BATCH]; /* point into buffer */
 	uint16_t *factors;
-	size_t first; /* slice */
+	size_t first; /* index of the first slice */
 	uint64_t at;
 };
 
-/* A job: some of the sums, or what `loaded` does. */
+/* A pool job: either compute the sums in [first, end), or call the `loaded` callback. */
 struct share {
-	const struct gf16_sums *sums; /* or NULL */
+	const struct gf16_sums *sums; /* NULL for the callback */
 	size_t first, end;
 	const struct encode_job *r;
 	const struct batch *batch;
@@ -80,17 +80,17 @@ void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t c
 	thread_pool_drain(pool);
 }
 
-/* What one run works with. */
+/* The state of one encode_run. */
 struct columns {
 	const struct encode_job *r;
 	struct thread_pool *pool;
 	uint16_t *constants;
 	char **sums, *sum_buffer;
-	struct batch batches[2]; /* one is loaded while the other is worked on */
-	size_t size; /* of a column */
+	struct batch batches[2]; /* one is loaded while the other is processed */
+	size_t size; /* column width in bytes */
 };
 
-/* Adds a batch to the sums once the one before it is added. */
+/* Wait for the previous batch, and then start adding this one to the sums. */
 static void submit_batch(struct columns *c, struct batch *b)
 {
 	thread_pool_drain(c->pool);
@@ -103,7 +103,7 @@ static void submit_batch(struct columns *c, struct batch *b)
 	submit(c->pool, &b->sums, c->r->sum_count);
 }
 
-/* Loads slices from *slice on until the batch is full. 0 or a negative errno. */
+/* Fill a batch, starting at *slice and advancing it. Return 0 or a negative errno. */
 static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
 {
 	const struct encode_job *r = c->r;
@@ -125,7 +125,7 @@ static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_
 	return n < 0 ? n : 0;
 }
 
-/* The sums of one column over all slices. */
+/* Compute the sums of one column, and pass them to the `done` callback. */
 static int add_column(struct columns *c, uint64_t at, size_t size)
 {
 	const struct encode_job *r = c->r;
@@ -142,7 +142,9 @@ static int add_column(struct columns *c, uint64_t at, size_t size)
 	return result < 0 ? result : r->done(r->context, at, c->sums, size, c->pool);
 }
 
-/* As wide as memory allows: each column is another pass over the files. */
+/*
+ * Return the widest column that the memory limits allow. Each column costs a pass over the files.
+ */
 static size_t column_size(const struct encode_job *r)
 {
 	size_t size = SUMS_BYTES_MAX / r->sum_count / ALIGNMENT * ALIGNMENT;

@@ -1,6 +1,9 @@
 /*
- * Sums over all slices of a set, as PAR2 makes them: one for each exponent. Slices are read in
- * columns, so that sets of any size fit into memory.
+ * The Reed-Solomon encoder for PAR2 and parity sets. For each exponent, it computes the sum over
+ * all slices of the slice times its constant raised to that exponent, in GF(2^16).
+ *
+ * The slices are processed in columns, where a column is the same byte range of every slice. This
+ * bounds memory use for sets of any size.
  */
 #ifndef INTEGRITY_REPAIR_ENCODE_H
 #define INTEGRITY_REPAIR_ENCODE_H
@@ -11,39 +14,39 @@
 struct thread_pool;
 
 enum {
-	ENCODE_BATCH = 32 /* slices that are loaded before their products are added */
+	ENCODE_BATCH = 32 /* number of slices that are loaded and multiplied together */
 };
 
 struct encode_job {
-	uint64_t jobs; /* threads; 0: one for each processor */
+	uint64_t jobs; /* number of threads; 0: one per processor */
 	size_t slice_count;
 	uint64_t slice_size;
-	const uint16_t *exponents; /* rising */
-	size_t sum_count; /* as many as exponents */
+	const uint16_t *exponents; /* in ascending order */
+	size_t sum_count; /* number of exponents */
 	void *context;
 	/*
-	 * Bytes of a slice from `at` on: 1 where they are read, 0 for a slice that takes no part,
-	 * or a negative errno.
+	 * Read `size` bytes of a slice, starting at offset `at`. Return 1 on success, 0 to leave
+	 * the slice out of the sums, or a negative errno.
 	 */
 	int (*load)(void *context, size_t slice, uint64_t at, char *to, size_t size);
 	/*
-	 * NULL, or called on a thread of the pool for the slices from `first` on, at most
-	 * ENCODE_BATCH, once they are loaded; for each of them in the order of its bytes. Only
-	 * where each slice takes part.
+	 * Optional. Called on a worker thread with each loaded batch: at most ENCODE_BATCH slices,
+	 * starting at slice `first`. The columns of a slice arrive in order. Use this only if
+	 * `load` never leaves a slice out.
 	 */
 	void (*loaded)(void *context, size_t first, const char *const *rows, size_t count,
 		       uint64_t at, size_t size);
-	/* The sums from `at` on are ready. 0 or a negative errno. */
+	/* Called with the finished sums of the column at `at`. Return 0 or a negative errno. */
 	int (*done)(void *context, uint64_t at, char *const *sums, size_t size,
 		    struct thread_pool *pool);
 };
 
-/* 0, or the first error of a callback. */
+/* Compute all sums. Return 0, or the first error that a callback returned. */
 int encode_run(const struct encode_job *r) __attribute__((warn_unused_result));
 
 struct gf16_sums;
 
-/* gf16_add for `count` outputs, on all threads of the pool. */
+/* Run gf16_add for `count` outputs on all threads of the pool, and wait for it to finish. */
 void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count);
 
 #endif

@@ -21,13 +21,13 @@ enum file_state {
 };
 
 struct repair_config {
-	const char *directory; /* where names start; NULL: the default for the kind of set */
+	const char *directory; /* base directory; NULL: the default for the kind of set */
 	int is_purging; /* damaged copies are removed at the end */
 	int is_dry_run;
 	int overwrites_newer;
 	int is_quiet;
 	int is_json;
-	uint64_t jobs; /* 0: as many as processors */
+	uint64_t jobs; /* 0: one per processor */
 	int progress; /* enum progress_mode */
 };
 

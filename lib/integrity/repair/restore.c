@@ -1,6 +1,6 @@
 /*
- * The damaged file gets its second name by a link before its first one is taken, so that at no
- * moment either is missing, whatever ends the process.
+ * The damaged file is hard-linked to its new name before the replacement is renamed over it. After
+ * a crash at any point, the original name exists and the damaged data is still reachable.
  */
 #include "integrity/repair/restore.h"
 
@@ -21,13 +21,13 @@
 #include "base/banned.h"
 
 enum {
-	COPIES_MAX = 1000, /* of a damaged file */
+	COPIES_MAX = 1000, /* limit for the N in NAME.damaged-N */
 	COMPARE_BYTES = 64 << 10,
-	LINKS_MAX = 100, /* that are looked at on the way to a file */
-	ATTRIBUTE_BYTES = 64 << 10 /* the kernel has no larger one, and no longer list of them */
+	LINKS_MAX = 100, /* symbolic links examined per path */
+	ATTRIBUTE_BYTES = 64 << 10 /* kernel limit for an xattr value and for the name list */
 };
 
-/* A warning with the reason that is in errno. */
+/* Log the warning "WHAT PATH: REASON", with the reason taken from errno. */
 static void warn(const char *path, const char *what)
 {
 	struct err err;
@@ -45,7 +45,7 @@ static size_t relative_start(const char *path, const char *directory)
 	return strncmp(path, directory, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
 }
 
-/* Makes the folders that lead to path, below `folder`. */
+/* Create the missing parent directories of `path` below `directory`. */
 static int make_directories(char *path, const char *directory)
 {
 	for (char *slash = strchr(path + relative_start(path, directory), '/'); slash != NULL;
@@ -64,7 +64,7 @@ static int make_directories(char *path, const char *directory)
 
 static int count_links(const char *path, const char *directory, int *count, struct err *err);
 
-/* Where a link leads, there may be more. */
+/* Check the owner of one link, and then examine its target, which may contain further links. */
 static int count_link(const char *link, const struct stat *st, const char *directory, int *count,
 		      struct err *err)
 {
@@ -92,7 +92,7 @@ static int count_link(const char *link, const struct stat *st, const char *direc
 	return r;
 }
 
-/* Adds how many links are on the way; -EPERM where one is another user's. */
+/* Add the number of symbolic links in `path` to *count. Return -EPERM for an untrusted link. */
 static int count_links(const char *path, const char *directory, int *count, struct err *err)
 {
 	size_t size = strlen(path);
@@ -128,7 +128,10 @@ struct timespec restore_mtime(const struct stat *old, struct timespec set_time)
 									     : old->st_mtim;
 }
 
-/* Only who may write a file may give it attributes. False: errno says why. */
+/*
+ * Set an extended attribute, temporarily making the file writable if that is required. On failure,
+ * return false with errno set.
+ */
 static bool set_attribute(int fd, const char *name, struct span value)
 {
 	struct stat st;
@@ -140,7 +143,7 @@ static bool set_attribute(int fd, const char *name, struct span value)
 	return fchmod(fd, st.st_mode) == 0 && is_set;
 }
 
-/* Access lists are among them. Capabilities are not handed on, as set-user-ID bits are not. */
+/* Copy the extended attributes, including ACLs. Drop capabilities, like set-user-ID bits. */
 static void copy_attributes(const char *from, int fd)
 {
 	char *names = mem_alloc(2 * ATTRIBUTE_BYTES), *value = names + ATTRIBUTE_BYTES;
@@ -157,7 +160,7 @@ static void copy_attributes(const char *from, int fd)
 	mem_free(names);
 }
 
-/* Takes from the group and from others what they may not do with the model. */
+/* Remove the group and other permissions that `model` does not grant. */
 static int restrict_mode(int fd, const struct stat *model)
 {
 	struct stat now;
@@ -165,7 +168,7 @@ static int restrict_mode(int fd, const struct stat *model)
 
 	if (fstat(fd, &now) < 0)
 		return -errno;
-	if (now.st_gid != model->st_gid) /* this group is among the others there */
+	if (now.st_gid != model->st_gid) /* for the model, this group counts as "other" */
 		allowed = (allowed & 0707) | (allowed & 07) << 3;
 	if ((now.st_mode & 0777 & ~allowed) == 0)
 		return 0;
@@ -184,7 +187,7 @@ void restore_restrict(int fd, const char *path, const struct stat *files, size_t
 		warn(path, "cannot restrict the permissions of");
 }
 
-/* Mode and owner of a file that is lost. */
+/* Set the mode and owner of a file that was missing. */
 static int copy_mode_and_owner(int fd, const struct restore_target *target)
 {
 	struct stat model;
@@ -224,7 +227,10 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	return error;
 }
 
-/* How much of the path leaves room for what is put behind it, in whole characters of UTF-8. */
+/*
+ * Return the length of the longest prefix of `path` that leaves room for ".damaged-N" within
+ * NAME_MAX, without splitting a UTF-8 character.
+ */
 static int copy_stem_size(const char *path)
 {
 	const char *name = path_name(path);
@@ -235,7 +241,7 @@ static int copy_stem_size(const char *path)
 	return (int)(name + size - path);
 }
 
-/* Gives the damaged file a second name, so that it stays when the first is taken. */
+/* Link the damaged file as NAME.damaged or NAME.damaged-N, so that it survives the replacement. */
 static int keep_copy(struct restore *r, struct err *err)
 {
 	int error = -EEXIST, stem = copy_stem_size(r->path);
@@ -247,7 +253,7 @@ static int keep_copy(struct restore *r, struct err *err)
 		error = buf_error(&name);
 		if (error == 0 && link(r->path, name.data) < 0)
 			error = -errno;
-		/* File systems without links: for a moment there is no file, but its copy. */
+		/* Without hard links, rename instead. The original name is then briefly missing. */
 		if ((error == -EPERM || error == -ENOTSUP) && access(name.data, F_OK) < 0)
 			error = rename(r->path, name.data) < 0 ? -errno : 0;
 		if (error == 0)
@@ -268,7 +274,7 @@ int restore_commit(struct restore *r, struct err *err)
 
 	if (futimens(r->file.fd, times) < 0)
 		warn(r->path, "cannot restore the modification time of");
-	error = fd_sync(r->file.fd); /* here, as it may take minutes */
+	error = fd_sync(r->file.fd); /* may take minutes, so do it before the final checks */
 	if (error < 0)
 		return err_set_errno(err, error);
 	if (stat(r->path, &now) < 0)
@@ -276,7 +282,8 @@ int restore_commit(struct restore *r, struct err *err)
 	if (restore_has_changed(&r->old, &now))
 		return err_set(err, -EAGAIN,
 			       "it changed during the repair; hint: run the repair again");
-	error = exists ? writers_check_none(r->path, err) : 0; /* it would write on into the copy */
+	/* A writer would continue to write to the damaged copy. */
+	error = exists ? writers_check_none(r->path, err) : 0;
 	if (error == 0 && exists)
 		error = keep_copy(r, err);
 	return error < 0 ? error : file_replace_commit(&r->file, err);

@@ -1,6 +1,6 @@
 /*
- * A file that a repair puts in the place of a damaged or lost one, in one step, with its mode,
- * owner, times and extended attributes. The damaged one keeps another name, NAME.damaged.
+ * Atomically replaces a damaged or lost file with a repaired one, preserving its mode, owner,
+ * timestamps and extended attributes. The damaged original is kept as NAME.damaged.
  *
  *	restore_open(&r, &place, &err);
  *	...fd_write(r.file.fd, ...)...
@@ -20,30 +20,32 @@
 #include "os/file.h"
 
 struct restore {
-	struct file_replace file; /* write into its fd */
+	struct file_replace file; /* write the new contents to file.fd */
 	/*
-	 * The damaged file once it is kept, also where the commit failed after that; NULL: there
-	 * is none. Who takes it sets this to NULL.
+	 * Path of the damaged original once it has been kept, even if the commit then failed;
+	 * otherwise NULL. Use restore_detach_copy to take ownership.
 	 */
 	char *copy;
-	bool is_linked; /* a symbolic link has led to it */
-	char path[PATH_MAX]; /* the target, symbolic links followed */
-	struct stat old; /* private; zeros: there was none */
+	bool is_linked; /* the path includes a symbolic link */
+	char path[PATH_MAX]; /* the target, with symbolic links resolved */
+	struct stat old; /* private; zeros if the file was missing */
 	struct timespec mtime; /* private */
 };
 
-/* Whether a file is another one, or was written, between the two. Links to it may have changed. */
+/*
+ * Return whether the file was replaced or written between two stat calls. The ctime is ignored,
+ * because adding or removing a hard link changes it.
+ */
 bool restore_has_changed(const struct stat *a, const struct stat *b);
 
 struct restore_target {
 	const char *path;
-	const char
-		*directory; /* where the names of the set start: path begins with it, if at all */
-	const struct stat *seen; /* what was found damaged; zeros: there was no file */
+	const char *directory; /* base directory of the set; normally a prefix of path */
+	const struct stat *seen; /* the file when it was verified; zeros if it was missing */
 	struct timespec set_time; /* mtime of the set */
-	/* Where there is no file: */
-	const char *renamed; /* what has its mode and owner, or NULL */
-	const char *set; /* else it is open to nobody who may not read this file of its set */
+	/* Used only if the file is missing: */
+	const char *renamed; /* renamed copy to take the mode and owner from, or NULL */
+	const char *set; /* otherwise, grant no more access than this file of the set does */
 };
 
 /*
@@ -53,22 +55,29 @@ struct restore_target {
 struct timespec restore_mtime(const struct stat *old, struct timespec set_time);
 
 /*
- * For a file from which others can be restored, as it tells what is in them: opens it to nobody who
- * may not read all of them, or warns.
+ * Restrict the mode of a recovery file so that it grants no more access than any of `files`, whose
+ * contents it reveals. Log a warning on failure.
  */
 void restore_restrict(int fd, const char *path, const struct stat *files, size_t count);
 
-/* Whether a part of the path below `folder` is a symbolic link. */
+/* Return whether any component of `path` below `directory` is a symbolic link. */
 bool restore_is_linked(const char *path, const char *directory);
 
 /*
- * Makes the folders that lead to a lost file. Follows no link below the folder but those of this
- * user and root: whoever makes one chooses where is written. Refuses a file that is not the one
- * that was seen. Release it also after an error.
+ * Open a replacement for target->path, creating missing parent directories. Call restore_release
+ * even after a failure. Return 0 or a negative errno, including:
+ *
+ * - -EPERM if the path below the base directory has a symbolic link that is owned by neither the
+ *   current user nor root, because the link's owner could redirect the write;
+ * - -EAGAIN if the file no longer matches target->seen.
  */
 int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 	__attribute__((warn_unused_result));
-/* Replaces nothing that was written, or came there, since `old`, or that is open for writing. */
+/*
+ * Sync the replacement, keep the damaged original, and move the replacement into place. Return 0,
+ * -EAGAIN if the target was written or created since restore_open, -EBUSY if a process has it open
+ * for writing, or another negative errno.
+ */
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
@@ -76,11 +85,14 @@ int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unuse
  * or if --purge must spare it because a link led to it or its size suggests an edit.
  */
 char *restore_detach_copy(struct restore *r, const struct repair_config *config);
+
+/* Free the resources of `r`, and discard the replacement unless it was committed. */
 void restore_release(struct restore *r);
 
 /*
- * At the end of a repair: removes the damaged copies where that was asked for and nothing needs
- * them any more, else says what they are called. `subject` is what was repaired. Frees them all.
+ * Finish a repair. If is_purging and is_intact are both set, delete the damaged originals in
+ * `copies`; otherwise log that they were kept. `subject` names the set in messages. Frees the array
+ * and its strings.
  */
 void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is_intact,
 			   const char *subject);

@@ -1,6 +1,6 @@
 /*
- * A slice may be larger than memory: all slices of a run are read a strip at a time, which fits the
- * second-level cache.
+ * A slice may be larger than memory, so the slices of a run are read in strips that together fit in
+ * the L2 cache.
  */
 #include "integrity/repair/slices.h"
 
@@ -37,7 +37,7 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 
 void slice_reader_release(struct slice_reader *r)
 {
-	(void)fd_close(r->fd); /* opened for reading: nothing can be lost */
+	(void)fd_close(r->fd); /* read-only descriptor */
 	r->fd = -1;
 	r->path = NULL;
 }
@@ -51,7 +51,7 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 	if (at == 0)
 		md5_rows_begin(states);
 	for (size_t i = 0; i < SLICES_BATCH; i++) {
-		all[i] = rows[i < count ? i : 0]; /* the result of those behind count is dropped */
+		all[i] = rows[i < count ? i : 0]; /* unused lanes repeat row 0 and are discarded */
 		if (at > 0)
 			states[i] = results[i < count ? i : 0].md5;
 	}

@@ -1,6 +1,6 @@
 /*
- * Slices of files, which users call blocks: read with zeros behind the end, and hashed many at a
- * time.
+ * Reads and hashes slices, the fixed-size pieces of a file that the manual calls blocks. A slice
+ * that extends past the end of its file is padded with zeros.
  */
 #ifndef INTEGRITY_REPAIR_SLICES_H
 #define INTEGRITY_REPAIR_SLICES_H
@@ -15,14 +15,14 @@ enum {
 	SLICES_BATCH = MD5_ROWS,
 	SLICES_STRIP_BYTES = 32 << 10,
 	SLICES_ROW_BYTES =
-		SLICES_STRIP_BYTES + 64, /* so that they use different sets of the cache */
+		SLICES_STRIP_BYTES + 64, /* padded so that rows map to different cache sets */
 	SLICES_BUFFER_BYTES = SLICES_BATCH * SLICES_ROW_BYTES
 };
 
-/* Reads parts of many files; the file that was read last stays open. */
+/* Reads ranges from many files, and keeps the most recent file open. */
 struct slice_reader {
 	int fd;
-	const char *path; /* a view: valid until the next file is read */
+	const char *path; /* borrowed; must stay valid until another file is read */
 	struct progress *progress; /* or NULL */
 };
 
@@ -32,31 +32,34 @@ struct slice_reader {
 	}
 
 /*
- * Bytes of path from `offset` on; those from `end` on, and behind the end of the file, are zeros.
- * 0 or a negative errno.
+ * Read `size` bytes of `path` at `offset` into `to`. Bytes at or after the file offset `end`, or
+ * past the end of the file, are set to zero. Return 0 or a negative errno.
  */
 int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64_t end, char *to,
 	       size_t size) __attribute__((warn_unused_result));
+
+/* Close the open file, if any. The reader can be used again. */
 void slice_reader_release(struct slice_reader *r);
 
 /*
- * Adds bytes at..at + size of `count` slices, at most SLICES_BATCH, to their MD5s, which are
- * ready with the last byte of a slice. size is a multiple of 64, but for the last one.
+ * Add bytes [at, at + size) of `count` slices (at most SLICES_BATCH) to the MD5s in `results`. The
+ * MD5s are final once at + size reaches slice_size. `size` must be a multiple of 64, except in that
+ * last call.
  */
 void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
 		 size_t size, uint64_t slice_size);
 
-/* Neighbouring slices of one file. */
+/* A run of consecutive slices in one file. */
 struct slice_run {
 	const char *path;
 	uint64_t file_size, slice_size;
-	size_t first, count; /* at most SLICES_BATCH */
+	size_t first, count; /* count is at most SLICES_BATCH */
 	struct par2_slice *results;
 	struct progress *progress; /* or NULL */
-	int error; /* 0 or a negative errno */
+	int error; /* result: 0 or a negative errno */
 };
 
-/* room has SLICES_BUFFER_BYTES. */
+/* Compute the MD5 of each slice in the run. `buffer` must hold SLICES_BUFFER_BYTES. */
 void slice_run_hash(struct slice_run *run, char *buffer);
 
 #endif

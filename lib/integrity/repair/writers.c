@@ -1,6 +1,6 @@
 /*
- * A lease for reading (fcntl(2)) is given only while nobody has the file open for writing; those
- * who have come and gone are told by inotify(7).
+ * Current writers are detected with a read lease (fcntl(2)), which the kernel grants only if the
+ * file is not open for writing. Writers that have already closed it are detected with inotify(7).
  */
 #include "integrity/repair/writers.h"
 
@@ -19,7 +19,7 @@ enum {
 	ZFS_MAGIC = 0x2fc12fc1
 };
 
-/* NFS and SMB refuse a lease also where the server has given them none. */
+/* Accept only known local file systems: NFS and SMB may refuse a lease even without a writer. */
 static bool is_local(int fd)
 {
 	static const uint32_t local[] = { EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,      BTRFS_SUPER_MAGIC,
@@ -35,7 +35,7 @@ static bool is_local(int fd)
 	return exists;
 }
 
-/* Who breaks a lease sends a signal: SIGIO would end the process, and SIGURG does nothing. */
+/* A lease break raises SIGIO, which would terminate the process, so use the ignored SIGURG. */
 static int get_lease(int fd)
 {
 	if (!is_local(fd))
@@ -48,7 +48,7 @@ int writers_check_none(const char *path, struct err *err)
 	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
 	int r = fd < 0 ? fd : get_lease(fd);
 
-	(void)fd_close(fd); /* it was not even read */
+	(void)fd_close(fd); /* also releases the lease */
 	if (r != -EAGAIN)
 		return 0;
 	return err_set(err, -EBUSY,
@@ -62,7 +62,7 @@ int writers_watch(const char *path)
 
 	if (watch < 0 || inotify_add_watch(watch, path, IN_CLOSE_WRITE) >= 0)
 		return watch;
-	(void)fd_close(watch); /* nothing was written */
+	(void)fd_close(watch); /* inotify descriptor */
 	return -1;
 }
 

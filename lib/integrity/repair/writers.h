@@ -1,5 +1,6 @@
 /*
- * Whether other programs write a file. Where the kernel does not say, nobody is taken to write.
+ * Detects whether other processes are writing to a file. Detection is best effort: if the kernel
+ * provides no information, the functions report no writer.
  */
 #ifndef INTEGRITY_REPAIR_WRITERS_H
 #define INTEGRITY_REPAIR_WRITERS_H
@@ -9,15 +10,18 @@
 #include "base/err.h"
 
 /*
- * -EBUSY where a program has it open for writing, or mapped so; else 0. That is known to the owner
- * of the file and to root, on a local file system.
+ * Return -EBUSY if a process has the file open or mapped for writing, and otherwise 0. This works
+ * only for the file's owner and root, and only on local file systems.
  */
 int writers_check_none(const char *path, struct err *err) __attribute__((warn_unused_result));
 
-/* Begins to note who closes the file after writing. A descriptor for fd_close, or -1. */
+/* Start watching for writers that close the file. Return a descriptor for fd_close, or -1. */
 int writers_watch(const char *path);
 
-/* Whether anybody on this host, the caller too, has done so since the start or the last call. */
+/*
+ * Return whether any local process, including the caller, has closed the file after opening it for
+ * writing, since writers_watch or the previous call.
+ */
 bool writers_have_closed(int watch);
 
 #endif

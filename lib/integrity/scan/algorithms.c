@@ -1,5 +1,6 @@
 /*
- * A list whose parts may have commas of their own: the parameters of a CRC.
+ * Commas separate both the algorithms and the parameters of a custom CRC, so the parser looks ahead
+ * to tell them apart.
  */
 #include "integrity/scan/algorithms.h"
 
@@ -12,7 +13,7 @@ static bool has_parameters(struct span part)
 	return span_find(part, '=') < part.len;
 }
 
-/* Whether a part belongs to the CRC before it. */
+/* Return whether a list element is another parameter of the preceding CRC. */
 static bool is_parameter(struct span part)
 {
 	return (has_parameters(part) && !span_starts(part, SPAN_LITERAL("crc:"))) ||

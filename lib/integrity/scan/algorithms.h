@@ -1,5 +1,6 @@
 /*
- * The algorithms of `sum -a`: digests, and at most one checksum of codec/crc/checksum.
+ * Parses the algorithm list of `sum -a`: any number of digests, and at most one checksum from
+ * codec/crc/checksum.
  */
 #ifndef INTEGRITY_SCAN_ALGORITHMS_H
 #define INTEGRITY_SCAN_ALGORITHMS_H
@@ -13,16 +14,16 @@
 #include "integrity/scan/hash_file.h"
 
 struct algorithms {
-	enum digest_id ids[DIGEST_COUNT + 1]; /* as named; DIGEST_COUNT stands for the checksum */
+	enum digest_id ids[DIGEST_COUNT + 1]; /* in list order; DIGEST_COUNT means the checksum */
 	unsigned count;
-	uint32_t digests; /* bits of ids */
+	uint32_t digests; /* bits (1 << id) of the digests */
 	struct checksum checksum;
 };
 
-/* A list such as "sha256,md5". False, with a few words in why, where it is none. */
+/* Parse a list such as "sha256,md5". On failure, return false and set *why to a short reason. */
 bool algorithms_parse(struct span text, struct algorithms *out, const char **why);
 
-/* What is known of the one at this place of the list. */
+/* Return the name, the manifest tag, or the job's result for the algorithm at `index`. */
 const char *algorithms_name(const struct algorithms *a, unsigned index);
 const char *algorithms_tag(const struct algorithms *a, unsigned index);
 struct span algorithms_result(const struct algorithms *a, unsigned index,

@@ -1,5 +1,5 @@
 /*
- * The folder that is left stays open, so that it is found again whatever its name is by then.
+ * The previous directory is held open, so returning to it works even if it has been renamed.
  */
 #include "integrity/scan/chdir.h"
 
@@ -37,9 +37,9 @@ bool chdir_enter(struct chdir_scope *v, const char *dir)
 
 void chdir_leave(struct chdir_scope *v)
 {
-	/* It was the current folder a moment ago. */
+	/* This should not fail, because it was the working directory before. */
 	if (v->left >= 0 && fchdir(v->left) < 0)
 		log_error("cannot return to the original working directory");
-	(void)fd_close(v->left); /* it holds no data */
+	(void)fd_close(v->left); /* O_PATH descriptor */
 	v->left = -1;
 }

@@ -1,6 +1,6 @@
 /*
- * -C DIR: the names of files start at another folder. Those of manifests do not, so it is entered
- * only while files are read, and left before another manifest is opened.
+ * Implements -C DIR by changing the working directory temporarily. The option does not apply to
+ * manifest paths, so callers enter the directory only while they read data files.
  */
 #ifndef INTEGRITY_SCAN_CHDIR_H
 #define INTEGRITY_SCAN_CHDIR_H
@@ -10,10 +10,10 @@
 #include "cli/opt.h"
 
 struct chdir_scope {
-	int left; /* private: the folder that was left, or -1 */
+	int left; /* private: descriptor of the previous directory, or -1 */
 };
 
-/* A row of an option table. */
+/* The option table row for -C. */
 #define CHDIR_OPTION(config, member) \
 	{ \
 		.name = "directory", .letter = 'C', .kind = OPT_TEXT, .argument = "DIR", \
@@ -21,8 +21,10 @@ struct chdir_scope {
 		.help = "resolve file names relative to DIR" \
 	}
 
-/* dir may be NULL: then nothing is done. False, with a message, where it cannot be entered. */
+/* Change to `dir`, or do nothing if it is NULL. Return false, after logging, on failure. */
 bool chdir_enter(struct chdir_scope *v, const char *dir);
+
+/* Return to the previous directory, if chdir_enter changed it. */
 void chdir_leave(struct chdir_scope *v);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * sysfs is asked once for each device.
+ * Each device is looked up in sysfs once, and the result is cached.
  */
 #include "integrity/scan/disks.h"
 
@@ -17,15 +17,15 @@
 #include "base/banned.h"
 
 enum {
-	DEVICES_MAX = 256, /* further ones count as not spinning */
-	LAYERS_MAX = 8, /* of volumes on volumes */
+	DEVICES_MAX = 256, /* further devices are treated as non-rotational */
+	LAYERS_MAX = 8, /* maximum depth of stacked volumes */
 	VALUE_BYTES = 256
 };
 
 struct device {
 	dev_t number;
-	char *disk; /* the folder of the spinning disk beneath it, or NULL */
-	pthread_mutex_t *lock; /* its own, or that of an earlier device on the same disk, or NULL */
+	char *disk; /* sysfs directory of the underlying rotational disk, or NULL */
+	pthread_mutex_t *lock; /* `own` of the first device on that disk, or NULL */
 	pthread_mutex_t own;
 };
 
@@ -57,7 +57,7 @@ void disks_free(struct disks *d)
 	mem_free(d);
 }
 
-/* Whether the folder has a file of this name that begins with one of the words. */
+/* Return whether directory/name starts with one of `words`, a NULL-terminated list. */
 static bool file_starts_with(const char *directory, const char *name, const char *const *words)
 {
 	char *path = path_join(span_str(directory), span_str(name));
@@ -76,7 +76,7 @@ static bool has_file(const char *directory, const char *name)
 	return file_starts_with(directory, name, (const char *const[]){ "", NULL });
 }
 
-/* Those of virtio and Xen, and loop devices, have no model. */
+/* Return whether a disk is rotational and physical. Virtio, Xen and loop devices have no model. */
 static bool is_spinning(const char *directory)
 {
 	static const char *const virtual[] = { "QEMU",   "VMware",  "VBOX",    "Msft",
@@ -89,7 +89,9 @@ static bool is_spinning(const char *directory)
 	       !file_starts_with(directory, "device/vendor", virtual);
 }
 
-/* The folder of what a partition or a volume is on; NULL for a disk. */
+/*
+ * Return the sysfs directory of the device under a partition or volume, or NULL for a whole disk.
+ */
 static char *find_parent_device(const char *directory)
 {
 	char *members, *first = NULL;
@@ -104,12 +106,12 @@ static char *find_parent_device(const char *directory)
 		if (entry->d_name[0] != '.')
 			first = path_join(span_str(members), span_str(entry->d_name));
 	if (dir != NULL)
-		(void)closedir(dir); /* it was only read */
+		(void)closedir(dir); /* read-only */
 	mem_free(members);
 	return first;
 }
 
-/* The real path of the folder of the spinning disk beneath a device, or NULL. */
+/* Return the canonical sysfs directory of the rotational disk under a device, or NULL. */
 static char *find_disk(const char *directory, dev_t number)
 {
 	struct buf start = BUF_INIT(PATH_MAX);

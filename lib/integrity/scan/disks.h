@@ -1,10 +1,10 @@
 /*
- * Which files are on spinning disks. Such a disk gives two readers far less than one, since its
- * head moves between their files: so each has a lock for the one who reads.
+ * Provides one mutex per rotational disk, so that only one thread reads from it at a time.
+ * Concurrent readers make the head seek between files, which sharply reduces throughput.
  *
- * It is what the kernel calls rotational, less the disks of virtual machines, which say so of
- * themselves whatever is behind them. A volume is what its first member is. File systems without a
- * block device of their own (NFS, Btrfs, ZFS) are on none.
+ * A disk counts as rotational if the kernel reports it so, except for virtual disks, which claim to
+ * be rotational regardless of their backing store. A logical volume is classified by its first
+ * member. File systems without their own block device (NFS, Btrfs, ZFS) get no mutex.
  */
 #ifndef INTEGRITY_SCAN_DISKS_H
 #define INTEGRITY_SCAN_DISKS_H
@@ -16,13 +16,13 @@
 
 struct disks;
 
-/* folder describes devices as DISKS_DIRECTORY does; it is not copied. */
+/* Create an empty table. `directory` is normally DISKS_DIRECTORY, and must outlive the table. */
 struct disks *disks_new(const char *directory);
-void disks_free(struct disks *d); /* NULL is fine */
+void disks_free(struct disks *d); /* accepts NULL */
 
 /*
- * The lock of the spinning disk with this file, the same for all its partitions; NULL where it is
- * on none, or d is NULL. For any thread.
+ * Return the mutex of the rotational disk that holds this file; all partitions of a disk share one.
+ * Return NULL if the file is not on such a disk, or if `d` is NULL. Thread-safe.
  */
 pthread_mutex_t *disks_lock_of(struct disks *d, const struct stat *st);
 

@@ -1,5 +1,5 @@
 /*
- * Names may be long: one that does not fit into half a line of the log is more, too.
+ * The text is limited to half of a log line. A name that does not fit ends the list early.
  */
 #include "integrity/scan/failure_sample.h"
 

@@ -1,6 +1,6 @@
 /*
- * The first names of files that are not OK, for the line that sums them up: the lines of their own
- * may be far up the screen by then.
+ * Collects the names of the first few failed files for a summary line, because their own rows may
+ * have scrolled off the screen. Zero-initialize the struct before use.
  */
 #ifndef INTEGRITY_SCAN_FAILURE_SAMPLE_H
 #define INTEGRITY_SCAN_FAILURE_SAMPLE_H
@@ -10,14 +10,18 @@
 #include "base/buf.h"
 
 struct failure_sample {
-	struct buf text; /* private, as the rest; zeroed at the start */
+	struct buf text; /* private, like the other fields */
 	unsigned count;
 	bool is_full;
 };
 
+/* Add a name. At most five are kept. */
 void failure_sample_add(struct failure_sample *n, const char *path);
 
-/* ": a, b", with " and more" behind the fifth; "" where there is none. */
+/*
+ * Return ": a, b", followed by " and more" if names were dropped, or "" if none were kept. The
+ * string belongs to `n`.
+ */
 const char *failure_sample_text(const struct failure_sample *n);
 
 void failure_sample_release(struct failure_sample *n);

@@ -1,6 +1,6 @@
 /*
- * Plain read in blocks that fit the second-level cache: mapping a file dies with SIGBUS when it is
- * truncated, and is slower on small files.
+ * Files are read with read(2), in blocks that fit in the L2 cache. mmap(2) would raise SIGBUS if a
+ * file were truncated, and is slower for small files.
  */
 #include "integrity/scan/hash_file.h"
 
@@ -29,8 +29,8 @@ enum {
 struct hasher {
 	const struct hasher_config *config;
 	struct hash_many many;
-	char *block; /* of a large file; allocated at first use */
-	struct digest *digests[DIGEST_COUNT]; /* opened at first use */
+	char *block; /* read buffer, allocated on first use */
+	struct digest *digests[DIGEST_COUNT]; /* opened on first use */
 	struct checksum_run checksum;
 };
 
@@ -103,7 +103,7 @@ static void hash_block(struct hasher *h, const struct hash_job *job, size_t size
 	progress_add(h->config->progress, job->path, size);
 }
 
-/* One block after the other, as a pipe needs it. */
+/* Read and hash sequentially until end of file, which also works for pipes. */
 static int read_blocks(struct hasher *h, struct hash_job *job, int fd)
 {
 	int64_t n;
@@ -118,7 +118,7 @@ static int read_blocks(struct hasher *h, struct hash_job *job, int fd)
 	return n < 0 ? (int)n : 0;
 }
 
-/* The same as read_once. */
+/* Hash a regular file with hash_parts_run. Return values are as for read_once. */
 static int read_parts(struct hasher *h, struct hash_job *job, int fd, uint64_t size)
 {
 	const struct hash_parts parts = {
@@ -138,7 +138,7 @@ static int read_parts(struct hasher *h, struct hash_job *job, int fd, uint64_t s
 	return hash_parts_run(&parts);
 }
 
-/* Sizes of files without blocks, as those of proc, say nothing. */
+/* Return whether to use read_parts. Files without blocks, as in /proc, have meaningless sizes. */
 static bool has_parts(const struct hasher *h, const struct stat *st)
 {
 	return S_ISREG(st->st_mode) &&
@@ -146,7 +146,10 @@ static bool has_parts(const struct hasher *h, const struct stat *st)
 		(h->config->reading != HASH_CACHED && st->st_size > 0 && st->st_blocks > 0));
 }
 
-/* The same as read_once. A small file costs a spinning disk one move of its head in any case. */
+/*
+ * Hash the contents, holding the disk's mutex if it is rotational. Small files skip the mutex,
+ * because each costs a seek anyway. Return values are as for read_once.
+ */
 static int read_bytes(struct hasher *h, struct hash_job *job, int fd, const struct stat *st)
 {
 	bool is_small = S_ISREG(st->st_mode) && st->st_size <= SMALL_FILE_BYTES;
@@ -154,7 +157,8 @@ static int read_bytes(struct hasher *h, struct hash_job *job, int fd, const stru
 	int r;
 
 	if (disk != NULL) {
-		atomic_fetch_add(h->config->idle, 1); /* the one who reads may use its processor */
+		/* Lend this processor to the current reader. */
+		atomic_fetch_add(h->config->idle, 1);
 		pthread_mutex_lock(disk);
 		atomic_fetch_sub(h->config->idle, 1);
 	}
@@ -165,7 +169,10 @@ static int read_bytes(struct hasher *h, struct hash_job *job, int fd, const stru
 	return r;
 }
 
-/* Reads fd to its end. 0, 1 when it changed meanwhile, or an error with its text. */
+/*
+ * Hash fd to its end. Return 0, 1 if the file changed meanwhile, or a negative errno with job->err
+ * set.
+ */
 static int read_once(struct hasher *h, struct hash_job *job, int fd)
 {
 	struct stat before, after;
@@ -186,7 +193,7 @@ static int read_once(struct hasher *h, struct hash_job *job, int fd)
 	if (r < 0)
 		return r;
 	if (S_ISREG(before.st_mode) && fd == STDIN_FILENO)
-		start = lseek(fd, 0, SEEK_CUR); /* a shell may have read some of it */
+		start = lseek(fd, 0, SEEK_CUR); /* the shell may have consumed part of it */
 	if (job->checksum.kind != CHECKSUM_NONE)
 		checksum_begin(&h->checksum, &job->checksum);
 	r = read_bytes(h, job, fd, &before);
@@ -202,7 +209,7 @@ static int read_once(struct hasher *h, struct hash_job *job, int fd)
 	return r < 0 ? err_set(&job->err, r, "libcrypto failed") : 0;
 }
 
-/* What came counts only once it is known that it was all. */
+/* Hash a download. The result is valid only if download_close confirms that it was complete. */
 static int fetch_and_read(struct hasher *h, struct hash_job *job)
 {
 	struct download *download;
@@ -309,7 +316,7 @@ static void hash_text(struct hasher *h, struct hash_job *job, enum digest_id id,
 		job->verdict = r == -ELIBACC ? HASH_UNKNOWN : HASH_UNREADABLE;
 }
 
-/* One digest of those of these files that want it. */
+/* Compute digest `id` for the queued files in the bit set `files` that need it. */
 static void hash_pieces(struct hasher *h, uint32_t files, enum digest_id id)
 {
 	struct digest_piece pieces[HASH_MANY_MAX];
@@ -333,7 +340,7 @@ static void hash_pieces(struct hasher *h, uint32_t files, enum digest_id id)
 		digest_many(id, pieces, count);
 }
 
-/* Whether it has none of the digests that were expected first, and others are left to try. */
+/* If no primary algorithm matched, switch the job to its fallback algorithms and return true. */
 static bool start_fallback(struct hash_job *job)
 {
 	if (job->verdict != HASH_DONE || job->algs_fallback == 0 || hash_match(job) != DIGEST_COUNT)
@@ -358,7 +365,7 @@ struct completion {
 	void *context;
 };
 
-/* The bytes of a long file are gone: for other digests it is read again. */
+/* Deliver a job, after rereading the file if the read failed or a long file needs its fallback. */
 static void complete_file(void *context, struct hash_many_file *f)
 {
 	const struct completion *l = context;

@@ -1,5 +1,6 @@
 /*
- * One file read and hashed, and whether it changed meanwhile. Each thread has a hasher of its own.
+ * Reads and hashes files, and detects files that change while they are being read. A hasher is not
+ * thread-safe, so each thread uses its own.
  */
 #ifndef INTEGRITY_SCAN_HASH_FILE_H
 #define INTEGRITY_SCAN_HASH_FILE_H
@@ -17,90 +18,99 @@
 
 enum {
 	HASH_SHORT_PATH_BYTES = 144,
-	HASH_MANY_MAX = 16, /* that a hasher keeps */
-	SMALL_FILE_BYTES = 64 << 10 /* at most: it is read in one piece */
+	HASH_MANY_MAX = 16, /* maximum number of jobs queued in a hasher */
+	SMALL_FILE_BYTES = 64 << 10 /* files up to this size are read in one piece */
 };
 
 enum hash_source {
-	HASH_NAMED, /* the user named it: pipes and devices are read as they come */
-	HASH_WALKED, /* found in a folder: only a regular file, no symbolic link */
-	/* Named by a manifest, or behind a link: what ends, a regular file or a block device. */
+	HASH_NAMED, /* an operand: any file type, including pipes and devices */
+	HASH_WALKED, /* found in a directory: symbolic links are not followed */
+	/*
+	 * Listed in a manifest, or reached through a link: must be a regular file or block device.
+	 */
 	HASH_LISTED,
-	HASH_FETCHED /* on a web server: the path is its address */
+	HASH_FETCHED /* the path is a URL */
 };
 
 enum hash_verdict {
 	HASH_DONE,
 	HASH_MISSING, /* no such file */
-	HASH_UNREADABLE, /* there, but cannot be read */
-	HASH_UNSTABLE, /* changed while it was read, twice */
-	HASH_UNKNOWN /* a library that this needs is not installed */
+	HASH_UNREADABLE, /* exists, but cannot be read */
+	HASH_UNSTABLE, /* changed during both attempts to read it */
+	HASH_UNKNOWN /* a required library is not installed */
 };
 
-/* What every file needs comes first, where the pool has it in the cache in time. */
+/* The request and result for one file. Hot fields come first, where the pool prefetches them. */
 struct hash_job {
 	char *path; /* "-" is standard input */
 	enum hash_source source;
-	uint32_t algs; /* bits (1 << id); all are computed in one read */
-	uint32_t algs_fallback; /* computed instead where none of algs gives what is expected */
-	enum hash_verdict verdict; /* a result */
-	uint64_t size; /* a result: bytes read */
-	dev_t device; /* results, with inode: the file that was read */
+	uint32_t algs; /* bits (1 << id); all are computed in one pass */
+	uint32_t algs_fallback; /* replaces algs if none of those matches `expected` */
+	enum hash_verdict verdict; /* result */
+	uint64_t size; /* result: bytes read */
+	dev_t device; /* result, with inode: identifies the file that was read */
 	ino_t inode;
-	char short_path[HASH_SHORT_PATH_BYTES]; /* private: where the path is, if it fits */
-	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES]; /* results, as the next two */
+	char short_path[HASH_SHORT_PATH_BYTES]; /* private: inline storage for a short path */
+	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES]; /* results, like the next two fields */
 	uint8_t checksum_value[CHECKSUM_BYTES];
-	struct err err; /* why not HASH_DONE */
-	struct checksum checksum; /* computed too, where it is one */
-	uint64_t size_max; /* of HASH_FETCHED */
-	uint8_t expected[LIMIT_DIGEST_BYTES]; /* for a check */
+	struct err err; /* the reason for any verdict but HASH_DONE */
+	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
+	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
+	uint8_t expected[LIMIT_DIGEST_BYTES]; /* the digest or checksum to verify */
 	bool expects_size;
 	uint64_t expected_size;
 };
 
-/* What all hashers have in common. */
+/* Settings that all hashers of a pool share. */
 struct hasher_config {
 	enum hash_cache_mode reading;
 	struct progress *progress; /* or NULL */
-	atomic_int *idle; /* threads that have nothing to do: large files may have them */
-	struct disks *disks; /* NULL: spinning disks are read as all others */
-	bool keeps_open; /* each may have HASH_MANY_MAX files open, and one more */
+	atomic_int *idle; /* number of idle processors, which can help with large files */
+	struct disks *disks; /* NULL: do not serialize reads from rotational disks */
+	bool keeps_open; /* each hasher may hold HASH_MANY_MAX + 1 files open */
 };
 
 struct hasher;
 
-/* config is not copied. */
+/* Create a hasher. `config` must outlive it. */
 struct hasher *hasher_new(const struct hasher_config *config);
-void hasher_free(struct hasher *h); /* NULL is fine */
+void hasher_free(struct hasher *h); /* accepts NULL */
 
 /*
- * Fills the result of job. Files are compared with themselves before and after (size, mtime,
- * ctime); one that changed is read once more. Equal times do not prove that nothing was written:
- * kernels stamp in ticks of a few milliseconds.
+ * Hash one file and fill in the job's results. A file whose size, mtime or ctime changes during the
+ * read is read once more. A write can still go unnoticed, because kernel timestamps advance in
+ * ticks of a few milliseconds.
  */
 void hasher_run(struct hasher *h, struct hash_job *job);
 
 /*
- * Several files together, which is faster. Begins with this one and keeps the job; false where it
- * must run by itself, after those that are kept. Only while fewer than HASH_MANY_MAX are kept.
+ * Queue a job to be hashed together with others, which is faster. Return false if the job is not
+ * suitable; the caller then finishes the queue and calls hasher_run. Fewer than HASH_MANY_MAX jobs
+ * must be queued.
  */
 bool hasher_enqueue(struct hasher *h, struct hash_job *job);
+
+/* Return the number of queued jobs. */
 unsigned hasher_count_queued(const struct hasher *h);
 
-/*
- * Goes on with all that are kept, for a piece of each. Gives those that have their results then to
- * fn: the hasher has forgotten them.
- */
+/* Called for a finished job, which is then no longer in the queue. */
 typedef void hasher_done_fn(void *context, struct hash_job *job);
+
+/* Hash one more piece of every queued file, and pass each finished job to fn. */
 void hasher_run_queued(struct hasher *h, hasher_done_fn *fn, void *context);
 
-/* The algorithm whose digest is the expected one; DIGEST_COUNT where none is. */
+/* Return the algorithm whose digest equals job->expected, or DIGEST_COUNT if none does. */
 enum digest_id hash_match(const struct hash_job *job);
 
-/* The name of what gives the expected digest or checksum; NULL: nothing, or the size is wrong. */
+/*
+ * Return the name of the digest or checksum that matched, or NULL if none did or the size is wrong.
+ */
 const char *hash_match_name(const struct hash_job *job);
 
-/* Opens one digest of each kind in algs, so that a missing library is told once, at the start. */
+/*
+ * Check that every algorithm in `algs` is available, so that a missing library is reported once, at
+ * startup. Return 0 or a negative errno.
+ */
 int hash_probe(uint32_t algs, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * What is in any way odd is left to the reader of single files, which tells why it fails.
+ * Errors and unusual files are left to hasher_run, which reports the reason for a failure.
  */
 #include "integrity/scan/hash_many.h"
 
@@ -17,8 +17,8 @@
 enum {
 	ALIGNMENT = 4096,
 	LINE_BYTES = 64,
-	PIECE_BYTES = 32 << 10, /* those of a round fit into the second-level cache */
-	LONG_FILE_BYTES = 64 << 20 /* at most: other threads cannot help with what one has begun */
+	PIECE_BYTES = 32 << 10, /* the pieces of one round fit in the L2 cache */
+	LONG_FILE_BYTES = 64 << 20 /* upper limit, as other threads cannot help with a batch */
 };
 
 static bool has_lanes(const struct hash_job *job)
@@ -29,7 +29,7 @@ static bool has_lanes(const struct hash_job *job)
 	return job->checksum.kind == CHECKSUM_NONE;
 }
 
-/* While a thread is idle, a long file is done sooner by that one. */
+/* Batch a long file only if no thread is idle, because an idle thread would finish it sooner. */
 static bool should_batch(const struct hash_many *m, const struct hash_job *job,
 			 const struct stat *st)
 {
@@ -42,7 +42,7 @@ static bool should_batch(const struct hash_many *m, const struct hash_job *job,
 		disks_lock_of(c->disks, st) == NULL);
 }
 
-/* False where it could not be read, or is not the same before and after. */
+/* Read the file's next piece. Return false if the read fails or the file has changed. */
 static bool read_piece(struct hash_many *m, struct hash_many_file *f)
 {
 	uint64_t left = (uint64_t)f->before.st_size - f->job->size;
@@ -62,7 +62,10 @@ static bool read_piece(struct hash_many *m, struct hash_many_file *f)
 	if (!is_good)
 		return false;
 	f->piece = span_of(to, size);
-	/* An odd number of lines, so that equal pieces use different sets of the cache. */
+	/*
+	 * Advance by an odd number of cache lines, so that equal pieces map to different cache
+	 * sets.
+	 */
 	m->used += ((size + LINE_BYTES - 1) / LINE_BYTES | 1) * LINE_BYTES;
 	progress_add(m->config->progress, f->job->path, size);
 	return true;
@@ -74,12 +77,12 @@ bool hash_many_add(struct hash_many *m, struct hash_job *job)
 
 	assert(m->count < HASH_MANY_MAX);
 	*f = (struct hash_many_file){ .job = job };
-	/* Opening something else than a file may wait for somebody: what is here comes first. */
+	/* Check the type first: opening a FIFO or device could block and stall the queued files. */
 	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
 	    (job->source != HASH_WALKED &&
 	     (stat(job->path, &f->before) < 0 || !should_batch(m, job, &f->before))))
 		return false;
-	__builtin_prefetch(&job->checksum.kind); /* it comes while the kernel works */
+	__builtin_prefetch(&job->checksum.kind); /* overlap the cache miss with the open call */
 	f->fd = hash_source_open_regular(job);
 	if (f->fd < 0)
 		return false;

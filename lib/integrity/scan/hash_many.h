@@ -1,10 +1,13 @@
 /*
- * Files that one thread hashes side by side (codec/digest/digest_many), in rounds. A small file is
- * read whole and has one round; a longer one stays open, and has a piece in each round.
+ * Reads a batch of files for multi-buffer hashing on one thread (codec/digest/digest_many). The
+ * work proceeds in rounds. A small file is read whole and finishes in one round; a long file stays
+ * open and contributes one piece per round.
  *
- *	while (m.count < HASH_MANY_MAX && hash_many_add(&m, next job, ...))
+ *	while (m.count < HASH_MANY_MAX && hash_many_add(&m, next_job()))
  *		;
- *	hash_many_read(&m);  hash the piece of each;  hash_many_end_round(&m, fn, context);
+ *	hash_many_read(&m);
+ *	...hash each file's piece...
+ *	hash_many_end_round(&m, fn, context);
  */
 #ifndef INTEGRITY_SCAN_HASH_MANY_H
 #define INTEGRITY_SCAN_HASH_MANY_H
@@ -17,10 +20,10 @@
 
 struct hash_many_file {
 	struct hash_job *job;
-	struct span piece; /* of this round */
+	struct span piece; /* the data for this round */
 	bool is_long;
-	bool has_failed; /* could not be read, or has changed: it has to be read again, alone */
-	int fd; /* -1: the piece is its last one */
+	bool has_failed; /* unreadable or changed; must be reread with hasher_run */
+	int fd; /* -1 once the last piece has been read */
 	struct stat before; /* private */
 	struct digest_stream streams[DIGEST_COUNT];
 };
@@ -29,24 +32,26 @@ struct hash_many {
 	const struct hasher_config *config;
 	struct hash_many_file files[HASH_MANY_MAX];
 	unsigned count;
-	char *buffer; /* private; its own pages, of which only those in use cost memory */
-	size_t used; /* private: of room, in this round */
+	char *buffer; /* private; page-aligned, and unused pages cost no memory */
+	size_t used; /* private: bytes of buffer used in this round */
 };
 
 /*
- * Opens the file and keeps the job. False where it is better read alone, or is in any way odd:
- * nothing has happened then. There must be room for one more.
+ * Open the job's file and add it to the batch, which must not be full. Return false, leaving the
+ * batch unchanged, if the file should be hashed separately or any error occurs.
  */
 bool hash_many_add(struct hash_many *m, struct hash_job *job);
 
-/* Reads the next piece of each long file. */
+/* Read the next piece of each long file. */
 void hash_many_read(struct hash_many *m);
 
-/* Ends the round: calls fn for the files that have ended or failed, and forgets them. */
+/* Called for a file that has finished or failed. */
 typedef void hash_many_fn(void *context, struct hash_many_file *file);
+
+/* End the round: call fn for each finished or failed file, and remove it from the batch. */
 void hash_many_end_round(struct hash_many *m, hash_many_fn *fn, void *context);
 
-/* None is kept any more. */
+/* Free the buffer. The batch must be empty. */
 void hash_many_release(struct hash_many *m);
 
 #endif

@@ -1,6 +1,7 @@
 /*
- * One mutex guards who reads what and whose turn it is; a digest belongs to the thread whose part
- * is next. What needs its bytes no more is left behind for that thread, so that none waits.
+ * One mutex protects the assignment of parts to threads and the position of each digest. For a
+ * serial digest, a thread waits until its part is next. For a parallelizable digest, it queues the
+ * part's intermediate result and moves on without waiting.
  */
 #include "integrity/scan/hash_parts.h"
 
@@ -15,12 +16,12 @@
 enum {
 	ALIGNMENT = 4096,
 	HELPERS_MAX = 15,
-	AHEAD = 2 * (HELPERS_MAX + 1), /* parts that may be left behind for a digest */
-	CHECKSUM = DIGEST_COUNT /* its place among the digests */
+	AHEAD = 2 * (HELPERS_MAX + 1), /* capacity of each digest's queue, in parts */
+	CHECKSUM = DIGEST_COUNT /* index of the checksum in per-digest arrays */
 };
 
 struct part {
-	struct digest_part digest; /* no bytes: there is none */
+	struct digest_part digest; /* an empty span marks a free queue slot */
 	crc_word checksum;
 };
 
@@ -28,9 +29,9 @@ struct parallel_read {
 	const struct hash_parts *parts;
 	pthread_mutex_t lock;
 	pthread_cond_t moved;
-	uint64_t next; /* part to be read */
-	uint64_t added[DIGEST_COUNT + 1]; /* parts that each digest has */
-	struct part prepared[DIGEST_COUNT + 1][AHEAD]; /* by number */
+	uint64_t next; /* number of the next part to read */
+	uint64_t added[DIGEST_COUNT + 1]; /* number of parts added to each digest */
+	struct part prepared[DIGEST_COUNT + 1][AHEAD]; /* indexed by part number % AHEAD */
 	size_t part_bytes;
 	unsigned helpers_max;
 	unsigned helper_count;
@@ -38,7 +39,7 @@ struct parallel_read {
 	int result;
 };
 
-/* The next part, or false where there is none. */
+/* Claim the next part. Return false if none is left or an error has occurred. */
 static bool next_part(struct parallel_read *r, uint64_t *number)
 {
 	bool exists;
@@ -59,7 +60,7 @@ static void stop(struct parallel_read *r, int result)
 	pthread_mutex_unlock(&r->lock);
 }
 
-/* Waits until all parts before this one are added; false where that will never be. */
+/* Wait until all earlier parts have been added to digest `id`. Return false after an error. */
 static bool wait_turn(struct parallel_read *r, unsigned id, uint64_t number)
 {
 	bool is_turn;
@@ -80,7 +81,7 @@ static void end_turn(struct parallel_read *r, unsigned id)
 	pthread_mutex_unlock(&r->lock);
 }
 
-/* Leaves a part behind, and adds all whose turn has come. */
+/* Queue a prepared part, and add all queued parts that are now in sequence. */
 static void submit_part(struct parallel_read *r, unsigned id, const struct part *part,
 			uint64_t number)
 {
@@ -130,7 +131,7 @@ static void add_part(struct parallel_read *r, struct part *part, uint64_t number
 
 static void *helper_main(void *arg);
 
-/* Another thread, where a processor has nothing to do. */
+/* Start a helper thread if a processor is idle. */
 static void start_helper(struct parallel_read *r)
 {
 	atomic_int *idle = r->parts->idle;
@@ -144,7 +145,7 @@ static void start_helper(struct parallel_read *r)
 		atomic_fetch_add(idle, 1);
 }
 
-/* Reads and adds parts until there are none. Only the caller's thread starts others. */
+/* Read and add parts until none are left. Only the calling thread starts helpers. */
 static void work(struct parallel_read *r, char *block, bool is_helper)
 {
 	const struct hash_parts *p = r->parts;
@@ -182,8 +183,8 @@ static void *helper_main(void *arg)
 }
 
 /*
- * Digests that need the parts in order: more threads than one for each of them, and one that reads,
- * would only wait for each other.
+ * Count the algorithms that must process parts in order. One thread for each of them, plus one for
+ * reading, is the most that can be kept busy.
  */
 static unsigned count_serial(const struct hash_parts *p)
 {
@@ -194,7 +195,7 @@ static unsigned count_serial(const struct hash_parts *p)
 	return count;
 }
 
-/* Half of the second-level cache, so that a part is still there when it is hashed. */
+/* Return a part size of up to half the L2 cache, so that a part is still cached when hashed. */
 static size_t cached_part_bytes(void)
 {
 	long cache = sysconf(_SC_LEVEL2_CACHE_SIZE);
@@ -209,7 +210,7 @@ int hash_parts_run(const struct hash_parts *parts)
 {
 	unsigned serial = count_serial(parts);
 	struct parallel_read r = { .parts = parts,
-				   /* Who has to wait for a turn wants few of them. */
+				   /* Larger parts mean fewer handoffs for serial digests. */
 				   .part_bytes =
 					   serial > 0 ? DIGEST_PART_BYTES : cached_part_bytes(),
 				   .helpers_max = serial > 0 ? serial : HELPERS_MAX };

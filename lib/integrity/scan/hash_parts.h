@@ -1,8 +1,9 @@
 /*
- * A large file, read in parts by several threads. Each thread reads the next part, computes of it
- * what does not depend on the others, and adds it to the digests when its turn comes. So reading
- * never waits for hashing, two digests are computed at the same time, and a CRC or BLAKE3 has all
- * processors.
+ * Hashes one large file with several threads. Each thread reads the next part, does the work that
+ * is independent of other parts, and then adds the part to each digest in file order.
+ *
+ * Reading therefore overlaps with hashing, different digests run concurrently, and parallelizable
+ * algorithms such as CRCs and BLAKE3 can use all processors.
  */
 #ifndef INTEGRITY_SCAN_HASH_PARTS_H
 #define INTEGRITY_SCAN_HASH_PARTS_H
@@ -16,23 +17,23 @@
 #include "integrity/scan/hash_source.h"
 
 enum {
-	HASH_PARTS_BYTES_MIN = 8 * DIGEST_PART_BYTES /* smaller files are not worth a thread */
+	HASH_PARTS_BYTES_MIN = 8 * DIGEST_PART_BYTES /* smaller files get no helper threads */
 };
 
 struct hash_parts {
 	int fd;
-	uint64_t size; /* of the file */
+	uint64_t size; /* file size in bytes */
 	uint32_t algs; /* bits (1 << id) */
-	struct digest *const *digests; /* by id */
-	struct checksum_run *checksum; /* NULL: there is none */
+	struct digest *const *digests; /* indexed by enum digest_id */
+	struct checksum_run *checksum; /* or NULL */
 	enum hash_cache_mode reading;
-	char *block; /* DIGEST_PART_BYTES, for this thread */
-	const char *path; /* for progress */
+	char *block; /* buffer of DIGEST_PART_BYTES for the calling thread */
+	const char *path; /* shown in the progress meter */
 	struct progress *progress; /* or NULL */
-	atomic_int *idle; /* threads that may be started besides */
+	atomic_int *idle; /* shared count of helper threads that may be started */
 };
 
-/* 0 when all was added, 1 where the file ended early, or a negative errno. */
+/* Add the whole file to the digests. Return 0, 1 if the file ended early, or a negative errno. */
 int hash_parts_run(const struct hash_parts *parts) __attribute__((warn_unused_result));
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The bridge between a pool, which knows nothing of files, and hashers, which know nothing of
- * threads.
+ * Connects the generic thread pool to the single-threaded hashers, one per worker. Also chooses the
+ * number of threads and prefetches upcoming files.
  */
 #include "integrity/scan/hash_pool.h"
 
@@ -18,8 +18,8 @@
 
 enum {
 	WINDOW = 4096,
-	LOOK_AHEAD = 32, /* files */
-	READERS = 16, /* threads at least, where nothing can be read ahead */
+	LOOK_AHEAD = 32, /* number of files to prefetch */
+	READERS = 16, /* minimum default thread count when prefetching is not possible */
 	FLUSH_EVERY_MS = 200,
 	OWN_FILES = 8
 };
@@ -27,15 +27,15 @@ enum {
 struct hash_pool {
 	struct hash_pool_config config;
 	struct thread_pool *pool;
-	struct hasher *hashers[LIMIT_JOBS]; /* each used by its own thread alone */
+	struct hasher *hashers[LIMIT_JOBS]; /* one per thread */
 	struct hasher_config hashing;
-	atomic_int idle; /* processors that could be busy and are not */
+	atomic_int idle; /* number of idle processors */
 	struct progress progress;
 	uint64_t flushed_ms;
-	bool has_stdin; /* a job has named it */
+	bool has_stdin; /* a job has already named standard input */
 };
 
-/* How many files may be open at once beside our own. */
+/* Return how many more files may be opened, leaving OWN_FILES descriptors in reserve. */
 static uint64_t count_free_descriptors(void)
 {
 	uint64_t used = OWN_FILES;
@@ -48,7 +48,7 @@ static uint64_t count_free_descriptors(void)
 	while (inherited != NULL && readdir(inherited) != NULL)
 		used++;
 	if (inherited != NULL)
-		(void)closedir(inherited); /* it was only read */
+		(void)closedir(inherited); /* read-only */
 	return files.rlim_cur > used ? files.rlim_cur - used : 1;
 }
 
@@ -59,7 +59,7 @@ static void finish(void *context, struct hash_job *job)
 	thread_pool_finish(c->pool, job);
 }
 
-/* A disk that has many requests at a time reads several times as much as with one. */
+/* Prefetch upcoming files, because a disk is several times faster with many requests in flight. */
 static void prefetch(struct hash_pool *c)
 {
 	const struct hash_job *job;
@@ -76,18 +76,18 @@ static void run_alone(struct hash_pool *c, struct hasher *h, struct hash_job *jo
 	finish(c, job);
 }
 
-/* Takes files as long as some wait and there is room, and then goes on with all of them. */
+/* Fill the hasher's batch from the waiting jobs and run it, until no work is left. */
 static void work(void *context, void *job, unsigned thread)
 {
 	struct hash_pool *c = context;
 	struct hasher *h = c->hashers[thread];
-	uint64_t fetched = 0, before = 0; /* from disks */
+	uint64_t fetched = 0, before = 0; /* bytes that this thread has read from disk */
 
 	if (h == NULL)
 		h = c->hashers[thread] = hasher_new(&c->hashing);
 	atomic_fetch_sub(&c->idle, 1);
 	while (job != NULL || hasher_count_queued(h) > 0) {
-		/* Files that are in the page cache already are only delayed by it. */
+		/* Prefetch only after real disk reads: it slows down cached files. */
 		if (fetched != before && c->config.reading == HASH_CACHED)
 			prefetch(c);
 		if (job == NULL || !hasher_enqueue(h, job)) {
@@ -108,7 +108,7 @@ static void flush(void *context)
 	struct hash_pool *c = context;
 
 	c->flushed_ms = clock_now_ms();
-	(void)out_flush(c->config.out); /* the error sticks and is told at the end */
+	(void)out_flush(c->config.out); /* errors are sticky and reported at exit */
 }
 
 static void done(void *context, void *job)
@@ -125,7 +125,7 @@ static void done(void *context, void *job)
 		flush(c);
 }
 
-/* As many as files may be open at once. */
+/* Return the number of threads, limited by the available file descriptors. */
 static unsigned choose_threads(const struct hash_pool_config *config, uint64_t descriptors)
 {
 	unsigned threads = thread_pool_threads(config->jobs);

@@ -1,5 +1,6 @@
 /*
- * What a user names is read whatever it is; what a walk or a manifest names must come to an end.
+ * An operand is read regardless of its type. A file from a directory walk or a manifest must be of
+ * a type that has an end.
  */
 #include "integrity/scan/hash_source.h"
 
@@ -18,8 +19,8 @@
 
 enum {
 	ADVISE_BYTES = 1 << 20,
-	EXPECT_BYTES = 256 << 10, /* the kernel reads ahead by itself behind them */
-	DIRECT_BYTES = 4096 /* a multiple of the blocks of every usual disk */
+	EXPECT_BYTES = 256 << 10, /* amount to prefetch; kernel readahead covers the rest */
+	DIRECT_BYTES = 4096 /* O_DIRECT alignment that suits all common disks */
 };
 
 bool hash_source_is_stdin(const struct hash_job *job)
@@ -85,21 +86,21 @@ void hash_source_prefetch(const struct hash_job *job)
 	struct stat st;
 	int fd;
 
-	/* Opening something else than a file may wait for somebody. */
+	/* Check the type first, because opening a FIFO or device could block. */
 	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
 	    (job->source != HASH_WALKED && (stat(job->path, &st) < 0 || !S_ISREG(st.st_mode))))
 		return;
 	fd = hash_source_open_regular(job);
 	if (fd < 0)
 		return;
-	(void)posix_fadvise(fd, 0, EXPECT_BYTES, POSIX_FADV_WILLNEED); /* a hint */
+	(void)posix_fadvise(fd, 0, EXPECT_BYTES, POSIX_FADV_WILLNEED); /* advisory */
 	hash_source_close(fd);
 }
 
 void hash_source_close(int fd)
 {
 	if (fd != STDIN_FILENO)
-		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+		(void)fd_close(fd); /* read-only descriptor */
 }
 
 bool hash_source_has_changed(const struct stat *a, const struct stat *b, uint64_t size)
@@ -110,11 +111,11 @@ bool hash_source_has_changed(const struct stat *a, const struct stat *b, uint64_
 	    a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec ||
 	    a->st_ctim.tv_sec != b->st_ctim.tv_sec || a->st_ctim.tv_nsec != b->st_ctim.tv_nsec)
 		return true;
-	/* Files of proc and sysfs have no blocks and sizes that say nothing. */
+	/* Files in /proc and /sys have no blocks, and their sizes are meaningless. */
 	return a->st_blocks != 0 && size != (uint64_t)a->st_size;
 }
 
-/* Whether there is no disk behind it. */
+/* Return whether the file is on a file system without a backing disk. */
 static bool is_in_memory(int fd)
 {
 	struct statfs fs;
@@ -128,8 +129,8 @@ int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *s
 	int flags;
 
 	if (reading == HASH_CACHED && st->st_size > ADVISE_BYTES)
-		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* a hint */
-	if (reading == HASH_NO_CACHE) /* a hint: no reading ahead, which would fill the cache */
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
+	if (reading == HASH_NO_CACHE) /* disable readahead, which would fill the cache */
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
 	if (reading != HASH_FROM_DISK)
 		return 0;
@@ -165,7 +166,10 @@ uint64_t hash_source_disk_bytes(void)
 	return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock * 512 : 0;
 }
 
-/* To ask the cache starts the reading of what it lacks, and that may be done before the answer. */
+/*
+ * Read a range, and evict the part that was not cached before. Probing the cache starts I/O for
+ * missing pages, which may complete before the probe returns, so the disk counter is checked too.
+ */
 static int64_t read_uncached(int fd, char *to, size_t size, uint64_t offset)
 {
 	uint64_t before = hash_source_disk_bytes();
@@ -180,7 +184,7 @@ static int64_t read_uncached(int fd, char *to, size_t size, uint64_t offset)
 		kept = done;
 	if (cached >= 0 && (n > 0 || fetched > 0))
 		(void)posix_fadvise(fd, (off_t)(offset + kept), (off_t)(size - kept),
-				    POSIX_FADV_DONTNEED); /* a hint */
+				    POSIX_FADV_DONTNEED); /* advisory */
 	return n < 0 ? n : n + (int64_t)done;
 }
 

@@ -1,5 +1,6 @@
 /*
- * Opening and reading what is to be hashed, and whether it changed meanwhile.
+ * Low-level input for hashing: opens files safely, reads them with or without the page cache, and
+ * detects concurrent changes.
  */
 #ifndef INTEGRITY_SCAN_HASH_SOURCE_H
 #define INTEGRITY_SCAN_HASH_SOURCE_H
@@ -15,48 +16,57 @@ struct hash_job;
 
 enum hash_cache_mode {
 	HASH_CACHED,
-	HASH_FROM_DISK, /* past the page cache, which may have what the disk has not */
-	HASH_NO_CACHE /* leave nothing in the page cache that was not there */
+	HASH_FROM_DISK, /* bypass the page cache, which may differ from the disk */
+	HASH_NO_CACHE /* add nothing to the page cache */
 };
 
-/* Prepares a file for this way of reading; an error, with its text, where it has no such way. */
+/* Prepare fd for the given cache mode. Return 0, or -EOPNOTSUPP if the file does not support it. */
 int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *st, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Reads size bytes, fewer only at the end of the file. `to` is aligned to 4096 bytes and has room
- * for a multiple of them; so is offset.
+ * Read `size` bytes, or fewer only at end of file. Return the count or a negative errno. `to` and
+ * `offset` must be aligned to 4096 bytes, and `to` must have room for `size` rounded up to that.
  */
 int64_t hash_source_read(int fd, enum hash_cache_mode reading, char *to, size_t size,
 			 uint64_t offset) __attribute__((warn_unused_result));
 
-/* Whether it is standard input. */
+/* Return whether the job reads standard input. */
 bool hash_source_is_stdin(const struct hash_job *job);
 
-/* Has the kernel read the start of a regular file into its cache, and does not wait for that. */
+/* Ask the kernel to read the start of a regular file into the page cache, without waiting. */
 void hash_source_prefetch(const struct hash_job *job);
 
 /*
- * Opens it as its kind needs. What a manifest names is looked at first: to open a device can
- * have effects, and to open a pipe can block. Close it with hash_source_close.
+ * Open the job's file with the flags that its source requires. Return a descriptor, or a negative
+ * errno with job->err set. The type of a HASH_LISTED file is checked first, because opening a
+ * device can have side effects and opening a FIFO can block.
  */
 int hash_source_open(struct hash_job *job) __attribute__((warn_unused_result));
+
+/* Close a descriptor from hash_source_open. Standard input stays open. */
 void hash_source_close(int fd);
 
-/* The same for what was just seen to be a regular file; a negative errno has no text. */
+/* Like hash_source_open, for a file already known to be regular. Does not set job->err. */
 int hash_source_open_regular(const struct hash_job *job) __attribute__((warn_unused_result));
 
-/* How much this thread has had read from disks; 0 where the kernel does not count it. */
+/* Return the bytes that this thread has read from disk, or 0 if the kernel does not count them. */
 uint64_t hash_source_disk_bytes(void);
 
-/* Notes in the job which file is read. */
+/* Record the file's device and inode in the job. */
 void hash_source_set_identity(struct hash_job *job, const struct stat *st);
 
-/* 0 where such a thing may be read: a pipe that a manifest names could block for ever. */
+/*
+ * Return 0 if the job may read a file of this type, or else -EINVAL with job->err set. For example,
+ * a FIFO that is listed in a manifest is rejected because it could block forever.
+ */
 int hash_source_check(struct hash_job *job, const struct stat *st)
 	__attribute__((warn_unused_result));
 
-/* Whether a file is another one than before, or was not read to its end. */
+/*
+ * Return whether a regular file was replaced or modified between the two stat calls, or whether
+ * `size`, the number of bytes read, differs from its length.
+ */
 bool hash_source_has_changed(const struct stat *before, const struct stat *after, uint64_t size);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Files are known by device and inode, so that it does not matter how a walk names them.
+ * Files are identified by device and inode, so the spelling of their paths does not matter.
  */
 #include "integrity/scan/sidecars.h"
 
@@ -71,7 +71,7 @@ bool sidecars_may_hold_state(const char *path, const char *head)
 	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
 	bool is_state = n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head));
 
-	(void)fd_close(fd); /* it was only read */
+	(void)fd_close(fd); /* read-only descriptor */
 	if (!is_state)
 		log_error("cannot use %s for --state: it exists and is not a state file", path);
 	return is_state;
@@ -82,7 +82,7 @@ char *sidecars_path(const char *path, const char *end)
 	struct buf whole = BUF_INIT(2 * PATH_MAX);
 	char *dir = path_dir(path), real[PATH_MAX];
 
-	if (realpath(dir, real) == NULL) /* whoever opens the file says why */
+	if (realpath(dir, real) == NULL) /* opening the file will report the error */
 		buf_add_str(&whole, path);
 	else
 		buf_addf(&whole, "%s/%s", strcmp(real, "/") == 0 ? "" : real, path_name(path));

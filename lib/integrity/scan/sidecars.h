@@ -1,5 +1,6 @@
 /*
- * A manifest, and the state that update and scrub keep beside it: files that no manifest lists.
+ * Identifies a manifest and its sidecar files, which hold the state of `update` and `scrub`, so
+ * that directory walks can skip them. Zero-initialize the struct before use.
  */
 #ifndef INTEGRITY_SCAN_SIDECARS_H
 #define INTEGRITY_SCAN_SIDECARS_H
@@ -8,45 +9,46 @@
 #include <sys/stat.h>
 
 enum {
-	SIDECARS_MAX = 8 /* more than one manifest has, unless it has hard links */
+	SIDECARS_MAX = 8 /* enough for one manifest, unless it has hard links */
 };
 
 struct sidecars {
 	struct {
 		dev_t device;
 		ino_t inode;
-	} items[SIDECARS_MAX]; /* private, as all of it */
+	} items[SIDECARS_MAX]; /* private, like count */
 	unsigned count;
 };
 
-/* What stands behind a manifest's name in that of its state. */
+/* The suffixes that are appended to a manifest's name to form those of its state files. */
 #define SIDECAR_UPDATE_STATE ".update-state"
 #define SIDECAR_SCRUB_STATE ".scrub-state"
 
-/* Adds a file, if it exists. */
+/* Add the file at `path`, if it exists. */
 void sidecars_add(struct sidecars *o, const char *path);
 
-/* Adds what is open here, if it is a regular file. */
+/* Add the open file, if it is a regular file. */
 void sidecars_add_fd(struct sidecars *o, int fd);
 
-/* Adds a manifest with its state. */
+/* Add a manifest and its default state files, as far as they exist. */
 void sidecars_add_manifest(struct sidecars *o, const char *manifest);
 
+/* Return whether the file with this device and inode has been added. */
 bool sidecars_has(const struct sidecars *o, const struct stat *st);
 
 /*
- * Whether what --state names may be replaced: it is not there, empty, or begins with `head`. If
- * not, it says so.
+ * Return whether the file named by --state may be replaced, because it is missing, is empty, or
+ * starts with `head`. If not, log an error.
  */
 bool sidecars_may_hold_state(const char *path, const char *head);
 
 /*
- * The path of a file with `end` behind it, good from every folder (-C enters another one). The
- * caller frees it with mem_free.
+ * Return `path` with `end` appended, made absolute so that it stays valid after -C. If its
+ * directory cannot be resolved, the path stays relative. The caller frees the result with mem_free.
  */
 char *sidecars_path(const char *path, const char *end);
 
-/* Whether two paths lead to one file, or would once it is made. */
+/* Return whether two paths name the same file, or would once it is created. */
 bool sidecars_are_same(const char *a, const char *b);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * Walking a tree without recursion: a stack of folders, each read whole and sorted before the first
- * of its entries is visited. Not fts(3): glibc's takes a folder that cannot be read to its end for
- * one that has ended, and a manifest that silently lacks files is the worst that this tool could
- * make.
+ * The walk uses an explicit stack. Each directory is read completely and sorted before its entries
+ * are visited.
+ *
+ * fts(3) is not used, because glibc's implementation treats a read error as the end of the
+ * directory. That would produce a manifest from which files are silently missing.
  */
 #include "integrity/scan/walk.h"
 
@@ -23,20 +24,20 @@
 
 #include "base/banned.h"
 
-/* A folder on the way: its entries, and the next one to visit. */
+/* A directory on the stack, with its entries and the next one to visit. */
 struct walk_directory {
 	char *path;
-	struct buf names; /* each behind its type and before a NUL; a folder may have millions */
-	uint32_t *offsets; /* of the names, in byte order */
+	struct buf names; /* packed as d_type, name, NUL; there may be millions */
+	uint32_t *offsets; /* offsets into names, sorted by name */
 	size_t count, cap, next;
-	dev_t device; /* with inode: which folder it is, whatever led here */
+	dev_t device; /* with inode: identifies the directory regardless of its path */
 	ino_t inode;
 };
 
 struct walker {
 	struct walk_config *config;
-	const char *root; /* its real path, "" for "/"; NULL: links are not followed */
-	struct map entered; /* device and inode of each folder, where links are followed */
+	const char *root; /* canonical starting path, "" for "/"; NULL unless following links */
+	struct map entered; /* directories already entered, when following links */
 	struct walk_directory *stack;
 	size_t depth, stack_cap;
 };
@@ -70,7 +71,7 @@ static void add_name(struct walk_directory *f, const struct dirent *entry)
 	f->count += buf_error(&f->names) == 0;
 }
 
-/* Whether a folder is one that we are in, to which a symbolic link has led back. */
+/* Return whether the directory is already on the stack, which indicates a symbolic link loop. */
 static bool is_ancestor(const struct walker *w, const struct stat *st)
 {
 	for (size_t i = 0; i < w->depth; i++)
@@ -80,8 +81,8 @@ static bool is_ancestor(const struct walker *w, const struct stat *st)
 }
 
 /*
- * Puts a folder on the stack; takes path. What cannot be read of it is told, and the rest is
- * visited.
+ * Read a directory and push it, taking ownership of `path`. After a read error, log it and keep the
+ * entries that were read.
  */
 static void push_directory(struct walker *w, char *path, const struct stat *st)
 {
@@ -106,7 +107,7 @@ static void push_directory(struct walker *w, char *path, const struct stat *st)
 		add_name(&f, entry);
 	}
 	if (stream != NULL)
-		(void)closedir(stream); /* it was only read */
+		(void)closedir(stream); /* read-only */
 	if (buf_error(&f.names) < 0)
 		report_failure(w, path, EOVERFLOW);
 	text_sort(f.names.data, f.offsets, (uint32_t)f.count);
@@ -115,9 +116,9 @@ static void push_directory(struct walker *w, char *path, const struct stat *st)
 }
 
 /*
- * With links each folder is taken once, and by its own name where it has one in this tree: links in
- * both directions between folders would otherwise double their files with each step. Why a folder
- * is not entered; NULL: it is.
+ * Return why a directory must be skipped when following links, or NULL to enter it. Each directory
+ * is entered once, under its own name if it has one in this tree. Otherwise, links between
+ * directories could multiply the number of paths exponentially.
  */
 static const char *skip_reason(struct walker *w, const char *path, const struct stat *st)
 {
@@ -164,7 +165,7 @@ static bool matches_pattern(const char *pattern, const char *path, bool is_direc
 	return does_fit;
 }
 
-/* Whether the user wants nothing of it. st may be NULL for a file. */
+/* Return whether the walk limits exclude this path. `st` may be NULL for a regular file. */
 static bool is_excluded(const struct walker *w, const char *path, const struct stat *st)
 {
 	const struct walk_limits *limits = w->config->limits;
@@ -178,7 +179,7 @@ static bool is_excluded(const struct walker *w, const char *path, const struct s
 	return is_directory && limits->stays_on_device && st->st_dev != w->stack[0].device;
 }
 
-/* One entry of the folder on top; false ends the walk. */
+/* Visit one entry of the directory on top of the stack. Return false to stop the walk. */
 static bool visit(struct walker *w, const char *name)
 {
 	const struct walk_directory *top = &w->stack[w->depth - 1];
@@ -193,7 +194,7 @@ static bool visit(struct walker *w, const char *name)
 	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
 		report_failure(w, path, errno);
 	} else if (is_excluded(w, path, &st)) {
-		; /* nothing is said of what was asked for */
+		; /* excluded files are skipped silently */
 	} else if (S_ISDIR(st.st_mode) && follows && (why = skip_reason(w, path, &st)) != NULL) {
 		report_skipped(w, path, why);
 	} else if (S_ISDIR(st.st_mode)) {
@@ -210,7 +211,7 @@ static bool visit(struct walker *w, const char *name)
 	return goes_on;
 }
 
-/* The path without slashes at its end, so that "dir/" gives "dir/file". */
+/* Return a copy of `path` without trailing slashes, so that "dir/" yields "dir/file". */
 static char *trim_slashes(const char *path)
 {
 	size_t len = strlen(path);
@@ -281,12 +282,12 @@ uint64_t walk_count(const void *context, int directory, const atomic_bool *is_ca
 				      .is_silent = true };
 	struct stat st;
 
-	(void)directory; /* it still is the current one */
+	(void)directory; /* it is still the working directory */
 	for (size_t i = 0; i < sizes->paths.count && !*is_canceled; i++) {
 		const char *path = sizes->paths.items[i];
 
 		if (stat(path, &st) < 0 || (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)))
-			return 0; /* a pipe, or an address */
+			return 0; /* unknown size, as for a pipe or URL */
 		if (S_ISDIR(st.st_mode))
 			walk(path, &config);
 		else

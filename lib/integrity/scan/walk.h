@@ -1,9 +1,11 @@
 /*
- * The regular files below a path, in byte order of their names folder by folder. Symbolic links are
- * followed where that is asked for, and else counted (the path itself may always be one).
+ * Walks a directory tree and reports its regular files. The entries of each directory are visited
+ * in byte order. Symbolic links are followed on request, and otherwise counted; the starting path
+ * is always followed.
  *
- * A pattern of --exclude is for the last part of a path, or, where it has a slash within, for all
- * of it; with a slash at its end it is for folders alone. An excluded folder is not entered.
+ * An --exclude pattern is matched against the last path component, or against the whole path if it
+ * contains a slash. A trailing slash restricts it to directories. An excluded directory is not
+ * entered.
  */
 #ifndef INTEGRITY_SCAN_WALK_H
 #define INTEGRITY_SCAN_WALK_H
@@ -15,16 +17,16 @@
 #include "cli/opt.h"
 #include "cli/progress.h"
 
-/* One regular file; false ends the walk. */
+/* Called for each regular file. Return false to stop the walk. */
 typedef bool walk_fn(void *context, const char *path, const struct stat *st);
 
-/* What the user keeps a walk from. */
+/* The user's restrictions on a walk. */
 struct walk_limits {
-	struct opt_texts excluded; /* patterns */
-	int stays_on_device; /* folders of other file systems are not entered */
+	struct opt_texts excluded; /* glob patterns */
+	int stays_on_device; /* skip directories on other file systems */
 };
 
-/* The rows of an option table for them. */
+/* The option table rows for struct walk_limits. */
 #define WALK_LIMITS(config, member) \
 	{ .name = "exclude", \
 	  .kind = OPT_TEXTS, \
@@ -40,30 +42,30 @@ struct walk_limits {
 struct walk_config {
 	walk_fn *fn;
 	void *context;
-	const struct walk_limits *limits; /* NULL: there are none */
+	const struct walk_limits *limits; /* or NULL */
 	bool follows_links;
-	bool needs_names_only; /* st may be NULL: the walk need not wait for each file */
+	bool needs_names_only; /* fn accepts a NULL st, which saves a stat call per file */
 	bool is_silent;
-	uint64_t links_skipped; /* raised for each link that was not followed */
-	uint64_t failures; /* raised for each file and folder that could not be read */
+	uint64_t links_skipped; /* incremented for each link that is not followed */
+	uint64_t failures; /* incremented for each unreadable file or directory */
 };
 
 /*
- * Calls fn for each file. What cannot be entered or read is told on stderr as it comes, and so is
- * what is skipped, pipes, sockets and devices.
+ * Call config->fn for each regular file below `path`. Unless is_silent is set, log each error and
+ * each skipped pipe, socket or device.
  */
 void walk(const char *path, struct walk_config *config);
 
-/* Warns of links that were left out, if there are any, where the verb can follow them. */
+/* Warn if symbolic links were skipped, and suggest -L. Use this only in verbs that have -L. */
 void walk_log_links(const struct walk_config *config);
 
-/* For struct progress: what the files and folders hold. */
+/* The operands whose total size walk_count computes for the progress meter. */
 struct walk_sizes {
 	struct opt_operands paths;
 	const struct walk_limits *limits;
 	bool follows_links;
 };
 
-progress_count walk_count; /* of a struct walk_sizes */
+progress_count walk_count; /* its context is a struct walk_sizes */
 
 #endif
