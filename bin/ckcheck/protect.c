@@ -73,7 +73,7 @@ static char *name_of(const struct protect *p, const char *path)
 	if (realpath(dir, real) != NULL)
 		full = path_join(span_str(real), span_str(path_name(path)));
 	mem_free(dir);
-	if (full != NULL && memcmp(full, p->directory, size) == 0 && full[size] == '/') {
+	if (full != NULL && strncmp(full, p->directory, size) == 0 && full[size] == '/') {
 		char *name = mem_copy(full + size + 1, strlen(full + size + 1));
 
 		mem_free(full);

@@ -281,6 +281,9 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	assert_stderr_has 'in.par2 exists'
 	run -64 --separate-stderr ckcheck protect -o out/set.par2 in/a
 	assert_stderr_has 'set the base directory with -C DIR'
+	# The base directory is longer than the file's path: ASan detects any read past its end.
+	mkdir -p out/a-directory-with-a-long-name
+	run -64 ckcheck protect -o out/a-directory-with-a-long-name/set.par2 in/a
 	run -0 ckcheck protect -C in -o out/set.par2 a
 	rm in/a
 	run -1 ckcheck check -s -C in out/set.par2
