@@ -164,7 +164,7 @@ static enum exit_code dump(const void *given, struct opt_operands operands, stru
 
 const struct opt_verb check_verb = {
 	.name = "check",
-	.summary = "Checks the logs, and says what is damaged.",
+	.summary = "Check the decision logs for corrupt or lost records.",
 	.operands = "",
 	.options = options,
 	.config = &config,
@@ -173,7 +173,7 @@ const struct opt_verb check_verb = {
 
 const struct opt_verb dump_verb = {
 	.name = "dump",
-	.summary = "Writes all records of the logs.",
+	.summary = "Print every record in the decision logs.",
 	.operands = "",
 	.options = options,
 	.config = &config,

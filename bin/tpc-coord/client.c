@@ -34,10 +34,10 @@ static struct client_config config = { .timeout_ms = 30000 };
 static const struct opt begin_options[] = {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct client_config, timeout_ms),
-	  .help = "abort when it is not decided by then (default: 30s)" },
+	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct client_config, gid),
-	  .help = "name of the transaction, which was never used before" },
+	  .help = "transaction name; must be unused (default: random)" },
 	LOG_OPTION(client_config),
 	{ .name = NULL },
 };
@@ -81,14 +81,15 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 	if (fd < 0) {
 		bool is_denied = fd == -EACCES || fd == -EPERM;
 
-		buf_addf(bytes, "%s%s", err.text, is_denied ? "" : "; is tpc-coord serve running?");
+		buf_addf(bytes, "%s%s", err.text, is_denied ? "" : "; hint: start tpc-coord serve");
 		*reply = (struct txn_reply){ .why = buf_span(bytes) };
 		return is_denied ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	}
 	r = exchange(fd, request, bytes, reply);
 	(void)fd_close(fd); /* only read by now */
 	if (r < 0) {
-		log_error("%.*s: the coordinator has ended before it answered; see tpc-coord list",
+		log_error("%.*s: outcome unknown: the coordinator exited before it replied; "
+			  "hint: run tpc-coord list",
 			  (int)request->gid.len, request->gid.data);
 		*reply = (struct txn_reply){ .why = span_str("") };
 		return EXIT_UNKNOWN;
@@ -122,7 +123,7 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
 		log_error("%.*s: %s%s%.*s", (int)request->gid.len, request->gid.data,
 			  transaction_outcome_names[reply.outcome % (TRANSACTION_UNKNOWN + 1)],
-			  reply.why.len > 0 ? ": " : " before", (int)reply.why.len, reply.why.data);
+			  reply.why.len > 0 ? ": " : " earlier", (int)reply.why.len, reply.why.data);
 		code = reply.outcome != TRANSACTION_ABORTED ? EXIT_KEY_REUSED
 		       : reply.is_late                      ? EXIT_DEADLINE
 							    : EXIT_NO;
@@ -165,7 +166,7 @@ static enum exit_code read_plan(const char *path, struct buf *out)
 	if (r == 0)
 		r = participant_validate_plan(&plan, &err);
 	if (r == 0 && write_plan(&plan, out) < 0)
-		r = err_set(&err, -EMSGSIZE, "too large");
+		r = err_set(&err, -EMSGSIZE, "the plan is too large");
 	if (r < 0)
 		log_error("%s: %s", path, err.text);
 	arena_release(&arena);
@@ -215,11 +216,11 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 	if (operands.count == 2)
 		log_if_stdin_is_terminal();
 	if (operands.count == 2 && file_read("-", &work, &err) < 0) {
-		log_error("standard input: %s", err.text);
+		log_error("cannot read standard input: %s", err.text);
 		code = EXIT_IO;
 	}
 	if (buf_error(&work) < 0) {
-		log_error("%s: this is too much work", operands.items[0]);
+		log_error("%s: the work is too large", operands.items[0]);
 		code = EXIT_MALFORMED;
 	}
 	request.text = buf_span(&work);
@@ -263,7 +264,7 @@ static enum exit_code abort_one(const void *given, struct opt_operands operands,
 
 const struct opt_verb begin_verb = {
 	.name = "begin",
-	.summary = "Begins a transaction in tpc-coord serve, and writes its name.",
+	.summary = "Begin an interactive transaction and print its name.",
 	.operands = "PLAN",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
@@ -275,7 +276,7 @@ const struct opt_verb begin_verb = {
 
 const struct opt_verb exec_verb = {
 	.name = "exec",
-	.summary = "Gives work to a participant of such a transaction.",
+	.summary = "Send work to a participant of an interactive transaction.",
 	.operands = "GID NAME [WORK...]",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,
@@ -287,7 +288,7 @@ const struct opt_verb exec_verb = {
 
 const struct opt_verb commit_verb = {
 	.name = "commit",
-	.summary = "Commits such a transaction.",
+	.summary = "Commit an interactive transaction.",
 	.operands = "GID",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,
@@ -299,7 +300,7 @@ const struct opt_verb commit_verb = {
 
 const struct opt_verb abort_verb = {
 	.name = "abort",
-	.summary = "Aborts such a transaction.",
+	.summary = "Abort an interactive transaction.",
 	.operands = "GID",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

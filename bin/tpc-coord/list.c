@@ -25,10 +25,10 @@ static struct list_config config = { .timeout_ms = 2000 };
 static const struct opt options[] = {
 	{ .name = "all", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct list_config, has_all),
-	  .help = "those too that have ended and whose names are kept" },
+	  .help = "also list finished transactions whose names are retained" },
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct list_config, timeout_ms),
-	  .help = "how long a participant may take to answer; 0 asks none (default: 2s)" },
+	  .help = "timeout for each participant; 0 queries none (default: 2s)" },
 	LOG_OPTION(list_config),
 	OPT_JSON(list_config),
 	{ .name = NULL },
@@ -138,7 +138,8 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
-			log_error("the archive of log %u is damaged; see tpc-coord(1), Damage",
+			log_error("the archive of log %u is damaged; hint: see DAMAGED LOGS in "
+				  "tpc-coord-recover(1)",
 				  log->number);
 			s.unreadable++;
 		}
@@ -150,8 +151,8 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 		}
 	}
 	if (waiting > 0 && s.next_ms == 0)
-		log_warning("nobody finishes these: run tpc-coord recover, best as a service with "
-			    "--every 10s");
+		log_warning("no recovery service is running; hint: run tpc-coord recover "
+			    "--every 10s as a service");
 	code = s.unreadable > 0 ? EXIT_MALFORMED : EXIT_YES;
 	inspection_release(&s);
 	return code;
@@ -159,7 +160,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 
 const struct opt_verb list_verb = {
 	.name = "list",
-	.summary = "Writes the transactions that have not ended.",
+	.summary = "List unfinished transactions and the reasons they are pending.",
 	.operands = "",
 	.options = options,
 	.config = &config,

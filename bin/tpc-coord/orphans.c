@@ -31,13 +31,13 @@ static struct orphans_config config = { .timeout_ms = 5000, .older_ms = 300000 }
 static const struct opt options[] = {
 	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .offset = offsetof(struct orphans_config, older_ms),
-	  .help = "transactions may take this time (default: 5m)" },
+	  .help = "report transactions that are unfinished after this time (default: 5m)" },
 	{ .name = "list", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct orphans_config, is_plain),
-	  .help = "write the branches that no log knows and their participants instead" },
+	  .help = "print each orphaned branch and its participant instead of a summary" },
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct orphans_config, timeout_ms),
-	  .help = "how long a participant may take to answer (default: 5s)" },
+	  .help = "timeout for each participant (default: 5s)" },
 	LOG_OPTION(orphans_config),
 	{ .name = NULL },
 };
@@ -145,7 +145,9 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 		decision_log_health(s->logs[i].log, &health);
 		if (!health.may_have_lost_decisions)
 			continue;
-		log_error("log %u has lost records; see tpc-coord(1), Damage", s->logs[i].number);
+		log_error("log %u has lost records; hint: see DAMAGED LOGS in "
+			  "tpc-coord-recover(1)",
+			  s->logs[i].number);
 		c->unreachable++;
 	}
 }
@@ -196,7 +198,7 @@ static enum exit_code orphans(const void *given, struct opt_operands addresses, 
 
 const struct opt_verb orphans_verb = {
 	.name = "orphans",
-	.summary = "Says whether transactions need somebody, as a plugin of Nagios.",
+	.summary = "Report stuck transactions and orphaned branches (Nagios plugin).",
 	.operands = "[ADDRESS...]",
 	.operands_max = 64,
 	.options = options,

@@ -26,10 +26,10 @@ static struct recover_config config = { .timeout_ms = 30000 };
 static const struct opt options[] = {
 	{ .name = "every", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct recover_config, every_ms),
-	  .help = "go on for ever, with such pauses" },
+	  .help = "keep running, and wait this long between recovery passes" },
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct recover_config, timeout_ms),
-	  .help = "how long a participant may take to answer (default: 30s)" },
+	  .help = "timeout for each call to a participant (default: 30s)" },
 	LOG_OPTION(recover_config),
 	STORE_OPTION(recover_config),
 	PASS_CREDENTIALS_OPTION(recover_config),
@@ -92,7 +92,7 @@ static enum exit_code recover(const void *given, struct opt_operands operands, s
 
 const struct opt_verb recover_verb = {
 	.name = "recover",
-	.summary = "Finishes transactions that a crash has interrupted.",
+	.summary = "Resolve the transactions that a crash left in doubt.",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -39,10 +39,11 @@ static void explain(struct span gid, const struct txn_reply *r)
 	if (r->failures.len > 0)
 		log_warning("%.*s: %.*s", length, gid.data, (int)r->failures.len, r->failures.data);
 	if (r->outcome == TRANSACTION_MIXED)
-		log_error("%.*s: these participants have not done what was decided: %.*s", length,
-			  gid.data, (int)r->mixed.len, r->mixed.data);
+		log_error("%.*s: heuristic outcome: these participants did not follow the "
+			  "decision: %.*s",
+			  length, gid.data, (int)r->mixed.len, r->mixed.data);
 	else if (r->outcome == TRANSACTION_OPEN)
-		log_error("%.*s: nobody knows the outcome yet; tpc-coord recover asks again",
+		log_error("%.*s: the outcome is still in doubt; hint: run tpc-coord recover",
 			  length, gid.data);
 	else if (r->why.len > 0)
 		log_error("%.*s: %s: %.*s", length, gid.data, transaction_outcome_names[r->outcome],
@@ -77,7 +78,7 @@ enum exit_code report_end(enum exit_code code, struct out *out)
 {
 	if (code != EXIT_YES || out_finish(out) == 0)
 		return code;
-	log_warning("it is committed, but the line that says so cannot be written");
+	log_warning("the transaction is committed, but its result line cannot be written");
 	out_open(out, STDOUT_FILENO);
 	return code;
 }

@@ -42,16 +42,16 @@ static struct resolve_config config = { .timeout_ms = 30000 };
 #define COMMON \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1, \
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct resolve_config, timeout_ms), \
-	  .help = "how long to wait for the log and for participants (default: 30s)" }, \
+	  .help = "timeout for locking the log and for each participant (default: 30s)" }, \
 	LOG_OPTION(resolve_config)
 
 static const struct opt resolve_options[] = {
 	{ .name = "reason", .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct resolve_config, reason),
-	  .help = "why; it is kept in the log (needed)" },
+	  .help = "justification to record in the log (required)" },
 	{ .name = "at", .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct resolve_config, address),
-	  .help = "GID is a branch of this participant that no log knows" },
+	  .help = "treat GID as an orphaned branch at this participant" },
 	COMMON,
 	OPT_JSON(resolve_config),
 	{ .name = NULL },
@@ -60,10 +60,10 @@ static const struct opt resolve_options[] = {
 static const struct opt forget_options[] = {
 	{ .name = "unfinished", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct resolve_config, has_unfinished),
-	  .help = "also one whose participants were not all told" },
+	  .help = "also discard a transaction that has pending participants" },
 	{ .name = "participant", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct resolve_config, is_participant),
-	  .help = "GID is the address of a participant that is gone for ever" },
+	  .help = "treat GID as the address of a participant to retire" },
 	COMMON,
 	{ .name = NULL },
 };
@@ -147,19 +147,20 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 	if (r == 0) {
 		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &choice.number, &err);
 		if (r == 0 && choice.number == LOG_DIRECTORY_ANY)
-			r = err_set(&err, -ENOENT, "%s: no log in %s knows it", gid, directory.dir);
+			r = err_set(&err, -ENOENT, "%s: no such transaction in %s", gid,
+				    directory.dir);
 	}
 	if (r == 0)
 		r = log_directory_open(&directory, &choice, &change.log, &change.coordinator, &err);
 	if (r == -EBUSY)
 		err_set(&err, r,
-			"%s: another process works with its log, and has not ended in time; call "
-			"again",
+			"%s: cannot open its log: in use by another process; hint: try again "
+			"later",
 			gid);
 	if (r == 0)
 		r = decision_log_find(change.log, span_str(gid), &change.txn, &err);
 	if (r == 0 && change.txn == NULL)
-		r = err_set(&err, -ENOENT, "%s: it has ended in the meantime", gid);
+		r = err_set(&err, -ENOENT, "%s: the transaction has already finished", gid);
 	if (r == 0) {
 		code = fn(arg, &change);
 	} else {
@@ -181,7 +182,7 @@ struct manual_decision {
 
 static enum exit_code refuse_decided(struct span gid, bool is_committed)
 {
-	log_error("%.*s: it is decided already: %s", (int)gid.len, gid.data,
+	log_error("%.*s: the transaction is already %s", (int)gid.len, gid.data,
 		  is_committed ? "committed" : "aborted");
 	return EXIT_NO;
 }
@@ -208,8 +209,9 @@ static enum exit_code decide(void *arg, const struct log_change *change)
 	if (t->last == TXN_RECORD_COMMIT || t->last == TXN_RECORD_ABORT)
 		return refuse_decided(t->description.gid, t->last == TXN_RECORD_COMMIT);
 	if (t->description.store.len > 0) {
-		log_error("%.*s: %.*s decides it, for all hosts: call tpc-coord recover", length,
-			  gid, (int)t->description.store.len, t->description.store.data);
+		log_error("%.*s: the decision belongs to the store %.*s; hint: run tpc-coord "
+			  "recover",
+			  length, gid, (int)t->description.store.len, t->description.store.data);
 		return EXIT_NO;
 	}
 	if (txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING)
@@ -286,8 +288,8 @@ static const char *why_not_prepared(const struct inspection *s, const struct ins
 	    inspection_is_prepared(s, log, t, branch))
 		return NULL;
 	if ((part->capabilities & TXN_CAN_LIST) == 0 || inspection_is_unreachable(s, part->address))
-		return "does not say whether it has prepared";
-	return "has nothing that is prepared";
+		return "did not confirm that it is prepared";
+	return "has no prepared branch";
 }
 
 /* Who did not promise to commit would be left out: that is not what was asked for. */
@@ -306,8 +308,9 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 			struct span name = t->description.parts[j].name;
 
 			if (why != NULL)
-				log_error("%s: %.*s %s, so this cannot be committed; abort it", gid,
-					  (int)name.len, name.data, why);
+				log_error("cannot commit %s: %.*s %s; hint: abort the "
+					  "transaction instead",
+					  gid, (int)name.len, name.data, why);
 			is_possible = is_possible && why == NULL;
 		}
 	}
@@ -349,11 +352,11 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	enum exit_code code;
 
 	if (!decision.is_commit && strcmp(operands.items[1], "abort") != 0) {
-		log_error("%s: the decision is commit or abort", operands.items[1]);
+		log_error("invalid decision '%s': expected commit or abort", operands.items[1]);
 		return EXIT_USAGE;
 	}
 	if (c->reason == NULL || c->reason[0] == '\0' || strlen(c->reason) > REASON_BYTES) {
-		log_error("--reason TEXT is needed, with at most %d bytes", REASON_BYTES);
+		log_error("--reason TEXT is required (at most %d bytes)", REASON_BYTES);
 		return EXIT_USAGE;
 	}
 	request.text = span_str(c->reason);
@@ -427,7 +430,9 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 	if (decision_log_find(log, span_str(gid), &t, NULL) < 0 || t == NULL)
 		return EXIT_YES; /* change_log reports it */
 	if (!t->is_ended && txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING) {
-		log_error("%s: it is not decided; run tpc-coord recover, or resolve it", gid);
+		log_error("%s: the transaction is undecided; hint: run tpc-coord recover or "
+			  "tpc-coord resolve",
+			  gid);
 		return EXIT_NO;
 	}
 	if (t->is_mixed || (!t->is_ended && c->has_unfinished)) {
@@ -435,9 +440,9 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 		return EXIT_YES;
 	}
 	log_error("%s: %s", gid,
-		  t->is_ended ? "it has ended as it was decided; there is nothing to forget"
-			      : "it has not ended; run tpc-coord recover, or add --unfinished if a "
-				"participant is gone for ever");
+		  t->is_ended ? "the transaction finished normally; there is nothing to forget"
+			      : "the transaction is unfinished; hint: run tpc-coord recover, "
+				"or add --unfinished if a participant is permanently lost");
 	return EXIT_NO;
 }
 
@@ -469,7 +474,7 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 
 const struct opt_verb resolve_verb = {
 	.name = "resolve",
-	.summary = "Decides a transaction that nothing else can decide.",
+	.summary = "Manually commit or abort a transaction that is in doubt.",
 	.operands = "GID commit|abort",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,
@@ -481,7 +486,7 @@ const struct opt_verb resolve_verb = {
 
 const struct opt_verb forget_verb = {
 	.name = "forget",
-	.summary = "Forgets a transaction that has ended otherwise than was decided.",
+	.summary = "Discard a transaction with a heuristic outcome.",
 	.operands = "GID",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

@@ -33,10 +33,10 @@ static struct run_config config = { .timeout_ms = 30000, .retain_ms = TXN_RETAIN
 static const struct opt options[] = {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, timeout_ms),
-	  .help = "abort when it is not decided by then (default: 30s)" },
+	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct run_config, gid),
-	  .help = "name of the transaction: it runs once, whatever happens" },
+	  .help = "transaction name; makes the call idempotent (default: random)" },
 	LOG_OPTION(run_config),
 	STORE_OPTION(run_config),
 	PASS_CREDENTIALS_OPTION(run_config),
@@ -138,11 +138,10 @@ static void report_others(const struct run_context *ctx)
 	for (size_t i = 0; (t = session_restored_at(ctx->session, i)) != NULL; i++)
 		if (t != ctx->wait.transaction && transaction_is_ended(t) &&
 		    ++count <= OTHERS_SHOWN)
-			log_warning("%s: a dead process had left it unfinished; now it is %s",
-				    transaction_gid(t),
+			log_warning("%s: recovered from an earlier process: %s", transaction_gid(t),
 				    transaction_outcome_names[transaction_outcome(t)]);
 	if (count > OTHERS_SHOWN)
-		log_warning("%zu more that dead processes had left have ended too",
+		log_warning("recovered %zu more transactions from earlier processes",
 			    count - OTHERS_SHOWN);
 }
 
@@ -179,7 +178,8 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	report_others(ctx);
 	if (!participant_pool_log_is_stale(session_coordinator(ctx->session)->participants))
 		return code;
-	log_error("the log was lost, or replaced by an older one; see tpc-coord(1), Damage");
+	log_error("the log was lost or replaced by an old copy; hint: see DAMAGED LOGS in "
+		  "tpc-coord-recover(1)");
 	return EXIT_MALFORMED;
 }
 
@@ -195,11 +195,11 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 	    report_other_host(ctx, known_id, out, &code))
 		return code;
 	if (known != NULL && known->description.plan_hash != ctx->plan_hash) {
-		log_error("%s: this name belongs to a transaction with another plan", ctx->gid);
+		log_error("%s: this name belongs to a transaction with a different plan", ctx->gid);
 		return EXIT_KEY_REUSED;
 	}
 	if (known != NULL) {
-		log_warning("%s: it ran before, and this is its outcome", ctx->gid);
+		log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);
 		ctx->wait.transaction = session_find_restored(ctx->session, ctx->gid);
 		return ctx->wait.transaction == NULL
 			       ? report_logged(known, ctx->config->is_json, out)
@@ -239,7 +239,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb run_verb = {
 	.name = "run",
-	.summary = "Runs a transaction: all of its plan is done, or nothing.",
+	.summary = "Run a plan as one atomic transaction.",
 	.operands = "PLAN",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

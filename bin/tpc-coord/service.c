@@ -156,7 +156,9 @@ static void advance_request(struct request *req)
 		if (r < 0) {
 			refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED,
 			       r == -ENOENT ? "the transaction has no such participant"
-					    : "it is too late, or too much work");
+					    : "the work was rejected: it is too "
+					      "large, contains a NUL byte, or "
+					      "came after commit");
 			return;
 		}
 		req->has_worked = true;
@@ -255,13 +257,13 @@ static void refuse_decided(struct request *req, enum transaction_outcome outcome
 {
 	struct err err;
 
-	(void)err_set(&err, 0, "it is decided already: %s", transaction_outcome_names[outcome]);
+	(void)err_set(&err, 0, "the transaction is already %s", transaction_outcome_names[outcome]);
 	refuse(req, EXIT_NO, err.text);
 }
 
 static void refuse_work(struct request *req)
 {
-	refuse(req, EXIT_KEY_REUSED, "another process has begun it; it takes no more work");
+	refuse(req, EXIT_KEY_REUSED, "cannot add work: another process began the transaction");
 }
 
 /* Of a transaction that is not open here: what a log knows. */
@@ -271,7 +273,7 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 	struct txn_reply reply;
 
 	if (req->message.kind == TXN_REQUEST_RESOLVE && !known->is_ended) {
-		refuse(req, EXIT_RETRY, "a process that died has left it; it is being finished");
+		refuse(req, EXIT_RETRY, "the transaction is being recovered after a crash");
 		return;
 	}
 	if (req->message.kind == TXN_REQUEST_RESOLVE && known->last != wanted_record(req)) {
@@ -302,7 +304,7 @@ static void answer_from_other_log(struct request *req, const char *gid)
 	if (known != NULL)
 		reply_from_log(req, known);
 	else if (r == 0 || r == -ENOENT)
-		refuse(req, EXIT_NO_INPUT, "there is no such transaction");
+		refuse(req, EXIT_NO_INPUT, "no such transaction");
 	else if (r == -EBUSY && req->message.kind == TXN_REQUEST_EXEC)
 		refuse_work(req);
 	else
@@ -318,14 +320,15 @@ static void begin_new(struct request *req, const char *gid, bool is_used)
 
 	if (s->is_stopping || s->transactions.count == TRANSACTIONS_MAX) {
 		refuse(req, EXIT_RETRY,
-		       s->is_stopping ? "tpc-coord serve is ending"
+		       s->is_stopping ? "tpc-coord serve is shutting down"
 				      : "too many transactions are open");
 		return;
 	}
 	if (!is_used && req->message.is_named)
 		claim = session_lock_gid(s->session, gid, &err);
 	if (is_used || claim == -EEXIST)
-		refuse(req, EXIT_KEY_REUSED, "the name was used before; see tpc-coord list --all");
+		refuse(req, EXIT_KEY_REUSED,
+		       "the name is already in use; hint: run tpc-coord list --all");
 	else if (claim < 0)
 		refuse(req, log_directory_exit_code(claim), err.text);
 	else
@@ -345,7 +348,8 @@ static bool resolve(struct request *req, struct transaction *t)
 		return true;
 	if (outcome == TRANSACTION_OPEN)
 		refuse(req, EXIT_NO,
-		       "it can still be decided without you: call tpc-coord commit or abort");
+		       "the transaction is not in doubt; hint: run tpc-coord commit or "
+		       "tpc-coord abort");
 	else
 		refuse_decided(req, outcome);
 	return false;
@@ -364,7 +368,9 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 				 : !known->is_ended && known->last < TXN_RECORD_COMMIT;
 
 	if (is_open) {
-		refuse(req, EXIT_NO, "it is not decided: abort or resolve it first");
+		refuse(req, EXIT_NO,
+		       "the transaction is undecided; hint: abort or resolve it "
+		       "first");
 		return;
 	}
 	decision_log_forget(log, known->number, on_forgotten, req);
@@ -392,7 +398,7 @@ static void join_served(struct request *req, struct served_transaction *t)
 	if (req->message.kind == TXN_REQUEST_COMMIT)
 		transaction_commit(t->transaction);
 	else if (req->message.kind == TXN_REQUEST_ABORT)
-		(void)transaction_abort(t->transaction, "as it was asked for");
+		(void)transaction_abort(t->transaction, "requested by the client");
 	advance_request(req);
 	drop_if_finished(t);
 }
@@ -421,7 +427,7 @@ static void start(struct request *req)
 	if (!is_random && (t == NULL || req->message.kind == TXN_REQUEST_FORGET) &&
 	    decision_log_find(session_coordinator(s->session)->log, req->message.gid, &known,
 			      &err) < 0) {
-		err_wrap(&err, 0, "the log may know it");
+		err_wrap(&err, 0, "cannot search the log");
 		refuse(req, req->message.kind == TXN_REQUEST_BEGIN ? EXIT_MALFORMED : EXIT_UNKNOWN,
 		       err.text);
 		return;
@@ -457,7 +463,9 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 	s->requests = req;
 	req->timer = loop_timer_new(s->loop, on_timeout, req);
 	if (txn_request_read(bytes, &req->message) < 0)
-		refuse(req, EXIT_MALFORMED, "not a request; is it of the same version?");
+		refuse(req, EXIT_MALFORMED,
+		       "malformed request; hint: check that client and "
+		       "server have the same version");
 	else
 		start(req);
 }
@@ -496,7 +504,7 @@ void service_stop(struct service *s, loop_fn *on_end, void *arg)
 		struct served_transaction *t = n->value;
 
 		next = tree_next(n);
-		(void)transaction_abort(t->transaction, "the coordinator was ended");
+		(void)transaction_abort(t->transaction, "the coordinator was stopped");
 	}
 	end_if_empty(s);
 }

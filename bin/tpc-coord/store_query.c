@@ -88,7 +88,7 @@ static enum exit_code report_record(const struct store_query_name *q,
 			: o->is_mixed       ? TRANSACTION_MIXED
 			: o->is_commit      ? TRANSACTION_COMMITTED
 					    : TRANSACTION_ABORTED;
-	log_warning("%s: it ran before, and this is its outcome", q->gid);
+	log_warning("%s: the transaction already ran; reporting its outcome", q->gid);
 	code = report_reply(span_str(q->gid), &reply, q->is_json, out);
 	buf_release(&pending);
 	return code;
@@ -125,7 +125,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		log_error("%s: cannot look up the name in the store: %s", q->gid, err.text);
 		*code_out = status_of(result);
 	} else if (name.plan_hash != q->plan_hash) {
-		log_error("%s: this name belongs to a transaction with another plan", q->gid);
+		log_error("%s: this name belongs to a transaction with a different plan", q->gid);
 		*code_out = EXIT_KEY_REUSED;
 	} else {
 		*code_out = report_record(q, &record, out);
@@ -155,8 +155,8 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 		result = decision_end(store, &txn, &record.outcome, &err);
 	}
 	if (result != STORE_DONE)
-		log_error("%.*s: cannot end it in the store: %s", (int)d->gid.len, d->gid.data,
-			  err.text);
+		log_error("%.*s: cannot finish the transaction in the store: %s", (int)d->gid.len,
+			  d->gid.data, err.text);
 	else if (record.is_decided)
 		*decision_out = record.outcome.is_commit ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
 	buf_release(&record.description);

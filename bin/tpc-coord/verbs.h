@@ -10,13 +10,13 @@
 /* clang-format off */
 #define LOG_OPTION(config) \
 	{ .name = "log", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR, \
-	  .offset = offsetof(struct config, log), .help = "folder of the decision log" }
+	  .offset = offsetof(struct config, log), .help = "directory of the decision logs" }
 
 /* HOLDFAST_STORE and the configuration do not name it: who uses it wants what it costs. */
 #define STORE_OPTION(config) \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
-	  .help = "keep decisions in paxosd or etcd, so that any host can finish" }
+	  .help = "keep decisions in paxosd or etcd, so that any host can recover" }
 
 /*
  * Stores are opened on demand, so the variable cannot be removed from this process as

@@ -363,8 +363,9 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	l->health.may_have_lost_decisions = r == 0 && report.is_forgetful;
 	if (r == 0 && report.is_forgetful && !is_read_only)
 		return err_set(err, -EBADMSG,
-			       "%s: %" PRIu64 " records of the log are lost, and decisions may be "
-			       "among them; see tpc-coord(1), Damage",
+			       "%s: %" PRIu64 " log records are lost and may include "
+			       "decisions; hint: see DAMAGED LOGS in "
+			       "tpc-coord-recover(1)",
 			       dir, report.lost_records);
 	if (r == 0 && !l->directory.has_log && !is_read_only)
 		r = data_directory_mark_log_created(&l->directory, dir, err);
@@ -574,7 +575,9 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 	txn_table_release(&l->found);
 	txn_table_init(&l->found);
 	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG)
-		return err_set(err, -EBADMSG, "its archive is damaged; see tpc-coord(1), Damage");
+		return err_set(err, -EBADMSG,
+			       "the archive is damaged; hint: see DAMAGED LOGS in "
+			       "tpc-coord-recover(1)");
 	*out = txn_table_find_gid(&l->found, gid);
 	return 0;
 }

@@ -72,7 +72,7 @@ void decision_stores_free(struct decision_stores *all)
 const char *decision_store_url_validate(const char *url)
 {
 	if (strncmp(url, "local:", strlen("local:")) == 0)
-		return "it is on this host alone, as the log is";
+		return "a local store cannot be reached by other hosts";
 	return store_url_validate(url);
 }
 

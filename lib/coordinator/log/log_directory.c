@@ -42,7 +42,9 @@ static int choose_path(struct log_directory *d, const char *dir, bool should_cre
 	if (should_create && dir == NULL)
 		r = shared_file_make_parents(d->dir, err);
 	if (r < 0)
-		return err_wrap(err, r, "no log of this user; --log DIR names one");
+		return err_wrap(err, r,
+				"cannot create the default log directory (choose "
+				"another with --log DIR)");
 	if (should_create && mkdir(d->dir, 0700) < 0 && errno != EEXIST)
 		return err_set_errno(err, -errno);
 	return 0;
@@ -66,7 +68,7 @@ int log_directory_init(struct log_directory *d, const char *dir, struct err *err
 
 	if (r == 0)
 		r = open_names(d, O_RDWR | O_CREAT, err);
-	return r < 0 ? err_wrap(err, r, "cannot use the folder %s", d->dir) : 0;
+	return r < 0 ? err_wrap(err, r, "cannot use the log directory %s", d->dir) : 0;
 }
 
 int log_directory_init_existing(struct log_directory *d, const char *dir, struct err *err)
@@ -186,7 +188,7 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 		if (t != NULL)
 			*number_out = i;
 		if (r < 0 && r != -ENOENT && failure == 0)
-			failure = err_wrap(err, r, "%s: log %u may know it", gid, i);
+			failure = err_wrap(err, r, "%s: cannot search log %u", gid, i);
 		decision_log_close(l);
 	}
 	return *number_out == LOG_DIRECTORY_ANY ? failure : 0;

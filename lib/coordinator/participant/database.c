@@ -449,7 +449,8 @@ static void end_prepare(struct database_task *t, const struct sql_answer *a)
 {
 	if (a->outcome != SQL_DONE && !has_changes(t)) {
 		refuse(t, is_state(a, t->db->dialect->foreign)
-				  ? "a foreign table cannot take part; name its server in the plan"
+				  ? "cannot change a foreign table; add its server to the plan "
+				    "instead"
 				  : a->text);
 		return;
 	}
@@ -458,7 +459,7 @@ static void end_prepare(struct database_task *t, const struct sql_answer *a)
 		return;
 	}
 	if (a->outcome == SQL_DONE && has_changes(t) && !t->is_listed) {
-		refuse(t, "it voted yes, but does not list the branch");
+		refuse(t, "the participant voted yes but does not list the branch");
 		return;
 	}
 	t->branch->is_prepared = true;
@@ -524,13 +525,13 @@ static void end_missing(struct database_task *t, const char *outcome)
 	} else if (!is_commit || (outcome == NULL && t->call->attempt > 1)) {
 		finish_task(t, TXN_DONE);
 	} else if (outcome != NULL && strcmp(outcome, "aborted") == 0) {
-		set_reason(t, "it was prepared, and somebody else has rolled it back");
+		set_reason(t, "the prepared branch was rolled back without the coordinator");
 		finish_task(t, TXN_HEURISTIC_ROLLBACK);
 	} else if (outcome != NULL && strcmp(outcome, "lost") == 0) {
 		set_reason(t, "the prepared branch was lost in a failover");
 		finish_task(t, TXN_HEURISTIC_ROLLBACK);
 	} else {
-		set_reason(t, "it was prepared, and is gone");
+		set_reason(t, "the prepared branch is missing");
 		finish_task(t, TXN_HEURISTIC_HAZARD);
 	}
 }
@@ -547,11 +548,11 @@ static void end_inquiry(struct database_task *t, const struct sql_answer *a)
 		finish_task(t, TXN_DONE);
 	} else if (a->outcome == SQL_DONE &&
 		   (strcmp(t->value, "aborted") == 0 || strcmp(t->value, "lost") == 0)) {
-		set_reason(t, "it had not committed");
+		set_reason(t, "the database did not commit");
 		finish_task(t, TXN_REFUSED);
 	} else {
 		set_reason(t, a->outcome == SQL_DONE
-				      ? "it does not know any more whether it has committed"
+				      ? "the database cannot determine whether it committed"
 				      : a->text);
 		finish_task(t, TXN_UNKNOWN);
 	}
@@ -575,7 +576,7 @@ static void end_lookup(struct database_task *t, const struct sql_answer *a)
 	} else if (t->is_listed && !is_inquiry) {
 		send_step(t, t->call->verb == TXN_COMMIT ? STEP_COMMIT : STEP_ROLLBACK);
 	} else if (t->call->server[0] != '\0' && !is_same_server(t->call->server, t->server)) {
-		set_reason(t, "another server is at this address now");
+		set_reason(t, "a different server is now at this address");
 		finish_task(t, TXN_UNKNOWN);
 	} else if (is_inquiry ||
 		   (t->branch->changes[0] != '\0' && t->db->dialect->outcome != NULL)) {
@@ -591,7 +592,7 @@ static void on_step_answer(void *arg, const struct sql_answer *a)
 
 	if (t->step == STEP_WORK && a->has_left_transaction) {
 		t->branch->has_ended_itself = true;
-		set_reason(t, "its work has ended the transaction, and may have committed");
+		set_reason(t, "the work ended the transaction and may have committed it");
 		finish_task(t, TXN_UNKNOWN); /* so that a rollback follows, which reports it */
 		return;
 	}
@@ -649,7 +650,7 @@ static void on_step_answer(void *arg, const struct sql_answer *a)
 static void time_out(struct database_task *t)
 {
 	close_session(t);
-	set_reason(t, "it took too long");
+	set_reason(t, "timed out");
 	finish_task(t, TXN_UNKNOWN);
 }
 
@@ -709,7 +710,7 @@ static void start(struct database_task *t)
 	} else if (verb == TXN_WORK && !b->has_begun) {
 		send_step_in_any_session(t, STEP_WORK);
 	} else {
-		set_reason(t, "its session has ended");
+		set_reason(t, "the database session was lost");
 		finish_task(t, TXN_REFUSED);
 	}
 }

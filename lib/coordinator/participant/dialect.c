@@ -115,8 +115,7 @@ static int write_postgres(struct span work, struct buf *out, struct err *err)
 	struct span ending = find_ending(work, SQL_TEXT_POSTGRES);
 
 	if (ending.len > 0)
-		return err_set(err, -EINVAL,
-			       "the coordinator begins and ends the transaction, not: %.*s",
+		return err_set(err, -EINVAL, "transaction control statements are not allowed: %.*s",
 			       (int)ending.len, ending.data);
 	if (span_find(work, '\\') < work.len &&
 	    find_ending(work, SQL_TEXT_POSTGRES_ESCAPES).len > 0)

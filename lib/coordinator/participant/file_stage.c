@@ -245,9 +245,9 @@ static int lock_change(struct root *root, const char *id, const struct change_pa
 		r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 	}
 	if (r == -EEXIST && is_ours(id, p))
-		return err_set(err, r, "it is named twice");
+		return err_set(err, r, "the file appears twice in the work");
 	if (r == -EEXIST)
-		return err_set(err, -EBUSY, "another transaction changes it");
+		return err_set(err, -EBUSY, "locked by another transaction");
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
@@ -266,7 +266,7 @@ static int stage_change(const struct file_stage *s, const struct change_paths *p
 	int r = fstatat(p->dir_fd, p->target, &old, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
 
 	if (r == 0 && S_ISDIR(old.st_mode))
-		return err_set(err, -EISDIR, "it is a folder");
+		return err_set(err, -EISDIR, "is a directory");
 	if (c->kind == FILE_DELETE)
 		return r < 0 ? err_set_errno(err, r) : 0;
 	/* An existing entry was left by a crash or planted by another user, so never reuse it. */
@@ -430,10 +430,10 @@ static int check_locks(struct root *root, struct file_commit *c)
 		if (r < 0)
 			return r;
 		if (r == 0)
-			return err_set(
-				&c->err, -ESTALE,
-				"%s: what was prepared is not there: is its disk not mounted?",
-				name);
+			return err_set(&c->err, -ESTALE,
+				       "%s: the prepared change is missing (is its file system "
+				       "mounted?)",
+				       name);
 	}
 	return 0;
 }
@@ -545,7 +545,9 @@ static enum txn_answer classify_missing(const struct root *root, struct file_com
 	if (c->directory[0] == '\0' ||
 	    (read_name(root, &name) == 0 && strcmp(name.text, c->directory) == 0))
 		return TXN_DONE;
-	err_set(&c->err, 0, "another folder is at this place now: is its disk not mounted?");
+	err_set(&c->err, 0,
+		"a different directory is now at this path (is its file system "
+		"mounted?)");
 	return TXN_UNKNOWN;
 }
 
@@ -555,7 +557,7 @@ static enum txn_answer classify_commit(struct file_commit *c, int r)
 		return r == -ENOENT ? TXN_HEURISTIC_HAZARD : TXN_UNKNOWN;
 	if (c->gone == 0 || !c->is_first)
 		return TXN_DONE;
-	err_set(&c->err, 0, "somebody has taken away %d prepared changes", c->gone);
+	err_set(&c->err, 0, "%d staged changes are missing", c->gone);
 	return TXN_HEURISTIC_MIXED;
 }
 

@@ -185,7 +185,7 @@ static int evaluate_exit(struct hook_call *c, const struct child_result *result,
 	if (buf_error(&c->output) < 0)
 		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
 	if (result->is_late)
-		return err_set(err, -ETIMEDOUT, "it took too long and was ended");
+		return err_set(err, -ETIMEDOUT, "timed out and was terminated");
 	if (result->killed_by != 0)
 		return err_set(err, -EIO, "killed by signal %d", result->killed_by);
 	if (result->code != 0)
@@ -352,7 +352,7 @@ static void on_status(void *arg, const struct child_result *result)
 			is_committed == is_commit ? TXN_DONE
 			: is_committed            ? TXN_HEURISTIC_COMMIT
 						  : TXN_HEURISTIC_ROLLBACK,
-			"its status says so");
+			"reported by the hook's status verb");
 }
 
 static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)

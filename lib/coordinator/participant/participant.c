@@ -64,8 +64,10 @@ int participant_make_absolute(const char *address, struct span directory, struct
 		*work = span_of(arena_copy(arena, buf_span(&text)), text.size);
 	buf_release(&text);
 	if (r == -EINVAL)
-		return err_set(err, r, "a source is relative, and the current folder has no path");
-	return r < 0 ? err_set(err, r, "this is too much work") : 0;
+		return err_set(err, r,
+			       "cannot resolve a relative source: the current "
+			       "directory has no path");
+	return r < 0 ? err_set(err, r, "the work is too large") : 0;
 }
 
 int participant_validate_plan(const struct txn_plan *plan, struct err *err)
@@ -81,8 +83,8 @@ int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 
 		if (participant_type_find(part->address, &rest) == NULL)
 			r = err_set(err, -EBADMSG,
-				    "line %" PRIu64 ": an address begins with one of%s", part->line,
-				    kinds.data);
+				    "line %" PRIu64 ": an address must begin with one of%s",
+				    part->line, kinds.data);
 	}
 	buf_release(&kinds);
 	return r;

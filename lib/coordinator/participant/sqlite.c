@@ -186,7 +186,7 @@ static void inquire(struct sqlite_branch *b)
 	buf_addf(&text, "SELECT is_committed FROM holdfast_tpc WHERE id = '%s'; COMMIT",
 		 b->call->id);
 	if (execute(b, text.data, read_row) == SQLITE_OK)
-		(void)snprintf(b->why, sizeof(b->why), "it had not committed");
+		(void)snprintf(b->why, sizeof(b->why), "the database did not commit");
 	buf_release(&text);
 }
 
@@ -282,7 +282,8 @@ static void start(struct sqlite_branch *b, const struct participant_call *call)
 		end(b);
 		finish(b, TXN_DONE);
 	} else if (call->verb == TXN_COMMIT_ALONE && b->db == NULL) {
-		(void)snprintf(b->why, sizeof(b->why), "its transaction has ended");
+		(void)snprintf(b->why, sizeof(b->why),
+			       "the database transaction is no longer open");
 		finish(b, TXN_REFUSED);
 	} else {
 		loop_work(b->file->loop, run_call, on_done, b);

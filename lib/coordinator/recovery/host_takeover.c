@@ -50,7 +50,8 @@ static bool can_finish(const struct txn_description *d, struct decision_log *own
 		    (own != NULL &&
 		     txn_table_capabilities(decision_log_table(own), part->address) != 0))
 			continue;
-		log_warning("%.*s: only its own host can finish it, because of %.*s",
+		log_warning("%.*s: only the originating host can recover it, because %.*s is "
+			    "local to that host",
 			    (int)d->gid.len, d->gid.data, (int)part->name.len, part->name.data);
 		return false;
 	}
@@ -97,8 +98,8 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	struct err err;
 
 	if (txn_description_read(buf_span(&one->description), &known.description) < 0) {
-		log_warning("%s: %.*s is damaged, or of a later version", t->options.store,
-			    (int)tree_key(one->id).len, tree_key(one->id).data);
+		log_warning("%s: %.*s is corrupt or was written by a newer version",
+			    t->options.store, (int)tree_key(one->id).len, tree_key(one->id).data);
 		return false;
 	}
 	if (own == NULL && known.description.takeover_ms > clock_wall_ms())
@@ -108,7 +109,7 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	one->participants = c.participants = participant_pool_new(&participants);
 	one->transaction = transaction_restore(&c, &known, &options, &err);
 	if (one->transaction == NULL)
-		log_warning("%.*s: not finished: %s", (int)known.description.gid.len,
+		log_warning("cannot recover %.*s: %s", (int)known.description.gid.len,
 			    known.description.gid.data, err.text);
 	return one->transaction != NULL;
 }

@@ -51,7 +51,9 @@ static void on_end(void *arg, enum txn_answer answer, const char *why)
 
 	if (answer != TXN_DONE)
 		mark_unreachable(q->inspection, tree_key(q->address),
-				 answer == TXN_REFUSED ? "it cannot list what is prepared" : why);
+				 answer == TXN_REFUSED ? "the participant does not support listing "
+							 "prepared branches"
+						       : why);
 	if (--*q->pending == 0)
 		loop_stop(q->loop);
 }
@@ -64,8 +66,7 @@ static void query_participant(struct list_query *q, const struct participant_hos
 
 	q->type = participant_type_find(address, &rest);
 	if (q->type == NULL) {
-		mark_unreachable(q->inspection, tree_key(q->address),
-				 "no such kind of participant");
+		mark_unreachable(q->inspection, tree_key(q->address), "unknown participant type");
 		return;
 	}
 	if (q->type->list == NULL)

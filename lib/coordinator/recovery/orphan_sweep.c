@@ -142,7 +142,7 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 	}
 	if (answer != TXN_DONE) {
 		s->failures++;
-		log_warning("%s: cannot list what is prepared: %s",
+		log_warning("%s: cannot list prepared branches: %s",
 			    pooled_participant_redacted(list->participant), why);
 	}
 	end_one(s);
@@ -234,16 +234,15 @@ void orphan_sweep_report(const struct orphan_sweep *s)
 				"%s: committed branches that reappeared after their commit: %zu",
 				shown, list->committed);
 		if (list->rolled_back > 0)
-			log_warning("%s: rolled back what was prepared and no transaction needs: "
-				    "%zu",
-				    shown, list->rolled_back);
+			log_warning("%s: rolled back orphaned branches: %zu", shown,
+				    list->rolled_back);
 		if (list->failed > 0)
 			log_warning("%s: cannot resolve leftover branches: %zu: %s", shown,
 				    list->failed, list->why.text);
 		if (list->undecided > 0)
 			log_error("%s: branches stay prepared because their decisions are "
-				  "unknown: %zu; "
-				  "see tpc-coord orphans --list and tpc-coord(1), Damage",
+				  "unknown: %zu; hint: run tpc-coord orphans --list, and see "
+				  "DAMAGED LOGS in tpc-coord-recover(1)",
 				  shown, list->undecided);
 	}
 }

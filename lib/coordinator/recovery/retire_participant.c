@@ -61,7 +61,8 @@ static enum exit_code write_removal(struct decision_log *log, struct loop *loop,
 	struct removal removal = { .loop = loop };
 
 	if (is_needed(log, address)) {
-		log_error("a transaction that has not ended may need it; see tpc-coord list");
+		log_error("cannot retire the participant: an unfinished transaction may need "
+			  "it; hint: run tpc-coord list");
 		return EXIT_NO;
 	}
 	buf_add_char(&body, 0); /* it can do nothing any more */
@@ -106,7 +107,8 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 	enum exit_code code = EXIT_NO_INPUT;
 
 	if (has_prepared(s, address)) {
-		log_error("it is there, and has something prepared; see tpc-coord orphans");
+		log_error("cannot retire the participant: it has prepared branches; hint: run "
+			  "tpc-coord orphans");
 		return EXIT_NO;
 	}
 	for (size_t i = 0; i < s->count && (code == EXIT_YES || code == EXIT_NO_INPUT); i++) {
@@ -115,15 +117,15 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 		if (txn_table_capabilities(decision_log_table(log->log), address) == 0)
 			continue;
 		if (log->is_used) {
-			log_error("a process works with log %u, such as tpc-coord serve; call "
-				  "again when it has ended",
+			log_error("cannot retire the participant: log %u is in use; hint: stop "
+				  "tpc-coord serve, or try again later",
 				  log->number);
 			return EXIT_RETRY;
 		}
 		code = remove_from(dir, log->number, address);
 	}
 	if (code == EXIT_NO_INPUT)
-		log_error("no log knows a participant with this address");
+		log_error("no log has a participant with this address");
 	return code;
 }
 

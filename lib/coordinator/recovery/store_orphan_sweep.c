@@ -51,7 +51,7 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 
 	if (outcome->is_mixed) {
 		log_error("%s: the branch stays prepared because its transaction was mixed or "
-			  "abandoned; see tpc-coord resolve --at",
+			  "abandoned; hint: use tpc-coord resolve --at",
 			  text);
 		code = EXIT_MALFORMED;
 	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {

@@ -15,7 +15,7 @@ bool gid_validate(const char *gid)
 {
 	if (branch_gid_is_valid(span_str(gid)))
 		return true;
-	log_error("a transaction has a name of 1 to %d letters, digits and .-_:", BRANCH_GID_BYTES);
+	log_error("invalid name: expected 1 to %d letters, digits or .-_:", BRANCH_GID_BYTES);
 	return false;
 }
 

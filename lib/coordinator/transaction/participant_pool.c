@@ -110,7 +110,7 @@ static void *create_instance(struct participant_pool *p, const char *address,
 
 	*type_out = participant_type_find(address, &rest);
 	if (*type_out == NULL) {
-		err_set(err, 0, "%.*s: no such kind of participant", (int)strcspn(address, ":= "),
+		err_set(err, 0, "%.*s: unknown participant type", (int)strcspn(address, ":= "),
 			address);
 		return NULL;
 	}
@@ -279,12 +279,12 @@ static void on_list_end(void *arg, enum txn_answer answer, const char *why)
 	for (struct list_query *q = active; q != NULL; q = q->next) {
 		if (p->owner->log_is_stale) /* what is listed has to be rolled back */
 			q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
-				  "it knows decisions that are not in the log");
+				  "the participant has branches that are missing from the log");
 		else if (answer != TXN_DONE || q->id == NULL || q->is_listed)
 			q->answer(q->arg, answer == TXN_REFUSED ? TXN_DONE : answer, why);
 		else
 			q->answer(q->arg, TXN_REFUSED,
-				  "it voted yes, but does not list the branch");
+				  "the participant voted yes but does not list the branch");
 	}
 	free_queries(active);
 	start_list(p);

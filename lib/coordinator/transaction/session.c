@@ -62,7 +62,7 @@ static void restore_unfinished(struct session *s)
 		if (one != NULL)
 			s->restored[s->restored_count++] = one;
 		else
-			log_warning("%.*s: not finished: %s", (int)t->description.gid.len,
+			log_warning("cannot recover %.*s: %s", (int)t->description.gid.len,
 				    t->description.gid.data, err.text);
 	}
 }
@@ -95,7 +95,7 @@ static enum exit_code open_log(struct session *s)
 	if (r == 0 && o->gid != NULL) {
 		r = log_directory_lock_gid(&s->directory, o->gid, o->timeout_ms);
 		if (r < 0)
-			err_set(&err, r, "%s: another process runs this transaction", o->gid);
+			err_set(&err, r, "%s: another process is running this transaction", o->gid);
 		else
 			r = find_log(s, o->gid, &choice.number, &err);
 	}
@@ -219,7 +219,7 @@ int session_peek_other(const struct session *s, const char *gid, struct decision
 	int r = log_directory_lock_gid(&s->directory, gid, 0);
 
 	if (r < 0)
-		return err_set(err, -EBUSY, "another process runs this transaction");
+		return err_set(err, -EBUSY, "another process is running this transaction");
 	r = log_directory_find(&s->directory, gid, s->number, &number, err);
 	if (r == 0)
 		r = number == LOG_DIRECTORY_ANY

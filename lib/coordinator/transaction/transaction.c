@@ -304,7 +304,7 @@ static void on_decided(void *arg, const struct decision_reply *reply)
 	if (reply->answer == DECISION_IS_COMMIT)
 		decision_log_write(t->coordinator.log, &record, NULL, NULL);
 	else
-		set_abort_reason(t, NULL, "another process has rolled it back");
+		set_abort_reason(t, NULL, "another process rolled it back");
 	finish_wait(wait, reply->answer != DECISION_IS_COMMIT);
 }
 
@@ -321,9 +321,9 @@ static void on_ended(void *arg, const struct decision_reply *reply)
 	struct transaction *t = ((struct record_wait *)arg)->owner;
 
 	if (reply->answer != DECISION_DONE && (t->has_name || t->is_restored))
-		log_warning(
-			"%s: cannot record its end in the store: %s; recover --store will do it",
-			t->gid, reply->why);
+		log_warning("%s: cannot record its completion in the store: %s; hint: run "
+			    "tpc-coord recover --store",
+			    t->gid, reply->why);
 	free_wait(arg);
 	advance(t);
 }
@@ -559,7 +559,7 @@ static bool open_store(const struct coordinator *c, const struct txn_plan *plan,
 {
 	for (uint32_t i = 0; i < plan->count; i++)
 		if ((capabilities[i] & TXN_CAN_PREPARE) == 0) {
-			err_set(err, 0, "%s: cannot promise, as --store needs it",
+			err_set(err, 0, "%s: --store requires participants that can prepare",
 				plan->parts[i].name);
 			return false;
 		}
@@ -576,7 +576,9 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	struct transaction *t;
 
 	if (decision_log_is_stale(c->log)) {
-		err_set(err, 0, "the log was found to be an old copy; see tpc-coord(1), Damage");
+		err_set(err, 0,
+			"the log is an old copy; hint: see DAMAGED LOGS in "
+			"tpc-coord-recover(1)");
 		return NULL;
 	}
 	for (uint32_t i = 0; i < plan->count; i++) {
@@ -589,7 +591,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		capabilities[i] = pooled_participant_capabilities(participants[i]);
 	}
 	if (!txn_can_combine(capabilities, plan->count)) {
-		err_set(err, 0, "only one participant may be without prepare");
+		err_set(err, 0, "at most one participant may lack support for prepare");
 		return NULL;
 	}
 	if (c->store != NULL && !open_store(c, plan, capabilities, &store, err))

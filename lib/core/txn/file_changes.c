@@ -86,10 +86,10 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 		if (strcmp(words[0], verbs[i].verb) != 0)
 			continue;
 		if (count != verbs[i].words)
-			return "put NAME SOURCE, delete NAME or link NAME TARGET; a blank in a "
-			       "name is \"\\ \"";
+			return "expected put NAME SOURCE, delete NAME or link NAME TARGET; "
+			       "write a space in a name as \"\\ \"";
 		if (!is_inside(words[1]))
-			return "a name is relative, and stays in the folder";
+			return "the name must be a relative path inside the directory";
 		if (is_reserved(words[1]))
 			return "names that begin with .tpc are reserved";
 		*out = (struct file_change){ .kind = verbs[i].kind,
@@ -97,7 +97,7 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 					     .source = words[2] };
 		return NULL;
 	}
-	return "a change is put, delete or link";
+	return "expected put, delete or link";
 }
 
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,
@@ -109,7 +109,7 @@ int file_changes_read(struct file_changes *out, struct span text, struct arena *
 	for (size_t i = 0; i < text.len; i++)
 		lines += text.data[i] == '\n';
 	if (lines >= FILE_CHANGES_MAX)
-		return err_set(err, -EBADMSG, "at most %d changes", FILE_CHANGES_MAX);
+		return err_set(err, -EBADMSG, "too many changes (at most %d)", FILE_CHANGES_MAX);
 	out->items = arena_alloc(arena, lines + 1, sizeof(out->items[0]));
 	while (rest.len > 0 && span_cut(&rest, '\n', &line)) {
 		const char *fault;

@@ -47,17 +47,17 @@ static int add_part(struct plan_parser *r, struct span line)
 	address = span_trim(rest);
 	if (!branch_gid_is_valid(name))
 		return syntax_error(
-			r, "the name of a participant has up to 64 letters, digits and .-_:");
+			r, "invalid participant name: expected up to 64 letters, digits or .-_:");
 	if (address.len == 0)
 		return syntax_error(r,
 				    "a participant needs an address, such as exec:/path/to/hook");
 	if (address.len > TXN_PLAN_ADDRESS_BYTES)
-		return syntax_error(r, "this address is too long");
+		return syntax_error(r, "the address is too long");
 	for (uint32_t i = 0; i < r->plan->count; i++)
 		if (span_equal(span_str(r->plan->parts[i].name), name))
-			return syntax_error(r, "there is a participant of this name already");
+			return syntax_error(r, "duplicate participant name");
 	if (r->plan->count == TXN_BRANCHES_MAX)
-		return syntax_error(r, "a transaction has at most 64 participants");
+		return syntax_error(r, "too many participants (at most 64)");
 	*part = (struct txn_plan_participant){ .name = arena_copy(r->arena, name),
 					       .address = arena_copy(r->arena, address),
 					       .line = r->line };
@@ -101,9 +101,9 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 	int error = 0;
 
 	if (text.len > TXN_PLAN_BYTES)
-		return err_set(err, -EBADMSG, "a plan has at most 16 MiB");
+		return err_set(err, -EBADMSG, "the plan exceeds 16 MiB");
 	if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
-		return err_set(err, -EBADMSG, "a plan is text: it has no NUL byte");
+		return err_set(err, -EBADMSG, "the plan contains a NUL byte");
 	p->count = 0;
 	r.work = r.end = r.filled_end = arena_alloc(arena, text.len + 1, 1);
 	while (error == 0 && rest.len > 0 && span_cut(&rest, '\n', &line)) {
@@ -119,7 +119,7 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 		return error;
 	end_work(&r);
 	if (p->count == 0)
-		return err_set(err, -EBADMSG, "there is no participant in it");
+		return err_set(err, -EBADMSG, "the plan has no participants");
 	return 0;
 }
 

@@ -152,13 +152,6 @@ backup down exit:3 the disk is full
 backup down missed"
 }
 
-@test "examples: participant.sh commits in both files or in none" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/participant.sh"
-	assert_output_is $'committed\naborted\nalice: -10, bob: +10'
-	[ "$(ls tmp)" = "" ]
-}
-
 @test "examples: run-on-fleet.sh asks each host once, also when it is started again" {
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/run-on-fleet.sh"
@@ -171,11 +164,6 @@ backup down missed"
 	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh"
 	assert_output_is $'the caller and the server are dead\ndeployed v17\ndeploys: 1'
 	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: move-money.sh moves it once while databases and coordinators are killed" {
-	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/move-money.sh"
-	assert_output_is $'ledger 920, shop 1080\nin doubt: 0'
 }
 
 @test "examples: move-redis-keys.sh loses no key while a server joins and another leaves" {

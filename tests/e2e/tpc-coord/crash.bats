@@ -127,7 +127,7 @@ has_all()
 	printf 'thief saga:./thief\n x\n' >>plan
 	run_tool tpc-coord run --log log --gid x plan
 	assert_status 123
-	assert_stderr_has 'have not done what was decided: papers'
+	assert_stderr_has 'did not follow the decision: papers'
 }
 
 # start_one N: a transaction with names of its own, killed after a random time or never.
@@ -174,7 +174,7 @@ start_one()
 	rm -f papers/page
 	run_tool tpc-coord run --log log --gid next plan
 	assert_status 0
-	assert_stderr_has 'left: a dead process had left it unfinished; now it is committed'
+	assert_stderr_has 'left: recovered from an earlier process: committed'
 	[ "$(ls state)" = $'one.left\none.next\ntwo.left\ntwo.next' ] || fail "$(ls state)"
 }
 
@@ -220,7 +220,7 @@ with_clock()
 	run_tool tpc-coord recover --log log
 	assert_status 123
 	assert_output_is $'x\tmixed\t-'
-	assert_stderr_has 'have not done what was decided: one'
+	assert_stderr_has 'did not follow the decision: one'
 }
 
 @test "tpc-coord: a participant that is gone does not keep the others waiting" {

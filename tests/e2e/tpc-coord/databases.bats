@@ -104,11 +104,11 @@ run_plan()
 		shop "$my_address" 'update books.account set balance = 0'
 	run_plan
 	assert_status 1
-	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
+	assert_stderr_has 'transaction control statements are not allowed: commit'
 	plan ledger "$pg_address" $'update account set balance = 0; -- x\rcommit\n\t; select 1' \
 		shop "$my_address" 'select nothing'
 	run_plan
-	assert_stderr_has 'the coordinator begins and ends the transaction'
+	assert_stderr_has 'transaction control statements are not allowed'
 	plan ledger "$pg_address" 'update account set balance = 0' \
 		shop "$my_address" 'update books.account set balance = 0; commit'
 	run_plan

@@ -114,7 +114,7 @@ shown()
 	plan 'put invoice source' 'put invoice source'
 	run_tool tpc-coord run --log log plan
 	assert_status 1
-	[[ $stderr == *'papers: invoice: it is named twice' ]] || fail "$stderr"
+	[[ $stderr == *'papers: invoice: the file appears twice in the work' ]] || fail "$stderr"
 }
 
 @test "tpc-coord: a full disk refuses, and leaves nothing behind" {

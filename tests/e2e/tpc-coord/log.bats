@@ -153,7 +153,7 @@ write_large()
 	[ ! -e log/0/log/0000000000000001.wal ]
 	run_tool tpc-coord run --log log --gid g1 large
 	assert_status 0
-	[[ $stderr == *'it ran before'* ]]
+	[[ $stderr == *'the transaction already ran'* ]]
 	[ "$(tpc-coord list --all --log log | wc -l)" = 11 ]
 }
 
@@ -221,7 +221,7 @@ leave_prepared()
 	run_tool tpc-coord recover --log log
 	assert_status 0
 	assert_output_is $'x\tcommitted\t-'
-	assert_stderr_has "/hook: rolled back what was prepared and no transaction needs: 20"
+	assert_stderr_has "/hook: rolled back orphaned branches: 20"
 	[ "$(wc -l <<<"$stderr")" = 1 ]
 	[ "$(ls state)" = $'one.x\ntwo.x' ]
 }
@@ -244,7 +244,7 @@ leave_prepared()
 	rm calls
 	run_tool tpc-coord recover --log log
 	assert_status 0
-	assert_stderr_has 'needs: 100'
+	assert_stderr_has 'orphaned branches: 100'
 	[ "$(ls state)" = $'one.x\ntwo.x' ]
 	[ "$(wc -l <calls)" -lt 30 ] || fail "$(sort calls | uniq -c)"
 }
@@ -260,7 +260,7 @@ leave_prepared()
 	assert_status 137
 	rm lite.db state/one.first
 	run_tool tpc-coord forget --unfinished --log log x
-	assert_stderr_has 'it is not decided'
+	assert_stderr_has 'the transaction is undecided'
 	# shellcheck disable=SC2016
 	printf '%s\n' '#!/bin/sh' '[ "$1" != commit ] || exec echo tpc-answer: heuristic-rollback' \
 		'exec ./hook "$@"' >rebel
@@ -297,16 +297,16 @@ leave_prepared()
 	mv log/1/log kept
 	: >log/1/log
 	run_tool tpc-coord run --log log --gid second plan
-	[[ $stderr == *'second: log 1 may know it: '* ]] || fail "$(show_run)"
+	[[ $stderr == *'second: cannot search log 1: '* ]] || fail "$(show_run)"
 	[ "$status" = 66 ]
 	run_tool tpc-coord resolve --log log --reason test second commit
-	[[ $stderr == *'log 1 may know it: '* ]] || fail "$(show_run)"
+	[[ $stderr == *'cannot search log 1: '* ]] || fail "$(show_run)"
 	tpc-coord run --log log plan # a name that is made up is new
 	rm log/1/log
 	mv kept log/1/log
 	run_tool tpc-coord run --log log --gid second plan
 	assert_status 0
-	[[ $stderr == *'it ran before'* ]]
+	[[ $stderr == *'the transaction already ran'* ]]
 }
 
 @test "tpc-coord: an old copy of the log rolls nothing back, however often it is used" {

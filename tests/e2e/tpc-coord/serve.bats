@@ -66,7 +66,7 @@ leave_undecided()
 	leave_undecided
 	run_tool tpc-coord forget --unfinished --log log x
 	assert_status 1
-	assert_stderr_has 'it is not decided'
+	assert_stderr_has 'the transaction is undecided'
 }
 
 @test "tpc-coord: begin and exec say that their work has failed" {
@@ -134,7 +134,7 @@ leave_undecided()
 	wait_until 30 test -d prepared
 	run_tool tpc-coord commit --log log x
 	assert_status 120
-	assert_stderr_has 'another process runs this transaction'
+	assert_stderr_has 'another process is running this transaction'
 	run -122 tpc-coord exec --log log x one more
 }
 

@@ -167,7 +167,7 @@ stop_serve()
 		'\\''; commit; -- '" no exec:./voter 2
 	run_plan
 	assert_status 1
-	assert_stderr_has 'the coordinator begins and ends the transaction, not: commit'
+	assert_stderr_has 'transaction control statements are not allowed: commit'
 	gives pg 'select balance from account' 1000
 }
 
@@ -176,7 +176,7 @@ stop_serve()
 
 	plan ledger "$pg_address" "$create; end"
 	run_plan
-	assert_stderr_has 'the coordinator begins and ends the transaction, not: end'
+	assert_stderr_has 'transaction control statements are not allowed: end'
 	plan ledger "$pg_address" "$create; update account set balance = one()"
 	run_plan
 	assert_status 0
@@ -259,7 +259,7 @@ stop_serve()
 		lite sqlite:lite.db 'update account set balance = 0'
 	run_plan
 	assert_status 1
-	assert_stderr_has 'ledger: a foreign table cannot take part'
+	assert_stderr_has 'ledger: cannot change a foreign table'
 	plan ledger "$pg_address" 'update far set balance = 0' no exec:./voter 2
 	run_plan
 	assert_status 1
@@ -284,7 +284,7 @@ stop_serve()
 @test "tpc-coord: a hook with the lines of the man page does not act after its undo" {
 	{
 		printf '#!/bin/sh\nstate=%s\n' "$PWD"
-		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' "$HOLDFAST_SOURCE/man/tpc-coord.1" |
+		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' "$HOLDFAST_SOURCE/man/tpc-coord-hook.7" |
 			sed '$d'
 		cat <<-'END'
 			[ "$1" != run ] || { echo "$2" >id; timeout 60 head -n 1 go >/dev/null; }

@@ -132,7 +132,7 @@ shop_has_prepared()
 	: >lite.db
 	coordinator
 	assert_status 69
-	assert_stderr_has 'lite: cannot promise, as --store needs it'
+	assert_stderr_has 'lite: --store requires participants that can prepare'
 }
 
 # on HOST VERB ARGUMENT...
@@ -212,7 +212,7 @@ has_no_unfinished()
 	assert_status 0
 	on other run --gid down plan
 	assert_status 1
-	assert_stderr_has 'it ran before'
+	assert_stderr_has 'the transaction already ran'
 }
 
 # hook_plan ACTION: a plan with a hook that runs ACTION when it is told to commit.
@@ -272,7 +272,7 @@ hook_plan()
 			"\\x$(printf %x "${#address}")" "$address"
 	} | paxosctl put -s "$store_url" "$key"
 	on other recover
-	assert_stderr_has 'only its own host can finish it, because of a'
+	assert_stderr_has 'only the originating host can recover it, because a is local'
 	[ ! -e ran ]
 }
 

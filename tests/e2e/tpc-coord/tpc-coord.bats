@@ -67,7 +67,7 @@ plan()
 	plan one exec:./hook hello two exec:./liar world
 	run_tool tpc-coord run --log log plan
 	assert_status 1
-	[[ $stderr == *'two: it voted yes, but does not list the branch' ]] || fail "$stderr"
+	[[ $stderr == *'two: the participant voted yes but does not list the branch' ]] || fail "$stderr"
 }
 
 @test "tpc-coord: the same name runs once, and gives the first outcome again" {
@@ -118,7 +118,7 @@ plan()
 	plan one exec:./hook hello two exec:./rebel world
 	run_tool tpc-coord run --log log --gid x plan
 	assert_status 123
-	[[ $stderr == *'have not done what was decided: two' ]] || fail "$stderr"
+	[[ $stderr == *'did not follow the decision: two' ]] || fail "$stderr"
 	run_tool tpc-coord list --log log
 	[[ $output == x$'\tmixed\t'* ]] || fail "$output"
 	run_tool tpc-coord orphans --log log
@@ -232,7 +232,7 @@ plan()
 		HOOK_KILL=prepare:two run -137 tpc-coord run --log log --gid $kind plan
 		touch down
 		run -1 --separate-stderr tpc-coord resolve $kind commit --reason hope --log log
-		assert_stderr_has 'two does not say whether it has prepared'
+		assert_stderr_has 'two did not confirm that it is prepared'
 		rm down
 		run tpc-coord recover --log log
 		[ ! -e state/one ]
@@ -244,10 +244,10 @@ plan()
 	HOOK_KILL=prepare:two run_tool tpc-coord run --log log --gid x plan
 	run_tool tpc-coord resolve x abort --log log
 	assert_status 64
-	[[ $stderr == *'--reason TEXT is needed'* ]] || fail "$stderr"
+	[[ $stderr == *'--reason TEXT is required'* ]] || fail "$stderr"
 	run_tool tpc-coord resolve x commit --reason hope --log log
 	assert_status 1
-	[[ $stderr == *'two has nothing that is prepared, so this cannot be committed'* ]]
+	[[ $stderr == *'cannot commit '*': two has no prepared branch'* ]]
 	run_tool tpc-coord list --log log
 	[[ $output == x$'\taborting\t'*$'\tone\t-\t-' ]] || fail "$output"
 	run_tool tpc-coord resolve x abort --reason broken --log log
@@ -256,7 +256,7 @@ plan()
 	tpc-coord dump --log log | grep -q 'resolved.*broken'
 	run_tool tpc-coord resolve x commit --reason hope --log log
 	assert_status 1
-	[[ $stderr == *'x: it is decided already: aborted' ]] || fail "$stderr"
+	[[ $stderr == *'x: the transaction is already aborted' ]] || fail "$stderr"
 }
 
 @test "tpc-coord: only what begins transactions makes the folder of a log" {
@@ -321,7 +321,7 @@ plan()
 	tpc-coord resolve --log log --reason hope late abort
 	run_tool tpc-coord resolve --log log --reason hope late commit
 	assert_status 1
-	[[ $stderr == *'late: it is decided already: aborted' ]] || fail "$stderr"
+	[[ $stderr == *'late: the transaction is already aborted' ]] || fail "$stderr"
 	kill "$server"
 	wait "$server"
 	[ ! -e log/socket ]
@@ -356,5 +356,5 @@ plan()
 	plan one exec:./hook hello two mail:root world
 	run_tool tpc-coord run --log log plan
 	assert_status 65
-	assert_stderr_has 'tpc-coord: plan: line 3: an address begins with one of exec: '
+	assert_stderr_has 'tpc-coord: plan: line 3: an address must begin with one of exec: '
 }

@@ -40,12 +40,12 @@ static void test_plan__names_the_line_that_is_wrong(void **state)
 	static const struct {
 		const char *text, *why;
 	} cases[] = {
-		{ "", "there is no participant in it" },
+		{ "", "the plan has no participants" },
 		{ "\tx\n", "line 1: indented work, but no participant above it" },
-		{ "a exec:x\na exec:y\n", "line 2: there is a participant of this name already" },
+		{ "a exec:x\na exec:y\n", "line 2: duplicate participant name" },
 		{ "\n\na\n", "line 3: a participant needs an address, such as exec:/path/to/hook" },
 		{ "a/b exec:x\n",
-		  "line 1: the name of a participant has up to 64 letters, digits and .-_:" },
+		  "line 1: invalid participant name: expected up to 64 letters, digits or .-_:" },
 	};
 	struct arena arena = ARENA_INIT;
 

@@ -1,0 +1,63 @@
+#!/usr/bin/env bats
+# The tpc-coord recipes in examples/.
+# shellcheck disable=SC2154 # set by run and by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+# transfer ALICE BOB: run a transaction that gives one line of work to each participant.
+transfer()
+{
+	local hook=$HOLDFAST_SOURCE/examples/participant.sh
+
+	printf '%s\n' "alice exec:$hook" "	$1" "bob exec:$hook" "	$2" |
+		TPC_EXAMPLE=$PWD tpc-coord run --log log -
+}
+
+@test "examples: participant.sh commits in both files or in neither" {
+	run -0 transfer -10 +10
+	assert_output_has committed
+	run -1 transfer -10 nothing
+	assert_output_has aborted
+	[ "$(cat alice) $(cat bob)" = '-10 +10' ]
+	[ "$(find . -name '*tpc.*')" = '' ]
+}
+
+@test "examples: move-money.sh moves money once while databases and coordinators are killed" {
+	local i moving
+
+	pg 'create table account(id int, balance int); insert into account values (1, 1000)'
+	my 'create database books; create table books.account(id int, balance int);
+		insert into books.account values (1, 1000)'
+	{ cat "$db_dir/my.cnf"; echo database=books; } >shop.cnf
+	export LEDGER=$pg_address SHOP=mysql:$PWD/shop.cnf LOG=$PWD/log
+
+	for i in {1..8}; do
+		"$HOLDFAST_SOURCE/examples/move-money.sh" "invoice-$i" 10 3>&- &
+		moving=$!
+		sleep "0.0$i"
+		case $i in
+		2 | 5) pkill -KILL -P "$moving" tpc-coord || : ;;
+		3) crash pg ;;
+		6) crash my ;;
+		esac
+		wait_for pg my
+		wait "$moving"
+	done
+	"$HOLDFAST_SOURCE/examples/move-money.sh" invoice-1 10
+	tpc-coord recover --log log
+	[ "$(pg 'select balance from account')" = 920 ]
+	[ "$(my 'select balance from books.account')" = 1080 ]
+	[ "$(pg 'select gid from pg_prepared_xacts')$(my 'xa recover')" = '' ]
+}
