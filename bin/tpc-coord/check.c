@@ -1,5 +1,5 @@
 /*
- * tpc-coord check and dump: the logs themselves, also while processes write them.
+ * tpc-coord check and dump: read the decision logs, which other processes may be writing.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -30,8 +30,8 @@ static const struct opt options[] = {
 struct check_context {
 	const struct log_check_config *config;
 	struct out *out;
-	unsigned number; /* of the log */
-	decision_log_record_fn *on_record; /* or NULL */
+	unsigned number; /* number of the current log */
+	decision_log_record_fn *on_record; /* NULL: print only a summary */
 };
 
 static const char *kind_name(uint8_t kind)
@@ -51,7 +51,7 @@ static const char *kind_name(uint8_t kind)
 					   : "?";
 }
 
-/* The participants of a transaction, or the text of a record that is one. */
+/* Add the "detail" column: the participant names, an address, or an operator's reason. */
 static void add_detail(const struct txn_log_record *r, struct row *row)
 {
 	struct buf detail = BUF_INIT(TXN_DESCRIPTION_BYTES);
@@ -150,7 +150,7 @@ static enum exit_code check(const void *given, struct opt_operands operands, str
 {
 	struct check_context r = { .config = given, .out = out };
 
-	(void)operands; /* there are none */
+	(void)operands;
 	return read_logs(&r);
 }
 
@@ -158,7 +158,7 @@ static enum exit_code dump(const void *given, struct opt_operands operands, stru
 {
 	struct check_context r = { .config = given, .out = out, .on_record = write_record };
 
-	(void)operands; /* there are none */
+	(void)operands;
 	return read_logs(&r);
 }
 

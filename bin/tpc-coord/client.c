@@ -1,5 +1,5 @@
 /*
- * tpc-coord begin, exec, commit and abort: one step of a transaction, done by tpc-coord serve.
+ * tpc-coord begin, exec, commit and abort: each sends one request to tpc-coord serve.
  */
 #include "client.h"
 
@@ -54,7 +54,7 @@ static const struct opt end_options[] = {
 };
 /* clang-format on */
 
-/* Sends it, and reads the reply, whose texts are views of `bytes`. */
+/* Send the request and read the reply, whose strings point into `bytes`. */
 static int exchange(int fd, const struct txn_request *request, struct buf *bytes,
 		    struct txn_reply *reply)
 {
@@ -86,7 +86,7 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 		return is_denied ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	}
 	r = exchange(fd, request, bytes, reply);
-	(void)fd_close(fd); /* only read by now */
+	(void)fd_close(fd); /* the exchange is already complete */
 	if (r < 0) {
 		log_error("%.*s: outcome unknown: the coordinator exited before it replied; "
 			  "hint: run tpc-coord list",
@@ -97,7 +97,7 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 	return (enum exit_code)reply->status;
 }
 
-/* The same, and says why not. */
+/* Call client_request, and log the reason for a failure. */
 static enum exit_code send_request(const struct client_config *c, const struct txn_request *request,
 				   struct buf *bytes, struct txn_reply *reply)
 {
@@ -109,7 +109,7 @@ static enum exit_code send_request(const struct client_config *c, const struct t
 	return code;
 }
 
-/* A step on the way: nothing to say but that it went wrong. */
+/* Send a begin or exec request. Print nothing unless it fails. */
 static enum exit_code run_step(const struct client_config *c, const struct txn_request *request)
 {
 	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
@@ -123,7 +123,8 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
 		log_error("%.*s: %s%s%.*s", (int)request->gid.len, request->gid.data,
 			  transaction_outcome_names[reply.outcome % (TRANSACTION_UNKNOWN + 1)],
-			  reply.why.len > 0 ? ": " : " earlier", (int)reply.why.len, reply.why.data);
+			  reply.why.len > 0 ? ": " : " earlier", (int)reply.why.len,
+			  reply.why.data);
 		code = reply.outcome != TRANSACTION_ABORTED ? EXIT_KEY_REUSED
 		       : reply.is_late                      ? EXIT_DEADLINE
 							    : EXIT_NO;
@@ -132,7 +133,7 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 	return code;
 }
 
-/* The same plan with absolute paths: the coordinator works in another folder. */
+/* Serialize the plan with absolute paths, because the server has another working directory. */
 static int write_plan(const struct txn_plan *plan, struct buf *out)
 {
 	for (uint32_t i = 0; i < plan->count; i++) {
@@ -198,7 +199,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 	return code;
 }
 
-/* The words behind the name are a line of work; without any it is standard input. */
+/* The arguments after the participant name are one line of work. The default is standard input. */
 static enum exit_code exec(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct buf work = BUF_INIT(TXN_PLAN_BYTES);
@@ -208,7 +209,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 	enum exit_code code = EXIT_YES;
 	struct err err;
 
-	(void)out; /* there is no answer but the status */
+	(void)out; /* the exit status is the only result */
 	if (!gid_validate(operands.items[0]) || !gid_validate(operands.items[1]))
 		return EXIT_USAGE;
 	for (size_t i = 2; i < operands.count; i++)
@@ -256,7 +257,7 @@ static enum exit_code abort_one(const void *given, struct opt_operands operands,
 {
 	enum exit_code code = end(given, operands.items[0], TXN_REQUEST_ABORT, out);
 
-	/* Aborted is what was asked for. */
+	/* For this verb, an aborted transaction is success. */
 	return code == EXIT_NO || code == EXIT_DEADLINE ? EXIT_YES
 	       : code == EXIT_YES                       ? EXIT_NO
 							: code;

@@ -1,5 +1,5 @@
 /*
- * Asks the tpc-coord serve that works with a log.
+ * Client for the `tpc-coord serve` process of a log directory.
  */
 #ifndef TPC_COORD_CLIENT_H
 #define TPC_COORD_CLIENT_H
@@ -9,9 +9,11 @@
 #include "core/txn/request.h"
 
 /*
- * The status of the reply, whose texts are views of `bytes`. EXIT_UNAVAILABLE: there is no such
- * coordinator; EXIT_NO_INPUT: it does not know the transaction; EXIT_UNKNOWN: it ended before it
- * answered, which was logged.
+ * Send a request and wait for the reply, whose strings point into `bytes`. `log` is the log
+ * directory, or NULL for the default. Return the status of the reply, or:
+ * - EXIT_UNAVAILABLE if no server is listening, or EXIT_DENIED if access to its socket is denied;
+ * - EXIT_NO_INPUT if the server does not know the transaction;
+ * - EXIT_UNKNOWN if the server exited before replying, which is logged.
  */
 enum exit_code client_request(const char *log, const struct txn_request *request, struct buf *bytes,
 			      struct txn_reply *reply);

@@ -1,5 +1,5 @@
 /*
- * tpc-coord list: transactions that have not ended, and what holds them up.
+ * tpc-coord list: shows unfinished transactions and the reasons they are pending.
  */
 #include <errno.h>
 
@@ -50,7 +50,7 @@ static const char *state_of(const struct txn_entry *t, bool is_used)
 					     : "aborting";
 }
 
-/* The participants that hold locks for it; a question mark where one does not say. */
+/* Add the participants that hold locks for t. A question mark marks an unreachable one. */
 static void add_locks(const struct inspection *s, const struct inspected_log *log,
 		      const struct txn_entry *t, struct row *row)
 {
@@ -126,7 +126,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 	int r = inspect_logs(&s, c->log, NULL, c->timeout_ms, &err);
 	enum exit_code code;
 
-	(void)operands; /* there are none */
+	(void)operands;
 	if (r < 0) {
 		log_error("%s", err.text);
 		return log_directory_exit_code(r);

@@ -1,5 +1,5 @@
 /*
- * tpc-coord: changes in databases, files and services together, or not at all.
+ * tpc-coord: changes databases, files and services atomically with two-phase commit.
  */
 #include "verbs.h"
 

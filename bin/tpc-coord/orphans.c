@@ -1,5 +1,5 @@
 /*
- * tpc-coord orphans: whether somebody has to look at transactions, as a plugin of Nagios says it.
+ * tpc-coord orphans: a Nagios plugin that reports stuck transactions and orphaned branches.
  */
 #include <errno.h>
 
@@ -16,7 +16,7 @@
 #include "base/banned.h"
 
 enum {
-	NAMES_MAX = 10 /* that are named in the line */
+	NAMES_MAX = 10 /* names shown in the summary line */
 };
 
 struct orphans_config {
@@ -78,10 +78,10 @@ static void count_transactions(const struct inspection *s, uint64_t older_ms, st
 }
 
 enum owner {
-	OWNER_KNOWN, /* a transaction in a log has it */
+	OWNER_KNOWN, /* it belongs to an unfinished transaction */
 	OWNER_ENDED, /* it reappeared after its transaction ended; recover will resolve it */
-	OWNER_LOST, /* this folder made it, and no log knows why, or it was forgotten */
-	OWNER_OTHER /* another coordinator, which is none of our business */
+	OWNER_LOST, /* it was created from this log directory, but its decision is unknown */
+	OWNER_OTHER /* it belongs to an unrelated coordinator */
 };
 
 static enum owner owner_of(const struct inspection *s, struct span id)
@@ -103,7 +103,10 @@ static enum owner owner_of(const struct inspection *s, struct span id)
 		return OWNER_ENDED;
 	if (verdict == VERDICT_UNKNOWN)
 		return OWNER_LOST;
-	/* It may have begun since the log was read, but not in an epoch before the last. */
+	/*
+	 * A running process may have begun the transaction after the log was read, but only in the
+	 * last two epochs or a later one.
+	 */
 	if (log->is_used && branch.epoch + 1 >= decision_log_epoch(log->log))
 		return OWNER_KNOWN;
 	return OWNER_LOST;

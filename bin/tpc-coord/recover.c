@@ -68,10 +68,10 @@ static enum exit_code recover(const void *given, struct opt_operands operands, s
 	struct err err;
 	int r;
 
-	(void)operands; /* there are none */
-	/* A host without a log of its own can still finish what a store knows. */
+	(void)operands;
+	/* A host without a log of its own can still recover the transactions in a store. */
 	if (c->log != NULL && c->store == NULL && access(c->log, F_OK) < 0)
-		r = log_directory_init_existing(&directory, c->log, &err); /* it says why not */
+		r = log_directory_init_existing(&directory, c->log, &err); /* fails, and sets err */
 	else
 		r = log_directory_init(&directory, c->log, &err);
 	if (r < 0) {

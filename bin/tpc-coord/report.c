@@ -1,6 +1,6 @@
 /*
- * The same line and the same status, whether a transaction has just ended, here or in another
- * process, or long ago.
+ * Every result is converted to a txn_reply first, so that the output and the exit status are the
+ * same for a transaction of this process, of a server, or in a log.
  */
 #include "report.h"
 
@@ -13,7 +13,7 @@
 
 #include "base/banned.h"
 
-/* The names of all participants fit, with their commas: no list of them is ever cut. */
+/* A list of all participant names fits in a reply, so it is never truncated. */
 static_assert(TXN_BRANCHES_MAX * (BRANCH_GID_BYTES + 1) <= TXN_REPLY_BYTES, "names fit");
 
 static enum exit_code status_of(enum transaction_outcome outcome, bool is_late)
@@ -115,7 +115,10 @@ static enum transaction_outcome outcome_of(const struct txn_entry *t)
 	return t->is_ended || t->last == TXN_RECORD_ABORT ? TRANSACTION_ABORTED : TRANSACTION_OPEN;
 }
 
-/* The log does not say who was told: until the end that may be each one that has something. */
+/*
+ * The log does not record which branches have received the decision. Until the transaction ends,
+ * any branch that has a second phase may be pending.
+ */
 static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 {
 	return !t->is_ended &&

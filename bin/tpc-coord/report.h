@@ -1,6 +1,6 @@
 /*
- * What verbs say about a transaction: its name, its outcome, the participants that still have to be
- * told; and the exit status that goes with it.
+ * Prints the result line of a transaction (name, outcome and pending participants), and maps the
+ * outcome to an exit status.
  */
 #ifndef TPC_COORD_REPORT_H
 #define TPC_COORD_REPORT_H
@@ -11,20 +11,28 @@
 #include "core/txn/request.h"
 #include "os/out.h"
 
+/* Print the result of a transaction of this process, and return its exit status. */
 enum exit_code report_transaction(const struct transaction *t, bool is_json, struct out *out);
 
 /*
- * The status behind all reports. What is committed stays so where the line about it cannot be
- * written: another status would invite somebody to do it again.
+ * Flush the output, and return the final exit status. A commit is reported as success even if its
+ * line cannot be written, because a failure would prompt the caller to repeat the transaction.
  */
 enum exit_code report_end(enum exit_code code, struct out *out);
 
-/* From the log. If it has not ended, all that may not have been told are pending. */
+/*
+ * Like report_transaction, for a transaction in a log. If it is unfinished, every participant that
+ * may not have received the decision is listed as pending.
+ */
 enum exit_code report_logged(const struct txn_entry *t, bool is_json, struct out *out);
 
-/* The same in two steps, where the transaction is in another process. */
+/* Fill in a reply for a client. Its strings point into t and `texts`. */
 void report_collect(const struct transaction *t, struct txn_reply *reply, struct arena *texts);
+
+/* Fill in a reply from a log entry. Its strings point into `names`. */
 void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names);
+
+/* Print the result in a reply, and return its exit status. */
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,
 			    struct out *out);
 

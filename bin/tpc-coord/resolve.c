@@ -1,10 +1,10 @@
 /*
- * tpc-coord resolve and forget: what an operator decides where the tool cannot.
+ * tpc-coord resolve and forget: manual decisions by an operator.
  *
- * resolve writes the decision with its reason into the log that has the transaction, and then
- * brings it to its end as recover does. A last agent is asked before: its commit is the decision.
- * If tpc-coord serve works with that log, it is asked to do all this. A branch of a log that is
- * lost is resolved at its participant.
+ * resolve writes the decision and its reason to the log that contains the transaction, and then
+ * finishes the transaction as recover would. If there is a last agent, it is queried first, because
+ * its commit is the decision. If tpc-coord serve is using the log, the request is forwarded to it.
+ * A branch whose log is lost is resolved directly at its participant.
  */
 #include <errno.h>
 #include <string.h>
@@ -69,7 +69,7 @@ static const struct opt forget_options[] = {
 };
 /* clang-format on */
 
-/* Aborted is what was asked for. */
+/* Treat an aborted transaction as success if the operator asked for an abort. */
 static enum exit_code status_of(enum exit_code reported, const char *decision)
 {
 	bool is_aborted = reported == EXIT_NO || reported == EXIT_DEADLINE;
@@ -77,9 +77,12 @@ static enum exit_code status_of(enum exit_code reported, const char *decision)
 	return is_aborted && strcmp(decision, "abort") == 0 ? EXIT_YES : reported;
 }
 
-/* --- The log. */
+/* --- Changes to a log. */
 
-/* False: no tpc-coord serve has this transaction. Otherwise code_out is the status. */
+/*
+ * Forward a request to tpc-coord serve, and set *code_out to the exit status. Return false if no
+ * server has this transaction.
+ */
 static bool forward_to_server(const struct resolve_config *c, const struct txn_request *request,
 			      struct out *out, enum exit_code *code_out)
 {
@@ -99,7 +102,7 @@ static bool forward_to_server(const struct resolve_config *c, const struct txn_r
 	return code != EXIT_UNAVAILABLE && code != EXIT_NO_INPUT;
 }
 
-/* What is written into a log, where the transaction allows it. */
+/* An open log and the transaction in it that a change_fn may modify. */
 struct log_change {
 	struct decision_log *log;
 	uint64_t coordinator;
@@ -108,7 +111,7 @@ struct log_change {
 };
 typedef enum exit_code change_fn(void *arg, const struct log_change *change);
 
-/* One record of a log that is open for nothing else. */
+/* State of a blocking write to a log that has no other users. */
 struct write_context {
 	struct loop *loop;
 	enum decision_log_result result;
@@ -133,7 +136,7 @@ static int write_records(const struct log_change *change, const struct txn_log_r
 	return w.result == DECISION_LOG_DURABLE ? 0 : decision_log_error(change->log);
 }
 
-/* Opens the log that has the transaction, without taking up anything in it. */
+/* Open the log that contains the transaction and call fn, without starting recovery. */
 static enum exit_code change_log(const struct resolve_config *c, const char *gid, change_fn *fn,
 				 void *arg)
 {
@@ -176,7 +179,7 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 struct manual_decision {
 	const struct resolve_config *config;
 	bool is_commit;
-	bool is_asking; /* the loop runs until the last agent has answered */
+	bool is_asking; /* the loop is waiting for the last agent's answer */
 	struct wait_context wait;
 };
 
@@ -235,17 +238,17 @@ static void on_change(void *arg, struct transaction *t)
 		loop_stop(d->wait.loop);
 }
 
-/* The operator decides only where the last agent cannot say what it has done. */
+/* Query the last agent. The operator's decision applies only if the agent does not answer. */
 static void query_last_agent(struct manual_decision *d)
 {
 	d->is_asking = true;
 	loop_run(d->wait.loop);
 	d->is_asking = false;
-	/* It does nothing where the agent has answered. */
+	/* This has no effect if the agent has answered. */
 	(void)transaction_resolve(d->wait.transaction, d->is_commit, span_str(d->config->reason));
 }
 
-/* Tells the participants. */
+/* Deliver the decision to the participants, and report the outcome. */
 static enum exit_code finish(struct manual_decision *d, const char *gid, struct out *out)
 {
 	const struct resolve_config *c = d->config;
@@ -277,13 +280,15 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 	return status_of(code, d->is_commit ? "commit" : "abort");
 }
 
-/* Why nobody knows that this participant has promised to commit; NULL: it has, or never does. */
+/*
+ * Return why this branch is not known to be prepared, or NULL if it is prepared or never prepares.
+ */
 static const char *why_not_prepared(const struct inspection *s, const struct inspected_log *log,
 				    const struct txn_entry *t, uint32_t branch)
 {
 	const struct txn_participant *part = &t->description.parts[branch];
 
-	/* The log names the agent once all others have voted. */
+	/* The log records the agent only after all other branches have voted yes. */
 	if (t->last >= TXN_RECORD_AGENT || part->capabilities == TXN_CAN_COMMIT_ALONE ||
 	    inspection_is_prepared(s, log, t, branch))
 		return NULL;
@@ -292,7 +297,7 @@ static const char *why_not_prepared(const struct inspection *s, const struct ins
 	return "has no prepared branch";
 }
 
-/* Who did not promise to commit would be left out: that is not what was asked for. */
+/* Check that every branch is prepared. Otherwise a commit would apply only part of the work. */
 static bool can_commit(const struct resolve_config *c, const char *gid)
 {
 	const struct txn_entry *t = NULL;
@@ -300,7 +305,7 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 	struct inspection s;
 
 	if (inspect_logs(&s, c->log, NULL, c->timeout_ms, NULL) < 0)
-		return true; /* the next one to read the log says why it cannot */
+		return true; /* the next step reads the log again and reports the error */
 	for (size_t i = 0; i < s.count && t == NULL; i++) {
 		t = txn_table_find_gid(decision_log_table(s.logs[i].log), span_str(gid));
 		for (uint32_t j = 0; t != NULL && j < t->description.count; j++) {
@@ -376,7 +381,7 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	return code == EXIT_YES ? finish(&decision, gid, out) : code;
 }
 
-/* Whoever has decided on its own may forget that too. */
+/* Send TXN_FORGET to each participant that has a heuristic outcome. */
 static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 			const struct txn_entry *t)
 {
@@ -391,7 +396,7 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 		address = mem_copy(d->parts[i].address.data, d->parts[i].address.len);
 		branch_id_write(&branch, id);
 		(void)manual_resolve_branch(address, id, TXN_FORGET,
-					    c->timeout_ms); /* it has said why not */
+					    c->timeout_ms); /* it logs its own errors */
 		mem_free(address);
 	}
 }
@@ -420,7 +425,7 @@ static enum exit_code write_forgotten(void *arg, const struct log_change *change
 	return write_records(change, records, count) == 0 ? EXIT_YES : EXIT_IO;
 }
 
-/* Whether it may be forgotten; if so its participants hear it. */
+/* Check that the transaction may be forgotten, and if so, notify its participants. */
 static enum exit_code prepare_to_forget(const struct resolve_config *c, struct decision_log *log,
 					const char *gid)
 {
@@ -460,7 +465,7 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 		return retire_participant(c->log, gid, c->timeout_ms);
 	if (!gid_validate(gid))
 		return EXIT_USAGE;
-	/* What cannot be read here, change_log tells. */
+	/* Ignore read errors here; change_log reports them. */
 	if (log_directory_init_existing(&directory, c->log, NULL) == 0 &&
 	    log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &number, NULL) == 0 &&
 	    log_directory_peek(&directory, number, &log, NULL) == 0)

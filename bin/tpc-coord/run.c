@@ -1,6 +1,6 @@
 /*
- * tpc-coord run: one transaction, from its plan to its outcome. With a name it runs once: whoever
- * asks again hears the first outcome.
+ * tpc-coord run: runs one transaction from a plan. A named transaction is idempotent: a repeated
+ * call reports the outcome of the first.
  */
 #include <string.h>
 
@@ -17,7 +17,7 @@
 #include "base/banned.h"
 
 enum {
-	OTHERS_SHOWN = 10 /* transactions that were finished too */
+	OTHERS_SHOWN = 10 /* recovered transactions that are reported individually */
 };
 
 struct run_config {
@@ -54,7 +54,7 @@ struct run_context {
 	uint64_t plan_hash;
 	char gid[BRANCH_GID_BYTES + 1];
 	struct session *session;
-	struct transaction *own; /* NULL: it was begun by another process */
+	struct transaction *own; /* NULL if another process began the transaction */
 	struct wait_context wait;
 };
 
@@ -62,11 +62,11 @@ static void on_change(void *arg, struct transaction *t)
 {
 	struct run_context *ctx = arg;
 
-	(void)t; /* any of them */
+	(void)t; /* a change in any transaction may end the wait */
 	wait_notify(&ctx->wait);
 }
 
-/* Names, addresses and work, whatever the comments say. */
+/* Hash the names, addresses and work of a plan. Comments do not affect the hash. */
 static uint64_t hash_plan(const struct txn_plan *p)
 {
 	struct xxh *x = xxh_new(XXH_3);
@@ -129,7 +129,7 @@ static enum exit_code start(struct run_context *ctx)
 	return EXIT_YES;
 }
 
-/* What a dead process had left in the same log was taken up beside our own work. */
+/* Report the transactions of dead processes that were recovered alongside this one. */
 static void report_others(const struct run_context *ctx)
 {
 	const struct transaction *t;
@@ -171,7 +171,7 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	ctx->wait.is_json = ctx->config->is_json;
 	ctx->wait.may_abort = ctx->own != NULL;
 	wait_for_transaction(&ctx->wait);
-	/* An attempt that did not get the name says nothing about the outcome of the name. */
+	/* If this attempt did not get the name, report the transaction that did. */
 	if (transaction_outcome(t) != TRANSACTION_ABORTED || transaction_owns_name(t) ||
 	    !report_other_host(ctx, transaction_id(t), out, &code))
 		code = report_transaction(t, ctx->config->is_json, out);

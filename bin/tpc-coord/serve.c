@@ -1,5 +1,5 @@
 /*
- * tpc-coord serve: a coordinator for scripts that run their transactions step by step.
+ * tpc-coord serve: the coordinator for interactive transactions.
  */
 #include "base/mem.h"
 #include "coordinator/log/log_directory.h"
@@ -109,8 +109,8 @@ static enum exit_code serve(const void *given, struct opt_operands operands, str
 	struct err err;
 	enum exit_code code = session_open(&session, &session_config);
 
-	(void)operands; /* there are none */
-	(void)out; /* answers go to scripts */
+	(void)operands;
+	(void)out; /* replies go to the socket */
 	if (code != EXIT_YES)
 		return code;
 	child_loop_hide_inherited_fds();

@@ -1,7 +1,7 @@
 /*
- * A request waits until its transaction has come as far as it wants: `look` is called after each
- * change. What has ended is freed once nobody waits for it; who asks later is answered from the
- * log.
+ * Each request waits until its transaction reaches the required state; advance_request checks this
+ * after every change. A finished transaction is freed when no request waits for it, and later
+ * requests are answered from the log.
  */
 #include "service.h"
 
@@ -21,7 +21,7 @@
 enum {
 	CONNECTIONS_MAX = 1024,
 	TRANSACTIONS_MAX = 10000,
-	FINISH_MS = 2000 /* behind a decision or the deadline, for participants to be told */
+	FINISH_MS = 2000 /* time allowed for the second phase after the decision or the deadline */
 };
 
 struct served_transaction {
@@ -35,12 +35,12 @@ struct request {
 	struct service *owner;
 	struct request *next;
 	struct control_connection *connection;
-	struct txn_request message; /* its texts belong to the connection, or to the arena */
+	struct txn_request message; /* its strings belong to the connection or the arena */
 	struct arena arena;
 	struct loop_timer *timer;
-	uint64_t end_ms; /* of the timer */
-	struct served_transaction *served; /* that it waits for; or */
-	struct transaction *restored; /* by a dead process; or both are NULL */
+	uint64_t end_ms; /* when the timer fires */
+	struct served_transaction *served; /* the transaction that it waits for, or NULL */
+	struct transaction *restored; /* set instead if a dead process began it */
 	bool has_worked, is_late;
 };
 
@@ -136,7 +136,7 @@ static void limit_wait(struct request *req, const struct transaction *t)
 	}
 }
 
-/* Answers a request whose transaction has come so far. */
+/* Submit the request's work if possible, and reply if the transaction has progressed enough. */
 static void advance_request(struct request *req)
 {
 	struct transaction *t = transaction_of(req);
@@ -152,7 +152,7 @@ static void advance_request(struct request *req)
 		int r = transaction_work(t, req->message.name, req->message.text);
 
 		if (r == -EBUSY)
-			return; /* with earlier work */
+			return; /* earlier work is still running */
 		if (r < 0) {
 			refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED,
 			       r == -ENOENT ? "the transaction has no such participant"
@@ -246,7 +246,7 @@ static void begin(struct request *req)
 	advance_request(req);
 }
 
-/* Of TXN_REQUEST_RESOLVE. */
+/* Return the decision that a TXN_REQUEST_RESOLVE asks for. */
 static enum txn_record wanted_record(const struct request *req)
 {
 	return span_equal(req->message.name, SPAN_LITERAL("commit")) ? TXN_RECORD_COMMIT
@@ -266,7 +266,7 @@ static void refuse_work(struct request *req)
 	refuse(req, EXIT_KEY_REUSED, "cannot add work: another process began the transaction");
 }
 
-/* Of a transaction that is not open here: what a log knows. */
+/* Reply from a log entry, for a transaction that this process is not running. */
 static void reply_from_log(struct request *req, const struct txn_entry *known)
 {
 	struct buf names = BUF_INIT(TXN_REPLY_BYTES);
@@ -289,7 +289,10 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 	buf_release(&names);
 }
 
-/* An earlier serve may have had another log. resolve and forget open that one themselves. */
+/*
+ * Search the other logs, because an earlier server may have used one of them. The resolve and
+ * forget verbs open such a log themselves.
+ */
 static void answer_from_other_log(struct request *req, const char *gid)
 {
 	const struct txn_entry *known = NULL;
@@ -335,9 +338,9 @@ static void begin_new(struct request *req, const char *gid, bool is_used)
 		begin(req);
 }
 
-/* --- What an operator decides. */
+/* --- Operator decisions. */
 
-/* False: it was refused. */
+/* Apply an operator's decision. Return false if the request was refused and has been freed. */
 static bool resolve(struct request *req, struct transaction *t)
 {
 	bool is_commit = wanted_record(req) == TXN_RECORD_COMMIT;
@@ -360,7 +363,10 @@ static void on_forgotten(void *arg, enum decision_log_result result)
 	refuse(arg, result == DECISION_LOG_DURABLE ? EXIT_YES : EXIT_IO, "cannot write the log");
 }
 
-/* The request waits for the log alone: a change of the transaction must not answer it. */
+/*
+ * Discard a decided transaction. The request waits only for the log write, so it is not attached to
+ * the transaction, whose changes would answer it too early.
+ */
 static void forget(struct request *req, const struct txn_entry *known, struct transaction *t)
 {
 	struct decision_log *log = session_coordinator(req->owner->session)->log;
@@ -378,7 +384,7 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 		transaction_abandon(t);
 }
 
-/* --- The beginning of a request. */
+/* --- Dispatch. */
 
 static void join_served(struct request *req, struct served_transaction *t)
 {
@@ -403,7 +409,7 @@ static void join_served(struct request *req, struct served_transaction *t)
 	drop_if_finished(t);
 }
 
-/* A script cannot change what a dead process left. It hears the outcome. */
+/* Wait for the outcome of a restored transaction. Only resolve can still change it. */
 static void join_restored(struct request *req, struct transaction *t)
 {
 	req->restored = t;

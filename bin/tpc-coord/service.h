@@ -1,10 +1,11 @@
 /*
- * Transactions that scripts begin, give work to and end, step by step, over a unix socket. They all
- * share the log and the connections of one process.
+ * Serves interactive transactions on a Unix socket. Clients begin a transaction, send work, and
+ * commit or abort it in separate requests. All transactions share the log and the connections of
+ * one session.
  *
  *	service = service_new(session, path, &err);
- *	...the loop runs...
- *	service_stop(service, on_end, me);      // aborts what is not decided
+ *	...run the loop...
+ *	service_stop(service, on_end, arg);	// aborts undecided transactions
  */
 #ifndef TPC_COORD_SERVICE_H
 #define TPC_COORD_SERVICE_H
@@ -13,16 +14,19 @@
 
 struct service;
 
-/* Listens at the path, for this user and root alone. NULL: err says why. */
+/* Listen at `path` for this user and root only. On failure, set err and return NULL. */
 struct service *service_new(struct session *session, const char *path, struct err *err);
 
-/* A transaction that a dead process left behind has changed. */
+/* Answer the requests that wait for t. Call this whenever a restored transaction changes. */
 void service_notify(struct service *s, const struct transaction *t);
 
-/* Takes no requests any more; on_end is called when nothing is left, or nobody answers. */
+/*
+ * Stop accepting requests, and abort undecided transactions. on_end is called when all transactions
+ * have finished, or after 4 seconds.
+ */
 void service_stop(struct service *s, loop_fn *on_end, void *arg);
 
-/* Once the resources are gone. NULL is fine. */
+/* Free the service. Call session_stop first. NULL is accepted. */
 void service_free(struct service *s);
 
 #endif

@@ -1,18 +1,21 @@
 /*
- * The verbs of tpc-coord, each in a file of its own.
+ * The verbs of tpc-coord, and the options that they share.
  */
 #ifndef TPC_COORD_VERBS_H
 #define TPC_COORD_VERBS_H
 
 #include "cli/opt.h"
 
-/* --log, as all verbs have it: a macro, because initialisers cannot call. */
+/* The shared options are macros because static initializers cannot call functions. */
 /* clang-format off */
 #define LOG_OPTION(config) \
 	{ .name = "log", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR, \
 	  .offset = offsetof(struct config, log), .help = "directory of the decision logs" }
 
-/* HOLDFAST_STORE and the configuration do not name it: who uses it wants what it costs. */
+/*
+ * A store adds latency, so it must be requested explicitly. HOLDFAST_STORE and the configuration
+ * file do not enable it.
+ */
 #define STORE_OPTION(config) \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \

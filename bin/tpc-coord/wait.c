@@ -1,5 +1,5 @@
 /*
- * Signals, progress and patience around one transaction.
+ * Handles signals, progress messages and timeouts while a verb waits for its transaction.
  */
 #include "wait.h"
 
@@ -12,11 +12,11 @@
 #include "base/banned.h"
 
 enum {
-	FINISH_MS = 2000, /* for participants to be told of an abort, behind the deadline too */
+	FINISH_MS = 2000, /* time allowed for rollbacks, even after the deadline */
 	PROGRESS_MS = 1000
 };
 
-/* What is not decided is being aborted now, and an abort gets some time. */
+/* An undecided transaction is being aborted at this point, so allow time for its rollbacks. */
 static void on_end(void *arg)
 {
 	struct wait_context *w = arg;
@@ -50,7 +50,7 @@ static void on_signal(void *arg)
 	struct wait_context *w = arg;
 
 	if (!w->may_abort || !transaction_abort(w->transaction, "interrupted"))
-		loop_timer_set(w->end, loop_now_ms(w->loop)); /* recovery goes on with it */
+		loop_timer_set(w->end, loop_now_ms(w->loop)); /* leave the rest to recovery */
 }
 
 static void show_progress(void *arg)

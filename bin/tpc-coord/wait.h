@@ -1,6 +1,5 @@
 /*
- * Waits on the event loop until a transaction has ended, and reports it: for verbs that are about
- * one transaction.
+ * Runs the event loop until one transaction has ended, for verbs that handle a single transaction.
  */
 #ifndef TPC_COORD_WAIT_H
 #define TPC_COORD_WAIT_H
@@ -10,23 +9,26 @@
 
 struct wait_context {
 	struct loop *loop;
-	struct session *session; /* whose other transactions may finish what they are at */
+	struct session *session; /* its restored transactions get time to finish their calls */
 	struct transaction *transaction;
-	bool may_abort; /* a signal aborts it, where that is possible */
-	uint64_t timeout_ms; /* at most so long, and a little more for an abort */
+	bool may_abort; /* a signal aborts the transaction if it is undecided */
+	uint64_t timeout_ms; /* maximum wait; an abort gets 2 more seconds */
 	bool is_json;
 	/* private */
 	bool is_finishing;
 	struct loop_timer *end, *progress;
 };
 
-/* To be called by the on_change of all transactions; before wait_and_report it does nothing. */
+/*
+ * Check whether the wait is over. Call this from the on_change callback of every transaction. It
+ * does nothing unless wait_for_transaction is running.
+ */
 void wait_notify(struct wait_context *w);
 
 /* Run the loop until the transaction has ended or the time is up, without reporting it. */
 void wait_for_transaction(struct wait_context *w);
 
-/* The status says how it ended. */
+/* Wait for the transaction, print its result, and return the exit status. */
 enum exit_code wait_and_report(struct wait_context *w, struct out *out);
 
 #endif

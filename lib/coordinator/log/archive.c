@@ -31,7 +31,7 @@ enum {
 	BUCKET_ENTRIES = 8, /* on average */
 	BODY_BYTES = 8192, /* enough for TXN_BRANCHES_MAX names */
 	END_BYTES = 8 + TXN_BRANCHES_MAX + 1,
-	ENTRIES_BYTES = 1 << 30 /* of a file; a compaction normally adds about 1 MB */
+	ENTRIES_BYTES = 1 << 30 /* limit per file; a compaction normally adds about 1 MB */
 };
 
 struct archive_file {
@@ -101,7 +101,7 @@ static int add_entry(struct buf *entries, uint64_t hash, struct span body)
 	return wire_end(&w);
 }
 
-/* Return false at the end. */
+/* Read the next entry. Return false at the end. */
 static bool next_entry(struct wire *entries, uint64_t *hash_out, struct span *body_out)
 {
 	*hash_out = wire_u64(entries);
@@ -151,7 +151,8 @@ static int encode_file(const struct archive *a, struct buf *out)
 	for (size_t i = 0; i < count; i++)
 		buf_init(&buckets[i], ENTRIES_BYTES);
 	while (next_entry(&entries, &hash, &body))
-		(void)add_entry(&buckets[hash % count], hash, body); /* all of them fit into one */
+		/* A bucket can hold all entries. */
+		(void)add_entry(&buckets[hash % count], hash, body);
 	wire_put_u64(&w, a->earliest_s);
 	wire_put_u64(&w, a->latest_s);
 	wire_put_u64(&w, count);
@@ -226,7 +227,7 @@ static bool open_file(const struct archive *a, uint64_t number, struct archive_f
 	       f->bucket_count > 0 && f->bucket_count <= ENTRIES_BYTES / SLOT_BYTES;
 }
 
-/* Add the transaction of an entry to the journal if it matches the query. */
+/* Add the transaction of an entry to the table if it matches the query. */
 static void load_entry(struct span body, const struct query *q, struct txn_table *out)
 {
 	struct wire w = wire_reader(body);

@@ -1,13 +1,15 @@
 /*
- * Each record is an entry of storage/wal. The entry's kind and epoch, which are kept twice, hold
- * the kind of the record and the number of the transaction, so that a damaged body leaves the
- * decision.
+ * Each record is an entry of storage/wal. The record type and the transaction number are stored in
+ * the entry's kind and epoch fields, which the WAL writes twice, so a decision survives the
+ * corruption of its body.
  *
- * To open a log that was left in order needs no sync. Its epoch is a record too, which is durable
- * with the first one that has to be, or when the log is closed. If a power cut takes it, it takes
- * all of that epoch, and the next start uses the same one. Where a transaction was left unfinished,
- * all is synced before anybody acts on it: so no branch is of an epoch later than the next. A start
- * without a transaction uses no epoch, or an old copy would catch up by being opened.
+ * Opening a log that has no unfinished transactions needs no sync. The new epoch is itself a
+ * record, which becomes durable with the first forced record or when the log is closed. A power
+ * failure that loses this record also loses the whole epoch, and the next start reuses the number.
+ *
+ * If there are unfinished transactions, the log is synced before recovery acts on them. No branch
+ * can therefore be more than one epoch ahead of the log. A start without a transaction does not
+ * consume an epoch; otherwise an old copy of the log would catch up merely by being opened.
  */
 #include "coordinator/log/decision_log.h"
 
@@ -27,16 +29,16 @@
 
 struct waiter {
 	struct waiter *next;
-	uint64_t record; /* of the log */
-	bool is_written; /* as far as is known */
+	uint64_t record; /* number of the WAL record that must become durable */
+	bool is_written; /* the log had not failed before the write */
 	decision_log_fn *call;
 	void *arg;
 };
 
 enum {
 	STATE_BYTES = 49,
-	RECORD_BYTES = 128, /* of a record, besides its body */
-	COMPACT_BYTES = 4 << 20 /* written since the last time, at least */
+	RECORD_BYTES = 128, /* overhead of a record, excluding its body */
+	COMPACT_BYTES = 4 << 20 /* minimum amount written between compactions */
 };
 
 struct decision_log {
@@ -47,26 +49,26 @@ struct decision_log {
 	struct archive archive;
 	struct txn_table
 		found; /* the last result of decision_log_find, if it came from the archive */
-	uint64_t archived_index; /* of the entry that last added to the archive */
+	uint64_t archived_index; /* index of the last entry that added to the archive */
 	uint64_t deletable; /* archive files below this number expired before the last compaction */
-	uint64_t damaged_epoch; /* the latest in which a transaction was discarded as damaged */
-	uint64_t epoch; /* the last one with a transaction */
-	bool is_stale; /* a participant has shown that it lacks transactions */
-	bool has_new_epoch; /* which no sync has begun to write */
-	uint64_t index; /* of the last entry */
-	uint64_t base; /* entries up to here may be gone: they were copied, or are not needed */
+	uint64_t damaged_epoch; /* latest epoch in which a transaction was discarded as damaged */
+	uint64_t epoch; /* latest epoch that had a transaction */
+	bool is_stale; /* a participant has shown that the log lacks transactions */
+	bool has_new_epoch; /* the epoch record is not covered by a sync yet */
+	uint64_t index; /* index of the last entry */
+	uint64_t base; /* entries up to this index were copied or are obsolete */
 	uint64_t written, compact_at; /* bytes since the last compaction */
 	bool is_compacting;
-	bool has_new_file; /* it gets its name by a sync; until then a crash takes what is in it */
-	uint32_t transactions; /* of this start */
+	bool has_new_file; /* a new WAL file needs a sync before it can survive a crash */
+	uint32_t transactions; /* number of transactions begun since this start */
 	struct decision_log_health health;
-	decision_log_record_fn *on_record; /* while it is read, or NULL */
+	decision_log_record_fn *on_record; /* used during replay; may be NULL */
 	void *record_arg;
 	int error;
 	struct wal_sync sync;
 	struct wal_maintenance maintenance;
-	struct waiter *first, **last; /* in the order of their records */
-	struct loop_timer *timer; /* has failed: tells the waiters */
+	struct waiter *first, **last; /* ordered by record number */
+	struct loop_timer *timer; /* notifies the waiters after a failure */
 };
 
 /* Whether there is more to know about this finished transaction than the archive would retain. */
@@ -78,7 +80,7 @@ static bool is_irregular(const struct txn_entry *t)
 	return t->reason != NULL || (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0);
 }
 
-/* Remove a finished transaction from the journal, and retain its name and its commit. */
+/* Remove a finished transaction from the table, and retain its name and its commit. */
 static void archive_transaction(struct decision_log *l, struct txn_entry *t)
 {
 	if (t->is_damaged && t->number >> 32 > l->damaged_epoch)
@@ -113,7 +115,7 @@ static void replay_state(struct decision_log *l, struct span body)
 	if (l->archived_index <= base)
 		archive_discard_pending(&l->archive);
 	l->base = base;
-	l->epoch = wire_u64(&w); /* 0: an earlier version has written it */
+	l->epoch = wire_u64(&w); /* 0 if an earlier version wrote the record */
 	l->is_stale = wire_u8(&w) != 0;
 	l->archive.first = wire_u64(&w);
 	l->archive.next = wire_u64(&w);
@@ -142,7 +144,7 @@ static void replay(void *arg, const struct wal_record *record)
 	apply(l, &r);
 }
 
-/* All up to the record that is durable, or all when nothing will be any more. */
+/* Notify the waiters for records up to `durable`, or all waiters if the log has failed. */
 static void call_waiters(struct decision_log *l, uint64_t durable)
 {
 	while (l->first != NULL && (l->error < 0 || l->first->record <= durable)) {
@@ -183,7 +185,7 @@ static void end_sync(void *arg)
 	start_sync(l);
 }
 
-/* One at a time: what comes meanwhile is synced together by the next one. */
+/* Start a sync unless one is running. Records that arrive meanwhile share the next sync. */
 static void start_sync(struct decision_log *l)
 {
 	if (l->error < 0 || (l->first == NULL && !l->has_new_file) ||
@@ -240,14 +242,14 @@ static void add_waiter(struct decision_log *l, bool is_written, decision_log_fn 
 	start_sync(l);
 }
 
-/* --- Compaction: what is still wanted is written again, and then the old files may go. */
+/* --- Compaction: rewrite the records that are still needed, then delete the old files. */
 
 static void copy_record(void *arg, const struct txn_log_record *record)
 {
-	(void)append(arg, record); /* an error stays */
+	(void)append(arg, record); /* an error is kept in l->error */
 }
 
-/* The copies are durable. */
+/* Delete the old files once the copies are durable. */
 static void trim(void *arg, enum decision_log_result result)
 {
 	struct decision_log *l = arg;
@@ -259,7 +261,7 @@ static void trim(void *arg, enum decision_log_result result)
 	archive_delete_before(&l->archive, l->deletable);
 }
 
-/* A damaged transaction stays where it is, for somebody to look at: then nothing is removed. */
+/* A damaged transaction prevents compaction, so that an operator can examine its records. */
 static bool has_damage(const struct decision_log *l)
 {
 	for (struct txn_entry *t = txn_table_first(&l->table); t != NULL; t = txn_table_next(t))
@@ -357,7 +359,7 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 	mem_free(path);
 	l->health.records = report.records;
 	l->health.lost = report.lost_records;
-	/* The first files are gone, and nobody has copied what was in them. */
+	/* The oldest files are missing, and no compaction has copied their records. */
 	if (r == 0 && report.gone_index > l->base)
 		report.is_forgetful = true;
 	l->health.may_have_lost_decisions = r == 0 && report.is_forgetful;
@@ -402,7 +404,10 @@ static void sync_now(struct decision_log *l)
 	}
 }
 
-/* What is unfinished may depend on records that are not on disk yet. */
+/*
+ * Write the state record. Sync if there are unfinished transactions, because recovery must not act
+ * on records that are not durable yet.
+ */
 static int begin_epoch(struct decision_log *l, const char *dir, struct err *err)
 {
 	if (l->epoch < l->directory.boots && !l->directory.is_new)
@@ -427,7 +432,7 @@ int decision_log_open(struct decision_log **out, struct loop *loop, const char *
 	int r;
 
 	if (data_directory_peek(&l->directory, dir, NULL) == 0)
-		identity.cluster = 0; /* it keeps the place where it was made */
+		identity.cluster = 0; /* an existing log keeps its original location ID */
 	r = data_directory_open(&l->directory, dir, &identity, err);
 	if (r == 0)
 		r = open_wal(l, dir, false, err);
@@ -456,7 +461,7 @@ int decision_log_peek(struct decision_log **out, const char *dir, decision_log_r
 		decision_log_close(l);
 		return r;
 	}
-	wal_close(l->wal); /* all of it is in the journal */
+	wal_close(l->wal); /* the table now has all of its contents */
 	l->wal = NULL;
 	*out = l;
 	return 0;

@@ -1,6 +1,6 @@
 /*
- * A queue for each store. Only the thread touches the connection, and only the loop the queue: the
- * thread has the first request until it is done.
+ * Each store has a queue. Only the worker thread uses the connection, and only the loop changes the
+ * queue. The first request belongs to the worker until it is done.
  */
 #include "coordinator/log/decision_store.h"
 
@@ -116,7 +116,7 @@ static enum decision_answer decide(struct store *store, struct queued_request *w
 	return DECISION_IS_UNKNOWN;
 }
 
-/* In the thread. */
+/* Execute the first request. This runs in a worker thread. */
 static void run_request(void *arg)
 {
 	struct decision_store *s = arg;

@@ -1,6 +1,6 @@
 /*
- * Stores that keep decisions (--store), for the event loop: see client/recipes/decision.h. Requests
- * block, so they run in a thread, one after the other for each store.
+ * Asynchronous access to the stores that hold decisions (--store); see client/recipes/decision.h.
+ * Store requests block, so they run in a worker thread, one at a time for each store.
  */
 #ifndef COORDINATOR_LOG_DECISION_STORE_H
 #define COORDINATOR_LOG_DECISION_STORE_H
@@ -11,24 +11,28 @@
 #include "net/loop.h"
 
 enum {
-	DECISION_STORE_TIMEOUT_MS = 5000 /* of one request */
+	DECISION_STORE_TIMEOUT_MS = 5000 /* timeout of one request */
 };
 
-/* All that a process uses. */
+/* The set of stores that a process has opened. */
 struct decision_stores;
 struct decision_store;
 
+/* Create an empty set of stores, whose callbacks run on `loop`. */
 struct decision_stores *decision_stores_new(struct loop *loop);
 
-/* When the loop does not run any more. NULL is fine. */
+/* Close all stores after the loop has stopped. NULL is accepted. */
 void decision_stores_free(struct decision_stores *all);
 
-/* The same one for the same URL, until the end. NULL: err says why. */
+/*
+ * Return the store for this URL, opening it on first use. It is valid until decision_stores_free.
+ * On failure, set err and return NULL.
+ */
 struct decision_store *decision_stores_open(struct decision_stores *all, const char *url,
 					    struct err *err);
 const char *decision_store_url(const struct decision_store *s);
 
-/* Why a URL cannot be used for decisions, for the option; NULL: it can. */
+/* Return why this URL is invalid for --store, or NULL if it is valid. */
 const char *decision_store_url_validate(const char *url);
 
 enum decision_verb {
@@ -39,40 +43,41 @@ enum decision_verb {
 };
 
 enum decision_answer {
-	DECISION_DONE, /* BEGIN, END: it is written */
-	DECISION_IS_COMMIT, /* COMMIT, ABORT: what was decided, by whomever */
-	DECISION_IS_ABORT, /* also BEGIN: it must not begin */
-	DECISION_IS_UNKNOWN /* no answer: ask again */
+	DECISION_DONE, /* BEGIN, END: the record was written */
+	DECISION_IS_COMMIT, /* COMMIT, ABORT: the decision, possibly made by another host */
+	DECISION_IS_ABORT, /* likewise; for BEGIN, the transaction must not start */
+	DECISION_IS_UNKNOWN /* the store did not answer; retry */
 };
 
 struct decision_reply {
 	enum decision_answer answer;
-	const char *why; /* of DECISION_IS_UNKNOWN */
+	const char *why; /* reason for DECISION_IS_UNKNOWN */
 	struct span description; /* COMMIT, ABORT: the store's copy, which may be empty */
 };
 
-/* The reply is valid during the call. */
+/* Receives the reply, which is valid only during the call. */
 typedef void decision_store_fn(void *arg, const struct decision_reply *reply);
 
 struct decision_request {
 	enum decision_verb verb;
 	struct decision_txn txn; /* its description is copied */
-	uint64_t expires_s; /* as in its branch IDs */
-	struct decision_outcome outcome; /* of END */
-	decision_store_fn *on_answer; /* NULL: nobody waits */
+	uint64_t expires_s; /* end of the retention period, as in the branch IDs */
+	struct decision_outcome outcome; /* used by DECISION_END */
+	decision_store_fn *on_answer; /* may be NULL */
 	void *arg;
 };
 
+/* Queue a copy of the request. on_answer is called later, from the loop. */
 void decision_store_submit(struct decision_store *s, const struct decision_request *request);
 
 /*
- * Those that have begun and not ended. Blocks, and may not be called while the loop runs. -EIO: err
- * says why.
+ * Call `each` for every unfinished transaction in the store. This blocks, and must not be called
+ * while the loop is running. Return 0, or set err and return -EIO.
  */
 int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Nobody waits any more for answers with this arg. */
+/* Suppress the callbacks of all queued requests with this arg. The requests still run. */
 void decision_store_cancel_callbacks(struct decision_store *s, const void *arg);
 
 #endif

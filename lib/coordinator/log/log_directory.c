@@ -1,6 +1,6 @@
 /*
- * A log is made for its place: the host, the path and the number. So branches of a log that is lost
- * are recognised by the next one there.
+ * The ID of a log includes a hash of its host, path and number. If the log is lost, its successor
+ * at the same location can therefore recognize its branches.
  */
 #include "coordinator/log/log_directory.h"
 
@@ -28,8 +28,8 @@
 
 enum {
 	MACHINE_BYTES = 4096,
-	POLL_MS = 20, /* between looks for a log that is free */
-	NEXT_BYTE = 0 /* of DIR/names */
+	POLL_MS = 20, /* interval between attempts to find a free log */
+	NEXT_BYTE = 0 /* the byte of DIR/names that a recovery service locks */
 };
 
 static int choose_path(struct log_directory *d, const char *dir, bool should_create,
@@ -145,7 +145,10 @@ bool log_directory_has_log(const struct log_directory *d, unsigned number)
 	return is_there;
 }
 
-/* The file has digits; the lock shows that its writer lives. All of it is only for people. */
+/*
+ * DIR/next holds the time in decimal, and the lock shows that its writer is alive. The value is
+ * only informational, so errors are ignored.
+ */
 void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_ms)
 {
 	char *path = path_join(span_str(d->dir), SPAN_LITERAL("next")), digits[NUM_TEXT_BYTES];
@@ -194,7 +197,7 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 	return *number_out == LOG_DIRECTORY_ANY ? failure : 0;
 }
 
-/* Of this host and path. Logs need not be there for that, but their folder. */
+/* The log need not exist, but the directory must, so that its path can be resolved. */
 uint32_t log_directory_location_id(const struct log_directory *d, unsigned number)
 {
 	struct buf location_id =
@@ -202,10 +205,10 @@ uint32_t log_directory_location_id(const struct log_directory *d, unsigned numbe
 	char name[LIMIT_NAME_BYTES + 1] = "", path[PATH_MAX];
 	uint32_t id;
 
-	/* Images of containers and of virtual machines may bring the same id to many hosts. */
+	/* Cloned containers and virtual machines may share a machine ID, so add the host name. */
 	if (file_read("/etc/machine-id", &location_id, NULL) < 0)
 		buf_reset(&location_id);
-	(void)gethostname(name, sizeof(name) - 1); /* or it has none */
+	(void)gethostname(name, sizeof(name) - 1); /* the name stays empty on failure */
 	buf_addf(&location_id, "%s%s/%u", name, realpath(d->dir, path) == NULL ? d->dir : path,
 		 number);
 	id = (uint32_t)xxh64(buf_span(&location_id), 0) | 1;

@@ -1,10 +1,12 @@
 /*
- * The folder that --log names. Each process that runs transactions needs a log of its own at that
- * time: the folder has up to LOG_DIRECTORY_LOGS_MAX of them, DIR/0, DIR/1 and so on, and a process
- * takes the first that is free. What a dead process left in its log is there for the next one.
+ * Manages the directory that --log names.
  *
- * A name that the user gave to a transaction belongs to one process at a time, whatever its log:
- * each name is a byte of DIR/names that is locked.
+ * Each process that runs transactions needs exclusive use of a decision log. The directory holds up
+ * to LOG_DIRECTORY_LOGS_MAX logs, DIR/0, DIR/1 and so on, and a process takes the first free one.
+ * It inherits any transactions that a dead process left in that log.
+ *
+ * A user-supplied transaction name can be used by only one process at a time, across all logs. To
+ * reserve a name, a process locks one byte of DIR/names.
  */
 #ifndef COORDINATOR_LOG_LOG_DIRECTORY_H
 #define COORDINATOR_LOG_LOG_DIRECTORY_H
@@ -24,71 +26,77 @@ struct log_directory {
 };
 
 /*
- * Makes the folder, but not its parents. dir NULL: that of this user, which is made with its
- * parents.
+ * Open the directory, creating it but not its parents. If dir is NULL, use the user's default
+ * directory, and create its parents too. Return 0 or a negative errno. Call log_directory_release
+ * in either case.
  */
 int log_directory_init(struct log_directory *d, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same without making anything. -ENOENT: there is no folder. */
+/* Like log_directory_init, but create nothing. Return -ENOENT if the directory does not exist. */
 int log_directory_init_existing(struct log_directory *d, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Where tpc-coord serve listens that works with this folder: to be freed. dir as above. */
+/* Return the path of the socket of tpc-coord serve, which the caller frees. dir may be NULL. */
 char *log_directory_socket_path(const char *dir);
 
-/* The status of a tool that could not use a log. */
+/* Map a negative errno from a log operation to an exit status. */
 enum exit_code log_directory_exit_code(int error);
 
-/* Gives the names free. One that is zeroed is fine. */
+/* Free d and unlock its names. A zeroed structure is accepted. */
 void log_directory_release(struct log_directory *d);
 
-/* The name is ours until log_directory_unlock_gid or the end. -EBUSY: another process uses it. */
+/*
+ * Reserve a name until log_directory_unlock_gid or log_directory_release. Return 0, or -EBUSY if
+ * another process still holds it after timeout_ms.
+ */
 int log_directory_lock_gid(const struct log_directory *d, const char *gid, uint64_t timeout_ms)
 	__attribute__((warn_unused_result));
 void log_directory_unlock_gid(const struct log_directory *d, const char *gid);
 
 /*
- * Reads a log while others may use it: see decision_log_peek. -ENOENT: there is no such log; then
- * there may still be others with a higher number.
+ * Read a log that may be in use; see decision_log_peek. Return -ENOENT if it does not exist, in
+ * which case logs with higher numbers may still exist.
  */
 int log_directory_peek(const struct log_directory *d, unsigned number, struct decision_log **out,
 		       struct err *err) __attribute__((warn_unused_result));
 
-/* What the ids of all coordinators begin with whose logs were made there. */
+/* Return the upper half of the coordinator ID of any log that was created under this number. */
 uint32_t log_directory_location_id(const struct log_directory *d, unsigned number);
 
-/* Where a log lies: to be freed. */
+/* Return the path of a log, which the caller frees. */
 char *log_directory_path(const struct log_directory *d, unsigned number);
 
-/* A process works in this log. */
+/* Return whether a process has this log open for writing. */
 bool log_directory_is_used(const struct log_directory *d, unsigned number);
 
 bool log_directory_has_log(const struct log_directory *d, unsigned number);
 
-/*
- * A process finishes what others leave, and will look again then, in milliseconds since 1970;
- * log_directory_next_recovery is 0 where none does.
- */
+/* Announce the time of this process's next recovery pass, in milliseconds since 1970. */
 void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_ms);
+
+/* Return the announced time, or 0 if no recovery service is running. */
 uint64_t log_directory_next_recovery(const struct log_directory *d);
 
 /*
- * The log that knows a transaction by this name, but for one; LOG_DIRECTORY_ANY: none. Fails where
- * none of those that can be read does, and another one cannot be read.
+ * Search all logs except `excluded` for a transaction name. Set *number_out to the log that has it,
+ * or to LOG_DIRECTORY_ANY. Return 0, or a negative errno if the name was not found and some log
+ * could not be read.
  */
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
 		       unsigned *number_out, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Opens a log, or the first one that is free. id_out is this coordinator's part of branch ids.
- * -EBUSY: in use for longer than timeout_ms.
- */
 struct log_choice {
-	unsigned number; /* or LOG_DIRECTORY_ANY, which becomes the one that was opened */
+	unsigned number; /* LOG_DIRECTORY_ANY is replaced by the number of the opened log */
 	uint64_t timeout_ms;
 	struct loop *loop;
 };
+
+/*
+ * Open the chosen log, or the first free one, for writing. *id_out receives the coordinator ID.
+ * Return 0, -EBUSY if no log became free within choice->timeout_ms, or an error of
+ * decision_log_open.
+ */
 int log_directory_open(const struct log_directory *d, struct log_choice *choice,
 		       struct decision_log **out, uint64_t *id_out, struct err *err)
 	__attribute__((warn_unused_result));

@@ -46,31 +46,31 @@ enum database_step {
 };
 
 struct database_branch {
-	struct tree_node *node; /* by its id */
-	struct sql_pooled *session; /* between two calls: its own */
-	struct database_task *task; /* the call under way */
-	char changes[VALUE_BYTES]; /* what the dialect says of them */
+	struct tree_node *node; /* keyed by branch ID */
+	struct sql_pooled *session; /* the session that it holds between calls, or NULL */
+	struct database_task *task; /* the call in progress, or NULL */
+	char changes[VALUE_BYTES]; /* result of the dialect's `changes` query */
 	bool has_begun, is_prepared;
-	bool has_ended_itself; /* by a statement of its work, which no rollback undoes */
+	bool has_ended_itself; /* its work ended the transaction, which cannot be rolled back */
 };
 
 struct database_task {
 	struct database *db;
 	struct database_task *next;
-	const struct participant_call *call; /* or */
+	const struct participant_call *call; /* exactly one of call and list is set */
 	const struct participant_list *list;
-	struct database_branch *branch; /* of the call */
+	struct database_branch *branch; /* NULL for a list */
 	struct sql_pooled *session;
 	struct sql_pool_wait wait;
-	bool is_waiting; /* for a session */
-	bool is_own; /* the session is that of the branch */
-	struct loop_timer *timer; /* the deadline, or the end of a pause before it */
+	bool is_waiting; /* waiting for a session */
+	bool is_own; /* the branch began in this session */
+	struct loop_timer *timer; /* fires at the deadline, or at the end of a pause */
 	enum database_step step;
-	bool is_pausing; /* before the next fence */
+	bool is_pausing; /* waiting to repeat the fence */
 	bool has_row, is_listed;
 	char value[VALUE_BYTES]; /* first column of the last row */
-	char server[SERVER_BYTES]; /* that has listed something */
-	bool is_undoing; /* what is not prepared, in its own session; then this is the answer: */
+	char server[SERVER_BYTES]; /* identity of the server, from a list or lookup */
+	bool is_undoing; /* rolling back unprepared work; `answer` is delivered afterwards */
 	enum txn_answer answer;
 	struct err why;
 };
@@ -81,7 +81,7 @@ struct database {
 	struct sql_pool *pool;
 	/* Sessions up to this number are connected to the server that was listed last. */
 	uint64_t listed_session;
-	bool has_reset; /* a session: this process has many transactions */
+	bool has_reset; /* a session has been reused, so more transactions are likely */
 	struct tree branches;
 	struct database_task *tasks;
 };
@@ -142,7 +142,7 @@ static void close_session(struct database_task *t)
 		sql_pool_end(t->db->pool, s);
 }
 
-/* Who has got the session meanwhile can go on. */
+/* Resume the task, if any, that acquired the session while it was being reset. */
 static void on_reset(void *arg, const struct sql_answer *a)
 {
 	struct sql_pooled *s = arg;
@@ -156,12 +156,12 @@ static void on_reset(void *arg, const struct sql_answer *a)
 	if (a->outcome == SQL_DONE) {
 		send_step(t, t->step);
 	} else {
-		close_session(t); /* it was idle for too long */
+		close_session(t); /* the server probably closed the idle session */
 		send_step_in_any_session(t, t->step);
 	}
 }
 
-/* Takes away settings, locks and temporary tables of the transaction before. */
+/* Discard the settings, locks and temporary tables of the previous transaction. */
 static void reset(struct database *db, struct sql_pooled *s)
 {
 	const struct sql_call call = { .on_answer = on_reset, .arg = s };
@@ -171,7 +171,7 @@ static void reset(struct database *db, struct sql_pooled *s)
 	db->dialect->driver->run(s->sql, &call);
 }
 
-/* After this answer nobody asks for the branch again. */
+/* Return whether this answer finishes the branch, so that no further call will come. */
 static bool is_last(const struct participant_call *call, enum txn_answer answer)
 {
 	if (answer == TXN_DONE)
@@ -179,7 +179,7 @@ static bool is_last(const struct participant_call *call, enum txn_answer answer)
 	return answer == TXN_REFUSED || (answer == TXN_READ_ONLY && call->verb == TXN_PREPARE);
 }
 
-/* The session stays with its branch as long as that has something in it. */
+/* Keep the session with its branch if later calls need it, or close it after a failure. */
 static void leave_session(struct database_task *t, enum txn_answer answer)
 {
 	enum txn_verb verb = t->call->verb;
@@ -191,7 +191,7 @@ static void leave_session(struct database_task *t, enum txn_answer answer)
 		t->branch->session = t->session;
 		t->session = NULL;
 	} else if (!is_good && t->is_own) {
-		close_session(t); /* who knows what is in it */
+		close_session(t); /* its state is unknown */
 	}
 }
 
@@ -214,7 +214,7 @@ static void finish_task(struct database_task *t, enum txn_answer answer)
 	}
 	s = t->session;
 	free_task(t);
-	/* Another transaction is to be expected, and need not wait for the reset then. */
+	/* Reset the session now, so that the next transaction does not have to wait for it. */
 	if (s != NULL && is_finished && db->has_reset && s->is_used)
 		reset(db, s);
 	if (s != NULL)
@@ -301,7 +301,7 @@ static const char *template_of(const struct database_task *t)
 	return NULL;
 }
 
-/* False: the work is not to be sent, and the task has ended. */
+/* Build the SQL for the current step. If the work is invalid, finish the task and return false. */
 static bool write_text(struct database_task *t, struct buf *text)
 {
 	const struct dialect *d = t->db->dialect;
@@ -321,7 +321,7 @@ static bool write_text(struct database_task *t, struct buf *text)
 				  sql_text_has_word(t->call->work, "pg_notify");
 
 		buf_addf(text, ";%s", may_notify ? d->changes_if_notified : d->changes);
-		/* Without this question the work would pass for one that has changed nothing. */
+		/* If this query were cut off, the work would appear to be read-only. */
 		if (buf_error(text) < 0)
 			r = err_set(&t->why, -EMSGSIZE, "the work is too long");
 	}
@@ -374,7 +374,7 @@ static void on_row(void *arg, const char *const *values, size_t count)
 		t->list->on_branch(t->list->arg, id);
 }
 
-/* Rolls back what is not prepared, and then answers. */
+/* Roll back the unprepared branch, and then deliver `answer`. */
 static void undo(struct database_task *t, enum txn_answer answer)
 {
 	t->is_undoing = true;
@@ -388,16 +388,16 @@ static void refuse(struct database_task *t, const char *why)
 	undo(t, TXN_REFUSED);
 }
 
-/* When it fails the server does the same, once the session has ended. */
+/* If the undo failed, close the session, which makes the server roll back. */
 static void end_undo(struct database_task *t, const struct sql_answer *a)
 {
 	if (t->step == STEP_UNDO && t->db->dialect->is_attached && t->session != NULL) {
-		send_step(t, STEP_ROLLBACK); /* whatever undo has said */
+		send_step(t, STEP_ROLLBACK); /* regardless of the result of undo */
 		return;
 	}
 	t->is_undoing = false;
 	if (a->outcome == SQL_DONE) {
-		t->is_own = false; /* it is as any other */
+		t->is_own = false; /* the session is clean and can be reused */
 		finish_task(t, t->answer);
 		return;
 	}
@@ -408,7 +408,7 @@ static void end_undo(struct database_task *t, const struct sql_answer *a)
 		finish_task(t, t->answer);
 }
 
-/* The session is gone. What of the branch may be left? */
+/* Handle a lost connection. The answer depends on what the server may have kept of the branch. */
 static void on_session_lost(struct database_task *t, const struct sql_answer *a)
 {
 	close_session(t);
@@ -416,7 +416,7 @@ static void on_session_lost(struct database_task *t, const struct sql_answer *a)
 		end_undo(t, a);
 	} else {
 		set_reason(t, a->text);
-		/* Without a message that says prepare, nothing can be prepared. */
+		/* The branch cannot be prepared unless a prepare was sent. */
 		finish_task(t, t->step == STEP_WORK ? TXN_REFUSED : TXN_UNKNOWN);
 	}
 }
@@ -430,7 +430,7 @@ static void end_work(struct database_task *t, const struct sql_answer *a)
 {
 	struct database_branch *b = t->branch;
 
-	if (is_state(a, t->db->dialect->taken)) { /* to undo would end the other one */
+	if (is_state(a, t->db->dialect->taken)) { /* an undo would hit the other branch */
 		set_reason(t, a->text);
 		close_session(t);
 		finish_task(t, TXN_REFUSED);
@@ -463,7 +463,7 @@ static void end_prepare(struct database_task *t, const struct sql_answer *a)
 		return;
 	}
 	t->branch->is_prepared = true;
-	if (a->outcome != SQL_DONE) { /* the server cannot list */
+	if (a->outcome != SQL_DONE) { /* prepared, but the list failed */
 		set_reason(t, a->text);
 		finish_task(t, TXN_UNKNOWN);
 		return;
@@ -472,7 +472,7 @@ static void end_prepare(struct database_task *t, const struct sql_answer *a)
 	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
 }
 
-/* An error of the server means that it has rolled back. */
+/* An error from the server means that it has rolled back. */
 static void end_commit_alone(struct database_task *t, const struct sql_answer *a)
 {
 	if (a->outcome == SQL_DONE)
@@ -481,7 +481,7 @@ static void end_commit_alone(struct database_task *t, const struct sql_answer *a
 		refuse(t, a->text);
 }
 
-/* Commit and rollback of what is prepared. */
+/* Handle the result of committing or rolling back a prepared branch. */
 static void end_second_phase(struct database_task *t, const struct sql_answer *a)
 {
 	const struct dialect *d = t->db->dialect;
@@ -513,8 +513,9 @@ static void end_fence(struct database_task *t, const struct sql_answer *a)
 }
 
 /*
- * The branch is gone for certain. Does that fit? outcome NULL: the database cannot say what became
- * of it. One that could, but does not know it, was restored from a backup.
+ * Finish a call whose branch is known to be gone, by comparing its outcome with the decision.
+ * outcome is NULL if the database cannot report outcomes. A database that can, but does not know
+ * this one, was restored from a backup.
  */
 static void end_missing(struct database_task *t, const char *outcome)
 {
@@ -537,8 +538,8 @@ static void end_missing(struct database_task *t, const char *outcome)
 }
 
 /*
- * What became of a commit without prepare, of which nobody has heard. After a crash the server may
- * mean another transaction.
+ * Determine the outcome of a one-phase commit whose answer was lost. After a server crash,
+ * "committed" may refer to another transaction that reused the ID.
  */
 static void end_inquiry(struct database_task *t, const struct sql_answer *a)
 {
@@ -558,7 +559,7 @@ static void end_inquiry(struct database_task *t, const struct sql_answer *a)
 	}
 }
 
-/* Whatever follows the name. */
+/* Compare two server identities, ignoring the part after '|', which changes with each crash. */
 static bool is_same_server(const char *a, const char *b)
 {
 	size_t size = strcspn(a, "|");
@@ -679,7 +680,10 @@ static struct database_task *add_task(struct database *db, uint64_t deadline_ms)
 	return t;
 }
 
-/* What is prepared can be ended in any session; what is not is gone with its own. */
+/*
+ * Start a task. Any session can finish a prepared branch, but an unprepared branch is lost together
+ * with its own session.
+ */
 static void start(struct database_task *t)
 {
 	enum txn_verb verb = t->call->verb;

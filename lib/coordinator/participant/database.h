@@ -1,6 +1,6 @@
 /*
- * Participants that are databases. What to do is the same for all (database.c); how it is said is a
- * dialect (dialect.h).
+ * The participant implementation that PostgreSQL and MariaDB share. database.c contains the
+ * protocol logic, and a dialect (dialect.h) supplies the SQL for each server.
  */
 #ifndef COORDINATOR_PARTICIPANT_DATABASE_H
 #define COORDINATOR_PARTICIPANT_DATABASE_H
@@ -8,7 +8,7 @@
 #include "coordinator/participant/dialect.h"
 #include "coordinator/participant/participant.h"
 
-/* For the types of participants: see participant.h. */
+/* These functions implement the members of struct participant_type; see participant.h. */
 void *database_create(const struct participant_host *host, const struct dialect *dialect,
 		      const char *address, struct err *err);
 void database_call(void *participant, const struct participant_call *call);

@@ -1,5 +1,6 @@
 /*
- * Templates become statements. Names of branches hold no quotes and no backslashes.
+ * Expands templates into SQL. Branch IDs contain no quotes or backslashes, so they need no
+ * escaping.
  */
 #include "coordinator/participant/dialect.h"
 
@@ -16,8 +17,8 @@ enum {
 };
 
 /*
- * Before work that would end the transaction only with this setting. The server parses a message as
- * a whole, so a SET in the same work does not count.
+ * This guard precedes work that would end the transaction only if standard_conforming_strings is
+ * off. The server parses a message as a whole, so a SET within the same work has no effect on that.
  */
 static const char refuse_escapes[] =
 	"DO $$BEGIN IF current_setting('standard_conforming_strings') = 'off' THEN RAISE "
@@ -44,7 +45,7 @@ static void write_name(const struct dialect *d, struct span id, struct buf *out)
 	}
 }
 
-/* A name that is too long ends with its hash. */
+/* Write the session tag. If the ID is too long, its end is replaced with a hash. */
 static void write_tag(struct span id, struct buf *out)
 {
 	char tag[DIALECT_TAG_BYTES];
@@ -81,8 +82,8 @@ static void write_statements(struct span text, struct buf *out)
 }
 
 /*
- * MariaDB refuses pieces without a statement, so they are left out. But where a string with a
- * backslash ends depends on sql_mode: from there on the text stays as it is.
+ * Omit empty statements, which MariaDB rejects. The end of a string that contains a backslash
+ * depends on sql_mode, so the text is copied unchanged from that statement on.
  */
 static void write_mariadb(struct span work, struct buf *out)
 {
@@ -99,7 +100,7 @@ static void write_mariadb(struct span work, struct buf *out)
 	}
 }
 
-/* The first statement that would end the transaction; empty: there is none. */
+/* Return the first statement that would end the transaction, or an empty span. */
 static struct span find_ending(struct span work, enum sql_text_kind kind)
 {
 	struct span statement;
@@ -131,7 +132,7 @@ int dialect_write_work(const struct dialect *d, struct span work, struct buf *ou
 	else if (write_postgres(work, out, err) < 0)
 		return -EINVAL;
 	if (out->size == 0 && d->kind == SQL_TEXT_MARIADB)
-		buf_add_str(out, "DO 0"); /* it refuses an empty text */
-	buf_add_char(out, '\n'); /* ends a comment */
+		buf_add_str(out, "DO 0"); /* MariaDB rejects an empty query */
+	buf_add_char(out, '\n'); /* terminates a trailing comment */
 	return buf_error(out) < 0 ? err_set(err, -EMSGSIZE, "the work is too long") : 0;
 }

@@ -1,7 +1,10 @@
 /*
- * How databases are told what to do with a branch: templates, and the errors that say something.
- * In a template % stands for the branch's name, # for the tag of its session, both quoted, and $
- * for what `changes` has said.
+ * Describes the SQL with which a database server runs a branch: statement templates and significant
+ * error codes. Templates contain these placeholders:
+ *
+ *	%	the branch ID, quoted
+ *	#	the tag of the branch's session, quoted
+ *	$	the result of the `changes` query
  */
 #ifndef COORDINATOR_PARTICIPANT_DIALECT_H
 #define COORDINATOR_PARTICIPANT_DIALECT_H
@@ -11,40 +14,45 @@
 #include "net/sql/sql.h"
 
 enum {
-	DIALECT_TAG_BYTES = 63 /* what both servers keep of a tag */
+	DIALECT_TAG_BYTES = 63 /* longest tag that both servers preserve */
 };
 
 struct dialect {
 	const struct sql_driver *driver;
 	enum sql_text_kind kind;
-	size_t part_bytes; /* a name has two parts, the first of so many bytes; 0: one */
+	size_t part_bytes; /* split the branch ID after this many bytes; 0: do not split */
 
 	/*
-	 * A prepared branch belongs to its session until that ends. Else any session can end the
-	 * branch, and its own is free for others.
+	 * A prepared branch stays attached to its session until the session ends. If false, any
+	 * session can finish the branch, and its own session can be reused.
 	 */
 	bool is_attached;
 
-	const char *begin; /* tags the session, and opens the branch; the work follows */
-	const char *changes; /* behind the work: a row with NULL if it changed nothing; or NULL */
-	const char *changes_if_notified; /* instead, behind work that may send a notification */
-	const char *prepare; /* and behind it the rows of prepared branches: this one is there */
-	size_t prepare_steps; /* statements before these rows */
-	const char *end_read_only; /* instead of prepare, where nothing was changed */
-	const char *commit_alone; /* instead of prepare, where `outcome` tells of it; or NULL */
-	const char *commit, *rollback; /* of a prepared branch, and where is_attached of any */
-	const char *undo; /* before prepare; where is_attached, rollback follows */
+	const char *begin; /* tags the session and begins the branch; the work follows */
+	/* Follows the work, and returns a row with NULL if nothing changed. May be NULL. */
+	const char *changes;
+	/* Replaces `changes` if the work may send a notification. */
+	const char *changes_if_notified;
+	const char *prepare; /* prepares, and then lists prepared branches to confirm it */
+	size_t prepare_steps; /* number of statements before that list */
+	const char *end_read_only; /* replaces prepare if nothing was changed */
+	const char *commit_alone; /* one-phase commit, which requires `outcome`; or NULL */
+	const char *commit, *rollback; /* finish a prepared branch, or any branch if is_attached */
+	const char *undo; /* aborts an unprepared branch; if is_attached, rollback follows */
 
 	/*
-	 * Ends the session with the tag. To be repeated until there is none: until no row comes, or
-	 * the error no_session.
+	 * Terminates the session with the tag. It is repeated until the session is gone, which
+	 * shows as an empty result or as the error number no_session.
 	 */
 	const char *fence;
 	unsigned no_session;
 
-	/* A row that names the server, the same for all hosts; then those of prepared branches. */
+	/*
+	 * These return a row that identifies the server, the same from every client host, followed
+	 * by one row for each prepared branch.
+	 */
 	const char *list, *list_one;
-	size_t list_column; /* that has the name, also behind prepare */
+	size_t list_column; /* column with the branch ID, in these and in prepare */
 
 	/*
 	 * Queries for the fate of a branch that is gone; NULL if the server cannot tell. They
@@ -55,22 +63,23 @@ struct dialect {
 	 */
 	const char *outcome, *outcome_after_promotion;
 
-	/* SQLSTATEs of commit and rollback: no such branch; nothing was in it. */
+	/* SQLSTATEs of commit and rollback: the branch does not exist, or has no changes. */
 	const char *missing, *empty;
-	const char *foreign; /* of end_read_only: it has changed another server */
-	const char *taken; /* of begin: there is a branch of this name, which is another one */
+	const char *foreign; /* SQLSTATE of end_read_only: a foreign table was changed */
+	const char *taken; /* SQLSTATE of begin: another branch already has this ID */
 };
 
 struct dialect_values {
 	const char *id, *changes;
 };
 
+/* Expand a template and append the result to `out`. */
 void dialect_write(const struct dialect *d, const char *template,
 		   const struct dialect_values *values, struct buf *out);
 
 /*
- * The work of a branch, behind a ';' if it is not empty. -EINVAL: a statement of it would end the
- * transaction.
+ * Append the work of a branch to `out`, preceded by ';' if `out` is not empty. Return 0, -EINVAL if
+ * a statement would end the transaction, or -EMSGSIZE if the work is too long.
  */
 int dialect_write_work(const struct dialect *d, struct span work, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,6 +1,6 @@
 /*
- * file:DIR, files that change together with the other participants. The work is done by threads,
- * since it can only block.
+ * The file:DIR participant, which changes files in a directory. File operations block, so they run
+ * in worker threads; file_stage.c implements them.
  */
 #include <limits.h>
 #include <string.h>
@@ -14,11 +14,11 @@
 #include "base/banned.h"
 
 enum {
-	RETRY_MS = 50, /* between looks whether another transaction has ended */
-	COMMITS_MAX = 500 /* at once */
+	RETRY_MS = 50, /* interval between attempts to lock a file that is in use */
+	COMMITS_MAX = 500 /* per batch */
 };
 
-/* Commits that share their syncs. One batch at a time: what comes meanwhile is the next one. */
+/* Commits that share their syncs. One batch runs at a time, and later commits form the next. */
 struct commit_batch {
 	struct file_job *jobs[COMMITS_MAX];
 	struct file_commit commits[COMMITS_MAX];
@@ -27,24 +27,24 @@ struct commit_batch {
 
 struct file_participant {
 	const struct participant_host *host;
-	char dir[PATH_MAX]; /* absolute: locks name it */
-	struct commit_batch *batch; /* under way, or NULL */
-	struct file_job *commits, **last_commit; /* that wait for the next one */
-	struct file_job *jobs; /* under way */
-	size_t prepares; /* of them */
+	char dir[PATH_MAX]; /* absolute, because locks refer to it */
+	struct commit_batch *batch; /* the running batch, or NULL */
+	struct file_job *commits, **last_commit; /* queue for the next batch */
+	struct file_job *jobs; /* all unfinished jobs */
+	size_t prepares; /* number of prepares among them */
 };
 
 struct file_job {
 	struct file_participant *owner;
 	struct file_job *next, **prev_next;
-	const struct participant_call *call; /* or */
+	const struct participant_call *call; /* exactly one of call and list is set */
 	const struct participant_list *list;
-	const struct participant_call *after; /* the rollback that has overtaken this one */
+	const struct participant_call *after; /* a rollback that waits for this job to stop */
 	struct file_job *next_commit;
 	atomic_bool is_stopped;
-	struct loop_timer *retry; /* or NULL */
+	struct loop_timer *retry; /* created on the first retry */
 	enum txn_answer answer;
-	struct tree ids; /* of list */
+	struct tree ids; /* result of a list */
 	struct err err;
 };
 
@@ -134,7 +134,10 @@ static void on_retry(void *arg)
 		loop_work(j->owner->host->loop, work, end, j);
 }
 
-/* A file that another transaction changes is waited for, as a row in a database is. */
+/*
+ * Finish a job, unless it is a prepare that found a file locked. That is retried until the
+ * deadline, much as a database waits for a row lock.
+ */
 static void end(void *arg)
 {
 	struct file_job *j = arg;
@@ -226,7 +229,7 @@ static void handle_call(void *participant, const struct participant_call *call)
 {
 	struct file_participant *f = participant;
 
-	if (call->verb == TXN_WORK) { /* prepare gets all of it */
+	if (call->verb == TXN_WORK) { /* prepare receives all of the work */
 		call->on_answer(call->arg, TXN_DONE, "");
 		return;
 	}
@@ -245,7 +248,7 @@ static void handle_list(void *participant, const struct participant_list *list)
 	start(participant, NULL, list);
 }
 
-/* The loop waits for its threads before it ends: what is left waits for other transactions. */
+/* The loop has already waited for its threads, so any remaining jobs are waiting for locks. */
 static void release(void *participant)
 {
 	struct file_participant *f = participant;

@@ -1,5 +1,5 @@
 /*
- * A source may be a pipe that nobody writes to: it is waited for a little at a time.
+ * The source may be an idle pipe, so it is polled with a short timeout to allow cancellation.
  */
 #include "coordinator/participant/file_copy.h"
 
@@ -73,7 +73,7 @@ static int set_permissions(const struct file_copy *c, int from, int to, struct e
 	if (r < 0)
 		return err_set_errno(err, r);
 	if (!S_ISREG(source.st_mode))
-		source.st_mode = 0600; /* the mode of a pipe says nothing about its contents */
+		source.st_mode = 0600; /* a pipe's mode does not reflect how secret its data is */
 	if (permissions_has_acl(from))
 		source.st_mode = permissions_limit_group(source.st_mode);
 	if (fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(old.st_mode))
@@ -104,7 +104,7 @@ int file_copy(const struct file_copy *c, struct err *err)
 		if (r < 0)
 			err_set_errno(err, r);
 	}
-	(void)fd_close(from); /* only read */
+	(void)fd_close(from); /* it was only read */
 	if (to >= 0 && fd_close(to) < 0 && r == 0)
 		r = err_set_errno(err, -EIO);
 	return r;

@@ -1,5 +1,5 @@
 /*
- * The new content of a file, copied beside it.
+ * Copies the new contents of a file to a staging file in the same directory.
  */
 #ifndef COORDINATOR_PARTICIPANT_FILE_COPY_H
 #define COORDINATOR_PARTICIPANT_FILE_COPY_H
@@ -12,7 +12,7 @@ struct file_copy {
 	const char *source; /* a path; a pipe is allowed */
 	int dir_fd;
 	const char *staged, *target; /* names in dir_fd */
-	const atomic_bool *is_stopped; /* or NULL */
+	const atomic_bool *is_stopped; /* cancellation flag, or NULL */
 };
 
 /*

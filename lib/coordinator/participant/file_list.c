@@ -1,5 +1,5 @@
 /*
- * A count, the kind and the name of each change, and a checksum of all that.
+ * The format is a count, the kind and the name of each change, and an XXH64 checksum.
  */
 #include "coordinator/participant/file_list.h"
 
@@ -56,7 +56,7 @@ static int read_bytes(int dir_fd, const char *name, struct buf *b)
 	}
 	if (n > 0)
 		buf_commit(b, (size_t)n);
-	(void)fd_close(fd); /* only read */
+	(void)fd_close(fd); /* it was only read */
 	return n < 0 ? (int)n : 0;
 }
 

@@ -1,6 +1,6 @@
 /*
- * The list of the changes that a branch has prepared in a folder, as a file. It has their kinds and
- * names, but not their sources.
+ * Reads and writes the file that lists the changes which a branch has prepared in a directory. The
+ * list has the kind and the name of each change, but not its source.
  */
 #ifndef COORDINATOR_PARTICIPANT_FILE_LIST_H
 #define COORDINATOR_PARTICIPANT_FILE_LIST_H
@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "core/txn/file_changes.h"
 
-/* The caller syncs the file. */
+/* Write a list to fd, without syncing it. Return 0 or a negative errno. */
 int file_list_write(int fd, const struct file_changes *changes) __attribute__((warn_unused_result));
 
 /*

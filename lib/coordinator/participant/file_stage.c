@@ -1,12 +1,11 @@
 /*
- * A lock is a symbolic link to the list of its transaction. So whoever meets it sees whose it is,
- * and one that leads nowhere belongs to a transaction that a crash has undone before it was
- * prepared.
+ * A lock is a symbolic link to the list of its transaction, which identifies its owner. A dangling
+ * lock is stale: its transaction was lost in a crash before it was prepared.
  *
- * Order of what reaches the disk: new contents and locks, then the list. On commit: the new names
- * of the files, then the mark of the list that says so. Only then the locks go, and the list last.
- * Each step can be repeated. If a list has no mark and a lock is missing, the commit cannot see
- * what was prepared, as on a disk that is not mounted.
+ * Prepare makes the staged files and the locks durable, and then the list. Commit makes the renames
+ * durable, and then marks the list as renamed. Only then does it remove the locks, and finally the
+ * list. Every step is idempotent. If the list is unmarked and a lock is missing, the prepared
+ * changes are not visible, for example because a file system is not mounted.
  *
  * Other users may be able to write to DIR and the directories below it. Every operation therefore
  * starts from an open descriptor of DIR and follows no symbolic link below it, staged files are
@@ -41,10 +40,10 @@
 #define LISTS ".tpc"
 #define NAME_LINK ".name"
 
-/* Behind the id in the name of a list. No id has a plus sign. */
+/* Suffixes of list names. A branch ID cannot contain a plus sign. */
 #define DRAFT "+draft"
 #define RENAMED "+renamed"
-static const char *const suffixes[] = { DRAFT, "", RENAMED }; /* in the order of time */
+static const char *const suffixes[] = { DRAFT, "", RENAMED }; /* in chronological order */
 
 /* The participant's directory, open for the duration of one operation. */
 struct root {
@@ -210,7 +209,10 @@ static int open_locked_change(struct root *root, const char *id, const char *nam
 	return r < 0 ? err_wrap(err, r, "%s", name) : is_ours(id, p);
 }
 
-/* Looks in the order in which a list gets its names, so that a rename cannot hide it. */
+/*
+ * Check the names in the order in which a list takes them, so that a concurrent rename cannot hide
+ * it.
+ */
 static bool is_gone(struct root *root, const char *list)
 {
 	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
@@ -221,8 +223,8 @@ static bool is_gone(struct root *root, const char *list)
 }
 
 /*
- * The transaction of this lock does not exist any more, or never was prepared. If the folder was
- * moved, its list is here and not where the lock leads.
+ * Return whether the lock's transaction has finished or was never prepared. If the directory was
+ * moved, the list is in the current DIR/.tpc rather than at the target of the link, so check both.
  */
 static bool is_stale_lock(struct root *root, const struct change_paths *p)
 {
@@ -241,7 +243,7 @@ static int lock_change(struct root *root, const char *id, const struct change_pa
 	int r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 
 	if (r == -EEXIST && is_stale_lock(root, p)) {
-		(void)unlinkat(p->dir_fd, p->lock, 0); /* or somebody else was faster */
+		(void)unlinkat(p->dir_fd, p->lock, 0); /* another process may have removed it */
 		r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 	}
 	if (r == -EEXIST && is_ours(id, p))
@@ -253,7 +255,7 @@ static int lock_change(struct root *root, const char *id, const struct change_pa
 
 /* --- Prepare. */
 
-/* Everything that could fail on commit is tried here. */
+/* Stage one change, and check in advance for conditions that would make its commit fail. */
 static int stage_change(const struct file_stage *s, const struct change_paths *p,
 			const struct file_change *c, struct err *err)
 {
@@ -277,7 +279,7 @@ static int stage_change(const struct file_stage *s, const struct change_paths *p
 	return symlinkat(c->source, p->dir_fd, p->staged) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
-/* Entries of folders that have changed. */
+/* Add the parent directory of each change to the set. */
 static void add_directories(const struct file_changes *changes, struct tree *directories)
 {
 	for (size_t i = 0; i < changes->count; i++)
@@ -292,7 +294,7 @@ static int sync_directories(struct root *root, const struct tree *directories, s
 		int fd = parent < 0 ? parent : fd_open_at(parent, ".", O_RDONLY | O_DIRECTORY, 0);
 		int r = fd < 0 ? fd : fd_sync(fd);
 
-		(void)fd_close(fd); /* only read */
+		(void)fd_close(fd); /* already synced */
 		if (r < 0)
 			return err_wrap(err, err_set_errno(err, r), "%s/%s", root->path,
 					arena_copy(&root->arena, name));
@@ -324,7 +326,7 @@ static int stage_all(struct root *root, const struct file_stage *s,
 	return r;
 }
 
-/* The name of the folder, as the text of `name`. */
+/* Read the identity of the directory into name->text. */
 static int read_name(const struct root *root, struct err *name)
 {
 	ssize_t size = readlinkat(root->lists_fd, NAME_LINK, name->text, sizeof(name->text) - 1);
@@ -333,7 +335,7 @@ static int read_name(const struct root *root, struct err *name)
 	return size < 0 ? -errno : 0;
 }
 
-/* A folder is named after the first branch that is prepared in it. */
+/* The identity of a directory is the ID of the first branch that was prepared in it. */
 static int assign_name(const struct root *root, const char *id, struct err *name)
 {
 	if (symlinkat(id, root->lists_fd, NAME_LINK) < 0 && errno != EEXIST)
@@ -395,7 +397,7 @@ static int prepare(struct root *root, const struct file_stage *s,
 	}
 	if (r < 0)
 		(void)roll_back(root, s->id, NULL);
-	(void)fd_close(fd); /* it was synced, or is gone */
+	(void)fd_close(fd); /* the draft was synced or removed */
 	return r;
 }
 
@@ -456,7 +458,7 @@ static int install(const struct change_paths *p)
 	return renameat(p->dir_fd, p->staged, p->dir_fd, p->target) < 0 ? -errno : 0;
 }
 
-/* The new files get their names. Returns how many had gone. */
+/* Apply all changes. Return the number that were missing, or a negative errno. */
 static int rename_all(struct root *root, struct file_commit *commit)
 {
 	int gone = 0;
@@ -482,7 +484,7 @@ static int rename_all(struct root *root, struct file_commit *commit)
 	return gone;
 }
 
-/* These need not be durable: a lock without a list is void. */
+/* Remove the locks. This need not be durable, because a lock without a list is stale. */
 static void drop_locks(struct root *root, const char *id, const struct file_changes *changes)
 {
 	for (size_t i = 0; i < changes->count; i++) {
@@ -490,12 +492,15 @@ static void drop_locks(struct root *root, const char *id, const struct file_chan
 
 		if (open_locked_change(root, id, changes->items[i].name, &p, NULL) <= 0)
 			continue;
-		(void)unlinkat(p.dir_fd, p.staged, 0); /* of a rollback */
+		(void)unlinkat(p.dir_fd, p.staged, 0); /* exists only during a rollback */
 		(void)unlinkat(p.dir_fd, p.lock, 0);
 	}
 }
 
-/* Reads the list, and renames unless it is marked. Returns as rename_all; -ENOENT: no list. */
+/*
+ * Read the list, and apply its changes unless it is already marked as renamed. Return the result of
+ * rename_all, or -ENOENT if there is no list.
+ */
 static int begin_commit(struct root *root, struct file_commit *c)
 {
 	int r = file_list_read(root->lists_fd, c->id, &root->arena, &c->changes, &c->err);
@@ -509,7 +514,7 @@ static int begin_commit(struct root *root, struct file_commit *c)
 	return r < 0 ? r : rename_all(root, c);
 }
 
-/* Once the new names are durable. A commit whose list cannot be marked has failed. */
+/* Mark the lists once the renames are durable. A commit fails if its list cannot be marked. */
 static int mark_lists(struct root *root, struct file_commit *commits, size_t count)
 {
 	bool has_marks = false;
@@ -528,7 +533,7 @@ static int mark_lists(struct root *root, struct file_commit *commits, size_t cou
 	return has_marks ? fd_sync(root->lists_fd) : 0;
 }
 
-/* The changes and the mark are durable, and nobody needs the list any more. */
+/* Remove the locks and the list, once the changes and the mark are durable. */
 static int end_commit(struct root *root, struct file_commit *c)
 {
 	drop_locks(root, c->id, &c->changes);
@@ -537,7 +542,10 @@ static int end_commit(struct root *root, struct file_commit *c)
 	return 0;
 }
 
-/* What is not there was committed earlier, if this is the folder where it was prepared. */
+/*
+ * A missing list means that the branch was committed earlier, provided that this is the directory
+ * in which it was prepared.
+ */
 static enum txn_answer classify_missing(const struct root *root, struct file_commit *c)
 {
 	struct err name;
@@ -608,7 +616,9 @@ static int roll_back(struct root *root, const char *id, struct err *err)
 		r = file_list_read(root->lists_fd, name, &root->arena, &changes, err);
 		if (r == 0)
 			drop_locks(root, id, &changes);
-		/* One that was not written to its end has nothing staged. */
+		/*
+		 * Nothing is staged until the draft is complete, so a truncated draft is harmless.
+		 */
 		if (r == -EBADMSG && i == 0)
 			r = 0;
 		if (r == 0 && unlinkat(root->lists_fd, name, 0) < 0 && errno != ENOENT)
@@ -630,7 +640,7 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
 }
 
-/* What a dead process was preparing: nobody got its vote. */
+/* Roll back a draft whose process has died. This is safe because the branch never voted. */
 static void remove_stale_draft(struct root *root, const char *draft)
 {
 	const char *id = arena_copy(&root->arena, span_of(draft, strlen(draft) - strlen(DRAFT)));
@@ -641,7 +651,7 @@ static void remove_stale_draft(struct root *root, const char *draft)
 	fd = fd_open_at(root->lists_fd, draft, O_RDONLY | O_NOFOLLOW, 0);
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && is_listed_as(root, fd, draft))
 		(void)roll_back(root, id, NULL); /* the next list tries again */
-	(void)fd_close(fd); /* only read */
+	(void)fd_close(fd); /* it was only read */
 }
 
 static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
@@ -667,7 +677,7 @@ static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
 			fn(arg, id);
 	}
 	r = -errno;
-	(void)closedir(stream); /* only read */
+	(void)closedir(stream);
 	return r;
 }
 

@@ -1,16 +1,16 @@
 /*
- * Changes of files in two steps, without an event loop: a new file is written beside the one that
- * it will replace, and renamed on commit.
+ * Two-phase changes to the files in a directory. Prepare stages each new file next to its target,
+ * and commit renames it.
  *
- *	DIR/.tpc/ID		what is prepared: written last, and removed last
- *	DIR/.tpc/ID+draft	while it is being prepared, locked by its process
- *	DIR/.tpc/ID+renamed	once all its files have their new names
- *	DIR/.tpc/.name		a link that tells this folder from another one at its place, such
- *				as the empty one of a disk that is not mounted
- *	FOLDER/.tpc-HASH	the new content of a file of that folder; it also keeps other
- *				transactions from the same file
+ *	DIR/.tpc/ID		list of a prepared branch; written last and removed last
+ *	DIR/.tpc/ID+draft	the list during prepare, locked by the preparing process
+ *	DIR/.tpc/ID+renamed	the list after all files have been renamed
+ *	DIR/.tpc/.name		a link that distinguishes DIR from another directory at the
+ *				same path, such as an empty mount point
+ *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
+ *	SUBDIR/.tpc-HASH.new	the staged contents of that file
  *
- * All functions may block, and may run in several threads for different ids.
+ * All functions may block. They may run concurrently in several threads for different IDs.
  */
 #ifndef COORDINATOR_PARTICIPANT_FILE_STAGE_H
 #define COORDINATOR_PARTICIPANT_FILE_STAGE_H
@@ -25,7 +25,7 @@
 
 struct file_stage {
 	const char *dir, *id;
-	const atomic_bool *is_stopped; /* prepare gives up; or NULL */
+	const atomic_bool *is_stopped; /* cancels a prepare; may be NULL */
 };
 
 /*
@@ -36,30 +36,44 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 	__attribute__((warn_unused_result));
 
 /*
- * TXN_DONE, TXN_READ_ONLY where there are no changes, or TXN_REFUSED; err says why. TXN_UNKNOWN:
- * another transaction changes a file, so it may be tried again; nothing is left behind. With
- * TXN_DONE err has the name of the folder.
+ * Stage the changes in `work` durably. Return:
+ * - TXN_DONE on success, with the identity of the directory as the text of err;
+ * - TXN_READ_ONLY if there are no changes;
+ * - TXN_REFUSED on failure, with the reason in err;
+ * - TXN_UNKNOWN if another transaction has locked a file. Nothing is left behind, and the caller
+ *   may retry.
  */
 enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work, struct err *err);
 
 struct file_commit {
 	const char *id;
-	const char *directory; /* its name when this was prepared; "": not known */
-	bool is_first; /* what is missing was not committed earlier, but taken away by somebody */
+	const char *directory; /* identity of the directory at prepare; "" if unknown */
+	bool is_first; /* first attempt, so a missing file cannot be due to an earlier commit */
 	enum txn_answer answer;
 	struct err err;
-	struct file_changes changes; /* private, as what follows */
-	int gone; /* changes that were not there; or a negative errno */
+	struct file_changes changes; /* private, like the following fields */
+	int gone; /* number of missing changes, or a negative errno */
 	bool is_marked;
 };
 
-/* Commits many together: a folder that they change is synced once. */
+/*
+ * Commit a batch of branches, syncing each changed directory only once. The result of each branch
+ * is stored in its `answer` and `err`.
+ */
 void file_stage_commit(const char *dir, struct file_commit *commits, size_t count);
 
+/*
+ * Discard a branch. Return TXN_DONE, even if it does not exist, or TXN_UNKNOWN with the reason in
+ * err.
+ */
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err);
 
-/* Calls for each id that is prepared. */
 typedef void file_stage_fn(void *arg, struct span id);
+
+/*
+ * Call fn with the ID of each prepared branch, and remove drafts that dead processes left. Return 0
+ * or a negative errno. A missing directory has no branches.
+ */
 int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)
 	__attribute__((warn_unused_result));
 

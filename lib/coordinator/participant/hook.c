@@ -1,17 +1,17 @@
 /*
- * exec:HOOK, a program that takes part: HOOK VERB ID, for the verbs prepare, commit, rollback,
- * list, status and forget. The work of the plan is its standard input in prepare.
+ * Participants that are programs; see tpc-coord-hook(7).
  *
- * saga:HOOK, one that cannot promise: HOOK run ID does the work at once, HOOK undo ID compensates
- * it.
- *
- * rpc:HOST:PORT/METHOD, such a HOOK on another host, called through rpc(1).
+ * - exec:HOOK is run as HOOK VERB ID, with the verbs prepare, commit, rollback, list, status and
+ *   forget. prepare receives the work on standard input.
+ * - saga:HOOK cannot prepare. HOOK run ID does the work immediately, and HOOK undo ID compensates
+ *   for it.
+ * - rpc:HOST:PORT/METHOD is a hook on another host, which is called through rpc(1).
  *
  * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
  * Other answers are a marked line on standard output (core/txn/hook_output.h).
  *
- * Nothing is kept between two calls. A rollback that overtakes a prepare ends it first, with all
- * that it has started.
+ * No branch state is kept between calls. A rollback that overtakes a prepare first terminates that
+ * call's process group.
  */
 #include <errno.h>
 #include <string.h>
@@ -34,38 +34,38 @@ enum {
 	GRACE_MS = 1000,
 	BATCH_MIN = 4,
 	BATCH_MAX = 500,
-	HOOK_RUNNING_MAX = 32, /* calls of a hook at a time; others wait */
+	HOOK_RUNNING_MAX = 32, /* concurrent calls per hook; further calls are queued */
 	HOOK_LIST_BYTES = 16 << 20
 };
 
 struct hook_call {
 	struct hook *owner;
 	struct hook_call *next;
-	const struct participant_call *call; /* or */
-	const struct participant_list *list; /* or */
-	struct hook_call *batch; /* calls that one start of the hook answers */
-	const struct participant_call *after; /* the rollback that has overtaken this one */
+	const struct participant_call *call; /* exactly one of call, list and batch is set */
+	const struct participant_list *list;
+	struct hook_call *batch; /* the calls that this one process answers */
+	const struct participant_call *after; /* a rollback that waits for this call to stop */
 	struct child_task *task;
-	size_t written; /* of the input */
-	uint64_t deadline_ms; /* while it waits: how long it may take */
-	bool asks_status; /* before the call is made again */
-	bool is_single; /* while it waits: not to be one of many */
-	struct buf ids; /* of many: the input */
+	size_t written; /* bytes of input written so far */
+	uint64_t deadline_ms; /* while queued, this is a duration instead of a time */
+	bool asks_status; /* this is the status query that precedes a retry */
+	bool is_single; /* must not be batched again */
+	struct buf ids; /* input of a batch */
 	struct hook_output parser;
-	struct buf output; /* of list, status and many */
+	struct buf output; /* output of list, status or a batch */
 };
 
 struct hook {
 	const struct participant_host *host;
 	char *path;
-	char *server, *method; /* path is rpc(1) then; else NULL */
+	char *server, *method; /* for rpc:, where path is rpc(1); otherwise NULL */
 	bool compensates;
-	bool has_no_status, has_no_batch; /* it does not know these verbs */
-	struct hook_call *calls; /* that run */
-	size_t count; /* of them, without lists */
+	bool has_no_status, has_no_batch; /* the hook lacks these optional verbs */
+	struct hook_call *calls; /* running calls */
+	size_t count; /* number of running calls, excluding lists */
 	struct hook_call *waiting, **last_waiting;
 	size_t waiting_prepares;
-	struct loop_timer *start_timer; /* starts those that wait */
+	struct loop_timer *start_timer; /* starts queued calls */
 };
 
 static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms);
@@ -234,7 +234,7 @@ static void on_end(void *arg, const struct child_result *result)
 	call->on_answer(call->arg, answer, why.text);
 }
 
-/* Hands on what there is room for. */
+/* Write as much input as the pipe accepts. */
 static void write_input(void *arg)
 {
 	struct hook_call *c = arg;
@@ -245,7 +245,7 @@ static void write_input(void *arg)
 		child_task_end_input(c->task);
 }
 
-/* 0: for ever. */
+/* Return the milliseconds until the deadline, at least 1, or 0 if there is no deadline. */
 static uint64_t time_left(const struct hook *h, uint64_t deadline_ms)
 {
 	uint64_t now_ms = loop_now_ms(h->host->loop);
@@ -315,7 +315,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct hook_call *c = arg;
 
-	(void)stream; /* only this one has a pipe */
+	(void)stream; /* only standard output is a pipe */
 	hook_output_feed(&c->parser, piece, &c->output);
 	forward_output(c);
 	if (buf_error(&c->output) < 0)
@@ -326,7 +326,10 @@ static bool on_output(void *arg, int stream, struct span piece)
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
 		   bool asks_status);
 
-/* What has ended already, perhaps by somebody else, is not asked for again. */
+/*
+ * Handle the result of `status`. Repeat the commit or rollback only if the branch has not already
+ * finished.
+ */
 static void on_status(void *arg, const struct child_result *result)
 {
 	struct hook_call *c = arg;
@@ -453,7 +456,7 @@ static bool cancel_waiting(struct hook *h, const struct participant_call *rollba
 	return true;
 }
 
-/* A line without an end may be a part of one. */
+/* Collect the IDs in the output. Ignore an unterminated line, which may be truncated. */
 static void read_ids(struct span output, struct tree *ids)
 {
 	struct span line;
@@ -502,7 +505,7 @@ static void on_batch_end(void *arg, const struct child_result *result)
 	start_waiting(h);
 }
 
-/* How many calls at the head of the queue are of the same kind. */
+/* Count the calls at the head of the queue that can form one batch. */
 static size_t count_alike(const struct hook *h)
 {
 	enum txn_verb verb = h->waiting->call->verb;
@@ -537,7 +540,9 @@ static void start_batch(struct hook *h, size_t count)
 		write_input(c);
 }
 
-/* The time that a hook has for a second phase begins with its start. */
+/*
+ * Start the first queued call. The timeout of a commit or rollback excludes its time in the queue.
+ */
 static void start_one(struct hook *h)
 {
 	struct hook_call *c = h->waiting;
@@ -571,7 +576,7 @@ static void call_hook(void *participant, const struct participant_call *call)
 {
 	struct hook *h = participant;
 
-	if (call->verb == TXN_WORK) { /* it is kept until prepare */
+	if (call->verb == TXN_WORK) { /* prepare receives all of the work */
 		call->on_answer(call->arg, TXN_DONE, "");
 		return;
 	}
@@ -587,11 +592,11 @@ static void call_hook(void *participant, const struct participant_call *call)
 		start_call(h, call, call->deadline_ms);
 	else
 		enqueue(h, call);
-	if (call->attempt > 1) /* after a crash thousands may come in this turn of the loop */
+	if (call->attempt > 1) /* defer, so that recovery's calls can be batched */
 		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
 }
 
-/* --- list */
+/* --- Lists. */
 
 /* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
 static enum txn_answer list_answer(struct hook_call *c, const struct child_result *result,

@@ -1,13 +1,13 @@
 /*
- * mysql:DEFAULTS-FILE, a MariaDB server. The branch is an XA transaction.
+ * The mysql:DEFAULTS-FILE participant, for MariaDB. A branch is an XA transaction.
  *
- * As long as the session that has prepared a branch is there, no other can end the branch: the
- * server says that it knows none. So its session ends the branch, or is ended before another one
- * does (fence). It is found by a lock (GET_LOCK) with the name of its tag. Both of the server's
- * functions belong to sessions, so that nothing is left behind.
+ * While the session that prepared a branch exists, the server reports the branch as unknown to all
+ * other sessions. The branch must therefore be finished in its own session, or that session must be
+ * terminated first (fence). The session is found through a GET_LOCK lock that is named after its
+ * tag. The lock disappears with the session, so nothing is left behind.
  *
- * A branch that has changed nothing is listed too, but another session cannot commit it: the server
- * says that it was rolled back (XA_RBROLLBACK).
+ * A branch without changes is listed too, but another session cannot commit it: the server reports
+ * that it was rolled back (XA_RBROLLBACK).
  */
 #include "coordinator/participant/database.h"
 
@@ -24,7 +24,9 @@ static const struct dialect mariadb = {
 	.kind = SQL_TEXT_MARIADB,
 	.part_bytes = 64,
 	.is_attached = true,
-	/* Changes nothing, or fails, since there is no such locale. */
+	/*
+	 * The SET does nothing if the lock is acquired, and otherwise fails on an invalid locale.
+	 */
 	.begin = "SET lc_time_names = IF(GET_LOCK(#, 0) = 1, @@lc_time_names, "
 		 "'another session has the lock'); XA START %",
 	.prepare = "XA END %; XA PREPARE %; XA RECOVER",

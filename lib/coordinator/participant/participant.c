@@ -1,5 +1,5 @@
 /*
- * The types of participants, by their schemes.
+ * The table of participant types, and operations on their addresses.
  */
 #include "coordinator/participant/participant.h"
 
@@ -102,7 +102,7 @@ static void list_missing(void *participant, const struct participant_list *list)
 
 static void release_missing(void *participant)
 {
-	(void)participant; /* the text is the caller's */
+	(void)participant; /* the caller owns the message */
 }
 
 const struct participant_type participant_missing = {

@@ -1,15 +1,16 @@
 /*
- * What takes part in transactions: a database, a folder, a hook. A type is a table of functions;
- * participant_types names them all. Everything runs on one event loop, and nothing blocks it: what
- * can only block (a sync of a file) goes through loop_work.
+ * The interface to the participants of a transaction: databases, directories and hooks. Each type
+ * of participant is a table of functions. All functions run on one event loop and must not block
+ * it; blocking operations such as fsync go through loop_work.
  *
- * The coordinator opens one object for each address and keeps it, with its connections, as long as
- * the process. Branches of many transactions use it at the same time.
+ * The coordinator creates one object for each address, and keeps it and its connections for the
+ * life of the process. Branches of many transactions use the object concurrently.
  *
- * Each call gets exactly one answer, at once or later. Two calls for one branch never overlap,
- * except that TXN_ROLLBACK may come while TXN_WORK, TXN_PREPARE or TXN_COMMIT_ALONE is under way:
- * the participant then ends that one first, and answers it. After the answer to TXN_ROLLBACK
- * nothing of the branch is there, and nothing can appear: what still ran in a session was ended.
+ * Each call receives exactly one answer, either synchronously or later. Calls for one branch never
+ * overlap, except that TXN_ROLLBACK may arrive during TXN_WORK, TXN_PREPARE or TXN_COMMIT_ALONE.
+ * The participant then stops and answers the earlier call first. After a successful rollback,
+ * nothing of the branch remains or can appear later, because anything that was still running has
+ * been terminated.
  */
 #ifndef COORDINATOR_PARTICIPANT_PARTICIPANT_H
 #define COORDINATOR_PARTICIPANT_PARTICIPANT_H
@@ -23,111 +24,119 @@
 #include "net/loop.h"
 #include "process/child_loop.h"
 
-/* What participants share, also those of several coordinators in one process. */
+/* Resources that all participants in a process share, even across coordinators. */
 struct participant_host {
 	struct loop *loop;
 	struct child_loop *children;
-	struct tree *sql_pools; /* sessions with databases, see sql_pool.h; NULL: not shared */
+	struct tree *sql_pools; /* shared database sessions (see sql_pool.h), or NULL */
 	bool hides_credentials; /* remove HOLDFAST_USER from the environment of hooks */
 };
 
 struct participant_call {
 	enum txn_verb verb;
 	/*
-	 * The branch's name at the participant: letters, digits, '.', '-', '_' and ':'; at most
-	 * BRANCH_ID_BYTES. See core/txn/branch_id.h.
+	 * The branch ID, which consists of at most BRANCH_ID_BYTES letters, digits, '.', '-', '_'
+	 * and ':'. See core/txn/branch_id.h.
 	 */
 	const char *id;
-	const char *gid; /* of the transaction, as the user knows it */
-	const char *name; /* of the participant in the plan */
+	const char *gid; /* name of the transaction */
+	const char *name; /* name of the participant in the plan */
 	/*
-	 * Lines of the plan without their indent. TXN_WORK: those that are new. TXN_PREPARE: all,
-	 * so that a participant without sessions can do its work then, and answer TXN_WORK at once.
+	 * Lines of the plan, without their indentation. TXN_WORK passes only the new lines.
+	 * TXN_PREPARE passes all of them, so a participant without sessions can answer TXN_WORK
+	 * immediately and do the work during prepare.
 	 */
 	struct span work;
-	uint64_t deadline_ms; /* of loop_now_ms: the call is to be answered by then */
+	uint64_t deadline_ms; /* when the answer is due, on the clock of loop_now_ms */
 	/*
-	 * 1 is the first. From 2 on, also after a crash, the branch may have ended already: what is
-	 * not there is then done, once the participant has listed its branches.
+	 * The attempt number, starting at 1. It is at least 2 after a crash. On a later attempt the
+	 * branch may already be finished, so a branch that the participant does not list counts as
+	 * done.
 	 */
 	unsigned attempt;
 	/*
-	 * What the log knows of the branch; "": nothing. `server` is what on_end of a list has said
-	 * where it was prepared, `evidence` what on_answer has said then.
+	 * What the log recorded about the branch, or "". `server` is the identity that a list
+	 * reported for the server on which it was prepared. `evidence` comes from on_answer.
 	 */
 	const char *server, *evidence;
 	/*
-	 * `why` explains all but TXN_DONE and TXN_READ_ONLY, in words for a person; may be "". With
-	 * TXN_DONE to TXN_WORK and TXN_PREPARE it is the evidence for later calls, by which the
-	 * participant can tell what became of the branch.
+	 * Receives the answer. For TXN_DONE in response to TXN_WORK or TXN_PREPARE, `why` is the
+	 * evidence with which the participant can later determine the outcome of the branch. For
+	 * answers other than TXN_DONE and TXN_READ_ONLY, it is a human-readable reason, or "".
 	 */
 	void (*on_answer)(void *arg, enum txn_answer answer, const char *why);
 	void *arg;
 };
 
 struct participant_list {
-	struct span prefix; /* of the branches that are wanted */
+	struct span prefix; /* list only branch IDs with this prefix */
 	uint64_t deadline_ms;
-	/* Once for each branch that is prepared; the id is valid during the call. */
+	/* Called for each prepared branch. The ID is valid only during the call. */
 	void (*on_branch)(void *arg, struct span id);
 	/*
-	 * Once, at the end: TXN_DONE: these are all, and `why` names the server, for each host the
-	 * same ("": it belongs to this host), and behind a '|' what is new after each crash of it;
-	 * TXN_UNKNOWN: cannot say now; TXN_REFUSED: this participant cannot list.
+	 * Called once at the end, with one of these answers:
+	 * - TXN_DONE: the list is complete. `why` identifies the server, in the same way for every
+	 *   client host, or is "" for a local participant. An optional part after '|' changes
+	 *   whenever the server crashes.
+	 * - TXN_UNKNOWN: the participant is temporarily unavailable.
+	 * - TXN_REFUSED: the participant does not support listing.
 	 */
 	void (*on_end)(void *arg, enum txn_answer answer, const char *why);
 	void *arg;
 };
 
 struct participant_type {
-	const char *scheme; /* "pg" of pg:CONNINFO */
-	unsigned capabilities; /* a sum of txn_capability */
+	const char *scheme; /* for example, "pg" in pg:CONNINFO */
+	unsigned capabilities; /* bitmask of enum txn_capability */
 	bool is_shared; /* a server that every host reaches at the same address */
-	bool has_path; /* the address is one: it is made absolute, since others use it later */
+	bool has_path; /* the address is a path, which is made absolute for recovery */
 	/*
-	 * The address is what follows the colon. Checks it and loads libraries, but need not
-	 * connect: a server that is down is an answer to a call. NULL: err says why.
+	 * Create a participant for the part of the address after the colon. This validates the
+	 * address and loads libraries, but need not connect; an unavailable server is reported in
+	 * the answer to a call. On failure, set err and return NULL.
 	 */
 	void *(*create)(const struct participant_host *host, const char *address, struct err *err);
-	/* The call, and all it points to, is valid until it is answered. */
+	/* Start a call. The call and the data it points to stay valid until it is answered. */
 	void (*call)(void *participant, const struct participant_call *call);
-	/* The same is true of the list. NULL without TXN_CAN_LIST. */
+	/* Start a list, with the same lifetime rule. NULL without TXN_CAN_LIST. */
 	void (*list)(void *participant, const struct participant_list *list);
 	/*
-	 * Of one that lists a branch itself before it answers TXN_PREPARE with TXN_DONE: whether
-	 * the branch is with the server that `list` has named last. NULL: it does not.
+	 * Return whether the branch is on the server that the latest list identified. This is set
+	 * only for types that confirm a vote themselves, by listing the branch before they answer
+	 * TXN_PREPARE with TXN_DONE.
 	 */
 	bool (*is_on_listed_server)(const void *participant, const char *id);
-	/* Answers nothing any more. */
+	/* Free the participant. Outstanding calls are never answered. */
 	void (*release)(void *participant);
 };
 
-/* Ends with NULL. */
+/* All participant types, terminated by NULL. */
 extern const struct participant_type *const participant_types[];
 
 extern const struct participant_type participant_exec, participant_rpc, participant_saga,
 	participant_file, participant_pg, participant_mysql, participant_sqlite;
 
 /*
- * In place of one that cannot be created any more, such as a file that is gone: it answers
- * TXN_UNKNOWN, so that the other participants are told without it. The participant is the reason, a
- * text that the caller keeps and frees.
+ * A placeholder for a participant that can no longer be created, such as a deleted file. It answers
+ * every call with TXN_UNKNOWN, so that the other branches can still be finished. Its instance
+ * pointer is the error message, which the caller owns.
  */
 extern const struct participant_type participant_missing;
 
-/* -EBADMSG: a participant of the plan is of no kind that there is; err names its line. */
+/* Check the address types in a plan. Return 0, or -EBADMSG with the line number in err. */
 int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * The address as the log keeps it: to be freed. A relative path becomes an absolute one, but for
- * the name of a program without a slash.
+ * Return the address as it is stored in the log; the caller frees it. A relative path is made
+ * absolute, except for a program name without a slash.
  */
 char *participant_normalize_address(const char *text);
 
 /*
- * Work for the participant at this address, from a script in `folder`: relative paths in it become
- * absolute ones. The result is the same text, or in the arena. err says why not.
+ * Resolve relative source paths in the work of a file: participant against `directory`, and
+ * allocate the new *work in the arena. The work of other types is left unchanged. Return 0, or set
+ * err and return a negative errno.
  */
 int participant_make_absolute(const char *address, struct span directory, struct span *work,
 			      struct arena *arena, struct err *err)
@@ -136,7 +145,10 @@ int participant_make_absolute(const char *address, struct span directory, struct
 /* Whether any host may finish a branch at this address; see is_shared. */
 bool participant_is_shared(struct span address);
 
-/* The type and the address of "pg:host=/run/postgresql"; NULL: there is no such type. */
+/*
+ * Return the type of an address such as "pg:host=db1", or NULL if it is unknown. *address_out
+ * points to the part after the colon.
+ */
 const struct participant_type *participant_type_find(const char *text, const char **address_out);
 
 #endif

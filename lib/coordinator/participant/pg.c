@@ -1,14 +1,15 @@
 /*
- * pg:CONNINFO, a PostgreSQL server. The branch is a prepared transaction.
+ * The pg:CONNINFO participant, for PostgreSQL. A branch is a prepared transaction.
  *
- * PREPARE TRANSACTION of a transaction that has failed rolls back and reports no error, so the
- * coordinator believes only what is listed. When a client dies its session finishes what it was
- * sent, also a prepare: before a branch counts as rolled back its session is ended by its tag, the
- * application_name.
+ * In a failed transaction, PREPARE TRANSACTION rolls back without reporting an error, so a vote
+ * counts only if the branch is listed. When a client dies, its session still executes what it has
+ * received, including a prepare. A branch therefore counts as rolled back only after its session,
+ * which is tagged through application_name, has been terminated.
  *
- * txid_status tells what became of a transaction that is gone, also when somebody has ended it by
- * hand. But a crash takes the numbers that no prepare or commit has brought to disk, and the server
- * gives them out again. So behind its name is when it has crashed last: its statistics begin then.
+ * txid_status reports the outcome of a finished transaction, even if it was finished by hand. After
+ * a crash, however, the server reuses transaction IDs that no prepare or commit had made durable.
+ * The server's identity therefore includes the time of its last crash, which is when its statistics
+ * were reset.
  *
  * A promoted standby also reuses the transaction IDs that it never received. The evidence for a
  * branch is therefore "TXID:TIMELINE:LSN", where LSN is the WAL position after its work. On a later
@@ -22,13 +23,19 @@
 	"SELECT concat(system_identifier, '|', " \
 	"extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time())) FROM pg_control_system();"
 
-/* They give the transaction no number, but their locks show them. Locks are slow to read. */
+/*
+ * Changes to foreign tables assign no transaction ID, so detect them by their locks. Reading the
+ * locks is slow, so first check that a foreign table exists.
+ */
 #define HAS_FOREIGN_CHANGES \
 	"(EXISTS (SELECT FROM pg_foreign_table) AND EXISTS (SELECT FROM pg_lock_status() " \
 	"JOIN pg_foreign_table ON ftrelid = relation WHERE pid = pg_backend_pid() " \
 	"AND mode NOT IN ('AccessShareLock', 'RowShareLock')))"
 
-/* In hexadecimal. Fails on a standby. pg_control_checkpoint() would lag behind a promotion. */
+/*
+ * The current timeline, in hexadecimal. This fails on a standby. pg_control_checkpoint() is
+ * unsuitable because it lags behind a promotion.
+ */
 #define TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
 
 #define EVIDENCE(txid) \
@@ -57,14 +64,14 @@ static const struct dialect postgres = {
 	.kind = SQL_TEXT_POSTGRES,
 	.begin = "SET application_name = #; BEGIN",
 	.changes = EVIDENCE("txid_current_if_assigned()"),
-	/* With a number it commits as the decision, or its prepare refuses it. */
+	/* Assign an ID, so that the branch either commits in one phase or fails to prepare. */
 	.changes_if_notified = EVIDENCE("txid_current()"),
 	.prepare = RESET_ROLE
 	"PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 4,
 	.end_read_only = RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",
 	.foreign = "22012", /* division by zero */
-	/* A prepare is durable whatever the settings say. */
+	/* A prepare is always durable, but a plain commit needs synchronous_commit. */
 	.commit_alone = RESET_ROLE "SELECT set_config('synchronous_commit', 'local', true) "
 				   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT",
 	.commit = "COMMIT PREPARED %",
@@ -72,7 +79,7 @@ static const struct dialect postgres = {
 	.undo = "ROLLBACK",
 	.fence = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
 		 "WHERE application_name = # AND pid <> pg_backend_pid()",
-	/* The view pg_prepared_xacts joins two more tables, and takes twice as long. */
+	/* The pg_prepared_xacts view joins two more tables and takes twice as long. */
 	.list = SERVER "SELECT gid FROM pg_prepared_xact() WHERE dbid = "
 		       "(SELECT oid FROM pg_database WHERE datname = current_database())",
 	.list_one = SERVER "SELECT gid FROM pg_prepared_xact() WHERE gid = %",
@@ -84,7 +91,7 @@ static const struct dialect postgres = {
 				   "WHEN false THEN 'lost' END" FROM_EVIDENCE,
 	.missing = "42704",
 	.empty = "",
-	.taken = "", /* prepare says so, and has rolled back */
+	.taken = "", /* a duplicate ID is reported by prepare, which rolls back */
 };
 
 static void *create(const struct participant_host *host, const char *address, struct err *err)

@@ -1,6 +1,5 @@
 /*
- * Idle sessions are a stack, so that those that are not needed stay idle until the server ends
- * them.
+ * Idle sessions form a stack, so that surplus sessions stay idle until the server closes them.
  */
 #include "coordinator/participant/sql_pool.h"
 
@@ -15,11 +14,11 @@ struct sql_pool {
 	const struct sql_driver *driver;
 	char *address;
 	struct sql_pooled *idle;
-	struct sql_pool_wait *waits; /* the first to come is the first */
-	size_t count; /* of all that are open */
-	uint64_t last; /* number of a session */
+	struct sql_pool_wait *waits; /* oldest first */
+	size_t count; /* number of open sessions */
+	uint64_t last; /* number of the newest session */
 	size_t users;
-	struct tree *shared; /* where it is, or NULL */
+	struct tree *shared; /* the tree that contains this pool, or NULL */
 };
 
 struct sql_pool *sql_pool_open(struct tree *shared, struct loop *loop,
@@ -51,7 +50,7 @@ static void drop(struct sql_pool *p, struct sql_pooled *s)
 	mem_free(s);
 }
 
-/* NULL: there are too many. */
+/* Return an idle or new session, or NULL if the limit has been reached. */
 static struct sql_pooled *find(struct sql_pool *p, bool is_work)
 {
 	struct sql_pooled *s;
@@ -116,7 +115,7 @@ void sql_pool_cancel(struct sql_pool *p, const struct sql_pool_wait *wait)
 		}
 }
 
-/* One session is free: who can have it? */
+/* Give a session to the oldest waiter that the limits allow. */
 static void serve_next(struct sql_pool *p)
 {
 	for (struct sql_pool_wait **at = &p->waits; *at != NULL; at = &(*at)->next) {

@@ -1,6 +1,6 @@
 /*
- * The sessions with one database server. They stay open between transactions, and there are never
- * more than the server can be expected to take: who comes later waits.
+ * A connection pool for one database server. Sessions stay open between transactions. Their number
+ * is limited, and further requests wait for a free session.
  */
 #ifndef COORDINATOR_PARTICIPANT_SQL_POOL_H
 #define COORDINATOR_PARTICIPANT_SQL_POOL_H
@@ -9,16 +9,16 @@
 #include "net/sql/sql.h"
 
 enum {
-	SQL_POOL_WORK_MAX = 32, /* with transactions that are open */
-	SQL_POOL_MAX = 36 /* the others end transactions, so that work can go on */
+	SQL_POOL_WORK_MAX = 32, /* no new session is opened for work beyond this number */
+	SQL_POOL_MAX = 36 /* the remainder is reserved for finishing transactions */
 };
 
 struct sql_pooled {
 	struct sql_session *sql;
-	uint64_t number; /* the later it was opened, the higher */
-	bool is_used; /* somebody has left settings in it */
-	bool is_resetting; /* the server takes them away: until then it takes no call */
-	void *user; /* who has it and waits for that, or NULL */
+	uint64_t number; /* increases with each session that is opened */
+	bool is_used; /* it has run work, which may have changed its settings */
+	bool is_resetting; /* a reset is running, so it cannot accept a call yet */
+	void *user; /* the holder that waits for the reset, or NULL */
 	/* private */
 	struct sql_pooled *next;
 };
@@ -34,24 +34,34 @@ struct sql_pool_wait {
 struct sql_pool;
 
 /*
- * The pool for this address, which those share who give the same tree: it is empty at first, and
- * outlives its pools. NULL: nobody shares it.
+ * Return the pool for this address. Callers that pass the same `shared` tree share a pool. The tree
+ * must start empty and outlive its pools. If it is NULL, the pool is private.
  */
 struct sql_pool *sql_pool_open(struct tree *shared, struct loop *loop,
 			       const struct sql_driver *driver, const char *address);
 
-/* The last one to close it ends all sessions, which are idle by then. */
+/* Release a reference. The last one closes all sessions, which must be idle. */
 void sql_pool_close(struct sql_pool *p);
 
-/* Calls on_session at once, or when there is room; the wait stays the caller's until then. */
+/*
+ * Request a session. on_session is called synchronously if one is available, and otherwise when one
+ * becomes free. `wait` must stay valid until then.
+ */
 void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait);
+
+/* Withdraw a request that is still waiting. */
 void sql_pool_cancel(struct sql_pool *p, const struct sql_pool_wait *wait);
 
-/* The number of the session that was opened last. */
+/* Return the number of the most recently opened session. */
 uint64_t sql_pool_last(const struct sql_pool *p);
 
-/* Gives it back, without a transaction, and without a call but for a reset; or ends it. */
+/*
+ * Return a session to the pool. It must have no open transaction, and no running call except a
+ * reset.
+ */
 void sql_pool_put(struct sql_pool *p, struct sql_pooled *s);
+
+/* Close a session instead of returning it to the pool. */
 void sql_pool_end(struct sql_pool *p, struct sql_pooled *s);
 
 #endif

@@ -1,14 +1,14 @@
 /*
- * sqlite:FILE, a database in a file. It cannot prepare, so it is the last agent: when all others
- * are prepared its commit is the decision. The same commit writes a row about itself:
+ * The sqlite:FILE participant. SQLite cannot prepare, so it is the last agent: it commits after all
+ * other branches are prepared, and its commit is the decision. The same commit inserts a row:
  *
  *	holdfast_tpc: id (the branch), is_committed, time
  *
- * That row answers what became of the branch if nobody heard. Where there is none the question
- * writes one that says no, which a commit that comes later cannot get past.
+ * If the answer to the commit is lost, an inquiry reads this row. If there is none, the inquiry
+ * inserts a "not committed" row, whose primary key makes any later commit fail.
  *
- * SQLite blocks, so each call is a job of the loop's threads. Waiting for another writer is not
- * one: that one may need a thread to go on.
+ * SQLite blocks, so each call runs in a worker thread. Waiting for another writer uses a timer
+ * instead, because that writer may need a thread in order to finish.
  */
 #include <errno.h>
 #include <sqlite3.h>
@@ -26,24 +26,24 @@
 
 enum {
 	BUSY_PAUSE_MS = 5,
-	WORK_STEPS = 1000, /* of SQLite, between two looks whether they are still wanted */
+	WORK_STEPS = 1000, /* virtual machine steps between checks for cancellation */
 	WHY_BYTES = 200,
 	TEXT_BYTES = 1000
 };
 
 struct sqlite_branch {
 	struct sqlite_participant *file;
-	struct tree_node *node; /* by its id */
-	sqlite3 *db; /* while it is open */
-	bool has_row; /* in the transaction */
-	const struct participant_call *call; /* under way, */
-	const struct participant_call *after; /* and the rollback that has overtaken it */
+	struct tree_node *node; /* keyed by branch ID */
+	sqlite3 *db; /* NULL unless the database is open */
+	bool has_row; /* the open transaction has written its holdfast_tpc row */
+	const struct participant_call *call; /* the call in progress, or NULL */
+	const struct participant_call *after; /* a rollback that waits for that call to stop */
 	atomic_bool is_overtaken;
-	struct loop_timer *pause; /* before it is tried again */
+	struct loop_timer *pause; /* delays the retry after SQLITE_BUSY */
 	bool is_pausing;
-	int code; /* of SQLite */
+	int code; /* latest SQLite result code */
 	char why[WHY_BYTES];
-	bool is_committed; /* what the row says */
+	bool is_committed; /* value of the row that an inquiry has read */
 };
 
 struct sqlite_participant {
@@ -52,7 +52,7 @@ struct sqlite_participant {
 	struct tree branches;
 };
 
-/* --- In a thread. */
+/* --- Functions that run in a worker thread. */
 
 static int execute(struct sqlite_branch *b, const char *text, sqlite3_callback on_row)
 {
@@ -73,7 +73,7 @@ static int should_interrupt(void *arg)
 	return atomic_load(&b->is_overtaken);
 }
 
-/* Where this was done before it does nothing. */
+/* Open the database and begin a transaction, unless one is already open. */
 static int begin(struct sqlite_branch *b)
 {
 	if (b->db == NULL) {
@@ -88,11 +88,11 @@ static int begin(struct sqlite_branch *b)
 	}
 	if (!sqlite3_get_autocommit(b->db))
 		return SQLITE_OK;
-	/* With FULL a power cut may bring the journal back, and undo the decision. */
+	/* With FULL, a power failure could bring back the journal and undo the decision. */
 	return execute(b, "PRAGMA synchronous = EXTRA; BEGIN IMMEDIATE", NULL);
 }
 
-/* Rolls back what is not committed. */
+/* Close the database, which rolls back any open transaction. */
 static void end(struct sqlite_branch *b)
 {
 	(void)sqlite3_close(b->db);
@@ -100,7 +100,9 @@ static void end(struct sqlite_branch *b)
 	b->has_row = false;
 }
 
-/* Those that rollback and commit rely on, and those that would stop other transactions. */
+/*
+ * Return whether changing this pragma could break commit or rollback, or block other transactions.
+ */
 static bool is_fixed_pragma(const char *name)
 {
 	static const char *const names[] = {
@@ -115,11 +117,14 @@ static bool is_fixed_pragma(const char *name)
 	return false;
 }
 
-/* The work cannot end the transaction, or reach a file whose commit would be another one. */
+/*
+ * Prevent the work from ending the transaction, or from attaching a file that would commit
+ * separately.
+ */
 static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
 		     const char *trigger)
 {
-	(void)arg, (void)schema, (void)trigger; /* the rules are the same everywhere */
+	(void)arg, (void)schema, (void)trigger; /* the rules do not depend on these */
 	if (action == SQLITE_PRAGMA && value != NULL && is_fixed_pragma(name))
 		return SQLITE_DENY;
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
@@ -133,7 +138,9 @@ static void work(struct sqlite_branch *b)
 		return;
 	text = mem_copy(b->call->work.data, b->call->work.len);
 	(void)sqlite3_set_authorizer(b->db, authorize, NULL); /* it cannot fail */
-	/* A call that is busy is repeated, and with it would be the statements that have run. */
+	/*
+	 * Do not retry busy work, because that would repeat the statements that have already run.
+	 */
 	if (execute(b, text, NULL) == SQLITE_BUSY)
 		b->code = SQLITE_ERROR;
 	(void)sqlite3_set_authorizer(b->db, NULL, NULL);
@@ -141,8 +148,8 @@ static void work(struct sqlite_branch *b)
 }
 
 /*
- * The row of this branch. Another one in its place is an error when it commits, and the answer when
- * it asks.
+ * Insert the row of this branch. An existing row makes a commit fail, and is left in place for an
+ * inquiry.
  */
 static int write_row(struct sqlite_branch *b, bool is_commit)
 {
@@ -215,7 +222,7 @@ static void run_call(void *arg)
 		end(b);
 }
 
-/* --- On the loop. */
+/* --- Functions that run on the event loop. */
 
 static void start(struct sqlite_branch *b, const struct participant_call *call);
 
@@ -244,7 +251,7 @@ static enum txn_answer answer_of(const struct sqlite_branch *b)
 {
 	if (b->code == SQLITE_OK)
 		return b->call->verb == TXN_INQUIRE && !b->is_committed ? TXN_REFUSED : TXN_DONE;
-	/* An error of the disk may come behind the commit. */
+	/* An I/O error can occur after the commit has taken effect. */
 	return b->call->verb == TXN_WORK || b->code == SQLITE_CONSTRAINT ? TXN_REFUSED
 									 : TXN_UNKNOWN;
 }
@@ -310,16 +317,16 @@ static void handle_call(void *participant, const struct participant_call *call)
 	b->after = call;
 	atomic_store(&b->is_overtaken, true);
 	if (b->is_pausing)
-		loop_timer_set(b->pause, loop_now_ms(f->loop)); /* it gives up then */
+		loop_timer_set(b->pause, loop_now_ms(f->loop)); /* ends the wait early */
 }
 
-/* A file that is missing is not created: a mistyped path would be an empty database. */
+/* A missing file is not created, because a mistyped path would give an empty database. */
 static void *create_participant(const struct participant_host *host, const char *address,
 				struct err *err)
 {
 	struct sqlite_participant *f;
 
-	/* To open and close it would end the locks that this process has on it. */
+	/* Use access(), because closing the file would release this process's POSIX locks on it. */
 	if (access(address, R_OK | W_OK) < 0) {
 		(void)err_wrap(err, err_set_errno(err, -errno), "%s", address);
 		return NULL;

@@ -1,6 +1,6 @@
 /*
- * Each transaction has participants of its own, since these serve one coordinator. It has no log
- * here: the store says how it was decided, and records its end.
+ * Each transaction gets its own participant pool, because a pool serves a single coordinator. No
+ * local log is written: the store holds the decision and records the end.
  */
 #include "coordinator/recovery/host_takeover.h"
 
@@ -13,11 +13,11 @@
 
 struct adopted_transaction {
 	struct adopted_transaction *next;
-	const struct tree_node *id; /* in takeover.ids */
+	const struct tree_node *id; /* node in host_takeover.ids */
 	uint64_t coordinator;
 	struct buf description;
 	struct participant_pool *participants;
-	struct transaction *transaction; /* NULL: it is not to be finished, or cannot be */
+	struct transaction *transaction; /* NULL if it is not overdue or cannot be recovered */
 };
 
 struct host_takeover {
@@ -82,7 +82,9 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 	t->first = one;
 }
 
-/* False: it should be finished, but cannot be. */
+/*
+ * Start recovering a transaction if it is due. Return false if it is due but cannot be recovered.
+ */
 static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 {
 	struct decision_log *own = find_own_log(t, one->coordinator);

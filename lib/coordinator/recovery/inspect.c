@@ -1,6 +1,6 @@
 /*
- * Logs first, then the participants: so a branch that is listed and whose transaction is in no log
- * was not begun in between.
+ * The logs are read before the participants are queried. A listed branch that is in no log may
+ * therefore belong to a transaction that began in between.
  */
 #include "coordinator/recovery/inspect.h"
 
@@ -18,7 +18,7 @@ enum {
 	BRANCHES_MAX = 1 << 20
 };
 
-/* One participant that is asked. */
+/* A list request to one participant. */
 struct list_query {
 	struct inspection *inspection;
 	const struct participant_type *type;
@@ -26,7 +26,7 @@ struct list_query {
 	const struct tree_node *address;
 	struct participant_list list;
 	struct loop *loop;
-	size_t *pending; /* of all */
+	size_t *pending; /* shared count of unanswered requests */
 };
 
 static void mark_unreachable(struct inspection *s, struct span address, const char *why)
@@ -70,7 +70,7 @@ static void query_participant(struct list_query *q, const struct participant_hos
 		return;
 	}
 	if (q->type->list == NULL)
-		return; /* it never has anything that is prepared */
+		return; /* this type never has prepared branches */
 	q->participant = q->type->create(host, rest, &err);
 	if (q->participant == NULL) {
 		mark_unreachable(q->inspection, tree_key(q->address), err.text);
@@ -189,7 +189,7 @@ static void release_texts(struct tree *t)
 
 void inspection_release(struct inspection *s)
 {
-	tree_release(&s->branches); /* its values are the addresses */
+	tree_release(&s->branches); /* its values belong to s->addresses */
 	release_texts(&s->unreachable);
 	release_texts(&s->addresses);
 	mem_free(s->dir);

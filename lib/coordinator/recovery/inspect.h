@@ -1,6 +1,6 @@
 /*
- * What all logs of a folder and their participants know, while processes may work in them: nothing
- * is changed.
+ * Takes a read-only snapshot of all logs in a directory and of the branches that their participants
+ * have prepared. Other processes may be using the logs meanwhile.
  */
 #ifndef COORDINATOR_RECOVERY_INSPECT_H
 #define COORDINATOR_RECOVERY_INSPECT_H
@@ -11,27 +11,29 @@
 #include "core/txn/branch_id.h"
 
 struct inspected_log {
-	unsigned number; /* in the folder */
-	bool is_used; /* a process works in it */
-	uint64_t coordinator; /* as in branch ids */
+	unsigned number; /* number of the log in the directory */
+	bool is_used; /* a process has it open for writing */
+	uint64_t coordinator; /* as in branch IDs */
 	struct decision_log *log;
 };
 
 struct inspection {
 	struct inspected_log logs[LOG_DIRECTORY_LOGS_MAX];
 	size_t count;
-	size_t unreadable; /* logs; the reasons were logged */
+	size_t unreadable; /* number of unreadable logs; the errors were logged */
 	uint64_t next_ms; /* see log_directory_next_recovery */
 	uint32_t location_ids[LOG_DIRECTORY_LOGS_MAX]; /* private */
-	struct tree branches; /* the ids of all that is prepared; the value is its address */
-	struct tree unreachable; /* addresses that did not answer; the value is the reason */
+	struct tree branches; /* maps the ID of each prepared branch to its address */
+	struct tree unreachable; /* maps each address that did not answer to the reason */
 	struct tree addresses; /* private */
 	char *dir; /* private */
 };
 
 /*
- * Reads the logs, and asks their participants and some more, each for at most timeout_ms; 0: asks
- * nobody. -ENOENT: there is no folder.
+ * Read the logs in dir, and list the branches of their participants and of `addresses`, an optional
+ * NULL-terminated array. This blocks for up to timeout_ms; with 0, no participant is queried.
+ * Return 0, -ENOENT if the directory does not exist, or another negative errno. After success, call
+ * inspection_release.
  */
 int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
 		 struct err *err) __attribute__((warn_unused_result));
@@ -43,7 +45,7 @@ void inspect_participants(struct inspection *s, const struct tree *addresses, ui
 
 void inspection_release(struct inspection *s);
 
-/* Whether a branch of this transaction is prepared. */
+/* Return whether the given branch of this transaction was listed as prepared. */
 bool inspection_is_prepared(const struct inspection *s, const struct inspected_log *log,
 			    const struct txn_entry *t, uint32_t branch);
 
@@ -51,17 +53,17 @@ bool inspection_is_prepared(const struct inspection *s, const struct inspected_l
 void inspection_reason(const struct inspection *s, const struct inspected_log *log,
 		       const struct txn_entry *t, struct buf *out);
 
-/* Whether the participant at this address has not answered. */
+/* Return whether the participant at this address failed to answer. */
 bool inspection_is_unreachable(const struct inspection *s, struct span address);
 
 /* Log a warning with the reason for each participant that has not answered. */
 void inspection_warn_unreachable(const struct inspection *s);
 
-/* The log that has made a branch, or NULL. */
+/* Return the log that created a branch, or NULL. */
 const struct inspected_log *inspection_find_log(const struct inspection *s,
 						const struct branch_id *id);
 
-/* Whether a log that ever was in this folder has made it. */
+/* Return whether a current or former log in this directory created the branch. */
 bool inspection_owns_branch(const struct inspection *s, const struct branch_id *id);
 
 #endif

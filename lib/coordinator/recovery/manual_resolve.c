@@ -1,5 +1,5 @@
 /*
- * The participant is created for this one call, on a loop of its own.
+ * The participant and its event loop are created for this one call.
  */
 #include "coordinator/recovery/manual_resolve.h"
 

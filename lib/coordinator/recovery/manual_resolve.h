@@ -1,5 +1,5 @@
 /*
- * One branch ended at its participant, without a transaction: for an operator.
+ * Finishes a single branch directly at its participant, without a transaction or a log.
  */
 #ifndef COORDINATOR_RECOVERY_MANUAL_RESOLVE_H
 #define COORDINATOR_RECOVERY_MANUAL_RESOLVE_H
@@ -9,7 +9,10 @@
 #include "base/exit.h"
 #include "core/txn/txn.h"
 
-/* verb is TXN_COMMIT, TXN_ROLLBACK or TXN_FORGET. EXIT_YES, or another code and a message. */
+/*
+ * Send TXN_COMMIT, TXN_ROLLBACK or TXN_FORGET, and block for up to timeout_ms. Return EXIT_YES,
+ * EXIT_USAGE if the ID is invalid, or EXIT_UNKNOWN if the call fails. Errors are logged.
+ */
 enum exit_code manual_resolve_branch(const char *address, const char *id, enum txn_verb verb,
 				     uint64_t timeout_ms);
 

@@ -1,5 +1,5 @@
 /*
- * One list for each participant, one commit or rollback for each branch that is left over.
+ * Lists the branches of each participant, and then commits or rolls back each orphan.
  */
 #include "coordinator/recovery/orphan_sweep.h"
 
@@ -22,8 +22,8 @@ struct sweep_list {
 	struct orphan_sweep *owner;
 	struct pooled_participant *participant;
 	size_t committed, rolled_back, failed;
-	size_t undecided; /* nobody knows what was decided */
-	struct err why; /* the first one failed */
+	size_t undecided; /* branches whose decision is unknown */
+	struct err why; /* reason for the first failure */
 };
 
 struct orphan_sweep {
@@ -31,16 +31,21 @@ struct orphan_sweep {
 	struct orphan_sweep_options options;
 	struct sweep_list *lists; /* one for each participant */
 	struct sweep_branch *branches;
-	/* These transactions may end while a list that still has their branch is under way. */
+	/*
+	 * These transactions may finish while a list that includes their branches is in progress.
+	 */
 	struct tree unfinished; /* IDs of those that were unfinished at the start */
-	uint64_t last_number; /* those with a higher number began after the start */
+	uint64_t last_number; /* transactions with a higher number began after the start */
 	size_t list_count;
-	size_t pending; /* lists and calls that are under way */
+	size_t pending; /* lists and calls in progress */
 	size_t failures; /* participants that could not be asked */
 	struct loop_timer *end;
 };
 
-/* No participant has anything that a damaged or lost transaction could need. */
+/*
+ * Clear the stale flag and discard damaged transactions, because no participant has a branch that
+ * could belong to them.
+ */
 static void forget_damage(struct decision_log *log)
 {
 	struct txn_entry *next;
@@ -116,7 +121,9 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 	memcpy(b->gid, branch->gid.data, branch->gid.len);
 }
 
-/* Not before the list has ended: then nobody changes what is listed. */
+/*
+ * Resolve the orphans only after the list has ended, so that it does not change while it is read.
+ */
 static void on_listed(void *arg, enum txn_answer answer, const char *why)
 {
 	struct sweep_list *list = arg;

@@ -12,20 +12,20 @@
 struct orphan_sweep;
 
 struct orphan_sweep_options {
-	uint64_t timeout_ms; /* of each call */
+	uint64_t timeout_ms; /* timeout of each call */
 	const struct tree *excluded; /* IDs of transactions that a store decides; or NULL */
 	loop_fn *on_end; /* is called once, later, from the loop */
 	void *arg;
 };
 
 /*
- * Ask all participants that the log knows. Transactions may begin and end during the sweep if they
- * are named, so that the log retains them.
+ * Start a sweep of all participants in the log. Transactions may begin and end during the sweep if
+ * they are named, so that the log retains them.
  */
 struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
 					const struct orphan_sweep_options *options);
 
-/* Free a sweep that has ended, or whose resources are gone. NULL is accepted. */
+/* Free a sweep that has ended, or whose participant pool has been freed. NULL is accepted. */
 void orphan_sweep_free(struct orphan_sweep *s);
 
 /* Log a line for each participant at which there was something to do. */
@@ -34,7 +34,7 @@ void orphan_sweep_report(const struct orphan_sweep *s);
 /* Return the number of branches that stay prepared because their decision is unknown. */
 size_t orphan_sweep_undecided_count(const struct orphan_sweep *s);
 
-/* Return the number of branches that could not be resolved plus that of silent participants. */
+/* Return the number of unresolved branches plus the number of unreachable participants. */
 size_t orphan_sweep_failure_count(const struct orphan_sweep *s);
 
 #endif

@@ -27,12 +27,12 @@ struct pass {
 	struct orphan_sweep *sweeps[LOG_DIRECTORY_LOGS_MAX];
 	struct host_takeover *takeover; /* transactions of other hosts, or NULL */
 	size_t count, sweeping;
-	bool is_swept; /* an earlier pass has heard from all participants of all logs */
+	bool is_swept; /* all participants of all logs answered in an earlier pass */
 	bool is_interrupted;
 	enum exit_code code;
 };
 
-/* Each participant was asked once: those that did not answer are for the next pass. */
+/* End the pass once every participant has been tried. Those that failed are left for the next. */
 static void check_done(void *arg)
 {
 	struct pass *p = arg;
@@ -45,7 +45,7 @@ static void check_done(void *arg)
 		loop_stop(p->host.loop);
 }
 
-/* Once for all that changes in a turn. */
+/* Schedule a single check for all changes in this iteration of the loop. */
 static void schedule_check(struct pass *p)
 {
 	loop_timer_set(p->check_done, loop_now_ms(p->host.loop));
@@ -124,7 +124,7 @@ static void open_logs(struct pass *p, const bool is_idle[static LOG_DIRECTORY_LO
 					p->config->directory, i);
 		if (code == EXIT_YES)
 			p->count++;
-		else if (code != EXIT_RETRY) /* a process that lives works on that one */
+		else if (code != EXIT_RETRY) /* EXIT_RETRY: a live process is using this log */
 			p->code = exit_worse(p->code, code);
 	}
 }
@@ -192,7 +192,7 @@ static void close_logs(struct pass *p)
 		orphan_sweep_free(p->sweeps[i]);
 		session_close(p->sessions[i]);
 	}
-	if (!is_done && p->code != EXIT_MALFORMED) /* to call again does not help then */
+	if (!is_done && p->code != EXIT_MALFORMED) /* retrying cannot repair damage */
 		p->code = exit_worse(p->code, EXIT_RETRY);
 }
 

@@ -1,6 +1,6 @@
 /*
- * A log that is free is looked at first, and then opened: a transaction that begins in between
- * keeps the participant.
+ * Each log is inspected first, and checked again after it has been locked, so a transaction that
+ * begins in between keeps its participant.
  */
 #include "coordinator/recovery/retire_participant.h"
 
@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-/* Of a transaction that is damaged nobody knows who took part. */
+/* A damaged transaction may need any participant, because its participants are unknown. */
 static bool is_needed(struct decision_log *log, struct span address)
 {
 	const struct txn_entry *t = txn_table_first(decision_log_table(log));
@@ -65,7 +65,7 @@ static enum exit_code write_removal(struct decision_log *log, struct loop *loop,
 			  "it; hint: run tpc-coord list");
 		return EXIT_NO;
 	}
-	buf_add_char(&body, 0); /* it can do nothing any more */
+	buf_add_char(&body, 0); /* zero capabilities mark a retired participant */
 	buf_add(&body, address);
 	record.body = buf_span(&body);
 	decision_log_write(log, &record, on_written, &removal);

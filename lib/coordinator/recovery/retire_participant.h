@@ -1,6 +1,6 @@
 /*
- * Participants that are gone for ever: recovery asks all that were ever used, since they may have
- * something prepared that no log knows, until the operator says that one is not there any more.
+ * Retires a participant that is permanently lost. Until then, recovery queries every participant
+ * that was ever used, because it may have prepared branches that are in no log.
  */
 #ifndef COORDINATOR_RECOVERY_RETIRE_PARTICIPANT_H
 #define COORDINATOR_RECOVERY_RETIRE_PARTICIPANT_H
@@ -10,8 +10,12 @@
 #include "base/exit.h"
 
 /*
- * Removes the participant at this address from all logs of a folder, or says why not: a transaction
- * may need it, or a process works with one of these logs.
+ * Remove the participant with this address from all logs in dir. Return EXIT_YES, or log the reason
+ * and return:
+ * - EXIT_NO if it has prepared branches, or an unfinished transaction may need it;
+ * - EXIT_RETRY if one of its logs is in use;
+ * - EXIT_NO_INPUT if no log contains it;
+ * - another status if a log cannot be read or written.
  */
 enum exit_code retire_participant(const char *dir, const char *address, uint64_t timeout_ms);
 

@@ -84,7 +84,7 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 	return code;
 }
 
-/* A silent server is only a warning: it has no known pending work, and may be retired. */
+/* An unreachable server causes only a warning: it has no known pending work, and may be retired. */
 enum exit_code store_orphan_sweep(const char *url, uint64_t timeout_ms)
 {
 	struct tree addresses = TREE_INIT, ended = TREE_INIT;

@@ -1,5 +1,5 @@
 /*
- * Names of transactions, as users give them and as they get them.
+ * Validates and generates transaction names (GIDs).
  */
 #ifndef COORDINATOR_TRANSACTION_GID_H
 #define COORDINATOR_TRANSACTION_GID_H
@@ -9,10 +9,13 @@
 #include "base/exit.h"
 #include "core/txn/branch_id.h"
 
-/* Whether a transaction can have this name; says so where not. */
+/* Return whether gid is a valid name. If it is not, log an error. */
 bool gid_validate(const char *gid);
 
-/* The name that the user has given, or a random one where that is NULL. */
+/*
+ * Copy `given` to gid, or generate a random name if it is NULL. Return EXIT_YES, or log an error
+ * and return EXIT_USAGE if the name is invalid.
+ */
 enum exit_code gid_choose(const char *given, char gid[static BRANCH_GID_BYTES + 1]);
 
 #endif

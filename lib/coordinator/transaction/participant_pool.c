@@ -1,6 +1,6 @@
 /*
- * Addresses, and the questions whether a branch is listed. While a list is under way, questions
- * wait for the next one, since theirs may be missing in it.
+ * Each participant runs one list at a time. A query that arrives during a list waits for the next
+ * one, because the running list may predate its branch.
  */
 #include "coordinator/transaction/participant_pool.h"
 
@@ -16,10 +16,10 @@
 
 struct list_query {
 	struct list_query *next;
-	const char *id; /* or NULL */
+	const char *id; /* NULL: no particular branch */
 	uint64_t deadline_ms;
 	pooled_participant_fn *answer;
-	pooled_participant_branch_fn *on_branch; /* or NULL */
+	pooled_participant_branch_fn *on_branch; /* may be NULL */
 	void *arg;
 	bool is_listed;
 };
@@ -29,10 +29,10 @@ struct pooled_participant {
 	const struct participant_type *type;
 	char *address, *redacted;
 	void *instance;
-	/* the participant of participant_missing; answers under way point to it */
+	/* The instance of participant_missing. It is kept because answers may point to it. */
 	char *missing_reason;
 	unsigned capabilities;
-	struct list_query *active, *waiting; /* by the list that is under way; by the next one */
+	struct list_query *active, *waiting; /* queries for the running list and for the next */
 	struct participant_list list;
 	char *server;
 };
@@ -102,7 +102,7 @@ static struct pooled_participant *add_participant(struct participant_pool *p, co
 	return entry;
 }
 
-/* NULL: err says why. */
+/* Create the participant for an address. On failure, set err and return NULL. */
 static void *create_instance(struct participant_pool *p, const char *address,
 			     const struct participant_type **type_out, struct err *err)
 {
@@ -126,7 +126,7 @@ static struct pooled_participant *open_participant(struct participant_pool *p, c
 	return instance == NULL ? NULL : add_participant(p, address, type, instance);
 }
 
-/* A participant that was missing may be back. False: it is not, and err says why. */
+/* Try again to create a missing participant. If it is still missing, set err and return false. */
 static bool create_if_missing(struct pooled_participant *p, struct err *err)
 {
 	const struct participant_type *type;
@@ -170,7 +170,8 @@ struct pooled_participant *participant_pool_reopen(struct participant_pool *p, c
 				mem_copy(err.text, strlen(err.text)));
 	entry->missing_reason = entry->instance;
 	type = participant_type_find(address, &rest);
-	entry->capabilities = type == NULL ? TXN_CAN_PREPARE : type->capabilities; /* for the log */
+	/* Written to the log. */
+	entry->capabilities = type == NULL ? TXN_CAN_PREPARE : type->capabilities;
 	return entry;
 }
 
@@ -214,7 +215,7 @@ bool pooled_participant_is_checked(const struct pooled_participant *p)
 	return p->server != NULL && !p->owner->log_is_stale;
 }
 
-/* The record that begins the transaction comes behind it, and is durable with it. */
+/* The transaction's begin record follows, and its sync makes this record durable too. */
 void pooled_participant_log(const struct pooled_participant *p, struct decision_log *log)
 {
 	struct buf body = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 1);
@@ -231,7 +232,7 @@ void pooled_participant_call(struct pooled_participant *p, const struct particip
 {
 	struct err err;
 
-	(void)create_if_missing(p, &err); /* or the answer says why not */
+	(void)create_if_missing(p, &err); /* a failure is reported in the answer */
 	p->type->call(p->instance, call);
 }
 
@@ -277,7 +278,8 @@ static void on_list_end(void *arg, enum txn_answer answer, const char *why)
 	}
 	p->active = NULL;
 	for (struct list_query *q = active; q != NULL; q = q->next) {
-		if (p->owner->log_is_stale) /* what is listed has to be rolled back */
+		/* TXN_UNKNOWN causes a listed branch to be rolled back. */
+		if (p->owner->log_is_stale)
 			q->answer(q->arg, q->id == NULL || q->is_listed ? TXN_UNKNOWN : TXN_REFUSED,
 				  "the participant has branches that are missing from the log");
 		else if (answer != TXN_DONE || q->id == NULL || q->is_listed)
@@ -335,7 +337,7 @@ void pooled_participant_verify(struct pooled_participant *p, const char *id, uin
 	submit_query(p, &q);
 }
 
-/* A new session may be with another server than those before, whose name the log has to know. */
+/* A new session may be connected to a different server, whose identity the log must record. */
 void pooled_participant_confirm(struct pooled_participant *p, const struct participant_call *call,
 				pooled_participant_fn *answer, void *arg)
 {

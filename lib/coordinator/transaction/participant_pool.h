@@ -1,9 +1,11 @@
 /*
- * The participants that a process has opened, one for each address. A participant may promise to
- * commit what it does not have: so a vote counts only when it lists the branch.
+ * The participants that a coordinator has opened, one for each address.
  *
- * Lists also show whether the log is the right one: a branch of a newer start, or of an earlier log
- * in the same folder, means that decisions are missing here.
+ * The pool verifies votes. A faulty participant may vote yes without having prepared, so a vote
+ * counts only if the participant also lists the branch.
+ *
+ * The lists also reveal a stale log. A branch from a later epoch, or from another log that was
+ * created at the same location, means that this log lacks decisions.
  */
 #ifndef COORDINATOR_TRANSACTION_PARTICIPANT_POOL_H
 #define COORDINATOR_TRANSACTION_PARTICIPANT_POOL_H
@@ -24,23 +26,30 @@ struct pooled_participant;
 
 struct participant_pool_config {
 	struct participant_host host;
-	struct decision_log *log; /* NULL: that of another host */
-	uint64_t coordinator; /* as in branch ids */
+	struct decision_log *log; /* NULL if the log is on another host */
+	uint64_t coordinator; /* as in branch IDs */
 };
 
+/* Create an empty pool. config is copied. */
 struct participant_pool *participant_pool_new(const struct participant_pool_config *config);
 
-/* When the loop does not run any more. NULL is fine. */
+/* Free the pool and its participants after the loop has stopped. NULL is accepted. */
 void participant_pool_free(struct participant_pool *p);
 
-/* The same one for the same address, until the end. NULL: err says why. */
+/*
+ * Return the participant for this address, creating it on first use. It is valid until the pool is
+ * freed. On failure, set err and return NULL.
+ */
 struct pooled_participant *participant_pool_open(struct participant_pool *p, const char *address,
 						 struct err *err);
 
-/* The same after a crash. If it cannot be opened, each call tries again, or has no answer. */
+/*
+ * Like participant_pool_open, but for recovery, and never NULL. If the participant cannot be
+ * created, each call tries again, and is answered with TXN_UNKNOWN while that fails.
+ */
 struct pooled_participant *participant_pool_reopen(struct participant_pool *p, const char *address);
 
-/* A participant has shown that decisions are missing in the log. */
+/* Return whether a participant has listed a branch which shows that the log lacks decisions. */
 bool participant_pool_log_is_stale(const struct participant_pool *p);
 
 const char *pooled_participant_address(const struct pooled_participant *p);
@@ -48,41 +57,53 @@ const char *pooled_participant_address(const struct pooled_participant *p);
 /* Return the address with its passwords hidden. */
 const char *pooled_participant_redacted(const struct pooled_participant *p);
 
-/* What it can do; known for certain once pooled_participant_verify has answered. */
+/*
+ * Return the bitmask of enum txn_capability. It is provisional until pooled_participant_verify has
+ * answered.
+ */
 unsigned pooled_participant_capabilities(const struct pooled_participant *p);
 
-/* What it has said of its server in its last list; "": nothing. */
+/* Return the server identity from the participant's latest list, or "". */
 const char *pooled_participant_server(const struct pooled_participant *p);
 
-/* It has listed what is prepared since this process began, and the log is not old. */
+/* Return whether this process has listed the participant's branches, and the log is not stale. */
 bool pooled_participant_is_checked(const struct pooled_participant *p);
 
-/* Whether the log knows this participant; notes it there. */
+/* Return whether the log contains this participant, and if so, adopt the logged capabilities. */
 bool pooled_participant_is_logged(struct pooled_participant *p, struct decision_log *log);
+
+/* Add the participant to the log, without a sync. */
 void pooled_participant_log(const struct pooled_participant *p, struct decision_log *log);
 
+/* Start a call; see participant.h. */
 void pooled_participant_call(struct pooled_participant *p, const struct participant_call *call);
 
 typedef void pooled_participant_fn(void *arg, enum txn_answer answer, const char *why);
 
 /*
- * Whether the participant lists this branch; id NULL: whether it can list at all. TXN_REFUSED: it
- * does not, or the log is old; TXN_UNKNOWN: also if the log is old and it may have a branch. Those
- * that ask at the same time share a list. The id stays valid until the answer.
+ * Check that the participant lists the branch `id`, or only probe the participant if id is NULL. id
+ * must stay valid until the answer. Concurrent checks share one list. The answer is:
+ * - TXN_DONE if the branch is listed, the probe succeeded, or listing is not supported;
+ * - TXN_REFUSED if the branch is not listed;
+ * - TXN_UNKNOWN if the list failed, or if the log is stale and the branch may exist.
  */
 void pooled_participant_verify(struct pooled_participant *p, const char *id, uint64_t deadline_ms,
 			       pooled_participant_fn *answer, void *arg);
 
 /*
- * The participant has answered TXN_WORK or TXN_PREPARE with TXN_DONE. Asks for a list where that
- * answer does not count without one, as above.
+ * Confirm a TXN_DONE answer to TXN_WORK or TXN_PREPARE. This calls pooled_participant_verify if the
+ * answer needs a list, and otherwise answers TXN_DONE synchronously.
  */
 void pooled_participant_confirm(struct pooled_participant *p, const struct participant_call *call,
 				pooled_participant_fn *answer, void *arg);
 
-/* Names all branches of this coordinator that are prepared, and then answers as above. */
 typedef void pooled_participant_branch_fn(void *arg, const char *id,
 					  const struct branch_id *branch);
+
+/*
+ * Call on_branch for each prepared branch of this coordinator, and then answer as for a probe by
+ * pooled_participant_verify.
+ */
 void pooled_participant_list(struct pooled_participant *p, uint64_t deadline_ms,
 			     pooled_participant_branch_fn *on_branch, pooled_participant_fn *answer,
 			     void *arg);

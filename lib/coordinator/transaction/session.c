@@ -1,6 +1,6 @@
 /*
- * Opening takes up unfinished transactions at once, since their branches may hold locks that new
- * ones wait for.
+ * Unfinished transactions are restored as soon as the log is opened, because their branches may
+ * hold locks that new transactions need.
  */
 #include "coordinator/transaction/session.h"
 
@@ -16,13 +16,13 @@
 struct session {
 	struct session_options options;
 	struct coordinator coordinator;
-	bool owns_host; /* with a host and a folder of its own */
+	bool owns_host; /* it owns its loop, its child processes and its log directory */
 	struct participant_host host;
 	struct log_directory directory;
-	unsigned number; /* of the log in it */
-	struct decision_log *previous_log; /* what the log said that knows the name; or NULL */
-	struct transaction **restored; /* that a dead process left behind */
-	size_t restored_count, busy; /* the latter: see session_is_busy */
+	unsigned number; /* number of its log in the directory */
+	struct decision_log *previous_log; /* snapshot of the log that contains the name, or NULL */
+	struct transaction **restored; /* transactions that a dead process left unfinished */
+	size_t restored_count, busy; /* busy is where session_is_busy resumes its search */
 };
 
 static enum exit_code report_error(int error, const struct err *err)
@@ -55,8 +55,8 @@ static void restore_unfinished(struct session *s)
 		struct transaction *one;
 		struct err err;
 
-		next = txn_table_next(t); /* this one may end now, and be forgotten */
-		if (t->is_ended || t->is_damaged) /* recover looks for what the latter may need */
+		next = txn_table_next(t); /* t may finish now and be removed */
+		if (t->is_ended || t->is_damaged) /* the orphan sweep handles damaged ones */
 			continue;
 		one = transaction_restore(&s->coordinator, t, &options, &err);
 		if (one != NULL)
@@ -67,7 +67,7 @@ static void restore_unfinished(struct session *s)
 	}
 }
 
-/* The log to open for a name: the one that has to finish its transaction, or any. */
+/* Choose the log for a name: the log in which it is unfinished, or else LOG_DIRECTORY_ANY. */
 static int find_log(struct session *s, const char *gid, unsigned *number_out, struct err *err)
 {
 	int r = log_directory_find(&s->directory, gid, LOG_DIRECTORY_ANY, number_out, err);
@@ -234,7 +234,7 @@ const struct coordinator *session_coordinator(const struct session *s)
 	return &s->coordinator;
 }
 
-/* find_log has searched all logs, so `past` has the name if any of them does. */
+/* find_log has searched all logs, so previous_log has the name if any of them does. */
 static const struct txn_entry *find_logged_entry(const struct session *s,
 						 struct decision_log **log_out)
 {
@@ -280,7 +280,10 @@ struct transaction *session_restored_at(const struct session *s, size_t index)
 	return index < s->restored_count ? s->restored[index] : NULL;
 }
 
-/* Asked after each change: there may be thousands, and the one that was busy mostly still is. */
+/*
+ * This is called after every change, possibly for thousands of transactions. Start with the one
+ * that was busy last time, because it usually still is.
+ */
 bool session_is_busy(struct session *s)
 {
 	for (size_t i = 0; i < s->restored_count; i++) {

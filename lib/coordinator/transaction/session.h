@@ -1,6 +1,9 @@
 /*
- * What a process needs to run transactions: an event loop, a log of its own, and participants. On
- * opening it takes up what a dead process left unfinished in that log, beside its own work.
+ * Bundles what a process needs to run transactions: an event loop, an exclusively locked decision
+ * log, and a participant pool.
+ *
+ * Opening a session restores the unfinished transactions that a dead process left in its log. They
+ * are recovered concurrently with the session's own transactions.
  */
 #ifndef COORDINATOR_TRANSACTION_SESSION_H
 #define COORDINATOR_TRANSACTION_SESSION_H
@@ -12,61 +15,72 @@ struct log_directory;
 struct session;
 
 struct session_options {
-	const char *log; /* the folder; NULL: that of this user */
-	const char *store; /* URL of the one that decides; NULL: the log does */
+	const char *log; /* log directory; NULL for the user's default */
+	const char *store; /* URL of the store that decides; NULL if the log decides */
 	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
-	const char *gid; /* takes the log that knows this name, if there is one; or NULL */
-	uint64_t timeout_ms; /* to wait for a log, and for the calls of transactions */
+	const char *gid; /* lock this name, and use the log in which it is unfinished; or NULL */
+	uint64_t timeout_ms; /* for locking a log, and for calls of restored transactions */
 	uint64_t retain_ms; /* retention period of new transactions */
 	bool logs_failures; /* see struct coordinator */
-	transaction_fn *on_change; /* of those that were left behind: not to be freed; or NULL */
+	transaction_fn *on_change; /* for restored transactions, which it must not free; or NULL */
 	void *arg;
 };
 
-/* EXIT_YES, or the reason was logged. */
+/* Open a session with its own loop. Return EXIT_YES, or log the reason and return a status. */
 enum exit_code session_open(struct session **out, const struct session_options *options);
 
-/* The same for one log of a folder, at once or not at all, for one of many sessions on a loop. */
+/*
+ * Like session_open, but open the given log on a shared loop. Return EXIT_RETRY immediately if the
+ * log is in use.
+ */
 enum exit_code session_open_log(struct session **out, const struct session_options *options,
 				const struct participant_host *host,
 				const struct log_directory *directory, unsigned number);
 
-/* Once all transactions were freed but those that were left behind. NULL is fine. */
+/*
+ * Close the session and free its restored transactions. The caller must have freed its own
+ * transactions. NULL is accepted.
+ */
 void session_close(struct session *s);
 
-/* Ends participants, what they run, and the transactions that were left behind. */
+/* Release the participants and terminate their processes, so that no further answers arrive. */
 void session_stop(struct session *s);
 
 /*
- * Takes one more name, until it is dropped; of a session that session_open has made. -EEXIST:
- * another process has it, or has used it; any other error: a log that may know it cannot be read.
+ * Reserve an additional name until session_unlock_gid. The session must come from session_open.
+ * Return 0, -EEXIST if another process holds the name or another log contains it, or another
+ * negative errno if a log that may contain it cannot be read.
  */
 int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 	__attribute__((warn_unused_result));
 void session_unlock_gid(const struct session *s, const char *gid);
 
 /*
- * Reads the other log of the folder that knows this name; the caller closes it. -ENOENT: there is
- * none. -EBUSY: another process runs the transaction, so its records may not be durable yet.
+ * Open, read-only, another log in the directory that contains this name. The caller closes it.
+ * Return 0, -ENOENT if there is none, -EBUSY if another process is running the transaction, whose
+ * records may not be durable yet, or another negative errno.
  */
 int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
 		       struct err *err) __attribute__((warn_unused_result));
 
 const struct coordinator *session_coordinator(const struct session *s);
 
-/* What the logs know of the transaction with the gid of the options; or NULL. */
+/* Return the log entry for the gid in the session's options, or NULL. */
 const struct txn_entry *session_logged_entry(const struct session *s);
 
 /* Write the ID of the transaction that session_logged_entry returns, or "" if there is none. */
 void session_logged_id(const struct session *s, char id[static BRANCH_ID_BYTES + 1]);
 
-/* One that was left behind and is not ended, by its name; or NULL. */
+/* Return the restored transaction with this name, or NULL. */
 struct transaction *session_find_restored(const struct session *s, const char *gid);
 
-struct transaction *session_restored_at(const struct session *s, size_t index); /* or NULL */
+/* Return the restored transaction at this index, or NULL if the index is past the end. */
+struct transaction *session_restored_at(const struct session *s, size_t index);
 
-/* Whether something is under way for one of those; and how many have not ended. */
+/* Return whether a restored transaction has a call or a write in progress. */
 bool session_is_busy(struct session *s);
+
+/* Return the number of restored transactions that have not ended. */
 size_t session_unfinished_count(const struct session *s);
 
 #endif

@@ -25,27 +25,28 @@ enum {
 struct record_wait {
 	struct transaction *owner;
 	struct txn_effect effect;
-	struct buf body; /* of the record */
+	struct buf body; /* body of the record */
 	struct record_wait *next;
 };
 
 struct transaction {
 	struct coordinator coordinator;
 	struct transaction_options options;
-	struct txn txn; /* once it has begun */
+	struct txn txn; /* valid once has_begun is set */
 	uint32_t count;
 	char *gid;
-	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* as in the log */
+	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* see struct txn_description */
 	uint64_t deadline_ms;
 	struct branch *branches;
 	size_t call_count; /* unanswered calls of all branches */
-	struct record_wait *records; /* that are not durable */
-	struct decision_store *store; /* that decides, or NULL */
+	struct record_wait *records; /* writes that are not durable yet */
+	struct decision_store *store; /* the store that decides, or NULL */
 	struct loop_timer *store_retry;
 	struct loop_timer *deadline, *change;
-	unsigned probing_count; /* new participants that have not said yet what they can do */
+	unsigned probing_count; /* outstanding participant probes or store lookups */
 	bool has_begun, wants_commit, wants_abort, is_restored;
-	bool has_name, is_name_taken; /* the store has given the name to it, or to another one */
+	/* The store gave the name to this transaction, or to another. */
+	bool has_name, is_name_taken;
 	bool is_advancing, is_late, is_unknown;
 	bool has_note; /* this process has written a pending_note */
 	char *why;
@@ -59,10 +60,10 @@ static void record_in_store(struct record_wait *wait);
 static void end_in_store(struct record_wait *wait);
 static void recover_decision(struct transaction *t);
 
-/* Only the first reason is kept. `who` may be NULL. */
+/* Set the abort reason unless there already is one. `who` may be NULL. */
 static void set_abort_reason(struct transaction *t, const char *who, const char *why)
 {
-	struct err err; /* what is too long is cut */
+	struct err err; /* truncates a long reason */
 
 	if (t->why != NULL)
 		return;
@@ -97,7 +98,7 @@ static void describe_to_buf(const struct transaction *t, struct buf *out)
 
 	describe(t, &w);
 	r = wire_end(&w);
-	assert(r == 0); /* plans have smaller caps */
+	assert(r == 0); /* the limits on plans guarantee that it fits */
 }
 
 static void free_wait(struct record_wait *wait)
@@ -202,14 +203,14 @@ static void write_record(struct transaction *t, const struct txn_effect *e)
 	else if (e->record != TXN_RECORD_STEP)
 		describe(t, &w);
 	r = wire_end(&w);
-	assert(r == 0); /* plans have smaller caps */
+	assert(r == 0); /* the limits on plans guarantee that it fits */
 	record.body = buf_span(&body);
 	if (e->is_forced) {
 		wait = add_wait(t, e);
 		buf_move(&wait->body, &body);
 	}
 	if (t->store != NULL && e->is_forced && e->record == TXN_RECORD_COMMIT)
-		record_in_store(wait); /* the log hears of it afterwards */
+		record_in_store(wait); /* on_decided copies the decision to the log */
 	else if (t->coordinator.log != NULL)
 		decision_log_write(t->coordinator.log, &record, wait != NULL ? on_durable : NULL,
 				   wait);
@@ -359,7 +360,7 @@ static void on_decision_recovered(void *arg, const struct decision_reply *reply)
 	if (reply->answer == DECISION_IS_COMMIT) {
 		adopt_evidence(t, reply->description);
 		txn_restore(&t->txn, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
-		write_record(t, &commit); /* or its end would be that of an abort */
+		write_record(t, &commit); /* without this record, the log would show an abort */
 	}
 	t->has_begun = true;
 	advance(t);
@@ -459,8 +460,8 @@ static void on_deadline(void *arg)
 
 	if (t->has_begun && t->txn.state >= TXN_DECIDING)
 		return;
-	t->is_late = true; /* for what is written now */
-	(void)transaction_abort(t, "the deadline has passed"); /* it is not decided */
+	t->is_late = true; /* set first, because the abort may write the end record */
+	(void)transaction_abort(t, "the deadline has passed"); /* succeeds while undecided */
 }
 
 static void on_change(void *arg)
@@ -507,7 +508,7 @@ static struct transaction *new_transaction(const struct coordinator *c,
 	return t;
 }
 
-/* Once all participants are known. */
+/* Start the state machine, once the capabilities of all participants are known. */
 static void begin(struct transaction *t)
 {
 	unsigned capabilities[TXN_BRANCHES_MAX];
@@ -518,7 +519,7 @@ static void begin(struct transaction *t)
 		capabilities[i] = pooled_participant_capabilities(b->participant);
 		if (b->is_new)
 			pooled_participant_log(b->participant, t->coordinator.log);
-		/* The beginning has to be durable, as for one that cannot list. */
+		/* Force the begin record, by treating the participant as unable to list. */
 		if (b->is_new || t->store != NULL)
 			capabilities[i] &= ~(unsigned)TXN_CAN_LIST;
 		if (t->store != NULL)
@@ -528,9 +529,9 @@ static void begin(struct transaction *t)
 	t->has_begun = true;
 	for (uint32_t i = 0; i < t->count; i++)
 		if (t->branches[i].work.size > 0 || !t->options.is_interactive)
-			(void)txn_work(&t->txn, i); /* it is open */
+			(void)txn_work(&t->txn, i); /* cannot fail while the transaction is open */
 	if (t->wants_abort)
-		(void)txn_abort(&t->txn); /* it is open */
+		(void)txn_abort(&t->txn); /* likewise */
 	else if (t->wants_commit)
 		txn_commit(&t->txn);
 	advance(t);
@@ -553,7 +554,10 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 		begin(t);
 }
 
-/* Others can finish only what waits for a decision. False: err says why. */
+/*
+ * Open the store. All participants must be able to prepare, because other hosts can finish only
+ * prepared branches. On failure, set err and return false.
+ */
 static bool open_store(const struct coordinator *c, const struct txn_plan *plan,
 		       const unsigned *capabilities, struct decision_store **out, struct err *err)
 {
@@ -725,17 +729,17 @@ int transaction_work(struct transaction *t, struct span name, struct span work)
 		b++;
 	if (b == end)
 		return -ENOENT;
-	/* A database would take it for the end of the text. */
+	/* A database would treat a NUL byte as the end of the work. */
 	if (work.len > 0 && memchr(work.data, '\0', work.len) != NULL)
 		return -EBADMSG;
-	/* A call that is under way has a view of the work. */
+	/* A call in progress points into the work buffer. */
 	if (branch_is_busy(b) || !t->has_begun)
 		return -EBUSY;
 	if (work.len > buf_left(&b->work))
 		return -EMSGSIZE;
 	if (!txn_work(&t->txn, b->number))
 		return -EINVAL; /* its commit or abort has begun */
-	buf_add(&b->work, work); /* not earlier: a prepare hands on all that is there */
+	buf_add(&b->work, work); /* only after the check, because prepare sends the whole buffer */
 	advance(t);
 	return 0;
 }

@@ -1,10 +1,10 @@
 /*
- * One transaction on the event loop: asks core/txn what to do, calls the participants, and writes
- * the log.
+ * Runs one transaction on the event loop. It drives the state machine in core/txn, calls the
+ * participants, and writes the log.
  *
  *	t = transaction_new(&c, &plan, &options, &err);
  *	transaction_commit(t);
- *	...options.on_change is called each time that something is decided or ended...
+ *	...options.on_change is called as the transaction progresses...
  *	transaction_free(t);
  */
 #ifndef COORDINATOR_TRANSACTION_TRANSACTION_H
@@ -16,73 +16,92 @@
 #include "coordinator/transaction/participant_pool.h"
 #include "core/txn/plan.h"
 
-/* What the transactions of a process share. */
+/* State that all transactions of one log share. */
 struct coordinator {
 	struct loop *loop;
-	struct decision_log *log; /* NULL: that of the transaction is on another host */
-	const char *log_dir; /* for pending_note.h; NULL if log is */
+	struct decision_log *log; /* NULL if the transaction's log is on another host */
+	const char *log_dir; /* for pending_note.h; NULL if log is NULL */
 	bool logs_failures; /* log each new reason why a participant is pending */
 	struct participant_pool *participants;
 	struct decision_stores *stores;
-	const char *store; /* URL of the one that decides about new ones; NULL: the log does */
-	uint64_t id; /* as in branch ids */
+	const char *store; /* URL of the store for new transactions; NULL if the log decides */
+	uint64_t id; /* as in branch IDs */
 	uint64_t retain_ms; /* retention period of new transactions */
 };
 
 struct transaction;
 
-/* From the loop, never within a call of the user: t may be freed then if it has ended. */
+/* Called from the loop, never from within a transaction_ function. It may free t if t has ended. */
 typedef void transaction_fn(void *arg, struct transaction *t);
 
 struct transaction_options {
 	const char *gid;
-	bool is_named; /* by the user */
-	bool is_interactive; /* participants without work in the plan may get some later, or none */
+	bool is_named; /* the user chose the gid */
+	bool is_interactive; /* a participant without work may get some later, or stay unused */
 	uint64_t plan_hash; /* see core/txn/description.h */
-	uint64_t timeout_ms; /* to the decision: aborts then; and of each call behind it */
-	transaction_fn *on_change; /* something was decided, or ended */
+	/* Time until an undecided transaction aborts; also limits later calls. */
+	uint64_t timeout_ms;
+	transaction_fn *on_change; /* called after the state may have changed */
 	void *arg;
 };
 
-/* All parts of the plan get their work. NULL: a participant cannot be opened; err says why. */
+/*
+ * Begin a transaction, and send each participant its work from the plan. Set err and return NULL if
+ * the log is stale, a participant or the store cannot be opened, or the participants cannot be
+ * combined.
+ */
 struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
 				    const struct transaction_options *options, struct err *err);
 
 /*
- * One that the log knows and that has not ended: it is brought to its end. Only the time-out and
- * on_change of the options are used. NULL: its records are damaged, or its store cannot be opened.
+ * Restore an unfinished transaction from the log, and start finishing it. Only timeout_ms,
+ * on_change and arg are taken from the options. Set err and return NULL if its records are damaged
+ * or its store cannot be opened.
  */
 struct transaction *transaction_restore(const struct coordinator *c, const struct txn_entry *known,
 					const struct transaction_options *options, struct err *err);
 
-/* Also while calls are under way, once the loop and the resources are not used any more. */
+/*
+ * Free a transaction. If calls are outstanding, the loop must have stopped and the participant pool
+ * must have been freed. NULL is accepted.
+ */
 void transaction_free(struct transaction *t);
 
+/* Request a commit once all work is done. The outcome is reported through on_change. */
 void transaction_commit(struct transaction *t);
 
 /*
- * More work for a participant; -ENOENT: there is none of this name, -EBUSY: it is at work, -EINVAL:
- * it is too late, -EMSGSIZE: it is too much, -EBADMSG: it has a NUL byte. After an error nothing
- * of the work is kept.
+ * Send more work to the named participant. Return 0, or discard the work and return:
+ * - -ENOENT if there is no such participant;
+ * - -EBUSY if the participant is busy, so the caller should retry after the next change;
+ * - -EINVAL if the commit or abort has begun;
+ * - -EMSGSIZE if the work is too large;
+ * - -EBADMSG if the work contains a NUL byte.
  */
 int transaction_work(struct transaction *t, struct span name, struct span work)
 	__attribute__((warn_unused_result));
 
-/* False when it may be committed already. `why` is for transaction_abort_reason. */
+/*
+ * Abort the transaction, with `why` as its transaction_abort_reason. Return false if it may already
+ * be committed.
+ */
 bool transaction_abort(struct transaction *t, const char *why);
 
-/* The operator decides in place of the last agent. False: nobody waits for one. */
+/*
+ * Apply an operator's decision in place of the last agent's. Return false if the transaction is not
+ * waiting for a last agent.
+ */
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason);
 
-/* The operator wants nothing more to be done for it. */
+/* Stop working on the transaction, at the request of an operator. */
 void transaction_abandon(struct transaction *t);
 
 enum transaction_outcome {
 	TRANSACTION_OPEN,
 	TRANSACTION_COMMITTED,
 	TRANSACTION_ABORTED,
-	TRANSACTION_MIXED, /* committed or aborted, but a participant has done otherwise */
-	TRANSACTION_UNKNOWN /* the log has failed while it was decided */
+	TRANSACTION_MIXED, /* decided, but a participant has a conflicting heuristic outcome */
+	TRANSACTION_UNKNOWN /* the log failed while the decision was being written */
 };
 extern const char *const transaction_outcome_names[];
 
@@ -91,39 +110,39 @@ const char *transaction_gid(const struct transaction *t);
 /* Return its ID, as branch_id_write_transaction writes it. */
 const char *transaction_id(const struct transaction *t);
 
-/* Of the participant with this name; "": there is none. */
+/* Return the address of the named participant, or "" if there is none. */
 const char *transaction_address(const struct transaction *t, struct span name);
 
 enum transaction_outcome transaction_outcome(const struct transaction *t);
 
-/* Nothing is left to do for any participant. */
+/* Return whether no work remains: all branches are finished, or the outcome is unknown. */
 bool transaction_is_ended(const struct transaction *t);
 
-/* All work that was given is done, and none has failed. */
+/* Return whether all work submitted so far has completed successfully. */
 bool transaction_work_is_done(const struct transaction *t);
 
-/* Whether the store has confirmed to this process that the name belongs to this transaction. */
+/* Return whether the store has confirmed to this process that this transaction owns its name. */
 bool transaction_owns_name(const struct transaction *t);
 
-/* Whether it was aborted because another transaction in the store has its name. */
+/* Return whether it was aborted because another transaction in the store has its name. */
 bool transaction_is_name_taken(const struct transaction *t);
 
-/* It is being rolled back. Its outcome is open until the log has the abort. */
+/* Return whether it is being rolled back. The outcome stays open until the abort is logged. */
 bool transaction_is_aborting(const struct transaction *t);
 
-/* Nothing is under way: it has ended, or participants that did not answer are asked again later. */
+/* Return whether nothing is in progress, because it has ended or is waiting to retry. */
 bool transaction_is_waiting(const struct transaction *t);
 
-/* By then it should be decided, as of loop_now_ms. */
+/* Return the deadline for the decision, on the clock of loop_now_ms. */
 uint64_t transaction_deadline_ms(const struct transaction *t);
 
-/* The deadline was the reason to abort. */
+/* Return whether it was aborted because its deadline passed. */
 bool transaction_timed_out(const struct transaction *t);
 
-/* Why it was aborted, for people; "" where it was not. */
+/* Return a human-readable reason for the abort, or "" if there is none. */
 const char *transaction_abort_reason(const struct transaction *t);
 
-/* The participants that are at work now, and what they do: "ledger prepare, shop work". */
+/* Append the calls that are in progress, as in "ledger prepare, shop work". */
 void transaction_list_busy(const struct transaction *t, struct buf *text);
 
 /*
@@ -132,8 +151,10 @@ void transaction_list_busy(const struct transaction *t, struct buf *text);
  */
 void transaction_list_failures(const struct transaction *t, struct buf *text);
 
-/* The participants that still have to be told, or have done otherwise, between commas. */
+/* Append the comma-separated names of the participants that have not applied the decision. */
 void transaction_list_pending(const struct transaction *t, struct buf *names);
+
+/* Append the comma-separated names of the participants with a heuristic outcome. */
 void transaction_list_mixed(const struct transaction *t, struct buf *names);
 
 #endif

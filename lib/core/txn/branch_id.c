@@ -1,6 +1,6 @@
 /*
- * Branch ids as text. Only the form that branch_id_write gives is read back, so that one branch has
- * one name.
+ * The parser accepts only the canonical form from branch_id_write, so each branch has exactly one
+ * ID.
  */
 #include "core/txn/branch_id.h"
 

@@ -1,6 +1,7 @@
 /*
- * The format: version, flags, epoch, time, retention, sum, store, gid, and for each participant
- * what it can do, its name, its address, and what it said.
+ * The encoding is: format version, is_named, epoch, start time, retention period, plan hash, store,
+ * takeover time, gid and participant count. Each participant then has its capabilities, name,
+ * address, server and evidence.
  */
 #include "core/txn/description.h"
 

@@ -1,5 +1,6 @@
 /*
- * What the log and others keep of a transaction: its name, and who takes part. Pure.
+ * Encodes the description of a transaction, which logs and stores keep: its name, its times and its
+ * participants. This module does no I/O.
  */
 #ifndef CORE_TXN_DESCRIPTION_H
 #define CORE_TXN_DESCRIPTION_H
@@ -9,13 +10,13 @@
 #include "core/txn/txn.h"
 
 enum {
-	/* Room for all that txn_description_write writes: names, addresses and a head. */
+	/* Upper bound on the size of an encoded description. */
 	TXN_DESCRIPTION_BYTES = 512 << 10
 };
 
 enum {
-	TXN_STORE_BYTES = 32 << 10, /* of its URL */
-	TXN_EVIDENCE_BYTES = 255 /* of server and evidence */
+	TXN_STORE_BYTES = 32 << 10, /* maximum length of the store URL */
+	TXN_EVIDENCE_BYTES = 255 /* maximum length of server and of evidence */
 };
 
 /* The default and the longest retention period of a decision. */
@@ -25,37 +26,43 @@ enum {
 struct txn_participant {
 	struct span name, address; /* as in the plan */
 	unsigned capabilities;
-	/* What the participant has said of itself, and when it prepared; empty: not known. */
+	/*
+	 * The server identity and the evidence from the vote (see participant.h); empty if unknown.
+	 */
 	struct span server, evidence;
 };
 
 struct txn_description {
 	struct span gid;
-	bool is_named; /* by the user */
-	uint64_t epoch; /* of the coordinator when it began */
-	uint64_t begun_ms; /* since 1970 */
+	bool is_named; /* the user chose the gid */
+	uint64_t epoch; /* the coordinator's epoch when the transaction began */
+	uint64_t begun_ms; /* milliseconds since 1970 */
 	uint64_t retain_ms; /* how long its name and its decision are kept after it has ended */
 	/*
-	 * The store that decides; empty: this log does. Others may decide from then on (since
-	 * 1970).
+	 * The URL of the store that decides, or empty if the log does. Other hosts may decide from
+	 * takeover_ms on, in milliseconds since 1970.
 	 */
 	struct span store;
 	uint64_t takeover_ms;
-	uint64_t plan_hash; /* tells another plan of the same name; 0: it was not known yet */
+	uint64_t plan_hash; /* detects reuse of the name with another plan; 0 if unknown */
 	uint32_t count;
 	struct txn_participant parts[TXN_BRANCHES_MAX];
 };
 
-/* Return the ID of a branch of this transaction. Its gid is a view of the description's. */
+/* Return the ID of a branch of this transaction. Its gid points to the description's. */
 struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,
 					uint32_t number);
 
-/* Whether this is a branch of the transaction. The coordinator is not compared. */
+/* Return whether id is a branch of the transaction. The coordinator is not compared. */
 bool txn_description_has_branch(const struct txn_description *d, const struct branch_id *id);
 
+/* Encode a description. Errors are recorded in the writer. */
 void txn_description_write(struct wire_writer *w, const struct txn_description *d);
 
-/* Views of the bytes. -EBADMSG: they are none, or no transaction could be so. */
+/*
+ * Decode a description, whose spans point into `bytes`. Return 0, or -EBADMSG if the encoding is
+ * malformed or describes an impossible transaction.
+ */
 int txn_description_read(struct span bytes, struct txn_description *out)
 	__attribute__((warn_unused_result));
 

@@ -1,5 +1,5 @@
 /*
- * Lines into words, and words into changes.
+ * Splits each line into words, and validates the words as a change.
  */
 #include "core/txn/file_changes.h"
 
@@ -10,7 +10,7 @@
 
 enum {
 	WORDS_MAX = 4,
-	SHOWN_BYTES = 60 /* of a line that is wrong */
+	SHOWN_BYTES = 60 /* how much of an invalid line is quoted in the error */
 };
 
 static bool is_blank(char c)
@@ -18,7 +18,7 @@ static bool is_blank(char c)
 	return c == ' ' || c == '\t';
 }
 
-/* The next word without its backslashes, or NULL where the line is over. */
+/* Consume the next word and return it unescaped, or return NULL at the end of the line. */
 static const char *next_word(struct span *line, struct arena *arena)
 {
 	char *word, *end;
@@ -43,7 +43,7 @@ static const char *next_word(struct span *line, struct arena *arena)
 	return word;
 }
 
-/* Inside of the folder, and a name of something in it. */
+/* Return whether name is a relative path to an entry inside the directory. */
 static bool is_inside(const char *name)
 {
 	struct span rest = span_str(name), part = { 0 };
@@ -56,7 +56,7 @@ static bool is_inside(const char *name)
 	return !span_equal(part, SPAN_LITERAL("."));
 }
 
-/* Lists, locks and staged contents have such names. */
+/* Names that begin with ".tpc" are reserved for lists, locks and staged files. */
 static bool is_reserved(const char *name)
 {
 	struct span rest = span_str(name), part;
@@ -67,7 +67,7 @@ static bool is_reserved(const char *name)
 	return false;
 }
 
-/* NULL, or what is wrong. */
+/* Parse one change. Return NULL on success, or an error message. */
 static const char *read_line(struct span line, struct arena *arena, struct file_change *out)
 {
 	static const struct {
@@ -127,7 +127,10 @@ int file_changes_read(struct file_changes *out, struct span text, struct arena *
 	return 0;
 }
 
-/* The line from its SOURCE on; empty unless it puts a relative one. */
+/*
+ * Return the line from its SOURCE onward if it is a put with a relative source, or else an empty
+ * span.
+ */
 static struct span relative_source(struct span line, struct arena *arena)
 {
 	struct file_change change;

@@ -1,13 +1,13 @@
 /*
- * Changes of files, as the work of a plan names them, one a line:
+ * Parses the work of a file: participant, which has one change per line:
  *
- *	put NAME SOURCE		the content and the mode of SOURCE become the file NAME
- *	delete NAME
- *	link NAME TARGET	a symbolic link
+ *	put NAME SOURCE		create or replace NAME with the contents of SOURCE
+ *	delete NAME		delete NAME
+ *	link NAME TARGET	make NAME a symbolic link
  *
- * Words stand between blanks. A backslash takes the special meaning of the character behind it: a
- * name with a blank is "a\ b"; \n and \t are a newline and a tab. Names are relative and stay in
- * their folder; no part of a name begins with ".tpc". Pure.
+ * Words are separated by spaces or tabs. A backslash escapes the next character, as in "a\ b", and
+ * \n and \t stand for a newline and a tab. A name must be a relative path that stays inside the
+ * directory, and no component may begin with ".tpc". This module does no I/O.
  */
 #ifndef CORE_TXN_FILE_CHANGES_H
 #define CORE_TXN_FILE_CHANGES_H
@@ -32,7 +32,7 @@ enum file_change_kind {
 struct file_change {
 	enum file_change_kind kind;
 	const char *name;
-	const char *source; /* or the target of a link; NULL for FILE_DELETE */
+	const char *source; /* source path or link target; NULL for FILE_DELETE */
 };
 
 struct file_changes {
@@ -40,13 +40,14 @@ struct file_changes {
 	size_t count;
 };
 
-/* What it needs is in the arena. -EBADMSG: err says which line is wrong. */
+/* Parse text, allocating the result in the arena. Return 0, or -EBADMSG with the line in err. */
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,
 		      struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Adds the lines of the text to `out`, with `folder` before each relative SOURCE. Lines that are
- * wrong stay as they are. -EINVAL: a SOURCE is relative and the folder is empty; or as buf_error.
+ * Append text to `out`, with `directory` prefixed to each relative SOURCE. Invalid lines are copied
+ * unchanged. Return 0, -EINVAL if a SOURCE is relative and directory is empty, or the error of
+ * buf_error.
  */
 int file_changes_make_absolute(struct span text, struct span directory, struct buf *out)
 	__attribute__((warn_unused_result));

@@ -1,5 +1,5 @@
 /*
- * Plans, line by line.
+ * A line-based parser for plans, and the redaction of passwords in addresses.
  */
 #include "core/txn/plan.h"
 
@@ -17,9 +17,9 @@ struct plan_parser {
 	struct arena *arena;
 	struct err *err;
 	uint64_t line;
-	size_t indent; /* of the first line of work */
-	char *work, *end; /* of the latest participant: room for what is left of the text */
-	char *filled_end; /* behind the last line that is not empty */
+	size_t indent; /* indentation of the participant's first line of work */
+	char *work, *end; /* the current participant's work, in a buffer as large as the plan */
+	char *filled_end; /* end of the last non-empty line */
 };
 
 static int syntax_error(const struct plan_parser *r, const char *what)
@@ -123,7 +123,7 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 	return 0;
 }
 
-/* The value of a word of libpq ends at a blank, or at the second quote. */
+/* Return the length of a libpq value, which ends at a space or at its closing quote. */
 static size_t value_size(struct span value)
 {
 	size_t i = 0;
@@ -138,7 +138,10 @@ static size_t value_size(struct span value)
 	return value.len;
 }
 
-/* The size of the words before the next KEYWORD=: the rest of a password that lacks quotes. */
+/*
+ * Return the length of the words before the next KEYWORD=, which may be the rest of an unquoted
+ * password.
+ */
 static size_t stray_size(struct span text)
 {
 	struct span before = span_of(text.data, span_find(text, '='));

@@ -1,14 +1,14 @@
 /*
- * The plan of a transaction, as text:
+ * Parses the plan of a transaction; see tpc-coord-plan(5).
  *
- *	# A line that begins in the first column names a participant and its address.
+ *	# A line that starts in the first column gives a participant's name and address.
  *	ledger  pg:host=/run/postgresql dbname=books
  *		update account set balance = balance - 10 where id = 1;
  *	notify  exec:/usr/local/lib/hooks/mailer
  *		invoice 17
  *
- * The indented lines below it are its work. They lose the indent of the first of them. Empty lines
- * at the end of the work belong to nobody. Pure.
+ * The indented lines below a participant are its work. The indentation of the first such line is
+ * removed from all of them, and trailing empty lines are dropped. This module does no I/O.
  */
 #ifndef CORE_TXN_PLAN_H
 #define CORE_TXN_PLAN_H
@@ -27,9 +27,9 @@ enum {
 };
 
 struct txn_plan_participant {
-	const char *name, *address; /* the name is one of branch_gid_is_valid */
-	struct span work; /* lines with their ends; may be empty */
-	uint64_t line; /* of the participant, from 1 on */
+	const char *name, *address; /* the name satisfies branch_gid_is_valid */
+	struct span work; /* newline-terminated lines; may be empty */
+	uint64_t line; /* line number of the participant, starting at 1 */
 };
 
 struct txn_plan {
@@ -37,13 +37,12 @@ struct txn_plan {
 	uint32_t count; /* at least 1 */
 };
 
-/* What it needs is in the arena. -EBADMSG: err names the line. */
+/* Parse a plan, allocating its strings in the arena. Return 0, or set err and return -EBADMSG. */
 int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * An address as people may see it: with *** for the value of a password= and for a password in a
- * URL.
+ * Append an address to `out` for display, with *** in place of a password= value or URL password.
  */
 void txn_plan_redact_address(struct span address, struct buf *out);
 

@@ -1,5 +1,5 @@
 /*
- * Requests and replies as bytes: a version, then the fields in their order.
+ * Each message is a version byte followed by its fields.
  */
 #include "core/txn/request.h"
 

@@ -1,6 +1,6 @@
 /*
- * What scripts ask a running coordinator, and what it answers: one request and one reply for each
- * connection. Pure.
+ * Encodes the protocol between tpc-coord serve and its clients. Each connection carries one request
+ * and one reply. This module does no I/O.
  */
 #ifndef CORE_TXN_REQUEST_H
 #define CORE_TXN_REQUEST_H
@@ -9,46 +9,50 @@
 #include "core/txn/plan.h"
 
 enum txn_request_kind {
-	TXN_REQUEST_BEGIN = 1, /* text is a plan, with addresses that are absolute */
+	TXN_REQUEST_BEGIN = 1, /* text is a plan with absolute addresses */
 	TXN_REQUEST_EXEC, /* text is work for the participant `name` */
 	TXN_REQUEST_COMMIT,
 	TXN_REQUEST_ABORT,
-	TXN_REQUEST_RESOLVE, /* name is "commit" or "abort", and text says why */
-	TXN_REQUEST_FORGET /* the caller has looked whether it may be */
+	TXN_REQUEST_RESOLVE, /* name is "commit" or "abort", and text is the reason */
+	TXN_REQUEST_FORGET /* the client has already checked that this is allowed */
 };
 
 enum {
 	TXN_DIRECTORY_BYTES = 4096,
-	/* All of a request. */
+	/* Maximum size of an encoded request. */
 	TXN_REQUEST_BYTES = TXN_PLAN_BYTES + TXN_DIRECTORY_BYTES + 4096,
-	/* All of a reply: names of participants, twice, and a reason. */
+	/* Maximum size of each string in a reply. */
 	TXN_REPLY_BYTES = 16384
 };
 
 struct txn_request {
 	enum txn_request_kind kind;
-	bool is_named; /* TXN_REQUEST_BEGIN: by the user, so that the name may have been used */
-	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN: to the decision */
+	bool is_named; /* TXN_REQUEST_BEGIN: the user chose the gid, so it may be in use */
+	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN: time allowed until the decision */
 	struct span gid, name, text;
-	struct span directory; /* of the script, for relative paths in work; empty: not known */
+	struct span directory; /* the client's working directory; empty if unknown */
 };
 
+/* Encode a request. Errors are recorded in the writer. */
 void txn_request_write(struct wire_writer *w, const struct txn_request *r);
 
-/* Views of the bytes. */
+/* Decode a request, whose spans point into `bytes`. Return 0 or -EBADMSG. */
 int txn_request_read(struct span bytes, struct txn_request *out)
 	__attribute__((warn_unused_result));
 
 struct txn_reply {
-	uint8_t status; /* 0: the rest counts; or an exit status, and `why` explains it */
-	uint8_t outcome; /* an enum transaction_outcome of the tool */
-	bool is_late; /* aborted by the deadline */
-	struct span pending, mixed; /* participants, between commas */
+	uint8_t status; /* 0 on success; otherwise an exit status, which `why` explains */
+	uint8_t outcome; /* an enum transaction_outcome */
+	bool is_late; /* aborted because the deadline passed */
+	struct span pending, mixed; /* comma-separated participant names */
 	struct span why;
 	struct span failures; /* why participants are pending or mixed; may be empty */
 };
 
+/* Encode a reply. Errors are recorded in the writer. */
 void txn_reply_write(struct wire_writer *w, const struct txn_reply *r);
+
+/* Decode a reply, whose spans point into `bytes`. Return 0 or -EBADMSG. */
 int txn_reply_read(struct span bytes, struct txn_reply *out) __attribute__((warn_unused_result));
 
 #endif

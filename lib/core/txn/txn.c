@@ -1,10 +1,11 @@
 /*
- * Two-phase commit. What is not in the log was aborted (presumed abort), so an abort is forced to
- * disk only where the user may ask for it by name. txn_next derives what to do from the states of
- * the branches; there is no queue that could disagree with them.
+ * A transaction without a logged decision counts as aborted (presumed abort), so an abort record is
+ * forced only if the user may ask for the outcome by name. txn_next derives each effect from the
+ * branch states, so there is no queue that could become inconsistent with them.
  *
- * Invariants: a branch is committed only after the decision is durable, or the last agent has
- * committed. The decision is to commit only if every vote was yes or read-only.
+ * Invariants:
+ * - A branch is committed only after the decision is durable or the last agent has committed.
+ * - The decision is commit only if every vote was yes or read-only.
  */
 #include "core/txn/txn.h"
 
@@ -59,7 +60,7 @@ void txn_restore_step(struct txn *t, uint32_t branch)
 	t->branches[branch].step = TXN_WRITTEN;
 }
 
-/* The branch that cannot do without its own commit, which is the decision then. */
+/* Return the branch that can only commit in one phase, or TXN_NO_BRANCH. */
 static uint32_t find_agent(const struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
@@ -73,7 +74,10 @@ void txn_restore(struct txn *t, enum txn_record last, uint32_t agent)
 	bool is_committed = last == TXN_RECORD_COMMIT;
 
 	assert(last <= TXN_RECORD_ABORT);
-	/* With nobody else prepared an agent commits without a record: it has to be asked. */
+	/*
+	 * If no other branch is prepared, the agent commits without a record, so it must be
+	 * queried.
+	 */
 	t->agent = last == TXN_RECORD_AGENT   ? agent
 		   : last == TXN_RECORD_BEGIN ? find_agent(t)
 					      : TXN_NO_BRANCH;
@@ -148,7 +152,7 @@ void txn_abandon(struct txn *t)
 	t->state = TXN_ENDED;
 }
 
-/* No vote from this branch. */
+/* Abort because this branch failed its work or its prepare. */
 static void fail(struct txn *t, struct txn_branch *b)
 {
 	b->state = b->answer == TXN_REFUSED ? TXN_OUT : TXN_MAYBE;
@@ -169,16 +173,16 @@ static void end_agent(struct txn *t, struct txn_branch *b)
 		b->state = TXN_OUT;
 		t->state = TXN_ABORTING;
 	} else {
-		b->is_paused = b->state == TXN_MAYBE; /* the first question comes at once */
+		b->is_paused = b->state == TXN_MAYBE; /* the first inquiry is not delayed */
 		b->state = TXN_MAYBE;
 	}
 }
 
-/* An answer in the second phase. */
+/* Handle the answer to a commit or rollback. */
 static void end_branch(struct txn_branch *b, bool is_commit)
 {
 	if (b->answer == TXN_REFUSED && is_commit)
-		b->answer = TXN_HEURISTIC_ROLLBACK; /* it promised, and has nothing */
+		b->answer = TXN_HEURISTIC_ROLLBACK; /* it voted yes, but the branch is gone */
 	if (b->answer == TXN_UNKNOWN)
 		b->is_paused = true;
 	else if (b->answer >= TXN_HEURISTIC_COMMIT)
@@ -255,7 +259,7 @@ static bool call(struct txn *t, uint32_t branch, enum txn_verb verb, struct txn_
 	return true;
 }
 
-/* False where it was written, or is being written. */
+/* Emit a record. Return false if it has already been emitted. */
 static bool write_record(struct txn *t, enum txn_record record, bool is_forced,
 			 struct txn_effect *out)
 {
@@ -268,7 +272,10 @@ static bool write_record(struct txn *t, enum txn_record record, bool is_forced,
 	return true;
 }
 
-/* Presumed abort needs the log where a participant cannot name what it has prepared. */
+/*
+ * The begin record must be forced if a participant cannot list its prepared branches, because
+ * recovery could not find them otherwise.
+ */
 static bool needs_begin(const struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
@@ -279,9 +286,8 @@ static bool needs_begin(const struct txn *t)
 }
 
 /*
- * One after the other, in the order of the plan. Work takes locks: where two transactions took
- * those of two databases in different orders, each would wait for the other, and no database could
- * see it.
+ * Send work to one branch at a time, in plan order. Work takes locks, and two transactions that
+ * locked two databases in different orders would cause a deadlock that neither database can detect.
  */
 static bool next_work(struct txn *t, struct txn_effect *out)
 {
@@ -299,7 +305,7 @@ static bool next_work(struct txn *t, struct txn_effect *out)
 	return false;
 }
 
-/* Whether the second phase has something to do, or a crash would have. */
+/* Return whether any branch is prepared, and therefore depends on a durable decision. */
 static bool has_prepared(const struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
@@ -324,7 +330,10 @@ static bool next_decision(struct txn *t, struct txn_effect *out)
 		return false;
 	}
 	b = &t->branches[t->agent];
-	/* One that can prepare too would be taken for one that has not voted. */
+	/*
+	 * Always log an agent that can also prepare. Recovery would otherwise mistake it for a
+	 * branch that has not voted.
+	 */
 	if ((is_forced || !is_agent_alone(b->capabilities)) &&
 	    write_record(t, TXN_RECORD_AGENT, true, out))
 		return true;
@@ -333,7 +342,7 @@ static bool next_decision(struct txn *t, struct txn_effect *out)
 	return call(t, t->agent, b->state == TXN_MAYBE ? TXN_INQUIRE : TXN_COMMIT_ALONE, out);
 }
 
-/* Those that compensate act in order, each once its step is durable. */
+/* Run a compensating branch once its step record is durable. */
 static bool next_step(struct txn *t, uint32_t branch, struct txn_effect *out)
 {
 	struct txn_branch *b = &t->branches[branch];
@@ -349,7 +358,7 @@ static bool next_step(struct txn *t, uint32_t branch, struct txn_effect *out)
 	return b->step == TXN_WRITTEN && !b->is_busy && call(t, branch, TXN_PREPARE, out);
 }
 
-/* All others have changed nothing: then its own commit can be the decision, without a prepare. */
+/* Return whether this is the only branch with changes, and can commit in one phase. */
 static bool has_changed_alone(const struct txn *t, uint32_t branch)
 {
 	for (uint32_t i = 0; i < t->count; i++) {
@@ -397,14 +406,14 @@ static bool agrees(const struct txn *t, const struct txn_branch *b)
 	return b->answer == (t->is_committed ? TXN_HEURISTIC_COMMIT : TXN_HEURISTIC_ROLLBACK);
 }
 
-/* Nothing is left to do but the last record. */
+/* Finish the transaction by emitting its last record. */
 static bool end(struct txn *t, struct txn_effect *out)
 {
 	t->state = TXN_ENDED;
 	return write_record(t, txn_is_mixed(t) ? TXN_RECORD_MIXED : TXN_RECORD_END, false, out);
 }
 
-/* A heuristic outcome that is the decision as well: its participant may forget it. */
+/* A heuristic outcome that matches the decision is harmless, so the participant may forget it. */
 static bool is_forgettable(const struct txn *t, const struct txn_branch *b)
 {
 	return b->state == TXN_HEURISTIC && !b->is_busy && agrees(t, b);
@@ -414,7 +423,9 @@ static bool next_commit(struct txn *t, struct txn_effect *out)
 {
 	bool is_complete = true;
 
-	/* Behind the last agent, which knows the outcome too. */
+	/*
+	 * After a last agent's commit, this record need not be forced: the agent has the outcome.
+	 */
 	if (write_record(t, TXN_RECORD_COMMIT, false, out))
 		return true;
 	for (uint32_t i = 0; i < t->count; i++) {
@@ -436,7 +447,7 @@ static bool is_to_undo(const struct txn_branch *b)
 	return b->state == TXN_ACTIVE || b->state == TXN_PREPARED || b->state == TXN_MAYBE;
 }
 
-/* Rollbacks overtake work that is under way; compensations go from the last one to the first. */
+/* Rollbacks may overtake calls in progress. Compensations run one at a time, in reverse order. */
 static bool next_rollback(struct txn *t, struct txn_effect *out)
 {
 	bool is_complete = true, has_compensation = false;
@@ -444,12 +455,12 @@ static bool next_rollback(struct txn *t, struct txn_effect *out)
 	if (write_record(t, TXN_RECORD_ABORT, t->is_named, out))
 		return true;
 	if (t->is_resolved && t->records[TXN_RECORD_ABORT] != TXN_WRITTEN)
-		return false; /* the log has the agent as the one to ask */
+		return false; /* until then, recovery would still query the agent */
 	for (uint32_t i = t->count; i-- > 0;) {
 		struct txn_branch *b = &t->branches[i];
 
 		if (compensates(b) && b->state == TXN_ACTIVE && !b->is_busy)
-			b->state = TXN_OUT; /* it has not acted */
+			b->state = TXN_OUT; /* its step has not run */
 		if (is_forgettable(t, b))
 			return call(t, i, TXN_FORGET, out);
 		if (!is_to_undo(b)) {

@@ -1,22 +1,25 @@
 /*
- * The coordinator of one transaction: two-phase commit with presumed abort (Mohan, Lindsay and
- * Obermarck 1986). Pure: the caller tells it what happened, and asks it what to do next.
+ * The coordinator's state machine for one transaction: two-phase commit with presumed abort (Mohan,
+ * Lindsay and Obermarck 1986). It does no I/O. The caller reports events, and carries out the
+ * effects that txn_next returns.
  *
- *	txn_init(&t, can, count, is_named);
+ *	txn_init(&t, capabilities, count, is_named);
  *	txn_work(&t, 0), txn_work(&t, 1);
  *	txn_commit(&t);
  *	while (txn_next(&t, &effect))
- *		...call, or write; later txn_answer or txn_recorded, and again...
+ *		...start the call or write; report it with txn_answer or txn_recorded...
  *
  *	open --commit--> preparing --all yes--> deciding --durable--> committing --> ended
- *	   \_____abort____\__a no, or abort________\__the other way___> aborting ---> ended
+ *	   \_____abort____\__a no, or abort________\__refused_________> aborting ---> ended
  *
- * Optimisations: a branch that only read has no second phase. One branch without prepare may be
- * there, the last agent: once all others are prepared, its own commit is the decision, and its
- * participant can say later what became of it. So can be a branch that alone has changed something.
- *
- * Branches that compensate (a saga) act one after the other when all others are prepared, and are
- * undone in reverse order.
+ * It supports these variations:
+ * - A read-only branch has no second phase.
+ * - One branch that cannot prepare may take part as the last agent. It commits after all others are
+ *   prepared, its commit is the decision, and its participant can report the outcome later.
+ * - If only one branch has changes, it becomes the last agent, provided that it has
+ *   TXN_CAN_COMMIT_ALONE.
+ * - Compensating branches (a saga) run in order after all others are prepared, and are undone in
+ *   reverse order.
  */
 #ifndef CORE_TXN_TXN_H
 #define CORE_TXN_TXN_H
@@ -29,59 +32,59 @@ enum {
 	TXN_NO_BRANCH = TXN_BRANCHES_MAX
 };
 
-/* What a participant can do: a sum. At least one of the first three. */
+/* Capabilities of a participant, as a bitmask. At least one of the first three is required. */
 enum txn_capability {
 	TXN_CAN_PREPARE = 1,
-	TXN_CAN_COMMIT_ALONE = 2, /* at once, and say later whether it did */
-	TXN_CAN_COMPENSATE = 4, /* prepare does all of the work, rollback undoes it */
-	TXN_CAN_LIST = 8 /* it names the branches that are prepared */
+	TXN_CAN_COMMIT_ALONE = 2, /* commits in one phase, and can report the outcome later */
+	TXN_CAN_COMPENSATE = 4, /* prepare does all of the work, and rollback undoes it */
+	TXN_CAN_LIST = 8 /* can list its prepared branches */
 };
 
-/* What a participant is asked to do with a branch. */
+/* The operations that a participant can be asked to perform on a branch. */
 enum txn_verb {
-	TXN_WORK, /* statements, files, a payload: more may follow */
-	TXN_PREPARE, /* promise to commit, whatever happens */
-	TXN_COMMIT, /* of what is prepared */
-	TXN_ROLLBACK, /* of anything, also of what is not there, or comes later */
-	TXN_COMMIT_ALONE, /* without prepare */
-	TXN_INQUIRE, /* did TXN_COMMIT_ALONE happen? If not, it never will */
-	TXN_FORGET /* a heuristic outcome that was written down */
+	TXN_WORK, /* execute statements or accept a payload; more work may follow */
+	TXN_PREPARE, /* guarantee that the branch can be committed, even after a crash */
+	TXN_COMMIT, /* commit a prepared branch */
+	TXN_ROLLBACK, /* roll back in any state, even if the branch is missing or delayed */
+	TXN_COMMIT_ALONE, /* commit in one phase */
+	TXN_INQUIRE, /* report whether TXN_COMMIT_ALONE happened, and if not, prevent it */
+	TXN_FORGET /* discard the record of a heuristic outcome */
 };
 
 enum txn_answer {
 	TXN_DONE,
-	/* To work: nothing is changed so far. To prepare: there is nothing to commit or undo. */
+	/* For work: nothing has changed so far. For prepare: there is nothing to commit or undo. */
 	TXN_READ_ONLY,
-	TXN_REFUSED, /* no; and nothing of the branch is left, or can appear later */
-	TXN_UNKNOWN, /* it may have happened or not, or not yet: to be asked again */
-	/* Somebody else has decided about this branch. */
+	TXN_REFUSED, /* failed, and nothing of the branch remains or can appear later */
+	TXN_UNKNOWN, /* the effect is unknown, so the call must be retried or rolled back */
+	/* Heuristic outcomes: the branch was finished without the coordinator. */
 	TXN_HEURISTIC_COMMIT,
 	TXN_HEURISTIC_ROLLBACK,
-	TXN_HEURISTIC_MIXED, /* some of it is committed, some is not */
-	TXN_HEURISTIC_HAZARD /* nobody knows */
+	TXN_HEURISTIC_MIXED, /* partly committed and partly rolled back */
+	TXN_HEURISTIC_HAZARD /* the outcome cannot be determined */
 };
 
-/* As messages and output have them. */
+/* NULL-terminated names of the verbs and answers, as used in messages and by hooks. */
 extern const char *const txn_verb_names[], *const txn_answer_names[];
 
 enum txn_state {
 	TXN_OPEN,
 	TXN_PREPARING,
-	TXN_DECIDING, /* the record of the decision, or the last agent's commit, is under way */
+	TXN_DECIDING, /* the commit record or the last agent's commit is in progress */
 	TXN_COMMITTING,
 	TXN_ABORTING,
 	TXN_ENDED
 };
 
 enum txn_branch_state {
-	TXN_IDLE, /* nothing was asked yet */
-	TXN_ACTIVE, /* has work, and may get more */
+	TXN_IDLE, /* has not been called yet */
+	TXN_ACTIVE, /* has received work, and may receive more */
 	TXN_PREPARED,
-	TXN_MAYBE, /* no vote, but it may be prepared or become so */
-	TXN_OUT, /* nothing to do in the second phase */
+	TXN_MAYBE, /* has not voted, but may be or become prepared */
+	TXN_OUT, /* takes no part in the second phase */
 	TXN_COMMITTED,
 	TXN_ROLLED_BACK,
-	TXN_HEURISTIC /* see its answer */
+	TXN_HEURISTIC /* `answer` has the heuristic outcome */
 };
 
 enum txn_record_state {
@@ -93,32 +96,32 @@ enum txn_record_state {
 struct txn_branch {
 	unsigned capabilities;
 	enum txn_branch_state state;
-	enum txn_answer answer; /* the last one */
-	bool is_paused; /* it answered TXN_UNKNOWN: until txn_retry */
+	enum txn_answer answer; /* the latest answer */
+	bool is_paused; /* answered TXN_UNKNOWN, and waits for txn_retry */
 	/* private */
-	bool has_work; /* that was not handed on yet */
-	bool is_busy; /* with this verb */
+	bool has_work; /* has work that has not been sent yet */
+	bool is_busy; /* a call with `verb` is in progress */
 	enum txn_verb verb;
 	enum txn_record_state step;
 };
 
-/* What the log has to know. */
+/* Types of log record. */
 enum txn_record {
-	TXN_RECORD_BEGIN, /* who takes part */
-	TXN_RECORD_STEP, /* a branch that compensates begins to act */
-	TXN_RECORD_AGENT, /* the outcome is that of the agent's branch */
+	TXN_RECORD_BEGIN, /* lists the participants */
+	TXN_RECORD_STEP, /* a compensating branch is about to run */
+	TXN_RECORD_AGENT, /* the last agent's branch determines the outcome */
 	TXN_RECORD_COMMIT,
 	TXN_RECORD_ABORT,
-	TXN_RECORD_MIXED, /* nothing is left to do, but somebody has to look at it */
-	TXN_RECORD_END, /* nothing is left to do */
+	TXN_RECORD_MIXED, /* finished with a heuristic outcome that needs an operator */
+	TXN_RECORD_END, /* finished normally */
 	TXN_RECORDS
 };
 
 struct txn {
 	enum txn_state state;
-	bool is_committed; /* in TXN_COMMITTING and TXN_ENDED */
+	bool is_committed; /* valid in TXN_COMMITTING and TXN_ENDED */
 	uint32_t count;
-	uint32_t agent; /* or TXN_NO_BRANCH */
+	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
 	struct txn_branch branches[TXN_BRANCHES_MAX];
 	/* private */
 	bool is_named, is_resolved;
@@ -127,69 +130,74 @@ struct txn {
 
 struct txn_effect {
 	bool is_record;
-	/* A record: */
+	/* Fields for a record. */
 	enum txn_record record;
-	bool is_forced; /* to be answered by txn_recorded when it is durable */
-	/* A call, or TXN_RECORD_STEP and TXN_RECORD_AGENT: */
+	bool is_forced; /* call txn_recorded when the record is durable */
+	/* Fields for a call. TXN_RECORD_STEP and TXN_RECORD_AGENT also set `branch`. */
 	uint32_t branch;
 	enum txn_verb verb;
 };
 
-/* Whether such branches can be one transaction: at most one can neither prepare nor compensate. */
+/*
+ * Return whether these branches can form a transaction: there must be 1 to TXN_BRANCHES_MAX, and at
+ * most one may be unable to either prepare or compensate.
+ */
 bool txn_can_combine(const unsigned *capabilities, uint32_t count);
 
 /*
- * Such branches. is_named: the user gave the transaction its name and may ask for its outcome
- * later, so that this is durable too.
+ * Initialize a transaction whose branches satisfy txn_can_combine. is_named means that the user may
+ * ask for the outcome later, so even an abort or a read-only commit must be durable.
  */
 void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named);
 
-/*
- * After a crash, behind txn_init: the last record in the log, TXN_RECORD_BEGIN to TXN_RECORD_ABORT
- * (a branch with TXN_RECORD_STEP is named by txn_restore_step first). `agent` is that of
- * TXN_RECORD_AGENT, also if that is not the last one, or TXN_NO_BRANCH. A branch that had voted
- * TXN_READ_ONLY may be asked again, and says so.
- */
+/* Replay a TXN_RECORD_STEP after a crash. Call this between txn_init and txn_restore. */
 void txn_restore_step(struct txn *t, uint32_t branch);
+
+/*
+ * Restore the state after a crash. `last` is the transaction's latest record, from TXN_RECORD_BEGIN
+ * to TXN_RECORD_ABORT. `agent` comes from TXN_RECORD_AGENT, even if that is not the latest record,
+ * or is TXN_NO_BRANCH. Votes are not logged, so a branch that voted TXN_READ_ONLY may be called
+ * again.
+ */
 void txn_restore(struct txn *t, enum txn_record last, uint32_t agent);
 
-/* There is work for a branch; false when it is too late for that. */
+/* Report that a branch has new work. Return false if the commit or abort has begun. */
 bool txn_work(struct txn *t, uint32_t branch);
 
-/* The user wants to commit: there is no more work. Branches without any take no part. */
+/* Request a commit. No more work is accepted, and branches without work take no part. */
 void txn_commit(struct txn *t);
 
-/* The user, or the deadline, wants to abort; false when it may be committed already. */
+/* Request an abort. Return false if the transaction may already be committed. */
 bool txn_abort(struct txn *t);
 
 /*
- * The operator decides in place of the last agent, which does not answer. False: nobody waits for
- * an agent. Nothing follows from the decision before it is durable.
+ * Apply an operator's decision in place of a last agent that does not answer. The decision takes
+ * effect only once it is durable. Return false if the transaction is not waiting for an agent.
  */
 bool txn_resolve(struct txn *t, bool is_commit);
 
-/* The operator wants nothing more to be done for it: what is under way is of no interest. */
+/* End the transaction at an operator's request. Answers to outstanding calls are ignored. */
 void txn_abandon(struct txn *t);
 
-/* A participant has answered. An answer that nobody waits for any more changes nothing. */
+/* Report a participant's answer. An answer to a call that was superseded is ignored. */
 void txn_answer(struct txn *t, uint32_t branch, enum txn_verb verb, enum txn_answer answer);
 
 /*
- * A forced record is durable. is_refused: it is not and never will be, or somebody else has decided
- * to abort: so this transaction does too.
+ * Report that a forced record is durable. is_refused means instead that it will never be durable,
+ * or that another host has decided to abort; an undecided transaction then aborts.
  */
 void txn_recorded(struct txn *t, const struct txn_effect *effect, bool is_refused);
 
-/* A branch that answered TXN_UNKNOWN may be asked again. */
+/* Allow another call to a branch that answered TXN_UNKNOWN. */
 void txn_retry(struct txn *t, uint32_t branch);
 
-/* The next thing to do; false: nothing before the next event. */
+/* Get the next effect to carry out. Return false if there is none until the next event. */
 bool txn_next(struct txn *t, struct txn_effect *out) __attribute__((warn_unused_result));
 
-/* The decision is made, and durable as far as it has to be: the user may hear it. */
+/* Return whether the decision is made and durable enough to be reported to the user. */
 bool txn_is_decided(const struct txn *t);
 
-/* Whether a participant has ended its branch another way than was decided, or may have. */
+/* Return whether a branch has, or may have, ended contrary to the decision. */
 bool txn_is_mixed(const struct txn *t);
 
 #endif

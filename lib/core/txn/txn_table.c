@@ -1,6 +1,6 @@
 /*
- * Transactions by number, and by name. A number is a key of eight bytes, the highest first, so that
- * the tree has them in their order.
+ * Transactions are indexed by number and by name. Numbers are stored as 8-byte big-endian keys, so
+ * that the tree sorts them numerically.
  */
 #include "core/txn/txn_table.h"
 
@@ -89,7 +89,7 @@ static struct txn_entry *add(struct txn_table *j, uint64_t number)
 		t = mem_zalloc(1, sizeof(*t));
 		t->number = number;
 		t->node = node;
-		t->is_damaged = true; /* until it is described */
+		t->is_damaged = true; /* until a description is read */
 		t->agent = TXN_NO_BRANCH;
 		node->value = t;
 	}
@@ -112,7 +112,7 @@ void txn_table_remove(struct txn_table *j, struct txn_entry *t)
 	free_txn(t);
 }
 
-/* The latest whole description counts: participants say more with time. */
+/* Adopt the latest valid description, because later records contain more evidence. */
 static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes)
 {
 	struct txn_description d;
@@ -177,12 +177,12 @@ static bool end(struct txn_entry *t, const struct txn_log_record *r)
 
 		t->answers[i] = answer <= TXN_HEURISTIC_HAZARD ? answer : TXN_HEURISTIC_HAZARD;
 	}
-	/* Earlier versions end here. */
+	/* Records from earlier versions lack this field. */
 	t->is_late = r->body.len > sizeof(uint64_t) + t->description.count && wire_u8(&w) != 0;
 	return !r->is_lost && wire_error(&w) == 0;
 }
 
-/* Records about a transaction that is known. */
+/* Apply a record that refers to an existing transaction. */
 static bool update(struct txn_entry *t, const struct txn_log_record *r)
 {
 	switch (r->kind) {
@@ -196,7 +196,7 @@ static bool update(struct txn_entry *t, const struct txn_log_record *r)
 		mem_free(t->reason);
 		t->reason = mem_copy(r->body.len == 0 ? "" : r->body.data, r->body.len);
 		return !r->is_lost;
-	default: /* bytes of a file */
+	default: /* the kind comes from disk, so validate it */
 		if (r->kind < TXN_LOG_STEP || r->kind >= TXN_LOG_STEP + TXN_BRANCHES_MAX)
 			return false;
 		t->steps |= (uint64_t)1 << (r->kind - TXN_LOG_STEP);
@@ -204,7 +204,7 @@ static bool update(struct txn_entry *t, const struct txn_log_record *r)
 	}
 }
 
-/* If another one than the agent was asked for the outcome, it could be wrong. */
+/* Validate the logged agent, because querying another branch could give the wrong outcome. */
 static bool is_agent_known(const struct txn_entry *t)
 {
 	return t->last != TXN_RECORD_AGENT ||
@@ -214,7 +214,7 @@ static bool is_agent_known(const struct txn_entry *t)
 
 static bool advance(struct txn_entry *t, enum txn_record last, uint32_t agent)
 {
-	/* The same records come again when a log is compacted. */
+	/* A compaction repeats earlier records, so never move backward. */
 	if (last > t->last)
 		t->last = last;
 	if (last == TXN_RECORD_AGENT)
@@ -222,7 +222,7 @@ static bool advance(struct txn_entry *t, enum txn_record last, uint32_t agent)
 	return t->is_damaged || is_agent_known(t);
 }
 
-/* A lost one is used for the first time again. */
+/* If this record is lost, the participant is simply logged again on its next use. */
 static bool add_participant(struct txn_table *j, struct span body)
 {
 	struct tree_node *node;
@@ -312,7 +312,7 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 	uint8_t room[8 + TXN_BRANCHES_MAX + 1];
 	struct wire_writer w = wire_writer(room, sizeof(room));
 
-	/* Recovery has to know the agent also behind the decision. */
+	/* Recovery needs to know the agent even after the decision. */
 	if (t->agent != TXN_NO_BRANCH && (t->last == TXN_RECORD_AGENT || !t->is_ended))
 		copy(arg, &r);
 	r.kind = (uint8_t)t->last;

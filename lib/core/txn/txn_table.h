@@ -1,14 +1,14 @@
 /*
- * What a log of records says about its transactions. The caller reads the records from disk, or
- * makes them up in a simulator, and hands them over in their order:
+ * Reconstructs the state of transactions from log records. It does no I/O: the caller reads the
+ * records from disk, or generates them in a simulator, and applies them in order.
  *
  *	txn_table_apply(&j, &record);
  *	for (t = txn_table_first(&j); t != NULL; t = txn_table_next(t))
  *		if (!t->is_ended)
  *			...txn_entry_restore...
  *
- * BEGIN, AGENT, COMMIT and ABORT all describe the transaction, so that one damaged record loses no
- * decision. Pure.
+ * The BEGIN, AGENT, COMMIT and ABORT records each contain the full description of the transaction,
+ * so a single damaged record cannot lose a decision.
  */
 #ifndef CORE_TXN_TXN_TABLE_H
 #define CORE_TXN_TXN_TABLE_H
@@ -16,94 +16,106 @@
 #include "collections/tree.h"
 #include "core/txn/description.h"
 
-/* In place of an enum txn_record. */
+/* Record kinds in addition to those of enum txn_record. */
 enum {
 	/*
-	 * A participant is used: a byte of txn_capability, and its address; 0: it is gone for ever.
+	 * The body is a byte of capabilities and a participant's address. A zero byte retires it.
 	 */
 	TXN_LOG_PARTICIPANT = 32,
-	TXN_LOG_FORGOTTEN = 33, /* by the operator, who knows how it ended */
-	TXN_LOG_RESOLVED = 34, /* the body is the reason of an operator who has decided */
-	TXN_LOG_STEP = 64, /* and the number of the branch: TXN_RECORD_STEP */
-	TXN_LOG_AGENT = 128 /* and the number of the branch: TXN_RECORD_AGENT */
+	TXN_LOG_FORGOTTEN = 33, /* an operator has discarded the transaction */
+	TXN_LOG_RESOLVED = 34, /* the body is the reason for an operator's decision */
+	TXN_LOG_STEP = 64, /* plus the branch number; encodes TXN_RECORD_STEP */
+	TXN_LOG_AGENT = 128 /* plus the branch number; encodes TXN_RECORD_AGENT */
 };
 
 struct txn_log_record {
 	uint8_t kind;
-	uint64_t number; /* of the transaction: unique in the log */
+	uint64_t number; /* transaction number, unique within the log */
 	bool is_lost; /* the body is damaged */
 	struct span body;
 };
 
 /*
- * The bodies of TXN_RECORD_END and TXN_RECORD_MIXED: when, the answers of the branches, and whether
- * the deadline has aborted it.
+ * Write the body of TXN_RECORD_END or TXN_RECORD_MIXED: the time in milliseconds since 1970, the
+ * answer of each branch, and whether the transaction timed out.
  */
 void txn_log_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, bool is_late);
 
-/* TXN_LOG_FORGOTTEN, whose body is when. Without it a name is free at once, not in 30 days. */
 enum {
 	TXN_LOG_TIME_BYTES = 8
 };
+
+/*
+ * Return a TXN_LOG_FORGOTTEN record whose body, stored in `room`, is the current time. The
+ * retention period starts at that time; a record without a body frees the name at the next
+ * compaction.
+ */
 struct txn_log_record txn_log_forgotten(uint64_t number, uint64_t now_ms,
 					uint8_t room[TXN_LOG_TIME_BYTES]);
 
 struct txn_entry {
 	uint64_t number;
-	struct txn_description description; /* views of bytes */
-	struct span bytes; /* the body that has described it */
-	enum txn_record last; /* up to TXN_RECORD_ABORT */
+	struct txn_description description; /* its spans point into `bytes` */
+	struct span bytes; /* the encoded description */
+	enum txn_record last; /* the most advanced record, up to TXN_RECORD_ABORT */
 	uint32_t agent;
-	uint64_t steps; /* a bit for each branch that began to act */
-	bool is_ended, is_mixed, is_damaged; /* damaged: nothing is known but its number */
-	bool is_abandoned; /* committed, and forgotten before all participants were told */
-	bool is_late; /* aborted by the deadline */
-	uint64_t ended_ms; /* since 1970 */
-	char *reason; /* of an operator who decided, or NULL */
-	uint8_t answers[TXN_BRANCHES_MAX]; /* of a mixed one: enum txn_answer */
+	uint64_t steps; /* one bit for each compensating branch that has started */
+	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
+	bool is_abandoned; /* committed, but forgotten while participants were pending */
+	bool is_late; /* aborted because the deadline passed */
+	uint64_t ended_ms; /* milliseconds since 1970 */
+	char *reason; /* reason for an operator's decision, or NULL */
+	uint8_t answers[TXN_BRANCHES_MAX]; /* final enum txn_answer of each branch */
 	/* private */
 	const struct tree_node *node;
 };
 
 struct txn_table {
 	struct tree txns, gids; /* private */
-	struct tree participants; /* addresses of participants; see txn_table_capabilities */
+	struct tree participants; /* keyed by address; see txn_table_capabilities */
 };
 
 void txn_table_init(struct txn_table *j);
 void txn_table_release(struct txn_table *j);
 
 /*
- * False: the record is damaged or makes no sense, and something of a transaction may be unknown.
- * One of a transaction that was removed from the log before changes nothing.
+ * Apply a record. Return false if it is damaged or invalid, in which case information about a
+ * transaction may be missing. A step or closing record of an unknown transaction is ignored.
  */
 bool txn_table_apply(struct txn_table *j, const struct txn_log_record *record);
 
-/* What the participant at this address could do when it was used first; 0: it was not used yet. */
+/* Return the capabilities logged for this address, or 0 if it is unknown or retired. */
 unsigned txn_table_capabilities(const struct txn_table *j, struct span address);
 
+/* Iterate over the transactions in order of their numbers. NULL marks the end. */
 struct txn_entry *txn_table_first(const struct txn_table *j);
 struct txn_entry *txn_table_next(const struct txn_entry *t);
+
+/* Return the transaction with this number, or NULL. */
 struct txn_entry *txn_table_find(const struct txn_table *j, uint64_t number);
 
-/* The latest transaction of this name, or NULL. */
+/* Return the latest transaction with this name, or NULL. */
 struct txn_entry *txn_table_find_gid(const struct txn_table *j, struct span gid);
 
 /* Return the transaction that this branch belongs to, or NULL. The coordinator is not compared. */
 struct txn_entry *txn_table_find_branch(const struct txn_table *j, const struct branch_id *id);
 
-/* Makes a txn of one that has not ended, for recovery. False: too much of it is damaged. */
+/* Build the state machine of an unfinished transaction. Return false if it is too damaged. */
 bool txn_entry_restore(const struct txn_entry *t, struct txn *out);
 
-/* It has ended as it was decided, and no participant has anything of it. */
+/* Return whether the transaction has ended as decided, with no branch left at any participant. */
 bool txn_entry_is_complete(const struct txn_entry *t);
 
-/* Forgets one that has ended. */
+/* Remove a finished transaction from the table, and free it. */
 void txn_table_remove(struct txn_table *j, struct txn_entry *t);
 
-/* Records that say the same again, for a new log: of the participants, and of one transaction. */
+/* Receives the records that a compaction must write. The record is valid during the call. */
 typedef void txn_table_copy_fn(void *arg, const struct txn_log_record *record);
+
+/* Emit records that reproduce the set of participants. */
 void txn_table_copy_participants(const struct txn_table *j, txn_table_copy_fn *copy, void *arg);
+
+/* Emit records that reproduce one transaction. */
 void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg);
 
 /* Write the body of the record that has ended this transaction, as txn_log_write_end did. */
