@@ -1,5 +1,5 @@
 /*
- * DIR/meta, a file of storage/mirrored_file.
+ * The identity of the directory is stored in DIR/meta, using storage/mirrored_file.
  */
 #include "storage/data_directory.h"
 
@@ -23,7 +23,7 @@
 
 enum {
 	FORMAT = 1,
-	META_BYTES_MAX = 4088 /* as earlier versions wrote it, with zeros behind */
+	META_BYTES_MAX = 4088 /* earlier versions padded the contents with zeros to this size */
 };
 
 static int write_meta(const struct data_directory *f, const char *dir, struct err *err)
@@ -63,7 +63,7 @@ static int decode(struct data_directory *f, struct span bytes, struct err *err)
 	return 0;
 }
 
-/* -ENOENT where there is no meta file. */
+/* Load DIR/meta into f. Return -ENOENT if it does not exist. */
 static int read_meta(struct data_directory *f, const char *dir, struct err *err)
 {
 	struct buf b = BUF_INIT(META_BYTES_MAX);
@@ -101,13 +101,16 @@ static bool has_file(const char *dir, const char *name)
 	return is_there;
 }
 
-/* Without a meta file: -ENOENT, and -EBADMSG where there is a log, for then it was lost. */
+/*
+ * Classify a directory without a meta file: -ENOENT if it is new, or -EBADMSG if it has a log and
+ * has therefore lost the file.
+ */
 static int check_new_directory(const char *dir, struct err *err)
 {
 	return has_file(dir, "log") ? err_set(err, -EBADMSG, "its meta file is gone") : -ENOENT;
 }
 
-/* Fills in what a new folder has. */
+/* Initialize the identity and the secret of a new directory. */
 static void make_new(struct data_directory *f, const struct data_directory_identity *identity)
 {
 	assert(identity->cluster != 0);
@@ -136,7 +139,7 @@ static int compare(const struct data_directory *f, const struct data_directory_i
 	return 0;
 }
 
-/* Openings count from 1: number 0 names the folder itself. */
+/* Derive the ID of a boot. Boots count from 1, and number 0 gives the directory's incarnation. */
 static uint64_t derive_boot_id(const struct data_directory *f, uint64_t number)
 {
 	return xxh64(span_of(&number, sizeof(number)), f->secret) | 1;
@@ -187,7 +190,7 @@ int data_directory_mark_log_created(struct data_directory *f, const char *dir, s
 	return r < 0 ? err_wrap(err, r, "cannot use the folder %s", dir) : 0;
 }
 
-/* What there is, or why it cannot be read. */
+/* Read the meta file unless r is already an error. Release f on failure. */
 static int inspect(struct data_directory *f, const char *dir, int r, struct err *err)
 {
 	if (r == 0) {
@@ -207,7 +210,7 @@ static int inspect(struct data_directory *f, const char *dir, int r, struct err 
 int data_directory_inspect(struct data_directory *f, const char *dir, struct err *err)
 {
 	*f = (struct data_directory){ .lock_fd = -1 };
-	/* Somebody may have taken the lock file for one that was left behind. */
+	/* Recreate the lock file, which an operator may have deleted as stale. */
 	return inspect(
 		f, dir,
 		lock(f, dir, has_file(dir, "meta") || has_file(dir, "log") ? O_CREAT : 0, err),
@@ -231,6 +234,6 @@ bool data_directory_is_unchanged(const struct data_directory *f, const char *dir
 
 void data_directory_release(struct data_directory *f)
 {
-	(void)fd_close(f->lock_fd); /* gives the lock free */
+	(void)fd_close(f->lock_fd); /* releases the lock */
 	f->lock_fd = -1;
 }

@@ -1,13 +1,14 @@
 /*
- * The data folder of a member. It is locked, so that one process uses it at a time.
+ * Opens and locks the data directory of a cluster member or a decision log, so that only one
+ * process uses it at a time.
  *
- *	DIR/meta        two copies of what struct data_directory says, each with a sum
- *	DIR/lock        locked while a process uses the folder
- *	DIR/log/        storage/wal
- *	DIR/snapshot.*  storage/snapshot_file
+ *	DIR/meta        two checksummed copies of the persistent fields below
+ *	DIR/lock        locked while a process uses the directory
+ *	DIR/log/        see wal.h
+ *	DIR/snapshot.*  see snapshot_file.h
  *
- * A folder belongs to one cluster, member and protocol. Opening it for another one fails, and the
- * error names both.
+ * A directory belongs to one cluster, member and protocol. Opening it with a different identity
+ * fails with an error that shows both values.
  */
 #ifndef STORAGE_DATA_DIRECTORY_H
 #define STORAGE_DATA_DIRECTORY_H
@@ -24,52 +25,57 @@ enum {
 struct data_directory {
 	uint64_t cluster, member;
 	char protocol[DATA_DIRECTORY_PROTOCOL_BYTES];
-	uint64_t secret; /* random, drawn when the folder was made */
-	uint64_t incarnation; /* names the folder: another one when it was made anew */
-	uint64_t boots; /* how often it was opened, this time included */
-	uint64_t boot; /* names this opening: never the same again, in a folder made anew neither */
+	uint64_t secret; /* random, generated when the directory was created */
+	uint64_t incarnation; /* identifies the directory, and changes if it is recreated */
+	uint64_t boots; /* number of times it has been opened, including this one */
+	uint64_t boot; /* identifies this boot; unique even if the directory is recreated */
 	bool is_new;
-	bool has_log; /* one was begun: if it is gone, it was lost */
-	bool has_bad_copy; /* the meta file: one is damaged, the other whole */
+	bool has_log; /* a log was created, so a missing log means data loss */
+	bool has_bad_copy; /* one of the two copies in the meta file is corrupt */
 	int lock_fd; /* private */
 };
 
 struct data_directory_identity {
-	uint64_t cluster, member; /* 0: whatever is there; a new folder needs them */
-	const char *protocol; /* NULL: the same */
-	bool has_own_count; /* the owner counts its starts: then only a new folder is written */
+	uint64_t cluster, member; /* 0 accepts any value, but a new directory requires both */
+	const char *protocol; /* likewise, NULL accepts any value */
+	/* Do not count boots. The meta file is then written only if it is new or needs repair. */
+	bool has_own_count;
 };
 
 /*
- * Makes the folder if it is missing, locks it and counts the start. -EBUSY: in use; -EINVAL: of
- * another cluster, member, protocol or format; -EBADMSG: damaged.
+ * Create the directory if necessary, lock it, and count the boot. Return 0, or:
+ * - -EBUSY if another process is using it;
+ * - -EINVAL if it has a different cluster, member, protocol or format;
+ * - -EBADMSG if its meta file is corrupt or lost;
+ * - another negative errno.
  */
 int data_directory_open(struct data_directory *f, const char *dir,
 			const struct data_directory_identity *identity, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Notes that there is a log, before anything is promised. */
+/* Durably record that the log exists. Call this before acknowledging any write to the log. */
 int data_directory_mark_log_created(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Opens a folder for looking: locks it, so that no member runs, and changes nothing but to make a
- * lock file that is missing. -ENOENT where there is no folder.
+ * Open a directory for offline inspection. This takes the lock, so that no member can run, and
+ * changes nothing except to recreate a missing lock file. Return 0, -ENOENT if it is not a data
+ * directory, or an error as for data_directory_open.
  */
 int data_directory_inspect(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same without the lock, also while another process uses the folder. */
+/* Like data_directory_inspect, but without the lock, so another process may be using it. */
 int data_directory_peek(struct data_directory *f, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Whether the folder is still there and the same. Otherwise it was removed or replaced, and another
- * process may begin in its place.
+ * Return whether dir is still the directory that f has locked. If it was removed or replaced,
+ * another process could start at the same path.
  */
 bool data_directory_is_unchanged(const struct data_directory *f, const char *dir);
 
-/* Gives the folder free. One that was never opened is fine if lock_fd is -1. */
+/* Release the lock. A structure that was never opened is accepted if lock_fd is -1. */
 void data_directory_release(struct data_directory *f);
 
 #endif

@@ -1,9 +1,10 @@
 /*
- * The old kind of lock, which belongs to a process, is never set here, only tested: a lock of any
- * descriptor, our own too, would refuse it.
+ * Locks are open file description locks (F_OFD_SETLK). They are tested with the process-based
+ * F_GETLK, which conflicts with a lock on any descriptor, including this process's own.
  *
- * poll cannot wait for a lock, so a thread does. It waits for a read lock, which many can hold at
- * once and which is no sign of life: a process that shows it is alive holds a write lock.
+ * poll cannot wait for a lock, so a helper thread does. To wait for a byte to become free, it
+ * requests a read lock. Many waiters can share that lock, and it is not mistaken for a live holder,
+ * which always has a write lock.
  */
 #include "storage/liveness_lock.h"
 
@@ -21,7 +22,7 @@
 #include "base/banned.h"
 
 enum {
-	POLL_MS = 1000 /* without a thread */
+	POLL_MS = 1000 /* longest wait if no thread can be started */
 };
 
 static struct flock byte_of(uint64_t number, short type)
@@ -41,7 +42,7 @@ void liveness_lock_init(struct liveness_lock *l, int fd)
 
 void liveness_lock_release(struct liveness_lock *l)
 {
-	(void)fd_close(l->fd); /* it holds no data */
+	(void)fd_close(l->fd); /* nothing was written */
 	liveness_lock_init(l, -1);
 }
 
@@ -56,7 +57,7 @@ void liveness_lock_drop(const struct liveness_lock *l, uint64_t number)
 {
 	struct flock byte = byte_of(number, F_UNLCK);
 
-	(void)fcntl(l->fd, F_OFD_SETLK, &byte); /* of an open file; there may be none */
+	(void)fcntl(l->fd, F_OFD_SETLK, &byte); /* the byte may not be locked */
 }
 
 bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_t number)
@@ -70,7 +71,7 @@ bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_
 /* --- Waiting. */
 
 struct lock_waiter {
-	int fd, done; /* done: an eventfd */
+	int fd, done; /* done is an eventfd that the thread signals */
 	struct flock byte;
 	bool is_taken;
 };
@@ -81,7 +82,8 @@ static void *wait_for_byte(void *arg)
 	struct lock_waiter *w = arg;
 
 	w->is_taken = fcntl(w->fd, F_OFD_SETLKW, &w->byte) == 0;
-	return fd_write(w->done, span_of(&one, sizeof(one))) < 0 ? w : NULL; /* nobody asks */
+	/* The result is unused. */
+	return fd_write(w->done, span_of(&one, sizeof(one))) < 0 ? w : NULL;
 }
 
 static void interrupt(int number)
@@ -89,7 +91,10 @@ static void interrupt(int number)
 	(void)number;
 }
 
-/* SIGURG ends its wait; it is ignored elsewhere, and all other signals are for others. */
+/*
+ * Start the waiting thread with all signals blocked except SIGURG, which interrupts its wait and is
+ * otherwise unused.
+ */
 static bool start_thread(pthread_t *out, struct lock_waiter *w)
 {
 	const struct sigaction action = { .sa_handler = interrupt };
@@ -98,14 +103,17 @@ static bool start_thread(pthread_t *out, struct lock_waiter *w)
 
 	sigfillset(&most);
 	sigdelset(&most, SIGURG);
-	(void)sigaction(SIGURG, &action, NULL); /* the number is a good one, and so is the set */
+	(void)sigaction(SIGURG, &action, NULL); /* cannot fail with valid arguments */
 	(void)pthread_sigmask(SIG_SETMASK, &most, &before);
 	r = pthread_create(out, NULL, wait_for_byte, w);
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return r == 0;
 }
 
-/* The first signal may come before it waits. To cancel a thread takes a library that is loaded. */
+/*
+ * Stop the thread. The signal is repeated because it may arrive before the thread blocks.
+ * pthread_cancel is avoided because it loads a shared library.
+ */
 static void end_thread(pthread_t thread, struct pollfd *done)
 {
 	while (poll(done, 1, 0) == 0) {
@@ -115,7 +123,7 @@ static void end_thread(pthread_t thread, struct pollfd *done)
 	(void)pthread_join(thread, NULL);
 }
 
-/* Waits for a lock, and has it or not when it returns. True: wake_fd can be read. */
+/* Wait for the lock; w->is_taken has the result. Return true if wake_fd is readable. */
 static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 {
 	struct pollfd fds[] = { { .events = POLLIN }, { .fd = wake_fd, .events = POLLIN } };
@@ -130,7 +138,7 @@ static bool wait_for(struct lock_waiter *w, uint64_t timeout_ms, int wake_fd)
 	is_woken = fds[1].revents != 0;
 	if (has_thread)
 		end_thread(thread, &fds[0]);
-	(void)fd_close(w->done); /* it holds no data */
+	(void)fd_close(w->done);
 	return is_woken;
 }
 
@@ -151,6 +159,6 @@ int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, ui
 
 	if (r != -EAGAIN && r != -EACCES)
 		return r;
-	(void)wait_for(&w, timeout_ms, -1); /* there is nobody else to wake us */
+	(void)wait_for(&w, timeout_ms, -1); /* there is no wake_fd to report */
 	return w.is_taken ? 0 : -EBUSY;
 }

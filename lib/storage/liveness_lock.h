@@ -1,7 +1,7 @@
 /*
- * Shows all processes of the host whether a process is alive: while it lives, it holds a lock on
- * one byte of a file. The lock belongs to the open descriptor, so the kernel drops it when the last
- * process that shares the descriptor has ended, however it ended.
+ * Lets the processes of one host detect whether another process is alive. A live process holds a
+ * lock on one byte of a shared file. The lock belongs to the open file description, so the kernel
+ * releases it when the last process that shares the descriptor terminates for any reason.
  */
 #ifndef STORAGE_LIVENESS_LOCK_H
 #define STORAGE_LIVENESS_LOCK_H
@@ -11,30 +11,37 @@
 
 struct liveness_lock {
 	int fd;
-	uint64_t file; /* its inode; holders of locks in another file are not seen */
+	uint64_t file; /* inode number; locks in another file are not visible */
 };
 
-/* Takes the descriptor; -1: none. */
+/* Take ownership of fd, which is -1 if there is no file. liveness_lock_release closes it. */
 void liveness_lock_init(struct liveness_lock *l, int fd);
 void liveness_lock_release(struct liveness_lock *l);
 
-/* Locks a byte, from 0 to INT64_MAX, until all processes that share the descriptor have ended. */
+/*
+ * Lock the byte at offset `number`, from 0 to INT64_MAX, without waiting. Return 0, -EAGAIN or
+ * -EACCES if it is already locked, or another negative errno.
+ */
 int liveness_lock_hold(const struct liveness_lock *l, uint64_t number)
 	__attribute__((warn_unused_result));
 
-/* Waits until the byte is free, in the order of arrival. -EBUSY when the time is over. */
+/* Like liveness_lock_hold, but wait in arrival order. Return -EBUSY after timeout_ms. */
 int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
 	__attribute__((warn_unused_result));
 
-/* Unlocks it earlier. */
+/* Unlock a byte. */
 void liveness_lock_drop(const struct liveness_lock *l, uint64_t number);
 
-/* Whether the byte is free; false if that is not known. */
+/*
+ * Return whether the byte is unlocked. Return false if that cannot be determined, for example
+ * because `file` is not the inode of this lock file.
+ */
 bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_t number);
 
 /*
- * Waits until the byte is free, or the time is over; may return earlier. Locks of other bytes wake
- * no waiter, so a thousand may wait. True: wake_fd can be read (-1: there is none).
+ * Wait until the byte is free, timeout_ms has passed, or wake_fd (-1 for none) is readable. The
+ * call may also return early. Locks on other bytes wake no waiter, so this scales to a thousand
+ * waiters. Return true if wake_fd is readable.
  */
 bool liveness_lock_wait(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms,
 			int wake_fd);

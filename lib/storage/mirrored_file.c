@@ -1,9 +1,9 @@
 /*
- * A copy is
+ * The file consists of two identical copies, each in this format:
  *
- *	u32 sum of all that follows, u32 size, the bytes, zeros up to the next 4 KiB
+ *	u32 CRC-32C of the rest, u32 size, contents, zero padding to a multiple of 4 KiB
  *
- * and the file is two of them. If the length of the file is wrong, the first may still be whole.
+ * If the file has the wrong length, the first copy may still be intact.
  */
 #include "storage/mirrored_file.h"
 
@@ -23,7 +23,7 @@ enum {
 	HEAD_BYTES = 8,
 	SECTOR_BYTES = 4096,
 	COPIES = 2,
-	NO_SIZE = 0x48464d31 /* "HFM1": earlier versions wrote all of a sector into DIR/meta */
+	NO_SIZE = 0x48464d31 /* "HFM1": earlier versions wrote this instead of a size */
 };
 
 static size_t copy_size(size_t size)
@@ -31,7 +31,7 @@ static size_t copy_size(size_t size)
 	return (HEAD_BYTES + size + SECTOR_BYTES - 1) / SECTOR_BYTES * SECTOR_BYTES;
 }
 
-/* The bytes of the copy that begins there; false where it is damaged. */
+/* Extract the contents of the copy at the start of `from`. Return false if it is corrupt. */
 static bool read_copy(struct span from, struct span *out)
 {
 	struct wire w = wire_reader(from);

@@ -1,9 +1,9 @@
 /*
- * Small files that hold two copies of their content, each with a sum and in its own sectors, so
- * that one damaged copy costs nothing. They are replaced as a whole.
+ * Small files that store two checksummed copies of their contents in separate sectors, so that they
+ * survive the corruption of one copy. A file is always replaced atomically.
  *
  *	r = mirrored_file_save("data", "members", bytes, &err);
- *	r = mirrored_file_load("data", "members", &buf, &err);	// 1: damaged, save it again
+ *	r = mirrored_file_load("data", "members", &buf, &err);	// 1: save it again
  */
 #ifndef STORAGE_MIRRORED_FILE_H
 #define STORAGE_MIRRORED_FILE_H
@@ -12,13 +12,13 @@
 #include "base/err.h"
 
 /*
- * Appends what was saved in a folder under a name. 0, 1 where one copy is damaged, -EBADMSG where
- * both are, -ENOENT where there is no file. err names the path.
+ * Append the contents of dir/name to `out`. Return 0, 1 if one copy is corrupt, -EBADMSG if both
+ * are, -ENOENT if the file does not exist, or another negative errno. err includes the path.
  */
 int mirrored_file_load(const char *dir, const char *name, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The old contents stay where it fails. */
+/* Durably replace dir/name. Return 0, or a negative errno without damaging the old contents. */
 int mirrored_file_save(const char *dir, const char *name, struct span bytes, struct err *err)
 	__attribute__((warn_unused_result));
 

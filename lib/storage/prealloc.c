@@ -1,7 +1,7 @@
 /*
- * fallocate beyond the end of a file changes neither its size nor its content. A small write may
- * use up some of the spare blocks; the next call reserves others. A large write must not even
- * begin: on a full disk its first part would use them all.
+ * fallocate with FALLOC_FL_KEEP_SIZE changes neither the size nor the contents of a file. A small
+ * write may consume some spare blocks, which the next call replenishes. A large write is refused in
+ * advance, because on a full disk its first part would consume them all.
  */
 #include "storage/prealloc.h"
 
@@ -15,9 +15,9 @@
 #include "base/banned.h"
 
 enum {
-	SPARE_BYTES = 256 << 10, /* for two hundred small transactions */
-	BLOCK_BYTES = 512, /* of st_blocks, whatever the file system has */
-	COPIES = 2 /* one in the log of SQLite, one in its file */
+	SPARE_BYTES = 256 << 10, /* enough for about 200 small transactions */
+	BLOCK_BYTES = 512, /* unit of st_blocks on every file system */
+	COPIES = 2 /* SQLite writes data to its WAL and then to the database */
 };
 
 static bool has_free(const char *path, uint64_t bytes)
@@ -39,10 +39,10 @@ int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 		return 0;
 	fd = fd_open(path, O_WRONLY, 0);
 	if (fd < 0)
-		return 0; /* who may not write hears it elsewhere */
+		return 0; /* the write itself will report the error */
 	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, st.st_size, SPARE_BYTES) < 0 &&
 	    (errno == ENOSPC || errno == EDQUOT))
 		r = err_set_errno(err, -ENOSPC);
-	(void)fd_close(fd); /* it has written nothing */
+	(void)fd_close(fd); /* nothing was written */
 	return r;
 }

@@ -1,6 +1,6 @@
 /*
- * Reserves disk blocks behind the end of a file for later writes. So a file can still grow a little
- * on a full disk, which is needed to delete something.
+ * Reserves disk blocks beyond the end of a file. The file can then still grow a little when the
+ * disk is full, which a database needs in order to delete data.
  */
 #ifndef STORAGE_PREALLOC_H
 #define STORAGE_PREALLOC_H
@@ -10,9 +10,9 @@
 #include "base/err.h"
 
 /*
- * Whether the file can take so many bytes and still have its spare blocks, which it gets here.
- * -ENOSPC where the disk does not give them; 0 where there is no such file, or the file system
- * knows nothing of this.
+ * Replenish the file's spare blocks, and check that `bytes` can be written without exhausting them.
+ * Return -ENOSPC if the disk is too full, and otherwise 0, even if the file does not exist or the
+ * file system does not support reservations.
  */
 int prealloc_reserve(const char *path, uint64_t bytes, struct err *err)
 	__attribute__((warn_unused_result));

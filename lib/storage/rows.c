@@ -1,10 +1,11 @@
 /*
- * SQLite in WAL mode: readers do not wait for the writer, and a commit is one append and one sync.
- * Most processes make two or three small changes and end. What such a call takes is mostly SQL that
- * is compiled; so there is one table, and three statements for all that is done with it.
+ * The file is an SQLite database in WAL mode, so readers do not wait for the writer, and a commit
+ * costs one append and one sync. Most processes make only two or three small changes, and spend
+ * most of that time compiling SQL. The schema therefore has one table, which three statements
+ * access.
  *
- * Waiters are woken by inotify on the file that every commit touches; where that is not to be had
- * they look once a second, and so they do for owners that have died.
+ * Every commit touches the WAL file, which wakes waiters through inotify. Waiters also poll once a
+ * second, in case inotify is unavailable or an owner has died.
  */
 #include "storage/rows.h"
 
@@ -31,12 +32,12 @@
 #include "base/banned.h"
 
 enum {
-	POLL_MS = 1000, /* without a sign from inotify */
-	NAMES_MS = 100, /* between two looks whether the names still mean the files */
+	POLL_MS = 1000, /* longest wait without an inotify event */
+	NAMES_MS = 100, /* minimum interval between checks for removed files */
 	TURN = 0,
-	FORMAT = 3, /* of the file; rows of 2 had no sums */
-	CHECKPOINT_PAGES = 128, /* so many are brought into the file with one sync */
-	BEGUN_MS = 5, /* between two tries while another process begins the file */
+	FORMAT = 3, /* file format version; version 2 had no checksums */
+	CHECKPOINT_PAGES = 128, /* WAL size that triggers a checkpoint */
+	BEGUN_MS = 5, /* retry interval while another process initializes the file */
 };
 
 enum rows_sql {
@@ -54,12 +55,12 @@ struct rows {
 	sqlite3 *db;
 	sqlite3_stmt *statements[ROWS_SQL_COUNT];
 	char *wal_path;
-	struct unlink_check names; /* of all files: a new one is another store */
-	uint64_t checked_ms; /* when they were looked at; 0: the next transaction does */
-	struct liveness_lock turn; /* held by the writer: its byte 0 */
+	struct unlink_check names; /* detects removal or replacement of any of the files */
+	uint64_t checked_ms; /* time of the last check; 0 forces a check */
+	struct liveness_lock turn; /* unsynced writers queue for byte TURN */
 	uint64_t timeout_ms;
-	int inotify_fd; /* -1: none */
-	bool is_watched, is_open; /* is_open: a transaction */
+	int inotify_fd; /* -1 if not in use */
+	bool is_watched, is_open; /* is_open: a transaction is in progress */
 	bool is_unsynced; /* commits do not wait for the disk */
 };
 
@@ -74,10 +75,13 @@ static const char *const texts[ROWS_SQL_COUNT] = {
 };
 
 /*
- * FULL: a write to its log fell short, of which only the last one makes a transaction valid. The
- * end of a quota and of `ulimit -f` is the same, but SQLite has no word for it; errno is that of
- * the write. Nor has it one for an index of that log that gets no space. Inside of a transaction
- * that says nothing: the index may grow behind the last write.
+ * Return whether an error means that space ran out and the transaction did not happen. `cause` is
+ * the errno of the failed system call.
+ *
+ * SQLITE_FULL is a short write to the WAL, where only the last write validates a transaction. An
+ * exceeded quota or `ulimit -f` has the same effect, but SQLite reports a generic I/O error. So
+ * does a failure to grow the WAL index, which is conclusive only outside a transaction, because the
+ * index may grow after the last write.
  */
 static bool is_full(const struct rows *rows, int code, int cause)
 {
@@ -89,7 +93,7 @@ static bool is_full(const struct rows *rows, int code, int cause)
 		(cause == ENOSPC || cause == EDQUOT || cause == EFBIG));
 }
 
-/* A change takes milliseconds. */
+/* A change takes only milliseconds, so a holder that causes a timeout is probably stopped. */
 static int fail_locked(struct err *err)
 {
 	return err_set(
@@ -97,7 +101,7 @@ static int fail_locked(struct err *err)
 		"another process keeps the store locked: if it is stopped, continue or end it");
 }
 
-/* SQLite's code as one of ours, and its text. */
+/* Convert an SQLite result code to a negative errno, and set err. */
 static int rows_fail(struct rows *rows, int code, struct err *err)
 {
 	int cause = errno, opening = sqlite3_system_errno(rows->db);
@@ -108,7 +112,7 @@ static int rows_fail(struct rows *rows, int code, struct err *err)
 	}
 	if (opening == EMFILE || opening == ENFILE)
 		return err_set_errno(err, -opening);
-	/* Of correct statements ERROR means that the schema is not as it was written. */
+	/* The statements are valid, so SQLITE_ERROR means that the schema has been altered. */
 	if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB || code == SQLITE_ERROR)
 		return err_set(err, -EBADMSG, "%s", sqlite3_errmsg(rows->db));
 	if (code == SQLITE_BUSY)
@@ -116,7 +120,7 @@ static int rows_fail(struct rows *rows, int code, struct err *err)
 	return err_set(err, -EIO, "%s", sqlite3_errmsg(rows->db));
 }
 
-/* Runs SQL that gives no rows. */
+/* Execute SQL and discard any rows. */
 static int rows_execute(struct rows *rows, const char *text, struct err *err)
 {
 	int code = sqlite3_exec(rows->db, text, NULL, NULL, NULL);
@@ -124,9 +128,9 @@ static int rows_execute(struct rows *rows, const char *text, struct err *err)
 	return code == SQLITE_OK ? 0 : rows_fail(rows, code, err);
 }
 
-/* --- Statements: compiled when they are first used, and kept. */
+/* --- Statements, which are compiled on first use and cached. */
 
-/* Compiles a statement when it is first used; gives SQLite's code. */
+/* Compile a statement unless it is cached. Return an SQLite result code. */
 static int rows_compile(struct rows *rows, enum rows_sql which)
 {
 	if (rows->statements[which] != NULL)
@@ -134,7 +138,7 @@ static int rows_compile(struct rows *rows, enum rows_sql which)
 	return sqlite3_prepare_v2(rows->db, texts[which], -1, &rows->statements[which], NULL);
 }
 
-/* One that is ready for its first row. */
+/* Get a statement, and bind `first` to its first parameter. */
 static int prepare(struct rows *rows, enum rows_sql which, int64_t first, sqlite3_stmt **out,
 		   struct err *err)
 {
@@ -147,7 +151,7 @@ static int prepare(struct rows *rows, enum rows_sql which, int64_t first, sqlite
 	return 0;
 }
 
-/* Runs a statement without rows, whose values are bound. */
+/* Execute and reset a bound statement that returns no rows. */
 static int finish(struct rows *rows, sqlite3_stmt *s, struct err *err)
 {
 	int code = sqlite3_step(s);
@@ -157,7 +161,7 @@ static int finish(struct rows *rows, sqlite3_stmt *s, struct err *err)
 	return r;
 }
 
-/* Runs one without values. */
+/* Execute a statement that has no parameters. */
 static int run(struct rows *rows, enum rows_sql which, struct err *err)
 {
 	int code = rows_compile(rows, which);
@@ -168,20 +172,22 @@ static int run(struct rows *rows, enum rows_sql which, struct err *err)
 
 /* --- Transactions. */
 
-/* Of the last commit. */
+/* Return the time of the last commit. */
 static struct timespec last_change(const struct rows *rows)
 {
-	struct stat info = { .st_size = 0 }; /* what it stays where there is none */
+	struct stat info = { .st_size = 0 }; /* stays zero if the file is missing */
 
 	(void)stat(rows->wal_path, &info);
 	return info.st_mtim;
 }
 
 /*
- * SQLite lets writers sleep, longer and longer, and whoever wakes up at the right moment is next.
- * The kernel has a queue, and wakes the first one. As long as it moves nobody gives up. It is for
- * those who do not wait for the disk: most others have read something that must not have changed,
- * which would be so for the first in a queue alone.
+ * Queue for the right to write. SQLite's busy handler sleeps with backoff and is unfair, whereas
+ * the kernel wakes lock waiters in order. The wait times out only if no commit happens for
+ * timeout_ms.
+ *
+ * Only unsynced writers queue. Most other writes depend on data that was read earlier being
+ * unchanged, which would hold only for the first writer in a queue.
  */
 static int wait_turn(struct rows *rows, struct err *err)
 {
@@ -197,11 +203,11 @@ static int wait_turn(struct rows *rows, struct err *err)
 		now = last_change(rows);
 	} while (r == -EBUSY && memcmp(&before, &now, sizeof(now)) != 0);
 	if (r != -EBUSY)
-		return 0; /* without such a file SQLite decides */
+		return 0; /* without a marker file, rely on SQLite's locking */
 	return fail_locked(err);
 }
 
-/* Who has waited may have a file that nobody else finds. */
+/* Check that the files were not removed or replaced, for example while this process was waiting. */
 static int check_names(struct rows *rows, struct err *err)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -210,7 +216,7 @@ static int check_names(struct rows *rows, struct err *err)
 	if (now_ms >= rows->checked_ms + NAMES_MS)
 		r = unlink_check_verify(&rows->names, err);
 	if (r < 0)
-		rows->checked_ms = 0; /* from now on nothing else comes of it */
+		rows->checked_ms = 0; /* make every later transaction fail too */
 	else if (now_ms >= rows->checked_ms + NAMES_MS)
 		rows->checked_ms = now_ms;
 	return r;
@@ -222,7 +228,7 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	int r = is_unsynced ? wait_turn(rows, err) : 0;
 
 	assert(!rows->is_open);
-	/* It cannot be changed inside of a transaction, and is FULL at first. */
+	/* The setting starts as FULL, and cannot be changed inside a transaction. */
 	if (r == 0 && mode != ROWS_READ && is_unsynced != rows->is_unsynced) {
 		r = rows_execute(
 			rows, is_unsynced ? "PRAGMA synchronous=NORMAL" : "PRAGMA synchronous=FULL",
@@ -244,7 +250,8 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 void rows_end(struct rows *rows)
 {
 	if (rows->is_open)
-		(void)run(rows, ROWS_SQL_ROLLBACK, NULL); /* after a failure there may be none */
+		/* An error may have rolled back already. */
+		(void)run(rows, ROWS_SQL_ROLLBACK, NULL);
 	if (rows->is_open)
 		liveness_lock_drop(&rows->turn, TURN);
 	rows->is_open = false;
@@ -258,7 +265,9 @@ int rows_commit(struct rows *rows, struct err *err)
 		return r;
 	rows->is_open = false;
 	liveness_lock_drop(&rows->turn, TURN);
-	/* What was written is seen only now. Whoever misses the sign looks by himself. */
+	/*
+	 * Wake the waiters now that the commit is visible. If this fails, they find it by polling.
+	 */
 	(void)utimensat(AT_FDCWD, rows->wal_path, NULL, 0);
 	return 0;
 }
@@ -278,7 +287,7 @@ int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
 	return prealloc_reserve(rows->wal_path, bytes, err);
 }
 
-/* --- Rows. SQLite has sums for its log, but looks at them only when it recovers it. */
+/* --- Rows. Each has a checksum, because SQLite verifies its own only during WAL recovery. */
 
 static int64_t sum_of(int64_t id, struct span bytes)
 {
@@ -358,7 +367,7 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 	if (rows->inotify_fd < 0)
 		rows->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	if (!rows->is_watched) {
-		/* What was written before the watch began is seen by looking once more. */
+		/* Return early, so that the caller sees any writes that preceded the watch. */
 		rows->is_watched = true;
 		unlink_check_watch(&rows->names, rows->inotify_fd);
 		return false;
@@ -366,14 +375,14 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 	fds[0].fd = rows->inotify_fd;
 	(void)poll(fds, 2, timeout_ms < POLL_MS ? (int)timeout_ms : POLL_MS);
 	while (rows->inotify_fd >= 0 && fd_read(rows->inotify_fd, signs, sizeof(signs)) > 0)
-		; /* that there are signs is all they say */
+		; /* drain the events; their contents do not matter */
 	rows->checked_ms = 0;
 	return fds[1].revents != 0;
 }
 
 /* --- Opening. Several processes may create the same file concurrently. */
 
-/* 0 where there is none yet, -1 where somebody else has tables there. */
+/* Read the format version: 0 for an empty database, or -1 if it has another program's tables. */
 static int read_format(struct rows *rows, int *out, struct err *err)
 {
 	static const char text[] = "SELECT iif(user_version = 0 AND EXISTS (SELECT 1 FROM "
@@ -391,9 +400,9 @@ static int read_format(struct rows *rows, int *out, struct err *err)
 }
 
 /*
- * Several processes may begin the same file. SQLite, when it goes over to its log, waits for those
- * who read, but not for those who are about to do the same. Most changes are of a few short rows:
- * with small pages more of them wait for one sync.
+ * Initialize an empty database. The switch to WAL mode is retried, because SQLite waits for readers
+ * but not for other processes that are making the same switch. Pages are small because most changes
+ * are a few short rows, so more of them fit between checkpoints.
  */
 static int begin_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
@@ -411,13 +420,13 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 	       clock_now_ms() - start_ms < config->timeout_ms)
 		clock_pause(BEGUN_MS);
 	if (r == 0 && rows->turn.fd >= 0 && ftruncate(rows->turn.fd, 0) < 0)
-		r = err_set_errno(err, -errno); /* it is about a file that was lost */
+		r = err_set_errno(err, -errno); /* the marker's contents described a lost file */
 	if (r == 0)
 		r = rows_execute(rows, table, err);
 	return r < 0 ? r : shared_file_create_marker(config->path, err);
 }
 
-/* Whether something was committed before this file was opened. */
+/* Return whether the marker file shows that the store has had a commit. */
 static bool has_commits(const struct rows *rows)
 {
 	struct stat note;
@@ -425,7 +434,10 @@ static bool has_commits(const struct rows *rows)
 	return rows->turn.fd >= 0 && fstat(rows->turn.fd, &note) == 0 && note.st_size > 0;
 }
 
-/* The first statement says whether the file is one of ours: then the table is there. */
+/*
+ * Validate the file, or initialize it if it is empty. In the common case, compiling the read
+ * statement proves that the table exists.
+ */
 static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
 	bool had_rows = has_commits(rows) && !config->may_replace;
@@ -451,15 +463,15 @@ static int check_file(struct rows *rows, const struct rows_config *config, struc
 }
 
 /*
- * The last one to close leaves the log of SQLite as it is: to bring it into the file would cost two
- * syncs a call. It is done while there is work, whenever the log has some pages.
+ * Open the database without a checkpoint on close, which would cost two syncs per invocation.
+ * Checkpoints happen during commits instead, whenever the WAL reaches CHECKPOINT_PAGES.
  */
 static int open_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
 	int wait_ms = config->timeout_ms > INT32_MAX ? INT32_MAX : (int)config->timeout_ms;
 	int code;
 
-	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* only before the first file */
+	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* only effective before the first open */
 	code = sqlite3_open_v2(config->path, &rows->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
 			       NULL);
 	if (code != SQLITE_OK)
@@ -470,13 +482,13 @@ static int open_file(struct rows *rows, const struct rows_config *config, struct
 	return check_file(rows, config, err);
 }
 
-/* The file by which processes show that they live; where it is not to be had SQLite does. */
+/* Open the marker file, which carries the liveness locks. Without it, only SQLite's locks apply. */
 static void open_marker(struct rows *rows, const char *path)
 {
 	int fd = shared_file_open_marker(path);
 
 	if (fd == -ENOENT &&
-	    shared_file_create_marker(path, NULL) == 0) /* the file alone was copied */
+	    shared_file_create_marker(path, NULL) == 0) /* copied without its marker */
 		fd = shared_file_open_marker(path);
 	liveness_lock_init(&rows->turn, fd);
 }
@@ -530,7 +542,7 @@ void rows_free(struct rows *rows)
 	for (size_t i = 0; i < ROWS_SQL_COUNT; i++)
 		sqlite3_finalize(rows->statements[i]);
 	sqlite3_close_v2(rows->db);
-	(void)fd_close(rows->inotify_fd); /* it holds no data */
+	(void)fd_close(rows->inotify_fd);
 	liveness_lock_release(&rows->turn);
 	unlink_check_release(&rows->names);
 	mem_free(rows->wal_path);

@@ -1,11 +1,14 @@
 /*
- * Rows of bytes by number, in a file that the processes of one host share. One process writes at a
- * time, and its changes appear all at once or not at all; readers see the file as it was before.
+ * A transactional table of byte strings, keyed by integer, in a file that the processes of one host
+ * share. One process writes at a time, commits are atomic, and readers see a consistent snapshot.
  *
  *	rows_begin(rows, ROWS_WRITE, &err);
  *	rows_put(rows, 7, bytes, &err);
- *	rows_commit(rows, &err);                        on disk when it returns
+ *	rows_commit(rows, &err);	// durable when it returns
  *	rows_end(rows);
+ *
+ * Functions return 0 or a negative errno. -EBADMSG means that the file is corrupt; each row has a
+ * checksum. -ENOSPC means that the disk is full and the transaction had no effect.
  */
 #ifndef STORAGE_ROWS_H
 #define STORAGE_ROWS_H
@@ -21,67 +24,72 @@ struct rows;
 
 struct rows_config {
 	const char *path;
-	uint64_t timeout_ms; /* that a writer waits for others */
-	bool may_replace; /* a file that is lost, by an empty one */
+	uint64_t timeout_ms; /* how long a writer waits for other writers */
+	bool may_replace; /* create an empty file if the old one was lost */
 };
 
 /*
- * What storage/shared_file refuses; -EPROTO for a file of another version. Here and below -EBADMSG
- * says that the file is damaged: each row has a sum.
+ * Open or create the file. Return an error of shared_file_find, or -EPROTO if the file belongs to
+ * another version or program.
  */
 int rows_open(struct rows **out, const struct rows_config *config, struct err *err)
 	__attribute__((warn_unused_result));
-void rows_free(struct rows *rows); /* NULL is fine */
+void rows_free(struct rows *rows); /* NULL is accepted */
 
 enum rows_mode {
 	ROWS_READ,
-	ROWS_WRITE, /* what is committed is on disk, and all that came before it */
-	ROWS_WRITE_NO_SYNC /* a power cut may take the last ones back; no call can */
+	ROWS_WRITE, /* the commit and all earlier ones are durable */
+	ROWS_WRITE_NO_SYNC /* only a power failure can undo the latest commits */
 };
 
 /*
- * -EBUSY: other processes wrote for longer than timeout_ms. -ESTALE: a file of the store was
- * removed while it was open, and its content is void. -ENOSPC, here and in all calls up to the
- * commit: the disk is full and the transaction has not happened.
+ * Begin a transaction. Return -EBUSY if other writers blocked it for more than timeout_ms, or
+ * -ESTALE if one of the files was removed while open, which invalidates the contents.
  */
 int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	__attribute__((warn_unused_result));
-void rows_end(struct rows *rows); /* takes back what was not committed */
+void rows_end(struct rows *rows); /* rolls back unless the transaction was committed */
 int rows_commit(struct rows *rows, struct err *err) __attribute__((warn_unused_result));
 
-/* Whether the last transaction to write was a loose one. */
+/* Return whether the latest write transaction used ROWS_WRITE_NO_SYNC. */
 bool rows_is_unsynced(const struct rows *rows);
 
 /*
- * The file beside the rows, for a few bytes about the last commit. They are written after it, so no
- * process reads them before it. -1: there is none.
+ * Return the descriptor of the marker file, or -1. The caller may store a few bytes about the
+ * latest commit there. It must write them after the commit, so that no process sees them early.
  */
 int rows_marker_fd(const struct rows *rows);
 
 /*
- * Call it before a write that only adds so many bytes. -ENOSPC: what is left of the disk is kept
- * for writes that delete.
+ * Check for space before a write that only adds `bytes` of data. Return -ENOSPC if the remaining
+ * space must be kept for writes that delete data.
  */
 int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Calls `each` with the rows from first to last, in order; it may not use them otherwise. */
+/* Receives one row. `bytes` is valid during the call, which must not use the table. */
 typedef void rows_fn(void *arg, int64_t id, struct span bytes);
+
+/* Call `each` for the rows from first to last inclusive, in order. */
 int rows_read(struct rows *rows, int64_t first, int64_t last, rows_fn *each, void *arg,
 	      struct err *err) __attribute__((warn_unused_result));
 
-/* Adds the bytes of a row to `out`; of one that is missing, nothing. */
+/* Append the contents of a row to `out`. A missing row appends nothing and is not an error. */
 int rows_get(struct rows *rows, int64_t id, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Insert or replace a row. */
 int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Delete the rows from first to last inclusive. */
 int rows_delete(struct rows *rows, int64_t first, int64_t last, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Waits until another process has written since the last call, or the time is over. True: wake_fd
- * can be read (-1: there is none).
+ * Wait until another process has committed since the previous call, timeout_ms has passed, or
+ * wake_fd (-1 for none) is readable. The call may return early, and waits at most one second.
+ * Return true if wake_fd is readable.
  */
 bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd);
 

@@ -1,5 +1,6 @@
 /*
- * The file is made before PATH-made, so that a crash in between leaves a new store, not a lost one.
+ * The file is created before PATH-made, so a crash in between leaves a new store rather than one
+ * that appears to be lost.
  */
 #include "storage/shared_file.h"
 
@@ -26,7 +27,7 @@
 #include "base/banned.h"
 
 enum {
-	LINKS_MAX = 40 /* as many as the kernel follows */
+	LINKS_MAX = 40 /* the kernel's limit on symbolic links */
 };
 
 int shared_file_make_parents(const char *path, struct err *err)
@@ -66,8 +67,9 @@ static int check_file_system(const char *path, struct err *err)
 }
 
 /*
- * SQLite finds its log by the name of the file. Under a second name there would be a second log,
- * and in it every lock free. A kernel that cannot be asked has told nothing.
+ * Reject a file that is reachable under a second name. SQLite derives the path of its WAL from the
+ * file name, so a second name would have a second WAL, in which every lock is free. The check is
+ * skipped if statx fails.
  */
 static int check_names(const char *path, struct err *err)
 {
@@ -85,7 +87,9 @@ static int check_names(const char *path, struct err *err)
 	return 0;
 }
 
-/* Where the last of a row of links leads, also where nothing is there. */
+/*
+ * Follow a chain of symbolic links, even if its target does not exist. The caller frees the path.
+ */
 static char *follow_links(const char *path)
 {
 	char *at = mem_copy(path, strlen(path)), text[PATH_MAX];
@@ -121,7 +125,7 @@ static char *marker_path(const char *path)
 	return shared_file_sibling_path(path, "-made");
 }
 
-/* A folder that hands on its group, and lets it write, is one that the users of a group share. */
+/* Give the group access if the directory is set-group-ID and group-writable. */
 static void share_file(int fd, int dir_fd)
 {
 	const mode_t shared = S_ISGID | S_IWGRP;
@@ -196,7 +200,7 @@ int shared_file_set_aside(const char *path, struct err *err)
 	aside = shared_file_sibling_path(path, suffix);
 	(void)snprintf(suffix + strlen(suffix), sizeof(suffix) - strlen(suffix), "-wal");
 	log_aside = shared_file_sibling_path(path, suffix);
-	/* The log first: without its file it cannot be taken for that of the next one. */
+	/* Move the WAL first, so that it can never be mistaken for the WAL of the next database. */
 	if ((rename(log, log_aside) < 0 && errno != ENOENT) || rename(file, aside) < 0)
 		r = err_set_errno(err, -errno);
 	else
@@ -209,8 +213,8 @@ int shared_file_set_aside(const char *path, struct err *err)
 }
 
 /*
- * Whoever may use the file may use the note, as SQLite does it with its own files. Some file
- * systems know no rights.
+ * Copy the file's permissions to the marker, as SQLite does for its auxiliary files. Errors are
+ * ignored, because some file systems have no permissions.
  */
 static void share_marker(int fd, const char *path)
 {

@@ -1,8 +1,10 @@
 /*
- * Opens the place of a file that the processes of one host share: checks its folder and file
- * system, and whether the file existed before. An empty file PATH-made lies next to it. If only
- * PATH-made is there, the data was lost, and no new file is made unless the user asks for it.
- * PATH-made also carries the locks of storage/liveness_lock.
+ * Locates or creates a file that the processes of one host share, and checks that its directory and
+ * file system are suitable.
+ *
+ * A marker file, PATH-made, records that the file has existed. If only the marker is present, the
+ * data was lost, and a new file is created only at the user's request. The marker also carries the
+ * locks of storage/liveness_lock.
  */
 #ifndef STORAGE_SHARED_FILE_H
 #define STORAGE_SHARED_FILE_H
@@ -12,32 +14,41 @@
 #include "base/err.h"
 
 /*
- * Finds the file, or makes it: for its owner, or for a group in a folder that the group shares
- * (mode 2770). -ENOENT: it is lost, unless may_replace; or its folder is missing, so that a
- * mistyped path does not open a second, empty file. -EMEDIUMTYPE: a network file system, whose
- * locks are not reliable. -EMLINK: the file has a second hard link, by which it would be another
- * store.
+ * Find the file, or create it with mode 600, or with mode 660 in a directory that a group shares
+ * (mode 2770). Return 0, or:
+ * - -ENOENT if the file was lost and may_replace is false, or if its directory is missing, so that
+ *   a mistyped path does not create a second, empty store;
+ * - -EMEDIUMTYPE if it is on a network file system, whose locks are unreliable;
+ * - -EMLINK if it has a second hard link or is mounted without its directory, either of which would
+ *   split the store;
+ * - another negative errno.
  */
 int shared_file_find(const char *path, bool may_replace, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * The path with something behind it, as SQLite names the files that belong to this one: beside the
- * file that a link leads to. Freed with mem_free.
+ * Return the path with a suffix appended after following symbolic links, which is how SQLite names
+ * its auxiliary files. The caller frees the result with mem_free.
  */
 char *shared_file_sibling_path(const char *path, const char *suffix);
 
-/* The folders above path, as mkdir -p makes them, for the owner alone: for a path of our own. */
+/*
+ * Create the parent directories of path with mode 700, like mkdir -p. Use this only for paths that
+ * the program chose itself.
+ */
 int shared_file_make_parents(const char *path, struct err *err) __attribute__((warn_unused_result));
 
-/* Gives a damaged file and its log another name, which a warning says. */
+/* Rename a corrupt file and its WAL, and log a warning with the new name. */
 int shared_file_set_aside(const char *path, struct err *err) __attribute__((warn_unused_result));
 
-/* Notes that there is something in it now. */
+/* Create the marker file unless it exists. Return 0 or a negative errno. */
 int shared_file_create_marker(const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* A descriptor of that note; -ENOENT: there is none yet. */
+/*
+ * Open the marker file. Return a descriptor that the caller closes, or a negative errno such as
+ * -ENOENT.
+ */
 int shared_file_open_marker(const char *path) __attribute__((warn_unused_result));
 
 #endif

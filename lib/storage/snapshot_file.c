@@ -1,9 +1,9 @@
 /*
- * A piece is
+ * Each piece has this format:
  *
- *	u32 sum, u32 size, u32 packed size, u32 number, u64 index of the snapshot, gzip
+ *	u32 CRC-32C, u32 size, u32 compressed size, u32 piece number, u64 snapshot index, gzip data
  *
- * with the sum over all behind it. The last one has size 0, so that a cut file is known as such.
+ * The checksum covers the rest of the piece. The last piece has size 0, so truncation is detected.
  */
 #include "storage/snapshot_file.h"
 
@@ -51,7 +51,7 @@ char *snapshot_part_path(const char *dir, uint64_t index)
 	return path_of(dir, index, ".part");
 }
 
-/* --- writing */
+/* --- Writing. */
 
 int snapshot_write_open(struct snapshot_writer *w, const char *dir, uint64_t index)
 {
@@ -70,7 +70,7 @@ static int write_piece(struct snapshot_writer *w, struct span piece)
 	int r;
 
 	buf_reset(&w->packed);
-	(void)buf_room(&w->packed, HEAD_BYTES); /* there is always room for it */
+	(void)buf_room(&w->packed, HEAD_BYTES); /* the header always fits */
 	buf_commit(&w->packed, HEAD_BYTES);
 	r = gz_compress(piece, &w->packed);
 	if (r < 0)
@@ -96,7 +96,7 @@ int snapshot_write(struct snapshot_writer *w, struct span piece)
 	return write_piece(w, piece);
 }
 
-/* Gives a synced file its name. */
+/* Durably rename a synced temporary file to its final name. */
 static int name_file(const char *dir, uint64_t index, const char *end)
 {
 	char *from = path_of(dir, index, end), *to = snapshot_path(dir, index);
@@ -107,7 +107,7 @@ static int name_file(const char *dir, uint64_t index, const char *end)
 		r = -errno;
 	if (r == 0)
 		r = fd_sync(dir_fd);
-	(void)fd_close(dir_fd); /* read only */
+	(void)fd_close(dir_fd); /* already synced */
 	mem_free(from);
 	mem_free(to);
 	return r;
@@ -133,7 +133,7 @@ void snapshot_write_release(struct snapshot_writer *w)
 	if (w->dir == NULL)
 		return;
 	path = path_of(w->dir, w->index, ".new");
-	(void)unlink(path); /* one that ended has another name */
+	(void)unlink(path); /* a finished snapshot has been renamed */
 	(void)fd_close(w->fd);
 	mem_free(path);
 	mem_free(w->dir);
@@ -147,12 +147,12 @@ int snapshot_accept(const char *dir, uint64_t index)
 	int fd = fd_open(path, O_RDONLY, 0);
 	int r = fd < 0 ? fd : fd_sync(fd);
 
-	(void)fd_close(fd); /* read only */
+	(void)fd_close(fd); /* already synced */
 	mem_free(path);
 	return r < 0 ? r : name_file(dir, index, ".part");
 }
 
-/* --- reading */
+/* --- Reading. */
 
 int snapshot_read_open(struct snapshot_reader *s, const char *path)
 {
@@ -196,14 +196,17 @@ int snapshot_read(struct snapshot_reader *s, struct buf *out)
 
 void snapshot_read_release(struct snapshot_reader *s)
 {
-	(void)fd_close(s->fd); /* read only */
+	(void)fd_close(s->fd); /* it was only read */
 	buf_release(&s->packed);
 	s->fd = -1;
 }
 
-/* --- the folder */
+/* --- The directory. */
 
-/* The index in a name; false where it is no snapshot. The name may go on behind it. */
+/*
+ * Parse the index in a snapshot's file name, and point *end_out to any suffix. Return false for
+ * other names.
+ */
 static bool name_index(const char *name, uint64_t *index_out, const char **end_out)
 {
 	static const char start[] = "snapshot.", digits[] = "0123456789abcdef";
@@ -242,7 +245,7 @@ uint64_t snapshot_find(const char *dir, uint64_t below)
 			found = index;
 	if (errno != 0)
 		log_warning("cannot list snapshots in %s: %s", dir, strerror(errno));
-	(void)closedir(stream); /* read only */
+	(void)closedir(stream);
 	return found;
 }
 
@@ -255,9 +258,10 @@ void snapshot_clean(const char *dir, uint64_t below)
 
 	while (stream != NULL && (entry = readdir(stream)) != NULL)
 		if (name_index(entry->d_name, &index, &end) && index < below)
-			(void)unlinkat(dirfd(stream), entry->d_name, 0); /* or the next time */
+			/* Retried on the next call. */
+			(void)unlinkat(dirfd(stream), entry->d_name, 0);
 	if (stream != NULL)
-		(void)closedir(stream); /* read only */
+		(void)closedir(stream);
 }
 
 void snapshot_sweep(const char *dir)
@@ -269,7 +273,8 @@ void snapshot_sweep(const char *dir)
 
 	while (stream != NULL && (entry = readdir(stream)) != NULL)
 		if (name_index(entry->d_name, &index, &end) && strcmp(end, ".new") == 0)
-			(void)unlinkat(dirfd(stream), entry->d_name, 0); /* or the next time */
+			/* Retried on the next call. */
+			(void)unlinkat(dirfd(stream), entry->d_name, 0);
 	if (stream != NULL)
-		(void)closedir(stream); /* read only */
+		(void)closedir(stream);
 }

@@ -1,19 +1,20 @@
 /*
- * Snapshots on disk: one file each, DIR/snapshot.INDEX, of packed pieces with a sum over each. What
- * has that name is whole; one that is being written or received has another name.
+ * Reads and writes snapshot files. Each snapshot is one file, DIR/snapshot.INDEX, of compressed and
+ * checksummed pieces. A file gets this name only when it is complete.
  *
  *	r = snapshot_write_open(&w, dir, index);
- *	r = snapshot_write(&w, bytes);                  // many times
- *	r = snapshot_write_end(&w);                     // synced, and the name is there
- *	snapshot_write_release(&w);                     // removes what did not end
+ *	r = snapshot_write(&w, bytes);			// once for each piece
+ *	r = snapshot_write_end(&w);
+ *	snapshot_write_release(&w);
  *
  *	r = snapshot_read_open(&s, path);
- *	while ((r = snapshot_read(&s, &buf)) > 0)       // pieces as they were written
+ *	while ((r = snapshot_read(&s, &buf)) > 0)	// the pieces as they were written
  *		...
  *	snapshot_read_release(&s);
  *
- * Writing and reading may run on any thread, one at a time. A peer gets the file as it is, in
- * chunks from any offset on (fd_read_at), and writes it to snapshot_part_path.
+ * A reader or writer may be used from any thread, but only by one at a time. To transfer a
+ * snapshot, send the raw file in chunks from any offset (fd_read_at); the peer writes them to
+ * snapshot_part_path. Functions that return int report failure as a negative errno.
  */
 #ifndef STORAGE_SNAPSHOT_FILE_H
 #define STORAGE_SNAPSHOT_FILE_H
@@ -24,11 +25,11 @@
 #include "base/span.h"
 
 enum {
-	SNAPSHOT_PIECE_BYTES = 4 << 20 /* the largest piece */
+	SNAPSHOT_PIECE_BYTES = 4 << 20 /* maximum size of a piece */
 };
 
 struct snapshot_writer {
-	int fd; /* private, as all that follows */
+	int fd; /* all fields are private */
 	char *dir;
 	uint64_t index, size;
 	uint32_t number;
@@ -40,24 +41,35 @@ struct snapshot_writer {
 		.fd = -1 \
 	}
 
+/* Start a snapshot in a temporary file. Call snapshot_write_release even after a failure. */
 int snapshot_write_open(struct snapshot_writer *w, const char *dir, uint64_t index)
 	__attribute__((warn_unused_result));
+
+/* Append a piece of 1 to SNAPSHOT_PIECE_BYTES bytes. */
 int snapshot_write(struct snapshot_writer *w, struct span piece)
 	__attribute__((warn_unused_result));
+
+/* Sync the snapshot, and durably give it its final name. */
 int snapshot_write_end(struct snapshot_writer *w) __attribute__((warn_unused_result));
+
+/* Free the writer, and delete the temporary file if the snapshot is unfinished. */
 void snapshot_write_release(struct snapshot_writer *w);
 
 struct snapshot_reader {
-	int fd; /* private, as all that follows */
+	int fd; /* all fields are private */
 	uint64_t index, offset;
 	uint32_t number;
 	struct buf packed;
 };
 
+/* Open a snapshot file. Call snapshot_read_release afterwards. */
 int snapshot_read_open(struct snapshot_reader *s, const char *path)
 	__attribute__((warn_unused_result));
 
-/* Replaces what is in buf by the next piece: 1, or 0 at the end, or -EBADMSG for damage. */
+/*
+ * Replace the contents of `out` with the next piece. Return 1, 0 at the end, or -EBADMSG if the
+ * file is corrupt, truncated or unreadable.
+ */
 int snapshot_read(struct snapshot_reader *s, struct buf *out) __attribute__((warn_unused_result));
 void snapshot_read_release(struct snapshot_reader *s);
 
@@ -67,17 +79,17 @@ void snapshot_read_release(struct snapshot_reader *s);
  */
 uint64_t snapshot_find(const char *dir, uint64_t below);
 
-/* Removes all below an index, and what was never finished. */
+/* Delete all snapshots with an index less than `below`, including unfinished ones. */
 void snapshot_clean(const char *dir, uint64_t below);
 
-/* Removes what a process that is gone did not finish writing. What came from others stays. */
+/* Delete the temporary files of interrupted writers. Partially received snapshots are kept. */
 void snapshot_sweep(const char *dir);
 
-/* Freed with mem_free: the file of a snapshot, and of one that is being received. */
+/* Return the path of a complete or a partially received snapshot. Free it with mem_free. */
 char *snapshot_path(const char *dir, uint64_t index);
 char *snapshot_part_path(const char *dir, uint64_t index);
 
-/* Gives a received file its name, synced. */
+/* Sync a fully received snapshot, and durably give it its final name. */
 int snapshot_accept(const char *dir, uint64_t index) __attribute__((warn_unused_result));
 
 #endif

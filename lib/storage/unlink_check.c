@@ -1,5 +1,5 @@
 /*
- * An inode number may be used again, but not while the file that had it is open.
+ * Comparing inode numbers is sufficient, because a number cannot be reused while its file is open.
  */
 #include "storage/unlink_check.h"
 
@@ -18,7 +18,7 @@
 
 #include "base/banned.h"
 
-/* 0: there is none. */
+/* Return the inode number at path, or 0 if the file does not exist. */
 static uint64_t file_at(const char *path)
 {
 	struct stat info;
@@ -57,13 +57,19 @@ int unlink_check_verify(const struct unlink_check *n, struct err *err)
 
 void unlink_check_watch(const struct unlink_check *n, int inotify_fd)
 {
-	/* An open file that is removed loses a link, which is an attribute. Who misses it looks. */
+	/*
+	 * Unlinking an open file changes its link count, which raises IN_ATTRIB. Errors are
+	 * ignored, because waiters also poll.
+	 */
 	for (size_t i = 0; i < n->count; i++)
 		(void)inotify_add_watch(inotify_fd, n->paths[i],
 					IN_ATTRIB | IN_MOVE_SELF | IN_DELETE_SELF);
 }
 
-/* Whether the folder of `path`, which starts with `above`, is in a private one right there. */
+/*
+ * Return whether the component of `path` after the first `above` bytes is private to its owner.
+ * This truncates path.
+ */
 static bool is_private(char *path, size_t above)
 {
 	char *end = strchr(path + above + 1, '/');

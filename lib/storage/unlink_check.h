@@ -1,9 +1,10 @@
 /*
- * Checks that open files still have their names. If one was removed or replaced, other processes
- * open another file, and see nothing of the locks held here.
+ * Detects that open files have been removed or replaced. Other processes would then open different
+ * files, and would not see the locks that this process holds.
  *
- *	unlink_check_set(&n, paths);                right after they were opened
- *	if (unlink_check_verify(&n, &err) < 0)        -ESTALE: one of them is gone
+ *	unlink_check_set(&n, paths);		// immediately after opening the files
+ *	if (unlink_check_verify(&n, &err) < 0)
+ *		...
  */
 #ifndef STORAGE_UNLINK_CHECK_H
 #define STORAGE_UNLINK_CHECK_H
@@ -20,28 +21,29 @@ enum {
 
 struct unlink_check {
 	char *paths[UNLINK_CHECK_MAX];
-	uint64_t files[UNLINK_CHECK_MAX]; /* their inodes */
+	uint64_t files[UNLINK_CHECK_MAX]; /* inode numbers */
 	size_t count;
 };
 
-/* Takes over the paths, which NULL ends. */
+/* Record the files at a NULL-terminated array of paths, and take ownership of the strings. */
 void unlink_check_set(struct unlink_check *n, char *const *paths);
-void unlink_check_release(struct unlink_check *n); /* a zeroed one is fine */
+void unlink_check_release(struct unlink_check *n); /* a zeroed structure is accepted */
 
+/* Return 0, or -ESTALE if one of the files has been removed or replaced. */
 int unlink_check_verify(const struct unlink_check *n, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* From now on the descriptor of inotify can be read once a file is removed or replaced. */
+/* Add watches that make inotify_fd readable when one of the files is removed or replaced. */
 void unlink_check_watch(const struct unlink_check *n, int inotify_fd);
 
 /*
- * The folder above path that the system empties, now and then or when it starts. NULL: none that is
- * known, or the path is in a private folder there, as mktemp -d makes it, which is not meant to
- * last.
+ * Return "/tmp" or "/var/tmp" if path is below that directory, which the system cleans periodically
+ * or at boot. Otherwise return NULL. A path in a private subdirectory, as from mktemp -d, also
+ * gives NULL, because it is meant to be temporary.
  */
 const char *unlink_check_temporary_dir(const char *path);
 
-/* Says so of a new file that has to last. */
+/* Log a warning if a new file that must persist is in a temporary directory. */
 void unlink_check_warn_temporary(const char *path);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * Appending, syncing, trimming and reading. wal_replay.c opens, wal_file.c makes the files.
+ * Appends to, syncs, trims and reads the log. wal_replay.c opens it, and wal_file.c manages its
+ * files.
  *
- * A file is full when the records, which grow from its front, would meet the copies of their
- * headers, which grow from its back; one slot between them is the mark's.
+ * Records grow from the front of a segment, and the copies of their headers grow from the back. The
+ * segment is full when only one slot, which is reserved for the mark, would remain between them.
  */
 #include "storage/wal.h"
 
@@ -25,7 +26,7 @@ enum {
 	LOCATIONS_MAX = 1 << 26,
 };
 
-/* --- where entries stand */
+/* --- Locations of entries. */
 
 static void grow_locations(struct wal *w, uint64_t wanted)
 {
@@ -49,7 +50,7 @@ void wal_location_set(struct wal *w, uint64_t index, struct wal_location locatio
 	if (w->location_first == w->location_end || index >= w->location_first + LOCATIONS_MAX)
 		w->location_first = w->location_end = index;
 	if (index < w->location_first)
-		return; /* trimmed already */
+		return; /* already trimmed */
 	grow_locations(w, index + 1 - w->location_first);
 	for (; w->location_end <= index; w->location_end++)
 		w->locations[w->location_end & (w->location_cap - 1)] = (struct wal_location){ 0 };
@@ -91,9 +92,9 @@ int wal_read(struct wal *w, uint64_t index, struct wal_record *out, struct buf *
 	return 0;
 }
 
-/* --- appending */
+/* --- Appending. */
 
-/* How many of the records the last segment has room for. */
+/* Return how many of the records fit into the last segment. */
 static size_t count_fitting(struct wal *w, const struct wal_record *records, size_t count)
 {
 	uint64_t end = w->end, copies = w->copies;
@@ -102,7 +103,7 @@ static size_t count_fitting(struct wal *w, const struct wal_record *records, siz
 	for (n = 0; n < count && n < WAL_RUN_MAX; n++) {
 		end += WAL_HEADER_BYTES + wal_stored_size(records[n].type, records[n].body.len);
 		copies++;
-		/* Behind the copies: the mark and the head. */
+		/* Reserve two more slots, for the mark and for the copy of the head. */
 		if (end + (copies + 2) * WAL_HEADER_BYTES > wal_segment_last(w)->size)
 			break;
 	}
@@ -119,7 +120,7 @@ static struct iovec piece(const void *bytes, size_t size)
 	return (struct iovec){ .iov_base = pointer.out, .iov_len = size };
 }
 
-/* Notes what a record means for reading and trimming. */
+/* Update the bookkeeping for reads and trims after a record has been added. */
 static void note_record(struct wal *w, const struct wal_record *record, uint32_t offset)
 {
 	struct wal_segment *s = wal_segment_last(w);
@@ -202,7 +203,7 @@ uint64_t wal_last(const struct wal *w)
 	return w->next - 1;
 }
 
-/* --- syncing */
+/* --- Syncing. */
 
 void wal_sync_gather(struct wal *w, struct wal_sync *sync)
 {
@@ -212,7 +213,7 @@ void wal_sync_gather(struct wal *w, struct wal_sync *sync)
 
 		if (!s->needs_sync)
 			continue;
-		if (sync->count == WAL_SYNC_FILES) { /* the rest comes with the next one */
+		if (sync->count == WAL_SYNC_FILES) { /* leave the rest for the next sync */
 			sync->number = s->first - 1 > w->durable ? s->first - 1 : w->durable;
 			break;
 		}
@@ -242,7 +243,10 @@ void wal_sync_run(struct wal_sync *sync)
 	for (unsigned i = 0; i < sync->count && sync->error == 0; i++) {
 		const struct wal_sync_file *file = &sync->files[i];
 
-		/* In this order, so that a head that cannot be read is damage and no torn end. */
+		/*
+		 * Sync before renaming, so that an unreadable head always means corruption rather
+		 * than a torn write.
+		 */
 		sync->error = fd_sync_data(file->fd);
 		if (sync->error == 0 && file->from != NULL && rename(file->from, file->to) < 0)
 			sync->error = -errno;
@@ -259,7 +263,9 @@ void wal_sync_release(struct wal_sync *sync)
 	}
 }
 
-/* Says on disk how far the log is synced, behind the last one of a file's copies. */
+/*
+ * Write the mark, which records how far the log is durable, after the segment's last header copy.
+ */
 static int write_mark(struct wal *w, const struct wal_segment *s, uint64_t copies)
 {
 	struct wal_header mark = {
@@ -272,7 +278,10 @@ static int write_mark(struct wal *w, const struct wal_segment *s, uint64_t copie
 			   wal_copy_at(s->size, (uint32_t)copies));
 }
 
-/* The file before the last one says once that there is another, in case that is lost. */
+/*
+ * Update the mark in the last segment. Also update it once in the previous segment, so that the
+ * loss of the last segment can be detected.
+ */
 static int write_marks(struct wal *w)
 {
 	const struct wal_segment *last = wal_segment_last(w), *before = last - 1;
@@ -305,7 +314,9 @@ void wal_trim(struct wal *w, uint64_t index)
 {
 	size_t gone = 0;
 
-	/* Another thread may be at work on these files, or the latest state be in memory alone. */
+	/*
+	 * Defer the trim while a sync may be using the files, or the latest state is not durable.
+	 */
 	if (w->is_syncing || w->state_record > w->durable) {
 		w->trim_index = index;
 		return;
@@ -313,7 +324,7 @@ void wal_trim(struct wal *w, uint64_t index)
 	w->trim_index = 0;
 	while (gone + 1 < w->segment_count && w->segments[gone].last_index <= index &&
 	       w->segments[gone].number < w->state_segment && w->segments[gone].unnamed == NULL) {
-		(void)fd_close(w->segments[gone].fd); /* nothing of it is wanted any more */
+		(void)fd_close(w->segments[gone].fd); /* its contents are obsolete */
 		gone++;
 	}
 	if (gone == 0)
@@ -342,12 +353,12 @@ void wal_close(struct wal *w)
 	if (w == NULL)
 		return;
 	for (size_t i = 0; i < w->segment_count; i++) {
-		(void)fd_close(w->segments[i].fd); /* what matters was synced */
+		(void)fd_close(w->segments[i].fd); /* durability comes only from syncs */
 		mem_free(w->segments[i].unnamed);
 	}
-	(void)wal_segments_remove(w, w->gone_from, w->gone_to); /* or after the next start */
+	(void)wal_segments_remove(w, w->gone_from, w->gone_to); /* retried after the next start */
 	if (w->spare == SPARE_READY || (w->spare == SPARE_MAKING && w->spare_zeros > 0))
-		(void)fd_close(w->spare_fd); /* nothing is in it */
+		(void)fd_close(w->spare_fd); /* it has only zeros */
 	(void)fd_close(w->dir_fd);
 	mem_free(w->segments);
 	mem_free(w->locations);

@@ -1,23 +1,24 @@
 /*
- * The log on disk: records in the order in which they were written, in a folder of its own. Many
- * are appended with one write and synced together, on another thread, while more come.
+ * A write-ahead log, stored in its own directory. Records are appended in batches and synced
+ * together on another thread, while further appends continue (group commit).
  *
- *	r = wal_open(&wal, &config, &report, &err);      // hands every record to config.replay
- *	r = wal_append(wal, records, count);             // in the page cache now, in this order
- *	if (wal_sync_start(wal, &sync))                  // one at a time
- *		...wal_sync_run(&sync) on another thread, then
- *		r = wal_sync_end(wal, &sync);            // all up to sync.number are on disk
- *	wal_trim(wal, index);                            // entries up to index may go
+ *	r = wal_open(&wal, &config, &report, &err);	// passes each record to config.replay
+ *	r = wal_append(wal, records, count);		// writes to the page cache
+ *	if (wal_sync_start(wal, &sync)) {		// one sync at a time
+ *		...wal_sync_run(&sync) on another thread...
+ *		r = wal_sync_end(wal, &sync);		// durable up to sync.number
+ *	}
+ *	wal_trim(wal, index);				// allows deleting entries up to index
  *
- * Entries may come out of the order of their indexes; a later record of an index replaces the
- * earlier one.
+ * Entries may be appended out of index order. A later record for an index replaces the earlier one.
  *
- * After a crash the torn end is cut off. A record that was acknowledged and whose body is damaged
- * comes back with its identity and is_lost. Where more than that is gone, the report says so, each
- * time: such a member has forgotten what it promised.
+ * After a crash, the torn tail is discarded. An acknowledged record whose body is corrupt is
+ * replayed with its identity and with is_lost set. If more than a body is lost, every open reports
+ * is_forgetful: the member no longer knows what it has promised.
  *
- * Any failure to append or to sync is final: the owner ends, since the state of the disk is
- * unknown. Everything but wal_sync_run and wal_maintenance_run runs on the owner's thread.
+ * A failed append or sync is fatal, because the state of the disk is then unknown; the owner must
+ * stop using the log. All functions except wal_sync_run and wal_maintenance_run must be called on
+ * the owner's thread. Functions that return int return 0 or a negative errno.
  */
 #ifndef STORAGE_WAL_H
 #define STORAGE_WAL_H
@@ -33,70 +34,78 @@
 struct wal;
 
 enum {
-	LIMIT_WAL_BODY_BYTES = 4 << 20, /* one record of the log on disk */
-	LIMIT_WAL_SEGMENT_BYTES = 64 << 20 /* one file of it */
+	LIMIT_WAL_BODY_BYTES = 4 << 20, /* maximum size of a record body */
+	LIMIT_WAL_SEGMENT_BYTES = 64 << 20 /* maximum size of a segment file */
 };
 
 enum wal_type {
-	WAL_STATE = 1, /* the latest counts; kept twice, for it is small and cannot be asked for */
+	/*
+	 * Only the latest state counts. It is stored twice, because it is small and no peer can
+	 * supply it.
+	 */
+	WAL_STATE = 1,
 	WAL_ENTRY = 2,
-	WAL_BASE = 3 /* a snapshot of index came from elsewhere: entries up to it may be missing */
+	WAL_BASE = 3 /* a snapshot at `index` was received, so earlier entries may be missing */
 };
 
 struct wal_record {
 	enum wal_type type;
-	uint8_t kind; /* of an entry, as its owner means it */
-	bool is_lost; /* in replay: it was there, but its body is damaged */
-	uint64_t index, epoch; /* of an entry; of a base the index */
-	struct span body; /* in replay valid during the call; at most LIMIT_WAL_BODY_BYTES */
+	uint8_t kind; /* type of an entry, defined by the owner */
+	bool is_lost; /* during replay: the record exists, but its body is corrupt */
+	uint64_t index, epoch; /* identify an entry; WAL_BASE uses only index */
+	struct span body; /* at most LIMIT_WAL_BODY_BYTES; in replay, valid only during the call */
 };
 
 typedef void wal_replay_fn(void *arg, const struct wal_record *record);
 
 struct wal_config {
-	const char *dir; /* made where it is missing, but not its parents */
-	uint64_t seed; /* secret to clients, the same at each opening */
-	uint32_t segment_bytes; /* the largest file; 0: 8 MiB */
-	uint64_t snapshot_index; /* entries up to here may be missing: a snapshot has them */
-	bool was_begun; /* there must be files: where there are none, they were lost */
+	const char *dir; /* created if necessary, but its parents are not */
+	uint64_t seed; /* checksum seed; must stay the same, and be secret from clients */
+	uint32_t segment_bytes; /* size to which segments grow; 0 means 8 MiB */
+	/* A snapshot covers the entries up to here, so they may be missing. */
+	uint64_t snapshot_index;
+	bool was_begun; /* the log existed before, so missing files mean data loss */
 	/*
-	 * What is replayed need not be on disk: the owner has it synced before it relies on it. So
-	 * a log that was left in order is opened without a sync.
+	 * Open an undamaged log without a sync. Replayed records may then not be durable, so the
+	 * owner must sync before it relies on them.
 	 */
 	bool is_resumed;
-	bool is_read_only; /* changes nothing: for looking at the folder of a stopped member */
+	bool is_read_only; /* change nothing; for inspection */
 	wal_replay_fn *replay;
 	void *arg;
 };
 
 struct wal_report {
-	uint64_t records; /* handed to replay */
-	uint64_t lost_bodies; /* of them, with is_lost */
-	uint64_t repaired; /* headers that only their copy remembered */
-	uint64_t repaired_copies; /* copies that were damaged while the other one was whole */
-	bool was_torn; /* its end, never acknowledged, was cut off */
-	uint64_t lost_records; /* acknowledged, and nothing is known of them */
-	bool is_new; /* there was no file */
-	uint64_t gone_index; /* the highest entry in files that are gone */
-	uint64_t base_index; /* the latest WAL_BASE */
+	uint64_t records; /* records that were replayed */
+	uint64_t lost_bodies; /* replayed records with is_lost */
+	uint64_t repaired; /* headers that were restored from their copies */
+	uint64_t repaired_copies; /* corrupt copies whose counterparts were intact */
+	bool was_torn; /* an unacknowledged tail was discarded */
+	uint64_t lost_records; /* acknowledged records that are completely missing */
+	bool is_new; /* the log had no files */
+	uint64_t gone_index; /* highest entry index in segments that no longer exist */
+	uint64_t base_index; /* highest index of a WAL_BASE record */
 	/*
-	 * Lost: records, a file, the latest state, or a snapshot that should have what is gone.
-	 * What was promised is not known any more, and will not be after another start: such a log
-	 * may only be read and closed, and stays as it is.
+	 * The log has lost records, a segment, the latest state, or the snapshot that should cover
+	 * its trimmed entries. The member's promises are therefore unknown. Such a log may only be
+	 * read and closed. It is left in place, so that a restart reports the same loss.
 	 */
 	bool is_forgetful;
 };
 
-/* Replays and makes ready to append. A read-only log may only be read and closed. */
+/*
+ * Replay the log, fill in the report, and prepare for appending. A read-only log may only be read
+ * and closed. Data loss is not an error, so check report->is_forgetful.
+ */
 int wal_open(struct wal **out, const struct wal_config *config, struct wal_report *report,
 	     struct err *err) __attribute__((warn_unused_result));
-void wal_close(struct wal *w); /* NULL is fine; what was not synced may be lost */
+void wal_close(struct wal *w); /* NULL is accepted; unsynced records may be lost */
 
-/* Writes the records behind the others. Nothing is promised before a sync. */
+/* Append records in order. They are not durable until a sync has ended. */
 int wal_append(struct wal *w, const struct wal_record *records, size_t count)
 	__attribute__((warn_unused_result));
 
-/* The number of the last record; the first one ever has 1. */
+/* Return the number of the last record. Numbers start at 1. */
 uint64_t wal_last(const struct wal *w);
 
 enum {
@@ -105,50 +114,61 @@ enum {
 
 struct wal_sync_file {
 	int fd;
-	char *from, *to; /* a file gets its name when its head is on disk; NULL: it has it */
+	char *from, *to; /* rename for a new segment after its sync; otherwise NULL */
 };
 
 struct wal_sync {
-	uint64_t number; /* records up to this one are durable afterwards */
-	struct wal_sync_file files[WAL_SYNC_FILES]; /* private, as all that follows */
+	uint64_t number; /* the sync makes the records up to this number durable */
+	struct wal_sync_file files[WAL_SYNC_FILES]; /* private, like the following fields */
 	unsigned count;
-	int dir_fd; /* -1: nothing is new in the folder */
+	int dir_fd; /* -1 if the directory needs no sync */
 	int error;
 };
 
-/* False where everything is on disk, or a sync is under way. */
+/* Start a sync. Return false if all records are durable or another sync is in progress. */
 bool wal_sync_start(struct wal *w, struct wal_sync *sync);
+
+/* Perform the sync. This blocks, and may run on any thread. */
 void wal_sync_run(struct wal_sync *sync);
+
+/* Finish the sync on the owner's thread, and return its result. */
 int wal_sync_end(struct wal *w, struct wal_sync *sync) __attribute__((warn_unused_result));
 
 /*
- * Slow disk work that no write should wait for: zeroing the next file, and removing those that were
- * trimmed.
+ * Slow background work that should not delay appends: zeroing the next segment, and deleting
+ * trimmed segments.
  */
 struct wal_maintenance {
-	const struct wal *wal; /* private, as all that follows */
-	const char *path; /* of the next file; NULL: it can wait */
-	uint32_t from, to, size; /* what is zeroed, of so much */
-	int fd; /* or an error */
-	uint64_t gone_from, gone_to; /* segments; the last one stays */
+	const struct wal *wal; /* all fields are private */
+	const char *path; /* path of the next segment; NULL if no zeroing is due */
+	uint32_t from, to, size; /* range to zero, and size of the file */
+	int fd; /* or a negative errno */
+	uint64_t gone_from, gone_to; /* segments to delete, excluding gone_to */
 };
 
-/* False if there is nothing to do, or it is being done. The append finds a failure. */
+/*
+ * Start maintenance, and then call wal_maintenance_run on any thread and wal_maintenance_end on the
+ * owner's. Return false if nothing is due or maintenance is already running. Failures are not
+ * reported here; a persistent one makes a later append fail.
+ */
 bool wal_maintenance_start(struct wal *w, struct wal_maintenance *m);
 void wal_maintenance_run(struct wal_maintenance *m);
 void wal_maintenance_end(struct wal *w, const struct wal_maintenance *m);
 
-/* Gives up files that have nothing but entries up to index and old states. */
+/*
+ * Release the oldest segments that contain only entries up to `index` and superseded states.
+ * Maintenance deletes them later.
+ */
 void wal_trim(struct wal *w, uint64_t index);
 
 /*
- * The latest record of an entry, its body in `body`; -ENOENT where there is none, -EBADMSG where it
- * is damaged.
+ * Read the latest record of an entry. out->body points into `body`. Return -ENOENT if the log does
+ * not have the entry, -EBADMSG if it is corrupt, or -EMSGSIZE if it does not fit into `body`.
  */
 int wal_read(struct wal *w, uint64_t index, struct wal_record *out, struct buf *body)
 	__attribute__((warn_unused_result));
 
-/* All files together. */
+/* Return the total size of all segments. */
 uint64_t wal_bytes(const struct wal *w);
 
 #endif

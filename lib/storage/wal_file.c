@@ -1,7 +1,7 @@
 /*
- * The files of the log: their names, and new ones. They are zeroed before they are used, so that
- * fdatasync writes blocks and no metadata. A new one has a name of its own until its head is on
- * disk: the sync of its first records names it.
+ * Names, creates and deletes segment files. Segments are zeroed in advance, so that fdatasync
+ * writes only data blocks and no metadata. A new segment has a temporary name until the sync of its
+ * first records has made its head durable.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -55,7 +55,7 @@ uint64_t wal_segments_remove(const struct wal *w, uint64_t from, uint64_t to)
 	while (from < to) {
 		int r = wal_segment_remove(w, from);
 
-		/* With a gap behind it the log would look damaged. */
+		/* Stop at a failure, because a gap would make the log look damaged. */
 		if (r < 0 && r != -ENOENT)
 			break;
 		from++;
@@ -70,7 +70,7 @@ static int compare_numbers(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* The number in a segment's name; 0 where it is no segment. */
+/* Return the segment number in a file name, or 0 for other names. */
 static uint64_t name_number(const char *name)
 {
 	uint64_t number = 0;
@@ -106,7 +106,7 @@ int wal_list(const struct wal *w, uint64_t **out, size_t *count_out)
 		numbers[count++] = number;
 	}
 	r = -errno;
-	(void)closedir(stream); /* read only */
+	(void)closedir(stream);
 	if (r < 0) {
 		/* A partial list would look like a log that has lost segments. */
 		mem_free(numbers);
@@ -141,17 +141,17 @@ static int open_new(const char *path)
 	return fd_open(path, O_RDWR | O_CREAT | O_EXCL, 0600);
 }
 
-/* The descriptor, or the failure, after which there is no such file. */
+/* Return fd if r is 0. Otherwise delete the new file, and return the error. */
 static int keep_new(const char *path, int fd, int r)
 {
 	if (r == 0 || fd < 0)
 		return fd;
-	(void)fd_close(fd); /* the first failure is told */
-	(void)unlink(path); /* gives the space back where it can */
+	(void)fd_close(fd); /* the first error is reported */
+	(void)unlink(path); /* frees the space if possible */
 	return r;
 }
 
-/* On the spot, for somebody who waits. */
+/* Create a segment file synchronously. Return its descriptor or a negative errno. */
 static int make_file(const char *path, uint32_t size, bool is_zeroed)
 {
 	int fd = open_new(path), r = fd;
@@ -173,7 +173,7 @@ static uint32_t next_size(const struct wal *w, uint64_t wanted)
 		size = (uint64_t)w->segments[w->segment_count - 1].size * 2;
 	if (size > w->segment_bytes)
 		size = w->segment_bytes;
-	/* Head and tail, a copy of the header, the mark. */
+	/* Allow for the head and its copy, the record header and its copy, and the mark. */
 	if (size < wanted + 5 * WAL_HEADER_BYTES)
 		size = wanted + 5 * WAL_HEADER_BYTES;
 	return (uint32_t)size;
@@ -193,17 +193,17 @@ void wal_sweep(const struct wal *w)
 	const struct dirent *entry;
 
 	if (stream == NULL)
-		return; /* nothing of the log is in them: they only take room */
+		return; /* the files only waste space */
 	while ((entry = readdir(stream)) != NULL)
 		if (strncmp(entry->d_name, "new.", 4) == 0)
 			(void)unlinkat(w->dir_fd, entry->d_name, 0);
-	(void)closedir(stream); /* read only */
+	(void)closedir(stream);
 }
 
 /*
- * How much of the next file should be zeroed by now. It keeps pace with what is written to this
- * one: all members come to the end of a file at the same moment, and if each zeroed the next one in
- * one go, their clients would wait for it.
+ * Return how much of the next segment should be zeroed by now. Zeroing keeps pace with the writes
+ * to the current segment. All members fill a segment at the same moment, so zeroing in one burst
+ * would stall the whole cluster.
  */
 static uint32_t zeros_due(const struct wal *w)
 {
@@ -250,7 +250,7 @@ void wal_maintenance_run(struct wal_maintenance *m)
 {
 	int r;
 
-	/* First of all, for the next file may need the room. */
+	/* Delete first, because the next segment may need the space. */
 	m->gone_from = wal_segments_remove(m->wal, m->gone_from, m->gone_to);
 	if (m->path == NULL)
 		return;
@@ -298,8 +298,9 @@ static int write_heads(const struct wal *w, const struct wal_segment *s)
 }
 
 /*
- * Gives a new segment its file: the spare one, where it is ready and large enough. Else one made on
- * the spot, whose blocks the disk has to find as they are written: slower, but nobody waits now.
+ * Give a new segment the spare file if that is ready and large enough. Otherwise create a sparse
+ * file, which makes later syncs slower but avoids a delay now. Only the first segment is zeroed
+ * here.
  */
 static int assign_file(struct wal *w, uint64_t wanted, struct wal_segment *s)
 {
@@ -312,7 +313,7 @@ static int assign_file(struct wal *w, uint64_t wanted, struct wal_segment *s)
 		return 0;
 	}
 	if (w->spare == SPARE_FAILED) {
-		w->spare = SPARE_NONE; /* tried again behind this one */
+		w->spare = SPARE_NONE; /* try again for the following segment */
 		mem_free(w->spare_path);
 		w->spare_path = NULL;
 	}

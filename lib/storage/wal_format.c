@@ -1,5 +1,5 @@
 /*
- * Headers and heads as bytes. Both start with the sum of what follows.
+ * Encodes record headers and segment heads. Both begin with a checksum of their remaining bytes.
  */
 #include "storage/wal_format.h"
 
@@ -65,13 +65,13 @@ bool wal_header_decode(const uint8_t *bytes, uint64_t seed, struct wal_header *o
 
 	if (!has_sum(bytes, seed))
 		return false;
-	(void)wire_u32(&w); /* the sum */
+	(void)wire_u32(&w); /* checksum */
 	out->body_sum = wire_u32(&w);
 	out->size = wire_u32(&w);
 	out->offset = wire_u32(&w);
 	out->type = wire_u8(&w);
 	out->kind = wire_u8(&w);
-	(void)wire_u16(&w); /* free for later */
+	(void)wire_u16(&w); /* reserved */
 	(void)wire_u32(&w);
 	out->number = wire_u64(&w);
 	out->index = wire_u64(&w);
@@ -113,7 +113,7 @@ bool wal_head_decode(const uint8_t *bytes, uint64_t seed, struct wal_head *out)
 
 	if (!has_sum(bytes, seed))
 		return false;
-	(void)wire_u32(&w); /* the sum */
+	(void)wire_u32(&w); /* checksum */
 	if (wire_u32(&w) != HEAD_FORMAT)
 		return false;
 	out->segment = wire_u64(&w);

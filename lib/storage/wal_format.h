@@ -1,15 +1,16 @@
 /*
- * The bytes of the log on disk; private to storage/wal. A segment is one file of fixed size:
+ * The on-disk format of the log, private to storage/wal. A segment is a file of fixed size:
  *
  *	head | record record record ...  zeros  ... header header header | head
- *	      header, body                      copies, the first record's last
+ *	      (header and body)                (copies, in reverse order)
  *
- * So every header and the head are there twice, far apart, and one fdatasync covers both places. A
- * body that is damaged leaves its identity; a header that is damaged leaves its copy.
+ * The segment head and each record header are stored twice, far apart, and one fdatasync covers
+ * both places. A record with a corrupt body therefore keeps its identity, and a corrupt header can
+ * be restored from its copy.
  *
- * Behind the last copy stands a mark, which says how far the log was synced; the next record takes
- * its place and says the same. By it the torn end of a log is told from damage to what was
- * acknowledged.
+ * The slot for the next header copy holds a mark, which records how far the log is durable. The
+ * next record overwrites the mark, and carries the same information. This distinguishes a torn tail
+ * from the corruption of acknowledged records.
  */
 #ifndef STORAGE_WAL_FORMAT_H
 #define STORAGE_WAL_FORMAT_H
@@ -20,44 +21,48 @@
 #include "base/span.h"
 
 enum {
-	WAL_HEADER_BYTES = 64, /* of a segment's head too */
-	WAL_TYPE_MARK = 255, /* no record: only `durable` counts */
+	WAL_HEADER_BYTES = 64, /* size of a record header and of a segment head */
+	WAL_TYPE_MARK = 255, /* a mark rather than a record; only `durable` is meaningful */
 };
 
 struct wal_header {
 	uint8_t type, kind;
-	uint32_t size; /* of the body */
+	uint32_t size; /* size of the body */
 	uint32_t body_sum; /* CRC-32C */
-	uint32_t offset; /* where the header stands in its segment */
-	uint64_t number; /* of the record: 1, 2, ... through all segments */
+	uint32_t offset; /* offset of the header in its segment */
+	uint64_t number; /* record number, counted from 1 across all segments */
 	uint64_t index, epoch;
-	uint64_t durable; /* all records up to this number were synced when this was written */
-	uint64_t chain; /* hash of the header before */
+	uint64_t durable; /* records up to this number were durable when this one was written */
+	uint64_t chain; /* hash of the previous header */
 };
 
 /*
- * The seed goes into the sum, so that no client can place bytes in a value that pass for a header.
+ * Encode a header as WAL_HEADER_BYTES bytes. The checksum is seeded, so that a client cannot store
+ * a value that passes for a header.
  */
 void wal_header_encode(const struct wal_header *h, uint64_t seed, uint8_t *out);
+
+/* Decode a header. Return false if its checksum is wrong. */
 bool wal_header_decode(const uint8_t *bytes, uint64_t seed, struct wal_header *out);
 
-/* What the next header has as its chain. */
+/* Hash an encoded header, giving the `chain` field of the next one. */
 uint64_t wal_chain(const uint8_t *header_bytes);
 
 struct wal_head {
-	uint64_t segment; /* number in the file's name */
+	uint64_t segment; /* segment number, as in the file name */
 	uint64_t first; /* number of its first record */
-	uint64_t chain; /* of its first record */
+	uint64_t chain; /* `chain` of its first record */
 	uint64_t durable;
-	uint32_t size; /* of the file */
-	uint64_t before; /* the highest entry of all files before it */
-	bool has_state; /* one was written before it */
+	uint32_t size; /* size of the file */
+	uint64_t before; /* highest entry index in all earlier segments */
+	bool has_state; /* an earlier segment had a WAL_STATE record */
 };
 
+/* Encode or decode a segment head, in the same way as a record header. */
 void wal_head_encode(const struct wal_head *h, uint64_t seed, uint8_t *out);
 bool wal_head_decode(const uint8_t *bytes, uint64_t seed, struct wal_head *out);
 
-/* Where the copy of a segment's n-th header stands, counted from 0. */
+/* Return the offset of the copy of a segment's n-th header, counting from 0. */
 static inline uint32_t wal_copy_at(uint32_t segment_size, uint32_t n)
 {
 	return segment_size - (n + 2) * WAL_HEADER_BYTES;

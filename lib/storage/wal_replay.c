@@ -1,10 +1,11 @@
 /*
- * Opens a log: reads every record in order, and decides what damage means.
+ * Opens a log: replays every record in order, and classifies any damage.
  *
- * A crash leaves a torn end, which was never acknowledged; a bad disk leaves damage anywhere. To
- * tell them apart, each header, and a mark behind the last one, says how far the log was synced.
- * Damage up to there is a loss that other members must repair (Alagappan et al., Protocol-Aware
- * Recovery for Consensus-Based Storage, FAST 2018); what lies behind it is cut off.
+ * A crash leaves a torn tail, which was never acknowledged, whereas a faulty disk can corrupt any
+ * record. To distinguish them, each header and the final mark record how far the log was durable.
+ * Damage up to that point is data loss, which other members must repair (Alagappan et al.,
+ * Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018). From any later damage onward,
+ * the log is discarded.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -35,14 +36,17 @@ static bool is_next(const struct wal_replay *p, const struct wal_header *h)
 	       end <= wal_copy_at(p->segment.size, w->copies);
 }
 
-/* The header of the next record and where its bytes are, or NULL. */
+/*
+ * Decode the next record's header, or its copy, into *h. Return the encoded bytes, or NULL if
+ * neither is valid.
+ */
 static const uint8_t *find_next(struct wal_replay *p, struct wal_header *h)
 {
 	const struct wal *w = p->w;
 	uint32_t copy = wal_copy_at(p->segment.size, w->copies);
 
 	if (copy < w->end || copy - w->end < WAL_HEADER_BYTES)
-		return NULL; /* full */
+		return NULL; /* the segment is full */
 	p->number = w->next;
 	if (wal_header_decode(p->bytes + w->end, w->seed, h) && is_next(p, h)) {
 		wal_repair_copy(p, w->end, copy, WAL_HEADER_BYTES);
@@ -57,8 +61,8 @@ static const uint8_t *find_next(struct wal_replay *p, struct wal_header *h)
 }
 
 /*
- * Records that were acknowledged are gone with their copies: goes on at the next one whose copy is
- * there. False where there is none in this segment.
+ * Skip acknowledged records that have lost both headers, and resume at the next intact copy. Return
+ * false if this segment has none.
  */
 static bool skip_lost(struct wal_replay *p)
 {
@@ -107,7 +111,7 @@ static void index_record(struct wal_replay *p, const struct wal_header *h, bool 
 		(struct wal_location){ (uint32_t)p->segment.number, is_lost ? 0 : h->offset });
 }
 
-/* Hands one record out; false where it is the torn end. */
+/* Replay one record. Return false if it belongs to the torn tail. */
 static bool replay_record(struct wal_replay *p, const struct wal_header *h, const uint8_t *header)
 {
 	struct span body = span_of(p->bytes + h->offset + WAL_HEADER_BYTES, h->size);
@@ -145,14 +149,14 @@ static bool replay_record(struct wal_replay *p, const struct wal_header *h, cons
 	return true;
 }
 
-/* Makes the rest of the last segment zeros, where it is not. */
+/* Zero any leftover bytes in the unused part of the last segment. */
 static int clean_end(struct wal_replay *p)
 {
 	uint32_t from = p->w->end, to = wal_copy_at(p->segment.size, p->w->copies);
 	static const uint8_t zeros[PATCH_BYTES];
 	int r = 0;
 
-	to += WAL_HEADER_BYTES; /* the mark is written anew */
+	to += WAL_HEADER_BYTES; /* include the mark, which the next sync rewrites */
 	for (uint32_t at = from; at < to && r == 0; at += PATCH_BYTES) {
 		uint32_t size = to - at < PATCH_BYTES ? to - at : PATCH_BYTES;
 
@@ -184,8 +188,8 @@ static void replay_segment(struct wal_replay *p)
 }
 
 /*
- * The newest word on how far the log was synced is in its last segments. Which records there are
- * does not matter yet.
+ * Determine how far the log was durable, before replaying it. The latest information is in the last
+ * two segments.
  */
 static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_t count)
 {
@@ -200,24 +204,24 @@ static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_
 				p->w->durable = durable;
 		}
 		if (r == 0)
-			(void)fd_close(p->segment.fd); /* only read */
+			(void)fd_close(p->segment.fd); /* it is opened again for the replay */
 		if (r < 0)
 			return r;
 	}
 	if (p->config->is_read_only)
-		p->report->repaired_copies = 0; /* what is damaged is met again */
+		p->report->repaired_copies = 0; /* the replay counts the same damage again */
 	return 0;
 }
 
 /*
- * Whether the loaded segment goes on where the last one ended. Where it does not, either that end
- * is torn, and all behind it void, or records that were acknowledged are missing.
+ * Return whether the loaded segment should be replayed. If it does not follow the previous one,
+ * then either that one has a torn tail and this one is void, or acknowledged records are missing.
  */
 static bool continues_log(struct wal_replay *p, bool is_valid)
 {
 	const struct wal *w = p->w;
 
-	if (!is_valid) { /* its head was synced before it had its name */
+	if (!is_valid) { /* corruption, because the head was synced before the rename */
 		p->report->is_forgetful = true;
 		return false;
 	}
@@ -235,7 +239,10 @@ static bool continues_log(struct wal_replay *p, bool is_valid)
 	return true;
 }
 
-/* Moves the numbers of segments of which nothing is wanted to the front, and counts them. */
+/*
+ * Replay all segments. The numbers of the segments to discard are moved to the front of the array,
+ * and counted in *void_out.
+ */
 static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, size_t *void_out)
 {
 	int r = find_durable_end(p, numbers, count);
@@ -250,7 +257,7 @@ static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, siz
 		if (r < 0)
 			return r;
 		if (!continues_log(p, is_valid)) {
-			(void)fd_close(p->segment.fd); /* only read */
+			(void)fd_close(p->segment.fd); /* the segment is discarded */
 			numbers[gone++] = numbers[i];
 			continue;
 		}
@@ -261,7 +268,7 @@ static int replay_all(struct wal_replay *p, uint64_t *numbers, size_t count, siz
 		replay_segment(p);
 		(void)wal_segment_add(p->w, &p->segment);
 	}
-	/* A trim leaves the file with the latest state. */
+	/* A trim never deletes the latest state, so a missing state means data loss. */
 	p->report->is_forgetful |= had_state && p->w->state_segment == 0;
 	*void_out = gone;
 	return r;
@@ -280,14 +287,14 @@ static void assess_damage(struct wal_replay *p)
 				(report->is_new && (p->config->was_begun || snapshot_index > 0));
 }
 
-/* Whether the log can go on as if it had never been closed. Its last file is loaded. */
+/* Return whether appending can continue without repair or a sync. The last segment is loaded. */
 static bool can_resume(const struct wal_replay *p, size_t void_count)
 {
 	const struct wal *w = p->w;
 	const struct wal_report *report = p->report;
 	uint32_t mark = wal_copy_at(p->segment.size, w->copies);
 
-	/* Once something in the last file was synced, its name is on disk, and all before it. */
+	/* If a record in the last segment is durable, so are its name and all earlier records. */
 	if (!p->config->is_resumed || void_count > 0 || report->was_torn ||
 	    report->repaired_copies > 0 || report->repaired > 0 || w->durable < p->segment.first)
 		return false;
@@ -297,7 +304,10 @@ static bool can_resume(const struct wal_replay *p, size_t void_count)
 	return true;
 }
 
-/* Makes the log ready to be written to: no torn end, and all that was replayed is on disk. */
+/*
+ * Prepare the log for appending: remove the torn tail, and make the replayed records durable unless
+ * the log can be resumed.
+ */
 static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t void_count)
 {
 	struct wal *w = p->w;
@@ -313,7 +323,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 	if (w->segment_count > 0) {
 		r = wal_load_segment(p, wal_segment_last(w)->number, &is_valid);
 		if (r == 0 && can_resume(p, void_count)) {
-			(void)fd_close(p->segment.fd); /* only read */
+			(void)fd_close(p->segment.fd); /* nothing was written */
 			wal_segment_last(w)->needs_sync = true;
 			return 0;
 		}
@@ -321,7 +331,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 			r = clean_end(p);
 		if (r == 0)
 			r = fd_sync_data(p->segment.fd);
-		(void)fd_close(p->segment.fd); /* a second one of a file that stays open */
+		(void)fd_close(p->segment.fd); /* the segment's own descriptor stays open */
 	} else {
 		r = wal_roll(w, 0);
 		if (r == 0) {
@@ -366,7 +376,7 @@ int wal_open(struct wal **out, const struct wal_config *config, struct wal_repor
 	if (w->next == 0)
 		w->next = 1;
 	assess_damage(&p);
-	/* Whoever asks again must hear the same. */
+	/* Do not clean up a log that has lost data, so that the next open reports the loss too. */
 	if (r == 0 && !config->is_read_only && !report->is_forgetful)
 		r = finish(&p, numbers, void_count);
 	mem_free(numbers);

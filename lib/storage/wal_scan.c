@@ -1,6 +1,6 @@
 /*
- * One file of the log in memory: its head, the copies of its headers, and how far it says that the
- * log was synced. A damaged copy is repaired from the other one.
+ * Loads a segment into memory, repairs corrupt copies from their counterparts, and determines how
+ * far the log was durable.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +22,7 @@ void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t 
 	memcpy(p->bytes + to, p->bytes + from, size);
 	if (p->config->is_read_only)
 		return;
-	/* Where that fails there is still one, as before. */
+	/* If the repair fails, the intact copy still exists. */
 	(void)!fd_write_at(p->segment.fd, span_of(p->bytes + from, size), to);
 	p->segment.needs_sync = true;
 }
