@@ -42,7 +42,7 @@ C_FILES    = $(call find,lib bin tests,%.c %.h)
 
 # tests/unit and tests/fuzz mirror lib/ and bin/. TOOL=NAME selects the tests of one tool: those in
 # its own directories and those of the library directories listed here.
-LIB_OF_ckcheck   := integrity core/erasure codec/archive codec/crc/crc codec/digest/digest codec/hash codec/manifest/manifest
+LIB_OF_ckcheck   := integrity core/erasure codec/archive codec/crc codec/digest codec/hash codec/manifest
 LIB_OF_dcount    := client
 LIB_OF_dlock     := client process
 LIB_OF_hashring  := core/ring
