@@ -1,4 +1,5 @@
-# holdfast: one non-recursive Makefile. `make help` lists the targets; config.mk, never committed, may set anything.
+# The one non-recursive Makefile of holdfast. `make help` lists the targets. config.mk, which is
+# never committed, may set any variable.
 
 -include config.mk
 
@@ -23,8 +24,8 @@ ifeq ($(MAKELEVEL)$(word 2,$(MAKECMDGOALS)),0)
 MAKEFLAGS   += -j$(shell nproc)
 endif
 
-# Objects of one mode never meet those of another. Executables of the release land in build/bin, of
-# another mode in its folder.
+# Each mode has its own object directory. Release executables go to build/bin, and those of other
+# modes below their object directory.
 B   := build/$(MODE)
 BIN := $(if $(filter release,$(MODE)),build/bin,$(B)/tools)
 
@@ -61,12 +62,12 @@ UNITS     := $(call tests_in,tests/unit)
 FUZZERS   := $(filter-out replay,$(call tests_in,tests/fuzz))
 E2E       := $(call find,tests/e2e$(TOOL:%=/%),%.bats)
 LIB       := $(B)/libholdfast.a
-# C of the schema in proto/, made at build time.
+# The C code that protoc-c generates from proto/.
 PROTO     := $(patsubst proto/%.proto,$(B)/proto/%.pb-c,$(wildcard proto/*.proto))
 
-# --- Flags. CFLAGS, CPPFLAGS and LDFLAGS belong to the user; what the project needs is added.
+# --- Flags. CFLAGS, CPPFLAGS and LDFLAGS belong to the user; the project adds its own to them.
 PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash jansson libprotobuf-c libuv zlib libpq libmariadb 2>/dev/null)
-# llhttp, or where there is none http-parser, which it replaces.
+# Use llhttp if it is installed, and otherwise its predecessor http-parser.
 LLHTTP        := $(shell $(PKG_CONFIG) --exists libllhttp 2>/dev/null && echo llhttp)
 PKG_CFLAGS    += $(if $(LLHTTP),-DHAVE_LLHTTP $(shell $(PKG_CONFIG) --cflags libllhttp))
 # Shared libraries receive the system's security updates. STATIC=1 links static ones where they exist,
@@ -83,8 +84,8 @@ WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion $(if $(CI),-Werror)
 MODE_release  := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
-# The optimizer takes half of the time of these builds, and hides faults. What it does not do there it
-# cannot know either: it would warn of variables that are always set, and of texts that always fit.
+# The sanitizer builds optimize less, which halves their build time and hides fewer faults. These
+# two warnings then give false positives.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation
 MODE_asan     := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
 MODE_tsan     := -O1 -g -fsanitize=thread -DSANITIZED $(UNKNOWN)
@@ -93,7 +94,7 @@ MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recov
 LINK_cover    := --coverage
 ALL_CFLAGS     = -std=c11 -D_GNU_SOURCE -Ilib -iquote . -isystem $(B)/proto -pthread -fno-common -ffp-contract=off $(WARNINGS) $(CPPFLAGS) $(CFLAGS) \
                  $(MODE_$(MODE)) $(PKG_CFLAGS)
-# With z,now all symbols are looked up at once, and the table of them is read-only afterwards: a short call starts sooner.
+# With -z now, all symbols are resolved at start-up and the GOT is then read-only.
 ALL_LDFLAGS    = -pthread $(filter -fsanitize%,$(MODE_$(MODE))) $(LINK_$(MODE)) -Wl,--as-needed,-z,now,--gc-sections $(LDFLAGS)
 X86           := $(findstring x86_64,$(shell $(CC) -dumpmachine 2>/dev/null))
 
@@ -114,7 +115,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .PHONY: all
 all: need-libraries $(TOOLS:%=$(BIN)/%)
 
-# A missing library is named with the package that brings it, before the compiler trips over its header.
+# Report a missing library with its package name, before the compiler fails on its header.
 .PHONY: need-libraries
 need-libraries:
 	@dev/packages --check build
@@ -154,7 +155,7 @@ $(BIN)/$(1): $(patsubst %.c,$(B)/%.o,$(call find,bin/$(1),%.c)) $(LIB)
 	$$(say) LINK $$@
 	$$(Q)$(CC) $$(ALL_LDFLAGS) -o $$@ $$^ $(PKG_LIBS)
 
-# What a tool is made of, for its unit tests.
+# The modules of a tool, for its unit tests.
 $(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(call find,bin/$(1),%.c)))
 	$$(say) AR $$@
 	$$(Q)rm -f $$@ && ar rcs $$@ $$^
@@ -166,7 +167,7 @@ $(foreach t,$(TOOLS),$(eval $(call TOOL_RULES,$(t))))
 asan tsan cover:
 	+$(Q)$(MAKE) MODE=$@ all
 
-# --- Tests. Each unit test is one program; its list of cases is made from its source, so that none is forgotten.
+# --- Tests. Each unit test file is one program, whose list of cases is generated from its source.
 # The tests in tests/unit/bin/TOOL are also linked with the modules of that tool.
 $(B)/tests/unit/%.main.c: tests/unit/%.c dev/unit-main
 	@mkdir -p $(@D)
@@ -237,12 +238,12 @@ sim-break: $(B)/tests/sim/sim
 	@for p in $(if $(filter file,$(origin PROTOCOL)),$$($< --protocols),$(PROTOCOL)); do \
 		dev/sim-break $(B) $$p $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS) || exit 1; done
 
-# Costs and failover of each protocol, measured; `make protocols` puts them into docs/PROTOCOLS.md.
+# Measure the cost and failover time of each protocol, and write them to docs/PROTOCOLS.md.
 .PHONY: protocols
 protocols: $(B)/tests/figures/figures
 	@dev/figures $(B) --write
 
-# Scenarios: commands and the trace that they must give; sim-rewrite takes over what happens now.
+# A scenario is a list of commands with its expected trace. sim-rewrite accepts the current traces.
 .PHONY: check-scenario sim-rewrite scenario-break
 check-scenario: $(B)/tests/scenario/scenario
 	@dev/scenario $(B) $(ONLY)
@@ -251,9 +252,10 @@ sim-rewrite: $(B)/tests/scenario/scenario
 scenario-break: $(B)/tests/scenario/scenario
 	@dev/scenario-break $(B) $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
 
-# Members of one protocol die, freeze and are cut off under load: `make chaos PROTOCOL=raft SECONDS=600`.
-# And the same while members join and leave: `make soak MINUTES=10`.
-# Strangers do what they can to members under load: `make hostile MINUTES=5`.
+# Faults under load:
+# - `make chaos PROTOCOL=raft SECONDS=600` kills, stops and partitions members.
+# - `make soak MINUTES=10` does the same while members join and leave.
+# - `make hostile MINUTES=5` attacks members as an unauthenticated peer.
 MINUTES ?= 10
 .PHONY: chaos soak hostile
 hostile: all $(HELPERS:%=$(B)/tests/lib/%)
@@ -263,18 +265,18 @@ soak: all $(HELPERS:%=$(B)/tests/lib/%)
 chaos: all $(HELPERS:%=$(B)/tests/lib/%)
 	@CHAOS_PROTOCOL=$(PROTOCOL) CHAOS_SECONDS=$(SECONDS) dev/run-bats cluster/chaos
 
-# Coordinators and databases die while they move money: `make tpc-chaos TRANSACTIONS=500`.
+# Kill coordinators and databases during money transfers: `make tpc-chaos TRANSACTIONS=500`.
 TRANSACTIONS ?= 500
 .PHONY: tpc-chaos
 tpc-chaos: all
 	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-coord/chaos
 
-# Bytes change on the disk of a member, one after the other: `make damage FLIPS=1000`.
+# Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
 .PHONY: damage
 damage: all
 	@DISK_FLIPS=$(FLIPS) dev/run-bats cluster/disk
 
-# 24 hours of simulated trouble, in longer worlds.
+# Simulate 24 hours of faults, in longer runs.
 .PHONY: sim-day
 sim-day: $(B)/tests/sim/sim
 	@dev/sim $(B) $(PROTOCOL) $(SEED) 346 --seconds 250 --operations 2000
@@ -282,7 +284,7 @@ sim-day: $(B)/tests/sim/sim
 .PHONY: check-unit check-threads check-e2e check-fuzz check-layers check-pure check-docs check-headers check-quickstart
 check-unit: $(UNITS:%=$(B)/tests/unit/%)
 	@dev/run-programs $^
-# Under ThreadSanitizer, which has nothing to say of a program without threads and signals.
+# ThreadSanitizer runs only the programs that use threads or signals.
 check-threads: $(UNITS:%=$(B)/tests/unit/%)
 	+@$(MAKE) MODE=tsan UNITS="$$(dev/threaded $(filter-out %/test_child_missing,$^))" check-unit
 check-e2e: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores
@@ -324,7 +326,7 @@ VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_lis
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 
-# --- The first thing a newcomer runs; installs what is missing.
+# --- Quick start: install the dependencies, build, and run a demonstration.
 .PHONY: quickstart
 quickstart:
 	@dev/packages --install build
@@ -358,8 +360,8 @@ bench: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
 bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
 	@dev/bench --smoke
 
-# --- Install. Folders may have blanks in their names; uninstall takes away what install has put there, and no more.
-# The documents lie in DOCDIR as they do here, so that their links to each other, to pages and examples hold.
+# --- Install. Directory names may contain spaces. uninstall removes only what install created.
+# DOCDIR has the layout of the source tree, so that the links in the documents work.
 DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) $(wildcard docs/*.md examples/*.sh)
 .PHONY: install uninstall dist clean help
 install: all
@@ -380,7 +382,7 @@ uninstall:
 			"$(DESTDIR)$(FISHCOMPDIR)/$$t.fish"; done
 	for page in $(MAN_PAGES); do rm -f "$(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}"; done
 	for doc in $(DOCS); do rm -f "$(DESTDIR)$(DOCDIR)/$$doc"; done
-	for folder in /docs /examples /man ''; do rmdir "$(DESTDIR)$(DOCDIR)$$folder" 2>/dev/null || :; done
+	for directory in /docs /examples /man ''; do rmdir "$(DESTDIR)$(DOCDIR)$$directory" 2>/dev/null || :; done
 dist:
 	@mkdir -p build/dist
 	git archive --prefix=holdfast-$(VERSION)/ -o build/dist/holdfast-$(VERSION).tar.gz HEAD

@@ -301,10 +301,10 @@ lines()
 	refuses 'tests/e2e/a.bats:1: no comment at the head' dev/tidy
 }
 
-@test "tidy: blanks at the end of a line, no newline at the end of a file, // comments" {
+@test "tidy: trailing whitespace, no newline at the end of a file, // comments" {
 	tidy_tree
 	printf '/* http://x */\nchar *u = "http://x"; \nint a; // no\nint b;' >lib/base/a.c
-	refuses 'lib/base/a.c:2: blanks at the end' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:2: trailing whitespace' dev/tidy lib/base/a.c
 	refuses 'lib/base/a.c:3: a // comment' dev/tidy lib/base/a.c
 	refuses 'lib/base/a.c:4: no newline at the end' dev/tidy lib/base/a.c
 	[[ $output != *a.c:1:* && $output != *'a.c:2: a //'* ]]
