@@ -276,6 +276,12 @@ static enum kv_error apply_change(struct kv_auth *auth, const struct kv_auth_cha
 	return KV_ERR_MALFORMED;
 }
 
+static bool only_removes(enum kv_auth_op op)
+{
+	return op == KV_AUTH_DISABLE || op == KV_AUTH_USER_DELETE || op == KV_AUTH_USER_REVOKE ||
+	       op == KV_AUTH_ROLE_DELETE || op == KV_AUTH_ROLE_REVOKE;
+}
+
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 {
 	struct kv_auth *auth = &kv->auth;
@@ -285,7 +291,7 @@ enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 	enum kv_error error;
 
 	/* All auth data must fit in one snapshot frame. 64 bytes cover the fixed-size fields. */
-	if (size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
+	if (!only_removes(change->op) && size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
 		return KV_ERR_REQUEST_TOO_LARGE;
 	auth->revision++;
 	error = apply_change(auth, change);

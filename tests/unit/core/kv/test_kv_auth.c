@@ -227,3 +227,24 @@ static void test_kv_auth__there_is_a_limit_to_it_all(void **state)
 	buf_release(&key);
 	kvs_release(&s);
 }
+
+static void test_kv_auth__a_full_table_still_allows_revoking_and_deleting(void **state)
+{
+	struct kvs s = open_auth();
+	char key[2048] = "";
+	unsigned number = 0;
+
+	(void)state;
+	for (size_t size = sizeof(key); size >= 8; size /= 2)
+		do
+			(void)snprintf(key, sizeof(key), "%u", number++);
+		while (CHANGE(&s, .op = KV_AUTH_ROLE_GRANT, .role = SPAN_LITERAL("r"),
+			      .keys.key = span_of(key, size)) == KV_OK);
+	while (CHANGE(&s, .op = KV_AUTH_ROLE_ADD, .role = span_str(key)) == KV_OK)
+		(void)snprintf(key, sizeof(key), "%u", number++);
+	assert_int_equal(CHANGE(&s, .op = KV_AUTH_USER_REVOKE, .user = SPAN_LITERAL("u"),
+				.role = SPAN_LITERAL("r")),
+			 KV_OK);
+	assert_int_equal(CHANGE(&s, .op = KV_AUTH_ROLE_DELETE, .role = SPAN_LITERAL("r")), KV_OK);
+	kvs_release(&s);
+}
