@@ -33,7 +33,11 @@
 	}
 #define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "do not list files that are OK")
 #define STATUS(config) \
-	FLAG(config, is_status, 1, "status", 's', "print no verdicts; only set the exit status")
+	{ \
+		.name = "status", .letter = 's', .kind = OPT_FLAG, .value = 1, \
+		.conflicts = "json", .offset = offsetof(struct config, is_status), \
+		.help = "print no verdicts; only set the exit status" \
+	}
 /* --zero, with the hidden alias -0 that other tools use. */
 #define ZERO(config, text) \
 	FLAG(config, is_zero, 1, "zero", 'z', text), \

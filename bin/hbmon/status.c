@@ -30,7 +30,7 @@ static struct status_config config;
 /* clang-format off */
 static const struct opt options[] = {
 	CONTROL_OPTIONS(struct status_config),
-	{ .name = "exit-code", .kind = OPT_FLAG, .value = 1,
+	{ .name = "exit-code", .kind = OPT_FLAG, .value = 1, .conflicts = "json",
 	  .offset = offsetof(struct status_config, is_plugin),
 	  .help = "one line and the exit status of a Nagios plugin" },
 	OPT_JSON(status_config),

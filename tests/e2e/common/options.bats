@@ -14,6 +14,10 @@ load ../../lib/common
 	done <<-END
 		ckcheck check --strict --lenient
 		ckcheck sum --format sfv --tag
+		ckcheck check --status --json
+		ckcheck sum --json --tag
+		ckcheck sum --json --format sfv
+		hbmon status --exit-code --json
 		ckcheck sum --progress --no-progress
 		dlock -n -w 1 lock true
 		dlock --shared -x lock true
