@@ -56,7 +56,7 @@ void *mem_zalloc(size_t count, size_t size)
 		count = size = 1;
 	memory = should_inject_failure() ? NULL : calloc(count, size);
 	if (memory == NULL)
-		mem_exhausted(count);
+		mem_exhausted(count > SIZE_MAX / size ? SIZE_MAX : count * size);
 	return memory;
 }
 

@@ -312,11 +312,13 @@ int protect_write(const struct protect_write *config, struct err *err)
 				   .reader = SLICE_READER_INIT(config->progress) };
 	int r;
 
-	w.slices = mem_zalloc(config->set->slice_count, sizeof(*w.slices));
 	par2_write(config->set, CREATOR, &w.packets);
 	r = buf_error(&w.packets);
-	if (r < 0)
+	if (r < 0) {
+		buf_release(&w.packets);
 		return err_set(err, r, "the list of file names and checksums is too large");
+	}
+	w.slices = mem_zalloc(config->set->slice_count, sizeof(*w.slices));
 	r = begin_hashes(&w, err);
 	if (r == 0)
 		r = open_volumes(&w, err);
