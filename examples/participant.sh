@@ -16,6 +16,7 @@ prepare)
 	;;
 commit)
 	# The coordinator may repeat this call, so succeed if the branch is already gone.
+	# A crash between cat and rm would append twice: a real hook must make both one atomic step.
 	[ ! -e "$2" ] || { cat "$2" >>"$TPC_BRANCH"; rm "$2"; }
 	;;
 rollback) rm -f "new.$2" "$2" ;;
