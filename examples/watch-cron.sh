@@ -1,45 +1,35 @@
 #!/bin/sh
-# Runbook: notice that a cron job has failed, or did not run at all. In earnest a line of crontab is
+# Send mail when a cron job fails, does not run at all (a dead man's switch), or succeeds again.
 #
-#	0 2 * * * hbmon run -n backup --to monitor:7788 -k backup.key --every 24h -- backup
+#	watch-cron.sh monitor STATE-DIR [OPTION...]		on the monitor's host
+#	watch-cron.sh job NAME OPTION... -- COMMAND [ARG...]	in a crontab, for example:
 #
-# Here the job is due each second. It runs well, then it fails, then cron forgets it.
+#	0 2 * * * watch-cron.sh job backup --every 24h -- /usr/local/bin/backup
 #
-#	watch-cron.sh [PORT]
+# Environment:
+#	MONITOR		the monitor's address (default: 127.0.0.1:7788)
+#	KEY_FILE	the monitor's or the job's key (see hbmon key); optional on loopback
+#	MAILTO		the recipient of the monitor's mail (default: root)
 set -eu
 
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-monitor=127.0.0.1:${1:-7788}
-work=$(mktemp -d "${TMPDIR:-/tmp}/watch-cron.XXXXXX")
-watcher=
-finish()
-{
-	[ -z "$watcher" ] || kill "$watcher" 2>/dev/null || :
-	wait
-	rm -rf "$work"
-}
-trap finish EXIT
-trap 'exit 130' INT TERM
-mkfifo "$work/ready" "$work/hooks"
-exec 3<>"$work/hooks"
+monitor=${MONITOR:-127.0.0.1:7788}
 
-# In earnest the hook would write a mail, or --webhook would call somebody.
-hbmon watch --listen "$monitor" --state "$work" --ready-fd 4 4>"$work/ready" \
-	--hook "echo \$HBMON_NAME \$HBMON_STATE \$HBMON_CAUSE \$HBMON_OUTPUT >'$work/hooks'" \
-	>"$work/log" &
-watcher=$!
-read -r _ <"$work/ready" || { echo "there is no monitor at $monitor" >&2; exit 1; }
+# The body is the end of the job's output. Status 75 makes the monitor retry the hook.
+# shellcheck disable=SC2016 # expanded by the hook's shell
+hook='printf "%s\n" "$HBMON_OUTPUT" |
+	mail -s "$HBMON_NAME is $HBMON_STATE ($HBMON_CAUSE)" "${MAILTO:-root}" || exit 75'
 
-job()
-{
-	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool "$work" -- "$@"
-}
-
-job true
-read -r event <&3
-echo "$event"
-job sh -c 'echo the disk is full; exit 3' >"$work/output" || echo "the job ended with status $?"
-read -r event <&3
-echo "$event"
-read -r event <&3
-echo "$event"
+if [ $# -ge 2 ] && [ "$1" = monitor ]; then
+	state=$2
+	shift 2
+	# Without --state, a restarted monitor would forget when each job is due.
+	exec hbmon watch --listen "$monitor" ${KEY_FILE:+--key-file "$KEY_FILE"} \
+		--state "$state" --hook "$hook" "$@"
+elif [ $# -ge 3 ] && [ "$1" = job ]; then
+	name=$2
+	shift 2
+	exec hbmon run --name "$name" --to "$monitor" ${KEY_FILE:+--key-file "$KEY_FILE"} "$@"
+fi
+echo "usage: ${0##*/} monitor STATE-DIR [OPTION...] | job NAME OPTION... -- COMMAND [ARG...]" >&2
+exit 64

@@ -1,43 +1,29 @@
 #!/bin/sh
-# Runbook: hear within a moment that a worker has died, and start it again. Each worker runs under
-# `hbmon send`, one `hbmon watch` hears all of them, and its hook does what is needed. Here two
-# workers run on this host, and one of them is killed.
+# Detect a crashed worker within milliseconds, and restart it.
 #
-#	watch-workers.sh [PORT]
+#	watch-workers.sh monitor [OPTION...]		once
+#	watch-workers.sh worker NAME COMMAND [ARG...]	as the ExecStart of the systemd unit NAME
+#
+# Environment:
+#	MONITOR		the monitor's address (default: 127.0.0.1:7788)
+#
+# The monitor and the workers run on one host. For workers on other hosts, add keys (see hbmon key)
+# and restart them remotely, for example with systemctl --host.
 set -eu
 
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-monitor=127.0.0.1:${1:-7788}
-work=$(mktemp -d "${TMPDIR:-/tmp}/watch-workers.XXXXXX")
-pids=
-stop()
-{
-	for pid in $pids; do
-		kill "$pid" 2>/dev/null || :
-	done
-	wait
-	rm -rf "$work"
-}
-trap stop EXIT
-trap 'exit 130' INT TERM
-mkfifo "$work/ready" "$work/hooks"
-exec 3<>"$work/hooks"
+monitor=${MONITOR:-127.0.0.1:7788}
 
-# In production, use --restart 'systemctl restart "$HBMON_NAME"' instead of this hook. A hook also
-# runs for `up`, and may run after the worker has recovered; --restart runs only while it is down.
-hbmon watch --listen "$monitor" --ready-fd 4 4>"$work/ready" \
-	--hook "echo \"\$HBMON_NAME \$HBMON_STATE \$HBMON_CAUSE\" >'$work/hooks'" >"$work/log" &
-pids=$!
-read -r _ <"$work/ready" || { echo "there is no monitor at $monitor" >&2; exit 1; }
-
-hbmon send --name worker-1 "$monitor" &
-pids="$pids $!"
-read -r event <&3
-echo "$event"
-hbmon send --name worker-2 "$monitor" &
-dying=$!
-read -r event <&3
-echo "$event"
-kill -KILL "$dying"
-read -r event <&3
-echo "$event"
+if [ $# -ge 1 ] && [ "$1" = monitor ]; then
+	shift
+	# Use --restart rather than --hook: a hook also runs for `up`, and may run after the worker
+	# has recovered. --restart runs only while the worker is down, with exponential backoff.
+	# shellcheck disable=SC2016 # expanded by the command's shell
+	exec hbmon watch --listen "$monitor" --restart 'systemctl restart "$HBMON_NAME"' "$@"
+elif [ $# -ge 3 ] && [ "$1" = worker ]; then
+	name=$2
+	shift 2
+	exec hbmon send --name "$name" "$monitor" -- "$@"
+fi
+echo "usage: ${0##*/} monitor [OPTION...] | worker NAME COMMAND [ARG...]" >&2
+exit 64

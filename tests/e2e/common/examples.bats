@@ -137,21 +137,6 @@ load ../../lib/store
 	run -7 "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" sh -c 'exit 7'
 }
 
-@test "examples: watch-workers.sh hears that a worker has died" {
-	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/watch-workers.sh" "$(free_port)"
-	# A monitor that stood still hears only the silence.
-	[[ $output == $'worker-1 up heard\nworker-2 up heard\nworker-2 down '@(gone|silent) ]] ||
-		fail "$(show_run)"
-}
-
-@test "examples: watch-cron.sh notices a job that failed, and one that did not run" {
-	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/watch-cron.sh" "$(free_port)"
-	assert_output_is "backup up heard
-the job ended with status 3
-backup down exit:3 the disk is full
-backup down missed"
-}
-
 @test "examples: run-on-fleet.sh asks each host once, also when it is started again" {
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/run-on-fleet.sh"
