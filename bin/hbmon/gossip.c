@@ -42,7 +42,7 @@ static const char *join_validate(const char *text)
 
 	while (span_cut(&rest, ',', &each))
 		if (!address_is_valid(each))
-			return "wanted is HOST:PORT, or several with commas between";
+			return "expected a comma-separated list of HOST:PORT";
 	return NULL;
 }
 
@@ -50,33 +50,33 @@ static const char *join_validate(const char *text)
 static const struct opt options[] = {
 	{ .name = "name", .letter = 'n', .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct gossip_config, name),
-	  .help = "what this member is called (default: this host's name)" },
+	  .help = "name of this member (default: the host name)" },
 	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct gossip_config, listen),
-	  .help = "where other members reach this one, by UDP (default: 127.0.0.1:7789)" },
+	  .help = "UDP address to listen on (default: 127.0.0.1:7789)" },
 	{ .name = "join", .kind = OPT_TEXT, .argument = "HOST:PORT,...",
 	  .offset = offsetof(struct gossip_config, join), .validate = join_validate,
-	  .help = "members to ask for all others (default: wait until one comes)" },
-	KEY_FILES_OPTION(struct gossip_config, "the key of the group, the same for all members"),
+	  .help = "seed members to contact (default: wait to be contacted)" },
+	KEY_FILES_OPTION(struct gossip_config, "the group's key, which all members share"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct gossip_config, is_insecure),
-	  .help = "talk to other hosts without a key" },
+	  .help = "allow a non-loopback address without a key" },
 	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 20, .max = 600000, .offset = offsetof(struct gossip_config, interval_ms),
-	  .help = "time between two probes (default: 1s)" },
+	  .help = "time between probes (default: 1s)" },
 	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct gossip_config, dispatch.hook),
 	  .validate = hook_runner_validate_command,
-	  .help = "run this shell command when a member is up, down or left" },
+	  .help = "run this shell command when a member becomes up, down or left" },
 	{ .name = "hook-timeout", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1, .max = 86400000,
 	  .offset = offsetof(struct gossip_config, dispatch.hook_timeout_ms),
-	  .help = "end a hook with all that it started after this (default: 30s)" },
+	  .help = "terminate a hook and its children after this time (default: 30s)" },
 	CONTROL_PATH_OPTION(struct gossip_config, control),
 	OPT_JSON(gossip_config),
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
 	  .offset = offsetof(struct gossip_config, ready_fd),
-	  .help = "write a newline to this descriptor when members can connect, and close it" },
+	  .help = "write a newline to this descriptor and close it once listening" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -166,7 +166,7 @@ static void on_signal(void *arg)
 	g->end_ms = loop_now_ms(g->loop) + READER_MS;
 	check_shutdown(g);
 	if (!dispatch_is_idle(g->dispatch))
-		log_warning("waiting for hooks to end; a second signal ends them");
+		log_warning("waiting for hooks to finish; a second signal terminates them");
 }
 
 /* --- Its beginning. */
@@ -210,9 +210,9 @@ static int open_group(struct gossip_context *g, const struct gossip_config *c, s
 		r = address_resolve(span_str(c->listen), &list, err);
 	if (r == 0 && master_key == NULL && !c->is_insecure && !address_is_loopback(&list.all[0]))
 		r = err_set(err, -EINVAL,
-			    "--listen %s: other hosts can reach it, and the group needs a key: "
-			    "openssl rand -hex 32 >group.key, and --key-file group.key; or "
-			    "--insecure",
+			    "--listen %s: a non-loopback address requires --key-file or "
+			    "--insecure; hint: create a key with: openssl rand -hex 32 "
+			    ">group.key",
 			    c->listen);
 	if (r < 0)
 		return r;
@@ -287,8 +287,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb gossip_verb = {
 	.name = "gossip",
-	.summary =
-		"Joins a group without a server, and writes a line when a member comes or fails.",
+	.summary = "Join a group whose members monitor each other without a server.",
 	.operands = "",
 	.options = options,
 	.config = &config,

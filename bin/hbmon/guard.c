@@ -46,9 +46,9 @@ static struct guard_config config = { .store = STORE_OPTIONS_DEFAULTS };
 static const struct opt options[] = {
 	{ .name = "epoch", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = UINT64_MAX,
 	  .offset = offsetof(struct guard_config, epoch),
-	  .help = "the number of the incident (default: HBMON_INCARNATION, as a hook has it)" },
+	  .help = "number that identifies the incident (default: $HBMON_INCARNATION)" },
 	{ .name = "locked", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
-	  .offset = offsetof(struct guard_config, is_locked), .help = "under the lock" },
+	  .offset = offsetof(struct guard_config, is_locked), .help = "the lock is already held" },
 	STORE_PASS_CREDENTIALS_OPTION,
 	STORE_OPTIONS,
 	{ .name = NULL },
@@ -132,7 +132,8 @@ static enum exit_code recover(struct guard_context *r)
 						  code == EXIT_YES ? REQUEST_DONE : REQUEST_FAILED,
 						  KEPT_S, &is_ours),
 			    &r->record.why) != EXIT_YES)
-			log_warning("%s: that could not be kept: another monitor may do it again",
+			log_warning("%s: cannot record the result; another monitor may repeat "
+				    "the recovery",
 				    r->name);
 	}
 	(void)store_lease_revoke(r->store, r->lease.id, &err); /* or it ends by itself */
@@ -167,7 +168,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 	code = read_record(&r);
 	if (code == EXIT_YES && r.record.state == REQUEST_DONE &&
 	    heard_ms() <= r.record.print + SKEW_MS)
-		log_warning("%s: %s has dealt with this incident already", name, r.record.where);
+		log_warning("%s: %s has already handled this incident", name, r.record.where);
 	else if (code == EXIT_YES)
 		code = recover(&r);
 	request_record_release(&r.record);
@@ -228,7 +229,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (c.epoch == 0)
 		c.epoch = number_of("HBMON_INCARNATION");
 	if (c.epoch == 0) {
-		log_error("%s: which incident? run this in a hook of hbmon watch, or add --epoch N",
+		log_error("%s: cannot identify the incident; hint: run this in a hook of hbmon "
+			  "watch, or add --epoch N",
 			  operands.items[0]);
 		return EXIT_USAGE;
 	}
@@ -239,7 +241,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb guard_verb = {
 	.name = "guard",
-	.summary = "Runs a recovery under a lock, and once, however many monitors want it.",
+	.summary = "Run a recovery command under a lock, once per incident.",
 	.operands = "NAME -- COMMAND [ARG...]",
 	.operands_min = 2,
 	.operands_max = SIZE_MAX,

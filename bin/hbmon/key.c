@@ -19,7 +19,7 @@ static struct key_config config;
 
 /* clang-format off */
 static const struct opt options[] = {
-	KEY_FILES_OPTION(struct key_config, "the monitor's key, which stays there"),
+	KEY_FILES_OPTION(struct key_config, "the monitor's key"),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -47,8 +47,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (c->key_file == NULL || !heartbeat_name_is_valid(name)) {
 		log_error("%s", c->key_file == NULL
-					? "--key-file is missing: the file with the monitor's key"
-					: "NAME: must be 1 to 64 letters, digits and signs");
+					? "--key-file is required; hint: specify the file that "
+					  "contains the monitor's key"
+					: "NAME: must be 1 to 64 letters, digits and "
+					  "punctuation characters");
 		return EXIT_USAGE;
 	}
 	r = key_files_open_monitor(c->key_file, &hmac, &err);
@@ -66,7 +68,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb key_verb = {
 	.name = "key",
-	.summary = "Writes the key of a sender, made of the monitor's.",
+	.summary = "Derive a sender's key from the monitor's key.",
 	.operands = "NAME",
 	.operands_min = 1,
 	.operands_max = 1,

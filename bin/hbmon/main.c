@@ -6,15 +6,28 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&send_verb,   &run_verb,    &watch_verb,  &status_verb, &top_verb,
-	&report_verb, &set_verb,    &ack_verb,    &probe_verb,  &plan_verb,
-	&key_verb,    &gossip_verb, &forget_verb, &guard_verb,  NULL,
+	&watch_verb,  &send_verb,   &run_verb, &status_verb, &top_verb,
+	&report_verb, &ack_verb,    &set_verb, &forget_verb, &guard_verb,
+	&probe_verb,  &gossip_verb, &key_verb, &plan_verb,   NULL,
+};
+
+static const struct opt_group groups[] = {
+	{ "Monitor processes and jobs", "watch" },
+	{ "Query a monitor", "status" },
+	{ "Handle failures", "ack" },
+	{ "Detect failures without a monitor", "probe" },
+	{ "Set up", "key" },
+	{ .title = NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "hbmon",
-	.summary = "Sends heartbeats, and says which senders have failed and why.",
+	.summary = "Send and monitor heartbeats, and report which senders have failed and why.",
 	.verbs = verbs,
+	.groups = groups,
+	.examples = "hbmon watch --hook 'logger \"$HBMON_NAME is $HBMON_STATE\"'\n"
+		    "hbmon send --name web 127.0.0.1:7788 -- ./server\n"
+		    "hbmon run --name backup --to 127.0.0.1:7788 --every 24h -- ./backup\n",
 };
 
 int main(int argc, char **argv)

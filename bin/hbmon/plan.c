@@ -30,18 +30,19 @@ static struct plan_config config = { .detect_ms = 3000,
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "detect", .help = "longest time from a failure to its detection (default: 3s)",
+	{ .name = "detect", .help = "maximum time to detect a failure (default: 3s)",
 	  .min = 1, TIME(detect_ms) },
-	{ .name = "mistake-every", .help = "mean time between mistakes, at least (default: 30d)",
+	{ .name = "mistake-every", .help = "minimum mean time between false alarms (default: "
+	                                   "30d)",
 	  .min = 1, TIME(mistake_every_ms) },
-	{ .name = "mistake-for", .help = "mean duration of a mistake, at most (default: 1m)",
+	{ .name = "mistake-for", .help = "maximum mean duration of a false alarm (default: 1m)",
 	  .min = 1, TIME(mistake_for_ms) },
 	{ .name = "packet-loss", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = 99000,
 	  .offset = offsetof(struct plan_config, loss),
-	  .help = "heartbeats of a hundred that are lost (default: 1)" },
-	{ .name = "latency", .help = "mean time that one is under way (default: 10ms)",
+	  .help = "percentage of heartbeats that are lost (default: 1)" },
+	{ .name = "latency", .help = "mean network delay (default: 10ms)",
 	  TIME(delay_ms) },
-	{ .name = "jitter", .help = "standard deviation of that time (default: 10ms)",
+	{ .name = "jitter", .help = "standard deviation of the delay (default: 10ms)",
 	  TIME(jitter_ms) },
 	{ .name = "json", .letter = 'j', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct plan_config, is_json), .help = "write a JSON object" },
@@ -63,7 +64,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)operands; /* there are none */
 	if (!interval_plan_compute(&target, &plan)) {
-		log_error("no interval is short enough for that: allow a longer --detect");
+		log_error("cannot meet these targets: no interval is short enough; hint: "
+			  "increase --detect");
 		return EXIT_NO;
 	}
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
@@ -76,7 +78,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb plan_verb = {
 	.name = "plan",
-	.summary = "Writes how often to send, for failures found in time and few mistakes.",
+	.summary = "Compute the heartbeat interval for a detection time and false alarm rate.",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -33,19 +33,19 @@ static struct probe_config config = {
 static const struct opt options[] = {
 	{ .name = "once", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct probe_config, is_once),
-	  .help = "look once, and answer as a Nagios plugin does" },
+	  .help = "check once, with the output and exit status of a Nagios plugin" },
 	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 10, .max = 86400000, .offset = offsetof(struct probe_config, interval_ms),
-	  .help = "time between two looks (default: 10s)" },
+	  .help = "time between checks (default: 10s)" },
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME",
 	  .min = 1, .max = 86400000, .offset = offsetof(struct probe_config, timeout_ms),
-	  .help = "longest time for an answer (default: 3s)" },
+	  .help = "time limit for each check (default: 3s)" },
 	{ .name = "rise", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000,
 	  .offset = offsetof(struct probe_config, rise),
-	  .help = "up after N good answers in a row (default: 2)" },
+	  .help = "report up after N consecutive successes (default: 2)" },
 	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000,
 	  .offset = offsetof(struct probe_config, fall),
-	  .help = "down after N bad answers in a row (default: 3)" },
+	  .help = "report down after N consecutive failures (default: 3)" },
 	OPT_JSON(probe_config),
 	{ .name = NULL },
 };
@@ -126,7 +126,7 @@ static void on_done(void *arg, const struct probe_result *r)
 		return;
 	}
 	if (r->state == NAGIOS_UNKNOWN && !p->is_reported)
-		log_warning("%s: cannot tell: %s", p->shown, r->text);
+		log_warning("%s: check is inconclusive: %s", p->shown, r->text);
 	p->is_reported = r->state == NAGIOS_UNKNOWN;
 	if (streak_add(&p->streak, result, c->rise, c->fall))
 		print_change(p, r);
@@ -186,7 +186,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb probe_verb = {
 	.name = "probe",
-	.summary = "Looks whether a service answers, and writes a line when that changes.",
+	.summary = "Run health checks against a service that sends no heartbeats.",
 	.operands = "http://HOST/PATH | tcp://HOST:PORT | icmp://HOST | exec:COMMAND",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -29,16 +29,16 @@ static struct report_config config = { .since_ms = 30ULL * 86400000 };
 static const struct opt options[] = {
 	{ .name = "state", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct report_config, state),
-	  .help = "the folder that hbmon watch --state keeps" },
+	  .help = "state directory of hbmon watch" },
 	{ .name = "since", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1, .max = 20000ULL * 86400000, .offset = offsetof(struct report_config, since_ms),
-	  .help = "how long ago the time begins that counts (default: 30d)" },
+	  .help = "start the period this long ago (default: 30d)" },
 	{ .name = "before", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 0, .max = 20000ULL * 86400000, .offset = offsetof(struct report_config, until_ms),
-	  .help = "how long ago it ends (default: now)" },
+	  .help = "end the period this long ago (default: now)" },
 	{ .name = "aggregate", .kind = OPT_TEXTS, .argument = "PATTERN",
 	  .offset = offsetof(struct report_config, groups),
-	  .help = "add a line for all whose name fits: down only when all of them are" },
+	  .help = "add a combined line for the matching names, down only when all are down" },
 	OPT_JSON(report_config),
 	{ .name = NULL },
 };
@@ -184,7 +184,7 @@ static enum exit_code write_report(struct report *r, struct out *out)
 		write_total(r, r->groups[i].pattern, &r->groups[i].total, out);
 	if (count > 0 || r->names.count == 0)
 		return EXIT_YES;
-	log_error("%s: no event has such a name", r->names.items[0]);
+	log_error("%s: no events for that name", r->names.items[0]);
 	return EXIT_NO_INPUT;
 }
 
@@ -201,8 +201,12 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	int error;
 
 	if (c->state == NULL || c->until_ms >= c->since_ms) {
-		log_error(c->state == NULL ? "--state DIR is missing: the folder of hbmon watch"
-					   : "--before must be less than --since: both are ago");
+		log_error(c->state == NULL
+				  ? "--state DIR is required; hint: specify the state directory of "
+				    "hbmon watch"
+				  : "--before must be less than "
+				    "--since; hint: both count back "
+				    "from now");
 		return EXIT_USAGE;
 	}
 	map_init(&r.keys, 0); /* names are those of known senders */
@@ -223,7 +227,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 
 const struct opt_verb report_verb = {
 	.name = "report",
-	.summary = "Says how available senders and jobs were, and how often they failed.",
+	.summary = "Report the availability and failures of senders and jobs.",
 	.operands = "[NAME...]",
 	.operands_max = SIZE_MAX,
 	.options = options,

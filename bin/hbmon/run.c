@@ -41,19 +41,19 @@ static struct run_config config = { .grace_ms = 3600000 };
 static const struct opt options[] = {
 	{ .name = "name", .letter = 'n', .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct run_config, name),
-	  .help = "which job it is (default: the name in the key file)" },
+	  .help = "name of the job (default: the name in the key file)" },
 	{ .name = "to", .kind = OPT_TEXT, .argument = "HOST:PORT",
-	  .offset = offsetof(struct run_config, to), .help = "the monitor" },
+	  .offset = offsetof(struct run_config, to), .help = "address of the monitor" },
 	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, every_ms),
-	  .help = "how often it runs: the next run is due after this time" },
+	  .help = "expected time between the starts of two runs" },
 	{ .name = "max-late", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, grace_ms),
-	  .help = "how late it may begin (default: 1h)" },
-	KEY_FILES_OPTION(struct run_config, "the key of this job, from hbmon key"),
+	  .help = "grace period before a late run counts as missed (default: 1h)" },
+	KEY_FILES_OPTION(struct run_config, "this job's key, from hbmon key"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct run_config, is_insecure),
-	  .help = "send to other hosts without a key" },
+	  .help = "allow a non-loopback monitor without a key" },
 	{ .name = "spool", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct run_config, spool),
 	  .help = "keep undelivered reports here (default: in the user's state directory)" },
@@ -151,9 +151,9 @@ static void load_spool(struct run_context *r)
 	if (n == SPOOL_BYTES)
 		lost += (size_t)(lseek(r->spool, 0, SEEK_END) - SPOOL_BYTES);
 	if (lost > 0)
-		log_warning(
-			"--spool: %s: %zu bytes are left out: no reports of this job, or too many",
-			r->path, lost);
+		log_warning("--spool: %s: ignoring %zu bytes of malformed, foreign or excess "
+			    "reports",
+			    r->path, lost);
 	buf_release(&kept);
 }
 
@@ -174,7 +174,7 @@ static void save_spool(struct run_context *r)
 	if (left.len > 0)
 		log_warning("%s: %s%s", r->config->to,
 			    job_reporter_reason(r->job_reporter)[0] == '\0'
-				    ? "no answer"
+				    ? "no response"
 				    : job_reporter_reason(r->job_reporter),
 			    r->spool < 0 ? "; the report is lost" : "");
 	if (r->spool < 0 && left.len > 0 && r->config->spool == NULL)
@@ -190,7 +190,7 @@ static void save_spool(struct run_context *r)
 	if (error < 0)
 		warn_spool(r, error);
 	else if (left.len > 0)
-		log_warning("the report is kept in %s, and sent with the next one", r->path);
+		log_warning("the report is kept in %s and will be sent by the next run", r->path);
 }
 
 /* --- The job. */
@@ -315,20 +315,25 @@ static enum exit_code check(const struct run_config *c, struct run_context *r, s
 	enum exit_code code;
 
 	if (c->to == NULL || !address_is_valid(span_str(c->to)) || c->every_ms == 0) {
-		log_error("%s", c->every_ms == 0 ? "--every is missing: how often the job runs"
-						 : "--to is missing: the monitor, as HOST:7788");
+		log_error("%s",
+			  c->every_ms == 0
+				  ? "--every is required; hint: specify how often the job runs, as "
+				    "in --every 24h"
+				  : "--to HOST:PORT is required; "
+				    "hint: specify the monitor, "
+				    "as in --to monitor:7788");
 		return EXIT_USAGE;
 	}
 	code = key_files_find_sender(c->key_file, c->name, text, &r->sender.hmac, &r->sender.name);
 	if (code != EXIT_YES)
 		return code;
 	if (c->name == NULL && c->key_file == NULL) {
-		log_error("--name is missing: which job it is");
+		log_error("--name or --key-file is required to identify the job");
 		return EXIT_USAGE;
 	}
 	if (span_find(r->sender.name, '/') == r->sender.name.len && r->sender.name.data[0] != '.')
 		return EXIT_YES;
-	log_error("--name: that of a job has no slash, and no dot in front");
+	log_error("--name: a job name cannot contain a slash or start with a dot");
 	return EXIT_USAGE;
 }
 
@@ -360,7 +365,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb run_verb = {
 	.name = "run",
-	.summary = "Runs a job, and tells a monitor, which notices when the next run stays away.",
+	.summary = "Run a periodic job and report it to a monitor, which detects missed runs.",
 	.operands = "-- COMMAND [ARG...]",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

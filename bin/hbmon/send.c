@@ -41,21 +41,21 @@ static struct send_config config = { .interval_ms = 500 };
 static const struct opt options[] = {
 	{ .name = "name", .letter = 'n', .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct send_config, name),
-	  .help = "who sends (default: the name in the key file, or this host's)" },
+	  .help = "name of this sender (default: the name in the key file, or the host name)" },
 	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = INTERVAL_MIN_MS, .max = 3600000,
 	  .offset = offsetof(struct send_config, interval_ms),
 	  .help = "time between heartbeats (default: 500ms)" },
-	KEY_FILES_OPTION(struct send_config, "the key of this sender, from hbmon key"),
+	KEY_FILES_OPTION(struct send_config, "this sender's key, from hbmon key"),
 	{ .name = "pid", .kind = OPT_NUMBER, .argument = "PID", .min = 1, .max = INT32_MAX,
 	  .offset = offsetof(struct send_config, pid),
-	  .help = "send as long as this process is there, and fail with it" },
+	  .help = "send while this process exists, and report its exit as a failure" },
 	{ .name = "sd-notify", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct send_config, has_notify),
-	  .help = "the command says when it is ready and alive, as services of systemd do" },
+	  .help = "accept sd_notify readiness and watchdog messages from the command" },
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct send_config, is_insecure),
-	  .help = "send to other hosts without a key" },
+	  .help = "allow non-loopback monitors without a key" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -237,12 +237,14 @@ static bool check_addresses(const struct send_context *s)
 		if (!address_is_valid(each) || count++ == TARGETS_MAX) {
 			log_error("%.*s: %s", (int)each.len, each.data,
 				  address_is_valid(each) ? "more than 16 monitors"
-							 : "not an address such as host:7788");
+							 : "invalid address; "
+							   "expected HOST:PORT");
 			return false;
 		}
 		if (address_parse(each, &to) && !target_is_allowed(&s->sender, &to)) {
-			log_error("%.*s: to send to other hosts needs --key-file (see hbmon key), "
-				  "or --insecure",
+			log_error("%.*s: a non-loopback monitor requires --key-file or "
+				  "--insecure; hint: derive a key with: hbmon key -k "
+				  "MONITOR-KEY NAME",
 				  (int)each.len, each.data);
 			return false;
 		}
@@ -336,11 +338,11 @@ static enum exit_code begin(const struct send_config *c, struct send_context *s,
 	s->pid_fd = -1;
 	s->addresses = operands.items[0];
 	if (c->pid != 0 && operands.count > 1) {
-		log_error("--pid and a command: only one of them");
+		log_error("--pid cannot be combined with a command");
 		return EXIT_USAGE;
 	}
 	if (c->has_notify && operands.count == 1) {
-		log_error("--sd-notify needs a command");
+		log_error("--sd-notify requires a command");
 		return EXIT_USAGE;
 	}
 	return open_process(s, c->pid);
@@ -381,7 +383,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb send_verb = {
 	.name = "send",
-	.summary = "Sends heartbeats, for as long as a command runs or until it is stopped.",
+	.summary = "Send heartbeats while a command runs, or until stopped.",
 	.operands = "HOST:PORT,... [-- COMMAND [ARG...]]",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

@@ -81,13 +81,13 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 
 	for (size_t i = 1; i < operands.count; i++)
 		if (!read_word(span_str(operands.items[i]), &w)) {
-			log_error("%s: wanted is maintenance=on, maintenance=off, until=+2h, "
-				  "degraded=on or degraded=off",
+			log_error("%s: expected maintenance=on|off, until=+TIME or "
+				  "degraded=on|off",
 				  operands.items[i]);
 			return EXIT_USAGE;
 		}
 	if (w.has_end && !(w.is_maintenance && w.is_on)) {
-		log_error("until= is for maintenance=on");
+		log_error("until= requires maintenance=on");
 		return EXIT_USAGE;
 	}
 	if (!w.is_maintenance)
@@ -130,12 +130,12 @@ static enum exit_code run_ack(const void *given, struct opt_operands names, stru
 
 static enum exit_code run_forget(const void *given, struct opt_operands names, struct out *out)
 {
-	return send_requests(given, "forget", "down, or has left", names, out);
+	return send_requests(given, "forget", "down or has left", names, out);
 }
 
 const struct opt_verb set_verb = {
 	.name = "set",
-	.summary = "Says that a sender is in maintenance, or degraded.",
+	.summary = "Start or end maintenance of a sender, or mark it as degraded.",
 	.operands = "NAME maintenance=on|off [until=+TIME] | NAME degraded=on|off",
 	.operands_min = 2,
 	.operands_max = 3,
@@ -146,7 +146,7 @@ const struct opt_verb set_verb = {
 
 const struct opt_verb ack_verb = {
 	.name = "ack",
-	.summary = "Says that somebody takes care of a failure: reminders and escalation end.",
+	.summary = "Acknowledge a failure, which stops reminders, escalation and restarts.",
 	.operands = "NAME...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
@@ -157,7 +157,7 @@ const struct opt_verb ack_verb = {
 
 const struct opt_verb forget_verb = {
 	.name = "forget",
-	.summary = "Says that a sender that is down or has left will not come back.",
+	.summary = "Remove a sender that is down or has left.",
 	.operands = "NAME...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

@@ -32,7 +32,7 @@ static const struct opt options[] = {
 	CONTROL_OPTIONS(struct status_config),
 	{ .name = "exit-code", .kind = OPT_FLAG, .value = 1, .conflicts = "json",
 	  .offset = offsetof(struct status_config, is_plugin),
-	  .help = "one line and the exit status of a Nagios plugin" },
+	  .help = "print a summary and exit like a Nagios plugin" },
 	OPT_JSON(status_config),
 	{ .name = NULL },
 };
@@ -105,7 +105,7 @@ static bool process_lines(const struct status_config *c, struct span text,
 	}
 	for (size_t i = 0; i < names.count; i++)
 		if (!is_found[i]) {
-			log_error("%s: the monitor has not heard of it", names.items[i]);
+			log_error("%s: no such sender or job", names.items[i]);
 			is_all = false;
 		}
 	return is_all;
@@ -160,8 +160,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 
 const struct opt_verb status_verb = {
 	.name = "status",
-	.summary =
-		"Writes the state of all senders, or of some, that a monitor on this host knows.",
+	.summary = "Show the state of the senders and jobs of a local monitor.",
 	.operands = "[NAME...]",
 	.operands_max = NAMES_MAX,
 	.options = options,

@@ -214,7 +214,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)operands; /* there are none */
 	if (isatty(out->fd) == 0 || t.terminal < 0 || tcgetattr(t.terminal, &t.before) < 0) {
-		log_error("this needs a terminal; hbmon status writes the same once");
+		log_error("top requires a terminal; hint: use hbmon status in scripts");
 		(void)fd_close(t.terminal); /* nothing was written */
 		return EXIT_USAGE;
 	}
@@ -232,7 +232,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb top_verb = {
 	.name = "top",
-	.summary = "Shows the state of all senders on a terminal, and keeps it up to date.",
+	.summary = "Show a continuously updated table of senders and jobs.",
 	.operands = "",
 	.options = options,
 	.config = &config,

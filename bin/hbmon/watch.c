@@ -76,7 +76,8 @@ static void check_shutdown(void *arg)
 	is_busy = has_hooks || !journal_is_idle(w->journal);
 	if (is_busy && now_ms >= w->grace_end_ms) {
 		log_warning("%s", has_hooks
-					  ? "waiting for hooks to end; a second signal ends them"
+					  ? "waiting for hooks to finish; a second signal "
+					    "terminates them"
 					  : "waiting for the disk; a second signal ends the wait");
 		w->grace_end_ms = UINT64_MAX;
 	} else if (!is_busy && w->grace_end_ms == UINT64_MAX) {
@@ -239,8 +240,8 @@ static void warn_pending_actions(const struct watch_context *w)
 	size_t left = w->dispatch == NULL ? 0 : dispatch_pending_count(w->dispatch);
 
 	if (left > 0)
-		log_warning("%zu hooks or requests are %s", left,
-			    w->config->state == NULL ? "not done, and forgotten without --state"
+		log_warning("%zu hooks or webhooks are %s", left,
+			    w->config->state == NULL ? "unfinished, and are lost without --state"
 						     : "left for the next start");
 }
 
@@ -284,7 +285,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb watch_verb = {
 	.name = "watch",
-	.summary = "Writes a line when a sender of heartbeats comes, fails, leaves or comes back.",
+	.summary = "Monitor senders and jobs, print their state changes, and run hooks.",
 	.operands = "",
 	.options = watch_options,
 	.config = &config,

@@ -234,7 +234,7 @@ static int ask(const struct control_target *target, const char *request, struct 
 	if (target->path != NULL)
 		return ask_at(target->path, request, text, err);
 	if (!control_port(span_str(control_target_name(target)), &port))
-		return err_set(err, -EINVAL, "not an address such as 127.0.0.1:7788");
+		return err_set(err, -EINVAL, "invalid address; expected HOST:PORT");
 	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
 		char *path = default_path(is_system != 0, port);
 

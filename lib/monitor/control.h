@@ -64,7 +64,7 @@ struct control_target {
 #define CONTROL_OPTIONS(config) \
 	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS", \
 	  .offset = offsetof(config, monitor.address), \
-	  .help = "where the monitor listens; its port counts (default: 127.0.0.1:7788)" }, \
+	  .help = "the monitor's address; only the port is used (default: 127.0.0.1:7788)" }, \
 	CONTROL_PATH_OPTION(config, monitor.path)
 /* clang-format on */
 

@@ -147,7 +147,7 @@ static void receive_datagram(struct group *g, struct span frame, const struct ad
 	if (swim_receive(g->swim, &sender, h.output, clock_now_us()) || g->is_duplicate_reported)
 		return;
 	g->is_duplicate_reported = true;
-	log_warning("another member has the name %s too: give each its own by --name",
+	log_warning("another member is also named %s; hint: give each member a unique --name",
 		    g->config.name);
 }
 
@@ -183,7 +183,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	if (g->has_left)
 		return;
 	if (found->result < 0 && !g->is_unknown_reported)
-		log_warning("--join %s: %s; trying again", g->config.join, found->err.text);
+		log_warning("--join %s: %s; retrying", g->config.join, found->err.text);
 	g->is_unknown_reported = found->result < 0;
 	for (uint32_t i = 0; i < found->list.count; i++) {
 		struct gossip_address address = to_gossip_address(&found->list.all[i]);

@@ -19,8 +19,10 @@ int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &text, err);
 
 	if (r == 0 && heartbeat_key_read(buf_span(&text), &name, key))
-		r = err_set(err, -EBADMSG, "%s: this is the key of a sender, %.*s", path,
-			    (int)name.len, name.data);
+		r = err_set(err, -EBADMSG,
+			    "%s: expected a monitor key, but this is the key of "
+			    "sender %.*s",
+			    path, (int)name.len, name.data);
 	if (r == 0)
 		*out = hmac_new(buf_span(&text));
 	buf_release(&text);
@@ -37,8 +39,8 @@ int key_files_open_sender(const char *path, struct hmac **out, struct buf *text,
 		return r;
 	if (!heartbeat_key_read(buf_span(text), name, key))
 		return err_set(err, -EBADMSG,
-			       "%s: not the key of a sender; make one where the monitor's key is: "
-			       "hbmon key -k FILE NAME",
+			       "%s: not a sender key; hint: derive one on the monitor's host "
+			       "with: hbmon key -k MONITOR-KEY NAME",
 			       path);
 	*out = hmac_new(span_of(key, HMAC_BYTES));
 	return 0;
@@ -54,7 +56,9 @@ int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES 
 		(void)uname(&host); /* an empty name is refused */
 	name = span_str(given == NULL ? host.nodename : given);
 	if (!heartbeat_name_is_valid(name))
-		return err_set(err, -EINVAL, "--name: must be 1 to %d letters, digits and signs",
+		return err_set(err, -EINVAL,
+			       "--name: must be 1 to %d letters, digits and punctuation "
+			       "characters",
 			       HEARTBEAT_NAME_BYTES);
 	memcpy(out, name.data, name.len + 1);
 	return 0;
@@ -80,8 +84,9 @@ enum exit_code key_files_find_sender(const char *key_file, const char *name, str
 		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
 	if (name != NULL && key_file != NULL && !span_equal(*out, span_str(name))) {
-		log_error("--name %s: the key is that of %.*s; make one: hbmon key %s", name,
-			  (int)out->len, out->data, name);
+		log_error("--name %s: the key belongs to %.*s; hint: derive another with: "
+			  "hbmon key -k MONITOR-KEY %s",
+			  name, (int)out->len, out->data, name);
 		return EXIT_USAGE;
 	}
 	return EXIT_YES;

@@ -101,7 +101,7 @@ static void on_timeout(void *arg)
 	struct probe *p = arg;
 	char text[LIMIT_ERR_BYTES], time[NUM_TEXT_BYTES];
 
-	(void)snprintf(text, sizeof(text), "no answer within %s",
+	(void)snprintf(text, sizeof(text), "no response within %s",
 		       num_duration_text(p->timeout_ms, time));
 	if (p->kind == EXEC)
 		finish(p, NAGIOS_CRITICAL, text);
@@ -172,7 +172,9 @@ static void try_address(struct probe *p)
 {
 	p->fd = p->kind == TCP ? socket_connect(&p->list.all[p->at]) : open_icmp(p);
 	if (p->fd == -EPERM && p->kind == ICMP) {
-		finish(p, NAGIOS_UNKNOWN, "this user may not ping: see net.ipv4.ping_group_range");
+		finish(p, NAGIOS_UNKNOWN,
+		       "this user may not send pings (see "
+		       "net.ipv4.ping_group_range)");
 		return;
 	}
 	if (p->fd >= 0)
@@ -387,8 +389,8 @@ struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_
 	p->timer = loop_timer_new(loop, on_timeout, p);
 	if (!find_kind(p))
 		r = err_set(err, -EINVAL,
-			    "not a target: http://HOST/PATH, tcp://HOST:PORT, icmp://HOST or "
-			    "exec:COMMAND");
+			    "invalid target; expected http://HOST/PATH, tcp://HOST:PORT, "
+			    "icmp://HOST or exec:COMMAND");
 	else if (p->kind == HTTP)
 		r = http_loop_open(&p->http, loop, err);
 	else if (p->kind == EXEC)

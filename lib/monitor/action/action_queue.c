@@ -219,8 +219,8 @@ void action_queue_add(struct action_queue *s, struct event *e)
 
 	if (s->count >= LIMIT_HOOKS) {
 		if (!s->is_full)
-			log_error("--%s: %zu events wait already: of each sender only the newest "
-				  "does from now on",
+			log_error("--%s: the queue is full with %zu events; keeping only each "
+				  "sender's newest",
 				  s->name, s->count);
 		drop_queued(a);
 	}

@@ -91,9 +91,8 @@ static void on_end(void *arg, const struct child_result *result)
 	char time[NUM_TEXT_BYTES];
 
 	if (result->is_late) {
-		log_warning("--%s: %s, %s: ended after %s, its time-out",
-			    action_queue_name(a->owner), a->event->name,
-			    peer_state_names[a->event->state],
+		log_warning("--%s: %s, %s: timed out after %s", action_queue_name(a->owner),
+			    a->event->name, peer_state_names[a->event->state],
 			    num_duration_text(c->timeout_ms, time));
 	} else {
 		cause = (struct event_cause){ .kind = CAUSE_EXIT,
@@ -131,7 +130,7 @@ static int start(void *arg, struct action_slot *a)
 	build_environment(&env, a);
 	r = child_loop_start(h->config.children, &config, &calls, &task);
 	if (r < 0) {
-		log_error("--%s: %s, %s: cannot be started", action_queue_name(a->owner),
+		log_error("--%s: %s, %s: cannot start the command", action_queue_name(a->owner),
 			  a->event->name, peer_state_names[a->event->state]);
 		return r;
 	}
@@ -144,7 +143,9 @@ static int start(void *arg, struct action_slot *a)
 
 const char *hook_runner_validate_command(const char *command)
 {
-	return command[0] == '\0' ? "it is empty: is a variable not set?" : NULL;
+	return command[0] == '\0' ? "the command is empty; hint: check for an unset shell "
+				    "variable"
+				  : NULL;
 }
 
 struct hook_runner *hook_runner_new(const struct hook_runner_config *config)

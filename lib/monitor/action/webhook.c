@@ -127,7 +127,7 @@ const char *webhook_validate_url(const char *url)
 	return span_starts(text, SPAN_LITERAL("http://")) ||
 			       span_starts(text, SPAN_LITERAL("https://"))
 		       ? NULL
-		       : "wanted is a URL: http://HOST/PATH or https://HOST/PATH";
+		       : "expected http://HOST/PATH or https://HOST/PATH";
 }
 
 struct webhook *webhook_new(const struct webhook_config *config)

@@ -119,7 +119,7 @@ bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *h,
 	bool is_changed;
 
 	if (e == NULL) {
-		log_error("%d jobs are watched, and no more", LIMIT_HEARTBEAT_JOBS);
+		log_error("cannot track another job: the limit is %d", LIMIT_HEARTBEAT_JOBS);
 		return false;
 	}
 	if (h->type == HEARTBEAT_JOB_END)

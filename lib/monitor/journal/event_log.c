@@ -119,7 +119,7 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 		*size_out += end + 1;
 	}
 	if (bad > 0)
-		log_warning("%s: %zu damaged lines are left out", path, bad);
+		log_warning("%s: skipped %zu corrupt lines", path, bad);
 	buf_release(&text);
 	return r;
 }
@@ -247,7 +247,8 @@ static void on_written(void *arg)
 
 	if (error < 0) {
 		err_set_errno(&err, error);
-		log_error("--state %s: %s: until that is over, a restart forgets what happens now",
+		log_error("--state %s: cannot write events: %s; a restart loses new events "
+			  "until writing succeeds again",
 			  l->config.directory, err.text);
 		l->has_failed = true;
 	}
@@ -277,7 +278,7 @@ static void on_timer(void *arg)
 		return;
 	}
 	if (!l->is_stalled)
-		log_warning("--state %s: the disk is slow, and hooks do not wait for it",
+		log_warning("--state %s: the disk is slow; running hooks without waiting for it",
 			    l->config.directory);
 	l->is_stalled = true;
 	l->config.on_progress(l->config.arg);
@@ -348,7 +349,7 @@ static int open_file(struct event_log *l, struct err *err)
 	} else if (r == -ENOENT) {
 		r = faccessat(l->directory_fd, ".", W_OK, 0) < 0 ? -errno : 0;
 		/* Otherwise a disk that is not mounted would go unnoticed. */
-		log_warning("--state %s: is empty: nothing is known from before",
+		log_warning("--state %s: no saved events; starting with an empty state",
 			    l->config.directory);
 		unlink_check_warn_temporary(path);
 	}
@@ -380,7 +381,7 @@ int event_log_open(struct event_log **out, const struct event_log_config *config
 		return 0;
 	}
 	if (r == -EBUSY)
-		(void)err_set(err, r, "another monitor uses this folder");
+		(void)err_set(err, r, "the directory is in use by another monitor");
 	else
 		(void)err_set_errno(err, r);
 	event_log_free(l);

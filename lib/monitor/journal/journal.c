@@ -256,7 +256,7 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 		return r;
 	append_columns(j); /* the existing lines may have been written by another version */
 	if (j->malformed_count > 0)
-		log_warning("--state %s: %zu lines are not understood, and left out", directory,
+		log_warning("--state %s: skipped %zu unrecognized lines", directory,
 			    j->malformed_count);
 	if (j->last_number > 0)
 		event_queue_set_next_number(j->config.events,

@@ -139,8 +139,8 @@ static void investigate(void *arg, struct sender *s)
 static void warn_isolated(struct diagnosis *d)
 {
 	if (!d->is_reported)
-		log_warning("most hosts are silent at once, so this monitor may be cut off; "
-			    "--canary or --observers would show it sooner");
+		log_warning("most hosts became silent together, so this monitor may be "
+			    "isolated; hint: add --canary or --observers for a faster verdict");
 	d->is_reported = true;
 }
 
@@ -157,12 +157,12 @@ static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
 	if (d->is_quorum_reported || silent + strangers == 0)
 		return;
 	d->is_quorum_reported = true;
-	log_warning(
-		"%s is silent, but stays suspect: %u observers must agree, and of the %u others "
-		"%u %s",
-		s->name, f->quorum, f->other_count, strangers > 0 ? strangers : silent,
-		strangers > 0 ? "never heard it: give hbmon send the addresses of all"
-			      : "do not answer");
+	log_warning("%s is silent but stays suspect: the quorum is %u, and of the %u other "
+		    "observers, %u %s",
+		    s->name, f->quorum, f->other_count, strangers > 0 ? strangers : silent,
+		    strangers > 0 ? "never received its heartbeats; hint: give hbmon send the "
+				    "addresses of all monitors"
+				  : "did not respond");
 }
 
 static void count_hosts(const struct diagnosis *d, const struct sender *s, struct locate_facts *f)

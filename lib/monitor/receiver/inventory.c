@@ -52,8 +52,10 @@ static const char *check_word(struct inventory_entry *p, struct span word)
 	else if (is_group)
 		p->group = value.data;
 	else
-		return "neither zone=NAME nor group=NAME";
-	return heartbeat_name_is_valid(value) ? NULL : "not a name of 1 to 64 letters and signs";
+		return "expected zone=NAME or group=NAME";
+	return heartbeat_name_is_valid(value)
+		       ? NULL
+		       : "a name must be 1 to 64 letters, digits and punctuation characters";
 }
 
 static size_t index_of_zone(struct inventory *p, const char *zone)
@@ -78,7 +80,7 @@ static int read_line(struct inventory *p, size_t start, size_t end, struct err *
 	if (entry.name == NULL)
 		return 0;
 	if (!map_add(&p->names, span_str(entry.name), p->count))
-		return err_set(err, -EBADMSG, "%s is there twice", entry.name);
+		return err_set(err, -EBADMSG, "%s is listed twice", entry.name);
 	p->all = mem_room(p->all, p->count, &p->cap, sizeof(p->all[0]));
 	entry.zone_index = index_of_zone(p, entry.zone);
 	p->all[p->count++] = entry;

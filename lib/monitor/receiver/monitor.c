@@ -96,7 +96,8 @@ static void check_interval(struct sender *s)
 	if (s->is_reported || longer_us == detect_us)
 		return;
 	s->is_reported = true;
-	log_warning("%s: its heartbeats are rare: a failure shows after %s, not %s; send every %s",
+	log_warning("%s: heartbeats are too infrequent: detection takes %s instead of %s; "
+		    "hint: use hbmon send --interval %s",
 		    s->name, num_duration_text(longer_us / 1000, now),
 		    num_duration_text(detect_us / 1000, wanted),
 		    num_duration_text(detect_us / 3000, interval));
@@ -111,8 +112,8 @@ static void check_udp_arrives(struct sender *s)
 	    clock_now_us() - s->peer.detector.last_at_us < wait_us)
 		return;
 	s->is_reported = true;
-	log_warning("%s: it answers over TCP, but its heartbeats do not arrive: is this port open "
-		    "for UDP?",
+	log_warning("%s: responds over TCP, but its heartbeats do not arrive; hint: check that "
+		    "the port is open for UDP",
 		    s->name);
 }
 
@@ -131,15 +132,15 @@ static bool update_rate(const struct sender *s, struct rate *rate, const struct 
 	case RATE_REQUEST:
 		return true;
 	case RATE_IGNORED:
-		log_warning("%s: it should send every %s, for one mistake in %s: %.1f %% of its "
-			    "heartbeats are lost",
+		log_warning("%s: ignores requests to send every %s, as needed for one false "
+			    "alarm in %s at %.1f %% heartbeat loss",
 			    s->name, num_duration_text(rate->wanted_us / 1000, wanted),
 			    num_duration_text(goal->mistake_every_us / 1000, every),
 			    100 * rate->loss);
 		break;
 	case RATE_IMPOSSIBLE:
-		log_warning("%s: mistakes will come more often than every %s: %.1f %% of its "
-			    "heartbeats are lost; allow a longer --detect",
+		log_warning("%s: cannot limit false alarms to one in %s at %.1f %% heartbeat "
+			    "loss; hint: increase --detect",
 			    s->name, num_duration_text(goal->mistake_every_us / 1000, every),
 			    100 * rate->loss);
 		break;
@@ -359,7 +360,8 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
 	}
 	if (is_alive && pong->incarnation < s->incarnation) {
 		if (!s->is_reported)
-			log_warning("%s: two senders have this name; the younger one counts",
+			log_warning("%s: two senders have this name; tracking the one that "
+				    "started last",
 				    s->name);
 		s->is_reported = true;
 		return false;
@@ -489,7 +491,7 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 
 	if (count == LIMIT_HEARTBEAT_SENDERS) {
 		if (!mon->is_full)
-			log_error("%d senders are watched, and no more", (int)count);
+			log_error("cannot track another sender: the limit is %d", (int)count);
 		mon->is_full = true;
 		return NULL;
 	}

@@ -360,7 +360,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	if (found->result == 0)
 		choose_address(to, &found->list);
 	else if (!to->is_reported)
-		log_warning("--observers: %.*s: %s; trying again", (int)to->text.len, to->text.data,
+		log_warning("--observers: %.*s: %s; retrying", (int)to->text.len, to->text.data,
 			    found->err.text);
 	to->is_reported = found->result < 0;
 }
@@ -377,8 +377,8 @@ static void greet(void *arg)
 
 		if (o->number > 0 && to->fd >= 0 && to->name[0] == '\0' && !to->is_reported) {
 			to->is_reported = true;
-			log_warning("--observers: %.*s does not answer: is it a monitor with the "
-				    "same --key-file and --observers?",
+			log_warning("--observers: %.*s does not respond; hint: check that it "
+				    "is a monitor with the same --key-file and --observers",
 				    (int)to->text.len, to->text.data);
 		}
 		to->is_silent = !to->has_answered;
@@ -399,11 +399,10 @@ static int read_list(struct observers *o, const char *list, struct err *err)
 
 	while (span_cut(&rest, ',', &text)) {
 		if (!address_is_valid(text))
-			return err_set(err, -EINVAL,
-				       "--observers: not an address such as mon2:7788: %.*s",
+			return err_set(err, -EINVAL, "--observers: expected HOST:PORT: %.*s",
 				       (int)text.len, text.data);
 		if (o->count == LOCATE_OBSERVERS_MAX)
-			return err_set(err, -EINVAL, "--observers: more than %d",
+			return err_set(err, -EINVAL, "--observers: more than %d addresses",
 				       LOCATE_OBSERVERS_MAX);
 		o->all[o->count++] = (struct observer){ .owner = o, .text = text, .fd = -1 };
 	}

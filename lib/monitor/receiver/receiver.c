@@ -39,7 +39,7 @@ static int open_keys(struct receiver *r, const struct receiver_config *c, struct
 	int error = 0;
 
 	if (c->old_key_file != NULL && c->key_file == NULL)
-		error = err_set(err, -EINVAL, "--old-key-file needs the new one: --key-file");
+		error = err_set(err, -EINVAL, "--old-key-file requires --key-file");
 	if (error == 0 && c->key_file != NULL)
 		error = key_files_open_monitor(c->key_file, &master_key, err);
 	if (error == 0 && c->old_key_file != NULL)
@@ -70,9 +70,9 @@ int receiver_listen(struct receiver *r, struct err *err)
 	for (uint32_t i = 0; error == 0 && i < list.count; i++)
 		if (c->key_file == NULL && !c->is_insecure && !address_is_loopback(&list.all[i]))
 			error = err_set(err, -EINVAL,
-					"other hosts can reach it, and senders need keys: openssl "
-					"rand -hex 32 >hbmon.key, and --key-file hbmon.key; or "
-					"--insecure");
+					"a non-loopback address requires --key-file or "
+					"--insecure; hint: create a key with: openssl rand "
+					"-hex 32 >hbmon.key");
 	if (error == 0)
 		error = tcp_listener_listen(r->tcp, &list, &r->bound, err);
 	if (error == 0)
@@ -111,13 +111,11 @@ static int open_diagnosis(struct receiver *r, const struct receiver_config *c, s
 	int error = 0;
 
 	if (c->quorum > 0 && c->observers == NULL)
-		error = err_set(err, -EINVAL,
-				"--quorum counts observers: name the others with "
-				"--observers");
+		error = err_set(err, -EINVAL, "--quorum requires --observers");
 	if (error == 0 && c->observers != NULL)
 		error = observers_open(&r->observers, &others, c->observers, err);
 	if (error == 0 && c->quorum > 1 + observers_count(r->observers))
-		error = err_set(err, -EINVAL, "--quorum %u: there are fewer observers",
+		error = err_set(err, -EINVAL, "--quorum %u: exceeds the number of observers",
 				(unsigned)c->quorum);
 	config.observers = r->observers;
 	return error < 0 ? error : diagnosis_open(&r->diagnosis, &config, err);

@@ -252,8 +252,8 @@ static void warn_refused(struct tcp_listener *l, struct span name)
 	if (name.len == 0 || (l->warned_ms != 0 && now_ms - l->warned_ms < QUIET_MS))
 		return;
 	l->warned_ms = now_ms;
-	log_warning("%.*s was refused: its key was not made of this monitor's; for a minute no "
-		    "other one is named",
+	log_warning("rejected %.*s: its key is not derived from this monitor's key (logged at "
+		    "most once a minute)",
 		    (int)name.len, name.data);
 }
 
@@ -320,7 +320,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	(void)from;
 	if (fd < 0) {
 		err_set_errno(&err, fd);
-		log_error("no more connections of senders: %s", err.text);
+		log_error("cannot accept a connection: %s", err.text);
 		return;
 	}
 	if (owner->pending_count == PENDING_MAX)
@@ -369,7 +369,7 @@ int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
 			struct address_list *bound_out, struct err *err)
 {
 	return l->senders.poll == NULL || l->others.poll == NULL
-		       ? err_set(err, -EMFILE, "no room for connections")
+		       ? err_set(err, -EMFILE, "cannot create an epoll set for connections")
 		       : listener_add(l->listener, list, bound_out, err);
 }
 

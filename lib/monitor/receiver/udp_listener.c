@@ -106,8 +106,8 @@ static void check_drops(struct endpoint *p)
 		return;
 	if (!d->is_reported)
 		log_warning("%" PRIu32
-			    " heartbeats were lost here, because this monitor was busy or "
-			    "its buffer is too small: see net.core.rmem_max",
+			    " heartbeats were dropped because the receive buffer was full; "
+			    "hint: increase net.core.rmem_max",
 			    d->batch.lost - p->lost);
 	d->is_reported = true;
 	p->lost = d->batch.lost;
@@ -159,7 +159,7 @@ int udp_listener_listen(struct udp_listener *d, const struct address_list *list,
 					.buffer_bytes = BUFFER_BYTES,
 					.fd = udp_listen(&list->all[i], BUFFER_BYTES) };
 		if (p->fd < 0)
-			return err_wrap(err, err_set_errno(err, p->fd), "%s, for datagrams",
+			return err_wrap(err, err_set_errno(err, p->fd), "%s (UDP)",
 					address_text(&list->all[i], text));
 		d->count++;
 		p->poll = loop_poll_new(d->loop, p->fd, on_readable, p);

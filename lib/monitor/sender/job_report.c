@@ -142,7 +142,8 @@ static void on_stream(void *arg, unsigned events)
 		}
 	if (r != -EAGAIN) {
 		(void)err_set(&d->why, 0,
-			      "the monitor ended the connection: does it have the key?");
+			      "the monitor closed the connection, possibly because the keys do "
+			      "not match");
 		finish(d);
 	}
 }
@@ -151,7 +152,9 @@ static void on_stream(void *arg, unsigned events)
 static bool connect_to(struct job_reporter *d, const struct address *to)
 {
 	if (!target_is_allowed(d->sender, to)) {
-		(void)err_set(&d->why, 0, "to send to other hosts needs --key-file, or --insecure");
+		(void)err_set(&d->why, 0,
+			      "a non-loopback monitor requires --key-file or "
+			      "--insecure");
 		return false;
 	}
 	d->stream.fd = socket_connect(to);

@@ -55,8 +55,7 @@ struct target {
 static void log_failure(struct target *t, const char *why)
 {
 	if (!t->is_reported)
-		log_warning("%.*s: %s; trying again every second", (int)t->text.len, t->text.data,
-			    why);
+		log_warning("%.*s: %s; retrying every second", (int)t->text.len, t->text.data, why);
 	t->is_reported = true;
 }
 
@@ -204,8 +203,8 @@ static void on_link(void *arg, unsigned events)
 	if (r == -EAGAIN)
 		return;
 	if (!t->is_asked)
-		log_failure(t, "the monitor ended the connection, perhaps because the keys do not "
-			       "fit");
+		log_failure(t, "the monitor closed the connection, possibly because the keys "
+			       "do not match");
 	schedule_retry(t, AGAIN_MS);
 }
 
@@ -230,7 +229,7 @@ static void open_sockets(struct target *t)
 	int r = 0;
 
 	if (!target_is_allowed(t->sender, to)) {
-		log_failure(t, "to send to other hosts needs --key-file, or --insecure");
+		log_failure(t, "a non-loopback monitor requires --key-file or --insecure");
 		schedule_retry(t, AGAIN_MS);
 		return;
 	}
@@ -391,7 +390,8 @@ bool target_is_settled(const struct target *t)
 void target_warn_unsettled(const struct target *t)
 {
 	if (!target_is_settled(t))
-		log_warning("%.*s: no answer in time: it does not hear how the command has ended",
+		log_warning("%.*s: cannot report the command's exit: the monitor did not "
+			    "respond in time",
 			    (int)t->text.len, t->text.data);
 }
 

@@ -79,16 +79,17 @@ void monitor_metrics_write(const struct monitor_metrics *m, const struct subject
 	metrics_begin(&w, "states", METRICS_GAUGE, "Senders and jobs in each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
 		write_state(&w, i, totals.states[i]);
-	metrics_begin(&w, "changes_total", METRICS_COUNTER, "Changes into each state.");
+	metrics_begin(&w, "changes_total", METRICS_COUNTER, "Transitions into each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
 		write_state(&w, i, m->changes[i]);
-	metrics_counter(&w, "mistakes_total", "Suspicions of senders that were up.", m->mistakes);
+	metrics_counter(&w, "mistakes_total", "Suspicions that turned out to be false.",
+			m->mistakes);
 	metrics_begin(&w, "detection_seconds", METRICS_HISTOGRAM,
 		      "Time from a sender's last heartbeat until it was declared down.");
 	metrics_durations(&w, bucket_ms, MONITOR_METRICS_BUCKETS, m->detections, m->detection_ms);
-	metrics_gauge(&w, "actions_left", "Hooks and requests that are running or queued.", left);
+	metrics_gauge(&w, "actions_left", "Hooks and webhooks that are running or queued.", left);
 	metrics_begin(&w, "actions_total", METRICS_COUNTER,
-		      "Hooks and requests that have finished.");
+		      "Hooks and webhooks that have finished.");
 	for (size_t i = 0; i < MONITOR_METRICS_ACTIONS; i++) {
 		write_action(&w, actions[i], "done", m->done[i]);
 		write_action(&w, actions[i], "failed", m->failed[i]);

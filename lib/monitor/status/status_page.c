@@ -216,7 +216,7 @@ static void add_headline(struct buf *out, const struct overview *o)
 	size_t down = o->states[PEER_DOWN], suspect = o->states[PEER_SUSPECT];
 
 	if (o->count == 0)
-		buf_add_str(out, "Nobody was heard yet");
+		buf_add_str(out, "No senders yet");
 	else if (down > 0)
 		buf_addf(out, "%zu %s down", down, down == 1 ? "is" : "are");
 	else if (suspect > 0)

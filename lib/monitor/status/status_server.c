@@ -32,7 +32,8 @@ struct status_server {
 static void reply(struct http_request *request, const char *type, struct buf *body)
 {
 	if (buf_error(body) < 0)
-		http_reply(request, 500, "text/plain", SPAN_LITERAL("too many senders for this\n"));
+		http_reply(request, 500, "text/plain",
+			   SPAN_LITERAL("response too large: too many senders\n"));
 	else
 		http_reply_buf(request, 200, type, body);
 	buf_release(body);
@@ -71,7 +72,8 @@ static void on_request(void *arg, struct http_request *request)
 	else if (span_equal(request->path, SPAN_LITERAL("/metrics")))
 		reply_metrics(w, request);
 	else
-		http_reply(request, 404, "text/plain", SPAN_LITERAL("there are / and /metrics\n"));
+		http_reply(request, 404, "text/plain",
+			   SPAN_LITERAL("not found; try / or /metrics\n"));
 }
 
 static void add_to_timeline(void *arg, struct event *e)

@@ -20,7 +20,7 @@ has_no_zombie()
 	hbmon send -n job "$monitor" -- false || :
 	wait_until 20 has_lines 4 hooks
 	assert_file_is hooks $'job up heard\njob left exit:0\njob up heard\njob down exit:1'
-	grep -q 'job, up: ended after 200ms, its time-out' log
+	grep -q 'job, up: timed out after 200ms' log
 	wait_until 20 has_no_zombie "$watcher"
 }
 
@@ -135,7 +135,7 @@ has_no_zombie()
 	[[ $(hbmon status --listen "$monitor" a | cut -f 2,6) = up$'\t'[12] ]]
 	run_tool hbmon watch --listen 127.0.0.1:0 --state state
 	assert_status 75
-	assert_stderr_has 'another monitor uses this folder'
+	assert_stderr_has 'in use by another monitor'
 }
 
 # transitions COUNT: senders that come and leave, ten at a time
@@ -274,7 +274,7 @@ ended_with()
 		wait_until 20 ended_with down events others
 	done
 	has_lines 2 recovered
-	grep -hq 'has dealt with this incident already' events others
+	grep -hq 'has already handled this incident' events others
 }
 
 @test "hbmon: a command under send or run has the descriptors that it was given" {

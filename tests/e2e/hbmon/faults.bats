@@ -119,7 +119,7 @@ all_see()
 	wait_until 10 all_see killed down gone process
 	wait_until 10 all_see stopped down hung process
 	wait_until 10 all_see mute down hung process
-	wait_until 10 grep -q 'lone is silent, but stays suspect: .* never heard it' mon1.log
+	wait_until 10 grep -q 'lone is silent but stays suspect: .* never received its' mon1.log
 	# By its own word, not by silence.
 	cut -f 2-5 mon1 mon2 mon3 | grep -qx $'mute\tdown\tup\thung'
 	wait_until 10 all_see cut down silent host
@@ -128,7 +128,7 @@ all_see()
 	send good # another process, before the first one has ended
 	wait_until 10 all_see good up restarted process
 	run -1 grep -hE $'\t(fine|good|well|deaf|apart|walled)\tdown\t' mon1 mon2 mon3
-	wait_until 10 grep -q 'walled: it answers over TCP, but its heartbeats do not' mon1.log
+	wait_until 10 grep -q 'walled: responds over TCP, but its heartbeats do not' mon1.log
 }
 
 @test "hbmon: a zone or a monitor that is cut off" {
@@ -235,7 +235,7 @@ all_see()
 	pids+=("$!")
 	wait_until 30 has_ups 2 events
 	kill -USR1 "$!"
-	wait_until 10 grep -q 's1 is silent, but stays suspect: 2 observers must agree' log
+	wait_until 10 grep -q 's1 is silent but stays suspect: the quorum is 2,' log
 	run -1 grep -w down events
 }
 
@@ -256,5 +256,5 @@ all_see()
 	wait_until 10 sees alone s5 suspect isolated "observer:$(uname -n)"
 	wait_until 10 sees sure s5 down silent unknown
 	run -1 grep -w down alone
-	grep -q 'this monitor may be cut off' alone.log
+	grep -q 'this monitor may be isolated' alone.log
 }

@@ -38,7 +38,7 @@ load ../../lib/hbmon
 	run_tool unshare -n "$(command -v hbmon)" send -n early "$monitor" -- echo 'it ran'
 	assert_status 0
 	assert_output_is 'it ran'
-	assert_stderr_has "$monitor: network is unreachable; trying again every second"
+	assert_stderr_has "$monitor: network is unreachable; retrying every second"
 	for target in "tcp://$monitor" "http://$monitor/" icmp://127.0.0.1; do
 		run_tool unshare -n "$(command -v hbmon)" probe --once "$target"
 		assert_status 3 # it says nothing of the service
@@ -95,8 +95,8 @@ load ../../lib/hbmon
 	wait_until 60 has web2 up heard
 	pass 0.6
 	[ "$(wc -l <events)" = 1 ]
-	wait_until 60 grep -q 'web1 was refused: its key' log
-	wait_until 60 grep -q 'perhaps because the keys do not fit' sent
+	wait_until 60 grep -q 'rejected web1: its key' log
+	wait_until 60 grep -q 'possibly because the keys do not match' sent
 	run_tool hbmon send -k web2.key -n web1 "$monitor"
 	assert_status 64
 	run_tool hbmon send -k master "$monitor"
@@ -123,7 +123,7 @@ load ../../lib/hbmon
 @test "hbmon: other hosts need a key, and a busy port is told" {
 	run_tool hbmon watch --listen 0.0.0.0:0
 	assert_status 64
-	assert_stderr_has 'senders need keys'
+	assert_stderr_has 'requires --key-file or --insecure'
 	run_tool hbmon send 10.255.255.1:7788
 	assert_status 64
 	watch --json
@@ -230,7 +230,7 @@ load ../../lib/hbmon
 	assert_output_has ': half full | time='
 	run_tool hbmon probe --once --timeout 100ms 'exec:tail -f /dev/null'
 	assert_status 2
-	assert_output_has 'no answer within 100ms'
+	assert_output_has 'no response within 100ms'
 	run_tool hbmon probe --once tcp://nowhere.invalid:80
 	assert_status 3
 	run_tool hbmon probe --once http://nowhere.invalid/
@@ -242,7 +242,7 @@ load ../../lib/hbmon
 	hbmon probe --interval 10ms --timeout 100ms --fall 1 tcp://nowhere.invalid:80 \
 		>unknown 2>log 3>&- 4>&- &
 	pids+=("$!")
-	wait_until 60 grep -q 'cannot tell' log
+	wait_until 60 grep -q 'check is inconclusive' log
 
 	hbmon probe --interval 20ms --rise 2 --fall 3 'exec:test ! -e broken' >looks 3>&- 4>&- &
 	pids+=("$!")
@@ -339,5 +339,5 @@ knows()
 	[ ! -s log ]
 	run_tool hbmon gossip --listen 0.0.0.0:0
 	assert_status 64
-	assert_stderr_has 'the group needs a key'
+	assert_stderr_has 'requires --key-file or --insecure'
 }

@@ -34,9 +34,11 @@ static void test_inventory__a_mistake_is_named_with_its_line(void **state)
 	static const struct {
 		const char *text, *why;
 	} rows[] = {
-		{ "a\nb colour=red\n", "line 2: colour=red: neither zone=NAME nor group=NAME" },
-		{ "a\n\na\n", "line 3: a is there twice" },
-		{ "a zone=\n", "line 1: zone=: not a name of 1 to 64 letters and signs" },
+		{ "a\nb colour=red\n", "line 2: colour=red: expected zone=NAME or group=NAME" },
+		{ "a\n\na\n", "line 3: a is listed twice" },
+		{ "a zone=\n",
+		  "line 1: zone=: a name must be 1 to 64 letters, digits and punctuation "
+		  "characters" },
 	};
 	struct inventory *p;
 	struct err err;

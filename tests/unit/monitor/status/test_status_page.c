@@ -79,7 +79,7 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	(void)state;
 	begin(&w);
 	make_page(&w);
-	assert_int_equal(count(&w, "Nobody was heard yet</h1>"), 1);
+	assert_int_equal(count(&w, "No senders yet</h1>"), 1);
 	change(&w, "a", PEER_UP);
 	change(&w, "<script>'", PEER_DOWN);
 	make_page(&w);
