@@ -46,9 +46,10 @@ transfer()
 	for i in {1..8}; do
 		"$HOLDFAST_SOURCE/examples/move-money.sh" "invoice-$i" 10 3>&- &
 		moving=$!
-		sleep "0.0$i"
+		# Let the transfer run for a different time in each round; any moment is valid.
+		timeout "0.0$i" tail --pid "$moving" -f /dev/null || :
 		case $i in
-		2 | 5) pkill -KILL -P "$moving" tpc-coord || : ;;
+		2 | 5) pgrep -P "$moving" tpc-coord | xargs -r kill -KILL || : ;;
 		3) crash pg ;;
 		6) crash my ;;
 		esac

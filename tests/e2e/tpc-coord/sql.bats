@@ -284,7 +284,8 @@ stop_serve()
 @test "tpc-coord: a hook with the lines of the man page does not act after its undo" {
 	{
 		printf '#!/bin/sh\nstate=%s\n' "$PWD"
-		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' "$HOLDFAST_SOURCE/man/tpc-coord-hook.7" |
+		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' \
+			"$HOLDFAST_SOURCE/man/tpc-coord-hook.7" |
 			sed '$d'
 		cat <<-'END'
 			[ "$1" != run ] || { echo "$2" >id; timeout 60 head -n 1 go >/dev/null; }

@@ -67,7 +67,8 @@ plan()
 	plan one exec:./hook hello two exec:./liar world
 	run_tool tpc-coord run --log log plan
 	assert_status 1
-	[[ $stderr == *'two: the participant voted yes but does not list the branch' ]] || fail "$stderr"
+	[[ $stderr == *'two: the participant voted yes but does not list the branch' ]] ||
+		fail "$stderr"
 }
 
 @test "tpc-coord: the same name runs once, and gives the first outcome again" {
