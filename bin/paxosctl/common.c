@@ -42,7 +42,9 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endp
 	if (r == 0 && span_starts(span_str(choice.url), SPAN_LITERAL("http")))
 		r = store_open_servers(out, choice.url, c->store.timeout_ms, &err);
 	else if (r == 0)
-		r = err_set(&err, -EINVAL, "store %s: this needs servers, http://HOST:2379",
+		r = err_set(&err, -EINVAL,
+			    "store %s: this command requires a server such as "
+			    "http://HOST:2379",
 			    choice.url);
 	if (r < 0)
 		log_error("%s", err.text);
@@ -90,7 +92,7 @@ enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b
 	int r = file_read("-", input, &err);
 
 	if (r < 0) {
-		log_error("standard input: %s", err.text);
+		log_error("cannot read standard input: %s", err.text);
 		code = exit_from_errno(r);
 	}
 	*out = buf_span(input);

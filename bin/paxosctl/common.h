@@ -35,7 +35,7 @@ struct paxosctl_options {
 	OPT_JSON(paxosctl_options), \
 	{ .name = "hex", .letter = 'x', .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct paxosctl_options, is_hex), \
-	  .help = "keys and values are hexadecimal, in operands, input and output" }
+	  .help = "read and print keys and values in hexadecimal" }
 /* clang-format on */
 
 /* Where no store is named it is the daemon of this host, for paxosctl is its client. */

@@ -8,18 +8,33 @@
 
 #include "base/banned.h"
 
+/* clang-format off */
 static const struct opt_verb *const verbs[] = {
-	&get_verb,    &put_verb,      &del_verb,    &txn_verb,           &watch_verb,
-	&lease_verb,  &compact_verb,  &member_verb, &status_verb,        &health_verb,
-	&alarm_verb,  &snapshot_verb, &bench_verb,  &check_history_verb, &restore_verb,
-	&verify_verb, &dump_verb,     &decide_verb, &move_leader_verb,   &replay_verb,
-	&elect_verb,  &user_verb,     &role_verb,   &auth_verb,          NULL,
+	&get_verb, &put_verb, &del_verb, &watch_verb, &txn_verb,
+	&decide_verb, &elect_verb, &lease_verb,
+	&status_verb, &health_verb, &member_verb, &move_leader_verb, &alarm_verb, &compact_verb,
+	&snapshot_verb, &restore_verb,
+	&user_verb, &role_verb, &auth_verb,
+	&verify_verb, &dump_verb, &replay_verb, &bench_verb, &check_history_verb,
+	NULL,
+};
+/* clang-format on */
+
+static const struct opt_group groups[] = {
+	{ "Keys", "get" },        { "Coordination", "decide" }, { "Cluster", "status" },
+	{ "Backup", "snapshot" }, { "Access control", "user" }, { "Diagnostics", "verify" },
+	{ NULL, NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "paxosctl",
-	.summary = "Reads, changes and watches the keys of a replicated store.",
+	.summary = "Read, write and watch the keys of a replicated store, and manage its "
+		   "cluster.",
 	.verbs = verbs,
+	.groups = groups,
+	.examples = "paxosctl put color red\n"
+		    "paxosctl watch --now --prefix web/\n"
+		    "paxosctl health -s http://db1:2379,http://db2:2379,http://db3:2379\n",
 };
 
 int main(int argc, char **argv)

@@ -60,7 +60,7 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 		return r;
 	}
 	if (!may_create_store(settings))
-		return err_set(err, -ENOMEDIUM, "the folder %s has no data: is its disk mounted?",
+		return err_set(err, -ENOMEDIUM, "data directory %s is empty; is its disk mounted?",
 			       settings->data);
 	h->first = settings->members;
 	identity->protocol = identity->protocol == NULL ? default_protocol() : identity->protocol;
@@ -77,7 +77,7 @@ static int check_identity(struct data_setup *h, const struct settings *settings,
 	const struct cluster_member *self = cluster_members_find(&h->first, h->directory.member);
 
 	if (self == NULL || strcmp(self->name, settings->config->name) != 0)
-		return err_set(err, -EINVAL, "the folder %s is of member %s, not %s",
+		return err_set(err, -EINVAL, "data directory %s belongs to member %s, not %s",
 			       settings->data, self == NULL ? "?" : self->name,
 			       settings->config->name);
 	identity->member = h->directory.member;
@@ -98,15 +98,16 @@ static int recover_roster(struct data_setup *h, const struct settings *settings,
 	if (r < 0)
 		return r;
 	if (settings->cluster == 0 && h->directory.member != settings->self)
-		return err_set(err, -EINVAL, "the folder %s is not of member %s: see --name",
+		return err_set(err, -EINVAL,
+			       "data directory %s does not belong to member %s; check --name",
 			       settings->data, settings->config->name);
 	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
 		return 0;
 	if (is_list || h->incarnations.count == 0)
 		return roster_save(&h->first, settings->data, err);
 	return err_set(err, -EBADMSG,
-		       "%s has lost its list of members: give --cluster as the first time, or "
-		       "replace the member",
+		       "%s has lost its member list; pass the original --cluster, or replace "
+		       "the member",
 		       settings->data);
 }
 
@@ -139,9 +140,9 @@ static bool matches_cluster_option(const struct data_setup *h, const struct sett
 static int reject_cluster_option(const struct settings *settings, struct err *err)
 {
 	return err_set(err, -EINVAL,
-		       "--cluster: %s began with another list: leave the option out, and change "
-		       "members with `paxosctl member`; or delete the folder if that cluster never "
-		       "began",
+		       "--cluster: %s was created with a different member list; omit the "
+		       "option and change members with 'paxosctl member', or delete the "
+		       "directory if that cluster never started",
 		       settings->data);
 }
 
@@ -151,7 +152,7 @@ static int create_roster(struct data_setup *h, const struct settings *settings, 
 	if (mkdir(settings->data, 0700) < 0 && errno != EEXIST) {
 		int r = err_set_errno(err, -errno);
 
-		return err_wrap(err, r, "cannot make the folder %s", settings->data);
+		return err_wrap(err, r, "cannot create directory %s", settings->data);
 	}
 	return roster_save(&h->first, settings->data, err);
 }
@@ -189,15 +190,15 @@ int data_setup_open(struct data_setup *h, const struct settings *settings,
 
 	if (r == -EBUSY)
 		DAEMON_LOG(log, WARNING, "daemon",
-			   "another process has the data folder: waiting for its end", "folder",
+			   "waiting for another process to release the data directory", "data",
 			   settings->data);
 	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(h, settings, err))
 		clock_pause(BUSY_STEP_MS);
 	if (r == 0 && settings->config->is_new && !h->directory.is_new)
 		DAEMON_LOG(log, WARNING, "daemon",
-			   "the folder has a store already: leave --new out, which would begin "
-			   "another one if the disk were missing",
-			   "folder", settings->data);
+			   "the data directory already has a store; remove --new, which would "
+			   "create an empty store if the disk were not mounted",
+			   "data", settings->data);
 	return r < 0 ? r : incarnations_load(&h->incarnations, settings->data, err);
 }
 

@@ -60,7 +60,7 @@ static int reserve_address(struct span address, int *fd_out, struct address *out
 	if (*fd_out >= 0)
 		return 0;
 	(void)err_set_errno(err, *fd_out);
-	return err_wrap(err, *fd_out, "cannot listen at %.*s", (int)address.len, address.data);
+	return err_wrap(err, *fd_out, "cannot listen on %.*s", (int)address.len, address.data);
 }
 
 /*
@@ -78,7 +78,8 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 	if (roster_load(&first, m->data, NULL) == 0)
 		before = cluster_members_find(&first, cluster_member_id(span_str(m->name)));
 	if (before != NULL && first.count != d->count)
-		return err_set(err, -EINVAL, "%s has a cluster of %u members: --dev %u", d->dir,
+		return err_set(err, -EINVAL,
+			       "%s contains a cluster of %u members; hint: use --dev %u", d->dir,
 			       first.count, first.count);
 	if (before != NULL) {
 		client = cluster_member_address(before->client_urls);
@@ -118,7 +119,7 @@ static int prepare(struct dev *d, struct err *err)
 	}
 	if (r < 0) {
 		(void)err_set_errno(err, r);
-		return err_wrap(err, r, "cannot make the folder %s", d->dir);
+		return err_wrap(err, r, "cannot create directory %s", d->dir);
 	}
 	for (size_t i = 0; i < d->count && r == 0; i++) {
 		struct dev_member *m = &d->members[i];

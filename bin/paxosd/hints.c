@@ -40,11 +40,10 @@ void hints_replace_member(const struct cluster_members *members, const struct se
 	char command[COMMAND_BYTES];
 
 	write_replace(command, members, settings);
-	DAEMON_LOG(
-		log, ERROR, "cluster",
-		"replace this member by a new one: delete the folder, run this command, and while "
-		"it waits start the member with --join",
-		"folder", settings->data, "run", command);
+	DAEMON_LOG(log, ERROR, "cluster",
+		   "replace this member: delete the data directory, run this command, and start "
+		   "the member with --join while the command waits",
+		   "data", settings->data, "run", command);
 }
 
 /* An empty folder is that of a new store, or the data was there and is lost. */
@@ -54,12 +53,12 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 
 	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", settings->config->name,
 		       settings->data);
-	DAEMON_LOG(log, ERROR, "daemon", "for a new store, add --new to the options this one time",
-		   "run", command);
+	DAEMON_LOG(log, ERROR, "daemon", "to create a new store, start once with --new", "run",
+		   command);
 	write_replace(command, &settings->members, settings);
 	DAEMON_LOG(log, ERROR, "daemon",
-		   "if the data is lost, replace the member: run this command, and while it waits "
-		   "start the member with --join",
+		   "if the data is lost, replace the member: run this command, and start the "
+		   "member with --join while the command waits",
 		   "run", command);
 }
 
@@ -71,13 +70,13 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 	if (error == -ENOMEDIUM)
 		hint_new_store(settings, log);
 	if (error == -ENOSPC)
-		DAEMON_LOG(
-			log, ERROR, "disk",
-			"free some space, or move the folder to a larger disk, and start it again",
-			"folder", settings->data);
+		DAEMON_LOG(log, ERROR, "disk",
+			   "free some space or move the data directory to a larger disk, then "
+			   "restart",
+			   "data", settings->data);
 	if (error == -EBADMSG && is_alone)
 		DAEMON_LOG(log, ERROR, "disk",
-			   "move the folder away and restore what was last saved", "folder",
+			   "move the data directory aside and restore the latest snapshot", "data",
 			   settings->data, "run", "paxosctl restore FILE DIR");
 	else if (error == -EBADMSG)
 		hints_replace_member(&setup->first, settings, log);
@@ -91,8 +90,8 @@ void hints_corrupt_records(uint64_t records, const struct daemon_log *log)
 		return;
 	count[num_put(records, count)] = '\0';
 	DAEMON_LOG(log, WARNING, "disk",
-		   "records of the log are damaged and are fetched from the other members; if none "
-		   "has them, there will be no leader",
+		   "fetching damaged log records from the other members; no leader can be "
+		   "elected unless a member has them",
 		   "count", count);
 }
 
@@ -102,11 +101,10 @@ void hints_store_full(bool *was_full, bool is_full, const struct daemon_log *log
 		return;
 	*was_full = is_full;
 	if (is_full)
-		DAEMON_LOG(
-			log, WARNING, "store",
-			"the store has reached its --quota and refuses writes: delete keys, then "
-			"end the alarm",
-			"run", "paxosctl alarm disarm");
+		DAEMON_LOG(log, WARNING, "store",
+			   "the store has reached its --quota and refuses writes; delete keys, "
+			   "then disarm the alarm",
+			   "run", "paxosctl alarm disarm");
 	else
 		DAEMON_LOG(log, INFO, "store", "the store accepts writes again");
 }
@@ -118,7 +116,7 @@ void hints_accept_failed(void *arg, int error)
 
 	(void)err_set_errno(&err, error);
 	DAEMON_LOG(*log, WARNING, "daemon",
-		   "new clients must wait until others disconnect: raise ulimit -n", "why",
+		   "cannot accept more clients until others disconnect; raise ulimit -n", "why",
 		   err.text);
 }
 
@@ -130,7 +128,7 @@ void hints_waiting_for_peers(const struct newcomer *newcomer, const struct daemo
 		return;
 	count[num_put(newcomer_missing(newcomer, names), count)] = '\0';
 	DAEMON_LOG(log, WARNING, "cluster",
-		   "this member is new, or lost its folder: it takes part once enough "
-		   "others confirm that it is new",
+		   "the data directory is empty; waiting for enough members to confirm that "
+		   "this member is new",
 		   "missing", names, "needed", count);
 }

@@ -65,7 +65,8 @@ int incarnations_load(struct incarnations *out, const char *dir, struct err *err
 		r = mirrored_file_load(dir, "met", &b, err); /* by an older paxosd */
 	*out = (struct incarnations){ .count = 0 };
 	if (r >= 0 && decode(out, buf_span(&b)) < 0)
-		r = err_set(err, -EBADMSG, "%s/" INCARNATIONS_FILE " is of another version", dir);
+		r = err_set(err, -EBADMSG, "%s/" INCARNATIONS_FILE " has an unsupported format",
+			    dir);
 	buf_release(&b);
 	if (r == 1)
 		r = incarnations_save(out, dir, err); /* two copies again */

@@ -88,7 +88,8 @@ static int read_protocol(struct join *out, const struct settings *settings, cons
 		if (strcmp(name, core_protocols[i]->name) == 0)
 			out->protocol = core_protocols[i]->name;
 	if (out->protocol == NULL)
-		return err_set(err, -EINVAL, "--join: the cluster runs \"%s\", unknown here", name);
+		return err_set(err, -EINVAL, "--join: the cluster uses the unknown protocol \"%s\"",
+			       name);
 	if (wanted != NULL && strcmp(wanted, out->protocol) != 0)
 		return err_set(err, -EINVAL, "--protocol: the cluster runs %s, not %s",
 			       out->protocol, wanted);
@@ -104,7 +105,7 @@ static int read_response(struct join *out, const struct settings *settings,
 
 	*out = (struct join){ .cluster = list->header == NULL ? 0 : list->header->cluster_id };
 	if (out->cluster == 0 || list->n_members == 0)
-		return err_set(err, -EINVAL, "--join: what answers is no cluster");
+		return err_set(err, -EINVAL, "--join: the response does not describe a cluster");
 	r = read_protocol(out, settings, list->protocol, err);
 	if (r < 0)
 		return r;
@@ -147,7 +148,8 @@ static int query_members(struct join *out, const struct settings *settings,
 		endpoints_wait(cluster, ROUND_MS);
 	}
 	return err_set(err, -EHOSTUNREACH,
-		       "--join: the cluster waits for no such member: paxosctl member add %s URL",
+		       "--join: this member has not been added to the cluster; run 'paxosctl "
+		       "member add %s URL'",
 		       settings->config->name);
 }
 

@@ -127,7 +127,9 @@ static void on_failure(void *arg, const char *why)
 {
 	struct member_context *m = arg;
 
-	DAEMON_LOG(m->log, ERROR, "disk", "the member ends: see to its disk and start it again",
+	DAEMON_LOG(m->log, ERROR, "disk",
+		   "exiting after a storage failure; check the disk, "
+		   "then restart the member",
 		   "why", why);
 	trace_save(m->trace);
 	_exit(EXIT_IO);
@@ -142,7 +144,7 @@ static void on_differs(void *arg)
 	if (quarantine_mark(m->settings->data, &err) < 0)
 		on_failure(m, err.text);
 	DAEMON_LOG(m->log, ERROR, "cluster",
-		   "the store of this member differs from that of the others, and it ends");
+		   "exiting because this member's store differs from that of the majority");
 	hints_replace_member(&m->members, m->settings, m->log);
 	_exit(EXIT_MALFORMED);
 }
@@ -164,7 +166,8 @@ static void on_lost(void *arg, uint64_t peer)
 {
 	struct member_context *m = arg;
 
-	DAEMON_LOG(m->log, ERROR, "cluster", "this member lost its data folder, and ends", "says",
+	DAEMON_LOG(m->log, ERROR, "cluster",
+		   "exiting because this member has lost its data directory", "reported_by",
 		   name_of(m, peer));
 	hints_replace_member(&m->members, m->settings, m->log);
 	_exit(EXIT_DENIED);
@@ -286,12 +289,12 @@ static void check_members(void *arg)
 	char epoch[NUM_TEXT_BYTES];
 
 	if (!data_directory_is_unchanged(&m->data.directory, m->settings->data))
-		on_failure(m, "its data folder was removed or replaced");
+		on_failure(m, "the data directory was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	if (status.is_removed && m->drain_until_ms == 0) {
 		DAEMON_LOG(m->log, ERROR, "cluster",
-			   "this member was removed from the cluster, and ends", "name",
+			   "exiting because this member was removed from the cluster", "name",
 			   m->settings->config->name);
 		m->code = EXIT_DENIED;
 		start_shutdown(m);
@@ -446,7 +449,7 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 	if (r < 0)
 		return err_wrap(err, r, "clients");
 	if (config.needs_passwords)
-		DAEMON_LOG(m->log, INFO, "daemon", "clients of other hosts need a password");
+		DAEMON_LOG(m->log, INFO, "daemon", "remote clients must authenticate");
 	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->config->name, "clients",
 		   address_list_text(&bound, text), "protocol", m->data.directory.protocol, "data",
 		   m->settings->data, "version", HOLDFAST_VERSION);
@@ -468,7 +471,7 @@ static int open_all(struct member_context *m, struct err *err)
 	if (r < 0)
 		return r;
 	if (!data_directory_is_unchanged(&m->data.directory, m->settings->data))
-		on_failure(m, "its data folder was removed or replaced");
+		on_failure(m, "the data directory was removed or replaced");
 	replica_status(m->replica, &status);
 	set_members(m, status.peers);
 	hints_corrupt_records(status.damaged, m->log);

@@ -42,8 +42,9 @@ int quarantine_check(const char *dir, struct err *err)
 
 	if (access(path, F_OK) == 0)
 		r = err_set(err, -EBADMSG,
-			    "the store in %s differed from that of the other members: delete the "
-			    "folder and replace this member by itself (paxosctl member replace)",
+			    "the store in %s differed from that of the other members; delete "
+			    "the directory and replace this member with 'paxosctl member "
+			    "replace'",
 			    dir);
 	mem_free(path);
 	return r;

@@ -38,9 +38,8 @@ static bool validate_dev_options(const struct run_config *c)
 	    (c->listen_client.count == 0 && c->advertise.count == 0 && c->listen_peer == NULL &&
 	     c->cluster == NULL && c->join == NULL && c->ready_fd == 0))
 		return true;
-	log_error(
-		"--dev: chooses addresses and members, and tells them on standard output: not with "
-		"--listen-client, --advertise, --listen-peer, --cluster, --join or --ready-fd");
+	log_error("--dev chooses its own addresses and cannot be combined with --listen-client, "
+		  "--advertise, --listen-peer, --cluster, --join or --ready-fd");
 	return false;
 }
 

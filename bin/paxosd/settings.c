@@ -36,7 +36,7 @@ static int read_cluster(struct settings *p, struct err *err)
 	if (r < 0)
 		return r;
 	if (cluster_members_find(&p->members, p->self) == NULL)
-		return err_set(err, -EINVAL, "--cluster: %s, this member, is not in the list",
+		return err_set(err, -EINVAL, "--cluster: this member (%s) is not in the list",
 			       p->config->name);
 	p->cluster = cluster_id(&p->members);
 	return 0;
@@ -75,7 +75,10 @@ int settings_validate_protocol(const char *name, struct err *err)
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		if (strcmp(core_protocols[i]->name, name) == 0)
 			return 0;
-	return err_set(err, -EINVAL, "--protocol: there is no %s", name);
+	return err_set(err, -EINVAL,
+		       "--protocol: unknown protocol %s; hint: use paxos, raft "
+		       "or zab",
+		       name);
 }
 
 /* An address that other hosts can reach; NULL: none. */
@@ -97,9 +100,9 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
 		return 0;
 	return err_set(
 		err, -EINVAL,
-		"--listen-peer: other hosts can reach %s, so members need a key, one for all "
-		"of them: make it with `(umask 077; head -c 32 /dev/urandom | base64 "
-		">/etc/paxosd.key)`, and start each with --key-file /etc/paxosd.key",
+		"--listen-peer: other hosts can reach %s, so members need a shared key; hint: "
+		"run '(umask 077; head -c 32 /dev/urandom | base64 >/etc/paxosd.key)' once, "
+		"and start every member with --key-file /etc/paxosd.key",
 		address_text(found, text));
 }
 
@@ -187,11 +190,12 @@ int settings_resolve(struct settings *p, const struct run_config *config, struct
 				.self = cluster_member_id(span_str(config->name)) };
 	if (config->name[0] == '\0' || strchr(config->name, '/') != NULL ||
 	    strlen(config->name) > CORE_ADDRESS_BYTES_MAX)
-		return err_set(err, -EINVAL, "--name: \"%s\" is no name", config->name);
+		return err_set(err, -EINVAL, "--name: \"%s\" is not a valid member name",
+			       config->name);
 	if (config->cluster != NULL && config->join != NULL)
-		return err_set(err, -EINVAL, "--cluster is for a new cluster, --join for another");
+		return err_set(err, -EINVAL, "--cluster cannot be combined with --join");
 	if (config->is_new && config->join != NULL)
-		return err_set(err, -EINVAL, "--new begins a store, --join is for one that runs");
+		return err_set(err, -EINVAL, "--new cannot be combined with --join");
 	(void)snprintf(path, sizeof(path), "./%s.paxosd", config->name);
 	p->data = config->data == NULL ? mem_copy(path, strlen(path))
 				       : mem_copy(config->data, strlen(config->data));

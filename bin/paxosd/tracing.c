@@ -21,7 +21,7 @@ struct trace *tracing_start(const struct run_config *config, struct loop *loop,
 	if (config->trace == NULL)
 		return NULL;
 	if (trace_open(&trace, loop, config->trace, bytes, &err) < 0) {
-		DAEMON_LOG(log, WARNING, "trace", "there is none", "why", err.text);
+		DAEMON_LOG(log, WARNING, "trace", "cannot start tracing", "why", err.text);
 		return NULL;
 	}
 	abort_hook_set(trace_save, trace);

@@ -162,8 +162,8 @@ void api_refuse(struct api_call *call, enum kv_error error)
 
 	if (!kv_auth(replica_kv(call->api->replica))->is_enabled)
 		api_fail(call, API_PERMISSION_DENIED,
-			 "holdfast: other hosts are let in once authentication is on, or with "
-			 "--insecure: see paxosd(1)");
+			 "holdfast: remote clients are refused unless authentication is "
+			 "enabled or the server runs with --insecure; see paxosd(1)");
 	else if (is_upkeep && error == KV_ERR_USER_EMPTY)
 		api_fail(call, API_UNKNOWN, "auth: user name is empty");
 	else if (is_upkeep && error == KV_ERR_PERMISSION_DENIED)

@@ -252,7 +252,7 @@ void api_fail_result(struct api_call *call, enum replica_result result)
 		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
 		return;
 	case REPLICA_REFUSED:
-		assert(!"changes of members alone are refused");
+		assert(!"only membership changes are refused");
 		return;
 	case REPLICA_UNKNOWN:
 		if (api_timeout(call) == call->request->timeout_ms)

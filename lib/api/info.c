@@ -43,23 +43,23 @@ static void reply_metrics(struct api *api, struct http_request *request)
 	kv_status(replica_kv(api->replica), &kv);
 	buf_reset(out);
 	metrics_gauge(&w, "has_leader", "Whether a leader is known.", r.leader != 0);
-	metrics_gauge(&w, "is_leader", "Whether this member leads.", r.is_leader);
+	metrics_gauge(&w, "is_leader", "Whether this member is the leader.", r.is_leader);
 	metrics_gauge(&w, "epoch", "Epoch of the latest leader.", r.epoch);
 	metrics_gauge(&w, "log_commit_index", "Last committed entry of the log.", r.commit);
 	metrics_gauge(&w, "log_applied_index", "Last applied entry of the log.", r.applied);
 	metrics_gauge(&w, "log_bytes", "Size of the log on disk.", r.log_bytes);
 	metrics_gauge(&w, "snapshot_index", "Last entry of the latest snapshot.", r.snapshot_index);
 	metrics_gauge(&w, "members", "Members of the cluster.", r.members->count);
-	metrics_gauge(&w, "waiting", "Writes and reads under way.", r.waiting);
-	metrics_gauge(&w, "quota_bytes", "Size that the store may reach.", r.quota_bytes);
+	metrics_gauge(&w, "waiting", "Reads and writes in progress.", r.waiting);
+	metrics_gauge(&w, "quota_bytes", "Maximum size of the store.", r.quota_bytes);
 	metrics_gauge(&w, "store_bytes", "Size of the store in memory.", kv.bytes);
 	metrics_gauge(&w, "store_revision", "Revision of the store.", kv.revision);
-	metrics_gauge(&w, "store_compact_revision", "Oldest revision to read.",
+	metrics_gauge(&w, "store_compact_revision", "Oldest readable revision.",
 		      kv.compact_revision);
-	metrics_gauge(&w, "store_keys", "Keys that are there.", kv.key_count);
+	metrics_gauge(&w, "store_keys", "Number of keys.", kv.key_count);
 	metrics_gauge(&w, "store_versions", "Versions of all keys.", kv.version_count);
-	metrics_gauge(&w, "store_leases", "Leases that have not ended.", kv.lease_count);
-	metrics_gauge(&w, "watches", "Watches that are open.", api->watch_count);
+	metrics_gauge(&w, "store_leases", "Number of active leases.", kv.lease_count);
+	metrics_gauge(&w, "watches", "Number of open watches.", api->watch_count);
 	http_reply(request, 200, METRICS_CONTENT_TYPE, buf_span(out));
 }
 

@@ -264,7 +264,7 @@ static Api__ResponseOp *response_op(const struct kv_reply *reply, size_t *next, 
 		op->response_txn->header = inner_header(0, arena);
 		return op;
 	case KV_OP_NONE:
-		assert(!"the store has no result for nothing");
+		assert(!"an empty operation has no result");
 	}
 	(*next)++;
 	return op;

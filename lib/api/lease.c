@@ -141,7 +141,8 @@ static void renew_next(struct api_call *call)
 		if (error < 0)
 			break;
 		if (call->message_count++ == LIMIT_API_LIST) {
-			api_fail(call, API_INVALID_ARGUMENT, "holdfast: too many renewals at once");
+			api_fail(call, API_INVALID_ARGUMENT,
+				 "holdfast: too many renewals in one request");
 			return;
 		}
 		call->id = (uint64_t)((const Api__LeaseKeepAliveRequest *)message)->id;

@@ -187,7 +187,7 @@ void api_alarm(struct api_call *call, const ProtobufCMessage *message)
 		api_read_then(call, answer_alarms);
 	else if (request->alarm == API__ALARM_TYPE__NONE &&
 		 request->action == API__ALARM_REQUEST__ALARM_ACTION__ACTIVATE)
-		api_fail(call, API_INVALID_ARGUMENT, "holdfast: no alarm is named");
+		api_fail(call, API_INVALID_ARGUMENT, "holdfast: no alarm type specified");
 	else
 		api_read_then(call, change_alarm);
 }

@@ -129,7 +129,8 @@ static void on_replaced(void *arg)
 
 	if (api->backup != NULL)
 		api_fail(api->backup->call, API_UNAVAILABLE,
-			 "holdfast: this member fell behind and got another store");
+			 "holdfast: this member fell behind and replaced its store during the "
+			 "snapshot");
 }
 
 /* --- Handing over the leadership. */

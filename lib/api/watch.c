@@ -506,7 +506,8 @@ static void begin(struct api_call *call)
 	while (message_read(&api__watch_request__descriptor, &rest, &api->arena, &next, NULL) ==
 	       0) {
 		if (count++ == LIMIT_API_LIST) {
-			api_fail(call, API_INVALID_ARGUMENT, "holdfast: too many watches at once");
+			api_fail(call, API_INVALID_ARGUMENT,
+				 "holdfast: too many watches in one request");
 			return;
 		}
 		if (!execute(stream, (const Api__WatchRequest *)next))

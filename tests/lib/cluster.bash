@@ -21,7 +21,7 @@ start_cluster()
 # A member that failed an assertion or a sanitizer has started again as if it had been killed.
 assert_sound()
 {
-	! grep -A 20 -e 'assertion failed' -e Sanitizer -e 'runtime error' -e 'member ends' log
+	! grep -A 20 -e 'assertion failed' -e Sanitizer -e 'runtime error' -e 'storage failure' log
 }
 
 cluster_answers()

@@ -19,7 +19,8 @@ enum exit_code account_run(const struct account_action *actions, const struct op
 	while (actions->name != NULL && strcmp(actions->name, operands.items[0]) != 0)
 		actions++;
 	if (actions->name == NULL || a->count < actions->words_min || a->count > actions->words_max)
-		log_error("%s %s: not one of: %s", verb->name, operands.items[0], verb->operands);
+		log_error("%s %s: expected one of: %s", verb->name, operands.items[0],
+			  verb->operands);
 	else
 		code = actions->run(a);
 	arena_release(&a->arena);

@@ -23,7 +23,7 @@ static const struct opt options[] = {
 	  .kind = OPT_FLAG,
 	  .value = 1,
 	  .offset = offsetof(struct role_config, has_prefix),
-	  .help = "all keys that start with KEY; '' is all keys" },
+	  .help = "select all keys that start with KEY; '' selects every key" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -109,7 +109,7 @@ static bool read_keys(const struct account *a, size_t at, struct buf b[static 2]
 
 	*out = (struct kv_keys){ .end = SPAN_LITERAL("") };
 	if (has_end && c->has_prefix) {
-		log_error("role: a prefix has no END");
+		log_error("role: --prefix cannot be combined with END");
 		return false;
 	}
 	if (!common_read_key(a->common, a->words[at], c->has_prefix != 0, &b[0], &out->key))
@@ -190,7 +190,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb role_verb = {
 	.name = "role",
-	.summary = "Adds, changes and lists roles: what users may do with which keys.",
+	.summary = "Manage roles and their permissions.",
 	.operands = "list | add ROLE | delete ROLE | get ROLE | grant-permission ROLE "
 		    "read|write|readwrite KEY [END] | revoke-permission ROLE KEY [END]",
 	.operands_min = 1,

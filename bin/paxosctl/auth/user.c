@@ -23,7 +23,7 @@ static const struct opt options[] = {
 	  .kind = OPT_FLAG,
 	  .value = 1,
 	  .offset = offsetof(struct user_config, has_no_password),
-	  .help = "add a user who cannot log in by a password" },
+	  .help = "add a user who cannot log in with a password" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -36,13 +36,13 @@ static bool type_password(struct buf *out)
 
 	buf_add_str(out, typed == NULL ? "" : typed);
 	if (out->size == 0) {
-		log_error("no password was typed");
+		log_error("the password is empty");
 		return false;
 	}
-	typed = getpass("The same again: ");
+	typed = getpass("Retype password: ");
 	if (typed != NULL && span_equal(span_str(typed), buf_span(out)))
 		return true;
-	log_error("the two passwords differ");
+	log_error("the passwords do not match");
 	return false;
 }
 
@@ -61,7 +61,7 @@ static enum exit_code read_password(struct buf *out)
 	buf_add_char(out, '\0');
 	if (line.len > 0 && strlen(out->data) == line.len)
 		return EXIT_YES;
-	log_error("standard input has no password: it is empty, or has a zero byte");
+	log_error("the password on standard input is empty or contains a NUL byte");
 	return EXIT_USAGE;
 }
 
@@ -186,7 +186,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb user_verb = {
 	.name = "user",
-	.summary = "Adds, changes and lists the users of a store with passwords.",
+	.summary = "Manage users, their passwords and their roles.",
 	.operands = "list | add NAME | passwd NAME | delete NAME | get NAME | grant-role NAME ROLE "
 		    "| revoke-role NAME ROLE",
 	.operands_min = 1,
@@ -248,7 +248,7 @@ static enum exit_code run_auth(const void *given, struct opt_operands operands, 
 
 const struct opt_verb auth_verb = {
 	.name = "auth",
-	.summary = "Switches passwords on or off for the whole store.",
+	.summary = "Enable, disable or query authentication.",
 	.operands = "enable | disable | status",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -53,33 +53,33 @@ static struct bench_config config = { .common = COMMON_DEFAULTS,
 /* clang-format off */
 static const struct opt options[] = {
 	BENCH_NUMBER(clients, "clients", 1, LIMIT_BENCH_CLIENTS,
-		"requests under way at once (default: 64)"),
+		"number of concurrent clients (default: 64)"),
 	{ .name = "duration", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
 	  .max = 86400000, .offset = offsetof(struct bench_config, time_ms),
 	  .help = "run for this time (default: 10s, or until --count)" },
-	BENCH_NUMBER(count, "count", 1, INT64_MAX, "end after N requests"),
+	BENCH_NUMBER(count, "count", 1, INT64_MAX, "stop after N requests"),
 	BENCH_NUMBER(keys, "key-count", 1, LIMIT_BENCH_KEYS,
-		"use N keys (default: 1000; of mix 5)"),
+		"use N keys (default: 1000, or 5 for mix)"),
 	{ .name = "value-size", .kind = OPT_SIZE, .argument = "SIZE",
 	  .max = LIMIT_REQUEST_BYTES, .offset = offsetof(struct bench_config, value_bytes),
-	  .help = "put values of this size (default: 256)" },
+	  .help = "size of each value (default: 256)" },
 	BENCH_NUMBER(rate, "rate", 1, 10000000,
-		"start N requests a second, whatever the answers do"),
+		"start N requests per second, regardless of responses"),
 	BENCH_FLAG(finds_capacity, "find-capacity", 'F', 1,
-		"search the highest rate that is answered in time"),
+		"find the highest rate that meets the --p99 target"),
 	{ .name = "p99", .kind = OPT_DURATION, .argument = "TIME", .min = 1, .max = 3600000,
 	  .offset = offsetof(struct bench_config, p99_ms),
-	  .help = "what in time means: for 99 of 100 requests (default: 20ms)" },
-	BENCH_FLAG(has_histogram, "histogram", 'H', 1, "add how many requests took how long"),
-	BENCH_FLAG(is_stale, "stale", 0, 1, "let each server answer reads from what it has"),
+	  .help = "99th percentile latency target for --find-capacity (default: 20ms)" },
+	BENCH_FLAG(has_histogram, "histogram", 'H', 1, "also print a latency histogram"),
+	BENCH_FLAG(is_stale, "stale", 0, 1, "allow stale reads from each server's local state"),
 	{ .name = "history", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct bench_config, history),
-	  .help = "of mix: write calls and answers to FILE, for check-history and lincheck" },
+	  .help = "record the history of mix in FILE, for check-history and lincheck" },
 	{ .name = "key-prefix", .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct bench_config, prefix),
-	  .help = "start of the keys, which are deleted before and after (default: new ones)" },
+	  .help = "key prefix, deleted before and after the run (default: a unique one)" },
 	BENCH_FLAG(progress, "progress", 0, PROGRESS_ON, "show progress on standard error"),
-	BENCH_FLAG(progress, "no-progress", 0, PROGRESS_OFF, "show no progress"),
+	BENCH_FLAG(progress, "no-progress", 0, PROGRESS_OFF, "do not show progress"),
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -211,13 +211,14 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 	} else if (code == EXIT_YES) {
 		print(c, result, capacity, out);
 		if (result->refused + result->unknown > 0)
-			log_warning("%llu requests without a good answer, the last: %s",
+			log_warning("%llu requests failed; last error: %s",
 				    (unsigned long long)(result->refused + result->unknown),
 				    result->reason);
 		if (result->latency.total == 0)
 			code = c->finds_capacity ? EXIT_NO : EXIT_UNAVAILABLE;
 		if (delete_keys(cluster, load->prefix, &err) != STORE_DONE)
-			log_warning("keys that start with %s are left: %s", load->prefix, err.text);
+			log_warning("cannot delete the keys that start with %s: %s", load->prefix,
+				    err.text);
 	}
 	mem_free(result);
 	return code;
@@ -280,8 +281,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	load.kind = (enum load_kind)kind;
 	if ((c->history != NULL && load.kind != LOAD_MIX) || (c->finds_capacity && c->rate != 0)) {
-		log_error(c->finds_capacity ? "--rate: not while the capacity is searched"
-					    : "--history: only of mix");
+		log_error(c->finds_capacity ? "--rate cannot be combined with --find-capacity"
+					    : "--history requires the mix "
+					      "workload");
 		return EXIT_USAGE;
 	}
 	if (load.time_ms == 0 && load.operations_max == 0)
@@ -293,7 +295,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)snprintf(prefix, sizeof(prefix), "bench/%llu/", (unsigned long long)clock_now_us());
 	load.prefix = c->prefix == NULL ? prefix : c->prefix;
 	if (load.prefix[0] == '\0' || strlen(load.prefix) >= LIMIT_NAME_BYTES) {
-		log_error("--key-prefix: 1 to %d bytes", LIMIT_NAME_BYTES - 1);
+		log_error("--key-prefix: must be 1 to %d bytes long", LIMIT_NAME_BYTES - 1);
 		return EXIT_USAGE;
 	}
 	return run_load(c, &load, out);
@@ -301,7 +303,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb bench_verb = {
 	.name = "bench",
-	.summary = "Measures how fast a store answers.",
+	.summary = "Measure the throughput and latency of a store.",
 	.operands = "put|range|txn|lease|watch|mix",
 	.operands_min = 1,
 	.operands_max = 1,

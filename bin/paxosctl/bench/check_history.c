@@ -110,7 +110,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb check_history_verb = {
 	.name = "check-history",
-	.summary = "Says whether a history is linearizable, by the revisions in it.",
+	.summary = "Check a history for linearizability, using its revisions.",
 	.operands = "[FILE]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 1,

@@ -128,7 +128,7 @@ static void show(const struct load *l, uint64_t now_us)
 	const struct latency *latency = &l->result->latency;
 	uint64_t took_us = now_us - l->start_us + 1;
 
-	log_progress("%llu s, %llu answers, %llu/s, p99 %llu us, %llu without answer",
+	log_progress("%llu s, %llu responses, %llu/s, p99 %llu us, %llu failed",
 		     (unsigned long long)(took_us / 1000000), (unsigned long long)latency->total,
 		     (unsigned long long)(latency->total * 1000000 / took_us),
 		     (unsigned long long)latency_at(latency, 990000),

@@ -247,7 +247,7 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 		etcd_refusal_of(&refusal, answer->status, answer->body);
 	else
 		(void)snprintf(refusal.text, sizeof(refusal.text), "%s",
-			       answer->reason == NULL ? "unreadable answer" : answer->reason);
+			       answer->reason == NULL ? "malformed response" : answer->reason);
 	is_unknown = answer->outcome != HTTP_NOT_SENT && refusal.result == STORE_UNKNOWN;
 	(void)snprintf(result->reason, sizeof(result->reason), "%s", refusal.text);
 	if (is_unknown)

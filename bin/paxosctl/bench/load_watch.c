@@ -77,7 +77,7 @@ static void on_end(void *arg, const struct http_answer *answer)
 	s->watch->ended++;
 	result->refused++;
 	(void)snprintf(result->reason, sizeof(result->reason), "a watch ended: %s",
-		       answer->reason == NULL ? "by the server" : answer->reason);
+		       answer->reason == NULL ? "closed by the server" : answer->reason);
 }
 
 int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
@@ -119,7 +119,7 @@ int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
 		if (http_client_run(endpoints_http(l->cluster), end_ms - clock_now_ms()) < 0)
 			break;
 	if (w->begun < count)
-		return err_set(err, -ETIMEDOUT, "%llu of %llu watches have begun%s%s",
+		return err_set(err, -ETIMEDOUT, "only %llu of %llu watches started%s%s",
 			       (unsigned long long)w->begun, (unsigned long long)count,
 			       w->ended > 0 ? ": " : "", l->result->reason);
 	return 0;

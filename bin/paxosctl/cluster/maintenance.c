@@ -69,7 +69,7 @@ static enum exit_code run_alarm(const void *given, struct opt_operands operands,
 	enum exit_code code;
 
 	if (is_disarm && !span_equal(span_str(operands.items[0]), SPAN_LITERAL("disarm"))) {
-		log_error("alarm %s: only disarm is known", operands.items[0]);
+		log_error("alarm %s: expected disarm or no operand", operands.items[0]);
 		return EXIT_USAGE;
 	}
 	code = common_open_cluster(c, &cluster);
@@ -107,7 +107,7 @@ static enum exit_code run_compact(const void *given, struct opt_operands operand
 
 const struct opt_verb alarm_verb = {
 	.name = "alarm",
-	.summary = "Writes the alarms that are on, or takes them off.",
+	.summary = "List or disarm the active alarms.",
 	.operands = "[disarm]",
 	.operands_max = 1,
 	.options = common_options,
@@ -117,7 +117,7 @@ const struct opt_verb alarm_verb = {
 
 const struct opt_verb compact_verb = {
 	.name = "compact",
-	.summary = "Forgets values that were replaced before a revision.",
+	.summary = "Discard the history before a revision.",
 	.operands = "REV",
 	.operands_min = 1,
 	.operands_max = 1,

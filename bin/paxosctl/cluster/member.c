@@ -43,7 +43,7 @@ static enum exit_code print_all(const struct paxosctl_options *c, struct endpoin
 
 	if (result == STORE_UNAVAILABLE &&
 	    member_list_read_known(&list, cluster, &err) == STORE_DONE)
-		log_warning("member: what follows one of them knows, and it may be old");
+		log_warning("member: showing one member's local list, which may be stale");
 	for (size_t i = 0; i < list.count; i++)
 		member_print(c, list.all[i], "", out);
 	member_list_release(&list);
@@ -133,7 +133,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb member_verb = {
 	.name = "member",
-	.summary = "Writes the members, or changes who takes part.",
+	.summary = "List, add, remove or replace cluster members.",
 	.operands = "[list | add NAME URL | remove MEMBER | promote MEMBER | update MEMBER URL | "
 		    "replace MEMBER NAME URL]",
 	.operands_max = 4,

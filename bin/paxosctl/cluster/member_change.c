@@ -21,7 +21,9 @@ enum {
 
 static enum exit_code report_no_match(const char *who)
 {
-	log_error("member %s: there is none, or more than one: give the number or the URL", who);
+	log_error("member %s: no such member, or more than one; hint: specify its ID or peer "
+		  "URL",
+		  who);
 	return EXIT_NO;
 }
 
@@ -67,7 +69,9 @@ static enum exit_code check_new_member(struct endpoints *cluster, const char *na
 	for (size_t i = 0; i < list.count; i++)
 		is_there = is_there || strcmp(list.all[i]->name, name) == 0;
 	if (is_there) {
-		log_error("member add %s: there is one: remove it first", name);
+		log_error("cannot add member %s: the name or URL is in use; hint: remove the "
+			  "existing member first",
+			  name);
 		code = EXIT_NO;
 	}
 	member_list_release(&list);
@@ -164,8 +168,8 @@ enum exit_code member_update(struct endpoints *cluster, const char *who, const c
 static enum exit_code report_lagging(const struct err *err)
 {
 	log_error("%s", err->text);
-	log_error("member: the new one has not caught up in time: check that it runs with --join "
-		  "and the key, read its log, then run this again");
+	log_error("member: the new member has not caught up in time; hint: check that it runs "
+		  "with --join and the cluster's key, read its log, then repeat this command");
 	return EXIT_NO;
 }
 
@@ -271,13 +275,13 @@ static enum exit_code find_old_and_new(const struct paxosctl_options *c, struct 
 		(void)row_flush(out); /* told again at the end */
 	}
 	if (code == EXIT_YES && new != NULL && at->old == 0 && !new->islearner)
-		log_warning("member: %s runs and votes: nothing is left to do; to replace it all "
-			    "the same, stop it first",
+		log_warning("member: nothing to do: %s is running and is a voter; hint: to "
+			    "replace it anyway, stop it first",
 			    r->name);
 	if (code == EXIT_YES && at->old == 0 && at->new == 0) {
 		code = report_no_match(r->old);
-		log_error("member: if %s was removed already: paxosctl member add %s %s", r->old,
-			  r->name, r->url);
+		log_error("hint: if %s was already removed, run 'paxosctl member add %s %s'",
+			  r->old, r->name, r->url);
 	}
 	member_list_release(&list);
 	return code;

@@ -111,12 +111,13 @@ static enum exit_code choose(const struct statuses *s, const char *wanted, uint6
 {
 	*target_out = wanted == NULL ? best_follower(s) : member_find(s->list, wanted);
 	if (wanted == NULL && *target_out == 0)
-		log_error("move-leader: no other member that could lead answers");
+		log_error("cannot move the leader: no other voter is reachable");
 	else if (*target_out == 0)
-		log_error("move-leader %s: there is none, or more than one: give the number",
+		log_error("move-leader %s: no such member, or more than one; hint: specify its "
+			  "ID",
 			  wanted);
 	else if (member_of_id(s->list, *target_out)->islearner)
-		log_error("move-leader %s: it is a learner, which cannot lead yet", wanted);
+		log_error("cannot move the leader to %s: it is still a learner", wanted);
 	else
 		return EXIT_YES;
 	return EXIT_NO;
@@ -139,7 +140,7 @@ static enum exit_code transfer_leadership(const struct paxosctl_options *c,
 	struct endpoints *cluster;
 	struct err err;
 
-	err_set(&err, 0, "no server that leads answers");
+	err_set(&err, 0, "cannot reach the leader");
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; i < s->count; i++)
 			if ((s->seen[i].id == s->leader) == (pass == 0))
@@ -185,7 +186,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb move_leader_verb = {
 	.name = "move-leader",
-	.summary = "Lets another member lead, and writes its row.",
+	.summary = "Transfer leadership to another member.",
 	.operands = "[MEMBER]",
 	.operands_max = 1,
 	.options = common_options,

@@ -26,7 +26,7 @@ bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, as
 	if (store_open_servers(&one, url, timeout_ms, &err) == 0)
 		result = endpoints_request(one, &call, &answer, &err);
 	if (result == STORE_DONE && etcd_header(answer.message) == NULL) {
-		err_set(&err, 0, "%s: not an answer of the etcd v3 API", url);
+		err_set(&err, 0, "%s: not an etcd v3 API response", url);
 		result = STORE_UNAVAILABLE;
 	}
 	each(arg, &(struct server_response){ .url = url,

@@ -85,7 +85,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	} else if (answer->outcome != HTTP_ANSWERED) {
 		err_set(&s->err, 0, "%s", answer->reason);
 	} else if (s->bytes == 0 || s->remaining != 0) {
-		err_set(&s->err, 0, "the snapshot ended early");
+		err_set(&s->err, 0, "the snapshot is truncated");
 	} else {
 		s->result = STORE_DONE;
 	}
@@ -107,7 +107,8 @@ static void wait_for_pieces(struct endpoints *c, struct http_exchange *exchange,
 	if (s->is_done)
 		return;
 	http_client_cancel(endpoints_http(c), exchange);
-	err_set(&s->err, 0, "%s: silent for too long", endpoints_url(c, endpoints_current(c)));
+	err_set(&s->err, 0, "%s: timed out waiting for data",
+		endpoints_url(c, endpoints_current(c)));
 	s->result = STORE_UNAVAILABLE;
 }
 
@@ -164,15 +165,15 @@ static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 	if (!has_majority && endpoints_is_split(c))
 		return store_report_answer(STORE_UNAVAILABLE, &s->err);
 	if (!has_majority)
-		log_warning("snapshot: it has only what one server knows to be decided; `restore` "
-			    "takes the folder of a member too: %s",
+		log_warning("snapshot: no quorum, so the snapshot may lack recent writes: %s; "
+			    "hint: 'paxosctl restore' also accepts a member's data directory",
 			    s->err.text);
 	fetch_somewhere(c, s);
 	for (unsigned rounds = 0; s->result == STORE_UNAVAILABLE && s->bytes == 0 && s->is_busy &&
 				  clock_now_ms() < end_ms;
 	     rounds++) {
 		if (rounds == 0)
-			log_warning("snapshot: this waits: %s", s->err.text);
+			log_warning("snapshot: waiting for the server: %s", s->err.text);
 		endpoints_wait(c, endpoints_pause_ms(c, rounds));
 		fetch_somewhere(c, s);
 	}
@@ -229,7 +230,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb snapshot_verb = {
 	.name = "snapshot",
-	.summary = "Saves a copy of the whole store in a file.",
+	.summary = "Save a backup of the whole store to a file.",
 	.operands = "FILE",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

@@ -136,14 +136,15 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	endpoints_free(cluster);
 	if (!t.is_split)
 		return code;
-	log_error("health: these servers are not all of one cluster, so they are no one store: one "
-		  "that was lost may have begun another; end it and see to its data folder");
+	log_error("health: these servers belong to different clusters; hint: a member that "
+		  "lost its data may have created a new cluster; stop it and check its data "
+		  "directory");
 	return code == EXIT_YES ? EXIT_NO : code;
 }
 
 const struct opt_verb status_verb = {
 	.name = "status",
-	.summary = "Writes what each server of the URL says of itself.",
+	.summary = "Print the role and log position of each server.",
 	.operands = "",
 	.options = common_options,
 	.config = &common_config,
@@ -152,7 +153,7 @@ const struct opt_verb status_verb = {
 
 const struct opt_verb health_verb = {
 	.name = "health",
-	.summary = "Says whether each server of the URL can answer for the cluster.",
+	.summary = "Check that each server can reach a quorum.",
 	.operands = "",
 	.options = common_options,
 	.config = &common_config,

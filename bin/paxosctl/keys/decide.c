@@ -32,16 +32,16 @@ static struct decide_config config = { .common = COMMON_DEFAULTS };
 static const struct opt options[] = {
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct decide_config, wait_ms),
-	  .help = "without a value: wait so long until there is a decision" },
+	  .help = "without a value, wait up to this time for a decision" },
 	{ .name = "input", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct decide_config, is_input),
-	  .help = "propose standard input without the newline at its end" },
+	  .help = "propose standard input, without its trailing newline" },
 	{ .name = "exit-code", .letter = 'e', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct decide_config, has_status),
-	  .help = "end with status 1 where another value was decided" },
+	  .help = "exit with status 1 if a different value was decided" },
 	{ .name = "raw", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct decide_config, is_raw),
-	  .help = "write the bytes of the value as they are, without a newline" },
+	  .help = "print the value unchanged, without adding a newline" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -112,7 +112,7 @@ static enum exit_code propose(const struct decide_config *c, struct store *s, st
 		result = STORE_UNKNOWN;
 	code = store_report_answer(result, &err);
 	if (code == EXIT_YES && reply.item_count == 0) {
-		log_error("decide: the store did not give the value");
+		log_error("decide: the store did not return the value");
 		code = EXIT_UNKNOWN;
 	}
 	if (code == EXIT_YES) {
@@ -194,9 +194,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct store *s = NULL;
 
 	if (operands.count == 2 && c->is_input)
-		log_error("decide: a value and --input: only one of them");
+		log_error("decide: --input cannot be combined with a value");
 	else if (is_proposal ? c->wait_ms != 0 : c->has_status != 0)
-		log_error("decide: --wait is for no value, --exit-code for one");
+		log_error("decide: --exit-code requires a value, and --wait cannot be used "
+			  "with one");
 	else if (common_read_key(&c->common, operands.items[0], false, &digits, &name) &&
 		 (operands.count == 1 ||
 		  common_read(&c->common, operands.items[1], &bytes, &value)))
@@ -222,7 +223,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb decide_verb = {
 	.name = "decide",
-	.summary = "Writes the value decided for a name; the first one proposed wins.",
+	.summary = "Agree on a value for a name; the first proposal wins.",
 	.operands = "NAME [VALUE]",
 	.operands_min = 1,
 	.operands_max = 2,

@@ -25,7 +25,7 @@ static const struct opt options[] = {
 	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
 	  .conflicts = "if-rev if-value",
 	  .offset = offsetof(struct del_config, has_prefix),
-	  .help = "all keys that start with KEY; '' is all keys" },
+	  .help = "delete all keys that start with KEY; '' selects every key" },
 	{ .name = "if-rev", .kind = OPT_NUMBER, .argument = "REV", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct del_config, revision),
 	  .help = "only if the key was last changed at this revision" },
@@ -87,7 +87,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb del_verb = {
 	.name = "del",
-	.summary = "Deletes a key, or keys, and writes how many there were.",
+	.summary = "Delete keys and print how many were deleted.",
 	.operands = "KEY",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -35,10 +35,10 @@ static const struct opt options[] = {
 	  .help = "give up with status 75 after this time (default: never)" },
 	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME", .min = 1000,
 	  .max = 86400000, .offset = offsetof(struct elect_config, ttl_ms),
-	  .help = "without a word from this host another leads after this time (default: 15s)" },
+	  .help = "lease time, after which a failed leader is replaced (default: 15s)" },
 	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct elect_config, grace_ms),
-	  .help = "the time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
+	  .help = "time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
 	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT",
 	  .choices = locked_run_leftovers,
 	  .offset = offsetof(struct elect_config, leftovers),
@@ -62,7 +62,7 @@ static const char *read_name(const struct paxosctl_options *c, const char *text,
 	buf_add_char(b, '\0');
 	if (buf_error(b) == 0 && strlen(b->data) == b->size - 1 && lock_name_is_valid(b->data))
 		return b->data;
-	log_error("an election has a name of 1 to %d bytes without control characters",
+	log_error("an election name must be 1 to %d bytes long, without control characters",
 		  LIMIT_NAME_BYTES);
 	return NULL;
 }
@@ -145,7 +145,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct span value;
 
 	if (operands.count == 2)
-		log_error("elect: behind the value stands a command");
+		log_error("elect: missing command after the value");
 	else if (name != NULL && operands.count == 1)
 		code = show_leader(&c->common, name, out);
 	else if (name != NULL && common_read(&c->common, operands.items[1], &bytes, &value))
@@ -157,7 +157,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb elect_verb = {
 	.name = "elect",
-	.summary = "Runs a command while this one leads, or writes who leads.",
+	.summary = "Run a command as the elected leader, or print the current leader.",
 	.operands = "NAME [VALUE -- COMMAND [ARG...]]",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

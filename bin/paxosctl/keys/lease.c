@@ -70,7 +70,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 	fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
 	if (fd < 0) {
 		err_set_errno(err, -errno);
-		log_error("lease keep: no timer: %s", err->text);
+		log_error("lease keep: cannot create a timer: %s", err->text);
 		return EXIT_IO;
 	}
 	store_wake_on(s, fd);
@@ -116,7 +116,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		return EXIT_USAGE;
 	}
 	if (num_parse(span_str(operands.items[1]), 1, INT64_MAX, &id) < 0) {
-		log_error("lease %s: not the number of a lease", operands.items[1]);
+		log_error("lease %s: not a lease ID", operands.items[1]);
 		return EXIT_USAGE;
 	}
 	code = common_open(c, &s);
@@ -134,7 +134,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb lease_verb = {
 	.name = "lease",
-	.summary = "Grants, renews or revokes a lease: the time that keys have.",
+	.summary = "Grant, renew or revoke a lease that expires keys.",
 	.operands = "grant TIME | renew ID | keep ID | revoke ID",
 	.operands_min = 2,
 	.operands_max = 2,

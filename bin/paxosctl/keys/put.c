@@ -40,7 +40,7 @@ static const struct opt options[] = {
 	  .conflicts = "ttl", .help = "delete the key when this lease ends" },
 	{ .name = "raw", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct put_config, is_raw),
-	  .help = "take standard input with the newline at its end" },
+	  .help = "keep the trailing newline of standard input" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -129,7 +129,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb put_verb = {
 	.name = "put",
-	.summary = "Puts a value, or standard input, under a key and writes the revision.",
+	.summary = "Set a key to a value or to standard input, and print the revision.",
 	.operands = "KEY [VALUE]",
 	.operands_min = 1,
 	.operands_max = 2,

@@ -88,7 +88,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb txn_verb = {
 	.name = "txn",
-	.summary = "Does several operations in one step if all conditions hold.",
+	.summary = "Run several operations as one atomic, conditional transaction.",
 	.operands = "[FILE]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 1,

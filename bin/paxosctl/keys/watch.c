@@ -37,27 +37,27 @@ static struct watch_config config = { .common = COMMON_DEFAULTS };
 static const struct opt options[] = {
 	{ .name = "prefix", .letter = 'p', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct watch_config, has_prefix),
-	  .help = "all keys that start with KEY; '' is all keys" },
+	  .help = "watch all keys that start with KEY; '' selects every key" },
 	{ .name = "now", .kind = OPT_FLAG, .value = 1,
 	  .conflicts = "from-rev",
 	  .offset = offsetof(struct watch_config, starts_now),
-	  .help = "begin with what is there, and go on after a compaction or restore" },
+	  .help = "report existing keys first, and resync after a compaction or restore" },
 	{ .name = "exec", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct watch_config, command),
-	  .help = "run this shell command for each change, one after the other" },
+	  .help = "run this shell command for each change, one at a time" },
 	STORE_PASS_CREDENTIALS_OPTION,
 	{ .name = "from-rev", .kind = OPT_NUMBER, .argument = "REV", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct watch_config, revision),
-	  .help = "start with the changes of this revision (default: what comes from now on)" },
+	  .help = "start at this revision (default: the next change)" },
 	{ .name = "prev", .letter = 'P', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct watch_config, wants_prev),
-	  .help = "add the value that the key had before" },
+	  .help = "also print the previous value" },
 	{ .name = "count", .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = INT64_MAX, .offset = offsetof(struct watch_config, count),
-	  .help = "end after N changes" },
+	  .help = "exit after N changes" },
 	{ .name = "idle", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct watch_config, idle_ms),
-	  .help = "end with status 124 when nothing has changed for this time" },
+	  .help = "exit with status 124 if nothing changes for this time" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -114,7 +114,7 @@ static enum exit_code run_command(struct watch_context *w, const struct kv_event
 		code = watch_command_run(c->command, event, fd, &w->status);
 	} else {
 		err_set_errno(&err, r);
-		log_error("--exec: no input for the command: %s", err.text);
+		log_error("--exec: cannot prepare the command's input: %s", err.text);
 	}
 	(void)fd_close(fd); /* it was only read */
 	return code;
@@ -249,7 +249,7 @@ static enum exit_code watch(struct watch_context *w)
 		clock_pause(AGAIN_MS);
 	}
 	if (result == STORE_REFUSED)
-		log_error("%s; --now does that", err.text);
+		log_error("%s; hint: use --now to resynchronize automatically", err.text);
 	else if (result != STORE_DONE)
 		code = store_report_answer(result, &err);
 	else if (code == EXIT_YES)
@@ -287,7 +287,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb watch_verb = {
 	.name = "watch",
-	.summary = "Writes a line for each change: revision, put or del, key, value.",
+	.summary = "Print each change to a key, or run a command for it.",
 	.operands = "KEY",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -50,14 +50,14 @@ enum exit_code watch_command_run(const char *command, const struct kv_event *eve
 
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("--exec: cannot run a command: %s", err.text);
+		log_error("--exec: cannot run the command: %s", err.text);
 		return EXIT_IO;
 	}
 	if (result.end_signal != 0)
 		(void)raise(result.end_signal); /* comes back where it is ignored */
 	*status_out = result.code;
 	if (result.code != 0)
-		log_error("--exec: revision %" PRIu64 " of %.*s: the command ended with status %u",
+		log_error("--exec: revision %" PRIu64 " of %.*s: the command exited with status %u",
 			  event->item.mod_revision, (int)event->item.key.len, event->item.key.data,
 			  result.code);
 	return EXIT_YES;

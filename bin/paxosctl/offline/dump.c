@@ -170,7 +170,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb dump_verb = {
 	.name = "dump",
-	.summary = "Writes the log of a stopped member, a line an operation.",
+	.summary = "Print the log of a stopped member, one operation per line.",
 	.operands = "DIR",
 	.hint = OPT_HINT_DIR,
 	.operands_min = 1,

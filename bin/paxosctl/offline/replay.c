@@ -24,7 +24,7 @@ static struct replay_config config = { .common = COMMON_DEFAULTS };
 static const struct opt options[] = {
 	{ .name = "show", .letter = 'S', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct replay_config, is_shown),
-	  .help = "write each event and what comes of it" },
+	  .help = "print each event and its effects" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -165,7 +165,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb replay_verb = {
 	.name = "replay",
-	.summary = "Does again what a member did by its trace, and compares.",
+	.summary = "Replay a member's trace and compare the results.",
 	.operands = "FILE...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

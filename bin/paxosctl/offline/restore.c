@@ -47,13 +47,13 @@ static const char *const protocols[] = { "paxos", "raft", "zab", NULL };
 static const struct opt options[] = {
 	{ .name = "cluster", .letter = 'c', .kind = OPT_TEXT, .argument = "NAME=ADDRESS,...",
 	  .offset = offsetof(struct restore_config, cluster),
-	  .help = "members of the new cluster and where they listen for each other" },
+	  .help = "names and peer addresses of the members of the new cluster" },
 	{ .name = "protocol", .kind = OPT_CHOICE, .argument = "PROTOCOL", .choices = protocols,
 	  .offset = offsetof(struct restore_config, protocol),
-	  .help = "how its members agree: paxos, raft or zab" },
+	  .help = "consensus protocol: paxos (default), raft or zab" },
 	{ .name = "raise", .kind = OPT_NUMBER, .argument = "N", .max = INT64_MAX,
 	  .offset = offsetof(struct restore_config, raise),
-	  .help = "let all sequences of `dcount next` go on N numbers later" },
+	  .help = "advance every 'dcount next' sequence by N" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -113,7 +113,8 @@ static int read_members(const struct restore_config *c, struct cluster_members *
 	r = cluster_members_parse(members, span_str(c->cluster), err);
 	for (uint32_t i = 0; i < members->count && r == 0; i++)
 		if (strchr(members->all[i].name, '/') != NULL || members->all[i].name[0] == '.')
-			r = err_set(err, -EINVAL, "--cluster: %s is no name for a folder",
+			r = err_set(err, -EINVAL,
+				    "--cluster: %s cannot be used as a directory name",
 				    members->all[i].name);
 	return r;
 }
@@ -183,7 +184,7 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 			(void)nftw(name.data, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 	}
 	if (r < 0)
-		(void)err_wrap(err, r, "cannot make %s", dir);
+		(void)err_wrap(err, r, "cannot create %s", dir);
 	mem_free(parent);
 	buf_release(&name);
 	return r;
@@ -195,11 +196,12 @@ static void warn_of_age(uint64_t time_ms, size_t sequences, uint64_t raised)
 	char text[CLOCK_TEXT_BYTES];
 
 	if (time_ms > 0)
-		log_warning("restore: the store is that of %s: what changed later is gone",
+		log_warning("restore: restored the store as of %s; later changes are lost",
 			    clock_text(time_ms, text));
 	if (sequences > 0 && raised == 0)
-		log_warning("restore: %zu sequence%s of `dcount next` may give out numbers again: "
-			    "--raise N lifts them above those given out later",
+		log_warning("restore: %zu sequence%s of 'dcount next' may issue duplicate "
+			    "numbers; hint: use --raise N to skip the numbers issued since the "
+			    "backup",
 			    sequences, sequences == 1 ? "" : "s");
 }
 
@@ -239,7 +241,7 @@ static int restore(const struct restore_config *c, const char *snapshot, const c
 	if (r < 0)
 		return r;
 	if (lstat(dir, &st) == 0)
-		return err_set(err, -EEXIST, "%s is there already", dir);
+		return err_set(err, -EEXIST, "%s already exists", dir);
 	random_fill(&seed.cluster, sizeof(seed.cluster));
 	seed.cluster |= 1;
 	r = read_store(snapshot, &seed.kv, err);
@@ -278,8 +280,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb restore_verb = {
 	.name = "restore",
-	.summary =
-		"Makes the data of a new cluster out of a snapshot, or of a member that is left.",
+	.summary = "Create a new cluster's data from a snapshot or a surviving member.",
 	.operands = "FILE DIR",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

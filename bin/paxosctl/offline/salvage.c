@@ -121,7 +121,8 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 			apply_log(wal, last, strcmp(directory.protocol, "paxos") != 0, &state);
 
 		if (!has_all || report.is_forgetful)
-			log_warning("%s: an entry is missing or damaged: it has those up to %llu",
+			log_warning("%s: a log entry is missing or damaged; recovered the "
+				    "entries up to %llu",
 				    dir, (unsigned long long)state.applied);
 		r = copy_store(state.kv, to, err);
 	}

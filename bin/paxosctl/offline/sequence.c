@@ -70,7 +70,7 @@ static int raise_item(struct kv *kv, const struct kv_item *item, uint64_t by, si
 	if (by == 0)
 		return 0;
 	if (by > INT64_MAX - number)
-		return err_set(err, -ERANGE, "%.*s is at %" PRIu64 " and cannot be raised so far",
+		return err_set(err, -ERANGE, "%.*s is at %" PRIu64 " and would overflow if raised",
 			       (int)item->key.len, item->key.data, number);
 	buf_addf(&value, "%" PRIu64 " %.*s", number + by, (int)rest.len, rest.data);
 	put(kv, item->key, buf_span(&value));

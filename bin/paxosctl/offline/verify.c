@@ -166,7 +166,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb verify_verb = {
 	.name = "verify",
-	.summary = "Names what is damaged in the folder of a stopped member.",
+	.summary = "Check the data directory of a stopped member for damage.",
 	.operands = "DIR",
 	.hint = OPT_HINT_DIR,
 	.operands_min = 1,

@@ -82,7 +82,7 @@ start_third()
 	ended c
 	assert_status 74
 	grep -qi 'no space left on device' c.log
-	grep -q 'start it again' c.log
+	grep -q 'restart the member' c.log
 	serves second
 
 	# As long as there is no room it says so; then it has everything.
@@ -189,7 +189,7 @@ choose_byte()
 	flip "$log" "${place%%:*}"
 	start_third
 	assert_status 0
-	grep -q 'records of the log are damaged' c.log
+	grep -q 'fetching damaged log records' c.log
 	has easy-to-find
 }
 
@@ -213,7 +213,7 @@ choose_byte()
 			start_third
 			if [ "$file" = members ]; then
 				assert_status 65
-				grep -q 'lost its list of members' c.log
+				grep -q 'lost its member list' c.log
 				continue
 			fi
 			assert_status 0
@@ -228,7 +228,7 @@ choose_byte()
 	rm c.paxosd/members
 	start_third --cluster "$(list_of a c b)"
 	assert_status 64
-	grep -q 'began with another list: leave the option out' c.log
+	grep -q 'created with a different member list; omit the option' c.log
 	start_third --cluster "$(list_of a b c)"
 	assert_status 0
 	launch a 1
@@ -340,7 +340,7 @@ read_all()
 		stop_members
 		run_tool paxosctl restore c.paxosd new
 		assert_status 0
-		assert_stderr_has 'the store is that of'
+		assert_stderr_has 'restored the store as of'
 		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
 		echo "$!" >>pids
 		wait_until 60 reads "http://$net.4:2379" first first
@@ -380,7 +380,7 @@ read_all()
 		stop_members
 		run_tool paxosctl restore "$leading.paxosd" new
 		assert_status 0
-		assert_stderr_has 'the store is that of'
+		assert_stderr_has 'restored the store as of'
 		paxosd -d new -l "$net.4:2379" 2>d.log 3>&- 4>&- &
 		echo "$!" >>pids
 		wait_until 60 reads "http://$net.4:2379" second second

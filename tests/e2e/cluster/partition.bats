@@ -121,7 +121,7 @@ newcomer_is_known()
 	run_tool paxosctl member -t 5s -s "$alone"
 	assert_status 69
 	[ "$(wc -l <<<"$output")" = 3 ]
-	assert_stderr_has 'it may be old'
+	assert_stderr_has 'may be stale'
 	network heal '*' '*'
 	wait_until 60 lists "$alone" "$new"
 }

@@ -97,7 +97,7 @@ has_ended()
 	start -d data
 	mv data old
 	ends "$pid" 74
-	grep -q 'its data folder was removed or replaced' log
+	grep -q 'the data directory was removed or replaced' log
 }
 
 # flip FILE BYTE: its lowest bit.

@@ -28,7 +28,7 @@ save()
 	IFS=$'\t' read -r name folder start_revision time <<<"$output"
 	[ "$name $folder" = 'default new' ]
 	[ "$((EPOCHSECONDS - $(date -d "$time" +%s)))" -lt 600 ]
-	assert_stderr_has "the store is that of ${time%Z}"
+	assert_stderr_has "restored the store as of ${time%Z}"
 	[ "$start_revision" -gt $((revision + 1000000000)) ]
 	start --data new
 	[ "$(paxosctl get --prefix '')" = $'a\t2\nleased\t1' ]
@@ -98,11 +98,12 @@ start_with_users()
 	finish
 	run -0 --separate-stderr paxosctl restore saved again
 	# shellcheck disable=SC2016 # words of a message
-	assert_stderr_has '2 sequences of `dcount next` may give out numbers again: --raise N'
+	assert_stderr_has "2 sequences of 'dcount next' may issue duplicate numbers"
+	assert_stderr_has 'hint: use --raise N'
 	run -0 --separate-stderr paxosctl restore --raise 1000 saved new
 	[[ $stderr != *'--raise'* ]]
 	run -74 --separate-stderr paxosctl restore --raise 9223372036854775807 saved far
-	assert_stderr_has 'cannot be raised so far'
+	assert_stderr_has 'would overflow if raised'
 	start --data new
 	[ "$(dcount next invoice)" = 1002 ]
 	[ "$(dcount next orders)" = 1002 ]
@@ -142,7 +143,7 @@ start_with_users()
 	[ "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" = 'a b c' ]
 	finish
 	run -64 --separate-stderr paxosd --name c --data new/c --cluster "$list,d=$host.4:2380"
-	assert_stderr_has 'began with another list'
+	assert_stderr_has 'created with a different member list'
 }
 
 @test "paxosctl restore: what is no snapshot, and a folder that is there, are refused" {
@@ -152,7 +153,7 @@ start_with_users()
 	run -66 paxosctl restore gone new
 	mkdir there
 	run -74 --separate-stderr paxosctl restore file there
-	assert_stderr_has 'there is there already'
+	assert_stderr_has 'there already exists'
 	run -66 --separate-stderr paxosctl verify there
 	assert_stderr_has 'the folder there: it is not of a member'
 	run -64 paxosctl restore --cluster a file new
@@ -172,7 +173,7 @@ start_with_users()
 	left=$(ls small)
 	umount small
 	assert_status 74
-	grep -q 'cannot make small/new: .*no space' said
+	grep -q 'cannot create small/new: .*no space' said
 	[ "$left" = '' ]
 }
 

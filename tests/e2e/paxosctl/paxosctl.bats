@@ -258,7 +258,7 @@ configured()
 	assert_status 3
 	[ "$(paste -s types)" = $'put\tput\tdel' ]
 	[ ! -s got ]
-	[ "$(grep -c "of $k: the command ended with status 3" said)" = 3 ]
+	[ "$(grep -c "of $k: the command exited with status 3" said)" = 3 ]
 	rm types got
 }
 
@@ -280,7 +280,8 @@ compacted()
 	assert_stderr_has 'required revision has been compacted'
 	ctl watch --from-rev "$first" "$k"
 	assert_status 1
-	assert_stderr_has 'read the keys anew, and watch from then on; --now does that'
+	assert_stderr_has 'read the keys anew, and watch from then on'
+	assert_stderr_has 'hint: use --now'
 	ctl get -R "$last" "$k"
 	assert_output_is 2
 }
@@ -335,7 +336,7 @@ upkeep()
 	assert_output_has "$HOLDFAST_STORE"
 	ctl move-leader
 	assert_status 1
-	assert_stderr_is 'paxosctl: move-leader: no other member that could lead answers'
+	assert_stderr_is 'paxosctl: cannot move the leader: no other voter is reachable'
 	ctl move-leader nobody
 	assert_status 1
 	ctl move-leader "$(paxosctl member | cut -f 2)"

@@ -41,7 +41,8 @@ teardown()
 	stop_cluster
 	run_tool paxosd --dev 2 --data kept
 	assert_status 64
-	assert_stderr_has 'kept has a cluster of 3 members: --dev 3'
+	assert_stderr_has 'kept contains a cluster of 3 members'
+	assert_stderr_has 'hint: use --dev 3'
 	start_cluster --data kept
 	[ "$HOLDFAST_STORE" = "$before" ]
 	[ "$(paxosctl get -t 60s greeting)" = hello ]

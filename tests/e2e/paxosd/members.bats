@@ -57,7 +57,7 @@ has_no_alarm()
 		wait_until 120 paxosctl put -t 5s new "$protocol"
 		ended c
 		assert_status 65
-		grep -q 'differs from that of the others, and it ends' c.log
+		grep -q 'exiting because .* differs from that of the majority' c.log
 		wait_until 120 has_alarm
 		run_tool paxosd -n c -l "$net.3:2379" --data data/c
 		assert_status 65
@@ -85,7 +85,7 @@ has_no_alarm()
 		launch a 1 --cluster "$(list_of a b c)" --protocol "$protocol"
 		launch c 3 --cluster "$(list_of a b c)" --protocol "$protocol"
 		export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
-		wait_until 120 grep -q 'confirm that it is new missing=b needed=1' a.log
+		wait_until 120 grep -q 'confirm that this member is new missing=b needed=1' a.log
 		wait_until 120 grep -q "no link member=b why=.$net.2:2380: connection refused" a.log
 		run_tool paxosctl put -t 1s color red
 		assert_status 69

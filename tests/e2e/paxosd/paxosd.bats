@@ -90,7 +90,7 @@ is_compacted()
 	assert_stderr_has 'must be shorter than --election'
 	run_tool paxosd --dev 1 -l 127.0.0.1:0
 	assert_status 64
-	assert_stderr_has 'not with --listen-client'
+	assert_stderr_has 'cannot be combined with --listen-client'
 	run_tool paxosd -l 127.0.0.1:0 --ready-fd 77
 	assert_status 64
 	assert_stderr_has '--ready-fd 77: not an open descriptor'
@@ -134,7 +134,7 @@ lease_has()
 	timeout 60 paxosctl snapshot -t 500ms copy 2>said 3>&- 4>&- || status=$?
 	kill -CONT "$pid"
 	assert_status 69
-	grep -q 'silent for too long' said
+	grep -q 'timed out waiting for data' said
 	[ ! -e copy ]
 }
 
@@ -152,7 +152,7 @@ lease_has()
 	head -c 1000 <&8 >begun # so that it is the first
 	wait_until 60 is_refused_a_snapshot
 	paxosctl snapshot -t 1m copy 2>said 3>&- 4>&- &
-	wait_until 60 grep -q 'this waits: holdfast: another snapshot' said
+	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' said
 	kill "$other"
 	wait $!
 	[ "$(stat -c %s copy)" -gt 30000000 ]
@@ -375,8 +375,8 @@ reads()
 		wait "$lost" || true
 
 		wait_until 120 removed c
-		wait_until 120 refused 'there is none' remove c
-		wait_until 120 refused 'remove it first' add a "http://$net.4:2380"
+		wait_until 120 refused 'no such member' remove c
+		wait_until 120 refused 'is in use' add a "http://$net.4:2380"
 		wait_until 120 added d "http://$net.4:2380"
 		wait_until 120 refused 'too many learner members' add e "http://$net.5:2380"
 		launch d -l "$net.4:2379" --join "$HOLDFAST_STORE" --protocol "$protocol"
@@ -421,7 +421,7 @@ reads()
 	rm -r c.paxosd
 	timeout 120 paxosd -n c -l "$net.3:2379" -c "$list" 2>c.log 3>&- 4>&- || status=$?
 	[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
-	grep -q 'this member lost its data folder' c.log
+	grep -q 'this member has lost its data directory' c.log
 	grep -q "run=\"paxosctl member replace c c http://$net.3:2380 " c.log
 	grep -q 'member=c .*lost its data folder: remove it and add it again' a.log b.log
 	wait_until 120 try_put new 2
@@ -453,6 +453,6 @@ reads()
 	# A member is worth more than its trace.
 	truncate -s 64K t
 	start --data d --trace t --trace-max 64K
-	grep -q 'there is none .*earlier traces have used up the size limit' log
+	grep -q 'cannot start tracing .*earlier traces have used up the size limit' log
 	finish
 }

@@ -41,11 +41,11 @@ teardown()
 		skip 'there is only loopback'
 	make_key key
 	start --data d -l '*:0' --key-file key
-	grep -q 'clients of other hosts need a password' log
+	grep -q 'remote clients must authenticate' log
 	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
 	paxosctl put a 1
 	run -0 curl -sS --interface "$elsewhere" "$HOLDFAST_STORE/v3/kv/range" -d '{"key":"YQ=="}'
-	[[ $output == *'other hosts are let in once authentication is on'* ]]
+	[[ $output == *'remote clients are refused unless authentication is enabled'* ]]
 	finish
 	start --data d -l '*:0' --insecure
 	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}

@@ -28,7 +28,8 @@ has_ended()
 	assert_status 64
 	run_tool paxosd --dev 3 --protocol none
 	assert_status 64
-	assert_stderr_is 'paxosd: --protocol: there is no none'
+	assert_stderr_has 'paxosd: --protocol: unknown protocol none'
+	assert_stderr_has 'hint: use paxos, raft or zab'
 }
 
 # begins ARG...: whether it is ready for clients, on a free port.
@@ -71,7 +72,7 @@ has_begun_or_ended()
 	finish
 	begins --new -d d
 	assert_status 0
-	grep -q 'has a store already: leave --new out' log
+	grep -q 'already has a store; remove --new' log
 	finish
 	run_tool paxosd --new --join http://127.0.0.1:1
 	assert_status 64
@@ -87,7 +88,7 @@ has_begun_or_ended()
 	paxosd -l 127.0.0.1:0 --data d 2>log 3>&- 4>&- &
 	pid=$!
 	echo "$pid" >>pids
-	wait_until 60 grep -q 'waiting for its end' log
+	wait_until 60 grep -q 'waiting for another process' log
 	kill -KILL "$old"
 	wait_until 60 grep -q ' ready ' log
 	finish
@@ -135,7 +136,7 @@ cluster_of()
 	assert_status 1
 	[ "$(cut -f 2 <<<"$output" | uniq)" = ok ]
 	[ "$(cut -f 4 <<<"$output" | sort -u | wc -l)" = 2 ]
-	assert_stderr_has 'not all of one cluster'
+	assert_stderr_has 'belong to different clusters'
 
 	# A configuration may say which one is meant.
 	export XDG_CONFIG_HOME=$PWD

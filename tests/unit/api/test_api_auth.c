@@ -58,7 +58,7 @@ static void add_users(void)
 	    "{" HEADER("1") "}");
 	ask("/v3/auth/user/grant", "{\"user\":\"u\",\"role\":\"r\"}", 200, "{" HEADER("1") "}");
 	ask("/v3/auth/role/grant", "{\"name\":\"r\"}", 400,
-	    ERROR("holdfast: no permission is given", "3"));
+	    ERROR("holdfast: no permission specified", "3"));
 	ask("/v3/auth/role/grant",
 	    "{\"name\":\"r\",\"perm\":{\"permType\":\"READWRITE\",\"key\":\"YQ==\"}}", 200,
 	    "{" HEADER("1") "}");
@@ -433,8 +433,8 @@ static void test_api_auth__each_route_has_a_row(void **state)
 static void test_api_auth__other_hosts_wait_for_passwords(void **state)
 {
 	static const char refusal[] =
-		ERROR("holdfast: other hosts are let in once authentication is on, or with "
-		      "--insecure: see paxosd(1)",
+		ERROR("holdfast: remote clients are refused unless authentication is "
+		      "enabled or the server runs with --insecure; see paxosd(1)",
 		      "7");
 
 	(void)state;

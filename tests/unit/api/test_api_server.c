@@ -186,7 +186,7 @@ static void test_api_server__the_cluster(void **state)
 	    "\"clientURLs\":[\"http://c\",\"http://d\"]}],\"protocol\":\"raft\"}");
 	ask("/v3/maintenance/alarm", "", 200, "{}");
 	ask("/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\"}", 400,
-	    ERROR("holdfast: no alarm is named", "3"));
+	    ERROR("holdfast: no alarm type specified", "3"));
 	ask("/v3/maintenance/alarm",
 	    "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\",\"memberID\":\"2\"}", 200,
 	    "{\"alarms\":[{\"memberID\":\"2\",\"alarm\":\"NOSPACE\"}]}");
@@ -333,7 +333,7 @@ static void test_api_server__a_keepalive_request_has_a_limited_number_of_renewal
 	request = request_of("POST", "/v3/lease/keepalive", body.data);
 	send(&request);
 	assert_int_equal(host.chunk_count, LIMIT_API_LIST + 1);
-	assert_non_null(strstr(host.said.data, "too many renewals at once"));
+	assert_non_null(strstr(host.said.data, "too many renewals in one request"));
 	buf_release(&body);
 	close_api();
 }

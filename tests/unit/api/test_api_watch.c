@@ -89,7 +89,7 @@ static void test_api_watch__too_many_watches_at_once_are_refused(void **state)
 	send(&request);
 	assert_true(host.is_ended);
 	assert_int_equal(said_count("\"created\":true"), LIMIT_API_LIST);
-	assert_int_equal(said_count("too many watches at once"), 1);
+	assert_int_equal(said_count("too many watches in one request"), 1);
 	buf_release(&body);
 	close_api();
 }
