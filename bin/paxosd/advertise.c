@@ -1,5 +1,5 @@
 /*
- * From the addresses of sockets to URLs for others.
+ * Converts listening addresses to client URLs.
  */
 #include "advertise.h"
 
@@ -9,7 +9,7 @@
 
 #include "base/banned.h"
 
-/* ":2379" of an address. */
+/* Return the port of an address with its colon, such as ":2379". */
 static struct span port_of(struct span address)
 {
 	size_t at = address.len;
@@ -19,7 +19,7 @@ static struct span port_of(struct span address)
 	return span_from(address, at == 0 ? address.len : at - 1);
 }
 
-/* Whether members elsewhere could not reach it; a name other than localhost is for all. */
+/* Return whether other hosts cannot reach address. Any name but localhost counts as reachable. */
 static bool is_local_address(struct span address)
 {
 	struct address number;
@@ -28,7 +28,7 @@ static bool is_local_address(struct span address)
 	       (address_parse(address, &number) && address_is_loopback(&number));
 }
 
-/* What has no room is left out: clients need one address, not all. */
+/* Append a URL, or omit it if it does not fit: clients need only one address. */
 static void append_url(char urls[static CORE_ADDRESS_BYTES_MAX + 1], struct span host,
 		       struct span port)
 {
@@ -40,7 +40,7 @@ static void append_url(char urls[static CORE_ADDRESS_BYTES_MAX + 1], struct span
 		urls[used] = '\0';
 }
 
-/* That of --cluster behind the slash, if any. */
+/* Return the client address that follows the slash in --cluster, or an empty span. */
 static struct span listed_client_address(const struct settings *settings,
 					 const struct cluster_member *self)
 {
@@ -74,7 +74,7 @@ void advertise_urls(const struct settings *settings, const struct cluster_member
 		else if (address_is_any(address))
 			append_url(urls, peer_host, port);
 		else if ((is_alone || !address_is_loopback(address)) &&
-			 span_find(one, '%') == one.len) /* of one network alone: fe80::1%eth0 */
+			 span_find(one, '%') == one.len) /* skip link-local: fe80::1%eth0 */
 			append_url(urls, one, none);
 	}
 	if (urls[0] == '\0' && given.len > 0)

@@ -1,14 +1,18 @@
 /*
- * Where clients find this member, as the other members tell them: what was asked for, or else the
- * addresses at which it listens. That of the loopback leads a client on another host astray, so it
- * is told only where all members are on one.
+ * Chooses the client URLs that a member advertises to the cluster.
+ *
+ * These are the --advertise addresses, or else the listening addresses. A loopback address would
+ * mislead a remote client, so it is advertised only if this member's peer address is also local.
  */
 #ifndef PAXOSD_ADVERTISE_H
 #define PAXOSD_ADVERTISE_H
 
 #include "settings.h"
 
-/* URLs with commas in between, or "". `self` is the member as its cluster began with it. */
+/*
+ * Write the comma-separated client URLs to urls, or "" if there are none. self is this member's
+ * entry in the initial member list. URLs that do not fit are omitted.
+ */
 void advertise_urls(const struct settings *settings, const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1]);
 

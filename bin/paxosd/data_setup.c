@@ -1,6 +1,6 @@
 /*
- * Whose the folder is comes from the folder itself where there is one, and else from the options or
- * from the cluster that is joined.
+ * An existing data directory determines the member's identity. For a new directory, the identity
+ * comes from the options or from the cluster being joined.
  */
 #include "data_setup.h"
 
@@ -18,11 +18,11 @@
 #include "base/banned.h"
 
 enum {
-	BUSY_MS = 10000, /* as long as a process that was killed may take to give back its memory */
+	BUSY_MS = 10000, /* time for a killed process to release its lock */
 	BUSY_STEP_MS = 50
 };
 
-/* The protocol of a new folder where none was asked for. */
+/* Return the protocol of a new directory when --protocol is not specified. */
 static const char *default_protocol(void)
 {
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
@@ -32,8 +32,9 @@ static const char *default_protocol(void)
 }
 
 /*
- * An empty folder may be the place where the disk with the data was not mounted. So it begins a
- * store only for who says so, or has others to ask (core/cluster/newcomer), or has nothing set up.
+ * Return whether an empty directory may become a new store. It could be the mount point of a
+ * missing disk, so this requires --new or --dev, other members that can confirm that this one is
+ * new (core/cluster/newcomer), or the default configuration.
  */
 static bool may_create_store(const struct settings *settings)
 {
@@ -44,7 +45,7 @@ static bool may_create_store(const struct settings *settings)
 	return c->is_new || c->dev_members != 0 || settings->members.count > 1 || is_plain;
 }
 
-/* Who a new folder belongs to: the cluster that runs, that of the list, or one of its own. */
+/* Choose the identity for a new directory: from --join, from --cluster, or as a new cluster. */
 static int choose_identity(struct data_setup *h, const struct settings *settings,
 			   struct data_directory_identity *identity, struct err *err)
 {
@@ -70,7 +71,7 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 	return 0;
 }
 
-/* The folder of a member that was here before: it knows more than the options. */
+/* Check the name against an existing directory, and take the member ID from the directory. */
 static int check_identity(struct data_setup *h, const struct settings *settings,
 			  struct data_directory_identity *identity, struct err *err)
 {
@@ -85,9 +86,9 @@ static int check_identity(struct data_setup *h, const struct settings *settings,
 }
 
 /*
- * There is no list of members. A folder that was restored has none, for its snapshot tells; one
- * that was lost comes back out of --cluster, whose hash is the cluster. Nobody is alone by a guess:
- * such a member would lead itself.
+ * Handle a missing member list. A restored directory needs none, because its snapshot has the
+ * members. A lost list is rebuilt from --cluster if that hashes to the cluster ID. A member that
+ * has known other members must never assume that it is alone, because it would elect itself.
  */
 static int recover_roster(struct data_setup *h, const struct settings *settings, struct err *err)
 {
@@ -111,7 +112,7 @@ static int recover_roster(struct data_setup *h, const struct settings *settings,
 		       settings->data);
 }
 
-/* Ids do not count: one that was replaced by itself has another. */
+/* Compare names and peer URLs. IDs are ignored, because a replaced member has a new one. */
 static bool are_same_members(const struct cluster_members *a, const struct cluster_members *b)
 {
 	uint32_t found = 0;
@@ -124,8 +125,8 @@ static bool are_same_members(const struct cluster_members *a, const struct clust
 }
 
 /*
- * Whether the folder began with the list that is given, if any. What was restored is another
- * cluster than the one that the list began at first.
+ * Return whether --cluster is absent or matches the directory's initial member list. Comparing
+ * cluster IDs is not enough, because a restored cluster has a new ID.
  */
 static bool matches_cluster_option(const struct data_setup *h, const struct settings *settings)
 {
@@ -136,7 +137,7 @@ static bool matches_cluster_option(const struct data_setup *h, const struct sett
 		are_same_members(&first, &settings->members));
 }
 
-/* Somebody wants to add a member, or had a typing error in the first list. */
+/* The operator probably wants to add a member, or mistyped the original list. */
 static int reject_cluster_option(const struct settings *settings, struct err *err)
 {
 	return err_set(err, -EINVAL,
@@ -146,7 +147,7 @@ static int reject_cluster_option(const struct settings *settings, struct err *er
 		       settings->data);
 }
 
-/* The list is there before the folder is anybody's, so that no log begins without it. */
+/* Save the member list before the identity, so that a log never exists without the list. */
 static int create_roster(struct data_setup *h, const struct settings *settings, struct err *err)
 {
 	if (mkdir(settings->data, 0700) < 0 && errno != EEXIST) {

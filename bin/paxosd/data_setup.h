@@ -1,6 +1,6 @@
 /*
- * The data folder of a member: whose it is, which members there were when it was made, and the
- * incarnations of their folders.
+ * Opens or creates a member's data directory, and loads its identity, its initial member list and
+ * the known incarnations of the members.
  */
 #ifndef PAXOSD_DATA_SETUP_H
 #define PAXOSD_DATA_SETUP_H
@@ -12,25 +12,36 @@
 #include "settings.h"
 
 struct data_setup {
-	struct data_directory directory; /* lock_fd is -1 before it is opened */
-	struct cluster_members first; /* when it was made */
+	struct data_directory directory; /* set lock_fd to -1 before opening */
+	struct cluster_members first; /* the members when the directory was created */
 	struct incarnations incarnations;
-	struct newcomer newcomer; /* before it the member says nothing to others */
+	struct newcomer newcomer; /* the member is silent until confirmed as new */
 };
 
 /*
- * Makes it where there is none, which may ask a running cluster who this member is. -ENOMEDIUM
- * where it is empty and nothing says that it should be. One that is in use is waited for, for some
- * seconds: a process that was killed has it until its memory is given back.
+ * Open and lock the data directory, creating it if necessary. With --join, this asks the running
+ * cluster for the member's identity. A locked directory is retried for ten seconds, because a
+ * killed process keeps its lock while it releases its memory.
+ *
+ * Return 0 or a negative errno, including:
+ * - -ENOMEDIUM: the directory is empty and no option allows creating a store.
+ * - -EINVAL: the directory does not match the options.
+ * - -EBUSY: the directory is still locked.
+ * - -EBADMSG: the directory is damaged.
  */
 int data_setup_open(struct data_setup *h, const struct settings *settings,
 		    const struct daemon_log *log, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Release the data directory. This is also safe after a failed open. */
 void data_setup_close(struct data_setup *h);
 
 /*
- * Whether the member may take part at once; otherwise its introduction begins. `commit` is what its
- * log has: nobody has committed anything without others, and a restored folder has something too.
+ * Return whether the member may participate immediately. Otherwise, start waiting for other members
+ * to confirm that it is new (core/cluster/newcomer.h).
+ *
+ * commit is the commit index of its log. A nonzero index shows that the member has participated
+ * before, or that its directory was restored.
  */
 bool data_setup_is_known(struct data_setup *h, uint64_t commit);
 

@@ -1,6 +1,6 @@
 /*
- * The ports are reserved before any member starts, so they stay the same when one is started again.
- * This process has no loop: it waits for signals, a child's death among them.
+ * Ports are reserved before any member starts, so they stay the same across restarts. The
+ * supervisor has no event loop; it only waits for signals, including SIGCHLD.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "dev.h"
@@ -27,14 +27,14 @@ enum {
 	MEMBERS_MAX = 9,
 	PATH_BYTES = 4096,
 	KEY_BYTES = 32,
-	REST_MS = 500 /* before a member that died starts again */
+	REST_MS = 500 /* delay before restarting a dead member */
 };
 
 struct dev_member {
 	char name[24];
 	char data[PATH_BYTES + 32];
 	struct address client, peer;
-	int reserved[2]; /* hold the ports */
+	int reserved[2]; /* sockets that hold the ports */
 	pid_t pid;
 };
 
@@ -45,12 +45,12 @@ struct dev {
 	size_t count;
 	char dir[PATH_BYTES];
 	bool is_temporary;
-	struct buf cluster; /* as --cluster has it */
-	char key[KEY_BYTES]; /* of members that were given none */
-	size_t key_size; /* 0: they do without */
+	struct buf cluster; /* the member list in the syntax of --cluster */
+	char key[KEY_BYTES]; /* used if no key file is configured */
+	size_t key_size; /* 0: no key */
 };
 
-/* Holds an address for the member. */
+/* Bind a socket to address, so that no other process can take the port. */
 static int reserve_address(struct span address, int *fd_out, struct address *out, struct err *err)
 {
 	if (!address_parse(address, out))
@@ -64,8 +64,8 @@ static int reserve_address(struct span address, int *fd_out, struct address *out
 }
 
 /*
- * Free ports for a new member. One whose folder was kept listens where it did before: the others
- * know it there, and the list of the cluster cannot become another one.
+ * Reserve a member's ports. A new member gets free ports. A member with an existing directory gets
+ * its previous ports, because the other members know it by those and the list cannot change.
  */
 static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 {
@@ -96,7 +96,7 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 	return buf_error(&d->cluster);
 }
 
-/* Or another user of this host could speak for a member. Nobody else has to know it. */
+/* Generate a private key, so that other local users cannot impersonate a member. */
 static void make_key(struct dev *d)
 {
 	random_fill(d->key, sizeof(d->key));
@@ -131,7 +131,7 @@ static int prepare(struct dev *d, struct err *err)
 	return r;
 }
 
-/* In the child: never returns. */
+/* Run a member in the child process. This function does not return. */
 static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 {
 	struct run_config config = *d->config;
@@ -154,7 +154,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 		log_error("%s: %s", m->name, err.text);
 	} else {
 		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
-		/* Where it is alone too: that port is held. */
+		/* Listen even in a single-member cluster, since the port is reserved. */
 		settings.peers = (struct address_list){ .count = 1, .all = { m->peer } };
 		if (settings.key == NULL && d->key_size > 0) {
 			settings.key = mem_copy(d->key, d->key_size);
@@ -166,7 +166,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 	_exit((int)code);
 }
 
-/* Starts a member and waits until clients can connect; 0, or an errno where it ended before. */
+/* Start a member and wait until it is ready. Return 0, or a negative errno if it failed. */
 static int start(struct dev *d, struct dev_member *m)
 {
 	pid_t parent = getpid();
@@ -184,7 +184,7 @@ static int start(struct dev *d, struct dev_member *m)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		(void)fd_close(ends[0]);
 		if (getppid() != parent)
-			_exit(EXIT_IO); /* it died in between */
+			_exit(EXIT_IO); /* the parent died before prctl */
 		run_member(d, m, ends[1]);
 	}
 	(void)fd_close(ends[1]);
@@ -204,10 +204,10 @@ static void print_members(const struct dev *d, struct out *out)
 
 		out_add(out, span_of(line, (size_t)size));
 	}
-	(void)out_flush(out); /* told again at the end */
+	(void)out_flush(out); /* errors are reported at exit */
 }
 
-/* Members that died start again, until somebody ends this process. */
+/* Restart members that die, until this process receives a termination signal. */
 static void supervise_members(struct dev *d, const sigset_t *signals)
 {
 	struct timespec rest = { .tv_nsec = REST_MS * 1000000 };
@@ -217,7 +217,7 @@ static void supervise_members(struct dev *d, const sigset_t *signals)
 		int number = sigwaitinfo(signals, NULL);
 
 		if (number < 0)
-			continue; /* it was stopped for a while, or the host slept */
+			continue; /* interrupted by a stop or a suspend */
 		if (number != SIGCHLD)
 			return;
 		while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
@@ -229,7 +229,7 @@ static void supervise_members(struct dev *d, const sigset_t *signals)
 				DAEMON_LOG(d->log, WARNING, "dev", "member died", "member",
 					   m->name);
 				(void)nanosleep(&rest, NULL);
-				(void)start(d, m); /* its death is a signal again */
+				(void)start(d, m); /* a failure raises SIGCHLD again */
 			}
 		}
 	}
@@ -240,7 +240,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 	(void)st;
 	(void)type;
 	(void)place;
-	(void)remove(path); /* what stays is in the folder for temporary files */
+	(void)remove(path); /* leftovers stay in the temporary directory */
 	return 0;
 }
 
@@ -283,7 +283,7 @@ enum exit_code dev_run(const struct run_config *config, const struct daemon_log 
 	sigaddset(&signals, SIGINT);
 	sigaddset(&signals, SIGCHLD);
 	if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
-		sigaddset(&signals, SIGHUP); /* the terminal is closed, and there is no nohup */
+		sigaddset(&signals, SIGHUP); /* exit with the terminal, unless under nohup */
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
 	make_key(d);
 	r = prepare(d, &err);

@@ -1,5 +1,5 @@
 /*
- * paxosd --dev N: a whole cluster on this host, a process for each member.
+ * paxosd --dev N: runs a whole cluster on this host, with one process per member.
  */
 #ifndef PAXOSD_DEV_H
 #define PAXOSD_DEV_H
@@ -9,9 +9,9 @@
 #include "run.h"
 
 /*
- * Prints a line for each member when clients can connect: its name, the URL for clients and the
- * process. A member that dies is started again, so that one may kill them to see what happens; all
- * of them end with this process.
+ * Run the cluster until a signal terminates it, and return the exit status. When clients can
+ * connect, print each member's name, client URL and process ID to out. A member that dies is
+ * restarted, and all members exit with this process.
  */
 enum exit_code dev_run(const struct run_config *config, const struct daemon_log *log,
 		       struct out *out);

@@ -1,6 +1,6 @@
 /*
- * A folder that lost something for good is no use to its member, but others have it all: the member
- * takes its own place as a new one. One that is alone has only what was saved of it.
+ * A member with irrecoverable damage is replaced by a new member of the same name, which copies the
+ * data from the others. A single-member cluster can only be restored from a snapshot.
  */
 #include "hints.h"
 
@@ -16,7 +16,7 @@ enum {
 	COMMAND_BYTES = 5 * CORE_ADDRESS_BYTES_MAX
 };
 
-/* The command that puts a new member in the place of this one, and asks another one for it. */
+/* Format the command that replaces this member, addressed to another member. */
 static void write_replace(char command[static COMMAND_BYTES], const struct cluster_members *members,
 			  const struct settings *settings)
 {
@@ -46,7 +46,7 @@ void hints_replace_member(const struct cluster_members *members, const struct se
 		   "data", settings->data, "run", command);
 }
 
-/* An empty folder is that of a new store, or the data was there and is lost. */
+/* An empty directory means either a new store or lost data, so log the remedy for both. */
 static void hint_new_store(const struct settings *settings, const struct daemon_log *log)
 {
 	char command[COMMAND_BYTES];

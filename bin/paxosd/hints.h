@@ -1,6 +1,6 @@
 /*
- * What a person can do when a member does not start, or does less than it should: for that moment a
- * command is worth more than a reason.
+ * Logs advice for the operator when a member cannot start or is degraded. Where possible, the log
+ * line includes a command that fixes the problem.
  */
 #ifndef PAXOSD_HINTS_H
 #define PAXOSD_HINTS_H
@@ -12,20 +12,23 @@
 void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
 			const struct daemon_log *log);
 
-/* To a member whose data is lost, while the others have it all: how it gets it from them. */
+/* Log how to replace this member, whose data is lost, so that it recovers from the others. */
 void hints_replace_member(const struct cluster_members *members, const struct settings *settings,
 			  const struct daemon_log *log);
 
-/* To a member that waits for others: who they are, and why. */
+/* Log which members have yet to confirm that this member is new, if it is still waiting. */
 void hints_waiting_for_peers(const struct newcomer *newcomer, const struct daemon_log *log);
 
-/* For http_server: clients cannot be taken; arg points to a pointer to the journal. */
+/*
+ * Log that clients cannot be accepted. Matches http_server_config.on_warning; arg points to a
+ * pointer to the struct daemon_log.
+ */
 void hints_accept_failed(void *arg, int error);
 
-/* Of a member that starts with so many damaged records in its log. */
+/* Log the number of damaged log records found at startup, unless it is 0. */
 void hints_corrupt_records(uint64_t records, const struct daemon_log *log);
 
-/* When the store has become full, or has room again; *was_full is what was told last. */
+/* Log that the store has become full or writable again. *was_full holds the last logged state. */
 void hints_store_full(bool *was_full, bool is_full, const struct daemon_log *log);
 
 #endif

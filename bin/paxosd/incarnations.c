@@ -1,6 +1,6 @@
 /*
- * DIR/known, a file of storage/mirrored_file: u32 count, and for each member u64 id, u64
- * incarnation.
+ * DIR/incarnations is a mirrored file (storage/mirrored_file). It contains a u32 count, followed by
+ * a u64 ID and a u64 incarnation for each member.
  */
 #include "incarnations.h"
 
@@ -36,7 +36,7 @@ bool incarnations_put(struct incarnations *known, const struct cluster_members *
 			known->all[kept++] = known->all[i];
 	if (known->count == INCARNATIONS_MAX)
 		known->count = kept;
-	assert(known->count < INCARNATIONS_MAX); /* there are fewer members */
+	assert(known->count < INCARNATIONS_MAX); /* members are fewer than slots */
 	known->all[known->count].id = id;
 	known->all[known->count++].incarnation = incarnation;
 	return true;
@@ -62,14 +62,14 @@ int incarnations_load(struct incarnations *out, const char *dir, struct err *err
 	int r = mirrored_file_load(dir, INCARNATIONS_FILE, &b, err);
 
 	if (r == -ENOENT)
-		r = mirrored_file_load(dir, "met", &b, err); /* by an older paxosd */
+		r = mirrored_file_load(dir, "met", &b, err); /* the file's former name */
 	*out = (struct incarnations){ .count = 0 };
 	if (r >= 0 && decode(out, buf_span(&b)) < 0)
 		r = err_set(err, -EBADMSG, "%s/" INCARNATIONS_FILE " has an unsupported format",
 			    dir);
 	buf_release(&b);
 	if (r == 1)
-		r = incarnations_save(out, dir, err); /* two copies again */
+		r = incarnations_save(out, dir, err); /* rewrite the damaged copy */
 	return r == -ENOENT ? 0 : r;
 }
 

@@ -1,9 +1,11 @@
 /*
- * The incarnation of each other member's data folder, kept in this member's own. A member that
- * comes back with another incarnation has lost its folder, and what it promised with it. Once
- * enough of the others know this member (core/cluster/newcomer), the list has this one too.
+ * Records the incarnation of every other member's data directory.
  *
- * A member that is added gets an id that nobody had, so one that was removed is in nobody's way.
+ * A member that reconnects with a different incarnation has lost its directory, and with it the
+ * promises it made. This member's own incarnation is recorded once enough members have confirmed
+ * that it is new (core/cluster/newcomer).
+ *
+ * An added member always gets an unused ID, so entries of removed members cause no conflicts.
  */
 #ifndef PAXOSD_INCARNATIONS_H
 #define PAXOSD_INCARNATIONS_H
@@ -13,7 +15,7 @@
 #include "base/err.h"
 #include "core/cluster/members.h"
 
-#define INCARNATIONS_FILE "incarnations" /* in the data folder */
+#define INCARNATIONS_FILE "incarnations" /* in the data directory */
 
 enum {
 	INCARNATIONS_MAX = 4 * CORE_MEMBERS_MAX
@@ -26,19 +28,24 @@ struct incarnations {
 	} all[INCARNATIONS_MAX];
 };
 
-/* 0: it is not known. */
+/* Return the incarnation of member id, or 0 if it is unknown. */
 uint64_t incarnations_find(const struct incarnations *known, uint64_t id);
 
 /*
- * False, and nothing changes, where the member is known already. When there is no room,
- * those that are no members any more are forgotten.
+ * Record an incarnation in memory. Return false, without a change, if id is already known. If the
+ * table is full, first drop the entries that are not in members.
  */
 bool incarnations_put(struct incarnations *known, const struct cluster_members *members,
 		      uint64_t id, uint64_t incarnation);
 
-/* None where there is no file; -EBADMSG where it is damaged. */
+/*
+ * Load the table from dir, repairing a damaged copy. A missing file yields an empty table. Return
+ * 0, -EBADMSG if the file is corrupt, or another negative errno.
+ */
 int incarnations_load(struct incarnations *out, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Write the table durably to dir. Return 0 or a negative errno. */
 int incarnations_save(const struct incarnations *known, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 

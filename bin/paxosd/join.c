@@ -1,6 +1,6 @@
 /*
- * One question, /v3/cluster/member/list, until the answer has this member. The answer is of now: a
- * member that lags may not know yet that the one it takes for new has joined, and voted.
+ * Polls /v3/cluster/member/list. The request is linearizable, because a lagging member might list a
+ * member as unstarted although it has already joined and voted.
  */
 #include "join.h"
 
@@ -15,11 +15,11 @@
 
 enum {
 	ANSWER_MS = 10000,
-	ROUNDS = 50, /* the members that are asked may lag behind */
+	ROUNDS = 50, /* the member may not have been added yet */
 	ROUND_MS = 200
 };
 
-/* Texts of a list with commas between them; false where there is no room. */
+/* Join urls with commas. Return false if the result does not fit. */
 static bool read_urls(char *const *urls, size_t count, char out[static CORE_ADDRESS_BYTES_MAX + 1])
 {
 	size_t size = 0;
@@ -58,7 +58,7 @@ static bool listens_at(const struct cluster_member *m, const char *address)
 	       span_equal(cluster_member_address(m->peer_urls), span_str(address));
 }
 
-/* Which of them this one is; NULL: none, or who knows. */
+/* Return this member's entry, or NULL if there is none or it is ambiguous. */
 static struct cluster_member *find_self(struct cluster_members *members,
 					const struct settings *settings)
 {
@@ -78,7 +78,7 @@ static struct cluster_member *find_self(struct cluster_members *members,
 	return new_ones == 1 ? found : NULL;
 }
 
-/* That of the cluster, which counts; one that was asked for must be the same. */
+/* Adopt the cluster's protocol, which must match --protocol if that was specified. */
 static int read_protocol(struct join *out, const struct settings *settings, const char *name,
 			 struct err *err)
 {
@@ -96,7 +96,7 @@ static int read_protocol(struct join *out, const struct settings *settings, cons
 	return 0;
 }
 
-/* 1: it has this member, 0: not yet. */
+/* Return 1 if the list includes this member, 0 if it does not yet, or a negative errno. */
 static int read_response(struct join *out, const struct settings *settings,
 			 const Api__MemberListResponse *list, struct err *err)
 {

@@ -1,6 +1,6 @@
 /*
- * Everything is opened in the order in which it is needed, and closed the other way round. At the
- * end nobody new is let in, answers that are under way leave, and then the rest is cut.
+ * Components are opened in dependency order. Shutdown stops accepting clients, lets pending
+ * responses drain, and then closes the remaining connections.
  */
 #include "member.h"
 
@@ -29,11 +29,11 @@
 #include "base/banned.h"
 
 enum {
-	WATCH_MS = 500, /* who takes part and who leads is looked at this often */
-	CHECKS_BEFORE_HINT = 6, /* before somebody is told that others are missing */
+	WATCH_MS = 500, /* interval for checking membership and leadership */
+	CHECKS_BEFORE_HINT = 6, /* checks before logging that members are missing */
 	DRAIN_STEP_MS = 10,
 	DRAIN_MS = 3000,
-	HAND_OVER_MS = 500 /* before the next member is asked to lead */
+	HAND_OVER_MS = 500 /* time before trying the next candidate for leader */
 };
 
 struct member_context {
@@ -42,24 +42,24 @@ struct member_context {
 	struct loop *loop;
 	struct data_setup data;
 	struct replica *replica;
-	struct trace *trace; /* NULL: none */
-	bool has_logged_trace_end; /* that it ended */
+	struct trace *trace; /* NULL if tracing is off */
+	bool has_logged_trace_end;
 	struct peer_net *peers;
 	struct api *api;
 	struct http_server *http;
 	struct refusal_log refusals;
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
-	uint64_t hand_over_ms; /* when another one is asked; 0: it did not lead, or is alone */
-	uint32_t transfer_index; /* place of the one that was asked last */
-	struct cluster_members members; /* whom peers know */
-	uint32_t check_count; /* around */
+	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
+	uint32_t transfer_index; /* index in members of the last candidate */
+	struct cluster_members members; /* as last passed to peers */
+	uint32_t check_count; /* calls of check_members */
 	uint64_t leader, epoch;
-	bool is_full; /* the store, as was last told */
-	enum exit_code code; /* of an end that nobody asked for */
+	bool is_full; /* whether the store was last logged as full */
+	enum exit_code code; /* exit status */
 };
 
-/* --- What the parts tell each other */
+/* --- Callbacks between the components */
 
 static const char *name_of(const struct member_context *m, uint64_t id)
 {
@@ -67,7 +67,7 @@ static const char *name_of(const struct member_context *m, uint64_t id)
 
 	if (found == NULL)
 		return "?";
-	return found->name[0] != '\0' ? found->name : found->peer_urls; /* it is on its way */
+	return found->name[0] != '\0' ? found->name : found->peer_urls; /* not joined yet */
 }
 
 static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
@@ -122,7 +122,7 @@ static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 	peer_send(m->peers, peer, session, type, parts, count);
 }
 
-/* Nobody may hear another word of a member that does not know what is on its disk. */
+/* Exit immediately: a member that does not know what is on its disk must not send anything. */
 static void on_failure(void *arg, const char *why)
 {
 	struct member_context *m = arg;
@@ -135,7 +135,7 @@ static void on_failure(void *arg, const char *why)
 	_exit(EXIT_IO);
 }
 
-/* What it would answer is wrong, and so are the snapshots that it has taken since. */
+/* Quarantine the member: its responses and its recent snapshots can no longer be trusted. */
 static void on_differs(void *arg)
 {
 	struct member_context *m = arg;
@@ -149,7 +149,10 @@ static void on_differs(void *arg)
 	_exit(EXIT_MALFORMED);
 }
 
-/* What is not on disk here could be forgotten as well, so it is kept before the link is up. */
+/*
+ * Record a peer's incarnation, and return whether it matches the known one. The record is made
+ * durable before the link comes up, so that a crash cannot erase it.
+ */
 static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 {
 	struct member_context *m = arg;
@@ -161,7 +164,7 @@ static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 	return incarnations_find(&m->data.incarnations, peer) == incarnation;
 }
 
-/* It may have promised what it no longer knows: it must not say another word, nor vote. */
+/* Exit immediately: this member may have forgotten its promises, so it must not vote. */
 static void on_lost(void *arg, uint64_t peer)
 {
 	struct member_context *m = arg;
@@ -173,7 +176,7 @@ static void on_lost(void *arg, uint64_t peer)
 	_exit(EXIT_DENIED);
 }
 
-/* Kept like the others in the folder, so that this member never asks again. */
+/* Once enough peers have confirmed this member, record its own incarnation and participate. */
 static void on_recorded(void *arg, uint64_t peer)
 {
 	struct member_context *m = arg;
@@ -191,9 +194,9 @@ static void on_loop_turn(void *arg)
 		replica_turn(m->replica);
 }
 
-/* --- The end */
+/* --- Shutdown */
 
-/* A leader that ends asks another member to lead, so that clients need not miss it first. */
+/* Ask the next connected voter to take over, so that clients need not wait for an election. */
 static void transfer_leadership(struct member_context *m)
 {
 	uint32_t count = m->members.count;
@@ -211,7 +214,7 @@ static void transfer_leadership(struct member_context *m)
 	}
 }
 
-/* Whether the lead is still to be given away; one that does not take it is followed by the next. */
+/* Return whether a leadership transfer is in progress. On a timeout, try the next candidate. */
 static bool is_transfer_pending(struct member_context *m, const struct replica_status *status)
 {
 	if (m->hand_over_ms == 0)
@@ -246,7 +249,7 @@ static void on_drain(void *arg)
 static void start_shutdown(struct member_context *m)
 {
 	m->drain_until_ms = loop_now_ms(m->loop) + DRAIN_MS;
-	replica_abandon_snapshot(m->replica); /* the loop would wait for the rest of it */
+	replica_abandon_snapshot(m->replica); /* or the loop would wait for it */
 	http_server_drain(m->http);
 	loop_timer_set(m->drain, 0);
 }
@@ -255,7 +258,7 @@ static void on_signal(void *arg)
 {
 	struct member_context *m = arg;
 
-	if (m->drain_until_ms != 0) { /* somebody is in a hurry, and the disk may not be */
+	if (m->drain_until_ms != 0) { /* second signal: do not wait for the disk */
 		trace_save(m->trace);
 		_exit((int)m->code);
 	}
@@ -264,9 +267,9 @@ static void on_signal(void *arg)
 	start_shutdown(m);
 }
 
-/* --- Who takes part */
+/* --- Membership */
 
-/* Tells peers who takes part, by the log. */
+/* Update the peer links to match the membership in the log. */
 static void set_members(struct member_context *m, const struct cluster_members *now)
 {
 	struct cluster_members before = m->members;
@@ -327,12 +330,12 @@ static void close_all(struct member_context *m)
 	loop_timer_free(m->watch);
 	loop_timer_free(m->drain);
 	data_setup_close(&m->data);
-	if (loop_has_background(m->loop)) /* a name server is silent, and nobody waits for it */
+	if (loop_has_background(m->loop)) /* do not wait for a stalled name lookup */
 		_exit((int)m->code);
 	loop_free(m->loop);
 }
 
-/* --- The beginning */
+/* --- Startup */
 
 static int open_replica(struct member_context *m, struct err *err)
 {
@@ -395,12 +398,14 @@ static void open_peers(struct member_context *m)
 				      .begins_later = true,
 				      .arg = m };
 
-	/* The replica's turn comes first: what it sends leaves in the same turn. */
+	/*
+	 * Register the replica's hook first, so that its messages are sent in the same iteration.
+	 */
 	loop_before_sleep(m->loop, on_loop_turn, m);
 	m->peers = peer_net_new(&config);
 }
 
-/* Where other members connect: as asked, or as the log says of this member. */
+/* Listen for peers on --listen-peer, or else on this member's address in the log. */
 static int listen_to_peers(struct member_context *m, struct err *err)
 {
 	const struct cluster_member *self =
@@ -410,7 +415,7 @@ static int listen_to_peers(struct member_context *m, struct err *err)
 
 	if (list.count == 0) {
 		if (self == NULL || self->peer_urls[0] == '\0')
-			return 0; /* it is alone */
+			return 0; /* single member */
 		r = address_resolve_urls(span_str(self->peer_urls), &list, err);
 		if (r == 0)
 			r = settings_validate_peers(m->settings, &list, err);
@@ -489,7 +494,7 @@ enum exit_code member_run(const struct settings *settings, const struct daemon_l
 	struct err err;
 	int r;
 
-	/* Who asked to be told, or reads the log, may be gone: no reason to end. */
+	/* Keep running if the reader of the log or of --ready-fd has gone. */
 	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 	m.loop = loop_new();
 	m.watch = loop_timer_new(m.loop, check_members, &m);

@@ -1,5 +1,5 @@
 /*
- * DIR/differs: a line for people. That it is there says it all.
+ * The mark is the file DIR/differs. Only its existence matters; its text is for the operator.
  */
 #include "quarantine.h"
 

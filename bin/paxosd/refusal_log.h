@@ -17,7 +17,7 @@ enum {
 	REFUSAL_LOG_REASONS = 16
 };
 
-/* Set journal and leave the rest zero. */
+/* Set log and leave the rest zero. */
 struct refusal_log {
 	const struct daemon_log *log;
 	struct refusal_reason {

@@ -1,5 +1,5 @@
 /*
- * From options to a running member.
+ * Validates the options and starts a member.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "run.h"
@@ -19,7 +19,7 @@
 
 #include "base/banned.h"
 
-/* A leader must be heard more than once before others give it up. */
+/* Check that the leader sends a heartbeat before the election timeout expires. */
 static bool validate_timeouts(const struct run_config *c)
 {
 	uint64_t election_ms = c->election_ms == 0 ? REPLICA_ELECTION_MS : c->election_ms;
@@ -31,7 +31,7 @@ static bool validate_timeouts(const struct run_config *c)
 	return false;
 }
 
-/* What a cluster for trying out chooses by itself would be passed over. */
+/* Reject options that --dev would silently override. */
 static bool validate_dev_options(const struct run_config *c)
 {
 	if (c->dev_members == 0 ||
@@ -43,7 +43,7 @@ static bool validate_dev_options(const struct run_config *c)
 	return false;
 }
 
-/* As browsers write it, for that is what it is compared with. */
+/* Check that origins have the form that browsers send, because they are compared literally. */
 static bool validate_origins(const struct opt_texts *texts)
 {
 	for (size_t i = 0; i < texts->count; i++) {

@@ -1,5 +1,5 @@
 /*
- * Names, addresses and keys.
+ * Resolves and validates names, addresses and keys.
  */
 #include "settings.h"
 
@@ -17,7 +17,7 @@
 
 #include "base/banned.h"
 
-/* The same for every order of the list. */
+/* Hash the member list. The list is sorted, so the order in --cluster does not matter. */
 static uint64_t cluster_id(const struct cluster_members *members)
 {
 	uint64_t id = 0;
@@ -53,7 +53,7 @@ static int read_key(struct settings *p, const char *path, struct err *err)
 	return r;
 }
 
-/* The file of the option, or of the configuration of this host; there may be none. */
+/* Read the key from --key-file, or else from the file in the host's configuration, if any. */
 static int find_key(struct settings *p, struct err *err)
 {
 	char *path = NULL;
@@ -81,7 +81,7 @@ int settings_validate_protocol(const char *name, struct err *err)
 		       name);
 }
 
-/* An address that other hosts can reach; NULL: none. */
+/* Return an address that other hosts can reach, or NULL. */
 static const struct address *find_public_address(const struct address_list *list)
 {
 	for (uint32_t i = 0; i < list->count; i++)
@@ -107,8 +107,8 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
 }
 
 /*
- * A free port is chosen now, because the others are told of it before anybody listens; it is one at
- * one address, whatever else the name has.
+ * Replace port 0 with a free port. This happens now, because the address is advertised before the
+ * member listens. Only one of a name's addresses is kept.
  */
 static int choose_port(struct settings *p, struct address_list *list, struct err *err)
 {
@@ -163,7 +163,7 @@ static int read_clients(struct settings *p, struct err *err)
 	return r;
 }
 
-/* A list has this member. Without one it is alone, and others may come to it later. */
+/* Without --cluster, make this member the only one. Others can be added later. */
 static void add_self(struct settings *p, struct span peer)
 {
 	struct cluster_member self = { .id = p->self, .role = CORE_VOTER };
@@ -177,7 +177,7 @@ static void add_self(struct settings *p, struct span peer)
 	if (peer.len > 0 && peer.len <= CORE_ADDRESS_BYTES_MAX / 2)
 		cluster_member_set_url(self.peer_urls, peer);
 	advertise_urls(p, &self, self.client_urls);
-	(void)cluster_members_put(&p->members, &self); /* it is the first */
+	(void)cluster_members_put(&p->members, &self); /* an empty list has room */
 }
 
 int settings_resolve(struct settings *p, const struct run_config *config, struct err *err)
@@ -221,7 +221,7 @@ int settings_resolve(struct settings *p, const struct run_config *config, struct
 void settings_release(struct settings *p)
 {
 	for (size_t i = 0; i < p->reserved_count; i++)
-		(void)fd_close(p->reserved_fds[i]); /* it held a port, no data */
+		(void)fd_close(p->reserved_fds[i]); /* it only reserved a port */
 	mem_free(p->data);
 	mem_free(p->key);
 }

@@ -1,9 +1,9 @@
 /*
- * What a member is to do, out of its options: addresses resolved, names turned into ids, everything
- * checked that can be checked before anything is opened.
+ * Turns the options into a member's settings: resolves addresses, derives IDs, reads the key, and
+ * validates everything that does not depend on the data directory.
  *
- * The ids of members and clusters are hashes: of the name, and of the whole list of members. So all
- * members of a new cluster come to the same without asking each other.
+ * A member's ID is a hash of its name, and the cluster's ID is a hash of the member list, so the
+ * members of a new cluster agree on them without communicating.
  */
 #ifndef PAXOSD_SETTINGS_H
 #define PAXOSD_SETTINGS_H
@@ -15,29 +15,34 @@
 
 struct settings {
 	const struct run_config *config;
-	uint64_t cluster, self; /* cluster is 0 where no list was given: what the folder says */
+	uint64_t cluster, self; /* cluster is 0 without --cluster */
 	struct cluster_members members;
-	struct address_list clients, peers; /* to listen at; peers is empty where none is known */
-	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* of ports that were chosen */
+	struct address_list clients, peers; /* listening addresses; peers may be empty */
+	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */
 	size_t reserved_count;
-	char *data; /* path of the folder */
-	char *key; /* NULL: none */
+	char *data; /* path of the data directory */
+	char *key; /* NULL if there is no key */
 	size_t key_size;
 };
 
-/* -EINVAL for what the user must change, or the errno of the key's file. */
+/*
+ * Fill p from config, which must outlive p. Return 0, -EINVAL for a usage error, or another
+ * negative errno, for example from reading the key file. Call settings_release in either case.
+ */
 int settings_resolve(struct settings *p, const struct run_config *config, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Free the settings and release the reserved ports. */
 void settings_release(struct settings *p);
 
-/* Whether there is such a protocol; NULL is the standard one. */
+/* Return 0 if name is a known protocol or NULL (the default), and -EINVAL otherwise. */
 int settings_validate_protocol(const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Whether clients of other hosts can reach this member, and are let in with a password alone. */
+/* Return whether the member listens for remote clients and must require them to authenticate. */
 bool settings_needs_passwords(const struct settings *p);
 
-/* Whether listening there for members needs a key, and there is none. */
+/* Return -EINVAL if other hosts can reach an address in list and there is no key; otherwise 0. */
 int settings_validate_peers(const struct settings *p, const struct address_list *list,
 			    struct err *err) __attribute__((warn_unused_result));
 

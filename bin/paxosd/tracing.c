@@ -1,5 +1,5 @@
 /*
- * What was asked for, and what a person hears of it.
+ * Opens the trace and logs its start and end.
  */
 #include "tracing.h"
 

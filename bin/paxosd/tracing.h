@@ -1,6 +1,5 @@
 /*
- * The trace of a member, as --trace asks for it. A member is worth more than its trace: what stands
- * in the way is told, and it goes on without.
+ * Implements --trace. A tracing failure is logged and never stops the member.
  */
 #ifndef PAXOSD_TRACING_H
 #define PAXOSD_TRACING_H
@@ -10,11 +9,11 @@
 #include "trace/trace.h"
 #include "run.h"
 
-/* NULL: there is none. */
+/* Open the trace. Return NULL if tracing is off or failed; otherwise the caller closes it. */
 struct trace *tracing_start(const struct run_config *config, struct loop *loop,
 			    const struct daemon_log *log);
 
-/* Tells once that the trace has ended before its member. */
+/* Log once if the trace has ended early. trace may be NULL. */
 void tracing_report_end(const struct trace *trace, bool *was_reported,
 			const struct daemon_log *log);
 
