@@ -1,5 +1,5 @@
 /*
- * Opening and reading for all verbs.
+ * Opens stores and reads operands for all verbs.
  */
 #include "common.h"
 

@@ -1,10 +1,9 @@
 /*
- * What the verbs share: the options that each has, the store they name, and the way in which keys
- * and values come in.
+ * Helpers shared by all verbs: the common options, opening the store, reading keys and values, and
+ * starting output rows.
  *
- *	struct get_config {
- *		struct paxosctl_options common;      (first, so that the rows of COMMON_OPTIONS fit)
- *		...
+ * A verb's config must start with struct paxosctl_options, so that the offsets in COMMON_OPTIONS
+ * apply to it.
  */
 #ifndef PAXOSCTL_COMMON_H
 #define PAXOSCTL_COMMON_H
@@ -28,7 +27,7 @@ struct paxosctl_options {
 	int is_json, is_hex;
 };
 
-/* A macro, because initialisers cannot call; the last rows of an option table but its end. */
+/* The last rows of every option table, before the terminator. */
 /* clang-format off */
 #define COMMON_OPTIONS \
 	STORE_OPTIONS, \
@@ -38,44 +37,52 @@ struct paxosctl_options {
 	  .help = "read and print keys and values in hexadecimal" }
 /* clang-format on */
 
-/* Where no store is named it is the daemon of this host, for paxosctl is its client. */
+/* The default store is the paxosd on this host. */
 #define COMMON_DEFAULTS \
 	{ \
 		.store = {.timeout_ms = 5000, .standard = STORE_DEFAULT_SERVER } \
 	}
 
-/* Of verbs that have no other options; a process runs one verb, so they can share a config. */
+/* For verbs without options of their own. They can share a config, as a process runs one verb. */
 extern const struct opt common_options[];
 extern struct paxosctl_options common_config;
 
-/* Says on stderr what went wrong; EXIT_YES when the store is open. */
+/*
+ * Open the configured store, which the caller frees. Return EXIT_YES, or print an error and return
+ * its exit status.
+ */
 enum exit_code common_open(const struct paxosctl_options *c, struct store **out);
+
+/* Like common_open, but for verbs that need servers. A local store is refused. */
 enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out);
 
 /*
- * A key or a value as the user gave it: its bytes, or those that its hexadecimal digits say, which
- * are put into b. False, and a line on stderr, where they are none.
+ * Read a key or value from an operand. *out points into text, or with --hex to the decoded bytes in
+ * b. If the hexadecimal is invalid, print an error and return false.
  */
 bool common_read(const struct paxosctl_options *c, const char *text, struct buf *b,
 		 struct span *out);
 
 /*
- * The same for a key, which may be empty only as a prefix. Asked for '', the store would say no,
- * and a script whose variable is not set would take that for an answer.
+ * Like common_read, but reject an empty key unless it is a prefix. Otherwise a script with an unset
+ * variable would mistake the store's refusal for a negative result.
  */
 bool common_read_key(const struct paxosctl_options *c, const char *text, bool is_prefix,
 		     struct buf *b, struct span *out);
 
-/* Likewise all of standard input, without the newline at its end; says on stderr what is wrong. */
+/*
+ * Read all of standard input into b, decoding it with --hex. *out excludes a trailing newline.
+ * Return EXIT_YES, or print an error and return its exit status.
+ */
 enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b, struct span *out);
 
-/* A record in the form of --json and --hex. */
+/* Start an output row in the format selected by --json and --hex. */
 void common_row(struct row *row, const struct paxosctl_options *c, struct out *out);
 
 /* Like common_row, for a row of a table: see ROW_TABLE. */
 void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out);
 
-/* As data_directory_inspect; a member that was just killed still has its folder for a moment. */
+/* Like data_directory_inspect, but wait up to a second for a killed member's lock. */
 int common_inspect_directory(struct data_directory *directory, const char *dir, struct err *err);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * paxosctl: the client of paxosd, and of every server of the etcd v3 API.
+ * paxosctl: a client for paxosd and other servers of the etcd v3 API.
  */
 #include <stddef.h>
 

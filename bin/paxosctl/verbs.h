@@ -1,5 +1,5 @@
 /*
- * The verbs of paxosctl: each module owns its options, its config and what it does.
+ * The verbs of paxosctl. Each verb's module defines its options, config and implementation.
  */
 #ifndef PAXOSCTL_VERBS_H
 #define PAXOSCTL_VERBS_H

@@ -1,5 +1,5 @@
 /*
- * Requests about users and roles.
+ * Sends requests about users and roles.
  */
 #include "account.h"
 

@@ -1,5 +1,5 @@
 /*
- * What user, role and auth share: a word says what to do, and a table which requests that takes.
+ * Dispatch and request helpers for the verbs user, role and auth.
  */
 #ifndef PAXOSCTL_AUTH_ACCOUNT_H
 #define PAXOSCTL_AUTH_ACCOUNT_H
@@ -10,10 +10,10 @@
 
 struct account {
 	const struct paxosctl_options *common;
-	const void *config; /* of the verb; the same, or what begins with it */
-	char *const *words; /* the operands behind the first */
+	const void *config; /* the verb's config, which starts with *common */
+	char *const *words; /* the operands after the action */
 	size_t count;
-	struct arena arena; /* of answers */
+	struct arena arena; /* holds responses */
 	struct out *out;
 };
 
@@ -23,18 +23,24 @@ struct account_action {
 	enum exit_code (*run)(struct account *a);
 };
 
-/* Runs what the first operand names. */
+/*
+ * Run the action that the first operand names, then release a->arena. Return the action's exit
+ * status, or EXIT_USAGE for an unknown action or a wrong number of operands.
+ */
 enum exit_code account_run(const struct account_action *actions, const struct opt_verb *verb,
 			   struct account *a, struct opt_operands operands);
 
-/* Asks for something; the answer is valid as long as the account. Says why where there is none. */
+/*
+ * Send a request. Return EXIT_YES with the response in *out, allocated in a->arena, or print an
+ * error and return its exit status.
+ */
 enum exit_code account_request(struct account *a, struct etcd_call call,
 			       const ProtobufCMessage **out);
 
-/* The same for a change, of which the exit status says all. */
+/* Like account_request, but for a write whose response is not needed. */
 enum exit_code account_change(struct account *a, struct etcd_call call);
 
-/* A line for each name. */
+/* Print each name on its own line. field is the name of the JSON field. */
 void account_print(struct account *a, const char *field, char *const *names, size_t count);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * paxosctl role: names for what users may do with keys.
+ * paxosctl role: manages roles, which are named sets of permissions on keys.
  */
 #include <stddef.h>
 #include <string.h>
@@ -100,7 +100,7 @@ static enum exit_code get(struct account *a)
 	return code;
 }
 
-/* KEY [END] behind the other words, or a prefix; the bytes are in `b`. */
+/* Read KEY [END] or a prefix, starting at operand number at. b provides the storage. */
 static bool read_keys(const struct account *a, size_t at, struct buf b[static 2],
 		      struct kv_keys *out)
 {

@@ -1,5 +1,5 @@
 /*
- * paxosctl user and auth: who may use a store with passwords, and whether it asks for them.
+ * paxosctl user and auth: manage users, and enable or disable authentication.
  */
 #include <stddef.h>
 #include <string.h>
@@ -28,7 +28,7 @@ static const struct opt options[] = {
 	{ .name = NULL },
 };
 
-/* --- Passwords: typed twice at a terminal, else standard input. */
+/* --- Passwords, typed twice at a terminal or read from standard input */
 
 static bool type_password(struct buf *out)
 {

@@ -1,6 +1,6 @@
 /*
- * paxosctl bench: how fast a store answers, and at which rate it still does so in time. With a
- * history it is the client side of a test for linearizability.
+ * paxosctl bench: measures a store's throughput and latency, or finds the highest rate that meets a
+ * latency target. With --history, it records the input for a linearizability check.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,10 +22,10 @@
 #include "base/banned.h"
 
 enum {
-	LIMIT_BENCH_CLIENTS = 10000, /* requests of a benchmark under way at once */
-	LIMIT_BENCH_KEYS = 1 << 24, /* keys that it uses */
+	LIMIT_BENCH_CLIENTS = 10000, /* concurrent requests */
+	LIMIT_BENCH_KEYS = 1 << 24, /* distinct keys */
 	SEARCH_STEPS = 7,
-	KEPT_PERCENT = 97 /* of a rate that counts as reached */
+	KEPT_PERCENT = 97 /* a rate counts as sustained at this percentage */
 };
 
 struct bench_config {
@@ -111,7 +111,7 @@ static void print(const struct bench_config *c, const struct load_result *r, uin
 	};
 	struct row row;
 
-	/* In TSV a line a number, because nobody counts nine columns. */
+	/* In TSV, print one name and value per line, which is easier to read than nine columns. */
 	common_row(&row, &c->common, out);
 	for (size_t i = c->finds_capacity ? 0 : 1; i < sizeof(fields) / sizeof(fields[0]); i++) {
 		if (!c->common.is_json)
@@ -135,7 +135,7 @@ static void print(const struct bench_config *c, const struct load_result *r, uin
 	}
 }
 
-/* Deletes all keys of the load. */
+/* Delete all keys that start with prefix. */
 static enum store_result delete_keys(struct endpoints *cluster, const char *prefix, struct err *err)
 {
 	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
@@ -154,7 +154,7 @@ static enum store_result delete_keys(struct endpoints *cluster, const char *pref
 	return result;
 }
 
-/* Halves the distance between a rate that holds and one that does not. */
+/* Find the highest sustainable rate by binary search, bounded by an unthrottled run. */
 static int find_max_rate(const struct bench_config *c, struct endpoints *cluster,
 			 struct load_config *load, struct load_result *result,
 			 uint64_t *capacity_out, struct err *err)

@@ -1,5 +1,5 @@
 /*
- * paxosctl check-history: does a history hold, judged by the revisions in it?
+ * paxosctl check-history: checks a history for linearizability, using its revisions.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-/* 0, or -EBADMSG with the line that is wrong (0: none is). */
+/* Parse text into h. On failure, return a negative errno and set *line_out to the line, or 0. */
 static int load(struct history *h, struct span text, uint64_t *line_out, struct err *err)
 {
 	struct history_event_reader reader = HISTORY_EVENT_READER_INIT;

@@ -1,12 +1,12 @@
 /*
- * Buckets by the five bits behind the highest one.
+ * A value's bucket is determined by its highest set bit and the five bits below it.
  */
 #include "latency.h"
 
 #include "base/banned.h"
 
 enum {
-	STEPS = 32 /* buckets each time that the value doubles */
+	STEPS = 32 /* buckets per power of two */
 };
 
 static size_t bucket_of(uint64_t us)

@@ -1,5 +1,5 @@
 /*
- * How long operations took: counts in buckets that are at most 3 % wide, whatever the scale.
+ * A latency histogram with logarithmic buckets, each about 3% wide at most.
  */
 #ifndef PAXOSCTL_BENCH_LATENCY_H
 #define PAXOSCTL_BENCH_LATENCY_H
@@ -16,12 +16,13 @@ struct latency {
 	uint64_t total, max_us;
 };
 
+/* Record a latency of us microseconds. l must start out zeroed. */
 void latency_add(struct latency *l, uint64_t us);
 
-/* The time within which so many of a million operations ended; 0 where there were none. */
+/* Return a quantile in microseconds: 990000 selects the 99th percentile. Return 0 if l is empty. */
 uint64_t latency_at(const struct latency *l, uint64_t of_million);
 
-/* The longest time that a bucket holds. */
+/* Return the upper bound of a bucket in microseconds, inclusive. */
 uint64_t latency_bucket_us(size_t bucket);
 
 #endif

@@ -1,6 +1,7 @@
 /*
- * The clock of a load. Without a rate a client asks again as soon as it was answered. With one,
- * requests are due at even distances; one that finds no free client waits, and its time runs.
+ * Schedules requests. Without a rate, a client sends its next request as soon as the previous one
+ * completes. With a rate, requests are due at even intervals, and time spent waiting for a free
+ * client counts as latency.
  */
 #include "load.h"
 
@@ -17,11 +18,11 @@
 #include "base/banned.h"
 
 enum {
-	TIMEOUT_MS = 10000, /* of one request */
+	TIMEOUT_MS = 10000, /* per request */
 	PROGRESS_US = 500000
 };
 
-/* Somebody has seen enough. */
+/* Set by SIGINT and SIGTERM. */
 static volatile sig_atomic_t is_interrupted;
 
 static void start(struct load_client *c, uint64_t due_us);
@@ -73,10 +74,7 @@ static void start(struct load_client *c, uint64_t due_us)
 					       .arg = c });
 }
 
-/*
- * A client that is free and not in a pause behind a failure. One that has failed goes first: it
- * asks again.
- */
+/* Take an idle client that is not in backoff, or return NULL. Failed clients retry first. */
 static struct load_client *remove_waiting(struct load *l, uint64_t now_us)
 {
 	struct load_client **found = NULL, *c;
@@ -111,7 +109,7 @@ static void start_due(struct load *l, uint64_t now_us)
 	}
 }
 
-/* In milliseconds, the finest that the wait knows; what is due in less comes with the next turn. */
+/* Return the time until the next scheduled event, rounded up to whole milliseconds. */
 static uint64_t wait_ms(const struct load *l, uint64_t now_us)
 {
 	uint64_t until_us = l->end_us;
@@ -135,7 +133,7 @@ static void show(const struct load *l, uint64_t now_us)
 		     (unsigned long long)(l->result->refused + l->result->unknown));
 }
 
-/* Until the end, and then until everything has returned: a history has no loose ends by itself. */
+/* Run until a limit is reached and every request has completed, so the history is complete. */
 static int run(struct load *l, struct err *err)
 {
 	uint64_t now_us = l->start_us, shown_us = l->start_us;
@@ -155,7 +153,7 @@ static int run(struct load *l, struct err *err)
 		if (l->config->shows_progress)
 			show(l, now_us);
 		if (l->config->history != NULL)
-			(void)out_flush(l->config->history); /* for readers; told at the end */
+			(void)out_flush(l->config->history); /* errors are reported at exit */
 	}
 	l->result->took_us = now_us - l->start_us;
 	if (l->config->shows_progress)
@@ -165,7 +163,7 @@ static int run(struct load *l, struct err *err)
 
 static void open_clients(struct load *l)
 {
-	/* Of a watch one client puts, the others are streams. */
+	/* The watch workload has a single writer; its other clients are streams. */
 	uint64_t count = l->config->kind == LOAD_WATCH ? 1 : l->config->clients;
 
 	l->clients = mem_zalloc(count, sizeof(l->clients[0]));
@@ -202,7 +200,7 @@ static void on_interrupt(int number)
 	is_interrupted = true;
 }
 
-/* The first signal ends the load with all it has measured, the second one the process. */
+/* Make the first signal end the run with its results. The second terminates the process. */
 static void catch_signal(int number)
 {
 	struct sigaction action = { .sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND };
@@ -211,7 +209,7 @@ static void catch_signal(int number)
 	if (sigaction(number, NULL, &old) == 0 && old.sa_handler == SIG_IGN)
 		return;
 	sigemptyset(&action.sa_mask);
-	(void)sigaction(number, &action, NULL); /* fails for no signal that is used here */
+	(void)sigaction(number, &action, NULL); /* cannot fail for these signals */
 }
 
 int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,

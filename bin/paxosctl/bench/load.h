@@ -1,7 +1,8 @@
 /*
- * Many clients of a store at once, on one thread: each has one request under way. With a rate the
- * requests start by the clock and their time counts from when they were due, so that a store that
- * stalls cannot hide behind clients that wait for it.
+ * A load generator that runs many clients on one thread, each with one request in flight.
+ *
+ * With a rate, requests start on a fixed schedule and latency is measured from the scheduled time.
+ * A stalled store therefore cannot hide its delay by blocking the clients (coordinated omission).
  */
 #ifndef PAXOSCTL_BENCH_LOAD_H
 #define PAXOSCTL_BENCH_LOAD_H
@@ -18,33 +19,35 @@
 enum load_kind {
 	LOAD_PUT,
 	LOAD_RANGE,
-	LOAD_TXN, /* a put on condition, and a get */
-	LOAD_LEASE, /* renewals */
-	LOAD_WATCH, /* clients watch what one of them puts */
-	LOAD_MIX /* gets, puts and swaps of few keys, as a history wants them */
+	LOAD_TXN, /* a conditional put and a get */
+	LOAD_LEASE, /* lease renewals */
+	LOAD_WATCH, /* one client writes and the others watch */
+	LOAD_MIX /* gets, puts and swaps on a few keys, for a history */
 };
 
 struct load_config {
 	enum load_kind kind;
 	uint64_t clients, keys, value_bytes;
-	uint64_t rate; /* requests a second; 0: as fast as they are answered */
-	uint64_t time_ms,
-		operations_max; /* the first that is reached ends it; 0: the other one does */
+	uint64_t rate; /* requests per second; 0: unthrottled */
+	uint64_t time_ms, operations_max; /* stop at whichever comes first; 0: no limit */
 	const char *prefix; /* of the keys */
-	bool fills; /* each key once, in order, instead of any */
+	bool fills; /* use each key once, in order, instead of at random */
 	bool may_be_stale, shows_progress;
-	struct out *history; /* events are written here as they happen; NULL: nowhere */
+	struct out *history; /* receives the events as they happen; may be NULL */
 };
 
 struct load_result {
-	struct latency latency; /* of what was answered */
-	uint64_t refused, unknown; /* and of these nothing happened, or nobody knows */
-	uint64_t failed_twice; /* of these two: right behind another one of the same client */
+	struct latency latency; /* of successful requests */
+	uint64_t refused, unknown; /* failed requests without effect, and with unknown outcome */
+	uint64_t failed_twice; /* failures that directly followed another of the same client */
 	uint64_t took_us;
-	char reason[LIMIT_ERR_BYTES]; /* of the last that was not answered */
+	char reason[LIMIT_ERR_BYTES]; /* of the last failure */
 };
 
-/* 0, or a negative errno with a reason where it could not run. */
+/*
+ * Run the load until a limit, SIGINT or SIGTERM, and fill *out. Return 0 even if requests failed,
+ * or a negative errno if the load could not run.
+ */
 int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
 	     struct err *err);
 

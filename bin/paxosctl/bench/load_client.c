@@ -1,6 +1,6 @@
 /*
- * Requests are built by the same code as everybody's. Answers are read only where something of them
- * is wanted: a history, or a lease.
+ * Requests are built by the regular client code. To save time, a successful response is parsed only
+ * if a history or a lease needs its contents.
  */
 #include "load_client.h"
 
@@ -12,10 +12,10 @@
 #include "base/banned.h"
 
 enum {
-	LEASE_S = 600 /* longer than a load lasts */
+	LEASE_S = 600 /* longer than a typical run */
 };
 
-/* --- The history. */
+/* --- History */
 
 static void add_word(struct out *out, const char *word)
 {
@@ -69,18 +69,18 @@ static void record(const struct load_client *c, const char *type, uint64_t revis
 	json_close(&j);
 }
 
-/* --- The request. */
+/* --- Requests */
 
 static void choose_mix(struct load_client *c)
 {
 	uint64_t draw = splitmix_below(&c->load->draws, 20);
 
-	/* Few swaps, because most of them find another value and do nothing. */
+	/* Swaps are rare, because most of them find a different value and have no effect. */
 	c->op = draw < 8 ? LOAD_GET : draw < 17 ? LOAD_SET : LOAD_SWAP;
 	c->value[0] = '\0';
 	if (c->op == LOAD_GET)
 		return;
-	/* No value comes twice, so a read tells which write it has seen. */
+	/* Values are unique, so a read identifies the write that it saw. */
 	(void)snprintf(c->value, sizeof(c->value), "%llu-%llu", (unsigned long long)c->process,
 		       (unsigned long long)c->number);
 	(void)snprintf(c->expected, sizeof(c->expected), "%s", c->load->keys[c->key].last);
@@ -95,7 +95,7 @@ static void choose(struct load_client *c)
 	case LOAD_PUT:
 		c->op = LOAD_SET;
 		break;
-	case LOAD_WATCH: /* the value is the time, for those who watch */
+	case LOAD_WATCH: /* the value is the send time, for the watchers */
 		c->op = LOAD_SET;
 		(void)snprintf(c->value, sizeof(c->value), "%llu",
 			       (unsigned long long)clock_now_us());
@@ -124,13 +124,13 @@ static struct span value_of(const struct load_client *c)
 		       : span_of(c->load->value, c->load->config->value_bytes);
 }
 
-/* The condition: the value that was seen last, or that there is none. */
+/* Return the condition for a swap: the key has the last value seen, or is absent if none was. */
 static struct kv_compare condition(const struct load_client *c, struct span key)
 {
 	struct kv_compare compare = { .keys.key = key };
 
 	if (c->op == LOAD_PAIR) {
-		compare.target = KV_COMPARE_VERSION; /* holds always */
+		compare.target = KV_COMPARE_VERSION; /* always true */
 		compare.result = KV_COMPARE_NOT_EQUAL;
 		compare.number = INT64_MAX;
 	} else if (c->expected[0] == '\0') {
@@ -191,7 +191,7 @@ void load_client_send(struct load_client *c)
 	record(c, "invoke", 0, 0);
 }
 
-/* --- The answer. */
+/* --- Responses */
 
 static void read_lease(struct load_client *c, struct span body)
 {
@@ -204,7 +204,7 @@ static void read_lease(struct load_client *c, struct span body)
 		c->lease = (uint64_t)((const Api__LeaseGrantResponse *)answer)->id;
 }
 
-/* The answer to a request of a history; false where it cannot be read. */
+/* Parse a response and record it in the history. Return false if it is malformed. */
 static bool read_answer(struct load_client *c, struct span body)
 {
 	const ProtobufCMessageDescriptor *type =
@@ -236,7 +236,7 @@ static bool read_answer(struct load_client *c, struct span body)
 	return true;
 }
 
-/* No answer, or none that says yes. */
+/* Count a request that got no response, or an error. */
 static void count_failure(struct load_client *c, const struct http_answer *answer)
 {
 	struct load_result *result = c->load->result;
@@ -255,7 +255,7 @@ static void count_failure(struct load_client *c, const struct http_answer *answe
 	else
 		result->refused++;
 	record(c, is_unknown ? "info" : "fail", 0, 0);
-	/* A process whose operation may still happen is never heard of again. */
+	/* The operation may still take effect, so its process ID must not be used again. */
 	if (is_unknown)
 		c->process += c->load->config->clients;
 	c->server = (c->server + 1) % endpoints_count(c->load->cluster);
@@ -277,7 +277,7 @@ bool load_client_count(struct load_client *c, const struct http_answer *answer)
 		return false;
 	}
 	c->failures = 0;
-	if (c->load->config->kind != LOAD_WATCH) /* there the events count */
+	if (c->load->config->kind != LOAD_WATCH) /* watches measure their events instead */
 		latency_add(&c->load->result->latency, clock_now_us() - c->due_us);
 	return true;
 }

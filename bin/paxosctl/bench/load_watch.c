@@ -1,5 +1,5 @@
 /*
- * Streams are read line by line; an event whose value is a time counts.
+ * Reads streams line by line, and measures each event whose value is a timestamp.
  */
 #include "load_watch.h"
 
@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	OPEN_MS = 10000 /* for all streams to begin */
+	OPEN_MS = 10000 /* timeout for establishing all streams */
 };
 
 struct watch_stream {
@@ -95,7 +95,7 @@ int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
 	request.request_union_case = API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
 	request.create_request = &create;
 	create.key = message_bytes(span_str(l->config->prefix));
-	/* From the prefix on: the keys of the load stand behind it. */
+	/* Watch all keys from the prefix onward, which includes those of the load. */
 	create.range_end = message_bytes(SPAN_LITERAL("\0"));
 	message_write(&w->body, &request.base);
 	for (uint64_t i = 0; i < count; i++) {

@@ -1,6 +1,6 @@
 /*
- * The watching side of a load: many streams at once, each of which hears all changes. How long a
- * change took from its request to a stream is in its value.
+ * The watchers of the watch workload. Every stream receives every change, and measures its latency
+ * from the send time stored in the value.
  */
 #ifndef PAXOSCTL_BENCH_LOAD_WATCH_H
 #define PAXOSCTL_BENCH_LOAD_WATCH_H
@@ -9,8 +9,11 @@
 
 struct load_watch;
 
-/* Returns when every stream has begun. */
+/*
+ * Open one stream per client and wait until all are established. Return 0 or -ETIMEDOUT. The caller
+ * frees *out in either case.
+ */
 int load_watch_open(struct load_watch **out, struct load *l, struct err *err);
-void load_watch_free(struct load_watch *w); /* NULL is fine */
+void load_watch_free(struct load_watch *w); /* w may be NULL */
 
 #endif

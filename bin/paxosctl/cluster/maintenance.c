@@ -1,5 +1,5 @@
 /*
- * paxosctl alarm and compact: the upkeep of a store.
+ * paxosctl alarm and compact: list and disarm alarms, and discard history.
  */
 #include <stddef.h>
 
@@ -10,7 +10,7 @@
 
 #include "base/banned.h"
 
-/* The alarms that are left where the request asks for a change. */
+/* Send an alarm request. The response in *out is allocated in arena. */
 static enum exit_code request_alarms(struct endpoints *cluster, const Api__AlarmRequest *request,
 				     struct arena *arena, const Api__AlarmResponse **out)
 {
@@ -41,7 +41,7 @@ static void print(const struct paxosctl_options *c, const Api__AlarmResponse *li
 	}
 }
 
-/* Every alarm is named with its member: a server may take another request for a new alarm. */
+/* Disarm each alarm by member and type, as a server may take a vaguer request for a new alarm. */
 static enum exit_code disarm(struct endpoints *cluster, const Api__AlarmResponse *list,
 			     struct arena *arena)
 {
@@ -93,7 +93,7 @@ static enum exit_code run_compact(const void *given, struct opt_operands operand
 	uint64_t revision;
 	struct err err;
 
-	(void)out; /* the exit status says it all */
+	(void)out; /* there is no output */
 	if (num_parse(span_str(operands.items[0]), 1, INT64_MAX, &revision) < 0) {
 		log_error("compact %s: not a revision", operands.items[0]);
 		return EXIT_USAGE;

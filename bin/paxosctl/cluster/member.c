@@ -1,5 +1,5 @@
 /*
- * paxosctl member: who belongs to the cluster, and who shall.
+ * paxosctl member: lists and changes the members of a cluster.
  */
 #include <stddef.h>
 #include <string.h>
@@ -26,13 +26,16 @@ enum member_action {
 
 static const struct {
 	const char *word;
-	size_t operands; /* behind it */
+	size_t operands; /* after the word */
 } whats[WHATS] = {
 	[LIST] = { "list", 0 },       [ADD] = { "add", 2 },       [REMOVE] = { "remove", 1 },
 	[PROMOTE] = { "promote", 1 }, [UPDATE] = { "update", 2 }, [REPLACE] = { "replace", 3 },
 };
 
-/* Without a majority there is no change, and somebody may need to know whom to start. */
+/*
+ * Print the members. Without a quorum, fall back to one member's local list, which shows the
+ * operator what to restart.
+ */
 static enum exit_code print_all(const struct paxosctl_options *c, struct endpoints *cluster,
 				struct out *out)
 {
@@ -75,8 +78,8 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 }
 
 /*
- * The URL of an address, with or without its scheme. Judged before anything is changed: a member
- * may have to go before the one in its place is asked for.
+ * Convert an address, with or without a scheme, to a URL. It is validated before any change,
+ * because a replacement may remove the old member before it adds the new one.
  */
 static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 {
@@ -113,7 +116,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	for (size_t i = 1; i < operands.count; i++) {
 		words[i - 1] = operands.items[i];
-		if (words[i - 1][0] == '\0') { /* a variable that is not set */
+		if (words[i - 1][0] == '\0') { /* probably an unset shell variable */
 			log_error("member %s: an operand is empty", operands.items[0]);
 			return EXIT_USAGE;
 		}

@@ -1,6 +1,6 @@
 /*
- * The cluster gives a member its number, and the member tells its name when it joins. A name is
- * looked up here, in the list of now.
+ * The cluster assigns a member's ID, and the member reports its name when it joins. Names are
+ * resolved to IDs here, using the current member list.
  */
 #include "member_change.h"
 
@@ -16,7 +16,7 @@
 
 enum {
 	PROMOTE_STEP_MS = 100,
-	ALIVE_MS = 2000 /* who has not answered by then is taken for dead */
+	ALIVE_MS = 2000 /* a member that does not respond in this time is presumed dead */
 };
 
 static enum exit_code report_no_match(const char *who)
@@ -27,7 +27,7 @@ static enum exit_code report_no_match(const char *who)
 	return EXIT_NO;
 }
 
-/* All of them can be asked for twice: the second time finds it done. */
+/* Send a membership request. Retrying is safe, because a repeat finds the change done. */
 static enum store_result post(struct endpoints *cluster, struct etcd_call call, struct err *err)
 {
 	struct arena arena = ARENA_INIT;
@@ -40,7 +40,7 @@ static enum store_result post(struct endpoints *cluster, struct etcd_call call, 
 	return result;
 }
 
-/* The number of a member; 0 and a line on stderr where it cannot be told. */
+/* Return a member's ID. On failure, print an error, set *code_out and return 0. */
 static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_code *code_out)
 {
 	struct member_list list = { .count = 0 };
@@ -56,9 +56,9 @@ static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_co
 	return id;
 }
 
-/* --- one more */
+/* --- Adding */
 
-/* Two of a name could not be told apart: the old one goes first. */
+/* Refuse a name or URL that is in use, because it would make lookups ambiguous. */
 static enum exit_code check_new_member(struct endpoints *cluster, const char *name, const char *url)
 {
 	struct member_list list = { .count = 0 };
@@ -78,7 +78,7 @@ static enum exit_code check_new_member(struct endpoints *cluster, const char *na
 	return code;
 }
 
-/* Where the answer was lost, the list has the new one. */
+/* Add a learner. If a retry is refused after a lost response, the list shows that it succeeded. */
 static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const struct member_replacement *r, struct out *out, uint64_t *id_out)
 {
@@ -101,8 +101,7 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 		result = STORE_DONE;
 		*id_out = added->id;
 		member_print(c, added, r->name, out);
-		(void)row_flush(
-			out); /* who waits for it starts the member; told again at the end */
+		(void)row_flush(out); /* errors are reported at exit */
 	} else if (result == STORE_DONE) {
 		err = list_err;
 		result = STORE_UNKNOWN;
@@ -121,7 +120,7 @@ enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cl
 	return code == EXIT_YES ? add(c, cluster, &r, out, &id) : code;
 }
 
-/* --- one less */
+/* --- Removing */
 
 static enum exit_code remove_id(struct endpoints *cluster, uint64_t id)
 {
@@ -135,7 +134,7 @@ static enum exit_code remove_id(struct endpoints *cluster, uint64_t id)
 	result = post(cluster, call, &err);
 	if (result == STORE_REFUSED && member_list_read(&list, cluster, &list_err) == STORE_DONE &&
 	    member_of_id(&list, id) == NULL)
-		result = STORE_DONE; /* by the time before, whose answer was lost */
+		result = STORE_DONE; /* an earlier attempt succeeded */
 	member_list_release(&list);
 	return store_report_answer(result, &err);
 }
@@ -148,7 +147,7 @@ enum exit_code member_remove(struct endpoints *cluster, const char *who)
 	return id == 0 ? code : remove_id(cluster, id);
 }
 
-/* --- other changes */
+/* --- Updating and promoting */
 
 enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url)
 {
@@ -164,7 +163,7 @@ enum exit_code member_update(struct endpoints *cluster, const char *who, const c
 	return request.id == 0 ? code : store_report_answer(post(cluster, call, &err), &err);
 }
 
-/* Nothing is wrong here: what holds it up is where the new member is. */
+/* Report a learner that has not caught up. The cause is usually on the new member's host. */
 static enum exit_code report_lagging(const struct err *err)
 {
 	log_error("%s", err->text);
@@ -182,7 +181,7 @@ static enum store_result promote_id(struct endpoints *cluster, uint64_t id, stru
 	return post(cluster, call, err);
 }
 
-/* One that has not joined yet has no name, one that lags behind is refused. */
+/* Poll, because a member has no name until it joins and is refused until it catches up. */
 enum exit_code member_promote(struct endpoints *cluster, const char *who)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
@@ -211,7 +210,7 @@ enum exit_code member_promote(struct endpoints *cluster, const char *who)
 	return store_report_answer(result, &err);
 }
 
-/* --- one for another */
+/* --- Replacing */
 
 static void read_id(void *arg, const struct server_response *responses)
 {
@@ -221,7 +220,7 @@ static void read_id(void *arg, const struct server_response *responses)
 		*id = etcd_header(responses->answer)->member_id;
 }
 
-/* Whether a member answers at one of its URLs for clients. */
+/* Return whether a member responds at one of its client URLs. */
 static bool is_alive(const Api__Member *member)
 {
 	uint64_t id = 0;
@@ -231,15 +230,15 @@ static bool is_alive(const Api__Member *member)
 	return id == member->id;
 }
 
-/* Where each of the two is, and whether the old one has to make room first. */
+/* The IDs of the old and new members (0 if absent), and whether to remove the old one first. */
 struct replacement_members {
 	uint64_t old, new;
 	bool is_old_first;
 };
 
 /*
- * A new one may have the name and the URL of the old one. If a member answers there, it is the new
- * one of a call before this.
+ * Identify the old and new members. They may share a name and URL; a member that responds there is
+ * then the new one, added by an earlier run.
  */
 static void classify_members(const struct member_list *list, const struct member_replacement *r,
 			     struct replacement_members *out)
@@ -272,7 +271,7 @@ static enum exit_code find_old_and_new(const struct paxosctl_options *c, struct 
 	new = member_of_id(&list, at->new);
 	if (code == EXIT_YES && new != NULL) {
 		member_print(c, new, r->name, out);
-		(void)row_flush(out); /* told again at the end */
+		(void)row_flush(out); /* errors are reported at exit */
 	}
 	if (code == EXIT_YES && new != NULL && at->old == 0 && !new->islearner)
 		log_warning("member: nothing to do: %s is running and is a voter; hint: to "

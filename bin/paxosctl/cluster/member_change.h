@@ -1,30 +1,40 @@
 /*
- * Changes of who takes part. What a leader that died left open is asked for again, until the
- * members are as they should be or the time of the store's options is over.
+ * Membership changes. A request that a leader failure interrupts is retried until it takes effect
+ * or the store's timeout expires.
+ *
+ * Each function prints its errors and returns an exit status. who is a member's name, ID or peer
+ * URL.
  */
 #ifndef PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
 #define PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
 
 #include "bin/paxosctl/common.h"
 
-/* A member is named by its name or its number. Each says what went wrong. */
+/* Add a learner with the given peer URL and print its row. Fail if the name or URL is in use. */
 enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const char *name, const char *url, struct out *out);
+
+/* Remove a member. */
 enum exit_code member_remove(struct endpoints *cluster, const char *who);
+
+/* Change a member's peer URL. */
 enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url);
 
-/* Waits until it is a voter. */
+/* Wait until a member is a voter, requesting its promotion if necessary. */
 enum exit_code member_promote(struct endpoints *cluster, const char *who);
 
-/* What takes the place of another one. */
+/* The member to replace, and the name and peer URL of its successor. */
 struct member_replacement {
 	const char *old, *name, *url;
 };
 
 /*
- * Writes the row of the new member as soon as it may join, and waits until it is a voter. An old
- * one that answers stays until then, so that the cluster can spare as many as before; one that does
- * not goes first, because it counts for the majority and gives nothing to it.
+ * Replace a member. Print the new member's row as soon as it may join, then wait until it is a
+ * voter. Repeating the call resumes an interrupted replacement.
+ *
+ * A responsive old member is removed last, to preserve fault tolerance. An unresponsive one is
+ * removed first, because it raises the quorum size without contributing a vote. So is one that has
+ * the new member's name or URL.
  */
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const struct member_replacement *r, struct out *out);

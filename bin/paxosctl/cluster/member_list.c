@@ -1,5 +1,5 @@
 /*
- * The list of members, as an answer of the API and as rows.
+ * Requests the member list and formats its rows.
  */
 #include "member_list.h"
 
@@ -12,7 +12,7 @@
 
 static void add_urls(struct row *row, const char *name, char *const *urls, size_t count)
 {
-	struct buf all = BUF_INIT(LIMIT_REPLY_BYTES); /* they come from one */
+	struct buf all = BUF_INIT(LIMIT_REPLY_BYTES); /* they come from one response */
 
 	for (size_t i = 0; i < count; i++)
 		buf_addf(&all, "%s%s", i == 0 ? "" : ",", urls[i]);
@@ -20,7 +20,6 @@ static void add_urls(struct row *row, const char *name, char *const *urls, size_
 	buf_release(&all);
 }
 
-/* A member that has not joined yet has no name of its own. */
 void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
 		  struct out *out)
 {

@@ -1,5 +1,5 @@
 /*
- * The members of a cluster as it names them.
+ * Fetches, searches and prints a cluster's member list.
  *
  *	struct member_list list = { .count = 0 };
  *	if (member_list_read(&list, cluster, &err) == STORE_DONE)
@@ -20,22 +20,22 @@ struct member_list {
 	struct arena arena; /* private */
 };
 
-/* The members of now, which only a majority knows. */
+/* Read the current members, which requires a quorum. On failure the list is empty. */
 enum store_result member_list_read(struct member_list *list, struct endpoints *c, struct err *err);
 
-/* Those that one member knows, which may have missed the latest change. */
+/* Read one member's local list, which needs no quorum but may be stale. */
 enum store_result member_list_read_known(struct member_list *list, struct endpoints *c,
 					 struct err *err);
 void member_list_release(struct member_list *list);
 
-/* The number of the member of that number, name or URL; 0 where there is none, or more than one. */
+/* Return the ID of the member with this ID, name or peer URL, or 0 unless exactly one matches. */
 uint64_t member_find(const struct member_list *list, const char *wanted);
 
-/* The member of that number, or the one that other members find there; NULL: there is none. */
+/* Return the member with this ID or peer URL, or NULL. The list owns the result. */
 const Api__Member *member_of_id(const struct member_list *list, uint64_t id);
 const Api__Member *member_at_url(const struct member_list *list, const char *url);
 
-/* A row; the name is that of a member that has not told its own yet. */
+/* Print a member's row. name is used if the member has not reported its own name yet. */
 void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
 		  struct out *out);
 

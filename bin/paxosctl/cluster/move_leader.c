@@ -1,8 +1,8 @@
 /*
- * paxosctl move-leader: another member is to lead, before this one's host is touched.
+ * paxosctl move-leader: transfers leadership, typically before maintenance on the leader's host.
  *
- * Only the leader can hand over. Its address may not be in the URL that was given, so the members'
- * own are asked too; the same answers tell who has the most of the log.
+ * Only the leader can transfer leadership, and the store URL may not include it, so every member is
+ * also queried at its advertised URL. The responses show which member has the most complete log.
  */
 #include <stddef.h>
 
@@ -17,7 +17,7 @@
 
 #include "base/banned.h"
 
-/* What the servers say of themselves. */
+/* The status that each server reported. */
 struct statuses {
 	const struct member_list *list;
 	struct {
@@ -36,7 +36,7 @@ static bool has_seen(const struct statuses *s, uint64_t id)
 	return false;
 }
 
-/* One that is down neither leads nor shall lead. */
+/* Record a server's status. A server that is down is neither leader nor candidate. */
 static void read_status(void *arg, const struct server_response *responses)
 {
 	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
@@ -54,7 +54,7 @@ static void read_status(void *arg, const struct server_response *responses)
 	}
 }
 
-/* Opens the servers of a list of URLs; NULL where there is none, or none that can be asked. */
+/* Open a comma-separated list of URLs. Return NULL if it is empty or cannot be opened. */
 static struct endpoints *open_urls(const struct paxosctl_options *c, const struct buf *urls)
 {
 	struct endpoints *cluster = NULL;
@@ -73,7 +73,7 @@ static void add_url(struct buf *urls, const char *url)
 	buf_add_str(urls, url);
 }
 
-/* Members that the given URL does not name are asked where they say that they are. */
+/* Query the members that have not responded yet at their advertised URLs. */
 static void ask_other_members(const struct paxosctl_options *c, struct statuses *s)
 {
 	struct buf urls = BUF_INIT(LIMIT_ENDPOINTS * (size_t)LIMIT_URL_BYTES);
@@ -84,13 +84,12 @@ static void ask_other_members(const struct paxosctl_options *c, struct statuses 
 			add_url(&urls, s->list->all[i]->clienturls[0]);
 	cluster = open_urls(c, &urls);
 	if (cluster != NULL)
-		(void)request_each(cluster, ask_status, read_status,
-				   s); /* who is down is left out */
+		(void)request_each(cluster, ask_status, read_status, s); /* failures are skipped */
 	endpoints_free(cluster);
 	buf_release(&urls);
 }
 
-/* The voter that has the most of the log and does not lead; 0: there is none. */
+/* Return the voter, other than the leader, that has applied the most entries, or 0. */
 static uint64_t best_follower(const struct statuses *s)
 {
 	uint64_t best = 0, applied = 0;
@@ -124,8 +123,8 @@ static enum exit_code choose(const struct statuses *s, const char *wanted, uint6
 }
 
 /*
- * The leader is asked first. One that has handed over meanwhile says so, and the next one is asked:
- * once the target leads it has nothing left to do, and agrees.
+ * Send the request to the leader first. If it has lost leadership in the meantime, it refuses and
+ * the next server is tried. A target that already leads reports success.
  */
 static enum exit_code transfer_leadership(const struct paxosctl_options *c,
 					  const struct statuses *s, uint64_t target)
@@ -171,7 +170,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 	if (code == EXIT_YES) {
 		s.list = &list;
-		(void)request_each(cluster, ask_status, read_status, &s); /* the same */
+		(void)request_each(cluster, ask_status, read_status, &s); /* failures are skipped */
 		ask_other_members(c, &s);
 		code = choose(&s, wanted, &target);
 	}

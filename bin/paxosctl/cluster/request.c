@@ -1,5 +1,5 @@
 /*
- * Each server is a cluster of its own here, so that nobody answers for another one.
+ * Opens each server as a separate cluster, so that no other server can respond in its place.
  */
 #include "request.h"
 

@@ -1,5 +1,5 @@
 /*
- * One question to each server of a cluster.
+ * Sends a request to each server of a cluster individually, without failover.
  */
 #ifndef PAXOSCTL_CLUSTER_REQUEST_H
 #define PAXOSCTL_CLUSTER_REQUEST_H
@@ -7,22 +7,26 @@
 #include "base/err.h"
 #include "client/etcd/endpoints.h"
 
-/* What a server says of itself: an Api__StatusResponse. */
+/* The status request. Its response is an Api__StatusResponse. */
 extern const struct etcd_call ask_status;
 
-/* What a server said, or did not. */
+/* One server's response or error. */
 struct server_response {
 	const char *url;
 	enum store_result result;
-	const ProtobufCMessage *answer; /* with a header; NULL: see err */
+	const ProtobufCMessage *answer; /* has a header; NULL on failure, see err */
 	uint64_t took_ms;
 	const struct err *err;
 };
 
-/* Asks each server of a cluster apart, in the order of its URL. Returns how many answered. */
+/* Receives each result, which is valid only during the call. */
 typedef void ask_fn(void *arg, const struct server_response *responses);
+
+/* Send call to url and pass the result to each. Return whether the request succeeded. */
 bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
 		 void *arg);
+
+/* Call request_one for each server, in URL order. Return the number of successes. */
 size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);
 
 #endif

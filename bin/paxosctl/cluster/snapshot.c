@@ -1,6 +1,6 @@
 /*
- * paxosctl snapshot: a copy of the whole store in a file, from one server. It comes as a stream of
- * pieces; the file gets its name when the last one is on disk.
+ * paxosctl snapshot: streams the whole store from one server to a file. The file gets its final
+ * name only when all data is on disk.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -18,19 +18,19 @@
 #include "base/banned.h"
 
 enum {
-	BUSY_MS_MAX = 600000 /* a member saves its own store now and then, which takes its time */
+	BUSY_MS_MAX = 600000 /* time to wait for a server that is writing another snapshot */
 };
 
 struct snapshot {
 	int fd;
-	struct buf input; /* lines that are not whole yet */
-	struct arena arena; /* of the latest one */
+	struct buf input; /* an incomplete line */
+	struct arena arena; /* holds the latest message */
 	uint64_t bytes, remaining;
-	bool is_heard; /* something came since it was set to false */
-	bool is_busy; /* a server is saving already, for itself or somebody else */
+	bool is_heard; /* data has arrived since this was last cleared */
+	bool is_busy; /* a server is already writing a snapshot */
 	bool is_done;
 	enum store_result result;
-	int error; /* of the file */
+	int error; /* from writing the file */
 	struct err err;
 };
 
@@ -78,10 +78,10 @@ static void on_done(void *arg, const struct http_answer *answer)
 		etcd_refusal_of(&refusal, answer->status, buf_span(&s->input));
 		err_set(&s->err, 0, "%s", refusal.text);
 		s->is_busy = s->is_busy || refusal.is_retryable;
-		if (refusal.result != STORE_UNKNOWN) /* nothing can have changed */
+		if (refusal.result != STORE_UNKNOWN) /* a read has no unknown outcome */
 			s->result = refusal.result;
 	} else if (s->err.text[0] != '\0' || s->error < 0) {
-		return; /* on_piece knows why */
+		return; /* on_piece has recorded the error */
 	} else if (answer->outcome != HTTP_ANSWERED) {
 		err_set(&s->err, 0, "%s", answer->reason);
 	} else if (s->bytes == 0 || s->remaining != 0) {
@@ -91,7 +91,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	}
 }
 
-/* Until the end, or until nothing has come for the time that a request may take. */
+/* Wait until the stream ends, or until no data has arrived for the request timeout. */
 static void wait_for_pieces(struct endpoints *c, struct http_exchange *exchange, struct snapshot *s)
 {
 	uint64_t most_ms = endpoints_timeout_ms(c), now = clock_now_ms(), heard = now;
@@ -102,7 +102,7 @@ static void wait_for_pieces(struct endpoints *c, struct http_exchange *exchange,
 			break;
 		now = clock_now_ms();
 		if (s->is_heard)
-			heard = now; /* to write it may have taken long, too */
+			heard = now; /* do not count the time spent writing */
 	}
 	if (s->is_done)
 		return;
@@ -112,14 +112,14 @@ static void wait_for_pieces(struct endpoints *c, struct http_exchange *exchange,
 	s->result = STORE_UNAVAILABLE;
 }
 
-/* No time limit for the whole: it takes as long as the store is large. */
+/* Fetch from the current server. There is no overall timeout, because the store may be large. */
 static void fetch_here(struct endpoints *c, struct snapshot *s)
 {
 	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
 	struct http_exchange *exchange;
 
 	if (endpoints_authorization(c) == NULL)
-		(void)endpoints_log_in(c, &s->err); /* a server that wants it says so */
+		(void)endpoints_log_in(c, &s->err); /* a failure shows up as a refusal below */
 	s->is_done = false;
 	s->err.text[0] = '\0';
 	buf_reset(&s->input);
@@ -137,7 +137,7 @@ static void fetch_here(struct endpoints *c, struct snapshot *s)
 	buf_release(&url);
 }
 
-/* Asks one server after the other, until one has sent something. */
+/* Try the servers in turn until one sends data. */
 static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 {
 	s->result = STORE_UNAVAILABLE;
@@ -152,8 +152,8 @@ static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 }
 
 /*
- * From a server that has all that was acknowledged before: one that answers for the majority.
- * Where there is none the copy may be all that is left to save.
+ * Fetch a snapshot. A linearizable read first selects a server that has every acknowledged write.
+ * Without a quorum, continue with a warning, because that copy may be all that can be saved.
  */
 static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 {
@@ -207,7 +207,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct err err;
 	int r = 0;
 
-	(void)umask(077); /* it has all that the store keeps from others, passwords too */
+	(void)umask(077); /* the file contains all keys and password hashes */
 	if (code == EXIT_YES)
 		r = file_replace_open_secret(&file, path, &err);
 	s.fd = file.fd;

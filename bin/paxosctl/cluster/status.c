@@ -1,5 +1,5 @@
 /*
- * paxosctl status and health: each server of the URL asked apart.
+ * paxosctl status and health: query each server of the store URL individually.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@ struct status_output {
 	const struct paxosctl_options *common;
 	struct out *out;
 	size_t healthy;
-	uint64_t cluster; /* that they should be of; 0: not known yet */
+	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
 	bool is_split;
 };
 
@@ -42,7 +42,7 @@ static void print_status(void *arg, const struct server_response *responses)
 	row_text(&row, "url", span_str(responses->url));
 	row_text(&row, "role", span_str(role_of(status)));
 	row_id(&row, "member", status->header->member_id);
-	/* Of etcd that of the program; of paxosd it is the one whose API it has. */
+	/* paxosd reports its own version as release; its version field is that of the API. */
 	row_text(&row, "version",
 		 span_str(status->release[0] != '\0' ? status->release : status->version));
 	row_number(&row, "revision", message_number(status->header->revision));
@@ -54,7 +54,7 @@ static void print_status(void *arg, const struct server_response *responses)
 	row_close(&row);
 }
 
-/* Whose a server is, which it says to everybody. */
+/* Extract the cluster ID from a response. */
 static void read_cluster(void *arg, const struct server_response *responses)
 {
 	uint64_t *cluster = arg;
@@ -63,7 +63,7 @@ static void read_cluster(void *arg, const struct server_response *responses)
 		*cluster = etcd_header(responses->answer)->cluster_id;
 }
 
-/* A server that says no because of who asks has answered for the cluster. */
+/* Print a server's health. A server that denies permission still counts as healthy. */
 static void print_health(void *arg, const struct server_response *responses)
 {
 	struct status_output *t = arg;
@@ -92,7 +92,7 @@ static void print_health(void *arg, const struct server_response *responses)
 	t->cluster = t->cluster == 0 ? id : t->cluster;
 }
 
-/* All answer: yes; some: no; none: there is no store. */
+/* Return EXIT_YES if all servers responded, EXIT_NO if some did, or else EXIT_UNAVAILABLE. */
 static enum exit_code exit_of(size_t answered, size_t count)
 {
 	if (answered == 0)
@@ -106,7 +106,7 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	struct endpoints *cluster;
 	enum exit_code code = common_open_cluster(t.common, &cluster);
 
-	(void)operands; /* there are none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	code = exit_of(request_each(cluster, ask_status, print_status, &t),
@@ -115,7 +115,7 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return code;
 }
 
-/* A read that needs a leader and most of the members. */
+/* Probe each server with a linearizable read, which needs a leader and a quorum. */
 static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct kv_op op = { .type = KV_OP_RANGE,
@@ -126,7 +126,7 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	struct endpoints *cluster;
 	enum exit_code code = common_open_cluster(t.common, &cluster);
 
-	(void)operands; /* there are none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	t.cluster = endpoints_cluster_id(cluster);

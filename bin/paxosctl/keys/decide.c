@@ -1,9 +1,9 @@
 /*
- * paxosctl decide: a register that is written once. Whoever proposes a value hears which one was
- * decided, and all hear the same: consensus for one call.
+ * paxosctl decide: single-value consensus through a write-once register. Every proposer learns the
+ * same decided value.
  *
- * The value is a key of its own, put if it does not exist. Asked for twice that changes nothing, so
- * a proposal whose answer was lost is made again, and finds its own value.
+ * The value is written to a key only if the key does not exist. This is idempotent, so a proposal
+ * whose response was lost is retried and then finds its own value.
  */
 #include <stddef.h>
 
@@ -17,7 +17,7 @@
 #include "base/banned.h"
 
 enum {
-	PAUSE_MS = 50 /* between proposals whose answers were lost */
+	PAUSE_MS = 50 /* delay before retrying after an unknown outcome */
 };
 
 struct decide_config {
@@ -66,7 +66,7 @@ static void print(const struct decide_config *c, const struct kv_item *item, str
 	row_close(&row);
 }
 
-/* Puts the value where there is none, and reads what is there then, in one step. */
+/* Atomically write the value if the key is absent, and read the key. */
 static enum store_result propose_once(struct store *s, struct span key, struct span value,
 				      struct kv_reply *reply, struct err *err)
 {
@@ -125,8 +125,8 @@ static enum exit_code propose(const struct decide_config *c, struct store *s, st
 }
 
 /*
- * The first change behind a revision at which the key was not there. EXIT_RETRY: after a break the
- * store has forgotten where the watch was.
+ * Wait for the first change to the key, which did not exist before wanted->from_revision. Return
+ * EXIT_RETRY if the watch cannot resume, for example after a compaction.
  */
 static enum exit_code wait_for_decision(const struct decide_config *c, struct store *s,
 					const struct store_watch_options *wanted, uint64_t end_ms,
@@ -148,7 +148,7 @@ static enum exit_code wait_for_decision(const struct decide_config *c, struct st
 	}
 	code = store_report_answer(result, &err);
 	if (result == STORE_REFUSED)
-		code = EXIT_UNAVAILABLE; /* 1 would say that there is no decision */
+		code = EXIT_UNAVAILABLE; /* status 1 would mean that there is no decision */
 	if (code == EXIT_YES && events.count == 0)
 		code = EXIT_DEADLINE;
 	else if (code == EXIT_YES)

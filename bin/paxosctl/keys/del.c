@@ -1,5 +1,5 @@
 /*
- * paxosctl del: takes away a key, perhaps only if, or all with a prefix.
+ * paxosctl del: deletes a key, optionally under a condition, or all keys with a prefix.
  */
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /*
- * paxosctl elect: a command that runs on one host at a time, and moves to another one when that
- * fails. It is a lock whose queue has the keys of etcd's elections, so clients of both take part.
+ * paxosctl elect: runs a command on one host at a time, with failover. The election is a lock whose
+ * queue uses the same keys as etcd's elections, so etcd clients can take part.
  */
 #include <stddef.h>
 #include <string.h>
@@ -50,7 +50,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* The name as a string in b; NULL, and a line on stderr, where an election cannot have it. */
+/* Return the election name as a string in b. If it is invalid, print an error and return NULL. */
 static const char *read_name(const struct paxosctl_options *c, const char *text, struct buf *b)
 {
 	struct span name;
@@ -67,7 +67,7 @@ static const char *read_name(const struct paxosctl_options *c, const char *text,
 	return NULL;
 }
 
-/* --- Who leads: the oldest key under the name. */
+/* --- Showing the leader, which has the oldest key under the name */
 
 static void print(const struct paxosctl_options *c, const char *name, const struct kv_item *item,
 		  struct out *out)
@@ -113,7 +113,7 @@ static enum exit_code show_leader(const struct paxosctl_options *c, const char *
 	return code;
 }
 
-/* --- Leading. */
+/* --- Campaigning */
 
 /* The operands are NAME VALUE COMMAND [ARG...]. */
 static enum exit_code lead(const struct elect_config *c, const char *name, struct span value,

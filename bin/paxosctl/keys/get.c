@@ -1,5 +1,5 @@
 /*
- * paxosctl get: one key, or a range of them.
+ * paxosctl get: prints one key, or all keys with a prefix.
  */
 #include <stddef.h>
 

@@ -1,5 +1,5 @@
 /*
- * Compare and write in one step of the store.
+ * Wraps an operation and its conditions in one transaction.
  */
 #include "guard.h"
 

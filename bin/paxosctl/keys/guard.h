@@ -1,5 +1,5 @@
 /*
- * A write that happens only if a key is as expected: the transaction behind put and del.
+ * Conditional writes (compare-and-swap) for put and del.
  */
 #ifndef PAXOSCTL_KEYS_GUARD_H
 #define PAXOSCTL_KEYS_GUARD_H
@@ -11,16 +11,17 @@
 
 struct guard {
 	struct span key;
-	bool is_absent; /* it does not exist */
-	bool has_revision; /* it was last changed at this one; 0 is as is_absent */
-	bool has_value; /* it has this value */
+	bool is_absent; /* the key must not exist */
+	bool has_revision; /* the key must have been last modified at revision; 0: absent */
+	bool has_value; /* the key must have value */
 	uint64_t revision;
 	struct span value;
 };
 
 /*
- * Runs op, alone or under its guard. EXIT_NO, without a word, where the guard refused it. The
- * result of op is the last one of the reply.
+ * Run op if all conditions of g hold. The last result in reply is that of op. Return EXIT_YES, or
+ * EXIT_NO without a message if a condition fails. Other errors are printed and returned as an exit
+ * status.
  */
 enum exit_code guard_run(struct store *s, const struct guard *g, struct kv_op op,
 			 struct kv_reply *reply);

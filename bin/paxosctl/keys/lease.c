@@ -1,5 +1,5 @@
 /*
- * paxosctl lease: a time after which the store deletes keys by itself, unless somebody renews it.
+ * paxosctl lease: manages leases, whose keys the store deletes unless they are renewed in time.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -47,17 +47,18 @@ static enum exit_code grant(const struct paxosctl_options *c, const char *text, 
 	return code;
 }
 
-/* Makes the descriptor ripe when the time of the lease is over. */
+/* Arm the timer so that fd becomes readable when the lease expires. */
 static void set_alarm(int fd, const struct lease *lease)
 {
 	uint64_t at_ms = lease->deadline_ms;
 	struct itimerspec spec = { .it_value = { .tv_sec = (time_t)(at_ms / 1000),
 						 .tv_nsec = (long)(at_ms % 1000) * 1000000 } };
 
-	(void)timerfd_settime(fd, TFD_TIMER_ABSTIME, &spec, NULL); /* fails for no time there is */
+	/* Cannot fail for a valid time. */
+	(void)timerfd_settime(fd, TFD_TIMER_ABSTIME, &spec, NULL);
 }
 
-/* Until the lease ends, whoever ends it. */
+/* Renew the lease until it expires or is revoked. */
 static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 {
 	struct lease lease;
@@ -66,7 +67,10 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 
 	if (result != STORE_DONE)
 		return store_report_answer(result, err);
-	/* A server that says nothing must not keep us from telling in time. */
+	/*
+	 * The timer interrupts a request to an unresponsive server, so the loss is reported in
+	 * time.
+	 */
 	fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
 	if (fd < 0) {
 		err_set_errno(err, -errno);
@@ -80,7 +84,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 		result = lease_renew_if_due(&lease, err);
 	}
 	store_wake_on(s, -1);
-	(void)fd_close(fd); /* it holds no data */
+	(void)fd_close(fd); /* nothing to flush */
 	log_error("lease %llu is lost: %s", (unsigned long long)id, err->text);
 	return EXIT_LOST;
 }

@@ -1,5 +1,5 @@
 /*
- * paxosctl put: a value under a key, perhaps only if, perhaps only for a time.
+ * paxosctl put: writes a key, optionally under a condition or with a time to live.
  */
 #include <stddef.h>
 
@@ -46,7 +46,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* The second operand, or standard input where there is none, or a dash. */
+/* Read the value from the second operand, or from standard input if that is absent or "-". */
 static enum exit_code read_value(const struct put_config *c, struct opt_operands operands,
 				 struct buf *bytes, struct span *out)
 {
@@ -73,7 +73,7 @@ static void print(const struct put_config *c, const struct kv_reply *reply, uint
 	row_close(&row);
 }
 
-/* With a time the key gets a lease of its own, which goes again where the key was not put. */
+/* Write the key. With --ttl it gets a new lease, which is revoked if the write surely failed. */
 static enum exit_code put(const struct put_config *c, struct store *s, const struct guard *guard,
 			  struct span value, struct out *out)
 {
@@ -95,7 +95,7 @@ static enum exit_code put(const struct put_config *c, struct store *s, const str
 	if (code == EXIT_YES)
 		print(c, &reply, lease, out);
 	else if (c->ttl_ms != 0 && lease != 0 && code != EXIT_UNKNOWN)
-		(void)store_lease_revoke(s, lease, &err); /* else it ends by itself */
+		(void)store_lease_revoke(s, lease, &err); /* on failure, it expires */
 	kv_reply_release(&reply);
 	return code;
 }

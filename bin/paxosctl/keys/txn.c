@@ -1,5 +1,5 @@
 /*
- * paxosctl txn: several operations in one step, perhaps only if.
+ * paxosctl txn: runs several operations as one atomic, conditional transaction.
  */
 #include <stddef.h>
 
@@ -37,9 +37,7 @@ static void print_item(const struct paxosctl_options *c, struct out *out,
 	row_close(&row);
 }
 
-/*
- * The branch that ran and its revision, then a line for each deletion and each key that was read.
- */
+/* Print the branch that ran and the revision, then each deletion and each key that was read. */
 static void print(const struct paxosctl_options *c, const struct kv_reply *reply, struct out *out)
 {
 	print_number(c, out, reply->results[0].succeeded ? "then" : "else", "revision",

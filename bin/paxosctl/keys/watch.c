@@ -1,6 +1,5 @@
 /*
- * paxosctl watch: changes as a stream of lines, each written as soon as it is known; or a command
- * for each.
+ * paxosctl watch: prints each change as soon as it arrives, or runs a command for it.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -28,7 +27,7 @@ struct watch_config {
 	struct paxosctl_options common;
 	int has_prefix, wants_prev, starts_now;
 	uint64_t revision, count, idle_ms;
-	const char *command; /* NULL: write a line */
+	const char *command; /* NULL: print a line */
 };
 
 static struct watch_config config = { .common = COMMON_DEFAULTS };
@@ -63,15 +62,15 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* What a watch goes through: the keys as they are, with --now, and then change after change. */
+/* The state of a watch. */
 struct watch_context {
 	const struct watch_config *config;
 	struct store *store;
 	struct store_watch_options wanted;
 	struct out *out;
-	struct tree known; /* with --now: what was told; `value` is the revision of the key */
-	uint64_t left; /* changes until it ends */
-	unsigned status; /* of the last command */
+	struct tree known; /* with --now: maps each reported key to its revision */
+	uint64_t left; /* changes left before exiting */
+	unsigned status; /* exit status of the last command */
 };
 
 static void print(const struct watch_config *c, const struct kv_event *event, struct out *out)
@@ -89,8 +88,8 @@ static void print(const struct watch_config *c, const struct kv_event *event, st
 }
 
 /*
- * Its input is what `get` writes, or with --json what this verb does. It is in memory and not in a
- * pipe, so that a command which does not read it holds nothing up.
+ * Run the command with the value, or with --json the event, as its input. The input is a memory
+ * file rather than a pipe, so that a command that does not read it cannot block the watch.
  */
 static enum exit_code run_command(struct watch_context *w, const struct kv_event *event)
 {
@@ -116,11 +115,11 @@ static enum exit_code run_command(struct watch_context *w, const struct kv_event
 		err_set_errno(&err, r);
 		log_error("--exec: cannot prepare the command's input: %s", err.text);
 	}
-	(void)fd_close(fd); /* it was only read */
+	(void)fd_close(fd); /* only the command used it */
 	return code;
 }
 
-/* One change, unless there were enough. */
+/* Report one change, unless --count has been reached. */
 static enum exit_code print_event(struct watch_context *w, const struct kv_event *event)
 {
 	struct tree_node *node;
@@ -142,7 +141,7 @@ static enum exit_code print_event(struct watch_context *w, const struct kv_event
 	return EXIT_YES;
 }
 
-/* Keys that were told and are no longer there. */
+/* Report a deletion for each previously reported key that is not in there. */
 static enum exit_code print_missing(struct watch_context *w, const struct tree *there,
 				    uint64_t revision)
 {
@@ -156,7 +155,7 @@ static enum exit_code print_missing(struct watch_context *w, const struct tree *
 		if (tree_find(there, tree_key(node)) != NULL)
 			continue;
 		buf_reset(&key);
-		buf_add(&key, tree_key(node)); /* the node goes */
+		buf_add(&key, tree_key(node)); /* print_event frees the node */
 		event.item.key = buf_span(&key);
 		code = print_event(w, &event);
 	}
@@ -165,8 +164,8 @@ static enum exit_code print_missing(struct watch_context *w, const struct tree *
 }
 
 /*
- * Tells how the keys are where they differ from what was told: all of them at first, and what was
- * missed when the watch cannot go on where it was. Puts the watch behind that.
+ * Read the current keys and report how they differ from what has been reported: all keys at first,
+ * and later the changes that the watch missed. Then position the watch after that revision.
  */
 static enum store_result resynchronize(struct watch_context *w, enum exit_code *code,
 				       struct err *err)
@@ -200,7 +199,7 @@ static enum store_result resynchronize(struct watch_context *w, enum exit_code *
 	return result;
 }
 
-/* Changes until there were enough, or the watch ends. */
+/* Report changes until --count is reached or the watch fails. */
 static enum store_result follow_changes(struct watch_context *w, enum exit_code *code,
 					struct err *err)
 {
@@ -211,7 +210,7 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
 
 	while (result == STORE_DONE && *code == EXIT_YES && w->left > 0) {
 		if (out_flush(w->out) < 0)
-			*code = EXIT_IO; /* the reader is gone, or the disk is full: main says so */
+			*code = EXIT_IO; /* main reports the write error */
 		else
 			result = store_watch_next(watch, idle_ms, &events, err);
 		if (*code == EXIT_YES && result == STORE_DONE && events.count == 0)
@@ -225,8 +224,8 @@ static enum store_result follow_changes(struct watch_context *w, enum exit_code 
 }
 
 /*
- * With --now it goes on after a compaction and a restore, which refuse what the watch needs next.
- * The store that says so may be gone again a moment later.
+ * Run the watch. With --now, resynchronize when a compaction or restore has removed the next
+ * revision, and keep retrying if the store is unavailable by then.
  */
 static enum exit_code watch(struct watch_context *w)
 {

@@ -1,5 +1,5 @@
 /*
- * One command at a time, started by the shell and waited for.
+ * Runs one shell command at a time.
  */
 #include "watch_command.h"
 
@@ -30,7 +30,7 @@ static int run(const char *command, const struct kv_event *event, int input,
 	int r;
 
 	buf_add(&key, event->item.key);
-	buf_add_char(&key, '\0'); /* what stands behind a NUL cannot be told */
+	buf_add_char(&key, '\0'); /* a key that contains a NUL is truncated there */
 	variables[0].value = key.data;
 	revision[num_put(event->item.mod_revision, revision)] = '\0';
 	r = child_run(&(struct child_run){ .command = { .shell = command,
@@ -54,7 +54,7 @@ enum exit_code watch_command_run(const char *command, const struct kv_event *eve
 		return EXIT_IO;
 	}
 	if (result.end_signal != 0)
-		(void)raise(result.end_signal); /* comes back where it is ignored */
+		(void)raise(result.end_signal); /* returns if the signal is ignored */
 	*status_out = result.code;
 	if (result.code != 0)
 		log_error("--exec: revision %" PRIu64 " of %.*s: the command exited with status %u",

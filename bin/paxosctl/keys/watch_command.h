@@ -1,6 +1,5 @@
 /*
- * paxosctl watch --exec: a shell command for a change, which is over when this returns. What the
- * change is about is in its environment:
+ * Runs the shell command of paxosctl watch --exec. Its environment describes the change:
  *
  *	PAXOSCTL_TYPE		put or del
  *	PAXOSCTL_KEY		the key
@@ -13,9 +12,11 @@
 #include "client/store.h"
 
 /*
- * `input` becomes the standard input of the command, from its start. Its exit status is put into
- * status_out, and said on stderr where it is none of success. EXIT_IO where none can be started. A
- * signal that asks for an end goes to the command first, and then ends this process.
+ * Run command and wait for it. The descriptor input is rewound and becomes its standard input.
+ * Store its exit status in *status_out, and print it if it is not 0. Return EXIT_YES, or EXIT_IO if
+ * the command cannot be started.
+ *
+ * A termination signal is forwarded to the command, and then terminates this process.
  */
 enum exit_code watch_command_run(const char *command, const struct kv_event *event, int input,
 				 unsigned *status_out);

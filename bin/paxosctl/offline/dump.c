@@ -1,5 +1,5 @@
 /*
- * paxosctl dump: the log of a stopped member, a line for each operation in it.
+ * paxosctl dump: prints the log of a stopped member, one operation per line.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@
 struct dump {
 	const struct paxosctl_options *config;
 	struct out *out;
-	const struct wal_record *record; /* the one that is written */
+	const struct wal_record *record; /* the record being printed */
 	struct kv_entry entry;
 };
 
@@ -102,7 +102,7 @@ static void print_request(struct dump *d, struct span item)
 		print_plain(d, "expire", e->lease);
 		break;
 	case KV_ENTRY_AUTH:
-		print_plain(d, "auth", 0); /* it may have what proves a password */
+		print_plain(d, "auth", 0); /* the details may include a password hash */
 		break;
 	case KV_ENTRY_LIMIT:
 		print_plain(d, "limit", e->work_max);

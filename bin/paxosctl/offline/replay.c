@@ -1,5 +1,5 @@
 /*
- * paxosctl replay: what a member did by its trace, done again and compared.
+ * paxosctl replay: feeds a member's trace to the consensus core and compares the results.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -30,7 +30,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* One trace on its way. */
+/* The state of one replay. */
 struct replay_context {
 	const struct replay_config *config;
 	const char *path;
@@ -38,11 +38,11 @@ struct replay_context {
 	struct replay *replay;
 	struct replay_words words;
 	const struct core_event *event;
-	uint64_t number, start_ms; /* of the event, from 1; of the first one */
+	uint64_t number, start_ms; /* current event, from 1; time of the first event */
 	struct buf text;
 };
 
-/* One line: the number of the event, milliseconds since the first, in or out, and the words. */
+/* Print the event number, the elapsed milliseconds, the direction and p->text. */
 static void show_line(struct replay_context *p, const char *way)
 {
 	struct row row;
@@ -89,7 +89,7 @@ static void print_verdict(struct replay_context *p, const char *verdict)
 	row_close(&row);
 }
 
-/* The event that ended the member may end this process too: what led there is written before. */
+/* Replay one event. Flush first, because an event that crashed the member also crashes this. */
 static enum replay_verdict step(struct replay_context *p)
 {
 	bool is_shown = p->config->is_shown != 0;
@@ -98,7 +98,7 @@ static enum replay_verdict step(struct replay_context *p)
 	if (is_shown) {
 		show_event(p);
 		if (out_flush(p->out) < 0)
-			return REPLAY_SAME; /* main says so */
+			return REPLAY_SAME; /* main reports the error */
 	}
 	verdict = replay_step(p->replay);
 	if (verdict == REPLAY_DIFFERS) {

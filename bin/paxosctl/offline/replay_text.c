@@ -1,5 +1,5 @@
 /*
- * One line for each event and effect. Messages are told by the protocol that made them.
+ * Formats events and effects. Each protocol describes its own messages.
  */
 #include "replay_text.h"
 
@@ -45,7 +45,7 @@ static const char *kind_name(enum core_kind kind)
 	return "?";
 }
 
-/* "data of 12 bytes", "noop", "members 1 2 3". */
+/* Append a payload, such as "data of 12 bytes", "noop" or "members 1 2 3". */
 static void put_payload(struct buf *b, const struct replay_words *words, enum core_kind kind,
 			const struct core_blob *blob)
 {
@@ -71,7 +71,7 @@ static void put_log_position(struct buf *b, uint64_t index, uint64_t epoch)
 	buf_addf(b, "%" PRIu64 "/%" PRIu64, index, epoch);
 }
 
-/* Up to this many entries are told one by one. */
+/* Append the position and payload of each entry. */
 static void put_entries(struct buf *b, const struct replay_words *words,
 			const struct core_entry *entries, uint32_t count)
 {

@@ -1,7 +1,7 @@
 /*
- * paxosctl restore: the data folders of a new cluster, out of a saved snapshot, or of the folder of
- * a member of one that is lost. They are made under another name, and have theirs when all are
- * whole and on disk.
+ * paxosctl restore: creates the data directories of a new cluster from a snapshot or from a
+ * surviving member's directory. They are built under a temporary name and renamed once all are
+ * complete and on disk.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +28,7 @@
 
 enum {
 	READ_BYTES = 1 << 20,
-	BUMP = 1000000000, /* more changes than a cluster makes between a snapshot and its loss */
+	BUMP = 1000000000, /* exceeds the changes between a snapshot and the cluster's loss */
 	BUMP_PER_MS = 100
 };
 
@@ -59,11 +59,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/*
- * A snapshot may be restored again when the cluster that came of it is lost too, and that one must
- * not give the same revisions either: so each restore starts higher than those before it, by what
- * a cluster can have changed in the meantime.
- */
+/* Feed a snapshot file to restore. */
 static int read_file(const char *path, struct kv_restore *restore, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY, 0);
@@ -82,6 +78,11 @@ static int read_file(const char *path, struct kv_restore *restore, struct err *e
 	return r;
 }
 
+/*
+ * Load the store and raise its revision. The same snapshot may be restored again if the restored
+ * cluster is lost too, and revisions must still not repeat. The increase therefore grows with the
+ * wall clock, faster than a cluster can make changes.
+ */
 static int read_store(const char *path, struct kv **out, struct err *err)
 {
 	struct kv_restore_config how = { .revision_bump = BUMP + clock_wall_ms() * BUMP_PER_MS };
@@ -99,7 +100,7 @@ static int read_store(const char *path, struct kv **out, struct err *err)
 static int read_members(const struct restore_config *c, struct cluster_members *members,
 			struct err *err)
 {
-	static const char name[] = "default"; /* as paxosd calls itself */
+	static const char name[] = "default"; /* paxosd's default member name */
 	struct cluster_member alone = { .id = cluster_member_id(span_str(name)),
 					.role = CORE_VOTER };
 	int r;
@@ -107,7 +108,7 @@ static int read_members(const struct restore_config *c, struct cluster_members *
 	*members = (struct cluster_members){ .count = 0 };
 	if (c->cluster == NULL) {
 		memcpy(alone.name, name, sizeof(name));
-		(void)cluster_members_put(members, &alone); /* the first one has room */
+		(void)cluster_members_put(members, &alone); /* an empty list has room */
 		return 0;
 	}
 	r = cluster_members_parse(members, span_str(c->cluster), err);
@@ -128,7 +129,7 @@ static int sync_directory(const char *path)
 	return r;
 }
 
-/* The folder of one member: `top` itself, or one of its name in it. */
+/* Return a member's directory, which the caller frees: top/NAME with --cluster, or else top. */
 static char *directory_of(const struct seed *seed, const struct cluster_member *m, const char *top)
 {
 	return seed->has_addresses ? path_join(span_str(top), span_str(m->name))
@@ -155,11 +156,11 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 	(void)st;
 	(void)type;
 	(void)place;
-	(void)remove(path); /* what stays has a name that says what it is */
+	(void)remove(path); /* leftovers are recognizable by their name */
 	return 0;
 }
 
-/* Makes all, and then gives it its name. */
+/* Write all directories under a temporary name, then rename it to dir. */
 static int write_all(const struct seed *seed, const char *dir, struct err *err)
 {
 	static const char end[] = ".part.XXXXXX";
@@ -190,7 +191,7 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 	return r;
 }
 
-/* What an operator must know of what they go back to. */
+/* Warn about lost changes and about sequences that may repeat numbers. */
 static void warn_of_age(uint64_t time_ms, size_t sequences, uint64_t raised)
 {
 	char text[CLOCK_TEXT_BYTES];

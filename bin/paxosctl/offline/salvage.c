@@ -1,5 +1,5 @@
 /*
- * The newest snapshot that is whole, and the entries behind it in their order.
+ * Loads the newest intact snapshot and applies the log entries that follow it.
  */
 #include "salvage.h"
 
@@ -46,9 +46,10 @@ static void note_last(void *arg, const struct wal_record *record)
 }
 
 /*
- * False where an entry is missing or damaged, which has nothing behind it. Nor has one that was cut
- * and not replaced: it is of an earlier epoch than the one before it. With Multi-Paxos it may have
- * been decided all the same.
+ * Apply the log up to index last. Stop and return false at a missing or damaged entry.
+ *
+ * If has_cuts is set, also stop at an entry whose epoch is lower than its predecessor's, because it
+ * was truncated and never overwritten. In Multi-Paxos such an entry may still have been chosen.
  */
 static bool apply_log(struct wal *wal, uint64_t last, bool has_cuts, struct cluster_state *state)
 {

@@ -1,7 +1,7 @@
 /*
- * The store out of the folder of a stopped member, as it would be if all entries of its log had
- * been decided. For the one that is left of a cluster: what is decided it would have heard from
- * others.
+ * Recovers the store from the data directory of a stopped member, for use when the rest of the
+ * cluster is lost. All entries of the log are applied, because the member cannot learn which of the
+ * last ones were committed.
  */
 #ifndef PAXOSCTL_OFFLINE_SALVAGE_H
 #define PAXOSCTL_OFFLINE_SALVAGE_H
@@ -10,8 +10,9 @@
 #include "core/kv/snapshot.h"
 
 /*
- * Hands the store to a restore as the bytes of a snapshot. Where the log is damaged it has what
- * comes before, and a warning says so.
+ * Feed the recovered store to a restore, in snapshot format. If the log is damaged, use the entries
+ * before the damage and print a warning. Return 0 or a negative errno, which is -EBUSY if the
+ * member is running.
  */
 int salvage(const char *dir, struct kv_restore *to, struct err *err)
 	__attribute__((warn_unused_result));

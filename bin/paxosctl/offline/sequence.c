@@ -1,5 +1,5 @@
 /*
- * One key after the other, each raised by an entry like all changes of a store.
+ * Updates each sequence by applying an ordinary write entry to the store.
  */
 #include "sequence.h"
 
@@ -17,7 +17,7 @@
 
 static const struct span first = { "holdfast/count/", 15 }, end = { "holdfast/count0", 15 };
 
-/* The number in the value of a sequence, and what follows it; false for all other counters. */
+/* Split a sequence's value into its number and the rest. Return false for other counters. */
 static bool read_value(struct span value, uint64_t *number_out, struct span *rest_out)
 {
 	struct span number, word;
@@ -31,7 +31,7 @@ static bool read_value(struct span value, uint64_t *number_out, struct span *res
 
 static void put(struct kv *kv, struct span key, struct span value)
 {
-	/* What the system does is in the name of root, who is there wherever names count. */
+	/* Write as root, which always exists while authentication is enabled. */
 	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .user = SPAN_LITERAL("root") };
 	struct buf bytes = BUF_INIT(LIMIT_KV_ENTRY_BYTES);
 	struct kv_status status;
@@ -56,7 +56,7 @@ static void put(struct kv *kv, struct span key, struct span value)
 	buf_release(&bytes);
 }
 
-/* Raises what the reply has, if it is a sequence. */
+/* Count and advance item if it is a sequence. */
 static int raise_item(struct kv *kv, const struct kv_item *item, uint64_t by, size_t *count,
 		      struct err *err)
 {

@@ -1,6 +1,6 @@
 /*
- * The sequences of `dcount next` in a store that is restored: keys below holdfast/count/ whose
- * value is the last number that was given out, the word "next" and a mark.
+ * Advances the sequences of `dcount next` in a restored store. A sequence is a key under
+ * holdfast/count/ whose value is the last number issued, the word "next" and a marker.
  */
 #ifndef PAXOSCTL_OFFLINE_SEQUENCE_H
 #define PAXOSCTL_OFFLINE_SEQUENCE_H
@@ -11,7 +11,10 @@
 #include "base/err.h"
 #include "core/kv/kv.h"
 
-/* Adds `by` to each, and counts them. -ERANGE where one would have no numbers left. */
+/*
+ * Add by to every sequence, and store their number in *count_out. Return 0, or -ERANGE if a
+ * sequence would exceed INT64_MAX.
+ */
 int sequences_raise(struct kv *kv, uint64_t by, size_t *count_out, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,5 +1,5 @@
 /*
- * paxosctl verify: reads all that a stopped member has on disk, and names what is damaged.
+ * paxosctl verify: reads a stopped member's data directory and reports any damage.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -25,11 +25,11 @@ enum {
 struct verify_context {
 	const struct paxosctl_options *config;
 	struct out *out;
-	uint64_t snapshot; /* index of the newest one that is whole; 0: none */
+	uint64_t snapshot; /* index of the newest intact snapshot, or 0 */
 	uint64_t faults;
 };
 
-/* One line: the file, what in it, its number or how many, and what became of it. */
+/* Print the file, the type of record, its number or a count, and the error. */
 static void print_damage(struct verify_context *l, const char *where, const char *what,
 			 uint64_t number, const char *fault)
 {
@@ -45,8 +45,8 @@ static void print_damage(struct verify_context *l, const char *where, const char
 }
 
 /*
- * The list of members, and the incarnations of their data folders. A restored member has neither
- * before its first start, but a snapshot that has the first.
+ * Verify the member list and the incarnations. A restored member has neither file until its first
+ * start, but its snapshot contains the members.
  */
 static int verify_lists(struct verify_context *l, const char *dir, struct err *err)
 {
@@ -144,7 +144,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	int r = common_inspect_directory(&directory, dir, &err);
 
 	if (r == -EBADMSG) {
-		/* Without it nobody can read the log. */
+		/* The log cannot be read without the metadata. */
 		print_damage(&l, "meta", "copies", 2, "damaged or missing");
 		return EXIT_NO;
 	}
