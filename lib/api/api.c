@@ -1,6 +1,6 @@
 /*
- * From a request to its handler. Paths have a version in front: /v3, and /v3beta and /v3alpha for
- * old clients, which mean the same.
+ * Routes requests to their handlers. The path prefixes /v3, /v3beta and /v3alpha are equivalent;
+ * the last two exist for older clients.
  */
 #include "api/api.h"
 
@@ -24,10 +24,10 @@
 #include "base/banned.h"
 
 enum {
-	MESSAGE_BYTES_MAX = LIMIT_REQUEST_BYTES + (512 << 10) /* of gRPC, in front of etcd */
+	MESSAGE_BYTES_MAX = LIMIT_REQUEST_BYTES + (512 << 10) /* etcd's gRPC limit */
 };
 
-/* The ones that come most stand first. */
+/* The most frequent routes come first, because the search is linear. */
 static const struct api_route routes[] = {
 	{ "/kv/put", &api__put_request__descriptor, API_CHECKED_PER_REQUEST, api_put, false },
 	{ "/kv/range", &api__range_request__descriptor, API_CHECKED_PER_REQUEST, api_range, false },
@@ -152,7 +152,7 @@ static const struct api_route *find_route(struct span path, bool *is_versioned_o
 	return NULL;
 }
 
-/* A message that gRPC would not let through to etcd. */
+/* Reject a message with the error that etcd's gRPC layer would return. */
 static void fail_large(struct api_call *call, size_t size)
 {
 	char text[100];
@@ -167,7 +167,7 @@ void node_api_too_large(void *arg, struct http_request *request)
 	fail_large(api_start(arg, request, NULL), LIMIT_HTTP_BODY_BYTES);
 }
 
-/* One message; of an empty body all fields are as by default. */
+/* Parse one message and call the handler. An empty body yields the default message. */
 static void serve_message(struct api_call *call)
 {
 	const struct api_route *route = call->route;
@@ -200,7 +200,7 @@ static void serve(struct api_call *call)
 		serve_message(call);
 }
 
-/* This member has all that was acknowledged before, so it knows of all users and their rights. */
+/* Authorize and serve a call once this member has applied all acknowledged changes. */
 static void serve_late(struct api_call *call)
 {
 	char *kept = call->kept;
@@ -213,8 +213,8 @@ static void serve_late(struct api_call *call)
 }
 
 /*
- * Most are let in by what this member knows already. It may be behind: who is not let in by that,
- * and who changes what all members have alike, is judged again when it is not.
+ * Authorize a call. Most calls are admitted from local state. That state may be stale, so denials
+ * and API_FOR_ROOT routes are decided after a linearizable read.
  */
 static void admit(struct api_call *call)
 {
@@ -245,7 +245,7 @@ void api_serve(void *arg, struct http_request *request)
 
 	arena_reset(&api->arena);
 	request->headers = API_CORS_HEADERS;
-	request->is_anonymous = true; /* until it is admitted as a user, or logs in */
+	request->is_anonymous = true; /* until it is admitted or logs in */
 	if (span_equal(request->method, SPAN_LITERAL("OPTIONS"))) {
 		http_reply(request, 200, NULL, SPAN_LITERAL(""));
 	} else if (route == NULL) {

@@ -1,12 +1,12 @@
 /*
- * The store's API over HTTP: the routes of the etcd v3 JSON API, whose list, with all that differs
- * from etcd, is in paxosd-api(7).
+ * Serves the etcd v3 JSON API on top of a replica. paxosd-api(7) lists the routes and the
+ * differences from etcd.
  *
  *	api = api_new(&(struct api_config){ .loop = loop, .replica = replica, ... });
  *	server = http_server_new(&(struct http_server_config){ .handler = api_serve,
  *							       .arg = api, ... });
  *	...
- *	http_server_free(server);       // first: it tells of the requests that end
+ *	http_server_free(server);       // first, because it ends the open requests
  *	api_free(api);
  *	replica_close(replica);
  */
@@ -27,13 +27,13 @@ struct replica;
 struct api_config {
 	struct loop *loop;
 	struct replica *replica;
-	/* From the system, others at every start: ids and secrets grow from it. */
+	/* The seed for IDs and secrets. It must be securely random and differ at every start. */
 	uint8_t random_bytes[32];
-	uint32_t password_rounds; /* of hashing a new password; 0: PASSWORD_ROUNDS */
-	/* Others can reach it: they are let in once there are passwords, and not before. */
+	uint32_t password_rounds; /* for hashing a new password; 0: PASSWORD_ROUNDS */
+	/* Refuse remote clients while authentication is disabled. */
 	bool needs_passwords;
-	uint64_t timeout_ms; /* for requests whose clients say nothing; 0: 7 s, as etcd */
-	uint64_t watch_turn_us; /* that all watches have together in a turn; 0: 5 ms */
+	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */
+	uint64_t watch_turn_us; /* time slice shared by all watches; 0: 5 ms */
 	uint32_t connections_max; /* of the HTTP server; 0: LIMIT_HTTP_CONNECTIONS */
 	/*
 	 * Called when a stream or a login is refused; may be NULL. reason is a string literal,
@@ -45,21 +45,22 @@ struct api_config {
 };
 
 /*
- * Hooks itself to the replica, so there is one for a replica and it lives as long; and to the loop,
- * where what leaves for other members should come first.
+ * Create the API, copying config. It registers hooks with the replica, so a replica can have only
+ * one API, and must not run after the API is freed. It also registers a hook with the loop;
+ * register the hooks that send to other members first.
  */
 struct api *api_new(const struct api_config *config);
 
 /* Start no more password hashes. Call it with loop_stop, which waits for the running ones. */
 void api_stop(struct api *api);
 
-/* No request may be open. NULL is fine. */
+/* Free the API. No request may be open. api may be NULL. */
 void api_free(struct api *api);
 
-/* Serves a request, now or later: the http_handler of a server, whose arg is the api. */
+/* Handle a request, responding now or later. This is the server's http_handler. */
 void api_serve(void *api, struct http_request *request);
 
-/* Answers where the body has no room, as on_too_large of that server. */
+/* Reject a request whose body is too large. This is the server's on_too_large callback. */
 void node_api_too_large(void *api, struct http_request *request);
 
 #endif

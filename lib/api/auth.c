@@ -1,6 +1,7 @@
 /*
- * Tokens look like NAME.SINCE.END.SUM: the name and the sum in hexadecimal, the numbers in decimal.
- * Time is that of the log, which all members share; it stands still when nothing is written.
+ * A token has the form NAME.SINCE.EXPIRY.HMAC, with the name and the HMAC in hexadecimal and the
+ * numbers in decimal. Expiry uses the log's clock, which all members share and which advances only
+ * with writes.
  */
 #include "api/auth.h"
 
@@ -67,7 +68,7 @@ char *api_token(struct api *api, struct span name)
 	return token;
 }
 
-/* The name in a good token, decoded into `name`; false for any other text. */
+/* Verify a token and decode its user into name. Return false if it is invalid or expired. */
 static bool check_token(const struct api *api, struct span token, char *name, size_t *size_out)
 {
 	const struct kv *kv = replica_kv(api->replica);
@@ -93,7 +94,7 @@ static bool check_token(const struct api *api, struct span token, char *name, si
 	return user != NULL && user->since == since && time_ms(api) < end_ms;
 }
 
-/* Who asks, by the token; false where that is none. */
+/* Set call->user from the token, if there is one. Return false if the token is invalid. */
 static bool identify(struct api_call *call)
 {
 	struct span token = call->request->authorization;
@@ -128,7 +129,9 @@ static enum kv_error check_right(struct api_call *call)
 	return right == API_FOR_ROOT || right == API_FOR_ROOT_LOCAL ? api_check_root(call) : KV_OK;
 }
 
-/* A token comes from a member that knows of users: one that does not is behind. */
+/*
+ * A token that arrives while authentication appears disabled suggests that this member is behind.
+ */
 bool api_is_admitted(struct api_call *call)
 {
 	bool is_known = kv_auth(replica_kv(call->api->replica))->is_enabled ||
@@ -155,7 +158,7 @@ enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *
 	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
 }
 
-/* About maintenance etcd has other words. */
+/* etcd uses different error texts for the maintenance routes. */
 void api_refuse(struct api_call *call, enum kv_error error)
 {
 	bool is_upkeep = span_starts(span_str(call->route->path), SPAN_LITERAL("/maintenance/"));

@@ -1,10 +1,10 @@
 /*
- * Which user sends a request, and whether that user may. Private to api/api.
+ * Authenticates and authorizes requests. Private to lib/api.
  *
- * A token holds the user's name and the time at which the password was set, signed with a secret
- * that the cluster shares since auth was enabled. So every member can check a token, and none
- * stores it. A token ends after a day, or when the password changes, the user is deleted, or auth
- * is enabled anew.
+ * A token contains the user's name and the version of the password, and is signed with a secret
+ * that the cluster creates when authentication is enabled. Any member can therefore verify a token
+ * without storing it. A token expires after a day, or when the password changes, the user is
+ * deleted, or authentication is enabled again.
  */
 #ifndef API_AUTH_H
 #define API_AUTH_H
@@ -12,28 +12,30 @@
 #include "api/call.h"
 
 /*
- * Identifies the user, and checks by what this member has applied whether the user may use the
- * route. On false the member may only be behind: call api_admit when it has caught up; it answers.
+ * Identify the user, and return whether this member's local state allows the route. False may only
+ * mean that the member is behind, so catch up and then call api_admit.
  */
 bool api_is_admitted(struct api_call *call) __attribute__((warn_unused_result));
+
+/* Identify the user and check access to the route. On denial, fail the call and return false. */
 bool api_admit(struct api_call *call) __attribute__((warn_unused_result));
 
-/* KV_OK, or why the user may not read the keys. */
+/* Return KV_OK if the user may read keys, or else the reason for denial. */
 enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *keys);
 
-/* The same for what only root may do. */
+/* Return KV_OK if the user has root access, or else the reason for denial. */
 enum kv_error api_check_root(const struct api_call *call);
 
-/* Refuses a call that its user may not make. */
+/* Fail a call with an authorization error. */
 void api_refuse(struct api_call *call, enum kv_error error);
 
-/* A new token for an existing user, in the arena. */
+/* Return a new token for an existing user, allocated in the arena. */
 char *api_token(struct api *api, struct span user);
 
-/* Secure random bytes. */
+/* Fill bytes with cryptographically secure random data. */
 void api_random(struct api_call *call, uint8_t bytes[static 32]);
 
-/* Proposes a change, and answers with a message of that type, which has a header alone. */
+/* Propose a change to users or roles, and respond with a header-only message of type answer. */
 void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *answer,
 		      struct kv_auth_change change);
 #define API_CHANGE_USERS(call, answer, ...) \

@@ -1,7 +1,6 @@
 /*
- * Calls from arrival to answer, and the bytes of answers. What a call needs while it waits is in
- * one struct, taken from those at rest: a request costs no allocation but for keys that a read
- * keeps.
+ * Manages calls and writes their responses. Calls are recycled through a free list, so starting one
+ * normally allocates nothing.
  */
 #include "api/call.h"
 
@@ -15,11 +14,11 @@
 #include "base/banned.h"
 
 enum {
-	TIMEOUT_MS = 7000, /* etcd's 5 s and two elections */
-	QUEUE_BYTES = 1 << 20 /* sent and not taken: no more until there is less */
+	TIMEOUT_MS = 7000, /* as in etcd: 5 s plus two elections */
+	QUEUE_BYTES = 1 << 20 /* a stream pauses while more than this is unread */
 };
 
-/* The client hung up while its call waited. */
+/* Cancel a pending call whose client has disconnected. */
 static void on_gone(struct http_request *request)
 {
 	struct api_call *call = request->user;
@@ -100,7 +99,7 @@ void api_answer(struct api_call *call, const ProtobufCMessage *message)
 	api_answer_written(call, body);
 }
 
-/* The words of Go's net/http for the statuses below. */
+/* Return the status text that Go's net/http uses. */
 static const char *http_status_text(unsigned status)
 {
 	switch (status) {
@@ -129,7 +128,7 @@ static const char *http_status_text(unsigned status)
 	}
 }
 
-/* The status of HTTP that a code has at grpc-gateway. */
+/* Map a gRPC code to an HTTP status, as grpc-gateway does. */
 static unsigned http_status(uint32_t code)
 {
 	static const unsigned statuses[] = { 200, 408, 500, 400, 504, 404, 409, 403, 429,
@@ -180,7 +179,7 @@ void api_finish(struct api_call *call)
 	api_end(call);
 }
 
-/* In a stream the status is out already: the failure is a message, and nothing follows. */
+/* Send an error as the last message of a stream, whose HTTP status has already been sent. */
 static void fail_stream(struct api_call *call, enum api_code code, const char *text)
 {
 	Api__StreamFailure__Reason reason = API__STREAM_FAILURE__REASON__INIT;
@@ -195,7 +194,7 @@ static void fail_stream(struct api_call *call, enum api_code code, const char *t
 	buf_reset(body);
 	message_write(body, &failure.base);
 	buf_add_char(body, '\n');
-	(void)http_stream_send(call->request, buf_span(body)); /* it ends either way */
+	(void)http_stream_send(call->request, buf_span(body)); /* the stream ends either way */
 	http_stream_end(call->request);
 }
 

@@ -1,10 +1,10 @@
 /*
- * What the routes of api/api share: a call is a request from its arrival to its answer. Private
- * to api/api.
+ * Types and helpers shared by all routes. Private to lib/api.
  *
- * A handler gets the message of the request, which lives in the arena; so does the answer.
- * Answering voids the arena, and what the replica is asked may be answered before it returns: a
- * handler touches neither call nor message after either.
+ * A call represents a request from its arrival to its response. The request and response messages
+ * live in the API's arena, which responding resets. The replica may also complete a request before
+ * the function that submitted it returns. After responding or submitting, a handler must therefore
+ * touch neither the call nor the message.
  */
 #ifndef API_CALL_H
 #define API_CALL_H
@@ -36,13 +36,13 @@ struct hmac;
 
 typedef void api_handler(struct api_call *call, const ProtobufCMessage *message);
 
-/* Which users may use a route while authentication is on. Each route sets it. */
+/* Who may use a route while authentication is enabled. Every route must set this. */
 enum api_right {
-	API_FOR_ALL = 1, /* also clients that have not logged in */
-	API_FOR_USERS, /* all users, as far as the handler allows */
+	API_FOR_ALL = 1, /* any client, even without a token */
+	API_FOR_USERS, /* any authenticated user, subject to the handler's checks */
 	API_CHECKED_PER_REQUEST, /* the handler or the store authorizes each request */
 	API_FOR_ROOT, /* users with the role root */
-	API_FOR_ROOT_LOCAL /* likewise, by what this member knows: it tells nothing but that */
+	API_FOR_ROOT_LOCAL /* root, checked against local state; the route reads only local state */
 };
 
 /* The kinds of long-running call that api/slots.h limits. */
@@ -52,8 +52,8 @@ enum api_slot_kind {
 };
 
 struct api_route {
-	const char *path; /* behind the version: "/kv/put" */
-	const ProtobufCMessageDescriptor *type; /* of the request; of a stream, of each message */
+	const char *path; /* after the version prefix, such as "/kv/put" */
+	const ProtobufCMessageDescriptor *type; /* of the request, or of each streamed message */
 	enum api_right right;
 	api_handler *handler;
 	bool is_stream; /* the handler gets no message and reads the body itself */
@@ -62,50 +62,50 @@ struct api_route {
 struct api_call {
 	struct api *api;
 	struct http_request *request;
-	const struct api_route *route; /* NULL: none of those with messages */
+	const struct api_route *route; /* NULL for /health and for oversized requests */
 	struct api_call *next; /* among the unused calls, or the calls of one login attempt */
-	/* What a handler remembers until the replica answers. */
-	struct kv_range range; /* to be read, or what is left to be deleted */
-	uint64_t deleted; /* keys of a range that is deleted in pieces */
+	/* State that a handler keeps until the replica responds. */
+	struct kv_range range; /* the range to read, or the remainder to delete */
+	uint64_t deleted; /* keys deleted so far by a batched deletion */
 	uint64_t id, ttl_s;
-	bool has_choice; /* the id is ours to choose */
+	bool has_choice; /* the server chooses the lease ID */
 	bool wants_keys;
-	bool is_streaming; /* the head of a stream is out */
-	char *kept; /* bytes that the other fields view; freed with the call */
-	struct span rest; /* messages of a stream that were not read yet */
-	int alarm, change; /* of enum replica_alarm; what is to happen to it, or to a member */
-	/* What its route keeps until it ends, if anything, and how that goes with the call. */
+	bool is_streaming; /* the response headers have been sent */
+	char *kept; /* storage that other fields point into; freed with the call */
+	struct span rest; /* unread messages of a stream */
+	int alarm, change; /* an enum replica_alarm; the alarm action or membership change */
+	/* Route-specific state, which on_end releases. */
 	union {
-		struct api_stream *stream; /* of watches */
-		struct api_waiter *waiter; /* in a queue */
+		struct api_stream *stream; /* watches */
+		struct api_waiter *waiter; /* a lock or election queue */
 		struct api_observer *observer;
-		struct api_task *task; /* that goes on by itself */
-		struct api_range_cursor *cursor; /* of a large range */
-		struct api_work *work; /* a password in another thread */
+		struct api_task *task; /* a backup or leadership transfer */
+		struct api_range_cursor *cursor; /* a large range */
+		struct api_work *work; /* a password hash in a worker thread */
 		struct api_attempt *attempt; /* a login */
 	};
 	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
-	uint32_t restart_count; /* of a range that compactions have overtaken */
+	uint32_t restart_count; /* times that a compaction has restarted the range */
 	uint32_t message_count; /* read from the body of a stream so far */
-	struct span user; /* that has logged in; empty: none. Freed with the call */
-	const ProtobufCMessageDescriptor *answer; /* that has a header and nothing else */
-	void (*then)(struct api_call *call); /* behind api_read_then */
+	struct span user; /* the authenticated user, or empty; freed with the call */
+	const ProtobufCMessageDescriptor *answer; /* the type of a header-only response */
+	void (*then)(struct api_call *call); /* continuation for api_read_then */
 };
 
 struct api {
 	struct api_config config;
 	struct loop *loop;
 	struct replica *replica;
-	/* Used over and over; none outlives a call from outside. */
+	/* Scratch space. Its contents are valid only until control leaves lib/api. */
 	struct arena arena;
 	struct buf body;
 	struct kv_entry entry;
 	struct kv_reply reply;
 	struct kv_events events;
 	struct api_call *free_calls;
-	uint64_t lease_count; /* that got an id here */
-	uint64_t random_count; /* of api_random */
+	uint64_t lease_count; /* lease IDs generated so far */
+	uint64_t random_count; /* calls of api_random */
 	/* Passwords and logins. */
 	struct api_work *queued_works, *running_works;
 	bool is_stopping;
@@ -119,18 +119,18 @@ struct api {
 	/* Watches. */
 	struct api_stream *streams;
 	size_t watch_count;
-	size_t changes_left; /* that watches may look at in this turn */
-	uint64_t watch_until_us; /* when this turn of theirs ends */
-	uint64_t watch_wake_ms; /* when those that are behind go on */
-	uint64_t compact_revision; /* that streams were told of */
+	size_t changes_left; /* changes that watches may still scan in this time slice */
+	uint64_t watch_until_us; /* end of the time slice */
+	uint64_t watch_wake_ms; /* when lagging streams resume */
+	uint64_t compact_revision; /* the last compaction that feed_all handled */
 	struct loop_timer *timer;
 	/* Large ranges. */
 	struct api_range_cursors {
 		struct api_range_cursor *oldest, *newest;
-	} cursors, blocked_cursors; /* held: until the client has taken what there is */
+	} cursors, blocked_cursors; /* blocked until the client reads its pending data */
 	bool is_newest_next;
-	uint64_t blocked_check_ms; /* when those are looked at next */
-	struct loop_timer *resume_timer; /* as long as some can go on */
+	uint64_t blocked_check_ms; /* next check of blocked_cursors */
+	struct loop_timer *resume_timer; /* keeps the loop running while cursors exist */
 	/* Locks and elections. */
 	struct api_waiter *waiters;
 	struct api_observer *observers;
@@ -138,11 +138,11 @@ struct api {
 		*next_observer; /* where the next time slice starts; NULL: at the head */
 	bool are_observers_lagging; /* observer_timer is set */
 	struct loop_timer *observer_timer;
-	struct api_task *backup; /* the one that is being sent */
+	struct api_task *backup; /* the backup in progress, or NULL */
 	struct loop_timer *queue_timer;
 };
 
-/* Codes of gRPC, which are part of the answers. */
+/* The gRPC status codes that responses use. */
 enum api_code {
 	API_CANCELED = 1,
 	API_UNKNOWN = 2,
@@ -157,43 +157,43 @@ enum api_code {
 };
 
 /*
- * The version of etcd whose API this is: clients choose paths by it and take each part for a
- * number.
+ * The etcd version whose API is implemented. Clients use it to select paths, and parse each
+ * component as a number.
  */
 #define API_VERSION "3.4.23"
 
-/* More lines of every answer. */
+/* Headers added to every response. */
 #define API_CORS_HEADERS \
 	"Access-Control-Allow-Headers: accept, content-type, authorization\r\n" \
 	"Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
 
-/* All routes but those of api_info. */
+/* Return the static route table, which excludes the routes of api_info. */
 const struct api_route *api_routes(size_t *count_out);
 
-/* A call for a request that is to be answered later. */
+/* Create a call for request. It ends when it is answered or when the client disconnects. */
 struct api_call *api_start(struct api *api, struct http_request *request,
 			   const struct api_route *route);
 
-/* Where the store is on this member. */
+/* Return the revision of this member's store. */
 uint64_t api_revision(const struct api *api);
 
-/* The header of an answer, in the arena. Revision 0 is left out. */
+/* Return a response header, allocated in the arena. A revision of 0 is omitted. */
 Api__ResponseHeader *api_header(struct api *api, uint64_t revision);
 
-/* Answers, and ends the call. A failure in a stream is its last message. */
+/* Send a response or an error, and end the call. In a stream, an error is the last message. */
 void api_answer(struct api_call *call, const ProtobufCMessage *message);
-void api_answer_written(struct api_call *call, struct buf *body); /* may take the body's memory */
+void api_answer_written(struct api_call *call, struct buf *body); /* may take body's memory */
 void api_fail(struct api_call *call, enum api_code code, const char *text);
 void api_fail_kv(struct api_call *call, enum kv_error error);
 void api_fail_result(struct api_call *call, enum replica_result result);
 
-/* Whether a write was refused or failed; then the call was answered. */
+/* If a write failed or was refused, fail the call and return true. */
 bool api_has_failed(struct api_call *call, enum replica_result result,
 		    const struct kv_reply *reply);
 
 /*
- * One message of a stream, {"result":...} and a newline in one chunk. False where the client does
- * not read: it is cut off, and the call ended.
+ * Send one message of a stream as a chunk containing {"result":...} and a newline. If it cannot be
+ * queued, disconnect the client, end the call and return false.
  */
 bool api_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
@@ -206,44 +206,47 @@ bool api_try_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
 
 /*
- * Whether the client of a stream has taken most of what it was sent and may have more. The server
- * ends the request of one that is too slow.
+ * Return whether the client of a stream has read enough to be sent more. The HTTP server
+ * disconnects clients that are too slow.
  */
 bool api_may_send(const struct api_call *call);
 
-/* The head of a stream, before its first message; api_send does it too. */
+/* Send the response headers of a stream, unless they were already sent. api_send implies this. */
 void api_start_stream(struct api_call *call);
 
-/* The end of a stream, which may be empty; ends the call. */
+/* Finish a stream, which may be empty, and end the call. */
 void api_finish(struct api_call *call);
 
 /*
- * Ends a call whose request ended: after the last piece of a stream, or when the client is gone.
- * The first is done by the functions above.
+ * Release a call whose HTTP request has ended. The functions above that end a call do this
+ * themselves; call it directly after dropping or losing the client.
  */
 void api_end(struct api_call *call);
 
-/* What the replica may take for it, in milliseconds. */
+/* Return the timeout for the call's replica requests, in milliseconds. */
 uint64_t api_timeout(const struct api_call *call);
 
-/* An entry of the call's user, whose program is to be filled. */
+/* Reset and return the API's scratch entry, with the call's user and an empty program. */
 struct kv_entry *api_entry(struct api_call *call, enum kv_entry_type type);
 
-/* A new message of that type with its header, in the arena of the API. */
+/* Return a new response of the given type with its header set, allocated in the arena. */
 void *api_response(struct api *api, const ProtobufCMessageDescriptor *type, uint64_t revision);
 
-/* Answers with a message of that type, which has a header and nothing else. */
+/* Respond with a header-only message of the given type, and end the call. */
 void api_answer_header(struct api_call *call, const ProtobufCMessageDescriptor *type,
 		       uint64_t revision);
 
-/* Calls `then` when this member has all that was acknowledged before; or fails. */
+/*
+ * Call then once this member has applied every write acknowledged so far (a linearizable read). On
+ * a timeout or without a leader, fail the call instead.
+ */
 void api_read_then(struct api_call *call, void (*then)(struct api_call *call));
 
-/* Keeps bytes with the call; of keys both, in one piece. */
+/* Copy keys or bytes into call->kept, which must be NULL. The copy is freed with the call. */
 struct kv_keys api_keep_keys(struct api_call *call, const struct kv_keys *keys);
 struct span api_keep(struct api_call *call, struct span bytes);
 
-/* The handlers, by file: range.c, keys.c and so on. */
+/* The route handlers, grouped by topic. */
 api_handler api_range, api_put, api_delete_range, api_txn, api_compact;
 api_handler api_lease_grant, api_lease_revoke, api_lease_keepalive, api_lease_timetolive,
 	api_lease_leases;
@@ -260,10 +263,10 @@ api_handler api_role_add, api_role_delete, api_role_grant, api_role_revoke, api_
 api_handler api_lock, api_unlock;
 api_handler api_campaign, api_proclaim, api_leader, api_observe, api_resign;
 
-/* A random id for a new lease. */
+/* Return a random, positive ID for a new lease. */
 uint64_t api_choose_lease(struct api *api);
 
-/* GET /version, /health and /metrics; false where it is none of them. */
+/* Serve GET /version, /health or /metrics. Return false for any other path. */
 bool api_info(struct api *api, struct http_request *request);
 
 #endif

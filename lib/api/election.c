@@ -1,6 +1,6 @@
 /*
- * Locks and elections as services, so that a client needs one request where it would otherwise do
- * transactions and watches. Errors of the store come with code 2, as etcd gives them here.
+ * The lock and election routes, which save clients from building a queue out of transactions and
+ * watches. As in etcd, these routes report store errors with code 2.
  */
 #include <string.h>
 
@@ -13,7 +13,7 @@
 
 #include "base/banned.h"
 
-/* --- Having the turn. */
+/* --- Acquiring */
 
 static void on_locked(struct api_waiter *waiter)
 {
@@ -65,9 +65,9 @@ void api_campaign(struct api_call *call, const ProtobufCMessage *message)
 							  .on_turn = on_elected });
 }
 
-/* --- Using and leaving it. */
+/* --- Proclaiming and releasing */
 
-/* As api_has_failed, with the code that etcd has here. */
+/* Like api_has_failed, but report store errors with code 2. */
 static bool has_failed(struct api_call *call, enum replica_result result,
 		       const struct kv_reply *reply)
 {
@@ -133,7 +133,7 @@ void api_proclaim(struct api_call *call, const ProtobufCMessage *message)
 	propose(call, on_proclaimed);
 }
 
-/* To resign from what was lost meanwhile is fine. */
+/* Resigning succeeds even if leadership was already lost. */
 static void on_resigned(void *call, enum replica_result result, const struct kv_reply *reply)
 {
 	if (!has_failed(call, result, reply))
@@ -157,7 +157,7 @@ void api_resign(struct api_call *call, const ProtobufCMessage *message)
 	propose(call, on_resigned);
 }
 
-/* --- Who leads. */
+/* --- Querying the leader */
 
 static Api__LeaderResponse *leader_response(struct api *api, uint64_t revision)
 {

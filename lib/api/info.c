@@ -1,6 +1,5 @@
 /*
- * What operators and their monitors ask with GET: the version of the API, whether this member can
- * serve, and metrics in the text format of Prometheus.
+ * The GET routes for monitoring: the API version, the member's health, and Prometheus metrics.
  */
 #include "api/call.h"
 #include "base/assert.h"
@@ -9,10 +8,7 @@
 
 #include "base/banned.h"
 
-/*
- * The etcd whose API this is. Clients choose paths and features by it and take every part for a
- * number.
- */
+/* The response to /version; see API_VERSION. */
 static const char version[] = "{\"etcdserver\":\"" API_VERSION "\",\"etcdcluster\":\"3.4.0\"}";
 
 static const char plain_text[] = "text/plain; charset=utf-8";

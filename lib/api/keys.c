@@ -1,9 +1,9 @@
 /*
- * Writes to keys, and compactions: checked, proposed, and answered from the store's reply.
+ * The routes that write keys and compact history. Each validates the request, proposes it, and
+ * builds the response from the store's reply.
  *
- * The work of one request is limited. A delete of more keys than that runs in pieces, one request
- * each, so that other requests do not wait for all of it. It is refused if the client wants the
- * deleted values.
+ * The work per log entry is limited. A larger deletion is split into several entries, so that it
+ * does not block other requests, or is refused if the client wants the deleted values.
  */
 #include "api/call.h"
 #include "api/kv.h"
@@ -12,7 +12,7 @@
 
 #include "base/banned.h"
 
-/* The reply to a write, or what went wrong; a handler for each makes the message. */
+/* Builds the response message from the store's reply. */
 typedef ProtobufCMessage *response_fn(const struct kv_reply *reply, Api__ResponseHeader *header,
 				      struct arena *arena);
 
@@ -32,7 +32,7 @@ static void on_put(void *call, enum replica_result result, const struct kv_reply
 
 static void delete_keys(struct api_call *call, struct kv_delete del);
 
-/* What comes behind a piece that is gone cannot be told as a no any more. */
+/* Continue a batched deletion. Once a batch has succeeded, any failure is an unknown outcome. */
 static void on_delete(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
@@ -82,13 +82,13 @@ void api_put(struct api_call *call, const ProtobufCMessage *message)
 	write_checked(call, on_put);
 }
 
-/* Deletes as many keys as one request may; the call remembers the range of the others. */
+/* Delete as many keys as one entry may, and keep the remaining range in the call. */
 static void delete_keys(struct api_call *call, struct kv_delete del)
 {
 	struct kv_program *program = &api_entry(call, KV_ENTRY_WRITE)->program;
 	const struct kv *kv = replica_kv(call->api->replica);
 	struct kv_keys left = { .key = { .len = 0 }, .end = del.keys.end };
-	char *kept = call->kept; /* viewed by what is left over from the last time */
+	char *kept = call->kept; /* del may still point into it */
 
 	call->kept = NULL;
 	/* Splitting scans the range, so it is done only for a client that may delete it. */
@@ -129,7 +129,7 @@ void api_compact(struct api_call *call, const ProtobufCMessage *message)
 
 	kv_status(replica_kv(call->api->replica), &status);
 	if (revision == 0 && status.compact_revision == 0) {
-		/* Before the first revision there is nothing, and nothing was compacted yet. */
+		/* Revision 0 has no history before it, so there is nothing to compact. */
 		api_answer_header(call, &api__compaction_response__descriptor, status.revision);
 		return;
 	}

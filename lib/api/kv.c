@@ -1,6 +1,6 @@
 /*
- * Both ways follow the nesting of transactions by recursion, which is as deep as the JSON was: the
- * reader stops at LIMIT_JSON_DEPTH, and replies have the shape of requests.
+ * Both directions recurse into nested transactions. The depth is bounded, because the JSON reader
+ * stops at LIMIT_JSON_DEPTH and a reply has the same shape as its request.
  */
 #include "api/kv.h"
 
@@ -13,7 +13,7 @@ struct kv_keys api_kv_keys(ProtobufCBinaryData key, ProtobufCBinaryData end)
 	return (struct kv_keys){ .key = message_span(key), .end = message_span(end) };
 }
 
-/* The enums of both sides have the same numbers. */
+/* The API and the store use the same enum values. */
 static_assert((int)KV_SORT_DESCEND == (int)API__RANGE_REQUEST__SORT_ORDER__DESCEND, "sort order");
 static_assert((int)KV_SORT_VALUE == (int)API__RANGE_REQUEST__SORT_TARGET__VALUE, "sort target");
 static_assert((int)KV_COMPARE_LEASE == (int)API__COMPARE__COMPARE_TARGET__LEASE, "target");
@@ -57,7 +57,7 @@ struct kv_delete api_kv_delete(const Api__DeleteRangeRequest *del)
 				   .wants_prev = del->prev_kv };
 }
 
-/* A number of another target than the one that is compared counts as 0. */
+/* Return the number to compare with, or 0 if the request sets the field of a different target. */
 static int64_t compared_number(const Api__Compare *compare)
 {
 	Api__Compare__TargetUnionCase given = compare->target_union_case;
@@ -169,7 +169,7 @@ Api__KeyValue *api_kv_item(const struct kv_item *item, struct arena *arena)
 	return kv;
 }
 
-/* The items of a result as the API has lists: pointers, here into one array. */
+/* Convert the items of a result to an array of pointers, as protobuf-c represents lists. */
 static Api__KeyValue **key_values(const struct kv_reply *reply, const struct kv_result *result,
 				  struct arena *arena)
 {
@@ -221,7 +221,7 @@ static Api__DeleteRangeResponse *delete_response(const struct kv_reply *reply,
 	return del;
 }
 
-/* Of a response inside of a transaction: a revision and nothing else. */
+/* Return the header of a nested response, which contains only the revision. */
 static Api__ResponseHeader *inner_header(uint64_t revision, struct arena *arena)
 {
 	Api__ResponseHeader *header = arena_alloc(arena, 1, sizeof(*header));
@@ -234,7 +234,7 @@ static Api__ResponseHeader *inner_header(uint64_t revision, struct arena *arena)
 static Api__TxnResponse *txn_response(const struct kv_reply *reply, size_t *next,
 				      struct arena *arena);
 
-/* The response of results[*next], which moves behind all that belongs to it. */
+/* Convert results[*next], and advance *next past it and its nested results. */
 static Api__ResponseOp *response_op(const struct kv_reply *reply, size_t *next, struct arena *arena)
 {
 	Api__ResponseOp *op = arena_alloc(arena, 1, sizeof(*op));

@@ -1,6 +1,6 @@
 /*
- * Calls about leases. All of them, renewals too, go through the log or wait for it: an answer means
- * that a majority knows the lease, whichever member leads next.
+ * The lease routes. Every request, including a renewal, goes through the log or waits for it. A
+ * successful response therefore means that a quorum knows the lease, whichever member leads next.
  */
 #include <errno.h>
 #include <string.h>
@@ -15,12 +15,12 @@
 #include "base/banned.h"
 
 enum {
-	TTL_MIN_S = 2 /* as etcd with its default election timeout */
+	TTL_MIN_S = 2 /* as in etcd with its default election timeout */
 };
 
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply);
 
-/* A positive random id, so that members and boots do not choose the same. */
+/* The seed differs between members and between starts, so collisions are unlikely. */
 uint64_t api_choose_lease(struct api *api)
 {
 	uint64_t id;
@@ -91,9 +91,9 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
 		replica_write(call->api->replica, entry, api_timeout(call), on_revoked, call);
 }
 
-/* --- Keepalive: a stream of requests in one body, answered one after the other. */
+/* --- Keepalive: one body contains several requests, which are answered in order */
 
-/* A lease that is not there is no error: the answer lacks its TTL. */
+/* Send a renewal response. A missing lease is not an error; its response has no TTL. */
 static bool send_renewal(struct api_call *call, uint64_t revision, uint64_t ttl_s)
 {
 	struct api *api = call->api;
@@ -107,7 +107,7 @@ static bool send_renewal(struct api_call *call, uint64_t revision, uint64_t ttl_
 
 static void renew_next(struct api_call *call);
 
-/* False where the lease is not theirs: then the call was answered. */
+/* Check that the user may use the lease. If not, fail the call and return false. */
 static bool may_use(struct api_call *call, uint64_t lease)
 {
 	bool is_allowed = kv_auth_may_lease(replica_kv(call->api->replica), call->user, lease);
@@ -159,7 +159,7 @@ static void renew_next(struct api_call *call)
 		if (!send_renewal(call, api_revision(api), 0))
 			return;
 	}
-	/* What cannot be read behind good messages ends the stream like their end. */
+	/* Malformed input after valid messages ends the stream normally. */
 	if (error == -ENODATA || call->is_streaming)
 		api_finish(call);
 	else
@@ -173,7 +173,7 @@ void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
 	renew_next(call);
 }
 
-/* --- Questions. */
+/* --- Queries */
 
 static void answer_timetolive(struct api_call *call)
 {
@@ -213,7 +213,7 @@ void api_lease_timetolive(struct api_call *call, const ProtobufCMessage *message
 	api_read_then(call, answer_timetolive);
 }
 
-/* Those that have no key yet are known to whom they were granted, and to root. */
+/* Return whether to list a lease for this user. Only root sees leases without keys. */
 static bool may_see(const struct api_call *call, const struct kv_lease *lease)
 {
 	const struct kv *kv = replica_kv(call->api->replica);

@@ -7,7 +7,7 @@
  *
  *   1. Concurrent logins with the same password are one attempt. At most ATTEMPTS_MAX attempts are
  *      pending; a further one is refused without being evaluated.
- *   2. An attempt succeeds at once if the account has already proven that password and the password
+ *   2. An attempt needs no hash if the account has already proven that password and the password
  *      has not changed since. Only a keyed digest of the password is remembered.
  *   3. Otherwise the password is hashed (api/password.h). A failure is reported FAILURE_DELAY_MS
  *      after the attempt started, and only then does the next attempt start.
@@ -17,7 +17,7 @@
  * reason: a fresh address, which is not throttled yet, gets no immediate answer either way.
  *
  * An unknown name takes the same path without the hash, so it costs no CPU time and, as long as a
- * hash finishes within the delay, cannot be told from a wrong password.
+ * hash finishes within the delay, looks exactly like a wrong password.
  */
 #include "api/login.h"
 

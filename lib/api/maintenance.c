@@ -1,5 +1,5 @@
 /*
- * Calls about the state of members: status, alarms and hashes.
+ * The maintenance routes for status, alarms and hashes.
  */
 #include <string.h>
 
@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 enum {
-	AHEAD = 8 /* items of a hash that are fetched from memory meanwhile */
+	AHEAD = 8 /* prefetch distance while hashing, in items */
 };
 
 /* --- Alarms. */
@@ -27,7 +27,7 @@ static size_t count_alarms(const uint64_t members[static CORE_MEMBERS_MAX])
 	return count;
 }
 
-/* Appends the alarms of one kind to a list that has room. */
+/* Append the alarms of one type to list, which must have room. Return their number. */
 static size_t add_alarms(struct arena *arena, const uint64_t members[static CORE_MEMBERS_MAX],
 			 Api__AlarmType type, Api__AlarmMember **list)
 {
@@ -114,7 +114,7 @@ static void answer_alarms(struct api_call *call)
 	api_answer(call, &response->base);
 }
 
-/* What was raised or disarmed is in the answer, either way. */
+/* Respond with the alarm that was raised or disarmed. */
 static void on_alarm_set(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
@@ -168,14 +168,14 @@ static void change_alarm(struct api_call *call)
 		api_fail(call, API_NOT_FOUND, "etcdserver: member not found");
 	else if (!is_on && (call->alarm == API__ALARM_TYPE__NONE ||
 			    !has_alarm(&status, (Api__AlarmType)call->alarm, call->id)))
-		/* Nothing to disarm: an answer without alarms. */
+		/* There is nothing to disarm, so respond with an empty list. */
 		api_answer(call, message_empty(&api__alarm_response__descriptor, &api->arena));
 	else
 		replica_set_alarm(api->replica, (enum replica_alarm)call->alarm, call->id, is_on,
 				  api_timeout(call), on_alarm_set, call);
 }
 
-/* One that was just raised or disarmed counts, whoever is asked. Everybody may look at them. */
+/* Alarms are read linearizably, so every member reports the latest. Any client may list them. */
 void api_alarm(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__AlarmRequest *request = (const Api__AlarmRequest *)message;
@@ -219,7 +219,7 @@ static uint32_t hash_item(uint32_t crc, const struct kv_item *item)
 	return crc32c(crc, item->value);
 }
 
-/* Of what can be read at a revision, so that members agree that compacted at different times. */
+/* Hash only the data visible at a revision, so that the time of compaction does not matter. */
 void api_hash_kv(struct api_call *call, const ProtobufCMessage *message)
 {
 	int64_t revision = ((const Api__HashKVRequest *)message)->revision;
@@ -250,7 +250,7 @@ void api_hash_kv(struct api_call *call, const ProtobufCMessage *message)
 	api_answer(call, &response->base);
 }
 
-/* No older version could read what this one writes, so the answer is always the same. */
+/* No older version can read this version's data, so a downgrade is always refused. */
 void api_downgrade(struct api_call *call, const ProtobufCMessage *message)
 {
 	if (((const Api__DowngradeRequest *)message)->action ==
@@ -261,7 +261,7 @@ void api_downgrade(struct api_call *call, const ProtobufCMessage *message)
 			 "etcdserver: invalid downgrade target version");
 }
 
-/* The store has no file with holes: there is nothing to do, and that is done at once. */
+/* The store has no file that could be fragmented, so this succeeds immediately. */
 void api_defragment(struct api_call *call, const ProtobufCMessage *message)
 {
 	(void)message;

@@ -1,6 +1,6 @@
 /*
- * Calls about the members of the cluster. A change is checked against the current members before it
- * is proposed; refusals are those of etcd.
+ * The membership routes. A change is validated against the current members before it is proposed.
+ * Errors match those of etcd.
  */
 #include <string.h>
 
@@ -11,7 +11,7 @@
 
 #include "base/banned.h"
 
-/* Parts of a text with commas as the API has lists of strings. */
+/* Split comma-separated text into an array of strings in the arena. */
 static char **split(struct arena *arena, const char *text, size_t *count_out)
 {
 	struct span rest = span_str(text), part;
@@ -36,8 +36,8 @@ static bool is_loopback(const char *url)
 }
 
 /*
- * A client elsewhere would look for it on its own host. If this member has no other address, it
- * listens at all that its host has: then the client hears the one by which it came.
+ * Remove loopback URLs, which would point a remote client at its own host. If that leaves this
+ * member with none, report the address on which the client connected.
  */
 static void leave_out_loopback(struct api_call *call, Api__Member *m, bool is_self)
 {
@@ -100,7 +100,7 @@ static void answer_list(struct api_call *call)
 	api_answer(call, &response->base);
 }
 
-/* As this member knows it, or as of now: the answer must be one, or the other. */
+/* List the members from local state, or after a linearizable read if requested. */
 void api_member_list(struct api_call *call, const ProtobufCMessage *message)
 {
 	if (((const Api__MemberListRequest *)message)->linearizable)
@@ -124,7 +124,7 @@ static void answer_added(struct api_call *call)
 	api_answer(call, &response->base);
 }
 
-/* The answers to the other changes have the same fields by the same numbers. */
+/* Respond to a removal or an update. Their responses have identical fields. */
 static void answer_changed(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -138,7 +138,7 @@ static void answer_changed(struct api_call *call)
 static void fail_refused(struct api_call *call, enum cluster_refusal refusal)
 {
 	switch (refusal) {
-	case CLUSTER_OK: /* it was in the way a moment ago */
+	case CLUSTER_OK: /* the conflict has just cleared */
 		api_fail_result(call, REPLICA_BUSY);
 		return;
 	case CLUSTER_NOT_FOUND:
@@ -194,7 +194,7 @@ static void propose(struct api_call *call)
 		replica_change(call->api->replica, &change, api_timeout(call), on_changed, call);
 }
 
-/* "http://host:port" and nothing behind it. */
+/* Return whether url has exactly the form "http://host:port". */
 static bool is_url(struct span url)
 {
 	struct span rest = url, host;
@@ -215,7 +215,10 @@ static bool is_url(struct span url)
 	return true;
 }
 
-/* Keeps the URLs with commas between them; false where there are none, or bad ones. */
+/*
+ * Store the URLs in call->kept, separated by commas. If there are none or any is invalid, fail the
+ * call and return false.
+ */
 static bool keep_urls(struct api_call *call, char *const *urls, size_t count)
 {
 	struct buf all = BUF_INIT(CORE_ADDRESS_BYTES_MAX);
@@ -246,7 +249,9 @@ void api_member_add(struct api_call *call, const ProtobufCMessage *message)
 
 	if (!keep_urls(call, request->peerurls, request->n_peerurls))
 		return;
-	/* Never that of a member there was: what that one had promised nobody knows any more. */
+	/*
+	 * Use a random ID. Reusing a former member's ID is unsafe, because its promises are lost.
+	 */
 	random_fill(&call->id, sizeof(call->id));
 	call->id |= 1;
 	call->change = CLUSTER_ADD;
@@ -271,7 +276,7 @@ void api_member_update(struct api_call *call, const ProtobufCMessage *message)
 	propose(call);
 }
 
-/* A learner promotes itself once it has caught up: one that is there still has not. */
+/* Always fail: a learner promotes itself, so a member is either a voter already or still behind. */
 static void check_promotion(struct api_call *call)
 {
 	const struct cluster_member *found;

@@ -20,16 +20,16 @@
 #include "base/banned.h"
 
 enum {
-	QUEUE_BYTES = 1 << 20, /* an observer that has not taken so much is cut off */
-	CHANGES = 4096 /* examined for one observer at a time */
+	QUEUE_BYTES = 1 << 20, /* an observer with more unread data is disconnected */
+	CHANGES = 4096 /* changes scanned per read */
 };
 
 struct api_observer {
 	struct api_observer *next, **prev_next;
 	struct api_call *call;
 	struct kv_watch cursor;
-	uint64_t sent_create, sent_mod; /* of the leader's key, as it was told last */
-	char keys[]; /* what place.keys views */
+	uint64_t sent_create, sent_mod; /* revisions of the leader key that was last sent */
+	char keys[]; /* storage for cursor.keys */
 };
 
 static void end_observer(struct api_call *call)
@@ -42,7 +42,7 @@ static void end_observer(struct api_call *call)
 	mem_free(observer);
 }
 
-/* Tells who led at a revision, if that is news. False where the stream ended. */
+/* Send the leader at a revision if it has changed. Return false if the stream ended. */
 static bool send_leader(struct api_observer *observer, uint64_t revision)
 {
 	struct api_call *call = observer->call;
@@ -151,7 +151,7 @@ static void begin(struct api_call *call)
 		return;
 	observer->cursor.next_revision = revision + 1;
 	api_start_stream(call);
-	(void)send_leader(observer, revision); /* if it ended there is nothing more to do */
+	(void)send_leader(observer, revision); /* nothing follows if the stream ended */
 }
 
 void api_observe(struct api_call *call, const ProtobufCMessage *message)

@@ -1,12 +1,12 @@
 /*
- * Streams that report the leaders of an election. Private to api/api.
+ * Streams that report the leaders of an election. Private to lib/api.
  */
 #ifndef API_OBSERVE_H
 #define API_OBSERVE_H
 
 struct api;
 
-/* For api_new and api_free. */
+/* Called by api_new and api_free. */
 void api_observe_open(struct api *api);
 void api_observe_close(struct api *api);
 

@@ -2,7 +2,7 @@
  * Hashes and checks passwords in worker threads, because hashing is slow by design. Private to
  * lib/api.
  *
- * At most two hashes run at once, and at most one for each user, so guesses at one user's password
+ * At most two hashes run in parallel, and at most one per user, so guesses at one user's password
  * leave a thread for the others. Queued checks of the same user and password share one hash.
  */
 #ifndef API_PASSWORD_H

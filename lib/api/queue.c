@@ -1,7 +1,7 @@
 /*
- * A place goes through three steps: lease (if it has none), key, turn. Each step is a write. If the
- * client has gone when the write is answered, the place is left as if it had waited, and its key is
- * deleted.
+ * A waiter obtains a lease if it has none, writes its key, and then waits for its turn. If the
+ * client disconnects during a write, the waiter stays until the write completes and then deletes
+ * its key.
  */
 #include "api/queue.h"
 
@@ -17,8 +17,8 @@
 #include "base/banned.h"
 
 enum {
-	LEASE_TTL_S = 60, /* of a lease that the client did not bring */
-	HEX_BYTES = 17 /* of a lease, with a NUL */
+	LEASE_TTL_S = 60, /* for a lease that the server grants */
+	HEX_BYTES = 17 /* a lease ID in hexadecimal, with a NUL */
 };
 
 static void enter(struct api_waiter *waiter);
@@ -73,11 +73,11 @@ void api_add_guard(struct kv_program *program, struct span key, uint64_t revisio
 static void on_left(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	(void)arg;
-	(void)result; /* where it fails the key goes with its lease */
+	(void)result; /* on failure, the key expires with its lease */
 	(void)reply;
 }
 
-/* Deletes the key, if it is still the one that this place made. */
+/* Delete the key, provided that it is still the one created at revision. */
 static void leave(struct api_call *call, struct span key, uint64_t revision)
 {
 	struct kv_entry *entry = api_entry(call, KV_ENTRY_WRITE);
@@ -95,7 +95,7 @@ static void on_gone(struct http_request *request)
 	struct api_waiter *waiter = call->waiter;
 
 	if (waiter->revision == 0) {
-		waiter->is_gone = true; /* the answer to the write ends it */
+		waiter->is_gone = true; /* the write's callback ends the call */
 		return;
 	}
 	leave(call, waiter->key, waiter->revision);
@@ -104,7 +104,7 @@ static void on_gone(struct http_request *request)
 
 /* --- Waiting. */
 
-/* Whether a key is there that was created at that revision. */
+/* Return whether key exists and was created at revision. */
 static bool key_exists(struct api *api, struct span key, uint64_t revision)
 {
 	struct kv_range range = { .keys.key = key, .is_keys_only = true };
@@ -140,20 +140,20 @@ static bool has_predecessor(struct api_waiter *waiter)
 	return true;
 }
 
-/* Looks whether it is this place's turn; the place may be over when it returns. */
+/* Check whether the waiter has reached the head of the queue. This may free the waiter. */
 static void check_turn(struct api_waiter *waiter)
 {
 	struct api *api = waiter->call->api;
 
 	if (!key_exists(api, waiter->key, waiter->revision)) {
-		enter(waiter); /* at the end of the queue, if the lease still lives */
+		enter(waiter); /* rejoin at the tail, if the lease is still alive */
 		return;
 	}
 	if (!has_predecessor(waiter))
 		waiter->on_turn(waiter);
 }
 
-/* Nothing but keys that go can change whose turn it is. */
+/* Return whether a key may have been deleted. Only deletions can advance the queue. */
 static bool has_deletions(struct api_waiter *waiter)
 {
 	struct api *api = waiter->call->api;
@@ -202,7 +202,7 @@ static void on_time(void *arg)
 
 /* --- Entering. */
 
-/* The client is gone, or the write failed; false where the place is over. */
+/* If the client has disconnected or the write failed, end the call and return false. */
 static bool can_continue(struct api_waiter *waiter, enum replica_result result,
 			 const struct kv_reply *reply)
 {
@@ -235,7 +235,7 @@ static void start_waiting(struct api_waiter *waiter, uint64_t revision)
 	check_turn(waiter);
 }
 
-/* Checks and proposes what is in api->entry. */
+/* Validate and propose api->entry. */
 static void propose(struct api_waiter *waiter, replica_done_fn *done)
 {
 	struct api_call *call = waiter->call;
@@ -264,7 +264,7 @@ static struct kv_op put_op(const struct api_waiter *waiter)
 	};
 }
 
-/* The key was there: a candidate that comes again says something else with it. */
+/* Update the existing key of a candidate that campaigns again with a different value. */
 static void change_value(struct api_waiter *waiter, uint64_t revision)
 {
 	struct kv_entry *entry = api_entry(waiter->call, KV_ENTRY_WRITE);
@@ -294,7 +294,7 @@ static void on_entered(void *arg, enum replica_result result, const struct kv_re
 		change_value(waiter, old->create_revision);
 }
 
-/* Makes the key, or finds the one that this lease has under the name already. */
+/* Create the waiter's key, or read it if this lease already has one under the name. */
 static void enter(struct api_waiter *waiter)
 {
 	struct kv_entry *entry = api_entry(waiter->call, KV_ENTRY_WRITE);
@@ -313,7 +313,7 @@ static void enter(struct api_waiter *waiter)
 	propose(waiter, on_entered);
 }
 
-/* The lease is known: the key is the name, a slash and the lease's digits. */
+/* Set the waiter's lease, and its key to NAME/LEASE. */
 static void name_key(struct api_waiter *waiter, uint64_t lease)
 {
 	char *end = waiter->bytes + waiter->name.len;
@@ -398,7 +398,7 @@ void api_queue_open(struct api *api)
 	replica_on_replaced(api->replica, check_all_turns, api);
 }
 
-/* What is left are places whose clients have gone and whose writes were not answered. */
+/* The only waiters left are those with a disconnected client and a pending write. */
 void api_queue_close(struct api *api)
 {
 	while (api->waiters != NULL) {

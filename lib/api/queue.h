@@ -1,10 +1,10 @@
 /*
- * The queue behind locks and elections. Private to api/api.
+ * The queue that implements locks and elections. Private to lib/api.
  *
- * To join the queue of NAME, a client's call puts the key NAME/LEASE (the lease in hexadecimal),
- * bound to that lease. The key with the lowest create revision has the turn. So the store itself is
- * the queue, and etcd clients that build it from transactions and watches share it. A key ends with
- * its lease, or when its owner gives up.
+ * To join the queue for NAME, a call puts the key NAME/LEASE (the lease ID in hexadecimal) and
+ * attaches it to that lease. The key with the lowest create revision holds the lock. The queue is
+ * thus stored entirely in the store, and is shared with etcd clients that build it from
+ * transactions and watches. A key is deleted when its lease ends or its client gives up.
  */
 #ifndef API_QUEUE_H
 #define API_QUEUE_H
@@ -14,44 +14,51 @@
 struct api_waiter {
 	struct api_waiter *next, **prev_next;
 	struct api_call *call;
-	struct span name, key, value; /* the key is empty until the lease is known */
-	struct kv_keys keys; /* all that stand under the name */
+	struct span name, key, value; /* key is empty until the lease is known */
+	struct kv_keys keys; /* the range of all keys under the name */
 	uint64_t lease;
-	uint64_t revision; /* of the key's creation; 0: the key is on its way */
-	uint64_t old_revision; /* of a key that was there already, while its value changes */
-	bool is_gone; /* the client hung up while the key was on its way */
-	bool keeps_value; /* a key that is there already stays as it is */
+	uint64_t revision; /* the key's create revision; 0: its write is pending */
+	uint64_t old_revision; /* create revision of an existing key whose value is being updated */
+	bool is_gone; /* the client disconnected while a write was pending */
+	bool keeps_value; /* do not update the value of an existing key */
 	struct buf predecessor; /* the key just ahead in the queue, when last looked up */
-	uint64_t predecessor_revision; /* of its creation; 0: not known */
-	struct kv_watch watch; /* of keys that go */
+	uint64_t predecessor_revision; /* its create revision; 0: unknown */
+	struct kv_watch watch; /* for deletions under the name */
 	uint64_t deadline_ms; /* UINT64_MAX: none */
-	void (*on_turn)(struct api_waiter *waiter); /* answers the call */
-	char *bytes; /* private: what the spans view */
+	void (*on_turn)(struct api_waiter *waiter); /* responds to the call */
+	char *bytes; /* private: storage for the spans */
 };
 
 struct api_queue_options {
 	struct span name, value;
-	uint64_t lease; /* 0: a new one of a minute */
+	uint64_t lease; /* 0: grant a new lease of 60 seconds */
 	bool keeps_value;
 	void (*on_turn)(struct api_waiter *waiter);
 };
 
-/* Stands in line for the call, until it is answered or its client has gone. */
+/*
+ * Enqueue the call, copying options. on_turn is called when it reaches the head of the queue,
+ * unless the call fails, times out or loses its client first.
+ */
 void api_queue_join(struct api_call *call, const struct api_queue_options *options);
 
-/* The keys that stand under a name, written to API_QUEUE_KEYS_BYTES(name.len) bytes. */
+/*
+ * api_queue_keys returns the range of keys under name. The range points into bytes, which must have
+ * room for API_QUEUE_KEYS_BYTES(name.len).
+ */
 #define API_QUEUE_KEYS_BYTES(size) (2 * ((size) + 1))
 struct kv_keys api_queue_keys(char *bytes, struct span name);
 
-/* The key that has the turn at a revision (0: now), in api->reply; NULL: none. */
+/* Return the head of the queue at a revision (0: current), or NULL. It is stored in api->reply. */
 const struct kv_item *api_queue_first(struct api *api, struct kv_keys keys, uint64_t revision);
 
 /*
- * Begins a program: the one operation that follows runs if the key was created at that revision.
+ * Start a transaction in program whose single operation, added next, runs only if key was created
+ * at revision.
  */
 void api_add_guard(struct kv_program *program, struct span key, uint64_t revision);
 
-/* For api_new and api_free. */
+/* Called by api_new and api_free. */
 void api_queue_open(struct api *api);
 void api_queue_close(struct api *api);
 

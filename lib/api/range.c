@@ -1,20 +1,18 @@
 /*
- * Ranges. A linearizable range waits until this member has applied all that was acknowledged before
- * it, then reads here; a serializable one reads at once.
+ * The range route. A linearizable range first waits until this member has applied all acknowledged
+ * writes; a serializable range is read immediately.
  *
- * A small range is answered at once. A larger one is read in pieces, one a turn of the loop, so
- * that other requests do not wait for all of it. Its revision is that of the first piece.
+ * A small range is answered in one step. A larger one is read one piece per loop iteration, at the
+ * revision of the first piece, so that it does not block other requests. A range that is not sorted
+ * by key produces its first piece only after all keys have been read and sorted.
  *
- * An answer of up to WHOLE_BYTES is sent only when it is complete. If a compaction comes in
- * between, a range of the current revision starts again. A store may compact faster than it is read
- * in pieces, so the third and last attempt starts with a piece of LAST_TRY_BYTES.
+ * A response of up to UNCHUNKED_BYTES_MAX is sent only when it is complete. If a compaction
+ * overtakes a read of the current revision, the read restarts. Compactions may outpace an
+ * incremental read, so the third and last attempt starts with a piece of LAST_TRY_BYTES.
  *
- * A range that is sorted by something else than the key has its order, and no values yet, when all
- * keys were read; only then it has a first piece.
- *
- * A larger answer is sent in pieces, the next one when the client has read the last, so it is never
- * in memory as a whole. When a compaction comes near, the rest is read without waiting, as far as
- * the stream's queue has room. An answer that has begun can only break off.
+ * A larger response is streamed at the client's pace and is never held in memory as a whole. When a
+ * compaction approaches, reading runs ahead as far as the stream's queue allows. Once streaming has
+ * started, an error can only be reported by closing the connection.
  */
 #include "api/range.h"
 
@@ -30,23 +28,23 @@
 #include "base/banned.h"
 
 enum {
-	FIRST_BYTES = 64 << 10, /* many may begin in a turn */
-	PIECE_BYTES = 256 << 10, /* less than a millisecond */
+	FIRST_BYTES = 64 << 10, /* small, because many ranges may start in one iteration */
+	PIECE_BYTES = 256 << 10, /* takes less than a millisecond */
 	UNCHUNKED_BYTES_MAX = 4 << 20,
 	LAST_TRY_BYTES = 16 << 20,
 	RESTARTS_MAX = 2,
-	SORTED_BYTES = 64 << 20, /* kept to sort by something else than the key */
-	CHECK_MS = 100, /* how often compactions are looked at */
-	NEAR_REVISIONS = 1000 /* younger ones are safe from compactions by themselves */
+	SORTED_BYTES = 64 << 20, /* memory limit for sorting by another field than the key */
+	CHECK_MS = 100, /* interval for checking whether a compaction is near */
+	NEAR_REVISIONS = 1000 /* a revision this recent is assumed safe from compaction */
 };
 
 struct api_range_cursor {
 	struct api_range_cursor *older, *newer;
-	struct api_range_cursors *list; /* it is in */
+	struct api_range_cursors *list; /* the list that contains this cursor */
 	struct api_call *call;
-	uint64_t revision; /* that is read */
+	uint64_t revision; /* the revision being read */
 	struct kv_cursor keys;
-	struct buf body; /* that was not sent yet */
+	struct buf body; /* not sent yet */
 	bool has_items;
 };
 
@@ -75,7 +73,7 @@ static void end_cursor(struct api_call *call)
 	mem_free(r);
 }
 
-/* --- The answer, as message_write would write it if it were one message. */
+/* --- Writing the response incrementally, in the format of message_write */
 
 static void write_items(struct api_range_cursor *r, const struct kv_reply *reply)
 {
@@ -109,7 +107,7 @@ static void write_end(struct api_range_cursor *r, const struct kv_result *result
 
 /* --- Reading. */
 
-/* There is more than the piece in the reply: that is written, the rest waits for its turns. */
+/* Write the first piece from api->reply, and queue a cursor for the rest. */
 static void resume_later(struct api_call *call, const struct kv_cursor *keys)
 {
 	struct api_range_cursor *r = mem_zalloc(1, sizeof(*r));
@@ -125,7 +123,7 @@ static void resume_later(struct api_call *call, const struct kv_cursor *keys)
 	call->on_end = end_cursor;
 }
 
-/* Reads `wanted` bytes, and answers where that is all. */
+/* Read about wanted bytes. Respond if that completes the range; otherwise continue later. */
 static void begin(struct api_call *call, size_t wanted)
 {
 	struct api *api = call->api;
@@ -157,7 +155,7 @@ static void restart(struct api_call *call)
 		begin(call, call->restart_count == RESTARTS_MAX ? LAST_TRY_BYTES : FIRST_BYTES);
 }
 
-/* Whether a compaction may soon take what is left to read. */
+/* Return whether a compaction may soon remove the revision being read. */
 static bool is_near_compaction(const struct api_range_cursor *r)
 {
 	struct kv_status status;
@@ -190,7 +188,7 @@ static void on_drained(struct http_request *request)
 		move(call->cursor, &call->api->cursors);
 }
 
-/* The piece leaves, and with the last one the call ends. */
+/* Send the buffered data, and end the call if the range is complete. */
 static void send(struct api_range_cursor *r)
 {
 	struct api_call *call = r->call;
@@ -213,7 +211,7 @@ static void stop(struct api_range_cursor *r, enum kv_error error)
 {
 	struct api_call *call = r->call;
 
-	if (call->is_streaming) { /* half of an object is out: no error could be told */
+	if (call->is_streaming) { /* part of the JSON is sent, so no error can follow */
 		http_drop(call->request);
 		api_end(call);
 	} else if (error == KV_ERR_COMPACTED && call->range.revision == 0) {
@@ -240,16 +238,15 @@ static void resume(struct api_range_cursor *r)
 	write_items(r, reply);
 	if (r->keys.is_done)
 		write_end(r, &reply->results[0]);
-	if (r->body.size >
-	    (call->is_streaming ? 0 : UNCHUNKED_BYTES_MAX)) /* or it only counted keys */
+	if (r->body.size > (call->is_streaming ? 0 : UNCHUNKED_BYTES_MAX)) /* may be empty */
 		send(r);
 	else if (r->keys.is_done)
 		api_answer_written(call, &r->body);
 }
 
 /*
- * The oldest and the newest have their pieces by turns: few answers are half done at once, and what
- * is not so large does not wait for what is.
+ * Alternate between the oldest and the newest cursor. This keeps few responses partly buffered, and
+ * keeps a smaller range from waiting for a huge one.
  */
 static void before_sleep(void *arg)
 {
@@ -262,7 +259,7 @@ static void before_sleep(void *arg)
 		loop_timer_set(api->resume_timer, loop_now_ms(api->loop));
 }
 
-/* There is a next turn at once, and now and then a look at those that are held. */
+/* Wake the loop for the next piece, and periodically check whether blocked cursors can resume. */
 static void on_resume(void *arg)
 {
 	struct api *api = arg;

@@ -1,12 +1,12 @@
 /*
- * Ranges that are read and written in pieces. Private to api/api.
+ * Reads and sends large ranges incrementally. Private to lib/api.
  */
 #ifndef API_RANGE_H
 #define API_RANGE_H
 
 struct api;
 
-/* For api_new and api_free. */
+/* Called by api_new and api_free. */
 void api_range_open(struct api *api);
 void api_range_close(struct api *api);
 

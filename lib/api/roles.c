@@ -1,6 +1,6 @@
 /*
- * Questions about users and roles. Every user may ask about itself and its own roles; the rest is
- * for users with the role root.
+ * Queries about users and roles. A user may query its own account and roles; all other queries
+ * require the role root.
  */
 #include "api/auth.h"
 #include "base/assert.h"
@@ -8,7 +8,7 @@
 
 #include "base/banned.h"
 
-/* KV_OK for root, and for a user that is in question itself. */
+/* Return KV_OK for root, or for an authenticated user if is_own is set. */
 static enum kv_error check_root_or_own(const struct api_call *call, bool is_own)
 {
 	enum kv_error error = api_check_root(call);
@@ -16,7 +16,7 @@ static enum kv_error check_root_or_own(const struct api_call *call, bool is_own)
 	return error == KV_ERR_PERMISSION_DENIED && is_own ? KV_OK : error;
 }
 
-/* The names in a tree as the API has lists of strings. */
+/* Copy the keys of a tree to an array of strings in the arena. */
 static char **names_of(struct api *api, const struct tree *tree, size_t *count_out)
 {
 	char **names = arena_alloc(&api->arena, tree->count, sizeof(*names));

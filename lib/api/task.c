@@ -1,7 +1,7 @@
 /*
- * A backup is the store's snapshot (core/kv/snapshot.h), read in pieces while the service goes on.
- * The next piece is read when the client has taken most of the last. Only one backup runs at a
- * time, and the replica writes no snapshot of its own meanwhile.
+ * A backup is a snapshot of the store (core/kv/snapshot.h), read incrementally while the member
+ * keeps serving. The next piece is read once the client has consumed most of the pending data. Only
+ * one backup runs at a time, and the replica writes no snapshot of its own meanwhile.
  */
 #include "api/task.h"
 
@@ -17,18 +17,18 @@
 
 enum {
 	PIECE_BYTES = 256 << 10,
-	NEXT_MS = 1, /* to the next piece */
-	POLL_MS = 20 /* to the next look at the client's pace, or at who leads */
+	NEXT_MS = 1, /* delay between pieces */
+	POLL_MS = 20 /* interval for polling the client's queue or the leader */
 };
 
 struct api_task {
 	struct api_call *call;
 	struct loop_timer *timer;
-	/* of a backup */
+	/* For a backup. */
 	struct kv_snapshot *snapshot;
 	struct buf piece;
 	uint64_t sent_bytes;
-	/* of a transfer */
+	/* For a leadership transfer. */
 	uint64_t target, deadline_ms;
 };
 
@@ -63,9 +63,7 @@ static void wait_ms(struct api_task *task, uint64_t ms)
 
 /* --- Backups. */
 
-/*
- * Nobody knows the size before the end: what is left is a guess, and 0 with the last piece alone.
- */
+/* Estimate the remaining size. The result is never 0, which marks the last piece. */
 static uint64_t remaining_bytes(const struct api_task *task)
 {
 	struct kv_status status;
@@ -109,7 +107,7 @@ void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 	struct api_task *task;
 
 	(void)message;
-	/* Being read is nothing that the replicated state knows of. */
+	/* Opening a snapshot does not change the replicated state, so const can be cast away. */
 	snapshot = kv_snapshot_open((struct kv *)(uintptr_t)replica_kv(api->replica));
 	if (snapshot == NULL) {
 		api_fail(call, API_UNAVAILABLE, "holdfast: another snapshot is being taken");
@@ -122,7 +120,7 @@ void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 	send_piece(task);
 }
 
-/* Another store takes the place of the one that is being read. */
+/* Abort the backup, because its store is being replaced by a snapshot from another member. */
 static void on_replaced(void *arg)
 {
 	struct api *api = arg;
@@ -133,7 +131,7 @@ static void on_replaced(void *arg)
 			 "snapshot");
 }
 
-/* --- Handing over the leadership. */
+/* --- Leadership transfer. */
 
 static void poll_leader(void *arg)
 {

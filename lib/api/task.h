@@ -1,13 +1,12 @@
 /*
- * Calls that run for a while by themselves: a backup that is sent in pieces, a leader that hands
- * over. Private to api/api.
+ * Timer-driven calls: streaming a backup and transferring leadership. Private to lib/api.
  */
 #ifndef API_TASK_H
 #define API_TASK_H
 
 struct api;
 
-/* For api_new. */
+/* Called by api_new. */
 void api_task_open(struct api *api);
 
 #endif

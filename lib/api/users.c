@@ -1,6 +1,6 @@
 /*
- * Changes of users and roles, except those with a password (api/password.c). Like all writes, they
- * are checked for permission again when they are applied. Their answers have only a header.
+ * Changes to users and roles, except those that set a password (api/password.c). Like all writes,
+ * they are authorized again when they are applied. Their responses contain only a header.
  */
 #include "api/auth.h"
 #include "base/limit.h"

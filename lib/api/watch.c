@@ -1,7 +1,7 @@
 /*
- * One POST is one stream with any number of watches: its body creates and cancels them, one message
- * after the other. A response with revision N in its header comes after all changes up to N, so a
- * client can always resume behind the last revision that it saw.
+ * Each POST is a stream with any number of watches, which the messages in its body create and
+ * cancel. A response with revision N in its header follows all changes up to N, so a client can
+ * always resume after the last revision that it saw.
  *
  * The body is complete before the stream starts, so a stream without watches has nothing more to
  * send and ends.
@@ -26,11 +26,11 @@
 #include "base/banned.h"
 
 enum {
-	MESSAGE_BYTES = 1 << 20, /* of keys and values in a message, where the client lets us cut */
-	CHANGES = 1 << 18, /* that all watches together look at in a turn: some milliseconds */
-	TURN_US = 5000, /* after which they leave the rest for another turn */
-	LAG_MS = 50, /* how often those that are behind are looked at */
-	PROGRESS_MS = 600000 /* between two signs of life of a watch that wants them */
+	MESSAGE_BYTES = 1 << 20, /* target size of the keys and values in one message */
+	CHANGES = 1 << 18, /* changes that all watches may scan per time slice */
+	TURN_US = 5000, /* default length of a time slice */
+	LAG_MS = 50, /* retry interval for lagging streams */
+	PROGRESS_MS = 600000 /* interval between progress notifications */
 };
 
 struct api_watch {
@@ -40,17 +40,17 @@ struct api_watch {
 	uint64_t start_revision; /* as requested, or 0; no progress is reported before it */
 	bool wants_progress;
 	uint64_t sent_ms;
-	uint64_t announced_revision; /* the client knows that it has all up to here */
-	char keys[]; /* what place.keys views */
+	uint64_t announced_revision; /* the client knows that it has all events up to here */
+	char keys[]; /* storage for cursor.keys */
 };
 
 struct api_stream {
 	struct api_stream *next, **prev_next;
 	struct api_call *call;
-	struct api_watch *watches, **end; /* in the order of their creation */
+	struct api_watch *watches, **end; /* in creation order */
 	size_t count;
 	int64_t next_id, highest_id;
-	bool is_behind; /* the client has to read before it gets more, or others have their turn */
+	bool is_behind; /* paused for a slow client or for the next time slice */
 	bool owes_progress; /* a progress request is waiting for its response */
 };
 
@@ -63,7 +63,7 @@ static Api__WatchResponse *response_of(struct api *api, uint64_t revision, int64
 	return response;
 }
 
-/* Everything below is in the client's hands. */
+/* Return the revision up to which all events have been sent. */
 static uint64_t sent_revision(const struct api *api, const struct api_watch *watch)
 {
 	uint64_t revision = api_revision(api), sent = watch->cursor.next_revision - 1;
@@ -93,9 +93,9 @@ static void end_stream(struct api_call *call)
 	mem_free(stream);
 }
 
-/* --- What happened. */
+/* --- Sending events. */
 
-/* Its revisions are gone: the client has to read the keys anew. False where the stream ended. */
+/* Cancel a watch whose next revision was compacted. Return false if the stream ended. */
 static bool cancel_compacted(struct api_stream *stream, struct api_watch **link)
 {
 	struct api *api = stream->call->api;
@@ -173,8 +173,8 @@ static void start_turn(struct api *api)
 }
 
 /*
- * Sends what there is for a watch, as long as the client reads. *place moves on to the next watch.
- * False where the stream ended.
+ * Send a watch's pending events while the client keeps up and time remains, and advance *link to
+ * the next watch. Return false if the stream ended.
  */
 static bool feed_watch(struct api_stream *stream, struct api_watch ***link)
 {
@@ -259,7 +259,7 @@ static struct kv_status status_of(const struct api *api)
 	return status;
 }
 
-/* Whether what the client knows is in the older half of the history that is kept. */
+/* Return whether the client's last known revision is in the older half of the retained history. */
 static bool is_left_behind(const struct api_watch *watch, const struct kv_status *status)
 {
 	return watch->announced_revision <
@@ -267,9 +267,9 @@ static bool is_left_behind(const struct api_watch *watch, const struct kv_status
 }
 
 /*
- * A sign of life for watches that were quiet for long, and before a compaction can pass them: who
- * knows only of a revision before it could not resume, although it missed nothing. False where the
- * stream ended.
+ * Send progress notifications to watches that have been idle for long or that a compaction may soon
+ * overtake. Otherwise a client could be unable to resume although it missed nothing. Return false
+ * if the stream ended.
  */
 static bool send_progress(struct api_stream *stream)
 {
@@ -291,7 +291,7 @@ static bool send_progress(struct api_stream *stream)
 	return true;
 }
 
-/* Wakes soon for those that are behind, for signs of life now and then, else not at all. */
+/* Schedule the timer: soon for lagging streams, periodically for progress, or never. */
 static void set_timer(struct api *api)
 {
 	uint64_t now_ms = loop_now_ms(api->loop);
@@ -300,13 +300,13 @@ static void set_timer(struct api *api)
 	for (const struct api_stream *stream = api->streams; stream != NULL; stream = stream->next)
 		if (stream->is_behind)
 			next_ms = now_ms + LAG_MS;
-	/* Those that are not behind may set it often, and must not put it off. */
+	/* Frequent calls for other streams must not postpone the timer. */
 	if (api->watch_wake_ms <= now_ms || next_ms < api->watch_wake_ms)
 		api->watch_wake_ms = next_ms;
 	loop_timer_set(api->timer, api->watch_wake_ms);
 }
 
-/* Those that are behind wait for on_time, and so do not hold up those that are not. */
+/* Feed the streams that are up to date. Lagging ones wait for on_time, so they delay no others. */
 static void feed_all(void *arg)
 {
 	struct api *api = arg;
@@ -335,12 +335,12 @@ static void on_time(void *arg)
 	for (struct api_stream *stream = api->streams; stream != NULL; stream = next) {
 		next = stream->next;
 		if (!stream->is_behind || feed_stream(stream))
-			(void)send_progress(stream); /* a stream that ended is gone */
+			(void)send_progress(stream); /* an ended stream is already freed */
 	}
 	set_timer(api);
 }
 
-/* --- What the client asks. */
+/* --- Handling requests. */
 
 static struct api_watch **find_watch(struct api_stream *stream, int64_t id)
 {
@@ -359,7 +359,7 @@ static int64_t choose_id(struct api_stream *stream)
 	return stream->next_id++;
 }
 
-/* NULL, or why there can be no such watch, in the words of etcd. */
+/* Return the reason for refusing a watch, using etcd's text where it has one, or NULL. */
 static const char *refuse_watch(struct api_stream *stream, const Api__WatchCreateRequest *request)
 {
 	struct kv_keys keys = api_kv_keys(request->key, request->range_end);
@@ -389,7 +389,7 @@ static struct api_watch *new_watch(struct api_stream *stream,
 	struct api_watch *watch;
 
 	if (keys.key.len == 0)
-		keys.key = span_of("", 1); /* the first key that there can be */
+		keys.key = span_of("", 1); /* the smallest possible key */
 	watch = mem_zalloc(1, sizeof(*watch) + keys.key.len + keys.end.len);
 	memcpy(watch->keys, keys.key.data, keys.key.len);
 	if (keys.end.len > 0)
@@ -441,7 +441,7 @@ static bool create(struct api_stream *stream, const Api__WatchCreateRequest *req
 	return api_send(stream->call, &response->base);
 }
 
-/* One that is not there is not spoken of. */
+/* Cancel a watch. An unknown ID gets no response. Return false if the stream ended. */
 static bool cancel(struct api_stream *stream, int64_t id)
 {
 	struct api *api = stream->call->api;
@@ -487,7 +487,7 @@ static struct api_stream *open_stream(struct api_call *call)
 	return stream;
 }
 
-/* What cannot be read behind good messages is left alone, and the stream stays open. */
+/* Execute the body's requests. Malformed input after valid ones is ignored. */
 static void begin(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -498,7 +498,7 @@ static void begin(struct api_call *call)
 
 	if (!api_slot_acquire(call, API_SLOT_STREAM))
 		return;
-	/* Many that come at once share the time of one, and go on with those that are behind. */
+	/* Streams that start together share one time slice, and continue as lagging streams. */
 	if (clock_now_us() >= api->watch_until_us + api->config.watch_turn_us)
 		start_turn(api);
 	api_start_stream(call);
@@ -518,8 +518,8 @@ static void begin(struct api_call *call)
 }
 
 /*
- * Who watches is as good as who reads: a member that is behind, as each is that just started, would
- * take old changes for new ones, and knows nothing of users.
+ * A watch starts with a linearizable read. A member that is behind, as after every start, would
+ * otherwise report old changes as new and use stale permissions.
  */
 void api_watch(struct api_call *call, const ProtobufCMessage *message)
 {
