@@ -1,12 +1,12 @@
 /*
- * Only being up ends a failure: one that is reported again, or goes on behind a maintenance, is
- * still one.
+ * Only the up state ends a failure. A failure that is reported again, or continues after
+ * maintenance, is counted once.
  */
 #include "core/detect/availability.h"
 
 #include "base/banned.h"
 
-/* How much of the time from since_ms to now_ms counts. */
+/* Return how much of the time from since_ms to now_ms lies within the period. */
 static uint64_t counted_ms(const struct availability *a, uint64_t now_ms)
 {
 	uint64_t from_ms = a->since_ms > a->from_ms ? a->since_ms : a->from_ms;

@@ -1,6 +1,7 @@
 /*
- * For how much of a time something was up, and how often it failed. Pure: times are the caller's,
- * in milliseconds. One that goes back counts as none.
+ * Computes availability, MTBF and MTTR for a period from a sequence of state changes.
+ *
+ * The caller supplies all times, in milliseconds. If time goes backwards, that span counts as zero.
  *
  *	struct availability a = { .from_ms = from, .to_ms = to };
  *	availability_set(&a, AVAILABILITY_UP, time);       // each change, oldest first
@@ -13,32 +14,35 @@
 #include <stdint.h>
 
 enum availability_state {
-	AVAILABILITY_NONE, /* not known, or not expected to be up: counts for nothing */
+	AVAILABILITY_NONE, /* unknown, or not expected to be up; this time is excluded */
 	AVAILABILITY_UP,
 	AVAILABILITY_DOWN
 };
 
 struct availability {
-	uint64_t from_ms, to_ms; /* the time that counts */
+	uint64_t from_ms, to_ms; /* the reporting period */
 	uint64_t up_ms, down_ms;
-	uint64_t failures; /* that began in this time */
-	uint64_t longest_ms; /* the longest time down, as far as it counts */
-	enum availability_state state; /* private, as what follows */
+	uint64_t failures; /* failures that began within the period */
+	uint64_t longest_ms; /* the longest outage, clipped to the period */
+	enum availability_state state; /* private, like the following members */
 	uint64_t since_ms;
-	uint64_t failure_ms; /* the time down of the last failure */
-	bool has_failed; /* and was not up since then */
+	uint64_t failure_ms; /* downtime of the latest failure */
+	bool has_failed; /* it has not been up since that failure */
 };
 
+/* Record that the state changed at now_ms. */
 void availability_set(struct availability *a, enum availability_state state, uint64_t now_ms);
 
-/* The last state lasted until to_ms. */
+/* Extend the last state to to_ms. Call this before reading the results. */
 void availability_end(struct availability *a);
 
-/* In percent; 100 where nothing counts. */
+/* Return uptime as a percentage of uptime plus downtime, or 100 if both are zero. */
 double availability_percent(const struct availability *a);
 
-/* Mean time up before a failure, and mean time down after one; 0 where there was none. */
+/* Return the mean uptime between failures, or 0 if there were no failures. */
 uint64_t availability_mtbf_ms(const struct availability *a);
+
+/* Return the mean time to recovery, or 0 if there were no failures. */
 uint64_t availability_mttr_ms(const struct availability *a);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The mean delay is kept together with the difference of the two clocks, which nobody knows.
+ * The mean delay cannot be separated from the unknown clock offset, so only their sum is estimated.
  */
 #include "core/detect/detector.h"
 
@@ -14,12 +14,14 @@ void detector_reset(struct detector *d)
 	memset(d, 0, sizeof(*d));
 }
 
-/* A mean of all delays until there are 32, and a moving one from then on. */
+/*
+ * Update the mean: cumulative for DETECTOR_WINDOW samples, and exponentially weighted afterwards.
+ */
 static void add_delay(struct detector *d, uint64_t shift_us)
 {
 	int64_t beyond_us = (int64_t)(shift_us - d->shift_us);
 
-	/* The first one, or a clock that was set in spite of all. */
+	/* Restart the estimate on the first sample, or if a clock has jumped. */
 	if (d->delay_count == 0 || beyond_us > INT32_MAX || beyond_us < INT32_MIN) {
 		d->delay_count = 1;
 		d->shift_us = shift_us;
@@ -35,7 +37,7 @@ void detector_beat(struct detector *d, const struct detector_beat *beat, uint64_
 	assert(now_us >= d->last_at_us);
 	add_delay(d, now_us - beat->sent_us);
 	if (beat->number <= d->last_number)
-		return; /* overtaken: it says how long a beat takes, and no more */
+		return; /* reordered or duplicated */
 	d->last_number = beat->number;
 	d->last_sent_us = beat->sent_us;
 	d->last_at_us = now_us;

@@ -1,6 +1,6 @@
 /*
- * Theorem 9 of the paper gives the mean time between mistakes for an interval. Its largest interval
- * that is good enough is looked for from above, in small steps and then by halves.
+ * Theorem 9 of the paper gives the mean time between mistakes for an interval. The search steps
+ * down from the largest candidate until one meets the target, and then refines it by bisection.
  */
 #include "core/detect/interval_plan.h"
 
@@ -17,7 +17,7 @@ static double square(double x)
 	return x * x;
 }
 
-/* How long after its sending a beat is waited for, beyond the mean delay. */
+/* Return the detection time that remains after the mean delay. */
 static double slack_of(const struct interval_plan_goal *w)
 {
 	return w->detect - w->delay_mean;

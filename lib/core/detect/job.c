@@ -1,6 +1,6 @@
 /*
- * Each beginning moves the time at which the next one is due, so that a run may take as long as it
- * likes. One that never ends is noticed when the next one begins, or does not.
+ * Each start moves the deadline for the next one, and a run's duration has no limit of its own. A
+ * run that never ends is noticed when the next run starts or is missed.
  */
 #include "core/detect/job.h"
 
@@ -24,7 +24,7 @@ static bool change(struct job_state *j, enum peer_state state, enum peer_cause c
 	return true;
 }
 
-/* After its host's clock was set back a run has a lower number, but began later all the same. */
+/* Return whether r is newer than the latest run. After a clock step, it may have a lower ID. */
 static bool is_later(const struct job_state *j, const struct job_run *r)
 {
 	return r->run > j->run || (r->run < j->run && j->began_ms != 0 &&
@@ -67,7 +67,7 @@ static bool is_new_failure(struct job_state *j, uint64_t run)
 bool job_end(struct job_state *j, const struct job_run *r, uint8_t status)
 {
 	if (is_later(j, r)) {
-		j->ended = j->run; /* the end of this one says more than that it had none */
+		j->ended = j->run; /* this result supersedes the missing end of the previous run */
 		(void)job_begin(j, r);
 	}
 	if (r->run > j->ended)

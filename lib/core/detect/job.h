@@ -1,9 +1,9 @@
 /*
- * A job that runs now and then: has it run in time, and how did it end? Pure: times are the
- * caller's, in milliseconds.
+ * The state machine of a periodic job (a dead man's switch). The caller supplies all times, in
+ * milliseconds.
  *
- * It is up after a run that ended with status 0, and down after another one, or when none has
- * begun by the time at which it was due, with some grace.
+ * A job is up after a run that exits with status 0. It is down after a failed run, or if no run has
+ * started by its due time plus a grace period.
  */
 #ifndef CORE_DETECT_JOB_H
 #define CORE_DETECT_JOB_H
@@ -18,24 +18,25 @@ enum {
 struct job_state {
 	enum peer_state state, previous; /* PEER_UNKNOWN, PEER_UP or PEER_DOWN */
 	enum peer_cause cause;
-	uint8_t status; /* of the last run that has ended */
+	uint8_t status; /* exit status of the last run that was applied */
 	uint64_t changes;
-	uint64_t run; /* the last one that has begun; later ones have higher numbers */
-	uint64_t ended; /* the last one whose end is known */
+	uint64_t run; /* ID of the latest run that has started */
+	uint64_t ended; /* ID of the latest run that is known to have ended */
 	uint64_t failed[JOB_FAILURES]; /* private: the latest runs that failed, unordered; or 0 */
-	uint64_t began_ms; /* private: when that run began; 0: not known */
-	uint64_t due_ms; /* the next run must have begun by then; UINT64_MAX: it is late already */
+	uint64_t began_ms; /* private: start time of the latest run, or 0 if unknown */
+	uint64_t due_ms; /* deadline for the next start; UINT64_MAX once it is missed */
 };
 
-/* A report may come late, and more than once. */
+/* The report of a run. Reports may be delayed or duplicated. */
 struct job_run {
-	uint64_t run; /* higher than those before, unless the clock of its host was set back */
+	uint64_t run; /* increasing ID, unless the clock of the job's host was set back */
 	uint64_t began_ms;
 	uint64_t every_ms, grace_ms;
 };
 
 /*
- * Each function returns whether there is a change to report.
+ * Apply the start of a run, the end of a run, or the passage of time. Each function returns whether
+ * there is a change to report.
  *
  * Runs may overlap and end in any order. job_end reports each failure once, even if a later run has
  * already succeeded, unless JOB_FAILURES later runs have failed. The success of a run is ignored if
@@ -46,10 +47,12 @@ bool job_end(struct job_state *j, const struct job_run *r, uint8_t status);
 bool job_tick(struct job_state *j, uint64_t now_ms);
 
 /*
- * A job as a line of a file, without the newline, and back. The line has the time of another clock:
- * `ahead_ms` is how much that is ahead of the caller's.
+ * Append the job to out as one line, without the newline. ahead_ms is added to each time, to
+ * convert it from the caller's clock to the clock used in the file.
  */
 void job_write(const struct job_state *j, struct span name, uint64_t ahead_ms, struct buf *out);
+
+/* Parse a line from job_write; *name points into it. Return false if it is malformed. */
 bool job_read(struct job_state *j, struct span *name, uint64_t ahead_ms, struct span line);
 
 #endif

@@ -1,6 +1,7 @@
 /*
- * The strongest evidence first: an observer that knows how the sender ended, one that still hears
- * it, one that reaches its host. Only then does silence count, and only that of a quorum.
+ * Evidence is considered in order of strength: an observer that knows how the sender exited, one
+ * that still receives its heartbeats, and one that reaches its host. Silence counts last, and only
+ * if a quorum confirms it.
  */
 #include "core/detect/locate.h"
 
@@ -27,7 +28,7 @@ static struct locate_verdict suspect(enum peer_cause cause, enum locate_blame bl
 	return (struct locate_verdict){ .cause = cause, .blame = blame };
 }
 
-/* Nobody hears the sender, or its host: but is it the monitor that hears nobody? */
+/* Decide when no observer reaches the sender or its host. The monitor itself may be isolated. */
 static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint32_t missing)
 {
 	bool is_alone =
@@ -47,8 +48,8 @@ static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint
 
 /*
  * A closed connection usually means that the process died, but a proxy on the path can close it
- * too. Any observer that still hears the sender overrules the evidence. The verdict waits for the
- * answers of a quorum, but not beyond the detection time.
+ * too. Any observer that still receives heartbeats overrules that evidence. The verdict waits for
+ * the answers of a quorum, but not beyond the detection time.
  */
 static struct locate_verdict diagnose_closed(const struct locate_facts *f)
 {

@@ -1,16 +1,16 @@
 /*
- * What has failed when a sender is silent: its process, its host, a link, a zone, or the monitor
- * itself? One monitor can rarely tell; several can, by what each of them hears. Pure: the caller
- * collects the facts, and acts on the verdict.
+ * Decides what has failed when a sender is silent: its process, its host, a link, a zone, or the
+ * monitor itself. This usually requires the views of several observers. The caller collects the
+ * facts and acts on the verdict.
  *
  *	v = locate(&facts);
  *	if (v.is_down)
- *		...the sender is down by v.cause...
+ *		...the sender is down with v.cause...
  *	else
- *		...it stays suspect; look again later...
+ *		...the sender stays suspect; check again later...
  *
- * A wrong name would send somebody to the wrong place at night. So nothing is named that another
- * failure could look like.
+ * A wrong diagnosis misleads the operator, so a component is blamed only if no other failure would
+ * produce the same evidence.
  */
 #ifndef CORE_DETECT_LOCATE_H
 #define CORE_DETECT_LOCATE_H
@@ -21,19 +21,19 @@
 #include "core/detect/peer.h"
 
 enum {
-	LOCATE_OBSERVERS_MAX = 15 /* besides the monitor itself */
+	LOCATE_OBSERVERS_MAX = 15 /* in addition to the local monitor */
 };
 
-/* What one observer knows of the sender. */
+/* One observer's view of the sender. */
 enum locate_view {
-	LOCATE_NO_ANSWER, /* the observer does not answer */
-	LOCATE_NEVER_SEEN, /* it has never heard of the sender */
-	LOCATE_HEARS, /* it still hears the sender */
-	LOCATE_SILENT, /* nothing comes from there */
-	LOCATE_HUNG, /* the host answers, the process does not */
+	LOCATE_NO_ANSWER, /* the observer did not respond */
+	LOCATE_NEVER_SEEN, /* the observer does not know the sender */
+	LOCATE_HEARS, /* the observer still receives its heartbeats */
+	LOCATE_SILENT, /* the observer receives nothing */
+	LOCATE_HUNG, /* the host responds, but the process does not */
 	LOCATE_CLOSED, /* its connection was closed, and it has not answered since */
-	LOCATE_GONE, /* the process has ended */
-	LOCATE_LEFT /* it has ended as planned */
+	LOCATE_GONE, /* the process has died */
+	LOCATE_LEFT /* the process exited in an orderly way */
 };
 
 enum locate_canary {
@@ -46,14 +46,14 @@ struct locate_facts {
 	enum locate_view own; /* LOCATE_SILENT, LOCATE_HUNG or LOCATE_CLOSED */
 	enum locate_view others[LOCATE_OBSERVERS_MAX];
 	uint32_t other_count;
-	uint32_t quorum; /* observers, with the monitor itself, that must miss the sender */
-	enum locate_canary canary; /* a place that answers whenever the network works */
+	uint32_t quorum; /* observers, including this monitor, that must miss the sender */
+	enum locate_canary canary; /* result of probing a known-good target */
 	bool is_outbound_path_open; /* another observer relayed a reply to our ping */
-	bool is_zone_silent; /* no host of its zone is heard, and there are two or more */
-	bool are_most_silent; /* of all hosts that were heard: see locate_is_majority */
-	bool is_own_zone_heard; /* hosts of the monitor's zone are heard, and no other ones */
-	bool is_overdue; /* nothing has been heard from the sender for the whole detection time */
-	bool has_waited; /* so long that the verdict must not wait any longer for a canary */
+	bool is_zone_silent; /* the sender's zone has two or more hosts, and all are silent */
+	bool are_most_silent; /* see locate_is_majority */
+	bool is_own_zone_heard; /* only hosts in the monitor's own zone are responsive */
+	bool is_overdue; /* the sender has been silent for the whole detection time */
+	bool has_waited; /* stop waiting for proof that the monitor is not isolated */
 };
 
 enum locate_blame {
@@ -62,30 +62,33 @@ enum locate_blame {
 	LOCATE_PROCESS,
 	LOCATE_HOST,
 	LOCATE_LINK, /* between the sender and the monitor */
-	LOCATE_LINK_FROM, /* only the way from the sender */
-	LOCATE_ZONE, /* of the sender */
-	LOCATE_OWN_ZONE, /* of the monitor: it is cut off from all others */
+	LOCATE_LINK_FROM, /* only in the direction from the sender */
+	LOCATE_ZONE, /* the sender's zone */
+	LOCATE_OWN_ZONE, /* the monitor's zone is cut off from all others */
 	LOCATE_OBSERVER /* the monitor itself is cut off */
 } __attribute__((packed));
 
 struct locate_verdict {
-	bool is_down; /* otherwise it is still suspect */
+	bool is_down; /* otherwise the sender stays suspect */
 	enum peer_cause cause;
 	enum locate_blame blame;
 };
 
+/*
+ * Return the verdict on a sender that has timed out. With the cause PEER_LEAVE, is_down means left.
+ */
 struct locate_verdict locate(const struct locate_facts *f);
 
 /*
- * Whether so many hosts are silent at once that the monitor should doubt itself first: more than
- * half of them, and three or more.
+ * Return whether the monitor should suspect its own isolation, because more than half of the hosts,
+ * and at least three, are silent.
  */
 static inline bool locate_is_majority(uint32_t silent, uint32_t heard)
 {
 	return silent >= 3 && silent > heard;
 }
 
-/* What has failed where a sender is down or restarted by a cause that needs no others. */
+/* Return the blame for a state change that was decided without consulting other observers. */
 enum locate_blame locate_by_cause(enum peer_state state, enum peer_cause cause);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Constants are those of memberlist, which has them from years of use.
+ * The SWIM membership table. The constants are the field-tested defaults of HashiCorp's memberlist.
  */
 #include "core/detect/membership.h"
 
@@ -13,9 +13,9 @@
 #include "base/banned.h"
 
 enum {
-	SENDS = 4, /* of an update, times the logarithm of the number of members */
-	SUSPICION_MIN = 4, /* intervals, times the same */
-	SUSPICION_MAX = 6 /* times as long, where nobody agrees */
+	SENDS = 4, /* transmissions of an update, times log10 of the group size */
+	SUSPICION_MIN = 4, /* minimum suspicion timeout in intervals, times the same factor */
+	SUSPICION_MAX = 6 /* multiplier for the timeout of an unconfirmed suspicion */
 };
 
 /* --- The table. */
@@ -40,7 +40,7 @@ static bool is_alive(const struct membership_entry *e)
 	return e->is_known && (e->state == GOSSIP_ALIVE || e->state == GOSSIP_SUSPECT);
 }
 
-/* A group whose members have a new name each time would fill the table with those that are gone. */
+/* Evict dead and departed members, which would fill the table if names are never reused. */
 static void forget_gone(struct membership *m)
 {
 	size_t kept = 1;
@@ -51,7 +51,7 @@ static void forget_gone(struct membership *m)
 	for (size_t i = 1; i < m->count; i++) {
 		if (!is_alive(&m->all[i]))
 			continue;
-		(void)map_add(&m->names, span_str(m->all[i].name), kept); /* names differ */
+		(void)map_add(&m->names, span_str(m->all[i].name), kept); /* names are unique */
 		m->all[kept++] = m->all[i];
 	}
 	m->count = kept;
@@ -59,7 +59,7 @@ static void forget_gone(struct membership *m)
 	m->generation++;
 }
 
-/* NULL: there are too many. */
+/* Add an entry. Return NULL if the table is full of live members. */
 static struct membership_entry *add(struct membership *m, struct span name)
 {
 	struct membership_entry *e;
@@ -72,7 +72,7 @@ static struct membership_entry *add(struct membership *m, struct span name)
 	e = &m->all[m->count];
 	memset(e, 0, sizeof(*e));
 	memcpy(e->name, name.data, name.len);
-	(void)map_add(&m->names, name, m->count++); /* it was not there */
+	(void)map_add(&m->names, name, m->count++); /* the name is new */
 	return e;
 }
 
@@ -132,7 +132,7 @@ static void accuse(struct membership *m, struct membership_entry *e, uint32_t ac
 	if (e->accuser_count == MEMBERSHIP_ACCUSERS)
 		return;
 	e->accusers[e->accuser_count++] = accuser;
-	spread(m, e); /* others should know that one more agrees */
+	spread(m, e); /* disseminate the confirmation */
 }
 
 static void suspect(struct membership *m, struct membership_entry *e, uint32_t accuser,
@@ -152,7 +152,7 @@ void membership_suspect(struct membership *m, struct membership_entry *e, uint64
 		suspect(m, e, m->own_hash, now_us);
 }
 
-/* Whether it says more than what is known. */
+/* Return whether the update overrides the entry, or may confirm its suspicion. */
 static bool supersedes(const struct membership_entry *e, const struct gossip_update *u)
 {
 	static const int rank[] = {
@@ -165,7 +165,10 @@ static bool supersedes(const struct membership_entry *e, const struct gossip_upd
 	       (u->state == GOSSIP_SUSPECT && e->state == u->state);
 }
 
-/* It takes a higher incarnation than whoever says that it is dead, or was it before a restart. */
+/*
+ * Raise the local incarnation above that of an accusation, or of a previous process with this name.
+ * Return true for an accusation.
+ */
 static bool refute(struct membership *m, struct membership_entry *self,
 		   const struct gossip_update *u)
 {
@@ -191,7 +194,7 @@ bool membership_update(struct membership *m, const struct gossip_update *u, bool
 		return false;
 	if (is_of_list && state == GOSSIP_DEAD && is_alive(e))
 		state = GOSSIP_SUSPECT;
-	if (u->incarnation > e->incarnation) { /* it has answered those that suspected it */
+	if (u->incarnation > e->incarnation) { /* earlier suspicions have been refuted */
 		e->accuser_count = 0;
 		e->suspected_us = now_us;
 	}
@@ -214,7 +217,7 @@ void membership_leave(struct membership *m)
 
 /* --- Time. */
 
-/* The more agree, the sooner; in a group of two or three nobody can. */
+/* Return when a suspicion expires. Confirmations shorten the timeout; a group of two has none. */
 static uint64_t suspicion_deadline(const struct membership *m, const struct membership_entry *e)
 {
 	double least = SUSPICION_MIN * logarithm(m) * (double)m->interval_us;
@@ -248,7 +251,7 @@ uint64_t membership_due_us(const struct membership *m)
 	return due_us;
 }
 
-/* --- What to tell others. */
+/* --- Dissemination. */
 
 bool membership_has_updates(const struct membership *m)
 {
@@ -281,7 +284,7 @@ void membership_write_updates(struct membership *m, const struct membership_entr
 		if (e->sends == 0 || e == to)
 			continue;
 		if (!write_entry(e, w)) {
-			m->cursor = (m->cursor + i) % m->count; /* it is the first one next time */
+			m->cursor = (m->cursor + i) % m->count; /* resume here next time */
 			return;
 		}
 		e->sends--;

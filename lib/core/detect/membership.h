@@ -1,12 +1,13 @@
 /*
- * What one member of a group believes of all others, by the rules of SWIM (Das, Gupta and
- * Motivala, DSN 2002, section 4.2): of two updates about a member that with the higher incarnation
- * counts; at the same one suspect counts more than alive, and dead more than suspect. Only the
- * member itself takes a higher incarnation, to say that it lives.
+ * One member's view of a group, following SWIM (Das, Gupta and Motivala, DSN 2002, section 4.2).
  *
- * A suspicion is given up when the member answers it, and otherwise ends with its death. How long
- * that takes depends on how many others suspect it too (Dadgar, Phillips and Currey, Lifeguard, DSN
- * 2018). Pure: times are the caller's, in microseconds, and never go back.
+ * An update with a higher incarnation wins. At equal incarnations, left overrides dead, which
+ * overrides suspect, which overrides alive. Only a member itself increases its incarnation, to
+ * refute a suspicion.
+ *
+ * A suspect member that does not refute is declared dead. The timeout shrinks as more members
+ * confirm the suspicion (Dadgar, Phillips and Currey, Lifeguard, DSN 2018). The caller supplies
+ * monotonic times, in microseconds.
  */
 #ifndef CORE_DETECT_MEMBERSHIP_H
 #define CORE_DETECT_MEMBERSHIP_H
@@ -19,77 +20,82 @@
 #include "collections/map.h"
 
 enum {
-	MEMBERSHIP_MAX = 10000, /* those that are gone make room first */
-	MEMBERSHIP_ACCUSERS = 4 /* who suspects a member first, and three that agree */
+	MEMBERSHIP_MAX = 10000, /* when full, dead and departed members are evicted */
+	MEMBERSHIP_ACCUSERS = 4 /* the first accuser and three confirmations */
 };
 
 struct membership_entry {
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct gossip_address address;
 	enum gossip_state state, previous;
-	bool is_known; /* false: it is only just being added, and had no state before */
+	bool is_known; /* false while it is being added and has no previous state */
 	uint64_t incarnation;
-	uint64_t changes; /* of the state */
-	uint64_t heard_us; /* when it last sent something itself; 0: never */
+	uint64_t changes; /* number of state changes */
+	uint64_t heard_us; /* time of its last direct message, or 0 */
 	/* private */
 	uint64_t suspected_us;
 	uint32_t accusers[MEMBERSHIP_ACCUSERS];
 	uint8_t accuser_count;
-	uint8_t sends; /* how often the last change is still to be sent */
+	uint8_t sends; /* remaining transmissions of its last update */
 	struct heartbeat_window window;
 };
 
 typedef void membership_fn(void *arg, const struct membership_entry *e);
 
 struct membership {
-	struct membership_entry *all; /* the first one is this member itself */
-	size_t count, alive_count; /* alive: or suspect */
-	uint64_t generation; /* another one when members have moved to other places in `all` */
-	uint64_t interval_us; /* between two probes */
+	struct membership_entry *all; /* the local member comes first */
+	size_t count, alive_count; /* alive_count includes suspect members */
+	uint64_t generation; /* incremented when entries move within `all` */
+	uint64_t interval_us; /* the probe interval */
 	membership_fn *on_change;
 	void *arg;
-	/* private, as the rest */
+	/* private */
 	struct map names;
 	size_t cap, cursor;
 	uint32_t own_hash;
 	bool is_leaving;
 };
 
-/* interval_us, on_change and arg are set; the rest is not. */
+/* Initialize m with only the local member. The caller sets interval_us, on_change and arg first. */
 void membership_init(struct membership *m, struct span name, uint64_t incarnation);
+
+/* Free the memory that m holds. */
 void membership_release(struct membership *m);
 
-/* NULL: there is none of this name. Valid until the next update. */
+/* Return the member with this name, or NULL. The pointer is valid until the next update. */
 struct membership_entry *membership_find(const struct membership *m, struct span name);
 
 /*
- * True where it says that this member is not alive, which has a higher incarnation now and should
- * tell others soon. Of a list, which may be old, a death counts as a suspicion.
+ * Apply an update. Return true if it accused the local member, which has increased its incarnation
+ * and should spread the refutation soon. is_of_list marks an entry of a full member list, which may
+ * be stale, so a death in it only makes a live member suspect.
  */
 bool membership_update(struct membership *m, const struct gossip_update *u, bool is_of_list,
 		       uint64_t now_us);
 
-/* This member suspects another one. */
+/* Suspect e after a failed probe by the local member. */
 void membership_suspect(struct membership *m, struct membership_entry *e, uint64_t now_us);
 
-/* Says from now on that it leaves. */
+/* Mark the local member as having left, and stop refuting suspicions. */
 void membership_leave(struct membership *m);
 
-/* Ends suspicions whose time is over. */
+/* Declare the members dead whose suspicion has timed out. */
 void membership_tick(struct membership *m, uint64_t now_us);
+
+/* Return the time of the next suspicion timeout, or UINT64_MAX. */
 uint64_t membership_due_us(const struct membership *m);
 
-/* Whether there are changes that few members know yet. */
+/* Return whether any update still needs to be disseminated. */
 bool membership_has_updates(const struct membership *m);
 
 /*
- * Adds updates to a message as long as there is room: first, if `to` is not alive, that it is
- * believed to be so (NULL: an unknown one); then what few members know yet.
+ * Append as many pending updates to a message as fit. If the recipient `to` is not considered
+ * alive, its own entry comes first, so that it can refute. `to` may be NULL.
  */
 void membership_write_updates(struct membership *m, const struct membership_entry *to,
 			      struct wire_writer *w);
 
-/* Adds members from *index on, and moves it; false once all are written. */
+/* Append members starting at *index, and advance *index. Return true if some did not fit. */
 bool membership_write_list(const struct membership *m, size_t *index, struct wire_writer *w);
 
 #endif

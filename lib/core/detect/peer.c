@@ -1,6 +1,6 @@
 /*
- * A sender is suspected after two fifths of the detection time, and asked a dozen times in the
- * rest: with 30 % of all datagrams lost in both directions, one in 3000 gets no answer then.
+ * A sender is suspected after two fifths of the detection time, and pinged PINGS times during the
+ * rest. With 30% loss in each direction, all pings fail for about one suspicion in 3000.
  */
 #include "core/detect/peer.h"
 
@@ -10,7 +10,7 @@
 
 enum {
 	PINGS = 12,
-	LINK_PINGS = 8, /* while an answer is awaited, the last ones faster */
+	LINK_PINGS = 8, /* after a closed connection, ping every eighth of the remaining wait */
 	LINK_PING_US = 1000
 };
 
@@ -42,13 +42,15 @@ uint64_t peer_detect_us(const struct peer *p, const struct peer_rules *rules)
 	return larger(rules->detect_us, 3 * (uint64_t)p->detector.interval_us);
 }
 
-/* At least half an interval is left for a beat that is late. */
+/* Return the silence that causes suspicion. It allows a heartbeat to be half an interval late. */
 static uint64_t suspect_within_us(const struct peer *p, const struct peer_rules *rules)
 {
 	return larger(peer_detect_us(p, rules) * 2 / 5, (uint64_t)p->detector.interval_us * 3 / 2);
 }
 
-/* By its beats or by its answers, whichever were later. */
+/*
+ * Return the deadline that follows from the last heartbeat or the last reply, whichever is later.
+ */
 static uint64_t deadline_us(const struct peer *p, uint64_t within_us)
 {
 	uint64_t by_answer_us = p->alive_us + within_us;
@@ -59,8 +61,8 @@ static uint64_t deadline_us(const struct peer *p, uint64_t within_us)
 }
 
 /*
- * One whose answers arrive, but not its beats, is asked before it would be suspected: a firewall
- * may let its connection through, and no datagrams.
+ * Return when to ping a sender that is up, or UINT64_MAX. If only its replies arrive, as when a
+ * firewall blocks UDP, it is pinged early so that it does not become suspect.
  */
 static uint64_t ask_us(const struct peer *p, const struct peer_rules *rules)
 {
@@ -86,11 +88,11 @@ enum peer_step peer_beat(struct peer *p, const struct detector_beat *beat, uint6
 	bool is_next = beat->number > p->detector.last_number;
 
 	if (p->state == PEER_LEFT)
-		return PEER_QUIET; /* overtaken by its last word */
+		return PEER_QUIET; /* delayed until after the final message */
 	detector_beat(&p->detector, beat, now_us);
 	if (p->state == PEER_UNKNOWN || p->state == PEER_DOWN)
 		return PEER_PING;
-	/* One that was on its way when the connection ended says nothing. */
+	/* A heartbeat that was in flight when the connection closed does not prove liveness. */
 	if (p->state == PEER_SUSPECT && (!p->is_link_closed || p->is_postponed) && is_next)
 		return change(p, PEER_UP, PEER_HEARD);
 	return PEER_QUIET;
@@ -135,7 +137,7 @@ enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us)
 	return PEER_CHANGED;
 }
 
-/* A firewall says so too, but not just when the connection ends. */
+/* A firewall can also refuse datagrams, but hardly at the moment the connection closes. */
 enum peer_step peer_refused(struct peer *p)
 {
 	if (p->state != PEER_SUSPECT || !p->is_link_closed)
@@ -185,7 +187,7 @@ enum peer_step peer_apply_verdict(struct peer *p, enum peer_cause cause, uint64_
 	return step;
 }
 
-/* The pings are spread over the time that is left; where it is longer than that they get rarer. */
+/* Schedule the next ping. Pings are spread over the remaining time, and back off beyond it. */
 static void ask_again_later(struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
 	uint64_t rest_us = peer_detect_us(p, rules) - suspect_within_us(p, rules);

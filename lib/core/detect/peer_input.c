@@ -42,7 +42,7 @@ enum peer_step peer_input_apply(struct peer *p, const struct peer_rules *rules,
 	case PEER_INPUT_RESTORE:
 		break;
 	}
-	if (p->state == PEER_UNKNOWN) /* a file may say anything */
+	if (p->state == PEER_UNKNOWN) /* never overwrite a known state with a stored one */
 		peer_restore(p, (enum peer_state)in->a, (uint32_t)in->b, in->at_us);
 	return PEER_QUIET;
 }

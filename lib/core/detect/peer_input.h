@@ -8,20 +8,20 @@
 #include "core/detect/locate.h"
 #include "core/detect/peer.h"
 
-enum peer_input_kind { /* and what a, b and c are; 0 where nothing is said */
+enum peer_input_kind { /* each comment gives a, b and c; unused ones are 0 */
 	PEER_INPUT_BEAT, /* number, sent_us, interval_us */
-	PEER_INPUT_START, /* the interval_us of a new process, which has answered a ping */
-	PEER_INPUT_ANSWER, /* of the process that was heard last */
-	PEER_INPUT_LINK_END, /* in which time, in us, it answers if it lives */
-	PEER_INPUT_REFUSED, /* its port is closed */
-	PEER_INPUT_LEAVE, /* exit status: it was asked to end */
-	PEER_INPUT_EXIT, /* exit status: its command has ended; 1 for peer_start_failed */
-	PEER_INPUT_MISSED, /* it should be there, and has never been heard */
-	PEER_INPUT_HUNG, /* 0: its command does not answer; 1 for peer_start_failed */
-	PEER_INPUT_TICK, /* the time has come */
-	PEER_INPUT_STALL, /* for how long, in us, the monitor stood still */
-	PEER_INPUT_VERDICT, /* peer_cause and until_us: see peer_apply_verdict; locate_blame */
-	PEER_INPUT_RESTORE /* state and interval_us: from before a restart of the monitor */
+	PEER_INPUT_START, /* interval_us of a new process that has answered a ping */
+	PEER_INPUT_ANSWER, /* none: the current process has answered a ping */
+	PEER_INPUT_LINK_END, /* microseconds within which a live process replies */
+	PEER_INPUT_REFUSED, /* none: its UDP port is closed */
+	PEER_INPUT_LEAVE, /* exit status: it was asked to stop */
+	PEER_INPUT_EXIT, /* exit status; 1 for peer_start_failed */
+	PEER_INPUT_MISSED, /* none: an expected sender never appeared */
+	PEER_INPUT_HUNG, /* 0; 1 for peer_start_failed */
+	PEER_INPUT_TICK, /* none: a deadline has passed */
+	PEER_INPUT_STALL, /* microseconds for which the monitor was stalled */
+	PEER_INPUT_VERDICT, /* peer_cause, until_us (see peer_apply_verdict), locate_blame */
+	PEER_INPUT_RESTORE /* state, interval_us: as before a restart of the monitor */
 };
 
 struct peer_input {
@@ -30,10 +30,11 @@ struct peer_input {
 	uint64_t a, b, c;
 };
 
+/* Apply an input to the state machine, and return what the caller must do. */
 enum peer_step peer_input_apply(struct peer *p, const struct peer_rules *rules,
 				const struct peer_input *in);
 
-/* What has failed, where the input has changed the sender. */
+/* Return the blame for the state change that this input has just caused. */
 enum locate_blame peer_input_blame(const struct peer_input *in, const struct peer *p);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Means over the last thousand heartbeats or so. A long gap is no loss, but an outage or a pause of
- * the sender: to send more often would not help.
+ * The estimates are moving averages over about a thousand heartbeats. A long gap is treated as an
+ * outage rather than as loss, because sending more often would not help.
  */
 #include "core/detect/rate.h"
 
@@ -11,23 +11,23 @@
 #include "base/banned.h"
 
 enum {
-	REMEMBERED = 1000, /* heartbeats */
-	ASSUMED = 100, /* at first, one of them lost */
-	LOOK_EVERY = 50, /* heartbeats between two plans */
-	GAP_MAX = 10, /* that counts as losses */
+	REMEMBERED = 1000, /* heartbeats in the moving average */
+	ASSUMED = 100, /* prior: this many heartbeats, one of them lost */
+	LOOK_EVERY = 50, /* heartbeats between recomputations */
+	GAP_MAX = 10, /* gaps this long or longer do not count as loss */
 	ASKED_MAX = 5,
 	INTERVAL_MIN_US = 10000
 };
 
 static const double second_us = 1e6, mistake_for_s = 60;
 
-/* Delays are learned from up to this part of the detection time: longer ones are stalls. */
+/* Delays above this fraction of the detection time are stalls, and are ignored. */
 static const double usual = 0.2;
 
-/* A wish changes only where that is worth a message. */
+/* Hysteresis: the wanted interval changes only by more than these factors. */
 static const double much_less = 0.95, much_more = 1.5;
 
-/* longest: a delay in seconds from which on it says nothing of the usual one. */
+/* Update the estimates. A delay more than `longest` seconds above the mean is an outlier. */
 static void measure(struct rate *r, double longest, const struct detector_beat *beat,
 		    uint64_t now_us)
 {
@@ -46,16 +46,19 @@ static void measure(struct rate *r, double longest, const struct detector_beat *
 	r->loss -= gain * r->loss;
 	delay = (double)(int64_t)(shift_us - r->shift_us) / second_us - r->delay;
 	if (delay > longest)
-		return; /* the monitor stood still, or the network */
+		return; /* the monitor or the network stalled */
 	if (delay < -longest) {
-		r->shift_us = shift_us; /* the first one had waited for that */
+		r->shift_us = shift_us; /* the baseline heartbeat was itself stalled */
 		r->delay = delay = 0;
 	}
 	r->delay += gain * delay;
 	r->deviation_2 += gain * (delay * delay - r->deviation_2);
 }
 
-/* The times are those from the expected arrival on, so the mean delay is no part of them. */
+/*
+ * Return the wanted interval in microseconds, or 0 if there is none. Deadlines are relative to the
+ * expected arrival, so the mean delay is omitted.
+ */
 static double plan(const struct rate *r, const struct rate_goal *goal)
 {
 	struct interval_plan_goal target = { .detect = (double)goal->detect_us / second_us,
@@ -76,7 +79,7 @@ enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 	double wanted_us;
 
 	if (r->count > 0 && beat->number <= r->number)
-		return RATE_OK; /* overtaken */
+		return RATE_OK; /* reordered */
 	measure(r, usual * (double)goal->detect_us / second_us, beat, now_us);
 	if (r->heard++ % LOOK_EVERY != 0)
 		return RATE_OK;
@@ -88,7 +91,7 @@ enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 		r->wanted_us = (uint32_t)fmin(wanted_us, UINT32_MAX);
 	if (beat->interval_us <= r->wanted_us) {
 		r->asked = 0;
-		return is_relaxed && is_held ? RATE_REQUEST : RATE_OK; /* it may send less */
+		return is_relaxed && is_held ? RATE_REQUEST : RATE_OK; /* allow a longer interval */
 	}
 	if (r->asked++ < ASKED_MAX)
 		return RATE_REQUEST;

@@ -4,10 +4,9 @@
  *
  *	switch (rate_beat(&r, &goal, &beat, now_us)) {
  *	case RATE_REQUEST:
- *		...ask it to send every r.wanted_us...
+ *		...ask the sender to send every r.wanted_us...
  *
- * Until more is known, one heartbeat in a hundred counts as lost. Pure: times are the caller's, in
- * microseconds.
+ * The loss estimate starts at 1%. The caller supplies all times, in microseconds.
  */
 #ifndef CORE_DETECT_RATE_H
 #define CORE_DETECT_RATE_H
@@ -15,30 +14,30 @@
 #include "core/detect/detector.h"
 
 struct rate_goal {
-	uint64_t detect_us; /* from a failure to its detection, at most */
-	uint64_t mistake_every_us; /* mean time between mistakes, at least */
+	uint64_t detect_us; /* maximum time from a failure to its detection */
+	uint64_t mistake_every_us; /* minimum mean time between false alarms */
 };
 
 struct rate {
-	uint32_t wanted_us; /* the longest interval that will do; 0: not known yet */
-	double loss; /* the share of heartbeats that is lost */
+	uint32_t wanted_us; /* longest sufficient interval; 0 until computed */
+	double loss; /* estimated fraction of lost heartbeats */
 	/* private */
-	double deviation_2, delay; /* of the way of a heartbeat, in seconds beyond shift_us */
+	double deviation_2, delay; /* variance and mean of the delay beyond shift_us, in seconds */
 	uint64_t shift_us, number;
-	uint32_t count; /* of heartbeats, as far as it matters */
-	uint32_t heard; /* all of them */
-	uint32_t asked; /* how often in a row, in vain */
-	uint32_t told; /* how often it could not be helped */
+	uint32_t count; /* sample weight of the estimates, up to a limit */
+	uint32_t heard; /* total heartbeats received */
+	uint32_t asked; /* consecutive requests that had no effect */
+	uint32_t told; /* how often the target could not be met */
 };
 
 enum rate_advice {
 	RATE_OK,
-	RATE_REQUEST, /* tell it the wanted interval: it sends too rarely, or could send less */
-	RATE_IGNORED, /* it was asked again and again */
-	RATE_IMPOSSIBLE /* no interval is short enough; of these two only the first one is told */
+	RATE_REQUEST, /* send wanted_us: the sender is too slow, or may slow down */
+	RATE_IGNORED, /* the sender has ignored repeated requests */
+	RATE_IMPOSSIBLE /* no interval suffices; only the first of these two is returned */
 };
 
-/* For each heartbeat of one process. */
+/* Update the estimates with a heartbeat, and return what to do. Zero *r for each new process. */
 enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 			   const struct detector_beat *beat, uint64_t now_us);
 

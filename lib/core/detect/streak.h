@@ -1,6 +1,5 @@
 /*
- * A verdict from single checks, of which one may fail by chance: it changes after as many equal
- * results in a row as are wanted.
+ * Debounces health checks: the state changes only after several consecutive results agree.
  */
 #ifndef CORE_DETECT_STREAK_H
 #define CORE_DETECT_STREAK_H
@@ -13,14 +12,14 @@
 struct streak {
 	enum peer_state state; /* PEER_UNKNOWN, PEER_UP or PEER_DOWN */
 	enum peer_state previous;
-	uint64_t count; /* private: of results in a row that are like the last one */
-	bool is_good; /* private: the last one */
+	uint64_t count; /* private: consecutive results that are all good or all not good */
+	bool is_good; /* private: the last result */
 };
 
 enum streak_result {
 	STREAK_GOOD,
 	STREAK_BAD,
-	STREAK_UNKNOWN /* the check could not be made */
+	STREAK_UNKNOWN /* the check was inconclusive */
 };
 
 /*

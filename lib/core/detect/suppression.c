@@ -1,8 +1,8 @@
 /*
- * Damping works as that of routes in BGP (RFC 2439): each change adds to a penalty, which halves in
- * a fixed time. So a host that restarts (down, up) is announced as it is, and the third change
- * within some minutes is not. The penalty has a cap: after four half-lives without a change
- * everything is stable.
+ * Flap suppression works like BGP route flap damping (RFC 2439): each change adds to a penalty that
+ * decays exponentially. A reboot (down, up) is announced normally, and a third change within
+ * minutes starts flapping. The penalty is capped, so four half-lives without a change always end
+ * flapping.
  */
 #include "core/detect/suppression.h"
 
@@ -64,7 +64,7 @@ static uint64_t release_ms(const struct suppression *o)
 	return o->state == PEER_DOWN && reminder_ms < held_ms ? reminder_ms : held_ms;
 }
 
-/* The state or what is known of it has changed. Changes in maintenance are nobody's fault. */
+/* Decide whether to announce a change. Changes during maintenance incur no penalty. */
 static enum suppression_result evaluate(struct suppression *o, bool is_fault, uint64_t now_ms)
 {
 	if (is_maintained(o, now_ms))
@@ -115,7 +115,7 @@ void suppression_maintain(struct suppression *o, uint64_t until_ms)
 	o->maintenance_until_ms = until_ms;
 }
 
-/* When the penalty is small enough. */
+/* Return the time at which the penalty has decayed to stable_below. */
 static uint64_t stable_ms(const struct suppression *o)
 {
 	double half_lives = log2((double)o->penalty / stable_below);

@@ -1,9 +1,9 @@
 /*
- * A copy of an old message changes nothing: its number was seen, or is lower than those seen. Who
- * was never heard before must answer a ping first, whose number nobody can guess.
+ * The SWIM protocol.
  *
- * Members that are dead are asked now and then: so the halves of a group find each other again
- * after the network between them was cut.
+ * A window of sequence numbers rejects replayed messages. A sender that has no window yet must
+ * first answer a ping with an unpredictable number. Dead members are contacted occasionally, so
+ * that a group merges again after a network partition.
  */
 #include "core/detect/swim.h"
 
@@ -17,18 +17,18 @@
 #include "base/banned.h"
 
 enum {
-	HELPERS = 3, /* that are asked to ping, and that news goes to */
+	HELPERS = 3, /* fanout of indirect probes and of gossip */
 	HEALTH_MAX = 8,
-	NEWS_PARTS = 5, /* of an interval, in each of which news is sent */
-	SYNC_INTERVALS = 10, /* between two questions for all members */
-	RELAYS_MAX = 64, /* pings for others at a time */
-	LEAVE_MESSAGES = 8 /* members that are told of the end */
+	NEWS_PARTS = 5, /* gossip rounds per interval */
+	SYNC_INTERVALS = 10, /* intervals between requests for the full member list */
+	RELAYS_MAX = 64, /* maximum concurrent pings on behalf of other members */
+	LEAVE_MESSAGES = 8 /* members that are notified of a departure */
 };
 
-/* A ping for another member. */
+/* A ping on behalf of another member. */
 struct relay {
 	uint64_t number, asked_number;
-	struct gossip_address to; /* who asked */
+	struct gossip_address to; /* the requester */
 	uint64_t end_us;
 };
 
@@ -38,17 +38,17 @@ struct swim {
 	uint64_t random_state, secret;
 	struct swim_probe {
 		bool is_open;
-		size_t target; /* in members.all */
+		size_t target; /* index in members.all */
 		uint64_t number;
-		uint64_t help_us; /* when others are asked; UINT64_MAX: they were */
-		uint32_t missing; /* helpers that have said nothing */
+		uint64_t help_us; /* when to probe indirectly; UINT64_MAX once done */
+		uint32_t missing; /* helpers that have not replied */
 	} probe;
-	size_t *order, order_count, order_next; /* in which members are probed */
-	uint64_t generation; /* of members.all, for the places above */
+	size_t *order, order_count, order_next; /* the probe order, as indexes in members.all */
+	uint64_t generation; /* value of members.generation for which the indexes are valid */
 	struct relay relays[RELAYS_MAX];
 	size_t relay_count;
 	uint64_t next_probe_us, next_gossip_us, next_sync_us;
-	uint32_t local_health; /* 0 is good */
+	uint32_t local_health; /* see swim_local_health */
 };
 
 /* --- Sending. */
@@ -85,7 +85,10 @@ static void send_list(struct swim *s, const struct gossip_address *address)
 	}
 }
 
-/* Up to `wanted` members that are alive, each as likely, without this one and that at `but`. */
+/*
+ * Choose up to `wanted` live members uniformly, excluding the local one and index `but`. Store
+ * their indexes in out, and return their count.
+ */
 static size_t sample_members(struct swim *s, size_t but, size_t wanted, size_t *out)
 {
 	size_t seen = 0;
@@ -96,7 +99,7 @@ static size_t sample_members(struct swim *s, size_t but, size_t wanted, size_t *
 
 		if (i == but || (state != GOSSIP_ALIVE && state != GOSSIP_SUSPECT))
 			continue;
-		/* The n-th one takes a place with the probability wanted / n. */
+		/* Reservoir sampling: candidate n is selected with probability wanted / n. */
 		if (seen++ >= wanted)
 			address = splitmix_below(&s->random_state, seen);
 		if (address < wanted)
@@ -128,7 +131,7 @@ static void shuffle(struct swim *s)
 	s->generation = s->members.generation;
 }
 
-/* Each one once in a random order, so that a failure is noticed after two rounds at most. */
+/* Return the next live member in a shuffled round robin, so each is probed within two rounds. */
 static struct membership_entry *next_target(struct swim *s)
 {
 	for (size_t i = 0; i < 2 * s->members.count; i++) {
@@ -187,12 +190,12 @@ static void end_probe(struct swim *s, uint64_t now_us)
 		return;
 	s->probe.is_open = false;
 	if (s->generation != s->members.generation)
-		return; /* it was another member's place */
+		return; /* the target's index is stale */
 	degrade_local_health(s, 1 + s->probe.missing);
 	membership_suspect(&s->members, &s->members.all[s->probe.target], now_us);
 }
 
-/* --- Pings for others. */
+/* --- Indirect pings. */
 
 static void relay_ping(struct swim *s, const struct swim_sender *from,
 		       const struct gossip_message *m, uint64_t now_us)
@@ -227,9 +230,9 @@ static size_t find_relay(const struct swim *s, uint64_t number)
 	return i;
 }
 
-/* --- Who is heard. */
+/* --- Receiving. */
 
-/* Another number for each state of what was heard of the sender, so that an old answer is none. */
+/* Return a ping number that depends on the sender's replay window, so old replies do not match. */
 static uint64_t challenge(const struct swim *s, struct span name)
 {
 	const struct membership_entry *e = membership_find(&s->members, name);
@@ -237,7 +240,7 @@ static uint64_t challenge(const struct swim *s, struct span name)
 	return splitmix_of(s->secret ^ xxh3(name, e == NULL ? 0 : e->window.highest));
 }
 
-/* Whether it answers something that was asked just now. */
+/* Return whether m acknowledges an outstanding ping, which proves that it is fresh. */
 static bool is_answer(const struct swim *s, const struct swim_sender *from,
 		      const struct gossip_message *m)
 {
@@ -246,7 +249,10 @@ static bool is_answer(const struct swim *s, const struct swim_sender *from,
 					 find_relay(s, m->number) < s->relay_count);
 }
 
-/* False where the message may be a copy: then its sender is asked first. */
+/*
+ * Record the sender as alive and return true. If the message may be a replay, challenge the sender
+ * and return false.
+ */
 static bool admit(struct swim *s, const struct swim_sender *from, const struct gossip_message *m,
 		  uint64_t now_us)
 {
@@ -268,16 +274,16 @@ static bool admit(struct swim *s, const struct swim_sender *from, const struct g
 		if (e != NULL)
 			e->window = (struct heartbeat_window){ .highest = 0 };
 	}
-	(void)membership_update(&s->members, &alive, false, now_us); /* it is not this member */
+	(void)membership_update(&s->members, &alive, false, now_us); /* never the local member */
 	e = membership_find(&s->members, from->name);
 	if (e == NULL)
-		return false; /* there are too many */
+		return false; /* the table is full */
 	if (e->window.highest == 0)
-		(void)heartbeat_window_add(&e->window, from->number); /* the first one */
+		(void)heartbeat_window_add(&e->window, from->number); /* start the window */
 	e->heard_us = now_us;
 	e->address = from->address;
 	if (is_unknown)
-		send_member(s, e, GOSSIP_JOIN); /* it may know others that nobody here does */
+		send_member(s, e, GOSSIP_JOIN); /* it may know other members */
 	return true;
 }
 
@@ -287,7 +293,7 @@ static void read_updates(struct swim *s, struct wire *updates, bool is_list, uin
 
 	while (gossip_next(updates, &u))
 		if (membership_update(&s->members, &u, is_list, now_us)) {
-			degrade_local_health(s, 1); /* it was too slow for others */
+			degrade_local_health(s, 1); /* being accused suggests local slowness */
 			s->next_gossip_us = now_us;
 		}
 }
@@ -310,10 +316,10 @@ bool swim_receive(struct swim *s, const struct swim_sender *from, struct span me
 	struct wire updates;
 
 	if (span_equal(from->name, span_str(s->members.all[0].name)))
-		return from->incarnation == s->members.all[0].incarnation; /* it asked itself */
+		return from->incarnation == s->members.all[0].incarnation; /* a message to itself */
 	if (gossip_read(&m, &updates, message) < 0)
 		return true;
-	/* Before all else: two that have never heard of each other ask each other first. */
+	/* Reply before admit(), or two new members would challenge each other endlessly. */
 	if (m.type == GOSSIP_PING && span_equal(m.about, span_str(s->members.all[0].name)))
 		send_to(s, &from->address, membership_find(&s->members, from->name),
 			&(struct gossip_message){ .type = GOSSIP_ACK, .number = m.number });
@@ -330,7 +336,7 @@ bool swim_receive(struct swim *s, const struct swim_sender *from, struct span me
 		send_list(s, &from->address);
 	e = membership_find(&s->members, from->name);
 	if (e != NULL && e->state != GOSSIP_ALIVE && m.type != GOSSIP_PING)
-		send_member(s, e, GOSSIP_NEWS); /* it hears what is believed of it */
+		send_member(s, e, GOSSIP_NEWS); /* let it refute */
 	return true;
 }
 
@@ -351,7 +357,7 @@ static void send_updates(struct swim *s, uint64_t now_us)
 		send_member(s, &s->members.all[to[i]], GOSSIP_NEWS);
 }
 
-/* With anybody who has not left: it may be dead for this member alone. */
+/* Request the member list from a random member that has not left, even if it is believed dead. */
 static void synchronize(struct swim *s, uint64_t now_us)
 {
 	size_t index = splitmix_below(&s->random_state, s->members.count);
@@ -398,7 +404,7 @@ uint64_t swim_due_us(const struct swim *s)
 	return earlier(due_us, membership_due_us(&s->members));
 }
 
-/* --- Its life. */
+/* --- Lifecycle. */
 
 struct swim *swim_new(const struct swim_config *config)
 {

@@ -1,18 +1,19 @@
 /*
- * A group in which every member learns who is there and who fails, without a server: SWIM (Das,
- * Gupta and Motivala, DSN 2002) with the additions of Lifeguard (Dadgar, Phillips and Currey, DSN
- * 2018). Each member probes one other member an interval, itself and through three others. News
- * travels with these messages. A member that misses answers doubts itself first: it probes more
- * slowly, and waits longer, the more it misses.
+ * Decentralized group membership and failure detection: SWIM (Das, Gupta and Motivala, DSN 2002)
+ * with the Lifeguard extensions (Dadgar, Phillips and Currey, DSN 2018).
+ *
+ * In each interval a member probes one other member, first directly and then through three helpers.
+ * Membership updates are piggybacked on these messages. A member that misses replies assumes that
+ * it may be slow itself, and lengthens its probe interval and timeout.
  *
  *	struct swim *s = swim_new(&config);
- *	swim_join(s, &address);                       // somebody of the group
+ *	swim_join(s, &address);                       // any member of the group
  *	swim_receive(s, &from, message, now_us);      // for each message
  *	swim_tick(s, now_us);                         // at swim_due_us
  *
- * Pure: times are the caller's, in microseconds, and never go back; messages leave by a callback,
- * and may get lost. The caller makes sure that their sender is who it says, and gives each message
- * that it sends a higher number than the last one, also after a restart.
+ * This module does no I/O. Messages are sent through a callback, and may be lost. The caller
+ * supplies monotonic times in microseconds, authenticates incoming messages, and gives outgoing
+ * messages sequence numbers that keep increasing across restarts.
  */
 #ifndef CORE_DETECT_SWIM_H
 #define CORE_DETECT_SWIM_H
@@ -25,43 +26,49 @@ typedef void swim_send_fn(void *arg, const struct gossip_address *to, struct spa
 
 struct swim_config {
 	struct span name; /* copied */
-	uint64_t incarnation; /* higher after each restart, such as the time */
-	uint64_t seed; /* not to be guessed */
+	uint64_t incarnation; /* must increase with each restart; the time is suitable */
+	uint64_t seed; /* must be unpredictable */
 	uint64_t interval_us;
 	swim_send_fn *send;
-	membership_fn *on_change; /* of another member */
+	membership_fn *on_change; /* called when another member changes state */
 	void *arg;
 };
 
-/* Who has sent a message, as its frame says. */
+/* The authenticated origin of a message, taken from its frame. */
 struct swim_sender {
 	struct span name;
 	uint64_t incarnation, number;
 	struct gossip_address address;
 };
 
+/* Create a group that contains only the local member. config is copied. */
 struct swim *swim_new(const struct swim_config *config);
 
-/* NULL is fine. */
+/* Free s, which may be NULL. */
 void swim_free(struct swim *s);
 
-/* Asks the member at this address for all others. */
+/* Request the member list from the member at this address. */
 void swim_join(struct swim *s, const struct gossip_address *address);
 
-/* False where the sender is another one with the name of this member: nothing is done. */
+/*
+ * Process a message. Return false, and ignore it, if another process is using this member's name.
+ */
 bool swim_receive(struct swim *s, const struct swim_sender *from, struct span message,
 		  uint64_t now_us);
 
+/* Run the probes, timeouts and gossip that are due. */
 void swim_tick(struct swim *s, uint64_t now_us);
+
+/* Return when swim_tick must next be called. */
 uint64_t swim_due_us(const struct swim *s);
 
-/* Tells some members that it leaves. Nothing is to be called afterwards but swim_free. */
+/* Notify up to eight members that this one is leaving. Only swim_free may be called afterwards. */
 void swim_leave(struct swim *s);
 
-/* For output; the first one is this member. */
+/* Return the membership table. Its first entry is the local member. */
 const struct membership *swim_members(const struct swim *s);
 
-/* The local health of Lifeguard: 0 is good, 8 is that of a member that hears nobody. */
+/* Return Lifeguard's local health multiplier, from 0 (healthy) to 8 (receiving no replies). */
 uint32_t swim_local_health(const struct swim *s);
 
 #endif
