@@ -65,7 +65,7 @@ static uint64_t network_namespace(void)
 	socklen_t size = sizeof(cookie);
 
 	(void)getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &size);
-	(void)fd_close(fd); /* it was never connected */
+	(void)fd_close(fd);
 	return cookie;
 }
 
@@ -91,7 +91,10 @@ static bool is_owner(const char *directory, uint32_t user)
 	return stat(directory, &st) == 0 && st.st_uid == user;
 }
 
-/* The last line is empty: where there is none the request is refused. False: it was not written. */
+/*
+ * Write the response to fd. A successful response ends with an empty line, and a refusal has none.
+ * Return false on a write error.
+ */
 static bool write_answer(const struct control *c, struct span request, int fd)
 {
 	bool is_good = span_equal(request, span_str(status_request));
@@ -177,7 +180,7 @@ void control_free(struct control *c)
 	mem_free(c);
 }
 
-/* --- For who asks. */
+/* --- Client side. */
 
 /* Refuse a server whose user merely took the name in a directory such as /tmp. */
 static int check_server(int fd, const char *path, struct err *err)

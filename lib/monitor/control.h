@@ -17,21 +17,22 @@
 
 struct control;
 
-/* The port of an address; false where it is none. */
+/* Parse the port of a HOST:PORT address. Return false if the address is invalid. */
 bool control_port(struct span address, uint16_t *out);
 
+/* Write the status table to out. */
 typedef void control_fn(void *arg, struct out *out);
 
-/* False: it is no request, or names nobody. */
+/* Apply a request and write the response. Return false if it is invalid or matches nothing. */
 typedef bool control_change_fn(void *arg, struct span request, struct out *out);
 
 struct control_config {
 	struct loop *loop;
-	const char *path; /* of the socket; NULL for the default */
-	uint16_t port; /* that the monitor listens on; part of the default path */
-	control_fn *report; /* the state of all senders */
-	control_change_fn *change; /* all other requests; NULL: there are none */
-	void *arg; /* of both */
+	const char *path; /* socket path, or NULL for the default */
+	uint16_t port; /* the monitor's listening port; part of the default path */
+	control_fn *report; /* handles the status request */
+	control_change_fn *change; /* handles all other requests; may be NULL */
+	void *arg; /* passed to both callbacks */
 };
 
 #define CONTROL_PATH_OPTION(config, member) \
@@ -52,7 +53,7 @@ int control_open(struct control **out, const struct control_config *config, stru
 /* Stop serving and remove the socket. c may be NULL. */
 void control_free(struct control *c);
 
-/* --- For who asks. */
+/* --- Client side. */
 
 /* The monitor that a client queries. At most one field may be set. */
 struct control_target {
@@ -84,7 +85,7 @@ const char *control_target_name(const struct control_target *target);
 int control_ask(const struct control_target *target, const char *request, struct buf *text,
 		struct err *err) __attribute__((warn_unused_result));
 
-/* The exit status for such an error. */
+/* Return the exit status for an error of control_ask. */
 enum exit_code control_exit(int error);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * All members know the key of the group, and each signs with one of its own that is made of it, as
- * observers do. A member asks those that it was told of for as long as it runs, more rarely once it
- * has found somebody: one of them may come later, and know members that nobody here does. Names are
- * looked up anew each time, since the address behind one may change.
+ * The network side of a group member.
+ *
+ * All members share the group's key, and each signs with a key derived from it, as observers do. A
+ * member keeps contacting its seeds, less often once it has found a peer, because a seed may start
+ * later and know other members. Seed names are resolved on every attempt, as addresses can change.
  */
 #include "monitor/group.h"
 
@@ -22,8 +23,8 @@
 
 enum {
 	BUFFER_BYTES = 4 << 20,
-	BATCHES_MAX = 16, /* in a turn of the loop */
-	JOIN_INTERVALS = 10, /* between two questions of a member that is not alone */
+	BATCHES_MAX = 16, /* per loop iteration */
+	JOIN_INTERVALS = 10, /* between join requests once another member is known */
 	IPV4_BYTES = 4,
 	IPV6_BYTES = 16
 };
@@ -32,17 +33,17 @@ struct group {
 	struct group_config config;
 	struct keyring_key key;
 	struct swim *swim;
-	uint64_t number; /* of the last frame */
+	uint64_t number; /* sequence number of the last frame sent */
 	int fd;
 	bool is_v6;
 	struct loop_poll *poll;
 	struct loop_timer *timer, *join_timer;
-	int wait_count; /* intervals until members are asked again */
+	int wait_count; /* intervals until the next join request */
 	bool is_resolving, is_duplicate_reported, is_unknown_reported, has_left;
 	struct udp_batch batch;
 };
 
-/* --- Addresses. One of IPv4 is the same, whatever socket it was seen by. */
+/* --- Addresses. IPv4-mapped IPv6 addresses are normalized to IPv4. */
 
 static const uint8_t mapped[IPV6_BYTES - IPV4_BYTES] = { [10] = 0xff, [11] = 0xff };
 
@@ -60,13 +61,12 @@ static struct gossip_address to_gossip_address(const struct address *a)
 	}
 	address.size = is_v4 ? IPV4_BYTES : IPV6_BYTES;
 	memcpy(address.bytes, ip, address.size);
-	memcpy(address.bytes + address.size, &v6->sin6_port,
-	       2); /* in the same place as that of IPv4 */
+	memcpy(address.bytes + address.size, &v6->sin6_port, 2); /* same offset as sin_port */
 	address.size += 2;
 	return address;
 }
 
-/* False where a socket of that kind cannot send there. */
+/* Convert an address for an IPv4 or IPv6 socket. Return false if that socket cannot reach it. */
 static bool to_socket_address(const struct gossip_address *address, bool is_v6, struct address *out)
 {
 	size_t size = address->size - 2u;
@@ -96,7 +96,8 @@ const char *group_address_text(const struct gossip_address *address,
 
 	if (address->size == 0)
 		return "-";
-	(void)to_socket_address(address, address->size > IPV4_BYTES + 2, &converted); /* it fits */
+	/* This cannot fail, because the socket family matches the address. */
+	(void)to_socket_address(address, address->size > IPV4_BYTES + 2, &converted);
 	return address_text(&converted, text);
 }
 
@@ -115,7 +116,7 @@ static void send_message(void *arg, const struct gossip_address *to, struct span
 	size_t size = heartbeat_sign(&h, keyring_use(g->config.keys, &g->key), frame);
 
 	if (to_socket_address(to, g->is_v6, &address))
-		(void)udp_send(g->fd, &address, span_of(frame, size)); /* or the next one */
+		(void)udp_send(g->fd, &address, span_of(frame, size)); /* SWIM tolerates loss */
 }
 
 static void on_change(void *arg, const struct membership_entry *e)
@@ -173,7 +174,7 @@ static void on_timer(void *arg)
 	arm(g);
 }
 
-/* --- The first members. */
+/* --- Seed members. */
 
 static void on_resolved(void *arg, const struct lookup *found)
 {
@@ -206,7 +207,7 @@ static void join(void *arg)
 	loop_timer_set(g->join_timer, loop_now_ms(g->config.loop) + g->config.interval_ms);
 }
 
-/* --- Its life. */
+/* --- Lifecycle. */
 
 int group_open(struct group **out, const struct group_config *config, const struct address *listen,
 	       struct err *err)
@@ -266,6 +267,6 @@ void group_free(struct group *g)
 	loop_timer_free(g->timer);
 	loop_timer_free(g->join_timer);
 	loop_poll_free(g->poll);
-	(void)fd_close(g->fd); /* nobody reads any more */
+	(void)fd_close(g->fd);
 	mem_free(g);
 }

@@ -1,6 +1,6 @@
 /*
- * A member of a group (core/detect/swim) on the network: its datagrams, their MACs, and the
- * members that it is to find first.
+ * Runs a SWIM group member (core/detect/swim) on the network: sends and authenticates its UDP
+ * datagrams, and contacts the seed members.
  */
 #ifndef MONITOR_GROUP_H
 #define MONITOR_GROUP_H
@@ -16,24 +16,27 @@ struct group_config {
 	struct loop *loop;
 	const char *name;
 	struct keyring *keys;
-	const char *join; /* HOST:PORT,... of other members; NULL: they come to this one */
+	const char *join; /* seed members as HOST:PORT,..., or NULL to wait for contact */
 	uint64_t interval_ms;
 	membership_fn *on_change;
 	void *arg;
 };
 
-/* The config's texts and keys stay the caller's. 0 or a negative errno. */
+/*
+ * Create a member that listens at the given address. The strings and keys in config must outlive
+ * it. Return 0 or a negative errno.
+ */
 int group_open(struct group **out, const struct group_config *config, const struct address *listen,
 	       struct err *err) __attribute__((warn_unused_result));
 
-/* Where a member is: text, or "-" for this one. */
+/* Format a member's address in text and return it. Return "-" for the local member. */
 const char *group_address_text(const struct gossip_address *address,
 			       char text[static ADDRESS_TEXT_BYTES]);
 
-/* Tells others that this member leaves, and is silent from then on. */
+/* Announce that this member is leaving, and stop sending and receiving. */
 void group_leave(struct group *g);
 
-/* The same, and frees it. Not while the loop has background work. NULL is fine. */
+/* Leave the group and free g, which may be NULL. The loop must have no background work. */
 void group_free(struct group *g);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The head of a frame says how long it is. Frames are so few and short that they always fit into
- * the buffer of a socket.
+ * Frame I/O on a connection. Each frame's header gives its length. Frames are small and rare enough
+ * to fit in the socket buffer, so writes are not queued.
  */
 #include "monitor/heartbeat_stream.h"
 
@@ -33,7 +33,8 @@ int heartbeat_stream_read(struct heartbeat_stream *s, struct span *frame_out)
 			*frame_out = span_of(s->bytes, wanted);
 			return 1;
 		}
-		s->bytes = mem_resize(s->bytes, wanted, 1); /* few are as long as they may be */
+		/* Allocate only what is needed: most frames are far below the maximum size. */
+		s->bytes = mem_resize(s->bytes, wanted, 1);
 		n = socket_read(s->fd, s->bytes + s->size, wanted - s->size);
 		if (n <= 0 && s->size == 0)
 			heartbeat_stream_release(s);

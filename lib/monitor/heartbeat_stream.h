@@ -1,5 +1,6 @@
 /*
- * Frames over a connection that is silent but for its first moments. Its end is what counts.
+ * Reads and writes heartbeat frames on a TCP connection. The connection is idle after the
+ * handshake; its main purpose is to reveal, by closing, that the sender has died.
  */
 #ifndef MONITOR_HEARTBEAT_STREAM_H
 #define MONITOR_HEARTBEAT_STREAM_H
@@ -8,20 +9,21 @@
 
 struct heartbeat_stream {
 	int fd;
-	uint32_t size; /* private, as the rest: of the frame that is coming in */
-	char *bytes; /* NULL as long as it is silent */
+	uint32_t size; /* private: bytes received of the current frame */
+	char *bytes; /* private: read buffer; NULL while the stream is idle */
 };
 
-/* Frees what belongs to it, but does not close it. */
+/* Free the read buffer. The descriptor stays open. */
 void heartbeat_stream_release(struct heartbeat_stream *s);
 
 /*
- * The next frame, a view until the next call: 1; 0 at the end of the connection; -EAGAIN where none
- * is whole; or another negative errno.
+ * Read the next frame without blocking. Return 1 and set *frame_out, which is valid until the next
+ * call. Otherwise return 0 at end of file, -EAGAIN if no frame is complete, -EBADMSG for an invalid
+ * header, or another negative errno.
  */
 int heartbeat_stream_read(struct heartbeat_stream *s, struct span *frame_out);
 
-/* False where it did not leave as a whole: then the connection is of no use. */
+/* Write a frame. Return false if it was not written completely, which corrupts the stream. */
 bool heartbeat_stream_write(const struct heartbeat_stream *s, struct span frame);
 
 #endif

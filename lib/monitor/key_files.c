@@ -1,5 +1,6 @@
 /*
- * Neither file is taken for the other: a sender that had the monitor's key could speak for all.
+ * Each reader rejects the other kind of key file, because a sender that held the monitor's key
+ * could impersonate every other sender.
  */
 #include "monitor/key_files.h"
 
@@ -53,7 +54,7 @@ int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES 
 	struct span name;
 
 	if (given == NULL)
-		(void)uname(&host); /* an empty name is refused */
+		(void)uname(&host); /* on failure, the empty name is rejected */
 	name = span_str(given == NULL ? host.nodename : given);
 	if (!heartbeat_name_is_valid(name))
 		return err_set(err, -EINVAL,

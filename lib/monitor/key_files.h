@@ -1,6 +1,6 @@
 /*
- * Files with keys: that of a monitor is any text of 16 bytes or more, that of a sender is made from
- * it by `hbmon key`.
+ * Reads hbmon's key files. A monitor key is any text of at least 16 bytes. A sender key is derived
+ * from it by `hbmon key`, and its file includes the sender's name.
  */
 #ifndef MONITOR_KEY_FILES_H
 #define MONITOR_KEY_FILES_H
@@ -17,21 +17,28 @@
 		.hint = OPT_HINT_FILE, .offset = offsetof(config, key_file), .help = text \
 	}
 
-/* The key of a monitor. 0, or a negative errno. */
+/*
+ * Read a monitor key into a new HMAC, which the caller frees. Return 0 or a negative errno, which
+ * is -EBADMSG if the file contains a sender key.
+ */
 int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The key of a sender, and its name in `text`, which has room for it. */
+/*
+ * Read a sender key into a new HMAC, which the caller frees. text receives the file, and *name
+ * points into it. Return 0 or a negative errno, which is -EBADMSG if it is not a sender key.
+ */
 int key_files_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
 			  struct err *err) __attribute__((warn_unused_result));
 
-/* The name that was given, or where that is NULL that of this host. 0 or -EINVAL. */
+/* Copy given to out, or the host name if given is NULL. Return 0, or -EINVAL if it is invalid. */
 int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
 			struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Who sends: with a key file the name in it, otherwise `name`, or where that is NULL this host. The
- * name may be a view of `text`. Says what is wrong.
+ * Determine a sender's name and key. With a key_file, use the name in it, which must equal name if
+ * that is set. Otherwise use name, or the host name if name is NULL, and leave *hmac unchanged.
+ * *out points into text. On failure, log the error and return its exit status.
  */
 enum exit_code key_files_find_sender(const char *key_file, const char *name, struct buf *text,
 				     struct hmac **hmac, struct span *out);

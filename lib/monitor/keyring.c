@@ -1,5 +1,6 @@
 /*
- * The number of a key tells which of two it is before anything is computed with the frame.
+ * Key derivation. The key number in a frame selects the monitor key, so a frame is verified only
+ * once.
  */
 #include "monitor/keyring.h"
 

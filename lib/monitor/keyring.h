@@ -1,6 +1,6 @@
 /*
- * The keys of all senders and observers, each made of the monitor's key and a name. While that is
- * being replaced there are two, and both are good.
+ * Derives the keys of senders and observers from the monitor's key and a name. During key rotation
+ * there are two monitor keys, and keys derived from either are accepted.
  */
 #ifndef MONITOR_KEYRING_H
 #define MONITOR_KEYRING_H
@@ -8,11 +8,11 @@
 #include "codec/protocol/heartbeat.h"
 
 struct keyring {
-	struct hmac *master_keys[2]; /* the keys of the monitor; NULL: none, or not two */
+	struct hmac *master_keys[2]; /* current and previous monitor key; each may be NULL */
 	struct hmac *signer; /* private */
 };
 
-/* A key that is ready for use. */
+/* A derived key, and the number that identifies it in frames. */
 struct keyring_key {
 	struct hmac_key key;
 	uint16_t number;
@@ -23,18 +23,23 @@ enum keyring_role {
 	KEYRING_OBSERVER
 };
 
-/* Takes over both, which may be NULL. */
+/* Initialize the keyring, which takes ownership of both keys. Either may be NULL. */
 void keyring_init(struct keyring *k, struct hmac *master_key, struct hmac *old_master_key);
+
+/* Free the keys. */
 void keyring_release(struct keyring *k);
 
-/* The key with this number of this name. False where there is none. */
+/* Derive the key that has this name and number. Return false if neither monitor key yields it. */
 bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, uint16_t number,
 		  struct keyring_key *out);
 
-/* The newest key of this name. */
+/* Derive the key for this name from the current monitor key. */
 struct keyring_key keyring_newest(struct keyring *k, enum keyring_role role, struct span name);
 
-/* For heartbeat_sign and heartbeat_verify, until the next call; NULL where no keys are used. */
+/*
+ * Return an HMAC for heartbeat_sign and heartbeat_verify, or NULL if authentication is off. It is
+ * valid until the next call on this keyring.
+ */
 struct hmac *keyring_use(struct keyring *k, const struct keyring_key *key);
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * Connections and pings try all addresses of a name, one after the other. A name that cannot be
- * looked up says nothing of the service: the name server may be the one that is down. Nor does a
- * failure while this host has no network.
+ * Health checks. TCP and ICMP checks try each address of a name in turn.
+ *
+ * A check is inconclusive if the name cannot be resolved, because the name server may be what has
+ * failed. It is also inconclusive if this host has no route to the target.
  */
 #include "monitor/probe.h"
 
@@ -26,7 +27,7 @@
 #include "base/banned.h"
 
 enum {
-	OUTPUT_BYTES = 1024, /* of a command that are kept */
+	OUTPUT_BYTES = 1024, /* command output that is kept */
 	PACKET_BYTES = 512,
 	GRACE_MS = 1000
 };
@@ -41,14 +42,14 @@ enum kind {
 struct probe {
 	struct loop *loop;
 	enum kind kind;
-	const char *target, *rest; /* behind the scheme */
+	const char *target, *rest; /* rest follows the scheme */
 	uint64_t timeout_ms;
 	probe_fn *on_done;
 	void *arg;
 	uint64_t start_us;
-	struct loop_timer *timer; /* until it is too late */
+	struct loop_timer *timer; /* the timeout of a TCP or ICMP check */
 	/* TCP and ICMP */
-	uint64_t number; /* of this look: answers to earlier ones come late */
+	uint64_t number; /* identifies the current check, to discard stale lookups */
 	struct address_list list;
 	uint32_t at;
 	int fd;
@@ -56,7 +57,7 @@ struct probe {
 	uint64_t nonce;
 	/* HTTP and EXEC */
 	bool is_resolving;
-	struct err failure; /* of a request, while the name is still looked up; text "": none */
+	struct err failure; /* request error that awaits the lookup; empty text if none */
 	struct http_loop *http;
 	struct child_loop *children;
 	struct buf output;
@@ -72,12 +73,12 @@ static void finish(struct probe *p, enum nagios state, const char *text)
 	loop_timer_set(p->timer, UINT64_MAX);
 	loop_poll_free(p->poll);
 	p->poll = NULL;
-	(void)fd_close(p->fd); /* it has said what it can */
+	(void)fd_close(p->fd);
 	p->fd = -1;
 	p->on_done(p->arg, &result);
 }
 
-/* Whether there is a route to any of its addresses; nothing is sent. */
+/* Return whether this host has a route to any address of the target. No packet is sent. */
 static bool has_route(const struct probe *p)
 {
 	bool has_one = false;
@@ -86,7 +87,7 @@ static bool has_route(const struct probe *p)
 		int fd = udp_connect(&p->list.all[i]);
 
 		has_one = fd >= 0;
-		(void)fd_close(fd); /* it was not used */
+		(void)fd_close(fd);
 	}
 	return has_one;
 }
@@ -146,7 +147,10 @@ static void on_icmp(void *arg, unsigned events)
 		try_next(p, (int)n);
 }
 
-/* Some hosts let everybody ping, others only root. */
+/*
+ * Send an echo request from an unprivileged ICMP socket, or else from a raw socket. Return the
+ * descriptor, -EPERM if neither can be opened, or another negative errno.
+ */
 static int open_icmp(struct probe *p)
 {
 	const struct address *to = &p->list.all[p->at];
@@ -164,7 +168,7 @@ static int open_icmp(struct probe *p)
 	    send(fd, echo, sizeof(echo), MSG_NOSIGNAL) >= 0)
 		return fd;
 	r = -errno;
-	(void)fd_close(fd); /* the first error is the one to tell */
+	(void)fd_close(fd); /* report the earlier error */
 	return r;
 }
 
@@ -191,7 +195,7 @@ static void try_next(struct probe *p, int error)
 
 	loop_poll_free(p->poll);
 	p->poll = NULL;
-	(void)fd_close(p->fd); /* it came to nothing */
+	(void)fd_close(p->fd);
 	p->fd = -1;
 	if (++p->at < p->list.count) {
 		try_address(p);
@@ -210,7 +214,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	p->list = found->list;
 	p->is_resolving = true;
 	if (p->kind == HTTP && p->failure.text[0] == '\0')
-		return; /* a proxy may know a name that this host does not */
+		return; /* a proxy may resolve a name that this host cannot */
 	if (found->result < 0)
 		finish(p, NAGIOS_UNKNOWN, found->err.text);
 	else if (p->kind == HTTP)
@@ -219,7 +223,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 		try_address(p);
 }
 
-/* The server of a URL, with its port. */
+/* Write the HOST:PORT of the target URL to text. The port defaults to 80. */
 static void write_server(const struct probe *p, char text[static LIMIT_URL_BYTES])
 {
 	size_t size = strcspn(p->rest, "/?#");
@@ -229,7 +233,7 @@ static void write_server(const struct probe *p, char text[static LIMIT_URL_BYTES
 	size -= (size_t)(host - p->rest);
 	port = memrchr(host, ':', size);
 	if (port != NULL && memchr(port, ']', size - (size_t)(port - host)) != NULL)
-		port = NULL; /* a part of an IPv6 address */
+		port = NULL; /* the colon belongs to an IPv6 address */
 	(void)snprintf(text, LIMIT_URL_BYTES, "%.*s%s", (int)size, host, port == NULL ? ":80" : "");
 }
 
@@ -247,7 +251,7 @@ static void start_network(struct probe *p)
 	lookup_begin(p->loop, span_str(text), p->number, on_resolved, p);
 }
 
-/* --- Requests. */
+/* --- HTTP requests. */
 
 static void on_http_response(void *arg, const struct http_answer *answer)
 {
@@ -262,7 +266,7 @@ static void on_http_response(void *arg, const struct http_answer *answer)
 		(void)err_set(&p->failure, 0, "%s", answer->reason);
 		if (p->is_resolving || answer->is_late)
 			fail(p, answer->reason);
-		return; /* or when the name is looked up */
+		return; /* otherwise on_resolved reports the failure */
 	}
 	(void)snprintf(text, sizeof(text), "status %u", answer->status);
 	finish(p, answer->status < 400 ? NAGIOS_OK : NAGIOS_CRITICAL, text);
@@ -280,7 +284,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 	return true;
 }
 
-/* The first line that it wrote, without the figures of a plugin. */
+/* Report the command's first line of output, without Nagios performance data. */
 static void on_command_end(void *arg, const struct child_result *result)
 {
 	struct probe *p = arg;
@@ -318,7 +322,7 @@ static void start_command(struct probe *p)
 	int r;
 
 	buf_reset(&p->output);
-	p->list.count = 1; /* there is nothing to look up */
+	p->list.count = 1; /* there is no name to resolve */
 	r = child_loop_start(p->children, &command, &calls, &task);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
@@ -326,7 +330,7 @@ static void start_command(struct probe *p)
 	}
 }
 
-/* --- What users call. */
+/* --- Public functions. */
 
 void probe_start(struct probe *p)
 {
@@ -408,7 +412,7 @@ void probe_free(struct probe *p)
 	http_loop_free(p->http);
 	child_loop_free(p->children);
 	loop_poll_free(p->poll);
-	(void)fd_close(p->fd); /* nobody waits for it */
+	(void)fd_close(p->fd);
 	loop_timer_free(p->timer);
 	buf_release(&p->output);
 	mem_free(p);

@@ -1,5 +1,5 @@
 /*
- * Times are those of clock_text: "2026-12-24T03:12:45.678Z".
+ * Status table parsing. Timestamps have the format of clock_text: "2026-12-24T03:12:45.678Z".
  */
 #include "monitor/status_line.h"
 

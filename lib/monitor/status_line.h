@@ -1,5 +1,5 @@
 /*
- * A line of what a monitor says of its senders (control.h), for those who read it.
+ * Parses the status table that a monitor returns on its control socket (control.h).
  */
 #ifndef MONITOR_STATUS_LINE_H
 #define MONITOR_STATUS_LINE_H
@@ -23,15 +23,15 @@ enum status_field {
 };
 
 struct status_line {
-	struct span field[STATUS_FIELDS]; /* they need no escapes */
+	struct span field[STATUS_FIELDS]; /* unescaped views of the parsed text */
 };
 
 extern const char *const status_field_names[STATUS_FIELDS];
 
-/* Cuts the next one off the text; false at the end. */
+/* Parse the next line and remove it from *text. Return false at the end of the table. */
 bool status_line_read(struct span *text, struct status_line *out);
 
-/* Such a time, since 1970; 0 where it is none. */
+/* Convert a timestamp to Unix milliseconds, rounded down to a second. Return 0 if it is invalid. */
 uint64_t status_time_ms(struct span text);
 
 #endif

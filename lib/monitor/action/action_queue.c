@@ -1,5 +1,5 @@
 /*
- * A queue for each sender, and one of the senders whose first event may begin.
+ * Each sender has a FIFO of events. A ready list holds the senders whose first event can start.
  */
 #include "monitor/action/action_queue.h"
 
@@ -19,13 +19,13 @@ struct action_queue {
 	struct action_queue_config config;
 	const char *name;
 	char name_buffer[EVENT_TEXT_BYTES];
-	struct loop_timer *timer; /* to start the next ones */
-	struct map names; /* to the place in all */
+	struct loop_timer *timer; /* runs start_next */
+	struct map names; /* sender name -> index in all */
 	struct action_slot **all;
 	size_t cap;
 	struct action_slot *ready, **last_ready;
 	size_t count, running, completing;
-	bool is_full; /* as was told */
+	bool is_full; /* the overflow has been logged */
 };
 
 static void push_ready(struct action_slot *a)
@@ -89,7 +89,7 @@ static void retry_now(void *arg)
 	push_ready(a);
 }
 
-/* Where a later event waits already, this one is outdated. */
+/* Return whether the first event is to be skipped because a newer one is queued. */
 static bool is_outdated(const struct action_slot *a)
 {
 	return a->owner->config.is_newest_only && a->first->next != NULL;
@@ -114,7 +114,7 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 	post_result(a, cause, output, !will_retry);
 	a->is_running = false;
 	s->running--;
-	loop_timer_set(s->timer, now_ms); /* there is room for another one */
+	loop_timer_set(s->timer, now_ms); /* another action can start */
 	if (will_retry) {
 		action_retry_schedule(&a->retry, s->config.loop, retry_now, a);
 	} else {
@@ -125,7 +125,7 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		s->config.on_idle(s->config.idle_arg);
 }
 
-/* That it has ended is kept. */
+/* Advance to the sender's next event, now that the result of the first is durable. */
 static void complete(struct action_slot *a)
 {
 	struct action_queue *s = a->owner;
@@ -169,7 +169,7 @@ static void start_next(void *arg)
 	}
 }
 
-/* --- All of them. */
+/* --- The queue. */
 
 static struct action_slot *find(const struct action_queue *s, struct span name)
 {
@@ -192,11 +192,11 @@ static struct action_slot *find_or_add_slot(struct action_queue *s, struct span 
 	a->name = mem_copy(name.data, name.len);
 	a->last = &a->first;
 	s->all[count] = a;
-	(void)map_add(&s->names, name, count); /* it was not there */
+	(void)map_add(&s->names, name, count); /* the name is new */
 	return a;
 }
 
-/* All but the first, which is under way or about to be. */
+/* Drop all of a sender's events except the first, which may be running. */
 static void drop_queued(struct action_slot *a)
 {
 	struct action_entry *first = a->first;
@@ -316,7 +316,7 @@ static void on_start(void *arg)
 
 	for (size_t i = 0; i < s->names.count; i++)
 		if (s->all[i]->first != NULL) {
-			s->all[i]->retry.attempt = 2; /* it may have been under way */
+			s->all[i]->retry.attempt = 2; /* it may have run before the restart */
 			push_ready(s->all[i]);
 		}
 }
@@ -346,7 +346,7 @@ static void list_completed(void *arg, event_fn *each, void *each_arg)
 	}
 }
 
-/* --- Their life. */
+/* --- Lifecycle. */
 
 struct action_queue *action_queue_new(const struct action_queue_config *config)
 {
@@ -356,7 +356,7 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	s->name = event_kind_text(config->kind, config->step, s->name_buffer);
 	s->last_ready = &s->ready;
 	s->timer = loop_timer_new(config->loop, start_next, s);
-	map_init(&s->names, 0); /* names are those of known senders */
+	map_init(&s->names, 0); /* no seed: the names are authenticated */
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_event = on_event,
 							.on_replay = on_replay,

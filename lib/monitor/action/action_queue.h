@@ -16,11 +16,11 @@
 struct action_queue;
 
 enum {
-	LIMIT_HOOKS = 100000, /* changes of state that wait for their command */
+	LIMIT_HOOKS = 100000, /* maximum number of queued events */
 	ACTION_QUEUE_RUNNING_MAX = 8
 };
 
-/* The one that is under way, or next, for one sender. */
+/* The actions of one sender. event is the one that is running or about to run. */
 struct action_slot {
 	const struct event *event;
 	struct action_retry retry;
@@ -34,42 +34,46 @@ struct action_slot {
 	bool is_running, is_completing; /* completing: the result is not durable yet */
 };
 
-/* Begins it; action_finish follows, not in this call. 0 or a negative errno: it cannot be done. */
+/*
+ * Start an action, and call action_finish later, never from within this call. Return 0, or a
+ * negative errno if the action cannot be started; it is then not retried.
+ */
 typedef int action_start_fn(void *arg, struct action_slot *a);
 
 struct action_queue_config {
 	struct loop *loop;
 	struct event_queue *events; /* receives the results */
 	struct journal *journal; /* the queue subscribes to it */
-	enum event_kind kind; /* of the events that report results */
+	enum event_kind kind; /* kind of the events that report results */
 	uint8_t step; /* see struct event */
 	action_start_fn *start;
 	void *start_arg;
 	uint64_t block_ms; /* see ACTION_FAILED */
-	bool is_newest_only; /* leave out what is outdated when its turn comes */
+	bool is_newest_only; /* skip an event if the sender has a newer one queued */
 	bool is_manual; /* run only for action_queue_add, not for every announced event */
 	loop_fn *on_idle;
 	void *idle_arg;
 };
 
+/* Create a queue and subscribe it to the journal. config is copied. */
 struct action_queue *action_queue_new(const struct action_queue_config *config);
 
-/* NULL is fine. */
+/* Free the queue, which may be NULL, and release its events. */
 void action_queue_free(struct action_queue *s);
 
 /*
- * One more to do. At most LIMIT_HOOKS wait; then a sender's next event takes the place of those of
- * it that wait.
+ * Queue an action for e, which is retained. Once LIMIT_HOOKS events are queued, a new event
+ * replaces all of its sender's queued events except the first.
  */
 void action_queue_add(struct action_queue *s, struct event *e);
 
 /* Skip any further attempts at this sender's first event. A running attempt is not interrupted. */
 void action_queue_cancel(struct action_queue *s, struct span name);
 
-/* Whether something runs or waits for this sender. */
+/* Return whether an action is running or queued for this sender. */
 bool action_queue_has_pending(const struct action_queue *s, struct span name);
 
-/* The number of the last event for which it was done, or 0. */
+/* Return the number of this sender's last event whose action has completed, or 0. */
 uint64_t action_queue_last_completed(const struct action_queue *s, struct span name);
 
 /* Return the name of the queue for log messages, such as "hook" or "escalate:2". */
@@ -79,10 +83,10 @@ const char *action_queue_name(const struct action_queue *s);
 void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
 		   enum action_result result);
 
-/* Whether nothing runs or could begin. */
+/* Return whether no action is running, completing or ready. Scheduled retries do not count. */
 bool action_queue_is_idle(const struct action_queue *s);
 
-/* How many events are left, also those that wait for another attempt. */
+/* Return the number of unfinished events, including those that await a retry. */
 size_t action_queue_pending_count(const struct action_queue *s);
 
 #endif

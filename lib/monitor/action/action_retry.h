@@ -32,9 +32,10 @@ struct action_retry {
 	struct loop_timer *timer; /* NULL unless a retry is scheduled */
 };
 
+/* Classify the response to a webhook request; see --webhook in hbmon-watch(1). */
 enum action_result action_retry_classify_webhook(const struct http_answer *answer);
 
-/* A hook is retried only if it exits with status 75 (EX_TEMPFAIL). */
+/* Classify the result of a hook, which is retried only after exit status 75 (EX_TEMPFAIL). */
 enum action_result action_retry_classify_hook(struct event_cause cause);
 
 /* Record the result of an attempt. Return whether the event must yield if a newer one waits. */

@@ -1,5 +1,5 @@
 /*
- * Each kind has a queue of its own, so that one that is slow or fails does not hold up the others.
+ * Each kind of action has its own queue, so a slow or failing action does not delay the others.
  */
 #include "monitor/action/dispatch.h"
 
@@ -17,7 +17,7 @@ enum {
 
 struct dispatch {
 	const struct dispatch_config *config;
-	struct action_queue_config queue_defaults; /* what the queues have in common */
+	struct action_queue_config queue_defaults; /* settings shared by all queues */
 	struct child_loop *children;
 	struct http_loop *http;
 	struct hmac *key;
@@ -47,7 +47,7 @@ size_t dispatch_pending_count(const struct dispatch *d)
 	return left;
 }
 
-/* --- Their beginning. */
+/* --- Setup. */
 
 static struct action_queue *add_hook(struct dispatch *d, const struct hook_runner_config *config)
 {

@@ -10,10 +10,10 @@
 
 struct dispatch;
 
-/* Commands are for the shell; NULL: none. */
+/* Commands are shell commands. A NULL string disables the action. */
 struct dispatch_config {
 	const char *hook, *escalate, *restart;
-	uint64_t hook_timeout_ms; /* of each command and request */
+	uint64_t hook_timeout_ms; /* applies to each command and webhook request */
 	int is_newest_only; /* see action_queue.h */
 	const char *webhook, *webhook_key;
 };
@@ -36,13 +36,13 @@ int dispatch_open(struct dispatch **out, const struct dispatch_config *config,
 		  const struct dispatch_context *context, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Kills what runs. NULL is fine. */
+/* Kill the running commands and free r, which may be NULL. */
 void dispatch_free(struct dispatch *r);
 
-/* How much is left to do. */
+/* Return the number of unfinished actions in all queues. */
 size_t dispatch_pending_count(const struct dispatch *r);
 
-/* Whether nothing runs or could begin. */
+/* Return whether every queue is idle; see action_queue_is_idle. */
 bool dispatch_is_idle(const struct dispatch *r);
 
 #endif

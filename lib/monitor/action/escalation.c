@@ -1,9 +1,9 @@
 /*
- * Steps are counted from the beginning of the failure, which its events know. So after a restart of
- * the monitor those come that were not done yet.
+ * Delays are measured from the start of the failure, which is stored in its events, so a restarted
+ * monitor runs only the remaining steps.
  *
- * A sender that fails again soon after it was started waits longer for the next start, as if it had
- * been down all the time: otherwise one that cannot live would be started without end.
+ * The restart backoff is not reset if a sender fails again soon after a restart. Otherwise a sender
+ * that always crashes would be restarted in a tight loop.
  */
 #include "monitor/action/escalation.h"
 
@@ -21,22 +21,22 @@ enum {
 
 struct incident {
 	struct escalation *owner;
-	struct event *event; /* the last one of its sender */
-	size_t step; /* the first that is not added yet */
+	struct event *event; /* the sender's latest event */
+	size_t step; /* index of the next step to queue */
 	struct loop_timer *timer;
-	int64_t started_ms; /* on the loop's clock, as the next one; perhaps before that began */
-	uint64_t restart_ms; /* not before this */
-	uint64_t backoff_ms; /* until the one after that */
+	int64_t started_ms; /* start of the failure on the loop's clock; may be negative */
+	uint64_t restart_ms; /* earliest time of the next restart */
+	uint64_t backoff_ms; /* delay from that restart to the following one */
 };
 
 struct escalation {
 	struct escalation_config config;
-	struct map names; /* to the place in all */
+	struct map names; /* subject key -> index in all */
 	struct incident **all;
 	size_t cap;
 };
 
-/* --- Steps as text. */
+/* --- Parsing. */
 
 static bool parse_delay(struct span text, uint64_t *after_ms, size_t *size)
 {
@@ -45,7 +45,7 @@ static bool parse_delay(struct span text, uint64_t *after_ms, size_t *size)
 	       num_parse_duration(span_of(text.data, *size), 0, 30ULL * 86400000, after_ms) == 0;
 }
 
-/* Up to a comma behind which another step begins. */
+/* Return the length of the command, which ends at a comma that is followed by "TIME:". */
 static size_t command_size(struct span text)
 {
 	uint64_t after_ms;
@@ -78,14 +78,14 @@ size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATIO
 	return count;
 }
 
-/* --- A failure. */
+/* --- One incident. */
 
 static bool is_down(const struct event *e)
 {
 	return e->state == PEER_DOWN && !e->is_acknowledged;
 }
 
-/* Adds those whose time has come. When the next one is due, from now. */
+/* Queue the steps that are due. Return the delay until the next step, or UINT64_MAX. */
 static uint64_t add_steps(struct incident *f, uint64_t now_ms)
 {
 	const struct escalation_config *c = &f->owner->config;
@@ -93,7 +93,7 @@ static uint64_t add_steps(struct incident *f, uint64_t now_ms)
 	uint64_t for_ms = (uint64_t)((int64_t)now_ms - f->started_ms);
 
 	if (e->announced != e->state)
-		return UINT64_MAX; /* it flaps */
+		return UINT64_MAX; /* suppressed by flapping */
 	for (; f->step < c->step_count; f->step++) {
 		if (for_ms < c->after_ms[f->step])
 			return c->after_ms[f->step] - for_ms;
@@ -127,7 +127,7 @@ static void run_due_actions(void *arg)
 
 	if (!is_down(f->event))
 		return;
-	if (f->event->maintenance_until_ms != 0) { /* an event comes when it ends */
+	if (f->event->maintenance_until_ms != 0) { /* the end of maintenance also posts an event */
 		step_ms = restart_ms = MAINTENANCE_POLL_MS;
 	} else {
 		step_ms = add_steps(f, now_ms);
@@ -139,7 +139,7 @@ static void run_due_actions(void *arg)
 		loop_timer_set(f->timer, now_ms + step_ms);
 }
 
-/* --- All of them. */
+/* --- All incidents. */
 
 static struct incident *find_or_add_incident(struct escalation *s, const struct event *e)
 {
@@ -159,7 +159,7 @@ static struct incident *find_or_add_incident(struct escalation *s, const struct 
 	f->backoff_ms = ESCALATION_RESTART_MS;
 	f->timer = loop_timer_new(s->config.loop, run_due_actions, f);
 	s->all[count] = f;
-	(void)map_add(&s->names, name, count); /* it was not there */
+	(void)map_add(&s->names, name, count); /* the key is new */
 	return f;
 }
 
@@ -174,13 +174,13 @@ static void on_event(void *arg, struct event *e)
 	/* A pending restart would hit the process that has replaced the failed one. */
 	if (s->config.restart != NULL && !e->is_job && !is_down(e))
 		action_queue_cancel(s->config.restart, span_str(e->name));
-	/* From here on the clock on the wall may be set: it says nothing of a time that passes. */
+	/* Convert to the monotonic clock once, so that a wall clock step does not affect delays. */
 	if (f->event == NULL || f->event->incident != e->incident) {
 		f->step = 0;
 		f->started_ms = (int64_t)now_ms;
 		f->started_ms -= wall_ms > e->since_ms ? (int64_t)(wall_ms - e->since_ms) : 0;
 	}
-	if (now_ms > f->restart_ms + f->backoff_ms) /* it has lived for long enough */
+	if (now_ms > f->restart_ms + f->backoff_ms) /* the sender stayed up long enough */
 		f->backoff_ms = ESCALATION_RESTART_MS;
 	if (f->event != NULL)
 		event_release(f->event);
@@ -209,7 +209,7 @@ struct escalation *escalation_new(const struct escalation_config *config)
 	struct escalation *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
-	map_init(&s->names, 0); /* names are those of known senders */
+	map_init(&s->names, 0); /* no seed: the names are authenticated */
 	journal_subscribe(config->journal, &(struct journal_subscriber){ .on_event = on_event,
 									 .on_start = on_start,
 									 .arg = s });

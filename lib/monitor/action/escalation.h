@@ -1,7 +1,9 @@
 /*
- * What is done while a sender or job is down: a command for each step, when the failure has lasted
- * for so long, and one that starts the sender again. It ends when the failure does, and when
- * somebody takes care of it; in maintenance it waits.
+ * Schedules escalation steps and restarts while a sender or job is down.
+ *
+ * Each step is queued once the failure has lasted for its delay. The restart command is queued
+ * repeatedly, with exponential backoff, for senders only. Both stop when the failure ends or is
+ * acknowledged, and pause during maintenance.
  */
 #ifndef MONITOR_ACTION_ESCALATION_H
 #define MONITOR_ACTION_ESCALATION_H
@@ -12,7 +14,7 @@ struct escalation;
 
 enum {
 	ESCALATION_STEPS_MAX = 8,
-	ESCALATION_RESTART_MS = 10000, /* between two attempts; each time twice as long */
+	ESCALATION_RESTART_MS = 10000, /* initial backoff; doubles after each restart */
 	ESCALATION_RESTART_MS_MAX = 600000
 };
 
@@ -21,10 +23,13 @@ struct escalation_step {
 	struct span command;
 };
 
-/* Reads "0s:COMMAND,10m:COMMAND"; a command may have commas. The number of steps, or 0. */
+/*
+ * Parse a list such as "0s:COMMAND,10m:COMMAND", whose delays must not decrease. The commands may
+ * contain commas, and point into text. Return the number of steps, or 0 if text is invalid.
+ */
 size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATION_STEPS_MAX]);
 
-/* The queues of its steps: the caller's. */
+/* The caller owns the action queues. */
 struct escalation_config {
 	struct loop *loop;
 	struct journal *journal; /* the escalation subscribes to it */
@@ -32,12 +37,13 @@ struct escalation_config {
 	uint64_t after_ms[ESCALATION_STEPS_MAX];
 	struct action_queue *steps[ESCALATION_STEPS_MAX];
 	size_t step_count;
-	struct action_queue *restart; /* NULL: none */
+	struct action_queue *restart; /* NULL to disable restarts */
 };
 
+/* Create the scheduler and subscribe it to the journal. config is copied. */
 struct escalation *escalation_new(const struct escalation_config *config);
 
-/* NULL is fine. */
+/* Free the scheduler, which may be NULL. */
 void escalation_free(struct escalation *s);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Standard output of the monitor is for events: what a command writes becomes a part of the one
- * that tells how it ended.
+ * The monitor's standard output is reserved for events, so a command's output is captured and
+ * included in the event that reports its result.
  */
 #include "monitor/action/hook_runner.h"
 
@@ -19,10 +19,10 @@ enum {
 	NAME_BYTES = 32
 };
 
-/* A command that runs. */
+/* A running command. */
 struct hook_process {
 	struct hook_runner *owner;
-	struct action_slot *action; /* NULL: free */
+	struct action_slot *action; /* NULL if this entry is free */
 	struct buf output;
 };
 
@@ -30,10 +30,10 @@ struct hook_runner {
 	struct hook_runner_config config;
 	struct action_queue *actions;
 	struct hook_process runs[ACTION_QUEUE_RUNNING_MAX];
-	struct out json; /* for its standard input */
+	struct out json; /* buffer for a command's standard input */
 };
 
-/* --- Its environment. */
+/* --- The environment. */
 
 struct hook_environment {
 	struct child_variable variables[EVENT_FIELDS_MAX + 2];
@@ -61,7 +61,7 @@ static void build_environment(struct hook_environment *env, const struct action_
 	env->variables[count] = (struct child_variable){ NULL, NULL };
 }
 
-/* --- Its run. */
+/* --- Running a command. */
 
 static bool on_output(void *arg, int stream, struct span chunk)
 {
@@ -122,7 +122,7 @@ static int start(void *arg, struct action_slot *a)
 	int r;
 
 	while (run->action != NULL)
-		run++; /* no more run at a time than there are */
+		run++; /* the queue's concurrency limit guarantees a free entry */
 	if (h->config.starts_daemon)
 		config.streams[1] = config.streams[2] = STDERR_FILENO;
 	buf_reset(&run->output);
@@ -136,7 +136,7 @@ static int start(void *arg, struct action_slot *a)
 	}
 	run->action = a;
 	event_write(a->event, &h->json, ROW_JSON);
-	(void)child_task_write(task, out_drain(&h->json)); /* a pipe has room for an event */
+	(void)child_task_write(task, out_drain(&h->json)); /* an event fits in a pipe */
 	child_task_end_input(task);
 	return 0;
 }

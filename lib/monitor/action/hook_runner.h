@@ -1,6 +1,6 @@
 /*
  * Runs a shell command for each event of an action queue. The command receives the fields of the
- * event in its environment, and as a JSON object on standard input; see hbmon(1).
+ * event in its environment, and as a JSON object on standard input; see hbmon-watch(1).
  */
 #ifndef MONITOR_ACTION_HOOK_RUNNER_H
 #define MONITOR_ACTION_HOOK_RUNNER_H
@@ -11,26 +11,27 @@
 struct hook_runner;
 
 enum {
-	HOOK_RUNNER_OUTPUT_BYTES_MAX = 8192 /* the last ones are kept */
+	HOOK_RUNNER_OUTPUT_BYTES_MAX = 8192 /* only the tail of the output is kept */
 };
 
 struct hook_runner_config {
-	struct action_queue_config actions; /* start is filled here */
+	struct action_queue_config actions; /* hook_runner_new sets start and start_arg */
 	struct child_loop *children;
 	const char *command;
-	uint64_t timeout_ms; /* for all that it starts */
+	uint64_t timeout_ms; /* then the whole process group is terminated */
 	bool starts_daemon; /* output is not captured, but goes to the monitor's standard error */
 };
 
-/* Why this is no command: see struct opt. */
+/* Return the reason why command is invalid, or NULL. This is a validator for struct opt. */
 const char *hook_runner_validate_command(const char *command);
 
-/* What the config points to stays the caller's. */
+/* Create a runner and its action queue. Everything that config points to must outlive it. */
 struct hook_runner *hook_runner_new(const struct hook_runner_config *config);
 
-/* After its children. NULL is fine. */
+/* Free the runner, which may be NULL. Free config->children first. */
 void hook_runner_free(struct hook_runner *h);
 
+/* Return the runner's action queue, which the runner owns. */
 struct action_queue *hook_runner_queue(const struct hook_runner *h);
 
 #endif

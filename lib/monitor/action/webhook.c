@@ -1,5 +1,5 @@
 /*
- * The body stays where it is until the answer comes: each request that is under way has a place.
+ * Webhook delivery. Each request in flight has an entry that owns its body until it completes.
  */
 #include "monitor/action/webhook.h"
 
@@ -18,15 +18,15 @@
 
 enum {
 	HEADERS_BYTES_MAX = 1024,
-	BODY_BYTES = 200, /* of an error response, for the log and the event */
+	BODY_BYTES = 200, /* bytes of an error response to keep for the log and the event */
 	ID_BYTES = 160,
-	SIGNATURE_BYTES = 44 /* of HMAC_BYTES in base64 */
+	SIGNATURE_BYTES = 44 /* length of HMAC_BYTES in base64 */
 };
 
-/* A request under way. */
+/* A request in flight. */
 struct webhook_request {
 	struct webhook *owner;
-	struct action_slot *action; /* NULL: free */
+	struct action_slot *action; /* NULL if this entry is free */
 	struct out body;
 };
 
@@ -55,7 +55,7 @@ static void sign(struct hmac *key, const char *id, const char *time, struct span
 	buf_add_str(headers, "\r\n");
 }
 
-/* The number alone would come again after a restart without --state: the time would not. */
+/* Add the headers. The ID includes the time, because without --state event numbers restart at 1. */
 static void add_headers(const struct webhook *w, const struct event *e, struct span body,
 			struct buf *headers)
 {
@@ -106,16 +106,16 @@ static int start(void *arg, struct action_slot *a)
 				  .on_done = on_done };
 
 	while (request->action != NULL)
-		request++; /* no more are under way than there are */
+		request++; /* the queue's concurrency limit guarantees a free entry */
 	request->action = a;
 	out_open(&request->body, -1);
 	event_write(a->event, &request->body, ROW_JSON);
 	call.body = out_drain(&request->body);
 	add_headers(w, a->event, call.body, &headers);
-	assert(buf_error(&headers) == 0); /* names are short */
+	assert(buf_error(&headers) == 0); /* names are short enough */
 	call.headers = headers.data;
 	call.arg = request;
-	(void)http_client_start(http_loop_client(w->config.http), &call); /* nobody cancels it */
+	(void)http_client_start(http_loop_client(w->config.http), &call); /* never cancelled */
 	buf_release(&headers);
 	return 0;
 }

@@ -2,9 +2,11 @@
  * Sends each announced event as a JSON object in a POST request. Any status but 2xx, or no
  * response, is retried as action_retry.h describes.
  *
- * The headers are those of Standard Webhooks (standardwebhooks.com): webhook-id, which is the same
- * when an event comes again; webhook-timestamp; and with a key webhook-signature, which is
- * v1,BASE64(HMAC-SHA256("ID.TIMESTAMP.BODY")). The id is in Idempotency-Key too.
+ * The headers follow Standard Webhooks (standardwebhooks.com):
+ *
+ * - webhook-id and Idempotency-Key, which are the same in every delivery of an event
+ * - webhook-timestamp
+ * - webhook-signature, if there is a key: v1,BASE64(HMAC-SHA256("ID.TIMESTAMP.BODY"))
  */
 #ifndef MONITOR_ACTION_WEBHOOK_H
 #define MONITOR_ACTION_WEBHOOK_H
@@ -16,22 +18,23 @@
 struct webhook;
 
 struct webhook_config {
-	struct action_queue_config actions; /* start is filled here */
+	struct action_queue_config actions; /* webhook_new sets start and start_arg */
 	struct http_loop *http;
 	const char *url;
-	struct hmac *key; /* NULL: requests are not signed */
+	struct hmac *key; /* NULL to send unsigned requests */
 	uint64_t timeout_ms;
 };
 
-/* Why this is no URL: see struct opt. */
+/* Return the reason why url is invalid, or NULL. This is a validator for struct opt. */
 const char *webhook_validate_url(const char *url);
 
-/* What the config points to stays the caller's. */
+/* Create a webhook and its action queue. Everything that config points to must outlive it. */
 struct webhook *webhook_new(const struct webhook_config *config);
 
-/* After its http. NULL is fine. */
+/* Free the webhook, which may be NULL. Free config->http first. */
 void webhook_free(struct webhook *w);
 
+/* Return the webhook's action queue, which the webhook owns. */
 struct action_queue *webhook_queue(const struct webhook *w);
 
 #endif

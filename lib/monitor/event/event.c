@@ -1,5 +1,5 @@
 /*
- * A copy is one piece of memory: the struct, and behind it the texts.
+ * Copies, formats and parses events. A copy is one allocation: the struct, followed by its strings.
  */
 #include "monitor/event/event.h"
 
@@ -223,9 +223,11 @@ void event_release(struct event *e)
 }
 
 /*
- * --- In little memory. A number has seven bits in each byte; the last byte has the eighth clear.
- * Each time is the difference (exclusive or) to the first one, and all flags are one number. Before
- * a text is twice its length, or where it is one of these words, twice its place and one.
+ * --- The packed encoding.
+ *
+ * Numbers are varints, with seven bits per byte and the high bit clear in the last byte. Times are
+ * XORed with the first time, and all flags share one number. A string is preceded by twice its
+ * length, or replaced by 2 * index + 1 if it is one of the following words.
  */
 
 static const char *const words[] = { "-", "unknown", "process", "host" };
@@ -234,7 +236,7 @@ enum {
 	WORDS = sizeof(words) / sizeof(words[0])
 };
 
-/* What is written moves behind itself; where `at` is NULL it is only counted. */
+/* An output buffer. If at is NULL, only the size is computed. */
 struct pack_buffer {
 	char *at;
 	size_t size;
@@ -294,7 +296,7 @@ static void pack(struct pack_buffer *p, const struct event *e)
 		} else {
 			pack_number(p, event_field_number(e, f) ^
 					       (f->type == EVENT_FIELD_TIME ? first_ms : 0));
-			first_ms = e->time_ms; /* the first field */
+			first_ms = e->time_ms; /* time is the first field */
 		}
 }
 
@@ -375,7 +377,7 @@ void event_write(const struct event *e, struct out *out, enum row_form form)
 	row_close(&row);
 }
 
-/* --- For files: times are numbers, and every byte that could end a field is escaped. */
+/* --- The journal format. Times are written as numbers, and separators in strings are escaped. */
 
 void event_save_columns(struct out *out)
 {
@@ -480,7 +482,7 @@ static bool has_state_column(const struct event_columns *columns)
 	return false;
 }
 
-/* Puts one field into e. Its text is kept behind the others in `texts`. */
+/* Parse one field into e. A string is appended to texts, and e points there. */
 static bool load_field(struct event *e, const struct event_field *f, struct span field,
 		       struct buf *texts)
 {
@@ -504,7 +506,7 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 
 struct event *event_load(struct span line, const struct event_columns *columns)
 {
-	/* A text has as many bytes as its field, or fewer, and a NUL: nothing moves. */
+	/* Unescaping never lengthens a field, so this buffer is never reallocated. */
 	struct buf texts = BUF_INIT(line.len + EVENT_FIELDS_MAX);
 	struct event e = { .name = NULL }, *copy = NULL;
 	struct span field;

@@ -29,7 +29,7 @@ enum event_kind {
 } __attribute__((packed));
 
 struct event {
-	uint64_t time_ms; /* since 1970 */
+	uint64_t time_ms; /* Unix time */
 	const char *name;
 	enum event_kind kind;
 	uint8_t step; /* of EVENT_ESCALATE, starting at 1; otherwise 0 */
@@ -37,33 +37,33 @@ struct event {
 	enum peer_state previous; /* for an action result, the state that triggered the action */
 	struct event_cause cause;
 	uint64_t silent_ms;
-	uint64_t number; /* of the event, or of the change for which a hook has run */
+	uint64_t number; /* sequence number; in an action result, that of the triggering event */
 	const char *address;
-	struct span output; /* len 0: there is none */
-	const char *blame; /* what has failed: see hbmon(1) */
+	struct span output; /* empty if there is none */
+	const char *blame; /* the component that has failed; see hbmon-watch(1) */
 	enum suppression_condition condition;
-	uint64_t incarnation; /* of the process; 0: none */
+	uint64_t incarnation; /* identifies the process or job run; 0 if unknown */
 	uint64_t token; /* fencing token of the lock that the process ran under, or 0 */
 	/* Not for output, but kept in the journal. */
 	enum peer_state announced; /* the state that was last announced */
-	uint64_t maintenance_until_ms; /* since 1970; 0: none; UINT64_MAX: until it is ended */
-	uint64_t since_ms; /* when the state began, since 1970 */
-	uint64_t up_since_ms; /* of a suspect one: since when it was up */
+	uint64_t maintenance_until_ms; /* Unix time; 0 for none, UINT64_MAX for indefinite */
+	uint64_t since_ms; /* Unix time at which the state began */
+	uint64_t up_since_ms; /* if suspect, when the preceding up state began */
 	struct event_cause reason; /* why the state began; later events may have another cause */
-	uint64_t incident; /* the number of the event with which the failure began; 0: none */
-	uint64_t interval_us; /* between heartbeats */
+	uint64_t incident; /* number of the event that began the failure, or 0 */
+	uint64_t interval_us; /* the sender's heartbeat interval */
 	bool is_job;
-	bool is_announced; /* to hooks and others that cannot take back what they do */
+	bool is_announced; /* this event triggers hooks and webhooks */
 	bool announced_degraded;
 	bool has_hidden_failure; /* see struct suppression */
-	bool is_acknowledged; /* somebody takes care of its failure */
-	bool is_done; /* of a hook: it is not to be repeated */
+	bool is_acknowledged; /* an operator has acknowledged the failure */
+	bool is_done; /* in an action result: the action will not be retried */
 	uint32_t references; /* private */
 };
 
 enum event_field_type {
 	EVENT_FIELD_TIME,
-	EVENT_FIELD_TEXT, /* NULL: "-" */
+	EVENT_FIELD_TEXT, /* NULL is written as "-" */
 	EVENT_FIELD_NUMBER,
 	EVENT_FIELD_FLAG, /* 0 or 1 */
 	EVENT_FIELD_BYTES,
@@ -82,12 +82,12 @@ struct event_field {
 	const char *name;
 	enum event_field_type type;
 	size_t offset;
-	const char *const *names; /* of the values of an EVENT_FIELD_ENUM */
+	const char *const *names; /* value names for an EVENT_FIELD_ENUM */
 	size_t name_count;
-	bool is_hidden; /* from output */
+	bool is_hidden; /* stored in the journal, but omitted from output */
 };
 
-/* In the order of output; the last one has no name. */
+/* The fields in output order, terminated by an entry with a NULL name. */
 extern const struct event_field event_fields[];
 
 /* Return the value of a field that is not text or bytes. States and causes are encoded opaquely. */
@@ -104,37 +104,45 @@ struct span event_field_text(const struct event *e, const struct event_field *f,
 const char *event_kind_text(enum event_kind kind, uint8_t step,
 			    char buffer[static EVENT_TEXT_BYTES]);
 
-/* A copy with all its texts, for one user. */
+/* Return a deep copy with a reference count of 1. */
 struct event *event_copy(const struct event *e);
 
-/* One more user, or one less: the last one frees it. */
+/* Add a reference to an event that event_copy or event_load created, and return the event. */
 struct event *event_retain(struct event *e);
+
+/* Drop a reference, and free the event if it was the last. */
 void event_release(struct event *e);
 
 /*
- * All but its name as a small piece of memory (mem_free it), for the last event of each sender; and
- * the event again, whose texts are views of the piece.
+ * Encode all fields except the name compactly, for storing each sender's last event in memory. The
+ * caller frees the result with mem_free.
  */
 char *event_pack(const struct event *e);
+
+/* Decode the result of event_pack. The event's strings point into packed. */
 struct event event_unpack(const char *packed, const char *name);
 
-/* A line, or an object, for readers. */
+/* Write the visible fields as one row in the given format. */
 void event_write(const struct event *e, struct out *out, enum row_form form);
 
-/* --- For files: all fields as one line, without its newline. */
+/* --- The journal format: all fields on one tab-separated line, without the newline. */
 
 /*
- * Which field each column has. Another version of hbmon may have others: those that are not known
- * here are skipped, and those that are missing are empty.
+ * Maps the columns of a file to fields. Another version of hbmon may have written other columns;
+ * unknown columns are skipped, and missing fields are left empty.
  */
 struct event_columns {
 	size_t count;
-	const struct event_field *fields[EVENT_FIELDS_MAX]; /* NULL: not known */
+	const struct event_field *fields[EVENT_FIELDS_MAX]; /* NULL for an unknown column */
 };
 
+/* Write the names of this version's columns. */
 void event_save_columns(struct out *out);
+
+/* Parse a line from event_save_columns. Return false if it has too many columns. */
 bool event_load_columns(struct span line, struct event_columns *out);
 
+/* Write all fields of the event, including the hidden ones. */
 void event_save(const struct event *e, struct out *out);
 
 /* Parse a line from event_save. Return NULL if it is malformed or has no name or valid state. */

@@ -1,5 +1,5 @@
 /*
- * Converts event causes to and from text. The names are documented in hbmon(1).
+ * Converts event causes to and from text. See hbmon-watch(1) for the causes of state changes.
  */
 #include "monitor/event/event_cause.h"
 

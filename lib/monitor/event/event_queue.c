@@ -1,6 +1,6 @@
 /*
- * Events wait until the turn of the loop is over, so that no user is called from the middle of a
- * change.
+ * Events are delivered at the end of the loop iteration, so that subscribers do not run in the
+ * middle of a state change.
  */
 #include "monitor/event/event_queue.h"
 

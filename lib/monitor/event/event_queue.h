@@ -1,9 +1,9 @@
 /*
- * The way of all events from those who notice something (the monitor, jobs) to those who use it
- * (standard output, hooks), each of which is in a file of its own.
+ * Delivers events from their producers (the subject table and the action queues) to subscribers
+ * such as standard output and the journal.
  *
  *	event_queue_subscribe(events, print, me);
- *	event_queue_post(events, &(struct event){ .name = "web1", .state = "down", ... });
+ *	event_queue_post(events, &(struct event){ .name = "web1", .state = PEER_DOWN, ... });
  *	...before the loop sleeps: print(me, event)
  *
  * Every subscriber receives every event, in order, and must not block, post events or change the
@@ -19,29 +19,30 @@ struct event_queue;
 
 enum {
 	EVENT_QUEUE_SUBSCRIBERS_MAX = 8,
-	EVENT_QUEUE_CAPACITY = 256 /* in a turn; when there are more they are handed on at once */
+	EVENT_QUEUE_CAPACITY = 256 /* per loop iteration; a full queue is flushed immediately */
 };
 
 typedef void event_fn(void *arg, struct event *e);
 
-/* It uses one of the LOOP_HOOKS_MAX hooks. */
+/* Create a queue. It occupies one of the loop's LOOP_HOOKS_MAX hooks. */
 struct event_queue *event_queue_new(struct loop *loop);
 
-/* Hands on what waits, and ends. Before its users do; NULL is fine. */
+/* Deliver the pending events and free q, which may be NULL. Its subscribers must still exist. */
 void event_queue_free(struct event_queue *q);
 
+/* Add a subscriber, up to EVENT_QUEUE_SUBSCRIBERS_MAX. */
 void event_queue_subscribe(struct event_queue *q, event_fn *on_event, void *arg);
 
 /*
- * The event is copied, and gets its time here, and a number where it has none. Returns the copy,
- * which is the queue's.
+ * Queue a copy of e with the current time, and assign the next number if e->number is 0. Return the
+ * copy, which the queue owns until it has been delivered.
  */
 struct event *event_queue_post(struct event_queue *q, const struct event *e);
 
-/* The number of the next one that has none; from 1 on, unless that is said. */
+/* Set the next number to assign. Numbers start at 1 by default. */
 void event_queue_set_next_number(struct event_queue *q, uint64_t number);
 
-/* Hands on what waits, now. */
+/* Deliver the pending events now. */
 void event_queue_flush(struct event_queue *q);
 
 #endif

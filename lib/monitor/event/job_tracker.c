@@ -1,5 +1,5 @@
 /*
- * Each report changes what is known of a job, and with it the line that is kept.
+ * Keeps a core/detect/job state and a timer for each job, and stores the state after every report.
  */
 #include "monitor/event/job_tracker.h"
 
@@ -28,12 +28,12 @@ struct job_tracker {
 	struct loop *loop;
 	struct subject_table *subjects;
 	struct job_storage storage; /* all NULL if nothing is stored */
-	struct map names; /* to the place in entries */
+	struct map names; /* job name -> index in entries */
 	struct job_entry **entries;
 	size_t cap;
 };
 
-/* How far the clock of the file, that of the world, is ahead of the loop's. */
+/* Return how far the wall clock, which stored lines use, is ahead of the loop's clock. */
 static uint64_t wall_offset_ms(void)
 {
 	return clock_wall_ms() - clock_now_ms();
@@ -46,7 +46,7 @@ static uint64_t save(const struct job_entry *e)
 	uint64_t position = 0;
 
 	job_write(&e->job, span_str(e->name), wall_offset_ms(), &line);
-	assert(buf_error(&line) == 0); /* names are short */
+	assert(buf_error(&line) == 0); /* names are short enough */
 	if (c->save != NULL)
 		position = c->save(c->arg, buf_span(&line));
 	buf_release(&line);
@@ -78,12 +78,12 @@ static void on_due(void *arg)
 
 	if (job_tick(&e->job, loop_now_ms(e->owner->loop))) {
 		report_change(e, e->job.run, (struct span){ .len = 0 });
-		(void)save(e); /* nobody waits for it */
+		(void)save(e); /* the position is not needed */
 	}
 	loop_timer_set(e->timer, e->job.due_ms);
 }
 
-/* NULL: there are too many. */
+/* Find or create the entry of a job. Return NULL if the tracker is full. */
 static struct job_entry *find(struct job_tracker *j, struct span name)
 {
 	size_t count = j->names.count;
@@ -104,7 +104,7 @@ static struct job_entry *find(struct job_tracker *j, struct span name)
 	memcpy(e->name, name.data, name.len);
 	e->timer = loop_timer_new(j->loop, on_due, e);
 	j->entries[count] = e;
-	(void)map_add(&j->names, name, count); /* it was not there */
+	(void)map_add(&j->names, name, count); /* the name is new */
 	return e;
 }
 
@@ -157,7 +157,7 @@ bool job_tracker_restore(struct job_tracker *j, struct span line)
 void job_tracker_save_all(const struct job_tracker *j)
 {
 	for (size_t i = 0; i < j->names.count; i++)
-		(void)save(j->entries[i]); /* nobody waits for it */
+		(void)save(j->entries[i]); /* the position is not needed */
 }
 
 void job_tracker_set_storage(struct job_tracker *j, const struct job_storage *storage)
@@ -171,7 +171,7 @@ struct job_tracker *job_tracker_new(struct loop *loop, struct subject_table *sub
 
 	j->loop = loop;
 	j->subjects = subjects;
-	map_init(&j->names, 0); /* names are those of known senders */
+	map_init(&j->names, 0); /* no seed: the names are authenticated */
 	return j;
 }
 

@@ -11,7 +11,7 @@
 #include "net/loop.h"
 
 enum {
-	LIMIT_HEARTBEAT_JOBS = 10000 /* that a monitor watches */
+	LIMIT_HEARTBEAT_JOBS = 10000 /* maximum number of jobs per monitor */
 };
 
 struct job_tracker;
@@ -28,24 +28,26 @@ struct job_storage {
 /* Create a tracker that reports state changes to subjects. It stores nothing by default. */
 struct job_tracker *job_tracker_new(struct loop *loop, struct subject_table *subjects);
 
+/* Store all further changes through these callbacks. storage is copied. */
 void job_tracker_set_storage(struct job_tracker *j, const struct job_storage *storage);
 
-/* NULL is fine. */
+/* Free the tracker, which may be NULL. */
 void job_tracker_free(struct job_tracker *j);
 
-/* A line from before a restart; false where it is none of a job. */
+/* Restore a job from a stored line. Return false if the line is invalid or the tracker is full. */
 bool job_tracker_restore(struct job_tracker *j, struct span line);
 
 /*
- * A report, whose sender has proven itself. False: there are too many jobs. It may be acknowledged
- * as soon as job_tracker_is_durable.
+ * Apply an authenticated report, and store the job at *position_out. The report may be acknowledged
+ * once that position is durable. Return false if there are too many jobs.
  */
 bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *report,
 			    uint64_t *position_out);
 
+/* Return whether this position would survive a crash. Always true without storage. */
 bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position);
 
-/* Has all of them kept again. */
+/* Store every job again, for a checkpoint. */
 void job_tracker_save_all(const struct job_tracker *j);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * An event of the subject has its whole state, so that the last one is enough to restore it.
+ * Every event carries its subject's complete state, so the last event suffices to restore it.
  */
 #include "monitor/event/subject_table.h"
 
@@ -16,7 +16,7 @@ enum {
 
 struct subject_table {
 	struct subject_table_config config;
-	struct arena memory; /* of subjects, who stay as long as this */
+	struct arena memory; /* holds the subjects, which live as long as the table */
 	struct key_table keys;
 	struct subject **all;
 	size_t cap;
@@ -52,7 +52,7 @@ static struct subject *add_subject(struct subject_table *s, const struct event *
 	size_t count = s->keys.count;
 	struct subject *subject;
 
-	(void)key_table_add(&s->keys, key_of, s->all, key); /* it was not there */
+	(void)key_table_add(&s->keys, key_of, s->all, key); /* the key is new */
 	s->all = mem_room(s->all, count, &s->cap, sizeof(s->all[0]));
 	subject = arena_zalloc(&s->memory, 1, offsetof(struct subject, key) + key.len + 1);
 	memcpy(subject->key, key.data, key.len);
@@ -72,10 +72,10 @@ static void set_last(struct subject *s, const struct event *e)
 	char *before = s->last;
 
 	s->last = event_pack(e);
-	mem_free(before); /* e may have had texts of it */
+	mem_free(before); /* freed last, because e may point into it */
 }
 
-/* --- Time: that of the overlay is the loop's, that of an event is the world's. */
+/* --- Time. Suppression uses the loop's clock, and events use the wall clock. */
 
 static uint64_t wall_offset_ms(void)
 {
@@ -100,7 +100,7 @@ static uint64_t until_loop_ms(uint64_t until_ms)
 
 static void on_due(void *arg);
 
-/* Whether its failure is to be announced again. */
+/* Return whether the subject's failure is to be announced again for --repeat. */
 static bool is_repeated(const struct subject *s)
 {
 	return s->owner->config.repeat_ms > 0 && s->state == PEER_DOWN &&
@@ -143,7 +143,7 @@ static void post_event(struct subject *s, const struct event *change, enum suppr
 	schedule_timer(s);
 }
 
-/* Its state is the same, but there is something to say of it. */
+/* Post an event that leaves the state unchanged, such as a reminder or a change of condition. */
 static void post_same_state(struct subject *s, enum peer_state previous, struct event_cause cause,
 			    enum suppression_result news)
 {
@@ -161,7 +161,7 @@ static void post_same_state(struct subject *s, enum peer_state previous, struct 
 	post_event(s, &e, news);
 }
 
-/* What goes on from the last event, and what begins now. */
+/* Fill in the fields of e that depend on the previous event, and update s->state. */
 static void carry_over(struct subject *s, struct event *e)
 {
 	enum peer_state state = e->state;
@@ -178,10 +178,10 @@ static void carry_over(struct subject *s, struct event *e)
 	}
 	if (state == PEER_SUSPECT)
 		e->up_since_ms = s->state == PEER_UP ? last.since_ms : last.up_since_ms;
-	/* A suspicion that was wrong changes nothing. */
+	/* A false suspicion does not reset the uptime. */
 	if (state == PEER_UP && last.up_since_ms != 0 && !has_restarted)
 		e->since_ms = last.up_since_ms;
-	/* Whoever takes care of a failure does so until it is over. */
+	/* An acknowledgment lasts until the failure is over. */
 	if (state != PEER_UP && state != PEER_LEFT)
 		e->is_acknowledged = last.is_acknowledged;
 	s->state = state;
@@ -229,7 +229,7 @@ void subject_set_maintenance(struct subject *s, uint64_t for_ms)
 
 	if (for_ms == 0) {
 		suppression_maintain(&s->suppression, now_ms);
-		schedule_timer(s); /* it ends as if its time were over */
+		schedule_timer(s); /* on_due ends it, as if it had expired */
 		return;
 	}
 	suppression_maintain(&s->suppression,
@@ -279,7 +279,7 @@ bool subject_forget(struct subject *s)
 	return true;
 }
 
-/* --- From before a restart. */
+/* --- Restoring after a restart. */
 
 void subject_table_restore(struct subject_table *s, const struct event *e)
 {
@@ -314,7 +314,7 @@ void subject_table_each(const struct subject_table *s, subject_fn *each, void *a
 			each(arg, s->all[i]);
 }
 
-/* --- Its life. */
+/* --- Lifecycle. */
 
 struct subject_table *subject_table_new(const struct subject_table_config *config)
 {

@@ -1,7 +1,9 @@
 /*
- * All that has a state, senders and jobs: the last event of each, and the conditions that lie over
- * its state (core/detect/suppression). From here all their events go out, with a word on whether
- * they are to be announced.
+ * The table of subjects, which are senders and jobs. It holds each subject's last event and its
+ * conditions (core/detect/suppression).
+ *
+ * Every state change passes through this table, which decides whether it is announced and posts it
+ * to the event queue.
  */
 #ifndef MONITOR_EVENT_SUBJECT_TABLE_H
 #define MONITOR_EVENT_SUBJECT_TABLE_H
@@ -12,19 +14,19 @@
 
 struct subject_table;
 
-/* There are many: see subject_last_event and subject_name. */
+/* A sender or job, stored compactly. Use subject_last_event and subject_name to read it. */
 struct subject {
 	struct suppression suppression;
 	/* private */
-	char *last; /* see event_pack */
+	char *last; /* the last event, encoded by event_pack */
 	struct subject_table *owner;
-	struct loop_timer *timer; /* NULL: its condition never ended by itself */
-	/* not private */
-	enum peer_state state; /* as in the last event */
+	struct loop_timer *timer; /* created on first use */
+	/* public */
+	enum peer_state state; /* the state in the last event */
 	char key[]; /* see subject_key */
 };
 
-/* Its last event, whose texts are valid until the next one. */
+/* Return the subject's last event. Its strings are valid until the subject's next event. */
 struct event subject_last_event(const struct subject *s);
 
 static inline const char *subject_name(const struct subject *s)
@@ -40,13 +42,14 @@ static inline bool subject_is_job(const struct subject *s)
 struct subject_table_config {
 	struct loop *loop;
 	struct event_queue *events;
-	uint64_t half_life_ms; /* of the flap penalty; 0 disables flap suppression */
-	uint64_t repeat_ms; /* a failure is announced again as long as it lasts; 0: it is not */
+	uint64_t half_life_ms; /* half-life of the flap penalty; 0 disables flap suppression */
+	uint64_t repeat_ms; /* interval for announcing an ongoing failure again, or 0 */
 };
 
+/* Create an empty table. config is copied. */
 struct subject_table *subject_table_new(const struct subject_table_config *config);
 
-/* NULL is fine. */
+/* Free the table, which may be NULL, and all its subjects. */
 void subject_table_free(struct subject_table *s);
 
 /* Record a state change of a sender or job, and post it to the event queue. */
@@ -55,32 +58,32 @@ void subject_table_update(struct subject_table *s, const struct event *change);
 /* Apply a state change that was read from the journal. No event is posted. */
 void subject_table_restore(struct subject_table *s, const struct event *e);
 
-/* Sets the timers of all that were restored. */
+/* Start the timers of the restored subjects. Call this after the last subject_table_restore. */
 void subject_table_start(struct subject_table *s);
 
-/* A job and a sender may have the same name, but not the same key. */
+/* Build a lookup key in key and return it. A job and a sender of one name get different keys. */
 struct span subject_key(struct span name, bool is_job, char key[static HEARTBEAT_NAME_BYTES + 1]);
 
-/* NULL: not heard of. */
+/* Return the subject, or NULL if it is unknown. */
 struct subject *subject_table_find(const struct subject_table *s, struct span name, bool is_job);
 
 typedef void subject_fn(void *arg, struct subject *subject);
 
-/* In the order of their first event, without those that were forgotten. */
+/* Call each for every subject that has not been forgotten, in the order of their first events. */
 void subject_table_each(const struct subject_table *s, subject_fn *each, void *arg);
 
-/* --- What people say of it. Each makes an event. */
+/* --- Operator requests. Each posts an event. */
 
-/* Nothing is announced for so long; 0: from now on it is, UINT64_MAX: until that is said. */
+/* Suppress announcements for for_ms. 0 ends maintenance, and UINT64_MAX makes it indefinite. */
 void subject_set_maintenance(struct subject *s, uint64_t for_ms);
 
-/* It is up, but something is wrong; or not any more. */
+/* Set or clear the degraded condition. This has no effect unless the subject is up. */
 void subject_set_degraded(struct subject *s, bool is_degraded);
 
-/* Somebody takes care of its failure: false where there is none. */
+/* Acknowledge the current failure. Return false if the subject is not down. */
 bool subject_acknowledge(struct subject *s);
 
-/* It will not come back: its state is unknown until it does. False where it lives. */
+/* Hide the subject until its next state change. Return false unless it is down or has left. */
 bool subject_forget(struct subject *s);
 
 #endif

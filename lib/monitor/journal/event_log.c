@@ -1,9 +1,9 @@
 /*
- * A file that has become large is replaced by one that begins with a summary. The new one is whole
- * before it has its name, so that there is always one that can be read.
+ * When the current file grows too large, it is replaced by one that starts with a checkpoint. The
+ * new file is synced before it is renamed, so a readable file always exists.
  *
- * After a failure of the disk nothing is believed of what was written: once it works again, a new
- * file is begun, with a summary too.
+ * After a write error the current file is not trusted. Once the disk works again, the log starts a
+ * new file in the same way.
  */
 #include "monitor/journal/event_log.h"
 
@@ -37,19 +37,19 @@ enum {
 
 struct event_log {
 	struct event_log_config config;
-	int directory_fd; /* locked */
+	int directory_fd; /* holds the lock */
 	struct writer *writer;
-	struct loop_timer *timer; /* for a disk that is slow, or has failed */
-	uint64_t writer_base; /* bytes that were given to earlier writers */
+	struct loop_timer *timer; /* detects a stall, or retries after a failure */
+	uint64_t writer_base; /* total bytes queued to previous writers */
 	uint64_t checkpoint_bytes;
-	struct buf *checkpoint; /* takes what is added while one is made */
+	struct buf *checkpoint; /* collects appended lines during a rotation, otherwise NULL */
 	bool is_stalled;
-	bool has_failed; /* nothing is written until a new file begins */
-	bool is_recovering; /* it has begun, but is not on the disk yet */
-	/* Of the writer's thread while it is busy. */
-	int fd; /* -1: a new file begins */
+	bool has_failed; /* lines are discarded until a new file is started */
+	bool is_recovering; /* that new file is not durable yet */
+	/* The writer thread owns these fields while it is busy. */
+	int fd; /* -1 if the next write starts a new file */
 	uint64_t file_bytes;
-	uint64_t last_number; /* of the older files */
+	uint64_t last_number; /* highest number of a rotated file */
 };
 
 /* --- Files. */
@@ -59,7 +59,7 @@ static char *path_of(const char *directory, const char *name)
 	return path_join(span_str(directory), span_str(name));
 }
 
-/* The number of an older file, or 0. */
+/* Return N for a file named events.N, otherwise 0. */
 static uint64_t rotated_file_number(const char *name)
 {
 	struct span rest = span_str(name);
@@ -71,7 +71,7 @@ static uint64_t rotated_file_number(const char *name)
 	return number;
 }
 
-/* The numbers of the older files: from first to last, without those that are gone. */
+/* Find the lowest and highest numbers of the rotated files. If there are none, *first > *last. */
 static int find_files(const char *directory, uint64_t *first, uint64_t *last)
 {
 	DIR *dir = opendir(directory);
@@ -91,11 +91,11 @@ static int find_files(const char *directory, uint64_t *first, uint64_t *last)
 		*last = number > *last ? number : *last;
 	}
 	r = -errno;
-	(void)closedir(dir); /* it was read */
+	(void)closedir(dir);
 	return r;
 }
 
-/* Calls for all good lines. *size_out: up to the end of the last whole one. */
+/* Call each for every line with a valid checksum. *size_out excludes a partial last line. */
 static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t *size_out,
 		      struct err *err)
 {
@@ -153,7 +153,7 @@ int event_log_read(const char *directory, event_log_fn *each, void *arg, struct 
 	return r;
 }
 
-/* --- In the writer's thread. */
+/* --- The writer thread. */
 
 static int remove_oldest(struct event_log *l)
 {
@@ -167,7 +167,9 @@ static int remove_oldest(struct event_log *l)
 	return unlinkat(l->directory_fd, name, 0) < 0 ? -errno : 0;
 }
 
-/* The file that was there keeps a name of its own, so that there is one at any time. */
+/*
+ * Rotate the files. Linking instead of renaming the old file ensures that "events" always exists.
+ */
 static int replace_file(struct event_log *l)
 {
 	char name[NAME_BYTES];
@@ -206,7 +208,7 @@ static int write_lines(void *arg, struct span lines)
 	return r;
 }
 
-/* --- On the loop. */
+/* --- The event loop's thread. */
 
 static void on_written(void *arg);
 
@@ -221,12 +223,12 @@ static void start_writer(struct event_log *l)
 							.arg = l });
 }
 
-/* While the writer is at rest. */
+/* Start a new file with a checkpoint. The writer must be idle. */
 static void rotate(struct event_log *l)
 {
 	struct buf checkpoint = BUF_INIT(LIMIT_CONFIG_BYTES);
 
-	(void)fd_close(l->fd); /* each write was synced, or has failed */
+	(void)fd_close(l->fd); /* every write was synced or has failed */
 	l->fd = -1;
 	l->checkpoint = &checkpoint;
 	l->config.write_checkpoint(l->config.arg);
@@ -301,7 +303,8 @@ uint64_t event_log_append(struct event_log *l, struct span line)
 	} else if (!l->has_failed) {
 		if (event_log_is_idle(l))
 			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_STALL_MS);
-		l->has_failed = !writer_add(l->writer, buf_span(&text)); /* it was full */
+		/* A full write queue counts as a disk failure. */
+		l->has_failed = !writer_add(l->writer, buf_span(&text));
 	}
 	buf_release(&text);
 	return l->writer_base + writer_added(l->writer);
@@ -318,7 +321,7 @@ bool event_log_is_stalled(const struct event_log *l)
 	return l->is_stalled || l->has_failed || l->is_recovering;
 }
 
-/* A monitor that was killed may need a moment to be gone. */
+/* Lock the directory. Retry briefly, because a killed monitor may still be exiting. */
 static int lock_directory(const struct event_log *l)
 {
 	uint64_t deadline_ms = clock_now_ms() + EVENT_LOG_STALL_MS;
@@ -348,7 +351,7 @@ static int open_file(struct event_log *l, struct err *err)
 			r = -errno;
 	} else if (r == -ENOENT) {
 		r = faccessat(l->directory_fd, ".", W_OK, 0) < 0 ? -errno : 0;
-		/* Otherwise a disk that is not mounted would go unnoticed. */
+		/* Warn, because an empty directory may be a disk that is not mounted. */
 		log_warning("--state %s: no saved events; starting with an empty state",
 			    l->config.directory);
 		unlink_check_warn_temporary(path);
@@ -394,7 +397,7 @@ void event_log_free(struct event_log *l)
 		return;
 	loop_timer_free(l->timer);
 	writer_free(l->writer);
-	(void)fd_close(l->fd); /* each write was synced */
-	(void)fd_close(l->directory_fd); /* it holds no data */
+	(void)fd_close(l->fd); /* every write was synced */
+	(void)fd_close(l->directory_fd);
 	mem_free(l);
 }

@@ -1,9 +1,12 @@
 /*
- * A line of the log is an event behind an "E", or a job behind a "J". Behind an "F" are the names
- * of the fields of the events that follow.
+ * The first character of a log line gives its type:
  *
- * Hooks begin when their event is on the disk: otherwise a restart could forget it and give its
- * number to another one. A disk that fails or hangs does not hold them up.
+ * - E: an event
+ * - J: the state of a job
+ * - F: the column names for the events that follow
+ *
+ * Hooks start only when their event is durable, because otherwise a restart could lose the event
+ * and reuse its number. If the disk fails or stalls, events are delivered without waiting.
  */
 #include "monitor/journal/journal.h"
 
@@ -17,7 +20,8 @@
 #include "base/banned.h"
 
 enum {
-	NUMBERS_LOST = 1000 /* events that output had, but not the disk: their numbers are used */
+	/* A restart skips to the next multiple of this, past numbers printed but not stored. */
+	NUMBERS_LOST = 1000
 };
 
 struct held_event {
@@ -28,12 +32,12 @@ struct held_event {
 
 struct journal {
 	struct journal_config config;
-	struct event_log *log; /* NULL: nothing is stored */
+	struct event_log *log; /* NULL if nothing is stored */
 	struct journal_subscriber subscribers[JOURNAL_SUBSCRIBERS_MAX];
 	size_t subscriber_count;
-	struct held_event *first, **last; /* events that are not on the disk yet */
+	struct held_event *first, **last; /* events that are not durable yet */
 	uint64_t last_number;
-	struct event_columns columns; /* of the events that are read */
+	struct event_columns columns; /* layout of the events being loaded */
 	size_t malformed_count;
 	struct out line;
 };
@@ -49,7 +53,7 @@ static void append_columns(struct journal *j)
 {
 	out_char(&j->line, 'F');
 	event_save_columns(&j->line);
-	(void)event_log_append(j->log, out_drain(&j->line)); /* nobody waits for it */
+	(void)event_log_append(j->log, out_drain(&j->line)); /* the position is not needed */
 }
 
 static uint64_t save_job(void *arg, struct span line)
@@ -68,7 +72,7 @@ static bool is_durable(void *arg, uint64_t position)
 	return event_log_is_durable(j->log, position);
 }
 
-/* --- Events that go on when they are kept. */
+/* --- Delivering events once they are durable. */
 
 static void deliver(const struct journal *j, struct event *e)
 {
@@ -116,11 +120,11 @@ static void on_event(void *arg, struct event *e)
 		deliver_durable(j);
 }
 
-/* --- A summary: the events that are needed still, in order, and what is done. */
+/* --- Checkpoints: the events that are still needed, in order, and then the completed actions. */
 
 struct selected_event {
 	uint64_t number;
-	const struct event *event; /* NULL: the last one of this subject */
+	const struct event *event; /* NULL to use the subject's last event */
 	const struct subject *subject;
 };
 
@@ -159,12 +163,12 @@ static void save_selected(struct journal *j, const struct selected_event *select
 
 	if (selected->event == NULL)
 		last = subject_last_event(selected->subject);
-	(void)append_event(j, selected->event == NULL ? &last : selected->event); /* nobody waits */
+	(void)append_event(j, selected->event == NULL ? &last : selected->event);
 }
 
 static void save_completed(void *arg, struct event *e)
 {
-	(void)append_event(arg, e); /* nobody waits for it */
+	(void)append_event(arg, e);
 }
 
 static void write_checkpoint(void *arg)

@@ -47,6 +47,7 @@ struct journal_subscriber {
 	void *arg;
 };
 
+/* Create a journal and subscribe it to the event queue. config is copied. */
 struct journal *journal_new(const struct journal_config *config);
 
 /* Add a subscriber. It must stay valid as long as the loop runs or events are posted. */

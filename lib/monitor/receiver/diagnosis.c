@@ -1,7 +1,6 @@
 /*
- * Whether many hosts are silent at once shows in one walk over all senders, which serves all
- * verdicts of some milliseconds. Hosts are counted by a hash of their addresses: two that share it
- * count as one.
+ * One pass over all senders counts the silent hosts, and its result is reused for COUNT_MS. Hosts
+ * are counted in a bitmap indexed by a hash of the address, so colliding hosts count as one.
  */
 #include "monitor/receiver/diagnosis.h"
 
@@ -16,26 +15,26 @@
 #include "base/banned.h"
 
 enum {
-	WORDS = 64, /* of 64 hosts each */
+	WORDS = 64, /* size of a bitmap in 64-bit words */
 	COUNT_MS = 10,
-	CHECK_MS = 250, /* between two looks at the canary */
-	WAITS = 10 /* times the detection time, where there is nobody to ask */
+	CHECK_MS = 250, /* minimum time between canary checks */
+	WAITS = 10 /* detection times to wait when there is no observer or canary */
 };
 
-/* Hosts of a zone, or of all. */
+/* Bitmaps of the responsive and the silent hosts, in one zone or overall. */
 struct host_set {
 	uint64_t heard[WORDS], silent[WORDS];
 };
 
 struct diagnosis {
 	struct diagnosis_config config;
-	struct host_set *zones; /* by zone_index; 0 is of all */
+	struct host_set *zones; /* indexed by zone_index; entry 0 covers all hosts */
 	uint64_t counted_ms;
-	struct probe *canary; /* NULL: none */
+	struct probe *canary; /* may be NULL */
 	bool is_checking;
-	uint64_t checked_ms, answered_us; /* it was looked at; it has answered */
-	bool is_reported; /* that nobody can be asked */
-	bool is_quorum_reported; /* the same, that there is no quorum */
+	uint64_t checked_ms, answered_us; /* start of the last canary check; last success */
+	bool is_reported; /* warn_isolated has logged */
+	bool is_quorum_reported; /* warn_no_quorum has logged */
 };
 
 /* --- Hosts. */
@@ -45,7 +44,7 @@ static bool is_heard(const struct sender *s)
 	return s->peer.state == PEER_UP || monitor_host_answers(s);
 }
 
-/* Not long ago: one that failed last week says nothing about this minute. */
+/* Return whether the sender fell silent recently. An old failure is no evidence of a new outage. */
 static bool is_silent(const struct diagnosis *d, const struct sender *s, uint64_t now_us)
 {
 	bool is_by_silence = s->peer.cause == PEER_SILENT || s->peer.cause == PEER_ISOLATED ||
@@ -56,7 +55,7 @@ static bool is_silent(const struct diagnosis *d, const struct sender *s, uint64_
 		(s->peer.state == PEER_DOWN && now_us - s->heard_us < 3 * d->config.detect_us));
 }
 
-/* 0: none. */
+/* Return the zone index of this name, or 0 if it has no zone. */
 static size_t zone_of(const struct diagnosis *d, const char *name)
 {
 	const struct inventory_entry *entry = monitor_inventory_entry(d->config.monitor, name);
@@ -100,7 +99,7 @@ static uint32_t count_heard(const struct host_set *t)
 	return sum;
 }
 
-/* Those of which no sender is heard. */
+/* Count the hosts on which all senders are silent. */
 static uint32_t count_silent(const struct host_set *t)
 {
 	uint32_t sum = 0;
@@ -144,7 +143,7 @@ static void warn_isolated(struct diagnosis *d)
 	d->is_reported = true;
 }
 
-/* Nobody is down before a quorum can agree: people must hear why. */
+/* Log once why a silent sender cannot be declared down: too few observers can confirm it. */
 static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
 			   const struct locate_facts *f)
 {

@@ -1,5 +1,6 @@
 /*
- * Collects what a monitor and others know of a silent sender, for core/detect/locate to decide.
+ * Gathers evidence about a silent sender from this monitor, other observers and the canary, and
+ * passes it to core/detect/locate for a verdict.
  */
 #ifndef MONITOR_RECEIVER_DIAGNOSIS_H
 #define MONITOR_RECEIVER_DIAGNOSIS_H
@@ -12,10 +13,10 @@ struct diagnosis;
 struct diagnosis_config {
 	struct loop *loop;
 	struct monitor *monitor;
-	struct observers *observers; /* NULL: none */
+	struct observers *observers; /* may be NULL */
 	const struct inventory *inventory;
-	const char *canary; /* see monitor/probe.h; NULL: none */
-	uint32_t quorum; /* 0: more than half of all observers, with this one */
+	const char *canary; /* a target for monitor/probe.h, or NULL */
+	uint32_t quorum; /* 0 for a majority of all observers, including this one */
 	uint64_t detect_us;
 };
 
@@ -23,7 +24,9 @@ struct diagnosis_config {
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* After the loop, since the canary may still be looked at. NULL is fine. */
+/*
+ * Free j, which may be NULL. Call this after the loop has stopped: a canary check may be running.
+ */
 void diagnosis_free(struct diagnosis *j);
 
 #endif

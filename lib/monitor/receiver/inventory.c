@@ -1,5 +1,5 @@
 /*
- * All texts are in one copy of the file, in which each word ends with a NUL.
+ * All strings point into one copy of the file, in which each word is terminated with a NUL.
  */
 #include "monitor/receiver/inventory.h"
 
@@ -18,10 +18,10 @@ struct inventory {
 	char *text;
 	struct inventory_entry *all;
 	size_t count, cap;
-	struct map names, zones; /* to the index */
+	struct map names, zones; /* name -> index in all; zone -> zone_index */
 };
 
-/* The next word of a line, which gets its NUL; len 0: there is none. */
+/* Terminate and return the next word of a line. Return an empty span at its end or at a comment. */
 static struct span next_word(char *text, size_t *at, size_t end)
 {
 	size_t start;
@@ -62,7 +62,8 @@ static size_t index_of_zone(struct inventory *p, const char *zone)
 {
 	if (zone == NULL)
 		return 0;
-	(void)map_add(&p->zones, span_str(zone), p->zones.count + 1); /* or it is known */
+	/* No effect if the zone is known. */
+	(void)map_add(&p->zones, span_str(zone), p->zones.count + 1);
 	return *map_find(&p->zones, span_str(zone));
 }
 

@@ -1,10 +1,10 @@
 /*
- * The file with the senders and monitors that there should be, and where they are:
+ * Parses the --peers file, which lists the expected senders and monitors and their locations:
  *
  *	web1  zone=east  group=web
  *	mon1  zone=west
  *
- * A line each, blanks between the words; # begins a comment.
+ * Each line is one entry of whitespace-separated words, and # starts a comment; see hbmon-peers(5).
  */
 #ifndef MONITOR_RECEIVER_INVENTORY_H
 #define MONITOR_RECEIVER_INVENTORY_H
@@ -18,28 +18,31 @@ struct inventory;
 
 struct inventory_entry {
 	const char *name;
-	const char *zone, *group; /* NULL: none */
-	size_t zone_index; /* the same for all of a zone, from 1; 0: none */
+	const char *zone, *group; /* NULL if not specified */
+	size_t zone_index; /* identifies the zone, starting at 1; 0 if there is none */
 };
 
-/* 0 or a negative errno; -EBADMSG with the number of the line that is wrong. */
+/* Read a file. Return 0 or a negative errno; for -EBADMSG, err gives the invalid line's number. */
 int inventory_open(struct inventory **out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same for a text. */
+/* Like inventory_open, but parse text, which is copied. */
 int inventory_read(struct inventory **out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* NULL is fine. */
+/* Free the inventory, which may be NULL. */
 void inventory_free(struct inventory *p);
 
-/* NULL where it is not in the file, or there is no file. */
+/* Return the entry with this name, or NULL if there is none or p is NULL. */
 const struct inventory_entry *inventory_find(const struct inventory *p, struct span name);
 
+/* Return the number of distinct zones, or 0 if p is NULL. */
 size_t inventory_zone_count(const struct inventory *p);
 
-/* All of them, in the order of the file. */
+/* Return the number of entries, or 0 if p is NULL. */
 size_t inventory_count(const struct inventory *p);
+
+/* Return an entry by its position in the file. index must be less than inventory_count. */
 const struct inventory_entry *inventory_at(const struct inventory *p, size_t index);
 
 #endif

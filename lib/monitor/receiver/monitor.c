@@ -1,7 +1,9 @@
 /*
- * The nonce of a ping is computed, not kept: an HMAC over who is asked and the state he is in. So
- * an old answer is worth nothing once the state has changed, and whoever repeats old datagrams can
- * neither use up memory nor spoil the question to somebody else.
+ * Applies frames and timeouts to the senders' state machines, and sends the resulting pings.
+ *
+ * A ping's nonce is not stored. It is an HMAC of the sender's name, incarnation and change count,
+ * so an old pong becomes invalid when the state changes. An attacker who replays datagrams can
+ * neither exhaust memory nor invalidate a pending ping.
  */
 #include "monitor/receiver/monitor.h"
 
@@ -26,7 +28,7 @@
 
 enum {
 	BLAME_TEXT_BYTES = 2 * HEARTBEAT_NAME_BYTES + 16,
-	ANSWER_US = 30000, /* for a process that lives, beyond the way there and back */
+	ANSWER_US = 30000, /* time for a live process to reply, on top of the round trip */
 	STALL_US_MIN = 50000,
 	WAITS = 12,
 	LINK_BEATS = 32
@@ -37,19 +39,19 @@ struct monitor {
 	struct monitor_diagnosis diagnosis; /* all NULL until monitor_set_diagnosis */
 	struct peer_rules rules;
 	struct rate_goal rate_goal;
-	struct keyring_key last_key; /* of the frame that was read last */
+	struct keyring_key last_key; /* key of the frame that was read last */
 	struct hmac *nonces;
-	struct arena memory; /* of members, who stay as long as this */
-	struct key_table names; /* of members */
+	struct arena memory; /* holds the senders, which live as long as the monitor */
+	struct key_table names; /* sender name -> index in senders */
 	struct sender **senders;
 	size_t cap;
 	struct timer_heap timers;
-	struct loop_timer *timer; /* for the first of them */
-	uint64_t awake_us; /* when the last stall was over */
-	bool is_full; /* as was told */
+	struct loop_timer *timer; /* fires at the earliest deadline in timers */
+	uint64_t awake_us; /* end of the last stall */
+	bool is_full; /* reaching the sender limit has been logged */
 };
 
-/* In front of the member; NULL: it sends as often as it likes. */
+/* Return the rate estimator that is allocated just before s, or NULL without --mistake-every. */
 static struct rate *rate_of(struct sender *s)
 {
 	return s->monitor->config.mistake_every_ms == 0 ? NULL : (struct rate *)(void *)s - 1;
@@ -59,7 +61,7 @@ static struct rate *rate_of(struct sender *s)
 
 void sender_disconnect(struct sender *s)
 {
-	(void)fd_close(s->link.fd); /* it was silent */
+	(void)fd_close(s->link.fd);
 	heartbeat_stream_release(&s->link);
 	s->link.fd = -1;
 }
@@ -81,7 +83,7 @@ static void link_send_ping(struct sender *s, struct span ping)
 		return;
 	s->is_ping_acked = s->ping_generation == (uint8_t)s->peer.changes && link_is_ping_acked(s);
 	s->ping_generation = (uint8_t)s->peer.changes;
-	(void)heartbeat_stream_write(&s->link, ping); /* a full buffer has enough of them */
+	(void)heartbeat_stream_write(&s->link, ping); /* a full buffer already holds pings */
 }
 
 /* --- The heartbeat rate. */
@@ -148,7 +150,7 @@ static bool update_rate(const struct sender *s, struct rate *rate, const struct 
 	return false;
 }
 
-/* --- Questions. */
+/* --- Pings. */
 
 static uint64_t nonce_of(struct sender *s, uint64_t incarnation, uint64_t context)
 {
@@ -202,7 +204,7 @@ static void send_ping(struct sender *s, uint64_t incarnation, const struct addre
 
 	/* Only datagrams from the listening socket pass a NAT or a stateful firewall. */
 	if (to->size > 0)
-		(void)udp_send(s->fd, to, span_of(frame, size)); /* or the next one */
+		(void)udp_send(s->fd, to, span_of(frame, size)); /* lost pings are repeated */
 	if (s->port_probe != NULL)
 		port_probe_send(s->port_probe, span_of(frame, size));
 	link_send_ping(s, span_of(frame, size));
@@ -211,9 +213,9 @@ static void send_ping(struct sender *s, uint64_t incarnation, const struct addre
 		s->monitor->diagnosis.investigate(s->monitor->diagnosis.arg, s);
 }
 
-/* --- Changes of state. */
+/* --- State changes. */
 
-/* Later by a hundredth at most: so many timers, which mostly find nothing to do, fire at once. */
+/* Round a deadline up by at most 1% of the delay, so that many timers expire together. */
 static uint64_t round_up(uint64_t at_ms, uint64_t now_ms)
 {
 	uint64_t step_ms = 1;
@@ -230,7 +232,7 @@ static void schedule(struct sender *s)
 	uint64_t due_us = peer_due_us(&s->peer, &mon->rules);
 	uint64_t at_ms = due_us == UINT64_MAX ? UINT64_MAX : due_us / 1000 + 1;
 
-	/* One that is set too early finds nothing and is set again: cheaper than at each beat. */
+	/* Leave an earlier deadline in place. That is cheaper than moving it on every heartbeat. */
 	if (at_ms >= deadline_at(&s->due))
 		return;
 	at_ms = at_ms > now_ms ? round_up(at_ms, now_ms) : now_ms + 1;
@@ -294,14 +296,14 @@ static void post_change(const struct sender *s)
 static void apply_step(struct sender *s, enum peer_step step)
 {
 	if (step == PEER_CHANGED) {
-		port_probe_free(s->port_probe); /* it was for the state before */
+		port_probe_free(s->port_probe); /* it belongs to the previous state */
 		s->port_probe = NULL;
 		if (s->peer.state != PEER_SUSPECT) {
 			mem_free(s->suspicion);
 			s->suspicion = NULL;
 		}
 		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
-			sender_disconnect(s); /* where the process lives it comes again */
+			sender_disconnect(s); /* a live process will reconnect */
 		post_change(s);
 	}
 	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
@@ -321,7 +323,7 @@ static void apply_input(struct sender *s, const struct peer_input *in)
 	apply_step(s, step);
 }
 
-/* Return what a pong says about the process: that it is alive, is hung, or failed to start. */
+/* Convert a pong to an input: the process is alive, is hung, or failed to start. */
 static struct peer_input input_of_pong(const struct heartbeat *pong, bool is_new, uint64_t now_us)
 {
 	struct peer_input in = { .kind = PEER_INPUT_ANSWER, .at_us = now_us };
@@ -372,7 +374,7 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
 	s->window = (struct heartbeat_window){ .highest = 0 };
 	if (rate != NULL)
 		*rate = (struct rate){ .wanted_us = 0 };
-	sender_disconnect(s); /* of the process before */
+	sender_disconnect(s); /* the connection belongs to the previous process */
 	apply_input(s, &in);
 	if (rate == NULL)
 		check_interval(s);
@@ -385,7 +387,7 @@ static void on_port_closed(void *arg)
 		    &(struct peer_input){ .kind = PEER_INPUT_REFUSED, .at_us = clock_now_us() });
 }
 
-/* A monitor without observers takes a closed UDP port as confirmation, which is faster. */
+/* Without observers, a closed UDP port confirms the crash, which is faster than waiting. */
 void monitor_link_end(struct sender *s)
 {
 	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_LINK_END,
@@ -412,7 +414,7 @@ void monitor_sender_exit(struct sender *s, const struct heartbeat *h)
 
 /* --- Time. */
 
-/* A silence in this time says nothing of anybody. */
+/* Exclude a period from every sender's silence, because this monitor could not receive then. */
 static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_us)
 {
 	struct peer_input stall = { .kind = PEER_INPUT_STALL, .at_us = now_us, .a = stall_us };
@@ -421,7 +423,7 @@ static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_
 		apply_input(mon->senders[i], &stall);
 }
 
-/* This process stood still, or its host slept. */
+/* Discount a stall if the timer is very late, as after this process or its host was suspended. */
 static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
 {
 	uint64_t since_us = due_us > mon->awake_us ? due_us : mon->awake_us;
@@ -434,14 +436,14 @@ static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
 	discount_stall(mon, now_us, now_us - since_us);
 }
 
-/* Where it is not down yet it is looked at again, ever more rarely. */
+/* Apply the diagnosis's verdict. If the sender stays suspect, recheck it at growing intervals. */
 static void diagnose(struct sender *s, uint64_t now_us)
 {
 	const struct monitor *mon = s->monitor;
 	struct locate_verdict v = mon->diagnosis.decide(mon->diagnosis.arg, s, now_us);
 	uint64_t wait_us = (now_us - s->heard_us) / WAITS + 1;
 
-	s->blame = v.blame; /* also where the state stays as it is */
+	s->blame = v.blame; /* even if the state does not change */
 	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_VERDICT,
 					     .at_us = now_us,
 					     .a = v.cause,
@@ -495,7 +497,7 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 		mon->is_full = true;
 		return NULL;
 	}
-	(void)key_table_add(&mon->names, name_of, mon->senders, name); /* it was not there */
+	(void)key_table_add(&mon->names, name_of, mon->senders, name); /* the name is new */
 	bytes = arena_zalloc(&mon->memory, 1,
 			     rate_size + offsetof(struct sender, name) + name.len + 1);
 	mon->senders = mem_room(mon->senders, count, &mon->cap, sizeof(mon->senders[0]));
@@ -562,7 +564,7 @@ bool monitor_host_answers(const struct sender *s)
 	return s->peer.state == PEER_SUSPECT && link_is_ping_acked(s);
 }
 
-/* A process keeps its key. Until one has proven itself the last key counts. */
+/* A confirmed process must keep its key. Until confirmation, the most recent valid key is used. */
 struct sender *monitor_read(struct monitor *mon, struct span frame, struct heartbeat *out)
 {
 	struct keyring *keys = mon->config.keys;
@@ -611,7 +613,10 @@ void monitor_beat(struct sender *s, const struct heartbeat *h, const struct addr
 	s->address = *from;
 	s->heard_us = beat.at_us;
 	apply_input(s, &beat);
-	/* After a long cut a sender may not know that its connection is gone: the ping says so. */
+	/*
+	 * After a partition, a sender may not know that its connection is gone. The ping reports
+	 * it.
+	 */
 	if ((rate != NULL && update_rate(s, rate, &s->monitor->rate_goal, &beat)) ||
 	    (!sender_is_connected(s) && h->number % LINK_BEATS == 0))
 		send_ping(s, s->incarnation, &s->address);
@@ -625,7 +630,7 @@ bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct
 		s->address = *from;
 	else
 		check_udp_arrives(s);
-	(void)monitor_confirm(s, pong); /* false changes nothing */
+	(void)monitor_confirm(s, pong); /* a rejected pong needs no action */
 	return true;
 }
 
@@ -650,7 +655,7 @@ void monitor_each(const struct monitor *m, monitor_fn *each, void *arg)
 		each(arg, m->senders[i]);
 }
 
-/* --- Its life. */
+/* --- Lifecycle. */
 
 struct monitor *monitor_new(const struct monitor_config *config)
 {

@@ -1,6 +1,8 @@
 /*
- * All senders that a monitor has heard of. Frames come in as datagrams (udp_listener.h) and over
- * connections (tcp_listener.h); state changes are posted through the subject table.
+ * Tracks every sender that a monitor knows, and runs its failure detector (core/detect/peer).
+ *
+ * Frames arrive as datagrams (udp_listener.h) and over connections (tcp_listener.h). State changes
+ * are posted through the subject table.
  */
 #ifndef MONITOR_RECEIVER_MONITOR_H
 #define MONITOR_RECEIVER_MONITOR_H
@@ -18,41 +20,39 @@
 #include "net/loop.h"
 
 enum {
-	LIMIT_HEARTBEAT_SENDERS = 100000 /* that a monitor watches */
+	LIMIT_HEARTBEAT_SENDERS = 100000 /* maximum number of senders per monitor */
 };
 
 struct monitor;
 struct suspicion;
 
-/* There are many, so none of its fields is wider than it must be. */
+/* The state of one sender. Keep it small: a monitor holds up to LIMIT_HEARTBEAT_SENDERS. */
 struct sender {
-	struct deadline due; /* private: when to look at it again, in ms; on_time needs it first */
+	struct deadline due; /* private: next check, in ms; must be the first member */
 	struct peer peer;
-	struct address address; /* where its datagrams come from */
-	uint64_t heard_us; /* the last time that anything came from it */
-	uint64_t learned_us; /* the last time that anything was learned of it */
+	struct address address; /* source address of its datagrams */
+	uint64_t heard_us; /* time of its last heartbeat or pong */
+	uint64_t learned_us; /* time of the last input to the state machine */
 	uint64_t incarnation;
 	uint64_t token; /* fencing token of the lock that this incarnation runs under, or 0 */
-	struct suspicion
-		*suspicion; /* of observers.h, while it is suspect; NULL: nobody was asked */
+	struct suspicion *suspicion; /* the observers' views while it is suspect, or NULL */
 	/* private */
 	struct monitor *monitor;
-	struct port_probe
-		*port_probe; /* that it sends from; NULL: nobody asks whether it is closed */
+	struct port_probe *port_probe; /* tests whether its UDP port is closed; may be NULL */
 	struct heartbeat_window window;
 	struct keyring_key key;
-	int fd; /* where its datagrams arrive; -1: none came */
-	/* of tcp_listener.c */
-	struct heartbeat_stream link; /* its connection; fd -1: none */
+	int fd; /* the socket that receives its datagrams, or -1 */
+	/* shared with tcp_listener.c */
+	struct heartbeat_stream link; /* its TCP connection; fd is -1 if there is none */
 	uint32_t round_trip_us;
-	uint8_t ping_generation; /* over it, in which state: the end of its count of changes */
-	bool is_ping_acked : 1; /* the host took a question of that state */
-	/* not private */
+	uint8_t ping_generation; /* low byte of peer.changes at the last TCP ping */
+	bool is_ping_acked : 1; /* the host acknowledged a ping of that generation */
+	/* public */
 	bool was_reset : 1; /* its last connection was reset, and it has not reconnected */
-	bool is_unconfirmed : 1; /* no process has answered a ping: its beats may be copies */
-	bool is_reported : 1; /* that its beats are rare, or that there are two of it */
-	uint8_t status; /* of its command, where the cause is PEER_EXIT */
-	enum locate_blame blame; /* of its last change */
+	bool is_unconfirmed : 1; /* no ping has been answered, so heartbeats may be replays */
+	bool is_reported : 1; /* a warning about this sender has been logged */
+	uint8_t status; /* the command's exit status, if the cause is PEER_EXIT */
+	enum locate_blame blame; /* blame for the last state change */
 	char name[];
 };
 
@@ -69,11 +69,11 @@ struct monitor_diagnosis {
 
 struct monitor_config {
 	struct loop *loop;
-	const char *name; /* as other observers know it */
-	uint64_t detect_ms; /* from a failure to its detection */
-	uint64_t mistake_every_ms; /* mean time between mistakes, at least; 0: senders decide */
+	const char *name; /* this monitor's name among the observers */
+	uint64_t detect_ms; /* maximum time from a failure to its detection */
+	uint64_t mistake_every_ms; /* minimum mean time between false alarms; 0 to disable */
 	struct keyring *keys;
-	const struct inventory *inventory; /* NULL: none */
+	const struct inventory *inventory; /* may be NULL */
 	bool has_observers; /* the diagnosis must confirm that a closed connection is a crash */
 	struct subject_table *subjects; /* receives every state change */
 };
@@ -81,70 +81,81 @@ struct monitor_config {
 /* Create a monitor. The caller keeps ownership of the loop, the keys and the inventory. */
 struct monitor *monitor_new(const struct monitor_config *config);
 
-/* After its links. NULL is fine. */
+/* Close all connections and free m, which may be NULL. Free the listeners first. */
 void monitor_free(struct monitor *m);
 
 const char *monitor_name(const struct monitor *m);
 
-/* Where a sender is, or the monitor itself; NULL: not in the file, or there is no monitor. */
+/* Return the inventory entry of a sender or monitor. Return NULL if there is none or m is NULL. */
 const struct inventory_entry *monitor_inventory_entry(const struct monitor *m, const char *name);
 
-/* Without a diagnosis, a sender is down as soon as it times out. */
+/* Attach a diagnosis, which is copied. Without one, a sender is down as soon as it times out. */
 void monitor_set_diagnosis(struct monitor *m, const struct monitor_diagnosis *diagnosis);
 
 /* Resume watching the senders that the journal has restored into the subject table. */
 void monitor_restore(struct monitor *m);
 
-/* A sender that there should be is down where it has never been heard. */
+/* Declare an expected sender down, with the cause PEER_MISSED, if it has never appeared. */
 void monitor_mark_missing(struct monitor *m, struct span name);
 
-/* NULL: not heard of. */
+/* Return the sender with this name, or NULL if it is unknown. */
 struct sender *monitor_find(const struct monitor *m, struct span name);
 
 size_t monitor_count(const struct monitor *m);
 
-/* All senders, in the order of their first contact. */
+/* Call each for every sender, in the order of first contact. */
 void monitor_each(const struct monitor *m, monitor_fn *each, void *arg);
 
 /* --- For udp_listener.c and tcp_listener.c. */
 
-/* Who has signed this frame, which is read into *out; NULL: nobody who could. */
+/*
+ * Parse a frame into *out, verify its signature, and return its sender, which is created if it is
+ * new. Return NULL if the frame is invalid, unauthenticated or not a sender's, or the table is
+ * full.
+ */
 struct sender *monitor_read(struct monitor *m, struct span frame, struct heartbeat *out);
 
-/* The host of a suspect sender takes what is sent to it, while its process says nothing. */
+/* Return whether the sender is suspect although its host acknowledges pings at the TCP level. */
 bool monitor_host_answers(const struct sender *s);
 
-/* Writes an answer to the frame that was read last, and returns its size. */
+/* Sign h with the key of the frame that was read last, write it to frame, and return its size. */
 size_t monitor_sign(struct sender *s, const struct heartbeat *h,
 		    uint8_t frame[static HEARTBEAT_BYTES_MAX]);
 
 /*
- * Writes a ping for the process with this incarnation. Only its answer has the nonce, which is of
- * `context`. Returns the size.
+ * Write a signed ping for this incarnation to frame, and return its size. The ping's nonce is
+ * derived from context; pass the same context to monitor_is_answer.
  */
 size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 		    uint8_t frame[static HEARTBEAT_BYTES_MAX]);
 
-/* Whether a pong answers such a ping. */
+/* Return whether the pong echoes the nonce of a ping with this context. */
 bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t context);
 
-/* The process has answered a ping. Return false if another live process keeps the name. */
+/*
+ * Record that a process has answered a ping. Return false if another live process keeps the name.
+ */
 bool monitor_confirm(struct sender *s, const struct heartbeat *pong);
 
-/* A heartbeat that came as a datagram, at at_us. */
+/* Process a heartbeat datagram that arrived at at_us. */
 void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
 		  uint64_t at_us);
 
-/* Datagrams were lost here: a silence that began lately says nothing. */
+/*
+ * Report that this host has dropped datagrams, so that recent silence is not held against senders.
+ */
 void monitor_report_drops(struct monitor *m);
 
-/* False where the pong answers no ping of this monitor. from is NULL on a connection. */
+/*
+ * Process a pong; from is NULL if it arrived over TCP. Return false if it does not answer a current
+ * ping of this monitor.
+ */
 bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct address *from);
 
 /* Report that the sender's side closed the connection without announcing its exit. */
 void monitor_link_end(struct sender *s);
 
-/* It has said its last word. */
+/* Process a LEAVE, EXIT or HUNG frame. Duplicates and frames of other incarnations are ignored. */
 void monitor_sender_exit(struct sender *s, const struct heartbeat *h);
 
 /* Check the sender's deadlines now. The monitor's own timer calls this when one is due. */

@@ -1,7 +1,9 @@
 /*
- * A question has a number that its answer repeats, so an old answer is worth nothing; and each
- * question is answered once, so a copy of it makes nobody talk. An answer is as long as its
- * question. Nothing is asked while all senders are well.
+ * The protocol between observers.
+ *
+ * An answer echoes the number of its question, so stale answers are ignored. Each question is
+ * answered only once, and the answer is no longer than the question, so replays cannot amplify
+ * traffic. While no sender is suspect, only periodic greetings are sent.
  */
 #include "monitor/receiver/observers.h"
 
@@ -18,17 +20,17 @@
 #include "base/banned.h"
 
 enum {
-	GREET_MS = 30000, /* longest time between two greetings */
-	GREET_DETECTS = 10, /* the usual time, as a multiple of the detection time */
-	NUMBERS = 256, /* questions whose answers still count */
+	GREET_MS = 30000, /* maximum time between greetings */
+	GREET_DETECTS = 10, /* normal time between greetings, in detection times */
+	NUMBERS = 256, /* number of recent questions whose answers are accepted */
 	ASKERS_MAX = 4 * LOCATE_OBSERVERS_MAX
 };
 
-/* What the others have answered about a sender that is suspect. */
+/* The other observers' views of a suspect sender. */
 struct suspicion {
 	struct {
 		enum locate_view view;
-		uint64_t at_us; /* 0: nothing yet */
+		uint64_t at_us; /* time of the answer, or 0 */
 	} views[LOCATE_OBSERVERS_MAX];
 	bool is_outbound_path_open;
 };
@@ -36,16 +38,16 @@ struct suspicion {
 struct observer {
 	struct observers *owner;
 	struct span text; /* HOST:PORT */
-	char name[HEARTBEAT_NAME_BYTES + 1]; /* as it calls itself; "": it has never answered */
-	struct address address; /* size 0: not known yet */
-	int fd; /* -1: none yet */
+	char name[HEARTBEAT_NAME_BYTES + 1]; /* its own name; empty until it has answered */
+	struct address address; /* size is 0 until resolved */
+	int fd; /* -1 until the address is known */
 	struct loop_poll *poll;
-	bool is_reported; /* that it cannot be reached */
+	bool is_reported; /* a failure to reach it has been logged */
 	bool has_answered; /* since the last greeting */
 	bool is_silent; /* it did not answer between the last two greetings */
 };
 
-/* One that has asked, and which of its questions were answered. */
+/* An observer that has sent questions, and its replay window. */
 struct asker {
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	uint64_t incarnation;
@@ -58,12 +60,12 @@ struct observers {
 	struct keyring_key key;
 	struct observer all[LOCATE_OBSERVERS_MAX];
 	uint32_t count;
-	uint64_t incarnation, number; /* of this process; of its last question */
-	uint64_t asked_us[NUMBERS]; /* when question number % NUMBERS left */
+	uint64_t incarnation, number; /* this process; its last question */
+	uint64_t asked_us[NUMBERS]; /* send times, indexed by number % NUMBERS */
 	struct buf question;
 	struct asker askers[ASKERS_MAX];
-	size_t asker_count; /* ever */
-	struct loop_timer *timer; /* see greet */
+	size_t asker_count; /* total ever added; askers is a ring buffer */
+	struct loop_timer *timer; /* runs greet */
 	bool is_stopped;
 	struct udp_batch batch;
 };
@@ -113,7 +115,7 @@ void observers_ask(struct observers *o, struct sender *s)
 	if (heartbeat_view_add(&o->question, &v))
 		return;
 	flush(o);
-	(void)heartbeat_view_add(&o->question, &v); /* it is empty now */
+	(void)heartbeat_view_add(&o->question, &v); /* the buffer is empty now */
 }
 
 /* --- Answers. */
@@ -129,10 +131,7 @@ static enum locate_view view_of(const struct sender *s)
 	return s->peer.cause == PEER_HUNG || monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT;
 }
 
-/*
- * What this monitor knows of a sender that another one asks for. How an earlier process of that
- * name has ended says nothing.
- */
+/* Fill in this monitor's view of a sender. Knowledge of an earlier incarnation is not reported. */
 static void fill_view(const struct observers *o, struct heartbeat_view *v)
 {
 	const struct sender *s = monitor_find(o->config.monitor, v->name);
@@ -161,15 +160,15 @@ static void answer(struct observers *o, const struct heartbeat *question,
 
 	while (heartbeat_view_next(&rest, &v)) {
 		fill_view(o, &v);
-		(void)heartbeat_view_add(&views, &v); /* as long as the question */
+		(void)heartbeat_view_add(&views, &v); /* fits, like the question */
 	}
 	h.views = buf_span(&views);
 	size = heartbeat_sign(&h, keyring_use(o->config.keys, &o->key), frame);
-	(void)udp_send(fd, from, span_of(frame, size)); /* or the next one */
+	(void)udp_send(fd, from, span_of(frame, size)); /* the asker retries */
 	buf_release(&views);
 }
 
-/* Whether this question is new. */
+/* Return whether this question is not a replay, and record it. */
 static bool is_new_question(struct observers *o, const struct heartbeat *h)
 {
 	size_t count = o->asker_count < ASKERS_MAX ? o->asker_count : ASKERS_MAX;
@@ -184,7 +183,10 @@ static bool is_new_question(struct observers *o, const struct heartbeat *h)
 		*a = (struct asker){ .incarnation = 0 };
 		memcpy(a->name, h->name.data, h->name.len);
 	}
-	/* Its clock may have been set back, and it was started again. */
+	/*
+	 * Accept a lower incarnation after a pause: the asker may have restarted with an older
+	 * clock.
+	 */
 	if (h->incarnation < a->incarnation && now_us - a->heard_us < 2000 * (uint64_t)GREET_MS)
 		return false;
 	if (h->incarnation != a->incarnation)
@@ -194,7 +196,7 @@ static bool is_new_question(struct observers *o, const struct heartbeat *h)
 	return heartbeat_window_add(&a->window, h->number);
 }
 
-/* A pong to this monitor came by way of another one: so the sender hears this monitor. */
+/* Process a pong that another observer relayed. It proves that our pings reach the sender. */
 static void read_relayed(struct observers *o, struct span pong)
 {
 	struct heartbeat h;
@@ -205,7 +207,7 @@ static void read_relayed(struct observers *o, struct span pong)
 		s->suspicion->is_outbound_path_open = true;
 }
 
-/* Whether another monitor has signed this frame, which is read into *h. */
+/* Parse a frame into *h, and return whether an observer has signed it. */
 static bool read_frame(struct observers *o, struct span frame, struct heartbeat *h)
 {
 	struct keyring_key key;
@@ -250,7 +252,10 @@ bool observers_contains(const struct observers *o, struct span name)
 	return false;
 }
 
-/* Each observer has one voice, also where it is in the list twice, or its answer was copied. */
+/*
+ * Record an observer's name, or return false if another entry has it. This gives each observer one
+ * vote, even if it is listed twice or its answer is replayed.
+ */
 static bool claim_name(struct observer *from, struct span name)
 {
 	const struct observers *o = from->owner;
@@ -312,7 +317,7 @@ void observers_facts(const struct observers *o, const struct sender *s, uint64_t
 		uint64_t at_us = s->suspicion == NULL ? 0 : s->suspicion->views[i].at_us;
 		bool is_fresh = at_us != 0 && now_us - at_us <= o->config.detect_us / 2;
 
-		/* All monitors may have the same list, with themselves in it. */
+		/* Skip this monitor, which may be in its own list. */
 		if (strcmp(o->all[i].name, o->config.name) != 0)
 			facts->others[facts->other_count++] =
 				is_fresh ? s->suspicion->views[i].view : LOCATE_NO_ANSWER;
@@ -328,7 +333,7 @@ static void set_address(struct observer *to, const struct address *address)
 		return;
 	loop_poll_free(to->poll);
 	to->poll = NULL;
-	(void)fd_close(to->fd); /* what was sent has left */
+	(void)fd_close(to->fd);
 	to->address = *address;
 	to->fd = udp_open(address);
 	if (to->fd >= 0)
@@ -365,7 +370,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	to->is_reported = found->result < 0;
 }
 
-/* A name may have moved. The question without senders shows who is there. */
+/* Resolve the names again, and send an empty question to discover which observers respond. */
 static void greet(void *arg)
 {
 	struct observers *o = arg;
@@ -438,7 +443,7 @@ void observers_stop(struct observers *o)
 	o->is_stopped = true;
 	for (uint32_t i = 0; i < o->count; i++) {
 		loop_poll_free(o->all[i].poll);
-		(void)fd_close(o->all[i].fd); /* nobody reads any more */
+		(void)fd_close(o->all[i].fd);
 	}
 	loop_remove_hook(o->config.loop, flush, o);
 	loop_timer_free(o->timer);

@@ -1,10 +1,14 @@
 /*
- * Other monitors of the same senders. Each asks the others what they hear of a sender that has
- * become silent, and answers their questions. Like senders they have a key each.
+ * Exchanges views with the other monitors (observers) of the same senders.
+ *
+ * A monitor asks the others about each sender that it suspects, and answers their questions. Each
+ * observer signs with its own derived key.
  *
  *	r = observers_open(&o, &config, "mon2:7788,mon3:7788", &err);
- *	observers_ask(o, m);                      // again and again as long as m is suspect
- *	observers_facts(o, m, now_us, &facts);     // what they have answered
+ *	observers_ask(o, s);                       // repeatedly while s is suspect
+ *	observers_facts(o, s, now_us, &facts);     // collect the answers
+ *
+ * Every function except observers_open accepts NULL for o, meaning that there are no observers.
  */
 #ifndef MONITOR_RECEIVER_OBSERVERS_H
 #define MONITOR_RECEIVER_OBSERVERS_H
@@ -18,38 +22,41 @@ struct observers_config {
 	struct loop *loop;
 	struct monitor *monitor;
 	struct keyring *keys;
-	const char *name; /* of this monitor */
-	uint64_t detect_us; /* answers count for half of this time */
+	const char *name; /* this monitor's name */
+	uint64_t detect_us; /* an answer is valid for half of this time */
 };
 
-/* The texts stay the caller's. -EINVAL for a list that is none, or too long. */
+/*
+ * Start contacting the comma-separated addresses in list. list and config->name must outlive the
+ * result. Return 0, or -EINVAL if the list is invalid or too long.
+ */
 int observers_open(struct observers **out, const struct observers_config *config, const char *list,
 		   struct err *err) __attribute__((warn_unused_result));
 
-/* Asks and answers nobody any more. Before the monitor is freed. NULL is fine, here and below. */
+/* Close the sockets and stop the timers. Call this before freeing the monitor. */
 void observers_stop(struct observers *o);
 
-/* After the loop, since a name may still be looked up. */
+/* Stop and free o. Call this after the loop has stopped, because a name lookup may be pending. */
 void observers_free(struct observers *o);
 
-/* Those in the list, with this monitor where it is there. */
+/* Return the number of listed observers, which may include this monitor. */
 uint32_t observers_count(const struct observers *o);
 
-/* Whether another monitor calls itself so, as far as it has answered. */
+/* Return whether an observer has answered under this name. */
 bool observers_contains(const struct observers *o, struct span name);
 
-/* Questions about many senders leave together, at the end of the turn. */
+/* Ask all observers about a sender. Questions are batched until the end of the loop iteration. */
 void observers_ask(struct observers *o, struct sender *s);
 
-/* What the others know: others, other_count and is_outbound_path_open of the facts. */
+/* Fill in facts->others, other_count and is_outbound_path_open from the recent answers. */
 void observers_facts(const struct observers *o, const struct sender *s, uint64_t now_us,
 		     struct locate_facts *facts);
 
-/* Takes a datagram that came to this monitor from another one; false: it is from somebody else. */
+/* Process a datagram that arrived on fd. Return false if it is not from an observer. */
 bool observers_receive(struct observers *o, struct span datagram, const struct address *from,
 		       int fd);
 
-/* Hands on a pong that came here, but answers the question of another monitor. */
+/* Forward a pong that answers none of this monitor's pings to the other observers. */
 void observers_relay(struct observers *o, struct span pong);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * Only a connected socket hears of the refusal. On this host it is there when the call returns.
+ * Only a connected UDP socket receives the ICMP error. For a local port, the error is pending as
+ * soon as the send returns.
  */
 #include "monitor/receiver/port_probe.h"
 
@@ -14,7 +15,7 @@
 
 struct port_probe {
 	struct address address;
-	int fd; /* -1: this host cannot ask */
+	int fd; /* negative if the socket could not be created */
 	struct loop_poll *poll;
 	loop_fn *on_refused;
 	void *arg;
@@ -48,9 +49,9 @@ void port_probe_send(struct port_probe *p, struct span datagram)
 	int r = p->poll == NULL ? -EBADF : udp_send(p->fd, &p->address, datagram);
 
 	if (r == -ECONNREFUSED) {
-		p->on_refused(p->arg); /* the datagram before this one was */
+		p->on_refused(p->arg); /* the previous datagram was refused */
 	} else if (r == 0) {
-		loop_poll_set(p->poll, LOOP_READABLE); /* an error has switched it off */
+		loop_poll_set(p->poll, LOOP_READABLE); /* an error disables polling */
 		on_ready(p, 0);
 	}
 }
@@ -60,6 +61,6 @@ void port_probe_free(struct port_probe *p)
 	if (p == NULL)
 		return;
 	loop_poll_free(p->poll);
-	(void)fd_close(p->fd); /* nobody asks any more */
+	(void)fd_close(p->fd);
 	mem_free(p);
 }

@@ -1,6 +1,6 @@
 /*
- * Is a port of another host still open? Its kernel refuses datagrams to a closed one, and that
- * tells more surely than any silence that the process is gone.
+ * Tests whether a remote UDP port is closed. The remote kernel rejects datagrams to a closed port
+ * with an ICMP error, which is stronger evidence than silence that the process has died.
  */
 #ifndef MONITOR_RECEIVER_PORT_PROBE_H
 #define MONITOR_RECEIVER_PORT_PROBE_H
@@ -11,14 +11,14 @@
 
 struct port_probe;
 
-/* on_refused may be called in port_probe_send, or later; free the port there if you like. */
+/* Create a probe. on_refused is called from port_probe_send or from the loop, and may free it. */
 struct port_probe *port_probe_new(struct loop *loop, const struct address *address,
 				  loop_fn *on_refused, void *arg);
 
-/* Sends this datagram there. An answer may come, but not to this port object. */
+/* Send a datagram to the port. Replies are not delivered to the caller. */
 void port_probe_send(struct port_probe *p, struct span datagram);
 
-/* NULL is fine. */
+/* Free the probe, which may be NULL. */
 void port_probe_free(struct port_probe *p);
 
 #endif

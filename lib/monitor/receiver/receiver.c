@@ -1,5 +1,5 @@
 /*
- * The order matters: who is asked is there before who asks, and freed after it.
+ * Each component is created before the components that use it, and stopped after them.
  */
 #include "monitor/receiver/receiver.h"
 
@@ -18,18 +18,18 @@ struct receiver {
 	struct receiver_outputs outputs;
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct keyring keys;
-	struct inventory *inventory; /* NULL: none */
+	struct inventory *inventory; /* may be NULL */
 	struct monitor *monitor;
-	struct observers *observers; /* NULL: none */
+	struct observers *observers; /* may be NULL */
 	struct diagnosis *diagnosis;
 	struct udp_listener *udp;
 	struct tcp_listener *tcp;
 	struct address_list bound;
-	struct loop_timer *missing_timer; /* to see who in the places has never come */
+	struct loop_timer *missing_timer; /* runs mark_missing_senders */
 };
 
 enum {
-	FIRST_WAITS = 10, /* times the detection time, for the first heartbeats */
+	FIRST_WAITS = 10, /* detection times, on top of FIRST_MS, for a sender to appear */
 	FIRST_MS = 10000
 };
 
@@ -48,7 +48,7 @@ static int open_keys(struct receiver *r, const struct receiver_config *c, struct
 	return error;
 }
 
-/* Those that are monitors do not send. */
+/* Declare the listed senders that never appeared down. Monitors in the inventory are exempt. */
 static void mark_missing_senders(void *arg)
 {
 	struct receiver *r = arg;

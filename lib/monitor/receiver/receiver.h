@@ -1,6 +1,6 @@
 /*
- * All by which a monitor hears of its senders, and asks others about them: sockets, connections,
- * keys, other observers, and the places of all. It makes them, connects them and frees them.
+ * The input side of a monitor. Creates, connects and frees the keyring, inventory, sender table,
+ * observers, diagnosis, and UDP and TCP listeners.
  *
  *	r = receiver_open(&receiver, &config, &outputs, loop, &err);
  *	r = receiver_listen(receiver, &err);
@@ -11,7 +11,7 @@
 #include "monitor/journal/journal.h"
 #include "monitor/receiver/monitor.h"
 
-/* As the options of hbmon watch give it. */
+/* The corresponding options of hbmon watch. */
 struct receiver_config {
 	const char *name, *listen, *key_file, *old_key_file, *peers, *observers, *canary;
 	uint64_t quorum, detect_ms, mistake_every_ms;
@@ -37,16 +37,16 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 /* Start listening. Return 0 or a negative errno. */
 int receiver_listen(struct receiver *r, struct err *err) __attribute__((warn_unused_result));
 
-/* Nothing more is heard. NULL is fine. */
+/* Stop receiving and free the monitor. r may be NULL. */
 void receiver_stop(struct receiver *r);
 
-/* After the loop. NULL is fine. */
+/* Stop and free r, which may be NULL. Call this after the loop has stopped. */
 void receiver_free(struct receiver *r);
 
-/* NULL: it has ended, or there is no receiver. */
+/* Return the monitor, or NULL if r is NULL or has been stopped. */
 const struct monitor *receiver_monitor(const struct receiver *r);
 
-/* Where it listens; the first one, if there are several. */
+/* Return the first address that receiver_listen has bound. */
 const struct address *receiver_address(const struct receiver *r);
 
 #endif

@@ -1,11 +1,10 @@
 /*
- * Who has not proven who he is within a few seconds must go; so must the one that came first, when
- * too many are in that state: strangers cannot keep senders out for long.
+ * A connection must authenticate within AUTH_TIMEOUT_MS. When PENDING_MAX connections are
+ * unauthenticated, a new one evicts the oldest, so a flood cannot lock senders out for long.
  *
- * A sender that has proven itself has its connection in its struct sender, for there are many, and
- * hardly anything comes from them. So connections are in epoll sets of their own, one for these and
- * one for others: a watcher of the loop for each would need as much memory as all else that is
- * known of a sender.
+ * An authenticated sender's connection moves into its struct sender. Connections are polled through
+ * two epoll sets, one for senders and one for the rest, because a loop watcher for each connection
+ * would double the memory used per sender.
  */
 #include "monitor/receiver/tcp_listener.h"
 
@@ -25,35 +24,35 @@
 enum {
 	AUTH_TIMEOUT_MS = 5000,
 	PENDING_MAX = 256,
-	QUIET_MS = 60000, /* between two messages about strangers */
-	EVENTS = 64 /* at a time */
+	QUIET_MS = 60000, /* minimum time between warnings about rejected keys */
+	EVENTS = 64 /* maximum events per callback */
 };
 
-/* What says that a report was kept, once it is. */
+/* The acknowledgment of a job report, to be sent once position is durable. */
 struct receipt {
 	uint64_t position;
 	size_t size;
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 };
 
-/* That of a stranger, or of a job. */
+/* A connection that is unauthenticated or belongs to a job. */
 struct connection {
 	struct tcp_listener *owner;
 	struct connection *next, **prev_next;
 	struct heartbeat_stream stream;
-	struct loop_timer *timer; /* until it is proven */
-	struct sender *sender; /* as it says itself; NULL: it has said nothing yet */
-	uint64_t context; /* of its ping: never that of another one, nor a count of changes */
+	struct loop_timer *timer; /* authentication timeout */
+	struct sender *sender; /* the claimed identity; NULL before the first frame */
+	uint64_t context; /* nonce context; unique, and counts down to avoid peer.changes */
 	uint64_t asked_us;
-	struct receipt *receipt; /* NULL: none waits */
-	bool is_authenticated; /* then it is of a job */
+	struct receipt *receipt; /* pending acknowledgment, or NULL */
+	bool is_authenticated; /* set only for jobs, as senders take over their connections */
 	bool is_job;
 };
 
-/* Connections of one kind. */
+/* An epoll set of connections. */
 struct poll_set {
-	int epoll; /* -1: none */
-	struct loop_poll *poll; /* of that */
+	int epoll; /* -1 if it could not be created */
+	struct loop_poll *poll; /* watches the epoll descriptor */
 };
 
 struct tcp_listener {
@@ -61,24 +60,24 @@ struct tcp_listener {
 	struct monitor *monitor;
 	struct job_tracker *jobs;
 	struct listener *listener;
-	struct connection *first; /* the newest */
+	struct connection *first; /* newest first */
 	uint64_t last_context;
 	size_t pending_count, receipt_count;
-	uint64_t warned_ms; /* when somebody was refused, and that was said; 0: never */
+	uint64_t warned_ms; /* time of the last warning about a rejected key, or 0 */
 	struct poll_set senders, others;
 };
 
-/* --- Those of members. */
+/* --- Connections of authenticated senders. */
 
-/* False: the connection is of no use. */
+/* Process a frame. Return false if the connection must be closed. */
 static bool read_sender_frame(struct tcp_listener *l, struct sender *s, struct span frame)
 {
 	struct heartbeat h;
 
 	if (monitor_read(l->monitor, frame, &h) != s || h.incarnation != s->incarnation)
-		return false; /* another process has a connection of its own */
+		return false; /* a new process must use its own connection */
 	if (h.type == HEARTBEAT_PONG)
-		(void)monitor_answer(s, &h, NULL); /* one that is late says nothing */
+		(void)monitor_answer(s, &h, NULL); /* a stale pong is ignored */
 	else if (h.type == HEARTBEAT_LEAVE || h.type == HEARTBEAT_EXIT || h.type == HEARTBEAT_HUNG)
 		monitor_sender_exit(s, &h);
 	else
@@ -110,8 +109,8 @@ static void read_sender(struct tcp_listener *l, struct sender *s)
 }
 
 /*
- * For one event, then again: a connection that was closed here may still be open in a child that
- * has just been forked, and its events would never end.
+ * Arm a one-shot event. A newly forked child may still hold a connection that was closed here, and
+ * a persistent event for it would fire endlessly.
  */
 static int arm_sender(const struct tcp_listener *l, int operation, struct sender *s)
 {
@@ -120,7 +119,7 @@ static int arm_sender(const struct tcp_listener *l, int operation, struct sender
 	return epoll_ctl(l->senders.epoll, operation, s->link.fd, &event);
 }
 
-/* What is left comes with the next turn. */
+/* Read up to EVENTS connections. The rest are handled in the next loop iteration. */
 static void on_senders_readable(void *arg, unsigned events)
 {
 	struct tcp_listener *l = arg;
@@ -138,9 +137,9 @@ static void on_senders_readable(void *arg, unsigned events)
 	}
 }
 
-/* --- Others. */
+/* --- Unauthenticated connections, and those of jobs. */
 
-/* A child that has just been forked may have it too: then closing it is not enough. */
+/* Remove a connection from its epoll set. Closing is not enough if a forked child still has it. */
 static void unregister(const struct connection *c)
 {
 	if (c->stream.fd >= 0)
@@ -156,7 +155,7 @@ static void drop(void *arg)
 	c->owner->receipt_count -= c->receipt != NULL;
 	loop_timer_free(c->timer);
 	unregister(c);
-	(void)fd_close(c->stream.fd); /* it was silent */
+	(void)fd_close(c->stream.fd);
 	heartbeat_stream_release(&c->stream);
 	mem_free(c->receipt);
 	mem_free(c);
@@ -171,7 +170,7 @@ static bool send_challenge(struct connection *c, const struct heartbeat *h)
 	return heartbeat_stream_write(&c->stream, span_of(frame, size));
 }
 
-/* From here on its end counts. False: the connection is of no use. */
+/* Move the socket to its sender. Always return false, so that the caller frees c. */
 static bool transfer_to_sender(struct connection *c)
 {
 	struct sender *s = c->sender;
@@ -199,7 +198,7 @@ static bool authenticate(struct connection *c, const struct heartbeat *pong)
 	return true;
 }
 
-/* Only what was kept is acknowledged; the rest comes again. */
+/* Send the pending acknowledgment if its report is durable. Return false on a write error. */
 static bool send_receipt(struct connection *c)
 {
 	struct receipt *r = c->receipt;
@@ -222,7 +221,7 @@ static bool accept_report(struct connection *c, const struct heartbeat *h)
 				   .name = h->name };
 	uint64_t position;
 
-	/* The next one comes when this one is acknowledged. */
+	/* A job must wait for the acknowledgment before it sends the next report. */
 	if ((h->type != HEARTBEAT_JOB_BEGIN && h->type != HEARTBEAT_JOB_END) ||
 	    c->receipt != NULL || !job_tracker_add_report(c->owner->jobs, h, &position))
 		return false;
@@ -244,7 +243,7 @@ void tcp_listener_acknowledge(struct tcp_listener *l)
 	}
 }
 
-/* The name may be wrong too, but who looks for a sender that stays away finds it here. */
+/* Log a rejected name. It is unauthenticated, but helps to diagnose a missing sender. */
 static void warn_refused(struct tcp_listener *l, struct span name)
 {
 	uint64_t now_ms = loop_now_ms(l->loop);
@@ -257,7 +256,7 @@ static void warn_refused(struct tcp_listener *l, struct span name)
 		    (int)name.len, name.data);
 }
 
-/* False: the connection is of no use, or its member has it. */
+/* Process a frame. Return false if c must be freed, after an error or a transfer to its sender. */
 static bool read_frame(struct connection *c, struct span frame)
 {
 	struct heartbeat h = { .name = { .len = 0 } };
@@ -288,7 +287,7 @@ static void read_other(struct connection *c)
 		drop(c);
 }
 
-/* One at a time, for one may end others. What is left comes with the next turn. */
+/* Fetch one event at a time, because handling a connection may free others. */
 static void on_others_readable(void *arg, unsigned events)
 {
 	const struct tcp_listener *l = arg;
@@ -350,7 +349,7 @@ static void open_poll_set(struct tcp_listener *l, struct poll_set *w, loop_poll_
 static void close_poll_set(const struct poll_set *w)
 {
 	loop_poll_free(w->poll);
-	(void)fd_close(w->epoll); /* it holds no data */
+	(void)fd_close(w->epoll);
 }
 
 struct tcp_listener *tcp_listener_new(struct loop *loop, struct monitor *monitor,

@@ -1,6 +1,8 @@
 /*
- * Connections of senders. A sender says who it is and answers a ping; then both are silent, and the
- * end of the connection tells that its process has ended. Reports of jobs come this way too.
+ * Accepts TCP connections from senders and jobs.
+ *
+ * A sender identifies itself and authenticates by answering a ping. The connection then stays idle,
+ * and its closing signals that the process has died. A job uses its connection to deliver reports.
  */
 #ifndef MONITOR_RECEIVER_TCP_LISTENER_H
 #define MONITOR_RECEIVER_TCP_LISTENER_H
@@ -10,18 +12,22 @@
 
 struct tcp_listener;
 
+/* Create a listener. monitor and jobs must outlive it. */
 struct tcp_listener *tcp_listener_new(struct loop *loop, struct monitor *monitor,
 				      struct job_tracker *jobs);
 
-/* Listens at *list; *bound_out has the addresses that this host has. 0 or a negative errno. */
+/*
+ * Listen at the addresses in list, and store those that were bound in *bound_out. Return 0 or a
+ * negative errno.
+ */
 int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
 			struct address_list *bound_out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* job_tracker_is_durable may have changed: reports are acknowledged then. */
+/* Acknowledge the job reports that are now durable. Call this whenever the journal progresses. */
 void tcp_listener_acknowledge(struct tcp_listener *l);
 
-/* Hears nothing more; monitor_free ends the connections of senders. NULL is fine. */
+/* Stop listening and free l, which may be NULL. monitor_free closes the senders' connections. */
 void tcp_listener_free(struct tcp_listener *l);
 
 #endif

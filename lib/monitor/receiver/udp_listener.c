@@ -1,7 +1,7 @@
 /*
- * Each address has a socket with a large buffer, because a monitor that stood still for a moment
- * must not lose what came meanwhile. All of it is read before a timer judges a silence. The kernel
- * says when each datagram arrived, so those that waited do not look late.
+ * Each address has a socket with a large receive buffer, so that no heartbeats are lost while the
+ * monitor is stalled. The socket is drained before timers run, and kernel timestamps keep queued
+ * heartbeats from appearing late.
  */
 #include "monitor/receiver/udp_listener.h"
 
@@ -17,10 +17,10 @@
 #include "base/banned.h"
 
 enum {
-	BUFFER_BYTES = 64 << 20, /* what 1000 senders send in a minute; more have more */
+	BUFFER_BYTES = 64 << 20, /* one minute of heartbeats from SENDERS senders */
 	BUFFER_BYTES_MAX = 1 << 30,
 	SENDERS = 1000,
-	BATCHES_MAX = 4096, /* in a turn of the loop: more than the buffer holds */
+	BATCHES_MAX = 4096, /* per loop iteration; more than the buffer holds */
 	CLOCK_SET_US = 50000
 };
 
@@ -35,15 +35,15 @@ struct endpoint {
 struct udp_listener {
 	struct loop *loop;
 	struct monitor *monitor;
-	struct observers *observers; /* NULL: none */
+	struct observers *observers; /* may be NULL */
 	struct endpoint endpoints[ADDRESS_LIST_MAX];
 	size_t count;
 	struct udp_batch batch;
-	uint64_t now_us, wall_us; /* the same moment, when the batch was read */
-	bool is_reported; /* that datagrams were lost */
+	uint64_t now_us, wall_us; /* both clocks at the time the batch was read */
+	bool is_reported; /* dropped datagrams have been logged */
 };
 
-/* Reads both clocks. False where that on the wall was set: then no arrival is known. */
+/* Read both clocks. Return false if the wall clock was stepped, which invalidates timestamps. */
 static bool read_clocks(struct udp_listener *d)
 {
 	uint64_t now_us = clock_now_us(), wall_us = clock_wall_us();
@@ -68,7 +68,7 @@ void udp_listener_dispatch(struct monitor *monitor, struct observers *observers,
 	struct sender *s = monitor_read(monitor, datagram, &h);
 
 	if (s == NULL) {
-		(void)observers_receive(observers, datagram, from, fd); /* or it is a stranger */
+		(void)observers_receive(observers, datagram, from, fd); /* ignores anything else */
 		return;
 	}
 	s->fd = fd;
@@ -85,12 +85,12 @@ void udp_listener_dispatch(struct monitor *monitor, struct observers *observers,
 	case HEARTBEAT_HUNG:
 		monitor_sender_exit(s, &h);
 		break;
-	case HEARTBEAT_PING: /* our own */
-	case HEARTBEAT_LINK: /* only over a connection, as what follows */
+	case HEARTBEAT_PING: /* sent only by monitors */
+	case HEARTBEAT_LINK: /* this and the job frames are valid only over TCP */
 	case HEARTBEAT_JOB_BEGIN:
 	case HEARTBEAT_JOB_END:
 	case HEARTBEAT_JOB_TAKEN:
-	case HEARTBEAT_QUESTION: /* not of senders, as what follows */
+	case HEARTBEAT_QUESTION: /* this and the next two are sent only by observers */
 	case HEARTBEAT_VIEWS:
 	case HEARTBEAT_RELAY:
 	case HEARTBEAT_GOSSIP: /* for hbmon gossip */
@@ -122,7 +122,7 @@ static void grow_buffer(struct endpoint *p)
 	    count <= (size_t)(p->buffer_bytes / BUFFER_BYTES * SENDERS))
 		return;
 	p->buffer_bytes *= 2;
-	(void)udp_set_buffer(p->fd, p->buffer_bytes); /* as far as this user may */
+	(void)udp_set_buffer(p->fd, p->buffer_bytes); /* best effort, up to the system limit */
 }
 
 static void on_readable(void *arg, unsigned events)
@@ -187,7 +187,7 @@ void udp_listener_free(struct udp_listener *d)
 		return;
 	for (size_t i = 0; i < d->count; i++) {
 		loop_poll_free(d->endpoints[i].poll);
-		(void)fd_close(d->endpoints[i].fd); /* nobody reads any more */
+		(void)fd_close(d->endpoints[i].fd);
 	}
 	mem_free(d);
 }

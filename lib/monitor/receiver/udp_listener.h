@@ -1,5 +1,5 @@
 /*
- * Heartbeats and answers of senders, which come as datagrams.
+ * Receives the UDP datagrams of senders and observers.
  */
 #ifndef MONITOR_RECEIVER_UDP_LISTENER_H
 #define MONITOR_RECEIVER_UDP_LISTENER_H
@@ -9,14 +9,14 @@
 
 struct udp_listener;
 
-/* observers may be NULL. */
+/* Create a listener. observers may be NULL. */
 struct udp_listener *udp_listener_new(struct loop *loop, struct monitor *monitor,
 				      struct observers *observers);
 
-/* Before its monitor. NULL is fine. */
+/* Free the listener, which may be NULL. Call this before freeing its monitor. */
 void udp_listener_free(struct udp_listener *d);
 
-/* Takes them at these addresses. 0 or a negative errno. */
+/* Start receiving at each address in list. Return 0 or a negative errno. */
 int udp_listener_listen(struct udp_listener *d, const struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
 

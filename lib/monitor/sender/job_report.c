@@ -1,5 +1,5 @@
 /*
- * A connection for each delivery: a job may run for hours, and need not hold one meanwhile.
+ * Each delivery uses a new connection, so a job that runs for hours does not hold one open.
  */
 #include "monitor/sender/job_report.h"
 
@@ -15,8 +15,8 @@
 #include "base/banned.h"
 
 enum {
-	REPORTS_BYTES = 1 << 20, /* a thousand runs and more */
-	CONNECT_MS = 1500 /* for one address, if there is another one to try */
+	REPORTS_BYTES = 1 << 20, /* enough for about a thousand runs */
+	CONNECT_MS = 1500 /* connect timeout for each address but the last */
 };
 
 struct job_reporter {
@@ -27,7 +27,7 @@ struct job_reporter {
 	struct buf reports;
 	struct address_list list;
 	uint32_t at;
-	struct heartbeat_stream stream; /* fd -1: none */
+	struct heartbeat_stream stream; /* fd is -1 while disconnected */
 	struct loop_poll *poll;
 	struct loop_timer *connect_timer;
 	bool is_busy, is_connected;
@@ -39,7 +39,7 @@ static void close_stream(struct job_reporter *d)
 	loop_poll_free(d->poll);
 	d->poll = NULL;
 	loop_timer_set(d->connect_timer, UINT64_MAX);
-	(void)fd_close(d->stream.fd); /* what counts was acknowledged */
+	(void)fd_close(d->stream.fd); /* unacknowledged reports stay queued */
 	heartbeat_stream_release(&d->stream);
 	d->stream.fd = -1;
 	d->is_connected = false;
@@ -60,7 +60,7 @@ static bool send_frame(struct job_reporter *d, const struct heartbeat *h)
 	return heartbeat_stream_write(&d->stream, span_of(frame, size));
 }
 
-/* The first report. False: there is none. */
+/* Parse the first queued report. Return false if there is none. */
 static bool peek_report(const struct job_reporter *d, struct heartbeat *out, size_t *size)
 {
 	struct span all = buf_span(&d->reports);
@@ -93,7 +93,7 @@ static void drop_first(struct job_reporter *d)
 	d->reports = rest;
 }
 
-/* False: the connection is of no use any more. */
+/* Process a frame from the monitor. Return false if delivery is complete or has failed. */
 static bool read_frame(struct job_reporter *d, struct span frame)
 {
 	struct heartbeat h, report;
@@ -148,7 +148,7 @@ static void on_stream(void *arg, unsigned events)
 	}
 }
 
-/* Whether one more address is tried. */
+/* Start connecting. Return false, and set d->why, if this address cannot be used. */
 static bool connect_to(struct job_reporter *d, const struct address *to)
 {
 	if (!target_is_allowed(d->sender, to)) {
@@ -218,8 +218,9 @@ size_t job_reporter_load(struct job_reporter *d, struct span reports)
 	struct heartbeat h;
 	size_t size = heartbeat_size(reports);
 
+	/* Leave room for a new report. */
 	while (size > 0 && size <= reports.len &&
-	       size + HEARTBEAT_BYTES_MAX <= buf_left(&d->reports) && /* with the next one */
+	       size + HEARTBEAT_BYTES_MAX <= buf_left(&d->reports) &&
 	       heartbeat_read(&h, span_of(reports.data, size)) == 0 &&
 	       span_equal(h.name, d->sender->name)) {
 		buf_add(&d->reports, span_of(reports.data, size));

@@ -1,5 +1,6 @@
 /*
- * Takes reports of a job to the monitor, one after the other; each stays until the monitor has it.
+ * Delivers job reports to a monitor over TCP, one at a time. A report stays queued until the
+ * monitor acknowledges it.
  */
 #ifndef MONITOR_SENDER_JOB_REPORT_H
 #define MONITOR_SENDER_JOB_REPORT_H
@@ -9,28 +10,35 @@
 
 struct job_reporter;
 
-/* The sender and the text, HOST:PORT, stay the caller's. on_idle: all are there, or it failed. */
+/*
+ * Create a reporter for the monitor at text, which is HOST:PORT. sender and text must outlive it.
+ * on_idle is called when all reports have been delivered, or delivery has failed.
+ */
 struct job_reporter *job_reporter_new(struct local_sender *sender, struct span text,
 				      loop_fn *on_idle, void *arg);
 
-/* Not while the loop has background work. NULL is fine. */
+/* Free the reporter, which may be NULL. The loop must have no background work. */
 void job_reporter_free(struct job_reporter *d);
 
 /*
- * The reports that the monitor does not have, one behind the other, unsigned; their `sent_us` is a
- * point since 1970. To be changed while it is idle.
+ * Return the buffer of unacknowledged reports: consecutive unsigned frames, whose sent_us is a Unix
+ * time. The caller may modify it while the reporter is idle.
  */
 struct buf *job_reporter_reports(struct job_reporter *d);
 
-/* Adds what was kept of earlier runs. Returns how many bytes are no reports, or too many. */
+/*
+ * Queue the saved reports of earlier runs. Stop at a report that is malformed, belongs to another
+ * job or does not fit, and return the number of bytes that remain.
+ */
 size_t job_reporter_load(struct job_reporter *d, struct span reports);
 
-/* Begins, where there is something and it is idle. on_idle is called later. */
+/* Start delivery, unless it is in progress or nothing is queued. on_idle is called later. */
 void job_reporter_begin(struct job_reporter *d);
 
+/* Return whether no delivery is in progress. */
 bool job_reporter_is_idle(const struct job_reporter *d);
 
-/* Why there are reports left; "" where nothing failed. */
+/* Return the reason why the last delivery failed, or "" if there is none. */
 const char *job_reporter_reason(const struct job_reporter *d);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * A socket with an abstract name that the kernel makes up. Any process of this host can write
- * there, so the kernel says who it was: this user, root, or a process that the command has started.
+ * The socket has an autobound abstract name, to which any local process can send. A message is
+ * accepted only if its credentials show this user, root, or a descendant of this process.
  */
 #include "monitor/sender/notify.h"
 
@@ -33,11 +33,11 @@ struct notify {
 	struct notify_config config;
 	int fd;
 	struct loop_poll *poll;
-	struct loop_timer *timer; /* off until the command has said that it is alive */
+	struct loop_timer *timer; /* the watchdog; starts with the first WATCHDOG=1 */
 	uint64_t watchdog_us;
 	bool is_ready, is_hung, has_watchdog, is_stopping;
 	char name[sizeof(((struct sockaddr_un *)0)->sun_path) + 1], period[NUM_TEXT_BYTES];
-	struct child_variable variables[3]; /* the last one is empty */
+	struct child_variable variables[3]; /* includes the terminator */
 };
 
 static bool is_descendant(pid_t pid)
@@ -175,7 +175,7 @@ void notify_free(struct notify *n)
 	if (n == NULL)
 		return;
 	loop_poll_free(n->poll);
-	(void)fd_close(n->fd); /* nobody reads any more */
+	(void)fd_close(n->fd);
 	loop_timer_free(n->timer);
 	mem_free(n);
 }

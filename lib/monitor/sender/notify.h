@@ -1,6 +1,7 @@
 /*
- * What a command says of itself by sd_notify(3): that it is ready, and from then on, where it has
- * begun with that, that it is alive (WATCHDOG=1). Passed on to systemd where that has started us.
+ * Receives sd_notify(3) messages from a command: readiness, and watchdog keepalives once the
+ * command has sent the first WATCHDOG=1. Messages are forwarded to systemd if it started this
+ * process.
  */
 #ifndef MONITOR_SENDER_NOTIFY_H
 #define MONITOR_SENDER_NOTIFY_H
@@ -13,8 +14,8 @@ struct notify;
 
 enum notify_message {
 	NOTIFY_READY,
-	NOTIFY_HUNG, /* it has missed its time, or says so itself */
-	NOTIFY_ALIVE /* again */
+	NOTIFY_HUNG, /* the watchdog expired, or the command sent WATCHDOG=trigger */
+	NOTIFY_ALIVE /* a hung command has recovered */
 };
 
 typedef void notify_fn(void *arg, enum notify_message word);
@@ -27,14 +28,14 @@ struct notify_config {
 		*watchdog; /* NOTIFY_SOCKET and WATCHDOG_USEC of this process, or NULL */
 };
 
-/* 0 or a negative errno. */
+/* Create the notification socket. Return 0 or a negative errno. */
 int notify_open(struct notify **out, const struct notify_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* For the environment of the command, as long as this. */
+/* Return the environment variables for the command. They are valid until n is freed. */
 const struct child_variable *notify_variables(const struct notify *n);
 
-/* NULL is fine. */
+/* Close the socket and free n, which may be NULL. */
 void notify_free(struct notify *n);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * A signal that is ignored stays so, as nohup(1) wants it.
+ * Signal forwarding. A signal that was inherited as ignored stays ignored, as nohup(1) requires.
  */
 #include "monitor/sender/signal_forward.h"
 
@@ -29,7 +29,7 @@ static void on_hangup(void *arg)
 	forward(arg, SIGHUP);
 }
 
-/* From a terminal the command has it already. */
+/* In the foreground, the terminal has already sent SIGINT to the command. */
 static void on_interrupt(void *arg)
 {
 	struct signal_forward *f = arg;

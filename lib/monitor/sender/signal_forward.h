@@ -1,6 +1,5 @@
 /*
- * Signals that ask this process to end: they go to the command that it runs, or end the loop where
- * there is none.
+ * Forwards SIGTERM, SIGINT and SIGHUP to the running command, or stops the loop if there is none.
  */
 #ifndef MONITOR_SENDER_SIGNAL_FORWARD_H
 #define MONITOR_SENDER_SIGNAL_FORWARD_H
@@ -9,11 +8,11 @@
 
 struct signal_forward {
 	struct loop *loop;
-	struct child_task *command; /* NULL: none */
+	struct child_task *command; /* may be NULL */
 	int stop_signal; /* the last SIGTERM or SIGINT that this process received, or 0 */
 };
 
-/* The relay lives as long as the loop. */
+/* Install the signal handlers. r must stay valid as long as its loop runs. */
 void signal_forward_install(struct signal_forward *r);
 
 #endif

@@ -26,30 +26,30 @@ enum {
 	LOOKUP_BEATS = 20, /* heartbeat intervals between lookups, within the limits below */
 	LOOKUP_MIN_MS = 1000,
 	LOOKUP_MAX_MS = 30000,
-	LINK_MS = 5000, /* after which the monitor knows of the connection */
-	LAST_COPIES = 3 /* of what nobody asks for again: datagrams get lost */
+	LINK_MS = 5000, /* time after which the monitor must know a new connection */
+	LAST_COPIES = 3 /* datagrams per frame that is not a heartbeat, to survive loss */
 };
 
 struct target {
 	struct local_sender *sender;
 	struct span text;
 	struct address_list list;
-	uint32_t at; /* in the list */
+	uint32_t at; /* index in list of the address in use */
 	struct loop_timer *lookup_timer; /* NULL if text is a numeric address */
-	bool is_resolving; /* now */
+	bool is_resolving; /* a lookup is in progress */
 	bool is_retired; /* never reconnects */
 	struct target *retired; /* the targets that this one replaced, newest first */
-	struct address to; /* of datagrams; size 0: not known yet */
-	int udp; /* -1: none */
+	struct address to; /* destination of datagrams; size is 0 until known */
+	int udp; /* -1 if not open */
 	struct loop_poll *udp_poll, *link_poll;
-	struct heartbeat_stream link; /* fd -1: none */
+	struct heartbeat_stream link; /* fd is -1 while disconnected */
 	struct loop_timer *timer; /* starts the next attempt to connect, or ends this one */
 	bool is_linked;
-	bool is_asked; /* by the monitor, on this connection: it knows the key */
-	uint64_t linked_ms; /* since then */
-	bool is_known; /* to the monitor: it has asked, and was answered */
+	bool is_asked; /* the monitor has pinged on this connection, so the keys match */
+	uint64_t linked_ms; /* time at which the connection was established */
+	bool is_known; /* a ping has been answered, so the monitor knows this sender */
 	uint32_t requested_interval_us;
-	bool is_reported; /* that it cannot be reached */
+	bool is_reported; /* a failure to reach the monitor has been logged */
 };
 
 static void log_failure(struct target *t, const char *why)
@@ -59,7 +59,7 @@ static void log_failure(struct target *t, const char *why)
 	t->is_reported = true;
 }
 
-/* Signs and sends; on the connection where udp is false. */
+/* Sign a frame and send it as a datagram or over the connection. Return whether it was sent. */
 static bool send_frame(struct target *t, const struct heartbeat *h, bool is_udp)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
@@ -85,7 +85,7 @@ static void close_link(struct target *t)
 {
 	loop_poll_free(t->link_poll);
 	t->link_poll = NULL;
-	(void)fd_close(t->link.fd); /* it was silent */
+	(void)fd_close(t->link.fd);
 	heartbeat_stream_release(&t->link);
 	t->link = (struct heartbeat_stream){ .fd = -1 };
 	t->is_linked = t->is_asked = false;
@@ -95,7 +95,7 @@ static void close_udp(struct target *t)
 {
 	loop_poll_free(t->udp_poll);
 	t->udp_poll = NULL;
-	(void)fd_close(t->udp); /* what was sent has left */
+	(void)fd_close(t->udp);
 	t->udp = -1;
 }
 
@@ -130,12 +130,10 @@ static void answer_ping(struct target *t, struct span frame, bool is_udp)
 	pong = frame_of(s, HEARTBEAT_PONG, ping.number);
 	pong.flags = failure;
 	pong.status = s->start_status;
-	t->is_known =
-		send_frame(t, &pong, is_udp) || t->is_known; /* a lost one is asked for again */
+	t->is_known = send_frame(t, &pong, is_udp) || t->is_known; /* the monitor retries */
 	for (size_t i = 0; i < s->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
 		if (s->targets[i] != t)
-			(void)send_frame(s->targets[i], &pong,
-					 true); /* it tells the one that asks */
+			(void)send_frame(s->targets[i], &pong, true); /* relayed to the asker */
 	if (ping.interval_us != t->requested_interval_us) {
 		t->requested_interval_us = ping.interval_us;
 		s->on_interval_request(s->arg);
@@ -156,7 +154,7 @@ static void on_datagrams(void *arg, unsigned events)
 		answer_ping(t, batch->datagrams[i], true);
 }
 
-/* The next address is tried at once; after the last one there is a pause. */
+/* Handle a failed connection. Try the next address immediately, or pause after the last one. */
 static void fail(struct target *t, int error)
 {
 	char address[ADDRESS_TEXT_BYTES];
@@ -208,7 +206,7 @@ static void on_link(void *arg, unsigned events)
 	schedule_retry(t, AGAIN_MS);
 }
 
-/* Datagrams go where the connection goes, and also while there is none. */
+/* Open the datagram socket for this address. It stays open while the connection is down. */
 static int open_udp(struct target *t, const struct address *to)
 {
 	close_udp(t);
@@ -234,8 +232,8 @@ static void open_sockets(struct target *t)
 		return;
 	}
 	/*
-	 * A kernel closes the last descriptor of a dead process first. So the datagrams' comes
-	 * after the connection's: once that has ended the port is closed, which is the proof.
+	 * The kernel closes a dead process's highest descriptor first. Opening the UDP socket
+	 * second ensures that its port is closed by the time the monitor sees the connection end.
 	 */
 	r = t->link.fd = socket_connect(to);
 	if (r >= 0 && (t->udp < 0 || !address_equal(to, &t->to)))
@@ -338,7 +336,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 		t = use_addresses(t, &found->list);
 	else if (t->list.count == 0)
 		log_failure(t, found->err.text);
-	/* Cleared last, so that a connection that fails at once cannot start a loop of lookups. */
+	/* Cleared last, so that an immediate connection failure cannot start a loop of lookups. */
 	((struct target *)arg)->is_resolving = false;
 	if (t->list.count == 0 || wait_ms < LOOKUP_MIN_MS)
 		wait_ms = LOOKUP_MIN_MS;
@@ -415,8 +413,8 @@ void target_send(struct target *t, const struct heartbeat *h)
 
 	for (; t != NULL; t = t->retired) {
 		if (t->is_linked && h->type != HEARTBEAT_BEAT)
-			(void)send_frame(t, h, false); /* the datagrams say the same */
+			(void)send_frame(t, h, false); /* the datagrams are the fallback */
 		for (int i = 0; i < copies && t->udp >= 0; i++)
-			(void)send_frame(t, h, true); /* where it is lost, the next one counts */
+			(void)send_frame(t, h, true); /* loss is tolerated */
 	}
 }

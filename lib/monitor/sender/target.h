@@ -1,6 +1,6 @@
 /*
- * A monitor, as its sender sees it: datagrams go there whether it listens or not, and a connection
- * is made again and again.
+ * A sender's endpoint for one monitor. Datagrams are sent whether or not the monitor is listening,
+ * and the TCP connection is re-established whenever it ends.
  */
 #ifndef MONITOR_SENDER_TARGET_H
 #define MONITOR_SENDER_TARGET_H
@@ -13,27 +13,28 @@ enum {
 	TARGETS_MAX = 16
 };
 
-/* What all targets of a process have in common. */
 struct target;
+
+/* The state that all targets of a process share. */
 struct local_sender {
 	struct loop *loop;
 	struct span name;
-	struct hmac *hmac; /* with the sender's key; NULL: none */
-	bool is_insecure; /* other hosts need no key */
+	struct hmac *hmac; /* keyed with the sender's key; NULL if there is none */
+	bool is_insecure; /* allow non-loopback monitors without a key */
 	uint64_t incarnation;
 	uint64_t token; /* fencing token of the lock that the sender runs under, or 0 */
-	uint64_t number; /* of the last beat */
+	uint64_t number; /* sequence number of the last heartbeat */
 	uint32_t interval_us;
 	loop_fn *on_interval_request; /* see target_requested_interval_us */
 	void *arg;
 	bool is_hung; /* the command is hung */
 	uint8_t start_status; /* exit status of a command that failed before it was ready, or 0 */
-	struct udp_batch batch; /* for all of them */
+	struct udp_batch batch; /* receive buffer shared by all targets */
 	struct target *targets[TARGETS_MAX];
 	size_t target_count;
 };
 
-/* Whether this sender may send there: other hosts need a key. */
+/* Return whether s may send to this address: it is loopback, or s has a key or is insecure. */
 bool target_is_allowed(const struct local_sender *s, const struct address *to);
 
 /*
@@ -42,19 +43,28 @@ bool target_is_allowed(const struct local_sender *s, const struct address *to);
  */
 struct target *target_new(struct local_sender *sender, struct span text);
 
-/* After the loop. The connection ends in order: what was sent arrives. */
+/*
+ * Close the connection gracefully, so that sent frames arrive, and free t. Call this after the loop
+ * has stopped.
+ */
 void target_free(struct target *t);
 
-/* False as long as it connects: the monitor does not know yet whose last word would come. */
+/*
+ * Return false while the first lookup or handshake is in progress. Until then, the monitor would
+ * ignore a final message.
+ */
 bool target_is_settled(const struct target *t);
 
-/* It is not waited for any longer: says so where it is not settled. */
+/* Log a warning if the target is not settled. Call this when giving up on it. */
 void target_warn_unsettled(const struct target *t);
 
-/* The longest interval that will do for this monitor; 0: it has not said. */
+/* Return the longest heartbeat interval that this monitor accepts, or 0 if it has set none. */
 uint32_t target_requested_interval_us(const struct target *t);
 
-/* A beat, or the last word, which goes by all ways there are. */
+/*
+ * Send a frame. A heartbeat is one datagram; any other frame is sent over TCP and as several
+ * datagrams.
+ */
 void target_send(struct target *t, const struct heartbeat *h);
 
 #endif

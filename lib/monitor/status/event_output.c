@@ -1,6 +1,6 @@
 /*
- * The event that tells of dropped ones comes before those that follow them: so the reader knows
- * where some are missing.
+ * The report of dropped events is written before any later event, so it marks the position of the
+ * gap.
  */
 #include "monitor/status/event_output.h"
 
@@ -15,7 +15,7 @@
 struct event_output {
 	struct event_output_config config;
 	struct writer *writer;
-	struct out line; /* on its way to the writer */
+	struct out line; /* formatting buffer */
 	uint64_t dropped;
 };
 

@@ -1,6 +1,6 @@
 /*
- * Events on standard output, one a line. Whoever does not read holds nothing up: what does not fit
- * into the queue is dropped, and an event says how many that were.
+ * Writes events to standard output, one per line, without blocking. If the reader is too slow,
+ * events that do not fit in the queue are dropped, and a later event reports their count.
  */
 #ifndef MONITOR_STATUS_EVENT_OUTPUT_H
 #define MONITOR_STATUS_EVENT_OUTPUT_H
@@ -8,7 +8,7 @@
 #include "monitor/event/event_queue.h"
 
 enum {
-	EVENT_OUTPUT_BYTES_MAX = 1 << 20 /* that wait for a reader: some 8000 events */
+	EVENT_OUTPUT_BYTES_MAX = 1 << 20 /* queue size; about 8000 events */
 };
 
 struct event_output;
@@ -18,17 +18,18 @@ struct event_output_config {
 	struct event_queue *events;
 	int fd;
 	enum row_form form;
-	loop_fn *on_error; /* nobody would hear of a failure any more: it was told why */
-	loop_fn *on_idle; /* all is written */
+	loop_fn *on_error; /* called after a write error, which has been logged */
+	loop_fn *on_idle; /* called when the queue has drained */
 	void *arg;
 };
 
+/* Create the output and subscribe it to the event queue. config is copied. */
 struct event_output *event_output_new(const struct event_output_config *config);
 
-/* Not while the loop has background work. NULL is fine. */
+/* Free the output, which may be NULL. The loop must have no background work. */
 void event_output_free(struct event_output *l);
 
-/* Whether all is written, or nothing more can be. */
+/* Return whether all events have been written, or writing has failed. */
 bool event_output_is_idle(const struct event_output *l);
 
 /* Call before exiting. If lines are still queued, log an error and return false. */

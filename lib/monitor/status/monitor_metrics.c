@@ -1,5 +1,5 @@
 /*
- * Names follow prometheus.io/docs/practices/naming: base units, and _total for what only grows.
+ * Metric names follow prometheus.io/docs/practices/naming: base units, and _total for counters.
  */
 #include "monitor/status/monitor_metrics.h"
 

@@ -1,5 +1,5 @@
 /*
- * What a monitor has seen and done, in the text format of Prometheus.
+ * Counts a monitor's events and actions, and writes them in the Prometheus text format.
  */
 #ifndef MONITOR_STATUS_MONITOR_METRICS_H
 #define MONITOR_STATUS_MONITOR_METRICS_H
@@ -13,18 +13,19 @@ enum {
 };
 
 struct monitor_metrics {
-	uint64_t changes[PEER_LEFT + 1]; /* into each state */
-	uint64_t mistakes; /* suspicions of a sender that was up */
-	uint64_t detections[MONITOR_METRICS_BUCKETS +
-			    1]; /* by the time that they took; the last: longer */
-	uint64_t detection_ms; /* of all */
+	uint64_t changes[PEER_LEFT + 1]; /* transitions into each state */
+	uint64_t mistakes; /* transitions from suspect back to up */
+	uint64_t detections[MONITOR_METRICS_BUCKETS + 1]; /* histogram; the last bucket is +Inf */
+	uint64_t detection_ms; /* sum of the detection times */
 	uint64_t done[MONITOR_METRICS_ACTIONS], failed[MONITOR_METRICS_ACTIONS];
 };
 
-/* For each event. */
+/* Update the counters. Call this for every event. */
 void monitor_metrics_count(struct monitor_metrics *m, const struct event *e);
 
-/* Appends all of them, how many actions are left to do, and the state of each sender and job. */
+/*
+ * Append all metrics, including the state of each subject. left is the number of pending actions.
+ */
 void monitor_metrics_write(const struct monitor_metrics *m, const struct subject_table *subjects,
 			   size_t left, struct buf *out);
 

@@ -1,5 +1,5 @@
 /*
- * The request is read first, and applied when all of it is good.
+ * A request is parsed completely before it is applied to any subject.
  */
 #include "monitor/status/operator_request.h"
 
@@ -23,7 +23,7 @@ struct operator_request {
 	bool is_on;
 	char pattern[256];
 	struct out *out;
-	size_t count; /* of those that it concerns */
+	size_t count; /* number of affected subjects */
 };
 
 static bool parse_request(struct operator_request *r, struct span text)

@@ -1,8 +1,8 @@
 /*
- * What people say of senders and jobs (`hbmon set` and `hbmon ack`): words between tabs, of which
- * the last is a name, or a pattern as in a shell.
+ * Applies the requests of hbmon set, ack and forget. A request consists of tab-separated words, the
+ * last of which is a name or a shell pattern.
  *
- *	maintain  MILLISECONDS  NAME	0 ends it; "forever" as well as a number
+ *	maintain  MILLISECONDS  NAME	0 ends maintenance; "forever" makes it indefinite
  *	degrade   on|off        NAME
  *	acknowledge             NAME
  *	forget                  NAME
@@ -12,7 +12,7 @@
 
 #include "monitor/event/subject_table.h"
 
-/* Writes the names of those that it concerns. False: there is none, or it is no request. */
+/* Apply a request and write the affected names. Return false if it is invalid or affects none. */
 bool operator_request_apply(struct subject_table *s, struct span request, struct out *out);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * Colours are never alone: each state has a word and a mark of its own shape.
+ * The status page never relies on colour alone: each state also has a label and a distinct shape.
  *
- * A time line is an SVG of 3600 units, one a second, that is stretched to the width of its row.
+ * A timeline is an SVG that is 3600 units wide, one per second, and is stretched to fill its row.
  */
 #include "monitor/status/status_page.h"
 
@@ -58,21 +58,21 @@ static const char style[] =
 	".all .bar{grid-column:1/-1;grid-row:2}"
 	".axis{display:block;padding:.4rem .95rem}}";
 
-/* One mark a state, 16 units wide. */
+/* The icon of each state, 16 units wide. */
 static const char *const icons[] = {
 	[PEER_UNKNOWN] = "<circle cx=8 cy=8 r=6 />",  [PEER_UP] = "<circle cx=8 cy=8 r=7 />",
 	[PEER_SUSPECT] = "<path d='M8 0 16 15H0z'/>", [PEER_DOWN] = "<path d='M1 1H15V15H1z'/>",
 	[PEER_LEFT] = "<path d='M1 6H15V10H1z'/>",
 };
 
-/* --- Texts. */
+/* --- Text. */
 
 static void add_text(struct buf *out, const char *text)
 {
 	xml_add_text(out, span_str(text));
 }
 
-/* About as exactly as people say it. */
+/* Append a duration, rounded down to a readable precision. */
 static void add_duration(struct buf *out, uint64_t ms)
 {
 	uint64_t s = ms / 1000;
@@ -93,7 +93,7 @@ static void add_icon(struct buf *out, enum peer_state state)
 		 peer_state_names[state], icons[state]);
 }
 
-/* --- A time line. */
+/* --- Timelines. */
 
 static void add_bar(struct buf *out, const struct status_page *p, const struct event *e)
 {
@@ -110,7 +110,7 @@ static void add_bar(struct buf *out, const struct status_page *p, const struct e
 
 		if (end_ms <= from_ms)
 			continue;
-		/* A failure of a moment is seen too. */
+		/* Widen each segment, so that even a brief failure is visible. */
 		buf_addf(out, "<rect class='%s%s' x=%" PRIu64 " width=%" PRIu64 " height=10 />",
 			 peer_state_names[c[i].state], c[i].is_maintained ? " m" : "",
 			 (from_ms - start_ms) / 1000, (end_ms - from_ms) / 1000 + 8);
@@ -167,7 +167,7 @@ static void add_row(struct buf *out, const struct status_page *p, const struct s
 	buf_add_str(out, "</li>\n");
 }
 
-/* --- All of them, those that need somebody first. */
+/* --- The page, with the subjects that need attention first. */
 
 struct overview {
 	const struct subject **all;

@@ -1,6 +1,6 @@
 /*
- * The status page: plain HTML that needs nothing else, with the last hour of each sender and job.
- * Those that have failed come first. All texts are escaped.
+ * Renders the status page: self-contained HTML that shows the last hour of each sender and job,
+ * failed ones first. All strings are escaped.
  */
 #ifndef MONITOR_STATUS_STATUS_PAGE_H
 #define MONITOR_STATUS_STATUS_PAGE_H
@@ -15,13 +15,13 @@ enum {
 };
 
 struct status_page {
-	const char *name; /* of the monitor */
+	const char *name; /* the monitor's name */
 	const struct subject_table *subjects;
 	const struct timeline *timeline;
-	uint64_t now_ms; /* since 1970 */
+	uint64_t now_ms; /* Unix time */
 };
 
-/* Appends it. */
+/* Append the page, with at most STATUS_PAGE_ROWS_MAX rows, to out. */
 void status_page_write(const struct status_page *p, struct buf *out);
 
 #endif

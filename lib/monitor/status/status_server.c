@@ -1,5 +1,5 @@
 /*
- * Pages are made when they are asked for: that is seldom, and each shows the present.
+ * Responses are rendered on demand and not cached, because requests are rare.
  */
 #include "monitor/status/status_server.h"
 
@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-/* A browser neither loads anything for the page nor runs anything in it. */
+/* These headers forbid scripts and external resources. */
 static const char page_headers[] =
 	"Content-Security-Policy: default-src 'none'; style-src 'unsafe-inline'; img-src data:; "
 	"frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n"
@@ -28,7 +28,7 @@ struct status_server {
 	struct monitor_metrics metrics;
 };
 
-/* Half of an answer would be taken for all of it. */
+/* Send the body, or an error if it was truncated: a partial body would look complete. */
 static void reply(struct http_request *request, const char *type, struct buf *body)
 {
 	if (buf_error(body) < 0)

@@ -1,5 +1,5 @@
 /*
- * The server behind --metrics: a status page at /, and metrics at /metrics.
+ * The HTTP server for --metrics, which serves a status page at / and metrics at /metrics.
  */
 #ifndef MONITOR_STATUS_STATUS_SERVER_H
 #define MONITOR_STATUS_STATUS_SERVER_H
@@ -19,13 +19,14 @@ struct status_server_config {
 	const struct dispatch *dispatch;
 };
 
+/* Create the server and subscribe it to the events. Call this before journal_open. */
 struct status_server *status_server_new(const struct status_server_config *config);
 
-/* The name is that of the monitor. 0 or a negative errno. */
+/* Start listening. name is the monitor's name, and is copied. Return 0 or a negative errno. */
 int status_server_listen(struct status_server *w, const char *address, const char *name,
 			 struct err *err) __attribute__((warn_unused_result));
 
-/* After its events. NULL is fine. */
+/* Free the server, which may be NULL. Free the event queue first. */
 void status_server_free(struct status_server *w);
 
 #endif

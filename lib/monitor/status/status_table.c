@@ -1,5 +1,5 @@
 /*
- * A table with a line for each, which the monitor writes into a file in memory (control.h).
+ * Formats the status table, which is returned through the control socket (control.h).
  */
 #include "monitor/status/status_table.h"
 
@@ -15,7 +15,7 @@ struct table_output {
 	uint64_t now_us;
 };
 
-/* Since it was last heard; of those that are not heard now, as it was at their last event. */
+/* Return the current silence of a sender. If that is unknown, use the value in its last event. */
 static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 {
 	const struct sender *s = w->table->monitor == NULL || e->is_job
@@ -25,7 +25,7 @@ static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 	return s == NULL || s->heard_us == 0 ? e->silent_ms : (w->now_us - s->heard_us) / 1000;
 }
 
-/* As it is: whoever reads the table escapes it for its own readers. */
+/* Write one subject's line. The fields are not escaped; the client does that for its output. */
 static void write_state(void *arg, struct subject *s)
 {
 	const struct table_output *w = arg;

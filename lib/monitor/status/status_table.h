@@ -1,5 +1,5 @@
 /*
- * The state of all senders and jobs, as `hbmon status` asks for it.
+ * Writes the table of all senders and jobs that hbmon status requests.
  */
 #ifndef MONITOR_STATUS_STATUS_TABLE_H
 #define MONITOR_STATUS_STATUS_TABLE_H
@@ -9,11 +9,11 @@
 #include "os/out.h"
 
 struct status_table {
-	const struct monitor *monitor; /* NULL: it has ended */
+	const struct monitor *monitor; /* NULL if there is none, as in hbmon gossip */
 	const struct subject_table *subjects;
 };
 
-/* A line for each of them. */
+/* Write one line per subject, with the fields of enum status_field separated by tabs. */
 void status_table_write(const struct status_table *s, struct out *out);
 
 #endif

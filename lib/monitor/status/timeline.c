@@ -1,5 +1,5 @@
 /*
- * Most senders never change, so a row has only the room that it needs.
+ * Most senders never change state, so each row's array grows on demand.
  */
 #include "monitor/status/timeline.h"
 
@@ -17,7 +17,7 @@ struct timeline_row {
 };
 
 struct timeline {
-	struct arena memory; /* of rows */
+	struct arena memory; /* holds the rows */
 	struct key_table keys;
 	struct timeline_row **rows;
 	size_t cap;
@@ -28,7 +28,7 @@ static struct span key_of(const void *rows, size_t index)
 	return span_str(((struct timeline_row *const *)rows)[index]->key);
 }
 
-/* NULL: there is none. */
+/* Return the row with this key, or NULL. */
 static struct timeline_row *find(const struct timeline *t, struct span key)
 {
 	size_t index = key_table_find(&t->keys, key_of, t->rows, key);
@@ -45,7 +45,7 @@ static struct timeline_row *find_or_add_row(struct timeline *t, const struct eve
 
 	if (row != NULL)
 		return row;
-	(void)key_table_add(&t->keys, key_of, t->rows, key); /* it was not there */
+	(void)key_table_add(&t->keys, key_of, t->rows, key); /* the key is new */
 	row = arena_zalloc(&t->memory, 1, sizeof(*row) + key.len + 1);
 	memcpy(row->key, key.data, key.len);
 	t->rows = mem_room(t->rows, count, &t->cap, sizeof(t->rows[0]));
@@ -53,7 +53,7 @@ static struct timeline_row *find_or_add_row(struct timeline *t, const struct eve
 	return row;
 }
 
-/* The last one before the hour says how it began. */
+/* Drop expired changes, except the last, which gives the initial state. Make room for one more. */
 static void drop_expired(struct timeline_row *r, uint64_t now_ms)
 {
 	size_t old = 0;

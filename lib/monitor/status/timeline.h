@@ -1,6 +1,6 @@
 /*
- * The states of all senders and jobs in the last hour, for the status page. Each keeps at most
- * TIMELINE_MAX changes; of one that changes more often the oldest are forgotten.
+ * Records the state changes of each sender and job during the last hour, for the status page. Only
+ * the newest TIMELINE_MAX changes of each subject are kept.
  */
 #ifndef MONITOR_STATUS_TIMELINE_H
 #define MONITOR_STATUS_TIMELINE_H
@@ -14,7 +14,7 @@ enum {
 	TIMELINE_MAX = 128
 };
 
-/* From this time on, since 1970. */
+/* A state, and the Unix time at which it began. */
 struct timeline_change {
 	uint64_t time_ms;
 	enum peer_state state;
@@ -23,13 +23,16 @@ struct timeline_change {
 
 struct timeline *timeline_new(void);
 
-/* NULL is fine. */
+/* Free the timeline, which may be NULL. */
 void timeline_free(struct timeline *t);
 
-/* Each event of a sender or job, in order. */
+/* Record a state change event. Events must be added in order. */
 void timeline_add(struct timeline *t, const struct event *e);
 
-/* The changes of one, oldest first; the first may be older than an hour. */
+/*
+ * Return a subject's changes, oldest first, or NULL if it is unknown. The first may be more than an
+ * hour old. The array is valid until the next timeline_add.
+ */
 const struct timeline_change *timeline_changes(const struct timeline *t, struct span name,
 					       bool is_job, size_t *count_out);
 
