@@ -1,5 +1,6 @@
 /*
- * hbmon gossip: a member of a group, which writes a line when another one comes, fails or leaves.
+ * hbmon gossip: runs a SWIM group member, and writes an event when another member joins, fails or
+ * leaves.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -22,7 +23,7 @@
 #include "base/banned.h"
 
 enum {
-	READER_MS = 1000 /* for the reader of the last lines */
+	READER_MS = 1000 /* at shutdown, time allowed for the output to be read */
 };
 
 struct gossip_config {
@@ -91,9 +92,9 @@ struct gossip_context {
 	struct journal *journal; /* never opened: it only delivers events to the action queues */
 	struct dispatch *dispatch;
 	struct group *group;
-	struct control *control; /* NULL: none */
-	struct loop_timer *timer; /* to see whether all is done */
-	uint64_t end_ms; /* when the reader of the output is no longer waited for; 0: no end yet */
+	struct control *control; /* NULL if there is no control socket */
+	struct loop_timer *timer; /* runs check_shutdown */
+	uint64_t end_ms; /* deadline for flushing output; 0 until shutdown begins */
 	enum exit_code code;
 };
 
@@ -122,9 +123,9 @@ static void on_change(void *arg, const struct membership_entry *e)
 	subject_table_update(g->subjects, &event);
 }
 
-/* --- Its end: hooks run to theirs, unless asked twice. */
+/* --- Shutdown, which waits for hooks unless a second signal arrives. */
 
-/* Called whenever something is done: perhaps all is. */
+/* Recheck the shutdown conditions after an action or a write has finished. */
 static void on_idle(void *arg)
 {
 	struct gossip_context *g = arg;
@@ -139,7 +140,7 @@ static void check_shutdown(void *arg)
 
 	event_queue_flush(g->events);
 	if (!dispatch_is_idle(g->dispatch))
-		return; /* on_idle comes */
+		return; /* on_idle will trigger another check */
 	if (event_output_is_idle(g->lines) || loop_now_ms(g->loop) >= g->end_ms)
 		loop_stop(g->loop);
 	else
@@ -169,7 +170,7 @@ static void on_signal(void *arg)
 		log_warning("waiting for hooks to finish; a second signal terminates them");
 }
 
-/* --- Its beginning. */
+/* --- Startup. */
 
 static void write_states(void *arg, struct out *out)
 {
@@ -248,7 +249,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct err err;
 	int r;
 
-	(void)operands; /* there are none */
+	(void)operands;
 	begin_output(&g, c, out->fd);
 	r = dispatch_open(&g.dispatch, &c->dispatch,
 			  &(struct dispatch_context){ .loop = g.loop,
@@ -277,7 +278,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	journal_free(g.journal);
 	subject_table_free(g.subjects);
 	if (loop_has_background(g.loop))
-		_exit((int)g.code); /* a name server is silent, or nobody reads the output */
+		_exit((int)g.code); /* a thread is blocked on a name server or on the output */
 	event_output_free(g.lines);
 	loop_timer_free(g.timer);
 	keyring_release(&g.keys);

@@ -1,11 +1,12 @@
 /*
- * hbmon guard: a recovery that several monitors want, done once.
+ * hbmon guard: runs a recovery command once per incident, even if several monitors request it.
  *
- * The command runs under a lock of the store, by client/recipes/locked_run: so two never run at
- * once, and one that has lost its lock is ended. Between the two is this tool again, which looks
- * under the lock whether the incident was dealt with already. Its record has the process that
- * failed in its key, and the time at which the recovery began: whoever last heard that process
- * before then speaks of the same incident.
+ * The outer process takes a lock in the store with client/recipes/locked_run, so recoveries never
+ * overlap, and one that loses the lock is terminated. Under the lock it runs a second hbmon
+ * process, which checks whether the incident has been handled before it starts the command.
+ *
+ * The record of a recovery is keyed by the failed incarnation and holds the time at which the
+ * recovery began. An event whose last heartbeat precedes that time belongs to the same incident.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <inttypes.h>
@@ -29,14 +30,14 @@ enum {
 	TTL_S = 15,
 	GRACE_MS = 3000,
 	KEPT_S = 30 * 86400,
-	SKEW_MS = 5000, /* by which the clocks of monitors may differ */
+	SKEW_MS = 5000, /* tolerated clock skew between monitors */
 	OWN_ARGUMENTS = 9,
 	KEY_BYTES = 256
 };
 
 struct guard_config {
 	struct store_options store;
-	uint64_t epoch; /* 0: HBMON_INCARNATION */
+	uint64_t epoch; /* 0 to use HBMON_INCARNATION */
 	int is_locked;
 };
 
@@ -71,7 +72,7 @@ static uint64_t number_of(const char *variable)
 	return text != NULL && num_parse(span_str(text), 1, UINT64_MAX, &number) == 0 ? number : 0;
 }
 
-/* When the process that failed was last heard, since 1970; 0: nobody says. */
+/* Return the Unix time of the failed process's last heartbeat, or 0 if it is unknown. */
 static uint64_t heard_ms(void)
 {
 	const char *time = getenv("HBMON_TIME");
@@ -86,7 +87,7 @@ static uint64_t renew_lease(void *arg)
 	struct guard_context *r = arg;
 	struct err err;
 
-	/* The lock has a lease of its own, which ends the command. */
+	/* Do not stop the command here: the lock has its own lease, whose loss terminates it. */
 	if (lease_renew_if_due(&r->lease, &err) == STORE_REFUSED)
 		return UINT64_MAX;
 	return lease_due_ms(&r->lease) + 1;
@@ -136,11 +137,11 @@ static enum exit_code recover(struct guard_context *r)
 				    "the recovery",
 				    r->name);
 	}
-	(void)store_lease_revoke(r->store, r->lease.id, &err); /* or it ends by itself */
+	(void)store_lease_revoke(r->store, r->lease.id, &err); /* on failure, the lease expires */
 	return code;
 }
 
-/* Whoever had the lock before may have died a moment ago: the store knows it soon. */
+/* Read the record. If the previous lock holder died while running, wait for its lease to expire. */
 static enum exit_code read_record(struct guard_context *r)
 {
 	enum exit_code code = store_report(request_record_read(&r->record, false), &r->record.why);
@@ -163,7 +164,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 		return code;
 	store_options_hide_credentials(&c->store);
 	(void)snprintf(key, sizeof(key), "%s/%" PRIu64, name, c->epoch);
-	child_block_signals(); /* what the command did is kept in any case */
+	child_block_signals(); /* so that the command's result is always recorded */
 	request_record_init(&r.record, r.store, "hbmon", key);
 	code = read_record(&r);
 	if (code == EXIT_YES && r.record.state == REQUEST_DONE &&
@@ -176,7 +177,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 	return code;
 }
 
-/* Runs this tool again under the lock, with the same command. */
+/* Take the lock and run "hbmon guard --locked" with the same command. */
 static enum exit_code run_locked(const struct guard_config *c, struct opt_operands operands)
 {
 	char lock[KEY_BYTES], epoch[KEY_BYTES], timeout[KEY_BYTES], store[] = "--store";
@@ -225,7 +226,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct guard_config c = *(const struct guard_config *)given;
 	enum exit_code code;
 
-	(void)out; /* it belongs to the command */
+	(void)out; /* the command writes to standard output itself */
 	if (c.epoch == 0)
 		c.epoch = number_of("HBMON_INCARNATION");
 	if (c.epoch == 0) {

@@ -1,5 +1,5 @@
 /*
- * hbmon key: the key of a sender, made of the monitor's.
+ * hbmon key: derives a sender's key from the monitor's key.
  */
 #include <stddef.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 /*
- * hbmon: heartbeats, and what their silence means.
+ * hbmon: a heartbeat monitor and failure detector. This file lists its verbs.
  */
 #include "verbs.h"
 

@@ -1,5 +1,5 @@
 /*
- * hbmon plan: how often to send, for a wanted quality of detection.
+ * hbmon plan: computes the heartbeat interval that meets given failure detection targets.
  */
 #include "core/detect/interval_plan.h"
 
@@ -62,7 +62,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct interval_plan plan;
 	struct row row;
 
-	(void)operands; /* there are none */
+	(void)operands;
 	if (!interval_plan_compute(&target, &plan)) {
 		log_error("cannot meet these targets: no interval is short enough; hint: "
 			  "increase --detect");

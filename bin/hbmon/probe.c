@@ -1,5 +1,5 @@
 /*
- * hbmon probe: looks at a service again and again, or once as a plugin of Nagios.
+ * hbmon probe: runs health checks against a service, periodically or once as a Nagios plugin.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -60,13 +60,13 @@ struct probe_context {
 	struct probe *probe;
 	struct streak streak;
 	uint64_t due_ms;
-	bool is_reported; /* that it cannot be looked at */
+	bool is_reported; /* an inconclusive check has been logged */
 	bool has_result; /* --once has printed its line */
 	struct out *out;
 	enum exit_code code;
 };
 
-/* The first | of a line is where its numbers begin. */
+/* Append text without newlines or "|", which introduces the performance data of a plugin. */
 static void add_text(struct out *out, const char *text)
 {
 	for (; *text != '\0'; text++)
@@ -175,7 +175,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		loop_timer_set(p.timer, p.due_ms);
 		(void)loop_run(p.loop);
 	}
-	if (loop_has_background(p.loop)) /* a name server is silent, and nobody waits for it */
+	if (loop_has_background(p.loop)) /* do not wait for a blocked name lookup */
 		_exit(out_flush(out) < 0 ? EXIT_IO : (int)p.code);
 	probe_free(p.probe);
 	loop_timer_free(p.timer);

@@ -1,5 +1,5 @@
 /*
- * hbmon report: how available senders and jobs were, from the events that a monitor has kept.
+ * hbmon report: computes the availability of senders and jobs from a monitor's stored events.
  */
 #include <errno.h>
 #include <fnmatch.h>
@@ -18,7 +18,7 @@
 
 struct report_config {
 	const char *state;
-	uint64_t since_ms, until_ms; /* before now */
+	uint64_t since_ms, until_ms; /* relative to now, counting backwards */
 	struct opt_texts groups;
 	int is_json;
 };
@@ -46,7 +46,7 @@ static const struct opt options[] = {
 
 struct report_group {
 	const char *pattern;
-	size_t up, down; /* of its members */
+	size_t up, down; /* number of members in each state */
 	struct availability total;
 };
 
@@ -60,7 +60,7 @@ struct report {
 	struct opt_operands names;
 	uint64_t from_ms, to_ms, last_number;
 	struct event_columns columns;
-	struct map keys; /* to the index in entries */
+	struct map keys; /* subject key -> index in entries */
 	struct report_entry *entries;
 	size_t cap;
 	struct report_group groups[OPT_TEXTS_MAX];
@@ -84,7 +84,7 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 	r->entries[count] =
 		(struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),
 				       .total = { .from_ms = r->from_ms, .to_ms = r->to_ms } };
-	(void)map_add(&r->keys, name, count); /* it was not there */
+	(void)map_add(&r->keys, name, count); /* the key is new */
 	return &r->entries[count];
 }
 
@@ -113,7 +113,7 @@ static void change_group(struct report_group *g, enum availability_state before,
 			 now_ms);
 }
 
-/* Summaries repeat events: later ones have higher numbers. */
+/* Account for a state change. Events that a checkpoint repeats are skipped by their number. */
 static void add_event(struct report *r, const struct event *e)
 {
 	struct report_entry *m;
@@ -136,7 +136,8 @@ static void read_line(void *arg, struct span line)
 	struct event *e = NULL;
 
 	if (span_starts(line, SPAN_LITERAL("F")))
-		(void)event_load_columns(span_from(line, 1), &r->columns); /* or no event fits */
+		/* If the columns are invalid, the events that follow are skipped. */
+		(void)event_load_columns(span_from(line, 1), &r->columns);
 	if (span_starts(line, SPAN_LITERAL("E")))
 		e = event_load(span_from(line, 1), &r->columns);
 	if (e == NULL)
@@ -209,7 +210,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 				    "from now");
 		return EXIT_USAGE;
 	}
-	map_init(&r.keys, 0); /* names are those of known senders */
+	map_init(&r.keys, 0); /* no seed: the names are trusted */
 	for (size_t i = 0; i < c->groups.count; i++)
 		r.groups[i] = (struct report_group){ .pattern = c->groups.items[i],
 						     .total = { .from_ms = r.from_ms,

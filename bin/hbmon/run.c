@@ -1,7 +1,9 @@
 /*
- * hbmon run: tells a monitor when a job begins and how it ends, so that one that does not run is
- * noticed. The job never waits for the monitor: what that has not heard is kept in a file, and goes
- * with the report of the next run.
+ * hbmon run: runs a periodic job and reports its start and end to a monitor, which detects missed
+ * runs.
+ *
+ * The job never waits for the monitor. Unacknowledged reports are saved in a spool file and sent by
+ * the next run.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,8 +27,8 @@
 #include "base/banned.h"
 
 enum {
-	NOTICE_MS = 5000, /* with a monitor, once the job has ended */
-	SPOOL_BYTES = 1 << 20 /* more is never kept */
+	NOTICE_MS = 5000, /* time allowed for delivery after the job has ended */
+	SPOOL_BYTES = 1 << 20 /* maximum size of the spool file */
 };
 
 struct run_config {
@@ -69,16 +71,16 @@ struct run_context {
 	struct job_reporter *job_reporter;
 	struct loop_timer *timer;
 	uint64_t start_ms;
-	char output[HEARTBEAT_OUTPUT_BYTES]; /* the last of it */
+	char output[HEARTBEAT_OUTPUT_BYTES]; /* the tail of the job's output */
 	size_t output_size;
 	enum exit_code code;
-	int output_error; /* what the command wrote could not go on to ours; 0: it did */
-	bool has_ended, is_last; /* the command; the report of its end is on its way */
-	char *path; /* of the file that keeps reports; NULL: none */
-	int spool; /* locked; -1: not open */
+	int output_error; /* first error in forwarding the output, or 0 */
+	bool has_ended, is_last; /* the command has exited; its end report has been queued */
+	char *path; /* path of the spool file, or NULL */
+	int spool; /* the locked spool file, or -1 */
 };
 
-/* A character that was cut in two is left out. */
+/* Return the tail of the output, without a leading partial UTF-8 character. */
 static struct span last_output(const struct run_context *r)
 {
 	struct span output = span_of(r->output, r->output_size);
@@ -106,7 +108,7 @@ static void add_report(struct run_context *r, enum heartbeat_type type)
 	buf_add(job_reporter_reports(r->job_reporter), span_of(frame, size));
 }
 
-/* --- What is kept. */
+/* --- The spool file. */
 
 static void warn_spool(const struct run_context *r, int error)
 {
@@ -129,7 +131,7 @@ static int open_spool(struct run_context *r)
 	return error < 0 ? error : safe_path_open_locked(r->path, O_RDWR | O_CREAT, 0600);
 }
 
-/* Old reports go first. */
+/* Lock the spool file and queue its reports, so that they are sent before new ones. */
 static void load_spool(struct run_context *r)
 {
 	struct buf kept = BUF_INIT(SPOOL_BYTES);
@@ -157,10 +159,10 @@ static void load_spool(struct run_context *r)
 	buf_release(&kept);
 }
 
-/* Others may have it. */
+/* Close the spool file, which releases its lock for overlapping runs. */
 static void close_spool(struct run_context *r)
 {
-	(void)fd_close(r->spool); /* what was written is synced */
+	(void)fd_close(r->spool); /* all writes have been synced */
 	r->spool = -1;
 	mem_free(r->path);
 	r->path = NULL;
@@ -206,7 +208,7 @@ static void on_idle(void *arg)
 	if (!r->has_ended)
 		return;
 	r->is_last = true;
-	buf_reset(job_reporter_reports(r->job_reporter)); /* the end says when it began, too */
+	buf_reset(job_reporter_reports(r->job_reporter)); /* the end report implies the start */
 	load_spool(r);
 	add_report(r, HEARTBEAT_JOB_END);
 	job_reporter_begin(r->job_reporter);
@@ -248,7 +250,7 @@ static void on_command_end(void *arg, const struct child_result *result)
 
 	r->signals.command = NULL;
 	r->code = (enum exit_code)result->code;
-	/* A job whose output was lost has failed, and the monitor must be told so. */
+	/* A job whose output was lost has failed, and is reported as such. */
 	if (r->output_error != 0) {
 		struct err err;
 
@@ -263,7 +265,7 @@ static void on_command_end(void *arg, const struct child_result *result)
 		on_idle(r);
 }
 
-/* What it writes goes on to ours. */
+/* Start the command. Its output is captured, and forwarded by on_output. */
 static void start_command(struct run_context *r, char *const *argv)
 {
 	struct child_config command = { .argv = argv,
@@ -295,7 +297,7 @@ static void run_job(struct run_context *r, char *const *argv)
 	r->start_ms = clock_now_ms();
 	start_command(r, argv);
 	if (!r->has_ended) {
-		load_spool(r); /* or the monitor would miss the end of the last run */
+		load_spool(r); /* the end of the previous run must arrive first */
 		close_spool(r);
 		add_report(r, HEARTBEAT_JOB_BEGIN);
 		job_reporter_begin(r->job_reporter);
@@ -303,7 +305,7 @@ static void run_job(struct run_context *r, char *const *argv)
 	(void)loop_run(loop);
 	save_spool(r);
 	if (loop_has_background(loop))
-		_exit((int)r->code); /* a name server is silent, and nobody waits for it */
+		_exit((int)r->code); /* do not wait for a blocked name lookup */
 	job_reporter_free(r->job_reporter);
 	loop_timer_free(r->timer);
 	child_loop_free(r->commands);
@@ -344,7 +346,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char **argv = mem_zalloc(operands.count + 1, sizeof(argv[0]));
 	enum exit_code code = check(given, r, &text);
 
-	(void)out; /* what the command writes is the answer */
+	(void)out; /* on_output forwards the command's output */
 	memcpy(argv, operands.items, operands.count * sizeof(argv[0]));
 	r->config = given;
 	r->spool = -1;

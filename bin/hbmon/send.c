@@ -1,6 +1,9 @@
 /*
- * hbmon send: beats at start + number x interval, whatever a single one is late; a connection whose
- * end tells at once that this process has died; and a last word where it ends in order.
+ * hbmon send: sends heartbeats to one or more monitors.
+ *
+ * Heartbeat n is due at start + n * interval, so delays do not accumulate. A TCP connection lets
+ * each monitor detect the death of this process immediately, and a final message reports an orderly
+ * exit.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -65,15 +68,15 @@ struct send_context {
 	struct local_sender sender;
 	struct loop_timer *timer;
 	uint64_t interval_ms;
-	uint64_t start_ms, start_number; /* the next one is sent one interval after start_ms */
+	uint64_t start_ms, start_number; /* heartbeats are scheduled from this time and number */
 	struct child_loop *commands;
-	struct signal_forward signals; /* has the command */
-	struct notify *notify; /* what the command says of itself; NULL: nothing */
-	const char *addresses; /* of the monitors */
-	int pid_fd; /* of a process that runs already; -1: none */
+	struct signal_forward signals; /* also holds the running command */
+	struct notify *notify; /* NULL without --sd-notify */
+	const char *addresses; /* comma-separated monitor addresses */
+	int pid_fd; /* pidfd for --pid, or -1 */
 	struct loop_poll *pid_poll;
-	uint64_t end_ms; /* the command has ended, and no monitor is waited for any longer */
-	enum heartbeat_type final_message; /* 0: none, as if this process had died */
+	uint64_t end_ms; /* deadline for reaching the monitors; 0 until the command exits */
+	enum heartbeat_type final_message; /* 0 to send none, which looks like a crash */
 	enum exit_code code;
 };
 
@@ -91,7 +94,10 @@ static void send_all(struct send_context *s, enum heartbeat_type type)
 		target_send(s->sender.targets[i], &h);
 }
 
-/* A command may be faster than the first words with a monitor, who must know it to hear its end. */
+/*
+ * Stop the loop once every monitor knows this sender, or the deadline has passed. A short command
+ * can exit before the handshake, and a monitor ignores the exit of an unknown sender.
+ */
 static void end_when_settled(struct send_context *s, uint64_t now_ms)
 {
 	bool is_settled = true;
@@ -123,7 +129,7 @@ static void on_beat(void *arg)
 	loop_timer_set(s->timer, s->start_ms + next * s->interval_ms);
 }
 
-/* Monitors may want it more often than the user does, but not more rarely. */
+/* Use the shortest interval that any monitor has requested, but never more than --interval. */
 static void adopt_interval(void *arg)
 {
 	struct send_context *s = arg;
@@ -156,7 +162,7 @@ static void open_targets(struct send_context *s)
 		s->sender.targets[s->sender.target_count++] = target_new(&s->sender, each);
 }
 
-/* No monitor hears of the command until it is ready or has failed. */
+/* Handle an sd_notify message. Monitors are not contacted until the command is ready or fails. */
 static void on_notification(void *arg, enum notify_message word)
 {
 	struct send_context *s = arg;
@@ -176,7 +182,7 @@ static bool was_stopped(const struct send_context *s)
 	return s->signals.stop_signal != 0 && (int)s->code == 128 + s->signals.stop_signal;
 }
 
-/* Record the command's exit status, and give the monitors time to connect and hear it. */
+/* Record the command's exit status, and allow time to connect to the monitors and report it. */
 static void finish_command(struct send_context *s, enum exit_code code, bool was_ready)
 {
 	s->signals.command = NULL;
@@ -215,7 +221,10 @@ static void start_command(struct send_context *s, char *const *argv)
 	}
 }
 
-/* How it ended only its parent knows, so nothing is said: that counts as a failure. */
+/*
+ * Handle the exit of the --pid process. Its status is unknown, so stop without a final message,
+ * which the monitors treat as a failure.
+ */
 static void on_process_end(void *arg, unsigned events)
 {
 	struct send_context *s = arg;
@@ -225,7 +234,7 @@ static void on_process_end(void *arg, unsigned events)
 	loop_stop(s->sender.loop);
 }
 
-/* --- From the options to the loop. */
+/* --- Setup. */
 
 static bool check_addresses(const struct send_context *s)
 {
@@ -352,10 +361,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	struct send_context *s = mem_zalloc(1, sizeof(*s));
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
-	char **argv = mem_zalloc(operands.count, sizeof(argv[0])); /* NULL behind the command */
+	/* The slot of the address operand leaves room for the terminating NULL. */
+	char **argv = mem_zalloc(operands.count, sizeof(argv[0]));
 	enum exit_code code = begin(given, s, operands);
 
-	(void)out; /* what the command writes is the answer */
+	(void)out; /* the command writes to standard output itself */
 	if (code == EXIT_YES)
 		code = key_files_find_sender(s->config->key_file, s->config->name, &key,
 					     &s->sender.hmac, &s->sender.name);
@@ -369,12 +379,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = s->code;
 	}
 	if (loop_has_background(s->sender.loop))
-		_exit((int)code); /* a name server is silent, and nobody waits for it */
+		_exit((int)code); /* do not wait for a blocked name lookup */
 	for (size_t i = 0; i < s->sender.target_count; i++)
 		target_free(s->sender.targets[i]);
 	loop_free(s->sender.loop);
 	hmac_free(s->sender.hmac);
-	(void)fd_close(s->pid_fd); /* it holds no data */
+	(void)fd_close(s->pid_fd);
 	buf_release(&key);
 	mem_free(argv);
 	mem_free(s);

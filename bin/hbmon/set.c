@@ -1,5 +1,5 @@
 /*
- * hbmon set, ack and forget: what people say of senders and jobs.
+ * hbmon set, ack and forget: send operator requests to a monitor's control socket.
  */
 #include <stddef.h>
 
@@ -28,7 +28,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* What is wanted of a sender. */
+/* The parsed KEY=VALUE operands of hbmon set. */
 struct maintenance_request {
 	bool is_maintenance, is_on, has_end;
 	uint64_t for_ms;
@@ -54,7 +54,10 @@ static bool read_word(struct span word, struct maintenance_request *w)
 	       (is_on || span_equal(word, SPAN_LITERAL("off")));
 }
 
-/* wanted: what a sender or job must be for it. */
+/*
+ * Send a request and print the affected names. wanted describes the state that the request
+ * requires, for the error message if nothing matches.
+ */
 static enum exit_code send_request(const struct set_config *c, const char *request,
 				   const char *name, const char *wanted, struct out *out)
 {
@@ -68,7 +71,7 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 	else if (r < 0)
 		log_error("%s: %s", control_target_name(&c->monitor), err.text);
 	else
-		out_add(out, span_of(text.data, text.size - 1)); /* without the empty line */
+		out_add(out, span_of(text.data, text.size - 1)); /* omit the final empty line */
 	buf_release(&text);
 	return code;
 }
@@ -104,7 +107,7 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 	return code;
 }
 
-/* One request for each name. */
+/* Send one request per name, and return the worst exit status. */
 static enum exit_code send_requests(const struct set_config *c, const char *word,
 				    const char *wanted, struct opt_operands names, struct out *out)
 {

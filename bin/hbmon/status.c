@@ -1,5 +1,5 @@
 /*
- * hbmon status: what a monitor on this host thinks of its senders.
+ * hbmon status: prints the state of the senders and jobs of a monitor on this host.
  */
 #include <stddef.h>
 
@@ -17,7 +17,7 @@
 
 enum {
 	NAMES_MAX = 64,
-	NAMES_BYTES = 200 /* of those that have failed, in the line of a plugin */
+	NAMES_BYTES = 200 /* space for the names of failed senders in the Nagios summary */
 };
 
 struct status_config {
@@ -38,11 +38,11 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* What was seen of the senders that are asked for. */
+/* Totals for the selected senders. */
 struct summary {
 	size_t up, suspect, down, left;
-	struct buf names; /* of those that are suspect or down */
-	bool has_more; /* than have room there */
+	struct buf names; /* names of the senders that are suspect or down */
+	bool has_more; /* some names did not fit */
 };
 
 static void count(struct summary *s, const struct status_line *line)
@@ -63,7 +63,7 @@ static void count(struct summary *s, const struct status_line *line)
 	buf_add(&s->names, line->field[STATUS_NAME]);
 }
 
-/* The monitor writes fields that need no escapes. */
+/* Print one line. The monitor sends its fields unescaped. */
 static void print(const struct status_config *c, const struct status_line *line, struct out *out)
 {
 	struct row row;
@@ -89,7 +89,7 @@ static bool is_wanted(struct opt_operands names, struct span name, bool *is_foun
 	return is_wanted;
 }
 
-/* Returns whether all names were there. */
+/* Count and print the selected lines. Return false if a requested name is missing. */
 static bool process_lines(const struct status_config *c, struct span text,
 			  struct opt_operands names, struct summary *s, struct out *out)
 {

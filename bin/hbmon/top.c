@@ -1,6 +1,7 @@
 /*
- * hbmon top: the state of all senders on a terminal, again each second. It draws on the other
- * screen of the terminal, so that what was there comes back at the end.
+ * hbmon top: shows the state of all senders, refreshed every second.
+ *
+ * It draws on the terminal's alternate screen, so the previous contents return on exit.
  */
 #include <fcntl.h>
 #include <inttypes.h>
@@ -45,7 +46,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* In the order in which they are shown. */
+/* The states in display order. */
 static const struct {
 	const char *name, *colour;
 } states[STATES] = { { "down", "\x1b[31;1m" },
@@ -114,7 +115,7 @@ static void draw(const struct top *t, struct status_line *lines, size_t count, s
 	size_t counts[STATES] = { 0 }, rows;
 	char time[CLOCK_TEXT_BYTES];
 
-	(void)ioctl(t->terminal, TIOCGWINSZ, &size); /* some do not know theirs */
+	(void)ioctl(t->terminal, TIOCGWINSZ, &size); /* on failure, the size stays 0 */
 	rows = size.ws_row == 0 ? 21 : size.ws_row > 4 ? size.ws_row - 3U : 1;
 	if (count > 0)
 		qsort(lines, count, sizeof(lines[0]), compare);
@@ -140,7 +141,7 @@ static void draw(const struct top *t, struct status_line *lines, size_t count, s
 		buf_addf(out, "and %zu more", count - rows);
 }
 
-/* Without its terminal it has nothing to do. */
+/* Write to the terminal, and quit if it is gone. */
 static void write_to(struct top *t, struct span text)
 {
 	if (fd_write(t->terminal, text) < 0)
@@ -195,7 +196,7 @@ static void show(struct top *t)
 	struct termios raw = t->before;
 
 	raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
-	(void)tcsetattr(t->terminal, TCSAFLUSH, &raw); /* otherwise keys are shown */
+	(void)tcsetattr(t->terminal, TCSAFLUSH, &raw); /* on failure, keys are echoed */
 	write_to(t, SPAN_LITERAL("\x1b[?1049h\x1b[?25l"));
 	loop_signal(t->loop, SIGTERM, stop, t);
 	loop_signal(t->loop, SIGINT, stop, t);
@@ -212,10 +213,10 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	struct top t = { .config = given, .terminal = fd_open("/dev/tty", O_RDWR, 0) };
 
-	(void)operands; /* there are none */
+	(void)operands;
 	if (isatty(out->fd) == 0 || t.terminal < 0 || tcgetattr(t.terminal, &t.before) < 0) {
 		log_error("top requires a terminal; hint: use hbmon status in scripts");
-		(void)fd_close(t.terminal); /* nothing was written */
+		(void)fd_close(t.terminal);
 		return EXIT_USAGE;
 	}
 	t.loop = loop_new();
@@ -226,7 +227,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	loop_poll_free(t.keys);
 	loop_timer_free(t.timer);
 	loop_free(t.loop);
-	(void)fd_close(t.terminal); /* the last write was for the eye */
+	(void)fd_close(t.terminal);
 	return EXIT_YES;
 }
 

@@ -1,5 +1,5 @@
 /*
- * The verbs of hbmon, each in a file of its name.
+ * The verbs of hbmon. Each is defined in the file of the same name; ack and forget are in set.c.
  */
 #ifndef HBMON_VERBS_H
 #define HBMON_VERBS_H

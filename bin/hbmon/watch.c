@@ -23,8 +23,8 @@
 #include "base/banned.h"
 
 enum {
-	POLL_MS = 20, /* at the end, between checks whether the disk has caught up */
-	GRACE_MS = 1000 /* at the end, for a reader of output, and before a word on hooks */
+	POLL_MS = 20, /* at shutdown, interval between checks for pending disk writes */
+	GRACE_MS = 1000 /* at shutdown, wait for the output's reader, and before a warning */
 };
 
 static struct watch_config config = {
@@ -36,26 +36,26 @@ static struct watch_config config = {
 struct watch_context {
 	const struct watch_config *config;
 	struct loop *loop;
-	/* What comes in. */
-	struct receiver *receiver; /* NULL until it begins */
+	/* Inputs. */
+	struct receiver *receiver; /* NULL until open_inputs */
 	struct job_tracker *jobs;
-	/* What goes out. */
+	/* Outputs. */
 	struct event_queue *events;
 	struct subject_table *subjects;
 	struct event_output *output;
 	struct dispatch *dispatch;
 	struct journal *journal;
-	struct control *control; /* NULL: none */
-	struct status_server *status_server; /* NULL: none */
+	struct control *control; /* NULL if there is no control socket */
+	struct status_server *status_server; /* NULL without --metrics */
 	bool is_shutting_down;
-	struct loop_timer *timer; /* to see whether all is done */
-	uint64_t grace_end_ms; /* until then output may wait for its reader */
+	struct loop_timer *timer; /* runs check_shutdown */
+	uint64_t grace_end_ms; /* deadline for flushing standard output */
 	enum exit_code code;
 };
 
-/* --- Its end: hooks run to theirs, and all is written, unless asked twice. */
+/* --- Shutdown, which waits for hooks and pending writes unless a second signal arrives. */
 
-/* Called whenever something is done: perhaps all is. */
+/* Recheck the shutdown conditions after an action or a write has finished. */
 static void on_idle(void *arg)
 {
 	struct watch_context *w = arg;
@@ -64,7 +64,7 @@ static void on_idle(void *arg)
 		loop_timer_set(w->timer, loop_now_ms(w->loop));
 }
 
-/* Hooks and the disk are awaited without a limit, the reader of standard output is not. */
+/* Stop the loop when all work is done. Only the wait for standard output has a time limit. */
 static void check_shutdown(void *arg)
 {
 	struct watch_context *w = arg;
@@ -94,7 +94,7 @@ static void begin_shutdown(struct watch_context *w)
 {
 	w->is_shutting_down = true;
 	receiver_stop(w->receiver);
-	control_free(w->control); /* a successor needs its name as soon as it has the port */
+	control_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
 	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
 	on_idle(w);
@@ -120,7 +120,7 @@ static void on_signal(void *arg)
 		begin_shutdown(w);
 }
 
-/* Log each destination that did not get all events, and make the exit status say so. */
+/* Log each destination that did not receive all events, and set the exit status. */
 static void check_written(struct watch_context *w)
 {
 	event_queue_flush(w->events);
@@ -132,7 +132,7 @@ static void check_written(struct watch_context *w)
 		w->code = EXIT_IO;
 }
 
-/* --- Its beginning. */
+/* --- Startup. */
 
 static void write_status(void *arg, struct out *out)
 {
@@ -234,7 +234,7 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	return r;
 }
 
-/* Hooks and requests that were ended, or wait for another attempt. */
+/* Warn about actions that were interrupted or are waiting for a retry. */
 static void warn_pending_actions(const struct watch_context *w)
 {
 	size_t left = w->dispatch == NULL ? 0 : dispatch_pending_count(w->dispatch);
@@ -251,7 +251,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct err err;
 	int r;
 
-	(void)operands; /* there are none */
+	(void)operands;
 	open_outputs(&w, out->fd);
 	r = open_journal(&w, &err);
 	if (r == 0)

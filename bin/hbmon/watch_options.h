@@ -1,5 +1,5 @@
 /*
- * What hbmon watch is asked to do.
+ * The configuration of hbmon watch, as parsed from its options.
  */
 #ifndef HBMON_WATCH_OPTIONS_H
 #define HBMON_WATCH_OPTIONS_H
