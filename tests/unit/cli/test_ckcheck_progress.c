@@ -1,5 +1,5 @@
 /*
- * The line that says how far long work is.
+ * Tests of the progress line that ckcheck shows during long operations.
  */
 #include "cli/progress.h"
 
@@ -19,7 +19,7 @@ static uint64_t count(const void *context, int folder, const atomic_bool *is_end
 	return *(const uint64_t *)context;
 }
 
-/* Reads what is drawn until it has this. */
+/* Read from the descriptor until the output contains wanted. */
 static void expect_drawn(int from, const char *wanted)
 {
 	char text[4096];

@@ -1,5 +1,5 @@
 /*
- * Options: every kind, every way to write one, and what is refused with which words.
+ * Tests of option parsing: every option kind, every syntax, and the text of each usage error.
  */
 #include "cli/opt.h"
 
@@ -113,7 +113,10 @@ enum {
 	WORDS_MAX = 2 * OPT_TEXTS_MAX
 };
 
-/* Parses words up to NULL with the defaults in place; operands are views of a static array. */
+/*
+ * Reset config to its defaults and parse the NULL-terminated words. The operands point into a
+ * static array.
+ */
 static enum exit_code parse(const char *const *words, struct opt_operands *operands,
 			    struct err *err)
 {
@@ -134,7 +137,7 @@ static enum exit_code parse(const char *const *words, struct opt_operands *opera
 	return opt_parse(&verb, argc, argv, operands, err);
 }
 
-/* A macro, so that the words can be listed: parses them and expects success without operands. */
+/* Parse the arguments and expect success with no operands. */
 #define accept(...) \
 	do { \
 		struct opt_operands accept_operands; \
@@ -145,7 +148,7 @@ static enum exit_code parse(const char *const *words, struct opt_operands *opera
 		assert_int_equal(accept_operands.count, 0); \
 	} while (0)
 
-/* The same for words that must be refused with a text. */
+/* Parse the arguments and expect a usage error with the message wanted. */
 #define refuse(wanted, ...) \
 	do { \
 		struct opt_operands refuse_operands; \
@@ -353,7 +356,7 @@ static void test_opt__two_dashes_end_the_options(void **state)
 	assert_string_equal(operands.items[0], "-q");
 	assert_string_equal(operands.items[1], "--");
 	assert_string_equal(operands.items[2], "--text");
-	assert_null(operands.items[3]); /* a command could be run so */
+	assert_null(operands.items[3]); /* NULL-terminated, as execvp() requires */
 	assert_int_equal(config.flag, 3);
 }
 

@@ -1,5 +1,6 @@
 /*
- * What the option tables say, and the body of main: the answer to stdout, complaints to stderr.
+ * Tests of opt_main() and of the help generated from option tables. Results go to stdout and
+ * diagnostics to stderr.
  */
 #include "cli/opt_help.h"
 
@@ -80,7 +81,7 @@ static const struct opt_verb *const more_verbs[] = { &wide_other_verb, &wide_cou
 
 static const struct opt_tool tool = { .name = "demo", .summary = "Shows itself.", .verbs = verbs };
 
-/* The same verb, meant where none is named. */
+/* A tool with the same verb as its default. */
 static const struct opt_tool easy_tool = {
 	.name = "easy", .summary = "Shows itself.", .verbs = verbs, .default_verb = "count"
 };
@@ -95,7 +96,7 @@ enum {
 };
 
 struct call {
-	const char *words[WORDS_MAX]; /* behind the tool's name */
+	const char *words[WORDS_MAX]; /* the arguments after the tool's name */
 	const struct opt_tool *tool; /* NULL: demo */
 	int stdout_fd;
 };
@@ -113,7 +114,7 @@ static void call_main(void *arg)
 	_exit(opt_main(called, argc, argv));
 }
 
-/* What a call of the tool answers on stdout; how it ends is in child. */
+/* Run the tool and return its stdout in a static buffer. child gets its status and stderr. */
 static const char *answer(struct call call, struct unit_child *child)
 {
 	static char shown[SHOWN_BYTES];
@@ -129,7 +130,7 @@ static const char *answer(struct call call, struct unit_child *child)
 	return shown;
 }
 
-/* A call that must end with a code and say nothing on stdout; the complaint is in child. */
+/* Run the tool and expect the given exit status, an empty stdout, and wanted on stderr. */
 static void expect_complaint(struct call call, int code, const char *wanted)
 {
 	struct unit_child child;

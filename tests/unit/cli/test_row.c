@@ -1,5 +1,5 @@
 /*
- * The same record in each form.
+ * Tests of record output in each format: TSV, hex, NUL-terminated, JSON and table.
  */
 #include "cli/row.h"
 

@@ -1,5 +1,6 @@
 /*
- * Ranges that come in pieces: nothing is missing, nothing is there twice, all is of one revision.
+ * Tests of paginated range reads: every key is returned exactly once, and all pages come from the
+ * same revision.
  */
 #include "client/pages.h"
 
@@ -24,7 +25,7 @@ static void put(struct store *s, unsigned number)
 	kv_reply_release(&reply);
 }
 
-/* Reads all of a range and returns how many keys came; adds one after each piece. */
+/* Read a whole range and return the number of keys. Inserts a new key after each page. */
 static unsigned count(struct store *s, struct kv_range range, unsigned *pieces_out)
 {
 	struct pages pages = pages_of(range);

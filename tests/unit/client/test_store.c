@@ -1,6 +1,6 @@
 /*
- * The store on HTTP against servers that fail: what is asked again, what is not, and that a watch
- * goes on where it broke.
+ * Tests of the HTTP store client against failing servers: which requests are retried, and how an
+ * interrupted watch resumes.
  */
 #include "client/open/store_open.h"
 #include "client/store.h"
@@ -9,7 +9,10 @@
 #include "unit/open_store.h"
 #include "unit/unit.h"
 
-/* The script's server answers {"n":N}, which has no revision: that it was read is proof enough. */
+/*
+ * Renew a lease. The scripted server responds with {"n":N}, which has no revision; it is enough
+ * that the client reads the response.
+ */
 static enum store_result renew(struct store *s)
 {
 	uint64_t ttl_s;
@@ -77,13 +80,13 @@ static void test_store__another_server_is_asked_where_one_is_gone(void **state)
 	s = open_store(urls);
 	assert_int_equal(renew(s), STORE_DONE);
 	store_free(s);
-	assert_int_equal(server_end(&server), 2); /* first it says whose it is */
+	assert_int_equal(server_end(&server), 2); /* the first request asks for its cluster ID */
 	s = open_store(gone.url);
 	assert_int_equal(put(s), STORE_UNAVAILABLE);
 	store_free(s);
 }
 
-/* That one of two cannot be reached is no reason; that there is no leader is. */
+/* The useful error is "no leader", not that one of the two servers is unreachable. */
 static void test_store__what_a_server_says_is_told_rather_than_that_another_is_gone(void **state)
 {
 	struct http_server_child gone = server_start("");
@@ -104,7 +107,7 @@ static void test_store__what_a_server_says_is_told_rather_than_that_another_is_g
 	(void)server_end(&server);
 }
 
-/* So long that a server which says nothing can be given up, and another one asked. */
+/* Open a store whose timeout is long enough to give up on a hung server and try the other. */
 static struct store *open_impatient(const struct http_server_child *first,
 				    const struct http_server_child *second)
 {
@@ -118,7 +121,7 @@ static struct store *open_impatient(const struct http_server_child *first,
 	return s;
 }
 
-/* It accepts and says nothing, so nobody could know what became of the write. */
+/* The first server accepts but never responds, so a write to it would have an unknown outcome. */
 static void test_store__a_write_does_not_go_to_a_server_that_hangs(void **state)
 {
 	struct http_server_child hangs = server_start("s"), server = server_start("dddd");
@@ -129,7 +132,7 @@ static void test_store__a_write_does_not_go_to_a_server_that_hangs(void **state)
 	assert_int_equal(put(s), STORE_DONE);
 	store_free(s);
 	assert_int_equal(server_end(&hangs), 1);
-	assert_int_equal(server_end(&server), 4); /* whose it is, and whether it answers */
+	assert_int_equal(server_end(&server), 4); /* includes the cluster ID and liveness probes */
 }
 
 static void test_store__a_watch_does_not_begin_on_a_server_that_hangs(void **state)
@@ -159,7 +162,7 @@ static void test_store__a_watch_does_not_begin_on_a_server_that_hangs(void **sta
 	assert_int_equal(server_end(&server), 2);
 }
 
-/* The answer to who it is must not be taken for that to the write. */
+/* The response to the authentication request must not be mistaken for that to the write. */
 static void test_store__a_write_by_a_user_without_a_token_was_not_done(void **state)
 {
 	struct http_server_child server = server_start("nd");
@@ -190,7 +193,10 @@ static void test_store__a_url_that_names_none_is_refused(void **state)
 	assert_null(s);
 }
 
-/* Without a change it was told of revision 12; what it is told of first may be behind. */
+/*
+ * A progress notification reports revision 12. A later notification of an older revision must not
+ * move the resume point back.
+ */
 static void test_store__a_quiet_watch_goes_on_behind_what_it_was_told(void **state)
 {
 	static const char *const streams[] = {
@@ -221,7 +227,7 @@ static void test_store__a_quiet_watch_goes_on_behind_what_it_was_told(void **sta
 	assert_int_equal(server_end(&server), 3);
 }
 
-/* Revisions 6 and 7, a break in the middle of a message, and on with 8. */
+/* The stream delivers revisions 6 and 7 and breaks in mid-message. The watch resumes at 8. */
 static void test_store__a_watch_goes_on_where_it_broke(void **state)
 {
 	static const char *const streams[] = {

@@ -1,5 +1,5 @@
 /*
- * Lines of daemons: a pair is a pair, whatever is in it.
+ * Tests of daemon log lines. A key=value field stays a single field whatever its value contains.
  */
 #include "daemon/log.h"
 
@@ -20,7 +20,7 @@ static void say_json(void *arg)
 	DAEMON_LOG(&j, INFO, "disk", "slow", "file", arg);
 }
 
-/* What was said behind the time; the line starts with one. */
+/* Run body and compare its log line, after the leading timestamp, with wanted. */
 static void expect_line(void (*body)(void *arg), const char *value, size_t time_end,
 			const char *wanted)
 {

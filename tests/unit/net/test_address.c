@@ -1,5 +1,5 @@
 /*
- * Addresses in and out, and what a name stands for.
+ * Tests of parsing, formatting and resolving addresses.
  */
 #include "net/address.h"
 

@@ -1,5 +1,5 @@
 /*
- * One address after the other, at real sockets.
+ * Tests of connecting to each address of a list in turn, using real sockets.
  */
 #include "net/dial.h"
 
@@ -15,7 +15,7 @@ enum {
 	NOTICE_MS = 60000
 };
 
-/* Two ports, of which the second is listened at. */
+/* Two ports, of which only the second is listening. */
 struct ports {
 	struct address_list list;
 	int holder, listener;
@@ -33,7 +33,7 @@ static struct ports open_ports(void)
 	return p;
 }
 
-/* The port that a connection came about with; 0: none did. */
+/* Return the index of the address that accepted a connection, or UINT32_MAX if none did. */
 static uint32_t dial_to_the_end(struct dial *d, const struct address_list *list)
 {
 	int fd;

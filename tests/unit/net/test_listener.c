@@ -1,5 +1,5 @@
 /*
- * A process that may open no more files, and connections that wait for it.
+ * Tests of the listener when the process runs out of descriptors or an address is unavailable.
  */
 #include "net/listener.h"
 
@@ -19,8 +19,8 @@ enum {
 struct host {
 	struct loop *loop;
 	struct rlimit files;
-	int taken, refused; /* connections, and how often it was told that there is none */
-	int turns, turns_before; /* of the loop: all, and those without a descriptor */
+	int taken, refused; /* accepted connections and reported EMFILE errors */
+	int turns, turns_before; /* loop iterations: in total, and while out of descriptors */
 };
 
 static void on_connection(void *arg, int fd, const struct address *from)
@@ -102,7 +102,7 @@ static void test_listener__an_address_in_use_is_told_with_its_reason(void **stat
 	any = bound;
 	assert_int_equal(listener_add(listener, &any, &bound, &err), -EADDRINUSE);
 	assert_non_null(strstr(err.text, "in use"));
-	/* One that this host has not is passed over where another can be had. */
+	/* An address that this host lacks is skipped if another one can be bound. */
 	any.count = 0;
 	assert_int_equal(address_resolve(SPAN_LITERAL("192.0.2.1:0"), &any, NULL), 0);
 	assert_int_equal(listener_add(listener, &any, &bound, &err), -EADDRNOTAVAIL);

@@ -1,5 +1,6 @@
 /*
- * Programs as JSON of the etcd v3 API, its answers as replies, and what its refusals mean.
+ * Tests of the client side of the etcd v3 JSON API: encoding requests, decoding responses and
+ * classifying errors.
  */
 #include "client/etcd/etcd.h"
 
@@ -41,8 +42,8 @@ static void test_client_api__a_lone_operation_has_a_path_of_its_own(void **state
 }
 
 /*
- * If a does not exist: put it, and in a transaction of its own, if b is empty, delete b; else get
- * a.
+ * Build a nested transaction: if a does not exist, put a and then, in an inner transaction, delete
+ * b if it is empty. Otherwise get a.
  */
 static void make_nested(struct kv_program *p)
 {
@@ -161,11 +162,11 @@ static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(
 		  KV_OK },
 		{ "{\"error\":\"etcdserver: revision of auth store is old\",\"code\":3}", 400,
 		  STORE_DENIED, false, KV_ERR_AUTH_TOKEN },
-		/* A refusal would say that there is no such key. */
+		/* STORE_REFUSED would suggest that the key does not exist. */
 		{ "Not Found", 404, STORE_UNAVAILABLE, false, KV_OK },
 		{ "Payload Too Large", 413, STORE_REFUSED, false, KV_ERR_REQUEST_TOO_LARGE },
 		{ "<html>", 502, STORE_UNKNOWN, false, KV_OK },
-		/* Done, but not answered. */
+		/* The request was executed, but its response could not be sent. */
 		{ "{\"error\":\"holdfast: the answer is too large\",\"code\":8}", 429,
 		  STORE_UNKNOWN, false, KV_OK },
 		{ "{\"error\":\"grpc: trying to send message larger than max (5 vs. 4)\","
@@ -189,7 +190,7 @@ static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(
 	}
 }
 
-/* Each server and each kind of call says it in other words. */
+/* The wording of the same error varies by server and by type of request. */
 static void test_client_api__a_refusal_says_what_to_do(void **state)
 {
 	static const struct {

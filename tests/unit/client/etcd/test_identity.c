@@ -1,5 +1,6 @@
 /*
- * Whose the servers of a URL are: one that lost its data may have begun a cluster of its own.
+ * Tests of the check that a store's servers belong to the same cluster. A server that lost its data
+ * may have started a new cluster.
  */
 #include "client/etcd/identity.h"
 
@@ -14,7 +15,7 @@ enum {
 	ANSWERS = 5
 };
 
-/* A server that names these clusters, one after the other, whatever it is asked. */
+/* Start a server whose successive responses carry these cluster IDs, whatever the request. */
 static struct http_server_child server_saying(const int clusters[ANSWERS])
 {
 	static char answers[ANSWERS][256];
@@ -41,7 +42,10 @@ static struct http_server_child server_of(int n)
 	return server_saying((const int[ANSWERS]){ n, n, n, n, n });
 }
 
-/* The cluster that renews a lease for a store of such servers; 0: none does. */
+/*
+ * Start a server for each cluster ID and renew a lease through them. Return the ID of the cluster
+ * that responded, or 0 if the renewal failed.
+ */
 static uint64_t asks(const int *clusters, uint64_t required, struct err *err)
 {
 	struct http_server_child servers[SERVERS_MAX];
@@ -107,7 +111,7 @@ static uint64_t renew(struct store *s)
 	return store_lease_renew(s, 1, &ttl_s, &err) == STORE_DONE ? ttl_s : 0;
 }
 
-/* As who holds a lock sees it while its servers are restored. */
+/* This is what a lock holder sees while its cluster is being restored. */
 static void test_identity__another_cluster_counts_once_most_servers_are_of_it(void **state)
 {
 	struct http_server_child one = server_saying((const int[ANSWERS]){ 7, 7, 9, 9, 9 });
@@ -126,7 +130,7 @@ static void test_identity__another_cluster_counts_once_most_servers_are_of_it(vo
 	assert_int_equal(server_end(&one), ANSWERS);
 }
 
-/* One of them alone may be the one that lost its data. */
+/* A single server with a new cluster ID may have lost its data. */
 static void test_identity__one_that_changes_its_cluster_is_passed_over(void **state)
 {
 	struct http_server_child one = server_saying((const int[ANSWERS]){ 7, 7, 9, 9, 9 });

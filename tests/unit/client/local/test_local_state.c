@@ -1,5 +1,5 @@
 /*
- * What a local store does when it is full, here of a megabyte, and when its file is damaged.
+ * Tests of a local store that has reached its quota (1 MB here) or whose file is corrupt.
  */
 #include "client/local/local_state.h"
 
@@ -13,10 +13,10 @@
 enum {
 	VALUE_BYTES = 50000,
 	BYTES_MAX = 1000000,
-	MANY = 600 /* a snapshot is made on the way */
+	MANY = 600 /* enough to cause a snapshot */
 };
 
-/* Does one operation in a transaction of its own. */
+/* Run one operation in its own transaction. */
 static int change(struct local_state *l, const struct kv_op *op)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_WRITE };

@@ -1,6 +1,6 @@
 /*
- * The store in a file as several processes share it, each with a handle of its own: what one writes
- * the other reads, across snapshots and the end of leases.
+ * Tests of a local store that is shared through several handles, as it is by several processes.
+ * Writes through one handle must be visible through the others, across snapshots and lease expiry.
  */
 #include "client/open/store_open.h"
 #include "client/store.h"
@@ -16,9 +16,9 @@
 
 enum {
 	TIMEOUT_MS = 60000,
-	MANY = 1100, /* more than one snapshot with the past */
-	LATER = 200, /* several without it */
-	VERY_MANY = 1700 /* more than are kept */
+	MANY = 1100, /* enough writes for more than one snapshot with history */
+	LATER = 200, /* enough for several snapshots without history */
+	VERY_MANY = 1700 /* more revisions than are retained */
 };
 
 struct shared {
@@ -44,7 +44,7 @@ static struct store *open_store(const struct shared *shared)
 	return s;
 }
 
-/* Puts a number under a key and gives back the revision; 0 where the lease is over. */
+/* Store a number under key. Return the revision, or 0 if the lease has expired. */
 static uint64_t put(struct store *s, const char *key, unsigned number, uint64_t lease)
 {
 	enum store_result result;
@@ -65,7 +65,7 @@ static uint64_t put(struct store *s, const char *key, unsigned number, uint64_t 
 	return revision;
 }
 
-/* "" where there is none. */
+/* Check the value of key. "" means that the key must not exist. */
 static void check_value(struct store *s, const char *key, const char *value)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = span_str(key) };
@@ -114,7 +114,10 @@ static void test_local_store__what_one_writes_the_other_reads_and_watches(void *
 	unit_dir_remove(&shared.dir);
 }
 
-/* Reads the first value of a key in a transaction that puts another; gives back its revision. */
+/*
+ * Put b and, in the same transaction, check that key had the value 1 at the given revision. Return
+ * the transaction's revision.
+ */
 static uint64_t put_and_look_back(struct store *s, const char *key, uint64_t revision)
 {
 	struct kv_program p = { 0 };
@@ -156,7 +159,7 @@ static void test_local_store__who_begins_later_has_the_past_too(void **state)
 	check_value(present, "a", "200");
 	past = open_store(&shared);
 	assert_int_equal(put_and_look_back(past, "a", 2), LATER + 2);
-	/* What was written by somebody with a past is understood by who had none. */
+	/* A handle without the history must see a write by a handle that loaded it. */
 	check_value(present, "b", "1");
 	assert_int_equal(put(present, "b", 2, 0), LATER + 3);
 	check_value(past, "b", "2");
@@ -182,7 +185,7 @@ static void test_local_store__old_changes_are_refused_and_not_left_out(void **st
 
 	(void)state;
 	for (unsigned i = 1; i <= VERY_MANY; i++)
-		(void)put(s, "a", i, 0); /* revisions are looked at above */
+		(void)put(s, "a", i, 0); /* other tests check the revisions */
 	assert_int_equal(store_watch_open(s, &options, &w, &err), STORE_DONE);
 	assert_int_equal(store_watch_next(w, 0, &events, &err), STORE_REFUSED);
 	store_watch_free(w);
@@ -203,7 +206,7 @@ static void test_local_store__a_lease_ends_whoever_looks(void **state)
 	(void)state;
 	assert_int_equal(store_lease_grant(one, &long_s, &lasting, &err), STORE_DONE);
 	assert_true(put(one, "b", 2, lasting) > 0);
-	/* On a busy machine it may be over before its key is put. */
+	/* On a busy machine, the lease may expire before the key is written. */
 	while (options.from_revision == 0) {
 		assert_int_equal(store_lease_grant(one, &short_s, &ending, &err), STORE_DONE);
 		options.from_revision = put(one, "a", 1, ending);
@@ -224,7 +227,7 @@ static void test_local_store__a_lease_ends_whoever_looks(void **state)
 	unit_dir_remove(&shared.dir);
 }
 
-/* Holds a lock until it is killed; the other end of the pipe hears when it has it. */
+/* Acquire a lock, write a byte to ready, and hold the lock until killed. */
 static void hold(const struct shared *shared, int ready)
 {
 	struct store *s = open_store(shared);
@@ -265,7 +268,7 @@ static void test_local_store__what_a_process_held_ends_when_it_is_killed(void **
 	assert_int_equal(store_watch_open(s, &options, &w, &err), STORE_DONE);
 	assert_int_equal(store_watch_next(w, 1, &events, &err), STORE_DONE);
 	assert_int_equal(events.count, 0);
-	kill(pid, SIGKILL); /* it stays a zombie, as where nobody reaps */
+	kill(pid, SIGKILL); /* leave it a zombie, as under a parent that does not reap */
 	assert_int_equal(store_watch_next(w, TIMEOUT_MS, &events, &err), STORE_DONE);
 	assert_int_equal(events.count, 1);
 	assert_true(events.items[0].is_deletion);
@@ -275,7 +278,7 @@ static void test_local_store__what_a_process_held_ends_when_it_is_killed(void **
 	unit_dir_remove(&shared.dir);
 }
 
-/* As if the host had been started anew since the last call. */
+/* Simulate a reboot by changing the boot ID recorded in the store. */
 static void restart_host(const struct shared *shared)
 {
 	struct rows_config config = { .path = shared->url + strlen("local:"),
@@ -317,14 +320,14 @@ static void test_local_store__after_a_restart_of_the_host_no_revision_comes_twic
 	check_value(s, "kept", "1");
 	check_value(s, "leased", "2");
 	check_value(s, "lock", "");
-	/* A power cut may have taken the last commits, but not more than were reserved. */
+	/* A power failure may lose the last commits, so all reserved revisions are skipped. */
 	assert_true(put(s, "kept", 4, 0) > revision + 90000);
 	check_value(s, "kept", "4");
 	store_free(s);
 	unit_dir_remove(&shared.dir);
 }
 
-/* As a script that cleans up does it: what was acknowledged is not forgotten without a word. */
+/* A cleanup script may delete the WAL. Acknowledged writes must not be lost silently. */
 static void test_local_store__without_its_log_it_is_damaged_until_that_is_given_up(void **state)
 {
 	struct shared shared = share();
@@ -350,7 +353,7 @@ static void test_local_store__without_its_log_it_is_damaged_until_that_is_given_
 	unit_dir_remove(&shared.dir);
 }
 
-/* Nor does a lock that was in the file itself become free: the host has not been started anew. */
+/* Without a reboot, losing the WAL must not release a lock that was already checkpointed. */
 static void test_local_store__without_its_log_a_running_holder_keeps_a_lock(void **state)
 {
 	struct shared shared = share();
@@ -398,7 +401,7 @@ static void test_local_store__a_lost_file_is_refused_or_replaced_by_higher_revis
 	assert_true(put(s, "a", 2, 0) > now_us);
 	store_free(s);
 	assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
-	check_value(s, "a", "2"); /* what is there is not replaced */
+	check_value(s, "a", "2"); /* an existing store is not replaced */
 	store_free(s);
 	unit_dir_remove(&shared.dir);
 }

@@ -1,6 +1,7 @@
 /*
- * Single bits of a store of this host, flipped one at a time while nobody uses it: the store is
- * refused, or it answers as before. Never is anything that was acknowledged undone without a word.
+ * Tests of corruption in a local store. Bits are flipped one at a time while the store is closed.
+ * The store must then either fail or return the same data as before; it must never silently lose an
+ * acknowledged write.
  */
 #include "client/open/store_open.h"
 #include "client/store.h"
@@ -64,7 +65,7 @@ static void put(struct store *s, const char *key, const char *value, uint64_t le
 	kv_reply_release(&reply);
 }
 
-/* All that the store says, in a text; false where it refuses. */
+/* Write the store's revision and contents to out as text. Return false if it cannot be read. */
 static bool ask(const char *url, struct buf *out)
 {
 	struct kv_op op = { .type = KV_OP_RANGE,
@@ -92,7 +93,7 @@ static bool ask(const char *url, struct buf *out)
 	return is_done;
 }
 
-/* Some rows are in the file, as after a long time, and some in its log. */
+/* Create a store with some rows checkpointed into the database file and some in the WAL. */
 static void make_store(const char *url)
 {
 	uint64_t ttl_s = 600, lease;
@@ -115,7 +116,7 @@ static void make_store(const char *url)
 	store_free(s);
 }
 
-/* The store as it was, with one bit that was not. */
+/* Restore the store's files from image, with one bit flipped. */
 static void write_store(const struct unit_dir *dir, struct image *image, int file, size_t bit)
 {
 	char path[UNIT_PATH_BYTES + 16], *byte = &image->bytes[file][bit / BITS];
@@ -129,8 +130,8 @@ static void write_store(const struct unit_dir *dir, struct image *image, int fil
 }
 
 /*
- * A bit of each byte, another one each day: all of them take half a minute. HOLDFAST_SEED is the
- * number of the bit, or 8 for all.
+ * Flip one bit in each byte. The bit changes daily, because testing all eight takes half a minute.
+ * HOLDFAST_SEED selects the bit; 8 selects all.
  */
 static void test_store_damage__a_flipped_bit_is_refused_or_harmless(void **state)
 {
@@ -167,7 +168,7 @@ static void test_store_damage__a_flipped_bit_is_refused_or_harmless(void **state
 	unit_dir_remove(&dir);
 }
 
-/* --- The deadline of a lease: without it the lease would never end. */
+/* --- Lease deadlines. A lease that lost its deadline would never expire. */
 
 struct row {
 	int64_t id;
@@ -185,7 +186,10 @@ static void copy_row(void *arg, int64_t id, struct span bytes)
 	memcpy(row->bytes, bytes.data, bytes.len);
 }
 
-/* The only deadline gets another id, and is over or not, or loses its last bytes. */
+/*
+ * Corrupt the store's only deadline row. It is deleted unless is_kept is set; otherwise it is
+ * truncated by lost bytes or, if lost is 0, moved to another ID. is_over makes it expired.
+ */
 static void damage_deadline(const char *url, bool is_kept, bool is_over, size_t lost)
 {
 	struct rows_config config = { .path = url + strlen("local:"), .timeout_ms = TIMEOUT_MS };
@@ -198,7 +202,7 @@ static void damage_deadline(const char *url, bool is_kept, bool is_over, size_t 
 	assert_true(row.id < 0 && row.size > lost);
 	assert_int_equal(rows_delete(rows, row.id, row.id, NULL), 0);
 	if (is_over)
-		memset(row.bytes, 0, 8); /* the time */
+		memset(row.bytes, 0, 8); /* the expiry time */
 	if (is_kept)
 		assert_int_equal(rows_put(rows, lost > 0 ? row.id : row.id + 1,
 					  span_of(row.bytes, row.size - lost), NULL),

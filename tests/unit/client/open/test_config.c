@@ -1,5 +1,5 @@
 /*
- * What a configuration file means.
+ * Tests of configuration file parsing.
  */
 #include "client/open/config.h"
 

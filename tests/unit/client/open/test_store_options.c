@@ -1,6 +1,6 @@
 /*
- * Which file is the store of a user: all processes of one must come to the same, wherever they
- * start and whatever their environment lacks.
+ * Tests of the default path of a user's local store. All of a user's processes must choose the same
+ * file, regardless of their working directory or of missing environment variables.
  */
 #include "client/open/options.h"
 

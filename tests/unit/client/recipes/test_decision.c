@@ -1,5 +1,6 @@
 /*
- * Decisions in a store that is a file: the first one counts, for all that ask.
+ * Tests of commit decisions kept in a local store. The first decision wins, and every caller sees
+ * it.
  */
 #include "client/recipes/decision.h"
 
@@ -11,7 +12,7 @@
 struct world {
 	struct unit_dir dir;
 	struct store *store;
-	struct decision_record record; /* the last one that was read */
+	struct decision_record record; /* the record read most recently */
 };
 
 static struct world open_world(void)
@@ -32,7 +33,7 @@ static void close_world(struct world *w)
 	unit_dir_remove(&w->dir);
 }
 
-/* One transaction of a coordinator; all have the same participant twice. */
+/* A coordinator's transaction. Every example lists the same participant twice. */
 struct example {
 	uint8_t room[512];
 	struct decision_txn txn;

@@ -1,6 +1,6 @@
 /*
- * A lease as its owner keeps it: the deadline counts from when the renewal was sent, and a lease
- * that is gone is over at once.
+ * Tests of a lease from its owner's side. The deadline is measured from when the renewal was sent,
+ * and a lease that the store no longer has expires immediately.
  */
 #include "client/recipes/lease.h"
 
@@ -9,7 +9,7 @@
 
 #include "unit/unit.h"
 
-/* A store that takes its time over each answer. */
+/* A fake store that delays each response. */
 static uint64_t answer_ttl_s;
 static enum store_result answer_result;
 
@@ -38,8 +38,7 @@ static void test_lease__the_time_counts_from_when_the_renewal_was_sent(void **st
 	assert_true(l.deadline_ms >= before_ms + 600000);
 	assert_true(l.deadline_ms + 30 <= clock_now_ms() + 600000);
 	assert_true(lease_due_ms(&l) <= 200000);
-	assert_int_equal(lease_renew_if_due(&l, &err),
-			 STORE_DONE); /* not due: the store is not asked */
+	assert_int_equal(lease_renew_if_due(&l, &err), STORE_DONE); /* not due, so no request */
 }
 
 static void test_lease__a_failed_renewal_leaves_the_deadline_and_a_refused_one_ends_it(void **state)

@@ -1,6 +1,6 @@
 /*
- * Places in a queue, as one process has them. What happens between several is in
- * tests/e2e/dlock/dlock.bats.
+ * Tests of the lock recipe within one process. tests/e2e/dlock/dlock.bats covers contention between
+ * processes.
  */
 #include "client/recipes/lock.h"
 
@@ -11,7 +11,7 @@
 #include "unit/open_store.h"
 #include "unit/unit.h"
 
-/* Otherwise a signal, or the end of a command, would be heard when the lease is renewed. */
+/* Otherwise a signal or the command's exit would go unnoticed until the next lease renewal. */
 static void test_lock__who_did_not_get_in_is_still_woken_the_next_time(void **state)
 {
 	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60, .is_try = true };
@@ -40,7 +40,7 @@ static void test_lock__who_did_not_get_in_is_still_woken_the_next_time(void **st
 	unit_dir_remove(&dir);
 }
 
-/* Its time begins when it has the lock, however often it looks: --min-hold counts from there. */
+/* --min-hold is measured from the acquisition, so rereading the queue must not reset held_ms. */
 static void test_lock__a_holder_that_looks_again_has_held_it_as_long(void **state)
 {
 	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60 };
@@ -58,7 +58,7 @@ static void test_lock__a_holder_that_looks_again_has_held_it_as_long(void **stat
 	kv_reply_init(&reply);
 	assert_int_equal(lock_enter(&l, s, &options, NULL), STORE_DONE);
 	held_ms = l.held_ms -= 5000;
-	/* The changes behind its last look are forgotten, so it has to look. */
+	/* Compact the revisions after its last read, which forces it to reread the queue. */
 	for (int i = 0; i < 3; i++)
 		assert_int_equal(store_run_op(s, put, &reply, NULL), STORE_DONE);
 	assert_int_equal(store_compact(s, reply.revision, NULL), STORE_DONE);

@@ -1,5 +1,5 @@
 /*
- * Who may enter, over all small queues; and places as keys and values.
+ * Tests of lock admission over all short queues, and of the encoding of queue entries.
  */
 #include "client/recipes/lock_queue.h"
 
@@ -12,7 +12,7 @@ static struct lock_entry place_of(unsigned kind)
 	return (struct lock_entry){ .mode = (enum lock_mode)kind, .slots = 2 };
 }
 
-/* All queues of up to five places: those who may enter at once can share the lock. */
+/* In every queue of up to five entries, the entries admitted together must be compatible. */
 static void test_lock_queue__only_those_enter_who_can_share(void **state)
 {
 	(void)state;
@@ -36,7 +36,7 @@ static void test_lock_queue__only_those_enter_who_can_share(void **state)
 	}
 }
 
-/* Whoever waits has to wait until as many have gone as are told, and never longer. */
+/* lock_entry_blockers() returns exactly the number of predecessors that must leave. */
 static void test_lock_queue__so_many_must_go(void **state)
 {
 	struct lock_predecessors before = { .counts = { 0, 0, 5 } };

@@ -1,5 +1,6 @@
 /*
- * Records on a store whose answers get lost: before the change is made, or after.
+ * Tests of request records when a write has an unknown outcome, because either the request or the
+ * response is lost.
  */
 #include "client/recipes/request_record.h"
 
@@ -12,12 +13,12 @@ enum {
 	LEASE_S = 3600
 };
 
-/* A store in a file, behind a line that loses the answers to changes. */
+/* A local store accessed through a simulated connection that loses writes or their responses. */
 struct lossy {
-	struct store store; /* first */
+	struct store store; /* must be the first member */
 	struct store *file;
-	unsigned losses; /* still to come */
-	bool is_late; /* the change is made, and only its answer gets lost */
+	unsigned losses; /* number of writes still to fail */
+	bool is_late; /* apply the write and lose only its response */
 };
 
 static enum store_result lossy_run(struct store *s, const struct kv_program *program,
@@ -73,7 +74,7 @@ static void close_world(struct world *w)
 	unit_dir_remove(&w->dir);
 }
 
-/* As somebody else finds it. */
+/* Return the record's state as another client would see it. */
 static enum request_state state_of(struct world *w)
 {
 	struct request_record seen;

@@ -1,5 +1,5 @@
 /*
- * A manifest in memory: what is saved, and that nobody else's change is lost.
+ * Tests of editing a manifest in memory: what is saved, and that concurrent changes are not lost.
  */
 #include "base/buf.h"
 #include "base/mem.h"
@@ -63,8 +63,7 @@ static void test_lines__what_stays_is_written_as_it_was(void **state)
 	expect_file(path, "# comment\n\n" LINE_B "new\n");
 	l.items[3].state = LINE_REMOVED;
 	l.is_changed = true;
-	assert_int_equal(manifest_edit_save(&l),
-			 EXIT_YES); /* its own change is none of somebody else */
+	assert_int_equal(manifest_edit_save(&l), EXIT_YES); /* its own save is no conflict */
 	expect_file(path, "# comment\n\nnew\n");
 	manifest_edit_release(&l);
 	mem_free(path);

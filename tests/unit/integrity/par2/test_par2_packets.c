@@ -1,5 +1,5 @@
 /*
- * Volumes of PAR2 with random damage: each packet that is whole is found, and no other.
+ * Tests of reading randomly corrupted PAR2 volumes. Exactly the intact packets must be found.
  */
 #include "integrity/par2/packets.h"
 
@@ -8,9 +8,9 @@
 #include "unit/unit.h"
 
 enum {
-	PACKETS = 300, /* more than a chain has */
+	PACKETS = 300, /* more than fit in one chain */
 	VOLUME_BYTES = 4 << 20,
-	SIZE_AT = 8 /* in a header */
+	SIZE_AT = 8 /* offset of the size field in a packet header */
 };
 
 struct volume {
@@ -20,7 +20,7 @@ struct volume {
 	bool is_found[PACKETS];
 };
 
-/* A recovery packet of any size; its bytes behind the head stay as they are. */
+/* Write the header of a recovery packet of the given size, leaving its payload unchanged. */
 static void put_packet(char *at, uint64_t size)
 {
 	const struct par2_set set = { .slice_size = size - PAR2_RECOVERY_HEAD_BYTES };
@@ -58,7 +58,7 @@ static int note(void *context, uint64_t offset, const struct par2_header *header
 	return 0;
 }
 
-/* Returns how many bytes were hashed. */
+/* Scan the volume for packets and return the number of bytes hashed. */
 static uint64_t read_volume(struct volume *v)
 {
 	struct progress progress = { .bytes_total = 0 };
@@ -91,7 +91,7 @@ static void test_packets__damage_costs_the_packets_that_it_hits_and_no_others(vo
 		flipped = unit_below(&seed, v->count);
 		v->bytes[v->starts[flipped] +
 			 unit_below(&seed, v->starts[flipped + 1] - v->starts[flipped])] ^= 1;
-		/* A size that leads to a later packet hides none of those between. */
+		/* A corrupt size that points to a later packet must not hide those in between. */
 		grown = unit_below(&seed, v->count);
 		size = v->starts[grown + 5 < v->count ? grown + 5 : v->count] - v->starts[grown];
 		size += grown + 1 == v->count ? 4 : 0;

@@ -1,5 +1,5 @@
 /*
- * Which devices are spinning disks, by a folder that is laid out as sysfs.
+ * Tests of the detection of rotational disks, using a fake sysfs tree.
  */
 #include "integrity/scan/disks.h"
 

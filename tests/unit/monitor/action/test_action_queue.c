@@ -1,6 +1,6 @@
 /*
- * What is done for events: one after the other for each sender, again where it could not be done,
- * and never more of them than there is room for.
+ * Tests of the action queue. Each sender's actions run one at a time, failed actions are retried,
+ * and the queue is bounded.
  */
 #include <stdio.h>
 
@@ -14,7 +14,7 @@ struct world {
 	struct action_queue *actions;
 	struct action_slot *running[ACTION_QUEUE_RUNNING_MAX + 1];
 	size_t running_count;
-	uint64_t ends; /* events that tell of one */
+	uint64_t ends; /* number of completion events */
 };
 
 static int start_action(void *arg, struct action_slot *a)
@@ -75,7 +75,7 @@ static void announce(struct world *w, const char *name, uint64_t number)
 							   .is_announced = true });
 }
 
-/* Ends the first one that runs, and returns the number of its event. */
+/* Finish the oldest running action and return its event number. is_again requests a retry. */
 static uint64_t end_first(struct world *w, bool is_again)
 {
 	struct action_slot *a = w->running[0];
@@ -117,7 +117,7 @@ static void test_action_queue__what_is_outdated_is_not_tried_again(void **state)
 	begin(&w, true);
 	announce(&w, "a", 1);
 	(void)loop_run(w.loop);
-	(void)end_first(&w, true); /* in a second */
+	(void)end_first(&w, true); /* the retry is due in one second */
 	announce(&w, "a", 2);
 	announce(&w, "a", 3);
 	while (w.running_count == 0)

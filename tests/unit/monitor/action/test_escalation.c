@@ -1,5 +1,5 @@
 /*
- * Steps of an escalation as text.
+ * Tests of parsing escalation steps.
  */
 #include "monitor/action/escalation.h"
 #include "unit/unit.h"

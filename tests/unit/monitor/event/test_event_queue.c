@@ -1,5 +1,5 @@
 /*
- * The queue of a monitor's events.
+ * Tests of the monitor's event queue.
  */
 #include "monitor/event/event_queue.h"
 #include "unit/unit.h"

@@ -1,5 +1,5 @@
 /*
- * An event as a line of the journal.
+ * Tests of event serialization, as a journal line and in packed form.
  */
 #include "base/mem.h"
 #include "monitor/event/event.h"

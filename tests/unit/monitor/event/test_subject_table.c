@@ -1,6 +1,6 @@
 /*
- * What a monitor knows of a sender beyond its state: since when, whether it is announced, and what
- * people say of it.
+ * Tests of the monitor's per-sender records: the time of the last state change, announcements,
+ * incidents, acknowledgements and maintenance.
  */
 #include "monitor/event/subject_table.h"
 #include "unit/unit.h"

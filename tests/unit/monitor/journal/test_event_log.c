@@ -1,5 +1,5 @@
 /*
- * What a monitor keeps in its folder, and finds again.
+ * Tests of the monitor's on-disk event log: rotation, checkpoints and recovery.
  */
 #include <fcntl.h>
 
@@ -12,12 +12,12 @@
 
 struct world {
 	struct unit_dir directory;
-	char *file; /* the latest in it */
+	char *file; /* path of the current log file */
 	struct loop *loop;
 	struct event_log *log;
 	uint64_t file_bytes;
 	uint64_t count, sum, last; /* of the lines that were read */
-	uint64_t total; /* what a summary says */
+	uint64_t total; /* the value that a checkpoint writes */
 };
 
 static void read_line(void *arg, struct span line)
@@ -82,7 +82,7 @@ static void end(struct world *w)
 	unit_dir_remove(&w->directory);
 }
 
-/* Adds 1 to count, each line in a write of its own. */
+/* Append the numbers from 1 to count, each in a separate write. */
 static void add_all(struct world *w, uint64_t count)
 {
 	for (uint64_t i = 1; i <= count; i++) {
@@ -119,7 +119,7 @@ static void test_event_log__half_a_line_was_never_written(void **state)
 	assert_int_equal(fd_write(fd, SPAN_LITERAL("x")), 0);
 	assert_int_equal(fd_close(fd), 0);
 	assert_int_equal(open_log(&w), 0);
-	assert_int_equal(w.sum, 6); /* all but the damaged one */
+	assert_int_equal(w.sum, 6); /* all lines except the corrupt one */
 	assert_int_equal(w.last, 4);
 	end(&w);
 }
@@ -130,12 +130,12 @@ static void test_event_log__a_new_file_begins_with_a_summary_and_the_oldest_goes
 	uint64_t total;
 
 	(void)state;
-	begin(&w, 40); /* some lines */
+	begin(&w, 40); /* room for a few lines */
 	add_all(&w, 20);
 	total = w.total;
 	w.sum = w.count = 0;
 	assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
-	assert_true(w.count > 20); /* with the summaries */
+	assert_true(w.count > 20); /* includes checkpoints */
 	add_all(&w, 20 * EVENT_LOG_FILES_MAX);
 	w.sum = w.count = 0;
 	assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
@@ -171,7 +171,7 @@ static void test_event_log__after_a_full_disk_a_summary_has_what_was_lost(void *
 	end(&w);
 }
 
-/* A cleaner of /tmp, or somebody in the wrong folder. */
+/* A /tmp cleaner or a mistaken rm may delete the log. */
 static void test_event_log__a_file_that_is_removed_comes_back_whole(void **state)
 {
 	struct world w;
@@ -191,7 +191,7 @@ static void test_event_log__a_file_that_is_removed_comes_back_whole(void **state
 	end(&w);
 }
 
-/* Of a digit it would make another one. */
+/* An undetected bit flip could turn one digit into another. */
 static void test_event_log__a_line_with_a_flipped_bit_is_left_out(void **state)
 {
 	struct world w;
@@ -211,7 +211,7 @@ static void test_event_log__a_line_with_a_flipped_bit_is_left_out(void **state)
 		assert_int_equal(fd_write_at(fd, span_of(&bad, 1), at), 0);
 		w.sum = w.count = 0;
 		assert_int_equal(event_log_read(w.directory.path, read_line, &w, NULL), 0);
-		/* Without its newline a line spoils the next one too. */
+		/* A corrupt newline also invalidates the next line. */
 		assert_in_range(w.count, 1, 2);
 		assert_true(w.sum < w.total && w.last <= 3);
 		assert_int_equal(fd_write_at(fd, span_of(&bytes[at], 1), at), 0);

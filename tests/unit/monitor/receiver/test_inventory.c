@@ -1,5 +1,5 @@
 /*
- * The file with the senders that there should be.
+ * Tests of the inventory file, which lists the expected senders.
  */
 #include "monitor/receiver/inventory.h"
 

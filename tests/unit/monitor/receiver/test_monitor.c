@@ -1,6 +1,6 @@
 /*
- * What strangers can do to a monitor with datagrams: copies, reflections and forgeries change no
- * state.
+ * Tests of the monitor against hostile datagrams. Replayed, reflected and forged datagrams must not
+ * change any sender's state.
  */
 #include <poll.h>
 #include <sys/socket.h>
@@ -21,10 +21,10 @@ struct frame {
 	size_t size;
 };
 
-/* A monitor, and a sender whose frames somebody keeps. */
+/* A monitor and a sender whose frames are recorded for replay. */
 struct world {
 	struct loop *loop;
-	struct hmac *master_key, *own; /* of the monitor, of the sender */
+	struct hmac *master_key, *own; /* the monitor's key and the sender's key */
 	struct keyring keys;
 	struct event_queue *events;
 	struct subject_table *subjects;
@@ -36,7 +36,7 @@ struct world {
 	struct frame kept[FRAMES_MAX];
 	size_t count;
 	unsigned changes;
-	struct udp_batch batch; /* what the sender hears */
+	struct udp_batch batch; /* datagrams received by the sender */
 };
 
 static void count_change(void *arg, struct event *e)
@@ -108,7 +108,7 @@ static void give(struct world *w, const struct frame *f)
 			      &w->here, clock_now_us());
 }
 
-/* Signs a frame of the sender, keeps it and gives it to the monitor. */
+/* Sign a frame as the sender, record it, and deliver it to the monitor. */
 static void say(struct world *w, enum heartbeat_type type, uint64_t incarnation, uint64_t number)
 {
 	struct heartbeat h = { .type = type,
@@ -124,7 +124,7 @@ static void say(struct world *w, enum heartbeat_type type, uint64_t incarnation,
 	give(w, f);
 }
 
-/* The ping that the monitor has sent. */
+/* Receive and verify the monitor's ping. */
 static struct heartbeat hear(struct world *w)
 {
 	struct pollfd ready = { .fd = w->fd, .events = POLLIN };
@@ -143,7 +143,7 @@ static const struct peer *peer_of(const struct world *w)
 	return &monitor_find(w->monitor, SPAN_LITERAL("web1"))->peer;
 }
 
-/* Beats, answers, and says good-bye; all that it says is kept. */
+/* Send a heartbeat, answer the ping, and send two more heartbeats. All frames are recorded. */
 static void live(struct world *w, uint64_t incarnation)
 {
 	say(w, HEARTBEAT_BEAT, incarnation, 1);
@@ -165,14 +165,14 @@ static void test_monitor__copies_of_all_that_was_said_change_nothing(void **stat
 	assert_int_equal(change_count(&w), 1);
 	say(&w, HEARTBEAT_LEAVE, 7, 4);
 	assert_int_equal(peer_of(&w)->state, PEER_LEFT);
-	live(&w, 8); /* another process */
+	live(&w, 8); /* the sender restarts */
 	assert_int_equal(change_count(&w), 3);
 	for (size_t i = 0; i < w.count; i++)
 		give(&w, &w.kept[i]);
 	assert_int_equal(change_count(&w), 3);
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 
-	monitor_free(w.monitor); /* and one that remembers nothing */
+	monitor_free(w.monitor); /* the monitor restarts and loses its state */
 	start_monitor(&w);
 	for (size_t i = 0; i < w.count; i++)
 		give(&w, &w.kept[i]);
@@ -245,7 +245,7 @@ static void test_monitor__strangers_get_no_answer(void **state)
 	stop(&w);
 }
 
-/* The ping is shorter than the beat, or as long. */
+/* To prevent amplification, the ping is no larger than the heartbeat that caused it. */
 static void test_monitor__nobody_gets_more_than_he_sends(void **state)
 {
 	struct world w;
@@ -258,7 +258,7 @@ static void test_monitor__nobody_gets_more_than_he_sends(void **state)
 	stop(&w);
 }
 
-/* The sender has the old key until it is started again; then only the new one counts for it. */
+/* The sender uses the old key until it restarts. After that, only its new key is accepted. */
 static void test_monitor__two_keys_are_good_while_one_replaces_the_other(void **state)
 {
 	uint8_t key[HMAC_BYTES];
@@ -271,7 +271,7 @@ static void test_monitor__two_keys_are_good_while_one_replaces_the_other(void **
 	live(&w, 7);
 	heartbeat_key(w.keys.master_keys[0], SPAN_LITERAL("web1"), key);
 	hmac_set_key(w.own, span_of(key, sizeof(key)));
-	say(&w, HEARTBEAT_LEAVE, 7, 4); /* no process changes its key */
+	say(&w, HEARTBEAT_LEAVE, 7, 4); /* a running process never changes its key */
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 	live(&w, 8);
 	assert_int_equal(change_count(&w), 2);
@@ -310,7 +310,7 @@ static void test_monitor__who_should_be_there_and_never_came_is_down(void **stat
 	stop(&w);
 }
 
-/* --- Another monitor asks. */
+/* --- Queries from another monitor. */
 
 static void say_as_monitor(struct world *w, enum heartbeat_type type, const char *master_key,
 			   uint64_t number)
@@ -366,11 +366,11 @@ static void test_monitor__a_monitor_gets_one_answer_to_a_question(void **state)
 	rest = views.views;
 	assert_true(heartbeat_view_next(&rest, &v));
 	assert_span(v.name, "web1");
-	assert_int_equal(v.view, LOCATE_SILENT); /* for how long it says too */
+	assert_int_equal(v.view, LOCATE_SILENT); /* reported with the duration of the silence */
 	assert_in_range(v.silent_ms, 0, 10000);
 	give(&w, &w.kept[w.count - 1]);
 	say_as_monitor(&w, HEARTBEAT_QUESTION, "some other key here", 2);
-	say_as_monitor(&w, HEARTBEAT_VIEWS, "a key of sixteen", 1); /* nobody has asked */
+	say_as_monitor(&w, HEARTBEAT_VIEWS, "a key of sixteen", 1); /* unsolicited */
 	assert_int_equal(poll(&ready, 1, 0), 0);
 	observers_free(w.observers);
 	stop(&w);

@@ -1,5 +1,5 @@
 /*
- * Events on standard output, which nobody may read.
+ * Tests of event output on stdout when the reader stalls or exits.
  */
 #include <signal.h>
 #include <unistd.h>
@@ -68,7 +68,7 @@ static void add_numbered(struct world *w, uint64_t number)
 	event_queue_flush(w->events);
 }
 
-/* What came out of the pipe. */
+/* Append everything available in the pipe to w->text. */
 static void read_text(void *arg, unsigned events)
 {
 	struct world *w = arg;
@@ -79,7 +79,10 @@ static void read_text(void *arg, unsigned events)
 		buf_commit(&w->text, (size_t)n);
 }
 
-/* Goes through all lines. Returns how many events the reader has heard of. */
+/*
+ * Check the numbering of the lines. Return the number of events, including those reported as
+ * dropped, and add the latter to *dropped_out.
+ */
 static uint64_t count_events(struct span text, uint64_t *dropped_out)
 {
 	struct span line, field[7];

@@ -1,5 +1,5 @@
 /*
- * The status page, for names that nobody wants and for more senders than it shows.
+ * Tests of the status page with hostile names and with more senders than it can show.
  */
 #include <stdio.h>
 
