@@ -52,7 +52,7 @@ static void draw(void *arg)
 	expect_drawn(ends[0], "\r\033[K");
 }
 
-static void test_progress__a_line_has_what_is_done_the_time_left_and_a_file(void **state)
+static void test_progress__the_line_shows_bytes_done_time_left_and_current_file(void **state)
 {
 	struct unit_child child;
 

@@ -159,7 +159,7 @@ static enum exit_code parse(const char *const *words, struct opt_operands *opera
 		assert_string_equal(refuse_err.text, wanted); \
 	} while (0)
 
-static void test_opt__without_options_the_defaults_stay(void **state)
+static void test_opt__defaults_are_kept_without_options(void **state)
 {
 	struct opt_operands operands;
 	struct err err;
@@ -181,7 +181,7 @@ static void test_opt__a_flag_stores_its_value(void **state)
 	assert_int_equal(config.flag, 5);
 }
 
-static void test_opt__an_argument_follows_in_four_ways(void **state)
+static void test_opt__an_argument_has_four_syntaxes(void **state)
 {
 	(void)state;
 	accept("--text=a");
@@ -210,7 +210,7 @@ static void test_opt__an_argument_may_be_empty_or_look_like_an_option(void **sta
 	assert_string_equal(config.text, "--");
 }
 
-static void test_opt__letters_can_be_grouped(void **state)
+static void test_opt__short_options_can_be_grouped(void **state)
 {
 	(void)state;
 	accept("-qq");
@@ -238,7 +238,7 @@ static void test_opt__the_last_of_a_repeated_option_wins(void **state)
 	assert_int_equal(config.number, 5);
 }
 
-static void test_opt__texts_are_collected_up_to_a_number(void **state)
+static void test_opt__repeated_texts_are_collected_up_to_a_limit(void **state)
 {
 	const char *words[2 * OPT_TEXTS_MAX] = { NULL };
 	struct opt_operands operands;
@@ -255,7 +255,7 @@ static void test_opt__texts_are_collected_up_to_a_number(void **state)
 	assert_string_equal(err.text, "--also x: not taken: it is given too often");
 }
 
-static void test_opt__a_character_is_one_byte_or_spelt_out(void **state)
+static void test_opt__a_character_is_one_byte_or_an_escape_sequence(void **state)
 {
 	(void)state;
 	accept("-s,");
@@ -272,7 +272,7 @@ static void test_opt__a_character_is_one_byte_or_spelt_out(void **state)
 	refuse("--separator : not one character", "--separator=");
 }
 
-static void test_opt__numbers_sizes_and_durations_are_read(void **state)
+static void test_opt__numbers_sizes_and_durations_are_parsed(void **state)
 {
 	(void)state;
 	accept("-n", "2", "-z", "64K", "--wait", "5m");
@@ -281,7 +281,7 @@ static void test_opt__numbers_sizes_and_durations_are_read(void **state)
 	assert_int_equal(config.duration, 300000);
 }
 
-static void test_opt__numbers_outside_their_range_are_refused(void **state)
+static void test_opt__out_of_range_numbers_are_rejected(void **state)
 {
 	(void)state;
 	refuse("--number 1: must be 2 to 9", "-n1");
@@ -290,7 +290,7 @@ static void test_opt__numbers_outside_their_range_are_refused(void **state)
 	refuse("--wait 2d: must be 0 to 1d", "--wait=2d");
 }
 
-static void test_opt__what_is_no_number_is_refused(void **state)
+static void test_opt__malformed_numbers_are_rejected(void **state)
 {
 	(void)state;
 	refuse("--number x: not a number", "-nx");
@@ -299,7 +299,7 @@ static void test_opt__what_is_no_number_is_refused(void **state)
 	refuse("--wait 10: not a duration such as 500ms or 10s", "--wait", "10");
 }
 
-static void test_opt__a_refused_value_changes_nothing(void **state)
+static void test_opt__a_rejected_value_changes_nothing(void **state)
 {
 	(void)state;
 	refuse("--number 99: must be 2 to 9", "-n99");
@@ -360,7 +360,7 @@ static void test_opt__two_dashes_end_the_options(void **state)
 	assert_int_equal(config.flag, 3);
 }
 
-static void test_opt__a_command_does_not_stand_in_for_missing_operands(void **state)
+static void test_opt__a_command_does_not_count_as_a_missing_operand(void **state)
 {
 	struct opt_operands operands;
 	enum exit_code early, right, first;
@@ -378,7 +378,7 @@ static void test_opt__a_command_does_not_stand_in_for_missing_operands(void **st
 	assert_int_equal(first, EXIT_YES);
 }
 
-static void test_opt__what_stands_behind_a_command_belongs_to_it(void **state)
+static void test_opt__arguments_after_a_command_belong_to_the_command(void **state)
 {
 	static const char *const own[] = { "name", "-n", "3", "cmd", "-n", "--help", "--", "x" };
 	struct opt_operands operands;
@@ -401,13 +401,13 @@ static void test_opt__what_stands_behind_a_command_belongs_to_it(void **state)
 		assert_string_equal(operands.items[i], own[i + 2]);
 }
 
-static void test_opt__too_many_operands_are_refused(void **state)
+static void test_opt__too_many_operands_are_rejected(void **state)
 {
 	(void)state;
 	refuse("too many operands: takes FILE...", "a", "b", "c", "d", "e");
 }
 
-static void test_opt__too_few_operands_are_refused(void **state)
+static void test_opt__too_few_operands_are_rejected(void **state)
 {
 	struct opt_verb needy = verb;
 	struct opt_operands operands;
@@ -420,14 +420,14 @@ static void test_opt__too_few_operands_are_refused(void **state)
 	assert_string_equal(err.text, "needs an operand: FILE...");
 }
 
-static void test_opt__a_near_name_is_suggested(void **state)
+static void test_opt__a_similar_name_is_suggested(void **state)
 {
 	(void)state;
 	refuse("unknown option --colur: did you mean --colour", "--colur=red");
 	refuse("unknown option --textt: did you mean --text", "--textt");
 }
 
-static void test_opt__an_abbreviation_is_unknown(void **state)
+static void test_opt__abbreviations_are_not_accepted(void **state)
 {
 	(void)state;
 	refuse("unknown option --sep", "--sep=x");
@@ -463,14 +463,14 @@ static void test_opt__seconds_need_no_unit(void **state)
 	refuse("--time x: not a duration such as 500ms or 10s", "-T", "x");
 }
 
-static void test_opt__an_unknown_letter_is_named(void **state)
+static void test_opt__an_unknown_short_option_is_named_in_the_error(void **state)
 {
 	(void)state;
 	refuse("unknown option -x", "-x");
 	refuse("unknown option -x", "-fxq");
 }
 
-static void test_opt__a_missing_argument_is_named(void **state)
+static void test_opt__a_missing_argument_is_named_in_the_error(void **state)
 {
 	(void)state;
 	refuse("--text: needs an argument TEXT", "--text");

@@ -140,7 +140,7 @@ static void expect_complaint(struct call call, int code, const char *wanted)
 	assert_span(span_of(child.said, child.size), wanted);
 }
 
-static void test_opt_help__main_runs_the_verb_and_gives_its_code(void **state)
+static void test_opt_help__main_runs_the_verb_and_returns_its_exit_status(void **state)
 {
 	struct unit_child child;
 
@@ -152,7 +152,7 @@ static void test_opt_help__main_runs_the_verb_and_gives_its_code(void **state)
 	assert_int_equal(unit_exit_code(&child), EXIT_NO);
 }
 
-static void test_opt_help__misuse_is_one_line_on_stderr_and_64(void **state)
+static void test_opt_help__a_usage_error_prints_one_line_and_exits_with_64(void **state)
 {
 	(void)state;
 	expect_complaint((struct call){ .words = { NULL } }, EXIT_USAGE,
@@ -171,7 +171,7 @@ static void test_opt_help__misuse_is_one_line_on_stderr_and_64(void **state)
 		"demo: unknown option --txt: did you mean --text (see demo count --help)\n");
 }
 
-static void test_opt_help__a_default_verb_may_be_left_out(void **state)
+static void test_opt_help__a_default_verb_may_be_omitted(void **state)
 {
 	struct unit_child child;
 
@@ -194,7 +194,7 @@ static void test_opt_help__a_default_verb_may_be_left_out(void **state)
 		"easy: unknown option --nix; did you mean the verb count (see easy --help)\n");
 }
 
-static void test_opt_help__a_tool_of_one_default_verb_shows_its_options_at_once(void **state)
+static void test_opt_help__help_for_a_single_verb_tool_shows_its_options(void **state)
 {
 	struct unit_child child;
 	struct call help = { .tool = &easy_tool, .words = { "--help" } };
@@ -231,7 +231,7 @@ static void test_opt_help__verbs_are_grouped_and_examples_follow_the_options(voi
 	assert_non_null(strstr(shown, "\nExamples:\n  wide a\n  wide b\n\nFull"));
 }
 
-static void test_opt_help__people_ask_for_help_in_many_ways(void **state)
+static void test_opt_help__every_form_of_help_request_is_accepted(void **state)
 {
 	static const char *const words[][2] = {
 		{ "-h" }, { "help" }, { "help", "nix" }, { "count", "-h" }, { "help", "count" }
@@ -257,7 +257,7 @@ static void test_opt_help__people_ask_for_help_in_many_ways(void **state)
 		"none2");
 }
 
-static void test_opt_help__an_answer_that_cannot_be_written_is_74(void **state)
+static void test_opt_help__an_output_error_exits_with_74(void **state)
 {
 	struct call call = { .words = { "count", "a" }, .stdout_fd = open("/dev/full", O_WRONLY) };
 	struct unit_child child;
@@ -318,7 +318,7 @@ static void test_opt_help__hidden_options_are_in_the_dump_and_not_in_help(void *
 			       "option\tcount\thidden-hook\t-\thidden\t-\t-\t-\tfor tests\n"));
 }
 
-static void test_opt_help__the_dump_has_a_line_for_each_fact(void **state)
+static void test_opt_help__the_dump_has_a_line_per_tool_verb_and_option(void **state)
 {
 	struct unit_child child;
 	const char *shown = answer((struct call){ .words = { "--dump-options" } }, &child);
@@ -335,7 +335,7 @@ static void test_opt_help__the_dump_has_a_line_for_each_fact(void **state)
 					   "version\n")));
 }
 
-static void test_opt_help__the_version_is_said_before_and_behind_a_verb(void **state)
+static void test_opt_help__version_works_before_and_after_a_verb(void **state)
 {
 	static const char wanted[] = "demo (holdfast) " HOLDFAST_VERSION "\n";
 	struct unit_child child;
@@ -346,7 +346,7 @@ static void test_opt_help__the_version_is_said_before_and_behind_a_verb(void **s
 			    wanted);
 }
 
-static void test_opt_help__two_slips_are_near_and_three_are_not(void **state)
+static void test_opt_help__a_name_is_suggested_for_up_to_two_typos(void **state)
 {
 	(void)state;
 	assert_string_equal(opt_nearest(verbs[0], SPAN_LITERAL("text")), "text");
@@ -356,7 +356,7 @@ static void test_opt_help__two_slips_are_near_and_three_are_not(void **state)
 	assert_null(opt_nearest(verbs[0], SPAN_LITERAL("")));
 }
 
-static void test_opt_help__a_name_beyond_all_lengths_is_near_to_none(void **state)
+static void test_opt_help__an_overlong_name_gets_no_suggestion(void **state)
 {
 	char name[100];
 
@@ -366,7 +366,7 @@ static void test_opt_help__a_name_beyond_all_lengths_is_near_to_none(void **stat
 		assert_null(opt_nearest(verbs[0], span_of(name, len)));
 }
 
-static void test_opt_help__the_help_of_a_tool_shows_how_its_main_verb_is_called(void **state)
+static void test_opt_help__tool_help_shows_the_usage_of_the_default_verb(void **state)
 {
 	struct unit_child child;
 	struct call help = { .tool = &wide_tool, .words = { "--help" } };

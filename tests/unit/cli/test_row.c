@@ -24,7 +24,7 @@ static void expect_row(unsigned form, struct span wanted)
 	assert_true(unit_same(written_end(&w), wanted));
 }
 
-static void test_row__a_record_has_the_form_that_is_wanted(void **state)
+static void test_row__a_record_is_written_in_the_requested_format(void **state)
 {
 	(void)state;
 	expect_row(ROW_TSV, SPAN_LITERAL("a\\tb\t7\t-9223372036854775808\t12.500\t-\t8\tc\n"));
@@ -77,7 +77,7 @@ static void test_row__a_table_aligns_escaped_and_multibyte_text(void **state)
 			      SPAN_LITERAL("KEY    N\n\xc3\xa4      7\na\\x1b  7\n-      7\n")));
 }
 
-static void test_row__other_fields_or_forms_end_a_table(void **state)
+static void test_row__a_change_of_fields_or_format_ends_a_table(void **state)
 {
 	struct written w;
 

@@ -49,7 +49,7 @@ static unsigned count(struct store *s, struct kv_range range, unsigned *pieces_o
 	return seen;
 }
 
-static void test_pages__a_range_comes_whole_and_of_one_revision(void **state)
+static void test_pages__a_range_is_read_completely_at_one_revision(void **state)
 {
 	struct kv_range range = { .keys = { SPAN_LITERAL("k"), SPAN_LITERAL("l") } };
 	struct unit_dir dir = unit_dir_make_fast();

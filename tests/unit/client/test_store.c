@@ -34,7 +34,7 @@ static enum store_result put(struct store *s)
 	return result;
 }
 
-static void test_store__a_write_is_sent_again_only_where_nothing_happened(void **state)
+static void test_store__a_write_with_an_unknown_outcome_is_not_retried(void **state)
 {
 	static const struct {
 		const char *script;
@@ -57,7 +57,7 @@ static void test_store__a_write_is_sent_again_only_where_nothing_happened(void *
 	}
 }
 
-static void test_store__what_may_happen_twice_is_asked_until_it_is_answered(void **state)
+static void test_store__an_idempotent_request_is_retried_until_it_succeeds(void **state)
 {
 	struct http_server_child server = server_start("ecuhd");
 	struct store *s = open_store(server.url);
@@ -68,7 +68,7 @@ static void test_store__what_may_happen_twice_is_asked_until_it_is_answered(void
 	assert_int_equal(server_end(&server), 5);
 }
 
-static void test_store__another_server_is_asked_where_one_is_gone(void **state)
+static void test_store__the_client_fails_over_from_an_unreachable_server(void **state)
 {
 	struct http_server_child gone = server_start(""), server = server_start("dd");
 	struct store *s;
@@ -87,7 +87,7 @@ static void test_store__another_server_is_asked_where_one_is_gone(void **state)
 }
 
 /* The useful error is "no leader", not that one of the two servers is unreachable. */
-static void test_store__what_a_server_says_is_told_rather_than_that_another_is_gone(void **state)
+static void test_store__a_server_error_takes_precedence_over_a_connection_error(void **state)
 {
 	struct http_server_child gone = server_start("");
 	struct http_server_child server = server_start("eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee");
@@ -122,7 +122,7 @@ static struct store *open_impatient(const struct http_server_child *first,
 }
 
 /* The first server accepts but never responds, so a write to it would have an unknown outcome. */
-static void test_store__a_write_does_not_go_to_a_server_that_hangs(void **state)
+static void test_store__a_write_is_not_sent_to_a_hung_server(void **state)
 {
 	struct http_server_child hangs = server_start("s"), server = server_start("dddd");
 	struct store *s = open_impatient(&hangs, &server);
@@ -135,7 +135,7 @@ static void test_store__a_write_does_not_go_to_a_server_that_hangs(void **state)
 	assert_int_equal(server_end(&server), 4); /* includes the cluster ID and liveness probes */
 }
 
-static void test_store__a_watch_does_not_begin_on_a_server_that_hangs(void **state)
+static void test_store__a_watch_is_not_started_on_a_hung_server(void **state)
 {
 	static const char *const streams[] = {
 		"\"create_request\"",
@@ -163,7 +163,7 @@ static void test_store__a_watch_does_not_begin_on_a_server_that_hangs(void **sta
 }
 
 /* The response to the authentication request must not be mistaken for that to the write. */
-static void test_store__a_write_by_a_user_without_a_token_was_not_done(void **state)
+static void test_store__a_write_is_denied_if_authentication_yields_no_token(void **state)
 {
 	struct http_server_child server = server_start("nd");
 	struct store *s;
@@ -177,7 +177,7 @@ static void test_store__a_write_by_a_user_without_a_token_was_not_done(void **st
 	assert_int_equal(server_end(&server), 2);
 }
 
-static void test_store__a_url_that_names_none_is_refused(void **state)
+static void test_store__an_invalid_url_is_rejected(void **state)
 {
 	static const char *const urls[] = {
 		"",           "http://",       "http://a,,b", "ftp://a",
@@ -197,7 +197,7 @@ static void test_store__a_url_that_names_none_is_refused(void **state)
  * A progress notification reports revision 12. A later notification of an older revision must not
  * move the resume point back.
  */
-static void test_store__a_quiet_watch_goes_on_behind_what_it_was_told(void **state)
+static void test_store__an_idle_watch_resumes_after_the_last_progress_revision(void **state)
 {
 	static const char *const streams[] = {
 		"\"progress_notify\":true",
@@ -228,7 +228,7 @@ static void test_store__a_quiet_watch_goes_on_behind_what_it_was_told(void **sta
 }
 
 /* The stream delivers revisions 6 and 7 and breaks in mid-message. The watch resumes at 8. */
-static void test_store__a_watch_goes_on_where_it_broke(void **state)
+static void test_store__an_interrupted_watch_resumes_at_the_next_revision(void **state)
 {
 	static const char *const streams[] = {
 		"\"create_request\":{\"key\":\"YQ==\"",

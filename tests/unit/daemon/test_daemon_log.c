@@ -48,7 +48,7 @@ static void test_daemon_log__a_value_cannot_forge_a_pair_or_a_line(void **state)
 	expect_line(say_text, "", 24, " warning disk: slow file=\"\" ms=12\n");
 }
 
-static void test_daemon_log__json_has_the_same_in_one_object(void **state)
+static void test_daemon_log__json_output_has_the_same_fields_in_one_object(void **state)
 {
 	(void)state;
 	expect_line(say_json, "a\\b", 33,
@@ -56,7 +56,7 @@ static void test_daemon_log__json_has_the_same_in_one_object(void **state)
 		    "\"file\":\"a\\\\b\"}\n");
 }
 
-static void test_daemon_log__a_value_too_long_is_left_out(void **state)
+static void test_daemon_log__an_oversized_value_is_omitted(void **state)
 {
 	char text[LIMIT_LOG_LINE_BYTES];
 

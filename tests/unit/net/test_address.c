@@ -21,7 +21,7 @@ static void expect_text(const char *given, const char *wanted, bool is_loopback)
 	assert_true(address_equal(&parsed, &list.all[0]));
 }
 
-static void test_address__a_number_comes_back_as_it_was_written(void **state)
+static void test_address__a_numeric_address_round_trips(void **state)
 {
 	(void)state;
 	expect_text("127.0.0.1:2379", "127.0.0.1:2379", true);
@@ -32,7 +32,7 @@ static void test_address__a_number_comes_back_as_it_was_written(void **state)
 	expect_text("[::ffff:10.0.0.1]:80", "10.0.0.1:80", false);
 }
 
-static void test_address__what_is_none_is_refused_with_a_reason(void **state)
+static void test_address__an_invalid_address_is_rejected_with_a_reason(void **state)
 {
 	static const char *const wrong[] = { "",           ":80",         "127.0.0.1",
 					     "127.0.0.1:", "127.0.0.1:x", "127.0.0.1:65536",
@@ -49,7 +49,7 @@ static void test_address__what_is_none_is_refused_with_a_reason(void **state)
 	assert_int_equal(list.count, 0);
 }
 
-static void test_address__a_list_has_each_once_and_no_more_than_fit(void **state)
+static void test_address__a_list_is_bounded_and_has_no_duplicates(void **state)
 {
 	struct address_list list = { .count = 0 };
 	char text[ADDRESS_TEXT_BYTES];
@@ -63,7 +63,7 @@ static void test_address__a_list_has_each_once_and_no_more_than_fit(void **state
 	}
 }
 
-static void test_address__every_address_of_the_host_is_told_apart(void **state)
+static void test_address__the_wildcard_address_is_recognized(void **state)
 {
 	struct address_list list = { .count = 0 };
 	struct address one;
@@ -76,7 +76,7 @@ static void test_address__every_address_of_the_host_is_told_apart(void **state)
 	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:80"), &one) && !address_is_any(&one));
 }
 
-static void test_address__urls_are_a_list_and_one_that_is_known_is_enough(void **state)
+static void test_address__a_url_list_needs_only_one_resolvable_entry(void **state)
 {
 	struct address_list list = { .count = 0 };
 	struct err err;

@@ -73,7 +73,7 @@ static void test_dial__all_addresses_are_tried_and_the_good_one_is_remembered(vo
 	close(p.holder);
 }
 
-static void test_dial__a_shorter_list_begins_somewhere(void **state)
+static void test_dial__a_saved_index_beyond_the_end_of_the_list_is_safe(void **state)
 {
 	struct ports p = open_ports();
 	struct dial d = { .at = 7 };

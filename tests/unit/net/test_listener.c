@@ -57,7 +57,7 @@ static void give_up(void *arg)
 	fail_msg("it took too long");
 }
 
-static void test_listener__without_descriptors_it_rests_and_then_goes_on(void **state)
+static void test_listener__accept_backs_off_on_emfile_and_then_resumes(void **state)
 {
 	struct host h = { .loop = loop_new() };
 	struct listener *listener = listener_new(h.loop, on_connection, &h);
@@ -88,7 +88,7 @@ static void test_listener__without_descriptors_it_rests_and_then_goes_on(void **
 	loop_free(h.loop);
 }
 
-static void test_listener__an_address_in_use_is_told_with_its_reason(void **state)
+static void test_listener__a_bind_failure_is_reported_with_its_reason(void **state)
 {
 	struct loop *loop = loop_new();
 	struct listener *listener = listener_new(loop, on_connection, NULL);

@@ -23,7 +23,7 @@ static void expect_request(const struct kv_program *p, const char *path, const c
 	arena_release(&arena);
 }
 
-static void test_client_api__a_lone_operation_has_a_path_of_its_own(void **state)
+static void test_client_api__a_single_operation_uses_its_own_endpoint(void **state)
 {
 	struct kv_op op = { .type = KV_OP_PUT,
 			    .put = { .key = SPAN_LITERAL("a"), .value = SPAN_LITERAL("1") } };
@@ -59,7 +59,7 @@ static void make_nested(struct kv_program *p)
 	kv_program_add_compare(p, (struct kv_compare){ .keys = b, .target = KV_COMPARE_VALUE });
 }
 
-static void test_client_api__transactions_nest_and_never_leave_out_what_is_compared(void **state)
+static void test_client_api__transactions_nest_and_always_encode_compared_values(void **state)
 {
 	struct kv_program p = { 0 };
 
@@ -84,7 +84,7 @@ static int read_reply(struct kv_reply *reply, struct arena *arena,
 	return answer == NULL ? -EBADMSG : etcd_reply(reply, answer, NULL);
 }
 
-static void test_client_api__results_stand_in_the_order_in_which_they_ran(void **state)
+static void test_client_api__results_are_in_execution_order(void **state)
 {
 	static const char body[] =
 		"{\"header\":{\"revision\":\"9\"},\"succeeded\":true,\"responses\":["
@@ -116,7 +116,7 @@ static void test_client_api__results_stand_in_the_order_in_which_they_ran(void *
 	arena_release(&arena);
 }
 
-static void test_client_api__what_is_no_answer_is_refused(void **state)
+static void test_client_api__a_malformed_response_is_rejected(void **state)
 {
 	static const char *const bodies[] = {
 		"",
@@ -138,7 +138,7 @@ static void test_client_api__what_is_no_answer_is_refused(void **state)
 	arena_release(&arena);
 }
 
-static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(void **state)
+static void test_client_api__errors_are_classified_by_whether_the_write_may_apply(void **state)
 {
 	static const struct {
 		const char *body;
@@ -191,7 +191,7 @@ static void test_client_api__a_refusal_says_whether_the_write_may_have_happened(
 }
 
 /* The wording of the same error varies by server and by type of request. */
-static void test_client_api__a_refusal_says_what_to_do(void **state)
+static void test_client_api__error_messages_include_a_remedy(void **state)
 {
 	static const struct {
 		const char *text, *shown;

@@ -72,7 +72,7 @@ static uint64_t asks(const int *clusters, uint64_t required, struct err *err)
 	return ttl_s;
 }
 
-static void test_identity__servers_of_two_clusters_are_no_store(void **state)
+static void test_identity__servers_without_a_majority_cluster_are_rejected(void **state)
 {
 	struct err err;
 
@@ -83,7 +83,7 @@ static void test_identity__servers_of_two_clusters_are_no_store(void **state)
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7, 7 }, 0, &err), 7);
 }
 
-static void test_identity__one_of_three_that_is_alone_is_passed_over(void **state)
+static void test_identity__a_server_in_a_minority_cluster_is_skipped(void **state)
 {
 	struct err err;
 
@@ -92,7 +92,7 @@ static void test_identity__one_of_three_that_is_alone_is_passed_over(void **stat
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 8, 8, 7 }, 0, &err), 8);
 }
 
-static void test_identity__where_a_cluster_is_required_no_other_will_do(void **state)
+static void test_identity__only_the_required_cluster_is_accepted(void **state)
 {
 	struct err err;
 
@@ -112,7 +112,7 @@ static uint64_t renew(struct store *s)
 }
 
 /* This is what a lock holder sees while its cluster is being restored. */
-static void test_identity__another_cluster_counts_once_most_servers_are_of_it(void **state)
+static void test_identity__a_new_cluster_id_is_accepted_from_a_majority(void **state)
 {
 	struct http_server_child one = server_saying((const int[ANSWERS]){ 7, 7, 9, 9, 9 });
 	struct http_server_child other = server_saying((const int[ANSWERS]){ 7, 9, 9, 9, 9 });
@@ -131,7 +131,7 @@ static void test_identity__another_cluster_counts_once_most_servers_are_of_it(vo
 }
 
 /* A single server with a new cluster ID may have lost its data. */
-static void test_identity__one_that_changes_its_cluster_is_passed_over(void **state)
+static void test_identity__a_single_server_that_changes_cluster_is_skipped(void **state)
 {
 	struct http_server_child one = server_saying((const int[ANSWERS]){ 7, 7, 9, 9, 9 });
 	struct http_server_child other = server_of(7);

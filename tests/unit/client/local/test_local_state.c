@@ -51,7 +51,7 @@ static int put(struct local_state *l, unsigned number)
 	return change(l, &op);
 }
 
-static void test_local_state__a_full_one_gives_up_its_past_and_then_refuses_more(void **state)
+static void test_local_state__a_full_store_compacts_history_then_rejects_writes(void **state)
 {
 	const struct kv_op clear = { .type = KV_OP_DELETE, .del.keys.key = SPAN_LITERAL("1") };
 	struct unit_dir dir = unit_dir_make_fast();
@@ -79,7 +79,7 @@ static void test_local_state__a_full_one_gives_up_its_past_and_then_refuses_more
 	unit_dir_remove(&dir);
 }
 
-static void test_local_state__a_log_with_a_gap_is_refused(void **state)
+static void test_local_state__a_log_with_a_gap_is_rejected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "store.db");

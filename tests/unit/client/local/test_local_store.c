@@ -81,7 +81,7 @@ static void check_value(struct store *s, const char *key, const char *value)
 	kv_reply_release(&reply);
 }
 
-static void test_local_store__what_one_writes_the_other_reads_and_watches(void **state)
+static void test_local_store__other_handles_can_read_and_watch_a_write(void **state)
 {
 	struct store_watch_options options = { .keys.key = SPAN_LITERAL("a") };
 	struct shared shared = share();
@@ -142,7 +142,7 @@ static uint64_t put_and_look_back(struct store *s, const char *key, uint64_t rev
 	return done;
 }
 
-static void test_local_store__who_begins_later_has_the_past_too(void **state)
+static void test_local_store__a_handle_opened_later_can_read_history(void **state)
 {
 	struct store_watch_options options = { .keys.key = SPAN_LITERAL("a"), .from_revision = 2 };
 	struct shared shared = share();
@@ -174,7 +174,7 @@ static void test_local_store__who_begins_later_has_the_past_too(void **state)
 	unit_dir_remove(&shared.dir);
 }
 
-static void test_local_store__old_changes_are_refused_and_not_left_out(void **state)
+static void test_local_store__a_watch_from_a_compacted_revision_fails(void **state)
 {
 	struct store_watch_options options = { .keys.key = SPAN_LITERAL("a"), .from_revision = 2 };
 	struct shared shared = share();
@@ -193,7 +193,7 @@ static void test_local_store__old_changes_are_refused_and_not_left_out(void **st
 	unit_dir_remove(&shared.dir);
 }
 
-static void test_local_store__a_lease_ends_whoever_looks(void **state)
+static void test_local_store__any_handle_can_expire_a_lease(void **state)
 {
 	struct store_watch_options options = { .keys.key = SPAN_LITERAL("a") };
 	struct shared shared = share();
@@ -242,7 +242,7 @@ static void hold(const struct shared *shared, int ready)
 		pause();
 }
 
-static void test_local_store__what_a_process_held_ends_when_it_is_killed(void **state)
+static void test_local_store__a_process_lease_is_revoked_when_its_owner_is_killed(void **state)
 {
 	struct store_watch_options options = { .keys.key = SPAN_LITERAL("lock") };
 	struct shared shared = share();
@@ -300,7 +300,7 @@ static void restart_host(const struct shared *shared)
 	rows_free(log);
 }
 
-static void test_local_store__after_a_restart_of_the_host_no_revision_comes_twice(void **state)
+static void test_local_store__revisions_are_not_reused_after_a_reboot(void **state)
 {
 	struct shared shared = share();
 	struct store *s = open_store(&shared);
@@ -328,7 +328,7 @@ static void test_local_store__after_a_restart_of_the_host_no_revision_comes_twic
 }
 
 /* A cleanup script may delete the WAL. Acknowledged writes must not be lost silently. */
-static void test_local_store__without_its_log_it_is_damaged_until_that_is_given_up(void **state)
+static void test_local_store__a_store_without_its_wal_fails_until_recreated(void **state)
 {
 	struct shared shared = share();
 	uint64_t revision = 0;
@@ -354,7 +354,7 @@ static void test_local_store__without_its_log_it_is_damaged_until_that_is_given_
 }
 
 /* Without a reboot, losing the WAL must not release a lock that was already checkpointed. */
-static void test_local_store__without_its_log_a_running_holder_keeps_a_lock(void **state)
+static void test_local_store__a_running_holder_keeps_its_lock_if_the_wal_is_lost(void **state)
 {
 	struct shared shared = share();
 	struct store *holder = open_store(&shared), *other;
@@ -383,7 +383,7 @@ static void test_local_store__without_its_log_a_running_holder_keeps_a_lock(void
 	unit_dir_remove(&shared.dir);
 }
 
-static void test_local_store__a_lost_file_is_refused_or_replaced_by_higher_revisions(void **state)
+static void test_local_store__a_lost_file_fails_or_is_recreated_at_higher_revisions(void **state)
 {
 	struct shared shared = share();
 	struct store *s = open_store(&shared);
@@ -406,7 +406,7 @@ static void test_local_store__a_lost_file_is_refused_or_replaced_by_higher_revis
 	unit_dir_remove(&shared.dir);
 }
 
-static void test_local_store__a_folder_that_is_not_there_is_named_and_not_made(void **state)
+static void test_local_store__a_missing_directory_is_reported_and_not_created(void **state)
 {
 	struct shared shared = share();
 	char url[sizeof(shared.url) + 16];

@@ -133,7 +133,7 @@ static void write_store(const struct unit_dir *dir, struct image *image, int fil
  * Flip one bit in each byte. The bit changes daily, because testing all eight takes half a minute.
  * HOLDFAST_SEED selects the bit; 8 selects all.
  */
-static void test_store_damage__a_flipped_bit_is_refused_or_harmless(void **state)
+static void test_store_damage__a_flipped_bit_is_detected_or_harmless(void **state)
 {
 	uint64_t seed = unit_seed((uint64_t)time(NULL) / 86400 % BITS);
 	size_t step = seed == BITS ? 1 : unit_is_few() ? 61 * BITS : BITS;
@@ -212,7 +212,7 @@ static void damage_deadline(const char *url, bool is_kept, bool is_over, size_t 
 	rows_free(rows);
 }
 
-static void test_store_damage__nothing_is_written_where_a_lease_has_no_deadline(void **state)
+static void test_store_damage__writes_fail_if_a_lease_has_no_deadline(void **state)
 {
 	static const struct {
 		bool is_kept, is_over;

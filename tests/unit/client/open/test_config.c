@@ -7,7 +7,7 @@
 
 #include "unit/unit.h"
 
-static void test_config__values_are_what_stands_behind_the_first_equals_sign(void **state)
+static void test_config__the_value_is_the_text_after_the_first_equals_sign(void **state)
 {
 	struct config_file c;
 
@@ -24,7 +24,7 @@ static void test_config__values_are_what_stands_behind_the_first_equals_sign(voi
 	config_release(&c);
 }
 
-static void test_config__what_has_another_meaning_than_its_writer_thinks_is_refused(void **state)
+static void test_config__invalid_or_ambiguous_settings_are_rejected(void **state)
 {
 	static const char *const wrong[] = { "store",
 					     "=http://a",

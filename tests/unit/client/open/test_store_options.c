@@ -26,7 +26,7 @@ static void expect_url(const char *home, const char *state, const char *expected
 	store_choice_release(&choice);
 }
 
-static void test_store_options__a_user_has_one_store_wherever_he_is(void **state)
+static void test_store_options__the_default_store_does_not_depend_on_the_cwd(void **state)
 {
 	uid_t self = geteuid();
 	const struct passwd *user;

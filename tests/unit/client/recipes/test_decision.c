@@ -118,7 +118,7 @@ static uint64_t lease_of(struct world *w, const char *key)
 	return lease;
 }
 
-static void test_decision__the_first_one_counts_and_a_commit_keeps_its_evidence(void **state)
+static void test_decision__the_first_decision_wins_and_a_commit_keeps_its_evidence(void **state)
 {
 	struct world w = open_world();
 	struct example a, a_voted, b;

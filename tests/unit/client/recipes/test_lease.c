@@ -24,7 +24,7 @@ static enum store_result slow_renew(struct store *s, uint64_t lease, uint64_t *t
 
 static const struct store_backend backend = { .lease_renew = slow_renew };
 
-static void test_lease__the_time_counts_from_when_the_renewal_was_sent(void **state)
+static void test_lease__the_deadline_counts_from_when_the_renewal_was_sent(void **state)
 {
 	struct store s = { .backend = &backend };
 	uint64_t before_ms = clock_now_ms();
@@ -41,7 +41,7 @@ static void test_lease__the_time_counts_from_when_the_renewal_was_sent(void **st
 	assert_int_equal(lease_renew_if_due(&l, &err), STORE_DONE); /* not due, so no request */
 }
 
-static void test_lease__a_failed_renewal_leaves_the_deadline_and_a_refused_one_ends_it(void **state)
+static void test_lease__a_failed_renewal_keeps_the_deadline_and_a_rejection_expires_it(void **state)
 {
 	struct store s = { .backend = &backend };
 	uint64_t deadline_ms;

@@ -12,7 +12,7 @@
 #include "unit/unit.h"
 
 /* Otherwise a signal or the command's exit would go unnoticed until the next lease renewal. */
-static void test_lock__who_did_not_get_in_is_still_woken_the_next_time(void **state)
+static void test_lock__a_failed_try_lock_preserves_the_wake_descriptor(void **state)
 {
 	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60, .is_try = true };
 	struct unit_dir dir = unit_dir_make();
@@ -41,7 +41,7 @@ static void test_lock__who_did_not_get_in_is_still_woken_the_next_time(void **st
 }
 
 /* --min-hold is measured from the acquisition, so rereading the queue must not reset held_ms. */
-static void test_lock__a_holder_that_looks_again_has_held_it_as_long(void **state)
+static void test_lock__rereading_the_queue_keeps_the_acquisition_time(void **state)
 {
 	struct lock_options options = { .name = "a", .command = "", .ttl_s = 60 };
 	struct kv_op put = { .type = KV_OP_PUT, .put = { .key = SPAN_LITERAL("other") } };

@@ -13,7 +13,7 @@ static struct lock_entry place_of(unsigned kind)
 }
 
 /* In every queue of up to five entries, the entries admitted together must be compatible. */
-static void test_lock_queue__only_those_enter_who_can_share(void **state)
+static void test_lock_queue__only_compatible_entries_are_admitted_together(void **state)
 {
 	(void)state;
 	for (unsigned queue = 0; queue < 3 * 3 * 3 * 3 * 3; queue++) {
@@ -37,7 +37,7 @@ static void test_lock_queue__only_those_enter_who_can_share(void **state)
 }
 
 /* lock_entry_blockers() returns exactly the number of predecessors that must leave. */
-static void test_lock_queue__so_many_must_go(void **state)
+static void test_lock_queue__blockers_counts_the_entries_that_must_leave(void **state)
 {
 	struct lock_predecessors before = { .counts = { 0, 0, 5 } };
 	struct lock_entry place = place_of(LOCK_SLOTS);
@@ -50,7 +50,7 @@ static void test_lock_queue__so_many_must_go(void **state)
 	assert_int_equal(lock_entry_blockers(&place, &before), 2);
 }
 
-static void test_lock_queue__a_place_reads_as_it_was_written(void **state)
+static void test_lock_queue__an_entry_round_trips(void **state)
 {
 	struct lock_entry place = { .mode = LOCK_SLOTS,
 				    .kind = LOCK_KEPT,
@@ -83,7 +83,7 @@ static void test_lock_queue__a_place_reads_as_it_was_written(void **state)
 	buf_release(&value);
 }
 
-static void test_lock_queue__names_are_checked(void **state)
+static void test_lock_queue__names_are_validated(void **state)
 {
 	char longest[LIMIT_NAME_BYTES + 2];
 

@@ -116,7 +116,7 @@ static void run_through(bool is_late, enum request_state end, uint64_t kept_s)
 	close_world(&w);
 }
 
-static void test_request_record__lost_answers_do_not_lose_a_run(void **state)
+static void test_request_record__a_run_survives_lost_responses(void **state)
 {
 	(void)state;
 	for (int is_late = 0; is_late < 2; is_late++) {
@@ -126,7 +126,7 @@ static void test_request_record__lost_answers_do_not_lose_a_run(void **state)
 	}
 }
 
-static void test_request_record__a_run_of_somebody_else_is_not_taken_for_ours(void **state)
+static void test_request_record__a_run_by_another_client_is_not_claimed(void **state)
 {
 	struct request_record other;
 	struct lease lease;
@@ -149,7 +149,7 @@ static void test_request_record__a_run_of_somebody_else_is_not_taken_for_ours(vo
 	close_world(&w);
 }
 
-static void test_request_record__a_store_that_never_answers_leaves_it_open(void **state)
+static void test_request_record__an_unresponsive_store_gives_an_unknown_outcome(void **state)
 {
 	struct world w;
 	bool is_ours;
@@ -176,7 +176,7 @@ static void see(void *arg, const char *key, const struct request_record *r)
 	(void)snprintf(seen->key, sizeof(seen->key), "%s", key);
 }
 
-static void test_request_record__a_list_knows_whose_runner_is_gone(void **state)
+static void test_request_record__listing_detects_a_crashed_runner(void **state)
 {
 	struct seen seen = { 0 };
 	struct world w;

@@ -44,7 +44,7 @@ static void open_lines(struct manifest_edit *l, char *path)
 	out_release(&out);
 }
 
-static void test_lines__what_stays_is_written_as_it_was(void **state)
+static void test_lines__unchanged_lines_are_written_verbatim(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "SUMS");
@@ -70,7 +70,7 @@ static void test_lines__what_stays_is_written_as_it_was(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_lines__a_change_of_somebody_else_is_not_overwritten(void **state)
+static void test_lines__a_concurrent_change_is_not_overwritten(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "SUMS");
@@ -88,7 +88,7 @@ static void test_lines__a_change_of_somebody_else_is_not_overwritten(void **stat
 	unit_dir_remove(&dir);
 }
 
-static void test_lines__a_damaged_file_of_stamps_gives_none(void **state)
+static void test_lines__corrupt_stat_cache_entries_are_ignored(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "stamps");
@@ -109,7 +109,7 @@ static void test_lines__a_damaged_file_of_stamps_gives_none(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_lines__stamps_come_back_with_their_lines_alone(void **state)
+static void test_lines__cached_stamps_apply_only_to_unchanged_lines(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "SUMS");

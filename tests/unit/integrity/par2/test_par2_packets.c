@@ -76,7 +76,7 @@ static uint64_t read_volume(struct volume *v)
 	return progress.bytes;
 }
 
-static void test_packets__damage_costs_the_packets_that_it_hits_and_no_others(void **state)
+static void test_packets__corruption_loses_only_the_affected_packets(void **state)
 {
 	struct volume *v = calloc(1, sizeof(*v));
 	uint64_t seed = unit_seed(5);
@@ -103,7 +103,7 @@ static void test_packets__damage_costs_the_packets_that_it_hits_and_no_others(vo
 	free(v);
 }
 
-static void test_packets__headers_that_lie_cause_work_in_proportion_to_the_size(void **state)
+static void test_packets__forged_headers_cause_only_linear_work(void **state)
 {
 	struct volume *v = calloc(1, sizeof(*v));
 

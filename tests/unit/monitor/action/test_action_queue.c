@@ -86,7 +86,7 @@ static uint64_t end_first(struct world *w, bool is_again)
 	return number;
 }
 
-static void test_action_queue__one_sender_waits_for_itself_and_not_for_others(void **state)
+static void test_action_queue__actions_are_serialized_per_sender(void **state)
 {
 	struct world w;
 
@@ -109,7 +109,7 @@ static void test_action_queue__one_sender_waits_for_itself_and_not_for_others(vo
 	end(&w);
 }
 
-static void test_action_queue__what_is_outdated_is_not_tried_again(void **state)
+static void test_action_queue__a_superseded_action_is_not_retried(void **state)
 {
 	struct world w;
 
@@ -134,7 +134,7 @@ static uint64_t end_next(struct world *w)
 	return end_first(w, false);
 }
 
-static void test_action_queue__when_too_many_wait_the_newest_of_a_sender_is_kept(void **state)
+static void test_action_queue__overflow_keeps_the_newest_event_of_a_sender(void **state)
 {
 	struct world w;
 	char name[16];

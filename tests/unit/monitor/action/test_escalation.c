@@ -4,7 +4,7 @@
 #include "monitor/action/escalation.h"
 #include "unit/unit.h"
 
-static void test_escalation__a_command_may_have_commas_and_steps_have_an_order(void **state)
+static void test_escalation__commands_may_contain_commas_and_steps_must_be_ordered(void **state)
 {
 	struct escalation_step steps[ESCALATION_STEPS_MAX];
 

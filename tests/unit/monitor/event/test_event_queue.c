@@ -20,7 +20,7 @@ static void read_event(void *arg, struct event *e)
 	r->last = event_retain(e);
 }
 
-static void test_event_queue__each_user_has_all_in_order_and_may_keep_them(void **state)
+static void test_event_queue__subscribers_get_all_events_in_order_and_may_keep_them(void **state)
 {
 	struct loop *loop = loop_new();
 	struct event_queue *q = event_queue_new(loop);

@@ -5,7 +5,7 @@
 #include "monitor/event/event.h"
 #include "unit/unit.h"
 
-static void test_monitor_event__what_is_saved_is_loaded_again(void **state)
+static void test_monitor_event__save_and_load_round_trip(void **state)
 {
 	struct event e = { .time_ms = 1,
 			   .name = "a\tb",
@@ -61,7 +61,7 @@ static void test_monitor_event__what_is_saved_is_loaded_again(void **state)
 	out_release(&out);
 }
 
-static void test_monitor_event__what_is_packed_is_the_same_again(void **state)
+static void test_monitor_event__pack_and_unpack_round_trip(void **state)
 {
 	struct event e = { .time_ms = 1798096549000,
 			   .name = "web1",

@@ -45,7 +45,7 @@ static struct subject *change(struct world *w, enum peer_state state, enum peer_
 	return subject_table_find(w->subjects, SPAN_LITERAL("a"), false);
 }
 
-static void test_subject_table__a_wrong_suspicion_changes_nothing_that_lasts(void **state)
+static void test_subject_table__a_false_suspicion_has_no_lasting_effect(void **state)
 {
 	struct world w;
 	struct subject *s;
@@ -67,7 +67,7 @@ static void test_subject_table__a_wrong_suspicion_changes_nothing_that_lasts(voi
 	end(&w);
 }
 
-static void test_subject_table__a_failure_keeps_its_number_until_it_is_over(void **state)
+static void test_subject_table__an_incident_keeps_its_number_until_recovery(void **state)
 {
 	struct world w;
 	struct subject *s;

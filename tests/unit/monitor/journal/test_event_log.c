@@ -92,7 +92,7 @@ static void add_all(struct world *w, uint64_t count)
 	}
 }
 
-static void test_event_log__half_a_line_was_never_written(void **state)
+static void test_event_log__a_torn_line_is_discarded(void **state)
 {
 	struct world w;
 	uint64_t position;
@@ -124,7 +124,7 @@ static void test_event_log__half_a_line_was_never_written(void **state)
 	end(&w);
 }
 
-static void test_event_log__a_new_file_begins_with_a_summary_and_the_oldest_goes(void **state)
+static void test_event_log__rotation_writes_a_checkpoint_and_deletes_the_oldest_file(void **state)
 {
 	struct world w;
 	uint64_t total;
@@ -147,7 +147,7 @@ static void test_event_log__a_new_file_begins_with_a_summary_and_the_oldest_goes
 	end(&w);
 }
 
-static void test_event_log__after_a_full_disk_a_summary_has_what_was_lost(void **state)
+static void test_event_log__a_checkpoint_restores_what_a_full_disk_lost(void **state)
 {
 	struct world w;
 	uint64_t position;
@@ -172,7 +172,7 @@ static void test_event_log__after_a_full_disk_a_summary_has_what_was_lost(void *
 }
 
 /* A /tmp cleaner or a mistaken rm may delete the log. */
-static void test_event_log__a_file_that_is_removed_comes_back_whole(void **state)
+static void test_event_log__a_deleted_file_is_recreated_with_the_full_state(void **state)
 {
 	struct world w;
 	uint64_t position;
@@ -192,7 +192,7 @@ static void test_event_log__a_file_that_is_removed_comes_back_whole(void **state
 }
 
 /* An undetected bit flip could turn one digit into another. */
-static void test_event_log__a_line_with_a_flipped_bit_is_left_out(void **state)
+static void test_event_log__a_line_with_a_flipped_bit_is_skipped(void **state)
 {
 	struct world w;
 	char bytes[64];

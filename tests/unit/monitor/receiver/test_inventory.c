@@ -29,7 +29,7 @@ static void test_inventory__a_line_names_a_sender_its_zone_and_group(void **stat
 	assert_null(inventory_find(NULL, SPAN_LITERAL("web1")));
 }
 
-static void test_inventory__a_mistake_is_named_with_its_line(void **state)
+static void test_inventory__an_error_reports_its_line_number(void **state)
 {
 	static const struct {
 		const char *text, *why;

@@ -153,7 +153,7 @@ static void live(struct world *w, uint64_t incarnation)
 	say(w, HEARTBEAT_BEAT, incarnation, 3);
 }
 
-static void test_monitor__copies_of_all_that_was_said_change_nothing(void **state)
+static void test_monitor__replayed_frames_change_nothing(void **state)
 {
 	struct world w;
 
@@ -181,7 +181,7 @@ static void test_monitor__copies_of_all_that_was_said_change_nothing(void **stat
 	stop(&w);
 }
 
-static void test_monitor__its_own_questions_are_no_answers(void **state)
+static void test_monitor__a_reflected_ping_is_not_accepted_as_a_pong(void **state)
 {
 	struct world w;
 
@@ -195,7 +195,7 @@ static void test_monitor__its_own_questions_are_no_answers(void **state)
 	stop(&w);
 }
 
-static void test_monitor__who_has_another_key_is_not_heard(void **state)
+static void test_monitor__a_sender_with_the_wrong_key_is_ignored(void **state)
 {
 	struct world w;
 
@@ -228,7 +228,7 @@ static void test_monitor__no_flipped_bit_changes_a_state(void **state)
 	stop(&w);
 }
 
-static void test_monitor__strangers_get_no_answer(void **state)
+static void test_monitor__unauthenticated_frames_get_no_response(void **state)
 {
 	struct pollfd ready = { .events = POLLIN };
 	struct world w;
@@ -246,7 +246,7 @@ static void test_monitor__strangers_get_no_answer(void **state)
 }
 
 /* To prevent amplification, the ping is no larger than the heartbeat that caused it. */
-static void test_monitor__nobody_gets_more_than_he_sends(void **state)
+static void test_monitor__a_response_is_no_larger_than_its_request(void **state)
 {
 	struct world w;
 
@@ -259,7 +259,7 @@ static void test_monitor__nobody_gets_more_than_he_sends(void **state)
 }
 
 /* The sender uses the old key until it restarts. After that, only its new key is accepted. */
-static void test_monitor__two_keys_are_good_while_one_replaces_the_other(void **state)
+static void test_monitor__both_keys_are_accepted_during_key_rotation(void **state)
 {
 	uint8_t key[HMAC_BYTES];
 	struct world w;
@@ -282,7 +282,7 @@ static void test_monitor__two_keys_are_good_while_one_replaces_the_other(void **
 	stop(&w);
 }
 
-static void test_monitor__a_sender_hears_that_its_connection_is_gone(void **state)
+static void test_monitor__a_ping_notifies_the_sender_that_it_has_no_connection(void **state)
 {
 	struct world w;
 
@@ -294,7 +294,7 @@ static void test_monitor__a_sender_hears_that_its_connection_is_gone(void **stat
 	stop(&w);
 }
 
-static void test_monitor__who_should_be_there_and_never_came_is_down(void **state)
+static void test_monitor__an_expected_sender_that_never_appears_is_down(void **state)
 {
 	struct world w;
 
@@ -345,7 +345,7 @@ static void start_with_observers(struct world *w)
 	assert_int_equal(observers_open(&w->observers, &config, "127.0.0.1:9", NULL), 0);
 }
 
-static void test_monitor__a_monitor_gets_one_answer_to_a_question(void **state)
+static void test_monitor__a_query_from_another_monitor_gets_one_response(void **state)
 {
 	struct pollfd ready = { .events = POLLIN };
 	struct heartbeat_view v;

@@ -102,7 +102,7 @@ static uint64_t count_events(struct span text, uint64_t *dropped_out)
 	return count;
 }
 
-static void test_event_output__who_does_not_read_is_told_how_many_are_missing(void **state)
+static void test_event_output__a_stalled_reader_gets_a_count_of_dropped_events(void **state)
 {
 	struct world w;
 	struct loop_poll *poll;
@@ -124,7 +124,7 @@ static void test_event_output__who_does_not_read_is_told_how_many_are_missing(vo
 	end_lines(&w);
 }
 
-static void test_event_output__a_reader_that_is_gone_is_an_error(void **state)
+static void test_event_output__a_closed_pipe_is_an_error(void **state)
 {
 	struct world w;
 

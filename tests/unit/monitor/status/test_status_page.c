@@ -93,7 +93,7 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	end(&w);
 }
 
-static void test_status_page__more_than_fit_are_counted(void **state)
+static void test_status_page__senders_beyond_the_row_limit_are_counted(void **state)
 {
 	struct world w;
 	char name[16];
