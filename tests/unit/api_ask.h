@@ -1,5 +1,6 @@
 /*
- * Requests to api/api on the host of unit/api_host.h, and what is said to them.
+ * Helpers that send requests to api/api on the fake host of unit/api_host.h and check the
+ * responses.
  */
 #ifndef UNIT_API_ASK_H
 #define UNIT_API_ASK_H
@@ -57,7 +58,7 @@ static inline void expect_said(const char *wanted)
 	buf_reset(&host.said);
 }
 
-/* A POST that is answered at once. */
+/* Send a POST request and expect an immediate response with this status and body. */
 static inline void ask(const char *path, const char *body, unsigned status, const char *wanted)
 {
 	struct http_request request = request_of("POST", path, body);
@@ -69,7 +70,7 @@ static inline void ask(const char *path, const char *body, unsigned status, cons
 	expect_said(wanted);
 }
 
-/* A write whose own answer is of no interest: what is said are events. */
+/* Send a write and discard its response, so that host.said collects only watch events. */
 static inline void change(const char *path, const char *body)
 {
 	struct http_request request = request_of("POST", path, body);
@@ -81,7 +82,7 @@ static inline void change(const char *path, const char *body)
 	host_turn();
 }
 
-/* A key of its own with 300 KB. */
+/* Put a value of 300 KB under a key that is derived from number. */
 static inline void put_large(int number)
 {
 	struct buf body = BUF_INIT(16 << 20);

@@ -1,7 +1,8 @@
 /*
- * A host for api/api without sockets, disk and time: a replica that applies at once to a real
- * store, requests whose answers are kept, a clock that stands still. The test's own definitions
- * take the place of those in the library.
+ * A fake host for testing api/api without sockets, a disk or real time.
+ *
+ * The replica applies each write immediately to a real store, responses are recorded, and the clock
+ * advances only in host_pass(). The definitions here override those in the library.
  */
 #ifndef UNIT_API_HOST_H
 #define UNIT_API_HOST_H
@@ -28,42 +29,42 @@ struct host {
 	struct kv_reply reply;
 	struct buf entry;
 	uint64_t index;
-	enum replica_result result; /* of all that is asked */
-	bool is_silent; /* nothing is answered until host_answer */
-	replica_done_fn *done; /* of the last write that waits */
-	void *waiting; /* the arg of the last question */
+	enum replica_result result; /* returned for every read and write */
+	bool is_silent; /* withhold completions; see host_answer() */
+	replica_done_fn *done; /* callback of the last pending write */
+	void *waiting; /* callback argument of the last request */
 	size_t write_count, cancel_count;
 	struct cluster_members members;
-	uint64_t no_space; /* a member with that alarm */
+	uint64_t no_space; /* ID of the member with a NOSPACE alarm, or 0 */
 	loop_fn *on_applied[REPLICA_HOOKS_MAX];
 	void *applied_arg;
 	size_t hook_count;
-	bool is_applied; /* something, in this turn */
+	bool is_applied; /* an entry was applied in this turn */
 	loop_fn *before_sleep;
 	void *sleep_arg;
 	uint64_t now_ms;
 	struct loop_timer timers[128];
 	size_t timer_count;
-	/* Answers. */
+	/* The recorded responses. */
 	struct buf said;
 	unsigned status, chunk_count;
 	bool is_ended, is_dropped;
-	bool is_muted; /* answers other than streams are not kept */
+	bool is_muted; /* record only the bodies of streams */
 	size_t queued_bytes;
 	size_t chunk_bytes_max; /* 0: unlimited */
-	uint64_t kept_max; /* by http_keep */
+	uint64_t kept_max; /* largest size passed to http_keep() */
 	bool is_from_elsewhere; /* requests come from another host */
-	struct address address; /* of the client */
+	struct address address; /* client address */
 	bool is_cut_off;
 	size_t work_count;
-	bool is_work_held; /* other threads finish only in host_finish_work */
+	bool is_work_held; /* background work completes only in host_finish_work() */
 	struct host_work {
 		loop_fn *done;
 		void *arg;
 	} held_works[2];
 	size_t held_count;
-	unsigned reply_count, ok_count; /* of all requests, and of those with status 200 */
-	const struct http_request *answered; /* the last one */
+	unsigned reply_count, ok_count; /* all responses, and those with status 200 */
+	const struct http_request *answered; /* the request that was answered last */
 };
 
 static struct host host;
@@ -122,7 +123,7 @@ void loop_timer_free(struct loop_timer *timer)
 	*timer = (struct loop_timer){ .at_ms = UINT64_MAX };
 }
 
-/* Another thread, which finishes at once unless is_work_held is set. */
+/* Run background work inline. Its completion is deferred if is_work_held is set. */
 void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
 {
 	(void)loop;
@@ -159,7 +160,7 @@ void loop_remove_hook(struct loop *loop, loop_fn *hook, void *arg)
 	host.before_sleep = NULL;
 }
 
-/* The end of a turn: watches read what was applied in it. */
+/* End a turn of the event loop, so that watches see the entries applied during it. */
 static inline void host_turn(void)
 {
 	while (host.is_applied) {
@@ -170,7 +171,7 @@ static inline void host_turn(void)
 	host.before_sleep(host.sleep_arg);
 }
 
-/* Time passes; timers that are due run. */
+/* Advance the clock by ms and run the timers that are due. */
 static inline void host_pass(uint64_t ms)
 {
 	host.now_ms += ms;
@@ -216,7 +217,7 @@ void http_stream_start(struct http_request *request, const char *content_type)
 int http_stream_send(struct http_request *request, struct span chunk)
 {
 	(void)request;
-	assert_true(chunk.len > 0); /* an empty one would be the last */
+	assert_true(chunk.len > 0); /* an empty chunk would end the stream */
 	if (host.chunk_bytes_max > 0 && chunk.len > host.chunk_bytes_max)
 		return -EMSGSIZE;
 	buf_add(&host.said, chunk);
@@ -275,7 +276,7 @@ void http_drop(struct http_request *request)
 
 /* --- replica/replica */
 
-/* Applies what waits. */
+/* Apply the pending write and call its callback. */
 static inline void host_answer(void)
 {
 	replica_done_fn *done = host.done;

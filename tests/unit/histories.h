@@ -1,9 +1,12 @@
 /*
- * Histories made by simulating real objects with concurrent clients: linearizable by construction,
- * the same for the same seed. A client that gets no answer (info) goes on as a new process, and its
- * operation takes effect before, much later, or never.
+ * Generates histories by simulating concurrent clients of real objects.
  *
- * Needs neither cmocka nor the library, so that tests/lib can make histories for shells too.
+ * The histories are linearizable by construction, and the same seed gives the same history. A
+ * client that gets no response (an info event) continues as a new process. Its operation may
+ * already have taken effect, may do so much later, or never.
+ *
+ * This header needs neither cmocka nor the library, so tests/lib can also use it to generate
+ * histories for shell tests.
  */
 #ifndef UNIT_HISTORIES_H
 #define UNIT_HISTORIES_H
@@ -40,7 +43,7 @@ struct made_event {
 	enum made_type type;
 	enum made_op op;
 	unsigned process, key;
-	int64_t value, second; /* MADE_NIL: none */
+	int64_t value, second; /* MADE_NIL if absent */
 };
 
 enum made_model {
@@ -54,7 +57,7 @@ struct making {
 	enum made_model model;
 	unsigned clients, keys;
 	size_t ops;
-	unsigned values; /* 0: each write has one of its own */
+	unsigned values; /* number of distinct values; 0: every write is unique */
 	unsigned cas_percent, read_percent, info_percent;
 };
 
@@ -72,14 +75,14 @@ struct made_client {
 struct made {
 	struct making how;
 	uint64_t random;
-	struct made_event *events; /* free with free */
+	struct made_event *events; /* the caller frees this with free() */
 	size_t count, ops_left;
 	int64_t *objects; /* value, sum, or holder + 1 */
 	int64_t *tokens;
 	int64_t next_value;
 	unsigned next_process;
 	struct made_client clients[MADE_CLIENTS_MAX];
-	struct made_event ghosts[MADE_GHOSTS_MAX]; /* to take effect later */
+	struct made_event ghosts[MADE_GHOSTS_MAX]; /* operations that take effect later */
 	size_t ghost_count;
 };
 
@@ -98,7 +101,7 @@ static inline int64_t made_value(struct made *m)
 	return m->how.values == 0 ? m->next_value++ : (int64_t)made_below(m, m->how.values);
 }
 
-/* What the client calls next. */
+/* Choose the client's next operation. */
 static inline void made_call(struct made *m, struct made_client *c)
 {
 	struct made_event *e = &c->event;
@@ -124,7 +127,7 @@ static inline void made_call(struct made *m, struct made_client *c)
 	}
 }
 
-/* The operation takes effect; false where it cannot. */
+/* Apply an operation to its object. Return false if its precondition does not hold. */
 static inline bool made_apply(struct made *m, struct made_event *e)
 {
 	int64_t *object = &m->objects[e->key];
@@ -169,7 +172,10 @@ static inline void made_add(struct made *m, enum made_type type, const struct ma
 	m->count++;
 }
 
-/* No answer: the operation becomes a ghost, or nothing, and the client a new process. */
+/*
+ * Lose the response to the client's operation. If the operation has not taken effect yet, it
+ * becomes a ghost or is dropped. The client continues as a new process.
+ */
 static inline void made_lose(struct made *m, struct made_client *c)
 {
 	bool may_haunt = c->phase == MADE_CALLED && c->event.op != MADE_ACQUIRE;
@@ -188,7 +194,7 @@ static inline void made_step(struct made *m)
 	if (m->ghost_count > 0 && made_random(m, 3)) {
 		size_t which = made_below(m, (unsigned)m->ghost_count);
 
-		(void)made_apply(m, &m->ghosts[which]); /* a ghost that cannot has no effect */
+		(void)made_apply(m, &m->ghosts[which]); /* a ghost that fails has no effect */
 		m->ghosts[which] = m->ghosts[--m->ghost_count];
 	}
 	switch (c->phase) {
@@ -220,7 +226,7 @@ static inline void made_step(struct made *m)
 	}
 }
 
-/* Makes a history; the events are freed with free. */
+/* Generate a history. The caller frees its events with free(). */
 static inline struct made made_history(const struct making *how)
 {
 	struct made m = { .how = *how, .random = how->seed, .ops_left = how->ops };
@@ -237,7 +243,7 @@ static inline struct made made_history(const struct making *how)
 	while (is_running) {
 		made_step(&m);
 		is_running = m.ops_left > 0;
-		/* The last ones return; one in eight histories is cut off instead. */
+		/* Let the open operations return, except in one history in eight. */
 		for (unsigned i = 0; how->seed % 8 != 0 && i < how->clients; i++)
 			is_running = is_running || m.clients[i].phase != MADE_IDLE;
 	}
@@ -248,8 +254,9 @@ static inline struct made made_history(const struct making *how)
 }
 
 /*
- * Gives a read behind the first third the value that one of its key gave `back` reads earlier,
- * where it is another one, or for 0 a value that nobody wrote; false where there is no such read.
+ * Corrupt one read after the first third of the history. The read gets the value that its key
+ * returned `back` reads earlier, which must differ from its own. If back is 0, it gets a value that
+ * was never written. Return false if there is no suitable read.
  */
 static inline bool made_spoil(struct made *m, size_t back)
 {

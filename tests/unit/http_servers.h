@@ -1,21 +1,21 @@
 /*
- * An HTTP server of a few lines for tests: a child process that does what a script says, one letter
- * a request, and exits with the number of requests that it has seen.
+ * A minimal scripted HTTP server for tests. It runs in a child process, handles each request as the
+ * next letter of its script specifies, and exits with the number of requests that it received.
  *
- *	a  answers {"n":N}, N the number of the request
- *	c  closes the connection without an answer
- *	s  says nothing until the client hangs up
- *	l  answers as `a`, once it has read a large body to its end
- *	x  answers status 413 to a large body, and reads no more of it until a byte is in `go`
- *	t  sends the next of server_texts, byte by byte, and closes the connection
- *	p  answers in pieces: the second comes when a byte is in the pipe `go`
- *	h  begins an answer and closes the connection
- *	d  answers as to a change that was made
- *	e  answers status 503 with the error that a cluster without a leader gives
- *	n  answers that it wants to know who asks
- *	u  answers status 503: the request timed out on its way through the cluster
- *	w  sends the next text of server_streams as a stream and closes the connection, or
- *	   exits with SERVER_SURPRISED where the request does not have the text before it
+ *	a  respond with {"n":N}, where N is the number of the request
+ *	c  close the connection without responding
+ *	s  stay silent until the client disconnects
+ *	l  read a large body to its end, then respond as for `a`
+ *	x  reject a large body with status 413, and close once a byte arrives on `go`
+ *	t  send the next of server_texts byte by byte, then close the connection
+ *	p  respond in two chunks; send the second once a byte arrives on the pipe `go`
+ *	h  send part of a response, then close the connection
+ *	d  respond as to a successful write
+ *	e  respond with status 503: the cluster has no leader
+ *	n  respond with status 400: authentication is required
+ *	u  respond with status 503: the request timed out inside the cluster
+ *	w  stream the response of the next pair in server_streams, then close the connection;
+ *	   exit with SERVER_SURPRISED if the request lacks the pair's expected text
  */
 #ifndef UNIT_HTTP_SERVERS_H
 #define UNIT_HTTP_SERVERS_H
@@ -33,23 +33,26 @@ enum {
 	SERVER_REQUEST_BYTES = 4096
 };
 
-/* Set before the start: pairs of a text that a request must have and the stream that answers it. */
+/*
+ * Set these before server_start(). server_streams holds pairs: a text that the request must
+ * contain, and the stream to send in response.
+ */
 static const char *const *server_streams;
 static const char *const *server_texts;
 static const char *server_host = "127.0.0.1"; /* or "localhost" or "[::1]" */
 
 struct http_server_child {
 	pid_t pid;
-	int go; /* a byte written here lets the second piece out */
+	int go; /* write a byte here to resume the actions p and x */
 	char url[64];
 };
 
 static inline void server_say(int fd, const char *text)
 {
-	(void)!write(fd, text, strlen(text)); /* a client that is gone ends the connection */
+	(void)!write(fd, text, strlen(text)); /* the client may have disconnected */
 }
 
-/* Reads one request whose body, if it has one, ends with a brace; false when there is none. */
+/* Read one request, whose body must end with a brace. Return false if the connection ends first. */
 static inline bool server_read(int fd, char text[static SERVER_REQUEST_BYTES])
 {
 	size_t size = 0;
@@ -89,7 +92,7 @@ static inline void server_read_on(int fd, const char *request)
 static inline void server_spell(int fd, const char *text)
 {
 	for (; *text != '\0'; text++)
-		(void)!write(fd, text, 1); /* a client that is gone ends the connection */
+		(void)!write(fd, text, 1); /* the client may have disconnected */
 }
 
 static inline void server_pieces(int fd, int go)
@@ -114,7 +117,7 @@ static inline void server_stream(int fd, const char *request)
 	server_streams += 2;
 }
 
-/* False when the connection is to be closed. */
+/* Perform one action of the script. Return false if the connection should be closed. */
 static inline bool server_act(int fd, const char *request, char action, int go, int number)
 {
 	char text[64];
@@ -153,7 +156,7 @@ static inline bool server_act(int fd, const char *request, char action, int go, 
 		server_pieces(fd, go);
 		return true;
 	case 's':
-		(void)!read(fd, text, 1); /* returns when the client hangs up */
+		(void)!read(fd, text, 1); /* returns when the client disconnects */
 		return false;
 	case 'w':
 		server_stream(fd, request);
@@ -193,11 +196,11 @@ static inline struct http_server_child server_start(const char *script)
 	int listener, ends[2];
 
 	assert_true(address_parse(span_str(any), &address));
-	/* As long as this process lives: nobody else answers there when the server has ended. */
+	/* Reserve the port until this process exits, so that no other server can reuse it. */
 	assert_true(socket_reserve(&address, &address) >= 0);
 	listener = socket_listen(&address, &address);
 	assert_true(listener >= 0);
-	assert_int_equal(fcntl(listener, F_SETFL, 0), 0); /* the child waits in it */
+	assert_int_equal(fcntl(listener, F_SETFL, 0), 0); /* the child blocks in accept() */
 	assert_int_equal(pipe(ends), 0);
 	(void)snprintf(server.url, sizeof(server.url), "http://%s%s", server_host,
 		       strrchr(address_text(&address, text), ':'));
@@ -215,7 +218,10 @@ static inline struct http_server_child server_start(const char *script)
 	return server;
 }
 
-/* How many requests it has seen: all of its script, when the client has closed its connections. */
+/*
+ * Wait for the server to exit. Return the number of requests that it received, or -1 if a signal
+ * killed it. The server exits only after running its whole script.
+ */
 static inline int server_end(const struct http_server_child *server)
 {
 	int status;

@@ -1,6 +1,6 @@
 /*
- * An HTTP server over real sockets, for tests. The client is a blocking function in a thread of the
- * loop's pool; when it returns the loop stops.
+ * A test fixture that runs an HTTP server on real sockets. The client is a blocking function that
+ * runs in the event loop's thread pool; the loop stops when it returns.
  */
 #ifndef UNIT_HTTP_WORLD_H
 #define UNIT_HTTP_WORLD_H
@@ -18,7 +18,7 @@
 enum {
 	ANSWER_BYTES = 1 << 16,
 	PATIENCE_S = 60,
-	LARGE_BYTES = 40 << 20, /* more than the kernel takes at once */
+	LARGE_BYTES = 40 << 20, /* more than the socket buffers hold */
 };
 
 struct world {
@@ -29,14 +29,14 @@ struct world {
 	struct http_request *waiting;
 	atomic_int gone;
 	void (*client)(struct world *);
-	atomic_size_t queued_max, open; /* open: connections, as of the last turn */
-	/* of the client */
+	atomic_size_t queued_max, open; /* open: connection count at the last turn */
+	/* The client's state. */
 	char said[ANSWER_BYTES];
 	size_t size, squeezed;
-	struct span text; /* to send */
+	struct span text; /* the request to send */
 };
 
-/* --- The server's side */
+/* --- Server side */
 
 static inline void note_gone(struct http_request *request)
 {
@@ -65,7 +65,7 @@ static inline void stream(struct world *w, struct http_request *request)
 	(void)w;
 }
 
-/* Sends to a client that does not read, until the cap. */
+/* Stream to a client that does not read, until the send queue reaches its limit. */
 static inline void flood(struct world *w, struct http_request *request)
 {
 	static const size_t size = 1 << 20;
@@ -78,7 +78,7 @@ static inline void flood(struct world *w, struct http_request *request)
 	http_drop(request);
 }
 
-/* Letters x, in memory that the connection may take over. */
+/* Respond with LARGE_BYTES of 'x', in a buffer that the connection may take ownership of. */
 static inline void reply_buf(struct http_request *request)
 {
 	struct buf body = BUF_INIT(LARGE_BYTES);
@@ -111,7 +111,7 @@ static inline void on_request(void *arg, struct http_request *request)
 	}
 }
 
-/* --- The client's side */
+/* --- Client side */
 
 static inline int client_connect(const struct world *w)
 {
@@ -129,12 +129,12 @@ static inline void client_send(int fd, struct span text)
 		ssize_t n = send(fd, text.data, text.len, MSG_NOSIGNAL);
 
 		if (n <= 0)
-			return; /* the server has refused the rest */
+			return; /* the server rejected the rest */
 		text = span_from(text, (size_t)n);
 	}
 }
 
-/* Reads until the server ends the connection. */
+/* Read until the server closes the connection. */
 static inline void client_read_all(struct world *w, int fd)
 {
 	ssize_t n;
@@ -142,7 +142,7 @@ static inline void client_read_all(struct world *w, int fd)
 	while ((n = recv(fd, w->said + w->size, sizeof(w->said) - 1 - w->size, 0)) > 0)
 		w->size += (size_t)n;
 	w->said[w->size] = '\0';
-	assert_true(n == 0 || errno == ECONNRESET); /* it may have closed before we asked */
+	assert_true(n == 0 || errno == ECONNRESET); /* it may close before reading */
 }
 
 static inline void client_ask(struct world *w)
@@ -154,7 +154,7 @@ static inline void client_ask(struct world *w)
 	close(fd);
 }
 
-/* Byte by byte, so that the server sees each piece on its own now and then. */
+/* Send the request byte by byte, so that the server sometimes reads single bytes. */
 static inline void client_drip(struct world *w)
 {
 	int fd = client_connect(w);
@@ -167,7 +167,7 @@ static inline void client_drip(struct world *w)
 	close(fd);
 }
 
-/* Sends the last byte, the body, when it has leave to. */
+/* Send the headers, wait for an interim response (100 Continue), then send the one-byte body. */
 static inline void client_obey(struct world *w)
 {
 	int fd = client_connect(w);

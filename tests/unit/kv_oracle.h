@@ -1,14 +1,15 @@
 /*
- * A store in linear arrays: the keys as they are now, and every change since the last compaction
- * with what was before it. It says what core/kv must answer; it is slow, recursive and short.
- * Included behind unit/kvs.h.
+ * A reference model of core/kv, which computes the responses that the real store must give.
+ *
+ * The model keeps the current keys in an array, and a log of every change since the last compaction
+ * together with the previous value. It favors brevity over speed. Include it after unit/kvs.h.
  */
 #ifndef UNIT_KV_ORACLE_H
 #define UNIT_KV_ORACLE_H
 
 enum {
 	ORACLE_KEYS = 20,
-	ORACLE_LEASES = 5, /* ids 1 to this */
+	ORACLE_LEASES = 5, /* lease IDs range from 1 to this */
 	ORACLE_VALUE_BYTES = 8,
 	ORACLE_DEPTH = 8,
 	ORACLE_OPS = 64
@@ -30,8 +31,8 @@ struct oracle {
 	struct oracle_key keys[ORACLE_KEYS];
 	struct oracle_change *log;
 	size_t log_count, log_cap;
-	uint64_t revision, compact, writing; /* writing: the revision of this entry */
-	uint64_t lease_renewal[ORACLE_LEASES + 1]; /* 0: not there */
+	uint64_t revision, compact, writing; /* writing: revision of the current entry */
+	uint64_t lease_renewal[ORACLE_LEASES + 1]; /* index of the last renewal; 0: no lease */
 };
 
 static const char *oracle_name(size_t key)
@@ -84,7 +85,7 @@ static uint64_t oracle_now(const struct oracle *o)
 	return o->writing > o->revision ? o->writing : o->revision;
 }
 
-/* The keys as they were: what came later is undone. */
+/* Compute the keys at a revision by undoing all later changes. */
 static void oracle_at(const struct oracle *o, uint64_t revision, struct oracle_key *keys)
 {
 	memcpy(keys, o->keys, sizeof(o->keys));
@@ -132,7 +133,7 @@ static enum kv_error oracle_lease(struct oracle *o, const struct kv_entry *e, ui
 	return KV_OK;
 }
 
-/* --- Programs. A path names the transactions around an operation, and the list in each. */
+/* --- Programs. A path lists an operation's enclosing transactions and its branch in each. */
 
 struct oracle_path {
 	size_t depth;
@@ -144,7 +145,7 @@ struct oracle_run {
 	const struct kv_program *p;
 	struct oracle_key start[ORACLE_KEYS];
 	struct oracle_path paths[ORACLE_OPS];
-	size_t compares; /* used so far, as the walk goes */
+	size_t compares; /* comparisons that the walk has consumed */
 	bool succeeded[ORACLE_OPS];
 };
 
@@ -188,7 +189,7 @@ static bool oracle_holds(const struct oracle_run *r, const struct kv_compare *c)
 	return count > 0 || (c->target != KV_COMPARE_VALUE && oracle_holds_for(c, &absent));
 }
 
-/* Walks the operation at i; gives the index behind it. */
+/* Walk operation i and the operations nested in it. Return the index of the next operation. */
 static size_t oracle_walk(struct oracle_run *r, size_t i, struct oracle_path path)
 {
 	const struct kv_op *op = &r->p->ops[i];

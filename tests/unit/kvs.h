@@ -1,6 +1,6 @@
 /*
- * A store with short ways to apply entries to it, for tests of core/kv. Included behind
- * unit/unit.h. Every entry goes through its bytes.
+ * A store with shorthand functions for applying entries, for the tests of core/kv. Every entry is
+ * encoded and decoded on its way to the store. Include this header after unit/unit.h.
  */
 #ifndef UNIT_KVS_H
 #define UNIT_KVS_H
@@ -14,9 +14,9 @@
 struct kvs {
 	struct kv *kv;
 	uint64_t index;
-	uint64_t client, sequence; /* of the next entry */
-	struct kv_reply reply; /* of the last entry or range */
-	struct buf bytes; /* of the last entry */
+	uint64_t client, sequence; /* used for the next entry */
+	struct kv_reply reply; /* reply to the last entry or range query */
+	struct buf bytes; /* encoding of the last entry */
 };
 
 static inline struct kvs kvs_new(void)
@@ -45,7 +45,7 @@ static inline void kvs_encode(struct buf *b, const struct kv_entry *entry)
 	assert_int_equal(wire_end(&w), 0);
 }
 
-/* Applies an entry, with the client and the sequence of s; the error is that of the reply. */
+/* Apply an entry with the client ID and sequence number in s. Return the reply's error. */
 static inline enum kv_error kvs_apply(struct kvs *s, struct kv_entry entry)
 {
 	entry.client = s->client;
@@ -55,7 +55,7 @@ static inline enum kv_error kvs_apply(struct kvs *s, struct kv_entry entry)
 	return s->reply.error;
 }
 
-/* Applies a program, and releases it. */
+/* Apply a program and release it. */
 static inline enum kv_error kvs_run(struct kvs *s, struct kv_program *p)
 {
 	enum kv_error error =
@@ -96,7 +96,7 @@ static inline struct kv_op kvs_txn_op(uint32_t compares, uint32_t success, uint3
 	return (struct kv_op){ .type = KV_OP_TXN, .txn = { compares, success, failure, 0 } };
 }
 
-/* Gives back the revision of the store. */
+/* Put a key and return the store's new revision. */
 static inline uint64_t kvs_put(struct kvs *s, const char *key, const char *value)
 {
 	assert_int_equal(kvs_op(s, kvs_put_op(key, value)), KV_OK);
@@ -111,7 +111,7 @@ static inline enum kv_error kvs_put_leased(struct kvs *s, const char *key, uint6
 	return kvs_op(s, op);
 }
 
-/* Gives back how many keys were deleted. */
+/* Delete a range and return the number of deleted keys. */
 static inline uint64_t kvs_delete(struct kvs *s, const char *key, const char *end)
 {
 	assert_int_equal(kvs_op(s, kvs_delete_op(key, end)), KV_OK);
@@ -137,7 +137,7 @@ static inline uint64_t kvs_revision(const struct kvs *s)
 	return status.revision;
 }
 
-/* A range from key to end at a revision; the items are in the reply. */
+/* Read the range from key to end at a revision into s->reply. Return the number of items. */
 static inline size_t kvs_range(struct kvs *s, const char *key, const char *end, uint64_t revision)
 {
 	struct kv_range range = { .keys = { span_str(key), span_str(end) }, .revision = revision };
@@ -146,7 +146,7 @@ static inline size_t kvs_range(struct kvs *s, const char *key, const char *end, 
 	return s->reply.item_count;
 }
 
-/* What the reply holds: "a=1 b=2". */
+/* Format the items of a reply as "a=1 b=2", in a static buffer. */
 static inline const char *kvs_shown(const struct kv_reply *reply)
 {
 	static char text[UNIT_SAID_BYTES];
@@ -164,7 +164,7 @@ static inline const char *kvs_shown(const struct kv_reply *reply)
 	return text;
 }
 
-/* All keys at a revision, shown; 0 is now. */
+/* Format all keys at a revision (0 for the current one) as kvs_shown() does. */
 static inline const char *kvs_all(struct kvs *s, uint64_t revision)
 {
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") },

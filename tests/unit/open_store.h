@@ -1,5 +1,5 @@
 /*
- * A store for tests that cannot go on without it.
+ * Opens a store, and fails the test if that is not possible.
  */
 #ifndef UNIT_OPEN_STORE_H
 #define UNIT_OPEN_STORE_H

@@ -1,9 +1,9 @@
 /*
- * Replicas in one process, on one loop, with links that lose nothing unless they are cut. Included
- * behind unit/unit.h.
+ * A cluster of replicas that share one process and one event loop. By default, its links are
+ * reliable until a test cuts them. Include this header after unit/unit.h.
  *
- * A test runs the loop until a fact holds; it fails after a long time, which only a broken cluster
- * needs.
+ * A test runs the loop until a condition holds. The timeout is long enough that only a broken
+ * cluster reaches it.
  */
 #ifndef UNIT_REPLICAS_H
 #define UNIT_REPLICAS_H
@@ -19,7 +19,7 @@
 
 enum {
 	REPLICAS_MAX = 3,
-	REPLICAS_LARGE_BYTES = 4096, /* of a frame, for `thin` */
+	REPLICAS_LARGE_BYTES = 4096, /* smallest frame that `thin` holds back */
 	REPLICAS_PATIENCE_MS = 120000
 };
 
@@ -37,9 +37,9 @@ struct replicas;
 struct replicas_member {
 	struct replicas *cluster;
 	struct unit_dir dir;
-	struct replica *replica; /* NULL: it is down */
+	struct replica *replica; /* NULL while the member is down */
 	uint64_t boots;
-	uint64_t secret; /* of the folder; 0: that of its place */
+	uint64_t secret; /* data directory's secret; 0: derived from the index */
 	char failure[600];
 };
 
@@ -54,11 +54,12 @@ struct replicas {
 	uint64_t sessions[REPLICAS_MAX][REPLICAS_MAX]; /* 0: no link */
 	uint64_t last_session;
 	struct replicas_frame *first, **end;
-	uint32_t thin; /* to the member behind this place nothing large gets through; 0: all does */
+	uint32_t thin; /* ID of a member that receives no large frames; 0: none */
 	replicas_fact *fact;
 	uint64_t give_up_ms;
-	struct replica_config config; /* what all have alike */
-	bool (*loses)(struct replicas *c, const struct replicas_frame *f); /* NULL: none */
+	struct replica_config config; /* settings shared by all members */
+	/* Selects frames to drop; may be NULL. */
+	bool (*loses)(struct replicas *c, const struct replicas_frame *f);
 	void *user;
 };
 
@@ -99,7 +100,7 @@ static inline void replicas_differs(void *arg)
 	replicas_failed(arg, "differs");
 }
 
-/* Puts a frame back that has to wait. */
+/* Requeue a large frame that is addressed to the `thin` member. Return whether it was requeued. */
 static inline bool replicas_hold(struct replicas *c, struct replicas_frame *f)
 {
 	if (f->to + 1 != c->thin || f->size < REPLICAS_LARGE_BYTES)
@@ -110,7 +111,10 @@ static inline bool replicas_hold(struct replicas *c, struct replicas_frame *f)
 	return true;
 }
 
-/* The turn of each member; delivers what was sent, and looks whether the loop may end. */
+/*
+ * Give each member a turn, deliver the queued frames, and stop the loop if the condition holds or
+ * the timeout has expired.
+ */
 static inline void replicas_pump(void *arg)
 {
 	struct replicas *c = arg;
@@ -151,10 +155,10 @@ static inline void replicas_pump(void *arg)
 
 static inline void replicas_pulse(void *arg)
 {
-	(void)arg; /* it only wakes the loop */
+	(void)arg; /* the timer only wakes the loop */
 }
 
-/* What became of a cluster that does not do what it should. */
+/* Print the status of each member, to help diagnose a failure. */
 static inline void replicas_print(const struct replicas *c)
 {
 	print_message("# %s\n", c->protocol);
@@ -172,7 +176,9 @@ static inline void replicas_print(const struct replicas *c)
 	}
 }
 
-/* A macro, so that the failure names the line of the test. */
+/*
+ * Run the loop until holds(c) is true. This is a macro so that a failure reports the test's line.
+ */
 #define replicas_until(c, holds) \
 	do { \
 		(c)->fact = (holds); \
@@ -183,7 +189,7 @@ static inline void replicas_print(const struct replicas *c)
 		assert_null((c)->fact); \
 	} while (0)
 
-/* Connects two members or cuts them apart. */
+/* Connect or disconnect two members. */
 static inline void replicas_link(struct replicas *c, uint32_t a, uint32_t b, bool is_up)
 {
 	uint64_t old = c->sessions[a][b], session = is_up ? ++c->last_session : 0;
@@ -208,8 +214,7 @@ static inline int replicas_start(struct replicas *c, uint32_t at, struct err *er
 
 	config.loop = c->loop;
 	if (config.leader_wait_ms == 0)
-		config.leader_wait_ms =
-			REPLICAS_PATIENCE_MS; /* whatever the machine is busy with */
+		config.leader_wait_ms = REPLICAS_PATIENCE_MS; /* tolerate a heavily loaded host */
 	config.dir = m->dir.path;
 	config.protocol = c->protocol;
 	config.cluster = 77;
@@ -240,7 +245,7 @@ static inline void replicas_stop(struct replicas *c, uint32_t at)
 	replica_close(r);
 }
 
-/* A cluster of new members, all started. Not to be copied: the members point to it. */
+/* Create a cluster and start its members. Do not copy *c, because the members point to it. */
 static inline void replicas_make(struct replicas *c, const char *protocol, uint32_t count)
 {
 	*c = (struct replicas){
@@ -296,7 +301,7 @@ static inline void replicas_end(struct replicas *c)
 	loop_free(c->loop);
 }
 
-/* The member that leads, by its place; count where none does. */
+/* Return the index of the leader, or c->count if there is none. */
 static inline uint32_t replicas_leader(struct replicas *c)
 {
 	for (uint32_t i = 0; i < c->count; i++) {
@@ -311,7 +316,10 @@ static inline uint32_t replicas_leader(struct replicas *c)
 	return c->count;
 }
 
-/* Whether all that are up have applied the same. */
+/*
+ * Return whether all running members know a leader and have applied the same index. Fail the test
+ * if their stores differ at that index.
+ */
 static inline bool replicas_are_level(struct replicas *c)
 {
 	uint64_t applied = 0, hash = 0;

@@ -1,5 +1,5 @@
 /*
- * Rings from text and keys by number, for tests of core/ring.
+ * Helpers for the tests of core/ring: rings parsed from text, and numbered keys.
  */
 #ifndef UNIT_RINGS_H
 #define UNIT_RINGS_H
@@ -12,7 +12,7 @@ enum {
 	RINGS_KEY_BYTES = 24
 };
 
-/* The layout to give with a text: a ring file has its own. */
+/* Return the layout argument for parsing text: -1 for a ring file, which specifies its own. */
 static inline int rings_layout(const char *text, enum ring_layout layout)
 {
 	bool is_file = strstr(text, "hashring ") != NULL || strstr(text, "hashring\t") != NULL ||
@@ -21,7 +21,7 @@ static inline int rings_layout(const char *text, enum ring_layout layout)
 	return is_file ? -1 : (int)layout;
 }
 
-/* A spec from a ring file or bare list that must be good. */
+/* Parse a ring file or a bare list of nodes, which must be valid. */
 static inline struct ring_spec rings_spec(const char *text, enum ring_layout layout)
 {
 	struct ring_spec spec;
@@ -46,7 +46,7 @@ static inline struct ring *rings_ring(const struct ring_spec *spec, uint32_t rep
 	return ring;
 }
 
-/* A ring straight from text. */
+/* Build a ring directly from text. */
 static inline struct ring *rings_parse(const char *text, enum ring_layout layout, uint32_t replicas)
 {
 	struct ring_spec spec = rings_spec(text, layout);
@@ -85,7 +85,7 @@ static inline void rings_keys_release(struct rings_keys *k)
 	free(k->spans);
 }
 
-/* The nodes of all keys, `replicas` each; freed with free. */
+/* Map each key to `replicas` nodes. The caller frees the result with free(). */
 static inline uint32_t *rings_map(const struct ring *ring, const struct rings_keys *k,
 				  uint32_t replicas)
 {
@@ -96,7 +96,7 @@ static inline uint32_t *rings_map(const struct ring *ring, const struct rings_ke
 	return nodes;
 }
 
-/* The same from text. */
+/* Map the keys as rings_map() does, on a ring parsed from text. */
 static inline uint32_t *rings_map_text(const char *text, enum ring_layout layout,
 				       const struct rings_keys *k, uint32_t replicas)
 {

@@ -1,6 +1,6 @@
 /*
- * Small random histories, right and wrong ones, and a judge that tries every order of their
- * operations.
+ * Small random histories, linearizable or not, and a brute-force checker that tries every order of
+ * their operations.
  */
 #ifndef UNIT_SMALL_HISTORIES_H
 #define UNIT_SMALL_HISTORIES_H
@@ -28,7 +28,7 @@ static inline const struct history_verb *small_verb(enum history_model model, co
 	return verb;
 }
 
-/* Values are 0 (nil) to 3, amounts -1 to 2, tokens 0 to 3. */
+/* Choose a random operation. Values are 0 (nil) to 3, increments -1 to 2, and tokens 0 to 3. */
 static inline void small_fill(struct history_op *op, enum history_model model, uint64_t *random)
 {
 	static const char *const names[][3] = {
@@ -66,7 +66,7 @@ static inline void small_fill(struct history_op *op, enum history_model model, u
 	}
 }
 
-/* A history of up to four processes, of which each op returns, or never, by chance. */
+/* Generate a history of up to four processes, in which random operations never return. */
 static inline void small_make(struct small_history *h, enum history_model model, uint64_t *random)
 {
 	size_t processes = 1 + unit_below(random, 4),
@@ -100,10 +100,10 @@ static inline void small_make(struct small_history *h, enum history_model model,
 
 struct small_judge {
 	const struct history_slice *slice;
-	uint32_t done; /* bits of ops */
+	uint32_t done; /* bit set of the operations linearized so far */
 };
 
-/* Whether an operation is one of the slice, and whether it must be in the order. */
+/* Return whether op belongs to the slice. Set *must if every linearization has to include it. */
 static inline bool small_takes_part(const struct history_slice *s, const struct history_op *op,
 				    bool *must)
 {
@@ -113,7 +113,10 @@ static inline bool small_takes_part(const struct history_slice *s, const struct 
 	return op->invoked < s->end && (!is_known || op->returned >= s->start);
 }
 
-/* Whether op may come next: none that returned before its call is left, none behind it is there. */
+/*
+ * Return whether the operation may be linearized next: every required operation that returned
+ * before its call is already linearized, and no operation called after its return is.
+ */
 static inline bool small_may_come(const struct small_judge *j, size_t index)
 {
 	const struct history_op *ops = j->slice->part.ops, *op = &ops[index];
@@ -131,7 +134,7 @@ static inline bool small_may_come(const struct small_judge *j, size_t index)
 	return true;
 }
 
-/* Tries every order from here on. */
+/* Try every order of the remaining operations. Return whether one of them is valid. */
 static inline bool small_orders(struct small_judge *j, const struct history_state *state)
 {
 	const struct history_part *part = &j->slice->part;
@@ -149,7 +152,7 @@ static inline bool small_orders(struct small_judge *j, const struct history_stat
 			continue;
 		if (!must && (part->ops[i].verb->kind == HISTORY_READ ||
 			      part->ops[i].verb->kind == HISTORY_COUNT))
-			continue; /* no result, or one that may lie before the start */
+			continue; /* the read has no result, or may precede the slice */
 		if (!history_step(&part->ops[i], state, &after))
 			continue;
 		j->done |= (uint32_t)1 << i;
@@ -159,7 +162,10 @@ static inline bool small_orders(struct small_judge *j, const struct history_stat
 	return is_complete;
 }
 
-/* The verdict of the slice; a free state is every state that could matter, one after the other. */
+/*
+ * Return whether the slice is linearizable. If its initial state is unconstrained, try every state
+ * that could matter.
+ */
 static inline bool small_is_ordered(enum history_model model, const struct history_slice *slice)
 {
 	struct small_judge j = { .slice = slice };

@@ -1,6 +1,6 @@
 /*
- * Histories for tests, out of TSV with blanks for tabs, and out of simulations. Included behind
- * unit/unit.h and unit/histories.h.
+ * Builds histories for tests from simulations, or from TSV text that uses spaces instead of tabs.
+ * Include this header after unit/unit.h and unit/histories.h.
  */
 #ifndef UNIT_TEXT_HISTORY_H
 #define UNIT_TEXT_HISTORY_H
@@ -10,7 +10,7 @@
 #include "core/history/history.h"
 #include "unit/unit.h"
 
-/* The first four blanks of a line are tabs. */
+/* Add one event to the history, treating the first four spaces of its line as tabs. */
 static inline void text_history_add(struct history *h, struct history_event_reader *r,
 				    struct span line, uint64_t number)
 {
@@ -32,7 +32,7 @@ static inline void text_history_add(struct history *h, struct history_event_read
 	assert_int_equal(history_add(h, &event, number, &err), 0);
 }
 
-/* A history that has ended; freed with history_free. */
+/* Parse a complete history. The caller frees it with history_free(). */
 static inline struct history *text_history(enum history_model model, const char *text)
 {
 	struct history *h = history_new(model, 1 << 20);
@@ -50,7 +50,7 @@ static inline struct history *text_history(enum history_model model, const char 
 	return h;
 }
 
-/* A simulated one. */
+/* Convert a simulated history. The caller frees the result with history_free(). */
 static inline struct history *made_into_history(const struct made *m, enum history_model model)
 {
 	static const char *const ops[] = { "read", "write", "cas", "add", "acquire", "release" };

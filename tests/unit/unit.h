@@ -1,8 +1,8 @@
 /*
- * What unit tests share: random numbers that can be repeated, a folder of their own, and a child
- * process whose end is the thing that is tested. Included by tests alone, behind cmocka.
+ * Helpers shared by the unit tests: reproducible random numbers, temporary directories, and child
+ * processes for testing how code terminates. Include this header only in tests, after cmocka.
  *
- * Random tests take their seed from a constant; HOLDFAST_SEED in the environment replaces it.
+ * Randomized tests use a constant seed, which the environment variable HOLDFAST_SEED overrides.
  */
 #ifndef UNIT_UNIT_H
 #define UNIT_UNIT_H
@@ -24,7 +24,7 @@ enum {
 	UNIT_SAID_BYTES = 1 << 16
 };
 
-/* The seed of a random test, said before anything can fail. */
+/* Return the seed for a randomized test, and print it before anything can fail. */
 static inline uint64_t unit_seed(uint64_t standard)
 {
 	const char *wanted = getenv("HOLDFAST_SEED");
@@ -34,41 +34,44 @@ static inline uint64_t unit_seed(uint64_t standard)
 	return seed;
 }
 
-/* The next number (splitmix64). */
+/* Return the next pseudorandom number (SplitMix64). */
 static inline uint64_t unit_random(uint64_t *state)
 {
 	return splitmix_next(state);
 }
 
 /*
- * HOLDFAST_FEW is set where the code runs thirty times slower, under valgrind, and is looked at for
- * values that were never set. It finds them in the first cases as well as in a million.
+ * Return whether HOLDFAST_FEW is set, as it is under valgrind. Valgrind runs the code thirty times
+ * slower, and finds uninitialized values as well in the first few cases as in a million.
  */
 static inline bool unit_is_few(void)
 {
 	return getenv("HOLDFAST_FEW") != NULL;
 }
 
-/* How many of `count` cases of the same kind to try. */
+/* Return how many of `count` similar cases to run. */
 static inline size_t unit_cases(size_t count)
 {
 	return unit_is_few() ? count / 50 + 1 : count;
 }
 
-/* For a test that only fills something up to its cap, or measures. A macro, for it returns. */
+/*
+ * Skip a test that only fills something to its limit or takes measurements, if HOLDFAST_FEW is set.
+ * This is a macro because it leaves the calling test.
+ */
 #define UNIT_SKIP_IF_FEW() \
 	do { \
 		if (unit_is_few()) \
 			skip(); \
 	} while (0)
 
-/* A number from 0 to bound - 1. */
+/* Return a pseudorandom number from 0 to bound - 1. */
 static inline size_t unit_below(uint64_t *state, size_t bound)
 {
 	return (size_t)(unit_random(state) % bound);
 }
 
-/* Whether a span has the bytes of a string; says which ones it has where not. */
+/* Return whether two spans are equal. Print both if they differ. */
 static inline bool unit_same(struct span actual, struct span expected)
 {
 	if (span_equal(actual, expected))
@@ -78,10 +81,10 @@ static inline bool unit_same(struct span actual, struct span expected)
 	return false;
 }
 
-/* A macro, so that the failure names the line of the test. */
+/* This is a macro so that a failure reports the test's line. */
 #define assert_span(actual, text) assert_true(unit_same((actual), span_str(text)))
 
-/* A new empty folder; unit_dir_remove takes it away. */
+/* A temporary directory, which starts empty. Remove it with unit_dir_remove(). */
 struct unit_dir {
 	char path[UNIT_PATH_BYTES];
 };
@@ -101,19 +104,19 @@ static inline struct unit_dir unit_dir_make(void)
 	return unit_dir_make_in(getenv("TMPDIR"));
 }
 
-/* The same in memory where that is possible, for tests that sync thousands of times. */
+/* Create the directory in memory if possible, for tests that sync thousands of times. */
 static inline struct unit_dir unit_dir_make_fast(void)
 {
 	return unit_dir_make_in(access("/dev/shm", W_OK) == 0 ? "/dev/shm" : getenv("TMPDIR"));
 }
 
-/* The path of a file in it; freed with free. */
+/* Return the path of a file in the directory. The caller frees it with free(). */
 static inline char *unit_path(const struct unit_dir *dir, const char *name)
 {
 	return path_join(span_str(dir->path), span_str(name));
 }
 
-/* How many entries it has, "." and ".." left out; removes them where asked to. */
+/* Count the directory's entries, excluding "." and "..". Also unlink them if `removes` is set. */
 static inline size_t unit_dir_entries(const struct unit_dir *dir, bool removes)
 {
 	DIR *stream = opendir(dir->path);
@@ -132,21 +135,21 @@ static inline size_t unit_dir_entries(const struct unit_dir *dir, bool removes)
 	return count;
 }
 
-/* Removes the folder and the files in it. */
+/* Remove the directory and the files in it. */
 static inline void unit_dir_remove(const struct unit_dir *dir)
 {
-	(void)unit_dir_entries(dir, true); /* how many there were does not matter */
+	(void)unit_dir_entries(dir, true); /* the count is not needed */
 	assert_int_equal(rmdir(dir->path), 0);
 }
 
-/* How a child process ended, and what it said on stderr. */
+/* The wait status of a child process and its output on stderr. */
 struct unit_child {
-	int status; /* of waitpid */
+	int status; /* from waitpid() */
 	size_t size;
 	char said[UNIT_SAID_BYTES];
 };
 
-/* Runs body in a child, which ends with status 0 where body comes back. */
+/* Run body in a child process and wait for it. The child exits with status 0 if body returns. */
 static inline void unit_fork(struct unit_child *child, void (*body)(void *arg), void *arg)
 {
 	int ends[2];
@@ -174,7 +177,7 @@ static inline void unit_fork(struct unit_child *child, void (*body)(void *arg), 
 	assert_int_equal(waitpid(pid, &child->status, 0), pid);
 }
 
-/* The exit code of a child, or -1 where a signal ended it. */
+/* Return the child's exit status, or -1 if a signal terminated it. */
 static inline int unit_exit_code(const struct unit_child *child)
 {
 	return WIFEXITED(child->status) ? WEXITSTATUS(child->status) : -1;

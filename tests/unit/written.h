@@ -1,6 +1,6 @@
 /*
- * What a piece of code wrote into a struct out, as a view, for tests of formats. Included behind
- * unit/unit.h.
+ * Captures the output written to a struct out, for tests of output formats. Include this header
+ * after unit/unit.h.
  *
  *	struct written w;
  *	written_start(&w);
@@ -33,7 +33,7 @@ static inline void written_start(struct written *w)
 	out_open(&w->out, w->fd);
 }
 
-/* Ends the output; the view is valid as long as w. */
+/* Finish the output and return it. The span points into w. */
 static inline struct span written_end(struct written *w)
 {
 	int64_t size;

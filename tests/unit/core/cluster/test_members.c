@@ -1,5 +1,5 @@
 /*
- * The members of a cluster, and the steps from one list to the next.
+ * Tests for cluster member lists and membership changes.
  */
 #include "core/cluster/members.h"
 
@@ -24,7 +24,7 @@ static struct cluster_members three(void)
 						  member(6, "http://f:1,http://f:2") } };
 }
 
-/* What stands in the way; where nothing does, the members must be as the change wants them. */
+/* Apply a change and return the refusal. The members must reflect the change only on CLUSTER_OK. */
 static enum cluster_refusal change(struct cluster_members *members, struct cluster_change what)
 {
 	enum cluster_refusal refusal = cluster_members_change(members, &what);
@@ -51,7 +51,7 @@ static void test_members__a_new_one_learns_before_it_votes(void **state)
 	assert_int_equal(change(&m, add), CLUSTER_OK);
 }
 
-/* restore wrote folders with addresses that no member could listen at. */
+/* Regression test: restore once wrote data directories with addresses that no member could bind. */
 static void test_members__a_list_has_addresses_with_ports(void **state)
 {
 	static const char *const good[] = { "a=10.0.0.1:2380", "a=[::1]:2380,b=db:1/db:2" };

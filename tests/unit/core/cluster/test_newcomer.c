@@ -1,6 +1,6 @@
 /*
- * Members that forget: whoever took part once and comes back without a memory must not do so again
- * while one is there that could tell.
+ * Tests for detecting a member that has lost its state. A member that has participated before must
+ * not participate again without its state, as long as another member remembers it.
  */
 #include "core/cluster/newcomer.h"
 
@@ -18,7 +18,7 @@ static struct cluster_members make(uint32_t count)
 	return members;
 }
 
-/* How many others have to answer before member 1 takes part. */
+/* Return how many other members must confirm before member 1 may participate. */
 static uint32_t answers(const struct cluster_members *members)
 {
 	struct newcomer d = newcomer_begin(members, 1, false);
@@ -28,7 +28,7 @@ static uint32_t answers(const struct cluster_members *members)
 		bool is_over = newcomer_confirm(&d, ++asked + 1);
 
 		assert_int_equal(is_over, d.first == NULL);
-		assert_false(newcomer_confirm(&d, asked + 1)); /* twice is once */
+		assert_false(newcomer_confirm(&d, asked + 1)); /* a duplicate does not count */
 	}
 	return asked;
 }
@@ -41,7 +41,7 @@ static void test_newcomer__who_took_part_meets_one_that_remembers(void **state)
 		uint32_t others = count - 1, majority = count / 2 + 1, asked = answers(&members);
 
 		assert_true(asked + (majority - 1) > others);
-		/* And no more than that, for each of them may be the one that is broken. */
+		/* It asks no more than necessary, because any member may be down. */
 		assert_int_equal(asked + (majority - 1), others + 1);
 	}
 }

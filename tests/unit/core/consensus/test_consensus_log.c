@@ -1,5 +1,5 @@
 /*
- * The log and the progress of a core, by their laws.
+ * Tests for the log, follower progress and configuration encoding that the cores share.
  */
 #include "core/consensus/log.h"
 #include "core/consensus/progress.h"
@@ -196,7 +196,8 @@ static void test_members__bytes_give_back_the_configuration_and_nothing_else(voi
 	assert_int_equal(back.all[1].id, 5);
 	assert_int_equal(back.all[1].role, CORE_LEARNER);
 	assert_false(core_members_decode(bytes, size - 1, &back));
-	assert_true(core_members_decode(bytes, size + 1, &back)); /* the host's */
+	/* Extra bytes belong to the host. */
+	assert_true(core_members_decode(bytes, size + 1, &back));
 	assert_false(core_members_decode(bytes, 0, &back));
 }
 

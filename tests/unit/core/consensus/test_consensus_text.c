@@ -1,5 +1,5 @@
 /*
- * Words and numbers of traces: blanks between them, and never a byte beyond the room.
+ * Tests for formatting trace lines: items are separated by spaces and never overflow the buffer.
  */
 #include "core/consensus/text.h"
 

@@ -1,5 +1,5 @@
 /*
- * What every consensus core owes its host, whatever its protocol.
+ * Tests for the contract between a consensus core and its host, run for every protocol.
  */
 #include "core/consensus/core.h"
 
@@ -15,7 +15,7 @@ enum {
 
 static const struct core_blob body = { .data = (const uint8_t *)"x", .size = 1 };
 
-/* On its way to another member. */
+/* A message in transit to another member. */
 struct message {
 	struct message *next;
 	uint64_t from, to;
@@ -31,7 +31,7 @@ struct host {
 	uint64_t now_ms, seq, commit, trim;
 	bool is_leader;
 	uint64_t id;
-	struct message **sent; /* where its messages go, behind the others; NULL: nowhere */
+	struct message **sent; /* queue for outgoing messages; NULL discards them */
 };
 
 static void post(struct host *h, const struct core_effect *e)
@@ -52,7 +52,7 @@ static void post(struct host *h, const struct core_effect *e)
 	*end = m;
 }
 
-/* One event, with a disk that is durable at once and a state machine that keeps up. */
+/* Process one event. Writes become durable and committed entries are applied immediately. */
 static void step(struct host *h, struct core_event event)
 {
 	uint64_t seq = h->seq, commit = h->commit;
@@ -97,7 +97,7 @@ static struct host boot(const struct core_ops *ops, const struct core_config *co
 	return h;
 }
 
-/* A snapshot of a large store takes longer than the ring lasts. */
+/* The log's ring buffer can wrap around while a large store is taking a snapshot. */
 static void test_cores__a_slow_snapshot_lets_the_log_shrink_too(void **state)
 {
 	struct core_config config = { .cluster = 7,
@@ -133,7 +133,10 @@ static void test_cores__a_slow_snapshot_lets_the_log_shrink_too(void **state)
 	}
 }
 
-/* A disk that lost the promise and kept what was accepted under it: told, or of no harm. */
+/*
+ * The disk lost a promise but kept an entry that was accepted under it. A core must either report
+ * that or be able to start safely.
+ */
 static void test_cores__a_forgotten_promise_is_told_before_the_start(void **state)
 {
 	struct core_config config = { .cluster = 7,
@@ -173,7 +176,7 @@ static void test_cores__a_forgotten_promise_is_told_before_the_start(void **stat
 	assert_true(told > 0);
 }
 
-/* --- several members */
+/* --- Clusters */
 
 enum {
 	MEMBERS = 3,
@@ -183,8 +186,8 @@ enum {
 struct cluster {
 	struct host hosts[MEMBERS];
 	struct message *sent;
-	uint64_t slow; /* this one hears one message a millisecond; 0: nobody does */
-	uint32_t queued_max; /* the most bytes of payload that waited for it */
+	uint64_t slow; /* ID of a member that receives one message per ms; 0: none */
+	uint32_t queued_max; /* peak payload bytes queued for the slow member */
 };
 
 static void link_members(struct cluster *c, uint64_t a, uint64_t b)
@@ -195,7 +198,7 @@ static void link_members(struct cluster *c, uint64_t a, uint64_t b)
 	     (struct core_event){ .type = CORE_LINK, .peer = a, .session = 1, .is_up = true });
 }
 
-/* The first message that is for the slow one, or for the others. */
+/* Dequeue the first message for the slow member, or for any other if is_for_slow is false. */
 static struct message *take(struct cluster *c, bool is_for_slow)
 {
 	struct message **at = &c->sent, *m;
@@ -222,7 +225,7 @@ static void hear(struct cluster *c, struct message *m)
 	free(m);
 }
 
-/* A millisecond, in which all but the slow one hear everything. */
+/* Advance time by 1 ms. The slow member receives one message; the others receive all of theirs. */
 static void pass(struct cluster *c)
 {
 	struct message *m;
@@ -292,7 +295,7 @@ static void close_cluster(struct cluster *c)
 		free(c->hosts[i].core);
 }
 
-/* What the leader says next waits behind no more than four full messages. */
+/* The leader's next message never queues behind more than four full messages. */
 static void test_cores__who_catches_up_is_not_buried(void **state)
 {
 	static const uint8_t bytes[BATCH_BYTES];
@@ -325,9 +328,12 @@ static void test_cores__who_catches_up_is_not_buried(void **state)
 	}
 }
 
-/* --- slow links */
+/* --- Slow links */
 
-/* For so long nothing whole arrives; with a sign every 20 ms that something is on its way. */
+/*
+ * Advance time by ms without delivering a complete message. If is_moving is set, report partial
+ * data from every peer every 20 ms.
+ */
 static void wait_for_messages(struct cluster *c, uint64_t ms, bool is_moving)
 {
 	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms++)
@@ -352,7 +358,7 @@ static struct host *open_led_cluster(struct cluster *c, const struct core_ops *o
 	link_members(c, 1, 3);
 	link_members(c, 2, 3);
 	leader = leader_of(c);
-	for (unsigned i = 0; i < 50; i++) /* all know it */
+	for (unsigned i = 0; i < 50; i++) /* until all members know the leader */
 		pass(c);
 	assert_true(leader->is_leader);
 	return leader;
@@ -382,7 +388,7 @@ static void test_cores__a_large_message_on_its_way_keeps_the_leader(void **state
 		while (c.sent != NULL)
 			pass(&c);
 		assert_true(leader->is_leader);
-		wait_for_messages(&c, 5000, false); /* and without one it gives up */
+		wait_for_messages(&c, 5000, false); /* without any data, the leader steps down */
 		assert_false(leader->is_leader);
 		close_cluster(&c);
 	}

@@ -1,6 +1,6 @@
 /*
- * What another member claims of ballots, terms and epochs: a number that was promised stays so, and
- * behind the last one nobody could be elected any more.
+ * Tests that a core ignores an implausibly high ballot, term or epoch from a peer. A promise cannot
+ * be revoked, so no leader could be elected after the highest number had been promised.
  */
 #include "core/consensus/paxos/paxos.h"
 #include "core/consensus/raft/raft.h"
@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "unit/unit.h"
 
-/* Member 1 of three, linked to member 2. */
+/* Create member 1 of three, connected to member 2. */
 static void *new_member(const struct core_ops *ops, struct core_out *out)
 {
 	struct core_config config = {
@@ -118,7 +118,7 @@ static void test_epoch_jump__an_epoch_far_above_all_others_is_not_heard(void **s
 	assert_int_equal(zab_hears(z, UINT32_MAX), 5);
 	assert_int_equal(zab_hears(z, 6 + ZAB_JUMP_MAX), 5);
 	assert_int_equal(zab_hears(z, 5 + ZAB_JUMP_MAX), 5 + ZAB_JUMP_MAX);
-	assert_true(zab_may_lead(z)); /* epochs are left */
+	assert_true(zab_may_lead(z)); /* epochs are not exhausted */
 	mem_free(out);
 	mem_free(z);
 }

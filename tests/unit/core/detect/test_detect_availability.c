@@ -1,5 +1,5 @@
 /*
- * Availability, by examples that can be counted on the fingers.
+ * Tests for availability statistics, with examples that are small enough to check by hand.
  */
 #include "core/detect/availability.h"
 #include "unit/unit.h"
@@ -11,9 +11,9 @@ static void test_availability__only_the_window_counts_and_each_failure_once(void
 	(void)state;
 	availability_set(&a, AVAILABILITY_UP, 100);
 	availability_set(&a, AVAILABILITY_DOWN, 900);
-	availability_set(&a, AVAILABILITY_UP, 1100); /* began before the window */
+	availability_set(&a, AVAILABILITY_UP, 1100); /* the outage predates the window */
 	availability_set(&a, AVAILABILITY_DOWN, 1500);
-	availability_set(&a, AVAILABILITY_DOWN, 1600); /* the same */
+	availability_set(&a, AVAILABILITY_DOWN, 1600); /* still the same outage */
 	availability_set(&a, AVAILABILITY_UP, 1800);
 	availability_set(&a, AVAILABILITY_NONE, 1900); /* maintenance */
 	availability_end(&a);

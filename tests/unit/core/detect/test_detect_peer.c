@@ -1,5 +1,5 @@
 /*
- * The ladder of a sender, on a clock of its own.
+ * Tests for a monitored sender's state machine (up, suspect, down), on a simulated clock.
  */
 #include "core/detect/peer.h"
 
@@ -13,12 +13,12 @@ enum {
 
 static const struct peer_rules rules = { .detect_us = 3 * SECOND };
 
-/* A sender that beats twice a second, its monitor, and what that saw. */
+/* A sender with two heartbeats per second, and the transitions that its monitor observed. */
 struct world {
 	struct peer peer;
 	uint64_t now_us, number;
 	unsigned pings, downs, suspicions;
-	uint64_t suspect_us, down_us; /* when it last became so */
+	uint64_t suspect_us, down_us; /* when each state was last entered */
 };
 
 static void see(struct world *w, enum peer_step step)
@@ -36,7 +36,7 @@ static void see(struct world *w, enum peer_step step)
 	}
 }
 
-/* The monitor wakes up whenever it has to until then. */
+/* Advance the clock to until_us, running each tick when it is due. */
 static void pass(struct world *w, uint64_t until_us)
 {
 	uint64_t due_us;
@@ -104,7 +104,7 @@ static void test_detect_peer__an_answer_saves_it(void **state)
 	assert_int_equal(w.peer.state, PEER_UP);
 }
 
-/* Its connection is there, and a firewall drops its beats. */
+/* The sender's connection works, but a firewall drops its heartbeats. */
 static void test_detect_peer__who_answers_without_beats_is_asked_and_stays_up(void **state)
 {
 	struct world w = start();
@@ -137,7 +137,7 @@ static void test_detect_peer__a_dead_process_is_down_as_soon_as_it_does_not_answ
 	pass(&w, end_us);
 	see(&w, peer_link_end(&w.peer, w.now_us, 20 * MS));
 	assert_int_equal(w.peer.state, PEER_SUSPECT);
-	(void)beat(&w); /* it was on its way */
+	(void)beat(&w); /* this heartbeat was already in flight */
 	assert_int_equal(w.peer.state, PEER_SUSPECT);
 	pass(&w, end_us + SECOND);
 	assert_int_equal(w.down_us - end_us, 20 * MS);
@@ -155,7 +155,7 @@ static void test_detect_peer__a_closed_port_settles_it_when_the_connection_has_e
 	assert_int_equal(a.peer.state, PEER_DOWN);
 	pass(&b, b.now_us + 2ULL * SECOND);
 	assert_int_equal(b.peer.state, PEER_SUSPECT);
-	assert_int_equal(peer_refused(&b.peer), PEER_QUIET); /* a firewall may say so */
+	assert_int_equal(peer_refused(&b.peer), PEER_QUIET); /* a firewall may have refused it */
 }
 
 static void test_detect_peer__observers_can_overrule_a_closed_connection(void **state)
@@ -194,7 +194,7 @@ static void test_detect_peer__beats_alone_bring_nobody_back(void **state)
 	(void)state;
 	pass(&w, w.now_us + 5ULL * SECOND);
 	assert_int_equal(w.peer.state, PEER_DOWN);
-	assert_int_equal(beat(&w), PEER_PING); /* it may be a copy of an old one */
+	assert_int_equal(beat(&w), PEER_PING); /* the heartbeat may be a replay */
 	assert_int_equal(w.peer.state, PEER_DOWN);
 	assert_int_equal(peer_answer(&w.peer, w.now_us), PEER_CHANGED);
 	assert_int_equal(w.peer.state, PEER_UP);
@@ -235,7 +235,7 @@ static void test_detect_peer__time_in_which_the_monitor_stood_still_does_not_cou
 	assert_int_equal(w.downs, 0);
 	pass(&w, w.now_us + 1700 * MS);
 	assert_int_equal(w.downs, 0);
-	pass(&w, w.now_us + 3ULL * SECOND); /* but who has died is found */
+	pass(&w, w.now_us + 3ULL * SECOND); /* a real failure is still detected */
 	assert_int_equal(w.downs, 1);
 }
 
@@ -266,7 +266,7 @@ static void test_detect_peer__rare_beats_give_it_more_time(void **state)
 	assert_int_equal(peer_detect_us(&p, &rules), 30ULL * SECOND);
 }
 
-/* 50 senders, 30 % of all datagrams lost in both directions, ten minutes. */
+/* Simulate 50 senders for ten minutes, with 30% datagram loss in each direction. */
 static void test_detect_peer__heavy_losses_are_no_failure(void **state)
 {
 	uint64_t random = unit_seed(5);

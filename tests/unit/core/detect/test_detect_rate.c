@@ -1,5 +1,5 @@
 /*
- * A sender that does what it is asked, over a network that gets worse and better.
+ * Tests for adapting a sender's heartbeat interval as packet loss rises and falls.
  */
 #include "core/detect/rate.h"
 
@@ -13,7 +13,7 @@ struct world {
 	struct rate rate;
 	struct rate_goal goal;
 	uint64_t random_state, now_us, number;
-	uint32_t own_us, interval_us; /* the sender's own interval, and the one that it uses */
+	uint32_t own_us, interval_us; /* the sender's configured and current intervals */
 	size_t loss_percent;
 	bool is_deaf;
 	unsigned asked, ignored, impossible;
@@ -100,7 +100,7 @@ static void test_detect_rate__what_cannot_be_helped_is_told_once(void **state)
 	assert_int_equal(lossy.impossible, 1);
 }
 
-/* The sender slept: its numbers go on as if it had sent. */
+/* The sender was suspended, so its sequence numbers skip the heartbeats that it did not send. */
 static void test_detect_rate__a_pause_is_no_loss(void **state)
 {
 	struct world w = start(3 * SECOND);
@@ -112,7 +112,7 @@ static void test_detect_rate__a_pause_is_no_loss(void **state)
 	assert_true(w.rate.loss < 0.02);
 }
 
-/* The monitor stood still for a minute; all that waited comes at once. */
+/* The monitor stalls for a minute, then receives all queued heartbeats together. */
 static void test_detect_rate__a_stall_of_the_monitor_is_no_delay(void **state)
 {
 	struct world w = start(3 * SECOND);

@@ -1,6 +1,6 @@
 /*
- * Groups on a simulated network, which loses and delays messages and can be cut in two; some
- * members are slow.
+ * Tests for SWIM groups on a simulated network with packet loss, delays, partitions and slow
+ * members.
  */
 #include "core/detect/swim.h"
 
@@ -24,13 +24,13 @@ struct packet {
 
 struct node {
 	struct group *group;
-	struct swim *swim; /* NULL: it has failed */
+	struct swim *swim; /* NULL after the member has failed */
 	char name[8];
 	uint64_t number;
-	uint64_t sleeps_us; /* it is slow: awake for a moment after each such time */
-	unsigned downs; /* that it has seen */
+	uint64_t sleeps_us; /* if nonzero, the member wakes only at this interval */
+	unsigned downs; /* failures that this member has observed */
 	unsigned half;
-	bool is_deaf, is_excused; /* it may believe what it likes, and others of it */
+	bool is_deaf, is_excused; /* excused: its false positives, by or about it, are allowed */
 };
 
 struct group {
@@ -43,7 +43,7 @@ struct group {
 	struct packet *packets;
 	size_t packet_count;
 	unsigned suspicions;
-	unsigned wrong_downs; /* of members that live */
+	unsigned wrong_downs; /* live members that were declared dead */
 };
 
 static struct gossip_address to_gossip_address(size_t index)
@@ -157,7 +157,7 @@ static void stop(struct group *g)
 	free(g->packets);
 }
 
-/* How many pairs of members there are of which the first believes that of the second. */
+/* Count the ordered pairs of members in which the first believes the second to be in `state`. */
 static size_t count_beliefs(const struct group *g, enum gossip_state state)
 {
 	size_t count = 0;
@@ -177,7 +177,7 @@ static void end_node(struct group *g, size_t index)
 	g->nodes[index].swim = NULL;
 }
 
-/* Seconds until so many believe it. */
+/* Run until count_beliefs() returns count. Return the elapsed time in seconds. */
 static unsigned wait_for(struct group *g, size_t count, enum gossip_state state)
 {
 	unsigned seconds = 0;
@@ -237,7 +237,7 @@ static void test_detect_swim__losses_are_no_failures(void **state)
 	stop(&g);
 }
 
-/* The third member pings for them. */
+/* The third member relays indirect probes between the other two. */
 static void test_detect_swim__a_link_that_is_cut_is_no_failure(void **state)
 {
 	struct group g;
@@ -266,7 +266,7 @@ static void test_detect_swim__halves_find_each_other_again(void **state)
 	stop(&g);
 }
 
-/* They answer only every few seconds, and miss the answers of all others. */
+/* The slow members respond only every few seconds, so their own probes time out too. */
 static void test_detect_swim__slow_members_harm_nobody_else(void **state)
 {
 	struct group g;
@@ -283,7 +283,7 @@ static void test_detect_swim__slow_members_harm_nobody_else(void **state)
 	stop(&g);
 }
 
-/* It hears nobody for a while, and would suspect one after the other. */
+/* A member that receives nothing for a while would otherwise suspect every other member in turn. */
 static void test_detect_swim__who_hears_nobody_doubts_itself(void **state)
 {
 	struct group g;
@@ -303,7 +303,7 @@ static void test_detect_swim__who_hears_nobody_doubts_itself(void **state)
 	stop(&g);
 }
 
-/* Somebody keeps what a member sent, and repeats it after its end. */
+/* An attacker records a member's messages and replays them after the member has failed. */
 static void test_detect_swim__copies_bring_nobody_back(void **state)
 {
 	static struct packet kept[100];

@@ -1,6 +1,6 @@
 /*
- * Detectors and their configurator: worked examples of the papers, and quality of service on a
- * model whose closed form is known.
+ * Tests for the failure detectors and the interval planner, against worked examples from the
+ * literature and a quality-of-service model with a closed-form solution.
  */
 #include "core/detect/detector.h"
 
@@ -22,7 +22,10 @@ static bool is_near(double actual, double expected, double share)
 	return false;
 }
 
-/* Chen, Toueg and Aguilera, section 5: detection in 30 s, a mistake a month, of a minute. */
+/*
+ * The example from Chen, Toueg and Aguilera, section 5: detection within 30 s, and at most one
+ * false suspicion per month, lasting a minute.
+ */
 static void test_detector__the_plan_is_that_of_the_paper(void **state)
 {
 	struct interval_plan_goal wish = { .detect = 30,
@@ -51,13 +54,13 @@ static void test_detector__a_plan_that_cannot_be_is_refused(void **state)
 	struct interval_plan plan;
 
 	(void)state;
-	assert_false(interval_plan_compute(&wish, &plan)); /* no beat arrives so soon */
+	assert_false(interval_plan_compute(&wish, &plan)); /* shorter than the mean delay */
 	wish.detect = 3;
 	wish.loss = 0.999;
 	assert_false(interval_plan_compute(&wish, &plan));
 }
 
-/* Beats with exponential delays, of which some are lost. Sums up wrong suspicions. */
+/* A network with random loss and exponential delays, and its count of false suspicions. */
 struct world {
 	uint64_t random;
 	double loss, delay_mean;
@@ -93,8 +96,8 @@ static void run_world(struct world *w, uint64_t within_us)
 }
 
 /*
- * NFD-E with a mean delay of 20 ms, 1 % losses and detection within 2.25 s: only two losses in a
- * row are a mistake, one in 1.01e4 s by the closed form of the paper (theorem 5).
+ * NFD-E with a mean delay of 20 ms, 1% loss and detection within 2.25 s. Only two consecutive
+ * losses cause a false suspicion, which theorem 5 of the paper predicts once every 1.01e4 s.
  */
 static void test_detector__mistakes_are_as_rare_as_the_theory_says(void **state)
 {
@@ -105,7 +108,7 @@ static void test_detector__mistakes_are_as_rare_as_the_theory_says(void **state)
 
 	(void)state;
 	run_world(&w, 2230000);
-	/* Mistakes are counts of a Poisson process: four deviations. */
+	/* The count follows a Poisson distribution; allow four standard deviations. */
 	assert_true(fabs((double)w.mistakes - expected) < 4 * sqrt(expected));
 }
 
@@ -125,7 +128,7 @@ static void test_detector__a_late_beat_does_not_move_the_next_deadline(void **st
 	assert_int_equal(detector_deadline(&d, 3 * SECOND), 67 * SECOND + 800000 / DETECTOR_WINDOW);
 }
 
-/* A sender wakes up late each time; a million beats later it still keeps time. */
+/* A sender that always wakes up late is still on schedule after a million heartbeats. */
 static void test_detector__beats_do_not_drift(void **state)
 {
 	uint64_t random = unit_seed(4), start = 12345, now = start, number = 0, next;
@@ -138,7 +141,8 @@ static void test_detector__beats_do_not_drift(void **state)
 		now = start + number * 500 + unit_below(&random, 400);
 	}
 	assert_int_equal((now - start) / 500, 1000000);
-	assert_int_equal(detector_next_beat(start, 500, now + 5000), number + 11); /* it slept */
+	/* After a pause. */
+	assert_int_equal(detector_next_beat(start, 500, now + 5000), number + 11);
 }
 
 static void test_detector__one_odd_result_changes_nothing(void **state)

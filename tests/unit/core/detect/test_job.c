@@ -1,5 +1,5 @@
 /*
- * Jobs: whether they run in time, and what late and repeated reports change.
+ * Tests for monitoring scheduled jobs: missed runs, and late or duplicate reports.
  */
 #include "core/detect/job.h"
 
@@ -16,7 +16,7 @@ static struct job_run run_at(uint64_t hour)
 	};
 }
 
-/* A run that begins and ends. */
+/* Report the start and the end of a run. Return whether the end caused a state change. */
 static bool pass(struct job_state *j, uint64_t hour, uint8_t status)
 {
 	struct job_run r = run_at(hour);
@@ -38,7 +38,7 @@ static void test_job__one_that_stays_away_is_noticed_once(void **state)
 	assert_false(job_tick(&j, 90 * HOUR));
 	assert_true(pass(&j, 91, 0));
 	assert_int_equal(j.state, PEER_UP);
-	assert_false(pass(&j, 115, 0)); /* as it should be */
+	assert_false(pass(&j, 115, 0)); /* a normal run is not a change */
 }
 
 static void test_job__each_failure_is_told_and_no_report_counts_twice(void **state)
@@ -110,10 +110,10 @@ static void test_job__a_clock_that_is_set_back_hides_no_run(void **state)
 	assert_true(job_end(&j, &r, 3));
 	assert_int_equal(j.due_ms, 74 * (uint64_t)HOUR);
 	assert_false(job_end(&j, &r, 3));
-	assert_false(job_end(&j, &late, 0)); /* an older run is still an older one */
+	assert_false(job_end(&j, &late, 0)); /* an older run is still ignored */
 	r = run_at(73);
 	r.run = 10;
-	assert_true(job_end(&j, &r, 0)); /* its beginning was lost */
+	assert_true(job_end(&j, &r, 0)); /* its start report was lost */
 	assert_int_equal(j.state, PEER_UP);
 	assert_false(job_tick(&j, 98 * (uint64_t)HOUR - 1));
 }

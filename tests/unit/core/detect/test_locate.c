@@ -1,5 +1,5 @@
 /*
- * What has failed, for all that a monitor and two others can see.
+ * Tests for locating a failure from the observations of a monitor and two other observers.
  */
 #include "core/detect/locate.h"
 
@@ -7,7 +7,7 @@
 
 struct row {
 	const char *what;
-	struct locate_facts facts; /* the quorum is 2 and there are two others, unless given */
+	struct locate_facts facts; /* default: two other observers and a quorum of 2 */
 	struct locate_verdict wanted;
 };
 
@@ -122,7 +122,7 @@ static void test_locate__names_what_has_failed_and_nothing_else(void **state)
 	}
 }
 
-/* Whatever others say, nobody is down by the silence of fewer than a quorum. */
+/* Silence marks a sender down only if a quorum observes it, whatever the other observers report. */
 static void test_locate__silence_needs_a_quorum(void **state)
 {
 	enum {

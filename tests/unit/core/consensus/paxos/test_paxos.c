@@ -1,5 +1,6 @@
 /*
- * Multi-Paxos: which quorums it takes. What it does with them the simulator and the scenarios show.
+ * Tests for the quorum configuration of Multi-Paxos and a few cases of message handling. The
+ * simulator and the scenarios cover the rest of the protocol.
  */
 #include "core/consensus/core.h"
 #include "core/consensus/paxos/paxos.h"
@@ -72,7 +73,7 @@ static void test_paxos__ids_that_end_alike_cannot_own_ballots_together(void **st
 	assert_int_not_equal(paxos_ops.size(&config), 0);
 }
 
-/* A message of member 2 to member 1; its entry, if it has one, is of `size` bytes. */
+/* Deliver a message from member 2 to member 1. Its entry, if any, has `size` bytes (1 or 4000). */
 static void tell(struct paxos *r, struct paxos_message m, uint32_t size, struct core_out *out)
 {
 	static const uint8_t bytes[4000];
@@ -96,7 +97,7 @@ static void tell(struct paxos *r, struct paxos_message m, uint32_t size, struct 
 	paxos_ops.step(r, &event, out);
 }
 
-/* Member 1 of three, linked to member 2. */
+/* Create member 1 of three, connected to member 2. */
 static struct paxos *new_member(struct core_out *out)
 {
 	struct core_config config = {
@@ -145,7 +146,7 @@ static void test_paxos__what_was_accepted_is_not_said_under_a_later_ballot(void 
 	mem_free(r);
 }
 
-/* What does not fit into a frame between members ends the process that wants to send it. */
+/* A message that does not fit into a peer frame would abort the sending process. */
 static void test_paxos__a_promise_with_large_entries_goes_in_pieces(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));

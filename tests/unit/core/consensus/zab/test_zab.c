@@ -1,5 +1,5 @@
 /*
- * What scenarios cannot say of Zab: messages that come twice, and the end of a zxid's counter.
+ * Tests for Zab cases that scenarios cannot express: duplicate messages and zxid overflow.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -13,10 +13,10 @@ struct host {
 	struct zab *core;
 	struct core_out out;
 	uint64_t seq, now_ms;
-	unsigned written; /* entries */
+	unsigned written; /* number of entries persisted */
 };
 
-/* One event, with a disk that is durable at once. */
+/* Process one event. Writes become durable immediately. */
 static void step(struct host *h, struct core_event event)
 {
 	uint64_t before = h->seq;
@@ -91,7 +91,7 @@ static void receive(struct host *h, struct zab_head head, uint32_t count)
 				     .blob_count = count });
 }
 
-/* Second ambiguity of the paper (Medeiros, 4.1): a leader may send a proposal again. */
+/* The second ambiguity in Medeiros's paper (section 4.1): a leader may resend a proposal. */
 static void test_zab__a_proposal_that_comes_twice_is_written_once(void **state)
 {
 	struct host h = boot(3, 0);
@@ -111,7 +111,7 @@ static void test_zab__a_proposal_that_comes_twice_is_written_once(void **state)
 	assert_int_equal(h.core->role, ZAB_FOLLOWING);
 	assert_int_equal(h.core->log.last, 3);
 	assert_int_equal(h.written, 3);
-	/* A gap is no proposal that follows: the session with this leader is over. */
+	/* A gap in the proposals ends the session with this leader. */
 	propose.index = 7;
 	receive(&h, propose, 1);
 	assert_int_equal(h.core->role, ZAB_LOOKING);
@@ -135,7 +135,7 @@ static void test_zab__followerinfo_that_comes_again_begins_anew(void **state)
 		receive(&h, info, 0);
 	assert_int_equal(h.core->role, ZAB_PROMISE);
 	ack.promised = h.core->promised;
-	ack.sync = 2; /* of a synchronisation that is over */
+	ack.sync = 2; /* belongs to an earlier synchronization */
 	receive(&h, ack, 0);
 	assert_int_equal(h.core->role, ZAB_PROMISE);
 	ack.sync = 3;
@@ -143,7 +143,7 @@ static void test_zab__followerinfo_that_comes_again_begins_anew(void **state)
 	assert_int_equal(h.core->role, ZAB_SYNC);
 	assert_int_equal(peer->phase, ZAB_STREAMING);
 	assert_int_equal(peer->progress.next, 2);
-	/* In the middle of the stream: from the start again, as it says where it ends. */
+	/* In mid-stream, synchronization restarts from the log end that the follower reports. */
 	info.promised = ack.promised;
 	receive(&h, info, 0);
 	assert_int_equal(peer->phase, ZAB_ASKED);
@@ -162,7 +162,7 @@ static void test_zab__an_epoch_ends_before_its_counter_does(void **state)
 	(void)state;
 	assert_int_equal(h.core->role, ZAB_BROADCAST);
 	assert_int_equal(h.core->promised, 1);
-	h.core->start -= UINT32_MAX - 2; /* as if so many entries of this epoch were there */
+	h.core->start -= UINT32_MAX - 2; /* pretend that the epoch has this many entries */
 	step(&h, propose);
 	assert_int_equal(h.core->promised, 1);
 	step(&h, propose);
