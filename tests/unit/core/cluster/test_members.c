@@ -33,7 +33,7 @@ static enum cluster_refusal change(struct cluster_members *members, struct clust
 	return refusal;
 }
 
-static void test_members__a_new_one_learns_before_it_votes(void **state)
+static void test_members__a_new_member_is_a_learner_before_it_votes(void **state)
 {
 	struct cluster_members m = three();
 	struct cluster_change add = { CLUSTER_ADD, member(5, "http://e:1") };
@@ -52,7 +52,7 @@ static void test_members__a_new_one_learns_before_it_votes(void **state)
 }
 
 /* Regression test: restore once wrote data directories with addresses that no member could bind. */
-static void test_members__a_list_has_addresses_with_ports(void **state)
+static void test_members__every_address_must_be_a_host_and_port(void **state)
 {
 	static const char *const good[] = { "a=10.0.0.1:2380", "a=[::1]:2380,b=db:1/db:2" };
 	static const char *const bad[] = { "a=10.0.0.1", "a=http://10.0.0.1:2380",
@@ -67,7 +67,7 @@ static void test_members__a_list_has_addresses_with_ports(void **state)
 		assert_int_equal(cluster_members_parse(&members, span_str(bad[i]), NULL), -EINVAL);
 }
 
-static void test_members__two_never_share_a_url(void **state)
+static void test_members__two_members_cannot_share_a_url(void **state)
 {
 	struct cluster_members m = three();
 
@@ -86,7 +86,7 @@ static void test_members__two_never_share_a_url(void **state)
 		CLUSTER_NOT_FOUND);
 }
 
-static void test_members__the_last_voter_stays(void **state)
+static void test_members__the_last_voter_cannot_be_removed(void **state)
 {
 	struct cluster_members m = three();
 
@@ -102,7 +102,7 @@ static void test_members__the_last_voter_stays(void **state)
 			 CLUSTER_TOO_FEW);
 }
 
-static void test_members__bytes_bring_them_back(void **state)
+static void test_members__encoding_round_trips(void **state)
 {
 	struct cluster_members m = three(), back;
 	struct buf b = BUF_INIT(8192);

@@ -33,7 +33,7 @@ static uint32_t answers(const struct cluster_members *members)
 	return asked;
 }
 
-static void test_newcomer__who_took_part_meets_one_that_remembers(void **state)
+static void test_newcomer__confirmations_intersect_every_earlier_majority(void **state)
 {
 	(void)state;
 	for (uint32_t count = 2; count <= CORE_MEMBERS_MAX; count++) {
@@ -46,7 +46,7 @@ static void test_newcomer__who_took_part_meets_one_that_remembers(void **state)
 	}
 }
 
-static void test_newcomer__only_first_members_count(void **state)
+static void test_newcomer__only_initial_members_can_confirm(void **state)
 {
 	struct cluster_members members = make(3);
 	struct newcomer d = newcomer_begin(&members, 1, false);
@@ -63,7 +63,7 @@ static void test_newcomer__only_first_members_count(void **state)
 	assert_int_equal(newcomer_missing(&d, names), 0);
 }
 
-static void test_newcomer__who_is_alone_known_or_joins_asks_nobody(void **state)
+static void test_newcomer__a_sole_known_or_joining_member_needs_no_confirmation(void **state)
 {
 	struct cluster_members one = make(1), three = make(3);
 

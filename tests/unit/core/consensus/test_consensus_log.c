@@ -22,7 +22,7 @@ static void append(struct log *log, uint64_t epoch, const struct core_blob *blob
 	assert_null(log_check_invariants(log));
 }
 
-static void test_log__a_full_ring_lets_the_oldest_go_and_keeps_the_base(void **state)
+static void test_log__a_full_ring_evicts_the_oldest_entry_and_keeps_the_base(void **state)
 {
 	struct core_entry ring[WINDOW];
 	struct log log;
@@ -39,7 +39,7 @@ static void test_log__a_full_ring_lets_the_oldest_go_and_keeps_the_base(void **s
 	assert_int_equal(epoch, 0);
 }
 
-static void test_log__a_truncated_end_can_be_written_anew(void **state)
+static void test_log__a_truncated_suffix_can_be_rewritten(void **state)
 {
 	struct core_entry ring[WINDOW];
 	struct log log;
@@ -55,7 +55,7 @@ static void test_log__a_truncated_end_can_be_written_anew(void **state)
 	assert_int_equal(log_at(&log, 3)->epoch, 4);
 }
 
-static void test_log__a_snapshot_keeps_what_follows_only_if_it_fits(void **state)
+static void test_log__a_snapshot_keeps_later_entries_only_if_its_epoch_matches(void **state)
 {
 	struct core_entry ring[WINDOW];
 	struct log log;
@@ -73,7 +73,7 @@ static void test_log__a_snapshot_keeps_what_follows_only_if_it_fits(void **state
 	assert_null(log_check_invariants(&log));
 }
 
-static void test_log__the_first_lost_body_is_known_until_it_is_back(void **state)
+static void test_log__the_first_lost_body_is_tracked_until_it_is_repaired(void **state)
 {
 	struct core_entry ring[WINDOW];
 	struct log log;
@@ -90,7 +90,7 @@ static void test_log__the_first_lost_body_is_known_until_it_is_back(void **state
 	assert_int_equal(log.damaged, UINT64_MAX);
 }
 
-static void test_log__a_lost_body_below_the_ring_is_not_forgotten(void **state)
+static void test_log__a_lost_body_is_still_tracked_after_leaving_the_ring(void **state)
 {
 	struct core_entry ring[WINDOW];
 	struct log log;
@@ -113,7 +113,7 @@ static void test_log__a_lost_body_below_the_ring_is_not_forgotten(void **state)
 	assert_null(log_check_invariants(&log));
 }
 
-static void test_progress__a_probe_is_alone_until_it_is_answered(void **state)
+static void test_progress__only_one_probe_is_in_flight(void **state)
 {
 	struct core_progress p = { .match = 0 };
 
@@ -130,7 +130,7 @@ static void test_progress__a_probe_is_alone_until_it_is_answered(void **state)
 	assert_int_equal(p.next, 7);
 }
 
-static void test_progress__no_more_is_under_way_than_allowed(void **state)
+static void test_progress__messages_in_flight_are_limited(void **state)
 {
 	struct core_progress p = { .match = 0 };
 
@@ -149,7 +149,7 @@ static void test_progress__no_more_is_under_way_than_allowed(void **state)
 	assert_null(core_progress_check_invariants(&p, 3));
 }
 
-static void test_progress__a_full_message_counts_for_a_quarter(void **state)
+static void test_progress__a_full_message_takes_a_quarter_of_the_window(void **state)
 {
 	struct core_config config = { .inflight_max = 24, .batch_bytes = 1000 };
 	struct core_progress p = { .match = 0 };
@@ -168,7 +168,7 @@ static void test_progress__a_full_message_counts_for_a_quarter(void **state)
 	assert_true(core_progress_may_send(&p));
 }
 
-static void test_progress__nothing_is_sent_beside_a_snapshot(void **state)
+static void test_progress__nothing_else_is_sent_during_a_snapshot_transfer(void **state)
 {
 	struct core_progress p = { .match = 0 };
 
@@ -181,7 +181,7 @@ static void test_progress__nothing_is_sent_beside_a_snapshot(void **state)
 	assert_true(core_progress_may_send(&p));
 }
 
-static void test_members__bytes_give_back_the_configuration_and_nothing_else(void **state)
+static void test_members__encoding_round_trips_and_truncation_is_rejected(void **state)
 {
 	struct core_members members = {
 		.count = 3, .all = { { 1, CORE_VOTER }, { 5, CORE_LEARNER }, { 9, CORE_VOTER } }
@@ -201,7 +201,7 @@ static void test_members__bytes_give_back_the_configuration_and_nothing_else(voi
 	assert_false(core_members_decode(bytes, 0, &back));
 }
 
-static void test_log__a_body_lost_below_the_ring_is_missed_until_a_snapshot_passes_it(void **state)
+static void test_log__a_snapshot_clears_the_lost_bodies_that_it_covers(void **state)
 {
 	struct core_entry ring[WINDOW];
 	struct log log;
@@ -221,7 +221,7 @@ static void test_log__a_body_lost_below_the_ring_is_missed_until_a_snapshot_pass
 	assert_int_equal(log.damaged, UINT64_MAX);
 }
 
-static void test_progress__who_waits_is_sent_nothing_before_it_is_tried_again(void **state)
+static void test_progress__a_waiting_follower_is_sent_nothing_until_a_retry(void **state)
 {
 	struct core_progress p = { .match = 0 };
 

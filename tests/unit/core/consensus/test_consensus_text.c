@@ -5,7 +5,7 @@
 
 #include "unit/unit.h"
 
-static void test_text__words_and_numbers_stand_apart(void **state)
+static void test_text__words_and_numbers_are_separated_by_spaces(void **state)
 {
 	char room[64];
 	struct text t = text_in(room, sizeof(room));
@@ -19,7 +19,7 @@ static void test_text__words_and_numbers_stand_apart(void **state)
 	assert_int_equal(t.used, strlen(room));
 }
 
-static void test_text__what_has_no_room_is_left_out(void **state)
+static void test_text__output_is_truncated_to_the_buffer(void **state)
 {
 	char room[9] = "########";
 

@@ -98,7 +98,7 @@ static struct host boot(const struct core_ops *ops, const struct core_config *co
 }
 
 /* The log's ring buffer can wrap around while a large store is taking a snapshot. */
-static void test_cores__a_slow_snapshot_lets_the_log_shrink_too(void **state)
+static void test_cores__a_slow_snapshot_still_trims_the_log(void **state)
 {
 	struct core_config config = { .cluster = 7,
 				      .self = 1,
@@ -137,7 +137,7 @@ static void test_cores__a_slow_snapshot_lets_the_log_shrink_too(void **state)
  * The disk lost a promise but kept an entry that was accepted under it. A core must either report
  * that or be able to start safely.
  */
-static void test_cores__a_forgotten_promise_is_told_before_the_start(void **state)
+static void test_cores__a_lost_promise_is_detected_before_startup(void **state)
 {
 	struct core_config config = { .cluster = 7,
 				      .self = 1,
@@ -296,7 +296,7 @@ static void close_cluster(struct cluster *c)
 }
 
 /* The leader's next message never queues behind more than four full messages. */
-static void test_cores__who_catches_up_is_not_buried(void **state)
+static void test_cores__a_lagging_follower_is_not_flooded(void **state)
 {
 	static const uint8_t bytes[BATCH_BYTES];
 	const struct core_blob large = { .data = bytes, .size = sizeof(bytes) };
@@ -373,7 +373,7 @@ static uint64_t messages(const struct cluster *c)
 	return count;
 }
 
-static void test_cores__a_large_message_on_its_way_keeps_the_leader(void **state)
+static void test_cores__a_slow_large_message_does_not_depose_the_leader(void **state)
 {
 	struct cluster c;
 
@@ -394,7 +394,7 @@ static void test_cores__a_large_message_on_its_way_keeps_the_leader(void **state
 	}
 }
 
-static void test_cores__far_members_have_the_time_that_their_links_need(void **state)
+static void test_cores__the_election_timeout_can_be_raised_for_slow_links(void **state)
 {
 	struct cluster c;
 

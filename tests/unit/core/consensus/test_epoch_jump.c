@@ -62,7 +62,7 @@ static uint64_t paxos_promises(struct paxos *r, uint64_t round)
 	return r->promised / PAXOS_TAGS;
 }
 
-static void test_epoch_jump__a_ballot_far_above_all_others_is_not_promised(void **state)
+static void test_epoch_jump__an_implausibly_high_ballot_is_not_promised(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct paxos *r = new_member(&paxos_ops, out);
@@ -85,7 +85,7 @@ static uint64_t raft_promises(struct raft *r, uint64_t term)
 	return r->term;
 }
 
-static void test_epoch_jump__a_term_far_above_all_others_is_not_taken(void **state)
+static void test_epoch_jump__an_implausibly_high_term_is_not_adopted(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct raft *r = new_member(&raft_ops, out);
@@ -108,7 +108,7 @@ static uint64_t zab_hears(struct zab *z, uint64_t epoch)
 	return z->seen;
 }
 
-static void test_epoch_jump__an_epoch_far_above_all_others_is_not_heard(void **state)
+static void test_epoch_jump__an_implausibly_high_epoch_is_ignored(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct zab *z = new_member(&zab_ops, out);

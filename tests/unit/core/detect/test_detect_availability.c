@@ -4,7 +4,7 @@
 #include "core/detect/availability.h"
 #include "unit/unit.h"
 
-static void test_availability__only_the_window_counts_and_each_failure_once(void **state)
+static void test_availability__counts_each_outage_once_within_the_window(void **state)
 {
 	struct availability a = { .from_ms = 1000, .to_ms = 2000 };
 
@@ -26,7 +26,7 @@ static void test_availability__only_the_window_counts_and_each_failure_once(void
 	assert_int_equal(availability_mttr_ms(&a), 400);
 }
 
-static void test_availability__maintenance_ends_no_failure(void **state)
+static void test_availability__maintenance_does_not_end_an_outage(void **state)
 {
 	struct availability a = { .from_ms = 0, .to_ms = 2000 };
 
@@ -43,7 +43,7 @@ static void test_availability__maintenance_ends_no_failure(void **state)
 	assert_int_equal(availability_mttr_ms(&a), 200);
 }
 
-static void test_availability__a_clock_that_goes_back_adds_nothing(void **state)
+static void test_availability__a_backward_clock_step_adds_no_time(void **state)
 {
 	struct availability a = { .from_ms = 0, .to_ms = 2000 };
 

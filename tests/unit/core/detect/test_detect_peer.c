@@ -91,7 +91,7 @@ static void test_detect_peer__silence_is_suspect_after_1200_ms_and_down_after_3_
 	assert_int_equal(peer_due_us(&w.peer, &rules), UINT64_MAX);
 }
 
-static void test_detect_peer__an_answer_saves_it(void **state)
+static void test_detect_peer__a_ping_reply_clears_suspicion(void **state)
 {
 	struct world w = start();
 
@@ -105,7 +105,7 @@ static void test_detect_peer__an_answer_saves_it(void **state)
 }
 
 /* The sender's connection works, but a firewall drops its heartbeats. */
-static void test_detect_peer__who_answers_without_beats_is_asked_and_stays_up(void **state)
+static void test_detect_peer__ping_replies_keep_a_sender_up_without_heartbeats(void **state)
 {
 	struct world w = start();
 	uint64_t last_us;
@@ -128,7 +128,7 @@ static void test_detect_peer__who_answers_without_beats_is_asked_and_stays_up(vo
 	assert_int_equal(w.down_us - last_us, 3000 * MS);
 }
 
-static void test_detect_peer__a_dead_process_is_down_as_soon_as_it_does_not_answer(void **state)
+static void test_detect_peer__a_disconnected_sender_is_down_after_a_missed_ping(void **state)
 {
 	struct world w = start();
 	uint64_t end_us = w.now_us + 100 * MS;
@@ -145,7 +145,7 @@ static void test_detect_peer__a_dead_process_is_down_as_soon_as_it_does_not_answ
 	assert_true(w.pings > 0);
 }
 
-static void test_detect_peer__a_closed_port_settles_it_when_the_connection_has_ended(void **state)
+static void test_detect_peer__a_closed_port_is_conclusive_only_after_a_disconnect(void **state)
 {
 	struct world a = start(), b = start();
 
@@ -174,7 +174,7 @@ static void test_detect_peer__observers_can_overrule_a_closed_connection(void **
 	assert_int_equal(w.downs, 0);
 }
 
-static void test_detect_peer__a_lost_connection_alone_is_no_failure(void **state)
+static void test_detect_peer__a_disconnect_alone_is_not_a_failure(void **state)
 {
 	struct world w = start();
 
@@ -187,7 +187,7 @@ static void test_detect_peer__a_lost_connection_alone_is_no_failure(void **state
 	assert_int_equal(w.downs, 0);
 }
 
-static void test_detect_peer__beats_alone_bring_nobody_back(void **state)
+static void test_detect_peer__heartbeats_alone_do_not_revive_a_sender(void **state)
 {
 	struct world w = start();
 
@@ -200,7 +200,7 @@ static void test_detect_peer__beats_alone_bring_nobody_back(void **state)
 	assert_int_equal(w.peer.state, PEER_UP);
 }
 
-static void test_detect_peer__a_restart_without_silence_is_seen(void **state)
+static void test_detect_peer__a_restart_without_a_gap_is_detected(void **state)
 {
 	struct world w = start();
 
@@ -210,7 +210,7 @@ static void test_detect_peer__a_restart_without_silence_is_seen(void **state)
 	assert_int_equal(w.peer.cause, PEER_RESTARTED);
 }
 
-static void test_detect_peer__its_own_word_decides(void **state)
+static void test_detect_peer__a_reported_exit_status_decides_the_state(void **state)
 {
 	struct world a = start(), b = start();
 
@@ -223,7 +223,7 @@ static void test_detect_peer__its_own_word_decides(void **state)
 	assert_int_equal(b.peer.state, PEER_DOWN);
 }
 
-static void test_detect_peer__time_in_which_the_monitor_stood_still_does_not_count(void **state)
+static void test_detect_peer__a_monitor_stall_does_not_count_as_silence(void **state)
 {
 	struct world w = start();
 	uint64_t due_us = peer_due_us(&w.peer, &rules);
@@ -256,7 +256,7 @@ static void test_detect_peer__a_verdict_decides_what_silence_means(void **state)
 	assert_int_equal(peer_apply_verdict(&w.peer, PEER_GONE, 0), PEER_QUIET);
 }
 
-static void test_detect_peer__rare_beats_give_it_more_time(void **state)
+static void test_detect_peer__a_long_interval_extends_the_detection_time(void **state)
 {
 	struct peer p = { .state = PEER_UNKNOWN };
 	struct detector_beat b = { .number = 1, .sent_us = 1, .interval_us = 10 * SECOND };
@@ -267,7 +267,7 @@ static void test_detect_peer__rare_beats_give_it_more_time(void **state)
 }
 
 /* Simulate 50 senders for ten minutes, with 30% datagram loss in each direction. */
-static void test_detect_peer__heavy_losses_are_no_failure(void **state)
+static void test_detect_peer__heavy_packet_loss_is_not_a_failure(void **state)
 {
 	uint64_t random = unit_seed(5);
 	unsigned downs = 0;
@@ -300,7 +300,7 @@ static void test_detect_peer__heavy_losses_are_no_failure(void **state)
 	assert_int_equal(downs, 0);
 }
 
-static void test_detect_peer__one_known_from_before_has_the_usual_time(void **state)
+static void test_detect_peer__a_restored_sender_gets_the_full_detection_time(void **state)
 {
 	static const enum peer_state alive[] = { PEER_UP, PEER_SUSPECT };
 

@@ -51,7 +51,7 @@ static struct world start(uint64_t detect_us)
 			       .interval_us = SECOND / 2 };
 }
 
-static void test_detect_rate__a_good_network_needs_no_more(void **state)
+static void test_detect_rate__a_good_network_keeps_the_configured_interval(void **state)
 {
 	struct world w = start(3 * SECOND);
 
@@ -62,7 +62,7 @@ static void test_detect_rate__a_good_network_needs_no_more(void **state)
 	assert_true(w.rate.loss < 0.001);
 }
 
-static void test_detect_rate__it_sends_more_while_more_is_lost(void **state)
+static void test_detect_rate__the_interval_shrinks_while_loss_is_high(void **state)
 {
 	struct world w = start(3 * SECOND);
 
@@ -77,7 +77,7 @@ static void test_detect_rate__it_sends_more_while_more_is_lost(void **state)
 	assert_int_equal(w.ignored + w.impossible, 0);
 }
 
-static void test_detect_rate__it_is_asked_with_its_first_heartbeat(void **state)
+static void test_detect_rate__the_first_heartbeat_can_trigger_a_rate_request(void **state)
 {
 	struct world w = start(SECOND);
 
@@ -87,7 +87,7 @@ static void test_detect_rate__it_is_asked_with_its_first_heartbeat(void **state)
 	assert_in_range(w.interval_us, 200000, 340000);
 }
 
-static void test_detect_rate__what_cannot_be_helped_is_told_once(void **state)
+static void test_detect_rate__an_unattainable_goal_is_reported_once(void **state)
 {
 	struct world deaf = start(SECOND), lossy = start(SECOND / 10);
 
@@ -101,7 +101,7 @@ static void test_detect_rate__what_cannot_be_helped_is_told_once(void **state)
 }
 
 /* The sender was suspended, so its sequence numbers skip the heartbeats that it did not send. */
-static void test_detect_rate__a_pause_is_no_loss(void **state)
+static void test_detect_rate__a_sender_pause_does_not_count_as_loss(void **state)
 {
 	struct world w = start(3 * SECOND);
 
@@ -113,7 +113,7 @@ static void test_detect_rate__a_pause_is_no_loss(void **state)
 }
 
 /* The monitor stalls for a minute, then receives all queued heartbeats together. */
-static void test_detect_rate__a_stall_of_the_monitor_is_no_delay(void **state)
+static void test_detect_rate__a_monitor_stall_does_not_count_as_delay(void **state)
 {
 	struct world w = start(3 * SECOND);
 	uint64_t end_us;

@@ -190,7 +190,7 @@ static unsigned wait_for(struct group *g, size_t count, enum gossip_state state)
 	return seconds;
 }
 
-static void test_detect_swim__all_learn_of_all_and_of_a_failure(void **state)
+static void test_detect_swim__joins_and_failures_reach_every_member(void **state)
 {
 	struct group g;
 
@@ -207,7 +207,7 @@ static void test_detect_swim__all_learn_of_all_and_of_a_failure(void **state)
 	stop(&g);
 }
 
-static void test_detect_swim__who_leaves_has_not_failed(void **state)
+static void test_detect_swim__a_member_that_leaves_is_not_declared_dead(void **state)
 {
 	struct group g;
 
@@ -222,7 +222,7 @@ static void test_detect_swim__who_leaves_has_not_failed(void **state)
 	stop(&g);
 }
 
-static void test_detect_swim__losses_are_no_failures(void **state)
+static void test_detect_swim__packet_loss_is_not_a_failure(void **state)
 {
 	struct group g;
 
@@ -238,7 +238,7 @@ static void test_detect_swim__losses_are_no_failures(void **state)
 }
 
 /* The third member relays indirect probes between the other two. */
-static void test_detect_swim__a_link_that_is_cut_is_no_failure(void **state)
+static void test_detect_swim__one_cut_link_causes_no_suspicion(void **state)
 {
 	struct group g;
 
@@ -250,7 +250,7 @@ static void test_detect_swim__a_link_that_is_cut_is_no_failure(void **state)
 	stop(&g);
 }
 
-static void test_detect_swim__halves_find_each_other_again(void **state)
+static void test_detect_swim__a_partitioned_group_merges_again(void **state)
 {
 	struct group g;
 
@@ -267,7 +267,7 @@ static void test_detect_swim__halves_find_each_other_again(void **state)
 }
 
 /* The slow members respond only every few seconds, so their own probes time out too. */
-static void test_detect_swim__slow_members_harm_nobody_else(void **state)
+static void test_detect_swim__slow_members_do_not_get_healthy_ones_declared_dead(void **state)
 {
 	struct group g;
 
@@ -284,7 +284,7 @@ static void test_detect_swim__slow_members_harm_nobody_else(void **state)
 }
 
 /* A member that receives nothing for a while would otherwise suspect every other member in turn. */
-static void test_detect_swim__who_hears_nobody_doubts_itself(void **state)
+static void test_detect_swim__a_member_that_receives_nothing_doubts_its_own_health(void **state)
 {
 	struct group g;
 
@@ -304,7 +304,7 @@ static void test_detect_swim__who_hears_nobody_doubts_itself(void **state)
 }
 
 /* An attacker records a member's messages and replays them after the member has failed. */
-static void test_detect_swim__copies_bring_nobody_back(void **state)
+static void test_detect_swim__replayed_messages_do_not_revive_a_member(void **state)
 {
 	static struct packet kept[100];
 	size_t count = 0;
@@ -329,7 +329,7 @@ static void test_detect_swim__copies_bring_nobody_back(void **state)
 	stop(&g);
 }
 
-static void test_detect_swim__a_second_member_of_the_same_name_is_noticed(void **state)
+static void test_detect_swim__a_duplicate_member_name_is_detected(void **state)
 {
 	struct group g;
 	struct swim_sender from = { .name = SPAN_LITERAL("n0"), .address = to_gossip_address(1) };

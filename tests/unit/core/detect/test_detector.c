@@ -26,7 +26,7 @@ static bool is_near(double actual, double expected, double share)
  * The example from Chen, Toueg and Aguilera, section 5: detection within 30 s, and at most one
  * false suspicion per month, lasting a minute.
  */
-static void test_detector__the_plan_is_that_of_the_paper(void **state)
+static void test_detector__the_plan_matches_the_example_in_the_paper(void **state)
 {
 	struct interval_plan_goal wish = { .detect = 30,
 					   .mistake_every = 30 * 86400.0,
@@ -44,7 +44,7 @@ static void test_detector__the_plan_is_that_of_the_paper(void **state)
 	assert_int_equal(plan.losses, 3);
 }
 
-static void test_detector__a_plan_that_cannot_be_is_refused(void **state)
+static void test_detector__an_infeasible_goal_is_rejected(void **state)
 {
 	struct interval_plan_goal wish = { .detect = 0.01,
 					   .mistake_every = 86400,
@@ -99,7 +99,7 @@ static void run_world(struct world *w, uint64_t within_us)
  * NFD-E with a mean delay of 20 ms, 1% loss and detection within 2.25 s. Only two consecutive
  * losses cause a false suspicion, which theorem 5 of the paper predicts once every 1.01e4 s.
  */
-static void test_detector__mistakes_are_as_rare_as_the_theory_says(void **state)
+static void test_detector__the_false_suspicion_rate_matches_the_theory(void **state)
 {
 	struct world w = {
 		.random = unit_seed(3), .loss = 0.01, .delay_mean = 0.02, .beats = 4000000
@@ -145,7 +145,7 @@ static void test_detector__beats_do_not_drift(void **state)
 	assert_int_equal(detector_next_beat(start, 500, now + 5000), number + 11);
 }
 
-static void test_detector__one_odd_result_changes_nothing(void **state)
+static void test_detector__a_single_outlier_does_not_change_the_state(void **state)
 {
 	static const char results[] = "++-+---+-++??+??????++?-?-";
 	static const char kinds[] = "+-?"; /* in the order of enum streak_result */

@@ -25,7 +25,7 @@ static bool pass(struct job_state *j, uint64_t hour, uint8_t status)
 	return job_end(j, &r, status);
 }
 
-static void test_job__one_that_stays_away_is_noticed_once(void **state)
+static void test_job__a_missed_run_is_reported_once(void **state)
 {
 	struct job_state j = { .due_ms = UINT64_MAX };
 
@@ -41,7 +41,7 @@ static void test_job__one_that_stays_away_is_noticed_once(void **state)
 	assert_false(pass(&j, 115, 0)); /* a normal run is not a change */
 }
 
-static void test_job__each_failure_is_told_and_no_report_counts_twice(void **state)
+static void test_job__each_failure_is_reported_and_duplicates_are_ignored(void **state)
 {
 	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run first = run_at(1), second = run_at(25);
@@ -57,7 +57,7 @@ static void test_job__each_failure_is_told_and_no_report_counts_twice(void **sta
 	assert_int_equal(j.changes, 2);
 }
 
-static void test_job__a_run_without_an_end_is_noticed_with_the_next_one(void **state)
+static void test_job__an_unfinished_run_is_detected_when_the_next_starts(void **state)
 {
 	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run first = run_at(1), second = run_at(25);
@@ -87,7 +87,7 @@ static void test_job__the_failure_of_an_overtaken_run_is_reported_once(void **st
 	assert_int_equal(j.due_ms, 30 * (uint64_t)HOUR);
 }
 
-static void test_job__a_long_spool_that_is_sent_twice_changes_nothing(void **state)
+static void test_job__resending_a_long_spool_changes_nothing(void **state)
 {
 	struct job_state j = { .due_ms = UINT64_MAX };
 
@@ -98,7 +98,7 @@ static void test_job__a_long_spool_that_is_sent_twice_changes_nothing(void **sta
 		assert_false(pass(&j, hour, 1));
 }
 
-static void test_job__a_clock_that_is_set_back_hides_no_run(void **state)
+static void test_job__a_backward_clock_step_does_not_hide_a_run(void **state)
 {
 	struct job_state j = { .due_ms = UINT64_MAX };
 	struct job_run r = run_at(49), late = run_at(1);
@@ -118,7 +118,7 @@ static void test_job__a_clock_that_is_set_back_hides_no_run(void **state)
 	assert_false(job_tick(&j, 98 * (uint64_t)HOUR - 1));
 }
 
-static void test_job__a_line_of_the_file_comes_back(void **state)
+static void test_job__a_state_file_line_round_trips(void **state)
 {
 	struct job_state j = { .due_ms = UINT64_MAX }, read;
 	struct buf line = BUF_INIT(1000);

@@ -103,7 +103,7 @@ static const struct row rows[] = {
 	  SUSPECT(ISOLATED, OBSERVER) },
 };
 
-static void test_locate__names_what_has_failed_and_nothing_else(void **state)
+static void test_locate__blames_only_the_component_that_failed(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -152,7 +152,7 @@ static void test_locate__silence_needs_a_quorum(void **state)
 		}
 }
 
-static void test_locate__only_many_silent_hosts_cast_doubt_on_the_monitor(void **state)
+static void test_locate__only_many_silent_hosts_implicate_the_monitor(void **state)
 {
 	(void)state;
 	assert_false(locate_is_majority(2, 0));

@@ -29,7 +29,7 @@ static size_t size_with(const struct core_ops *ops, uint32_t voters, uint32_t el
 	return ops->size(&config);
 }
 
-static void test_paxos__quorums_that_need_not_meet_are_refused(void **state)
+static void test_paxos__quorums_that_may_not_intersect_are_rejected(void **state)
 {
 	(void)state;
 	for (uint32_t voters = 1; voters <= 9; voters++)
@@ -43,7 +43,7 @@ static void test_paxos__quorums_that_need_not_meet_are_refused(void **state)
 			}
 }
 
-static void test_paxos__zero_is_a_majority(void **state)
+static void test_paxos__a_quorum_size_of_zero_means_a_majority(void **state)
 {
 	(void)state;
 	assert_int_not_equal(size_with(&paxos_ops, 5, 0, 0), 0);
@@ -52,14 +52,14 @@ static void test_paxos__zero_is_a_majority(void **state)
 	assert_int_equal(size_with(&paxos_ops, 5, 0, 2), 0);
 }
 
-static void test_paxos__others_refuse_quorums_of_other_sizes(void **state)
+static void test_paxos__raft_rejects_flexible_quorums(void **state)
 {
 	(void)state;
 	assert_int_not_equal(size_with(&raft_ops, 5, 0, 0), 0);
 	assert_int_equal(size_with(&raft_ops, 5, 4, 2), 0);
 }
 
-static void test_paxos__ids_that_end_alike_cannot_own_ballots_together(void **state)
+static void test_paxos__ids_with_the_same_ballot_tag_are_rejected(void **state)
 {
 	struct core_config config = { .members = { .count = 2,
 						   .all = { { 5, CORE_VOTER },
@@ -123,7 +123,7 @@ static struct paxos *new_member(struct core_out *out)
 	return r;
 }
 
-static void test_paxos__what_was_accepted_is_not_said_under_a_later_ballot(void **state)
+static void test_paxos__an_accept_is_not_acknowledged_after_a_higher_promise(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct paxos *r = new_member(out);
@@ -147,7 +147,7 @@ static void test_paxos__what_was_accepted_is_not_said_under_a_later_ballot(void 
 }
 
 /* A message that does not fit into a peer frame would abort the sending process. */
-static void test_paxos__a_promise_with_large_entries_goes_in_pieces(void **state)
+static void test_paxos__a_promise_with_large_entries_is_split(void **state)
 {
 	struct core_out *out = mem_zalloc(1, sizeof(*out));
 	struct paxos *r = new_member(out);

@@ -92,7 +92,7 @@ static void receive(struct host *h, struct zab_head head, uint32_t count)
 }
 
 /* The second ambiguity in Medeiros's paper (section 4.1): a leader may resend a proposal. */
-static void test_zab__a_proposal_that_comes_twice_is_written_once(void **state)
+static void test_zab__a_duplicate_proposal_is_written_once(void **state)
 {
 	struct host h = boot(3, 0);
 	struct zab_head propose = { .type = ZAB_PROPOSE, .from = 3, .promised = 4 };
@@ -119,7 +119,7 @@ static void test_zab__a_proposal_that_comes_twice_is_written_once(void **state)
 	free(h.core);
 }
 
-static void test_zab__followerinfo_that_comes_again_begins_anew(void **state)
+static void test_zab__a_repeated_followerinfo_restarts_synchronization(void **state)
 {
 	struct host h = boot(3, 0);
 	struct zab_head info = { .type = ZAB_FOLLOWERINFO, .from = 2, .sync = 1 };
@@ -154,7 +154,7 @@ static void test_zab__followerinfo_that_comes_again_begins_anew(void **state)
 	free(h.core);
 }
 
-static void test_zab__an_epoch_ends_before_its_counter_does(void **state)
+static void test_zab__a_new_epoch_starts_before_the_counter_overflows(void **state)
 {
 	struct host h = boot(1, (uint64_t)1 << 33);
 	struct core_event propose = { .type = CORE_PROPOSE, .kind = CORE_DATA, .blob = &body };
