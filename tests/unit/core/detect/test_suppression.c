@@ -1,5 +1,5 @@
 /*
- * What is announced of a sender, on a clock of its own.
+ * Tests for which state changes are announced, given maintenance windows and flap damping.
  */
 #include "core/detect/suppression.h"
 
@@ -54,7 +54,7 @@ static void test_suppression__who_is_down_after_maintenance_is_announced_once(vo
 
 	suppression_maintain(&b, UINT64_MAX);
 	assert_int_equal(suppression_change(&b, PEER_LEFT, PEER_LEAVE, MINUTE), SUPPRESSION_QUIET);
-	suppression_maintain(&b, 0); /* by hand */
+	suppression_maintain(&b, 0); /* ended manually */
 	assert_int_equal(suppression_due_ms(&b), 0);
 	assert_int_equal(suppression_tick(&b, 2 * MINUTE), SUPPRESSION_CHANGED);
 	assert_int_equal(suppression_due_ms(&b), UINT64_MAX);
@@ -62,10 +62,13 @@ static void test_suppression__who_is_down_after_maintenance_is_announced_once(vo
 	assert_int_equal(suppression_change(&c, PEER_DOWN, PEER_GONE, MINUTE), SUPPRESSION_CHANGED);
 	suppression_maintain(&c, 10 * MINUTE);
 	assert_int_equal(suppression_tick(&c, 10 * MINUTE),
-			 SUPPRESSION_QUIET); /* as was told before */
+			 SUPPRESSION_QUIET); /* already announced */
 }
 
-/* It was back when maintenance ended, but suspect, so that nothing could be said yet. */
+/*
+ * The sender recovered during maintenance but is suspect when it ends. The recovery is still
+ * announced.
+ */
 static void test_suppression__a_suspicion_hides_no_change(void **state)
 {
 	struct suppression o = start();
@@ -101,7 +104,7 @@ static void test_suppression__brief_changes_are_suppressed(void **state)
 		now_ms += SECOND;
 	}
 	last_ms = now_ms - SECOND;
-	assert_int_equal(changed, 2); /* a restart is no flapping */
+	assert_int_equal(changed, 2); /* one restart is not flapping */
 	assert_int_equal(flapping, 1);
 	assert_int_equal(quiet, 98);
 	assert_int_equal(suppression_condition(&o, now_ms), SUPPRESSION_CONDITION_FLAPPING);
@@ -144,7 +147,7 @@ static void test_suppression__maintenance_does_not_count_as_flapping(void **stat
 	assert_int_equal(suppression_condition(&o, 10 * MINUTE), SUPPRESSION_CONDITION_NONE);
 }
 
-/* What began to flap before maintenance is stable after it, with one announcement. */
+/* A sender that was flapping before maintenance is announced as stable once, after it. */
 static void test_suppression__who_flaps_is_told_stable_after_maintenance(void **state)
 {
 	struct suppression o = start();

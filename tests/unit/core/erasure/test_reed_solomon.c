@@ -1,6 +1,6 @@
 /*
- * The field and the code of PAR2: known constants, laws of the field, every kernel against the
- * plain product, and matrices that are inverted.
+ * Tests for GF(2^16) and the PAR2 Reed-Solomon code: known constants, field axioms, each kernel
+ * against scalar multiplication, and matrix inversion.
  */
 #include "core/erasure/reed_solomon.h"
 
@@ -9,7 +9,7 @@
 #include "unit/unit.h"
 
 enum {
-	WORDS = 410, /* more than a tile of any kernel */
+	WORDS = 410, /* larger than any kernel's tile */
 	INPUTS = 35,
 	OUTPUTS = 40,
 	LOST = 12
@@ -39,7 +39,7 @@ static void test_gf16__products_follow_the_laws_of_a_field(void **state)
 	}
 }
 
-/* Sums of all sizes, with more regions than a kernel works on at a time. */
+/* Cover many region sizes, and more regions than a kernel processes in one pass. */
 static void test_gf16__each_kernel_adds_the_same_products(void **state)
 {
 	static uint16_t in[INPUTS][WORDS], out[OUTPUTS][WORDS], before[OUTPUTS][WORDS];

@@ -1,12 +1,11 @@
 /*
- * Events of histories in three formats: what each field says, which lines say nothing, and what is
- * refused with which words.
+ * Tests for parsing history events in three formats: fields, ignored lines and error messages.
  */
 #include "core/history/event.h"
 
 #include "unit/unit.h"
 
-/* The reader lives until the next line, because events are views. */
+/* Events point into the reader, so it must live until the next line is read. */
 static struct history_event_reader reader = HISTORY_EVENT_READER_INIT;
 
 static enum history_event_outcome read_as(enum history_event_format format, const char *line,
@@ -309,7 +308,7 @@ static void test_event__jepsen_maps_are_events(void **state)
 	       "no map with :process, :type, :f and :value");
 }
 
-/* --- Tabs that became blanks */
+/* --- Spaces instead of tabs */
 
 static void test_event__blanks_are_tabs_in_a_line_without_any(void **state)
 {
@@ -333,9 +332,9 @@ static void test_event__blanks_are_tabs_in_a_line_without_any(void **state)
 	refuse(HISTORY_EVENT_JEPSEN, "3 :ok", "no operation behind the type");
 }
 
-/* --- Several events in a line, and one over several */
+/* --- Several events on one line, and events that span lines */
 
-/* How many events there are in all lines; -1 where one is refused or the end is missing. */
+/* Count the events in lines. Return -1 if an event is malformed or the input is incomplete. */
 static int count_events(const char *const *lines)
 {
 	struct history_event_reader r = HISTORY_EVENT_READER_INIT;
@@ -390,7 +389,7 @@ static void test_event__objects_stand_anywhere_in_lines(void **state)
 	}
 }
 
-/* --- Guessing */
+/* --- Format detection */
 
 static void test_event__the_first_line_decides_the_format(void **state)
 {

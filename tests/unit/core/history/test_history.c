@@ -1,5 +1,5 @@
 /*
- * From events to operations: pairing, keys, values, and what is refused with which words.
+ * Tests for building operations from events: pairing, keys, values and error messages.
  */
 #include "core/history/history.h"
 
@@ -15,7 +15,7 @@ static struct history_event_word word(const char *text)
 					    .text = span_str(text == NULL ? "" : text) };
 }
 
-/* Adds events as text_history does, up to the first that is refused, and expects its words. */
+/* Add events as text_history() does until one is rejected, then check the line and the message. */
 static void refuse(enum history_model model, const char *text, uint64_t line, const char *wanted)
 {
 	struct history *h = history_new(model, 100);
@@ -138,7 +138,10 @@ static void test_history__times_order_events_where_all_have_one(void **state)
 			assert_int_equal(history_add(h, &e, i + 1, &err), 0);
 		}
 		assert_int_equal(history_end(h, &line, &err), 0);
-		/* At equal times the line decides: the call of line 1 is before the return. */
+		/*
+		 * Line order breaks ties, so the call on line 1 precedes the return with the same
+		 * time.
+		 */
 		assert_int_equal(history_part(h, 0).ops[0].invoke_line, all == 1 ? 3 : 1);
 		assert_int_equal(history_part(h, 0).ops[1].invoked, all == 1 ? 1 : 2);
 		history_free(h);

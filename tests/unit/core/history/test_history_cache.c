@@ -1,5 +1,5 @@
 /*
- * The memory of the search: of each key the least sets, against a plain list of all that was there.
+ * Tests for the search cache, which stores the minimal visited sets of each key.
  */
 #include "core/history/cache.h"
 
@@ -50,7 +50,7 @@ static void test_cache__without_loose_operations_only_keys_count(void **state)
 
 	(void)state;
 	history_cache_init(&c, 0, MEMORY);
-	assert_int_equal(visit(&c, 0, 0), HISTORY_VISIT_NEW); /* the key of zeros is one too */
+	assert_int_equal(visit(&c, 0, 0), HISTORY_VISIT_NEW); /* zero is a valid key */
 	assert_int_equal(visit(&c, 0, 0), HISTORY_VISIT_KNOWN);
 	for (uint64_t i = 1; i < VISITS; i++)
 		assert_int_equal(visit(&c, i, 0), HISTORY_VISIT_NEW);
@@ -70,7 +70,7 @@ static void test_cache__agrees_with_a_list_of_all_visits(void **state)
 	history_cache_init(&c, 2, MEMORY);
 	for (size_t i = 0; i < VISITS; i++) {
 		size_t key = unit_below(&random, KEYS);
-		/* Sets of few elements in two words. */
+		/* Use sparse sets that span two words. */
 		uint64_t set[2] = { unit_random(&random) & unit_random(&random) & 0xfff,
 				    unit_random(&random) & unit_random(&random) & 0xf };
 		bool is_known = false;

@@ -1,6 +1,6 @@
 /*
- * The checker: examples of the literature, histories of simulated objects, and agreement with a
- * judge that tries every order.
+ * Tests for the linearizability checker: examples from the literature, simulated histories, and
+ * comparison with a brute-force checker.
  */
 #include "core/history/check.h"
 
@@ -15,7 +15,7 @@ enum {
 
 static const struct history_limits no_limits = { .memory_max = (size_t)1 << 30 };
 
-/* The verdict on all keys of a history in TSV. */
+/* Check every key of a TSV history and return the worst verdict. */
 static enum history_verdict judge(enum history_model model, const char *text)
 {
 	struct history *h = text_history(model, text);
@@ -37,7 +37,10 @@ static enum history_verdict judge(enum history_model model, const char *text)
 #define assert_ordered(model, text) assert_int_equal(judge(model, text), HISTORY_ORDERED)
 #define assert_broken(model, text) assert_int_equal(judge(model, text), HISTORY_BROKEN)
 
-/* The order holds each firm operation once, in an order that time and the object allow. */
+/*
+ * Verify that the linearization contains each completed operation once, and that it respects both
+ * real-time order and the model.
+ */
 static void check_order(const struct history_slice *slice, const struct history_answer *answer)
 {
 	const struct history_op *ops = slice->part.ops;
@@ -61,7 +64,7 @@ static void check_order(const struct history_slice *slice, const struct history_
 	free(is_there);
 }
 
-/* --- Examples. Herlihy and Wing 1990, figures of section 2, as registers. */
+/* --- Examples from Herlihy and Wing (1990), section 2, adapted to registers */
 
 static void test_check__operations_one_after_another_must_agree(void **state)
 {
@@ -250,7 +253,7 @@ static void test_check__what_a_real_object_did_can_be_ordered(void **state)
 	}
 }
 
-/* --- Agreement with the judge */
+/* --- Comparison with the brute-force checker */
 
 static void test_check__agrees_with_a_judge_that_tries_every_order(void **state)
 {
@@ -278,7 +281,7 @@ static void test_check__agrees_with_a_judge_that_tries_every_order(void **state)
 	assert_in_range(ordered, cases / 10, cases - cases / 10);
 }
 
-/* Plausible ones go deeper than random ones: much of an order fits before it does not. */
+/* Nearly valid histories drive the search deeper than random ones, as long prefixes are valid. */
 static void test_check__agrees_on_simulated_objects_with_one_wrong_read(void **state)
 {
 	uint64_t random = unit_seed(8);
@@ -353,7 +356,10 @@ static bool count_down(void *context)
 	return --*left == 0;
 }
 
-/* A history that needs a long search: adds of powers of two, and a sum that is not there. */
+/*
+ * Build a history that needs a long search: additions of distinct even powers of two with unknown
+ * outcomes, then a read of a sum that they cannot produce.
+ */
 static struct history *hard_history(void)
 {
 	char text[4096];

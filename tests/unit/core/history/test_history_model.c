@@ -1,5 +1,5 @@
 /*
- * The sequential objects: each operation in each state that matters.
+ * Tests for the sequential models: each operation in each relevant state.
  */
 #include "core/history/model.h"
 
@@ -13,7 +13,7 @@ static struct history_op op_of(enum history_model model, const char *name)
 	return (struct history_op){ .verb = verb };
 }
 
-/* The state after a step that must be legal. */
+/* Apply an operation that must be legal, and return the new state. */
 static struct history_state step(struct history_op op, struct history_state from)
 {
 	assert_true(history_step(&op, &from, &from));
@@ -160,7 +160,7 @@ static void test_model__what_only_looks_is_known(void **state)
 	assert_true(history_observes(&swap));
 	swap.second = 4;
 	assert_false(history_observes(&swap));
-	assert_true(history_observes(&add)); /* of nothing */
+	assert_true(history_observes(&add)); /* adding zero */
 	add.in = 1;
 	assert_false(history_observes(&add));
 	assert_true(history_observes(&read));

@@ -1,11 +1,11 @@
 /*
- * Histories judged by revision: one that holds, and each law broken once.
+ * Tests for checking histories by revision: one valid history, and one violation of each rule.
  */
 #include "core/history/revisions.h"
 
 #include "unit/unit.h"
 
-/* Events in short: "P call|ok|info|fail OP VALUE REVISION CHANGED", all of the key x. */
+/* A compact form of an event on the key x. */
 struct short_event {
 	const char *process, *type, *op, *value, *second;
 	uint64_t revision, changed;
@@ -78,7 +78,10 @@ static void test_history_revisions__a_change_of_unknown_outcome_is_where_it_was_
 
 static void test_history_revisions__each_law_is_seen_to_be_broken(void **state)
 {
-	/* Behind a put of a at revision 2 and one of b at 4: an operation and its answer. */
+	/*
+	 * Each case is a call and its response, after a put of a at revision 2 and of b at revision
+	 * 4.
+	 */
 	static const struct {
 		struct short_event call, answer;
 		const char *what;

@@ -1,6 +1,6 @@
 /*
- * Where a history breaks: known examples, and for random ones the laws of a window: nothing before
- * its end breaks, and no later start does.
+ * Tests for finding the smallest window of a history that is not linearizable. For random
+ * histories, neither an earlier end nor a later start may still show the violation.
  */
 #include "core/history/window.h"
 
@@ -15,7 +15,7 @@ enum {
 
 static const struct history_limits no_limits = { .memory_max = (size_t)1 << 30 };
 
-/* The window of a part, which must be broken. */
+/* Find the window of a part, which must not be linearizable. */
 static struct history_window find_window(struct history_part part, struct history_state initial,
 					 const struct history_limits *limits)
 {
@@ -30,12 +30,15 @@ static struct history_window find_window(struct history_part part, struct histor
 		&answer, limits);
 	history_answer_release(&answer);
 	answer = history_check(&slice, &no_limits);
-	assert_int_equal(answer.verdict, HISTORY_ORDERED); /* what was reached has an order */
+	assert_int_equal(answer.verdict, HISTORY_ORDERED); /* the reached prefix is valid */
 	history_answer_release(&answer);
 	return w;
 }
 
-/* The lines of the calls in the window of a broken history of one key, as text. */
+/*
+ * Check the window of a non-linearizable history of one key. `lines` lists the line numbers of the
+ * calls that the window must contain.
+ */
 static void expect_window(enum history_model model, const char *text, const char *lines,
 			  bool is_free)
 {
@@ -107,7 +110,7 @@ static bool is_broken(const struct history_slice *slice)
 	return answer.verdict == HISTORY_BROKEN;
 }
 
-/* The laws of a window. */
+/* Verify that the window shows the violation and is minimal. */
 static void check_window(struct history_part part)
 {
 	struct history_slice slice = { .part = part, .end = HISTORY_NEVER };
@@ -122,7 +125,7 @@ static void check_window(struct history_part part)
 	slice.initial.is_free = true;
 	slice.start = w.start;
 	assert_int_equal(is_broken(&slice), w.is_free);
-	/* Behind the next event of an operation; those of dropped ones change nothing. */
+	/* Try starting after each event. The events of dropped operations make no difference. */
 	for (size_t i = 0; i < part.count; i++) {
 		slice.start = part.ops[i].invoked + 1;
 		assert_false(slice.start > w.start && is_broken(&slice));
@@ -172,7 +175,7 @@ static void test_window__nothing_smaller_breaks_in_long_histories(void **state)
 		struct history *h;
 		struct history_slice slice = { .end = HISTORY_NEVER };
 
-		(void)made_spoil(&m, 10); /* without a read to spoil it is linearizable */
+		(void)made_spoil(&m, 10); /* on failure the history stays linearizable */
 		h = made_into_history(&m, HISTORY_CAS);
 		slice.part = history_part(h, 0);
 		if (is_broken(&slice)) {

@@ -1,5 +1,5 @@
 /*
- * The laws of the store: revisions, versions, ranges, compaction, and entries that come twice.
+ * Tests for the store's basic semantics: revisions, versions, ranges and compaction.
  */
 #include "core/kv/kv.h"
 
@@ -209,7 +209,7 @@ static void test_kv__a_program_writes_only_where_its_conditions_hold(void **stat
 	kvs_release(&s);
 }
 
-/* More than are kept while a range is read. */
+/* Use more keys than a sorted range query buffers at a time. */
 static void test_kv__a_limit_leaves_the_first_of_many(void **state)
 {
 	enum {
@@ -223,7 +223,7 @@ static void test_kv__a_limit_leaves_the_first_of_many(void **state)
 
 	(void)state;
 	for (unsigned i = 0; i < KEYS; i++) {
-		(void)snprintf(key, sizeof(key), "%03u", i * 7 % KEYS); /* in no order */
+		(void)snprintf(key, sizeof(key), "%03u", i * 7 % KEYS); /* shuffled order */
 		(void)kvs_put(&s, key, "v");
 	}
 	assert_int_equal(kv_range(s.kv, &range, &s.reply), KV_OK);
@@ -242,7 +242,7 @@ static void test_kv__bounds_on_revisions_filter_but_do_not_count(void **state)
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") } };
 
 	(void)state;
-	(void)kvs_put(&s, "a", "1"); /* created 2, changed 5 */
+	(void)kvs_put(&s, "a", "1"); /* create revision 2, mod revision 5 */
 	(void)kvs_put(&s, "b", "1"); /* 3, 3 */
 	(void)kvs_put(&s, "c", "1"); /* 4, 4 */
 	(void)kvs_put(&s, "a", "2");
@@ -280,11 +280,11 @@ static void test_kv__every_revision_that_is_not_compacted_can_be_read(void **sta
 	struct kvs s = kvs_new();
 
 	(void)state;
-	(void)kvs_put(&s, "a", "1"); /* 2 */
+	(void)kvs_put(&s, "a", "1"); /* revision 2 */
 	(void)kvs_put(&s, "b", "1");
 	(void)kvs_put(&s, "a", "2");
 	(void)kvs_delete(&s, "b", "");
-	(void)kvs_put(&s, "b", "3"); /* 6 */
+	(void)kvs_put(&s, "b", "3"); /* revision 6 */
 	assert_string_equal(kvs_all(&s, 1), "");
 	assert_string_equal(kvs_all(&s, 2), "a=1");
 	assert_string_equal(kvs_all(&s, 3), "a=1 b=1");
@@ -343,7 +343,7 @@ static void test_kv__a_compaction_keeps_what_can_be_read_and_frees_the_rest(void
 	(void)kvs_put(&s, "a", "2");
 	(void)kvs_put(&s, "b", "1");
 	(void)kvs_delete(&s, "b", "");
-	(void)kvs_put(&s, "c", "1"); /* 6 */
+	(void)kvs_put(&s, "c", "1"); /* revision 6 */
 	(void)kvs_put(&s, "a", "3");
 	assert_int_equal(kvs_compact(&s, 6), KV_OK);
 	assert_string_equal(kvs_all(&s, 6), "a=2 c=1");
@@ -372,7 +372,7 @@ static void test_kv__bytes_of_a_store_that_was_emptied_come_back(void **state)
 	(void)kvs_delete(&s, "k", "l");
 	assert_int_equal(kvs_compact(&s, kvs_revision(&s)), KV_OK);
 	kv_status(s.kv, &status);
-	assert_int_equal(status.bytes, 100 * (64 + 3)); /* the deletions of the last revision */
+	assert_int_equal(status.bytes, 100 * (64 + 3)); /* tombstones of the last revision */
 	(void)kvs_put(&s, "z", "");
 	assert_int_equal(kvs_compact(&s, kvs_revision(&s)), KV_OK);
 	kv_status(s.kv, &status);

@@ -1,6 +1,5 @@
 /*
- * Users, roles and rights: every refusal, what permissions cover, and that it all survives a
- * snapshot.
+ * Tests for users, roles and permissions: error cases, key ranges and snapshots.
  */
 #include "core/kv/auth.h"
 
@@ -13,7 +12,7 @@
 
 #define CHANGE(s, ...) change(s, (struct kv_auth_change){ __VA_ARGS__ })
 
-static struct span now; /* in whose name changes are */
+static struct span now; /* the user who makes the changes */
 
 static enum kv_error change(struct kvs *s, struct kv_auth_change auth)
 {
@@ -32,7 +31,10 @@ static void grant(struct kvs *s, const char *key, const char *end, enum kv_acces
 			 KV_OK);
 }
 
-/* root, and u with the role r, which may nothing yet. */
+/*
+ * Create a store with authentication enabled, the user root, and a user u whose role r has no
+ * permissions yet.
+ */
 static struct kvs open_auth(void)
 {
 	struct kvs s = kvs_new();
@@ -107,7 +109,7 @@ static void test_kv_auth__permissions_cover_ranges_together(void **state)
 	assert_false(may(&s, KV_ACCESS_READ, "e", ""));
 	assert_true(may(&s, KV_ACCESS_WRITE, "x", ""));
 	assert_false(may(&s, KV_ACCESS_WRITE, "x", "y"));
-	/* A range without an end needs a permission without one. */
+	/* An unbounded range needs an unbounded permission. */
 	assert_int_equal(CHANGE(&s, .op = KV_AUTH_ROLE_GRANT, .role = SPAN_LITERAL("r"),
 				.access = KV_ACCESS_READ,
 				.keys = { SPAN_LITERAL("d"), SPAN_LITERAL("\0") }),
@@ -147,7 +149,7 @@ static void test_kv_auth__entries_are_judged_when_they_are_applied(void **state)
 	assert_int_equal(put_as(&s, "u", "a", 0), KV_OK);
 	assert_int_equal(put_as(&s, "u", "b", 0), KV_ERR_PERMISSION_DENIED);
 	assert_int_equal(put_as(&s, "root", "b", 0), KV_OK);
-	/* A lease with the key of somebody else. */
+	/* Attach a key that u may not write to the lease. */
 	kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_GRANT, .lease = 7, .ttl_s = 9 });
 	assert_int_equal(put_as(&s, "u", "a", 7), KV_OK);
 	assert_int_equal(put_as(&s, "root", "x", 7), KV_OK);

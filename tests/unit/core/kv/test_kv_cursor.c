@@ -1,5 +1,5 @@
 /*
- * Ranges that are read in pieces, while the store goes on.
+ * Tests for reading a range in batches while the store keeps changing.
  */
 #include "core/kv/kv.h"
 
@@ -7,7 +7,7 @@
 
 #include "unit/kvs.h"
 
-/* A store of some 60 keys with a past, some of them deleted. */
+/* Create a store with about 60 live keys, older versions and some deleted keys. */
 static struct kvs busy_store(uint64_t *random)
 {
 	struct kvs s = kvs_new();
@@ -24,7 +24,7 @@ static struct kvs busy_store(uint64_t *random)
 	return s;
 }
 
-/* Reads in pieces while all changes under them, and holds them against the whole. */
+/* Read a range in batches, changing the store after each, and compare with a single full read. */
 static void expect_pieces(struct kvs *s, const struct kv_range *range, size_t wanted)
 {
 	struct kv_cursor reading = kv_cursor_of(range);
@@ -39,7 +39,7 @@ static void expect_pieces(struct kvs *s, const struct kv_range *range, size_t wa
 		for (size_t i = 0; i < piece.item_count; i++, count++)
 			assert_memory_equal(&piece.items[i], &whole.items[count],
 					    sizeof(piece.items[i]));
-		if (piece.item_count > 0) /* the key to go on behind is among them */
+		if (piece.item_count > 0) /* this may delete the cursor's resume key */
 			(void)kvs_delete(s, "k", "k4");
 		(void)kvs_put(s, "k0/new", "x");
 		(void)kvs_put(s, "k99", "x");
@@ -97,7 +97,10 @@ static void test_kv_cursor__a_compaction_between_pieces_is_told_where_it_matters
 	kvs_release(&s);
 }
 
-/* Bytes of zero, and values that begin others. What is the same stands by key on either way. */
+/*
+ * The values include NUL bytes and prefixes of other values. Equal values sort by ascending key in
+ * both directions.
+ */
 static void test_kv_cursor__values_stand_in_byte_order(void **state)
 {
 	static const struct {
@@ -114,7 +117,7 @@ static void test_kv_cursor__values_stand_in_byte_order(void **state)
 	struct kvs s = kvs_new();
 
 	(void)state;
-	for (size_t i = 0; i < 2 * COUNT; i++) { /* each one twice */
+	for (size_t i = 0; i < 2 * COUNT; i++) { /* each value twice */
 		struct kv_op op = { .type = KV_OP_PUT };
 		char key[8];
 		size_t at = i * 7 % COUNT;

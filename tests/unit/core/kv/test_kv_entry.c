@@ -1,6 +1,5 @@
 /*
- * The bytes of log entries: the stored ones are read and written for ever, and nothing else is
- * taken for one.
+ * Tests for the log entry encoding, which must never change. Malformed input is rejected.
  */
 #include "core/kv/entry.h"
 
@@ -42,7 +41,7 @@ static void make_delete(struct kv_entry *e)
 					.wants_prev = true } });
 }
 
-/* A transaction in a transaction, with every kind of operation and compare. */
+/* Build a nested transaction with several kinds of operation and comparison. */
 static void make_txn(struct kv_entry *e)
 {
 	static const struct kv_range range = {
@@ -83,7 +82,7 @@ static void make_txn(struct kv_entry *e)
 	add(e, (struct kv_op){ .type = KV_OP_NONE });
 }
 
-/* The entry of that name in the file of golden vectors. */
+/* Build the entry that has this name in the golden file. Return false for an unknown name. */
 static bool make(struct kv_entry *e, struct span name)
 {
 	*e = (struct kv_entry){ .client = 1, .sequence = 2, .time_ms = 0x18f00000000 };
@@ -147,7 +146,7 @@ static struct buf golden_file(void)
 	return text;
 }
 
-/* The name and the bytes on the next line. */
+/* Parse the name and the bytes on the next line of the golden file. Return false at its end. */
 static bool next_golden(struct span *text, struct span *name, struct span *bytes, char *room)
 {
 	struct span line;

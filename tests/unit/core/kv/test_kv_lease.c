@@ -1,5 +1,5 @@
 /*
- * Leases: keys that hang on them, ends, and the race of a renewal with an expiry.
+ * Tests for leases: attached keys, revocation, and the race between renewal and expiry.
  */
 #include "core/kv/lease.h"
 
@@ -181,7 +181,7 @@ static enum kv_error grant_to(struct kvs *s, const char *user, uint64_t id)
 					       .ttl_s = 60 });
 }
 
-/* Those of root, who has no share, take most of the room first. */
+/* The user root, which has no quota, first takes most of the 1,048,576 leases. */
 static void test_kv_lease__users_leave_as_many_of_1048576_as_they_have(void **state)
 {
 	static const struct kv_auth_change changes[] = {
@@ -214,7 +214,7 @@ static void test_kv_lease__users_leave_as_many_of_1048576_as_they_have(void **st
 	assert_int_equal(grant_to(&s, "bob", id++), KV_OK);
 	assert_int_equal(grant_to(&s, "root", id++), KV_OK);
 	assert_null(kv_check_invariants(s.kv));
-	for (uint64_t i = 0; i < 10; i++) /* of eve */
+	for (uint64_t i = 0; i < 10; i++) /* revoke some of eve's leases */
 		assert_int_equal(kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_REVOKE,
 								  .user = SPAN_LITERAL("root"),
 								  .lease = id - 3 - i }),

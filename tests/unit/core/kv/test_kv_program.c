@@ -1,5 +1,5 @@
 /*
- * What the API refuses before it looks at any data, and the texts of its errors.
+ * Tests for the request validation that precedes any data access, and for the API's error texts.
  */
 #include "core/kv/program.h"
 
@@ -27,7 +27,7 @@ static struct kv_op txn(uint32_t compares, uint32_t success, uint32_t failure)
 	return (struct kv_op){ .type = KV_OP_TXN, .txn = { compares, success, failure, 0 } };
 }
 
-/* Checks a program of these operations, ended by one of the type NONE that is not part of it. */
+/* Validate the program made of ops, an array that is terminated by KV_OP_NONE. */
 static enum kv_error check(const struct kv_op *ops)
 {
 	struct kv_program p = { 0 };
@@ -100,7 +100,7 @@ static void test_kv_program__an_operation_that_is_none_is_key_not_found(void **s
 	kv_program_release(&p);
 }
 
-/* A transaction with `count` ranges, in one with `around` ranges beside it. */
+/* Validate a transaction of `count` ranges, nested in a transaction of `around` more ranges. */
 static enum kv_error check_counts(uint32_t around, uint32_t count)
 {
 	struct kv_program p = { 0 };
@@ -134,7 +134,10 @@ static void test_kv_program__a_transaction_has_at_most_1024_operations_in_all(vo
 	for (uint32_t over = 0; over <= 1; over++) {
 		struct kv_program p = { 0 };
 
-		/* 1 for the outermost, 121 for each of seven, and one of 176. */
+		/*
+		 * Count 1 for the outer transaction, 121 for each of seven inner ones, and 176 for
+		 * the last.
+		 */
 		kv_program_add_op(&p, txn(0, 8, 0));
 		for (uint32_t i = 0; i < 8; i++) {
 			uint32_t count = i < 7 ? 120 : 175 + over;
@@ -203,7 +206,7 @@ static void test_kv_program__a_key_is_not_put_and_deleted(void **state)
 	assert_int_equal(CHECK(txn(0, 2, 0), del("a", "c"), del("b", "d")), KV_OK);
 	assert_int_equal(CHECK(txn(0, 2, 0), txn(0, 1, 0), put("b"), del("b", "")),
 			 KV_ERR_DUPLICATE_KEY);
-	/* Side by side, in either order. */
+	/* Sibling transactions conflict in either order. */
 	assert_int_equal(CHECK(txn(0, 2, 0), txn(0, 1, 0), put("b"), txn(0, 1, 0), del("b", "")),
 			 KV_ERR_DUPLICATE_KEY);
 	assert_int_equal(CHECK(txn(0, 2, 0), txn(0, 1, 0), del("b", ""), txn(0, 1, 0), put("b")),

@@ -1,6 +1,6 @@
 /*
- * Long random logs: two stores and the oracle in linear arrays agree on every reply, the stores on
- * every hash, though one of them is replaced by a snapshot now and then.
+ * Applies a long random log to two stores and the reference model. All three must agree on every
+ * reply, and the stores on every hash, although one store is periodically restored from a snapshot.
  */
 #include "core/kv/kv.h"
 
@@ -26,7 +26,7 @@ struct world {
 	struct kv *b;
 	struct kv_reply reply_b;
 	struct oracle o;
-	struct kv_snapshot *snapshot; /* of a, being read */
+	struct kv_snapshot *snapshot; /* snapshot of store a that is being read */
 	struct buf saved;
 	size_t snapshots;
 	char values[ORACLE_OPS * 2][ORACLE_VALUE_BYTES];
@@ -174,7 +174,7 @@ static struct kv_entry random_entry(struct world *w)
 	return e;
 }
 
-/* --- What must come out. */
+/* --- Expected results */
 
 static void expect_item(const struct kv_item *item, size_t key, const struct oracle_key *k)
 {
@@ -241,7 +241,7 @@ static void expect_range(const struct oracle *o, const struct kv_range *range,
 	}
 }
 
-/* Runs one operation in the oracle, and holds the result against it. */
+/* Run one operation in the model and compare the store's result with it. */
 static void expect_op(struct oracle *o, const struct kv_op *op, const struct kv_reply *reply,
 		      const struct kv_result *result)
 {
@@ -328,7 +328,7 @@ static void expect_same_bytes(const struct kv_reply *a, const struct kv_reply *b
 	assert_true(span_equal(span_of(rooms[0], wa.used), span_of(rooms[1], wb.used)));
 }
 
-/* Watches from a random revision on: every change since then, once, in order. */
+/* Watch from a random revision, and expect every change since then once and in order. */
 static void expect_events(struct world *w)
 {
 	const struct oracle *o = &w->o;
@@ -364,7 +364,7 @@ static void expect_events(struct world *w)
 	kv_events_release(&events);
 }
 
-/* --- Snapshots of store a, read while it goes on, become store b. */
+/* --- Restoring store b from a snapshot of store a, which keeps changing while it is read */
 
 static void restore_b(struct world *w)
 {
@@ -387,7 +387,7 @@ static void restore_b(struct world *w)
 	kv_restore_free(r);
 }
 
-/* The entries since a snapshot was opened, which the restored store has to catch up with. */
+/* The entries applied since the snapshot was opened, which the restored store must replay. */
 struct missed {
 	struct buf bytes[64];
 	uint64_t indices[64];
@@ -416,7 +416,7 @@ static void step_snapshot(struct world *w, struct missed *missed)
 	w->snapshot = NULL;
 	w->snapshots++;
 	for (size_t i = 0; i < missed->count; i++) {
-		w->reply_b.is_discarded = true; /* the state is the same all the same */
+		w->reply_b.is_discarded = true; /* this must not affect the state */
 		kv_apply(w->b, missed->indices[i], buf_span(&missed->bytes[i]), &w->reply_b);
 	}
 	w->reply_b.is_discarded = false;

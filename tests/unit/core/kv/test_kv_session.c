@@ -1,5 +1,5 @@
 /*
- * At most once: requests that come twice, out of order, late, or too late.
+ * Tests for at-most-once execution of duplicate, reordered and late requests.
  */
 #include "core/kv/kv.h"
 
@@ -167,7 +167,7 @@ static void test_kv_session__a_forgotten_client_does_not_start_again(void **stat
 	kvs_release(&s);
 }
 
-/* A put that gives back a previous value of `size` bytes, as a client's request. */
+/* Put a value as a request of the client, asking for the previous value in the reply. */
 static void put_large(struct kvs *s, uint64_t client, uint64_t sequence, struct span value)
 {
 	struct kv_op op = {
@@ -177,7 +177,7 @@ static void put_large(struct kvs *s, uint64_t client, uint64_t sequence, struct 
 
 	s->client = client;
 	s->sequence = sequence;
-	(void)kvs_op(s, op); /* the reply tells */
+	(void)kvs_op(s, op); /* the error is in the reply */
 	s->client = s->sequence = 0;
 }
 

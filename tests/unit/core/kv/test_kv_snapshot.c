@@ -1,6 +1,6 @@
 /*
- * Snapshots: equal states give equal bytes, a store goes on while it is saved, and what is damaged
- * is not restored. test_kv_random has the long runs.
+ * Tests for snapshots: equal states encode identically, the store stays writable while it is saved,
+ * and corrupt snapshots are rejected. See test_kv_random.c for long randomized runs.
  */
 #include "core/kv/snapshot.h"
 
@@ -17,7 +17,7 @@ enum {
 	SAVED_MAX = 1 << 24
 };
 
-/* A store with something of everything. */
+/* Create a store with keys, deletions, leases, a compaction and client sessions. */
 static struct kvs filled(void)
 {
 	struct kvs s = kvs_new();
@@ -138,7 +138,7 @@ static void test_kv_snapshot__it_shows_the_store_as_it_was_when_it_was_opened(vo
 	struct kv_status status;
 
 	(void)state;
-	/* Everything changes between the pieces, and old versions are compacted away. */
+	/* Modify and compact the store between the chunks. */
 	for (int i = 0; kv_snapshot_read(snapshot, &saved, 100); i++) {
 		char key[8];
 
@@ -147,7 +147,7 @@ static void test_kv_snapshot__it_shows_the_store_as_it_was_when_it_was_opened(vo
 		(void)kvs_delete(&s, "k0", "k2");
 		if (i % 3 == 0)
 			assert_int_equal(kvs_compact(&s, kvs_revision(&s)), KV_OK);
-		(void)kvs_lease(&s, KV_ENTRY_LEASE_REVOKE, 7, 0); /* the first time */
+		(void)kvs_lease(&s, KV_ENTRY_LEASE_REVOKE, 7, 0); /* succeeds only the first time */
 		assert_null(kv_check_invariants(s.kv));
 	}
 	assert_int_equal(kv_snapshot_index(snapshot), index);
@@ -330,7 +330,10 @@ static void test_kv_snapshot__a_restored_store_can_be_saved_too(void **state)
 	char key[16];
 
 	(void)state;
-	/* More changes than one entry can scrub, and none of them the last revision's. */
+	/*
+	 * Make more changes than one entry can scrub, none of them in the restored store's
+	 * revision.
+	 */
 	for (int i = 0; i < 3 * LIMIT_KV_SCRUB_STEP; i++) {
 		(void)snprintf(key, sizeof(key), "k%d", i % 100);
 		(void)kvs_put(&old, key, "value");

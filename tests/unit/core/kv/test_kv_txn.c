@@ -1,6 +1,5 @@
 /*
- * Transactions: what compares see, which list runs, and that a transaction is applied whole or not
- * at all.
+ * Tests for transactions: comparisons, branch selection and atomicity.
  */
 #include "core/kv/kv.h"
 
@@ -8,7 +7,7 @@
 
 #include "unit/kvs.h"
 
-/* Runs If(compare) Then(put "then") Else(put "else"); whether it succeeded. */
+/* Run a transaction with one comparison, and return whether it took the success branch. */
 static bool compare(struct kvs *s, struct kv_compare c)
 {
 	struct kv_program p = { 0 };
@@ -40,7 +39,7 @@ static void test_kv_txn__compares_hold_for_version_create_mod_and_lease(void **s
 	(void)state;
 	assert_int_equal(kvs_lease(&s, KV_ENTRY_LEASE_GRANT, 7, 60), KV_OK);
 	(void)kvs_put(&s, "a", "1");
-	assert_int_equal(kvs_put_leased(&s, "a", 7), KV_OK); /* version 2, created 2, changed 3 */
+	assert_int_equal(kvs_put_leased(&s, "a", 7), KV_OK); /* version 2, create 2, mod 3 */
 	assert_true(compare(&s, number("a", KV_COMPARE_VERSION, KV_COMPARE_EQUAL, 2)));
 	assert_false(compare(&s, number("a", KV_COMPARE_VERSION, KV_COMPARE_NOT_EQUAL, 2)));
 	assert_true(compare(&s, number("a", KV_COMPARE_CREATE, KV_COMPARE_LESS, 3)));
@@ -122,7 +121,7 @@ static void test_kv_txn__all_writes_are_one_revision_and_reads_see_them(void **s
 	kvs_release(&s);
 }
 
-/* Patroni's way of taking over a leader key: the second try hangs in the failure list. */
+/* This is how Patroni takes the leader key: the second attempt is nested in the failure branch. */
 static void test_kv_txn__a_transaction_in_the_failure_list_runs(void **state)
 {
 	struct kvs s = kvs_new();

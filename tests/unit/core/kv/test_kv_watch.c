@@ -1,5 +1,5 @@
 /*
- * Watches: every event once, in order, whole revisions, from any place.
+ * Tests for watches: each event arrives once, in order and in whole revisions, from any start.
  */
 #include "core/kv/watch.h"
 
@@ -12,7 +12,7 @@
 		SPAN_LITERAL("\0"), SPAN_LITERAL("\0") \
 	}
 
-/* Reads, and shows: "+a@2 -b@3", with "(old)" behind an event that has what was before it. */
+/* Read events and format them as "+a@2 -b@3", appending "(old)" for a previous value. */
 static const char *read_shown(struct kvs *s, struct kv_watch *w, bool *is_fragment)
 {
 	static char text[UNIT_SAID_BYTES];
@@ -40,7 +40,7 @@ static const char *read_shown(struct kvs *s, struct kv_watch *w, bool *is_fragme
 	return text;
 }
 
-/* Puts of all these keys, one letter each, in one revision. */
+/* Put one key for each letter, all in one revision. */
 static void put_together(struct kvs *s, const char *letters)
 {
 	struct kv_program p = { 0 };
@@ -156,7 +156,7 @@ static void test_kv_watch__a_read_ends_between_revisions(void **state)
 	(void)state;
 	put_together(&s, "ab"); /* 4 bytes */
 	put_together(&s, "cd");
-	put_together(&s, "efgh"); /* more than a read has */
+	put_together(&s, "efgh"); /* exceeds bytes_max */
 	put_together(&s, "i");
 	assert_string_equal(read_shown(&s, &w, &is_fragment), "+a@2 +b@2");
 	assert_int_equal(w.next_revision, 3);
@@ -206,7 +206,7 @@ static void test_kv_watch__a_read_looks_at_no_more_changes_than_allowed(void **s
 	kvs_release(&s);
 }
 
-/* Applies the events of one read to the keys "a" to "p"; their values are one letter. */
+/* Apply one batch of events to the keys "a" to "p", whose values are single characters. */
 static void replay(struct kvs *s, struct kv_watch *w, char values[static 16])
 {
 	struct kv_events events;
@@ -242,7 +242,7 @@ static void test_kv_watch__a_replay_has_the_state_of_each_revision(void **state)
 	while (w.next_revision <= kvs_revision(&s)) {
 		size_t used = 0;
 
-		replay(&s, &w, values); /* one revision, or the none before the first */
+		replay(&s, &w, values); /* reads at most one revision */
 		wanted[0] = '\0';
 		for (size_t k = 0; k < 16; k++)
 			if (values[k] != '\0')

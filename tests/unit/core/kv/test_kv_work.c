@@ -1,5 +1,5 @@
 /*
- * What a request may cost: all members refuse the same ones, before anything has changed.
+ * Tests for the work limit of a request. All members reject the same requests, with no effect.
  */
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
@@ -11,8 +11,8 @@
 
 enum {
 	MANY = 20000,
-	SIDE_BY_SIDE = 8, /* transactions in one */
-	EACH = 119 /* operations or compares in each of them */
+	SIDE_BY_SIDE = 8, /* nested transactions per request */
+	EACH = 119 /* operations or comparisons in each of them */
 };
 
 static void fill(struct kvs *s, int count)
@@ -32,7 +32,7 @@ static void limit(struct kvs *s, uint64_t work_max)
 	assert_int_equal(kvs_apply(s, entry), KV_OK);
 }
 
-/* A put, and many transactions side by side that all look at every key. */
+/* Build a put followed by sibling transactions whose ranges or comparisons scan every key. */
 static struct kv_program sweep(bool compares)
 {
 	const struct kv_compare is_there = { .keys = { SPAN_LITERAL("k"), SPAN_LITERAL("l") },
@@ -62,7 +62,7 @@ static void test_kv_work__what_looks_at_too_much_is_refused_before_it_writes(voi
 	for (int compares = 0; compares < 2; compares++) {
 		p = sweep(compares);
 		assert_int_equal(kv_program_check(&p), KV_OK);
-		assert_true(kv_exceeds_work_limit(s.kv, &p)); /* the host refuses it */
+		assert_true(kv_exceeds_work_limit(s.kv, &p)); /* the host rejects it */
 		assert_false(kv_would_write(s.kv, &p));
 		assert_int_equal(kv_read(s.kv, &p, &s.reply), KV_ERR_WORK_LIMIT);
 		kv_program_release(&p);
@@ -90,7 +90,7 @@ static void test_kv_work__a_log_from_before_the_limit_is_applied_as_it_was(void 
 	assert_int_equal(kvs_run(&unread, &q), KV_OK);
 	assert_int_equal(read.reply.item_count, 100 * SIDE_BY_SIDE * EACH);
 	assert_int_equal(unread.reply.item_count, 0);
-	assert_int_equal(unread.reply.item_cap, 0); /* nothing was built either */
+	assert_int_equal(unread.reply.item_cap, 0); /* no items were allocated */
 	assert_true(kv_hash(read.kv) == kv_hash(unread.kv));
 	kvs_release(&read);
 	kvs_release(&unread);
@@ -215,7 +215,7 @@ static void test_kv_work__a_refused_program_is_rolled_back_completely(void **sta
 	kvs_release(&stores[1]);
 }
 
-/* While a snapshot is read a member still has what a compaction took away. */
+/* While a snapshot is open, a member retains the versions that a compaction removed. */
 static void test_kv_work__a_snapshot_in_the_making_changes_no_cost(void **state)
 {
 	struct kvs s = kvs_new();
@@ -234,7 +234,7 @@ static void test_kv_work__a_snapshot_in_the_making_changes_no_cost(void **state)
 	during = cost(&s, all, all);
 	kv_snapshot_close(snapshot);
 	assert_int_equal(cost(&s, all, all), during);
-	assert_int_equal(before - during, 2 * 64); /* the key that is gone */
+	assert_int_equal(before - during, 2 * 64); /* the compacted key */
 	kvs_release(&s);
 }
 
@@ -310,7 +310,7 @@ static void test_kv_work__a_lease_holds_no_more_keys_than_one_request_may_delete
 	assert_int_equal(kvs_put_leased(&s, "b", 7), KV_OK);
 	assert_int_equal(kvs_put_leased(&s, "c", 7), KV_OK);
 	assert_int_equal(kvs_put_leased(&s, "d", 7), KV_ERR_LEASE_FULL);
-	assert_int_equal(kvs_put_leased(&s, "c", 7), KV_OK); /* it hangs on it already */
+	assert_int_equal(kvs_put_leased(&s, "c", 7), KV_OK); /* already attached */
 	assert_int_equal(kvs_lease(&s, KV_ENTRY_LEASE_REVOKE, 7, 0), KV_OK);
 	assert_string_equal(kvs_all(&s, 0), "");
 	kvs_release(&s);

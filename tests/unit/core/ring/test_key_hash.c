@@ -1,6 +1,6 @@
 /*
- * Hashes of keys against the vectors of their peers: libmemcached's and twemproxy's own tests, and
- * libhashkit 1.1.4 for bytes from 0x80 on.
+ * Tests for key hashes against the vectors in the tests of libmemcached and twemproxy, and against
+ * libhashkit 1.1.4 for bytes of 0x80 and above.
  */
 #include "core/ring/key_hash.h"
 
@@ -25,7 +25,7 @@ static void test_key_hash__apple_is_what_libmemcached_and_twemproxy_expect(void 
 		assert_int_equal(key_hash32(cases[i].hash, SPAN_LITERAL("apple")), cases[i].value);
 }
 
-/* libmemcached's vectors for keys that end in 0, 2 and 3 bytes behind the last four. */
+/* These are libmemcached's vectors for key lengths of 0, 2 and 3 modulo 4. */
 static void test_key_hash__hsieh_of_every_end(void **state)
 {
 	(void)state;
@@ -52,7 +52,7 @@ static void test_key_hash__bytes_from_0x80_on_are_signed_as_in_libhashkit(void *
 		assert_int_equal(key_hash32(cases[i].hash, key), cases[i].value);
 }
 
-/* haproxy's `hash-type consistent none`. */
+/* This matches HAProxy's `hash-type consistent none`. */
 static void test_key_hash__a_number_is_its_own_hash(void **state)
 {
 	static const struct {

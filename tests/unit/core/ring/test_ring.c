@@ -1,6 +1,6 @@
 /*
- * The laws of a ring: who moves when a node comes or goes, where replicas stand, and that neither
- * the order of the nodes nor the grouping of the keys changes an answer.
+ * Tests for ring invariants: which keys move when a node is added or removed, where replicas are
+ * placed, and independence from the order of nodes and the batching of keys.
  */
 #include "core/ring/ring.h"
 
@@ -20,8 +20,8 @@ enum {
 };
 
 /*
- * The first lines of files; under the first MINIMAL a change of one node moves only its keys, and
- * under the first ORDERLESS the order of the nodes does not matter.
+ * Ring file headers. In the first MINIMAL layouts, changing a node moves only that node's keys. In
+ * the first ORDERLESS layouts, the order of the nodes does not matter.
  */
 static const char *const heads[] = {
 	"hashring 1\nlayout ring\nvnodes 40\n",
@@ -40,7 +40,7 @@ enum {
 	LAYOUTS = sizeof(heads) / sizeof(heads[0]) + 1 /* the last is jump */
 };
 
-/* A ring file of nodes n0 ...; node i has weight i % 3 + 1, `skipped` is left out. */
+/* Build a ring file with nodes n0, n1 and so on, except `skipped`. Node i has weight i % 3 + 1. */
 static char *ring_file(const char *head, unsigned skipped, const char *state_of_last)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -54,7 +54,7 @@ static char *ring_file(const char *head, unsigned skipped, const char *state_of_
 	return buf_detach(&text, NULL);
 }
 
-/* Each ring of layout balanced has a quarter of a million partitions to share out. */
+/* Skip the balanced layout under valgrind: each such ring assigns about 250,000 partitions. */
 static bool is_left_out(size_t layout)
 {
 	return layout == BALANCED && unit_is_few();
@@ -155,7 +155,7 @@ static void test_ring__the_order_of_the_nodes_changes_nothing(void **state)
 	rings_keys_release(&keys);
 }
 
-/* A jump ring cannot be weighted, so it has its own text. */
+/* Build the ring file for a layout. The jump layout has no weights, so it needs its own text. */
 static char *layout_file(size_t which, const char *state_of_last)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -230,7 +230,7 @@ static void test_ring__keys_of_a_node_that_is_down_go_to_their_second_replica(vo
 	rings_keys_release(&keys);
 }
 
-/* Keys of every length from 0 to 300, with bytes of every value. */
+/* Use keys of every length from 0 to 300, with random bytes. */
 static void test_ring__the_grouping_of_keys_changes_nothing(void **state)
 {
 	enum {
@@ -316,7 +316,7 @@ static void test_ring__points_are_those_of_the_definition(void **state)
 	ring_free(ring);
 }
 
-/* The first point at or above a hash by looking at all of them; their nodes likewise. */
+/* Compare the point and the node of each key with a linear scan of all points. */
 static void test_ring__a_key_belongs_to_the_first_point_at_or_above_its_hash(void **state)
 {
 	enum {
@@ -339,7 +339,7 @@ static void test_ring__a_key_belongs_to_the_first_point_at_or_above_its_hash(voi
 		uint64_t hash = ring_hash_key(ring, keys.spans[i]), nearest = UINT64_MAX;
 		unsigned owner = POINTS;
 
-		for (unsigned p = 0; p < POINTS; p++) /* the distance wraps around the end */
+		for (unsigned p = 0; p < POINTS; p++) /* the distance wraps around */
 			if (points[p] - hash <= nearest) {
 				nearest = points[p] - hash;
 				owner = p / 20;
@@ -352,7 +352,7 @@ static void test_ring__a_key_belongs_to_the_first_point_at_or_above_its_hash(voi
 	rings_keys_release(&keys);
 }
 
-/* Some by looking at every point, and from the fifth key on as all others. */
+/* ring_map_some() scans all points for the first four keys, and uses the full ring afterward. */
 static void test_ring__a_few_keys_are_placed_as_many_are(void **state)
 {
 	static const char *const settings[] = { "", "hash md5\n", "layout ketama\n",
@@ -390,7 +390,7 @@ static void test_ring__a_few_keys_are_placed_as_many_are(void **state)
 
 static void test_ring__of_equal_points_the_label_decides_for_a_few_keys_too(void **state)
 {
-	/* Both have the same CRC-32, and so the same points. */
+	/* Both labels have the same CRC-32, and therefore the same points. */
 	static const char *const texts[] = {
 		"hashring 1\nhash crc32\nnode plumless\nnode buckeroo\n",
 		"hashring 1\nhash crc32\nnode buckeroo\nnode plumless\n"

@@ -1,5 +1,5 @@
 /*
- * The search for the arc of a hash: for every circle the answer of a walk over all ends.
+ * Tests that the search for a hash's arc agrees with a linear scan of all points.
  */
 #include "core/ring/circle.h"
 
@@ -20,7 +20,7 @@ static int ascending(const void *a, const void *b)
 	return x->at < y->at ? -1 : x->at > y->at;
 }
 
-/* The hashes next to the ends of arcs, and random ones. */
+/* Generate the hashes at and next to each point, followed by random ones. */
 static void draw_hashes(const struct point *points, size_t count, uint64_t *hashes)
 {
 	uint64_t state = 1;
@@ -55,7 +55,7 @@ static void expect_every_arc_found(struct point *points, size_t count)
 	free(nodes);
 }
 
-/* Points whose upper bits are 0, as many as `zeros` says; the lower `empty` bits are 0 too. */
+/* Test with random points whose upper `zeros` bits and lower `empty` bits are 0. */
 static void expect_found_among(size_t count, unsigned zeros, unsigned empty)
 {
 	struct point *points = malloc(count * sizeof(*points));

@@ -1,5 +1,5 @@
 /*
- * Two rings arc by arc: the shares are those that keys have, and they fill the circle.
+ * Tests for comparing two rings arc by arc: the shares match sampled keys and sum to 1.
  */
 #include "core/ring/ring.h"
 
@@ -63,7 +63,7 @@ static void test_ring_compare__shares_are_those_that_keys_have(void **state)
 			counted.of[in_a[k]][in_b[k]] += 1.0 / KEYS;
 		assert_true(fabs(exact.sum - 1) < 1e-9);
 		for (size_t from = 0; from < NODES; from++)
-			for (size_t to = 0; to < NODES; to++) /* five deviations of a half */
+			for (size_t to = 0; to < NODES; to++) /* 5 sigma at p = 0.5 */
 				assert_true(fabs(exact.of[from][to] - counted.of[from][to]) <
 					    5 * 0.5 / sqrt(KEYS));
 		free(in_a);

@@ -1,5 +1,5 @@
 /*
- * Changes of a ring file keep all that they are not about.
+ * Tests that editing a ring file preserves all unrelated text.
  */
 #include "core/ring/edit.h"
 

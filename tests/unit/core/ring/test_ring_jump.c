@@ -1,6 +1,6 @@
 /*
- * Jump consistent hash against its published values (dgryski/go-jump), and the layout that is made
- * of it.
+ * Tests for jump consistent hashing against published values (dgryski/go-jump), and for the jump
+ * layout.
  */
 #include "core/ring/ring.h"
 
@@ -28,7 +28,7 @@ static void test_ring_jump__published_values(void **state)
 	assert_int_equal(ring_jump(2202, 100001), 15018);
 }
 
-/* The MD5 of "KEY\tBUCKET\n" for the keys 0 to 99999 in 100 buckets. */
+/* Check the MD5 of the lines "KEY\tBUCKET\n" for the keys 0 to 99999 in 100 buckets. */
 static void expect_buckets(bool is_hashed, const char *wanted)
 {
 	uint8_t result[LIMIT_DIGEST_BYTES];
@@ -89,7 +89,7 @@ static void test_ring_jump__one_more_bucket_moves_keys_only_into_it(void **state
 	}
 }
 
-/* A bare list n0 ... */
+/* Build a jump ring from the bare list n0, n1 and so on. */
 static struct ring *jump_ring(unsigned nodes, uint32_t replicas)
 {
 	struct buf text = BUF_INIT(100000);
@@ -117,7 +117,9 @@ static void test_ring_jump__the_owner_is_the_bucket_of_the_hash(void **state)
 	rings_keys_release(&keys);
 }
 
-/* unit_random is splitmix64: of a state it gives mix64, and leaves the next one. */
+/*
+ * Each successive hash is the SplitMix64 output for the previous one, as unit_random() computes it.
+ */
 static void test_ring_jump__replicas_are_the_new_buckets_of_hashes_that_follow(void **state)
 {
 	enum {

@@ -1,6 +1,6 @@
 /*
- * The ketama layout against what others computed: the million lines of libketama's own test,
- * python_ketama, and a digest of placements that libketama, npm hashring and uhashring agree on.
+ * Tests for the ketama layout against other implementations: libketama's million-line test,
+ * python_ketama, and a digest of placements on which libketama, npm hashring and uhashring agree.
  */
 #include "core/ring/ring.h"
 
@@ -113,7 +113,9 @@ static void expect_last_count(const char *servers, uint32_t wanted)
 	ring_free(ring);
 }
 
-/* 40.0 * 3 * share is just below or on a whole number, and the float on its way decides. */
+/*
+ * 40.0 * 3 * share is at or just below an integer, so single-precision rounding decides the count.
+ */
 static void test_ring_ketama__counts_are_those_of_its_float_arithmetic(void **state)
 {
 	(void)state;
@@ -123,7 +125,7 @@ static void test_ring_ketama__counts_are_those_of_its_float_arithmetic(void **st
 
 static void test_ring_ketama__of_two_equal_points_the_node_configured_first_wins(void **state)
 {
-	/* Both have a point at 1009926488 (ultrabug/uhashring#6). */
+	/* Both nodes have a point at 1009926488 (ultrabug/uhashring#6). */
 	static const char *const orders[] = { "172.31.1.125\n172.31.1.202\n",
 					      "172.31.1.202\n172.31.1.125\n" };
 	struct rings_keys keys = rings_keys_make(20000);

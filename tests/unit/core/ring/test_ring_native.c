@@ -1,6 +1,6 @@
 /*
- * The layouts of our own are an interface too: placements that a release has made stay. The digests
- * come from a program that shares no code with the ring: it looks at every point for each key.
+ * Tests that the placements of holdfast's own layouts never change between releases. The digests
+ * come from an independent program that scans every point for each key.
  */
 #include "core/ring/ring.h"
 
@@ -17,7 +17,7 @@ enum {
 
 #define FOUR_NODES "node a\nnode b weight=2\nnode cache-c weight=3\nnode d\n"
 
-/* The MD5 of "KEY\tNODE\tNODE\tNODE\n" for the keys 0 to 19999. */
+/* Check the MD5 of the lines "KEY\tNODE\tNODE\tNODE\n" for the keys 0 to 19999. */
 static void expect_placements(const char *text, const char *wanted)
 {
 	struct ring_spec spec = rings_spec(text, RING_LAYOUT_RING);
