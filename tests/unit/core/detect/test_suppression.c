@@ -21,7 +21,7 @@ static struct suppression start(void)
 	return o;
 }
 
-static void test_suppression__maintenance_is_silent_and_leaves_the_state(void **state)
+static void test_suppression__maintenance_tracks_the_state_without_announcing(void **state)
 {
 	struct suppression o = start();
 
@@ -42,7 +42,7 @@ static void test_suppression__maintenance_is_silent_and_leaves_the_state(void **
 			 SUPPRESSION_CHANGED);
 }
 
-static void test_suppression__who_is_down_after_maintenance_is_announced_once(void **state)
+static void test_suppression__a_failure_during_maintenance_is_announced_once_after(void **state)
 {
 	struct suppression a = start(), b = start(), c = start();
 
@@ -148,7 +148,7 @@ static void test_suppression__maintenance_does_not_count_as_flapping(void **stat
 }
 
 /* A sender that was flapping before maintenance is announced as stable once, after it. */
-static void test_suppression__who_flaps_is_told_stable_after_maintenance(void **state)
+static void test_suppression__a_flapping_sender_is_stable_after_maintenance(void **state)
 {
 	struct suppression o = start();
 

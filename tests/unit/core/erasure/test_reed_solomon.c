@@ -21,7 +21,7 @@ static void fill(void *bytes, size_t size, uint64_t *seed)
 		*at++ = (uint8_t)unit_random(seed);
 }
 
-static void test_gf16__products_follow_the_laws_of_a_field(void **state)
+static void test_gf16__multiplication_satisfies_the_field_axioms(void **state)
 {
 	uint64_t seed = 1;
 
@@ -40,7 +40,7 @@ static void test_gf16__products_follow_the_laws_of_a_field(void **state)
 }
 
 /* Cover many region sizes, and more regions than a kernel processes in one pass. */
-static void test_gf16__each_kernel_adds_the_same_products(void **state)
+static void test_gf16__each_kernel_matches_scalar_multiplication(void **state)
 {
 	static uint16_t in[INPUTS][WORDS], out[OUTPUTS][WORDS], before[OUTPUTS][WORDS];
 	static uint16_t factors[INPUTS][OUTPUTS];
@@ -77,7 +77,7 @@ static void test_gf16__each_kernel_adds_the_same_products(void **state)
 	}
 }
 
-static void test_reed_solomon__constants_are_those_of_par2(void **state)
+static void test_reed_solomon__constants_match_par2(void **state)
 {
 	static const uint16_t known[] = {
 		2, 4, 16, 128, 256, 2048, 8192, 16384, 4107, 32856, 17132
@@ -89,7 +89,7 @@ static void test_reed_solomon__constants_are_those_of_par2(void **state)
 	assert_memory_equal(constants, known, sizeof(known));
 }
 
-static void test_reed_solomon__a_matrix_times_its_inverse_is_one(void **state)
+static void test_reed_solomon__a_matrix_times_its_inverse_is_the_identity(void **state)
 {
 	uint16_t constants[LOST * 7], lost[LOST], exponents[LOST];
 	uint16_t matrix[LOST * LOST], inverse[LOST * LOST];
@@ -124,7 +124,7 @@ static void test_reed_solomon__columns_are_exchanged_where_a_pivot_is_zero(void 
 	assert_memory_equal(matrix, wanted, sizeof(wanted));
 }
 
-static void test_reed_solomon__a_dependent_row_is_named(void **state)
+static void test_reed_solomon__a_dependent_row_is_reported(void **state)
 {
 	uint16_t matrix[] = { 1, 2, 3, 5, 6, 7, 1 ^ 5, 2 ^ 6, 3 ^ 7 };
 

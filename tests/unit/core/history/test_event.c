@@ -54,7 +54,7 @@ static int teardown_all(void **state)
 
 /* --- TSV */
 
-static void test_event__tsv_fields_are_in_their_places(void **state)
+static void test_event__tsv_fields_are_parsed(void **state)
 {
 	struct history_event e = accept(HISTORY_EVENT_TSV, "p 1\tok\twrite\tk\\tx\t7\t99\r");
 
@@ -70,7 +70,7 @@ static void test_event__tsv_fields_are_in_their_places(void **state)
 	assert_int_equal(e.time, 99);
 }
 
-static void test_event__tsv_may_end_early(void **state)
+static void test_event__trailing_tsv_fields_are_optional(void **state)
 {
 	struct history_event e = accept(HISTORY_EVENT_TSV, "0\tinvoke\tread");
 
@@ -84,7 +84,7 @@ static void test_event__tsv_may_end_early(void **state)
 	assert_false(e.has_time);
 }
 
-static void test_event__tsv_pairs_have_a_comma_or_blanks_inside(void **state)
+static void test_event__tsv_pairs_are_separated_by_a_comma_or_spaces(void **state)
 {
 	static const char *const pairs[] = { "[3 nil]", "[3,nil]", "[ 3 , nil ]", "[3  nil]",
 					     "[3,]" };
@@ -107,7 +107,7 @@ static void test_event__tsv_pairs_have_a_comma_or_blanks_inside(void **state)
 	       "value [1,2,3] is no pair [OLD NEW]");
 }
 
-static void test_event__tsv_that_is_malformed_is_named(void **state)
+static void test_event__malformed_tsv_is_reported(void **state)
 {
 	(void)state;
 	refuse(HISTORY_EVENT_TSV, "0\tinvoke",
@@ -121,7 +121,7 @@ static void test_event__tsv_that_is_malformed_is_named(void **state)
 	       "a backslash that begins no \\t, \\n, \\r or \\\\");
 }
 
-static void test_event__empty_lines_and_comments_say_nothing(void **state)
+static void test_event__empty_lines_and_comments_are_skipped(void **state)
 {
 	(void)state;
 	for (int format = HISTORY_EVENT_AUTO; format <= HISTORY_EVENT_JEPSEN; format++) {
@@ -134,7 +134,7 @@ static void test_event__empty_lines_and_comments_say_nothing(void **state)
 
 /* --- JSON */
 
-static void test_event__json_members_are_in_their_places(void **state)
+static void test_event__json_members_are_parsed(void **state)
 {
 	struct history_event e = accept(HISTORY_EVENT_JSON,
 					"{\"process\":3,\"type\":\"ok\",\"f\":\"cas\",\"key\":"
@@ -152,7 +152,7 @@ static void test_event__json_members_are_in_their_places(void **state)
 	assert_int_equal(e.time, 12);
 }
 
-static void test_event__json_words_are_numbers_strings_and_bools(void **state)
+static void test_event__json_values_may_be_numbers_strings_or_booleans(void **state)
 {
 	struct history_event e =
 		accept(HISTORY_EVENT_JSON, "{\"process\":\"p\",\"type\":\"invoke\",\"op\":\"w\","
@@ -168,7 +168,7 @@ static void test_event__json_words_are_numbers_strings_and_bools(void **state)
 	assert_true(e.key.is_nil);
 }
 
-static void test_event__json_that_is_malformed_is_named(void **state)
+static void test_event__malformed_json_is_reported(void **state)
 {
 	(void)state;
 	refuse(HISTORY_EVENT_JSON, "{\"type\":\"ok\",\"op\":\"r\"}",
@@ -186,7 +186,7 @@ static void test_event__json_that_is_malformed_is_named(void **state)
 	refuse(HISTORY_EVENT_JSON, "[1]", "no \"process\", or it is no number or string");
 }
 
-static void test_event__json_of_the_nemesis_and_reasons_say_nothing(void **state)
+static void test_event__json_nemesis_events_and_error_details_are_ignored(void **state)
 {
 	(void)state;
 	pass_over(HISTORY_EVENT_JSON,
@@ -197,7 +197,7 @@ static void test_event__json_of_the_nemesis_and_reasons_say_nothing(void **state
 
 /* --- Jepsen */
 
-static void test_event__jepsen_lines_have_any_text_before_the_process(void **state)
+static void test_event__jepsen_lines_may_have_any_prefix(void **state)
 {
 	static const char *const heads[] = {
 		"INFO  jepsen.util - 0", "0",
@@ -247,7 +247,7 @@ static void test_event__jepsen_values_are_words_pairs_and_tuples(void **state)
 	assert_true(e.value.is_nil);
 }
 
-static void test_event__jepsen_reasons_are_not_values(void **state)
+static void test_event__jepsen_error_details_are_not_values(void **state)
 {
 	struct history_event e = accept(HISTORY_EVENT_JEPSEN, "4\t:info\t:write\t:timed-out");
 
@@ -259,7 +259,7 @@ static void test_event__jepsen_reasons_are_not_values(void **state)
 	assert_false(e.is_pair);
 }
 
-static void test_event__jepsen_lines_of_others_say_nothing(void **state)
+static void test_event__unrelated_jepsen_log_lines_are_skipped(void **state)
 {
 	(void)state;
 	pass_over(HISTORY_EVENT_JEPSEN, "INFO  jepsen.util - :nemesis\t:info\t:start\tnil");
@@ -267,7 +267,7 @@ static void test_event__jepsen_lines_of_others_say_nothing(void **state)
 	pass_over(HISTORY_EVENT_JEPSEN, "\t:invoke\t:read\tnil");
 }
 
-static void test_event__jepsen_values_that_are_malformed_are_named(void **state)
+static void test_event__malformed_jepsen_values_are_reported(void **state)
 {
 	static const char *const values[] = { "[1 2",      "[1 [2 3] 4]", "[1 [2 3]",
 					      "1 2",       "\"open",      "\"a\\x\"",
@@ -310,7 +310,7 @@ static void test_event__jepsen_maps_are_events(void **state)
 
 /* --- Spaces instead of tabs */
 
-static void test_event__blanks_are_tabs_in_a_line_without_any(void **state)
+static void test_event__spaces_separate_fields_in_a_line_without_tabs(void **state)
 {
 	struct history_event e = accept(HISTORY_EVENT_AUTO, "0 invoke cas x [3 2] 9");
 
@@ -360,7 +360,7 @@ static int count_events(const char *const *lines)
 
 #define JSON_EVENT "{\"process\":0,\"type\":\"info\",\"f\":\"read\",\"value\":\"[{\\\"\"}"
 
-static void test_event__objects_stand_anywhere_in_lines(void **state)
+static void test_event__objects_may_span_or_share_lines(void **state)
 {
 	static const struct {
 		const char *lines[6];

@@ -72,7 +72,7 @@ static void test_history__calls_and_returns_are_paired_by_process(void **state)
 	history_free(h);
 }
 
-static void test_history__operations_are_apart_by_key_in_the_order_of_calls(void **state)
+static void test_history__operations_are_grouped_by_key_in_call_order(void **state)
 {
 	struct history *h =
 		text_history(HISTORY_REGISTER, "0 invoke write y 1\n1 invoke write x 1\n"
@@ -89,7 +89,7 @@ static void test_history__operations_are_apart_by_key_in_the_order_of_calls(void
 	history_free(h);
 }
 
-static void test_history__what_failed_or_only_might_have_looked_is_dropped(void **state)
+static void test_history__failed_operations_and_unfinished_reads_are_dropped(void **state)
 {
 	struct history *h =
 		text_history(HISTORY_CAS, "0 invoke write x 1\n0 fail write x\n"
@@ -103,7 +103,7 @@ static void test_history__what_failed_or_only_might_have_looked_is_dropped(void 
 	history_free(h);
 }
 
-static void test_history__a_process_may_go_on_behind_an_unknown_outcome(void **state)
+static void test_history__a_process_may_continue_after_an_unknown_outcome(void **state)
 {
 	struct history *h = text_history(HISTORY_REGISTER, "0 invoke write x 1\n0 info write x\n"
 							   "0 invoke write x 2\n0 ok write x\n");
@@ -113,7 +113,7 @@ static void test_history__a_process_may_go_on_behind_an_unknown_outcome(void **s
 	history_free(h);
 }
 
-static void test_history__times_order_events_where_all_have_one(void **state)
+static void test_history__timestamps_order_events_only_if_all_have_one(void **state)
 {
 	static const char *const types[] = { "invoke", "ok", "invoke", "ok" };
 	static const uint64_t times[] = { 5, 9, 1, 5 };
@@ -148,7 +148,7 @@ static void test_history__times_order_events_where_all_have_one(void **state)
 	}
 }
 
-static void test_history__what_does_not_pair_is_named_by_line(void **state)
+static void test_history__unpaired_events_are_reported_with_their_line(void **state)
 {
 	(void)state;
 	refuse(HISTORY_REGISTER, "0 invoke read x\n0 invoke read x\n", 2,
@@ -188,7 +188,7 @@ static void test_history__operations_and_values_that_a_model_lacks_are_refused(v
 	refuse(HISTORY_LOCK, "0 ok release x 1\n", 1, "release takes no value");
 }
 
-static void test_history__events_stop_at_the_cap(void **state)
+static void test_history__the_number_of_events_is_limited(void **state)
 {
 	struct history *h = history_new(HISTORY_REGISTER, 2);
 	struct history_event e = { .process = span_str("0"),
@@ -204,7 +204,7 @@ static void test_history__events_stop_at_the_cap(void **state)
 	history_free(h);
 }
 
-static void test_history__the_initial_value_is_what_the_model_has(void **state)
+static void test_history__the_initial_value_must_suit_the_model(void **state)
 {
 	static const struct {
 		enum history_model model;
@@ -244,7 +244,7 @@ static void expect_values(const struct history *h, const struct history_op *op, 
 	buf_release(&scratch);
 }
 
-static void test_history__values_come_back_as_text(void **state)
+static void test_history__values_convert_back_to_text(void **state)
 {
 	struct history *h =
 		text_history(HISTORY_KV, "0 invoke put x a\n0 ok put x\n0 invoke cas x [a nil]\n"
@@ -272,7 +272,7 @@ static void test_history__values_come_back_as_text(void **state)
 	history_free(h);
 }
 
-static void test_history__one_without_events_has_no_keys(void **state)
+static void test_history__an_empty_history_has_no_keys(void **state)
 {
 	struct history *h = text_history(HISTORY_REGISTER, "");
 

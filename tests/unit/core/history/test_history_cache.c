@@ -16,7 +16,7 @@ static enum history_visit visit(struct history_cache *c, uint64_t key, uint64_t 
 	return history_cache_visit(c, (struct history_key){ .low = key, .high = key * 3 }, &set);
 }
 
-static void test_cache__what_was_there_is_known(void **state)
+static void test_cache__a_repeated_visit_is_known(void **state)
 {
 	struct history_cache c;
 
@@ -28,7 +28,7 @@ static void test_cache__what_was_there_is_known(void **state)
 	history_cache_release(&c);
 }
 
-static void test_cache__one_that_used_more_is_known_and_less_is_new(void **state)
+static void test_cache__a_superset_of_a_visited_set_is_known_and_others_are_new(void **state)
 {
 	struct history_cache c;
 
@@ -44,7 +44,7 @@ static void test_cache__one_that_used_more_is_known_and_less_is_new(void **state
 	history_cache_release(&c);
 }
 
-static void test_cache__without_loose_operations_only_keys_count(void **state)
+static void test_cache__with_empty_sets_only_the_key_matters(void **state)
 {
 	struct history_cache c;
 

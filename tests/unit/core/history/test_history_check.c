@@ -66,7 +66,7 @@ static void check_order(const struct history_slice *slice, const struct history_
 
 /* --- Examples from Herlihy and Wing (1990), section 2, adapted to registers */
 
-static void test_check__operations_one_after_another_must_agree(void **state)
+static void test_check__a_read_sees_a_completed_write(void **state)
 {
 	(void)state;
 	assert_ordered(HISTORY_REGISTER, "0 invoke write x 1\n0 ok write x 1\n"
@@ -75,21 +75,21 @@ static void test_check__operations_one_after_another_must_agree(void **state)
 					"1 invoke read x\n1 ok read x nil\n");
 }
 
-static void test_check__a_read_beside_a_write_may_see_either(void **state)
+static void test_check__a_read_concurrent_with_a_write_may_see_either_value(void **state)
 {
 	(void)state;
 	assert_ordered(HISTORY_REGISTER, "0 invoke write x 1\n1 invoke read x\n1 ok read x nil\n"
 					 "2 invoke read x\n2 ok read x 1\n0 ok write x 1\n");
 }
 
-static void test_check__what_was_seen_cannot_be_unseen(void **state)
+static void test_check__a_later_read_cannot_return_an_older_value(void **state)
 {
 	(void)state;
 	assert_broken(HISTORY_REGISTER, "0 invoke write x 1\n1 invoke read x\n1 ok read x 1\n"
 					"2 invoke read x\n2 ok read x nil\n0 ok write x 1\n");
 }
 
-static void test_check__two_writes_at_once_go_in_one_order_for_all(void **state)
+static void test_check__all_readers_see_concurrent_writes_in_the_same_order(void **state)
 {
 	(void)state;
 	assert_ordered(HISTORY_REGISTER,
@@ -100,14 +100,14 @@ static void test_check__two_writes_at_once_go_in_one_order_for_all(void **state)
 		      "2 invoke read x\n2 ok read x 1\n3 invoke read x\n3 ok read x 2\n");
 }
 
-static void test_check__keys_are_judged_apart(void **state)
+static void test_check__keys_are_checked_independently(void **state)
 {
 	(void)state;
 	assert_ordered(HISTORY_REGISTER, "0 invoke write x 1\n0 ok write x 1\n"
 					 "1 invoke read y\n1 ok read y nil\n");
 }
 
-static void test_check__of_two_swaps_of_one_value_one_wins(void **state)
+static void test_check__only_one_of_two_swaps_from_the_same_value_succeeds(void **state)
 {
 	(void)state;
 	assert_broken(HISTORY_CAS, "0 invoke cas x [nil 1]\n1 invoke cas x [nil 2]\n"
@@ -147,7 +147,7 @@ static void test_check__a_lock_has_one_holder(void **state)
 				    "1 invoke release l\n1 ok release l\n");
 }
 
-static void test_check__fencing_tokens_rise(void **state)
+static void test_check__fencing_tokens_must_increase(void **state)
 {
 	(void)state;
 	assert_broken(HISTORY_LOCK, "0 invoke lock l\n0 ok lock l 3\n0 invoke unlock l\n"
@@ -180,7 +180,7 @@ static void test_check__an_unknown_write_may_happen_late_or_never(void **state)
 	assert_broken(HISTORY_REGISTER, text);
 }
 
-static void test_check__an_unknown_write_happens_not_before_its_call(void **state)
+static void test_check__an_unknown_write_cannot_precede_its_call(void **state)
 {
 	(void)state;
 	assert_broken(HISTORY_REGISTER, "1 invoke read x\n1 ok read x 1\n"
@@ -202,7 +202,7 @@ static void test_check__a_call_without_return_is_unknown(void **state)
 	assert_ordered(HISTORY_REGISTER, "0 invoke write x 1\n1 invoke read x\n1 ok read x nil\n");
 }
 
-static void test_check__an_unknown_read_says_nothing(void **state)
+static void test_check__an_unknown_read_imposes_no_constraint(void **state)
 {
 	(void)state;
 	assert_ordered(HISTORY_REGISTER, "0 invoke read x\n0 info read x\n1 invoke read x\n");
@@ -229,7 +229,7 @@ static void check_made(const struct making *how, enum history_model model)
 	free(m.events);
 }
 
-static void test_check__what_a_real_object_did_can_be_ordered(void **state)
+static void test_check__simulated_histories_are_linearizable(void **state)
 {
 	uint64_t random = unit_seed(7);
 
@@ -255,7 +255,7 @@ static void test_check__what_a_real_object_did_can_be_ordered(void **state)
 
 /* --- Comparison with the brute-force checker */
 
-static void test_check__agrees_with_a_judge_that_tries_every_order(void **state)
+static void test_check__agrees_with_the_brute_force_checker(void **state)
 {
 	uint64_t random = unit_seed(1);
 	size_t ordered = 0, cases = unit_cases(CASES);
@@ -372,7 +372,7 @@ static struct history *hard_history(void)
 	return text_history(HISTORY_COUNTER, text);
 }
 
-static void test_check__time_that_is_over_leaves_it_undecided(void **state)
+static void test_check__a_timeout_leaves_the_result_undecided(void **state)
 {
 	struct history *h = hard_history();
 	unsigned left = 3;
@@ -389,7 +389,7 @@ static void test_check__time_that_is_over_leaves_it_undecided(void **state)
 	history_free(h);
 }
 
-static void test_check__memory_that_is_used_up_leaves_it_undecided(void **state)
+static void test_check__the_memory_limit_leaves_the_result_undecided(void **state)
 {
 	struct history *h = hard_history();
 	struct history_limits limits = { .memory_max = 1 << 20 };

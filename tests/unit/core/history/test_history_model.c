@@ -30,7 +30,7 @@ static void refuse(struct history_op op, struct history_state from)
 
 static const struct history_state any = { .is_free = true };
 
-static void test_model__each_knows_its_verbs(void **state)
+static void test_model__each_model_accepts_only_its_own_operations(void **state)
 {
 	static const struct {
 		enum history_model model;
@@ -57,7 +57,7 @@ static void test_model__each_knows_its_verbs(void **state)
 				 rows[i].is_known);
 }
 
-static void test_model__a_register_gives_what_was_written(void **state)
+static void test_model__a_register_returns_the_last_written_value(void **state)
 {
 	struct history_op read = op_of(HISTORY_CAS, "read"), write = op_of(HISTORY_CAS, "write");
 	struct history_op swap = op_of(HISTORY_CAS, "cas");
@@ -92,7 +92,7 @@ static void test_model__a_counter_adds_and_wraps(void **state)
 	assert_int_equal(step(add, s).value, 0);
 }
 
-static void test_model__a_lock_is_given_back_by_its_holder(void **state)
+static void test_model__only_the_holder_can_release_a_lock(void **state)
 {
 	struct history_op take = op_of(HISTORY_LOCK, "lock"), give = op_of(HISTORY_LOCK, "unlock");
 	struct history_state s = { .value = 0 };
@@ -108,7 +108,7 @@ static void test_model__a_lock_is_given_back_by_its_holder(void **state)
 	assert_int_equal(step(give, s).value, 0);
 }
 
-static void test_model__tokens_rise_strictly_where_they_are_known(void **state)
+static void test_model__known_tokens_must_increase_strictly(void **state)
 {
 	struct history_op take = op_of(HISTORY_LOCK, "lock"), give = op_of(HISTORY_LOCK, "unlock");
 	struct history_state s = { .value = 0 };
@@ -128,7 +128,7 @@ static void test_model__tokens_rise_strictly_where_they_are_known(void **state)
 	(void)step(take, s);
 }
 
-static void test_model__a_free_state_is_decided_by_what_is_seen(void **state)
+static void test_model__an_observation_fixes_an_unconstrained_state(void **state)
 {
 	struct history_op read = op_of(HISTORY_CAS, "read"), swap = op_of(HISTORY_CAS, "cas");
 	struct history_op add = op_of(HISTORY_COUNTER, "add"), give = op_of(HISTORY_LOCK, "unlock");
@@ -150,7 +150,7 @@ static void test_model__a_free_state_is_decided_by_what_is_seen(void **state)
 	assert_int_equal(s.value, 0);
 }
 
-static void test_model__what_only_looks_is_known(void **state)
+static void test_model__read_only_operations_are_recognized(void **state)
 {
 	struct history_op swap = op_of(HISTORY_CAS, "cas"), add = op_of(HISTORY_COUNTER, "add");
 	struct history_op read = op_of(HISTORY_CAS, "read"), take = op_of(HISTORY_LOCK, "lock");

@@ -50,7 +50,7 @@ static enum history_revisions_result check_revisions(const struct short_event *e
 
 #define JUDGE(events, what) check_revisions(events, sizeof(events) / sizeof((events)[0]), what)
 
-static void test_history_revisions__a_change_of_unknown_outcome_is_where_it_was_read(void **state)
+static void test_history_revisions__a_read_places_a_write_of_unknown_outcome(void **state)
 {
 	static const struct short_event events[] = {
 		{ "0", "invoke", "get", NULL, NULL, 0, 0 },
@@ -76,7 +76,7 @@ static void test_history_revisions__a_change_of_unknown_outcome_is_where_it_was_
 	assert_int_equal(JUDGE(events, &what), HISTORY_HOLDS);
 }
 
-static void test_history_revisions__each_law_is_seen_to_be_broken(void **state)
+static void test_history_revisions__each_kind_of_violation_is_detected(void **state)
 {
 	/*
 	 * Each case is a call and its response, after a put of a at revision 2 and of b at revision

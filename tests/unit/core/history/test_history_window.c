@@ -67,7 +67,7 @@ static void test_window__a_stale_read_is_shown_with_the_write_that_it_missed(voi
 		      "3 5 ", true);
 }
 
-static void test_window__an_operation_of_unknown_outcome_that_helps_ends_no_window(void **state)
+static void test_window__an_earlier_unknown_outcome_does_not_widen_the_window(void **state)
 {
 	(void)state;
 	expect_window(HISTORY_REGISTER,
@@ -76,7 +76,7 @@ static void test_window__an_operation_of_unknown_outcome_that_helps_ends_no_wind
 		      "5 7 ", true);
 }
 
-static void test_window__what_ran_at_the_start_is_included(void **state)
+static void test_window__an_operation_open_at_the_start_is_included(void **state)
 {
 	(void)state;
 	expect_window(HISTORY_REGISTER,
@@ -85,13 +85,13 @@ static void test_window__what_ran_at_the_start_is_included(void **state)
 		      "2 4 ", true);
 }
 
-static void test_window__only_the_initial_state_may_be_wrong(void **state)
+static void test_window__a_violation_may_depend_on_the_initial_state(void **state)
 {
 	(void)state;
 	expect_window(HISTORY_REGISTER, "0 invoke read x\n0 ok read x 1\n", "1 ", false);
 }
 
-static void test_window__a_counter_and_a_lock_break_too(void **state)
+static void test_window__windows_are_found_for_counters_and_locks(void **state)
 {
 	(void)state;
 	expect_window(HISTORY_COUNTER,
@@ -134,7 +134,7 @@ static void check_window(struct history_part part)
 	}
 }
 
-static void test_window__nothing_smaller_breaks(void **state)
+static void test_window__the_window_is_minimal(void **state)
 {
 	uint64_t random = unit_seed(4);
 	size_t broken = 0, cases = unit_cases(CASES);
@@ -154,7 +154,7 @@ static void test_window__nothing_smaller_breaks(void **state)
 	assert_in_range(broken, cases / 10, cases);
 }
 
-static void test_window__nothing_smaller_breaks_in_long_histories(void **state)
+static void test_window__the_window_is_minimal_in_long_histories(void **state)
 {
 	uint64_t random = unit_seed(6);
 	size_t broken = 0, cases = unit_is_few() ? 4 : 20;
@@ -194,7 +194,7 @@ static bool is_over_at_once(void *context)
 	return true;
 }
 
-static void test_window__without_time_it_is_larger_but_true(void **state)
+static void test_window__after_a_timeout_the_window_is_larger_but_valid(void **state)
 {
 	const struct history_limits limits = { .is_over = is_over_at_once, .memory_max = 1 << 20 };
 	struct making how = { .seed = 1,

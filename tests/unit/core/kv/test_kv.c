@@ -37,7 +37,7 @@ static void test_kv__versions_count_puts_since_the_key_was_created(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__a_put_behind_a_deletion_starts_at_version_1(void **state)
+static void test_kv__a_put_after_a_deletion_starts_at_version_1(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -52,7 +52,7 @@ static void test_kv__a_put_behind_a_deletion_starts_at_version_1(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__what_changes_nothing_has_no_revision(void **state)
+static void test_kv__an_entry_that_changes_nothing_keeps_the_revision(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_program p = { 0 };
@@ -89,7 +89,7 @@ static void test_kv__a_delete_range_deletes_its_range_in_one_revision(void **sta
 	kvs_release(&s);
 }
 
-static void test_kv__ranges_have_the_conventions_of_the_api(void **state)
+static void test_kv__ranges_follow_the_conventions_of_the_api(void **state)
 {
 	static const struct {
 		struct span key, end;
@@ -121,7 +121,7 @@ static void test_kv__ranges_have_the_conventions_of_the_api(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__a_limit_cuts_and_says_so_and_the_count_stays_whole(void **state)
+static void test_kv__a_limit_truncates_the_items_but_not_the_count(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") } };
@@ -145,7 +145,7 @@ static void test_kv__a_limit_cuts_and_says_so_and_the_count_stays_whole(void **s
 	kvs_release(&s);
 }
 
-static void test_kv__ranges_sort_by_what_is_asked_for(void **state)
+static void test_kv__ranges_sort_by_the_requested_target_and_order(void **state)
 {
 	static const struct {
 		enum kv_sort_order order;
@@ -184,7 +184,7 @@ static void test_kv__ranges_sort_by_what_is_asked_for(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__a_program_writes_only_where_its_conditions_hold(void **state)
+static void test_kv__a_program_writes_only_if_its_conditions_hold(void **state)
 {
 	struct kv_program p = { 0 };
 	struct kvs s = kvs_new();
@@ -210,7 +210,7 @@ static void test_kv__a_program_writes_only_where_its_conditions_hold(void **stat
 }
 
 /* Use more keys than a sorted range query buffers at a time. */
-static void test_kv__a_limit_leaves_the_first_of_many(void **state)
+static void test_kv__a_limit_returns_the_first_items_in_sort_order(void **state)
 {
 	enum {
 		KEYS = 1000
@@ -236,7 +236,7 @@ static void test_kv__a_limit_leaves_the_first_of_many(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__bounds_on_revisions_filter_but_do_not_count(void **state)
+static void test_kv__revision_bounds_filter_the_items_but_not_the_count(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") } };
@@ -294,7 +294,7 @@ static void test_kv__every_revision_that_is_not_compacted_can_be_read(void **sta
 	kvs_release(&s);
 }
 
-static void test_kv__future_and_compacted_revisions_are_refused_with_the_apis_texts(void **state)
+static void test_kv__future_and_compacted_revisions_give_the_errors_of_the_api(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_range range = { .keys = { SPAN_LITERAL("a"), SPAN_LITERAL("") }, .revision = 5 };
@@ -318,7 +318,7 @@ static void test_kv__future_and_compacted_revisions_are_refused_with_the_apis_te
 	kvs_release(&s);
 }
 
-static void test_kv__a_compaction_twice_or_of_the_future_is_refused(void **state)
+static void test_kv__compacting_a_compacted_or_future_revision_is_refused(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -355,7 +355,7 @@ static void test_kv__a_compaction_keeps_what_can_be_read_and_frees_the_rest(void
 	kvs_release(&s);
 }
 
-static void test_kv__bytes_of_a_store_that_was_emptied_come_back(void **state)
+static void test_kv__compaction_reclaims_the_space_of_deleted_keys(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_status status;
@@ -380,7 +380,7 @@ static void test_kv__bytes_of_a_store_that_was_emptied_come_back(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__a_long_compaction_is_spread_over_the_entries_behind_it(void **state)
+static void test_kv__a_long_compaction_is_spread_over_later_entries(void **state)
 {
 	enum {
 		WRITES = 3 * LIMIT_KV_SCRUB_STEP
@@ -404,7 +404,7 @@ static void test_kv__a_long_compaction_is_spread_over_the_entries_behind_it(void
 	kvs_release(&s);
 }
 
-static void test_kv__a_store_without_its_past_goes_on_and_says_what_it_lacks(void **state)
+static void test_kv__discarding_the_history_acts_as_a_compaction(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_op then = kvs_range_op("a", "");
@@ -444,7 +444,7 @@ static void test_kv__a_malformed_entry_gets_a_reply_and_changes_no_key(void **st
 	kvs_release(&s);
 }
 
-static void test_kv__a_put_can_give_back_and_keep_what_was_there(void **state)
+static void test_kv__a_put_can_return_or_keep_the_previous_value(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_op op = kvs_put_op("a", "2");
@@ -466,7 +466,7 @@ static void test_kv__a_put_can_give_back_and_keep_what_was_there(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__the_latest_time_of_a_proposer_is_kept(void **state)
+static void test_kv__the_latest_proposer_timestamp_is_kept(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_status status;

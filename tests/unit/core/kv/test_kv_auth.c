@@ -62,7 +62,7 @@ static bool may(const struct kvs *s, enum kv_access access, const char *key, con
 	return kv_auth_may(s->kv, SPAN_LITERAL("u"), access, &keys);
 }
 
-static void test_kv_auth__changes_are_refused_for_their_reasons(void **state)
+static void test_kv_auth__each_invalid_change_has_its_own_error(void **state)
 {
 	struct kvs s = open_auth();
 	struct span u = SPAN_LITERAL("u"), r = SPAN_LITERAL("r"), x = SPAN_LITERAL("x"),
@@ -92,7 +92,7 @@ static void test_kv_auth__changes_are_refused_for_their_reasons(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_auth__permissions_cover_ranges_together(void **state)
+static void test_kv_auth__permissions_combine_to_cover_a_range(void **state)
 {
 	struct kvs s = open_auth();
 
@@ -135,7 +135,7 @@ static enum kv_error put_as(struct kvs *s, const char *user, const char *key, ui
 	return error;
 }
 
-static void test_kv_auth__entries_are_judged_when_they_are_applied(void **state)
+static void test_kv_auth__permissions_are_checked_when_an_entry_is_applied(void **state)
 {
 	struct kvs s = open_auth();
 	struct kv_entry revoke = { .type = KV_ENTRY_LEASE_REVOKE,
@@ -163,7 +163,7 @@ static void test_kv_auth__entries_are_judged_when_they_are_applied(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_auth__a_deleted_role_is_nobodys(void **state)
+static void test_kv_auth__deleting_a_role_revokes_it_from_its_users(void **state)
 {
 	struct kvs s = open_auth();
 
@@ -177,7 +177,7 @@ static void test_kv_auth__a_deleted_role_is_nobodys(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_auth__it_survives_a_snapshot(void **state)
+static void test_kv_auth__users_and_roles_survive_a_snapshot(void **state)
 {
 	struct kvs s = open_auth();
 	struct buf saved = BUF_INIT(16 << 20);
@@ -209,7 +209,7 @@ static void test_kv_auth__it_survives_a_snapshot(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_auth__there_is_a_limit_to_it_all(void **state)
+static void test_kv_auth__the_total_size_of_the_auth_data_is_limited(void **state)
 {
 	struct kvs s = open_auth();
 	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);

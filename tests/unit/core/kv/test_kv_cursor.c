@@ -52,7 +52,7 @@ static void expect_pieces(struct kvs *s, const struct kv_range *range, size_t wa
 	kv_reply_release(&piece);
 }
 
-static void test_kv_cursor__pieces_of_a_range_are_of_one_revision(void **state)
+static void test_kv_cursor__all_batches_come_from_one_revision(void **state)
 {
 	uint64_t random = unit_seed(1);
 
@@ -74,7 +74,7 @@ static void test_kv_cursor__pieces_of_a_range_are_of_one_revision(void **state)
 	}
 }
 
-static void test_kv_cursor__a_compaction_between_pieces_is_told_where_it_matters(void **state)
+static void test_kv_cursor__only_compacting_the_cursors_revision_fails_the_read(void **state)
 {
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") } };
 	struct kv_cursor reading = kv_cursor_of(&range);
@@ -101,7 +101,7 @@ static void test_kv_cursor__a_compaction_between_pieces_is_told_where_it_matters
  * The values include NUL bytes and prefixes of other values. Equal values sort by ascending key in
  * both directions.
  */
-static void test_kv_cursor__values_stand_in_byte_order(void **state)
+static void test_kv_cursor__values_sort_in_byte_order(void **state)
 {
 	static const struct {
 		const char *bytes;

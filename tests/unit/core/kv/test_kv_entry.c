@@ -163,7 +163,7 @@ static bool next_golden(struct span *text, struct span *name, struct span *bytes
 	return false;
 }
 
-static void test_kv_entry__the_golden_entries_are_written_and_read(void **state)
+static void test_kv_entry__the_golden_entries_encode_and_decode(void **state)
 {
 	struct buf file = golden_file();
 	struct span text = buf_span(&file), name, bytes;
@@ -188,7 +188,7 @@ static void test_kv_entry__the_golden_entries_are_written_and_read(void **state)
 	buf_release(&file);
 }
 
-static void test_kv_entry__every_cut_and_every_byte_more_is_refused(void **state)
+static void test_kv_entry__truncation_and_trailing_bytes_are_rejected(void **state)
 {
 	struct buf file = golden_file();
 	struct span text = buf_span(&file), name, bytes;

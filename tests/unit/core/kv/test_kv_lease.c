@@ -17,7 +17,7 @@ static enum kv_error expire(struct kvs *s, uint64_t lease, uint64_t renewal)
 					       .renewal = renewal });
 }
 
-static void test_kv_lease__a_grant_is_answered_and_found(void **state)
+static void test_kv_lease__a_granted_lease_can_be_found(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -46,7 +46,7 @@ static void test_kv_lease__bad_grants_are_refused(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_lease__what_is_not_there_cannot_be_used(void **state)
+static void test_kv_lease__an_unknown_lease_cannot_be_used(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -85,7 +85,7 @@ static void test_kv_lease__a_revocation_deletes_its_keys_in_order_in_one_revisio
 	kvs_release(&s);
 }
 
-static void test_kv_lease__a_lease_without_keys_ends_without_a_revision(void **state)
+static void test_kv_lease__revoking_a_lease_without_keys_keeps_the_revision(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -96,7 +96,7 @@ static void test_kv_lease__a_lease_without_keys_ends_without_a_revision(void **s
 	kvs_release(&s);
 }
 
-static void test_kv_lease__a_key_hangs_on_the_lease_of_its_last_put(void **state)
+static void test_kv_lease__a_key_is_attached_to_the_lease_of_its_last_put(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_op op = kvs_put_op("keeps", "2");
@@ -122,7 +122,7 @@ static void test_kv_lease__a_key_hangs_on_the_lease_of_its_last_put(void **state
 	kvs_release(&s);
 }
 
-static void test_kv_lease__an_expiry_behind_a_renewal_does_nothing(void **state)
+static void test_kv_lease__an_expiry_that_lost_to_a_renewal_does_nothing(void **state)
 {
 	struct kvs s = kvs_new();
 	uint64_t seen;
@@ -140,7 +140,7 @@ static void test_kv_lease__an_expiry_behind_a_renewal_does_nothing(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_lease__an_expiry_of_an_earlier_lease_of_that_id_does_nothing(void **state)
+static void test_kv_lease__a_stale_expiry_does_not_affect_a_reused_id(void **state)
 {
 	struct kvs s = kvs_new();
 	uint64_t seen;
@@ -155,7 +155,7 @@ static void test_kv_lease__an_expiry_of_an_earlier_lease_of_that_id_does_nothing
 	kvs_release(&s);
 }
 
-static void test_kv_lease__all_leases_can_be_walked_over(void **state)
+static void test_kv_lease__iteration_visits_all_leases_in_id_order(void **state)
 {
 	struct kvs s = kvs_new();
 	const struct kv_lease *l;
@@ -182,7 +182,7 @@ static enum kv_error grant_to(struct kvs *s, const char *user, uint64_t id)
 }
 
 /* The user root, which has no quota, first takes most of the 1,048,576 leases. */
-static void test_kv_lease__users_leave_as_many_of_1048576_as_they_have(void **state)
+static void test_kv_lease__a_user_can_take_only_half_of_the_remaining_leases(void **state)
 {
 	static const struct kv_auth_change changes[] = {
 		{ .op = KV_AUTH_ROLE_ADD, .role = { "root", 4 } },

@@ -73,7 +73,7 @@ static void test_kv_program__keys_have_at_most_65536_bytes(void **state)
 	free(bytes);
 }
 
-static void test_kv_program__what_is_ignored_must_not_be_given(void **state)
+static void test_kv_program__an_ignored_value_or_lease_must_not_be_specified(void **state)
 {
 	struct kv_op op = put("a");
 
@@ -89,7 +89,7 @@ static void test_kv_program__what_is_ignored_must_not_be_given(void **state)
 	assert_int_equal(CHECK(op), KV_ERR_LEASE_PROVIDED);
 }
 
-static void test_kv_program__an_operation_that_is_none_is_key_not_found(void **state)
+static void test_kv_program__an_empty_operation_gives_key_not_found(void **state)
 {
 	struct kv_program p = { 0 };
 
@@ -117,7 +117,7 @@ static enum kv_error check_counts(uint32_t around, uint32_t count)
 	return error;
 }
 
-static void test_kv_program__a_list_has_at_most_128_operations_with_those_around_it(void **state)
+static void test_kv_program__nested_lists_share_the_limit_of_128_operations(void **state)
 {
 	(void)state;
 	assert_int_equal(check_counts(0, 127), KV_OK);
@@ -166,7 +166,7 @@ static void test_kv_program__transactions_nest_16_deep(void **state)
 	}
 }
 
-static void test_kv_program__counts_that_do_not_fit_are_malformed(void **state)
+static void test_kv_program__inconsistent_counts_are_malformed(void **state)
 {
 	struct kv_program p = { 0 };
 
@@ -182,7 +182,7 @@ static void test_kv_program__counts_that_do_not_fit_are_malformed(void **state)
 	kv_program_release(&p);
 }
 
-static void test_kv_program__a_key_is_put_once_on_each_way_through(void **state)
+static void test_kv_program__a_key_can_be_put_only_once_per_execution_path(void **state)
 {
 	(void)state;
 	assert_int_equal(CHECK(txn(0, 2, 0), put("a"), put("b")), KV_OK);
@@ -196,7 +196,7 @@ static void test_kv_program__a_key_is_put_once_on_each_way_through(void **state)
 	assert_int_equal(CHECK(txn(0, 1, 1), txn(0, 1, 1), put("a"), put("a"), put("a")), KV_OK);
 }
 
-static void test_kv_program__a_key_is_not_put_and_deleted(void **state)
+static void test_kv_program__a_key_cannot_be_both_put_and_deleted(void **state)
 {
 	(void)state;
 	assert_int_equal(CHECK(txn(0, 2, 0), put("b"), del("a", "c")), KV_ERR_DUPLICATE_KEY);

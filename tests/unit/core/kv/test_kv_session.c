@@ -41,7 +41,7 @@ static void test_kv_session__a_retried_write_applies_once(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_session__a_refusal_is_repeated_too(void **state)
+static void test_kv_session__a_retry_repeats_the_original_error(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -59,7 +59,7 @@ static void test_kv_session__a_refusal_is_repeated_too(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_session__clients_do_not_share_numbers(void **state)
+static void test_kv_session__sequence_numbers_are_per_client(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -71,7 +71,7 @@ static void test_kv_session__clients_do_not_share_numbers(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_session__without_a_client_or_a_number_nothing_is_kept(void **state)
+static void test_kv_session__a_request_without_a_client_or_sequence_is_not_tracked(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_status status;
@@ -86,7 +86,7 @@ static void test_kv_session__without_a_client_or_a_number_nothing_is_kept(void *
 	kvs_release(&s);
 }
 
-static void test_kv_session__requests_on_their_way_may_arrive_in_any_order(void **state)
+static void test_kv_session__concurrent_requests_may_arrive_in_any_order(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -105,7 +105,7 @@ static void test_kv_session__requests_on_their_way_may_arrive_in_any_order(void 
 	kvs_release(&s);
 }
 
-static void test_kv_session__a_result_that_was_forgotten_is_not_applied_again(void **state)
+static void test_kv_session__a_request_with_an_evicted_result_is_not_reapplied(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -119,7 +119,7 @@ static void test_kv_session__a_result_that_was_forgotten_is_not_applied_again(vo
 	kvs_release(&s);
 }
 
-static void test_kv_session__a_client_that_is_not_known_starts_at_1(void **state)
+static void test_kv_session__a_new_client_must_start_at_sequence_1(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -131,7 +131,7 @@ static void test_kv_session__a_client_that_is_not_known_starts_at_1(void **state
 	kvs_release(&s);
 }
 
-static void test_kv_session__the_client_that_was_not_used_longest_is_forgotten(void **state)
+static void test_kv_session__the_least_recently_used_session_is_evicted(void **state)
 {
 	struct kvs s;
 	struct kv_status status;
@@ -151,7 +151,7 @@ static void test_kv_session__the_client_that_was_not_used_longest_is_forgotten(v
 	kvs_release(&s);
 }
 
-static void test_kv_session__a_forgotten_client_does_not_start_again(void **state)
+static void test_kv_session__an_evicted_client_cannot_start_over(void **state)
 {
 	struct kvs s;
 
@@ -181,7 +181,7 @@ static void put_large(struct kvs *s, uint64_t client, uint64_t sequence, struct 
 	s->client = s->sequence = 0;
 }
 
-static void test_kv_session__a_result_too_large_to_keep_is_owned_up_to(void **state)
+static void test_kv_session__a_retry_reports_a_result_too_large_to_cache(void **state)
 {
 	struct kvs s = kvs_new();
 	char *bytes = calloc(1, LIMIT_KV_RESULT_BYTES);
@@ -200,7 +200,7 @@ static void test_kv_session__a_result_too_large_to_keep_is_owned_up_to(void **st
 	kvs_release(&s);
 }
 
-static void test_kv_session__all_results_have_a_limit_of_bytes(void **state)
+static void test_kv_session__the_total_size_of_cached_results_is_limited(void **state)
 {
 	enum {
 		SIZE = LIMIT_KV_RESULT_BYTES - 1024,

@@ -69,7 +69,7 @@ static int restore(struct kv **kv, struct span saved, size_t piece, struct err *
 	return error;
 }
 
-static void test_kv_snapshot__what_is_restored_is_what_was_saved(void **state)
+static void test_kv_snapshot__a_snapshot_round_trips(void **state)
 {
 	static const size_t pieces[] = { 1, 3, 4, 5, 100, SAVED_MAX };
 	struct kvs s = filled();
@@ -92,7 +92,7 @@ static void test_kv_snapshot__what_is_restored_is_what_was_saved(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_snapshot__clients_that_were_forgotten_do_not_start_again(void **state)
+static void test_kv_snapshot__evicted_clients_stay_evicted_after_a_restore(void **state)
 {
 	struct kvs s;
 	struct buf saved;
@@ -129,7 +129,7 @@ static void test_kv_snapshot__an_empty_store_can_be_saved(void **state)
 	buf_release(&saved);
 }
 
-static void test_kv_snapshot__it_shows_the_store_as_it_was_when_it_was_opened(void **state)
+static void test_kv_snapshot__a_snapshot_captures_the_state_when_it_was_opened(void **state)
 {
 	struct kvs s = filled();
 	struct buf before = save(s.kv, SAVED_MAX), saved = BUF_INIT(SAVED_MAX);
@@ -161,7 +161,7 @@ static void test_kv_snapshot__it_shows_the_store_as_it_was_when_it_was_opened(vo
 	kvs_release(&s);
 }
 
-static void test_kv_snapshot__one_is_open_at_a_time_and_may_be_given_up(void **state)
+static void test_kv_snapshot__only_one_can_be_open_and_it_may_be_abandoned(void **state)
 {
 	struct kvs s = filled();
 	struct kv_snapshot *snapshot = kv_snapshot_open(s.kv);
@@ -178,7 +178,7 @@ static void test_kv_snapshot__one_is_open_at_a_time_and_may_be_given_up(void **s
 	kvs_release(&s);
 }
 
-static void test_kv_snapshot__a_compaction_on_its_way_goes_on_behind_it(void **state)
+static void test_kv_snapshot__an_unfinished_compaction_resumes_after_a_restore(void **state)
 {
 	struct kvs s = kvs_new(), t = kvs_new();
 	struct kv_status status;
@@ -206,7 +206,7 @@ static void test_kv_snapshot__a_compaction_on_its_way_goes_on_behind_it(void **s
 	kvs_release(&t);
 }
 
-static void test_kv_snapshot__a_restored_store_repeats_answers_and_feeds_watches(void **state)
+static void test_kv_snapshot__a_restore_keeps_cached_replies_and_watch_history(void **state)
 {
 	struct kvs s = filled(), t = kvs_new();
 	struct kv_watch w = { .keys = { SPAN_LITERAL("session"), SPAN_LITERAL("") },
@@ -231,7 +231,7 @@ static void test_kv_snapshot__a_restored_store_repeats_answers_and_feeds_watches
 	kvs_release(&t);
 }
 
-static void test_kv_snapshot__every_cut_is_refused(void **state)
+static void test_kv_snapshot__every_truncation_is_rejected(void **state)
 {
 	struct kvs s = filled();
 	struct buf saved = save(s.kv, SAVED_MAX);
@@ -248,7 +248,7 @@ static void test_kv_snapshot__every_cut_is_refused(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_snapshot__every_changed_byte_is_refused(void **state)
+static void test_kv_snapshot__every_corrupt_byte_is_rejected(void **state)
 {
 	struct kvs s = filled();
 	struct buf saved = save(s.kv, SAVED_MAX);
@@ -293,7 +293,7 @@ static void test_kv_snapshot__the_largest_value_fits(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_snapshot__a_restored_store_repeats_no_revision_and_keeps_leases(void **state)
+static void test_kv_snapshot__a_revision_bump_hides_old_revisions_and_keeps_leases(void **state)
 {
 	struct kv_restore_config config = { .revision_bump = 1000000000 };
 	struct kvs s = filled();

@@ -51,7 +51,7 @@ static void test_kv_txn__compares_hold_for_version_create_mod_and_lease(void **s
 	kvs_release(&s);
 }
 
-static void test_kv_txn__a_key_that_is_not_there_compares_as_zero(void **state)
+static void test_kv_txn__a_missing_key_compares_as_zero(void **state)
 {
 	struct kvs s = kvs_new();
 
@@ -65,7 +65,7 @@ static void test_kv_txn__a_key_that_is_not_there_compares_as_zero(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_txn__no_compare_of_a_value_holds_for_a_key_that_is_not_there(void **state)
+static void test_kv_txn__value_comparisons_fail_for_a_missing_key(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_compare c = { .keys = { SPAN_LITERAL("a"), SPAN_LITERAL("") },
@@ -78,7 +78,7 @@ static void test_kv_txn__no_compare_of_a_value_holds_for_a_key_that_is_not_there
 	kvs_release(&s);
 }
 
-static void test_kv_txn__a_compare_of_a_range_holds_for_each_key_of_it(void **state)
+static void test_kv_txn__a_range_comparison_must_hold_for_every_key(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_compare c = { .keys = { SPAN_LITERAL("a"), SPAN_LITERAL("c") },
@@ -162,7 +162,7 @@ static void test_kv_txn__nested_compares_see_the_store_before_the_transaction(vo
 	kvs_release(&s);
 }
 
-static void test_kv_txn__an_operation_that_is_refused_refuses_them_all(void **state)
+static void test_kv_txn__one_failing_operation_aborts_the_transaction(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_program p = { 0 };
@@ -186,7 +186,7 @@ static void test_kv_txn__an_operation_that_is_refused_refuses_them_all(void **st
 	kvs_release(&s);
 }
 
-static void test_kv_txn__what_the_other_list_would_do_is_not_refused(void **state)
+static void test_kv_txn__errors_in_the_branch_not_taken_are_ignored(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_program p = { 0 };

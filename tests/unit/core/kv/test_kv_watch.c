@@ -89,7 +89,7 @@ static void test_kv_watch__a_start_in_the_future_waits(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_watch__ranges_and_filters_choose(void **state)
+static void test_kv_watch__ranges_and_filters_select_events(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_watch w = { .keys = { SPAN_LITERAL("b"), SPAN_LITERAL("d") },
@@ -109,7 +109,7 @@ static void test_kv_watch__ranges_and_filters_choose(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_watch__what_was_before_comes_along_unless_it_was_compacted(void **state)
+static void test_kv_watch__events_carry_the_previous_value_unless_it_was_compacted(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_watch w = { .keys = ALL, .next_revision = 1, .wants_prev = true };
@@ -126,7 +126,7 @@ static void test_kv_watch__what_was_before_comes_along_unless_it_was_compacted(v
 	kvs_release(&s);
 }
 
-static void test_kv_watch__a_compacted_start_is_told_the_compacted_revision(void **state)
+static void test_kv_watch__a_compacted_start_reports_the_compact_revision(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_watch w = { .keys = ALL, .next_revision = 2 };
@@ -147,7 +147,7 @@ static void test_kv_watch__a_compacted_start_is_told_the_compacted_revision(void
 	kvs_release(&s);
 }
 
-static void test_kv_watch__a_read_ends_between_revisions(void **state)
+static void test_kv_watch__a_batch_ends_at_a_revision_boundary(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_watch w = { .keys = ALL, .next_revision = 1, .bytes_max = 5 };
@@ -167,7 +167,7 @@ static void test_kv_watch__a_read_ends_between_revisions(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_watch__a_revision_is_cut_where_that_was_asked_for(void **state)
+static void test_kv_watch__a_revision_is_split_if_fragments_are_allowed(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_watch w = {
@@ -189,7 +189,7 @@ static void test_kv_watch__a_revision_is_cut_where_that_was_asked_for(void **sta
 	kvs_release(&s);
 }
 
-static void test_kv_watch__a_read_looks_at_no_more_changes_than_allowed(void **state)
+static void test_kv_watch__a_read_scans_a_limited_number_of_changes(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_watch w = { .keys = { SPAN_LITERAL("z"), SPAN_LITERAL("") },
@@ -221,7 +221,7 @@ static void replay(struct kvs *s, struct kv_watch *w, char values[static 16])
 	kv_events_release(&events);
 }
 
-static void test_kv_watch__a_replay_has_the_state_of_each_revision(void **state)
+static void test_kv_watch__replaying_events_reproduces_each_revision(void **state)
 {
 	uint64_t random = unit_seed(3);
 	struct kvs s = kvs_new();

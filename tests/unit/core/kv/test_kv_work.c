@@ -52,7 +52,7 @@ static struct kv_program sweep(bool compares)
 	return p;
 }
 
-static void test_kv_work__what_looks_at_too_much_is_refused_before_it_writes(void **state)
+static void test_kv_work__an_expensive_request_is_refused_before_it_writes(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_program p;
@@ -77,7 +77,7 @@ static void test_kv_work__what_looks_at_too_much_is_refused_before_it_writes(voi
 	kvs_release(&s);
 }
 
-static void test_kv_work__a_log_from_before_the_limit_is_applied_as_it_was(void **state)
+static void test_kv_work__entries_logged_before_the_limit_apply_unchanged(void **state)
 {
 	struct kvs read = kvs_new(), unread = kvs_new();
 	struct kv_program p = sweep(false), q = sweep(false);
@@ -117,7 +117,7 @@ static uint64_t cost(struct kvs *s, struct kv_op first, struct kv_op second)
 	return budget;
 }
 
-static void test_kv_work__bytes_that_are_answered_count(void **state)
+static void test_kv_work__returned_bytes_are_charged(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_op all = kvs_range_op("a", "c"), some = kvs_range_op("a", "c"),
@@ -216,7 +216,7 @@ static void test_kv_work__a_refused_program_is_rolled_back_completely(void **sta
 }
 
 /* While a snapshot is open, a member retains the versions that a compaction removed. */
-static void test_kv_work__a_snapshot_in_the_making_changes_no_cost(void **state)
+static void test_kv_work__an_open_snapshot_does_not_change_the_cost(void **state)
 {
 	struct kvs s = kvs_new();
 	struct kv_op all = kvs_range_op("a", "z");
@@ -275,7 +275,7 @@ static void test_kv_work__the_limit_is_a_part_of_the_state(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv_work__a_range_that_is_too_large_is_deleted_in_pieces(void **state)
+static void test_kv_work__an_oversized_range_is_deleted_in_batches(void **state)
 {
 	const int count = LIMIT_KV_WORK_BYTES / 256 + 10;
 	struct kv_keys keys = { SPAN_LITERAL("k"), SPAN_LITERAL("l") };

@@ -6,7 +6,7 @@
 
 #include "unit/unit.h"
 
-static void test_key_hash__apple_is_what_libmemcached_and_twemproxy_expect(void **state)
+static void test_key_hash__hashes_match_libmemcached_and_twemproxy(void **state)
 {
 	static const struct {
 		enum ring_hash hash;
@@ -26,7 +26,7 @@ static void test_key_hash__apple_is_what_libmemcached_and_twemproxy_expect(void 
 }
 
 /* These are libmemcached's vectors for key lengths of 0, 2 and 3 modulo 4. */
-static void test_key_hash__hsieh_of_every_end(void **state)
+static void test_key_hash__hsieh_handles_trailing_bytes(void **state)
 {
 	(void)state;
 	assert_int_equal(key_hash32(RING_HASH_HSIEH, SPAN_LITERAL("beat")), 3636226060);

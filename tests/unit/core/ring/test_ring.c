@@ -99,7 +99,7 @@ static void test_ring__removing_a_node_moves_only_its_keys(void **state)
 	rings_keys_release(&keys);
 }
 
-static void test_ring__more_weight_only_draws_keys_to_its_node(void **state)
+static void test_ring__raising_a_weight_moves_keys_only_to_that_node(void **state)
 {
 	struct rings_keys keys = rings_keys_make(KEYS);
 
@@ -191,7 +191,7 @@ static void test_ring__replicas_are_distinct_nodes(void **state)
 	rings_keys_release(&keys);
 }
 
-static void test_ring__fewer_replicas_are_the_first_of_more(void **state)
+static void test_ring__the_first_replica_is_the_owner(void **state)
 {
 	struct rings_keys keys = rings_keys_make(KEYS);
 
@@ -231,7 +231,7 @@ static void test_ring__keys_of_a_node_that_is_down_go_to_their_second_replica(vo
 }
 
 /* Use keys of every length from 0 to 300, with random bytes. */
-static void test_ring__the_grouping_of_keys_changes_nothing(void **state)
+static void test_ring__the_batch_size_does_not_affect_placement(void **state)
 {
 	enum {
 		COUNT = 301
@@ -263,7 +263,7 @@ static void test_ring__the_grouping_of_keys_changes_nothing(void **state)
 	}
 }
 
-static void test_ring__every_node_takes_about_its_weight(void **state)
+static void test_ring__keys_are_distributed_in_proportion_to_weight(void **state)
 {
 	enum {
 		COUNT = 200000
@@ -295,7 +295,7 @@ static void test_ring__every_node_takes_about_its_weight(void **state)
 	rings_keys_release(&keys);
 }
 
-static void test_ring__points_are_those_of_the_definition(void **state)
+static void test_ring__points_match_their_definition(void **state)
 {
 	static const char *const labels[] = { "n0", "other" };
 	struct ring *ring = rings_parse("hashring 1\nseed 9\nvnodes 5\nnode n0 weight=3\n"
@@ -353,7 +353,7 @@ static void test_ring__a_key_belongs_to_the_first_point_at_or_above_its_hash(voi
 }
 
 /* ring_map_some() scans all points for the first four keys, and uses the full ring afterward. */
-static void test_ring__a_few_keys_are_placed_as_many_are(void **state)
+static void test_ring__lazy_lookups_match_the_full_ring(void **state)
 {
 	static const char *const settings[] = { "", "hash md5\n", "layout ketama\n",
 						"layout balanced\n" };
@@ -388,7 +388,7 @@ static void test_ring__a_few_keys_are_placed_as_many_are(void **state)
 	rings_keys_release(&keys);
 }
 
-static void test_ring__of_equal_points_the_label_decides_for_a_few_keys_too(void **state)
+static void test_ring__lazy_lookups_also_break_ties_by_label(void **state)
 {
 	/* Both labels have the same CRC-32, and therefore the same points. */
 	static const char *const texts[] = {

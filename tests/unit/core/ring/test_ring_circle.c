@@ -79,7 +79,7 @@ static void test_ring_circle__points_that_a_hash_spreads(void **state)
 	expect_found_among(POINTS, 0, 32);
 }
 
-static void test_ring_circle__points_that_lie_close_together(void **state)
+static void test_ring_circle__finds_arcs_among_clustered_points(void **state)
 {
 	(void)state;
 	expect_found_among(POINTS, 5, 0);
@@ -87,14 +87,14 @@ static void test_ring_circle__points_that_lie_close_together(void **state)
 	expect_found_among(POINTS, 40, 0);
 }
 
-static void test_ring_circle__points_that_are_equal(void **state)
+static void test_ring_circle__finds_arcs_among_duplicate_points(void **state)
 {
 	(void)state;
 	expect_found_among(100, 0, 60);
 	expect_found_among(POINTS, 0, 52);
 }
 
-static void test_ring_circle__points_at_both_ends_of_the_circle(void **state)
+static void test_ring_circle__finds_arcs_at_both_ends_of_the_hash_range(void **state)
 {
 	struct point points[] = { { 0, 0 }, { 0, 1 }, { UINT64_MAX - 1, 2 }, { UINT64_MAX, 4 } };
 

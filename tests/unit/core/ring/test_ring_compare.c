@@ -43,7 +43,7 @@ static const char five[] = "node 10.0.0.1:80\nnode 10.0.0.2:80 weight=2\nnode 10
 static const char four[] = "node 10.0.0.1:80\nnode 10.0.0.2:80 weight=4\nnode 10.0.0.3:80\n"
 			   "node 10.0.0.4:80 weight=3\n";
 
-static void test_ring_compare__shares_are_those_that_keys_have(void **state)
+static void test_ring_compare__shares_match_the_sampled_keys(void **state)
 {
 	static const char *const layouts[] = {
 		"ring",    "ketama", "libmemcached",       "nginx-consistent",
@@ -98,7 +98,7 @@ static void expect_no_shares(const char *one, const char *other)
 	ring_free(b);
 }
 
-static void test_ring_compare__rings_without_common_arcs_have_no_shares(void **state)
+static void test_ring_compare__incompatible_rings_cannot_be_compared(void **state)
 {
 	(void)state;
 	expect_no_shares("modulo", "modulo");

@@ -34,7 +34,7 @@ static void expect_set(const char *node, const char *key, const char *value, con
 	buf_release(&wanted);
 }
 
-static void test_ring_edit__a_value_changes_in_its_place(void **state)
+static void test_ring_edit__a_value_is_replaced_in_place(void **state)
 {
 	(void)state;
 	expect_set("b", "weight", "3", "weight=2", "weight=3");
@@ -46,7 +46,7 @@ static void test_ring_edit__a_value_changes_in_its_place(void **state)
 	expect_set("c", "zone", "y", "node c", "node c zone=y");
 }
 
-static void test_ring_edit__a_node_leaves_with_its_line(void **state)
+static void test_ring_edit__removing_a_node_removes_its_line(void **state)
 {
 	struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
 

@@ -50,13 +50,13 @@ static void expect_buckets(bool is_hashed, const char *wanted)
 	digest_free(d);
 }
 
-static void test_ring_jump__a_hundred_thousand_numbers_have_their_buckets(void **state)
+static void test_ring_jump__numeric_keys_match_the_reference_digest(void **state)
 {
 	(void)state;
 	expect_buckets(false, "700ccee85028199d2ef22983aaa65cf0");
 }
 
-static void test_ring_jump__a_hundred_thousand_hashed_keys_have_their_buckets(void **state)
+static void test_ring_jump__hashed_keys_match_the_reference_digest(void **state)
 {
 	(void)state;
 	expect_buckets(true, "6ff722e6006b93a31bf7137f40d0e341");
@@ -120,7 +120,7 @@ static void test_ring_jump__the_owner_is_the_bucket_of_the_hash(void **state)
 /*
  * Each successive hash is the SplitMix64 output for the previous one, as unit_random() computes it.
  */
-static void test_ring_jump__replicas_are_the_new_buckets_of_hashes_that_follow(void **state)
+static void test_ring_jump__replicas_are_the_distinct_buckets_of_successive_hashes(void **state)
 {
 	enum {
 		NODES = 7,
@@ -148,7 +148,7 @@ static void test_ring_jump__replicas_are_the_new_buckets_of_hashes_that_follow(v
 	rings_keys_release(&keys);
 }
 
-static void test_ring_jump__replicas_change_only_where_the_added_node_is_one(void **state)
+static void test_ring_jump__replicas_change_only_to_include_an_added_node(void **state)
 {
 	enum {
 		REPLICAS = 3

@@ -62,14 +62,14 @@ static void map_a_million(void)
 	ring_spec_release(&spec);
 }
 
-static void test_ring_ketama__a_million_keys_as_libketama_has_them(void **state)
+static void test_ring_ketama__a_million_keys_match_libketama(void **state)
 {
 	(void)state;
 	UNIT_SKIP_IF_FEW();
 	map_a_million();
 }
 
-static void test_ring_ketama__weighted_placements_as_three_libraries_agree(void **state)
+static void test_ring_ketama__weighted_placements_match_three_libraries(void **state)
 {
 	struct ring_spec spec = rings_spec("10.0.0.1:11211 1\n10.0.0.2:11212 2\n10.0.0.3:11211 1\n"
 					   "10.0.0.4:11213 3\n10.0.0.5:11211 1\n",
@@ -93,7 +93,7 @@ static void test_ring_ketama__weighted_placements_as_three_libraries_agree(void 
 	ring_spec_release(&spec);
 }
 
-static void test_ring_ketama__hash_and_point_as_python_ketama_has_them(void **state)
+static void test_ring_ketama__hash_and_point_match_python_ketama(void **state)
 {
 	struct ring *ring =
 		rings_parse("127.0.0.1:11211 600\n127.0.0.1:11212 400\n", RING_LAYOUT_KETAMA, 1);
@@ -116,14 +116,14 @@ static void expect_last_count(const char *servers, uint32_t wanted)
 /*
  * 40.0 * 3 * share is at or just below an integer, so single-precision rounding decides the count.
  */
-static void test_ring_ketama__counts_are_those_of_its_float_arithmetic(void **state)
+static void test_ring_ketama__point_counts_match_libketama_float_rounding(void **state)
 {
 	(void)state;
 	expect_last_count("a 1\nb 1\nc 58\n", 4 * 116);
 	expect_last_count("a 19\nb 19\nc 42\n", 4 * 62);
 }
 
-static void test_ring_ketama__of_two_equal_points_the_node_configured_first_wins(void **state)
+static void test_ring_ketama__the_first_configured_node_wins_a_tie(void **state)
 {
 	/* Both nodes have a point at 1009926488 (ultrabug/uhashring#6). */
 	static const char *const orders[] = { "172.31.1.125\n172.31.1.202\n",
