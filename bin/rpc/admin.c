@@ -76,7 +76,7 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 	if (code == EXIT_YES)
 		code = targets_add(&targets, address);
 	if (code == EXIT_YES && targets.count > 1) {
-		log_error("cannot ask %s: specify exactly one server", address);
+		log_error("cannot query %s: specify exactly one server", address);
 		code = EXIT_USAGE;
 	}
 	if (code != EXIT_YES) {
@@ -95,7 +95,8 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 	(void)loop_run(a.loop);
 	if (buf_error(&a.text) < 0) {
 		a.result.code = EXIT_IO;
-		log_error("%s: an answer of more than %d bytes", address, LIMIT_RECORD_BYTES);
+		log_error("cannot read the response from %s: longer than %d bytes", address,
+			  LIMIT_RECORD_BYTES);
 	}
 	if (a.result.why[0] != '\0')
 		log_error("%s", a.result.why);
@@ -179,10 +180,10 @@ static enum exit_code drain_run(const void *given, struct opt_operands operands,
 		.operands_max = 1, .options = table, .config = &config, .run = verb##_run \
 	}
 
-const struct opt_verb list_verb = ASK_VERB(list, "Writes the methods of a server.", record_options);
+const struct opt_verb list_verb = ASK_VERB(list, "List the methods of a server.", record_options);
 const struct opt_verb stat_verb =
-	ASK_VERB(stat, "Writes how many commands a server runs, and has run.", record_options);
+	ASK_VERB(stat, "Show the call counters of a server.", record_options);
 const struct opt_verb ping_verb =
-	ASK_VERB(ping, "Writes how long a server takes to answer.", plain_options);
+	ASK_VERB(ping, "Measure the response time of a server.", plain_options);
 const struct opt_verb drain_verb =
-	ASK_VERB(drain, "Ends a server when its commands have ended.", plain_options);
+	ASK_VERB(drain, "Stop a server after its current calls have finished.", plain_options);

@@ -28,23 +28,23 @@ static const struct opt options[] = {
 	TARGET_OPTIONS(struct call_config, target),
 	{ .name = "via", .kind = OPT_TEXT, .is_operand = true, .argument = "HOST:PORT,...",
 	  .offset = offsetof(struct call_config, via),
-	  .help = "several servers: if one is gone or busy, the next is asked" },
+	  .help = "fail over to the next of these servers if one is unreachable or busy" },
 	{ .name = "hash", .kind = OPT_TEXT, .argument = "KEY",
 	  .offset = offsetof(struct call_config, hash),
-	  .help = "of those of --via, begin with the one that hashring gives this key to" },
+	  .help = "choose the first --via server by consistent hashing of KEY" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .validate = targets_key_validate,
 	  .offset = offsetof(struct call_config, key),
 	  .help = "idempotency key: run once per caller and server, or group of servers" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct call_config, retries),
-	  .help = "try again where it cannot have run, or may run twice (default: 2)" },
+	  .help = "maximum number of retries, made only when safe (default: 2)" },
 	{ .name = "no-input", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct call_config, has_no_input),
-	  .help = "leave standard input alone, as in a loop that reads it" },
+	  .help = "do not read standard input" },
 	{ .name = "quiet", .letter = 'q', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct call_config, is_quiet),
-	  .help = "do not say that a result is an earlier one" },
+	  .help = "do not warn when a stored result is replayed" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -69,7 +69,8 @@ static void on_output(void *arg, int stream, struct span piece)
 	if (r == 0)
 		return;
 	(void)err_set_errno(&err, r);
-	log_error("standard %s: %s", stream == STDOUT_FILENO ? "output" : "error", err.text);
+	log_error("cannot write to standard %s: %s", stream == STDOUT_FILENO ? "output" : "error",
+		  err.text);
 	c->code = EXIT_IO;
 	loop_stop(c->targets.loop); /* the server ends the command */
 }
@@ -115,7 +116,7 @@ static void on_end(void *arg, const struct retry_result *result)
 	if (result->why[0] != '\0')
 		log_error("%s: %s", c->method, result->why);
 	else if (result->is_replayed && !c->config->is_quiet)
-		log_warning("%s: it has run before; this is its result", c->config->key);
+		log_warning("%s: already ran; replaying the stored result", c->config->key);
 }
 
 /* The command is ended there, and its last words are waited for; a second signal ends this here. */
@@ -187,7 +188,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		operands.count--;
 	}
 	if (operands.count == 0) {
-		log_error("METHOD is missing: rpc call HOST:PORT METHOD [ARG...]");
+		log_error("missing METHOD; hint: rpc call HOST:PORT METHOD [ARG...]");
 		return EXIT_USAGE;
 	}
 	code = targets_open(&c.targets, &c.config->target);
@@ -204,7 +205,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb call_verb = {
 	.name = "call",
-	.summary = "Runs a command of another host, with its streams and exit status.",
+	.summary = "Run a remote command with local streams and return its exit status.",
 	.operands = "[HOST:PORT] METHOD [ARG...]",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

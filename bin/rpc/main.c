@@ -9,13 +9,24 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&serve_verb, &call_verb, &map_verb, &list_verb, &ping_verb, &stat_verb, &drain_verb, NULL,
+	&call_verb, &map_verb, &list_verb, &serve_verb, &drain_verb, &ping_verb, &stat_verb, NULL,
+};
+
+static const struct opt_group groups[] = {
+	{ .title = "Call commands", .first_verb = "call" },
+	{ .title = "Run a server", .first_verb = "serve" },
+	{ .title = "Diagnose a server", .first_verb = "ping" },
+	{ .title = NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "rpc",
-	.summary = "Calls commands on other hosts, and lets others call commands here.",
+	.summary = "Run commands on other hosts, and offer local commands to remote clients.",
 	.verbs = verbs,
+	.groups = groups,
+	.examples = "rpc serve -l '*:7070' -k /etc/rpc.key -m 'count=wc -l'\n"
+		    "rpc call -k /etc/rpc.key web1:7070 count <access.log\n"
+		    "rpc map -k /etc/rpc.key --jobs 4 restart <hosts\n",
 };
 
 int main(int argc, char **argv)

@@ -46,17 +46,17 @@ static struct map_config config = { .jobs = 8, .retries = 2 };
 static const struct opt options[] = {
 	{ .name = "via", .kind = OPT_TEXT, .argument = "HOST:PORT,...",
 	  .offset = offsetof(struct map_config, via),
-	  .help = "spread the calls over these servers; lines then name none" },
+	  .help = "spread the calls over these servers (default: the line's first field)" },
 	{ .name = "jobs", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 10000,
 	  .offset = offsetof(struct map_config, jobs),
-	  .help = "how many calls run at once (default: 8)" },
+	  .help = "maximum number of concurrent calls (default: 8)" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .validate = targets_key_validate,
 	  .offset = offsetof(struct map_config, key),
 	  .help = "idempotency key: run each line once per caller and server, or group" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct map_config, retries),
-	  .help = "try again where it cannot have run, or may run twice (default: 2)" },
+	  .help = "maximum number of retries, made only when safe (default: 2)" },
 	OPT_JSON(map_config),
 	TARGET_OPTIONS(struct map_config, target),
 	{ .name = NULL },
@@ -168,7 +168,7 @@ static void check_size(struct item *i)
 		i->result.code = EXIT_IO;
 	if (i->result.why[0] == '\0')
 		(void)snprintf(i->result.why, sizeof(i->result.why),
-			       "more than 64 MiB of output, cut here: rpc call has no limit");
+			       "output truncated at 64 MiB; rpc call has no such limit");
 }
 
 static void on_end(void *arg, const struct retry_result *result)
@@ -264,9 +264,9 @@ static void start_item(struct item *i)
 		read_words(i, rest, true);
 	}
 	if (memchr(i->line, '\0', i->size) != NULL) {
-		refuse(i, "an argument cannot hold a NUL byte");
+		refuse(i, "an argument cannot contain a NUL byte");
 	} else if (retry.targets[0] == NULL) {
-		refuse(i, "its first field must be HOST:PORT or unix:PATH");
+		refuse(i, "the first field must be HOST:PORT or unix:PATH");
 	} else if (i->count == 0) {
 		refuse(i, "no METHOD");
 	} else {
@@ -420,7 +420,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb map_verb = {
 	.name = "map",
-	.summary = "Makes a call for each line of its input, many at once.",
+	.summary = "Make one call per input line, in parallel.",
 	.operands = "[METHOD [ARG...]]",
 	.operands_max = SIZE_MAX,
 	.command_at = 1,

@@ -36,7 +36,7 @@ static struct serve_config config = { .slots = 8, .queue = 32, .per_peer = 32 };
 
 static const char *group_validate(const char *name)
 {
-	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must have 1 to 200 bytes"
+	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must be 1 to 200 bytes long"
 								 : NULL;
 }
 
@@ -54,38 +54,39 @@ static const struct opt options[] = {
 	  .help = "listen on unix:PATH or HOST:PORT; repeatable (default: a Unix socket)" },
 	{ .name = "method", .letter = 'm', .kind = OPT_TEXTS, .argument = "NAME=COMMAND",
 	  .offset = offsetof(struct serve_config, methods),
-	  .help = "a command that may be called; attributes stand behind NAME: see rpc(1)" },
+	  .help = "offer COMMAND as a method; attributes may follow NAME: see rpc(1)" },
 	{ .name = "dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct serve_config, dir),
 	  .help = "offer each executable in this directory; attributes may follow: see rpc(1)" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_file),
-	  .help = "file with the key that callers must have too" },
-	FILE_OPTION("certificate", certificate, "the certificate of this server, in PEM"),
-	FILE_OPTION("certificate-key", certificate_key, "its private key"),
-	FILE_OPTION("authority", authority, "certificates that those of callers are proven by"),
+	  .help = "authenticate clients with the shared key in FILE" },
+	FILE_OPTION("certificate", certificate, "server certificate, in PEM format"),
+	FILE_OPTION("certificate-key", certificate_key, "private key for --certificate"),
+	FILE_OPTION("authority", authority, "CA certificates for verifying clients"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct serve_config, is_insecure),
 	  .help = "accept TCP clients without authentication" },
 	{ .name = "allow-origin", .kind = OPT_TEXTS, .argument = "ORIGIN",
 	  .offset = offsetof(struct serve_config, origins),
-	  .help = "let pages of this website call, such as http://localhost:3000" },
-	COUNT("slots", 'N', slots, "how many commands run at once (default: 8)"),
+	  .help = "allow browser requests from this origin, such as http://localhost:3000" },
+	COUNT("slots", 'N', slots, "maximum number of concurrent commands (default: 8)"),
 	COUNT("queue", '\0', queue,
-	      "how many calls wait for a place; others are refused (default: 32)"),
-	COUNT("per-peer", 0, per_peer, "how many of both one host may have (default: 32)"),
+	      "maximum number of queued calls (default: 32)"),
+	COUNT("per-peer", 0, per_peer, "maximum running and queued calls per host or local "
+	                               "user (default: 32)"),
 	{ .name = "max-in", .kind = OPT_SIZE, .argument = "SIZE", .min = 1,
 	  .max = (uint64_t)1 << 60, .offset = offsetof(struct serve_config, input_max),
-	  .help = "end a command that gets more input than this (default: any size)" },
+	  .help = "terminate a command whose input exceeds SIZE (default: no limit)" },
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
 	  .offset = offsetof(struct serve_config, store),
-	  .help = "where results of calls with a key are kept (default: see once(1))" },
+	  .help = "store for the results of calls with a key (default: see once(1))" },
 	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
 	  .offset = offsetof(struct serve_config, group),
 	  .help = "share idempotency keys with the servers of this group in the same store" },
 	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
 	  .offset = offsetof(struct serve_config, ready_fd),
-	  .help = "write a newline to this descriptor when callers can connect, and close it" },
+	  .help = "write a newline to FD and close it when clients can connect" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -152,8 +153,8 @@ static bool call_builtin(struct rpc_server *server, const struct caller *caller,
 		write_counts(server, out);
 	} else if (span_equal(name, SPAN_LITERAL("drain"))) {
 		if (!caller->is_admin)
-			return deny(why, "only root and the server's user may drain it, "
-					 "through a Unix socket");
+			return deny(why, "only root and the server's user may drain the "
+					 "server, through a Unix socket");
 		drain((struct serve_context *)server);
 	} else if (!span_equal(name, SPAN_LITERAL("ping"))) {
 		*why = (struct call_refused){ .why = CALL_NO_METHOD };
@@ -215,14 +216,14 @@ static int open_tls(struct serve_context *s, struct err *err)
 					.authority = c->authority };
 
 	if (c->key_file != NULL && c->certificate != NULL)
-		return err_set(err, -EINVAL, "--key-file and certificates: only one of them");
+		return err_set(err, -EINVAL, "--key-file cannot be combined with certificates");
 	if (c->key_file == NULL && c->certificate == NULL)
 		return 0;
 	if (c->key_file == NULL && (c->certificate_key == NULL || c->authority == NULL))
 		return err_set(
 			err, -EINVAL,
-			"--certificate needs --certificate-key, and --authority for those of "
-			"callers");
+			"--certificate requires --certificate-key, and --authority to verify "
+			"clients");
 	return tls_open(&s->tls, &tls, err);
 }
 
@@ -242,8 +243,8 @@ static const char *choose_store(const char *named)
 		(void)span_cut(&rest, '\t', &store);
 		if (span_equal(rest, SPAN_LITERAL("nobody\n"))) {
 			chosen = "local:";
-			log_warning("no store is named: calls with a key have their results in "
-				    "%.*s, for this host alone",
+			log_warning("no store is configured: results of calls with a key are "
+				    "kept in %.*s, on this host only",
 				    (int)store.len, store.data);
 		}
 	}
@@ -282,7 +283,8 @@ static int listen_by_default(struct serve_context *s, struct buf *bound, struct 
 
 	if (dir == NULL || dir[0] != '/')
 		return err_set(err, -EINVAL,
-			       "cannot choose a socket: set XDG_RUNTIME_DIR or use --listen");
+			       "cannot choose a default socket; hint: set XDG_RUNTIME_DIR or "
+			       "use --listen");
 	(void)snprintf(address, sizeof(address), "unix:%s/holdfast-rpc.sock", dir);
 	return acceptor_listen(s->acceptor, address, bound, err);
 }
@@ -326,7 +328,9 @@ static int open_server(struct serve_context *s, struct buf *bound, struct err *e
 	int r = methods_open(&s->server.methods, &c->methods, c->dir, err);
 
 	if (r == 0 && c->methods.count == 0 && c->dir == NULL)
-		r = err_set(err, -EINVAL, "nothing to call: --method NAME=COMMAND, or --dir DIR");
+		r = err_set(err, -EINVAL,
+			    "no methods to serve; hint: specify --method "
+			    "NAME=COMMAND or --dir DIR");
 	if (r == 0)
 		r = open_tls(s, err);
 	if (r == 0)
@@ -397,7 +401,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb serve_verb = {
 	.name = "serve",
-	.summary = "Lets others call commands of this host.",
+	.summary = "Offer local commands as methods that clients can call.",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -26,7 +26,7 @@ enum {
 
 const char *targets_key_validate(const char *key)
 {
-	return key[0] == '\0' || strlen(key) > CALL_KEY_BYTES_MAX ? "a key has 1 to 120 bytes"
+	return key[0] == '\0' || strlen(key) > CALL_KEY_BYTES_MAX ? "must be 1 to 120 bytes long"
 								  : NULL;
 }
 
@@ -53,7 +53,7 @@ static int open_tls(struct targets *t, const struct target_options *o, struct er
 					   .authority = o->authority };
 
 	if (o->key_file != NULL && has_certificates)
-		return err_set(err, -EINVAL, "--key-file and certificates: only one of them");
+		return err_set(err, -EINVAL, "--key-file cannot be combined with certificates");
 	if (key_file == NULL && !has_certificates)
 		return 0;
 	return tls_open(&t->tls, &config, err);
@@ -126,7 +126,7 @@ enum exit_code targets_add(struct targets *t, const char *addresses)
 		if (targets_find(t, part) != NULL)
 			continue;
 		log_error("%.*s: %s", (int)part.len, part.data,
-			  t->count == TARGETS_MAX ? "one server too many"
+			  t->count == TARGETS_MAX ? "too many servers"
 						  : "must be HOST:PORT or unix:PATH");
 		return EXIT_USAGE;
 	}

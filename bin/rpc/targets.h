@@ -29,16 +29,18 @@ struct target_options {
 	  .help = "deadline for the whole call, including connecting (default: none)" }, \
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
 	  .hint = OPT_HINT_FILE, .offset = offsetof(config, field.key_file), \
-	  .help = "file with the key that the other side has too" }, \
+	  .help = "authenticate with the shared key in FILE" }, \
 	{ .name = "tls", .kind = OPT_FLAG, .value = 1, .offset = offsetof(config, field.is_tls), \
-	  .help = "the server proves itself by a certificate" }, \
+	  .help = "use TLS and verify the server's certificate" }, \
 	{ .name = "certificate", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, field.certificate), .help = "our own certificate, in PEM" }, \
+	  .offset = offsetof(config, field.certificate), \
+	  .help = "client certificate, in PEM format" }, \
 	{ .name = "certificate-key", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, field.certificate_key), .help = "its private key" }, \
+	  .offset = offsetof(config, field.certificate_key), \
+	  .help = "private key for --certificate" }, \
 	{ .name = "authority", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
 	  .offset = offsetof(config, field.authority), \
-	  .help = "certificates that the server's is proven by (default: those of this host)" }
+	  .help = "CA certificates for verifying the server (default: the system's)" }
 /* clang-format on */
 
 /* Why it is no key for --id; NULL: it is one. */

@@ -19,7 +19,8 @@ enum {
 	HOST_BYTES = 256 /* the longest name of DNS, and a NUL */
 };
 
-static_assert(ADDRESS_BYTES >= sizeof(struct sockaddr_in6), "any address fits");
+static_assert(ADDRESS_BYTES >= sizeof(struct sockaddr_in6),
+	      "the buffer holds any IPv4 or IPv6 address");
 
 /* "host:port" to its parts; brackets around an address of IPv6 go. */
 static bool cut_port(struct span text, char host[static HOST_BYTES], uint64_t *port_out)

@@ -26,7 +26,7 @@ static int open_socket(const char *path, int flags, struct sockaddr_un *name, st
 
 	*name = (struct sockaddr_un){ .sun_family = AF_UNIX };
 	if (size == 0 || size >= sizeof(name->sun_path))
-		return err_set(err, -ENAMETOOLONG, "%s: the path of a socket has 1 to %zu bytes",
+		return err_set(err, -ENAMETOOLONG, "%s: a socket path must be 1 to %zu bytes long",
 			       path, sizeof(name->sun_path) - 1);
 	memcpy(name->sun_path, path, size);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);

@@ -107,8 +107,7 @@ static bool is_file_status(struct download *d)
 	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
 	if (status == 200 || status == 203 || (d->is_resumed && (status == 206 || status == 416)))
 		return true;
-	d->error = err_set(&d->err, -EIO, "the server answers with status %ld, not with the file",
-			   status);
+	d->error = err_set(&d->err, -EIO, "unexpected HTTP status %ld", status);
 	return false;
 }
 
@@ -204,10 +203,10 @@ static void check_result(struct download *d, CURLcode code)
 	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
 	if (code == CURLE_RANGE_ERROR)
 		d->error = err_set(&d->err, -EAGAIN,
-				   "the transfer broke off, and the server cannot continue it, or "
-				   "the file has changed");
+				   "cannot resume the interrupted transfer: the file has "
+				   "changed, or the server does not support ranges");
 	else if (code == CURLE_UNSUPPORTED_PROTOCOL)
-		d->error = err_set(&d->err, -EIO, "a redirect to another protocol is not followed");
+		d->error = err_set(&d->err, -EIO, "cannot follow a redirect to another protocol");
 	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))
 		d->error = err_set(&d->err, -ENOENT, "no such file on the server");
 	else

@@ -220,11 +220,11 @@ static void finish(struct request *r, CURLcode result)
 		answer.reason =
 			r->reason[0] != '\0' ? r->reason : r->curl->curl_easy_strerror(result);
 		if (buf_error(&r->x.body) < 0)
-			answer.reason = "the answer is too large";
+			answer.reason = "the response is too large";
 		else if (result == CURLE_ABORTED_BY_CALLBACK)
-			answer.reason = "the connection ended before an answer came";
+			answer.reason = "the connection closed before a response arrived";
 		else if (result == CURLE_UNSUPPORTED_PROTOCOL)
-			answer.reason = "what answers there speaks no HTTP";
+			answer.reason = "the response is not valid HTTP";
 	}
 	r->x.call.on_done(r->x.call.arg, &answer);
 	http_curl_cancel(&r->x);

@@ -11,7 +11,8 @@
 
 #include "base/banned.h"
 
-static_assert(sizeof(http_parser) <= sizeof(((struct http_parse *)0)->parser), "it has room");
+static_assert(sizeof(http_parser) <= sizeof(((struct http_parse *)0)->parser),
+	      "the parser state fits");
 
 static http_parser *parser_of(struct http_parse *p)
 {

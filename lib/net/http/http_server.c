@@ -89,7 +89,7 @@ static void on_request(struct http_connection *c, struct span origin)
 					 : SPAN_LITERAL("request is too large\n"));
 	else if (origin.len > 0 && c->origin == NULL)
 		http_reply(&c->request, 403, "text/plain; charset=utf-8",
-			   SPAN_LITERAL("pages of this origin may not ask: see --allow-origin\n"));
+			   SPAN_LITERAL("this origin is not allowed; see --allow-origin\n"));
 	else
 		config->handler(config->arg, &c->request);
 }
@@ -540,7 +540,7 @@ void http_reply(struct http_request *request, unsigned status, const char *conte
 	if (body.len > LIMIT_HTTP_REPLY_BYTES) {
 		status = 500;
 		content_type = "text/plain; charset=utf-8";
-		body = SPAN_LITERAL("the answer is too large\n");
+		body = SPAN_LITERAL("the response is too large\n");
 	}
 	parts[0] = part_of(reply_head(c, status, content_type, body.len));
 	parts[1] = part_of(body);

@@ -104,8 +104,8 @@ static bool add_piece(void *arg, struct span piece)
 
 	if (http_exchange_add(&w->x, piece))
 		return true;
-	w->reason =
-		w->x.call.on_body == NULL ? "the answer is too large" : "the answer was not taken";
+	w->reason = w->x.call.on_body == NULL ? "the response is too large"
+					      : "the client aborted the transfer";
 	return false;
 }
 
@@ -130,7 +130,7 @@ static void read_answer(struct http_wire *w)
 		on_disconnect(w, (int)n);
 	} else if (result == HTTP_PARSE_BAD) {
 		if (w->reason == NULL)
-			w->reason = "what answers there speaks no HTTP";
+			w->reason = "the response is not valid HTTP";
 		w->is_over = true;
 	}
 }
@@ -171,8 +171,8 @@ const char *http_wire_reason(const struct http_wire *w, struct err *err)
 	if (w->reason != NULL)
 		return w->reason;
 	if (w->sent > 0)
-		return w->is_late ? "no answer in time"
-				  : "the connection ended before an answer came";
+		return w->is_late ? "timed out waiting for a response"
+				  : "the connection closed before a response arrived";
 	err_set_errno(err, w->error);
 	err_wrap(err, 0, "cannot connect to %s", address_text(&w->address, address));
 	return err->text;

@@ -61,7 +61,7 @@ void link_send(struct link *l, uint8_t type, const struct span *parts, size_t co
 	frame_write(&l->out_auth, &l->out, type, parts, count);
 	l->last_sent_ms = loop_now_ms(l->owner->config->loop);
 	if (buf_error(&l->out) < 0)
-		link_fail(l, "too much waits for this member: the session ends");
+		link_fail(l, "send queue overflowed; closing the session");
 }
 
 void link_flush(struct link *l)
@@ -134,7 +134,7 @@ static void on_hello(struct link *l, const struct frame *frame)
 	const char *why;
 
 	if (frame->type != FRAME_HELLO || frame_hello_decode(&hello, frame->payload) < 0) {
-		link_fail(l, "is no member of a cluster, or speaks an unknown version");
+		link_fail(l, "sent an invalid hello");
 		return;
 	}
 	why = l->owner->validate_hello(l, &hello);
@@ -160,7 +160,7 @@ static bool is_same_member(struct link *l)
 	if (config->on_hello == NULL || config->on_hello(config->arg, l->peer, l->incarnation))
 		return true;
 	l->owner->on_warning(l->owner->net, l->peer,
-			     "lost its data folder: remove it and add it again");
+			     "lost its data directory: remove it and add it again");
 	link_send(l, FRAME_LOST, NULL, 0);
 	l->state = LINK_REFUSED;
 	return false;
@@ -254,7 +254,7 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 		break;
 	case LINK_AUTHENTICATING:
 		if (frame->type != FRAME_READY) {
-			link_fail(l, "did not say that it is ready");
+			link_fail(l, "sent an unexpected frame during the handshake");
 			break;
 		}
 		if (!is_same_member(l))
@@ -287,8 +287,8 @@ static void read_frames(struct link *l)
 	if (l->is_broken || l->state == LINK_CLOSED)
 		return;
 	if (result == FRAME_BAD) {
-		link_fail(l, l->state == LINK_AUTHENTICATING ? "has another key"
-							     : "sent a broken frame");
+		link_fail(l, l->state == LINK_AUTHENTICATING ? "has a different key"
+							     : "sent a corrupt frame");
 		return;
 	}
 	if (rest.len == 0) {
@@ -296,7 +296,7 @@ static void read_frames(struct link *l)
 		return;
 	}
 	if (l->state < LINK_UP && rest.len > UNPROVEN_BYTES_MAX) {
-		link_fail(l, "says too much before it has said who it is");
+		link_fail(l, "sent too much data before authenticating");
 		return;
 	}
 	memmove(l->in.data, rest.data, rest.len);
@@ -373,14 +373,13 @@ void link_tick(struct link *l, uint64_t now_ms)
 	/* Who speaks slowly has no more time than who says nothing. */
 	if (l->state != LINK_UP && now_ms - l->begun_ms > silence_ms / 2) {
 		l->error = -ETIMEDOUT;
-		link_fail(l, l->is_dialer || l->state > LINK_UP
-				     ? NULL
-				     : "did not prove in time who it is");
+		link_fail(l, l->is_dialer || l->state > LINK_UP ? NULL
+								: "did not authenticate in time");
 		return;
 	}
 	if (now_ms - l->received_ms > silence_ms) {
 		l->error = -ETIMEDOUT;
-		link_fail(l, l->state == LINK_UP ? "has said nothing for some seconds" : NULL);
+		link_fail(l, l->state == LINK_UP ? "stopped responding" : NULL);
 		return;
 	}
 	if (l->state != LINK_UP)

@@ -121,21 +121,21 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 	const struct peer_config *config = &l->owner->net->config;
 
 	if (hello->version != FRAME_VERSION)
-		return "speaks another version";
+		return "uses a different protocol version";
 	if (hello->cluster != config->cluster)
-		return "is of another cluster";
+		return "belongs to a different cluster";
 	if (l->peer == 0 ? hello->to != config->self : hello->from != l->peer)
 		return "is not the member that was expected at its address";
 	if (hello->from == 0 || hello->from == config->self ||
 	    (find(l->owner->net, hello->from) == NULL && !has_room_for_unlisted(l->owner->net)))
-		return "is no member here";
+		return "is not a member of this cluster";
 	l->peer = hello->from;
 	l->incarnation = hello->incarnation;
 	if (strcmp(hello->protocol, config->protocol) != 0)
-		return "runs another protocol";
+		return "runs a different protocol";
 	if (hello->has_key != (config->key.len > 0))
-		return hello->has_key ? "has a key, this member has none"
-				      : "has no key, this member has one";
+		return hello->has_key ? "has a key, but this member has none"
+				      : "has no key, but this member has one";
 	return NULL;
 }
 
@@ -156,7 +156,8 @@ static void on_up(struct link *l)
 
 	if (p == NULL && (l->is_dialer || !has_room_for_unlisted(net))) {
 		/* Who was dialled was removed meanwhile. */
-		link_fail(l, l->is_dialer ? NULL : "is no member here, like too many others");
+		link_fail(l, l->is_dialer ? NULL
+					  : "rejected: too many unlisted members are connected");
 		return;
 	}
 	if (p == NULL)
@@ -315,7 +316,7 @@ static void check_name(struct peer_net *net, struct remote_member *p, uint64_t n
 	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
 	    p->dial.why.text[0] != '\0' || now_ms - p->unlinked_ms < MISSED_MS)
 		return;
-	report_warning(net, p->id, "its name has no address yet: no name server answers");
+	report_warning(net, p->id, "cannot resolve its address: no name server responds");
 	p->is_missed = true;
 	p->is_troubled = false;
 }
@@ -422,14 +423,16 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	struct link *l = fd < 0 ? NULL : add_link(net, fd, 0), *last;
 
 	if (l == NULL) {
-		report_warning(net, 0, "cannot be taken: this process may open no more files");
+		report_warning(net, 0,
+			       "cannot accept a connection: out of file descriptors or "
+			       "memory");
 		return;
 	}
 	l->from = *from;
 	l->is_expected = has_member_at(net, from);
 	last = pending_auth_select_victim(net->links, l);
 	if (last != NULL)
-		link_fail(last, "has to make room: too many connect and do not prove who they are");
+		link_fail(last, "evicted: too many unauthenticated connections");
 }
 
 int peer_net_listen(struct peer_net *net, const struct address_list *list,

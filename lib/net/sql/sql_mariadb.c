@@ -144,7 +144,7 @@ static int run_step(struct mariadb *m, int ready)
 		return ready != 0 ? my.mysql_next_result_cont(&m->failure, m->db, ready)
 				  : my.mysql_next_result_start(&m->failure, m->db);
 	}
-	assert(!"a step that there is not");
+	assert(!"invalid step");
 	return 0;
 }
 
@@ -237,7 +237,7 @@ static bool advance(struct mariadb *m)
 		fail(m);
 		return false;
 	}
-	assert(!"a step that there is not");
+	assert(!"invalid step");
 	return false;
 }
 
@@ -271,7 +271,7 @@ static void on_event(void *arg, unsigned events)
 	struct mariadb *m = arg;
 
 	if (m->s.call.on_answer == NULL && m->step != CONNECT) {
-		sql_session_end(&m->s, "the server has ended the session");
+		sql_session_end(&m->s, "the server closed the session");
 		return;
 	}
 	if (events & LOOP_WRITABLE)

@@ -161,7 +161,7 @@ static bool use_result(struct postgres *p, PGresult *result)
 	case PGRES_COPY_IN:
 	case PGRES_COPY_OUT:
 	case PGRES_COPY_BOTH:
-		sql_session_fail(&p->s, "", 0, "COPY from or to the client is not possible here");
+		sql_session_fail(&p->s, "", 0, "COPY from or to the client is not supported");
 		can_go_on = false;
 		break;
 	case PGRES_BAD_RESPONSE:

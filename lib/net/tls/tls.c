@@ -123,17 +123,17 @@ static const char *failure_reason(const struct tls_connection *c)
 	const char *text;
 
 	if (c->tls->context.has_key && (error != 0 || verified != X509_V_OK))
-		return "the keys differ, or the other side has none";
+		return "the keys differ, or the peer has none";
 	if (verified != X509_V_OK)
 		return lib->X509_verify_cert_error_string(verified);
 	if (ERR_GET_REASON(error) == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED)
-		return "the other side wants a certificate";
+		return "the peer requires a certificate";
 	if (ERR_GET_REASON(error) == SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE)
-		return "the other side has no certificate, but perhaps a key";
+		return "the peer has no certificate and may expect a shared key";
 	if (ERR_GET_REASON(error) == SSL_R_TLSV1_ALERT_UNKNOWN_CA)
-		return "the other side does not know who signed our certificate";
+		return "the peer does not trust the issuer of this certificate";
 	text = lib->ERR_reason_error_string(error);
-	return text == NULL ? "the other side ended the handshake" : text;
+	return text == NULL ? "the peer aborted the handshake" : text;
 }
 
 static void give_up(struct tls_connection *c, int error, const char *why)
@@ -186,14 +186,14 @@ static bool begin(struct tls_connection *c)
 	int ends[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0) {
-		give_up(c, -errno, "no descriptor is free");
+		give_up(c, -errno, "out of file descriptors");
 		return false;
 	}
 	c->inner.fd = ends[0];
 	c->inner.poll = loop_poll_new(c->tls->loop, ends[0], on_inner, c);
 	if (c->inner.poll == NULL) {
 		(void)fd_close(ends[1]); /* nobody has it yet */
-		give_up(c, -ENOSPC, "no room for one more connection");
+		give_up(c, -ENOSPC, "too many open connections");
 		return false;
 	}
 	c->stage = OPEN;
@@ -343,7 +343,7 @@ static void pump(struct tls_connection *c)
 	}
 	if (!is_whole || (c->inner.has_ended && unsent_bytes(&c->outer) == 0) ||
 	    (c->outer.has_ended && unsent_bytes(&c->inner) == 0)) {
-		give_up(c, -ECONNRESET, "the connection ended");
+		give_up(c, -ECONNRESET, "the connection was closed");
 		return;
 	}
 	set_events(&c->outer, unsent_bytes(&c->inner) < FULL_BYTES);
@@ -359,7 +359,7 @@ static void on_event(void *arg, unsigned events)
 		return;
 	}
 	if (events & LOOP_READABLE && !c->outer.has_ended && !read_outer(c)) {
-		give_up(c, -ECONNRESET, "the connection broke");
+		give_up(c, -ECONNRESET, "the connection was lost");
 		return;
 	}
 	if (c->stage == SHAKING && !handshake(c))
@@ -372,7 +372,7 @@ static void on_inner(void *arg, unsigned events)
 	struct tls_connection *c = arg;
 
 	if (events & LOOP_READABLE && !c->inner.has_ended && !read_inner(c)) {
-		give_up(c, -ECONNRESET, "the connection broke");
+		give_up(c, -ECONNRESET, "the connection was lost");
 		return;
 	}
 	pump(c);
@@ -385,9 +385,9 @@ static void on_time(void *arg)
 	if (c->stage == OPEN && !socket_is_unanswered(c->outer.fd))
 		loop_timer_set(c->timer, loop_now_ms(c->tls->loop) + POLL_MS);
 	else if (c->outer.poll == NULL)
-		give_up(c, -ENOSPC, "no room for one more connection");
+		give_up(c, -ENOSPC, "too many open connections");
 	else
-		give_up(c, -ETIMEDOUT, "the handshake took too long");
+		give_up(c, -ETIMEDOUT, "the handshake timed out");
 }
 
 /* A socket that can be written to is connected: then the handshake begins. */

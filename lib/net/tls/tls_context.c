@@ -80,7 +80,7 @@ static int set_key(struct tls_context *t, const char *path, struct err *err)
 	if (r < 0)
 		return r;
 	if (t->lib->SSL_CTX_set_ciphersuites(t->ssl, "TLS_AES_128_GCM_SHA256") != 1)
-		return err_set(err, -EPERM, "libssl does not have TLS_AES_128_GCM_SHA256");
+		return err_set(err, -EPERM, "libssl does not support TLS_AES_128_GCM_SHA256");
 	t->lib->SSL_CTX_set_psk_find_session_callback(t->ssl, find_session);
 	t->lib->SSL_CTX_set_psk_use_session_callback(t->ssl, use_session);
 	return 0;
@@ -90,7 +90,7 @@ static int file_error(const struct tls_context *t, const char *path, struct err 
 {
 	const char *why = t->lib->ERR_reason_error_string(t->lib->ERR_peek_last_error());
 
-	return err_set(err, -EBADMSG, "%s: %s", path, why == NULL ? "not in PEM" : why);
+	return err_set(err, -EBADMSG, "%s: %s", path, why == NULL ? "not in PEM format" : why);
 }
 
 static int set_certificates(const struct tls_context *t, const struct tls_config *c,
@@ -122,7 +122,7 @@ static int set_certificates(const struct tls_context *t, const struct tls_config
 		if (lib->SSL_CTX_load_verify_locations(t->ssl, c->authority, NULL) != 1)
 			return file_error(t, c->authority, err);
 	} else if (lib->SSL_CTX_set_default_verify_paths(t->ssl) != 1) {
-		return file_error(t, "the certificates of this host", err);
+		return file_error(t, "the system's CA certificates", err);
 	}
 	/* A server asks for one where it can prove it; a client always does. */
 	lib->SSL_CTX_set_verify(

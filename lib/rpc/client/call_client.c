@@ -271,7 +271,7 @@ static void open_link(struct call_client *c, int fd)
 							    .on_end = on_link_end,
 							    .arg = c });
 	if (c->link == NULL) {
-		(void)err_set(&c->why, -ENOSPC, "no room for one more connection");
+		(void)err_set(&c->why, -ENOSPC, "too many open connections");
 		fail(c, 0);
 		return;
 	}
@@ -286,7 +286,8 @@ static void on_tls_ready(void *arg, int fd, const char *name)
 		open_link(c, fd);
 		return;
 	}
-	(void)err_set(&c->why, fd, "%s: no secure connection: %s", c->address, name);
+	(void)err_set(&c->why, fd, "cannot establish a secure connection to %s: %s", c->address,
+		      name);
 	fail(c, fd);
 }
 

@@ -99,7 +99,8 @@ static void give_up(struct retry *a)
 	struct err err;
 
 	if (a->lost > 0 && a->result.code != EXIT_UNKNOWN) {
-		(void)err_set(&err, 0, "it may have run; asked again: %s", a->result.why);
+		(void)err_set(&err, 0, "the command may have run, and the retry failed: %s",
+			      a->result.why);
 		fail(a, EXIT_UNKNOWN, err.text);
 	}
 	finish(a);
@@ -246,13 +247,12 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 		a->result = (struct retry_result){ .code = result->end.code,
 						   .is_replayed = result->end.is_replayed };
 		if (result->end.is_late)
-			fail(a, EXIT_DEADLINE, "ended by its deadline");
+			fail(a, EXIT_DEADLINE, "terminated at its deadline");
 		else if (result->end.is_flooded)
 			fail(a, EXIT_MALFORMED,
-			     "ended, since it got more input than its server allows");
+			     "terminated because its input exceeds the server's limit");
 		else if (result->end.is_cut)
-			fail(a, EXIT_IO,
-			     "it has run before, and only the first part of its output was kept");
+			fail(a, EXIT_IO, "already ran, but the stored output is truncated");
 		return true;
 	case CALL_WAS_REFUSED:
 		a->lost += result->refused.why == CALL_KEY_RUNS;
@@ -441,7 +441,7 @@ static void on_deadline(void *arg)
 	struct err why;
 
 	if (a->config.is_query) {
-		fail(a, EXIT_DEADLINE, "the server does not answer");
+		fail(a, EXIT_DEADLINE, "the server does not respond");
 		finish(a);
 	} else if (a->is_stopping && is_sent(t)) {
 		fail(a, EXIT_UNKNOWN, "the server has not confirmed that the command terminated");

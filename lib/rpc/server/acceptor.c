@@ -284,7 +284,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 
 	if (fd < 0) { /* it is tried again */
 		(void)err_set_errno(&err, fd);
-		log_warning("callers wait for a connection: %s", err.text);
+		log_warning("cannot accept connections for now: %s", err.text);
 		return;
 	}
 	p = mem_zalloc(1, sizeof(*p));

@@ -271,7 +271,7 @@ static void refuse_for(struct command *c, int error)
 	if (!all->lacks_resources)
 		log_warning("cannot start commands for now: %s", err.text);
 	all->lacks_resources = true;
-	refuse(c, CALL_BUSY, "its server is short of files, memory or processes");
+	refuse(c, CALL_BUSY, "the server is out of file descriptors, memory or processes");
 }
 
 static void start_one(struct command *c, uint64_t now_ms)

@@ -31,10 +31,10 @@ enum {
 };
 
 static const char json_type[] = "application/json";
-static const char too_much[] = "it writes too much for JSON: use rpc call";
+static const char too_much[] = "the output is too large for JSON-RPC; use rpc call";
 static const char all_too_much[] =
-	"{\"jsonrpc\": \"2.0\", \"error\": {\"code\": -32603, \"message\": "
-	"\"the answers are too long: make fewer calls at once\"}, \"id\": null}";
+	"{\"jsonrpc\": \"2.0\", \"error\": {\"code\": -32603, \"message\": \"the response is "
+	"too large; use a smaller batch\"}, \"id\": null}";
 
 struct jsonrpc_request {
 	struct rpc_server *server;
@@ -132,7 +132,8 @@ static void add_failure(struct jsonrpc_call *c, const struct call_end *end)
 	add_head(c, "error");
 	buf_addf(&c->answer, "{\"code\": %u, \"message\": \"%s %u\", \"data\": {",
 		 end->is_late ? (unsigned)EXIT_DEADLINE : end->code,
-		 end->is_late ? "ended by its deadline, exit status" : "exit status", end->code);
+		 end->is_late ? "terminated at its deadline, exit status" : "exit status",
+		 end->code);
 	add_text(&c->answer, "output", buf_span(&c->output));
 	buf_add_str(&c->answer, ", ");
 	add_text(&c->answer, "errors", buf_span(&c->errors));
@@ -233,8 +234,7 @@ static void on_end(void *arg, const struct call_end *end)
 	if (c->is_cut)
 		add_error(c, INTERNAL_ERROR, too_much);
 	else if (end->is_cut)
-		add_error(c, INTERNAL_ERROR,
-			  "it has run, but only the first part of its output was kept");
+		add_error(c, INTERNAL_ERROR, "the command ran, but the stored output is truncated");
 	else if (end->code == 0 && !end->is_late)
 		add_result(c);
 	else
@@ -440,7 +440,8 @@ static void serve_calls(struct rpc_server *server, struct http_request *request)
 		refuse_all(r, INVALID_REQUEST, "Invalid Request");
 	else if (count > BATCH_MAX || (r->is_batch && key.len > 0) || key.len > CALL_KEY_BYTES_MAX)
 		refuse_all(r, INVALID_REQUEST,
-			   "at most 1000 calls at once, and one with an Idempotency-Key");
+			   "a batch may have at most 1000 calls and no Idempotency-Key; a key "
+			   "may have at most 120 bytes");
 	else
 		for (size_t i = 0; i < count; i++)
 			start_call(r, r->is_batch ? json_read_item(root, i) : root, key,
@@ -489,8 +490,8 @@ void jsonrpc_serve(void *arg, struct http_request *request)
 	} else if (span_equal(request->method, SPAN_LITERAL("POST"))) {
 		serve_calls(server, request);
 	} else {
-		http_reply(
-			request, 405, "text/plain",
-			SPAN_LITERAL("POST a call of JSON-RPC 2.0, or GET /healthz or /metrics\n"));
+		http_reply(request, 405, "text/plain",
+			   SPAN_LITERAL("POST a JSON-RPC 2.0 request, or GET /healthz or "
+					"/metrics\n"));
 	}
 }

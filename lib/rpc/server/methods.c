@@ -53,7 +53,8 @@ static struct method *add_method(struct methods *m, char *text, const struct met
 static int add_word(struct method *m, const char *word, struct err *err)
 {
 	if (m->count == METHOD_WORDS_MAX)
-		return err_set(err, -EINVAL, "more than %d words", METHOD_WORDS_MAX);
+		return err_set(err, -EINVAL, "the command has more than %d words",
+			       METHOD_WORDS_MAX);
 	m->words[m->count++] = word;
 	return 0;
 }
@@ -63,7 +64,7 @@ static int set_user(struct method *m, const char *user, struct err *err)
 	const struct passwd *entry = getpwnam(user);
 
 	if (entry == NULL)
-		return err_set(err, -EINVAL, "there is no user %s", user);
+		return err_set(err, -EINVAL, "no such user: %s", user);
 	if (m->user != NULL)
 		return err_set(err, -EINVAL, "user= may be given only once");
 	if (geteuid() != 0 && geteuid() != entry->pw_uid)
@@ -91,7 +92,7 @@ static int add_grant(struct method *m, const char *who, struct err *err)
 	uint64_t uid;
 
 	if (m->grant_count == METHOD_ALLOWED_MAX)
-		return err_set(err, -EINVAL, "more than %d times allow=", METHOD_ALLOWED_MAX);
+		return err_set(err, -EINVAL, "more than %d allow= attributes", METHOD_ALLOWED_MAX);
 	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
 		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
 	} else if (span_starts(s, SPAN_LITERAL("uid:")) &&
@@ -121,7 +122,7 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 	}
 	if (span_starts(s, SPAN_LITERAL("timeout="))) {
 		if (num_parse_duration(span_from(s, 8), 1, (uint64_t)1 << 40, &m->timeout_ms) < 0)
-			return err_set(err, -EINVAL, "%s: must be a time such as 10s", text);
+			return err_set(err, -EINVAL, "%s: must be a duration such as 10s", text);
 		return 0;
 	}
 	if (span_starts(s, SPAN_LITERAL("args="))) {
@@ -197,19 +198,19 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 	word = strtok_r(method->text, ",", &save);
 	if (word == NULL || !is_valid_name(span_str(word)))
 		return err_set(err, -EINVAL,
-			       "a name has letters, digits, \".\", \"-\" and \"_\", and does not "
-			       "begin with \".\" or \"rpc.\"");
+			       "a name may contain only letters, digits, \".\", \"-\" and "
+			       "\"_\", and must not begin with \".\" or \"rpc.\"");
 	method->name = word;
 	for (const struct method *other = m->first; other != method; other = other->next)
 		if (strcmp(other->name, word) == 0)
-			return err_set(err, -EINVAL, "there is another method of this name");
+			return err_set(err, -EINVAL, "duplicate method name");
 	while (r == 0 && (word = strtok_r(NULL, ",", &save)) != NULL)
 		r = set_attribute(method, word, err);
 	for (word = strtok_r(command, " \t", &save); r == 0 && word != NULL;
 	     word = strtok_r(NULL, " \t", &save))
 		r = add_word(method, word, err);
 	if (r == 0 && !method_has_program(method))
-		r = err_set(err, -ENOENT, "there is no program %s", method->words[0]);
+		r = err_set(err, -ENOENT, "cannot find the program %s", method->words[0]);
 	return r;
 }
 

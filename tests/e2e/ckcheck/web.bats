@@ -88,7 +88,7 @@ hint: use --base $url/ to download the files"
 		run_tool ckcheck sum "$url/$way/large"
 		assert_status 74
 		assert_output_is ''
-		assert_stderr_has 'the server cannot continue it, or the file has changed'
+		assert_stderr_has 'cannot resume the interrupted transfer: the file has changed'
 	done
 	run_tool ckcheck sum --max-size 1M "$url/endless"
 	assert_status 74
@@ -116,14 +116,14 @@ hint: use --base $url/ to download the files"
 	kill "$pid"
 	assert_status 74
 	assert_output_is ''
-	assert_stderr_has 'a redirect to another protocol is not followed'
+	assert_stderr_has 'cannot follow a redirect to another protocol'
 }
 
 @test "ckcheck: an answer that is not the file gets no digest" {
 	for code in 204 206 300 302 304; do
 		run -74 --separate-stderr ckcheck sum "$url/status/$code"
 		assert_output_is ''
-		assert_stderr_has "status $code, not with the file"
+		assert_stderr_has "unexpected HTTP status $code"
 	done
 }
 

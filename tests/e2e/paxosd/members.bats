@@ -386,5 +386,5 @@ ask_as()
 		launch $member --key-file key
 		wait_until 60 paxosctl health -t 5s
 	done
-	grep -q 'too many connect and do not prove who they are' ./*.log
+	grep -q 'too many unauthenticated connections' ./*.log
 }

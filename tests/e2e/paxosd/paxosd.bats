@@ -232,7 +232,7 @@ watches()
 	LD_PRELOAD=$PWD/silent_names.so start -n a -d data --insecure --listen-peer 127.0.0.1:0 \
 		--cluster a=a.test:1,b=b.test:1,c=c.test:1
 	wait_until 60 test -e asked
-	wait_until 60 grep -q 'no link member=b .*no name server answers' log
+	wait_until 60 grep -q 'no link member=b .*no name server responds' log
 	kill "$pid"
 	wait_until 60 has_ended "$pid"
 	wait "$pid"
@@ -423,7 +423,7 @@ reads()
 	[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
 	grep -q 'this member has lost its data directory' c.log
 	grep -q "run=\"paxosctl member replace c c http://$net.3:2380 " c.log
-	grep -q 'member=c .*lost its data folder: remove it and add it again' a.log b.log
+	grep -q 'member=c .*lost its data directory: remove it and add it again' a.log b.log
 	wait_until 120 try_put new 2
 
 	wait_until 120 removed c

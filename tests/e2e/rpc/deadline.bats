@@ -99,7 +99,7 @@ assert_not_sent()
 	serve -m other=true
 	run_tool rpc call --no-input --via "$first,$server" job
 	assert_status 120
-	assert_stderr_has 'it may have run; asked again: no such method'
+	assert_stderr_has 'the command may have run, and the retry failed: no such method'
 }
 
 @test "rpc: a server that closes the connection before its greeting has not received the call" {

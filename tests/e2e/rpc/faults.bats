@@ -91,7 +91,7 @@ has_run()
 		printf '\0rpc\1\r\n\n' >&"$fd"
 	done
 	assert_status 75
-	assert_stderr_has 'its server is short of files, memory or processes'
+	assert_stderr_has 'the server is out of file descriptors, memory or processes'
 	grep -q 'cannot start commands for now: too many open files.*ulimit' log
 }
 
@@ -106,12 +106,12 @@ has_run()
 	[[ $output == *$'\t65\t\t'* ]] || fail "$(show_run)"
 	head -c 100K /dev/zero | rpc call "$server" cat | cmp - <(head -c 100K /dev/zero)
 	run_tool sh -c "head -c 200K /dev/zero | rpc call $server cat | wc -c"
-	assert_stderr_is 'rpc: cat: ended, since it got more input than its server allows'
+	assert_stderr_is "rpc: cat: terminated because its input exceeds the server's limit"
 	run_tool rpc serve -m x=no-such-program
 	assert_status 66
-	assert_stderr_is 'rpc: --method x=no-such-program: there is no program no-such-program'
+	assert_stderr_is 'rpc: --method x=no-such-program: cannot find the program no-such-program'
 	run_tool rpc serve -m x=true -m x,idem=false
-	assert_stderr_is 'rpc: --method x,idem=false: there is another method of this name'
+	assert_stderr_is 'rpc: --method x,idem=false: duplicate method name'
 }
 
 @test "rpc: each host has its share of the places, and who waits too long never runs" {

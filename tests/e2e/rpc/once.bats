@@ -32,7 +32,7 @@ assert_runs()
 		assert_status 0
 		assert_output_is "paid on $host"
 	done
-	assert_stderr_has 'it has run before'
+	assert_stderr_has 'already ran'
 	assert_runs 'A B'
 }
 

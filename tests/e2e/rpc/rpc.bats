@@ -104,7 +104,7 @@ load ../../lib/rpc
 	}
 	run_tool rpc call --no-input -t 1 "$server" tree
 	assert_status 124
-	assert_stderr_is 'rpc: tree: ended by its deadline'
+	assert_stderr_is 'rpc: tree: terminated at its deadline'
 	gone
 	run_tool rpc call --no-input "$server" late
 	assert_status 124
@@ -143,7 +143,7 @@ load ../../lib/rpc
 		assert_status 3
 		assert_output_is $'in\none'
 	done
-	[[ $stderr == *'a: it has run before'* ]]
+	[[ $stderr == *'a: already ran'* ]]
 	run_tool rpc call -i a "$server" job two <<<in
 	assert_status 122
 	[ "$(wc -l <runs)" = 1 ]
@@ -166,7 +166,7 @@ load ../../lib/rpc
 	wait_until 30 test -s runs
 	kill -9 "$served"
 	wait "$call" || [ "$?" = 120 ]
-	[[ $(cat lost) == 'rpc: job: it may have run; asked again: '*'connection refused' ]]
+	[[ $(cat lost) == 'rpc: job: the command may have run, and the retry failed: '*'connection refused' ]]
 	serve -m job='sh job'
 	[ "$(rpc call --no-input --quiet -i a "$server" job)" = 'done' ]
 	[ "$(wc -l <runs)" = 1 ]
@@ -203,11 +203,11 @@ load ../../lib/rpc
 	assert_status 77
 	run_tool rpc call --no-input -k other "$server" touch started
 	assert_status 77
-	assert_stderr_is "rpc: touch: $server: no secure connection: the keys differ,"\
-' or the other side has none'
+	assert_stderr_is "rpc: touch: cannot establish a secure connection to $server:"\
+' the keys differ, or the peer has none'
 	run_tool rpc call --no-input --tls "$server" touch started
 	assert_status 77
-	assert_stderr_has 'the other side has no certificate, but perhaps a key'
+	assert_stderr_has 'the peer has no certificate and may expect a shared key'
 	run_tool rpc call --no-input --tls -k key "$server" touch started
 	assert_status 64
 	[ ! -e started ]
@@ -229,7 +229,7 @@ load ../../lib/rpc
 	run_tool timeout 5 rpc ping -t 0.2 "$server"
 	kill -CONT "$served"
 	assert_status 124
-	assert_stderr_is 'rpc: the server does not answer'
+	assert_stderr_is 'rpc: the server does not respond'
 	rpc call --no-input "$server" job >first &
 	first=$!
 	wait_until 30 test -s started
@@ -263,9 +263,9 @@ load ../../lib/rpc
 	serve -m large='sh large' --group g
 	# Of a large output only a part is kept for another try: that is no success.
 	run -74 --separate-stderr rpc call --no-input -i a --via "$one,$server" large
-	[[ $stderr == *'only the first part of its output was kept' ]]
+	[[ $stderr == *'the stored output is truncated' ]]
 	ask=(-d '{"jsonrpc":"2.0","method":"large","id":1}' -H 'Idempotency-Key: a')
-	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'first part of its output'* ]]
+	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
 }
 
 @test "rpc: map makes a call for each line, and answers in their order" {
@@ -282,7 +282,7 @@ load ../../lib/rpc
 	assert_status 123
 	assert_output_is "$(printf '%s\t%s\t%s\t%s\n' "$server\\tbad" 3 '' '' \
 		"$server\\ta" 0 'a\t' '' nowhere 65 '' \
-		'its first field must be HOST:PORT or unix:PATH')"
+		'the first field must be HOST:PORT or unix:PATH')"
 	assert_stderr_is "rpc: 2 of 3 calls failed: $server\tbad (3), nowhere (65)"
 	run_tool rpc map work </dev/null
 	assert_status 0
@@ -293,7 +293,7 @@ load ../../lib/rpc
 	code=0
 	rpc map large <<<"$server" >out 2>err || code=$?
 	[ "$code" = 1 ]
-	[[ $(tail -c 60 out | tr -d '\0') == *'rpc call has no limit' ]]
+	[[ $(tail -c 60 out | tr -d '\0') == *'rpc call has no such limit' ]]
 	[ "$(cat err)" = "rpc: 1 of 1 calls failed: $server (74)" ]
 }
 
@@ -390,7 +390,8 @@ load ../../lib/rpc
 	assert_status 77
 	run_tool rpc call --no-input --authority ca.pem "$server" who
 	assert_status 77
-	assert_stderr_has 'no secure connection: the other side wants a certificate'
+	assert_stderr_has 'cannot establish a secure connection to '
+	assert_stderr_has ': the peer requires a certificate'
 	run_tool rpc call --no-input --tls "$server" who
 	assert_status 77
 	[[ $stderr == *certificate* ]]
@@ -405,7 +406,8 @@ load ../../lib/rpc
 	wait_until 30 bash -c "exec 5<>'/dev/tcp/${server/:/\/}'"
 	run_tool rpc call --no-input -t 20s -k key "$server" who secret
 	assert_status 77
-	assert_stderr_has 'no secure connection: the keys differ, or the other side has none'
+	assert_stderr_has 'cannot establish a secure connection to '
+	assert_stderr_has ': the keys differ, or the peer has none'
 	[ ! -s heard ]
 }
 

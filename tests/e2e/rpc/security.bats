@@ -262,7 +262,7 @@ refuses_to_start()
 	done
 	# The store was still available to once.
 	run_tool rpc call --no-input -i first "$server" plain
-	assert_stderr_has 'has run before'
+	assert_stderr_has 'already ran'
 	[ -e store ]
 }
 

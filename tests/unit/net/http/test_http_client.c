@@ -242,7 +242,7 @@ static void test_http_client__what_speaks_no_http_is_told(void **state)
 	server = server_start("t");
 	r = post(client, server.url, true);
 	assert_int_equal(r.outcome, HTTP_UNKNOWN);
-	assert_string_equal(r.reason, "what answers there speaks no HTTP");
+	assert_string_equal(r.reason, "the response is not valid HTTP");
 	http_client_free(client);
 	assert_int_equal(server_end(&server), 1);
 }

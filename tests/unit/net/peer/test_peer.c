@@ -274,10 +274,10 @@ static void test_peer__another_key_cluster_or_protocol_is_no_link(void **state)
 	static const struct peer_config other_protocol = { .boot = 1, .protocol = "raft" };
 
 	(void)state;
-	expect_trouble(&sealed, &other_key, "has another key");
-	expect_trouble(&plain, &sealed, "has a key, this member has none");
-	expect_trouble(&plain, &other_cluster, "is of another cluster");
-	expect_trouble(&plain, &other_protocol, "runs another protocol");
+	expect_trouble(&sealed, &other_key, "has a different key");
+	expect_trouble(&plain, &sealed, "has a key, but this member has none");
+	expect_trouble(&plain, &other_cluster, "belongs to a different cluster");
+	expect_trouble(&plain, &other_protocol, "runs a different protocol");
 }
 
 static bool is_linked_again(struct world *w)
@@ -332,7 +332,7 @@ static void test_peer__a_member_with_another_data_folder_is_told_and_gets_no_lin
 		assert_true(w.members[id].is_lost);
 		assert_int_equal(w.members[other].links, 1);
 		assert_string_equal(w.members[other].trouble,
-				    "lost its data folder: remove it and add it again");
+				    "lost its data directory: remove it and add it again");
 		world_close(&w);
 	}
 }

@@ -174,7 +174,7 @@ static void test_pending_auth__who_speaks_slowly_has_no_more_time(void **state)
 	w.stranger = socket_connect(&w.address);
 	loop_timer_set(w.step, loop_now_ms(w.loop) + STEP_MS);
 	loop_run(w.loop);
-	assert_string_equal(w.trouble, "did not prove in time who it is");
+	assert_string_equal(w.trouble, "did not authenticate in time");
 	close(w.stranger);
 	world_close(&w);
 }
