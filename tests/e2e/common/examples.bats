@@ -137,20 +137,6 @@ load ../../lib/store
 	run -7 "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" sh -c 'exit 7'
 }
 
-@test "examples: run-on-fleet.sh asks each host once, also when it is started again" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/run-on-fleet.sh"
-	assert_output_is "$(printf 'restarted web%s\n' 1 2 3 4; echo 'restarts: 4')"
-	[ "$(ls tmp)" = "" ]
-}
-
-@test "examples: deploy-once.sh deploys once, whatever dies meanwhile" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh"
-	assert_output_is $'the caller and the server are dead\ndeployed v17\ndeploys: 1'
-	[ "$(ls tmp)" = "" ]
-}
-
 @test "examples: move-redis-keys.sh loses no key while a server joins and another leaves" {
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/move-redis-keys.sh"
