@@ -193,7 +193,7 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 
 	if (command == NULL || command[1 + strspn(command + 1, " \t")] == '\0')
 		return err_set(err, -EINVAL,
-			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc(1)");
+			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc-serve(1)");
 	*command++ = '\0';
 	word = strtok_r(method->text, ",", &save);
 	if (word == NULL || !is_valid_name(span_str(word)))
@@ -239,8 +239,9 @@ static void warn_about_names(const struct methods *m, DIR *stream)
 		char *path = path_join(span_str(m->dir), span_str(entry->d_name));
 
 		if (!is_valid_file_name(span_str(entry->d_name)) && is_executable(path, &file))
-			log_warning("not offering %s because of its name; see --dir in rpc(1)",
-				    path);
+			log_warning(
+				"not offering %s because of its name; see --dir in rpc-serve(1)",
+				path);
 		mem_free(path);
 	}
 }
