@@ -57,7 +57,7 @@ static const struct opt options[] = {
 	  .help = "offer COMMAND as a method; attributes may follow NAME: see rpc-serve(1)" },
 	{ .name = "dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct serve_config, dir),
-	  .help = "offer each executable in this directory; attributes may follow: see rpc-serve(1)" },
+	  .help = "offer each executable in DIR; attributes may follow: see rpc-serve(1)" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_file),
 	  .help = "authenticate clients with the shared key in FILE" },
