@@ -144,7 +144,7 @@ static void test_pending_auth__who_says_nothing_keeps_no_members_apart(void **st
 	open_net(&w, 2, 2 * NOTICE_MS);
 	peer_net_put(w.nets[2], 1, span_str(address_text(&w.address, text)));
 	loop_run(w.loop);
-	assert_non_null(strstr(w.trouble, "too many connect"));
+	assert_non_null(strstr(w.trouble, "too many unauthenticated"));
 	for (size_t i = 0; i < FLOOD; i++)
 		close(strangers[i]);
 	world_close(&w);
